@@ -115,7 +115,7 @@ func cannedResults() map[string]Result {
 		"2000-01-01T01:15:00Z": {Record: locked},
 		"2000-01-01T01:30:00Z": {Record: alreadyRun},
 		// The run succeeded but could not be recorded, so it counts as failed.
-		"2000-01-01T01:45:00Z": {Record: newRecord(run.Applied, record.Target{Name: "ORDERS"}), Err: errors.New("recording the run: the disk is full")},
+		"2000-01-01T01:45:00Z": {Record: newRecord(run.Done, record.Target{Name: "ORDERS"}), Err: errors.New("recording the run: the disk is full")},
 		// A partial apply logs its counts and warnings.
 		"2000-01-01T02:37": {Record: newRecord(run.Partial, partial)},
 	}
@@ -169,7 +169,7 @@ policy "nightly" {
 	h := &handler{Agent: &Agent{Log: logs.logger()}}
 	h.logResult(t.Context(), 0, Result{
 		Scheduled: ScheduledRun{Task: prune},
-		Record:    withOutcome(run.Applied, record.Target{Actions: []record.Action{{Kind: "delete", Outcome: "done"}}}),
+		Record:    withOutcome(run.Done, record.Target{Actions: []record.Action{{Kind: "delete", Outcome: "done"}}}),
 	})
 	if len(logs.lines("deleted=1")) != 1 || len(logs.lines("freed=")) > 0 || len(logs.lines("plugin=")) > 0 {
 		t.Errorf("want deleted=1 without freed and plugin: %s", logs.lines())

@@ -88,7 +88,7 @@ func (r *storeRun) notClaimed(err error) (record.Record, error) {
 // record completes the record of a run that deleted nothing, and stores it in the ledger.
 func (r *storeRun) record(ctx context.Context, failure error) error {
 	result := &r.rec.Targets[0]
-	outcome := run.Applied
+	outcome := run.Done
 	switch {
 	case failure == nil && r.rec.DryRun && r.task.StoreTask.Operation == policies.PruneStore:
 		outcome = run.Planned

@@ -57,7 +57,7 @@ func (l *Ledger) addIntendedActions(ctx context.Context, run string, t *record.T
 			open[intentID(r.Seq, i)] = len(t.Actions)
 			t.Actions = append(t.Actions, record.Action{
 				ID: a.ID, Kind: a.Kind, Object: a.Object, QueueManager: a.QueueManager,
-				Language: string(a.Command.Language), Command: a.Command.Text, After: append([]string{}, a.DependsOn...),
+				Language: string(a.Command.Language), Command: a.Command.Text, DependsOn: append([]string{}, a.DependsOn...),
 				Reason: a.Reason, Outcome: sdk.Unknown, Evidence: noResult,
 			})
 		}

@@ -129,11 +129,11 @@ func failureLabel(t record.Target) string {
 		return "plugin " + t.Plugin + " failed"
 	case "connection", "authentication":
 		return t.Failure + " failed"
-	case "claimed":
+	case "locked":
 		return "locked by another agent"
 	case "interrupted":
 		return "not started"
-	case "plan-refused":
+	case "plan-rejected":
 		return "saved plan rejected"
 	default:
 		return "aborted"
@@ -144,9 +144,9 @@ func failureLabel(t record.Target) string {
 // ready than the policy guarantees. The later kinds depend on it.
 func unmetGuarantee(r record.Recovery) []finding.Finding {
 	for _, kind := range []struct{ name, guaranteed, expected string }{
-		{"restart", r.Guarantee.Restart, r.Readiness.Restart.Ready},
-		{"media recovery", r.Guarantee.MediaRecovery, r.Readiness.MediaRecovery.Ready},
-		{"restart with a damaged startup object", r.Guarantee.StartupDamage, r.Readiness.StartupDamage.Ready},
+		{"restart", r.Guarantee.Restart, r.Readiness.Restart.State},
+		{"media recovery", r.Guarantee.MediaRecovery, r.Readiness.MediaRecovery.State},
+		{"restart with a damaged startup object", r.Guarantee.StartupDamage, r.Readiness.StartupDamage.State},
 	} {
 		guaranteed, expected := recovery.ParseReadiness(kind.guaranteed), recovery.ParseReadiness(kind.expected)
 		switch {

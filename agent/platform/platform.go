@@ -198,11 +198,11 @@ type QueueManager struct {
 	LogManagement string `json:"log_management,omitempty"` // of a linear log: manual, automatic or archive
 	Problem       string `json:"problem,omitempty"`        // why a plan for it would fail now
 
-	Platform mq.Platform `json:"platform"`
-	Library  string      `json:"library,omitempty"` // on IBM i
-	Members  []string    `json:"members,omitempty"` // of a queue-sharing group
-	Backup   string      `json:"backup_queue_manager,omitempty"`
-	Zone     string      `json:"zone,omitempty"` // as Area/City
+	Platform           mq.Platform `json:"platform"`
+	Library            string      `json:"library,omitempty"` // on IBM i
+	Members            []string    `json:"members,omitempty"` // of a queue-sharing group
+	BackupQueueManager string      `json:"backup_queue_manager,omitempty"`
+	Zone               string      `json:"zone,omitempty"` // as Area/City
 }
 
 // ZoneName returns the first time zone that one of the candidates names, or "". A candidate

@@ -89,7 +89,7 @@ type Target struct {
 	Allow        []string          `json:"allow,omitempty"`   // the task's allow list, if it is not the default
 	Observed     string            `json:"observed"`          // observation time, by the target's clock
 	Error        string            `json:"error,omitempty"`   // why planning or applying stopped
-	Failure      string            `json:"failure,omitempty"` // kind of Error: plugin, connection, authentication, claimed (locked by another agent), plan-refused, interrupted, ledger or other
+	Failure      string            `json:"failure,omitempty"` // kind of Error: plugin, connection, authentication, locked (by another agent), plan-rejected, interrupted, ledger or other
 	NoLog        bool              `json:"no_log,omitempty"`  // the plan does not cover log segments, so Recovery, Segments and Totals are empty
 	Recovery     Recovery          `json:"recovery"`
 	Segments     []Segment         `json:"segments"`            // all log segments, oldest first
@@ -125,7 +125,7 @@ type LogSpace struct {
 type Recovery struct {
 	Restart   *Point    `json:"restart,omitempty"` // restart recovery point (AMQ7460, RECLOG); absent if unknown
 	Media     *Point    `json:"media,omitempty"`   // media recovery point (AMQ7462, MEDIALOG); absent if unknown
-	Needs     []Point   `json:"needs"`             // the start of every range of the log that must be kept
+	Points    []Point   `json:"points"`            // the start of every range of the log that must be kept
 	Guarantee Guarantee `json:"guarantee"`         // what the policy guarantees after a failure
 	Readiness Readiness `json:"readiness"`
 }
@@ -160,8 +160,8 @@ type Readiness struct {
 // Scenario says whether one recovery can start, and counts the segments that it reads by
 // their location.
 type Scenario struct {
-	Ready    string `json:"ready"`           // immediate, restore-first, impossible or unknown
-	Needs    int    `json:"needs"`           // segments required in total; a lower bound if Missing is not 0
+	State    string `json:"state"`           // immediate, restore-first, impossible or unknown
+	Required int    `json:"required"`        // segments required in total; a lower bound if Missing is not 0
 	OnSystem int    `json:"on_system"`       // required segments that are readable on the system
 	InStore  int    `json:"in_store"`        // required segments that must be restored first
 	Missing  int    `json:"missing"`         // required segments that are neither on the system nor in a store
@@ -219,10 +219,12 @@ type Action struct {
 	Kind         sdk.Kind  `json:"kind"`               // command, archive, mark-archived, delete, alert or custom
 	Object       string    `json:"object"`             // the segment or object that it affects
 	QueueManager string    `json:"queue_manager"`      // where the action is performed
+	Store        string    `json:"store,omitempty"`    // in a prune, the store of the copy
+	SHA256       string    `json:"sha256,omitempty"`   // in a prune, the checksum of the copy
 	Language     string    `json:"language,omitempty"` // language of Command: CL (IBM i), MQSC, CTL (a control command), IDCAMS or TSO (z/OS)
 	Command      string    `json:"command"`            // what the agent sends, or its manual equivalent; may be empty
 	Prepare      []string  `json:"prepare,omitempty"`  // commands to run first, such as CRTSAVF
-	After        []string  `json:"after"`              // IDs of prerequisite actions
+	DependsOn    []string  `json:"depends_on"`         // IDs of prerequisite actions
 	Reason       string    `json:"reason"`             // why the action is planned
 	Outcome      sdk.State `json:"outcome"`            // planned, done, failed, unknown or skipped; in an apply, planned means that the task does not allow it
 	Evidence     string    `json:"evidence"`           // how the outcome was determined

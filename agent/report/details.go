@@ -121,10 +121,10 @@ func scenarios(r record.Readiness) []record.Scenario {
 // scenarioCell says whether a recovery can start and where its segments are, as in
 // "restore-first: 1 on the system, 2 in the store (AMQA000044 .. AMQA000045)".
 func scenarioCell(s record.Scenario) cell {
-	if recovery.ParseReadiness(s.Ready) == recovery.ReadinessUnknown {
+	if recovery.ParseReadiness(s.State) == recovery.ReadinessUnknown {
 		return styled(toneWarning, "unknown")
 	}
-	text := fmt.Sprintf("%s: %d on the system", s.Ready, s.OnSystem)
+	text := fmt.Sprintf("%s: %d on the system", s.State, s.OnSystem)
 	if s.InStore > 0 {
 		text += fmt.Sprintf(", %d in the store (%s)", s.InStore, formatRange(s.First, s.Last))
 	}
@@ -149,7 +149,7 @@ func effectTable(g summary.Group) table {
 		for i, guaranteed := range []string{guarantee.Restart, guarantee.MediaRecovery, guarantee.StartupDamage} {
 			s := scenarios(plan.Recovery.Readiness)[i]
 			c := scenarioCell(s)
-			if guaranteed != s.Ready && recovery.ParseReadiness(guaranteed) != recovery.ReadinessUnknown {
+			if guaranteed != s.State && recovery.ParseReadiness(guaranteed) != recovery.ReadinessUnknown {
 				c.Text += "; guaranteed: " + guaranteed
 			}
 			column = append(column, c)

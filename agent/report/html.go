@@ -295,7 +295,7 @@ func addCharts(d *document, g summary.Group, plan record.Target) {
 				logs = append(logs, chart.Log{Name: g.Label(p), Segments: own})
 			}
 		}
-		points := slices.DeleteFunc(slices.Clone(plan.Recovery.Needs), func(p record.Point) bool { return p.QueueManager != manager })
+		points := slices.DeleteFunc(slices.Clone(plan.Recovery.Points), func(p record.Point) bool { return p.QueueManager != manager })
 		d.add(block{Kind: lanesBlock, Lanes: chart.Timeline("Plan for the log of "+manager+", oldest first", segmentNoun(plan.Platform), logs, points)})
 	}
 	graphs := block{Kind: graphsBlock}

@@ -86,7 +86,7 @@ func Normalize(rec *record.Record) {
 }
 
 func normalizeTarget(target *record.Target) {
-	target.Recovery.Needs = cloneNonNil(target.Recovery.Needs)
+	target.Recovery.Points = cloneNonNil(target.Recovery.Points)
 	target.Segments = cloneNonNil(target.Segments)
 	target.Findings = cloneNonNil(target.Findings)
 	target.Unanswered = cloneNonNil(target.Unanswered)
@@ -98,7 +98,7 @@ func normalizeTarget(target *record.Target) {
 	}
 	target.Actions = cloneNonNil(target.Actions)
 	for i := range target.Actions {
-		target.Actions[i].After = cloneNonNil(target.Actions[i].After)
+		target.Actions[i].DependsOn = cloneNonNil(target.Actions[i].DependsOn)
 	}
 	if target.Reclaim != nil {
 		reclaim := *target.Reclaim

@@ -263,7 +263,7 @@ func (r recoverability) cell() cell {
 func scenarioRecoverability(s record.Scenario) recoverability {
 	return cmp.Or(map[recovery.Readiness]recoverability{
 		recovery.Immediate: recoverable, recovery.RestoreFirst: recoverableAfterRestore, recovery.Impossible: notRecoverable,
-	}[recovery.ParseReadiness(s.Ready)], recoverabilityUnknown)
+	}[recovery.ParseReadiness(s.State)], recoverabilityUnknown)
 }
 
 // planRecoverability returns the worst readiness of all kinds of recovery: as observed

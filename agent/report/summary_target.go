@@ -65,7 +65,7 @@ func addShortTable(d *document, t table) {
 // pointSummary has one row for each segment that contains recovery points.
 func pointSummary(plan record.Target) table {
 	switch {
-	case len(plan.Segments) == 0 && len(plan.Recovery.Needs) == 0:
+	case len(plan.Segments) == 0 && len(plan.Recovery.Points) == 0:
 		return table{} // a finding says why
 	case mq.Platform(plan.Platform) == mq.ZOS:
 		return memberPointSummary(plan)
@@ -100,7 +100,7 @@ func memberPointSummary(plan record.Target) table {
 		age[s.Name] = i + 1
 	}
 	t := table{Header: []string{"recovery points"}}
-	kinds := repeat.Group(plan.Recovery.Needs, func(p record.Point) string { return p.Kind })
+	kinds := repeat.Group(plan.Recovery.Points, func(p record.Point) string { return p.Kind })
 	for i, points := range kinds {
 		t.Header, t.flexible = append(t.Header, points[0].Kind), append(t.flexible, i+1)
 	}

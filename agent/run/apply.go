@@ -151,7 +151,7 @@ func (a *applier) apply(ctx context.Context) (rec record.Target, err error) {
 		if a.lease.Remaining() <= 0 {
 			a.leaseExpired.Store(true)
 		}
-		a.Env().ReleaseLease(ctx, a.lease, Applied)
+		a.Env().ReleaseLease(ctx, a.lease, Done)
 	}()
 	ctx, stop := a.lease.Context(ctx)
 	defer stop()
@@ -354,7 +354,7 @@ func (a *applier) replan(ctx context.Context) (jobPlan, error) {
 		for k := range action.DependsOn {
 			action.DependsOn[k] = prefix + action.DependsOn[k]
 		}
-		planned.record.Actions[i].ID, planned.record.Actions[i].After = action.ID, append([]string{}, action.DependsOn...)
+		planned.record.Actions[i].ID, planned.record.Actions[i].DependsOn = action.ID, append([]string{}, action.DependsOn...)
 	}
 	a.mergeRound(planned.record)
 	return planned, nil
@@ -442,7 +442,7 @@ func guaranteeViolation(guarantee record.Guarantee, found record.Readiness) stri
 		{"restart", guarantee.Restart, found.Restart}, {"media recovery", guarantee.MediaRecovery, found.MediaRecovery},
 		{"restart with a damaged startup object", guarantee.StartupDamage, found.StartupDamage},
 	} {
-		guaranteed, actual := recovery.ParseReadiness(kind.guaranteed), recovery.ParseReadiness(kind.found.Ready)
+		guaranteed, actual := recovery.ParseReadiness(kind.guaranteed), recovery.ParseReadiness(kind.found.State)
 		if guaranteed != recovery.ReadinessUnknown && actual > guaranteed {
 			return fmt.Sprintf("%s: the policy guarantees %q, but it is now %q", kind.name, guaranteed, actual)
 		}

@@ -89,7 +89,7 @@ func TestManifestRecordsObservedMetadata(t *testing.T) {
 	spy := fixture.spyOnStore()
 	journalState := fixture.journalState()
 	rec := fixture.run(connect.Apply, "conservative")
-	if rec.Run.Outcome != Applied || len(spy.metadata) == 0 || len(spy.metadata) != rec.Targets[0].ReadBack.Deleted {
+	if rec.Run.Outcome != Done || len(spy.metadata) == 0 || len(spy.metadata) != rec.Targets[0].ReadBack.Deleted {
 		t.Fatalf("outcome %s, %d receivers archived, read-back %+v", rec.Run.Outcome, len(spy.metadata), rec.Targets[0].ReadBack)
 	}
 	recoveryPoints := store.RecoveryPoints(journalState.Inventory.Required)
@@ -172,7 +172,7 @@ func TestOnlyUnsavedReceiversSuppressInquiry(t *testing.T) {
 	writerSpy := fixture.spyOnWriter()
 	unsaved := map[string]bool{}
 	writerSpy.remove = func(_ context.Context, id recovery.SegmentID, isUnsaved bool) { unsaved[id.Name] = isUnsaved }
-	if rec := fixture.run(connect.Apply, "unsaved"); rec.Run.Outcome != Applied {
+	if rec := fixture.run(connect.Apply, "unsaved"); rec.Run.Outcome != Done {
 		t.Errorf("outcome %s, findings %v", rec.Run.Outcome, rec.Targets[0].Findings)
 	}
 	if len(unsaved) < 2 {
@@ -196,7 +196,7 @@ func TestCopyIsVerifiedBeforeDelete(t *testing.T) {
 		t.Errorf("first finding %v, %d of %d receivers left", f, len(fixture.receivers()), len(before))
 	}
 	// The copy is now marked as damaged, so the receiver is archived again and deleted.
-	if rec := fixture.run(connect.Apply, "aggressive"); rec.Run.Outcome != Applied || len(fixture.receivers()) != 1 {
+	if rec := fixture.run(connect.Apply, "aggressive"); rec.Run.Outcome != Done || len(fixture.receivers()) != 1 {
 		t.Errorf("second run: outcome %s, findings %v, %d receivers left", rec.Run.Outcome, rec.Targets[0].Findings, len(fixture.receivers()))
 	}
 }

@@ -267,7 +267,8 @@ func (a *applier) reconcile(ctx context.Context) error {
 			if key := idempotencyKey(intent.Action); key != "" {
 				a.unresolved[key] = evidence
 			}
-			a.reconcileFindings = append(a.reconcileFindings, finding.New(finding.OutcomeUnknown, "%s: run %s intended %s %s: %s", a.job.target.Name, intent.Run, intent.Action.Kind, intent.Action.Object, evidence))
+			a.reconcileFindings = append(a.reconcileFindings, finding.New(finding.OutcomeUnknown, "%s: run %s intended %s %s: %s",
+				a.job.target.Name, intent.Run, intent.Action.Kind, intent.Action.Object, evidence).About(intent.Action.Object))
 		}
 		reconciled = append(reconciled, ledger.Reconciliation{Intent: intent.ID, State: state, Evidence: evidence})
 	}

@@ -188,7 +188,7 @@ func TestPluginPerformsCustomAction(t *testing.T) {
 	plugin.custom = true
 	fixture.plugin = plugin
 	rec := fixture.run(connect.Apply, "unsaved")
-	if rec.Run.Outcome != Applied || rec.Targets[0].Actions[0].Evidence != "did it" {
+	if rec.Run.Outcome != Done || rec.Targets[0].Actions[0].Evidence != "did it" {
 		t.Errorf("outcome %s, evidence %q", rec.Run.Outcome, rec.Targets[0].Actions[0].Evidence)
 	}
 }
@@ -239,7 +239,7 @@ func TestCommandWithUnknownOutcomeIsNotSentAgain(t *testing.T) {
 	// Once the plugin confirms the earlier command, it can be sent again.
 	plugin.confirm = func(int) (sdk.Result, error) { return sdk.Result{State: sdk.Done, Evidence: "clear"}, nil }
 	fixture.plugin = plugin
-	if rec := fixture.run(connect.Apply, "unsaved"); rec.Run.Outcome != Applied || len(fixture.receivers()) != len(before)+1 {
+	if rec := fixture.run(connect.Apply, "unsaved"); rec.Run.Outcome != Done || len(fixture.receivers()) != len(before)+1 {
 		t.Errorf("outcome %s, findings %v", rec.Run.Outcome, rec.Targets[0].Findings)
 	}
 }

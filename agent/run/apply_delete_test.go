@@ -93,13 +93,13 @@ func TestDeletesAreSyncedBeforeRecording(t *testing.T) {
 			t.Errorf("%d syncs, with %d of %d deletes still open in the ledger", syncs, openIntentsAtSync, removed)
 		}
 		switch open := fixture.countOpenIntents(); {
-		case syncErr == nil && (open != 0 || rec.Run.Outcome != Applied):
+		case syncErr == nil && (open != 0 || rec.Run.Outcome != Done):
 			t.Errorf("%d open intents, outcome %s", open, rec.Run.Outcome)
 		case syncErr != nil && (open != removed || !strings.Contains(target.Error, broken.Error()) || rec.Run.Outcome != Failed):
 			t.Errorf("%d of %d deletes open, outcome %s, error %q", open, removed, rec.Run.Outcome, target.Error)
 		}
 		fixture.wrapDialer = nil
-		if next := fixture.run(connect.Apply, "unsaved"); next.Run.Outcome != Applied || fixture.countOpenIntents() != 0 {
+		if next := fixture.run(connect.Apply, "unsaved"); next.Run.Outcome != Done || fixture.countOpenIntents() != 0 {
 			t.Errorf("the next run: %s, %d open", next.Run.Outcome, fixture.countOpenIntents())
 		}
 	}
@@ -182,7 +182,7 @@ func TestDeleteTimeoutIsLimitedByLease(t *testing.T) {
 		}
 		opts := fixture.options(connect.Apply, "unsaved")
 		opts.Lease = lease
-		if rec, err := Run(t.Context(), opts); err != nil || rec.Run.Outcome != Applied || removed == 0 {
+		if rec, err := Run(t.Context(), opts); err != nil || rec.Run.Outcome != Done || removed == 0 {
 			t.Errorf("outcome %s, error %v", rec.Run.Outcome, err)
 		}
 	}
@@ -215,7 +215,7 @@ func TestDeletesAreBatched(t *testing.T) {
 		return next()
 	}
 	rec := fixture.run(connect.Apply, "unsaved")
-	if removed <= deletesPerSync || removed >= deletesPerSync+ledger.MaxBatch || rec.Run.Outcome != Applied || rec.Targets[0].ReadBack.Deleted != removed {
+	if removed <= deletesPerSync || removed >= deletesPerSync+ledger.MaxBatch || rec.Run.Outcome != Done || rec.Targets[0].ReadBack.Deleted != removed {
 		t.Fatalf("%d deleted, %s: %+v", removed, rec.Run.Outcome, rec.Targets[0].ReadBack)
 	}
 	batch := ledger.MaxBatch
@@ -324,7 +324,7 @@ func TestUnconfirmedDeleteIsCheckedByListing(t *testing.T) {
 			}
 			// The next run reconciles the open intents and deletes the rest.
 			fixture.wrapDialer = nil
-			if next := fixture.run(connect.Apply, "unsaved"); next.Run.Outcome != Applied {
+			if next := fixture.run(connect.Apply, "unsaved"); next.Run.Outcome != Done {
 				t.Errorf("the next run: %s, %v", next.Run.Outcome, next.Targets[0].Findings)
 			}
 			if open, err := fixture.ledger.OpenIntents(t.Context(), "ORDERS"); err != nil || len(open) > 0 {

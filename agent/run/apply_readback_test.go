@@ -41,7 +41,7 @@ func TestGuaranteeViolation(t *testing.T) {
 	for _, test := range tests {
 		guarantee := record.Guarantee{Restart: test.guaranteed[0], MediaRecovery: test.guaranteed[1], StartupDamage: test.guaranteed[2]}
 		var found record.Readiness
-		found.Restart.Ready, found.MediaRecovery.Ready, found.StartupDamage.Ready = test.found[0], test.found[1], test.found[2]
+		found.Restart.State, found.MediaRecovery.State, found.StartupDamage.State = test.found[0], test.found[1], test.found[2]
 		if got := guaranteeViolation(guarantee, found); (got == "") != (test.want == "") || !strings.HasPrefix(got, test.want) {
 			t.Errorf("guaranteed %v, found %v: %q, want %q", test.guaranteed, test.found, got, test.want)
 		}

@@ -50,7 +50,7 @@ func TestApplyStopsOnRequest(t *testing.T) {
 			rec, err := Run(t.Context(), opts)
 			fixture.must(err)
 			fixture.must(<-requested)
-			if messages := allMessages(rec.Targets[0]); rec.Run.Outcome != Applied || !strings.Contains(messages, "stopped-on-request") || !strings.Contains(messages, request) {
+			if messages := allMessages(rec.Targets[0]); rec.Run.Outcome != Done || !strings.Contains(messages, "stopped-on-request") || !strings.Contains(messages, request) {
 				t.Errorf("outcome %s with messages %s; want a stop for the %s", rec.Run.Outcome, messages, request)
 			}
 			fixture.checkExtents(100, 120)

@@ -38,7 +38,7 @@ func TestFirstRunIsDryAndSecondDeletes(t *testing.T) {
 	}
 	second := fixture.run(connect.Apply, "unsaved")
 	target := second.Targets[0]
-	if second.Run.Outcome != Applied || second.DryRun || len(target.Actions) < 2 {
+	if second.Run.Outcome != Done || second.DryRun || len(target.Actions) < 2 {
 		t.Fatalf("outcome %s, %v\n%s", second.Run.Outcome, target.Findings, formatActions(target))
 	}
 	for _, a := range target.Actions {
@@ -54,7 +54,7 @@ func TestFirstRunIsDryAndSecondDeletes(t *testing.T) {
 		t.Errorf("receivers %v remain of %v, want the oldest ones deleted", after, before)
 	}
 	third := fixture.run(connect.Apply, "unsaved")
-	if len(third.Targets[0].Actions) != 0 || third.Run.Outcome != Applied {
+	if len(third.Targets[0].Actions) != 0 || third.Run.Outcome != Done {
 		t.Errorf("third run: outcome %s, want applied without actions:\n%s", third.Run.Outcome, formatActions(third.Targets[0]))
 	}
 }
@@ -69,7 +69,7 @@ func TestApplyArchivesBeforeDeleting(t *testing.T) {
 			before := fixture.receivers()
 			rec := fixture.run(connect.Apply, policy)
 			target := rec.Targets[0]
-			if rec.Run.Outcome != Applied {
+			if rec.Run.Outcome != Done {
 				t.Fatalf("outcome %s, %s, %v\n%s", rec.Run.Outcome, target.Error, target.Findings, formatActions(target))
 			}
 			saved := map[string]bool{}
@@ -144,7 +144,7 @@ func TestPluginCanRequestSecondRound(t *testing.T) {
 	*plugin.requests = nil
 	rec := fixture.run(connect.Apply, "unsaved")
 	target := rec.Targets[0]
-	if rec.Run.Outcome != Applied || len(*plugin.requests) != 2 {
+	if rec.Run.Outcome != Done || len(*plugin.requests) != 2 {
 		t.Fatalf("%s after %d plans: %v", rec.Run.Outcome, len(*plugin.requests), target.Findings)
 	}
 	second := (*plugin.requests)[1]
@@ -203,7 +203,7 @@ func TestRoundsAreLimited(t *testing.T) {
 	plugin := alwaysReplanPlugin{newCommandPlugin(recordImages)}
 	fixture.plugin = plugin
 	rec := fixture.run(connect.Apply, "unsaved")
-	if got := len(*plugin.requests); got != maxRounds || rec.Run.Outcome != Applied {
+	if got := len(*plugin.requests); got != maxRounds || rec.Run.Outcome != Done {
 		t.Errorf("%d plans and outcome %s, want maxRounds plans and applied", got, rec.Run.Outcome)
 	}
 	var ids []string

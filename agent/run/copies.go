@@ -32,7 +32,7 @@ func (r *runner) checkMarks(ctx context.Context, j job, snap snapshot.Snapshot) 
 	}
 	first := slices.MinFunc(marked, func(a, b store.Entry) int { return a.DeleteAfter.Compare(b.DeleteAfter) })
 	f := finding.ForTarget(j.target.Name, finding.CopyMarked, "a prune has marked %s for deletion, such as %s in store %s (%s)",
-		humanize.Count(len(marked), "needed copy"), first.Copy.Segment, first.Copy.Store, snap.NeedOf(first.Copy).Reason)
+		humanize.Count(len(marked), "needed copy"), first.Copy.Segment, first.Copy.Store, snap.NeedOf(first.Copy).Reason).About(first.Copy.Store)
 	// A hold that is placed after a prune is no sign of a mistake.
 	if !slices.ContainsFunc(marked, func(e store.Entry) bool { return !snap.NeedOf(e.Copy).HeldOnly }) {
 		f.Severity = finding.Warning

@@ -173,7 +173,7 @@ func TestMarkArchivedWithUnusableStore(t *testing.T) {
 			t.Errorf("%s %s is done", a.Kind, a.Object)
 		}
 	}
-	if len(fixture.markedExtents()) != 0 || len(fixture.extentNumbers()) != 13 || applyOutcome(target) == Applied {
+	if len(fixture.markedExtents()) != 0 || len(fixture.extentNumbers()) != 13 || applyOutcome(target) == Done {
 		t.Errorf("marked extents %v, existing extents %v, findings %v", fixture.markedExtents(), fixture.extentNumbers(), target.Findings)
 	}
 }

@@ -111,7 +111,7 @@ func TestPruneKeepsRequiredRanges(t *testing.T) {
 	}
 	runs, err := fixture.ledger.Runs(t.Context(), ledger.Filter{Task: prune.Task})
 	// The ledger records only the three steps that deleted copies.
-	if err != nil || len(runs) != 3 || runs[0].Outcome != Applied {
+	if err != nil || len(runs) != 3 || runs[0].Outcome != Done {
 		t.Errorf("prune runs in the ledger: %+v, error %v; want 3", runs, err)
 	}
 }

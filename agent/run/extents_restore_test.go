@@ -63,7 +63,7 @@ func TestExtentsRestoredForMediaRecovery(t *testing.T) {
 	fixture.checkActions(target, forExtents(100, 114, "archive N done", "delete N done"))
 	// ReadBack is the state observed after the apply; its Outlook says whether each kind
 	// of recovery could start.
-	if outlook := target.ReadBack.Readiness; outlook.Restart.Ready != recovery.Immediate.String() || outlook.MediaRecovery.Ready != recovery.RestoreFirst.String() {
+	if outlook := target.ReadBack.Readiness; outlook.Restart.State != recovery.Immediate.String() || outlook.MediaRecovery.State != recovery.RestoreFirst.String() {
 		t.Errorf("outlook %+v, want restart to be possible immediately, and media recovery after a restore", outlook)
 	}
 	if results, err := fixture.restoreFor(connect.Apply, recovery.Restart); err != nil || len(results) != 0 {

@@ -145,7 +145,7 @@ func TestSavedPlanCheckedAgainstAllowList(t *testing.T) {
 	opts.SavedPlan = &saved
 	rec, err := Run(t.Context(), opts)
 	fixture.must(err)
-	if got := rec.Targets[0]; got.Failure != FailedSavedPlan || !strings.Contains(got.Error, string(planfile.PolicyDiffers)) {
+	if got := rec.Targets[0]; got.Failure != FailedPlanRejected || !strings.Contains(got.Error, string(planfile.PolicyDiffers)) {
 		t.Errorf("with another default: failure %s, error %s", got.Failure, got.Error)
 	}
 
@@ -158,7 +158,7 @@ func TestSavedPlanCheckedAgainstAllowList(t *testing.T) {
 	opts.SavedPlan = &saved
 	rec, err = Run(t.Context(), opts)
 	fixture.must(err)
-	if got := rec.Targets[0]; got.Failure != FailedSavedPlan || !strings.Contains(got.Error, string(planfile.PolicyDiffers)) {
+	if got := rec.Targets[0]; got.Failure != FailedPlanRejected || !strings.Contains(got.Error, string(planfile.PolicyDiffers)) {
 		t.Errorf("failure %s, error %s", got.Failure, got.Error)
 	}
 	if after := fixture.receivers(); !slices.Equal(before, after) {
@@ -170,7 +170,7 @@ func TestSavedPlanCheckedAgainstAllowList(t *testing.T) {
 	opts.SavedPlan = &saved
 	rec, err = Run(t.Context(), opts)
 	fixture.must(err)
-	if rec.Run.Outcome != Applied {
+	if rec.Run.Outcome != Done {
 		t.Errorf("outcome %s, findings %v", rec.Run.Outcome, rec.Targets[0].Findings)
 	}
 }

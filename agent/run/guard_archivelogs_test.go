@@ -209,7 +209,7 @@ func TestArchiveLogsNeedTheOptIn(t *testing.T) {
 	before := fixture.cataloguedLogs()
 	rec := fixture.run(connect.Apply, "report")
 	result := rec.Targets[1] // the policy's second task, "archives", handles the archive logs
-	if rec.Run.Outcome != Applied || countOutcomes(result) != "[planned:4]" ||
+	if rec.Run.Outcome != Done || countOutcomes(result) != "[planned:4]" ||
 		!strings.HasSuffix(findingText(result, finding.OptInRequired), `task report/archives: allow = ["delete-archive-logs"]`) {
 		t.Errorf("run %s, outcomes %s, findings %v", rec.Run.Outcome, countOutcomes(result), result.Findings)
 	}

@@ -20,7 +20,7 @@ type Eligibility struct {
 	Target   string    `json:"target"`
 	Segment  string    `json:"segment"`
 	Eligible bool      `json:"eligible"`
-	Why      string    `json:"why"`
+	Reason   string    `json:"reason"`
 	Observed time.Time `json:"observed"` // by the target's clock; zero if unknown
 }
 
@@ -45,7 +45,7 @@ func Eligible(ctx context.Context, gate connect.Gate, target mq.Target, constrai
 	for _, inv := range snap.Inventories {
 		result.Observed = inv.Observed
 	}
-	result.Eligible, result.Why = isEligibleByName(snap, constraints, segment)
+	result.Eligible, result.Reason = isEligibleByName(snap, constraints, segment)
 	return result, nil
 }
 

@@ -43,7 +43,7 @@ func TestEligible(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if result.Eligible != test.eligible || !strings.HasPrefix(result.Why, test.why) || result.Target != "QM1" || result.Segment != test.segment || result.Observed.IsZero() {
+		if result.Eligible != test.eligible || !strings.HasPrefix(result.Reason, test.why) || result.Target != "QM1" || result.Segment != test.segment || result.Observed.IsZero() {
 			t.Errorf("Eligible(%s) under %v = %+v", test.segment, test.constraints, result)
 		}
 	}

@@ -24,7 +24,7 @@ func TestHoldBlocksDeletion(t *testing.T) {
 		t.Errorf("findings %v, want OnHold and no deletes", rec.Targets[0].Findings)
 	}
 	fixture.must(fixture.ledger.LiftHold(t.Context(), hold.ID, "ann"))
-	if rec := fixture.run(connect.Apply, "unsaved"); rec.Run.Outcome != Applied || rec.Targets[0].ReadBack.Deleted == 0 {
+	if rec := fixture.run(connect.Apply, "unsaved"); rec.Run.Outcome != Done || rec.Targets[0].ReadBack.Deleted == 0 {
 		t.Errorf("after the hold was lifted: outcome %s, want applied with deletes", rec.Run.Outcome)
 	}
 }
@@ -58,7 +58,7 @@ func TestRevertedLedgerBlocksDeletion(t *testing.T) {
 		}
 	}
 	fixture.must(fixture.ledger.Accept(t.Context(), "ann", "the hold is over"))
-	if rec := fixture.run(connect.Apply, "unsaved"); rec.Run.Outcome != Applied || len(fixture.receivers()) == before {
+	if rec := fixture.run(connect.Apply, "unsaved"); rec.Run.Outcome != Done || len(fixture.receivers()) == before {
 		t.Errorf("after the ledger was accepted: outcome %s, findings %v; want applied with deletes", rec.Run.Outcome, rec.Targets[0].Findings)
 	}
 	fixture.must(fixture.ledger.Close())

@@ -169,7 +169,7 @@ func TestHostilePluginIsBlocked(t *testing.T) {
 	}
 	// The guard permits a legitimate plan.
 	fixture.plugin = hostilePlugin{corrupt: func(context.Context, *sdk.Plan, mq.Querier) {}}
-	if rec := fixture.run(connect.Apply, "conservative"); rec.Run.Outcome != Applied || rec.Targets[0].ReadBack.Deleted == 0 {
+	if rec := fixture.run(connect.Apply, "conservative"); rec.Run.Outcome != Done || rec.Targets[0].ReadBack.Deleted == 0 {
 		t.Errorf("legitimate plan: outcome %s, findings %v; want applied with deletes", rec.Run.Outcome, rec.Targets[0].Findings)
 	}
 }

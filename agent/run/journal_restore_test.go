@@ -77,7 +77,7 @@ func TestRestoreRequiredReceivers(t *testing.T) {
 		t.Errorf("second restore: results %v, error %v; want nothing to restore", secondRestore, err)
 	}
 	runs, err := fixture.ledger.Runs(t.Context(), ledger.Filter{Task: restore.Task})
-	if err != nil || len(runs) != 1 || runs[0].Outcome != Applied || runs[0].DryRun {
+	if err != nil || len(runs) != 1 || runs[0].Outcome != Done || runs[0].DryRun {
 		t.Errorf("restore runs in the ledger: %+v, error %v; want one applied run", runs, err)
 	}
 	rec, err := fixture.ledger.Run(t.Context(), runs[0].ID)
@@ -315,7 +315,7 @@ func TestRestoredReceiversAreHeldUntilStart(t *testing.T) {
 	// hold.
 	fixture.runCommands(changeReceiver)
 	first := fixture.run(connect.Apply, "aggressive")
-	if len(fixture.holds()) != 0 || len(fixture.receivers()) != 1 || first.Run.Outcome != Applied {
+	if len(fixture.holds()) != 0 || len(fixture.receivers()) != 1 || first.Run.Outcome != Done {
 		t.Fatalf("run after the start: outcome %s, receivers %v, holds %v; want one receiver and no holds", first.Run.Outcome, fixture.receivers(), fixture.holds())
 	}
 	results, err := fixture.restoreRequired(connect.Apply)
@@ -325,7 +325,7 @@ func TestRestoredReceiversAreHeldUntilStart(t *testing.T) {
 	before := fixture.receivers()
 	run := fixture.run(connect.Apply, "aggressive")
 	target := run.Targets[0]
-	if run.Run.Outcome != Applied || len(target.Actions) != 0 || !slices.Equal(fixture.receivers(), before) {
+	if run.Run.Outcome != Done || len(target.Actions) != 0 || !slices.Equal(fixture.receivers(), before) {
 		t.Fatalf("outcome %s, findings %v\n%s", run.Run.Outcome, target.Findings, formatActions(target))
 	}
 	wantHeld := len(before) - 1 // all but the attached receiver
@@ -337,7 +337,7 @@ func TestRestoredReceiversAreHeldUntilStart(t *testing.T) {
 	}
 	fixture.runCommands("ENDMQM MQMNAME(ORDERS) OPTION(*IMMED)", "STRMQM MQMNAME(ORDERS)", changeReceiver)
 	next := fixture.run(connect.Apply, "aggressive")
-	if next.Run.Outcome != Applied || len(fixture.receivers()) != 1 || len(fixture.holds()) != 0 {
+	if next.Run.Outcome != Done || len(fixture.receivers()) != 1 || len(fixture.holds()) != 0 {
 		t.Errorf("run after the second start: outcome %s, receivers %v, holds %v; want one receiver and no holds", next.Run.Outcome, fixture.receivers(), fixture.holds())
 	}
 	fixture.crashAndRestore()
@@ -389,7 +389,7 @@ func TestLostCopyBlocksDeletion(t *testing.T) {
 				if mode == connect.Apply && run.Run.Outcome != Partial {
 					t.Errorf("outcome %s, want partial", run.Run.Outcome)
 				}
-				if target.Recovery.Readiness.Restart.Ready != "impossible" || target.Recovery.Readiness.Restart.Missing == 0 {
+				if target.Recovery.Readiness.Restart.State != "impossible" || target.Recovery.Readiness.Restart.Missing == 0 {
 					t.Errorf("restart outlook %+v, want impossible with missing receivers", target.Recovery.Readiness.Restart)
 				}
 			}
@@ -400,7 +400,7 @@ func TestLostCopyBlocksDeletion(t *testing.T) {
 			if n := fixture.countDamagedCopies(); n != 0 {
 				t.Errorf("%d copies are still damaged", n)
 			}
-			if run := fixture.run(connect.Apply, "aggressive"); run.Run.Outcome != Applied || len(fixture.receivers()) != 1 {
+			if run := fixture.run(connect.Apply, "aggressive"); run.Run.Outcome != Done || len(fixture.receivers()) != 1 {
 				t.Errorf("run after the repair: outcome %s, findings %v; want applied with deletes", run.Run.Outcome, run.Targets[0].Findings)
 			}
 			fixture.crashAndRestore()

@@ -136,7 +136,7 @@ func TestRevertedJournal(t *testing.T) {
 			fixture.advanceHours(14)
 			fixture.runCommands(test.before...)
 			fixture.run(connect.Plan, "aggressive") // the first run on a target must be a dry run
-			if rec := fixture.run(connect.Apply, "aggressive"); rec.Run.Outcome != Applied || len(fixture.receivers()) != 1 {
+			if rec := fixture.run(connect.Apply, "aggressive"); rec.Run.Outcome != Done || len(fixture.receivers()) != 1 {
 				t.Fatalf("outcome %s, findings %v", rec.Run.Outcome, rec.Targets[0].Findings)
 			}
 			storedBefore := fixture.storedNames()
@@ -176,7 +176,7 @@ func (s *journalFixture) checkRecoveryAfterRevert(storedBefore []string) {
 	s.runCommands(changeReceiver)
 	before := s.receivers()
 	rec := s.run(connect.Apply, "aggressive")
-	if rec.Run.Outcome != Applied || len(s.receivers()) != 1 {
+	if rec.Run.Outcome != Done || len(s.receivers()) != 1 {
 		s.t.Fatalf("outcome %s, findings %v\n%s", rec.Run.Outcome, rec.Targets[0].Findings, formatActions(rec.Targets[0]))
 	}
 	stored, duplicates := s.storedNames(), 0
@@ -191,7 +191,7 @@ func (s *journalFixture) checkRecoveryAfterRevert(storedBefore []string) {
 	s.checkRecovery()
 	s.advanceHours(11)
 	s.runCommands("ENDMQM MQMNAME(ORDERS) OPTION(*IMMED)", "STRMQM MQMNAME(ORDERS)", changeReceiver, changeReceiver)
-	if rec := s.run(connect.Apply, "aggressive"); rec.Run.Outcome != Applied || len(s.receivers()) != 1 {
+	if rec := s.run(connect.Apply, "aggressive"); rec.Run.Outcome != Done || len(s.receivers()) != 1 {
 		s.t.Fatalf("run after the recovery: outcome %s, findings %v\n%s", rec.Run.Outcome, rec.Targets[0].Findings, formatActions(rec.Targets[0]))
 	}
 	s.checkRecovery()
@@ -215,7 +215,7 @@ func TestClockSetBackAfterArchiving(t *testing.T) {
 	fixture := newJournalFixture(t, 30)
 	fixture.runCommands(changeReceiver)
 	fixture.run(connect.Plan, "aggressive")
-	if rec := fixture.run(connect.Apply, "aggressive"); rec.Run.Outcome != Applied {
+	if rec := fixture.run(connect.Apply, "aggressive"); rec.Run.Outcome != Done {
 		t.Fatalf("the first apply did not succeed: findings %v", rec.Targets[0].Findings)
 	}
 	fixture.withOpenEstate(func(e *sim.Estate) {

@@ -122,7 +122,7 @@ func TestLockedTaskOrTargetIsSkipped(t *testing.T) {
 	}
 	opts := fixture.options(connect.Apply, "unsaved")
 	opts.Key = "2026-06-02T02:00"
-	if rec, err := Run(t.Context(), opts); err != nil || rec.Run.Outcome != Applied {
+	if rec, err := Run(t.Context(), opts); err != nil || rec.Run.Outcome != Done {
 		t.Errorf("outcome %s, error %v", rec.Run.Outcome, err)
 	}
 	opts = fixture.options(connect.Apply, "unsaved")
@@ -154,7 +154,7 @@ func TestInterruptedScheduledRunCanBeRetried(t *testing.T) {
 		opts.Key = "2026-06-02T02:00"
 		rec, err := Run(t.Context(), opts)
 		wasSkipped := len(rec.Run.Skipped) > 0
-		if err != nil || wasSkipped != alreadyRun || !alreadyRun && (rec.Run.Outcome != Applied || rec.Targets[0].ReadBack.Deleted == 0) {
+		if err != nil || wasSkipped != alreadyRun || !alreadyRun && (rec.Run.Outcome != Done || rec.Targets[0].ReadBack.Deleted == 0) {
 			t.Errorf("run %+v, error %v", rec.Run, err)
 		}
 	}
@@ -190,7 +190,7 @@ func TestSkippedScheduledRunCanBeRetried(t *testing.T) {
 		t.Fatalf("while the target is locked: run %+v, want it skipped", rec.Run)
 	}
 	fixture.must(lease.Release(t.Context(), "done"))
-	if rec := runScheduled(); rec.Run.Outcome != Applied || rec.Targets[0].ReadBack.Deleted == 0 {
+	if rec := runScheduled(); rec.Run.Outcome != Done || rec.Targets[0].ReadBack.Deleted == 0 {
 		t.Errorf("after the lease was released: run %+v, want applied with deletes", rec.Run)
 	}
 	if rec := runScheduled(); len(rec.Run.Skipped) != 1 || !rec.Run.Skipped[0].AlreadyRun {
@@ -221,7 +221,7 @@ func TestLeaseIsRenewed(t *testing.T) {
 			return faulty
 		}
 		rec := fixture.run(connect.Apply, "unsaved")
-		if rec.Run.Outcome != Applied || removed < 3 || rec.Targets[0].ReadBack.Deleted != removed {
+		if rec.Run.Outcome != Done || removed < 3 || rec.Targets[0].ReadBack.Deleted != removed {
 			t.Errorf("%s, %d deleted: %v", rec.Run.Outcome, removed, rec.Targets[0].Findings)
 		}
 		fixture.wrapDialer = nil
@@ -407,7 +407,7 @@ func TestClockChangeBetweenRuns(t *testing.T) {
 				rec, err = Run(t.Context(), fixture.options(connect.Apply, "unsaved"))
 				fixture.must(err)
 			}
-			if rec.Run.Outcome != Applied || !slices.Equal(fixture.receivers(), before[len(planned.Targets[0].Actions):]) {
+			if rec.Run.Outcome != Done || !slices.Equal(fixture.receivers(), before[len(planned.Targets[0].Actions):]) {
 				t.Errorf("%s: %v are left of %v", rec.Run.Outcome, fixture.receivers(), before)
 			}
 		})
@@ -449,7 +449,7 @@ func TestClockJumpsWhileDeleting(t *testing.T) {
 			}
 			deleted := len(before) - len(fixture.receivers())
 			switch {
-			case test.deleted == allPlanned && (rec.Run.Outcome != Applied || deleted == 0):
+			case test.deleted == allPlanned && (rec.Run.Outcome != Done || deleted == 0):
 				t.Errorf("outcome %s, %d deleted, actions %s; want all planned deletes", rec.Run.Outcome, deleted, actionOutcomes(rec))
 			case test.deleted != allPlanned && deleted != test.deleted:
 				t.Errorf("%d deleted, want %d; actions %s", deleted, test.deleted, actionOutcomes(rec))

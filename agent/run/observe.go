@@ -246,7 +246,7 @@ func (a *applier) checkLogContent(ctx context.Context) error {
 		return stopErrorf(finding.SegmentDamaged, "%s: %s", a.job.target.Name, damageAdvice(differing...))
 	}
 	if !difference.Diverged { // older extents can still be deleted
-		a.record.Findings = slices.Insert(a.record.Findings, 0, finding.ForTarget(a.job.target.Name, finding.SegmentDamaged, "%s", damageAdvice(differing...)))
+		a.record.Findings = slices.Insert(a.record.Findings, 0, finding.ForTarget(a.job.target.Name, finding.SegmentDamaged, "%s", damageAdvice(differing...)).About(differing[0]))
 		return nil
 	}
 	snap.Reverted, snap.Lineage = true, snap.Forked

@@ -269,11 +269,11 @@ func TestGroupOutlookIsTheWorst(t *testing.T) {
 	} {
 		plan := sdk.Plan{Decision: recovery.Decide(test.members, recovery.RetentionRule{Strategy: recovery.Conservative})}
 		planned := jobPlan{record: r.planRecord(j, plan, nil), snapshot: snapshot.Snapshot{Snapshot: platform.Snapshot{Inventories: test.members}}}
-		if got := planned.record.Recovery.Readiness.MediaRecovery.Ready; got != test.want.String() {
+		if got := planned.record.Recovery.Readiness.MediaRecovery.State; got != test.want.String() {
 			t.Errorf("case %d: media recovery is %q, want %q", i, got, test.want)
 		}
 		r.blockPlan(&planned, []finding.Finding{finding.New(finding.FirstRun, "first run")})
-		if got := planned.record.Recovery.Readiness.MediaRecovery.Ready; got != test.want.String() {
+		if got := planned.record.Recovery.Readiness.MediaRecovery.State; got != test.want.String() {
 			t.Errorf("case %d, blocked: media recovery is %q, want %q", i, got, test.want)
 		}
 	}

@@ -59,7 +59,7 @@ func reportRoom(rec *record.Target, outlook *record.Readiness, snap snapshot.Sna
 	rec.Findings = slices.Insert(rec.Findings, 0, finding.ForTarget(rec.Name, finding.NoRoomToRestore, "not recoverable: the needed log cannot be restored from the store, because %v", err))
 	for _, r := range []*record.Scenario{&outlook.Restart, &outlook.MediaRecovery, &outlook.StartupDamage} {
 		if r.InStore > 0 && snap.CheckRoom(space, sizesFrom(func(s recovery.Segment) bool { return s.ID.Name == r.First })) != nil {
-			r.Ready = recovery.Impossible.String()
+			r.State = recovery.Impossible.String()
 		}
 	}
 }

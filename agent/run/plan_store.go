@@ -124,7 +124,7 @@ func (r *runner) retainUncopied(j job, plan *sdk.Plan) {
 	})
 	if hasStore {
 		plan.Findings = append(plan.Findings, finding.New(finding.NotSaved, "%s: %s are retained until the site has saved them and all older ones, because store %s is external",
-			j.target.Name, j.target.Platform.CountSegments(len(retained)), j.task.Store))
+			j.target.Name, j.target.Platform.CountSegments(len(retained)), j.task.Store).About(j.task.Store))
 	}
 }
 

@@ -79,7 +79,7 @@ func taskOutcome(t record.Target, isDryRun bool) string {
 	if hasCriticalFinding(t) {
 		return Partial
 	}
-	return Applied
+	return Done
 }
 
 // newTargetRecord returns the record of a job that has not been planned yet.
@@ -88,7 +88,7 @@ func (r *runner) newTargetRecord(j job) record.Target {
 		Name: j.target.Name, Platform: string(j.target.Platform),
 		Policy: j.policy.Name, PolicyDigest: policies.Digest(j.policy), Task: j.task.Name,
 		Plugin: j.task.Plugin, Strategy: j.task.Strategy.String(), Allow: j.task.AllowOverride().Strings(),
-		Recovery: record.Recovery{Needs: []record.Point{}, Guarantee: guaranteeRecord(effectiveStrategy(j)), Readiness: outlookRecord(recovery.Outlook{})},
+		Recovery: record.Recovery{Points: []record.Point{}, Guarantee: guaranteeRecord(effectiveStrategy(j)), Readiness: outlookRecord(recovery.Outlook{})},
 		Segments: []record.Segment{}, Objects: []record.Object{}, Actions: []record.Action{},
 		Findings: []finding.Finding{}, Unanswered: []string{},
 	}
@@ -153,7 +153,7 @@ func addManagerToRecord(rec *record.Target, manager recovery.ManagerDecision) {
 	}
 	for _, required := range inv.Required {
 		point := record.Point{Kind: required.Kind.String(), QueueManager: inv.QueueManager, Segment: required.Name, Position: required.Entry, Source: required.Source}
-		rec.Recovery.Needs = append(rec.Recovery.Needs, point)
+		rec.Recovery.Points = append(rec.Recovery.Points, point)
 	}
 	rec.Recovery.Restart = cmp.Or(rec.Recovery.Restart, oldestPoint(inv, recovery.Restart))
 	rec.Recovery.Media = cmp.Or(rec.Recovery.Media, oldestPoint(inv, recovery.Media))
@@ -240,7 +240,7 @@ func outlookRecord(o recovery.Outlook) record.Readiness {
 
 func readinessRecord(r recovery.Recovery) record.Scenario {
 	return record.Scenario{
-		Ready: r.Readiness.String(), Needs: r.Total, OnSystem: r.OnSystem, InStore: r.InStore,
+		State: r.Readiness.String(), Required: r.Total, OnSystem: r.OnSystem, InStore: r.InStore,
 		Missing: r.Missing, First: r.First, Last: r.Last,
 	}
 }
@@ -302,7 +302,7 @@ func (r *runner) actionRecords(j job, plan sdk.Plan) []record.Action {
 	for _, a := range plan.Actions {
 		action := record.Action{
 			ID: a.ID, Kind: a.Kind, Object: a.Object, QueueManager: a.QueueManager,
-			After: append([]string{}, a.DependsOn...), Reason: a.Reason, Outcome: sdk.Planned,
+			DependsOn: append([]string{}, a.DependsOn...), Reason: a.Reason, Outcome: sdk.Planned,
 		}
 		commands, err := r.actionCommands(j, a, unsaved[a.Segment])
 		if err != nil {
@@ -351,7 +351,7 @@ func unsavedSegments(plan sdk.Plan) map[recovery.SegmentID]bool {
 // summarize adds up the totals and sets the run's outcome to the worst outcome of its
 // tasks.
 func summarize(rec *record.Record) {
-	severity := map[string]int{Skipped: 0, Planned: 1, Applied: 1, Partial: 2, Failed: 3}
+	severity := map[string]int{Skipped: 0, Planned: 1, Done: 1, Partial: 2, Failed: 3}
 	rec.Run.Outcome = Skipped
 	for _, t := range rec.Targets {
 		rec.Totals.Add(t.Totals)

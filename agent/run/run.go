@@ -35,7 +35,7 @@ import (
 // them.
 const (
 	Planned     = operation.Planned
-	Applied     = operation.Applied
+	Done        = operation.Done
 	Partial     = operation.Partial
 	Failed      = operation.Failed
 	Interrupted = operation.Interrupted
@@ -153,7 +153,7 @@ func Run(ctx context.Context, opts Options) (record.Record, error) {
 		if err == nil {
 			outcome = taskOutcome(rec.Targets[i], rec.DryRun)
 		}
-		succeeded := outcome == Applied || outcome == Planned
+		succeeded := outcome == Done || outcome == Planned
 		lostLedger := isLedgerUnavailable(err) || rec.Targets[i].Failure == FailedLedger || r.Ledger.Outages() != outages
 		lostLease := j.lease.Remaining() <= 0 || r.leaseExpired.Load()
 		cutShort := ctx.Err() != nil || r.Key != "" && (lostLedger || lostLease)
@@ -408,8 +408,8 @@ const (
 	FailedPlugin         = "plugin"
 	FailedConnection     = "connection"
 	FailedAuthentication = "authentication" // credentials, a host key or a certificate were rejected
-	FailedLocked         = "claimed"        // the target is locked by another agent
-	FailedSavedPlan      = "plan-refused"   // the saved plan is out of date
+	FailedLocked         = "locked"         // the target is locked by another agent
+	FailedPlanRejected   = "plan-rejected"  // the saved plan is out of date
 	FailedInterrupted    = "interrupted"    // the run was canceled before the task started
 	FailedLedger         = "ledger"         // the ledger was unavailable
 	FailedOther          = "other"
@@ -436,7 +436,7 @@ func failureKind(err error) string {
 	case errors.As(err, new(*ledger.LeaseHeldError)):
 		return FailedLocked
 	case errors.As(err, new(*planfile.RejectedError)):
-		return FailedSavedPlan
+		return FailedPlanRejected
 	default:
 		return FailedOther
 	}

@@ -54,7 +54,7 @@ func TestLostConnectionIsNotLostData(t *testing.T) {
 	for _, language := range []mq.Language{mq.Job, mq.IDCAMS} { // the BSDS, the catalog
 		fixture.system = &faultySystem{unreachable: language}
 		got := fixture.run(connect.Plan, "delete").Targets[0]
-		if outlook := got.Recovery.Readiness; outlook.MediaRecovery.Ready != "unknown" || outlook.Restart.Ready == "impossible" || len(got.Actions) > 0 {
+		if outlook := got.Recovery.Readiness; outlook.MediaRecovery.State != "unknown" || outlook.Restart.State == "impossible" || len(got.Actions) > 0 {
 			t.Errorf("%s: outlook %+v, %d actions", language, outlook, len(got.Actions))
 		}
 		for i, f := range got.Findings {

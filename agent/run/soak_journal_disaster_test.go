@@ -161,7 +161,7 @@ func (s *soakFixture) injectAndRecover(d disaster, predicted record.Scenario, wa
 		s.rt.Fatalf("%s: recovery failed although nothing is missing: %v", d.name, err)
 	case err != nil && !isMissingEntry(err): // the error is not about a missing journal entry
 		s.rt.Fatalf("%s: %s are missing, but recovery failed for another reason: %v", d.name, receiverNames(missing), err)
-	case err != nil && predicted.Ready != "restore-first":
+	case err != nil && predicted.State != "restore-first":
 		s.rt.Fatalf("%s: predicted %+v, but %s are missing: %v", d.name, predicted, receiverNames(missing), err)
 	}
 	if err != nil {

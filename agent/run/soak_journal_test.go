@@ -140,7 +140,7 @@ func (s *soakFixture) apply() record.Readiness {
 			s.rt.Errorf("night %d: unjustified finding: %v", s.tally.night, f)
 		}
 	}
-	if rec.Run.Outcome != Applied {
+	if rec.Run.Outcome != Done {
 		s.rt.Fatalf("night %d: %s: %s\n%s", s.tally.night, rec.Run.Outcome, target.Error, formatActions(target))
 	}
 	s.countActions(target)
@@ -208,10 +208,10 @@ func (s *soakFixture) checkAgainstGroundTruth(t record.Target, predicted record.
 func (s *soakFixture) checkPrediction(kind string, predicted record.Scenario, missing []receiver, exact bool) {
 	s.rt.Helper()
 	switch {
-	case predicted.Ready == "immediate" && len(missing) == 0:
-	case predicted.Ready == "restore-first" && len(missing) > 0:
+	case predicted.State == "immediate" && len(missing) == 0:
+	case predicted.State == "restore-first" && len(missing) > 0:
 		s.tally.add("correct predictions that a restore is needed", 1)
-	case predicted.Ready == "restore-first" && !exact:
+	case predicted.State == "restore-first" && !exact:
 		s.tally.add("pessimistic predictions", 1)
 	default:
 		s.rt.Fatalf("night %d: the prediction for %s is %+v; missing are %q, exact %v", s.tally.night, kind, predicted, receiverNames(missing), exact)

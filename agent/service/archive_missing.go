@@ -108,7 +108,7 @@ func neededCopies(ctx context.Context, l *ledger.Ledger, target string) (map[str
 		}
 		if isPrune {
 			for _, action := range rec.Targets[0].Actions {
-				pruned[prune.SegmentOf(action)] = true
+				pruned[action.Object] = true
 			}
 		} else if IsTaskRun(rec) && len(rec.Run.Transcripts) == 0 {
 			for _, t := range rec.Targets {

@@ -79,7 +79,7 @@ func discover(ctx context.Context, via policies.Target, shared *transports) (fou
 		var targets []mq.Target
 		targets, err = sim.Targets(ctx, resolvePath(block.Settings.Dir(), settings.String("estate")))
 		for _, t := range targets {
-			found = append(found, platform.QueueManager{Name: t.Name, Platform: t.Platform, Members: t.Members, Backup: t.Backup, Zone: t.Zone})
+			found = append(found, platform.QueueManager{Name: t.Name, Platform: t.Platform, Members: t.Members, BackupQueueManager: t.Backup, Zone: t.Zone})
 		}
 	case sshKind:
 		return discoverSSH(ctx, block, settings, shared)

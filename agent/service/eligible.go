@@ -62,17 +62,17 @@ func (s *Service) Eligible(ctx context.Context, request EligibleRequest) (run.El
 	}
 	if l := sess.state.Ledger; l != nil && result.Eligible {
 		if _, err := l.VerifyChain(ctx); err != nil { // a damaged ledger may have lost a hold
-			result.Eligible, result.Why = false, err.Error()
+			result.Eligible, result.Reason = false, err.Error()
 		}
 	}
 	if len(unmatched) > 0 {
 		result.Eligible = false
-		result.Why = fmt.Sprintf("no task of policy %s matches %s", strings.Join(unmatched, ", "), target)
+		result.Reason = fmt.Sprintf("no task of policy %s matches %s", strings.Join(unmatched, ", "), target)
 	}
 	// MaxAge does not apply to a simulated target, whose clock is unrelated to real time.
 	if request.MaxAge > 0 && result.Eligible && !sess.targets.isSimulated(target) {
 		if err := checkAge(result.Observed, request.MaxAge, time.Now()); err != nil {
-			result.Eligible, result.Why = false, err.Error()
+			result.Eligible, result.Reason = false, err.Error()
 		}
 	}
 	return result, nil

@@ -140,7 +140,7 @@ func (o *Observer) readHolds() {
 		if text, ok := row.Get("UNTIL"); ok {
 			until, err := ParseTime(text)
 			if err != nil {
-				o.AddFinding(finding.ResponseInvalid, "hold %s: until: %v", h.id, err) // the hold stays, with no expiry
+				o.Report(finding.New(finding.ResponseInvalid, "hold %s: until: %v", h.id, err).About("hold " + h.id)) // the hold stays, with no expiry
 			}
 			h.until = until
 		}
@@ -174,7 +174,7 @@ func (o *Observer) AddHolds() {
 			if i < 0 {
 				// Held segments are never deleted, so a name that is not in the inventory
 				// is a mistake. Hold everything to be safe.
-				o.AddFinding(finding.OnHold, "hold %s is on %s, which is not listed, so all segments are held", h.id, h.Name)
+				o.Report(finding.New(finding.OnHold, "hold %s is on %s, which is not listed, so all segments are held", h.id, h.Name).About("hold " + h.id))
 			} else {
 				required.From, required.Name = inv.Segments[i].From, h.Name
 			}

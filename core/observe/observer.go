@@ -117,6 +117,16 @@ func (o *Observer) AddError(q mq.Query, err error) {
 // serviceMissing matches the Db2 for i errors for a missing SQL service or column.
 var serviceMissing = lazyregexp.New(`SQL0204|SQL0206|\b42704\b|\b42703\b`)
 
+var damagedObject = lazyregexp.New(`(?i)\bobject ([\w./%]+).* damaged`)
+
+// DamagedObject returns the name in the English text of message AMQ7472, or "".
+func DamagedObject(text string) string {
+	if match := damagedObject.FindStringSubmatch(text); match != nil {
+		return match[1]
+	}
+	return ""
+}
+
 // SetZone loads the target's time zone, if one is configured. It adds a finding if the
 // zone's name is not valid.
 func (o *Observer) SetZone() {
@@ -136,6 +146,7 @@ type QueryFailure struct {
 	// the text of the query
 	Text   string
 	Reason string // empty if there was no response
+	cause  string // like Reason, but without the query
 }
 
 // RecordFailure records the failure of an optional query. It does nothing if err is nil.
@@ -145,8 +156,19 @@ func (o *Observer) RecordFailure(q mq.Query, err error) {
 	case errors.As(err, new(*mq.NoResponseError)):
 		o.Failures = append(o.Failures, QueryFailure{Text: q.Text})
 	default:
-		o.Failures = append(o.Failures, QueryFailure{q.Text, err.Error()})
+		o.Failures = append(o.Failures, QueryFailure{q.Text, err.Error(), failureCause(err)})
 	}
+}
+
+// failureCause returns a text that is the same for queries that failed for the same reason.
+func failureCause(err error) string {
+	if failed, ok := errors.AsType[*mq.QueryError](err); ok {
+		return mq.FirstLine(failed.Body)
+	}
+	if errors.As(err, new(*mq.TimeoutError)) {
+		return "timeout"
+	}
+	return err.Error()
 }
 
 // FailureReasons explains why the given optional queries failed, listing each distinct
@@ -154,9 +176,7 @@ func (o *Observer) RecordFailure(q mq.Query, err error) {
 func (o *Observer) FailureReasons(queries ...string) string {
 	var messages, seenReasons []string
 	for _, failure := range o.Failures {
-		// An error message can quote its query. Remove the query, so that one error for
-		// several queries counts as one reason.
-		reason := strings.Replace(failure.Reason, failure.Text, "", 1)
+		reason := failure.cause
 		if !slices.Contains(queries, failure.Text) || reason != "" && slices.Contains(seenReasons, reason) {
 			continue
 		}

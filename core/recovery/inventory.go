@@ -131,8 +131,16 @@ type RequiredRange struct {
 	Name         string    `json:"name,omitzero"`           // name of the first segment, if MQ reported it
 	Entry        string    `json:"entry,omitzero"`          // time of the oldest entry, as MQ reported it
 	Source       string    `json:"source,omitzero"`         // where an operator can verify the range: "AMQ7462 2026-05-27 14.05.35", "RECLOG", "note 17"
+	Origin       string    `json:"origin,omitzero"`         // what reported it, for programs: "AMQ7462", "AMQJRNINF", OriginStatus; may be empty
 	FromErrorLog bool      `json:"from_error_log,omitzero"` // known only from the error log; requires RetentionRule.TrustErrorLog
 }
+
+// Values of [RequiredRange.Origin] other than the names of messages and objects.
+const (
+	OriginStatus  = "QMSTATUS" // DISPLAY QMSTATUS
+	OriginHistory = "history"  // an earlier run
+	OriginNote    = "note"     // an operator's note
+)
 
 // Copy describes a copy of a segment in a store, as the store's manifest records it.
 type Copy struct {

@@ -2,7 +2,6 @@ package recovery
 
 import (
 	"fmt"
-	"strings"
 )
 
 // MovedBack compares two inventories of a log, taken at different times. It describes the
@@ -35,7 +34,7 @@ func MovedBack(earlier, later Inventory) string {
 			}
 			// One kind of point can be reported in several places, such as a message and
 			// a status attribute. Compare only points from the same place.
-			if after.origin() != before.origin() || after.Entry != "" && after.Entry == before.Entry {
+			if after.Origin != before.Origin || after.Entry != "" && after.Entry == before.Entry {
 				continue
 			}
 			oldPos, newPos := position[before.Name], position[after.Name]
@@ -45,11 +44,4 @@ func MovedBack(earlier, later Inventory) string {
 		}
 	}
 	return ""
-}
-
-// origin returns the first word of r.Source, which names the MQ message, attribute or
-// object that reported the range: AMQ7460, RECLOG, AMQJRNINF.
-func (r RequiredRange) origin() string {
-	name, _, _ := strings.Cut(r.Source, " ")
-	return name
 }

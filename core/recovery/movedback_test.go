@@ -17,7 +17,7 @@ func TestMovedBack(t *testing.T) {
 	// first word of source is the MQ message or attribute that reported the point.
 	// entryTime is the time of the point's log entry.
 	restart := func(segment, source string) RequiredRange {
-		return RequiredRange{Kind: Restart, Name: segment, Source: source}
+		return RequiredRange{Kind: Restart, Name: segment, Source: source, Origin: strings.Fields(source)[0]}
 	}
 	media := func(segment string) RequiredRange {
 		return RequiredRange{Kind: Media, Name: segment, Source: "AMQ7462 2026"}

@@ -1,8 +1,6 @@
 package recovery
 
 import (
-	"strings"
-
 	"github.com/mqhk/mqhk/core/finding"
 )
 
@@ -167,7 +165,7 @@ func decideAll(inventories []Inventory, rule RetentionRule) ([]*decider, string)
 		deciders[i] = newDecider(inv, rule)
 		deciders[i].decide()
 		if d := deciders[i]; d.blocked != nil && blockedReason == "" {
-			blockedReason = strings.TrimPrefix(d.blocked.Why, BlockedPrefix)
+			blockedReason = d.blockedBy.Message
 		}
 	}
 	return deciders, blockedReason

@@ -28,7 +28,7 @@ func journalFindings(state ibmi.JournalState, request sdk.Request) []finding.Fin
 		found = append(found, finding.ForTarget(name, finding.ChainLong, "%s has %d receivers", journal, n).About(journal).WithMeasurement(float64(n), finding.Count))
 	}
 	for _, text := range state.Messages.Damaged {
-		found = append(found, finding.ForTarget(name, finding.ObjectDamaged, "%s", text))
+		found = append(found, finding.ForTarget(name, finding.ObjectDamaged, "%s", text).About(observe.DamagedObject(text)))
 	}
 	if text, severity := checkSequenceNumber(state); text != "" {
 		found = append(found, finding.ForTarget(name, finding.SequenceNearEnd, "%s: %s", journal, text).About(journal).WithSeverity(severity))

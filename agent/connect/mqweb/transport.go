@@ -70,7 +70,7 @@ func (s *targetSession) Query(ctx context.Context, q mq.Query) (mq.Response, err
 	case errors.Is(err, context.DeadlineExceeded):
 		return mq.Response{}, &mq.TimeoutError{Query: q, After: s.Client.Settings().Timeout}
 	case err != nil:
-		return mq.Response{}, &mq.QueryError{Query: q, Body: []byte(strings.TrimPrefix(err.Error(), q.Text+": ") + "\n")}
+		return mq.Response{}, &mq.QueryError{Query: q, Body: []byte(err.Error() + "\n")}
 	case r.failure != nil:
 		return mq.Response{}, &mq.QueryError{Query: q, Body: fmt.Appendf(nil, "%s %s\n%s", r.failure.ID, r.failure.Text, r.Body)}
 	}
@@ -86,7 +86,9 @@ func (s *targetSession) Submit(ctx context.Context, c sdk.Command) (mq.Response,
 	// outcome unknown. So choose the member from a new list.
 	s.local.Store(nil)
 	r, err := s.run(ctx, c.QueueManager, c.Text)
-	if err == nil && r.failure != nil {
+	if err != nil {
+		err = fmt.Errorf("%s: %w", c.Text, err)
+	} else if r.failure != nil {
 		err = &connect.MessageError{Request: c.Text, ID: r.failure.ID, Text: r.failure.Text}
 	}
 	return r.Response, err
@@ -109,20 +111,20 @@ func unsupported(q mq.Query) error {
 func (s *targetSession) run(ctx context.Context, name, text string) (reply, error) {
 	path, routed, err := s.route(ctx, name, text)
 	if err != nil {
-		return reply{}, connect.NotSent(fmt.Errorf("%s: %w", text, err))
+		return reply{}, connect.NotSent(err)
 	}
 	response, err := s.do(ctx, http.MethodPost, path, map[string]any{"type": "runCommand", "parameters": map[string]string{"command": routed}})
 	if err != nil {
-		return reply{}, fmt.Errorf("%s: %w", text, err)
+		return reply{}, err
 	}
 	if response.Status != http.StatusOK {
 		s.local.Store(nil) // the member may have stopped
-		return reply{}, s.statusError(text, response)
+		return reply{}, s.statusError("mqweb", response)
 	}
 	r, err := parseReply(response.Body)
 	switch {
 	case err != nil:
-		return reply{}, fmt.Errorf("%s: %w", text, err)
+		return reply{}, err
 	case r.failure != nil && r.failure.Is("CSQ9016"):
 		r.failure.Text += "; " + requiredAccess(s.target.Name, text)
 	}

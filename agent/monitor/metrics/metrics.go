@@ -84,7 +84,7 @@ var (
 )
 
 // outcomes are exported from the start, so that increase() sees the first run with each.
-var outcomes = []string{run.Planned, run.Applied, run.Partial, run.Failed, run.Interrupted}
+var outcomes = []string{run.Planned, run.Done, run.Partial, run.Failed, run.Interrupted}
 
 // ledgerTimeout is well below the default scrape timeout of 10 s.
 var ledgerTimeout = 3 * time.Second

@@ -89,7 +89,7 @@ func newBadge(status any) badge {
 	}
 	b := badge{Text: strings.ReplaceAll(text, "-", " "), Tone: "dim"}
 	switch status {
-	case daemon.HealthOK, run.Applied, ledger.AgentRunning:
+	case daemon.HealthOK, run.Done, ledger.AgentRunning:
 		b.Tone = "good"
 	case daemon.HealthOverdue, daemon.HealthWarning, run.Partial, run.Interrupted:
 		b.Tone = "warn"

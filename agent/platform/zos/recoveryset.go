@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/platform"
-	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
@@ -58,12 +57,11 @@ func (Driver) RecoverySet(ctx context.Context, querier mq.Querier, target mq.Tar
 
 func missingPrintError(group *zos.Group, m *zos.Member) error {
 	reason, fix := cmp.Or(m.LogsError, "there is no CSQJU004 output"), "for a transcript, generate the collector job with --bsds"
-	invalid := slices.IndexFunc(group.Findings, func(f finding.Finding) bool { return strings.Contains(f.Message, "JOB "+m.Name+":") })
 	switch {
 	case !group.CanQuery(mq.Job):
 		reason, fix = "the connection cannot run CSQJU004", `add connection "zosmf" to the target`
-	case invalid >= 0:
-		reason, fix = group.Findings[invalid].Message, "collect the output again"
+	case m.BSDSError != "":
+		reason, fix = m.BSDSError, "collect the output again"
 	case m.LogsError != "":
 		fix = "correct the cause"
 	}

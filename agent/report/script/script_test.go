@@ -98,8 +98,8 @@ func TestCLScriptBlocksUnsafeActions(t *testing.T) {
 		"empty command":            modified(func(t *record.Target) { t.Actions[0].Command = "" }),
 		"no language":              modified(func(t *record.Target) { t.Actions[0].Language = "" }),
 		"command has two lines":    modified(func(t *record.Target) { t.Actions[0].Command += "\nDLTLIB QMORDERS" }),
-		"unknown dependency":       modified(func(t *record.Target) { t.Actions[0].After = []string{"nothing"} }),
-		"dependency cycle":         modified(func(t *record.Target) { t.Actions[0].After = []string{t.Actions[1].ID} }),
+		"unknown dependency":       modified(func(t *record.Target) { t.Actions[0].DependsOn = []string{"nothing"} }),
+		"dependency cycle":         modified(func(t *record.Target) { t.Actions[0].DependsOn = []string{t.Actions[1].ID} }),
 		"no actions":               modified(func(t *record.Target) { t.Actions = nil }),
 		"a comment left open":      modified(func(t *record.Target) { t.Actions[0].Command += " /* and" }),
 		"archive without command": modified(func(t *record.Target) {

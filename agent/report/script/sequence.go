@@ -58,7 +58,7 @@ func newSequence(plan record.Target) sequence {
 // After list has an ID that is not in the plan, it is returned as unknownID.
 func (s sequence) dependencies(i int) (indexes []int, unknownID string) {
 	action := s.actions[i]
-	for _, id := range action.After {
+	for _, id := range action.DependsOn {
 		j, ok := s.byID[id]
 		if !ok {
 			unknownID = id

@@ -58,7 +58,7 @@ func (e shellEnv) addAction(target *record.Target, kind, language string, number
 	action := record.Action{ID: fmt.Sprintf("%s-%d", kind, number), Kind: sdk.Kind(kind), QueueManager: "QM1", Language: language, Object: e.path(number), Command: command}
 	for _, earlier := range target.Actions {
 		if kind == string(earlier.Kind) && kind == "delete" || earlier.Kind == "archive" && earlier.Object == action.Object {
-			action.After = append(action.After, earlier.ID)
+			action.DependsOn = append(action.DependsOn, earlier.ID)
 		}
 	}
 	target.Actions = append(target.Actions, action)
@@ -147,7 +147,7 @@ func TestShellScriptDoesNotArchive(t *testing.T) {
 			e.addDelete(t, 101)
 			e.addDelete(t, 102)
 			for i := range t.Actions {
-				t.Actions[i].After = nil
+				t.Actions[i].DependsOn = nil
 			}
 		}, nil},
 		"delete is listed before its archive action": {func(e shellEnv, t *record.Target) {

@@ -69,7 +69,7 @@ func (e Env) Owner() string { return cmp.Or(e.By, e.Host, "mqhk") }
 // The outcomes of an operation, and of a task on a target.
 const (
 	Planned     = "planned"     // a dry run completed
-	Applied     = "done"        // all actions succeeded
+	Done        = "done"        // all actions succeeded
 	Partial     = "partial"     // some actions did not succeed, or a finding is critical
 	Failed      = "failed"      // a plugin or a connection failed
 	Interrupted = "interrupted" // a signal or a timeout stopped the operation
@@ -127,17 +127,17 @@ func (e Env) LogSpace(ctx context.Context, target mq.Target) (space observe.Pool
 }
 
 // ManualPolicy is the policy name in the record of a command such as restore.
-const ManualPolicy = "by hand"
+const ManualPolicy = "(manual)"
 
 // NewRecord returns the initial record of a restore or prune that an operator started on
 // one target. The argument task, such as "prune", is used as both the task name and the
 // mode. The record has no observation time, so the operation does not satisfy the rule
 // that the first run on a target is a dry run (see [ledger.Ledger.HasObserved]).
 func (e Env) NewRecord(target mq.Target, task string) record.Record {
-	unknown := record.Scenario{Ready: recovery.ReadinessUnknown.String()}
+	unknown := record.Scenario{State: recovery.ReadinessUnknown.String()}
 	t := record.Target{
 		Name: target.Name, Platform: string(target.Platform), Policy: ManualPolicy, Task: task,
-		Recovery: record.Recovery{Needs: []record.Point{}, Readiness: record.Readiness{Restart: unknown, MediaRecovery: unknown, StartupDamage: unknown}},
+		Recovery: record.Recovery{Points: []record.Point{}, Readiness: record.Readiness{Restart: unknown, MediaRecovery: unknown, StartupDamage: unknown}},
 		Segments: []record.Segment{}, Objects: []record.Object{}, Actions: []record.Action{},
 		Findings: []finding.Finding{}, Unanswered: []string{},
 	}

@@ -21,15 +21,15 @@ type Reason string
 
 // The reasons.
 const (
-	TooOld             Reason = "too-old"                  // made more than 24 hours ago, or in the future
-	TargetUnknown      Reason = "target-unknown"           // the target is not configured, or cannot be observed
-	PolicyDiffers      Reason = "policy-differs"           // the policy has changed
-	PluginDiffers      Reason = "plugin-differs"           // the plugin's name, version or binary has changed
-	IncarnationChanged Reason = "incarnation-changed"      // the queue manager or its journal was re-created
-	PointRegressed     Reason = "recovery-point-went-back" // a recovery point moved backwards, or may have
-	SegmentMissing     Reason = "segment-vanished"         // a segment in the plan no longer exists
-	SegmentChanged     Reason = "segment-changed"          // a segment in the plan was modified or replaced
-	CommandOutdated    Reason = "command-outdated"         // z/OS: the plugin no longer plans one of its commands
+	TooOld                Reason = "too-old"                  // made more than 24 hours ago, or in the future
+	TargetUnknown         Reason = "target-unknown"           // the target is not configured, or cannot be observed
+	PolicyDiffers         Reason = "policy-differs"           // the policy has changed
+	PluginDiffers         Reason = "plugin-differs"           // the plugin's name, version or binary has changed
+	IncarnationChanged    Reason = "incarnation-changed"      // the queue manager or its journal was re-created
+	RecoveryPointWentBack Reason = "recovery-point-went-back" // a recovery point moved backwards, or may have
+	SegmentMissing        Reason = "segment-missing"          // a segment in the plan no longer exists
+	SegmentChanged        Reason = "segment-changed"          // a segment in the plan was modified or replaced
+	CommandOutdated       Reason = "command-outdated"         // z/OS: the plugin no longer plans one of its commands
 )
 
 // RejectedError reports why a saved plan is not applied to a target.
@@ -83,7 +83,7 @@ func (p Plan) Check(now time.Time, saved Task, current State) error {
 			return saved.Reject(IncarnationChanged, "%s was %q and is now %q", log.QueueManager, log.Incarnation, inv.Incarnation)
 		}
 		if why := log.regression(inv, saved.Platform); why != "" {
-			return saved.Reject(PointRegressed, "%s: %s", log.QueueManager, why)
+			return saved.Reject(RecoveryPointWentBack, "%s: %s", log.QueueManager, why)
 		}
 		for _, s := range inv.Segments {
 			if s.State != recovery.Absent {
@@ -243,12 +243,9 @@ func segmentName(id recovery.SegmentID) string {
 // message or command, and p has the earlier time. If the system's clock was set back, a
 // point that has advanced also looks earlier; the operator must then make a new plan.
 func (p Point) isBefore(other Point) bool {
-	// The first word of Source names the message or command.
-	source, _, _ := strings.Cut(p.Source, " ")
-	otherSource, _, _ := strings.Cut(other.Source, " ")
 	at, err := mq.ParseTimestamp(p.Entry)
 	otherAt, otherErr := mq.ParseTimestamp(other.Entry)
-	return p.Name == other.Name && source == otherSource && err == nil && otherErr == nil &&
+	return p.Name == other.Name && p.Origin == other.Origin && err == nil && otherErr == nil &&
 		!at.IsZero() && at.WholeSeconds().Before(otherAt.WholeSeconds().Time)
 }
 

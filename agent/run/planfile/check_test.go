@@ -19,7 +19,7 @@ import (
 // to 9, with the restart point in receiver 8 and the media recovery point in receiver 5.
 // The plan deletes receivers 1 to 4. In the journal's inventory, Required[0] is the
 // restart point, Required[1] is the media recovery point, and Segments[i] is receiver
-// i+1. A point's Entry is its time, and its Source says how it was observed.
+// i+1. A point's Entry is its time, and its Origin says how it was observed.
 var plannedJournal = logtest.Journal{From: 1, To: 9, Restart: 8, Media: 5}
 
 // A plan stays valid if recovery points move forward, and for up to 24 hours.
@@ -50,7 +50,7 @@ func TestCheckIgnoresUnrelatedChanges(t *testing.T) {
 	for name, change := range map[string]func(*recovery.Inventory){
 		"restart point has a later time": func(inv *recovery.Inventory) { inv.Required[0].Entry = logtest.EntryTime(8, 30) },
 		"restart point has another source": func(inv *recovery.Inventory) {
-			inv.Required[0].Source, inv.Required[0].Entry = "RECLOG of DISPLAY QMSTATUS", ""
+			inv.Required[0].Origin, inv.Required[0].Entry = recovery.OriginStatus, ""
 		},
 		"recovery points listed in reverse order": func(inv *recovery.Inventory) { inv.Required[0], inv.Required[1] = inv.Required[1], inv.Required[0] },
 		"a hold was added": func(inv *recovery.Inventory) {
@@ -109,14 +109,14 @@ func TestCheckRejects(t *testing.T) {
 		{"another plugin binary", 0, stateWith(func(p *State) { p.Plugin.SHA256 = "5f1f" }), PluginDiffers, "SHA-256 5f1f"},
 		{"another journal", 0, stateOf(plannedJournal, func(inv *recovery.Inventory) { inv.Incarnation = "QMORDERS/AMQBJRN" }), IncarnationChanged, "AMQBJRN"},
 		{"no journal", 0, stateOf(plannedJournal, func(inv *recovery.Inventory) { inv.Incarnation = "" }), IncarnationChanged, `is now ""`},
-		{"restart point moved back", 0, stateOf(logtest.Journal{From: 1, To: 9, Restart: 7, Media: 5}, nil), PointRegressed, "restart point moved back from AMQA000008"},
-		{"media point moved back", 0, stateOf(logtest.Journal{From: 1, To: 9, Restart: 8, Media: 4}, nil), PointRegressed, "media point"},
-		{"point moved back within its receiver", 0, stateOf(plannedJournal, func(inv *recovery.Inventory) { inv.Required[1].Entry = logtest.EntryTime(4, 59) }), PointRegressed, "media point"},
-		{"point moved back and has another source", 0, stateOf(logtest.Journal{From: 1, To: 9, Restart: 7, Media: 5}, func(inv *recovery.Inventory) { inv.Required[0].Source = "RECLOG" }), PointRegressed, "cannot verify"},
-		{"a point is missing", 0, stateOf(plannedJournal, func(inv *recovery.Inventory) { inv.Required = inv.Required[:1] }), PointRegressed, "is now unknown"},
-		{"nothing is known", 0, stateOf(plannedJournal, func(inv *recovery.Inventory) { inv.Segments, inv.Required = nil, nil }), PointRegressed, "is now unknown"},
-		{"point before all segments", 0, stateOf(plannedJournal, func(inv *recovery.Inventory) { inv.Required[1].Name, inv.Required[1].From = "", 0 }), PointRegressed, "in an unnamed segment"},
-		{"no receiver in common", 0, stateOf(logtest.Journal{From: 50, To: 60, Restart: 58, Media: 55}, nil), PointRegressed, "cannot verify"},
+		{"restart point moved back", 0, stateOf(logtest.Journal{From: 1, To: 9, Restart: 7, Media: 5}, nil), RecoveryPointWentBack, "restart point moved back from AMQA000008"},
+		{"media point moved back", 0, stateOf(logtest.Journal{From: 1, To: 9, Restart: 8, Media: 4}, nil), RecoveryPointWentBack, "media point"},
+		{"point moved back within its receiver", 0, stateOf(plannedJournal, func(inv *recovery.Inventory) { inv.Required[1].Entry = logtest.EntryTime(4, 59) }), RecoveryPointWentBack, "media point"},
+		{"point moved back and has another source", 0, stateOf(logtest.Journal{From: 1, To: 9, Restart: 7, Media: 5}, func(inv *recovery.Inventory) { inv.Required[0].Origin = "RECLOG" }), RecoveryPointWentBack, "cannot verify"},
+		{"a point is missing", 0, stateOf(plannedJournal, func(inv *recovery.Inventory) { inv.Required = inv.Required[:1] }), RecoveryPointWentBack, "is now unknown"},
+		{"nothing is known", 0, stateOf(plannedJournal, func(inv *recovery.Inventory) { inv.Segments, inv.Required = nil, nil }), RecoveryPointWentBack, "is now unknown"},
+		{"point before all segments", 0, stateOf(plannedJournal, func(inv *recovery.Inventory) { inv.Required[1].Name, inv.Required[1].From = "", 0 }), RecoveryPointWentBack, "in an unnamed segment"},
+		{"no receiver in common", 0, stateOf(logtest.Journal{From: 50, To: 60, Restart: 58, Media: 55}, nil), RecoveryPointWentBack, "cannot verify"},
 		{"receiver deleted", 0, stateOf(logtest.Journal{From: 2, To: 9, Restart: 8, Media: 5}, nil), SegmentMissing, "AMQA000001 is no longer on the system"},
 		{"receiver absent", 0, stateOf(plannedJournal, func(inv *recovery.Inventory) { inv.Segments[3].State = recovery.Absent }), SegmentMissing, "AMQA000004"},
 		{"name reused", 0, stateOf(plannedJournal, func(inv *recovery.Inventory) { inv.Segments[3].Fingerprint = "attached later" }), SegmentChanged, "attached later"},
@@ -157,8 +157,8 @@ func TestCheckPointInDeletedReceiver(t *testing.T) {
 		"moved back":                        {logtest.Journal{From: 6, To: 9, Restart: 8, Media: 2}, false},
 		"no receiver in common":             {logtest.Journal{From: 20, To: 29, Restart: 28, Media: 25}, false},
 	} {
-		if err := saved.Check(logtest.ObservedAt, saved.Tasks[0], stateFor(saved, test.log.Inventory())); (err == nil) != test.accepted || err != nil && !strings.Contains(fmt.Sprint(err), string(PointRegressed)) {
-			t.Errorf("%s: Check() = %v, want accepted: %t (otherwise PointRegressed)", name, err, test.accepted)
+		if err := saved.Check(logtest.ObservedAt, saved.Tasks[0], stateFor(saved, test.log.Inventory())); (err == nil) != test.accepted || err != nil && !strings.Contains(fmt.Sprint(err), string(RecoveryPointWentBack)) {
+			t.Errorf("%s: Check() = %v, want accepted: %t (otherwise RecoveryPointWentBack)", name, err, test.accepted)
 		}
 	}
 }
@@ -180,8 +180,8 @@ func TestCheckPointInUnnamedReceiver(t *testing.T) {
 	if err := saved.Check(logtest.ObservedAt, saved.Tasks[0], stateFor(saved, logtest.Journal{From: 6, To: 9, Restart: 8, Media: 7}.Inventory())); err != nil {
 		t.Errorf("point moved forward to a named receiver: Check() = %v, want nil", err)
 	}
-	if err := saved.Check(logtest.ObservedAt, saved.Tasks[0], stateFor(saved, unnamed(l))); !strings.Contains(fmt.Sprint(err), string(PointRegressed)) {
-		t.Errorf("point still in an unnamed receiver: Check() = %v, want PointRegressed", err)
+	if err := saved.Check(logtest.ObservedAt, saved.Tasks[0], stateFor(saved, unnamed(l))); !strings.Contains(fmt.Sprint(err), string(RecoveryPointWentBack)) {
+		t.Errorf("point still in an unnamed receiver: Check() = %v, want RecoveryPointWentBack", err)
 	}
 }
 
@@ -271,7 +271,7 @@ func (l laterState) reasons(planned logtest.Journal, deletes []int) []Reason {
 	add(PolicyDiffers, l.replaced == "policy")
 	add(PluginDiffers, l.replaced == "plugin")
 	add(IncarnationChanged, l.replaced == "journal")
-	add(PointRegressed, l.missing == "restart" || l.missing == "media" || l.mayHaveRegressed(planned, planned.Restart, l.log.Restart) || l.mayHaveRegressed(planned, planned.Media, l.log.Media))
+	add(RecoveryPointWentBack, l.missing == "restart" || l.missing == "media" || l.mayHaveRegressed(planned, planned.Restart, l.log.Restart) || l.mayHaveRegressed(planned, planned.Media, l.log.Media))
 	add(SegmentMissing, slices.ContainsFunc(deletes, func(n int) bool { return !exists(n) }))
 	add(SegmentChanged, slices.ContainsFunc(deletes, func(n int) bool {
 		// A receiver's fingerprint also changes when it stops or starts being the newest

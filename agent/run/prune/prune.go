@@ -114,7 +114,7 @@ func Run(ctx context.Context, opts Options) ([]Decision, error) {
 		}
 		watch.Stop()
 	}
-	outcome := operation.Applied
+	outcome := operation.Done
 	if err != nil {
 		outcome = operation.Failed
 	}
@@ -259,45 +259,31 @@ func (p *Options) addActions(decisions []Decision) {
 		switch d.Step {
 		case Delete:
 			t.Actions = append(t.Actions, record.Action{
-				ID: fmt.Sprintf("prune-%d", len(t.Actions)+1), Kind: sdk.KindDelete, Object: copyName(d.Copy),
-				QueueManager: p.Target.ManagerName(), After: []string{}, Reason: d.Reason, Outcome: sdk.Planned,
+				ID: fmt.Sprintf("prune-%d", len(t.Actions)+1), Kind: sdk.KindDelete,
+				Object: d.Copy.Segment.String(), Store: d.Copy.Store, SHA256: d.Copy.SHA256,
+				QueueManager: p.Target.ManagerName(), DependsOn: []string{}, Reason: d.Reason, Outcome: sdk.Planned,
 			})
 		case Mark:
 			t.Objects = append(t.Objects, record.Object{
-				Kind: "copy", Name: copyName(d.Copy), Owner: p.Target.Name, Verdict: string(Mark), Reason: d.Reason,
-				Attributes: map[string]string{"delete_after": d.DeleteAfter.Format(time.RFC3339)},
+				Kind: "copy", Name: d.Copy.Segment.String(), Owner: d.Copy.Store, Verdict: string(Mark), Reason: d.Reason,
+				Attributes: map[string]string{"sha256": d.Copy.SHA256, "delete_after": d.DeleteAfter.Format(time.RFC3339)},
 			})
 		case Keep, Wait, Unmark:
 		}
 	}
 }
 
-// copyName describes a copy by its segment, store and checksum.
-func copyName(c recovery.Copy) string {
-	return fmt.Sprintf("%s in store %s, SHA-256 %s", c.Segment, c.Store, c.SHA256)
-}
-
-// SegmentOf returns the segment whose copy an action of a prune deletes.
-func SegmentOf(action record.Action) string {
-	segment, _, _ := strings.Cut(action.Object, " in store ")
-	return segment
-}
-
 // finishRecord stores the outcome of each deletion, and of the whole prune, in p.Record.
 func (p *Options) finishRecord(decisions []Decision, err error) {
 	rec := p.Record
-	deleted := make(map[string]bool)
-	for _, decision := range decisions {
-		deleted[copyName(decision.Copy)] = decision.Done
-	}
-	actions := rec.Targets[0].Actions
-	for i := range actions {
-		actions[i].Outcome, actions[i].Evidence = sdk.Done, "deleted from the store"
-		if !deleted[actions[i].Object] {
-			actions[i].Outcome, actions[i].Evidence = sdk.Skipped, "not deleted"
+	for i, d := range slices.DeleteFunc(slices.Clone(decisions), func(d Decision) bool { return d.Step != Delete }) {
+		action := &rec.Targets[0].Actions[i]
+		action.Outcome, action.Evidence = sdk.Done, "deleted from store "+d.Copy.Store
+		if !d.Done {
+			action.Outcome, action.Evidence = sdk.Skipped, "not deleted"
 		}
 	}
-	rec.Run.Outcome = operation.Applied
+	rec.Run.Outcome = operation.Done
 	if err != nil {
 		rec.Run.Outcome, rec.Targets[0].Error = operation.Failed, err.Error()
 	}

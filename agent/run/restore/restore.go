@@ -12,7 +12,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
@@ -402,15 +401,6 @@ func (r *restorer) restoreInOrder(ctx context.Context, writer connect.Writer, wa
 	return nil
 }
 
-const checksumSeparator = ", SHA-256 "
-
-// EvidenceWithoutChecksum returns the part of a restored segment's evidence that is the same
-// for all segments from one store. A run's record names that store only in the evidence.
-func EvidenceWithoutChecksum(evidence string) string {
-	source, _, _ := strings.Cut(evidence, checksumSeparator)
-	return source
-}
-
 // restoreSegment restores one segment and stores the outcome in result. It returns an
 // error only if ctx is canceled.
 func (r *restorer) restoreSegment(ctx context.Context, writer connect.Writer, seg storedSegment, result *Result) error {
@@ -420,7 +410,7 @@ func (r *restorer) restoreSegment(ctx context.Context, writer connect.Writer, se
 	}
 	copied, err := r.restoreFromAnyStore(ctx, writer, seg)
 	result.Copy, result.State = copied, sdk.Done
-	result.Evidence = "from store " + copied.Store + checksumSeparator + copied.SHA256
+	result.Evidence = "from store " + copied.Store + ", SHA-256 " + copied.SHA256
 	if err != nil {
 		result.State, result.Evidence = sdk.Failed, err.Error()
 	}

@@ -167,7 +167,7 @@ func (r *restorer) newRecord(wanted []storedSegment, results []Result) record.Re
 	for i, result := range results {
 		action := record.Action{
 			ID: fmt.Sprintf("restore-%d", i+1), Kind: sdk.KindCommand, Object: result.Name(), QueueManager: result.Segment.QueueManager,
-			After: []string{}, Reason: "requested by " + r.Owner(), Outcome: result.State, Evidence: result.Evidence,
+			DependsOn: []string{}, Reason: "requested by " + r.Owner(), Outcome: result.State, Evidence: result.Evidence,
 		}
 		// On IBM i the statements create a save file, restore from it, and delete it.
 		if len(result.Statements) > 1 {
@@ -202,7 +202,7 @@ func restoreOutcome(results []Result) string {
 	}
 	switch {
 	case failed == 0:
-		return operation.Applied
+		return operation.Done
 	case done > 0:
 		return operation.Partial
 	}

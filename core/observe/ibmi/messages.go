@@ -136,7 +136,7 @@ func parsePoints(library string, list ...*message) ([]recoveryPoint, error) {
 // undocumented and the others are translated, so names and times are recognized by
 // pattern. Texts that contradict each other are an error.
 func (m message) point(library string) (recoveryPoint, error) {
-	point := recoveryPoint{kind: recovery.Restart, source: m.source(library)}
+	point := recoveryPoint{kind: recovery.Restart, origin: m.id, source: m.source(library)}
 	if m.id == mediaMessage {
 		point.kind = recovery.Media
 	}

@@ -82,7 +82,7 @@ var qualifiedJournal = lazyregexp.New(`/AMQ[A-Z]JRN|AMQ[A-Z]JRN in (?:library )?
 func (jr *journalReader) reportDamage(messages []message, queue recovery.SegmentID) {
 	for _, m := range slices.Backward(messages) {
 		if jr.damageApplies(m) {
-			jr.AddFinding(finding.LogError, "%s on %s, sent %s: %s", m.id, queue, m.sent, m.row.Text("MESSAGE_TEXT"))
+			jr.Report(finding.New(finding.LogError, "%s on %s, sent %s: %s", m.id, queue, m.sent, m.row.Text("MESSAGE_TEXT")).About(m.id))
 			return
 		}
 	}
@@ -204,8 +204,8 @@ func (jr *journalReader) reportWaitingJobs(waiting []inquiry) {
 	}
 	for _, r := range jr.chain.receivers {
 		if inq, ok := newest[r.ID]; ok {
-			jr.AddFinding(finding.JobWaiting, "%s is waiting for a reply about %s, which %s; reply I to delete it or C to keep it: %s%s",
-				cmp.Or(inq.job(), "a job"), r.ID, deleteInquiries[inq.id], inq.describe(), moreSuffix(counts[r.ID]))
+			jr.Report(finding.New(finding.JobWaiting, "%s is waiting for a reply about %s, which %s; reply I to delete it or C to keep it: %s%s",
+				cmp.Or(inq.job(), "a job"), r.ID, deleteInquiries[inq.id], inq.describe(), moreSuffix(counts[r.ID])).About(r.ID.Name))
 		}
 	}
 }

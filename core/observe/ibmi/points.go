@@ -66,7 +66,7 @@ func (jr *journalReader) readUserSpace() (recoveryPoint, bool) {
 		jr.AddFinding(finding.RecoveryPointInvalid, "user space %s: %v", jr.userSpaceName(), err)
 		return recoveryPoint{}, false
 	}
-	point.source = "AMQJRNINF in " + jr.state.Journal.Library
+	point.origin, point.source = "AMQJRNINF", "AMQJRNINF in "+jr.state.Journal.Library
 	return point, true
 }
 
@@ -182,7 +182,7 @@ func (jr *journalReader) addStatusPoint(object mqsc.Object, attribute string, ki
 	if observe.ReceiverPattern.FindString(value) != value || value == "" {
 		return
 	}
-	jr.points = append(jr.points, recoveryPoint{kind: kind, name: value, source: attribute + mq.QMStatusSuffix})
+	jr.points = append(jr.points, recoveryPoint{kind: kind, name: value, origin: recovery.OriginStatus, source: attribute + mq.QMStatusSuffix})
 }
 
 // compareSources warns if AMQJRNINF differs from the older of AMQ7460 and AMQ7462, which
@@ -247,6 +247,7 @@ type recoveryPoint struct {
 	name      string       // receiver name; empty if not reported
 	deleted   bool         // the name was all asterisks: the receiver is not on the system
 	entryTime mq.Timestamp // when the journal entry was written; zero if not reported
+	origin    string       // see [recovery.RequiredRange]
 	source    string       // where an operator can verify it
 }
 

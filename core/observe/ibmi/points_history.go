@@ -2,11 +2,9 @@ package ibmi
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 )
@@ -48,7 +46,7 @@ func (jr *journalReader) compareWithEarlierRuns() {
 func (jr *journalReader) compareInInventory(kind recovery.RangeKind, previous observe.PastPoint, previousStart recovery.Position) {
 	inv := &jr.state.Inventory
 	fromStatus := func(r recovery.RequiredRange) bool {
-		return r.Kind == kind && strings.HasSuffix(r.Source, mq.QMStatusSuffix)
+		return r.Kind == kind && r.Origin == recovery.OriginStatus
 	}
 	hasStatus := slices.ContainsFunc(inv.Required, fromStatus)
 	for i, required := range inv.Required {

@@ -65,7 +65,7 @@ func (jr *journalReader) buildInventory() {
 		// when the times leave open which of the two holds the entry (see breakTie).
 		inv.Required = append(inv.Required, recovery.RequiredRange{
 			Kind: point.kind, From: recovery.Position(pointSlots[i] - dropped + 1), Entry: point.entryTime.String(), Source: point.source,
-			Name: cmp.Or(point.name, timeline[pointSlots[i]].segment.ID.Name),
+			Name: cmp.Or(point.name, timeline[pointSlots[i]].segment.ID.Name), Origin: point.origin,
 		})
 	}
 	jr.compareWithEarlierRuns()

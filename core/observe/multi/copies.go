@@ -56,7 +56,8 @@ func (r *logReader) selectCopies() {
 		}
 		offset := r.offsetOf(number)
 		if c.From != "" && c.From != strconv.Itoa(number) {
-			r.AddFinding(finding.ResponseInvalid, "the manifest of %s in store %s records a different extent number: %s", c.Segment, c.Store, c.From)
+			r.Report(finding.New(finding.ResponseInvalid, "the manifest of %s in store %s records a different extent number: %s", c.Segment, c.Store, c.From).
+				About(c.Store))
 			continue
 		}
 		if !isSameLog {

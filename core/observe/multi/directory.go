@@ -80,7 +80,7 @@ func (r *logReader) listDirectory(path string) ([]observe.ListedFile, bool) {
 	}
 	files, err := observe.ParseListing(body)
 	if err != nil {
-		r.AddFinding(finding.ResponseInvalid, "LOGDIR %s: %v", path, err)
+		r.Report(finding.New(finding.ResponseInvalid, "LOGDIR %s: %v", path, err).About(path))
 		return nil, false
 	}
 	return files, true
@@ -147,7 +147,7 @@ func isExpectedNonExtent(name string, windows bool) bool {
 func (r *logReader) verifyDirectory(files []observe.ListedFile, pathReported bool) {
 	directory := r.facts.Log.Directory
 	if product, name := findOtherProduct(files); product != "" {
-		r.AddFinding(finding.LogNotIdentified, "%s holds a %s log: it contains %s", directory, product, name)
+		r.Report(finding.New(finding.LogNotIdentified, "%s holds a %s log: it contains %s", directory, product, name).About(directory))
 	}
 	hasControlFile := slices.ContainsFunc(files, func(f observe.ListedFile) bool { return isLogControlFile(f, directory) })
 	r.verifyControlFile(hasControlFile, pathReported)
@@ -208,7 +208,8 @@ const maxListedNames = 5
 
 func (r *logReader) reportForeignFiles() {
 	if len(r.facts.Foreign) > 0 {
-		r.AddFinding(finding.ForeignFiles, "%s contains files that do not belong to the queue manager and are ignored: %s", r.facts.Log.Directory, joinNames(r.facts.Foreign))
+		r.Report(finding.New(finding.ForeignFiles, "%s contains files that do not belong to the queue manager and are ignored: %s", r.facts.Log.Directory, joinNames(r.facts.Foreign)).
+			About(r.facts.Log.Directory))
 	}
 }
 

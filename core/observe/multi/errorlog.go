@@ -12,6 +12,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/errlog"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/internal/humanize"
 )
 
@@ -72,7 +73,7 @@ func (r *logReader) noPointsReason() string {
 // loggedPoint converts a recovery point from the error log to an extentPoint.
 func loggedPoint(m *errlog.Mark) extentPoint {
 	_, number, err := mq.ParseExtent(m.Extent)
-	return extentPoint{known: err == nil, number: number, source: m.Source.ID + " " + m.Source.Time.Format(time.RFC3339), fromErrorLog: true}
+	return extentPoint{known: err == nil, number: number, origin: m.Source.ID, source: m.Source.ID + " " + m.Source.Time.Format(time.RFC3339), fromErrorLog: true}
 }
 
 // readErrorLogs reads the text error logs, which cannot be disabled, and the optional
@@ -309,7 +310,7 @@ func (r *logReader) reportLogFailures() {
 			severity = finding.Warning
 		}
 		r.Report(finding.New(code, "%s (%s; latest %s in %s, line %d)", record.Text, humanize.Count(notice.Count, "occurrence"), when, record.File, record.Line).
-			About(record.ID).WithMeasurement(float64(notice.Count), finding.Count).WithSeverity(severity))
+			About(cmp.Or(observe.DamagedObject(record.Text), record.ID)).WithMeasurement(float64(notice.Count), finding.Count).WithSeverity(severity))
 	}
 }
 

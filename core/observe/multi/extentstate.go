@@ -41,7 +41,7 @@ func (r *logReader) newExtentStates(extents []extentAtOffset) extentStates {
 	case states.oldestUnarchived > 0:
 		r.AddFinding(finding.ResponseInvalid, "ARCHLOG(%s) is ahead of the current extent %s", name, mq.ExtentName(r.origin))
 	case !r.isListed(number):
-		r.AddFinding(finding.LogGap, "%s is waiting to be archived (ARCHLOG) but does not exist", name)
+		r.Report(finding.New(finding.LogGap, "%s is waiting to be archived (ARCHLOG) but does not exist", name).About(name))
 	}
 	return states
 }
@@ -97,7 +97,8 @@ func (r *logReader) checkOwners(states extentStates, extents []extentAtOffset) {
 		}
 	}
 	if len(otherOwner) > 0 {
-		r.AddFinding(finding.ForeignFiles, "extents with a different owner than %s (%s) are ignored: %s", states.current.Name, states.current.Owner, joinNames(otherOwner))
+		r.Report(finding.New(finding.ForeignFiles, "extents with a different owner than %s (%s) are ignored: %s", states.current.Name, states.current.Owner, joinNames(otherOwner)).
+			About(r.facts.Log.Directory))
 	}
 	if states.current != nil && states.current.Owner == "" && !mq.IsWindowsPath(r.facts.Log.Directory) {
 		r.notChecked("whether the extents belong to the queue manager's user (LOGDIR lists no owners)")

@@ -68,7 +68,7 @@ func (r *logReader) markForeign(files []Extent, format string, args ...any) {
 	}
 	byName := func(a, b Extent) int { return strings.Compare(a.Name, b.Name) }
 	slices.SortFunc(files, byName)
-	r.AddFinding(finding.ForeignFiles, format, append(args, joinNames(files))...)
+	r.Report(finding.New(finding.ForeignFiles, format, append(args, joinNames(files))...).About(r.facts.Log.Directory))
 	for _, f := range files {
 		delete(r.indexByNumber, f.Number)
 		f.Number = 0
@@ -84,7 +84,7 @@ func (r *logReader) checkNeededAreRegular(oldest, newest int) {
 	for _, f := range r.facts.Foreign {
 		kind, number, ok := r.facts.Log.parseExtentName(f.Name)
 		if offset := r.offsetOf(number); ok && kind == mq.LogExtent && offset >= oldest && offset <= newest {
-			r.AddFinding(finding.LogNotIdentified, "%s is needed for recovery but is not a regular file (%s)", f.Name, f.Mode)
+			r.Report(finding.New(finding.LogNotIdentified, "%s is needed for recovery but is not a regular file (%s)", f.Name, f.Mode).About(f.Name))
 		}
 	}
 }

@@ -61,7 +61,7 @@ func (r *logReader) addNoteRange(n observe.Note, kind recovery.RangeKind, skip i
 	case offset < -maxOffsetBehind:
 		r.holdForNote(n, "names "+n.Segment+", whose number is not clearly older than "+mq.ExtentName(r.origin))
 	default:
-		r.addRequired(kind, offset, n.String(), false /* fromErrorLog */)
+		r.addRequired(kind, offset, recovery.OriginNote, n.String(), false /* fromErrorLog */)
 	}
 }
 

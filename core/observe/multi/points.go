@@ -17,6 +17,7 @@ import (
 type extentPoint struct {
 	known        bool
 	number       int
+	origin       string // see [recovery.RequiredRange]
 	source       string // attribute or message it was read from
 	fromErrorLog bool   // read from the error log
 }
@@ -62,7 +63,7 @@ func (r *logReader) statusPoint(name string) extentPoint {
 		r.AddFinding(finding.RecoveryPointInvalid, "%s(%s) in DISPLAY QMSTATUS is not a log extent name", name, value)
 		return extentPoint{}
 	}
-	return extentPoint{known: true, number: number, source: name + mq.QMStatusSuffix}
+	return extentPoint{known: true, number: number, origin: recovery.OriginStatus, source: name + mq.QMStatusSuffix}
 }
 
 // reportMissingPoint adds a finding if an expected attribute is blank or absent.
@@ -96,9 +97,9 @@ type requiredExtents struct {
 	recovery.RequiredRange
 }
 
-func (r *logReader) addRequired(kind recovery.RangeKind, offset int, source string, fromErrorLog bool) {
+func (r *logReader) addRequired(kind recovery.RangeKind, offset int, origin, source string, fromErrorLog bool) {
 	r.required = append(r.required, requiredExtents{offset, recovery.RequiredRange{
-		Kind: kind, From: positionAt(offset), Name: mq.ExtentName(r.origin + offset), Source: source, FromErrorLog: fromErrorLog,
+		Kind: kind, From: positionAt(offset), Name: mq.ExtentName(r.origin + offset), Origin: origin, Source: source, FromErrorLog: fromErrorLog,
 	}})
 }
 
@@ -110,9 +111,9 @@ func (r *logReader) addPointRanges() {
 	historyInvalid := r.historyIsAhead()
 	for _, p := range r.points() {
 		if p.known {
-			r.addRequired(p.kind, r.offsetOf(p.number), p.source, p.fromErrorLog)
+			r.addRequired(p.kind, r.offsetOf(p.number), p.origin, p.source, p.fromErrorLog)
 		} else if past, number, ok := r.lastSeen(p.kind); ok && !historyInvalid {
-			r.addRequired(p.kind, r.offsetOf(number), "seen "+past.At.Format(time.RFC3339), false)
+			r.addRequired(p.kind, r.offsetOf(number), recovery.OriginHistory, "seen "+past.At.Format(time.RFC3339), false)
 		}
 	}
 }

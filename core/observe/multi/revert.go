@@ -136,7 +136,8 @@ func (r *logReader) reportRevertShownByCopies(oldest int) bool {
 		}
 		switch {
 		case r.isCurrentKnown && offset >= 0: // only completed extents are archived
-			r.AddFinding(finding.RecoveryPointWentBack, "store %s has a copy of %s, which this log has not completed: %s", c.Store, c.Segment, causes)
+			r.Report(finding.New(finding.RecoveryPointWentBack, "store %s has a copy of %s, which this log has not completed: %s", c.Store, c.Segment, causes).
+				About(c.Store))
 			return true
 		case start.contradicts(parseLogStart(copied.logStart)):
 			r.AddFinding(finding.RecoveryPointWentBack, "the log start (LOGSTRDA, LOGSTRTI, LOGSTRL) was %s when %s was archived and is now %s: %s",

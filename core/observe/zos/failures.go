@@ -41,6 +41,9 @@ func (g *Group) Failures() []finding.Finding {
 	for _, k := range keys {
 		e := g.Events[newest[k]]
 		f := finding.ForTarget(g.Name, failureCode(e), "%s %s: %s %s", e.Member, e.When(), e.ID, e.Text).About(cmp.Or(e.Structure, e.Member))
+		if e.Structure != "" && e.Owner != "" { // one of the structure's shared message data sets
+			f.Object += "/" + e.Owner
+		}
 		switch {
 		case g.isUnresolved(newest[k]) && f.Code == finding.StructureError:
 			f = f.Blocking() // its recovery may read any log

@@ -54,6 +54,7 @@ type Member struct {
 	// LogsError says why the query for the BSDS or for Archives failed. It is empty if the
 	// transcript or the connection does not have the data at all.
 	LogsError string
+	BSDSError string // why the output of CSQJU004 is invalid
 
 	Connections []StructureConnection // its connections to structures, from DISPLAY CFSTATUS TYPE(CONNECT)
 

@@ -156,7 +156,12 @@ func (r *reader) finish() Group {
 }
 
 func (r *reader) addFinding(code finding.Code, format string, args ...any) {
-	if f := finding.ForTarget(r.target.Name, code, format, args...); !slices.Contains(r.group.Findings, f) {
+	r.report(finding.New(code, format, args...))
+}
+
+func (r *reader) report(f finding.Finding) {
+	f.Message = r.target.Name + ": " + f.Message
+	if !slices.Contains(r.group.Findings, f) {
 		r.group.Findings = append(r.group.Findings, f)
 	}
 }
@@ -242,7 +247,7 @@ func (r *reader) reportUnanswered(code finding.Code, subject string, queries []m
 			reason = joinFirstFew(names) + ": " + reason
 		}
 	}
-	r.addFinding(code, "%s unknown: %s", subject, reason)
+	r.report(finding.New(code, "%s unknown: %s", subject, reason).About(subject))
 }
 
 // failureText returns the text of err if it says more than that there was no response.

@@ -44,7 +44,7 @@ func (r *reader) agentTable(language mq.Language, name, query string, columns ..
 		}
 	}
 	if err != nil {
-		r.addFinding(finding.ResponseInvalid, "%s %s: %s: %v", language, name, truncateQuery(query), err)
+		r.report(finding.New(finding.ResponseInvalid, "%s %s: %s: %v", language, name, truncateQuery(query), err).About(name))
 		return nil
 	}
 	return t
@@ -56,7 +56,8 @@ func (r *reader) readNotes() {
 		for _, row := range r.agentRows(mq.Note, name, observe.NotesQuery, "ID", "AT", "KIND") {
 			at, err := time.Parse(time.RFC3339Nano, row.Text("AT"))
 			if err != nil {
-				r.addFinding(finding.ResponseInvalid, "note on %s, line %d: %q is not a time with a UTC offset", name, row.Line, row.Text("AT"))
+				r.report(finding.New(finding.ResponseInvalid, "note on %s, line %d: %q is not a time with a UTC offset", name, row.Line, row.Text("AT")).
+					About(name))
 				continue
 			}
 			n := Note{
@@ -81,7 +82,7 @@ func (r *reader) readHolds() {
 			if text := row.Text("UNTIL"); text != "" {
 				until, err := time.Parse(time.RFC3339Nano, text)
 				if err != nil {
-					r.addFinding(finding.ResponseInvalid, "hold %s on %s: UNTIL %q is not a time with a UTC offset", h.ID, name, text) // the hold stays active
+					r.report(finding.New(finding.ResponseInvalid, "hold %s on %s: UNTIL %q is not a time with a UTC offset", h.ID, name, text).About(name)) // the hold stays active
 				}
 				h.Until = until
 			}

@@ -70,7 +70,8 @@ func (r *reader) listCatalog(queueManager, command string) (idcams.Listing, erro
 		r.listingCache = cachedListing{queueManager: queueManager, body: body, listing: &listing}
 		r.checkListingConsistent(queueManager, listing)
 	} else {
-		r.addFinding(finding.ResponseInvalid, "IDCAMS %s: %.60s: %v", queueManager, strings.ReplaceAll(command, "\n", " "), err)
+		r.report(finding.New(finding.ResponseInvalid, "IDCAMS %s: %.60s: %v", queueManager, strings.ReplaceAll(command, "\n", " "), err).
+			About(queueManager))
 	}
 	return listing, err
 }
@@ -192,7 +193,8 @@ func (r *reader) checkListingComplete(queueManager, command string, listing idca
 	if !listing.HasCode || listing.Code <= 4 {
 		return true
 	}
-	r.addFinding(finding.ResponseInvalid, "IDCAMS %s: %.60s ended with code %d: the listing may be incomplete", queueManager, strings.ReplaceAll(command, "\n", " "), listing.Code)
+	r.report(finding.New(finding.ResponseInvalid, "IDCAMS %s: %.60s ended with code %d: the listing may be incomplete", queueManager, strings.ReplaceAll(command, "\n", " "), listing.Code).
+		About(queueManager))
 	return false
 }
 

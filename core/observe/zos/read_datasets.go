@@ -178,7 +178,7 @@ func (r *reader) parseBufferUsage(owner string, message mqsc.Message) {
 func (r *reader) usageTable(owner string, message mqsc.Message) (mqsc.Table, bool) {
 	table, ok := message.ReadTable()
 	if !ok && message.HasRows() {
-		r.addFinding(finding.ResponseInvalid, "DISPLAY USAGE TYPE(SMDS) of %s: cannot parse the table in %s", owner, message.ID)
+		r.report(finding.New(finding.ResponseInvalid, "DISPLAY USAGE TYPE(SMDS) of %s: cannot parse the table in %s", owner, message.ID).About(owner))
 	}
 	return table, ok
 }

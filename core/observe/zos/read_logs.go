@@ -2,6 +2,7 @@ package zos
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/mqhk/mqhk/core/finding"
@@ -93,14 +94,16 @@ func (r *reader) readBSDS() {
 		report, err := bsds.Parse(body)
 		switch {
 		case err != nil:
-			r.addFinding(finding.ResponseInvalid, "JOB %s: %s: %v", name, printLogMapUtility, err)
 		case report.Member != "" && report.Member != name:
-			r.addFinding(finding.ResponseInvalid, "JOB %s: %s: the output is for queue manager %s", name, printLogMapUtility, report.Member)
+			err = fmt.Errorf("the output is for queue manager %s", report.Member)
 		case report.Group != "" && (report.Group != r.target.Name || r.group.Standalone):
-			r.addFinding(finding.ResponseInvalid, "JOB %s: %s: the output is for a member of group %s", name, printLogMapUtility, report.Group)
+			err = fmt.Errorf("the output is for a member of group %s", report.Group)
 		default:
 			r.members[name].BSDS = &report
+			continue
 		}
+		r.members[name].BSDSError = err.Error()
+		r.report(finding.New(finding.ResponseInvalid, "JOB %s: %s: %v", name, printLogMapUtility, err).About(name))
 	}
 	r.reportUnanswered(finding.NotChecked, "log inventory (BSDS)", missing, lastErr)
 }

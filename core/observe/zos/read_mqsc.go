@@ -35,20 +35,22 @@ func (r *reader) runMQSC(queueManager, text string) (*mqsc.ZOSResponse, error) {
 	}
 	replies, err := mqsc.ParseReplies(body)
 	if fault := replies.Fault(); fault != "" {
-		r.addFinding(finding.ResponseInvalid, "MQSC %s: %s: %s", queueManager, text, fault)
+		r.report(finding.New(finding.ResponseInvalid, "MQSC %s: %s: %s", queueManager, text, fault).About(queueManager))
 	}
 	if err == nil && replies.Empty() { // a job step that did not run leaves empty output
 		return nil, &mq.NoResponseError{Query: mq.Query{Language: mq.MQSC, QueueManager: queueManager, Text: text}}
 	}
 	if err != nil {
-		r.addFinding(finding.ResponseInvalid, "MQSC %s: %s: %v; the rest of the response is ignored", queueManager, text, err)
+		r.report(finding.New(finding.ResponseInvalid, "MQSC %s: %s: %v; the rest of the response is ignored", queueManager, text, err).
+			About(queueManager))
 	}
 	// A response arrives in sets of messages. More means that a set is missing.
 	if replies.More {
-		r.addFinding(finding.ResponseInvalid, "MQSC %s: %s: the response is incomplete: its last reply set announces another", queueManager, text)
+		r.report(finding.New(finding.ResponseInvalid, "MQSC %s: %s: the response is incomplete: its last reply set announces another", queueManager, text).
+			About(queueManager))
 	}
 	if reason := incompleteReason(&replies); reason != "" && mustBeComplete(text) {
-		r.addFinding(finding.ResponseInvalid, "MQSC %s: %s: the response is incomplete: %s", queueManager, text, reason)
+		r.report(finding.New(finding.ResponseInvalid, "MQSC %s: %s: the response is incomplete: %s", queueManager, text, reason).About(queueManager))
 	}
 	r.mqscCache[queueManager] = cachedResponse{body, &replies}
 	return &replies, nil
@@ -71,7 +73,7 @@ func (r *reader) queryAny(subject, text string, missingCode finding.Code) (mqsc.
 			// some of the objects.
 			response := mergeReplies(replies)
 			if replies.Failed && (isRequired || !hasObjects(replies)) {
-				r.addFinding(finding.ResponseInvalid, "MQSC %s: %s ended abnormally%s", name, text, failureReason(response))
+				r.report(finding.New(finding.ResponseInvalid, "MQSC %s: %s ended abnormally%s", name, text, failureReason(response)).About(name))
 			}
 			if isRequired {
 				r.checkDuplicateAttributes(text, response)
@@ -203,7 +205,7 @@ func (r *reader) assignReplies(byMember map[string]mqsc.Reply, replies *mqsc.ZOS
 			name = queried
 		}
 		if reply.QueueManager != "" && r.members[name] == nil {
-			r.addFinding(finding.ResponseInvalid, "%s responded for the group but is not one of its members", name)
+			r.report(finding.New(finding.ResponseInvalid, "%s responded for the group but is not one of its members", name).About(name))
 		}
 		if r.members[name] == nil || !hasData(reply) {
 			continue

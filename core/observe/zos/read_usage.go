@@ -18,7 +18,7 @@ func (r *reader) readUsage() {
 	for name, reply := range r.queryEach("oldest required log positions", query) {
 		usage, err := parseUsage(reply)
 		if err != nil {
-			r.addFinding(finding.ResponseInvalid, "MQSC %s: %s: %v", name, query, err)
+			r.report(finding.New(finding.ResponseInvalid, "MQSC %s: %s: %v", name, query, err).About(name))
 			continue
 		}
 		r.members[name].Usage = usage
@@ -39,7 +39,7 @@ func (r *reader) readPageSets() {
 			pageSets = append(pageSets, PageSet{id.Value, parseNumber(table.Get(row, "TOTAL", "PAGES"))})
 		}
 		if !ok || !report.Ended() {
-			r.addFinding(finding.ResponseInvalid, "MQSC %s: %s: report CSQI010I is missing or incomplete", name, query)
+			r.report(finding.New(finding.ResponseInvalid, "MQSC %s: %s: report CSQI010I is missing or incomplete", name, query).About(name))
 			continue
 		}
 		r.members[name].PageSets = pageSets

@@ -99,7 +99,7 @@ func firstOccurrence[T any](r *reader, seen map[string]T, query, name string, va
 		return true
 	}
 	if !reflect.DeepEqual(previous, value) {
-		r.addFinding(finding.ResponseInvalid, "%s: %s is reported twice with different values", query, name)
+		r.report(finding.New(finding.ResponseInvalid, "%s: %s is reported twice with different values", query, name).About(name))
 	}
 	return false
 }
@@ -113,7 +113,8 @@ func (r *reader) checkDuplicateAttributes(query string, response mqsc.Response) 
 		}
 		for _, a := range o.Attributes {
 			if first, _ := o.Get(a.Name); first != a.Value {
-				r.addFinding(finding.ResponseInvalid, "%s: %s of %s is reported twice with different values", query, a.Name, o.Attributes[0].Value)
+				r.report(finding.New(finding.ResponseInvalid, "%s: %s of %s is reported twice with different values", query, a.Name, o.Attributes[0].Value).
+					About(o.Attributes[0].Value))
 			}
 		}
 	}
@@ -126,7 +127,8 @@ func (r *reader) checkListingConsistent(queueManager string, listing idcams.List
 	missing := slices.Sorted(slices.Values(listing.Missing))
 	for _, entry := range listing.NonVSAM {
 		if _, both := slices.BinarySearch(missing, entry.Name); both {
-			r.addFinding(finding.ResponseInvalid, "IDCAMS %s: %s is both listed and reported as not found (IDC3012I)", queueManager, entry.Name)
+			r.report(finding.New(finding.ResponseInvalid, "IDCAMS %s: %s is both listed and reported as not found (IDC3012I)", queueManager, entry.Name).
+				About(entry.Name))
 			return
 		}
 	}
@@ -141,7 +143,7 @@ func (r *reader) checkReportsComplete(name, command string, response mqsc.Respon
 		// with its totals.
 		hasEndLine := slices.ContainsFunc([]string{"CSQE280", "CSQE285", "CSQJ322", "CSQ5102"}, m.Is)
 		if hasEndLine && !m.Ended() || m.Is("CSQJ370") && m.LogStatus().Total == "" {
-			r.addFinding(finding.NotChecked, "%s: %s: report %s lacks its last line, so rows may be missing", name, command, m.ID)
+			r.report(finding.New(finding.NotChecked, "%s: %s: report %s lacks its last line, so rows may be missing", name, command, m.ID).About(name))
 		}
 	}
 }

@@ -64,7 +64,7 @@ func IsBlocked(target record.Target) bool {
 // report.
 func HasNoLog(target record.Target) bool {
 	recovery := target.Recovery
-	return target.NoLog || len(target.Objects) > 0 && len(target.Segments) == 0 && len(recovery.Needs) == 0 && recovery.Restart == nil
+	return target.NoLog || len(target.Objects) > 0 && len(target.Segments) == 0 && len(recovery.Points) == 0 && recovery.Restart == nil
 }
 
 // ObservedAt formats the time at which the target was observed, or says that it is
@@ -93,7 +93,7 @@ func RecoveryPoints(target record.Target) []NamedPoint {
 		points = points[:1]
 	}
 	// Needs may repeat the restart and media recovery points; list each only once.
-	for _, required := range recovery.Needs {
+	for _, required := range recovery.Points {
 		if (recovery.Restart == nil || *recovery.Restart != required) && (recovery.Media == nil || *recovery.Media != required) {
 			points = append(points, NamedPoint{required.Kind, &required})
 		}

@@ -415,7 +415,7 @@ func writeRestoreRows(out *cliutil.Text, rows []restoreRow, verbose bool) {
 		if len(group) > 1 {
 			text = fmt.Sprintf("%s..%s (%d segments)", group[len(group)-1].displayName, r.displayName, len(group))
 			if r.Outcome == string(sdk.Done) {
-				evidence = restore.EvidenceWithoutChecksum(r.Evidence)
+				evidence = "from store " + r.Store
 			}
 		}
 		table.Row(outcomeStatus(r.Outcome), text+colonPrefixed(evidence))

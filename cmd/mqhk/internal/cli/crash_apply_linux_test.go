@@ -146,7 +146,7 @@ func TestBrokenPipe(t *testing.T) {
 			t.Errorf("%s: left behind: %v, %v", test.name, left, err)
 		}
 	}
-	if rows := ct.mqhk("history", "--limit", "1"); !strings.Contains(rows, " apply ") || !strings.Contains(rows, run.Applied) {
+	if rows := ct.mqhk("history", "--limit", "1"); !strings.Contains(rows, " apply ") || !strings.Contains(rows, run.Done) {
 		t.Errorf("the apply was not recorded: %s", rows)
 	}
 	ct.applyAndCheck()

@@ -68,5 +68,5 @@ func formatEligibility(result run.Eligibility) string {
 	if result.Eligible {
 		verdict = "yes"
 	}
-	return fmt.Sprintf("%s: %s of %s: %s\n", verdict, report.Printable(result.Segment), report.Printable(result.Target), report.Printable(result.Why))
+	return fmt.Sprintf("%s: %s of %s: %s\n", verdict, report.Printable(result.Segment), report.Printable(result.Target), report.Printable(result.Reason))
 }

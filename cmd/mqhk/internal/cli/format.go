@@ -15,7 +15,7 @@ import (
 // outcomeStatus returns the outcome of a run or an action with its colour.
 func outcomeStatus(outcome string) cliutil.Status {
 	switch outcome {
-	case run.Applied:
+	case run.Done:
 		return cliutil.Good(outcome)
 	case run.Failed, string(sdk.Unknown):
 		return cliutil.Bad(outcome)

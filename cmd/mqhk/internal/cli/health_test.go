@@ -54,7 +54,7 @@ func (f *resultFeed) OnResult(send func(daemon.Result)) { f.send = send }
 func TestHealthIsTheSameEverywhere(t *testing.T) {
 	disk := finding.New(finding.DiskFilling, "the file system is filling")
 	var unmet record.Target
-	unmet.Recovery.Guarantee.Restart, unmet.Recovery.Readiness.Restart.Ready = "immediate", "restore-first"
+	unmet.Recovery.Guarantee.Restart, unmet.Recovery.Readiness.Restart.State = "immediate", "restore-first"
 	for name, test := range map[string]struct {
 		target record.Target
 		want   monitor.State

@@ -98,7 +98,7 @@ func (s *storeTaskSite) checkFailure(command, task string, want bool) {
 }
 
 func (s *storeTaskSite) testVerify() {
-	rec := s.run("store-verify", "1", run.Applied)
+	rec := s.run("store-verify", "1", run.Done)
 	if report, want := s.mqhk("history "+rec.Run.ID), fmt.Sprintf("has %d intact copies", len(s.copies())); !strings.Contains(report, want) {
 		s.Errorf("the report lacks %q:\n%s", want, report)
 	}
@@ -113,7 +113,7 @@ func (s *storeTaskSite) testVerify() {
 	s.run("store-verify", "2", run.Failed)
 	s.checkFailure("archive verify", "store-verify", true)
 	writeFile(s.T, file, string(intact))
-	s.run("store-verify", "3", run.Applied)
+	s.run("store-verify", "3", run.Done)
 	s.checkFailure("archive verify", "store-verify", false)
 }
 
@@ -131,7 +131,7 @@ func (s *storeTaskSite) testPrune() {
 	if len(s.copies()) != before || !strings.Contains(rec.Targets[0].Error, "deletions are suspended") {
 		s.Fatalf("with an invalid configuration, %d of %d copies are left; error %q", len(s.copies()), before, rec.Targets[0].Error)
 	}
-	s.run("store-verify", "4", run.Applied)
+	s.run("store-verify", "4", run.Done)
 	if err := os.Remove(invalid); err != nil {
 		s.Fatal(err)
 	}
@@ -139,7 +139,7 @@ func (s *storeTaskSite) testPrune() {
 	s.run("store-prune", "2", run.Planned) // does not clear the failure of the other task
 	s.checkFailure("archive prune", "store-prune-vault", true)
 
-	s.run("store-prune-vault", "2", run.Applied)
+	s.run("store-prune-vault", "2", run.Done)
 	if got := len(s.copies()); got != before-eligible {
 		s.Errorf("%d copies are left, want %d", got, before-eligible)
 	}
@@ -165,7 +165,7 @@ func TestStoreTasks(t *testing.T) {
 		s.testPrune()
 		// The agent would repeat a run that returns an error of the ledger.
 		writeFile(t, filepath.Join(d.Ledger().Location(), "ledger.head"), "damaged")
-		s.run("store-verify", "5", run.Applied)
+		s.run("store-verify", "5", run.Done)
 		s.run("store-prune-vault", "3", run.Failed)
 		return nil
 	}); err != nil {

@@ -127,9 +127,9 @@ func newBuilder(g *zos.Group, rules Rules) *builder {
 		b.byName[m.Name] = l
 		switch {
 		case m.LogsError != "":
-			b.blockAll(finding.NoResponse, "cannot list the archive logs: %s", m.LogsError)
+			b.blockAll(finding.NoResponse, "", "cannot list the archive logs: %s", m.LogsError)
 		case m.BSDS == nil:
-			b.blockAll(finding.ListIncomplete, "the BSDS of %s was not read", m.Name)
+			b.blockAll(finding.ListIncomplete, m.Name, "the BSDS of %s was not read", m.Name)
 		}
 		if m.BSDS != nil {
 			l.logMap = b.logMaps.Members[m.Name]
@@ -140,8 +140,8 @@ func newBuilder(g *zos.Group, rules Rules) *builder {
 }
 
 // blockAll adds a finding that blocks deletion on all members.
-func (b *builder) blockAll(code finding.Code, format string, args ...any) {
-	if f := finding.ForTarget(b.group.Name, code, format, args...); !slices.Contains(b.blocking, f) {
+func (b *builder) blockAll(code finding.Code, object, format string, args ...any) {
+	if f := finding.ForTarget(b.group.Name, code, format, args...).About(object); !slices.Contains(b.blocking, f) {
 		b.blocking = append(b.blocking, f)
 	}
 }

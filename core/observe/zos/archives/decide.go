@@ -110,7 +110,8 @@ func checkMaxPercent(inv recovery.Inventory, verdicts []recovery.Verdict, maxPer
 		return nil
 	}
 	return []finding.Finding{finding.New(finding.PercentLimitExceeded,
-		"%s: %d of %d log data sets are eligible, more than max_percent = %d", inv.QueueManager, eligible, present, maxPercent)}
+		"%s: %d of %d log data sets are eligible, more than max_percent = %d", inv.QueueManager, eligible, present, maxPercent).
+		About(inv.QueueManager).WithMeasurement(float64(eligible), finding.Count)}
 }
 
 // blockingFindings returns the findings that block deletion.

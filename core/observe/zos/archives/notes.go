@@ -124,14 +124,20 @@ func (l *memberLog) addPageSetBackup(n zos.Note, isFuture bool) {
 		l.addFinding(finding.NotePositionUnknown, "%s: that RBA had not been written when the note was made: all logs are held", source)
 		l.holdWholeLog(source)
 	case loc == withinLog:
-		l.requireFromIndex(recovery.PageSet, l.oldestForPageSets(index, rba), source)
+		l.requireForNote(l.oldestForPageSets(index, rba), source)
 	case loc == beforeLog:
 		l.report(finding.New(finding.BackupUnusable, "%s is before the oldest log in the BSDS: that backup can no longer be rolled forward", source).
 			WithRemedy("If you have newer backups, end its note (mqhk note end). Otherwise register the older archive logs again (CSQJU003 NEWLOG) and raise MAXARCH."))
-		l.requireFromIndex(recovery.PageSet, 0, source)
+		l.requireForNote(0, source)
 	default:
 		l.reportUnlocated(rba, loc, source)
 	}
+}
+
+// requireForNote adds the range that a noted page set backup needs.
+func (l *memberLog) requireForNote(index int, source string) {
+	l.requireFromIndex(recovery.PageSet, index, source)
+	l.required[len(l.required)-1].Origin = recovery.OriginNote
 }
 
 // addSpareBackup keeps the log for one extra page set backup as a safety margin. n is the
@@ -217,7 +223,8 @@ func (b *builder) mayHaveRecoverableStructure() bool {
 func (b *builder) holdAllForNote(n zos.Note, detail string) {
 	for i, l := range b.members {
 		if i == 0 {
-			l.findings = append(l.findings, finding.ForTarget(b.group.Name, finding.NotePositionUnknown, "%s on %s %s: all logs are held", n, n.On, detail))
+			l.findings = append(l.findings, finding.ForTarget(b.group.Name, finding.NotePositionUnknown, "%s on %s %s: all logs are held", n, n.On, detail).
+				About(n.On))
 		}
 		l.holdWholeLog(n.String())
 	}

@@ -202,7 +202,8 @@ func (b *builder) addHolds() {
 func (b *builder) holdMembers(members []*memberLog, hold zos.Hold) {
 	for i, l := range members {
 		if hold.Segment != "" && i == 0 {
-			l.findings = append(l.findings, finding.ForTarget(hold.On, finding.OnHold, "%s names %s, which is not in the inventory: all logs are held", hold, hold.Segment))
+			l.findings = append(l.findings, finding.ForTarget(hold.On, finding.OnHold, "%s names %s, which is not in the inventory: all logs are held", hold, hold.Segment).
+				About(hold.On))
 		}
 		l.holdWholeLog(hold.String())
 	}

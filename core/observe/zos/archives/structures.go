@@ -33,7 +33,7 @@ type backupImage struct {
 func (b *builder) collectBackups(oldest *oldestLRSN) map[string]backupImage {
 	images := map[string]backupImage{}
 	if !b.group.Standalone && !slices.ContainsFunc(b.group.Structures, func(s zos.Structure) bool { return s.Defined.Known }) {
-		b.blockAll(finding.BackupUnusable, "the list of structures is unknown")
+		b.blockAll(finding.BackupUnusable, "", "the list of structures is unknown")
 	}
 	rowsByStructure := map[string][]zos.BackupRow{}
 	for _, row := range b.group.Repository {
@@ -44,7 +44,7 @@ func (b *builder) collectBackups(oldest *oldestLRSN) map[string]backupImage {
 		recoverable, known := s.Recoverable()
 		switch {
 		case !known:
-			b.blockAll(finding.BackupUnusable, "cannot determine whether %s is recoverable: CFLEVEL or RECOVER was not reported", s.Name)
+			b.blockAll(finding.BackupUnusable, s.Name, "cannot determine whether %s is recoverable: CFLEVEL or RECOVER was not reported", s.Name)
 		case !recoverable: // the structure needs no log
 		case b.checkBackupUsable(s):
 			start, _ := b.logMaps.RecoveryStart(s)
@@ -72,15 +72,15 @@ func (b *builder) checkBackupUsable(s *zos.Structure) bool {
 	}
 	switch {
 	case s.Status != zos.Active && s.Status != zos.NotFound:
-		b.blockAll(finding.BackupUnusable, "%s has %s", s.Name, describe(s.Status))
+		b.blockAll(finding.BackupUnusable, s.Name, "%s has %s", s.Name, describe(s.Status))
 	case !s.Backup.Known:
-		b.blockAll(finding.BackupUnusable, "the last backup of %s is unknown", s.Name)
+		b.blockAll(finding.BackupUnusable, s.Name, "the last backup of %s is unknown", s.Name)
 	case s.Backup.Status != zos.Active:
-		b.blockAll(finding.BackupUnusable, "the backup of %s has %s", s.Name, describe(s.Backup.Status))
+		b.blockAll(finding.BackupUnusable, s.Name, "the backup of %s has %s", s.Name, describe(s.Backup.Status))
 	case s.Backup.End.Before(s.Backup.Start):
-		b.blockAll(finding.BackupUnusable, "the backup of %s ends before it begins: BKUPSRBA %s, BKUPERBA %s", s.Name, s.Backup.Start, s.Backup.End)
+		b.blockAll(finding.BackupUnusable, s.Name, "the backup of %s ends before it begins: BKUPSRBA %s, BKUPERBA %s", s.Name, s.Backup.Start, s.Backup.End)
 	case !s.Backup.Taken():
-		b.blockAll(finding.BackupUnusable, "the queue manager or RBA of the last backup of %s was not reported", s.Name)
+		b.blockAll(finding.BackupUnusable, s.Name, "the queue manager or RBA of the last backup of %s was not reported", s.Name)
 	default:
 		return true
 	}
@@ -92,7 +92,7 @@ func (b *builder) checkBackupUsable(s *zos.Structure) bool {
 func (b *builder) checkLogOwners(s *zos.Structure) {
 	for _, name := range s.Backup.Logs {
 		if b.byName[name] == nil {
-			b.blockAll(finding.BackupUnusable, "recovery of %s reads the log of %s, which is not a member of the group", s.Name, name)
+			b.blockAll(finding.BackupUnusable, s.Name, "recovery of %s reads the log of %s, which is not a member of the group", s.Name, name)
 		}
 	}
 }
@@ -121,7 +121,7 @@ func (b *builder) addRepositoryBackups(oldest *oldestLRSN, images map[string]bac
 		b.addBackup(oldest, images, row.QueueManager, row.Start, startLRSN, zos.BackupTable+" "+s.Name)
 	}
 	if !found {
-		b.blockAll(finding.BackupUnusable, "%s has no backup of %s, so RECOVER would read every log (CSQE109E)", zos.BackupTable, s.Name)
+		b.blockAll(finding.BackupUnusable, s.Name, "%s has no backup of %s, so RECOVER would read every log (CSQE109E)", zos.BackupTable, s.Name)
 	}
 }
 
@@ -131,14 +131,14 @@ func (b *builder) addBackup(oldest *oldestLRSN, images map[string]backupImage, m
 	owner := b.byName[member]
 	switch {
 	case owner == nil:
-		b.blockAll(finding.BackupUnusable, "%s: the backup was taken by %s, which is no longer a member", source, member)
+		b.blockAll(finding.BackupUnusable, member, "%s: the backup was taken by %s, which is no longer a member", source, member)
 		return
 	case owner.logMap == nil:
 		return // the unread BSDS is already reported
 	}
 	source = fmt.Sprintf("%s BKUPSRBA %s on %s", source, startRBA, member)
 	if !startLRSN.Known() {
-		b.blockAll(finding.BackupUnusable, "%s: the BSDS of %s has no LRSN for that RBA, so the logs needed from other members are unknown", source, member)
+		b.blockAll(finding.BackupUnusable, member, "%s: the BSDS of %s has no LRSN for that RBA, so the logs needed from other members are unknown", source, member)
 		return
 	}
 	b.keepOlderLRSN(oldest, startLRSN, fmt.Sprintf("%s, LRSN %s", source, startLRSN))
@@ -180,7 +180,7 @@ func (b *builder) keepOlderLRSN(oldest *oldestLRSN, lrsn bsds.LRSN, source strin
 	}
 	switch comparison, ok := lrsn.Compare(oldest.lrsn); {
 	case !ok:
-		b.blockAll(finding.RecoveryPointInvalid, "the LRSN of %s has %d bytes, but that of %s has %d", source, lrsn.Width(), oldest.source, oldest.lrsn.Width())
+		b.blockAll(finding.RecoveryPointInvalid, "", "the LRSN of %s has %d bytes, but that of %s has %d", source, lrsn.Width(), oldest.source, oldest.lrsn.Width())
 	case comparison < 0:
 		*oldest = oldestLRSN{lrsn, source}
 	}
@@ -197,9 +197,9 @@ func (b *builder) addStructureRanges() {
 		switch {
 		case !usage.Printed || usage.From.Zero(): // the member reports no structure backup
 		case b.group.Standalone:
-			b.blockAll(finding.BackupUnusable, "DISPLAY USAGE shows a CF structure backup (CSQI070I), so %s is in a queue-sharing group; configure the group as the target", member.member.Name)
+			b.blockAll(finding.BackupUnusable, member.member.Name, "DISPLAY USAGE shows a CF structure backup (CSQI070I), so %s is in a queue-sharing group; configure the group as the target", member.member.Name)
 		case !usage.From.Known():
-			b.blockAll(finding.RecoveryPointInvalid, "DISPLAY USAGE of %s reports no LRSN for structure recovery (CSQI070I)", member.member.Name)
+			b.blockAll(finding.RecoveryPointInvalid, member.member.Name, "DISPLAY USAGE of %s reports no LRSN for structure recovery (CSQI070I)", member.member.Name)
 		default:
 			b.keepOlderLRSN(&oldest, usage.From, fmt.Sprintf("CSQI070I CF structure recovery %s on %s", usage.From, member.member.Name))
 		}

@@ -37,10 +37,6 @@ type checker struct {
 	findings []finding.Finding
 }
 
-func (c *checker) addFinding(code finding.Code, format string, args ...any) {
-	c.report(finding.New(code, format, args...))
-}
-
 func (c *checker) report(f finding.Finding) {
 	f.Message = c.group.Name + ": " + f.Message
 	if !slices.Contains(c.findings, f) {
@@ -53,7 +49,7 @@ func (c *checker) report(f finding.Finding) {
 func (c *checker) checkAdminStructure() {
 	admin := c.group.Admin
 	if wasReported := admin.Status != "" || admin.Type != ""; wasReported && admin.Status != zos.Active {
-		c.addFinding(finding.BackupUnusable, "%s has STATUS(%s)", zos.AdminStructure, admin.Status)
+		c.report(finding.New(finding.BackupUnusable, "%s has STATUS(%s)", zos.AdminStructure, admin.Status).About(zos.AdminStructure))
 	}
 }
 
@@ -64,7 +60,7 @@ func (c *checker) checkActiveLogStatus(members []zos.Member) {
 	for _, m := range members {
 		logs := slices.Concat(m.BSDS.Active[:]...)
 		if i := slices.IndexFunc(logs, func(log bsds.Log) bool { return log.Status == "" }); i >= 0 {
-			c.addFinding(finding.ResponseInvalid, "the BSDS of %s lists active log %s without a STATUS", m.Name, logs[i].DataSet)
+			c.report(finding.New(finding.ResponseInvalid, "the BSDS of %s lists active log %s without a STATUS", m.Name, logs[i].DataSet).About(m.Name))
 		}
 	}
 }
@@ -129,7 +125,7 @@ func (c *checker) checkDuplicateNames(members []zos.Member) {
 			for i := range logs {
 				name := strings.ToUpper(logs[i].DataSet)
 				if other, ok := roles[name]; ok && other != role {
-					c.addFinding(finding.DuplicateSegmentName, "%s is both %s and %s", name, other, role)
+					c.report(finding.New(finding.DuplicateSegmentName, "%s is both %s and %s", name, other, role).About(name))
 				}
 				roles[name] = role
 			}

@@ -77,7 +77,8 @@ func (p *planner) bsdsLifetimeFindings(member string, estimate bsdsLifetime) []f
 	case ok && m.Status.Down(): // a stopped member writes no archive logs
 		return nil
 	case !estimate.isKnown():
-		return []finding.Finding{p.newFinding(finding.NotChecked, "%s: cannot estimate how long the BSDS retains archive log entries: %s", member, estimate.missingData())}
+		return []finding.Finding{p.newFinding(finding.NotChecked, "%s: cannot estimate how long the BSDS retains archive log entries: %s", member, estimate.missingData()).
+			About(member)}
 	case estimate.isUnlimited || !estimate.hasBackup || estimate.lifetime >= 2*estimate.backupAge:
 		return nil
 	}

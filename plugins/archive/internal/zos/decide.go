@@ -85,7 +85,8 @@ func (p *planner) applyLimit(logIndex int) {
 	})
 	if limit > 0 && count > limit {
 		p.decision.Findings = append(p.decision.Findings, finding.New(finding.LimitReached,
-			"%s: %d data sets are eligible; this run is limited to the oldest %d", p.facts.Logs[logIndex].Member, count, limit))
+			"%s: %d data sets are eligible; this run is limited to the oldest %d", p.facts.Logs[logIndex].Member, count, limit).
+			About(p.facts.Logs[logIndex].Member).WithMeasurement(float64(count), finding.Count))
 	}
 }
 

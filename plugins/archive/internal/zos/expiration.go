@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
@@ -32,10 +31,6 @@ type rangeEnd struct {
 // start positions.
 type rangeEnds []rangeEnd
 
-// noteSourcePrefix starts the Source of a required range that comes from a note, which is
-// an operator's record of a backup.
-const noteSourcePrefix = "note "
-
 // estimateRangeEnds estimates when each required range of a log stops being needed. The
 // range of a coupling facility structure ends at its next backup. The range of a page set
 // backup ends once operators have recorded so many newer backups that it is no longer
@@ -60,7 +55,7 @@ func (p *planner) estimateRangeEnds(log *archives.Log) rangeEnds {
 	newerBackups, previousFrom := 0, recovery.Position(0)
 	for i := range slices.Backward(ends) {
 		end := &ends[i]
-		if end.required.Kind != recovery.PageSet || !strings.HasPrefix(end.required.Source, noteSourcePrefix) {
+		if end.required.Kind != recovery.PageSet || end.required.Origin != recovery.OriginNote {
 			continue
 		}
 		if previousFrom != 0 && end.required.From != previousFrom { // notes at the same position belong to one backup

@@ -258,7 +258,7 @@ func (s *system) checkCutRun(t *testing.T, c *client, planned cut, before, compl
 		if c.https != nil && a.Kind == "command" && a.Outcome == "failed" && c.timesReceived(a.Command) > 0 {
 			t.Errorf("%s is reported as failed, but the server ran it", a.Command)
 		}
-		if a.Outcome != "done" && rec.Run.Outcome == run.Applied {
+		if a.Outcome != "done" && rec.Run.Outcome == run.Done {
 			t.Errorf("the run is reported as done, but %s %s is %s", a.Kind, name, a.Outcome)
 		}
 	}
@@ -270,9 +270,9 @@ func (s *system) checkCutRun(t *testing.T, c *client, planned cut, before, compl
 	switch final := s.observe(t); {
 	case planned.action == "Do" && slices.ContainsFunc(rec.Targets[0].Actions, isWithheld):
 		// A command whose outcome is unknown is not repeated until its timeout has passed.
-	case rec.Run.Outcome != run.Applied:
+	case rec.Run.Outcome != run.Done:
 		t.Errorf("the next run did not succeed:\n%s", describeRun(rec))
-	case len(final.Remaining) > len(complete.Remaining) || final.Readiness.MediaRecovery.Ready != complete.Readiness.MediaRecovery.Ready:
+	case len(final.Remaining) > len(complete.Remaining) || final.Readiness.MediaRecovery.State != complete.Readiness.MediaRecovery.State:
 		t.Errorf("after the next run (-without a cut +with):\n%s", cmp.Diff(complete, final))
 	}
 	for _, a := range first {
@@ -317,7 +317,7 @@ func (s *system) checkCutsDuringPlans(t *testing.T, uncut uncutRun, random *rand
 				t.Errorf("the incomplete plan deletes %s, which is needed", segment.Name)
 			}
 		}
-		if outlook := plan.Recovery.Readiness; plan.Totals.Lost > 0 || outlook.Restart.Ready == "impossible" || outlook.MediaRecovery.Ready == "impossible" {
+		if outlook := plan.Recovery.Readiness; plan.Totals.Lost > 0 || outlook.Restart.State == "impossible" || outlook.MediaRecovery.State == "impossible" {
 			t.Errorf("segments are reported as lost: %+v", plan.Findings)
 		}
 	}

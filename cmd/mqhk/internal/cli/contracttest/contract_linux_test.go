@@ -144,7 +144,7 @@ func (s *system) runScenario(t *testing.T, connection string) (o uncutRun) {
 	}
 	o.Applied, o.State = describeActions(rec.Targets[0]), s.observe(t)
 	isUnfinished := func(a record.Action) bool { return a.Outcome != "done" }
-	if rec.Run.Outcome != run.Applied || slices.ContainsFunc(rec.Targets[0].Actions, isUnfinished) || cmp.Equal(before, o.State) {
+	if rec.Run.Outcome != run.Done || slices.ContainsFunc(rec.Targets[0].Actions, isUnfinished) || cmp.Equal(before, o.State) {
 		t.Fatalf("the run failed or changed nothing:\n%s", describeRun(rec))
 	}
 	if s.restores {
@@ -152,7 +152,7 @@ func (s *system) runScenario(t *testing.T, connection string) (o uncutRun) {
 		restored, err := c.Restore(t.Context(), restoreAll)
 		must(t, err)
 		o.restore = trafficSince(c.proxy, start)
-		if o.AfterRestore = s.observe(t); len(restored) == 0 || o.AfterRestore.Readiness.MediaRecovery.Ready != "immediate" {
+		if o.AfterRestore = s.observe(t); len(restored) == 0 || o.AfterRestore.Readiness.MediaRecovery.State != "immediate" {
 			t.Fatalf("after restoring %d segments: %+v", len(restored), o.AfterRestore)
 		}
 	}

@@ -80,7 +80,7 @@ func (a *app) block(t target, found service.Discovery) string {
 	if len(t.Members) > 0 {
 		fmt.Fprintf(&text, "sharing_group %s {\n", quote(t.Name))
 		set("members", quoteList(t.Members))
-		if set("backup_queue_manager", quote(t.Backup)); t.Backup == "" {
+		if set("backup_queue_manager", quote(t.BackupQueueManager)); t.BackupQueueManager == "" {
 			fmt.Fprintf(&text, "# Choose the member that runs BACKUP CFSTRUCT:\n# backup_queue_manager = %s\n", quote(t.Members[0]))
 		}
 	} else {

@@ -203,7 +203,7 @@ func (a *app) configureSimulator(ctx context.Context, r *result, created *create
 		return fmt.Errorf("creating the simulated estate: %w", err)
 	}
 	for _, t := range targets {
-		manager := platform.QueueManager{Name: t.Name, Platform: t.Platform, Members: t.Members, Backup: t.Backup}
+		manager := platform.QueueManager{Name: t.Name, Platform: t.Platform, Members: t.Members, BackupQueueManager: t.Backup}
 		if t.Platform == mq.Multiplatforms {
 			manager.LogType, manager.LogManagement = "linear", "manual"
 		}
@@ -278,10 +278,10 @@ func (t target) columns() []string {
 // Description says what kind of log the target has, and so what mqhk does for it.
 func (t target) Description() string {
 	switch {
-	case len(t.Members) > 0 && t.Backup == "":
+	case len(t.Members) > 0 && t.BackupQueueManager == "":
 		return "queue-sharing group of " + strings.Join(t.Members, ", ")
 	case len(t.Members) > 0:
-		return "queue-sharing group of " + strings.Join(t.Members, ", ") + "; structure backups on " + t.Backup
+		return "queue-sharing group of " + strings.Join(t.Members, ", ") + "; structure backups on " + t.BackupQueueManager
 	case t.Platform == mq.IBMi:
 		return "journal receivers"
 	case t.Platform == mq.ZOS:

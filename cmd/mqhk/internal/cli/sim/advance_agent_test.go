@@ -12,7 +12,7 @@ import (
 func TestSkippedRunsAreCountedSeparately(t *testing.T) {
 	task := daemon.Task{Policy: policies.Policy{Name: "nightly", Tasks: []policies.Task{{Name: "extents"}}}}
 	var result agentResult
-	for _, outcome := range []string{operation.Skipped, operation.Applied, operation.Skipped} {
+	for _, outcome := range []string{operation.Skipped, operation.Done, operation.Skipped} {
 		result.add(task, record.Record{Run: record.Run{Outcome: outcome}})
 	}
 	if got := result.Tasks[0]; got.Runs != 1 || got.Skipped != 2 {

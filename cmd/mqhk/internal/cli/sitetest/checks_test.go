@@ -42,7 +42,7 @@ type report struct{ firstRun, recoverable, critical bool }
 
 // parseReport reads the JSON report of a run, if the run got far enough to print one.
 func parseReport(r result) (report, bool) {
-	type outlook map[string]struct{ Ready string }
+	type outlook map[string]struct{ State string }
 	var record struct {
 		Targets []struct {
 			Error    string
@@ -60,7 +60,7 @@ func parseReport(r result) (report, bool) {
 		parsed.recoverable, target.Recovery.Readiness = true, target.ReadBack.Readiness
 	}
 	for _, kind := range []string{"restart", "media_recovery", "startup_damage"} {
-		ready := target.Recovery.Readiness[kind].Ready
+		ready := target.Recovery.Readiness[kind].State
 		parsed.recoverable = parsed.recoverable && (ready == "immediate" || ready == "restore-first")
 	}
 	for _, f := range target.Findings {
