@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/shell"
 )
@@ -48,9 +48,6 @@ const (
 type Needs struct {
 	Uses   []Use           // empty means all
 	Stores []connect.Store // the stores that the target's tasks use
-	// User is the user to name in grants. If it is empty, the connection's user is looked
-	// up.
-	User string
 }
 
 // Includes reports whether the target is checked for a use.
@@ -84,14 +81,36 @@ type Checklist struct {
 	Results []CheckResult
 }
 
-// Add runs a check and appends its result, unless the target is checked for none of the
-// uses. The Description of the result continues description.
-func (l *Checklist) Add(description string, optional bool, check func() CheckResult, uses ...Use) {
-	if uses = l.Filter(uses...); len(uses) > 0 {
-		result := check()
-		result.Description, result.Uses, result.Optional = strings.TrimSpace(description+" "+result.Description), uses, optional
+// Add appends the result of a check, unless the target is checked for none of the uses.
+func (l *Checklist) Add(description string, result CheckResult, uses ...Use) {
+	if result.Description, result.Uses = description, l.Filter(uses...); len(result.Uses) > 0 {
 		l.Results = append(l.Results, result)
 	}
+}
+
+// AddObservation appends the results of observing the log as a plan does.
+func (l *Checklist) AddObservation(findings []finding.Finding) {
+	const description = "log and recovery points"
+	verdict := No
+	if slices.ContainsFunc(findings, func(f finding.Finding) bool { return f.Code == finding.NoResponse }) {
+		verdict = Unknown
+	}
+	if !slices.ContainsFunc(findings, func(f finding.Finding) bool { return f.BlocksDeletion }) {
+		l.Add(description, Yes.Result(""), ForPlan)
+	}
+	for _, f := range findings {
+		if f.BlocksDeletion {
+			l.Add(description, verdict.Result(f.Message), ForPlan)
+		} else if f.Code == finding.NotChecked {
+			l.Add("further data", Unknown.Result(f.Message).AsOptional(), ForPlan)
+		}
+	}
+}
+
+// AsOptional returns r as the result of a check that mqhk can work without.
+func (r CheckResult) AsOptional() CheckResult {
+	r.Optional = true
+	return r
 }
 
 // Result returns the result of a check. Empty commands in grant make [Check] omit all.
@@ -107,27 +126,13 @@ func Check(ctx context.Context, driver Driver, target mq.Target, querier mq.Quer
 	if err := ctx.Err(); err != nil {
 		return nil, fmt.Errorf("checking %s: %w", target, err)
 	}
-	for i := range results {
-		results[i].dropUnprintableGrant()
+	for i, r := range results {
+		// Control characters in a name from the target could hide part of a command.
+		if slices.ContainsFunc(r.Grant, func(text string) bool { return text == "" || !shell.Printable(text) }) {
+			results[i].Grant, results[i].Detail = nil, r.Detail+"; the command that grants it is not printed because a name contains unprintable characters"
+		}
 	}
 	return results, nil
-}
-
-const unprintableGrant = "the command that grants it is not printed because a name contains unprintable characters"
-
-// dropUnprintableGrant clears Grant if one of its commands is empty or contains
-// unprintable characters. The names in a command come from the target's responses, so
-// control characters in them could hide part of a command that an administrator is told
-// to run. All commands are removed, since running only some is useless.
-func (row *CheckResult) dropUnprintableGrant() {
-	if !slices.ContainsFunc(row.Grant, func(text string) bool { return text == "" || !shell.Printable(text) }) {
-		return
-	}
-	row.Grant = nil
-	if row.Detail != "" {
-		row.Detail += "; "
-	}
-	row.Detail += unprintableGrant
 }
 
 // FailureText describes a failed query in one line.

@@ -29,10 +29,6 @@ type Driver interface {
 	InputParser
 	LogIdentity
 
-	// ManualCheck tells an operator how to find the recovery points without mqhk. The
-	// placeholder {library} stands for the library of the segments.
-	ManualCheck() string
-
 	// Observe reads the target's log. The inventories list the log ranges that must be
 	// kept under the task's retention. Missing data is a finding in an inventory, not an
 	// error.
@@ -87,7 +83,6 @@ type Snapshot struct {
 	Forked    string // the lineage to adopt if the content of the extents shows a revert
 	Directory string
 	Foreign   map[string]bool // names in Directory that are not segments
-	Reusable  []File          // empty extents that the queue manager keeps for reuse
 	NotLocal  string          // why this host must not write to Directory; empty if it may
 
 	// Locate returns the place of a stored copy in the log, or false if the copy belongs to
@@ -106,12 +101,6 @@ type SegmentInfo struct {
 	Modified time.Time                // Multiplatforms: when the extent was last written; zero if unknown
 	LogCopy  int                      // z/OS: 1 or 2 with dual logging, otherwise 0
 	Migrated bool                     // z/OS: the segment has been migrated, that is, moved to cheaper storage
-}
-
-// File is a file in the log directory.
-type File struct {
-	Name  string
-	Bytes int64
 }
 
 // Retention is what one task requires to be kept.

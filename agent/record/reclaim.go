@@ -10,7 +10,6 @@ type Reclaim struct {
 	Blocked  string          `json:"blocked,omitempty"` // why all deletion is blocked; empty if it is not
 	Steps    []ReclaimStep   `json:"steps"`             // in order of increasing cost
 	Retained []RetainedGroup `json:"retained"`          // segments that no step frees
-	Hints    []string        `json:"hints"`             // why the oldest log that a recovery needs is still needed, such as an open unit of work
 }
 
 // ReclaimStep describes the segments that one step frees in addition to those of the
@@ -25,32 +24,31 @@ type ReclaimStep struct {
 	//   - unsaved: unneeded segments that were never saved are archived first
 	//   - media-recovery: media recovery then needs a restore first
 	//   - restart: a restart then needs a restore first
-	Cost        string `json:"cost"`
-	Explanation string `json:"explanation"` // Cost as a sentence
-	First       string `json:"first"`       // oldest segment
-	Last        string `json:"last"`        // newest segment
-	Segments    int    `json:"segments"`    // number of segments
-	Save        int    `json:"save"`        // how many of Segments must be archived ("saved") first
-	Bytes       int64  `json:"bytes"`       // space that the step frees; an unknown size counts as 0
-	TotalBytes  int64  `json:"total_bytes"` // space freed, including earlier steps
+	Cost              string `json:"cost"`
+	Explanation       string `json:"explanation"`         // Cost as a sentence
+	First             string `json:"first"`               // oldest segment
+	Last              string `json:"last"`                // newest segment
+	Segments          int    `json:"segments"`            // number of segments
+	SegmentsToArchive int    `json:"segments_to_archive"` // how many of Segments must be archived first
+	Bytes             int64  `json:"bytes"`               // space that the step frees; an unknown size counts as 0
+	TotalBytes        int64  `json:"total_bytes"`         // space freed, including earlier steps
 	// SegmentsToDelete is how many of the step's segments, oldest first, must be deleted
 	// to reach Reclaim.Bytes. It is 0 if even all of them free too little, or if the
 	// earlier steps suffice.
 	SegmentsToDelete int       `json:"segments_to_delete"`
-	Store            string    `json:"store,omitempty"`   // the task's store, if segments must be archived
-	Missing          []string  `json:"missing,omitempty"` // unmet prerequisites
-	Instructions     string    `json:"instructions"`      // policy change and command for this step
-	Readiness        Readiness `json:"readiness"`         // which recoveries can start at once after this and all earlier steps
+	Store            string    `json:"store,omitempty"`         // the task's store, if segments must be archived
+	Prerequisites    []string  `json:"prerequisites,omitempty"` // those that are not met
+	Settings         []string  `json:"settings,omitempty"`      // the changes to the task that this step needs
+	Readiness        Readiness `json:"readiness"`               // which recoveries can start at once after this and all earlier steps
 }
 
 // RetainedGroup describes segments that no step frees and that are all kept for the same
 // reason.
 type RetainedGroup struct {
-	Reason      string `json:"reason"`         // stable code, such as "min-age"; see Segment.Reason
-	Explanation string `json:"explanation"`    // Reason as a sentence
-	First       string `json:"first"`          // oldest segment
-	Last        string `json:"last"`           // newest segment; other segments may lie between the two
-	Segments    int    `json:"segments"`       // number of segments
-	Bytes       int64  `json:"bytes"`          // their total size
-	Hint        string `json:"hint,omitempty"` // suggested remedy
+	Reason      string `json:"reason"`      // stable code, such as "min-age"; see Segment.Reason
+	Explanation string `json:"explanation"` // Reason as a sentence
+	First       string `json:"first"`       // oldest segment
+	Last        string `json:"last"`        // newest segment; other segments may lie between the two
+	Segments    int    `json:"segments"`    // number of segments
+	Bytes       int64  `json:"bytes"`       // their total size
 }

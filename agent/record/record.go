@@ -219,8 +219,8 @@ type Action struct {
 	Kind         sdk.Kind  `json:"kind"`               // command, archive, mark-archived, delete, alert or custom
 	Object       string    `json:"object"`             // the segment or object that it affects
 	QueueManager string    `json:"queue_manager"`      // where the action is performed
-	Store        string    `json:"store,omitempty"`    // in a prune, the store of the copy
-	SHA256       string    `json:"sha256,omitempty"`   // in a prune, the checksum of the copy
+	Store        string    `json:"store,omitempty"`    // in a prune or restore, the store of the copy
+	SHA256       string    `json:"sha256,omitempty"`   // in a prune or restore, the checksum of the copy
 	Language     string    `json:"language,omitempty"` // language of Command: CL (IBM i), MQSC, CTL (a control command), IDCAMS or TSO (z/OS)
 	Command      string    `json:"command"`            // what the agent sends, or its manual equivalent; may be empty
 	Prepare      []string  `json:"prepare,omitempty"`  // commands to run first, such as CRTSAVF

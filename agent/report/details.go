@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report/internal/summary"
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/humanize"
@@ -105,10 +105,6 @@ func addRecoveryPoints(d *document, plan record.Target) {
 		t.Rows = append(t.Rows, row(p.Name, cmp.Or(p.Point.Segment, "-"), cmp.Or(p.Point.Position, "-"), p.Point.Source))
 	}
 	d.addTableSection("Recovery points", t)
-	if check := drivers.ManualCheck(plan.Platform); check != "" && len(plan.Segments) > 0 {
-		library := cmp.Or(plan.Segments[len(plan.Segments)-1].Library, "the queue manager's library")
-		d.addParagraph(styled(toneDim, "To check manually: "+strings.ReplaceAll(check, "{library}", library)))
-	}
 }
 
 // scenarioNames has the names of the results of [scenarios].
@@ -244,25 +240,32 @@ func addReclaim(d *document, plan record.Target) {
 	for _, step := range reclaim.Steps {
 		worst := max(scenarioRecoverability(step.Readiness.Restart), scenarioRecoverability(step.Readiness.MediaRecovery))
 		steps.Rows = append(steps.Rows, append(row(step.Cost, formatRange(baseName(step.First), baseName(step.Last)), strconv.Itoa(step.Segments),
-			strconv.Itoa(step.Save), humanize.Bytes(step.Bytes), humanize.Bytes(step.TotalBytes)), worst.cell()))
+			strconv.Itoa(step.SegmentsToArchive), humanize.Bytes(step.Bytes), humanize.Bytes(step.TotalBytes)), worst.cell()))
 		item := row(joinTexts("; archived to store ", step.Cost+": "+step.Explanation, step.Store))
-		for _, missing := range step.Missing {
+		for _, missing := range step.Prerequisites {
 			item = append(item, styled(toneError, "Prerequisite not met: "+missing))
 		}
-		items = append(items, append(item, plain("How: "+step.Instructions)))
+		how := "apply policy " + plan.Policy
+		if len(step.Settings) > 0 {
+			how = fmt.Sprintf("set %s in task %q, and apply the policy", strings.Join(step.Settings, ", "), plan.Task)
+		}
+		items = append(items, append(item, plain("How: "+how)))
 	}
 	d.addTable(steps)
 	d.addList(items)
 	retained := table{Header: []string{"retained", "count", "size", "reason"}, Numeric: numeric(1, 2)}
 	for _, r := range reclaim.Retained {
 		retained.Rows = append(retained.Rows, row(formatRange(baseName(r.First), baseName(r.Last)), strconv.Itoa(r.Segments), formatSize(r.Bytes),
-			joinTexts("; ", joinTexts(": ", r.Reason, r.Explanation), r.Hint)))
+			joinTexts(": ", r.Reason, r.Explanation)))
 	}
 	d.addTable(retained)
-	for _, hint := range reclaim.Hints {
-		d.addList([][]cell{row("Pinned: " + hint)})
+	for _, f := range plan.Findings {
+		if f.Code == finding.RecoveryPointPinned {
+			d.addList([][]cell{row("Pinned: "+f.Message, f.Remedy)})
+		}
 	}
-	d.addParagraph(styled(toneDim, "This section is advice only: the actions in this report follow the current policy. Each step includes the steps before it."))
+	d.addParagraph(styled(toneDim, "This section is advice only: the actions in this report follow the current policy. Each step includes the steps before it. "+
+		"To change a bundled task, copy it from mqhk policy show --source."))
 }
 
 // describeReclaim states which step, if any, frees enough space.

@@ -102,7 +102,7 @@ func normalizeTarget(target *record.Target) {
 	}
 	if target.Reclaim != nil {
 		reclaim := *target.Reclaim
-		reclaim.Steps, reclaim.Retained, reclaim.Hints = cloneNonNil(reclaim.Steps), cloneNonNil(reclaim.Retained), cloneNonNil(reclaim.Hints)
+		reclaim.Steps, reclaim.Retained = cloneNonNil(reclaim.Steps), cloneNonNil(reclaim.Retained)
 		target.Reclaim = &reclaim
 	}
 	target.Charts = cloneNonNil(target.Charts)

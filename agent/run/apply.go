@@ -59,19 +59,18 @@ type applier struct {
 
 	connectionFailures connectionFailures
 
-	unsuccessful   []actionResult     // results that logUnsuccessful has yet to log
-	loggedFailures map[resultKey]bool // the failures among them that were logged at once
-	archiveMeter   *progress.Meter    // bytes archived; nil if progress is not shown
+	logged       map[[2]string]bool // the kinds and states of actions that were logged as warnings
+	archiveMeter *progress.Meter    // bytes archived; nil if progress is not shown
 }
 
 func (r *runner) newApplier(j job) *applier {
 	return &applier{
 		runner: r, job: j, shared: &targetState{},
-		results:        map[string]sdk.Result{},
-		unresolved:     map[string]string{},
-		loggedFailures: map[resultKey]bool{},
-		actionIndex:    map[string]int{},
-		verifiedAt:     map[recovery.SegmentID]time.Time{},
+		results:     map[string]sdk.Result{},
+		unresolved:  map[string]string{},
+		logged:      map[[2]string]bool{},
+		actionIndex: map[string]int{},
+		verifiedAt:  map[recovery.SegmentID]time.Time{},
 	}
 }
 
@@ -110,12 +109,11 @@ func (r *runner) applyJob(ctx context.Context, j job, shared *targetState) recor
 	a := r.newApplier(j)
 	a.shared = shared
 	rec, err := a.apply(ctx)
-	a.logUnsuccessful() // of a plan that was not performed
 	var stop *StopError
 	switch {
 	case err == nil:
 	case errors.As(err, &stop):
-		if f := finding.New(stop.Code, "%s", stop.Why); !slices.Contains(rec.Findings, f) {
+		if f := stop.Finding; !slices.Contains(rec.Findings, f) {
 			rec.Findings = slices.Insert(rec.Findings, 0, f)
 		}
 	case ctx.Err() != nil && rec.Name != "": // the run was canceled after planning
@@ -295,7 +293,6 @@ func (a *applier) executePlan(ctx context.Context, planned jobPlan) error {
 	}
 	err = a.perform(ctx, planned.plan.Actions)
 	stopLogging()
-	a.logUnsuccessful()
 	a.Log.Info("plan executed", "run", a.ID, "target", a.job.target.Name, "policy", a.job.policy.Name, "task", a.job.task.Name,
 		"round", a.round, "actions", len(planned.plan.Actions), "dur", time.Since(start))
 	return err
@@ -396,7 +393,7 @@ func (a *applier) readBack(ctx context.Context) error {
 	if err := a.recordSnapshot(ctx, a.job, snap); err != nil {
 		return err
 	}
-	result := &record.ReadBack{}
+	result := &record.ReadBack{Observed: observedTime(snap.Inventories...)}
 	result.Segments, result.Bytes = snap.Totals()
 	for _, s := range a.deleted {
 		// If the fingerprint differs, the listed segment is a new one with the same name.
@@ -408,21 +405,13 @@ func (a *applier) readBack(ctx context.Context) error {
 		result.Deleted++
 		result.BytesFreed += s.Bytes
 	}
-	for _, inv := range snap.Inventories {
-		if !inv.Observed.IsZero() {
-			result.Observed = inv.Observed.Format(time.RFC3339)
+	outlooks := currentOutlooks(snap.Inventories)
+	result.Readiness = worstReadiness(outlooks)
+	for i := range outlooks { // a member whose outlook is unknown must not hide one that violates the guarantee
+		if member := worstReadiness(outlooks[i : i+1]); guaranteeViolation(a.record.Recovery.Guarantee, member) != "" {
+			result.Readiness = member
+			break
 		}
-	}
-	if outlooks := currentOutlooks(snap.Inventories); len(outlooks) > 0 {
-		// In a queue-sharing group, a member whose outlook is unknown must not hide one that
-		// violates the guarantee.
-		violating := slices.DeleteFunc(slices.Clone(outlooks), func(o recovery.Outlook) bool {
-			return guaranteeViolation(a.record.Recovery.Guarantee, outlookRecord(o)) == ""
-		})
-		if len(violating) > 0 {
-			outlooks = violating[:1]
-		}
-		result.Readiness = outlookRecord(worstOutlook(outlooks))
 	}
 	a.record.ReadBack = result
 	if violation := guaranteeViolation(a.record.Recovery.Guarantee, result.Readiness); violation != "" {

@@ -164,7 +164,7 @@ func (a *applier) performCustom(ctx context.Context, action sdk.Action) (sdk.Res
 	})
 	if len(refused) > 0 {
 		stop := stopErrorf(finding.ActionRefused, "%s: plugin %s, in action %s: %s", a.job.target.Name, a.job.task.Plugin, action.ID, strings.Join(refused, "; "))
-		return sdk.Result{State: sdk.Unknown, Evidence: stop.Why}, stop
+		return sdk.Result{State: sdk.Unknown, Evidence: stop.Message}, stop
 	}
 	if err != nil {
 		return sdk.Result{State: sdk.Unknown, Evidence: err.Error()}, nil
@@ -272,7 +272,7 @@ func (a *applier) reconcile(ctx context.Context) error {
 		}
 		reconciled = append(reconciled, ledger.Reconciliation{Intent: intent.ID, State: state, Evidence: evidence})
 	}
-	a.logReconciled(open, reconciled)
+	a.Log.Info("reconciled open intents of earlier runs", "target", a.job.target.Name, "actions", len(open))
 	return a.Ledger.Reconcile(ctx, a.lease.Lease, reconciled)
 }
 

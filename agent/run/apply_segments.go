@@ -186,10 +186,10 @@ func (a *applier) verifyCopy(ctx context.Context, id recovery.SegmentID) error {
 		err = a.Env().Unmark(actionCtx, storedCopy)
 	}
 	if errors.Is(err, operation.ErrContentDiffers) {
-		return stopErrorf(finding.SegmentDamaged, "%s: %s", a.job.target.Name, damageAdvice(id.Name))
+		return &StopError{a.damageFinding(id.Name)}
 	}
 	if err != nil && operation.StopRequested(ctx) == nil {
-		return stopErrorf(finding.CopyDamaged, "%s: %s requires an intact copy: %v", a.job.target.Name, id, err)
+		return &StopError{finding.ForTarget(a.job.target.Name, finding.CopyDamaged, "%s requires an intact copy: %v", id, err).About(storedCopy.Store)}
 	}
 	if ctx.Err() != nil {
 		return context.Cause(ctx)

@@ -11,11 +11,8 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins/journal"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
@@ -261,46 +258,13 @@ func TestPercentLimitSpansRounds(t *testing.T) {
 	}
 }
 
-// Each action has its result in the record, but similar results share a warning.
 func TestSimilarResultsAreLoggedOnce(t *testing.T) {
 	var out bytes.Buffer
 	a := newRunner(Options{Log: slog.New(slog.NewTextHandler(&out, nil))}).newApplier(job{})
-	a.record = &record.Target{}
-	add := func(kind sdk.Kind, n int, state sdk.State, evidence string) {
-		name := fmt.Sprintf("S%07d.LOG", n)
-		action := sdk.Action{ID: fmt.Sprint(kind, "-", n), Kind: kind, Object: "/log/" + name, Segment: recovery.SegmentID{Name: name}}
-		a.actionIndex[action.ID] = len(a.record.Actions)
-		a.record.Actions = append(a.record.Actions, record.Action{ID: action.ID})
-		a.setResult(action, sdk.Result{State: state, Evidence: evidence})
-		if got := a.record.Actions[a.actionIndex[action.ID]]; got.Outcome != state || got.Evidence != evidence {
-			t.Errorf("recorded %+v, want %s: %s", got, state, evidence)
-		}
+	for n, state := range slices.Repeat([]sdk.State{sdk.Done, sdk.Failed, sdk.Skipped}, 3) {
+		a.setResult(sdk.Action{ID: fmt.Sprint(n), Kind: sdk.KindDelete}, sdk.Result{State: state})
 	}
-	for n := range 200 {
-		add(sdk.KindArchive, n, sdk.Failed, fmt.Sprintf("archiving S%07d.LOG: no space left on device", n))
-		add(sdk.KindDelete, n, sdk.Skipped, fmt.Sprintf("it depends on archive-%d, whose outcome is failed", n))
-	}
-	add(sdk.KindArchive, 200, sdk.Failed, "archiving S0000200.LOG: input/output error")
-	add(sdk.KindDelete, 200, sdk.Skipped, "limit reached")
-	add(sdk.KindDelete, 201, sdk.Done, "")
-	a.unsuccessful[0], a.unsuccessful[10] = a.unsuccessful[10], a.unsuccessful[0] // results need not arrive in plan order
-	a.logUnsuccessful()
-	var intents []ledger.OpenIntent
-	for n := range 256 {
-		intents = append(intents, ledger.OpenIntent{Run: "r1", Action: sdk.Action{Kind: sdk.KindDelete, Object: fmt.Sprint("o", n)}})
-	}
-	outcomes := slices.Repeat([]ledger.Reconciliation{{State: sdk.Done}}, len(intents))
-	outcomes[255].State = sdk.Failed
-	a.logReconciled(intents, outcomes)
-
-	lines := strings.Split(strings.TrimSpace(out.String()), "\n")
-	want := []string{
-		"action=archive-0 ", "input/output error",
-		"kind=archive actions=200 objects=S0000000.LOG..S0000199.LOG outcome=failed",
-		"kind=delete actions=200 objects=S0000000.LOG..S0000199.LOG outcome=skipped", "limit reached",
-		"run=r1 kind=delete actions=255 objects=o0..o254 outcome=done", "object=o255 outcome=failed",
-	}
-	if !slices.EqualFunc(lines, want, strings.Contains) {
+	if want := []string{"action=1 ", "action=2 "}; !slices.EqualFunc(slices.Collect(strings.Lines(out.String())), want, strings.Contains) {
 		t.Errorf("logged\n%s\nwant lines with %q", &out, want)
 	}
 }

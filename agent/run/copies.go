@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
@@ -112,7 +113,7 @@ func (r *runner) verifyNeededCopies(ctx context.Context, target mq.Target, copie
 	}
 	meter := r.ShowProgress.Start("verifying "+target.Name, total, progress.Bytes)
 	defer meter.Finish()
-	var failures []error
+	failures := map[string][]error{} // by store
 	for _, entry := range due {
 		if errors.As(r.Ledger.CheckUnclaimed(ctx, target.Name, operation.RestoreTask), new(*ledger.LeaseHeldError)) {
 			break // leave the store's bandwidth to the restore
@@ -128,18 +129,20 @@ func (r *runner) verifyNeededCopies(ctx context.Context, target mq.Target, copie
 			break
 		}
 		if err != nil {
-			failures = append(failures, err)
+			failures[entry.Copy.Store] = append(failures[entry.Copy.Store], err)
 		}
 	}
-	if len(failures) == 0 {
-		return nil
+	var findings []finding.Finding
+	for _, name := range slices.Sorted(maps.Keys(failures)) {
+		errs := failures[name]
+		damaged := slices.IndexFunc(errs, func(err error) bool { return errors.Is(err, store.ErrDamaged) })
+		f := finding.ForTarget(target.Name, finding.StoreUnreadable, "%s could not be verified: %v", humanize.Count(len(errs), "needed copy"), errs[max(damaged, 0)])
+		if damaged >= 0 {
+			f = finding.New(finding.CopyDamaged, "%s", f.Message).Blocking()
+		}
+		findings = append(findings, f.About(name))
 	}
-	damaged := slices.IndexFunc(failures, func(err error) bool { return errors.Is(err, store.ErrDamaged) })
-	f := finding.ForTarget(target.Name, finding.StoreUnreadable, "%s could not be verified: %v", humanize.Count(len(failures), "needed copy"), failures[max(damaged, 0)])
-	if damaged >= 0 {
-		f = finding.New(finding.CopyDamaged, "%s", f.Message).Blocking()
-	}
-	return []finding.Finding{f}
+	return findings
 }
 
 // reportFailedVerification adds the findings to the record of a task that manages the log,
@@ -164,7 +167,7 @@ func (r *runner) reportFailedVerification(ctx context.Context, j job, rec *recor
 			rec.Totals.Lost++
 		}
 	}
-	rec.Recovery.Readiness = outlookRecord(worstOutlook(currentOutlooks(snap.Inventories)))
+	rec.Recovery.Readiness = worstReadiness(currentOutlooks(snap.Inventories))
 	if rec.ReadBack != nil {
 		rec.ReadBack.Readiness = rec.Recovery.Readiness
 	}

@@ -215,7 +215,7 @@ func (g *deletionGuard) refusal(err error) *StopError {
 	for _, inv := range g.snapshot.Inventories {
 		for _, f := range inv.Findings {
 			if f.Code == finding.StoreUnreadable {
-				return stopErrorf(f.Code, "%s", f.Message)
+				return &StopError{f}
 			}
 		}
 	}

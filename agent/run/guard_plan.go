@@ -1,11 +1,11 @@
 package run
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/platform/drivers"
@@ -42,7 +42,8 @@ func (r *runner) checkPlan(ctx context.Context, j job, planned *jobPlan, cache *
 		return err
 	}
 	planned.record.Findings = slices.Insert(planned.record.Findings, 0, r.checkMarks(ctx, j, planned.snapshot)...)
-	planned.setObservedTime()
+	// A run without an observation time does not count as the first run on the target.
+	planned.record.Observed = cmp.Or(planned.record.Observed, observedTime(planned.snapshot.Inventories...))
 	planned.record.Windows = mq.IsWindowsPath(planned.snapshot.Directory)
 	if r.Gate.Mode() == connect.Apply { // the start time reveals a queue manager restart between planning and the first delete
 		planned.snapshot.ReadStartTime(ctx, view, j.target)
@@ -73,17 +74,6 @@ func (r *runner) checkPlan(ctx context.Context, j job, planned *jobPlan, cache *
 	return nil
 }
 
-// setObservedTime takes the observation time from the snapshot if the plugin's plan has
-// none. A run recorded without this time does not count, so the next run would again be
-// the first on the target, which is always a dry run.
-func (p *jobPlan) setObservedTime() {
-	for _, inv := range p.snapshot.Inventories {
-		if p.record.Observed == "" && !inv.Observed.IsZero() {
-			p.record.Observed = inv.Observed.Format(time.RFC3339)
-		}
-	}
-}
-
 // guardFindings runs the deletion guard on a plan and returns its objection, if any. A
 // plan that deletes a segment retained by the task's own policy indicates a faulty
 // plugin. If only another policy retains the segment, a dry run gets a warning and an
@@ -94,7 +84,7 @@ func (r *runner) guardFindings(j job, planned *jobPlan) []finding.Finding {
 	// These guards check only the snapshot from planning and never take another, so their
 	// observe function is nil.
 	if stop := newDeletionGuard(j.target, ownConstraint, planned.snapshot, r.Now, nil).checkPlan(planned.plan.Actions); stop != nil {
-		return []finding.Finding{finding.New(stop.Code, "%s", stop.Why)}
+		return []finding.Finding{stop.Finding}
 	}
 	if len(constraints) == 1 {
 		return nil
@@ -104,9 +94,9 @@ func (r *runner) guardFindings(j job, planned *jobPlan) []finding.Finding {
 	case stop == nil:
 		return nil
 	case r.Gate.Mode() == connect.Apply:
-		return []finding.Finding{finding.New(stop.Code, "%s", stop.Why)}
+		return []finding.Finding{stop.Finding}
 	default:
-		return []finding.Finding{finding.New(finding.OtherPolicyKeeps, "%s", stop.Why)}
+		return []finding.Finding{finding.New(finding.OtherPolicyKeeps, "%s", stop.Message)}
 	}
 }
 
@@ -134,11 +124,11 @@ func (r *runner) blockPlan(planned *jobPlan, reasons []finding.Finding) {
 	// Nothing is deleted now, so work out again whether each recovery could start (the
 	// outlook).
 	if inventories := planned.snapshot.Inventories; len(inventories) > 0 {
-		rec.Recovery.Readiness = outlookRecord(worstOutlook(currentOutlooks(inventories)))
+		rec.Recovery.Readiness = worstReadiness(currentOutlooks(inventories))
 	}
 }
 
-// maxListedRefusals limits how many rejected actions, and how many rejected queries, are
+// maxListedRefusals limits how many rejected queries and actions are
 // reported individually.
 const maxListedRefusals = 3
 
@@ -146,30 +136,27 @@ const maxListedRefusals = 3
 // or not allowed. Any finding blocks the whole plan, because the plugin is faulty or
 // hostile.
 func validatePlan(j job, description sdk.Description, plan sdk.Plan, refusedQueries []string) []finding.Finding {
-	var findings []finding.Finding
-	for i, q := range refusedQueries {
-		if i == maxListedRefusals {
-			findings = append(findings, finding.New(finding.ActionRefused, "%s: %d more queries were refused", j.target.Name, len(refusedQueries)-i))
-			break
-		}
-		findings = append(findings, finding.New(finding.ActionRefused, "%s: plugin %s: %s", j.target.Name, j.task.Plugin, q))
+	var refusals []string
+	for _, q := range refusedQueries {
+		refusals = append(refusals, fmt.Sprintf("plugin %s: %s", j.task.Plugin, q))
 	}
 	earlierIDs := make(map[string]bool, len(plan.Actions))
 	deleted := make(map[recovery.SegmentID]bool)
-	refused := 0
 	for _, a := range plan.Actions {
 		if why := validateAction(j, description, a, earlierIDs, deleted); why != "" {
-			if refused++; refused <= maxListedRefusals {
-				findings = append(findings, finding.New(finding.ActionRefused, "%s: %s %s: %s", j.target.Name, a.Kind, a.ID, why))
-			}
+			refusals = append(refusals, fmt.Sprintf("%s %s: %s", a.Kind, a.ID, why))
 		}
 		earlierIDs[a.ID] = true
 		if a.Kind == sdk.KindDelete {
 			deleted[a.Segment] = true
 		}
 	}
-	if more := refused - maxListedRefusals; more > 0 {
-		findings = append(findings, finding.New(finding.ActionRefused, "%s: %d more actions were refused", j.target.Name, more))
+	if more := len(refusals) - maxListedRefusals; more > 0 {
+		refusals = append(refusals[:maxListedRefusals], fmt.Sprintf("%d more queries or actions were refused", more))
+	}
+	var findings []finding.Finding
+	for _, text := range refusals {
+		findings = append(findings, finding.ForTarget(j.target.Name, finding.ActionRefused, "%s", text))
 	}
 	return append(findings, checkAllowList(j, plan)...)
 }
@@ -275,8 +262,7 @@ func checkObjectPaths(j job, planned *jobPlan) []finding.Finding {
 		return nil
 	}
 	for _, a := range planned.plan.Actions {
-		isFileAction := a.Kind == sdk.KindDelete || a.Kind == sdk.KindArchive || a.Kind == sdk.KindMarkArchived
-		if isFileAction && a.Object != mq.JoinPath(planned.snapshot.Directory, a.Segment.Name) {
+		if isSegmentAction(a.Kind) && a.Object != mq.JoinPath(planned.snapshot.Directory, a.Segment.Name) {
 			return []finding.Finding{finding.New(finding.ActionRefused, "%s: %s %s: its object is %s, but its segment is %s in %s",
 				j.target.Name, a.Kind, a.ID, a.Object, a.Segment, planned.snapshot.Directory)}
 		}

@@ -131,7 +131,7 @@ func TestGuardRefreshFails(t *testing.T) {
 	errBroken := errors.New("the connection broke")
 	guard := newDeletionGuard(testJob().target, nil, baseSnapshot(), time.Now, func(context.Context) (snapshot.Snapshot, error) { return snapshot.Snapshot{}, errBroken })
 	var stop *StopError
-	if err := guard.refresh(t.Context()); !errors.As(err, &stop) || stop.Code != finding.RunStopped || !strings.Contains(stop.Why, errBroken.Error()) {
+	if err := guard.refresh(t.Context()); !errors.As(err, &stop) || stop.Code != finding.RunStopped || !strings.Contains(stop.Message, errBroken.Error()) {
 		t.Errorf("error %v, want a StopError with the cause", err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())

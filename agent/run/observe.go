@@ -227,9 +227,10 @@ func (a *applier) writeSidecar(ctx context.Context, snap snapshot.Snapshot, acti
 	}
 }
 
-// damageAdvice describes extents that differ from their intact copies.
-func damageAdvice(extents ...string) string {
-	return "the content of " + strings.Join(extents, " and ") + " differs from the archived copy, so it is probably damaged; move it out of the log directory and run mqhk archive restore --needed"
+// damageFinding reports extents that differ from their intact copies.
+func (a *applier) damageFinding(extents ...string) finding.Finding {
+	return finding.ForTarget(a.job.target.Name, finding.SegmentDamaged, "the content of %s differs from the archived copy, so it is probably damaged; "+
+		"move it out of the log directory and run mqhk archive restore --needed", strings.Join(extents, " and ")).About(extents[0])
 }
 
 // checkLogContent compares extents on disk with their archived copies. It reports damaged
@@ -243,10 +244,10 @@ func (a *applier) checkLogContent(ctx context.Context) error {
 		return nil
 	}
 	if !difference.Diverged && len(differing) > 1 {
-		return stopErrorf(finding.SegmentDamaged, "%s: %s", a.job.target.Name, damageAdvice(differing...))
+		return &StopError{a.damageFinding(differing...)}
 	}
 	if !difference.Diverged { // older extents can still be deleted
-		a.record.Findings = slices.Insert(a.record.Findings, 0, finding.ForTarget(a.job.target.Name, finding.SegmentDamaged, "%s", damageAdvice(differing...)).About(differing[0]))
+		a.record.Findings = slices.Insert(a.record.Findings, 0, a.damageFinding(differing...))
 		return nil
 	}
 	snap.Reverted, snap.Lineage = true, snap.Forked

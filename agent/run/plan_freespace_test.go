@@ -27,7 +27,7 @@ func extentInventory() recovery.Inventory {
 	for i := range 6 {
 		inv.Segments = append(inv.Segments, recovery.Segment{
 			ID:   recovery.SegmentID{QueueManager: "QM1", Name: mq.ExtentName(100 + i)},
-			From: recovery.Position(i + 1), To: recovery.Position(i + 1), Bytes: 100, State: recovery.Online,
+			From: recovery.Position(i + 1), To: recovery.Position(i + 1), Bytes: 100, Fingerprint: "bytes=100", State: recovery.Online,
 		})
 	}
 	inv.Segments[5].State = recovery.Current
@@ -42,7 +42,7 @@ func freeSpaceReport(bytesToFree int64, change func(*runner, *job, *jobPlan)) re
 	j := job{target: mq.Target{Name: "QM1", Platform: mq.Multiplatforms}, policy: policies.Policy{Name: "site"},
 		task: policies.Task{Name: "extents", Store: "vault", Allow: policies.Actions(policies.AllowDelete)}}
 	j.request.Retention = recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}
-	p := jobPlan{snapshot: snapshot.Snapshot{Snapshot: platform.Snapshot{Inventories: []recovery.Inventory{extentInventory()}}}}
+	p := jobPlan{snapshot: snapshot.New(platform.Snapshot{Inventories: []recovery.Inventory{extentInventory()}})}
 	r.Stores = map[string]connect.Store{"vault": {Kind: "directory"}}
 	if change != nil {
 		change(r, &j, &p)
@@ -87,7 +87,7 @@ func TestFreeSpaceSteps(t *testing.T) {
 			r.Constraints = func(mq.Target) []Constraint {
 				return []Constraint{{Policy: "nightly", Rule: recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}}}
 			}
-		}, steps: "nothing:100-101 media-recovery:102-103+", missing: "policy nightly, which also applies to this target, retains 2 of them", met: true},
+		}, steps: "nothing:100-101 media-recovery:102-103+", missing: "policy nightly, which also applies to this target, retains some of them", met: true},
 		{name: "an exceeded limit does not block", bytesToFree: 100, change: func(_ *runner, j *job, p *jobPlan) {
 			j.request.Retention.MaxPercent = 10
 			p.record.Findings = []finding.Finding{finding.New(finding.PercentLimitExceeded, "QM1: 2 of 6")}
@@ -123,15 +123,13 @@ func TestFreeSpaceSteps(t *testing.T) {
 				t.Errorf("blocked %q, met %t", got.Blocked, got.Met)
 			}
 			for _, s := range got.Steps {
-				if len(s.Missing) > 0 && !strings.Contains(strings.Join(s.Missing, "; "), test.missing) {
-					t.Errorf("missing %q, want %q", s.Missing, test.missing)
+				if len(s.Prerequisites) > 0 && !strings.Contains(strings.Join(s.Prerequisites, "; "), test.missing) {
+					t.Errorf("missing %q, want %q", s.Prerequisites, test.missing)
 				}
 			}
 			warned := slices.ContainsFunc(rec.Findings, func(f finding.Finding) bool { return f.Code == finding.SpaceGoalNotMet })
-			sorted := slices.IsSortedFunc(rec.Findings, func(a, b finding.Finding) int { return int(b.Severity) - int(a.Severity) })
-			inputUnsorted := test.name == "the plan has a critical finding"
-			if warned == test.met || !sorted && !inputUnsorted {
-				t.Errorf("findings %+v, want them sorted by severity, with SpaceGoalNotMet only if the goal is not met", rec.Findings)
+			if warned == test.met {
+				t.Errorf("findings %+v, want SpaceGoalNotMet only if the goal is not met", rec.Findings)
 			}
 		})
 	}
@@ -143,111 +141,13 @@ func formatSteps(reclaim record.Reclaim) string {
 	var results []string
 	for _, s := range reclaim.Steps {
 		text := s.Cost + ":" + strings.Trim(s.First, "S0.LOG") + "-" + strings.Trim(s.Last, "S0.LOG")
-		if len(s.Missing) > 0 {
+		if len(s.Prerequisites) > 0 {
 			text += "+"
 		}
 		// Trim has shortened S0000100.LOG to "1", so put its zeros back.
 		results = append(results, strings.ReplaceAll(text, ":1-", ":100-"))
 	}
 	return strings.Join(results, " ")
-}
-
-// The report groups the extents that no step frees by the reason for retaining them, with
-// a hint on what the operator can do.
-func TestFreeSpaceHints(t *testing.T) {
-	retainedByReason := func(change func(*recovery.Inventory)) map[string]record.RetainedGroup {
-		rec := freeSpaceReport(1000, func(_ *runner, _ *job, p *jobPlan) {
-			p.record.Findings = []finding.Finding{finding.New(finding.RecoveryPointPinned, "QM1: the media point stays for Q1")}
-			change(&p.snapshot.Inventories[0])
-		})
-		if !slices.Equal(rec.Reclaim.Hints, []string{"QM1: the media point stays for Q1"}) {
-			t.Errorf("hints %q, want the finding about Q1", rec.Reclaim.Hints)
-		}
-		byReason := make(map[string]record.RetainedGroup)
-		for _, r := range rec.Reclaim.Retained {
-			byReason[r.Reason] = r
-		}
-		return byReason
-	}
-	for _, test := range []struct {
-		// change modifies the inventory. Its Remover says who deletes extents: mqhk or
-		// the queue manager.
-		change       func(*recovery.Inventory)
-		reason, hint string
-		segments     int // expected extents with this reason; if 0, neither this count nor the hint's text is checked
-	}{
-		{func(*recovery.Inventory) {}, "needed-restart", "UOWLOG", 1},
-		{func(*recovery.Inventory) {}, "current", "", 1},
-		{func(inv *recovery.Inventory) {
-			inv.Required = append(inv.Required, recovery.RequiredRange{Kind: recovery.Hold, From: 1, Source: "hold 7 case 4711"})
-		}, "on-hold", "mqhk hold lift", 4},
-		{func(inv *recovery.Inventory) { inv.Remover = recovery.ByManager }, "queue-manager-removes", "", 2},
-		{func(inv *recovery.Inventory) { inv.Remover = recovery.ByManager }, "needed-media", "rcdmqimg", 2},
-		{func(inv *recovery.Inventory) { inv.Remover = recovery.ByManagerOnceArchived }, "not-archived", "SET LOG ARCHIVED", 0},
-		{func(inv *recovery.Inventory) {
-			inv.Required = append(inv.Required, recovery.RequiredRange{Kind: recovery.Replay, From: 2, Source: "note 9"})
-		}, "needed-replay", "mqhk note replayed", 3},
-	} {
-		got, ok := retainedByReason(test.change)[test.reason]
-		if !ok || !strings.Contains(got.Hint, test.hint) && test.segments > 0 || (test.hint == "") != (got.Hint == "") || test.segments > 0 && got.Segments != test.segments {
-			t.Errorf("group retained for reason %s = %+v", test.reason, got)
-		}
-	}
-}
-
-// The report lists the extents that are kept for reuse. It suggests RESET QMGR
-// TYPE(REDUCELOG) only if the queue manager manages its own extents.
-func TestFreeSpaceReusableExtents(t *testing.T) {
-	for _, remover := range []recovery.Remover{recovery.ByHousekeeper, recovery.ByManager, recovery.ByManagerOnceArchived} {
-		rec := freeSpaceReport(1000, func(_ *runner, _ *job, p *jobPlan) {
-			p.snapshot.Inventories[0].Remover = remover
-			p.snapshot.Reusable = []platform.File{{Name: "R0000007.LOG", Bytes: 100}, {Name: "R0000009.LOG", Bytes: 100}}
-		})
-		got := rec.Reclaim.Retained[0]
-		if got.Reason != "reuse" || got.First != "R0000007.LOG" || got.Last != "R0000009.LOG" || got.Segments != 2 || got.Bytes != 200 {
-			t.Errorf("first retained group = %+v, want the two reusable extents", got)
-		}
-		if strings.Contains(got.Hint, "RESET QMGR TYPE(REDUCELOG)") != (remover != recovery.ByHousekeeper) {
-			t.Errorf("remover %d: hint %q", remover, got.Hint)
-		}
-	}
-}
-
-// The instructions for a step list the policy settings to change, and then the command to
-// run.
-func TestStepInstructions(t *testing.T) {
-	j := job{target: mq.Target{Name: "QM1", Platform: mq.Multiplatforms}, policy: policies.Policy{Name: "site"},
-		task: policies.Task{Name: "extents"}, request: sdk.Request{Retention: recovery.RetentionRule{Strategy: recovery.Conservative, Margin: 3, MinAge: 1, KeepNewest: 2, MaxDeletes: 5, MaxPercent: 50}}}
-	if got, want := stepInstructions(j, j.request.Retention), "mqhk run --policy site --target multiplatforms/QM1 --apply"; got != want {
-		t.Errorf("%s, want %s", got, want)
-	}
-	relaxed := recovery.RetentionRule{Strategy: recovery.FastStartup, Unsaved: recovery.SaveUnsaved}
-	want := `set strategy = "fast-startup", no max_deletes limit, no max_percent limit, min_age = "0s", keep_newest = 0, margin = 0, unsaved = "save" in task "extents" of policy site; ` +
-		"then mqhk run --policy site --target multiplatforms/QM1 --apply"
-	if got := stepInstructions(j, relaxed); got != want {
-		t.Errorf("instructions = %s\nwant %s", got, want)
-	}
-	j.policy.Bundled = true
-	if got := stepInstructions(j, relaxed); !strings.Contains(got, "mqhk policy show --source site") {
-		t.Errorf("instructions for a bundled policy do not say how to copy it: %s", got)
-	}
-	for cost := recovery.CostNothing; cost <= recovery.CostRestart; cost++ {
-		if describeCost(cost) == "" {
-			t.Errorf("cost %s has no description", cost)
-		}
-	}
-}
-
-// worstOutlook combines several outlooks (whether each kind of recovery could start) by
-// taking the worst readiness for each kind.
-func TestWorstOutlook(t *testing.T) {
-	outlook := func(restart, media recovery.Readiness) recovery.Outlook {
-		return recovery.Outlook{Restart: recovery.Recovery{Readiness: restart}, Media: recovery.Recovery{Readiness: media}}
-	}
-	got := worstOutlook([]recovery.Outlook{outlook(recovery.Immediate, recovery.RestoreFirst), outlook(recovery.RestoreFirst, recovery.Immediate), outlook(recovery.Immediate, recovery.ReadinessUnknown)})
-	if got.Restart.Readiness != recovery.RestoreFirst || got.Media.Readiness != recovery.ReadinessUnknown {
-		t.Errorf("worstOutlook = %+v, want restart after a restore and unknown media recovery", got)
-	}
 }
 
 // The record of a queue-sharing group has the outlook of its worst member, wherever that

@@ -209,7 +209,7 @@ func TestInjectedQueriesAreRefused(t *testing.T) {
 	if target.Error != "" || len(target.Unanswered) > 0 {
 		t.Errorf("%s; sent to the target: %v", target.Error, target.Unanswered)
 	}
-	more := fmt.Sprintf("%d more queries were refused", len(injectedQueries)-maxListedRefusals)
+	more := fmt.Sprintf("%d more queries or actions were refused", len(injectedQueries)-maxListedRefusals)
 	if f := target.Findings; len(f) <= maxListedRefusals || f[0].Code != finding.ActionRefused || !strings.Contains(f[maxListedRefusals].Message, more) {
 		t.Errorf("findings %v, want %d and then %q", f, maxListedRefusals, more)
 	}

@@ -37,16 +37,16 @@ func (r *runner) newRunRecord(mode connect.Mode) record.Record {
 func (r *runner) finishRunRecord(ctx context.Context, rec *record.Record) {
 	rec.Run.Plugins = r.pluginRecords()
 	rec.Run.Finished = r.Now().Format(time.RFC3339)
-	summarize(rec)
-	if rec.Run.Outcome == Skipped {
-		// A run that did nothing because a task was locked stays Skipped if canceled.
-		for _, s := range rec.Run.Skipped {
-			if !s.AlreadyRun {
-				return
-			}
+	bestFirst := []string{Skipped, Planned, Done, Partial, Failed}
+	rec.Run.Outcome = Skipped
+	for _, t := range rec.Targets {
+		rec.Totals.Add(t.Totals)
+		if outcome := taskOutcome(t, rec.DryRun); slices.Index(bestFirst, outcome) > slices.Index(bestFirst, rec.Run.Outcome) {
+			rec.Run.Outcome = outcome
 		}
 	}
-	if ctx.Err() != nil {
+	wasLocked := rec.Run.Outcome == Skipped && slices.ContainsFunc(rec.Run.Skipped, func(s record.Skipped) bool { return !s.AlreadyRun })
+	if ctx.Err() != nil && !wasLocked {
 		rec.Run.Outcome = Interrupted
 	}
 }
@@ -65,21 +65,15 @@ func RecordedOutcome(rec record.Record, t record.Target) string {
 
 // taskOutcome returns the outcome of one task on one target.
 func taskOutcome(t record.Target, isDryRun bool) string {
-	if t.Error != "" {
+	switch {
+	case t.Error != "":
 		return Failed
-	}
-	if isDryRun {
+	case isDryRun:
 		return Planned
+	case t.Succeeded(isDryRun):
+		return Done
 	}
-	for _, a := range t.Actions {
-		if a.Outcome != sdk.Done && !t.Withheld(a) {
-			return Partial
-		}
-	}
-	if hasCriticalFinding(t) {
-		return Partial
-	}
-	return Done
+	return Partial
 }
 
 // newTargetRecord returns the record of a job that has not been planned yet.
@@ -88,7 +82,7 @@ func (r *runner) newTargetRecord(j job) record.Target {
 		Name: j.target.Name, Platform: string(j.target.Platform),
 		Policy: j.policy.Name, PolicyDigest: policies.Digest(j.policy), Task: j.task.Name,
 		Plugin: j.task.Plugin, Strategy: j.task.Strategy.String(), Allow: j.task.AllowOverride().Strings(),
-		Recovery: record.Recovery{Points: []record.Point{}, Guarantee: guaranteeRecord(effectiveStrategy(j)), Readiness: outlookRecord(recovery.Outlook{})},
+		Recovery: record.Recovery{Points: []record.Point{}, Guarantee: guaranteeRecord(effectiveStrategy(j)), Readiness: worstReadiness(nil)},
 		Segments: []record.Segment{}, Objects: []record.Object{}, Actions: []record.Action{},
 		Findings: []finding.Finding{}, Unanswered: []string{},
 	}
@@ -112,15 +106,10 @@ func (r *runner) planRecord(j job, plan sdk.Plan, unanswered []string) record.Ta
 	rec := r.newTargetRecord(j)
 	rec.Unanswered = append(rec.Unanswered, unanswered...)
 	rec.NoLog = len(plan.Decision.Managers) == 0
-	segments := 0
-	for _, manager := range plan.Decision.Managers {
-		segments += len(manager.Inventory.Segments)
-	}
-	rec.Segments = slices.Grow(rec.Segments, segments)
 	for _, manager := range plan.Decision.Managers {
 		addManagerToRecord(&rec, manager)
 	}
-	rec.Recovery.Readiness = outlookRecord(worstOutlook(outlooksOf(plan.Decision)))
+	rec.Recovery.Readiness = worstReadiness(outlooksOf(plan.Decision))
 	for _, o := range plan.Objects {
 		rec.Objects = append(rec.Objects, record.Object(o))
 	}
@@ -139,9 +128,8 @@ func (r *runner) planRecord(j job, plan sdk.Plan, unanswered []string) record.Ta
 // a record.
 func addManagerToRecord(rec *record.Target, manager recovery.ManagerDecision) {
 	inv := manager.Inventory
-	if !inv.Observed.IsZero() {
-		rec.Observed = inv.Observed.Format(time.RFC3339)
-	}
+	rec.Observed = cmp.Or(observedTime(inv), rec.Observed)
+	rec.Segments = slices.Grow(rec.Segments, len(inv.Segments))
 	for i, s := range inv.Segments {
 		v := manager.Verdicts[i]
 		rec.Segments = append(rec.Segments, record.Segment{
@@ -151,27 +139,24 @@ func addManagerToRecord(rec *record.Target, manager recovery.ManagerDecision) {
 		})
 		countSegment(&rec.Totals, s, v)
 	}
-	for _, required := range inv.Required {
-		point := record.Point{Kind: required.Kind.String(), QueueManager: inv.QueueManager, Segment: required.Name, Position: required.Entry, Source: required.Source}
+	oldest, from := map[recovery.RangeKind]*record.Point{}, map[recovery.RangeKind]recovery.Position{}
+	for _, r := range inv.Required {
+		point := record.Point{Kind: r.Kind.String(), QueueManager: inv.QueueManager, Segment: r.Name, Position: r.Entry, Source: r.Source}
 		rec.Recovery.Points = append(rec.Recovery.Points, point)
-	}
-	rec.Recovery.Restart = cmp.Or(rec.Recovery.Restart, oldestPoint(inv, recovery.Restart))
-	rec.Recovery.Media = cmp.Or(rec.Recovery.Media, oldestPoint(inv, recovery.Media))
-}
-
-// oldestPoint returns the oldest recovery point of a kind, or nil if none is known. A
-// recovery point is the start of a range of the log that a recovery requires.
-func oldestPoint(inv recovery.Inventory, kind recovery.RangeKind) *record.Point {
-	var oldest *recovery.RequiredRange
-	for i := range inv.Required {
-		if required := &inv.Required[i]; required.Kind == kind && (oldest == nil || required.From < oldest.From) {
-			oldest = required
+		if oldest[r.Kind] == nil || r.From < from[r.Kind] {
+			oldest[r.Kind], from[r.Kind] = &point, r.From
 		}
 	}
-	if oldest == nil {
-		return nil
+	rec.Recovery.Restart = cmp.Or(rec.Recovery.Restart, oldest[recovery.Restart])
+	rec.Recovery.Media = cmp.Or(rec.Recovery.Media, oldest[recovery.Media])
+}
+
+// observedTime returns the time of one observation, or "" if it is unknown.
+func observedTime(inventories ...recovery.Inventory) string {
+	if len(inventories) == 0 || inventories[0].Observed.IsZero() {
+		return ""
 	}
-	return &record.Point{Kind: kind.String(), QueueManager: inv.QueueManager, Segment: oldest.Name, Position: oldest.Entry, Source: oldest.Source}
+	return inventories[0].Observed.Format(time.RFC3339)
 }
 
 // effectiveStrategy returns the strategy whose guarantee applies to a job. On z/OS, the
@@ -209,36 +194,22 @@ func currentOutlooks(inventories []recovery.Inventory) []recovery.Outlook {
 	return outlooksOf(recovery.Decide(inventories, recovery.RetentionRule{}))
 }
 
-// worstOutlook returns the worst outlook (predicted readiness for recovery) of several
-// queue managers, separately for each kind of recovery. Only a recovery that is known to
-// be impossible is worse than an unknown one. If there is no outlook, all are unknown.
-func worstOutlook(all []recovery.Outlook) recovery.Outlook {
-	if len(all) == 0 {
-		return recovery.Outlook{}
-	}
+// worstReadiness returns the worst outlook of several queue managers, separately for each
+// kind of recovery. Only an impossible recovery is worse than an unknown one.
+func worstReadiness(all []recovery.Outlook) record.Readiness {
 	bestFirst := []recovery.Readiness{recovery.Immediate, recovery.RestoreFirst, recovery.ReadinessUnknown, recovery.Impossible}
-	worse := func(a, b recovery.Recovery) recovery.Recovery {
-		if slices.Index(bestFirst, b.Readiness) > slices.Index(bestFirst, a.Readiness) {
-			return b
-		}
-		return a
-	}
-	worst := all[0]
-	for _, o := range all[1:] {
-		worst = recovery.Outlook{
-			Restart:       worse(worst.Restart, o.Restart),
-			Media:         worse(worst.Media, o.Media),
-			StartupDamage: worse(worst.StartupDamage, o.StartupDamage),
+	var worst [3]recovery.Recovery
+	for i, o := range all {
+		for kind, r := range []recovery.Recovery{o.Restart, o.Media, o.StartupDamage} {
+			if i == 0 || slices.Index(bestFirst, r.Readiness) > slices.Index(bestFirst, worst[kind].Readiness) {
+				worst[kind] = r
+			}
 		}
 	}
-	return worst
+	return record.Readiness{Restart: scenarioRecord(worst[0]), MediaRecovery: scenarioRecord(worst[1]), StartupDamage: scenarioRecord(worst[2])}
 }
 
-func outlookRecord(o recovery.Outlook) record.Readiness {
-	return record.Readiness{Restart: readinessRecord(o.Restart), MediaRecovery: readinessRecord(o.Media), StartupDamage: readinessRecord(o.StartupDamage)}
-}
-
-func readinessRecord(r recovery.Recovery) record.Scenario {
+func scenarioRecord(r recovery.Recovery) record.Scenario {
 	return record.Scenario{
 		State: r.Readiness.String(), Required: r.Total, OnSystem: r.OnSystem, InStore: r.InStore,
 		Missing: r.Missing, First: r.First, Last: r.Last,
@@ -304,7 +275,13 @@ func (r *runner) actionRecords(j job, plan sdk.Plan) []record.Action {
 			ID: a.ID, Kind: a.Kind, Object: a.Object, QueueManager: a.QueueManager,
 			DependsOn: append([]string{}, a.DependsOn...), Reason: a.Reason, Outcome: sdk.Planned,
 		}
-		commands, err := r.actionCommands(j, a, unsaved[a.Segment])
+		var commands []sdk.Command // all but the last prepare for the action
+		var err error
+		if a.Kind == sdk.KindCommand {
+			commands = []sdk.Command{a.Command}
+		} else if isSegmentAction(a.Kind) {
+			commands, err = j.driver().Commands(a, unsaved[a.Segment], r.Stores[a.Store])
+		}
 		if err != nil {
 			action.Evidence = err.Error() // validatePlan also reports it
 		}
@@ -321,19 +298,6 @@ func (r *runner) actionRecords(j job, plan sdk.Plan) []record.Action {
 	return list
 }
 
-// actionCommands returns the commands that perform an action, as a generated script shows
-// them. The last command is the action itself; any earlier ones prepare for it. unsaved
-// is set if the action's segment was never saved; see unsavedSegments.
-func (r *runner) actionCommands(j job, a sdk.Action, unsaved bool) ([]sdk.Command, error) {
-	switch a.Kind {
-	case sdk.KindCommand:
-		return []sdk.Command{a.Command}, nil
-	case sdk.KindAlert, sdk.KindCustom:
-		return nil, nil
-	}
-	return j.driver().Commands(a, unsaved, r.Stores[a.Store])
-}
-
 // unsavedSegments returns the segments to be deleted that the system itself considers
 // unsaved (see isUnsaved). A copy in one of mqhk's stores does not change that status.
 func unsavedSegments(plan sdk.Plan) map[recovery.SegmentID]bool {
@@ -346,19 +310,6 @@ func unsavedSegments(plan sdk.Plan) map[recovery.SegmentID]bool {
 		}
 	}
 	return unsaved
-}
-
-// summarize adds up the totals and sets the run's outcome to the worst outcome of its
-// tasks.
-func summarize(rec *record.Record) {
-	severity := map[string]int{Skipped: 0, Planned: 1, Done: 1, Partial: 2, Failed: 3}
-	rec.Run.Outcome = Skipped
-	for _, t := range rec.Targets {
-		rec.Totals.Add(t.Totals)
-		if outcome := taskOutcome(t, rec.DryRun); severity[outcome] > severity[rec.Run.Outcome] {
-			rec.Run.Outcome = outcome
-		}
-	}
 }
 
 func hasCriticalFinding(t record.Target) bool {

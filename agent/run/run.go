@@ -391,16 +391,13 @@ func (e *PluginError) Error() string {
 func (e *PluginError) Unwrap() error { return e.Err }
 
 // StopError reports why a run stopped on a target before all actions were performed. It
-// is recorded as a finding with the given code, not as a failure of the task.
-type StopError struct {
-	Code finding.Code
-	Why  string
-}
+// is recorded as a finding, not as a failure of the task.
+type StopError struct{ finding.Finding }
 
-func (e *StopError) Error() string { return e.Why }
+func (e *StopError) Error() string { return e.Message }
 
 func stopErrorf(code finding.Code, format string, args ...any) *StopError {
-	return &StopError{code, fmt.Sprintf(format, args...)}
+	return &StopError{finding.New(code, format, args...)}
 }
 
 // These are the values of record.Target.Failure, which classifies the error of a task.

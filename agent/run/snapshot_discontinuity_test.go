@@ -88,7 +88,7 @@ func TestGuardStopsOnDiscontinuity(t *testing.T) {
 			switch {
 			case test.want == "" && (err != nil || len(guard.snapshot.Present) != len(test.later.Present)):
 				t.Errorf("error %v, %d segments in the snapshot; want the later snapshot adopted", err, len(guard.snapshot.Present))
-			case test.want != "" && (!errors.As(err, &stop) || stop.Code != finding.RunStopped || !strings.Contains(stop.Why, test.want)):
+			case test.want != "" && (!errors.As(err, &stop) || stop.Code != finding.RunStopped || !strings.Contains(stop.Message, test.want)):
 				t.Errorf("error %v, want one containing %q", err, test.want)
 			case test.want != "" && (!guard.isStale || guard.snapshot.StartTime != baseSnapshot().StartTime):
 				t.Error("the guard adopted the snapshot of another log")

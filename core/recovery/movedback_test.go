@@ -1,6 +1,9 @@
 package recovery
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 // MovedBack must detect a recovery point that is in an older segment than it was in an
 // earlier inventory.

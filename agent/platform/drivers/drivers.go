@@ -32,15 +32,6 @@ func For(target mq.Target) platform.Driver {
 	return driver
 }
 
-// ManualCheck returns [platform.Driver.ManualCheck] for the platform named in a run record,
-// or "" if the name is unknown.
-func ManualCheck(name string) string {
-	if driver, ok := byPlatform[mq.Platform(name)]; ok {
-		return driver.ManualCheck()
-	}
-	return ""
-}
-
 // Generations returns how many backups of the z/OS page sets must remain recoverable
 // under a task's settings; see [platform.Retention.Generations]. It returns 0, which
 // means all, if the task has no such setting.

@@ -9,56 +9,49 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/core/format/cl"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/ibmi"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
-	"github.com/mqhk/mqhk/internal/shell"
 )
 
-// checker runs the preflight checks of one queue manager. The checks of authorities to
-// objects are in check_authority.go.
+const (
+	mqsIni           = "/QIBM/UserData/mqm/mqs.ini" // lists the library of each queue manager
+	mqAdministrators = "QMQMADM"                    // the group profile whose members administer IBM MQ
+	userPlaceholder  = "PROFILE"                    // stands for an unknown user in a grant
+)
+
+// checker runs the preflight checks of one queue manager.
 type checker struct {
-	platform.Checklist
 	ctx     context.Context
 	name    string
 	querier mq.Querier
 	user    profile
+	state   ibmi.JournalState
 }
 
-// Preflight checks that the connection's user profile can run the queries that planning
-// needs and has the required authorities to objects.
+// Preflight observes the journal as a plan does, and tests the user's authorities to objects.
 func (Driver) Preflight(ctx context.Context, querier mq.Querier, target mq.Target, needs platform.Needs) []platform.CheckResult {
-	c := &checker{Checklist: platform.Checklist{Needs: needs}, ctx: ctx, name: target.Name, querier: querier}
-	c.Results = append(c.Results, c.checkProfile())
 	state, err := ibmi.ReadJournal(ctx, querier, target)
 	if err != nil {
 		return nil // the context has ended
 	}
-	m := newManagerObjects(target, state)
-
-	// The queries have the same text as in core/observe/ibmi, so that a transcript can answer them.
-	const plan, images = platform.ForPlan, platform.ForImages
-	const mandatory, optional = false, true
+	c, list := &checker{ctx: ctx, name: target.Name, querier: querier, state: state}, platform.Checklist{Needs: needs}
+	output, err := c.query(mq.CL, "DSPUSRPRF USRPRF(*CURRENT) TYPE(*BASIC) OUTPUT(*PRINT)")
+	c.user = parseProfile(string(output))
 	joinAdmins := c.user.joinAdminsCommand()
-	c.Add("mqs.ini", optional, c.queryCheck(mq.File, mqsIni, nil, "CHGAUT OBJ('"+mqsIni+"') USER("+c.user.name+") DTAAUT(*R)"), plan)
-	c.Add("JOURNAL_INFO shows the journal", mandatory, c.queryCheck(mq.SQL, "QSYS2.JOURNAL_INFO JOURNAL_LIBRARY='"+m.library+"'",
-		requireTable(1, "JOURNAL_NAME", "JOURNAL_LIBRARY", "NUMBER_JOURNAL_RECEIVERS"), ""), plan)
-	c.Add("JOURNAL_RECEIVER_INFO lists the receivers", mandatory,
-		c.queryCheck(mq.SQL, "QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_LIBRARY='"+m.library+"' JOURNAL_NAME='"+m.journal+"'", m.validateReceiverList, ""), plan)
-	c.Add("AMQJRNINF can be read", mandatory, c.queryCheck(mq.UsrSpc, m.library+"/AMQJRNINF", validateJournalInfo, ""), plan)
-	c.Add("MESSAGE_QUEUE_INFO can be read", optional,
-		c.queryCheck(mq.SQL, "QSYS2.MESSAGE_QUEUE_INFO MESSAGE_QUEUE_LIBRARY='"+m.library+"' MESSAGE_QUEUE_NAME='QMQMMSG'",
-			requireTable(0, "MESSAGE_ID", "MESSAGE_TEXT", "MESSAGE_TIMESTAMP"), ""), plan)
-	c.Add("queue manager status", optional, c.queryCheck(mq.MQSC, "DISPLAY QMSTATUS ALL", nil, joinAdmins), plan)
-	c.Add("queue depths", mandatory, c.queryCheck(mq.MQSC, "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL", nil, joinAdmins), images)
-	c.Add("free space in the ASP", mandatory, c.queryCheck(mq.Space, "*SYSTEM", nil, ""), images)
-
-	for _, req := range m.requirements(needs.Stores, c.user) {
-		authorities, uses := req.authoritiesFor(needs)
-		c.Add(fmt.Sprintf("%s %s %s %s", req.description, req.object, req.object.kind, strings.Join(authorities, " ")), req.optional,
-			func() platform.CheckResult { return c.checkRequirement(req, authorities, m) }, uses...)
+	list.Add("user profile "+c.user.name, resultOf(err).AsOptional(), platform.ForPlan)
+	list.Add("mqs.ini", c.checkQuery(mq.File, mqsIni, "CHGAUT OBJ('"+mqsIni+"') USER("+c.user.name+") DTAAUT(*R)").AsOptional(), platform.ForPlan)
+	list.AddObservation(state.Inventory.Findings)
+	list.Add("queue manager status", c.checkQuery(mq.MQSC, "DISPLAY QMSTATUS ALL", joinAdmins).AsOptional(), platform.ForPlan)
+	list.Add("queue depths", c.checkQuery(mq.MQSC, "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL", joinAdmins), platform.ForImages)
+	list.Add("free space in the ASP", c.checkQuery(mq.Space, "*SYSTEM"), platform.ForImages)
+	for _, req := range c.requirements(target, needs) {
+		result := c.checkRequirement(req)
+		result.Optional = req.object.kind == "*MSGQ"
+		list.Add(fmt.Sprintf("%s %s %s %s", req.description, req.object, req.object.kind, strings.Join(req.authorities, " ")), result, req.uses...)
 	}
-	return c.Results
+	return list.Results
 }
 
 func (c *checker) query(language mq.Language, text string) ([]byte, error) {
@@ -66,220 +59,222 @@ func (c *checker) query(language mq.Language, text string) ([]byte, error) {
 	return response.Body, err
 }
 
-// queryCheck returns a check that a query succeeds. validate, if not nil, returns the
-// problem with a response, or "". grant, if not empty, is the command that authorizes the query.
-func (c *checker) queryCheck(language mq.Language, text string, validate func([]byte) string, grant string) func() platform.CheckResult {
-	return func() platform.CheckResult {
-		body, err := c.query(language, text)
-		if err == nil && validate != nil && validate(body) != "" {
-			return platform.No.Result(validate(body))
-		} else if err == nil {
-			return platform.Yes.Result("")
-		}
-		switch cause, message := classifyFailure(err); {
-		case cause == causeUnknown:
-			return platform.Unknown.Result(message)
-		case cause == causeDenied && grant != "":
-			return platform.No.Result(message, grant)
-		default:
-			return platform.No.Result(message)
-		}
-	}
+func (c *checker) checkQuery(language mq.Language, text string, grants ...string) platform.CheckResult {
+	_, err := c.query(language, text)
+	return resultOf(err, grants...)
 }
 
-// checkProfile looks up the user profile and sets c.user. The user in c.Needs takes
-// precedence over the name that the system reports.
-func (c *checker) checkProfile() platform.CheckResult {
-	result := platform.CheckResult{Description: "user profile", Uses: []platform.Use{platform.ForPlan}, Optional: true, Verdict: platform.Unknown}
-	body, err := c.query(mq.CL, "DSPUSRPRF USRPRF(*CURRENT) TYPE(*BASIC) OUTPUT(*PRINT)")
-	if err == nil {
-		c.user = parseProfile(string(body))
+// The system's messages about an object. One about its library, such as CPF9820, leaves the
+// authority to the object unknown.
+var (
+	notAuthorized = lazyregexp.New(`^\s*(CPF(9802|2189|2217|222E|A09C)|AMQ8135)|\(SQLSTATE 42501\)`)
+	notFound      = lazyregexp.New(`^\s*(CPF(9801|9810|2105|2110|2204|A0A9)|SQL0204)`)
+)
+
+// resultOf returns the result of a query. It has the grants if an authority is missing.
+func resultOf(err error, grants ...string) platform.CheckResult {
+	switch failed, ok := errors.AsType[*mq.QueryError](err); {
+	case err == nil:
+		return platform.Yes.Result("")
+	case ok && notAuthorized.Match(failed.Body):
+		return platform.No.Result(platform.FailureText(err), grants...)
+	case ok && notFound.Match(failed.Body):
+		return platform.No.Result(platform.FailureText(err))
 	}
-	c.user.groupsKnown = c.user.groupsKnown && (c.User == "" || strings.EqualFold(c.user.name, c.User))
-	name := cmp.Or(c.User, c.user.name)
-	c.user.name = cmp.Or(name, userPlaceholder)
+	return platform.Unknown.Result(platform.FailureText(err))
+}
+
+// profile is the user profile of the connection.
+type profile struct {
+	name                   string
+	allObjects, saveSystem bool // it has the special authority *ALLOBJ or *SAVSYS
+	hasNoGroup             bool
+}
+
+// In the output of DSPUSRPRF, the first value is the profile's name, whatever the language.
+var (
+	profileName = lazyregexp.New(`(?m)\. *: +(\S+)\s*$`)
+	noGroup     = lazyregexp.New(`Group profile[. ]*: +\*NONE`)
+)
+
+func parseProfile(output string) profile {
+	p := profile{name: userPlaceholder, hasNoGroup: noGroup.MatchString(output)}
+	p.allObjects, p.saveSystem = strings.Contains(output, "*ALLOBJ"), strings.Contains(output, "*SAVSYS")
+	if match := profileName.FindStringSubmatch(output); match != nil && cl.CheckName(match[1]) == nil {
+		p.name = match[1]
+	}
+	return p
+}
+
+// joinAdminsCommand returns the command that adds the profile to QMQMADM. CHGUSRPRF replaces
+// groups, so if the profile may have some, the command prompts with the current values.
+func (p profile) joinAdminsCommand() string {
+	if p.hasNoGroup {
+		return "CHGUSRPRF USRPRF(" + p.name + ") GRPPRF(" + mqAdministrators + ")"
+	}
+	return "? CHGUSRPRF USRPRF(" + p.name + ") /* add the group " + mqAdministrators + ", and keep the other groups */"
+}
+
+// object identifies an IBM i object.
+type object struct {
+	library, name string // name may end in a wildcard, as in AMQA*
+	kind          string // object type, such as *JRN
+}
+
+func (o object) String() string { return o.library + "/" + o.name }
+
+// command returns CHKOBJ or, with a parameter for the user, GRTOBJAUT. It returns "" if a
+// name is invalid.
+func (o object) command(name, userParameter string, authorities []string) string {
+	if cl.CheckName(o.library) != nil || cl.CheckName(strings.TrimSuffix(o.name, "*")) != nil {
+		return ""
+	}
+	return fmt.Sprintf("%s OBJ(%s) OBJTYPE(%s)%s AUT(%s)", name, o, o.kind, userParameter, strings.Join(authorities, " "))
+}
+
+// requirement lists all the authorities that mqhk needs on one object.
+type requirement struct {
+	description string
+	object      object
+	authorities []string
+	uses        []platform.Use
+}
+
+// requirements returns the authorities for the uses in needs.
+//
+// Sources: the IBM i Security Reference (tables "Journal commands", "Journal receiver
+// commands", "Common commands for most objects" and "File commands"), the QSYS2 services,
+// and "Access authorities for IBM MQ objects on IBM i".
+func (c *checker) requirements(target mq.Target, needs platform.Needs) (list []requirement) {
+	need := func(description string, o object, authorities string, uses ...platform.Use) {
+		if uses = needs.Filter(uses...); len(uses) == 0 || o.name == "" {
+			return
+		}
+		i := slices.IndexFunc(list, func(r requirement) bool { return r.object == o })
+		if i < 0 {
+			i, list = len(list), append(list, requirement{description: description, object: o})
+		}
+		list[i].authorities = unionAuthorities(list[i].authorities, strings.Fields(authorities))
+		list[i].uses = platform.Needs{Uses: append(uses, list[i].uses...)}.Filter(platform.SegmentUses()...)
+	}
+	observed := c.state.Journal
+	library, name := cmp.Or(observed.Library, c.state.Library, target.Library, "QM"+target.Name), cmp.Or(observed.Name, "AMQAJRN")
+	journal, receivers := object{library, name, "*JRN"}, object{library, strings.TrimSuffix(name, "JRN") + "*", "*JRNRCV"}
+
+	need("queue manager library", object{"QSYS", library, "*LIB"}, "*EXECUTE", platform.SegmentUses()...)
+	need("journal", journal, "*OBJOPR *READ", platform.ForPlan)
+	need("journal", journal, "*OBJOPR", platform.ForDelete)
+	need("journal", journal, "*OBJOPR *OBJMGT *UPD", platform.ForImages)
+	need("journal", journal, "*OBJOPR *OBJMGT", platform.ForRestore)
+	need("receivers", receivers, "*OBJOPR *READ", platform.ForPlan)
+	need("receivers", receivers, "*OBJOPR *OBJEXIST *READ", platform.ForDelete)
+	need("receivers", receivers, "*OBJMGT *USE", platform.ForImages)
+	need("user space", object{library, "AMQJRNINF", "*USRSPC"}, "*USE", platform.ForPlan)
+	need("message queue", object{library, "QMQMMSG", "*MSGQ"}, "*USE", platform.ForPlan)
+	need("message queue", object{"QSYS", "QSYSOPR", "*MSGQ"}, "*USE", platform.ForPlan)
+	need("message queue", object{observed.MessageQueue.Library, observed.MessageQueue.Name, "*MSGQ"}, "*USE", platform.ForPlan)
+	need("command", deleteCommand, "*USE", platform.ForDelete)
+	need("command", object{"QSYS", "CHGJRN", "*CMD"}, "*USE", platform.ForImages)
+	need("command", object{"QSYS", "CRTSAVF", "*CMD"}, "*USE", platform.ForSave, platform.ForRestore)
+	need("command", object{"QSYS", "SAVOBJ", "*CMD"}, "*USE", platform.ForSave)
+	need("command", object{"QSYS", "RSTOBJ", "*CMD"}, "*USE", platform.ForRestore)
+	need("command", object{"QSYS", "DLTF", "*CMD"}, "*USE", platform.ForSave, platform.ForRestore)
+	need("command", imageCommand, "*USE", platform.ForImages)
+	for _, store := range needs.Stores {
+		need("save file library", object{"QSYS", store.Library, "*LIB"}, "*READ *ADD *EXECUTE", platform.ForSave, platform.ForRestore)
+	}
+	if !c.user.saveSystem {
+		need("receivers", receivers, "*OBJEXIST", platform.ForSave)
+		need("queue manager library", object{"QSYS", library, "*LIB"}, "*READ *ADD", platform.ForRestore)
+		need("owner of the receivers", object{"QSYS", "QMQM", "*USRPRF"}, "*ADD", platform.ForRestore)
+	}
+	return list
+}
+
+var (
+	deleteCommand = object{"QSYS", "DLTJRNRCV", "*CMD"}
+	imageCommand  = object{"QMQM", "RCDMQMIMG", "*CMD"} // requires membership of QMQMADM, regardless of other authorities
+)
+
+func (c *checker) checkRequirement(req requirement) platform.CheckResult {
+	o := req.object
+	grant := o.command("GRTOBJAUT", " USER("+c.user.name+")", req.authorities)
 	switch {
-	case err != nil && strings.HasPrefix(platform.FailureText(err), "CPF2204"): // user profile not found
-		result.Optional, result.Verdict, result.Detail = false, platform.No, platform.FailureText(err)
-	case name == "":
-		result.Detail = "the user profile is unknown; replace " + userPlaceholder + " in the grants with its name"
-	default:
-		result.Description, result.Verdict, result.Detail = "user profile "+name, platform.Yes, strings.Join(c.user.specialAuthorities, " ")
+	case o == deleteCommand:
+		return c.checkDeleteCommand(grant)
+	case o == imageCommand:
+		grant = c.user.joinAdminsCommand()
+	case o.kind == "*JRNRCV":
+		return c.checkReceivers(req.authorities, grant)
+	}
+	result := c.checkQuery(mq.CL, o.command("CHKOBJ", "", req.authorities), grant)
+	isMissing := result.Verdict == platform.No && result.Grant == nil
+	if isMissing && o.kind == "*LIB" && !slices.Contains(req.uses, platform.ForPlan) { // a store's library
+		result.Grant = []string{"CRTLIB LIB(" + o.name + ") AUT(*EXCLUDE)", grant}
 	}
 	return result
 }
 
-// mqsIni is the path of the file that lists the library of each queue manager.
-const mqsIni = "/QIBM/UserData/mqm/mqs.ini"
-
-// requireTable returns a validator for a table with the given columns and at least
-// minRows rows.
-func requireTable(minRows int, columns ...string) func([]byte) string {
-	return func(body []byte) string {
-		table, err := mq.ReadTable(body)
-		switch {
-		case err != nil:
-			return err.Error()
-		case len(table.Missing(columns...)) > 0:
-			return "missing columns: " + strings.Join(table.Missing(columns...), ", ")
-		case len(table.Rows()) < minRows:
-			return "no rows: the object does not exist, or the user is not authorized to it"
+// checkReceivers tests the oldest receivers, which are deleted next, and the newest, whose
+// authorities new receivers inherit.
+func (c *checker) checkReceivers(authorities []string, grant string) platform.CheckResult {
+	const testedAtEachEnd = 32
+	listed := c.state.Receivers
+	if total := c.state.Journal.Receivers; total > len(listed) { // the list omits those without authority
+		return platform.No.Result(fmt.Sprintf("%d of %d receivers are listed", len(listed), total), grant)
+	}
+	result := platform.Unknown.Result("no receiver was listed, so none could be tested")
+	for i, r := range listed {
+		if i >= testedAtEachEnd && i < len(listed)-testedAtEachEnd {
+			continue
 		}
-		return ""
-	}
-}
-
-// validateReceiverList checks that the list of receivers has the needed columns and is as
-// long as the journal says. IBM i omits the receivers to which the user is not
-// authorized.
-func (m managerObjects) validateReceiverList(body []byte) string {
-	if problem := requireTable(1, "JOURNAL_RECEIVER_LIBRARY", "JOURNAL_RECEIVER_NAME", "STATUS", "ATTACH_TIMESTAMP")(body); problem != "" {
-		return problem
-	}
-	if m.journalReceivers > m.listedReceivers {
-		return fmt.Sprintf("%d of %d are listed: the user is not authorized to the others", m.listedReceivers, m.journalReceivers)
-	}
-	return ""
-}
-
-// validateJournalInfo checks only the documented length, 37 characters, of AMQJRNINF, the
-// user space in which MQ records the oldest journal entries that it needs. The content is
-// parsed later, by each plan.
-func validateJournalInfo(body []byte) string {
-	if len(body) < 37 {
-		return fmt.Sprintf("it has %d characters, expected 37", len(body))
-	}
-	return ""
-}
-
-// mqAdministrators is the group profile whose members administer IBM MQ.
-const mqAdministrators = "QMQMADM"
-
-// userPlaceholder replaces the user in a grant if the user is unknown.
-const userPlaceholder = "PROFILE"
-
-// profile is the user profile of the connection.
-type profile struct {
-	name               string
-	specialAuthorities []string // such as *ALLOBJ
-	// groups lists the group profile and then the supplemental groups, if groupsKnown.
-	groups      []string
-	groupsKnown bool
-}
-
-// hasSpecial reports whether the profile has the given special authority.
-func (p profile) hasSpecial(name string) bool { return slices.Contains(p.specialAuthorities, name) }
-
-// maxGroups is the number of groups that a profile can have: a group profile and 15
-// supplemental groups.
-const maxGroups = 16
-
-// joinAdminsCommand returns the command that adds the profile to QMQMADM, or "" if it is a
-// member. CHGUSRPRF replaces groups, so the command repeats those that the profile has. If
-// it cannot, it only prompts, which shows the current values.
-func (p profile) joinAdminsCommand() string {
-	command := "CHGUSRPRF USRPRF(" + p.name + ")"
-	switch {
-	case !p.groupsKnown:
-		return "? " + command + " /* add the group " + mqAdministrators + ", and keep the other groups */"
-	case slices.Contains(p.groups, mqAdministrators):
-		return ""
-	case len(p.groups) == 0:
-		return command + " GRPPRF(" + mqAdministrators + ")"
-	case len(p.groups) >= maxGroups:
-		return "? " + command + " /* no room for another group: choose one that " + mqAdministrators + " can replace */"
-	}
-	return command + " SUPGRPPRF(" + strings.Join(append(slices.Clone(p.groups[1:]), mqAdministrators), " ") + ")"
-}
-
-var (
-	// fieldValue matches the value of a printed field, such as "Name . . . : VALUE".
-	fieldValue = lazyregexp.New(`\. *:\s+(\S+)\s*$`)
-	// specialAuthority matches special authorities, which are never translated.
-	specialAuthority = lazyregexp.New(`\*(ALLOBJ|AUDIT|IOSYSCFG|JOBCTL|SAVSYS|SECADM|SERVICE|SPLCTL)\b`)
-	// fieldLine matches the first line of a printed field, and captures its label and values.
-	fieldLine = lazyregexp.New(`^\s*(\S.*?)[. ]* :(\s.*)?$`)
-	// groupName matches a name in upper case, unlike the words of a page heading.
-	groupName = lazyregexp.New(`^[A-Z$#@][A-Z0-9$#@_]{0,9}$`)
-)
-
-// parseProfile parses the output of DSPUSRPRF (Display User Profile). The profile's name
-// is the first value, whatever the system's language. The groups are recognized only in
-// English output.
-func parseProfile(output string) profile {
-	var p profile
-	for line := range strings.Lines(output) {
-		line = strings.TrimRight(line, "\r\n")
-		if value := fieldValue.FindStringSubmatch(line); value != nil && p.name == "" && shell.Printable(value[1]) {
-			p.name = value[1]
-		}
-		p.specialAuthorities = append(p.specialAuthorities, specialAuthority.FindAllString(line, -1)...)
-	}
-	group, groupKnown := parseGroups(output, "Group profile")
-	supplemental, supplementalKnown := parseGroups(output, "Supplemental groups")
-	// Only a profile with a group profile can have supplemental groups.
-	p.groups, p.groupsKnown = slices.Concat(group, supplemental), groupKnown && (len(group) == 0 || supplementalKnown)
-	return p
-}
-
-// parseGroups returns the names in the field with the given label, which continues until
-// the next field. It returns false if the field is missing or contains anything else, such
-// as a page heading.
-func parseGroups(output, label string) ([]string, bool) {
-	var names []string
-	inField := false
-	for line := range strings.Lines(output) {
-		values := strings.TrimRight(line, "\r\n")
-		if field := fieldLine.FindStringSubmatch(values); field != nil {
-			inField, values = strings.EqualFold(field[1], label), field[2]
-		}
-		if inField {
-			names = append(names, strings.Fields(values)...)
+		text := object{r.ID.Library, r.ID.Name, "*JRNRCV"}.command("CHKOBJ", "", authorities)
+		if result = c.checkQuery(mq.CL, text, grant); result.Verdict != platform.Yes {
+			break
 		}
 	}
-	if slices.Equal(names, []string{"*NONE"}) {
-		return nil, true
-	}
-	return names, len(names) > 0 && !slices.ContainsFunc(names, func(name string) bool { return !groupName.MatchString(name) })
+	return result
 }
 
-// Message IDs that explain why a query failed.
-var (
-	notAuthorizedIDs        = []string{"CPF9802", "CPF2189", "CPF2217", "CPF222E", "CPFA09C", "AMQ8135"}
-	libraryNotAuthorizedIDs = []string{"CPF9820", "CPF2182"}
-	notFoundIDs             = []string{"CPF9801", "CPF9810", "CPF2105", "CPF2110", "CPFA0A9", "SQL0204"}
-)
-
-// messageID matches the ID at the start of a message, such as CPF9802.
-var messageID = lazyregexp.New(`^\s*((?:CPF|AMQ|SQL|CPD)[0-9A-F]{4})`)
-
-// failureCause is the reason why a query failed.
-type failureCause int
-
-const (
-	causeUnknown failureCause = iota
-	causeDenied
-	causeLibraryDenied
-	causeNotFound
-)
-
-// classifyFailure returns the cause of a failed query and the system's message.
-func classifyFailure(err error) (failureCause, string) {
-	line := platform.FailureText(err)
-	if !errors.As(err, new(*mq.QueryError)) {
-		return causeUnknown, line
+// checkDeleteCommand reads the authority to DLTJRNRCV from a view, because package classify
+// rejects any CL query that contains this name.
+func (c *checker) checkDeleteCommand(grant string) platform.CheckResult {
+	if c.user.allObjects {
+		return platform.Yes.Result("*ALLOBJ")
 	}
-	match := messageID.FindStringSubmatch(line)
-	switch {
-	case match == nil:
-		return causeUnknown, line
-	case slices.Contains(notAuthorizedIDs, match[1]), strings.HasSuffix(line, "(SQLSTATE 42501)"):
-		return causeDenied, line
-	case slices.Contains(libraryNotAuthorizedIDs, match[1]):
-		return causeLibraryDenied, line
-	case slices.Contains(notFoundIDs, match[1]):
-		return causeNotFound, line
-	default:
-		return causeUnknown, line
+	body, err := c.query(mq.SQL, "QSYS2.OBJECT_PRIVILEGES SYSTEM_OBJECT_SCHEMA='QSYS' AND SYSTEM_OBJECT_NAME='DLTJRNRCV' AND OBJECT_TYPE='*CMD'")
+	table, tableErr := mq.ReadTable(body)
+	if err := cmp.Or(err, tableErr); err != nil {
+		return platform.Unknown.Result(platform.FailureText(err))
 	}
+	for _, user := range []string{c.user.name, mqAdministrators, "*PUBLIC"} { // in order of precedence
+		for _, row := range table.Rows() {
+			switch authority := row.Text("OBJECT_AUTHORITY"); {
+			case row.Text("AUTHORIZATION_NAME")+row.Text("AUTHORIZATION_USER") != user:
+			case authority == "*USE", authority == "*CHANGE", authority == "*ALL",
+				row.Text("OBJECT_OPERATIONAL") == "YES" && row.Text("DATA_READ") == "YES" && row.Text("DATA_EXECUTE") == "YES":
+				return platform.Yes.Result("")
+			default:
+				return platform.No.Result(user+" has "+authority, grant)
+			}
+		}
+	}
+	return platform.Unknown.Result("the user cannot see the command's authorities")
+}
+
+// starUseAuthorities are the authorities that make up *USE.
+var starUseAuthorities = []string{"*OBJOPR", "*READ", "*EXECUTE"}
+
+// unionAuthorities returns the union of a and b in IBM's order, or *USE if it equals that.
+func unionAuthorities(a, b []string) []string {
+	all := slices.Concat(a, b)
+	if slices.Contains(all, "*USE") {
+		all = append(all, starUseAuthorities...)
+	}
+	ordered := []string{"*OBJOPR", "*OBJMGT", "*OBJEXIST", "*READ", "*ADD", "*UPD", "*EXECUTE"}
+	union := slices.DeleteFunc(ordered, func(authority string) bool { return !slices.Contains(all, authority) })
+	if slices.Equal(union, starUseAuthorities) {
+		return []string{"*USE"}
+	}
+	return union
 }

@@ -1,252 +1,326 @@
 package ibmi
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"fmt"
+	"io"
+	"maps"
 	"slices"
-	"strings"
 	"testing"
 
-	"pgregory.net/rapid"
-
 	"github.com/mqhk/mqhk/agent/connect"
+	simconn "github.com/mqhk/mqhk/agent/connect/sim"
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/ibmi"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/core/sim"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// fakeSystem maps a query prefix to its response. A response that begins with an IBM
-// message ID is returned as a failure.
-type fakeSystem map[string]string
-
-func (s fakeSystem) Query(_ context.Context, q mq.Query) (mq.Response, error) {
-	for prefix, body := range s {
-		if strings.HasPrefix(q.Text, prefix) {
-			if messageID.MatchString(body) {
-				return mq.Response{}, &mq.QueryError{Query: q, Body: []byte(body)}
-			}
-			return mq.Response{Body: []byte(body)}, nil
-		}
-	}
-	return mq.Response{}, &mq.NoResponseError{Query: q}
+// userFixture is a fixture (see fixture_test.go) with an additional unprivileged user
+// profile, MQHK. The tests grant and revoke its authorities, and compare the preflight
+// checks with what MQHK can really do.
+type userFixture struct {
+	*fixture
+	userGate connect.Gate // connects as MQHK
 }
 
-// An authority check tests whether the user may use an object. The response to CHKOBJ
-// (Check Object) determines the check's verdict, and its grants: the commands that it
-// suggests as a remedy.
-func TestCheckRequirement(t *testing.T) {
-	req := requirement{description: "library", object: object{"QSYS", "MQVAULT", "*LIB"}, byOperation: map[platform.Use][]string{platform.ForSave: {"*READ", "*ADD"}}, createLibraryCommand: "CRTLIB LIB(MQVAULT)"}
-	grant := "GRTOBJAUT OBJ(QSYS/MQVAULT) OBJTYPE(*LIB) USER(MQHK) AUT(*READ *ADD)"
-	for _, test := range []struct {
-		name, chkobjResponse string
-		want                 platform.Verdict
-		grants               []string
-		detail               string
-	}{
-		{"authorized", "", platform.Yes, nil, ""},
-		{"not authorized", "CPF9802: Not authorized to object MQVAULT.\nmore", platform.No, []string{grant}, "CPF9802: Not authorized to object MQVAULT."},
-		{"translated message", "CPF9802: Keine Berechtigung", platform.No, []string{grant}, "CPF9802: Keine Berechtigung"},
-		{"not found", "CPF9810: Library not found.", platform.No, []string{"CRTLIB LIB(MQVAULT)", grant}, "CPF9810: Library not found."},
-		{"library not authorized", "CPF9820: Not authorized to use library.", platform.Unknown, nil, "the user is not authorized to its library"},
-		{"unrecognized message", "CPF9999: Function check.", platform.Unknown, nil, "CPF9999: Function check."},
-	} {
-		t.Run(test.name, func(t *testing.T) {
-			c := &checker{ctx: t.Context(), querier: fakeSystem{"CHKOBJ OBJ(QSYS/MQVAULT) OBJTYPE(*LIB) AUT(*READ *ADD)": test.chkobjResponse}, user: profile{name: "MQHK"}}
-			got := c.checkRequirement(req, []string{"*READ", "*ADD"}, managerObjects{})
-			if got.Verdict != test.want || !slices.Equal(got.Grant, test.grants) || got.Detail != test.detail {
-				t.Errorf("result: %+v; want verdict %s, grants %q, detail %q", got, test.want, test.grants, test.detail)
-			}
-		})
-	}
+func newUserFixture(t *testing.T) *userFixture {
+	t.Helper()
+	f := &userFixture{fixture: newFixture(t, "ORDERS")}
+	f.userGate = connect.NewGate(connect.Apply, map[string]connect.Dialer{"ORDERS": connect.WithUser(Dial(simconn.NewEstates().Transport(f.dir, "ORDERS")), "MQHK")})
+	f.runAsAdmin("CRTUSRPRF USRPRF(MQHK)", "GRTOBJAUT OBJ(MQVAULT) OBJTYPE(*LIB) USER(*PUBLIC) AUT(*EXCLUDE)")
+	return f
 }
 
-// The authority to use DLTJRNRCV is read from QSYS2.OBJECT_PRIVILEGES. The user's private
-// authority takes precedence over the public one. If a row says USER DEFINED, the
-// individual authorities in its last three columns decide.
-func TestCheckDeleteCommand(t *testing.T) {
-	const header = "SYSTEM_OBJECT_NAME,AUTHORIZATION_NAME,OBJECT_AUTHORITY,OBJECT_OPERATIONAL,DATA_READ,DATA_EXECUTE\n"
-	req := requirement{description: "command", object: object{"QSYS", deleteCommand, "*CMD"}, byOperation: map[platform.Use][]string{platform.ForDelete: {"*USE"}}}
-	for _, test := range []struct {
-		name, rows string
-		want       platform.Verdict
-	}{
-		{"everyone may use it", "DLTJRNRCV,*PUBLIC,*USE,,,\n", platform.Yes},
-		{"everyone is excluded", "DLTJRNRCV,*PUBLIC,*EXCLUDE,,,\n", platform.No},
-		{"only the user is excluded", "DLTJRNRCV,*PUBLIC,*USE,,,\nDLTJRNRCV,MQHK,*EXCLUDE,,,\n", platform.No},
-		{"only the user is authorized", "DLTJRNRCV,*PUBLIC,*EXCLUDE,,,\nDLTJRNRCV,MQHK,*ALL,,,\n", platform.Yes},
-		{"individual authorities, all present", "DLTJRNRCV,MQHK,USER DEFINED,YES,YES,YES\n", platform.Yes},
-		{"individual authorities, one missing", "DLTJRNRCV,MQHK,USER DEFINED,YES,NO,YES\n", platform.No},
-		{"individual authorities, not shown", "DLTJRNRCV,MQHK,USER DEFINED,,,\n", platform.Unknown},
-		{"row of another command", "SAVOBJ,MQHK,*ALL,,,\n", platform.Unknown},
-		{"row of another user", "DLTJRNRCV,OTHER,*ALL,,,\n", platform.Unknown},
-	} {
-		t.Run(test.name, func(t *testing.T) {
-			c := &checker{ctx: t.Context(), querier: fakeSystem{"QSYS2.OBJECT_PRIVILEGES": header + test.rows}, user: profile{name: "MQHK"}}
-			got := c.checkRequirement(req, []string{"*USE"}, managerObjects{})
-			if got.Verdict != test.want || (got.Verdict == platform.No) != (len(got.Grant) == 1) {
-				t.Errorf("result: %+v; want verdict %s, and a grant only with verdict no", got, test.want)
-			}
-		})
-	}
-	for name, system := range map[string]fakeSystem{"no response": {}, "empty response": {"QSYS2": ""}, "no such service": {"QSYS2": "SQL0204: not found"}} {
-		c := &checker{ctx: t.Context(), querier: system, user: profile{name: "MQHK"}}
-		if got := c.checkRequirement(req, []string{"*USE"}, managerObjects{}); got.Verdict != platform.Unknown {
-			t.Errorf("%s: got %+v, want verdict unknown", name, got)
-		}
-	}
-}
-
-// parseProfile reads the user's name, special authorities and group from the output of
-// DSPUSRPRF. The group determines the command that adds the user to the MQ
-// administrators.
-func TestParseProfile(t *testing.T) {
-	const groups = " User profile  . . . :   MQHK\n Group profile . . . :   OPS\n Supplemental groups  . . :   "
-	const prompt = "? CHGUSRPRF USRPRF(MQHK) /* add the group QMQMADM, and keep the other groups */"
-	user := profile{name: "MQHK"}
-	for _, test := range []struct {
-		name, output    string
-		want            profile
-		wantJoinCommand string
-	}{
-		{"English", " Display User Profile\n User profile  . . . :   MQHK\n Special authority . :   *NONE\n Group profile . . . :   *NONE\n",
-			profile{name: "MQHK"}, "CHGUSRPRF USRPRF(MQHK) GRPPRF(QMQMADM)"},
-		{"German", " Benutzerprofil . . . . . . :   MQHK\r\n Sonderberechtigung . . . . :   *SAVSYS\r\n                                *JOBCTL\r\n",
-			profile{name: "MQHK", specialAuthorities: []string{"*SAVSYS", "*JOBCTL"}}, prompt},
-		{"another group", groups + "*NONE\n", user, "CHGUSRPRF USRPRF(MQHK) SUPGRPPRF(QMQMADM)"},
-		{"supplemental groups", groups + "BACKUP     AUDIT\r\n      WEB\r\n Assistance level . . :   *SYSVAL\r\n",
-			user, "CHGUSRPRF USRPRF(MQHK) SUPGRPPRF(BACKUP AUDIT WEB QMQMADM)"},
-		{"page heading", groups + "BACKUP\n  Display User Profile - Basic   Page 2\n      AUDIT\n", user, prompt},
-		{"no supplemental groups field", " User profile . . :   MQHK\n Group profile . . :   OPS\n", user, prompt},
-		{"full", groups + "A B C D E F G H I J K L M N O\n",
-			user, "? CHGUSRPRF USRPRF(MQHK) /* no room for another group: choose one that QMQMADM can replace */"},
-		{"member", groups + "QMQMADM\n", user, ""},
-		{"empty", "", profile{}, strings.Replace(prompt, "MQHK", "", 1)},
-	} {
-		got := parseProfile(test.output)
-		if got.name != test.want.name || !slices.Equal(got.specialAuthorities, test.want.specialAuthorities) {
-			t.Errorf("%s: got %+v, want %+v", test.name, got, test.want)
-		}
-		if got.joinAdminsCommand() != test.wantJoinCommand {
-			t.Errorf("%s: got command %s, want %s", test.name, got.joinAdminsCommand(), test.wantJoinCommand)
-		}
-	}
-}
-
-func FuzzParseProfile(f *testing.F) {
-	for _, seed := range []string{"", "User profile . . :   MQHK", ". :   *NONE\n. : X", "Group profile : \n"} {
-		f.Add(seed)
-	}
-	f.Fuzz(func(t *testing.T, output string) {
-		p := parseProfile(output)
-		if strings.ContainsAny(p.name, " \n\t") {
-			t.Errorf("name %q contains white space", p.name)
+// runAsAdmin runs commands with all authorities.
+func (f *userFixture) runAsAdmin(commands ...string) {
+	f.t.Helper()
+	f.withEstate(func(e *sim.Estate) {
+		for _, text := range commands {
+			f.runCL(e, "ORDERS", text)
 		}
 	})
 }
 
-// If a journal has many receivers, only the authorities on the oldest and newest are
-// tested, and the result says how many were tested.
-func TestCheckManyReceivers(t *testing.T) {
-	state := ibmi.JournalState{Journal: ibmi.Journal{Library: "QMX", Name: "AMQBJRN", Receivers: 1000}}
-	for range 1000 {
-		state.Receivers = append(state.Receivers, ibmi.Receiver{ID: recovery.SegmentID{Library: "QMX", Name: "AMQB000001"}})
+// check runs the preflight checks as MQHK.
+func (f *userFixture) check(needs platform.Needs) []platform.CheckResult {
+	f.t.Helper()
+	reader, err := f.userGate.Reader(f.t.Context(), f.target("ORDERS"))
+	f.must(err)
+	defer func() { f.must(reader.Close()) }()
+	results, err := platform.Check(f.t.Context(), Driver{}, f.target("ORDERS"), reader, needs)
+	f.must(err)
+	return results
+}
+
+// grants returns the commands that the results suggest for granting missing authorities,
+// sorted and without duplicates.
+func grants(results []platform.CheckResult) []string {
+	set := map[string]bool{}
+	for _, result := range results {
+		for _, text := range result.Grant {
+			set[text] = true
+		}
 	}
-	objects := newManagerObjects(mq.Target{Name: "X", Platform: mq.IBMi}, state)
-	c := &checker{ctx: t.Context(), querier: fakeSystem{"CHKOBJ": ""}, user: profile{name: "MQHK"}}
-	for _, req := range objects.requirements(nil, c.user) {
-		if req.object.kind != "*JRNRCV" {
+	return slices.Sorted(maps.Keys(set))
+}
+
+func notPassed(results []platform.CheckResult) []platform.CheckResult {
+	return slices.DeleteFunc(slices.Clone(results), func(result platform.CheckResult) bool { return result.Verdict == platform.Yes })
+}
+
+// grantAll runs the suggested grants until all checks pass. This takes several rounds,
+// because objects cannot be checked until the user may use their library.
+func (f *userFixture) grantAll(needs platform.Needs) {
+	f.t.Helper()
+	for range 4 {
+		results := f.check(needs)
+		commands := grants(results)
+		if len(commands) == 0 {
+			if failing := notPassed(results); len(failing) > 0 {
+				f.t.Fatalf("checks fail but suggest no grant: %+v", failing)
+			}
+			return
+		}
+		f.runAsAdmin(commands...)
+	}
+	f.t.Fatal("checks still suggest grants after four rounds")
+}
+
+// revoke takes one authority on o away from MQHK. authorities lists all the authorities
+// that MQHK had on o; it keeps the rest of them. MQ commands (library QMQM) are
+// authorized through a group, so for these revoke removes MQHK from its group.
+func (f *userFixture) revoke(o object, authorities []string, authority string) {
+	f.t.Helper()
+	if o.kind == "*CMD" && o.library == "QMQM" {
+		f.runAsAdmin("CHGUSRPRF USRPRF(MQHK) GRPPRF(*NONE)")
+		return
+	}
+	f.runAsAdmin(o.command("GRTOBJAUT", " USER(MQHK)", []string{"*EXCLUDE"}))
+	if remaining := slices.DeleteFunc(expandStarUse(authorities), func(other string) bool { return other == authority }); len(remaining) > 0 {
+		f.runAsAdmin(o.command("GRTOBJAUT", " USER(MQHK)", remaining))
+	}
+}
+
+// expandStarUse replaces *USE with the individual authorities that it stands for.
+func expandStarUse(authorities []string) []string {
+	var expanded []string
+	for _, authority := range authorities {
+		if authority == "*USE" {
+			expanded = append(expanded, starUseAuthorities...)
 			continue
 		}
-		result := c.checkRequirement(req, []string{"*USE"}, objects)
-		if len(objects.receivers) != maxTestedReceivers || result.Detail != "64 of 1000 were tested" || result.Verdict != platform.Yes || req.object.name != "AMQB*" {
-			t.Errorf("%s: got %d receivers and detail %q; want 64 receivers named AMQB* to be tested and to pass", req.object, len(objects.receivers), result.Detail)
-		}
+		expanded = append(expanded, authority)
 	}
+	return expanded
 }
 
-// A user with the special authority *SAVSYS needs no object authorities to save and
-// restore. If a store uses the queue manager's own library, the store's authorities are
-// added to the check of that library.
-func TestRequiredAuthorities(t *testing.T) {
-	objects := managerObjects{library: "QMX", journal: "AMQAJRN", receiverPrefix: "AMQA"}
-	required := func(reqs []requirement, name string) map[platform.Use][]string {
-		for _, req := range reqs {
-			if req.object.name == name {
-				return req.byOperation
-			}
-		}
-		return nil
-	}
-	withoutSavsys, withSavsys := objects.requirements(nil, profile{}), objects.requirements(nil, profile{specialAuthorities: []string{"*SAVSYS"}})
-	// Only a user without *SAVSYS needs authorities to save the receivers (AMQA*), and an
-	// authority on their owner, the user profile QMQM, to restore them.
-	if len(required(withoutSavsys, "AMQA*")[platform.ForSave]) == 0 || len(required(withSavsys, "AMQA*")[platform.ForSave]) > 0 || required(withoutSavsys, "QMQM") == nil || required(withSavsys, "QMQM") != nil {
-		t.Errorf("checks without *SAVSYS: %v\nwith *SAVSYS: %v", withoutSavsys, withSavsys)
-	}
-	if got := required(objects.requirements([]connect.Store{{Kind: "savf", Library: "QMX"}}, profile{}), "QMX")[platform.ForSave]; !slices.Equal(got, []string{"*READ", "*ADD", "*EXECUTE"}) {
-		t.Errorf("authorities required to save into the library: got %v, want *READ *ADD *EXECUTE", got)
-	}
+// needsFor selects the preflight checks for a run that plans and then performs one
+// operation, such as [platform.ForDelete]. The run's store is the test store vault.
+func needsFor(operation platform.Use) platform.Needs {
+	return platform.Needs{Uses: []platform.Use{platform.ForPlan, operation}, Stores: []connect.Store{vault}}
 }
 
-// The union is commutative, idempotent and contains exactly the given authorities. *USE
-// is a shorthand for several authorities, which expandStarUse lists.
-func TestUnionAuthorities(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		authorityLists := rapid.SliceOf(rapid.SampledFrom(append([]string{"*USE"}, authorityOrder...)))
-		a, b := authorityLists.Draw(t, "a"), authorityLists.Draw(t, "b")
-		got := unionAuthorities(a, b)
-		if !slices.Equal(got, unionAuthorities(b, a)) || !slices.Equal(got, unionAuthorities(got)) {
-			t.Fatalf("union of %v and %v is %v, but changes if reordered or repeated", a, b, got)
-		}
-		want := expandStarUse(append(slices.Clone(a), b...))
-		for _, authority := range authorityOrder {
-			if slices.Contains(want, authority) != slices.Contains(expandStarUse(got), authority) {
-				t.Fatalf("union of %v and %v is %v, which is wrong about %s", a, b, got, authority)
-			}
-		}
+func (f *userFixture) journal() (state ibmi.JournalState) {
+	f.withEstate(func(e *sim.Estate) {
+		var err error
+		state, err = ibmi.ReadJournal(f.t.Context(), e, f.target("ORDERS"))
+		f.must(err)
 	})
+	return state
+}
+
+// Every authority that the preflight checks ask for is necessary: without it the
+// operation fails, and the checks suggest exactly the grant that restores it. After that
+// grant, the checks and the operation succeed.
+func TestEachAuthorityIsNecessary(t *testing.T) {
+	allOperations := platform.SegmentUses() // plan, delete, save, record images, restore
+	for _, operation := range allOperations {
+		t.Run(string(operation), func(t *testing.T) {
+			t.Parallel()
+			f := newUserFixture(t)
+			needs := needsFor(operation)
+			f.grantAll(needs)
+			f.must(f.perform(operation))
+			f.grantAll(needs) // a restored receiver has no private authorities
+			c := checker{state: f.journal()}
+			withPlan := c.requirements(f.target("ORDERS"), needs)
+			for _, req := range c.requirements(f.target("ORDERS"), platform.Needs{Uses: []platform.Use{operation}, Stores: needs.Stores}) {
+				authorities := withPlan[slices.IndexFunc(withPlan, func(r requirement) bool { return r.object == req.object })].authorities
+				toRevoke := expandStarUse(req.authorities)
+				toRevoke = testrun.Pick(toRevoke[len(toRevoke)-1:], toRevoke)
+				for _, authority := range toRevoke {
+					f.testWithout(operation, req, authorities, authority)
+				}
+			}
+		})
+	}
+}
+
+// testWithout revokes one authority on the object of req and verifies that the
+// operation fails. It then runs the suggested grant and verifies that the operation
+// succeeds. authorities lists all the authorities that the run needs on that object.
+func (f *userFixture) testWithout(operation platform.Use, req requirement, authorities []string, authority string) {
+	f.t.Helper()
+	needs := needsFor(operation)
+	name := fmt.Sprintf("%s: %s without %s", operation, req.object, authority)
+	f.revoke(req.object, authorities, authority)
+	// The suggested fix is a GRTOBJAUT command, unless the user has to join a group.
+	want := req.object.command("GRTOBJAUT", " USER(MQHK)", authorities)
+	if req.object == imageCommand {
+		want = "CHGUSRPRF USRPRF(MQHK) GRPPRF(QMQMADM)"
+	}
+	before := f.check(needs)
+	if got := grants(before); !slices.Equal(got, []string{want}) {
+		f.t.Errorf("%s: grants %q, want %q\n%+v", name, got, want, notPassed(before))
+	}
+	if err := f.perform(operation); err == nil {
+		f.t.Errorf("%s: the operation succeeded without the authority", name)
+	}
+	f.runAsAdmin(want)
+	if failing := notPassed(f.check(needs)); len(failing) > 0 {
+		f.t.Errorf("%s: checks fail after the grant: %+v", name, failing)
+	}
+	if err := f.perform(operation); err != nil {
+		f.t.Errorf("%s: the operation fails after the grant: %v", name, err)
+	}
+	f.grantAll(needs)
+}
+
+// perform runs a typical operation of the given kind as MQHK, such as deleting or saving
+// a receiver.
+func (f *userFixture) perform(operation platform.Use) error {
+	f.t.Helper()
+	switch operation {
+	case platform.ForPlan:
+		return f.plan()
+	case platform.ForDelete:
+		f.runAsAdmin("CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)")
+		oldest := f.journal().Receivers[0].ID
+		return f.withWriter(func(ctx context.Context, w connect.Writer) error {
+			_, _, err := w.Remove(ctx, connect.Removal{Segment: oldest, Unsaved: true})
+			return err
+		})
+	case platform.ForImages:
+		return f.withWriter(func(ctx context.Context, w connect.Writer) error {
+			return errors.Join(f.sendCL(ctx, w, "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)"),
+				f.sendCL(ctx, w, "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS) DSPJRNDTA(*YES)"))
+		})
+	case platform.ForSave:
+		oldest := f.journal().Receivers[0].ID
+		defer f.discard(oldest)
+		return f.withWriter(func(ctx context.Context, w connect.Writer) error {
+			content, err := w.Save(ctx, oldest, vault)
+			if err != nil {
+				return err
+			}
+			return content.Close()
+		})
+	default:
+		return f.restore()
+	}
+}
+
+// plan reads the journal as MQHK and as an administrator, and returns an error if they
+// see different things. It also reads the message queues as MQHK: while they are empty,
+// the comparison would not reveal a missing authority on them.
+func (f *userFixture) plan() error {
+	summarize := func(gate connect.Gate) string {
+		reader, err := gate.Reader(f.t.Context(), f.target("ORDERS"))
+		f.must(err)
+		defer func() { f.must(reader.Close()) }()
+		state, err := ibmi.ReadJournal(f.t.Context(), reader, f.target("ORDERS"))
+		f.must(err)
+		text := fmt.Sprint(len(state.Receivers), state.Journal.Name)
+		for _, finding := range state.Inventory.Findings {
+			text += " " + string(finding.Code)
+		}
+		return text
+	}
+	if got, want := summarize(f.userGate), summarize(f.gate); got != want {
+		return fmt.Errorf("MQHK observes %s, want %s", got, want)
+	}
+	reader, err := f.userGate.Reader(f.t.Context(), f.target("ORDERS"))
+	f.must(err)
+	for _, q := range []string{"QMORDERS/QMQMMSG", "QSYS/QSYSOPR"} {
+		_, queryErr := reader.Query(f.t.Context(), mq.Query{Language: mq.CL, QueueManager: "ORDERS", Text: "DSPMSG MSGQ(" + q + ") OUTPUT(*PRINT)"})
+		err = errors.Join(err, queryErr)
+	}
+	return errors.Join(err, reader.Close())
+}
+
+// restore saves and deletes the oldest receiver as an administrator, then restores it as
+// MQHK.
+func (f *userFixture) restore() error {
+	oldest := f.journal().Receivers[0].ID
+	defer f.discard(oldest)
+	var content []byte
+	w, err := f.gate.Writer(f.t.Context(), f.target("ORDERS"), Driver{})
+	f.must(err)
+	saved, err := w.Save(f.t.Context(), oldest, vault)
+	f.must(err)
+	content, err = io.ReadAll(saved)
+	f.must(errors.Join(err, saved.Close()))
+	_, _, err = w.Remove(f.t.Context(), connect.Removal{Segment: oldest, Unsaved: true})
+	f.must(errors.Join(err, w.Close()))
+	restoreErr := f.withWriter(func(ctx context.Context, w connect.Writer) error {
+		_, err := w.Restore(ctx, recovery.Copy{Segment: oldest}, vault, bytes.NewReader(content))
+		return err
+	})
+	if restoreErr != nil { // restore it as an administrator, because the next call needs the receiver
+		w, err := f.gate.Writer(f.t.Context(), f.target("ORDERS"), Driver{})
+		f.must(err)
+		f.must(w.Discard(f.t.Context(), oldest, vault))
+		if _, err := w.Restore(f.t.Context(), recovery.Copy{Segment: oldest}, vault, bytes.NewReader(content)); !errors.Is(err, connect.ErrExists) {
+			f.must(err)
+		}
+		f.must(w.Close())
+	}
+	f.runAsAdmin("GRTOBJAUT OBJ(QMORDERS/AMQA*) OBJTYPE(*JRNRCV) USER(MQHK) AUT(*OBJOPR *READ)")
+	return restoreErr
+}
+
+// discard deletes a save file that MQHK was unable to delete.
+func (f *userFixture) discard(id recovery.SegmentID) {
+	w, err := f.gate.Writer(f.t.Context(), f.target("ORDERS"), Driver{})
+	f.must(err)
+	f.must(errors.Join(w.Discard(f.t.Context(), id, vault), w.Close()))
+}
+
+func (f *userFixture) withWriter(do func(context.Context, connect.Writer) error) error {
+	f.t.Helper()
+	w, err := f.userGate.Writer(f.t.Context(), f.target("ORDERS"), Driver{})
+	f.must(err)
+	return errors.Join(do(f.t.Context(), w), w.Close())
+}
+
+func (f *userFixture) sendCL(ctx context.Context, w connect.Writer, text string) error {
+	_, _, err := w.Do(ctx, sdk.Command{Language: mq.CL, QueueManager: "ORDERS", Text: text})
+	return err
+}
+
+func TestParseProfile(t *testing.T) {
+	for output, want := range map[string]profile{
+		" Display User Profile\n User profile  . . . :   MQHK\n Group profile . . . :   *NONE\n": {name: "MQHK", hasNoGroup: true},
+		" User profile . . :   MQHK\n Group profile . . :   OPS\n Group authority . :   *NONE\n": {name: "MQHK"},
+		" Benutzerprofil . . :   MQHK\r\n Sonderberechtigung . . :   *SAVSYS\r\n   *JOBCTL\r\n":  {name: "MQHK", saveSystem: true},
+		"User profile . . . :   X)SPCAUT(\x1b\n":                                                 {name: userPlaceholder},
+	} {
+		if got := parseProfile(output); got != want {
+			t.Errorf("parseProfile(%q) = %+v, want %+v", output, got, want)
+		}
+	}
 }
 
 func TestAuthorityCommandsRejectInvalidNames(t *testing.T) {
 	for _, o := range []object{{"QSYS", "X) DLTLIB(Y", "*LIB"}, {"A B", "X", "*JRN"}, {"", "X", "*JRN"}, {"X", "*", "*JRN"}} {
-		if text, err := chkobjCommand(o, []string{"*USE"}); err == nil {
+		if text := o.command("CHKOBJ", "", []string{"*USE"}); text != "" {
 			t.Errorf("invalid object %v was accepted: %s", o, text)
-		}
-	}
-	if text, err := grantCommand(object{"A", "B", "*JRN"}, "X) SPCAUT(*ALLOBJ", []string{"*USE"}); err == nil {
-		t.Errorf("an invalid user name was accepted: %s", text)
-	}
-}
-
-func TestCheckCanceled(t *testing.T) {
-	canceled, cancel := context.WithCancel(t.Context())
-	cancel()
-	if _, err := platform.Check(canceled, Driver{}, mq.Target{Name: "Q", Platform: mq.IBMi}, fakeSystem{}, platform.Needs{}); !errors.Is(err, context.Canceled) {
-		t.Errorf("got error %v, want context.Canceled", err)
-	}
-}
-
-// If the profile name contains unprintable characters, the suggested grant commands
-// contain a placeholder instead.
-func TestCheckUnprintableProfile(t *testing.T) {
-	for output, want := range map[string]string{
-		"User profile . . . :   MQHK\n":                      "MQHK",
-		"User profile . . . :   MQ\x1bHK\n":                  "",
-		"User profile . . . :   MQ\x7fHK\nGroup . . :   X\n": "X", // the first printable value
-	} {
-		if got := parseProfile(output).name; got != want {
-			t.Errorf("%q: %q, want %q", output, got, want)
-		}
-	}
-	target := mq.Target{Name: "ORDERS", Platform: mq.IBMi}
-	results, err := platform.Check(t.Context(), Driver{}, target, fakeSystem{"DSPUSRPRF": "User profile . . . :   MQ\x1bHK\n", "CHKOBJ": "CPF9802: Not authorized."}, platform.Needs{})
-	if err != nil || len(grants(results)) == 0 {
-		t.Fatalf("no grants: %v, results %+v", err, results)
-	}
-	for _, grant := range grants(results) {
-		if strings.Contains(grant, "MQ\x1b") || strings.HasPrefix(grant, "GRTOBJAUT") && !strings.Contains(grant, "USER("+userPlaceholder+")") {
-			t.Errorf("grant %q does not use the placeholder", grant)
 		}
 	}
 }

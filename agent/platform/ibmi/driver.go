@@ -26,15 +26,6 @@ import (
 // Driver implements [platform.Driver].
 type Driver struct{ platform.OpaqueIdentity }
 
-// ManualCheck implements [platform.Driver]. The source is the IBM MQ documentation,
-// "Journal management on IBM i".
-func (Driver) ManualCheck() string {
-	return "see the newest AMQ7460 (restart) and AMQ7462 (media recovery) in message " +
-		"queue QMQMMSG in {library}; user space AMQJRNINF in that library holds the older of the two. " +
-		"Sources, most reliable first: " + strings.Join(ibmi.RecoveryPointSources(), "; ") +
-		". If they disagree, the oldest receiver is used."
-}
-
 // LogSpace implements [platform.SpaceReader].
 func (Driver) LogSpace(ctx context.Context, querier mq.Querier, target mq.Target) (observe.PoolSpace, error) {
 	return ibmi.ReadJournalSpace(ctx, querier, target.Unlabelled())

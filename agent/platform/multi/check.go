@@ -11,379 +11,210 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/platform"
-	"github.com/mqhk/mqhk/core/format/mqini"
-	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
-// The queries that a plan sends, and the default paths. Each query must have the same
-// text as in core/observe/multi, so that a recorded transcript can answer it.
-const (
-	queryStatus      = "DISPLAY QMSTATUS ALL"
-	queryLogStatus   = "DISPLAY QMSTATUS LOG"
-	queryConnections = "DISPLAY CONN(*) ALL"
-	queryQueueStatus = "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL"
-	queryQueues      = "DISPLAY QLOCAL(*) MAXMSGL IMGRCOVQ USAGE"
+// adminGroup is the group whose members administer IBM MQ.
+const adminGroup = "mqm"
 
-	defaultMQSIni  = "/var/mqm/mqs.ini"
-	defaultDataDir = "/var/mqm/qmgrs/"
-	defaultLogDir  = "/var/mqm/log/"
-)
-
-// statusRunning is the only STATUS of DISPLAY QMSTATUS that permits work on the log. Any
-// other value, even a translation of this one, counts as not running.
-const statusRunning = "RUNNING"
-
-// Values for the argument optional of [platform.Checklist.Add].
-const (
-	mandatory = false
-	optional  = true
-)
-
-// checker runs the preflight checks of one queue manager. The checks of permissions are in
-// check_permissions.go.
+// checker runs the preflight checks of one queue manager.
 type checker struct {
-	platform.Checklist
-	ctx     context.Context
-	name    string
-	querier mq.Querier
-
-	user                   identity    // that runs the commands
-	status                 mqsc.Object // from DISPLAY QMSTATUS
-	dataDir, dataDirSource string
-	logSettings            mqini.LogSettings // from qm.ini
-	logDir                 string            // the directory of the extents
-	extents                []dirEntry
-	logDirEntry            dirEntry // logDir as listed in its parent; zero if it is not listed
-	hasControlFile         bool
-
-	// Why the data above could not be read.
-	userErr, statusErr, dataDirErr, qmIniErr, logDirErr, parentErr error
+	multi.ExtentFacts
+	query func(mq.Language, string) ([]byte, error)
+	user  identity
 }
 
-// Preflight checks the queries of a plan, the file permissions and the MQ authorities.
+// Preflight observes the log as a plan does, and compares the user with the owners and
+// modes of its files.
 func (Driver) Preflight(ctx context.Context, querier mq.Querier, target mq.Target, needs platform.Needs) []platform.CheckResult {
-	c := &checker{Checklist: platform.Checklist{Needs: needs}, ctx: ctx, name: target.Name, querier: querier}
-	c.gather()
-	const plan, images = platform.ForPlan, platform.ForImages
-	errorLogs := mq.JoinPath(c.dataDir, "errors")
-	c.Add("user "+c.user.name, optional, c.checkUser, plan)
-	c.Add("queue manager status", mandatory, viaMQSC(func() platform.CheckResult { return resultOf(c.statusErr, c.displayGrants()...) }), plan)
-	c.Add("queue manager is running on this host", mandatory, c.checkRunning, plan)
-	c.Add("recovery points", mandatory, viaMQSC(c.checkRecoveryPoints), plan)
-	c.Add("data directory from mqs.ini or dspmqinf", optional, c.checkDataDir, plan)
-	c.Add("qm.ini "+mq.JoinPath(c.dataDir, "qm.ini"), mandatory, func() platform.CheckResult { return c.fileResult(c.qmIniErr) }, plan)
-	c.Add("log type", mandatory, viaMQSC(c.checkLogType), plan)
-	c.Add("log directory "+c.logDir, mandatory, c.checkLogDir, plan)
-	c.Add("log control file "+logControlFile, mandatory, c.checkControlFile, plan)
-	c.Add("error log "+errorLogs, optional, c.queryCheck(mq.File, mq.JoinPath(errorLogs, "AMQERR01.LOG")), plan)
-	c.Add("free space in the log file system", optional, c.queryCheck(mq.Space, c.logDir), plan)
-	c.Add("units of work that hold the restart point", optional, c.queryCheck(mq.MQSC, queryConnections), plan)
-	c.Add("queues that hold the media recovery point", optional, c.queryCheck(mq.MQSC, queryQueueStatus), plan)
-	c.Add("queue depths", mandatory, c.queryCheck(mq.MQSC, queryQueueStatus), images)
-	c.Add("maximum message lengths", optional, c.queryCheck(mq.MQSC, queryQueues), images)
-	c.Add("free space in the log file system for media images", mandatory, c.queryCheck(mq.Space, c.logDir), images)
-	c.checkPermissions()
-	return c.Results
-}
-
-func (c *checker) query(language mq.Language, text string) ([]byte, error) {
-	response, err := c.querier.Query(c.ctx, mq.Query{Language: language, QueueManager: c.name, Text: text})
+	facts, err := multi.ReadExtents(ctx, querier, target)
 	if err != nil {
-		return nil, err
+		return nil // the context has ended
 	}
-	return response.Body, nil
-}
+	c := checker{ExtentFacts: facts, query: func(language mq.Language, text string) ([]byte, error) {
+		response, err := querier.Query(ctx, mq.Query{Language: language, QueueManager: target.Name, Text: text})
+		return response.Body, err
+	}}
+	output, _ := c.query(mq.CTL, "id") // without it, the permissions are unknown
+	c.user = parseIdentity(string(output))
 
-// gather collects the data that several checks share.
-func (c *checker) gather() {
-	var body []byte
-	body, c.userErr = c.query(mq.CTL, "id")
-	if c.user = parseIdentity(string(body)); !c.user.isKnown && c.userErr == nil {
-		c.userErr = errors.New("the user is unknown: " + mq.FirstLine(body))
+	list, dir := platform.Checklist{Needs: needs}, c.Log.Directory
+	list.Add("queue manager status", c.checkQuery(mq.MQSC, queryStatus), platform.ForPlan)
+	listing := c.checkQuery(mq.LogDir, dir)
+	if listing.Verdict == platform.Yes {
+		listing.LogDir = dir
 	}
-	c.status, c.statusErr = c.readStatus()
-	c.findDataDir()
-	body, c.qmIniErr = c.query(mq.File, mq.JoinPath(c.dataDir, "qm.ini"))
-	c.logSettings = mqini.Log(mqini.Parse(body))
-	switch path, _ := c.status.Get("LOGPATH"); {
-	case path != "":
-		c.logDir = strings.TrimRight(path, `/\`)
-	case c.logSettings.Path.Known():
-		c.logDir = mqini.ActiveDir(c.logSettings.Path.Value)
+	list.Add("log directory "+dir, listing, platform.ForPlan)
+	list.AddObservation(c.Inventory.Findings)
+	if c.Log.Type == multi.Circular {
+		return list.Results
+	}
+	queues, space := c.checkQuery(mq.MQSC, "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL"), c.checkQuery(mq.Space, dir)
+	list.Add("units of work that hold the restart point", c.checkQuery(mq.MQSC, "DISPLAY CONN(*) ALL").AsOptional(), platform.ForPlan)
+	list.Add("queues that hold the media recovery point", queues.AsOptional(), platform.ForPlan)
+	list.Add("queue depths", queues, platform.ForImages)
+	list.Add("free space in the log file system", space, platform.ForImages)
+	list.Add("rcdmqimg", c.checkAdministrator(), platform.ForImages)
+	if len(c.Extents) == 0 { // the observation says why
+		return list.Results
+	}
+	write, owner := c.checkMode(c.Log.Owner, c.Log.Mode, "wx"), c.checkOwner()
+	switch isSticky := strings.ContainsAny(c.Log.Mode, "tT"); {
+	case c.Log.Management == multi.Archiving:
+		list.Add("SET LOG authority to mark extents as archived", c.checkSetLog(target.Name), platform.ForSave)
+	case c.Log.Management != multi.Manual || c.Log.Type != multi.Linear: // the queue manager deletes the extents
+	case isSticky && write.Verdict == platform.Yes && !c.user.owns(c.Log.Owner):
+		list.Add("delete in the sticky directory "+dir, owner, platform.ForDelete)
 	default:
-		c.logDir = defaultLogDir + mqini.MangledName(c.name) + "/active"
+		list.Add("delete in "+dir, write, platform.ForDelete)
 	}
-	body, c.logDirErr = c.query(mq.LogDir, c.logDir)
-	c.extents, c.hasControlFile = parseExtents(body)
-	parent, name := mq.SplitPath(c.logDir)
-	body, c.parentErr = c.query(mq.LogDir, parent)
-	for _, f := range parseListing(body) {
-		c.hasControlFile = c.hasControlFile || f.name == logControlFile
-		if f.name == name {
-			c.logDirEntry = f
-		}
-	}
+	list.Add("read the extents", c.checkReadExtents(), platform.ForSave)
+	list.Add("write into "+dir, write, platform.ForRestore)
+	list.Add("restored extents' owner matches the others", owner, platform.ForRestore)
+	return list.Results
 }
 
-// readStatus queries DISPLAY QMSTATUS ALL, and falls back to DISPLAY QMSTATUS LOG.
-func (c *checker) readStatus() (mqsc.Object, error) {
-	body, err := c.query(mq.MQSC, queryStatus)
-	if err != nil {
-		if body, _ = c.query(mq.MQSC, queryLogStatus); body == nil {
-			return mqsc.Object{}, err
-		}
-	}
-	response, err := mqsc.ParseResponse(body)
-	if err != nil || len(response.Objects) != 1 || otherQueueManager(response, c.name) != "" {
-		return mqsc.Object{}, cmp.Or(err, errors.New("the response does not describe exactly this queue manager: "+mq.FirstLine(body)))
-	}
-	return response.Objects[0], nil
-}
-
-// findDataDir reads the data directory from mqs.ini or dspmqinf, or assumes the default.
-func (c *checker) findDataDir() {
-	c.dataDirSource = defaultMQSIni
-	body, err := c.query(mq.File, c.dataDirSource)
-	if err != nil {
-		c.dataDirSource = "dspmqinf " + c.name
-		body, _ = c.query(mq.CTL, c.dataDirSource)
-	}
-	if c.dataDir, c.dataDirErr = parseDataDir(body, c.name); c.dataDirErr != nil {
-		c.dataDir, c.dataDirErr = defaultDataDir+mqini.MangledName(c.name), cmp.Or(err, c.dataDirErr)
-	}
-}
-
-// resultOf returns the result of a query. It has the grants if an authority is missing.
-func resultOf(err error, grants ...string) platform.CheckResult {
-	if err == nil {
+func (c checker) checkQuery(language mq.Language, text string) platform.CheckResult {
+	switch _, err := c.query(language, text); {
+	case err == nil:
 		return platform.Yes.Result("")
+	case isDenied(err):
+		return c.denied(platform.FailureText(err))
+	case errors.As(err, new(*mq.QueryError)):
+		return platform.No.Result(platform.FailureText(err))
+	default:
+		return platform.Unknown.Result(platform.FailureText(err))
 	}
-	switch cause, detail := classifyFailure(err); cause {
-	case causeDenied:
-		return platform.No.Result(detail, grants...)
-	case causeNotFound:
+}
+
+// denied returns a failure, with the command that makes the user an administrator.
+func (c checker) denied(detail string) platform.CheckResult {
+	if c.user.name == "" || c.user.inGroup(adminGroup) || c.isContainer() {
 		return platform.No.Result(detail)
-	default:
-		return platform.Unknown.Result(detail)
 	}
+	return platform.No.Result(detail, shellLine("usermod", "-aG", adminGroup, c.user.name))
 }
 
-// fileResult is like resultOf, for a query that members of the group mqm may send.
-func (c *checker) fileResult(err error) platform.CheckResult {
-	return resultOf(err, c.joinGroupGrants(adminGroup)...)
+// isContainer reports whether the log belongs to an unprivileged user and group root, as
+// in the MQ container image, which has no group mqm.
+func (c checker) isContainer() bool {
+	user, group, _ := strings.Cut(c.Log.Owner, ":")
+	return observe.IsRootGroup(group) && !slices.Contains([]string{"root", "0", adminGroup}, user)
 }
 
-// undecided returns the result of a check that depends on a failed query.
-func undecided(err error) platform.CheckResult { return platform.Unknown.Result(resultOf(err).Detail) }
-
-// viaMQSC marks the result of a check that a connection without access to the host can pass.
-func viaMQSC(check func() platform.CheckResult) func() platform.CheckResult {
-	return func() platform.CheckResult {
-		result := check()
-		result.MQSC = true
-		return result
-	}
-}
-
-// queryCheck returns a check that a query succeeds.
-func (c *checker) queryCheck(language mq.Language, text string) func() platform.CheckResult {
-	return func() platform.CheckResult {
-		_, err := c.query(language, text)
-		if language != mq.MQSC {
-			return c.fileResult(err)
-		}
-		result := resultOf(err, c.displayGrants()...)
-		result.MQSC = true
-		return result
-	}
-}
-
-// displayGrants returns the commands that let a user outside mqm query the queue manager
-// (IBM Documentation, "Granting access to resources on a queue manager").
-func (c *checker) displayGrants() []string {
-	return []string{
-		shellLine("setmqaut", "-m", c.name, "-t", "qmgr", "-g", c.user.privateGroup(), "+connect", "+inq", "+dsp"),
-		shellLine("setmqaut", "-m", c.name, "-n", "**", "-t", "queue", "-g", c.user.privateGroup(), "+dsp"),
-	}
-}
-
-func (c *checker) checkUser() platform.CheckResult {
-	if c.userErr != nil {
-		return undecided(c.userErr)
-	}
-	return platform.Yes.Result("")
-}
-
-func (c *checker) dspmq() ([]byte, error) { return c.query(mq.CTL, "dspmq -m "+c.name+" -o status -x") }
-
-// checkRunning uses DISPLAY QMSTATUS, or else dspmq.
-func (c *checker) checkRunning() platform.CheckResult {
-	state, ok := c.status.Get("STATUS")
-	if !ok {
-		body, err := c.dspmq()
-		if err != nil {
-			return undecided(err)
-		}
-		response, err := mqsc.ParseResponse(body)
-		if err != nil || len(response.Objects) == 0 {
-			return platform.Unknown.Result(mq.FirstLine(body))
-		}
-		i := slices.IndexFunc(response.Objects, func(o mqsc.Object) bool { return observe.Attribute(o, "QMNAME") == c.name })
-		if i < 0 {
-			return platform.No.Result("dspmq does not list the queue manager")
-		}
-		state = observe.Attribute(response.Objects[i], "STATUS")
-	}
-	if !strings.EqualFold(state, statusRunning) {
-		return platform.No.Result("STATUS(" + state + ")")
-	}
-	return platform.Yes.Result("STATUS(" + state + ")")
-}
-
-// checkRecoveryPoints checks that the status names the oldest extents needed for restart
-// (RECLOG) and for media recovery (MEDIALOG).
-func (c *checker) checkRecoveryPoints() platform.CheckResult {
-	kind, _, _ := c.logType()
-	switch restart, media := observe.Attribute(c.status, "RECLOG"), observe.Attribute(c.status, "MEDIALOG"); {
-	case kind == mqini.Circular:
-		return platform.Yes.Result("a circular log has none")
-	case c.statusErr != nil:
-		return platform.Unknown.Result("the queue manager status is not available")
-	case restart == "" || media == "":
-		return platform.No.Result(fmt.Sprintf("RECLOG(%s) MEDIALOG(%s): without both, deletion is blocked unless the task trusts the error log", restart, media))
-	}
-	return platform.Yes.Result("")
-}
-
-func (c *checker) checkDataDir() platform.CheckResult {
-	if c.dataDirErr == nil {
-		return platform.Yes.Result(c.dataDirSource)
-	}
-	result := c.fileResult(c.dataDirErr)
-	result.Detail += "; assuming " + c.dataDir
-	return result
-}
-
-func (c *checker) checkLogType() platform.CheckResult {
-	switch kind, management, problem := c.logType(); {
-	case problem != "" && c.qmIniErr != nil:
-		return platform.Unknown.Result(problem)
-	case problem != "":
-		return platform.No.Result(problem)
-	case kind == mqini.Linear:
-		return platform.CheckResult{Verdict: platform.Yes, Description: "LINEAR, LogManagement=" + string(management)}
-	default:
-		return platform.CheckResult{Verdict: platform.Yes, Description: string(kind)}
-	}
-}
-
-func (c *checker) checkLogDir() platform.CheckResult {
+func (c checker) checkAdministrator() platform.CheckResult {
 	switch {
-	case c.logDirErr != nil:
-		return c.fileResult(c.logDirErr)
-	case len(c.extents) == 0:
-		return platform.No.Result("the directory contains no log extents")
-	}
-	return platform.CheckResult{Verdict: platform.Yes, LogDir: c.logDir}
-}
-
-// checkControlFile looks in the log directory and its parent; the place depends on the MQ version.
-func (c *checker) checkControlFile() platform.CheckResult {
-	switch {
-	case c.hasControlFile:
+	case c.user.inGroup(adminGroup), c.isContainer() && c.user.owns(c.Log.Owner):
 		return platform.Yes.Result("")
-	case c.parentErr != nil:
-		return c.fileResult(c.parentErr)
+	case c.user.name == "" || c.isContainer():
+		return platform.Unknown.Result("the user must be in group mqm or, in a container, own the log")
 	}
-	return platform.No.Result("it is in neither the log directory nor its parent")
+	return c.denied(c.user.name + " is not a member of " + adminGroup)
 }
 
-// logType returns the log type and the LogManagement setting, or the reason why they are
-// unknown.
-func (c *checker) logType() (_ mqini.LogType, _ mqini.LogManagement, problem string) {
-	reported, _ := c.status.Get("LOGTYPE")
-	kind, management := mqini.LogType(strings.ToUpper(strings.TrimSpace(reported))), c.logSettings.Management.Value
-	switch configured := c.logSettings.Type; {
-	case kind == "" && !configured.Known():
-		return "", "", "neither LOGTYPE nor LogType in qm.ini is available"
-	case kind == "":
-		kind = configured.Value
-	case configured.Known() && configured.Value != kind:
-		return "", "", "the queue manager reports " + string(kind) + " but qm.ini has " + string(configured.Value)
+// checkSetLog checks for the authority chg on the queue manager (IBM Documentation, "SET
+// LOG on Multiplatforms").
+func (c checker) checkSetLog(queueManager string) platform.CheckResult {
+	if result := c.checkAdministrator(); result.Verdict != platform.No {
+		return result
 	}
-	switch {
-	case kind == mqini.Circular || kind == mqini.Replicated:
-		return kind, management, ""
-	case kind != mqini.Linear:
-		return "", "", string(kind) + " is not a known log type"
-	case c.qmIniErr != nil:
-		return kind, "", "the log is LINEAR, but LogManagement is unknown without qm.ini"
-	case c.logSettings.Management.State == mqini.Unclear:
-		return kind, "", "LogManagement in qm.ini is ambiguous"
-	case management == "":
-		management = mqini.Manual // the default
+	switch body, err := c.query(mq.CTL, "dspmqaut -m "+queueManager+" -t qmgr -p "+c.user.name); {
+	case err != nil:
+		return platform.Unknown.Result(platform.FailureText(err))
+	case slices.ContainsFunc(strings.Fields(string(body)), func(a string) bool { return a == "chg" || a == "alladm" || a == "all" }):
+		return platform.Yes.Result("")
 	}
-	return kind, management, ""
+	return c.denied(c.user.name + " lacks chg on the queue manager")
 }
 
-// failureCause is the reason why a query failed.
-type failureCause int
-
-const (
-	causeUnknown failureCause = iota
-	causeDenied
-	causeNotFound
-)
-
-// causeByMessageID lists the messages that explain a failure. See docs/evidence.md for
-// which are confirmed by published output.
-var causeByMessageID = map[string]failureCause{
-	"AMQ7077": causeDenied,   // not authorized to perform the requested operation
-	"AMQ8135": causeDenied,   // not authorized
-	"AMQ8118": causeNotFound, // the queue manager does not exist
-	"AMQ8146": causeNotFound, // the queue manager is not available
-	"AMQ7048": causeNotFound, // the queue manager name is not valid or not known
-}
-
-var (
-	messageIDPattern     = lazyregexp.New(`\bAMQ[0-9]{4}`)
-	notAuthorizedPattern = lazyregexp.New(`\b2035\b`) // MQRC_NOT_AUTHORIZED
-	deniedPattern        = lazyregexp.New(`(?i)permission denied|not permitted|access is denied`)
-	notFoundPattern      = lazyregexp.New(`(?i)no such file|no such command|not found in|command not found|: not found|cannot find the`)
-)
-
-// classifyFailure returns the cause of a failed query and the line that explains it, or
-// else the first line.
-func classifyFailure(err error) (failureCause, string) {
-	var queryErr *mq.QueryError
-	var exitErr *connect.ExitError
-	var output []byte
-	switch {
-	case errors.As(err, &queryErr):
-		output = queryErr.Body
-	case errors.As(err, &exitErr):
-		output = exitErr.Output
-	case errors.Is(err, fs.ErrPermission):
-		return causeDenied, err.Error()
-	case errors.Is(err, fs.ErrNotExist):
-		return causeNotFound, err.Error()
-	}
-	for line := range strings.Lines(string(output)) {
-		line = strings.TrimSpace(line)
-		for _, id := range messageIDPattern.FindAllString(line, -1) {
-			if cause, ok := causeByMessageID[id]; ok {
-				return cause, line
-			}
-		}
-		switch {
-		case deniedPattern.MatchString(line), notAuthorizedPattern.MatchString(line):
-			return causeDenied, line
-		case notFoundPattern.MatchString(line):
-			return causeNotFound, line
+func (c checker) checkReadExtents() platform.CheckResult {
+	for _, e := range c.Extents {
+		if result := c.checkMode(e.Owner, e.Mode, "r"); result.Verdict != platform.Yes {
+			result.Detail = e.Name + ": " + result.Detail
+			return result
 		}
 	}
-	return causeUnknown, platform.FailureText(err)
+	return platform.Yes.Result("")
+}
+
+// checkOwner checks that the user can act as the owner of the extents.
+func (c checker) checkOwner() platform.CheckResult {
+	switch owner := c.Extents[0].Owner; {
+	case c.user.uid == "0" || c.user.owns(owner):
+		return platform.Yes.Result("")
+	case owner == "" || c.user.name == "":
+		return platform.Unknown.Result("the user or the owner of the extents is unknown")
+	default:
+		return platform.No.Result("the extents belong to " + owner + "; run mqhk as that user")
+	}
+}
+
+// checkMode checks for permissions, such as "wx", on a file with the given USER:GROUP and
+// mode, as ls prints them.
+func (c checker) checkMode(owner, mode, permissions string) platform.CheckResult {
+	const modeLength = len("drwxrwx---")
+	if c.user.uid == "0" {
+		return platform.Yes.Result("")
+	}
+	if c.user.name == "" || owner == "" || len(mode) < modeLength || mode[0] == 'l' {
+		return platform.Unknown.Result("cannot be determined from the user, owner and mode")
+	}
+	granted := mode[7:10]
+	if _, group, _ := strings.Cut(owner, ":"); c.user.owns(owner) {
+		granted = mode[1:4]
+	} else if c.user.inGroup(group) {
+		granted = mode[4:7]
+	}
+	switch {
+	case strings.Contains(impliedExecute.Replace(granted), permissions):
+		return platform.Yes.Result("")
+	case len(mode) > modeLength:
+		return platform.Unknown.Result("it has an access control list")
+	}
+	return c.denied(fmt.Sprintf("%s lacks permission %s: mode %s, owner %s", c.user.name, permissions, mode, owner))
+}
+
+var impliedExecute = strings.NewReplacer("s", "x", "t", "x")
+
+// identity is the user of the connection. It is zero if the user is unknown.
+type identity struct {
+	uid, name string   // name is the UID if the user has none
+	groups    []string // both GIDs and names
+}
+
+// idPattern matches an ID and its optional name, such as "=1001(mqm)" or ",1001".
+var idPattern = lazyregexp.New(`(?:\b[ug]id=|groups=|, ?)([0-9]+)(?:\(([^()]*)\))?`)
+
+// parseIdentity parses the output of id: "uid=N(name) gid=N(name) groups=N(name),...".
+func parseIdentity(output string) (user identity) {
+	for i, match := range idPattern.FindAllStringSubmatch(output, -1) {
+		if id, name := match[1], cmp.Or(match[2], match[1]); i == 0 {
+			user.uid, user.name = id, name
+		} else {
+			user.groups = append(user.groups, id, name)
+		}
+	}
+	return user
+}
+
+func (i identity) inGroup(group string) bool { return slices.Contains(i.groups, group) }
+
+// owns reports whether i is the user in USER:GROUP.
+func (i identity) owns(owner string) bool {
+	user, _, _ := strings.Cut(owner, ":")
+	return user != "" && (user == i.name || user == i.uid)
+}
+
+// deniedPattern matches the messages of MQ and of the system about a missing authority.
+var deniedPattern = lazyregexp.New(`(?i)\bAMQ(7077|8135)|\b2035\b|permission denied|not permitted|access is denied`)
+
+func isDenied(err error) bool {
+	if failed, ok := errors.AsType[*mq.QueryError](err); ok {
+		return deniedPattern.Match(failed.Body)
+	}
+	exited, ok := errors.AsType[*connect.ExitError](err)
+	return ok && deniedPattern.Match(exited.Output) || errors.Is(err, fs.ErrPermission)
 }

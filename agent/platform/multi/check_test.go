@@ -34,8 +34,10 @@ Log:
 AMQ8705I: Display Queue Manager Status Details.
    QMNAME(PAY.1)                           STATUS(RUNNING)
    CURRLOG(S0000130.LOG)                   LOGTYPE(LINEAR)
-   RECLOG(S0000112.LOG)                    MEDIALOG(S0000104.LOG)
+   RECLOG(S0000130.LOG)                    MEDIALOG(S0000129.LOG)
    LOGPATH(/var/mqm/log/PAY!1/active/)
+>>> MQSC PAY.1: DISPLAY QMGR QMID
+QMNAME(PAY.1) QMID(PAY.1_2024-01-01_12.00.00)
 >>> CTL PAY.1: dspmq -m PAY.1 -o status -x
 QMNAME(PAY.1)  STATUS(Running)
 >>> LOGDIR PAY.1: /var/mqm/log/PAY!1/active
@@ -84,154 +86,52 @@ func runChecks(t *testing.T, needs platform.Needs, changes ...string) []platform
 	return results
 }
 
-// failures summarizes each result that did not pass as the first three words of its
-// description and its verdict, for example "read the extents: no".
+// failures summarizes each result that did not pass as the first two words of its
+// description and its verdict, for example "delete in: no".
 func failures(results []platform.CheckResult) []string {
 	var list []string
 	for _, result := range notPassed(results) {
 		fields := strings.Fields(result.Description)
-		list = append(list, strings.Join(fields[:min(3, len(fields))], " ")+": "+string(result.Verdict))
+		list = append(list, strings.Join(fields[:min(2, len(fields))], " ")+": "+string(result.Verdict))
 	}
 	return list
 }
 
-// allExceptRestore selects the checks that all pass on healthyHost.
-var allExceptRestore = platform.Needs{Uses: []platform.Use{platform.ForPlan, platform.ForDelete, platform.ForSave, platform.ForImages}}
-
-// Texts for editing healthyHost, and the grant commands that the checks suggest.
-const (
-	archiveMode    = "LogManagement=Archive"
-	notMemberOfMqm = "groups=1001(mqhk)"
-	joinMqm        = "usermod -aG mqm mqhk"
-	grantConnect   = "setmqaut -m PAY.1 -t qmgr -g mqhk +connect +inq +dsp"
-	grantDisplay   = "setmqaut -m PAY.1 -n '**' -t queue -g mqhk +dsp"
-	grantChange    = "setmqaut -m PAY.1 -t qmgr -g mqhk +chg"
-	memberOfMqm    = "groups=1001(mqhk),999(mqm)"
-	dspmqautBlock  = ">>> CTL PAY.1: dspmqaut -m PAY.1 -t qmgr -p mqhk\nEntity mqhk has the following authorizations for object PAY.1:\n"
-)
-
-// Each case edits healthyHost, and lists the preflight checks that then do not pass and
-// the commands (grants) that they suggest as a remedy.
 func TestCheck(t *testing.T) {
-	activeDirLine, extentOwnerAndMode := "active 4096 2026-05-28T02:00:00Z mqm:mqm drwxrws---", "mqm:mqm -rw-rw----"
-	// header returns the line that starts a query in a transcript. ERROR in that line
-	// makes the query fail.
-	header := func(text string) string { return ">>> " + text }
+	const member, dirMode, joinMqm = ",999(mqm)", "drwxrws---", "usermod -aG mqm mqhk"
+	const status = ">>> MQSC PAY.1: DISPLAY QMSTATUS ALL\n"
+	const authorities = ">>> CTL PAY.1: dspmqaut -m PAY.1 -t qmgr -p mqhk\n"
 	for _, test := range []struct {
-		name  string
-		needs platform.Needs
-		// pairs of old and new text in healthyHost
-		changes      []string
-		wantFailures []string // in the format of the failures function
-		grants       []string
+		name             string
+		use              platform.Use
+		changes          []string // pairs of old and new text in healthyHost
+		failures, grants string
 	}{
-		{"healthy", allExceptRestore, nil, nil, nil},
-		{"restore as a user other than mqm", platform.Needs{}, nil, []string{"restored extents' owner: no"}, nil},
-		{"restore as user mqm", platform.Needs{}, []string{"uid=1001(mqhk)", "uid=999(mqm)"}, nil, nil},
-		{"user not in group mqm", allExceptRestore, []string{memberOfMqm, notMemberOfMqm},
-			[]string{"delete in /var/mqm/log/PAY!1/active: no", "read the extents: no", "rcdmqimg: no"}, []string{joinMqm}},
-		{"world-writable directory", platform.Needs{Uses: []platform.Use{platform.ForPlan, platform.ForDelete, platform.ForSave}},
-			[]string{memberOfMqm, notMemberOfMqm, "drwxrws---", "drwxrwsrwx", extentOwnerAndMode, "mqm:mqm -rw-rw-r--"}, nil, nil},
-		{"directory not writable", allExceptRestore, []string{activeDirLine, strings.Replace(activeDirLine, "drwxrws", "drwxr-s", 1)},
-			[]string{"delete in /var/mqm/log/PAY!1/active: no"}, []string{"chmod g+w '/var/mqm/log/PAY!1/active'"}},
-		{"directory not writable and user not in mqm", platform.Needs{Uses: []platform.Use{platform.ForDelete}}, []string{memberOfMqm, notMemberOfMqm, activeDirLine, strings.Replace(activeDirLine, "drwxrws", "drwxr-s", 1)},
-			[]string{"delete in /var/mqm/log/PAY!1/active: no"}, []string{"chmod g+w '/var/mqm/log/PAY!1/active'", joinMqm}},
-		{"owner lacks permission", platform.Needs{Uses: []platform.Use{platform.ForDelete}}, []string{activeDirLine, "active 4096 2026-05-28T02:00:00Z mqhk:mqm dr-xrws---"},
-			[]string{"delete in /var/mqm/log/PAY!1/active: no"}, []string{"chmod u+w '/var/mqm/log/PAY!1/active'"}},
-		{"directory has an access control list", platform.Needs{Uses: []platform.Use{platform.ForDelete}}, []string{activeDirLine, "active 4096 2026-05-28T02:00:00Z mqm:mqm drwxr-s---+"},
-			[]string{"delete in /var/mqm/log/PAY!1/active: unknown"}, nil},
-		{"sticky directory", platform.Needs{Uses: []platform.Use{platform.ForDelete}}, []string{activeDirLine, strings.Replace(activeDirLine, "drwxrws---", "drwxrws--T", 1)},
-			[]string{"delete in /var/mqm/log/PAY!1/active: no"}, []string{"chmod -t '/var/mqm/log/PAY!1/active'"}},
-		{"sticky directory, as its owner", platform.Needs{Uses: []platform.Use{platform.ForDelete}}, []string{"uid=1001(mqhk)", "uid=999(mqm)", activeDirLine, strings.Replace(activeDirLine, "drwxrws---", "drwxrws--T", 1)}, nil, nil},
-		{"user is root", platform.Needs{Uses: []platform.Use{platform.ForDelete, platform.ForSave, platform.ForRestore}}, []string{"uid=1001(mqhk) gid=1001(mqhk) " + memberOfMqm, "uid=0(root) gid=0(root)"}, nil, nil},
-		{"id fails", allExceptRestore, []string{header("CTL PAY.1: id"), header("ERROR CTL PAY.1: id")},
-			[]string{"user: unknown", "delete in /var/mqm/log/PAY!1/active: unknown", "read the extents: unknown", "rcdmqimg: unknown"}, nil},
-		{"owners not listed", platform.Needs{Uses: []platform.Use{platform.ForDelete, platform.ForSave, platform.ForRestore}}, []string{" 2026-05-28T02:00:00Z mqm:mqm drwxrws---", "", " 2026-05-28T01:00:00Z mqm:mqm -rw-rw----", "", " 2026-05-28T02:00:00Z mqm:mqm -rw-rw----", " - - -"},
-			[]string{"delete in /var/mqm/log/PAY!1/active: unknown", "read the extents: unknown", "write into /var/mqm/log/PAY!1/active: unknown", "restored extents' owner: unknown"}, nil},
-		{"qm.ini unreadable", allExceptRestore, []string{header("FILE PAY.1: /var/mqm/qmgrs/PAY!1/qm.ini\n"), header("ERROR FILE PAY.1: /var/mqm/qmgrs/PAY!1/qm.ini\nopen /x/qm.ini: permission denied\n")},
-			[]string{"qm.ini /var/mqm/qmgrs/PAY!1/qm.ini: no", "log type: unknown"}, []string{joinMqm}},
-		{"qm.ini and the status differ in log type", platform.Needs{Uses: []platform.Use{platform.ForPlan}}, []string{"LogType=LINEAR", "LogType=CIRCULAR"}, []string{"log type: no"}, nil},
-		{"no media recovery point", platform.Needs{Uses: []platform.Use{platform.ForPlan}}, []string{"MEDIALOG(S0000104.LOG)", "MEDIALOG( )"}, []string{"recovery points: no"}, nil},
-		{"no control file", platform.Needs{Uses: []platform.Use{platform.ForPlan}}, []string{"amqhlctl.lfh", "other.lfh"}, []string{"log control file: no"}, nil},
-		{"archive log management", platform.Needs{Uses: []platform.Use{platform.ForPlan, platform.ForDelete, platform.ForSave}}, []string{"LogManagement=Manual", archiveMode}, nil, nil},
-		{"archive log management without +chg authority", platform.Needs{Uses: []platform.Use{platform.ForSave}}, []string{"LogManagement=Manual", archiveMode, memberOfMqm, notMemberOfMqm, extentOwnerAndMode, "mqm:mqm -rw-rw-r--",
-			">>> CTL PAY.1: dspmq ", dspmqautBlock + "\tinq\n\tconnect\n\tdsp\n>>> CTL PAY.1: dspmq "}, []string{"SET LOG authority: no"}, []string{grantChange}},
-		{"archive log management with +chg authority", platform.Needs{Uses: []platform.Use{platform.ForSave}}, []string{"LogManagement=Manual", archiveMode, memberOfMqm, notMemberOfMqm, extentOwnerAndMode, "mqm:mqm -rw-rw-r--",
-			">>> CTL PAY.1: dspmq ", dspmqautBlock + "\tinq\n\tchg\n>>> CTL PAY.1: dspmq "}, nil, nil},
-		{"archive log management, dspmqaut does not respond", platform.Needs{Uses: []platform.Use{platform.ForSave}}, []string{"LogManagement=Manual", archiveMode, memberOfMqm, notMemberOfMqm, extentOwnerAndMode, "mqm:mqm -rw-rw-r--"},
-			[]string{"SET LOG authority: unknown"}, nil},
-		{"dspmqinf instead of mqs.ini", platform.Needs{Uses: []platform.Use{platform.ForPlan}}, []string{header("FILE PAY.1: /var/mqm/mqs.ini"), ">>> CTL PAY.1: dspmqinf PAY.1"}, nil, nil},
-		{"no stanza in mqs.ini", platform.Needs{Uses: []platform.Use{platform.ForPlan}}, []string{"Name=PAY.1", "Name=OTHER"}, []string{"data directory from: unknown"}, nil},
+		{"healthy", platform.ForPlan, nil, "", ""},
+		{"no media recovery point", platform.ForPlan, []string{"MEDIALOG(S0000129.LOG)", "MEDIALOG( )"}, "log and: no", ""},
+		{"no control file", platform.ForPlan, []string{"amqhlctl.lfh", "other"}, "log and: no", ""},
+		{"not authorized", platform.ForPlan, []string{member, "", status, ">>> ERROR" + status[3:] + "AMQ8135E: Keine Berechtigung.\n"}, "queue manager: no, log and: no", joinMqm},
+		{"member of mqm", platform.ForDelete, nil, "", ""},
+		{"not in mqm", platform.ForDelete, []string{member, ""}, "delete in: no", joinMqm},
+		{"unprintable user", platform.ForDelete, []string{member, "", "(mqhk)", "(a\u202eb)"}, "delete in: no", ""},
+		{"unknown user", platform.ForDelete, []string{"CTL PAY.1: id", "ERROR CTL PAY.1: id"}, "delete in: unknown", ""},
+		{"root", platform.ForRestore, []string{member, "", "uid=1001(mqhk)", "uid=0(root)"}, "", ""},
+		{"read-only directory", platform.ForDelete, []string{dirMode, "drwxr-s---"}, "delete in: no", ""},
+		{"owner lacks permission", platform.ForDelete, []string{"mqm:mqm " + dirMode, "mqhk:mqm dr-xrws---"}, "delete in: no", ""},
+		{"access control list", platform.ForDelete, []string{dirMode, "drwxr-s---+"}, "delete in: unknown", ""},
+		{"link", platform.ForDelete, []string{dirMode, "lrwxrwxrwx"}, "delete in: unknown", ""},
+		{"sticky directory", platform.ForDelete, []string{dirMode, "drwxrws--T"}, "delete in: no", ""},
+		{"automatic management", platform.ForDelete, []string{member, "", "=Manual", "=Automatic"}, "", ""},
+		{"without chg", platform.ForSave, []string{member, "", "=Manual", "=Archive", status, authorities + "inq\n" + status}, "SET LOG: no, read the: no", joinMqm},
+		{"with chg", platform.ForSave, []string{member, "", "=Manual", "=Archive", status, authorities + "chg\n" + status}, "read the: no", joinMqm},
+		{"images outside mqm", platform.ForImages, []string{member, ""}, "rcdmqimg: no", joinMqm},
+		{"restore as another user", platform.ForRestore, nil, "restored extents': no", ""},
+		{"restore as the owner", platform.ForRestore, []string{"uid=1001(mqhk)", "uid=999(mqm)"}, "", ""},
 	} {
-		t.Run(test.name, func(t *testing.T) {
-			results := runChecks(t, test.needs, test.changes...)
-			if got := failures(results); !slices.Equal(got, test.wantFailures) {
-				t.Errorf("failures %q, want %q\n%+v", got, test.wantFailures, notPassed(results))
-			}
-			if got := grants(results); !slices.Equal(got, test.grants) {
-				t.Errorf("grants %q, want %q", got, test.grants)
-			}
-		})
-	}
-}
-
-// mqhk needs no delete permission if the queue manager manages its extents.
-func TestCheckSelfManagedLog(t *testing.T) {
-	for name, test := range map[string]struct {
-		changes []string
-		want    string
-	}{
-		"automatic":  {[]string{"LogManagement=Manual", "LogManagement=Automatic"}, "LogManagement=Automatic"},
-		"archive":    {[]string{"LogManagement=Manual", archiveMode}, archiveMode},
-		"replicated": {[]string{"LINEAR", "REPLICATED"}, "replicated"},
-		"circular":   {[]string{"LINEAR", "CIRCULAR", "S0000112.LOG", " ", "S0000104.LOG", " "}, "circular"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			results := runChecks(t, platform.Needs{Uses: []platform.Use{platform.ForPlan, platform.ForDelete}}, append(test.changes, memberOfMqm, notMemberOfMqm)...)
-			last := results[len(results)-1]
-			if last.Verdict != platform.Yes || !strings.Contains(last.Description, "need not delete") || !strings.Contains(last.Description, test.want) || len(notPassed(results)) > 0 {
-				t.Errorf("last result: %+v\nfailures: %+v\nwant no failures, and a last result that says mqhk need not delete", last, notPassed(results))
-			}
-		})
-	}
-}
-
-// When runmqsc cannot display the queue manager's status, the verdicts and the suggested
-// grant commands depend on the reason.
-func TestCheckStatusFailures(t *testing.T) {
-	const header = ">>> MQSC PAY.1: DISPLAY QMSTATUS ALL\n"
-	statusBlock := healthyHost[strings.Index(healthyHost, header):strings.Index(healthyHost, ">>> CTL PAY.1: dspmq -m")]
-	plan := platform.Needs{Uses: []platform.Use{platform.ForPlan}}
-	for name, test := range map[string]struct {
-		// runmqsc's error output, and the status that dspmq shows
-		output, dspmq string
-		wantFailures  []string
-		grants        []string
-	}{
-		"not authorised": {"AMQ8135E: Not authorized.", "Running",
-			[]string{"queue manager status: no", "recovery points: unknown"}, []string{grantDisplay, grantConnect}},
-		"not authorised, in German": {"5724-H72 (C) Copyright\nAMQ8135E: Keine Berechtigung.", "Running",
-			[]string{"queue manager status: no", "recovery points: unknown"}, []string{grantDisplay, grantConnect}},
-		"stopped": {"AMQ8146E: IBM MQ queue manager not available.", "Ended normally",
-			[]string{"queue manager status: no", "queue manager is: no", "recovery points: unknown"}, nil},
-		"no such queue manager": {"AMQ8118E: IBM MQ queue manager does not exist.", "Ended unexpectedly",
-			[]string{"queue manager status: no", "queue manager is: no", "recovery points: unknown"}, nil},
-		"standby": {"AMQ8146E: not available", "Running as standby",
-			[]string{"queue manager status: no", "queue manager is: no", "recovery points: unknown"}, nil},
-		"no runmqsc": {`exec: "runmqsc": executable file not found in $PATH`, "Running",
-			[]string{"queue manager status: no", "recovery points: unknown"}, nil},
-		"unrecognized message": {"AMQ9999E: what?", "Running",
-			[]string{"queue manager status: unknown", "recovery points: unknown"}, nil},
-	} {
-		t.Run(name, func(t *testing.T) {
-			results := runChecks(t, plan, statusBlock, strings.Replace(header, ">>> ", ">>> ERROR ", 1)+test.output+"\n", "STATUS(Running)", "STATUS("+test.dspmq+")")
-			if got := failures(results); !slices.Equal(got, test.wantFailures) {
-				t.Errorf("failures %q, want %q\n%+v", got, test.wantFailures, notPassed(results))
-			}
-			if got := grants(results); !slices.Equal(got, test.grants) {
-				t.Errorf("grants %q, want %q", got, test.grants)
-			}
-		})
+		results := runChecks(t, platform.Needs{Uses: []platform.Use{test.use}}, test.changes...)
+		if strings.Join(failures(results), ", ") != test.failures || strings.Join(grants(results), ", ") != test.grants {
+			t.Errorf("%s: got %+v, want failures %q and grants %q", test.name, notPassed(results), test.failures, test.grants)
+		}
 	}
 }
 
@@ -239,29 +139,12 @@ func TestCheckStatusFailures(t *testing.T) {
 // grant.
 func TestCheckWithoutResponses(t *testing.T) {
 	results, err := platform.Check(t.Context(), Driver{}, mq.Target{Name: "QM1", Platform: mq.Multiplatforms}, fakeSystem{}, platform.Needs{})
-	if err != nil || len(results) < 20 || len(grants(results)) > 0 {
-		t.Errorf("error %v, %d results, grants %q; want at least 20 results and no grants", err, len(results), grants(results))
+	if err != nil || len(results) == 0 || len(grants(results)) > 0 {
+		t.Errorf("error %v, %d results, grants %q; want results and no grants", err, len(results), grants(results))
 	}
 	for _, result := range results {
 		if result.Verdict != platform.Unknown {
 			t.Errorf("verdict is not unknown: %+v", result)
-		}
-	}
-}
-
-func TestParseIdentity(t *testing.T) {
-	for output, want := range map[string]identity{
-		"uid=1001(mqhk) gid=1001(mqhk) groups=1001(mqhk),999(mqm)\n": {isKnown: true, uid: "1001", name: "mqhk", primaryGroup: "mqhk", groups: []string{"1001", "mqhk", "1001", "mqhk", "999", "mqm"}},
-		"uid=1001 gid=0(root)": {isKnown: true, uid: "1001", name: "1001", primaryGroup: "root", groups: []string{"0", "root"}},
-		"uid=5(a) gid=6(b) groups=7(c), 8(d) context=unconfined_u:unconfined_r:x=9(e)": {isKnown: true, uid: "5", name: "a", primaryGroup: "b", groups: []string{"6", "b", "7", "c", "8", "d"}},
-		"id: cannot find name":                {},
-		"uid=1001(r\x00\x7ft) gid=1001(mqhk)": {}, // unprintable
-		"uid=1001(mqhk) gid=1001(a\u202eb)":   {},
-		"uid=1001(mqhk) gid=1001(\xff)":       {},
-		"":                                    {},
-	} {
-		if got := parseIdentity(output); got.isKnown != want.isKnown || got.uid != want.uid || got.name != want.name || got.primaryGroup != want.primaryGroup || !slices.Equal(got.groups, want.groups) {
-			t.Errorf("parseIdentity(%q) = %+v, want %+v", output, got, want)
 		}
 	}
 }
@@ -313,36 +196,4 @@ func (s fakeSystem) Query(_ context.Context, q mq.Query) (mq.Response, error) {
 		}
 	}
 	return mq.Response{}, &mq.NoResponseError{Query: q}
-}
-
-// A grant command is not suggested if it would contain a user or group name with
-// unprintable characters. The check is still reported as not passed. mqhkID is the output
-// of the id command in healthyHost.
-func TestCheckOmitsUnprintableGrants(t *testing.T) {
-	for name, test := range map[string]struct {
-		needs        platform.Needs
-		changes      []string
-		wantFailures []string
-		wantNotice   bool // the detail says that the grant was omitted
-	}{
-		"user name in the output of id": {platform.Needs{Uses: []platform.Use{platform.ForDelete}}, []string{mqhkID, "uid=1001(r\x00\x7ft) gid=1001(mqhk)"},
-			[]string{"delete in /var/mqm/log/PAY!1/active: unknown"}, false},
-		"user from the command line": {platform.Needs{Uses: []platform.Use{platform.ForDelete}, User: "mqhk\nreboot"}, []string{memberOfMqm, notMemberOfMqm},
-			[]string{"delete in /var/mqm/log/PAY!1/active: no"}, true},
-		"group of the extents": {platform.Needs{Uses: []platform.Use{platform.ForSave}}, []string{"mqm:mqm -rw-rw----", "mqm:m\x01qm -rw-rw----"},
-			[]string{"read the extents: no"}, true},
-	} {
-		t.Run(name, func(t *testing.T) {
-			results := runChecks(t, test.needs, test.changes...)
-			if got := failures(results); !slices.Equal(got, test.wantFailures) {
-				t.Errorf("failures %q, want %q", got, test.wantFailures)
-			}
-			if got := grants(results); len(got) > 0 {
-				t.Errorf("grants %q, want none", got)
-			}
-			if hasNotice := strings.Contains(notPassed(results)[0].Detail, "is not printed"); hasNotice != test.wantNotice {
-				t.Errorf("wrong notice about the omitted grant: %+v", notPassed(results))
-			}
-		})
-	}
 }

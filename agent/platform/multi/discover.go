@@ -130,14 +130,14 @@ func (s *session) describe(ctx context.Context, name string, listing mqsc.Object
 		found.Problem = "not running on this host"
 	case statusErr != nil:
 		found.Problem = "runmqsc failed: " + mq.FirstLine([]byte(statusErr.Error()))
-		if cause, _ := classifyFailure(statusErr); cause == causeDenied {
+		if isDenied(statusErr) {
 			found.Problem += advice
 		}
 	case !isRunning:
 		found.Problem = "starting or ending"
 	case settingsErr != nil:
 		found.Problem = "cannot read qm.ini: " + mq.FirstLine([]byte(settingsErr.Error()))
-		if cause, _ := classifyFailure(settingsErr); cause == causeDenied {
+		if isDenied(settingsErr) {
 			found.Problem += advice
 		}
 	}

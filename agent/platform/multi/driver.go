@@ -21,15 +21,6 @@ import (
 // Driver implements [platform.Driver].
 type Driver struct{}
 
-// ManualCheck implements [platform.Driver].
-func (Driver) ManualCheck() string {
-	return "see RECLOG (restart) and MEDIALOG (media recovery) in DISPLAY " +
-		"QMSTATUS LOG. Extents before the older of the two are superfluous; compare extent " +
-		"numbers, never file times. If the queue manager is unavailable, use the newest " +
-		"AMQ7467 (restart) and AMQ7468 (media recovery) in AMQERR01.LOG; both must be " +
-		"present (IBM MQ documentation, \"Determining superfluous log files\")."
-}
-
 // LogSpace implements [platform.SpaceReader].
 func (Driver) LogSpace(ctx context.Context, querier mq.Querier, target mq.Target) (observe.PoolSpace, error) {
 	return multi.ReadLogSpace(ctx, querier, target.Unlabelled())
@@ -66,9 +57,6 @@ func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target,
 	}
 	for _, f := range state.Foreign {
 		snapshot.Foreign[f.Name] = true
-	}
-	for _, e := range state.Reuse {
-		snapshot.Reusable = append(snapshot.Reusable, platform.File{Name: e.Name, Bytes: e.Bytes})
 	}
 	for _, e := range state.Extents {
 		info := extentInfo(e, state.Inventory.Incarnation)

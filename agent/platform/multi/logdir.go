@@ -84,7 +84,7 @@ func (s *session) sameLog(a, b string) bool {
 // QMSTATUS ALL and, if the queue manager rejects that, DISPLAY QMSTATUS LOG. On failure
 // the cached status remains.
 func (s *session) refreshStatus(ctx context.Context, queueManager string) (parsed mqsc.Response, err error) {
-	for _, query := range []string{queryStatus, queryLogStatus} {
+	for _, query := range []string{queryStatus, "DISPLAY QMSTATUS LOG"} {
 		queryCtx, cancel := context.WithTimeout(ctx, s.host.Timeout)
 		_, parsed, err = s.runmqsc(queryCtx, queueManager, query)
 		cancel()

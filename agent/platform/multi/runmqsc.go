@@ -22,7 +22,8 @@ const (
 // Patterns for the lines that runmqsc prints in English around the queue manager's
 // messages: the banner before them, and the trailer with its command counts after them.
 var (
-	bannerPattern = lazyregexp.New(`(?m)^[ \t]*Starting MQSC for queue manager (\S+?)\.?[ \t]*\r?$`)
+	messageIDPattern = lazyregexp.New(`\bAMQ[0-9]{4}`)
+	bannerPattern    = lazyregexp.New(`(?m)^[ \t]*Starting MQSC for queue manager (\S+?)\.?[ \t]*\r?$`)
 	// failedCountPattern matches a nonzero count of failed commands.
 	failedCountPattern = lazyregexp.New(`(?im)^[ \t]*(?:one|[0-9]+) (?:commands? ha(?:s|ve) a syntax error|valid MQSC commands? could not be processed)\.`)
 	// preamblePattern matches the copyright notice, the banner and blank lines.

@@ -23,7 +23,11 @@ import (
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
-const defaultDataRoot = "/var/mqm"
+const (
+	defaultDataRoot = "/var/mqm"
+	logControlFile  = "amqhlctl.lfh" // in or next to every log directory
+	queryStatus     = "DISPLAY QMSTATUS ALL"
+)
 
 // Dial returns a dialer that reaches a queue manager through t. It runs the MQ control
 // commands and runmqsc on the queue manager's own host.
@@ -195,7 +199,10 @@ func (s *session) dispatch(ctx context.Context, q mq.Query) ([]byte, error) {
 	case mq.CTL:
 		return s.runControl(ctx, q.QueueManager, q.Text)
 	case mq.File:
-		return s.host.Files.ReadFile(ctx, s.resolvePath(q.Text))
+		if q.Text == defaultDataRoot+"/mqs.ini" { // queries always use the default path
+			q.Text = s.mqsIniPath()
+		}
+		return s.host.Files.ReadFile(ctx, q.Text)
 	case mq.Sidecar:
 		return s.readSidecar(ctx, q.QueueManager)
 	case mq.LogDir:
@@ -209,15 +216,6 @@ func (s *session) dispatch(ctx context.Context, q mq.Query) ([]byte, error) {
 	default:
 		return nil, errUnsupportedQuery
 	}
-}
-
-// resolvePath replaces the default path of mqs.ini, which queries always use, with its
-// actual path on the host.
-func (s *session) resolvePath(path string) string {
-	if path == defaultMQSIni {
-		return s.mqsIniPath()
-	}
-	return path
 }
 
 // queryError converts err to one of the errors of [mq.Querier].

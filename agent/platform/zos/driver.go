@@ -23,12 +23,6 @@ type Driver struct{ platform.OpaqueIdentity }
 
 var _ platform.Tracker = Driver{}
 
-// ManualCheck implements [platform.Driver].
-func (Driver) ManualCheck() string {
-	return "run DISPLAY USAGE TYPE(DATASET) and DISPLAY CFSTATUS(*) " +
-		"TYPE(BACKUP) on every member, and see the log ranges in the CSQJU004 output."
-}
-
 // Observe reads the archive logs of all members of a queue-sharing group, or of a
 // stand-alone queue manager.
 func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target, retention platform.Retention) (platform.Snapshot, error) {

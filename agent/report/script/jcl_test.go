@@ -86,7 +86,7 @@ func TestJCLStaggersBackups(t *testing.T) {
 	r.Targets = r.Targets[:1]
 	actions := r.Targets[0].Actions[:2]
 	for i := range actions {
-		actions[i].After = nil
+		actions[i].DependsOn = nil
 	}
 	r.Targets[0].Actions = actions
 	text := Render(r, testBanner)

@@ -249,44 +249,21 @@ func (p Point) isBefore(other Point) bool {
 		!at.IsZero() && at.WholeSeconds().Before(otherAt.WholeSeconds().Time)
 }
 
-// isAtOrAfter reports whether currentPoint is known to be in the same segment as the
-// saved point, or in a newer one. currentPoint.Index is an index into segments, the
-// current list, and saved.Index is an index into l.Segments, the saved list.
-//
-// For example, let the saved list be A B C, with the saved point in B:
-//   - If B still exists, the current point must be in B or after it in the current list.
-//   - If B has been deleted, which is normal once it is no longer required, the current
-//     point may be in C, which follows B in the saved list.
-//   - It may also be in a segment D that is not in the saved list, provided that A or C
-//     still exists and precedes D. D is then newer than all saved segments.
-func (l Log) isAtOrAfter(saved Point, segments []recovery.Segment, currentPoint Point) bool {
-	if currentPoint.Index < 0 || saved.Index < 0 || saved.Index >= len(l.Segments) || l.hasDuplicates() {
+// isAtOrAfter reports whether current, a point in segments, is known to be in the segment of
+// the saved point or in a newer one. If that segment has been deleted, the next saved
+// segment that is still listed takes its place.
+func (l Log) isAtOrAfter(saved Point, segments []recovery.Segment, current Point) bool {
+	if saved.Index < 0 || saved.Index >= len(l.Segments) || l.hasDuplicates() {
 		return false
 	}
-	currentIndexByName := make(map[string]int, len(segments)) // -1 for an empty or duplicate name, which identifies no segment
+	lastIndex := make(map[string]int, len(segments))
 	for i, s := range segments {
-		name := segmentName(s.ID)
-		if _, duplicate := currentIndexByName[name]; duplicate || name == "" {
-			currentIndexByName[name] = -1
-			continue
-		}
-		currentIndexByName[name] = i
+		lastIndex[segmentName(s.ID)] = i
 	}
-	if savedIndex, ok := currentIndexByName[l.Segments[saved.Index]]; ok && savedIndex >= 0 {
-		return currentPoint.Index >= savedIndex
-	}
-	currentName := segmentName(segments[currentPoint.Index].ID)
-	if currentIndexByName[currentName] < 0 {
-		return false
-	}
-	followsSaved := false // a segment from the saved list precedes currentPoint
-	for i, name := range l.Segments {
-		if name == currentName {
-			return i > saved.Index
-		}
-		if currentIndex, ok := currentIndexByName[name]; ok && currentIndex >= 0 && currentIndex < currentPoint.Index {
-			followsSaved = true
+	for _, name := range l.Segments[saved.Index:] {
+		if i, ok := lastIndex[name]; ok && name != "" {
+			return current.Index >= i
 		}
 	}
-	return followsSaved
+	return false
 }

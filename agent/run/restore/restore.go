@@ -233,7 +233,7 @@ func (r *restorer) plannedResult(snap snapshot.Snapshot, seg storedSegment) Resu
 	if s, exists := snap.Segment(seg.id()); exists && s.State.Readable() {
 		result.State, result.Evidence = sdk.Skipped, "already on the system, "+s.State.String()
 		if metadata, known := snap.Segments[seg.id()]; !known || !metadata.CopiedBy(result.Copy) {
-			result.State, result.Evidence = sdk.Failed, fmt.Sprintf("a different segment with this name is on the system%s; the copy is of %s", attachedSuffix(s.Opened), seg.describe())
+			result.State, result.Evidence = sdk.Failed, "a different segment with this name is on the system"
 		}
 		return result
 	}
@@ -385,34 +385,19 @@ func (r *restorer) restoreInOrder(ctx context.Context, writer connect.Writer, wa
 	stopReason := ""
 	for i := range results {
 		result := &results[i]
-		if result.State == sdk.Planned && stopReason != "" {
+		switch {
+		case result.State != sdk.Planned:
+		case stopReason != "":
 			result.State, result.Evidence = sdk.Skipped, stopReason
-			continue
-		}
-		if result.State == sdk.Planned {
-			if err := r.restoreSegment(ctx, writer, wanted[i], result); err != nil {
-				return err
-			}
+		case ctx.Err() != nil:
+			result.State, result.Evidence = sdk.Skipped, "not attempted"
+			return context.Cause(ctx)
+		default:
+			result.Copy, result.State, result.Evidence = r.restoreFromAnyStore(ctx, writer, wanted[i])
 		}
 		if result.State == sdk.Failed {
 			stopReason = result.Segment.String() + ", which is newer, was not restored"
 		}
-	}
-	return nil
-}
-
-// restoreSegment restores one segment and stores the outcome in result. It returns an
-// error only if ctx is canceled.
-func (r *restorer) restoreSegment(ctx context.Context, writer connect.Writer, seg storedSegment, result *Result) error {
-	if ctx.Err() != nil {
-		result.State, result.Evidence = sdk.Skipped, "not attempted"
-		return context.Cause(ctx)
-	}
-	copied, err := r.restoreFromAnyStore(ctx, writer, seg)
-	result.Copy, result.State = copied, sdk.Done
-	result.Evidence = "from store " + copied.Store + ", SHA-256 " + copied.SHA256
-	if err != nil {
-		result.State, result.Evidence = sdk.Failed, err.Error()
 	}
 	return nil
 }
@@ -431,21 +416,21 @@ func (r *restorer) holdRestored(ctx context.Context, snap snapshot.Snapshot, res
 // restoreFromAnyStore tries the segment's copies in turn, and returns the copy that it
 // restored. It goes on to the next copy only if a copy is damaged or unreadable, or if
 // its store has no library for save files (IBM i).
-func (r *restorer) restoreFromAnyStore(ctx context.Context, writer connect.Writer, seg storedSegment) (recovery.Copy, error) {
+func (r *restorer) restoreFromAnyStore(ctx context.Context, writer connect.Writer, seg storedSegment) (_ recovery.Copy, _ sdk.State, evidence string) {
 	item := r.meter.Item(seg.copies[0].Bytes)
 	defer item.Finish()
 	var problems []error
 	for _, c := range seg.copies {
 		damaged, err := r.restoreCopy(ctx, writer, c, item)
 		if err == nil {
-			return c, nil
+			return c, sdk.Done, "from store " + c.Store + ", SHA-256 " + c.SHA256
 		}
 		problems = append(problems, fmt.Errorf("store %s: %w", c.Store, err))
 		if !damaged && !errors.Is(err, connect.ErrNoLibrary) {
 			break
 		}
 	}
-	return seg.copies[0], errors.Join(problems...)
+	return seg.copies[0], sdk.Failed, errors.Join(problems...).Error()
 }
 
 // restoreCopy restores one copy. If that fails, damaged reports whether the cause was a

@@ -139,23 +139,6 @@ func compareNumbers(a, b storedSegment) int {
 	return cmp.Compare(a.key().First, b.key().First)
 }
 
-// describe distinguishes the segment from others with the same name.
-func (seg storedSegment) describe() string {
-	if seg.opened.IsZero() {
-		return "a segment of " + cmp.Or(seg.copies[0].Incarnation, "an unknown log")
-	}
-	return fmt.Sprintf("the segment written from %s to %s", seg.opened, seg.closed)
-}
-
-// attachedSuffix returns ", attached TIME" for use in a message, or "" if the time is
-// unknown.
-func attachedSuffix(opened string) string {
-	if opened == "" {
-		return ""
-	}
-	return ", attached " + opened
-}
-
 // selectByName returns the segments that the arguments (NAME or FIRST..LAST) select from
 // all, which must be sorted oldest first. The result has no duplicates and is newest
 // first, the order in which IBM i receivers must be restored.
@@ -241,22 +224,14 @@ func findByName(all []storedSegment, segment string) (int, error) {
 // ambiguousError lists the segments that share a name, so that the operator can choose
 // one.
 func ambiguousError(all []storedSegment, id recovery.SegmentID) error {
+	const layout = "2006-01-02T15:04:05"
 	var list []string
 	for _, seg := range all {
 		if seg.id() == id {
-			list = append(list, seg.qualifiedName())
+			list = append(list, fmt.Sprintf("%s@%s to %s", id.Name, seg.opened.Format(layout), seg.closed.Format(layout)))
 		}
 	}
 	return fmt.Errorf("%s: %w; select one by its attach or detach time: %s", id, ErrAmbiguous, strings.Join(list, "; "))
-}
-
-// qualifiedName returns the name with the times that findByName accepts. An extent has no
-// times, so its log is named instead.
-func (seg storedSegment) qualifiedName() string {
-	if seg.opened.IsZero() {
-		return fmt.Sprintf("%s (%s)", seg.id().Name, cmp.Or(seg.copies[0].Incarnation, "unknown log"))
-	}
-	return fmt.Sprintf("%s@%s to %s", seg.id().Name, seg.opened.Format("2006-01-02T15:04:05"), seg.closed.Format("2006-01-02T15:04:05"))
 }
 
 // selectRequired returns the segments that a recovery requires and that are not on the
@@ -314,15 +289,11 @@ func filterRanges(inventories []recovery.Inventory, kind recovery.RangeKind) []r
 // stored segment, oldest first.
 func union(all, a, b []storedSegment) []storedSegment {
 	chosen := make(map[observe.CopyKey]bool)
-	for _, seg := range append(append([]storedSegment{}, a...), b...) {
+	for _, seg := range slices.Concat(a, b) {
 		chosen[seg.key()] = true
 	}
-	var list []storedSegment
-	for i := len(all) - 1; i >= 0; i-- {
-		if chosen[all[i].key()] {
-			list = append(list, all[i])
-		}
-	}
+	list := slices.DeleteFunc(slices.Clone(all), func(seg storedSegment) bool { return !chosen[seg.key()] })
+	slices.Reverse(list)
 	return list
 }
 

@@ -139,10 +139,3 @@ func FuzzSelectByName(f *testing.F) {
 		}
 	})
 }
-
-func TestQualifiedNameOfExtent(t *testing.T) {
-	seg := storedSegment{copies: []recovery.Copy{{Segment: recovery.SegmentID{Name: "S0000001.LOG"}, Incarnation: "QM1_2026"}}}
-	if got, want := seg.qualifiedName(), "S0000001.LOG (QM1_2026)"; got != want {
-		t.Errorf("got %q, want %q", got, want)
-	}
-}

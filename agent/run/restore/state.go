@@ -182,7 +182,7 @@ func (r *restorer) newRecord(wanted []storedSegment, results []Result) record.Re
 func finishRecord(rec *record.Record, results []Result, now time.Time) {
 	for i, result := range results {
 		action := &rec.Targets[0].Actions[i]
-		action.Outcome, action.Evidence = result.State, result.Evidence
+		action.Outcome, action.Evidence, action.Store, action.SHA256 = result.State, result.Evidence, result.Copy.Store, result.Copy.SHA256
 	}
 	rec.Run.Outcome = restoreOutcome(results)
 	rec.Run.Finished = now.Format(time.RFC3339)
@@ -191,19 +191,10 @@ func finishRecord(rec *record.Record, results []Result, now time.Time) {
 // restoreOutcome returns the overall outcome. A segment that was already on the system
 // counts as restored.
 func restoreOutcome(results []Result) string {
-	done, failed := 0, 0
-	for _, result := range results {
-		switch result.State {
-		case sdk.Done:
-			done++
-		case sdk.Failed:
-			failed++
-		}
-	}
 	switch {
-	case failed == 0:
+	case !slices.ContainsFunc(results, func(r Result) bool { return r.State == sdk.Failed }):
 		return operation.Done
-	case done > 0:
+	case slices.ContainsFunc(results, func(r Result) bool { return r.State == sdk.Done }):
 		return operation.Partial
 	}
 	return operation.Failed

@@ -27,17 +27,6 @@ import (
 // A source identifies the entry by the name of its receiver, by the time at which it was
 // written, or by both. "Listed" receivers are those that the system reports as existing.
 
-// RecoveryPointSources describes the sources of recovery points on IBM i, most trusted
-// first. All available sources are read and the oldest position is used; the order
-// matters only for display.
-func RecoveryPointSources() []string {
-	return []string{
-		"AMQJRNINF, which the queue manager updates whenever it publishes recovery points: the older of the two",
-		"the newest pair of AMQ7460 (restart) and AMQ7462 (media) on QMQMMSG",
-		"RECLOG (restart) and MEDIALOG (media) of DISPLAY QMSTATUS",
-	}
-}
-
 func (jr *journalReader) userSpaceName() string { return jr.state.Journal.Library + "/AMQJRNINF" }
 
 // readPoints reads the recovery points from all sources, most trusted first.

@@ -179,12 +179,6 @@ func TestMissingEntryInRepeatedHour(t *testing.T) {
 	}
 }
 
-func TestRecoveryPointSources(t *testing.T) {
-	if sources := RecoveryPointSources(); len(sources) != 3 || !strings.HasPrefix(sources[0], "AMQJRNINF") {
-		t.Errorf("got sources %q, want three with AMQJRNINF first", sources)
-	}
-}
-
 // toEBCDIC encodes text in CCSID 37.
 func toEBCDIC(text string) string {
 	encoded, err := charmap.CodePage037.NewEncoder().String(text)

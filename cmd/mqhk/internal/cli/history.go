@@ -212,7 +212,7 @@ func writeRestoreRecord(out *cliutil.Text, rec record.Record, verbose bool) {
 		out.Printf("RESTORE on %s: %s\n", report.Printable(t.Name), result)
 		rows := make([]restoreRow, len(t.Actions))
 		for i, action := range t.Actions {
-			rows[i] = restoreRow{Outcome: string(action.Outcome), Evidence: action.Evidence, displayName: action.Object}
+			rows[i] = restoreRow{Store: action.Store, Outcome: string(action.Outcome), Evidence: action.Evidence, displayName: action.Object}
 		}
 		writeRestoreRows(out, rows, verbose)
 		if t.Error != "" {

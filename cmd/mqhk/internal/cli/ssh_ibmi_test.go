@@ -136,7 +136,7 @@ func TestIBMiArchiveAndRestoreOverSSH(t *testing.T) {
 
 func TestIBMiCheckOverSSH(t *testing.T) {
 	r := newRemoteIBMi(t, "MQHK")
-	r.expect(`(?s)user profile MQHK.*no +required +plan +AMQJRNINF can be read.*AMQ8135E.*GRTOBJAUT OBJ\(QSYS/QM\$A#@\.1\) OBJTYPE\(\*LIB\) USER\(MQHK\)`, "target", "check", "ORDERS")
+	r.expect(`(?s)user profile MQHK.*no +required +plan +log and recovery points.*AMQ8135E.*GRTOBJAUT OBJ\(QSYS/QM\$A#@\.1\) OBJTYPE\(\*LIB\) USER\(MQHK\)`, "target", "check", "ORDERS")
 	r.expect(`(?s)log-not-identified.*no\s+authority.*mqhk\s+target\s+check`, "plan", "--policy", "aggressive")
 
 	r.expect(`yes +required +plan +SFTP`, "target", "check", "ORDERS")

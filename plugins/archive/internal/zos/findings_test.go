@@ -194,11 +194,11 @@ func TestEarlyExpiration(t *testing.T) {
 	// pageSetBackup returns the log range needed by a page set backup. An operator
 	// records each such backup in a note; noteID identifies the note.
 	pageSetBackup := func(noteID string) recovery.RequiredRange {
-		return recovery.RequiredRange{Kind: recovery.PageSet, From: 100, Source: "note " + noteID}
+		return recovery.RequiredRange{Kind: recovery.PageSet, From: 100, Origin: recovery.OriginNote, Source: "note " + noteID}
 	}
 	structure := recovery.RequiredRange{Kind: recovery.Structure, From: 100, Source: "CFSTATUS(APPL1) TYPE(BACKUP)"}
 	restart := recovery.RequiredRange{Kind: recovery.Restart, From: 100, Source: "CSQI024I"}
-	newerBackup := recovery.RequiredRange{Kind: recovery.PageSet, From: 150, Source: "note 8"}
+	newerBackup := recovery.RequiredRange{Kind: recovery.PageSet, From: 150, Origin: recovery.OriginNote, Source: "note 8"}
 	inDays := func(days int) idcams.Expiration {
 		return idcams.Expiration{Known: true, Day: time.Date(2026, time.May, 28+days, 0, 0, 0, 0, time.UTC)}
 	}
