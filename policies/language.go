@@ -83,8 +83,6 @@ var language = []BlockType{{
 		{Name: "mode", Kind: schema.String, OneOf: modeNames, Default: string(Plan), Doc: "`plan` is a recorded dry run. `apply` performs the actions."},
 		{Name: "catch_up_within", Kind: schema.Duration, Default: 6 * time.Hour, Max: int64(7 * day),
 			Doc: "One run replaces those missed while no agent was running, if it is at most this late."},
-		{Name: "overlap", Kind: schema.String, OneOf: []string{string(SkipRun), string(QueueRun)}, Default: string(SkipRun),
-			Doc: "Whether a run that is due during the previous run on the same target is skipped or waits."},
 		{Name: "jitter", Kind: schema.Duration, Default: time.Duration(0), Max: int64(day),
 			Doc: "Maximum delay of the start, to spread the load. All agents calculate the same delay."},
 		{Name: "timeout", Kind: schema.Duration, Default: DefaultTimeout, Min: int64(time.Minute), Max: int64(7 * day), Doc: "Maximum duration of a run on one target, including its retries."},
@@ -94,7 +92,7 @@ var language = []BlockType{{
 	},
 }, {
 	Name: "blackout", Parent: "`schedule`", repeats: true,
-	Doc: "A blackout window is a period in which the agent starts no run. A run that is due in it is recorded as missed; " +
+	Doc: "A blackout window is a period in which the agent starts no run. A run that is due in it is skipped; " +
 		"a run in progress finishes. Times are in the schedule's time zone. A schedule may have several windows. " +
 		"Those in the schedule of a policy apply to all of its tasks and store tasks.",
 	Fields: []schema.Field{
@@ -201,11 +199,10 @@ var language = []BlockType{{
 	Doc: "A notify block is a channel to which `mqhk agent` sends notifications; see [Notifications](../notifications.md).",
 	Fields: []schema.Field{
 		{Name: "kind", Kind: schema.String, Required: true, OneOf: []string{Webhook, Email, Command}, Doc: "Kind of channel."},
-		{Name: "on", Kind: schema.Strings, OneOf: eventNames, Doc: "Events to send: `failure`, `critical`, `recovery` and `summary` (default all but `summary`)."},
-		{Name: "targets", Kind: schema.Strings, Doc: "Target patterns, in which the platform may be omitted (default all). An invalid configuration is reported regardless of them."},
+		{Name: "on", Kind: schema.Strings, OneOf: eventNames, Doc: "Events to send: `critical`, `resolved` and `summary` (default all but `summary`)."},
+		{Name: "targets", Kind: schema.Strings, Doc: "Target patterns, in which the platform may be omitted (default all). Problems of the agent itself are reported regardless of them."},
 		{Name: "remind", Kind: schema.Duration, Min: int64(time.Minute), Max: int64(365 * day),
-			Doc: "A problem is sent again if a run still has it after this time (default never)."},
-		{Name: "group_wait", Kind: schema.Duration, Default: 30 * time.Second, Max: int64(time.Hour), Doc: "How long to wait for more results before sending a message."},
+			Doc: "A problem is sent again if it still exists after this time (default never)."},
 		{Name: "group_interval", Kind: schema.Duration, Default: 5 * time.Minute, Min: int64(time.Second), Max: int64(day), Doc: "Minimum time between two messages."},
 		{Name: "timeout", Kind: schema.Duration, Default: 30 * time.Second, Min: int64(time.Second), Max: int64(10 * time.Minute), Doc: "Timeout for one delivery attempt."},
 		{Name: "summary_at", Kind: schema.String, Default: defaultSummaryAt, Doc: "Time of the daily summary, as HH:MM."},

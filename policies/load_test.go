@@ -26,7 +26,7 @@ func TestLoadPolicy(t *testing.T) {
 	got := *p.Schedule
 	got.At = Position{}
 	want := Schedule{Cron: "30 1 * * 6", Timezone: "Europe/Berlin", Mode: Apply, CatchUpWithin: 36 * time.Hour,
-		Overlap: QueueRun, Jitter: 5 * time.Minute, Timeout: 90 * time.Minute, Retries: defaultRetries}
+		Jitter: 5 * time.Minute, Timeout: 90 * time.Minute, Retries: defaultRetries}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("schedule %+v, want %+v", got, want)
 	}
@@ -47,7 +47,7 @@ func TestLoadDefaults(t *testing.T) {
 	c := loadValid(t)
 	p, _ := c.Policy("orders")
 	manual := p.Tasks[1]
-	if s := p.ScheduleOf(manual); s.Mode != Plan || s.Timeout != DefaultTimeout || s.Overlap != SkipRun || s.CatchUpWithin != 0 {
+	if s := p.ScheduleOf(manual); s.Mode != Plan || s.Timeout != DefaultTimeout || s.CatchUpWithin != 0 {
 		t.Errorf("task schedule %+v", s)
 	}
 	if diff := cmp.Diff(recovery.RetentionRule{Strategy: recovery.Conservative}, manual.RetentionRule()); diff != "" {

@@ -23,13 +23,12 @@ type Event string
 
 // The events that a notify block can select.
 const (
-	OnFailure  Event = "failure"
 	OnCritical Event = "critical"
-	OnRecovery Event = "recovery"
+	OnResolved Event = "resolved"
 	OnSummary  Event = "summary"
 )
 
-var eventNames = []string{string(OnFailure), string(OnCritical), string(OnRecovery), string(OnSummary)}
+var eventNames = []string{string(OnCritical), string(OnResolved), string(OnSummary)}
 
 // How an e-mail channel encrypts its connection.
 const (
@@ -48,7 +47,6 @@ type Channel struct {
 	On            []Event
 	Targets       []string      // patterns
 	Remind        time.Duration `hcl:"remind"`
-	GroupWait     time.Duration `hcl:"group_wait"`
 	GroupInterval time.Duration `hcl:"group_interval"`
 	Timeout       time.Duration `hcl:"timeout"`
 	SummaryCron   string        // summary_at as a cron expression; empty without OnSummary
@@ -79,7 +77,7 @@ var channelArguments = map[string]struct{ required, optional []string }{
 }
 
 func (r *reader) readChannel(b *block) {
-	c := Channel{On: []Event{OnFailure, OnCritical, OnRecovery}, Targets: []string{"*/*"}, CAFile: b.path("ca_file")}
+	c := Channel{On: []Event{OnCritical, OnResolved}, Targets: []string{"*/*"}, CAFile: b.path("ca_file")}
 	c.Name, c.At = r.label(b, 0)
 	b.decode(&c)
 	if r.readPatterns(b, checkOverridePattern); b.valid("targets") {
@@ -116,8 +114,8 @@ func (r *reader) readEvents(b *block, c *Channel) {
 	if b.valid("on") {
 		c.On = mapSlice(b.list("on"), func(name string) Event { return Event(name) })
 		r.check(b, "on", "event has no effect", func(name string) string {
-			return unless(Event(name) != OnRecovery || slices.Contains(c.On, OnFailure) || slices.Contains(c.On, OnCritical),
-				`"recovery" is sent only for a problem that was sent; add "failure" or "critical"`)
+			return unless(Event(name) != OnResolved || slices.Contains(c.On, OnCritical),
+				`"resolved" is sent only for a problem that was sent; add "critical"`)
 		})
 	}
 	r.check(b, "timezone", "unknown time zone", checkZone)

@@ -102,25 +102,15 @@ const (
 	Apply Mode = "apply"
 )
 
-// Overlap selects what happens when a run is due while the previous one is still running.
-type Overlap string
-
-// SkipRun drops the new run; QueueRun starts it when the previous one ends.
-const (
-	SkipRun  Overlap = "skip"
-	QueueRun Overlap = "queue"
-)
-
 // Schedule defines when a policy or task runs.
 type Schedule struct {
 	Cron          string        `hcl:"cron"`     // cron expression; validated by the function in Checks.Cron
 	Timezone      string        `hcl:"timezone"` // Area/City or UTC
 	Mode          Mode          `hcl:"mode"`
 	CatchUpWithin time.Duration `hcl:"catch_up_within"` // how late a missed run may still start
-	Overlap       Overlap       `hcl:"overlap"`
-	Jitter        time.Duration `hcl:"jitter"`  // maximum start delay
-	Timeout       time.Duration `hcl:"timeout"` // maximum duration of one run
-	Retries       int           `hcl:"retries"` // repetitions of a run that could not reach its target or start its plugin
+	Jitter        time.Duration `hcl:"jitter"`          // maximum start delay
+	Timeout       time.Duration `hcl:"timeout"`         // maximum duration of one run
+	Retries       int           `hcl:"retries"`         // repetitions of a run that could not reach its target or start its plugin
 	Blackouts     []Blackout    // periods in which no run starts
 	Trigger       *Trigger      // optional; see [Policy.TriggerOf]
 	// where the schedule is defined, for diagnostics

@@ -84,7 +84,7 @@ func FormatValue(kind schema.Kind, value any) string {
 	switch v := value.(type) {
 	case time.Duration:
 		return strconv.Quote(formatDuration(v))
-	case string, Mode, Overlap, fmt.Stringer:
+	case string, Mode, fmt.Stringer:
 		return fmt.Sprintf("%q", v)
 	case []string:
 		return quoteAll(v)

@@ -1,7 +1,13 @@
+// Package daemon runs the tasks of policies on their schedules.
+//
+// A scheduled run executes one task on one target, independently of the task's other
+// targets, and is identified by a key derived from its scheduled time. It first claims that
+// key in the ledger, so that it happens once even if there are several agents.
 package daemon
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -10,8 +16,8 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/daemon/schedule"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/monitor/fleet"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/service"
@@ -22,8 +28,7 @@ import (
 // Daemon runs the selected policies on their schedules, and reloads the configuration when
 // it changes. Its methods may be called concurrently, except where noted.
 type Daemon struct {
-	// Agent is the scheduler. A simulation replaces its clock before calling Serve.
-	*Agent
+	*Scheduler // a simulation replaces its clock before calling Serve
 	// LeaseTTL is the duration of the leases of runs. A test shortens it before calling Serve.
 	LeaseTTL time.Duration
 
@@ -32,8 +37,8 @@ type Daemon struct {
 	ledger    *ledger.Ledger
 	loaded    atomic.Pointer[loadedConfig]
 	reloader
-	monitoring
-	onResult []func(Result)
+	fleet     *fleet.Fleet
+	heartbeat heartbeat
 }
 
 // loadedConfig is the last valid configuration. It is never modified, so a run in progress
@@ -41,9 +46,8 @@ type Daemon struct {
 type loadedConfig struct {
 	*service.Session
 	tasks       []Task
-	fleetTasks  []Task         // like tasks, but also on the targets of otherHostTargets
 	targetIndex map[string]int // positions in targets.list, by target name
-	status      ConfigStatus
+	reloadErr   error          // see [Daemon.ConfigError]
 }
 
 // With sets up the daemon for the selected policies and passes it to serve. The ledger
@@ -73,7 +77,7 @@ func WithSimulatedClock(ctx context.Context, s *service.Service, estateDir strin
 }
 
 func withDaemon(ctx context.Context, s *service.Service, selection service.Selection, check func(*service.Session) error, serve func(*Daemon) error) error {
-	d := &Daemon{LeaseTTL: LeaseTTL, service: s, selection: selection, reloader: newReloader(s.ConfigFingerprint(selection.Policies))}
+	d := &Daemon{LeaseTTL: LeaseTTL, service: s, selection: selection, reloader: reloader{fingerprint: s.ConfigFingerprint(selection.Policies)}}
 	loaded, err := d.load(ctx)
 	if err != nil {
 		return err
@@ -87,18 +91,11 @@ func withDaemon(ctx context.Context, s *service.Service, selection service.Selec
 	defer s.CloseLedger(d.ledger)
 	loaded.AttachLedger(d.ledger)
 	d.loaded.Store(loaded)
-	d.Agent = &Agent{
-		Tasks: loaded.tasks, Reloads: d.reloadedTasks, Ledger: d.ledger, Run: d.runScheduled, Log: s.Log, Clock: schedule.SystemClock(),
-		UsedPercent: func(ctx context.Context, target mq.Target) (int, error) {
-			return d.loaded.Load().UsedPercent(ctx, target)
-		},
-		OnResult: func(result Result) {
-			for _, notify := range d.onResult {
-				notify(result)
-			}
-		},
+	d.Scheduler = newScheduler(d.ledger, d.runScheduled, s.Log)
+	d.UsedPercent = func(ctx context.Context, target mq.Target) (int, error) {
+		return d.loaded.Load().UsedPercent(ctx, target)
 	}
-	d.initMonitoring()
+	d.fleet = fleet.New(d.ledger, loaded.fleetConfig())
 	return service.ClassifyLedgerError(serve(d))
 }
 
@@ -127,7 +124,7 @@ func (d *Daemon) load(ctx context.Context) (*loadedConfig, error) {
 	for _, task := range tasks {
 		for _, t := range task.Targets {
 			if task.Mode() == connect.Apply && sess.IsTranscript(t) {
-				return nil, service.InvalidErrorf("%s: %s in mode apply: %s is a recorded transcript and cannot be changed", task.Schedule.At, task.Name(), t)
+				return nil, service.InvalidErrorf("%s: %s in mode apply: %s is a recorded transcript and cannot be changed", task.Settings.At, task.Name, t)
 			}
 		}
 	}
@@ -138,13 +135,7 @@ func (d *Daemon) load(ctx context.Context) (*loadedConfig, error) {
 	for i, t := range sess.Targets() {
 		index[t.Name] = i
 	}
-	fleetTasks := tasks
-	if others := sess.OtherHostTargets(); len(others) > 0 {
-		if fleetTasks, err = Tasks(sess.Policies, slices.Concat(sess.Targets(), others)); err != nil {
-			return nil, service.InvalidError(err)
-		}
-	}
-	return &loadedConfig{Session: sess, tasks: tasks, fleetTasks: fleetTasks, targetIndex: index, status: ConfigStatus{LoadedAt: time.Now()}}, nil
+	return &loadedConfig{Session: sess, tasks: tasks, targetIndex: index}, nil
 }
 
 // checkReplacement returns an error if changing from c to next requires a restart.
@@ -162,19 +153,21 @@ func (c *loadedConfig) checkReplacement(next *service.Session) error {
 	return nil
 }
 
-// Serve runs the scheduler and watches the configuration files until ctx is cancelled. See
-// [Agent.Serve] for its errors.
+// Serve runs the scheduler and watches the configuration files until ctx is cancelled. Runs
+// in progress may then finish their current action. It returns [ErrStopTimeout], or an error
+// if the ledger cannot be read at startup. Any other failure affects only one run.
 func (d *Daemon) Serve(ctx context.Context) error {
+	if d.Clock.Simulated {
+		return d.serve(ctx, d.Tasks())
+	}
+	defer d.startHeartbeat(ctx)()
 	var background sync.WaitGroup
 	defer background.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	if !d.Clock.Simulated {
-		background.Go(func() { d.watchConfig(ctx) })
-		background.Go(func() { d.preloadFleet(ctx) })
-		defer d.startHeartbeat(ctx)()
-	}
-	return d.Agent.Serve(ctx)
+	background.Go(func() { d.watchConfig(ctx) })
+	background.Go(func() { d.Status(ctx) }) // the first call can take longer than a request may wait
+	return d.serve(ctx, d.Tasks())
 }
 
 // Config returns the last valid configuration.
@@ -186,27 +179,23 @@ func (d *Daemon) Tasks() []Task { return d.loaded.Load().tasks }
 // Ledger returns the open ledger.
 func (d *Daemon) Ledger() *ledger.Ledger { return d.ledger }
 
-// OnResult adds a function that is called after each run and must not block. Call OnResult
-// before Serve.
-func (d *Daemon) OnResult(f func(Result)) { d.onResult = append(d.onResult, f) }
-
 // runScheduled performs one scheduled run. It may be called concurrently.
 func (d *Daemon) runScheduled(ctx context.Context, scheduled ScheduledRun) (record.Record, error) {
 	started := time.Now()
 	rec, err := d.runTask(ctx, scheduled)
-	if err != nil && rec.Run.Finished == "" {
-		d.recordEarlyFailure(ctx, scheduled, started, err)
+	if err != nil && (rec.Run.Finished == "" || errors.Is(ctx.Err(), context.DeadlineExceeded)) {
+		d.recordFailure(ctx, scheduled, started, err)
 	}
 	return rec, err
 }
 
 func (d *Daemon) runTask(ctx context.Context, scheduled ScheduledRun) (record.Record, error) {
-	loaded, task, err := d.configForRun(ctx, scheduled.Task)
+	loaded, task, err := d.configForRun(ctx, scheduled)
 	if err != nil {
 		return record.Record{}, err
 	}
 	// A reload may have added a window while the run was waiting to start or to be retried.
-	if _, inBlackout := task.Schedule.BlackoutAt(scheduled.At, d.Clock.Now()); inBlackout {
+	if _, inBlackout := task.Settings.BlackoutAt(scheduled.At, d.Clock.Now()); inBlackout {
 		return record.Record{}, ErrUnscheduled
 	}
 	sess := loaded.Only(task.Targets[0], task.Policy)

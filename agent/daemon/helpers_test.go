@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -17,7 +18,6 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/mqhk/mqhk/agent/daemon/schedule"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
@@ -92,8 +92,8 @@ func (r *fakeRunner) run(ctx context.Context, scheduled ScheduledRun) (record.Re
 	rec := record.Record{Schema: record.Schema}
 	rec.Run.ID, rec.Run.Key, rec.Run.Outcome = r.name+scheduled.Key, scheduled.Key, run.Skipped
 	var leases []*ledger.Lease
-	for _, target := range scheduled.Task.Targets {
-		name := scheduled.Task.Name()
+	for _, target := range []mq.Target{scheduled.Target} {
+		name := scheduled.Task.Name
 		if scheduled.Trigger != "" {
 			name = run.TriggeredName(name)
 		}
@@ -103,9 +103,9 @@ func (r *fakeRunner) run(ctx context.Context, scheduled ScheduledRun) (record.Re
 		var held *ledger.LeaseHeldError
 		switch {
 		case errors.As(err, &held):
-			rec.Run.Skipped = append(rec.Run.Skipped, record.Skipped{Target: target.Name, Task: scheduled.Task.Name(), Reason: held.Error()})
+			rec.Run.Skipped = append(rec.Run.Skipped, record.Skipped{Target: target.Name, Task: scheduled.Task.Name, Reason: held.Error()})
 		case errors.Is(err, ledger.ErrAlreadyRun):
-			rec.Run.Skipped = append(rec.Run.Skipped, record.Skipped{Target: target.Name, Task: scheduled.Task.Name(), Reason: err.Error(), AlreadyRun: true})
+			rec.Run.Skipped = append(rec.Run.Skipped, record.Skipped{Target: target.Name, Task: scheduled.Task.Name, Reason: err.Error(), AlreadyRun: true})
 		case err != nil:
 			return rec, err
 		default:
@@ -146,15 +146,12 @@ func (r *fakeRunner) work(ctx context.Context) error {
 }
 
 // recordStart adds a line to runs: the day of the month and time of the start, the run's
-// key and, if applicable, its delay and whether it replaces missed runs. For example:
-// "02T05:30:00 2000-01-02T01:30 late 4h0m0s coalesced".
+// key and, if applicable, its delay. For example:
+// "02T05:30:00 2000-01-02T01:30 late 4h0m0s".
 func (r *fakeRunner) recordStart(scheduled ScheduledRun) {
 	line := time.Now().UTC().Format("02T15:04:05 ") + scheduled.Key
 	if scheduled.Late > 0 {
 		line += " late " + scheduled.Late.String()
-	}
-	if scheduled.Coalesced > 0 {
-		line += " coalesced"
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -196,16 +193,30 @@ func (l *logBuffer) logger() *slog.Logger {
 	}}))
 }
 
-// serve runs the agent for the given duration.
-func serve(t *testing.T, duration time.Duration, a *Agent) error {
+// testAgent is the input of serve. Log, OnOutcome and UsedPercent are optional.
+type testAgent struct {
+	Tasks       []Task
+	Ledger      Ledger
+	Run         Runner
+	Log         *slog.Logger
+	OnOutcome   func(string) // receives the logged outcome of each run
+	UsedPercent func(context.Context, mq.Target) (int, error)
+}
+
+// serve runs a scheduler for the given duration.
+func serve(t *testing.T, duration time.Duration, a *testAgent) error {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), duration)
+	ctx, cancel := context.WithTimeoutCause(t.Context(), duration, errors.New("terminated"))
 	defer cancel()
-	a.Clock = schedule.SystemClock()
-	if a.Log == nil {
-		a.Log = slog.New(slog.DiscardHandler)
-	}
-	return a.Serve(ctx)
+	outcomes := slog.NewTextHandler(io.Discard, &slog.HandlerOptions{ReplaceAttr: func(_ []string, attr slog.Attr) slog.Attr {
+		if attr.Key == "outcome" && a.OnOutcome != nil {
+			a.OnOutcome(attr.Value.String())
+		}
+		return attr
+	}})
+	s := newScheduler(a.Ledger, a.Run, cmp.Or(a.Log, slog.New(outcomes)))
+	s.UsedPercent = a.UsedPercent
+	return s.serve(ctx, a.Tasks)
 }
 
 // withLedger calls test with a new ledger, which the runner also uses. It runs under
@@ -237,8 +248,7 @@ func ledgerRows(t *testing.T, db *ledger.Ledger, target string) []string {
 	return lines
 }
 
-// fakeLedger is a Ledger with fixed rows by target name. Reading an unknown target fails,
-// and so does every write.
+// fakeLedger is a Ledger with fixed rows by target name. Reading an unknown target fails.
 type fakeLedger map[string][]ledger.ScheduledRunStatus
 
 func (l fakeLedger) ScheduledRuns(_ context.Context, target, _ string, _ int) ([]ledger.ScheduledRunStatus, error) {
@@ -250,9 +260,6 @@ func (l fakeLedger) ScheduledRuns(_ context.Context, target, _ string, _ int) ([
 }
 func (fakeLedger) ScheduledRunState(context.Context, ledger.ScheduledRun) (string, error) {
 	return "", nil
-}
-func (fakeLedger) RecordMissed(context.Context, ledger.ScheduledRun, string) error {
-	return errors.New("the disk is gone")
 }
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -42,8 +42,8 @@ func TestHandledUntil(t *testing.T) {
 	})
 }
 
-// loadHistory finds the latest scheduled time up to which a task's runs were completed or
-// recorded as missed on both of its targets, ORDERS and STOCK. The task runs daily at 01:00, and the current time is 4 January
+// loadHistory finds the latest scheduled time up to which a task's runs were completed
+// on both of its targets, ORDERS and STOCK. The task runs daily at 01:00, and the current time is 4 January
 // 2000.
 func TestLoadHistory(t *testing.T) {
 	at := func(day, hour int) time.Time { return time.Date(2000, 1, day, hour, 0, 0, 0, time.UTC) }
@@ -57,7 +57,7 @@ func TestLoadHistory(t *testing.T) {
 	}{
 		"no history":                                             {fakeLedger{"ORDERS": {}, "STOCK": {}}, time.Time{}},
 		"a target without rows is ignored":                       {fakeLedger{"ORDERS": {done}, "STOCK": {}}, at(3, 1)},
-		"the target that is furthest behind decides":             {fakeLedger{"ORDERS": {done}, "STOCK": {row("2000-01-02T01:00", at(2, 5), ledger.StateMissed)}}, at(2, 1)},
+		"the target that is furthest behind decides":             {fakeLedger{"ORDERS": {done}, "STOCK": {row("2000-01-02T01:00", at(2, 5), ledger.StateDone)}}, at(2, 1)},
 		"a row from the future is ignored":                       {fakeLedger{"ORDERS": {row("2099-01-01T01:00", time.Date(2099, 1, 1, 1, 0, 0, 0, time.UTC), ledger.StateDone), done}, "STOCK": {}}, at(3, 1)},
 		"only rows from the future":                              {fakeLedger{"ORDERS": {row("2099-01-01T01:00", time.Date(2099, 1, 1, 1, 0, 0, 0, time.UTC), ledger.StateDone)}, "STOCK": {}}, time.Time{}},
 		"a key from an old schedule gives the time of the claim": {fakeLedger{"ORDERS": {row("2000-01-03T01:17", at(3, 2), ledger.StateDone)}, "STOCK": {}}, at(3, 2)},
@@ -67,7 +67,7 @@ func TestLoadHistory(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		task := Task{Policy: policies.Policy{Name: "p", Tasks: []policies.Task{{Name: "t"}}}, parsed: sched}
+		task := Task{Policy: policies.Policy{Name: "p", Tasks: []policies.Task{{Name: "t"}}}, Entry: schedule.Entry{Schedule: sched}}
 		task.Targets = append(task.Targets, orders, orders)
 		task.Targets[1].Name = "STOCK"
 		if last, err := task.loadHistory(t.Context(), test.rows, at(4, 0)); err != nil || !last.Equal(test.wantLast) {

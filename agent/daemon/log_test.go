@@ -63,32 +63,32 @@ policy "late" {
 	var logs logBuffer
 	synctest.Test(t, func(t *testing.T) {
 		results := cannedResults()
-		a := &Agent{Tasks: tasks, Ledger: fakeLedger{"ORDERS": {}, "STOCK": {}}, Log: logs.logger(), Run: func(_ context.Context, scheduled ScheduledRun) (record.Record, error) {
-			result := results[scheduled.Key]
-			if scheduled.Task.Targets[0].Name == "STOCK" { // ends after ORDERS, so that the log has a fixed order
-				result = Result{Record: record.Record{Run: record.Run{Outcome: run.Planned}}}
+		a := &testAgent{Tasks: tasks, Ledger: fakeLedger{"ORDERS": {}, "STOCK": {}}, Log: logs.logger(), Run: func(_ context.Context, scheduled ScheduledRun) (record.Record, error) {
+			res := results[scheduled.Key]
+			if scheduled.Target.Name == "STOCK" { // ends after ORDERS, so that the log has a fixed order
+				res = result{rec: record.Record{Run: record.Run{Outcome: run.Planned}}}
 				time.Sleep(time.Millisecond)
 			}
 			time.Sleep(1500 * time.Millisecond)
-			if len(result.Record.Run.Skipped) > 0 { // the other agent then completes the run
-				result.Record.Run.Skipped = slices.Clone(result.Record.Run.Skipped)
-				results[scheduled.Key].Record.Run.Skipped[0].AlreadyRun = true
+			if len(res.rec.Run.Skipped) > 0 { // the other agent then completes the run
+				res.rec.Run.Skipped = slices.Clone(res.rec.Run.Skipped)
+				results[scheduled.Key].rec.Run.Skipped[0].AlreadyRun = true
 			}
-			result.Record.Run.ID = "run-of-" + scheduled.Key
-			return result.Record, result.Err
+			res.rec.Run.ID = "run-of-" + scheduled.Key
+			return res.rec, res.err
 		}}
 		if err := serve(t, 110*time.Minute, a); err != nil {
 			t.Error(err)
 		}
 	})
-	dir := filepath.Dir(tasks[0].Schedule.At.File) + string(filepath.Separator)
+	dir := filepath.Dir(tasks[0].Settings.At.File) + string(filepath.Separator)
 	checkGolden(t, "log.txt", strings.ReplaceAll(logs.text.String(), dir, ""))
 }
 
 // cannedResults returns one run result of each kind. The map is indexed by the run's key,
 // which is its scheduled time. For a schedule with fixed hours, such as "37 2 * * *",
 // that is local time without an offset.
-func cannedResults() map[string]Result {
+func cannedResults() map[string]result {
 	newRecord := func(outcome string, targets ...record.Target) record.Record {
 		return record.Record{Run: record.Run{Outcome: outcome}, Targets: targets}
 	}
@@ -107,17 +107,17 @@ func cannedResults() map[string]Result {
 	locked.Run.Skipped = []record.Skipped{{Target: "ORDERS", Task: "site/watch", Reason: "held by other@host", AlreadyRun: false}}
 	alreadyRun := newRecord(run.Skipped)
 	alreadyRun.Run.Skipped = []record.Skipped{{Target: "ORDERS", Task: "site/watch", Reason: "this firing was run already", AlreadyRun: true}}
-	return map[string]Result{
-		"2000-01-01T00:15:00Z": {Record: newRecord(run.Planned)},
-		"2000-01-01T00:30:00Z": {Record: newRecord(run.Partial, withFindings)},
-		"2000-01-01T00:45:00Z": {Record: newRecord(run.Failed, record.Target{Name: "ORDERS", Error: "plugin journal: ended with status 1"})},
-		"2000-01-01T01:00:00Z": {Err: errors.New("starting plugin journal: no such file")},
-		"2000-01-01T01:15:00Z": {Record: locked},
-		"2000-01-01T01:30:00Z": {Record: alreadyRun},
+	return map[string]result{
+		"2000-01-01T00:15:00Z": {rec: newRecord(run.Planned)},
+		"2000-01-01T00:30:00Z": {rec: newRecord(run.Partial, withFindings)},
+		"2000-01-01T00:45:00Z": {rec: newRecord(run.Failed, record.Target{Name: "ORDERS", Error: "plugin journal: ended with status 1"})},
+		"2000-01-01T01:00:00Z": {err: errors.New("starting plugin journal: no such file")},
+		"2000-01-01T01:15:00Z": {rec: locked},
+		"2000-01-01T01:30:00Z": {rec: alreadyRun},
 		// The run succeeded but could not be recorded, so it counts as failed.
-		"2000-01-01T01:45:00Z": {Record: newRecord(run.Done, record.Target{Name: "ORDERS"}), Err: errors.New("recording the run: the disk is full")},
+		"2000-01-01T01:45:00Z": {rec: newRecord(run.Done, record.Target{Name: "ORDERS"}), err: errors.New("recording the run: the disk is full")},
 		// A partial apply logs its counts and warnings.
-		"2000-01-01T02:37": {Record: newRecord(run.Partial, partial)},
+		"2000-01-01T02:37": {rec: newRecord(run.Partial, partial)},
 	}
 }
 
@@ -138,7 +138,7 @@ policy "typo" {
 	}
 	var logs logBuffer
 	synctest.Test(t, func(t *testing.T) {
-		a := &Agent{Tasks: tasks, Ledger: fakeLedger{"ORDERS": {}}, Log: logs.logger()}
+		a := &testAgent{Tasks: tasks, Ledger: fakeLedger{"ORDERS": {}}, Log: logs.logger()}
 		if err := serve(t, time.Minute, a); err != nil {
 			t.Error(err)
 		}
@@ -146,32 +146,5 @@ policy "typo" {
 	const warning = `level=WARN msg="task matches no target and will not run" policy=`
 	if text := logs.text.String(); strings.Contains(text, warning+"good") || !strings.Contains(text, warning+"typo") {
 		t.Errorf("want warnings only for policy typo:\n%s", text)
-	}
-}
-
-func TestStoreTaskLog(t *testing.T) {
-	tasks, err := Tasks(loadPolicies(t, `
-policy "nightly" {
-  extends = "conservative"
-  store_task "prune" {
-    schedule {
-      cron     = "@daily"
-      timezone = "UTC"
-      mode     = "apply"
-    }
-  }
-}`), []mq.Target{orders})
-	if err != nil {
-		t.Fatal(err)
-	}
-	prune := tasks[slices.IndexFunc(tasks, func(task Task) bool { return task.StoreTask != nil })]
-	var logs logBuffer
-	h := &handler{Agent: &Agent{Log: logs.logger()}}
-	h.logResult(t.Context(), 0, Result{
-		Scheduled: ScheduledRun{Task: prune},
-		Record:    withOutcome(run.Done, record.Target{Actions: []record.Action{{Kind: "delete", Outcome: "done"}}}),
-	})
-	if len(logs.lines("deleted=1")) != 1 || len(logs.lines("freed=")) > 0 || len(logs.lines("plugin=")) > 0 {
-		t.Errorf("want deleted=1 without freed and plugin: %s", logs.lines())
 	}
 }

@@ -72,22 +72,6 @@ func ListUpcomingRuns(s *service.Service, policyNames []string, from time.Time, 
 	return result, nil
 }
 
-// UpcomingRuns is like [ListUpcomingRuns] for the tasks that the daemon is running.
-func (d *Daemon) UpcomingRuns(from time.Time, count int) (UpcomingRuns, error) {
-	result := UpcomingRuns{Schema: upcomingRunsSchema, From: from, Tasks: []TaskSchedule{}}
-	for _, task := range d.Tasks() {
-		if len(task.Targets) == 0 {
-			continue
-		}
-		taskSchedule, err := newTaskSchedule(task.Policy, task.Policy.Tasks[0], from, count)
-		if err != nil {
-			return result, err
-		}
-		result.Tasks = append(result.Tasks, taskSchedule)
-	}
-	return result, nil
-}
-
 func matchesConfiguredTarget(config *policies.Configuration, task policies.Task) bool {
 	return slices.ContainsFunc(config.Targets, func(t policies.Target) bool { return t.Connection != nil && t.Matches(task.Targets) })
 }
@@ -98,14 +82,14 @@ func newTaskSchedule(policy policies.Policy, task policies.Task, from time.Time,
 	if block == nil {
 		return result, nil
 	}
-	parsed, err := schedule.Parse(block.Cron, block.Timezone)
+	entry, err := schedule.NewEntry(policy, task)
 	if err != nil {
-		return result, service.InvalidErrorf("schedule in %s: %w", block.At, err)
+		return result, service.InvalidError(err)
 	}
 	result.Cron, result.Timezone = block.Cron, block.Timezone
-	result.Mode, result.Warning = string(block.Mode), parsed.Warning()
+	result.Mode, result.Warning = string(block.Mode), entry.Schedule.Warning()
 	if block.Jitter > 0 {
-		result.Jitter = service.FormatDuration(block.Jitter)
+		result.Jitter = block.Jitter.String()
 	}
 	for _, window := range block.Blackouts {
 		if window.Recurs() || window.End().After(from) {
@@ -115,8 +99,7 @@ func newTaskSchedule(policy policies.Policy, task policies.Task, from time.Time,
 	if trigger := policy.TriggerOf(task); trigger != nil {
 		result.Trigger = trigger.String()
 	}
-	entry := schedule.Entry{Name: schedule.Name(policy.Name, task.Name), Schedule: parsed, Jitter: block.Jitter}
-	for _, due := range Upcoming(entry, *block, from, count) {
+	for _, due := range entry.Upcoming(from, count) {
 		result.Runs = append(result.Runs, UpcomingRun{Key: due.Occurrence.Key, At: due.Occurrence.At, Starts: due.Start, Local: due.Start.Local()})
 	}
 	return result, nil

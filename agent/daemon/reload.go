@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // The daemon polls its configuration files, because change notifications are not available
@@ -35,17 +37,10 @@ const (
 	reloadRetryInterval = time.Minute
 )
 
-// ConfigStatus is the state of a daemon's configuration.
-type ConfigStatus struct {
-	LoadedAt time.Time // when the configuration in use was loaded
-	Err      error     // why the last reload failed, or nil; deletions are then suspended
-}
-
 // reloader is the part of a [Daemon] that tracks its configuration files.
 type reloader struct {
-	signals       <-chan os.Signal
-	onReload      []func(ConfigStatus)
-	reloadedTasks chan []Task // holds the newest tasks until the scheduler takes them
+	signals  <-chan os.Signal
+	onReload []func()
 
 	reloadMu    sync.Mutex // held during a check and a reload
 	fingerprint string     // of the files that were last read, whether or not they were valid
@@ -54,22 +49,18 @@ type reloader struct {
 	lastAttempt time.Time     // of a reload
 }
 
-func newReloader(fingerprint string) reloader {
-	return reloader{fingerprint: fingerprint, reloadedTasks: make(chan []Task, 1)}
-}
-
-// ConfigStatus returns the result of the last reload.
-func (d *Daemon) ConfigStatus() ConfigStatus { return d.loaded.Load().status }
+// ConfigError returns why the last reload failed, or nil. Deletions are then suspended.
+func (d *Daemon) ConfigError() error { return d.loaded.Load().reloadErr }
 
 // ReloadOn makes the daemon reload its configuration on each signal. Call it before Serve.
 func (d *Daemon) ReloadOn(signals <-chan os.Signal) { d.signals = signals }
 
 // OnReload adds a function that is called after a reload and must not block. It is not
 // called when a retry fails with the same error. Call OnReload before Serve.
-func (d *Daemon) OnReload(f func(ConfigStatus)) { d.onReload = append(d.onReload, f) }
+func (d *Daemon) OnReload(f func()) { d.onReload = append(d.onReload, f) }
 
 // Reload reads the configuration again. If it is invalid, the daemon keeps the previous one
-// and suspends deletions; see [Daemon.ConfigStatus].
+// and suspends deletions; see [Daemon.ConfigError].
 func (d *Daemon) Reload(ctx context.Context) {
 	d.reloadMu.Lock()
 	defer d.reloadMu.Unlock()
@@ -115,7 +106,7 @@ func (d *Daemon) refreshConfig(ctx context.Context) time.Duration {
 		}
 		d.fingerprint = current
 		d.reload(ctx, true)
-	case d.ConfigStatus().Err != nil && time.Since(d.lastAttempt) >= reloadRetryInterval:
+	case d.ConfigError() != nil && time.Since(d.lastAttempt) >= reloadRetryInterval:
 		d.reload(ctx, false)
 	}
 	return d.checkCost
@@ -129,61 +120,57 @@ func (d *Daemon) reload(ctx context.Context, reportSameError bool) {
 	// The caller may be a run that times out, which does not make the files invalid.
 	loaded, err := d.load(context.WithoutCancel(ctx))
 	if err != nil {
-		if !reportSameError && err.Error() == previous.status.Err.Error() {
+		if !reportSameError && err.Error() == previous.reloadErr.Error() {
 			return
 		}
 		loaded = new(*previous)
-		loaded.status.Err = err
+		loaded.reloadErr = err
 		d.loaded.Store(loaded)
 		d.service.Log.Error("configuration reload failed; the previous schedules continue with deletions suspended", "err", err)
 	} else {
 		loaded.AttachLedger(d.ledger)
 		d.loaded.Store(loaded)
-		select {
-		case <-d.reloadedTasks: // replace tasks that the scheduler has not taken yet
-		default:
-		}
-		d.reloadedTasks <- loaded.tasks
+		d.fleet.Configure(loaded.fleetConfig())
+		d.replace(ctx, loaded.tasks)
+	}
+	if !d.Clock.Simulated {
+		d.beat(ctx, ledger.AgentRunning) // so that the status shows the result at once
 	}
 	for _, notify := range d.onReload {
-		notify(loaded.status)
+		notify()
 	}
 }
 
 // configForRun returns the configuration for a run that is about to start, and its version
-// of the task, restricted to the targets of the given one. The run may have been waiting,
+// of the task, restricted to the run's target. The run may have been waiting,
 // or the files may have just changed, so these can be newer than the scheduler's.
-func (d *Daemon) configForRun(ctx context.Context, due Task) (*loadedConfig, Task, error) {
+func (d *Daemon) configForRun(ctx context.Context, r ScheduledRun) (*loadedConfig, Task, error) {
 	d.refreshConfig(ctx)
 	if ctx.Err() != nil {
-		return nil, due, ctx.Err()
+		return nil, Task{}, ctx.Err()
 	}
 	loaded := d.loaded.Load()
-	i := slices.IndexFunc(loaded.tasks, func(t Task) bool { return t.Name() == due.Name() })
+	i := slices.IndexFunc(loaded.tasks, func(t Task) bool { return t.Name == r.Task.Name })
 	if i < 0 {
-		return nil, due, ErrUnscheduled
+		return nil, Task{}, ErrUnscheduled
 	}
 	task := loaded.tasks[i]
-	if due.Mode() != connect.Apply {
-		task.Schedule.Mode = due.Schedule.Mode // a run that was due as a dry run stays one
+	if r.Task.Mode() != connect.Apply {
+		task.Settings.Mode = r.Task.Settings.Mode // a run that was due as a dry run stays one
 	}
-	task.Targets = nil
-	for _, target := range due.Targets {
-		if j, ok := loaded.targetIndex[target.Name]; ok && loaded.Targets()[j].Matches(task.Policy.Tasks[0].Targets) {
-			task.Targets = append(task.Targets, loaded.Targets()[j])
-		}
+	j, ok := loaded.targetIndex[r.Target.Name]
+	if !ok || !loaded.Targets()[j].Matches(task.Policy.Tasks[0].Targets) {
+		return nil, Task{}, ErrUnscheduled
 	}
-	if len(task.Targets) == 0 {
-		return nil, due, ErrUnscheduled
-	}
+	task.Targets = []mq.Target{loaded.Targets()[j]}
 	return loaded, task, nil
 }
 
 // checkDeletions returns an error if the task may delete and the last reload failed. The
 // invalid files may contain a new rule that retains what the old configuration deletes.
 func (c *loadedConfig) checkDeletions(task Task) error {
-	if c.status.Err == nil || task.StoreTask == nil && !service.MayDelete(task.Policy.Tasks[0]) {
+	if c.reloadErr == nil || task.StoreTask == nil && !service.MayDelete(task.Policy.Tasks[0]) {
 		return nil
 	}
-	return fmt.Errorf("deletions are suspended because the agent could not reload its configuration: %w", c.status.Err)
+	return fmt.Errorf("deletions are suspended because the agent could not reload its configuration: %w", c.reloadErr)
 }

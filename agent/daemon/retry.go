@@ -7,210 +7,145 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/cenkalti/backoff/v5"
-
-	"github.com/mqhk/mqhk/agent/daemon/schedule"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
 )
 
-// A job is attempted again, under the same key, for two reasons:
+// A run is attempted again, under the same key, for two reasons:
 //
 //   - It failed before any action, because of its target or plugin. The schedule's
 //     "retries" and timeout and the next scheduled time limit these retries.
-//   - It is blocked: another process holds the lease, or the ledger is unavailable. The job
+//   - It is blocked: another process holds the lease, or the ledger is unavailable. The run
 //     then waits without a limit until the ledger shows it as done, so that it is not lost
 //     if that process dies.
 const (
 	firstRetryDelay, maxRetryDelay = 30 * time.Second, 15 * time.Minute
 	firstPollDelay, maxPollDelay   = 5 * time.Second, time.Minute
-
-	// ledgerOutageLimit is how long a job waits for the ledger before it reports a failure. It
-	// goes on waiting afterwards.
-	ledgerOutageLimit = 2 * time.Minute
 )
 
-func newBackOff(first, limit time.Duration) backoff.BackOff {
-	return &backoff.ExponentialBackOff{InitialInterval: first, MaxInterval: limit, Multiplier: 2}
+// result is the result of an attempt.
+type result struct {
+	rec     record.Record // has no targets if the run failed before it claimed one
+	err     error
+	elapsed time.Duration
 }
 
 // sleep waits for d. It returns false if ctx is cancelled first.
-func (h *handler) sleep(ctx context.Context, d time.Duration) bool {
+func (s *Scheduler) sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-ctx.Done():
 		return false
-	case <-h.Clock.After(d):
+	case <-s.Clock.After(d):
 		return true
 	}
 }
 
-// complete attempts a job until it is done or the agent stops, and reports the result.
-func (h *handler) complete(ctx context.Context, j *job) {
-	polls := newBackOff(firstPollDelay, maxPollDelay)
-	var outageStart time.Time // zero unless the previous attempt failed because of the ledger
-	reported := false
-	for waited := false; ; waited = true {
-		result, ok := h.attemptWithRetries(ctx, j)
-		if !ok {
+// complete attempts a run until it is done or the agent stops.
+func (s *Scheduler) complete(ctx context.Context, r ScheduledRun) {
+	for delay := firstPollDelay; ; delay = min(2*delay, maxPollDelay) {
+		res := s.attemptWithRetries(ctx, r)
+		if res == nil {
 			return
 		}
-		lockReason, locked := result.lockReason()
-		switch {
-		case h.Clock.Simulated: // leases expire in real time, so waiting would not help
-			h.report(ctx, j, result)
-			if locked {
-				h.recordJobsMissed(ctx, []*job{j}, fmt.Sprintf("%s: %.200s", schedule.Overlapped, lockReason))
-			}
-			return
-		case locked:
-			outageStart = time.Time{}
-			if !waited {
-				h.Log.Log(ctx, j.batch.routineLevel(), "target is locked; waiting", append(j.logAttrs(), "why", lockReason)...)
-			}
-		case !result.Stopped && run.LedgerFailed(result.Record, result.Err) && !run.Attempted(result.Record):
-			if outageStart.IsZero() {
-				outageStart = h.Clock.Now()
-				h.Log.Warn("ledger is unavailable; waiting", append(j.logAttrs(), "err", result.failure())...)
-			}
-			if !reported && h.Clock.Now().Sub(outageStart) >= ledgerOutageLimit {
-				h.report(ctx, j, result)
-				reported = true
-			}
-		default:
-			if !reported || result.Record.Run.Outcome != run.Skipped {
-				h.report(ctx, j, result)
-				reported = true
-			}
-			if !h.isUnfinished(ctx, j, result) {
+		canWait := ctx.Err() == nil && !s.Clock.Simulated // leases expire in real time
+		switch reason := res.blockedBy(); {
+		case reason == "" || !canWait:
+			s.logResult(ctx, r, res)
+			if !canWait || !s.isUnfinished(ctx, r, res) {
 				return
 			}
+		case delay == firstPollDelay:
+			s.logger(r).Info("run is waiting", "reason", reason)
 		}
-		h.markBlocked(j)
-		if !h.sleepBeforePoll(ctx, j, polls) {
+		if !s.sleep(ctx, delay) {
 			return
 		}
 	}
 }
 
-// lockReason reports whether the run was skipped because another process holds a lease, and
-// describes that lease.
-func (r Result) lockReason() (reason string, locked bool) {
-	for _, skipped := range r.Record.Run.Skipped {
-		if !skipped.AlreadyRun {
-			return skipped.Reason, true
-		}
+// blockedBy describes the lease or the ledger failure that kept a run from starting, if any.
+func (r *result) blockedBy() string {
+	if skipped := r.rec.Run.Skipped; len(skipped) > 0 && !skipped[0].AlreadyRun {
+		return "the target is locked: " + skipped[0].Reason
 	}
-	return "", false
+	if run.LedgerFailed(r.rec, r.err) && !run.Attempted(r.rec) {
+		return "the ledger is unavailable: " + r.failure()
+	}
+	return ""
 }
 
-// sleepBeforePoll waits for the next delay and for the end of any blackout window. It returns
-// false if ctx is cancelled first.
-func (h *handler) sleepBeforePoll(ctx context.Context, j *job, delays backoff.BackOff) bool {
-	for h.sleep(ctx, delays.NextBackOff()) {
-		if _, inBlackout := h.task(j.id().task).Schedule.BlackoutAt(h.Clock.Now()); !inBlackout {
-			return true
-		}
-	}
-	return false
-}
-
-// isUnfinished reports whether a job that was executed may not be done according to the
+// isUnfinished reports whether a run that was executed may not be done according to the
 // ledger, because it lost its lease or could not release it. Repeating it is safe: the next
-// attempt reconciles the open intents and plans again. A job that used up its timeout or its
+// attempt reconciles the open intents and plans again. A run that used up its timeout or its
 // retries is not repeated.
-func (h *handler) isUnfinished(ctx context.Context, j *job, result Result) bool {
-	failedOtherwise := result.Err != nil && !errors.Is(result.Err, run.ErrNotRecorded)
-	if failedOtherwise || result.Record.Run.Outcome == run.Skipped || run.Retryable(result.Record, result.Err) {
+func (s *Scheduler) isUnfinished(ctx context.Context, r ScheduledRun, res *result) bool {
+	failedOtherwise := res.err != nil && !errors.Is(res.err, run.ErrNotRecorded)
+	if failedOtherwise || res.rec.Run.Outcome == run.Skipped || run.Retryable(res.rec, res.err) {
 		return false
 	}
-	state, err := h.Ledger.ScheduledRunState(ctx, j.ledgerRun())
+	claim := ledger.ScheduledRun{Target: r.Target.Name, Task: r.Task.Name, Key: r.Key}
+	if r.Trigger != "" {
+		claim.Task = run.TriggeredName(claim.Task)
+	}
+	state, err := s.Ledger.ScheduledRunState(ctx, claim)
 	return err != nil || state == ledger.StateRunning
 }
 
-// attemptWithRetries attempts a job, and again while its target cannot be reached or its
-// plugin does not start. It returns the last result, or false if there is none.
-func (h *handler) attemptWithRetries(ctx context.Context, j *job) (Result, bool) {
-	unlock, err := h.acquire(ctx, j)
-	if err != nil {
-		return Result{}, false
-	}
-	if h.skipInBlackout(ctx, j) {
-		unlock()
-		return Result{}, false
-	}
-	scheduled := j.scheduled()
-	settings, start := scheduled.Task.Schedule, h.Clock.Now()
-	deadline := start.Add(settings.Timeout)
-	// whyNoRetry returns why the given retry cannot start after delay, or "".
-	whyNoRetry := func(retry int, delay time.Duration) string {
-		at := h.Clock.Now().Add(delay)
-		next, hasNext := scheduled.Task.parsed.Next(start)
+// attemptWithRetries attempts a run, and again while its target cannot be reached or its
+// plugin does not start. It returns the last result, or nil if there is none.
+func (s *Scheduler) attemptWithRetries(ctx context.Context, r ScheduledRun) (res *result) {
+	settings, state := r.Task.Settings, s.state(r.Target.Name, r.Task.Name)
+	defer state.retrying.Store(false)
+	var start time.Time // of the first attempt; waiting for it does not count towards the timeout
+	mayRetryAfter := func(delay time.Duration) bool {
+		at := s.Clock.Now().Add(delay)
+		next, hasNext := r.Task.Schedule.Next(start)
 		_, inBlackout := settings.BlackoutAt(at)
-		switch {
-		case h.Clock.Simulated:
-			return "the clock is simulated"
-		case retry > settings.Retries:
-			return fmt.Sprintf("the limit of retries (%d) is reached", settings.Retries)
-		case inBlackout:
-			return "it would start in a blackout window"
-		case !at.Before(deadline):
-			return "it would start after the timeout"
-		case hasNext && !at.Before(next.At):
-			return "the next scheduled run is due first"
-		}
-		return ""
+		return !s.Clock.Simulated && !inBlackout && at.Sub(start) < settings.Timeout && (!hasNext || at.Before(next.At))
 	}
-	delays := newBackOff(firstRetryDelay, maxRetryDelay)
-	for retry := 1; ; retry++ {
-		delay := delays.NextBackOff()
-		noRetry := whyNoRetry(retry, delay)
-		scheduled.WillRetry = noRetry == ""
-		result := h.attempt(ctx, scheduled, deadline, unlock)
-		if errors.Is(result.Err, ErrUnscheduled) {
-			h.Log.Info("run cancelled by a configuration change", j.logAttrs()...)
-			return result, false
+	for retry, delay := 1, firstRetryDelay; ; retry, delay = retry+1, min(2*delay, maxRetryDelay) {
+		release, err := s.acquire(ctx, r)
+		if err != nil {
+			return res
 		}
-		if !run.Retryable(result.Record, result.Err) {
-			return result, true
+		if s.skipInBlackout(r) || res != nil && !mayRetryAfter(0) {
+			release()
+			return res
 		}
-		if result.noRetry = cmp.Or(noRetry, whyNoRetry(retry, delay)); result.noRetry != "" {
-			return result, true
+		start = cmp.Or(start, s.Clock.Now())
+		r.WillRetry = retry <= settings.Retries && mayRetryAfter(delay)
+		res = s.attempt(ctx, r, start.Add(settings.Timeout), release)
+		if !r.WillRetry || !run.Retryable(res.rec, res.err) {
+			return res
 		}
-		h.Log.Log(ctx, j.batch.routineLevel(), "run will be retried",
-			append(j.logAttrs(), "retry", retry, "retries", settings.Retries, "delay", delay, "err", result.failure())...)
-		if !h.sleep(ctx, delay) {
-			return result, true
-		}
-		if unlock, err = h.acquire(ctx, j); err != nil {
-			return result, true
-		}
-		if result.noRetry = whyNoRetry(retry, 0); result.noRetry != "" {
-			unlock()
-			return result, true
+		state.retrying.Store(true)
+		s.logger(r).Info("run will be retried", "retry", retry, "retries", settings.Retries, "delay", delay, "err", res.failure())
+		if !s.sleep(ctx, delay) {
+			return res
 		}
 	}
 }
 
-// attempt calls the Runner once and then calls unlock.
-func (h *handler) attempt(ctx context.Context, scheduled ScheduledRun, deadline time.Time, unlock func()) Result {
-	defer unlock()
-	start := h.Clock.Now()
-	runCtx, cancel := context.WithTimeoutCause(ctx, deadline.Sub(start), fmt.Errorf("the run exceeded the schedule's timeout of %s", scheduled.Task.Schedule.Timeout))
+// skipInBlackout reports, and logs, whether a run's scheduled time or the present time is in
+// a blackout window.
+func (s *Scheduler) skipInBlackout(r ScheduledRun) bool {
+	window, inBlackout := s.task(r.Task.Name).Settings.BlackoutAt(r.At, s.Clock.Now())
+	if inBlackout {
+		s.logger(r).Info("run skipped: blackout window", "window", window.String())
+	}
+	return inBlackout
+}
+
+// attempt calls the Runner once and then calls release.
+func (s *Scheduler) attempt(ctx context.Context, r ScheduledRun, deadline time.Time, release func()) *result {
+	defer release()
+	start := s.Clock.Now()
+	ctx, cancel := context.WithTimeoutCause(ctx, deadline.Sub(start), fmt.Errorf("the run exceeded the schedule's timeout of %s", r.Task.Settings.Timeout))
 	defer cancel()
-	rec, err := h.Run(runCtx, scheduled)
-	if runCtx.Err() != nil && errors.Is(err, runCtx.Err()) {
-		err = fmt.Errorf("%w: %w", err, context.Cause(runCtx))
+	rec, err := s.Run(ctx, r)
+	if ctx.Err() != nil && errors.Is(err, ctx.Err()) {
+		err = fmt.Errorf("%w: %w", err, context.Cause(ctx))
 	}
-	return Result{Scheduled: scheduled, Record: rec, Err: err, Elapsed: h.Clock.Now().Sub(start), Stopped: ctx.Err() != nil}
-}
-
-// report logs a job's result and passes it to OnResult.
-func (h *handler) report(ctx context.Context, j *job, result Result) {
-	h.mu.Lock()
-	j.batch.outcomes[result.outcome()]++
-	h.mu.Unlock()
-	h.logResult(ctx, j.batch.routineLevel(), result)
-	if h.OnResult != nil {
-		h.OnResult(result)
-	}
+	return &result{rec, err, s.Clock.Now().Sub(start)}
 }

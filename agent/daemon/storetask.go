@@ -40,7 +40,7 @@ func runStoreTask(ctx context.Context, s *service.Session, task Task, options ru
 	r.rec.Targets[0].Policy, r.rec.Targets[0].Task = task.Policy.Name, task.StoreTask.Name()
 
 	outages := r.env.Ledger.Outages()
-	lease, err := r.env.AcquireLease(ctx, ledger.ScheduledRun{Target: r.target.Name, Task: task.Name(), Policy: task.Policy.Name, Key: options.Key})
+	lease, err := r.env.AcquireLease(ctx, ledger.ScheduledRun{Target: r.target.Name, Task: task.Name, Policy: task.Policy.Name, Key: options.Key})
 	if err != nil {
 		return r.notClaimed(err)
 	}
@@ -75,7 +75,7 @@ func runStoreTask(ctx context.Context, s *service.Session, task Task, options ru
 // notClaimed returns the result of a run that could not get a lease.
 func (r *storeRun) notClaimed(err error) (record.Record, error) {
 	r.rec.Targets = nil
-	skipped := record.Skipped{Target: r.target.Name, Task: r.task.Name(), Reason: err.Error(), AlreadyRun: errors.Is(err, ledger.ErrAlreadyRun)}
+	skipped := record.Skipped{Target: r.target.Name, Task: r.task.Name, Reason: err.Error(), AlreadyRun: errors.Is(err, ledger.ErrAlreadyRun)}
 	if held, ok := errors.AsType[*ledger.LeaseHeldError](err); ok {
 		skipped.Until = held.Until.UTC().Format(time.RFC3339)
 	} else if !skipped.AlreadyRun {

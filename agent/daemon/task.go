@@ -1,13 +1,15 @@
 package daemon
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
+	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/daemon/schedule"
+	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -20,14 +22,13 @@ var (
 
 // Task is a task of a policy with its schedule.
 type Task struct {
-	Policy   policies.Policy   // contains only this task
-	Schedule policies.Schedule // the task's schedule, or else the policy's
-	Targets  []mq.Target       // matching targets; if there are none, the task never runs
+	schedule.Entry                 // named POLICY/TASK, as in the ledger
+	Policy         policies.Policy // contains only this task
+	Targets        []mq.Target     // matching targets; if there are none, the task never runs
 	// StoreTask is set if the task verifies or prunes stores. The task in Policy then has no plugin.
 	StoreTask *policies.StoreTask
 
-	parsed        schedule.Schedule // the parsed cron expression and time zone of Schedule
-	warnUnmatched bool              // see [policies.Policy.UnmatchedTasks]
+	warnUnmatched bool // see [policies.Policy.UnmatchedTasks]
 }
 
 // Tasks returns the scheduled tasks in policy order, each with its matching targets.
@@ -41,20 +42,23 @@ func Tasks(policyList []policies.Policy, targets []mq.Target) ([]Task, error) {
 	matched := false
 	for _, p := range policyList {
 		for i, t := range p.AllTasks() {
-			task, ok, err := newTask(p, t, targets)
-			switch {
-			case err != nil:
+			entry, err := schedule.NewEntry(p, t)
+			if err != nil {
 				return nil, err
-			case !ok:
+			}
+			if p.ScheduleOf(t) == nil {
 				continue
 			}
+			task := Task{Entry: entry, Policy: p, warnUnmatched: slices.Contains(p.UnmatchedTasks(targets), t.Name)}
+			task.Policy.Tasks = []policies.Task{t}
+			task.Targets = slices.DeleteFunc(slices.Clone(targets), func(target mq.Target) bool { return !target.Matches(t.Targets) })
 			if i >= len(p.Tasks) {
 				task.StoreTask = &p.StoreTasks[i-len(p.Tasks)]
 			}
-			if first, isDuplicate := definedAt[task.Name()]; isDuplicate {
-				return nil, fmt.Errorf("%s: duplicate task %s, also defined at %s: scheduled tasks need unique names", t.At, task.Name(), first)
+			if first, isDuplicate := definedAt[task.Name]; isDuplicate {
+				return nil, fmt.Errorf("%s: duplicate task %s, also defined at %s: scheduled tasks need unique names", t.At, task.Name, first)
 			}
-			definedAt[task.Name()] = t.At
+			definedAt[task.Name] = t.At
 			matched = matched || len(task.Targets) > 0
 			tasks = append(tasks, task)
 		}
@@ -68,67 +72,71 @@ func Tasks(policyList []policies.Policy, targets []mq.Target) ([]Task, error) {
 	return tasks, nil
 }
 
-// newTask returns the Task for t, or false if t has no schedule.
-func newTask(policy policies.Policy, t policies.Task, targets []mq.Target) (Task, bool, error) {
-	config := policy.ScheduleOf(t)
-	if config == nil {
-		return Task{}, false, nil
-	}
-	sched, err := schedule.Parse(config.Cron, config.Timezone)
-	if err != nil { // normally caught when the configuration is loaded
-		return Task{}, false, fmt.Errorf("%s: schedule of %s: %w", config.At, schedule.Name(policy.Name, t.Name), err)
-	}
-	warn := slices.Contains(policy.UnmatchedTasks(targets), t.Name)
-	policy.Tasks = []policies.Task{t}
-	task := Task{Policy: policy, Schedule: *config, parsed: sched, warnUnmatched: warn}
-	for _, target := range targets {
-		if target.Matches(t.Targets) {
-			task.Targets = append(task.Targets, target)
-		}
-	}
-	return task, true, nil
-}
-
-// Name returns "policy/task", which identifies the task in [schedule.Loop] and in the
-// ledger.
-func (t Task) Name() string { return schedule.Name(t.Policy.Name, t.Policy.Tasks[0].Name) }
-
 // Mode returns connect.Apply only if the schedule's mode is "apply".
 func (t Task) Mode() connect.Mode {
-	if t.Schedule.Mode == policies.Apply {
+	if t.Settings.Mode == policies.Apply {
 		return connect.Apply
 	}
 	return connect.Plan
 }
 
-func (t Task) modeName() string {
-	if t.Mode() == connect.Apply {
-		return string(policies.Apply)
+const (
+	// historyRows is how many of a task's newest ledger rows are read to find its latest
+	// run on a target. One is not enough, because rows dated in the future, written while
+	// the clock was wrong, are passed over.
+	historyRows = 100
+	// keySearchLimit is the number of recent scheduled times that are
+	// searched for a run's key. A few are enough, because a run is normally claimed
+	// before the next run is due.
+	keySearchLimit = 64
+)
+
+// loadHistory returns the time up to which every scheduled run of the task was executed.
+// For example, if the latest run was at 02:00 on one target and at 03:00
+// on another, it is 02:00. Targets without ledger rows and rows dated after now are ignored.
+// If no target has a row, the time is zero and no run counts as missed.
+func (t Task) loadHistory(ctx context.Context, db Ledger, now time.Time) (time.Time, error) {
+	var oldest time.Time
+	seen := make(map[[2]string]bool) // by key and state; most targets have the same latest run
+	for _, target := range t.Targets {
+		rows, err := db.ScheduledRuns(ctx, target.Name, t.Name, historyRows)
+		if err != nil {
+			return oldest, fmt.Errorf("reading the run history of %s on %s: %w", t.Name, target, err)
+		}
+		i := slices.IndexFunc(rows, func(row ledger.ScheduledRunStatus) bool { return !row.At.After(now.Add(lateTolerance)) })
+		if i < 0 || seen[[2]string{rows[i].Key, rows[i].State}] {
+			continue
+		}
+		seen[[2]string{rows[i].Key, rows[i].State}] = true
+		if handled := handledUntil(t.Schedule, rows[i]); oldest.IsZero() || handled.Before(oldest) {
+			oldest = handled
+		}
 	}
-	return string(policies.Plan)
+	return oldest, nil
 }
 
-func (t Task) targetNames() string {
-	names := make([]string, len(t.Targets))
-	for i, target := range t.Targets {
-		names[i] = target.Name
+// handledUntil returns the time up to which the schedule needs no more runs, given the
+// ledger row of the latest run. That is the run's scheduled time or, if the run never
+// ended, one nanosecond earlier, so that a run whose process died is due again.
+//
+// The row holds only the run's key and the time at which it was claimed, so the scheduled
+// time is found by searching the schedule for the key. If the schedule has changed and no
+// longer has the key, the time of the claim is used.
+func handledUntil(sched schedule.Schedule, row ledger.ScheduledRunStatus) time.Time {
+	at := row.At
+	// With a zero start time, Missed simply lists the latest scheduled times.
+	candidates, _ := sched.Missed(time.Time{}, row.At.Add(lateTolerance), keySearchLimit)
+	for _, candidate := range candidates {
+		if candidate.Key == row.Key {
+			at = candidate.At
+		}
 	}
-	return abbreviate(names)
-}
-
-// maxListedTargets is the number of targets that the log shows individually.
-const maxListedTargets = 20
-
-// abbreviate joins target names with commas. It shortens a list of more than maxListedTargets.
-func abbreviate(names []string) string {
-	const shown = 3
-	if len(names) > maxListedTargets {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ","), len(names)-shown)
+	if row.State == ledger.StateRunning {
+		at = at.Add(-time.Nanosecond)
 	}
-	return strings.Join(names, ",")
+	return at
 }
 
-// entry returns the task's entry for [schedule.Loop], without its last run.
-func (t Task) entry() schedule.Entry {
-	return schedule.Entry{Name: t.Name(), Schedule: t.parsed, Jitter: t.Schedule.Jitter, CatchUp: t.Schedule.CatchUpWithin}
-}
+// lateTolerance is how late a run may start and still count as on time. It allows for
+// [schedule.Loop] reading the clock only once a minute.
+const lateTolerance = 2 * time.Minute

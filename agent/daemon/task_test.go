@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -70,12 +71,12 @@ func TestTasks(t *testing.T) {
 		name, targets, schedule string
 		mode                    connect.Mode
 	}{
-		{"site/all", "ORDERS,STOCK", "0 2 * * * Europe/Berlin", connect.Apply},
-		{"site/watch", "ORDERS", "*/15 * * * * UTC", connect.Plan},
+		{"site/all", "[ibmi/ORDERS ibmi/STOCK]", "0 2 * * * Europe/Berlin", connect.Apply},
+		{"site/watch", "[ibmi/ORDERS]", "*/15 * * * * UTC", connect.Plan},
 	} {
 		got := tasks[i]
-		if got.Name() != want.name || got.targetNames() != want.targets || got.parsed.String() != want.schedule || got.Mode() != want.mode || len(got.Policy.Tasks) != 1 {
-			t.Errorf("got %s on %s at %s in mode %d with %d tasks in its policy, want %+v with 1", got.Name(), got.targetNames(), got.parsed, got.Mode(), len(got.Policy.Tasks), want)
+		if got.Name != want.name || fmt.Sprint(got.Targets) != want.targets || got.Schedule.String() != want.schedule || got.Mode() != want.mode || len(got.Policy.Tasks) != 1 {
+			t.Errorf("got %s on %s at %s in mode %d with %d tasks in its policy, want %+v with 1", got.Name, fmt.Sprint(got.Targets), got.Schedule, got.Mode(), len(got.Policy.Tasks), want)
 		}
 	}
 }

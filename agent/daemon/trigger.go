@@ -3,9 +3,7 @@ package daemon
 import (
 	"context"
 	"fmt"
-	"runtime/debug"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/daemon/schedule"
@@ -19,20 +17,7 @@ import (
 // checks. All agents check at the same times. A triggered run has the key of its check, so
 // only one of them executes it.
 
-const (
-	checkTimeout = time.Minute
-	// checkFailureLogInterval is how often the failing check of a target is logged.
-	checkFailureLogInterval = time.Hour
-)
-
-// triggerState is the state of a task's trigger on one target. Only the goroutine that has
-// set checking accesses the other fields.
-type triggerState struct {
-	checking      bool      // a check or the run that it triggered has not ended; guarded by handler.mu
-	lastRun       time.Time // a run that fails early leaves no row in the ledger
-	failureLogged time.Time // zero if the last check succeeded
-	suppressed    bool      // it was logged that the current blackout window prevents a run
-}
+const checkTimeout = time.Minute
 
 // trigger returns the task's trigger, or nil.
 func (t Task) trigger() *policies.Trigger { return t.Policy.TriggerOf(t.Policy.Tasks[0]) }
@@ -44,130 +29,70 @@ func (t Task) triggerEntries() []schedule.Entry {
 	if t.trigger() == nil || !slices.ContainsFunc(t.Targets, hasLogSpace) {
 		return nil
 	}
-	checks, _ := schedule.Parse("@every "+t.trigger().CheckEvery.String(), t.Schedule.Timezone) // validated with the policy
-	return []schedule.Entry{{Name: run.TriggeredName(t.Name()), Schedule: checks}}
+	checks, _ := schedule.Parse("@every "+t.trigger().CheckEvery.String(), t.Settings.Timezone) // validated with the policy
+	return []schedule.Entry{{Name: run.TriggeredName(t.Name), Schedule: checks}}
 }
 
-// checkTrigger checks each target of a task, and runs the task on those that are too full.
-func (h *handler) checkTrigger(ctx context.Context, t Task, check schedule.Occurrence) {
-	if t.trigger() == nil {
+// checkTrigger runs a task on a target that is too full, unless it is running there already.
+func (s *Scheduler) checkTrigger(ctx context.Context, r ScheduledRun) {
+	trigger, state := r.Task.trigger(), s.state(r.Target.Name, r.Task.Name)
+	if trigger == nil || !hasLogSpace(r.Target) {
 		return
 	}
-	window, inBlackout := t.Schedule.BlackoutAt(check.At, h.Clock.Now())
-	var checks sync.WaitGroup
-	defer checks.Wait()
-	for i, state := range h.beginChecks(t) {
-		if state == nil {
-			continue
-		}
-		release, err := acquireSlot(ctx, h.checkSlots)
-		if err != nil {
-			return
-		}
-		scheduled := ScheduledRun{Task: t, Key: check.Key, At: check.At}
-		scheduled.Task.Targets = t.Targets[i : i+1]
-		checks.Go(func() {
-			defer h.endCheck(state, scheduled)
-			defer release()
-			if state.suppressed = state.suppressed && inBlackout; state.suppressed {
-				return
-			}
-			switch scheduled.Trigger = h.triggerReason(ctx, state, scheduled); {
-			case scheduled.Trigger == "":
-			case inBlackout:
-				state.suppressed = true
-				h.Log.Warn("triggered run skipped: blackout window", append(scheduled.Task.logAttrs(), "trigger", scheduled.Trigger, "window", window.String())...)
-			default:
-				release()
-				state.lastRun = check.At
-				h.dispatch(ctx, scheduled)
-			}
-		})
-		if h.Clock.Simulated {
-			checks.Wait()
-		}
-	}
-}
-
-// beginChecks returns the state of each target of t, or nil if it is not to be checked now.
-func (h *handler) beginChecks(t Task) []*triggerState {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	states, name := make([]*triggerState, len(t.Targets)), t.Name()
-	for i, target := range t.Targets {
-		id := taskOnTarget{name, target.Name}
-		if h.triggers[id] == nil {
-			h.triggers[id] = new(triggerState)
-		}
-		if state := h.triggers[id]; hasLogSpace(target) && !state.checking && h.active[id] == nil {
-			state.checking, states[i] = true, state
-		}
-	}
-	return states
-}
-
-// endCheck must be deferred by the goroutine of a check.
-func (h *handler) endCheck(state *triggerState, check ScheduledRun) {
-	if value := recover(); value != nil {
-		h.Log.Error(panicMessage, append(check.Task.logAttrs(), "key", check.Key, "err", fmt.Errorf("%v\n%s", value, debug.Stack()))...)
-	}
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	state.checking = false
-}
-
-// triggerReason performs a check on one target. It returns why the task must run, or "".
-func (h *handler) triggerReason(ctx context.Context, state *triggerState, check ScheduledRun) string {
-	t, target := check.Task, check.Task.Targets[0]
-	trigger := t.trigger()
-	if check.At.Sub(state.lastRun).Abs() < trigger.MinInterval {
-		return ""
-	}
-	checkCtx, cancel := context.WithTimeout(ctx, checkTimeout)
+	untilNextCheck, cancel := context.WithTimeout(ctx, trigger.CheckEvery)
 	defer cancel()
-	used, err := h.UsedPercent(checkCtx, target)
-	tooSoon := false
-	if err == nil && used >= trigger.UsedPercent {
-		tooSoon, err = h.ranRecently(checkCtx, check)
+	release, err := acquireSlot(untilNextCheck, s.checkSlots)
+	if err != nil {
+		return
 	}
-	switch {
-	case ctx.Err() != nil:
-		return ""
-	case err != nil:
-		if check.At.Sub(state.failureLogged).Abs() >= checkFailureLogInterval {
-			state.failureLogged = check.At
-			h.Log.Warn("trigger check failed; the task runs only on its schedule", append(t.logAttrs(), "err", err)...)
+	defer release()
+	if !state.lock.TryAcquire(1) {
+		return
+	}
+	defer state.lock.Release(1)
+	if r.At.Sub(state.lastTriggered).Abs() < trigger.MinInterval {
+		return
+	}
+	r.Trigger, err = s.triggerReason(ctx, r)
+	release()
+	if window, inBlackout := r.Task.Settings.BlackoutAt(r.At, s.Clock.Now()); inBlackout && r.Trigger != "" {
+		err = fmt.Errorf("%s during the blackout %s", r.Trigger, window)
+	}
+	if err != nil {
+		if ctx.Err() == nil && err.Error() != state.checkProblem {
+			s.logger(r).Warn("trigger cannot start the task", "err", err)
 		}
-		return ""
-	case !state.failureLogged.IsZero():
-		state.failureLogged = time.Time{}
-		h.Log.Info("trigger check succeeded again", t.logAttrs()...)
+		state.checkProblem = err.Error()
+		return
 	}
-	if used < trigger.UsedPercent || tooSoon {
-		return ""
+	state.checkProblem = ""
+	if r.Trigger != "" {
+		state.lastTriggered = r.At
+		s.complete(ctx, r)
+	}
+}
+
+// triggerReason returns why a task must run. It returns "" if there is enough space, or if
+// any agent started the task within the trigger's minimum interval.
+func (s *Scheduler) triggerReason(ctx context.Context, check ScheduledRun) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	t, trigger := check.Task, check.Task.trigger()
+	used, err := s.UsedPercent(ctx, check.Target)
+	if err != nil || used < trigger.UsedPercent {
+		return "", err
+	}
+	isRecent := func(row ledger.ScheduledRunStatus) bool {
+		return check.At.Sub(t.Schedule.KeyTime(row.Key)).Abs() < trigger.MinInterval // the ledger's clock may not be the agent's
+	}
+	for _, name := range []string{t.Name, run.TriggeredName(t.Name)} {
+		if rows, err := s.Ledger.ScheduledRuns(ctx, check.Target.Name, name, keySearchLimit); err != nil || slices.ContainsFunc(rows, isRecent) {
+			return "", err
+		}
 	}
 	storage := "log file system"
-	if target.Platform == mq.IBMi {
+	if check.Target.Platform == mq.IBMi {
 		storage = "ASP"
 	}
-	return fmt.Sprintf("the %s is %d%% full (threshold %d%%)", storage, used, trigger.UsedPercent)
-}
-
-// ranRecently reports whether any agent started the task on the target, on schedule or by
-// trigger, within the trigger's minimum interval of a check.
-func (h *handler) ranRecently(ctx context.Context, check ScheduledRun) (bool, error) {
-	t := check.Task
-	for _, name := range []string{t.Name(), run.TriggeredName(t.Name())} {
-		rows, err := h.Ledger.ScheduledRuns(ctx, t.Targets[0].Name, name, keySearchLimit)
-		if err != nil {
-			return false, err
-		}
-		for _, row := range rows {
-			// Use the key, because the ledger's clock may not be the agent's.
-			if row.State != ledger.StateMissed && check.At.Sub(t.parsed.KeyTime(row.Key)).Abs() < t.trigger().MinInterval {
-				return true, nil
-			}
-		}
-	}
-	return false, nil
+	return fmt.Sprintf("the %s is %d%% full (threshold %d%%)", storage, used, trigger.UsedPercent), nil
 }

@@ -33,7 +33,7 @@ func TestSeveralAgentsRunATriggerOncePerInterval(t *testing.T) {
 		for _, delay := range []time.Duration{0, 0, 37 * time.Minute} { // the third learns of earlier runs from the ledger
 			agents.Go(func() {
 				time.Sleep(delay)
-				if err := serve(t, 5*time.Hour-delay, &Agent{Tasks: tasks, Ledger: db, Run: runner.run, UsedPercent: fullFrom("00:22")}); err != nil {
+				if err := serve(t, 5*time.Hour-delay, &testAgent{Tasks: tasks, Ledger: db, Run: runner.run, UsedPercent: fullFrom("00:22")}); err != nil {
 					t.Error(err)
 				}
 			})
@@ -50,11 +50,11 @@ func TestSuppressedTriggerIsLoggedOncePerWindow(t *testing.T) {
 	runner := &fakeRunner{duration: time.Second}
 	withLedger(t, runner, func(t *testing.T, db *ledger.Ledger) {
 		var logs logBuffer
-		if err := serve(t, 170*time.Minute, &Agent{Tasks: tasks, Ledger: db, Log: logs.logger(), Run: runner.run, UsedPercent: fullFrom("00:22")}); err != nil {
+		if err := serve(t, 170*time.Minute, &testAgent{Tasks: tasks, Ledger: db, Log: logs.logger(), Run: runner.run, UsedPercent: fullFrom("00:22")}); err != nil {
 			t.Error(err)
 		}
 		checkLines(t, runner.runs, "01T01:00:00 2000-01-01T01:00:00Z")
-		if lines := logs.lines("triggered run skipped", "85% full"); len(lines) != 2 {
+		if lines := logs.lines("trigger cannot start", "85% full"); len(lines) != 2 {
 			t.Errorf("want one line for each window, got %q", lines)
 		}
 	})
@@ -64,7 +64,7 @@ func TestScheduledRunWaitsForTriggeredRun(t *testing.T) {
 	tasks := nightlyTasks(t, `cron = "0 2 * * *"`+triggerSettings)
 	runner := &fakeRunner{duration: 6 * time.Minute}
 	withLedger(t, runner, func(t *testing.T, db *ledger.Ledger) {
-		if err := serve(t, 150*time.Minute, &Agent{Tasks: tasks, Ledger: db, Run: runner.run, UsedPercent: fullFrom("01:54")}); err != nil {
+		if err := serve(t, 150*time.Minute, &testAgent{Tasks: tasks, Ledger: db, Run: runner.run, UsedPercent: fullFrom("01:54")}); err != nil {
 			t.Error(err)
 		}
 		checkLines(t, runner.runs, "01T01:55:00 2000-01-01T01:55:00Z", "01T02:01:00 2000-01-01T02:00")
@@ -78,7 +78,7 @@ func TestTriggerTreatsTargetsSeparately(t *testing.T) {
 	withLedger(t, &fakeRunner{}, func(t *testing.T, db *ledger.Ledger) {
 		var logs logBuffer
 		var runs timeline
-		if err := serve(t, 92*time.Minute, &Agent{
+		if err := serve(t, 92*time.Minute, &testAgent{
 			Tasks: tasks, Ledger: db, Log: logs.logger(),
 			UsedPercent: func(ctx context.Context, target mq.Target) (int, error) {
 				if target.Name == "QM0" {
@@ -87,16 +87,16 @@ func TestTriggerTreatsTargetsSeparately(t *testing.T) {
 				return map[string]int{"QM2": 97}[target.Name], ctx.Err()
 			},
 			Run: func(_ context.Context, s ScheduledRun) (record.Record, error) {
-				runs.add(s.Task.targetNames())
+				runs.add(s.Target.Name)
 				return record.Record{}, errors.New("broken")
 			},
 		}); err != nil {
 			t.Error(err)
 		}
 		checkLines(t, runs.lines, "00:05:00 QM2", "01:05:00 QM2")
-		for _, parts := range [][]string{{"trigger check failed", "target=QM0"}, {"run failed", `trigger="the ASP is 97% full (threshold 85%)"`}} {
-			if lines := logs.lines(parts...); len(lines) != 2 {
-				t.Errorf("want 2 log lines with %q, got %q", parts, lines)
+		for want, parts := range map[int][]string{1: {"trigger cannot start", "target=QM0"}, 2: {"run failed", `trigger="the ASP is 97% full (threshold 85%)"`}} {
+			if lines := logs.lines(parts...); len(lines) != want {
+				t.Errorf("want %d log lines with %q, got %q", want, parts, lines)
 			}
 		}
 	})
@@ -107,7 +107,7 @@ func TestTriggerOnZOSTargetsIsReported(t *testing.T) {
 	tasks[0].Targets = []mq.Target{{Name: "QSG1", Platform: mq.ZOS}} // as if the pattern were */*
 	withLedger(t, &fakeRunner{}, func(t *testing.T, db *ledger.Ledger) {
 		var logs logBuffer
-		if err := serve(t, time.Hour, &Agent{Tasks: tasks, Ledger: db, Log: logs.logger()}); err != nil {
+		if err := serve(t, time.Hour, &testAgent{Tasks: tasks, Ledger: db, Log: logs.logger()}); err != nil {
 			t.Error(err)
 		}
 		if len(logs.lines("trigger has no effect")) != 1 || len(logs.lines("level=ERROR")) > 0 {

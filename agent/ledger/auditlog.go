@@ -25,7 +25,6 @@ const (
 	kindCreated     = "created"      // first row; its random body makes the hash chain unique
 	kindClaim       = "claim"        // a lease was acquired
 	kindRelease     = "release"      // a lease was released
-	kindMissed      = "missed"       // a scheduled run was missed
 	kindBegin       = "begin"        // a run started
 	kindFinish      = "finish"       // a run finished; the body is its record
 	kindIntent      = "intent"       // actions are about to be performed

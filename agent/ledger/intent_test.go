@@ -217,7 +217,6 @@ func TestStoredFormat(t *testing.T) {
 	lease := mustClaim(t, l, scheduledRun("02:00"))
 	must(t, l.RecordIntent(ctx, lease, []sdk.Action{fullAction()}))
 	must(t, l.RecordOutcomes(ctx, lease, []sdk.Result{{Action: "1", State: sdk.Failed, Evidence: "CPF7022"}}))
-	must(t, l.RecordMissed(ctx, scheduledRun("01:00"), "no agent was running"))
 	must(t, lease.Release(ctx, "failed"))
 	hold, err := l.AddHold(ctx, Hold{Target: "ORDERS", Segment: "QMORDERS/AMQA000007", Reason: "case 4711", By: "operator", Until: clock.Now().Add(time.Hour)})
 	must(t, err)

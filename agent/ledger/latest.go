@@ -22,12 +22,12 @@ func (l *Ledger) LastSeq(ctx context.Context) (int64, error) {
 
 // LatestRuns returns, in ascending order, the sequence numbers of the plans and applies
 // that determine the state of the tasks at row upTo. For each task on each target, these
-// are the last runs in each mode that succeeded, that did not succeed, and that could not
+// are the last runs in each mode and with each outcome that succeeded, that did not succeed, and that could not
 // observe the target.
 func (l *Ledger) LatestRuns(ctx context.Context, upTo int64) ([]int64, error) {
 	return l.querySeqs(ctx, `SELECT DISTINCT max(r.finish_seq) FROM run r JOIN run_target t ON t.run = r.id
 		WHERE r.finish_seq <> 0 AND r.finish_seq <= ? AND r.mode IN ('plan', 'apply', 'verify', 'prune')
-		GROUP BY t.target, t.policy, t.task, r.mode, r.dry_run, t.succeeded, t.observed <> 0 ORDER BY 1`, upTo)
+		GROUP BY t.target, t.policy, t.task, r.mode, r.outcome, r.dry_run, t.succeeded, t.observed <> 0 ORDER BY 1`, upTo)
 }
 
 // RunsBetween returns, in ascending order, the sequence numbers of the runs that finished

@@ -166,32 +166,6 @@ func TestManualRunCanBeRepeated(t *testing.T) {
 	}
 }
 
-// A missed run is recorded once and can still be claimed. A completed run cannot be
-// marked as missed.
-func TestRecordMissed(t *testing.T) {
-	ctx := context.Background()
-	clock := newClock()
-	l := mustOpen(t, stateDir(t), Options{Clock: clock.Now})
-	must(t, l.RecordMissed(ctx, scheduledRun("05-26T02:00"), "no agent was running"))
-	must(t, l.RecordMissed(ctx, scheduledRun("05-26T02:00"), "found again"))
-	clock.Advance(time.Minute)
-	must(t, l.RecordMissed(ctx, scheduledRun("05-27T02:00"), "no agent was running"))
-	clock.Advance(time.Minute)
-	lease := mustClaim(t, l, scheduledRun("05-27T02:00"))
-	must(t, lease.Release(ctx, "done"))
-	must(t, l.RecordMissed(ctx, scheduledRun("05-27T02:00"), "it was not"))
-
-	got, err := l.ScheduledRuns(ctx, "ORDERS", "receivers", 0)
-	must(t, err)
-	if len(got) != 2 || got[0].State != StateDone || got[0].Attempts != 1 || got[0].Outcome != "done" ||
-		got[1].State != StateMissed || got[1].Outcome != "no agent was running" || got[1].Key != "05-26T02:00" {
-		t.Errorf("got scheduled runs %+v, want 05-27 done and 05-26 missed with its first reason", got)
-	}
-	if got, err := l.ScheduledRuns(ctx, "ORDERS", "receivers", 1); err != nil || len(got) != 1 {
-		t.Errorf("scheduled runs with limit 1: %+v, %v", got, err)
-	}
-}
-
 // A run whose lease was abandoned can be claimed again immediately. A run whose lease was
 // released is complete and cannot be claimed again.
 func TestAbandon(t *testing.T) {

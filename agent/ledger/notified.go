@@ -8,14 +8,13 @@ import (
 )
 
 // NotifiedKey identifies the subject of a notification. Package notify defines the values.
-type NotifiedKey struct{ Target, Task, Code string }
+type NotifiedKey struct{ Target, Task, Code, Object string }
 
 // Notified records that a notification channel was told of a problem.
 type Notified struct {
 	NotifiedKey
-	Objects string    // the objects that the notifications named
-	Since   time.Time // when the problem was first seen
-	At      time.Time // time of the result that was last sent
+	Since time.Time // when the problem was first seen
+	At    time.Time // when it was last sent
 }
 
 // Notified returns the problems that were sent to a channel and have not been resolved.
@@ -23,11 +22,11 @@ func (l *Ledger) Notified(ctx context.Context, channel string) ([]Notified, erro
 	scan := func(rows *sql.Rows) (Notified, error) {
 		var n Notified
 		var since, at int64
-		err := rows.Scan(&n.Target, &n.Task, &n.Code, &n.Objects, &since, &at)
+		err := rows.Scan(&n.Target, &n.Task, &n.Code, &n.Object, &since, &at)
 		n.Since, n.At = fromNanos(since), fromNanos(at)
 		return n, err
 	}
-	list, err := queryAll(ctx, l.db, scan, "SELECT target, task, code, objects, since, at FROM notified WHERE channel = ?", channel)
+	list, err := queryAll(ctx, l.db, scan, "SELECT target, task, code, object, since, at FROM notified WHERE channel = ?", channel)
 	if err != nil {
 		return nil, fmt.Errorf("reading the notifications of channel %s: %w", channel, err)
 	}
@@ -54,11 +53,12 @@ func (l *Ledger) UnlockChannel(ctx context.Context, channel, holder string, chan
 	return l.update(ctx, "recording the notifications of channel "+channel, func(w *writeTx) (err error) {
 		for key, n := range changes {
 			if n == nil {
-				_, err = w.exec("DELETE FROM notified WHERE channel = ? AND target = ? AND task = ? AND code = ?", channel, key.Target, key.Task, key.Code)
+				_, err = w.exec("DELETE FROM notified WHERE channel = ? AND target = ? AND task = ? AND code = ? AND object = ?",
+					channel, key.Target, key.Task, key.Code, key.Object)
 			} else {
-				_, err = w.exec(`INSERT INTO notified (channel, target, task, code, objects, since, at) VALUES (?, ?, ?, ?, ?, ?, ?)
-					ON CONFLICT (channel, target, task, code) DO UPDATE SET objects = excluded.objects, since = excluded.since, at = excluded.at`,
-					channel, key.Target, key.Task, key.Code, n.Objects, toNanos(n.Since), toNanos(n.At))
+				_, err = w.exec(`INSERT INTO notified (channel, target, task, code, object, since, at) VALUES (?, ?, ?, ?, ?, ?, ?)
+					ON CONFLICT (channel, target, task, code, object) DO UPDATE SET since = excluded.since, at = excluded.at`,
+					channel, key.Target, key.Task, key.Code, key.Object, toNanos(n.Since), toNanos(n.At))
 			}
 			if err != nil {
 				return err

@@ -20,9 +20,10 @@ func TestChannelLockAndNotified(t *testing.T) {
 	clock.Advance(time.Minute)
 	wantLock("b", true)
 
-	key := NotifiedKey{Target: "ORDERS", Task: "nightly/receivers"}
-	for _, objects := range []string{"Q1", "Q1 Q2"} {
-		want := Notified{key, objects, clock.Now().Add(-time.Hour), clock.Now()}
+	key := NotifiedKey{Target: "ORDERS", Task: "nightly/receivers", Object: "Q1"}
+	for range 2 {
+		clock.Advance(time.Second)
+		want := Notified{key, clock.Now().Add(-time.Hour), clock.Now()}
 		must(t, l.UnlockChannel(ctx, "ops", "a", map[NotifiedKey]*Notified{key: &want}))
 		if got, err := l.Notified(ctx, "ops"); err != nil || len(got) != 1 || got[0] != want {
 			t.Fatalf("got %v, %v; want %v", got, err, want)

@@ -153,38 +153,32 @@ func (l *Ledger) CheckUnclaimed(ctx context.Context, target, task string) error 
 // States of a scheduled run.
 const (
 	StateRunning = "running" // claimed and not released, possibly by a process that died
-	StateMissed  = "missed"  // not run when due; can still be claimed to catch up
 	StateDone    = "done"    // completed, with any outcome
 )
 
 // ScheduledRunStatus is the recorded state of a scheduled run.
 type ScheduledRunStatus struct {
 	Target, Task, Policy, Key string
-	At                        time.Time // when it was claimed or recorded as missed, by the ledger's clock
+	At                        time.Time // when it was claimed, by the ledger's clock
 	Attempts                  int       // number of times it was started
-	State                     string    // StateRunning, StateMissed or StateDone
-	Outcome                   string    // the outcome passed to Release, or the reason it was missed
+	State                     string    // StateRunning or StateDone
+	Outcome                   string    // the outcome passed to Release
 }
 
-// RecordMissed records that a scheduled run did not take place. If the run already has a
-// recorded state, that state is left unchanged, because several agents may detect the
-// same missed run.
-func (l *Ledger) RecordMissed(ctx context.Context, run ScheduledRun, reason string) error {
-	for name, value := range map[string]string{"target": run.Target, "task": run.Task, "key": run.Key, "reason": reason} {
-		if err := validateField(name, value, requiredField); err != nil {
-			return fmt.Errorf("recording a missed run of %s: %w", run, err)
-		}
+// LastScheduledRuns returns Target, Task and At of the last completed scheduled run of each
+// task on each target.
+func (l *Ledger) LastScheduledRuns(ctx context.Context) ([]ScheduledRunStatus, error) {
+	scan := func(rows *sql.Rows) (status ScheduledRunStatus, err error) {
+		var at int64
+		err = rows.Scan(&status.Target, &status.Task, &at)
+		status.At = fromNanos(at)
+		return status, err
 	}
-	return l.update(ctx, "recording a missed run of "+run.String(), func(w *writeTx) error {
-		added, err := w.exec(`INSERT INTO scheduled_run (target, task, key, policy, at, attempts, state, outcome) VALUES (?, ?, ?, ?, ?, 0, ?, ?)
-			ON CONFLICT DO NOTHING`, run.Target, run.Task, run.Key, run.Policy, toNanos(w.now), StateMissed, reason)
-		if err != nil || added == 0 {
-			return err
-		}
-		_, err = w.appendJSON(row{Kind: kindMissed, Target: run.Target, Task: run.Task},
-			map[string]string{"policy": run.Policy, "key": run.Key, "reason": reason})
-		return err
-	})
+	list, err := queryAll(ctx, l.db, scan, "SELECT target, task, max(at) FROM scheduled_run WHERE state = ? GROUP BY target, task", StateDone)
+	if err != nil {
+		return nil, fmt.Errorf("reading the last scheduled runs: %w", err)
+	}
+	return list, nil
 }
 
 // ScheduledRunState returns the state of a scheduled run, or "" if it has none yet.

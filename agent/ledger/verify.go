@@ -50,7 +50,7 @@ func (e *IntegrityError) Error() string {
 // with a different owner, or keep the returned head in a ticket or another system's log.
 //
 // The tables of leases, scheduled runs and observations hold current state and are not
-// covered. Each claim of a scheduled run, each missed run and each run record is also in
+// covered. Each claim of a scheduled run and each run record is also in
 // the audit log.
 func (l *Ledger) Verify(ctx context.Context) (Head, error) {
 	verified, err := l.verify(ctx, verifyOptions{head: true, indexes: true})

@@ -46,29 +46,28 @@ func OfTasks(dryRun bool, tasks ...record.Target) Health {
 	for _, t := range tasks {
 		findings = append(findings, taskFindings(t, dryRun)...)
 	}
-	return newHealth(findings, len(tasks) > 0)
+	findings = append([]finding.Finding{}, repeat.Distinct(findings, func(f finding.Finding) finding.Finding { return f })...)
+	slices.SortStableFunc(findings, CompareFindings)
+	worst, _ := finding.MaxSeverity(findings)
+	return Health{StateOf(worst, len(tasks) > 0), findings}
 }
 
-// newHealth sorts the findings, removes duplicates and derives the state.
-func newHealth(findings []finding.Finding, hasRun bool) Health {
-	h := Health{State: OK, Findings: append([]finding.Finding{}, repeat.Distinct(findings, func(f finding.Finding) finding.Finding { return f })...)}
-	slices.SortStableFunc(h.Findings, CompareFindings)
-	switch worst, _ := finding.MaxSeverity(findings); {
+// StateOf returns the state for the highest severity among the findings.
+func StateOf(worst finding.Severity, hasRun bool) State {
+	switch {
 	case worst == finding.Critical:
-		h.State = Critical
+		return Critical
 	case worst == finding.Warning:
-		h.State = Warning
+		return Warning
 	case !hasRun:
-		h.State = Unknown
+		return Unknown
 	}
-	return h
+	return OK
 }
 
-// Found returns the findings other than the failures of the task and of its actions.
-func (h Health) Found() []finding.Finding {
-	return slices.DeleteFunc(slices.Clone(h.Findings), func(f finding.Finding) bool {
-		return f.Severity == finding.Critical && (f.Code == finding.TaskFailed || f.Code == finding.ActionFailed)
-	})
+// IsFailure reports whether f is the failure of a task or action, not something that a task found.
+func IsFailure(f finding.Finding) bool {
+	return f.Severity == finding.Critical && (f.Code == finding.TaskFailed || f.Code == finding.ActionFailed)
 }
 
 // CompareFindings orders findings worst first. Within one severity, the one about the

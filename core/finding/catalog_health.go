@@ -2,23 +2,27 @@ package finding
 
 // The codes that package monitor derives from the records of runs and from the ledger.
 const (
-	TaskFailed   Code = "task-failed"
-	ActionFailed Code = "action-failed"
-	RunOverdue   Code = "run-overdue"
-	AgentLost    Code = "agent-lost"
+	TaskFailed    Code = "task-failed"
+	ActionFailed  Code = "action-failed"
+	RunOverdue    Code = "run-overdue"
+	AgentLost     Code = "agent-lost"
+	ConfigInvalid Code = "config-invalid"
 )
 
 var healthCatalog = []Entry{
 	{Code: TaskFailed, Severity: Critical, BlocksDeletion: false,
-		Meaning: "A task, or an archive verify, restore or prune, ended with an error.",
+		Meaning: "A task, a notification, or an archive verify, restore or prune ended with an error.",
 		Remedy:  "Correct the cause in the message and run it again. mqhk target check tests the connection."},
 	{Code: ActionFailed, Severity: Critical, BlocksDeletion: false,
 		Meaning: "An action failed or its outcome is unknown. It is a warning if the action was only skipped.",
 		Remedy:  "Correct the cause in the message and apply again. mqhk history RUN shows every action."},
 	{Code: RunOverdue, Severity: Critical, BlocksDeletion: false,
-		Meaning: "A task has not completed a run in time. It is a warning if a scheduled run was missed but the next one is not yet overdue.",
+		Meaning: "A scheduled run has not finished within the schedule's timeout, or the last success is older than --max-age.",
 		Remedy:  "Check that the agent or the cron job is running, and read its log."},
 	{Code: AgentLost, Severity: Critical, BlocksDeletion: false,
 		Meaning: "An agent has stopped recording its heartbeat, and no other agent is running.",
 		Remedy:  "The agent was killed, hangs or cannot write to the ledger. Read its log and restart it."},
+	{Code: ConfigInvalid, Severity: Critical, BlocksDeletion: true,
+		Meaning: "An agent could not reload its configuration. It continues the previous schedules.",
+		Remedy:  "Correct the errors that mqhk policy validate shows. The agent then reloads the files."},
 }

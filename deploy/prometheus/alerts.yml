@@ -33,63 +33,17 @@ groups:
           summary: Prometheus receives no metrics from any mqhk agent.
           description: Check the scrape configuration, and the agent's --listen or --metrics-file.
 
-      - alert: MqhkConfigReloadFailed
-        expr: mqhk_config_last_reload_successful == 0
+  - name: mqhk-health
+    rules:
+      # This includes failed and overdue runs, a stopped queue manager and, without a target,
+      # the problems of the agent. The delay lets the default retries finish.
+      - alert: MqhkCriticalFinding
+        expr: sum without (task, code) (mqhk_findings{severity="critical"}) > 0
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: The mqhk agent on {{ $labels.instance }} has suspended deletions because its configuration is invalid.
-          description: Run "mqhk status" on that host to see the errors, and correct them.
-
-      - alert: MqhkLedgerDown
-        expr: mqhk_ledger_up == 0
-        for: 10m
-        labels: {severity: critical}
-        annotations:
-          summary: The mqhk agent on {{ $labels.instance }} cannot read its ledger.
-          description: Nothing is deleted until it can. Check the database or the state directory.
-
-      - alert: MqhkArchiveFailed
-        expr: mqhk_archive_failures > 0
-        labels: {severity: critical}
-        annotations:
-          summary: Verifying, pruning or restoring archived copies failed on {{ $labels.instance }}.
-          description: Run "mqhk status" on that host. A copy that a recovery needs may be damaged.
-
-      - alert: MqhkNotificationFailed
-        expr: mqhk_notification_failures > 0
-        for: 15m
-        labels: {severity: warning}
-        annotations:
-          summary: The mqhk agent on {{ $labels.instance }} cannot deliver notifications.
-          description: Run "mqhk status" on that host to see the error, and then "mqhk notify test".
-
-  - name: mqhk-targets
-    rules:
-      # The deadline follows the task's schedule, and also exists if it has never succeeded.
-      - alert: MqhkTaskOverdue
-        expr: time() > mqhk_success_deadline_timestamp_seconds
-        for: 15m
-        labels: {severity: critical}
-        annotations:
-          summary: Task {{ $labels.task }} on {{ $labels.target }} did not succeed when it was scheduled.
-          description: Run "mqhk status --target {{ $labels.target }}". The log may be growing.
-
-      - alert: MqhkRunFailed
-        expr: mqhk_last_run_failed == 1
-        for: 15m
-        labels: {severity: warning}
-        annotations:
-          summary: The last run of {{ $labels.task }} on {{ $labels.target }} failed.
-          description: Run "mqhk status --target {{ $labels.target }}" to see why.
-
-      # This also reports a queue manager that is stopped or does not respond.
-      - alert: MqhkCriticalFinding
-        expr: mqhk_findings{severity="critical"} > 0
-        labels: {severity: critical}
-        annotations:
-          summary: The last run of {{ $labels.task }} on {{ $labels.target }} has a critical finding.
-          description: The target may be down, a recovery at risk, or deletion blocked. Read the run's report with "mqhk history".
+          summary: mqhk has a critical finding about {{ or $labels.target "the agent" }}.
+          description: Run "mqhk status" on {{ $labels.instance }} to see the finding and its remedy.
 
       - alert: MqhkLogFilesystemFilling
         expr: mqhk_log_filesystem_used_ratio > 0.85

@@ -33,56 +33,20 @@ tests:
         exp_samples:
           - {labels: '{alertname="MqhkScrapeFailed", instance="down"}', value: 1}
 
-  - name: agent problems
+  - name: findings
     interval: 1m
     input_series:
       - {series: mqhk_build_info, values: 1x30}
-      - {series: 'mqhk_config_last_reload_successful{instance="broken"}', values: 1 0x29}
-      - {series: 'mqhk_config_last_reload_successful{instance="brief"}', values: 1x27 0 0 0}
-      - {series: 'mqhk_ledger_up{instance="broken"}', values: 1 0x29}
-      - {series: 'mqhk_ledger_up{instance="brief"}', values: 1x27 0 0 0}
-      - {series: 'mqhk_archive_failures{instance="broken"}', values: 0 1x29}
-      - {series: 'mqhk_archive_failures{instance="brief"}', values: 1 0x29}
-      - {series: 'mqhk_notification_failures{instance="broken"}', values: 0 1x29}
-      - {series: 'mqhk_notification_failures{instance="brief"}', values: 0x27 1 1 1}
-    promql_expr_test:
-      - eval_time: 30m
-        expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
-        exp_samples:
-          - {labels: '{alertname="MqhkConfigReloadFailed", instance="broken"}', value: 1}
-          - {labels: '{alertname="MqhkLedgerDown", instance="broken"}', value: 1}
-          - {labels: '{alertname="MqhkArchiveFailed", instance="broken"}', value: 1}
-          - {labels: '{alertname="MqhkNotificationFailed", instance="broken"}', value: 1}
-
-  - name: a queue manager of the same name on another host does not hide an overdue task
-    interval: 1m
-    input_series:
-      - {series: 'mqhk_success_deadline_timestamp_seconds{instance="a", target="QM1", task="night/logs"}', values: 600x60}
-      - {series: 'mqhk_success_deadline_timestamp_seconds{instance="b", target="QM1", task="night/logs"}', values: 600x19 87000x40}
-    alert_rule_test:
-      - {eval_time: 20m, alertname: MqhkTaskOverdue, exp_alerts: []}
-      - eval_time: 1h
-        alertname: MqhkTaskOverdue
-        exp_alerts:
-          - exp_labels: {severity: critical, instance: a, target: QM1, task: night/logs}
-            exp_annotations:
-              summary: Task night/logs on QM1 did not succeed when it was scheduled.
-              description: Run "mqhk status --target QM1". The log may be growing.
-
-  - name: failures and findings
-    interval: 1m
-    input_series:
-      - {series: mqhk_build_info, values: 1x30}
-      - {series: 'mqhk_last_run_failed{target="BAD"}', values: 1x30}
-      - {series: 'mqhk_last_run_failed{target="RETRIED"}', values: 1x4 0x25}
-      - {series: 'mqhk_findings{target="BAD", severity="critical"}', values: 1x30}
-      - {series: 'mqhk_findings{target="GOOD", severity="critical"}', values: 0x30}
-      - {series: 'mqhk_findings{target="GOOD", severity="warning"}', values: 3x30}
+      - {series: 'mqhk_findings{code="config-invalid", severity="critical"}', values: 1x30}
+      - {series: 'mqhk_findings{target="BAD", code="disk-filling", severity="critical"}', values: 1x27 stale}
+      - {series: 'mqhk_findings{target="BAD", code="no-response", severity="critical"}', values: _x28 1 1 1}
+      - {series: 'mqhk_findings{target="RETRYING", code="task-failed", severity="critical"}', values: _x28 1 1 1}
+      - {series: 'mqhk_findings{target="GOOD", code="not-saved", severity="warning"}', values: 3x30}
     promql_expr_test:
       - eval_time: 30m
         expr: count by (alertname, target) (ALERTS{alertstate="firing"})
         exp_samples:
-          - {labels: '{alertname="MqhkRunFailed", target="BAD"}', value: 1}
+          - {labels: '{alertname="MqhkCriticalFinding"}', value: 1}
           - {labels: '{alertname="MqhkCriticalFinding", target="BAD"}', value: 1}
 
   - name: measurements

@@ -3,7 +3,10 @@ package schedule
 import (
 	"crypto/sha256"
 	"encoding/binary"
+	"fmt"
 	"time"
+
+	"github.com/mqhk/mqhk/policies"
 )
 
 // Entry is a named schedule for [Loop]. Each scheduled time of an entry is an
@@ -11,16 +14,23 @@ import (
 type Entry struct {
 	Name     string // see [Name]; also seeds the jitter
 	Schedule Schedule
-	// Jitter is the maximum pseudo-random delay of a run, which spreads the load of tasks
-	// with the same schedule. The delay always ends before the next occurrence, so runs
-	// stay in order.
-	Jitter time.Duration
-	// CatchUp is how late a missed run may still start. 0 disables catching up.
-	CatchUp time.Duration
+	Settings policies.Schedule // its jitter, blackout windows, timeout and limit for catching up
 	// Last is the time of the last occurrence that is known to have been run or skipped.
 	// Occurrences between Last and now count as missed. If Last is zero, no occurrence
 	// counts as missed.
 	Last time.Time
+}
+
+// NewEntry returns the entry of a task. Without a schedule, it has no occurrences.
+func NewEntry(policy policies.Policy, task policies.Task) (e Entry, err error) {
+	e.Name = Name(policy.Name, task.Name)
+	if settings := policy.ScheduleOf(task); settings != nil {
+		e.Settings = *settings
+		if e.Schedule, err = Parse(settings.Cron, settings.Timezone); err != nil {
+			return e, fmt.Errorf("%s: schedule of %s: %w", settings.At, e.Name, err)
+		}
+	}
+	return e, nil
 }
 
 // Due is one run of an entry: an occurrence and the time at which its run should start.
@@ -28,15 +38,12 @@ type Due struct {
 	Entry      string // name of the entry
 	Occurrence Occurrence
 	Start      time.Time // Occurrence.At plus jitter
-	// Coalesced is the number of earlier missed occurrences that this run replaces. They
-	// are reported as [Skipped] just before it starts.
-	Coalesced int
 }
 
 // withJitter returns the run for an occurrence, with a start time that is delayed by the
-// jitter.
+// jitter. The delay ends before the next occurrence, so runs stay in order.
 func (e Entry) withJitter(occurrence Occurrence) Due {
-	maxDelay := e.Jitter
+	maxDelay := e.Settings.Jitter
 	if maxDelay > 0 {
 		if next, ok := e.Schedule.Next(occurrence.At); ok {
 			maxDelay = min(maxDelay, next.At.Sub(occurrence.At)-time.Second)
@@ -45,47 +52,57 @@ func (e Entry) withJitter(occurrence Occurrence) Due {
 	return Due{Entry: e.Name, Occurrence: occurrence, Start: occurrence.At.Add(Jitter(e.Name, occurrence.Key, maxDelay))}
 }
 
-// Upcoming returns, in order, up to count runs that start at or after t. Because of
-// jitter, the scheduled time of the first may be before t.
+// maxExcludedRuns ends the search for a run outside the blackout windows. It exceeds the
+// number of minutes in a week, after which recurring windows repeat.
+const maxExcludedRuns = 20_000
+
+// Upcoming returns, in order, up to count runs that start at or after t and outside the
+// blackout windows. Because of jitter, the scheduled time of the first may be before t.
 func (e Entry) Upcoming(t time.Time, count int) []Due {
 	var list []Due
 	// Subtract 1ns so that a run at exactly t is included.
-	from := t.Add(-e.Jitter - 1)
-	for len(list) < count {
+	from := t.Add(-e.Settings.Jitter - 1)
+	for excluded := 0; len(list) < count && excluded < maxExcludedRuns; excluded++ {
 		occurrence, ok := e.Schedule.Next(from)
 		if !ok {
 			break
 		}
-		if due := e.withJitter(occurrence); !due.Start.Before(t) {
-			list = append(list, due)
-		}
 		from = occurrence.At
+		due := e.withJitter(occurrence)
+		window, inBlackout := e.Settings.BlackoutAt(occurrence.At, due.Start)
+		if !inBlackout && !due.Start.Before(t) {
+			list, excluded = append(list, due), 0
+		}
+		// Skip most of a fixed window, which may last for years. The margin allows for an
+		// end that is in a repeated hour.
+		if inBlackout && !window.Recurs() && window.End().Sub(from) > 2*time.Hour {
+			from = window.End().Add(-2 * time.Hour)
+		}
 	}
 	return list
 }
 
-// SkipReason is the reason why an occurrence was not run. The values are stored in the
-// ledger.
-type SkipReason string
+// Deadline returns when the first run that is scheduled after the given time reaches its
+// timeout, or the zero time if there is no such run.
+func (e Entry) Deadline(after time.Time) time.Time {
+	if next, ok := e.Schedule.Next(after); ok {
+		if runs := e.Upcoming(next.At, 1); len(runs) > 0 {
+			return runs[0].Start.Add(e.Settings.Timeout)
+		}
+	}
+	return time.Time{}
+}
 
-// Skip reasons.
-const (
-	// Missed means that the agent was not running or the clock jumped past the time.
-	Missed SkipReason = "missed"
-	// Overlapped means that the previous run was still in progress. The [Handler] detects it.
-	Overlapped SkipReason = "overlapped"
-)
-
-// Skipped lists occurrences of one entry that were not run.
+// Skipped lists occurrences of one entry that were not run, because the agent was not
+// running or the clock jumped past them.
 type Skipped struct {
 	Entry       string
 	Occurrences []Occurrence // oldest first, at least one
 	Truncated   bool         // older occurrences were skipped too but are not listed
-	Reason      SkipReason
 }
 
 // selectRun picks the run to start from due, which is ordered oldest first. The newest
-// run is started if it is on time or at most Entry.CatchUp late. The others are skipped,
+// run is started if it is on time or at most CatchUpWithin late. The others are skipped,
 // since running them back to back would only repeat the same work.
 func (e Entry) selectRun(due []Due, now time.Time) (run *Due, skipped []Occurrence) {
 	if len(due) == 0 {
@@ -93,10 +110,9 @@ func (e Entry) selectRun(due []Due, now time.Time) (run *Due, skipped []Occurren
 	}
 	newest := due[len(due)-1]
 	late := now.Sub(newest.Start)
-	if late > lateTolerance && late > e.CatchUp {
+	if late > lateTolerance && late > e.Settings.CatchUpWithin {
 		return nil, occurrences(due)
 	}
-	newest.Coalesced = len(due) - 1
 	return &newest, occurrences(due[:len(due)-1])
 }
 

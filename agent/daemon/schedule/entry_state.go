@@ -32,7 +32,7 @@ func newEntryState(e Entry, now time.Time) *entryState {
 	state := &entryState{Entry: e, handled: e.Last}
 	switch {
 	case e.Last.IsZero():
-		state.handled = now.Add(-e.Jitter)
+		state.handled = now.Add(-e.Settings.Jitter)
 		state.findNext()
 		for state.next != nil && state.next.Start.Before(now) {
 			state.handled = state.next.Occurrence.At

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/mqhk/mqhk/policies"
 )
 
 // Jitter is a pseudo-random delay of each run. Whatever its maximum, runs stay in order
@@ -15,12 +17,12 @@ func TestJitterKeepsOrder(t *testing.T) {
 		if err != nil {
 			return // the random expression is not a valid schedule
 		}
-		e := Entry{Name: rapid.String().Draw(t, "name"), Schedule: s, Jitter: time.Duration(rapid.Int64Range(0, int64(24*time.Hour)).Draw(t, "jitter"))}
+		e := Entry{Name: rapid.String().Draw(t, "name"), Schedule: s, Settings: policies.Schedule{Jitter: time.Duration(rapid.Int64Range(0, int64(24*time.Hour)).Draw(t, "jitter"))}}
 		start := time.Unix(rapid.Int64Range(1e9, 2e9).Draw(t, "start"), 0)
 		list := e.Upcoming(start, 50)
 		for i, due := range list {
 			late := due.Start.Sub(due.Occurrence.At)
-			if late < 0 || late > e.Jitter || due.Start.Before(start) {
+			if late < 0 || late > e.Settings.Jitter || due.Start.Before(start) {
 				t.Fatalf("%s from %v: run %v starts too early or exceeds the jitter", s, start, due)
 			}
 			if i > 0 && !list[i-1].Start.Before(due.Occurrence.At) {
@@ -33,7 +35,7 @@ func TestJitterKeepsOrder(t *testing.T) {
 // Upcoming includes a run that starts exactly at the given time, but not a run that
 // started a nanosecond earlier.
 func TestUpcomingIncludesStart(t *testing.T) {
-	e := Entry{Name: "n", Schedule: mustParse(t, "0 2 * * *", "UTC"), Jitter: time.Hour}
+	e := Entry{Name: "n", Schedule: mustParse(t, "0 2 * * *", "UTC"), Settings: policies.Schedule{Jitter: time.Hour}}
 	all := e.Upcoming(testStart, 5)
 	for i, due := range all {
 		if got := e.Upcoming(due.Start, 1)[0]; got != due {

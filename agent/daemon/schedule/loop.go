@@ -2,8 +2,6 @@ package schedule
 
 import (
 	"context"
-	"fmt"
-	"runtime/debug"
 	"sync"
 	"time"
 )
@@ -38,8 +36,6 @@ type Handler interface {
 	// OnSkip is called for occurrences that are not run. It is called in the loop's
 	// goroutine and must not block.
 	OnSkip(skipped Skipped)
-	// OnPanic is called in the run's goroutine if Fire panics. The loop continues.
-	OnPanic(due Due, err error)
 }
 
 // Loop starts the runs of the entries, which are named schedules, when they are due. When
@@ -108,7 +104,7 @@ func (l *loop) startDue(ctx context.Context) {
 		due, truncated := state.takeDue(now)
 		run, skipped := state.selectRun(due, now)
 		if len(skipped) > 0 {
-			l.handler.OnSkip(Skipped{Entry: state.Name, Occurrences: skipped, Truncated: truncated, Reason: Missed})
+			l.handler.OnSkip(Skipped{Entry: state.Name, Occurrences: skipped, Truncated: truncated})
 		}
 		if run != nil && ctx.Err() == nil {
 			l.start(ctx, state, *run)
@@ -119,14 +115,7 @@ func (l *loop) startDue(ctx context.Context) {
 // start starts a run. With a simulated clock, it waits for the run to end.
 func (l *loop) start(ctx context.Context, state *entryState, due Due) {
 	state.history.add(due.Occurrence.At)
-	l.active.Go(func() {
-		defer func() {
-			if value := recover(); value != nil {
-				l.handler.OnPanic(due, fmt.Errorf("run %s of %s panicked: %v\n%s", due.Occurrence.Key, due.Entry, value, debug.Stack()))
-			}
-		}()
-		l.handler.Fire(ctx, due)
-	})
+	l.active.Go(func() { l.handler.Fire(ctx, due) })
 	if l.clock.Simulated {
 		l.active.Wait()
 	}

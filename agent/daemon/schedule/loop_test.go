@@ -14,6 +14,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"go.uber.org/goleak"
+
+	"github.com/mqhk/mqhk/policies"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -32,7 +34,6 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // The recorder's runs ignore cancellation, like a real run in the middle of an action.
 type recorder struct {
 	duration time.Duration // of each run; if 0, no "ends" line is logged
-	panicKey string        // key of the occurrence whose run panics
 	now      func() time.Time
 
 	mu    sync.Mutex
@@ -46,14 +47,7 @@ func (r *recorder) write(format string, args ...any) {
 }
 
 func (r *recorder) Fire(ctx context.Context, due Due) {
-	suffix := ""
-	if due.Coalesced > 0 {
-		suffix = fmt.Sprintf(" for %d more", due.Coalesced)
-	}
-	r.write("%s runs %s%s", due.Entry, due.Occurrence.Key, suffix)
-	if due.Occurrence.Key == r.panicKey {
-		panic("no such queue manager")
-	}
+	r.write("%s runs %s", due.Entry, due.Occurrence.Key)
 	if r.duration > 0 {
 		<-time.After(r.duration)
 		r.write("%s ends, stopped: %v", due.Entry, ctx.Err() != nil)
@@ -68,12 +62,7 @@ func (r *recorder) OnSkip(skipped Skipped) {
 	if skipped.Truncated {
 		keys = append(keys, "more")
 	}
-	r.write("%s %s %s", skipped.Entry, skipped.Reason, strings.Join(keys, " "))
-}
-
-func (r *recorder) OnPanic(due Due, err error) {
-	first, _, _ := strings.Cut(err.Error(), "\n")
-	r.write("%s: %s", due.Entry, first)
+	r.write("%s missed %s", skipped.Entry, strings.Join(keys, " "))
 }
 
 // adjustableClock is the synctest clock plus an adjustable offset.
@@ -123,7 +112,7 @@ func checkLines(t *testing.T, got []string, want ...string) {
 // Each entry runs at its scheduled times, delayed by its jitter if it has any. An entry
 // without a schedule never runs.
 func TestLoopRunsEntriesOnSchedule(t *testing.T) {
-	other := Entry{Name: "nightly/b", Schedule: mustParse(t, "15 1 * * *", "UTC"), Jitter: 10 * time.Minute}
+	other := Entry{Name: "nightly/b", Schedule: mustParse(t, "15 1 * * *", "UTC"), Settings: policies.Schedule{Jitter: 10 * time.Minute}}
 	got := runLoop(t, &recorder{}, []Entry{newEntry(t, "0 1,2 * * *"), other, {Name: "never"}}, func(*adjustableClock) { advance(26*time.Hour + time.Second) })
 	checkLines(t, got,
 		"01T01:00:00 nightly/a runs 2000-01-01T01:00",
@@ -135,20 +124,20 @@ func TestLoopRunsEntriesOnSchedule(t *testing.T) {
 }
 
 // The loop starts 10 minutes after the newest missed run. It starts that run only if
-// Entry.CatchUp is at least 10 minutes, and reports the other runs since Entry.Last as
+// CatchUpWithin is at least 10 minutes, and reports the other runs since Entry.Last as
 // missed.
 func TestLoopCatchesUp(t *testing.T) {
 	e := newEntry(t, "50 * * * *")
 	e.Last = time.Date(1999, 12, 31, 20, 50, 0, 0, time.UTC)
 	oneMinute := func(*adjustableClock) { advance(time.Minute) }
-	e.CatchUp = 10 * time.Minute
+	e.Settings.CatchUpWithin = 10 * time.Minute
 	checkLines(t, runLoop(t, &recorder{}, []Entry{e}, oneMinute),
 		"01T00:00:00 nightly/a missed 1999-12-31T21:50:00Z 1999-12-31T22:50:00Z",
-		"01T00:00:00 nightly/a runs 1999-12-31T23:50:00Z for 2 more")
-	e.CatchUp = 10*time.Minute - time.Second
+		"01T00:00:00 nightly/a runs 1999-12-31T23:50:00Z")
+	e.Settings.CatchUpWithin = 10*time.Minute - time.Second
 	checkLines(t, runLoop(t, &recorder{}, []Entry{e}, oneMinute),
 		"01T00:00:00 nightly/a missed 1999-12-31T21:50:00Z 1999-12-31T22:50:00Z 1999-12-31T23:50:00Z")
-	e.CatchUp = 0
+	e.Settings.CatchUpWithin = 0
 	e.Last = time.Date(1999, 12, 31, 23, 0, 0, 0, time.UTC)
 	checkLines(t, runLoop(t, &recorder{}, []Entry{e}, oneMinute),
 		"01T00:00:00 nightly/a missed 1999-12-31T23:50:00Z")
@@ -160,7 +149,7 @@ func TestLoopCatchesUp(t *testing.T) {
 // afterwards, is not missed. This holds whether or not Entry.Last is set.
 func TestLoopStartsDuringJitter(t *testing.T) {
 	e := newEntry(t, "30 23 * * *")
-	e.Jitter = 20 * time.Hour
+	e.Settings.Jitter = 20 * time.Hour
 	start := e.Upcoming(time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC), 1)[0].Start
 	for _, last := range []time.Time{{}, time.Date(1999, 12, 30, 23, 30, 0, 0, time.UTC)} {
 		e.Last = last
@@ -173,8 +162,8 @@ func TestLoopStartsDuringJitter(t *testing.T) {
 // missed.
 func TestLoopFirstStart(t *testing.T) {
 	e := newEntry(t, "0 * * * *")
-	e.Jitter = time.Hour
-	e.CatchUp = time.Hour
+	e.Settings.Jitter = time.Hour
+	e.Settings.CatchUpWithin = time.Hour
 	for _, name := range []string{"a", "b", "c", "d"} { // their jitters differ
 		e.Name = name
 		first := e.Upcoming(time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC), 1)[0]
@@ -190,17 +179,6 @@ func TestLoopOverlap(t *testing.T) {
 		"01T00:10:00 nightly/a runs 2000-01-01T00:10:00Z",
 		"01T00:12:00 nightly/a ends, stopped: false",
 		"01T00:17:00 nightly/a ends, stopped: true")
-}
-
-// A panic ends one run. It neither blocks the entry, as it can in robfig/cron, nor ends
-// the process.
-func TestLoopSurvivesPanic(t *testing.T) {
-	calls := &recorder{panicKey: "2000-01-01T00:10:00Z"}
-	checkLines(t, runLoop(t, calls, []Entry{newEntry(t, "*/5 * * * *")}, func(*adjustableClock) { advance(16 * time.Minute) }),
-		"01T00:05:00 nightly/a runs 2000-01-01T00:05:00Z",
-		"01T00:10:00 nightly/a runs 2000-01-01T00:10:00Z",
-		"01T00:10:00 nightly/a: run 2000-01-01T00:10:00Z of nightly/a panicked: no such queue manager",
-		"01T00:15:00 nightly/a runs 2000-01-01T00:15:00Z")
 }
 
 // After the clock is set back by two hours, a schedule with fixed hours does not repeat
@@ -238,7 +216,7 @@ func TestLoopSmallClockCorrections(t *testing.T) {
 // After a forward jump or a suspend, the missed runs are noticed within a minute.
 func TestLoopClockSetForward(t *testing.T) {
 	e := newEntry(t, "30 * * * *")
-	e.CatchUp = time.Hour
+	e.Settings.CatchUpWithin = time.Hour
 	got := runLoop(t, &recorder{}, []Entry{e}, func(clock *adjustableClock) {
 		advance(10*time.Minute + time.Second)
 		clock.shift(3 * time.Hour)
@@ -248,7 +226,7 @@ func TestLoopClockSetForward(t *testing.T) {
 	})
 	checkLines(t, got,
 		"01T03:11:00 nightly/a missed 2000-01-01T00:30:00Z 2000-01-01T01:30:00Z",
-		"01T03:11:00 nightly/a runs 2000-01-01T02:30:00Z for 2 more",
+		"01T03:11:00 nightly/a runs 2000-01-01T02:30:00Z",
 		"01T00:30:00 nightly/a runs 2000-01-01T00:30:00Z")
 }
 
@@ -266,11 +244,11 @@ func TestLoopLastInFuture(t *testing.T) {
 func TestLoopLongGap(t *testing.T) {
 	e := newEntry(t, "* * * * *")
 	e.Last = time.Date(1970, 1, 1, 0, 0, 0, 0, time.UTC)
-	e.CatchUp = time.Hour
+	e.Settings.CatchUpWithin = time.Hour
 	got := runLoop(t, &recorder{}, []Entry{e}, func(*adjustableClock) { advance(time.Second) })
 	// Each listed key contains one "Z". The started run replaces the other 999
 	// (maxListed-1).
-	if len(got) != 2 || strings.Count(got[0], "Z") != maxListed-1 || !strings.HasSuffix(got[0], " more") || !strings.HasSuffix(got[1], "for 999 more") {
+	if len(got) != 2 || strings.Count(got[0], "Z") != maxListed-1 || !strings.HasSuffix(got[0], " more") {
 		t.Errorf("want %d listed skips and one catch-up run, got %.200q", maxListed-1, got)
 	}
 }
@@ -284,7 +262,7 @@ func TestLoopNinetyNights(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 90*24*time.Hour)
 		defer cancel()
 		clock := Clock{Now: func() time.Time { clockReads.Add(1); return time.Now() }, After: time.After}
-		Loop(ctx, []Entry{{Name: "n", Schedule: mustParse(t, "30 2 * * *", "Europe/Berlin"), Jitter: time.Hour}}, nil, clock, calls)
+		Loop(ctx, []Entry{{Name: "n", Schedule: mustParse(t, "30 2 * * *", "Europe/Berlin"), Settings: policies.Schedule{Jitter: time.Hour}}}, nil, clock, calls)
 	})
 	if len(calls.lines) != 180 {
 		t.Errorf("%d lines, want a begin and an end for each of 90 nights", len(calls.lines))
@@ -316,8 +294,7 @@ func (h *goexitHandler) Fire(context.Context, Due) {
 	h.runs.Add(1)
 	runtime.Goexit()
 }
-func (h *goexitHandler) OnSkip(Skipped)     {}
-func (h *goexitHandler) OnPanic(Due, error) {}
+func (h *goexitHandler) OnSkip(Skipped) {}
 
 // Cancellation reaches the runs in progress.
 func TestLoopStops(t *testing.T) {
@@ -370,7 +347,7 @@ func TestSimulatedClock(t *testing.T) {
 // run again.
 func TestLoopUpdate(t *testing.T) {
 	entry := func(name, cron string) Entry {
-		return Entry{Name: name, Schedule: mustParse(t, cron, "UTC"), CatchUp: time.Hour}
+		return Entry{Name: name, Schedule: mustParse(t, cron, "UTC"), Settings: policies.Schedule{CatchUpWithin: time.Hour}}
 	}
 	calls := &recorder{now: time.Now}
 	synctest.Test(t, func(t *testing.T) {

@@ -115,10 +115,10 @@ CREATE TABLE notified (
 	target  TEXT COLLATE "C" NOT NULL,
 	task    TEXT COLLATE "C" NOT NULL,
 	code    TEXT COLLATE "C" NOT NULL,
-	objects TEXT COLLATE "C" NOT NULL,
+	object  TEXT COLLATE "C" NOT NULL,
 	since   BIGINT NOT NULL,
 	at      BIGINT NOT NULL,
-	PRIMARY KEY (channel, target, task, code)
+	PRIMARY KEY (channel, target, task, code, object)
 );
 CREATE TABLE notify_lock (
 	channel TEXT COLLATE "C" PRIMARY KEY,

@@ -62,7 +62,7 @@ CREATE TABLE scheduled_run (
 	policy   TEXT    NOT NULL,
 	at       INTEGER NOT NULL, -- nanoseconds since 1970
 	attempts INTEGER NOT NULL,
-	state    TEXT    NOT NULL, -- running, missed, done
+	state    TEXT    NOT NULL, -- running or done
 	outcome  TEXT    NOT NULL,
 	PRIMARY KEY (target, task, key)
 ) STRICT, WITHOUT ROWID;
@@ -145,10 +145,10 @@ CREATE TABLE notified (
 	target  TEXT    NOT NULL,
 	task    TEXT    NOT NULL,
 	code    TEXT    NOT NULL,
-	objects TEXT    NOT NULL,
+	object  TEXT    NOT NULL,
 	since   INTEGER NOT NULL, -- nanoseconds since 1970
 	at      INTEGER NOT NULL, -- likewise
-	PRIMARY KEY (channel, target, task, code)
+	PRIMARY KEY (channel, target, task, code, object)
 ) STRICT, WITHOUT ROWID;
 CREATE TABLE notify_lock (
 	channel TEXT    PRIMARY KEY,

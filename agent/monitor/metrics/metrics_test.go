@@ -3,7 +3,6 @@ package metrics
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -22,9 +21,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/daemon"
 	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/agent/monitor/notify"
+	"github.com/mqhk/mqhk/agent/monitor/fleet"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
@@ -37,6 +35,7 @@ const (
 	rulesFile     = "../../../deploy/prometheus/alerts.yml"
 	rulesTestFile = "../../../deploy/prometheus/alerts_test.yml"
 	dashboardFile = "../../../deploy/grafana/dashboard.json"
+	ledgerDown    = `mqhk_findings{code="ledger-broken",severity="critical",target="",task=""} 1`
 	manualPage    = "../../../docs/monitoring.md"
 )
 
@@ -51,14 +50,10 @@ var started = time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
 // testSource has the task night/logs, which applies at 02:00 with a timeout of one hour.
 type testSource struct {
 	ledger *ledger.Ledger
-	fleet  *daemon.Fleet
-	config daemon.ConfigStatus
+	*fleet.Fleet
 }
 
-func (s *testSource) Fleet() *daemon.Fleet              { return s.fleet }
-func (s *testSource) Ledger() *ledger.Ledger            { return s.ledger }
-func (s *testSource) ConfigStatus() daemon.ConfigStatus { return s.config }
-func (s *testSource) Version() string                   { return "1.2.3" }
+func (s *testSource) Version() string { return "1.2.3" }
 
 func must(tb testing.TB, err error) {
 	tb.Helper()
@@ -81,14 +76,11 @@ func newSourceWith(tb testing.TB, options ledger.Options, names ...string) *test
 	for _, name := range names {
 		targets = append(targets, mq.Target{Name: name, Platform: mq.IBMi})
 	}
-	tasks, err := daemon.Tasks([]policies.Policy{{
+	config := fleet.Config{Policies: []policies.Policy{{
 		Name: "night", Schedule: &policies.Schedule{Cron: "0 2 * * *", Timezone: "UTC", Mode: policies.Apply, Timeout: time.Hour},
 		Tasks: []policies.Task{{Name: "logs", Targets: []string{"ibmi/*"}}},
-	}}, targets)
-	must(tb, err)
-	s := &testSource{l, daemon.NewFleet(l, func() time.Time { return started }), daemon.ConfigStatus{LoadedAt: started}}
-	s.fleet.Configure(targets, tasks)
-	return s
+	}}, Targets: targets}
+	return &testSource{l, fleet.New(l, config)}
 }
 
 // apply records a successful run that has a value for every metric.
@@ -102,7 +94,7 @@ func (s *testSource) apply(tb testing.TB, id string, names ...string) {
 			Name: name, Policy: "night", Task: "logs", Observed: rec.Run.Started,
 			ReadBack: &record.ReadBack{Segments: 2, Bytes: 200, BytesFreed: 700},
 			LogSpace: &record.LogSpace{Bytes: 1000, FreeBytes: 250},
-			Findings: []finding.Finding{{Severity: finding.Warning}},
+			Findings: []finding.Finding{{Code: finding.NotSaved, Severity: finding.Warning}},
 			Objects: []record.Object{
 				{Kind: "structure", Name: "APP1", Attributes: map[string]string{"backup_age_seconds": "660"}},
 				{Kind: "data-set", Name: "APP1", Owner: "QM01", Attributes: map[string]string{"extents_left": "7"}},
@@ -116,8 +108,8 @@ func (s *testSource) apply(tb testing.TB, id string, names ...string) {
 
 func TestTargetOnOtherHostIsNotExported(t *testing.T) {
 	s := newSource(t, "QM1")
-	s.fleet.Configure([]mq.Target{{Name: "QM1"}}, nil, mq.Target{Name: "QM2"})
-	expectLines(t, scrape(t, s), `mqhk_targets{health="never-run"} 1`)
+	s.Configure(fleet.Config{Targets: []mq.Target{{Name: "QM1"}}, OtherHostTargets: []mq.Target{{Name: "QM2"}}})
+	expectLines(t, scrape(t, s), `mqhk_targets{state="unknown"} 1`)
 }
 
 func scrape(tb testing.TB, s Source) string {
@@ -144,28 +136,18 @@ func TestValues(t *testing.T) {
 	s.apply(t, "before the start", "QM1")
 	expectLines(t, scrape(t, s),
 		`mqhk_freed_bytes_total{target="QM1",task="night/logs"} 0`,
-		`mqhk_runs_total{outcome="done",task="night/logs"} 0`,
-		`mqhk_config_last_reload_successful 1`)
+		`mqhk_runs_total{outcome="done",task="night/logs"} 0`)
 
 	s.apply(t, "second", "QM1")
 	s.apply(t, "third", "QM1")
-	s.config.Err = errors.New("syntax error")
-	must(t, s.ledger.ReplaceAlarms(t.Context(), nil, []ledger.Alarm{{Command: "archive verify"}, {Command: "archive prune (dry run)"}, {Command: notify.AlarmName("chat")}, {Command: notify.AlarmName("mail")}}))
 	expectLines(t, scrape(t, s),
-		`mqhk_ledger_up 1`,
-		`mqhk_archive_failures 1`,
-		`mqhk_notification_failures 2`,
-		`mqhk_config_last_reload_successful 0`,
-		`mqhk_config_last_reload_success_timestamp_seconds 1.7799336e+09`,
-		`mqhk_targets{health="warning"} 1`,
+		`mqhk_targets{state="warning"} 1`,
 		`mqhk_runs_total{outcome="done",task="night/logs"} 2`,
 		`mqhk_last_success_timestamp_seconds{target="NEW",task="night/logs"} 0`,
-		`mqhk_success_deadline_timestamp_seconds{target="NEW",task="night/logs"} 1.7800236e+09`, // 25 hours later
 		`mqhk_last_success_timestamp_seconds{target="QM1",task="night/logs"} 1.77993366e+09`,
-		`mqhk_last_run_failed{target="QM1",task="night/logs"} 0`,
 		`mqhk_last_run_duration_seconds{target="QM1",task="night/logs"} 60`,
 		`mqhk_freed_bytes_total{target="QM1",task="night/logs"} 1400`,
-		`mqhk_findings{severity="warning",target="QM1",task="night/logs"} 1`,
+		`mqhk_findings{code="not-saved",severity="warning",target="QM1",task="night/logs"} 1`,
 		`mqhk_log_size_bytes{target="QM1",task="night/logs"} 200`,
 		`mqhk_log_filesystem_used_ratio{target="QM1",task="night/logs"} 0.75`,
 		`mqhk_cf_backup_timestamp_seconds{structure="APP1",target="QM1",task="night/logs"} 1.779933e+09`,
@@ -183,8 +165,8 @@ func TestUnreachableTarget(t *testing.T) {
 	must(t, s.ledger.BeginRun(t.Context(), rec))
 	must(t, s.ledger.FinishRun(t.Context(), rec))
 	expectLines(t, scrape(t, s),
-		`mqhk_findings{severity="critical",target="QM1",task="night/logs"} 1`,
-		`mqhk_targets{health="critical"} 1`,
+		`mqhk_findings{code="no-response",severity="critical",target="QM1",task="night/logs"} 1`,
+		`mqhk_targets{state="critical"} 1`,
 		`mqhk_last_success_timestamp_seconds{target="QM1",task="night/logs"} 1.77993366e+09`,
 		`mqhk_smds_extents_left{structure="APP1",target="QM1",task="night/logs"} 7`)
 }
@@ -194,7 +176,7 @@ func TestUnreadableLedger(t *testing.T) {
 	s.apply(t, "1", "QM1")
 	scrape(t, s)
 	must(t, s.ledger.Close())
-	expectLines(t, scrape(t, s), "mqhk_ledger_up 0", `mqhk_last_success_timestamp_seconds{target="QM1",task="night/logs"} 1.77993366e+09`)
+	expectLines(t, scrape(t, s), ledgerDown, `mqhk_last_success_timestamp_seconds{target="QM1",task="night/logs"} 1.77993366e+09`)
 
 	neverRead := newSource(t, "QM1")
 	must(t, neverRead.ledger.Close())
@@ -246,11 +228,11 @@ func TestSilentDatabase(t *testing.T) {
 	database.Host, database.RawQuery = proxy.Addr().String(), query.Encode()
 	s := newSourceWith(t, ledger.Options{URL: database.String()}, "QM1")
 	s.apply(t, "1", "QM1")
-	must(t, s.fleet.Refresh(t.Context()))
+	must(t, s.Status(t.Context()).Err)
 	frozen.Store(true)
 	defer func(normal time.Duration) { ledgerTimeout = normal }(ledgerTimeout)
 	ledgerTimeout = 100 * time.Millisecond
-	expectLines(t, scrape(t, s), "mqhk_ledger_up 0", `mqhk_last_success_timestamp_seconds{target="QM1",task="night/logs"} 1.77993366e+09`)
+	expectLines(t, scrape(t, s), ledgerDown, `mqhk_last_success_timestamp_seconds{target="QM1",task="night/logs"} 1.77993366e+09`)
 }
 
 func TestFile(t *testing.T) {
@@ -370,7 +352,7 @@ func BenchmarkScrape(b *testing.B) {
 	}
 	s := newSource(b, names...)
 	s.apply(b, "1", names...)
-	must(b, s.fleet.Refresh(b.Context()))
+	must(b, s.Status(b.Context()).Err)
 	b.ReportAllocs()
 	for b.Loop() {
 		scrape(b, s)

@@ -1,272 +1,211 @@
 package notify
 
 import (
+	"cmp"
 	"context"
-	"crypto/rand"
-	"errors"
+	"log/slog"
 	"maps"
 	"slices"
-	"sync"
-	"sync/atomic"
 	"time"
 
-	"github.com/cenkalti/backoff/v5"
-
-	"github.com/mqhk/mqhk/agent/daemon/schedule"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/monitor/fleet"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/policies"
 )
 
 const (
-	// firstRetry and maxRetry bound the backoff after a temporary error.
-	firstRetry = 5 * time.Second
-	maxRetry   = 10 * time.Minute
-	// alarmAfter is the number of failed attempts after which mqhk status shows them.
+	// checkInterval is how often a channel reads the status.
+	checkInterval = 30 * time.Second
+	// firstRetry and maxRetry bound the delay after a failed delivery.
+	firstRetry, maxRetry = time.Second, 15 * time.Minute
+	// alarmAfter is the number of failed attempts after which the status shows them.
 	alarmAfter = 3
-	// lockRetry is how often a channel that another agent has locked is tried.
-	lockRetry = 2 * time.Second
+	// The timeouts keep a database that hangs from preventing the notification about it.
+	ledgerTimeout = 4 * time.Second
+	readTimeout   = time.Minute // of the status or a summary
 )
 
-// errLocked means that another agent is sending to the channel.
-var errLocked = errors.New("another agent has locked the channel")
+// entries are findings that were sent. Among changes, a nil value removes the entry.
+type entries = map[ledger.NotifiedKey]*ledger.Notified
 
-// channelConfig is a notify block as loaded at one time.
-type channelConfig struct {
-	policies.Channel
-	summary  schedule.Schedule // zero if there is no summary
-	loadedAt time.Time
-}
-
-// channel is the queue and the goroutine of one notify block. It outlasts a reload, so
-// that undelivered results are sent with the corrected settings.
+// channel is the state of one notify block. Only its goroutine changes it.
 type channel struct {
-	*notifier
 	name     string
+	daemon   Daemon
+	log      *slog.Logger
+	sender   sender
 	holder   string // identifies this agent in the channel's lock
-	cancel   context.CancelFunc
-	config   atomic.Pointer[channelConfig]
-	queued   chan struct{}
 	reloaded chan struct{}
 
-	queueMu sync.Mutex
-	queue   map[subject]result
-
-	// Only the channel's goroutine uses the remaining fields. sent lists the problems that
-	// were sent. It is kept in memory too, so that they are not repeated while the ledger
-	// is down. unsaved holds the changes to sent that the ledger does not have yet.
-	sent     map[ledger.NotifiedKey]ledger.Notified
-	unsaved  changes
-	failures int       // consecutive failed attempts
-	lastSent time.Time // of a message other than a summary
+	sent       entries // kept in memory too, so that nothing is repeated while the ledger is down
+	unsaved    entries // the changes to sent that the ledger does not have yet
+	unreadable bool    // the last check could not read the ledger
 }
 
-func newChannel(n *notifier, name string) *channel {
-	return &channel{
-		notifier: n, name: name, holder: rand.Text(), queued: make(chan struct{}, 1), reloaded: make(chan struct{}, 1),
-		queue: map[subject]result{}, sent: map[ledger.NotifiedKey]ledger.Notified{}, unsaved: changes{},
-	}
-}
-
-// signal wakes the receiver of c, which has a buffer of one, without blocking.
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
-
-func (c *channel) configure(config policies.Channel) {
-	summary, _ := schedule.Parse(config.SummaryCron, config.Timezone) // fails only for the empty expression
-	c.config.Store(&channelConfig{config, summary, time.Now()})
-	signal(c.reloaded)
-}
-
-func (c *channel) enqueue(r result) {
-	c.queueMu.Lock()
-	defer c.queueMu.Unlock()
-	c.queue[r.subject()] = r.merge(c.queue[r.subject()])
-	signal(c.queued)
-}
-
-// dequeue empties the queue. Call requeue if the results cannot be delivered.
-func (c *channel) dequeue() (results map[subject]result, requeue func()) {
-	c.queueMu.Lock()
-	defer c.queueMu.Unlock()
-	results, c.queue = c.queue, map[subject]result{}
-	select {
-	case <-c.queued:
-	default:
-	}
-	return results, func() {
-		c.queueMu.Lock()
-		defer c.queueMu.Unlock()
-		for s, newer := range c.queue {
-			results[s] = newer.merge(results[s])
-		}
-		c.queue = results
-	}
-}
-
-// run sends messages until ctx is cancelled or the notifier stops.
-func (c *channel) run(ctx context.Context) {
-	defer c.cancel()
-	retry := backoff.NewExponentialBackOff()
-	retry.InitialInterval, retry.MaxInterval, retry.Multiplier = firstRetry, maxRetry, 2
-	var due time.Time // of the next attempt; zero if there is nothing to send
-	lastAttempt := time.Now()
-	for {
-		config := c.config.Load()
-		next := due
-		if summary, ok := config.summary.Next(lastAttempt); ok && (next.IsZero() || summary.At.Before(next)) {
-			next = summary.At
-		}
-		var timer <-chan time.Time
-		if !next.IsZero() {
-			timer = time.After(min(time.Until(next), time.Minute)) // wake each minute, in case the system time is changed
-		}
+// run sends messages until stopping is closed, and then makes one last attempt.
+func (c *channel) run(ctx context.Context, stopping <-chan struct{}) {
+	wait, failures := checkInterval, 0
+	for isLast := false; !isLast; {
 		select {
-		case <-ctx.Done():
-			return
-		case <-c.stopping:
-			c.flushAtStop(ctx)
-			return
+		case <-stopping:
+			isLast = true
 		case <-c.reloaded:
-			if c.failures > 0 { // the settings may have been corrected
-				due = time.Now()
+		case <-time.After(wait):
+		}
+		wait = checkInterval
+		configs := c.daemon.Config().Channels
+		i := slices.IndexFunc(configs, func(config policies.Channel) bool { return config.Name == c.name })
+		if i < 0 {
+			continue
+		}
+		switch hasSent, err := c.check(ctx, configs[i], isLast); {
+		case err != nil:
+			wait, failures = min(firstRetry<<min(failures, 10), maxRetry), failures+1
+			c.log.Error("notification not delivered", "attempts", failures, "err", err)
+			if failures >= alarmAfter || isLast {
+				c.setAlarm(ctx, err)
 			}
-		case <-c.queued:
-			if due.IsZero() {
-				due = time.Now().Add(max(config.GroupWait, time.Until(c.lastSent.Add(config.GroupInterval))))
-			}
-		case <-timer:
-			if time.Now().Before(next) {
-				continue
-			}
-			lastAttempt = time.Now()
-			due = c.attempt(ctx, retry)
+		case hasSent:
+			wait, failures = configs[i].GroupInterval, 0
 		}
 	}
 }
 
-// attempt sends the pending messages. It returns when to try again, or the zero time to
-// wait for the next result.
-func (c *channel) attempt(ctx context.Context, retry backoff.BackOff) time.Time {
-	err := c.flush(ctx)
-	switch {
-	case errors.Is(err, errLocked):
-		return time.Now().Add(lockRetry)
-	case err == nil:
-		c.failures = 0
-		retry.Reset()
-		if len(c.unsaved) > 0 {
-			return time.Now().Add(c.config.Load().GroupInterval)
+// setAlarm records a failed delivery or, if failure is nil, a successful one.
+func (c *channel) setAlarm(ctx context.Context, failure error) {
+	isOwn := func(a ledger.Alarm) bool { return a.Command == AlarmName(c.name) }
+	c.useLedger(context.WithoutCancel(ctx), func(ctx context.Context, l *ledger.Ledger) error {
+		if failure == nil {
+			return l.ReplaceAlarms(ctx, isOwn, nil)
 		}
-		return time.Time{}
-	case errors.As(err, new(*backoff.PermanentError)):
-		c.recordFailure(ctx, err, true)
-		c.lastSent = time.Now() // so that group_interval limits the attempts
-		return time.Time{}
-	}
-	c.recordFailure(ctx, err, c.failures+1 >= alarmAfter)
-	return time.Now().Add(retry.NextBackOff())
-}
-
-// flushAtStop makes one last attempt.
-func (c *channel) flushAtStop(ctx context.Context) {
-	err := c.flush(ctx)
-	for errors.Is(err, errLocked) && ctx.Err() == nil {
-		time.Sleep(lockRetry)
-		err = c.flush(ctx)
-	}
-	if err != nil {
-		c.recordFailure(context.WithoutCancel(ctx), err, true)
-	}
-}
-
-// recordFailure logs a failed attempt and, if raiseAlarm is set, makes sure that mqhk
-// status shows it.
-func (c *channel) recordFailure(ctx context.Context, err error, raiseAlarm bool) {
-	c.failures++
-	if !raiseAlarm {
-		c.log.Warn("notification failed; retrying", "channel", c.name, "err", err)
-		return
-	}
-	c.log.Error("notification not delivered", "channel", c.name, "attempts", c.failures, "err", err)
-	c.useLedger(ctx, func(ctx context.Context, l *ledger.Ledger) error {
 		// Raise it only once, because each alarm is a row of the audit log.
-		if active, err := l.Alarms(ctx); err != nil || slices.ContainsFunc(active, c.isOwnAlarm) {
+		if active, err := l.Alarms(ctx); err != nil || slices.ContainsFunc(active, isOwn) {
 			return err
 		}
-		return l.ReplaceAlarms(ctx, c.isOwnAlarm, []ledger.Alarm{{Command: AlarmName(c.name), Error: err.Error()}})
+		return l.ReplaceAlarms(ctx, isOwn, []ledger.Alarm{{Command: AlarmName(c.name), Error: failure.Error()}})
 	})
 }
 
-func (c *channel) isOwnAlarm(a ledger.Alarm) bool { return a.Command == AlarmName(c.name) }
-
-// flush sends a message for the queued results, and the summary if it is due. If the
-// ledger is down, it sends them without the lock.
-func (c *channel) flush(ctx context.Context) error {
-	config := c.config.Load()
-	var acquired bool
-	ledgerUp := c.useLedger(ctx, func(ctx context.Context, l *ledger.Ledger) (err error) {
-		// The lock must last for two deliveries, reading the summary, and the ledger calls.
-		acquired, err = l.LockChannel(ctx, c.name, c.holder, 2*config.Timeout+2*summaryTimeout)
-		return err
-	})
-	if ledgerUp && !acquired {
-		return errLocked
-	}
-	c.useLedger(ctx, c.loadSent)
-	defer c.saveAndUnlock(context.WithoutCancel(ctx)) // even after the stop timeout
-	results, requeue := c.dequeue()
-	events, changed := compare(config.Channel, results, c.sent)
-	if len(events) > 0 {
-		if err := c.send(ctx, config.Channel, newAlert(config.Channel, events)); err != nil {
-			requeue()
-			return err
-		}
-		c.lastSent = time.Now()
-	}
-	c.apply(changed)
-	return c.sendSummary(ctx, config)
-}
-
-// loadSent replaces c.sent with the state in the ledger, which other agents may have
-// changed.
-func (c *channel) loadSent(ctx context.Context, l *ledger.Ledger) error {
-	list, err := l.Notified(ctx, c.name)
-	if err != nil {
-		return err
-	}
-	clear(c.sent)
-	for _, n := range list {
-		c.sent[n.NotifiedKey] = n
-	}
-	c.apply(maps.Clone(c.unsaved))
-	return nil
-}
-
-// saveAndUnlock writes the unsaved changes to the ledger. There may be thousands.
-func (c *channel) saveAndUnlock(ctx context.Context) {
+// useLedger calls use with a timeout, and reports whether it succeeded.
+func (c *channel) useLedger(ctx context.Context, use func(context.Context, *ledger.Ledger) error) bool {
 	ctx, cancel := context.WithTimeout(ctx, ledgerTimeout+time.Duration(len(c.unsaved))*10*time.Millisecond)
 	defer cancel()
-	if err := c.daemon.Ledger().UnlockChannel(ctx, c.name, c.holder, c.unsaved); err != nil {
-		c.log.Warn("cannot record the notifications; a restart may repeat them", "channel", c.name, "err", err)
-		return
+	err := use(ctx, c.daemon.Ledger())
+	if err != nil {
+		c.log.Debug("notifications continue without the ledger and may be repeated", "err", err)
 	}
-	clear(c.unsaved)
+	return err == nil
 }
 
-// apply updates c.sent, and remembers the changes for saveAndUnlock.
-func (c *channel) apply(changed changes) {
-	for key, n := range changed {
-		c.unsaved[key] = n
-		if n == nil {
-			delete(c.sent, key)
-		} else {
-			c.sent[key] = *n
+// lock keeps other agents from sending to the channel, and reads what they have sent. It
+// returns false if one of them has the lock, but true if the ledger is down.
+func (c *channel) lock(ctx context.Context, ttl time.Duration) (locked bool) {
+	ledgerUp := c.useLedger(ctx, func(ctx context.Context, l *ledger.Ledger) (err error) {
+		locked, err = l.LockChannel(ctx, c.name, c.holder, ttl)
+		return err
+	})
+	c.useLedger(ctx, func(ctx context.Context, l *ledger.Ledger) error {
+		list, err := l.Notified(ctx, c.name)
+		if err == nil {
+			clear(c.sent)
+		}
+		for _, n := range list {
+			c.sent[n.NotifiedKey] = &n
+		}
+		maps.Copy(c.sent, c.unsaved)
+		return err
+	})
+	return locked || !ledgerUp
+}
+
+// unlock saves what was sent, even after the stop timeout.
+func (c *channel) unlock(ctx context.Context) {
+	save := func(ctx context.Context, l *ledger.Ledger) error {
+		return l.UnlockChannel(ctx, c.name, c.holder, c.unsaved)
+	}
+	if c.useLedger(context.WithoutCancel(ctx), save) {
+		clear(c.unsaved)
+	}
+}
+
+func (c *channel) update(changes entries) {
+	maps.Copy(c.sent, changes)
+	maps.Copy(c.unsaved, changes)
+}
+
+// check sends what has changed, and the summary if it is due.
+func (c *channel) check(ctx context.Context, config policies.Channel, isLast bool) (hasSent bool, err error) {
+	for !c.lock(ctx, 2*config.Timeout+3*readTimeout) { // enough for two deliveries and the ledger calls
+		time.Sleep(time.Second) // once ctx has ended, the ledger counts as down
+	}
+	defer c.unlock(ctx)
+	readCtx, cancel := context.WithTimeout(ctx, readTimeout)
+	defer cancel()
+	status := c.daemon.Status(readCtx)
+	isFirstError := status.Err != nil && !c.unreadable
+	if c.unreadable = status.Err != nil; isFirstError {
+		return false, nil // the database may just be restarting
+	}
+	status.Targets = slices.DeleteFunc(slices.Clone(status.Targets), func(t *fleet.Target) bool {
+		return !mq.Target{Name: t.Name, Platform: t.Platform}.Matches(config.Targets)
+	})
+	// A stopped agent's invalid configuration is no longer a finding, but it is not resolved.
+	events, changes := c.compare(config, status, status.Err == nil && !isLast)
+	if len(events) > 0 {
+		if err := c.send(ctx, config, newAlert(config, events)); err != nil {
+			return false, err
 		}
 	}
+	c.update(changes)
+	return len(events) > 0, c.sendSummary(ctx, config, status)
+}
+
+// compare returns the events to send, and the changes to record once they are delivered.
+func (c *channel) compare(config policies.Channel, status fleet.Status, mayResolve bool) (events []Event, changes entries) {
+	// An agent reports only on its own targets and schedules, because others that share the
+	// ledger may know more about the rest. A task that did not complete resolves nothing.
+	findings, complete := slices.Clone(status.Findings), map[[2]string]bool{{}: true}
+	for _, t := range status.Targets {
+		if t.OtherHost {
+			continue
+		}
+		findings, complete[[2]string{t.Name}] = append(findings, t.Findings...), true
+		for _, task := range t.Tasks {
+			if task.Mode != "" {
+				complete[[2]string{t.Name, task.Name}] = task.LastRun != nil && task.LastRun.Complete
+			}
+		}
+	}
+	now, current, changes := time.Now(), map[ledger.NotifiedKey]bool{summaryKey: true}, entries{}
+	for _, f := range findings {
+		_, isOwn := complete[[2]string{f.Target, f.Task}]
+		if !isOwn || f.Severity != finding.Critical || f.Object == AlarmName(c.name) {
+			continue
+		}
+		e := newEvent(f)
+		key := ledger.NotifiedKey{Target: e.Target, Task: e.Task, Code: string(e.Code), Object: e.Object}
+		current[key] = true
+		old := cmp.Or(c.sent[key], &ledger.Notified{})
+		isDue := old.At.IsZero() || config.Remind > 0 && now.Sub(old.At) >= config.Remind
+		if isDue && slices.Contains(config.On, policies.OnCritical) && (f.Code != finding.TaskFailed || !c.daemon.IsRetrying(f.Target, f.Task)) {
+			e.Since = old.Since
+			events, changes[key] = append(events, e), &ledger.Notified{NotifiedKey: key, Since: cmp.Or(old.Since, now), At: now}
+		}
+	}
+	for key, old := range c.sent {
+		// Another agent may have seen the problem after this status was derived.
+		if old == nil || current[key] || !mayResolve || !complete[[2]string{key.Target, key.Task}] || status.Time.Before(old.At) {
+			continue
+		}
+		changes[key] = nil
+		if slices.Contains(config.On, policies.OnResolved) {
+			f := finding.Finding{Code: finding.Code(key.Code), Object: key.Object, Message: cmp.Or(key.Object, "This") + " is no longer critical."}
+			events = append(events, Event{policies.OnResolved, fleet.Finding{Target: key.Target, Task: key.Task, Finding: f}, old.Since})
+		}
+	}
+	return events, changes
 }
 
 // send delivers a message and clears the channel's alarm.
@@ -277,7 +216,7 @@ func (c *channel) send(ctx context.Context, config policies.Channel, m Message) 
 	if err := deliver(ctx, config, c.sender, m); err != nil {
 		return err
 	}
-	c.log.Info("notification sent", "channel", c.name, "title", m.Title)
-	c.useLedger(ctx, func(ctx context.Context, l *ledger.Ledger) error { return l.ReplaceAlarms(ctx, c.isOwnAlarm, nil) })
+	c.log.Info("notification sent", "title", m.Title)
+	c.setAlarm(ctx, nil)
 	return nil
 }

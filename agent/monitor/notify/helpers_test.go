@@ -3,22 +3,23 @@ package notify
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/daemon"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/monitor/fleet"
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/mq"
+	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // puts the ledgers in memory
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -126,14 +127,14 @@ func (in *inbox) expect(t *testing.T, wait time.Duration, titles ...string) (las
 	return last
 }
 
-// fakeDaemon is a Daemon whose results the test supplies.
+// fakeDaemon is a Daemon whose runs the test records.
 type fakeDaemon struct {
+	*fleet.Fleet
 	t        *testing.T
-	mu       sync.Mutex
-	config   *policies.Configuration
+	config   atomic.Pointer[policies.Configuration]
+	retrying atomic.Bool
 	ledger   *ledger.Ledger
-	onResult func(daemon.Result)
-	onReload func(daemon.ConfigStatus)
+	onReload func()
 	stop     func()
 }
 
@@ -143,67 +144,44 @@ func openLedger(t *testing.T) *ledger.Ledger {
 	return l
 }
 
+func newDaemon(t *testing.T, l *ledger.Ledger, config *policies.Configuration) *fakeDaemon {
+	expected := fleet.Config{Policies: must(config.Find("nightly"))}
+	for _, target := range config.Targets {
+		expected.Targets = append(expected.Targets, target.Target)
+	}
+	d := &fakeDaemon{Fleet: fleet.New(l, expected), t: t, ledger: l}
+	d.config.Store(config)
+	return d
+}
+
 func startDaemon(t *testing.T, l *ledger.Ledger, in *inbox, channels string) *fakeDaemon {
-	d := &fakeDaemon{t: t, config: loadConfig(t, site()+channels), ledger: l}
+	d := newDaemon(t, l, loadConfig(t, site()+channels))
 	d.stop = sync.OnceFunc(start(t.Context(), d, slog.New(slog.DiscardHandler), in.send))
 	t.Cleanup(d.stop)
 	return d
 }
 
-func (d *fakeDaemon) Config() *policies.Configuration {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.config
-}
-
-func (d *fakeDaemon) Policies() []policies.Policy { return service.SitePolicies(d.Config()) }
-
-func (d *fakeDaemon) Ledger() *ledger.Ledger {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.ledger
-}
-
-func (d *fakeDaemon) OnResult(f func(daemon.Result))       { d.onResult = f }
-func (d *fakeDaemon) OnReload(f func(daemon.ConfigStatus)) { d.onReload = f }
-
-func (d *fakeDaemon) setLedger(l *ledger.Ledger) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.ledger = l
-}
+func (d *fakeDaemon) Config() *policies.Configuration { return d.config.Load() }
+func (d *fakeDaemon) Ledger() *ledger.Ledger          { return d.ledger }
+func (d *fakeDaemon) IsRetrying(_, _ string) bool     { return d.retrying.Load() }
+func (d *fakeDaemon) OnReload(f func())               { d.onReload = f }
 
 func (d *fakeDaemon) reload(channels string) {
-	d.mu.Lock()
-	d.config = loadConfig(d.t, site()+channels)
-	d.mu.Unlock()
-	d.onReload(daemon.ConfigStatus{})
+	d.config.Store(loadConfig(d.t, site()+channels))
+	d.onReload()
 }
 
-// newResult returns the result of a run on one target. failure may be empty.
-func newResult(target, failure string, findings ...finding.Finding) daemon.Result {
+// run records a scheduled apply and returns its ID. failure may be empty.
+func (d *fakeDaemon) run(target, failure string, findings ...finding.Finding) string {
+	return d.record(record.Target{Name: target, Error: failure, Findings: findings})
+}
+
+func (d *fakeDaemon) record(t record.Target) string {
 	now := time.Now().Format(time.RFC3339)
-	return daemon.Result{
-		Scheduled: daemon.ScheduledRun{Task: daemon.Task{
-			Policy:  policies.Policy{Name: "nightly", Tasks: []policies.Task{{Name: "logs"}}},
-			Targets: []mq.Target{{Name: target, Platform: mq.Multiplatforms}},
-		}},
-		Record: record.Record{
-			Schema: record.Schema, Run: record.Run{ID: rand.Text(), Mode: "apply", Started: now, Finished: now, Outcome: "done"},
-			Targets: []record.Target{{Name: target, Platform: "multiplatforms", Policy: "nightly", Task: "logs", Error: failure, Findings: findings}},
-		},
+	t.Platform, t.Policy, t.Task = "multiplatforms", "nightly", "logs"
+	rec := record.Record{Schema: record.Schema, Targets: []record.Target{t}, Run: record.Run{ID: rand.Text(), Key: now, Mode: "apply", Started: now, Finished: now, Outcome: "done"}}
+	if err := errors.Join(d.ledger.BeginRun(d.t.Context(), rec), d.ledger.FinishRun(d.t.Context(), rec)); err != nil {
+		d.t.Fatal(err)
 	}
-}
-
-func (d *fakeDaemon) run(target, failure string, findings ...finding.Finding) {
-	d.onResult(newResult(target, failure, findings...))
-}
-
-func recordRun(t *testing.T, l *ledger.Ledger, rec record.Record) {
-	t.Helper()
-	for _, write := range []func(context.Context, record.Record) error{l.BeginRun, l.FinishRun} {
-		if err := write(t.Context(), rec); err != nil {
-			t.Fatal(err)
-		}
-	}
+	return rec.Run.ID
 }

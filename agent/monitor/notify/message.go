@@ -6,11 +6,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/monitor/fleet"
 	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/humanize"
@@ -28,24 +30,18 @@ const (
 	typeTest    = "test"
 )
 
-// Types of event that only a summary has.
-const (
-	eventMissed  policies.Event = "missed" // a run did not take place or did not finish
-	eventWarning policies.Event = "warning"
-)
+// eventWarning is a type of event that only a summary has.
+const eventWarning policies.Event = "warning"
 
 // eventTypes lists the types of event in the order in which a message shows them.
-var eventTypes = []policies.Event{policies.OnFailure, policies.OnCritical, eventMissed, eventWarning, policies.OnRecovery}
+var eventTypes = []policies.Event{policies.OnCritical, eventWarning, policies.OnResolved}
 
-var eventLabels = map[policies.Event]string{
-	policies.OnFailure: "FAILED", policies.OnCritical: "CRITICAL", eventMissed: "NOT RUN", eventWarning: "WARNING", policies.OnRecovery: "RESOLVED",
-}
-
-// Limits on the size of a message. They keep Text below Mattermost's 16,383 characters.
+// Limits on the size of a message. Mattermost splits one of more than 16,383 characters.
 const (
 	maxEvents     = 50 // of each type, in JSON
 	maxParagraphs = 4  // of each type, in Text
 	maxTargets    = 5  // in a paragraph
+	maxMessages   = 3  // in a paragraph
 	maxExcerpt    = 500
 	maxReports    = 3
 	maxReportSize = 5 << 20 // of all attachments; mail servers often reject more than 10 MB
@@ -66,16 +62,17 @@ type Message struct {
 	reports []attachment
 }
 
-// Event is a problem of one task on one target, or its end.
+// Event is a finding, or its end.
 type Event struct {
-	Type   policies.Event `json:"type"`             // one of eventTypes
-	Target string         `json:"target,omitempty"` // empty for the configuration
-	Task   string         `json:"task"`
-	Code   string         `json:"code,omitempty"` // of a finding
-	Text   string         `json:"text"`
-	Run    string         `json:"run,omitempty"`
-	Time   time.Time      `json:"time,omitzero"`
-	Since  time.Time      `json:"since,omitzero"` // when the problem was first seen, if it was sent before
+	Type policies.Event `json:"type"` // one of eventTypes
+	fleet.Finding
+	Since time.Time `json:"since,omitzero"` // when the finding was first sent, if it was sent before
+}
+
+func newEvent(f fleet.Finding) Event {
+	f.Code, f.Object = finding.Code(excerpt(string(f.Code))), excerpt(f.Object)
+	f.Message, f.Remedy = excerpt(strings.TrimPrefix(f.Message, f.Target+": ")), excerpt(f.Remedy)
+	return Event{Type: policies.Event(f.Severity.String()), Finding: f}
 }
 
 // attachment is the HTML report of a run on one target.
@@ -98,9 +95,10 @@ func newAlert(config policies.Channel, events []Event) Message {
 // newMessage returns a message whose text consists of the title, intro and events.
 func newMessage(messageType string, config policies.Channel, title string, events []Event, intro string) Message {
 	m := Message{
-		Schema: Schema, Type: messageType, Host: hostname(), Time: time.Now().Truncate(time.Second),
+		Schema: Schema, Type: messageType, Time: time.Now().Truncate(time.Second),
 		Title: "mqhk: " + title, Counts: map[policies.Event]int{}, Events: []Event{},
 	}
+	m.Host, _ = os.Hostname() // only for display
 	paragraphs := []string{m.Title}
 	if intro != "" {
 		paragraphs = append(paragraphs, intro)
@@ -110,10 +108,7 @@ func newMessage(messageType string, config policies.Channel, title string, event
 		ofType := slices.DeleteFunc(slices.Clone(events), func(e Event) bool { return e.Type != eventType })
 		m.Counts[eventType] = len(ofType)
 		m.Events = append(m.Events, ofType[:min(len(ofType), maxEvents)]...)
-		// The same finding or error on many targets is one paragraph.
-		groups := repeat.Group(ofType, func(e Event) [2]string {
-			return [2]string{e.Task, cmp.Or(e.Code, repeat.Pattern(strings.ReplaceAll(e.Text, e.Target, "")))}
-		})
+		groups := repeat.Group(ofType, func(e Event) [2]string { return [2]string{e.Task, string(e.Code)} })
 		for _, group := range groups[:min(len(groups), maxParagraphs)] {
 			paragraphs = append(paragraphs, paragraph(group, config))
 		}
@@ -131,11 +126,11 @@ func newMessage(messageType string, config policies.Channel, title string, event
 
 func sortEvents(events []Event) {
 	slices.SortFunc(events, func(a, b Event) int {
-		return cmp.Or(cmp.Compare(a.Target, b.Target), cmp.Compare(a.Task, b.Task), cmp.Compare(a.Code, b.Code))
+		return cmp.Or(cmp.Compare(a.Target, b.Target), cmp.Compare(a.Task, b.Task), cmp.Compare(a.Code, b.Code), cmp.Compare(a.Object, b.Object))
 	})
 }
 
-// countEvents returns text such as "2 failed, 1 critical".
+// countEvents returns text such as "2 critical, 1 resolved".
 func countEvents(events []Event) string {
 	counts := map[policies.Event]int{}
 	for _, e := range events {
@@ -147,7 +142,7 @@ func countEvents(events []Event) string {
 		case n > 0 && t == eventWarning:
 			parts = append(parts, humanize.Count(n, "warning"))
 		case n > 0:
-			parts = append(parts, humanize.Comma(n)+" "+strings.ToLower(eventLabels[t]))
+			parts = append(parts, humanize.Comma(n)+" "+string(t))
 		}
 	}
 	return cmp.Or(strings.Join(parts, ", "), "no problems")
@@ -162,42 +157,39 @@ func listTargets(events []Event, limit int) string {
 	return strings.Join(names, ", ")
 }
 
-// heading returns the first line for events that differ only in their target.
+// heading returns the first line for events with the same type, task and code.
 func heading(group []Event) string {
 	e := group[0]
-	label := eventLabels[e.Type]
-	switch {
-	case e.Target == "":
-		return label + ": " + e.Task
-	case e.Code != "":
-		return fmt.Sprintf("%s: %s on %s (task %s)", label, e.Code, listTargets(group, maxTargets), e.Task)
+	text := strings.ToUpper(string(e.Type)) + ": " + string(e.Code)
+	if targets := listTargets(group, maxTargets); targets != "" {
+		text += " on " + targets
 	}
-	return fmt.Sprintf("%s: task %s on %s", label, e.Task, listTargets(group, maxTargets))
+	if e.Task != "" {
+		text += " (task " + e.Task + ")"
+	}
+	return text
 }
 
-// paragraph describes events that differ only in their target, with the details of the
-// first.
+// paragraph describes events with the same type, task and code.
 func paragraph(group []Event, config policies.Channel) string {
-	e := group[0]
-	lines := []string{heading(group), e.Text}
-	if slices.ContainsFunc(group, func(other Event) bool { return other.Text != e.Text }) {
-		lines[1] = "On " + e.Target + ": " + strings.TrimPrefix(e.Text, e.Target+": ")
-	}
-	if entry, ok := finding.Lookup(finding.Code(e.Code)); ok && e.Type != policies.OnRecovery {
-		lines = append(lines, "What to do: "+entry.Remedy)
-	}
-	if !e.Time.IsZero() {
-		when := "Time: " + formatTime(e.Time, config)
-		if !e.Since.IsZero() {
-			when += "; first seen " + formatTime(e.Since, config)
+	first, lines := group[0], []string{heading(group)}
+	for _, e := range group[:min(len(group), maxMessages)] {
+		if e.Target != "" && first.Target != group[len(group)-1].Target {
+			e.Message = e.Target + ": " + e.Message
 		}
-		lines = append(lines, when)
+		lines = append(lines, e.Message)
 	}
-	switch {
-	case e.Run != "":
-		lines = append(lines, "Details: mqhk history "+e.Run)
-	case e.Target == "" && e.Type == policies.OnFailure:
-		lines = append(lines, "Details: mqhk policy validate")
+	if len(group) > maxMessages {
+		lines = append(lines, "and "+humanize.Comma(len(group)-maxMessages)+" more")
+	}
+	if first.Remedy != "" {
+		lines = append(lines, "What to do: "+first.Remedy)
+	}
+	if !first.Since.IsZero() {
+		lines = append(lines, "First seen: "+formatTime(first.Since, config))
+	}
+	if first.Run != "" {
+		lines = append(lines, "Details: mqhk history "+first.Run)
 	}
 	return strings.Join(lines, "\n  ")
 }
@@ -205,11 +197,9 @@ func paragraph(group []Event, config policies.Channel) string {
 // remainder describes the events of one type that have no paragraph. It names their codes,
 // so that many harmless warnings cannot hide a file system that is filling.
 func remainder(events []Event) string {
-	text := fmt.Sprintf("%s: %s more on %s", eventLabels[events[0].Type], humanize.Comma(len(events)), listTargets(events, maxTargets))
-	if events[0].Code != "" {
-		text += "\n  Findings: " + excerpt(strings.Join(repeat.Distinct(events, func(e Event) string { return e.Code }), ", "))
-	}
-	return text + "\n  Details: mqhk status"
+	codes := repeat.Distinct(events, func(e Event) string { return string(e.Code) })
+	return fmt.Sprintf("%s: %s more on %s\n  Findings: %s\n  Details: mqhk status",
+		strings.ToUpper(string(events[0].Type)), humanize.Comma(len(events)), listTargets(events, maxTargets), excerpt(strings.Join(codes, ", ")))
 }
 
 func formatTime(t time.Time, config policies.Channel) string {

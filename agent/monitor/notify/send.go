@@ -12,22 +12,19 @@ import (
 	"io/fs"
 	"net"
 	"net/http"
-	"net/textproto"
 	"net/url"
 	"os"
 	"os/exec"
 	"strings"
 	"time"
 
-	"github.com/cenkalti/backoff/v5"
 	"github.com/wneessen/go-mail"
 
 	"github.com/mqhk/mqhk/internal/procgroup"
 	"github.com/mqhk/mqhk/policies"
 )
 
-// sender makes one attempt to deliver a message. An error that a retry cannot correct is
-// wrapped by [backoff.Permanent].
+// sender makes one attempt to deliver a message.
 type sender func(context.Context, policies.Channel, Message) error
 
 // send is the sender for all kinds of channel.
@@ -66,15 +63,7 @@ func deliver(ctx context.Context, config policies.Channel, send sender, m Messag
 			text = strings.ReplaceAll(text, secret, policies.Secret{}.String())
 		}
 	}
-	redacted := fmt.Errorf("notify %q (%s): %s", config.Name, config.At, excerpt(text))
-	if errors.As(err, new(*backoff.PermanentError)) {
-		return backoff.Permanent(redacted)
-	}
-	return redacted
-}
-
-func permanentf(format string, args ...any) error {
-	return backoff.Permanent(fmt.Errorf(format, args...))
+	return fmt.Errorf("notify %q (%s): %s", config.Name, config.At, excerpt(text))
 }
 
 // tlsConfig reads the CA file for each message, so that a replaced file needs no reload.
@@ -85,11 +74,11 @@ func tlsConfig(config policies.Channel) (*tls.Config, error) {
 	}
 	pem, err := os.ReadFile(config.CAFile)
 	if err != nil {
-		return nil, permanentf(`%w; correct "ca_file"`, err)
+		return nil, fmt.Errorf(`%w; correct "ca_file"`, err)
 	}
 	settings.RootCAs = x509.NewCertPool()
 	if !settings.RootCAs.AppendCertsFromPEM(pem) {
-		return nil, permanentf(`%s contains no PEM certificate; correct "ca_file"`, config.CAFile)
+		return nil, fmt.Errorf(`%s contains no PEM certificate; correct "ca_file"`, config.CAFile)
 	}
 	return settings, nil
 }
@@ -97,7 +86,7 @@ func tlsConfig(config policies.Channel) (*tls.Config, error) {
 // connectionError adds the setting to check to an error from connecting.
 func connectionError(err error, setting string) error {
 	if errors.As(err, new(*tls.CertificateVerificationError)) {
-		return permanentf(`%w; check %s, or set "ca_file" to the server's CA`, err, setting)
+		return fmt.Errorf(`%w; check %s, or set "ca_file" to the server's CA`, err, setting)
 	}
 	return fmt.Errorf("%w; check %s", err, setting)
 }
@@ -109,7 +98,7 @@ func sendWebhook(ctx context.Context, config policies.Channel, m Message) error 
 	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, config.URL.Reveal(), bytes.NewReader(body))
 	if err != nil {
-		return permanentf(`"url" is not valid`)
+		return errors.New(`"url" is not valid`)
 	}
 	request.Header.Set("Content-Type", "application/json")
 	request.Header.Set("User-Agent", "mqhk")
@@ -138,13 +127,11 @@ func sendWebhook(ctx context.Context, config policies.Channel, m Message) error 
 	case code/100 == 2:
 		return nil
 	case code/100 == 3:
-		return permanentf(`%s; redirects are not followed, so set "url" to the final address`, status)
+		return fmt.Errorf(`%s; redirects are not followed, so set "url" to the final address`, status)
 	case code == http.StatusUnauthorized || code == http.StatusForbidden:
-		return permanentf(`%s; check "token" and "url"`, status)
-	case code/100 == 4 && code != http.StatusRequestTimeout && code != http.StatusTooManyRequests:
-		return permanentf(`%s; check "url"`, status)
+		return fmt.Errorf(`%s; check "token" and "url"`, status)
 	}
-	return fmt.Errorf(`%s; check the service at "url"`, status)
+	return fmt.Errorf(`%s; check "url" and the service`, status)
 }
 
 func newEmail(config policies.Channel, m Message) (*mail.Msg, error) {
@@ -162,7 +149,7 @@ func newEmail(config policies.Channel, m Message) (*mail.Msg, error) {
 func sendEmail(ctx context.Context, config policies.Channel, m Message) error {
 	msg, err := newEmail(config, m)
 	if err != nil {
-		return permanentf(`%w; check "from" and "to"`, err)
+		return fmt.Errorf(`%w; check "from" and "to"`, err)
 	}
 	settings, err := tlsConfig(config)
 	if err != nil {
@@ -195,7 +182,7 @@ func sendEmail(ctx context.Context, config policies.Channel, m Message) error {
 	}
 	client, err := mail.NewClient(settings.ServerName, options...)
 	if err != nil {
-		return permanentf(`%w; check "server"`, err)
+		return fmt.Errorf(`%w; check "server"`, err)
 	}
 	conn, err := client.DialToSMTPClientWithContext(ctx)
 	if err == nil {
@@ -205,32 +192,19 @@ func sendEmail(ctx context.Context, config policies.Channel, m Message) error {
 	return emailError(err)
 }
 
-// emailError names the setting that an error of go-mail is about. A reply of 5xx is
-// permanent (RFC 5321, section 4.2.1).
+// emailError names the setting that an error of go-mail is about.
 func emailError(err error) error {
-	var reply *textproto.Error
 	var sendErr *mail.SendError
 	switch {
 	case err == nil:
 		return nil
 	case errors.As(err, &sendErr):
 		settings := map[mail.SendErrReason]string{mail.ErrSMTPMailFrom: `"from" and "username"`, mail.ErrSMTPRcptTo: `"to"`}
-		err = fmt.Errorf("%w; check %s", err, cmp.Or(settings[sendErr.Reason], `"server"`))
-		if sendErr.ErrorCode()/100 == 5 {
-			return backoff.Permanent(err)
-		}
-		return err
-	case strings.Contains(err.Error(), "does not support STARTTLS"):
-		return permanentf(`the server does not offer STARTTLS; check "server" and "tls"`)
+		return fmt.Errorf("%w; check %s", err, cmp.Or(settings[sendErr.Reason], `"server"`))
 	case strings.Contains(err.Error(), "SMTP AUTH"):
-		err = fmt.Errorf(`%w; check "username" and "password"`, err)
-	default:
-		err = connectionError(err, `"server" and "tls"`)
+		return fmt.Errorf(`%w; check "username" and "password"`, err)
 	}
-	if errors.As(err, &reply) && reply.Code/100 == 5 {
-		return backoff.Permanent(err)
-	}
-	return err
+	return connectionError(err, `"server" and "tls"`)
 }
 
 func sendCommand(ctx context.Context, config policies.Channel, m Message) error {
@@ -248,7 +222,7 @@ func sendCommand(ctx context.Context, config policies.Channel, m Message) error 
 	case err == nil || errors.Is(err, exec.ErrWaitDelay):
 		return nil
 	case errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission):
-		return permanentf(`%w; correct "command"`, err)
+		return fmt.Errorf(`%w; correct "command"`, err)
 	}
 	return fmt.Errorf(`%s: %w: %s; check "command"`, config.Command[0], err, cmp.Or(strings.TrimSpace(string(stderr)), "no error output"))
 }

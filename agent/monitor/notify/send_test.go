@@ -5,7 +5,6 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"encoding/pem"
-	"errors"
 	"fmt"
 	"io"
 	"log"
@@ -22,7 +21,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/cenkalti/backoff/v5"
 	"github.com/emersion/go-sasl"
 	"github.com/emersion/go-smtp"
 
@@ -37,7 +35,7 @@ func loadChannel(t *testing.T, arguments ...string) policies.Channel {
 	return loadConfig(t, "notify \"ops\" {\n"+strings.Join(arguments, "\n")+"\n}\n").Channels[0]
 }
 
-func wantError(t *testing.T, err error, permanent bool, parts ...string) {
+func wantError(t *testing.T, err error, parts ...string) {
 	t.Helper()
 	if err == nil {
 		t.Fatal("got no error")
@@ -46,9 +44,6 @@ func wantError(t *testing.T, err error, permanent bool, parts ...string) {
 	wantText(t, err.Error(), append(parts, `notify "ops"`)...)
 	if strings.Contains(err.Error(), secret) || strings.Contains(err.Error(), "\n") {
 		t.Errorf("the error has a secret or a line break: %q", err)
-	}
-	if got := errors.As(err, new(*backoff.PermanentError)); got != permanent {
-		t.Errorf("got permanent = %v for %v", got, err)
 	}
 }
 
@@ -84,20 +79,19 @@ func TestWebhook(t *testing.T) {
 	wantText(t, fmt.Sprint(<-requests), "POST /s3cr3t application/json Bearer s3cr3t", "schema:mqhk.notification/v1", "type:test", "text:mqhk: test of channel ops", "events:[]")
 
 	for _, c := range []struct {
-		status    int64
-		permanent bool
-		want      string
-	}{{307, true, "redirects"}, {401, true, `"token"`}, {404, true, `"url"`}, {429, false, "429"}, {503, false, "503"}} {
+		status int64
+		want   string
+	}{{307, "redirects"}, {401, `"token"`}, {404, `"url"`}, {429, "429"}, {503, "503"}} {
 		status.Store(c.status)
-		wantError(t, Test(t.Context(), channel), c.permanent, c.want)
+		wantError(t, Test(t.Context(), channel), c.want)
 		if <-requests; len(requests) > 0 {
 			t.Errorf("status %d caused a second request", c.status)
 		}
 	}
-	wantError(t, Test(t.Context(), loadChannel(t, arguments...)), true, `"ca_file"`)
-	wantError(t, Test(t.Context(), loadChannel(t, append(arguments, `ca_file = "site.hcl"`)...)), true, "no PEM certificate")
+	wantError(t, Test(t.Context(), loadChannel(t, arguments...)), `"ca_file"`)
+	wantError(t, Test(t.Context(), loadChannel(t, append(arguments, `ca_file = "site.hcl"`)...)), "no PEM certificate")
 	t.Setenv("HOOK", "http://127.0.0.1:1/"+secret)
-	wantError(t, Test(t.Context(), loadChannel(t, arguments...)), false, "dial tcp (secret):1", `"url"`)
+	wantError(t, Test(t.Context(), loadChannel(t, arguments...)), "dial tcp (secret):1", `"url"`)
 }
 
 // mailSession is a session of an SMTP server that requires a password if TLS is in use.
@@ -167,26 +161,20 @@ func startMailServer(t *testing.T, mode string) (policies.Channel, chan string) 
 }
 
 func TestEmail(t *testing.T) {
-	l, run := openLedger(t), newResult("QM1", "connection refused")
-	recordRun(t, l, run.Record)
 	for _, mode := range []string{policies.StartTLS, policies.ImplicitTLS, policies.NoTLS} {
 		t.Run(mode, func(t *testing.T) {
 			config, received := startMailServer(t, mode)
-			d := &fakeDaemon{config: &policies.Configuration{Channels: []policies.Channel{config}}, ledger: l}
-			c := newChannel(&notifier{daemon: d, log: slog.New(slog.DiscardHandler), sender: send}, mode)
-			c.configure(config)
-			res, _ := runResult(run, time.Now())
-			c.enqueue(res)
-			if err := c.flush(t.Context()); err != nil {
-				t.Fatal(err)
-			}
+			d := newDaemon(t, openLedger(t), loadConfig(t, site()))
+			d.Config().Channels = []policies.Channel{config}
+			id := d.run("QM1", "connection refused")
+			Start(t.Context(), d, slog.New(slog.DiscardHandler))() // stopping delivers what is pending
 			msg := must(mail.ReadMessage(strings.NewReader(<-received)))
 			wantText(t, fmt.Sprint(msg.Header), "Subject:[mqhk: "+failed+"]", "ops@example.com", "ann@example.com", "Message-Id:", "Date:")
 			_, params, _ := mime.ParseMediaType(msg.Header.Get("Content-Type"))
 			parts := multipart.NewReader(msg.Body, params["boundary"])
 			wantText(t, string(must(io.ReadAll(must(parts.NextPart())))), "connection refused")
 			report := must(parts.NextPart())
-			wantText(t, fmt.Sprint(report.Header), "text/html", "mqhk-QM1-"+run.Record.Run.ID+".html")
+			wantText(t, fmt.Sprint(report.Header), "text/html", "mqhk-QM1-"+id+".html")
 			wantText(t, string(must(io.ReadAll(base64.NewDecoder(base64.StdEncoding, report)))), "<html", "connection refused")
 		})
 	}
@@ -198,22 +186,21 @@ func TestEmailErrors(t *testing.T) {
 	t.Setenv("WRONG", secret+"x")
 	wrong := loadChannel(t, `kind = "webhook"`, `url = "https://example.com/"`, `token = env("WRONG")`).Token
 	for _, c := range []struct {
-		change    func(*policies.Channel)
-		permanent bool
-		want      string
+		change func(*policies.Channel)
+		want   string
 	}{
-		{func(c *policies.Channel) { c.Password = wrong }, true, `check "username" and "password"`},
-		{func(c *policies.Channel) { c.Username = "" }, true, `check "from" and "username"`},
-		{func(c *policies.Channel) { c.CAFile = "" }, true, `"ca_file"`},
-		{func(c *policies.Channel) { c.Server = plain.Server }, true, "does not offer STARTTLS"},
-		{func(c *policies.Channel) { c.Server = "127.0.0.1:1" }, false, `check "server"`},
-		{func(c *policies.Channel) { c.TLS = policies.ImplicitTLS }, false, `"tls"`},
-		{func(c *policies.Channel) { c.To = []string{"unknown@example.com"} }, true, `check "to"`},
-		{func(c *policies.Channel) { c.To = []string{"busy@example.com"} }, false, "451"},
+		{func(c *policies.Channel) { c.Password = wrong }, `check "username" and "password"`},
+		{func(c *policies.Channel) { c.Username = "" }, `check "from" and "username"`},
+		{func(c *policies.Channel) { c.CAFile = "" }, `"ca_file"`},
+		{func(c *policies.Channel) { c.Server = plain.Server }, "does not support STARTTLS"},
+		{func(c *policies.Channel) { c.Server = "127.0.0.1:1" }, `check "server"`},
+		{func(c *policies.Channel) { c.TLS = policies.ImplicitTLS }, `"tls"`},
+		{func(c *policies.Channel) { c.To = []string{"unknown@example.com"} }, `check "to"`},
+		{func(c *policies.Channel) { c.To = []string{"busy@example.com"} }, "451"},
 	} {
 		config := valid
 		c.change(&config)
-		wantError(t, Test(t.Context(), config), c.permanent, c.want)
+		wantError(t, Test(t.Context(), config), c.want)
 	}
 }
 
@@ -225,6 +212,6 @@ func TestSilentServerTimesOut(t *testing.T) {
 		loadChannel(t, `kind = "email"`, fmt.Sprintf("server = %q", listener.Addr()), `from = "a@example.com"`, `to = ["b@example.com"]`),
 	} {
 		config.Timeout = 50 * time.Millisecond
-		wantError(t, Test(t.Context(), config), false, "timed out after 50ms")
+		wantError(t, Test(t.Context(), config), "timed out after 50ms")
 	}
 }

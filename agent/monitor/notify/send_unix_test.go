@@ -33,8 +33,8 @@ func TestCommand(t *testing.T) {
 	if strings.Contains(got, secret) {
 		t.Error("the command inherited MQHK_LEDGER_URL")
 	}
-	wantError(t, Test(t.Context(), shellChannel(t, `echo no >&2; echo pager >&2; exit 3`, "")), false, "exit status 3: no; pager")
-	wantError(t, Test(t.Context(), loadChannel(t, `kind = "command"`, fmt.Sprintf("command = [%q]", file+"-missing"))), true, `correct "command"`)
+	wantError(t, Test(t.Context(), shellChannel(t, `echo no >&2; echo pager >&2; exit 3`, "")), "exit status 3: no; pager")
+	wantError(t, Test(t.Context(), loadChannel(t, `kind = "command"`, fmt.Sprintf("command = [%q]", file+"-missing"))), `correct "command"`)
 }
 
 func TestCommandGroupIsKilled(t *testing.T) {
@@ -49,7 +49,7 @@ func TestCommandGroupIsKilled(t *testing.T) {
 	pipe := must(os.Open(fifo)) // returns when the child has opened it
 	defer pipe.Close()
 	cancel()
-	wantError(t, <-done, false, "stopped")
+	wantError(t, <-done, "stopped")
 	pipe.SetReadDeadline(time.Now().Add(time.Minute))
 	if _, err := io.ReadAll(pipe); err != nil {
 		t.Errorf("the command's child is still running: %v", err)

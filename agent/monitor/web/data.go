@@ -3,7 +3,6 @@ package web
 import (
 	"cmp"
 	"context"
-	"errors"
 	"math"
 	"net/http"
 	"net/url"
@@ -12,15 +11,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/daemon"
 	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/agent/monitor/notify"
+	"github.com/mqhk/mqhk/agent/monitor"
+	"github.com/mqhk/mqhk/agent/monitor/fleet"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/agent/service"
 )
-
-// This file reads the data that the pages and the API share. The JSON names are stable.
 
 const (
 	defaultLimit = 50  // targets or runs in one response
@@ -43,120 +40,86 @@ func withParameter(r *http.Request, name, value string) string {
 	return r.URL.Path + "?" + query.Encode()
 }
 
-func errorText(err error) string {
-	if err == nil {
-		return ""
-	}
-	return err.Error()
+// status returns the health of the fleet, also if the ledger does not answer.
+func (h *handler) status(r *http.Request) fleet.Status {
+	ctx, cancel := context.WithTimeout(r.Context(), statusTimeout)
+	defer cancel()
+	return h.daemon.Status(ctx)
 }
 
-// agentStatus says whether the data on a page may be out of date.
-type agentStatus struct {
-	ConfigLoaded time.Time `json:"config_loaded"`
-	ConfigError  string    `json:"config_error,omitempty"` // why the last reload failed
-	LedgerError  string    `json:"ledger_error,omitempty"` // if set, the state is the last known one
-}
-
-func (h *handler) status(ledgerErr error) agentStatus {
-	config := h.daemon.ConfigStatus()
-	return agentStatus{config.LoadedAt.UTC(), errorText(config.Err), errorText(ledgerErr)}
-}
-
+// fleetData is the status with one page of its targets.
 type fleetData struct {
-	agentStatus
-	Agents []ledger.Agent `json:"agents"`
-	// FailedChannels are the notification channels whose last message was not delivered.
-	FailedChannels []string `json:"failed_channels,omitempty"`
-	daemon.FleetPage
-	Previous string            `json:"previous,omitempty"` // URLs of the adjacent pages
-	Next     string            `json:"next,omitempty"`
-	Query    daemon.FleetQuery `json:"-"`
+	fleet.Status
+	Total    int                   `json:"total"`   // number of targets, whatever the query
+	Counts   map[monitor.State]int `json:"counts"`  // likewise, by state
+	Matched  int                   `json:"matched"` // number of targets that match the query
+	Offset   int                   `json:"offset"`
+	Previous string                `json:"previous,omitempty"` // URLs of the adjacent pages
+	Next     string                `json:"next,omitempty"`
+	Query    url.Values            `json:"-"`
 }
 
 func (h *handler) fleet(r *http.Request) (data fleetData, err error) {
-	q := daemon.FleetQuery{Name: r.FormValue("q"), Health: daemon.Health(r.FormValue("health"))}
-	if q.Health != "" && !slices.Contains(daemon.Healths, q.Health) {
-		return data, errorf(http.StatusBadRequest, `the parameter "health" must be one of %v`, daemon.Healths)
+	name, state := strings.ToUpper(r.FormValue("q")), monitor.State(r.FormValue("state"))
+	if state != "" && !slices.Contains(monitor.States, state) {
+		return data, errorf(http.StatusBadRequest, `the parameter "state" must be one of %v`, monitor.States)
 	}
-	if q.Limit, err = intParameter(r, "limit", defaultLimit, 1, maxLimit); err != nil {
+	limit, limitErr := intParameter(r, "limit", defaultLimit, 1, maxLimit)
+	offset, err := intParameter(r, "offset", 0, 0, math.MaxInt32)
+	if err = cmp.Or(limitErr, err); err != nil {
 		return data, err
 	}
-	if q.Offset, err = intParameter(r, "offset", 0, 0, math.MaxInt32); err != nil {
-		return data, err
-	}
-	ctx, cancel := context.WithTimeout(r.Context(), statusTimeout)
-	defer cancel()
-	agents, agentsErr := h.daemon.Ledger().Agents(ctx)
-	alarms, alarmsErr := h.daemon.Ledger().Alarms(ctx)
-	page, err := h.fleetState.Page(ctx, q)
-	if !page.Loaded && agentsErr == nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		err = nil // the ledger works, but takes longer to read than one request
-	}
-	data = fleetData{agentStatus: h.status(cmp.Or(err, agentsErr, alarmsErr)), Agents: append([]ledger.Agent{}, agents...), FleetPage: page, Query: q}
-	for _, alarm := range alarms {
-		if channel, ok := strings.CutPrefix(alarm.Command, notify.AlarmName("")); ok {
-			data.FailedChannels = append(data.FailedChannels, channel)
+	data = fleetData{Status: h.status(r), Counts: map[monitor.State]int{}, Offset: offset, Query: r.Form}
+	page := []*fleet.Target{}
+	for _, t := range data.Targets {
+		data.Counts[t.State]++
+		if state != "" && t.State != state || !strings.Contains(strings.ToUpper(t.Name), name) {
+			continue
+		}
+		if data.Matched++; data.Matched > offset && len(page) < limit {
+			page = append(page, t)
 		}
 	}
-	if page.Offset > 0 {
-		data.Previous = withParameter(r, "offset", strconv.Itoa(max(page.Offset-q.Limit, 0)))
+	data.Total, data.Targets = len(data.Targets), page
+	if offset > 0 {
+		data.Previous = withParameter(r, "offset", strconv.Itoa(max(offset-limit, 0)))
 	}
-	if end := page.Offset + len(page.Targets); end < page.Matched {
-		data.Next = withParameter(r, "offset", strconv.Itoa(end))
+	if offset+limit < data.Matched {
+		data.Next = withParameter(r, "offset", strconv.Itoa(offset+limit))
 	}
 	return data, nil
 }
 
 type targetData struct {
-	agentStatus
-	*daemon.FleetTarget
-	Holds []service.Hold `json:"holds"` // only active ones
+	*fleet.Target
+	Holds    []service.Hold       `json:"holds"`     // only active ones
+	Runs     []*fleet.Run         `json:"runs"`      // the latest of each task, newest first
+	NextRuns map[string]time.Time `json:"next_runs"` // by task
+	Notices  []fleet.Finding      `json:"-"`         // the findings about the agent
 }
 
-// target returns the target that the path or the parameter "target" names.
-func (h *handler) target(r *http.Request) (targetData, error) {
-	name := cmp.Or(r.PathValue("name"), r.FormValue("target"))
-	if name == "" {
-		return targetData{}, errorf(http.StatusBadRequest, `the parameter "target" is required`)
+func (h *handler) target(r *http.Request) (data targetData, err error) {
+	name, status := r.PathValue("name"), h.status(r)
+	i := slices.IndexFunc(status.Targets, func(t *fleet.Target) bool { return t.Name == name })
+	if i < 0 || status.Err != nil {
+		return data, cmp.Or[error](status.Err, errorf(http.StatusNotFound, "target %q is not in this agent's configuration", name))
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), statusTimeout)
-	defer cancel()
-	target, err := h.fleetState.Target(ctx, name)
-	if target == nil {
-		return targetData{}, errorf(http.StatusNotFound, "target %q is not in this agent's configuration, or is on another host that does not share the ledger", name)
+	data = targetData{Target: status.Targets[i], Runs: []*fleet.Run{}, NextRuns: map[string]time.Time{}, Notices: status.Findings}
+	for _, task := range data.Tasks {
+		runs, err := fleet.LatestRuns(r.Context(), h.daemon.Ledger(), name, task.Name, defaultLimit)
+		if err != nil {
+			return data, err
+		}
+		data.Runs = append(data.Runs, runs...)
 	}
-	holds, holdsErr := h.daemon.ActiveHolds(ctx, name)
-	return targetData{h.status(cmp.Or(err, holdsErr)), target, holds}, nil
-}
-
-type trendsData struct {
-	Target string         `json:"target"`
-	Tasks  []daemon.Trend `json:"tasks"`
-}
-
-func (h *handler) trends(r *http.Request) (trendsData, error) {
-	page, err := h.targetWithTrends(r)
-	if err != nil {
-		return trendsData{}, err
+	slices.SortStableFunc(data.Runs, func(a, b *fleet.Run) int { return cmp.Compare(b.ID, a.ID) })
+	for _, task := range h.daemon.Tasks() {
+		if next := task.Upcoming(time.Now(), 1); len(next) > 0 && slices.ContainsFunc(data.Tasks, func(t fleet.Task) bool { return t.Name == task.Name }) {
+			data.NextRuns[task.Name] = next[0].Start
+		}
 	}
-	return trendsData{page.Name, page.Trends}, nil
-}
-
-type targetPage struct {
-	targetData
-	Trends []daemon.Trend
-}
-
-func (h *handler) targetWithTrends(r *http.Request) (page targetPage, err error) {
-	limit, err := intParameter(r, "limit", defaultLimit, 1, maxLimit)
-	if err != nil {
-		return page, err
-	}
-	if page.targetData, err = h.target(r); err != nil {
-		return page, err
-	}
-	page.Trends, err = h.daemon.Trends(r.Context(), page.FleetTarget, limit)
-	return page, err
+	data.Holds, err = h.daemon.ActiveHolds(r.Context(), name)
+	return data, err
 }
 
 type runsData struct {
@@ -172,11 +135,7 @@ func (h *handler) runs(r *http.Request) (data runsData, err error) {
 	}
 	// One more run shows whether there is another page.
 	data.Filter = ledger.Filter{Target: r.FormValue("target"), Before: r.FormValue("before"), Limit: limit + 1}
-	data.Runs, err = h.daemon.Runs(r.Context(), data.Filter)
-	// A target that was removed from the configuration still has its runs.
-	if err == nil && len(data.Runs) == 0 && data.Filter.Target != "" && data.Filter.Before == "" {
-		_, err = h.target(r)
-	}
+	data.Runs, err = service.SummarizeRuns(r.Context(), h.daemon.Ledger(), data.Filter)
 	if len(data.Runs) > limit {
 		data.Runs = data.Runs[:limit]
 		data.Next = withParameter(r, "before", data.Runs[limit-1].ID)
@@ -196,35 +155,4 @@ func (h *handler) run(r *http.Request) (record.Record, error) {
 	return rec, err
 }
 
-type runReport struct {
-	record  record.Record
-	options report.Options
-}
-
-func (h *handler) runReport(r *http.Request) (runReport, error) {
-	rec, err := h.run(r)
-	if err != nil {
-		return runReport{}, err
-	}
-	options := report.Options{Format: report.HTML, Links: []report.Link{{Text: "Fleet", URL: "/"}, {Text: "Runs", URL: "/runs"}}}
-	if t := rec.Targets; len(t) > 0 && !slices.ContainsFunc(t, func(other record.Target) bool { return other.Name != t[0].Name }) {
-		options.Links[1] = report.Link{Text: t[0].Name, URL: targetURL(t[0].Name)}
-	}
-	return runReport{rec, options}, nil
-}
-
 func targetURL(name string) string { return "/targets/" + url.PathEscape(name) }
-
-type upcomingData struct {
-	agentStatus
-	daemon.UpcomingRuns
-}
-
-func (h *handler) upcoming(r *http.Request) (upcomingData, error) {
-	count, err := intParameter(r, "limit", 3, 1, maxLimit)
-	if err != nil {
-		return upcomingData{}, err
-	}
-	runs, err := h.daemon.UpcomingRuns(time.Now().UTC(), count)
-	return upcomingData{h.status(nil), runs}, err
-}

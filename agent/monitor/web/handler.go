@@ -16,6 +16,7 @@ import (
 	"github.com/mqhk/mqhk/agent/daemon"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/report"
+	"github.com/mqhk/mqhk/core/finding"
 )
 
 const (
@@ -34,15 +35,14 @@ const (
 )
 
 type handler struct {
-	daemon     *daemon.Daemon
-	fleetState *daemon.Fleet
-	stopping   <-chan struct{}
-	pages      *semaphore.Weighted
+	daemon   *daemon.Daemon
+	stopping <-chan struct{}
+	pages    *semaphore.Weighted
 }
 
 // NewHandler returns the handler of all paths. ctx is the context of the daemon's scheduler.
 func NewHandler(ctx context.Context, d *daemon.Daemon, metrics http.Handler) http.Handler {
-	h := &handler{daemon: d, fleetState: d.Fleet(), stopping: ctx.Done(), pages: semaphore.NewWeighted(maxConcurrentPages)}
+	h := &handler{daemon: d, stopping: ctx.Done(), pages: semaphore.NewWeighted(maxConcurrentPages)}
 	mux := http.NewServeMux()
 	// The server runs only as long as the scheduler, so any answer shows that both are running.
 	mux.HandleFunc("/livez", func(w http.ResponseWriter, _ *http.Request) { writeText(w, http.StatusOK, "ok") })
@@ -52,17 +52,14 @@ func NewHandler(ctx context.Context, d *daemon.Daemon, metrics http.Handler) htt
 	mux.Handle("/favicon.ico", asset("image/svg+xml", icon))
 
 	mux.Handle("/{$}", endpoint(h, h.fleet, asPage[fleetData]("fleetPage")))
-	mux.Handle("/targets/{name}", endpoint(h, h.targetWithTrends, asPage[targetPage]("targetPage")))
+	mux.Handle("/targets/{name}", endpoint(h, h.target, asPage[targetData]("targetPage")))
 	mux.Handle("/runs", endpoint(h, h.runs, asPage[runsData]("runsPage")))
-	mux.Handle("/runs/{id}", endpoint(h, h.runReport, writeReport))
-	mux.Handle("/upcoming", endpoint(h, h.upcoming, asPage[upcomingData]("upcomingPage")))
+	mux.Handle("/runs/{id}", endpoint(h, h.run, writeReport))
 
 	mux.Handle(apiPrefix+"/fleet", endpoint(h, h.fleet, asJSON))
 	mux.Handle(apiPrefix+"/targets/{name}", endpoint(h, h.target, asJSON))
-	mux.Handle(apiPrefix+"/trends", endpoint(h, h.trends, asJSON))
 	mux.Handle(apiPrefix+"/runs", endpoint(h, h.runs, asJSON))
 	mux.Handle(apiPrefix+"/runs/{id}", endpoint(h, h.run, asJSON))
-	mux.Handle(apiPrefix+"/upcoming", endpoint(h, h.upcoming, asJSON))
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		h.writeError(w, r, errorf(http.StatusNotFound, "%s does not exist", r.URL.Path))
 	})
@@ -89,14 +86,12 @@ func (h *handler) serveReadiness(w http.ResponseWriter, r *http.Request) {
 		problems = append(problems, "the agent is stopping")
 	default:
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), statusTimeout)
-	defer cancel()
-	if err := h.daemon.Ledger().CheckFile(); err != nil {
-		problems = append(problems, err.Error())
-	} else if _, err := h.daemon.Ledger().LastSeq(ctx); err != nil {
-		problems = append(problems, "the ledger cannot be read: "+err.Error())
+	for _, f := range h.status(r).Findings {
+		if f.Code == finding.LedgerBroken {
+			problems = append(problems, f.Message)
+		}
 	}
-	if err := h.daemon.ConfigStatus().Err; err != nil {
+	if err := h.daemon.ConfigError(); err != nil {
 		problems = append(problems, "the configuration is invalid, so deletions are suspended: "+err.Error())
 	}
 	if len(problems) > 0 {

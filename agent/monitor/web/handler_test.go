@@ -150,18 +150,18 @@ func TestFleetOrderAndPages(t *testing.T) {
 			return pages
 		}
 		for query, want := range map[string]string{
-			"limit=5":             "07 01 02 03 04|05 06 08 09 10|11 00",
-			"q=qm0001&limit=1":    "10|11",
-			"health=ok":           "00",
-			"offset=99":           "",
-			"health=failed&q=001": "",
+			"limit=5":              "07 01 02 03 04|05 06 08 09 10|11 00",
+			"q=qm0001&limit=1":     "10|11",
+			"state=ok":             "00",
+			"offset=99":            "",
+			"state=critical&q=001": "",
 		} {
 			if got := strings.Join(pages("/api/v1/fleet?"+query), "|"); got != want {
 				t.Errorf("%s: got %q, want %q", query, got, want)
 			}
 		}
 		s.check(s.daemon.Ledger().Heartbeat(t.Context(), ledger.Agent{ID: "a", Host: "mq2", State: ledger.AgentRunning}))
-		s.expect("/?limit=5&offset=5", 200, "<dd>1 of 12", "6 to 10 of 12 targets", `href="/?limit=5&amp;offset=0"`, "Agents running<dd>1", "mq2")
+		s.expect("/?limit=5&offset=5", 200, `critical</span><dd>1<`, "6 to 10 of 12 targets", `href="/?limit=5&amp;offset=0"`, "mq2")
 	})
 }
 
@@ -198,14 +198,14 @@ func TestTrends(t *testing.T) {
 		s.addRun(failure("QM00001", "timeout"), result("QM00000"))
 		s.addRun(failure("QM00000", "timeout"))
 		s.addRun(result("QM00001"))
-		runs := getJSON[trendsData](s, "/api/v1/trends?target=QM00000&limit=2").Tasks[0].Runs
-		if len(runs) != 2 || runs[0].ID != "run-000003" || runs[0].LogBytes != nil {
-			t.Fatalf("got %+v, want two runs, first the failed one without a log size", runs)
+		runs := getJSON[targetData](s, "/api/v1/targets/QM00000").Runs
+		if len(runs) != 3 || runs[0].ID != "run-000003" || runs[0].Measurements.LogBytes != 0 {
+			t.Fatalf("got %+v, want three runs, first the failed one without a log size", runs)
 		}
-		if r := runs[1]; *r.LogBytes != 3<<30 || r.BytesFreed != 1<<30 || r.Seconds != 5 {
-			t.Errorf("got %d bytes of log and %+v, want the values that were confirmed after the apply", *r.LogBytes, r.FleetRun)
+		if r := runs[1]; r.Measurements.LogBytes != 3<<30 || r.BytesFreed != 1<<30 {
+			t.Errorf("got %d bytes of log and %+v, want the values that were confirmed after the apply", r.Measurements.LogBytes, r)
 		}
-		s.expect("/targets/QM00000", 200, "Last measured: 3 GiB", "Last measured: 1 GiB", "Last measured: 5 s")
+		s.expect("/targets/QM00000", 200, "Last measured: 3 GiB", "Last measured: 1 GiB", "task-failed", "Correct the cause")
 	})
 }
 
@@ -227,8 +227,7 @@ func TestHolds(t *testing.T) {
 func TestUndeliveredNotifications(t *testing.T) {
 	withSite(t, targetNames(1), func(s *site) {
 		s.check(s.daemon.Ledger().ReplaceAlarms(t.Context(), nil, []ledger.Alarm{{Command: "archive verify"}, {Command: notify.AlarmName("chat")}}))
-		s.expect("/", 200, "cannot be delivered to: chat.")
-		s.expect("/api/v1/fleet", 200, `"failed_channels"`)
+		s.expect("/", 200, "notify chat failed")
 	})
 }
 
@@ -244,32 +243,21 @@ func TestTargetOnOtherHost(t *testing.T) {
 	t.Setenv("MQHK_TEST_LEDGER", pgtest.Start(t).NewSchema(t))
 	withSiteConfig(t, targets+`ledger { url = env("MQHK_TEST_LEDGER") }`+"\n", nil, func(s *site) {
 		s.addRun(failure("FAR", "disk failure"))
-		s.expect("/", 200, "<dd>1 of 2", "disk failure")
+		s.expect("/", 200, "of 2 targets", "disk failure")
 		s.expect("/api/v1/targets/FAR", 200, `"other_host": true`)
-		s.expect("/api/v1/trends?target=FAR", 200, "disk failure")
-	})
-}
-
-func TestUpcoming(t *testing.T) {
-	withSite(t, targetNames(1), func(s *site) {
-		data := getJSON[upcomingData](s, "/api/v1/upcoming?limit=4")
-		if len(data.Tasks) != 1 || len(data.Tasks[0].Runs) != 4 || data.Tasks[0].Runs[0].Starts.Before(data.From) {
-			t.Errorf("got %+v, want four future runs of one task", data.Tasks)
-		}
-		s.expect("/upcoming", 200, "nightly/extents", "Europe/Berlin")
+		s.expect("/targets/FAR", 200, "disk failure")
 	})
 }
 
 func TestErrors(t *testing.T) {
 	withSite(t, targetNames(1), func(s *site) {
 		for path, status := range map[string]int{
-			"/targets/other": 404, "/runs/other": 404, "/other": 404, "/runs?limit=501": 400, "/runs?limit=0": 400, "/upcoming?limit=x": 400,
+			"/targets/other": 404, "/runs/other": 404, "/other": 404, "/runs?limit=501": 400, "/runs?limit=0": 400, "/runs?limit=x": 400,
 		} {
 			s.expect(path, status, "<h1>"+http.StatusText(status))
 			s.expect(apiPrefix+path, status, `"error": "`)
 		}
-		s.expect("/api/v1/fleet?health=bad", 400, "must be one of")
-		s.expect("/api/v1/trends", 400, "is required")
+		s.expect("/api/v1/fleet?state=bad", 400, "must be one of")
 		for _, path := range []string{"/", "/api/v1/fleet", "/metrics", "/livez"} {
 			if w := s.request(http.MethodPost, path); w.Code != http.StatusMethodNotAllowed {
 				t.Errorf("POST %s: status %d", path, w.Code)
@@ -310,15 +298,6 @@ func TestFailedReload(t *testing.T) {
 	})
 }
 
-func TestRunsOfUnknownTarget(t *testing.T) {
-	withSite(t, targetNames(1), func(s *site) {
-		s.addRun(result("REMOVED"))
-		s.expect("/api/v1/runs?target=REMOVED", 200, "run-000001")
-		s.expect("/api/v1/runs?target=QM00000", 200, `"runs": []`)
-		s.expect("/api/v1/runs?target=NO", 404, "not in this agent's configuration")
-	})
-}
-
 func TestReloadWithoutOwnPolicies(t *testing.T) {
 	withSite(t, targetNames(1), func(s *site) {
 		file := filepath.Join(s.configDir, "site.hcl")
@@ -327,7 +306,7 @@ func TestReloadWithoutOwnPolicies(t *testing.T) {
 		writeFile(t, file, strings.TrimSuffix(string(config), sitePolicy))
 		s.daemon.Reload(t.Context())
 		s.expect("/readyz", 503, "restore the policy file")
-		s.expect("/api/v1/upcoming", 200, "nightly")
+		s.expect("/api/v1/targets/QM00000", 200, `"nightly/extents": "2`)
 
 		writeFile(t, file, strings.Replace(string(config), "nightly", "renamed", 1))
 		s.daemon.Reload(t.Context())
@@ -351,7 +330,7 @@ func TestLedgerUnreachable(t *testing.T) {
 		s.addRun(failure("QM00000", "no route to host"))
 		s.expect("/", 200, "no route to host")
 		s.check(s.daemon.Ledger().Close())
-		s.expect("/", 200, "The ledger cannot be read", "no route to host")
+		s.expect("/", 200, "the ledger cannot be read", "no route to host")
 		s.expect("/readyz", 503, "the ledger cannot be read")
 		s.expect("/livez", 200, "ok")
 		s.expect("/api/v1/runs", 500, `"error": "`)
@@ -370,7 +349,7 @@ func BenchmarkFleetPage(b *testing.B) {
 					s.addRun(result(targetName(i)))
 				}
 			}
-			s.check(s.daemon.Fleet().Refresh(b.Context()))
+			s.check(s.daemon.Status(b.Context()).Err)
 			for _, test := range []struct{ name, path string }{{"first", "/"}, {"search", "/?q=qm000"}, {"after-run", "/"}} {
 				b.Run(fmt.Sprintf("%s/targets=%d", test.name, targets), func(b *testing.B) {
 					s.expect(test.path, 200, "1 to 50 of")

@@ -3,6 +3,7 @@ package web
 import (
 	"cmp"
 	_ "embed" // for the templates and assets
+	"fmt"
 	"html/template"
 	"net/http"
 	"net/url"
@@ -11,14 +12,16 @@ import (
 	"sync"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/daemon"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/monitor"
+	"github.com/mqhk/mqhk/agent/monitor/fleet"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/agent/report/chart"
 	"github.com/mqhk/mqhk/agent/run"
-	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/policies"
 )
 
 var (
@@ -35,7 +38,7 @@ var (
 var templates = sync.OnceValue(func() *template.Template {
 	return template.Must(report.ParseTemplates().Funcs(template.FuncMap{
 		"status":     newBadge,
-		"healths":    func() []daemon.Health { return daemon.Healths },
+		"states":     func() []monitor.State { return monitor.States },
 		"time":       formatTime,
 		"duration":   formatDuration,
 		"bytes":      humanize.Bytes,
@@ -43,10 +46,9 @@ var templates = sync.OnceValue(func() *template.Template {
 		"count":      humanize.Count[int],
 		"add":        func(a, b int) int { return a + b },
 		"join":       func(items []string) string { return strings.Join(items, ", ") },
-		"platform":   func(name string) string { return mq.Platform(name).DisplayName() },
 		"targetURL":  targetURL,
 		"pathEscape": url.PathEscape,
-		"graphs":     trendGraphs,
+		"totals":     sumTasks,
 		"statusText": http.StatusText,
 	}).Parse(pageTemplates))
 })
@@ -68,9 +70,13 @@ func writePage(w http.ResponseWriter, status int, name string, data any) error {
 	return nil
 }
 
-func writeReport(w http.ResponseWriter, r runReport) error {
+func writeReport(w http.ResponseWriter, rec record.Record) error {
+	options := report.Options{Format: report.HTML, Links: []report.Link{{Text: "Fleet", URL: "/"}, {Text: "Runs", URL: "/runs"}}}
+	if t := rec.Targets; len(t) > 0 && !slices.ContainsFunc(t, func(other record.Target) bool { return other.Name != t[0].Name }) {
+		options.Links[1] = report.Link{Text: t[0].Name, URL: targetURL(t[0].Name)}
+	}
 	var page strings.Builder
-	if err := report.Write(&page, r.record, r.options); err != nil {
+	if err := report.Write(&page, rec, options); err != nil {
 		return err
 	}
 	w.Header().Set("Content-Security-Policy", report.SecurityPolicy()+noFraming)
@@ -81,19 +87,15 @@ func writeReport(w http.ResponseWriter, r runReport) error {
 // badge is the data of the report's template "badge".
 type badge struct{ Text, Tone string }
 
-// newBadge accepts a [daemon.Health], the outcome of a run, or the state of an agent.
+// newBadge accepts a [monitor.State], a severity, the outcome of a run, or the state of an agent.
 func newBadge(status any) badge {
-	text, ok := status.(string)
-	if !ok {
-		text = string(status.(daemon.Health))
-	}
-	b := badge{Text: strings.ReplaceAll(text, "-", " "), Tone: "dim"}
-	switch status {
-	case daemon.HealthOK, run.Done, ledger.AgentRunning:
+	b := badge{Text: fmt.Sprint(status), Tone: "dim"}
+	switch b.Text {
+	case string(monitor.OK), run.Done, ledger.AgentRunning:
 		b.Tone = "good"
-	case daemon.HealthOverdue, daemon.HealthWarning, run.Partial, run.Interrupted:
+	case string(monitor.Warning), run.Partial, run.Interrupted:
 		b.Tone = "warn"
-	case daemon.HealthFailed, daemon.HealthCritical, run.Failed, ledger.AgentLost:
+	case string(monitor.Critical), run.Failed, ledger.AgentLost:
 		b.Tone = "bad"
 	}
 	return b
@@ -118,82 +120,37 @@ func formatDuration(started, finished time.Time) string {
 	}
 }
 
-// NeedAttention returns the number of targets that have a problem.
-func (d fleetData) NeedAttention() int {
-	return d.Totals.Targets - d.Totals.Health[daemon.HealthOK] - d.Totals.Health[daemon.HealthNeverRun]
+// targetTotals is a target's row on the fleet page.
+type targetTotals struct {
+	LastRun              time.Time
+	LogBytes, BytesFreed int64
 }
 
-// WorstClass returns the CSS class of the worst target's health.
-func (d fleetData) WorstClass() string {
-	i := slices.IndexFunc(daemon.Healths, func(h daemon.Health) bool { return d.Totals.Health[h] > 0 })
-	if i < 0 {
-		return ""
-	}
-	return newBadge(daemon.Healths[i]).Tone
-}
-
-// CountAgents returns the number of agents in a state.
-func (d fleetData) CountAgents(state string) (n int) {
-	for _, a := range d.Agents {
-		if a.State == state {
-			n++
+func sumTasks(tasks []fleet.Task) (totals targetTotals) {
+	for _, task := range tasks {
+		last := cmp.Or(task.LastRun, &fleet.Run{})
+		if last.Finished.After(totals.LastRun) {
+			totals.LastRun = last.Finished
 		}
+		totals.LogBytes = max(totals.LogBytes, task.Measurements.LogBytes)
+		totals.BytesFreed += last.BytesFreed
 	}
-	return n
+	return totals
 }
 
-// taskRun is a row of a target's run history.
-type taskRun struct {
-	Task string
-	daemon.TrendRun
-}
-
-// LatestRuns returns the latest runs of all tasks, newest first.
-func (p targetPage) LatestRuns() []taskRun {
-	const shown = 15
-	var runs []taskRun
-	for _, trend := range p.Trends {
-		for _, r := range trend.Runs {
-			runs = append(runs, taskRun{trend.Task, r})
-		}
-	}
-	slices.SortStableFunc(runs, func(a, b taskRun) int { return cmp.Compare(b.ID, a.ID) })
-	return runs[:min(len(runs), shown)]
-}
-
-// upcomingRun is a row of the page of upcoming runs.
-type upcomingRun struct {
-	daemon.UpcomingRun
-	Schedule *daemon.TaskSchedule
-}
-
-// InOrder returns the runs of all tasks, earliest first.
-func (d upcomingData) InOrder() []upcomingRun {
-	var runs []upcomingRun
-	for i, task := range d.Tasks {
-		for _, r := range task.Runs {
-			runs = append(runs, upcomingRun{r, &d.Tasks[i]})
-		}
-	}
-	slices.SortStableFunc(runs, func(a, b upcomingRun) int { return a.Starts.Compare(b.Starts) })
-	return runs
-}
-
-// trendGraphs returns the charts of a task that have at least two values.
-func trendGraphs(trend daemon.Trend) (graphs []chart.Graph) {
+// Graphs returns the charts of the target that have at least two values.
+func (d targetData) Graphs() (graphs []chart.Graph) {
 	size, freed := sdk.Chart{Title: "Log size", Unit: "B"}, sdk.Chart{Title: "Space freed", Unit: "B"}
-	duration := sdk.Chart{Title: "Duration", Unit: "s"}
-	for _, r := range slices.Backward(trend.Runs) {
-		at := r.Started
-		duration.Values = append(duration.Values, sdk.ChartValue{At: at, Value: r.Seconds})
-		if r.LogBytes != nil {
-			size.Values = append(size.Values, sdk.ChartValue{At: at, Value: float64(*r.LogBytes)})
+	for _, r := range slices.Backward(d.Runs) {
+		if r.Measurements.LogSegments == 0 {
+			continue
 		}
-		if r.LogBytes != nil && r.Mode == "apply" || r.BytesFreed > 0 {
-			freed.Values = append(freed.Values, sdk.ChartValue{At: at, Value: float64(r.BytesFreed)})
+		size.Values = append(size.Values, sdk.ChartValue{At: r.Started, Value: float64(r.Measurements.LogBytes)})
+		if r.Mode == string(policies.Apply) {
+			freed.Values = append(freed.Values, sdk.ChartValue{At: r.Started, Value: float64(r.BytesFreed)})
 		}
 	}
-	for _, ch := range []sdk.Chart{scaleBytes(size), scaleBytes(freed), duration} {
+	for _, ch := range []sdk.Chart{scaleBytes(size), scaleBytes(freed)} {
 		ch.Title += " (" + ch.Unit + ")"
 		if graph, ok := chart.SeriesGraph(ch); ok && len(ch.Values) > 1 {
 			graphs = append(graphs, graph)

@@ -10,7 +10,7 @@ policy "orders" {
     timezone        = "Europe/Berlin"
     mode            = "apply"
     catch_up_within = "1d12h"
-    overlap         = "queue"
+    retries         = 3
     jitter          = "5m"
     timeout         = "90m"
   }

@@ -30,7 +30,7 @@ unless its schedule has mode = "apply". At startup the agent logs each task and
 its next run; use "mqhk next" to see later runs. It exits with status 4 if the
 configuration is invalid, no task has a schedule, or no task matches a target.
 
-Runs that were missed while no agent was running are recorded, and one late run
+Runs that were missed while no agent was running are logged, and one late run
 replaces them (see catch_up_within in the schedule). Several agents on one host may
 share a state directory; each scheduled run then takes place only once.
 
@@ -91,7 +91,7 @@ func (a *app) runAgent(ctx context.Context, selection service.Selection, metrics
 		notifySystemd(ctx, d)
 		return d.Serve(ctx)
 	})
-	if errors.As(err, new(*daemon.StopTimeoutError)) {
+	if errors.Is(err, daemon.ErrStopTimeout) {
 		return cliutil.Exit(cliutil.ExitInterrupted, err)
 	}
 	return err
@@ -116,8 +116,8 @@ func notifySystemd(ctx context.Context, d *daemon.Daemon) {
 		}
 	}
 	send("READY=1")
-	d.OnReload(func(status daemon.ConfigStatus) {
-		if status.Err != nil {
+	d.OnReload(func() {
+		if d.ConfigError() != nil {
 			send("STATUS=The configuration is invalid; deletions are suspended")
 		} else {
 			send("STATUS=")

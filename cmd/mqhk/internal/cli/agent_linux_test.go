@@ -66,8 +66,8 @@ func newAgentDir(t *testing.T) string {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	missed := ledger.ScheduledRun{Target: "ORDERS", Task: "nightly/receivers", Policy: "nightly", Key: lastRecorded.Format(time.RFC3339)}
-	if err := l.RecordMissed(t.Context(), missed, "missed"); err != nil {
+	earlier := ledger.ScheduledRun{Target: "ORDERS", Task: "nightly/receivers", Policy: "nightly", Key: lastRecorded.Format(time.RFC3339)}
+	if err := recordScheduledRun(t.Context(), l, earlier); err != nil {
 		t.Fatal(err)
 	}
 	return dir
@@ -180,8 +180,8 @@ func TestAgentCatchesUpAndStops(t *testing.T) {
 			t.Errorf("%s=%v, want %s", key, record[key], want)
 		}
 	}
-	if record["late"] == nil || record["replaces_missed"] != 2.0 {
-		t.Errorf("the run is not logged as late and as replacing two missed runs: %v", record)
+	if record["late"] == nil {
+		t.Errorf("the run is not logged as late: %v", record)
 	}
 	for deadline := time.Now().Add(time.Minute); childPIDs(t, daemon.Process.Pid) != ""; time.Sleep(10 * time.Millisecond) {
 		if time.Now().After(deadline) {
@@ -271,8 +271,8 @@ func TestAgentAfterInit(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		missed := ledger.ScheduledRun{Target: target, Task: "nightly/" + task, Policy: "nightly", Key: last.Format(time.RFC3339)}
-		if err := errors.Join(l.RecordMissed(t.Context(), missed, "missed"), l.Close()); err != nil {
+		earlier := ledger.ScheduledRun{Target: target, Task: "nightly/" + task, Policy: "nightly", Key: last.Format(time.RFC3339)}
+		if err := errors.Join(recordScheduledRun(t.Context(), l, earlier), l.Close()); err != nil {
 			t.Fatal(err)
 		}
 		daemon := startAgentsWithFlags(t, home, 1)[0]

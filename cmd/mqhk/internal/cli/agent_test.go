@@ -48,7 +48,7 @@ policy "nightly" {
 			{"hold", []string{"hold", "QM1", "--reason", "case 4711"}, 0, 0},
 		} {
 			mqhk(t, append(step.command, "--config", config, "--state", state)...)
-			rec, err := d.Run(t.Context(), daemon.ScheduledRun{Task: extents, Key: step.name})
+			rec, err := d.Run(t.Context(), daemon.ScheduledRun{Task: &extents, Target: extents.Targets[0], Key: step.name})
 			if err != nil {
 				return err
 			}

@@ -111,7 +111,7 @@ func TestAgentWithBrowser(t *testing.T) {
 	base := inst.startAgent()
 
 	t.Run("endpoints", func(t *testing.T) {
-		for path, want := range map[string]string{"/livez": "ok", "/readyz": "ok", "/metrics": "mqhk_config_last_reload_successful 1", "/api/v1/runs": `"ORDERS"`} {
+		for path, want := range map[string]string{"/livez": "ok", "/readyz": "ok", "/metrics": `mqhk_targets{state="critical"} 1`, "/api/v1/runs": `"ORDERS"`} {
 			response, err := http.Get(base + path)
 			if err != nil {
 				t.Fatal(err)
@@ -152,7 +152,7 @@ func navigate(b browser.Tab, base string) {
 	b.Expect(names, "ORDERS")
 	b.Follow("#targets tbody a")
 	b.Expect(heading, "ORDERS")
-	b.Expect(`shown("#trends .graph figcaption").map((e) => e.textContent.replace(/ \(.*/, ""))`, "Log size,Duration") // one apply is too few for "Space freed"
+	b.Expect(`shown("#trends .graph figcaption").map((e) => e.textContent.replace(/ \(.*/, ""))`, "Log size") // one apply is too few for "Space freed"
 	b.Expect(`all("#runs .badge").map((e) => e.textContent)`, "done,planned")
 
 	// The dry run covered three targets, but its link leads to the report on this one.
@@ -166,8 +166,6 @@ func navigate(b browser.Tab, base string) {
 	b.Expect(`all(".target").length`, "3")
 	b.Expect(`shown("#filter").length`, "1") // the report's script has run
 	b.Follow(".breadcrumbs a")
-	b.Follow(`.masthead a[href="/upcoming"]`)
-	b.Expect(`all("#upcoming tbody tr").length > 0`, "true")
 
 	for scheme, background := range map[string]string{"light": "rgb(244, 246, 249)", "dark": "rgb(16, 21, 29)"} {
 		_, err := chromedp.Call(b.Context, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{

@@ -65,14 +65,13 @@ func measureAgent(b *testing.B, binary string, targets int, peak *memoryUsage) t
 		}
 	}()
 	stop := watchMemory(command.Process.Pid, 200*time.Millisecond, peak)
-	var line string
-	for log := bufio.NewScanner(stderr); !strings.Contains(line, "task finished") && log.Scan(); {
-		line = log.Text()
+	for log, left := bufio.NewScanner(stderr), targets; left > 0; {
+		if !log.Scan() || strings.Contains(log.Text(), "run failed") {
+			b.Fatalf("not all runs succeeded: %s", log.Text())
+		}
+		left -= strings.Count(log.Text(), "run completed")
 	}
 	stop()
-	if !strings.HasSuffix(line, fmt.Sprint(" planned=", targets)) {
-		b.Fatalf("not all runs succeeded: %s", line)
-	}
 	cpu := cpuTime(b, command.Process.Pid)
 	if *idleTime > 0 {
 		time.Sleep(*idleTime)
@@ -119,7 +118,7 @@ func writeFleet(b *testing.B, targets int) (dir, state string) {
 		b.Fatal(err)
 	}
 	earlier := ledger.ScheduledRun{Target: "QM0", Task: "nightly/extents", Key: "earlier"}
-	if err := errors.Join(l.RecordMissed(b.Context(), earlier, "missed"), l.Close()); err != nil {
+	if err := errors.Join(recordScheduledRun(b.Context(), l, earlier), l.Close()); err != nil {
 		b.Fatal(err)
 	}
 	return dir, state

@@ -1,28 +1,29 @@
 package cli
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/daemon"
+	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/monitor/metrics"
 	"github.com/mqhk/mqhk/agent/monitor/notify"
 	"github.com/mqhk/mqhk/agent/monitor/web"
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/report"
+	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/plugins/archive"
 )
 
 const healthSite = `
@@ -31,7 +32,10 @@ queue_manager "QM1" {
   connection "local" {}
 }
 policy "nightly" {
-  schedule { cron = "0 2 * * *" }
+  schedule {
+    cron = "0 2 * * *"
+    mode = "apply"
+  }
   task "archive" "logs" {
     targets  = ["multiplatforms/*"]
     strategy = "conservative"
@@ -43,51 +47,80 @@ notify "chat" {
 }
 `
 
-// resultFeed is a daemon whose results the test supplies.
-type resultFeed struct {
-	*daemon.Daemon
-	send func(daemon.Result)
+// recordScheduledRun records that an agent has completed a run.
+func recordScheduledRun(ctx context.Context, l *ledger.Ledger, r ledger.ScheduledRun) error {
+	r.Holder, r.TTL = "test", time.Minute
+	lease, err := l.Claim(ctx, r)
+	if err != nil {
+		return err
+	}
+	return lease.Release(ctx, run.Planned)
 }
 
-func (f *resultFeed) OnResult(send func(daemon.Result)) { f.send = send }
+// healthCase is the history of the task nightly/logs on QM1, and the health that follows from it.
+type healthCase struct {
+	result record.Target // of an apply
+	age    time.Duration // of the ledger's entries
+	// after adds to the ledger. The report of the apply cannot show that.
+	after func(*ledger.Ledger, record.Record) error
+	state monitor.State
+	code  finding.Code
+}
 
 func TestHealthIsTheSameEverywhere(t *testing.T) {
+	ctx := t.Context()
 	disk := finding.New(finding.DiskFilling, "the file system is filling")
+	full, failed := record.Target{Findings: []finding.Finding{disk.WithUsage(100)}}, record.Target{Error: "no route to host"}
 	var unmet record.Target
 	unmet.Recovery.Guarantee.Restart, unmet.Recovery.Readiness.Restart.State = "immediate", "restore-first"
-	for name, test := range map[string]struct {
-		target record.Target
-		want   monitor.State
-	}{
-		"ok":              {record.Target{}, monitor.OK},
-		"filling disk":    {record.Target{Findings: []finding.Finding{disk}}, monitor.Warning},
-		"full disk":       {record.Target{Findings: []finding.Finding{disk.WithSeverity(finding.Critical)}}, monitor.Critical},
-		"missing data":    {record.Target{Unanswered: []string{"DISPLAY QMSTATUS"}}, monitor.Warning},
-		"unmet guarantee": {unmet, monitor.Critical},
+	claim := ledger.ScheduledRun{Target: "QM1", Task: "nightly/logs", Key: "tonight", Holder: "killed", TTL: time.Minute}
+	scheduled := func(l *ledger.Ledger, _ record.Record) error { return recordScheduledRun(ctx, l, claim) }
+	killed := func(l *ledger.Ledger, _ record.Record) error {
+		_, err := l.Claim(ctx, claim)
+		return err
+	}
+	alarm := func(l *ledger.Ledger, _ record.Record) error {
+		return l.ReplaceAlarms(ctx, nil, []ledger.Alarm{{Command: "archive verify", Target: "QM1", Error: "damaged"}})
+	}
+	then := func(mode, outcome, failure string) func(*ledger.Ledger, record.Record) error {
+		return func(l *ledger.Ledger, rec record.Record) error {
+			rec.DryRun, rec.Run.ID, rec.Run.Mode, rec.Run.Outcome = mode == "plan", "run-2", mode, outcome
+			rec.Targets = []record.Target{{Name: "QM1", Policy: "nightly", Task: "logs", Error: failure, Failure: failure}}
+			return errors.Join(l.BeginRun(ctx, rec), l.FinishRun(ctx, rec))
+		}
+	}
+	for name, test := range map[string]healthCase{
+		"ok":              {state: monitor.OK},
+		"filling disk":    {result: record.Target{Findings: []finding.Finding{disk}}, state: monitor.Warning, code: finding.DiskFilling},
+		"full disk":       {result: full, state: monitor.Critical, code: finding.DiskFilling},
+		"missing data":    {result: record.Target{Unanswered: []string{"DISPLAY QMSTATUS"}}, state: monitor.Warning, code: finding.NotChecked},
+		"unmet guarantee": {result: unmet, state: monitor.Critical, code: finding.GuaranteeViolated},
+		"failed task":     {result: failed, state: monitor.Critical, code: finding.TaskFailed},
+		"failed action":   {result: record.Target{Actions: []record.Action{{Kind: "delete", Outcome: "failed"}}}, state: monitor.Critical, code: finding.ActionFailed},
+		"on schedule":     {age: time.Hour, after: scheduled, state: monitor.OK},
+		"overdue":         {age: 27 * time.Hour, after: scheduled, state: monitor.Critical, code: finding.RunOverdue},
+		"no agent":        {age: 27 * time.Hour, state: monitor.OK},
+		"killed run":      {age: time.Hour, after: killed, state: monitor.Critical, code: finding.TaskFailed},
+		"failed verify":   {after: alarm, state: monitor.Critical, code: finding.TaskFailed},
+		"later apply":     {result: failed, after: then("apply", run.Done, ""), state: monitor.OK},
+		"later dry run":   {result: failed, after: then("plan", run.Planned, ""), state: monitor.Critical, code: finding.TaskFailed},
+		"later interrupt": {result: full, after: then("apply", run.Interrupted, run.FailedInterrupted), state: monitor.Critical, code: finding.DiskFilling},
 	} {
-		t.Run(name, func(t *testing.T) {
-			target, now := test.target, time.Now().Format(time.RFC3339)
-			target.Name, target.Platform, target.Policy, target.Task = "QM1", "multiplatforms", "nightly", "logs"
-			checkHealth(t, test.want, record.Record{
-				Schema: record.Schema, DryRun: true, Targets: []record.Target{target},
-				Run: record.Run{ID: "run-1", Mode: "plan", Outcome: "planned", Started: now, Finished: now},
-			})
-		})
+		t.Run(name, test.check)
 	}
 }
 
-// checkHealth records a run on QM1, and checks that everything shows the wanted state.
-func checkHealth(t *testing.T, want monitor.State, rec record.Record) {
-	check := func(err error) {
+func (c healthCase) check(t *testing.T) {
+	must := func(err error) {
 		t.Helper()
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
-	contains := func(name, got, part string) {
+	shows := func(name, got, stateFormat string) {
 		t.Helper()
-		if !strings.Contains(got, part) {
-			t.Errorf("%s: want %q in:\n%s", name, part, got)
+		if state := fmt.Sprintf(stateFormat, c.state); !regexp.MustCompile("(?i)"+state).MatchString(got) || !strings.Contains(got, string(c.code)) {
+			t.Errorf("%s: want %s and %q in:\n%s", name, state, c.code, got)
 		}
 	}
 	messages := make(chan string, 10)
@@ -96,49 +129,53 @@ func checkHealth(t *testing.T, want monitor.State, rec record.Record) {
 		messages <- string(body)
 	}))
 	defer hook.Close()
-	ctx := t.Context()
-	svc := &service.Service{
-		ConfigPath: t.TempDir(), StateDir: filepath.Join(t.TempDir(), "state"), Log: slog.New(slog.DiscardHandler),
-		Builtins: service.Builtins{archive.Name: {Plugin: archive.Plugin{Version: "test"}}},
-	}
-	check(os.WriteFile(filepath.Join(svc.ConfigPath, "site.hcl"), fmt.Appendf(nil, healthSite, hook.URL), 0o600))
-	check(daemon.With(ctx, svc, service.Selection{}, func(d *daemon.Daemon) error {
-		check(d.Ledger().BeginRun(ctx, rec))
-		check(d.Ledger().FinishRun(ctx, rec))
-		for path, format := range map[string]string{"/api/v1/targets/QM1": `"health":%q`, "/metrics": "mqhk_targets{health=%q} 1"} {
-			w := httptest.NewRecorder()
-			web.NewHandler(ctx, d, metrics.Handler(d)).ServeHTTP(w, httptest.NewRequestWithContext(ctx, http.MethodGet, path, nil))
-			contains(path, strings.ReplaceAll(w.Body.String(), `": `, `":`), fmt.Sprintf(format, want))
-		}
-		tasks, err := daemon.Tasks(d.Policies(), []mq.Target{d.Config().Targets[0].Target})
-		check(err)
-		feed := &resultFeed{Daemon: d}
-		defer notify.Start(ctx, feed, svc.Log)() // stopping delivers the pending messages
-		feed.send(daemon.Result{Scheduled: daemon.ScheduledRun{Task: tasks[0]}, Record: rec})
-		return nil
-	}))
-	if notified := len(messages) > 0 && strings.Contains(<-messages, "CRITICAL"); notified != (want == monitor.Critical) {
-		t.Errorf("notified: %t", notified)
+	a, ctx, at := newTestApp(), t.Context(), time.Now().Add(-c.age)
+	a.ConfigPath, a.StateDir = t.TempDir(), t.TempDir()
+	must(os.WriteFile(filepath.Join(a.ConfigPath, "site.hcl"), fmt.Appendf(nil, healthSite, hook.URL), 0o600))
+	command := func(args ...string) (int, string) {
+		var out strings.Builder
+		code := execute(append(args, "--config", a.ConfigPath, "--state", a.StateDir), &out, &out)
+		return code, out.String()
 	}
 
-	var text strings.Builder
-	check(report.Write(&text, rec, report.Options{Format: report.Text}))
-	for _, limit := range []monitor.State{monitor.Warning, monitor.Critical} {
-		threshold, err := service.ParseThreshold(string(limit))
-		check(err)
-		status, err := svc.Status(ctx, service.Selection{}, service.StatusLimits{FailOn: threshold})
-		check(err)
-		for command, failed := range map[string]bool{
-			"plan":   planExitError(rec, planOptions{failOn: string(limit)}) != nil,
-			"run":    runExitError(rec, string(limit)) != nil,
-			"status": len(status.Reasons) > 0,
-		} {
-			if failed != (want.Compare(limit) <= 0) {
-				t.Errorf("%s --fail-on %s: failed is %t", command, limit, failed)
-			}
+	c.result.Name, c.result.Platform, c.result.Policy, c.result.Task = "QM1", "multiplatforms", "nightly", "logs"
+	rec := record.Record{Schema: record.Schema, Targets: []record.Target{c.result}, Run: record.Run{
+		ID: "run-1", Mode: "apply", Outcome: run.Done, Started: at.Format(time.RFC3339), Finished: at.Format(time.RFC3339),
+	}}
+	l, err := ledger.Open(ctx, filepath.Join(a.StateDir, service.LedgerDirName), ledger.Options{Clock: func() time.Time { return at }})
+	must(err)
+	defer l.Close()
+	must(errors.Join(l.BeginRun(ctx, rec), l.FinishRun(ctx, rec)))
+	if c.after != nil {
+		must(c.after(l, rec))
+	} else {
+		_, text := command("history", "run-1", "--format", "json")
+		shows("report", text, `"state": %q`)
+	}
+
+	must(daemon.With(ctx, a.Service(), service.Selection{}, func(d *daemon.Daemon) error {
+		for path, format := range map[string]string{"/targets/QM1": `</h1> <span[^>]*>%s<`, "/api/v1/fleet": `%q: 1`, "/metrics": "mqhk_targets{state=%q} 1"} {
+			w := httptest.NewRecorder()
+			web.NewHandler(ctx, d, metrics.Handler(d)).ServeHTTP(w, httptest.NewRequestWithContext(ctx, http.MethodGet, path, nil))
+			shows(path, w.Body.String(), format)
 		}
-		if strings.Contains(text.String(), strings.ToUpper(string(limit))) != (want == limit) {
-			t.Errorf("the report does not show the state %s:\n%s", want, &text)
+		notify.Start(ctx, d, d.Log)() // stopping delivers the pending messages
+		return nil
+	}))
+	if close(messages); len(messages) > 0 || c.state == monitor.Critical {
+		shows("notification", <-messages, "mqhk: %s: ")
+	}
+	for _, limit := range []monitor.State{monitor.Warning, monitor.Critical} {
+		code, text := command("status", "--fail-on", string(limit))
+		shows("status", text, `QM1 +%s `)
+		fails := map[string]bool{"status": code != 0}
+		if c.after == nil {
+			fails["plan"], fails["run"] = planExitError(rec, planOptions{failOn: string(limit)}) != nil, runExitError(rec, string(limit)) != nil
+		}
+		for name, failed := range fails {
+			if failed != (c.state.Compare(limit) <= 0) {
+				t.Errorf("%s --fail-on %s: failed is %t", name, limit, failed)
+			}
 		}
 	}
 }

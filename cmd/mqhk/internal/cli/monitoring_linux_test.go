@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"math"
 	"net/http"
 	"net/http/httptest"
@@ -53,7 +52,7 @@ func TestMetricsOfSimulatedRuns(t *testing.T) {
 		run := func(args ...string) (rec record.Record) {
 			f.must(json.Unmarshal([]byte(f.mqhk(append(args, "--format", "json")...)), &rec))
 			// A scrape does not wait long for the ledger, and the machine may be busy.
-			f.must(d.Fleet().Refresh(t.Context()))
+			f.must(d.Status(t.Context()).Err)
 			response := httptest.NewRecorder()
 			metrics.Handler(d).ServeHTTP(response, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/metrics", nil))
 			text = response.Body.String()
@@ -119,29 +118,33 @@ func TestStatusShowsAgent(t *testing.T) {
 	}
 	f.expect(0, "no agent is running", "status")
 	p := f.startAgent("--metrics-file", f.path("mqhk.prom"))
-	waitForStatus(0, "): running since ")
+	waitForStatus(0, "): running, ")
 	f.expect(0, fmt.Sprintf(`"pid": %d,`, p.Process.Pid), "status", "--format", "json")
 
 	writeFile(t, f.path("mqhk.d", "added.hcl"), "typo {")
 	f.must(p.Process.Signal(syscall.SIGHUP))
-	waitForStatus(4, "deletions suspended: the configuration reload failed: "+f.path("mqhk.d", "added.hcl"))
+	waitForStatus(4, "a running agent deletes nothing")
 	// The monitor may have a valid configuration of its own, for example on another host.
-	if status := execute([]string{"status", "--fail-on", "critical", "--config", f.path("mqhk.d", "site.hcl"), "--state", f.path("state")}, io.Discard, io.Discard); status != 3 {
-		t.Errorf("with a valid configuration: exit status %d, want 3", status)
-	}
+	eventually(t, time.Minute, func() string {
+		var out strings.Builder
+		if execute([]string{"status", "--config", f.path("mqhk.d", "site.hcl"), "--state", f.path("state")}, &out, &out) != 3 || !strings.Contains(out.String(), "config-invalid") {
+			return out.String()
+		}
+		return ""
+	})
 
 	p.stop(t)
 	f.must(os.Remove(f.path("mqhk.d", "added.hcl")))
-	waitForStatus(0, "): stopped ")
+	waitForStatus(0, "): stopped, ")
 	text, err := os.ReadFile(f.path("mqhk.prom"))
-	if err != nil || metricValue(string(text), "mqhk_config_last_reload_successful") != 0 {
-		t.Errorf("the metrics file does not show the failed reload (error %v):\n%s", err, text)
+	if err != nil || !strings.Contains(string(text), "mqhk_targets") {
+		t.Errorf("the metrics file is incomplete (error %v):\n%s", err, text)
 	}
 
 	l, err := ledger.Open(t.Context(), f.path("state", service.LedgerDirName), ledger.Options{Clock: func() time.Time { return time.Now().Add(-time.Hour) }})
 	f.must(err)
 	f.must(errors.Join(l.Heartbeat(t.Context(), ledger.Agent{ID: "killed", Host: "mq2", PID: 7, State: ledger.AgentRunning}), l.Close()))
-	waitForStatus(3, "FAILED: agent 7 on mq2 at ")
+	waitForStatus(3, "CRITICAL agent-lost: agent 7 on mq2 ")
 }
 
 // A scheduled run that fails before it is claimed still shows in "mqhk status".
@@ -155,10 +158,10 @@ func TestStatusShowsEarlyFailure(t *testing.T) {
 	f.must(daemon.With(t.Context(), a.Service(), service.Selection{}, func(d *daemon.Daemon) error {
 		ctx, cancel := context.WithTimeoutCause(t.Context(), 0, errors.New("too slow"))
 		defer cancel()
-		if _, err := d.Run(ctx, daemon.ScheduledRun{Task: d.Tasks()[0], Key: "tonight"}); err == nil {
+		if _, err := d.Run(ctx, daemon.ScheduledRun{Task: &d.Tasks()[0], Target: d.Tasks()[0].Targets[0], Key: "tonight"}); err == nil {
 			t.Error("the run succeeded")
 		}
 		return nil
 	}))
-	f.expect(3, "the last run failed: too slow", "status", "--fail-on", "critical")
+	f.expect(3, "aborted: too slow", "status", "--fail-on", "critical")
 }

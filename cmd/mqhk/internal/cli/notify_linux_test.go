@@ -49,7 +49,7 @@ func TestAgentNotifies(t *testing.T) {
 		execute([]string{"status", "--config", filepath.Join(home, "mqhk.d"), "--state", filepath.Join(home, "state")}, &out, &out)
 		return out.String()
 	}
-	channel := fmt.Sprintf("notify \"chat\" {\nkind = \"webhook\"\nurl = %q\ngroup_wait = \"0s\"\ngroup_interval = \"1s\"\n}\n", server.URL)
+	channel := fmt.Sprintf("notify \"chat\" {\nkind = \"webhook\"\nurl = %q\ngroup_interval = \"1s\"\n}\n", server.URL)
 	path := filepath.Join(home, "mqhk.d", "notify.hcl")
 	writeFile(t, path, channel)
 	// The task fails, because this host has no such queue manager.
@@ -62,6 +62,8 @@ func TestAgentNotifies(t *testing.T) {
 	writeFile(t, sitePath, toLocal.Replace(string(site)))
 
 	agent := startAgents(t, home, 1)[0]
+	agent.waitForLog(t, "run completed", "run failed")
+	agent.Process.Signal(syscall.SIGHUP) // makes the channel check at once
 	agent.waitForLog(t, "notification not delivered")
 	eventually(t, time.Minute, func() string {
 		if out := status(); !strings.Contains(out, "403 Forbidden") {
@@ -75,10 +77,10 @@ func TestAgentNotifies(t *testing.T) {
 	expect("on ORDERS")
 	writeFile(t, path, "notify {")
 	agent.Process.Signal(syscall.SIGHUP)
-	expect("FAILED: configuration reload")
+	expect("CRITICAL: config-invalid")
 	writeFile(t, path, channel)
 	agent.Process.Signal(syscall.SIGHUP)
-	expect("RESOLVED: configuration reload")
+	expect("RESOLVED: config-invalid")
 	agent.stop(t)
 	if out := status(); strings.Contains(out, "403 Forbidden") {
 		t.Errorf("status still shows the failed delivery:\n%s", out)

@@ -53,7 +53,7 @@ func TestAgentRunsUseCurrentConfiguration(t *testing.T) {
 		before, task := len(f.receivers()), d.Tasks()[0] // task is the scheduler's copy
 		runTask := func(scenario string, wantDeletes, wantSuspended bool) {
 			t.Helper()
-			record, err := d.Run(t.Context(), daemon.ScheduledRun{Task: task, Key: scenario})
+			record, err := d.Run(t.Context(), daemon.ScheduledRun{Task: &task, Target: task.Targets[0], Key: scenario})
 			f.must(err)
 			findings := record.Targets[0].Findings
 			suspended := slices.ContainsFunc(findings, func(f finding.Finding) bool { return f.Code == finding.RunStopped })
@@ -72,13 +72,13 @@ func TestAgentRunsUseCurrentConfiguration(t *testing.T) {
 
 		writeFile(t, file, scheduledPolicy)
 		d.Reload(t.Context())
-		task.Schedule.Mode = policies.Plan
+		task.Settings.Mode = policies.Plan
 		runTask("due before the mode changed to apply", false, false)
 
-		task.Schedule.Mode = policies.Apply
+		task.Settings.Mode = policies.Apply
 		writeFile(t, file, strings.Replace(scheduledPolicy, `"apply"`, "\"apply\"\nblackout {\nfrom = \"1990-01-01\"\nto = \"2999-01-01\"\n}", 1))
 		d.Reload(t.Context())
-		dueBeforeWindow := daemon.ScheduledRun{Task: task, Key: "retry", At: time.Date(1988, time.February, 29, 2, 0, 0, 0, time.UTC)}
+		dueBeforeWindow := daemon.ScheduledRun{Task: &task, Target: task.Targets[0], Key: "retry", At: time.Date(1988, time.February, 29, 2, 0, 0, 0, time.UTC)}
 		if _, err := d.Run(t.Context(), dueBeforeWindow); !errors.Is(err, daemon.ErrUnscheduled) {
 			t.Fatalf("a retry in a new blackout window returned %v, want %v", err, daemon.ErrUnscheduled)
 		}
@@ -90,7 +90,7 @@ func TestAgentRunsUseCurrentConfiguration(t *testing.T) {
 			d.Reload(t.Context())
 		}
 		runTask("invalid file added during the run", true, false)
-		if d.ConfigStatus().Err == nil {
+		if d.ConfigError() == nil {
 			t.Error("the configuration was not reloaded during the run")
 		}
 		return nil

@@ -72,28 +72,20 @@ func (s *storeTaskSite) copies() []string {
 func (s *storeTaskSite) run(name, key, wantOutcome string) record.Record {
 	s.Helper()
 	tasks := s.daemon.Tasks()
-	task := tasks[slices.IndexFunc(tasks, func(task daemon.Task) bool { return task.Name() == "nightly/"+name })]
-	rec, err := s.daemon.Run(s.Context(), daemon.ScheduledRun{Task: task, Key: key})
+	task := tasks[slices.IndexFunc(tasks, func(task daemon.Task) bool { return task.Name == "nightly/"+name })]
+	rec, err := s.daemon.Run(s.Context(), daemon.ScheduledRun{Task: &task, Target: task.Targets[0], Key: key})
 	if err != nil || rec.Run.Outcome != wantOutcome {
 		s.Fatalf("%s, run %s: outcome %s, want %s; error %v; %+v", name, key, rec.Run.Outcome, wantOutcome, err, rec.Targets)
 	}
 	return rec
 }
 
-// checkFailure checks that mqhk status shows a failure of the command, and the fleet one of
-// the task, or that neither does.
+// checkFailure checks that mqhk status shows a failure of the task, or that it does not.
 func (s *storeTaskSite) checkFailure(command, task string, want bool) {
 	s.Helper()
-	if status := s.mqhk("status"); strings.Contains(status, "FAILED: QM1 "+command) != want {
-		s.Errorf("want a failure of %s: %v; the status is:\n%s", command, want, status)
-	}
-	target, err := s.daemon.Fleet().Target(s.Context(), "QM1")
-	if err != nil {
-		s.Fatal(err)
-	}
-	state := target.Tasks[slices.IndexFunc(target.Tasks, func(t daemon.FleetTask) bool { return t.Task == "nightly/"+task })]
-	if (state.Health == daemon.HealthFailed) != want || !want && state.LastSuccess.IsZero() {
-		s.Errorf("want a failure of %s: %v; its state is %+v", task, want, state)
+	status := s.mqhk("status --fail-on never")
+	if strings.Contains(status, "task-failed QM1 nightly/"+task) != want || !want && strings.Contains(status, command+" failed") {
+		s.Errorf("want a failure of %s: %v; the status is:\n%s", task, want, status)
 	}
 }
 

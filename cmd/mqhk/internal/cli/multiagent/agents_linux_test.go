@@ -36,7 +36,6 @@ policy "minutely" {
     cron     = "* * * * *"
     timezone = "UTC"
     mode     = "apply"
-    overlap  = "queue"
   }
   task "archive" "extents" {
     targets  = ["multiplatforms/*"]

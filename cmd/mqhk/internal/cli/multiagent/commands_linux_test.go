@@ -88,10 +88,10 @@ func TestCommands(t *testing.T) {
 	daemonService := &service.Service{ConfigPath: s.config, StateDir: one, Builtins: build.Builtins, Log: slog.New(slog.DiscardHandler)}
 	must(t, daemon.With(t.Context(), daemonService, service.Selection{}, func(d *daemon.Daemon) error {
 		d.Reload(t.Context())
-		must(t, d.ConfigStatus().Err)
+		must(t, d.ConfigError())
 		t.Setenv("MQHK_LEDGER_URL", s.server.URL+"&search_path=other")
 		d.Reload(t.Context())
-		if err := d.ConfigStatus().Err; err == nil || !strings.Contains(err.Error(), "restart the agent") {
+		if err := d.ConfigError(); err == nil || !strings.Contains(err.Error(), "restart the agent") {
 			t.Errorf("reloading a changed ledger block: got %v", err)
 		}
 		t.Setenv("MQHK_LEDGER_URL", s.server.URL)

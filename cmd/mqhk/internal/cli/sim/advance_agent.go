@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/daemon"
+	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/run/operation"
@@ -85,15 +86,15 @@ func (a *app) simulateAgent(ctx context.Context, start time.Time, duration time.
 	return result, err
 }
 
-func (r *agentResult) add(task daemon.Task, rec record.Record) {
-	name := task.Name()
+func (r *agentResult) add(task *daemon.Task, rec record.Record) {
+	name := task.Name
 	if rec.Run.Trigger != "" {
 		name = run.TriggeredName(name)
 	}
 	i := slices.IndexFunc(r.Tasks, func(t taskTotals) bool { return t.Task == name })
 	if i < 0 {
 		i = len(r.Tasks)
-		r.Tasks = append(r.Tasks, taskTotals{Task: name, Mode: string(task.Schedule.Mode), Findings: []string{}})
+		r.Tasks = append(r.Tasks, taskTotals{Task: name, Mode: string(task.Settings.Mode), Findings: []string{}})
 	}
 	totals, summary := &r.Tasks[i], service.Summarize(rec)
 	if rec.Run.Outcome == operation.Skipped {
@@ -104,7 +105,7 @@ func (r *agentResult) add(task daemon.Task, rec record.Record) {
 	totals.Deleted += summary.CompletedDeletes
 	totals.BytesFreed += summary.BytesFreed
 	for _, target := range rec.Targets {
-		for _, f := range target.Findings {
+		for _, f := range monitor.OfTasks(rec.DryRun, target).Findings {
 			if f.Severity > finding.Info && !slices.Contains(totals.Findings, string(f.Code)) {
 				totals.Findings = append(totals.Findings, string(f.Code))
 			}
@@ -119,8 +120,10 @@ func (r *agentResult) add(task daemon.Task, rec record.Record) {
 // RunFailure returns why a run failed, or "" if it did not.
 func RunFailure(rec record.Record) string {
 	for _, target := range rec.Targets {
-		if reason := service.FailureReason(target); reason != "" {
-			return target.Name + ": " + reason
+		for _, f := range monitor.OfTasks(rec.DryRun, target).Findings {
+			if monitor.IsFailure(f) {
+				return target.Name + ": " + f.Message
+			}
 		}
 	}
 	if rec.Run.Outcome == operation.Failed {

@@ -4,13 +4,13 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/daemon"
+	"github.com/mqhk/mqhk/agent/daemon/schedule"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/operation"
-	"github.com/mqhk/mqhk/policies"
 )
 
 func TestSkippedRunsAreCountedSeparately(t *testing.T) {
-	task := daemon.Task{Policy: policies.Policy{Name: "nightly", Tasks: []policies.Task{{Name: "extents"}}}}
+	task := &daemon.Task{Entry: schedule.Entry{Name: "nightly/extents"}}
 	var result agentResult
 	for _, outcome := range []string{operation.Skipped, operation.Done, operation.Skipped} {
 		result.add(task, record.Record{Run: record.Run{Outcome: outcome}})

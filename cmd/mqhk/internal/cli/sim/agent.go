@@ -67,7 +67,7 @@ func (s *AgentSimulation) Run(ctx context.Context) (err error) {
 			scheduled.Batch = batch
 			record, err := s.runOnce(ctx, scheduled, realRun)
 			if err != nil {
-				stop(fmt.Errorf("task %s at %s: %w", scheduled.Task.Name(), scheduled.Key, err))
+				stop(fmt.Errorf("task %s at %s: %w", scheduled.Task.Name, scheduled.Key, err))
 			}
 			return record, err
 		}

@@ -2,34 +2,20 @@ package daemon
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/mqhk/mqhk/agent/daemon/schedule"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
-
-// The tests in this file use the helpers in helpers_test.go and start at 2000-01-01 00:00
-// UTC on a fake clock. nightlyTasks returns the task "nightly/receivers" with the given
-// schedule, and serve runs an agent for the given time. The tests compare two kinds of
-// line:
-//
-//   - fakeRunner.runs has a line for each run that started, such as "01T05:30:00
-//     2000-01-01T03:00 late 2h30m0s coalesced": the day of the month and time of the
-//     start, the run's key (its scheduled time), any delay, and "coalesced" if the run
-//     replaces earlier missed runs.
-//   - ledgerRows returns a line for each run in the ledger, such as "2000-01-01T01:00
-//     done planned": the key, the state, and the outcome or the reason why the run was
-//     missed. "missed missed" is a run that was due while the agent was down, and "missed
-//     overlapped" is a run that was due while another was in progress.
 
 // checkLines compares got with the wanted lines.
 func checkLines(t *testing.T, got []string, want ...string) {
@@ -47,11 +33,8 @@ timezone = "Europe/Berlin"
 jitter = "10m"`)
 	runner := &fakeRunner{duration: time.Minute}
 	withLedger(t, runner, func(t *testing.T, db *ledger.Ledger) {
-		days := 366
-		if testing.Short() {
-			days = 100 // includes the clock change in March
-		}
-		if err := serve(t, time.Duration(days)*24*time.Hour, &Agent{Tasks: tasks, Ledger: db, Run: runner.run}); err != nil {
+		days := testrun.Pick(100, 366) // includes the clock change in March
+		if err := serve(t, time.Duration(days)*24*time.Hour, &testAgent{Tasks: tasks, Ledger: db, Run: runner.run}); err != nil {
 			t.Error(err)
 		}
 		var want []string
@@ -74,7 +57,7 @@ timezone = "UTC"`, orders, mq.Target{Name: "STOCK", Platform: mq.IBMi})
 		runners := []*fakeRunner{{name: "a", db: openLedger(t, dir), duration: time.Minute}, {name: "b", db: openLedger(t, dir), duration: 90 * time.Second}}
 		done := make(chan error)
 		for _, runner := range runners {
-			go func() { done <- serve(t, 48*time.Hour, &Agent{Tasks: tasks, Ledger: runner.db, Run: runner.run}) }()
+			go func() { done <- serve(t, 48*time.Hour, &testAgent{Tasks: tasks, Ledger: runner.db, Run: runner.run}) }()
 		}
 		for range runners {
 			if err := <-done; err != nil {
@@ -103,8 +86,7 @@ timezone = "UTC"`, orders, mq.Target{Name: "STOCK", Platform: mq.IBMi})
 }
 
 // The agent is down during the runs at 02:00 and 03:00. When it starts again at 05:30, it
-// catches up on the newer run if the schedule allows that, and records the rest as
-// missed.
+// catches up on the newer run if the schedule allows that.
 func TestMissedRuns(t *testing.T) {
 	const times = `cron = "0 1,2,3 * * *"
 timezone = "UTC"
@@ -114,23 +96,23 @@ catch_up_within = `
 		runs, rows []string
 	}{
 		"newest missed run is within the catch-up window": {times + `"3h"`,
-			[]string{"01T01:00:00 2000-01-01T01:00", "01T05:30:00 2000-01-01T03:00 late 2h30m0s coalesced", "02T01:00:00 2000-01-02T01:00"},
-			[]string{"2000-01-01T01:00 done planned", "2000-01-01T02:00 missed missed", "2000-01-01T03:00 done planned", "2000-01-02T01:00 done planned"}},
+			[]string{"01T01:00:00 2000-01-01T01:00", "01T05:30:00 2000-01-01T03:00 late 2h30m0s", "02T01:00:00 2000-01-02T01:00"},
+			[]string{"2000-01-01T01:00 done planned", "2000-01-01T03:00 done planned", "2000-01-02T01:00 done planned"}},
 		"newest missed run is too old to catch up": {times + `"2h"`,
 			[]string{"01T01:00:00 2000-01-01T01:00", "02T01:00:00 2000-01-02T01:00"},
-			[]string{"2000-01-01T01:00 done planned", "2000-01-01T02:00 missed missed", "2000-01-01T03:00 missed missed", "2000-01-02T01:00 done planned"}},
+			[]string{"2000-01-01T01:00 done planned", "2000-01-02T01:00 done planned"}},
 		"catch-up disabled": {`cron = "0 1,2,3 * * *"
 timezone = "UTC"
 catch_up_within = "0s"`,
 			[]string{"01T01:00:00 2000-01-01T01:00", "02T01:00:00 2000-01-02T01:00"},
-			[]string{"2000-01-01T01:00 done planned", "2000-01-01T02:00 missed missed", "2000-01-01T03:00 missed missed", "2000-01-02T01:00 done planned"}},
+			[]string{"2000-01-01T01:00 done planned", "2000-01-02T01:00 done planned"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			tasks := nightlyTasks(t, test.schedule)
 			runner := &fakeRunner{duration: time.Minute}
 			withLedger(t, runner, func(t *testing.T, db *ledger.Ledger) {
 				serveFor := func(d time.Duration) {
-					if err := serve(t, d, &Agent{Tasks: tasks, Ledger: db, Run: runner.run}); err != nil {
+					if err := serve(t, d, &testAgent{Tasks: tasks, Ledger: db, Run: runner.run}); err != nil {
 						t.Error(err)
 					}
 				}
@@ -147,57 +129,22 @@ catch_up_within = "0s"`,
 	}
 }
 
-// After the agent was down for a day, only the newest maxRecordedSkips of the missed runs
-// are recorded.
-func TestOnlyNewestMissedRunsAreRecorded(t *testing.T) {
-	tasks := nightlyTasks(t, `cron = "* * * * *"
-timezone = "UTC"
-catch_up_within = "1h"`)
-	runner := &fakeRunner{duration: time.Second}
-	withLedger(t, runner, func(t *testing.T, db *ledger.Ledger) {
-		a := &Agent{Tasks: tasks, Ledger: db, Run: runner.run}
-		for range 2 {
-			if err := serve(t, 80*time.Second, a); err != nil {
-				t.Error(err)
-			}
-			time.Sleep(24 * time.Hour)
-		}
-		rows := ledgerRows(t, db, "ORDERS")
-		// The rows are the first run, the recorded skips, the catch-up run and the next
-		// regular run.
-		if len(rows) != 1+maxRecordedSkips+1+1 || !strings.HasSuffix(rows[1], "missed missed; earlier runs were skipped too") || !strings.HasSuffix(rows[2], "missed missed") {
-			t.Errorf("got %d ledger rows starting with %q; want maxRecordedSkips+3 "+
-				"rows, of which the second mentions earlier skipped runs", len(rows), rows[:min(3, len(rows))])
-		}
-	})
-}
-
-// Runs are due every 5 minutes but take 12. The overlap setting "skip" drops the runs
-// that are due meanwhile, and "queue" starts the newest of them afterwards.
+// Runs are due every 5 minutes but take 12. One waits, and the next is skipped, also with two agents.
 func TestOverlap(t *testing.T) {
-	const times = `cron = "0,5,10 1 * * *"
-timezone = "UTC"
-overlap = `
-	for overlap, want := range map[string]struct{ runs, rows []string }{
-		"skip": {
-			[]string{"01T01:00:00 2000-01-01T01:00"},
-			[]string{"2000-01-01T01:00 done planned", "2000-01-01T01:05 missed overlapped", "2000-01-01T01:10 missed overlapped"}},
-		"queue": {
-			[]string{"01T01:00:00 2000-01-01T01:00", "01T01:12:00 2000-01-01T01:10"},
-			[]string{"2000-01-01T01:00 done planned", "2000-01-01T01:05 missed overlapped", "2000-01-01T01:10 done planned"}},
-	} {
-		t.Run(overlap, func(t *testing.T) {
-			tasks := nightlyTasks(t, times+`"`+overlap+`"`)
-			runner := &fakeRunner{duration: 12 * time.Minute}
-			withLedger(t, runner, func(t *testing.T, db *ledger.Ledger) {
-				if err := serve(t, 2*time.Hour, &Agent{Tasks: tasks, Ledger: db, Run: runner.run}); err != nil {
+	tasks := nightlyTasks(t, "cron = \"0,5,10 1 * * *\"\ntimezone = \"UTC\"")
+	runner := &fakeRunner{duration: 12 * time.Minute}
+	withLedger(t, runner, func(t *testing.T, db *ledger.Ledger) {
+		var agents sync.WaitGroup
+		for range 2 {
+			agents.Go(func() {
+				if err := serve(t, 2*time.Hour, &testAgent{Tasks: tasks, Ledger: db, Run: runner.run}); err != nil {
 					t.Error(err)
 				}
-				checkLines(t, runner.runs, want.runs...)
-				checkLines(t, ledgerRows(t, db, "ORDERS"), want.rows...)
 			})
-		})
-	}
+		}
+		agents.Wait()
+		checkLines(t, runner.runs, "01T01:00:00 2000-01-01T01:00", "01T01:12:00 2000-01-01T01:05")
+	})
 }
 
 // A process died during the 01:00 run and left its lease. The next agent repeats the run
@@ -207,12 +154,12 @@ func TestRunRepeatedAfterCrash(t *testing.T) {
 timezone = "UTC"`)
 	runner := &fakeRunner{name: "old", duration: time.Minute, keepsLeases: true}
 	withLedger(t, runner, func(t *testing.T, db *ledger.Ledger) {
-		if err := serve(t, time.Hour+time.Minute+10*time.Second, &Agent{Tasks: tasks, Ledger: db, Run: runner.run}); err != nil {
+		if err := serve(t, time.Hour+time.Minute+10*time.Second, &testAgent{Tasks: tasks, Ledger: db, Run: runner.run}); err != nil {
 			t.Error(err)
 		}
 		checkLines(t, ledgerRows(t, db, "ORDERS"), "2000-01-01T01:00 running ")
 		restarted := &fakeRunner{name: "new", db: db, duration: time.Minute}
-		if err := serve(t, time.Hour, &Agent{Tasks: tasks, Ledger: db, Run: restarted.run}); err != nil {
+		if err := serve(t, time.Hour, &testAgent{Tasks: tasks, Ledger: db, Run: restarted.run}); err != nil {
 			t.Error(err)
 		}
 		checkLines(t, restarted.runs, "01T01:02:25 2000-01-01T01:00")
@@ -241,7 +188,7 @@ timezone = "UTC"`)
 						t.Error(err)
 					}
 				})
-				if err := serve(t, 2*time.Hour, &Agent{Tasks: tasks, Ledger: db, Run: runner.run}); err != nil {
+				if err := serve(t, 2*time.Hour, &testAgent{Tasks: tasks, Ledger: db, Run: runner.run}); err != nil {
 					t.Error(err)
 				}
 				checkLines(t, runner.runs, test.runs...)
@@ -263,7 +210,7 @@ timezone = "UTC"`, orders, mq.Target{Name: "STOCK", Platform: mq.IBMi})
 				t.Error(err)
 			}
 		})
-		if err := serve(t, 2*time.Hour, &Agent{Tasks: tasks, Ledger: db, Run: runner.run}); err != nil {
+		if err := serve(t, 2*time.Hour, &testAgent{Tasks: tasks, Ledger: db, Run: runner.run}); err != nil {
 			t.Error(err)
 		}
 		checkLines(t, runner.runs, "01T01:00:00 2000-01-01T01:00", "01T01:02:15 2000-01-01T01:00")
@@ -274,12 +221,10 @@ timezone = "UTC"`, orders, mq.Target{Name: "STOCK", Platform: mq.IBMi})
 }
 
 // The agent is stopped at 01:10, during a run that began at 01:00. Serve waits up to
-// DefaultStopTimeout for the run, and names the run in its error if it does not end in
-// time.
+// DefaultStopTimeout for the run.
 func TestStop(t *testing.T) {
 	tasks := nightlyTasks(t, `cron = "0 1 * * *"
 timezone = "UTC"`)
-	cause := errors.New("terminated")
 	for name, test := range map[string]struct {
 		duration      time.Duration // of the run
 		ignoresCancel bool          // the run is in an action that cannot be interrupted
@@ -290,8 +235,7 @@ timezone = "UTC"`)
 		"stop arrives during an action": {duration: 10*time.Minute + 20*time.Second, ignoresCancel: true, endTime: "01:10:20", wantErr: "<nil>"},
 		"action never ends": {
 			duration: 2 * time.Hour, ignoresCancel: true, endTime: "01:11:00",
-			wantErr: "runs still in progress 1m0s after the stop request: nightly/receivers " +
-				"2000-01-01T01:00 on ORDERS; the next run reconciles their unfinished actions from the ledger",
+			wantErr: ErrStopTimeout.Error(),
 		},
 		"action ends just before the stop timeout": {duration: 10*time.Minute + 59*time.Second, ignoresCancel: true, endTime: "01:10:59", wantErr: "<nil>"},
 	} {
@@ -299,17 +243,14 @@ timezone = "UTC"`)
 			runner := &fakeRunner{duration: test.duration, ignoresCancel: test.ignoresCancel}
 			withLedger(t, runner, func(t *testing.T, db *ledger.Ledger) {
 				var logs logBuffer
-				ctx, stop := context.WithCancelCause(t.Context())
-				time.AfterFunc(time.Hour+10*time.Minute, func() { stop(cause) })
-				a := &Agent{Tasks: tasks, Ledger: db, Run: runner.run, Log: logs.logger(), Clock: schedule.SystemClock()}
-				err := a.Serve(ctx)
+				err := serve(t, 70*time.Minute, &testAgent{Tasks: tasks, Ledger: db, Run: runner.run, Log: logs.logger()})
 				if got := time.Now().UTC().Format(time.TimeOnly); got != test.endTime || fmt.Sprint(err) != test.wantErr {
 					t.Errorf("Serve returned at %s with error %v, want %s and %s", got, err, test.endTime, test.wantErr)
 				}
-				if len(logs.lines("agent stopping", "why=terminated", `runs="nightly/receivers 2000-01-01T01:00 on ORDERS"`)) != 1 {
-					t.Errorf("want one \"agent stopping\" line that names the run, got log %q", logs.lines())
+				if len(logs.lines("agent stopping", "reason=terminated")) != 1 {
+					t.Errorf("want one \"agent stopping\" line, got log %q", logs.lines())
 				}
-				if !test.ignoresCancel && len(logs.lines("level=WARN", "run stopped", "context canceled: terminated")) != 1 {
+				if !test.ignoresCancel && len(logs.lines("level=WARN", "run stopped", ": terminated")) != 1 {
 					t.Errorf("want one \"run stopped\" warning, got log %q", logs.lines())
 				}
 				time.Sleep(3 * time.Hour) // let the stuck run end; synctest fails if goroutines remain
@@ -325,7 +266,7 @@ timezone = "UTC"`)
 	runner := &fakeRunner{}
 	withLedger(t, runner, func(t *testing.T, db *ledger.Ledger) {
 		var logs logBuffer
-		a := &Agent{Tasks: tasks, Ledger: db, Log: logs.logger(), Run: func(ctx context.Context, scheduled ScheduledRun) (record.Record, error) {
+		a := &testAgent{Tasks: tasks, Ledger: db, Log: logs.logger(), Run: func(ctx context.Context, scheduled ScheduledRun) (record.Record, error) {
 			if strings.HasSuffix(scheduled.Key, "T01:00") {
 				panic("no such queue manager")
 			}
@@ -349,7 +290,7 @@ timeout = "20m"`)
 	runner := &fakeRunner{duration: time.Hour}
 	withLedger(t, runner, func(t *testing.T, db *ledger.Ledger) {
 		var logs logBuffer
-		if err := serve(t, 3*time.Hour, &Agent{Tasks: tasks, Ledger: db, Run: runner.run, Log: logs.logger()}); err != nil {
+		if err := serve(t, 3*time.Hour, &testAgent{Tasks: tasks, Ledger: db, Run: runner.run, Log: logs.logger()}); err != nil {
 			t.Error(err)
 		}
 		if len(logs.lines("level=ERROR", "run failed", "dur=20m1s", "the run exceeded the schedule's timeout of 20m0s")) != 1 {
@@ -365,7 +306,7 @@ timezone = "UTC"`)
 	if err := runner.db.Close(); err != nil {
 		t.Fatal(err)
 	}
-	err := serve(t, time.Hour, &Agent{Tasks: tasks, Ledger: runner.db, Run: runner.run})
+	err := serve(t, time.Hour, &testAgent{Tasks: tasks, Ledger: runner.db, Run: runner.run})
 	if err == nil || !strings.Contains(err.Error(), "reading the run history of nightly/receivers on ibmi/ORDERS") {
 		t.Errorf("Serve returned %v, want an error about reading the run history", err)
 	}
@@ -380,12 +321,12 @@ func TestSimultaneousTasks(t *testing.T) {
 		var want []string
 		for i, start := range starts {
 			task := nightlyTasks(t, "cron = \"0 2 * * *\"\ntimezone = \"UTC\"\nmode = \""+mode+"\"")[0]
-			task.Policy.Name = fmt.Sprint("policy", i)
+			task.Name = fmt.Sprint("policy", i)
 			tasks, want = append(tasks, task), append(want, "01T02:"+start+":00 2000-01-01T02:00")
 		}
 		runner := &fakeRunner{duration: 10 * time.Minute}
 		withLedger(t, runner, func(t *testing.T, db *ledger.Ledger) {
-			if err := serve(t, 12*time.Hour, &Agent{Tasks: tasks, Ledger: db, Run: runner.run}); err != nil {
+			if err := serve(t, 12*time.Hour, &testAgent{Tasks: tasks, Ledger: db, Run: runner.run}); err != nil {
 				t.Error(err)
 			}
 			checkLines(t, runner.runs, want...)

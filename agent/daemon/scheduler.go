@@ -1,0 +1,271 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"runtime/debug"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/daemon/schedule"
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/core/mq"
+)
+
+// DefaultStopTimeout is how long a stopping agent waits for runs to end. It is below
+// systemd's default TimeoutStopSec of 90 s, after which the process is killed.
+const DefaultStopTimeout = time.Minute
+
+// LeaseTTL is how long a claim, which the ledger stores as a lease on the target, lasts
+// unless it is renewed.
+const LeaseTTL = 2 * time.Minute
+
+// At most maxParallelRuns runs execute at a time, which bounds the agent's memory. A run
+// that takes longer than slowRun no longer counts, so that targets that hang cannot block
+// the others.
+const (
+	maxParallelRuns = 8
+	slowRun         = 30 * time.Second
+)
+
+// ErrStopTimeout means that runs did not end within DefaultStopTimeout.
+var ErrStopTimeout = errors.New("runs are still in progress a minute after the stop request; the next run reconciles their unfinished actions")
+
+// ScheduledRun is a run of a task on one target.
+type ScheduledRun struct {
+	Task   *Task
+	Target mq.Target
+	Key    string        // identifies the run in the ledger; see [schedule.Occurrence]
+	At     time.Time     // scheduled time in the schedule's zone, without jitter
+	Late   time.Duration // the delay after At plus jitter, or 0 if the run is on time
+	// Trigger says why the run starts ahead of its schedule, if it does. Key and At are then
+	// those of the check.
+	Trigger   string
+	Batch     *run.Batch // shared by the task's runs at this time
+	WillRetry bool       // see [run.Options]
+}
+
+// Runner executes a scheduled run in its task's mode. It claims the run on its target
+// in the ledger under the task's name and the run's Key. A target claimed by another agent is
+// not an error; it is listed in the record's Run.Skipped.
+//
+// When ctx is cancelled, the Runner finishes its current action, records the run and
+// returns. If the process dies, its claims expire after [LeaseTTL].
+type Runner func(ctx context.Context, scheduled ScheduledRun) (record.Record, error)
+
+// ErrUnscheduled is returned by a [Runner] if a reload has removed the run's task or
+// targets since the run became due.
+var ErrUnscheduled = errors.New("the task is no longer scheduled on this target")
+
+// Ledger is the part of [ledger.Ledger] that the scheduler uses.
+type Ledger interface {
+	ScheduledRuns(ctx context.Context, target, task string, limit int) ([]ledger.ScheduledRunStatus, error)
+	ScheduledRunState(ctx context.Context, scheduled ledger.ScheduledRun) (string, error)
+}
+
+// Scheduler runs tasks on their schedules. It is the [schedule.Handler] of its loop.
+type Scheduler struct {
+	Ledger Ledger
+	Run    Runner
+	Log    *slog.Logger
+	Clock  schedule.Clock
+	// UsedPercent returns the usage of the file system or ASP that holds a target's log. It
+	// is called, possibly concurrently, only for tasks with a trigger.
+	UsedPercent func(context.Context, mq.Target) (int, error)
+
+	slots      *semaphore.Weighted // see maxParallelRuns
+	checkSlots *semaphore.Weighted // the same for the checks of triggers, which must not delay runs
+	updates    chan []schedule.Entry
+
+	mu     sync.Mutex
+	tasks  map[string]*Task         // by name of the schedule entry; the latest version of each
+	states map[[2]string]*taskState // by target and task
+}
+
+// taskState keeps the runs of a task on a target apart within this agent. A lease in the
+// ledger excludes other processes.
+type taskState struct {
+	lock     *semaphore.Weighted
+	runs     atomic.Int32 // in progress or waiting for lock
+	retrying atomic.Bool
+
+	// These are guarded by lock.
+	lastTriggered time.Time // a run that fails early leaves no row in the ledger
+	checkProblem  string    // as last logged
+}
+
+func (s *Scheduler) state(target, task string) *taskState {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	key := [2]string{target, task}
+	if s.states[key] == nil {
+		s.states[key] = &taskState{lock: semaphore.NewWeighted(1)}
+	}
+	return s.states[key]
+}
+
+// IsRetrying reports whether the last attempt of a task on a target failed and is being retried.
+func (s *Scheduler) IsRetrying(target, task string) bool {
+	return s.state(target, task).retrying.Load()
+}
+
+func newScheduler(l Ledger, runner Runner, log *slog.Logger) *Scheduler {
+	return &Scheduler{
+		Ledger: l, Run: runner, Log: log, Clock: schedule.SystemClock(),
+		slots: semaphore.NewWeighted(maxParallelRuns), checkSlots: semaphore.NewWeighted(maxParallelRuns),
+		updates: make(chan []schedule.Entry, 1), tasks: map[string]*Task{}, states: map[[2]string]*taskState{},
+	}
+}
+
+// serve runs the tasks until ctx is cancelled; see [Daemon.Serve].
+func (s *Scheduler) serve(ctx context.Context, tasks []Task) (err error) {
+	tasks = slices.Clone(tasks)
+	for i, t := range tasks {
+		if tasks[i].Last, err = t.loadHistory(ctx, s.Ledger, s.Clock.Now()); err != nil {
+			return err
+		}
+	}
+	s.logSchedules(ctx, "agent started", tasks)
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		schedule.Loop(ctx, s.register(tasks, false), s.updates, s.Clock, s)
+	}()
+	<-ctx.Done()
+	s.Log.Info("agent stopping", "reason", context.Cause(ctx))
+	select {
+	case <-done:
+		s.Log.Info("agent stopped")
+		return nil
+	case <-s.Clock.After(DefaultStopTimeout):
+		return ErrStopTimeout
+	}
+}
+
+// replace replaces the tasks. A new task has no missed runs. Calls must not overlap.
+func (s *Scheduler) replace(ctx context.Context, tasks []Task) {
+	select {
+	case <-s.updates: // the loop has not taken the previous ones yet
+	default:
+	}
+	s.updates <- s.register(tasks, true)
+	s.logSchedules(ctx, "configuration reloaded", tasks)
+}
+
+// register adds tasks and returns their entries. Tasks that a reload has removed stay,
+// because a run of theirs may be about to start.
+func (s *Scheduler) register(tasks []Task, isReload bool) (entries []schedule.Entry) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, t := range tasks {
+		if isReload || s.tasks[t.Name] == nil { // a reload may precede the start of the loop
+			s.tasks[t.Name], s.tasks[run.TriggeredName(t.Name)] = &t, &t
+		}
+		if len(t.Targets) > 0 {
+			entries = append(append(entries, t.Entry), t.triggerEntries()...)
+		}
+	}
+	return entries
+}
+
+func (s *Scheduler) task(name string) *Task {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.tasks[name]
+}
+
+// Fire runs a task, or checks its trigger, on each target. With a simulated clock the
+// targets take turns.
+func (s *Scheduler) Fire(ctx context.Context, due schedule.Due) {
+	scheduled := ScheduledRun{Task: s.task(due.Entry), Key: due.Occurrence.Key, At: due.Occurrence.At, Batch: new(run.Batch)}
+	if late := s.Clock.Now().Sub(due.Start); late > lateTolerance {
+		scheduled.Late = late.Round(time.Second)
+	}
+	perform := s.enqueue
+	if due.Entry != scheduled.Task.Name {
+		perform = s.checkTrigger
+	}
+	var targets sync.WaitGroup
+	for _, target := range scheduled.Task.Targets {
+		r := scheduled
+		r.Target = target
+		targets.Go(func() {
+			defer func() {
+				if value := recover(); value != nil {
+					s.logger(r).Error("run panicked; this is a bug in mqhk", "err", fmt.Errorf("%v\n%s", value, debug.Stack()))
+				}
+			}()
+			perform(ctx, r)
+		})
+		if s.Clock.Simulated {
+			targets.Wait()
+		}
+	}
+	targets.Wait()
+	if err := scheduled.Batch.Close(); err != nil {
+		s.Log.Warn("plugin did not stop cleanly", append(scheduled.Task.logAttrs(), "err", err)...)
+	}
+}
+
+// OnSkip logs the runs that were due while the agent was not running.
+func (s *Scheduler) OnSkip(skipped schedule.Skipped) {
+	if t, runs := s.task(skipped.Entry), skipped.Occurrences; skipped.Entry == t.Name {
+		s.Log.Warn("scheduled runs missed", append(t.logAttrs(), "runs", len(runs), "truncated", skipped.Truncated, "first", runs[0].Key, "last", runs[len(runs)-1].Key)...)
+	}
+}
+
+// enqueue completes a run after the task's previous run on the target. Only one run may
+// wait, so that a slow target does not build up a backlog.
+func (s *Scheduler) enqueue(ctx context.Context, r ScheduledRun) {
+	state := s.state(r.Target.Name, r.Task.Name)
+	defer state.runs.Add(-1)
+	if state.runs.Add(1) > 2 {
+		s.logger(r).Warn("run skipped: an earlier run is still waiting")
+	} else if state.lock.Acquire(ctx, 1) == nil {
+		defer state.lock.Release(1)
+		s.complete(ctx, r)
+	}
+}
+
+// acquireSlot waits until fewer than maxParallelRuns runs count as executing.
+func acquireSlot(ctx context.Context, slots *semaphore.Weighted) (release func(), err error) {
+	if err := slots.Acquire(ctx, 1); err != nil {
+		return nil, err
+	}
+	releaseOnce := sync.OnceFunc(func() { slots.Release(1) })
+	timer := time.AfterFunc(slowRun, releaseOnce)
+	return func() {
+		timer.Stop()
+		releaseOnce()
+	}, nil
+}
+
+// acquire waits for a slot and, in mode apply, until no other task of this agent is applied
+// to the target. Otherwise tasks that are due together would poll the target's lease.
+func (s *Scheduler) acquire(ctx context.Context, r ScheduledRun) (release func(), err error) {
+	if r.Task.Mode() != connect.Apply {
+		return acquireSlot(ctx, s.slots)
+	}
+	target := s.state(r.Target.Name, "").lock
+	if err := target.Acquire(ctx, 1); err != nil {
+		return nil, err
+	}
+	releaseSlot, err := acquireSlot(ctx, s.slots)
+	if err != nil {
+		target.Release(1)
+		return nil, err
+	}
+	return func() {
+		releaseSlot()
+		target.Release(1)
+	}, nil
+}

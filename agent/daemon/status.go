@@ -1,0 +1,134 @@
+package daemon
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/monitor/fleet"
+	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/agent/run/operation"
+	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/policies"
+)
+
+func (c *loadedConfig) fleetConfig() fleet.Config {
+	return fleet.Config{Policies: c.Policies, Targets: c.Targets(), OtherHostTargets: c.OtherHostTargets()}
+}
+
+// Status is like [fleet.Fleet.Status]. It adds what the ledger cannot show: that this agent
+// is unable to write to it.
+func (d *Daemon) Status(ctx context.Context) fleet.Status {
+	status := d.fleet.Status(ctx)
+	if err := d.heartbeat.outage.Load(); err != nil && status.Err == nil {
+		status.Add(fleet.LedgerFinding(*err))
+	}
+	return status
+}
+
+const (
+	// recordTimeout limits how long an unreachable ledger delays a run, a reload or the agent's exit.
+	recordTimeout = 5 * time.Second
+	// outageBeats is the number of failed heartbeats that count as an outage of the ledger.
+	outageBeats = 4
+)
+
+// heartbeat is this agent's entry in the ledger.
+type heartbeat struct {
+	outage atomic.Pointer[error]
+
+	mu       sync.Mutex
+	id       string
+	failures int // in a row
+}
+
+// beat records the state of this agent. It ignores the cancellation of ctx, because runs are
+// then still finishing.
+func (d *Daemon) beat(ctx context.Context, state string) {
+	h := &d.heartbeat
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.id = cmp.Or(h.id, rand.Text())
+	self := ledger.Agent{ID: h.id, PID: os.Getpid(), Version: d.service.Version, State: state}
+	self.Host, _ = os.Hostname() // only for display
+	if err := d.ConfigError(); err != nil {
+		self.ConfigError = fmt.Sprintf("%.500s", strings.ToValidUTF8(err.Error(), "?"))
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordTimeout)
+	defer cancel()
+	if err := d.ledger.Heartbeat(ctx, self); err == nil {
+		h.failures = 0
+		h.outage.Store(nil)
+	} else if h.failures++; h.failures == outageBeats {
+		h.outage.Store(&err)
+		d.Log.Error("cannot write to the ledger", "err", err)
+	}
+}
+
+// startHeartbeat records in the ledger that this agent is running, until stop is called.
+func (d *Daemon) startHeartbeat(ctx context.Context) (stop func()) {
+	running, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	var loop sync.WaitGroup
+	loop.Go(func() {
+		for running.Err() == nil {
+			d.beat(ctx, ledger.AgentRunning)
+			select {
+			case <-running.Done():
+			case <-time.After(ledger.HeartbeatInterval):
+			}
+		}
+	})
+	return func() {
+		cancel()
+		loop.Wait()
+		d.beat(ctx, ledger.AgentStopped)
+	}
+}
+
+// Version returns the version of mqhk.
+func (d *Daemon) Version() string { return d.service.Version }
+
+// recordFailure records a failure that the run's own record does not show: a timeout, or an
+// error before the run began, such as a plugin that rejected its settings.
+func (d *Daemon) recordFailure(ctx context.Context, scheduled ScheduledRun, started time.Time, cause error) {
+	if errors.Is(ctx.Err(), context.Canceled) || errors.Is(cause, ErrUnscheduled) || errors.Is(cause, run.ErrNotRecorded) {
+		return
+	}
+	if errors.Is(cause, context.DeadlineExceeded) && ctx.Err() != nil {
+		cause = context.Cause(ctx)
+	}
+	task := scheduled.Task
+	host, _ := os.Hostname() // optional in reports
+	rec := operation.Env{ID: service.NewRunID(started), Host: host, Now: func() time.Time { return started }}.NewRecord(scheduled.Target, string(policies.Plan))
+	if rec.DryRun = task.Mode() != connect.Apply; !rec.DryRun {
+		rec.Run.Mode = string(policies.Apply)
+	}
+	rec.Run.Key, rec.Run.Outcome, rec.Run.Finished = scheduled.Key, run.Failed, time.Now().Format(time.RFC3339)
+	result := &rec.Targets[0]
+	result.Policy, result.Task = task.Policy.Name, strings.TrimPrefix(task.Name, task.Policy.Name+"/")
+	result.Error, result.Failure = cause.Error(), run.FailedOther
+
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordTimeout)
+	defer cancel()
+	err := d.ledger.BeginRun(ctx, rec)
+	if err == nil {
+		err = d.ledger.FinishRun(ctx, rec)
+	}
+	if err != nil {
+		d.service.Log.Warn("cannot record this failure; mqhk status will not show it", "task", task.Name, "target", result.Name, "err", err)
+	}
+}
+
+// ActiveHolds returns the holds on a target that have not expired or been lifted.
+func (d *Daemon) ActiveHolds(ctx context.Context, target string) ([]service.Hold, error) {
+	return d.loaded.Load().ActiveHolds(ctx, target)
+}

@@ -1,0 +1,202 @@
+// Package fleet derives the current health of all targets from the ledger. mqhk status, the
+// dashboard, metrics and notifications all show its [Status].
+package fleet
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/mqhk/mqhk/agent/daemon/schedule"
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// cacheTime is how long the health of the targets is reused if the audit log has not grown.
+const cacheTime = 10 * time.Second
+
+// Config says which tasks are expected to run on which targets.
+type Config struct {
+	Policies         []policies.Policy
+	Targets          []mq.Target
+	OtherHostTargets []mq.Target   // run by other agents that share the ledger
+	MaxAge           time.Duration // if set, a task is also overdue without a success in this time
+}
+
+// Fleet follows the runs in a ledger, including manual ones and those of other agents. It
+// does no work in the background, and is safe for concurrent use.
+type Fleet struct {
+	ledger *ledger.Ledger
+
+	// reading guards seq and pending. Unlike a mutex, it lets a caller stop waiting.
+	reading *semaphore.Weighted
+	seq     int64   // the last audit log row whose run is in histories or pending
+	pending []int64 // runs that remain to be read
+
+	mu        sync.Mutex
+	config    Config
+	loaded    bool                           // the runs from before New have been read
+	histories map[string]map[string]*history // by target and task
+	alarms    []ledger.Alarm
+	leases    map[[2]string]ledger.ExpiredLease // by target and task
+	targets   []*Target
+	evaluated time.Time // when targets was derived; zero if it is out of date
+}
+
+// New returns a Fleet. l is nil if there is no ledger yet.
+func New(l *ledger.Ledger, config Config) *Fleet {
+	return &Fleet{ledger: l, config: config, loaded: l == nil, reading: semaphore.NewWeighted(1), histories: map[string]map[string]*history{}}
+}
+
+// Configure replaces the configuration.
+func (f *Fleet) Configure(config Config) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.config, f.evaluated = config, time.Time{}
+}
+
+// Status reads the runs that finished since the last call, and returns the health. If the
+// ledger cannot be read before ctx ends, that is a finding, and the targets are as last
+// known. Callers must not modify the targets.
+func (f *Fleet) Status(ctx context.Context) Status {
+	s := Status{Schema: "mqhk.status/v1", Findings: []Finding{}, Agents: []ledger.Agent{}, Targets: []*Target{}}
+	if f.ledger != nil {
+		s.Err = f.read(ctx, &s)
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.loaded {
+		if f.isStale() {
+			f.evaluated = time.Now()
+			f.targets = f.evaluate(f.evaluated)
+		}
+		s.Targets, s.Time = f.targets, f.evaluated
+	}
+	if s.Err != nil {
+		s.Add(LedgerFinding(fmt.Errorf("the ledger cannot be read: %w", s.Err)))
+	}
+	s.Add(append(agentFindings(s.Agents), f.alarmFindings("")...)...)
+	return s
+}
+
+func (f *Fleet) isStale() bool { return time.Since(f.evaluated) >= cacheTime }
+
+// LedgerFinding returns the finding for a ledger that cannot be read or written.
+func LedgerFinding(err error) finding.Finding {
+	return finding.New(finding.LedgerBroken, "%v", err).WithRemedy("Check the state directory or the database. Nothing is deleted until the ledger works.")
+}
+
+// read updates f from the ledger, and adds the agents to s.
+func (f *Fleet) read(ctx context.Context, s *Status) error {
+	if err := errors.Join(f.ledger.CheckFile(), checkSpace(f.ledger)); err != nil {
+		s.Add(LedgerFinding(err))
+	}
+	agents, err := f.ledger.Agents(ctx)
+	if err != nil {
+		return err
+	}
+	s.Agents = append(s.Agents, agents...)
+	if err := f.reading.Acquire(ctx, 1); err != nil {
+		return fmt.Errorf("earlier runs are still being read: %w", err)
+	}
+	defer f.reading.Release(1)
+	last, err := f.ledger.LastSeq(ctx)
+	f.mu.Lock()
+	isCurrent := last == f.seq && len(f.pending) == 0 && !f.isStale()
+	f.mu.Unlock()
+	if err != nil || isCurrent {
+		return err
+	}
+	alarms, err := f.ledger.Alarms(ctx)
+	if err != nil {
+		return err
+	}
+	leases, err := f.ledger.ExpiredLeases(ctx)
+	if err != nil {
+		return err
+	}
+	if err := f.readRuns(ctx, last); err != nil {
+		return err
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.loaded, f.evaluated, f.alarms, f.leases = true, time.Time{}, alarms, map[[2]string]ledger.ExpiredLease{}
+	for _, lease := range leases {
+		f.leases[[2]string{lease.Target, strings.TrimSuffix(lease.Task, run.TriggeredName(""))}] = lease
+	}
+	return nil
+}
+
+// readRuns adds the runs up to row last. After an error, the next call continues.
+func (f *Fleet) readRuns(ctx context.Context, last int64) (err error) {
+	var added []int64
+	if f.seq == 0 || last < f.seq { // the first call, or the ledger was restored from a backup
+		added, err = f.reset(ctx, last)
+	} else {
+		added, err = f.ledger.RunsBetween(ctx, f.seq, last)
+	}
+	if err != nil {
+		return err
+	}
+	f.seq = last
+	for f.pending = append(f.pending, added...); len(f.pending) > 0; f.pending = f.pending[1:] {
+		rec, err := f.ledger.RunAt(ctx, f.pending[0])
+		if err != nil && !errors.Is(err, ledger.ErrNoRun) { // one damaged record must not hide all later runs
+			return err
+		}
+		f.add(rec)
+	}
+	return nil
+}
+
+// reset forgets all runs, and returns those that determine the health at row last.
+func (f *Fleet) reset(ctx context.Context, last int64) ([]int64, error) {
+	scheduled, err := f.ledger.LastScheduledRuns(ctx)
+	if err != nil {
+		return nil, err
+	}
+	f.mu.Lock()
+	f.seq, f.pending, f.loaded = 0, nil, false
+	clear(f.histories)
+	for _, r := range scheduled {
+		f.history(r.Target, r.Task).scheduled = r.At
+	}
+	f.mu.Unlock()
+	return f.ledger.LatestRuns(ctx, last)
+}
+
+func (f *Fleet) add(rec record.Record) {
+	if mode := policies.Mode(rec.Run.Mode); mode != policies.Plan && mode != policies.Apply && rec.Run.Key == "" {
+		return // a manual restore or prune reports its failure as an alarm
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, t := range rec.Targets {
+		h, r := f.history(t.Name, schedule.Name(t.Policy, t.Task)), newRun(rec, t)
+		if f.loaded {
+			h.counters.add(r)
+		}
+		if t.Failure != run.FailedInterrupted { // otherwise the task did not start, and earlier problems remain
+			h.add(r)
+		}
+	}
+}
+
+func (f *Fleet) history(target, task string) *history {
+	if f.histories[target] == nil {
+		f.histories[target] = map[string]*history{}
+	}
+	if f.histories[target][task] == nil {
+		f.histories[target][task] = &history{}
+	}
+	return f.histories[target][task]
+}

@@ -1,0 +1,226 @@
+package fleet
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/daemon/schedule"
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/monitor"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// Run is the result of a task on one target in a finished run.
+type Run struct {
+	ID           string       `json:"id"`
+	Task         string       `json:"task"` // POLICY/TASK
+	Mode         string       `json:"mode"` // see [record.Run]
+	Outcome      string       `json:"outcome"`
+	Started      time.Time    `json:"started"`
+	Finished     time.Time    `json:"finished"`
+	BytesFreed   int64        `json:"bytes_freed"` // confirmed after an apply
+	Measurements Measurements `json:"measurements,omitzero"`
+	Findings     []Finding    `json:"-"` // critical ones, then warnings
+	// Complete is set if the task did all its work, so that it has no problem other than Findings.
+	Complete bool `json:"-"`
+
+	dryRun, scheduled, succeeded bool
+}
+
+// newRun summarizes t, which is one of the tasks in rec.
+func newRun(rec record.Record, t record.Target) *Run {
+	r := &Run{
+		ID: rec.Run.ID, Task: schedule.Name(t.Policy, t.Task), Mode: rec.Run.Mode, Outcome: run.RecordedOutcome(rec, t),
+		Complete: t.Error == "" && t.ActionsComplete(rec.DryRun) && !slices.ContainsFunc(t.Findings, isUnreachable),
+		dryRun:   rec.DryRun, scheduled: rec.Run.Key != "", succeeded: t.Succeeded(rec.DryRun),
+	}
+	// The ledger has validated both times.
+	r.Started, _ = time.Parse(time.RFC3339, rec.Run.Started)
+	r.Finished, _ = time.Parse(time.RFC3339, rec.Run.Finished)
+	if t.ReadBack != nil {
+		r.BytesFreed = t.ReadBack.BytesFreed
+	}
+	for _, f := range monitor.OfTasks(rec.DryRun, t).Findings {
+		if f.Severity > finding.Info {
+			r.Findings = append(r.Findings, Finding{t.Name, r.Task, r.ID, f})
+		}
+	}
+	if observed, err := time.Parse(time.RFC3339, t.Observed); err == nil && t.Error == "" {
+		// A target's clock may differ from the agent's, so its time is used only for a
+		// transcript, which may be much older than the run.
+		if !slices.Contains(rec.Run.Transcripts, t.Name) {
+			observed = r.Finished
+		}
+		r.Measurements = newMeasurements(t, observed)
+	}
+	return r
+}
+
+// LatestRuns returns up to limit finished runs of a task (POLICY/TASK) on a target, newest first.
+func LatestRuns(ctx context.Context, l *ledger.Ledger, target, name string, limit int) (runs []*Run, err error) {
+	policy, task, _ := strings.Cut(name, "/")
+	ids, err := l.TaskRunIDs(ctx, target, policy, task, limit)
+	for _, id := range ids {
+		rec, err := l.Run(ctx, id)
+		if err != nil {
+			return nil, err
+		}
+		for _, t := range rec.Targets {
+			if t.Name == target && t.Policy == policy && t.Task == task && rec.Run.Finished != "" {
+				runs = append(runs, newRun(rec, t))
+			}
+		}
+	}
+	return runs, err
+}
+
+func isUnreachable(f finding.Finding) bool {
+	return f.Severity == finding.Critical && (f.Code == finding.NoResponse || f.Code == finding.ResponseInvalid || f.Code == finding.QueueManagerNotRunning)
+}
+
+// Measurements are the values that a run observed.
+type Measurements struct {
+	LogBytes    int64            `json:"log_bytes"`    // size of the log segments on the system after the run
+	LogSegments int              `json:"log_segments"` // 0 if the task does not manage the log
+	LogSpace    *record.LogSpace `json:"log_space,omitempty"`
+	// CFBackups is the time of the last backup of each coupling facility structure.
+	CFBackups map[string]time.Time `json:"cf_backups,omitempty"`
+	// SMDSExtentsLeft is, by structure, the fewest extents that one of its shared message
+	// data sets can still add.
+	SMDSExtentsLeft map[string]int64 `json:"smds_extents_left,omitempty"`
+}
+
+func newMeasurements(t record.Target, observed time.Time) Measurements {
+	m := Measurements{t.Totals.BytesKept + t.Totals.BytesFreed, t.Totals.Segments, t.LogSpace, map[string]time.Time{}, map[string]int64{}}
+	if t.ReadBack != nil && t.ReadBack.Segments > 0 {
+		m.LogBytes, m.LogSegments = t.ReadBack.Bytes, t.ReadBack.Segments
+	}
+	for _, o := range t.Objects {
+		if age, err := strconv.ParseInt(o.Attributes["backup_age_seconds"], 10, 64); err == nil && o.Kind == "structure" {
+			m.CFBackups[o.Name] = observed.Add(-time.Duration(age) * time.Second)
+		}
+		if left, err := strconv.ParseInt(o.Attributes["extents_left"], 10, 64); err == nil && o.Kind == "data-set" {
+			if fewest, ok := m.SMDSExtentsLeft[o.Name]; !ok || left < fewest {
+				m.SMDSExtentsLeft[o.Name] = left
+			}
+		}
+	}
+	for _, a := range t.Actions { // the objects were observed before the actions
+		if a.Outcome == sdk.Done && strings.HasPrefix(a.Command, "BACKUP CFSTRUCT(") {
+			m.CFBackups[a.Object] = observed
+		}
+	}
+	return m
+}
+
+// Outcomes are those of a finished run.
+var Outcomes = [...]string{run.Planned, run.Done, run.Partial, run.Failed, run.Interrupted}
+
+// Counters sums the runs of a task on a target since the [Fleet] first read the ledger.
+type Counters struct {
+	Runs       [len(Outcomes)]int64
+	BytesFreed int64
+}
+
+func (c *Counters) add(r *Run) {
+	if i := slices.Index(Outcomes[:], r.Outcome); i >= 0 {
+		c.Runs[i]++
+	}
+	c.BytesFreed += r.BytesFreed
+}
+
+// history is what determines the health of a task on a target.
+type history struct {
+	last, lastApply       *Run
+	success, applySuccess time.Time // ends of the last successful run and apply
+	scheduled             time.Time // start of the last finished run that an agent scheduled
+	measurements          Measurements
+	counters              Counters
+}
+
+func (h *history) add(r *Run) {
+	h.last = r
+	if !r.dryRun {
+		h.lastApply = r
+	}
+	if r.succeeded {
+		h.success = r.Finished
+	}
+	if r.succeeded && !r.dryRun {
+		h.applySuccess = r.Finished
+	}
+	if r.scheduled && r.Started.After(h.scheduled) {
+		h.scheduled = r.Started
+	}
+	if m := r.Measurements; r.Complete || m.LogSegments+len(m.CFBackups)+len(m.SMDSExtentsLeft) > 0 {
+		h.measurements = m
+	}
+}
+
+func (h *history) lastSuccess(mode policies.Mode) time.Time {
+	if mode == policies.Apply {
+		return h.applySuccess
+	}
+	return h.success
+}
+
+// findings returns those of the last run, and those of the last apply that a dry run does not resolve.
+func (h *history) findings(mode policies.Mode, now time.Time) []Finding {
+	last := cmp.Or(h.last, &Run{}).Findings
+	return slices.Concat(last, slices.DeleteFunc(h.applyFindings(mode, now), func(old Finding) bool {
+		return slices.ContainsFunc(last, func(f Finding) bool { return f.Code == old.Code && f.Severity == old.Severity })
+	}))
+}
+
+// manualFailureAge is how long a failed apply counts if no schedule will repeat it.
+const manualFailureAge = 7 * 24 * time.Hour
+
+// applyFindings returns the findings of the last apply that remain until the next one. An
+// apply checks more than a dry run, such as the content of copies, so in mode apply these
+// are all its critical findings.
+func (h *history) applyFindings(mode policies.Mode, now time.Time) (findings []Finding) {
+	for _, f := range cmp.Or(h.lastApply, &Run{}).Findings {
+		isRecentFailure := monitor.IsFailure(f.Finding) && now.Sub(h.lastApply.Finished) < manualFailureAge
+		if f.Severity == finding.Critical && (mode == policies.Apply || isRecentFailure) {
+			findings = append(findings, f)
+		}
+	}
+	return findings
+}
+
+// missingRuns returns findings for runs that have left no result. lease may be the zero value.
+func (h *history) missingRuns(task expectedTask, lease ledger.ExpiredLease, now time.Time) (findings []finding.Finding) {
+	mode, last := task.entry.Settings.Mode, cmp.Or(h.last, &Run{})
+	if lease.Until.Truncate(time.Second).After(last.Finished) { // runs are recorded in whole seconds
+		findings = append(findings, finding.New(finding.TaskFailed,
+			"a run (%s) did not finish: the process was killed, hangs or cannot write to the ledger", lease.Holder).About(task.entry.Name))
+	}
+	noun := "run"
+	if mode == policies.Apply { // a manual dry run does not do the schedule's work
+		noun, last = "apply", cmp.Or(h.lastApply, &Run{})
+	}
+	// A schedule counts once an agent has followed it, because cron may start the runs instead.
+	var deadline time.Time
+	if !h.scheduled.IsZero() {
+		deadline = task.entry.Deadline(slices.MaxFunc([]time.Time{h.scheduled, last.Started}, time.Time.Compare))
+	}
+	switch success := h.lastSuccess(mode); {
+	case !deadline.IsZero() && now.After(deadline):
+		return append(findings, finding.New(finding.RunOverdue, "a scheduled %s should have finished by %s", noun, formatTime(deadline)))
+	case task.maxAge == 0 || mode == "" && h.last == nil:
+	case success.IsZero():
+		return append(findings, finding.New(finding.RunOverdue, "no successful %s is recorded", noun))
+	case now.Sub(success) > task.maxAge:
+		return append(findings, finding.New(finding.RunOverdue, "the last successful %s, at %s, is older than --max-age", noun, formatTime(success)).
+			WithMeasurement(now.Sub(success).Seconds(), finding.Seconds))
+	}
+	return findings
+}
