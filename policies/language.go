@@ -58,7 +58,7 @@ var language = []BlockType{{
 	Doc: "A policy contains at least one [task](#task) and an optional [schedule](#schedule), or extends a bundled policy. " +
 		"It may also contain [store_task](#store_task) blocks. A policy with the name of a bundled one replaces it.",
 	Fields: []schema.Field{
-		{Name: "description", Kind: schema.String, Doc: "Text shown by `mqhk policy list`."},
+		{Name: "description", Kind: schema.String, Doc: "Text shown by `mqhk policy show`."},
 		{Name: "extends", Kind: schema.String,
 			Doc: "Bundled policy whose tasks and schedules this policy inherits: `conservative`, `fast-startup` or `aggressive`. " +
 				"A `task` block with the header of an inherited task overrides only what it sets; any other adds a task. " +
@@ -184,10 +184,10 @@ var language = []BlockType{{
 	Doc: "A connection says how mqhk reaches a target. Its arguments depend on the kind. A z/OS target may have both `mqweb` and `zosmf`.",
 }, {
 	Name: "store", Labels: `"NAME"`, hasSettings: true,
-	Doc: "A store holds copies of segments. The copies contain message data, and are encrypted only if the store sets `identity`. " +
+	Doc: "A store holds copies of segments. The copies contain message data, and are encrypted only if the store sets `encryption_identity`. " +
 		"Each kind has further arguments.",
 	Fields: []schema.Field{
-		{Name: "kind", Kind: schema.String, Required: true, OneOf: []string{"directory", "savf", "s3", "external", "command"}, Doc: "Kind of store."},
+		{Name: "kind", Kind: schema.String, Required: true, OneOf: []string{"directory", "s3", "external", "command"}, Doc: "Kind of store."},
 		{Name: "path", Kind: schema.String,
 			Doc: "Directory of the copies; for kind `command`, of their manifests. Required, except for kinds `s3` and `external`. " +
 				"It is created with mode 0700; an existing directory must not be accessible to other users."},

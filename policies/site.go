@@ -183,7 +183,7 @@ func (r *reader) checkMembers() {
 // Store defines where segments are saved before they are deleted.
 type Store struct {
 	Name           string
-	Kind           string `hcl:"kind"` // directory, savf (IBM i save files), s3, external or command
+	Kind           string `hcl:"kind"` // directory, s3, external or command
 	Path           string // directory of files or manifests, absolute or relative to the working directory; empty for s3 and external
 	SameFilesystem bool   `hcl:"same_filesystem"` // the store may share the log's file system
 	Settings       Settings

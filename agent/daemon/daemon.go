@@ -202,10 +202,7 @@ func (d *Daemon) runTask(ctx context.Context, scheduled ScheduledRun) (record.Re
 	if task.StoreTask != nil {
 		sess.Policies = nil // as for the manual commands, which see all stores
 	}
-	options, err := sess.RunOptions(task.Mode())
-	if err != nil {
-		return record.Record{}, err
-	}
+	options := sess.RunOptions(task.Mode())
 	options.CheckConfig = func() error { return loaded.checkDeletions(task) }
 	options.Batch, options.WillRetry = scheduled.Batch, scheduled.WillRetry
 	options.Key, options.Trigger = scheduled.Key, scheduled.Trigger

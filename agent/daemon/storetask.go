@@ -116,7 +116,7 @@ func (r *storeRun) verify(ctx context.Context) error {
 	}
 	intact := make(map[string]int) // by store; a line for each copy would inflate the ledger
 	for _, c := range list.Copies {
-		if c.Verified {
+		if c.Problem == "" {
 			intact[c.Store]++
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/internal/testutil/pgtest"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // serverURLEnv is set while the tests of this package run on PostgreSQL.
@@ -25,6 +26,8 @@ func TestPostgreSQL(t *testing.T) {
 	for _, name := range []string{"test.run", "test.short", "test.timeout"} {
 		cmd.Args = append(cmd.Args, "-"+name+"="+flag.Lookup(name).Value.String())
 	}
+	// Each case of these creates a schema, and has no SQL that the other tests lack.
+	cmd.Args = append(cmd.Args, "-test.skip="+testrun.Pick("HeadAfterCrash|DamagedHeadFile|CustomHeadPath|Validation|TamperedRow|SampledMetrics", ""))
 	cmd.Env = append(os.Environ(), serverURLEnv+"="+pgtest.Start(t).URL)
 	if output, err := cmd.CombinedOutput(); err != nil {
 		t.Errorf("%v\n%s", err, output)

@@ -28,8 +28,8 @@ const headMagic = "mqhk ledger head v1"
 // row's hash in hex. A head kept elsewhere, such as in a ticket or on a log server, can
 // later be compared with the audit log.
 type Head struct {
-	Rows int64
-	Sum  string
+	Rows int64  `json:"rows"`
+	Sum  string `json:"sum"`
 }
 
 // headFile is the location of the head file.
@@ -187,7 +187,7 @@ func (l *Ledger) Accept(ctx context.Context, acceptedBy, reason string) error {
 		return err
 	}
 	if err := validateField("reason", reason, requiredField); err != nil {
-		return err
+		return InputError{err}
 	}
 	// Verify everything except the head file.
 	if _, err := l.verify(ctx, verifyOptions{indexes: true}); err != nil {
@@ -195,7 +195,7 @@ func (l *Ledger) Accept(ctx context.Context, acceptedBy, reason string) error {
 	}
 	oldHead, _ := fsys.ReadAll(l.head.files, l.head.name)
 	err := l.update(ctx, "accepting the audit log", func(w *writeTx) error {
-		_, err := w.appendJSON(row{Kind: kindAccepted}, map[string]string{"by": acceptedBy, "reason": reason, "was": string(oldHead)})
+		_, err := w.appendJSON(row{Kind: kindAccepted}, map[string]string{"by": acceptedBy, "reason": reason, "replaced_head": string(oldHead)})
 		return err
 	})
 	if err != nil {

@@ -16,12 +16,14 @@ import (
 // Summary describes a run without its full record. It is read from the SQL tables run and
 // run_target, which index the audit log; see runRow and targetRow.
 type Summary struct {
-	ID, Mode          string
-	DryRun            bool
-	Started, Finished time.Time // Finished is zero for an unfinished run
-	Outcome           string
-	Host              string
-	Targets           []TargetSummary
+	ID       string          `json:"id"`
+	Mode     string          `json:"mode"`
+	DryRun   bool            `json:"dry_run"`
+	Started  time.Time       `json:"started"`
+	Finished time.Time       `json:"finished,omitzero"` // zero for an unfinished run
+	Outcome  string          `json:"outcome"`
+	Host     string          `json:"host"`
+	Targets  []TargetSummary `json:"-"`
 }
 
 // TargetSummary is the result of one task of one policy on one target.

@@ -17,8 +17,8 @@ var ErrNoHold = errors.New("no such active hold")
 // example during a support case, a migration or a recovery. A hold is active until it is
 // lifted, that is, ended by an operator or by mqhk.
 type Hold struct {
-	ID      int64     `json:"-"`
-	Target  string    `json:"-"`
+	ID      int64     `json:"id,omitempty"`
+	Target  string    `json:"target,omitempty"`
 	Key     string    `json:"key"`            // set by AddHold; see [Sidecar]
 	Since   time.Time `json:"since"`          // by the agent's clock
 	Until   time.Time `json:"until,omitzero"` // by the agent's clock; zero means until lifted
@@ -56,7 +56,7 @@ func (l *Ledger) AddHold(ctx context.Context, h Hold) (Hold, error) {
 	h.Key, h.Reason = newKey(), strings.TrimSpace(h.Reason)
 	h.Library, h.Segment = splitSegmentName(h.Library, h.Segment)
 	if err := h.validate(); err != nil {
-		return Hold{}, fmt.Errorf("%s: %w", op, err)
+		return Hold{}, fmt.Errorf("%s: %w", op, InputError{err})
 	}
 	var err error
 	// A non-zero ID means that the hold was recorded, even if there is an error.

@@ -228,9 +228,9 @@ func TestStoredFormat(t *testing.T) {
 	must(t, err)
 	var text strings.Builder
 	for _, r := range found {
-		// The row that Accept writes ends in "was", the old content of the ledger's head
+		// The row that Accept writes ends in "replaced_head", the old content of the ledger's head
 		// file. Cut it off, because it differs in each ledger.
-		body, _, _ := strings.Cut(string(r.Body), `,"was"`)
+		body, _, _ := strings.Cut(string(r.Body), `,"replaced_head"`)
 		fmt.Fprintf(&text, "%d %s %s target=%s task=%s run=%s ref_seq=%d %s\n", r.Seq, r.At, r.Kind, r.Target, r.Task, r.Run, r.RefSeq, body)
 	}
 	assertGolden(t, "stored.txt", strings.NewReplacer(hold.Key, "RANDOM", note.Key, "RANDOM").Replace(text.String()))

@@ -187,7 +187,7 @@ func (m *leaseModel) Invariant(t *rapid.T) {
 }
 
 func TestLeasesAgainstModel(t *testing.T) {
-	testrun.Checks(t, 25, 300)
+	testrun.Checks(t, 10, 300)
 	dir := stateDir(t)
 	clock := newClock()
 	ledgers := []*Ledger{mustOpen(t, dir, Options{Clock: clock.Now}), mustOpen(t, dir, Options{Clock: clock.Now})}

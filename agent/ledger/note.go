@@ -37,8 +37,8 @@ var ErrNoNote = errors.New("no such active note")
 // Note records an event outside mqhk, such as a backup taken by the user's own job, and
 // the log position at which it happened. A note is active until [Ledger.EndNote] ends it.
 type Note struct {
-	ID       int64     `json:"-"`
-	Target   string    `json:"-"`
+	ID       int64     `json:"id,omitempty"`
+	Target   string    `json:"target,omitempty"`
 	Key      string    `json:"key"` // set by AddNote; see [Sidecar]
 	At       time.Time `json:"at"`  // by the agent's clock
 	Kind     NoteKind  `json:"kind"`
@@ -73,7 +73,7 @@ func (l *Ledger) AddNote(ctx context.Context, n Note) (Note, error) {
 	n.Library, n.Segment = splitSegmentName(n.Library, n.Segment)
 	n.Position, n.Text = strings.TrimSpace(n.Position), strings.TrimSpace(n.Text)
 	if err := n.validate(); err != nil {
-		return Note{}, fmt.Errorf("%s: %w", op, err)
+		return Note{}, fmt.Errorf("%s: %w", op, InputError{err})
 	}
 	var err error
 	if n.ID, err = l.appendAndUpdateHead(ctx, op, row{Kind: kindNote, Target: n.Target}, n); n.ID == 0 {
@@ -111,7 +111,7 @@ func (l *Ledger) EndNote(ctx context.Context, target string, id int64, by, text 
 	text = strings.TrimSpace(text)
 	for name, value := range map[string]string{"by": by, "text": text} {
 		if err := validateField(name, value, optionalField); err != nil {
-			return fmt.Errorf("%s: %w", op, err)
+			return fmt.Errorf("%s: %w", op, InputError{err})
 		}
 	}
 	err := l.update(ctx, op, func(w *writeTx) error {

@@ -16,6 +16,7 @@ import (
 	"github.com/mqhk/mqhk/core/observe/ibmi"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/transcript"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // These tests cover the CSV responses of [Ledger.Query] and the observations that they report
@@ -257,6 +258,7 @@ func TestObserverReadsResponses(t *testing.T) {
 // Any reason that AddHold accepts is parsed back unchanged from the CSV response.
 func TestHoldReasonRoundTrip(t *testing.T) {
 	l := mustOpen(t, stateDir(t), Options{})
+	testrun.Checks(t, 20, 300)
 	rapid.Check(t, func(t *rapid.T) {
 		reason := rapid.String().Draw(t, "reason")
 		h, err := l.AddHold(context.Background(), Hold{Target: "ORDERS", Since: firstNight, Reason: reason})

@@ -63,6 +63,13 @@ func (s Sidecar) Encode(now time.Time) ([]byte, error) {
 		}
 	}
 	s.Notes = slices.DeleteFunc(slices.Clone(s.Notes), func(n Note) bool { return n.Kind != DataBackup && n.Key != lastReplay[n.Text].Key })
+	// IDs and labels differ between ledgers.
+	for i := range s.Holds {
+		s.Holds[i].ID, s.Holds[i].Target = 0, ""
+	}
+	for i := range s.Notes {
+		s.Notes[i].ID, s.Notes[i].Target = 0, ""
+	}
 	s.Ended, s.Runs = s.Ended[max(0, len(s.Ended)-maxEnded):], s.Runs[max(0, len(s.Runs)-maxRuns):]
 	content, err := json.MarshalIndent(s, "", " ")
 	return append(content, '\n'), err

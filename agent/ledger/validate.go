@@ -8,6 +8,9 @@ import (
 	"unicode/utf8"
 )
 
+// InputError reports an invalid value in what an operator asked to record.
+type InputError struct{ error }
+
 const maxFieldBytes = 1000
 
 // Values for the required parameter of validateField.

@@ -225,7 +225,7 @@ func (s *journalFixture) options(mode connect.Mode, policy string) Options {
 	s.runs++
 	return Options{
 		ID: fmt.Sprintf("run-%d-%d", s.runs, time.Now().UnixNano()), Host: "here", By: "a test", Policies: selected, Targets: []mq.Target{s.target},
-		Stores:   map[string]connect.Store{"vault": {Kind: "savf", Library: "MQVAULT"}},
+		Stores:   map[string]connect.Store{"vault": {Kind: "directory", Library: "MQVAULT"}},
 		Backends: backends, Ledger: s.ledger,
 		Gate:  connect.NewGate(mode, map[string]connect.Dialer{"ORDERS": connect.WithAgentState(dialer, AgentState{Ledger: s.ledger, Stores: backends, Clock: clock})}),
 		Local: []string{s.target.Name}, Simulated: []string{"ORDERS"}, Plugins: inProcessStarter{s.plugin}, Log: slog.New(slog.DiscardHandler), Now: s.now, After: s.after, Constraints: constraintsOrNone(s.constraints),

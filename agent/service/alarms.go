@@ -26,12 +26,7 @@ func IsDryRunAlarm(a ledger.Alarm) bool { return strings.HasSuffix(a.Command, dr
 // errors instead of returning them.
 func (s *Service) updateAlarms(ctx context.Context, update alarmUpdate) {
 	ctx = context.WithoutCancel(ctx)
-	err := s.requireLedger(ctx)
-	if err == nil {
-		err = s.updateLedger(ctx, func(l *ledger.Ledger, _ string) error {
-			return l.ReplaceAlarms(ctx, update.wasRechecked, update.raised)
-		})
-	}
+	err := s.updateLedger(ctx, func(l *ledger.Ledger) error { return l.ReplaceAlarms(ctx, update.wasRechecked, update.raised) })
 	if err != nil && len(update.raised) > 0 {
 		s.Log.Warn("cannot record this failure; mqhk status will not show it", "err", err)
 	}

@@ -4,16 +4,24 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/agent/platform/drivers"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/prune"
+	"github.com/mqhk/mqhk/agent/run/restore"
 	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/progress"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // CopyFilter selects archived copies of segments in the stores.
@@ -28,303 +36,456 @@ type CopyList struct {
 	Copies   []Copy   `json:"copies"`
 	Problems []string `json:"problems"` // missing stores or copies, and unreadable manifests
 
-	// Damaged and Incomplete are set by VerifyCopies. Damaged means that there are
-	// problems or a copy differs from its manifest. Incomplete means that a copy
-	// could not be checked.
-	Damaged    bool `json:"-"`
-	Incomplete bool `json:"-"`
+	Damaged    bool `json:"-"` // there are problems, or a verification found a damaged copy
+	Incomplete bool `json:"-"` // a verification could not check a copy
+
+	alarms []ledger.Alarm // the first failure of each store and target
 }
 
-// Copy describes the copy of a segment in a store.
+// Copy is the copy of a segment in a store.
 type Copy struct {
-	Store        string    `json:"store"`
-	QueueManager string    `json:"queue_manager"`
-	Library      string    `json:"library,omitempty"`
-	Segment      string    `json:"segment"`
-	Opened       string    `json:"opened,omitempty"`      // attach time of a journal receiver, on the target's clock
-	Closed       string    `json:"closed,omitempty"`      // detach time of a journal receiver
-	Incarnation  string    `json:"incarnation,omitempty"` // distinguishes the logs of a queue manager that was re-created
-	Made         string    `json:"made"`                  // when the copy was made, on the clock of the machine that made it
-	First        string    `json:"first,omitempty"`       // first log entry in the segment
-	Last         string    `json:"last,omitempty"`        // last log entry in the segment
-	Bytes        int64     `json:"bytes"`
-	SHA256       string    `json:"sha256"`
-	Verified     bool      `json:"verified"`
-	Problem      string    `json:"problem,omitempty"`
-	DeleteAfter  time.Time `json:"delete_after,omitzero"`  // if a prune has marked the copy, the end of its grace period
-	LastVerified time.Time `json:"last_verified,omitzero"` // when an apply last read the copy
-	Recipients   []string  `json:"recipients,omitempty"`   // public keys to which the copy is encrypted
-}
+	Store string `json:"store"`
+	store.Manifest
+	Problem     string    `json:"problem,omitempty"`     // empty if the copy is intact
+	DeleteAfter time.Time `json:"delete_after,omitzero"` // if a prune has marked the copy, the end of its grace period
 
-// ListCopies lists copies with the result of their last verification.
-func (s *Service) ListCopies(ctx context.Context, filter CopyFilter) (CopyList, error) {
-	contents, err := s.readStores(ctx, filter, false /* mustExist */)
-	if err != nil {
-		return CopyList{}, err
-	}
-	list := contents.newCopyList()
-	for _, e := range contents.entries {
-		list.Copies = append(list.Copies, e.toCopy(e.Problem))
-	}
-	return list, nil
-}
-
-// VerifyCopies reads each copy in full and compares it with its manifest, the description
-// that was stored with it. Failures appear in [Service.Status] until a later verification
-// succeeds.
-func (s *Service) VerifyCopies(ctx context.Context, filter CopyFilter) (CopyList, error) {
-	contents, err := s.readStores(ctx, filter, true /* mustExist */)
-	if err != nil {
-		return CopyList{}, err
-	}
-	list, err := s.verifyContents(ctx, &contents)
-	if err == nil {
-		s.updateAlarms(ctx, contents.verificationAlarms(filter.Store))
-	}
-	return list, err
-}
-
-// verifyContents verifies each copy, and adds the failures to the problems of contents.
-func (s *Service) verifyContents(ctx context.Context, contents *storeContents) (CopyList, error) {
-	list := contents.newCopyList()
-	list.Damaged = len(list.Problems) > 0
-	var total int64
-	for _, e := range contents.entries {
-		total += e.Manifest.Bytes
-	}
-	meter := s.Hooks.Progress.Start("verifying", total, progress.Bytes)
-	defer meter.Finish()
-	for _, e := range contents.entries {
-		s.Log.Debug("verifying", "store", e.catalog.Name(), "segment", e.Copy.Segment.String())
-		err := e.catalog.Verify(ctx, e.Copy)
-		meter.Add(e.Manifest.Bytes)
-		switch {
-		case ctx.Err() != nil:
-			return CopyList{}, ctx.Err()
-		case errors.Is(err, store.ErrNotFound) && e.catalog.CheckExists(ctx, e.Manifest.QueueManager) == nil:
-			continue // pruned or replaced since it was listed
-		case errors.Is(err, store.ErrDamaged), errors.Is(err, store.ErrBadManifest):
-			list.Damaged = true
-		case err != nil:
-			list.Incomplete = true
-		}
-		list.Copies = append(list.Copies, e.toCopy(err))
-		contents.addProblem(e.catalog.Name(), e.target, err)
-	}
-	return list, nil
-}
-
-// verifyCommand is the command name under which [Service.VerifyCopies] records failures
-// in the ledger.
-const verifyCommand = "archive verify"
-
-// verificationAlarms clears earlier verification alarms for the stores and targets just
-// verified, and raises one for the first problem of each target and store.
-func (c *storeContents) verificationAlarms(storeFilter string) alarmUpdate {
-	var raised []ledger.Alarm
-	for _, p := range c.problems {
-		if !slices.ContainsFunc(raised, func(r ledger.Alarm) bool { return r.Target == p.Target && r.Store == p.Store }) {
-			raised = append(raised, p)
-		}
-	}
-	allTargets := c.targets[0].Name == ""
-	wasVerified := func(old ledger.Alarm) bool {
-		return old.Command == verifyCommand && (storeFilter == "" || old.Store == storeFilter) &&
-			(allTargets || slices.ContainsFunc(c.targets, func(t mq.Target) bool { return t.Name == old.Target }))
-	}
-	return alarmUpdate{wasVerified, raised}
-}
-
-// storeEntry is a copy and the store that holds it.
-type storeEntry struct {
-	store.Entry
+	stored  recovery.Copy
 	catalog store.Catalog
 	target  string // the label that selected the copy, or else the name of its queue manager
 }
 
-// toCopy converts the entry to a Copy. problem is the result of verifying the copy, nil
-// if it is intact.
-func (e storeEntry) toCopy(problem error) Copy {
-	manifest := e.Manifest
-	c := Copy{
-		Store: e.catalog.Name(), QueueManager: manifest.QueueManager, Library: manifest.Library, Segment: manifest.Segment,
-		Opened: manifest.Opened, Closed: manifest.Closed, Incarnation: manifest.Incarnation, Made: manifest.Created.Format(time.RFC3339),
-		First: manifest.First, Last: manifest.Last, Bytes: manifest.Bytes, SHA256: manifest.SHA256, Verified: problem == nil,
-		DeleteAfter: e.DeleteAfter, LastVerified: manifest.Verified, Recipients: manifest.Recipients,
+// The commands under which failures are recorded as alarms.
+const (
+	verifyCommand = "archive verify"
+	pruneCommand  = "archive prune"
+)
+
+func (l *CopyList) addAlarm(storeName, target string, err error) {
+	if !slices.ContainsFunc(l.alarms, func(a ledger.Alarm) bool { return a.Target == target && a.Store == storeName }) {
+		l.alarms = append(l.alarms, ledger.Alarm{Command: verifyCommand, Target: target, Store: storeName, Error: err.Error()})
 	}
-	if problem != nil {
-		c.Problem = problem.Error()
-	}
-	return c
 }
 
-// storeContents is the content of the selected stores for the selected targets.
-type storeContents struct {
-	targets  []mq.Target    // the selected targets; the zero target selects all copies
-	entries  []storeEntry   // oldest first
-	problems []ledger.Alarm // missing stores and unreadable manifests
-}
-
-// addProblem records err as a problem of the store and target. It does nothing if err is
-// nil.
-func (c *storeContents) addProblem(storeName, target string, err error) {
+func (l *CopyList) addProblem(storeName, target string, err error) {
 	if err != nil {
-		c.problems = append(c.problems, ledger.Alarm{Command: verifyCommand, Target: target, Store: storeName, Error: err.Error()})
+		l.Problems, l.Damaged = append(l.Problems, err.Error()), true
+		l.addAlarm(storeName, target, err)
 	}
 }
 
-// newCopyList returns a CopyList that contains the problems found while the stores were
-// read. The caller adds the copies.
-func (c *storeContents) newCopyList() CopyList {
-	list := CopyList{Copies: []Copy{}, Problems: []string{}}
-	for _, p := range c.problems {
-		list.Problems = append(list.Problems, p.Error)
+// openStores starts an operation that reads the stores. It needs no ledger and no target.
+func (s *Service) openStores(ctx context.Context, filter CopyFilter) (sess *Session, err error) {
+	if len(filter.Targets) > 0 {
+		sess, err = s.open(ctx, filter.selecting(filter.Targets...), 0)
+	} else if sess, err = s.open(ctx, Selection{}, noTargets); err == nil {
+		sess.targets.list = []mq.Target{{}} // the zero target selects all copies
+	}
+	if err == nil {
+		err = sess.checkStoreName(filter.Store)
+	}
+	if err == nil {
+		sess.state.Ledger = s.openOptionalLedger(ctx)
+	}
+	return sess, err
+}
+
+// checkStoreName returns an error unless name is empty or a configured store.
+func (s *Session) checkStoreName(name string) error {
+	if _, ok := s.state.Stores[name]; ok || name == "" {
+		return nil
+	}
+	return InvalidErrorf("--store %q cannot be used: %v", name, cmp.Or(s.Config.OmittedStore, errors.New("it is not in the configuration")))
+}
+
+// catalogs returns the stores that can be listed: all, or only the named one.
+func (s *Session) catalogs(only string) (list []store.Catalog) {
+	for _, name := range slices.Sorted(maps.Keys(s.state.Stores)) {
+		if catalog, ok := s.state.Stores[name].(store.Catalog); ok && (only == "" || name == only) {
+			list = append(list, catalog)
+		}
 	}
 	return list
 }
 
-// readStores lists the selected copies.
-//
-// A store whose directory does not exist is a problem if the ledger shows that the store
-// has been used, because its copies are then lost. If mustExist is set, it is also a
-// problem if there is no ledger or the filter names the store, and otherwise a warning:
-// the first copy creates the directory, so a new installation has none. With mustExist, a
-// needed copy that no store has is a problem too.
-func (s *Service) readStores(ctx context.Context, filter CopyFilter, mustExist bool) (storeContents, error) {
-	contents := storeContents{targets: []mq.Target{{}}}
-	config, err := s.LoadConfig()
+// ListCopies lists copies with the result of their last verification.
+func (s *Service) ListCopies(ctx context.Context, filter CopyFilter) (CopyList, error) {
+	sess, err := s.openStores(ctx, filter)
 	if err != nil {
-		return contents, err
+		return CopyList{}, err
 	}
-	stores, err := newStores(config, false /* noRateLimit */)
-	if err != nil {
-		return contents, err
-	}
-	storeNames := slices.Sorted(maps.Keys(stores))
-	if filter.Store != "" {
-		if len(storeNames) == 0 {
-			return contents, InvalidErrorf("--store %q: no store is configured", filter.Store)
-		}
-		if !slices.Contains(storeNames, filter.Store) {
-			return contents, InvalidErrorf("--store %q is not one of %s", filter.Store, strings.Join(storeNames, ", "))
-		}
-		storeNames = []string{filter.Store}
-	}
-	if len(filter.Targets) > 0 {
-		targets, err := s.resolveTargets(ctx, config, filter.Source, filter.Targets)
-		if err != nil {
-			return contents, err
-		}
-		contents.targets = targets.list
-	}
-	state := run.AgentState{Ledger: s.openOptionalLedger(ctx), Stores: stores}
-	defer s.CloseLedger(state.Ledger)
-	checkExists := func(catalog store.Catalog) error {
-		if !mustExist {
-			return nil
-		}
-		absentErr := catalog.CheckExists(ctx, "")
-		if absentErr == nil || state.Ledger == nil || filter.Store != "" {
-			return absentErr
-		}
-		if state.CheckStore(ctx, catalog.Name(), mq.Target{}) == nil {
-			s.Log.Warn("store not verified: the ledger records no copy in it", "store", catalog.Name(), "err", absentErr)
-		}
-		return nil
-	}
-	err = s.listCopies(ctx, &contents, state, storeNames, checkExists)
-	if err == nil && mustExist {
-		contents.addMissingCopies(ctx, state, storeNames)
-	}
-	return contents, err
+	defer sess.close()
+	return sess.listCopies(ctx, filter.Store), ctx.Err()
 }
 
-// listCopies adds to contents the copies of its targets in the named stores. A missing
-// store is a problem if the ledger shows that it has been used, or if the optional
-// checkExists returns an error.
-func (s *Service) listCopies(ctx context.Context, contents *storeContents, state run.AgentState, storeNames []string, checkExists func(store.Catalog) error) error {
-	for _, name := range storeNames {
-		catalog, ok := state.Stores[name].(store.Catalog)
-		if !ok {
-			s.Log.Info("cannot list an external store: the site manages its copies", "store", name)
-			continue
-		}
-		var absentErr error
-		if checkExists != nil {
-			absentErr = checkExists(catalog)
-		}
+// listCopies lists the targets' copies. A missing store is a problem if the ledger shows
+// that it has been used.
+func (s *Session) listCopies(ctx context.Context, only string) CopyList {
+	list := CopyList{Copies: []Copy{}, Problems: []string{}}
+	for _, catalog := range s.catalogs(only) {
 		listed := make(map[string]bool) // targets of the same name have one list of copies
-		for _, target := range contents.targets {
-			contents.addProblem(name, target.Name, cmp.Or(state.CheckStore(ctx, name, target), absentErr))
+		for _, target := range s.targets.list {
+			list.addProblem(catalog.Name(), target.Name, s.state.CheckStore(ctx, catalog.Name(), target))
 			if listed[target.ManagerName()] {
 				continue
 			}
 			listed[target.ManagerName()] = true
 			for e, err := range catalog.Entries(ctx, target.ManagerName()) {
-				contents.addProblem(name, target.Name, err)
-				if err == nil {
-					contents.entries = append(contents.entries, storeEntry{e, catalog, cmp.Or(target.Name, e.Manifest.QueueManager)})
+				if err != nil {
+					list.addProblem(catalog.Name(), target.Name, err)
+					continue
+				}
+				c := Copy{Store: catalog.Name(), Manifest: e.Manifest, DeleteAfter: e.DeleteAfter,
+					stored: e.Copy, catalog: catalog, target: cmp.Or(target.Name, e.Manifest.QueueManager)}
+				if e.Problem != nil {
+					c.Problem = e.Problem.Error()
+				}
+				list.Copies = append(list.Copies, c)
+			}
+		}
+	}
+	sortOldestFirst(list.Copies)
+	return list
+}
+
+// sortOldestFirst sorts receivers by attach time, and extents by number, which may wrap
+// around. Different logs are ordered by the time of their first copy.
+func sortOldestFirst(copies []Copy) {
+	logOf := func(c Copy) string { return c.QueueManager + " " + c.Incarnation }
+	first := make(map[string]Copy)
+	for _, c := range copies {
+		if other, ok := first[logOf(c)]; !ok || c.Created.Before(other.Created) {
+			first[logOf(c)] = c
+		}
+	}
+	offset := func(c Copy) int {
+		_, base, _ := mq.ParseExtent(first[logOf(c)].Segment) // both are 0 for receivers
+		_, number, _ := mq.ParseExtent(c.Segment)
+		return mq.ExtentDistance(base, number)
+	}
+	slices.SortStableFunc(copies, func(x, y Copy) int {
+		if x.Opened != "" || y.Opened != "" {
+			return cmp.Compare(x.Opened, y.Opened)
+		}
+		byLog := cmp.Or(first[logOf(x)].Created.Compare(first[logOf(y)].Created), cmp.Compare(logOf(x), logOf(y)))
+		return cmp.Or(byLog, cmp.Compare(offset(x), offset(y)), x.Created.Compare(y.Created))
+	})
+}
+
+// VerifyCopies reads each copy in full and compares it with its manifest. Failures appear in
+// [Service.Status] until a later verification succeeds.
+func (s *Service) VerifyCopies(ctx context.Context, filter CopyFilter) (CopyList, error) {
+	sess, err := s.openStores(ctx, filter)
+	if err != nil {
+		return CopyList{}, err
+	}
+	defer sess.close()
+	list := sess.listCopies(ctx, filter.Store)
+	for _, catalog := range sess.catalogs(filter.Store) {
+		switch err := catalog.CheckExists(ctx, ""); {
+		case err == nil || list.hasAlarm(catalog):
+		case sess.state.Ledger == nil || filter.Store != "":
+			list.addProblem(catalog.Name(), sess.targets.list[0].Name, err)
+		default: // the first copy creates the directory, so a new installation has none
+			s.Log.Warn("store not verified: the ledger records no copy in it", "store", catalog.Name(), "err", err)
+		}
+	}
+	return sess.verify(ctx, list, filter.Store, s.updateAlarms)
+}
+
+// VerifyCopies is like [Service.VerifyCopies] for a scheduled run. Problems also lists the
+// copies that failed.
+func (s *Session) VerifyCopies(ctx context.Context, only string) (CopyList, error) {
+	list, err := s.verify(ctx, s.listCopies(ctx, only), only, s.replaceAlarms)
+	for _, c := range list.Copies {
+		if c.Problem != "" {
+			list.Problems = append(list.Problems, c.Problem)
+		}
+	}
+	return list, err
+}
+
+func (l *CopyList) hasAlarm(catalog store.Catalog) bool {
+	return slices.ContainsFunc(l.alarms, func(a ledger.Alarm) bool { return a.Store == catalog.Name() })
+}
+
+// verify verifies the listed copies, and passes the resulting alarms to save.
+func (s *Session) verify(ctx context.Context, list CopyList, only string, save func(context.Context, alarmUpdate)) (CopyList, error) {
+	s.addMissingCopies(ctx, &list, only)
+	var total int64
+	for _, c := range list.Copies {
+		total += c.Bytes
+	}
+	meter := s.Hooks.Progress.Start("verifying", total, progress.Bytes)
+	defer meter.Finish()
+	checked := list.Copies[:0]
+	for _, c := range list.Copies {
+		err := c.catalog.Verify(ctx, c.stored)
+		meter.Add(c.Bytes)
+		switch {
+		case ctx.Err() != nil:
+			return CopyList{}, ctx.Err()
+		case err == nil:
+			c.Problem, c.Damage = "", nil
+		case errors.Is(err, store.ErrNotFound) && c.catalog.CheckExists(ctx, c.QueueManager) == nil:
+			continue // pruned or replaced since it was listed
+		default:
+			damaged := errors.Is(err, store.ErrDamaged) || errors.Is(err, store.ErrBadManifest)
+			list.Damaged, list.Incomplete = list.Damaged || damaged, list.Incomplete || !damaged
+			c.Problem = err.Error()
+			list.addAlarm(c.Store, c.target, err)
+		}
+		checked = append(checked, c)
+	}
+	list.Copies = checked
+	if ctx.Err() == nil {
+		save(ctx, alarmUpdate{raised: list.alarms, wasRechecked: func(old ledger.Alarm) bool {
+			return old.Command == verifyCommand && (only == "" || old.Store == only) &&
+				slices.ContainsFunc(s.targets.list, func(t mq.Target) bool { return t.Name == "" || t.Name == old.Target })
+		}})
+	}
+	return list, ctx.Err()
+}
+
+// addMissingCopies looks in the ledger for copies that were removed with their manifests.
+// It reports only those that a recovery needs: an operator may remove a damaged copy, and
+// the alarm must end when it no longer matters.
+func (s *Session) addMissingCopies(ctx context.Context, list *CopyList, only string) {
+	checked := make(map[string]bool)
+	for _, catalog := range s.catalogs(only) {
+		if s.state.Ledger == nil || list.hasAlarm(catalog) {
+			continue
+		}
+		for _, selected := range s.targets.list {
+			targets, err := s.state.Ledger.ArchivedTargets(ctx, catalog.Name(), selected.Name)
+			list.addProblem(catalog.Name(), selected.Name, err)
+			for _, target := range targets {
+				if !checked[target.Name] {
+					checked[target.Name] = true
+					list.addProblem(catalog.Name(), target.Name, s.checkNeededCopies(ctx, target))
 				}
 			}
 		}
 	}
-	sortOldestFirst(contents.entries)
-	return ctx.Err()
 }
 
-// sortOldestFirst sorts copies in the order in which their segments were written.
-// Receivers are sorted by attach time. Extents of the same log are sorted by number,
-// allowing for numbers that wrap around. Different logs are ordered by the time at which
-// their first copy was made.
-func sortOldestFirst(entries []storeEntry) {
-	type logID struct{ queueManager, incarnation string }
-	logOf := func(e storeEntry) logID { return logID{e.Manifest.QueueManager, e.Manifest.Incarnation} }
-	firstCopied := make(map[logID]storeEntry)
-	for _, e := range entries {
-		if other, ok := firstCopied[logOf(e)]; !ok || e.Manifest.Created.Before(other.Manifest.Created) {
-			firstCopied[logOf(e)] = e
-		}
+// checkNeededCopies returns an error if no store has a copy that the target needs.
+func (s *Session) checkNeededCopies(ctx context.Context, target mq.Target) error {
+	missing, err := neededCopies(ctx, s.state.Ledger, target.Name)
+	if err != nil || len(missing) == 0 {
+		return err
 	}
-	// extentOffset returns the distance of an extent from the first copied extent of its
-	// log.
-	extentOffset := func(e storeEntry) int {
-		_, base, baseErr := mq.ParseExtent(firstCopied[logOf(e)].Manifest.Segment)
-		_, number, err := mq.ParseExtent(e.Manifest.Segment)
-		if baseErr != nil || err != nil {
-			return 0
-		}
-		return mq.ExtentDistance(base, number)
+	all := s.Only(target).listCopies(ctx, "")
+	if all.Damaged {
+		return nil // reported when that store is verified
 	}
-	slices.SortStableFunc(entries, func(x, y storeEntry) int {
-		// Only receivers have an attach time (Opened). The other criteria are for
-		// extents.
-		order := strings.Compare(x.Manifest.Opened, y.Manifest.Opened)
-		if order != 0 || x.Manifest.Opened != "" {
-			return order
-		}
-		return cmp.Or(
-			firstCopied[logOf(x)].Manifest.Created.Compare(firstCopied[logOf(y)].Manifest.Created),
-			strings.Compare(x.Manifest.QueueManager, y.Manifest.QueueManager),
-			strings.Compare(x.Manifest.Incarnation, y.Manifest.Incarnation),
-			cmp.Compare(extentOffset(x), extentOffset(y)),
-			x.Manifest.Created.Compare(y.Manifest.Created),
-		)
-	})
+	for _, c := range all.Copies {
+		delete(missing, c.ID().String())
+	}
+	stillNeeded, err := neededCopies(ctx, s.state.Ledger, target.Name) // a prune may have run meanwhile
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(missing)), func(name string) bool { return !stillNeeded[name] })
+	if err != nil || len(names) == 0 {
+		return err
+	}
+	if len(names) > 3 {
+		names = append(names[:3], fmt.Sprintf("and %d more", len(names)-3))
+	}
+	return fmt.Errorf("%s: no store has a copy of %s, which a recovery needs according to the last run; restore the content and "+
+		"manifest files from a backup of the store, or record new media images and run again", target.Name, strings.Join(names, ", "))
 }
 
-// VerifyCopies is like [Service.VerifyCopies] for the session's targets. Problems also lists
-// the copies that failed.
-func (s *Session) VerifyCopies(ctx context.Context, only string) (CopyList, error) {
-	names := slices.DeleteFunc(slices.Sorted(maps.Keys(s.state.Stores)), func(name string) bool { return only != "" && name != only })
-	contents := storeContents{targets: s.targets.list}
-	if err := s.listCopies(ctx, &contents, s.state, names, nil); err != nil {
-		return CopyList{}, err
+// recentRuns is how many runs are searched for the last one that observed the log.
+const recentRuns = 200
+
+// neededCopies returns the segments that the last run left needed and off the system,
+// except those that were pruned since.
+func neededCopies(ctx context.Context, l *ledger.Ledger, target string) (map[string]bool, error) {
+	runs, err := l.Runs(ctx, ledger.Filter{Target: target, Limit: recentRuns})
+	if err != nil {
+		return nil, err
 	}
-	contents.addMissingCopies(ctx, s.state, names)
-	list, err := s.verifyContents(ctx, &contents)
-	if err == nil {
-		s.replaceAlarms(ctx, contents.verificationAlarms(only))
-		list.Problems = contents.newCopyList().Problems
+	needed, pruned := make(map[string]bool), make(map[string]bool)
+	hasSegments := func(t ledger.TargetSummary) bool { return t.Target == target && t.Totals.Segments > 0 }
+	for _, summary := range runs {
+		isPrune := summary.Mode == prune.Task && !summary.DryRun
+		if !isPrune && !slices.ContainsFunc(summary.Targets, hasSegments) {
+			continue
+		}
+		rec, err := l.Run(ctx, summary.ID)
+		if err != nil {
+			return nil, err
+		}
+		if isPrune {
+			for _, action := range rec.Targets[0].Actions {
+				pruned[action.Object] = true
+			}
+		} else if IsTaskRun(rec) && len(rec.Run.Transcripts) == 0 {
+			for _, t := range rec.Targets {
+				if t.Name == target {
+					addNeededCopies(needed, t)
+				}
+			}
+			break
+		}
 	}
-	return list, err
+	maps.DeleteFunc(needed, func(name string, _ bool) bool { return pruned[name] })
+	return needed, nil
+}
+
+func addNeededCopies(needed map[string]bool, t record.Target) {
+	deleted := make(map[string]bool)
+	for _, a := range t.Actions {
+		if a.Kind == sdk.KindDelete && a.Outcome == sdk.Done {
+			deleted[a.Object[strings.LastIndexAny(a.Object, `/\`)+1:]] = true // without the directory or library
+		}
+	}
+	for _, s := range t.Segments {
+		name := recovery.SegmentID{QueueManager: s.QueueManager, Library: s.Library, Name: s.Name}.String()
+		verdict := recovery.ParseVerdictKind(s.Verdict)
+		wasAbsent := verdict == recovery.Archived || verdict == recovery.Lost || s.Reason == string(finding.StoreUnreadable) && s.State == recovery.Absent.String()
+		if wasAbsent || deleted[s.Name] && (s.Reason == "in-store" || s.Reason == "needed-save-first") {
+			needed[name] = true
+		}
+	}
+}
+
+// openForChange starts a prune or a restore.
+func (s *Service) openForChange(ctx context.Context, source Source, target, storeName string, flags openFlags) (*Session, error) {
+	sess, err := s.open(ctx, source.selecting(target), flags|thisHost|oneTarget)
+	if err != nil {
+		return nil, err
+	}
+	if sess.IsTranscript(sess.target) {
+		return nil, InvalidErrorf("%s is a recorded transcript and cannot be changed", sess.target)
+	}
+	return sess, sess.checkStoreName(storeName)
+}
+
+// Prune finds the copies that no recovery requires, in the named store or in all. With apply
+// it marks or removes them. It may return decisions together with an error.
+func (s *Service) Prune(ctx context.Context, source Source, target, storeName string, apply bool) ([]prune.Decision, error) {
+	sess, err := s.openForChange(ctx, source, target, storeName, 0)
+	if err != nil {
+		return nil, err
+	}
+	mode, open := connect.Plan, s.openLedgerReadOnly
+	if apply {
+		mode, open = connect.Apply, s.OpenLedger
+	}
+	if sess.state.Ledger, err = open(ctx); err != nil {
+		return nil, err
+	}
+	defer sess.close()
+	decisions, err := prune.Run(ctx, prune.Options{Env: sess.RunOptions(mode).Env(), Target: sess.target, Store: storeName})
+	if apply && !errors.As(err, new(*ledger.LeaseHeldError)) {
+		sess.replaceAlarms(ctx, commandAlarms(pruneCommand, sess.target.Name, err))
+	}
+	if errors.Is(err, prune.ErrRangesUnknown) {
+		return nil, &Error{Critical, err}
+	}
+	return append([]prune.Decision{}, decisions...), ClassifyLedgerError(err)
+}
+
+// Prune is like [Service.Prune] for a scheduled run, which has options.Record.
+func (s *Session) Prune(ctx context.Context, options prune.Options) error {
+	_, err := prune.Run(ctx, options)
+	// A success clears only the alarms whose commands begin with this one.
+	command := pruneCommand
+	if options.Store != "" {
+		command += " --store " + options.Store
+	}
+	if options.Record.DryRun {
+		command += dryRunSuffix
+	}
+	if !errors.Is(ctx.Err(), context.Canceled) && !errors.As(err, new(*ledger.LeaseHeldError)) {
+		s.replaceAlarms(ctx, commandAlarms(command, options.Target.Name, err))
+	}
+	return err
+}
+
+func (s *Session) replaceAlarms(ctx context.Context, update alarmUpdate) {
+	if err := s.state.Ledger.ReplaceAlarms(context.WithoutCancel(ctx), update.wasRechecked, update.raised); err != nil {
+		s.Log.Warn("cannot record this result; mqhk status will not show it", "err", err)
+	}
+}
+
+// RestoreRequest is the input of [Service.Restore]. Exactly one of Segments, Needed
+// and For must be set.
+type RestoreRequest struct {
+	Source
+	Target   string
+	Segments []string // segment names, or ranges such as S0000105.LOG..S0000109.LOG
+	Needed   bool     // restore all missing segments that any recovery requires
+	For      string   // "restart" or "media": restore the missing segments that this recovery requires
+	Store    string   // the store to restore from; empty means all stores
+	Until    string   // when the hold on the restored segments ends: a duration such as 7d, or an RFC 3339 time
+	DryRun   bool
+}
+
+// Restore copies segments from the stores back to the target, and places a hold on them
+// so that the next run does not delete them again. It works even if the ledger is damaged
+// or unrelated parts of the configuration are invalid. It may return results together
+// with an error.
+func (s *Service) Restore(ctx context.Context, r RestoreRequest) ([]restore.Result, error) {
+	options := restore.Options{Needed: r.Needed || r.For != "", For: recovery.ParseRangeKind(r.For), Store: r.Store}
+	switch {
+	case options.Needed == (len(r.Segments) > 0), r.Needed && r.For != "":
+		return nil, InvalidErrorf("specify what to restore with exactly one of: segment names, --needed, --for restart or --for media")
+	case r.For != "" && options.For != recovery.Restart && options.For != recovery.Media:
+		return nil, InvalidErrorf("--for %q is not one of restart, media", r.For)
+	}
+	sess, err := s.openForChange(ctx, r.Source, r.Target, r.Store, emergency)
+	if err != nil {
+		return nil, err
+	}
+	defer sess.close()
+	for _, text := range r.Segments {
+		segments, err := drivers.For(sess.target).ParseRange(text)
+		if err != nil {
+			return nil, InvalidError(err)
+		}
+		options.Segments = append(options.Segments, segments)
+	}
+	now, err := sess.targets.now(ctx, sess.target)
+	if err != nil {
+		return nil, err
+	}
+	if options.Until, err = parseUntil(r.Until, now); err != nil {
+		return nil, err
+	}
+
+	mode := connect.Plan
+	if r.DryRun {
+		sess.state.Ledger = s.openOptionalLedger(ctx)
+	} else {
+		mode = connect.Apply
+		callHook(s.Hooks.BeforeApply)
+		sess.state.Ledger, options.LedgerErr = s.OpenLedger(ctx)
+	}
+	if options.LedgerErr != nil && !errors.Is(options.LedgerErr, ledger.ErrUnreachable) { // do not wait for a second timeout
+		sess.state.Ledger, _ = s.openLedgerReadOnly(ctx) // the restore warns with the first error
+	}
+	options.Env, options.Target, options.OmittedStore = sess.RunOptions(mode).Env(), sess.target, sess.Config.OmittedStore
+	results, err := restore.Run(ctx, options)
+	if errors.Is(err, restore.ErrNoCopy) || errors.Is(err, restore.ErrNoRange) {
+		return results, InvalidError(err)
+	}
+	if !r.DryRun && options.LedgerErr == nil {
+		command := strings.Join(append([]string{"archive restore"}, options.Segments...), " ")
+		if r.For != "" {
+			command += " --for " + r.For
+		}
+		sess.replaceAlarms(ctx, commandAlarms(command, sess.target.Name, cmp.Or(err, firstRestoreFailure(results))))
+	}
+	return results, ClassifyLedgerError(err)
+}
+
+// firstRestoreFailure returns an error for the first segment that could not be
+// restored, or nil.
+func firstRestoreFailure(results []restore.Result) error {
+	for _, r := range results {
+		if r.State == sdk.Failed {
+			return fmt.Errorf("%s: %s", r.Name(), r.Evidence)
+		}
+	}
+	return nil
 }

@@ -1,9 +1,8 @@
 package service
 
 import (
-	"log/slog"
+	"context"
 	"os"
-	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -20,14 +19,13 @@ import (
 // the log, which changes when a queue manager is re-created. opened is the attach time of
 // a journal receiver, or empty for an extent. createdUnix is when the copy was made, in
 // Unix seconds.
-func newEntry(segment, incarnation, opened string, createdUnix int) storeEntry {
-	return storeEntry{Entry: store.Entry{
-		Copy:     recovery.Copy{Segment: recovery.SegmentID{QueueManager: "QM1", Name: segment}},
+func newEntry(segment, incarnation, opened string, createdUnix int) Copy {
+	return Copy{
 		Manifest: store.Manifest{QueueManager: "QM1", Segment: segment, Incarnation: incarnation, Opened: opened, Closed: opened, Created: time.Unix(int64(createdUnix), 0).UTC()},
-	}}
+	}
 }
 
-func segmentNames(list []storeEntry) string {
+func segmentNames(list []Copy) string {
 	var names []string
 	for _, e := range list {
 		names = append(names, e.Manifest.Segment)
@@ -37,14 +35,14 @@ func segmentNames(list []storeEntry) string {
 
 func TestSortOldestFirst(t *testing.T) {
 	for name, test := range map[string]struct {
-		list []storeEntry
+		list []Copy
 		want string
 	}{
-		"extent numbers wrap around": {[]storeEntry{newEntry("S0000000.LOG", "qmid=1", "", 9), newEntry("S9999998.LOG", "qmid=1", "", 8), newEntry("S9999999.LOG", "qmid=1", "", 3), newEntry("S0000001.LOG", "qmid=1", "", 1)},
+		"extent numbers wrap around": {[]Copy{newEntry("S0000000.LOG", "qmid=1", "", 9), newEntry("S9999998.LOG", "qmid=1", "", 8), newEntry("S9999999.LOG", "qmid=1", "", 3), newEntry("S0000001.LOG", "qmid=1", "", 1)},
 			"S9999998.LOG S9999999.LOG S0000000.LOG S0000001.LOG"},
-		"the log of a re-created queue manager comes last": {[]storeEntry{newEntry("S0000000.LOG", "qmid=2", "", 20), newEntry("S0000007.LOG", "qmid=1", "", 10), newEntry("S0000006.LOG", "qmid=1", "", 11)},
+		"the log of a re-created queue manager comes last": {[]Copy{newEntry("S0000000.LOG", "qmid=2", "", 20), newEntry("S0000007.LOG", "qmid=1", "", 10), newEntry("S0000006.LOG", "qmid=1", "", 11)},
 			"S0000006.LOG S0000007.LOG S0000000.LOG"},
-		"receivers are sorted by attach time": {[]storeEntry{newEntry("AMQA000001", "", "2026-05-27-14.00.00.000000", 1), newEntry("AMQA000002", "", "2026-05-27-13.00.00.000000", 2)},
+		"receivers are sorted by attach time": {[]Copy{newEntry("AMQA000001", "", "2026-05-27-14.00.00.000000", 1), newEntry("AMQA000002", "", "2026-05-27-13.00.00.000000", 2)},
 			"AMQA000002 AMQA000001"},
 	} {
 		sortOldestFirst(test.list)
@@ -64,7 +62,7 @@ func TestSortShuffledExtents(t *testing.T) {
 			// Start near the highest extent number, so that the numbers may wrap around.
 			from = 9_999_999 - random.IntN(n)
 		}
-		var list []storeEntry
+		var list []Copy
 		var want []string
 		for i := range n {
 			want = append(want, mq.ExtentName(from+i))
@@ -75,23 +73,6 @@ func TestSortShuffledExtents(t *testing.T) {
 		if got := segmentNames(list); got != strings.Join(want, " ") {
 			t.Fatalf("sorted order %s, want %s", got, want)
 		}
-	}
-}
-
-func TestStoreEntryToCopy(t *testing.T) {
-	vault, err := dirstore.New(dirstore.Config{Name: "vault", Path: t.TempDir()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	const opened = "2026-05-27-13.59.00.000000"
-	entry := newEntry("AMQA000001", "qmid=1", opened, 60)
-	entry.catalog = vault
-	want := Copy{
-		Store: "vault", QueueManager: "QM1", Segment: "AMQA000001", Opened: opened, Closed: opened,
-		Incarnation: "qmid=1", Made: "1970-01-01T00:01:00Z", Verified: true,
-	}
-	if got := entry.toCopy(nil); !reflect.DeepEqual(got, want) {
-		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
 
@@ -107,23 +88,20 @@ func TestCopyDisappearsDuringVerification(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, contents := &Service{Log: slog.New(slog.DiscardHandler)}, storeContents{targets: []mq.Target{{Name: "QM1"}}}
-	state := run.AgentState{Stores: map[string]store.Store{"vault": vault}}
-	if err := s.listCopies(t.Context(), &contents, state, []string{"vault"}, nil); err != nil {
-		t.Fatal(err)
-	}
+	s := (&Session{Service: &Service{}, state: run.AgentState{Stores: map[string]store.Store{"vault": vault}}}).Only(mq.Target{Name: "QM1"})
+	listed, discard := s.listCopies(t.Context(), ""), func(context.Context, alarmUpdate) {}
 
 	if err := vault.Prune(t.Context(), stored, time.Now()); err != nil {
 		t.Fatal(err)
 	}
-	if list, err := s.verifyContents(t.Context(), &contents); err != nil || len(list.Copies)+len(contents.problems) != 0 {
-		t.Errorf("after pruning: got %+v, problems %v, error %v; want none", list, contents.problems, err)
+	if list, err := s.verify(t.Context(), listed, "", discard); err != nil || len(list.Copies)+len(list.alarms) != 0 {
+		t.Errorf("after pruning: got %+v, problems %v, error %v; want none", list, list.alarms, err)
 	}
 
 	if err := os.RemoveAll(vault.Path()); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := s.verifyContents(t.Context(), &contents); err != nil || len(contents.problems) != 1 {
-		t.Errorf("without the store: got problems %v, error %v; want one problem", contents.problems, err)
+	if list, err := s.verify(t.Context(), listed, "", discard); err != nil || len(list.alarms) != 1 {
+		t.Errorf("without the store: got problems %v, error %v; want one problem", list.alarms, err)
 	}
 }

@@ -1,35 +1,31 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"runtime"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/connect/ssh"
 	"github.com/mqhk/mqhk/agent/platform"
-	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/agent/platform/drivers"
+	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/internal/shell"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
 )
-
-// checkSchema identifies the JSON format of [CheckReport]. Fields may be added to
-// v1, but not renamed or removed.
-const checkSchema = "mqhk.check/v1"
-
-// CheckRequest is the input of [Service.CheckTargets].
-type CheckRequest struct {
-	Source
-	Targets []string // patterns; default all
-	User    string   // IBM i user profile to check; only with Source.Estate
-}
 
 // CheckReport is the result of [Service.CheckTargets].
 type CheckReport struct {
@@ -41,205 +37,243 @@ type CheckReport struct {
 // TargetCheck holds the checks of one target.
 type TargetCheck struct {
 	Name         string                 `json:"name"`
-	Unresponsive bool                   `json:"silent,omitempty"` // no check got a response; "silent" is the key in the published JSON format
+	Unresponsive bool                   `json:"unresponsive,omitempty"` // no check got a response
 	Checks       []platform.CheckResult `json:"checks"`
 }
 
-// Failed reports whether a target was unresponsive or a required check failed. If strict
-// is set, a failed optional check or an unknown result also counts as a failure.
-func (r CheckReport) Failed(strict bool) bool {
-	isFailure := func(c platform.CheckResult) bool {
-		if strict {
-			return c.Verdict != platform.Yes
-		}
-		return c.Verdict == platform.No && !c.Optional
-	}
+// Failed reports whether a target was unresponsive or a required check failed.
+func (r CheckReport) Failed() bool {
+	isFailure := func(c platform.CheckResult) bool { return c.Verdict == platform.No && !c.Optional }
 	return slices.ContainsFunc(r.Host, isFailure) || slices.ContainsFunc(r.Targets, func(t TargetCheck) bool {
 		return t.Unresponsive || slices.ContainsFunc(t.Checks, isFailure)
 	})
 }
 
-// CheckTargets implements "mqhk target check". It tests whether the data, authorities and
-// directories that the configured tasks require are available. It changes nothing.
-func (s *Service) CheckTargets(ctx context.Context, request CheckRequest) (CheckReport, error) {
-	s = s.forSource(request.Source)
-	result := CheckReport{Schema: checkSchema}
-	if request.User != "" && request.Estate == "" {
+// CheckTargets tests whether the data, authorities and directories that the configured tasks
+// require are available. It changes nothing. user is an optional IBM i profile in an estate.
+func (s *Service) CheckTargets(ctx context.Context, source Source, patterns []string, user string) (CheckReport, error) {
+	result := CheckReport{Schema: "mqhk.check/v1"}
+	if user != "" && source.Estate == "" {
 		return result, InvalidErrorf("--user is for --estate: in a configuration, set the user in the connection block")
 	}
-	config, err := s.LoadConfig()
+	source.deferRemoteErrors = true
+	sess, err := s.open(ctx, source.selecting(patterns...), thisHost)
 	if err != nil {
 		return result, err
 	}
-	request.deferRemoteErrors = true
-	targets, err := s.resolveTargets(ctx, config, request.Source, request.Targets)
-	if err != nil {
-		return result, err
-	}
-	if targets, err = targets.onThisHost(request.Targets); err != nil {
-		return result, err
-	}
-	infos, err := storeInfos(config)
-	if err != nil {
-		return result, err
-	}
-	var storeUses []storeUse
-	for _, target := range targets.list {
-		requirements, storeNames, err := s.requirements(config, target)
-		if err != nil {
-			return result, InvalidError(err)
+	defer sess.close()
+	logDirs := make(map[string][]string) // for each store in use; "" for a log on another machine
+	for _, target := range sess.targets.list {
+		needs, storeNames := sess.requirements(target)
+		conn := sess.targets.connections[target.Name]
+		if user != "" {
+			conn.dialer = connect.WithUser(conn.dialer, user)
 		}
-		for _, name := range storeNames {
-			requirements.Stores = append(requirements.Stores, infos[name])
-		}
-		conn := targets.connections[target.Name]
-		if request.User != "" {
-			conn.dialer = connect.WithUser(conn.dialer, request.User)
-		}
-		checks, logDir, err := checkTarget(ctx, conn, target, requirements)
+		checks, logDir, err := checkTarget(ctx, conn, target, needs)
 		if err != nil {
 			return result, failedError(err)
 		}
 		for _, name := range storeNames {
-			storeUses = append(storeUses, storeUse{store: name, logDir: logDir})
+			logDirs[name] = appendNew(logDirs[name], logDir)
 		}
 		responded := slices.ContainsFunc(checks, func(c platform.CheckResult) bool { return c.Verdict != platform.Unknown })
 		result.Targets = append(result.Targets, TargetCheck{Name: target.String(), Unresponsive: !responded, Checks: checks})
 	}
-	result.Host, err = s.checkHost(ctx, config, targets.list, storeUses)
-	return result, err
+
+	dir, _, err := sess.findLedger()
+	if err != nil {
+		return result, err
+	}
+	result.Host = append(result.Host,
+		checkDirectory("state directory", dir, platform.ForDelete, platform.ForSave, platform.ForImages, platform.ForRestore))
+	if sess.state.Ledger, err = sess.openLedgerReadOnly(ctx); err != nil {
+		result.Host = append(result.Host, checkResult("ledger", err, platform.ForDelete, platform.ForSave, platform.ForImages))
+	}
+	for _, block := range sess.Config.Stores { // one that no task uses any more may still have copies
+		result.Host = append(result.Host, sess.checkStoreAccess(ctx, block, logDirs[block.Name])...)
+	}
+	return result, nil
 }
 
-// requirements returns the kinds of access that the user's own (not bundled) policies
-// need on a target, and the names of the stores that they use. If no task matches the
-// target, requirements.Uses is empty, which means that every kind of access is checked,
-// and storeNames lists all stores.
-func (s *Service) requirements(config *policies.Configuration, target mq.Target) (requirements platform.Needs, storeNames []string, err error) {
-	for _, policy := range SitePolicies(config) {
-		for _, task := range policy.Tasks {
-			if !target.Matches(task.Targets) {
-				continue
-			}
-			requirements.Uses = append(requirements.Uses, platform.ForPlan)
-			builtin, isBuiltin := s.Builtins[task.Plugin]
-			if !isBuiltin || slices.Contains(builtin.Plugin.Describe().Actions, sdk.KindDelete) {
-				requirements.Uses = append(requirements.Uses, platform.ForDelete)
-			}
-			if task.Allow.Has(policies.Commands("BACKUP CFSTRUCT")[0]) {
-				requirements.Uses = append(requirements.Uses, platform.ForBackup)
-			}
-			if isBuiltin { // only the schemas of built-in plugins are known here
-				settings, err := policies.DecodeConfig(task.Config, builtin.Plugin.Describe().Schema)
-				if err != nil {
-					return requirements, nil, err
-				}
-				if settings.Bool("record_images") {
-					requirements.Uses = append(requirements.Uses, platform.ForImages)
-				}
-			}
-			if block, ok := config.Store(task.Store); ok && block.Kind != externalKind {
-				requirements.Uses = append(requirements.Uses, platform.ForSave, platform.ForRestore)
-				storeNames = append(storeNames, block.Name)
+// requirements returns what the user's own policies need on a target, and the stores that
+// they use. A target without tasks is checked for every kind of access and every store.
+func (s *Session) requirements(target mq.Target) (needs platform.Needs, storeNames []string) {
+	for _, task := range tasksOn(target, SitePolicies(s.Config)...) {
+		needs.Uses = append(needs.Uses, platform.ForPlan)
+		builtin, isBuiltin := s.Builtins[task.Plugin]
+		if !isBuiltin || slices.Contains(builtin.Plugin.Describe().Actions, sdk.KindDelete) {
+			needs.Uses = append(needs.Uses, platform.ForDelete)
+		}
+		if task.Allow.Has(policies.Commands("BACKUP CFSTRUCT")[0]) {
+			needs.Uses = append(needs.Uses, platform.ForBackup)
+		}
+		if isBuiltin { // policies.Load has validated its settings
+			if settings, _ := policies.DecodeConfig(task.Config, builtin.Plugin.Describe().Schema); settings.Bool("record_images") {
+				needs.Uses = append(needs.Uses, platform.ForImages)
 			}
 		}
-	}
-	if len(requirements.Uses) == 0 {
-		for _, block := range config.Stores {
-			storeNames = append(storeNames, block.Name)
+		if info, ok := s.storeInfos[task.Store]; ok && info.Kind != externalKind {
+			needs.Uses = append(needs.Uses, platform.ForSave, platform.ForRestore)
+			storeNames = appendNew(storeNames, task.Store)
 		}
 	}
-	slices.Sort(storeNames)
-	return requirements, slices.Compact(storeNames), nil
+	if len(needs.Uses) == 0 {
+		storeNames = slices.Sorted(maps.Keys(s.storeInfos))
+	}
+	for _, name := range storeNames {
+		needs.Stores = append(needs.Stores, s.storeInfos[name])
+	}
+	return needs, storeNames
 }
 
-// storeUse is a store and the log directory of a target that uses it. logDir is
-// empty unless the log is on this machine.
-type storeUse struct{ store, logDir string }
-
-// checkHost checks the directories of the ledger and the stores on this machine, and that
-// no store shares a file system with a log that is archived to it.
-func (s *Service) checkHost(ctx context.Context, config *policies.Configuration, targets []mq.Target, storeUses []storeUse) ([]platform.CheckResult, error) {
-	dir, err := s.ledgerDir()
+// checkTarget checks one target over a read-only connection. If a connection fails, the
+// checks that depend on it are omitted. logDir is empty unless the target's log is on this
+// machine.
+func checkTarget(ctx context.Context, conn connection, target mq.Target, needs platform.Needs) (checks []platform.CheckResult, logDir string, err error) {
+	gate := connect.NewGate(connect.Plan, map[string]connect.Dialer{target.Name: conn.dialer})
+	reader, err := gate.Reader(ctx, target)
 	if err != nil {
-		return nil, err
+		description := "connection"
+		if len(conn.remote) > 0 {
+			description = describeConnection(conn.remote[0])
+		}
+		// The gate's wrapper only adds the name of the target.
+		return []platform.CheckResult{checkResult(description, errors.Unwrap(err), platform.ForPlan)}, "", ctx.Err()
 	}
-	stores, err := newStores(config, false /* noRateLimit */)
-	if err != nil {
-		return nil, err
-	}
-	ledgerUses := []platform.Use{platform.ForDelete, platform.ForSave, platform.ForImages, platform.ForRestore}
-	saveAndRestore := []platform.Use{platform.ForSave, platform.ForRestore}
-	checks := []platform.CheckResult{checkDirectory("state directory", dir, ledgerUses)}
-	// checked holds the pairs of store and log directory that have been checked. A key
-	// with an empty logDir stands for the check of the store's own directory.
-	checked := map[storeUse]bool{}
-	l, err := s.openLedgerReadOnly(ctx)
-	if err != nil {
-		checks = append(checks, platform.CheckResult{Description: "ledger", Uses: []platform.Use{platform.ForDelete, platform.ForSave, platform.ForImages}, Verdict: platform.No, Detail: err.Error()})
-	}
-	defer s.CloseLedger(l)
-	state := run.AgentState{Ledger: l, Stores: stores}
-	// A store may have copies even if no task uses it any more, so check all of them.
-	for _, block := range config.Stores {
-		check, ok := checkStoreContents(ctx, state, block, targets)
-		if ok {
-			check.Uses = saveAndRestore
-			checks = append(checks, check)
-			checked[storeUse{store: block.Name}] = true
+	defer func() { err = errors.Join(err, reader.Close()) }()
+	var querier mq.Querier = reader
+	for _, block := range conn.remote {
+		probe, advice := probeQuery(block.Kind, target)
+		_, err := reader.Query(ctx, probe)
+		check := checkResult(describeConnection(block), err, platform.ForPlan)
+		if errors.As(err, new(*mq.QueryError)) && !strings.Contains(check.Detail, "; ") {
+			check.Detail += advice
+		}
+		if checks = append(checks, check); err != nil && block.Kind != zosmfKind {
+			return checks, "", ctx.Err()
+		} else if err != nil {
+			querier = mqscOnly{reader}
 		}
 	}
-	for _, use := range storeUses {
-		block, _ := config.Store(use.store)
-		if block.Path == "" || checked[use] {
-			continue
-		}
-		if !checked[storeUse{store: use.store}] {
-			checks = append(checks, checkDirectory("store "+block.Name, block.Path, saveAndRestore))
-		}
-		checked[use], checked[storeUse{store: use.store}] = true, true
-		if check, ok := checkSeparateFileSystem(block, stores[block.Name], use.logDir); ok {
-			checks = append(checks, check)
+	if conn.ssh != nil && target.Platform == mq.IBMi {
+		_, sidecarErr := operation.ReadSidecar(ctx, reader, target.ManagerName())
+		err := cmp.Or(checkSFTP(ctx, conn.ssh), sidecarErr)
+		checks = append(checks, checkResult("SFTP, which copies save files and "+connect.SidecarName, err, platform.ForPlan))
+	}
+	results, err := platform.Check(ctx, drivers.For(target), target, querier, needs)
+	_, isMQSCOnly := querier.(mqscOnly)
+	for _, c := range results {
+		logDir = cmp.Or(logDir, c.LogDir)
+		if !isMQSCOnly || c.MQSC {
+			checks = append(checks, c)
 		}
 	}
-	return checks, nil
+	return checks, gate.LocalLogPath(target, logDir), err
 }
 
-// checkStoreContents checks that a store can be reached, that it has the copies that the
-// ledger records, and that their keys are configured. ok is false if the store is local
-// and there is no problem.
-func checkStoreContents(ctx context.Context, state run.AgentState, block policies.Store, targets []mq.Target) (check platform.CheckResult, ok bool) {
-	backend := state.Stores[block.Name]
-	check = platform.CheckResult{Description: "store " + block.Name + " " + block.Path}
+// checkSFTP checks that a server offers SFTP.
+func checkSFTP(ctx context.Context, client *ssh.Client) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	_, release, err := client.SFTP(ctx)
+	if err == nil {
+		release()
+	}
+	return err
+}
+
+// probeQuery returns a query that needs what most queries over a kind of connection need,
+// and advice for a failure that gives none.
+func probeQuery(kind string, target mq.Target) (q mq.Query, advice string) {
+	q = mq.Query{Language: mq.MQSC, QueueManager: target.ManagerName()}
+	switch {
+	case kind == zosmfKind: // the job succeeds even if the data set does not exist
+		q.Language, q.Text = mq.IDCAMS, "LISTCAT ENTRIES('SYS1.PARMLIB')"
+	case target.Group:
+		q.Text = "DISPLAY GROUP"
+	case target.Platform == mq.ZOS:
+		q.Text = "DISPLAY SYSTEM"
+	case target.Platform == mq.IBMi:
+		q.Language, q.Text = mq.Space, "*SYSTEM"
+	default:
+		q.Language, q.Text, advice = mq.LogDir, "/usr", "; the host needs GNU coreutils (on AIX, from the AIX Toolbox)"
+	}
+	return q, advice
+}
+
+// describeConnection returns the kind, address and user of a remote connection.
+func describeConnection(block *policies.Connection) string {
+	text := "connection " + block.Kind
+	for _, part := range []struct{ setting, format string }{
+		{"url", " to %v"}, {"host", " to %v"}, {"port", " port %v"}, {"jump_host", " through %v"},
+		{"user", " as %v"}, {"cert_file", " with certificate %v"}, {"sudo_user", ", sudo to %v"},
+	} {
+		// An invalid address may hold a password, as in https://user:password@host.
+		if value := block.Settings.Get(part.setting); value != nil && !userinfoPassword.MatchString(fmt.Sprint(value)) {
+			text += fmt.Sprintf(part.format, value)
+		}
+	}
+	return text
+}
+
+var userinfoPassword = lazyregexp.New(`:.*@`)
+
+// mqscOnly sends only MQSC queries, so that the checks do not wait for a z/OSMF that has
+// already failed.
+type mqscOnly struct{ mq.Querier }
+
+func (m mqscOnly) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+	if q.Language != mq.MQSC {
+		return mq.Response{}, &mq.NoResponseError{Query: q}
+	}
+	return m.Querier.Query(ctx, q)
+}
+
+func checkResult(description string, err error, uses ...platform.Use) platform.CheckResult {
+	if err != nil {
+		return platform.CheckResult{Description: description, Uses: uses, Verdict: platform.No, Detail: platform.FailureText(err)}
+	}
+	return platform.CheckResult{Description: description, Uses: uses, Verdict: platform.Yes}
+}
+
+// checkStoreAccess checks that a store can be reached, has the copies that the ledger records
+// and their keys, and shares no file system with the logs that are archived to it.
+func (s *Session) checkStoreAccess(ctx context.Context, block policies.Store, logDirs []string) (checks []platform.CheckResult) {
+	backend, label, location := s.state.Stores[block.Name], "store "+block.Name, block.Path
 	var err error
 	remote, isRemote := backend.(store.Remote)
 	if isRemote {
-		check = platform.CheckResult{
-			Description: "store " + block.Name + " " + remote.Location(),
-			Verdict:     platform.Yes, Detail: "can be listed; writing is not tested",
-		}
-		err = remote.Ping(ctx)
+		location, err = remote.Location(), remote.Ping(ctx)
 	}
-	for _, t := range targets {
+	for _, t := range s.targets.list {
 		if err != nil {
 			break
 		}
-		err = state.CheckStore(ctx, block.Name, t)
+		err = s.state.CheckStore(ctx, block.Name, t)
 		for _, listErr := range backend.List(ctx, t.ManagerName()) {
 			if errors.Is(listErr, store.ErrNoKey) {
 				err = listErr
 			}
 		}
 	}
-	if err != nil {
-		check.Verdict, check.Detail = platform.No, err.Error()
+	if isRemote || err != nil {
+		checks = append(checks, checkResult(label+" "+location, err, platform.ForSave, platform.ForRestore))
+		checks[0].Detail = cmp.Or(checks[0].Detail, "can be listed; writing is not tested")
+	} else if block.Path != "" && len(logDirs) > 0 {
+		checks = append(checks, checkDirectory(label, block.Path, platform.ForSave, platform.ForRestore))
 	}
-	return check, isRemote || err != nil
+	for _, dir := range logDirs {
+		if local, ok := backend.(store.Local); ok && dir != "" && !block.SameFilesystem {
+			checks = append(checks, checkResult(label+" is on a different file system from the log in "+dir, local.CheckLog(dir), platform.ForSave))
+		}
+	}
+	return checks
 }
 
 // checkDirectory checks that a directory is private and writable, or can be created.
 // Private means that only its owner has access, as with mode 0700, which the ledger and
 // the stores use. uses lists the operations that depend on the directory.
-func checkDirectory(label, path string, uses []platform.Use) platform.CheckResult {
+func checkDirectory(label, path string, uses ...platform.Use) platform.CheckResult {
 	check := platform.CheckResult{Description: label + " " + path, Uses: uses, Verdict: platform.No}
 	info, err := os.Stat(path)
 	switch {
@@ -285,25 +319,4 @@ func existingAncestor(path string) string {
 		}
 		path = parent
 	}
-}
-
-// checkSeparateFileSystem checks that a store is not on the same file system as the log.
-// ok is false if the check does not apply: the store or the log is not on this machine,
-// or the store sets same_filesystem.
-func checkSeparateFileSystem(block policies.Store, backend store.Store, logDir string) (check platform.CheckResult, ok bool) {
-	localStore, ok := backend.(store.Local)
-	if !ok || logDir == "" || block.SameFilesystem {
-		return platform.CheckResult{}, false
-	}
-	check = platform.CheckResult{
-		Description: fmt.Sprintf("store %s is on a different file system from the log in %s", block.Name, logDir), Uses: []platform.Use{platform.ForSave},
-		Verdict: platform.Yes,
-	}
-	switch same, err := localStore.SharesFilesystem(logDir); {
-	case err != nil:
-		check.Verdict, check.Detail = platform.Unknown, err.Error()
-	case same:
-		check.Verdict, check.Detail = platform.No, "both are on one file system, and the store does not set same_filesystem = true"
-	}
-	return check, true
 }

@@ -3,17 +3,26 @@ package service
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"path/filepath"
+	"log/slog"
+	"os"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/connect/local"
+	"github.com/mqhk/mqhk/agent/connect/mqweb"
+	"github.com/mqhk/mqhk/agent/connect/pase"
 	"github.com/mqhk/mqhk/agent/connect/replay"
 	"github.com/mqhk/mqhk/agent/connect/rest"
 	"github.com/mqhk/mqhk/agent/connect/sim"
 	"github.com/mqhk/mqhk/agent/connect/ssh"
+	"github.com/mqhk/mqhk/agent/connect/zosmf"
+	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/platform/drivers"
+	"github.com/mqhk/mqhk/core/collector"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/transcript"
 	"github.com/mqhk/mqhk/plugins/sdk/schema"
@@ -25,14 +34,32 @@ const (
 	transcriptKind = "transcript"
 	simKind        = "sim"
 	localKind      = "local"
+	sshKind        = "ssh"
+	mqwebKind      = "mqweb"
+	zosmfKind      = "zosmf"
 )
 
 // connectionSchemas returns, for each kind of connection, the schema of its block in the
 // configuration.
 func connectionSchemas() map[string]schema.Schema {
 	return map[string]schema.Schema{
-		mqwebKind: mqwebSchema(),
-		zosmfKind: zosmfSchema(),
+		mqwebKind: {
+			Doc: "z/OS: MQSC commands through the administrative REST API. The target must set `zone`.",
+			Fields: append(restFields("https://host:9443"), schema.Field{
+				Name: "auth", Kind: schema.String, Default: "basic", OneOf: []string{"basic", "ltpa"},
+				Doc: "`basic` sends the password with every request; `ltpa` logs in for a token.",
+			}),
+		},
+		zosmfKind: {
+			Doc: "z/OS, beside `mqweb`: jobs and console messages through z/OSMF. `timeout` also limits how long a job may wait to start.",
+			Fields: append(restFields("https://host:443"),
+				schema.Field{Name: "job_card", Kind: schema.String, Default: zosmf.DefaultJobCard, Doc: "Parameters of the JOB statement. MSGCLASS must be a held output class."},
+				schema.Field{Name: "hlq", Kind: schema.String, Default: collector.DefaultLibraries, Doc: "Prefix of the libraries SCSQANLE and SCSQAUTH."},
+				schema.Field{Name: "bsds", Kind: schema.Strings, Doc: "Bootstrap data sets, each as `MEMBER=NAME` or a name with one `*` in place of the member. Needed to delete archive logs."},
+				schema.Field{Name: "member_systems", Kind: schema.Strings, Doc: "The system on which each member runs, as `MEMBER=SYSTEM`. CSQJU004 runs there (default any system)."},
+				schema.Field{Name: "console_lookback", Kind: schema.Duration, Default: 24 * time.Hour, Min: int64(time.Minute), Max: int64(30 * 24 * time.Hour), Doc: "How far back console messages are read."},
+			),
+		},
 		transcriptKind: {Doc: "Responses from a recorded transcript.", Fields: []schema.Field{
 			{Name: "path", Kind: schema.String, Required: true, Doc: "Path of the transcript, relative to the configuration file."},
 			{Name: "max_age", Kind: schema.Duration, Min: int64(time.Minute), Max: int64(366 * 24 * time.Hour), Doc: "Maximum age of the transcript, by its CLOCK line; every task fails on an older one (default any age)."},
@@ -41,22 +68,50 @@ func connectionSchemas() map[string]schema.Schema {
 			{Name: "estate", Kind: schema.String, Required: true, Doc: "Directory of the estate, relative to the configuration file."},
 			{Name: "user", Kind: schema.String, Doc: "IBM i: user profile for queries and commands (default QMQM, which has all authorities)."},
 		}},
-		sshKind: sshSchema(),
+		sshKind: {Doc: "A queue manager on another machine, accessed over SSH.", Fields: []schema.Field{
+			{Name: "host", Kind: schema.String, Required: true, Doc: "Host name or IP address."},
+			{Name: "port", Kind: schema.Int, Default: int64(22), Min: 1, Max: 65535, Doc: "Port of the SSH server."},
+			{Name: "user", Kind: schema.String, Required: true, Doc: "User to log in as."},
+			{Name: "key_file", Kind: schema.String, Doc: "File with the private key (default the keys of ssh-agent)."},
+			{Name: "passphrase", Kind: schema.String, Secret: true, Doc: "Passphrase of the private key."},
+			{Name: "known_hosts", Kind: schema.String, Doc: "File that lists the keys of the host and the jump host (default ~/.ssh/known_hosts)."},
+			{Name: "jump_host", Kind: schema.String, Doc: "SSH server to connect through, as `[user@]host[:port]`. It gets the same key."},
+			{Name: "sudo_user", Kind: schema.String, Doc: "Multiplatforms: run every command as this user, with `sudo -n -u`."},
+			{Name: "bin", Kind: schema.String, Doc: "Multiplatforms: directory of runmqsc and the other commands (default from PATH, else /opt/mqm/bin or /usr/mqm/bin)."},
+			{Name: "data", Kind: schema.String, Doc: "Multiplatforms: directory of mqs.ini (default /var/mqm)."},
+			timeoutField("Timeout of connecting, of a query and of a keep-alive request."),
+		}},
 		localKind: {Doc: "A queue manager on this machine (Multiplatforms), accessed as the user who runs mqhk.", Fields: []schema.Field{
 			{Name: "host", Kind: schema.String, Doc: "Name of the queue manager's machine, as `hostname` or `hostname -s` prints it. mqhk on other machines skips the target. Required with a [ledger](#ledger) block."},
 			{Name: "prefix", Kind: schema.Strings, Doc: "Prefix of every command, for a container: `[\"docker\", \"exec\", \"-i\", \"NAME\"]`. Files are read and changed through it too."},
 			{Name: "bin", Kind: schema.String, Doc: "Directory of runmqsc and the other commands; with a prefix, in the container (default from PATH, else /opt/mqm/bin; on AIX /usr/mqm/bin)."},
 			{Name: "data", Kind: schema.String, Doc: "Directory of mqs.ini (default /var/mqm)."},
-			{Name: "timeout", Kind: schema.Duration, Default: time.Minute, Min: int64(time.Second), Max: int64(time.Hour), Doc: "Timeout of a query."},
+			timeoutField("Timeout of a query."),
 		}},
 	}
+}
+
+// restFields returns the settings that the connections mqweb and zosmf share.
+func restFields(exampleURL string) []schema.Field {
+	return []schema.Field{
+		{Name: "url", Kind: schema.String, Required: true, Doc: "Address of the server, such as `" + exampleURL + "`."},
+		{Name: "user", Kind: schema.String, Doc: "User ID. Not needed with a client certificate."},
+		{Name: "password", Kind: schema.String, Secret: true, Doc: "Password of the user. After the server has rejected it, it is not sent again until the configuration is reloaded."},
+		{Name: "ca_file", Kind: schema.String, Doc: "PEM file with the certificate of the server's CA (default the operating system's CAs)."},
+		{Name: "cert_file", Kind: schema.String, Doc: "PEM file with a client certificate."},
+		{Name: "key_file", Kind: schema.String, Doc: "PEM file with the key of the client certificate."},
+		timeoutField("Timeout of a request."),
+	}
+}
+
+func timeoutField(doc string) schema.Field {
+	return schema.Field{Name: "timeout", Kind: schema.Duration, Default: time.Minute, Min: int64(time.Second), Max: int64(time.Hour), Doc: doc}
 }
 
 // connection describes how a target is reached.
 type connection struct {
 	dialer        connect.Dialer
 	estateDir     string // empty unless the target is simulated
-	label         string // see [run.AgentState.Label]
 	isLocal       bool   // the target's files are this machine's
 	isTranscript  bool
 	otherHost     error // not nil if the target is local to another host
@@ -65,31 +120,8 @@ type connection struct {
 	remote []*policies.Connection     // the blocks, if the target is reached over a network
 	reopen func() (connection, error) // set if the transcript is not kept in memory
 
-	clock     func(context.Context) (time.Time, error) // set if the target is simulated
-	checkSFTP func(context.Context) error              // set if segments are copied with SFTP
-}
-
-// labelled returns c with the target's label, if that differs from its name.
-func (c connection) labelled(target mq.Target) connection {
-	if target.Manager != "" {
-		c.label = target.Name
-	}
-	return c
-}
-
-// reopeningDialer reads a transcript again for each reader.
-type reopeningDialer func() (connection, error)
-
-func (open reopeningDialer) Reader(ctx context.Context) (connect.Reader, error) {
-	conn, err := open()
-	if err != nil {
-		return nil, err
-	}
-	return conn.dialer.Reader(ctx)
-}
-
-func (reopeningDialer) Writer(context.Context) (connect.Writer, error) {
-	return nil, connect.ErrReadOnly
+	clock func(context.Context) (time.Time, error) // set if the target is simulated
+	ssh   *ssh.Client                              // set if the target is reached over SSH
 }
 
 // transports holds the state that the connections of one loaded configuration share.
@@ -99,53 +131,105 @@ type transports struct {
 	ssh     ssh.Pool
 }
 
-func (s *Service) newTransports() *transports {
-	return &transports{estates: cmp.Or(s.Estates, sim.NewEstates())}
+// failingDialer is the dialer of a target that cannot be used, such as one on another host.
+type failingDialer struct{ err error }
+
+func (d failingDialer) Reader(context.Context) (connect.Reader, error) { return nil, d.err }
+
+func (d failingDialer) Writer(context.Context) (connect.Writer, error) { return nil, d.err }
+
+// connectionSettings are the decoded arguments of a connection block.
+type connectionSettings struct {
+	schema.Value
+	block *policies.Connection
+}
+
+func decodeConnection(block *policies.Connection) (connectionSettings, error) {
+	value, err := policies.DecodeConfig(block.Settings, connectionSchemas()[block.Kind])
+	return connectionSettings{value, block}, err
+}
+
+func (c connectionSettings) path(name string) string {
+	return resolvePath(c.block.Settings.Dir(), c.String(name))
+}
+
+// locate adds the position of the block to err, unless that is nil.
+func (c connectionSettings) locate(err error) error {
+	if err == nil {
+		return nil
+	}
+	return InvalidErrorf("%s: connection %q: %w", c.block.At, c.block.Kind, err)
 }
 
 // newConnection sets up the connection of a configured target. It does not connect.
 // policies.Load has already rejected unknown kinds.
-func (s *Service) newConnection(configured policies.Target, shared *transports) (connection, error) {
-	target, block := configured.Target, configured.Connection
-	settings, err := policies.DecodeConfig(block.Settings, connectionSchemas()[block.Kind])
+func (s *Service) newConnection(configured policies.Target, shared *transports) (conn connection, err error) {
+	target := configured.Target
+	settings, err := decodeConnection(configured.Connection)
 	if err != nil {
-		return connection{}, err
+		return conn, err
 	}
-	switch block.Kind {
+	var transport connect.Transport
+	switch configured.Connection.Kind {
 	case simKind:
-		return estateConnection(shared.estates, target, resolvePath(block.Settings.Dir(), settings.String("estate")), settings.String("user"))
-	case mqwebKind:
-		return shared.mqwebConnection(configured, settings, s.Log)
-	case sshKind:
-		return shared.sshConnection(target, block, settings)
+		return estateConnection(shared.estates, target, settings.path("estate"), settings.String("user"))
+	case transcriptKind:
+		return s.transcriptConnection(target, settings)
 	case localKind:
 		if reason := checkTargetHost(target, settings.String("host")); reason != nil {
-			return connection{dialer: failingDialer{reason}, otherHost: reason}, nil //nolint:nilerr // the dialer reports it if the target is used
+			return connection{dialer: failingDialer{reason}, otherHost: reason}, nil //nolint:nilerr // the dialer reports it
 		}
-		transport := localTransport(settings)
-		return connection{dialer: drivers.DialHost(transport), isLocal: transport.IsLocal()}, nil
-	default: // transcriptKind
-		recorded, err := transcript.Open(resolvePath(block.Settings.Dir(), settings.String("path")))
-		if err != nil {
-			return connection{}, err
+		host := localTransport(settings)
+		return connection{dialer: drivers.DialHost(host), isLocal: host.IsLocal()}, nil
+	case mqwebKind:
+		transport, err = shared.zosTransport(configured, settings, s.Log)
+	case sshKind:
+		if conn.ssh, err = shared.sshClient(settings); err == nil {
+			transport, err = sshTransport(conn.ssh, target.Platform, settings)
 		}
-		if target.Group { // other transcripts are small, and a fleet may have thousands
-			callHook(s.Hooks.TranscriptLoaded)
-		}
-		conn := replayConnection(target, recorded)
-		if maxAge := settings.Duration("max_age"); maxAge > 0 {
-			recordedAt, _ := recorded.Clock(target.ManagerName())
-			conn.dialer = replay.WithMaxAge(conn.dialer, recordedAt, maxAge)
-		}
-		return conn, nil
 	}
+	if err == nil {
+		conn.dialer, err = drivers.Dial(target, transport)
+	}
+	return conn, err
 }
 
-func localTransport(settings schema.Value) connect.HostTransport {
+func localTransport(settings connectionSettings) connect.HostTransport {
 	return local.New(local.Settings{
 		Prefix: settings.Strings("prefix"), Bin: settings.String("bin"),
 		DataRoot: settings.String("data"), Timeout: settings.Duration("timeout"),
 	})
+}
+
+// checkTargetHost returns an error unless host is empty or names this machine.
+func checkTargetHost(target mq.Target, host string) error {
+	if host == "" {
+		return nil
+	}
+	own, err := os.Hostname()
+	if err != nil {
+		return fmt.Errorf("%s is on host %q, and the name of this host is unknown: %w", target.Name, host, err)
+	}
+	if short, _, _ := strings.Cut(own, "."); strings.EqualFold(host, own) || strings.EqualFold(host, short) {
+		return nil
+	}
+	return fmt.Errorf(`%s is on host %q, but this is host %q; run mqhk there, or correct "host" in its connection block`, target.Name, host, own)
+}
+
+func (s *Service) transcriptConnection(target mq.Target, settings connectionSettings) (connection, error) {
+	recorded, err := transcript.Open(settings.path("path"))
+	if err != nil {
+		return connection{}, err
+	}
+	if target.Group { // other transcripts are small, and a fleet may have thousands
+		callHook(s.Hooks.TranscriptLoaded)
+	}
+	conn := replayConnection(target, recorded)
+	if maxAge := settings.Duration("max_age"); maxAge > 0 {
+		recordedAt, _ := recorded.Clock(target.ManagerName())
+		conn.dialer = replay.WithMaxAge(conn.dialer, recordedAt, maxAge)
+	}
+	return conn, nil
 }
 
 // replayConnection returns a connection that replays a transcript, which is a file of
@@ -172,18 +256,131 @@ func estateConnection(estates *sim.Estates, target mq.Target, dir, user string) 
 	return connection{dialer: connect.WithUser(dialer, user), estateDir: dir, isLocal: true, clock: transport.Now}, nil
 }
 
-// classifyEstateError gives an error from the simulator its [ErrorKind].
-func classifyEstateError(err error) error {
-	if sim.IsUsageError(err) {
-		return InvalidError(err)
+func (t *transports) sshClient(settings connectionSettings) (*ssh.Client, error) {
+	endpoint := ssh.Endpoint{
+		Host: settings.String("host"), Port: int(settings.Int("port")), User: settings.String("user"),
+		KeyFile: settings.path("key_file"), Passphrase: settings.String("passphrase"), JumpHost: settings.String("jump_host"),
+		KnownHosts: cmp.Or(settings.path("known_hosts"), resolvePath(settings.block.Settings.Dir(), "~/.ssh/known_hosts")),
 	}
-	return failedError(err)
+	if err := endpoint.Validate(); err != nil {
+		return nil, settings.locate(err)
+	}
+	return t.ssh.Client(ssh.Settings{Endpoint: endpoint, SudoUser: settings.String("sudo_user"), Timeout: settings.Duration("timeout")}), nil
 }
 
-// resolvePath resolves a path that is relative to dir.
-func resolvePath(dir, path string) string {
-	if filepath.IsAbs(path) {
-		return path
+func sshTransport(client *ssh.Client, platform mq.Platform, settings connectionSettings) (connect.Transport, error) {
+	if platform != mq.IBMi {
+		return client.Host(settings.String("bin"), settings.String("data")), nil
 	}
-	return filepath.Join(dir, path)
+	if settings.String("sudo_user")+settings.String("bin")+settings.String("data") != "" {
+		return nil, settings.locate(errors.New(`"sudo_user", "bin" and "data" do not apply to IBM i; remove them`))
+	}
+	return pase.New(client, settings.Duration("timeout")), nil
+}
+
+func (t *transports) restClient(settings connectionSettings) (*rest.Client, error) {
+	client, err := rest.New(rest.Settings{
+		URL: settings.String("url"), User: settings.String("user"), Password: settings.String("password"), Timeout: settings.Duration("timeout"),
+		CAFile: settings.path("ca_file"), CertFile: settings.path("cert_file"), KeyFile: settings.path("key_file"),
+	}, &t.logins)
+	return client, settings.locate(err)
+}
+
+func (t *transports) mqwebServer(settings connectionSettings) (mqweb.Server, error) {
+	client, err := t.restClient(settings)
+	server := mqweb.Server{Client: client, LTPA: settings.String("auth") == "ltpa"}
+	if server.LTPA && settings.String("user") == "" {
+		err = settings.locate(errors.New(`auth = "ltpa" needs "user" and "password"`))
+	}
+	return server, err
+}
+
+// zosTransport combines a target's connections "mqweb" and, if it has one, "zosmf".
+func (t *transports) zosTransport(target policies.Target, settings connectionSettings, log *slog.Logger) (connect.Transport, error) {
+	server, err := t.mqwebServer(settings)
+	mqsc := mqweb.Transport{Server: server, Target: target.Target}
+	if err != nil || target.ZOSMF == nil {
+		return mqsc, err
+	}
+	if settings, err = decodeConnection(target.ZOSMF); err != nil {
+		return nil, err
+	}
+	client, err := t.restClient(settings)
+	if err != nil {
+		return nil, err
+	}
+	system, err := zosmf.New(client, target.Target, zosmf.Settings{
+		JobCard: settings.String("job_card"), Libraries: settings.String("hlq"),
+		BSDS: settings.Strings("bsds"), MemberSystems: settings.Strings("member_systems"), ConsoleLookback: settings.Duration("console_lookback"),
+	}, log)
+	return connect.Combine(mqsc, system), settings.locate(err)
+}
+
+// Discover returns the queue managers and queue-sharing groups behind a connection of kind
+// local, ssh or mqweb. It changes nothing. If a host has no IBM MQ, the error wraps
+// [platform.ErrNotInstalled].
+func Discover(ctx context.Context, block *policies.Connection) (found []platform.QueueManager, err error) {
+	settings, err := decodeConnection(block)
+	switch {
+	case err != nil:
+		return nil, InvalidError(err)
+	case block.Kind == sshKind:
+		found, err = discoverSSH(ctx, settings)
+	case block.Kind == mqwebKind:
+		found, err = discoverMQWeb(ctx, settings)
+	default:
+		found, err = drivers.Discover(ctx, localTransport(settings))
+	}
+	return found, failedError(err)
+}
+
+// discoverSSH detects the platform of a host and lists its queue managers.
+func discoverSSH(ctx context.Context, settings connectionSettings) ([]platform.QueueManager, error) {
+	client, err := new(transports).sshClient(settings)
+	if err != nil {
+		return nil, err
+	}
+	// Only IBM i has the program getjobid.
+	result, err := client.Run(ctx, []string{"sh", "-c", `test "$(uname)" = OS400 || command -v getjobid`}, nil)
+	if err != nil {
+		return nil, err
+	}
+	detected := mq.Multiplatforms
+	if result.ExitCode == 0 {
+		detected = mq.IBMi
+	}
+	transport, err := sshTransport(client, detected, settings)
+	if err != nil {
+		return nil, err
+	}
+	found, err := drivers.Discover(ctx, transport)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", settings.String("host"), err)
+	}
+	return found, nil
+}
+
+// discoverMQWeb lists each queue-sharing group once, instead of its members.
+func discoverMQWeb(ctx context.Context, settings connectionSettings) (found []platform.QueueManager, err error) {
+	server, err := new(transports).mqwebServer(settings)
+	if err != nil {
+		return nil, err
+	}
+	list, err := server.ListQueueManagers(ctx)
+	for _, m := range list {
+		manager := platform.QueueManager{Name: m.Name, Status: m.State, Platform: m.Platform, Problem: m.Problem}
+		switch {
+		case m.Group != "":
+			manager.Name, manager.Status, manager.Members = m.Group, "", m.Members
+			if len(m.Members) == 0 { // DISPLAY GROUP failed
+				manager.Members = []string{m.Name}
+			}
+		case m.Platform == "":
+			manager.Problem = cmp.Or(m.Problem, "it is not running, so its platform and group are unknown")
+		}
+		if !slices.ContainsFunc(found, func(other platform.QueueManager) bool { return other.Name == manager.Name }) {
+			found = append(found, manager)
+		}
+	}
+	return found, err
 }

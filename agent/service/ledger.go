@@ -1,15 +1,19 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -25,44 +29,21 @@ const LedgerDirName = "ledger"
 // if the configuration has syntax errors.
 const SimulatorStateDirName = "simulator-state"
 
-// forSource returns the service to use for the targets of source. A transcript normally
-// comes from a real system, whose holds and notes are not in the simulator's ledger.
-func (s *Service) forSource(source Source) *Service {
-	if source.Transcript != "" {
-		return s.withoutSimulatorState()
-	}
-	return s
-}
-
-func (s *Service) withoutSimulatorState() *Service {
-	adjusted := *s
-	adjusted.ignoreSimulatorState = true
-	return &adjusted
-}
-
 // SimulatorStateDir returns the configuration's own state directory, if it is in use.
 func (s *Service) SimulatorStateDir() (string, bool) {
 	config, ok := s.FindConfig()
-	if !ok || s.StateDir != "" || s.ignoreSimulatorState {
-		return "", false
-	}
 	dir := filepath.Join(lockFileDir(config), SimulatorStateDirName)
-	info, err := os.Stat(dir)
-	return dir, err == nil && info.IsDir()
+	return dir, ok && s.StateDir == "" && !s.ignoreSimulatorState && isDir(dir)
 }
 
-// stateDir returns StateDir, the state directory of a simulator configuration, or the
-// user's state directory. Only the second can depend on the working directory, because
-// the configuration may be ./mqhk.d.
+// stateDir returns the directory that was named, that of a simulator configuration, or the
+// user's state directory.
 func (s *Service) stateDir() (string, error) {
-	if s.StateDir != "" {
-		return s.StateDir, nil
-	}
 	if dir, ok := s.SimulatorStateDir(); ok {
 		return dir, nil
 	}
-	if s.DefaultStateDir != "" {
-		return s.DefaultStateDir, nil
+	if dir := cmp.Or(s.StateDir, s.DefaultStateDir); dir != "" {
+		return dir, nil
 	}
 	// The XDG Base Directory Specification says to ignore a relative path.
 	if dir := os.Getenv("XDG_STATE_HOME"); filepath.IsAbs(dir) {
@@ -78,82 +59,56 @@ func (s *Service) stateDir() (string, error) {
 	return filepath.Join(home, ".local", "state", "mqhk"), nil
 }
 
-// ledgerDir returns the directory of the SQLite ledger, or of this host's head file for a
-// PostgreSQL ledger.
-func (s *Service) ledgerDir() (string, error) {
-	dir, err := s.stateDir()
-	return filepath.Join(dir, LedgerDirName), err
-}
-
-// ledgerAddress says where the ledger is.
-type ledgerAddress struct {
-	dir string
-	url policies.Secret // empty for SQLite
-}
-
-// findLedger reads the configuration's ledger block. It fails instead of selecting SQLite
-// if that block cannot be read, because no agent would see a hold in the wrong ledger.
-func (s *Service) findLedger() (ledgerAddress, error) {
-	dir, err := s.ledgerDir()
-	path, found := s.FindConfig()
-	if err != nil || !found {
-		return ledgerAddress{dir: dir}, err
+// findLedger returns the ledger's directory and, for PostgreSQL, its secret URL. It fails
+// instead of selecting SQLite if the ledger block cannot be read, because no agent would see
+// a hold in the wrong ledger.
+func (s *Service) findLedger() (dir, url string, err error) {
+	dir, err = s.stateDir()
+	if path, found := s.FindConfig(); found && err == nil {
+		block, err := policies.LoadLedger(path)
+		if err != nil {
+			return "", "", InvalidErrorf("cannot tell which ledger to use: %w", err)
+		}
+		url = block.URL.Reveal()
 	}
-	block, err := policies.LoadLedger(path)
-	if err != nil {
-		return ledgerAddress{}, InvalidErrorf("cannot tell which ledger to use: %w", err)
-	}
-	return ledgerAddress{dir, block.URL}, nil
+	return filepath.Join(dir, LedgerDirName), url, err
 }
 
-// String returns the directory or the database. Results include it, so that an operator
-// notices an entry made in the wrong ledger.
-func (a ledgerAddress) String() string { return ledger.Location(a.dir, a.url.Reveal()) }
-
-func (a ledgerAddress) open(ctx context.Context) (*ledger.Ledger, error) {
-	l, err := ledger.Open(ctx, a.dir, ledger.Options{URL: a.url.Reveal()})
-	return l, ClassifyLedgerError(err)
+// LedgerLocation returns the ledger's directory or database, for messages.
+func (s *Service) LedgerLocation() string {
+	dir, url, _ := s.findLedger() // opening the ledger reports the error
+	return ledger.Location(dir, url)
 }
 
-func (a ledgerAddress) openReadOnly(ctx context.Context) (*ledger.Ledger, error) {
-	l, err := ledger.OpenReadOnly(ctx, a.dir, ledger.Options{URL: a.url.Reveal()})
-	if errors.Is(err, ledger.ErrNotExist) {
-		return nil, nil
+// wrongLedgerHint names the setting that selected the ledger.
+func (s *Service) wrongLedgerHint() string {
+	if _, url, _ := s.findLedger(); url != "" {
+		return `is "url" in the ledger block right?`
 	}
-	return l, ClassifyLedgerError(err)
+	return "is --state right?"
 }
 
 // OpenLedger opens the ledger for writing and creates it if necessary.
 func (s *Service) OpenLedger(ctx context.Context) (*ledger.Ledger, error) {
-	address, err := s.findLedger()
+	dir, url, err := s.findLedger()
 	if err != nil {
 		return nil, err
 	}
-	return address.open(ctx)
+	l, err := ledger.Open(ctx, dir, ledger.Options{URL: url})
+	return l, ClassifyLedgerError(err)
 }
 
 // openLedgerReadOnly opens the ledger for reading. It returns nil if there is none.
 func (s *Service) openLedgerReadOnly(ctx context.Context) (*ledger.Ledger, error) {
-	address, err := s.findLedger()
+	dir, url, err := s.findLedger()
 	if err != nil {
 		return nil, err
 	}
-	return address.openReadOnly(ctx)
-}
-
-// requireLedger returns an error if there is no ledger, for an operation that must not
-// create one. The ledger may still be unusable.
-func (s *Service) requireLedger(ctx context.Context) error {
-	address, err := s.findLedger()
-	if err != nil {
-		return err
+	l, err := ledger.OpenReadOnly(ctx, dir, ledger.Options{URL: url})
+	if errors.Is(err, ledger.ErrNotExist) {
+		return nil, nil
 	}
-	l, err := address.openReadOnly(ctx)
-	if l == nil && err == nil {
-		return noLedgerError(address.String())
-	}
-	s.CloseLedger(l)
-	return nil
+	return l, ClassifyLedgerError(err)
 }
 
 // openOptionalLedger opens the ledger read-only for an operation that can work
@@ -177,102 +132,151 @@ func (s *Service) CloseLedger(l *ledger.Ledger) {
 	}
 }
 
-// updateLedger opens the ledger for writing, calls update with the ledger and its
-// location, and closes it.
-func (s *Service) updateLedger(ctx context.Context, update func(l *ledger.Ledger, dir string) error) error {
-	return s.useLedger(ctx, ledgerAddress.open, update)
+func (s *Service) noLedgerError() error {
+	return failedError(fmt.Errorf("%w: %s (%s)", ledger.ErrNotExist, s.LedgerLocation(), s.wrongLedgerHint()))
 }
 
-// readLedger opens the ledger for reading, calls read with the ledger and its location,
-// and closes it. If there is no ledger, read is called with nil.
-func (s *Service) readLedger(ctx context.Context, read func(l *ledger.Ledger, dir string) error) error {
-	return s.useLedger(ctx, ledgerAddress.openReadOnly, read)
-}
-
-func (s *Service) useLedger(ctx context.Context, open func(ledgerAddress, context.Context) (*ledger.Ledger, error), use func(*ledger.Ledger, string) error) error {
-	address, err := s.findLedger()
-	if err != nil {
+// updateLedger calls update with the ledger open for writing. It never creates one.
+func (s *Service) updateLedger(ctx context.Context, update func(*ledger.Ledger) error) error {
+	l, err := s.openLedgerReadOnly(ctx)
+	if l == nil && err == nil {
+		return s.noLedgerError()
+	}
+	s.CloseLedger(l)
+	if l, err = s.OpenLedger(ctx); err != nil {
 		return err
 	}
-	l, err := open(address, ctx)
+	defer s.CloseLedger(l)
+	return ClassifyLedgerError(update(l))
+}
+
+// readLedger calls read with the ledger, which is nil if there is none, and its location.
+func (s *Service) readLedger(ctx context.Context, read func(l *ledger.Ledger, location string) error) error {
+	l, err := s.openLedgerReadOnly(ctx)
 	if err != nil {
 		return err
 	}
 	defer s.CloseLedger(l)
-	return ClassifyLedgerError(use(l, address.String()))
-}
-
-// LedgerHead identifies the content of a ledger by the length and the last hash of its
-// audit log.
-type LedgerHead struct {
-	Rows int64  `json:"rows"`
-	Sum  string `json:"sum"` // hash over all rows
+	return ClassifyLedgerError(read(l, s.LedgerLocation()))
 }
 
 // VerifyLedger reads the whole ledger and checks that it has not been modified.
-func (s *Service) VerifyLedger(ctx context.Context) (result LedgerHead, err error) {
-	err = s.readLedger(ctx, func(l *ledger.Ledger, dir string) error {
-		if l == nil {
-			return noLedgerError(dir)
-		}
-		head, err := l.Verify(ctx)
-		result = LedgerHead{Rows: head.Rows, Sum: head.Sum}
-		return err
-	})
-	return result, err
-}
-
-// Imported is the result of [Service.ImportLedger].
-type Imported struct {
-	Entries int    `json:"imported"` // holds and notes
-	Ledger  string `json:"ledger"`   // the database
+func (s *Service) VerifyLedger(ctx context.Context) (ledger.Head, error) {
+	l, err := s.openLedgerReadOnly(ctx)
+	if l == nil {
+		return ledger.Head{}, cmp.Or(err, s.noLedgerError())
+	}
+	defer s.CloseLedger(l)
+	head, err := l.Verify(ctx)
+	return head, ClassifyLedgerError(err)
 }
 
 // ImportLedger copies the active holds and notes from this host's SQLite ledger to PostgreSQL.
-func (s *Service) ImportLedger(ctx context.Context) (Imported, error) {
-	address, err := s.findLedger()
-	if err != nil {
-		return Imported{}, err
+func (s *Service) ImportLedger(ctx context.Context) (imported int, err error) {
+	dir, url, err := s.findLedger()
+	if url == "" {
+		return 0, cmp.Or(err, InvalidErrorf("the configuration has no ledger block; add one that names the PostgreSQL database"))
 	}
-	if address.url.Reveal() == "" {
-		return Imported{}, InvalidErrorf("the configuration has no ledger block; add one that names the PostgreSQL database")
-	}
-	entries, err := ledger.Import(ctx, address.dir, ledger.Options{URL: address.url.Reveal()})
-	return Imported{entries, address.String()}, ClassifyLedgerError(err)
+	imported, err = ledger.Import(ctx, dir, ledger.Options{URL: url})
+	return imported, ClassifyLedgerError(err)
 }
 
-// Acceptance is the result of [Service.AcceptLedger].
-type Acceptance struct {
-	Accepted bool   `json:"accepted"` // false if there was nothing to accept
-	Ledger   string `json:"ledger"`   // the ledger's directory or database
-}
-
-// AcceptLedger records that the operator accepts the ledger in its current state,
-// after it was lost, moved or restored from a copy. It writes nothing if the ledger
-// is consistent, and it never creates one.
-func (s *Service) AcceptLedger(ctx context.Context, reason string) (result Acceptance, err error) {
-	if err := s.requireLedger(ctx); err != nil {
-		return result, err
-	}
-	err = s.updateLedger(ctx, func(l *ledger.Ledger, location string) error {
-		result.Ledger = location
+// AcceptLedger records that the operator accepts the ledger in its current state, after it
+// was lost, moved or restored from a copy. It writes nothing if the ledger is consistent.
+func (s *Service) AcceptLedger(ctx context.Context, reason string) (accepted bool, err error) {
+	err = s.updateLedger(ctx, func(l *ledger.Ledger) error {
 		_, err := l.Verify(ctx)
-		if result.Accepted = errors.As(err, new(*ledger.IntegrityError)); !result.Accepted {
+		if accepted = errors.As(err, new(*ledger.IntegrityError)); !accepted {
 			return err
 		}
-		return classifyEntryError(l.Accept(ctx, CurrentUser(), reason))
+		return l.Accept(ctx, CurrentUser(), reason)
 	})
-	return result, err
+	return accepted, err
 }
 
-func noLedgerError(dir string) error {
-	return failedError(fmt.Errorf("%w: %s (%s)", ledger.ErrNotExist, dir, wrongLedgerHint(dir)))
+// RestoreMode is the run mode under which the ledger records a restore. The other modes
+// are plan and apply.
+const RestoreMode = "restore"
+
+// IsTaskRun reports whether rec is a run of a policy's tasks, and not of a command such as
+// "archive restore". Of the runs in other modes, only scheduled store tasks have a key.
+func IsTaskRun(rec record.Record) bool {
+	return rec.Run.Mode == string(policies.Plan) || rec.Run.Mode == string(policies.Apply) || rec.Run.Key != ""
 }
 
-// wrongLedgerHint names the setting that selected the ledger at a [ledger.Location].
-func wrongLedgerHint(location string) string {
-	if strings.HasPrefix(location, "PostgreSQL database ") {
-		return `is "url" in the ledger block right?`
+// RunSummary is a recorded run with the totals of its targets.
+type RunSummary struct {
+	ledger.Summary
+	Policies []string      `json:"policies"`
+	Tasks    []string      `json:"tasks"` // as policy/task
+	Targets  []string      `json:"targets"`
+	Totals   record.Totals `json:"totals"`            // what was planned
+	Trigger  string        `json:"trigger,omitempty"` // why the run started ahead of its schedule
+	Done     *ActionCounts `json:"done,omitempty"`    // what was performed; set for a finished apply
+}
+
+// History returns the recorded runs that match filter, or nil if there is no ledger.
+// filter.Target may have the form platform/name.
+func (s *Service) History(ctx context.Context, filter ledger.Filter) ([]RunSummary, error) {
+	l, err := s.openLedgerReadOnly(ctx)
+	if l == nil {
+		return nil, err
 	}
-	return "is --state right?"
+	defer s.CloseLedger(l)
+	filter.Target = withoutPlatform(filter.Target)
+	runs, err := SummarizeRuns(ctx, l, filter)
+	return runs, ClassifyLedgerError(err)
+}
+
+// withoutPlatform returns the name that the ledger has for a target such as ibmi/ORDERS.
+func withoutPlatform(target string) string {
+	prefix, name, ok := strings.Cut(target, "/")
+	if parsed, err := mq.ParsePlatform(prefix); ok && err == nil && string(parsed) == prefix {
+		return name
+	}
+	return target
+}
+
+// SummarizeRuns returns the runs in l that match filter, newest first.
+func SummarizeRuns(ctx context.Context, l *ledger.Ledger, filter ledger.Filter) ([]RunSummary, error) {
+	runs, err := l.Runs(ctx, filter)
+	summaries := make([]RunSummary, len(runs))
+	for i, r := range runs {
+		rec, err := l.Run(ctx, r.ID)
+		if err != nil {
+			return nil, err
+		}
+		s := RunSummary{Summary: r, Policies: []string{}, Tasks: []string{}, Targets: []string{}, Trigger: rec.Run.Trigger}
+		for _, t := range r.Targets {
+			s.Policies, s.Targets = appendNew(s.Policies, t.Policy), appendNew(s.Targets, t.Target)
+			if t.Task != "" {
+				s.Tasks = appendNew(s.Tasks, t.Policy+"/"+t.Task)
+			}
+			s.Totals.Add(t.Totals)
+		}
+		if !r.DryRun && !r.Finished.IsZero() && r.Mode != RestoreMode {
+			s.Done = new(Summarize(rec))
+		}
+		summaries[i] = s
+	}
+	return summaries, err
+}
+
+// appendNew appends item unless list contains it.
+func appendNew(list []string, item string) []string {
+	if slices.Contains(list, item) {
+		return list
+	}
+	return append(list, item)
+}
+
+// RunRecord returns the full record of a run.
+func (s *Service) RunRecord(ctx context.Context, id string) (record.Record, error) {
+	l, err := s.openLedgerReadOnly(ctx)
+	if l == nil {
+		return record.Record{}, cmp.Or(err, s.noLedgerError())
+	}
+	defer s.CloseLedger(l)
+	rec, err := l.RunSoFar(ctx, id)
+	return rec, ClassifyLedgerError(err)
 }

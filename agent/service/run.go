@@ -8,9 +8,11 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/run/planfile"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -25,52 +27,32 @@ type PlanRequest struct {
 // the file request.SaveTo. A plan without actions is not saved: its record is then
 // returned with an error that wraps [run.ErrNothingToSave].
 func (s *Service) Plan(ctx context.Context, request PlanRequest) (record.Record, error) {
-	sess, err := s.NewSession(ctx, request.Selection)
+	sess, err := s.open(ctx, request.Selection, withPolicies|thisHost|withLedger)
 	if err != nil {
 		return record.Record{}, err
 	}
 	defer sess.close()
-	if request.SaveTo != "" { // applying the plan will select the policies that it names
-		if err := sess.RequireChosenPolicies(request.Policies); err != nil {
-			return record.Record{}, err
-		}
-	}
-	if err := sess.attachLedgerReadOnly(ctx); err != nil {
-		return record.Record{}, err
-	}
-	options, err := sess.planOptions()
-	if err != nil {
-		return record.Record{}, err
-	}
+	sess.WarnUnmatchedTargets()
+	options := sess.RunOptions(connect.Plan)
 	options.BytesToFree = request.BytesToFree
 	ctx, cancel := context.WithTimeout(ctx, policies.DefaultTimeout)
 	defer cancel()
-	if request.SaveTo != "" {
-		return s.planAndSave(ctx, options, request.SaveTo)
-	}
-	result, err := run.Plan(ctx, options)
-	return result, classifyRunError(err)
-}
-
-// planOptions returns the options for a dry run, and warns of targets that no task
-// matches.
-func (s *Session) planOptions() (run.Options, error) {
-	s.WarnUnmatchedTargets()
-	return s.RunOptions(connect.Plan)
-}
-
-func (s *Service) planAndSave(ctx context.Context, options run.Options, file string) (record.Record, error) {
-	result, plan, err := run.PlanToSave(ctx, options)
-	switch {
-	case errors.Is(err, run.ErrNothingToSave):
-		return result, failedError(fmt.Errorf("no plan was written to %s: %w", file, err))
-	case err != nil:
+	if request.SaveTo == "" {
+		result, err := run.Plan(ctx, options)
 		return result, classifyRunError(err)
 	}
-	if err := planfile.Write(file, plan); err != nil {
-		return result, failedError(err)
+	// Applying the plan will select the policies that it names.
+	if err := sess.RequireChosenPolicies(request.Policies); err != nil {
+		return record.Record{}, err
 	}
-	s.Log.Info("the plan was written", "file", file, "id", plan.ID)
+	result, plan, err := run.PlanToSave(ctx, options)
+	if err == nil {
+		err = planfile.Write(request.SaveTo, plan)
+	}
+	if err != nil {
+		return result, classifyRunError(fmt.Errorf("no plan was written to %s: %w", request.SaveTo, err))
+	}
+	s.Log.Info("the plan was written", "file", request.SaveTo, "id", plan.ID)
 	return result, nil
 }
 
@@ -85,7 +67,10 @@ type RunRequest struct {
 // Run performs one run and records it in the ledger. After an interruption it
 // returns the record so far together with the error.
 func (s *Service) Run(ctx context.Context, request RunRequest) (record.Record, error) {
-	savedPlan, err := request.validateAndLoadPlan()
+	if request.Lease != 0 && request.Lease < time.Second {
+		return record.Record{}, InvalidErrorf("--lease %s is less than 1s", request.Lease)
+	}
+	savedPlan, err := request.loadPlan()
 	if err != nil {
 		return record.Record{}, err
 	}
@@ -103,19 +88,16 @@ func (s *Service) Run(ctx context.Context, request RunRequest) (record.Record, e
 		callHook(s.Hooks.BeforeApply)
 		// If a target is a recorded transcript, no task may be applied to it.
 		for _, t := range sess.targets.list {
-			if sess.targets.isTranscript(t) && sess.hasTaskFor(t) {
+			if sess.IsTranscript(t) && sess.hasTaskFor(t) {
 				return record.Record{}, InvalidErrorf("%s is a recorded transcript and cannot be changed", t)
 			}
 		}
 	}
-	if err := sess.attachLedgerWritable(ctx); err != nil {
+	if sess.state.Ledger, err = sess.OpenLedger(ctx); err != nil {
 		return record.Record{}, err
 	}
 	sess.WarnUnmatchedTargets()
-	options, err := sess.RunOptions(mode)
-	if err != nil {
-		return record.Record{}, err
-	}
+	options := sess.RunOptions(mode)
 	options.SavedPlan, options.Lease = savedPlan, request.Lease
 
 	timeout := longestTimeout(sess.Policies)
@@ -128,31 +110,22 @@ func (s *Service) Run(ctx context.Context, request RunRequest) (record.Record, e
 	return result, classifyRunError(err)
 }
 
-// validateAndLoadPlan validates r and reads its saved plan, if any. If r names no
-// policies or no targets, it sets them to those of the saved plan.
-func (r *RunRequest) validateAndLoadPlan() (*planfile.Plan, error) {
-	switch {
-	case r.Lease != 0 && r.Lease < time.Second:
-		return nil, InvalidErrorf("--lease %s is less than 1s", r.Lease)
-	case r.Apply && r.Transcript != "":
-		return nil, InvalidErrorf("--apply with --transcript: a transcript cannot be changed")
-	case r.PlanFile == "":
+// loadPlan reads the saved plan, if any. Its policies and targets are the defaults of r.
+func (r *RunRequest) loadPlan() (*planfile.Plan, error) {
+	if r.PlanFile == "" {
 		return nil, nil
 	}
 	plan, err := planfile.Read(r.PlanFile)
-	if err != nil {
-		return nil, failedError(err)
-	}
 	defaultPolicies, defaultTargets := len(r.Policies) == 0, len(r.Targets) == 0
 	for _, t := range plan.Tasks {
-		if defaultPolicies && !slices.Contains(r.Policies, t.Policy) {
-			r.Policies = append(r.Policies, t.Policy)
+		if defaultPolicies {
+			r.Policies = appendNew(r.Policies, t.Policy)
 		}
-		if name := string(t.Platform) + "/" + t.Target; defaultTargets && !slices.Contains(r.Targets, name) {
-			r.Targets = append(r.Targets, name)
+		if defaultTargets {
+			r.Targets = appendNew(r.Targets, string(t.Platform)+"/"+t.Target)
 		}
 	}
-	return &plan, nil
+	return &plan, failedError(err)
 }
 
 // longestTimeout returns the timeout of a manual run: the longest timeout of any
@@ -167,4 +140,66 @@ func longestTimeout(selected []policies.Policy) time.Duration {
 		}
 	}
 	return longest
+}
+
+// Eligible observes one target and reports whether each selected policy allows a segment to
+// be deleted now. If there is any doubt, or the data is older than a positive maxAge, the
+// segment is not eligible.
+func (s *Service) Eligible(ctx context.Context, selection Selection, segment string, maxAge time.Duration) (run.Eligibility, error) {
+	sess, err := s.open(ctx, selection, withPolicies|thisHost|oneTarget|withLedger)
+	if err != nil {
+		return run.Eligibility{}, err
+	}
+	defer sess.close()
+	if err := sess.RequireChosenPolicies(selection.Policies); err != nil {
+		return run.Eligibility{}, err
+	}
+	target := sess.target
+	// This completes a name such as S0000123. An invalid one is reported as not in the log.
+	if name, err := drivers.For(target).ParseSegment(segment); err == nil && target.Platform == mq.Multiplatforms {
+		segment = name
+	}
+	var constraints []run.Constraint
+	var objection error
+	for _, policy := range sess.Policies {
+		// On z/OS, many tasks do not concern the log at all.
+		tasks := slices.DeleteFunc(tasksOn(target, policy), func(t policies.Task) bool { return target.Platform == mq.ZOS && !MayDelete(t) })
+		for _, task := range tasks {
+			constraints = append(constraints, run.ConstraintOf(policy, task))
+		}
+		if len(tasks) == 0 && len(selection.Policies) > 0 {
+			objection = fmt.Errorf("no task of policy %s matches %s", policy.Name, target)
+		}
+	}
+	if len(constraints) > 0 {
+		constraints = append(constraints, retentionConstraints(sess.Config)(target)...)
+	}
+	result, err := run.Eligible(ctx, sess.gate(connect.Plan, sess.state), target, constraints, segment)
+	if result.Eligible && objection == nil && sess.state.Ledger != nil {
+		_, objection = sess.state.Ledger.VerifyChain(ctx) // a damaged ledger may have lost a hold
+	}
+	if result.Eligible && objection == nil && maxAge > 0 && sess.EstateDir(target) == "" { // an estate has its own clock
+		objection = checkAge(result.Observed, maxAge, time.Now())
+	}
+	if objection != nil {
+		result.Eligible, result.Reason = false, objection.Error()
+	}
+	return result, failedError(err)
+}
+
+// maxClockSkew is how far a target's clock may be ahead of this machine's.
+const maxClockSkew = time.Minute
+
+// checkAge returns an error if the time of an observation is unknown, too old or in
+// the future.
+func checkAge(observed time.Time, maxAge time.Duration, now time.Time) error {
+	switch age := now.Sub(observed); {
+	case observed.IsZero():
+		return errors.New("the time of the responses is unknown")
+	case age > maxAge:
+		return fmt.Errorf("the responses are too old: from %s", observed.Format(time.RFC3339))
+	case age < -maxClockSkew:
+		return fmt.Errorf("the responses are dated in the future: %s", observed.Format(time.RFC3339))
+	}
+	return nil
 }

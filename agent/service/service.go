@@ -4,13 +4,15 @@
 //
 // Each operation reads the configuration again and closes everything it opened
 // before it returns. Every plan, run, prune and restore gets its options from
-// session.RunOptions, which adds the retention constraints of all scheduled tasks,
+// [Session.RunOptions], which adds the retention constraints of all scheduled tasks,
 // so a caller cannot omit them.
 //
 // Failures are returned as an [*Error], whose kind says how to report them.
 package service
 
 import (
+	"errors"
+	"fmt"
 	"log/slog"
 	"os"
 	"os/user"
@@ -18,7 +20,9 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/connect/sim"
+	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/pluginhost/registry"
+	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/internal/progress"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -55,7 +59,9 @@ type Service struct {
 	After      func(time.Duration) <-chan time.Time
 	WrapDialer func(connect.Dialer) connect.Dialer
 
-	ignoreSimulatorState bool // see forSource
+	// ignoreSimulatorState is set for a transcript. That normally comes from a real system,
+	// whose holds and notes are not in the simulator's ledger.
+	ignoreSimulatorState bool
 }
 
 // Override is a policy from another configuration, with that configuration's plugins.
@@ -102,4 +108,77 @@ func CurrentUser() string {
 		return name
 	}
 	return name + "@" + host
+}
+
+// ErrorKind classifies an [Error].
+type ErrorKind int
+
+// The kinds of error.
+const (
+	Failed       ErrorKind = iota + 1 // the operation failed
+	Invalid                           // the request or the configuration is invalid
+	PluginFailed                      // a plugin failed
+	Critical                          // the ledger or the recovery data cannot be trusted
+)
+
+// Error is an error with its kind.
+type Error struct {
+	Kind ErrorKind
+	Err  error
+}
+
+func (e *Error) Error() string { return e.Err.Error() }
+
+// Unwrap returns the underlying error.
+func (e *Error) Unwrap() error { return e.Err }
+
+// withKind gives err a kind, unless it is nil or has one.
+func withKind(kind ErrorKind, err error) error {
+	if err == nil || errors.As(err, new(*Error)) {
+		return err
+	}
+	return &Error{kind, err}
+}
+
+func failedError(err error) error { return withKind(Failed, err) }
+
+// InvalidError gives err the kind Invalid, unless it is nil or has a kind.
+func InvalidError(err error) error { return withKind(Invalid, err) }
+
+// InvalidErrorf is like InvalidError with a formatted message.
+func InvalidErrorf(format string, args ...any) error {
+	return InvalidError(fmt.Errorf(format, args...))
+}
+
+func classifyRunError(err error) error {
+	var configErr *run.ConfigError
+	switch {
+	case errors.As(err, &configErr):
+		return InvalidError(configErr.Diagnostics)
+	case errors.Is(err, run.ErrNoTarget):
+		return InvalidError(err)
+	case errors.As(err, new(*run.PluginError)):
+		return &Error{PluginFailed, err}
+	}
+	return failedError(err)
+}
+
+// ClassifyLedgerError gives err the kind Critical if the ledger was modified outside mqhk,
+// and otherwise Failed.
+func ClassifyLedgerError(err error) error {
+	switch {
+	case errors.As(err, new(*ledger.IntegrityError)):
+		return withKind(Critical, err)
+	case errors.As(err, new(ledger.InputError)):
+		return InvalidError(err)
+	}
+	return failedError(err)
+}
+
+// classifyEstateError gives an error from the simulator its [ErrorKind].
+func classifyEstateError(err error) error {
+	if sim.IsUsageError(err) {
+		return InvalidError(err)
+	}
+	return failedError(err)
 }

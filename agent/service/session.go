@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
 	"strings"
 	"time"
 
@@ -20,46 +19,112 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// Session holds the configuration, policies, targets, stores and ledger of one
-// operation.
+// Source says where targets come from. The zero value means the configuration.
+type Source struct {
+	Transcript string // path of a transcript
+	Estate     string // directory of a simulated estate
+
+	// reopenTranscripts reads configured transcripts when they are used, instead of keeping
+	// them in memory. The job that collects them may also replace them.
+	reopenTranscripts bool
+	// deferRemoteErrors makes an unusable setting of a remote connection, such as a missing
+	// file, an error of its dialer, so that the other targets are not affected.
+	deferRemoteErrors bool
+}
+
+func (s Source) selecting(patterns ...string) Selection {
+	return Selection{Source: s, Targets: patterns}
+}
+
+// Selection selects policies and targets.
+type Selection struct {
+	Source
+	Policies []string // names or files; see SelectPolicies for the default
+	Targets  []string // patterns, as platform/name or name; default all
+	// ForAgent also reads the secrets of notify blocks, and reads transcripts again for each run.
+	ForAgent bool
+}
+
+// Session holds the configuration, policies, targets, stores and ledger of one operation.
 type Session struct {
 	*Service
-	Config      *policies.Configuration
+	Config   *policies.Configuration
+	Policies []policies.Policy
+
 	checkConfig func() error // see [run.Options.CheckConfig]
-	Policies    []policies.Policy
 	targets     targetSet
-	state       run.AgentState // the stores and the ledger; the ledger is nil until AttachLedger is called
+	target      mq.Target      // set with oneTarget
+	state       run.AgentState // the stores, and the ledger once it is attached
+	storeInfos  map[string]connect.Store
 }
+
+// openFlags say what an operation needs from [Service.open].
+type openFlags int
+
+const (
+	emergency    openFlags = 1 << iota // use the valid targets and stores of an invalid configuration
+	withPolicies                       // select policies
+	thisHost                           // leave out the targets that are local to other hosts
+	oneTarget                          // require exactly one target
+	noTargets                          // resolve no targets
+	withLedger                         // attach the ledger for reading, if there is one; the caller must call close
+)
 
 // NewSession reads the configuration and resolves the selected policies and targets. It
 // does not open the ledger; see [Session.AttachLedger].
 func (s *Service) NewSession(ctx context.Context, selection Selection) (*Session, error) {
+	return s.open(ctx, selection, withPolicies|thisHost)
+}
+
+// open starts an operation. It connects to no target or store.
+func (s *Service) open(ctx context.Context, selection Selection, flags openFlags) (_ *Session, err error) {
+	scoped := *s
+	scoped.ignoreSimulatorState = selection.Transcript != ""
 	fingerprint := s.ConfigFingerprint(selection.Policies) // before reading, so that a concurrent edit counts as a change
-	load := s.LoadConfig
-	if selection.reopenTranscripts = selection.ForAgent; selection.ForAgent {
-		load = s.LoadConfigWithChannelSecrets
-	}
-	config, err := load()
-	if err != nil {
-		return nil, err
-	}
-	selected, err := SelectPolicies(config, selection.Policies)
-	if err != nil {
-		return nil, err
-	}
-	sess, err := s.newTargetSession(ctx, config, selection)
-	if err != nil {
-		return nil, err
-	}
-	sess.Policies = selected
-	sess.checkConfig = func() error {
+	sess := &Session{Service: &scoped, checkConfig: func() error {
 		if s.ConfigFingerprint(selection.Policies) != fingerprint {
 			return errors.New("the configuration files have changed since this command started; all actions are blocked")
 		}
 		return nil
+	}}
+	switch {
+	case flags&emergency != 0:
+		sess.Config, sess.checkConfig = s.LoadEmergencyConfig(), nil
+	case selection.ForAgent:
+		selection.reopenTranscripts = true
+		sess.Config, err = s.LoadConfigWithChannelSecrets()
+	default:
+		sess.Config, err = s.LoadConfig()
 	}
-	return sess, nil
+	if err == nil && flags&withPolicies != 0 {
+		sess.Policies, err = SelectPolicies(sess.Config, selection.Policies)
+	}
+	if err == nil && flags&noTargets == 0 {
+		sess.targets, err = s.resolveTargets(ctx, sess.Config, selection.Source, selection.Targets)
+	}
+	if err == nil && flags&thisHost != 0 {
+		err = sess.skipOtherHosts(selection.Targets)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if flags&oneTarget != 0 {
+		if len(sess.targets.list) != 1 {
+			return nil, InvalidErrorf("this command needs one target: name one of %s", mq.JoinTargets(sess.targets.list))
+		}
+		sess.target = sess.targets.list[0]
+	}
+	sess.state.Stores, sess.storeInfos, err = newStores(sess.Config.Stores...)
+	if err == nil && flags&withLedger != 0 {
+		sess.state.Ledger, err = sess.openLedgerReadOnly(ctx)
+	}
+	return sess, InvalidError(err)
 }
+
+// AttachLedger sets the ledger that answers queries about holds, notes and history.
+func (s *Session) AttachLedger(l *ledger.Ledger) { s.state.Ledger = l }
+
+func (s *Session) close() { s.CloseLedger(s.state.Ledger) }
 
 // RequireChosenPolicies returns an error if the bundled policies were selected only because
 // the configuration has none. That is also what a lost policy file looks like, so they must
@@ -75,79 +140,80 @@ func (s *Session) RequireChosenPolicies(names []string) error {
 	return InvalidErrorf("no policy was chosen: %s, or name a bundled policy, as in --policy conservative", problem)
 }
 
-// newTargetSession resolves the selected targets and the stores, but no policies.
-func (s *Service) newTargetSession(ctx context.Context, config *policies.Configuration, selection Selection) (*Session, error) {
-	sess := &Session{Service: s.forSource(selection.Source), Config: config}
-	var err error
-	if sess.targets, err = s.resolveTargets(ctx, config, selection.Source, selection.Targets); err != nil {
-		return nil, err
+// gate returns the connections to the targets. Queries about stores, holds, notes and
+// history go to state.
+func (s *Session) gate(mode connect.Mode, state run.AgentState) connect.Gate {
+	dialers := make(map[string]connect.Dialer, len(s.targets.list))
+	for _, target := range s.targets.list {
+		conn := s.targets.connections[target.Name]
+		if conn.reopen != nil {
+			var err error
+			if conn, err = conn.reopen(); err != nil {
+				conn.dialer = failingDialer{err}
+			}
+		}
+		state.Clock, state.Label = conn.clock, ""
+		if target.Manager != "" {
+			state.Label = target.Name
+		}
+		dialer := connect.WithAgentState(conn.dialer, state)
+		if conn.hasAgentState {
+			dialer = connect.MergeAgentState(conn.dialer, state)
+		}
+		if s.WrapDialer != nil {
+			dialer = s.WrapDialer(dialer)
+		}
+		dialers[target.Name] = dialer
 	}
-	selected := len(sess.targets.list)
-	if sess.targets, err = sess.targets.onThisHost(selection.Targets); err != nil {
-		return nil, err
-	}
-	if skipped := selected - len(sess.targets.list); skipped > 0 {
-		s.Log.Info("targets skipped: they are on other hosts", "count", skipped)
-	}
-	if sess.state.Stores, err = newStores(config, selection.NoRateLimit); err != nil {
-		return nil, err
-	}
-	return sess, nil
+	return connect.NewGate(mode, dialers)
 }
 
-// attachLedgerReadOnly opens the ledger for reading, if there is one, and calls
-// AttachLedger.
-func (s *Session) attachLedgerReadOnly(ctx context.Context) error {
-	l, err := s.openLedgerReadOnly(ctx)
-	if err == nil {
-		s.AttachLedger(l)
+// queryTimeout limits the queries outside a run, such as those for a hold or note.
+const queryTimeout = 20 * time.Second
+
+// query calls read with a read-only connection to the session's one target.
+func (s *Session) query(ctx context.Context, read func(context.Context, mq.Querier) error) error {
+	timeout := queryTimeout
+	if s.target.Platform == mq.ZOS { // reading the log takes several batch jobs
+		timeout = 3 * time.Minute
 	}
-	return err
-}
-
-// attachLedgerWritable opens the ledger for writing and calls AttachLedger.
-func (s *Session) attachLedgerWritable(ctx context.Context) error {
-	l, err := s.OpenLedger(ctx)
-	if err == nil {
-		s.AttachLedger(l)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	reader, err := s.gate(connect.Plan, s.state).Reader(ctx, s.target)
+	if err != nil {
+		return err
 	}
-	return err
+	return errors.Join(read(ctx, reader), reader.Close())
 }
 
-// AttachLedger sets the session's ledger to l, which may be nil. From then on, the
-// targets' connections answer queries about holds, notes, history and stores from l and
-// the session's stores. It must be called at most once.
-func (s *Session) AttachLedger(l *ledger.Ledger) {
-	s.state.Ledger = l
-	s.targets = s.targets.withAgentState(s.state)
+// observe reads the log of the session's one target.
+func (s *Session) observe(ctx context.Context) (snapshot platform.Snapshot, err error) {
+	err = s.query(ctx, func(ctx context.Context, querier mq.Querier) (err error) {
+		snapshot, err = drivers.For(s.target).Observe(ctx, querier, s.target, platform.Retention{})
+		return err
+	})
+	return snapshot, err
 }
-
-func (s *Session) close() { s.CloseLedger(s.state.Ledger) }
 
 // RunOptions returns the options for package run. It is the only place that builds
 // them, so that every operation is subject to [retentionConstraints].
-func (s *Session) RunOptions(mode connect.Mode) (run.Options, error) {
+func (s *Session) RunOptions(mode connect.Mode) run.Options {
 	host, _ := os.Hostname() // optional in reports
-	targets, stores := s.limitRemoteStores()
-	dialers := targets.dialers()
-	if s.WrapDialer != nil {
-		for name, dialer := range dialers {
-			dialers[name] = s.WrapDialer(dialer)
-		}
-	}
+	state := run.AgentState{Ledger: s.state.Ledger, Stores: s.limitRemoteStores()}
 	options := run.Options{
 		ID:          NewRunID(time.Now()),
 		Host:        host,
 		Policies:    s.Policies,
 		Targets:     s.targets.list,
-		Gate:        connect.NewGate(mode, dialers),
+		Gate:        s.gate(mode, state),
 		Plugins:     pluginStarter{s.Builtins, s.registryFor(s.Config), s.Log.Handler()},
 		Log:         s.Log,
-		Progress:    func(target, step string) { s.Log.Debug("planning", "target", target, "doing", step) },
+		Progress:    func(target, step string) { s.Log.Debug("planning", "target", target, "step", step) },
 		Now:         time.Now,
 		Clock:       s.targets.now,
 		Ledger:      s.state.Ledger,
-		Backends:    stores,
+		Backends:    state.Stores,
+		Stores:      s.storeInfos,
 		Constraints: retentionConstraints(s.Config),
 		By:          CurrentUser(),
 
@@ -158,10 +224,6 @@ func (s *Session) RunOptions(mode connect.Mode) (run.Options, error) {
 	if s.Now != nil {
 		options.Now, options.After = s.Now, s.After
 	}
-	var err error
-	if options.Stores, err = storeInfos(s.Config); err != nil {
-		return options, err
-	}
 	for _, t := range s.targets.list {
 		if len(s.Policies) > 0 && !s.hasTaskFor(t) { // a restore or prune has no policies
 			continue
@@ -169,10 +231,10 @@ func (s *Session) RunOptions(mode connect.Mode) (run.Options, error) {
 		if s.targets.connections[t.Name].isLocal {
 			options.Local = append(options.Local, t.Name)
 		}
-		if s.targets.isSimulated(t) {
+		if s.EstateDir(t) != "" {
 			options.Simulated = append(options.Simulated, t.Name)
 		}
-		if s.targets.isTranscript(t) {
+		if s.IsTranscript(t) {
 			options.Transcripts = append(options.Transcripts, t.Name)
 		}
 	}
@@ -181,32 +243,7 @@ func (s *Session) RunOptions(mode connect.Mode) (run.Options, error) {
 			s.Log.Warn("task matches no target", "task", policy.Name+"/"+task)
 		}
 	}
-	return options, nil
-}
-
-// retentionConstraints returns a function that lists the retention rules of all
-// tasks that are scheduled in apply mode and may delete on a target. A segment is
-// deleted only if each of them permits it, including tasks outside the current run.
-func retentionConstraints(config *policies.Configuration) func(mq.Target) []run.Constraint {
-	return func(target mq.Target) []run.Constraint {
-		var constraints []run.Constraint
-		for _, policy := range config.Policies {
-			for _, task := range policy.Tasks {
-				taskSchedule := policy.ScheduleOf(task)
-				if taskSchedule != nil && taskSchedule.Mode == policies.Apply && target.Matches(task.Targets) && MayDelete(task) {
-					constraints = append(constraints, run.ConstraintOf(policy, task))
-				}
-			}
-		}
-		return constraints
-	}
-}
-
-// MayDelete reports whether a task allows its plugin to remove segments, directly or
-// by telling the queue manager that it may remove them.
-func MayDelete(task policies.Task) bool {
-	return slices.ContainsFunc(policies.Actions(
-		policies.AllowDelete, policies.AllowMarkArchived, policies.AllowDeleteArchiveLogs, policies.AllowMigrateArchiveLogs), task.Allow.Has)
+	return options
 }
 
 // NewRunID returns an ID that sorts by time. A random suffix distinguishes runs
@@ -230,47 +267,33 @@ func (s *Session) WarnUnmatchedTargets() {
 	}
 }
 
-func (s *Session) hasTaskFor(target mq.Target) bool {
-	for _, policy := range s.Policies {
-		for _, task := range policy.Tasks {
-			if target.Matches(task.Targets) {
-				return true
-			}
-		}
-	}
-	return false
-}
-
-// checkStoreName returns an error unless name is empty or a configured store.
-func (s *Session) checkStoreName(name string) error {
-	if _, ok := s.state.Stores[name]; name != "" && !ok {
-		return InvalidErrorf("--store %q is not in the configuration", name)
-	}
-	return nil
-}
+func (s *Session) hasTaskFor(target mq.Target) bool { return len(tasksOn(target, s.Policies...)) > 0 }
 
 // Targets returns the selected targets on this host.
 func (s *Session) Targets() []mq.Target { return s.targets.list }
 
-// IsTranscript reports whether the target's responses come from a transcript.
-func (s *Session) IsTranscript(target mq.Target) bool { return s.targets.isTranscript(target) }
+// OtherHostTargets returns the targets on other hosts if the ledger is shared, and so has
+// their runs.
+func (s *Session) OtherHostTargets() []mq.Target {
+	if s.Config.Ledger.URL.Reveal() == "" {
+		return nil
+	}
+	return s.targets.onOtherHosts
+}
 
 // EstateDir returns the directory of the target's estate, or "" if it is not simulated.
 func (s *Session) EstateDir(target mq.Target) string {
 	return s.targets.connections[target.Name].estateDir
 }
 
+// IsTranscript reports whether the target's responses come from a transcript.
+func (s *Session) IsTranscript(t mq.Target) bool { return s.targets.connections[t.Name].isTranscript }
+
 // Only returns a copy of s for one of its targets and the given policies.
 func (s *Session) Only(target mq.Target, selected ...policies.Policy) *Session {
 	only := *s
-	only.Policies, only.targets = selected, s.targets.only(target, s.state)
+	only.Policies, only.target, only.targets.list = selected, target, []mq.Target{target}
 	return &only
-}
-
-// ActiveHolds returns the holds on a target that have not expired or been lifted.
-func (s *Session) ActiveHolds(ctx context.Context, target string) ([]Hold, error) {
-	holds, err := readHolds(ctx, s.state.Ledger, s.targets, mq.Target{Name: target})
-	return slices.DeleteFunc(holds, func(h Hold) bool { return !h.Active }), err
 }
 
 // CheckPlugins validates the settings of the selected tasks that use third-party plugins.
@@ -288,7 +311,7 @@ func (s *Session) UsedPercent(ctx context.Context, target mq.Target) (int, error
 	if _, ok := s.targets.connections[target.Name]; !ok {
 		return 0, nil // a reload has just removed it
 	}
-	reader, err := connect.NewGate(connect.Plan, s.targets.only(target, s.state).dialers()).Reader(ctx, target)
+	reader, err := s.Only(target).gate(connect.Plan, s.state).Reader(ctx, target)
 	if err != nil {
 		return 0, err
 	}

@@ -62,10 +62,7 @@ policy "by-hand" {
 		t.Fatal(err)
 	}
 	sess := &Session{Service: &Service{Log: slog.New(slog.DiscardHandler)}, Config: config}
-	options, err := sess.RunOptions(connect.Apply)
-	if err != nil {
-		t.Fatal(err)
-	}
+	options := sess.RunOptions(connect.Apply)
 	if got := options.Constraints(mq.Target{Name: "ORDERS", Platform: mq.IBMi}); len(got) != 1 || got[0].Policy != "night" || got[0].Rule.Strategy != recovery.Conservative {
 		t.Errorf("constraints on ORDERS: %+v, want one conservative constraint of policy night", got)
 	}

@@ -1,7 +1,11 @@
 package service
 
 import (
+	"context"
 	"fmt"
+	"iter"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
@@ -9,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/agent/store/cmdstore"
 	"github.com/mqhk/mqhk/agent/store/dirstore"
 	"github.com/mqhk/mqhk/agent/store/s3store"
+	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins/sdk/schema"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -16,7 +21,6 @@ import (
 // The kinds of store.
 const (
 	directoryKind = "directory"
-	saveFileKind  = "savf"    // IBM i save files, downloaded to a directory
 	commandKind   = "command" // the user's own commands archive and restore segments
 	s3Kind        = "s3"
 	externalKind  = "external" // segments are saved outside mqhk
@@ -31,20 +35,16 @@ const commandStoreDoc = "Your own commands archive, verify and restore segments.
 // configuration. The attributes kind, path and same_filesystem are common to all kinds
 // and are not included.
 func storeSchemas() map[string]schema.Schema {
-	compress := schema.Field{Name: "compress", Kind: schema.Bool, Doc: "Compress copies with zstd. `zstd -dc` can read them."}
-	compressByDefault := compress
-	compressByDefault.Default = true
+	compress := schema.Field{Name: "compress", Kind: schema.Bool, Default: true, Doc: "Compress copies with zstd. `zstd -dc` can read them."}
 	rate := schema.Field{Name: "rate", Kind: schema.Size, Doc: "Maximum bytes per second read from the log (default unlimited)."}
 	localRate := rate
-	localRate.Doc = "Maximum bytes per second read from the log. On Linux, a local log is also read at low priority. " +
-		"`--no-limit` disables both (default 100MiB for a log on this machine, else unlimited)."
+	localRate.Doc = "Maximum bytes per second read from the log. On Linux, a local log is also read at low priority " +
+		"(default 100MiB for a log on this machine, else unlimited)."
 	library := schema.Field{Name: "library", Kind: schema.String, Doc: "IBM i: library that holds a save file while it is downloaded. Required to archive receivers."}
-	requiredLibrary := library
-	requiredLibrary.Required, requiredLibrary.Doc = true, "Library of the save files; queue managers may share it."
-	identity := schema.Field{Name: "identity", Kind: schema.String, Secret: true,
+	identity := schema.Field{Name: "encryption_identity", Kind: schema.String, Secret: true,
 		Doc: "Encrypt copies with age: secret keys from `age-keygen`, one per line. New copies are encrypted to the first; the others decrypt older copies."}
-	recipients := schema.Field{Name: "recipients", Kind: schema.Strings,
-		Doc: "Further age public keys that can decrypt new copies, such as an offline recovery key. Requires `identity`."}
+	recipients := schema.Field{Name: "encryption_recipients", Kind: schema.Strings,
+		Doc: "Further age public keys that can decrypt new copies, such as an offline recovery key. Requires `encryption_identity`."}
 	grace := schema.Field{Name: "grace_period", Kind: schema.Duration, Default: store.DefaultGracePeriod, Max: int64(10 * 365 * 24 * time.Hour),
 		Doc: "Time between the prune that marks a copy and the prune that may delete it. With `0s`, a prune deletes at once, " +
 			"even a copy that another host needs."}
@@ -60,10 +60,9 @@ func storeSchemas() map[string]schema.Schema {
 			{Name: "allow_http", Kind: schema.Bool, Doc: "Allow an `http://` endpoint, whose traffic others can read and modify."},
 			{Name: "timeout", Kind: schema.Duration, Default: s3store.DefaultTimeout, Min: int64(time.Second), Max: int64(time.Hour),
 				Doc: "Time without progress after which a request fails. A request is tried up to three times, but a server that does not respond to a read is not contacted for 30 seconds."},
-			compressByDefault, localRate, library, identity, recipients, grace,
+			compress, localRate, library, identity, recipients, grace,
 		}},
-		directoryKind: {Doc: "Copies in a directory.", Fields: []schema.Field{compressByDefault, localRate, library, identity, recipients, grace}},
-		saveFileKind:  {Doc: "IBM i: a save file for each receiver, downloaded to a directory.", Fields: []schema.Field{requiredLibrary, compress, localRate, identity, recipients, grace}},
+		directoryKind: {Doc: "Copies in a directory.", Fields: []schema.Field{compress, localRate, library, identity, recipients, grace}},
 		externalKind: {Doc: "Your own backups save the segments. A receiver is kept until the system shows that it was saved " +
 			"after it was detached, an extent until `mqhk note saved` names it."},
 		commandKind: {Doc: commandStoreDoc, Fields: []schema.Field{
@@ -77,43 +76,30 @@ func storeSchemas() map[string]schema.Schema {
 	}
 }
 
-// storeInfos returns, by store name, the properties that the platform drivers need to
-// build their commands, such as the library for IBM i save files.
-func storeInfos(config *policies.Configuration) (map[string]connect.Store, error) {
-	infos := make(map[string]connect.Store)
-	for _, block := range config.Stores {
-		settings, err := storeSettings(block)
+// newStores returns the stores by name, and what the platform drivers need to know about
+// them. It does not create or open any files.
+func newStores(blocks ...policies.Store) (map[string]store.Store, map[string]connect.Store, error) {
+	stores, infos := make(map[string]store.Store), make(map[string]connect.Store)
+	for _, block := range blocks {
+		settings, err := policies.DecodeConfig(block.Settings, storeSchemas()[block.Kind])
 		if err != nil {
-			return nil, InvalidError(err)
+			return nil, nil, err
+		}
+		if stores[block.Name], err = newStore(block, settings); err != nil {
+			return nil, nil, err
 		}
 		infos[block.Name] = connect.Store{Kind: block.Kind, Library: settings.String("library"), OnDisk: block.SameFilesystem}
 	}
-	return infos, nil
+	return stores, infos, nil
 }
 
-// newStores returns the configured stores by name. It does not create or open any files.
-// If noRateLimit is set, the stores read the log at full speed and normal priority.
-func newStores(config *policies.Configuration, noRateLimit bool) (map[string]store.Store, error) {
-	stores := make(map[string]store.Store)
-	for _, block := range config.Stores {
-		s, err := newStore(block, noRateLimit)
-		if err != nil {
-			return nil, InvalidError(err)
-		}
-		stores[block.Name] = s
-	}
-	return stores, nil
-}
-
-func newStore(block policies.Store, noRateLimit bool) (store.Store, error) {
-	settings, err := storeSettings(block)
+// newStore returns a store. policies.Load has already rejected unknown kinds.
+func newStore(block policies.Store, settings schema.Value) (store.Store, error) {
+	keys, err := store.ParseKeys(settings.String("encryption_identity"), settings.Strings("encryption_recipients"))
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("store %s: %w", block.Name, err)
 	}
-	rate := settings.Int("rate")
-	if noRateLimit {
-		rate = 0
-	}
+	rate, compress, grace := settings.Int("rate"), settings.Bool("compress"), settings.Duration("grace_period")
 	switch block.Kind {
 	case externalKind:
 		return store.NewExternal(block.Name), nil
@@ -123,58 +109,83 @@ func newStore(block policies.Store, noRateLimit bool) (store.Store, error) {
 			Archive: settings.Strings("archive"), Verify: settings.Strings("verify"), Restore: settings.Strings("restore"),
 		})
 	case s3Kind:
-		keys, err := storeKeys(block, settings)
-		if err != nil {
-			return nil, err
-		}
-		return s3store.New(s3Config(block, settings), store.Config{
-			Name: block.Name, Compress: settings.Bool("compress"), Keys: keys, Rate: rate, FullSpeed: noRateLimit, GracePeriod: settings.Duration("grace_period"),
-		})
-	case directoryKind, saveFileKind:
-		keys, err := storeKeys(block, settings)
-		if err != nil {
-			return nil, err
-		}
-		form := store.Plain
-		if block.Kind == saveFileKind {
-			form = store.SaveFile
-		}
-		return dirstore.New(dirstore.Config{
-			Name: block.Name, Path: block.Path, SameFilesystem: block.SameFilesystem, Form: form,
-			Compress: settings.Bool("compress"), Keys: keys, Rate: rate, FullSpeed: noRateLimit, GracePeriod: settings.Duration("grace_period"),
-		})
-	default:
-		return nil, fmt.Errorf("store %s: unknown kind %q", block.Name, block.Kind)
+		return s3store.New(s3store.Config{
+			Endpoint: settings.String("endpoint"), AllowHTTP: settings.Bool("allow_http"), Timeout: settings.Duration("timeout"),
+			Bucket: settings.String("bucket"), Prefix: settings.String("prefix"), Region: settings.String("region"),
+			AccessKey: settings.String("access_key"), SecretKey: settings.String("secret_key"),
+			CAFile: resolvePath(block.Settings.Dir(), settings.String("ca_file")),
+		}, store.Config{Name: block.Name, Compress: compress, Keys: keys, Rate: rate, GracePeriod: grace})
 	}
+	return dirstore.New(dirstore.Config{
+		Name: block.Name, Path: block.Path, SameFilesystem: block.SameFilesystem, Compress: compress, Keys: keys, Rate: rate, GracePeriod: grace,
+	})
 }
 
-func storeKeys(block policies.Store, settings schema.Value) (*store.Keys, error) {
-	keys, err := store.ParseKeys(settings.String("identity"), settings.Strings("recipients"))
-	if err != nil {
-		return nil, fmt.Errorf("store %s: %w", block.Name, err)
-	}
-	return keys, nil
-}
-
-func s3Config(block policies.Store, settings schema.Value) s3store.Config {
-	config := s3store.Config{
-		Endpoint: settings.String("endpoint"), AllowHTTP: settings.Bool("allow_http"), Timeout: settings.Duration("timeout"),
-		Bucket: settings.String("bucket"), Prefix: settings.String("prefix"), Region: settings.String("region"),
-		AccessKey: settings.String("access_key"), SecretKey: settings.String("secret_key"),
-	}
-	if file := settings.String("ca_file"); file != "" {
-		config.CAFile = resolvePath(block.Settings.Dir(), file)
-	}
-	return config
-}
-
-func storeSettings(block policies.Store) (schema.Value, error) {
-	return policies.DecodeConfig(block.Settings, storeSchemas()[block.Kind])
-}
-
-// checkStore finds errors in a store block that its schema cannot express, such as an
-// invalid command.
+// checkStore finds errors that a schema cannot express, such as an invalid command.
 func checkStore(block policies.Store) error {
-	_, err := newStore(block, false /* noRateLimit */)
+	_, _, err := newStores(block)
 	return err
+}
+
+// limitRemoteStores returns the stores, with each remote one limited to the targets that use
+// it. A store that cannot be listed blocks deletion, and an outage of S3 must not fill the
+// disks of the other targets.
+//
+// Nothing is limited without policies, because a restore, prune or verification must see
+// all copies, or without a ledger, which shows the stores that a target has used.
+func (s *Session) limitRemoteStores() map[string]store.Store {
+	stores := maps.Clone(s.state.Stores)
+	for name, backend := range stores {
+		if remote, ok := backend.(store.Remote); ok && len(s.Policies) > 0 && s.state.Ledger != nil {
+			stores[name] = limitedStore{remote, s}
+		}
+	}
+	return stores
+}
+
+// limitedStore is a store that is empty, without being contacted, for the queue managers
+// that do not use it.
+type limitedStore struct {
+	store.Catalog
+	session *Session
+}
+
+// isUnusedBy reports whether no task of the queue manager names the store, and the ledger
+// shows that none of its segments was ever archived there.
+func (s limitedStore) isUnusedBy(ctx context.Context, queueManager string) (unused bool) {
+	all := slices.Concat(s.session.Policies, SitePolicies(s.session.Config))
+	for _, target := range s.session.targets.list {
+		if target.ManagerName() != queueManager {
+			continue
+		}
+		if slices.ContainsFunc(tasksOn(target, all...), func(t policies.Task) bool { return t.Store == s.Name() }) {
+			return false
+		}
+		if archived, err := s.session.state.Ledger.ArchivedTargets(ctx, s.Name(), target.Name); err != nil || len(archived) > 0 {
+			return false
+		}
+		unused = true
+	}
+	return unused
+}
+
+func (s limitedStore) List(ctx context.Context, queueManager string) iter.Seq2[recovery.Copy, error] {
+	if s.isUnusedBy(ctx, queueManager) {
+		return func(func(recovery.Copy, error) bool) {}
+	}
+	return s.Catalog.List(ctx, queueManager)
+}
+
+func (s limitedStore) Entries(ctx context.Context, queueManager string) iter.Seq2[store.Entry, error] {
+	if s.isUnusedBy(ctx, queueManager) {
+		return func(func(store.Entry, error) bool) {}
+	}
+	return s.Catalog.Entries(ctx, queueManager)
+}
+
+func (s limitedStore) CheckExists(ctx context.Context, queueManager string) error {
+	if s.isUnusedBy(ctx, queueManager) {
+		return nil
+	}
+	return s.Catalog.CheckExists(ctx, queueManager)
 }

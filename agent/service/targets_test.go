@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/connect/replay"
-	"github.com/mqhk/mqhk/agent/run"
 )
 
 // An agent reads a transcript for each run. If the file has gone, the connection fails.
@@ -29,17 +29,13 @@ func TestTranscriptIsReopened(t *testing.T) {
   }
 }`)
 	s := &Service{ConfigPath: dir, Log: slog.New(slog.DiscardHandler)}
-	config, err := s.LoadConfig()
-	if err != nil {
-		t.Fatal(err)
-	}
-	targets, err := s.resolveTargets(t.Context(), config, Source{reopenTranscripts: true}, nil)
+	sess, err := s.NewSession(t.Context(), Selection{ForAgent: true})
 	if err != nil {
 		t.Fatal(err)
 	}
 	checkConnection := func(want error) {
 		t.Helper()
-		if _, err := targets.only(targets.list[0], run.AgentState{}).dialers()["ORDERS"].Reader(t.Context()); !errors.Is(err, want) {
+		if _, err := sess.gate(connect.Plan, sess.state).Reader(t.Context(), sess.Targets()[0]); !errors.Is(err, want) {
 			t.Errorf("error %v, want %v", err, want)
 		}
 	}

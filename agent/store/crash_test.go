@@ -11,6 +11,7 @@ import (
 
 	"github.com/mqhk/mqhk/internal/fsys"
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // These tests run a store on a crashtest.Disk, an in-memory file system that can inject I/O
@@ -67,7 +68,7 @@ func assertCopiesIntact(t *testing.T, repo *Repository, contents map[string][]by
 func TestPowerLostAtEveryOperation(t *testing.T) {
 	for _, compress := range []bool{false, true} {
 		t.Run(fmt.Sprintf("compress=%t", compress), func(t *testing.T) {
-			content, seeds := randomBytes(5, blockSize+99), 6
+			content, seeds := randomBytes(5, blockSize+99), testrun.Pick(3, 12)
 			if compress { // compression writes a single block, and its setup is slow
 				content, seeds = content[:3000], 3
 			}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // A compressed copy is a series of independent zstd frames, followed by a seek table that
@@ -88,7 +89,7 @@ func readContentFile(tb testing.TB, repo *Repository, m Manifest) []byte {
 // Any zstd decoder can read a compressed copy without mqhk.
 func TestFramesAreZstd(t *testing.T) {
 	repo := newStore(t, withCompression)
-	content := append(randomBytes(2, 9<<20), make([]byte, 1<<20)...)
+	content := append(randomBytes(2, frameBytes), make([]byte, 1<<20)...)
 	put(t, repo, extent("S0000007.LOG"), Metadata{}, content)
 	path := globStore(t, repo, "*.zst")[0]
 	f, err := os.Open(path)
@@ -115,26 +116,6 @@ func TestFramesAreZstd(t *testing.T) {
 	}
 }
 
-// Copies that earlier versions wrote as one zstd stream, without a seek table, can still
-// be listed, verified and read.
-func TestLegacySingleStream(t *testing.T) {
-	repo := newStore(t, withCompression)
-	content := randomBytes(3, 5<<20)
-	c := putSingleStream(t, repo, receiver("AMQA000007"), testMetadata(), content)
-	if got := onlyCopy(t, repo); got != c {
-		t.Errorf("List returned %+v, want the stored copy", got)
-	}
-	if err := repo.Verify(t.Context(), c); err != nil {
-		t.Error(err)
-	}
-	if got, err := readCopy(repo, c); err != nil || !bytes.Equal(got, content) {
-		t.Errorf("read %d bytes, error %v; want the original content", len(got), err)
-	}
-	if again := put(t, repo, receiver("AMQA000007"), testMetadata(), content); again != c {
-		t.Errorf("a second Put returned %+v, want the existing copy", again)
-	}
-}
-
 // A flipped bit is detected anywhere in the file, including in the seek table and in
 // bytes that zstd ignores.
 func TestAnyFlippedBitIsDetected(t *testing.T) {
@@ -148,6 +129,7 @@ func TestAnyFlippedBitIsDetected(t *testing.T) {
 	}
 	intact := readContentFile(t, repo, m)
 	tableOffset := len(intact) - int(seekTableSize(8)) // 8000 bytes of content make 8 frames
+	testrun.Checks(t, 30, 300)
 	rapid.Check(t, func(rt *rapid.T) {
 		bit := rapid.IntRange(0, 8*len(intact)-1).Draw(rt, "bit")
 		changed := bytes.Clone(intact)

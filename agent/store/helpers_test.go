@@ -200,7 +200,7 @@ func copyFiles(files fsys.FS) ([]string, error) {
 
 var _ fsys.FS = (*crashtest.Disk)(nil)
 
-// putSingleStream stores content as earlier versions of mqhk did: as one zstd stream
+// putSingleStream stores content as a bucket does: as one zstd stream
 // instead of independent frames and a seek table.
 func putSingleStream(tb testing.TB, repo *Repository, segment recovery.Segment, meta Metadata, content []byte) recovery.Copy {
 	tb.Helper()
@@ -236,7 +236,7 @@ func putCurrentFormat(tb testing.TB, repo *Repository, segment recovery.Segment,
 	return c
 }
 
-// encodings lists the current and legacy formats of a content file. For each format,
+// encodings lists the formats of a content file. For each format,
 // compress is the value for Config.Compress, and put stores a copy in that format.
 var encodings = map[string]struct {
 	compress bool

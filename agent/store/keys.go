@@ -18,8 +18,8 @@ type Keys struct {
 	names        []string // the public key of each recipient
 }
 
-// ParseKeys parses the settings "identity", which holds one or more secret keys as written
-// by age-keygen, and "recipients", which are public keys. It returns nil if both are
+// ParseKeys parses the settings "encryption_identity", which holds one or more secret keys as written
+// by age-keygen, and "encryption_recipients", which are public keys. It returns nil if both are
 // empty. Errors never contain a key.
 //
 // Copies are encrypted to the recipients and to the first identity, so that they can
@@ -27,13 +27,13 @@ type Keys struct {
 func ParseKeys(identity string, recipients []string) (*Keys, error) {
 	if identity == "" {
 		if len(recipients) > 0 {
-			return nil, errors.New(`"recipients" requires "identity", because each copy is decrypted and verified; create a key with age-keygen`)
+			return nil, errors.New(`"encryption_recipients" requires "encryption_identity", because each copy is decrypted and verified; create a key with age-keygen`)
 		}
 		return nil, nil
 	}
 	identities, err := age.ParseIdentities(strings.NewReader(identity))
 	if err != nil { // err may quote a part of the key
-		return nil, errors.New(`"identity" is not an age secret key; use the output of age-keygen, with one AGE-SECRET-KEY-... per line`)
+		return nil, errors.New(`"encryption_identity" is not an age secret key; use the output of age-keygen, with one AGE-SECRET-KEY-... per line`)
 	}
 	k := &Keys{identities: identities}
 	for _, identity := range identities {
@@ -43,20 +43,20 @@ func ParseKeys(identity string, recipients []string) (*Keys, error) {
 		case *age.HybridIdentity:
 			k.identityKeys = append(k.identityKeys, identity.Recipient().String())
 		default:
-			return nil, fmt.Errorf(`"identity" has a key of the unsupported type %T; create a key with age-keygen`, identity)
+			return nil, fmt.Errorf(`"encryption_identity" has a key of the unsupported type %T; create a key with age-keygen`, identity)
 		}
 	}
 	for i, name := range append([]string{k.identityKeys[0]}, recipients...) {
 		parsed, err := age.ParseRecipients(strings.NewReader(name))
 		if err != nil || len(parsed) != 1 || strings.ContainsAny(name, "\r\n") {
-			return nil, fmt.Errorf(`element %d of "recipients" is not an age public key (age1...); print one with age-keygen -y`, i)
+			return nil, fmt.Errorf(`element %d of "encryption_recipients" is not an age public key (age1...); print one with age-keygen -y`, i)
 		}
 		if !slices.Contains(k.names, name) {
 			k.recipients, k.names = append(k.recipients, parsed[0]), append(k.names, name)
 		}
 	}
 	if _, err := age.Encrypt(io.Discard, k.recipients...); err != nil {
-		return nil, fmt.Errorf(`"recipients" cannot be used with "identity": %w`, err)
+		return nil, fmt.Errorf(`"encryption_recipients" cannot be used with "encryption_identity": %w`, err)
 	}
 	return k, nil
 }
@@ -83,7 +83,7 @@ func (k *Keys) check(m Manifest) error {
 	for i, key := range m.Recipients {
 		names[i] = fmt.Sprintf("%.62s", key) // post-quantum keys have about 2,000 characters
 	}
-	return fmt.Errorf(`%w: add the secret key of %s to "identity" in the store block`, ErrNoKey, strings.Join(names, " or "))
+	return fmt.Errorf(`%w: add the secret key of %s to "encryption_identity" in the store block`, ErrNoKey, strings.Join(names, " or "))
 }
 
 // encrypt encrypts the data that write produces to dst.

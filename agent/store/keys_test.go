@@ -52,11 +52,11 @@ func TestParseKeysErrors(t *testing.T) {
 		recipients []string
 		want       string
 	}{
-		{"", []string{public}, `"recipients" requires "identity"`},
-		{public, nil, `"identity" is not`},
-		{secret[:len(secret)-1], nil, `"identity" is not`},
-		{secret, []string{public, secret}, `element 2 of "recipients"`},
-		{secret, []string{hybrid.Recipient().String()}, `"recipients" cannot be used with "identity"`},
+		{"", []string{public}, `"encryption_recipients" requires "encryption_identity"`},
+		{public, nil, `"encryption_identity" is not`},
+		{secret[:len(secret)-1], nil, `"encryption_identity" is not`},
+		{secret, []string{public, secret}, `element 2 of "encryption_recipients"`},
+		{secret, []string{hybrid.Recipient().String()}, `"encryption_recipients" cannot be used with "encryption_identity"`},
 	} {
 		_, err := ParseKeys(test.identity, test.recipients)
 		if err == nil || !strings.Contains(err.Error(), test.want) || strings.Contains(err.Error(), secret[20:40]) || strings.Contains(err.Error(), "\n") {
@@ -123,7 +123,7 @@ func TestWrongOrMissingKey(t *testing.T) {
 		_, openErr := repo.Open(t.Context(), c)
 		csv, queryErr := ManifestsCSV(t.Context(), []Store{repo}, "ORDERS")
 		for _, err := range []error{putErr, openErr, queryErr, repo.Verify(t.Context(), c)} {
-			if assertErrorIs(t, err, ErrNoKey); err != nil && (!strings.Contains(err.Error(), public+` to "identity"`) || strings.Contains(err.Error(), "\n")) {
+			if assertErrorIs(t, err, ErrNoKey); err != nil && (!strings.Contains(err.Error(), public+` to "encryption_identity"`) || strings.Contains(err.Error(), "\n")) {
 				t.Errorf("%q is not one line that names the key and the setting", err)
 			}
 		}

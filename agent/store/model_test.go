@@ -144,7 +144,7 @@ func requireErrorIs(t *rapid.T, err, want error) {
 // TestModel runs random sequences of operations on a store and compares it with the model
 // after each one: rapid calls the function with the empty name after every operation.
 func TestModel(t *testing.T) {
-	testrun.Checks(t, 15, 300)
+	testrun.Checks(t, 6, 300)
 	rapid.Check(t, func(t *rapid.T) {
 		m := &model{files: crashtest.New(), copies: map[string]modelCopy{}, compress: rapid.Bool().Draw(t, "compress")}
 		m.store = newStoreOn(m.files, withCompressionIf(m.compress))

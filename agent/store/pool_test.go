@@ -20,6 +20,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // These tests check the limits of sharedPool (see pool.go), which bounds the number of
@@ -55,14 +56,14 @@ func (s *countingSource) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// Of 40 simultaneous Puts, at most maxConcurrentPuts read their source at a time, and all
+// Of many simultaneous Puts, at most maxConcurrentPuts read their source at a time, and all
 // succeed.
 func TestPutConcurrencyLimit(t *testing.T) {
 	repo := newStore(t, withCompression)
 	setFrameSize(repo, 64<<10)
 	var active, peak atomic.Int64
 	var wg sync.WaitGroup
-	const extents = 40
+	const extents = 2 * maxConcurrentPuts
 	for i := range extents {
 		wg.Go(func() {
 			content := randomBytes(uint64(i), 300_000)
@@ -174,7 +175,7 @@ func memoryChild(args []string) int {
 	}
 	var wg sync.WaitGroup
 	var failed atomic.Bool
-	for i := range 24 {
+	for i := range testrun.Pick(12, 24) {
 		wg.Go(func() {
 			var parts []io.Reader
 			for range 8 {

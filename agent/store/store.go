@@ -53,9 +53,6 @@ type Pruner interface {
 // Local is a store whose content is on a file system of this machine.
 type Local interface {
 	Store
-	// SharesFilesystem reports whether the store is on the same file system as
-	// logPath, in which case one failure would destroy both.
-	SharesFilesystem(logPath string) (bool, error)
 	// CheckLog returns ErrSameFilesystem if the store would reject segments of the
 	// log at logPath. An empty path means a remote log. CheckLog writes nothing.
 	CheckLog(logPath string) error

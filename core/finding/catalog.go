@@ -345,7 +345,7 @@ var generalCatalog = []Entry{
 	{Code: StoreUnusable, Severity: Warning, BlocksDeletion: false,
 		Meaning:        "Segments must be saved before deletion, but the task has no store that can take them.",
 		Remedy:         "Configure a suitable store and name it in the task.",
-		IBMi:           "Use kind savf, or another kind with a library for save files.",
+		IBMi:           "The store needs a library for save files.",
 		Multiplatforms: "A directory must be on another file system than the log, and inaccessible to other users."},
 	{Code: StoreUnreadable, Severity: Critical, BlocksDeletion: true,
 		Meaning: "A store is missing, unreachable or accessible to other users, or has a damaged manifest or a copy whose key is not configured.",

@@ -26,7 +26,7 @@ const (
 )
 
 var (
-	errLogTooLong = errors.New(`it has too many messages; reduce "log_range" in connection "zosmf"`)
+	errLogTooLong = errors.New(`it has too many messages; reduce "console_lookback" in connection "zosmf"`)
 	// mqMessage matches a message of a queue manager's log, data, recovery, Db2 or coupling
 	// facility manager, or of its startup. It captures the command prefix without a leading
 	// special character, such as QMA1 for !QMA1.
@@ -88,7 +88,7 @@ func (r *reader) readMessages(ctx context.Context, q mq.Query) (mq.Response, err
 // fetchUntil brings r.console up to date.
 func (r *reader) fetchUntil(ctx context.Context, now time.Time) error {
 	c := &r.console
-	from := now.Add(-r.settings.LogRange).UnixMilli()
+	from := now.Add(-r.settings.ConsoleLookback).UnixMilli()
 	if !c.readAt.After(now) {
 		from = max(from, c.readAt.Add(-logOverlap).UnixMilli())
 	}

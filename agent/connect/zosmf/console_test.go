@@ -110,7 +110,7 @@ func TestIncompleteLogIsAnError(t *testing.T) {
 	full.add(time.Hour, "PAYROLL", "IEF403I", pageSize+1)
 	for want, handler := range map[string]http.Handler{
 		"activate OPERLOG": &fakeLog{source: "SYSLOG"},
-		"log_range":        full,
+		"console_lookback": full,
 		"totalitems":       fixed(200, `{"source":"OPERLOG","totalitems":1,"items":[]}`),
 		"incomplete":       fixed(200, `{"source":"OPERLOG"}`),
 		"cannot parse":     fixed(200, `{"source":"OPERLOG","totalitems":0,"items":[`),

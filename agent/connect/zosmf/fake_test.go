@@ -23,8 +23,8 @@ const testPassword = "correct-horse"
 var (
 	testTarget   = mq.Target{Name: "QSG1", Platform: mq.ZOS, Group: true, Members: []string{"QMA1", "QMA2"}, Zone: "America/New_York"}
 	testSettings = Settings{
-		JobCard: DefaultJobCard, Libraries: "MQ940", LogRange: 24 * time.Hour,
-		BSDS: []string{"MQ.*.BSDS01", "QMA2=OLD.BSDS"}, Systems: []string{"QMA2=SYSB"},
+		JobCard: DefaultJobCard, Libraries: "MQ940", ConsoleLookback: 24 * time.Hour,
+		BSDS: []string{"MQ.*.BSDS01", "QMA2=OLD.BSDS"}, MemberSystems: []string{"QMA2=SYSB"},
 	}
 )
 

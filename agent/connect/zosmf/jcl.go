@@ -147,7 +147,7 @@ func (s Settings) memberSettings(member string) (bsds, system string, err error)
 		return name, nil
 	}
 	if bsds, err = lookUp("bsds", s.BSDS, isDataSetName); err == nil {
-		system, err = lookUp("systems", s.Systems, systemPattern.MatchString)
+		system, err = lookUp("member_systems", s.MemberSystems, systemPattern.MatchString)
 	}
 	return bsds, system, err
 }
@@ -162,9 +162,9 @@ func (s Settings) validate(target mq.Target) error {
 			return err
 		}
 	}
-	for _, value := range slices.Concat(s.BSDS, s.Systems) {
+	for _, value := range slices.Concat(s.BSDS, s.MemberSystems) {
 		if member, _, ok := strings.Cut(value, "="); ok && !target.Owns(member) {
-			return fmt.Errorf(`%q in "bsds" or "systems": %s is not a member of %s`, value, member, target.Name)
+			return fmt.Errorf(`%q in "bsds" or "member_systems": %s is not a member of %s`, value, member, target.Name)
 		}
 	}
 	_, err := s.buildJob(newJobName(), mq.IDCAMS, target.Name, "LISTCAT ALL")

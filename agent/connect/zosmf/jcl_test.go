@@ -49,8 +49,8 @@ func TestInvalidSettingIsNamed(t *testing.T) {
 		{func(s *Settings) { s.Libraries = "MQ,DISP=OLD" }, `"hlq"`},
 		{func(s *Settings) { s.BSDS = []string{"MQ.BSDS01"} }, `"bsds"`},
 		{func(s *Settings) { s.BSDS = []string{"MQ.*.BSDS01", "MQ.*.BSDS02"} }, `"bsds"`},
-		{func(s *Settings) { s.Systems = []string{"QMA1=SYS A"} }, `"systems"`},
-		{func(s *Settings) { s.Systems = []string{"QMA9=SYSA"} }, "QMA9 is not a member"},
+		{func(s *Settings) { s.MemberSystems = []string{"QMA1=SYS A"} }, `"member_systems"`},
+		{func(s *Settings) { s.MemberSystems = []string{"QMA9=SYSA"} }, "QMA9 is not a member"},
 	} {
 		s := testSettings
 		test.change(&s)
@@ -80,7 +80,7 @@ func FuzzBuildJob(f *testing.F) {
 	}
 	validLines, quoted := regexp.MustCompile(`^(?:[ -~]{1,71}\n)+$`), regexp.MustCompile(`'[^'\n]*'`)
 	f.Fuzz(func(t *testing.T, text, member, card, libraries, bsds, system string) {
-		s := Settings{JobCard: card, Libraries: libraries, BSDS: []string{bsds}, Systems: []string{system}}
+		s := Settings{JobCard: card, Libraries: libraries, BSDS: []string{bsds}, MemberSystems: []string{system}}
 		for _, language := range []mq.Language{mq.IDCAMS, mq.TSO, mq.Job} {
 			j, err := s.buildJob("MQHKABCD", language, member, text)
 			if err != nil {

@@ -107,7 +107,7 @@ func (t *Transport) wait(ctx context.Context, status jobStatus) (jobStatus, erro
 		case status.ended():
 			return status, nil
 		case status.Status != "ACTIVE" && !time.Now().Before(startBy):
-			return status, fmt.Errorf(`%w (%s); check that an initiator serves the class in "job_card" on the system in "systems", or increase "timeout"`,
+			return status, fmt.Errorf(`%w (%s); check that an initiator serves the class in "job_card" on the system in "member_systems", or increase "timeout"`,
 				errNotStarted, cmp.Or(status.Waiting, "status "+status.Status))
 		default:
 			failures = 0
@@ -312,7 +312,7 @@ func explain(j job, code string, spool []byte) string {
 	case code == "SEC ERROR":
 		text += "; the user needs READ access to SUBMIT.*.MQHK*.* in class JESJOBS, and to the job class"
 	case j.text == printLogMap && (code == "JCL ERROR" || code == "ABEND S806"):
-		text += `; check "hlq", "bsds", "systems" and "job_card" in connection "zosmf"`
+		text += `; check "hlq", "bsds", "member_systems" and "job_card" in connection "zosmf"`
 	case code == "JCL ERROR":
 		text += `; check "job_card" in connection "zosmf"`
 	}

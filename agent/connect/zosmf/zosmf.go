@@ -28,10 +28,10 @@ import (
 type Settings struct {
 	JobCard   string // the parameters of the JOB statement
 	Libraries string // the prefix of the MQ libraries
-	// BSDS and Systems give each member's bootstrap data set and z/OS system, in the forms
+	// BSDS and MemberSystems give each member's bootstrap data set and z/OS system, in the forms
 	// that collector.ByMember accepts.
-	BSDS, Systems []string
-	LogRange      time.Duration // how far back console messages are read
+	BSDS, MemberSystems []string
+	ConsoleLookback     time.Duration // how far back console messages are read
 }
 
 // Transport implements [connect.SubmitTransport]. It connects only when it is used.

@@ -15,7 +15,7 @@ import (
 // save file. A store that cannot use save files gets no commands.
 func TestCommands(t *testing.T) {
 	id := recovery.SegmentID{QueueManager: "ORDERS", Library: "QMORDERS", Name: "AMQA000004"}
-	stores := map[string]connect.Store{"vault": {Kind: "savf", Library: "MQVAULT"}, "disk": {Kind: "directory"},
+	stores := map[string]connect.Store{"vault": {Kind: "directory", Library: "MQVAULT"}, "disk": {Kind: "directory"},
 		"program": {Kind: "command", Library: "MQVAULT"}, "external": {Kind: "external", Library: "MQVAULT"}}
 	// The save file name must not change: later versions of mqhk use it to find save
 	// files that an interrupted run left behind.
@@ -82,7 +82,7 @@ func TestRestoreCommands(t *testing.T) {
 	}{
 		{id, connect.Store{Kind: "directory"}, connect.ErrNoLibrary},
 		{id, connect.Store{Kind: "external", Library: "MQVAULT"}, connect.ErrExternalStore},
-		{id, connect.Store{Kind: "savf", Library: "MQ VAULT"}, nil},
+		{id, connect.Store{Kind: "directory", Library: "MQ VAULT"}, nil},
 	} {
 		if commands, err := (Driver{}).RestoreCommands(test.id, test.store); err == nil || len(commands) > 0 || test.want != nil && !errors.Is(err, test.want) {
 			t.Errorf("store %+v: got commands %v, error %v; want no commands and an error", test.store, commands, err)

@@ -25,7 +25,7 @@ import (
 
 // vault is a store that copies receivers through save files (IBM i archive files) in
 // library MQVAULT.
-var vault = connect.Store{Kind: "savf", Library: "MQVAULT"}
+var vault = connect.Store{Kind: "directory", Library: "MQVAULT"}
 
 // fixture is a simulated IBM i system, with a gate that opens readers and writers for its
 // queue managers.

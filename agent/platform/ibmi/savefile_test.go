@@ -148,7 +148,7 @@ func TestForeignSaveFilesAreNeverDeleted(t *testing.T) {
 		job := &flakyJob{t: t, files: maps.Clone(foreignFiles)}
 		w := newWriter(job, "")
 		for range rapid.IntRange(1, 12).Draw(t, "steps") {
-			id, store := rapid.SampledFrom(receivers).Draw(t, "receiver"), connect.Store{Kind: "savf", Library: libraries.Draw(t, "store")}
+			id, store := rapid.SampledFrom(receivers).Draw(t, "receiver"), connect.Store{Kind: "directory", Library: libraries.Draw(t, "store")}
 			job.fails = rapid.SliceOfN(rapid.Bool(), 0, 5).Draw(t, "fails")
 			runOperation(w, id, store, rapid.IntRange(opSave, opDiscard).Draw(t, "operation"))
 			for file := range foreignFiles {
@@ -160,7 +160,7 @@ func TestForeignSaveFilesAreNeverDeleted(t *testing.T) {
 		job.fails = nil
 		for _, id := range receivers {
 			for _, library := range []string{"MQVAULT", "QGPL"} {
-				if err := runOperation(w, id, connect.Store{Kind: "savf", Library: library}, opSave); err != nil {
+				if err := runOperation(w, id, connect.Store{Kind: "directory", Library: library}, opSave); err != nil {
 					t.Fatalf("a leftover blocked the save: %v", err)
 				}
 			}
@@ -293,7 +293,7 @@ func TestSaveFails(t *testing.T) {
 		{"no store", t.Context(), receiverID("ORDERS", 0), connect.Store{}, connect.ErrNoLibrary, ""},
 		{"external store", t.Context(), receiverID("ORDERS", 0), connect.Store{Kind: "external", Library: "MQVAULT"}, connect.ErrExternalStore, ""},
 		{"canceled", canceled, receiverID("ORDERS", 0), vault, connect.ErrNotSent, ""},
-		{"no such library", t.Context(), receiverID("ORDERS", 0), connect.Store{Kind: "savf", Library: "NOWHERE"}, nil, "CPF9810"},
+		{"no such library", t.Context(), receiverID("ORDERS", 0), connect.Store{Kind: "directory", Library: "NOWHERE"}, nil, "CPF9810"},
 		{"no such receiver", t.Context(), receiverID("ORDERS", 7), vault, nil, "CPF3770"},
 	} {
 		_, err := w.Save(test.ctx, test.id, test.store)

@@ -59,11 +59,11 @@ const (
 
 // Decision is the step for one copy.
 type Decision struct {
-	Copy        recovery.Copy
-	Step        Step
-	Reason      string
-	DeleteAfter time.Time // end of the grace period; zero for a copy that neither has nor gets a mark
-	Done        bool      // the store was changed
+	Copy        recovery.Copy `json:"copy"`
+	Step        Step          `json:"step"`
+	Reason      string        `json:"reason"`
+	DeleteAfter time.Time     `json:"delete_after,omitzero"` // end of the grace period; zero for a copy that neither has nor gets a mark
+	Done        bool          `json:"done"`                  // the store was changed
 
 	end   recovery.Position
 	store store.Pruner

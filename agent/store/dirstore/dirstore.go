@@ -1,5 +1,5 @@
 // Package dirstore implements stores that archive segments to a local directory: the
-// kinds "directory" and, for IBM i save files, "savf".
+// kind "directory".
 package dirstore
 
 import (
@@ -28,9 +28,8 @@ type Config struct {
 	Compress bool
 	// Keys enables encryption.
 	Keys *store.Keys
-	// Rate and FullSpeed control throttling; see [store.Config].
-	Rate      int64
-	FullSpeed bool
+	// Rate controls throttling; see [store.Config].
+	Rate int64
 	// GracePeriod is how long a copy stays marked before it can be pruned.
 	GracePeriod time.Duration
 	// Now returns the current time. Nil means time.Now.
@@ -51,7 +50,7 @@ func New(config Config) (*Store, error) {
 	var err error
 	s.Repository, err = store.NewRepository(store.Config{
 		Name: config.Name, Path: config.Path, Form: config.Form, Compress: config.Compress, Keys: config.Keys,
-		Rate: config.Rate, FullSpeed: config.FullSpeed, GracePeriod: config.GracePeriod, Now: config.Now, CheckLog: s.CheckLog,
+		Rate: config.Rate, GracePeriod: config.GracePeriod, Now: config.Now, CheckLog: s.CheckLog,
 	})
 	if err != nil {
 		return nil, err
@@ -64,16 +63,17 @@ func (s *Store) CheckLog(logPath string) error {
 	if logPath == "" || s.allowSameFilesystem {
 		return nil
 	}
-	same, err := s.SharesFilesystem(logPath)
+	same, err := s.sharesFilesystem(logPath)
 	if err == nil && same {
 		err = store.ErrSameFilesystem
 	}
 	return err
 }
 
-// SharesFilesystem implements [store.Local]. If the store's directory does not
+// sharesFilesystem reports whether the store is on the file system of the log.
+// If the store's directory does not
 // exist yet, its nearest existing ancestor is used.
-func (s *Store) SharesFilesystem(logPath string) (bool, error) {
+func (s *Store) sharesFilesystem(logPath string) (bool, error) {
 	dir := s.Path()
 	for {
 		_, err := os.Stat(dir)

@@ -1,5 +1,5 @@
 store "a" { # ERROR: missing path: Directory of the copies
-  kind = "savf"
+  kind = "directory"
 }
 
 store "b" { # ERROR: missing path: Directory of the copies
@@ -12,6 +12,6 @@ store "c" {
 }
 
 store "d" {
-  kind = "savf"
+  kind = "directory"
   path = "" # ERROR: a path must not be empty
 }

@@ -19,11 +19,6 @@ import (
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// This file implements "mqhk archive". A store is a place, such as a directory, where
-// mqhk keeps copies of log segments (IBM i journal receivers or Multiplatforms extents).
-// Each copy has a manifest with its size and checksum. To prune is to delete the copies
-// that no recovery needs any more.
-
 func (a *app) archiveCommand() *cobra.Command {
 	cmd := cliutil.Group("archive", "List, verify, restore and prune the copies in the stores")
 	cmd.AddCommand(a.archiveListCommand(), a.archiveVerifyCommand(), a.archiveRestoreCommand(), a.archivePruneCommand())
@@ -49,27 +44,17 @@ attach and detach times (OPENED, CLOSED) as the IBM i system reported them, in i
 local time.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.archiveList(cmd.Context(), filter, args, verbose)
+			filter.Targets = args
+			list, err := a.Service().ListCopies(cmd.Context(), filter)
+			if err != nil {
+				return err
+			}
+			return a.printCopies(list, verbose)
 		},
 	}
 	addPerSegmentFlag(cmd, &verbose)
 	addCopyFilterFlags(cmd, &filter)
 	return cmd
-}
-
-func (a *app) archiveList(ctx context.Context, filter service.CopyFilter, patterns []string, verbose bool) error {
-	filter.Targets = patterns
-	list, err := a.Service().ListCopies(ctx, filter)
-	if err != nil {
-		return err
-	}
-	if err := a.PrintText(list, func(out *cliutil.Text) { writeCopies(out, list, verbose) }); err != nil {
-		return err
-	}
-	if len(list.Problems) > 0 {
-		return cliutil.Exit(cliutil.ExitCritical, nil)
-	}
-	return nil
 }
 
 func (a *app) archiveVerifyCommand() *cobra.Command {
@@ -90,7 +75,12 @@ A store's directory is created with its first copy. If the ledger records no cop
 in a store, a missing directory is only a warning, unless --store names the store.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.archiveVerify(cmd.Context(), filter, args, verbose)
+			filter.Targets = args
+			list, err := cliutil.WithProgress(a.App, func(s *service.Service) (service.CopyList, error) { return s.VerifyCopies(cmd.Context(), filter) })
+			if err != nil {
+				return err
+			}
+			return a.printCopies(list, verbose)
 		},
 	}
 	addPerSegmentFlag(cmd, &verbose)
@@ -98,16 +88,11 @@ in a store, a missing directory is only a warning, unless --store names the stor
 	return cmd
 }
 
-func (a *app) archiveVerify(ctx context.Context, filter service.CopyFilter, patterns []string, verbose bool) error {
-	filter.Targets = patterns
-	list, err := cliutil.WithProgress(a.App, func(s *service.Service) (service.CopyList, error) { return s.VerifyCopies(ctx, filter) })
-	if err != nil {
+// printCopies prints a list, and returns the error that sets the exit code.
+func (a *app) printCopies(list service.CopyList, verbose bool) error {
+	switch err := a.PrintText(list, func(out *cliutil.Text) { writeCopies(out, list, verbose) }); {
+	case err != nil:
 		return err
-	}
-	if err := a.PrintText(list, func(out *cliutil.Text) { writeCopies(out, list, verbose) }); err != nil {
-		return err
-	}
-	switch {
 	case list.Incomplete:
 		return cliutil.Exit(cliutil.ExitFailed, nil)
 	case list.Damaged:
@@ -137,7 +122,7 @@ func writeCopies(out *cliutil.Text, result service.CopyList, verbose bool) {
 	verified := 0
 	for _, copies := range ranges {
 		totalBytes += sizeOf(copies)
-		if c := copies[0]; c.Verified {
+		if c := copies[0]; c.Problem == "" {
 			verified += len(copies)
 		} else {
 			out.Statusf(cliutil.Bad("NOT VERIFIED"), ": %s of %s in store %s: %s\n", report.Printable(repeat.Range(copies, copyName)),
@@ -163,7 +148,7 @@ func copyRanges(copies []service.Copy, verbose bool) [][]service.Copy {
 	var ranges [][]service.Copy
 	for _, group := range groupUnless(verbose, copies, func(c service.Copy) [3]string { return [3]string{c.Store, c.QueueManager, c.Incarnation} }) {
 		ranges = append(ranges, repeat.Split(group, func(previous, c service.Copy) bool {
-			return repeat.Follows(copyName(previous), copyName(c)) && previous.Verified == c.Verified && previous.DeleteAfter.Equal(c.DeleteAfter) &&
+			return repeat.Follows(copyName(previous), copyName(c)) && previous.DeleteAfter.Equal(c.DeleteAfter) &&
 				repeat.Pattern(previous.Problem) == repeat.Pattern(c.Problem)
 		})...)
 	}
@@ -189,13 +174,13 @@ func copyTable(ranges [][]service.Copy, verbose bool) *cliutil.Table {
 	for _, copies := range ranges {
 		c, state, created := copies[0], cliutil.Bad("NOT VERIFIED"), ""
 		switch {
-		case c.Verified && !c.DeleteAfter.IsZero():
+		case c.Problem == "" && !c.DeleteAfter.IsZero():
 			state = cliutil.Warning("marked; " + deletableFrom(c.DeleteAfter))
-		case c.Verified:
+		case c.Problem == "":
 			state = cliutil.Good("verified")
 		}
 		for _, c := range copies {
-			created = max(created, inUTC(c.Made))
+			created = max(created, formatTime(c.Created, time.UTC))
 		}
 		row(c.Store, c.QueueManager, repeat.Range(copies, copyName), len(copies), cmp.Or(c.Opened, "-"), cmp.Or(c.Closed, "-"), created, humanize.Bytes(sizeOf(copies)), state)
 	}
@@ -203,8 +188,8 @@ func copyTable(ranges [][]service.Copy, verbose bool) *cliutil.Table {
 }
 
 func (a *app) archivePruneCommand() *cobra.Command {
-	var request service.PruneRequest
-	var verbose bool
+	var filter service.CopyFilter
+	var apply, verbose bool
 	cmd := &cobra.Command{
 		Use:   "prune TARGET",
 		Short: "Show copies that are no longer needed; mark and later delete them with --apply",
@@ -225,28 +210,22 @@ can be restored, and an apply, prune or restore on any host that needs it remove
 the mark. Copies of another queue manager with the same name are left alone.
 
 Without --apply this is a dry run. Copies are deleted from stores of kind
-directory, savf and s3; any other archive must expire its own copies.`,
+directory and s3; any other archive must expire its own copies.`,
 		Example: `  mqhk archive prune QM1
   mqhk archive prune QM1 --store vault --apply`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.archivePrune(cmd.Context(), request, args[0], verbose)
+			decisions, err := a.Service().Prune(cmd.Context(), filter.Source, args[0], filter.Store, apply)
+			if decisions == nil {
+				return err
+			}
+			return cmp.Or(a.PrintText(decisions, func(out *cliutil.Text) { writePruneDecisions(out, decisions, apply, verbose) }), err)
 		},
 	}
 	addPerSegmentFlag(cmd, &verbose)
-	addEstateFlag(cmd, &request.Source)
-	cmd.Flags().StringVar(&request.Store, "store", "", "prune only the store `NAME`")
-	cmd.Flags().BoolVar(&request.Apply, "apply", false, "mark and delete copies (default is a dry run)")
+	addCopyFilterFlags(cmd, &filter)
+	cmd.Flags().BoolVar(&apply, "apply", false, "mark and delete copies (default is a dry run)")
 	return cmd
-}
-
-func (a *app) archivePrune(ctx context.Context, request service.PruneRequest, target string, verbose bool) error {
-	request.Target = target
-	decisions, err := a.Service().Prune(ctx, request)
-	if decisions == nil {
-		return err
-	}
-	return cmp.Or(a.PrintText(decisions, func(out *cliutil.Text) { writePruneDecisions(out, decisions, request.Apply, verbose) }), err)
 }
 
 func deletableFrom(t time.Time) string {
@@ -254,7 +233,7 @@ func deletableFrom(t time.Time) string {
 }
 
 // pruneLabel names the step for a copy, in the past tense if it was carried out.
-func pruneLabel(row service.PruneDecision, applied bool) cliutil.Status {
+func pruneLabel(row prune.Decision, applied bool) cliutil.Status {
 	past := map[prune.Step]string{prune.Mark: "marked", prune.Delete: "deleted", prune.Unmark: "unmarked"}[row.Step]
 	switch {
 	case past == "":
@@ -269,7 +248,7 @@ func pruneLabel(row service.PruneDecision, applied bool) cliutil.Status {
 
 // writePruneDecisions writes one line for each range of copies with the same step and
 // reason or, if verbose is set, for each copy.
-func writePruneDecisions(out *cliutil.Text, rows []service.PruneDecision, applied, verbose bool) {
+func writePruneDecisions(out *cliutil.Text, rows []prune.Decision, applied, verbose bool) {
 	if !applied {
 		out.Printf("dry run: nothing was changed\n")
 	}
@@ -279,25 +258,25 @@ func writePruneDecisions(out *cliutil.Text, rows []service.PruneDecision, applie
 		switch happens := row.Done || !applied; {
 		case row.Step == prune.Delete && happens:
 			deleted++
-			freedBytes += row.Bytes
+			freedBytes += row.Copy.Bytes
 		case row.Step == prune.Mark && happens, row.Step == prune.Wait, row.Step == prune.Delete:
 			marked++
 		}
 	}
 	var table cliutil.Table
-	for _, group := range repeat.Split(rows, func(previous, row service.PruneDecision) bool {
-		return !verbose && row.Step == previous.Step && row.Done == previous.Done && row.Store == previous.Store &&
-			row.DeleteAfter.Equal(previous.DeleteAfter) && (row.Why == previous.Why || repeat.Pattern(row.Why) == repeat.Pattern(previous.Why))
+	for _, group := range repeat.Split(rows, func(previous, row prune.Decision) bool {
+		return !verbose && row.Step == previous.Step && row.Done == previous.Done && row.Copy.Store == previous.Copy.Store &&
+			row.DeleteAfter.Equal(previous.DeleteAfter) && (row.Reason == previous.Reason || repeat.Pattern(row.Reason) == repeat.Pattern(previous.Reason))
 	}) {
-		label := repeat.Range(group, func(row service.PruneDecision) string { return row.Segment })
+		label := repeat.Range(group, func(row prune.Decision) string { return row.Copy.Segment.String() })
 		if len(group) > 1 {
 			label = fmt.Sprintf("%d copies, %s,", len(group), label)
 		}
-		why := groupMessage(group, func(row service.PruneDecision) string { return row.Why })
+		why := groupMessage(group, func(row prune.Decision) string { return row.Reason })
 		if row := group[0]; row.Step != prune.Delete && !row.DeleteAfter.IsZero() {
 			why += "; " + deletableFrom(row.DeleteAfter)
 		}
-		table.Row(pruneLabel(group[0], applied), fmt.Sprintf("%s in store %s: %s", label, group[0].Store, why))
+		table.Row(pruneLabel(group[0], applied), fmt.Sprintf("%s in store %s: %s", label, group[0].Copy.Store, why))
 	}
 	out.Table(&table)
 	format := "%s kept, %d marked, %d deleted (%s)\n"

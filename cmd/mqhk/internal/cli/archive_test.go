@@ -2,42 +2,20 @@ package cli
 
 import (
 	"fmt"
-	"strings"
 	"testing"
+	"time"
 
 	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 )
-
-// The output of "mqhk archive list" shows when each copy was made. The columns OPENED and
-// CLOSED appear only for journal receivers.
-func TestFormatCopiesTimeColumns(t *testing.T) {
-	const opened, made = "2026-05-27-13.59.00.000000", "1970-01-01T00:01:00Z"
-	for _, test := range []struct {
-		entry                service.Copy
-		wantHeader, wantLine string
-	}{
-		{service.Copy{QueueManager: "QM1", Segment: "S0000100.LOG", Made: made, Verified: true},
-			"STORE QUEUE MANAGER SEGMENT CREATED (UTC) SIZE STATE", " QM1 S0000100.LOG 1970-01-01T00:01:00Z "},
-		{service.Copy{QueueManager: "QM1", Segment: "AMQA000001", Opened: opened, Closed: opened, Made: made, Verified: true},
-			"STORE QUEUE MANAGER SEGMENT OPENED (TARGET TIME) CLOSED (TARGET TIME) CREATED (UTC) SIZE STATE",
-			" QM1 AMQA000001 2026-05-27-13.59.00.000000 2026-05-27-13.59.00.000000 1970-01-01T00:01:00Z "},
-	} {
-		var out cliutil.Text
-		writeCopies(&out, service.CopyList{Copies: []service.Copy{test.entry}}, true /* verbose */)
-		text := strings.Join(strings.Fields(out.String()), " ")
-		if !strings.Contains(text, test.wantHeader) || !strings.Contains(text, test.wantLine) {
-			t.Errorf("got %q, want header %q and line %q", text, test.wantHeader, test.wantLine)
-		}
-	}
-}
 
 // A range of copies ends at a gap and at each different problem.
 func TestCopyRanges(t *testing.T) {
 	var list service.CopyList
 	for n, problem := range []string{"", "", "gap", "", "damaged", "damaged", "unreadable"} {
 		name := fmt.Sprintf("S%07d.LOG", n)
-		c := service.Copy{Store: "vault", QueueManager: "QM1", Segment: name, Made: fmt.Sprintf("2026-01-05T06:0%d:00+01:00", n), Bytes: 1024, Verified: problem == ""}
+		c := service.Copy{Store: "vault", Manifest: store.Manifest{QueueManager: "QM1", Segment: name, Created: time.Date(2026, 1, 5, 5, n, 0, 0, time.UTC), Bytes: 1024}}
 		if problem != "" {
 			c.Problem = name + " is " + problem
 		}

@@ -225,7 +225,7 @@ func (ect *extentCrashTest) checkHistory(outcomes ...string) {
 	if ect.manager().Management == "Archive" {
 		return // the queue manager removes the extents
 	}
-	var history service.History
+	var history struct{ Runs []service.RunSummary }
 	ect.must(json.Unmarshal([]byte(ect.mqhk("history", "--limit", "0", "--format", "json")), &history))
 	named := ect.currentDigests()
 	for _, run := range history.Runs {
@@ -314,7 +314,7 @@ func (ect *extentCrashTest) verifiedCopies() map[string]string {
 	}
 	digests := map[string]string{}
 	for _, c := range list.Copies {
-		if !c.Verified {
+		if c.Problem != "" {
 			ect.t.Errorf("the copy of %s failed verification: %s", c.Segment, c.Problem)
 		}
 		digests[c.Segment] = c.SHA256

@@ -286,7 +286,7 @@ func (ct *crashTest) verifiedCopies() map[string]bool {
 	ct.must(json.Unmarshal([]byte(ct.mqhk("archive", "list", "--format", "json")), &list))
 	verified := map[string]bool{}
 	for _, c := range list.Copies {
-		verified[c.Segment] = verified[c.Segment] || c.Verified
+		verified[c.Segment] = verified[c.Segment] || c.Problem == ""
 	}
 	return verified
 }

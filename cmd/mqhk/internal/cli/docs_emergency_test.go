@@ -62,7 +62,7 @@ func newOrdersRunner(t *testing.T, page string) *pageRunner {
 func (r *pageRunner) setIBMiPolicy(extends, mode string) {
 	r.t.Helper()
 	r.writeStepFile("mqhk.d/policy.hcl", strings.NewReplacer(
-		`"directory"`, "\"savf\"\n  library = \"QGPL\"", `"conservative"`, `"`+extends+`"`, `"apply"`, `"`+mode+`"`,
+		`"directory"`, "\"directory\"\n  library = \"QGPL\"", `"conservative"`, `"`+extends+`"`, `"apply"`, `"`+mode+`"`,
 	).Replace(emergencyConfig))
 }
 

@@ -1,13 +1,13 @@
 package cli
 
 import (
-	"context"
+	"cmp"
 	"fmt"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/mqhk/mqhk/agent/report"
-	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 )
@@ -15,7 +15,8 @@ import (
 // eligibleCommand returns "mqhk eligible", which scripts call to ask whether one log
 // segment may be deleted. The answer is the exit code: 0 for yes and 1 for no.
 func (a *app) eligibleCommand() *cobra.Command {
-	var request service.EligibleRequest
+	var selection service.Selection
+	var maxAge time.Duration
 	cmd := &cobra.Command{
 		Use:   "eligible TARGET SEGMENT",
 		Short: "Check whether a segment is eligible for deletion",
@@ -33,7 +34,17 @@ scripts that delete log extents themselves. See docs/eligible.md.`,
   mqhk eligible QM1 S0000100.LOG`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.checkEligible(cmd.Context(), request, args[0], args[1])
+			selection.Targets = args[:1]
+			result, err := a.Service().Eligible(cmd.Context(), selection, args[1], maxAge)
+			if err != nil {
+				return err
+			}
+			verdict := "yes"
+			if !result.Eligible {
+				verdict, err = "no", cliutil.Exit(cliutil.ExitFailed, nil)
+			}
+			line := report.Printable(fmt.Sprintf("%s: %s of %s: %s", verdict, result.Segment, result.Target, result.Reason))
+			return cmp.Or(a.PrintResult(result, func() string { return line + "\n" }), err)
 		},
 	}
 	help := cmd.HelpFunc()
@@ -41,32 +52,9 @@ scripts that delete log extents themselves. See docs/eligible.md.`,
 		a.printedEligibleHelp = true // help must not exit with 0, which callers treat as "yes"
 		help(cmd, args)
 	})
-	cmd.Flags().StringArrayVar(&request.Policies, "policy", nil, "policy `NAME|FILE` that must allow the deletion; repeatable "+
+	cmd.Flags().StringArrayVar(&selection.Policies, "policy", nil, "policy `NAME|FILE` that must allow the deletion; repeatable "+
 		"(default the configuration's policies)")
-	addSourceFlags(cmd, &request.Source, "read the target's state from the transcript `FILE`")
-	cmd.Flags().DurationVar(&request.MaxAge, "max-age", 0, "answer no if the observed state is older than `DURATION` or its age is unknown (default no limit)")
+	addSourceFlags(cmd, &selection.Source, "read the target's state from the transcript `FILE`")
+	cmd.Flags().DurationVar(&maxAge, "max-age", 0, "answer no if the observed state is older than `DURATION` or its age is unknown (default no limit)")
 	return cmd
-}
-
-func (a *app) checkEligible(ctx context.Context, request service.EligibleRequest, target, segment string) error {
-	request.Target, request.Segment = target, segment
-	result, err := a.Service().Eligible(ctx, request)
-	if err != nil {
-		return err
-	}
-	if err := a.PrintResult(result, func() string { return formatEligibility(result) }); err != nil {
-		return err
-	}
-	if !result.Eligible {
-		return cliutil.Exit(cliutil.ExitFailed, nil)
-	}
-	return nil
-}
-
-func formatEligibility(result run.Eligibility) string {
-	verdict := "no"
-	if result.Eligible {
-		verdict = "yes"
-	}
-	return fmt.Sprintf("%s: %s of %s: %s\n", verdict, report.Printable(result.Segment), report.Printable(result.Target), report.Printable(result.Reason))
 }

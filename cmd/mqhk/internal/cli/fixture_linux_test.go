@@ -44,7 +44,7 @@ store "vault" {
   same_filesystem = true
 }
 store "files" {
-  kind            = "savf"
+  kind            = "directory"
   path            = "../files"
   library         = "MQVAULT"
   same_filesystem = true

@@ -40,10 +40,6 @@ func (a *app) addSelectionFlags(cmd *cobra.Command, selection *service.Selection
 	addSourceFlags(cmd, &selection.Source, "read the transcript `FILE` instead of connecting to any system")
 }
 
-func addNoRateLimitFlag(cmd *cobra.Command, selection *service.Selection) {
-	cmd.Flags().BoolVar(&selection.NoRateLimit, "no-limit", false, "ignore the rate limits of the stores when saving")
-}
-
 // addVerboseFlag adds --verbose to a command that prints a report.
 func addVerboseFlag(cmd *cobra.Command, verbose *bool) {
 	cmd.Flags().BoolVarP(verbose, "verbose", "v", false, "show all findings and the details of each target")

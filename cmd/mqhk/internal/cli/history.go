@@ -18,47 +18,35 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// This file implements "mqhk history", which reads the ledger: the database in which mqhk
-// records every run.
-
-// historyOptions holds the flags of mqhk history.
-type historyOptions struct {
-	target  string
-	since   string
-	outcome string
-	limit   int
-	verbose bool
-}
-
 func (a *app) historyCommand() *cobra.Command {
-	var opts historyOptions
+	var filter ledger.Filter
+	var verbose bool
 	cmd := &cobra.Command{
 		Use:         "history [RUN]",
 		Annotations: map[string]string{annotationReport: ""},
 		Short:       "List recorded runs, or show the report of one run",
 		Long: `List the runs in the ledger, newest first. With a run ID, show the recorded
 report of that run, in any --format. A run ID begins with the start time in UTC.`,
-		Example: `  mqhk history --target ORDERS --since 7d
+		Example: `  mqhk history --target ORDERS --outcome failed
   mqhk history --format json 20260528T000001.114Z-3fa2b1`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 1 {
-				return a.historyShow(cmd.Context(), args[0], opts)
+				return a.historyShow(cmd.Context(), args[0], filter.Target, verbose)
 			}
-			return a.historyList(cmd.Context(), opts)
+			return a.historyList(cmd.Context(), filter)
 		},
 	}
-	cmd.Flags().StringVar(&opts.target, "target", "", "list only runs on `TARGET`; with a run ID, show only that target")
-	cmd.Flags().StringVar(&opts.since, "since", "", "list only runs started since `TIME`, such as 7d (ago) or 2026-05-28T00:00:00+02:00")
-	cmd.Flags().StringVar(&opts.outcome, "outcome", "", "list only runs with this `OUTCOME`: planned, done, partial, failed, interrupted, skipped or unfinished")
-	cmd.Flags().IntVar(&opts.limit, "limit", 20, "maximum `NUMBER` of runs to list, or 0 for all")
-	addVerboseFlag(cmd, &opts.verbose)
+	cmd.Flags().StringVar(&filter.Target, "target", "", "list only runs on `TARGET`; with a run ID, show only that target")
+	cmd.Flags().StringVar(&filter.Outcome, "outcome", "", "list only runs with this `OUTCOME`: planned, done, partial, failed, interrupted, skipped or unfinished")
+	cmd.Flags().IntVar(&filter.Limit, "limit", 20, "maximum `NUMBER` of runs to list, or 0 for all")
+	addVerboseFlag(cmd, &verbose)
 	cmd.AddCommand(a.historyVerifyCommand(), a.historyAcceptCommand(), a.historyImportCommand())
 	return cmd
 }
 
 // historyShow prints the report of one recorded run.
-func (a *app) historyShow(ctx context.Context, id string, opts historyOptions) error {
+func (a *app) historyShow(ctx context.Context, id, target string, verbose bool) error {
 	format, err := a.ReportFormat()
 	if err != nil {
 		return err
@@ -68,52 +56,30 @@ func (a *app) historyShow(ctx context.Context, id string, opts historyOptions) e
 		return err
 	}
 	if record.Run.Mode == service.RestoreMode && format == report.Text {
-		return a.PrintText(record, func(out *cliutil.Text) { writeRestoreRecord(out, record, opts.verbose) })
+		return a.PrintText(record, func(out *cliutil.Text) { writeRestoreRecord(out, record, verbose) })
 	}
-	if opts.target != "" {
-		if record = record.Only(opts.target); len(record.Targets) == 0 && len(record.Run.Skipped) == 0 {
-			return cliutil.Usagef("run %s has no target %q; omit --target to see its targets", id, opts.target)
+	if target != "" {
+		if record = record.Only(target); len(record.Targets) == 0 && len(record.Run.Skipped) == 0 {
+			return cliutil.Usagef("run %s has no target %q; omit --target to see its targets", id, target)
 		}
 	}
-	return a.WriteReport(record, report.Options{Format: format, Verbose: opts.verbose, Invocation: report.Invocation{Command: "history"}})
+	return a.WriteReport(record, report.Options{Format: format, Verbose: verbose, Invocation: report.Invocation{Command: "history"}})
 }
 
-func (a *app) historyList(ctx context.Context, opts historyOptions) error {
-	filter, err := opts.filter(time.Now())
+func (a *app) historyList(ctx context.Context, filter ledger.Filter) error {
+	runs, err := a.Service().History(ctx, filter)
 	if err != nil {
 		return err
 	}
-	history, err := a.Service().History(ctx, filter)
-	if err != nil {
-		return err
-	}
-	return a.PrintText(history, func(out *cliutil.Text) {
-		if history.NoLedger {
-			out.Printf("no runs recorded: there is no ledger in %s\n", report.Printable(history.Ledger))
+	location := a.Service().LedgerLocation()
+	result := map[string]any{"schema": "mqhk.history/v1", "ledger": location, "runs": append([]service.RunSummary{}, runs...)}
+	return a.PrintText(result, func(out *cliutil.Text) {
+		if runs == nil {
+			out.Printf("no runs recorded: there is no ledger in %s\n", report.Printable(location))
 			return
 		}
-		writeHistory(out, history.Runs)
+		writeHistory(out, runs)
 	})
-}
-
-// filter converts the flags to a ledger filter.
-func (h historyOptions) filter(now time.Time) (ledger.Filter, error) {
-	filter := ledger.Filter{Target: h.target, Outcome: h.outcome, Limit: h.limit}
-	if h.limit < 0 {
-		return filter, cliutil.Usagef("invalid --limit %d: must not be negative", h.limit)
-	}
-	if h.since == "" {
-		return filter, nil
-	}
-	if d, err := policies.ParseDuration(h.since); err == nil {
-		filter.Since = now.Add(-d)
-		return filter, nil
-	}
-	var err error
-	if filter.Since, err = time.Parse(time.RFC3339, h.since); err != nil {
-		return filter, cliutil.Usagef("invalid --since %q: use a form such as 7d, 36h or 2026-05-28T00:00:00+02:00", h.since)
-	}
-	return filter, nil
 }
 
 // writeHistory writes a table with one row per run.
@@ -145,27 +111,14 @@ func writeHistory(out *cliutil.Text, runs []service.RunSummary) {
 func formatRunResult(r service.RunSummary) string {
 	names := report.Printable(cmp.Or(strings.Join(r.Policies, ","), "-"))
 	switch {
-	case r.Restored != nil:
-		return "restore: " + formatRestoreCounts(r.Restored)
 	case r.Mode == service.RestoreMode:
-		return "restore: -"
+		return "-"
 	case r.Finished.IsZero(), r.Mode == string(policies.VerifyStore), r.Mode == string(policies.PruneStore) && r.DryRun:
 		return names + ": -"
 	case r.Done != nil:
 		return names + ": " + formatApplyCounts(*r.Done, r.Totals)
 	}
 	return names + ": " + formatPlanCounts(r.Totals)
-}
-
-func formatRestoreCounts(r *service.RestoreCounts) string {
-	text := humanize.Count(r.Done, r.Noun)
-	if r.Failed > 0 {
-		text += fmt.Sprintf(", %d FAILED", r.Failed)
-	}
-	if r.Skipped > 0 {
-		text += fmt.Sprintf(", %d skipped", r.Skipped)
-	}
-	return text
 }
 
 // formatApplyCounts summarizes what a run in mode "apply" did, compared with its plan.
@@ -205,7 +158,7 @@ func formatPlanCounts(totals record.Totals) string {
 // decisions, so the usual report would show mostly unknown values.
 func writeRestoreRecord(out *cliutil.Text, rec record.Record, verbose bool) {
 	for _, t := range rec.Targets {
-		result := formatRestoreCounts(service.CountRestored(t))
+		result := report.Printable(rec.Run.Outcome)
 		if rec.Run.Outcome == ledger.Unfinished {
 			result = "killed or still running"
 		}
@@ -260,13 +213,11 @@ get new IDs. Runs are not copied, and the SQLite ledger is not changed. Repeatin
 the command adds no duplicates.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			result, err := a.Service().ImportLedger(cmd.Context())
+			count, err := a.Service().ImportLedger(cmd.Context())
 			if err != nil {
 				return err
 			}
-			return a.PrintResult(result, func() string {
-				return fmt.Sprintf("holds and notes imported: %d\n", result.Entries) + formatReceipt(service.Receipt{Ledger: result.Ledger})
-			})
+			return a.printReceipt(service.Receipt{}, fmt.Sprint("holds and notes imported: ", count))
 		},
 	}
 }
@@ -284,21 +235,21 @@ note with its original --segment or --position. If there is nothing to accept,
 the ledger is not changed. A ledger with modified or deleted records cannot be
 accepted; restore it from a backup.`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return a.historyAccept(cmd.Context(), reason) },
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			accepted, err := a.Service().AcceptLedger(cmd.Context(), reason)
+			if err != nil {
+				return err
+			}
+			location := a.Service().LedgerLocation()
+			return a.PrintResult(map[string]any{"accepted": accepted, "ledger": location}, func() string {
+				if !accepted {
+					return "nothing to accept: the ledger in " + location + " is intact\n"
+				}
+				return "the current ledger is accepted\n  recorded in the ledger in " + location + "\n"
+			})
+		},
 	}
 	cmd.Flags().StringVar(&reason, "reason", "", "`TEXT` that explains why, recorded in the ledger (required)")
 	_ = cmd.MarkFlagRequired("reason") // fails only for an unknown flag
 	return cmd
-}
-
-func (a *app) historyAccept(ctx context.Context, reason string) error {
-	result, err := a.Service().AcceptLedger(ctx, reason)
-	if err != nil {
-		return err
-	}
-	text := "nothing to accept: the ledger in " + report.Printable(result.Ledger) + " is intact\n"
-	if result.Accepted {
-		text = "the current ledger is accepted\n" + formatReceipt(service.Receipt{Ledger: result.Ledger})
-	}
-	return a.PrintResult(result, func() string { return text })
 }

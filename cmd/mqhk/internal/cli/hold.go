@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
@@ -17,7 +19,9 @@ import (
 // holdCommand returns "mqhk hold" and its subcommands. A hold blocks the deletion of a
 // target's log segments until it expires or an operator lifts (removes) it.
 func (a *app) holdCommand() *cobra.Command {
-	var request service.HoldRequest
+	var source service.Source
+	var hold ledger.Hold
+	var until string
 	cmd := &cobra.Command{
 		Use:   "hold TARGET",
 		Short: "Block deletion of a target's log, or of part of it",
@@ -33,30 +37,22 @@ state directory.`,
   mqhk hold QM1 --segment S0000123.LOG --reason 'case 4712'
   mqhk hold lift 12`,
 		Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error { return a.addHold(cmd.Context(), request, args[0]) },
+		RunE: func(cmd *cobra.Command, args []string) error {
+			hold.Target = args[0]
+			added, err := a.Service().AddHold(cmd.Context(), source, hold, until)
+			if err != nil {
+				return err
+			}
+			return a.printReceipt(added, "held: "+formatHold(added.Hold, added.Hold.Since.Location()))
+		},
 	}
-	addSourceFlags(cmd, &request.Source, "look up the target in the transcript `FILE`")
-	cmd.Flags().StringVar(&request.Segment, "segment", "", "hold the log from this segment onwards, as `NAME` or LIBRARY/NAME (default the whole log)")
-	cmd.Flags().StringVar(&request.Until, "until", "", "expiry `TIME`, such as 7d or 2026-06-04T12:00:00+02:00 (default until lifted)")
-	cmd.Flags().StringVar(&request.Reason, "reason", "", "`TEXT` that explains the hold, shown in reports (required)")
+	addSourceFlags(cmd, &source, "look up the target in the transcript `FILE`")
+	cmd.Flags().StringVar(&hold.Segment, "segment", "", "hold the log from this segment onwards, as `NAME` or LIBRARY/NAME (default the whole log)")
+	cmd.Flags().StringVar(&until, "until", "", "expiry `TIME`, such as 7d or 2026-06-04T12:00:00+02:00 (default until lifted)")
+	cmd.Flags().StringVar(&hold.Reason, "reason", "", "`TEXT` that explains the hold, shown in reports (required)")
 	_ = cmd.MarkFlagRequired("reason") // fails only for an unknown flag
-	cmd.AddCommand(a.holdListCommand(), a.holdLiftCommand())
+	cmd.AddCommand(a.listCommand("List holds that have not been lifted", a.holdList), a.holdLiftCommand())
 	return cmd
-}
-
-func (a *app) addHold(ctx context.Context, request service.HoldRequest, target string) error {
-	request.Target = target
-	added, err := a.Service().AddHold(ctx, request)
-	if err != nil {
-		return err
-	}
-	return a.PrintResult(added, func() string {
-		return "held: " + formatHold(added.Hold, added.Hold.Since.Location()) + "\n" + formatReceipt(added.Receipt)
-	})
-}
-
-func (a *app) holdListCommand() *cobra.Command {
-	return a.listCommand("List holds that have not been lifted", a.holdList)
 }
 
 // listCommand returns a "list [TARGET]" subcommand that calls list. Both "mqhk hold" and
@@ -115,13 +111,10 @@ func (a *app) holdLiftCommand() *cobra.Command {
 			if err != nil {
 				return cliutil.Usagef("invalid hold ID %q; see mqhk hold list", args[0])
 			}
-			lifted, err := a.Service().LiftHold(cmd.Context(), id)
-			if err != nil {
+			if err := a.Service().LiftHold(cmd.Context(), id); err != nil {
 				return err
 			}
-			return a.PrintResult(lifted, func() string {
-				return fmt.Sprintf("hold %d lifted\n", id) + formatReceipt(service.Receipt{Ledger: lifted.Ledger})
-			})
+			return a.printReceipt(service.Receipt{}, fmt.Sprintf("hold %d lifted", id))
 		},
 	}
 }
@@ -161,13 +154,14 @@ func segmentName(library, name string) string {
 	return library + "/" + name
 }
 
-// formatReceipt formats the confirmation that follows a change to the ledger, such as a
-// new hold or note: where it was recorded, and any warnings.
-func formatReceipt(receipt service.Receipt) string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "  recorded in the ledger in %s\n", report.Printable(receipt.Ledger))
-	for _, w := range receipt.Warnings {
-		fmt.Fprintf(&b, "  warning: %s\n", report.Printable(w))
-	}
-	return b.String()
+// printReceipt confirms a change to the ledger: what it was, where it is recorded, and any
+// warnings.
+func (a *app) printReceipt(receipt service.Receipt, changes ...string) error {
+	receipt.Ledger = cmp.Or(receipt.Ledger, a.Service().LedgerLocation())
+	return a.PrintText(receipt, func(out *cliutil.Text) {
+		out.Printf("%s\n  recorded in the ledger in %s\n", strings.Join(changes, "\n"), report.Printable(receipt.Ledger))
+		for _, w := range receipt.Warnings {
+			out.Printf("  warning: %s\n", report.Printable(w))
+		}
+	})
 }

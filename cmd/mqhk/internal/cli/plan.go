@@ -51,7 +51,6 @@ are suggestions and are not part of the plan.`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return a.plan(cmd.Context(), opts) },
 	}
 	a.addSelectionFlags(cmd, &opts.Selection)
-	addNoRateLimitFlag(cmd, &opts.Selection)
 	cmd.Flags().StringVarP(&opts.output, "output", "o", "", "save the plan to `FILE` for mqhk run --plan; the file must not exist")
 	addVerboseFlag(cmd, &opts.verbose)
 	cmd.Flags().BoolVar(&opts.detailedExitCode, "detailed-exitcode", false, "exit with status 2 if the plan has actions")

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -14,18 +15,15 @@ import (
 )
 
 func (a *app) policyCommand() *cobra.Command {
-	cmd := cliutil.Group("policy", "List, show, validate and compare policies")
+	cmd := cliutil.Group("policy", "Show, validate and compare policies")
 	var printSource bool
 	show := &cobra.Command{
-		Use:   "show NAME|FILE...",
-		Short: "Describe policies in plain text, or print their source",
-		Args:  cobra.MinimumNArgs(1),
+		Use:   "show [NAME|FILE]...",
+		Short: "Describe policies (default your own), or print their source",
 		RunE:  func(_ *cobra.Command, args []string) error { return a.policyShow(args, printSource) },
 	}
 	show.Flags().BoolVar(&printSource, "source", false, "print the HCL source of a bundled policy, as a template for your own")
 	cmd.AddCommand(
-		&cobra.Command{Use: "list", Short: "List policies and where they are defined", Args: cobra.NoArgs,
-			RunE: func(*cobra.Command, []string) error { return a.policyList() }},
 		show,
 		&cobra.Command{Use: "validate [FILE|DIR]...", Short: "Validate policy files and report all errors",
 			Long: `Validate the given files and directories, or the whole configuration if there are
@@ -41,14 +39,6 @@ a policy, or a file that contains one policy.`,
 	return cmd
 }
 
-// policyEntry is one row of mqhk policy list.
-type policyEntry struct {
-	Name        string `json:"name"`
-	Origin      string `json:"origin"` // "bundled" for a policy that ships with mqhk, otherwise file:line:column
-	Description string `json:"description"`
-	Digest      string `json:"digest"`
-}
-
 // policyNames returns the policy names for shell completion, or nil if the configuration
 // is invalid.
 func (a *app) policyNames() []string {
@@ -61,28 +51,6 @@ func (a *app) policyNames() []string {
 		names = append(names, p.Name)
 	}
 	return names
-}
-
-func (a *app) policyList() error {
-	configuration, err := a.Service().LoadConfig()
-	if err != nil {
-		return err
-	}
-	list := make([]policyEntry, 0, len(configuration.Policies))
-	for _, p := range configuration.Policies {
-		origin := "bundled"
-		if !p.Bundled {
-			origin = p.At.String()
-		}
-		list = append(list, policyEntry{p.Name, origin, p.Description, policies.Digest(p)})
-	}
-	return a.PrintText(list, func(out *cliutil.Text) {
-		var table cliutil.Table
-		for _, p := range list {
-			table.Row(p.Name, cliutil.Prose(p.Origin), cliutil.Prose(p.Description))
-		}
-		out.Table(&table)
-	})
 }
 
 func (a *app) policyShow(names []string, printSource bool) error {
@@ -107,13 +75,15 @@ func (a *app) policyShow(names []string, printSource bool) error {
 // policySource prints the source of bundled policies. It ignores errors in the
 // configuration, because their messages recommend this command.
 func (a *app) policySource(names []string) error {
+	if len(names) == 0 {
+		return cliutil.Usagef("--source needs the name of a bundled policy, such as conservative")
+	}
 	configuration, loadErr := a.Service().LoadConfig()
 	var texts []string
 	for _, name := range names {
 		text, ok := policies.BundledSource(name)
 		if !ok {
-			return cliutil.Usagef("--source works only for bundled policies: conservative, fast-startup and aggressive; "+
-				"mqhk policy list shows the file that defines %s", name)
+			return cliutil.Usagef("--source works only for bundled policies: conservative, fast-startup and aggressive, not %s", name)
 		}
 		texts = append(texts, text)
 		if loadErr != nil {
@@ -126,36 +96,15 @@ func (a *app) policySource(names []string) error {
 	return a.Print(strings.Join(texts, "\n"))
 }
 
-// policyValidate validates the given files and directories, or the whole configuration if
-// paths is empty.
 func (a *app) policyValidate(ctx context.Context, paths []string) error {
-	svc := a.Service()
-	if len(paths) == 0 {
-		configuration, err := svc.ValidateConfig(ctx)
-		if err != nil {
-			return err
-		}
-		dir, found := svc.FindConfig()
-		if !found {
-			dir = "the bundled policies (no configuration directory found)"
-		}
-		return a.printValidSummary(configuration, dir)
-	}
-	configuration, err := svc.ValidateFiles(ctx, paths)
-	if configuration != nil {
-		if err := configuration.Warnings.Write(a.Stderr, cliutil.UseColor(a.Stderr)); err != nil {
-			return cliutil.Failed(err)
-		}
-	}
+	config, err := a.Service().ValidateConfig(ctx, paths...)
 	if err != nil {
 		return err
 	}
-	return a.printValidSummary(configuration, strings.Join(paths, ", "))
-}
-
-func (a *app) printValidSummary(configuration *policies.Configuration, location string) error {
-	return a.Print(fmt.Sprintf("valid: %s, %s, %s in %s\n", humanize.Count(len(service.SitePolicies(configuration)), "policy"),
-		humanize.Count(len(configuration.Targets), "target"), humanize.Count(len(configuration.Stores), "store"), location))
+	dir, _ := a.Service().FindConfig()
+	location := cmp.Or(strings.Join(paths, ", "), dir, "the bundled policies (no configuration directory found)")
+	return a.Print(fmt.Sprintf("valid: %s, %s, %s in %s\n", humanize.Count(len(service.SitePolicies(config)), "policy"),
+		humanize.Count(len(config.Targets), "target"), humanize.Count(len(config.Stores), "store"), location))
 }
 
 func (a *app) policyDiff(oldName, newName string) error {

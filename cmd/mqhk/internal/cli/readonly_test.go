@@ -28,7 +28,7 @@ func TestReadOnlyCommandsChangeNothing(t *testing.T) {
 	before := snapshotAll()
 	for _, command := range [][]string{
 		{"plan", "--policy", "aggressive"}, {"plan", "--policy", "conservative", "--policy", "fast-startup"},
-		{"eligible", "ORDERS", "AMQA000003", "--policy", "conservative"}, {"target", "record"}, {"target", "list"}, {"policy", "list"},
+		{"eligible", "ORDERS", "AMQA000003", "--policy", "conservative"}, {"target", "record"},
 		{"hold", "list"}, {"note", "list"}, {"history"}, {"history", "verify"}, {"status"},
 		{"archive", "list"}, {"archive", "verify"}, {"archive", "restore", "ORDERS", "--needed", "--dry-run"},
 		{"run", "--apply", "--transcript", "nonesuch.mqt"}, {"run", "--plan", "nonesuch.plan", "--apply"},

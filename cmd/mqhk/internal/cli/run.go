@@ -46,7 +46,6 @@ A signal stops the run after the current action. See docs/going-live.md.`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return a.run(cmd.Context(), opts) },
 	}
 	a.addSelectionFlags(cmd, &opts.Selection)
-	addNoRateLimitFlag(cmd, &opts.Selection)
 	cmd.Flags().BoolVar(&opts.Apply, "apply", false, "perform the planned actions, including deletions")
 	cmd.Flags().StringVar(&opts.PlanFile, "plan", "", "check the plan that mqhk plan -o saved in `FILE`, or with --apply apply it (once only)")
 	addVerboseFlag(cmd, &opts.verbose)

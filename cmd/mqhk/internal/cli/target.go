@@ -1,7 +1,7 @@
 package cli
 
 import (
-	"context"
+	"cmp"
 	"fmt"
 	"io"
 	"path/filepath"
@@ -17,48 +17,16 @@ import (
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/setup"
 )
 
-// This file implements "mqhk target". A target is a queue manager or queue-sharing group
-// that mqhk manages. A transcript is a file of queries and the target's responses, from
-// which mqhk can plan without a connection.
-
 func (a *app) targetCommand() *cobra.Command {
-	cmd := cliutil.Group("target", "Discover, list and check targets, and record transcripts")
-	cmd.AddCommand(setup.NewDiscoverCommand(a.App), a.targetListCommand(), a.targetCheckCommand(), a.targetRecordCommand())
+	cmd := cliutil.Group("target", "Discover and check targets, and record transcripts")
+	cmd.AddCommand(setup.NewDiscoverCommand(a.App), a.targetCheckCommand(), a.targetRecordCommand())
 	return cmd
-}
-
-func (a *app) targetListCommand() *cobra.Command {
-	var selection service.Selection
-	cmd := &cobra.Command{
-		Use:   "list",
-		Short: "List targets as platform/name",
-		Args:  cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			targets, err := a.Service().Targets(cmd.Context(), selection.Source, selection.Targets)
-			if err != nil {
-				return err
-			}
-			list := make([]string, len(targets))
-			for i, t := range targets {
-				list[i] = t.String()
-			}
-			return a.PrintResult(list, func() string { return strings.Join(list, "\n") + "\n" })
-		},
-	}
-	addTargetFlag(cmd, &selection.Targets)
-	addSourceFlags(cmd, &selection.Source, "list the targets in the transcript `FILE`")
-	return cmd
-}
-
-// recordOptions holds the flags of mqhk target record.
-type recordOptions struct {
-	service.Selection
-	output    string
-	anonymise bool
 }
 
 func (a *app) targetRecordCommand() *cobra.Command {
-	var opts recordOptions
+	var selection service.Selection
+	var output string
+	var anonymise bool
 	cmd := &cobra.Command{
 		Use:   "record",
 		Short: "Record a transcript of a target for offline planning",
@@ -69,20 +37,18 @@ read, send to others and use with "mqhk plan --transcript".
 With --anonymise, the names of hosts, users, queue managers, libraries and queues
 are replaced with pseudonyms. The resulting plan differs only in those names.`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return a.targetRecord(cmd.Context(), opts) },
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			recorded, err := a.Service().RecordTranscript(cmd.Context(), selection, anonymise)
+			if err != nil {
+				return err
+			}
+			return a.writeTranscript(recorded, output)
+		},
 	}
-	a.addSelectionFlags(cmd, &opts.Selection)
-	cmd.Flags().StringVarP(&opts.output, "output", "o", "", "write to `FILE`, which must not exist (default standard output)")
-	cmd.Flags().BoolVar(&opts.anonymise, "anonymise", false, "replace names with pseudonyms")
+	a.addSelectionFlags(cmd, &selection)
+	cmd.Flags().StringVarP(&output, "output", "o", "", "write to `FILE`, which must not exist (default standard output)")
+	cmd.Flags().BoolVar(&anonymise, "anonymise", false, "replace names with pseudonyms")
 	return cmd
-}
-
-func (a *app) targetRecord(ctx context.Context, opts recordOptions) error {
-	recorded, err := a.Service().RecordTranscript(ctx, opts.Selection, opts.anonymise)
-	if err != nil {
-		return err
-	}
-	return a.writeTranscript(recorded, opts.output)
 }
 
 // writeTranscript writes a transcript to a new file, or to standard output if path is
@@ -99,14 +65,9 @@ func (a *app) writeTranscript(transcript io.WriterTo, path string) (err error) {
 	return nil
 }
 
-// checkOptions holds the flags of mqhk target check.
-type checkOptions struct {
-	service.CheckRequest
-	strict bool
-}
-
 func (a *app) targetCheckCommand() *cobra.Command {
-	var opts checkOptions
+	var source service.Source
+	var user string
 	cmd := &cobra.Command{
 		Use:   "check [PATTERN]...",
 		Short: "Check access and authorities on each target (read-only)",
@@ -123,31 +84,23 @@ mqhk works without the optional items, but each plan then reports what it could
 not check.
 
 The exit status is 1 if a required item is missing or a target does not respond,
-and 0 otherwise. With --strict, optional items and checks with an unknown result
-also cause exit status 1.`,
+and 0 otherwise.`,
 		Example: `  mqhk target check
   mqhk target check --estate estate --user MQHK ORDERS`,
-		RunE: func(cmd *cobra.Command, args []string) error { return a.targetCheck(cmd.Context(), opts, args) },
+		RunE: func(cmd *cobra.Command, args []string) error {
+			result, err := a.Service().CheckTargets(cmd.Context(), source, args, user)
+			if err != nil {
+				return err
+			}
+			if result.Failed() {
+				err = cliutil.Exit(cliutil.ExitFailed, nil)
+			}
+			return cmp.Or(a.PrintText(result, func(out *cliutil.Text) { writeCheckReport(out, result) }), err)
+		},
 	}
-	addSourceFlags(cmd, &opts.Source, "check the responses in the transcript `FILE`")
-	cmd.Flags().StringVar(&opts.User, "user", "", "check as the user `PROFILE` (only with --estate; otherwise the connection sets the user)")
-	cmd.Flags().BoolVar(&opts.strict, "strict", false, "also fail if an optional item is missing or a result is unknown")
+	addSourceFlags(cmd, &source, "check the responses in the transcript `FILE`")
+	cmd.Flags().StringVar(&user, "user", "", "check as the user `PROFILE` (only with --estate; otherwise the connection sets the user)")
 	return cmd
-}
-
-func (a *app) targetCheck(ctx context.Context, opts checkOptions, patterns []string) error {
-	opts.Targets = patterns
-	result, err := a.Service().CheckTargets(ctx, opts.CheckRequest)
-	if err != nil {
-		return err
-	}
-	if err := a.PrintText(result, func(out *cliutil.Text) { writeCheckReport(out, result) }); err != nil {
-		return err
-	}
-	if result.Failed(opts.strict) {
-		return cliutil.Exit(cliutil.ExitFailed, nil)
-	}
-	return nil
 }
 
 // writeCheckReport writes the checks of each target and of this machine, each followed

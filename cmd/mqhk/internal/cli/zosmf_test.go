@@ -19,7 +19,7 @@ func TestArchiveLogsThroughZOSMF(t *testing.T) {
 	login := fmt.Sprintf("url = %q\nuser = %q\npassword = file(%q)\nca_file = %q\n", server.URL, server.User, server.PasswordFile, server.CAFile)
 	for name, connection := range map[string]string{
 		"sim":  fmt.Sprintf("connection \"sim\" {\nestate = %q\n}\n", estate),
-		"rest": "connection \"mqweb\" {\n" + login + "}\nconnection \"zosmf\" {\n" + login + "bsds = [\"MQ.*.BSDS01\"]\nsystems = [\"QM01=SYSA\"]\n}\n",
+		"rest": "connection \"mqweb\" {\n" + login + "}\nconnection \"zosmf\" {\n" + login + "bsds = [\"MQ.*.BSDS01\"]\nmember_systems = [\"QM01=SYSA\"]\n}\n",
 	} {
 		config := "sharing_group \"QSG1\" {\nmembers = [\"QM01\", \"QM02\", \"QMBK\"]\nbackup_queue_manager = \"QMBK\"\nzone = \"Europe/Berlin\"\n" + connection + "}\n"
 		for operation, strategy := range map[string]string{"migrate": "fast-startup", "delete": "conservative"} {

@@ -57,7 +57,7 @@ func scenarios() []scenario {
 	)
 	backedUp := groupSetup("sim|mqsc|QMBK|BACKUP CFSTRUCT(*)", "sim|advance|15m", "note|pageset-backup|QSG1|tape 1")
 	journal := []string{"sim|init|QM1|--threshold=256KiB|--no-sync", "sim|workload|QM1|office|--seed=7", "sim|advance|2h", "sim|workload|QM1|stop"}
-	const ibmiTarget, saveFileStore = "queue_manager \"QM1\" {\nplatform = \"ibmi\"", "kind = \"savf\"\nlibrary = \"QGPL\""
+	const ibmiTarget, saveFileStore = "queue_manager \"QM1\" {\nplatform = \"ibmi\"", "kind = \"directory\"\nlibrary = \"QGPL\""
 	return []scenario{
 		{name: "extents", setup: multiplatformsSetup("manual"), target: multiplatformsTarget, store: directoryStore,
 			task: task("archive", "conservative", save+images), actions: []string{"Do", "Save", "Remove"}, connections: []string{"local", "ssh"}},

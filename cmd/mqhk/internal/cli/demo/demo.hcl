@@ -31,7 +31,7 @@ sharing_group "QSG1" {
 # Do not use same_filesystem on a real system: a disk failure would destroy
 # both the log and its copies.
 store "receivers" {
-  kind            = "savf"
+  kind            = "directory"
   library         = "MQVAULT"
   path            = "../stores/receivers"
   same_filesystem = true

@@ -6,6 +6,7 @@ import (
 	"regexp"
 
 	"github.com/mqhk/mqhk/agent/ledger"
+	agentplatform "github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/service"
 	simcli "github.com/mqhk/mqhk/cmd/mqhk/internal/cli/sim"
 	"github.com/mqhk/mqhk/core/format/mqini"
@@ -122,15 +123,17 @@ func createGroup(ctx context.Context, e *sim.Estate, segmentBytes int64) error {
 
 func notePageSetBackup(ctx context.Context, t *trial) error {
 	svc := t.app.Service()
-	earlier, err := svc.Notes(ctx, service.Source{}, nil, false)
+	earlier, err := svc.Notes(ctx, service.Source{}, nil)
 	if err != nil {
 		return err
 	}
-	if _, err := svc.AddNote(ctx, service.NoteRequest{Target: targetName, Kind: ledger.PageSetBackup}); err != nil {
+	var backup agentplatform.NoteRequest
+	backup.QueueManager, backup.Kind = targetName, string(ledger.PageSetBackup)
+	if _, err := svc.AddNote(ctx, service.Source{}, backup); err != nil {
 		return err
 	}
 	for _, note := range earlier {
-		if _, err := svc.EndNote(ctx, service.EndNoteRequest{Target: targetName, ID: note.ID}); err != nil {
+		if _, err := svc.EndNote(ctx, service.Source{}, targetName, note.ID, false /* older */, ""); err != nil {
 			return err
 		}
 	}

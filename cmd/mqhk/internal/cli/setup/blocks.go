@@ -10,7 +10,6 @@ import (
 	"github.com/hashicorp/hcl/v2/hclwrite"
 
 	"github.com/mqhk/mqhk/agent/report"
-	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/policies"
@@ -44,8 +43,6 @@ func expression(value any) string {
 		return `""`
 	case string:
 		return quote(value)
-	case []string:
-		return quoteList(value)
 	case policies.Secret:
 		return templateEscaper.Replace(value.From())
 	}
@@ -67,10 +64,9 @@ func quoteList(list []string) string {
 	return "[" + strings.Join(quoted, ", ") + "]"
 }
 
-// block returns the target's block with the connections that found it, after a comment that
+// block returns the target's block with the connection that found it, after a comment that
 // describes it. Unless the target is enabled, the block is commented out.
-func (a *app) block(t target, found service.Discovery) string {
-	connections := found.Connections
+func (a *app) block(t target, c *policies.Connection, host string) string {
 	var text strings.Builder
 	set := func(name, value string) {
 		if value != `""` {
@@ -91,22 +87,20 @@ func (a *app) block(t target, found service.Discovery) string {
 		set("platform", quote(string(t.Platform)))
 		set("library", quote(t.Library))
 	}
-	if set("zone", quote(t.Zone)); t.Zone == "" && connections[0].Kind != "local" {
+	if set("zone", quote(t.Zone)); t.Zone == "" && c.Kind != "local" {
 		text.WriteString("# Set the system's time zone, which could not be determined:\n# zone = \"Area/City\"\n")
 	}
-	detected := map[string]string{"bin": t.Bin, "host": found.Host}
-	for _, c := range connections {
-		fmt.Fprintf(&text, "connection %s {\n", quote(c.Kind))
-		for _, field := range a.Service().Checks().Connections[c.Kind].Fields {
-			if value := detected[field.Name]; value != "" {
-				set(field.Name, quote(value))
-			} else {
-				set(field.Name, expression(c.Settings.Get(field.Name)))
-			}
+	detected := map[string]string{"bin": t.Bin, "host": host}
+	fmt.Fprintf(&text, "connection %s {\n", quote(c.Kind))
+	for _, field := range a.Service().Checks().Connections[c.Kind].Fields {
+		if value := detected[field.Name]; value != "" {
+			set(field.Name, quote(value))
+		} else {
+			set(field.Name, expression(c.Settings.Get(field.Name)))
 		}
-		text.WriteString("}\n")
 	}
-	if len(connections) == 1 && connections[0].Kind == "mqweb" {
+	text.WriteString("}\n")
+	if c.Kind == "mqweb" {
 		text.WriteString("# For archive logs and console messages, add connection \"zosmf\".\n")
 	}
 	block := string(hclwrite.Format([]byte(text.String() + "}")))

@@ -1,10 +1,12 @@
 package setup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/url"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -39,28 +41,26 @@ var connectionFlags = []struct{ name, argument, usage string }{
 func NewDiscoverCommand(shared *cliutil.App) *cobra.Command {
 	a := &app{App: shared}
 	cmd := &cobra.Command{
-		Use:   "discover [ssh://USER@HOST[:PORT] | https://HOST:PORT | TARGET]",
+		Use:   "discover [ssh://USER@HOST[:PORT] | https://HOST:PORT]",
 		Short: "Print configuration blocks for the queue managers behind a connection",
 		Long: `Find the queue managers on this machine, on a Linux, AIX or IBM i host (ssh://), or
 behind an mqweb server on z/OS (https://), and print a block for each. Save the
 output as a .hcl file in the configuration directory. Only display commands are run.
 
-With the name of a configured target, its connection is used. Queue managers that
-are already configured get only a comment. The blocks of those that cannot be
-queried, or that have the name of another target, are commented out.
+Queue managers that are already configured get only a comment. The blocks of those
+that cannot be queried, or that have the name of another target, are commented out.
 
 Each flag sets the corresponding argument of the block. Passwords
 are printed only as references to their files.`,
 		Example: `  mqhk target discover ssh://mqhk@mq1.example.com --sudo-user mqm > mqhk.d/mq1.hcl
-  mqhk target discover https://zos1.example.com:9443 --user MQHK --password-file mqweb.txt --zone Europe/Berlin
-  mqhk target discover QM1`,
+  mqhk target discover https://zos1.example.com:9443 --user MQHK --password-file mqweb.txt --zone Europe/Berlin`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			request, err := a.discoverRequest(cmd, strings.Join(args, ""))
+			block, err := a.connectionBlock(cmd, strings.Join(args, ""))
 			if err != nil {
 				return err
 			}
-			return a.printDiscovered(cmd.Context(), request)
+			return a.printDiscovered(cmd.Context(), block)
 		},
 	}
 	for _, flag := range connectionFlags {
@@ -70,18 +70,16 @@ are printed only as references to their files.`,
 	return cmd
 }
 
-// discoverRequest returns the request for an address or a target name.
-func (a *app) discoverRequest(cmd *cobra.Command, address string) (request service.DiscoverRequest, err error) {
-	if request.Zone = a.zone; a.zone != platform.ZoneName(a.zone) {
-		return request, cliutil.Usagef("--zone %q is not a time zone such as Europe/Berlin", a.zone)
+// connectionBlock returns the block for an address or, if that is empty, for this machine.
+func (a *app) connectionBlock(cmd *cobra.Command, address string) (_ *policies.Connection, err error) {
+	if a.zone != platform.ZoneName(a.zone) {
+		return nil, cliutil.Usagef("--zone %q is not a time zone such as Europe/Berlin", a.zone)
 	}
 	c := connection{"local", map[string]string{}}
-	if strings.Contains(address, "://") {
+	if address != "" {
 		if c, err = parseAddress(address); err != nil {
-			return request, err
+			return nil, err
 		}
-	} else {
-		request.Target = address
 	}
 	fields := a.Service().Checks().Connections[c.kind].Fields
 	for _, flag := range connectionFlags {
@@ -90,14 +88,12 @@ func (a *app) discoverRequest(cmd *cobra.Command, address string) (request servi
 		switch {
 		case value == "":
 			continue
-		case request.Target != "":
-			return request, cliutil.Usagef("--%s needs an address such as ssh://USER@HOST; a configured target has its own settings", flag.name)
 		case i < 0:
-			return request, cliutil.Usagef("--%s does not apply to a connection of kind %q", flag.name, c.kind)
+			return nil, cliutil.Usagef("--%s does not apply to a connection of kind %q", flag.name, c.kind)
 		case c.kind == "local" || strings.Contains(flag.usage, "`FILE`"):
 			// The output may be saved in any directory.
 			if value, err = filepath.Abs(value); err != nil {
-				return request, cliutil.Failed(err)
+				return nil, cliutil.Failed(err)
 			}
 		}
 		if c.arguments[flag.argument] = quote(value); fields[i].Secret {
@@ -105,12 +101,9 @@ func (a *app) discoverRequest(cmd *cobra.Command, address string) (request servi
 		}
 	}
 	if c.kind == "ssh" && c.arguments["user"] == quote("") {
-		return request, cliutil.Usagef("missing user; write the address as ssh://USER@HOST")
+		return nil, cliutil.Usagef("missing user; write the address as ssh://USER@HOST")
 	}
-	if request.Target == "" {
-		request.Connection, err = c.parse()
-	}
-	return request, err
+	return c.parse()
 }
 
 // parseAddress returns the connection for an ssh or https URL. Its error does not quote the
@@ -131,25 +124,30 @@ func parseAddress(address string) (connection, error) {
 
 // discover returns the targets behind a connection, with their blocks. With --all, it
 // also enables those that cannot be queried now.
-func (a *app) discover(ctx context.Context, request service.DiscoverRequest) ([]target, error) {
-	found, err := a.Service().Discover(ctx, request)
+func (a *app) discover(ctx context.Context, block *policies.Connection, config *policies.Configuration) ([]target, error) {
+	found, err := service.Discover(ctx, block)
+	var host string
+	if config.Ledger.At.Line > 0 && block.Kind == "local" {
+		host, _ = os.Hostname() // if it is unknown, validation asks for it
+	}
 	targets := []target{}
-	for _, manager := range found.QueueManagers {
+	for _, manager := range found {
+		manager.Zone = cmp.Or(a.zone, manager.Zone)
 		t := target{QueueManager: manager, Enabled: manager.Problem == "" || a.all}
 		hasName := func(c policies.Target) bool { return c.Name == t.Name || c.Owns(t.Name) }
 		isSame := func(c policies.Target) bool {
-			return c.Owns(t.Name) && (t.Platform == mq.ZOS || c.Connection.SameSystem(found.Connections[0]))
+			return c.Owns(t.Name) && (t.Platform == mq.ZOS || c.Connection.SameSystem(block))
 		}
-		switch same, namesake := slices.IndexFunc(found.Configured, isSame), slices.IndexFunc(found.Configured, hasName); {
+		switch same, namesake := slices.IndexFunc(config.Targets, isSame), slices.IndexFunc(config.Targets, hasName); {
 		case same >= 0:
-			t.Enabled, t.Configured, t.Problem = false, true, "already configured at "+found.Configured[same].At.String()
+			t.Enabled, t.Configured, t.Problem = false, true, "already configured at "+config.Targets[same].At.String()
 		case !t.hasValidNames():
 			t.Enabled, t.Problem = false, "a configuration cannot contain this name; use mqhk collector and plan from its transcript"
 		case namesake >= 0: // it may be the same queue manager at another address
-			t.Enabled, t.Label = false, unusedLabel(t.Name, found.Configured)
-			t.Problem = "the target at " + found.Configured[namesake].At.String() + " has this name; include it only if it is a different queue manager"
+			t.Enabled, t.Label = false, unusedLabel(t.Name, config.Targets)
+			t.Problem = "the target at " + config.Targets[namesake].At.String() + " has this name; include it only if it is a different queue manager"
 		}
-		t.HCL = a.block(t, found)
+		t.HCL = a.block(t, block, host)
 		targets = append(targets, t)
 	}
 	return targets, err
@@ -165,8 +163,8 @@ func unusedLabel(name string, configured []policies.Target) string {
 	}
 }
 
-func (a *app) printDiscovered(ctx context.Context, request service.DiscoverRequest) error {
-	targets, err := a.discover(ctx, request)
+func (a *app) printDiscovered(ctx context.Context, block *policies.Connection) error {
+	targets, err := a.discover(ctx, block, a.Service().LoadEmergencyConfig())
 	switch {
 	case errors.Is(err, platform.ErrNotInstalled):
 		return cliutil.Failed(fmt.Errorf("%w; name its directories with --bin and --data, or specify another host", err))

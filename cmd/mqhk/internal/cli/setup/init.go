@@ -24,6 +24,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/internal/shell"
+	"github.com/mqhk/mqhk/policies"
 )
 
 // defaultEstateDir is the estate that the sim commands use by default.
@@ -165,7 +166,7 @@ func (a *app) configureHost(ctx context.Context, r *result, created *createdPath
 	if err != nil {
 		return err
 	}
-	r.Targets, err = a.discover(ctx, service.DiscoverRequest{Connection: block, IgnoreConfig: true})
+	r.Targets, err = a.discover(ctx, block, &policies.Configuration{})
 	const locationHint = "If IBM MQ is installed elsewhere, name its directories with --bin and --data."
 	switch {
 	case errors.Is(err, platform.ErrNotInstalled):

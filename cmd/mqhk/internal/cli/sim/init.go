@@ -60,7 +60,6 @@ does not exist, it is created with the given time zone and start time. Each queu
 manager gets its own system unless --system names one.
 With --platform zos and --members, the name is that of a queue-sharing group.`,
 		Example: `  mqhk sim init ORDERS --zone Europe/Berlin --threshold 4MiB
-  mqhk sim init PAYMENTS --first-receiver AMQA099998
   mqhk sim init QM1 --platform multiplatforms --log linear --pages 64 --configure
   mqhk sim init QSG1 --platform zos --members QM01,QM02 --backup-member QMBK --configure`,
 		Args: cobra.ExactArgs(1),
@@ -159,7 +158,6 @@ type ibmiFlags struct {
 func (f *ibmiFlags) register(flags *pflag.FlagSet) {
 	flags.StringVar(&f.Library, "library", "", "`LIBRARY` of the queue manager (default QM and its name)")
 	flags.StringVar(&f.threshold, "threshold", "100000KiB", "receiver threshold `SIZE`, at least 64KiB")
-	flags.StringVar(&f.FirstReceiver, "first-receiver", "", "`NAME` of the first receiver (default AMQA000000)")
 	flags.StringVar(&f.asp, "asp", "", "`SIZE` of a new system's ASP (default unlimited)")
 }
 
@@ -186,7 +184,7 @@ func (f *ibmiFlags) isUsageError(err error) bool {
 // values that spec parses into the embedded specification.
 type multiFlags struct {
 	sim.Multi
-	logKind, management, fileSystem, firstExtent string
+	logKind, management, fileSystem string
 }
 
 func (f *multiFlags) register(flags *pflag.FlagSet) {
@@ -195,7 +193,6 @@ func (f *multiFlags) register(flags *pflag.FlagSet) {
 	flags.IntVar(&f.Log.Primary, "primaries", 0, "`NUMBER` of primary log files (default that of the release)")
 	flags.IntVar(&f.Log.Secondary, "secondaries", 0, "`NUMBER` of secondary log files (default that of the release)")
 	flags.IntVar(&f.Log.FilePages, "pages", 0, "`NUMBER` of 4 KB pages in each log file (default that of the release)")
-	flags.StringVar(&f.firstExtent, "first-extent", "", "`NAME` of a linear log's first extent (default S0000000.LOG)")
 	flags.StringVar(&f.Settings.Release, "release", "9.4.0.0", "`V.R.M.F` of a new system's installation")
 	flags.BoolVar(&f.JSON, "json-log", false, "also write the error log as JSON")
 	flags.StringVar(&f.fileSystem, "file-system", "", "`SIZE` of a new system's file system (default unlimited)")
@@ -212,15 +209,8 @@ func (f *multiFlags) spec(name, system string) (sim.Spec, error) {
 	if f.Log.Management, ok = managements[strings.ToLower(f.management)]; !ok {
 		return nil, cliutil.Usagef("invalid --management %q: use manual, automatic or archive", f.management)
 	}
-	if f.Log.Type == mqini.Circular && (f.management != "" || f.firstExtent != "") {
-		return nil, cliutil.Usagef("--management and --first-extent require a linear log")
-	}
-	if f.firstExtent != "" {
-		kind, number, err := mq.ParseExtent(f.firstExtent)
-		if err != nil || kind != mq.LogExtent {
-			return nil, cliutil.Usagef("invalid --first-extent %q: use the format S0000000.LOG", f.firstExtent)
-		}
-		f.Log.First = number
+	if f.Log.Type == mqini.Circular && f.management != "" {
+		return nil, cliutil.Usagef("--management requires a linear log")
 	}
 	if f.fileSystem != "" {
 		var err error

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
@@ -18,7 +17,7 @@ import (
 
 func (a *app) serveCommand() *cobra.Command {
 	var opts server.Options
-	var passwordFile, clientCAFile string
+	var passwordFile string
 	cmd := &cobra.Command{
 		Use:   "serve --user NAME --password-file FILE",
 		Short: "Serve the estate over HTTPS as the MQ REST API (mqweb) and z/OSMF",
@@ -40,12 +39,6 @@ minute by minute until the backup is due to end.`,
 			}
 			if opts.Password = strings.TrimRight(string(password), "\r\n"); opts.Password == "" {
 				return cliutil.Usagef("--password-file: %s is empty; write the password to it", passwordFile)
-			}
-			if clientCAFile != "" {
-				opts.ClientCAs = x509.NewCertPool()
-				if content, err := os.ReadFile(clientCAFile); err != nil || !opts.ClientCAs.AppendCertsFromPEM(content) {
-					return cliutil.Usagef("--client-ca: cannot read a certificate from %s; specify a PEM file", clientCAFile)
-				}
 			}
 			a.SetStopsBySignal()
 			a.ExtendGrace(time.Minute) // a running command must end before the process does
@@ -72,7 +65,6 @@ minute by minute until the backup is due to end.`,
 	cmd.Flags().StringVar(&opts.Listen, "listen", "127.0.0.1:9443", "`HOST:PORT` to listen on")
 	cmd.Flags().StringVar(&opts.User, "user", "", "`NAME` with which clients log in")
 	cmd.Flags().StringVar(&passwordFile, "password-file", "", "`FILE` that contains the user's password")
-	cmd.Flags().StringVar(&clientCAFile, "client-ca", "", "also accept client certificates signed by a CA in this PEM `FILE`")
 	return cmd
 }
 

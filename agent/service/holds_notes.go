@@ -1,0 +1,385 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/agent/platform/drivers"
+	"github.com/mqhk/mqhk/agent/run/operation"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// Receipt tells the operator what was recorded in which ledger, and warns if it may not have
+// the intended effect.
+type Receipt struct {
+	Hold     Hold          `json:"hold,omitzero"`
+	Notes    []ledger.Note `json:"notes,omitempty"`
+	Ledger   string        `json:"ledger"` // directory or database
+	Warnings []string      `json:"warnings,omitempty"`
+}
+
+// Hold is a hold that has not been lifted, in the time zone of the agent's clock.
+type Hold struct {
+	ledger.Hold
+	Active bool `json:"active"` // it has not expired
+}
+
+func newHold(h ledger.Hold, now time.Time) Hold {
+	h.Since, h.Until = h.Since.In(now.Location()), h.Until.In(now.Location())
+	return Hold{h, !h.Expired(now)}
+}
+
+// AddHold places a hold with the target, segment and reason of h; see [parseUntil] for its
+// end. It works even if the configuration is invalid or the target is unreachable.
+func (s *Service) AddHold(ctx context.Context, source Source, h ledger.Hold, until string) (Receipt, error) {
+	sess, now, err := s.openForEntry(ctx, source, h.Target)
+	if err != nil {
+		if sess = s.openFromLedger(ctx, source, withoutPlatform(h.Target)); sess == nil {
+			return Receipt{}, err
+		}
+		s.Log.Warn("cannot resolve the target; using its name from the ledger", "target", sess.target.Name, "err", err)
+		now, h.Segment = time.Now(), strings.ToUpper(strings.TrimSpace(h.Segment))
+	} else if h.Segment, err = platform.ParseOptionalSegment(drivers.For(sess.target), h.Segment); err != nil {
+		return Receipt{}, InvalidErrorf("--segment of a hold on %s: %v", sess.target, err)
+	}
+	h.Target, h.Since, h.By = sess.target.Name, now, CurrentUser()
+	if h.Until, err = parseUntil(until, now); err != nil {
+		return Receipt{}, err
+	}
+	if sess.state.Ledger, err = sess.OpenLedger(ctx); err != nil {
+		return Receipt{}, err
+	}
+	defer sess.close()
+	added, err := sess.state.Ledger.AddHold(ctx, h)
+	if added.ID == 0 {
+		return Receipt{}, ClassifyLedgerError(err)
+	}
+	receipt := sess.confirm(ctx, err)
+	receipt.Hold = newHold(added, now)
+	sess.checkLog(ctx, &receipt, h.Segment, "until it is, all segments of the target are held", true /* retainsLog */)
+	return receipt, nil
+}
+
+// openForEntry opens the target of a hold or note, and returns the agent's time for it.
+func (s *Service) openForEntry(ctx context.Context, source Source, name string) (*Session, time.Time, error) {
+	sess, err := s.open(ctx, source.selecting(name), emergency|oneTarget)
+	if err != nil {
+		return nil, time.Time{}, err
+	}
+	now, err := sess.targets.now(ctx, sess.target)
+	return sess, now, err
+}
+
+// openFromLedger returns a session without a connection, or nil unless an earlier run has
+// observed the target.
+func (s *Service) openFromLedger(ctx context.Context, source Source, name string) *Session {
+	scoped := *s
+	scoped.ignoreSimulatorState = source.Transcript != ""
+	if l := scoped.openOptionalLedger(ctx); l != nil {
+		defer s.CloseLedger(l)
+		if known, _ := l.HasObserved(ctx, name); known {
+			return &Session{Service: &scoped, target: mq.Target{Name: name}}
+		}
+	}
+	return nil
+}
+
+// parseUntil parses the end of a hold: a duration from now, or an RFC 3339 time after
+// now. It returns the zero time for an empty text.
+func parseUntil(text string, now time.Time) (time.Time, error) {
+	if text == "" {
+		return time.Time{}, nil
+	}
+	if d, err := policies.ParseDuration(text); err == nil {
+		return now.Add(d), nil
+	}
+	until, err := time.Parse(time.RFC3339, text)
+	if err != nil {
+		return until, InvalidErrorf("--until %q: write it as 7d, 36h or 2026-06-04T12:00:00+02:00", text)
+	}
+	if !until.After(now) {
+		return until, InvalidErrorf("--until %s is not after the current time, %s", text, now.Format(time.RFC3339))
+	}
+	return until, nil
+}
+
+// Holds returns the holds on the matching targets, including expired ones.
+func (s *Service) Holds(ctx context.Context, source Source, patterns []string) ([]Hold, error) {
+	all := []Hold{}
+	sess, err := s.open(ctx, source.selecting(patterns...), emergency|withLedger)
+	if err != nil || sess.state.Ledger == nil {
+		return all, err
+	}
+	defer sess.close()
+	if _, err := sess.state.Ledger.VerifyChain(ctx); err != nil {
+		s.Log.Warn("this list may be incomplete", "err", err)
+	}
+	for _, target := range sess.targets.list {
+		holds, err := readHolds(ctx, sess.state.Ledger, sess.targets, target)
+		if err != nil {
+			return nil, ClassifyLedgerError(err)
+		}
+		all = append(all, holds...)
+	}
+	return all, nil
+}
+
+// readHolds returns the holds on one target that have not been lifted.
+func readHolds(ctx context.Context, l *ledger.Ledger, targets targetSet, target mq.Target) ([]Hold, error) {
+	holds := []Hold{}
+	recorded, err := l.Holds(ctx, target.Name)
+	if err != nil || len(recorded) == 0 {
+		return holds, err
+	}
+	now, err := targets.now(ctx, target)
+	if err != nil {
+		return nil, err
+	}
+	for _, h := range recorded {
+		holds = append(holds, newHold(h, now))
+	}
+	return holds, nil
+}
+
+// ActiveHolds returns the holds on a target that have not expired or been lifted.
+func (s *Session) ActiveHolds(ctx context.Context, target string) ([]Hold, error) {
+	holds, err := readHolds(ctx, s.state.Ledger, s.targets, mq.Target{Name: target})
+	return slices.DeleteFunc(holds, func(h Hold) bool { return !h.Active }), err
+}
+
+// LiftHold ends a hold.
+func (s *Service) LiftHold(ctx context.Context, id int64) error {
+	return s.updateLedger(ctx, func(l *ledger.Ledger) error {
+		if err := l.LiftHold(ctx, id, CurrentUser()); err != nil {
+			return fmt.Errorf("in the ledger in %s: %w", l.Location(), err)
+		}
+		name, err := l.HoldTarget(ctx, id)
+		if sess, _, err := s.openForEntry(ctx, Source{}, name); err == nil { // otherwise the next apply shares it
+			sess.shareEnd(ctx, l)
+		}
+		return err
+	})
+}
+
+// AddNote records a note on the target that note.QueueManager selects. If the note has no
+// log position, the platform's driver may read it from the target.
+func (s *Service) AddNote(ctx context.Context, source Source, note platform.NoteRequest) (Receipt, error) {
+	sess, now, err := s.openForEntry(ctx, source, note.QueueManager)
+	if err != nil {
+		return Receipt{}, err
+	}
+	if sess.state.Ledger, err = sess.OpenLedger(ctx); err != nil {
+		return Receipt{}, err
+	}
+	defer sess.close()
+	note.QueueManager, note.At, note.FromTranscript = sess.target.Name, now, source.Transcript != ""
+	resolved, err := drivers.For(sess.target).ResolveNote(ctx, noteSource{sess}, sess.target, note)
+	if errors.As(err, new(*platform.InvalidNoteError)) {
+		return Receipt{}, InvalidError(err)
+	} else if err != nil {
+		return Receipt{}, ClassifyLedgerError(err)
+	}
+	kind, added := ledger.NoteKind(note.Kind), make([]ledger.Note, len(resolved.Notes))
+	for i, n := range resolved.Notes {
+		added[i], err = sess.state.Ledger.AddNote(ctx, ledger.Note{
+			Target: n.QueueManager, At: n.At, Kind: kind, Segment: n.Segment, Position: n.Position, Text: n.Text, By: CurrentUser(),
+		})
+		if added[i].ID == 0 {
+			return Receipt{}, ClassifyLedgerError(err)
+		}
+	}
+	receipt := sess.confirm(ctx, err)
+	receipt.Notes = added
+	if !resolved.PerMember {
+		sess.checkLog(ctx, &receipt, resolved.Notes[0].Segment, "is the name right?", kind == ledger.DataBackup || kind == ledger.Replayed)
+	}
+	return receipt, nil
+}
+
+// noteSource implements [platform.NoteSource].
+type noteSource struct{ session *Session }
+
+func (n noteSource) Query(ctx context.Context, read func(context.Context, mq.Querier) error) error {
+	return n.session.query(ctx, read)
+}
+
+// Inventory returns, for a queue-sharing group, only the segments of all members.
+func (n noteSource) Inventory(ctx context.Context) (merged recovery.Inventory, err error) {
+	snapshot, err := n.session.observe(ctx)
+	if len(snapshot.Inventories) == 1 {
+		return snapshot.Inventories[0], err
+	}
+	for _, inventory := range snapshot.Inventories {
+		merged.Segments = append(merged.Segments, inventory.Segments...)
+	}
+	return merged, err
+}
+
+func (n noteSource) Notes(ctx context.Context, queueManager string) ([]platform.Note, error) {
+	notes, err := n.session.state.Ledger.Notes(ctx, queueManager)
+	return platformNotes(notes), err
+}
+
+func (n noteSource) Warn(message string, args ...any) {
+	n.session.Log.Warn(message, args...) //nolint:sloglint // the drivers pass constants
+}
+
+func platformNotes(recorded []ledger.Note) (notes []platform.Note) {
+	for _, n := range recorded {
+		notes = append(notes, platform.Note{
+			ID: n.ID, QueueManager: n.Target, Kind: string(n.Kind), At: n.At, Segment: n.Segment, Position: n.Position, Text: n.Text,
+		})
+	}
+	return notes
+}
+
+// Notes returns the active notes on the matching targets and their members.
+func (s *Service) Notes(ctx context.Context, source Source, patterns []string) ([]ledger.Note, error) {
+	sess, err := s.open(ctx, source.selecting(patterns...), emergency|withLedger)
+	if err != nil || sess.state.Ledger == nil {
+		return []ledger.Note{}, err
+	}
+	defer sess.close()
+	return sess.readNotes(ctx, sess.state.Ledger)
+}
+
+func (s *Session) readNotes(ctx context.Context, l *ledger.Ledger) ([]ledger.Note, error) {
+	all := []ledger.Note{}
+	for _, target := range s.targets.list {
+		for _, name := range append([]string{target.Name}, target.Members...) {
+			notes, err := l.Notes(ctx, name)
+			if err != nil {
+				return nil, ClassifyLedgerError(err)
+			}
+			all = append(all, notes...)
+		}
+	}
+	return all, nil
+}
+
+// EndNote ends a note on a target or one of its members, so that no log is kept for it. With
+// older it also ends the older notes of the same kind. It returns the notes that it ended.
+func (s *Service) EndNote(ctx context.Context, source Source, target string, id int64, older bool, text string) (Receipt, error) {
+	sess, _, err := s.openForEntry(ctx, source, target)
+	if err != nil {
+		return Receipt{}, err
+	}
+	r := Receipt{Ledger: sess.LedgerLocation()}
+	err = sess.updateLedger(ctx, func(l *ledger.Ledger) error {
+		notes, err := sess.readNotes(ctx, l)
+		if r.Notes = notesToEnd(notes, id, older); len(r.Notes) == 0 {
+			return cmp.Or(err, fmt.Errorf("in the ledger in %s: ending note %d of %s: %w", r.Ledger, id, target, ledger.ErrNoNote))
+		}
+		for _, n := range r.Notes { // oldest first, so that the newer ones remain after an interruption
+			if err := l.EndNote(ctx, n.Target, n.ID, CurrentUser(), text); err != nil {
+				return err
+			}
+		}
+		sess.shareEnd(ctx, l)
+		return nil
+	})
+	return r, err
+}
+
+func notesToEnd(notes []ledger.Note, id int64, older bool) []ledger.Note {
+	i := slices.IndexFunc(notes, func(n ledger.Note) bool { return n.ID == id })
+	if i < 0 {
+		return nil
+	}
+	last := notes[i]
+	return slices.DeleteFunc(notes[:i+1], func(n ledger.Note) bool {
+		// After imports from several hosts, a newer note can have a lower ID.
+		return n.ID != id && (!older || n.Target != last.Target || n.Kind != last.Kind || n.At.After(last.At))
+	})
+}
+
+// share writes the ledger's holds and notes to the file beside the target's log, where
+// other ledgers find them.
+func (s *Session) share(ctx context.Context, l *ledger.Ledger) error {
+	if len(s.targets.list) == 0 {
+		return errors.New("the target is not configured")
+	}
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
+	defer cancel()
+	env := operation.Env{Gate: s.gate(connect.Apply, s.state), Ledger: l, Log: slog.New(slog.DiscardHandler), Clock: s.targets.now}
+	return env.WriteSidecar(ctx, s.target, nil)
+}
+
+// shareEnd is like share, after a hold or note has ended. A failure only keeps more log.
+func (s *Session) shareEnd(ctx context.Context, l *ledger.Ledger) {
+	if err := s.share(ctx, l); err != nil {
+		s.Log.Warn("hosts with another ledger keep honouring the entry until the next apply here", "target", s.target.Name, "err", err)
+	}
+}
+
+func (r *Receipt) warnf(format string, args ...any) {
+	r.Warnings = append(r.Warnings, fmt.Sprintf(format, args...))
+}
+
+// confirm shares a hold or note that is already recorded, so an unreachable target cannot
+// delay or undo it. headErr is the error, if any, from updating the head file.
+func (s *Session) confirm(ctx context.Context, headErr error) Receipt {
+	r := Receipt{Ledger: s.LedgerLocation()}
+	if errors.As(headErr, new(*ledger.IntegrityError)) {
+		r.warnf("deletion is blocked until you have added all missing holds and notes and run mqhk history accept: %v", errors.Unwrap(headErr))
+	} else if headErr != nil {
+		r.warnf("%v", headErr)
+	}
+	if err := s.share(ctx, s.state.Ledger); err != nil {
+		r.warnf("%s", operation.NotShared(err))
+	}
+	if known, err := s.state.Ledger.HasObserved(ctx, s.target.Name); err != nil {
+		r.warnf("%v", err)
+	} else if !known {
+		r.warnf("this ledger has no run on %s: %s", s.target.Name, s.wrongLedgerHint())
+	}
+	return r
+}
+
+// checkLog warns, with advice, if the optional segment of a hold or note does not exist. With
+// retainsLog it also warns if the queue manager removes segments itself.
+func (s *Session) checkLog(ctx context.Context, r *Receipt, segment, advice string, retainsLog bool) {
+	if segment == "" && (!retainsLog || s.target.Platform != mq.Multiplatforms) {
+		return
+	}
+	name := s.target.Name
+	inventory, err := noteSource{s}.Inventory(ctx)
+	if err == nil && len(inventory.Segments) == 0 {
+		err = errors.New("it listed no segments")
+	}
+	switch {
+	case segment == "":
+	case err != nil:
+		r.warnf("cannot check whether %s lists %s: %v", name, segment, err)
+	case !hasSegment(inventory, segment):
+		r.warnf("%s is not listed by %s: %s", segment, name, advice)
+	}
+	if retainsLog && err == nil && inventory.Remover != recovery.ByHousekeeper {
+		condition := "(LogManagement=Automatic, or a REPLICATED log)"
+		if inventory.Remover == recovery.ByManagerOnceArchived {
+			condition = "once they are marked as archived (LogManagement=Archive)"
+		}
+		r.warnf("%s removes extents itself %s and ignores holds and notes: the required extents survive only in a store, "+
+			"which the archive task of %s must name; mqhk plan reports extents without a copy (%s)", name, condition, name, finding.SegmentAtRisk)
+	}
+}
+
+// hasSegment reports whether NAME or LIBRARY/NAME is on the target or in a store.
+func hasSegment(inventory recovery.Inventory, name string) bool {
+	return slices.ContainsFunc(inventory.Segments, func(s recovery.Segment) bool {
+		isCopy := func(c recovery.Copy) bool { return c.Segment == s.ID }
+		return (name == s.ID.Name || name == s.ID.String()) && (s.State != recovery.Absent || slices.ContainsFunc(inventory.Copies, isCopy))
+	})
+}

@@ -1,0 +1,253 @@
+package service
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/connect/replay"
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/agent/platform/drivers"
+	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/core/runbook"
+	"github.com/mqhk/mqhk/core/transcript"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// RecordTranscript plans one target and returns a transcript of all queries and responses,
+// including those about stores, holds, notes and history. The default policies are the
+// bundled ones. If anonymise is set, names are replaced by pseudonyms.
+func (s *Service) RecordTranscript(ctx context.Context, selection Selection, anonymise bool) (*bytes.Buffer, error) {
+	sess, err := s.open(ctx, selection, withPolicies|thisHost|oneTarget|withLedger)
+	if err != nil {
+		return nil, err
+	}
+	defer sess.close()
+	if len(selection.Policies) == 0 {
+		sess.Policies = policies.Bundled(s.Checks())
+	}
+	recorded, err := sess.recordPlan(ctx)
+	text := new(bytes.Buffer)
+	switch {
+	case err != nil:
+		return nil, err
+	case anonymise:
+		pseudonymKey := make([]byte, 32)
+		_, _ = rand.Read(pseudonymKey) // crypto/rand never fails
+		configured, _ := sess.Config.Target(sess.target.Name)
+		if recorded, err = transcript.Anonymise(recorded, pseudonymKey, connectionNames(configured)...); err != nil {
+			return nil, failedError(fmt.Errorf("anonymising: %w", err))
+		}
+	case sess.EstateDir(sess.target) != "":
+		fmt.Fprintf(text, "# %s is a queue manager of a simulated estate.\n", sess.target.ManagerName())
+	}
+	_, err = recorded.WriteTo(text)
+	return text, failedError(err)
+}
+
+// connectionNames returns the hosts and users in a target's connection blocks.
+func connectionNames(target policies.Target) (names []string) {
+	for _, block := range target.Connections() {
+		for _, setting := range []string{"host", "user", "sudo_user", "jump_host", "url"} {
+			value, _ := block.Settings.Get(setting).(string)
+			if u, err := url.Parse("//" + strings.TrimPrefix(value, "https://")); err == nil {
+				names = append(names, u.Hostname(), u.User.Username())
+				if short, _, _ := strings.Cut(u.Hostname(), "."); short != u.Hostname() {
+					names = append(names, short)
+				}
+			}
+		}
+	}
+	return names
+}
+
+func (s *Session) recordPlan(ctx context.Context) (*transcript.Transcript, error) {
+	var recorder *replay.Recording
+	s.WrapDialer = func(dialer connect.Dialer) connect.Dialer {
+		recorder = replay.Record(dialer, s.target.Unlabelled())
+		return notesRecorder{recorder, s.target.Unlabelled()}
+	}
+	options := s.RunOptions(connect.Plan)
+	options.Sequential = true // so that queries are always recorded in the same order
+	ctx, cancel := context.WithTimeout(ctx, policies.DefaultTimeout)
+	defer cancel()
+	result, err := run.Plan(ctx, options)
+	if err != nil {
+		return nil, classifyRunError(err)
+	}
+	for _, t := range result.Targets {
+		if t.Error != "" {
+			return nil, &Error{PluginFailed, fmt.Errorf("target %s: %s", s.target, t.Error)}
+		}
+	}
+	return recorder.Transcript(), nil
+}
+
+// notesRecorder is a recording connection that also queries the target's notes when it
+// connects. The transcript then includes the notes even on a platform whose plans never
+// query them.
+type notesRecorder struct {
+	*replay.Recording
+	target mq.Target
+}
+
+// Reader opens a connection and queries the notes.
+func (n notesRecorder) Reader(ctx context.Context) (connect.Reader, error) {
+	reader, err := n.Recording.Reader(ctx)
+	if err != nil {
+		return nil, err
+	}
+	query := mq.Query{Language: mq.Note, QueueManager: n.target.Name, Text: observe.NotesQuery}
+	_, _ = reader.Query(ctx, query) // the response or error is recorded
+	return reader, nil
+}
+
+// minRatePeriod is the shortest period from which a log rate is computed.
+const minRatePeriod = time.Hour
+
+// LogRate describes how a target writes its log.
+type LogRate struct {
+	Target       mq.Target
+	SegmentBytes int64         // median size of the complete segments
+	BytesPerDay  int64         // of all members together, counting one copy of a dual log
+	Period       time.Duration // the longest time that the segments of one log cover
+}
+
+// LogRate computes the log rate of a target from the sizes and times of its segments. It
+// opens neither the ledger nor a store. If name is empty, source must have one target.
+func (s *Service) LogRate(ctx context.Context, source Source, name string) (LogRate, error) {
+	sess, err := s.open(ctx, source.selecting(cmp.Or(name, "*")), oneTarget)
+	if err != nil {
+		return LogRate{}, err
+	}
+	sess.state.Stores = nil
+	rate := LogRate{Target: sess.target}
+	snapshot, err := sess.observe(ctx)
+	if err != nil {
+		return rate, failedError(fmt.Errorf("reading the log of %s: %w", rate.Target.Name, err))
+	}
+	if rate.measure(snapshot); rate.BytesPerDay == 0 {
+		err = fmt.Errorf("cannot determine the log rate of %s: its complete %ss with known sizes and times cover less than an hour; "+
+			"try again when it has written more log, or check it with mqhk plan", rate.Target.Name, rate.Target.Platform.SegmentNoun())
+	}
+	return rate, failedError(err)
+}
+
+func (r *LogRate) measure(snapshot platform.Snapshot) {
+	var allSizes []int64
+	for _, inventory := range snapshot.Inventories {
+		segments := slices.CompactFunc(slices.Clone(inventory.Segments), func(a, b recovery.Segment) bool {
+			return snapshot.Segments[b.ID].LogCopy != 0 && a.From == b.From
+		})
+		// An extent has no start time of its own; it starts when the previous one ends.
+		start := func(i int) time.Time {
+			if i > 0 && segments[i].Opened == "" {
+				return snapshot.Segments[segments[i-1].ID].Modified
+			}
+			if at, err := time.Parse(time.RFC3339, segments[i].Opened); err == nil {
+				return at
+			}
+			return mq.TimestampOrZero(segments[i].Opened).Time
+		}
+		var bytes int64
+		var period time.Duration
+		var sizes []int64
+		for i := 0; i+1 < len(segments) && segments[i].State != recovery.Current; i++ {
+			if from, to := start(i), start(i+1); segments[i].Bytes > 0 && !from.IsZero() && !to.Before(from) {
+				bytes, period, sizes = bytes+segments[i].Bytes, period+to.Sub(from), append(sizes, segments[i].Bytes)
+			}
+		}
+		if period >= minRatePeriod {
+			r.BytesPerDay += int64(float64(bytes) * 24 / period.Hours())
+			r.Period, allSizes = max(r.Period, period), append(allSizes, sizes...)
+		}
+	}
+	if slices.Sort(allSizes); len(allSizes) > 0 {
+		r.SegmentBytes = allSizes[len(allSizes)/2]
+	}
+}
+
+// RecoverySet reads the input of the runbook that recovers a target at another site. It
+// opens no writer, and works without a usable ledger.
+func (s *Service) RecoverySet(ctx context.Context, source Source, name string, method runbook.Method) (set platform.RecoverySet, err error) {
+	sess, err := s.open(ctx, source.selecting(name), emergency|oneTarget)
+	if err != nil {
+		return set, err
+	}
+	defer sess.close()
+	reader, ok := drivers.For(sess.target).(platform.RecoverySetReader)
+	if !ok {
+		return set, InvalidErrorf("%s is not on z/OS, and runbooks are only for z/OS; to restore its log, use mqhk archive restore", sess.target)
+	}
+	history := &recoveryHistory{target: sess.target.Name}
+	history.ledger, history.err = sess.openLedgerReadOnly(ctx)
+	sess.state = run.AgentState{Ledger: history.ledger}
+	err = sess.query(ctx, func(ctx context.Context, querier mq.Querier) (err error) {
+		set, err = reader.RecoverySet(ctx, querier, sess.target, method, history)
+		return err
+	})
+	if err != nil {
+		return set, failedError(fmt.Errorf("no runbook for %s: %w", sess.target.Name, err))
+	}
+	if history.err != nil {
+		set.Unchecked = append(set.Unchecked, "The ledger cannot be read, so notes and recorded deletions may be missing: "+history.err.Error())
+	}
+	return set, nil
+}
+
+// recoveryHistory implements [platform.RecoveryHistory].
+type recoveryHistory struct {
+	target string
+	ledger *ledger.Ledger // nil if there is none
+	err    error          // the first error
+}
+
+// EndedNotes implements [platform.RecoveryHistory].
+func (h *recoveryHistory) EndedNotes(ctx context.Context, queueManager string) []platform.Note {
+	if h.ledger == nil {
+		return nil
+	}
+	all, err := h.ledger.AllNotes(ctx, queueManager)
+	h.err = cmp.Or(h.err, err)
+	return platformNotes(slices.DeleteFunc(all, func(n ledger.Note) bool { return n.Ended.At.IsZero() }))
+}
+
+// Deletions implements [platform.RecoveryHistory]. Times are by the target's clock.
+func (h *recoveryHistory) Deletions(ctx context.Context, since time.Time) map[string]time.Time {
+	if h.ledger == nil {
+		return nil
+	}
+	runs, err := h.ledger.Runs(ctx, ledger.Filter{Target: h.target})
+	h.err = cmp.Or(h.err, err)
+	deleted := map[string]time.Time{}
+	for _, summary := range runs {
+		i := slices.IndexFunc(summary.Targets, func(t ledger.TargetSummary) bool {
+			return t.Target == h.target && t.Totals.Delete > 0 && t.Observed.After(since)
+		})
+		if summary.DryRun || i < 0 {
+			continue
+		}
+		rec, err := h.ledger.Run(ctx, summary.ID)
+		h.err = cmp.Or(h.err, err)
+		for _, t := range rec.Targets {
+			for _, a := range t.Actions {
+				if t.Name == h.target && a.Kind == sdk.KindDelete && a.Outcome == sdk.Done {
+					deleted[a.Object] = summary.Targets[i].Observed
+				}
+			}
+		}
+	}
+	return deleted
+}
