@@ -91,20 +91,6 @@ func (l *Ledger) TaskRunIDs(ctx context.Context, target, policy, task string, li
 	return ids, nil
 }
 
-// LastSuccessful returns the latest finished run in which a task succeeded on a target.
-// That run may be a dry run. It returns ErrNoRun if there is none.
-func (l *Ledger) LastSuccessful(ctx context.Context, target, task string) (Summary, error) {
-	runs, err := l.querySummaries(ctx, "SELECT "+runColumns+` FROM run r JOIN run_target t ON t.run = r.id
-		WHERE t.target = ? AND t.task = ? AND t.succeeded AND r.finish_seq <> 0 ORDER BY r.begin_seq DESC LIMIT 1`, target, task)
-	if err == nil && len(runs) == 0 {
-		err = ErrNoRun
-	}
-	if err != nil {
-		return Summary{}, fmt.Errorf("reading the last successful run of %s on %s: %w", task, target, err)
-	}
-	return runs[0], nil
-}
-
 // HasObserved reports whether a finished run has observed the target. Callers use it to
 // recognize the first run on a target, which is always a dry run.
 func (l *Ledger) HasObserved(ctx context.Context, target string) (bool, error) {

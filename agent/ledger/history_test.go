@@ -12,7 +12,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/core/finding"
 )
 
 // firstNight is the start time of the first of the nightly runs in the tests.
@@ -165,34 +164,6 @@ func TestRunsFilter(t *testing.T) {
 		if got := runIDs(list); got != test.want {
 			t.Errorf("filter %+v: got runs %q, want %q", test.filter, got, test.want)
 		}
-	}
-}
-
-// LastSuccessful skips the newest run if that run failed in any way. In a dry run,
-// actions that were only planned count as success.
-func TestLastSuccessful(t *testing.T) {
-	for name, makeFail := range map[string]func(*record.Record){
-		"plugin failed":    func(r *record.Record) { r.Targets[0].Error = "the plugin ended" },
-		"critical finding": func(r *record.Record) { r.Targets[0].Findings = []finding.Finding{{Severity: finding.Critical}} },
-		"action failed":    func(r *record.Record) { r.Targets[0].Actions[0].Outcome = "failed" },
-		"action unknown":   func(r *record.Record) { r.Targets[0].Actions[0].Outcome = "unknown" },
-		"action not begun": func(r *record.Record) { r.Targets[0].Actions[0].Outcome = "planned" },
-	} {
-		l := ledgerWithRuns(t, 3, func(i int, r *record.Record) {
-			if i == 2 {
-				makeFail(r)
-			}
-		})
-		if s, err := l.LastSuccessful(context.Background(), "ORDERS", "receivers"); err != nil || s.ID != "run-1" {
-			t.Errorf("%s: %s, %v; want run-1", name, s.ID, err)
-		}
-		if _, err := l.LastSuccessful(context.Background(), "ORDERS", "structures"); !errors.Is(err, ErrNoRun) {
-			t.Errorf("a task that never ran: got %v, want ErrNoRun", err)
-		}
-	}
-	dryRunLedger := ledgerWithRuns(t, 1, func(_ int, r *record.Record) { r.DryRun, r.Targets[0].Actions[0].Outcome = true, "planned" })
-	if s, err := dryRunLedger.LastSuccessful(context.Background(), "ORDERS", "receivers"); err != nil || !s.DryRun {
-		t.Errorf("last successful dry run: %+v, %v", s, err)
 	}
 }
 

@@ -405,10 +405,10 @@ func (a *applier) readBack(ctx context.Context) error {
 		result.Deleted++
 		result.BytesFreed += s.Bytes
 	}
-	outlooks := currentOutlooks(snap.Inventories)
-	result.Readiness = worstReadiness(outlooks)
-	for i := range outlooks { // a member whose outlook is unknown must not hide one that violates the guarantee
-		if member := worstReadiness(outlooks[i : i+1]); guaranteeViolation(a.record.Recovery.Guarantee, member) != "" {
+	perManager := currentRecoverability(snap.Inventories)
+	result.Readiness = worstReadiness(perManager)
+	for i := range perManager { // a member whose recoverability is unknown must not hide one that violates the guarantee
+		if member := worstReadiness(perManager[i : i+1]); guaranteeViolation(a.record.Recovery.Guarantee, member) != "" {
 			result.Readiness = member
 			break
 		}

@@ -126,7 +126,7 @@ func (a *applier) isReady(action sdk.Action, batch map[string]bool) bool {
 // recorded, no action runs.
 func (a *applier) performGroup(ctx context.Context, group []sdk.Action) error {
 	if first := group[0]; first.Kind == sdk.KindAlert {
-		a.Log.Warn("alert", "target", a.job.target.Name, "policy", a.job.policy.Name, "action", first.ID, "object", first.Object, "why", first.Reason)
+		a.Log.Warn("alert", "target", a.job.target.Name, "policy", a.job.policy.Name, "action", first.ID, "object", first.Object, "reason", first.Reason)
 		a.setResult(first, resultf(sdk.Done, "logged"))
 		return nil
 	} else if why, ok := a.unresolved[idempotencyKey(first)]; ok { // an earlier run may have performed it

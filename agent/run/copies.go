@@ -146,7 +146,7 @@ func (r *runner) verifyNeededCopies(ctx context.Context, target mq.Target, copie
 }
 
 // reportFailedVerification adds the findings to the record of a task that manages the log,
-// with the outlook and the blocking findings that follow from the loss of the copies.
+// with the recoverability and the blocking findings that follow from the loss of the copies.
 func (r *runner) reportFailedVerification(ctx context.Context, j job, rec *record.Target, findings []finding.Finding) {
 	snap, err := r.newApplier(j).takeSnapshot(ctx)
 	if err != nil {
@@ -167,7 +167,7 @@ func (r *runner) reportFailedVerification(ctx context.Context, j job, rec *recor
 			rec.Totals.Lost++
 		}
 	}
-	rec.Recovery.Readiness = worstReadiness(currentOutlooks(snap.Inventories))
+	rec.Recovery.Readiness = worstReadiness(currentRecoverability(snap.Inventories))
 	if rec.ReadBack != nil {
 		rec.ReadBack.Readiness = rec.Recovery.Readiness
 	}

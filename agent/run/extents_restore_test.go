@@ -61,7 +61,7 @@ func TestExtentsRestoredForMediaRecovery(t *testing.T) {
 	}
 	target := fixture.apply("fast-startup")
 	fixture.checkActions(target, forExtents(100, 114, "archive N done", "delete N done"))
-	// ReadBack is the state observed after the apply; its Outlook says whether each kind
+	// ReadBack is the state observed after the apply; its Recoverability says whether each kind
 	// of recovery could start.
 	if outlook := target.ReadBack.Readiness; outlook.Restart.State != recovery.Immediate.String() || outlook.MediaRecovery.State != recovery.RestoreFirst.String() {
 		t.Errorf("outlook %+v, want restart to be possible immediately, and media recovery after a restore", outlook)

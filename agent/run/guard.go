@@ -238,7 +238,7 @@ func (g *deletionGuard) withPolicyName(a sdk.Action, err error) error {
 		retention.Migrate = a.Kind == sdk.KindArchive
 		policyGuard := recovery.GuardFor(g.snapshot.Decide(retention))
 		var policyRefusal *recovery.Refusal
-		if errors.As(policyGuard.AllowOnceArchived(a.Segment, a.Fingerprint), &policyRefusal) && policyRefusal.Why == refusal.Why {
+		if errors.As(policyGuard.AllowOnceArchived(a.Segment, a.Fingerprint), &policyRefusal) && policyRefusal.Explanation == refusal.Explanation {
 			return fmt.Errorf("policy %s: %w", c.Policy, refusal)
 		}
 	}
@@ -316,7 +316,7 @@ func (g *deletionGuard) checkMarkArchived(a sdk.Action, archivedByPlan bool) err
 		return err
 	}
 	if !archivedByPlan && !g.snapshot.HasCopy(a.Segment) {
-		return &recovery.Refusal{Segment: a.Segment, Why: "no store has an intact copy of it"}
+		return &recovery.Refusal{Segment: a.Segment, Explanation: "no store has an intact copy of it"}
 	}
 	return nil
 }

@@ -87,9 +87,9 @@ func isEligible(snap snapshot.Snapshot, constraints []Constraint, segment recove
 			// NoStrategy means that the refusal does not come from the policy's rule, as
 			// when the segment is listed twice, so the policy is not named.
 			if refusal.Strategy == recovery.NoStrategy {
-				return false, refusal.Why
+				return false, refusal.Explanation
 			}
-			return false, fmt.Sprintf("policy %s: %s", c.Policy, refusal.Why)
+			return false, fmt.Sprintf("policy %s: %s", c.Policy, refusal.Explanation)
 		}
 		why = cmp.Or(why, verdictReason(decision, segment.ID))
 	}
@@ -104,7 +104,7 @@ func verdictReason(decision recovery.Decision, id recovery.SegmentID) string {
 	for _, manager := range decision.Managers {
 		for i, s := range manager.Inventory.Segments {
 			if s.ID == id {
-				return manager.Verdicts[i].Why
+				return manager.Verdicts[i].Explanation
 			}
 		}
 	}

@@ -122,9 +122,9 @@ func (r *runner) blockPlan(planned *jobPlan, reasons []finding.Finding) {
 		countSegment(&rec.Totals, recovery.Segment{State: recovery.ParseState(s.State), Bytes: s.Bytes}, recovery.Verdict{Kind: recovery.ParseVerdictKind(s.Verdict)})
 	}
 	// Nothing is deleted now, so work out again whether each recovery could start (the
-	// outlook).
+	// recoverability).
 	if inventories := planned.snapshot.Inventories; len(inventories) > 0 {
-		rec.Recovery.Readiness = worstReadiness(currentOutlooks(inventories))
+		rec.Recovery.Readiness = worstReadiness(currentRecoverability(inventories))
 	}
 }
 

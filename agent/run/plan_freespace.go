@@ -37,7 +37,7 @@ func (r *runner) reportFreeSpace(j job, planned *jobPlan) {
 	}
 	for _, retained := range space.Retained {
 		rec.Reclaim.Retained = append(rec.Reclaim.Retained, record.RetainedGroup{
-			Reason: retained.Verdict.Reason, Explanation: retained.Verdict.Why, First: retained.First.String(), Last: retained.Last.String(),
+			Reason: retained.Verdict.Reason, Explanation: retained.Verdict.Explanation, First: retained.First.String(), Last: retained.Last.String(),
 			Segments: retained.Segments, Bytes: retained.Bytes,
 		})
 	}
@@ -52,7 +52,7 @@ func (r *runner) freeSpaceStep(j job, snap snapshot.Snapshot, step recovery.Step
 		Cost: step.Cost.String(), Explanation: costExplanations[step.Cost], Settings: changedSettings(j.request.Retention, step.Rule),
 		First: step.Segments[0].String(), Last: step.Segments[len(step.Segments)-1].String(),
 		Segments: len(step.Segments), SegmentsToArchive: step.ToArchive, SegmentsToDelete: step.SegmentsToReachGoal,
-		Bytes: step.Bytes, TotalBytes: step.Total, Readiness: worstReadiness(step.Outlook),
+		Bytes: step.Bytes, TotalBytes: step.Total, Readiness: worstReadiness(step.Recoverability),
 	}
 	if step.ToArchive > 0 {
 		entry.Store = j.task.Store

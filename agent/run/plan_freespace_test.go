@@ -152,7 +152,7 @@ func formatSteps(reclaim record.Reclaim) string {
 
 // The record of a queue-sharing group has the outlook of its worst member, wherever that
 // member is listed and whether or not the plan is blocked.
-func TestGroupOutlookIsTheWorst(t *testing.T) {
+func TestGroupRecoverabilityIsTheWorst(t *testing.T) {
 	healthy, damaged, unknown := extentInventory(), extentInventory(), extentInventory()
 	damaged.Segments[2].State = recovery.Absent // holds the media recovery point
 	unknown.Required = unknown.Required[:1]     // has no media recovery point

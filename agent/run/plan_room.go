@@ -12,9 +12,9 @@ import (
 )
 
 // reportRoom adds a finding to rec if, after the actions, a restore of the needed copies
-// would be refused for lack of space. In outlook, it marks the recoveries that this prevents.
+// would be refused for lack of space. In recoverability, it marks the recoveries that this prevents.
 // It calls readSpace only if copies are needed.
-func reportRoom(rec *record.Target, outlook *record.Readiness, snap snapshot.Snapshot, actions []sdk.Action, readSpace func() (observe.PoolSpace, error)) {
+func reportRoom(rec *record.Target, recoverability *record.Readiness, snap snapshot.Snapshot, actions []sdk.Action, readSpace func() (observe.PoolSpace, error)) {
 	rec.Findings = slices.DeleteFunc(rec.Findings, func(f finding.Finding) bool { return f.Code == finding.NoRoomToRestore })
 	if len(snap.Inventories) != 1 {
 		return
@@ -57,7 +57,7 @@ func reportRoom(rec *record.Target, outlook *record.Readiness, snap snapshot.Sna
 		return
 	}
 	rec.Findings = slices.Insert(rec.Findings, 0, finding.ForTarget(rec.Name, finding.NoRoomToRestore, "not recoverable: the needed log cannot be restored from the store, because %v", err))
-	for _, r := range []*record.Scenario{&outlook.Restart, &outlook.MediaRecovery, &outlook.StartupDamage} {
+	for _, r := range []*record.Scenario{&recoverability.Restart, &recoverability.MediaRecovery, &recoverability.StartupDamage} {
 		if r.InStore > 0 && snap.CheckRoom(space, sizesFrom(func(s recovery.Segment) bool { return s.ID.Name == r.First })) != nil {
 			r.State = recovery.Impossible.String()
 		}

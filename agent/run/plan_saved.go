@@ -188,9 +188,9 @@ func alignVerdictsWithActions(plan sdk.Plan) {
 		for i, v := range m.Verdicts {
 			switch kind := kinds[m.Inventory.Segments[i].ID]; {
 			case kind == sdk.KindArchive:
-				m.Verdicts[i] = recovery.Verdict{Kind: recovery.Archive, Reason: "saved-plan", Why: "the saved plan migrates it"}
+				m.Verdicts[i] = recovery.Verdict{Kind: recovery.Archive, Reason: "saved-plan", Explanation: "the saved plan migrates it"}
 			case kind != sdk.KindDelete && v.Kind.Deletes():
-				m.Verdicts[i] = recovery.Verdict{Kind: recovery.Keep, Reason: "saved-plan", Why: "it is not in the saved plan"}
+				m.Verdicts[i] = recovery.Verdict{Kind: recovery.Keep, Reason: "saved-plan", Explanation: "it is not in the saved plan"}
 			}
 		}
 	}

@@ -106,7 +106,7 @@ func (r *runner) retainUncopied(j job, plan *sdk.Plan) {
 		retainSegments(manager, retained, func(s recovery.Segment) (recovery.Verdict, bool) {
 			if hasStore {
 				why := fmt.Sprintf("store %s is external: waiting for the site to save it", j.task.Store)
-				return recovery.Verdict{Kind: recovery.Defer, Reason: string(finding.NotSaved), Why: why}, true
+				return recovery.Verdict{Kind: recovery.Defer, Reason: string(finding.NotSaved), Explanation: why}, true
 			}
 			return noteVerdict(manager.Inventory, s)
 		})
@@ -132,7 +132,7 @@ func (r *runner) retainUncopied(j job, plan *sdk.Plan) {
 func noteVerdict(inv recovery.Inventory, s recovery.Segment) (recovery.Verdict, bool) {
 	for _, required := range inv.Required {
 		if (required.Kind == recovery.DataBackup || required.Kind == recovery.Replay) && required.From <= s.To {
-			return recovery.Verdict{Kind: recovery.Keep, Reason: "needed-" + required.Kind.String(), Why: "needed by " + required.Source + ", and there is no store for a copy"}, true
+			return recovery.Verdict{Kind: recovery.Keep, Reason: "needed-" + required.Kind.String(), Explanation: "needed by " + required.Source + ", and there is no store for a copy"}, true
 		}
 	}
 	return recovery.Verdict{}, false
@@ -157,13 +157,13 @@ func retainSegments(manager *recovery.ManagerDecision, retained map[recovery.Seg
 				firstRetained = id
 			}
 		case manager.Inventory.Ordered && firstRetained.Name != "":
-			*v = recovery.Verdict{Kind: recovery.Defer, Reason: "behind", Why: "waiting for " + firstRetained.String() + ": segments are deleted oldest first"}
+			*v = recovery.Verdict{Kind: recovery.Defer, Reason: "behind", Explanation: "waiting for " + firstRetained.String() + ": segments are deleted oldest first"}
 			retained[id] = true
 		}
 	}
-	// Outlook says which recoveries are possible after the plan. All required segments now
+	// Recoverability says which recoveries are possible after the plan. All required segments now
 	// stay on the system, so compute it again with the zero rule, which deletes nothing.
 	if firstRetained.Name != "" {
-		manager.Outlook = recovery.Decide([]recovery.Inventory{manager.Inventory}, recovery.RetentionRule{}).Managers[0].Outlook
+		manager.Recoverability = recovery.Decide([]recovery.Inventory{manager.Inventory}, recovery.RetentionRule{}).Managers[0].Recoverability
 	}
 }

@@ -109,7 +109,7 @@ func (r *runner) planRecord(j job, plan sdk.Plan, unanswered []string) record.Ta
 	for _, manager := range plan.Decision.Managers {
 		addManagerToRecord(&rec, manager)
 	}
-	rec.Recovery.Readiness = worstReadiness(outlooksOf(plan.Decision))
+	rec.Recovery.Readiness = worstReadiness(recoverabilityOf(plan.Decision))
 	for _, o := range plan.Objects {
 		rec.Objects = append(rec.Objects, record.Object(o))
 	}
@@ -134,7 +134,7 @@ func addManagerToRecord(rec *record.Target, manager recovery.ManagerDecision) {
 		v := manager.Verdicts[i]
 		rec.Segments = append(rec.Segments, record.Segment{
 			Name: s.ID.Name, Library: s.ID.Library, QueueManager: s.ID.QueueManager,
-			Verdict: v.Kind.String(), Reason: v.Reason, Explanation: v.Why,
+			Verdict: v.Kind.String(), Reason: v.Reason, Explanation: v.Explanation,
 			Bytes: s.Bytes, State: s.State.String(), Opened: s.Opened,
 		})
 		countSegment(&rec.Totals, s, v)
@@ -179,24 +179,24 @@ func guaranteeRecord(s recovery.Strategy) record.Guarantee {
 	}
 }
 
-// outlooksOf returns the outlook of each queue manager of a decision.
-func outlooksOf(decision recovery.Decision) []recovery.Outlook {
-	outlooks := make([]recovery.Outlook, len(decision.Managers))
+// recoverabilityOf returns the recoverability of each queue manager of a decision.
+func recoverabilityOf(decision recovery.Decision) []recovery.Recoverability {
+	perManager := make([]recovery.Recoverability, len(decision.Managers))
 	for i, manager := range decision.Managers {
-		outlooks[i] = manager.Outlook
+		perManager[i] = manager.Recoverability
 	}
-	return outlooks
+	return perManager
 }
 
-// currentOutlooks returns the outlook of each queue manager if nothing is deleted. The
+// currentRecoverability returns the recoverability of each queue manager if nothing is deleted. The
 // zero retention rule keeps all segments.
-func currentOutlooks(inventories []recovery.Inventory) []recovery.Outlook {
-	return outlooksOf(recovery.Decide(inventories, recovery.RetentionRule{}))
+func currentRecoverability(inventories []recovery.Inventory) []recovery.Recoverability {
+	return recoverabilityOf(recovery.Decide(inventories, recovery.RetentionRule{}))
 }
 
-// worstReadiness returns the worst outlook of several queue managers, separately for each
+// worstReadiness returns the worst recoverability of several queue managers, separately for each
 // kind of recovery. Only an impossible recovery is worse than an unknown one.
-func worstReadiness(all []recovery.Outlook) record.Readiness {
+func worstReadiness(all []recovery.Recoverability) record.Readiness {
 	bestFirst := []recovery.Readiness{recovery.Immediate, recovery.RestoreFirst, recovery.ReadinessUnknown, recovery.Impossible}
 	var worst [3]recovery.Recovery
 	for i, o := range all {

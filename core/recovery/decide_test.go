@@ -194,7 +194,7 @@ func TestDecide(t *testing.T) {
 				t.Errorf("findings %q, want %q", c, test.findings)
 			}
 			for i, v := range got.Managers[0].Verdicts {
-				if v.Reason == "" || v.Why == "" {
+				if v.Reason == "" || v.Explanation == "" {
 					t.Errorf("segment %d has no reason: %+v", i, v)
 				}
 			}
@@ -226,9 +226,9 @@ func TestDecideMultipleInventories(t *testing.T) {
 	if len(got.Managers) != 2 || verdictLetters(got.Managers[0].Verdicts) != "dkk" || verdictLetters(got.Managers[1].Verdicts) != "dhk" {
 		t.Errorf("decisions = %+v, want verdicts dkk and dhk", got.Managers)
 	}
-	// Cut is the index of the oldest segment that the strategy keeps.
-	if got.Managers[0].Cut != 1 || got.Managers[1].Cut != 2 {
-		t.Errorf("oldest kept segments = %d and %d, want 1 and 2", got.Managers[0].Cut, got.Managers[1].Cut)
+	// FirstKept is the index of the oldest segment that the strategy keeps.
+	if got.Managers[0].FirstKept != 1 || got.Managers[1].FirstKept != 2 {
+		t.Errorf("oldest kept segments = %d and %d, want 1 and 2", got.Managers[0].FirstKept, got.Managers[1].FirstKept)
 	}
 	if !slices.ContainsFunc(got.Findings, func(f finding.Finding) bool {
 		return f.Code == finding.NotSaved && strings.HasPrefix(f.Message, "QM2: LIB/1 is ")

@@ -43,9 +43,9 @@ func (k VerdictKind) Deletes() bool { return k == Delete || k == ArchiveDelete }
 
 // Verdict is the decision for one segment.
 type Verdict struct {
-	Kind   VerdictKind `json:"kind"`
-	Reason string      `json:"reason"` // a stable identifier, such as needed-restart or not-saved
-	Why    string      `json:"why"`    // the reason as text for the report
+	Kind        VerdictKind `json:"kind"`
+	Reason      string      `json:"reason"`      // a stable identifier, such as needed-restart or not-saved
+	Explanation string      `json:"explanation"` // the reason as text for the report
 }
 
 // Decision is the result of [Decide] for all queue managers of a target.
@@ -57,15 +57,15 @@ type Decision struct {
 
 // ManagerDecision is the result of [Decide] for one queue manager.
 type ManagerDecision struct {
-	Inventory Inventory `json:"inventory,omitzero"` // the input; shared with the caller, not copied
-	Verdicts  []Verdict `json:"verdicts,omitzero"`  // Verdicts[i] belongs to Inventory.Segments[i]
-	Cut       int       `json:"cut,omitzero"`       // index in Inventory.Segments of the oldest segment that the strategy keeps; 0 if deletion is blocked
-	Outlook   Outlook   `json:"outlook,omitzero"`   // which recoveries are possible after the deletions
+	Inventory      Inventory      `json:"inventory,omitzero"`      // the input; shared with the caller, not copied
+	Verdicts       []Verdict      `json:"verdicts,omitzero"`       // Verdicts[i] belongs to Inventory.Segments[i]
+	FirstKept      int            `json:"first_kept,omitzero"`     // index in Inventory.Segments of the oldest segment that the strategy keeps; 0 if deletion is blocked
+	Recoverability Recoverability `json:"recoverability,omitzero"` // which recoveries are possible after the deletions
 }
 
-// Outlook describes, for each kind of recovery, whether it could start after the verdicts
+// Recoverability describes, for each kind of recovery, whether it could start after the verdicts
 // of a decision have been carried out.
-type Outlook struct {
+type Recoverability struct {
 	Restart       Recovery `json:"restart,omitzero"`        // restart of the queue manager after a failure
 	Media         Recovery `json:"media,omitzero"`          // media recovery of any damaged object
 	StartupDamage Recovery `json:"startup_damage,omitzero"` // restart when an object that startup needs is damaged

@@ -78,11 +78,11 @@ func TestMissingPageSetPoint(t *testing.T) {
 	}
 }
 
-// The outlook says whether a recovery could start. With one readable copy of each range,
+// The recoverability says whether a recovery could start. With one readable copy of each range,
 // a restart can start immediately.
-func TestDualCopiesOutlook(t *testing.T) {
+func TestDualCopiesRecoverability(t *testing.T) {
 	inv := Inventory{QueueManager: "QMA1", Segments: dualChain("sa us c"), Required: []RequiredRange{rangeAt(Restart, 0), rangeAt(PageSet, 1)}}
-	if got := Decide([]Inventory{inv}, RetentionRule{Strategy: Conservative}).Managers[0].Outlook.Restart; got.Readiness != Immediate || got.Missing != 0 {
-		t.Errorf("restart outlook = %+v, want Immediate with nothing missing", got)
+	if got := Decide([]Inventory{inv}, RetentionRule{Strategy: Conservative}).Managers[0].Recoverability.Restart; got.Readiness != Immediate || got.Missing != 0 {
+		t.Errorf("restart recoverability = %+v, want Immediate with nothing missing", got)
 	}
 }

@@ -66,7 +66,7 @@ func (g Guard) addNotifyVerdict(m ManagerDecision, i int, strategy Strategy) {
 	// A rule's reason is recorded only if the queue manager is waiting for the
 	// notification. In other cases AllowNotify gives a general reason.
 	case combined.notifyRefusal == nil && m.Inventory.Remover == ByManagerOnceArchived && s.State == Online:
-		combined.notifyRefusal = &Refusal{s.ID, strategy, m.Verdicts[i].Why}
+		combined.notifyRefusal = &Refusal{s.ID, strategy, m.Verdicts[i].Explanation}
 	}
 }
 
@@ -83,16 +83,16 @@ func (g Guard) addDeleteVerdict(s Segment, verdict Verdict, strategy Strategy) {
 	}
 	switch {
 	case combined.fingerprint != s.Fingerprint: // two different segments have the same ID
-		combined.deleteRefusal = &Refusal{Segment: s.ID, Why: listedTwice}
+		combined.deleteRefusal = &Refusal{Segment: s.ID, Explanation: listedTwice}
 	case verdict.Kind == Delete:
 		combined.deleteAllowedBy++
 	case verdict.Kind == ArchiveDelete:
 		combined.deleteAllowedBy++
 		if combined.archiveFirstRefusal == nil {
-			combined.archiveFirstRefusal = &Refusal{s.ID, strategy, "not in the store yet: " + verdict.Why}
+			combined.archiveFirstRefusal = &Refusal{s.ID, strategy, "not in the store yet: " + verdict.Explanation}
 		}
 	case combined.deleteRefusal == nil:
-		combined.deleteRefusal = &Refusal{s.ID, strategy, verdict.Why}
+		combined.deleteRefusal = &Refusal{s.ID, strategy, verdict.Explanation}
 	}
 }
 
@@ -119,7 +119,7 @@ func (g Guard) AllowOnceArchived(id SegmentID, fingerprint string) error {
 	case combined.deleteRefusal != nil:
 		return combined.deleteRefusal
 	case combined.deleteAllowedBy != g.ruleCount:
-		return &Refusal{Segment: id, Why: listedTwice} // a rule voted twice for this ID
+		return &Refusal{Segment: id, Explanation: listedTwice} // a rule voted twice for this ID
 	}
 	return combined.checkFingerprint(id, fingerprint)
 }
@@ -135,7 +135,7 @@ func (g Guard) AllowNotify(id SegmentID, fingerprint string) error {
 	case combined.notifyRefusal != nil:
 		return combined.notifyRefusal
 	case combined.notifyAllowedBy != g.ruleCount:
-		return &Refusal{Segment: id, Why: "the queue manager is not waiting for it to be archived"}
+		return &Refusal{Segment: id, Explanation: "the queue manager is not waiting for it to be archived"}
 	}
 	return combined.checkFingerprint(id, fingerprint)
 }
@@ -144,16 +144,16 @@ func (g Guard) find(id SegmentID) (*combinedVerdict, error) {
 	combined, ok := g.segments[id]
 	switch {
 	case g.ruleCount == 0:
-		return nil, &Refusal{Segment: id, Why: "no policy covers it"}
+		return nil, &Refusal{Segment: id, Explanation: "no policy covers it"}
 	case !ok:
-		return nil, &Refusal{Segment: id, Why: "not in the list of segments"}
+		return nil, &Refusal{Segment: id, Explanation: "not in the list of segments"}
 	}
 	return combined, nil
 }
 
 func (v *combinedVerdict) checkFingerprint(id SegmentID, fingerprint string) error {
 	if fingerprint == "" || fingerprint != v.fingerprint {
-		return &Refusal{Segment: id, Why: "changed since it was planned: its fingerprint differs"}
+		return &Refusal{Segment: id, Explanation: "changed since it was planned: its fingerprint differs"}
 	}
 	return nil
 }
@@ -165,14 +165,14 @@ func Allow(inventories []Inventory, rules []RetentionRule, id SegmentID, fingerp
 
 // Refusal is the error for a segment that must not be deleted.
 type Refusal struct {
-	Segment  SegmentID
-	Strategy Strategy // strategy of the rule that keeps the segment; NoStrategy if the refusal does not depend on a rule
-	Why      string
+	Segment     SegmentID
+	Strategy    Strategy // strategy of the rule that keeps the segment; NoStrategy if the refusal does not depend on a rule
+	Explanation string
 }
 
 func (r *Refusal) Error() string {
 	if r.Strategy == NoStrategy {
-		return fmt.Sprintf("cannot delete %s: %s", r.Segment, r.Why)
+		return fmt.Sprintf("cannot delete %s: %s", r.Segment, r.Explanation)
 	}
-	return fmt.Sprintf("cannot delete %s: %s: %s", r.Segment, r.Strategy, r.Why)
+	return fmt.Sprintf("cannot delete %s: %s: %s", r.Segment, r.Strategy, r.Explanation)
 }

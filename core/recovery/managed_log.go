@@ -49,7 +49,7 @@ func (d *decider) adjustForManagedLog() {
 		if v.Kind.Deletes() || v.Kind == Defer && (v.Reason == string(finding.NotSaved) || v.Reason == "behind") {
 			*v = Verdict{Keep, "queue-manager-removes", "not needed for recovery; the queue manager removes or reuses it"}
 			if i >= d.firstNeeded {
-				v.Why = "needed for media recovery; the queue manager removes or reuses it when it is no longer needed"
+				v.Explanation = "needed for media recovery; the queue manager removes or reuses it when it is no longer needed"
 			}
 		}
 		_, hasCopy := d.copies[s.ID]
@@ -158,11 +158,11 @@ func (d *decider) oldestRange(kind RangeKind) (RequiredRange, int) {
 // an Archive verdict, so that it is still copied.
 func withoutNotification(verdict Verdict, hasCopy bool) Verdict {
 	if hasCopy {
-		verdict.Why += "; not yet reported to the queue manager as archived"
+		verdict.Explanation += "; not yet reported to the queue manager as archived"
 		return verdict
 	}
 	// The text describes the state after this run, which makes the copy.
-	verdict.Why += "; copied, but not yet reported to the queue manager as archived"
+	verdict.Explanation += "; copied, but not yet reported to the queue manager as archived"
 	verdict.Kind = Archive
 	return verdict
 }

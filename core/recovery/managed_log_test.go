@@ -136,7 +136,7 @@ func TestNotifyOnlyAwaitedSegments(t *testing.T) {
 		if got != want || allowed != want {
 			t.Errorf("remover %d: ShouldNotify selects %q and the guard allows %q, want %q", remover, got, allowed, want)
 		}
-		if why := manager.Verdicts[1].Why; why != "needed by a test and not in a store; the queue manager may remove or reuse it at any time" {
+		if why := manager.Verdicts[1].Explanation; why != "needed by a test and not in a store; the queue manager may remove or reuse it at any time" {
 			t.Errorf("remover %d: reason for segment 1 = %q, want it to name the data backup's source", remover, why)
 		}
 	}

@@ -49,8 +49,8 @@ func TestReasonNamesOldestRange(t *testing.T) {
 	} {
 		inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("ssssc"), Required: append(order, rangeAt(Restart, 3))}
 		got := Decide([]Inventory{inv}, RetentionRule{Strategy: Conservative}).Managers[0].Verdicts
-		if got[2].Why != "needed by the media point in 1" {
-			t.Errorf("reason for segment 2 = %q, want it to name the media point in segment 1", got[2].Why)
+		if got[2].Explanation != "needed by the media point in 1" {
+			t.Errorf("reason for segment 2 = %q, want it to name the media point in segment 1", got[2].Explanation)
 		}
 	}
 }
@@ -160,8 +160,8 @@ func TestBlockedVerdictNamesOldestUnsavedSegment(t *testing.T) {
 	inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("ossosc"), Required: []RequiredRange{rangeAt(Restart, 5), rangeAt(Media, 5)}}
 	verdicts := Decide([]Inventory{inv}, RetentionRule{Strategy: Conservative}).Managers[0].Verdicts
 	for _, i := range []int{1, 2, 4} {
-		if want := "blocked by LIB/0: segments are deleted oldest first"; verdicts[i].Why != want {
-			t.Errorf("reason for segment %d = %q, want %q", i, verdicts[i].Why, want)
+		if want := "blocked by LIB/0: segments are deleted oldest first"; verdicts[i].Explanation != want {
+			t.Errorf("reason for segment %d = %q, want %q", i, verdicts[i].Explanation, want)
 		}
 	}
 }

@@ -241,7 +241,7 @@ func (o oracle) plan() []VerdictKind {
 }
 
 // Decide and the guard must agree with the oracle on the verdicts and on which recoveries
-// remain possible (the outlook). Decide must not modify its input.
+// remain possible (the recoverability). Decide must not modify its input.
 func TestDecideAgainstOracle(t *testing.T) {
 	counts := make(map[VerdictKind]int)
 	testrun.Checks(t, 3000, 30000) // number of checks in a normal and in a nightly test run
@@ -269,7 +269,7 @@ func checkPlan(t *rapid.T, inv Inventory, rule RetentionRule) []VerdictKind {
 	guard := NewGuard([]Inventory{inv}, []RetentionRule{rule})
 	for i, verdict := range got.Verdicts {
 		if kind := verdict.Kind; kind.Deletes() != plan[i].Deletes() || kind.Deletes() && kind != plan[i] {
-			t.Fatalf("segment %d: %s (%s), the oracle says %s", i, kind, verdict.Why, plan[i])
+			t.Fatalf("segment %d: %s (%s), the oracle says %s", i, kind, verdict.Explanation, plan[i])
 		}
 		if allowed := guard.Allow(inv.Segments[i].ID, testFingerprint) == nil; allowed != (plan[i] == Delete) {
 			t.Fatalf("segment %d: the guard allows it: %t, the oracle says %s", i, allowed, plan[i])
@@ -278,16 +278,16 @@ func checkPlan(t *rapid.T, inv Inventory, rule RetentionRule) []VerdictKind {
 		notify, copyOnly := o.shouldNotify(i), o.needsProtectiveCopy(i) || o.awaitsNotify(i) && !o.hasCopy(i)
 		allowed := guard.AllowNotify(inv.Segments[i].ID, testFingerprint) == nil
 		if (verdict.Kind == Archive) != (notify || copyOnly) || got.ShouldNotify(i) != notify || allowed != notify {
-			t.Fatalf("segment %d: %s (%s); oracle: notify %t, copy %t; guard allows notification: %t", i, verdict.Kind, verdict.Why, notify, copyOnly, allowed)
+			t.Fatalf("segment %d: %s (%s); oracle: notify %t, copy %t; guard allows notification: %t", i, verdict.Kind, verdict.Explanation, notify, copyOnly, allowed)
 		}
 	}
-	checkOutlook(t, oracle{inv, rule}, plan, got.Outlook)
+	checkRecoverability(t, oracle{inv, rule}, plan, got.Recoverability)
 	return plan
 }
 
-// checkOutlook checks got, which is Decide's prediction of the recoveries that are
+// checkRecoverability checks got, which is Decide's prediction of the recoveries that are
 // possible after the plan, against the oracle's prediction.
-func checkOutlook(t *rapid.T, o oracle, plan []VerdictKind, got Outlook) {
+func checkRecoverability(t *rapid.T, o oracle, plan []VerdictKind, got Recoverability) {
 	restart := func(k RangeKind) bool { return k == Restart || k == UnitOfWork }
 	media := func(k RangeKind) bool { return k == Media || k == PageSet || k == Structure }
 	or := func(a, b func(RangeKind) bool) func(RangeKind) bool {

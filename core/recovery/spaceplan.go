@@ -42,13 +42,13 @@ func (c Cost) String() string {
 // Step lists the additional segments that become deletable at a given cost.
 type Step struct {
 	Cost                Cost
-	Rule                RetentionRule // the least relaxed rule that allows this step and all earlier ones
-	Segments            []SegmentID   // oldest first within each inventory; each is in only one step
-	ToArchive           int           // how many of Segments must be archived first
-	Bytes               int64         // bytes freed; unknown sizes count as 0
-	Total               int64         // bytes freed including earlier steps
-	SegmentsToReachGoal int           // how many of Segments must be deleted to reach the goal; 0 unless this step reaches it
-	Outlook             []Outlook     // for each inventory, which recoveries can start after this step and the earlier ones
+	Rule                RetentionRule    // the least relaxed rule that allows this step and all earlier ones
+	Segments            []SegmentID      // oldest first within each inventory; each is in only one step
+	ToArchive           int              // how many of Segments must be archived first
+	Bytes               int64            // bytes freed; unknown sizes count as 0
+	Total               int64            // bytes freed including earlier steps
+	SegmentsToReachGoal int              // how many of Segments must be deleted to reach the goal; 0 unless this step reaches it
+	Recoverability      []Recoverability // for each inventory, which recoveries can start after this step and the earlier ones
 }
 
 // Retained is a group of segments that no step frees, all for the same reason.
@@ -229,7 +229,7 @@ func (p *spacePlanner) addStep(relaxed relaxedRule, deciders []*decider) {
 				step.SegmentsToReachGoal = len(step.Segments)
 			}
 		}
-		step.Outlook = append(step.Outlook, d.outlook())
+		step.Recoverability = append(step.Recoverability, d.recoverability())
 	}
 	p.lastDeciders, p.total = deciders, step.Total
 	if len(step.Segments) > 0 {
@@ -253,7 +253,7 @@ func (p *spacePlanner) collectRetained() {
 			v := d.verdicts[i]
 			k := key{manager: d.QueueManager, reason: v.Reason, needed: i >= d.firstNeeded}
 			if v.Reason == string(finding.OnHold) {
-				k.hold, k.needed = v.Why, false
+				k.hold, k.needed = v.Explanation, false
 			}
 			index, ok := groups[k]
 			if !ok {

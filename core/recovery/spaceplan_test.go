@@ -158,9 +158,9 @@ func TestPlanSpaceStepTotals(t *testing.T) {
 		if first.Bytes != 100 || first.Total != 100 || second.Bytes != 1400 || second.Total != 1500 || second.ToArchive != 4 {
 			t.Errorf("steps = %+v, want 100 and 1400 bytes, with 4 segments to archive in the second", plan.Steps)
 		}
-		// Outlook[0] says whether each kind of recovery could start at once after the
+		// Recoverability[0] says whether each kind of recovery could start at once after the
 		// step.
-		if first.Outlook[0].Media.Readiness != Immediate || second.Outlook[0].Media.Readiness != RestoreFirst || second.Outlook[0].Restart.Readiness != Immediate {
+		if first.Recoverability[0].Media.Readiness != Immediate || second.Recoverability[0].Media.Readiness != RestoreFirst || second.Recoverability[0].Restart.Readiness != Immediate {
 			t.Errorf("steps = %+v, want only media recovery after the second step to need a restore", plan.Steps)
 		}
 	}
@@ -318,7 +318,7 @@ func checkRetained(t *rapid.T, inv Inventory, rule RetentionRule, plan SpacePlan
 	for i, v := range Decide([]Inventory{inv}, weakest).Managers[0].Verdicts {
 		s := inv.Segments[i]
 		if freed[s.ID] && !v.Kind.Deletes() && weakestIsValid {
-			t.Fatalf("%s is freed, but %s keeps it: %s", s.ID, weakest.Strategy, v.Why)
+			t.Fatalf("%s is freed, but %s keeps it: %s", s.ID, weakest.Strategy, v.Explanation)
 		}
 		if s.State != Absent && !freed[s.ID] {
 			retainedCount++

@@ -130,7 +130,7 @@ func checkAction(t *testing.T, a sdk.Action, plan sdk.Plan, seen map[string]bool
 	if i < 0 || !manager.Verdicts[i].Kind.Deletes() {
 		t.Fatalf("%s acts on %s", a.ID, a.Segment)
 	}
-	if a.Fingerprint == "" || a.Fingerprint != manager.Inventory.Segments[i].Fingerprint || a.Reason != manager.Verdicts[i].Why ||
+	if a.Fingerprint == "" || a.Fingerprint != manager.Inventory.Segments[i].Fingerprint || a.Reason != manager.Verdicts[i].Explanation ||
 		a.Object != a.Segment.String() || a.QueueManager != "QM1" || seen[a.ID] || a.Command != (sdk.Command{}) {
 		t.Errorf("action does not match its receiver: %+v", a)
 	}

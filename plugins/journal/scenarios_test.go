@@ -123,9 +123,9 @@ func TestLostReceivers(t *testing.T) {
 				if got := formatLost(plan.Decision.Managers[0]); got != test.verdicts {
 					t.Errorf("verdicts\n got %s\nwant %s", got, test.verdicts)
 				}
-				outlook := plan.Decision.Managers[0].Outlook
+				recoverability := plan.Decision.Managers[0].Recoverability
 				want := fmt.Sprintf("restart: 3 present, %d missing; media recovery: 3 present, %d missing", test.restart, test.media)
-				if got := fmt.Sprintf("restart: %d present, %d missing; media recovery: %d present, %d missing", outlook.Restart.OnSystem, outlook.Restart.Missing, outlook.Media.OnSystem, outlook.Media.Missing); got != want {
+				if got := fmt.Sprintf("restart: %d present, %d missing; media recovery: %d present, %d missing", recoverability.Restart.OnSystem, recoverability.Restart.Missing, recoverability.Media.OnSystem, recoverability.Media.Missing); got != want {
 					t.Errorf("%s, want %s", got, want)
 				}
 				notListed, lost := 0, ""

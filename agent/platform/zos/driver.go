@@ -76,7 +76,7 @@ func (g *groupLogs) decide(retention platform.Retention) recovery.Decision {
 	for _, m := range decision.Managers {
 		for i, verdict := range m.Verdicts {
 			if verdict.Kind.Deletes() {
-				m.Verdicts[i] = recovery.Verdict{Kind: recovery.Keep, Reason: verdict.Reason, Why: "this strategy migrates archive logs and does not delete them"}
+				m.Verdicts[i] = recovery.Verdict{Kind: recovery.Keep, Reason: verdict.Reason, Explanation: "this strategy migrates archive logs and does not delete them"}
 			}
 		}
 	}

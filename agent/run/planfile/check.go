@@ -34,13 +34,13 @@ const (
 
 // RejectedError reports why a saved plan is not applied to a target.
 type RejectedError struct {
-	Reason Reason
-	Task   string // as "POLICY/TASK on TARGET"
-	Why    string // the details, including the names and times that differ
+	Reason      Reason
+	Task        string // as "POLICY/TASK on TARGET"
+	Explanation string // the details, including the names and times that differ
 }
 
 func (e *RejectedError) Error() string {
-	return fmt.Sprintf("saved plan rejected (%s): %s: %s", e.Reason, e.Task, e.Why)
+	return fmt.Sprintf("saved plan rejected (%s): %s: %s", e.Reason, e.Task, e.Explanation)
 }
 
 const (

@@ -109,7 +109,7 @@ func Run(ctx context.Context, opts Options) ([]Decision, error) {
 	if err == nil {
 		decisions, err = p.prune(watched, lease, now)
 		if request := operation.StopRequested(watched); request != nil {
-			p.Log.Warn("the prune stopped early; a later one continues", "target", opts.Target.Name, "why", request.Reason)
+			p.Log.Warn("the prune stopped early; a later one continues", "target", opts.Target.Name, "reason", request.Reason)
 			err = unlessStopped(watched, err)
 		}
 		watch.Stop()

@@ -161,13 +161,13 @@ func TestTieKeepsReportedName(t *testing.T) {
 		}
 	}
 	verdicts := recovery.Decide([]recovery.Inventory{state.Inventory}, recovery.RetentionRule{Strategy: recovery.Conservative}).Managers[0].Verdicts
-	if want := "needed by the media point in AMQA000008 (its entry may be in AMQA000007) and"; !strings.HasPrefix(verdicts[1].Why, want) {
+	if want := "needed by the media point in AMQA000008 (its entry may be in AMQA000007) and"; !strings.HasPrefix(verdicts[1].Explanation, want) {
 		t.Errorf("verdicts: %v", verdicts)
 	}
 }
 
 // A journal entry written in the second in which the oldest receiver on the system was
-// attached may be in the previous receiver, which was deleted. The decision's Outlook,
+// attached may be in the previous receiver, which was deleted. The decision's Recoverability,
 // its forecast of whether a recovery would succeed, must then show a missing segment.
 func TestTieWithDeletedReceiver(t *testing.T) {
 	s := fullSystem().with("user space", "          LIBA      20260527101500700\n").without("messages").without("history").with("status", "QMNAME(QM1) STATUS(RUNNING)\n").with("store", "")
@@ -175,8 +175,8 @@ func TestTieWithDeletedReceiver(t *testing.T) {
 	if !strings.Contains(findingCodes(state), "recovery-point-uncertain") {
 		t.Errorf("findings: %v", state.Inventory.Findings)
 	}
-	outlook := recovery.Decide([]recovery.Inventory{state.Inventory}, recovery.RetentionRule{Strategy: recovery.Conservative}).Managers[0].Outlook
-	if outlook.Media.Missing == 0 {
-		t.Errorf("outlook shows no missing segment: %+v", outlook)
+	recoverability := recovery.Decide([]recovery.Inventory{state.Inventory}, recovery.RetentionRule{Strategy: recovery.Conservative}).Managers[0].Recoverability
+	if recoverability.Media.Missing == 0 {
+		t.Errorf("recoverability shows no missing segment: %+v", recoverability)
 	}
 }

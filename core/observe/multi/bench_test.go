@@ -49,9 +49,9 @@ func BenchmarkExtents(b *testing.B) {
 			b.Fatal(err)
 		}
 		decision := recovery.Decide([]recovery.Inventory{facts.Inventory}, conservative)
-		// Cut is the index of the oldest extent that is kept.
-		if decision.Managers[0].Cut != mediaPoint {
-			b.Fatal(decision.Managers[0].Cut, facts.Inventory.Findings)
+		// FirstKept is the index of the oldest extent that is kept.
+		if decision.Managers[0].FirstKept != mediaPoint {
+			b.Fatal(decision.Managers[0].FirstKept, facts.Inventory.Findings)
 		}
 	}
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/n, "ns/extent")

@@ -175,8 +175,8 @@ func TestMissingNeededExtents(t *testing.T) {
 func TestUnlistedExtents(t *testing.T) {
 	inventory := defaultLog().without(activeDir).read(t).Inventory
 	decision := recovery.Decide([]recovery.Inventory{inventory}, recovery.RetentionRule{Strategy: recovery.Conservative})
-	if outlook := decision.Managers[0].Outlook; outlook != (recovery.Outlook{}) {
-		t.Errorf("got the outlook %+v, want an unknown one", outlook)
+	if recoverability := decision.Managers[0].Recoverability; recoverability != (recovery.Recoverability{}) {
+		t.Errorf("got the recoverability %+v, want an unknown one", recoverability)
 	}
 	for _, f := range decision.Findings {
 		if f.Code == finding.SegmentMissing {

@@ -69,7 +69,7 @@ func DeletePlan(inv recovery.Inventory) sdk.Plan {
 		if s := inv.Segments[i]; v.Kind.Deletes() {
 			plan.Actions = append(plan.Actions, sdk.Action{
 				ID: "delete-" + s.ID.Name, QueueManager: "ORDERS", Kind: sdk.KindDelete, Object: s.ID.String(),
-				Segment: s.ID, Fingerprint: s.Fingerprint, Timeout: 2 * time.Minute, Reason: v.Why,
+				Segment: s.ID, Fingerprint: s.Fingerprint, Timeout: 2 * time.Minute, Reason: v.Explanation,
 			})
 		}
 	}

@@ -46,12 +46,12 @@ func (b ActionBuilder) DeleteActions(manager recovery.ManagerDecision) []sdk.Act
 		segment := manager.Inventory.Segments[i]
 		var dependsOn []string
 		if verdict.Kind == recovery.ArchiveDelete {
-			dependsOn = append(dependsOn, b.Add(sdk.KindArchive, segment, verdict.Why))
+			dependsOn = append(dependsOn, b.Add(sdk.KindArchive, segment, verdict.Explanation))
 		}
 		if previous != "" {
 			dependsOn = append(dependsOn, previous)
 		}
-		previous = b.Add(sdk.KindDelete, segment, verdict.Why, dependsOn...)
+		previous = b.Add(sdk.KindDelete, segment, verdict.Explanation, dependsOn...)
 	}
 	return b.Actions
 }

@@ -139,7 +139,7 @@ func (f Facts) inventories(blocking []finding.Finding) []recovery.Inventory {
 func (d *DataSet) restrict(verdict recovery.Verdict, op Operation, now time.Time) recovery.Verdict {
 	// The other verdict that deletes requires a copy in a store first.
 	if verdict.Kind != recovery.Delete {
-		return recovery.Verdict{Kind: recovery.Keep, Reason: verdict.Reason, Why: "it must be saved first, and z/OS has no store for archive logs: " + verdict.Why}
+		return recovery.Verdict{Kind: recovery.Keep, Reason: verdict.Reason, Explanation: "it must be saved first, and z/OS has no store for archive logs: " + verdict.Explanation}
 	}
 	reason, detail := d.storageRestriction(op)
 	if reason == "" && op == Delete {
@@ -148,7 +148,7 @@ func (d *DataSet) restrict(verdict recovery.Verdict, op Operation, now time.Time
 	if reason == "" {
 		return verdict
 	}
-	return recovery.Verdict{Kind: recovery.Keep, Reason: reason, Why: "not needed for recovery; " + detail}
+	return recovery.Verdict{Kind: recovery.Keep, Reason: reason, Explanation: "not needed for recovery; " + detail}
 }
 
 // storageRestriction explains why the data set's location rules out op. The

@@ -48,11 +48,11 @@ func (p planner) archiveActions(builder recoverypoint.ActionBuilder) []sdk.Actio
 		switch store, isCopied := storeOfCopy[segment.ID]; {
 		// the queue manager is not waiting for this extent to be marked
 		case !p.manager.ShouldNotify(i):
-			builder.Add(sdk.KindArchive, segment, verdict.Why)
+			builder.Add(sdk.KindArchive, segment, verdict.Explanation)
 		case isCopied:
 			builder.Add(sdk.KindMarkArchived, segment, fmt.Sprintf("already in store %s; %s", store, reason))
 		default:
-			archiveID := builder.Add(sdk.KindArchive, segment, verdict.Why)
+			archiveID := builder.Add(sdk.KindArchive, segment, verdict.Explanation)
 			builder.Add(sdk.KindMarkArchived, segment, reason, archiveID)
 		}
 	}
@@ -109,7 +109,7 @@ func (p planner) missingStoreFindings(name string) []finding.Finding {
 		case p.manager.ShouldNotify(i):
 			waitingCount++
 		case verdict.Kind == recovery.Archive:
-			unprotected, reason = append(unprotected, p.manager.Inventory.Segments[i].ID), verdict.Why
+			unprotected, reason = append(unprotected, p.manager.Inventory.Segments[i].ID), verdict.Explanation
 		}
 	}
 	var found []finding.Finding

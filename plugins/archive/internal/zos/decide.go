@@ -69,7 +69,7 @@ func (p *planner) keepOtherCopy(logIndex int) {
 	p.forEachEligible(logIndex, func(i int, verdict *recovery.Verdict) {
 		if sets[i].Copy != p.logCopy {
 			*verdict = recovery.Verdict{Kind: recovery.Keep, Reason: reasonOtherCopy,
-				Why: fmt.Sprintf("not needed for recovery; this run prunes only copy %d, so it is left for a later run", p.logCopy)}
+				Explanation: fmt.Sprintf("not needed for recovery; this run prunes only copy %d, so it is left for a later run", p.logCopy)}
 		}
 	})
 }
@@ -80,7 +80,7 @@ func (p *planner) applyLimit(logIndex int) {
 	count := 0
 	p.forEachEligible(logIndex, func(_ int, verdict *recovery.Verdict) {
 		if count++; limit > 0 && count > limit {
-			*verdict = recovery.Verdict{Kind: recovery.Defer, Reason: string(finding.LimitReached), Why: fmt.Sprintf("not among the oldest %d", limit)}
+			*verdict = recovery.Verdict{Kind: recovery.Defer, Reason: string(finding.LimitReached), Explanation: fmt.Sprintf("not among the oldest %d", limit)}
 		}
 	})
 	if limit > 0 && count > limit {
@@ -96,11 +96,11 @@ func (p *planner) finishVerdicts(logIndex int) {
 	p.forEachEligible(logIndex, func(i int, verdict *recovery.Verdict) {
 		switch {
 		case p.migrates():
-			*verdict = recovery.Verdict{Kind: recovery.Archive, Reason: reasonMigrate, Why: "not needed for recovery; fast-startup migrates it instead of deleting it"}
+			*verdict = recovery.Verdict{Kind: recovery.Archive, Reason: reasonMigrate, Explanation: "not needed for recovery; fast-startup migrates it instead of deleting it"}
 		case p.facts.Logs[logIndex].DataSets[i].Migrated:
-			verdict.Why = "not needed for recovery; DFSMShsm deletes it without recalling it"
+			verdict.Explanation = "not needed for recovery; DFSMShsm deletes it without recalling it"
 		default:
-			verdict.Why = "not needed for recovery"
+			verdict.Explanation = "not needed for recovery"
 		}
 	})
 }
@@ -121,7 +121,7 @@ func (p *planner) actions() []sdk.Action {
 			segment := m.Inventory.Segments[i]
 			action := sdk.Action{
 				ID: fmt.Sprintf("%s-%d", kind, len(actions)+1), QueueManager: segment.ID.QueueManager, Kind: kind,
-				Object: segment.ID.Name, Segment: segment.ID, Fingerprint: segment.Fingerprint, Reason: verdict.Why,
+				Object: segment.ID.Name, Segment: segment.ID, Fingerprint: segment.Fingerprint, Reason: verdict.Explanation,
 			}
 			if kind == sdk.KindArchive {
 				action.Store = p.request.Store

@@ -29,7 +29,7 @@ func TestDeletesOneCopyPerRun(t *testing.T) {
 	if !strings.HasPrefix(firstRun, "2:1 2:2 ") || strings.Contains(firstRun, "1:") || plantest.Severity(plan, finding.DeletionSkipped) != "info" {
 		t.Fatalf("%s\n%v", firstRun, plan.Findings)
 	}
-	if v := verdictOf(t, plan, 2, 1); v.Kind != recovery.Delete || v.Reason != "not-needed" || v.Why != "not needed for recovery" {
+	if v := verdictOf(t, plan, 2, 1); v.Kind != recovery.Delete || v.Reason != "not-needed" || v.Explanation != "not needed for recovery" {
 		t.Errorf("unneeded log of the pruned copy: %+v", v)
 	}
 	if v := verdictOf(t, plan, 1, 1); v.Kind != recovery.Keep || v.Reason != reasonOtherCopy {
@@ -99,8 +99,8 @@ func TestCatalogEntryDecidesVerdict(t *testing.T) {
 				strategy = recovery.FastStartup
 			}
 			plan := planGroup(t, g, newGroupRequest(t, strategy, nil))
-			if v := verdictOf(t, plan, 2, 3); v.Kind != c.kind || v.Reason != c.reason || !strings.Contains(v.Why, c.why) {
-				t.Errorf("%s %s: %s, want %s %s", v.Kind, v.Reason, v.Why, c.kind, c.reason)
+			if v := verdictOf(t, plan, 2, 3); v.Kind != c.kind || v.Reason != c.reason || !strings.Contains(v.Explanation, c.why) {
+				t.Errorf("%s %s: %s, want %s %s", v.Kind, v.Reason, v.Explanation, c.kind, c.reason)
 			}
 			hasAction := strings.Contains(plantest.ArchiveLogs(plan)+" ", "2:3 ")
 			if want := c.kind == recovery.Delete || c.kind == recovery.Archive; hasAction != want {

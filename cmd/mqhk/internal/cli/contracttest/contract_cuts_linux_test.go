@@ -317,7 +317,7 @@ func (s *system) checkCutsDuringPlans(t *testing.T, uncut uncutRun, random *rand
 				t.Errorf("the incomplete plan deletes %s, which is needed", segment.Name)
 			}
 		}
-		if outlook := plan.Recovery.Readiness; plan.Totals.Lost > 0 || outlook.Restart.State == "impossible" || outlook.MediaRecovery.State == "impossible" {
+		if recoverability := plan.Recovery.Readiness; plan.Totals.Lost > 0 || recoverability.Restart.State == "impossible" || recoverability.MediaRecovery.State == "impossible" {
 			t.Errorf("segments are reported as lost: %+v", plan.Findings)
 		}
 	}

@@ -42,12 +42,12 @@ type report struct{ firstRun, recoverable, critical bool }
 
 // parseReport reads the JSON report of a run, if the run got far enough to print one.
 func parseReport(r result) (report, bool) {
-	type outlook map[string]struct{ State string }
+	type recoverability map[string]struct{ State string }
 	var record struct {
 		Targets []struct {
 			Error    string
-			Recovery struct{ Readiness outlook }
-			ReadBack *struct{ Readiness outlook } `json:"read_back"`
+			Recovery struct{ Readiness recoverability }
+			ReadBack *struct{ Readiness recoverability } `json:"read_back"`
 			Findings []struct{ Code, Severity string }
 		}
 	}

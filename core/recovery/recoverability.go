@@ -5,13 +5,13 @@ package recovery
 // the log position at which a recovery starts; the recovery reads all segments from there
 // to the newest. Indexes refer to d.Segments, which is ordered oldest first.
 
-// outlook describes whether each kind of recovery could start after the verdicts have
+// recoverability describes whether each kind of recovery could start after the verdicts have
 // been carried out. If only the older of the restart and media recovery points is known
 // (see [Published]), both recoveries are assumed to start there.
-func (d *decider) outlook() Outlook {
+func (d *decider) recoverability() Recoverability {
 	restart, media := d.recoveryStart(Restart), d.recoveryStart(Media)
 	older := min(restart, media)
-	return Outlook{
+	return Recoverability{
 		Restart: d.recoveryFrom(restart),
 		Media:   d.recoveryFrom(media),
 		// A startup that finds a damaged object performs both kinds of recovery.
@@ -120,7 +120,7 @@ func (d *decider) countSegment(i int, r *Recovery) {
 
 // Guarantee returns the readiness that the strategy guarantees for each recovery. Only
 // the Readiness fields are set.
-func (s Strategy) Guarantee() Outlook {
+func (s Strategy) Guarantee() Recoverability {
 	restart, media, startup := Immediate, Immediate, Immediate // NoStrategy keeps everything
 	switch s {
 	case FastStartup:
@@ -130,7 +130,7 @@ func (s Strategy) Guarantee() Outlook {
 	case Aggressive:
 		restart, media, startup = RestoreFirst, RestoreFirst, RestoreFirst
 	}
-	return Outlook{
+	return Recoverability{
 		Restart:       Recovery{Readiness: restart},
 		Media:         Recovery{Readiness: media},
 		StartupDamage: Recovery{Readiness: startup},
