@@ -45,6 +45,7 @@ store "vault" {
 }
 store "files" {
   kind            = "directory"
+  compress        = false
   path            = "../files"
   library         = "MQVAULT"
   same_filesystem = true
