@@ -14,7 +14,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/core/sim"
+	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -192,15 +192,8 @@ func TestDeleteTimeoutIsLimitedByLease(t *testing.T) {
 // every four batches (deletesPerSync) the deletes are synced to disk and their results
 // are recorded, which closes the intents.
 func TestDeletesAreBatched(t *testing.T) {
-	fixture := newJournalFixture(t, 1)
-	fixture.withOpenEstate(func(e *sim.Estate) {
-		job := e.NewJob()
-		for range deletesPerSync + 20 { // each command creates a receiver, enough for a fifth batch
-			_, err := e.CL(t.Context(), "ORDERS", job, changeReceiver)
-			fixture.must(err)
-		}
-	})
-	fixture.runCommands(recordImages)
+	const current = deletesPerSync + 20 // enough for a fifth batch
+	fixture := newExtentFixture(t, fakemq.Manager{Name: "QM1", First: 1, Current: current, Restart: current, Media: current})
 	fixture.run(connect.Plan, "unsaved")
 	writerSpy := fixture.spyOnWriter()
 	removed := 0

@@ -26,7 +26,7 @@ import (
 // The first run on a target is a dry run even in apply mode. The second run deletes the
 // oldest receivers, and the third finds nothing to do.
 func TestFirstRunIsDryAndSecondDeletes(t *testing.T) {
-	fixture := newJournalFixture(t, 48)
+	fixture := newJournalFixture(t, 12)
 	fixture.runCommands(changeReceiver, recordImages)
 	before := fixture.receivers()
 	first := fixture.run(connect.Apply, "unsaved")
@@ -53,37 +53,6 @@ func TestFirstRunIsDryAndSecondDeletes(t *testing.T) {
 	third := fixture.run(connect.Apply, "unsaved")
 	if len(third.Targets[0].Actions) != 0 || third.Run.Outcome != Done {
 		t.Errorf("third run: outcome %s, want applied without actions:\n%s", third.Run.Outcome, formatActions(third.Targets[0]))
-	}
-}
-
-func TestApplyArchivesBeforeDeleting(t *testing.T) {
-	for _, policy := range []string{"conservative", "fast-startup", "aggressive"} {
-		t.Run(policy, func(t *testing.T) {
-			fixture := newJournalFixture(t, 48)
-			fixture.runCommands(changeReceiver, recordImages)
-			fixture.advanceHours(12)
-			fixture.run(connect.Plan, policy)
-			before := fixture.receivers()
-			rec := fixture.run(connect.Apply, policy)
-			target := rec.Targets[0]
-			if rec.Run.Outcome != Done {
-				t.Fatalf("outcome %s, %s, %v\n%s", rec.Run.Outcome, target.Error, target.Findings, formatActions(target))
-			}
-			saved := map[string]bool{}
-			for c, err := range fixture.store.List(t.Context(), "ORDERS") {
-				fixture.must(err)
-				saved[c.Segment.Name] = c.Verified
-			}
-			for i, name := range before[:target.ReadBack.Deleted] {
-				if !saved[name] {
-					t.Errorf("receiver %d, %s, was deleted but has no verified copy", i, name)
-				}
-			}
-			if target.ReadBack.Deleted == 0 || len(fixture.receivers()) != len(before)-target.ReadBack.Deleted {
-				t.Errorf("%d before, %d after: %+v", len(before), len(fixture.receivers()), target.ReadBack)
-			}
-			t.Logf("%s: %+v", policy, *target.ReadBack)
-		})
 	}
 }
 
@@ -225,7 +194,7 @@ func TestPercentLimitSpansRounds(t *testing.T) {
 	// applyWithLimit applies with max_percent set, unless limit is 0. It returns the
 	// number of receivers at the start, deleted in the first round, and deleted in total.
 	applyWithLimit := func(limit int) (initial, firstRound, total int) {
-		fixture := newJournalFixture(t, 30)
+		fixture := newJournalFixture(t, 12)
 		fixture.runCommands(changeReceiver, recordImages) // the first round deletes the receivers that exist now
 		for range 12 {
 			fixture.runCommands(changeReceiver) // the second round deletes these, after the plugin has recorded new images

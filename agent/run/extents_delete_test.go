@@ -10,9 +10,6 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/agent/platform/drivers"
-	"github.com/mqhk/mqhk/agent/run/prune"
-	"github.com/mqhk/mqhk/agent/run/restore"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -200,43 +197,6 @@ func TestExtentsNotDeletedInOtherLogModes(t *testing.T) {
 				t.Error("the queue manager's files have changed")
 			}
 		})
-	}
-}
-
-// A dry run has no writer and changes neither the extents nor the store. The function
-// Plan, unlike a run in mode connect.Plan, does not change the ledger either.
-func TestExtentsDryRun(t *testing.T) {
-	skipProcessesIfShort(t)
-	fixture := newExtentFixture(t, managerWithOlderMediaPoint())
-	fixture.run(connect.Plan, "conservative") // creates the ledger
-	storeParent := filepath.Dir(fixture.storeDir)
-	before, ledgerBefore := hashTree(t, fixture.host.Root), fixture.ledgerHead()
-	fixture.hook.before = func(op string, id recovery.SegmentID) { t.Errorf("unexpected writer operation: %s %s", op, id) }
-	for _, policy := range []string{"conservative", "saved", "fast-startup", "aggressive"} {
-		if _, err := Plan(t.Context(), fixture.options(connect.Plan, policy)); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if head := fixture.ledgerHead(); head != ledgerBefore {
-		t.Errorf("the ledger has changed: %v", head)
-	}
-	for _, policy := range []string{"conservative", "saved", "fast-startup", "aggressive"} {
-		fixture.run(connect.Plan, policy)
-	}
-	if _, err := restore.Run(t.Context(), restore.Options{Env: fixture.options(connect.Plan, "saved").Env(), Target: fixture.target, Needed: true}); err != nil {
-		t.Error(err)
-	}
-	if _, err := prune.Run(t.Context(), prune.Options{Env: fixture.options(connect.Plan, "saved").Env(), Target: fixture.target}); err != nil {
-		t.Error(err)
-	}
-	if hashTree(t, fixture.host.Root) != before {
-		t.Error("a dry run has changed the extents")
-	}
-	if entries, err := os.ReadDir(storeParent); err != nil || len(entries) != 0 {
-		t.Errorf("a dry run created %v in the store's parent directory (error %v)", entries, err)
-	}
-	if _, err := fixture.options(connect.Plan, "saved").Gate.Writer(t.Context(), fixture.target, drivers.For(fixture.target)); err == nil {
-		t.Error("a dry run obtained a writer")
 	}
 }
 

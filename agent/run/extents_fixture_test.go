@@ -126,7 +126,7 @@ func newExtentFixture(t *testing.T, m fakemq.Manager) *extentFixture {
 	fixture.store, err = dirstore.New(dirstore.Config{Name: "vault", Path: fixture.storeDir, SameFilesystem: true})
 	fixture.must(err)
 
-	fixture.stateDir = filepath.Join(t.TempDir(), "state")
+	fixture.stateDir = newStateDir(t)
 	fixture.openLedger()
 	t.Cleanup(func() { _ = fixture.ledger.Close() })
 	fixture.plugin = archiveAdapter{archive.Plugin{Version: "1"}}

@@ -132,7 +132,7 @@ func TestAllowListCheckedBeforeIntent(t *testing.T) {
 
 // A saved plan is checked against the allow list that is current when it is applied.
 func TestSavedPlanCheckedAgainstAllowList(t *testing.T) {
-	fixture := newJournalFixture(t, 30)
+	fixture := newJournalFixture(t, 12)
 	fixture.runCommands(changeReceiver, recordImages)
 	fixture.run(connect.Plan, "conservative")
 	_, saved, err := PlanToSave(t.Context(), fixture.options(connect.Plan, "conservative"))

@@ -137,7 +137,7 @@ func TestHostilePluginIsBlocked(t *testing.T) {
 		}},
 	}
 	tests = append(tests, slices.Concat(malformedPlans, disallowedPlans)...)
-	fixture := newJournalFixture(t, 30)
+	fixture := newJournalFixture(t, 12)
 	fixture.runCommands(changeReceiver, recordImages)
 	fixture.run(connect.Plan, "conservative")
 	before := hashTree(t, fixture.dir)

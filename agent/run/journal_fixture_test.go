@@ -7,7 +7,9 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -100,27 +102,46 @@ func newJournalFixture(t *testing.T, hours int) *journalFixture {
 		start := time.Date(2026, 6, 1, 6, 0, 0, 0, time.UTC)
 		e, err := sim.Create(t.Context(), fixture.dir, sim.Settings{Zone: "Europe/Berlin", Start: start, NoSync: true})
 		fixture.must(err)
-		fixture.must(e.Add(t.Context(), sim.IBMi{Spec: simibmi.Spec{Name: "ORDERS", Threshold: 256}}))
+		fixture.must(e.Add(t.Context(), sim.IBMi{Spec: simibmi.Spec{Name: "ORDERS", Threshold: 64}}))
 		profile, err := workload.BundledProfile("office")
 		fixture.must(err)
-		profile.Messages.Persistent, profile.Messages.NonPersistent = 1500, 100
+		profile.Messages.Persistent, profile.Messages.NonPersistent = 200, 10
 		fixture.must(e.SetWorkload("ORDERS", profile, 7))
 		_, err = e.Advance(t.Context(), time.Duration(hours)*time.Hour, nil)
 		fixture.must(err)
 		fixture.must(e.Close(t.Context()))
 		fixture.runCommands("CRTLIB LIB(MQVAULT)")
 	})
-	e, err := sim.OpenReadOnly(t.Context(), fixture.dir)
-	fixture.must(err)
-	fixture.target = e.Targets()[0]
-	fixture.must(e.Close(t.Context()))
-	fixture.storeDir = filepath.Join(t.TempDir(), "vault")
-	fixture.store, err = dirstore.New(dirstore.Config{Name: "vault", Path: fixture.storeDir, SameFilesystem: true, Form: store.SaveFile})
-	fixture.must(err)
-	fixture.ledger, err = ledger.Open(t.Context(), filepath.Join(t.TempDir(), "state"), ledger.Options{Clock: func() time.Time { return fixture.now() }})
-	fixture.must(err)
-	t.Cleanup(func() { _ = fixture.ledger.Close() })
-	return fixture
+	return fixture.open(newStateDir(t))
+}
+
+// open gives a fixture whose estate exists its store and ledger.
+func (s *journalFixture) open(stateDir string) *journalFixture {
+	s.target = mq.Target{Name: "ORDERS", Platform: mq.IBMi, Library: "QMORDERS", Zone: "Europe/Berlin"}
+	var err error
+	s.storeDir = filepath.Join(s.t.TempDir(), "vault")
+	s.store, err = dirstore.New(dirstore.Config{Name: "vault", Path: s.storeDir, SameFilesystem: true, Form: store.SaveFile})
+	s.must(err)
+	s.ledger, err = ledger.Open(s.t.Context(), stateDir, ledger.Options{Clock: func() time.Time { return s.now() }})
+	s.must(err)
+	s.t.Cleanup(func() { _ = s.ledger.Close() })
+	return s
+}
+
+// newStateDir returns a directory with an empty ledger.
+func newStateDir(t *testing.T) string {
+	t.Helper()
+	dir := filepath.Join(t.TempDir(), "state")
+	testrun.Fixture(t, "ledger", dir, func() {
+		l, err := ledger.Open(t.Context(), dir, ledger.Options{})
+		if err == nil {
+			err = l.Close()
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	})
+	return dir
 }
 
 // shiftableClock gives the fixture a clock that is ahead by the returned offset, in
@@ -203,19 +224,34 @@ func (e estateWithoutAgentState) Query(ctx context.Context, q mq.Query) (mq.Resp
 	return e.Estate.Query(ctx, q)
 }
 
-// options returns the options of one run.
-func (s *journalFixture) options(mode connect.Mode, policy string) Options {
+// configurations caches the results of [journalFixture.configuration].
+var configurations sync.Map
+
+func (s *journalFixture) configuration() *policies.Configuration {
 	s.t.Helper()
-	file := filepath.Join(s.t.TempDir(), "site.hcl")
-	s.must(os.WriteFile(file, []byte(s.policyText), 0o600))
 	allow := s.allow
 	if allow == nil {
 		allow = defaultAllow
 	}
-	configuration, err := policies.Load(policies.Checks{Allow: allow}, file)
+	key := fmt.Sprint(s.policyText, allow)
+	if cached, ok := configurations.Load(key); ok {
+		return cached.(*policies.Configuration)
+	}
+	file := filepath.Join(s.t.TempDir(), "site.hcl")
+	s.must(os.WriteFile(file, []byte(s.policyText), 0o600))
+	loaded, err := policies.Load(policies.Checks{Allow: allow}, file)
 	s.must(err)
-	selected, err := configuration.Find(policy)
+	configurations.Store(key, loaded)
+	return loaded
+}
+
+// options returns the options of one run.
+func (s *journalFixture) options(mode connect.Mode, policy string) Options {
+	s.t.Helper()
+	selected, err := s.configuration().Find(policy)
 	s.must(err)
+	selected = slices.Clone(selected)
+	selected[0].Tasks = slices.Clone(selected[0].Tasks) // a test may change them
 	backends := map[string]store.Store{"vault": s.store}
 	dialer := ibmidriver.Dial(simconn.NewEstates().Transport(s.dir, "ORDERS"))
 	if s.wrapDialer != nil {
@@ -319,10 +355,19 @@ var defaultAllow = map[string]policies.Capabilities{
 // are eligible for deletion, and the mandatory first dry run has been done.
 func newDeletableFixture(t *testing.T) *journalFixture {
 	t.Helper()
-	fixture := newJournalFixture(t, 30)
-	fixture.runCommands(changeReceiver, recordImages)
-	fixture.run(connect.Plan, "unsaved")
-	return fixture
+	root := filepath.Join(t.TempDir(), "site")
+	fixture := &journalFixture{t: t, dir: filepath.Join(root, "estate"), policyText: journalPolicies, now: time.Now}
+	// The clock of a synctest bubble is in another year, so it needs its own ledger.
+	testrun.Fixture(t, fmt.Sprint("deletable ", time.Now().Year()), root, func() {
+		original := newJournalFixture(t, 1)
+		original.runCommands(slices.Repeat([]string{changeReceiver, recordImages}, 6)...)
+		fixture.must(os.Mkdir(root, 0o700))
+		fixture.must(os.Rename(original.dir, fixture.dir))
+		fixture.open(filepath.Join(root, "state")).run(connect.Plan, "unsaved")
+		fixture.must(fixture.ledger.Close())
+	})
+	fixture.runs = 1
+	return fixture.open(filepath.Join(root, "state"))
 }
 
 // actionOutcomes returns the outcomes of the first target's actions, separated by spaces.

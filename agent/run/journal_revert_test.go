@@ -212,7 +212,7 @@ func (s *journalFixture) storedNames() []string {
 // ordered by journal sequence number, not by time.
 func TestClockSetBackAfterArchiving(t *testing.T) {
 	skipSequentialIfShort(t)
-	fixture := newJournalFixture(t, 30)
+	fixture := newJournalFixture(t, 12)
 	fixture.runCommands(changeReceiver)
 	fixture.run(connect.Plan, "aggressive")
 	if rec := fixture.run(connect.Apply, "aggressive"); rec.Run.Outcome != Done {

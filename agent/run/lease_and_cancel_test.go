@@ -209,7 +209,7 @@ func TestLeaseIsRenewed(t *testing.T) {
 				removed = n
 				response, state, err := next()
 				if n == 2 {
-					time.Sleep(5 * operation.DefaultLeaseDuration)
+					time.Sleep(operation.DefaultLeaseDuration + time.Second)
 					for _, task := range []string{operation.ApplyTask, "unsaved/receivers"} {
 						if _, err := fixture.ledger.Claim(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: task, Holder: "another", TTL: time.Hour}); err == nil {
 							t.Errorf("%s: another agent acquired the lease", task)
@@ -276,7 +276,7 @@ func TestDeadlineEndsPendingCommand(t *testing.T) {
 			fixture.plugin = plugin
 			opts := fixture.options(connect.Apply, "unsaved")
 			opts.Now = time.Now
-			const timeout = 10 * time.Minute
+			const timeout = 12 * time.Second
 			ctx, cancel := context.WithTimeout(t.Context(), timeout)
 			defer cancel()
 			start := time.Now()

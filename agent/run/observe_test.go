@@ -30,7 +30,7 @@ func (s *journalFixture) history() string {
 // time since which each segment has been unneeded. The function Plan stores nothing. An
 // apply removes the rows of the segments that it deletes.
 func TestSnapshotsAreRecorded(t *testing.T) {
-	fixture := newJournalFixture(t, 30)
+	fixture := newJournalFixture(t, 12)
 	fixture.runCommands(changeReceiver, recordImages)
 	if _, err := Plan(t.Context(), fixture.options(connect.Plan, "unsaved")); err != nil {
 		t.Fatal(err)

@@ -468,7 +468,7 @@ func TestParallelPlanningMatchesSequential(t *testing.T) {
 }
 
 func TestDryRunChangesNothing(t *testing.T) {
-	fixture := newJournalFixture(t, 30)
+	fixture := newJournalFixture(t, 12)
 	fixture.runCommands(changeReceiver, recordImages)
 	before := hashTree(t, fixture.dir)
 	for _, policy := range []string{"conservative", "unsaved", "fast-startup", "aggressive"} {

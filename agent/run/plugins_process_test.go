@@ -17,6 +17,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/transcript"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/journal"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/plugins/sdk/serve"
@@ -218,12 +219,13 @@ func TestInjectedQueriesAreRefused(t *testing.T) {
 // Bad plans from a real plugin process are blocked entirely, and the estate is unchanged.
 func TestHostilePluginProcessIsBlocked(t *testing.T) {
 	skipProcessesIfShort(t)
-	fixture := newJournalFixture(t, 30)
+	fixture := newJournalFixture(t, 12)
 	fixture.runCommands(changeReceiver, recordImages)
 	fixture.run(connect.Plan, "conservative")
 	before := hashTree(t, fixture.dir)
-	for _, bad := range allBadPlans() {
-		for _, mode := range []connect.Mode{connect.Plan, connect.Apply} {
+	// TestHostilePluginIsBlocked tries the other plans without a process.
+	for _, bad := range testrun.Pick([]badPlan{malformedPlans[0], disallowedPlans[0], injectionPlans[0]}, allBadPlans()) {
+		for _, mode := range testrun.Pick([]connect.Mode{connect.Apply}, []connect.Mode{connect.Plan, connect.Apply}) {
 			opts := fixture.options(mode, "conservative")
 			opts.Plugins = newProcessStarter(badPlanPrefix + bad.name)
 			rec, err := Run(t.Context(), opts)
@@ -260,9 +262,9 @@ func transcriptWithTargets(t *testing.T, n int) *transcript.Transcript {
 	return recorded
 }
 
-// One run over 1,000 targets starts its plugin once.
+// One run over many targets starts its plugin once.
 func TestPluginStartsOnceForAllTargets(t *testing.T) {
-	const n = 1000
+	n := testrun.Pick(20, 1000)
 	recorded := transcriptWithTargets(t, n)
 	dialers := map[string]connect.Dialer{}
 	for _, target := range recorded.Targets() {

@@ -110,23 +110,31 @@ type groupFixture struct {
 // 1 and 2 are no longer required. Archive logs expire after retentionDays days.
 func newGroupFixture(t *testing.T, retentionDays int) *groupFixture {
 	t.Helper()
-	fixture := &groupFixture{journalFixture: &journalFixture{t: t, dir: filepath.Join(t.TempDir(), "estate")}, queries: map[mq.Query]int{}}
-	testrun.Fixture(t, fmt.Sprint("group ", retentionDays), fixture.dir, func() {
+	root := filepath.Join(t.TempDir(), "site")
+	fixture := &groupFixture{journalFixture: &journalFixture{t: t, dir: filepath.Join(root, "estate")}, queries: map[mq.Query]int{}}
+	open := func() {
+		fixture.withOpenEstate(func(e *sim.Estate) { fixture.target = e.Targets()[0] })
+		var err error
+		fixture.ledger, err = ledger.Open(t.Context(), filepath.Join(root, "state"), ledger.Options{})
+		fixture.must(err)
+	}
+	testrun.Fixture(t, fmt.Sprint("group ", retentionDays), root, func() {
+		fixture.must(os.Mkdir(root, 0o700))
 		e, err := sim.Create(t.Context(), fixture.dir, sim.Settings{Zone: "UTC", Start: time.Date(2026, 6, 1, 6, 0, 0, 0, time.UTC), NoSync: true})
 		fixture.must(err)
 		fixture.must(e.Add(t.Context(), sim.ZOS{Spec: simzos.Spec{Name: "QSG1", Members: []string{"QM01"}, BackupMember: "QMBK", ActiveLogs: 3, LogSize: 256 << 10, Retention: retentionDays}}))
 		fixture.must(e.Close(t.Context()))
 		fixture.switchLogs(5)
 		fixture.runMQSC("BACKUP CFSTRUCT(*) CMDSCOPE(QMBK)")
+		open()
+		fixture.notePageSets()
+		fixture.switchLogs(2)
+		fixture.run(connect.Plan, "backup") // the first run on a target never applies
+		fixture.must(fixture.ledger.Close())
 	})
-	fixture.withOpenEstate(func(e *sim.Estate) { fixture.target = e.Targets()[0] })
-	var err error
-	fixture.ledger, err = ledger.Open(t.Context(), filepath.Join(t.TempDir(), "state"), ledger.Options{})
-	fixture.must(err)
+	open()
+	fixture.runs = 1
 	t.Cleanup(func() { _ = fixture.ledger.Close() })
-	fixture.notePageSets()
-	fixture.switchLogs(2)
-	fixture.run(connect.Plan, "backup") // the first run on a target never applies
 	return fixture
 }
 

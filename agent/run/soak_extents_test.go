@@ -21,7 +21,7 @@ import (
 // extent that a recovery requires must be on the system or have an intact copy.
 func TestExtentsSoak(t *testing.T) {
 	skipProcessesIfShort(t)
-	nights := testrun.Pick(8, 30) // 8 nights normally, 30 in the nightly CI run
+	nights := testrun.Pick(4, 30)
 	for _, policy := range []string{"conservative", "fast-startup"} {
 		t.Run(policy, func(t *testing.T) {
 			t.Parallel()

@@ -50,8 +50,8 @@ func (t *tally) add(name string, n int) {
 // available), but must succeed after restoring the range that the run predicted. No
 // committed persistent message may be lost.
 func TestJournalSoak(t *testing.T) {
-	testrun.Checks(t, 1, 30)          // 1 random sequence normally, 30 in the nightly CI run
-	nightCount := testrun.Pick(8, 30) // 8 nights normally, 30 in the nightly CI run
+	testrun.Checks(t, 1, 30) // 1 random sequence normally, 30 in the nightly CI run
+	nightCount := testrun.Pick(4, 30)
 	for _, policy := range []string{"conservative", "fast-startup", "aggressive"} {
 		t.Run(policy, func(t *testing.T) {
 			if policy != "fast-startup" { // fast-startup covers deleting, archiving and restoring

@@ -2,6 +2,7 @@ package fakemq
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -55,6 +56,12 @@ func Run(bin string, argv []string, stdin io.Reader, stdout, stderr io.Writer) (
 	var behaviour Behaviour
 	err := updateState(c.bin, func(s *state) error {
 		behaviour = s.Behaviours[name]
+		calls, err := os.OpenFile(filepath.Join(bin, "calls"), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
+		if err != nil {
+			return err
+		}
+		_, err = fmt.Fprintln(calls, strings.Join(append([]string{name}, c.args...), " "))
+		return errors.Join(err, calls.Close())
 		s.Calls = append(s.Calls, strings.Join(append([]string{name}, c.args...), " "))
 		return nil
 	})

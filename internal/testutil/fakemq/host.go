@@ -9,6 +9,7 @@
 package fakemq
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -16,7 +17,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
+	"strings"
 	"sync"
 
 	"github.com/gofrs/flock"
@@ -127,12 +128,11 @@ func (h *Host) SetBehaviour(command string, b Behaviour) error {
 
 // Calls returns the command lines that were run, in order.
 func (h *Host) Calls() ([]string, error) {
-	var calls []string
-	err := updateState(h.Bin, func(s *state) error {
-		calls = slices.Clone(s.Calls)
-		return nil
-	})
-	return calls, err
+	text, err := os.ReadFile(filepath.Join(h.Bin, "calls"))
+	if errors.Is(err, os.ErrNotExist) {
+		return nil, nil
+	}
+	return strings.Split(strings.TrimSuffix(string(text), "\n"), "\n"), err
 }
 
 // Change modifies a queue manager's state, but not its files.
@@ -183,7 +183,8 @@ func updateState(bin string, do func(*state) error) (err error) {
 	if err := do(&s); err != nil {
 		return err
 	}
-	if body, err = json.Marshal(s); err != nil {
+	old := body
+	if body, err = json.Marshal(s); err != nil || bytes.Equal(body, old) {
 		return err
 	}
 	if err := os.WriteFile(file+".new", body, 0o600); err != nil {
