@@ -207,7 +207,7 @@ func (r *reader) readStore(b *block) {
 	if valid && (s.Path != "" || s.Kind == "s3") && r.checks.Store != nil { // checks that a schema cannot express
 		if err := r.checks.Store(s); err != nil {
 			// Joined errors are separated by newlines, which a diagnostic cannot show.
-			for problem := range strings.SplitSeq(strings.TrimPrefix(err.Error(), "store "+s.Name+": "), "\n") {
+			for problem := range strings.SplitSeq(err.Error(), "\n") {
 				r.diags.add(s.At, "invalid store", "%s", problem)
 			}
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/platform/drivers"
+	"github.com/mqhk/mqhk/agent/pluginhost"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/run/planfile"
@@ -382,10 +383,11 @@ type PluginError struct {
 	Err    error
 }
 
-// Error names the plugin once, although most errors of package pluginhost name it too.
 func (e *PluginError) Error() string {
-	prefix := "plugin " + e.Plugin + ": "
-	return prefix + strings.TrimPrefix(e.Err.Error(), prefix)
+	if errors.As(e.Err, new(*pluginhost.PluginError)) || errors.As(e.Err, new(*pluginhost.DeadlineError)) || errors.Is(e.Err, pluginhost.ErrStopped) {
+		return e.Err.Error() // it names the plugin
+	}
+	return "plugin " + e.Plugin + ": " + e.Err.Error()
 }
 
 func (e *PluginError) Unwrap() error { return e.Err }

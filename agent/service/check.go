@@ -1,6 +1,7 @@
 package service
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -11,7 +12,6 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
@@ -146,7 +146,7 @@ func checkTarget(ctx context.Context, conn connection, target mq.Target, needs p
 		probe, advice := probeQuery(block.Kind, target)
 		_, err := reader.Query(ctx, probe)
 		check := checkResult(describeConnection(block), err, platform.ForPlan)
-		if errors.As(err, new(*mq.QueryError)) && !strings.Contains(check.Detail, "; ") {
+		if failed, ok := errors.AsType[*mq.QueryError](err); ok && bytes.Contains(failed.Body, []byte("ls: ")) { // a message from ls
 			check.Detail += advice
 		}
 		if checks = append(checks, check); err != nil && block.Kind != zosmfKind {

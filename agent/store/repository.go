@@ -241,11 +241,19 @@ func (r *Repository) readEntry(ctx context.Context, files index, name string) (E
 		problem = backend.stat(ctx, files, m)
 	}
 	if problem == nil && m.Damage != nil {
-		reason := strings.Replace(m.Damage.Reason, ErrDamaged.Error()+": ", "", 1)
-		problem = fmt.Errorf("%w: detected %s: %s", ErrDamaged, m.Damage.Detected.Format(time.RFC3339), reason)
+		problem = damageError(*m.Damage)
 	}
 	return Entry{m, m.toCopy(r.name, problem == nil), problem, r.deleteAfter(m)}, nil
 }
+
+// damageError is an [ErrDamaged] that an earlier verification found.
+type damageError Damage
+
+func (e damageError) Error() string {
+	return e.Reason + " (detected " + e.Detected.Format(time.RFC3339) + ")"
+}
+
+func (damageError) Unwrap() error { return ErrDamaged }
 
 // find returns the manifest of a segment, or ErrNotFound.
 func (r *Repository) find(ctx context.Context, id identity) (Manifest, error) {

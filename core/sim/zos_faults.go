@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"strings"
 
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/workload"
@@ -75,7 +74,7 @@ func onZOS(resultFormat string, inject func(g *zos.Group, name string) error) fa
 		}
 		err := inject(group, name)
 		if errors.Is(err, zos.ErrInvalid) {
-			err = fmt.Errorf("%w: %s", ErrUsage, strings.TrimPrefix(err.Error(), zos.ErrInvalid.Error()+": "))
+			err = fmt.Errorf("%w: %w", ErrUsage, err)
 		}
 		return fmt.Sprintf(resultFormat, name), err
 	}
