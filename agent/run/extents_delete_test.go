@@ -82,15 +82,6 @@ func TestDeleteExtents(t *testing.T) {
 	}
 }
 
-// ledgerHead verifies the ledger and returns the head of its hash chain, which changes
-// with every write.
-func (s *extentFixture) ledgerHead() ledger.Head {
-	s.t.Helper()
-	head, err := s.ledger.Verify(s.t.Context())
-	s.must(err)
-	return head
-}
-
 // Control files, unrelated files and preformatted extents (empty extents that the queue
 // manager creates in advance) are never deleted.
 func TestOtherFilesInLogDirectoryAreKept(t *testing.T) {

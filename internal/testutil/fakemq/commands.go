@@ -62,8 +62,6 @@ func Run(bin string, argv []string, stdin io.Reader, stdout, stderr io.Writer) (
 		}
 		_, err = fmt.Fprintln(calls, strings.Join(append([]string{name}, c.args...), " "))
 		return errors.Join(err, calls.Close())
-		s.Calls = append(s.Calls, strings.Join(append([]string{name}, c.args...), " "))
-		return nil
 	})
 	if err != nil {
 		fmt.Fprintln(stderr, err)

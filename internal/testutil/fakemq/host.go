@@ -90,7 +90,6 @@ type state struct {
 	Root       string
 	Managers   map[string]*Manager
 	Behaviours map[string]Behaviour // by command
-	Calls      []string             // the command lines, in order
 }
 
 // New creates a host without queue managers in root. Its paths contain spaces, to test
