@@ -16,5 +16,5 @@ var release = ""
 
 func main() {
 	build := cliutil.Build{Release: release, Builtins: builtin.Plugins(cliutil.Version(release))}
-	os.Exit(cli.Execute(build, os.Args[1:], os.Stdout, os.Stderr))
+	os.Exit(cli.Execute(build, os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 }

@@ -27,7 +27,7 @@ import (
 )
 
 // Execute runs one command line and returns the exit code.
-func Execute(build cliutil.Build, args []string, stdout, stderr io.Writer) int {
+func Execute(build cliutil.Build, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	closeInheritedOnExec()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
@@ -41,7 +41,7 @@ func Execute(build cliutil.Build, args []string, stdout, stderr io.Writer) int {
 	defer close(done)
 	a := newApp(build, stdout, stderr)
 	go a.exitAfterGrace(ctx, stop, done)
-	err := a.execute(ctx, args)
+	err := a.execute(ctx, args, stdin)
 	if ctx.Err() != nil && !a.StopsBySignal() {
 		err = cliutil.Exit(cliutil.ExitInterrupted, errors.New("interrupted"))
 	}
@@ -66,9 +66,10 @@ func newApp(build cliutil.Build, stdout, stderr io.Writer) *app {
 	return &app{App: cliutil.NewApp(build, stdout, stderr)}
 }
 
-func (a *app) execute(ctx context.Context, args []string) error {
+func (a *app) execute(ctx context.Context, args []string, stdin io.Reader) error {
 	root := a.rootCommand() //nolint:contextcheck // commands get their context from ExecuteContext
 	root.SetArgs(args)
+	root.SetIn(stdin)
 	root.SetOut(a.Stdout)
 	root.SetErr(a.Stderr)
 	return root.ExecuteContext(ctx)
@@ -77,7 +78,7 @@ func (a *app) execute(ctx context.Context, args []string) error {
 // executeNested runs another command line in this process and returns its exit code.
 func (a *app) executeNested(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	nested := newApp(a.Build, stdout, stderr)
-	return nested.finish(nested.execute(ctx, args))
+	return nested.finish(nested.execute(ctx, args, os.Stdin))
 }
 
 // finish reports the error of a command, if any, and returns the exit code.

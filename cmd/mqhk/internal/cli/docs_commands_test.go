@@ -28,12 +28,12 @@ var (
 
 func TestSimulatorPage(t *testing.T) {
 	skipIfShort(t)
-	t.Parallel()
 	const minCommands = 50
 	newPageRunner(t, "simulator.md").runAll(minCommands)
 }
 
-// pageRunner runs the commands of a documentation page in an empty directory.
+// pageRunner runs the commands of a documentation page in an empty directory. Its test must
+// not be parallel; see [enter].
 type pageRunner struct {
 	t      *testing.T
 	page   string
@@ -58,6 +58,9 @@ func newPageRunner(t *testing.T, name string) *pageRunner {
 	runner := &pageRunner{t: t, page: string(page), binDir: t.TempDir(), dir: t.TempDir(), rewrite: func(line string) string { return line }}
 	// The test binary acts as mqhk; see envTestBuild.
 	self, err := filepath.Abs(os.Args[0])
+	if program, ok := mqhkRelay.Program(t); ok {
+		self = program
+	}
 	if err == nil {
 		err = os.Symlink(self, filepath.Join(runner.binDir, "mqhk"))
 	}
@@ -108,6 +111,7 @@ func (r *pageRunner) run(line string) string {
 	cmd := exec.Command("sh", "-c", r.rewrite(line))
 	cmd.Dir = r.dir
 	cmd.Env = append(os.Environ(), envTestBuild+"=1", "PATH="+r.binDir+":"+os.Getenv("PATH"), "XDG_CONFIG_HOME="+r.dir, "XDG_STATE_HOME="+r.dir)
+	defer enter(r.t, cmd.Dir, cmd.Env)() // for mqhkRelay
 	out, err := cmd.CombinedOutput()
 	if got := cmd.ProcessState.ExitCode(); got != wantStatus || !strings.Contains(string(out), wantWord) {
 		r.t.Fatalf("%sexit %d (%v), the page says %d:\n%s", line, got, err, wantStatus, out)

@@ -96,7 +96,6 @@ func (r *pageRunner) checkDepth(want string) {
 // Each way out of a full ASP frees space and keeps what a restart and a media recovery need.
 func TestDiskFullPageIBMi(t *testing.T) {
 	skipIfShort(t)
-	t.Parallel()
 	const images = "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS) DSPJRNDTA(*YES)"
 	for name, follow := range map[string]func(*pageRunner){
 		"tape": func(r *pageRunner) {
@@ -128,7 +127,6 @@ func TestDiskFullPageIBMi(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
 			r := newOrdersRunner(t, "disk-full.md")
 			r.runCL(images)
 			r.run("mqhk sim advance 20m")
@@ -149,7 +147,6 @@ func TestDiskFullPageIBMi(t *testing.T) {
 // The aggressive policy has deleted the receivers that a restart and a media recovery need.
 func TestWillNotStartPageIBMi(t *testing.T) {
 	skipIfShort(t)
-	t.Parallel()
 	r := newOrdersRunner(t, "will-not-start.md")
 	want := r.committedDepth()
 	r.run("mqhk sim fault ORDERS open-unit ORDERS.OUT") // holds the restart point in a detached receiver
@@ -170,7 +167,6 @@ func TestWillNotStartPageIBMi(t *testing.T) {
 // Someone has deleted two saved receivers, which the recovery of a damaged queue needs.
 func TestWillNotStartPageIBMiOwnSave(t *testing.T) {
 	skipIfShort(t)
-	t.Parallel()
 	r := newOrdersRunner(t, "will-not-start.md")
 	want := r.committedDepth()
 	r.runCL("SAVOBJ OBJ(AMQA*) LIB(QMORDERS) DEV(TAP01) OBJTYPE(*JRNRCV)")
@@ -199,7 +195,6 @@ func newGroupRunner(t *testing.T, page string) *pageRunner {
 
 func TestDiskFullPageZOS(t *testing.T) {
 	skipIfShort(t)
-	t.Parallel()
 	r := newGroupRunner(t, "disk-full.md")
 	r.run("mqhk sim fault QM01 stop-offload")
 	r.run("mqhk sim put QM01 PRIVATE --count 1000 # exit 1: CSQJ111A")
@@ -220,7 +215,6 @@ func TestDiskFullPageZOS(t *testing.T) {
 // The archive logs that a restart and a structure recovery need have been deleted.
 func TestWillNotStartPageZOS(t *testing.T) {
 	skipIfShort(t)
-	t.Parallel()
 	const dasd = "estate/systems/SYS1/dasd"
 	r := newGroupRunner(t, "will-not-start.md")
 	r.run("mqhk sim fault QM01 open-unit PRIVATE && mqhk sim put QM01 PRIVATE --count 1000")

@@ -44,7 +44,6 @@ func newFakeZOS(t *testing.T) (*jobtest.System, []byte) {
 // plan on the jobs' output must equal the plan on the reference transcript.
 func TestZOSPage(t *testing.T) {
 	skipIfShort(t)
-	t.Parallel()
 	runner := newPageRunner(t, "zos.md")
 	system, reference := newFakeZOS(t)
 	// submit returns a hook that runs the job in jobFile on the fake system and copies

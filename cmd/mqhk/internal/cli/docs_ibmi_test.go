@@ -34,7 +34,6 @@ func (r *pageRunner) writeOrders(name string) string {
 // The example transcript stands in for the output of the collector script.
 func TestIBMiPage(t *testing.T) {
 	skipIfShort(t)
-	t.Parallel()
 	runner := newPageRunner(t, "ibmi.md")
 	runner.writeOrders("orders.mqt")
 	runner.runAll(5 /* minCommands */)
@@ -48,7 +47,6 @@ func TestIBMiPage(t *testing.T) {
 
 func TestEligiblePage(t *testing.T) {
 	skipIfShort(t)
-	t.Parallel()
 	runner := newPageRunner(t, "eligible.md")
 	runner.writeOrders(filepath.Join("examples", "orders.mqt"))
 	runner.runAll(3 /* minCommands */)
@@ -61,7 +59,6 @@ func TestExitProgramForcedCommand(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("the script needs bash and GNU coreutils")
 	}
-	t.Parallel()
 	runner := newPageRunner(t, "eligible.md")
 	old := runner.writeOrders("old.mqt")
 	clock := regexp.MustCompile(`(?m)^>>> CLOCK .*$`)

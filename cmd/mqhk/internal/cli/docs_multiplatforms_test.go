@@ -63,7 +63,6 @@ func (r *pageRunner) writeStepFile(name, content string) {
 // checks which extents exist.
 func TestMultiplatformsPage(t *testing.T) {
 	skipIfShort(t)
-	t.Parallel()
 	runner := newPageRunner(t, "multiplatforms.md")
 	host := runner.useFakeHost()
 	// First to Current are the numbers of the existing extents. Restart and Media are the
@@ -158,7 +157,6 @@ func newEmergencyRunner(t *testing.T, page, initFlags string) *pageRunner {
 // again and the conservative policy has no critical finding.
 func TestDiskFullPage(t *testing.T) {
 	skipIfShort(t)
-	t.Parallel()
 	const (
 		archive = "mqhk run --policy fast-startup --target QM1 --apply"
 		images  = "rcdmqimg -m QM1 -t all '*'"
@@ -206,7 +204,6 @@ func newBrokenRunner(t *testing.T) *pageRunner {
 // The page's commands start the queue manager and re-create its damaged queue.
 func TestWillNotStartPage(t *testing.T) {
 	skipIfShort(t)
-	t.Parallel()
 	runner := newBrokenRunner(t)
 	runner.rewrite = strings.NewReplacer("hold lift 40", "hold lift "+firstID("mqhk hold list QM1")).Replace
 	runner.beforeCommand = map[string]func(){
@@ -225,7 +222,6 @@ func TestWillNotStartPage(t *testing.T) {
 // With a damaged ledger no hold can be placed, but the page's steps 3 and 4 still work.
 func TestWillNotStartPageWithDamagedLedger(t *testing.T) {
 	skipIfShort(t)
-	t.Parallel()
 	runner := newBrokenRunner(t)
 	runner.writeStepFile("mqhk/ledger/ledger.db", "not a database")
 	runner.run("mqhk hold QM1 --reason recovery # exit 1: ledger")

@@ -17,7 +17,6 @@ import (
 // Besides running the tutorial, the test checks what its text says about the output.
 func TestTutorialPage(t *testing.T) {
 	skipIfShort(t)
-	t.Parallel()
 	runner := newPageRunner(t, "tutorial.md")
 	runner.beforeCommand = map[string]func(){
 		"mqhk plan": func() { checkExample(t, "tutorial.md", runner.run("mqhk plan --fail-on warning")) },
@@ -80,7 +79,6 @@ var (
 
 func TestGoingLivePage(t *testing.T) {
 	skipIfShort(t)
-	t.Parallel()
 	runner, host := newSiteRunner(t, "going-live.md")
 	runner.page = crontabBlock.ReplaceAllString(runner.page, "```sh\n$1")
 	const monitor = "mqhk status --max-age 26h --fail-on warning"
@@ -126,7 +124,6 @@ func TestGoingLivePage(t *testing.T) {
 // damaged before the steps that recover it.
 func TestOperatingPage(t *testing.T) {
 	skipIfShort(t)
-	t.Parallel()
 	runner, host := newSiteRunner(t, "operating.md")
 	runner.run("mqhk init")
 	runner.writeStepFile("etc/mqhk/policy.hcl", strings.Replace(emergencyConfig, "conservative", "fast-startup", 1))

@@ -16,6 +16,7 @@ import (
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 	"github.com/mqhk/mqhk/internal/testutil/fastexit"
+	"github.com/mqhk/mqhk/internal/testutil/relay"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/journal"
 	"github.com/mqhk/mqhk/plugins/sdk/serve"
@@ -34,14 +35,18 @@ const envSelfHash = "MQHK_TEST_SELF_HASH"
 
 var testBuild = cliutil.Build{Builtins: builtintest.Plugins(cliutil.Version(""))}
 
+var mqhkRelay = relay.Relay{Run: func(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
+	return Execute(testBuild, args, stdin, stdout, stderr)
+}}
+
 // execute runs a command line in the test's process.
 func execute(args []string, stdout, stderr io.Writer) int {
-	return Execute(testBuild, args, stdout, stderr)
+	return Execute(testBuild, args, nil, stdout, stderr)
 }
 
 // executeMain runs this process's command line exactly as cmd/mqhk does.
 func executeMain() int {
-	return Execute(cliutil.Build{Builtins: builtin.Plugins(cliutil.Version(""))}, os.Args[1:], os.Stdout, os.Stderr)
+	return Execute(cliutil.Build{Builtins: builtin.Plugins(cliutil.Version(""))}, os.Args[1:], os.Stdin, os.Stdout, os.Stderr)
 }
 
 // newTestApp returns an app that discards its output.
@@ -95,6 +100,7 @@ func TestMain(m *testing.M) {
 	}
 	removeFakeCommands := fakemq.Prepare()
 	defer removeFakeCommands()
+	defer mqhkRelay.Remove()
 	m.Run()
 }
 

@@ -104,26 +104,28 @@ func runMqhk(ts *testscript.TestScript, args []string) int {
 	if !testrun.Shortcuts() {
 		return runProgram(ts, append([]string{"mqhk"}, args...))
 	}
-	dir, err := os.Getwd()
-	ts.Check(err)
-	defer enter(ts, dir, os.Environ())
 	var environment []string
 	for _, name := range scriptVariables {
 		environment = append(environment, name+"="+ts.Getenv(name))
 	}
-	enter(ts, ts.MkAbs("."), environment)
+	defer enter(ts, ts.MkAbs("."), environment)()
 	return execute(args, ts.Stdout(), ts.Stderr())
 }
 
-// enter replaces the working directory and the environment of the process.
-func enter(ts *testscript.TestScript, dir string, environment []string) {
-	ts.Check(os.Chdir(dir))
+// enter replaces the working directory and the environment of the process until leave is called.
+func enter(t interface{ Fatalf(string, ...any) }, dir string, environment []string) (leave func()) {
+	oldDir, err := os.Getwd()
+	if err = errors.Join(err, os.Chdir(dir)); err != nil {
+		t.Fatalf("%v", err)
+	}
+	oldEnvironment := os.Environ()
 	os.Clearenv()
 	for _, variable := range environment {
 		if name, value, _ := strings.Cut(variable, "="); name != "" && value != "" {
-			ts.Check(os.Setenv(name, value))
+			os.Setenv(name, value)
 		}
 	}
+	return func() { enter(t, oldDir, oldEnvironment) }
 }
 
 // runProgram is like the script command "exec", but returns the exit status.

@@ -111,6 +111,9 @@ func writeLocalConnection(t *testing.T, estate, dir, config string) {
 // and returns its path.
 func writeMqhkWrapper(t *testing.T, dir string) string {
 	t.Helper()
+	if program, ok := mqhkRelay.Program(t); ok {
+		return program
+	}
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)

@@ -26,18 +26,24 @@ import (
 	"github.com/mqhk/mqhk/core/sim/server"
 	"github.com/mqhk/mqhk/internal/testutil/fastexit"
 	"github.com/mqhk/mqhk/internal/testutil/netproxy"
+	"github.com/mqhk/mqhk/internal/testutil/relay"
 	"github.com/mqhk/mqhk/internal/testutil/servetest"
 	"github.com/mqhk/mqhk/internal/testutil/sshtest"
 )
 
 var build = cliutil.Build{Builtins: builtintest.Plugins(cliutil.Version(""))}
 
+var mqhkRelay = relay.Relay{Run: func(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
+	return cli.Execute(build, args, stdin, stdout, stderr)
+}}
+
 // TestMain lets the test binary act as mqhk, for built-in plugins and simulated commands.
 func TestMain(m *testing.M) {
 	pluginhost.SelfHash = func() (string, error) { return fmt.Sprintf("%064d", 0), nil } // hashing is slow
 	if len(os.Args) > 1 && !strings.HasPrefix(os.Args[1], "-test.") {
-		fastexit.Exit(cli.Execute(build, os.Args[1:], os.Stdout, os.Stderr))
+		fastexit.Exit(cli.Execute(build, os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 	}
+	defer mqhkRelay.Remove()
 	m.Run()
 }
 
@@ -115,7 +121,11 @@ func (s *system) dataDir() string { return s.path("estate/systems/SYS1/var/mqm")
 func (s *system) writeCommands(t *testing.T) string {
 	t.Helper()
 	bin := filepath.Join(t.TempDir(), "bin")
-	mqhk(t, "sim", "commands", bin, "--estate", s.path("estate"))
+	args := []string{"sim", "commands", bin, "--estate", s.path("estate")}
+	if program, ok := mqhkRelay.Program(t); ok {
+		args = append(args, "--program", program)
+	}
+	mqhk(t, args...)
 	return bin
 }
 
@@ -270,7 +280,7 @@ func describeRun(rec record.Record) string {
 func mqhk(t *testing.T, args ...string) {
 	t.Helper()
 	var out bytes.Buffer
-	if code := cli.Execute(build, args, &out, &out); code != 0 {
+	if code := cli.Execute(build, args, nil, &out, &out); code != 0 {
 		t.Fatalf("mqhk %s: exit status %d\n%s", strings.Join(args, " "), code, &out)
 	}
 }

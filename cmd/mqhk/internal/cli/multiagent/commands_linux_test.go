@@ -21,7 +21,7 @@ func (s *site) mqhk(state, command string, wantSuccess bool, wantText string) st
 	file, err := os.Create(path)
 	must(s.t, err)
 	defer file.Close()
-	code := cli.Execute(build, append([]string{"--config", s.config, "--state", state}, strings.Fields(command)...), file, file)
+	code := cli.Execute(build, append([]string{"--config", s.config, "--state", state}, strings.Fields(command)...), nil, file, file)
 	output, err := os.ReadFile(path)
 	must(s.t, err)
 	if text := string(output); (code == 0) != wantSuccess || !strings.Contains(text, wantText) || strings.Contains(text, pgtest.Password) {

@@ -50,7 +50,7 @@ func TestMain(m *testing.M) {
 	pluginhost.SelfHash = func() (string, error) { return fmt.Sprintf("%064d", 0), nil } // hashing is slow
 	switch {
 	case len(os.Args) > 1 && os.Args[1] == "plugin-serve":
-		fastexit.Exit(cli.Execute(build, os.Args[1:], os.Stdout, os.Stderr))
+		fastexit.Exit(cli.Execute(build, os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 	case len(os.Args) == 4 && os.Args[1] == "test-agent":
 		fmt.Fprintln(os.Stderr, serveAgent(os.Args[2], os.Args[3]))
 		os.Exit(1)

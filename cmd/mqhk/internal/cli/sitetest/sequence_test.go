@@ -25,7 +25,7 @@ const envRunAsMqhk = "MQHK_TEST_AS_MQHK"
 func TestMain(m *testing.M) {
 	testrun.IgnoreUserDirectories()
 	if os.Getenv(envRunAsMqhk) != "" || len(os.Args) > 1 && os.Args[1] == "plugin-serve" {
-		fastexit.Exit(cli.Execute(cliutil.Build{Builtins: builtin.Plugins(cliutil.Version(""))}, os.Args[1:], os.Stdout, os.Stderr))
+		fastexit.Exit(cli.Execute(cliutil.Build{Builtins: builtin.Plugins(cliutil.Version(""))}, os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 	}
 	os.Exit(m.Run())
 }

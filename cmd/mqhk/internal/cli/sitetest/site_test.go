@@ -208,7 +208,7 @@ func (r result) ok() bool { return r.status == 0 }
 var build = cliutil.Build{Builtins: builtintest.Plugins(cliutil.Version(""))}
 
 func execute(args []string, stdout, stderr io.Writer) int {
-	return cli.Execute(build, args, stdout, stderr)
+	return cli.Execute(build, args, nil, stdout, stderr)
 }
 
 func (s *site) run(args ...string) result {
