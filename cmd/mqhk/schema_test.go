@@ -20,6 +20,13 @@ import (
 
 const reportSchema = "../../docs/reference/report.schema.json"
 
+func TestMain(m *testing.M) {
+	if len(os.Args) > 1 && os.Args[1] == "plugin-serve" { // in the nightly run
+		main()
+	}
+	m.Run()
+}
+
 // compileStrictSchema compiles the published schema so that it also rejects the keys that
 // it does not describe. The published one allows them, because fields may be added.
 func compileStrictSchema(t *testing.T) *validator.Schema {

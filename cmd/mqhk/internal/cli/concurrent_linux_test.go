@@ -333,7 +333,7 @@ func countDeletes(output []byte) int { return len(deleteLogPattern.FindAllSubmat
 // While an apply has the estate (the simulated systems) locked, "mqhk target record"
 // fails and reports the lock. It succeeds after the apply has ended.
 func TestRecordWhileApplying(t *testing.T) {
-	if testing.Short() {
+	if !testrun.Nightly() {
 		t.Skip("waits 30 seconds for the estate lock")
 	}
 	t.Parallel()

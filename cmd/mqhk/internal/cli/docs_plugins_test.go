@@ -14,7 +14,7 @@ import (
 var goBlock = lazyregexp.New("(?ms)^```go\n(.*?)^```$")
 
 // The commands of docs/plugins.md lead from an empty directory to a plugin that plans on
-// the simulator, built with the embedded SDK. The generated code and the page's Go example
+// the simulator. The generated code and the page's Go example
 // pass gofmt and go vet. GOPROXY=off checks that the plugin needs no module that mqhk does
 // not need. See pageRunner in docs_commands_test.go.
 func TestPluginsPage(t *testing.T) {
@@ -22,7 +22,6 @@ func TestPluginsPage(t *testing.T) {
 	runner := newPageRunner(t, "plugins.md")
 	// Linking without debug information is faster.
 	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -ldflags=-w")
-	t.Setenv("CGO_ENABLED", "0") // as in the release build
 	t.Setenv("GOPROXY", "off")
 	// Adapt the commands of the page to the test. Each command runs in a new shell, where
 	// "cd" would have no lasting effect, so it changes runner.dir and is replaced by a

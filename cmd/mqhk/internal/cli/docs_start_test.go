@@ -115,7 +115,11 @@ func TestGoingLivePage(t *testing.T) {
 		t.Fatal(err)
 	}
 	agent := unitCommand.FindStringSubmatch(string(unit))[1]
-	runner.run(agent + " 2> agent.log & until grep -qs 'agent started' agent.log || ! kill -0 $!; do sleep 0.1; done; " +
+	self, err := os.Executable() // a signal needs a real process
+	if err != nil {
+		t.Fatal(err)
+	}
+	runner.run("'" + self + "'" + strings.TrimPrefix(agent, "mqhk") + " 2> agent.log & until grep -qs 'agent started' agent.log || ! kill -0 $!; do sleep 0.1; done; " +
 		"kill $! && wait $! && grep 'task=extents.*mode=apply' agent.log")
 	runner.run("! grep WRN agent.log")
 }

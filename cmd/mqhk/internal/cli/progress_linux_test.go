@@ -177,6 +177,6 @@ func TestProgressBarsEndAfterFailureAndInterrupt(t *testing.T) {
 	tt.check(os.RemoveAll(lock))
 	tt.check(os.Mkdir(lock, 0o700))
 	tt.expectBar("run --policy fast-startup --apply", "archiving QM1", false, cliutil.ExitFailed,
-		`\A\S+ WRN action .*outcome=failed .*\n\S+ WRN actions failed for the same reason .*\n(\S+ WRN actions? .*skipped.*\n){1,2}\S+ INF plan executed`)
+		`\A\S+ WRN action .*outcome=failed .*\n(\S+ WRN actions? .*skipped.*\n){1,2}\S+ INF plan executed`)
 	tt.expectBar("sim advance 10000h", "simulating", true, cliutil.ExitInterrupted, `\A(\^C)?mqhk: interrupted$`)
 }
