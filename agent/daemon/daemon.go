@@ -45,9 +45,8 @@ type Daemon struct {
 // is not affected by a reload.
 type loadedConfig struct {
 	*service.Session
-	tasks       []Task
-	targetIndex map[string]int // positions in targets.list, by target name
-	reloadErr   error          // see [Daemon.ConfigError]
+	tasks     []Task
+	reloadErr error // see [Daemon.ConfigError]
 }
 
 // With sets up the daemon for the selected policies and passes it to serve. The ledger
@@ -60,20 +59,7 @@ func With(ctx context.Context, s *service.Service, selection service.Selection, 
 // estateDir. Every configured target must be in that estate, and the ledger must not be
 // the user's default one, because runs at simulated times would disturb real schedules.
 func WithSimulatedClock(ctx context.Context, s *service.Service, estateDir string, serve func(*Daemon) error) error {
-	check := func(sess *service.Session) error {
-		if err := requireEstate(sess, estateDir); err != nil {
-			return err
-		}
-		if at := sess.Config.Ledger.At; at.Line > 0 {
-			return service.InvalidErrorf("%s: simulated runs must not be recorded in a shared ledger; use a configuration without a ledger block", at)
-		}
-		if _, ok := s.SimulatorStateDir(); !ok && s.StateDir == "" {
-			return service.InvalidErrorf("simulated runs must not be recorded in your default ledger; " +
-				"name a separate state directory with --state, or use a configuration from mqhk init --simulator")
-		}
-		return nil
-	}
-	return withDaemon(ctx, s, service.Selection{}, check, serve)
+	return withDaemon(ctx, s, service.Selection{}, func(sess *service.Session) error { return checkSimulation(sess, estateDir) }, serve)
 }
 
 func withDaemon(ctx context.Context, s *service.Service, selection service.Selection, check func(*service.Session) error, serve func(*Daemon) error) error {
@@ -122,20 +108,15 @@ func (d *Daemon) load(ctx context.Context) (*loadedConfig, error) {
 		return nil, service.InvalidError(err)
 	}
 	for _, task := range tasks {
-		for _, t := range task.Targets {
-			if task.Mode() == connect.Apply && sess.IsTranscript(t) {
-				return nil, service.InvalidErrorf("%s: %s in mode apply: %s is a recorded transcript and cannot be changed", task.Settings.At, task.Name, t)
-			}
+		if i := slices.IndexFunc(task.Targets, sess.IsTranscript); i >= 0 && task.Mode() == connect.Apply {
+			return nil, service.InvalidErrorf("%s: %s in mode apply: %s is a recorded transcript and cannot be changed",
+				task.Settings.At, task.Name, task.Targets[i])
 		}
 	}
 	if err := sess.CheckPlugins(ctx); err != nil {
 		return nil, err
 	}
-	index := make(map[string]int, len(sess.Targets()))
-	for i, t := range sess.Targets() {
-		index[t.Name] = i
-	}
-	return &loadedConfig{Session: sess, tasks: tasks, targetIndex: index}, nil
+	return &loadedConfig{Session: sess, tasks: tasks}, nil
 }
 
 // checkReplacement returns an error if changing from c to next requires a restart.
@@ -215,8 +196,8 @@ func (d *Daemon) runTask(ctx context.Context, scheduled ScheduledRun) (record.Re
 	return run.Run(ctx, options)
 }
 
-// requireEstate returns an error unless every target is simulated in the estate in dir.
-func requireEstate(sess *service.Session, dir string) error {
+// checkSimulation checks the requirements of [WithSimulatedClock].
+func checkSimulation(sess *service.Session, dir string) error {
 	estate, err := os.Stat(dir)
 	if err != nil {
 		return err
@@ -226,6 +207,13 @@ func requireEstate(sess *service.Session, dir string) error {
 			return service.InvalidErrorf("%s is not simulated in %s, so the agent cannot follow that estate's clock; "+
 				"use --config to select a configuration with only the estate's targets", target.Name, dir)
 		}
+	}
+	if at := sess.Config.Ledger.At; at.Line > 0 {
+		return service.InvalidErrorf("%s: simulated runs must not be recorded in a shared ledger; use a configuration without a ledger block", at)
+	}
+	if _, ok := sess.SimulatorStateDir(); !ok && sess.StateDir == "" {
+		return service.InvalidErrorf("simulated runs must not be recorded in your default ledger; " +
+			"name a separate state directory with --state, or use a configuration from mqhk init --simulator")
 	}
 	return nil
 }

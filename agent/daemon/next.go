@@ -9,9 +9,6 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// upcomingRunsSchema identifies the JSON format of [UpcomingRuns].
-const upcomingRunsSchema = "mqhk.next/v1"
-
 // UpcomingRuns lists the next scheduled runs of each task.
 type UpcomingRuns struct {
 	Schema string         `json:"schema"`
@@ -48,7 +45,7 @@ type UpcomingRun struct {
 // runs, starting at from. If the configuration has targets, tasks that match none of
 // them are omitted, because the agent never runs them.
 func ListUpcomingRuns(s *service.Service, policyNames []string, from time.Time, count int) (UpcomingRuns, error) {
-	result := UpcomingRuns{Schema: upcomingRunsSchema, From: from, Tasks: []TaskSchedule{}}
+	result := UpcomingRuns{Schema: "mqhk.next/v1", From: from, Tasks: []TaskSchedule{}}
 	config, err := s.LoadConfigStrictly()
 	if err != nil {
 		return result, err
@@ -59,33 +56,23 @@ func ListUpcomingRuns(s *service.Service, policyNames []string, from time.Time, 
 	}
 	for _, policy := range selected {
 		for _, task := range policy.AllTasks() {
-			if len(config.Targets) > 0 && !matchesConfiguredTarget(config, task) {
-				continue
+			if len(config.Targets) == 0 || slices.ContainsFunc(config.TargetsOf(task), hasConnection) {
+				result.Tasks = append(result.Tasks, newTaskSchedule(policy, task, from, count))
 			}
-			taskSchedule, err := newTaskSchedule(policy, task, from, count)
-			if err != nil {
-				return result, err
-			}
-			result.Tasks = append(result.Tasks, taskSchedule)
 		}
 	}
 	return result, nil
 }
 
-func matchesConfiguredTarget(config *policies.Configuration, task policies.Task) bool {
-	return slices.ContainsFunc(config.Targets, func(t policies.Target) bool { return t.Connection != nil && t.Matches(task.Targets) })
-}
+func hasConnection(t policies.Target) bool { return t.Connection != nil }
 
-func newTaskSchedule(policy policies.Policy, task policies.Task, from time.Time, count int) (TaskSchedule, error) {
+func newTaskSchedule(policy policies.Policy, task policies.Task, from time.Time, count int) TaskSchedule {
 	result := TaskSchedule{Policy: policy.Name, Task: task.Name, Plugin: task.Plugin, Runs: []UpcomingRun{}}
 	block := policy.ScheduleOf(task)
 	if block == nil {
-		return result, nil
+		return result
 	}
-	entry, err := schedule.NewEntry(policy, task)
-	if err != nil {
-		return result, service.InvalidError(err)
-	}
+	entry, _ := schedule.NewEntry(policy, task) // validated with the configuration
 	result.Cron, result.Timezone = block.Cron, block.Timezone
 	result.Mode, result.Warning = string(block.Mode), entry.Schedule.Warning()
 	if block.Jitter > 0 {
@@ -102,5 +89,5 @@ func newTaskSchedule(policy policies.Policy, task policies.Task, from time.Time,
 	for _, due := range entry.Upcoming(from, count) {
 		result.Runs = append(result.Runs, UpcomingRun{Key: due.Occurrence.Key, At: due.Occurrence.At, Starts: due.Start, Local: due.Start.Local()})
 	}
-	return result, nil
+	return result
 }

@@ -158,11 +158,11 @@ func (d *Daemon) configForRun(ctx context.Context, r ScheduledRun) (*loadedConfi
 	if r.Task.Mode() != connect.Apply {
 		task.Settings.Mode = r.Task.Settings.Mode // a run that was due as a dry run stays one
 	}
-	j, ok := loaded.targetIndex[r.Target.Name]
-	if !ok || !loaded.Targets()[j].Matches(task.Policy.Tasks[0].Targets) {
+	j := slices.IndexFunc(task.Targets, func(t mq.Target) bool { return t.Name == r.Target.Name })
+	if j < 0 {
 		return nil, Task{}, ErrUnscheduled
 	}
-	task.Targets = []mq.Target{loaded.Targets()[j]}
+	task.Targets = []mq.Target{task.Targets[j]}
 	return loaded, task, nil
 }
 

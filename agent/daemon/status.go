@@ -18,7 +18,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/service"
-	"github.com/mqhk/mqhk/policies"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 func (c *loadedConfig) fleetConfig() fleet.Config {
@@ -108,10 +108,9 @@ func (d *Daemon) recordFailure(ctx context.Context, scheduled ScheduledRun, star
 	}
 	task := scheduled.Task
 	host, _ := os.Hostname() // optional in reports
-	rec := operation.Env{ID: service.NewRunID(started), Host: host, Now: func() time.Time { return started }}.NewRecord(scheduled.Target, string(policies.Plan))
-	if rec.DryRun = task.Mode() != connect.Apply; !rec.DryRun {
-		rec.Run.Mode = string(policies.Apply)
-	}
+	env := operation.Env{ID: service.NewRunID(started), Host: host, Now: func() time.Time { return started }}
+	rec := env.NewRecord(scheduled.Target, string(task.Settings.Mode))
+	rec.DryRun = task.Mode() != connect.Apply
 	rec.Run.Key, rec.Run.Outcome, rec.Run.Finished = scheduled.Key, run.Failed, time.Now().Format(time.RFC3339)
 	result := &rec.Targets[0]
 	result.Policy, result.Task = task.Policy.Name, strings.TrimPrefix(task.Name, task.Policy.Name+"/")
@@ -130,5 +129,5 @@ func (d *Daemon) recordFailure(ctx context.Context, scheduled ScheduledRun, star
 
 // ActiveHolds returns the holds on a target that have not expired or been lifted.
 func (d *Daemon) ActiveHolds(ctx context.Context, target string) ([]service.Hold, error) {
-	return d.loaded.Load().ActiveHolds(ctx, target)
+	return d.loaded.Load().ActiveHolds(ctx, mq.Target{Name: target})
 }

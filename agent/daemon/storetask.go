@@ -75,10 +75,8 @@ func runStoreTask(ctx context.Context, s *service.Session, task Task, options ru
 // notClaimed returns the result of a run that could not get a lease.
 func (r *storeRun) notClaimed(err error) (record.Record, error) {
 	r.rec.Targets = nil
-	skipped := record.Skipped{Target: r.target.Name, Task: r.task.Name, Reason: err.Error(), AlreadyRun: errors.Is(err, ledger.ErrAlreadyRun)}
-	if held, ok := errors.AsType[*ledger.LeaseHeldError](err); ok {
-		skipped.Until = held.Until.UTC().Format(time.RFC3339)
-	} else if !skipped.AlreadyRun {
+	skipped, ok := run.SkippedBy(err, r.target.Name, r.task.Name)
+	if !ok {
 		return r.rec, fmt.Errorf("%w: %w", run.ErrNotRecorded, err)
 	}
 	r.rec.Run.Outcome, r.rec.Run.Skipped = run.Skipped, []record.Skipped{skipped}
@@ -118,6 +116,8 @@ func (r *storeRun) verify(ctx context.Context) error {
 	for _, c := range list.Copies {
 		if c.Problem == "" {
 			intact[c.Store]++
+		} else {
+			list.Problems = append(list.Problems, c.Problem)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(intact)) {

@@ -10,7 +10,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 )
 
-// This file lets a reader follow the finished runs. A run is identified by the sequence
+// A finished run is identified by the sequence
 // number of the audit log row that records its end. Rows are committed in the order of
 // these numbers, so a reader that remembers the last one misses no run.
 

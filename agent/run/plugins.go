@@ -297,9 +297,5 @@ const maxPluginTimeouts = 2
 
 // progress returns the function through which a plugin reports its progress on a target.
 func (r *runner) progress(target mq.Target) func(string) {
-	return func(message string) {
-		if r.Progress != nil {
-			r.Progress(target.String(), message)
-		}
-	}
+	return func(step string) { r.Log.Debug("planning", "target", target.String(), "step", step) }
 }

@@ -220,12 +220,9 @@ func (r *runner) leaseJobs(ctx context.Context, jobs []job, rec *record.Record) 
 			claim.Task = TriggeredName(claim.Task)
 		}
 		lease, err := r.Env().AcquireLease(ctx, claim)
-		var held *ledger.LeaseHeldError
-		switch {
-		case errors.As(err, &held):
-			rec.Run.Skipped = append(rec.Run.Skipped, record.Skipped{Target: j.target.Name, Task: j.name(), Reason: held.Error(), Until: held.Until.UTC().Format(time.RFC3339)})
-		case errors.Is(err, ledger.ErrAlreadyRun):
-			rec.Run.Skipped = append(rec.Run.Skipped, record.Skipped{Target: j.target.Name, Task: j.name(), Reason: ledger.ErrAlreadyRun.Error(), AlreadyRun: true})
+		switch skipped, isSkipped := SkippedBy(err, j.target.Name, j.name()); {
+		case isSkipped:
+			rec.Run.Skipped = append(rec.Run.Skipped, skipped)
 		case err != nil:
 			return leased, err
 		default:
@@ -234,6 +231,15 @@ func (r *runner) leaseJobs(ctx context.Context, jobs []job, rec *record.Record) 
 		}
 	}
 	return leased, nil
+}
+
+// SkippedBy returns the record of a skipped task, if err says that another run has its lease or
+// has already performed it.
+func SkippedBy(err error, target, task string) (record.Skipped, bool) {
+	if held, ok := errors.AsType[*ledger.LeaseHeldError](err); ok {
+		return record.Skipped{Target: target, Task: task, Reason: held.Error(), Until: held.Until.UTC().Format(time.RFC3339)}, true
+	}
+	return record.Skipped{Target: target, Task: task, Reason: ledger.ErrAlreadyRun.Error(), AlreadyRun: true}, errors.Is(err, ledger.ErrAlreadyRun)
 }
 
 // skipLockedTargets records as skipped the jobs that failed because another agent held
@@ -458,7 +464,6 @@ type Options struct {
 	Transcripts []string
 	Plugins     Plugins
 	Log         *slog.Logger
-	Progress    func(target, message string) // optional
 	Now         func() time.Time
 	// Clock is optional; see [operation.Env.AgentTime].
 	Clock func(context.Context, mq.Target) (time.Time, error)

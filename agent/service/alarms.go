@@ -16,12 +16,6 @@ type alarmUpdate struct {
 	raised       []ledger.Alarm
 }
 
-// dryRunSuffix ends the command in the alarm of a scheduled prune in mode plan.
-const dryRunSuffix = " (dry run)"
-
-// IsDryRunAlarm reports whether a dry run raised the alarm.
-func IsDryRunAlarm(a ledger.Alarm) bool { return strings.HasSuffix(a.Command, dryRunSuffix) }
-
 // updateAlarms records update in the ledger. It never creates a ledger, and logs its own
 // errors instead of returning them.
 func (s *Service) updateAlarms(ctx context.Context, update alarmUpdate) {

@@ -192,16 +192,9 @@ func (s *Service) VerifyCopies(ctx context.Context, filter CopyFilter) (CopyList
 	return sess.verify(ctx, list, filter.Store, s.updateAlarms)
 }
 
-// VerifyCopies is like [Service.VerifyCopies] for a scheduled run. Problems also lists the
-// copies that failed.
+// VerifyCopies is like [Service.VerifyCopies] for a scheduled run.
 func (s *Session) VerifyCopies(ctx context.Context, only string) (CopyList, error) {
-	list, err := s.verify(ctx, s.listCopies(ctx, only), only, s.replaceAlarms)
-	for _, c := range list.Copies {
-		if c.Problem != "" {
-			list.Problems = append(list.Problems, c.Problem)
-		}
-	}
-	return list, err
+	return s.verify(ctx, s.listCopies(ctx, only), only, s.replaceAlarms)
 }
 
 func (l *CopyList) hasAlarm(catalog store.Catalog) bool {
@@ -318,11 +311,9 @@ func neededCopies(ctx context.Context, l *ledger.Ledger, target string) (map[str
 			for _, action := range rec.Targets[0].Actions {
 				pruned[action.Object] = true
 			}
-		} else if IsTaskRun(rec) && len(rec.Run.Transcripts) == 0 {
-			for _, t := range rec.Targets {
-				if t.Name == target {
-					addNeededCopies(needed, t)
-				}
+		} else if len(rec.Run.Transcripts) == 0 {
+			for _, t := range rec.Only(target).Targets {
+				addNeededCopies(needed, t)
 			}
 			break
 		}
@@ -385,19 +376,12 @@ func (s *Service) Prune(ctx context.Context, source Source, target, storeName st
 	return append([]prune.Decision{}, decisions...), ClassifyLedgerError(err)
 }
 
-// Prune is like [Service.Prune] for a scheduled run, which has options.Record.
+// Prune is like [Service.Prune] for a scheduled run, which has options.Record. It raises no
+// alarm, because the record shows a failure.
 func (s *Session) Prune(ctx context.Context, options prune.Options) error {
 	_, err := prune.Run(ctx, options)
-	// A success clears only the alarms whose commands begin with this one.
-	command := pruneCommand
-	if options.Store != "" {
-		command += " --store " + options.Store
-	}
-	if options.Record.DryRun {
-		command += dryRunSuffix
-	}
-	if !errors.Is(ctx.Err(), context.Canceled) && !errors.As(err, new(*ledger.LeaseHeldError)) {
-		s.replaceAlarms(ctx, commandAlarms(command, options.Target.Name, err))
+	if err == nil && options.Store == "" && !options.Record.DryRun {
+		s.replaceAlarms(ctx, commandAlarms(pruneCommand, options.Target.Name, nil))
 	}
 	return err
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/mqhk/mqhk/agent/pluginhost/registry"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -26,9 +27,9 @@ const DefaultConfigDir = "mqhk.d"
 // Checks returns the validations for [policies.Load]: the schemas of the built-in
 // plugins, connections and stores, and the syntax of schedules.
 func (s *Service) Checks() policies.Checks {
-	allow := make(map[string]policies.Capabilities)
+	schemas, allow := make(map[string]schema.Schema), make(map[string]policies.Capabilities)
 	for name, builtin := range s.Builtins {
-		allow[name] = builtin.Allow
+		schemas[name], allow[name] = builtin.Plugin.Describe().Schema, builtin.Allow
 	}
 	return policies.Checks{
 		Cron: func(expression, timezone string) (string, error) {
@@ -36,24 +37,12 @@ func (s *Service) Checks() policies.Checks {
 			return "", err
 		},
 		Blackouts:   checkBlackouts,
-		Plugins:     s.Builtins.Schemas(),
+		Plugins:     schemas,
 		Allow:       allow,
 		Connections: connectionSchemas(),
 		Stores:      storeSchemas(),
 		Store:       checkStore,
 	}
-}
-
-// validationChecks is like Checks, but also reads the secrets of notify blocks, and warns
-// of schedules that are probably mistaken, such as a time that daylight saving time skips.
-func (s *Service) validationChecks() policies.Checks {
-	checks := s.Checks()
-	checks.ChannelSecrets = true
-	checks.Cron = func(expression, timezone string) (string, error) {
-		parsed, err := schedule.Parse(expression, timezone)
-		return parsed.Warnings(time.Now()), err
-	}
-	return checks
 }
 
 // checkBlackouts returns an error if every run of s is in a recurring blackout window. It
@@ -129,9 +118,16 @@ func (s *Service) LoadConfigWithChannelSecrets() (*policies.Configuration, error
 	return s.loadConfigWith(checks)
 }
 
-// LoadConfigStrictly is like LoadConfigWithChannelSecrets, and also warns of schedules that are probably mistaken.
-func (s *Service) LoadConfigStrictly() (*policies.Configuration, error) {
-	return s.loadConfigWith(s.validationChecks())
+// LoadConfigStrictly is like LoadConfigWithChannelSecrets, and also warns of schedules that are
+// probably mistaken, such as a time that daylight saving time skips. It reads paths, if there are any.
+func (s *Service) LoadConfigStrictly(paths ...string) (*policies.Configuration, error) {
+	checks := s.Checks()
+	checks.ChannelSecrets = true
+	checks.Cron = func(expression, timezone string) (string, error) {
+		parsed, err := schedule.Parse(expression, timezone)
+		return parsed.Warnings(time.Now()), err
+	}
+	return s.loadConfigWith(checks, paths...)
 }
 
 // loadConfigWith reads paths or, if there are none, the configuration.
@@ -183,7 +179,7 @@ func (s *Service) ValidateConfig(ctx context.Context, paths ...string) (*policie
 	if i := slices.IndexFunc(paths, isDir); i >= 0 {
 		scoped.ConfigPath = paths[i]
 	}
-	config, err := scoped.loadConfigWith(s.validationChecks(), paths...)
+	config, err := scoped.LoadConfigStrictly(paths...)
 	if err != nil {
 		return nil, err
 	}

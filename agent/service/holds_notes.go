@@ -117,45 +117,39 @@ func parseUntil(text string, now time.Time) (time.Time, error) {
 
 // Holds returns the holds on the matching targets, including expired ones.
 func (s *Service) Holds(ctx context.Context, source Source, patterns []string) ([]Hold, error) {
-	all := []Hold{}
 	sess, err := s.open(ctx, source.selecting(patterns...), emergency|withLedger)
 	if err != nil || sess.state.Ledger == nil {
-		return all, err
+		return []Hold{}, err
 	}
 	defer sess.close()
 	if _, err := sess.state.Ledger.VerifyChain(ctx); err != nil {
 		s.Log.Warn("this list may be incomplete", "err", err)
 	}
-	for _, target := range sess.targets.list {
-		holds, err := readHolds(ctx, sess.state.Ledger, sess.targets, target)
+	return sess.readHolds(ctx, sess.targets.list)
+}
+
+// readHolds returns the holds that have not been lifted.
+func (s *Session) readHolds(ctx context.Context, targets []mq.Target) ([]Hold, error) {
+	holds := []Hold{}
+	for _, target := range targets {
+		recorded, err := s.state.Ledger.Holds(ctx, target.Name)
 		if err != nil {
 			return nil, ClassifyLedgerError(err)
 		}
-		all = append(all, holds...)
-	}
-	return all, nil
-}
-
-// readHolds returns the holds on one target that have not been lifted.
-func readHolds(ctx context.Context, l *ledger.Ledger, targets targetSet, target mq.Target) ([]Hold, error) {
-	holds := []Hold{}
-	recorded, err := l.Holds(ctx, target.Name)
-	if err != nil || len(recorded) == 0 {
-		return holds, err
-	}
-	now, err := targets.now(ctx, target)
-	if err != nil {
-		return nil, err
-	}
-	for _, h := range recorded {
-		holds = append(holds, newHold(h, now))
+		for _, h := range recorded {
+			now, err := s.targets.now(ctx, target)
+			if err != nil {
+				return nil, err
+			}
+			holds = append(holds, newHold(h, now))
+		}
 	}
 	return holds, nil
 }
 
-// ActiveHolds returns the holds on a target that have not expired or been lifted.
-func (s *Session) ActiveHolds(ctx context.Context, target string) ([]Hold, error) {
-	holds, err := readHolds(ctx, s.state.Ledger, s.targets, mq.Target{Name: target})
+// ActiveHolds returns the holds that have not expired or been lifted.
+func (s *Session) ActiveHolds(ctx context.Context, targets ...mq.Target) ([]Hold, error) {
+	holds, err := s.readHolds(ctx, targets)
 	return slices.DeleteFunc(holds, func(h Hold) bool { return !h.Active }), err
 }
 

@@ -150,16 +150,6 @@ func (s *Service) updateLedger(ctx context.Context, update func(*ledger.Ledger) 
 	return ClassifyLedgerError(update(l))
 }
 
-// readLedger calls read with the ledger, which is nil if there is none, and its location.
-func (s *Service) readLedger(ctx context.Context, read func(l *ledger.Ledger, location string) error) error {
-	l, err := s.openLedgerReadOnly(ctx)
-	if err != nil {
-		return err
-	}
-	defer s.CloseLedger(l)
-	return ClassifyLedgerError(read(l, s.LedgerLocation()))
-}
-
 // VerifyLedger reads the whole ledger and checks that it has not been modified.
 func (s *Service) VerifyLedger(ctx context.Context) (ledger.Head, error) {
 	l, err := s.openLedgerReadOnly(ctx)
@@ -194,15 +184,8 @@ func (s *Service) AcceptLedger(ctx context.Context, reason string) (accepted boo
 	return accepted, err
 }
 
-// RestoreMode is the run mode under which the ledger records a restore. The other modes
-// are plan and apply.
+// RestoreMode is the run mode under which the ledger records a restore.
 const RestoreMode = "restore"
-
-// IsTaskRun reports whether rec is a run of a policy's tasks, and not of a command such as
-// "archive restore". Of the runs in other modes, only scheduled store tasks have a key.
-func IsTaskRun(rec record.Record) bool {
-	return rec.Run.Mode == string(policies.Plan) || rec.Run.Mode == string(policies.Apply) || rec.Run.Key != ""
-}
 
 // RunSummary is a recorded run with the totals of its targets.
 type RunSummary struct {

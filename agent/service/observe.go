@@ -76,8 +76,10 @@ func connectionNames(target policies.Target) (names []string) {
 func (s *Session) recordPlan(ctx context.Context) (*transcript.Transcript, error) {
 	var recorder *replay.Recording
 	s.WrapDialer = func(dialer connect.Dialer) connect.Dialer {
-		recorder = replay.Record(dialer, s.target.Unlabelled())
-		return notesRecorder{recorder, s.target.Unlabelled()}
+		// The transcript must include the notes even on a platform whose plans never query them.
+		notes := mq.Query{Language: mq.Note, QueueManager: s.target.ManagerName(), Text: observe.NotesQuery}
+		recorder = replay.Record(dialer, s.target.Unlabelled(), notes)
+		return recorder
 	}
 	options := s.RunOptions(connect.Plan)
 	options.Sequential = true // so that queries are always recorded in the same order
@@ -93,25 +95,6 @@ func (s *Session) recordPlan(ctx context.Context) (*transcript.Transcript, error
 		}
 	}
 	return recorder.Transcript(), nil
-}
-
-// notesRecorder is a recording connection that also queries the target's notes when it
-// connects. The transcript then includes the notes even on a platform whose plans never
-// query them.
-type notesRecorder struct {
-	*replay.Recording
-	target mq.Target
-}
-
-// Reader opens a connection and queries the notes.
-func (n notesRecorder) Reader(ctx context.Context) (connect.Reader, error) {
-	reader, err := n.Recording.Reader(ctx)
-	if err != nil {
-		return nil, err
-	}
-	query := mq.Query{Language: mq.Note, QueueManager: n.target.Name, Text: observe.NotesQuery}
-	_, _ = reader.Query(ctx, query) // the response or error is recorded
-	return reader, nil
 }
 
 // minRatePeriod is the shortest period from which a log rate is computed.
@@ -241,9 +224,9 @@ func (h *recoveryHistory) Deletions(ctx context.Context, since time.Time) map[st
 		}
 		rec, err := h.ledger.Run(ctx, summary.ID)
 		h.err = cmp.Or(h.err, err)
-		for _, t := range rec.Targets {
+		for _, t := range rec.Only(h.target).Targets {
 			for _, a := range t.Actions {
-				if t.Name == h.target && a.Kind == sdk.KindDelete && a.Outcome == sdk.Done {
+				if a.Kind == sdk.KindDelete && a.Outcome == sdk.Done {
 					deleted[a.Object] = summary.Targets[i].Observed
 				}
 			}

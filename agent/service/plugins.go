@@ -3,7 +3,6 @@ package service
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"maps"
 	"slices"
 
@@ -11,7 +10,6 @@ import (
 	"github.com/mqhk/mqhk/agent/pluginhost/registry"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/plugins/sdk"
-	"github.com/mqhk/mqhk/plugins/sdk/schema"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -31,15 +29,6 @@ type Builtins map[string]Builtin
 
 // Names returns the names in sorted order.
 func (b Builtins) Names() []string { return slices.Sorted(maps.Keys(b)) }
-
-// Schemas returns the schema of each plugin's config block.
-func (b Builtins) Schemas() map[string]schema.Schema {
-	schemas := make(map[string]schema.Schema)
-	for name, builtin := range b {
-		schemas[name] = builtin.Plugin.Describe().Schema
-	}
-	return schemas
-}
 
 // Registry returns the available plugins. It checks only the syntax of the configuration,
 // so it works even if a task names a third-party plugin that is not yet in the plugin
@@ -131,8 +120,6 @@ func (s *Service) checkThirdPartyTasks(ctx context.Context, plugins *registry.Re
 			_, err := policies.DecodeConfig(task.Config, process.Describe().Schema)
 			if found, ok := errors.AsType[policies.Diagnostics](err); ok {
 				diagnostics = append(diagnostics, found...)
-			} else if err != nil {
-				return InvalidError(err)
 			}
 		}
 	}
@@ -143,16 +130,13 @@ func (s *Service) checkThirdPartyTasks(ctx context.Context, plugins *registry.Re
 }
 
 // pluginStarter starts the plugins of a run, both built-in and third-party.
-type pluginStarter struct {
-	builtins Builtins
-	registry *registry.Registry
-	log      slog.Handler
-}
+type pluginStarter struct{ *Session }
 
 // Start starts the named plugin.
 func (s pluginStarter) Start(ctx context.Context, name string) (run.Plugin, error) {
-	if builtin := s.builtins[name]; builtin.InMemory {
-		return pluginhost.StartInMemory(ctx, builtin.Plugin, s.registry.HostSettings(s.log))
+	plugins := s.registryFor(s.Config)
+	if builtin := s.Builtins[name]; builtin.InMemory {
+		return pluginhost.StartInMemory(ctx, builtin.Plugin, plugins.HostSettings(s.Log.Handler()))
 	}
-	return s.registry.Start(ctx, name, s.log)
+	return plugins.Start(ctx, name, s.Log.Handler())
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -206,9 +207,8 @@ func (s *Session) RunOptions(mode connect.Mode) run.Options {
 		Policies:    s.Policies,
 		Targets:     s.targets.list,
 		Gate:        s.gate(mode, state),
-		Plugins:     pluginStarter{s.Builtins, s.registryFor(s.Config), s.Log.Handler()},
+		Plugins:     pluginStarter{s},
 		Log:         s.Log,
-		Progress:    func(target, step string) { s.Log.Debug("planning", "target", target, "step", step) },
 		Now:         time.Now,
 		Clock:       s.targets.now,
 		Ledger:      s.state.Ledger,
@@ -304,19 +304,12 @@ func (s *Session) CheckPlugins(ctx context.Context) error {
 // UsedPercent returns the usage of the file system or ASP that holds a target's log,
 // rounded down. It is 0 if there is no limit.
 func (s *Session) UsedPercent(ctx context.Context, target mq.Target) (int, error) {
-	driver, ok := drivers.For(target).(platform.SpaceReader)
-	if !ok {
-		return 0, fmt.Errorf("%s has no log file system or ASP", target)
-	}
 	if _, ok := s.targets.connections[target.Name]; !ok {
 		return 0, nil // a reload has just removed it
 	}
-	reader, err := s.Only(target).gate(connect.Plan, s.state).Reader(ctx, target)
-	if err != nil {
-		return 0, err
-	}
-	space, err := driver.LogSpace(ctx, reader, target)
-	if err := errors.Join(err, reader.Close()); err != nil || space.Size == 0 {
+	env := operation.Env{Gate: s.Only(target).gate(connect.Plan, s.state), Log: s.Log}
+	space, err := env.LogSpace(ctx, target)
+	if err != nil || space.Size == 0 {
 		return 0, err
 	}
 	return int(float64(space.Size-space.Free) * 100 / float64(space.Size)), nil

@@ -3,16 +3,16 @@ package service
 import (
 	"cmp"
 	"context"
-	"slices"
+	"errors"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/monitor/fleet"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/policies"
 )
 
 // Threshold is a value of --fail-on.
@@ -55,45 +55,38 @@ type UnresolvedAction struct {
 
 // Status reads the status of the selected policies and targets from the ledger. It does not
 // query any target. For maxAge, see [fleet.Config].
-func (s *Service) Status(ctx context.Context, selection Selection, maxAge time.Duration) (status Status, err error) {
-	config, err := s.LoadConfig()
-	if err != nil {
+func (s *Service) Status(ctx context.Context, selection Selection, maxAge time.Duration) (Status, error) {
+	sess, err := s.open(ctx, selection, withPolicies|withLedger)
+	if errors.As(err, new(policies.Diagnostics)) {
 		s.Log.Warn("a running agent deletes nothing while the configuration is invalid")
-		return status, err
 	}
-	selected, err := SelectPolicies(config, selection.Policies)
 	if err != nil {
-		return status, err
+		return Status{}, err
 	}
-	targets, err := s.resolveTargets(ctx, config, selection.Source, selection.Targets)
-	if err != nil {
-		return status, err
+	defer sess.close()
+	l := sess.state.Ledger
+	health := fleet.New(l, fleet.Config{Policies: sess.Policies, Targets: sess.targets.list, MaxAge: maxAge}).Status(ctx)
+	status := Status{health, sess.LedgerLocation(), []Hold{}, []UnresolvedAction{}}
+	if l == nil || health.Err != nil {
+		return status, nil
 	}
-	err = s.readLedger(ctx, func(l *ledger.Ledger, location string) error {
-		health := fleet.New(l, fleet.Config{Policies: selected, Targets: targets.list, MaxAge: maxAge}).Status(ctx)
-		if status = (Status{health, location, []Hold{}, []UnresolvedAction{}}); l == nil || health.Err != nil {
-			return nil
+	if _, err := l.VerifyChain(ctx); err != nil {
+		status.Add(finding.New(finding.LedgerBroken, "%v", err))
+		return status, failedError(ctx.Err())
+	}
+	for _, target := range sess.targets.list {
+		intents, err := l.OpenIntents(ctx, target.Name)
+		if err != nil {
+			return status, ClassifyLedgerError(err)
 		}
-		if _, err := l.VerifyChain(ctx); err != nil {
-			status.Add(finding.New(finding.LedgerBroken, "%v", err))
-			return ctx.Err()
-		}
-		for _, target := range targets.list {
-			holds, holdsErr := readHolds(ctx, l, targets, target)
-			intents, err := l.OpenIntents(ctx, target.Name)
-			if err = cmp.Or(holdsErr, err); err != nil {
-				return err
+		for _, intent := range intents {
+			action := UnresolvedAction{target.Name, intent.Run, intent.Action.Kind, run.ObjectName(intent.Action), cmp.Or(intent.State, sdk.Unknown)}
+			if intent.Live {
+				action.State = sdk.Pending
 			}
-			status.Holds = append(status.Holds, slices.DeleteFunc(holds, func(h Hold) bool { return !h.Active })...)
-			for _, intent := range intents {
-				action := UnresolvedAction{target.Name, intent.Run, intent.Action.Kind, run.ObjectName(intent.Action), cmp.Or(intent.State, sdk.Unknown)}
-				if intent.Live {
-					action.State = sdk.Pending
-				}
-				status.Unresolved = append(status.Unresolved, action)
-			}
+			status.Unresolved = append(status.Unresolved, action)
 		}
-		return nil
-	})
+	}
+	status.Holds, err = sess.ActiveHolds(ctx, sess.targets.list...)
 	return status, err
 }

@@ -5,9 +5,7 @@ import (
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// ActionCounts counts the actions of a run over all targets. The agent logs it after each
-// apply, and it is part of the JSON output of the command line, so the JSON names must
-// not change.
+// ActionCounts counts the actions of a run over all targets.
 type ActionCounts struct {
 	PlannedDeletes   int   `json:"deletes"`     // delete actions, whatever their outcome
 	CompletedDeletes int   `json:"deleted"`     // delete actions that succeeded

@@ -83,22 +83,6 @@ func (g Growth) NextIncrement(size int64) int64 {
 	return max(RoundUp(DivideUp(size, growthDivisor), g.Unit), g.Unit)
 }
 
-// ExpansionsToExceed returns the number of expansions needed to grow from size to more
-// than wanted.
-func (g Growth) ExpansionsToExceed(size, wanted int64) int64 {
-	if size > wanted {
-		return 0
-	}
-	if g.Secondary > 0 {
-		return (wanted-size)/g.Secondary + 1
-	}
-	var count int64
-	for ; size <= wanted; count++ {
-		size += g.NextIncrement(size)
-	}
-	return count
-}
-
 // SizeAfter returns the size after a number of expansions, capped at limit.
 func (g Growth) SizeAfter(size, expansions, limit int64) int64 {
 	if g.Secondary > 0 {

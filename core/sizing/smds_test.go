@@ -8,56 +8,17 @@ import (
 	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid
 )
 
-// The secondary quantity is the amount by which a data set expands. If it is 0, each
-// expansion adds a tenth of the current size: from 1000 cylinders, 16 expansions reach
-// 4608. The sizes in this test are in cylinders, a unit of disk space.
-func TestExpansionsToExceed(t *testing.T) {
-	tests := []struct {
-		name                          string
-		secondary, size, sizeToExceed int64
-		want                          int64
-	}{
-		{"no secondary quantity", 0, 1000, 5000, 17},
-		{"size to exceed is reached exactly after 16 expansions", 0, 1000, 4608, 17},
-		{"size to exceed is just below the size after 16 expansions", 0, 1000, 4607, 16},
-		{"size equals the size to exceed", 0, 1000, 1000, 1},
-		{"size is already larger", 0, 1001, 1000, 0},
-		{"each expansion adds at least one cylinder", 0, 1, 5, 5},
-		{"a secondary quantity", 500, 1000, 5000, 9},
-		{"secondary quantity ends just above the size to exceed", 500, 1000, 4999, 8},
-		{"large secondary quantity", 5000, 1000, 5000, 1},
+// Without a secondary quantity, each expansion adds a tenth of the current size.
+func TestSizeAfter(t *testing.T) {
+	for _, test := range []struct{ secondary, size, expansions, want int64 }{ // sizes in cylinders
+		{0, 1000, 16, 4608}, {0, 1000, 17, 5000}, {0, 1, 4, 5}, {0, 6000, 1, 6000},
+		{500, 1000, 7, 4500}, {500, 1000, 9, 5000}, {500, 6000, 1, 6000},
+	} {
+		g := Growth{Unit: Cylinder, Secondary: test.secondary * Cylinder}
+		if got := g.SizeAfter(test.size*Cylinder, test.expansions, 5000*Cylinder); got != test.want*Cylinder {
+			t.Errorf("%+v: got %d cylinders", test, got/Cylinder)
+		}
 	}
-	for _, test := range tests {
-		t.Run(test.name, func(t *testing.T) {
-			g := Growth{Unit: Cylinder, Secondary: test.secondary * Cylinder}
-			if got := g.ExpansionsToExceed(test.size*Cylinder, test.sizeToExceed*Cylinder); got != test.want {
-				t.Errorf("%d expansions, want %d", got, test.want)
-			}
-		})
-	}
-}
-
-// The number of expansions that ExpansionsToExceed returns must be enough, and one fewer
-// must not be. SizeAfter must respect its size limit.
-func TestExpansionsToExceedIsMinimal(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		g := Growth{Unit: rapid.SampledFrom([]int64{Track, Cylinder}).Draw(t, "unit")}
-		g.Secondary = rapid.Int64Range(0, 500).Draw(t, "secondary") * g.Unit
-		size := rapid.Int64Range(1, 5000).Draw(t, "size") * g.Unit
-		wanted := rapid.Int64Range(1, 1<<40).Draw(t, "wanted")
-		const unlimited = 1 << 60
-		n := g.ExpansionsToExceed(size, wanted)
-		if got := g.SizeAfter(size, n, unlimited); got <= wanted {
-			t.Fatalf("%d expansions give %d bytes, want more than %d", n, got, wanted)
-		}
-		if n > 0 && g.SizeAfter(size, n-1, unlimited) > wanted {
-			t.Fatalf("%d expansions are one too many", n)
-		}
-		bound := rapid.Int64Range(1, 1<<40).Draw(t, "bound")
-		if got := g.SizeAfter(size, n, bound); got < size || got > max(size, bound) {
-			t.Fatalf("SizeAfter grew %d bytes to %d with a limit of %d", size, got, bound)
-		}
-	})
 }
 
 // SizeToHold must return the smallest data set size of which the given bytes are less

@@ -22,13 +22,6 @@ func Replace(d FS, name string, content []byte) error {
 	return wrapReplaceError(name, err)
 }
 
-// ReplaceNoSyncDir is like [Replace] but does not sync the directory, so that a caller
-// can replace several files and call [FS.SyncDir] once. Until then, a crash may restore
-// the old content of any of them.
-func ReplaceNoSyncDir(d FS, name string, content []byte) error {
-	return wrapReplaceError(name, replace(d, name, content, File.Sync))
-}
-
 // ReplaceNoSync is like [Replace] but never syncs. It is atomic if the process dies, but
 // not if the system crashes.
 func ReplaceNoSync(d FS, name string, content []byte) error {

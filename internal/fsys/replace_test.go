@@ -56,25 +56,3 @@ func TestReplaceIsAtomicAcrossCrashes(t *testing.T) {
 		}
 	}
 }
-
-// After ReplaceNoSyncDir, the new content survives a crash only if the directory was
-// synced.
-func TestReplaceNoSyncDirNeedsSyncDir(t *testing.T) {
-	for _, synced := range []bool{false, true} {
-		d := crashtest.New()
-		if err := errors.Join(fsys.Replace(d, "a/state", []byte("old")), fsys.ReplaceNoSyncDir(d, "a/state", []byte("new"))); err != nil {
-			t.Fatal(err)
-		}
-		want := "old"
-		if synced {
-			want = "new"
-			if err := d.SyncDir("a"); err != nil {
-				t.Fatal(err)
-			}
-		}
-		d.Crash()
-		if got, err := fsys.ReadAll(d, "a/state"); err != nil || string(got) != want {
-			t.Errorf("directory synced %v: got %q, %v; want %q", synced, got, err, want)
-		}
-	}
-}

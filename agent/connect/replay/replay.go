@@ -63,14 +63,16 @@ func (d maxAgeDialer) Reader(ctx context.Context) (connect.Reader, error) {
 type Recording struct {
 	dialer connect.Dialer
 	target mq.Target
+	first  []mq.Query
 
 	mu       sync.Mutex
 	recorder *transcript.Recorder
 }
 
-// Record returns a dialer that records the queries sent to target through d.
-func Record(d connect.Dialer, target mq.Target) *Recording {
-	return &Recording{dialer: d, target: target}
+// Record returns a dialer that records the queries sent to target through d. Each
+// recording starts with the queries in first.
+func Record(d connect.Dialer, target mq.Target, first ...mq.Query) *Recording {
+	return &Recording{dialer: d, target: target, first: first}
 }
 
 // Reader opens the connection and starts a new recording.
@@ -82,6 +84,9 @@ func (r *Recording) Reader(ctx context.Context) (connect.Reader, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.recorder = transcript.NewRecorder(reader, []mq.Target{r.target})
+	for _, q := range r.first {
+		_, _ = r.recorder.Query(ctx, q) // the response or error is recorded
+	}
 	return recordingReader{r.recorder, reader}, nil
 }
 

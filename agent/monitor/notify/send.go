@@ -20,6 +20,7 @@ import (
 
 	"github.com/wneessen/go-mail"
 
+	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/internal/procgroup"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -212,7 +213,7 @@ func sendCommand(ctx context.Context, config policies.Channel, m Message) error 
 	if err != nil {
 		return err
 	}
-	var stderr prefixBuffer
+	stderr := connect.LimitedBuffer{Limit: maxExcerpt / 2}
 	cmd := exec.CommandContext(ctx, config.Command[0], config.Command[1:]...)
 	cmd.Stdin, cmd.Stderr, cmd.Env = bytes.NewReader(append(body, '\n')), &stderr, procgroup.Environ(config.Env)
 	cmd.WaitDelay = time.Second // for a child process that keeps a pipe open
@@ -224,13 +225,5 @@ func sendCommand(ctx context.Context, config policies.Channel, m Message) error 
 	case errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission):
 		return fmt.Errorf(`%w; correct "command"`, err)
 	}
-	return fmt.Errorf(`%s: %w: %s; check "command"`, config.Command[0], err, cmp.Or(strings.TrimSpace(string(stderr)), "no error output"))
-}
-
-// prefixBuffer keeps the first bytes that are written to it.
-type prefixBuffer []byte
-
-func (p *prefixBuffer) Write(b []byte) (int, error) {
-	*p = append(*p, b[:min(len(b), maxExcerpt/2-len(*p))]...)
-	return len(b), nil
+	return fmt.Errorf(`%s: %w: %s; check "command"`, config.Command[0], err, cmp.Or(strings.TrimSpace(string(stderr.Bytes())), "no error output"))
 }

@@ -101,12 +101,9 @@ func (r *reader) readHolds() {
 // KIND holds the kind, LIBRARY the structure, SEGMENT the member that owns the data set,
 // and POSITION the value.
 const (
-	UsedBlocks    = "smds-used"      // data blocks that hold messages
-	TotalBlocks   = "smds-total"     // data blocks
-	AllocatedSize = "smds-allocated" // bytes, from the catalog
-	ExtentCount   = "smds-extents"   // number of extents of the data set
-	StructureUsed = "structure-used" // percentage of the structure that is in use
-	BackupSize    = "backup-size"    // size of a structure backup in MB
+	UsedBlocks  = "smds-used"    // data blocks that hold messages
+	ExtentCount = "smds-extents" // number of extents of the data set
+	BackupSize  = "backup-size"  // size of a structure backup in MB
 )
 
 // ReadSamples returns the history samples that match the selections, in no particular
