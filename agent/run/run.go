@@ -417,7 +417,7 @@ const (
 	FailedPlanRejected   = "plan-rejected"  // the saved plan is out of date
 	FailedInterrupted    = "interrupted"    // the run was canceled before the task started
 	FailedLedger         = "ledger"         // the ledger was unavailable
-	FailedOther          = "other"
+	FailedOther          = operation.FailedOther
 )
 
 // isLedgerUnavailable reports whether err is a ledger error that is likely to be temporary.

@@ -176,7 +176,9 @@ func (h *history) lastSuccess(mode policies.Mode) time.Time {
 func (h *history) findings(mode policies.Mode, now time.Time) []Finding {
 	last := cmp.Or(h.last, &Run{}).Findings
 	return slices.Concat(last, slices.DeleteFunc(h.applyFindings(mode, now), func(old Finding) bool {
-		return slices.ContainsFunc(last, func(f Finding) bool { return f.Code == old.Code && f.Severity == old.Severity })
+		return slices.ContainsFunc(last, func(f Finding) bool {
+			return f.Code == old.Code && f.Object == old.Object && f.Severity == old.Severity
+		})
 	}))
 }
 

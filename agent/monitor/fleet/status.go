@@ -138,7 +138,7 @@ func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, now time.
 			add(name, "", others[name], findings)
 		}
 	}
-	for _, alarm := range f.alarmFindings(t.Name) {
+	for _, alarm := range f.alarmFindings(target) {
 		t.Findings = append(t.Findings, Finding{Target: t.Name, Finding: alarm})
 	}
 	slices.SortStableFunc(t.Findings, func(a, b Finding) int { return monitor.CompareFindings(a.Finding, b.Finding) })
@@ -147,9 +147,10 @@ func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, now time.
 }
 
 // alarmFindings returns the failed archive commands and notifications. Their object is the command.
-func (f *Fleet) alarmFindings(target string) (findings []finding.Finding) {
+func (f *Fleet) alarmFindings(target mq.Target) (findings []finding.Finding) {
 	for _, a := range f.alarms {
-		if a.Target == target {
+		// A verification of all copies knows their queue manager, but not the label of its target.
+		if a.Target == target.Name || a.Store != "" && a.Target == target.ManagerName() {
 			findings = append(findings, finding.New(finding.TaskFailed, "%s failed at %s: %s", a.Command, formatTime(a.At), a.Error).
 				About(a.Command).WithRemedy("Correct the cause. The finding remains until this operation succeeds."))
 		}

@@ -76,6 +76,9 @@ const (
 	Skipped     = "skipped"     // all tasks were locked by other agents
 )
 
+// FailedOther is the record.Target.Failure of an error that has no more specific kind.
+const FailedOther = "other"
+
 // ConnectionError reports that a target could not be reached.
 type ConnectionError struct{ Err error }
 

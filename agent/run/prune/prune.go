@@ -285,7 +285,7 @@ func (p *Options) finishRecord(decisions []Decision, err error) {
 	}
 	rec.Run.Outcome = operation.Done
 	if err != nil {
-		rec.Run.Outcome, rec.Targets[0].Error = operation.Failed, err.Error()
+		rec.Run.Outcome, rec.Targets[0].Error, rec.Targets[0].Failure = operation.Failed, err.Error(), operation.FailedOther
 	}
 	rec.Run.Finished = p.Now().Format(time.RFC3339)
 }
