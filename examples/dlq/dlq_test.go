@@ -52,7 +52,6 @@ func TestScripts(t *testing.T) {
 	}
 	binDir := t.TempDir()
 	command := exec.CommandContext(t.Context(), "go", "-C", "../..", "build", "-o", filepath.Join(binDir, "mqhk"), "./cmd/mqhk")
-	command.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := command.CombinedOutput(); err != nil {
 		t.Fatalf("%s: %v\n%s", command, err, out)
 	}

@@ -43,7 +43,7 @@ func TestScripts(t *testing.T) {
 func build(t *testing.T, binDir, program, moduleDir, pattern string) {
 	t.Helper()
 	command := exec.CommandContext(t.Context(), "go", "-C", moduleDir, "build", "-o", filepath.Join(binDir, program), pattern)
-	command.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS="+runtime.GOOS)
+	command.Env = append(os.Environ(), "GOOS="+runtime.GOOS)
 	if out, err := command.CombinedOutput(); err != nil {
 		t.Fatalf("%s: %v\n%s", command, err, out)
 	}
