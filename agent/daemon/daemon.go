@@ -81,7 +81,7 @@ func withDaemon(ctx context.Context, s *service.Service, selection service.Selec
 	d.UsedPercent = func(ctx context.Context, target mq.Target) (int, error) {
 		return d.loaded.Load().UsedPercent(ctx, target)
 	}
-	d.fleet = fleet.New(d.ledger, loaded.fleetConfig())
+	d.fleet = fleet.New(d.ledger, d.fleetConfig(loaded))
 	return service.ClassifyLedgerError(serve(d))
 }
 
@@ -163,6 +163,12 @@ func (d *Daemon) Ledger() *ledger.Ledger { return d.ledger }
 // runScheduled performs one scheduled run. It may be called concurrently.
 func (d *Daemon) runScheduled(ctx context.Context, scheduled ScheduledRun) (record.Record, error) {
 	started := time.Now()
+	defer func() {
+		if value := recover(); value != nil {
+			d.recordFailure(ctx, scheduled, started, fmt.Errorf("panic: %v", value))
+			panic(value) // for the scheduler to log
+		}
+	}()
 	rec, err := d.runTask(ctx, scheduled)
 	if err != nil && (rec.Run.Finished == "" || errors.Is(ctx.Err(), context.DeadlineExceeded)) {
 		d.recordFailure(ctx, scheduled, started, err)

@@ -130,7 +130,7 @@ func (d *Daemon) reload(ctx context.Context, reportSameError bool) {
 	} else {
 		loaded.AttachLedger(d.ledger)
 		d.loaded.Store(loaded)
-		d.fleet.Configure(loaded.fleetConfig())
+		d.fleet.Configure(d.fleetConfig(loaded))
 		d.replace(ctx, loaded.tasks)
 	}
 	if !d.Clock.Simulated {

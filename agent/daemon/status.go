@@ -21,8 +21,8 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-func (c *loadedConfig) fleetConfig() fleet.Config {
-	return fleet.Config{Policies: c.Policies, Targets: c.Targets(), OtherHostTargets: c.OtherHostTargets()}
+func (d *Daemon) fleetConfig(c *loadedConfig) fleet.Config {
+	return fleet.Config{Policies: c.Policies, Selected: len(d.selection.Policies) > 0, Targets: c.Targets(), OtherHostTargets: c.OtherHostTargets()}
 }
 
 // Status is like [fleet.Fleet.Status]. It adds what the ledger cannot show: that this agent

@@ -96,9 +96,14 @@ func taskFindings(t record.Target, dryRun bool) []finding.Finding {
 	if t.Error == "" && t.ReadBack == nil { // an apply reports the violations that it observes
 		findings = append(findings, unmetGuarantee(t.Recovery)...)
 	}
-	if t.Totals.Waiting > 0 && !hasCode(t.Findings, finding.StoreUnusable) {
-		findings = append(findings, finding.New(finding.StoreUnusable, "only %d of %s can be deleted until a store is available",
-			t.Totals.Delete-t.Totals.Waiting, humanize.Count(t.Totals.Delete, "segment")))
+	if t.Totals.Waiting > 0 {
+		waiting := finding.New(finding.StoreUnusable, "only %d of %s can be deleted until a store is available",
+			t.Totals.Delete-t.Totals.Waiting, humanize.Count(t.Totals.Delete, "segment"))
+		if !dryRun && !hasCode(t.Findings, finding.FirstRun) { // housekeeping cannot proceed
+			findings = append(findings, waiting.WithSeverity(finding.Critical))
+		} else if !hasCode(t.Findings, finding.StoreUnusable) {
+			findings = append(findings, waiting)
+		}
 	}
 	if n := len(t.Unanswered); n > 0 && !slices.ContainsFunc(t.Findings, reportsMissingData) {
 		findings = append(findings, finding.New(finding.NotChecked, "no response to %s, first %s", humanize.Count(n, "query"), t.Unanswered[0]).

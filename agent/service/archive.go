@@ -368,7 +368,11 @@ func (s *Service) Prune(ctx context.Context, source Source, target, storeName st
 	defer sess.close()
 	decisions, err := prune.Run(ctx, prune.Options{Env: sess.RunOptions(mode).Env(), Target: sess.target, Store: storeName})
 	if apply && !errors.As(err, new(*ledger.LeaseHeldError)) {
-		sess.replaceAlarms(ctx, commandAlarms(pruneCommand, sess.target.Name, err))
+		command := pruneCommand
+		if storeName != "" { // success says nothing about the other stores
+			command += " --store " + storeName
+		}
+		sess.replaceAlarms(ctx, commandAlarms(command, sess.target.Name, err))
 	}
 	if errors.Is(err, prune.ErrRangesUnknown) {
 		return nil, &Error{Critical, err}

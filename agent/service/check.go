@@ -76,6 +76,11 @@ func (s *Service) CheckTargets(ctx context.Context, source Source, patterns []st
 		for _, name := range storeNames {
 			logDirs[name] = appendNew(logDirs[name], logDir)
 		}
+		for _, block := range sess.Config.Stores {
+			if target.Platform == mq.IBMi && block.Library == "" && slices.Contains(storeNames, block.Name) {
+				result.Host = append(result.Host, checkResult("store "+block.Name+" for "+target.Name, errors.New(`set "library" in the store, for the save files`), platform.ForSave))
+			}
+		}
 		responded := slices.ContainsFunc(checks, func(c platform.CheckResult) bool { return c.Verdict != platform.Unknown })
 		result.Targets = append(result.Targets, TargetCheck{Name: target.String(), Unresponsive: !responded, Checks: checks})
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -167,9 +168,14 @@ func (s *Service) LiftHold(ctx context.Context, id int64) error {
 	})
 }
 
+var segmentName = lazyregexp.New(`(?i)^(S\d{7}\.LOG|(\S+/)?AMQ[AB]\d{6})$`)
+
 // AddNote records a note on the target that note.QueueManager selects. If the note has no
 // log position, the platform's driver may read it from the target.
 func (s *Service) AddNote(ctx context.Context, source Source, note platform.NoteRequest) (Receipt, error) {
+	if note.Segment == "" && segmentName.MatchString(note.Text) { // the note would keep too little
+		return Receipt{}, InvalidErrorf("%s would be only the note's text; to name the segment, add --segment %[1]s", note.Text)
+	}
 	sess, now, err := s.openForEntry(ctx, source, note.QueueManager)
 	if err != nil {
 		return Receipt{}, err

@@ -343,20 +343,21 @@ var generalCatalog = []Entry{
 
 	// Stores and the copies in them.
 	{Code: StoreUnusable, Severity: Warning, BlocksDeletion: false,
-		Meaning:        "Segments must be saved before deletion, but the task has no store that can take them.",
+		Meaning:        "Segments must be saved before deletion, but the task has no store that can take them. This is critical in an apply that leaves segments undeleted.",
 		Remedy:         "Configure a suitable store and name it in the task.",
 		IBMi:           "The store needs a library for save files.",
 		Multiplatforms: "A directory must be on another file system than the log, and inaccessible to other users."},
 	{Code: StoreUnreadable, Severity: Critical, BlocksDeletion: true,
 		Meaning: "A store is missing, unreachable or accessible to other users, or has a damaged manifest or a copy whose key is not configured.",
-		Remedy: "Correct the cause that the message names; see \"If a store cannot be read\" in docs/stores.md. Mount a missing store; create its directory with mode " +
+		Remedy: "Correct the cause that the message names. Mount a missing store; create its directory with mode " +
 			"0700 only if the copies are permanently lost."},
 	{Code: StoreSameFilesystem, Severity: Warning, BlocksDeletion: false,
 		Meaning: "The store has same_filesystem = true, so it could be lost together with the log.",
 		Remedy:  "Move the store to another disk, or preferably another machine. The setting is fine for a rehearsal."},
 	{Code: CopyDamaged, Severity: Warning, BlocksDeletion: false,
 		Meaning: "A copy is damaged or missing, so it is ignored. This is critical in the apply that finds a needed copy damaged.",
-		Remedy:  "Run mqhk archive verify. If the segment is still on the system, the next run saves it again; otherwise replace the copy from a backup of the store."},
+		Remedy: "Run mqhk archive verify. If the segment is still on the system, the next run saves it again; otherwise replace the copy from a backup of the store. " +
+			"If there is none, record media images; once no recovery or note needs the segment, move the copy and its manifest out of the store."},
 	{Code: CopyIgnored, Severity: Warning, BlocksDeletion: false,
 		Meaning: "A store has a copy with the name of a needed segment, but it may belong to another log.",
 		Remedy:  "Look for copies from a clone, or from before the queue manager was re-created or restored (mqhk archive list). Give each queue manager its own store."},

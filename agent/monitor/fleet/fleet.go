@@ -27,6 +27,7 @@ const cacheTime = 10 * time.Second
 // Config says which tasks are expected to run on which targets.
 type Config struct {
 	Policies         []policies.Policy
+	Selected         bool // the policies were named, so the configuration may have others
 	Targets          []mq.Target
 	OtherHostTargets []mq.Target   // run by other agents that share the ledger
 	MaxAge           time.Duration // if set, a task is also overdue without a success in this time

@@ -39,7 +39,7 @@ type Run struct {
 func newRun(rec record.Record, t record.Target) *Run {
 	r := &Run{
 		ID: rec.Run.ID, Task: schedule.Name(t.Policy, t.Task), Mode: rec.Run.Mode, Outcome: run.RecordedOutcome(rec, t),
-		Complete: t.Error == "" && t.ActionsComplete(rec.DryRun) && !slices.ContainsFunc(t.Findings, isUnreachable),
+		Complete: t.Error == "" && t.ActionsComplete(rec.DryRun) && !slices.ContainsFunc(t.Findings, mayHideOthers),
 		dryRun:   rec.DryRun, scheduled: rec.Run.Key != "", succeeded: t.Succeeded(rec.DryRun),
 	}
 	// The ledger has validated both times.
@@ -82,8 +82,9 @@ func LatestRuns(ctx context.Context, l *ledger.Ledger, target, name string, limi
 	return runs, err
 }
 
-func isUnreachable(f finding.Finding) bool {
-	return f.Severity == finding.Critical && (f.Code == finding.NoResponse || f.Code == finding.ResponseInvalid || f.Code == finding.QueueManagerNotRunning)
+// mayHideOthers reports whether f means that the task could not check everything.
+func mayHideOthers(f finding.Finding) bool {
+	return f.Severity == finding.Critical && (f.BlocksDeletion || f.Code == finding.NoResponse || f.Code == finding.ResponseInvalid)
 }
 
 // Measurements are the values that a run observed.

@@ -84,13 +84,14 @@ type expectedTask struct {
 	targets []string
 	entry   schedule.Entry // has only a name if there is no schedule
 	maxAge  time.Duration
+	bundled bool
 }
 
 func (c Config) tasks() (tasks []expectedTask) {
 	for _, policy := range c.Policies {
 		for _, task := range policy.AllTasks() {
 			entry, _ := schedule.NewEntry(policy, task) // validated with the configuration
-			expected := expectedTask{targets: task.Targets, entry: entry}
+			expected := expectedTask{targets: task.Targets, entry: entry, bundled: policy.Bundled}
 			if task.Plugin != "" { // store tasks run much less often
 				expected.maxAge = c.MaxAge
 			}
@@ -119,7 +120,7 @@ func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, now time.
 		t.Tasks = append(t.Tasks, Task{name, mode, stateOf(findings, h.last != nil), h.last, h.lastSuccess(mode), h.measurements, h.counters})
 		t.Findings = append(t.Findings, findings...)
 	}
-	others := maps.Clone(f.histories[t.Name])
+	others, isManaged := maps.Clone(f.histories[t.Name]), f.config.Selected
 	for _, task := range tasks {
 		if !target.Matches(task.targets) {
 			continue
@@ -127,6 +128,7 @@ func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, now time.
 		name, mode := task.entry.Name, task.entry.Settings.Mode
 		h := cmp.Or(others[name], &history{})
 		delete(others, name)
+		isManaged = isManaged || !task.bundled // the bundled policies replace a lost policy file
 		findings := h.findings(mode, now)
 		for _, missing := range h.missingRuns(task, f.leases[[2]string{t.Name, name}], now) {
 			findings = append(findings, Finding{Target: t.Name, Task: name, Finding: missing})
@@ -134,6 +136,11 @@ func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, now time.
 		add(name, mode, h, findings)
 	}
 	for _, name := range slices.Sorted(maps.Keys(others)) { // applied with --policy, or since removed
+		if h := others[name]; !isManaged && h.lastApply != nil && !h.scheduled.IsZero() {
+			lost := finding.New(finding.RunOverdue, "an agent used to apply %s, but no policy in the configuration matches this target", name).About(name).
+				WithRemedy("Restore the policy file, correct its targets, or name it with --policy. If the target is retired, remove it from the configuration.")
+			t.Findings = append(t.Findings, Finding{Target: t.Name, Finding: lost})
+		}
 		if findings := others[name].applyFindings("", now); len(findings) > 0 {
 			add(name, "", others[name], findings)
 		}

@@ -74,8 +74,10 @@ func TestIncompleteRunResolvesNothing(t *testing.T) {
 		in.expect(t, awhile)
 		d.run("QM1", "", finding.New(finding.NoResponse, "no response"))
 		in.expect(t, awhile, "CRITICAL: no-response on QM1 (task nightly/logs)")
+		d.run("QM1", "", finding.New(finding.StoreUnreadable, "not mounted"))
+		in.expect(t, awhile, "CRITICAL: store-unreadable on QM1 (task nightly/logs)")
 		d.run("QM1", "")
-		in.expect(t, awhile, "3 resolved on QM1")
+		in.expect(t, awhile, "4 resolved on QM1")
 	})
 }
 

@@ -132,7 +132,7 @@ on any machine. Then run "mqhk plan", which changes nothing.`,
 	flags.StringVar(&a.ConfigPath, "config", "", "configuration `DIR` with policies, targets and stores "+
 		"(default $MQHK_CONFIG, else ./mqhk.d, else the user's configuration directory)")
 	flags.StringVar(&a.StateDir, "state", "", "state `DIR` with the ledger of earlier runs "+
-		"(default $MQHK_STATE, else the user's state directory; a configuration from init --simulator has its own)")
+		"(default that of a configuration from init --simulator, else $MQHK_STATE, else the user's state directory)")
 	flags.StringVar(&a.Format, "format", "text", "output `FORMAT`: text or json; for plans and runs also markdown, html or script")
 	flags.StringVar(&a.logLevel, "log-level", "info", "minimum log `LEVEL`: debug, info, warn or error")
 	flags.StringVar(&a.logFormat, "log-format", "tint", "log `FORMAT`: tint (human-readable) or json")

@@ -30,8 +30,8 @@ expires. Use it during a support case, a migration or a recovery. With --segment
 keep that segment and all later ones; if the target does not list that segment,
 all are kept. The hold expires by this machine's clock, or a simulated estate's.
 
-The hold is recorded in the ledger, so it applies only to runs that use the same
-state directory.`,
+The hold is recorded in the ledger and, except on z/OS, in mqhk.json beside the log,
+where runs with another state directory find it.`,
 		Example: `  mqhk hold ORDERS --reason 'case 4711'
   mqhk hold ORDERS --segment QMORDERS/AMQA000007 --until 7d --reason 'migration'
   mqhk hold QM1 --segment S0000123.LOG --reason 'case 4712'
