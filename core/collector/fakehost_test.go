@@ -15,6 +15,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/transcript"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // posixTools are required by the script; optionalTools are used if present.
@@ -141,12 +142,12 @@ func (h *fakeHost) pathWith(extra ...string) string {
 func installedShells(t *testing.T) map[string][]string {
 	t.Helper()
 	found := map[string][]string{}
-	for _, argv := range [][]string{{"sh"}, {"dash"}, {"bash"}, {"bash", "--posix"}, {"ksh"}, {"mksh"}, {"busybox", "sh"}} {
+	for _, argv := range testrun.Sample(2, [][]string{{"sh"}, {"ksh"}, {"dash"}, {"bash"}, {"bash", "--posix"}, {"mksh"}, {"busybox", "sh"}}...) {
 		if path, err := exec.LookPath(argv[0]); err == nil {
 			found[strings.Join(argv, " ")] = append([]string{path}, argv[1:]...)
 		}
 	}
-	for _, name := range []string{"ksh", "mksh"} {
+	for _, name := range testrun.Sample(1, "ksh", "mksh") {
 		if found[name] == nil && os.Getenv("MQHK_NO_SKIP") != "" {
 			t.Fatalf("%s is not installed, and MQHK_NO_SKIP is set", name)
 		}

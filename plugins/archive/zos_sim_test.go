@@ -108,7 +108,7 @@ func TestRecoveryAfterPruning(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long and sequential")
 	}
-	histories, historiesWithDeletion, deleted, recoveredMessages := testrun.Pick(20, 1000), 0, 0, 0
+	histories, historiesWithDeletion, deleted, recoveredMessages := testrun.Pick(8, 1000), 0, 0, 0
 	for i := range histories {
 		t.Run(strconv.Itoa(i), func(t *testing.T) {
 			r := testrun.Rand(i)

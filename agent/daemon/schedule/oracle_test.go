@@ -155,11 +155,11 @@ func findByMinute(zone *time.Location, from, to time.Time, refs []refSchedule, f
 	}
 }
 
-// Next agrees with a minute-by-minute search. Normally each zone is checked over one year
+// Next agrees with a minute-by-minute search. Normally four zones are checked over one year
 // and ten days, a different year for each zone. The nightly test run checks twelve years
 // (the second argument of testrun.Pick).
 func TestOracle(t *testing.T) {
-	for n, name := range oracleZones {
+	for n, name := range testrun.Sample(4, oracleZones...) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			first, last := testrun.Pick(2015+n, 2015), testrun.Pick(2016+n, 2027)
@@ -178,7 +178,7 @@ func TestOracleSkippedDay(t *testing.T) {
 // time.ZoneBounds is wrong on the last day of a leap year. Next must be correct in such
 // years too.
 func TestOracleFutureYears(t *testing.T) {
-	for _, name := range oracleZones {
+	for _, name := range testrun.Sample(4, oracleZones...) {
 		checkOracle(t, name, 5, time.Date(2040, 12, 10, 0, 0, 0, 0, time.UTC), time.Date(2041, 1, 10, 0, 0, 0, 0, time.UTC))
 		checkOracle(t, name, 5, time.Date(2048, 2, 25, 0, 0, 0, 0, time.UTC), time.Date(2048, 4, 10, 0, 0, 0, 0, time.UTC))
 	}

@@ -33,7 +33,7 @@ func (h *history) mustRecover() {
 // Exactly the persistent messages that were committed before the recovery point return.
 func TestRandomHistories(t *testing.T) {
 	for method, histories := range map[runbook.Method]int{
-		runbook.Logs: testrun.Pick(10, 500), runbook.FastCopy: testrun.Pick(2, 100), runbook.Mirror: testrun.Pick(2, 100),
+		runbook.Logs: testrun.Pick(4, 500), runbook.FastCopy: testrun.Pick(2, 100), runbook.Mirror: testrun.Pick(2, 100),
 	} {
 		for i := range histories {
 			t.Run(fmt.Sprint(method, "/", i), func(t *testing.T) {

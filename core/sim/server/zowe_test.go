@@ -13,6 +13,7 @@ import (
 
 	"github.com/mqhk/mqhk/internal/testutil/program"
 	"github.com/mqhk/mqhk/internal/testutil/servetest"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // newZowe returns a function that runs Zowe CLI against the server and returns its output.
@@ -72,6 +73,7 @@ func TestZoweRunsMQSC(t *testing.T) {
 }
 
 func TestZoweSubmitsJob(t *testing.T) {
+	testrun.NightlyOnly(t, "Zowe CLI is slow to start")
 	t.Parallel()
 	s := servetest.Start(t, servetest.NewEstate(t))
 	zowe := newZowe(t, s)

@@ -14,7 +14,7 @@ import (
 // archive logs.
 func TestRecoveryMatchesModel(t *testing.T) {
 	messages := 0
-	for i := range testrun.Pick(40, 1000) {
+	for i := range testrun.Pick(12, 1000) {
 		t.Run(strconv.Itoa(i), func(t *testing.T) {
 			history := zostest.New(t, testrun.Rand(i))
 			for range 2 {

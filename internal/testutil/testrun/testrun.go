@@ -67,6 +67,17 @@ func Pick[T any](normal, nightly T) T {
 	return normal
 }
 
+// Sample returns all cases in the nightly run, and otherwise the first n.
+func Sample[T any](n int, cases ...T) []T { return Pick(cases[:n], cases) }
+
+// NightlyOnly skips a test unless this is the nightly run.
+func NightlyOnly(t *testing.T, reason string) {
+	t.Helper()
+	if !Nightly() {
+		t.Skip("nightly only: " + reason)
+	}
+}
+
 // Checks sets how many inputs rapid generates in t and its subtests, unless
 // -rapid.checks is given. Use it instead of a loop around rapid.Check, which
 // would repeat the same inputs. The setting is global, so t must not be

@@ -333,9 +333,7 @@ func countDeletes(output []byte) int { return len(deleteLogPattern.FindAllSubmat
 // While an apply has the estate (the simulated systems) locked, "mqhk target record"
 // fails and reports the lock. It succeeds after the apply has ended.
 func TestRecordWhileApplying(t *testing.T) {
-	if !testrun.Nightly() {
-		t.Skip("waits 30 seconds for the estate lock")
-	}
+	testrun.NightlyOnly(t, "waits 30 seconds for the estate lock")
 	t.Parallel()
 	ct := newCrashTest(newFixture(t, "saves", 1))
 	first, _ := ct.startAndSuspend(ct.hasSaveFile)

@@ -119,7 +119,7 @@ func TestGoingLivePage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	runner.run("'" + self + "'" + strings.TrimPrefix(agent, "mqhk") + " 2> agent.log & until grep -qs 'agent started' agent.log || ! kill -0 $!; do sleep 0.1; done; " +
+	runner.run("'" + self + "'" + strings.TrimPrefix(agent, "/usr/bin/mqhk") + " 2> agent.log & until grep -qs 'agent started' agent.log || ! kill -0 $!; do sleep 0.1; done; " +
 		"kill $! && wait $! && grep 'task=extents.*mode=apply' agent.log")
 	runner.run("! grep WRN agent.log")
 }

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"fmt"
+	"hash/crc32"
 	"os"
 	"path/filepath"
 	"strings"
@@ -58,7 +60,7 @@ func snapshotDir(t *testing.T, dir string) map[string]string {
 			return err
 		}
 		info, err := entry.Info()
-		all[path] = info.ModTime().String() + string(content)
+		all[path] = fmt.Sprint(info.ModTime(), len(content), crc32.ChecksumIEEE(content))
 		return err
 	})
 	if err != nil {

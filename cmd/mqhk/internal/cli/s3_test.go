@@ -26,9 +26,9 @@ func TestS3Store(t *testing.T) {
 		}
 		server.SetFault(faults[args[0]])
 	}
-	testscript.Run(t, testscript.Params{
+	testscript.RunT(sequentialT{t}, testscript.Params{
 		Files: []string{"testdata/s3.txtar"},
-		Cmds:  map[string]func(*testscript.TestScript, bool, []string){"exits": cmdExits, "damage": cmdDamage, "edit": cmdEdit, "s3": cmdS3},
+		Cmds:  map[string]func(*testscript.TestScript, bool, []string){"mqhk": cmdMqhk, "exits": cmdExits, "damage": cmdDamage, "edit": cmdEdit, "s3": cmdS3},
 		Setup: func(env *testscript.Env) error {
 			for _, name := range []string{"GOGC", envSelfHash} {
 				env.Setenv(name, os.Getenv(name))

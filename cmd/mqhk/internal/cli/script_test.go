@@ -23,7 +23,7 @@ func TestScripts(t *testing.T) {
 	params := testscript.Params{Dir: "testdata/script"}
 	if testing.Short() { // only the fast scripts that start agents and plugins as processes; see skipIfShort
 		params.Dir = ""
-		for _, name := range []string{"agent", "eligible", "plan_exit", "plugin", "plugin_lock"} {
+		for _, name := range []string{"agent", "plan_exit", "plugin", "plugin_lock"} {
 			params.Files = append(params.Files, filepath.Join("testdata", "script", name+".txtar"))
 		}
 	}
@@ -43,7 +43,8 @@ func TestScripts(t *testing.T) {
 			env.Setenv(name, os.Getenv(name))
 		}
 		env.Setenv("PATH", bin+string(filepath.ListSeparator)+env.Getenv("PATH"))
-		env.Setenv("OTHER", thirdParty) // a third-party plugin
+		env.Setenv("PROGRAM", mqhkProgram(t)) // for mqhk sim commands
+		env.Setenv("OTHER", thirdParty)       // a third-party plugin
 		// EXAMPLES is the examples directory. CASES and EXTENTS hold the transcripts for
 		// IBM i and for Multiplatforms.
 		env.Setenv("EXAMPLES", filepath.Join(root, "examples"))
@@ -97,7 +98,8 @@ func cmdMqhk(ts *testscript.TestScript, neg bool, args []string) {
 }
 
 // scriptVariables are the environment variables that cmdMqhk takes from the script.
-var scriptVariables = []string{"HOME", "USERPROFILE", "PATH", "TMPDIR", "TMP", "SYSTEMROOT", "XDG_CONFIG_HOME", "XDG_STATE_HOME", "MQHK_CONFIG", "MQHK_STATE", "GOGC", envSelfHash}
+var scriptVariables = []string{"HOME", "USERPROFILE", "PATH", "TMPDIR", "TMP", "SYSTEMROOT", "XDG_CONFIG_HOME", "XDG_STATE_HOME", "MQHK_CONFIG", "MQHK_STATE", "GOGC", envSelfHash,
+	"HOOK", "LEDGER", "IDENTITY", "ACCESS_KEY", "SECRET_KEY", "ENDPOINT"}
 
 // runMqhk runs the script command "mqhk" and returns its exit status.
 func runMqhk(ts *testscript.TestScript, args []string) int {

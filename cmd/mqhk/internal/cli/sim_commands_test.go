@@ -89,7 +89,7 @@ func isObservedTime(p cmp.Path) bool {
 func writeLocalConnection(t *testing.T, estate, dir, config string) {
 	t.Helper()
 	bin := filepath.Join(dir, "bin")
-	mqhk(t, "sim", "--estate", estate, "commands", bin, "--program", writeMqhkWrapper(t, dir))
+	mqhk(t, "sim", "--estate", estate, "commands", bin, "--program", mqhkProgram(t))
 	e, err := sim.OpenReadOnly(t.Context(), estate)
 	if err != nil {
 		t.Fatal(err)
@@ -111,9 +111,6 @@ func writeLocalConnection(t *testing.T, estate, dir, config string) {
 // and returns its path.
 func writeMqhkWrapper(t *testing.T, dir string) string {
 	t.Helper()
-	if program, ok := mqhkRelay.Program(t); ok {
-		return program
-	}
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
@@ -172,4 +169,13 @@ func TestConcurrentSimulatedCommands(t *testing.T) {
 	if code := execute([]string{"sim", "--estate", estate, "commands", filepath.Join(dir, "bin")}, &stderr, &stderr); code != cliutil.ExitUsage {
 		t.Errorf("overwriting another command: exit %d, want a usage error: %s", code, stderr.String())
 	}
+}
+
+// mqhkProgram returns the fastest program that can run simulated commands.
+func mqhkProgram(t *testing.T) string {
+	t.Helper()
+	if program, ok := mqhkRelay.Program(t); ok {
+		return program
+	}
+	return writeMqhkWrapper(t, t.TempDir())
 }

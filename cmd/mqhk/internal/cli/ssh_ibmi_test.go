@@ -25,7 +25,7 @@ func serveIBMi(t *testing.T, estate, profile string) (server *sshtest.Server, bi
 	t.Helper()
 	bin = t.TempDir()
 	server = sshtest.Start(t, sshtest.Options{Path: bin, SFTP: "sftp-server"})
-	mqhk(t, "sim", "--estate", estate, "commands", bin, "--user", profile, "--program", writeMqhkWrapper(t, bin))
+	mqhk(t, "sim", "--estate", estate, "commands", bin, "--user", profile, "--program", mqhkProgram(t))
 	return server, bin
 }
 
@@ -150,6 +150,10 @@ func TestIBMiCheckOverSSH(t *testing.T) {
 // reports the message and ends the job, and the receiver remains.
 func TestIBMiInquiryOverSSH(t *testing.T) {
 	r := newRemoteIBMi(t, "QMQM")
+	if err := os.RemoveAll(r.bin); err != nil { // a job that is to be ended needs a process of its own
+		t.Fatal(err)
+	}
+	mqhk(t, "sim", "--estate", r.estate, "commands", r.bin, "--program", writeMqhkWrapper(t, t.TempDir()))
 	job, err := pase.New(new(ssh.Pool).Client(ssh.Settings{Endpoint: r.Endpoint}), 0).OpenCLJob(t.Context())
 	if err != nil {
 		t.Fatal(err)

@@ -35,7 +35,7 @@ func TestMultiplatformsOverSSH(t *testing.T) {
 		site += fmt.Sprintf("queue_manager %q {\nplatform = \"multiplatforms\"\n%s}\n", qm[0], sshtest.Block(server.Endpoint, fmt.Sprintf("data = %q", data), `passphrase = file("passphrase")`))
 	}
 	sim("advance", "75m")
-	sim("commands", bin, "--program", writeMqhkWrapper(t, dir))
+	sim("commands", bin, "--program", mqhkProgram(t))
 	// runmqsc gets its commands on standard input, which the server does not log.
 	runmqsc := filepath.Join(bin, "runmqsc")
 	if err := errors.Join(

@@ -96,7 +96,7 @@ func (s remoteSite) checkAnonymised(names ...string) {
 func (s remoteSite) startSSH(commandFlags ...string) (*sshtest.Server, []string) {
 	s.t.Helper()
 	server := sshtest.Start(s.t, sshtest.Options{Path: s.path("bin"), SFTP: "sftp-server"})
-	s.sim(append([]string{"commands", s.path("bin"), "--program", writeMqhkWrapper(s.t, s.dir)}, commandFlags...)...)
+	s.sim(append([]string{"commands", s.path("bin"), "--program", mqhkProgram(s.t)}, commandFlags...)...)
 	return server, []string{"target", "discover", "ssh://" + server.User + "@" + server.Addr(), "--key-file", server.KeyFile, "--known-hosts", server.KnownHosts}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // scenario is a simulated system and a task that changes it.
@@ -160,6 +161,9 @@ func (s *system) runScenario(t *testing.T, connection string) (o uncutRun) {
 	return o
 }
 
+// alwaysCut are the scenarios that an ordinary run cuts too: a delete on each platform.
+var alwaysCut = []string{"extents", "receivers", "deleted archive logs"}
+
 // The same system yields the same plan, and the same state after apply and restore, through
 // every connection. The remote connection is then cut; see contract_cuts_linux_test.go.
 func TestConnectionContract(t *testing.T) {
@@ -178,7 +182,7 @@ func TestConnectionContract(t *testing.T) {
 					if diff := cmp.Diff(want.outcome, got.outcome); diff != "" {
 						t.Fatalf("-sim +%s:\n%s", connection, diff)
 					}
-					if connection == s.connections[len(s.connections)-1] {
+					if connection == s.connections[len(s.connections)-1] && (testrun.Nightly() || slices.Contains(alwaysCut, s.name)) {
 						sys.checkCuts(t, got, i)
 					}
 				})

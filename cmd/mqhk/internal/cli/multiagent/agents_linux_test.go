@@ -164,7 +164,7 @@ func (s *site) finishRound(round int, agents ...*agentProcess) {
 // a plan. Every run is completed once, and no action is repeated.
 func TestThreeAgents(t *testing.T) {
 	rounds := testrun.Pick(5, 20)
-	s := newSite(t, testrun.Pick(6, 50))
+	s := newSite(t, testrun.Pick(4, 50))
 	a, b, c := startAgent(t, s.config), startAgent(t, s.config), startAgent(t, s.config)
 	agents := []*agentProcess{a, b, c}
 	for _, agent := range agents {

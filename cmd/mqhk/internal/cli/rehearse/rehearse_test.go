@@ -22,6 +22,7 @@ import (
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/plugin"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/testutil/browser"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/plugins/sdk/schema"
 	"github.com/mqhk/mqhk/policies"
@@ -65,6 +66,7 @@ func TestBundledPoliciesOnIBMi(t *testing.T) {
 }
 
 func TestSeed(t *testing.T) {
+	testrun.NightlyOnly(t, "three rehearsals")
 	s := newSmallSite(t, "")
 	run := func(seed string) []policyResult {
 		return s.rehearse(0, "--nights", "4", "--policy", "fast-startup", "--seed", seed).Policies

@@ -57,7 +57,7 @@ func TestIncidents(t *testing.T) {
 }
 
 func TestRandomSequences(t *testing.T) {
-	testrun.Checks(t, 2, 500) // for each platform
+	testrun.Checks(t, 1, 500) // for each platform
 	forEachPlatform(t, func(t *testing.T, p *platform, root string) {
 		rapid.Check(t, func(rt *rapid.T) { play(t, rt, p, root, drawSequence(rt, p)) })
 	})

@@ -1,4 +1,4 @@
-package plugin
+package main
 
 import (
 	"path/filepath"
@@ -9,13 +9,15 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/transcript"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
+	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/plugins/sdk/plugintest"
+	"github.com/mqhk/mqhk/policies"
 )
 
 // openTranscript opens a transcript by its path from the root of the repository.
 func openTranscript(t *testing.T, path string) *transcript.Transcript {
 	t.Helper()
-	recorded, err := transcript.Open(filepath.Join("..", "..", "..", "..", "..", filepath.FromSlash(path)))
+	recorded, err := transcript.Open(filepath.Join("..", "..", filepath.FromSlash(path)))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -48,12 +50,41 @@ func TestBuiltinsConform(t *testing.T) {
 			samples++
 			t.Run(name+"/"+filepath.Base(sample.transcript), func(t *testing.T) {
 				plugintest.Conform(t, plugin, plugintest.Options{
-					Transcript: openTranscript(t, sample.transcript), Settings: sample.settings, Rounds: testrun.Pick(2, 20),
+					Transcript: openTranscript(t, sample.transcript), Settings: sample.settings, Rounds: testrun.Pick(1, 20),
 				})
 			})
 		}
 		if samples == 0 {
 			t.Errorf("no transcript for %s", name)
+		}
+	}
+}
+
+// By default a built-in plugin is allowed exactly the kinds of action that it
+// declares. None may run arbitrary commands or custom actions.
+func TestDefaultAllowMatchesActions(t *testing.T) {
+	for name, entry := range builtin.Plugins("test") {
+		plugin, allowed := entry.Plugin, entry.Allow
+		var kinds []string
+		for _, c := range allowed {
+			if c.Kind == policies.AllowCommand && c.Verb == "" || c.Kind == policies.AllowCustom {
+				t.Errorf("%s is allowed %s by default", name, c)
+			}
+			if parsed, err := policies.ParseCapability(c.String()); parsed != c || err != nil {
+				t.Errorf("%s: %s is parsed as %s, %v", name, c, parsed, err)
+			}
+			kinds = append(kinds, c.Kind)
+		}
+		described := plugin.Describe().Actions
+		for _, kind := range described {
+			if !slices.Contains(kinds, string(kind)) {
+				t.Errorf("%s plans %s but is not allowed to", name, kind)
+			}
+		}
+		for _, kind := range kinds {
+			if !slices.Contains(described, sdk.Kind(kind)) {
+				t.Errorf("%s is allowed %s but never plans it", name, kind)
+			}
 		}
 	}
 }
