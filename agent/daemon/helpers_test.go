@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -208,7 +207,7 @@ func serve(t *testing.T, duration time.Duration, a *testAgent) error {
 	t.Helper()
 	ctx, cancel := context.WithTimeoutCause(t.Context(), duration, errors.New("terminated"))
 	defer cancel()
-	outcomes := slog.NewTextHandler(io.Discard, &slog.HandlerOptions{ReplaceAttr: func(_ []string, attr slog.Attr) slog.Attr {
+	outcomes := slog.NewTextHandler(new(logBuffer), &slog.HandlerOptions{ReplaceAttr: func(_ []string, attr slog.Attr) slog.Attr {
 		if attr.Key == "outcome" && a.OnOutcome != nil {
 			a.OnOutcome(attr.Value.String())
 		}

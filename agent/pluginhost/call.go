@@ -56,7 +56,7 @@ func call[T any](ctx context.Context, p *Process, method string, run func(contex
 	start := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, p.callTimeout)
 	defer cancel()
-	defer context.AfterFunc(p.running, cancel)()
+	defer context.AfterFunc(p.running, cancel)() //nolint:contextcheck // the call also ends with the process
 	result, err := run(ctx)
 	switch cause := context.Cause(ctx); {
 	case err == nil:

@@ -37,7 +37,7 @@ func newChild(ctx context.Context, path string, args []string, socketDir string,
 
 func (c *child) Start(context.Context) error {
 	reader, writer := io.Pipe()
-	stdout := &lineWriter{emit: func(line string) {
+	stdout := &lineWriter{emit: func(line string) { //nolint:contextcheck // output outlives the start
 		if _, err := io.WriteString(writer, line+"\n"); err != nil { // closed after the handshake
 			c.log.add(line)
 		}

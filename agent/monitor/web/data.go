@@ -66,7 +66,7 @@ func (h *handler) fleet(r *http.Request) (data fleetData, err error) {
 	}
 	limit, limitErr := intParameter(r, "limit", defaultLimit, 1, maxLimit)
 	offset, err := intParameter(r, "offset", 0, 0, math.MaxInt32)
-	if err = cmp.Or(limitErr, err); err != nil {
+	if err := cmp.Or(limitErr, err); err != nil {
 		return data, err
 	}
 	data = fleetData{Status: h.status(r), Counts: map[monitor.State]int{}, Offset: offset, Query: r.Form}

@@ -100,7 +100,7 @@ var (
 func parseProfile(output string) profile {
 	p := profile{name: userPlaceholder, hasNoGroup: noGroup.MatchString(output)}
 	p.allObjects, p.saveSystem = strings.Contains(output, "*ALLOBJ"), strings.Contains(output, "*SAVSYS")
-	if match := profileName.FindStringSubmatch(output); match != nil && cl.CheckName(match[1]) == nil {
+	if match := profileName.FindStringSubmatch(output); len(match) > 1 && cl.CheckName(match[1]) == nil {
 		p.name = match[1]
 	}
 	return p

@@ -93,7 +93,7 @@ func TestQueryErrorsRoundTrip(t *testing.T) {
 		outcome := Start(t, samplePlugin{}).Plan(t.Context(), request, querierFunc(func(_ context.Context, q mq.Query) (mq.Response, error) {
 			return mq.Response{}, failure(q)
 		}))
-		if !reflect.DeepEqual(errors.Unwrap(outcome.Err), want) {
+		if !reflect.DeepEqual(errors.Unwrap(outcome.Err), want) { //nolint:govet // the fields must survive the encoding
 			t.Errorf("%s: %v, want %v", name, outcome.Err, want)
 		}
 	}
