@@ -75,10 +75,8 @@ func (s *Service) CheckTargets(ctx context.Context, source Source, patterns []st
 		}
 		for _, name := range storeNames {
 			logDirs[name] = appendNew(logDirs[name], logDir)
-		}
-		for _, block := range sess.Config.Stores {
-			if target.Platform == mq.IBMi && block.Library == "" && slices.Contains(storeNames, block.Name) {
-				result.Host = append(result.Host, checkResult("store "+block.Name+" for "+target.Name, errors.New(`set "library" in the store, for the save files`), platform.ForSave))
+			if target.Platform == mq.IBMi && sess.storeInfos[name].Library == "" {
+				checks = append(checks, checkResult("store "+name, errors.New(`set "library" in the store, for the save files`), platform.ForSave))
 			}
 		}
 		responded := slices.ContainsFunc(checks, func(c platform.CheckResult) bool { return c.Verdict != platform.Unknown })
