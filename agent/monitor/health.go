@@ -96,13 +96,13 @@ func taskFindings(t record.Target, dryRun bool) []finding.Finding {
 	if t.Error == "" && t.ReadBack == nil { // an apply reports the violations that it observes
 		findings = append(findings, unmetGuarantee(t.Recovery)...)
 	}
-	if t.Totals.Waiting > 0 {
-		waiting := finding.New(finding.StoreUnusable, "only %d of %s can be deleted until a store is available",
-			t.Totals.Delete-t.Totals.Waiting, humanize.Count(t.Totals.Delete, "segment"))
-		if !dryRun && !hasCode(t.Findings, finding.FirstRun) { // housekeeping cannot proceed
-			findings = append(findings, waiting.WithSeverity(finding.Critical))
-		} else if !hasCode(t.Findings, finding.StoreUnusable) {
-			findings = append(findings, waiting)
+	if t.Totals.Waiting > 0 && !hasCode(t.Findings, finding.StoreUnusable) {
+		findings = append(findings, finding.New(finding.StoreUnusable, "only %d of %s can be deleted until a store is available",
+			t.Totals.Delete-t.Totals.Waiting, humanize.Count(t.Totals.Delete, "segment")))
+	}
+	for i, f := range findings {
+		if f.Code == finding.StoreUnusable && t.Totals.Waiting > 0 && !dryRun && !hasCode(t.Findings, finding.FirstRun) {
+			findings[i].Severity = finding.Critical // housekeeping cannot proceed
 		}
 	}
 	if n := len(t.Unanswered); n > 0 && !slices.ContainsFunc(t.Findings, reportsMissingData) {

@@ -318,17 +318,15 @@ func (f *fixture) checkNoOrphans() {
 // After timeout it fails the test with the last description.
 func eventually(t *testing.T, timeout time.Duration, check func() string) {
 	t.Helper()
-	ticker := time.NewTicker(5 * time.Millisecond)
-	defer ticker.Stop()
-	for end := time.Now().Add(timeout); ; {
+	for start := time.Now(); ; {
 		problem := check()
 		if problem == "" {
 			return
 		}
-		if time.Now().After(end) {
+		if time.Since(start) > timeout {
 			t.Fatalf("after %s: %s", timeout, problem)
 		}
-		<-ticker.C
+		time.Sleep(5*time.Millisecond + time.Since(start)/10)
 	}
 }
 

@@ -191,7 +191,7 @@ func (c *client) disconnect(t *testing.T) {
 		c.proxy.Cut()
 		c.proxy.RefuseAfterCut(false)
 	}
-	for deadline := time.Now().Add(2 * time.Minute); c.isBusy(); time.Sleep(10 * time.Millisecond) {
+	for deadline := time.Now().Add(2 * time.Minute); c.isBusy(); time.Sleep(50 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			t.Fatal("the server is still busy")
 		}
