@@ -29,7 +29,7 @@ func TestApplyKilled(t *testing.T) {
 	if testing.Short() {
 		kills = 6
 	}
-	for i, policy := range testrun.Sample(1, "saves", "images", "least") {
+	for i, policy := range []string{"images", "saves", "least"} {
 		t.Run(policy, func(t *testing.T) {
 			t.Parallel()
 			ct := newCrashTest(newFixture(t, policy, testrun.Pick(1, 3)))

@@ -65,7 +65,7 @@ func TestExtentApplyKilled(t *testing.T) {
 	// management is the queue manager's LogManagement setting. With "Manual", mqhk
 	// deletes extents. With "Archive", mqhk reports them as archived and the queue
 	// manager removes them.
-	for i, test := range testrun.Sample(1, []struct{ policy, management string }{{"saves", "Manual"}, {"deletes", "Manual"}, {"saves", "Archive"}}...) {
+	for i, test := range []struct{ policy, management string }{{"deletes", "Manual"}, {"saves", "Manual"}, {"saves", "Archive"}} {
 		t.Run(test.policy+" with LogManagement "+test.management, func(t *testing.T) {
 			t.Parallel()
 			ect := newExtentCrashTest(t, test.policy, test.management)
