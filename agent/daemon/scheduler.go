@@ -195,10 +195,16 @@ func (s *Scheduler) Fire(ctx context.Context, due schedule.Due) {
 		perform = s.checkTrigger
 	}
 	var targets sync.WaitGroup
+	started := semaphore.NewWeighted(32 * maxParallelRuns) // a large fleet cannot have a goroutine for each target
 	for _, target := range scheduled.Task.Targets {
+		release, err := acquireSlot(ctx, started)
+		if err != nil {
+			break
+		}
 		r := scheduled
 		r.Target = target
 		targets.Go(func() {
+			defer release()
 			defer func() {
 				if value := recover(); value != nil {
 					s.logger(r).Error("run panicked; this is a bug in mqhk", "err", fmt.Errorf("%v\n%s", value, debug.Stack()))
@@ -236,7 +242,7 @@ func (s *Scheduler) enqueue(ctx context.Context, r ScheduledRun) {
 	}
 }
 
-// acquireSlot waits until fewer than maxParallelRuns runs count as executing.
+// acquireSlot waits for a slot, which is released after slowRun at the latest.
 func acquireSlot(ctx context.Context, slots *semaphore.Weighted) (release func(), err error) {
 	if err := slots.Acquire(ctx, 1); err != nil {
 		return nil, err

@@ -72,6 +72,7 @@ func measureAgent(b *testing.B, binary string, targets int, peak *memoryUsage) t
 		left -= strings.Count(log.Text(), "run completed")
 	}
 	stop()
+	time.Sleep(3 * time.Second) // the CPU time of the plugin counts once it has exited
 	cpu := cpuTime(b, command.Process.Pid)
 	if *idleTime > 0 {
 		time.Sleep(*idleTime)

@@ -70,7 +70,7 @@ func measureGroup(b *testing.B, binary string, g zos.Group, stateDir string) {
 		if err != nil {
 			b.Fatalf("planning: %v\n%s", err, stderr.String())
 		}
-		for _, want := range []string{"BACKUP CFSTRUCT(", "NOPURGE", "forecast by"} {
+		for _, want := range []string{"BACKUP CFSTRUCT(", "NOPURGE", "data-set"} {
 			if !bytes.Contains(stdout.Bytes(), []byte(want)) {
 				b.Fatalf("the plan is incomplete: %q not found in\n%.2000s", want, stdout.String())
 			}
