@@ -15,6 +15,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/transcript"
+	"github.com/mqhk/mqhk/internal/testutil/program"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
@@ -59,6 +60,7 @@ func newFakeHost(t *testing.T, manager string) *fakeHost {
 	if runtime.GOOS == "windows" {
 		t.Skip("the script is for Linux and AIX")
 	}
+	program.Require(t, "sh")
 	root := t.TempDir()
 	host := &fakeHost{
 		t: t, root: filepath.Join(root, "var mqm"), bin: filepath.Join(root, "bin"), out: filepath.Join(root, "it's out.mqt"),
@@ -138,7 +140,7 @@ func (h *fakeHost) pathWith(extra ...string) string {
 }
 
 // installedShells returns the command line of each supported shell that is installed, by
-// name. If MQHK_NO_SKIP is set, as it is in CI, the Korn shells must be among them.
+// name. The Korn shells must be among them.
 func installedShells(t *testing.T) map[string][]string {
 	t.Helper()
 	found := map[string][]string{}
@@ -148,9 +150,7 @@ func installedShells(t *testing.T) map[string][]string {
 		}
 	}
 	for _, name := range testrun.Sample(1, "ksh", "mksh") {
-		if found[name] == nil && os.Getenv("MQHK_NO_SKIP") != "" {
-			t.Fatalf("%s is not installed, and MQHK_NO_SKIP is set", name)
-		}
+		program.Require(t, name)
 	}
 	// Do not test the same shell twice.
 	if sh, _ := filepath.EvalSymlinks("/bin/sh"); filepath.Base(sh) == "dash" {

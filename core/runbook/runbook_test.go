@@ -14,6 +14,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/runbook"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 var update = flag.Bool("update", false, "update the golden files")
@@ -238,7 +239,7 @@ func TestTruncatedPrints(t *testing.T) {
 		string(must(os.ReadFile("testdata/mqm2.txt"))): single(), live.Members[0].Print.String(): live, first.Members[0].Print.String(): first,
 	} {
 		want := build(t, in)
-		for n := range len(text) {
+		for n := 0; n < len(text); n += testrun.Pick(7, 1) {
 			report, err := bsds.Parse([]byte(text[:n]))
 			if err != nil {
 				continue

@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 var ignoreLineNumbers = cmp.Options{
@@ -190,7 +191,7 @@ func TestParseTruncated(t *testing.T) {
 	// The section CONDITIONAL RESTART follows the last log table. The leading "0" is a
 	// printer control character.
 	end := strings.Index(string(body), "0    CONDITIONAL RESTART")
-	for i := 0; i < end; i += truncationStep() {
+	for i := 0; i < end; i += testrun.Pick(7, 1) {
 		if _, err := bsds.Parse(body[:i]); err == nil {
 			t.Fatalf("no error for a report truncated after %q", body[max(0, i-40):i])
 		}
@@ -225,16 +226,6 @@ func parseTime(text string) time.Time {
 		}
 	}
 	return time.Time{}
-}
-
-// truncationStep returns the distance in bytes between tested truncation points. Short
-// mode is used with the race detector and tests fewer points, because the parser is not
-// concurrent.
-func truncationStep() int {
-	if testing.Short() {
-		return 17
-	}
-	return 1
 }
 
 // The parser accepts the layout shown in MS15, an IBM add-on (SupportPac) that also

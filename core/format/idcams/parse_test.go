@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/mqhk/mqhk/core/format/idcams"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 var ignoreLinesAndMessages = cmp.Options{
@@ -158,11 +159,7 @@ func TestParseTruncated(t *testing.T) {
 		if at := strings.Index(string(body), "THE NUMBER OF ENTRIES"); at >= 0 {
 			end = at
 		}
-		step := 1
-		if testing.Short() { // used with the race detector; the parser is not concurrent
-			step = 17
-		}
-		for i := 0; i < end; i += step {
+		for i := 0; i < end; i += testrun.Pick(7, 1) {
 			if _, err := idcams.Parse(body[:i]); err == nil {
 				t.Fatalf("%s: no error for a listing truncated after %q", name, body[max(0, i-40):i])
 			}

@@ -25,8 +25,8 @@ type Tab struct {
 	t       *testing.T
 }
 
-// Start starts Chromium for the duration of the test, or skips the test if it is not
-// installed. The test fails if a page logs a message, violates its Content-Security-Policy,
+// Start starts Chromium for the duration of an integration test; see
+// [program.Require]. The test fails if a page logs a message, violates its Content-Security-Policy,
 // or requests a URL that does not start with allowedURL.
 func Start(t *testing.T, allowedURL string) Tab {
 	t.Helper()

@@ -43,7 +43,7 @@ synchronous_commit = off
 default_transaction_isolation = 'repeatable read'
 `
 
-// Start starts a server, or skips the test if PostgreSQL is not installed. The server is
+// Start starts a server for an integration test; see [program.Require]. The server is
 // stopped and deleted when the test ends, and also if the test process dies.
 func Start(tb testing.TB) *Server {
 	tb.Helper()

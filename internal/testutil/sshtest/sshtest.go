@@ -55,7 +55,7 @@ type Server struct {
 	accepted, open atomic.Int64
 }
 
-// Start starts a server, or skips the test if sshd is not installed.
+// Start starts a server for an integration test; see [program.Require].
 func Start(tb testing.TB, o Options) *Server {
 	tb.Helper()
 	sshd := program.Require(tb, "sshd", "/usr/sbin")

@@ -37,6 +37,7 @@ var leaseHeldPattern = lazyregexp.New(`locked by another run \(.+\); retry .* af
 // work on the target at the same time, each receiver is deleted once, and the process
 // that does not get the lease reports who holds it.
 func TestConcurrentApplies(t *testing.T) {
+	testrun.Integration(t)
 	rounds := testrun.Pick(2, 200)
 	t.Parallel()
 	ct := newConcurrentTest(t)
@@ -172,6 +173,7 @@ func TestConcurrentAgentAndApply(t *testing.T) {
 // and a second apply has acquired it. It must stop deleting and report the lost lease.
 // The second apply reconciles the open intents and continues.
 func TestSuspendedApplyLosesLease(t *testing.T) {
+	testrun.Integration(t)
 	for name, trigger := range map[string]func(*crashTest) func() bool{
 		"planning": func(ct *crashTest) func() bool { return ct.ledgerGrowthTrigger(3) }, // the third new ledger row records that the apply acquired its lease
 		"saving":   func(ct *crashTest) func() bool { return ct.hasSaveFile },

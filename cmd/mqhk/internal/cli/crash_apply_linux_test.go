@@ -23,6 +23,7 @@ import (
 // no temporary files may accumulate. The next run either completes an interrupted action
 // or records it as unknown, with evidence.
 func TestApplyKilled(t *testing.T) {
+	testrun.Integration(t)
 	// A normal run makes three kills per policy, one for each of the first three triggers
 	// in killApply. The nightly run makes 1000 in all.
 	kills := testrun.Pick(9, 1000)
@@ -103,6 +104,7 @@ func (ct *crashTest) killApply(n int) {
 // temporary file may be left behind, and an apply must be complete and recorded before it
 // writes its report.
 func TestBrokenPipe(t *testing.T) {
+	testrun.Integration(t)
 	ct := newCrashTest(newFixture(t, "images", 1))
 	plan := []string{"plan", "--policy", "images", "--policy", "saves", "--policy", "least", "-v"}
 	for _, test := range []struct {

@@ -56,6 +56,7 @@ policy "saves" {
 // next run completes the work, does nothing twice, and leaves an outcome for every extent
 // in the ledger.
 func TestExtentApplyKilled(t *testing.T) {
+	testrun.Integration(t)
 	// The normal run has three kills per case, one for each of the first three triggers in
 	// killApply. The nightly run has many more.
 	kills := testrun.Pick(9, 500)
@@ -362,6 +363,7 @@ func (ect *extentCrashTest) applyAndCheck() {
 // or is refused with a message that names the holder of the lease (the lock on the
 // target).
 func TestConcurrentExtentApplies(t *testing.T) {
+	testrun.Integration(t)
 	rounds := testrun.Pick(1, 20)
 	t.Parallel()
 	ect := newExtentCrashTest(t, "saves", "Manual")

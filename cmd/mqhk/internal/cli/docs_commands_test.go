@@ -4,7 +4,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strconv"
 	"strings"
 	"testing"
@@ -48,9 +47,7 @@ type pageRunner struct {
 
 func newPageRunner(t *testing.T, name string) *pageRunner {
 	t.Helper()
-	if runtime.GOOS == "windows" {
-		t.Skip("the page needs a POSIX shell")
-	}
+	requireShell(t)
 	page, err := os.ReadFile(filepath.Join("..", "..", "..", "..", "docs", name))
 	if err != nil {
 		t.Fatal(err)

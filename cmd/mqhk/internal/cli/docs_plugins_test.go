@@ -23,6 +23,11 @@ func TestPluginsPage(t *testing.T) {
 	// Linking without debug information is faster.
 	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -ldflags=-w")
 	t.Setenv("GOPROXY", "off")
+	checkout, err := filepath.Abs("../../../..")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("CHECKOUT", checkout)
 	// Adapt the commands of the page to the test. Each command runs in a new shell, where
 	// "cd" would have no lasting effect, so it changes runner.dir and is replaced by a
 	// no-op.
@@ -30,6 +35,9 @@ func TestPluginsPage(t *testing.T) {
 		if dir, ok := strings.CutPrefix(text, "cd "); ok {
 			runner.dir = filepath.Join(runner.dir, strings.TrimSpace(dir))
 			return "true"
+		}
+		if builtWithTrimpath() {
+			return strings.Replace(text, "mqhk plugin new", `mqhk plugin new --replace "$CHECKOUT"`, 1)
 		}
 		return text
 	}

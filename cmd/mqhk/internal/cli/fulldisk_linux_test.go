@@ -13,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // These tests fill up one of mqhk's file systems: "state" holds the ledger, "vault" and
@@ -28,7 +29,7 @@ import (
 // nothing that has no copy, and records no outcome that did not happen. Once space is
 // freed, the next apply succeeds.
 func TestApplyOnFullDisk(t *testing.T) {
-	skipIfShort(t)
+	testrun.Integration(t)
 	for _, test := range []struct {
 		dir        string // the fixture's subdirectory that fills up: the ledger, a store or the simulated system
 		policy     string // see fixtureConfig

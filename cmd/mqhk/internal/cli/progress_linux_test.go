@@ -17,6 +17,7 @@ import (
 
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 const terminalColumns = 80
@@ -149,6 +150,7 @@ func (tt terminalTest) expectBar(line, label string, interrupt bool, wantStatus 
 }
 
 func TestProgressBars(t *testing.T) {
+	testrun.Integration(t)
 	tt := newTerminalTest(t)
 	tt.onPipe("run --policy fast-startup")
 	tt.expectBar("run --policy fast-startup --apply", "archiving QM1", false, 0, `^\d\d:\d\d:\d\d INF plan executed `)
@@ -168,6 +170,7 @@ func TestProgressBars(t *testing.T) {
 }
 
 func TestProgressBarsEndAfterFailureAndInterrupt(t *testing.T) {
+	testrun.Integration(t)
 	tt := newTerminalTest(t)
 	tt.onPipe("run --policy fast-startup")
 	tt.onPipe("run --policy fast-startup --apply")

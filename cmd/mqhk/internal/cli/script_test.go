@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strconv"
 	"strings"
 	"testing"
@@ -35,6 +36,12 @@ func TestScripts(t *testing.T) {
 		"mqhk": cmdMqhk, "exits": cmdExits, "damage": cmdDamage, "machine": cmdMachine, "edit": cmdEdit,
 		"capture": cmdCapture, "put": cmdPut,
 	}
+	params.Condition = func(name string) (bool, error) {
+		if name != "trimpath" {
+			return false, errors.New("unknown condition")
+		}
+		return builtWithTrimpath(), nil
+	}
 	params.UpdateScripts = os.Getenv("UPDATE_SCRIPTS") != ""
 	thirdParty := thirdPartyPluginFile(t, "tidy")
 	bin := installMqhk(t)
@@ -56,6 +63,12 @@ func TestScripts(t *testing.T) {
 	}
 	params.Deadline, _ = t.Deadline()
 	testscript.RunT(sequentialT{t}, params)
+}
+
+// builtWithTrimpath reports whether the test binary, like a release, does not know its checkout.
+func builtWithTrimpath() bool {
+	_, file, _, _ := runtime.Caller(0)
+	return !filepath.IsAbs(file)
 }
 
 // sequentialT runs scripts one at a time, because cmdMqhk changes the working directory

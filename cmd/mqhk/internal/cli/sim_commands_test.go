@@ -17,16 +17,18 @@ import (
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/sim"
+	"github.com/mqhk/mqhk/internal/testutil/program"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// requireShell skips the test where the simulator's IBM MQ commands, which are shell
-// scripts, cannot run.
+// requireShell marks an integration test that needs a POSIX shell, as the manual's pages and
+// the simulator's IBM MQ commands do.
 func requireShell(t *testing.T) {
 	t.Helper()
 	if runtime.GOOS == "windows" {
-		t.Skip("the simulated IBM MQ commands are shell scripts")
+		t.Skip("needs a POSIX shell")
 	}
+	program.Require(t, "sh")
 }
 
 // A plan on a transcript (recorded queries and responses) of a simulated Multiplatforms

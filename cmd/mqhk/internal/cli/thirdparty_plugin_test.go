@@ -209,7 +209,7 @@ func (hostilePlugin) Perform(ctx context.Context, a sdk.Action, executor sdk.Exe
 // of action. A dry run changes no file at all, and an apply changes nothing in the estate
 // or the store.
 func TestHostilePluginChangesNothing(t *testing.T) {
-	skipIfShort(t)
+	testrun.Integration(t)
 	globalFlags, dirs := newFixtureWithHistory(t)
 	dirs["plugins"] = filepath.Join(filepath.Dir(dirs["config"]), "plugins")
 	program, err := os.ReadFile(thirdPartyPluginFile(t, "grabby"))

@@ -206,9 +206,7 @@ func (s *system) checkCutsAroundActions(t *testing.T, uncut uncutRun, random *ra
 
 // Each attempt to reach a host that does not respond takes a whole timeout.
 func TestUnreachableTargetEndsRun(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts many processes")
-	}
+	testrun.Integration(t)
 	t.Parallel()
 	for _, s := range scenarios() {
 		method := "Save"

@@ -10,16 +10,15 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/mqhk/mqhk/cmd/mqhk/internal/builtin"
+	"github.com/mqhk/mqhk/cmd/mqhk/internal/builtin/builtintest"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/testutil/fastexit"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
-	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // puts temporary files in memory
 	"github.com/mqhk/mqhk/plugins/sdk/serve"
 )
 
-var testBuild = cliutil.Build{Builtins: builtin.Plugins(cliutil.Version(""))}
+var testBuild = cliutil.Build{Builtins: builtintest.Plugins(cliutil.Version(""))}
 
 // TestMain lets the test binary act as a built-in plugin and as the plugin "rmlog".
 func TestMain(m *testing.M) {
