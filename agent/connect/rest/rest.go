@@ -10,7 +10,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -19,12 +18,12 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
-	"os"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/internal/tlsconfig"
 )
 
 // Settings configure a [Client]. Errors refer to them by their names in a connection block.
@@ -75,15 +74,9 @@ func New(s Settings, logins *Logins) (*Client, error) {
 }
 
 func (s Settings) tlsConfig() (*tls.Config, error) {
-	config := &tls.Config{MinVersion: tls.VersionTLS12}
-	if s.CAFile != "" {
-		pem, err := os.ReadFile(s.CAFile)
-		if err != nil {
-			return nil, fmt.Errorf(`"ca_file": %w`, err)
-		}
-		if config.RootCAs = x509.NewCertPool(); !config.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf(`"ca_file": %s has no certificate in PEM format`, s.CAFile)
-		}
+	config, err := tlsconfig.New(s.CAFile)
+	if err != nil {
+		return nil, err
 	}
 	if s.CertFile != "" {
 		certificate, err := tls.LoadX509KeyPair(s.CertFile, s.KeyFile)

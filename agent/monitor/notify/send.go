@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -13,7 +12,6 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"os"
 	"os/exec"
 	"strings"
 	"time"
@@ -22,21 +20,30 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/internal/procgroup"
+	"github.com/mqhk/mqhk/internal/tlsconfig"
 	"github.com/mqhk/mqhk/policies"
 )
 
 // sender makes one attempt to deliver a message.
 type sender func(context.Context, policies.Channel, Message) error
 
-// send is the sender for all kinds of channel.
+// send is the sender for all kinds of channel. It reads the CA file for each message, so that
+// a replaced file needs no reload.
 func send(ctx context.Context, config policies.Channel, m Message) error {
-	switch config.Kind {
-	case policies.Webhook:
-		return sendWebhook(ctx, config, m)
-	case policies.Email:
-		return sendEmail(ctx, config, m)
+	settings, err := tlsconfig.New(config.CAFile)
+	if err != nil {
+		return err
 	}
-	return sendCommand(ctx, config, m)
+	body, err := json.Marshal(m)
+	switch {
+	case err != nil:
+		return err
+	case config.Kind == policies.Webhook:
+		return sendWebhook(ctx, config, settings, body)
+	case config.Kind == policies.Email:
+		return sendEmail(ctx, config, settings, m)
+	}
+	return sendCommand(ctx, config, body)
 }
 
 // deliver calls send with the channel's timeout. Its error is one line without secrets.
@@ -67,23 +74,6 @@ func deliver(ctx context.Context, config policies.Channel, send sender, m Messag
 	return fmt.Errorf("notify %q (%s): %s", config.Name, config.At, excerpt(text))
 }
 
-// tlsConfig reads the CA file for each message, so that a replaced file needs no reload.
-func tlsConfig(config policies.Channel) (*tls.Config, error) {
-	settings := &tls.Config{MinVersion: tls.VersionTLS12}
-	if config.CAFile == "" {
-		return settings, nil
-	}
-	pem, err := os.ReadFile(config.CAFile)
-	if err != nil {
-		return nil, fmt.Errorf(`%w; correct "ca_file"`, err)
-	}
-	settings.RootCAs = x509.NewCertPool()
-	if !settings.RootCAs.AppendCertsFromPEM(pem) {
-		return nil, fmt.Errorf(`%s contains no PEM certificate; correct "ca_file"`, config.CAFile)
-	}
-	return settings, nil
-}
-
 // connectionError adds the setting to check to an error from connecting.
 func connectionError(err error, setting string) error {
 	if errors.As(err, new(*tls.CertificateVerificationError)) {
@@ -92,11 +82,7 @@ func connectionError(err error, setting string) error {
 	return fmt.Errorf("%w; check %s", err, setting)
 }
 
-func sendWebhook(ctx context.Context, config policies.Channel, m Message) error {
-	body, err := json.Marshal(m)
-	if err != nil {
-		return err
-	}
+func sendWebhook(ctx context.Context, config policies.Channel, settings *tls.Config, body []byte) error {
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, config.URL.Reveal(), bytes.NewReader(body))
 	if err != nil {
 		return errors.New(`"url" is not valid`)
@@ -106,10 +92,7 @@ func sendWebhook(ctx context.Context, config policies.Channel, m Message) error 
 	if token := config.Token.Reveal(); token != "" {
 		request.Header.Set("Authorization", "Bearer "+token)
 	}
-	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true}
-	if transport.TLSClientConfig, err = tlsConfig(config); err != nil {
-		return err
-	}
+	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true, TLSClientConfig: settings}
 	// Unlike http.Client, a transport does not follow redirects, and does not put the URL
 	// in its errors. It does not send the credentials in a URL either.
 	if user := request.URL.User; user != nil && config.Token.Reveal() == "" {
@@ -135,7 +118,7 @@ func sendWebhook(ctx context.Context, config policies.Channel, m Message) error 
 	return fmt.Errorf(`%s; check "url" and the service`, status)
 }
 
-func newEmail(config policies.Channel, m Message) (*mail.Msg, error) {
+func sendEmail(ctx context.Context, config policies.Channel, settings *tls.Config, m Message) error {
 	msg := mail.NewMsg(mail.WithNoDefaultUserAgent())
 	errs := []error{msg.From(config.From), msg.To(config.To...)}
 	msg.Subject(m.Title)
@@ -144,17 +127,8 @@ func newEmail(config policies.Channel, m Message) (*mail.Msg, error) {
 	for _, r := range m.reports {
 		errs = append(errs, msg.AttachReader(r.name, bytes.NewReader(r.html), mail.WithFileContentType(mail.TypeTextHTML)))
 	}
-	return msg, errors.Join(errs...)
-}
-
-func sendEmail(ctx context.Context, config policies.Channel, m Message) error {
-	msg, err := newEmail(config, m)
-	if err != nil {
+	if err := errors.Join(errs...); err != nil {
 		return fmt.Errorf(`%w; check "from" and "to"`, err)
-	}
-	settings, err := tlsConfig(config)
-	if err != nil {
-		return err
 	}
 	settings.ServerName, _, _ = net.SplitHostPort(config.Server) // validated when it was loaded
 	// go-mail ignores ctx once it has connected, and leaves the connection open after some
@@ -208,17 +182,13 @@ func emailError(err error) error {
 	return connectionError(err, `"server" and "tls"`)
 }
 
-func sendCommand(ctx context.Context, config policies.Channel, m Message) error {
-	body, err := json.Marshal(m)
-	if err != nil {
-		return err
-	}
+func sendCommand(ctx context.Context, config policies.Channel, body []byte) error {
 	stderr := connect.LimitedBuffer{Limit: maxExcerpt / 2}
 	cmd := exec.CommandContext(ctx, config.Command[0], config.Command[1:]...)
 	cmd.Stdin, cmd.Stderr, cmd.Env = bytes.NewReader(append(body, '\n')), &stderr, procgroup.Environ(config.Env)
 	cmd.WaitDelay = time.Second // for a child process that keeps a pipe open
 	procgroup.KillOnCancel(cmd)
-	err = cmd.Run()
+	err := cmd.Run()
 	switch {
 	case err == nil || errors.Is(err, exec.ErrWaitDelay):
 		return nil

@@ -89,7 +89,7 @@ func TestWebhook(t *testing.T) {
 		}
 	}
 	wantError(t, Test(t.Context(), loadChannel(t, arguments...)), `"ca_file"`)
-	wantError(t, Test(t.Context(), loadChannel(t, append(arguments, `ca_file = "site.hcl"`)...)), "no PEM certificate")
+	wantError(t, Test(t.Context(), loadChannel(t, append(arguments, `ca_file = "site.hcl"`)...)), "no certificate in PEM format")
 	t.Setenv("HOOK", "http://127.0.0.1:1/"+secret)
 	wantError(t, Test(t.Context(), loadChannel(t, arguments...)), "dial tcp (secret):1", `"url"`)
 }

@@ -6,8 +6,6 @@ package s3store
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -24,6 +22,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 
 	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/internal/tlsconfig"
 )
 
 // Config says how to reach a bucket. Errors refer to its fields by their names in a store
@@ -145,16 +144,9 @@ func (c *requiredChain) RetrieveWithCredContext(cc *credentials.CredContext) (cr
 
 // newTransport returns an HTTP/1.1 transport whose connections time out when they stall.
 func newTransport(config Config) (*http.Transport, error) {
-	tlsConfig := &tls.Config{MinVersion: tls.VersionTLS12}
-	if config.CAFile != "" {
-		certificates, err := os.ReadFile(config.CAFile)
-		if err != nil {
-			return nil, fmt.Errorf(`reading "ca_file": %w`, err)
-		}
-		tlsConfig.RootCAs = x509.NewCertPool()
-		if !tlsConfig.RootCAs.AppendCertsFromPEM(certificates) {
-			return nil, fmt.Errorf(`"ca_file" %s has no certificate in PEM format`, config.CAFile)
-		}
+	tlsConfig, err := tlsconfig.New(config.CAFile)
+	if err != nil {
+		return nil, err
 	}
 	dialer := &net.Dialer{Timeout: config.Timeout}
 	return &http.Transport{
