@@ -119,8 +119,8 @@ func taskFindings(t record.Target, dryRun bool) []finding.Finding {
 	return findings
 }
 
-func hasCode(findings []finding.Finding, codes ...finding.Code) bool {
-	return slices.ContainsFunc(findings, func(f finding.Finding) bool { return slices.Contains(codes, f.Code) })
+func hasCode(findings []finding.Finding, code finding.Code) bool {
+	return slices.ContainsFunc(findings, func(f finding.Finding) bool { return f.Code == code })
 }
 
 func reportsMissingData(f finding.Finding) bool {
@@ -128,20 +128,15 @@ func reportsMissingData(f finding.Finding) bool {
 }
 
 func failureLabel(t record.Target) string {
-	switch t.Failure {
-	case "", "plugin":
-		return "plugin " + t.Plugin + " failed"
-	case "connection", "authentication":
-		return t.Failure + " failed"
-	case "locked":
-		return "locked by another agent"
-	case "interrupted":
-		return "not started"
-	case "plan-rejected":
-		return "saved plan rejected"
-	default:
-		return "aborted"
+	labels := map[string]string{
+		"plugin":         "plugin " + t.Plugin + " failed",
+		"connection":     "connection failed",
+		"authentication": "authentication failed",
+		"locked":         "locked by another agent",
+		"interrupted":    "not started",
+		"plan-rejected":  "saved plan rejected",
 	}
+	return cmp.Or(labels[cmp.Or(t.Failure, "plugin")], "aborted")
 }
 
 // unmetGuarantee returns a finding for the first kind of recovery that the plan leaves less

@@ -3,9 +3,11 @@
 package fleet
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -117,12 +119,9 @@ func (f *Fleet) read(ctx context.Context, s *Status) error {
 	if err != nil || isCurrent {
 		return err
 	}
-	alarms, err := f.ledger.Alarms(ctx)
-	if err != nil {
-		return err
-	}
-	leases, err := f.ledger.ExpiredLeases(ctx)
-	if err != nil {
+	alarms, alarmsErr := f.ledger.Alarms(ctx)
+	leases, leasesErr := f.ledger.ExpiredLeases(ctx)
+	if err := cmp.Or(alarmsErr, leasesErr); err != nil {
 		return err
 	}
 	if err := f.readRuns(ctx, last); err != nil {
@@ -184,7 +183,10 @@ func (f *Fleet) add(rec record.Record) {
 	for _, t := range rec.Targets {
 		h, r := f.history(t.Name, schedule.Name(t.Policy, t.Task)), newRun(rec, t)
 		if f.loaded {
-			h.counters.add(r)
+			if i := slices.Index(Outcomes[:], r.Outcome); i >= 0 {
+				h.counters.Runs[i]++
+			}
+			h.counters.BytesFreed += r.BytesFreed
 		}
 		if t.Failure != run.FailedInterrupted { // otherwise the task did not start, and earlier problems remain
 			h.add(r)

@@ -131,13 +131,6 @@ type Counters struct {
 	BytesFreed int64
 }
 
-func (c *Counters) add(r *Run) {
-	if i := slices.Index(Outcomes[:], r.Outcome); i >= 0 {
-		c.Runs[i]++
-	}
-	c.BytesFreed += r.BytesFreed
-}
-
 // history is what determines the health of a task on a target.
 type history struct {
 	last, lastApply       *Run

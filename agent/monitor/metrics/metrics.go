@@ -148,9 +148,5 @@ func (s samples) add(desc *prometheus.Desc, kind prometheus.ValueType, value flo
 	}
 }
 
-func unixSeconds(t time.Time) float64 {
-	if t.IsZero() {
-		return 0
-	}
-	return float64(t.Unix())
-}
+// unixSeconds returns 0 for the zero time.
+func unixSeconds(t time.Time) float64 { return float64(max(t.Unix(), 0)) }

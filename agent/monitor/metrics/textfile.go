@@ -1,6 +1,7 @@
 package metrics
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -25,10 +26,7 @@ func StartFile(source Source, path string, log *slog.Logger) (stop func(), err e
 	}
 	registry := newRegistry(source)
 	if err := prometheus.WriteToTextfile(path, registry); err != nil {
-		// The outer error names a temporary file.
-		if cause := errors.Unwrap(err); cause != nil {
-			err = cause
-		}
+		err = cmp.Or(errors.Unwrap(err), err) // the outer error names a temporary file
 		return nil, fmt.Errorf("cannot write the file: %w; name a file in an existing directory that the agent's user may write to", err)
 	}
 	done := make(chan struct{})

@@ -82,7 +82,6 @@ type attachment struct {
 }
 
 func newAlert(config policies.Channel, events []Event) Message {
-	sortEvents(events) // for the title
 	title := countEvents(events)
 	if len(events) == 1 {
 		title = heading(events)
@@ -103,7 +102,9 @@ func newMessage(messageType string, config policies.Channel, title string, event
 	if intro != "" {
 		paragraphs = append(paragraphs, intro)
 	}
-	sortEvents(events)
+	slices.SortFunc(events, func(a, b Event) int {
+		return cmp.Or(cmp.Compare(a.Target, b.Target), cmp.Compare(a.Task, b.Task), cmp.Compare(a.Code, b.Code), cmp.Compare(a.Object, b.Object))
+	})
 	for _, eventType := range eventTypes {
 		ofType := slices.DeleteFunc(slices.Clone(events), func(e Event) bool { return e.Type != eventType })
 		m.Counts[eventType] = len(ofType)
@@ -122,12 +123,6 @@ func newMessage(messageType string, config policies.Channel, title string, event
 	}
 	m.Text = strings.Join(append(paragraphs, "Sent by mqhk on "+m.Host+"."), "\n\n") + "\n"
 	return m
-}
-
-func sortEvents(events []Event) {
-	slices.SortFunc(events, func(a, b Event) int {
-		return cmp.Or(cmp.Compare(a.Target, b.Target), cmp.Compare(a.Task, b.Task), cmp.Compare(a.Code, b.Code), cmp.Compare(a.Object, b.Object))
-	})
 }
 
 // countEvents returns text such as "2 critical, 1 resolved".
@@ -151,6 +146,7 @@ func countEvents(events []Event) string {
 // listTargets names up to limit targets of the events, and counts the others.
 func listTargets(events []Event, limit int) string {
 	names := slices.DeleteFunc(repeat.Distinct(events, func(e Event) string { return e.Target }), func(name string) bool { return name == "" })
+	slices.Sort(names)
 	if len(names) > limit {
 		return fmt.Sprintf("%s and %s more", strings.Join(names[:limit], ", "), humanize.Comma(len(names)-limit))
 	}

@@ -44,14 +44,13 @@ func start(ctx context.Context, d Daemon, log *slog.Logger, sender sender) (stop
 	var workers sync.WaitGroup
 	channels := map[string]*channel{} // a removed channel stays, but does nothing
 	reload := func() {
-		for _, c := range channels {
-			select {
-			case c.reloaded <- struct{}{}:
-			default:
-			}
-		}
 		for _, config := range d.Config().Channels {
-			if channels[config.Name] == nil && stopping.Err() == nil {
+			if running := channels[config.Name]; running != nil {
+				select {
+				case running.reloaded <- struct{}{}:
+				default:
+				}
+			} else if stopping.Err() == nil {
 				c := &channel{
 					name: config.Name, daemon: d, log: log.With("channel", config.Name), sender: sender, holder: rand.Text(),
 					reloaded: make(chan struct{}, 1), sent: entries{}, unsaved: entries{},

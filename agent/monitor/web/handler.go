@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"strconv"
 	"strings"
 	"time"
 
@@ -35,14 +34,14 @@ const (
 )
 
 type handler struct {
-	daemon   *daemon.Daemon
-	stopping <-chan struct{}
-	pages    *semaphore.Weighted
+	daemon  *daemon.Daemon
+	stopErr func() error // not nil once the agent is stopping
+	pages   *semaphore.Weighted
 }
 
 // NewHandler returns the handler of all paths. ctx is the context of the daemon's scheduler.
 func NewHandler(ctx context.Context, d *daemon.Daemon, metrics http.Handler) http.Handler {
-	h := &handler{daemon: d, stopping: ctx.Done(), pages: semaphore.NewWeighted(maxConcurrentPages)}
+	h := &handler{daemon: d, stopErr: ctx.Err, pages: semaphore.NewWeighted(maxConcurrentPages)}
 	mux := http.NewServeMux()
 	// The server runs only as long as the scheduler, so any answer shows that both are running.
 	mux.HandleFunc("/livez", func(w http.ResponseWriter, _ *http.Request) { writeText(w, http.StatusOK, "ok") })
@@ -81,10 +80,8 @@ func NewHandler(ctx context.Context, d *daemon.Daemon, metrics http.Handler) htt
 // serveReadiness answers "ok", or lists the reasons why the agent cannot do its work.
 func (h *handler) serveReadiness(w http.ResponseWriter, r *http.Request) {
 	var problems []string
-	select {
-	case <-h.stopping:
+	if h.stopErr() != nil {
 		problems = append(problems, "the agent is stopping")
-	default:
 	}
 	for _, f := range h.status(r).Findings {
 		if f.Code == finding.LedgerBroken {
@@ -176,7 +173,6 @@ func asset(contentType, body string) http.Handler {
 
 func send(w http.ResponseWriter, status int, contentType, body string) {
 	w.Header().Set("Content-Type", contentType)
-	w.Header().Set("Content-Length", strconv.Itoa(len(body)))
 	w.WriteHeader(status)
 	_, _ = io.WriteString(w, body) // fails only if the client has disconnected
 }

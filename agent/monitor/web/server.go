@@ -3,6 +3,7 @@
 package web
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log"
@@ -58,9 +59,7 @@ func Listen(options Options, logger *slog.Logger) (*Server, error) {
 			options.Address, missing)
 	}
 	if s.listener, err = net.ListenTCP("tcp", address); err != nil {
-		if opErr, ok := errors.AsType[*net.OpError](err); ok {
-			err = opErr.Err // without the address, which the message already has
-		}
+		err = cmp.Or(errors.Unwrap(err), err) // without the address, which the message already has
 		return nil, fmt.Errorf("--listen %s: %w; choose another address or port", options.Address, err)
 	}
 	return s, nil
