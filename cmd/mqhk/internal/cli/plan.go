@@ -141,10 +141,6 @@ func (a *app) warnIfStale(record record.Record) {
 // planExitError returns the error that sets the exit code of a plan, or nil for exit code
 // 0.
 func planExitError(record record.Record, opts planOptions) error {
-	threshold, err := service.ParseThreshold(opts.failOn)
-	if err != nil {
-		return err
-	}
 	var failed, pluginFailed, hasActions bool
 	for _, t := range record.Targets {
 		if t.Error != "" {
@@ -158,7 +154,7 @@ func planExitError(record record.Record, opts planOptions) error {
 		return cliutil.Exit(cliutil.ExitPlugin, nil)
 	case failed:
 		return cliutil.Exit(cliutil.ExitFailed, nil)
-	case threshold.ReachedBy(record):
+	case service.Threshold(opts.failOn).ReachedBy(record):
 		return cliutil.Exit(cliutil.ExitCritical, nil)
 	case hasActions && opts.detailedExitCode:
 		return cliutil.Exit(cliutil.ExitActions, nil)

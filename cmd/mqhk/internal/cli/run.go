@@ -80,10 +80,6 @@ func (a *app) run(ctx context.Context, opts runOptions) error {
 //
 // If none applies, it returns nil.
 func runExitError(record record.Record, failOn string) error {
-	threshold, err := service.ParseThreshold(failOn)
-	if err != nil {
-		return err
-	}
 	if err := planExitError(record, planOptions{failOn: failOn}); cliutil.ExitCode(err) == cliutil.ExitPlugin {
 		return err
 	}
@@ -113,7 +109,7 @@ func runExitError(record record.Record, failOn string) error {
 	switch {
 	case failed && !done:
 		return cliutil.Exit(cliutil.ExitFailed, nil)
-	case incomplete || threshold.ReachedBy(record):
+	case incomplete || service.Threshold(failOn).ReachedBy(record):
 		return cliutil.Exit(cliutil.ExitCritical, nil)
 	}
 	return nil
