@@ -36,9 +36,17 @@ type Daemon struct {
 	selection service.Selection
 	ledger    *ledger.Ledger
 	loaded    atomic.Pointer[loadedConfig]
-	reloader
 	fleet     *fleet.Fleet
 	heartbeat heartbeat
+
+	signals  <-chan os.Signal
+	onReload []func()
+
+	reloadMu    sync.Mutex // held during a check of the configuration files and a reload
+	fingerprint string     // of the files that were last read, whether or not they were valid
+	lastCheck   time.Time
+	checkCost   time.Duration // duration of the last check
+	lastAttempt time.Time     // of a reload
 }
 
 // loadedConfig is the last valid configuration. It is never modified, so a run in progress
@@ -63,7 +71,7 @@ func WithSimulatedClock(ctx context.Context, s *service.Service, estateDir strin
 }
 
 func withDaemon(ctx context.Context, s *service.Service, selection service.Selection, check func(*service.Session) error, serve func(*Daemon) error) error {
-	d := &Daemon{LeaseTTL: LeaseTTL, service: s, selection: selection, reloader: reloader{fingerprint: s.ConfigFingerprint(selection.Policies)}}
+	d := &Daemon{LeaseTTL: LeaseTTL, service: s, selection: selection, fingerprint: s.ConfigFingerprint(selection.Policies)}
 	loaded, err := d.load(ctx)
 	if err != nil {
 		return err
@@ -87,9 +95,7 @@ func withDaemon(ctx context.Context, s *service.Service, selection service.Selec
 
 // load reads and validates the configuration. The result has no ledger yet.
 func (d *Daemon) load(ctx context.Context) (*loadedConfig, error) {
-	selection := d.selection
-	selection.ForAgent = true
-	sess, err := d.service.NewSession(ctx, selection)
+	sess, err := d.service.NewAgentSession(ctx, d.selection)
 	if err != nil {
 		return nil, err
 	}
@@ -98,7 +104,7 @@ func (d *Daemon) load(ctx context.Context) (*loadedConfig, error) {
 			return nil, err
 		}
 	}
-	if err := sess.RequireChosenPolicies(selection.Policies); err != nil {
+	if err := sess.RequireChosenPolicies(d.selection.Policies); err != nil {
 		// The schedules of the bundled policies are all in mode plan.
 		sess.Log.Warn("the agent makes only dry runs and frees no space", "reason", err)
 	}
@@ -112,9 +118,6 @@ func (d *Daemon) load(ctx context.Context) (*loadedConfig, error) {
 			return nil, service.InvalidErrorf("%s: %s in mode apply: %s is a recorded transcript and cannot be changed",
 				task.Settings.At, task.Name, task.Targets[i])
 		}
-	}
-	if err := sess.CheckPlugins(ctx); err != nil {
-		return nil, err
 	}
 	return &loadedConfig{Session: sess, tasks: tasks}, nil
 }
@@ -141,11 +144,14 @@ func (d *Daemon) Serve(ctx context.Context) error {
 	if d.Clock.Simulated {
 		return d.serve(ctx, d.Tasks())
 	}
-	defer d.startHeartbeat(ctx)()
+	defer d.beat(ctx, ledger.AgentStopped)
 	var background sync.WaitGroup
 	defer background.Wait()
+	stopped := make(chan struct{})
+	defer close(stopped)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	background.Go(func() { d.beatUntil(ctx, stopped) })
 	background.Go(func() { d.watchConfig(ctx) })
 	background.Go(func() { d.Status(ctx) }) // the first call can take longer than a request may wait
 	return d.serve(ctx, d.Tasks())
@@ -204,10 +210,7 @@ func (d *Daemon) runTask(ctx context.Context, scheduled ScheduledRun) (record.Re
 
 // checkSimulation checks the requirements of [WithSimulatedClock].
 func checkSimulation(sess *service.Session, dir string) error {
-	estate, err := os.Stat(dir)
-	if err != nil {
-		return err
-	}
+	estate, _ := os.Stat(dir) // after an error, no target is in it
 	for _, target := range sess.Targets() {
 		if info, err := os.Stat(sess.EstateDir(target)); err != nil || !os.SameFile(info, estate) {
 			return service.InvalidErrorf("%s is not simulated in %s, so the agent cannot follow that estate's clock; "+

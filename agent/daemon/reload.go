@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
@@ -36,18 +35,6 @@ const (
 	// the same. The cause may be elsewhere, such as a missing secret file.
 	reloadRetryInterval = time.Minute
 )
-
-// reloader is the part of a [Daemon] that tracks its configuration files.
-type reloader struct {
-	signals  <-chan os.Signal
-	onReload []func()
-
-	reloadMu    sync.Mutex // held during a check and a reload
-	fingerprint string     // of the files that were last read, whether or not they were valid
-	lastCheck   time.Time
-	checkCost   time.Duration // duration of the last check
-	lastAttempt time.Time     // of a reload
-}
 
 // ConfigError returns why the last reload failed, or nil. Deletions are then suspended.
 func (d *Daemon) ConfigError() error { return d.loaded.Load().reloadErr }

@@ -105,17 +105,15 @@ func (s *Scheduler) attemptWithRetries(ctx context.Context, r ScheduledRun) (res
 		return !s.Clock.Simulated && !inBlackout && at.Sub(start) < settings.Timeout && (!hasNext || at.Before(next.At))
 	}
 	for retry, delay := 1, firstRetryDelay; ; retry, delay = retry+1, min(2*delay, maxRetryDelay) {
-		release, err := s.acquire(ctx, r)
-		if err != nil {
-			return res
-		}
-		if s.skipInBlackout(r) || res != nil && !mayRetryAfter(0) {
-			release()
-			return res
-		}
-		start = cmp.Or(start, s.Clock.Now())
-		r.WillRetry = retry <= settings.Retries && mayRetryAfter(delay)
-		res = s.attempt(ctx, r, start.Add(settings.Timeout), release)
+		r.WillRetry = false
+		s.withSlot(ctx, r, func() {
+			if s.skipInBlackout(r) || res != nil && !mayRetryAfter(0) {
+				return
+			}
+			start = cmp.Or(start, s.Clock.Now())
+			r.WillRetry = retry <= settings.Retries && mayRetryAfter(delay)
+			res = s.attempt(ctx, r, start.Add(settings.Timeout))
+		})
 		if !r.WillRetry || !run.Retryable(res.rec, res.err) {
 			return res
 		}
@@ -137,9 +135,8 @@ func (s *Scheduler) skipInBlackout(r ScheduledRun) bool {
 	return inBlackout
 }
 
-// attempt calls the Runner once and then calls release.
-func (s *Scheduler) attempt(ctx context.Context, r ScheduledRun, deadline time.Time, release func()) *result {
-	defer release()
+// attempt calls the Runner once.
+func (s *Scheduler) attempt(ctx context.Context, r ScheduledRun, deadline time.Time) *result {
 	start := s.Clock.Now()
 	ctx, cancel := context.WithTimeoutCause(ctx, deadline.Sub(start), fmt.Errorf("the run exceeded the schedule's timeout of %s", r.Task.Settings.Timeout))
 	defer cancel()

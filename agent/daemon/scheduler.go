@@ -255,23 +255,19 @@ func acquireSlot(ctx context.Context, slots *semaphore.Weighted) (release func()
 	}, nil
 }
 
-// acquire waits for a slot and, in mode apply, until no other task of this agent is applied
-// to the target. Otherwise tasks that are due together would poll the target's lease.
-func (s *Scheduler) acquire(ctx context.Context, r ScheduledRun) (release func(), err error) {
-	if r.Task.Mode() != connect.Apply {
-		return acquireSlot(ctx, s.slots)
+// withSlot calls do once it has a slot and, in mode apply, no other task of this agent is
+// applied to the target. Otherwise tasks that are due together would poll the target's lease.
+// It does not call do if ctx is cancelled first.
+func (s *Scheduler) withSlot(ctx context.Context, r ScheduledRun, do func()) {
+	if r.Task.Mode() == connect.Apply {
+		target := s.state(r.Target.Name, "").lock
+		if target.Acquire(ctx, 1) != nil {
+			return
+		}
+		defer target.Release(1)
 	}
-	target := s.state(r.Target.Name, "").lock
-	if err := target.Acquire(ctx, 1); err != nil {
-		return nil, err
+	if release, err := acquireSlot(ctx, s.slots); err == nil {
+		defer release()
+		do()
 	}
-	releaseSlot, err := acquireSlot(ctx, s.slots)
-	if err != nil {
-		target.Release(1)
-		return nil, err
-	}
-	return func() {
-		releaseSlot()
-		target.Release(1)
-	}, nil
 }

@@ -74,23 +74,15 @@ func (d *Daemon) beat(ctx context.Context, state string) {
 	}
 }
 
-// startHeartbeat records in the ledger that this agent is running, until stop is called.
-func (d *Daemon) startHeartbeat(ctx context.Context) (stop func()) {
-	running, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	var loop sync.WaitGroup
-	loop.Go(func() {
-		for running.Err() == nil {
-			d.beat(ctx, ledger.AgentRunning)
-			select {
-			case <-running.Done():
-			case <-time.After(ledger.HeartbeatInterval):
-			}
+// beatUntil records in the ledger that this agent is running, until stopped is closed.
+func (d *Daemon) beatUntil(ctx context.Context, stopped <-chan struct{}) {
+	for {
+		d.beat(ctx, ledger.AgentRunning)
+		select {
+		case <-stopped:
+			return
+		case <-time.After(ledger.HeartbeatInterval):
 		}
-	})
-	return func() {
-		cancel()
-		loop.Wait()
-		d.beat(ctx, ledger.AgentStopped)
 	}
 }
 

@@ -38,8 +38,6 @@ type Task struct {
 // identifies a task's runs by that name.
 func Tasks(policyList []policies.Policy, targets []mq.Target) ([]Task, error) {
 	var tasks []Task
-	definedAt := make(map[string]policies.Position)
-	matched := false
 	for _, p := range policyList {
 		for i, t := range p.AllTasks() {
 			entry, err := schedule.NewEntry(p, t)
@@ -55,18 +53,17 @@ func Tasks(policyList []policies.Policy, targets []mq.Target) ([]Task, error) {
 			if i >= len(p.Tasks) {
 				task.StoreTask = &p.StoreTasks[i-len(p.Tasks)]
 			}
-			if first, isDuplicate := definedAt[task.Name]; isDuplicate {
-				return nil, fmt.Errorf("%s: duplicate task %s, also defined at %s: scheduled tasks need unique names", t.At, task.Name, first)
+			if j := slices.IndexFunc(tasks, func(other Task) bool { return other.Name == task.Name }); j >= 0 {
+				first := tasks[j].Policy.Tasks[0]
+				return nil, fmt.Errorf("%s: duplicate task %s, also defined at %s: scheduled tasks need unique names", t.At, task.Name, first.At)
 			}
-			definedAt[task.Name] = t.At
-			matched = matched || len(task.Targets) > 0
 			tasks = append(tasks, task)
 		}
 	}
 	switch {
 	case len(tasks) == 0:
 		return nil, ErrNoSchedule
-	case !matched:
+	case !slices.ContainsFunc(tasks, func(t Task) bool { return len(t.Targets) > 0 }):
 		return nil, ErrNoTarget
 	}
 	return tasks, nil

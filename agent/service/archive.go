@@ -462,18 +462,11 @@ func (s *Service) Restore(ctx context.Context, r RestoreRequest) ([]restore.Resu
 		if r.For != "" {
 			command += " --for " + r.For
 		}
-		sess.replaceAlarms(ctx, commandAlarms(command, sess.target.Name, cmp.Or(err, firstRestoreFailure(results))))
+		failure := err
+		if i := slices.IndexFunc(results, func(r restore.Result) bool { return r.State == sdk.Failed }); i >= 0 && err == nil {
+			failure = fmt.Errorf("%s: %s", results[i].Name(), results[i].Evidence)
+		}
+		sess.replaceAlarms(ctx, commandAlarms(command, sess.target.Name, failure))
 	}
 	return results, ClassifyLedgerError(err)
-}
-
-// firstRestoreFailure returns an error for the first segment that could not be
-// restored, or nil.
-func firstRestoreFailure(results []restore.Result) error {
-	for _, r := range results {
-		if r.State == sdk.Failed {
-			return fmt.Errorf("%s: %s", r.Name(), r.Evidence)
-		}
-	}
-	return nil
 }

@@ -56,8 +56,7 @@ func (s *Service) CheckTargets(ctx context.Context, source Source, patterns []st
 	if user != "" && source.Estate == "" {
 		return result, InvalidErrorf("--user is for --estate: in a configuration, set the user in the connection block")
 	}
-	source.deferRemoteErrors = true
-	sess, err := s.open(ctx, source.selecting(patterns...), thisHost)
+	sess, err := s.open(ctx, source.selecting(patterns...), thisHost|deferRemoteErrors)
 	if err != nil {
 		return result, err
 	}
@@ -281,7 +280,10 @@ func checkDirectory(label, path string, uses ...platform.Use) platform.CheckResu
 	info, err := os.Stat(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		parent := existingAncestor(path)
+		parent := path
+		for !isDir(parent) && parent != filepath.Dir(parent) {
+			parent = filepath.Dir(parent)
+		}
 		check.Verdict = checkWritable(parent)
 		check.Detail = "does not exist yet; it will be created in " + parent
 		if check.Verdict == platform.No {
@@ -311,15 +313,4 @@ func shellCommand(args ...string) []string {
 		return nil
 	}
 	return []string{line}
-}
-
-// existingAncestor returns the nearest directory above path that exists.
-func existingAncestor(path string) string {
-	for {
-		parent := filepath.Dir(path)
-		if _, err := os.Stat(parent); err == nil || parent == path {
-			return parent
-		}
-		path = parent
-	}
 }

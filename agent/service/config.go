@@ -41,7 +41,10 @@ func (s *Service) Checks() policies.Checks {
 		Allow:       allow,
 		Connections: connectionSchemas(),
 		Stores:      storeSchemas(),
-		Store:       checkStore,
+		Store: func(block policies.Store) error { // for errors that a schema cannot express, such as an invalid command
+			_, _, err := newStores(block)
+			return err
+		},
 	}
 }
 
@@ -111,15 +114,9 @@ func lockFileDir(configPath string) string {
 // one named in ConfigPath must exist. It does not read the secrets of notify blocks.
 func (s *Service) LoadConfig() (*policies.Configuration, error) { return s.loadConfigWith(s.Checks()) }
 
-// LoadConfigWithChannelSecrets is like LoadConfig, for a caller that sends notifications.
-func (s *Service) LoadConfigWithChannelSecrets() (*policies.Configuration, error) {
-	checks := s.Checks()
-	checks.ChannelSecrets = true
-	return s.loadConfigWith(checks)
-}
-
-// LoadConfigStrictly is like LoadConfigWithChannelSecrets, and also warns of schedules that are
-// probably mistaken, such as a time that daylight saving time skips. It reads paths, if there are any.
+// LoadConfigStrictly is like LoadConfig, and also reads the secrets of notify blocks and warns
+// of schedules that are probably mistaken, such as a time that daylight saving time skips. It
+// reads paths, if there are any.
 func (s *Service) LoadConfigStrictly(paths ...string) (*policies.Configuration, error) {
 	checks := s.Checks()
 	checks.ChannelSecrets = true
@@ -244,9 +241,8 @@ func retentionConstraints(config *policies.Configuration) func(mq.Target) []run.
 	return func(target mq.Target) []run.Constraint {
 		var constraints []run.Constraint
 		for _, policy := range config.Policies {
-			for _, task := range policy.Tasks {
-				taskSchedule := policy.ScheduleOf(task)
-				if taskSchedule != nil && taskSchedule.Mode == policies.Apply && target.Matches(task.Targets) && MayDelete(task) {
+			for _, task := range tasksOn(target, policy) {
+				if block := policy.ScheduleOf(task); block != nil && block.Mode == policies.Apply && MayDelete(task) {
 					constraints = append(constraints, run.ConstraintOf(policy, task))
 				}
 			}

@@ -206,10 +206,7 @@ func checkTargetHost(target mq.Target, host string) error {
 	if host == "" {
 		return nil
 	}
-	own, err := os.Hostname()
-	if err != nil {
-		return fmt.Errorf("%s is on host %q, and the name of this host is unknown: %w", target.Name, host, err)
-	}
+	own, _ := os.Hostname() // after an error, no host matches
 	if short, _, _ := strings.Cut(own, "."); strings.EqualFold(host, own) || strings.EqualFold(host, short) {
 		return nil
 	}
@@ -250,10 +247,7 @@ func estateConnection(estates *sim.Estates, target mq.Target, dir, user string) 
 	}
 	transport := estates.Transport(dir, target.ManagerName())
 	dialer, err := drivers.Dial(target, transport)
-	if err != nil {
-		return connection{}, err
-	}
-	return connection{dialer: connect.WithUser(dialer, user), estateDir: dir, isLocal: true, clock: transport.Now}, nil
+	return connection{dialer: connect.WithUser(dialer, user), estateDir: dir, isLocal: true, clock: transport.Now}, err
 }
 
 func (t *transports) sshClient(settings connectionSettings) (*ssh.Client, error) {

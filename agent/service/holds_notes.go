@@ -209,15 +209,11 @@ func (s *Service) AddNote(ctx context.Context, source Source, note platform.Note
 }
 
 // noteSource implements [platform.NoteSource].
-type noteSource struct{ session *Session }
-
-func (n noteSource) Query(ctx context.Context, read func(context.Context, mq.Querier) error) error {
-	return n.session.query(ctx, read)
-}
+type noteSource struct{ *Session }
 
 // Inventory returns, for a queue-sharing group, only the segments of all members.
 func (n noteSource) Inventory(ctx context.Context) (merged recovery.Inventory, err error) {
-	snapshot, err := n.session.observe(ctx)
+	snapshot, err := n.observe(ctx)
 	if len(snapshot.Inventories) == 1 {
 		return snapshot.Inventories[0], err
 	}
@@ -228,12 +224,12 @@ func (n noteSource) Inventory(ctx context.Context) (merged recovery.Inventory, e
 }
 
 func (n noteSource) Notes(ctx context.Context, queueManager string) ([]platform.Note, error) {
-	notes, err := n.session.state.Ledger.Notes(ctx, queueManager)
+	notes, err := n.state.Ledger.Notes(ctx, queueManager)
 	return platformNotes(notes), err
 }
 
 func (n noteSource) Warn(message string, args ...any) {
-	n.session.Log.Warn(message, args...) //nolint:sloglint // the drivers pass constants
+	n.Log.Warn(message, args...) //nolint:sloglint // the drivers pass constants
 }
 
 func platformNotes(recorded []ledger.Note) (notes []platform.Note) {

@@ -136,6 +136,17 @@ func (s *Service) noLedgerError() error {
 	return failedError(fmt.Errorf("%w: %s (%s)", ledger.ErrNotExist, s.LedgerLocation(), s.wrongLedgerHint()))
 }
 
+// readLedger calls read with the ledger open for reading. The ledger must exist.
+func readLedger[T any](ctx context.Context, s *Service, read func(*ledger.Ledger) (T, error)) (result T, err error) {
+	l, err := s.openLedgerReadOnly(ctx)
+	if l == nil {
+		return result, cmp.Or(err, s.noLedgerError())
+	}
+	defer s.CloseLedger(l)
+	result, err = read(l)
+	return result, ClassifyLedgerError(err)
+}
+
 // updateLedger calls update with the ledger open for writing. It never creates one.
 func (s *Service) updateLedger(ctx context.Context, update func(*ledger.Ledger) error) error {
 	l, err := s.openLedgerReadOnly(ctx)
@@ -152,13 +163,7 @@ func (s *Service) updateLedger(ctx context.Context, update func(*ledger.Ledger) 
 
 // VerifyLedger reads the whole ledger and checks that it has not been modified.
 func (s *Service) VerifyLedger(ctx context.Context) (ledger.Head, error) {
-	l, err := s.openLedgerReadOnly(ctx)
-	if l == nil {
-		return ledger.Head{}, cmp.Or(err, s.noLedgerError())
-	}
-	defer s.CloseLedger(l)
-	head, err := l.Verify(ctx)
-	return head, ClassifyLedgerError(err)
+	return readLedger(ctx, s, func(l *ledger.Ledger) (ledger.Head, error) { return l.Verify(ctx) })
 }
 
 // ImportLedger copies the active holds and notes from this host's SQLite ledger to PostgreSQL.
@@ -201,14 +206,12 @@ type RunSummary struct {
 // History returns the recorded runs that match filter, or nil if there is no ledger.
 // filter.Target may have the form platform/name.
 func (s *Service) History(ctx context.Context, filter ledger.Filter) ([]RunSummary, error) {
-	l, err := s.openLedgerReadOnly(ctx)
-	if l == nil {
-		return nil, err
-	}
-	defer s.CloseLedger(l)
 	filter.Target = withoutPlatform(filter.Target)
-	runs, err := SummarizeRuns(ctx, l, filter)
-	return runs, ClassifyLedgerError(err)
+	runs, err := readLedger(ctx, s, func(l *ledger.Ledger) ([]RunSummary, error) { return SummarizeRuns(ctx, l, filter) })
+	if errors.Is(err, ledger.ErrNotExist) {
+		return nil, nil
+	}
+	return runs, err
 }
 
 // withoutPlatform returns the name that the ledger has for a target such as ibmi/ORDERS.
@@ -255,11 +258,5 @@ func appendNew(list []string, item string) []string {
 
 // RunRecord returns the full record of a run.
 func (s *Service) RunRecord(ctx context.Context, id string) (record.Record, error) {
-	l, err := s.openLedgerReadOnly(ctx)
-	if l == nil {
-		return record.Record{}, cmp.Or(err, s.noLedgerError())
-	}
-	defer s.CloseLedger(l)
-	rec, err := l.RunSoFar(ctx, id)
-	return rec, ClassifyLedgerError(err)
+	return readLedger(ctx, s, func(l *ledger.Ledger) (record.Record, error) { return l.RunSoFar(ctx, id) })
 }

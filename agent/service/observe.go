@@ -38,16 +38,33 @@ func (s *Service) RecordTranscript(ctx context.Context, selection Selection, ano
 	if len(selection.Policies) == 0 {
 		sess.Policies = policies.Bundled(s.Checks())
 	}
-	recorded, err := sess.recordPlan(ctx)
-	text := new(bytes.Buffer)
+
+	var recorder *replay.Recording
+	sess.WrapDialer = func(dialer connect.Dialer) connect.Dialer {
+		// The transcript must include the notes even on a platform whose plans never query them.
+		notes := mq.Query{Language: mq.Note, QueueManager: sess.target.ManagerName(), Text: observe.NotesQuery}
+		recorder = replay.Record(dialer, sess.target.Unlabelled(), notes)
+		return recorder
+	}
+	options := sess.RunOptions(connect.Plan)
+	options.Sequential = true // so that queries are always recorded in the same order
+	ctx, cancel := context.WithTimeout(ctx, policies.DefaultTimeout)
+	defer cancel()
+	result, err := run.Plan(ctx, options)
+	if err != nil {
+		return nil, classifyRunError(err)
+	}
+	for _, t := range result.Targets {
+		if t.Error != "" {
+			return nil, &Error{PluginFailed, fmt.Errorf("target %s: %s", sess.target, t.Error)}
+		}
+	}
+
+	recorded, text := recorder.Transcript(), new(bytes.Buffer)
 	switch {
-	case err != nil:
-		return nil, err
 	case anonymise:
-		pseudonymKey := make([]byte, 32)
-		_, _ = rand.Read(pseudonymKey) // crypto/rand never fails
 		configured, _ := sess.Config.Target(sess.target.Name)
-		if recorded, err = transcript.Anonymise(recorded, pseudonymKey, connectionNames(configured)...); err != nil {
+		if recorded, err = transcript.Anonymise(recorded, []byte(rand.Text()), connectionNames(configured)...); err != nil {
 			return nil, failedError(fmt.Errorf("anonymising: %w", err))
 		}
 	case sess.EstateDir(sess.target) != "":
@@ -63,38 +80,12 @@ func connectionNames(target policies.Target) (names []string) {
 		for _, setting := range []string{"host", "user", "sudo_user", "jump_host", "url"} {
 			value, _ := block.Settings.Get(setting).(string)
 			if u, err := url.Parse("//" + strings.TrimPrefix(value, "https://")); err == nil {
-				names = append(names, u.Hostname(), u.User.Username())
-				if short, _, _ := strings.Cut(u.Hostname(), "."); short != u.Hostname() {
-					names = append(names, short)
-				}
+				short, _, _ := strings.Cut(u.Hostname(), ".")
+				names = appendNew(append(names, u.Hostname(), u.User.Username()), short)
 			}
 		}
 	}
 	return names
-}
-
-func (s *Session) recordPlan(ctx context.Context) (*transcript.Transcript, error) {
-	var recorder *replay.Recording
-	s.WrapDialer = func(dialer connect.Dialer) connect.Dialer {
-		// The transcript must include the notes even on a platform whose plans never query them.
-		notes := mq.Query{Language: mq.Note, QueueManager: s.target.ManagerName(), Text: observe.NotesQuery}
-		recorder = replay.Record(dialer, s.target.Unlabelled(), notes)
-		return recorder
-	}
-	options := s.RunOptions(connect.Plan)
-	options.Sequential = true // so that queries are always recorded in the same order
-	ctx, cancel := context.WithTimeout(ctx, policies.DefaultTimeout)
-	defer cancel()
-	result, err := run.Plan(ctx, options)
-	if err != nil {
-		return nil, classifyRunError(err)
-	}
-	for _, t := range result.Targets {
-		if t.Error != "" {
-			return nil, &Error{PluginFailed, fmt.Errorf("target %s: %s", s.target, t.Error)}
-		}
-	}
-	return recorder.Transcript(), nil
 }
 
 // minRatePeriod is the shortest period from which a log rate is computed.
@@ -177,7 +168,7 @@ func (s *Service) RecoverySet(ctx context.Context, source Source, name string, m
 	history := &recoveryHistory{target: sess.target.Name}
 	history.ledger, history.err = sess.openLedgerReadOnly(ctx)
 	sess.state = run.AgentState{Ledger: history.ledger}
-	err = sess.query(ctx, func(ctx context.Context, querier mq.Querier) (err error) {
+	err = sess.Query(ctx, func(ctx context.Context, querier mq.Querier) (err error) {
 		set, err = reader.RecoverySet(ctx, querier, sess.target, method, history)
 		return err
 	})

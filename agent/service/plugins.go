@@ -9,6 +9,7 @@ import (
 	"github.com/mqhk/mqhk/agent/pluginhost"
 	"github.com/mqhk/mqhk/agent/pluginhost/registry"
 	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/internal/repeat"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -76,7 +77,7 @@ func (s *Service) checkTasks(ctx context.Context, plugins *registry.Registry, co
 }
 
 // check returns the distinct errors of a task on its targets that a schema cannot express.
-func (b Builtin) check(ctx context.Context, task policies.Task, targets []policies.Target) (found []policies.PluginDiagnostic) {
+func (b Builtin) check(ctx context.Context, task policies.Task, targets []policies.Target) []policies.PluginDiagnostic {
 	checker, ok := b.Plugin.(sdk.Checker)
 	if !ok {
 		return nil
@@ -85,15 +86,12 @@ func (b Builtin) check(ctx context.Context, task policies.Task, targets []polici
 	if len(targets) == 0 {
 		targets = []policies.Target{{}}
 	}
+	var found []sdk.Diagnostic
 	for _, target := range targets {
 		request := sdk.Request{Round: 1, Target: target.Target, Config: settings, Retention: task.RetentionRule(), Store: task.Store}
-		for _, d := range checker.Check(ctx, request) {
-			if !slices.Contains(found, policies.PluginDiagnostic(d)) {
-				found = append(found, policies.PluginDiagnostic(d))
-			}
-		}
+		found = append(found, checker.Check(ctx, request)...)
 	}
-	return found
+	return repeat.Distinct(found, func(d sdk.Diagnostic) policies.PluginDiagnostic { return policies.PluginDiagnostic(d) })
 }
 
 // checkThirdPartyTasks validates config blocks against the schemas of third-party plugins. A

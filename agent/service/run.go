@@ -13,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/run/planfile"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/repeat"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -74,7 +75,7 @@ func (s *Service) Run(ctx context.Context, request RunRequest) (record.Record, e
 	if err != nil {
 		return record.Record{}, err
 	}
-	sess, err := s.NewSession(ctx, request.Selection)
+	sess, err := s.open(ctx, request.Selection, withPolicies|thisHost)
 	if err != nil {
 		return record.Record{}, err
 	}
@@ -116,14 +117,11 @@ func (r *RunRequest) loadPlan() (*planfile.Plan, error) {
 		return nil, nil
 	}
 	plan, err := planfile.Read(r.PlanFile)
-	defaultPolicies, defaultTargets := len(r.Policies) == 0, len(r.Targets) == 0
-	for _, t := range plan.Tasks {
-		if defaultPolicies {
-			r.Policies = appendNew(r.Policies, t.Policy)
-		}
-		if defaultTargets {
-			r.Targets = appendNew(r.Targets, string(t.Platform)+"/"+t.Target)
-		}
+	if len(r.Policies) == 0 {
+		r.Policies = repeat.Distinct(plan.Tasks, func(t planfile.Task) string { return t.Policy })
+	}
+	if len(r.Targets) == 0 {
+		r.Targets = repeat.Distinct(plan.Tasks, func(t planfile.Task) string { return string(t.Platform) + "/" + t.Target })
 	}
 	return &plan, failedError(err)
 }
@@ -179,7 +177,7 @@ func (s *Service) Eligible(ctx context.Context, selection Selection, segment str
 		_, objection = sess.state.Ledger.VerifyChain(ctx) // a damaged ledger may have lost a hold
 	}
 	if result.Eligible && objection == nil && maxAge > 0 && sess.EstateDir(target) == "" { // an estate has its own clock
-		objection = checkAge(result.Observed, maxAge, time.Now())
+		objection = checkAge(result.Observed, maxAge)
 	}
 	if objection != nil {
 		result.Eligible, result.Reason = false, objection.Error()
@@ -192,8 +190,8 @@ const maxClockSkew = time.Minute
 
 // checkAge returns an error if the time of an observation is unknown, too old or in
 // the future.
-func checkAge(observed time.Time, maxAge time.Duration, now time.Time) error {
-	switch age := now.Sub(observed); {
+func checkAge(observed time.Time, maxAge time.Duration) error {
+	switch age := time.Since(observed); {
 	case observed.IsZero():
 		return errors.New("the time of the responses is unknown")
 	case age > maxAge:

@@ -11,11 +11,13 @@
 package service
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
 	"os"
 	"os/user"
+	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
@@ -97,17 +99,12 @@ func callHook(hook func()) {
 // CurrentUser returns user@host, which the ledger records as the author of an entry. It
 // omits the host if that is unknown.
 func CurrentUser() string {
-	name := "unknown"
+	name := cmp.Or(os.Getenv("USER"), "unknown")
 	if u, err := user.Current(); err == nil && u.Username != "" {
 		name = u.Username
-	} else if env := os.Getenv("USER"); env != "" {
-		name = env
 	}
-	host, err := os.Hostname()
-	if err != nil || host == "" {
-		return name
-	}
-	return name + "@" + host
+	host, _ := os.Hostname()
+	return strings.TrimSuffix(name+"@"+host, "@")
 }
 
 // ErrorKind classifies an [Error].
@@ -151,9 +148,8 @@ func InvalidErrorf(format string, args ...any) error {
 }
 
 func classifyRunError(err error) error {
-	var configErr *run.ConfigError
-	switch {
-	case errors.As(err, &configErr):
+	switch configErr, isConfigErr := errors.AsType[*run.ConfigError](err); {
+	case isConfigErr:
 		return InvalidError(configErr.Diagnostics)
 	case errors.Is(err, run.ErrNoTarget):
 		return InvalidError(err)

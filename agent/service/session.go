@@ -2,12 +2,11 @@ package service
 
 import (
 	"context"
-	"crypto/rand"
-	"encoding/hex"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"os"
-	"strings"
+	"slices"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
@@ -24,13 +23,6 @@ import (
 type Source struct {
 	Transcript string // path of a transcript
 	Estate     string // directory of a simulated estate
-
-	// reopenTranscripts reads configured transcripts when they are used, instead of keeping
-	// them in memory. The job that collects them may also replace them.
-	reopenTranscripts bool
-	// deferRemoteErrors makes an unusable setting of a remote connection, such as a missing
-	// file, an error of its dialer, so that the other targets are not affected.
-	deferRemoteErrors bool
 }
 
 func (s Source) selecting(patterns ...string) Selection {
@@ -42,8 +34,6 @@ type Selection struct {
 	Source
 	Policies []string // names or files; see SelectPolicies for the default
 	Targets  []string // patterns, as platform/name or name; default all
-	// ForAgent also reads the secrets of notify blocks, and reads transcripts again for each run.
-	ForAgent bool
 }
 
 // Session holds the configuration, policies, targets, stores and ledger of one operation.
@@ -69,12 +59,24 @@ const (
 	oneTarget                          // require exactly one target
 	noTargets                          // resolve no targets
 	withLedger                         // attach the ledger for reading, if there is one; the caller must call close
+
+	// forAgent also reads the secrets of notify blocks. Configured transcripts are read for each
+	// run instead of being kept in memory; the job that collects them may also replace them.
+	forAgent
+	// deferRemoteErrors makes an unusable setting of a remote connection, such as a missing
+	// file, an error of its dialer, so that the other targets are not affected.
+	deferRemoteErrors
 )
 
-// NewSession reads the configuration and resolves the selected policies and targets. It
-// does not open the ledger; see [Session.AttachLedger].
-func (s *Service) NewSession(ctx context.Context, selection Selection) (*Session, error) {
-	return s.open(ctx, selection, withPolicies|thisHost)
+// NewAgentSession reads the configuration, resolves the selected policies and targets, and
+// validates the tasks of third-party plugins. It does not open the ledger; see
+// [Session.AttachLedger].
+func (s *Service) NewAgentSession(ctx context.Context, selection Selection) (*Session, error) {
+	sess, err := s.open(ctx, selection, withPolicies|thisHost|forAgent)
+	if err != nil {
+		return nil, err
+	}
+	return sess, s.checkThirdPartyTasks(ctx, s.registryFor(sess.Config), sess.Policies)
 }
 
 // open starts an operation. It connects to no target or store.
@@ -88,20 +90,18 @@ func (s *Service) open(ctx context.Context, selection Selection, flags openFlags
 		}
 		return nil
 	}}
-	switch {
-	case flags&emergency != 0:
+	if flags&emergency != 0 {
 		sess.Config, sess.checkConfig = s.LoadEmergencyConfig(), nil
-	case selection.ForAgent:
-		selection.reopenTranscripts = true
-		sess.Config, err = s.LoadConfigWithChannelSecrets()
-	default:
-		sess.Config, err = s.LoadConfig()
+	} else {
+		checks := s.Checks()
+		checks.ChannelSecrets = flags&forAgent != 0
+		sess.Config, err = s.loadConfigWith(checks)
 	}
 	if err == nil && flags&withPolicies != 0 {
 		sess.Policies, err = SelectPolicies(sess.Config, selection.Policies)
 	}
 	if err == nil && flags&noTargets == 0 {
-		sess.targets, err = s.resolveTargets(ctx, sess.Config, selection.Source, selection.Targets)
+		sess.targets, err = s.resolveTargets(ctx, sess.Config, selection, flags)
 	}
 	if err == nil && flags&thisHost != 0 {
 		err = sess.skipOtherHosts(selection.Targets)
@@ -172,8 +172,8 @@ func (s *Session) gate(mode connect.Mode, state run.AgentState) connect.Gate {
 // queryTimeout limits the queries outside a run, such as those for a hold or note.
 const queryTimeout = 20 * time.Second
 
-// query calls read with a read-only connection to the session's one target.
-func (s *Session) query(ctx context.Context, read func(context.Context, mq.Querier) error) error {
+// Query calls read with a read-only connection to the session's one target.
+func (s *Session) Query(ctx context.Context, read func(context.Context, mq.Querier) error) error {
 	timeout := queryTimeout
 	if s.target.Platform == mq.ZOS { // reading the log takes several batch jobs
 		timeout = 3 * time.Minute
@@ -189,7 +189,7 @@ func (s *Session) query(ctx context.Context, read func(context.Context, mq.Queri
 
 // observe reads the log of the session's one target.
 func (s *Session) observe(ctx context.Context) (snapshot platform.Snapshot, err error) {
-	err = s.query(ctx, func(ctx context.Context, querier mq.Querier) (err error) {
+	err = s.Query(ctx, func(ctx context.Context, querier mq.Querier) (err error) {
 		snapshot, err = drivers.For(s.target).Observe(ctx, querier, s.target, platform.Retention{})
 		return err
 	})
@@ -249,21 +249,13 @@ func (s *Session) RunOptions(mode connect.Mode) run.Options {
 // NewRunID returns an ID that sorts by time. A random suffix distinguishes runs
 // that start in the same millisecond.
 func NewRunID(now time.Time) string {
-	suffix := make([]byte, 3)
-	_, _ = rand.Read(suffix) // crypto/rand never fails
-	return now.UTC().Format("20060102T150405.000Z") + "-" + hex.EncodeToString(suffix)
+	return fmt.Sprintf("%s-%06x", now.UTC().Format("20060102T150405.000Z"), rand.N(1<<24))
 }
 
 // WarnUnmatchedTargets logs the targets that no task of the selected policies matches.
 func (s *Session) WarnUnmatchedTargets() {
-	var unmatched []string
-	for _, t := range s.targets.list {
-		if !s.hasTaskFor(t) {
-			unmatched = append(unmatched, t.String())
-		}
-	}
-	if len(unmatched) > 0 {
-		s.Log.Warn("target skipped: no task of the selected policies matches it", "target", strings.Join(unmatched, ","))
+	if unmatched := slices.DeleteFunc(slices.Clone(s.targets.list), s.hasTaskFor); len(unmatched) > 0 {
+		s.Log.Warn("target skipped: no task of the selected policies matches it", "target", mq.JoinTargets(unmatched))
 	}
 }
 
@@ -294,11 +286,6 @@ func (s *Session) Only(target mq.Target, selected ...policies.Policy) *Session {
 	only := *s
 	only.Policies, only.target, only.targets.list = selected, target, []mq.Target{target}
 	return &only
-}
-
-// CheckPlugins validates the settings of the selected tasks that use third-party plugins.
-func (s *Session) CheckPlugins(ctx context.Context) error {
-	return s.checkThirdPartyTasks(ctx, s.registryFor(s.Config), s.Policies)
 }
 
 // UsedPercent returns the usage of the file system or ASP that holds a target's log,

@@ -121,12 +121,6 @@ func newStore(block policies.Store, settings schema.Value) (store.Store, error) 
 	})
 }
 
-// checkStore finds errors that a schema cannot express, such as an invalid command.
-func checkStore(block policies.Store) error {
-	_, _, err := newStores(block)
-	return err
-}
-
 // limitRemoteStores returns the stores, with each remote one limited to the targets that use
 // it. A store that cannot be listed blocks deletion, and an outage of S3 must not fill the
 // disks of the other targets.

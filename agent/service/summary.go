@@ -18,17 +18,14 @@ func Summarize(rec record.Record) ActionCounts {
 	var summary ActionCounts
 	for _, target := range rec.Targets {
 		for _, action := range target.Actions {
-			done := action.Outcome == sdk.Done
-			switch action.Kind {
-			case sdk.KindDelete:
+			if action.Kind == sdk.KindDelete {
 				summary.PlannedDeletes++
-				if done {
-					summary.CompletedDeletes++
-				}
-			case sdk.KindArchive:
-				if done {
-					summary.Archived++
-				}
+			}
+			switch {
+			case action.Kind == sdk.KindDelete && action.Outcome == sdk.Done:
+				summary.CompletedDeletes++
+			case action.Kind == sdk.KindArchive && action.Outcome == sdk.Done:
+				summary.Archived++
 			}
 		}
 		// ReadBack is the result of observing the target again after the apply.

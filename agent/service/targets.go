@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path"
 	"slices"
 	"strings"
 	"time"
@@ -23,25 +22,24 @@ type targetSet struct {
 	onOtherHosts []mq.Target           // removed from list by skipOtherHosts
 }
 
-// resolveTargets returns the targets from source that match any of the patterns, or all
-// of them if there are no patterns. A pattern that matches nothing is an error. Only the
-// selected targets get a connection, so a broken one does not affect the others.
-func (s *Service) resolveTargets(ctx context.Context, config *policies.Configuration, source Source, patterns []string) (targetSet, error) {
+// resolveTargets returns the selected targets. A pattern that matches nothing is an error.
+// Only the selected targets get a connection, so a broken one does not affect the others.
+func (s *Service) resolveTargets(ctx context.Context, config *policies.Configuration, selection Selection, flags openFlags) (targetSet, error) {
 	var all []mq.Target
 	var connectTo connector
 	var err error
 	switch {
-	case source.Transcript != "":
-		all, connectTo, err = s.transcriptTargets(config, source.Transcript, patterns)
-	case source.Estate != "":
-		all, connectTo, err = estateTargets(ctx, config, source.Estate)
+	case selection.Transcript != "":
+		all, connectTo, err = s.transcriptTargets(config, selection.Transcript, selection.Targets)
+	case selection.Estate != "":
+		all, connectTo, err = estateTargets(ctx, config, selection.Estate)
 	default:
-		all, connectTo, err = s.configuredTargets(config, source)
+		all, connectTo, err = s.configuredTargets(config, flags)
 	}
 	if err != nil {
 		return targetSet{}, InvalidError(err)
 	}
-	selected, err := selectTargets(all, patterns)
+	selected, err := selectTargets(all, selection.Targets)
 	targets := targetSet{connections: make(map[string]connection)}
 	for _, t := range selected {
 		if _, seen := targets.connections[t.Name]; !seen && err == nil {
@@ -78,9 +76,6 @@ func matchTargets(targets []mq.Target, pattern string) []mq.Target {
 	// not split.
 	if !strings.Contains(pattern, "/") || slices.ContainsFunc(targets, func(t mq.Target) bool { return t.Name == pattern }) {
 		pattern = "*/" + pattern
-	}
-	if _, err := path.Match(pattern, ""); err != nil {
-		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(targets), func(t mq.Target) bool { return !t.Matches([]string{pattern}) })
 }
@@ -141,7 +136,7 @@ func estateTargets(ctx context.Context, config *policies.Configuration, dir stri
 	return all, func(t mq.Target) (connection, error) { return estateConnection(estates, t, dir, "") }, classifyEstateError(err)
 }
 
-func (s *Service) configuredTargets(config *policies.Configuration, source Source) ([]mq.Target, connector, error) {
+func (s *Service) configuredTargets(config *policies.Configuration, flags openFlags) ([]mq.Target, connector, error) {
 	var all []mq.Target
 	byName := make(map[string]policies.Target)
 	for _, t := range config.Targets {
@@ -165,11 +160,11 @@ func (s *Service) configuredTargets(config *policies.Configuration, source Sourc
 		}
 		conn, err := s.newConnection(t, shared)
 		if t.Connection.Kind == sshKind || t.Connection.Kind == mqwebKind {
-			if conn.remote = t.Connections(); err != nil && source.deferRemoteErrors {
+			if conn.remote = t.Connections(); err != nil && flags&deferRemoteErrors != 0 {
 				conn.dialer, err = failingDialer{err}, nil
 			}
 		}
-		if conn.isTranscript && source.reopenTranscripts {
+		if conn.isTranscript && flags&forAgent != 0 {
 			conn.dialer, conn.reopen = nil, func() (connection, error) { return s.newConnection(t, shared) }
 		}
 		return conn, err
@@ -208,8 +203,7 @@ func (t targetSet) now(ctx context.Context, target mq.Target) (time.Time, error)
 // FindEstate returns the target that name selects, and the directory of its estate. The
 // directory is empty unless the target is simulated.
 func (s *Service) FindEstate(ctx context.Context, source Source, name string) (mq.Target, string, error) {
-	source.deferRemoteErrors = true
-	sess, err := s.open(ctx, source.selecting(name), oneTarget)
+	sess, err := s.open(ctx, source.selecting(name), oneTarget|deferRemoteErrors)
 	if err != nil {
 		return mq.Target{}, "", err
 	}

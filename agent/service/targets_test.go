@@ -29,7 +29,7 @@ func TestTranscriptIsReopened(t *testing.T) {
   }
 }`)
 	s := &Service{ConfigPath: dir, Log: slog.New(slog.DiscardHandler)}
-	sess, err := s.NewSession(t.Context(), Selection{ForAgent: true})
+	sess, err := s.NewAgentSession(t.Context(), Selection{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -35,7 +35,7 @@ longer shows the channel's earlier failure. See docs/notifications.md.`,
 }
 
 func (a *app) testChannels(ctx context.Context, names []string) error {
-	config, err := a.Service().LoadConfigWithChannelSecrets()
+	config, err := a.Service().LoadConfigStrictly()
 	if err != nil {
 		return err
 	}
