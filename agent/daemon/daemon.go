@@ -210,7 +210,10 @@ func (d *Daemon) runTask(ctx context.Context, scheduled ScheduledRun) (record.Re
 
 // checkSimulation checks the requirements of [WithSimulatedClock].
 func checkSimulation(sess *service.Session, dir string) error {
-	estate, _ := os.Stat(dir) // after an error, no target is in it
+	estate, err := os.Stat(dir)
+	if err != nil {
+		return err
+	}
 	for _, target := range sess.Targets() {
 		if info, err := os.Stat(sess.EstateDir(target)); err != nil || !os.SameFile(info, estate) {
 			return service.InvalidErrorf("%s is not simulated in %s, so the agent cannot follow that estate's clock; "+

@@ -206,7 +206,10 @@ func checkTargetHost(target mq.Target, host string) error {
 	if host == "" {
 		return nil
 	}
-	own, _ := os.Hostname() // after an error, no host matches
+	own, err := os.Hostname()
+	if err != nil {
+		return fmt.Errorf("%s is on host %q, and the name of this host is unknown: %w", target.Name, host, err)
+	}
 	if short, _, _ := strings.Cut(own, "."); strings.EqualFold(host, own) || strings.EqualFold(host, short) {
 		return nil
 	}
