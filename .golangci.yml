@@ -4,6 +4,7 @@ version: "2"
 
 run:
   timeout: 30m
+  build-tags: [integration]
 
 linters:
   default: none

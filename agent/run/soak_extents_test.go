@@ -20,6 +20,7 @@ import (
 // only those that a restart needs. They must never be deleted or changed. Any other
 // extent that a recovery requires must be on the system or have an intact copy.
 func TestExtentsSoak(t *testing.T) {
+	testrun.Integration(t)
 	skipProcessesIfShort(t)
 	nights := testrun.Pick(4, 30)
 	for _, policy := range []string{"conservative", "fast-startup"} {

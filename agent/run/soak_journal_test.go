@@ -50,6 +50,7 @@ func (t *tally) add(name string, n int) {
 // available), but must succeed after restoring the range that the run predicted. No
 // committed persistent message may be lost.
 func TestJournalSoak(t *testing.T) {
+	testrun.Integration(t)
 	testrun.Checks(t, 1, 30) // 1 random sequence normally, 30 in the nightly CI run
 	nightCount := testrun.Pick(4, 30)
 	for _, policy := range []string{"conservative", "fast-startup", "aggressive"} {

@@ -13,9 +13,9 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 )
 
-// envIntegration names an environment variable that CI sets. It makes a missing Python library
+// envNoSkip names an environment variable that CI sets. It makes a missing Python library
 // fail the tests instead of skipping them.
-const envIntegration = "MQHK_INTEGRATION"
+const envNoSkip = "MQHK_NO_SKIP"
 
 // python is the interpreter named in the plugin's #! line.
 const python = "/usr/bin/python3"
@@ -27,7 +27,7 @@ func needPython(t *testing.T) {
 	out, err := exec.CommandContext(t.Context(), python, "-I", "-c", "import grpc, cryptography").CombinedOutput()
 	switch {
 	case err == nil:
-	case os.Getenv(envIntegration) != "":
+	case os.Getenv(envNoSkip) != "":
 		t.Fatalf("%s lacks required modules (apt-get install python3-grpcio python3-cryptography): %v\n%s", python, err, out)
 	default:
 		t.Skipf("%s lacks required modules (apt-get install python3-grpcio python3-cryptography): %v", python, err)

@@ -105,9 +105,7 @@ func (h historyQuerier) prune(t *testing.T) (deleted int) {
 // Each subtest alternates random activity on a simulated group with pruning, and then
 // verifies that the group can still be recovered from the remaining logs.
 func TestRecoveryAfterPruning(t *testing.T) {
-	if testing.Short() {
-		t.Skip("long and sequential")
-	}
+	testrun.Integration(t)
 	histories, historiesWithDeletion, deleted, recoveredMessages := testrun.Pick(8, 1000), 0, 0, 0
 	for i := range histories {
 		t.Run(strconv.Itoa(i), func(t *testing.T) {

@@ -187,9 +187,7 @@ func (g simGroup) removeArchives(r *rand.Rand) {
 // whether a structure can be recovered must match the result of RECOVER CFSTRUCT in the
 // simulator. The figures in docs/performance.md come from this test.
 func TestVerdictMatchesSimulatedRecover(t *testing.T) {
-	if testing.Short() {
-		t.Skip("long and sequential")
-	}
+	testrun.Integration(t)
 	type outcome struct {
 		verdict   string // the plugin's prediction: yes, no or unknown
 		recovered bool   // RECOVER CFSTRUCT succeeded

@@ -130,9 +130,7 @@ var smallDataSet = simzos.SMDSSpec{BlockSize: 64 << 10, Primary: 10 << 20, Secon
 // The plugin must warn at least a day before a growing backlog fills the data set and
 // puts fail with reason 2192. The figures in docs/performance.md come from this test.
 func TestWarningPrecedesFullDataSet(t *testing.T) {
-	if testing.Short() {
-		t.Skip("long and sequential")
-	}
+	testrun.Integration(t)
 	for _, perDay := range testrun.Pick([]int{30}, []int{10, 20, 30, 40}) {
 		for _, expand := range []string{"YES", "NO"} {
 			t.Run(fmt.Sprintf("%d blocks a day, DSEXPAND(%s)", perDay, expand), func(t *testing.T) {
@@ -150,9 +148,7 @@ func TestWarningPrecedesFullDataSet(t *testing.T) {
 }
 
 func TestNoWarningWithoutGrowth(t *testing.T) {
-	if testing.Short() {
-		t.Skip("long and sequential")
-	}
+	testrun.Integration(t)
 	if warned, full := newSimHost(t, smallDataSet).runBacklog(testrun.Rand(0), 0 /* perDay */, testrun.Pick(7, 60)); warned != 0 || full != 0 {
 		t.Errorf("warning after %s, full after %s; want neither (0s)", warned, full)
 	}

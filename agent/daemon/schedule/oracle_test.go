@@ -188,9 +188,7 @@ func TestOracleFutureYears(t *testing.T) {
 // commonRefSchedules and randomCount random schedules.
 func checkOracle(t *testing.T, name string, randomCount int, from, to time.Time) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("long and sequential")
-	}
+	testrun.Integration(t)
 	zone, err := time.LoadLocation(name)
 	if err != nil {
 		t.Fatal(err)

@@ -2,11 +2,10 @@
 // their fixtures.
 //
 // By default the seed is fixed and repetitions are few, so a commit always runs the same
-// inputs. .ci/run sets the first of these environment variables, and .ci/nightly all:
+// inputs. .ci/nightly sets two environment variables:
 //
-//	MQHK_INTEGRATION=1  also run the [Integration] tests
-//	MQHK_NIGHTLY=1      run all tests and repetitions, and take no [Shortcuts]
-//	MQHK_SEED=N         use the seed N, a positive integer
+//	MQHK_NIGHTLY=1  run all repetitions, and take no [Shortcuts]
+//	MQHK_SEED=N     use the seed N, a positive integer
 //
 // Importing the package also seeds rapid, the property testing library, so every package
 // with property tests must import testrun. On Linux, importing it sets defaults for
@@ -71,13 +70,16 @@ func Pick[T any](normal, nightly T) T {
 // Sample returns all cases in the nightly run, and otherwise the first n.
 func Sample[T any](n int, cases ...T) []T { return Pick(cases[:n], cases) }
 
-// Integration marks a test that needs a program other than Go, or that starts, signals or
-// kills many processes. It is skipped unless MQHK_INTEGRATION is set, or this is the nightly
-// run or a benchmark.
+// integration is set by the build tag of that name.
+var integration bool
+
+// Integration marks a test that needs a program other than Go, starts many processes, or
+// simulates a long history. It runs with "go test -tags integration", in the nightly run and
+// as a benchmark. Where all tests of a file are such tests, give the file that tag instead.
 func Integration(tb testing.TB) {
 	tb.Helper()
-	if Shortcuts() && os.Getenv("MQHK_INTEGRATION") == "" {
-		tb.Skip("integration test: set MQHK_INTEGRATION=1")
+	if !integration && Shortcuts() {
+		tb.Skip("needs -tags integration")
 	}
 }
 

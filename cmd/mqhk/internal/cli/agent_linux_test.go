@@ -18,6 +18,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // agentConfig is a configuration with an hourly task. The %d stands for the minute of the
@@ -239,7 +240,7 @@ func TestTwoAgentsCatchUpOnce(t *testing.T) {
 // After mqhk init --simulator, the agent needs no flags and performs dry runs. Changing
 // one word of the policy makes it delete.
 func TestAgentAfterInit(t *testing.T) {
-	skipIfShort(t)
+	testrun.Integration(t)
 	home := t.TempDir()
 	config := filepath.Join(home, "mqhk.d")
 	var out bytes.Buffer

@@ -26,7 +26,6 @@ var (
 )
 
 func TestSimulatorPage(t *testing.T) {
-	skipIfShort(t)
 	const minCommands = 50
 	newPageRunner(t, "simulator.md").runAll(minCommands)
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/internal/lazyregexp"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // These tests run the IBM i and z/OS parts of docs/disk-full.md and docs/will-not-start.md
@@ -95,7 +96,7 @@ func (r *pageRunner) checkDepth(want string) {
 
 // Each way out of a full ASP frees space and keeps what a restart and a media recovery need.
 func TestDiskFullPageIBMi(t *testing.T) {
-	skipIfShort(t)
+	testrun.Integration(t)
 	const images = "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS) DSPJRNDTA(*YES)"
 	for name, follow := range map[string]func(*pageRunner){
 		"tape": func(r *pageRunner) {
@@ -146,7 +147,7 @@ func TestDiskFullPageIBMi(t *testing.T) {
 
 // The aggressive policy has deleted the receivers that a restart and a media recovery need.
 func TestWillNotStartPageIBMi(t *testing.T) {
-	skipIfShort(t)
+	testrun.Integration(t)
 	r := newOrdersRunner(t, "will-not-start.md")
 	want := r.committedDepth()
 	r.run("mqhk sim fault ORDERS open-unit ORDERS.OUT") // holds the restart point in a detached receiver
@@ -166,7 +167,7 @@ func TestWillNotStartPageIBMi(t *testing.T) {
 
 // Someone has deleted two saved receivers, which the recovery of a damaged queue needs.
 func TestWillNotStartPageIBMiOwnSave(t *testing.T) {
-	skipIfShort(t)
+	testrun.Integration(t)
 	r := newOrdersRunner(t, "will-not-start.md")
 	want := r.committedDepth()
 	r.runCL("SAVOBJ OBJ(AMQA*) LIB(QMORDERS) DEV(TAP01) OBJTYPE(*JRNRCV)")
@@ -194,7 +195,7 @@ func newGroupRunner(t *testing.T, page string) *pageRunner {
 }
 
 func TestDiskFullPageZOS(t *testing.T) {
-	skipIfShort(t)
+	testrun.Integration(t)
 	r := newGroupRunner(t, "disk-full.md")
 	r.run("mqhk sim fault QM01 stop-offload")
 	r.run("mqhk sim put QM01 PRIVATE --count 1000 # exit 1: CSQJ111A")
@@ -214,7 +215,7 @@ func TestDiskFullPageZOS(t *testing.T) {
 
 // The archive logs that a restart and a structure recovery need have been deleted.
 func TestWillNotStartPageZOS(t *testing.T) {
-	skipIfShort(t)
+	testrun.Integration(t)
 	const dasd = "estate/systems/SYS1/dasd"
 	r := newGroupRunner(t, "will-not-start.md")
 	r.run("mqhk sim fault QM01 open-unit PRIVATE && mqhk sim put QM01 PRIVATE --count 1000")

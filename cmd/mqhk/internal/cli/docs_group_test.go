@@ -16,6 +16,7 @@ import (
 	"github.com/mqhk/mqhk/core/sim/zos/zostest"
 	"github.com/mqhk/mqhk/core/transcript"
 	"github.com/mqhk/mqhk/internal/testutil/jobtest"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // These tests run the commands of docs/zos.md; see pageRunner in
@@ -43,7 +44,7 @@ func newFakeZOS(t *testing.T) (*jobtest.System, []byte) {
 // The commands of docs/zos.md run with a fake z/OS system that executes the jobs. The
 // plan on the jobs' output must equal the plan on the reference transcript.
 func TestZOSPage(t *testing.T) {
-	skipIfShort(t)
+	testrun.Integration(t)
 	runner := newPageRunner(t, "zos.md")
 	system, reference := newFakeZOS(t)
 	// submit returns a hook that runs the job in jobFile on the fake system and copies
@@ -109,7 +110,7 @@ func planOnTranscript(t *testing.T, policy, transcriptPath string) any {
 // structure backups to read. The plan must name the failed step and report that it is not
 // known whether RECOVER CFSTRUCT would succeed.
 func TestZOSFailedStep(t *testing.T) {
-	skipIfShort(t)
+	testrun.Integration(t)
 	system, _ := newFakeZOS(t)
 	dir := t.TempDir()
 	const failingStep = "JOB QMA2: CSQJU004" // the step that prints the log inventory of member QMA2

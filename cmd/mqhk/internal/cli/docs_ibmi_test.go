@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // These tests run the commands of docs/ibmi.md and docs/eligible.md; see pageRunner in
@@ -33,7 +35,7 @@ func (r *pageRunner) writeOrders(name string) string {
 
 // The example transcript stands in for the output of the collector script.
 func TestIBMiPage(t *testing.T) {
-	skipIfShort(t)
+	testrun.Integration(t)
 	runner := newPageRunner(t, "ibmi.md")
 	runner.writeOrders("orders.mqt")
 	runner.runAll(5 /* minCommands */)
@@ -46,7 +48,7 @@ func TestIBMiPage(t *testing.T) {
 }
 
 func TestEligiblePage(t *testing.T) {
-	skipIfShort(t)
+	testrun.Integration(t)
 	runner := newPageRunner(t, "eligible.md")
 	runner.writeOrders(filepath.Join("examples", "orders.mqt"))
 	runner.runAll(3 /* minCommands */)
@@ -55,7 +57,7 @@ func TestEligiblePage(t *testing.T) {
 // The SSH forced command of the example exit program approves only a valid request for an
 // eligible receiver with a current transcript.
 func TestExitProgramForcedCommand(t *testing.T) {
-	skipIfShort(t)
+	testrun.Integration(t)
 	if runtime.GOOS != "linux" {
 		t.Skip("the script needs bash and GNU coreutils")
 	}

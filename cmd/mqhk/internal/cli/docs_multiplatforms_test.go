@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // These tests run the commands of docs/multiplatforms.md, docs/disk-full.md and
@@ -62,7 +63,7 @@ func (r *pageRunner) writeStepFile(name, content string) {
 // The page's commands run on a host with fake IBM MQ commands. Between them, the test
 // checks which extents exist.
 func TestMultiplatformsPage(t *testing.T) {
-	skipIfShort(t)
+	testrun.Integration(t)
 	runner := newPageRunner(t, "multiplatforms.md")
 	host := runner.useFakeHost()
 	// First to Current are the numbers of the existing extents. Restart and Media are the
@@ -156,7 +157,7 @@ func newEmergencyRunner(t *testing.T, page, initFlags string) *pageRunner {
 // The log fills its file system until puts fail. After the page's commands, puts succeed
 // again and the conservative policy has no critical finding.
 func TestDiskFullPage(t *testing.T) {
-	skipIfShort(t)
+	testrun.Integration(t)
 	const (
 		archive = "mqhk run --policy fast-startup --target QM1 --apply"
 		images  = "rcdmqimg -m QM1 -t all '*'"
@@ -203,7 +204,7 @@ func newBrokenRunner(t *testing.T) *pageRunner {
 
 // The page's commands start the queue manager and re-create its damaged queue.
 func TestWillNotStartPage(t *testing.T) {
-	skipIfShort(t)
+	testrun.Integration(t)
 	runner := newBrokenRunner(t)
 	runner.rewrite = strings.NewReplacer("hold lift 40", "hold lift "+firstID("mqhk hold list QM1")).Replace
 	runner.beforeCommand = map[string]func(){
@@ -221,7 +222,7 @@ func TestWillNotStartPage(t *testing.T) {
 
 // With a damaged ledger no hold can be placed, but the page's steps 3 and 4 still work.
 func TestWillNotStartPageWithDamagedLedger(t *testing.T) {
-	skipIfShort(t)
+	testrun.Integration(t)
 	runner := newBrokenRunner(t)
 	runner.writeStepFile("mqhk/ledger/ledger.db", "not a database")
 	runner.run("mqhk hold QM1 --reason recovery # exit 1: ledger")

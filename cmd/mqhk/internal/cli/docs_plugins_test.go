@@ -18,7 +18,6 @@ var goBlock = lazyregexp.New("(?ms)^```go\n(.*?)^```$")
 // pass gofmt and go vet. GOPROXY=off checks that the plugin needs no module that mqhk does
 // not need. See pageRunner in docs_commands_test.go.
 func TestPluginsPage(t *testing.T) {
-	skipIfShort(t)
 	runner := newPageRunner(t, "plugins.md")
 	// Linking without debug information is faster.
 	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -ldflags=-w")

@@ -9,6 +9,7 @@ import (
 
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // These tests run the commands of docs/tutorial.md, docs/going-live.md and
@@ -16,7 +17,7 @@ import (
 
 // Besides running the tutorial, the test checks what its text says about the output.
 func TestTutorialPage(t *testing.T) {
-	skipIfShort(t)
+	testrun.Integration(t)
 	runner := newPageRunner(t, "tutorial.md")
 	runner.beforeCommand = map[string]func(){
 		"mqhk plan": func() { checkExample(t, "tutorial.md", runner.run("mqhk plan --fail-on warning")) },
@@ -78,7 +79,7 @@ var (
 )
 
 func TestGoingLivePage(t *testing.T) {
-	skipIfShort(t)
+	testrun.Integration(t)
 	runner, host := newSiteRunner(t, "going-live.md")
 	runner.page = crontabBlock.ReplaceAllString(runner.page, "```sh\n$1")
 	const monitor = "mqhk status --max-age 26h --fail-on warning"
@@ -127,7 +128,7 @@ func TestGoingLivePage(t *testing.T) {
 // The page's commands run on a site that has moved extents to a store. Its ledger is
 // damaged before the steps that recover it.
 func TestOperatingPage(t *testing.T) {
-	skipIfShort(t)
+	testrun.Integration(t)
 	runner, host := newSiteRunner(t, "operating.md")
 	runner.run("mqhk init")
 	runner.writeStepFile("etc/mqhk/policy.hcl", strings.Replace(emergencyConfig, "conservative", "fast-startup", 1))

@@ -69,7 +69,7 @@ func TestApplyOnFullDisk(t *testing.T) {
 // emergency (plan and archive restore) still work, while apply and status report the
 // problem.
 func TestEmergencyCommandsOnFullStateDisk(t *testing.T) {
-	skipIfShort(t)
+	testrun.Integration(t)
 	for _, afterCrash := range []bool{false, true} {
 		t.Run(fmt.Sprint("afterCrash=", afterCrash), func(t *testing.T) {
 			t.Parallel()
@@ -113,7 +113,7 @@ func TestEmergencyCommandsOnFullStateDisk(t *testing.T) {
 // With 36 KiB free, the ledger can be opened but not written. An apply fails, and "mqhk
 // status" reports the problem until space is freed.
 func TestStatusReportsNearlyFullStateDisk(t *testing.T) {
-	skipIfShort(t)
+	testrun.Integration(t)
 	t.Parallel()
 	ct := newFixtureWithTmpfs(t, "state")
 	statusArgs := []string{"status", "--fail-on", "critical"}
@@ -128,7 +128,7 @@ func TestStatusReportsNearlyFullStateDisk(t *testing.T) {
 // If a store is full, "mqhk status" reports the failed apply until a later apply
 // succeeds.
 func TestStatusReportsFullStore(t *testing.T) {
-	skipIfShort(t)
+	testrun.Integration(t)
 	t.Parallel()
 	ct := newFixtureWithTmpfs(t, "vault")
 	statusArgs := []string{"status", "--max-age", "26h", "--fail-on", "critical"}

@@ -123,13 +123,3 @@ func thirdPartyPluginFile(t *testing.T, name string) string {
 	}
 	return link + ".sh"
 }
-
-// skipIfShort skips an end-to-end test under -short. The race detector is run with
-// -short, because it slows these tests down and finds no more races in them than in the
-// unit tests.
-func skipIfShort(t *testing.T) {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("skipping end-to-end test in short mode")
-	}
-}

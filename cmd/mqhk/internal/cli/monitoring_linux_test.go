@@ -20,6 +20,7 @@ import (
 	"github.com/mqhk/mqhk/agent/monitor/metrics"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // metricValue returns the value of a series in Prometheus text, or NaN if it is absent.
@@ -35,7 +36,7 @@ func metricValue(text, series string) float64 {
 
 // The metrics agree with the reports of runs on all three simulated platforms.
 func TestMetricsOfSimulatedRuns(t *testing.T) {
-	skipIfShort(t)
+	testrun.Integration(t)
 	t.Parallel()
 	f := &fixture{t: t, home: t.TempDir()}
 	mqhk(t, "init", "--simulator", "--estate", f.path("estate"), "--config", f.path("mqhk.d"))
@@ -103,7 +104,7 @@ func TestMetricsOfSimulatedRuns(t *testing.T) {
 
 // "mqhk status" follows an agent through a failed reload and its stop.
 func TestStatusShowsAgent(t *testing.T) {
-	skipIfShort(t)
+	testrun.Integration(t)
 	t.Parallel()
 	f := newFixture(t, "least", 1)
 	writeFile(t, f.path("mqhk.d", "scheduled.hcl"), scheduledPolicy)
@@ -149,7 +150,7 @@ func TestStatusShowsAgent(t *testing.T) {
 
 // A scheduled run that fails before it is claimed still shows in "mqhk status".
 func TestStatusShowsEarlyFailure(t *testing.T) {
-	skipIfShort(t)
+	testrun.Integration(t)
 	t.Parallel()
 	f := newFixture(t, "least", 1)
 	writeFile(t, f.path("mqhk.d", "scheduled.hcl"), scheduledPolicy)

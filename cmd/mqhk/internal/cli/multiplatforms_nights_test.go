@@ -29,7 +29,7 @@ import (
 // on the system must be enough; under "fast-startup" extents may be restored from the
 // store. On this platform "aggressive" only reports and deletes nothing.
 func TestMultiplatformsNights(t *testing.T) {
-	skipIfShort(t)
+	testrun.Integration(t)
 	t.Parallel()
 	for _, policy := range []string{"conservative", "fast-startup", "aggressive"} {
 		t.Run(policy, func(t *testing.T) {

@@ -30,7 +30,7 @@ type terminalTest struct {
 
 func newTerminalTest(t *testing.T) terminalTest {
 	t.Helper()
-	skipIfShort(t)
+	testrun.Integration(t)
 	t.Parallel()
 	tt := terminalTest{t, t.TempDir()}
 	tt.onPipe("sim init QM1 --platform multiplatforms --pages 64 --primaries 10 --no-sync --configure")

@@ -16,7 +16,6 @@ import (
 // the configuration, the state directory (including SQLite's auxiliary files), the store
 // or the estate (the simulated systems). See helpers_test.go for the fixture.
 func TestReadOnlyCommandsChangeNothing(t *testing.T) {
-	skipIfShort(t)
 	globalFlags, dirs := newFixtureWithHistory(t)
 	snapshotAll := func() map[string]string {
 		all := map[string]string{}

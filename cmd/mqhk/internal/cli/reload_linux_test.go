@@ -15,6 +15,7 @@ import (
 	"github.com/mqhk/mqhk/agent/daemon"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -35,7 +36,7 @@ const scheduledPolicy = `policy "scheduled" {
 // A scheduled run uses the configuration files as they are when it starts, and deletes
 // nothing if they are invalid at that time.
 func TestAgentRunsUseCurrentConfiguration(t *testing.T) {
-	skipIfShort(t)
+	testrun.Integration(t)
 	t.Parallel()
 	f := newFixture(t, "least", 1)
 	file, added := f.path("policy.hcl"), f.path("mqhk.d", "added.hcl")
@@ -99,7 +100,7 @@ func TestAgentRunsUseCurrentConfiguration(t *testing.T) {
 
 // The agent process reloads on SIGHUP and when a file changes, and tells systemd.
 func TestAgentReloads(t *testing.T) {
-	skipIfShort(t)
+	testrun.Integration(t)
 	socket := fmt.Sprintf("@mqhk-test-%d", os.Getpid()) // abstract, as systemd's may be
 	systemd, err := net.ListenPacket("unixgram", socket)
 	if err != nil {

@@ -13,7 +13,6 @@ import (
 
 // TestS3Store runs testdata/s3.txtar against a real S3 server.
 func TestS3Store(t *testing.T) {
-	skipIfShort(t)
 	server := s3test.Start(t)
 	faults := map[string]s3test.Fault{"cut-uploads": {AfterSent: 4 << 10}, "repair": {}}
 	// "s3 no-writes" and "s3 no-requests" check the requests since the previous s3

@@ -22,7 +22,7 @@ import (
 // faster [cmdMqhk].
 func TestScripts(t *testing.T) {
 	params := testscript.Params{Dir: "testdata/script"}
-	if testing.Short() { // only the fast scripts that start agents and plugins as processes; see skipIfShort
+	if testing.Short() { // only the fast scripts that start agents and plugins as processes
 		params.Dir = ""
 		for _, name := range []string{"agent", "plan_exit", "plugin", "plugin_lock"} {
 			params.Files = append(params.Files, filepath.Join("testdata", "script", name+".txtar"))

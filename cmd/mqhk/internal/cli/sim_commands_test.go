@@ -37,7 +37,6 @@ func requireShell(t *testing.T) {
 // connection types: "sim", and "local", which runs the simulator's imitations of the IBM
 // MQ commands. Connection "local" uses the real clock, so observation times are ignored.
 func TestMultiplatformsPlanOnTranscriptEqualsDirectPlan(t *testing.T) {
-	skipIfShort(t)
 	requireShell(t)
 	faults := map[string][]string{
 		"healthy": nil, "crashed": {"fault", "QM1", "crash"}, "extent lost": {"fault", "QM1", "lose-extent", "S0000001.LOG"},
@@ -128,7 +127,6 @@ func writeMqhkWrapper(t *testing.T, dir string) string {
 // Concurrent simulated commands wait for each other, and each has its own standard input,
 // output and exit code.
 func TestConcurrentSimulatedCommands(t *testing.T) {
-	skipIfShort(t)
 	requireShell(t)
 	dir := t.TempDir()
 	estate := filepath.Join(dir, "estate")

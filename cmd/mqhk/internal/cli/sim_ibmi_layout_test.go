@@ -19,6 +19,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/internal/testutil/sshtest"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // These tests compare the replies of the IBM i simulator with those in
@@ -90,7 +91,7 @@ func checkIBMiLayout(t *testing.T, name, replies string) {
 // attached receiver. QGPL/PART has a copy of the second one from when it was attached.
 func newLayoutEstate(t *testing.T) simDir {
 	t.Helper()
-	skipIfShort(t)
+	testrun.Integration(t)
 	estate := simDir(filepath.Join(t.TempDir(), "estate"))
 	estate.run(t, "init", "ORDERS", "--zone", "Europe/Berlin", "--threshold", "4MiB", "--asp", "900MiB", "--no-sync")
 	estate.run(t, "cl", "ORDERS", changeOrdersReceiver, "CRTUSRPRF USRPRF(MQHK) PASSWORD(*NONE)", "CRTSAVF FILE(QGPL/PART)",

@@ -15,7 +15,7 @@ import (
 // Killing "sim advance" loses no message that was committed before. For z/OS, see
 // TestKilledGroupLosesNoMessage.
 func TestKilledAdvanceLosesNoMessage(t *testing.T) {
-	skipIfShort(t)
+	testrun.Integration(t)
 	for platform, c := range map[string]struct{ flags, restart []string }{
 		"ibmi":           {[]string{"--threshold", "128KiB"}, []string{"cl", "QM1", "STRMQM MQMNAME(QM1)"}},
 		"multiplatforms": {[]string{"--pages", "64"}, []string{"control", "--", "strmqm", "QM1"}},

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 const (
@@ -45,7 +47,7 @@ func (d simDir) commitMessage(t *testing.T, manager string) {
 // A restart needs exactly the receivers from the published startup point on, and media
 // recovery those from the published media recovery point on.
 func TestEachReceiverRemoved(t *testing.T) {
-	skipIfShort(t)
+	testrun.Integration(t)
 	original := simDir(filepath.Join(t.TempDir(), "estate"))
 	original.run(t, "init", "ORDERS", "--threshold", "128KiB", "--no-sync")
 	original.commitMessage(t, "ORDERS")

@@ -68,7 +68,7 @@ func waitForChange(t *testing.T, name string, times int) {
 // unreadable, and so does a plan, which exits with status 3. The estate still opens after
 // being moved, and "sim control" still works for the other queue manager, B1.
 func TestUnreadableQueueManagerIsReported(t *testing.T) {
-	skipIfShort(t)
+	testrun.Integration(t)
 	estate := filepath.Join(t.TempDir(), "estate")
 	expectExit := func(want int, args ...string) string {
 		t.Helper()
@@ -123,7 +123,7 @@ func newSimulatedGroup(t *testing.T) (string, func(...string) string) {
 // Planning and recording a transcript do not change a simulated queue-sharing group, and
 // a plan on the transcript equals a plan on the simulator.
 func TestGroupPlanIsReadOnlyAndEqualsTranscriptPlan(t *testing.T) {
-	skipIfShort(t)
+	testrun.Integration(t)
 	estate, _ := newSimulatedGroup(t)
 	before := snapshotDir(t, estate)
 	file := filepath.Join(t.TempDir(), "recorded.mqt")
@@ -148,7 +148,7 @@ func TestGroupPlanIsReadOnlyAndEqualsTranscriptPlan(t *testing.T) {
 // Package core/sim/zos/zostest covers this in more detail with simulated kills at every
 // kind of disk operation; this test kills a real process.
 func TestKilledGroupLosesNoMessage(t *testing.T) {
-	skipIfShort(t)
+	testrun.Integration(t)
 	estate, sim := newSimulatedGroup(t)
 	random := testrun.Rand(0)
 	// The process is killed alternately during the workload and during repeated structure

@@ -22,6 +22,7 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/netproxy"
 	"github.com/mqhk/mqhk/internal/testutil/program"
 	"github.com/mqhk/mqhk/internal/testutil/sshtest"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // The benchmarks in this file reach a real sshd through a proxy that adds latency. Each
@@ -115,7 +116,7 @@ func planOverSSH(tb testing.TB, rtt time.Duration, backlog int) (*distantHost, t
 }
 
 func TestSSHCommandsOfPlanDoNotDependOnExtents(t *testing.T) {
-	skipIfShort(t)
+	testrun.Integration(t)
 	few, _ := planOverSSH(t, 0, 10)
 	many, _ := planOverSSH(t, 0, 400)
 	if a, b := few.server.Commands(), many.server.Commands(); len(a) != len(b) || len(a) == 0 {

@@ -16,6 +16,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect/ssh"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/testutil/sshtest"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -39,7 +40,7 @@ type remoteIBMi struct {
 
 func newRemoteIBMi(t *testing.T, profile string) *remoteIBMi {
 	t.Helper()
-	skipIfShort(t)
+	testrun.Integration(t)
 	t.Parallel()
 	r := &remoteIBMi{t: t, dir: t.TempDir()}
 	r.estate = filepath.Join(r.dir, "estate")

@@ -20,7 +20,6 @@ import (
 // Everything that connection "local" does works over SSH, with the simulator's commands in
 // the PATH of a real sshd. QM1 has LogManagement=Manual, and QM2 has Archive.
 func TestMultiplatformsOverSSH(t *testing.T) {
-	skipIfShort(t)
 	t.Parallel()
 	const passphrase = "correct-horse"
 	dir := t.TempDir()

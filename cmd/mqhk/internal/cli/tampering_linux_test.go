@@ -22,7 +22,6 @@ import (
 // If the directory of a store is missing, a plan says so instead of reporting the
 // receivers archived there as lost.
 func TestMissingStoreIsNotLostReceivers(t *testing.T) {
-	skipIfShort(t)
 	t.Parallel()
 	f := newFixture(t, "least", 1)
 	f.mqhk(f.applyArgs()...)
@@ -37,7 +36,6 @@ func TestMissingStoreIsNotLostReceivers(t *testing.T) {
 // commands advise moving the ledger aside. A new ledger finds the hold beside the log,
 // and deletion resumes when it is lifted.
 func TestTamperedLedgerBlocksDeletion(t *testing.T) {
-	skipIfShort(t)
 	for name, statement := range map[string]string{
 		"hold deleted":  "DELETE FROM audit_log WHERE kind = 'hold'",
 		"index changed": "UPDATE run SET host = 'other'",

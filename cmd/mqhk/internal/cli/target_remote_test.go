@@ -13,6 +13,7 @@ import (
 
 	"github.com/mqhk/mqhk/internal/testutil/servetest"
 	"github.com/mqhk/mqhk/internal/testutil/sshtest"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // remoteSite is a configuration directory, a state directory and an estate.
@@ -23,7 +24,7 @@ type remoteSite struct {
 
 func newRemoteSite(t *testing.T) remoteSite {
 	t.Helper()
-	skipIfShort(t)
+	testrun.Integration(t)
 	t.Parallel()
 	s := remoteSite{t, t.TempDir()}
 	s.configure("")
@@ -108,6 +109,7 @@ func (s remoteSite) writeProgram(name, script string) {
 }
 
 func TestTargetCommandsOnRemoteMultiplatforms(t *testing.T) {
+	testrun.Integration(t)
 	s := newRemoteSite(t)
 	s.sim("init", "QM1", "--platform", "multiplatforms", "--pages", "64", "--primaries", "10", "--no-sync")
 	s.sim("workload", "QM1", "office", "--seed", "7")
@@ -145,6 +147,7 @@ func TestTargetCommandsOnRemoteMultiplatforms(t *testing.T) {
 }
 
 func TestTargetCommandsOnRemoteIBMi(t *testing.T) {
+	testrun.Integration(t)
 	s := newRemoteSite(t)
 	s.sim("init", "ORDERS", "--threshold", "512KiB", "--no-sync")
 	_, discover := s.startSSH()

@@ -15,7 +15,7 @@ import (
 // "run" section. This holds for a healthy IBM i queue manager and after each of several
 // faults.
 func TestPlanOnTranscriptEqualsDirectPlan(t *testing.T) {
-	skipIfShort(t)
+	testrun.Integration(t)
 	faults := map[string][]string{
 		"healthy": nil, "crashed": {"crash"}, "receiver lost": {"lose-receiver", "AMQA000001"},
 		"queue damaged": {"damage", "SYSTEM.DEFAULT.LOCAL.QUEUE"}, "clock set back": {"clock-back", "2h"}, "receiver locked": {"lock", "AMQA000001"},
@@ -49,7 +49,7 @@ func TestPlanOnTranscriptEqualsDirectPlan(t *testing.T) {
 // holds, notes, the manifests of the stored copies, and history. A plan on the transcript
 // therefore equals a plan made directly on the target.
 func TestTranscriptIncludesAgentState(t *testing.T) {
-	skipIfShort(t)
+	testrun.Integration(t)
 	globalFlags, dirs := newFixtureWithHistory(t)
 	file := filepath.Join(t.TempDir(), "recorded.mqt")
 	mqhk(t, append(globalFlags, "target", "record", "-o", file)...)

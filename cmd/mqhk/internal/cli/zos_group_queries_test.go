@@ -24,6 +24,7 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/sim/zos/zostest"
 	"github.com/mqhk/mqhk/core/transcript"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/plugins/sdk/plugintest"
 )
@@ -126,7 +127,7 @@ func (h *historyCounter) Query(ctx context.Context, q mq.Query) (mq.Response, er
 // of the history that it needs. Its plan must equal the plan that it makes when given the
 // full history. This also holds for a recorded transcript.
 func TestPartialHistoryGivesSamePlan(t *testing.T) {
-	skipIfShort(t)
+	testrun.Integration(t)
 	g, state := zostest.Group(zostest.Size{Members: 8, Structures: 16, Days: 4, Archives: 5}), t.TempDir()
 	// Keep one run every six hours.
 	g.History = slices.DeleteFunc(g.History, func(s zos.Sample) bool { return g.Observed.Sub(s.At)%(6*time.Hour) != 0 })
@@ -183,7 +184,7 @@ func TestPartialHistoryGivesSamePlan(t *testing.T) {
 // sets with a single catalog query (IDCAMS) instead of one query each. This holds for
 // every layout in which z/OS can format its responses.
 func TestGroupQueriesAreSentOnce(t *testing.T) {
-	skipIfShort(t)
+	testrun.Integration(t)
 	for _, layout := range zostest.Layouts() {
 		text := zostest.Transcript(zostest.Group(zostest.Size{Members: 4, Structures: 40, Days: 3}), layout)
 		source, err := transcript.Parse("group.mqt", bytes.NewReader(text), nil)

@@ -34,7 +34,7 @@ import (
 // or two simulated nights (thirty in the nightly test run). Then the structure APP1
 // fails, and RECOVER CFSTRUCT must bring back exactly the persistent messages.
 func TestZOSNights(t *testing.T) {
-	skipIfShort(t)
+	testrun.Integration(t)
 	t.Parallel()
 	for _, want := range []struct {
 		policy         string

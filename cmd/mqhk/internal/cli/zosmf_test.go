@@ -8,12 +8,13 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/internal/testutil/servetest"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // Archive logs are planned, migrated and deleted through mqweb and z/OSMF as they are
 // through connection "sim".
 func TestArchiveLogsThroughZOSMF(t *testing.T) {
-	skipIfShort(t)
+	testrun.Integration(t)
 	estate, dir := servetest.NewEstate(t), t.TempDir()
 	server := servetest.Start(t, estate)
 	login := fmt.Sprintf("url = %q\nuser = %q\npassword = file(%q)\nca_file = %q\n", server.URL, server.User, server.PasswordFile, server.CAFile)

@@ -1,3 +1,5 @@
+//go:build integration
+
 package contracttest
 
 import (
@@ -206,7 +208,6 @@ func (s *system) checkCutsAroundActions(t *testing.T, uncut uncutRun, random *ra
 
 // Each attempt to reach a host that does not respond takes a whole timeout.
 func TestUnreachableTargetEndsRun(t *testing.T) {
-	testrun.Integration(t)
 	t.Parallel()
 	for _, s := range scenarios() {
 		method := "Save"

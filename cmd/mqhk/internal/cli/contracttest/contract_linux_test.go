@@ -1,3 +1,5 @@
+//go:build integration
+
 package contracttest
 
 import (
@@ -167,7 +169,6 @@ var alwaysCut = []string{"extents", "receivers", "deleted archive logs"}
 // The same system yields the same plan, and the same state after apply and restore, through
 // every connection. The remote connection is then cut; see contract_cuts_linux_test.go.
 func TestConnectionContract(t *testing.T) {
-	testrun.Integration(t)
 	t.Parallel()
 	for i, s := range scenarios() {
 		t.Run(s.name, func(t *testing.T) {

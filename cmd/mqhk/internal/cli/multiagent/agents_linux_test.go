@@ -1,3 +1,5 @@
+//go:build integration
+
 package multiagent
 
 import (
@@ -81,9 +83,6 @@ func must(t *testing.T, err error) {
 
 func newSite(t *testing.T, targets int) *site {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("skipping end-to-end test in short mode")
-	}
 	s := &site{t: t, server: pgtest.Start(t), config: t.TempDir(), hosts: map[string]*fakemq.Host{}}
 	t.Setenv("MQHK_LEDGER_URL", s.server.URL)
 	hostname, err := os.Hostname()

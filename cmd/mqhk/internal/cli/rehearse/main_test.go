@@ -1,3 +1,5 @@
+//go:build integration
+
 package rehearse
 
 import (
@@ -53,9 +55,6 @@ func newSite(tb testing.TB, config string) site {
 // newSmallSite is like newSite, and makes the simulated systems small for the test.
 func newSmallSite(t *testing.T, config string) site {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("skipping end-to-end test in short mode")
-	}
 	for platform, size := range map[mq.Platform]int64{mq.IBMi: 64 << 10, mq.Multiplatforms: 256 << 10, mq.ZOS: 64 << 10} {
 		original := models[platform]
 		small := original

@@ -1,3 +1,5 @@
+//go:build integration
+
 package sitetest
 
 import (
@@ -73,9 +75,6 @@ func TestReplay(t *testing.T) {
 }
 
 func forEachPlatform(t *testing.T, test func(t *testing.T, p *platform, root string)) {
-	if testing.Short() {
-		t.Skip("skipping end-to-end test in short mode")
-	}
 	for _, p := range platforms {
 		t.Run(p.name, func(t *testing.T) {
 			t.Parallel()

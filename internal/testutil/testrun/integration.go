@@ -1,0 +1,5 @@
+//go:build integration
+
+package testrun
+
+func init() { integration = true }
