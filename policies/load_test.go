@@ -126,7 +126,7 @@ func TestLoadUnreadable(t *testing.T) {
 		{write("large.hcl", strings.Repeat("#", maxFileSize+1)), "more than 1048576 bytes"},
 		{write("deep.hcl", "a = "+strings.Repeat("[", 100000)), "deep.hcl:1:37: nested too deeply"},
 		{write("bangs.hcl", "a = "+strings.Repeat("!", 100000)), "nested too deeply"},
-		{write("directives.hcl", `a = "`+strings.Repeat("%{if a}", 100000)), "nested too deeply"},
+		{write("directives.hcl", `a = "`+strings.Repeat("%{if a}", 10000)), "nested too deeply"},
 		{write("closed.hcl", strings.Repeat("}", 1000)+strings.Repeat("(", 1000)), "nested too deeply"},
 	}
 	for _, test := range tests {

@@ -21,6 +21,7 @@ import (
 	"github.com/mqhk/mqhk/core/observe/ibmi"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/testutil/logtest"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -118,7 +119,7 @@ func TestManifestRecordsObservedMetadata(t *testing.T) {
 // The deletion guard looks for the copy itself, so a store that falsely reports success
 // causes no deletion.
 func TestGuardDetectsDiscardedCopy(t *testing.T) {
-	skipSequentialIfShort(t)
+	testrun.Integration(t)
 	for _, policy := range []string{"conservative", "aggressive"} {
 		fixture := newDeletableFixture(t)
 		fixture.run(connect.Plan, policy)

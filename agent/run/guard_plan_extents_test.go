@@ -178,7 +178,6 @@ var badExtentPlans = []badExtentPlan{
 // Whatever a plugin plans, it cannot remove a retained extent or any other file, or make
 // the queue manager do so.
 func TestHostileArchivePluginIsBlocked(t *testing.T) {
-	skipProcessesIfShort(t)
 	fixture := newExtentFixture(t, managerWithOlderRestartPoint())
 	fixture.checkBlocked(t, "unsaved", badExtentPlans)
 	fixture.plugin = archiveAdapter{archive.Plugin{Version: "1"}}
@@ -221,7 +220,6 @@ func (s *extentFixture) checkBlocked(t *testing.T, policy string, plans []badExt
 // With LogManagement=Archive mqhk deletes nothing itself. It marks an extent as archived
 // only if the extent has a copy and the queue manager is waiting for it to be archived.
 func TestHostileArchivePluginCannotMark(t *testing.T) {
-	skipProcessesIfShort(t)
 	m := managerWithOlderRestartPoint()
 	m.Management, m.Reuse = "Archive", []int{90}
 	fixture := newExtentFixture(t, m)

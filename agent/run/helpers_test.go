@@ -31,25 +31,6 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// skipSequentialIfShort skips a test that performs many runs one after another, if -short
-// is set. CI uses -short with the race detector, and other tests cover the concurrent
-// parts: parallel targets and lease renewal.
-func skipSequentialIfShort(t *testing.T) {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("many consecutive runs")
-	}
-}
-
-// skipProcessesIfShort skips a test that starts many processes, if -short is set. CI uses
-// -short with the race detector, which makes such tests slow and finds nothing in them.
-func skipProcessesIfShort(t *testing.T) {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("starts many processes")
-	}
-}
-
 // hashTree hashes the names, modes, times and contents of everything in a directory.
 func hashTree(t *testing.T, dir string) string {
 	t.Helper()

@@ -13,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/sim"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -102,7 +103,7 @@ func (s *journalFixture) checkRecovery() {
 // only if the recovery points are older than those it last saw. Detected or not, the new
 // receivers must be archived before deletion and be restorable.
 func TestRevertedJournal(t *testing.T) {
-	skipSequentialIfShort(t)
+	testrun.Integration(t)
 	tests := []struct {
 		name      string
 		recreated bool     // the queue manager is created anew instead of being restored from its backup
@@ -211,7 +212,7 @@ func (s *journalFixture) storedNames() []string {
 // Setting the system clock back between two runs loses no receiver, because copies are
 // ordered by journal sequence number, not by time.
 func TestClockSetBackAfterArchiving(t *testing.T) {
-	skipSequentialIfShort(t)
+	testrun.Integration(t)
 	fixture := newJournalFixture(t, 12)
 	fixture.runCommands(changeReceiver)
 	fixture.run(connect.Plan, "aggressive")

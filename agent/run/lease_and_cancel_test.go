@@ -17,6 +17,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -377,7 +378,7 @@ func shiftedClock(offset time.Duration) func() time.Time {
 // lasts until the expiry time stored in the ledger, and the same receivers are deleted
 // whatever the agent's clock shows.
 func TestClockChangeBetweenRuns(t *testing.T) {
-	skipSequentialIfShort(t)
+	testrun.Integration(t)
 	for name, test := range map[string]struct {
 		offset  time.Duration
 		expired bool // whether the crashed process's lease has expired

@@ -218,7 +218,7 @@ func TestInjectedQueriesAreRefused(t *testing.T) {
 
 // Bad plans from a real plugin process are blocked entirely, and the estate is unchanged.
 func TestHostilePluginProcessIsBlocked(t *testing.T) {
-	skipProcessesIfShort(t)
+	testrun.Integration(t)
 	fixture := newJournalFixture(t, 12)
 	fixture.runCommands(changeReceiver, recordImages)
 	fixture.run(connect.Plan, "conservative")

@@ -14,6 +14,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // This file tests runs on a z/OS queue-sharing group. The policy "backup" backs up the
@@ -57,7 +58,7 @@ func TestGroupIsObservedOncePerRun(t *testing.T) {
 // while they are running, even long after their timeout. Once the member has restarted,
 // the backups are taken.
 func TestStuckBackupIsNotRepeated(t *testing.T) {
-	skipSequentialIfShort(t)
+	testrun.Integration(t)
 	fixture := newGroupFixture(t, 0)
 	fixture.injectFault("QMBK", "hang-backups")
 	start := fixture.readGroup().Observed
@@ -98,7 +99,7 @@ func TestStuckBackupIsNotRepeated(t *testing.T) {
 // between planning and applying, must not be mistaken for their result. A second saved
 // plan with the same commands is rejected while they hang.
 func TestSavedBackupIsConfirmedByItsOwnResult(t *testing.T) {
-	skipSequentialIfShort(t)
+	testrun.Integration(t)
 	fixture := newGroupFixture(t, 0)
 	apply := func(saved planfile.Plan) record.Target {
 		opts := fixture.options(connect.Apply, "backup")

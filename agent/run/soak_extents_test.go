@@ -21,7 +21,6 @@ import (
 // extent that a recovery requires must be on the system or have an intact copy.
 func TestExtentsSoak(t *testing.T) {
 	testrun.Integration(t)
-	skipProcessesIfShort(t)
 	nights := testrun.Pick(4, 30)
 	for _, policy := range []string{"conservative", "fast-startup"} {
 		t.Run(policy, func(t *testing.T) {

@@ -56,7 +56,7 @@ func TestJournalSoak(t *testing.T) {
 	for _, policy := range []string{"conservative", "fast-startup", "aggressive"} {
 		t.Run(policy, func(t *testing.T) {
 			if policy != "fast-startup" { // fast-startup covers deleting, archiving and restoring
-				skipSequentialIfShort(t)
+				testrun.Integration(t)
 			}
 			t.Parallel()
 			totals := &tally{sums: map[string]int{}}

@@ -199,7 +199,7 @@ func memoryChild(args []string) int {
 // Memory is bounded regardless of the number of concurrent Puts.
 func TestMemoryIsBounded(t *testing.T) {
 	testrun.Integration(t)
-	if testing.Short() || runtime.GOOS != "linux" || raceEnabled() {
+	if runtime.GOOS != "linux" || raceEnabled() {
 		t.Skip("needs Linux and a child process built without the race detector")
 	}
 	t.Setenv("GOGC", "100") // the production value

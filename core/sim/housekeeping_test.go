@@ -23,6 +23,7 @@ import (
 // deleted. Then the queue manager crashes and restarts, and every queue is damaged and
 // recovered. No committed persistent message may be missing.
 func TestHousekeepingPreservesRecovery(t *testing.T) {
+	testrun.Integration(t)
 	// A normal test run simulates 3 nights in each of 2 random cases. The nightly CI run
 	// simulates 30 nights in each of 100.
 	nights := testrun.Pick(3, 30)

@@ -13,6 +13,7 @@ import (
 // zostest). Package plugins/archive runs the same sequences while its plugin deletes
 // archive logs.
 func TestRecoveryMatchesModel(t *testing.T) {
+	testrun.Integration(t)
 	messages := 0
 	for i := range testrun.Pick(12, 1000) {
 		t.Run(strconv.Itoa(i), func(t *testing.T) {

@@ -30,9 +30,6 @@ type Tab struct {
 // or requests a URL that does not start with allowedURL.
 func Start(t *testing.T, allowedURL string) Tab {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("browser tests do not run with -short")
-	}
 	options := append(slices.Clone(chromedp.DefaultExecAllocatorOptions[:]),
 		chromedp.ExecPath(program.Require(t, "chromium")), chromedp.WSURLReadTimeout(2*time.Minute),
 		chromedp.DisableGPU, chromedp.Flag("disable-component-update", true))

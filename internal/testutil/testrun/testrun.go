@@ -78,10 +78,13 @@ var integration bool
 // as a benchmark. Where all tests of a file are such tests, give the file that tag instead.
 func Integration(tb testing.TB) {
 	tb.Helper()
-	if !integration && Shortcuts() {
+	if !RunsIntegration() {
 		tb.Skip("needs -tags integration")
 	}
 }
+
+// RunsIntegration reports whether this run includes the [Integration] tests.
+func RunsIntegration() bool { return integration || !Shortcuts() }
 
 // NightlyOnly skips a test unless this is the nightly run.
 func NightlyOnly(t *testing.T, reason string) {

@@ -27,9 +27,6 @@ func TestApplyKilled(t *testing.T) {
 	// A normal run makes three kills per policy, one for each of the first three triggers
 	// in killApply. The nightly run makes 1000 in all.
 	kills := testrun.Pick(9, 1000)
-	if testing.Short() {
-		kills = 6
-	}
 	for i, policy := range []string{"images", "saves", "least"} {
 		t.Run(policy, func(t *testing.T) {
 			t.Parallel()

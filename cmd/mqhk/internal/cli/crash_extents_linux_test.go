@@ -60,9 +60,6 @@ func TestExtentApplyKilled(t *testing.T) {
 	// The normal run has three kills per case, one for each of the first three triggers in
 	// killApply. The nightly run has many more.
 	kills := testrun.Pick(9, 500)
-	if testing.Short() {
-		kills = 6
-	}
 	// management is the queue manager's LogManagement setting. With "Manual", mqhk
 	// deletes extents. With "Archive", mqhk reports them as archived and the queue
 	// manager removes them.

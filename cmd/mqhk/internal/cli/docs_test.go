@@ -29,7 +29,7 @@ var update = flag.Bool("update", false, "update the generated sections in docs")
 
 // These markers enclose the generated example output on a documentation page.
 const (
-	exampleBegin = "<!-- example: written by go test ./cmd/mqhk/internal/cli -update -->\n```text\n"
+	exampleBegin = "<!-- example: written by go test -tags integration ./cmd/mqhk/internal/cli -update -->\n```text\n"
 	exampleEnd   = "```\n<!-- end of example -->"
 )
 

@@ -22,12 +22,6 @@ import (
 // faster [cmdMqhk].
 func TestScripts(t *testing.T) {
 	params := testscript.Params{Dir: "testdata/script"}
-	if testing.Short() { // only the fast scripts that start agents and plugins as processes
-		params.Dir = ""
-		for _, name := range []string{"agent", "plan_exit", "plugin", "plugin_lock"} {
-			params.Files = append(params.Files, filepath.Join("testdata", "script", name+".txtar"))
-		}
-	}
 	root, err := filepath.Abs("../../../..")
 	if err != nil {
 		t.Fatal(err)
@@ -37,10 +31,13 @@ func TestScripts(t *testing.T) {
 		"capture": cmdCapture, "put": cmdPut,
 	}
 	params.Condition = func(name string) (bool, error) {
-		if name != "trimpath" {
-			return false, errors.New("unknown condition")
+		switch name {
+		case "integration":
+			return testrun.RunsIntegration(), nil
+		case "trimpath":
+			return builtWithTrimpath(), nil
 		}
-		return builtWithTrimpath(), nil
+		return false, errors.New("unknown condition")
 	}
 	params.UpdateScripts = os.Getenv("UPDATE_SCRIPTS") != ""
 	thirdParty := thirdPartyPluginFile(t, "tidy")

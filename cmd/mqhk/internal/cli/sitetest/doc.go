@@ -12,5 +12,5 @@
 //
 // A failure prints its steps and its command lines. To play the steps again:
 //
-//	go test ./cmd/mqhk/internal/cli/sitetest -v -run Replay/ibmi -steps 'work backup images apply'
+//	go test -tags integration ./cmd/mqhk/internal/cli/sitetest -v -run Replay/ibmi -steps 'work backup images apply'
 package sitetest
