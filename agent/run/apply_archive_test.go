@@ -21,7 +21,6 @@ import (
 	"github.com/mqhk/mqhk/core/observe/ibmi"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/testutil/logtest"
-	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -119,7 +118,6 @@ func TestManifestRecordsObservedMetadata(t *testing.T) {
 // The deletion guard looks for the copy itself, so a store that falsely reports success
 // causes no deletion.
 func TestGuardDetectsDiscardedCopy(t *testing.T) {
-	testrun.Integration(t)
 	for _, policy := range []string{"conservative", "aggressive"} {
 		fixture := newDeletableFixture(t)
 		fixture.run(connect.Plan, policy)

@@ -15,7 +15,6 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
-	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -224,7 +223,6 @@ func TestDeletesAreBatched(t *testing.T) {
 // If the system does not confirm a delete, the agent lists the receivers to find out
 // whether it happened. It attempts no further delete after one that did not succeed.
 func TestUnconfirmedDeleteIsCheckedByListing(t *testing.T) {
-	testrun.Integration(t)
 	timeout := func(jobEnded bool) error {
 		return &connect.TimeoutError{After: time.Minute, JobEnded: jobEnded, Err: errors.New("CPA7025")}
 	}

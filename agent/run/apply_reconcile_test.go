@@ -19,7 +19,6 @@ import (
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 	"github.com/mqhk/mqhk/internal/testutil/logtest"
-	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -240,7 +239,6 @@ func TestCrashDuringExtentDeletes(t *testing.T) {
 // A crashed run deleted extents without recording the result, and they were restored
 // afterwards. They exist again, so the deletes must not be recorded as done.
 func TestCrashThenRestoreOfDeletedExtents(t *testing.T) {
-	testrun.Integration(t)
 	fixture := newExtentFixture(t, managerWithOlderMediaPoint())
 	fixture.run(connect.Plan, "fast-startup")
 	var deletes []sdk.Action
@@ -274,7 +272,6 @@ func (s *extentFixture) newApplier(policy string) *applier {
 // After a crash between copying an extent and marking it as archived (SET LOG ARCHIVED),
 // the next run copies nothing twice and marks the remaining extents.
 func TestCrashDuringMarkArchived(t *testing.T) {
-	testrun.Integration(t)
 	fixture := newExtentFixture(t, fakemq.Manager{Name: "QM1", Management: "Archive", First: 100, Current: 106, Restart: 100, Media: 100})
 	runID := fixture.run(connect.Plan, "saved").Run.ID
 	snap := fixture.takeSnapshot()

@@ -12,7 +12,6 @@ import (
 	"github.com/mqhk/mqhk/agent/run/restore"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
-	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // This file tests when a stored copy counts as the copy of a Multiplatforms extent. It
@@ -43,7 +42,6 @@ func TestExtentsWithCopiesAreNotArchivedAgain(t *testing.T) {
 // LogManagement=Manual, mqhk must not delete the extent. With LogManagement=Archive, it
 // must not mark the extent as archived, which would let the queue manager remove it.
 func TestCopiesOfRevertedLogAreRejected(t *testing.T) {
-	testrun.Integration(t)
 	for _, management := range []string{"Manual", "Archive"} {
 		t.Run(management, func(t *testing.T) {
 			fixture := newArchivedExtentFixture(t)
@@ -70,7 +68,6 @@ func TestCopiesOfRevertedLogAreRejected(t *testing.T) {
 // If the store already has a copy of an extent with a different size, that copy is not
 // accepted, and the store does not overwrite it. The extent is retained.
 func TestExtentDiffersFromItsCopy(t *testing.T) {
-	testrun.Integration(t)
 	fixture := newExtentFixture(t, managerWithOlderMediaPoint())
 	runID := fixture.run(connect.Plan, "fast-startup").Run.ID
 	fixture.storeCopy(fixture.takeSnapshot(), runID, 105, []byte("of another log"))
@@ -84,7 +81,6 @@ func TestExtentDiffersFromItsCopy(t *testing.T) {
 // A re-created queue manager has a new identifier (QMID). Copies made under the old QMID
 // are ignored, and the new extents are archived alongside them.
 func TestExtentsOfRecreatedQueueManagerAreArchivedAgain(t *testing.T) {
-	testrun.Integration(t)
 	fixture := newArchivedExtentFixture(t)
 	before := len(fixture.manifestsOf(105))
 	fixture.changeManager(func(m *fakemq.Manager) { m.ID = "QM1_2026-11-11_11.11.11" })
@@ -98,7 +94,6 @@ func TestExtentsOfRecreatedQueueManagerAreArchivedAgain(t *testing.T) {
 // A run that depends on a corrupt copy stops before deleting anything and flags the copy
 // as damaged. The next run archives the extent again.
 func TestCorruptCopyStopsDeletes(t *testing.T) {
-	testrun.Integration(t)
 	fixture := newArchivedExtentFixture(t)
 	fixture.corruptExtentCopy(105)
 	fixture.checkRetained(fixture.apply("fast-startup"), 100, "S0000105.LOG requires an intact copy")
@@ -177,7 +172,6 @@ func TestRestoreFromOtherLogNeedsChecksum(t *testing.T) {
 // A damaged copy is replaced, not duplicated, even if the queue manager has restarted
 // since the copy was made.
 func TestDamagedCopyIsReplacedAfterRestart(t *testing.T) {
-	testrun.Integration(t)
 	fixture := newArchivedExtentFixture(t)
 	fixture.corruptExtentCopy(105)
 	fixture.apply("fast-startup") // flags the copy as damaged

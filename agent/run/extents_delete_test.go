@@ -14,7 +14,6 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
-	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // This file tests which files are deleted from the log directory on Multiplatforms. See
@@ -86,7 +85,6 @@ func TestDeleteExtents(t *testing.T) {
 // Control files, unrelated files and preformatted extents (empty extents that the queue
 // manager creates in advance) are never deleted.
 func TestOtherFilesInLogDirectoryAreKept(t *testing.T) {
-	testrun.Integration(t)
 	fixture := newExtentFixture(t, managerWithOlderRestartPoint())
 	others := map[string]string{
 		"amqhlctl.lfh": "LFH", "nativeha.ini": "NativeHALocalInstance:", "S0000099.LOG.gz": "zip", "s0000098.log": "small", "S0000097.TXT": "text",
@@ -153,7 +151,6 @@ func changeOwner(listing, name, owner string) string {
 // Nothing is deleted if the queue manager manages its extents, the log is circular or the
 // strategy is report-only. A finding gives the reason.
 func TestExtentsNotDeletedInOtherLogModes(t *testing.T) {
-	testrun.Integration(t)
 	managerWith := func(set func(*fakemq.Manager)) fakemq.Manager {
 		m := managerWithOlderMediaPoint()
 		set(&m)
@@ -225,7 +222,6 @@ func TestExtentsArchivedBeforeDeletion(t *testing.T) {
 // A hold on an extent retains that extent and all newer ones. A hold without an extent
 // retains the whole log.
 func TestHoldsRetainExtents(t *testing.T) {
-	testrun.Integration(t)
 	fixture := newExtentFixture(t, managerWithOlderRestartPoint())
 	fixture.run(connect.Plan, "conservative")
 	extentHold, err := fixture.ledger.AddHold(t.Context(), ledger.Hold{Target: "QM1", Segment: mq.ExtentName(104), Reason: "a support case", By: "ann"})

@@ -13,7 +13,6 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
-	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // This file tests LogManagement=Archive on Multiplatforms. In this mode mqhk deletes
@@ -78,7 +77,6 @@ func TestMarkArchived(t *testing.T) {
 
 // Extents can be marked in any order, so one failure does not stop the others.
 func TestMarkArchivedContinuesAfterFailure(t *testing.T) {
-	testrun.Integration(t)
 	fixture := newArchiveModeFixture(t)
 	fixture.hook.before = func(op string, id recovery.SegmentID) {
 		if op == opMark && id.Name == mq.ExtentName(103) {
@@ -116,7 +114,6 @@ func TestMarkArchivedContinuesAfterFailure(t *testing.T) {
 // Without the authority to mark extents, the run still copies them, and the next run
 // marks them.
 func TestMarkArchivedNotAuthorised(t *testing.T) {
-	testrun.Integration(t)
 	fixture := newArchiveModeFixture(t)
 	fixture.hook.before = func(op string, _ recovery.SegmentID) {
 		if op == opMark {
@@ -141,7 +138,6 @@ func TestMarkArchivedNotAuthorised(t *testing.T) {
 
 // An extent that cannot be copied is not marked.
 func TestMarkArchivedRequiresCopy(t *testing.T) {
-	testrun.Integration(t)
 	fixture := newArchiveModeFixture(t)
 	fixture.hook.before = func(op string, id recovery.SegmentID) {
 		if op == opSave && id.Name == mq.ExtentName(102) {
@@ -182,7 +178,6 @@ func TestMarkArchivedWithUnusableStore(t *testing.T) {
 // Marking lets the queue manager delete an extent, so the extents that another policy
 // retains must not be marked.
 func TestMarkArchivedRespectsOtherPolicies(t *testing.T) {
-	testrun.Integration(t)
 	fixture := newArchiveModeFixture(t)
 	rule := recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeferUnsaved}
 	fixture.constraints = func(mq.Target) []Constraint { return []Constraint{{Policy: "nightly", Rule: rule}} }
@@ -203,7 +198,6 @@ func TestMarkArchivedRespectsOtherPolicies(t *testing.T) {
 // as 110 is marked, the queue manager removes the others; marking them afterwards is not
 // an error.
 func TestMarkArchivedAfterExtentIsRemoved(t *testing.T) {
-	testrun.Integration(t)
 	fixture := newArchiveModeFixture(t)
 	fixture.apply("saved")
 	fixture.must(os.Remove(fixture.extentPath(111)))

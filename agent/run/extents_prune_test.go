@@ -17,7 +17,6 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
-	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // This file tests pruning: deleting from the store the copies of extents that no recovery
@@ -69,7 +68,6 @@ func (s *extentFixture) addNote(kind ledger.NoteKind, number int) int64 {
 // operator's note requires. Each step removes one such requirement. How long a copy has
 // been stored does not matter.
 func TestPruneKeepsRequiredRanges(t *testing.T) {
-	testrun.Integration(t)
 	fixture := newArchivedExtentFixture(t) // 100 to 114 are in the store; the media recovery point is 108
 	fixture.checkActions(fixture.apply("fast-startup"), forExtents(100, 114, "delete N done"))
 	// The notes say that a data backup was taken in extent 102, and that a backup queue
@@ -148,7 +146,6 @@ func TestPruneInterrupted(t *testing.T) {
 // A prune fails and deletes nothing if the queue manager's recovery points cannot be read
 // or cannot be trusted.
 func TestPruneRefusedWithoutRecoveryPoints(t *testing.T) {
-	testrun.Integration(t)
 	fixture := newArchivedExtentFixture(t)
 	before := hashTree(t, fixture.storeDir)
 	for name, injectFault := range map[string]func(){

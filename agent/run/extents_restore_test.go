@@ -16,7 +16,6 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
-	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -111,7 +110,6 @@ func TestExtentsRestoredForMediaRecovery(t *testing.T) {
 // stopped queue manager reports no recovery points, so the restore uses those that
 // earlier runs recorded.
 func TestExtentsRestoredForRestart(t *testing.T) {
-	testrun.Integration(t)
 	m := managerWithOlderMediaPoint()
 	m.Management = "Archive"
 	fixture := newExtentFixture(t, m)
@@ -168,7 +166,6 @@ func (r *truncatedReader) Read(b []byte) (int, error) {
 // An interrupted restore leaves no partial extent. If a restore crashed, the next restore
 // deletes its temporary file.
 func TestExtentRestoreInterrupted(t *testing.T) {
-	testrun.Integration(t)
 	fixture := newExtentFixture(t, managerWithOlderMediaPoint())
 	fixture.apply("fast-startup")
 	// The restore fails in the middle of an 8192-byte extent.
@@ -204,7 +201,6 @@ func TestExtentRestoreInterrupted(t *testing.T) {
 // A corrupt copy is flagged as damaged and not restored, and leaves no file in the log
 // directory. Older extents are then skipped.
 func TestCorruptExtentCopyIsNotRestored(t *testing.T) {
-	testrun.Integration(t)
 	fixture := newExtentFixture(t, managerWithOlderMediaPoint())
 	fixture.apply("fast-startup")
 	fixture.corruptExtentCopy(113)

@@ -14,7 +14,6 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
-	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // This file tests that the deletion guard notices changes that happen on Multiplatforms
@@ -33,7 +32,6 @@ import (
 // A change to the queue manager between planning and the first delete, or during the
 // deletes, stops the run as soon as the agent observes the queue manager again.
 func TestExtentDeletesStopOnChange(t *testing.T) {
-	testrun.Integration(t)
 	change := func(f func(*fakemq.Manager)) func(*extentFixture) {
 		return func(fixture *extentFixture) { fixture.changeManager(f) }
 	}
@@ -133,7 +131,6 @@ func TestExtentDeletesStopOnChange(t *testing.T) {
 // neither are newer ones. The change happens either before the writer is opened or just
 // before the delete.
 func TestChangedExtentIsRetained(t *testing.T) {
-	testrun.Integration(t)
 	tests := map[string]func(fixture *extentFixture, file string){
 		"modification time changed": func(fixture *extentFixture, file string) {
 			fixture.must(os.Chtimes(file, time.Now(), time.Now().Add(-time.Hour)))

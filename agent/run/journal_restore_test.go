@@ -23,7 +23,6 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -123,7 +122,6 @@ func TestRestoreReceiversByName(t *testing.T) {
 // skipped, because a gap would separate them from the receiver chain. If another store
 // has an intact copy, that copy is used.
 func TestCorruptReceiverCopyIsNotRestored(t *testing.T) {
-	testrun.Integration(t)
 	fixture, deleted, storeDir := newStoreOnlyFixture(t)
 	n := len(deleted)
 	other, err := dirstore.New(dirstore.Config{Name: "attic", Path: filepath.Join(t.TempDir(), "attic"), SameFilesystem: true, Form: store.SaveFile})
