@@ -223,11 +223,13 @@ var language = []BlockType{{
 	},
 }, {
 	Name: "ledger",
-	Doc: "The block puts the ledger in a PostgreSQL database, which agents on several hosts can share. " +
+	Doc: "With `url`, the ledger is in a PostgreSQL database, which agents on several hosts can share. " +
 		"Without it, the ledger is an SQLite file in the state directory. See [Run several agents](../postgresql.md).",
 	Fields: []schema.Field{
-		{Name: "url", Kind: schema.String, Required: true, Secret: true,
+		{Name: "url", Kind: schema.String, Secret: true,
 			Doc: "`postgres://USER:PASSWORD@HOST:PORT/DATABASE`, from `env()` or `file()`. After a change, restart the agent."},
+		{Name: "retention", Kind: schema.Duration, Min: int64(30 * day), Max: int64(36500 * day),
+			Doc: "How long the records of runs are kept (default `\"400d\"`). Holds, notes, unfinished actions and each task's latest runs never expire. After a change, restart the agent."},
 	},
 }, {
 	Name: "plugins",

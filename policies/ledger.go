@@ -2,6 +2,7 @@ package policies
 
 import (
 	"slices"
+	"time"
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
@@ -12,9 +13,13 @@ import (
 // Ledger is the ledger block. The zero value selects the SQLite ledger in the state
 // directory.
 type Ledger struct {
-	URL Secret   `hcl:"url"` // of a PostgreSQL database
-	At  Position // Line is 0 if there is no ledger block
+	URL       Secret        `hcl:"url"`       // of a PostgreSQL database
+	Retention time.Duration `hcl:"retention"` // zero means the default
+	At        Position      // Line is 0 if there is no ledger block
 }
+
+// IsShared reports whether the ledger is in PostgreSQL.
+func (l Ledger) IsShared() bool { return l.URL.Reveal() != "" }
 
 // readLedger reads the ledger block. There is at most one in a configuration.
 func (r *reader) readLedger(b *block) {
@@ -24,17 +29,20 @@ func (r *reader) readLedger(b *block) {
 	}
 	r.config.Ledger.At = b.at
 	b.decode(&r.config.Ledger)
+	if !b.has("retention") {
+		r.require(b, "url")
+	}
 }
 
 // checkHosts reports local connections without a host if the ledger is shared. Every agent
 // would otherwise take its own machine for the target's.
 func (r *reader) checkHosts() {
-	if r.config.Ledger.At.Line == 0 {
+	if !r.config.Ledger.IsShared() {
 		return
 	}
 	for _, t := range r.config.Targets {
 		if c := t.Connection; c != nil && c.Kind == "local" && (c.Settings.Get("host") == nil || c.Settings.Get("host") == "") {
-			r.diags.add(c.At, "missing host", `with a ledger block, a local connection must name the machine that runs %s: host = "mq1"`, t.Name)
+			r.diags.add(c.At, "missing host", `with a shared ledger, a local connection must name the machine that runs %s: host = "mq1"`, t.Name)
 		}
 	}
 }

@@ -23,6 +23,7 @@ func writeLedgerTestFiles(t *testing.T, texts ...string) (dir string) {
 func TestLoadLedger(t *testing.T) {
 	const url, valid = "postgres://u:s3cr3t@db/mqhk", `ledger { url = env("TEST_URL") }` + "\n"
 	t.Setenv("TEST_URL", url)
+	t.Setenv("TEST_EMPTY", "")
 	for name, test := range map[string]struct {
 		files            []string
 		wantURL, wantErr string
@@ -32,6 +33,9 @@ func TestLoadLedger(t *testing.T) {
 		"valid":                        {files: []string{valid}, wantURL: url},
 		"valid, with errors elsewhere": {files: []string{valid + `store "x" {}`, "ledger {{", "\xff"}, wantURL: url},
 		"variable not set":             {files: []string{`ledger { url = env("TEST_UNSET") }`}, wantErr: "TEST_UNSET"},
+		"only retention":               {files: []string{`ledger { retention = "90d" }`}},
+		"short retention":              {files: []string{`ledger { retention = "1d" }`}, wantErr: "retention"},
+		"empty variable":               {files: []string{`ledger { url = env("TEST_EMPTY") }`}, wantErr: "empty"},
 		"no URL":                       {files: []string{`ledger {}`}, wantErr: "missing url"},
 		"literal URL":                  {files: []string{`ledger { url = "` + url + `" }`}, wantErr: "env("},
 		"label":                        {files: []string{`ledger "x" { url = env("TEST_URL") }`}, wantErr: "wrong number of labels"},

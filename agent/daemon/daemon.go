@@ -124,7 +124,7 @@ func (d *Daemon) load(ctx context.Context) (*loadedConfig, error) {
 
 // checkReplacement returns an error if changing from c to next requires a restart.
 func (c *loadedConfig) checkReplacement(next *service.Session) error {
-	if c.Config.Ledger.URL.Reveal() != next.Config.Ledger.URL.Reveal() {
+	if c.Config.Ledger.URL.Reveal() != next.Config.Ledger.URL.Reveal() || c.Config.Ledger.Retention != next.Config.Ledger.Retention {
 		return service.InvalidErrorf("the ledger block has changed; restart the agent")
 	}
 	// A bundled policy is selected in place of a missing one, which would hide a lost file.
@@ -220,7 +220,7 @@ func checkSimulation(sess *service.Session, dir string) error {
 				"use --config to select a configuration with only the estate's targets", target.Name, dir)
 		}
 	}
-	if at := sess.Config.Ledger.At; at.Line > 0 {
+	if at := sess.Config.Ledger.At; sess.Config.Ledger.IsShared() {
 		return service.InvalidErrorf("%s: simulated runs must not be recorded in a shared ledger; use a configuration without a ledger block", at)
 	}
 	if _, ok := sess.SimulatorStateDir(); !ok && sess.StateDir == "" {

@@ -28,10 +28,10 @@ func (l *Ledger) Alarms(ctx context.Context) ([]Alarm, error) {
 	return alarms, nil
 }
 
-// activeAlarms returns the alarms that have not been cleared. A lift row clears an alarm.
+const activeAlarmSQL = "kind = '" + kindAlarm + "' AND seq NOT IN (SELECT ref_seq FROM audit_log WHERE kind = '" + kindClear + "')"
+
 func activeAlarms(ctx context.Context, q querier) ([]Alarm, error) {
-	const notCleared = "kind = '" + kindAlarm + "' AND seq NOT IN (SELECT ref_seq FROM audit_log WHERE kind = '" + kindLift + "')"
-	return readBodies(ctx, q, "", notCleared, func(a *Alarm, r row) { a.ID, a.At = r.Seq, r.timestamp() })
+	return readBodies(ctx, q, "", activeAlarmSQL, func(a *Alarm, r row) { a.ID, a.At = r.Seq, r.timestamp() })
 }
 
 // ReplaceAlarms updates the alarms after an archive command has run, in one transaction.
@@ -45,7 +45,7 @@ func (l *Ledger) ReplaceAlarms(ctx context.Context, rechecked func(Alarm) bool, 
 			return err
 		}
 		for _, a := range slices.DeleteFunc(active, func(a Alarm) bool { return !rechecked(a) }) {
-			if err := w.lift("", a.ID, liftBody{}); err != nil {
+			if _, err := w.appendRow(row{Kind: kindClear, RefSeq: a.ID}); err != nil {
 				return err
 			}
 		}

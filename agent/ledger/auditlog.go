@@ -8,6 +8,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
+	"slices"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/ledger/sqlite"
@@ -30,11 +32,13 @@ const (
 	kindIntent      = "intent"       // actions are about to be performed
 	kindOutcome     = "outcome"      // results of intended actions
 	kindHold        = "hold"         // a hold was added
-	kindLift        = "lift"         // a hold, note or alarm ended
+	kindLift        = "lift"         // a hold or note ended
 	kindNote        = "note"         // a note was added
 	kindSavePlan    = "save-plan"    // a plan was saved
 	kindConsumePlan = "consume-plan" // a saved plan was used
-	kindAlarm       = "alarm"        // an archive command failed; cleared by a lift row
+	kindAlarm       = "alarm"        // an archive command failed
+	kindClear       = "clear"        // an alarm ended
+	kindExpiry      = "expiry"       // a day has passed, and old rows may have been deleted
 	kindAccepted    = "accepted"     // an operator accepted a head file mismatch; see Ledger.Accept
 	kindMismatch    = "mismatch"     // a host's head file did not match a shared ledger; the body is text
 )
@@ -46,9 +50,16 @@ type row struct {
 	Kind, Target, Task, Run string // for saved plans, Run is the plan ID
 	RefSeq                  int64  // Seq of the row that this one refers to, or 0
 	Body                    []byte
-	// Sum is the hash of this row and of the previous row's Sum; see [row.digest].
-	Sum []byte
+	// HoldsSum and OpenIntents describe the log up to and including this row, so that what
+	// decides a deletion can be verified without reading the whole log.
+	HoldsSum    []byte // hash of the rows that holdsSQL selects
+	OpenIntents int64  // number of actions without a final outcome
+	Sum         []byte // hash of this row and of the previous row's Sum
 }
+
+// holdsSQL selects the rows that add or end a hold or note, and the first row, which makes
+// their hash unique to the ledger.
+const holdsSQL = "kind IN ('" + kindCreated + "', '" + kindHold + "', '" + kindNote + "', '" + kindLift + "')"
 
 // digest returns the SHA-256 of the row, chained to the previous row's hash. Each field
 // is prefixed with its length, so that bytes cannot move between fields undetected.
@@ -72,13 +83,30 @@ func (r row) digest(previous []byte) []byte {
 
 // chainTip identifies the last row of the audit log.
 type chainTip struct {
-	Seq int64
-	Sum []byte
+	Seq, OpenIntents int64
+	HoldsSum, Sum    []byte
+}
+
+// add returns the tip after r is appended.
+func (t chainTip) add(r row) chainTip {
+	switch r.Kind {
+	case kindCreated, kindHold, kindNote, kindLift:
+		t.HoldsSum = r.digest(t.HoldsSum)
+	}
+	t.Seq, t.OpenIntents = r.Seq, r.OpenIntents
+	t.Sum = r.digest(binary.BigEndian.AppendUint64(slices.Concat(t.Sum, t.HoldsSum), uint64(r.OpenIntents)))
+	return t
 }
 
 func readTip(ctx context.Context, q querier) (chainTip, error) {
+	return readTipAt(ctx, q, math.MaxInt64)
+}
+
+// readTipAt returns the last row whose number is at most seq.
+func readTipAt(ctx context.Context, q querier, seq int64) (chainTip, error) {
 	var tip chainTip
-	err := q.QueryRowContext(ctx, "SELECT seq, sum FROM audit_log ORDER BY seq DESC LIMIT 1").Scan(&tip.Seq, &tip.Sum)
+	err := q.QueryRowContext(ctx, "SELECT seq, open_intents, holds_sum, sum FROM audit_log WHERE seq <= ? ORDER BY seq DESC LIMIT 1", seq).
+		Scan(&tip.Seq, &tip.OpenIntents, &tip.HoldsSum, &tip.Sum)
 	if err != nil && !errors.Is(err, sql.ErrNoRows) {
 		return chainTip{}, fmt.Errorf("reading the end of the audit log: %w", sqlite.Classify(err))
 	}
@@ -87,18 +115,18 @@ func readTip(ctx context.Context, q querier) (chainTip, error) {
 
 // appendRow appends a row to the audit log and returns its sequence number.
 func (w *writeTx) appendRow(r row) (int64, error) {
-	r.Seq = w.tip.Seq + 1
+	r.Seq, r.OpenIntents = w.tip.Seq+1, w.tip.OpenIntents
 	r.At = w.now.UTC().Format(time.RFC3339Nano)
 	if r.Body == nil {
 		r.Body = []byte{}
 	}
-	r.Sum = r.digest(w.tip.Sum)
-	_, err := w.exec("INSERT INTO audit_log (seq, at, kind, target, task, run, ref_seq, body, sum) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)",
-		r.Seq, r.At, r.Kind, r.Target, r.Task, r.Run, r.RefSeq, r.Body, r.Sum)
+	tip := w.tip.add(r)
+	_, err := w.exec("INSERT INTO audit_log ("+rowColumns+") VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+		r.Seq, r.At, r.Kind, r.Target, r.Task, r.Run, r.RefSeq, r.Body, tip.OpenIntents, tip.HoldsSum, tip.Sum)
 	if err != nil {
 		return 0, fmt.Errorf("appending to the audit log: %w", err)
 	}
-	w.tip = chainTip{r.Seq, r.Sum}
+	w.tip = tip
 	return r.Seq, nil
 }
 
@@ -112,11 +140,11 @@ func (w *writeTx) appendJSON(r row, value any) (int64, error) {
 	return w.appendRow(r)
 }
 
-const rowColumns = "seq, at, kind, target, task, run, ref_seq, body, sum"
+const rowColumns = "seq, at, kind, target, task, run, ref_seq, body, open_intents, holds_sum, sum"
 
 func scanRow(rows *sql.Rows) (row, error) {
 	var r row
-	err := rows.Scan(&r.Seq, &r.At, &r.Kind, &r.Target, &r.Task, &r.Run, &r.RefSeq, &r.Body, &r.Sum)
+	err := rows.Scan(&r.Seq, &r.At, &r.Kind, &r.Target, &r.Task, &r.Run, &r.RefSeq, &r.Body, &r.OpenIntents, &r.HoldsSum, &r.Sum)
 	return r, err
 }
 

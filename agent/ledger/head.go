@@ -30,6 +30,8 @@ const headMagic = "mqhk ledger head v1"
 type Head struct {
 	Rows int64  `json:"rows"`
 	Sum  string `json:"sum"`
+
+	holdsSum string // the row's HoldsSum in hex, which can be checked after the row has expired
 }
 
 // headFile is the location of the head file.
@@ -52,27 +54,32 @@ func (h headFile) read() (Head, bool, error) {
 }
 
 // parseHead parses a head file, which has two lines: headMagic, and the row count and
-// hash separated by a blank. It accepts only the exact text that encode writes.
+// two hashes separated by blanks. It accepts only the exact text that encode writes.
 func parseHead(text []byte) (Head, error) {
 	lines := strings.Split(string(text), "\n")
 	if len(lines) != 3 || lines[0] != headMagic || lines[2] != "" {
 		return Head{}, &IntegrityError{Detail: "the head file has an invalid format"}
 	}
-	count, sum, _ := strings.Cut(lines[1], " ")
+	count, sums, _ := strings.Cut(lines[1], " ")
+	sum, holdsSum, _ := strings.Cut(sums, " ")
 	rowCount, err := strconv.ParseInt(count, 10, 64)
-	raw, hexErr := hex.DecodeString(sum)
-	recorded := Head{rowCount, sum}
-	if err != nil || hexErr != nil || rowCount < 1 || len(raw) != sha256.Size || !bytes.Equal(recorded.encode(), text) {
+	raw, hexErr := hex.DecodeString(sum + holdsSum)
+	recorded := Head{rowCount, sum, holdsSum}
+	if err != nil || hexErr != nil || rowCount < 1 || len(raw) != 2*sha256.Size || !bytes.Equal(recorded.encode(), text) {
 		return Head{}, &IntegrityError{Detail: "the head file has an invalid row count or hash"}
 	}
 	return recorded, nil
 }
 
-func (h Head) encode() []byte { return fmt.Appendf(nil, "%s\n%d %s\n", headMagic, h.Rows, h.Sum) }
+func (h Head) encode() []byte {
+	return fmt.Appendf(nil, "%s\n%d %s %s\n", headMagic, h.Rows, h.Sum, h.holdsSum)
+}
 
 // head returns the Head that identifies this row. Rows are numbered from 1, so the last
-// row's sequence number is also the number of rows.
-func (t chainTip) head() Head { return Head{Rows: t.Seq, Sum: hex.EncodeToString(t.Sum)} }
+// row's sequence number is also the number of rows that were written.
+func (t chainTip) head() Head {
+	return Head{t.Seq, hex.EncodeToString(t.Sum), hex.EncodeToString(t.HoldsSum)}
+}
 
 // isNewLedger reports whether the audit log has no rows after the one that is written
 // when a ledger is created.
@@ -146,11 +153,22 @@ func (l *Ledger) checkHead(ctx context.Context, q querier, tip chainTip, recorde
 		return &IntegrityError{Row: tip.Seq + 1, replaced: true,
 			Detail: fmt.Sprintf("the latest rows are missing: the audit log had %d rows and now has %d", recorded.Rows, tip.Seq)}
 	}
-	var sum []byte
-	if err := q.QueryRowContext(ctx, "SELECT sum FROM audit_log WHERE seq = ?", recorded.Rows).Scan(&sum); err != nil {
-		return fmt.Errorf("reading row %d of the audit log: %w", recorded.Rows, sqlite.Classify(err))
+	found, err := readTipAt(ctx, q, recorded.Rows)
+	if err != nil {
+		return err
 	}
-	if hex.EncodeToString(sum) != recorded.Sum {
+	// Later rows may have been forged, so their HoldsSum must be a continuation of the head's.
+	if found.HoldsSum = tip.HoldsSum; tip.head().holdsSum != recorded.holdsSum {
+		if found.HoldsSum, err = readHoldsSum(ctx, q, recorded.Rows); err != nil {
+			return err
+		}
+	}
+	if l.shared && found.Seq < recorded.Rows && found.head().holdsSum == recorded.holdsSum {
+		if last, err := lastExpiry(ctx, q); err != nil || recorded.Rows < last.Through {
+			return err // nil if the row expired while this host did not use the ledger
+		}
+	}
+	if found.head() != recorded {
 		return &IntegrityError{Row: recorded.Rows, replaced: true, Detail: fmt.Sprintf("audit log row %d does not match the head file", recorded.Rows)}
 	}
 	return nil
@@ -190,7 +208,7 @@ func (l *Ledger) Accept(ctx context.Context, acceptedBy, reason string) error {
 		return InputError{err}
 	}
 	// Verify everything except the head file.
-	if _, err := l.verify(ctx, verifyOptions{indexes: true}); err != nil {
+	if _, err := l.verify(ctx, verifyOptions{all: true}); err != nil {
 		return err
 	}
 	oldHead, _ := fsys.ReadAll(l.head.files, l.head.name)

@@ -3,7 +3,6 @@ package ledger
 import (
 	"context"
 	"errors"
-	"fmt"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -146,14 +145,12 @@ func TestDamagedHeadFile(t *testing.T) {
 	}
 	t.Run("names an earlier row", func(t *testing.T) {
 		l, dir := populatedLedger(t)
-		var sum []byte
-		// Read the hash of its row 7.
-		must(t, l.db.QueryRow("SELECT sum FROM audit_log WHERE seq = 7").Scan(&sum))
-		must(t, os.WriteFile(filepath.Join(dir, headName()), fmt.Appendf(nil, "%s\n7 %x\n", headMagic, sum), 0o600))
+		tip, err := readTipAt(ctx, l.db, 7)
+		must(t, errors.Join(err, os.WriteFile(filepath.Join(dir, headName()), tip.head().encode(), 0o600)))
 		if _, err := l.Verify(ctx); err != nil {
 			t.Error(err)
 		}
-		_, err := l.AddHold(ctx, Hold{Target: "ORDERS", Reason: "later"})
+		_, err = l.AddHold(ctx, Hold{Target: "ORDERS", Reason: "later"})
 		must(t, err)
 	})
 }

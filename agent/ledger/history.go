@@ -44,7 +44,7 @@ type Filter struct {
 }
 
 // whereClause returns the filter as an SQL condition and its arguments. The query must refer to
-// the run table as r.
+// the run table as r and, if the filter has a target or task, to run_target as t.
 func (f Filter) whereClause() (string, []any) {
 	conditions := []string{"true"} // "true" keeps the clause valid if the filter is empty
 	var args []any
@@ -53,9 +53,8 @@ func (f Filter) whereClause() (string, []any) {
 			conditions, args = append(conditions, condition), append(args, values...)
 		}
 	}
-	// With IN, the database starts from the index on the target instead of reading every run.
-	addIf(f.Target != "", "r.id IN (SELECT run FROM run_target WHERE target = ? AND (task = ? OR ? = ''))", f.Target, f.Task, f.Task)
-	addIf(f.Target == "" && f.Task != "", "EXISTS (SELECT 1 FROM run_target t WHERE t.run = r.id AND t.task = ?)", f.Task)
+	addIf(f.Target != "", "t.target = ?", f.Target)
+	addIf(f.Task != "", "t.task = ?", f.Task)
 	addIf(f.Before != "", "r.begin_seq < (SELECT begin_seq FROM run WHERE id = ?)", f.Before)
 	addIf(f.Outcome != "", "r.outcome = ?", f.Outcome)
 	addIf(!f.Since.IsZero(), "r.started >= ?", toNanos(f.Since))
@@ -66,11 +65,15 @@ func (f Filter) whereClause() (string, []any) {
 // Runs returns the runs that match filter, most recently started first.
 func (l *Ledger) Runs(ctx context.Context, filter Filter) ([]Summary, error) {
 	where, args := filter.whereClause()
-	query := "SELECT " + runColumns + " FROM run r WHERE " + where + " ORDER BY r.begin_seq DESC"
-	if filter.Limit > 0 {
-		query += fmt.Sprintf(" LIMIT %d", filter.Limit)
+	query := "SELECT r.begin_seq FROM run r"
+	if filter.Target != "" || filter.Task != "" {
+		query = "SELECT DISTINCT t.begin_seq FROM run_target t JOIN run r ON r.id = t.run"
 	}
-	runs, err := l.querySummaries(ctx, query, args...)
+	query += " WHERE " + where
+	if filter.Limit > 0 {
+		query += fmt.Sprintf(" ORDER BY 1 DESC LIMIT %d", filter.Limit)
+	}
+	runs, err := l.querySummaries(ctx, "SELECT "+runColumns+" FROM run r WHERE begin_seq IN ("+query+") ORDER BY begin_seq DESC", args...)
 	if err != nil {
 		return nil, fmt.Errorf("reading the runs: %w", err)
 	}
@@ -103,8 +106,12 @@ func (l *Ledger) HasObserved(ctx context.Context, target string) (bool, error) {
 	return observed, nil
 }
 
-// HasRun reports whether the ledger contains a run with the given ID.
-func (l *Ledger) HasRun(ctx context.Context, id string) (bool, error) {
+// MayHaveRun reports whether a run that was active at the given time is in the ledger, or may
+// have expired from it.
+func (l *Ledger) MayHaveRun(ctx context.Context, id string, at time.Time) (bool, error) {
+	if last, err := lastExpiry(ctx, l.db); err != nil || at.Before(last.Before.Add(expiryInterval)) { // hosts' clocks differ
+		return true, err
+	}
 	var exists bool
 	if err := l.db.QueryRowContext(ctx, "SELECT EXISTS (SELECT 1 FROM run WHERE id = ?)", id).Scan(&exists); err != nil {
 		return false, fmt.Errorf("looking up run %s: %w", id, sqlite.Classify(err))

@@ -148,14 +148,14 @@ func (l *Ledger) LiftHoldsAfterStart(ctx context.Context, target string, started
 	return lifted, l.updateHead(ctx)
 }
 
-// liftBody is the body of a lift row, the audit log row that ends a hold, note or alarm.
+// liftBody is the body of a lift row, the audit log row that ends a hold or note.
 type liftBody struct {
 	By      string    `json:"by"`
 	Started time.Time `json:"started,omitzero"` // the queue manager start that ended a hold
 	Text    string    `json:"text,omitempty"`   // reason
 }
 
-// lift appends the audit log row that ends the hold, note or alarm with the given ID.
+// lift appends the audit log row that ends the hold or note with the given ID.
 func (w *writeTx) lift(target string, id int64, body liftBody) error {
 	_, err := w.appendJSON(row{Kind: kindLift, Target: target, RefSeq: id}, body)
 	return err

@@ -90,7 +90,7 @@ func readLocalEntries(ctx context.Context, dir string, forImport bool) (entries 
 	condition := "(" + activeHoldSQL + ") OR (" + activeNoteSQL + ")"
 	if forImport {
 		condition += " OR kind IN ('" + kindNote + "', '" + kindLift + "')"
-		if _, err := newLedger(db.DB, dir, Options{}).VerifyChain(ctx); err != nil {
+		if err := newLedger(db.DB, dir, Options{}).VerifyIncrementally(ctx); err != nil {
 			return nil, err
 		}
 	}

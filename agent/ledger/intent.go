@@ -62,6 +62,7 @@ func (l *Ledger) RecordIntent(ctx context.Context, lease *Lease, actions []sdk.A
 		if err := lease.checkOwnership(w.ctx, w.tx, rejectExpired); err != nil {
 			return err
 		}
+		w.tip.OpenIntents += int64(len(actions))
 		seq, err := w.appendJSON(row{Kind: kindIntent, Target: run.Target, Task: run.Task, Run: run.Run}, body)
 		if err != nil {
 			return err
@@ -173,7 +174,7 @@ func (l *Ledger) openIntents(ctx context.Context, target string) ([]OpenIntent, 
 	for i := range list {
 		open := &list[i]
 		if seq := intentSeq(open.ID); seq != loadedSeq {
-			if logRow, intent, err = l.readIntent(ctx, seq); err != nil {
+			if logRow, intent, err = readIntent(ctx, l.db, seq); err != nil {
 				return nil, err
 			}
 			loadedSeq = seq
@@ -188,9 +189,9 @@ func (l *Ledger) openIntents(ctx context.Context, target string) ([]OpenIntent, 
 }
 
 // readIntent reads an intent row from the audit log.
-func (l *Ledger) readIntent(ctx context.Context, seq int64) (row, intentBody, error) {
+func readIntent(ctx context.Context, q querier, seq int64) (row, intentBody, error) {
 	var intent intentBody
-	found, err := queryAll(ctx, l.db, scanRow, "SELECT "+rowColumns+" FROM audit_log WHERE seq = ? AND kind = ?", seq, kindIntent)
+	found, err := queryAll(ctx, q, scanRow, "SELECT "+rowColumns+" FROM audit_log WHERE seq = ? AND kind = ?", seq, kindIntent)
 	switch {
 	case err != nil:
 		return row{}, intent, err

@@ -20,14 +20,24 @@ func (l *Ledger) LastSeq(ctx context.Context) (int64, error) {
 	return tip.Seq, err
 }
 
-// LatestRuns returns, in ascending order, the sequence numbers of the plans and applies
-// that determine the state of the tasks at row upTo. For each task on each target, these
-// are the last runs in each mode and with each outcome that succeeded, that did not succeed, and that could not
-// observe the target.
-func (l *Ledger) LatestRuns(ctx context.Context, upTo int64) ([]int64, error) {
-	return l.querySeqs(ctx, `SELECT DISTINCT max(r.finish_seq) FROM run r JOIN run_target t ON t.run = r.id
-		WHERE r.finish_seq <> 0 AND r.finish_seq <= ? AND r.mode IN ('plan', 'apply', 'verify', 'prune')
-		GROUP BY t.target, t.policy, t.task, r.mode, r.outcome, r.dry_run, t.succeeded, t.observed <> 0 ORDER BY 1`, upTo)
+// LatestRuns returns, in ascending order, the sequence numbers of the runs that determine the
+// state of the tasks. For each task on each target, these are the last runs in each mode and
+// with each outcome that succeeded, that did not succeed, and that could not observe the
+// target. They never expire.
+func (l *Ledger) LatestRuns(ctx context.Context) ([]int64, error) {
+	return l.querySeqs(ctx, "SELECT DISTINCT finish_seq FROM latest_run ORDER BY 1")
+}
+
+func (w *writeTx) recordLatest(r runRow, targets []targetRow) error {
+	for _, t := range targets {
+		state := fmt.Sprintf("%s %s dry_run=%t succeeded=%t observed=%t", r.mode, r.outcome, r.dryRun, t.succeeded, t.observed != 0)
+		_, err := w.exec(`INSERT INTO latest_run (target, policy, task, state, finish_seq) VALUES (?, ?, ?, ?, ?)
+			ON CONFLICT (target, policy, task, state) DO UPDATE SET finish_seq = excluded.finish_seq`, t.target, t.policy, t.task, state, r.finishSeq)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // RunsBetween returns, in ascending order, the sequence numbers of the runs that finished
@@ -38,11 +48,13 @@ func (l *Ledger) RunsBetween(ctx context.Context, after, upTo int64) ([]int64, e
 	return l.querySeqs(ctx, "SELECT seq FROM audit_log WHERE seq > ? AND seq <= ? AND kind || '' = '"+kindFinish+"' ORDER BY seq", after, upTo)
 }
 
+func scanSeq(rows *sql.Rows) (seq int64, err error) {
+	err = rows.Scan(&seq)
+	return seq, err
+}
+
 func (l *Ledger) querySeqs(ctx context.Context, query string, args ...any) ([]int64, error) {
-	seqs, err := queryAll(ctx, l.db, func(rows *sql.Rows) (seq int64, err error) {
-		err = rows.Scan(&seq)
-		return seq, err
-	}, query, args...)
+	seqs, err := queryAll(ctx, l.db, scanSeq, query, args...)
 	if err != nil {
 		return nil, fmt.Errorf("listing the finished runs: %w", err)
 	}

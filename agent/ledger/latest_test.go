@@ -28,7 +28,7 @@ func TestFollowingFinishedRuns(t *testing.T) {
 		}
 		return strings.Join(ids, " ")
 	}
-	if got := ids(l.LatestRuns(t.Context(), seqs[3])); got != "2 3" {
+	if got := ids(l.LatestRuns(t.Context())); got != "3 4" {
 		t.Errorf("LatestRuns: got %s, want the last success and the last failure", got)
 	}
 	if got := ids(l.RunsBetween(t.Context(), seqs[0], seqs[3])); got != "1 2 3" {

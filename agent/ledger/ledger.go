@@ -4,7 +4,7 @@
 // and saved plans. Each row carries a hash that covers the previous row. The latest hash
 // is also written to a separate file, the head file, so that the removal of rows from the
 // end is detected. Index tables are derived from the audit log, and [Ledger.Verify]
-// checks them against it.
+// checks them against it. Only [Ledger.Expire] deletes rows.
 //
 // The database is an SQLite file or, with Options.URL, a PostgreSQL database that several
 // hosts share. The SQL in this package must run on both; shared.go has the differences.
@@ -15,6 +15,7 @@
 package ledger
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"database/sql"
@@ -22,6 +23,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/ledger/postgres"
@@ -59,6 +61,8 @@ type Options struct {
 	// BusyTimeout is how long to wait for another process's lock. Zero means 10 s for
 	// SQLite and 30 s for PostgreSQL.
 	BusyTimeout time.Duration
+	// Retention is the age at which [Ledger.Expire] deletes a run. Zero means DefaultRetention.
+	Retention time.Duration
 
 	pragmas       []string         // additional pragmas, for tests
 	databaseClock func() time.Time // replaces the clock of PostgreSQL, for tests
@@ -85,8 +89,8 @@ type Ledger struct {
 	path string      // of a writable SQLite database; see CheckFile
 	file os.FileInfo // of path, when it was opened
 
-	checkpoint     checkpoint    // see VerifyIncrementally
-	checkpointLock chan struct{} // guards checkpoint
+	retention time.Duration
+	verified  atomic.Pointer[int64] // the next value for the table verified, or nil
 
 	outages       func() int64     // set if shared
 	databaseClock func() time.Time // see Options
@@ -95,7 +99,7 @@ type Ledger struct {
 func newLedger(db *sql.DB, dir string, options Options) *Ledger {
 	l := &Ledger{
 		db: db, location: Location(dir, options.URL), shared: options.URL != "", clock: options.Clock, databaseClock: options.databaseClock,
-		head: headFile{fsys.Dir(dir), headFileName}, writeLock: make(chan struct{}, 1), checkpointLock: make(chan struct{}, 1),
+		head: headFile{fsys.Dir(dir), headFileName}, writeLock: make(chan struct{}, 1), retention: cmp.Or(options.Retention, DefaultRetention),
 	}
 	if l.shared {
 		l.head.name = sharedHeadFileName

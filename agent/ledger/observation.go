@@ -153,14 +153,18 @@ func (w *writeTx) recordUnneeded(obs Observation) error {
 }
 
 // recordPoint adds a recovery point to the table recovery_point, unless the latest row of its kind
-// has the same position.
+// has the same position. It keeps the latest maxPositions rows, whatever their age.
 func (w *writeTx) recordPoint(obs Observation, p ObservedPoint) error {
 	if !isTracked(p.Kind) {
 		return nil
 	}
-	_, err := w.exec(`INSERT INTO recovery_point (target, kind, at, library, segment, position, lineage) SELECT ?1, ?2, ?3, ?4, ?5, ?6, ?7
+	added, err := w.exec(`INSERT INTO recovery_point (target, kind, at, library, segment, position, lineage) SELECT ?1, ?2, ?3, ?4, ?5, ?6, ?7
 		WHERE NOT EXISTS (SELECT 1 FROM recovery_point p WHERE p.id = (SELECT max(id) FROM recovery_point WHERE target = ?1 AND kind = ?2)
 			AND p.library = ?4 AND p.segment = ?5 AND p.position = ?6 AND p.lineage = ?7)`,
 		obs.Target, p.Kind.String(), toNanos(obs.At), p.Library, p.Segment, p.Position, obs.Lineage)
+	if added > 0 {
+		_, err = w.exec(`DELETE FROM recovery_point WHERE target = ?1 AND kind = ?2
+			AND id <= (SELECT id FROM recovery_point WHERE target = ?1 AND kind = ?2 ORDER BY id DESC LIMIT 1 OFFSET ?3)`, obs.Target, p.Kind.String(), maxPositions)
+	}
 	return err
 }

@@ -196,6 +196,9 @@ func (w *writeTx) indexOutcomes(outcomes []outcome) error {
 		if err := checkState(o); err != nil {
 			return err
 		}
+		if err := w.recordStore(o); err != nil {
+			return err
+		}
 		if isFinal(o.State) {
 			closed = append(closed, o.Intent)
 			continue
@@ -208,37 +211,36 @@ func (w *writeTx) indexOutcomes(outcomes []outcome) error {
 	if err != nil {
 		return err
 	}
-	_, err = w.exec("DELETE FROM open_intent WHERE id IN (SELECT CAST(value AS BIGINT) FROM "+w.ledger.arrayElements()+")", string(closedJSON))
+	count, err := w.exec("DELETE FROM open_intent WHERE id IN (SELECT CAST(value AS BIGINT) FROM "+w.ledger.arrayElements()+")", string(closedJSON))
+	w.tip.OpenIntents -= count
+	return err
+}
+
+// recordStore remembers the store that an action wrote to, if any, beyond the expiry of its run.
+func (w *writeTx) recordStore(o outcome) error {
+	if o.Store == "" {
+		return nil
+	}
+	r, intent, err := readIntent(w.ctx, w.tx, intentSeq(o.Intent))
+	if err != nil {
+		return err
+	}
+	a := intent.Actions[0]
+	_, err = w.exec(`INSERT INTO used_store (store, target, queue_manager) VALUES (?, ?, ?)
+		ON CONFLICT (store, target) DO UPDATE SET queue_manager = excluded.queue_manager`, o.Store, r.Target, cmp.Or(a.Segment.QueueManager, a.QueueManager))
 	return err
 }
 
 // ArchivedTargets returns the labels and queue manager names of the targets that have had a
 // segment archived to the store. A non-empty label limits the search to that target.
 func (l *Ledger) ArchivedTargets(ctx context.Context, store, label string) ([]mq.Target, error) {
-	const from = " FROM audit_log WHERE kind = '" + kindOutcome + "' AND instr(body, ?) > 0"
-	selected := "SELECT max(seq)" + from + " GROUP BY target"
-	args := []any{[]byte(`"store":"` + store + `"`)} // the field outcome.Store
+	scan := func(rows *sql.Rows) (t mq.Target, err error) {
+		err = rows.Scan(&t.Name, &t.Manager)
+		return t, err
+	}
+	query, args := "SELECT target, queue_manager FROM used_store WHERE store = ?", []any{store}
 	if label != "" {
-		selected, args = "SELECT seq"+from+" AND target = ? LIMIT 1", append(args, label)
+		query, args = query+" AND target = ?", append(args, label)
 	}
-	rows, err := queryAll(ctx, l.db, scanRow, "SELECT "+rowColumns+" FROM audit_log WHERE seq IN ("+selected+")", args...)
-	if err != nil {
-		return nil, err
-	}
-	targets := make([]mq.Target, len(rows))
-	for i, r := range rows {
-		var body outcomeBody
-		if json.Unmarshal(r.Body, &body) != nil || len(body.Outcomes) == 0 {
-			return nil, &IntegrityError{Row: r.Seq, Detail: "it has no valid outcome"}
-		}
-		_, intent, err := l.readIntent(ctx, intentSeq(body.Outcomes[0].Intent))
-		if err != nil {
-			return nil, err
-		}
-		targets[i].Name = r.Target
-		for _, a := range intent.Actions {
-			targets[i].Manager = cmp.Or(a.Segment.QueueManager, a.QueueManager)
-		}
-	}
-	return targets, nil
+	return queryAll(ctx, l.db, scan, query+" ORDER BY target", args...)
 }

@@ -147,9 +147,8 @@ func (l *Ledger) historyLines(ctx context.Context, target string) ([][]string, e
 	return queryAll(ctx, l.db, scan, `SELECT at, kind, library, segment, position, lineage FROM (
 			SELECT at, 'unneeded' AS kind, library, segment, '' AS position, '' AS lineage, 0 AS id FROM unneeded_segment WHERE target = ?1
 			UNION ALL
-			SELECT at, kind, library, segment, position, lineage, id FROM (SELECT *, row_number() OVER (PARTITION BY kind ORDER BY id DESC) AS newest FROM recovery_point WHERE target = ?1) AS points
-			WHERE newest <= ?2
-		) AS history ORDER BY at, id, library, segment`, target, maxPositions)
+			SELECT at, kind, library, segment, position, lineage, id FROM recovery_point WHERE target = ?1
+		) AS history ORDER BY at, id, library, segment`, target)
 }
 
 // formatTime formats a time for a response. The zero time is an empty cell.

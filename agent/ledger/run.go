@@ -106,6 +106,14 @@ func (l *Ledger) FinishRun(ctx context.Context, rec record.Record) error {
 		if err := w.recordSamples(rec); err != nil {
 			return err
 		}
+		if seq := l.verified.Swap(nil); seq != nil {
+			if _, err := w.exec("UPDATE verified SET seq = ?", *seq); err != nil {
+				return err
+			}
+		}
+		if err := w.recordLatest(run, targets); err != nil {
+			return err
+		}
 		return w.indexRun(run, targets)
 	})
 	if err != nil {
@@ -194,9 +202,9 @@ func (w *writeTx) indexRun(r runRow, targets []targetRow) error {
 	}
 	rows := make([][]any, len(targets))
 	for i, t := range targets {
-		rows[i] = []any{r.id, i, t.target, t.task, t.policy, t.observed, t.succeeded, t.totals}
+		rows[i] = []any{r.id, r.beginSeq, i, t.target, t.task, t.policy, t.observed, t.succeeded, t.totals}
 	}
-	return w.insertAll("INSERT INTO run_target (run, position, target, task, policy, observed, succeeded, totals) VALUES %s", rows)
+	return w.insertAll("INSERT INTO run_target (run, begin_seq, position, target, task, policy, observed, succeeded, totals) VALUES %s", rows)
 }
 
 const (

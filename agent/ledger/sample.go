@@ -20,7 +20,7 @@ import (
 // queue-sharing group.
 //
 // The table "sample" keeps every sample for two days. The table "sample_day" keeps only
-// one sample per series and day, for 400 days. This limits the size of the ledger: a
+// one sample per series and day, for the two weeks that forecasts read. This limits the size of the ledger: a
 // group with 63 structures and 32 members has 2016 data sets. The daily sample is the one
 // nearest to noon UTC. A fixed hour shows growth without the daily cycle, whereas daily
 // maxima would bias the forecast upwards.
@@ -52,7 +52,7 @@ type metricKey struct{ kind, attribute string }
 
 const (
 	sampleRetention      = 48 * time.Hour
-	dailySampleRetention = 400 * 24 * time.Hour
+	dailySampleRetention = 15 * 24 * time.Hour
 )
 
 // sample is one measurement. Plugins read samples with a HISTORY query (see

@@ -165,6 +165,9 @@ type ScheduledRunStatus struct {
 	Outcome                   string    // the outcome passed to Release
 }
 
+// lastDoneSQL is the time of the last completed scheduled run of the target and task in row s.
+const lastDoneSQL = "(SELECT at FROM scheduled_run WHERE target = s.target AND task = s.task AND state = '" + StateDone + "' ORDER BY at DESC LIMIT 1)"
+
 // LastScheduledRuns returns Target, Task and At of the last completed scheduled run of each
 // task on each target.
 func (l *Ledger) LastScheduledRuns(ctx context.Context) ([]ScheduledRunStatus, error) {
@@ -174,7 +177,7 @@ func (l *Ledger) LastScheduledRuns(ctx context.Context) ([]ScheduledRunStatus, e
 		status.At = fromNanos(at)
 		return status, err
 	}
-	list, err := queryAll(ctx, l.db, scan, "SELECT target, task, max(at) FROM scheduled_run WHERE state = ? GROUP BY target, task", StateDone)
+	list, err := queryAll(ctx, l.db, scan, "SELECT target, task, at FROM (SELECT target, task, "+lastDoneSQL+" AS at FROM lease s) AS tasks WHERE at IS NOT NULL")
 	if err != nil {
 		return nil, fmt.Errorf("reading the last scheduled runs: %w", err)
 	}

@@ -112,7 +112,7 @@ func checkNeverShared(dir string) error {
 	if _, err := os.Lstat(path); err != nil {
 		return nil //nolint:nilerr // opening the database reports an unusable directory
 	}
-	return fmt.Errorf("this state directory is used with PostgreSQL, but the configuration has no ledger block; "+
+	return fmt.Errorf("this state directory is used with PostgreSQL, but the configuration has no ledger block with a url; "+
 		"check --config or, to return to SQLite without the holds and notes in PostgreSQL, delete %s", path)
 }
 

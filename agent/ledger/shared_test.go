@@ -291,7 +291,7 @@ func testInvalidText(t *testing.T, url string) {
 	l := openHost(t, url)
 	obs := Observation{Target: "ORDERS", At: time.Now(), Segments: []ObservedSegment{{Opened: "a\x00b\xff"}}}
 	must(t, l.RecordObservation(t.Context(), obs))
-	if found, err := l.HasRun(t.Context(), "\x00\xff'?"); found || err != nil {
+	if found, err := l.MayHaveRun(t.Context(), "\x00\xff'?", time.Now()); found || err != nil {
 		t.Errorf("HasRun returned %v, %v", found, err)
 	}
 }

@@ -49,24 +49,26 @@ func (e *IntegrityError) Error() string {
 // can replace or discard the whole log. To detect that, put Options.Head on a file system
 // with a different owner, or keep the returned head in a ticket or another system's log.
 //
-// The tables of leases, scheduled runs and observations hold current state and are not
+// The other tables, such as those of leases and observations, hold current state and are not
 // covered. Each claim of a scheduled run and each run record is also in
 // the audit log.
 func (l *Ledger) Verify(ctx context.Context) (Head, error) {
-	verified, err := l.verify(ctx, verifyOptions{head: true, indexes: true})
-	return verified.tip.head(), err
+	return l.verify(ctx, verifyOptions{head: true, all: true})
 }
 
-// VerifyChain is [Ledger.Verify] without the check of the run and intent
-// indexes, which has to decode every run record. It detects any change to holds
-// and notes.
-func (l *Ledger) VerifyChain(ctx context.Context) (Head, error) {
-	verified, err := l.verify(ctx, verifyOptions{head: true})
-	return verified.tip.head(), err
+// VerifyIncrementally is the part of [Ledger.Verify] whose cost does not grow with the number
+// of runs. It detects any change to holds and notes, and a lost open intent. Of the other rows
+// it reads the latest ones and a range of older ones, which moves on when a run finishes.
+func (l *Ledger) VerifyIncrementally(ctx context.Context) error {
+	_, err := l.verify(ctx, verifyOptions{head: true})
+	return err
 }
 
-// verifyOptions selects what is verified in addition to the hash chain.
-type verifyOptions struct{ head, indexes bool }
+// rangeRows is the length of each of the two ranges that VerifyIncrementally reads.
+const rangeRows = 32
+
+// verifyOptions selects whether to verify the head file, and all rows with their indexes.
+type verifyOptions struct{ head, all bool }
 
 // Recovery instructions for a ledger that fails verification.
 const (
@@ -86,9 +88,8 @@ func (l *Ledger) verifyError(err error, advice string) error {
 	return fmt.Errorf("verifying the ledger in %s: %w", l.location, err)
 }
 
-// verify reads the whole audit log.
-func (l *Ledger) verify(ctx context.Context, options verifyOptions) (checkpoint, error) {
-	fail := func(err error, advice string) (checkpoint, error) { return checkpoint{}, l.verifyError(err, advice) }
+func (l *Ledger) verify(ctx context.Context, options verifyOptions) (Head, error) {
+	fail := func(err error, advice string) (Head, error) { return Head{}, l.verifyError(err, advice) }
 	// Read the head file before the database, so that it cannot name a row that was added
 	// after the snapshot.
 	recordedHead, hasHeadFile, headErr := l.head.read()
@@ -97,14 +98,8 @@ func (l *Ledger) verify(ctx context.Context, options verifyOptions) (checkpoint,
 		return fail(sqlite.Classify(err), "")
 	}
 	defer rollback(tx)
-	if err := l.checkIntegrity(ctx, tx, options.indexes); err != nil {
-		return fail(err, replaceAdvice)
-	}
-	var indexes *indexBuilder
-	if options.indexes {
-		indexes = newIndexBuilder()
-	}
-	verified, err := walkChain(ctx, tx, checkpoint{}, indexes)
+	indexes := newIndexBuilder()
+	tip, err := l.checkRows(ctx, tx, options.all, indexes)
 	if err != nil {
 		return fail(err, replaceAdvice)
 	}
@@ -112,65 +107,114 @@ func (l *Ledger) verify(ctx context.Context, options verifyOptions) (checkpoint,
 	case !options.head:
 		headErr = nil
 	case headErr == nil:
-		headErr = l.checkHead(ctx, tx, verified.tip, recordedHead, hasHeadFile)
+		headErr = l.checkHead(ctx, tx, tip, recordedHead, hasHeadFile)
 	}
-	if options.indexes {
-		if err := indexes.compare(ctx, tx); err != nil {
-			return fail(cmp.Or(headErr, err), replaceAdvice) // report the head error first: it names the missing rows
-		}
+	if options.all {
+		err = indexes.compare(ctx, tx)
+	}
+	if err := cmp.Or(err, checkTip(ctx, tx, tip)); err != nil {
+		return fail(cmp.Or(headErr, err), replaceAdvice) // report the head error first: it names the missing rows
 	}
 	if headErr != nil {
 		return fail(headErr, acceptAdvice)
 	}
-	return verified, nil
+	return tip.head(), nil
 }
 
-// checkIntegrity runs SQLite's own integrity check on the audit log table or on all
-// tables. This is needed because holds are read through an SQLite index, which the hash
-// chain does not cover.
-func (l *Ledger) checkIntegrity(ctx context.Context, tx *sql.Tx, allTables bool) error {
-	if l.shared {
-		return nil // PostgreSQL has no such check without an extension
+// checkRows verifies two ranges of the audit log, or all rows, which it then adds to indexes.
+func (l *Ledger) checkRows(ctx context.Context, tx *sql.Tx, all bool, indexes *indexBuilder) (chainTip, error) {
+	if all && !l.shared { // PostgreSQL has no such check without an extension
+		if corruption, err := sqlite.CheckIntegrity(ctx, tx); err != nil || corruption != "" {
+			return chainTip{}, cmp.Or[error](err, &IntegrityError{Detail: "the database file is corrupt: " + corruption})
+		}
 	}
-	corruption, err := sqlite.CheckIntegrity(ctx, tx, allTables)
-	if corruption != "" {
-		return &IntegrityError{Detail: "the database file is corrupt: " + corruption}
+	tip, tipErr := readTip(ctx, tx)
+	last, err := lastExpiry(ctx, tx)
+	if err := cmp.Or(tipErr, err); err != nil {
+		return tip, err
 	}
-	return err
+	end := max(tip.Seq, last.Through+1) // a valid chain is never empty
+	if all {
+		return tip, walkLog(ctx, tx, last, end, func(r row) error {
+			if err := indexes.add(r); err != nil {
+				return &IntegrityError{Row: r.Seq, Detail: err.Error()}
+			}
+			return nil
+		})
+	}
+	var from int64
+	if err := tx.QueryRowContext(ctx, "SELECT coalesce(max(seq), 0) FROM verified").Scan(&from); err != nil {
+		return tip, sqlite.Classify(err)
+	}
+	latest := max(end-rangeRows, last.Through)
+	if from < last.Through || from >= latest {
+		from = last.Through
+	}
+	ignore := func(row) error { return nil }
+	if err := cmp.Or(walkChain(ctx, tx, from, min(from+rangeRows, latest), ignore), walkChain(ctx, tx, latest, end, ignore)); err != nil {
+		if damage, ok := errors.AsType[*IntegrityError](err); ok { // later runs must find the row too
+			l.verified.Store(new(damage.Row - 1))
+		}
+		return tip, err
+	}
+	l.verified.Store(new(from + rangeRows))
+	return tip, nil
 }
 
-// walkChain verifies the hash chain after a checkpoint, and returns the checkpoint at its end.
-// It adds each row to indexes, unless that is nil.
-func walkChain(ctx context.Context, q querier, verified checkpoint, indexes *indexBuilder) (checkpoint, error) {
-	query, args := "SELECT "+rowColumns+" FROM audit_log", []any{}
-	if verified.tip.Seq > 0 { // otherwise also read rows with an invalid number below 1
-		query, args = query+" WHERE seq > ?", append(args, verified.tip.Seq)
+// checkTip compares the holds, notes and open intents with what the last row says of them.
+func checkTip(ctx context.Context, q querier, tip chainTip) error {
+	var open int64
+	if err := q.QueryRowContext(ctx, "SELECT count(*) FROM open_intent").Scan(&open); err != nil {
+		return sqlite.Classify(err)
 	}
-	err := forEachRow(ctx, q, func(rows *sql.Rows) error {
+	sum, err := readHoldsSum(ctx, q, tip.Seq)
+	switch {
+	case err != nil:
+		return err
+	case !bytes.Equal(sum, tip.HoldsSum):
+		return &IntegrityError{Detail: "a hold or note was changed or removed"}
+	case open != tip.OpenIntents:
+		return &IntegrityError{Detail: "the index of open intents does not match the recorded outcomes"}
+	}
+	return nil
+}
+
+// readHoldsSum computes the HoldsSum of row upTo. It finds the rows by their kind, as other
+// readers do, and so also notices a damaged database index.
+func readHoldsSum(ctx context.Context, q querier, upTo int64) (sum []byte, err error) {
+	err = forEachRow(ctx, q, func(rows *sql.Rows) error {
+		r, err := scanRow(rows)
+		if r.Seq <= upTo {
+			sum = r.digest(sum)
+		}
+		return err
+	}, "SELECT "+rowColumns+" FROM audit_log WHERE "+holdsSQL+" ORDER BY seq")
+	return sum, err
+}
+
+// walkChain verifies and visits the rows after row after, up to and including row upTo.
+func walkChain(ctx context.Context, q querier, after, upTo int64, visit func(row) error) error {
+	tip, err := readTipAt(ctx, q, after)
+	if err != nil {
+		return err
+	}
+	err = forEachRow(ctx, q, func(rows *sql.Rows) error {
 		r, err := scanRow(rows)
 		switch {
 		case err != nil:
 			return err
-		case r.Seq != verified.tip.Seq+1:
-			return &IntegrityError{Row: verified.tip.Seq + 1, Detail: "the row is missing"}
-		case !bytes.Equal(r.Sum, r.digest(verified.tip.Sum)):
+		case r.Seq != tip.Seq+1:
+			return &IntegrityError{Row: tip.Seq + 1, Detail: "the row is missing"}
+		}
+		if tip = tip.add(r); !bytes.Equal(r.Sum, tip.Sum) || !bytes.Equal(r.HoldsSum, tip.HoldsSum) {
 			return &IntegrityError{Row: r.Seq, Detail: fmt.Sprintf("the %s row of %s does not match its hash", r.Kind, r.At)}
 		}
-		if indexes != nil {
-			if err := indexes.add(r); err != nil {
-				return &IntegrityError{Row: r.Seq, Detail: err.Error()}
-			}
-		}
-		if affectsHolds(r) {
-			verified.holdsSum = r.digest(verified.holdsSum)
-		}
-		verified.tip = chainTip{r.Seq, r.Sum}
-		return nil
-	}, query+" ORDER BY seq", args...)
-	if err == nil && verified.tip.Seq == 0 { // a valid audit log is never empty
-		err = &IntegrityError{Row: 1, Detail: "the row is missing"}
+		return visit(r)
+	}, "SELECT "+rowColumns+" FROM audit_log WHERE seq > ? AND seq <= ? ORDER BY seq", after, upTo)
+	if err == nil && tip.Seq < upTo {
+		err = &IntegrityError{Row: tip.Seq + 1, Detail: "the row is missing"}
 	}
-	return verified, err
+	return err
 }
 
 // indexBuilder derives the content of the index tables from the audit log, for verification.
@@ -186,6 +230,7 @@ type indexBuilder struct {
 type positionedTarget struct {
 	targetRow
 	position int
+	beginSeq int64
 }
 
 func newIndexBuilder() *indexBuilder {
@@ -211,7 +256,7 @@ func (b *indexBuilder) add(r row) error {
 		}
 		sum := maphash.Comparable(b.seed, run)
 		for position, target := range targets {
-			sum += maphash.Comparable(b.seed, positionedTarget{target, position})
+			sum += maphash.Comparable(b.seed, positionedTarget{target, position, run.beginSeq})
 		}
 		b.runs[run.id] = sum
 	case kindIntent:
@@ -287,10 +332,10 @@ func (b *indexBuilder) subtractStoredRuns(ctx context.Context, q querier) error 
 	return forEachRow(ctx, q, func(rows *sql.Rows) error {
 		var id string
 		var target positionedTarget
-		err := target.scan(rows, &id, &target.position)
+		err := target.scan(rows, &id, &target.position, &target.beginSeq)
 		b.runs[id] -= maphash.Comparable(b.seed, target)
 		return err
-	}, "SELECT "+targetColumns+", t.run, t.position FROM run_target t")
+	}, "SELECT "+targetColumns+", t.run, t.position, t.begin_seq FROM run_target t")
 }
 
 func readIntentIndex(ctx context.Context, q querier) (map[int64]intentRow, error) {

@@ -75,7 +75,7 @@ func TestTamperedRow(t *testing.T) {
 		"text moved between columns": "UPDATE audit_log SET target = '', task = target || task WHERE seq = 5",
 		"deleted":                    "DELETE FROM audit_log WHERE seq = 5",
 		"swapped": `CREATE TEMP TABLE s AS SELECT * FROM audit_log WHERE seq IN (5, 6); DELETE FROM audit_log WHERE seq IN (5, 6);
-			INSERT INTO audit_log SELECT 11 - seq, at, kind, target, task, run, ref_seq, body, sum FROM s`,
+			INSERT INTO audit_log SELECT 11 - seq, at, kind, target, task, run, ref_seq, open_intents, holds_sum, body, sum FROM s`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			l, _ := populatedLedger(t)
@@ -103,13 +103,13 @@ func TestTamperedHeadOrIndex(t *testing.T) {
 		{"recomputed chain", func(t *testing.T, l *Ledger, _ string) {
 			found, err := queryAll(context.Background(), l.db, scanRow, "SELECT "+rowColumns+" FROM audit_log ORDER BY seq")
 			must(t, err)
-			var sum []byte
+			var tip chainTip
 			for _, r := range found {
 				if r.Kind == kindHold {
 					r.Body = []byte(`{"reason":"another"}`)
 				}
-				sum = r.digest(sum)
-				_, err := l.db.Exec("UPDATE audit_log SET body = ?, sum = ? WHERE seq = ?", r.Body, sum, r.Seq)
+				tip = tip.add(r)
+				_, err := l.db.Exec("UPDATE audit_log SET body = ?, sum = ?, holds_sum = ? WHERE seq = ?", r.Body, tip.Sum, tip.HoldsSum, r.Seq)
 				must(t, err)
 			}
 		}, "does not match the head file"},
@@ -156,7 +156,7 @@ func TestTamperedHeadOrIndex(t *testing.T) {
 }
 
 // An incremental verification detects at once every change that could hide a hold. It
-// detects other changes to old rows within a day.
+// detects other changes to old rows within some runs, and then keeps reporting them.
 func TestVerifyIncrementally(t *testing.T) {
 	for _, test := range []struct {
 		name, statement string
@@ -164,41 +164,57 @@ func TestVerifyIncrementally(t *testing.T) {
 	}{
 		{"deleted hold", "DELETE FROM audit_log WHERE kind = 'hold'", true},
 		{"changed hold", "UPDATE audit_log SET target = 'PAYROLL' WHERE kind = 'hold'", true},
-		{"forged lift", "UPDATE audit_log SET kind = 'lift', ref_seq = (SELECT seq FROM audit_log WHERE kind = 'hold') WHERE seq = 2", true},
+		{"forged lift", "UPDATE audit_log SET kind = 'lift', ref_seq = (SELECT seq FROM audit_log WHERE kind = 'hold') WHERE seq = 41", true},
 		{"changed new row", "UPDATE audit_log SET task = 'other' WHERE run = 'new'", true},
 		{"deleted new rows", "DELETE FROM audit_log WHERE run = 'new'", true},
-		{"changed old row", "UPDATE audit_log SET task = 'other' WHERE seq = 2", false},
-		{"changed index", "UPDATE run SET outcome = 'failed'", false},
+		{"changed old row", "UPDATE audit_log SET task = 'other' WHERE seq = 40", false},
+		{"lost open intent", "DELETE FROM open_intent", true},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			l, _ := populatedLedger(t)
-			clock := newClock()
-			l.clock = clock.Now
-			for _, id := range []string{"old", "new"} {
-				must(t, l.VerifyIncrementally(t.Context(), true))
-				addRun(t, l, testRecord(id, clock.Now()))
-			}
-			_, err := l.db.Exec(test.statement)
-			must(t, err)
-			for _, want := range []bool{test.atOnce, true} {
-				if err := l.VerifyIncrementally(t.Context(), true); errors.As(err, new(*IntegrityError)) != want {
-					t.Errorf("got error %v; want an integrity error: %t", err, want)
+			dir := stateDir(t)
+			l := mustOpen(t, dir, Options{})
+			addRuns := func(prefix string) {
+				for i := range rangeRows/2 + 4 {
+					addRun(t, l, testRecord(fmt.Sprint(prefix, i), time.Now()))
 				}
-				clock.Advance(fullVerifyInterval)
+			}
+			addRuns("before") // puts the hold and the intent outside both ranges
+			_, err := l.AddHold(t.Context(), Hold{Target: "ORDERS", Reason: "case 4711"})
+			must(t, errors.Join(err, l.RecordIntent(t.Context(), mustClaim(t, l, scheduledRun("")), deleteBatch(0, 1))))
+			addRuns("after")
+			addRun(t, l, testRecord("new", time.Now()))
+			_, err = l.db.Exec(test.statement)
+			must(t, err)
+			for i, want := range []bool{test.atOnce, true, true} {
+				l := mustOpen(t, dir, Options{}) // as in a cron job
+				if err := l.VerifyIncrementally(t.Context()); errors.As(err, new(*IntegrityError)) != want {
+					t.Errorf("run %d: got error %v; want an integrity error: %t", i, err, want)
+				}
+				r := testRecord(fmt.Sprint("later", i), time.Now())
+				must(t, l.BeginRun(t.Context(), r))
+				_ = l.FinishRun(t.Context(), r) // may report the head file
 			}
 		})
 	}
 }
 
-// The verification for a dry run does not replace that for an apply.
-func TestVerifyIncrementallyAddsIndexes(t *testing.T) {
-	l, _ := populatedLedger(t)
-	_, err := l.db.Exec("DELETE FROM open_intent")
+// New rows that agree with the removal of a hold do not hide it.
+func TestForgedRowsAfterRemovedHold(t *testing.T) {
+	l := newAgingLedger(t)
+	l.runNights(5, sdk.Result{State: sdk.Done})
+	hold, err := l.AddHold(t.Context(), Hold{Target: "ORDERS", Reason: "case 4711"})
 	must(t, err)
-	must(t, l.VerifyIncrementally(t.Context(), false))
-	if err := l.VerifyIncrementally(t.Context(), true); !errors.As(err, new(*IntegrityError)) {
-		t.Errorf("got error %v, want an integrity error", err)
-	}
+	l.runNights(1, sdk.Result{State: sdk.Done})
+	must(t, l.update(t.Context(), "forging", func(w *writeTx) (err error) {
+		w.exec("DELETE FROM audit_log WHERE kind = 'hold'")
+		w.exec("UPDATE verified SET seq = 0")
+		w.tip.HoldsSum, err = readHoldsSum(w.ctx, w.tx, hold.ID)
+		for range 2 * rangeRows {
+			w.appendRow(row{Kind: kindClaim})
+		}
+		return err
+	}))
+	wantError(t, l.VerifyIncrementally(t.Context()), "does not match the head file")
 }
 
 // The head file records the end of the audit log. If it does not match the log, later
@@ -258,7 +274,7 @@ func TestCustomHeadPath(t *testing.T) {
 }
 
 func FuzzParseHead(f *testing.F) {
-	f.Add([]byte(headMagic + "\n7 6f1e000000000000000000000000000000000000000000000000000000000000\n"))
+	f.Add([]byte(headMagic + "\n7 6f1e000000000000000000000000000000000000000000000000000000000000 " + strings.Repeat("0", 64) + "\n"))
 	f.Add([]byte(headMagic + "\n-7 6F1E\n"))
 	f.Add([]byte(""))
 	f.Fuzz(func(t *testing.T, text []byte) {
@@ -269,8 +285,7 @@ func FuzzParseHead(f *testing.F) {
 	})
 }
 
-// BenchmarkVerify verifies a year of nightly runs with 1,000 segments each. The modes
-// are: only the hash chain, everything, and only what is new.
+// BenchmarkVerify verifies a year of nightly runs with 1,000 segments each.
 func BenchmarkVerify(b *testing.B) {
 	l := mustOpen(b, stateDir(b), Options{})
 	for night := range 365 {
@@ -283,15 +298,10 @@ func BenchmarkVerify(b *testing.B) {
 		}
 		must(b, l.FinishRun(b.Context(), r))
 	}
-	must(b, l.VerifyIncrementally(b.Context(), true))
-	for _, mode := range []string{"chain", "full", "incremental"} {
+	for _, mode := range []string{"full", "incremental"} {
 		b.Run(mode, func(b *testing.B) {
 			for b.Loop() {
-				if mode == "incremental" {
-					must(b, l.VerifyIncrementally(b.Context(), true))
-					continue
-				}
-				_, err := l.verify(b.Context(), verifyOptions{head: true, indexes: mode == "full"})
+				_, err := l.verify(b.Context(), verifyOptions{head: true, all: mode == "full"})
 				must(b, err)
 			}
 		})
@@ -299,7 +309,7 @@ func BenchmarkVerify(b *testing.B) {
 }
 
 // Holds are read through an SQLite index. If a write to a page of that index is lost, a
-// hold is hidden although the hash chain is intact. Verify and VerifyChain must both
+// hold is hidden although the hash chain is intact. Verify and VerifyIncrementally must both
 // detect that.
 func TestVerifyDetectsStaleIndexPage(t *testing.T) {
 	sqliteOnly(t)
@@ -320,7 +330,7 @@ func TestVerifyDetectsStaleIndexPage(t *testing.T) {
 
 	l = mustOpen(t, dir, Options{})
 	requireIntegrityError(t, l)
-	if _, err := l.VerifyChain(t.Context()); !errors.As(err, new(*IntegrityError)) {
-		t.Errorf("VerifyChain returned %v, want an integrity error", err)
+	if err := l.VerifyIncrementally(t.Context()); !errors.As(err, new(*IntegrityError)) {
+		t.Errorf("VerifyIncrementally returned %v, want an integrity error", err)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
@@ -73,7 +74,7 @@ func TestUnreachableTargetCanBeRetried(t *testing.T) {
 		fixture.must(err)
 		state, err := fixture.ledger.ScheduledRunState(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: opts.jobs()[0].name(), Key: opts.Key})
 		fixture.must(err)
-		recorded, err := fixture.ledger.HasRun(t.Context(), opts.ID)
+		recorded, err := fixture.ledger.MayHaveRun(t.Context(), opts.ID, time.Now())
 		fixture.must(err)
 		if state != want.state || recorded != want.executed || Retryable(rec, nil) != want.executed {
 			t.Errorf("attempt %d: state %s, recorded %t, retryable %t; want %+v", i, state, recorded, Retryable(rec, nil), want)

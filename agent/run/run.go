@@ -172,6 +172,9 @@ func Run(ctx context.Context, opts Options) (record.Record, error) {
 func FinishRun(ctx context.Context, env operation.Env, rec record.Record) error {
 	switch err := env.Ledger.FinishRun(context.WithoutCancel(ctx), rec); {
 	case err == nil:
+		if err := env.Ledger.Expire(ctx); err != nil && ctx.Err() == nil {
+			env.Log.Warn("the ledger keeps its old records; the next run tries again", "err", err)
+		}
 		return nil
 	case errors.As(err, new(*ledger.IntegrityError)): // the run was recorded
 		env.Log.Error("the ledger failed verification; run mqhk history verify for details", "err", err)

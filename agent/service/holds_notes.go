@@ -123,7 +123,7 @@ func (s *Service) Holds(ctx context.Context, source Source, patterns []string) (
 		return []Hold{}, err
 	}
 	defer sess.close()
-	if _, err := sess.state.Ledger.VerifyChain(ctx); err != nil {
+	if err := sess.state.Ledger.VerifyIncrementally(ctx); err != nil {
 		s.Log.Warn("this list may be incomplete", "err", err)
 	}
 	return sess.readHolds(ctx, sess.targets.list)

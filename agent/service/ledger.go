@@ -59,30 +59,30 @@ func (s *Service) stateDir() (string, error) {
 	return filepath.Join(home, ".local", "state", "mqhk"), nil
 }
 
-// findLedger returns the ledger's directory and, for PostgreSQL, its secret URL. It fails
+// findLedger returns the ledger's directory and the options in the ledger block. It fails
 // instead of selecting SQLite if the ledger block cannot be read, because no agent would see
 // a hold in the wrong ledger.
-func (s *Service) findLedger() (dir, url string, err error) {
+func (s *Service) findLedger() (dir string, options ledger.Options, err error) {
 	dir, err = s.stateDir()
 	if path, found := s.FindConfig(); found && err == nil {
 		block, err := policies.LoadLedger(path)
 		if err != nil {
-			return "", "", InvalidErrorf("cannot tell which ledger to use: %w", err)
+			return "", options, InvalidErrorf("cannot tell which ledger to use: %w", err)
 		}
-		url = block.URL.Reveal()
+		options = ledger.Options{URL: block.URL.Reveal(), Retention: block.Retention}
 	}
-	return filepath.Join(dir, LedgerDirName), url, err
+	return filepath.Join(dir, LedgerDirName), options, err
 }
 
 // LedgerLocation returns the ledger's directory or database, for messages.
 func (s *Service) LedgerLocation() string {
-	dir, url, _ := s.findLedger() // opening the ledger reports the error
-	return ledger.Location(dir, url)
+	dir, options, _ := s.findLedger() // opening the ledger reports the error
+	return ledger.Location(dir, options.URL)
 }
 
 // wrongLedgerHint names the setting that selected the ledger.
 func (s *Service) wrongLedgerHint() string {
-	if _, url, _ := s.findLedger(); url != "" {
+	if _, options, _ := s.findLedger(); options.URL != "" {
 		return `is "url" in the ledger block right?`
 	}
 	return "is --state right?"
@@ -90,21 +90,21 @@ func (s *Service) wrongLedgerHint() string {
 
 // OpenLedger opens the ledger for writing and creates it if necessary.
 func (s *Service) OpenLedger(ctx context.Context) (*ledger.Ledger, error) {
-	dir, url, err := s.findLedger()
+	dir, options, err := s.findLedger()
 	if err != nil {
 		return nil, err
 	}
-	l, err := ledger.Open(ctx, dir, ledger.Options{URL: url})
+	l, err := ledger.Open(ctx, dir, options)
 	return l, ClassifyLedgerError(err)
 }
 
 // openLedgerReadOnly opens the ledger for reading. It returns nil if there is none.
 func (s *Service) openLedgerReadOnly(ctx context.Context) (*ledger.Ledger, error) {
-	dir, url, err := s.findLedger()
+	dir, options, err := s.findLedger()
 	if err != nil {
 		return nil, err
 	}
-	l, err := ledger.OpenReadOnly(ctx, dir, ledger.Options{URL: url})
+	l, err := ledger.OpenReadOnly(ctx, dir, options)
 	if errors.Is(err, ledger.ErrNotExist) {
 		return nil, nil
 	}
@@ -168,11 +168,11 @@ func (s *Service) VerifyLedger(ctx context.Context) (ledger.Head, error) {
 
 // ImportLedger copies the active holds and notes from this host's SQLite ledger to PostgreSQL.
 func (s *Service) ImportLedger(ctx context.Context) (imported int, err error) {
-	dir, url, err := s.findLedger()
-	if url == "" {
-		return 0, cmp.Or(err, InvalidErrorf("the configuration has no ledger block; add one that names the PostgreSQL database"))
+	dir, options, err := s.findLedger()
+	if options.URL == "" {
+		return 0, cmp.Or(err, InvalidErrorf("the configuration has no ledger block with a url; add one that names the PostgreSQL database"))
 	}
-	imported, err = ledger.Import(ctx, dir, ledger.Options{URL: url})
+	imported, err = ledger.Import(ctx, dir, options)
 	return imported, ClassifyLedgerError(err)
 }
 

@@ -174,7 +174,7 @@ func (s *Service) Eligible(ctx context.Context, selection Selection, segment str
 	}
 	result, err := run.Eligible(ctx, sess.gate(connect.Plan, sess.state), target, constraints, segment)
 	if result.Eligible && objection == nil && sess.state.Ledger != nil {
-		_, objection = sess.state.Ledger.VerifyChain(ctx) // a damaged ledger may have lost a hold
+		objection = sess.state.Ledger.VerifyIncrementally(ctx) // a damaged ledger may have lost a hold
 	}
 	if result.Eligible && objection == nil && maxAge > 0 && sess.EstateDir(target) == "" { // an estate has its own clock
 		objection = checkAge(result.Observed, maxAge)

@@ -70,7 +70,7 @@ func (s *Service) Status(ctx context.Context, selection Selection, maxAge time.D
 	if l == nil || health.Err != nil {
 		return status, nil
 	}
-	if _, err := l.VerifyChain(ctx); err != nil {
+	if err := l.VerifyIncrementally(ctx); err != nil {
 		status.Add(finding.New(finding.LedgerBroken, "%v", err))
 		return status, failedError(ctx.Err())
 	}

@@ -6,6 +6,8 @@ CREATE TABLE audit_log (
 	task    TEXT COLLATE "C" NOT NULL,
 	run     TEXT COLLATE "C" NOT NULL,
 	ref_seq BIGINT NOT NULL,
+	open_intents BIGINT NOT NULL,
+	holds_sum    BYTEA NOT NULL,
 	body    BYTEA NOT NULL,
 	sum     BYTEA NOT NULL
 );
@@ -13,6 +15,9 @@ CREATE INDEX audit_log_kind ON audit_log (kind, target, seq);
 CREATE UNIQUE INDEX audit_log_begin ON audit_log (run) WHERE kind = 'begin';
 CREATE UNIQUE INDEX audit_log_save_plan ON audit_log (run) WHERE kind = 'save-plan';
 CREATE UNIQUE INDEX audit_log_once ON audit_log (ref_seq, kind) WHERE kind IN ('finish', 'lift', 'consume-plan');
+CREATE INDEX audit_log_lift ON audit_log (ref_seq, kind) WHERE kind = 'lift';
+CREATE TABLE verified (seq BIGINT NOT NULL);
+INSERT INTO verified VALUES (0);
 
 CREATE TABLE lease (
 	target TEXT COLLATE "C" NOT NULL,
@@ -33,6 +38,7 @@ CREATE TABLE scheduled_run (
 	outcome  TEXT COLLATE "C" NOT NULL,
 	PRIMARY KEY (target, task, key)
 );
+CREATE INDEX scheduled_run_at ON scheduled_run (target, task, at, key);
 
 CREATE TABLE run (
 	id         TEXT COLLATE "C" PRIMARY KEY,
@@ -46,8 +52,10 @@ CREATE TABLE run (
 	host       TEXT COLLATE "C" NOT NULL
 );
 CREATE INDEX run_begin_seq ON run (begin_seq);
+CREATE INDEX run_started ON run (started);
 CREATE TABLE run_target (
 	run       TEXT COLLATE "C" NOT NULL,
+	begin_seq BIGINT NOT NULL,
 	position  BIGINT NOT NULL,
 	target    TEXT COLLATE "C" NOT NULL,
 	task      TEXT COLLATE "C" NOT NULL,
@@ -58,6 +66,21 @@ CREATE TABLE run_target (
 	PRIMARY KEY (run, position)
 );
 CREATE INDEX run_target_target ON run_target (target, task, run);
+CREATE INDEX run_target_begin_seq ON run_target (target, begin_seq);
+CREATE TABLE latest_run (
+	target     TEXT COLLATE "C" NOT NULL,
+	policy     TEXT COLLATE "C" NOT NULL,
+	task       TEXT COLLATE "C" NOT NULL,
+	state      TEXT COLLATE "C" NOT NULL,
+	finish_seq BIGINT NOT NULL,
+	PRIMARY KEY (target, policy, task, state)
+);
+CREATE TABLE used_store (
+	store         TEXT COLLATE "C" NOT NULL,
+	target        TEXT COLLATE "C" NOT NULL,
+	queue_manager TEXT COLLATE "C" NOT NULL,
+	PRIMARY KEY (store, target)
+);
 
 CREATE TABLE open_intent (
 	id     BIGINT PRIMARY KEY,
@@ -89,8 +112,6 @@ CREATE TABLE recovery_point (
 );
 CREATE INDEX recovery_point_target ON recovery_point (target, kind, id);
 
--- SQLite has this function built in.
-CREATE FUNCTION instr(body BYTEA, part BYTEA) RETURNS INTEGER LANGUAGE SQL IMMUTABLE RETURN position(part IN body);
 CREATE TABLE sample (
 	target  TEXT COLLATE "C" NOT NULL,
 	kind    TEXT COLLATE "C" NOT NULL,

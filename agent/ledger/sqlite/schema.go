@@ -12,12 +12,15 @@ const applicationID = 0x4d51484b
 
 // Version is the version of the schema, in SQLite and in PostgreSQL. A ledger with another
 // version is refused.
-const Version = 7
+const Version = 8
 
 // schema has these tables:
 //   - audit_log: append-only and authoritative.
 //   - run, run_target: a summary of each run and of its result on each target, derived
 //     from the audit log.
+//   - latest_run: the last run of each task with each kind of result.
+//   - used_store: the stores to which each target has archived.
+//   - verified: the audit log row after which incremental verification continues.
 //   - open_intent: actions that were about to be performed and have no final outcome yet,
 //     derived from the audit log.
 //   - lease: which process may currently run a task on a target. The epoch increases with
@@ -39,6 +42,8 @@ CREATE TABLE audit_log (
 	task    TEXT    NOT NULL,
 	run     TEXT    NOT NULL,
 	ref_seq INTEGER NOT NULL, -- seq of the row that this one refers to, or 0
+	open_intents INTEGER NOT NULL,
+	holds_sum    BLOB    NOT NULL,
 	body    BLOB    NOT NULL,
 	sum     BLOB    NOT NULL  -- SHA-256 of this row and the previous sum
 ) STRICT;
@@ -46,6 +51,9 @@ CREATE INDEX audit_log_kind ON audit_log (kind, target, seq);
 CREATE UNIQUE INDEX audit_log_begin ON audit_log (run) WHERE kind = 'begin';
 CREATE UNIQUE INDEX audit_log_save_plan ON audit_log (run) WHERE kind = 'save-plan';
 CREATE UNIQUE INDEX audit_log_once ON audit_log (ref_seq, kind) WHERE kind IN ('finish', 'lift', 'consume-plan');
+CREATE INDEX audit_log_lift ON audit_log (ref_seq, kind) WHERE kind = 'lift';
+CREATE TABLE verified (seq INTEGER NOT NULL) STRICT;
+INSERT INTO verified VALUES (0);
 
 CREATE TABLE lease (
 	target TEXT    NOT NULL,
@@ -66,6 +74,7 @@ CREATE TABLE scheduled_run (
 	outcome  TEXT    NOT NULL,
 	PRIMARY KEY (target, task, key)
 ) STRICT, WITHOUT ROWID;
+CREATE INDEX scheduled_run_at ON scheduled_run (target, task, at, key);
 
 CREATE TABLE run (
 	id         TEXT    PRIMARY KEY,
@@ -79,8 +88,10 @@ CREATE TABLE run (
 	host       TEXT    NOT NULL
 ) STRICT, WITHOUT ROWID;
 CREATE INDEX run_begin_seq ON run (begin_seq);
+CREATE INDEX run_started ON run (started);
 CREATE TABLE run_target (
 	run       TEXT    NOT NULL,
+	begin_seq INTEGER NOT NULL,
 	position  INTEGER NOT NULL, -- index in the record
 	target    TEXT    NOT NULL,
 	task      TEXT    NOT NULL,
@@ -91,6 +102,21 @@ CREATE TABLE run_target (
 	PRIMARY KEY (run, position)
 ) STRICT, WITHOUT ROWID;
 CREATE INDEX run_target_target ON run_target (target, task, run);
+CREATE INDEX run_target_begin_seq ON run_target (target, begin_seq);
+CREATE TABLE latest_run (
+	target     TEXT    NOT NULL,
+	policy     TEXT    NOT NULL,
+	task       TEXT    NOT NULL,
+	state      TEXT    NOT NULL,
+	finish_seq INTEGER NOT NULL,
+	PRIMARY KEY (target, policy, task, state)
+) STRICT, WITHOUT ROWID;
+CREATE TABLE used_store (
+	store         TEXT NOT NULL,
+	target        TEXT NOT NULL,
+	queue_manager TEXT NOT NULL,
+	PRIMARY KEY (store, target)
+) STRICT, WITHOUT ROWID;
 
 CREATE TABLE open_intent (
 	id     INTEGER PRIMARY KEY, -- audit_log.seq * 256 + index of the action

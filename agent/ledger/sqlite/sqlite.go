@@ -221,13 +221,10 @@ func dataSourceName(path string, options Options) string {
 	return location.String()
 }
 
-// CheckIntegrity runs SQLite's integrity check on the audit log table or on all
-// tables. It returns a description of the corruption, or "" if there is none.
-func CheckIntegrity(ctx context.Context, tx *sql.Tx, allTables bool) (string, error) {
-	query := "PRAGMA integrity_check(audit_log)"
-	if allTables {
-		query = "PRAGMA integrity_check(1)" // stop at the first error
-	}
+// CheckIntegrity runs SQLite's integrity check. It returns a description of the corruption,
+// or "" if there is none.
+func CheckIntegrity(ctx context.Context, tx *sql.Tx) (string, error) {
+	const query = "PRAGMA integrity_check(1)" // stop at the first error
 	var result string
 	if err := tx.QueryRowContext(ctx, query).Scan(&result); err != nil || result == "ok" {
 		return "", Classify(err)

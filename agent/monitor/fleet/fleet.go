@@ -140,14 +140,14 @@ func (f *Fleet) read(ctx context.Context, s *Status) error {
 func (f *Fleet) readRuns(ctx context.Context, last int64) (err error) {
 	var added []int64
 	if f.seq == 0 || last < f.seq { // the first call, or the ledger was restored from a backup
-		added, err = f.reset(ctx, last)
+		added, err = f.reset(ctx)
 	} else {
 		added, err = f.ledger.RunsBetween(ctx, f.seq, last)
 	}
 	if err != nil {
 		return err
 	}
-	f.seq = last
+	f.seq = slices.Max(append(added, last)) // reset may have found a newer run
 	for f.pending = append(f.pending, added...); len(f.pending) > 0; f.pending = f.pending[1:] {
 		rec, err := f.ledger.RunAt(ctx, f.pending[0])
 		if err != nil && !errors.Is(err, ledger.ErrNoRun) { // one damaged record must not hide all later runs
@@ -158,8 +158,8 @@ func (f *Fleet) readRuns(ctx context.Context, last int64) (err error) {
 	return nil
 }
 
-// reset forgets all runs, and returns those that determine the health at row last.
-func (f *Fleet) reset(ctx context.Context, last int64) ([]int64, error) {
+// reset forgets all runs, and returns those that determine the health.
+func (f *Fleet) reset(ctx context.Context) ([]int64, error) {
 	scheduled, err := f.ledger.LastScheduledRuns(ctx)
 	if err != nil {
 		return nil, err
@@ -171,7 +171,7 @@ func (f *Fleet) reset(ctx context.Context, last int64) ([]int64, error) {
 		f.history(r.Target, r.Task).scheduled = r.At
 	}
 	f.mu.Unlock()
-	return f.ledger.LatestRuns(ctx, last)
+	return f.ledger.LatestRuns(ctx)
 }
 
 func (f *Fleet) add(rec record.Record) {

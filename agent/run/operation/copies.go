@@ -167,7 +167,7 @@ func (e Env) madeElsewhere(ctx context.Context, target mq.Target, c recovery.Cop
 		return false
 	}
 	run := entries[i].Manifest.Run
-	known, err := e.Ledger.HasRun(ctx, run)
+	known, err := e.Ledger.MayHaveRun(ctx, run, entries[i].Manifest.Created)
 	sidecar, _, readErr := e.fetchSidecar(ctx, target)
 	return err == nil && (readErr == nil || errors.Is(readErr, errNoSidecar)) && !known && !slices.Contains(sidecar.Runs, run)
 }

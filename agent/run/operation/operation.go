@@ -177,15 +177,13 @@ func (c *LedgerCheck) Findings(ctx context.Context, e Env, target mq.Target) ([]
 	return nil, err
 }
 
-// verify verifies the ledger. A dry run verifies only the hash chain, which covers the
-// holds and notes that its report depends on.
 func (c *LedgerCheck) verify(ctx context.Context, e Env) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.damage != nil || time.Since(c.verifiedAt) < verifiedFor {
 		return c.damage
 	}
-	err := e.Ledger.VerifyIncrementally(ctx, e.Gate.Mode() == connect.Apply)
+	err := e.Ledger.VerifyIncrementally(ctx)
 	if err == nil {
 		c.verifiedAt = time.Now()
 	} else if errors.As(err, new(*ledger.IntegrityError)) {

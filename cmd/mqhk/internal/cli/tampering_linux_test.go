@@ -38,7 +38,7 @@ func TestMissingStoreIsNotLostReceivers(t *testing.T) {
 func TestTamperedLedgerBlocksDeletion(t *testing.T) {
 	for name, statement := range map[string]string{
 		"hold deleted":  "DELETE FROM audit_log WHERE kind = 'hold'",
-		"index changed": "UPDATE run SET host = 'other'",
+		"index changed": "INSERT INTO open_intent VALUES (1, 'OTHER', 'apply', 1, 'a', '')",
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -127,7 +127,7 @@ func parseAddress(address string) (connection, error) {
 func (a *app) discover(ctx context.Context, block *policies.Connection, config *policies.Configuration) ([]target, error) {
 	found, err := service.Discover(ctx, block)
 	var host string
-	if config.Ledger.At.Line > 0 && block.Kind == "local" {
+	if config.Ledger.IsShared() && block.Kind == "local" {
 		host, _ = os.Hostname() // if it is unknown, validation asks for it
 	}
 	targets := []target{}
