@@ -39,7 +39,7 @@ func (p Policy) properties(t Task) properties {
 			all["schedule blackout"] = quoteAll(windows)
 		}
 	}
-	if trigger := p.TriggerOf(t); trigger != nil {
+	if trigger := p.TriggerOf(t); trigger != nil && *trigger != defaultTrigger {
 		all.addFields("schedule trigger ", *trigger)
 	}
 	return all

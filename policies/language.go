@@ -106,11 +106,12 @@ var language = []BlockType{{
 }, {
 	Name: "trigger", Parent: "`schedule`",
 	Doc: "A trigger also runs the task, in the schedule's mode, on a target whose log file system (Multiplatforms) or ASP (IBM i) is filling up. " +
-		"It does not apply to z/OS.",
+		"While the usage stays above the threshold, the task runs again only after it has grown by two percentage points. " +
+		"Without this block, the defaults apply to the tasks that manage a log. A trigger does not apply to z/OS.",
 	Fields: []schema.Field{
-		{Name: "used_percent", Kind: schema.Int, Required: true, Min: 1, Max: 100, Doc: "Usage at or above which the task runs."},
-		{Name: "check_every", Kind: schema.Duration, Default: 5 * time.Minute, Min: int64(time.Minute), Max: int64(day), Doc: "How often the usage is read."},
-		{Name: "min_interval", Kind: schema.Duration, Default: time.Hour, Min: int64(time.Minute), Max: int64(7 * day),
+		{Name: "used_percent", Kind: schema.Int, Default: int64(defaultTrigger.UsedPercent), Min: 1, Max: 100, Doc: "Usage at or above which the task runs."},
+		{Name: "check_every", Kind: schema.Duration, Default: defaultTrigger.CheckEvery, Min: int64(time.Minute), Max: int64(day), Doc: "How often the usage is read."},
+		{Name: "min_interval", Kind: schema.Duration, Default: defaultTrigger.MinInterval, Min: int64(time.Minute), Max: int64(7 * day),
 			Doc: "Minimum time since the previous scheduled or triggered run of the task on the target."},
 	},
 }, {
@@ -199,7 +200,7 @@ var language = []BlockType{{
 	Doc: "A notify block is a channel to which `mqhk agent` sends notifications; see [Notifications](../notifications.md).",
 	Fields: []schema.Field{
 		{Name: "kind", Kind: schema.String, Required: true, OneOf: []string{Webhook, Email, Command}, Doc: "Kind of channel."},
-		{Name: "on", Kind: schema.Strings, OneOf: eventNames, Doc: "Events to send: `critical`, `resolved` and `summary` (default all but `summary`)."},
+		{Name: "on", Kind: schema.Strings, OneOf: eventNames, Doc: "Events to send: `critical`, `warning`, `resolved` and `summary` (default `critical` and `resolved`)."},
 		{Name: "targets", Kind: schema.Strings, Doc: "Target patterns, in which the platform may be omitted (default all). Problems of the agent itself are reported regardless of them."},
 		{Name: "remind", Kind: schema.Duration, Min: int64(time.Minute), Max: int64(365 * day),
 			Doc: "A problem is sent again if it still exists after this time (default never)."},

@@ -24,11 +24,12 @@ type Event string
 // The events that a notify block can select.
 const (
 	OnCritical Event = "critical"
+	OnWarning  Event = "warning"
 	OnResolved Event = "resolved"
 	OnSummary  Event = "summary"
 )
 
-var eventNames = []string{string(OnCritical), string(OnResolved), string(OnSummary)}
+var eventNames = []string{string(OnCritical), string(OnWarning), string(OnResolved), string(OnSummary)}
 
 // How an e-mail channel encrypts its connection.
 const (
@@ -114,8 +115,8 @@ func (r *reader) readEvents(b *block, c *Channel) {
 	if b.valid("on") {
 		c.On = mapSlice(b.list("on"), func(name string) Event { return Event(name) })
 		r.check(b, "on", "event has no effect", func(name string) string {
-			return unless(Event(name) != OnResolved || slices.Contains(c.On, OnCritical),
-				`"resolved" is sent only for a problem that was sent; add "critical"`)
+			return unless(Event(name) != OnResolved || slices.Contains(c.On, OnCritical) || slices.Contains(c.On, OnWarning),
+				`"resolved" is sent only for a problem that was sent; add "critical" or "warning"`)
 		})
 	}
 	r.check(b, "timezone", "unknown time zone", checkZone)

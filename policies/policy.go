@@ -155,13 +155,20 @@ func (t *Trigger) String() string {
 		t.UsedPercent, formatDuration(t.CheckEvery), formatDuration(t.MinInterval))
 }
 
-// TriggerOf returns the trigger of the task's schedule. It returns nil if there is none,
-// or if the task runs only on z/OS, where mqhk reads no disk usage.
+var defaultTrigger = Trigger{UsedPercent: 80, CheckEvery: 5 * time.Minute, MinInterval: time.Hour}
+
+// TriggerOf returns the trigger of the task's schedule, or the default for a scheduled task
+// that manages a log. It returns nil for a task that runs only on z/OS, where mqhk reads no
+// disk usage.
 func (p Policy) TriggerOf(t Task) *Trigger {
-	if s := p.ScheduleOf(t); s != nil && !t.isZOSOnly() {
-		return s.Trigger
+	s := p.ScheduleOf(t)
+	switch {
+	case s == nil || t.isZOSOnly():
+		return nil
+	case s.Trigger == nil && t.usesStrategy():
+		return new(defaultTrigger)
 	}
-	return nil
+	return s.Trigger
 }
 
 // StoreOperation is an operation on the copies in the stores. It is named after its

@@ -177,7 +177,6 @@ func (r *reader) readSchedule(parent *block, policy *Schedule) *Schedule {
 	}
 	if trigger := b.single("trigger"); trigger != nil {
 		s.Trigger = &Trigger{At: trigger.at}
-		r.require(trigger)
 		trigger.decode(s.Trigger)
 		s.Trigger.CheckEvery = s.Trigger.CheckEvery.Truncate(time.Second)
 	}

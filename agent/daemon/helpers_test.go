@@ -214,7 +214,9 @@ func serve(t *testing.T, duration time.Duration, a *testAgent) error {
 		return attr
 	}})
 	s := newScheduler(a.Ledger, a.Run, cmp.Or(a.Log, slog.New(outcomes)))
-	s.UsedPercent = a.UsedPercent
+	if s.UsedPercent = a.UsedPercent; a.UsedPercent == nil {
+		s.UsedPercent = func(context.Context, mq.Target) (int, error) { return 0, errors.ErrUnsupported }
+	}
 	return s.serve(ctx, a.Tasks)
 }
 
@@ -260,5 +262,7 @@ func (l fakeLedger) ScheduledRuns(_ context.Context, target, _ string, _ int) ([
 func (fakeLedger) ScheduledRunState(context.Context, ledger.ScheduledRun) (string, error) {
 	return "", nil
 }
+
+func (fakeLedger) SetAlarm(context.Context, ledger.Alarm, error) error { return nil }
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -96,7 +96,7 @@ func (s *Scheduler) logSchedules(ctx context.Context, message string, tasks []Ta
 		}
 		if len(t.triggerEntries()) > 0 {
 			attrs = append(attrs, "trigger", t.trigger().String())
-		} else if t.trigger() != nil {
+		} else if t.trigger() != nil && t.Settings.Trigger != nil {
 			log.Warn("trigger has no effect: the task matches only z/OS targets, which have no log file system or ASP", "at", t.trigger().At.String())
 		}
 		log.Log(ctx, level, "task scheduled", attrs...)

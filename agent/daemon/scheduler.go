@@ -70,6 +70,7 @@ var ErrUnscheduled = errors.New("the task is no longer scheduled on this target"
 type Ledger interface {
 	ScheduledRuns(ctx context.Context, target, task string, limit int) ([]ledger.ScheduledRunStatus, error)
 	ScheduledRunState(ctx context.Context, scheduled ledger.ScheduledRun) (string, error)
+	SetAlarm(ctx context.Context, alarm ledger.Alarm, failure error) error
 }
 
 // Scheduler runs tasks on their schedules. It is the [schedule.Handler] of its loop.
@@ -79,7 +80,8 @@ type Scheduler struct {
 	Log    *slog.Logger
 	Clock  schedule.Clock
 	// UsedPercent returns the usage of the file system or ASP that holds a target's log. It
-	// is called, possibly concurrently, only for tasks with a trigger.
+	// is called, possibly concurrently, only for tasks with a trigger. It returns
+	// [errors.ErrUnsupported] if there is no disk to measure.
 	UsedPercent func(context.Context, mq.Target) (int, error)
 
 	slots      *semaphore.Weighted // see maxParallelRuns
@@ -100,6 +102,10 @@ type taskState struct {
 
 	// These are guarded by lock.
 	lastTriggered time.Time // a run that fails early leaves no row in the ledger
+	lowestUsed    int       // percent, since lastTriggered
+	failedChecks  int       // in a row
+	alarmCleared  bool      // the ledger is known to have no alarm about the checks
+	noDiskAt      time.Time // the last check that found no disk to measure
 	checkProblem  string    // as last logged
 }
 

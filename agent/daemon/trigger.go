@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -17,7 +18,15 @@ import (
 // checks. All agents check at the same times. A triggered run has the key of its check, so
 // only one of them executes it.
 
-const checkTimeout = time.Minute
+const (
+	checkTimeout = time.Minute
+	// alarmAfterChecks is the number of failed checks in a row that raise an alarm. With the
+	// default interval, a host can restart without one.
+	alarmAfterChecks = 6
+	// minGrowth is the percentage points by which usage must grow before a trigger runs its
+	// task again. Other files may keep a disk above the threshold for months.
+	minGrowth = 2
+)
 
 // trigger returns the task's trigger, or nil.
 func (t Task) trigger() *policies.Trigger { return t.Policy.TriggerOf(t.Policy.Tasks[0]) }
@@ -50,10 +59,13 @@ func (s *Scheduler) checkTrigger(ctx context.Context, r ScheduledRun) {
 		return
 	}
 	defer state.lock.Release(1)
-	if r.At.Sub(state.lastTriggered).Abs() < trigger.MinInterval {
+	if r.At.Sub(state.noDiskAt).Abs() < trigger.MinInterval {
 		return
 	}
-	r.Trigger, err = s.triggerReason(ctx, r)
+	used, err := s.measure(ctx, r, state)
+	if err == nil && used >= max(trigger.UsedPercent, state.lowestUsed+minGrowth) && r.At.Sub(state.lastTriggered).Abs() >= trigger.MinInterval {
+		r.Trigger, err = s.triggerReason(ctx, r, used)
+	}
 	release()
 	if window, inBlackout := r.Task.Settings.BlackoutAt(r.At, s.Clock.Now()); inBlackout && r.Trigger != "" {
 		err = fmt.Errorf("%s during the blackout %s", r.Trigger, window)
@@ -67,21 +79,39 @@ func (s *Scheduler) checkTrigger(ctx context.Context, r ScheduledRun) {
 	}
 	state.checkProblem = ""
 	if r.Trigger != "" {
-		state.lastTriggered = r.At
+		state.lastTriggered, state.lowestUsed = r.At, used
 		s.complete(ctx, r)
 	}
 }
 
-// triggerReason returns why a task must run. It returns "" if there is enough space, or if
-// any agent started the task within the trigger's minimum interval.
-func (s *Scheduler) triggerReason(ctx context.Context, check ScheduledRun) (string, error) {
+// measure returns the usage of a target's disk, and raises or clears the alarm about it.
+func (s *Scheduler) measure(ctx context.Context, check ScheduledRun, state *taskState) (int, error) {
+	queryCtx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	used, err := s.UsedPercent(queryCtx, check.Target)
+	if errors.Is(err, errors.ErrUnsupported) {
+		state.noDiskAt, err = check.At, nil
+	}
+	if err == nil {
+		state.failedChecks, state.lowestUsed = 0, min(state.lowestUsed, used)
+	} else if _, inBlackout := check.Task.Settings.BlackoutAt(check.At); !inBlackout { // a host may be down for maintenance
+		state.failedChecks++
+	}
+	if state.failedChecks >= alarmAfterChecks || err == nil && !state.alarmCleared {
+		ctx, cancel := context.WithTimeout(ctx, recordTimeout)
+		defer cancel()
+		alarm := ledger.Alarm{Command: "disk check for " + check.Task.Name, Target: check.Target.Name, Task: check.Task.Name}
+		state.alarmCleared = s.Ledger.SetAlarm(ctx, alarm, err) == nil && err == nil // otherwise the next check tries again
+	}
+	return used, err
+}
+
+// triggerReason returns why a task must run. It returns "" if any agent started the task
+// within the trigger's minimum interval.
+func (s *Scheduler) triggerReason(ctx context.Context, check ScheduledRun, used int) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	t, trigger := check.Task, check.Task.trigger()
-	used, err := s.UsedPercent(ctx, check.Target)
-	if err != nil || used < trigger.UsedPercent {
-		return "", err
-	}
 	isRecent := func(row ledger.ScheduledRunStatus) bool {
 		return check.At.Sub(t.Schedule.KeyTime(row.Key)).Abs() < trigger.MinInterval // the ledger's clock may not be the agent's
 	}

@@ -14,17 +14,18 @@ import (
 
 const triggerSettings = "\ntimezone = \"UTC\"\ntrigger { used_percent = 85 }"
 
-// fullFrom returns an Agent.UsedPercent that reaches the threshold at the given time of day.
+// fullFrom returns an Agent.UsedPercent that reaches the threshold at the given time of day,
+// and then grows by two points an hour.
 func fullFrom(timeOfDay string) func(context.Context, mq.Target) (int, error) {
 	return func(context.Context, mq.Target) (int, error) {
 		if time.Now().UTC().Format(time.TimeOnly) < timeOfDay {
 			return 84, nil
 		}
-		return 85, nil
+		return 85 + 2*time.Now().UTC().Hour(), nil
 	}
 }
 
-// The disk stays full. Scheduled runs count for min_interval, and the blackout window applies.
+// The disk keeps filling. Scheduled runs count for min_interval, and the blackout window applies.
 func TestSeveralAgentsRunATriggerOncePerInterval(t *testing.T) {
 	tasks := nightlyTasks(t, `cron = "0 2 * * *"`+triggerSettings+blackout("03:30", "04:20"))
 	runner := &fakeRunner{duration: time.Second}
@@ -54,7 +55,7 @@ func TestSuppressedTriggerIsLoggedOncePerWindow(t *testing.T) {
 			t.Error(err)
 		}
 		checkLines(t, runner.runs, "01T01:00:00 2000-01-01T01:00:00Z")
-		if lines := logs.lines("trigger cannot start", "85% full"); len(lines) != 2 {
+		if lines := logs.lines("trigger cannot start", "% full"); len(lines) != 2 {
 			t.Errorf("want one line for each window, got %q", lines)
 		}
 	})
@@ -93,10 +94,10 @@ func TestTriggerTreatsTargetsSeparately(t *testing.T) {
 		}); err != nil {
 			t.Error(err)
 		}
-		checkLines(t, runs.lines, "00:05:00 QM2", "01:05:00 QM2")
-		for want, parts := range map[int][]string{1: {"trigger cannot start", "target=QM0"}, 2: {"run failed", `trigger="the ASP is 97% full (threshold 85%)"`}} {
-			if lines := logs.lines(parts...); len(lines) != want {
-				t.Errorf("want %d log lines with %q, got %q", want, parts, lines)
+		checkLines(t, runs.lines, "00:05:00 QM2")
+		for _, parts := range [][]string{{"trigger cannot start", "target=QM0"}, {"run failed", `trigger="the ASP is 97% full (threshold 85%)"`}} {
+			if lines := logs.lines(parts...); len(lines) != 1 {
+				t.Errorf("want one log line with %q, got %q", parts, lines)
 			}
 		}
 	})
@@ -114,4 +115,38 @@ func TestTriggerOnZOSTargetsIsReported(t *testing.T) {
 			t.Errorf("want one warning and no error, got %q", logs.lines())
 		}
 	})
+}
+
+func TestDefaultTriggerRunsOnlyWhenUsageGrows(t *testing.T) {
+	tasks := nightlyTasks(t, "cron = \"0 23 * * *\"\ntimezone = \"UTC\"")
+	byHour := []int{79, 80, 81, 80, 81, 82, 82, 40, 80, 80}
+	used := func(context.Context, mq.Target) (int, error) { return byHour[time.Now().UTC().Hour()], nil }
+	runner := &fakeRunner{duration: time.Second}
+	withLedger(t, runner, func(t *testing.T, db *ledger.Ledger) {
+		if err := serve(t, 599*time.Minute, &testAgent{Tasks: tasks, Ledger: db, Run: runner.run, UsedPercent: used}); err != nil {
+			t.Error(err)
+		}
+		checkLines(t, runner.runs, "01T01:00:00 2000-01-01T01:00:00Z", "01T05:00:00 2000-01-01T05:00:00Z", "01T08:00:00 2000-01-01T08:00:00Z")
+	})
+}
+
+func TestFailedChecksAddAtMostOneLedgerRow(t *testing.T) {
+	for _, test := range []struct {
+		err      error
+		blackout string
+		rows     int64
+	}{
+		{errors.New("no route to host"), "", 1},
+		{errors.New("no route to host"), blackout("00:00", "11:00"), 0},
+		{errors.ErrUnsupported, "", 0},
+	} {
+		tasks := nightlyTasks(t, `cron = "0 23 * * *"`+triggerSettings+test.blackout)
+		withLedger(t, &fakeRunner{}, func(t *testing.T, db *ledger.Ledger) {
+			before, _ := db.LastSeq(t.Context())
+			err := serve(t, 10*time.Hour, &testAgent{Tasks: tasks, Ledger: db, UsedPercent: func(context.Context, mq.Target) (int, error) { return 0, test.err }})
+			if after, _ := db.LastSeq(t.Context()); err != nil || after-before != test.rows {
+				t.Errorf("%+v: got %d rows, error %v", test, after-before, err)
+			}
+		})
+	}
 }

@@ -8,13 +8,14 @@ import (
 )
 
 // Alarm records that an "mqhk archive" command failed, for example because it found a
-// damaged copy, or that a notification was not delivered. The alarm stays active until the
-// command or a delivery succeeds.
+// damaged copy, that a notification was not delivered, or that the checks of a trigger fail.
+// The alarm stays active until the operation succeeds.
 type Alarm struct {
 	ID      int64     `json:"-"`
 	At      time.Time `json:"-"`               // set by the ledger
 	Command string    `json:"command"`         // such as "archive verify"
 	Target  string    `json:"target"`          // empty: not limited to one target
+	Task    string    `json:"task,omitempty"`  // set for the checks of a trigger
 	Store   string    `json:"store,omitempty"` // empty: not limited to one store
 	Error   string    `json:"error"`
 }
@@ -56,4 +57,21 @@ func (l *Ledger) ReplaceAlarms(ctx context.Context, rechecked func(Alarm) bool, 
 		}
 		return nil
 	})
+}
+
+// SetAlarm raises the alarm of an operation that is repeated often or, if failure is nil,
+// clears it. Only a change adds a row to the audit log.
+func (l *Ledger) SetAlarm(ctx context.Context, alarm Alarm, failure error) error {
+	isSame := func(a Alarm) bool {
+		return a.Command == alarm.Command && a.Target == alarm.Target && a.Task == alarm.Task
+	}
+	active, err := l.Alarms(ctx)
+	switch {
+	case err != nil || slices.ContainsFunc(active, isSame) == (failure != nil):
+		return err
+	case failure == nil:
+		return l.ReplaceAlarms(ctx, isSame, nil)
+	}
+	alarm.Error = failure.Error()
+	return l.ReplaceAlarms(ctx, isSame, []Alarm{alarm})
 }

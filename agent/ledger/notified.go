@@ -15,6 +15,7 @@ type Notified struct {
 	NotifiedKey
 	Since time.Time // when the problem was first seen
 	At    time.Time // when it was last sent
+	Event string    // as what it was last sent, such as "warning"
 }
 
 // Notified returns the problems that were sent to a channel and have not been resolved.
@@ -22,11 +23,11 @@ func (l *Ledger) Notified(ctx context.Context, channel string) ([]Notified, erro
 	scan := func(rows *sql.Rows) (Notified, error) {
 		var n Notified
 		var since, at int64
-		err := rows.Scan(&n.Target, &n.Task, &n.Code, &n.Object, &since, &at)
+		err := rows.Scan(&n.Target, &n.Task, &n.Code, &n.Object, &since, &at, &n.Event)
 		n.Since, n.At = fromNanos(since), fromNanos(at)
 		return n, err
 	}
-	list, err := queryAll(ctx, l.db, scan, "SELECT target, task, code, object, since, at FROM notified WHERE channel = ?", channel)
+	list, err := queryAll(ctx, l.db, scan, "SELECT target, task, code, object, since, at, event FROM notified WHERE channel = ?", channel)
 	if err != nil {
 		return nil, fmt.Errorf("reading the notifications of channel %s: %w", channel, err)
 	}
@@ -56,9 +57,9 @@ func (l *Ledger) UnlockChannel(ctx context.Context, channel, holder string, chan
 				_, err = w.exec("DELETE FROM notified WHERE channel = ? AND target = ? AND task = ? AND code = ? AND object = ?",
 					channel, key.Target, key.Task, key.Code, key.Object)
 			} else {
-				_, err = w.exec(`INSERT INTO notified (channel, target, task, code, object, since, at) VALUES (?, ?, ?, ?, ?, ?, ?)
-					ON CONFLICT (channel, target, task, code, object) DO UPDATE SET since = excluded.since, at = excluded.at`,
-					channel, key.Target, key.Task, key.Code, key.Object, toNanos(n.Since), toNanos(n.At))
+				_, err = w.exec(`INSERT INTO notified (channel, target, task, code, object, since, at, event) VALUES (?, ?, ?, ?, ?, ?, ?, ?)
+					ON CONFLICT (channel, target, task, code, object) DO UPDATE SET since = excluded.since, at = excluded.at, event = excluded.event`,
+					channel, key.Target, key.Task, key.Code, key.Object, toNanos(n.Since), toNanos(n.At), n.Event)
 			}
 			if err != nil {
 				return err

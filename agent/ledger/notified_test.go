@@ -23,7 +23,7 @@ func TestChannelLockAndNotified(t *testing.T) {
 	key := NotifiedKey{Target: "ORDERS", Task: "nightly/receivers", Object: "Q1"}
 	for range 2 {
 		clock.Advance(time.Second)
-		want := Notified{key, clock.Now().Add(-time.Hour), clock.Now()}
+		want := Notified{key, clock.Now().Add(-time.Hour), clock.Now(), "warning"}
 		must(t, l.UnlockChannel(ctx, "ops", "a", map[NotifiedKey]*Notified{key: &want}))
 		if got, err := l.Notified(ctx, "ops"); err != nil || len(got) != 1 || got[0] != want {
 			t.Fatalf("got %v, %v; want %v", got, err, want)

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -289,15 +290,16 @@ func (s *Session) Only(target mq.Target, selected ...policies.Policy) *Session {
 }
 
 // UsedPercent returns the usage of the file system or ASP that holds a target's log,
-// rounded down. It is 0 if there is no limit.
+// rounded down. It returns [errors.ErrUnsupported] if there is no limit, or if the connection
+// or this instance of the queue manager cannot show the disk.
 func (s *Session) UsedPercent(ctx context.Context, target mq.Target) (int, error) {
-	if _, ok := s.targets.connections[target.Name]; !ok {
-		return 0, nil // a reload has just removed it
+	if _, ok := s.targets.connections[target.Name]; !ok || s.IsTranscript(target) { // a reload may have just removed it
+		return 0, errors.ErrUnsupported
 	}
 	env := operation.Env{Gate: s.Only(target).gate(connect.Plan, s.state), Log: s.Log}
 	space, err := env.LogSpace(ctx, target)
 	if err != nil || space.Size == 0 {
-		return 0, err
+		return 0, cmp.Or(err, errors.ErrUnsupported)
 	}
 	return int(float64(space.Size-space.Free) * 100 / float64(space.Size)), nil
 }

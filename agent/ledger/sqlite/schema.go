@@ -174,6 +174,7 @@ CREATE TABLE notified (
 	object  TEXT    NOT NULL,
 	since   INTEGER NOT NULL, -- nanoseconds since 1970
 	at      INTEGER NOT NULL, -- likewise
+	event   TEXT    NOT NULL,
 	PRIMARY KEY (channel, target, task, code, object)
 ) STRICT, WITHOUT ROWID;
 CREATE TABLE notify_lock (

@@ -87,7 +87,7 @@ func (f *Fleet) Status(ctx context.Context) Status {
 	if s.Err != nil {
 		s.Add(LedgerFinding(fmt.Errorf("the ledger cannot be read: %w", s.Err)))
 	}
-	s.Add(append(agentFindings(s.Agents), f.alarmFindings(mq.Target{})...)...)
+	s.Add(append(agentFindings(s.Agents), f.alarmFindings(mq.Target{}, "")...)...)
 	return s
 }
 

@@ -81,17 +81,18 @@ func (s *Status) Add(findings ...finding.Finding) {
 
 // expectedTask is a task of the configuration.
 type expectedTask struct {
-	targets []string
-	entry   schedule.Entry // has only a name if there is no schedule
-	maxAge  time.Duration
-	bundled bool
+	targets    []string
+	entry      schedule.Entry // has only a name if there is no schedule
+	maxAge     time.Duration
+	bundled    bool
+	hasTrigger bool
 }
 
 func (c Config) tasks() (tasks []expectedTask) {
 	for _, policy := range c.Policies {
 		for _, task := range policy.AllTasks() {
 			entry, _ := schedule.NewEntry(policy, task) // validated with the configuration
-			expected := expectedTask{targets: task.Targets, entry: entry, bundled: policy.Bundled}
+			expected := expectedTask{targets: task.Targets, entry: entry, bundled: policy.Bundled, hasTrigger: policy.TriggerOf(task) != nil}
 			if task.Plugin != "" { // store tasks run much less often
 				expected.maxAge = c.MaxAge
 			}
@@ -121,6 +122,7 @@ func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, now time.
 		t.Findings = append(t.Findings, findings...)
 	}
 	others, isManaged := maps.Clone(f.histories[t.Name]), f.config.Selected
+	alarms := f.alarmFindings(target, "")
 	for _, task := range tasks {
 		if !target.Matches(task.targets) {
 			continue
@@ -134,6 +136,9 @@ func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, now time.
 			findings = append(findings, Finding{Target: t.Name, Task: name, Finding: missing})
 		}
 		add(name, mode, h, findings)
+		if task.hasTrigger { // otherwise nothing would clear the alarm
+			alarms = append(alarms, f.alarmFindings(target, name)...)
+		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(others)) { // applied with --policy, or since removed
 		if h := others[name]; !isManaged && h.lastApply != nil && !h.scheduled.IsZero() {
@@ -145,7 +150,7 @@ func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, now time.
 			add(name, "", others[name], findings)
 		}
 	}
-	for _, alarm := range f.alarmFindings(target) {
+	for _, alarm := range alarms {
 		t.Findings = append(t.Findings, Finding{Target: t.Name, Finding: alarm})
 	}
 	slices.SortStableFunc(t.Findings, func(a, b Finding) int { return monitor.CompareFindings(a.Finding, b.Finding) })
@@ -153,11 +158,12 @@ func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, now time.
 	return t
 }
 
-// alarmFindings returns the failed archive commands and notifications. Their object is the command.
-func (f *Fleet) alarmFindings(target mq.Target) (findings []finding.Finding) {
+// alarmFindings returns the failed archive commands and notifications or, if task is set,
+// the failed checks of its trigger. Their object is the command.
+func (f *Fleet) alarmFindings(target mq.Target, task string) (findings []finding.Finding) {
 	for _, a := range f.alarms {
 		// A verification of all copies knows their queue manager, but not the label of its target.
-		if a.Target == target.Name || a.Store != "" && a.Target == target.ManagerName() {
+		if a.Task == task && (a.Target == target.Name || a.Store != "" && a.Target == target.ManagerName()) {
 			findings = append(findings, finding.New(finding.TaskFailed, "%s failed at %s: %s", a.Command, formatTime(a.At), a.Error).
 				About(a.Command).WithRemedy("Correct the cause. The finding remains until this operation succeeds."))
 		}

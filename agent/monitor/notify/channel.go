@@ -75,16 +75,8 @@ func (c *channel) run(ctx context.Context, stopping <-chan struct{}) {
 
 // setAlarm records a failed delivery or, if failure is nil, a successful one.
 func (c *channel) setAlarm(ctx context.Context, failure error) {
-	isOwn := func(a ledger.Alarm) bool { return a.Command == AlarmName(c.name) }
 	c.useLedger(context.WithoutCancel(ctx), func(ctx context.Context, l *ledger.Ledger) error {
-		if failure == nil {
-			return l.ReplaceAlarms(ctx, isOwn, nil)
-		}
-		// Raise it only once, because each alarm is a row of the audit log.
-		if active, err := l.Alarms(ctx); err != nil || slices.ContainsFunc(active, isOwn) {
-			return err
-		}
-		return l.ReplaceAlarms(ctx, isOwn, []ledger.Alarm{{Command: AlarmName(c.name), Error: failure.Error()}})
+		return l.SetAlarm(ctx, ledger.Alarm{Command: AlarmName(c.name)}, failure)
 	})
 }
 
@@ -151,8 +143,7 @@ func (c *channel) check(ctx context.Context, config policies.Channel, isLast boo
 	status.Targets = slices.DeleteFunc(slices.Clone(status.Targets), func(t *fleet.Target) bool {
 		return !mq.Target{Name: t.Name, Platform: t.Platform}.Matches(config.Targets)
 	})
-	// A stopped agent's invalid configuration is no longer a finding, but it is not resolved.
-	events, changes := c.compare(config, status, status.Err == nil && !isLast)
+	events, changes := c.compare(config, status, isLast)
 	if len(events) > 0 {
 		if err := c.send(ctx, config, newAlert(config, events)); err != nil {
 			return false, err
@@ -163,10 +154,11 @@ func (c *channel) check(ctx context.Context, config policies.Channel, isLast boo
 }
 
 // compare returns the events to send, and the changes to record once they are delivered.
-func (c *channel) compare(config policies.Channel, status fleet.Status, mayResolve bool) (events []Event, changes entries) {
+func (c *channel) compare(config policies.Channel, status fleet.Status, isStopping bool) (events []Event, changes entries) {
 	// An agent reports only on its own targets and schedules, because others that share the
 	// ledger may know more about the rest. A task that did not complete resolves nothing.
-	findings, complete := slices.Clone(status.Findings), map[[2]string]bool{{}: true}
+	// Nor does stopping resolve the agent's own problems, such as an invalid configuration.
+	findings, complete := slices.Clone(status.Findings), map[[2]string]bool{{}: !isStopping}
 	for _, t := range status.Targets {
 		if t.OtherHost {
 			continue
@@ -178,30 +170,37 @@ func (c *channel) compare(config policies.Channel, status fleet.Status, mayResol
 			}
 		}
 	}
-	now, current, changes := time.Now(), map[ledger.NotifiedKey]bool{summaryKey: true}, entries{}
-	for _, f := range findings {
+	lowest, ended := finding.Critical, " is no longer critical."
+	if slices.Contains(config.On, policies.OnWarning) {
+		lowest, ended = finding.Warning, " is no longer reported."
+	}
+	now, current, changes := time.Now(), map[ledger.NotifiedKey]finding.Severity{summaryKey: lowest}, entries{}
+	for _, f := range findings { // those of a target are sorted worst first
 		_, isOwn := complete[[2]string{f.Target, f.Task}]
-		if !isOwn || f.Severity != finding.Critical || f.Object == AlarmName(c.name) {
+		if !isOwn || f.Severity < lowest || f.Object == AlarmName(c.name) {
 			continue
 		}
 		e := newEvent(f)
 		key := ledger.NotifiedKey{Target: e.Target, Task: e.Task, Code: string(e.Code), Object: e.Object}
-		current[key] = true
+		if f.Severity < current[key] {
+			continue
+		}
+		current[key] = f.Severity
 		old := cmp.Or(c.sent[key], &ledger.Notified{})
-		isDue := old.At.IsZero() || config.Remind > 0 && now.Sub(old.At) >= config.Remind
-		if isDue && slices.Contains(config.On, policies.OnCritical) && (f.Code != finding.TaskFailed || !c.daemon.IsRetrying(f.Target, f.Task)) {
+		isDue := old.Event != string(e.Type) || config.Remind > 0 && now.Sub(old.At) >= config.Remind
+		if isDue && slices.Contains(config.On, e.Type) && (f.Code != finding.TaskFailed || !c.daemon.IsRetrying(f.Target, f.Task)) {
 			e.Since = old.Since
-			events, changes[key] = append(events, e), &ledger.Notified{NotifiedKey: key, Since: cmp.Or(old.Since, now), At: now}
+			events, changes[key] = append(events, e), &ledger.Notified{NotifiedKey: key, Since: cmp.Or(old.Since, now), At: now, Event: string(e.Type)}
 		}
 	}
 	for key, old := range c.sent {
 		// Another agent may have seen the problem after this status was derived.
-		if old == nil || current[key] || !mayResolve || !complete[[2]string{key.Target, key.Task}] || status.Time.Before(old.At) {
+		if old == nil || current[key] >= lowest || status.Err != nil || !complete[[2]string{key.Target, key.Task}] || status.Time.Before(old.At) {
 			continue
 		}
 		changes[key] = nil
 		if slices.Contains(config.On, policies.OnResolved) {
-			f := finding.Finding{Code: finding.Code(key.Code), Object: key.Object, Message: cmp.Or(key.Object, "This") + " is no longer critical."}
+			f := finding.Finding{Code: finding.Code(key.Code), Object: key.Object, Message: cmp.Or(key.Object, "This") + ended}
 			events = append(events, Event{policies.OnResolved, fleet.Finding{Target: key.Target, Task: key.Task, Finding: f}, old.Since})
 		}
 	}

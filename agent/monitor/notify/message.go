@@ -30,11 +30,8 @@ const (
 	typeTest    = "test"
 )
 
-// eventWarning is a type of event that only a summary has.
-const eventWarning policies.Event = "warning"
-
 // eventTypes lists the types of event in the order in which a message shows them.
-var eventTypes = []policies.Event{policies.OnCritical, eventWarning, policies.OnResolved}
+var eventTypes = []policies.Event{policies.OnCritical, policies.OnWarning, policies.OnResolved}
 
 // Limits on the size of a message. Mattermost splits one of more than 16,383 characters.
 const (
@@ -134,7 +131,7 @@ func countEvents(events []Event) string {
 	var parts []string
 	for _, t := range eventTypes {
 		switch n := counts[t]; {
-		case n > 0 && t == eventWarning:
+		case n > 0 && t == policies.OnWarning:
 			parts = append(parts, humanize.Count(n, "warning"))
 		case n > 0:
 			parts = append(parts, humanize.Comma(n)+" "+string(t))

@@ -1,4 +1,4 @@
-// Package notify sends the critical findings and the daily summary of an agent to the
+// Package notify sends the findings and the daily summary of an agent to the
 // channels in its configuration. See docs/notifications.md.
 //
 // Each channel has a goroutine that compares the current [fleet.Status] with the findings

@@ -252,3 +252,26 @@ func TestSummary(t *testing.T) {
 		wantText(t, in.expect(t, awhile, "summary: 3 critical, 2 warnings").Text, "From 2000-01-02 01:15 CET to 2000-01-03 01:15 CET: 0 runs", "run-overdue on QM1, QM2")
 	})
 }
+
+func TestWarningIsSentAgainWhenItsSeverityChanges(t *testing.T) {
+	const subject = ": disk-filling on QM1 (task nightly/logs)"
+	disk := finding.New(finding.DiskFilling, "the disk is filling")
+	withDaemon(t, hook("ops", `on = ["critical", "warning", "resolved"]`), func(t *testing.T, d *fakeDaemon, in *inbox) {
+		d.run("QM1", "", disk.WithUsage(85))
+		in.expect(t, awhile, "WARNING"+subject)
+		d.run("QM1", "", disk.WithUsage(86))
+		in.expect(t, awhile)
+		d.run("QM1", "", disk.WithUsage(86), disk.WithUsage(99))
+		in.expect(t, awhile, "CRITICAL"+subject)
+		d.run("QM1", "", disk.WithUsage(85))
+		in.expect(t, awhile, "WARNING"+subject)
+		d.run("QM1", "")
+		in.expect(t, awhile, "RESOLVED"+subject)
+	})
+	withDaemon(t, hook("ops", `on = ["warning", "resolved"]`), func(t *testing.T, d *fakeDaemon, in *inbox) {
+		d.run("QM1", "", disk.WithUsage(85))
+		in.expect(t, awhile, "WARNING"+subject)
+		d.run("QM1", "", disk.WithUsage(99))
+		in.expect(t, awhile) // worse is not resolved
+	})
+}

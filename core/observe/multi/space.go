@@ -2,6 +2,7 @@ package multi
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/mqhk/mqhk/core/format/mqini"
@@ -10,7 +11,8 @@ import (
 )
 
 // ReadLogSpace returns the size and free space of the log's file system, without listing
-// the log.
+// the log. The error wraps [errors.ErrUnsupported] if the connection cannot show the file
+// system, or if the instance on another host has it.
 func ReadLogSpace(ctx context.Context, querier mq.Querier, target mq.Target) (observe.PoolSpace, error) {
 	r := &logReader{Observer: observe.NewObserver(ctx, querier, target)}
 	r.Inventory = &r.facts.Inventory
@@ -20,8 +22,16 @@ func ReadLogSpace(ctx context.Context, querier mq.Querier, target mq.Target) (ob
 	}
 	path, _ := r.logDirectory()
 	r.facts.Log.Directory = mqini.ActiveDir(path)
-	if err := r.readFileSystem(); err != nil {
-		return observe.PoolSpace{}, fmt.Errorf("reading the free space of %s: %w", r.facts.Log.Directory, err)
+	err := r.readFileSystem()
+	if err == nil {
+		return observe.PoolSpace{Size: r.facts.Log.Size, Free: r.facts.Log.Free}, nil
 	}
-	return observe.PoolSpace{Size: r.facts.Log.Size, Free: r.facts.Log.Free}, nil
+	r.checkRunning()
+	switch isUnanswered := errors.As(err, new(*mq.NoResponseError)); {
+	case r.facts.Log.Host == HostElsewhere, isUnanswered && r.status.kind != statusFailed:
+		err = errors.ErrUnsupported
+	case isUnanswered:
+		err = errors.New(r.FailureReasons(statusQuery, logStatusQuery))
+	}
+	return observe.PoolSpace{}, fmt.Errorf("reading the free space of %s: %w", r.facts.Log.Directory, err)
 }
