@@ -124,8 +124,9 @@ const (
 	// MaxOutput limits the standard output of a program and the size of a file
 	// that is read into memory, in bytes.
 	MaxOutput = 64 << 20
-	// MaxStderr is the number of bytes of standard error that are kept.
-	MaxStderr = 64 << 10
+	// MaxStderr is the number of bytes of standard error that are kept. rcdmqimg writes a line
+	// for each object, and an error may be the last.
+	MaxStderr = 1 << 20
 )
 
 // ErrOutputTooLong means that a program printed more than [MaxOutput] bytes.

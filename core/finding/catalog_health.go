@@ -11,7 +11,7 @@ const (
 
 var healthCatalog = []Entry{
 	{Code: TaskFailed, Severity: Critical, BlocksDeletion: false,
-		Meaning: "A task, a notification, or an archive verify, restore or prune ended with an error.",
+		Meaning: "A task, a notification, the disk check of a trigger, or an archive verify, restore or prune ended with an error.",
 		Remedy:  "Correct the cause in the message and run it again. mqhk target check tests the connection."},
 	{Code: ActionFailed, Severity: Critical, BlocksDeletion: false,
 		Meaning: "An action failed or its outcome is unknown. It is a warning if the action was only skipped.",

@@ -22,8 +22,9 @@ var structureCatalog = []Entry{
 		Meaning: "A structure or one of its shared message data sets has failed. mqhk does not recover it.",
 		Remedy:  "Name all failed structures in one RECOVER CFSTRUCT command. It discards their nonpersistent messages."},
 	{Code: StructureError, Severity: Warning,
-		Meaning: "A member reported an error in a structure or shared message data set. While the structure remains failed, this is critical and blocks deletion.",
-		Remedy:  "Look up the message in IBM Documentation, correct the cause, and check DISPLAY CFSTATUS."},
+		Meaning: "A structure is nearly full, a member cannot reach it or Db2, or a message reports an error in it or in a shared message data set. " +
+			"While the structure remains failed, this is critical and blocks deletion.",
+		Remedy: "Look up the message in IBM Documentation, correct the cause, and check DISPLAY CFSTATUS."},
 	{Code: RecoverWouldFail, Severity: Critical,
 		Meaning: "RECOVER CFSTRUCT would fail, because something that it needs is missing.",
 		Remedy:  "Fix the cause and back up the structure now. A new backup does not need the older logs."},

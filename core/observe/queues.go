@@ -1,14 +1,18 @@
 package observe
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // QueueLoad describes how much data a local queue holds. The upper-case names in the
@@ -31,7 +35,7 @@ type QueueLoad struct {
 // Recoverable come from a second query, DISPLAY QLOCAL, and stay unknown if it fails. On
 // IBM i, that query is sent only if some queue has messages.
 func ReadQueueLoads(ctx context.Context, querier mq.Querier, target mq.Target) ([]QueueLoad, error) {
-	status, err := queryObjects(ctx, querier, target, "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL")
+	status, err := queryObjects(ctx, querier, target, queueStatusQuery)
 	if err != nil {
 		return nil, err
 	}
@@ -48,13 +52,10 @@ func ReadQueueLoads(ctx context.Context, querier mq.Querier, target mq.Target) (
 	if len(loads) == 0 {
 		return nil, errors.New("DISPLAY QSTATUS shows no queue")
 	}
-	text := "DISPLAY QLOCAL(*) MAXMSGL"
-	if target.Platform == mq.Multiplatforms {
-		text = "DISPLAY QLOCAL(*) MAXMSGL IMGRCOVQ USAGE" // versions before 9.0.2 reject this command
-	} else if !hasMessages {
+	if target.Platform == mq.IBMi && !hasMessages {
 		return loads, nil
 	}
-	local, err := queryObjects(ctx, querier, target, text)
+	local, err := queryObjects(ctx, querier, target, localQueuesQuery(target))
 	if err != nil {
 		return loads, ctx.Err() // DISPLAY QLOCAL is optional, so only an ended context is an error
 	}
@@ -70,6 +71,65 @@ func ReadQueueLoads(ctx context.Context, querier mq.Querier, target mq.Target) (
 		loads[i].Recoverable = Attribute(o, "IMGRCOVQ")
 	}
 	return loads, nil
+}
+
+// LocalQueuesQuery begins the display of local queues, which is optional in a transcript.
+const LocalQueuesQuery = "DISPLAY QLOCAL(*) MAXMSGL"
+
+const queueStatusQuery = "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL"
+
+func localQueuesQuery(target mq.Target) string {
+	if target.Platform == mq.Multiplatforms {
+		return LocalQueuesQuery + " IMGRCOVQ USAGE" // versions before 9.0.2 reject this command
+	}
+	return LocalQueuesQuery
+}
+
+// damagedQueuePattern matches AMQ8149, and the line with the queue's name that may follow.
+var damagedQueuePattern = lazyregexp.New(`(?im)^[ \t]*AMQ8149[A-Z]?:.*(?:\s+\[ *2016, *([\w./%]+) *\])?`)
+
+// CheckQueues returns a finding for each damaged queue, and the names of the queues that are
+// known to be intact. A finding has no object if MQ does not show the name.
+func CheckQueues(ctx context.Context, querier mq.Querier, target mq.Target) (damaged []finding.Finding, intact []string) {
+	response, err := querier.Query(ctx, mq.Query{Language: mq.MQSC, QueueManager: target.Name, Text: localQueuesQuery(target)})
+	if failed, ok := errors.AsType[*mq.QueryError](err); ok {
+		response.Body = failed.Body
+	}
+	var names []string
+	matches := damagedQueuePattern.FindAllStringSubmatch(string(response.Body), -1)
+	for _, match := range matches {
+		if match[1] != "" {
+			names = append(names, match[1])
+		}
+	}
+	if len(matches) > 0 && len(names) == 0 {
+		names = queuesWithoutStatus(ctx, querier, target)
+	}
+	for _, name := range names {
+		damaged = append(damaged, finding.ForTarget(target.Name, finding.ObjectDamaged, "%s is damaged (AMQ8149)", cmp.Or(name, "a local queue")).About(name))
+	}
+	parsed, _ := mqsc.ParseResponse(response.Body) // an unreadable response shows no intact queue
+	return damaged, queueNames(parsed.Objects)
+}
+
+// queuesWithoutStatus names the damaged queues: a display without attributes lists them, but
+// DISPLAY QSTATUS does not. It returns one empty name if it finds none.
+func queuesWithoutStatus(ctx context.Context, querier mq.Querier, target mq.Target) []string {
+	all, allErr := queryObjects(ctx, querier, target, "DISPLAY QLOCAL(*)")
+	status, statusErr := queryObjects(ctx, querier, target, queueStatusQuery)
+	intact := queueNames(status)
+	names := slices.DeleteFunc(queueNames(all), func(name string) bool { return slices.Contains(intact, name) })
+	if allErr != nil || statusErr != nil || len(intact) == 0 || len(names) == 0 {
+		return []string{""}
+	}
+	return names
+}
+
+func queueNames(objects []mqsc.Object) (names []string) {
+	for _, o := range objects {
+		names = append(names, Attribute(o, "QUEUE"))
+	}
+	return names
 }
 
 // parseQueueLoad parses one object of DISPLAY QSTATUS.

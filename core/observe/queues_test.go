@@ -145,3 +145,19 @@ func TestReadPins(t *testing.T) {
 		t.Errorf("pins with a truncated DISPLAY CONN: %+v", pins)
 	}
 }
+
+func TestCheckQueuesWhenTheMessageHasNoName(t *testing.T) {
+	const qm1 = "MQSC QM1: "
+	const x0, x1 = "AMQ8409I: Display Queue details.\n   QUEUE(X0)   TYPE(QLOCAL)\n", "AMQ8409I: Display Queue details.\n   QUEUE(X1)   TYPE(QLOCAL)\n"
+	target := mq.Target{Name: "QM1", Platform: mq.Multiplatforms}
+	for status, want := range map[string]string{"AMQ8450I: Display queue status details.\n   QUEUE(X1)   CURDEPTH(0)\n": "X0", "AMQ8135E: Not authorized.\n": ""} {
+		system := responses{
+			qm1 + localQueuesQuery(target): "AMQ8149S: IBM MQ object damaged.\n" + x1,
+			qm1 + "DISPLAY QLOCAL(*)":      x0 + x1,
+			qm1 + queueStatusQuery:         status,
+		}
+		if damaged, _ := CheckQueues(t.Context(), system, target); len(damaged) != 1 || damaged[0].Object != want {
+			t.Errorf("got %v, want one finding about %q", damaged, want)
+		}
+	}
+}

@@ -117,9 +117,8 @@ func flipReceiverByte(m *ibmi.Manager, r *ibmi.Receiver, args []string) (string,
 	return "byte " + args[0] + " of %s is corrupted", flipByte(m.System().Disk, m.FileOf(r), offset)
 }
 
-func damageReceiver(_ *ibmi.Manager, r *ibmi.Receiver, _ []string) (string, error) {
-	r.Damaged = true
-	return "%s is damaged", nil
+func damageReceiver(m *ibmi.Manager, r *ibmi.Receiver, _ []string) (string, error) {
+	return "%s is damaged", m.DamageReceiver(r)
 }
 
 // lockHolder returns the job that the lock or unlock fault names, or a default.

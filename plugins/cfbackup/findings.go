@@ -16,11 +16,12 @@ import (
 func (pl *planner) findings() []finding.Finding {
 	var found []finding.Finding
 	for _, plan := range pl.structures {
+		found = append(found, pl.usageFindings(plan.Structure)...)
 		if plan.decision != notRecoverable {
 			found = slices.Concat(found, pl.recoveryFindings(plan.Structure), pl.backupFindings(plan))
 		}
 	}
-	return slices.Concat(found, pl.memberFindings(), pl.retentionFindings(), pl.recoverySetFindings())
+	return slices.Concat(found, pl.connectionFindings(), pl.memberFindings(), pl.retentionFindings(), pl.recoverySetFindings())
 }
 
 func (pl *planner) newFinding(code finding.Code, object, format string, args ...any) finding.Finding {
@@ -50,6 +51,20 @@ func (pl *planner) recoveryFindings(s zos.Structure) []finding.Finding {
 		found = append(found, pl.newFinding(finding.RecoverabilityUnknown, s.Name, "%s", reasons))
 	}
 	return found
+}
+
+// usageFindings reports a structure that is nearly out of space or entries.
+func (pl *planner) usageFindings(s zos.Structure) []finding.Finding {
+	const normalPercent = 90 // up to here, offload rules and storage class memory relieve it
+	percent := s.SizeUsed.Value
+	if s.EntriesMax.Value > 0 {
+		percent = max(percent, s.EntriesUsed.Value*100/s.EntriesMax.Value)
+	}
+	if percent <= normalPercent {
+		return nil
+	}
+	return []finding.Finding{pl.newFinding(finding.StructureError, s.Name, "it is %d%% full; at 100%%, puts fail with reason 2192", percent).
+		WithUsage(float64(percent)).WithRemedy("Drain its queues, or enlarge it (SETXCF START,ALTER).")}
 }
 
 // describeFailure says which part of a structure has failed, or returns "".
@@ -119,6 +134,33 @@ func backupRemedy(e zos.Event) string {
 		"00C510AB": "A backup needs 63 MB of private storage. Enlarge the region of " + e.Member + ".",
 	}
 	return cmp.Or(remedies[strings.ToUpper(e.Values["REASON"])], "Look up the reason code in IBM Documentation.")
+}
+
+// connectionFindings reports members that have failed, or cannot reach a structure or Db2.
+func (pl *planner) connectionFindings() []finding.Finding {
+	var found []finding.Finding
+	structures := append([]zos.Structure{pl.group.Admin}, pl.group.Structures...)
+	for _, m := range pl.group.Members {
+		if m.Status == zos.MemberFailed {
+			f := pl.newFinding(finding.QueueManagerNotRunning, m.Name, "it has ended abnormally").WithRemedy("Find the cause in its job log, and issue START QMGR.")
+			f.BlocksDeletion = false // its BSDS shows which logs it needs
+			found = append(found, f)
+		}
+		if m.Status != zos.MemberActive {
+			continue
+		}
+		for _, s := range structures {
+			if hasLostConnection(s, m.Name) {
+				found = append(found, pl.newFinding(finding.StructureError, s.Name+"/"+m.Name, "the member has lost connectivity to the structure").
+					WithSeverity(finding.Critical).WithRemedy(connectivityRemedy))
+			}
+		}
+		if m.DB2Connection == "PENDING" {
+			found = append(found, pl.newFinding(finding.StructureError, m.Name, "it is not connected to Db2, so it cannot open a shared queue for the first time or recover a structure").
+				WithRemedy("Start Db2, or issue RESUME QMGR FACILITY(DB2)."))
+		}
+	}
+	return found
 }
 
 // memberFindings reports suspended logs, and a backup member that cannot do its work.

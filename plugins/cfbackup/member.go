@@ -121,6 +121,15 @@ func activeLogSize(m *zos.Member) (logSize int64) {
 	return logSize
 }
 
+// hasLostConnection reports whether a member's connection to an intact structure has failed.
+// The status NONE is no obstacle: a member connects when it first uses a structure.
+func hasLostConnection(s zos.Structure, member string) bool {
+	return s.Status != zos.Failed && s.Status != zos.InRecover &&
+		slices.ContainsFunc(s.Connections, func(c zos.StructureConnection) bool { return c.Member == member && c.Status == zos.Failed })
+}
+
+const connectivityRemedy = "Restore the link to the coupling facility (D CF), or rebuild the structure in one that the member can reach."
+
 // whyUnreadable returns why a member cannot read all shared message data sets of a
 // structure, or "". Its backup would fail with reason 00C50D00.
 func (pl *planner) whyUnreadable(s zos.Structure, member string) string {

@@ -78,6 +78,8 @@ func (pl *planner) assignMember(plan *structurePlan, used map[string]int64) {
 	for _, m := range pl.members {
 		switch unreadable := pl.whyUnreadable(plan.Structure, m.name); {
 		case m.problem != "":
+		case hasLostConnection(plan.Structure, m.name) || hasLostConnection(pl.group.Admin, m.name):
+			reason, plan.remedy = m.name+" has lost connectivity to the coupling facility", connectivityRemedy
 		case unreadable != "":
 			reason = unreadable
 			plan.remedy = fmt.Sprintf("Make the data set available, then issue START SMDSCONN(*) CFSTRUCT(%s) CMDSCOPE(%s).", plan.Name, m.name)

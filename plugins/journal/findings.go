@@ -27,11 +27,21 @@ func journalFindings(state ibmi.JournalState, request sdk.Request) []finding.Fin
 	if n := len(state.Receivers); n > longChain {
 		found = append(found, finding.ForTarget(name, finding.ChainLong, "%s has %d receivers", journal, n).About(journal).WithMeasurement(float64(n), finding.Count))
 	}
-	for _, text := range state.Messages.Damaged {
-		found = append(found, finding.ForTarget(name, finding.ObjectDamaged, "%s", text).About(observe.DamagedObject(text)))
-	}
 	if text, severity := checkSequenceNumber(state); text != "" {
 		found = append(found, finding.ForTarget(name, finding.SequenceNearEnd, "%s: %s", journal, text).About(journal).WithSeverity(severity))
+	}
+	return found
+}
+
+// damageFindings reports the queues that are damaged now, and the objects that AMQ7472 has
+// named and that are not known to be repaired.
+func damageFindings(ctx context.Context, state ibmi.JournalState, target mq.Target, host sdk.Host) []finding.Finding {
+	found, intact := observe.CheckQueues(ctx, host, target)
+	for _, text := range slices.Backward(state.Messages.Damaged) {
+		name := observe.DamagedObject(text)
+		if !slices.Contains(intact, name) && !slices.ContainsFunc(found, func(f finding.Finding) bool { return f.Object == name }) {
+			found = append(found, finding.ForTarget(target.Name, finding.ObjectDamaged, "%s", text).About(name))
+		}
 	}
 	return found
 }

@@ -56,7 +56,7 @@ func (p Plugin) Plan(ctx context.Context, request sdk.Request, host sdk.Host) (s
 		return sdk.Plan{}, err
 	}
 	host.Log().Debug("journal read", "receivers", len(state.Receivers), "open", len(state.Inventory.Findings))
-	state.Inventory.Findings = append(state.Inventory.Findings, journalFindings(state, request)...)
+	state.Inventory.Findings = slices.Concat(state.Inventory.Findings, journalFindings(state, request), damageFindings(ctx, state, request.Target, host))
 	decision := recovery.Decide([]recovery.Inventory{state.Inventory}, request.Retention)
 	images := newImagePlanner(ctx, state, request, host).Plan(ctx, decision, request, host)
 	plan := sdk.Plan{

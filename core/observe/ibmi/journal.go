@@ -44,7 +44,7 @@ type Journal struct {
 
 // Notices holds relevant messages other than recovery points.
 type Notices struct {
-	Damaged    []string     // AMQ7472 (object damaged) messages since the newest recovery points
+	Damaged    []string     // AMQ7472 (object damaged) messages since the media recovery point
 	Clash      mq.Timestamp // time of the newest CPI70E3 (the next receiver's name is taken); zero if none
 	ClashText  string       // text of that message
 	ClashQueue string       // message queue on which it was found

@@ -163,7 +163,7 @@ func (jr *journalReader) oldestByTime(lifetimes []lifetime, point recoveryPoint)
 // locateDeleted locates a recovery point whose receiver MQ reports as not on the system.
 // Normally its time falls in a receiver that is only in a store. If it falls in a
 // receiver on the system, there are three cases:
-//   - That receiver has a hold, as it does after being restored. It is used.
+//   - That receiver was restored after the report; see isRestored. It is used.
 //   - The time also fits a newer slot whose receiver is not on the system. The older slot
 //     is used, with a finding.
 //   - Otherwise the report contradicts the list of receivers, perhaps because the clock
@@ -173,7 +173,7 @@ func (jr *journalReader) locateDeleted(timeline []slot, lifetimes []lifetime, po
 		return index
 	}
 	index, _ := jr.oldestByTime(lifetimes, point)
-	if index < 0 || !timeline[index].present || jr.isHeld(timeline[index].segment.ID) {
+	if index < 0 || !timeline[index].present || jr.isRestored(timeline[index].segment.ID, point) {
 		return index
 	}
 	for _, newer := range timeline[index+1:] {
@@ -222,8 +222,13 @@ func (jr *journalReader) reportDeletedAmbiguous(point recoveryPoint, present, ab
 	jr.AddFinding(finding.RecoveryPointUncertain, "%s: by its time, %s, the entry could be in %s or in %s; the older position is used", point.source, point.entryTime, present.segment.ID, absent.segment.ID)
 }
 
-func (jr *journalReader) isHeld(id recovery.SegmentID) bool {
-	return slices.ContainsFunc(jr.Holds, func(h observe.HoldRow) bool {
-		return h.Name == id.Name && (h.Library == "" || h.Library == id.Library)
-	})
+// isRestored reports whether a receiver on the system is the one that MQ reported as missing.
+// MQ corrects its report only when it next publishes the recovery points. Until then, the
+// evidence is an earlier run that found the same entry in it, or the hold of a restore.
+func (jr *journalReader) isRestored(id recovery.SegmentID, point recoveryPoint) bool {
+	wasThere := func(p observe.PastPoint) bool { return p.Segment == id.Name && p.Position == point.entryTime.String() }
+	return slices.ContainsFunc(jr.state.PastPoints, wasThere) ||
+		slices.ContainsFunc(jr.Holds, func(h observe.HoldRow) bool {
+			return h.Name == id.Name && (h.Library == "" || h.Library == id.Library)
+		})
 }

@@ -154,7 +154,7 @@ func TestRecoveryFailedAndDamageMessages(t *testing.T) {
 		{name: "AMQ7472 (object damaged) does not block deletion", system: withMessage("LIBA,QMQMMSG,AMQ7472E,2026-05-27-18.00.00.000000,object Q1 damaged,\n"), deletes: defaultDeletes},
 		{name: "AMQ7432 and no recovery point", system: fullSystem().with("messages", messageHeader+"LIBA,QMQMMSG,AMQ7432,2026-05-27-10.00.00.000000,x\n"), findings: "recovery-failed"},
 	})
-	damaged := withMessage("LIBA,QMQMMSG,AMQ7472E,2026-05-27-17.00.00.000000,object Q0 damaged,\nLIBA,QMQMMSG,AMQ7472E,2026-05-27-18.00.00.000000,object Q1 damaged,\n").read(t).Messages.Damaged
+	damaged := withMessage("LIBA,QMQMMSG,AMQ7472E,2026-05-26-17.00.00.000000,object Q0 damaged,\nLIBA,QMQMMSG,AMQ7472E,2026-05-27-18.00.00.000000,object Q1 damaged,\n").read(t).Messages.Damaged
 	if len(damaged) != 1 || damaged[0] != "AMQ7472 sent 2026-05-27 18:00:00 object Q1 damaged" {
 		t.Errorf("damage messages: %q", damaged)
 	}

@@ -122,8 +122,12 @@ func (g *Group) isUnresolved(i int) bool {
 	return true
 }
 
-// fullLogFindings reports members that, according to DISPLAY LOG, have no active
-// log to switch to. This works without a console log.
+// Percentages of the active logs that are full and not offloaded. A burst, such as a structure
+// backup, can briefly fill two logs of each copy.
+const offloadWarningPercent, offloadCriticalPercent = 25, 80
+
+// fullLogFindings reports members whose offload, according to DISPLAY LOG, does not keep
+// up. This works without a console log.
 func (g *Group) fullLogFindings() []finding.Finding {
 	var findings []finding.Finding
 	for _, m := range g.Members {
@@ -131,13 +135,15 @@ func (g *Group) fullLogFindings() []finding.Finding {
 		// Each copy of the log has one data set that is being written, which DISPLAY LOG
 		// may leave out of the waiting count. With 8 logs in 2 copies, 6 waiting logs
 		// therefore already mean that none is free.
-		if waiting == 0 || waiting < total-int64(len(m.Log.Copies)) {
+		copies := int64(len(m.Log.Copies))
+		isBehind := waiting > 2*copies && waiting*100 >= total*offloadWarningPercent
+		if waiting == 0 || waiting < total-copies && !isBehind {
 			continue
 		}
 		f := finding.ForTarget(g.Name, finding.LogFull, "%s: %d of %d active logs are full and not offloaded", m.Name, waiting, total).
 			About(m.Name).WithMeasurement(float64(waiting), finding.Count)
-		// It is only a warning while a data set that is being written still has space.
-		if waiting < total && slices.ContainsFunc(m.Log.Copies, func(c LogCopy) bool { return c.Full.Value < 100 }) {
+		hasSpace := waiting < total-copies || slices.ContainsFunc(m.Log.Copies, func(c LogCopy) bool { return c.Full.Value < 100 })
+		if hasSpace && waiting*100 < total*offloadCriticalPercent {
 			f.Severity = finding.Warning
 		}
 		findings = append(findings, f)

@@ -88,6 +88,7 @@ var texts = map[string]string{
 	"CPF7099": "Threshold of receiver &1 in &2 exceeded: attach a new one.",
 	"CPF70E3": "Journal &1 in &2 not changed: &3.",
 	"CPF7302": "File &1 not created in library &2.",
+	"CPF8136": "Journal receiver &1 in library &2 is damaged.",
 	"CPF9801": "Object &1 in library &2 type *&3 not found.",
 	"CPF9802": "Not authorized to object &1 in &2 type *&3.",
 	"CPF9803": "Cannot allocate object &1 in library &2: &3.",

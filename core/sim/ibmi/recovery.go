@@ -290,6 +290,12 @@ func (m *Manager) Damage(name string) error {
 	return m.send(objectMessage("AMQ7472", m.ref(name)))
 }
 
+// DamageReceiver injects a fault: the system marks a receiver as damaged and tells the operator.
+func (m *Manager) DamageReceiver(r *Receiver) error {
+	r.Damaged = true
+	return m.system.send(operatorQueue, message{ID: "CPF8136", Text: fill("CPF8136", r.Name, m.Library)})
+}
+
 // explain converts the failure of a recovery to AMQ7432, which it also sends to QMQMMSG.
 func (m *Manager) explain(err error) error {
 	var failed *engine.RecoveryError

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
 )
 
 // Cache holds the responses of one target, so that several policies are planned from the
@@ -89,8 +91,8 @@ func (v *View) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 		v.newest = cached.response.At
 	}
 	// A query that needs another connection is reported as finding.CheckSkipped instead.
-	// ZEROED is optional in a transcript.
-	if e, ok := errors.AsType[*mq.NoResponseError](cached.err); ok && e.Needs == "" && q.Language != mq.Zeroed && !slices.Contains(v.unanswered, q.String()) {
+	isOptional := q.Language == mq.Zeroed || strings.HasPrefix(q.Text, observe.LocalQueuesQuery)
+	if e, ok := errors.AsType[*mq.NoResponseError](cached.err); ok && e.Needs == "" && !isOptional && !slices.Contains(v.unanswered, q.String()) {
 		v.unanswered = append(v.unanswered, q.String())
 	}
 	return cached.response, cached.err

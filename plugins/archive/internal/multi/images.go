@@ -46,6 +46,11 @@ func (p planner) imagePlan(ctx context.Context, decision recovery.Decision) reco
 		},
 		Actions: func(reason string) ([]sdk.Action, error) { return []sdk.Action{p.imageAction(reason)}, nil },
 	}
+	// Images cannot move the media recovery point past a damaged queue. If its name is unknown
+	// they are still attempted, because rcdmqimg prints it.
+	if slices.ContainsFunc(p.facts.Inventory.Findings, func(f finding.Finding) bool { return f.Code == finding.ObjectDamaged && f.Object != "" }) {
+		images.Blockers = append(images.Blockers, finding.ObjectDamaged)
+	}
 	if log.Type != observemulti.Linear {
 		images.Unsupported = fmt.Sprintf("the log is %s: the queue manager records images itself or needs none", log.Type)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/mqhk/mqhk/core/observe"
 	observemulti "github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
@@ -33,6 +34,10 @@ func Plan(ctx context.Context, request sdk.Request, host sdk.Host) (sdk.Plan, er
 	}
 	host.Log().Debug("log read", "extents", len(facts.Extents), "reuse", len(facts.Reuse), "open", len(facts.Inventory.Findings))
 	facts.Inventory.Findings = append(facts.Inventory.Findings, logFindings(facts, request)...)
+	if facts.Log.Host == observemulti.HostRunning {
+		damaged, _ := observe.CheckQueues(ctx, host, request.Target)
+		facts.Inventory.Findings = append(facts.Inventory.Findings, damaged...)
+	}
 	decision := recovery.Decide([]recovery.Inventory{facts.Inventory}, request.Retention)
 	manager := decision.Managers[0]
 	p := planner{facts: facts, manager: manager, request: request, host: host}

@@ -86,6 +86,7 @@ func (p *planner) collectFindings() {
 		p.rangeEnds = append(p.rangeEnds, p.estimateRangeEnds(log))
 		p.bsdsLifetimes = append(p.bsdsLifetimes, p.estimateBSDSLifetime(log.Member))
 		addNew(log.Inventory.Findings)
+		p.findings = append(p.findings, p.unitOfWorkFindings(log.Member)...)
 		p.findings = append(p.findings, p.catalogFindings(log)...)
 		p.findings = append(p.findings, p.expirationFindings(log, p.rangeEnds[i])...)
 		p.findings = append(p.findings, p.bsdsLifetimeFindings(log.Member, p.bsdsLifetimes[i])...)
@@ -94,6 +95,22 @@ func (p *planner) collectFindings() {
 		p.findings = append(p.findings, p.newFinding(finding.NotChecked,
 			"min_age = %s blocks all deletion: on z/OS, mqhk does not record when an archive log stopped being needed", p.request.Retention.MinAge))
 	}
+}
+
+// unitOfWorkFindings reports a unit of work that is older than all active logs.
+func (p *planner) unitOfWorkFindings(member string) []finding.Finding {
+	m, ok := p.group.Member(member)
+	if !ok || m.BSDS == nil || !m.Usage.Unit.From.Known() || m.Usage.Unit.From.Zero() {
+		return nil
+	}
+	unit := m.Usage.Unit
+	for _, active := range m.BSDS.Active[0] {
+		if !unit.From.Before(active.Start) {
+			return nil
+		}
+	}
+	return []finding.Finding{p.newFinding(finding.RestartPointNotMoving, "%s: a unit of work needs the archive logs from RBA %s", m.Name, unit.From).About(m.Name).
+		WithRemedy("Find it with DISPLAY CONN(*) UOWLOGDA UOWLOGTI or DISPLAY THREAD(*) TYPE(INDOUBT), and end or resolve it.")}
 }
 
 func (p *planner) newFinding(code finding.Code, format string, args ...any) finding.Finding {
