@@ -105,7 +105,7 @@ func taskFindings(t record.Target, dryRun bool) []finding.Finding {
 			findings[i].Severity = finding.Critical // housekeeping cannot proceed
 		}
 	}
-	if n := len(t.Unanswered); n > 0 && !slices.ContainsFunc(t.Findings, reportsMissingData) {
+	if n := len(t.Unanswered); n > 0 && !slices.ContainsFunc(t.Findings, reportsMissingData) && !hasCode(t.Findings, finding.Standby) {
 		findings = append(findings, finding.New(finding.NotChecked, "no response to %s, first %s", humanize.Count(n, "query"), t.Unanswered[0]).
 			WithMeasurement(float64(n), finding.Count))
 	}

@@ -153,7 +153,7 @@ func (p problem) Title() cell {
 // why mqhk deletes less than it could, or what it does not check.
 var explanatoryCodes = []finding.Code{
 	finding.FirstRun, finding.LimitReached, finding.CheckSkipped, finding.OptInRequired, finding.OnHold,
-	finding.StoppedOnRequest, finding.CircularLog, finding.DeletionSkipped,
+	finding.StoppedOnRequest, finding.CircularLog, finding.Standby, finding.DeletionSkipped,
 }
 
 // summaryProblems returns the problems that a summary shows.
@@ -281,8 +281,8 @@ func planRecoverability(plan record.Target) (worst recoverability) {
 			}
 		}
 		return worst
-	case hasFinding(plan, finding.CircularLog):
-		return notAssessed // a circular log has no media recovery
+	case hasFinding(plan, finding.CircularLog), hasFinding(plan, finding.Standby):
+		return notAssessed // a circular log has no media recovery, and the log of a standby is not read
 	case hasFinding(plan, finding.NoRoomToRestore) || hasFinding(plan, finding.SegmentDamaged):
 		return notRecoverable // also if only a noted backup is affected, which has no scenario
 	}

@@ -91,7 +91,7 @@ func (r *runner) applyTarget(ctx context.Context, jobs []job, out []record.Targe
 		out[i] = r.applyJob(leaseCtx, j, shared)
 		stop()
 	}
-	if shared.planned.Locate == nil { // the log was not observed
+	if shared.planned.Locate == nil || shared.planned.IsStandby() { // the log was not observed
 		return
 	}
 	findings := r.verifyNeededCopies(ctx, target, copies, shared)

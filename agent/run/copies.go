@@ -24,7 +24,7 @@ import (
 // checkMarks reports the needed copies that a prune has marked for deletion. An apply
 // removes the marks, even if its plan is blocked.
 func (r *runner) checkMarks(ctx context.Context, j job, snap snapshot.Snapshot) []finding.Finding {
-	if snap.Locate == nil || !r.Gate.HasAgentState(j.target) {
+	if snap.Locate == nil || snap.IsStandby() || !r.Gate.HasAgentState(j.target) {
 		return nil
 	}
 	marked := r.Env().MarkedButNeeded(ctx, j.target, snap)

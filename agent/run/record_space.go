@@ -55,7 +55,7 @@ func updateSpaceFindings(t *record.Target, j job) {
 			About("ASP").WithUsage(percent))
 		return
 	}
-	i := slices.IndexFunc(t.Findings, func(f finding.Finding) bool { return f.Code == finding.DiskFilling })
+	i := slices.IndexFunc(t.Findings, func(f finding.Finding) bool { return f.Code == finding.DiskFilling && f.Object != finding.DataDisk })
 	if i >= 0 && t.ReadBack != nil && t.ReadBack.BytesFreed > 0 {
 		t.Findings[i] = finding.ForTarget(t.Name, finding.DiskFilling, "after this run, the log file system is %.0f%% full, %s free", percent, free).
 			About(t.Findings[i].Object).WithUsage(percent)

@@ -367,7 +367,7 @@ func (s *Service) Prune(ctx context.Context, source Source, target, storeName st
 	}
 	defer sess.close()
 	decisions, err := prune.Run(ctx, prune.Options{Env: sess.RunOptions(mode).Env(), Target: sess.target, Store: storeName})
-	if apply && !errors.As(err, new(*ledger.LeaseHeldError)) {
+	if apply && !errors.As(err, new(*ledger.LeaseHeldError)) && !errors.Is(err, prune.ErrStandby) {
 		command := pruneCommand
 		if storeName != "" { // success says nothing about the other stores
 			command += " --store " + storeName
@@ -384,6 +384,9 @@ func (s *Service) Prune(ctx context.Context, source Source, target, storeName st
 // alarm, because the record shows a failure.
 func (s *Session) Prune(ctx context.Context, options prune.Options) error {
 	_, err := prune.Run(ctx, options)
+	if errors.Is(err, prune.ErrStandby) {
+		return nil
+	}
 	if err == nil && options.Store == "" && !options.Record.DryRun {
 		s.replaceAlarms(ctx, commandAlarms(pruneCommand, options.Target.Name, nil))
 	}

@@ -35,7 +35,7 @@ func (q sqlQuery) Header(o Options) string {
 type attempt struct {
 	Suffix  string // appended to the header
 	Columns string // CSV header line; empty for none
-	Select  string // returns the response lines; columns are marked as described at cellFormat
+	Select  string // returns the response lines
 }
 
 // The columns that the script selects from IBM i's SQL services, the views and table
@@ -163,11 +163,9 @@ func ibmiScript(o Options) (string, error) {
 	data := struct {
 		Options
 		Path, File string // the output file, as an SQL expression and as shown in comments
-		Kinds      []cellFormat
-		Comma      string
 		Steps      []step
 		After      int // the number of the first step after the receiver list
-	}{Options: o, Path: o.pathSQL(), File: o.displayPath(), Kinds: cellFormats, Comma: comma, After: len(before) + 1}
+	}{Options: o, Path: o.pathSQL(), File: o.displayPath(), After: len(before) + 1}
 	for i, query := range append(before, queriesFromReread(o)...) {
 		data.Steps = append(data.Steps, step{query, i + 1, o})
 	}

@@ -12,14 +12,7 @@ import (
 
 // cellFormat is an SQL expression that converts a column's value to a CSV cell. NULL
 // becomes an empty cell.
-//
-// These expressions are long, so the script abbreviates them with markers. For example,
-// N<SIZE>N stands for the column SIZE in the format numberCell, whose Letter is N. When
-// the script runs, it replaces "N<" with Open and ">N" with Close, which gives:
-//
-//	COALESCE(VARCHAR(SIZE), '')
 type cellFormat struct {
-	Letter      string // identifies the format in a marker
 	Open, Close string // the SQL before and after the column's name
 }
 
@@ -35,36 +28,26 @@ const (
 
 var (
 	// textCell is a name or keyword, in double quotes.
-	textCell = cellFormat{Letter: "T", Open: openQuote + "RTRIM(", Close: ")" + closeQuote}
+	textCell = cellFormat{Open: openQuote + "RTRIM(", Close: ")" + closeQuote}
 	// messageCell is message text, with line breaks replaced by blanks.
 	messageCell = cellFormat{
-		Letter: "P",
-		Open:   openQuote + openSingleLine + "CAST(",
-		Close:  " AS VARGRAPHIC(3000) CCSID 1200)" + closeSingleLine + closeQuote,
+		Open:  openQuote + openSingleLine + "CAST(",
+		Close: " AS VARGRAPHIC(3000) CCSID 1200)" + closeSingleLine + closeQuote,
 	}
 	// tokensCell is a message's substitution data, the values that are inserted into its
 	// text. The data may have no CCSID (character set ID), so it is read as EBCDIC (CCSID
 	// 37) and converted to UTF-16 (CCSID 1200).
 	tokensCell = cellFormat{
-		Letter: "K",
-		Open:   openQuote + openSingleLine + "CAST(CAST(",
-		Close:  " AS VARCHAR(512) CCSID 37) AS VARGRAPHIC(512) CCSID 1200)" + closeSingleLine + closeQuote,
+		Open:  openQuote + openSingleLine + "CAST(CAST(",
+		Close: " AS VARCHAR(512) CCSID 37) AS VARGRAPHIC(512) CCSID 1200)" + closeSingleLine + closeQuote,
 	}
-	numberCell = cellFormat{Letter: "N", Open: "COALESCE(VARCHAR(", Close: "), '')"}
+	numberCell = cellFormat{Open: "COALESCE(VARCHAR(", Close: "), '')"}
 	// timestampCell has the form 2026-05-27-13.59.00.000000, regardless of the job's date
 	// format.
-	timestampCell = cellFormat{Letter: "S", Open: "COALESCE(VARCHAR(CAST(", Close: " AS TIMESTAMP)), '')"}
+	timestampCell = cellFormat{Open: "COALESCE(VARCHAR(CAST(", Close: " AS TIMESTAMP)), '')"}
 
 	// keyCell is a binary key in hexadecimal.
-	keyCell = cellFormat{Letter: "H", Open: "COALESCE(HEX(", Close: "), '')"}
-
-	cellFormats = []cellFormat{textCell, numberCell, timestampCell, messageCell, tokensCell, keyCell}
-)
-
-// The script abbreviates the comma between two cells as a plus sign.
-const (
-	shortComma = " + "
-	comma      = " CONCAT ',' CONCAT "
+	keyCell = cellFormat{Open: "COALESCE(HEX(", Close: "), '')"}
 )
 
 // column is one column of an SQL view or table function.
@@ -101,14 +84,13 @@ func columnNames(columns []column) []string {
 	return list
 }
 
-// rowExpression returns the abbreviated SQL expression for one CSV line, such as
-// "T<NAME>T + N<SIZE>N".
+// rowExpression returns the SQL expression for one CSV line.
 func rowExpression(columns []column) string {
 	cells := make([]string, len(columns))
 	for i, c := range columns {
-		cells[i] = c.format.Letter + "<" + c.name + ">" + c.format.Letter
+		cells[i] = c.format.Open + c.name + c.format.Close
 	}
-	return strings.Join(cells, shortComma)
+	return strings.Join(cells, " CONCAT ',' CONCAT ")
 }
 
 // withoutColumns returns columns except those in the blank-separated list names.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/core/classify"
@@ -77,13 +76,8 @@ func SelectService(query string, omit []string) (Select, error) {
 	case filter != "":
 		s.From += " WHERE " + filter
 	}
-	var cells []string
-	for _, c := range service.columns {
-		if !slices.Contains(omit, c.name) {
-			s.Columns, cells = append(s.Columns, c.name), append(cells, c.format.Open+c.name+c.format.Close)
-		}
-	}
-	s.Row = strings.Join(cells, comma)
+	columns := withoutColumns(service.columns, strings.Join(omit, " "))
+	s.Columns, s.Row = columnNames(columns), rowExpression(columns)
 	return s, nil
 }
 

@@ -147,7 +147,7 @@ func TestScriptIsWellFormed(t *testing.T) {
 	o, _ := longestOptions.forIBMi()
 	for _, query := range append(queriesBeforeReread(o), queriesFromReread(o)...) {
 		for i, attempt := range query.Attempts {
-			statement := expandMarkers(attempt.Select)
+			statement := attempt.Select
 			if strings.Count(statement, "(") != strings.Count(statement, ")") || strings.Count(statement, "'")%2 != 0 {
 				t.Errorf("%s attempt %d has unbalanced parentheses or quotes:\n%s", query.Text, i+1, statement)
 			}
@@ -163,41 +163,15 @@ func TestScriptIsWellFormed(t *testing.T) {
 	}
 }
 
-// expandMarkers expands a statement as the script does before preparing it.
-func expandMarkers(statement string) string {
-	for _, format := range cellFormats {
-		statement = strings.ReplaceAll(strings.ReplaceAll(statement, format.Letter+"<", format.Open), ">"+format.Letter, format.Close)
-	}
-	return strings.ReplaceAll(statement, shortComma, comma)
-}
-
-// The script abbreviates each column as a marker such as T<NAME>T (see cellFormat).
-// Markers must expand to the column's SQL expression, and other SQL, such as <>, must not
-// be mistaken for one.
-func TestColumnMarkers(t *testing.T) {
-	got := expandMarkers("SELECT " + rowExpression([]column{{"A", textCell}, {"B", numberCell}, {"C", timestampCell}}) + " FROM X WHERE D <> 'Q' AND E > 1")
-	want := `SELECT COALESCE('"' CONCAT REPLACE(RTRIM(A), '"', '""') CONCAT '"', '')` +
-		` CONCAT ',' CONCAT COALESCE(VARCHAR(B), '') CONCAT ',' CONCAT COALESCE(VARCHAR(CAST(C AS TIMESTAMP)), '')` +
-		` FROM X WHERE D <> 'Q' AND E > 1`
-	if got != want {
-		t.Errorf("%s\nwant\n%s", got, want)
-	}
+// Db2 sizes the result of REPLACE for the worst case, which for a whole statement exceeds
+// the limit of VARCHAR. The script must therefore hold complete statements.
+func TestStatementsAreComplete(t *testing.T) {
 	o, _ := Options{QueueManager: "ORDERS"}.forIBMi()
-	for _, query := range append(queriesBeforeReread(o), queriesFromReread(o)...) {
-		for i, attempt := range query.Attempts {
-			columns, opening, closing := 0, 0, 0
-			if attempt.Columns != "" {
-				columns = strings.Count(attempt.Columns, ",") + 1
-			}
-			for _, format := range cellFormats {
-				opening += strings.Count(attempt.Select, format.Letter+"<")
-				closing += strings.Count(attempt.Select, ">"+format.Letter)
-			}
-			// Each column has one opening and one closing marker.
-			if columns+closing != 2*opening {
-				t.Errorf("%s attempt %d: markers do not match the columns: %s", query.Text, i+1, attempt.Select)
-			}
-		}
+	script, err := ibmiScript(o)
+	script = regexp.MustCompile(`'\n +CONCAT '`).ReplaceAllString(script, "")
+	const want = `COALESCE(VARCHAR(SIZE), '''') CONCAT '','' CONCAT COALESCE(VARCHAR(THRESHOLD)`
+	if err != nil || strings.Contains(script, "REPLACE(V_SQL") || !strings.Contains(script, want) {
+		t.Errorf("error %v; want %s and no REPLACE on V_SQL in:\n%s", err, want, script)
 	}
 }
 
@@ -375,7 +349,7 @@ func formatCell(format cellFormat, value string) string {
 }
 
 // rawCell is the format of user space data, which is not CSV.
-var rawCell = cellFormat{Letter: "raw"}
+var rawCell = cellFormat{Open: "raw"}
 
 func formatsByColumn() map[string]cellFormat {
 	all := map[string]cellFormat{"": rawCell}

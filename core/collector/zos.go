@@ -80,6 +80,7 @@ func (g Group) queries() []jobQuery {
 		g.mqscQuery("DISPLAY CFSTATUS(*) TYPE(CONNECT)", ""),
 		g.mqscQuery("DISPLAY CFSTATUS(*) TYPE(SMDS)", ""),
 		g.mqscQuery("DISPLAY USAGE TYPE(DATASET)"+allMembers, "Each member's required log range and log status."),
+		g.mqscQuery("DISPLAY USAGE"+allMembers, ""),
 		g.mqscQuery("DISPLAY LOG"+allMembers, ""),
 		g.mqscQuery("DISPLAY ARCHIVE"+allMembers, ""),
 		g.mqscQuery("DISPLAY SYSTEM"+allMembers, ""),

@@ -169,6 +169,7 @@ func TestJobMatchesPlanQueries(t *testing.T) {
 			logger.queries[i] = "IDCAMS QSG1: LISTCAT"
 		}
 	}
+	logger.queries = append(logger.queries, plainUsage)
 	slices.Sort(headers)
 	slices.Sort(logger.queries)
 	if diff := cmp.Diff(headers, logger.queries); diff != "" {
@@ -238,6 +239,9 @@ func TestAddObservedKeepsExplicitNames(t *testing.T) {
 	}
 }
 
+// plainUsage is read only if DISPLAY USAGE TYPE(DATASET) lacks the restart RBA.
+const plainUsage = "MQSC QSG1: DISPLAY USAGE CMDSCOPE(*)"
+
 // Each step of the job is made to fail in each possible way. Reading the output must
 // report the failed query, as a finding or as unanswered, and must not mistake the
 // missing response for data.
@@ -247,6 +251,9 @@ func TestFailedStepIsReported(t *testing.T) {
 	healthy, _ := newFakeSystem(t, g)
 	want := readGroup(t, submit(t, healthy, o), collectedData)
 	for _, q := range o.Group.queries() {
+		if q.Header == plainUsage {
+			continue
+		}
 		failures := map[string]jobtest.Failure{"abend": jobtest.Abend, "truncated": jobtest.Truncated}
 		switch q.Proc { // the JCL procedure of the step
 		case "ASK": // sends an MQSC command with the utility CSQUTIL

@@ -121,10 +121,10 @@ func TestLargestJob(t *testing.T) {
 		t.Fatal(err)
 	}
 	jobs := strings.Count(got, " JOB (")
-	// Two steps for each query: 11 for the group, 2 per structure, a BSDS per member, one
+	// Two steps for each query: 12 for the group, 2 per structure, a BSDS per member, one
 	// LISTCAT for the data sets, and 2 archive prefixes and a system log per member. In
 	// addition, one step creates the file and one per job records the time.
-	if want := 2*(11+2*63+32+1+2*32+32) + 1 + jobs; len(programs) != want || jobs < 3 {
+	if want := 2*(12+2*63+32+1+2*32+32) + 1 + jobs; len(programs) != want || jobs < 3 {
 		t.Errorf("%d steps in %d jobs, want %d", len(programs), jobs, want)
 	}
 	if !strings.Contains(got, "in this order") || !strings.Contains(got, "job 3 of 3") {

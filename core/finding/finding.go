@@ -67,6 +67,9 @@ type Finding struct {
 	Remedy         string      `json:"remedy,omitempty"`          // what the operator should do
 }
 
+// DataDisk is the object of a [DiskFilling] finding that deleting log cannot resolve.
+const DataDisk = "data disk"
+
 // Measurement is a measured value. Its zero value means that nothing was measured.
 type Measurement struct {
 	Value float64 `json:"value"` // in Unit

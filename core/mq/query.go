@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/internal/lazyregexp"
@@ -175,8 +176,17 @@ func FirstLine(body []byte) string {
 const QMStatusSuffix = " of DISPLAY QMSTATUS"
 
 // UnavailablePattern matches the runmqsc messages for a queue manager that is not running
-// (AMQ8146) or does not exist (AMQ8118).
-var UnavailablePattern = lazyregexp.New(`AMQ8146|AMQ8118`)
+// (AMQ8146), does not exist (AMQ8118) or is a standby.
+var UnavailablePattern = lazyregexp.New(`AMQ8146|AMQ8118|` + StandbyMessage)
+
+// StandbyMessage is the ID of the message with which a standby instance refuses runmqsc.
+const StandbyMessage = "AMQ8478"
+
+// IsOptional reports whether a transcript is complete without a response to q. The space
+// at qm.ini is that of the data disk.
+func (q Query) IsOptional() bool {
+	return q.Language == Zeroed || q.Language == Space && strings.HasSuffix(q.Text, "qm.ini")
+}
 
 // UnavailableMessage returns the message in body that reports the queue manager as
 // unavailable, or "" if there is none.

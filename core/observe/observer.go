@@ -52,7 +52,8 @@ func (o *Observer) Report(f finding.Finding) {
 	o.Inventory.Findings = append(o.Inventory.Findings, f)
 }
 
-const missingServiceRemedy = "Install the Db2 for i group PTF that provides the service. If the response was recorded without the column, record it again."
+const missingServiceRemedy = "Install the Db2 for i group PTF that provides the service: SF99703 level 28 on IBM i 7.3, SF99704 level 20 on 7.4. " +
+	"If the response was recorded without the column, record it again."
 
 // Require sends a query that the plan depends on and returns the response body. On
 // success it sets Observed to the time of the response. A failure adds a critical

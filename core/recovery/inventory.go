@@ -285,3 +285,8 @@ func (inv Inventory) HasRecoveryPoints() bool {
 func (inv Inventory) Requires(kind RangeKind) bool {
 	return slices.ContainsFunc(inv.Required, func(r RequiredRange) bool { return r.Kind == kind })
 }
+
+// IsStandby reports whether the log was not read because another host has the active instance.
+func (inv Inventory) IsStandby() bool {
+	return slices.ContainsFunc(inv.Findings, func(f finding.Finding) bool { return f.Code == finding.Standby })
+}

@@ -23,6 +23,8 @@ func multiFaults() []FaultKind {
 		{"lose-extent", []string{"EXTENT"}, "a log extent is removed even if it is needed (AMQ7017 at restart, AMQ6767 in media recovery)", onMulti(loseExtent)},
 		{"flip-byte", []string{"FILE", "OFFSET"}, "one byte of an extent, or of a file given by its path, is corrupted on disk", onMulti(flipFileByte)},
 		{"file-system", []string{"FREE"}, "limits free space in the file system to FREE KB (AMQ6708 when full); none removes the limit", onMulti(limitFileSystem)},
+		{"data-disk", []string{"PERCENT"}, "DISPLAY QMSTATUS shows a separate data disk that is this full (DATFSUSE)", onMulti(fillDataDisk)},
+		{"quorum", []string{"COUNT"}, "DISPLAY QMSTATUS shows this many of three Native HA instances in sync (QUORUM)", onMulti(setQuorum)},
 		{"backup", []string{"DIR"}, "data and log of the stopped queue manager are copied to a new directory", onMulti(backUp)},
 		{"restore", []string{"DIR", "[data|log]"}, "data, log or both are replaced with such a backup", onMulti(restoreBackup)},
 		{"clock-back", []string{"DURATION"}, "the system's clock is set back", setClockBack},
@@ -104,6 +106,20 @@ func limitFileSystem(m multiManager, args []string) (string, error) {
 		return "", fmt.Errorf("%w: FREE %d KB is too large", ErrUsage, free)
 	}
 	return fmt.Sprintf("%d KB are free in the file system", free), m.host.SetFreeSpace(int64(free) * 1024)
+}
+
+func fillDataDisk(m multiManager, args []string) (string, error) {
+	if percent, err := parseCount("PERCENT", args[0]); err != nil || percent > 100 {
+		return "", fmt.Errorf("%w: PERCENT must be 0 to 100", ErrUsage)
+	}
+	return "the data disk is " + args[0] + "% full", cmp.Or(m.SetStatus("DATFSSZ", "2048"), m.SetStatus("DATFSUSE", args[0]))
+}
+
+func setQuorum(m multiManager, args []string) (string, error) {
+	if count, err := parseCount("COUNT", args[0]); err != nil || count > 3 {
+		return "", fmt.Errorf("%w: COUNT must be 0 to 3", ErrUsage)
+	}
+	return args[0] + " of 3 instances are in sync", m.SetStatus("QUORUM", args[0]+"/3")
 }
 
 // eachDir calls do for the data directory, the log directory or, if only is empty, both. The

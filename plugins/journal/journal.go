@@ -58,6 +58,9 @@ func (p Plugin) Plan(ctx context.Context, request sdk.Request, host sdk.Host) (s
 	host.Log().Debug("journal read", "receivers", len(state.Receivers), "open", len(state.Inventory.Findings))
 	state.Inventory.Findings = slices.Concat(state.Inventory.Findings, journalFindings(state, request), damageFindings(ctx, state, request.Target, host))
 	decision := recovery.Decide([]recovery.Inventory{state.Inventory}, request.Retention)
+	if state.Inventory.IsStandby() {
+		return sdk.Plan{Decision: decision, Findings: state.Inventory.Findings}, nil
+	}
 	images := newImagePlanner(ctx, state, request, host).Plan(ctx, decision, request, host)
 	plan := sdk.Plan{
 		Decision: decision,

@@ -351,3 +351,26 @@ func FuzzCommandScript(f *testing.F) {
 		}
 	})
 }
+
+func TestSQLExitCode(t *testing.T) {
+	row := string(tableOutput("a").Stdout)
+	for name, test := range map[string]struct {
+		output          string
+		code            int
+		want, wantError string
+	}{
+		"no rows":       {string(tableOutput().Stdout), 1, "", ""},
+		"warning":       {cliError("01548", 551, "Not authorized.") + row, 2, "a\n", ""},
+		"no clock":      {strings.TrimSuffix(row, clockOutput), 1, "", "exit code 1"},
+		"failure":       {row, 4, "", "exit code 4"},
+		"only a prompt": {"DB2>\n", 0, "", "STRTCPSVR"},
+	} {
+		shell := &fakeShell{run: func([]string, string) connect.ExecResult {
+			return connect.ExecResult{Stdout: []byte(test.output), ExitCode: test.code}
+		}}
+		response, err := query(t, shell, mq.File, "/QIBM/UserData/mqm/mqs.ini")
+		if string(response.Body) != test.want || (err == nil) != (test.wantError == "") || !strings.Contains(fmt.Sprint(err), test.wantError) {
+			t.Errorf("%s: got %q, %v; want %q, %q", name, response.Body, err, test.want, test.wantError)
+		}
+	}
+}

@@ -19,7 +19,7 @@ import (
 
 // db2Command starts the program behind Qshell's db2 utility, as Code for IBM i does. It
 // reads statements that end in a semicolon from standard input. It prints errors on
-// standard output, and they do not change its exit code.
+// standard output, and may exit with 1 for an empty result and 2 for a warning.
 const db2Command = "CALL PGM(QSYS/QZDFMDB2) PARM('-d' '-i' '-t')"
 
 // clockStatement follows every other statement, so its result also marks the end of the
@@ -42,8 +42,14 @@ func (s *session) db2(ctx context.Context, statement string) ([]string, clock, e
 		return nil, clock{}, err
 	}
 	tables, err := parseTables(string(result.Stdout))
+	if len(tables) == len(statements) && (result.ExitCode == 1 || result.ExitCode == 2) {
+		result.ExitCode = 0
+	}
 	if err := cmp.Or(err, exitError(db2Command, result)); err != nil {
 		return nil, clock{}, err
+	}
+	if strings.TrimSpace(string(result.Stdout)) == "DB2>" {
+		return nil, clock{}, fmt.Errorf("%w: it read no statement; restart sshd with ENDTCPSVR SERVER(*SSHD) and STRTCPSVR SERVER(*SSHD), not from a shell", errIncomplete)
 	}
 	if len(tables) != len(statements) {
 		return nil, clock{}, errIncomplete

@@ -45,7 +45,7 @@ var (
 
 	idcamsEnd  = lazyregexp.New(`IDC0002I `)
 	logMapEnd  = lazyregexp.New(`CSQJ200I `)
-	migrateEnd = lazyregexp.New(`ARC100[01]I `)
+	migrateEnd = lazyregexp.New(`READY`) // the prompt of TSO; the catalog shows the result
 )
 
 // job is a job with one step.

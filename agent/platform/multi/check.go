@@ -42,6 +42,10 @@ func (Driver) Preflight(ctx context.Context, querier mq.Querier, target mq.Targe
 	c.user = parseIdentity(string(output))
 
 	list, dir := platform.Checklist{Needs: needs}, c.Log.Directory
+	if c.Inventory.IsStandby() {
+		list.Add("standby; check again when this host has the active instance", platform.Yes.Result(""), platform.ForPlan)
+		return list.Results
+	}
 	list.Add("queue manager status", c.checkQuery(mq.MQSC, queryStatus), platform.ForPlan)
 	listing := c.checkQuery(mq.LogDir, dir)
 	if listing.Verdict == platform.Yes {

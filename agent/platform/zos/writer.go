@@ -1,6 +1,7 @@
 package zos
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,7 +29,7 @@ func deleteDataSetCommand(id recovery.SegmentID, migrated bool) (sdk.Command, er
 }
 
 // migrateDataSetCommand returns the TSO command that migrates an archive log. With WAIT,
-// the reply reports the result of the migration.
+// it ends when the migration has ended.
 func migrateDataSetCommand(id recovery.SegmentID) (sdk.Command, error) {
 	name, err := idcams.Quote(id.Name)
 	return sdk.Command{Language: mq.TSO, QueueManager: id.QueueManager, Text: "HMIGRATE " + name + " WAIT"}, err
@@ -52,9 +53,9 @@ func (d dialer) Writer(ctx context.Context) (connect.Writer, error) {
 		return struct {
 			writer
 			connect.Clock
-		}{writer{Submitter: submitter}, clock}, nil
+		}{writer{Submitter: submitter, openReader: d.Reader}, clock}, nil
 	}
-	return writer{Submitter: submitter}, nil
+	return writer{Submitter: submitter, openReader: d.Reader}, nil
 }
 
 // LocalLogPath supports [connect.Gate.LocalLogPath].
@@ -64,6 +65,7 @@ func (d dialer) LocalLogPath(string) string { return d.transport.LocalDir() }
 type writer struct {
 	connect.Submitter
 	platform.Unsupported
+	openReader func(context.Context) (connect.Reader, error)
 }
 
 // Do sends an MQSC command. Done means that the command was accepted; an
@@ -84,13 +86,42 @@ func (w writer) Remove(ctx context.Context, r connect.Removal) (mq.Response, sdk
 	return w.send(ctx, c, checkIDCAMSReply)
 }
 
-// Migrate asks DFSMShsm to migrate an archive log data set.
+// Migrate asks DFSMShsm to migrate an archive log data set. The catalog decides the outcome,
+// because DFSMShsm may send its messages to the user instead of the job.
 func (w writer) Migrate(ctx context.Context, id recovery.SegmentID) (mq.Response, sdk.State, error) {
 	c, err := migrateDataSetCommand(id)
 	if err != nil {
 		return mq.Response{}, sdk.Failed, err
 	}
-	return w.send(ctx, c, checkHSMReply)
+	response, state, err := w.send(ctx, c, checkHSMReply)
+	if err != nil {
+		return response, state, err
+	}
+	switch entry, err := w.catalogEntry(ctx, id); {
+	case err != nil:
+		return response, sdk.Unknown, fmt.Errorf("%s: reading the catalog: %w", c.Text, err)
+	case !entry.Migrated():
+		return response, sdk.Failed, fmt.Errorf("%s: the catalog does not show the data set as migrated; see the DFSMShsm log", c.Text)
+	}
+	response.Body = append(response.Body, "the catalog shows it as migrated\n"...)
+	return response, sdk.Done, nil
+}
+
+func (w writer) catalogEntry(ctx context.Context, id recovery.SegmentID) (idcams.NonVSAM, error) {
+	reader, err := w.openReader(ctx)
+	if err != nil {
+		return idcams.NonVSAM{}, err
+	}
+	defer reader.Close()
+	response, err := reader.Query(ctx, mq.Query{Language: mq.IDCAMS, QueueManager: id.QueueManager, Text: "LISTCAT ENTRIES('" + id.Name + "') ALL"})
+	if err != nil {
+		return idcams.NonVSAM{}, err
+	}
+	listing, err := idcams.Parse(response.Body)
+	if err != nil || len(listing.NonVSAM) != 1 || listing.NonVSAM[0].Name != id.Name {
+		return idcams.NonVSAM{}, cmp.Or(err, errors.New("the data set is not listed"))
+	}
+	return listing.NonVSAM[0], nil
 }
 
 // send submits a command. check returns nil if the reply reports success, a
@@ -136,16 +167,11 @@ func checkIDCAMSReply(command string, reply []byte) error {
 	return nil
 }
 
-// hsmResult matches the DFSMShsm message that ends a request with WAIT: ARC1000I
-// for success, ARC1001I for failure.
-var hsmResult = lazyregexp.New(`\b(ARC100[01]I) +([^\r\n]*)`)
+// hsmFailure matches the DFSMShsm message that ends a failed request.
+var hsmFailure = lazyregexp.New(`\b(ARC1001I) +([^\r\n]*)`)
 
 func checkHSMReply(command string, reply []byte) error {
-	match := hsmResult.FindSubmatch(reply)
-	switch {
-	case match == nil:
-		return fmt.Errorf("%s: the reply has neither ARC1000I nor ARC1001I", command)
-	case string(match[1]) != "ARC1000I":
+	if match := hsmFailure.FindSubmatch(reply); match != nil {
 		return &connect.MessageError{Request: command, ID: string(match[1]), Text: string(match[2])}
 	}
 	return nil

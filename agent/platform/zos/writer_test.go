@@ -39,6 +39,7 @@ func TestOutcomeFromReply(t *testing.T) {
 		deleted        = "IDC0550I ENTRY (A) MQ.QM01.ARC1.A0000001 DELETED\n"
 		completed      = "IDC0001I FUNCTION COMPLETED, HIGHEST CONDITION CODE WAS "
 	)
+	volumes := map[string]string{"migrated": "MIGRAT", "migrated without a message": "MIGRAT", "still on its volume": "MQA000"} // in the catalog afterwards
 	for _, test := range []struct {
 		name, command, reply string
 		err                  error
@@ -56,11 +57,15 @@ func TestOutcomeFromReply(t *testing.T) {
 		{"truncated IDCAMS reply", remove, deleted, nil, sdk.Unknown, ""},
 		{"migrated", migrate, "ARC1000I MQ.QM01.ARC1.A0000001 MIGRATE PROCESSING ENDED\n", nil, sdk.Done, ""},
 		{"migration failed", migrate, "ARC1001I MQ.QM01.ARC1.A0000001 MIGRATE FAILED, RC=0002, REAS=0000\n", nil, sdk.Failed, "ARC1001I"},
-		{"migration only queued", migrate, "ARC1007I MIGRATE REQUEST 00000042 SENT TO DFSMSHSM\n", nil, sdk.Unknown, ""},
+		{"migrated without a message", migrate, "", nil, sdk.Done, ""},
+		{"still on its volume", migrate, "ARC1000I MQ.QM01.ARC1.A0000001 MIGRATE PROCESSING ENDED\n", nil, sdk.Failed, ""},
+		{"catalog unreadable", migrate, "ARC1000I MQ.QM01.ARC1.A0000001 MIGRATE PROCESSING ENDED\n", nil, sdk.Unknown, ""},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			system := &fakeSystem{body: test.reply, err: test.err}
-			w := writer{Submitter: system}
+			w := writer{Submitter: system, openReader: func(context.Context) (connect.Reader, error) {
+				return fakeCatalog{volume: volumes[test.name]}, nil
+			}}
 			var state sdk.State
 			var err error
 			switch {
@@ -78,4 +83,17 @@ func TestOutcomeFromReply(t *testing.T) {
 			}
 		})
 	}
+}
+
+// fakeCatalog lists one archive log on a volume, or fails if there is no volume.
+type fakeCatalog struct{ volume string }
+
+func (fakeCatalog) Close() error { return nil }
+
+func (c fakeCatalog) Query(context.Context, mq.Query) (mq.Response, error) {
+	if c.volume == "" {
+		return mq.Response{}, io.ErrUnexpectedEOF
+	}
+	return mq.Response{Body: []byte("NONVSAM ------- MQ.QM01.ARC1.A0000001\n     VOLUMES\n       VOLSER------------" + c.volume +
+		"\nIDC0001I FUNCTION COMPLETED, HIGHEST CONDITION CODE WAS 0\n")}, nil
 }

@@ -45,6 +45,9 @@ type Options struct {
 // of the log a recovery requires.
 var ErrRangesUnknown = errors.New("cannot prune: the log ranges required for recovery are unknown")
 
+// ErrStandby means that the host of the active instance must prune.
+var ErrStandby = fmt.Errorf("%w on a standby; prune on the host of the active instance", ErrRangesUnknown)
+
 // Step is what a prune does with a copy.
 type Step string
 
@@ -135,6 +138,9 @@ func unlessStopped(ctx context.Context, err error) error {
 func (p *Options) observe(ctx context.Context) (snap snapshot.Snapshot, unmarked []store.Entry, err error) {
 	if snap, err = p.Snapshot(ctx, p.Target, platform.Retention{}); err != nil {
 		return snap, nil, err
+	}
+	if snap.IsStandby() {
+		return snap, nil, fmt.Errorf("%s: %w", p.Target.Name, ErrStandby)
 	}
 	if p.Gate.Mode() == connect.Apply {
 		unmarked = p.MarkedButNeeded(ctx, p.Target, snap)

@@ -449,8 +449,12 @@ fi
 [ -n "$DATA" ] || DATA=$ROOT/qmgrs/$QMDIR
 while [ "$DATA" != "${DATA%/}" ]; do DATA=${DATA%/}; done
 ctl dspmq -m "$QM" -o status -x
-ctl id
 COLLECTED=no
+case $reply in
+*'STATUS(Replica)'*) ctl dspmq -m "$QM" -o nativeha -x ;;
+*'STATUS(Running '* | *'not available)'*) COLLECTED=yes ;; # a passive node has no files
+esac
+ctl id
 file "$DATA/qm.ini" && COLLECTED=yes
 INI=$DATA/qm.ini
 
@@ -481,6 +485,7 @@ case $QMSTATUS in
 	;;
 esac
 disk_space "$LOG"
+[ ! -r "$INI" ] || disk_space "$INI"
 mqsc 'DISPLAY QMGR QMID'
 mqsc 'DISPLAY CONN(*) ALL'
 mqsc 'DISPLAY QSTATUS(*) TYPE(QUEUE) ALL'

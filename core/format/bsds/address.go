@@ -216,7 +216,16 @@ const lrsnUnit = 16 * time.Microsecond
 // is an [*AddressError].
 func ParseLRSN(text string) (LRSN, error) {
 	a, err := parseAddress("LRSN", text)
-	return LRSN{a}, err
+	return LRSN{a}.unpadded(), err
+}
+
+// unpadded returns a six-byte LRSN that was printed with 16 digits at its true width. The
+// first bit of the store clock has been set since 1971.
+func (l LRSN) unpadded() LRSN {
+	if l.value>>47 == 1 {
+		l.width = Width6
+	}
+	return l
 }
 
 // NewLRSN returns an LRSN with the given value and width.

@@ -109,6 +109,9 @@ func isTime(word string) bool {
 	if found && (len(fraction) == 0 || len(fraction) > 6 || !digits.matchesAll(fraction)) {
 		return false
 	}
+	if strings.IndexByte(clock, ':') == 1 { // the hour has no leading zero
+		clock = "0" + clock
+	}
 	return hasShape(clock, "dd:dd:dd") || !found && hasShape(clock, "dd:dd")
 }
 

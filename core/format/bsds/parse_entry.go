@@ -440,6 +440,10 @@ func (e *pendingEntry) finish() string {
 			*dst, _ = parseAddress("", e.addresses[i]) // already checked by isAddress
 		}
 	}
+	log.StartLRSN, log.EndLRSN = log.StartLRSN.unpadded(), log.EndLRSN.unpadded()
+	if log.StartLRSN.width == Width6 && (log.EndLRSN.Zero() || log.EndLRSN.IsOpenEnd()) {
+		log.EndLRSN.address = address{log.EndLRSN.value & Width6.maxValue(), Width6}
+	}
 	if len(e.times) > 0 {
 		log.StartTime = e.times[0]
 	}

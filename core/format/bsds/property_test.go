@@ -141,7 +141,7 @@ func FuzzParseLRSN(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if got, want := lrsn.String(), strings.ToUpper(strings.ReplaceAll(strings.TrimSpace(text), " ", "")); got != want {
+		if got, want := lrsn.String(), strings.ToUpper(strings.ReplaceAll(strings.TrimSpace(text), " ", "")); got != want && "0000"+got != want {
 			t.Fatalf("ParseLRSN(%q) = %s, want %s", text, got, want)
 		}
 	})
@@ -248,7 +248,7 @@ func (g *logGenerator) rba(value uint64) bsds.RBA {
 }
 
 func (g *logGenerator) lrsn(value uint64) bsds.LRSN {
-	lrsn, err := bsds.NewLRSN(value, g.width)
+	lrsn, err := bsds.NewLRSN(value<<(8*(g.width-bsds.Width6)), g.width)
 	if err != nil {
 		g.Fatal(err)
 	}

@@ -1,6 +1,7 @@
 package ibmi
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -80,11 +81,24 @@ func ReadJournal(ctx context.Context, querier mq.Querier, target mq.Target) (Jou
 			jr.readOperatorMessages() // a damaged journal may be why the list failed
 		}
 	}
+	jr.checkStandby()
 	jr.state.Inventory.Observed = jr.Observed
 	if err := ctx.Err(); err != nil {
 		return jr.state, fmt.Errorf("reading the journal of %s: %w", target.Name, err)
 	}
 	return jr.state, nil
+}
+
+// checkStandby discards the observation of a standby instance, whose journal is normally
+// a remote journal.
+func (jr *journalReader) checkStandby() {
+	if !jr.isStopped && !slices.ContainsFunc(jr.Inventory.Findings, func(f finding.Finding) bool { return f.Code == finding.LogNotIdentified }) {
+		return
+	}
+	if _, body, _ := jr.queryStatus(); bytes.Contains(body, []byte(mq.StandbyMessage)) {
+		jr.state = JournalState{Inventory: recovery.Inventory{QueueManager: jr.Target.Name}}
+		jr.AddFinding(finding.Standby, "this system does not have the active instance: %s", mq.UnavailableMessage(body))
+	}
 }
 
 // journalReader holds the working state of [ReadJournal].

@@ -56,6 +56,9 @@ func ReadJournalSpace(ctx context.Context, querier mq.Querier, target mq.Target)
 	if jr.findJournal() && jr.listReceivers() && len(jr.chain.receivers) > 0 {
 		return ReadSpace(ctx, querier, target, jr.chain.receivers[len(jr.chain.receivers)-1].ASP)
 	}
+	if jr.checkStandby(); jr.Inventory.IsStandby() {
+		return observe.PoolSpace{}, fmt.Errorf("finding the ASP of a standby: %w", errors.ErrUnsupported)
+	}
 	reason := "the journal has no receivers"
 	if findings := jr.Inventory.Findings; len(findings) > 0 {
 		reason = findings[len(findings)-1].Message

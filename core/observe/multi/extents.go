@@ -9,6 +9,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/errlog"
+	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -17,15 +18,16 @@ import (
 // ExtentFacts describes the log of one Multiplatforms queue manager: the inventory that
 // core/recovery decides on, and details for reports.
 type ExtentFacts struct {
-	Inventory  recovery.Inventory
-	Log        Log
-	Extents    []Extent            // log extents (Snnnnnnn.LOG), oldest first, including preformatted ones
-	Reuse      []Extent            // extents kept for reuse (Rnnnnnnn.LOG), sorted by name
-	Foreign    []Extent            // files that are not part of this log, sorted by name
-	PastPoints []observe.PastPoint // recovery points observed by earlier runs, oldest first
-	Reverted   bool                // the log was reverted to an older state, and no run with --apply has recorded that yet
-	Lineage    string              // the log's QMID and timelines; empty if unknown
-	Forked     string              // the lineage to adopt if the content of the extents shows a revert
+	Inventory    recovery.Inventory
+	Log          Log
+	Extents      []Extent            // log extents (Snnnnnnn.LOG), oldest first, including preformatted ones
+	Reuse        []Extent            // extents kept for reuse (Rnnnnnnn.LOG), sorted by name
+	Foreign      []Extent            // files that are not part of this log, sorted by name
+	PastPoints   []observe.PastPoint // recovery points observed by earlier runs, oldest first
+	DataDiskUsed int                 // percent in use of the file system with the queues; 0 if unknown or shared with the log
+	Reverted     bool                // the log was reverted to an older state, and no run with --apply has recorded that yet
+	Lineage      string              // the log's QMID and timelines; empty if unknown
+	Forked       string              // the lineage to adopt if the content of the extents shows a revert
 
 	// Damaged lists the extents of this log that have a damaged copy in a store. It maps
 	// the extent name to the copy's incarnation, the string that identifies its log.
@@ -101,8 +103,8 @@ func (e Extent) Fingerprint() string {
 // must not be older. Missing data becomes a critical finding in Inventory.Findings, which
 // blocks deletion. An error is returned only if ctx is done.
 //
-// The inventory of a circular log has no segments. If the queue manager is not running on
-// this host, the recovery points come from earlier runs and deletion is blocked.
+// The inventory of a circular log or a standby has no segments. If the queue manager has
+// ended, the recovery points come from earlier runs and deletion is blocked.
 func ReadExtents(ctx context.Context, querier mq.Querier, target mq.Target) (ExtentFacts, error) {
 	reader := &logReader{Observer: observe.NewObserver(ctx, querier, target)}
 	reader.facts.Inventory = recovery.Inventory{QueueManager: target.Name, SegmentKind: recovery.Extents, Ordered: true, WeakestStrategy: recovery.FastStartup}
@@ -110,16 +112,14 @@ func ReadExtents(ctx context.Context, querier mq.Querier, target mq.Target) (Ext
 	reader.Inventory = &reader.facts.Inventory
 	reader.SetZone()
 	reader.status = reader.readStatus(statusQuery, logStatusQuery)
-	reader.readSettings()
-	reader.readLogType()
-	if reader.facts.Log.Type == Circular {
-		reader.facts.Inventory.Remover = recovery.ByManager
-		reader.AddFinding(finding.CircularLog, "the log is circular: all its files are in use and must not be deleted")
-		reader.checkCircular()
-	} else {
-		reader.readLinearLog()
+	if reader.status.kind != statusOK {
+		reader.checkRunning()
 	}
-	reader.reportLogFailures()
+	if reader.facts.Log.Host == HostElsewhere {
+		reader.reportStandby()
+	} else {
+		reader.readLog()
+	}
 	reader.facts.Inventory.Observed = reader.Observed
 	if err := ctx.Err(); err != nil {
 		return reader.facts, fmt.Errorf("reading the log of %s: %w", target.Name, err)
@@ -127,8 +127,25 @@ func ReadExtents(ctx context.Context, querier mq.Querier, target mq.Target) (Ext
 	return reader.facts, nil
 }
 
+func (r *logReader) readLog() {
+	r.readSettings()
+	r.readLogType()
+	if r.facts.Log.Type == Circular {
+		r.Inventory.Remover = recovery.ByManager
+		r.AddFinding(finding.CircularLog, "the log is circular: all its files are in use and must not be deleted")
+		r.checkCircular()
+	} else {
+		r.readLinearLog()
+	}
+	r.reportLogFailures()
+	r.checkQuorum()
+	r.readDataDisk()
+}
+
 func (r *logReader) readLinearLog() {
-	r.checkRunning()
+	if r.status.kind == statusOK { // otherwise it has been checked
+		r.checkRunning()
+	}
 	r.readIdentity()
 	r.readPoints()
 	r.readDirectory()
@@ -157,8 +174,9 @@ type logReader struct {
 
 	current, restart, media extentPoint // from the first reading
 
-	loggedMarks errlog.Marks // the recovery points in the error log, if they are used instead of DISPLAY QMSTATUS
-	dspmqState  string       // the STATUS that the command dspmq showed when it was first run
+	loggedMarks errlog.Marks  // the recovery points in the error log, if they are used instead of DISPLAY QMSTATUS
+	dspmqState  string        // the STATUS that the command dspmq showed when it was first run
+	instances   []mqsc.Object // the latest output of dspmq
 
 	errorLog *errlog.Marks // the latest reading of the error log, even if incomplete; nil if not read
 
@@ -191,9 +209,7 @@ func (r *logReader) reportUnchecked() {
 }
 
 // readFileSystem reads the size and free space of the log's file system from the SPACE
-// query, or else from the status attributes LOGFSSZ (megabytes) and LOGFSUSE (percent).
-// If their value is SHARED, the log is on the queue manager's data file system, which
-// QMFSSZ and QMFSUSE describe. If none is available, it returns the error of the query.
+// query, or else from the status. If neither has them, it returns the error of the query.
 func (r *logReader) readFileSystem() error {
 	log := &r.facts.Log
 	space, err := ReadPathSpace(r.Context, r.Querier, r.Target, log.Directory)
@@ -201,12 +217,8 @@ func (r *logReader) readFileSystem() error {
 		log.Size, log.Free = space.Size, space.Free
 		return nil
 	}
-	total, _ := r.status.attribute("LOGFSSZ")
-	used, reported := r.status.attribute("LOGFSUSE")
-	if total == "SHARED" || used == "SHARED" {
-		total, _ = r.status.attribute("QMFSSZ")
-		used, _ = r.status.attribute("QMFSUSE")
-	}
+	total, used := r.status.fileSystem("LOG")
+	_, reported := r.status.attribute("LOGFSUSE")
 	// At most 40 bits, so that the conversion from megabytes to bytes cannot overflow.
 	size, errSize := strconv.ParseInt(total, 10, 40)
 	percent, errUsed := strconv.ParseInt(used, 10, 8)
@@ -219,6 +231,39 @@ func (r *logReader) readFileSystem() error {
 		r.notChecked("the free space in the log's file system (SPACE, LOGFSUSE or QMFSUSE)")
 	}
 	return err
+}
+
+// readDataDisk reads the usage of the file systems with the queue files. MQ reports it from
+// version 9.3.2, while it is running. Figures that equal the log's are those of the log's
+// file system, which has its own finding.
+func (r *logReader) readDataDisk() {
+	if !r.status.hasAny("QMFSUSE") && r.settings.isRead {
+		space, err := ReadPathSpace(r.Context, r.Querier, r.Target, r.settings.path)
+		log := r.facts.Log
+		isShared := space.Size == log.Size && max(space.Free-log.Free, log.Free-space.Free) <= log.Size/100
+		if err == nil && space.Size > 0 && !isShared {
+			r.facts.DataDiskUsed = 100 - int(float64(space.Free)*100/float64(space.Size))
+		}
+		return
+	}
+	logSize, logUsed := r.status.fileSystem("LOG")
+	for _, prefix := range []string{"QM", "DAT"} {
+		size, used := r.status.fileSystem(prefix)
+		if percent, err := strconv.Atoi(used); err == nil && (size != logSize || used != logUsed) {
+			r.facts.DataDiskUsed = max(r.facts.DataDiskUsed, percent)
+		}
+	}
+}
+
+// fileSystem returns the attributes prefixFSSZ (megabytes) and prefixFSUSE (percent). The
+// value SHARED refers to those of the queue manager's file system.
+func (s status) fileSystem(prefix string) (size, used string) {
+	size, _ = s.attribute(prefix + "FSSZ")
+	used, _ = s.attribute(prefix + "FSUSE")
+	if prefix != "QM" && (strings.EqualFold(size, "SHARED") || strings.EqualFold(used, "SHARED")) {
+		return s.fileSystem("QM")
+	}
+	return size, used
 }
 
 // ReadPathSpace returns the size and free space of the file system that contains path.

@@ -147,7 +147,6 @@ func TestNotRunningFindingText(t *testing.T) {
 			"until it is restarted (AMQ8146E: IBM MQ queue manager not available.)"},
 		{"ended unexpectedly", withDspmq("Ended unexpectedly"), "dspmq reports STATUS(Ended unexpectedly): it has ended, and deletion is blocked " +
 			"until it is restarted (AMQ8146E: IBM MQ queue manager not available.)"},
-		{"elsewhere", withDspmq("Running elsewhere"), "dspmq reports STATUS(Running elsewhere) (AMQ8146E: IBM MQ queue manager not available.)"},
 		{"standby", base.edit(t, dspmq, "STATUS(Running)", "STATUS(Running as standby)"), "dspmq reports STATUS(Running as standby)"},
 		{"dspmq state in German", withDspmq("Beendet"), "the queue manager is not available: AMQ8146E: IBM MQ queue manager not available., and dspmq reports STATUS(Beendet)"},
 		{"no dspmq", base.without(dspmq).with(qmstatus, down), "the queue manager is not available: AMQ8146E: IBM MQ queue manager not available."},

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/core/finding"
@@ -126,6 +128,10 @@ func (r *logReader) readDspmq() (state string, ran bool, reason string) {
 	case len(response.Objects) == 0:
 		return "", true, "dspmq reports no queue manager: " + mq.FirstLine(output.Body)
 	}
+	r.instances = response.Objects
+	if r.Observed.IsZero() {
+		r.SetObserved(output)
+	}
 	for _, o := range response.Objects {
 		if observe.Attribute(o, "QMNAME") == r.Target.Name {
 			return observe.Attribute(o, "STATUS"), true, ""
@@ -141,12 +147,74 @@ func (r *logReader) hostState(dspmqState string) HostState {
 	switch {
 	case r.isRunning:
 		return HostRunning
-	case hasAnyPrefix(dspmqState, otherHostPrefixes):
+	case hasAnyPrefix(dspmqState, otherHostPrefixes), r.isPassiveNode(dspmqState),
+		dspmqState == "" && strings.Contains(r.status.message, mq.StandbyMessage):
 		return HostElsewhere
 	case noResponse && hasAnyPrefix(dspmqState, endedPrefixes):
 		return HostEnded
 	}
 	return HostUnknown
+}
+
+// isPassiveNode reports whether the queue manager is defined here without its data, as on a
+// node of an HA cluster that has not mounted the shared disk.
+func (r *logReader) isPassiveNode(dspmqState string) bool {
+	if r.status.kind != statusDown || !strings.HasSuffix(strings.ToLower(dspmqState), "not available") {
+		return false
+	}
+	r.readSettings()
+	return !r.settings.isRead && r.settings.problem == ""
+}
+
+// reportStandby replaces the findings about a queue manager that runs on another host. That
+// is a problem only if dspmq shows that no instance is active.
+func (r *logReader) reportStandby() {
+	r.Inventory.Findings = nil
+	if hasAnyPrefix(r.dspmqState, []string{"replica"}) {
+		body, _ := r.Try(mq.CTL, "dspmq -m "+r.Target.Name+" -o nativeha -x")
+		response, _ := mqsc.ParseResponse(body)
+		r.instances = append(r.instances, response.Objects...)
+	}
+	var roles []string
+	listsInstances := false
+	for _, o := range r.instances {
+		if quorum := observe.Attribute(o, "QUORUM"); quorumSeverity(quorum) == finding.Critical {
+			r.AddFinding(finding.QueueManagerNotRunning, "no instance can be active: dspmq reports QUORUM(%s)", quorum)
+			return
+		}
+		for _, a := range o.Attributes {
+			if a.Name == "MODE" || a.Name == "ROLE" {
+				roles = append(roles, strings.ToLower(a.Value))
+				listsInstances = a.Name == "MODE" || len(roles) > 1 // the first ROLE is that of this instance
+			}
+		}
+	}
+	// A recovery group has a leader instead of an active instance.
+	if listsInstances && !slices.Contains(roles, "active") && !slices.Contains(roles, "leader") {
+		r.AddFinding(finding.QueueManagerNotRunning, "no instance is active: dspmq lists only %s", strings.Join(slices.Compact(roles), ", "))
+		return
+	}
+	r.AddFinding(finding.Standby, "this host does not have the active instance: %s", r.facts.Log.NotRunningReason)
+}
+
+// checkQuorum reports Native HA instances that could not take over from this one.
+func (r *logReader) checkQuorum() {
+	quorum, _ := r.status.attribute("QUORUM")
+	if severity := quorumSeverity(quorum); severity > finding.Info {
+		r.Report(finding.New(finding.QuorumReduced, "not all Native HA instances are in sync: QUORUM(%s)", quorum).WithSeverity(severity))
+	}
+}
+
+// quorumSeverity rates a value such as "2/3": the instances in sync, and all instances.
+func quorumSeverity(quorum string) finding.Severity {
+	var inSync, total int
+	switch _, err := fmt.Sscanf(quorum, "%d/%d", &inSync, &total); {
+	case err != nil || inSync >= total:
+		return finding.Info
+	case 2*inSync > total:
+		return finding.Warning
+	}
+	return finding.Critical
 }
 
 // ReadHost determines where a queue manager runs, as [ReadExtents] does. The reason is

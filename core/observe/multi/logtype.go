@@ -212,12 +212,8 @@ func (r *logReader) checkPrimaryFiles() {
 			present[number], highestNumber = f.Bytes > 0, max(highestNumber, number)
 		}
 	}
-	expected := min(log.Primary, maxLogFiles)
-	if value, _ := r.status.attribute("LOGPRIM"); value != strconv.Itoa(log.Primary) {
-		// The number of primary files is from qm.ini and may not be in effect yet, so
-		// expect no file beyond the highest one found.
-		expected = min(expected, highestNumber+1)
-	}
+	// A higher number of primary files takes effect gradually, so only a gap proves a loss.
+	expected := min(log.Primary, maxLogFiles, highestNumber+1)
 	var missing []Extent
 	for number := range expected {
 		if !present[number] {
@@ -231,6 +227,9 @@ func (r *logReader) checkPrimaryFiles() {
 	} else if len(missing) > 0 {
 		r.Report(finding.New(finding.SegmentMissing, "the circular log has %d primary files; missing or empty in %s: %s", log.Primary, log.Directory, joinNames(missing)).
 			WithRemedy("Do not stop the queue manager. If the file was moved, move it back. Otherwise save the definitions (dmpmqcfg) and messages, " +
-				"and contact IBM support. If LogPrimaryFiles was just increased, the new files may not be allocated yet."))
+				"and contact IBM support."))
+	} else if expected < log.Primary && r.status.hasAny("LOGPRIM") {
+		r.Report(finding.New(finding.LogGap, "the circular log has %d primary files, but %s has only %d", log.Primary, log.Directory, expected).
+			WithRemedy("If LogPrimaryFiles was raised, MQ adds the files as it needs them. Otherwise find the missing files before you stop the queue manager."))
 	}
 }

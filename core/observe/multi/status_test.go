@@ -122,7 +122,7 @@ func TestCircularLog(t *testing.T) {
 	base := defaultLog().edit(t, qmini, "LogType=LINEAR", "LogType=CIRCULAR").edit(t, qmstatus, "LOGTYPE(LINEAR)", "LOGTYPE(CIRCULAR)").
 		edit(t, qmstatus, "CURRLOG(S0000130.LOG)", "CURRLOG( )").edit(t, qmstatus, "RECLOG(S0000112.LOG)", "RECLOG( )").edit(t, qmstatus, "MEDIALOG(S0000104.LOG)", "MEDIALOG( )")
 	base = base.with(activeDir, extentLines(0, 29))
-	for name, s := range map[string]fakeHost{"QMSTATUS and qm.ini say circular": base, "without LOGTYPE": base.edit(t, qmstatus, "LOGTYPE(CIRCULAR)", ""), "not running": base.without(qmstatus, dspmq)} {
+	for name, s := range map[string]fakeHost{"QMSTATUS and qm.ini say circular": base, "without LOGTYPE": base.edit(t, qmstatus, "LOGTYPE(CIRCULAR)", ""), "without QMSTATUS": base.without(qmstatus)} {
 		facts := s.read(t)
 		if findingCodes(facts) != "circular-log" || len(facts.Inventory.Segments) > 0 || facts.Inventory.Remover != recovery.ByManager {
 			t.Errorf("%s: got %+v, want no segments, ByManager and only circular-log", name, facts.Inventory)

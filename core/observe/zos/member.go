@@ -41,10 +41,12 @@ type Member struct {
 	System  Parameters // DISPLAY SYSTEM
 	Usage   LogUsage
 	BSDS    *bsds.Report // nil if missing or incomplete
-	// EstimatedLogs is set instead of BSDS if the connection cannot read that; see [Applications].
+	// EstimatedLogs is set instead of BSDS if that was not read; see [Applications].
 	EstimatedLogs ActiveLogEstimate
 
 	PageSets []PageSet // empty if unknown
+	// Offline holds the recovery RBA of each page set that CSQI005I reports as offline, by ID.
+	Offline map[string]Position
 
 	// Archives holds the catalog entries of the member's archive data sets: all entries
 	// under the prefixes in Searched, and any others that the BSDS names.

@@ -54,10 +54,11 @@ func Read(ctx context.Context, querier mq.Querier, target mq.Target, wanted Data
 		{BSDS, r.readBSDS},
 		{Catalog, r.readCatalog},
 		{ArchiveCatalog, r.readArchiveCatalog},
-		{Applications, r.estimateActiveLogs}, // after the steps that use the BSDS
 		{Repository, r.readRepository},
 		{Allocations, r.readAllocations},
 		{Messages, r.readMessages},
+		{Usage, r.findOfflinePageSets},       // after the messages
+		{Applications, r.estimateActiveLogs}, // after the BSDS and the messages
 		{Notes, r.readNotes},
 		{Holds, r.readHolds}, // after the steps that set the observation time
 		{History, r.readHistory},

@@ -1,7 +1,6 @@
 package zos
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 
@@ -108,21 +107,14 @@ func (r *reader) readBSDS() {
 	r.reportUnanswered(finding.NotChecked, "log inventory (BSDS)", missing, lastErr)
 }
 
-// estimateActiveLogs estimates the active logs of each member whose BSDS the connection
-// cannot read, so that structure backups do not depend on z/OSMF. No MQSC command shows the
-// size of an active log. IBM advises a primary allocation for archive logs (PRIQTY) that
-// holds one, and its defaults for the two match (IBM topic "Using CSQ6ARVP").
+// estimateActiveLogs estimates the active logs of each member whose BSDS is missing or
+// unreadable, so that structure backups do not depend on it.
 func (r *reader) estimateActiveLogs() {
-	const track = 48 << 10 // bytes of log on a 3390 track
 	for _, name := range r.memberNames() {
 		m := r.members[name]
-		err := r.failedQueries[r.newQuery(mq.Job, name, printLogMapUtility)]
-		if noResponse, ok := errors.AsType[*mq.NoResponseError](err); err == nil || ok && noResponse.Needs == "" {
-			continue // the BSDS was read, or can be added to the transcript
-		}
-		unit := map[string]int64{"BLK": m.Archive.Number("BLKSIZE").Value, "TRK": track, "CYL": 15 * track}[m.Archive["ALCUNIT"]]
-		quantity, count := m.Archive.Number("PRIQTY").Value, m.Log.Total.Value
-		if unit <= 0 || unit > 1<<20 || quantity <= 0 || quantity > 1<<30 || count <= 0 || count > 1000 {
+		count := m.Log.Total.Value
+		size, source := r.estimateLogSize(m)
+		if m.BSDS != nil || size == 0 || count <= 0 || count > 1000 {
 			continue
 		}
 		// IBM does not document whether DISPLAY LOG counts both copies, so assume that it does.
@@ -130,7 +122,24 @@ func (r *reader) estimateActiveLogs() {
 			count /= 2
 		}
 		const maxLogSize = 4 << 30
-		m.EstimatedLogs = ActiveLogEstimate{Count: count, Bytes: min(unit*quantity, maxLogSize)}
-		r.addFinding(finding.CheckSkipped, "the size of the active logs, into which a backup must fit, is estimated from PRIQTY, because the BSDS was not read")
+		m.EstimatedLogs = ActiveLogEstimate{Count: count, Bytes: int64(min(size, maxLogSize))}
+		r.addFinding(finding.CheckSkipped, "the size of the active logs, into which a backup must fit, is estimated from %s, because the BSDS was not read", source)
 	}
+}
+
+// estimateLogSize returns the bytes in an active log, which no MQSC command shows, or 0. IBM
+// advises a primary allocation for archive logs (PRIQTY) that holds one, and its defaults
+// for the two match (IBM topic "Using CSQ6ARVP").
+func (r *reader) estimateLogSize(m *Member) (size uint64, source string) {
+	const track = 48 << 10 // bytes of log on a 3390 track
+	unit := map[string]int64{"BLK": m.Archive.Number("BLKSIZE").Value, "TRK": track, "CYL": 15 * track}[m.Archive["ALCUNIT"]]
+	if quantity := m.Archive.Number("PRIQTY").Value; unit > 0 && unit <= 1<<20 && quantity > 0 && quantity <= 1<<30 {
+		return uint64(unit * quantity), "PRIQTY"
+	}
+	for _, e := range r.group.EventsOf("CSQJ002") { // the end of an active log
+		if start, end := parsePosition(e.Values["STARTRBA"]), parsePosition(e.Values["ENDRBA"]); e.Member == m.Name && start.Before(end) {
+			size = end.Value() - start.Value() + 1
+		}
+	}
+	return size, "CSQJ002I"
 }

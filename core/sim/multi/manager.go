@@ -61,6 +61,7 @@ type state struct {
 	Started      time.Time
 	ReplayedFrom engine.Point
 	Run          counters
+	Status       map[string]string `json:",omitempty"` // see SetStatus
 }
 
 // counters begin anew with each start.

@@ -170,6 +170,15 @@ func (m *Manager) LogStatus() LogStatus {
 // megabytes formats a size in MB, rounded up.
 func megabytes(bytes int64) string { return strconv.FormatInt((bytes+1<<20-1)>>20, 10) }
 
+// SetStatus sets QUORUM, DATFSSZ or DATFSUSE of DISPLAY QMSTATUS, which are not simulated.
+func (m *Manager) SetStatus(attribute, value string) error {
+	if m.state.Status == nil {
+		m.state.Status = map[string]string{}
+	}
+	m.state.Status[attribute] = value
+	return m.saveState()
+}
+
 // status returns the attributes of DISPLAY QMSTATUS in the order of MQ 9.4.2.
 func (m *Manager) status(connections int) mqsc.Object {
 	h, s, log, run := m.host, m.engine.Status(), m.LogStatus(), m.state.Run
@@ -203,14 +212,14 @@ func (m *Manager) status(connections int) mqsc.Object {
 		"QMNAME", m.name, "TYPE", "QMGR", "STATUS", "RUNNING", "ARCHLOG", archiveLog, "ARCHSZ", archiveSize,
 		"AUTOCLUS", "NONE", "CHINIT", "RUNNING", "CHKPTCNT", number(run.Checkpoints), "CHKPTOPS", fmt.Sprint(s.Operations),
 		"CHKPTSZ", megabytes(int64(s.End.LSN - s.Checkpoint.LSN)), "CMDSERV", "RUNNING", "CONNS", number(connections),
-		"CURRLOG", log.Current, "DATFSSZ", "SHARED", "DATFSUSE", "SHARED", "DATPATH", h.abs(m.dataDir),
+		"CURRLOG", log.Current, "DATFSSZ", cmp.Or(m.state.Status["DATFSSZ"], "SHARED"), "DATFSUSE", cmp.Or(m.state.Status["DATFSUSE"], "SHARED"), "DATPATH", h.abs(m.dataDir),
 		"DISKLSN", formatLSN(s.End.LSN), "GRPLSN", "", "GRPNAME", "", "GRPROLE", "NOTCONFIG", "HOSTNAME", h.state.Name,
 		"INSTANCE", "", "INSTDESC", "", "INSTNAME", installation, "INSTPATH", h.abs(installationDir), "LDAPCONN", "INACTIVE",
 		"LOGEXTSZ", fmt.Sprint(m.fileBytes() >> 10), "LOGFSSZ", logDiskSize, "LOGFSUSE", logDiskUsed, "LOGINUSE", number(inUse),
 		"LOGPATH", log.Path, "LOGPRIM", number(m.settings.Primary), "LOGSEC", number(m.settings.Secondary),
 		"LOGSTRDA", mqsc.Date(replayed), "LOGSTRL", formatLSN(m.state.ReplayedFrom.LSN), "LOGSTRTI", replayed.Format(time.TimeOnly),
 		"LOGTYPE", log.Type, "LOGUTIL", number(utilization), "MEDIALOG", log.Media, "MEDIASZ", mediaSize,
-		"QMFSSZ", diskSize, "QMFSUSE", diskUsed, "QUORUM", "", "RECLOG", log.Restart, "RECSZ", restartSize,
+		"QMFSSZ", diskSize, "QMFSUSE", diskUsed, "QUORUM", m.state.Status["QUORUM"], "RECLOG", log.Restart, "RECSZ", restartSize,
 		"REUSESZ", size(uint64(len(m.reusable()))), "STANDBY", "NOPERMIT",
 		"STARTDA", mqsc.Date(started), "STARTTI", mqsc.Time(started), "UNICLUS", "",
 	}

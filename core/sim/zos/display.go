@@ -1,6 +1,7 @@
 package zos
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -182,7 +183,7 @@ func (l *memberLog) usage() observezos.LogUsage {
 	oldestRequired := func(rba uint64) observezos.OldestRBA {
 		return observezos.OldestRBA{Printed: true, From: rbaOf(rba), DataSet: firstDataSet(l.rangesFromRBA(rba))}
 	}
-	u := observezos.LogUsage{Known: true, Restart: rbaOf(l.RestartRBA), RestartOffline: rbaOf(l.RestartRBA), HasOffline: true, PageSets: oldestRequired(l.RestartRBA)}
+	u := observezos.LogUsage{Known: true, Restart: rbaOf(l.RestartRBA), RestartOffline: rbaOf(min(l.RestartRBA, cmp.Or(l.OfflineRBA, l.RestartRBA))), HasOffline: true, PageSets: oldestRequired(l.RestartRBA)}
 	if rba, ok := l.oldestUnitRBA(); ok {
 		u.Unit = oldestRequired(rba)
 	}

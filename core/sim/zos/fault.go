@@ -1,6 +1,7 @@
 package zos
 
 import (
+	"cmp"
 	"fmt"
 
 	observezos "github.com/mqhk/mqhk/core/observe/zos"
@@ -65,6 +66,22 @@ func (g *Group) SetOffload(name string, running bool) error {
 			return nil
 		}
 		return m.log.offload()
+	})
+}
+
+// SetPageSetOnline takes a page set without queues offline, or brings it back.
+func (g *Group) SetPageSetOnline(name string, online bool) error {
+	return g.updateMembers(name, func(m *member) error {
+		if !m.active() {
+			return fmt.Errorf("%w: %s is not active", ErrInvalid, m.Name)
+		}
+		if online {
+			m.OfflineRBA = 0
+			return nil
+		}
+		m.OfflineRBA = cmp.Or(m.OfflineRBA, m.RestartRBA, 1)
+		m.issue("CSQI005I", "CSQIECUR PAGE SET 9 OFFLINE. RECOVERY RBA = %s", rbaOf(m.OfflineRBA))
+		return m.checkpoint()
 	})
 }
 

@@ -45,7 +45,8 @@ type member struct {
 	// archiving of full logs.
 	DB2Down        bool
 	OffloadStopped bool
-	BackupsHang    bool `json:"-"`
+	BackupsHang    bool   `json:"-"`
+	OfflineRBA     uint64 `json:"-"` // recovery RBA of an offline page set, or 0
 
 	Status     observezos.MemberStatus `json:"-"`
 	StartedAt  time.Time               `json:"-"`

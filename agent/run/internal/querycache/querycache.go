@@ -91,7 +91,7 @@ func (v *View) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 		v.newest = cached.response.At
 	}
 	// A query that needs another connection is reported as finding.CheckSkipped instead.
-	isOptional := q.Language == mq.Zeroed || strings.HasPrefix(q.Text, observe.LocalQueuesQuery)
+	isOptional := q.IsOptional() || strings.HasPrefix(q.Text, observe.LocalQueuesQuery)
 	if e, ok := errors.AsType[*mq.NoResponseError](cached.err); ok && e.Needs == "" && !isOptional && !slices.Contains(v.unanswered, q.String()) {
 		v.unanswered = append(v.unanswered, q.String())
 	}

@@ -5,6 +5,7 @@ package snapshot
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/platform"
@@ -70,6 +71,12 @@ func (snap Snapshot) IncompleteReason() string {
 		}
 	}
 	return ""
+}
+
+// IsStandby reports whether another host has the active instance, and so looks after the
+// log and its copies.
+func (snap Snapshot) IsStandby() bool {
+	return slices.ContainsFunc(snap.Inventories, recovery.Inventory.IsStandby)
 }
 
 // Segment returns a segment that is on the system.

@@ -91,6 +91,7 @@ func Build(g *zos.Group, rules Rules) Facts {
 	b := newBuilder(g, rules)
 	b.addStructureRanges()
 	for _, l := range b.members {
+		l.requireOfflinePageSets()
 		// A stopped member cannot report with DISPLAY USAGE which log it needs.
 		if l.logMap != nil && l.member.Status.Down() && !l.member.Usage.Known {
 			l.requireRestartWhileStopped(g)

@@ -97,7 +97,7 @@ func TestShippedNotes(t *testing.T) {
 			g.Structures[0].Defined.Recover = zos.No
 			addNotes(shipped("QMA1", 6, ""))(g)
 		}, kept: "QMA1 3, QMBK 5", findings: "on-hold"},
-		{name: "an LRSN of eight bytes where the BSDS has six", change: addNotes(shipped("QMA1", 6, "lrsn=0000"+lrsnIn(2).String())), kept: "QMA1 -, QMBK -", findings: "on-hold recovery-point-invalid"},
+		{name: "an LRSN of eight bytes where the BSDS has six", change: addNotes(shipped("QMA1", 6, "lrsn="+lrsnIn(2).String()+"0000")), kept: "QMA1 -, QMBK -", findings: "on-hold recovery-point-invalid"},
 		{name: "an LRSN before the oldest log", change: addNotes(shipped("QMA1", 6, "lrsn=000000000001")), kept: "QMA1 -, QMBK -", findings: "on-hold segment-missing"},
 		{name: "a single shipped data set needs no log", change: addNotes(zos.Note{On: "QMA1", ID: "20", Kind: "shipped", At: logStart, Segment: archiveName("QMA1", 1, 0)}), kept: "QMA1 5, QMBK 5"},
 		{name: "neither RBA nor data set", change: addNotes(zos.Note{On: "QMA1", ID: "20", Kind: "shipped", At: logStart}), kept: "QMA1 -, QMBK -", findings: "note-position-unknown on-hold recovery-point-invalid"},

@@ -2,6 +2,7 @@ package archives
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"sort"
 
@@ -114,6 +115,19 @@ func (l *memberLog) addUsageRanges() {
 	// page set needs the log from the RBA recorded with its backup; see addPageSetBackup.
 	if sets := usage.PageSets; sets.Printed && !sets.From.Zero() {
 		l.requireFromRBA(recovery.PageSet, sets.From, fmt.Sprintf("CSQI070I page set recovery %s", sets.From))
+	}
+}
+
+// requireOfflinePageSets adds the log that offline page sets need to come online again.
+func (l *memberLog) requireOfflinePageSets() {
+	for _, id := range slices.Sorted(maps.Keys(l.member.Offline)) {
+		rba := l.member.Offline[id]
+		if l.width == bsds.Width8 {
+			rba = rba.Wide()
+		}
+		if l.logMap != nil && !rba.Zero() {
+			l.requireFromRBA(recovery.PageSet, rba, fmt.Sprintf("CSQI005I offline page set %s %s", id, rba))
+		}
 	}
 }
 

@@ -24,7 +24,7 @@ import (
 func TestAddDuration(t *testing.T) {
 	for text, want := range map[string]string{
 		"E2BE5A33AE40":     "E2BE57F779E0",     // 6 bytes
-		"0000E2BE5A33AE40": "0000E2BE57F779E0", // 8 bytes with leading zeros
+		"0000E2BE5A33AE40": "E2BE57F779E0",     // 6 bytes with leading zeros
 		"E2BE5A33AE400000": "E2BE57F779E00000", // 8 bytes with trailing zeros
 		"000000000001":     "000000000001",     // would become negative, so it stays unchanged
 	} {

@@ -83,7 +83,7 @@ func (w *writer) writeDisplays() {
 			w.writeMemberDisplays("DISPLAY SMDSCONN(*) CFSTRUCT(" + s.Name + ")")
 		}
 	}
-	for _, object := range []string{"USAGE TYPE(SMDS)", "USAGE TYPE(DATASET)", "LOG", "ARCHIVE", "SYSTEM"} {
+	for _, object := range []string{"USAGE TYPE(SMDS)", "USAGE TYPE(DATASET)", "USAGE", "LOG", "ARCHIVE", "SYSTEM"} {
 		w.writeMemberDisplays("DISPLAY " + object)
 	}
 }

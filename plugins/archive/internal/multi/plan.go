@@ -39,6 +39,9 @@ func Plan(ctx context.Context, request sdk.Request, host sdk.Host) (sdk.Plan, er
 		facts.Inventory.Findings = append(facts.Inventory.Findings, damaged...)
 	}
 	decision := recovery.Decide([]recovery.Inventory{facts.Inventory}, request.Retention)
+	if facts.Inventory.IsStandby() {
+		return sdk.Plan{Decision: decision, Findings: facts.Inventory.Findings}, nil
+	}
 	manager := decision.Managers[0]
 	p := planner{facts: facts, manager: manager, request: request, host: host}
 	images := p.imagePlan(ctx, decision)
