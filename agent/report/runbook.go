@@ -125,6 +125,13 @@ func (r Runbook) Text() string {
 	d.addTable(summary)
 	d.addParagraph(plain("mqhk runs none of these steps. Times are in UTC."))
 	r.addNotes(&d)
+	d.addSubheading("Contents")
+	for _, part := range r.parts() {
+		d.addParagraph(plain(part.Title))
+		for _, s := range part.Steps {
+			d.addCode(fmt.Sprintf("%4d. %s", s.Number, s.Title))
+		}
+	}
 	d.addTableSection("Recovery window", r.eventTable())
 	for _, part := range r.parts() {
 		d.addHeading(part.Title)

@@ -175,6 +175,11 @@ func (s *Service) RecoverySet(ctx context.Context, source Source, name string, m
 	if err != nil {
 		return set, failedError(fmt.Errorf("no runbook for %s: %w", sess.target.Name, err))
 	}
+	set.BackupMember = sess.target.Backup
+	for _, task := range tasksOn(sess.target, SitePolicies(sess.Config)...) {
+		name, _ := task.Config.Get("backup_queue_manager").(string)
+		set.BackupMember = cmp.Or(strings.ToUpper(name), set.BackupMember)
+	}
 	if history.err != nil {
 		set.Unchecked = append(set.Unchecked, "The ledger cannot be read, so notes and recorded deletions may be missing: "+history.err.Error())
 	}

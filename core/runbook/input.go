@@ -23,6 +23,7 @@ type Input struct {
 	Method       Method // default Logs
 	Members      []Member
 	GroupMembers []string // names of all members, to detect a missing one
+	BackupMember string   // runs BACKUP CFSTRUCT; default the first member
 	Structures   []Structure
 
 	// DB2Group and DB2Subsystem are the data-sharing group and subsystem in QSGDATA.
@@ -98,4 +99,5 @@ type Site struct {
 	DB2Library string // qualifiers before SDSNLOAD; default DSN
 	JobCard    string // parameters of the JOB statement
 	Volume     string // for new data sets; empty if SMS chooses
+	DataClass  string // for page sets and SMDS, which need extended addressability above 4 GB
 }

@@ -293,3 +293,17 @@ func format(book runbook.Runbook) string {
 	}
 	return strings.Join(slices.Concat(lines, []string{""}), "\n")
 }
+
+func TestLargePageSetNeedsDataClass(t *testing.T) {
+	for _, test := range []struct {
+		pages int64
+		class string
+		warns bool
+	}{{1 << 19, "", false}, {1 << 21, "", true}, {1 << 21, "EXTADDR", false}} {
+		in := group()
+		in.Members[0].PageSets[0].Pages, in.Site.DataClass = test.pages, test.class
+		if warnings := strings.Join(build(t, in).Warnings, "\n"); strings.Contains(warnings, "--data-class") != test.warns {
+			t.Errorf("%+v: got the warnings\n%s", test, warnings)
+		}
+	}
+}

@@ -19,7 +19,8 @@ func (b *builder) addNotes() {
 		"The names of the BSDSs, logs and page sets, in the catalog and in the started task procedures.",
 		"The release and maintenance level of the IBM MQ libraries.",
 	}
-	book.Warnings = append(book.Warnings, "Nonpersistent messages are not recovered.")
+	book.Warnings = append(book.Warnings, "The jobs and commands are untested on z/OS: they have run only on mqhk's simulator. Test them at the alternative site before you need them.",
+		"Nonpersistent messages are not recovered.")
 	if b.Group != "" {
 		book.MustMatch = append(book.MustMatch, "The group name "+b.Group+" and the Db2 data-sharing group in QSGDATA.",
 			"The structure names in the CFRM policy. No structure may be smaller than at the primary site.")
@@ -92,13 +93,21 @@ func (b *builder) addSteps() {
 			Text: "Recover CICS, IMS and the other environments that use IBM MQ. Resolve units of work that are in doubt, and tell the application owners which work may be lost or repeated."})
 }
 
+func (b *builder) backupMember() *member {
+	if i := slices.IndexFunc(b.members, func(m *member) bool { return m.Name == b.BackupMember }); i >= 0 {
+		return b.members[i]
+	}
+	b.unchecked("The structure backups are assumed to run on %s.", b.members[0].Name)
+	return b.members[0]
+}
+
 func (b *builder) addPreparation() {
 	if b.Method == Logs {
 		b.add(Step{ID: "copy-page-sets", Title: "Copy the page sets", Commands: b.commandForAll("DISPLAY USAGE TYPE(DATASET)"),
 			Text: "Record the restart RBA that the command shows, then copy every page set, starting with page set 0. The queue manager can keep running."})
 	}
 	if b.Group != "" {
-		b.add(Step{ID: "backup-structures", Title: "Back up the structures", Commands: []string{b.members[0].Prefix + " BACKUP CFSTRUCT(*)"},
+		b.add(Step{ID: "backup-structures", Title: "Back up the structures", Commands: []string{b.backupMember().Prefix + " BACKUP CFSTRUCT(*)"},
 			Text:   "The command returns before the backups end. Wait for CSQE121I for each recoverable structure. The backups are written to the log, so there are no further data sets to ship.",
 			Expect: []string{"CSQE121I Backup of structure completed"}})
 	}
@@ -179,7 +188,7 @@ func (b *builder) addGroupEnvironment() {
 	}
 	// RECOVER CFSTRUCT refills a shared message data set that it finds empty.
 	step := Step{ID: "define-smds", Title: "Define the shared message data sets",
-		Text: "Each structure with OFFLOAD(SMDS) needs an empty linear data set for each member, named as in DSGROUP. RECOVER CFSTRUCT fills them from the logs; do not restore copies. Above 4 GB, they need a data class with extended addressability."}
+		Text: "Each structure with OFFLOAD(SMDS) needs an empty linear data set for each member, named as in DSGROUP. RECOVER CFSTRUCT fills them from the logs; do not restore copies. Above 4 GB, they need a data class with extended addressability (--data-class)."}
 	if smds != "" {
 		step.Job = b.job(b.Group+"SMDS", defineStep(smds))
 	}
@@ -190,7 +199,7 @@ func (b *builder) addGroupEnvironment() {
 
 func (b *builder) addDataSets(m *member) {
 	pageSets := Step{ID: "restore-page-sets", Member: m.Name, Title: "Define and load the page sets of " + m.Name,
-		Text: "Every page set that the started task or DEFINE PSID names must be defined and loaded from its copy. Do not format it. Above 4 GB, it needs a data class with extended addressability."}
+		Text: "Every page set that the started task or DEFINE PSID names must be defined and loaded from its copy. Do not format it. Above 4 GB, it needs a data class with extended addressability (--data-class)."}
 	if len(m.PageSets) > 0 {
 		pageSets.Job = b.pageSetJob(m)
 	}

@@ -28,7 +28,7 @@ func findGroup(e *sim.Estate, target string) (*zos.Group, error) {
 
 // newInput returns the runbook's input without the members' data sets.
 func newInput(spec zos.Spec, method runbook.Method) runbook.Input {
-	in := runbook.Input{Method: method}
+	in := runbook.Input{Method: method, BackupMember: spec.BackupMember}
 	for _, name := range spec.QueueManagers() {
 		in.Members = append(in.Members, runbook.Member{Name: name})
 	}

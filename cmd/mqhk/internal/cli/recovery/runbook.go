@@ -73,6 +73,7 @@ func newRunbookCommand(a *cliutil.App) *cobra.Command {
 	flags.StringVar(&o.site.DB2Library, "db2-hlq", "", "`PREFIX` of the SDSNLOAD library (default DSN)")
 	flags.StringVar(&o.site.JobCard, "job-card", "", "`PARAMETERS` of the JOB statements, such as \"(ACCT),'DR',CLASS=A\"")
 	flags.StringVar(&o.site.Volume, "volume", "", "`VOLUME` for new data sets (default chosen by SMS)")
+	flags.StringVar(&o.site.DataClass, "data-class", "", "SMS data `CLASS` of page sets and SMDS; above 4 GB it must have extended addressability")
 	cmd.MarkFlagsMutuallyExclusive("print", "transcript", "estate")
 	return cmd
 }
