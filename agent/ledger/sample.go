@@ -1,7 +1,6 @@
 package ledger
 
 import (
-	"cmp"
 	"context"
 	"database/sql"
 	"fmt"
@@ -13,11 +12,8 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// This file stores samples, which are measurements of z/OS objects from which forecasts
-// are made. A metric is one measured attribute, such as the used blocks of a shared
-// message data set (SMDS). A series consists of the samples of one metric for one object.
-// The objects are data sets, coupling facility structures, and the members of a
-// queue-sharing group.
+// A sample is a measurement for a forecast or a chart. A series consists of the samples of
+// one kind for one object, such as the used blocks of a shared message data set (SMDS).
 //
 // The table "sample" keeps every sample for two days. The table "sample_day" keeps only
 // one sample per series and day, for the two weeks that forecasts read. This limits the size of the ledger: a
@@ -25,25 +21,27 @@ import (
 // nearest to noon UTC. A fixed hour shows growth without the daily cycle, whereas daily
 // maxima would bias the forecast upwards.
 
-// sampledMetrics maps the object attributes that are sampled to their metrics.
+// Kinds of sample for [Ledger.Trends].
+const (
+	DiskUsed  = "trend-disk-used"  // bytes in the file system or ASP of the log, after the run
+	LogSize   = "trend-log-size"   // bytes, after the run
+	BackupAge = "trend-backup-age" // seconds, for each structure
+	SMDSUse   = "trend-smds-use"   // percent, for the fullest data set of each structure
+)
+
+// sampledMetrics maps the attributes of z/OS objects that are sampled to their metrics.
 var sampledMetrics = map[metricKey]metric{
-	{"data-set", "used_blocks"}:   {kind: "smds-used"},
-	{"data-set", "data_blocks"}:   {kind: "smds-total"},
-	{"data-set", "hi_a_rba"}:      {kind: "smds-allocated"}, // the highest allocated byte address
-	{"data-set", "extents"}:       {kind: "smds-extents"},
-	{"data-set", "lowest_free"}:   {kind: "smds-lowest-free", keepMin: true}, // fewest free buffers; negative if tasks had to wait for one
-	{"structure", "size_used"}:    {kind: "structure-used"},
-	{"structure", "entries_used"}: {kind: "structure-entries"},
-	{"structure", "backup_size"}:  {kind: "backup-size"},
-	{"member", "log_switches"}:    {kind: "log-switches"},
-	{"member", "archives"}:        {kind: "archives"},
+	{"data-set", "used_blocks"}:         {kind: "smds-used"},
+	{"data-set", "extents"}:             {kind: "smds-extents"},
+	{"data-set", "used_percent"}:        {kind: SMDSUse, peak: true},
+	{"structure", "backup_age_seconds"}: {kind: BackupAge, peak: true},
 }
 
-// metric describes a measured attribute. kind is its name in the ledger. If keepMin is
-// set, the daily sample is the day's minimum instead of the sample nearest to noon.
+// metric describes a measured attribute. kind is its name in the ledger. If peak is set, a
+// sample is the maximum of all members, and the daily sample is the day's maximum.
 type metric struct {
-	kind    string
-	keepMin bool
+	kind string
+	peak bool
 }
 
 // metricKey is a kind of object and the name of one of its attributes, as in
@@ -55,46 +53,40 @@ const (
 	dailySampleRetention = 15 * 24 * time.Hour
 )
 
-// sample is one measurement. Plugins read samples with a HISTORY query (see
-// [Ledger.Query]), whose columns were designed for log segments. The fields library and
-// segment are named after those columns, but here they identify the measured object:
-//
-//	object     library              segment
-//	structure  its name             its owner, if any
-//	data set   its structure's name the member that owns it
-//	member     empty                its name
-type sample struct {
+// series identifies the samples of one metric for one object. The columns of a HISTORY query
+// (see [Ledger.Query]) were designed for log segments: library is here the structure, and
+// segment the member that owns a data set. Both are empty for a metric of the whole target.
+type series struct {
 	metric
 	library, segment string
-	value            int64
 }
 
-// samplesOf extracts at most one sample per series from a target's record.
-func samplesOf(t record.Target) []sample {
-	if mq.Platform(t.Platform) != mq.ZOS {
-		return nil
+// samplesOf extracts the samples from a target's record.
+func samplesOf(t record.Target) map[series]int64 {
+	samples := map[series]int64{}
+	if bytes, _ := t.LogSize(); bytes > 0 {
+		samples[series{metric: metric{kind: LogSize}}] = bytes
 	}
-	var list []sample
-	seenSeries := map[sample]bool{}
+	if t.LogSpace != nil {
+		samples[series{metric: metric{kind: DiskUsed}}] = t.LogSpace.Bytes - t.LogSpace.FreeBytes
+	}
+	if mq.Platform(t.Platform) != mq.ZOS {
+		return samples
+	}
 	for _, o := range t.Objects {
-		for attribute, text := range o.Attributes {
-			sampled, ok := sampledMetrics[metricKey{o.Kind, attribute}]
-			value, err := strconv.ParseInt(text, 10, 64)
-			if !ok || err != nil {
+		for key, sampled := range sampledMetrics {
+			value, err := strconv.ParseInt(o.Attributes[key.attribute], 10, 64)
+			if key.kind != o.Kind || err != nil {
 				continue
 			}
-			s := sample{metric: sampled, library: cmp.Or(o.Attributes["structure"], o.Name), segment: o.Owner}
-			if o.Kind == "member" {
-				s.library, s.segment = "", o.Name
+			s := series{sampled, o.Name, o.Owner}
+			if s.peak {
+				s.segment = ""
 			}
-			if !seenSeries[s] { // s has no value yet, so it identifies the series
-				seenSeries[s] = true
-				s.value = value
-				list = append(list, s)
-			}
+			samples[s] = max(samples[s], value)
 		}
 	}
-	return list
+	return samples
 }
 
 // recordSamples stores the samples in a record and deletes expired ones.
@@ -122,15 +114,15 @@ func (w *writeTx) recordSamples(rec record.Record) error {
 
 // insertSamples stores samples taken at the given time, in Unix nanoseconds. Each sample
 // also becomes the daily sample of its series if it is nearer to noon than the existing
-// one or, for a metric with keepMin, smaller.
-func (w *writeTx) insertSamples(target string, at int64, list []sample) error {
+// one or, for a metric with peak, larger.
+func (w *writeTx) insertSamples(target string, at int64, samples map[series]int64) error {
 	const nanosPerDay = int64(24 * time.Hour)
-	var recent, nearestNoon, smallest [][]any
-	for _, s := range list {
-		recent = append(recent, []any{target, s.kind, s.library, s.segment, at, s.value})
-		daily := []any{target, s.kind, s.library, s.segment, at / nanosPerDay, at, s.value}
-		if s.keepMin {
-			smallest = append(smallest, daily)
+	var recent, nearestNoon, largest [][]any
+	for s, value := range samples {
+		recent = append(recent, []any{target, s.kind, s.library, s.segment, at, value})
+		daily := []any{target, s.kind, s.library, s.segment, at / nanosPerDay, at, value}
+		if s.peak {
+			largest = append(largest, daily)
 		} else {
 			nearestNoon = append(nearestNoon, daily)
 		}
@@ -146,7 +138,7 @@ func (w *writeTx) insertSamples(target string, at int64, list []sample) error {
 	if err != nil {
 		return err
 	}
-	if err := w.insertAll(upsertDaily+"excluded.value < d.value", smallest); err != nil {
+	if err := w.insertAll(upsertDaily+"excluded.value > d.value", largest); err != nil {
 		return err
 	}
 	return w.insertAll(upsertDaily+"excluded.at = d.at OR "+fromNoon("excluded")+" < "+fromNoon("d"), nearestNoon)
@@ -161,8 +153,27 @@ func (w *writeTx) expireSamples(target string, at int64) error {
 	return err
 }
 
-// allSamplesQuery selects all samples of the target in parameter ?1.
-var allSamplesQuery = listQuery("target = ?1")
+// allSamplesQuery selects the samples for forecasts of the target in parameter ?1.
+var allSamplesQuery = listQuery("target = ?1 AND kind NOT LIKE 'trend-%'")
+
+// Sample is one measurement.
+type Sample struct {
+	At        time.Time // by the target's clock
+	Structure string    // empty if it is about the whole target
+	Value     int64
+}
+
+// Trends returns a target's samples of one kind, oldest first.
+func (l *Ledger) Trends(ctx context.Context, target, kind string) ([]Sample, error) {
+	scan := func(rows *sql.Rows) (s Sample, err error) {
+		var at int64
+		var unused string
+		err = rows.Scan(&at, &unused, &s.Structure, &unused, &s.Value)
+		s.At = fromNanos(at).UTC()
+		return s, err
+	}
+	return queryAll(ctx, l.db, scan, listQuery("target = ?1 AND kind = ?2"), target, kind)
+}
 
 // listQuery returns a query for the samples that match where, oldest first. It omits
 // daily samples that are also still in the sample table.

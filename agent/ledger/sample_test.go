@@ -66,31 +66,25 @@ func TestSampleRetention(t *testing.T) {
 	}
 }
 
-// Only one sample per day is kept in the long term. For blocks in use it is the one
-// nearest to noon. For the lowest number of free buffers, which is negative if requests
-// had to wait, it is the day's minimum.
+// For a forecast, the daily sample is the one nearest to noon. For a chart of SMDS use, it is
+// the highest of the day and of all members.
 func TestDailySample(t *testing.T) {
 	l := mustOpen(t, stateDir(t), Options{})
 	begin := time.Date(2026, 5, 1, 0, 0, 0, 0, time.UTC)
-	used, free := []int{500, 900, 100, 300}, []string{"45", "-12", "3", "0"}
+	used := []int{500, 900, 100, 300}
 	for hour := range 5 * 24 {
 		r := smdsRecord(fmt.Sprint("run-", hour), begin.Add(time.Duration(hour)*time.Hour+50*time.Minute), used[hour%4])
-		r.Targets[0].Objects[0].Attributes["lowest_free"] = free[hour%4]
+		r.Targets[0].Objects[0].Attributes["used_percent"] = fmt.Sprint(used[hour%4] / 10)
+		r.Targets[0].Objects[3].Attributes["used_percent"] = "40"
 		addRun(t, l, r)
 	}
-	got := strings.Join(historyLines(t, l, "QSG1"), "\n")
-	for _, want := range []string{
-		"2026-05-01T01:50:00Z,smds-lowest-free,APPSTR1,QMA1,-12", "2026-05-01T11:50:00Z,smds-used,APPSTR1,QMA1,300",
-		"2026-05-02T01:50:00Z,smds-lowest-free,APPSTR1,QMA1,-12",
-	} {
-		if !strings.Contains(got, want+"\n") {
-			t.Errorf("missing sample %s", want)
-		}
+	if got, want := strings.Join(historyLines(t, l, "QSG1"), "\n"), "2026-05-01T11:50:00Z,smds-used,APPSTR1,QMA1,300\n"; !strings.Contains(got, want) {
+		t.Errorf("missing sample %s", want)
 	}
-	for _, kind := range []string{"smds-used", "smds-lowest-free"} {
-		if n := strings.Count(got, ","+kind+","); n != 3+49 { // 48 hours, including both ends
-			t.Errorf("%d samples of %s, want 3 daily and 49 hourly", n, kind)
-		}
+	got, err := l.Trends(t.Context(), "QSG1", SMDSUse)
+	must(t, err)
+	if len(got) != 3+49 || got[0].Value != 90 || got[51].Value != 40 {
+		t.Errorf("got %v, want 3 daily and 49 hourly samples, from 90 to 40", got)
 	}
 }
 
@@ -100,10 +94,8 @@ func TestSampledMetrics(t *testing.T) {
 	l := mustOpen(t, stateDir(t), Options{})
 	at := time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
 	addRun(t, l, smdsRecord("1", at, 12))
-	want := `2026-05-28T02:00:00Z,log-switches,,QMA1,7
-2026-05-28T02:00:00Z,smds-extents,APPSTR1,QMA1,3
-2026-05-28T02:00:00Z,smds-used,APPSTR1,QMA1,12
-2026-05-28T02:00:00Z,structure-used,APPSTR1,,43`
+	want := `2026-05-28T02:00:00Z,smds-extents,APPSTR1,QMA1,3
+2026-05-28T02:00:00Z,smds-used,APPSTR1,QMA1,12`
 	if got := strings.Join(historyLines(t, l, "QSG1"), "\n"); got != want {
 		t.Errorf("got samples\n%s", got)
 	}
@@ -126,8 +118,7 @@ func TestSampledMetrics(t *testing.T) {
 // METRIC:before:TIME the last one before that time. METRIC:of:STRUCTURE/MEMBER selects
 // the samples of one data set, and METRIC:all selects all.
 //
-// Each expected row is "DAY MEMBER VALUE", where DAY is the day of the month. The member
-// is empty for a metric of a whole structure.
+// Each expected row is "DAY MEMBER VALUE", where DAY is the day of the month.
 func TestSampleSelections(t *testing.T) {
 	l := mustOpen(t, stateDir(t), Options{})
 	for day, used := range []int{10, 90, 30, 40, 50, 20} {
@@ -146,7 +137,7 @@ func TestSampleSelections(t *testing.T) {
 		"smds-used:before:9999-01-01T00:00:00Z": {"06 QMA1 20", "06 QMA2 5"},
 		"smds-used:before:0001-01-01T00:00:00Z": nil,
 		"smds-used:of:APPSTR1/QMA1":             {"01 QMA1 10", "02 QMA1 90", "03 QMA1 30", "04 QMA1 40", "05 QMA1 50", "06 QMA1 20"},
-		"structure-used:all":                    {"01  43", "02  43", "03  43", "04  43", "05  43", "06  43"},
+		"smds-extents:all":                      {"01 QMA1 3", "02 QMA1 3", "03 QMA1 3", "04 QMA1 3", "05 QMA1 3", "06 QMA1 3"},
 		"smds-used:of:APPSTR2/QMA1 x:largest":   nil,
 	} {
 		response, err := l.Query(t.Context(), mq.Query{Language: mq.History, QueueManager: "QSG1", Text: "samples " + text})
@@ -181,29 +172,5 @@ func TestRepeatedOldObservation(t *testing.T) {
 	addRun(t, l, smdsRecord("next", first.AddDate(0, 0, 6), 111))
 	if got := strings.Join(historyLines(t, l, "QSG1"), "\n"); !strings.HasPrefix(got, want) {
 		t.Errorf("the replaced daily sample was not kept; got\n%s", got)
-	}
-}
-
-// A second measurement for the same time replaces the recent sample, but the daily
-// sample, which remains after two days, keeps the lower value.
-func TestDailyMinimumIsKept(t *testing.T) {
-	l := mustOpen(t, stateDir(t), Options{})
-	first := time.Date(2026, 5, 1, 2, 0, 0, 0, time.UTC)
-	for i, step := range []struct {
-		days       int    // days since the first run
-		free, want string // the measured number of free buffers, and all values listed afterwards
-	}{{0, "-9", "-9"}, {0, "45", "45"}, {5, "50", "-9 50"}} {
-		r := smdsRecord(fmt.Sprint("run-", i), first.AddDate(0, 0, step.days), 1)
-		r.Targets[0].Objects[0].Attributes["lowest_free"] = step.free
-		addRun(t, l, r)
-		var got []string
-		for _, line := range historyLines(t, l, "QSG1") {
-			if _, value, ok := strings.Cut(line, "smds-lowest-free,APPSTR1,QMA1,"); ok {
-				got = append(got, value)
-			}
-		}
-		if strings.Join(got, " ") != step.want {
-			t.Errorf("after run %d: %v, want %s", i, got, step.want)
-		}
 	}
 }

@@ -290,3 +290,24 @@ func (t Target) Withheld(a Action) bool {
 		return f.Code == finding.StoppedOnRequest || isPlanned && f.Code == finding.OptInRequired
 	})
 }
+
+// IsBlocked reports whether a finding blocks all deletion in a plan.
+func (t Target) IsBlocked() bool {
+	return slices.ContainsFunc(t.Findings, func(f finding.Finding) bool { return f.BlocksDeletion })
+}
+
+// HasNoLog reports whether a plan is about objects other than log segments, such as the
+// structures of a queue-sharing group. Such a plan has no recovery points or segments to
+// report.
+func (t Target) HasNoLog() bool {
+	recovery := t.Recovery
+	return t.NoLog || len(t.Objects) > 0 && len(t.Segments) == 0 && len(recovery.Points) == 0 && recovery.Restart == nil
+}
+
+// LogSize returns the size of the log that is on the system after the run.
+func (t Target) LogSize() (bytes int64, segments int) {
+	if t.ReadBack != nil && t.ReadBack.Segments > 0 {
+		return t.ReadBack.Bytes, t.ReadBack.Segments
+	}
+	return t.Totals.BytesKept + t.Totals.BytesFreed, t.Totals.Segments
+}

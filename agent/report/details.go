@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report/internal/summary"
 	"github.com/mqhk/mqhk/core/finding"
@@ -33,7 +34,7 @@ func (o overview) tasks(t target) (groups []summary.Group) {
 // alternatives.
 func (o overview) addDetails(d *document, t target) {
 	for _, g := range o.tasks(t) {
-		if g.HasAlternatives() && !summary.HasNoLog(g.Plans[0]) {
+		if g.HasAlternatives() && !g.Plans[0].HasNoLog() {
 			d.addHeading(fmt.Sprintf("%s (%s): comparison of %d policies", t.name, g.Plans[0].Platform, len(g.Plans)))
 			d.addTable(effectTable(g))
 		}
@@ -64,7 +65,7 @@ func (o overview) addPlan(d *document, plan record.Target) {
 		d.addParagraph(styled(toneError, "The task failed. Nothing was planned or changed."))
 		return
 	}
-	if o.hasCounts() && !summary.HasNoLog(plan) {
+	if o.hasCounts() && !plan.HasNoLog() {
 		addRecoveryPoints(d, plan)
 		addSegments(d, plan, o.DryRun)
 		d.addTableSection("Effect of the plan", effectTable(summary.Group{Plans: []record.Target{plan}}))
@@ -127,7 +128,7 @@ func scenarioCell(s record.Scenario) cell {
 	if s.Missing > 0 {
 		text += fmt.Sprintf(", at least %d missing", s.Missing)
 	}
-	return styled(scenarioRecoverability(s).cell().Tone, text)
+	return styled(recoverabilityCell(monitor.ScenarioRecoverability(s)).Tone, text)
 }
 
 // effectTable has a column for each plan, with the space that it frees and its effect on
@@ -238,9 +239,9 @@ func addReclaim(d *document, plan record.Target) {
 	steps := table{Header: []string{"gives up", humanize.Plural(noun), "count", "to archive", "frees", "total", "recoverable"}, Numeric: numeric(2, 3, 4, 5)}
 	var items [][]cell
 	for _, step := range reclaim.Steps {
-		worst := max(scenarioRecoverability(step.Readiness.Restart), scenarioRecoverability(step.Readiness.MediaRecovery))
+		worst := max(monitor.ScenarioRecoverability(step.Readiness.Restart), monitor.ScenarioRecoverability(step.Readiness.MediaRecovery))
 		steps.Rows = append(steps.Rows, append(row(step.Cost, formatRange(baseName(step.First), baseName(step.Last)), strconv.Itoa(step.Segments),
-			strconv.Itoa(step.SegmentsToArchive), humanize.Bytes(step.Bytes), humanize.Bytes(step.TotalBytes)), worst.cell()))
+			strconv.Itoa(step.SegmentsToArchive), humanize.Bytes(step.Bytes), humanize.Bytes(step.TotalBytes)), recoverabilityCell(worst)))
 		item := row(joinTexts("; archived to store ", step.Cost+": "+step.Explanation, step.Store))
 		for _, missing := range step.Prerequisites {
 			item = append(item, styled(toneError, "Prerequisite not met: "+missing))

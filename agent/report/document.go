@@ -11,6 +11,7 @@ const (
 	toneWarning tone = "warn"
 	toneError   tone = "bad"
 	toneDim     tone = "dim"
+	toneCommand tone = "command" // HTML only
 )
 
 // cell is a piece of text: a table cell, a paragraph or a line of a list. The renderers

@@ -45,6 +45,7 @@ func ParseTemplates() *template.Template {
 		"styleSheet":     func() template.CSS { return template.CSS(styleSheet) },
 		"script":         func() template.JS { return template.JS(pageScript) },
 		"securityPolicy": SecurityPolicy,
+		"recoverability": recoverabilityCell,
 	}).ParseFS(templateFiles, "html/*.tmpl"))
 }
 
@@ -205,7 +206,7 @@ func newFleetRow(r result) fleetRow {
 	row := fleetRow{
 		Name: r.name, Policy: cmp.Or(r.policy, strings.Join(policyNames(r.plans), ", ")), Platform: r.platformName(), Problem: r.mainProblem(),
 		State:       sortableCell{r.stateCell(), int64(monitor.OK.Compare(r.health.State))},
-		Recoverable: sortableCell{r.recoverable.cell(), int64(r.recoverable)},
+		Recoverable: sortableCell{recoverabilityCell(r.recoverable), int64(r.recoverable)},
 		Numbers: []sortableCell{
 			number(int64(c.deleted), humanize.Comma), number(int64(c.archived), humanize.Comma),
 			number(c.freed, humanize.Bytes), number(int64(c.other), humanize.Comma),
@@ -222,11 +223,11 @@ func (o overview) keyFigures() []keyFigure {
 	worst := o.targets[0]
 	state := keyFigure{"Status", strings.ToUpper(worst.stateCell().Text), worst.mainProblem(), worst.stateCell().Tone}
 	least := slices.MaxFunc(o.targets, func(a, b target) int { return cmp.Compare(a.recoverable, b.recoverable) })
-	recovery := keyFigure{Label: "Recoverable", Value: capitalize(least.recoverable.cell().Text), Tone: least.recoverable.cell().Tone}
+	recovery := keyFigure{Label: "Recoverable", Value: capitalize(recoverabilityCell(least.recoverable).Text), Tone: recoverabilityCell(least.recoverable).Tone}
 	if len(o.targets) > 1 {
 		n := 0
 		for _, t := range o.targets {
-			if t.recoverable == recoverable || t.recoverable == recoverableAfterRestore {
+			if t.recoverable == monitor.Recoverable || t.recoverable == monitor.RecoverableAfterRestore {
 				n++
 			}
 		}
@@ -249,7 +250,7 @@ func (o overview) keyFigures() []keyFigure {
 	}
 }
 
-// section builds the section of a target: for each task its charts and main table, with
+// section builds the section of a target: for each task its charts, main table and commands, with
 // the details folded.
 func (o overview) section(t target, id string) targetSection {
 	s := targetSection{ID: id, Name: t.name, Platform: t.platformName(), State: t.stateCell()}
@@ -262,7 +263,7 @@ func (o overview) section(t target, id string) targetSection {
 		switch {
 		case !o.hasCounts():
 			d.addTable(actionTable(first))
-		case summary.HasNoLog(first):
+		case first.HasNoLog():
 			d.addTable(objectSummary(slices.Clone(first.Objects)))
 		case g.HasAlternatives():
 			d.addTable(effectTable(g))
@@ -270,8 +271,11 @@ func (o overview) section(t target, id string) targetSection {
 			d.addTable(segmentSummary(first, o.DryRun))
 		}
 		for _, plan := range g.Plans {
+			if o.hasCounts() {
+				addCommands(d, plan, g.Label(plan))
+			}
 			addReclaim(d, plan)
-			details := block{Kind: foldedBlock, cell: plain(joinTexts(" of policy ", "Details and actions", plan.Policy))}
+			details := block{Kind: foldedBlock, cell: plain(joinTexts(" of policy ", "Details", plan.Policy))}
 			o.addPlan(&details.Blocks, plan)
 			d.add(details)
 		}
@@ -283,6 +287,31 @@ func (o overview) section(t target, id string) targetSection {
 		s.Tasks = append(s.Tasks, taskSection{Blocks: document{all}})
 	}
 	return s
+}
+
+// maxSegmentCommands limits the commands for segments, of which a plan can have many thousands.
+const maxSegmentCommands = 12
+
+// addCommands lists the commands of a plan in order. It includes the actions that have none,
+// so that a delete never appears without the copy that precedes it.
+func addCommands(d *document, plan record.Target, policy string) {
+	t, forSegments := table{Header: []string{"outcome", "on", "command"}}, 0
+	for _, a := range plan.Actions {
+		if isSegmentAction(a) {
+			if forSegments++; forSegments > maxSegmentCommands {
+				continue
+			}
+		}
+		command := styled(toneCommand, strings.Join(append(slices.Clone(a.Prepare), a.Command), "\n"))
+		if a.Command == "" {
+			command = plain(fmt.Sprintf("%s %s (by mqhk, without a command)", a.Kind, a.Object))
+		}
+		t.Rows = append(t.Rows, []cell{outcomeCell(a), plain(a.QueueManager), command})
+	}
+	d.addTableSection("Commands of policy "+policy, t)
+	if more := forSegments - maxSegmentCommands; more > 0 {
+		d.addParagraph(styled(toneDim, "Not shown: "+humanize.Count(more, "more action")+". The details below summarize them, and --format json lists all."))
+	}
 }
 
 // addCharts adds a timeline of each log in plan, which is one of the plans in g, and the

@@ -10,7 +10,6 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report/internal/summary"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/repeat"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
@@ -36,7 +35,7 @@ type result struct {
 	plans        []record.Target // empty if all tasks were skipped
 	health       monitor.Health
 	changes      changes
-	recoverable  recoverability
+	recoverable  monitor.Recoverability
 }
 
 func newOverview(rec record.Record) overview {
@@ -78,7 +77,7 @@ func newResult(rec record.Record, plans []record.Target, policy string) result {
 			c = changes{waiting: c.waiting + c.deleted, other: c.other}
 		}
 		r.changes.add(c)
-		r.recoverable = max(r.recoverable, planRecoverability(plan))
+		r.recoverable = max(r.recoverable, monitor.TaskRecoverability(plan))
 	}
 	return r
 }
@@ -239,68 +238,14 @@ func countChanges(plan record.Target, isDryRun bool) changes {
 	return c
 }
 
-// recoverability says whether a target can be recovered. A greater value is worse.
-type recoverability uint8
-
-const (
-	notAssessed recoverability = iota // no task checks recovery
-	recoverable
-	recoverableAfterRestore
-	recoverabilityUnknown
-	notRecoverable
-)
-
-func (r recoverability) cell() cell {
+func recoverabilityCell(r monitor.Recoverability) cell {
 	return [...]cell{
-		notAssessed:             plain("-"),
-		recoverable:             styled(toneGood, "yes"),
-		recoverableAfterRestore: styled(toneWarning, "after restore"),
-		recoverabilityUnknown:   styled(toneWarning, "unknown"),
-		notRecoverable:          styled(toneError, "NO"),
+		monitor.NotAssessed:             plain("-"),
+		monitor.Recoverable:             styled(toneGood, "yes"),
+		monitor.RecoverableAfterRestore: styled(toneWarning, "after restore"),
+		monitor.RecoverabilityUnknown:   styled(toneWarning, "unknown"),
+		monitor.NotRecoverable:          styled(toneError, "NO"),
 	}[r]
-}
-
-func scenarioRecoverability(s record.Scenario) recoverability {
-	return cmp.Or(map[recovery.Readiness]recoverability{
-		recovery.Immediate: recoverable, recovery.RestoreFirst: recoverableAfterRestore, recovery.Impossible: notRecoverable,
-	}[recovery.ParseReadiness(s.State)], recoverabilityUnknown)
-}
-
-// planRecoverability returns the worst readiness of all kinds of recovery: as observed
-// after an apply, or else as expected after the plan. Plugin cfbackup, which manages no
-// log, states it as the verdict of an object of kind "recovery".
-func planRecoverability(plan record.Target) (worst recoverability) {
-	switch {
-	case plan.Error != "" && plan.ReadBack == nil:
-		return recoverabilityUnknown
-	case summary.HasNoLog(plan):
-		verdicts := map[string]recoverability{"yes": recoverable, "no": notRecoverable}
-		for _, object := range plan.Objects {
-			if object.Kind == "recovery" && plan.Plugin == "cfbackup" {
-				worst = max(worst, cmp.Or(verdicts[object.Verdict], recoverabilityUnknown))
-			}
-		}
-		return worst
-	case hasFinding(plan, finding.CircularLog), hasFinding(plan, finding.Standby):
-		return notAssessed // a circular log has no media recovery, and the log of a standby is not read
-	case hasFinding(plan, finding.NoRoomToRestore) || hasFinding(plan, finding.SegmentDamaged):
-		return notRecoverable // also if only a noted backup is affected, which has no scenario
-	}
-	r := plan.Recovery.Readiness
-	if plan.ReadBack != nil {
-		r = plan.ReadBack.Readiness
-	}
-	worst = max(scenarioRecoverability(r.Restart), scenarioRecoverability(r.MediaRecovery), scenarioRecoverability(r.StartupDamage))
-	// The plan assumes that a store is available. Without one, the segments stay on the system.
-	if worst == recoverableAfterRestore && plan.ReadBack == nil && lacksStore(plan) && plan.Totals.Archived == 0 {
-		worst = recoverable
-	}
-	// Deletion is usually blocked because data is missing or contradictory. For example, the
-	// loss of a stopped queue manager's newest extent cannot be seen.
-	if worst == recoverable && summary.IsBlocked(plan) {
-		return recoverabilityUnknown
-	}
-	return worst
 }
 
 // lacksStore reports whether the task has no usable store to archive to.

@@ -182,7 +182,7 @@ func (o overview) table() table {
 				deleted += " of " + strconv.Itoa(r.changes.deleted+r.changes.waiting)
 			}
 			cells := []cell{plain(r.label()), r.stateCell(), plain(deleted), plain(strconv.Itoa(r.changes.archived)),
-				plain(formatSize(r.changes.freed)), r.recoverable.cell(), plain(r.mainProblem())}
+				plain(formatSize(r.changes.freed)), recoverabilityCell(r.recoverable), plain(r.mainProblem())}
 			t.Rows = append(t.Rows, cells[:len(t.Header)])
 		}
 	}

@@ -27,7 +27,7 @@ func (o overview) addTargetSummary(d *document) {
 		g.Plans = slices.DeleteFunc(g.Plans, hasNoPlan)
 		switch {
 		case len(g.Plans) == 0:
-		case summary.HasNoLog(g.Plans[0]):
+		case g.Plans[0].HasNoLog():
 			objects = append(objects, g.Plans[0].Objects...)
 		case o.DryRun && g.HasAlternatives():
 			addShortTable(d, pointSummary(g.Plans[0]))

@@ -29,10 +29,12 @@ type Run struct {
 	BytesFreed   int64        `json:"bytes_freed"` // confirmed after an apply
 	Measurements Measurements `json:"measurements,omitzero"`
 	Findings     []Finding    `json:"-"` // critical ones, then warnings
+	Info         []Finding    `json:"-"` // the other findings; set only by [LatestRuns], to save memory
 	// Complete is set if the task did all its work, so that it has no problem other than Findings.
 	Complete bool `json:"-"`
 
 	dryRun, scheduled, succeeded bool
+	recoverable                  monitor.Recoverability
 }
 
 // newRun summarizes t, which is one of the tasks in rec.
@@ -40,7 +42,7 @@ func newRun(rec record.Record, t record.Target) *Run {
 	r := &Run{
 		ID: rec.Run.ID, Task: schedule.Name(t.Policy, t.Task), Mode: rec.Run.Mode, Outcome: run.RecordedOutcome(rec, t),
 		Complete: t.Error == "" && t.ActionsComplete(rec.DryRun) && !slices.ContainsFunc(t.Findings, mayHideOthers),
-		dryRun:   rec.DryRun, scheduled: rec.Run.Key != "", succeeded: t.Succeeded(rec.DryRun),
+		dryRun:   rec.DryRun, scheduled: rec.Run.Key != "", succeeded: t.Succeeded(rec.DryRun), recoverable: monitor.TaskRecoverability(t),
 	}
 	// The ledger has validated both times.
 	r.Started, _ = time.Parse(time.RFC3339, rec.Run.Started)
@@ -74,9 +76,16 @@ func LatestRuns(ctx context.Context, l *ledger.Ledger, target, name string, limi
 			return nil, err
 		}
 		for _, t := range rec.Targets {
-			if t.Name == target && t.Policy == policy && t.Task == task && rec.Run.Finished != "" {
-				runs = append(runs, newRun(rec, t))
+			if t.Name != target || t.Policy != policy || t.Task != task || rec.Run.Finished == "" {
+				continue
 			}
+			r := newRun(rec, t)
+			for _, f := range t.Findings {
+				if f.Severity == finding.Info {
+					r.Info = append(r.Info, Finding{target, name, id, f})
+				}
+			}
+			runs = append(runs, r)
 		}
 	}
 	return runs, err
@@ -100,10 +109,8 @@ type Measurements struct {
 }
 
 func newMeasurements(t record.Target, observed time.Time) Measurements {
-	m := Measurements{t.Totals.BytesKept + t.Totals.BytesFreed, t.Totals.Segments, t.LogSpace, map[string]time.Time{}, map[string]int64{}}
-	if t.ReadBack != nil && t.ReadBack.Segments > 0 {
-		m.LogBytes, m.LogSegments = t.ReadBack.Bytes, t.ReadBack.Segments
-	}
+	m := Measurements{LogSpace: t.LogSpace, CFBackups: map[string]time.Time{}, SMDSExtentsLeft: map[string]int64{}}
+	m.LogBytes, m.LogSegments = t.LogSize()
 	for _, o := range t.Objects {
 		if age, err := strconv.ParseInt(o.Attributes["backup_age_seconds"], 10, 64); err == nil && o.Kind == "structure" {
 			m.CFBackups[o.Name] = observed.Add(-time.Duration(age) * time.Second)
@@ -174,6 +181,21 @@ func (h *history) findings(mode policies.Mode, now time.Time) []Finding {
 			return f.Code == old.Code && f.Object == old.Object && f.Severity == old.Severity
 		})
 	}))
+}
+
+// recoverability returns the worst result of the last run and of an apply whose findings
+// remain. A good result is no longer trusted when runs are missing.
+func (h *history) recoverability(findings []Finding) monitor.Recoverability {
+	worst := cmp.Or(h.last, &Run{}).recoverable
+	for _, f := range findings {
+		switch {
+		case h.lastApply != nil && f.Run == h.lastApply.ID:
+			worst = max(worst, h.lastApply.recoverable)
+		case f.Code == finding.RunOverdue && worst != monitor.NotAssessed:
+			worst = max(worst, monitor.RecoverabilityUnknown)
+		}
+	}
+	return worst
 }
 
 // manualFailureAge is how long a failed apply counts if no schedule will repeat it.

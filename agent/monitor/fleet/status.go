@@ -35,6 +35,8 @@ type Target struct {
 	State     monitor.State `json:"state"`
 	Findings  []Finding     `json:"findings"` // critical ones, then warnings
 	Tasks     []Task        `json:"tasks"`
+
+	Recoverability monitor.Recoverability `json:"-"`
 }
 
 // Task is the health of a task on a target.
@@ -86,6 +88,7 @@ type expectedTask struct {
 	maxAge     time.Duration
 	bundled    bool
 	hasTrigger bool
+	hasPlugin  bool // false for a store task
 }
 
 func (c Config) tasks() (tasks []expectedTask) {
@@ -94,7 +97,7 @@ func (c Config) tasks() (tasks []expectedTask) {
 			entry, _ := schedule.NewEntry(policy, task) // validated with the configuration
 			expected := expectedTask{targets: task.Targets, entry: entry, bundled: policy.Bundled, hasTrigger: policy.TriggerOf(task) != nil}
 			if task.Plugin != "" { // store tasks run much less often
-				expected.maxAge = c.MaxAge
+				expected.maxAge, expected.hasPlugin = c.MaxAge, true
 			}
 			tasks = append(tasks, expected)
 		}
@@ -136,6 +139,9 @@ func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, now time.
 			findings = append(findings, Finding{Target: t.Name, Task: name, Finding: missing})
 		}
 		add(name, mode, h, findings)
+		if task.hasPlugin {
+			t.Recoverability = max(t.Recoverability, h.recoverability(findings))
+		}
 		if task.hasTrigger { // otherwise nothing would clear the alarm
 			alarms = append(alarms, f.alarmFindings(target, name)...)
 		}
@@ -152,6 +158,9 @@ func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, now time.
 	}
 	for _, alarm := range alarms {
 		t.Findings = append(t.Findings, Finding{Target: t.Name, Finding: alarm})
+		if t.Recoverability == monitor.RecoverableAfterRestore { // the alarm may be about the store
+			t.Recoverability = monitor.RecoverabilityUnknown
+		}
 	}
 	slices.SortStableFunc(t.Findings, func(a, b Finding) int { return monitor.CompareFindings(a.Finding, b.Finding) })
 	t.State = stateOf(t.Findings, slices.ContainsFunc(t.Tasks, func(task Task) bool { return task.LastRun != nil }))

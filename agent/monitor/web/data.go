@@ -16,12 +16,14 @@ import (
 	"github.com/mqhk/mqhk/agent/monitor/fleet"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report"
+	"github.com/mqhk/mqhk/agent/report/chart"
 	"github.com/mqhk/mqhk/agent/service"
 )
 
 const (
 	defaultLimit = 50  // targets or runs in one response
 	maxLimit     = 500 // for the query parameter "limit"
+	runsPerTask  = 5   // on the page of a target
 )
 
 // intParameter returns a query parameter, or fallback if it is absent.
@@ -47,9 +49,47 @@ func (h *handler) status(r *http.Request) fleet.Status {
 	return h.daemon.Status(ctx)
 }
 
+// targetSummary is a row of the fleet page, and the top of the target's page.
+type targetSummary struct {
+	*fleet.Target
+	Recoverable string         `json:"recoverable"`
+	LastRun     time.Time      `json:"last_run,omitzero"`
+	LogBytes    int64          `json:"log_bytes"`
+	Disk        *disk          `json:"disk,omitempty"`
+	Holds       []service.Hold `json:"holds"` // only active ones; nil if they could not be read
+}
+
+// HoldsKnown reports whether the holds could be read.
+func (s targetSummary) HoldsKnown() bool { return s.Holds != nil }
+
+// summarize returns the part of the summary that needs no ledger.
+func summarize(t *fleet.Target) targetSummary {
+	s := targetSummary{Target: t, Recoverable: t.Recoverability.String()}
+	tasks := slices.DeleteFunc(slices.Clone(t.Tasks), func(task fleet.Task) bool { return task.LastRun == nil })
+	slices.SortStableFunc(tasks, func(a, b fleet.Task) int { return a.LastRun.Finished.Compare(b.LastRun.Finished) })
+	for _, task := range tasks {
+		s.LastRun, s.LogBytes = task.LastRun.Finished, cmp.Or(task.Measurements.LogBytes, s.LogBytes)
+		if space := task.Measurements.LogSpace; space != nil && space.Bytes > 0 {
+			s.Disk = &disk{LogSpace: *space}
+		}
+	}
+	return s
+}
+
+// complete reads the rest of a summary from the ledger.
+func (h *handler) complete(ctx context.Context, s *targetSummary) (err error) {
+	if s.Holds, err = h.daemon.ActiveHolds(ctx, s.Name); err != nil || s.Disk == nil {
+		return err
+	}
+	used, err := h.daemon.Ledger().Trends(ctx, s.Name, ledger.DiskUsed)
+	s.Disk.DaysUntilFull = daysUntilFull(used, s.Disk.FreeBytes)
+	return err
+}
+
 // fleetData is the status with one page of its targets.
 type fleetData struct {
 	fleet.Status
+	Targets  []targetSummary       `json:"targets"`
 	Total    int                   `json:"total"`   // number of targets, whatever the query
 	Counts   map[monitor.State]int `json:"counts"`  // likewise, by state
 	Matched  int                   `json:"matched"` // number of targets that match the query
@@ -70,17 +110,24 @@ func (h *handler) fleet(r *http.Request) (data fleetData, err error) {
 		return data, err
 	}
 	data = fleetData{Status: h.status(r), Counts: map[monitor.State]int{}, Offset: offset, Query: r.Form}
-	page := []*fleet.Target{}
-	for _, t := range data.Targets {
+	page := []targetSummary{}
+	for _, t := range data.Status.Targets {
 		data.Counts[t.State]++
 		if state != "" && t.State != state || !strings.Contains(strings.ToUpper(t.Name), name) {
 			continue
 		}
 		if data.Matched++; data.Matched > offset && len(page) < limit {
-			page = append(page, t)
+			page = append(page, summarize(t))
 		}
 	}
-	data.Total, data.Targets = len(data.Targets), page
+	data.Total, data.Targets = len(data.Status.Targets), page
+	// Only the targets on this page cost queries. The page is useful without their results.
+	for i := 0; i < len(page) && data.Err == nil; i++ {
+		if err := h.complete(r.Context(), &page[i]); err != nil {
+			h.daemon.Log.Warn("cannot read the holds and disk history", "target", page[i].Name, "err", err)
+			break
+		}
+	}
 	if offset > 0 {
 		data.Previous = withParameter(r, "offset", strconv.Itoa(max(offset-limit, 0)))
 	}
@@ -91,8 +138,9 @@ func (h *handler) fleet(r *http.Request) (data fleetData, err error) {
 }
 
 type targetData struct {
-	*fleet.Target
-	Holds    []service.Hold       `json:"holds"`     // only active ones
+	targetSummary
+	Findings []fleet.Finding      `json:"findings"` // also the informational ones
+	Graphs   []chart.Graph        `json:"-"`
 	Runs     []*fleet.Run         `json:"runs"`      // the latest of each task, newest first
 	NextRuns map[string]time.Time `json:"next_runs"` // by task
 	Notices  []fleet.Finding      `json:"-"`         // the findings about the agent
@@ -104,13 +152,16 @@ func (h *handler) target(r *http.Request) (data targetData, err error) {
 	if i < 0 || status.Err != nil {
 		return data, cmp.Or[error](status.Err, errorf(http.StatusNotFound, "target %q is not in this agent's configuration", name))
 	}
-	data = targetData{Target: status.Targets[i], Runs: []*fleet.Run{}, NextRuns: map[string]time.Time{}, Notices: status.Findings}
+	data = targetData{targetSummary: summarize(status.Targets[i]), Runs: []*fleet.Run{}, NextRuns: map[string]time.Time{}, Notices: status.Findings}
+	data.Findings = slices.Clone(data.Target.Findings)
 	for _, task := range data.Tasks {
-		runs, err := fleet.LatestRuns(r.Context(), h.daemon.Ledger(), name, task.Name, defaultLimit)
+		runs, err := fleet.LatestRuns(r.Context(), h.daemon.Ledger(), name, task.Name, runsPerTask)
 		if err != nil {
 			return data, err
 		}
-		data.Runs = append(data.Runs, runs...)
+		if len(runs) > 0 {
+			data.Runs, data.Findings = append(data.Runs, runs...), append(data.Findings, runs[0].Info...)
+		}
 	}
 	slices.SortStableFunc(data.Runs, func(a, b *fleet.Run) int { return cmp.Compare(b.ID, a.ID) })
 	for _, task := range h.daemon.Tasks() {
@@ -118,7 +169,10 @@ func (h *handler) target(r *http.Request) (data targetData, err error) {
 			data.NextRuns[task.Name] = next[0].Start
 		}
 	}
-	data.Holds, err = h.daemon.ActiveHolds(r.Context(), name)
+	if err := h.complete(r.Context(), &data.targetSummary); err != nil {
+		return data, err
+	}
+	data.Graphs, err = h.graphs(r.Context(), data.targetSummary)
 	return data, err
 }
 

@@ -20,6 +20,7 @@ import (
 	"github.com/mqhk/mqhk/agent/monitor/notify"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/testutil/pgtest"
 	"github.com/mqhk/mqhk/plugins/archive"
 )
@@ -91,6 +92,7 @@ func result(target string) record.Target {
 	return record.Target{
 		Name: target, Platform: "multiplatforms", Policy: "nightly", Task: "extents", Plugin: "archive", Observed: "2026-05-01T02:00:00Z",
 		Totals:   record.Totals{Segments: 4, Delete: 2, BytesFreed: 2 << 30, BytesKept: 2 << 30},
+		LogSpace: &record.LogSpace{Bytes: 100 << 30, FreeBytes: 50 << 30},
 		ReadBack: &record.ReadBack{Segments: 3, Bytes: 3 << 30, Deleted: 1, BytesFreed: 1 << 30},
 	}
 }
@@ -192,7 +194,7 @@ func TestRunPages(t *testing.T) {
 	})
 }
 
-func TestTrends(t *testing.T) {
+func TestLatestRuns(t *testing.T) {
 	withSite(t, targetNames(2), func(s *site) {
 		s.addRun(result("QM00000"))
 		s.addRun(failure("QM00001", "timeout"), result("QM00000"))
@@ -205,7 +207,76 @@ func TestTrends(t *testing.T) {
 		if r := runs[1]; r.Measurements.LogBytes != 3<<30 || r.BytesFreed != 1<<30 {
 			t.Errorf("got %d bytes of log and %+v, want the values that were confirmed after the apply", r.Measurements.LogBytes, r)
 		}
-		s.expect("/targets/QM00000", 200, "Last measured: 3 GiB", "Last measured: 1 GiB", "task-failed", "Correct the cause")
+		s.expect("/targets/QM00000", 200, "task-failed", "Correct the cause")
+	})
+}
+
+// nightly returns the result of a night in May.
+func nightly(target string, night int) record.Target {
+	r := result(target)
+	r.Observed = fmt.Sprintf("2026-05-%02dT02:00:00Z", night+1)
+	return r
+}
+
+func TestDiskUse(t *testing.T) {
+	tests := []struct {
+		used []int64 // GiB of 100, in each night
+		want string
+	}{
+		{[]int64{40}, "no trend yet"},
+		{[]int64{40, 45}, "11 days"},
+		{[]int64{40, 41, 39, 40}, "not filling"},
+		{[]int64{10, 10, 10, 10, 20, 30, 40}, "6 days"},
+		{[]int64{60, 70, 80, 10}, "not filling"},
+		{[]int64{90, 10, 30, 50}, "2 days"},
+		{[]int64{100, 100}, "under a day"},
+	}
+	withSite(t, targetNames(len(tests)), func(s *site) {
+		for i, test := range tests {
+			for night, used := range test.used {
+				r := nightly(targetName(i), night)
+				r.LogSpace.FreeBytes = (100 - used) << 30
+				s.addRun(r)
+			}
+			s.expect("/?q="+targetName(i), 200, ">"+test.want+"<", fmt.Sprintf("</svg>%d%%", test.used[len(test.used)-1]))
+		}
+		s.expect("/api/v1/fleet", 200, `"days_until_full": 11`)
+		s.expect("/targets/QM00001", 200, "11 days", "Last measured: 45 GiB", "full at 100", "Last measured: 3 GiB")
+	})
+}
+
+func TestStructureCharts(t *testing.T) {
+	withSite(t, targetNames(1), func(s *site) {
+		for night := range 2 {
+			r := nightly("QM00000", night)
+			r.Platform = "zos"
+			for i := range 5 {
+				name := fmt.Sprint("APP", i)
+				r.Objects = append(r.Objects,
+					record.Object{Kind: "structure", Name: name, Attributes: map[string]string{"backup_age_seconds": fmt.Sprint(i * 3600)}},
+					record.Object{Kind: "data-set", Name: name, Owner: "QM01", Attributes: map[string]string{"used_percent": fmt.Sprint(70 + i)}})
+			}
+			s.addRun(r)
+		}
+		if strings.Contains(s.expect("/targets/QM00000", 200, "Backup age of APP4", "Last measured: 4 hours", "Last measured: 74 %"), "APP0") {
+			t.Error("the structure with the lowest values has a chart")
+		}
+	})
+}
+
+func TestRecoverabilityAndFindings(t *testing.T) {
+	withSite(t, targetNames(1), func(s *site) {
+		s.expect("/api/v1/fleet", 200, `"recoverable": "not-assessed"`)
+		r, ready := result("QM00000"), record.Scenario{State: "immediate"}
+		r.Findings = []finding.Finding{finding.New(finding.CheckSkipped, "a notice").WithSeverity(finding.Info).WithRemedy("Its remedy.")}
+		for state, want := range map[string]string{"immediate": ">yes<", "restore-first": ">after restore<", "impossible": ">NO<"} {
+			r.ReadBack.Readiness = record.Readiness{Restart: ready, MediaRecovery: record.Scenario{State: state}, StartupDamage: ready}
+			s.addRun(r)
+			s.expect("/", 200, want)
+			s.expect("/targets/QM00000", 200, want, "a notice", "Its remedy.")
+		}
+		s.addRun(failure("QM00000", "timeout"))
+		s.expect("/api/v1/fleet", 200, `"recoverable": "unknown"`)
 	})
 }
 
@@ -216,6 +287,7 @@ func TestHolds(t *testing.T) {
 			_, err := s.daemon.Ledger().AddHold(t.Context(), ledger.Hold{Target: "QM00000", Since: since, Until: until, Reason: reason, By: "ops"})
 			s.check(err)
 		}
+		s.expect("/", 200, ">1 hold<")
 		for _, path := range []string{"/targets/QM00000", "/api/v1/targets/QM00000"} {
 			if strings.Contains(s.expect(path, 200, "case 4711"), "expired case") {
 				t.Errorf("%s shows an expired hold", path)
@@ -330,7 +402,7 @@ func TestLedgerUnreachable(t *testing.T) {
 		s.addRun(failure("QM00000", "no route to host"))
 		s.expect("/", 200, "no route to host")
 		s.check(s.daemon.Ledger().Close())
-		s.expect("/", 200, "the ledger cannot be read", "no route to host")
+		s.expect("/", 200, "the ledger cannot be read", "no route to host", `"Holds">unknown`)
 		s.expect("/readyz", 503, "the ledger cannot be read")
 		s.expect("/livez", 200, "ok")
 		s.expect("/api/v1/runs", 500, `"error": "`)

@@ -1,7 +1,6 @@
 package web
 
 import (
-	"cmp"
 	_ "embed" // for the templates and assets
 	"fmt"
 	"html/template"
@@ -14,14 +13,10 @@ import (
 
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/monitor"
-	"github.com/mqhk/mqhk/agent/monitor/fleet"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report"
-	"github.com/mqhk/mqhk/agent/report/chart"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/internal/humanize"
-	"github.com/mqhk/mqhk/plugins/sdk"
-	"github.com/mqhk/mqhk/policies"
 )
 
 var (
@@ -48,7 +43,6 @@ var templates = sync.OnceValue(func() *template.Template {
 		"join":       func(items []string) string { return strings.Join(items, ", ") },
 		"targetURL":  targetURL,
 		"pathEscape": url.PathEscape,
-		"totals":     sumTasks,
 		"statusText": http.StatusText,
 	}).Parse(pageTemplates))
 })
@@ -118,57 +112,4 @@ func formatDuration(started, finished time.Time) string {
 	default:
 		return d.String()
 	}
-}
-
-// targetTotals is a target's row on the fleet page.
-type targetTotals struct {
-	LastRun              time.Time
-	LogBytes, BytesFreed int64
-}
-
-func sumTasks(tasks []fleet.Task) (totals targetTotals) {
-	for _, task := range tasks {
-		last := cmp.Or(task.LastRun, &fleet.Run{})
-		if last.Finished.After(totals.LastRun) {
-			totals.LastRun = last.Finished
-		}
-		totals.LogBytes = max(totals.LogBytes, task.Measurements.LogBytes)
-		totals.BytesFreed += last.BytesFreed
-	}
-	return totals
-}
-
-// Graphs returns the charts of the target that have at least two values.
-func (d targetData) Graphs() (graphs []chart.Graph) {
-	size, freed := sdk.Chart{Title: "Log size", Unit: "B"}, sdk.Chart{Title: "Space freed", Unit: "B"}
-	for _, r := range slices.Backward(d.Runs) {
-		if r.Measurements.LogSegments == 0 {
-			continue
-		}
-		size.Values = append(size.Values, sdk.ChartValue{At: r.Started, Value: float64(r.Measurements.LogBytes)})
-		if r.Mode == string(policies.Apply) {
-			freed.Values = append(freed.Values, sdk.ChartValue{At: r.Started, Value: float64(r.BytesFreed)})
-		}
-	}
-	for _, ch := range []sdk.Chart{scaleBytes(size), scaleBytes(freed)} {
-		ch.Title += " (" + ch.Unit + ")"
-		if graph, ok := chart.SeriesGraph(ch); ok && len(ch.Values) > 1 {
-			graphs = append(graphs, graph)
-		}
-	}
-	return graphs
-}
-
-// scaleBytes converts a chart to the largest binary unit that its values reach.
-func scaleBytes(ch sdk.Chart) sdk.Chart {
-	for _, unit := range []string{"KiB", "MiB", "GiB", "TiB"} {
-		if !slices.ContainsFunc(ch.Values, func(v sdk.ChartValue) bool { return v.Value >= 1024 }) {
-			break
-		}
-		ch.Unit = unit
-		for i := range ch.Values {
-			ch.Values[i].Value /= 1024
-		}
-	}
-	return ch
 }

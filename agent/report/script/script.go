@@ -60,7 +60,7 @@ func planBlocker(g summary.Group, plan record.Target) string {
 	switch {
 	case plan.Error != "":
 		return "The task failed: " + plan.Error
-	case summary.IsBlocked(plan) && !isRemedial(plan):
+	case plan.IsBlocked() && !isRemedial(plan):
 		return "Findings block deletion on this target. All commands below are commented out."
 	case g.HasAlternatives():
 		return "Several policies were planned for this target. Their plans are mutually exclusive, so " +
@@ -76,7 +76,7 @@ func planBlocker(g summary.Group, plan record.Target) string {
 // taking the first backup of a structure. A plan with a command that the agent refused
 // (outcome "skipped") is not remedial.
 func isRemedial(plan record.Target) bool {
-	return summary.HasNoLog(plan) && !slices.ContainsFunc(plan.Actions, func(a record.Action) bool {
+	return plan.HasNoLog() && !slices.ContainsFunc(plan.Actions, func(a record.Action) bool {
 		return a.Kind != sdk.KindCommand || summary.Outcome(a) != sdk.Planned
 	})
 }
@@ -115,7 +115,7 @@ func (wr *writer) writePlan(plan record.Target, planBlockedReason string) {
 	wr.writeComment(strings.Repeat("=", commentWidth))
 	wr.writeComment(fmt.Sprintf("Target %s (%s), policy %s, task %s, strategy %s.", plan.Name, plan.Platform, plan.Policy, plan.Task, cmp.Or(plan.Strategy, "(none)")))
 	wr.writeComment("Observed " + summary.ObservedAt(plan) + ".")
-	if !summary.HasNoLog(plan) {
+	if !plan.HasNoLog() {
 		for _, point := range summary.RecoveryPoints(plan) {
 			wr.writeComment(describePoint(point))
 		}

@@ -12,7 +12,6 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/report/internal/summary"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // fixes the random seed of property tests
@@ -255,7 +254,7 @@ func checkScript(t *rapid.T, text string, target record.Target) {
 			t.Fatalf("neither comment nor statement: %q", l)
 		}
 	}
-	if commandCount > 0 && (commandCount > 1 || summary.IsBlocked(target) || target.Error != "") {
+	if commandCount > 0 && (commandCount > 1 || target.IsBlocked() || target.Error != "") {
 		t.Fatalf("the script has %d statements, want at most one, and none in a blocked plan", commandCount)
 	}
 }

@@ -4,10 +4,8 @@ package summary
 
 import (
 	"cmp"
-	"slices"
 
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
@@ -52,19 +50,6 @@ func (g Group) Label(plan record.Target) string {
 		name += ", task " + plan.Task
 	}
 	return name
-}
-
-// IsBlocked reports whether a finding blocks all deletion in a plan.
-func IsBlocked(target record.Target) bool {
-	return slices.ContainsFunc(target.Findings, func(f finding.Finding) bool { return f.BlocksDeletion })
-}
-
-// HasNoLog reports whether a plan is about objects other than log segments, such as the
-// structures of a queue-sharing group. Such a plan has no recovery points or segments to
-// report.
-func HasNoLog(target record.Target) bool {
-	recovery := target.Recovery
-	return target.NoLog || len(target.Objects) > 0 && len(target.Segments) == 0 && len(recovery.Points) == 0 && recovery.Restart == nil
 }
 
 // ObservedAt formats the time at which the target was observed, or says that it is

@@ -106,7 +106,9 @@ func TestAgentWithBrowser(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(inst.dir, "mqhk.d", "policy.hcl"), []byte(policy), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	inst.run(0, "sim", "fault", "ORDERS", "asp", "100000")
 	inst.run(0, "run")
+	inst.run(0, "sim", "advance", "1m")
 	inst.run(0, "run", "--apply", "--target", "ORDERS")
 	inst.run(0, "sim", "fault", "PAYMENTS", "lose-extent", "S0000007.LOG")
 	inst.run(3, "run", "--target", "PAYMENTS")
@@ -144,7 +146,7 @@ func TestAgentWithBrowser(t *testing.T) {
 }
 
 func navigate(b browser.Tab, base string) {
-	const heading, names = `all("h1")[0].textContent`, `all("#targets tbody th").map((e) => e.textContent)`
+	const heading, names = `all("h1")[0].textContent`, `all("#targets tbody th a").map((e) => e.textContent)`
 	b.Do(chromedp.Navigate(base))
 	b.Expect(names+"[0]", "PAYMENTS")
 	b.Expect(`all("#targets .badge")[0].className`, "badge bad")
@@ -154,7 +156,7 @@ func navigate(b browser.Tab, base string) {
 	b.Expect(names, "ORDERS")
 	b.Follow("#targets tbody a")
 	b.Expect(heading, "ORDERS")
-	b.Expect(`shown("#trends .graph figcaption").map((e) => e.textContent.replace(/ \(.*/, ""))`, "Log size") // one apply is too few for "Space freed"
+	b.Expect(`shown("#trends .graph figcaption").map((e) => e.textContent.replace(/ \(.*/, ""))`, "Disk use,Log size")
 	b.Expect(`all("#runs .badge").map((e) => e.textContent)`, "done,planned")
 
 	// The dry run covered three targets, but its link leads to the report on this one.

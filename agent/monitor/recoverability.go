@@ -1,0 +1,69 @@
+package monitor
+
+import (
+	"cmp"
+
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/recovery"
+)
+
+// Recoverability says whether a target can be recovered. A greater value is worse.
+type Recoverability uint8
+
+// The values of Recoverability.
+const (
+	NotAssessed Recoverability = iota // no task checks recovery
+	Recoverable
+	RecoverableAfterRestore
+	RecoverabilityUnknown
+	NotRecoverable
+)
+
+func (r Recoverability) String() string {
+	return [...]string{"not-assessed", "yes", "after-restore", "unknown", "no"}[r]
+}
+
+// ScenarioRecoverability returns the recoverability for one kind of recovery.
+func ScenarioRecoverability(s record.Scenario) Recoverability {
+	return cmp.Or(map[recovery.Readiness]Recoverability{
+		recovery.Immediate: Recoverable, recovery.RestoreFirst: RecoverableAfterRestore, recovery.Impossible: NotRecoverable,
+	}[recovery.ParseReadiness(s.State)], RecoverabilityUnknown)
+}
+
+// TaskRecoverability returns the worst readiness of all kinds of recovery: as observed
+// after an apply, or else as expected after the plan. Plugin cfbackup, which manages no
+// log, states it as the verdict of an object of kind "recovery".
+func TaskRecoverability(plan record.Target) (worst Recoverability) {
+	switch {
+	case plan.Error != "" && plan.ReadBack == nil:
+		return RecoverabilityUnknown
+	case plan.HasNoLog():
+		verdicts := map[string]Recoverability{"yes": Recoverable, "no": NotRecoverable}
+		for _, object := range plan.Objects {
+			if object.Kind == "recovery" && plan.Plugin == "cfbackup" {
+				worst = max(worst, cmp.Or(verdicts[object.Verdict], RecoverabilityUnknown))
+			}
+		}
+		return worst
+	case hasCode(plan.Findings, finding.CircularLog), hasCode(plan.Findings, finding.Standby):
+		return NotAssessed // a circular log has no media recovery, and the log of a standby is not read
+	case hasCode(plan.Findings, finding.NoRoomToRestore) || hasCode(plan.Findings, finding.SegmentDamaged):
+		return NotRecoverable // also if only a noted backup is affected, which has no scenario
+	}
+	r := plan.Recovery.Readiness
+	if plan.ReadBack != nil {
+		r = plan.ReadBack.Readiness
+	}
+	worst = max(ScenarioRecoverability(r.Restart), ScenarioRecoverability(r.MediaRecovery), ScenarioRecoverability(r.StartupDamage))
+	// The plan assumes that a store is available. Without one, the segments stay on the system.
+	if worst == RecoverableAfterRestore && plan.ReadBack == nil && hasCode(plan.Findings, finding.StoreUnusable) && plan.Totals.Archived == 0 {
+		worst = Recoverable
+	}
+	// Deletion is usually blocked because data is missing or contradictory. For example, the
+	// loss of a stopped queue manager's newest extent cannot be seen.
+	if worst == Recoverable && plan.IsBlocked() {
+		return RecoverabilityUnknown
+	}
+	return worst
+}
