@@ -177,6 +177,11 @@ func (b *block) text(name string) string {
 	return text
 }
 
+func (b *block) isEnabled() bool {
+	enabled, _ := b.get("enabled").(bool)
+	return enabled
+}
+
 func (b *block) list(name string) []string {
 	list, _ := b.get(name).([]string)
 	return list
@@ -194,11 +199,18 @@ func (b *block) path(name string) string {
 
 // decode sets each field of *target that has an hcl tag to the argument of that name. The
 // caller sets the fields whose type needs parsing.
-func (b *block) decode(target any) {
+func (b *block) decode(target any) { b.decodeWith(target, b.get) }
+
+// decodePresent is like decode, but leaves the fields of absent arguments unchanged.
+func (b *block) decodePresent(target any) {
+	b.decodeWith(target, func(name string) any { return b.args[name].converted })
+}
+
+func (b *block) decodeWith(target any, get func(name string) any) {
 	s := reflect.ValueOf(target).Elem()
 	for _, f := range reflect.VisibleFields(s.Type()) {
 		name := f.Tag.Get("hcl")
-		v := reflect.ValueOf(b.get(name))
+		v := reflect.ValueOf(get(name))
 		if f.Type == reflect.TypeFor[Secret]() && b.valid(name) {
 			v = reflect.ValueOf(b.args[name].value.asSecret())
 		}

@@ -81,9 +81,10 @@ func (t Task) describe() (sentences []string) {
 	case t.isZOSOnly():
 	case !t.Allow.Has(Capability{Kind: AllowDelete}):
 		say("It deletes nothing: its plugin is not allowed to plan deletions.")
-	case t.Plugin == "archive" && t.Strategy == recovery.Aggressive:
-		say("It deletes NO extents: a running queue manager needs all of its restart log on the system.")
 	default:
+		if t.Plugin == "archive" { // a running queue manager needs its restart log on the system
+			t.Strategy = min(t.Strategy, recovery.FastStartup)
+		}
 		guarantee := t.Strategy.Guarantee()
 		readiness := map[bool]string{true: "can begin immediately", false: "waits for a restore from the store"}
 		say("A segment that no recovery needs is deleted. If it was never saved, it is %s.", unsavedDescriptions[t.Unsaved])

@@ -22,7 +22,10 @@ func (r *reader) extend(b *block) *block {
 		return nil
 	}
 	merged := bundled.inherit(b.pos("extends"))
-	r.shareSchedule(b, merged)
+	if own := b.single("schedule"); own != nil && own.has("cron") && !own.has("timezone") {
+		r.diags.warn(own.at, "no timezone", noTimezoneHint)
+	}
+	r.checkTaskHeaders(b, merged)
 	r.readPatterns(b, checkOverridePattern)
 	for _, task := range merged.all("task") {
 		if b.valid("store") && !isZOSOnly(task.labels[0], task.list("targets")) {
@@ -33,6 +36,7 @@ func (r *reader) extend(b *block) *block {
 			task.args["targets"] = targets
 		}
 	}
+	delete(merged.args, "mode") // b may set it in its schedule block
 	merged.override(b)
 	merged.blocks = slices.DeleteFunc(merged.blocks, func(inner *block) bool {
 		return inner.args["targets"].inherited && len(inner.list("targets")) == 0
@@ -40,31 +44,14 @@ func (r *reader) extend(b *block) *block {
 	return merged
 }
 
-// shareSchedule applies the mode of b, and some arguments of its schedule, to all
-// schedules of base. cron is not among them: the hourly backup of CF structures would not
-// meet its purpose at another frequency.
-func (r *reader) shareSchedule(b, base *block) {
-	shared := map[string]setting{"mode": b.args["mode"]}
-	if own := b.single("schedule"); own != nil {
-		if own.has("mode") && b.has("mode") {
-			r.diags.add(own.pos("mode"), "mode set twice", "it is also set at %s; remove one of them", b.pos("mode"))
-		}
-		if own.has("cron") && !own.has("timezone") {
-			r.diags.warn(own.at, "no timezone", noTimezoneHint)
-		}
-		for _, name := range []string{"timezone", "mode", "timeout", "retries"} {
-			if own.has(name) {
-				shared[name] = own.args[name]
-			}
-		}
-	}
-	maps.DeleteFunc(shared, func(_ string, s setting) bool { return s.converted == nil })
-	for _, parent := range append(base.all("task"), base) {
-		if schedule := parent.single("schedule"); schedule != nil {
-			maps.Copy(schedule.args, shared)
-			if mode, ok := shared["mode"]; ok {
-				schedule.at = mode.value.at
-			}
+// checkTaskHeaders reports a task of b that seems meant to override one of base, but has
+// another header. The inherited task would run unchanged.
+func (r *reader) checkTaskHeaders(b, base *block) {
+	header := func(task *block) string { return fmt.Sprintf("%q %q", task.labels[0], task.labels[1]) }
+	inherited := mapSlice(base.all("task"), header)
+	for _, task := range b.all("task") {
+		if !task.has("targets") && !slices.Contains(inherited, header(task)) {
+			r.reportMissing(task.at, "no such task to override", "a new task needs targets; the inherited ones are "+strings.Join(inherited, ", "))
 		}
 	}
 }

@@ -51,6 +51,11 @@ func declaredBlock(kind string) BlockType {
 
 var modeNames = []string{string(Plan), string(Apply)}
 
+var (
+	taskModeField = schema.Field{Name: "mode", Kind: schema.String, OneOf: modeNames, Doc: "Mode of its scheduled runs (default that of the policy)."}
+	enabledField  = schema.Field{Name: "enabled", Kind: schema.Bool, Default: true, Doc: "`false` removes the task, also an inherited one."}
+)
+
 var zoneField = schema.Field{Name: "zone", Kind: schema.String, Doc: "Time zone of the system's local timestamps, as Area/City."}
 
 var language = []BlockType{{
@@ -61,9 +66,8 @@ var language = []BlockType{{
 		{Name: "description", Kind: schema.String, Doc: "Text shown by `mqhk policy show`."},
 		{Name: "extends", Kind: schema.String,
 			Doc: "Bundled policy whose tasks and schedules this policy inherits: `conservative`, `fast-startup` or `aggressive`. " +
-				"A `task` block with the header of an inherited task overrides only what it sets; any other adds a task. " +
-				"The `timezone`, `mode`, `timeout`, `retries` and `blackout` of the policy's `schedule` also apply to inherited tasks that have their own."},
-		{Name: "mode", Kind: schema.String, OneOf: modeNames, Default: string(Plan), Doc: "Only with `extends`: the mode of all inherited schedules."},
+				"A `task` block with the header of an inherited task overrides only what it sets; any other adds a task."},
+		{Name: "mode", Kind: schema.String, OneOf: modeNames, Default: string(Plan), Doc: "Mode of the scheduled runs of all tasks that set none. `plan` is a recorded dry run. `apply` performs the actions."},
 		{Name: "targets", Kind: schema.Strings,
 			Doc: "Only with `extends`: restricts the inherited tasks to these target patterns. The platform may be omitted, as in `\"QM1\"` (default all)."},
 		{Name: "store", Kind: schema.String,
@@ -72,7 +76,7 @@ var language = []BlockType{{
 }, {
 	Name: "schedule", Parent: "`policy`, `task` or `store_task`", contains: []string{"blackout", "trigger"},
 	Doc: "A schedule says when `mqhk agent` runs tasks. If neither a task nor its policy has one, the task runs only manually. " +
-		"The schedule of a task replaces that of its policy completely, including `mode`; only the policy's [blackout](#blackout) windows still apply.\n\n" +
+		"The schedule of a task inherits what it does not set from that of its policy; if it sets `cron`, it does not inherit `jitter` and `trigger`.\n\n" +
 		"When daylight saving time begins or ends, a fixed time runs once: right after the skipped hour, or in the first pass of the repeated hour. " +
 		"An expression with `*` or `*/n` hours runs in both passes. `mqhk next` shows the resulting times.",
 	Fields: []schema.Field{
@@ -80,7 +84,7 @@ var language = []BlockType{{
 			Doc: "Minute, hour, day of month, month and day of week; or `@hourly`, `@daily`, `@weekly`, `@monthly`, `@yearly`, " +
 				"or an interval of at least a minute, such as `@every 90m`. If both days are restricted, either one matches."},
 		{Name: "timezone", Kind: schema.String, Default: "UTC", Doc: "Time zone of `cron`, as Area/City or `UTC`. Omitting it causes a warning."},
-		{Name: "mode", Kind: schema.String, OneOf: modeNames, Default: string(Plan), Doc: "`plan` is a recorded dry run. `apply` performs the actions."},
+		{Name: "mode", Kind: schema.String, OneOf: modeNames, Doc: "The same as `mode` in the enclosing block."},
 		{Name: "catch_up_within", Kind: schema.Duration, Default: 6 * time.Hour, Max: int64(7 * day),
 			Doc: "One run replaces those missed while no agent was running, if it is at most this late."},
 		{Name: "jitter", Kind: schema.Duration, Default: time.Duration(0), Max: int64(day),
@@ -117,9 +121,10 @@ var language = []BlockType{{
 }, {
 	Name: "store_task", Labels: `"OPERATION"`, Parent: "`policy`", repeats: true, contains: []string{"schedule"},
 	Doc: "A store task runs `mqhk archive verify` (operation `verify`) or `mqhk archive prune` (operation `prune`) for each target of the policy, " +
-		"except on z/OS. It needs its own [schedule](#schedule). `prune` deletes copies only if that schedule has `mode = \"apply\"`.",
+		"except on z/OS. It may have its own [schedule](#schedule). `prune` deletes copies only in mode `apply`.",
 	Fields: []schema.Field{
-		{Name: "store", Kind: schema.String, Doc: "Name of the store (default all stores)."},
+		{Name: "store", Kind: schema.String, Doc: "Name of the store (default all stores; for `prune`, those that the policy's tasks name, if any)."},
+		taskModeField, enabledField,
 	},
 }, {
 	Name: "task", Labels: `"PLUGIN" "NAME"`, Parent: "`policy`", repeats: true, contains: []string{"limits", "config", "schedule"},
@@ -128,6 +133,7 @@ var language = []BlockType{{
 		"`margin`, `keep_newest` and `min_age` can only keep more than the strategy does.",
 	Fields: []schema.Field{
 		{Name: "targets", Kind: schema.Strings, Required: true, Doc: "Target patterns; at least one."},
+		taskModeField, enabledField,
 		{Name: "strategy", Kind: schema.String,
 			OneOf: []string{recovery.Conservative.String(), recovery.FastStartup.String(), recovery.Aggressive.String()},
 			Doc:   "Which recoveries must work without a restore; see docs/policies.md. Required for tasks that may delete or archive segments."},

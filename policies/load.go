@@ -235,14 +235,18 @@ func reportDuplicates[T any](diags *Diagnostics, kind string, all []T, identify 
 	}
 }
 
-// checkStoreReferences reports the tasks of p that name an undefined store. It reports
-// nothing if no store is defined at all, so that a policy can be tried on a transcript
-// before a store exists. The caller of Load must handle that case.
+// checkStoreReferences reports the tasks of p that name an undefined store, or that need
+// one in mode apply. A policy in mode plan can be tried before any store exists.
 func (c *Configuration) checkStoreReferences(p Policy) (diags Diagnostics) {
 	names := mapSlice(c.Stores, func(s Store) string { return s.Name })
 	for _, t := range p.AllTasks() {
 		switch summary := fmt.Sprintf("unknown store %q", t.Store); {
-		case len(names) == 0 || t.Store == "" || slices.Contains(names, t.Store):
+		case slices.Contains(names, t.Store):
+		case t.Plugin == "" && slices.Contains(p.usedStores(), t.Store): // reported for the task that uses it
+		case len(names) == 0 || t.Store == "":
+			if s := p.ScheduleOf(t); s != nil && s.Mode == Apply && t.needsStore() && c.mayUseStore(t) {
+				diags.add(t.At, "missing store", `policy %q must archive segments before it deletes them; define a store block and name it with store = "NAME", or use conservative`, p.Name)
+			}
 		case t.args["store"].inherited:
 			diags.add(p.extendsAt, summary, "policy %q saves to store %q; define it, or add store = %q to this policy", p.Extends, t.Store, names[0])
 		default:
@@ -250,6 +254,12 @@ func (c *Configuration) checkStoreReferences(p Policy) (diags Diagnostics) {
 		}
 	}
 	return diags
+}
+
+// mayUseStore reports whether t matches a target other than z/OS, or the targets are unknown.
+func (c *Configuration) mayUseStore(t Task) bool {
+	return len(c.Targets) == 0 ||
+		slices.ContainsFunc(c.Targets, func(target Target) bool { return target.Platform != mq.ZOS && target.Matches(t.Targets) })
 }
 
 // warnUnknownTargets warns of a pattern that matches no target, which

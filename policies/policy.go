@@ -24,6 +24,7 @@ type Policy struct {
 	// where the policy is defined, for diagnostics
 	At Position
 
+	mode      Mode     // of the tasks that set none
 	extendsAt Position // position of the extends argument
 }
 
@@ -220,6 +221,18 @@ func (p Policy) AllTasks() []Task {
 		all = append(all, p.AsTask(t))
 	}
 	return all
+}
+
+// usedStores returns the sorted names of the stores that the tasks of p archive to.
+func (p Policy) usedStores() []string {
+	names := mapSlice(p.Tasks, func(t Task) string { return t.Store })
+	slices.Sort(names)
+	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return name == "" })
+}
+
+// needsStore reports whether the task deletes segments only after it has archived them.
+func (t Task) needsStore() bool {
+	return t.usesStrategy() && !t.isZOSOnly() && (t.Unsaved == recovery.SaveUnsaved || t.Strategy > recovery.Conservative)
 }
 
 // usesStrategy reports whether the task decides which segments to keep.

@@ -20,9 +20,9 @@ func (r *reader) readPolicy(b *block) {
 			return
 		}
 	} else {
-		for name, place := range map[string]string{"mode": "the schedule block", "targets": "each task", "store": "each task"} {
+		for _, name := range []string{"targets", "store"} {
 			if b.has(name) {
-				r.diags.add(b.pos(name), "misplaced argument", "a policy can set %s only together with extends; set it in %s", name, place)
+				r.diags.add(b.pos(name), "misplaced argument", "a policy can set %s only together with extends; set it in each task", name)
 			}
 		}
 		if b.single("task") == nil {
@@ -30,13 +30,19 @@ func (r *reader) readPolicy(b *block) {
 		}
 	}
 	p.Description = strings.Join(strings.Fields(b.text("description")), " ")
-	p.Schedule = r.readSchedule(b, nil)
+	p.mode = modeOf(b, Plan)
+	p.Schedule = r.readSchedule(b, p)
 	for _, inner := range b.all("task") {
-		t := r.readTask(inner, p.Schedule)
+		t := r.readTask(inner, p)
 		if inner.inherited {
 			t.inheritedFrom = p.Extends
 		}
-		p.Tasks = append(p.Tasks, t)
+		if inner.isEnabled() {
+			p.Tasks = append(p.Tasks, t)
+		}
+	}
+	if len(p.Tasks) == 0 && b.single("task") != nil {
+		r.diags.add(p.At, "all tasks disabled", `enable a task; to stop changing the targets, set mode = "plan"`)
 	}
 	for _, inner := range b.all("store_task") {
 		r.readStoreTask(inner, &p)
@@ -51,8 +57,8 @@ func (r *reader) readPolicy(b *block) {
 	r.config.Policies = append(r.config.Policies, p)
 }
 
-func (r *reader) readTask(b *block, policySchedule *Schedule) Task {
-	t := Task{Plugin: b.labels[0], Schedule: r.readSchedule(b, policySchedule), args: b.args}
+func (r *reader) readTask(b *block, p Policy) Task {
+	t := Task{Plugin: b.labels[0], Schedule: r.readSchedule(b, p), args: b.args}
 	t.Name, t.At = r.label(b, 1)
 	b.decode(&t)
 	r.readAllow(b, &t)
@@ -116,37 +122,71 @@ func (r *reader) readStoreTask(b *block, p *Policy) {
 	if known := []string{string(VerifyStore), string(PruneStore)}; !slices.Contains(known, b.labels[0]) {
 		r.diags.add(t.At, fmt.Sprintf("unknown operation %q", t.Operation), "%s", suggest(b.labels[0], known))
 	}
-	s := r.readSchedule(b, p.Schedule)
+	s := cmp.Or(r.readSchedule(b, *p), p.Schedule)
+	own, hasTargets := b.single("schedule"), len(p.AsTask(t).Targets) > 0
 	switch {
-	case s == nil:
-		r.reportMissing(b.at, "missing schedule block", `write schedule { cron = "0 4 * * 0" }; a store_task does not use the schedule of its policy`)
+	case !b.isEnabled(), b.inherited && !hasTargets:
 		return
-	case s.Trigger != nil:
+	case s == nil:
+		r.reportMissing(b.at, "missing schedule block", `write schedule { cron = "0 4 * * 0" } here or in the policy`)
+		return
+	case own != nil && own.single("trigger") != nil:
 		r.diags.add(s.Trigger.At, "misplaced trigger", "a store_task frees no space for the log; move the trigger to the schedule of the policy or of a task")
-	case len(p.Tasks) > 0 && len(p.AsTask(t).Targets) == 0:
+	case len(p.Tasks) > 0 && !hasTargets:
 		r.diags.add(t.At, "store_task not supported on z/OS", "this policy has only z/OS targets, whose tasks use no store; remove store_task")
-	case t.Operation == VerifyStore && s.Mode == Apply:
-		r.diags.warn(s.At, "argument has no effect", "verification deletes nothing; remove mode")
-		s.Mode = Plan
 	}
 	t.Schedule = *s
-	p.StoreTasks = append(p.StoreTasks, t)
+	t.Schedule.Trigger = nil
+	stores := []string{t.Store}
+	if t.Operation == VerifyStore {
+		t.Schedule.Mode = Plan // it changes nothing
+	} else if used := p.usedStores(); t.Store == "" && len(used) > 0 {
+		stores = used // another policy may keep its copies for longer
+	}
+	for _, t.Store = range stores {
+		p.StoreTasks = append(p.StoreTasks, t)
+	}
+}
+
+// modeOf returns the mode that is set in b or in its schedule block, or else inherited.
+func modeOf(b *block, inherited Mode) Mode {
+	if s := b.single("schedule"); s != nil && s.has("mode") {
+		return Mode(s.text("mode"))
+	}
+	if b.has("mode") {
+		return Mode(b.text("mode"))
+	}
+	return inherited
 }
 
 const noTimezoneHint = `using UTC; set timezone = "Area/City" or "UTC"`
 
-// readSchedule reads the schedule block of parent, if it has one. The result includes the
-// blackout windows of the policy's schedule, so that a change freeze covers every task.
-func (r *reader) readSchedule(parent *block, policy *Schedule) *Schedule {
-	b := parent.single("schedule")
-	if b == nil {
+// readSchedule returns the schedule of parent, which is p or one of its tasks. It returns
+// nil if there is none, or if a task uses that of p unchanged. The result includes the
+// blackout windows of p, so that a change freeze covers every task.
+func (r *reader) readSchedule(parent *block, p Policy) *Schedule {
+	b, mode := parent.single("schedule"), modeOf(parent, p.mode)
+	if b == nil && (p.Schedule == nil || mode == p.mode) {
 		return nil
 	}
+	b = cmp.Or(b, &block{BlockType: declaredBlock("schedule"), at: parent.at})
+	if b.has("mode") && parent.has("mode") {
+		r.diags.add(b.pos("mode"), "mode set twice", "it is also set at %s; remove one of them", parent.pos("mode"))
+	}
 	s := &Schedule{At: b.at}
-	r.require(b)
-	b.decode(s)
-	s.Cron = strings.Join(strings.Fields(s.Cron), " ")
-	if !b.has("timezone") {
+	if p.Schedule == nil {
+		r.require(b)
+		b.decode(s)
+	} else {
+		*s = *p.Schedule
+		s.At, s.Blackouts = b.at, slices.Clone(s.Blackouts)
+		if b.has("cron") { // these suit only the policy's frequency
+			s.Jitter, s.Trigger = 0, nil
+		}
+		b.decodePresent(s)
+	}
+	s.Mode, s.Cron = mode, strings.Join(strings.Fields(s.Cron), " ")
+	if p.Schedule == nil && !b.has("timezone") {
 		r.diags.warn(b.at, "no timezone", noTimezoneHint)
 	}
 	r.check(b, "timezone", "unknown time zone", checkZone)
@@ -160,9 +200,6 @@ func (r *reader) readSchedule(parent *block, policy *Schedule) *Schedule {
 		} else if warning != "" {
 			r.diags.warn(b.pos("cron"), "suspicious schedule", "%s (cron = %q)", warning, s.Cron)
 		}
-	}
-	if policy != nil {
-		s.Blackouts = slices.Clone(policy.Blackouts)
 	}
 	for _, inner := range b.all("blackout") {
 		if window, ok := r.readBlackout(inner); ok {

@@ -357,12 +357,17 @@ func (a *applier) replan(ctx context.Context) (jobPlan, error) {
 	return planned, nil
 }
 
-// mergeRound adds a later round to the record. The verdicts are replaced; actions and
-// findings accumulate.
+// roundFindings describe a state that media images and deletions change.
+var roundFindings = []finding.Code{
+	finding.MediaPointNotMoving, finding.RestartPointNotMoving, finding.RecoveryPointPinned, finding.ChainLong, finding.DiskFilling,
+}
+
+// mergeRound adds a later round to the record. The verdicts and roundFindings are replaced;
+// actions and other findings accumulate.
 func (a *applier) mergeRound(later record.Target) {
 	later.Actions = append(a.record.Actions, later.Actions...)
 	for _, f := range a.record.Findings {
-		if !slices.Contains(later.Findings, f) {
+		if !slices.Contains(later.Findings, f) && !slices.Contains(roundFindings, f.Code) {
 			later.Findings = append(later.Findings, f)
 		}
 	}

@@ -76,7 +76,6 @@ func (r *runner) freeSpaceStep(j job, snap snapshot.Snapshot, step recovery.Step
 
 var costExplanations = map[recovery.Cost]string{
 	recovery.CostNothing:    "eligible for deletion under the current policy",
-	recovery.CostStrategy:   "the policy's strategy is report-only on this platform; conservative can be applied",
 	recovery.CostLimits:     "retained only by the policy's limits, which protect against wrong recovery points; check those first",
 	recovery.CostMinAge:     "not required by the recovery guarantee; retained only by min_age",
 	recovery.CostKeepNewest: "not required by the recovery guarantee; retained only by keep_newest",

@@ -51,7 +51,7 @@ func (r *runner) storeFindings(j job, logPath string) []finding.Finding {
 	switch {
 	case err != nil:
 		return oneFinding(finding.StoreUnusable, "store %s is unusable: %v; an apply would archive nothing, and delete only segments that need no copy", name, err)
-	case settings.OnDisk:
+	case settings.OnDisk && !slices.Contains(r.Simulated, j.target.Name):
 		return oneFinding(finding.StoreSameFilesystem, "store %s may be on the file system of the log (same_filesystem = true), so one failure could destroy both", name)
 	}
 	return nil

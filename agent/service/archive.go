@@ -387,7 +387,7 @@ func (s *Session) Prune(ctx context.Context, options prune.Options) error {
 	if errors.Is(err, prune.ErrStandby) {
 		return nil
 	}
-	if err == nil && options.Store == "" && !options.Record.DryRun {
+	if err == nil && (options.Store == "" || len(options.Backends) == 1) && !options.Record.DryRun {
 		s.replaceAlarms(ctx, commandAlarms(pruneCommand, options.Target.Name, nil))
 	}
 	return err

@@ -182,7 +182,7 @@ type Inventory struct {
 	Observed        time.Time         `json:"observed,omitzero"`     // time of the snapshot; ages are relative to it
 	Ordered         bool              `json:"ordered,omitzero"`      // segments must be deleted oldest first (receivers and extents)
 	Remover         Remover           `json:"remover,omitzero"`
-	WeakestStrategy Strategy          `json:"weakest_strategy,omitzero"` // the weakest that may delete here; weaker ones only report. NoStrategy means no restriction
+	WeakestStrategy Strategy          `json:"weakest_strategy,omitzero"` // replaces a strategy that keeps less. NoStrategy means no restriction
 	Segments        []Segment         `json:"segments,omitzero"`
 	Required        []RequiredRange   `json:"required,omitzero"`
 	Copies          []Copy            `json:"copies,omitzero"`

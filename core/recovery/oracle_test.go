@@ -201,11 +201,17 @@ func (o oracle) needsProtectiveCopy(i int) bool {
 	return o.Remover != ByHousekeeper && complete && beforeCurrent && !maybeIncomplete && !o.hasCopy(i) && o.isCovered(i, unknownToManager) && o.isValid()
 }
 
+func newOracle(inv Inventory, rule RetentionRule) oracle {
+	if inv.WeakestStrategy != NoStrategy && rule.Strategy > inv.WeakestStrategy {
+		rule.Strategy = inv.WeakestStrategy
+	}
+	return oracle{inv, rule}
+}
+
 // plan returns the verdicts of all segments.
 func (o oracle) plan() []VerdictKind {
 	plan := make([]VerdictKind, len(o.Segments))
-	reportOnly := o.WeakestStrategy != NoStrategy && o.Strategy > o.WeakestStrategy
-	if !o.isValid() || o.Remover != ByHousekeeper || reportOnly {
+	if !o.isValid() || o.Remover != ByHousekeeper {
 		return plan // Keep, the zero value, for every segment
 	}
 	eligible, present, olderKept := 0, 0, false
@@ -265,7 +271,7 @@ func checkPlan(t *rapid.T, inv Inventory, rule RetentionRule) []VerdictKind {
 	if !reflect.DeepEqual(inv, before) {
 		t.Fatal("the inventory was changed")
 	}
-	plan := oracle{inv, rule}.plan()
+	plan := newOracle(inv, rule).plan()
 	guard := NewGuard([]Inventory{inv}, []RetentionRule{rule})
 	for i, verdict := range got.Verdicts {
 		if kind := verdict.Kind; kind.Deletes() != plan[i].Deletes() || kind.Deletes() && kind != plan[i] {
@@ -274,14 +280,14 @@ func checkPlan(t *rapid.T, inv Inventory, rule RetentionRule) []VerdictKind {
 		if allowed := guard.Allow(inv.Segments[i].ID, testFingerprint) == nil; allowed != (plan[i] == Delete) {
 			t.Fatalf("segment %d: the guard allows it: %t, the oracle says %s", i, allowed, plan[i])
 		}
-		o := oracle{inv, rule}
+		o := newOracle(inv, rule)
 		notify, copyOnly := o.shouldNotify(i), o.needsProtectiveCopy(i) || o.awaitsNotify(i) && !o.hasCopy(i)
 		allowed := guard.AllowNotify(inv.Segments[i].ID, testFingerprint) == nil
 		if (verdict.Kind == Archive) != (notify || copyOnly) || got.ShouldNotify(i) != notify || allowed != notify {
 			t.Fatalf("segment %d: %s (%s); oracle: notify %t, copy %t; guard allows notification: %t", i, verdict.Kind, verdict.Explanation, notify, copyOnly, allowed)
 		}
 	}
-	checkRecoverability(t, oracle{inv, rule}, plan, got.Recoverability)
+	checkRecoverability(t, newOracle(inv, rule), plan, got.Recoverability)
 	return plan
 }
 

@@ -19,7 +19,6 @@ type Cost uint8
 // other settings are fields of [RetentionRule].
 const (
 	CostNothing       Cost = iota // the rule already allows the deletion
-	CostStrategy                  // the platform does not allow the rule's strategy, so Conservative is used
 	CostLimits                    // MaxDeletes and MaxPercent are lifted
 	CostMinAge                    // MinAge is lifted
 	CostKeepNewest                // KeepNewest is lifted
@@ -29,7 +28,7 @@ const (
 	CostRestart                   // Aggressive: a restart first needs segments restored from a store
 )
 
-var costNames = [...]string{"nothing", "strategy", "limits", "min-age", "keep-newest", "margin", "unsaved", "media-recovery", "restart"}
+var costNames = [...]string{"nothing", "limits", "min-age", "keep-newest", "margin", "unsaved", "media-recovery", "restart"}
 
 // String returns the name used in reports.
 func (c Cost) String() string {
@@ -117,8 +116,7 @@ type relaxedRule struct {
 }
 
 // relaxations returns successively weaker rules, from rule to the weakest that the
-// platform supports. If the platform does not allow the rule's own strategy, the sequence
-// continues from Conservative.
+// platform supports.
 func relaxations(rule RetentionRule, weakest Strategy) []relaxedRule {
 	rules := []relaxedRule{{CostNothing, rule}}
 	relax := func(cost Cost, applies bool, change func(*RetentionRule)) {
@@ -127,7 +125,6 @@ func relaxations(rule RetentionRule, weakest Strategy) []relaxedRule {
 			rules = append(rules, relaxedRule{cost, rule})
 		}
 	}
-	relax(CostStrategy, rule.Strategy > weakest, func(p *RetentionRule) { p.Strategy = Conservative })
 	relax(CostLimits, rule.MaxDeletes > 0 || rule.MaxPercent > 0, func(p *RetentionRule) { p.MaxDeletes, p.MaxPercent = 0, 0 })
 	relax(CostMinAge, rule.MinAge > 0, func(p *RetentionRule) { p.MinAge = 0 })
 	relax(CostKeepNewest, rule.KeepNewest > 0, func(p *RetentionRule) { p.KeepNewest = 0 })

@@ -258,7 +258,7 @@ func TestPlanSpaceProperties(t *testing.T) {
 // checkSpacePlan checks the properties that TestPlanSpaceProperties lists. The oracle is
 // the tests' own implementation of the retention rule.
 func checkSpacePlan(t *rapid.T, inv Inventory, rule RetentionRule, goal int64, plan SpacePlan) {
-	if !(oracle{inv, rule}).isValid() {
+	if !newOracle(inv, rule).isValid() {
 		if plan.Blocked == "" || len(plan.Steps) > 0 {
 			t.Fatalf("invalid inventory does not block deletion: %+v", plan)
 		}
@@ -313,7 +313,7 @@ func checkRetained(t *rapid.T, inv Inventory, rule RetentionRule, plan SpacePlan
 	if inv.WeakestStrategy == NoStrategy {
 		weakest.Strategy = Aggressive
 	}
-	weakestIsValid := (oracle{inv, weakest}).isValid()
+	weakestIsValid := newOracle(inv, weakest).isValid()
 	retainedCount, bytes := 0, int64(0)
 	for i, v := range Decide([]Inventory{inv}, weakest).Managers[0].Verdicts {
 		s := inv.Segments[i]

@@ -3,7 +3,9 @@ package cfbackup
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
@@ -11,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/core/format/idcams"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/observe/zos/logmap"
+	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
 // retentionFindings reports, once for each member, archive logs that a recovery needs and
@@ -18,6 +21,10 @@ import (
 func (pl *planner) retentionFindings() []finding.Finding {
 	var found []finding.Finding
 	for _, m := range pl.group.Members {
+		if f, ok := pl.checkBSDSCapacity(&m); ok {
+			found = append(found, f)
+			continue
+		}
 		lifetime, limit := archiveLifetime(m, pl.group.Observed)
 		for _, s := range pl.group.Structures {
 			r, ok := pl.readiness[s.Name]
@@ -41,6 +48,52 @@ func (pl *planner) retentionFindings() []finding.Finding {
 		}
 	}
 	return found
+}
+
+// checkBSDSCapacity reports a member on which the planned backups, repeated at every
+// interval, would push the log of its page set backups out of the BSDS. It uses their size,
+// because the archive rate shows this only afterwards.
+func (pl *planner) checkBSDSCapacity(m *zos.Member) (finding.Finding, bool) {
+	var bytes float64
+	for _, plan := range pl.structures {
+		if plan.decision == backUp && plan.member.name == m.Name {
+			bytes += float64(plan.size.Value)
+		}
+	}
+	rate, logSize := logmap.ArchiveRateOf(m, pl.group.Observed), activeLogSize(m)
+	if bytes == 0 || logSize <= 0 || rate.Capacity.Value <= 0 {
+		return finding.Finding{}, false
+	}
+	interval, span := pl.config.Duration("interval"), pl.pageSetLogSpan(m.Name)
+	entries := math.Ceil(bytes / float64(logSize) * span.Hours() / interval.Hours())
+	excess := entries / float64(rate.Capacity.Value)
+	if excess <= 1 {
+		return finding.Finding{}, false
+	}
+	var remedies []string
+	if entries <= bsds.MaxArchives {
+		remedies = append(remedies, fmt.Sprintf("SET LOG MAXARCH(%.0f) or more", entries))
+	}
+	if hours := math.Ceil(interval.Hours() * excess); hours < day.Hours() {
+		remedies = append(remedies, fmt.Sprintf(`interval = "%.0fh" with a matching schedule`, hours))
+	}
+	remedies = append(remedies, "active logs of "+recoverypoint.BytesRoundedUp(int64(float64(logSize)*excess)))
+	return pl.newFinding(finding.SegmentAtRisk, m.Name,
+		"backups of %s every %s write %.0f archive logs in %s, for which its page set backups need the log, but the BSDS lists only MAXARCH(%d)",
+		recoverypoint.BytesRoundedUp(int64(bytes)), formatDuration(interval), entries, formatDuration(span), rate.Capacity.Value).
+		WithMeasurement(entries, finding.Count).WithRemedy("Use %s.", strings.Join(remedies, ", or ")), true
+}
+
+// pageSetLogSpan returns for how long a member's two newest page set backups need its log.
+// Backups are assumed to be daily at most. The archive plugin checks older generations.
+func (pl *planner) pageSetLogSpan(member string) time.Duration {
+	const generations = 2
+	period, next := day, pl.group.Observed
+	notes, _ := pl.group.PageSetNotes(member, generations)
+	for _, n := range notes {
+		period, next = max(period, next.Sub(n.At)), n.At
+	}
+	return generations * period
 }
 
 // archiveLifetime returns how long a member's archive logs remain usable, and what limits

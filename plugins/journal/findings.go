@@ -90,7 +90,7 @@ func checkSequenceNumber(state ibmi.JournalState) (string, finding.Severity) {
 // recoveryPointFindings reports recovery points that lag behind, and the units of work or
 // queues that hold them back. A recovery point is the oldest journal position that a
 // restart or a media recovery needs.
-func recoveryPointFindings(ctx context.Context, state ibmi.JournalState, manager recovery.ManagerDecision, request sdk.Request, host sdk.Host) []finding.Finding {
+func recoveryPointFindings(ctx context.Context, state ibmi.JournalState, manager recovery.ManagerDecision, images recoverypoint.ImagePlan, request sdk.Request, host sdk.Host) []finding.Finding {
 	var found []finding.Finding
 	var holders []observe.Pin
 	for _, kind := range []recovery.RangeKind{recovery.Restart, recovery.Media} {
@@ -98,7 +98,7 @@ func recoveryPointFindings(ctx context.Context, state ibmi.JournalState, manager
 		if !ok {
 			continue
 		}
-		text, isLagging := checkLag(state, required, behind, request)
+		text, isLagging := checkLag(state, required, behind, kind == recovery.Media && images.OnSchedule, request)
 		if !isLagging {
 			continue
 		}
@@ -121,9 +121,9 @@ func recoveryPointFindings(ctx context.Context, state ibmi.JournalState, manager
 
 // checkLag describes a recovery point's position and reports whether the point lags.
 // behind is the number of receivers that are newer than the one that holds the point. The
-// point lags if behind exceeds the setting "lag_warning_segments", or if it is at least 1 and the
+// point lags if behind exceeds the setting "lag_warning_segments" unexpectedly, or if it is at least 1 and the
 // point's journal entry is older than the setting "lag_warning_age".
-func checkLag(state ibmi.JournalState, required recovery.RequiredRange, behind int, request sdk.Request) (string, bool) {
+func checkLag(state ibmi.JournalState, required recovery.RequiredRange, behind int, isExpected bool, request sdk.Request) (string, bool) {
 	text := fmt.Sprintf("the %s is %s behind the attached receiver (%s, %s)", pointName(required.Kind), humanize.Count(behind, terms.Segment), required.Name, required.Source)
 	maxBehind := request.Config.Int("lag_warning_segments")
 	age, known := entryAge(state, required)
@@ -135,7 +135,7 @@ func checkLag(state ibmi.JournalState, required recovery.RequiredRange, behind i
 		}
 		return text, behind > 0
 	}
-	return text, maxBehind > 0 && int64(behind) > maxBehind
+	return text, !isExpected && maxBehind > 0 && int64(behind) > maxBehind
 }
 
 // pointName returns the IBM i term for a kind of recovery point.

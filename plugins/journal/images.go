@@ -31,6 +31,10 @@ func newImagePlanner(ctx context.Context, state ibmi.JournalState, request sdk.R
 		// media recovery point.
 		Blockers:    []finding.Code{finding.ObjectDamaged, finding.LogFull, finding.SequenceNearEnd},
 		NewSegments: func(media recovery.RequiredRange) int { return receiversSinceMoved(state, media) },
+		Age: func(media recovery.RequiredRange) time.Duration {
+			age, _ := entryAge(state, media)
+			return age
+		},
 		Space: func() (observe.PoolSpace, error) {
 			// The last receiver is the one being written. Its ASP is its pool of disks.
 			attached := state.Receivers[len(state.Receivers)-1]

@@ -68,7 +68,7 @@ func (p Plugin) Plan(ctx context.Context, request sdk.Request, host sdk.Host) (s
 		Replan:   len(images.Actions) > 0,
 	}
 	plan.Findings = append(plan.Findings, state.Inventory.Findings...)
-	plan.Findings = append(plan.Findings, recoveryPointFindings(ctx, state, decision.Managers[0], request, host)...)
+	plan.Findings = append(plan.Findings, recoveryPointFindings(ctx, state, decision.Managers[0], images, request, host)...)
 	plan.Findings = append(plan.Findings, images.Findings...)
 	host.Progress("planned")
 	return plan, ctx.Err()

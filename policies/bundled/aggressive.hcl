@@ -1,16 +1,16 @@
 # aggressive: the least log on the system, and the slowest recovery.
 #
-# Only the current segment is kept. All others are saved in the store and then
-# deleted. After any failure, even for a plain restart, the required segments
-# must be restored from the store before the queue manager can start.
+# On IBM i, only the attached receiver is kept. All others are saved in the store
+# and then deleted. After any failure, even for a plain restart, the required
+# receivers must be restored from the store before the queue manager can start.
 
 policy "aggressive" {
-  description = "Keep only the current segment; save all others before deleting them."
+  description = "Keep the least log that the platform allows; save the rest before deleting it."
+  mode        = "plan" # scheduled runs change something only with "apply"
 
   schedule {
     cron     = "0 2 * * *"
     timezone = "UTC"
-    mode     = "plan"
   }
 
   # The journal receivers of queue managers on IBM i.
@@ -20,24 +20,23 @@ policy "aggressive" {
     store    = "vault"
     unsaved  = "save"
 
-    # No max_percent: this strategy is meant to delete nearly every receiver.
-    limits {
-      max_deletes = 500
+    config {
+      record_images = true # when the media recovery point lags and the images fit
     }
   }
 
-  # The log extents of queue managers on Linux, AIX and Windows. Deletions are
-  # only reported, never applied: a running queue manager needs all of its restart
-  # log in the log directory. With LogManagement=Archive, extents are saved and
-  # reported as archived, as under every strategy.
+  # The log extents of queue managers on Linux, AIX and Windows. A running queue
+  # manager needs its restart log in the log directory, so this is fast-startup
+  # with media images in every run in which they can free an extent.
   task "archive" "extents" {
     targets  = ["multiplatforms/*"]
-    strategy = "aggressive"
+    strategy = "fast-startup"
     store    = "vault"
     unsaved  = "save"
 
-    limits {
-      max_deletes = 500
+    config {
+      record_images      = true
+      images_when_behind = 1
     }
   }
 
@@ -52,9 +51,7 @@ policy "aggressive" {
     }
 
     schedule {
-      cron     = "0 */12 * * *"
-      timezone = "UTC"
-      mode     = "plan"
+      cron = "0 */12 * * *"
     }
   }
 
@@ -64,9 +61,7 @@ policy "aggressive" {
     targets = ["zos/*"]
 
     schedule {
-      cron     = "0 * * * *"
-      timezone = "UTC"
-      mode     = "plan"
+      cron = "0 * * * *"
     }
   }
 
@@ -82,9 +77,9 @@ policy "aggressive" {
     config {
       page_set_generations = 0
     }
-
-    limits {
-      max_deletes = 500 # per member
-    }
   }
+
+  # Deletes a copy when no recovery, hold or note has needed it for the store's
+  # grace period.
+  store_task "prune" {}
 }

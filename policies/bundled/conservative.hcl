@@ -6,11 +6,11 @@
 
 policy "conservative" {
   description = "Keep all log needed for restart or media recovery."
+  mode        = "plan" # scheduled runs change something only with "apply"
 
   schedule {
     cron     = "0 2 * * *" # minute, hour, day of month, month, day of week
     timezone = "UTC"       # your zone, such as "Europe/Berlin"
-    mode     = "plan"      # scheduled runs delete only with "apply"
   }
 
   # The journal receivers of queue managers on IBM i.
@@ -18,14 +18,12 @@ policy "conservative" {
     targets  = ["ibmi/*"]
     strategy = "conservative" # keep from the older of the startup and media recovery entries
 
-    # Keep a receiver until your backup job has saved it.
-    unsaved = "defer"
+    # No recovery needs an older receiver, so it needs no save. With "defer", it
+    # is kept until your backup job has saved it.
+    unsaved = "delete"
 
-    # No max_percent: after media images are recorded, nearly every receiver is
-    # eligible for deletion. If you record images rarely, max_percent = 90 blocks
-    # a run in which a recovery point jumped forward.
-    limits {
-      max_deletes = 500 # if more are eligible, delete the oldest 500 and report it
+    config {
+      record_images = true # when the media recovery point lags and the images fit
     }
   }
 
@@ -40,8 +38,8 @@ policy "conservative" {
     # With LogManagement=Archive, add a store: the queue manager waits for archiving.
     unsaved = "delete"
 
-    limits {
-      max_deletes = 500 # no max_percent, for the reason given above
+    config {
+      record_images = true # when the media recovery point lags and the images fit
     }
   }
 
@@ -56,9 +54,7 @@ policy "conservative" {
     }
 
     schedule {
-      cron     = "0 * * * *"
-      timezone = "UTC"
-      mode     = "plan"
+      cron = "0 * * * *"
     }
   }
 
@@ -68,9 +64,7 @@ policy "conservative" {
     targets = ["zos/*"]
 
     schedule {
-      cron     = "0 * * * *"
-      timezone = "UTC"
-      mode     = "plan"
+      cron = "0 * * * *"
     }
   }
 
@@ -86,10 +80,6 @@ policy "conservative" {
 
     config {
       page_set_generations = 0
-    }
-
-    limits {
-      max_deletes = 500 # per member
     }
   }
 }

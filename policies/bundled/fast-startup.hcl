@@ -7,11 +7,11 @@
 
 policy "fast-startup" {
   description = "Keep the log needed for restart; save older segments before deleting them."
+  mode        = "plan" # scheduled runs change something only with "apply"
 
   schedule {
     cron     = "0 2 * * *"
     timezone = "UTC"
-    mode     = "plan"
   }
 
   # The journal receivers of queue managers on IBM i.
@@ -20,12 +20,12 @@ policy "fast-startup" {
     strategy = "fast-startup" # keep from the startup entry (AMQ7460)
 
     # Define this store: store "vault" { kind = "directory" path = ... }, each
-    # argument on a line of its own. Without it nothing is deleted.
+    # argument on a line of its own. Mode "apply" requires it.
     store   = "vault"
     unsaved = "save" # delete only after a verified copy is in the store
 
-    limits {
-      max_deletes = 500
+    config {
+      record_images = true # when the media recovery point lags and the images fit
     }
   }
 
@@ -40,8 +40,8 @@ policy "fast-startup" {
     store   = "vault"
     unsaved = "save"
 
-    limits {
-      max_deletes = 500
+    config {
+      record_images = true # when the media recovery point lags and the images fit
     }
   }
 
@@ -55,9 +55,7 @@ policy "fast-startup" {
     }
 
     schedule {
-      cron     = "*/30 * * * *"
-      timezone = "UTC"
-      mode     = "plan"
+      cron = "*/30 * * * *"
     }
   }
 
@@ -73,9 +71,7 @@ policy "fast-startup" {
     }
 
     schedule {
-      cron     = "0 * * * *"
-      timezone = "UTC"
-      mode     = "plan"
+      cron = "0 * * * *"
     }
   }
 
@@ -91,9 +87,9 @@ policy "fast-startup" {
     config {
       page_set_generations = 0
     }
-
-    limits {
-      max_deletes = 500 # per member
-    }
   }
+
+  # Deletes a copy when no recovery, hold or note has needed it for the store's
+  # grace period.
+  store_task "prune" {}
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"slices"
 	"strings"
 	"time"
 
@@ -111,7 +112,7 @@ func (w *writer) Do(ctx context.Context, c sdk.Command) (mq.Response, sdk.State,
 	ctx, cancel := withDefaultTimeout(ctx, imageTimeout)
 	defer cancel()
 	result, err := w.runMQCommand(ctx, argv, nil)
-	if err == nil && result.ExitCode != 0 {
+	if err == nil && !slices.Contains([]int{0, exitNotRecoverable, exitTemporaryObject}, result.ExitCode) {
 		err = connect.NewExitError(result)
 	}
 	return commandOutcome(ctx, c, start, mq.Response{Body: result.CombinedOutput(), At: w.host.Now()}, err)
@@ -124,6 +125,13 @@ func (w *writer) sendMQSC(ctx context.Context, c sdk.Command) (mq.Response, sdk.
 	response, _, err := w.runmqsc(ctx, c.QueueManager, c.Text)
 	return commandOutcome(ctx, c, start, response, err)
 }
+
+// With these exit codes, rcdmqimg has skipped objects that need no image, such as the
+// temporary dynamic queue of any connected tool. The plugin confirms the other images.
+const (
+	exitNotRecoverable  = 28
+	exitTemporaryObject = 135
+)
 
 // imageTimeout limits rcdmqimg if the context has no deadline. Recording the media image
 // of a queue with many messages takes a long time.

@@ -30,6 +30,9 @@ type Spec struct {
 	ActiveLogs  int   // number of active log data sets, which are reused in rotation; default 6
 	MaxArchives int   // MAXARCH: how many archive logs the bootstrap data set lists; default 500
 	Retention   int   // ARCRETN: days until an archive log expires; 0 sets no expiration date
+	// PageSetBackups is the number of generations that the site's nightly backup job keeps,
+	// or 0 if it has none. The job needs mqhk's ledger, so the command line runs it.
+	PageSetBackups int `json:",omitempty"`
 
 	StructureSize int64 // bytes per coupling facility structure; default 64 MiB
 	SCMSize       int64 // SCMMAXSIZE: bytes of storage class memory per application structure; default none
@@ -105,6 +108,7 @@ func (s Spec) Validate() error {
 		{"log size in bytes", s.LogSize, 32 << 10, 1 << 30},
 		{"number of active logs", int64(s.ActiveLogs), 2, 310},
 		{"MAXARCH", int64(s.MaxArchives), 10, 1000},
+		{"number of page set backups", int64(s.PageSetBackups), 0, 100},
 		{"ARCRETN", int64(s.Retention), 0, 9999},
 		{"structure size in bytes", s.StructureSize, 64 << 10, 1 << 40},
 		{"storage class memory in bytes", s.SCMSize, 0, 1 << 40},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
@@ -30,6 +31,9 @@ type ImagePlanner struct {
 	// setting images_when_behind. The images of queues with many messages themselves fill
 	// several segments after the recovery point, and those must not trigger new images.
 	NewSegments func(media recovery.RequiredRange) int
+	// Age returns how long the media recovery point has not moved, or 0 if that is unknown.
+	// Beyond the setting lag_warning_age, one segment of lag is enough for new images.
+	Age func(media recovery.RequiredRange) time.Duration
 	// Space returns the size and free space of the storage that holds the log.
 	Space func() (observe.PoolSpace, error)
 	// Actions returns the commands that record the images.
@@ -40,6 +44,9 @@ type ImagePlanner struct {
 type ImagePlan struct {
 	Actions  []sdk.Action
 	Findings []finding.Finding
+	// OnSchedule means that images are planned, were just recorded, or are not due yet. The
+	// number of segments by which the media recovery point lags is then no cause for a warning.
+	OnSchedule bool
 }
 
 // Plan returns the commands that record media images, or a finding that explains why
@@ -47,8 +54,8 @@ type ImagePlan struct {
 // each plan is a round. Images are planned only in the first round, because repeated
 // attempts would fill the disk.
 func (p ImagePlanner) Plan(ctx context.Context, decision recovery.Decision, request sdk.Request, host sdk.Host) ImagePlan {
-	if !request.Config.Bool("record_images") || request.Round > 1 {
-		return ImagePlan{}
+	if enabled := request.Config.Bool("record_images"); !enabled || request.Round > 1 {
+		return ImagePlan{OnSchedule: enabled}
 	}
 	skip := func(severity finding.Severity, format string, args ...any) ImagePlan {
 		return ImagePlan{Findings: []finding.Finding{
@@ -56,52 +63,57 @@ func (p ImagePlanner) Plan(ctx context.Context, decision recovery.Decision, requ
 		}}
 	}
 	manager := decision.Managers[0]
-	if reason := p.skipReason(ctx, decision, request, host); reason != "" {
+	if reason := p.obstacle(decision); reason != "" {
 		return skip(finding.Info, "%s", reason)
+	}
+	media, segmentsBehind, known := Oldest(manager.Inventory, recovery.Media)
+	if !known {
+		return skip(finding.Info, "the media recovery point is unknown")
+	}
+	newSegments, threshold := min(segmentsBehind, p.NewSegments(media)), request.Config.Int("images_when_behind")
+	isStalled := segmentsBehind > 0 && p.Age(media) > request.Config.Duration("lag_warning_age")
+	if int64(newSegments) < threshold && !isStalled {
+		plan := skip(finding.Info, "the media recovery point is %s behind %s, %d of them new since it last moved; images_when_behind is %d",
+			humanize.Count(segmentsBehind, p.Segment), p.Current, newSegments, threshold)
+		plan.OnSchedule = true
+		return plan
+	}
+	if reason := p.rangeHoldingLog(ctx, manager.Inventory, media, request.Target, host); reason != "" {
+		return skip(finding.Info, "%s", reason)
+	}
+	// Missing data needs no operator until the lag is worth a warning itself.
+	missingData := finding.Info
+	if isStalled || int64(segmentsBehind) > request.Config.Int("lag_warning_segments") {
+		missingData = finding.Warning
 	}
 	size, err := EstimateImageSize(ctx, host, request.Target, manager.Inventory, p.Segment)
 	if err != nil {
-		return skip(finding.Warning, "cannot estimate their size: %v", err)
+		return skip(missingData, "cannot estimate their size: %v", err)
 	}
 	pool, err := p.Space()
 	if err != nil {
-		return skip(finding.Warning, "they would write %s; free space is unknown: %v", size, err)
+		return skip(missingData, "they would write %s; free space is unknown: %v", size, err)
 	}
 	space := newImageSpace(pool, leaveFreePercent)
 	if !space.fits(size) {
 		return skip(finding.Warning, "they would write %s; %s", size, space)
 	}
-	media, segmentsBehind, _ := Oldest(manager.Inventory, recovery.Media)
 	actions, err := p.Actions(fmt.Sprintf("advances the media recovery point, which is %s behind %s (%s); writes %s; %s",
 		humanize.Count(segmentsBehind, p.Segment), p.Current, media.Name, size, space))
 	if err != nil {
 		return skip(finding.Info, "%v", err)
 	}
-	return ImagePlan{actions, []finding.Finding{p.freedByImages(manager, request)}}
+	return ImagePlan{Actions: actions, Findings: []finding.Finding{p.freedByImages(manager, request)}, OnSchedule: true}
 }
 
-// skipReason returns why images would be harmful or useless, or "" if they may help.
-func (p ImagePlanner) skipReason(ctx context.Context, decision recovery.Decision, request sdk.Request, host sdk.Host) string {
-	inventory := decision.Managers[0].Inventory
-	for _, f := range slices.Concat(inventory.Findings, decision.Findings) {
+// obstacle returns why images would be harmful or impossible, or "".
+func (p ImagePlanner) obstacle(decision recovery.Decision) string {
+	for _, f := range slices.Concat(decision.Managers[0].Inventory.Findings, decision.Findings) {
 		if f.BlocksDeletion || slices.Contains(p.Blockers, f.Code) {
 			return fmt.Sprintf("resolve %s first (%s)", f.Code, f.Message)
 		}
 	}
-	if p.Unsupported != "" {
-		return p.Unsupported
-	}
-	media, segmentsBehind, known := Oldest(inventory, recovery.Media)
-	if !known {
-		return "the media recovery point is unknown"
-	}
-	newSegments := min(segmentsBehind, p.NewSegments(media))
-	if threshold := request.Config.Int("images_when_behind"); int64(newSegments) < threshold {
-		return fmt.Sprintf("the media recovery point is %s behind %s, %d of them new since it last moved; images_when_behind is %d",
-			humanize.Count(segmentsBehind, p.Segment), p.Current, newSegments, threshold)
-	}
-
-	return p.rangeHoldingLog(ctx, inventory, media, request.Target, host)
+	return p.Unsupported
 }
 
 // rangeHoldingLog describes a required range that would still need the log from the media

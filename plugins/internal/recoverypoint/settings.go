@@ -34,7 +34,7 @@ type Terms struct {
 func (t Terms) LagFields(notMovingDoc string) []schema.Field {
 	return []schema.Field{
 		{Name: "lag_warning_segments", Kind: schema.Int, Default: int64(defaultBehind), Min: 1, Max: 1000000,
-			Doc: "Report a recovery point that is more than this many " + humanize.Plural(t.Segment) + " behind " + t.Current + "."},
+			Doc: "Report a recovery point that is more than this many " + humanize.Plural(t.Segment) + " behind " + t.Current + ", unless the task's images advance it."},
 		{Name: "lag_warning_age", Kind: schema.Duration, Default: defaultNotMoving, Min: int64(time.Minute), Max: int64(366 * day), Doc: notMovingDoc},
 	}
 }
@@ -45,7 +45,7 @@ func (t Terms) ImageFields(recordDoc string, minLag int64) []schema.Field {
 	return []schema.Field{
 		{Name: "record_images", Kind: schema.Bool, Default: false, Doc: recordDoc},
 		{Name: "images_when_behind", Kind: schema.Int, Default: int64(2), Min: minLag, Max: 1000000,
-			Doc: "Record images only if the media recovery point is at least this many " + humanize.Plural(t.Segment) + " behind " + t.Current + ", not counting those filled by the previous images."},
+			Doc: "Record images only if the media recovery point is at least this many " + humanize.Plural(t.Segment) + " behind " + t.Current + ", not counting those filled by the previous images, or is older than lag_warning_age."},
 	}
 }
 

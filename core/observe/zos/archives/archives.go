@@ -85,8 +85,7 @@ type DataSet struct {
 // becomes a finding that blocks the deletion of all logs it might affect.
 //
 // The inventories permit only the strategy [recovery.Conservative]. The other strategies
-// move required logs to a store, and mqhk has no store for z/OS logs. What they would
-// delete is only reported (see Inventory.WeakestStrategy).
+// move required logs to a store, and mqhk has no store for z/OS logs.
 func Build(g *zos.Group, rules Rules) Facts {
 	b := newBuilder(g, rules)
 	b.addStructureRanges()

@@ -3,7 +3,7 @@
 // What is planned depends on LogManagement in qm.ini, which no strategy overrides:
 //
 //   - Manual: mqhk deletes the extents that the strategy does not need, archiving them
-//     first if required. The aggressive strategy only reports.
+//     first if required. The aggressive strategy works as fast-startup.
 //   - Archive: the queue manager removes an extent once it no longer needs it and the
 //     extent is marked as archived. mqhk archives and marks extents.
 //   - Automatic, or a replicated log: the queue manager removes extents, and mqhk

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
@@ -29,7 +30,7 @@ const imageCommand = "rcdmqimg"
 // rounds, imagePlan only reports whether the images failed.
 func (p planner) imagePlan(ctx context.Context, decision recovery.Decision) recoverypoint.ImagePlan {
 	if p.request.Config.Bool("record_images") && p.request.Round > 1 {
-		return recoverypoint.ImagePlan{Findings: p.imageFailureFindings()}
+		return recoverypoint.ImagePlan{Findings: p.imageFailureFindings(), OnSchedule: true}
 	}
 	log := p.facts.Log
 	images := recoverypoint.ImagePlanner{
@@ -38,6 +39,12 @@ func (p planner) imagePlan(ctx context.Context, decision recovery.Decision) reco
 		// the queue manager would then roll back units of work.
 		Blockers:    []finding.Code{finding.LogFilling},
 		NewSegments: p.extentsSinceMoved,
+		Age: func(media recovery.RequiredRange) time.Duration {
+			if since, known := recoverypoint.UnchangedSince(p.facts.PastPoints, media); known {
+				return p.age(since)
+			}
+			return 0
+		},
 		Space: func() (observe.PoolSpace, error) {
 			if log.Size <= 0 {
 				return observe.PoolSpace{}, errors.New("the size of the log file system was not reported")
@@ -115,7 +122,6 @@ func (p planner) imageFailureFindings() []finding.Finding {
 // real queue manager.
 var exitCodeMeanings = map[int]string{
 	26:  "the queue manager is a standby instance",
-	28:  "an object is not media recoverable",
 	36:  "invalid arguments",
 	40:  "the queue manager is not available",
 	49:  "the queue manager is stopping",
@@ -129,7 +135,6 @@ var exitCodeMeanings = map[int]string{
 	128: "no object was processed",
 	131: "resource problem",
 	132: "an object is damaged",
-	135: "a temporary object cannot be recorded",
 }
 
 var exitCodePattern = lazyregexp.New(`exit code (\d{1,5})\b`)

@@ -95,7 +95,8 @@ func (p planner) checkLag(ctx context.Context, point recovery.RequiredRange, ext
 	case mayBeAtLogStart:
 		text += fmt.Sprintf("; no run has seen it move, and the queue manager was created at %s (%s)", p.formatCreated(created), recoverypoint.FormatAge(p.age(created)))
 	}
-	return text, extentsBehind > 0 && isStalled || int64(extentsBehind) > p.request.Config.Int("lag_warning_segments")
+	isExpected := point.Kind == recovery.Media && p.imagesOnSchedule
+	return text, extentsBehind > 0 && isStalled || !isExpected && int64(extentsBehind) > p.request.Config.Int("lag_warning_segments")
 }
 
 // formatCreated formats the queue manager's creation time. If the target's time zone is

@@ -45,6 +45,7 @@ func Plan(ctx context.Context, request sdk.Request, host sdk.Host) (sdk.Plan, er
 	manager := decision.Managers[0]
 	p := planner{facts: facts, manager: manager, request: request, host: host}
 	images := p.imagePlan(ctx, decision)
+	p.imagesOnSchedule = images.OnSchedule
 	plan := sdk.Plan{
 		Decision: decision,
 		Actions:  append(images.Actions, p.actions()...),
@@ -66,6 +67,8 @@ type planner struct {
 	manager recovery.ManagerDecision
 	request sdk.Request
 	host    sdk.Host
+
+	imagesOnSchedule bool // see [recoverypoint.ImagePlan]
 }
 
 // Fields returns the task settings that apply to Multiplatforms.

@@ -3,6 +3,7 @@ package zos
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
@@ -90,7 +91,8 @@ func (p *planner) bsdsLifetimeFindings(member string, estimate bsdsLifetime) []f
 		"%s: the BSDS holds %d archive logs per copy; at %s, an entry is overwritten "+
 			"after %s, but the oldest backup that needs the log is %s old: %s",
 		member, estimate.Capacity.Value, estimate.formatRate(), recoverypoint.FormatAge(estimate.lifetime), recoverypoint.FormatAge(estimate.backupAge), estimate.oldestBackup).
-		About(member).WithRemedy("Raise MAXARCH (at most 1000: SET LOG, CSQ6LOGP), use larger active logs, or back up page sets and structures more often.")}
+		About(member).WithRemedy("If that backup no longer exists, end its note or set page_set_generations. "+
+		"Otherwise the BSDS needs %.0f entries: raise MAXARCH (at most 1000: SET LOG, CSQ6LOGP), or use larger active logs.", math.Ceil(2*estimate.backupAge.Hours()*estimate.PerHour))}
 }
 
 // missingData explains why the lifetime cannot be estimated.

@@ -150,7 +150,7 @@ The logs are real files. If mqhk deletes one that is needed, recovery fails.
 		}
 	}
 	groupFlags := []string{"--log-size", "1MiB", "--active-logs", "20", "--dsblock", "32KiB", "--smds-primary", "2560KiB", "--smds-secondary", "1MiB"}
-	if err := s.createEstate(ctx, demoZone, groupFlags...); err != nil {
+	if err := s.createEstate(ctx, demoZone, 120*time.Hour, groupFlags...); err != nil {
 		return err
 	}
 	// The smdsexpand plugin will turn expansion back on.

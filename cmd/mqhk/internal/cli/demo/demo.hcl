@@ -45,11 +45,11 @@ store "extents" {
 
 policy "demo" {
   description = "One task for each plugin and platform."
+  mode        = "apply"
 
   schedule {
     cron     = "0 2 * * *"
     timezone = "Europe/Berlin"
-    mode     = "apply"
   }
 
   # IBM i: record media images, then save and delete the receivers that neither
@@ -97,9 +97,7 @@ policy "demo" {
     }
 
     schedule {
-      cron     = "0 1,13 * * *"
-      timezone = "Europe/Berlin"
-      mode     = "apply"
+      cron = "0 1,13 * * *"
     }
   }
 
@@ -112,9 +110,7 @@ policy "demo" {
     }
 
     schedule {
-      cron     = "0 4-20/8 * * *"
-      timezone = "Europe/Berlin"
-      mode     = "apply"
+      cron = "0 4-20/8 * * *"
     }
   }
 }

@@ -34,19 +34,19 @@ func localTime(day, hour int, zone *time.Location) time.Time {
 func CreateEstate(ctx context.Context, shared *cliutil.App, execute ExecuteFunc, estate, config string) ([]mq.Target, error) {
 	shared.ExtendGrace(extraShutdownGrace)
 	s := &session{App: shared, execute: execute, estate: estate}
-	if err := s.createEstate(ctx, "UTC", "--log-size", "512KiB", "--active-logs", "30"); err != nil {
+	// As at a real site, a structure backup is smaller than one active log, and the BSDS
+	// lists weeks of archive logs.
+	groupFlags := []string{"--log-size", "512KiB", "--active-logs", "12", "--maxarch", "200", "--dsblock", "32KiB", "--page-set-backups", "2"}
+	if err := s.createEstate(ctx, "UTC", time.Hour, groupFlags...); err != nil {
 		return nil, err
 	}
-	// These are a site's own nightly jobs. Without them, the recovery points stay at the
-	// start of the log.
+	// Without images and backups, the recovery points would be at the start of the log.
 	err := s.run(ctx,
 		s.simArgs("advance", "20h"),
 		s.simArgs("cl", ibmiManager, "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)",
-			"RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS) DSPJRNDTA(*YES)", "CRTSAVF FILE(QGPL/INITIAL)",
-			"SAVOBJ OBJ(AMQA*) LIB(QM"+ibmiManager+") DEV(*SAVF) OBJTYPE(*JRNRCV) SAVF(QGPL/INITIAL)"),
+			"RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS) DSPJRNDTA(*YES)"),
 		s.simArgs("control", "--", "rcdmqimg", "-m", linuxManager, "-t", "all", "*"),
-		s.simArgs("mqsc", linuxManager, "ALTER QMGR IMGSCHED(AUTO) IMGINTVL(720)"), // so that later days have extents to delete too
-		[]string{"note", "pageset-backup", demoGroup, "--estate", estate, "--config", config},
+		[]string{"note", "pageset-backup", demoGroup, simcli.BackupJobNote, "--estate", estate, "--config", config},
 		s.simArgs("advance", "4h"),
 		s.simArgs("mqsc", demoBackupMember, "BACKUP CFSTRUCT(*)"),
 		s.simArgs("advance", "10m"),
@@ -64,14 +64,14 @@ func CreateEstate(ctx context.Context, shared *cliutil.App, execute ExecuteFunc,
 
 // createEstate creates the three simulated systems and starts their workloads. groupFlags
 // are further flags of sim init for the queue-sharing group.
-func (s *session) createEstate(ctx context.Context, zone string, groupFlags ...string) error {
+func (s *session) createEstate(ctx context.Context, zone string, backlog time.Duration, groupFlags ...string) error {
 	// Use --no-sync: no step depends on the simulated systems surviving a power failure,
 	// and their 10,000 syncs would take most of the time. mqhk's own ledger and stores
 	// are still synced.
 	err := s.run(ctx,
-		s.simArgs("init", ibmiManager, "--zone", zone, "--start", localTime(0, 6, time.UTC).Format("2006-01-02T15:04:05"), "--threshold", "512KiB", "--no-sync"),
+		s.simArgs("init", ibmiManager, "--zone", zone, "--start", localTime(0, 6, time.UTC).Format("2006-01-02T15:04:05"), "--threshold", "512KiB", "--asp", "64MiB", "--no-sync"),
 		s.simArgs("cl", ibmiManager, "CRTLIB LIB(MQVAULT)"),
-		s.simArgs("init", linuxManager, "--platform", "multiplatforms", "--pages", "128", "--primaries", "10", "--secondaries", "10"),
+		s.simArgs("init", linuxManager, "--platform", "multiplatforms", "--pages", "128", "--primaries", "10", "--secondaries", "10", "--file-system", "64MiB"),
 		append(s.simArgs("init", demoGroup, "--platform", "zos", "--members", "QM01,QM02", "--backup-member", demoBackupMember), groupFlags...),
 	)
 	if err != nil {
@@ -90,22 +90,22 @@ func (s *session) createEstate(ctx context.Context, zone string, groupFlags ...s
 				return err
 			}
 		}
-		return startGroupWorkload(e)
+		return startGroupWorkload(e, backlog)
 	})
 }
 
-// startGroupWorkload starts a workload of large messages whose backlog grows by
-// 2 MB on the first day and levels off at about 10 MB.
-func startGroupWorkload(e *sim.Estate) error {
+// startGroupWorkload starts a workload of large messages of which 2 MB a day wait
+// for the time backlog, on average.
+func startGroupWorkload(e *sim.Estate, backlog time.Duration) error {
 	profile, err := workload.BundledProfile("documents")
 	if err != nil {
 		return err
 	}
 	profile.Messages.Persistent = 100 // per day
 	// Send three quarters of the messages to the first queue. Those on the second queue
-	// wait for days and form the backlog.
+	// form the backlog.
 	profile.Queues[0].Share, profile.Queues[1].Share = 3, 1
-	profile.Queues[1].MeanWait = workload.Duration(120 * time.Hour)
+	profile.Queues[1].MeanWait = workload.Duration(backlog)
 	profile.Sizes.Max, profile.UnitSize.Max = 90_000, 1 // bytes per message; messages per unit of work
 	return e.SetWorkload(demoGroup, profile, workloadSeed)
 }

@@ -230,7 +230,7 @@ func (a *app) nextSteps() []step {
 	flags := flag("--config", a.ConfigPath, cmp.Or(os.Getenv(cliutil.EnvConfig), service.DefaultConfigDir)) + flag("--state", a.StateDir, "")
 	second := step{"mqhk target check" + flags, "check that this user has the access that mqhk needs"}
 	if a.simulator {
-		second = step{"mqhk sim advance 24h" + flag("--estate", a.estate, defaultEstateDir), "simulate another day; the structure backups then become overdue"}
+		second = step{"mqhk sim advance 24h --agent" + flag("--estate", a.estate, defaultEstateDir) + flags, "run the policy for a simulated day"}
 	}
 	return []step{
 		{"mqhk plan" + flags, "show what is eligible for deletion, and why"},
@@ -292,7 +292,7 @@ func (t target) Description() string {
 	case t.LogManagement == "archive":
 		return "linear log, LogManagement=Archive: add a store for its extents"
 	case t.LogManagement == "automatic":
-		return "linear log, LogManagement=Automatic: monitored only"
+		return "linear log, LogManagement=Automatic: media images only"
 	case t.LogType == "linear":
 		return "linear log"
 	}

@@ -81,7 +81,13 @@ func (a *app) simulateAgent(ctx context.Context, start time.Time, duration time.
 		result.add(scheduled.Task, rec)
 		return nil
 	}
-	err := simulation.Run(ctx)
+	err := a.viewEstate(ctx, func(e *sim.Estate) error {
+		simulation.addBackupJobs(e)
+		return nil
+	})
+	if err == nil {
+		err = simulation.Run(ctx)
+	}
 	result.Time = simulation.now
 	return result, err
 }

@@ -242,6 +242,7 @@ func (z *zosFlags) register(flags *pflag.FlagSet) {
 	addSizeFlag(&z.LogSize, "log-size", "`SIZE` of each active log data set (default 2MiB)")
 	flags.IntVar(&z.ActiveLogs, "active-logs", 0, "`NUMBER` of active log data sets per copy (default 6)")
 	flags.IntVar(&z.MaxArchives, "maxarch", 0, "`NUMBER` of archive logs that the BSDS records (default 500)")
+	flags.IntVar(&z.PageSetBackups, "page-set-backups", 0, "`NUMBER` of nightly page set backups to keep; sim advance --agent takes them (default none)")
 	addSizeFlag(&z.StructureSize, "structure-size", "`SIZE` of each structure (default 64MiB)")
 	addSizeFlag(&z.SCMSize, "scm-size", "`SIZE` of the storage class memory (SCMMAXSIZE) of each application structure (default none)")
 	addSizeFlag(&z.SMDS.BlockSize, "dsblock", "SMDS block `SIZE` of structure APP1 (default 256KiB)")
