@@ -125,7 +125,9 @@ func (c *Configuration) fromFile(path string) ([]Policy, error) {
 	if loaded := c.loadedFrom(path); len(loaded) > 0 {
 		return loaded, nil
 	}
-	external, err := Load(c.checks, path)
+	checks := c.checks
+	checks.skipStores = true // they are defined in c, and checked below
+	external, err := Load(checks, path)
 	if err != nil {
 		return nil, fmt.Errorf("policy file %s: %w", path, err)
 	}

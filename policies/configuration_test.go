@@ -110,7 +110,7 @@ func TestBundled(t *testing.T) {
 		name  string
 		tasks []task
 	}{
-		{"conservative", []task{receivers("", recovery.DeferUnsaved), extents("", recovery.DeleteUnsaved), structures, dataSets, archives}},
+		{"conservative", []task{receivers("", recovery.DeleteUnsaved), extents("", recovery.DeleteUnsaved), structures, dataSets, archives}},
 		{"fast-startup", []task{receivers("vault", recovery.SaveUnsaved), extents("vault", recovery.SaveUnsaved), structures, dataSets, archives}},
 		{"aggressive", []task{receivers("vault", recovery.SaveUnsaved), extents("vault", recovery.SaveUnsaved), structures, dataSets, archives}},
 	}
@@ -124,16 +124,18 @@ func TestBundled(t *testing.T) {
 			t.Fatalf("bundled policy %d is %q, mode %s, %d tasks", i, p.Name, p.Schedule.Mode, len(p.Tasks))
 		}
 		for j, got := range p.Tasks {
-			rule := got.RetentionRule()
+			rule, strategy := got.RetentionRule(), w.name
+			if w.name == "aggressive" && got.Name == "extents" {
+				strategy = "fast-startup"
+			}
 			if actual := (task{got.Plugin, got.Name, strings.Join(got.Targets, " "), got.Store, rule.Unsaved}); actual != w.tasks[j] ||
-				(rule.Strategy.String() == w.name) != got.usesStrategy() || rule.MaxPercent != 0 || rule.TrustErrorLog {
+				(rule.Strategy.String() == strategy) != got.usesStrategy() || rule.MaxPercent != 0 || rule.TrustErrorLog {
 				t.Errorf("%s: %+v, want %+v", w.name, got, w.tasks[j])
 			}
-			// Tasks that manage logs have a deletion limit and use the policy's schedule.
-			// The other tasks have no limit and their own schedule.
+			// Tasks that manage logs use the policy's schedule; the others have their own.
 			managesLogs := got.Plugin == "journal" || got.Plugin == "archive"
-			hasLimit, usesPolicySchedule := rule.MaxDeletes == 500, got.Schedule == nil
-			if hasLimit != managesLogs || usesPolicySchedule != managesLogs || p.ScheduleOf(got).Mode != Plan {
+			usesPolicySchedule := got.Schedule == nil
+			if rule.MaxDeletes != 0 || usesPolicySchedule != managesLogs || p.ScheduleOf(got).Mode != Plan {
 				t.Errorf("%s: %s deletes %d at most, schedule %v", w.name, got.Name, rule.MaxDeletes, got.Schedule)
 			}
 		}

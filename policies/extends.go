@@ -52,6 +52,7 @@ func (r *reader) checkTaskHeaders(b, base *block) {
 	for _, task := range b.all("task") {
 		if !task.has("targets") && !slices.Contains(inherited, header(task)) {
 			r.reportMissing(task.at, "no such task to override", "a new task needs targets; the inherited ones are "+strings.Join(inherited, ", "))
+			b.blocks = slices.DeleteFunc(b.blocks, func(inner *block) bool { return inner == task }) // report it only once
 		}
 	}
 }

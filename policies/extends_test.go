@@ -38,7 +38,7 @@ func TestExtendsWithoutOverrides(t *testing.T) {
 		if Digest(p) != Digest(base) || p.Description != base.Description || p.Bundled || p.Extends != base.Name {
 			t.Errorf("%s: differences %q, description %q, bundled %v, extends %q", base.Name, Diff(base, p), p.Description, p.Bundled, p.Extends)
 		}
-		// narrowTargets and overrideSchedules rely on these.
+		// The overrides of targets, mode and schedule rely on these.
 		for _, task := range base.Tasks {
 			for _, pattern := range task.Targets {
 				if !slices.Contains(platformNames, strings.TrimSuffix(pattern, "/*")) {
@@ -75,6 +75,11 @@ func TestExtendsOverrides(t *testing.T) {
 		{"cron", `schedule { cron = "30 4 * * 6" }`, schedule, schedules("30 4 * * 6 UTC plan", "0 * * * * UTC plan")},
 		{"mode and zone", "mode = \"apply\"\nschedule { timezone = \"Asia/Tokyo\" }", schedule,
 			schedules("0 2 * * * Asia/Tokyo apply", "0 * * * * Asia/Tokyo apply")},
+		{"task mode", "mode = \"apply\"\ntargets = [\"*m*/A\"]\ntask \"archive\" \"extents\" { mode = \"plan\" }", schedule,
+			map[string]string{"receivers": "0 2 * * * UTC apply", "extents": "0 2 * * * UTC plan"}},
+		{"task schedule", "targets = [\"*m*/A\"]\ntask \"archive\" \"extents\" {\nmode = \"apply\"\nschedule { timezone = \"Asia/Tokyo\" }\n}", schedule,
+			map[string]string{"receivers": "0 2 * * * UTC plan", "extents": "0 2 * * * Asia/Tokyo apply"}},
+		{"disabled task", "targets = [\"*m*/A\"]\ntask \"archive\" \"extents\" { enabled = false }", targets, map[string]string{"receivers": "ibmi/A"}},
 		{"one platform", `targets = ["ibmi/ORD*", "ibmi/PAY"]`, targets, map[string]string{"receivers": "ibmi/ORD* ibmi/PAY"}},
 		{"platform wildcard", `targets = ["*m*/A"]`, targets, map[string]string{"receivers": "ibmi/A", "extents": "multiplatforms/A"}},
 		{"no platform", `targets = ["Q*", "*/Q*", "multiplatforms/PAY"]`, targets, map[string]string{
@@ -101,6 +106,24 @@ func TestExtendsOverrides(t *testing.T) {
 				t.Error("the override changed the bundled policy")
 			}
 		})
+	}
+}
+
+func TestExtendsPrune(t *testing.T) {
+	const stores = "\n}\nstore \"vault\" { kind = \"external\" }\nstore \"tape\" {\nkind = \"external\""
+	for body, want := range map[string][]string{
+		``:               {"vault apply"},
+		`store = "tape"`: {"tape apply"},
+		`task "archive" "extents" { store = "tape" }`: {"tape apply", "vault apply"},
+		`store_task "prune" { mode = "plan" }`:        {"vault plan"},
+		`store_task "prune" { enabled = false }`:      nil,
+		`targets = ["zos/*"]`:                         nil,
+	} {
+		p, _ := loadExtension(t, bundledChecks(), "fast-startup", "mode = \"apply\"\n"+body+stores)
+		got := mapSlice(p.StoreTasks, func(s StoreTask) string { return s.Store + " " + string(s.Schedule.Mode) })
+		if !slices.Equal(got, want) {
+			t.Errorf("%s: prunes %q, want %q", body, got, want)
+		}
 	}
 }
 
@@ -140,7 +163,7 @@ func TestExtendsPositions(t *testing.T) {
 		if d.File != p.At.File || d.Line != test.line || !strings.Contains(d.Detail, "mqhk policy show conservative --source") {
 			t.Errorf("%s of task %s: %s", test.path, task.Name, d)
 		}
-		if at := p.ScheduleOf(task).At; at.File != p.At.File || at.Line != 4 {
+		if at := p.ScheduleOf(task).At; at.File != p.At.File {
 			t.Errorf("schedule of task %s is at %s", task.Name, at)
 		}
 	}

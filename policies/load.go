@@ -40,6 +40,8 @@ type Checks struct {
 	// ChannelSecrets enables reading the env and file secrets of notify blocks. Otherwise
 	// they are left empty, so that commands that send nothing work without them.
 	ChannelSecrets bool
+
+	skipStores bool // do not check that the stores of policies are defined
 }
 
 // reader reads the files of one configuration into config, and collects their errors and
@@ -241,7 +243,7 @@ func (c *Configuration) checkStoreReferences(p Policy) (diags Diagnostics) {
 	names := mapSlice(c.Stores, func(s Store) string { return s.Name })
 	for _, t := range p.AllTasks() {
 		switch summary := fmt.Sprintf("unknown store %q", t.Store); {
-		case slices.Contains(names, t.Store):
+		case c.checks.skipStores, slices.Contains(names, t.Store):
 		case t.Plugin == "" && slices.Contains(p.usedStores(), t.Store): // reported for the task that uses it
 		case len(names) == 0 || t.Store == "":
 			if s := p.ScheduleOf(t); s != nil && s.Mode == Apply && t.needsStore() && c.mayUseStore(t) {

@@ -41,13 +41,12 @@ func TestLoadPolicy(t *testing.T) {
 	}
 }
 
-// Absent arguments get defaults, and a task's schedule inherits nothing from the
-// policy's.
+// Absent arguments get defaults, and a task's schedule inherits them from the policy's.
 func TestLoadDefaults(t *testing.T) {
 	c := loadValid(t)
 	p, _ := c.Policy("orders")
 	manual := p.Tasks[1]
-	if s := p.ScheduleOf(manual); s.Mode != Plan || s.Timeout != DefaultTimeout || s.CatchUpWithin != 0 {
+	if s := p.ScheduleOf(manual); s.Mode != Apply || s.Timeout != 90*time.Minute || s.Jitter != 0 || s.CatchUpWithin != 0 {
 		t.Errorf("task schedule %+v", s)
 	}
 	if diff := cmp.Diff(recovery.RetentionRule{Strategy: recovery.Conservative}, manual.RetentionRule()); diff != "" {
@@ -153,7 +152,7 @@ func TestLoadIgnoresBOMAndCRLF(t *testing.T) {
 		"\ufeff" + strings.ReplaceAll(string(text), "\n", "\r\n"),
 	} {
 		path := filepath.Join(t.TempDir(), "orders.hcl")
-		if err := os.WriteFile(path, []byte(variant), 0o600); err != nil {
+		if err := os.WriteFile(path, []byte(variant+`store "vault" { kind = "external" }`), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		c, err := Load(testChecks(), path)

@@ -45,6 +45,7 @@ const sitePolicies = `policy "site" {
   task "journal" "watch" {
     targets  = ["ibmi/OR*"]
     strategy = "aggressive"
+    mode     = "plan"
     schedule {
       cron     = "*/15 * * * *"
       timezone = "UTC"
@@ -59,9 +60,7 @@ policy "hand" {
 }
 `
 
-// Tasks returns only the scheduled tasks, each with its matching targets. A task's own
-// schedule replaces the policy's entirely, so the task "watch" does not inherit the apply
-// mode.
+// Tasks returns only the scheduled tasks, each with its matching targets.
 func TestTasks(t *testing.T) {
 	tasks, err := Tasks(loadPolicies(t, sitePolicies), []mq.Target{orders, {Name: "STOCK", Platform: mq.IBMi}})
 	if err != nil || len(tasks) != 2 {

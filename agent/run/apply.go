@@ -251,6 +251,9 @@ func (a *applier) runRounds(ctx context.Context, planned jobPlan) (record.Target
 		if err = a.executePlan(ctx, planned); err != nil || !planned.plan.Replan || a.round == maxRounds || a.job.saved != nil {
 			break
 		}
+		if slices.ContainsFunc(planned.plan.Actions, a.isUnfinishedSegmentAction) {
+			break // the next round would repeat it
+		}
 		if planned, err = a.replan(ctx); err != nil {
 			err = cmp.Or(context.Cause(ctx), err)
 			break
@@ -267,6 +270,10 @@ func (a *applier) runRounds(ctx context.Context, planned jobPlan) (record.Target
 		a.reassess(ctx) // replans a task that does not manage the log, to update its critical findings
 	}
 	return *a.record, err
+}
+
+func (a *applier) isUnfinishedSegmentAction(action sdk.Action) bool {
+	return action.Segment != (recovery.SegmentID{}) && a.results[action.ID].State != sdk.Done
 }
 
 // executePlan checks one plan with the deletion guard and performs its actions.

@@ -148,8 +148,8 @@ func changeOwner(listing, name, owner string) string {
 	return strings.Join(lines, "")
 }
 
-// Nothing is deleted if the queue manager manages its extents, the log is circular or the
-// strategy is report-only. A finding gives the reason.
+// Nothing is deleted if the queue manager manages its extents or the log is circular.
+// A finding gives the reason.
 func TestExtentsNotDeletedInOtherLogModes(t *testing.T) {
 	managerWith := func(set func(*fakemq.Manager)) fakemq.Manager {
 		m := managerWithOlderMediaPoint()
@@ -167,7 +167,6 @@ func TestExtentsNotDeletedInOtherLogModes(t *testing.T) {
 		{"log is replicated and LogManagement is Manual", managerWith(func(m *fakemq.Manager) { m.LogType = "REPLICATED" }), []string{"conservative"}, finding.DeletionSkipped},
 		{"LogManagement is Archive and the task has no store", managerWith(func(m *fakemq.Manager) { m.Management = "Archive" }), []string{"conservative"}, finding.DeletionSkipped},
 		{"log is circular", managerWith(func(m *fakemq.Manager) { m.LogType = "CIRCULAR" }), []string{"conservative", "fast-startup", "aggressive"}, finding.CircularLog},
-		{"aggressive strategy only reports on this platform", managerWithOlderMediaPoint(), []string{"aggressive"}, finding.DeletionSkipped},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {

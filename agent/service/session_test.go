@@ -41,7 +41,7 @@ policy "night" {
   }
   task "journal" "deletes-none" {
     targets  = ["ibmi/*"]
-    strategy = "aggressive"
+    strategy = "conservative"
     allow    = ["command:CHGJRN", "archive", "alert"]
   }
 }

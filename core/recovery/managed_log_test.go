@@ -58,7 +58,7 @@ func TestRemover(t *testing.T) {
 	}{
 		{"manual, conservative", "oooooc", ByHousekeeper, conservative, nil, "ddkkkk", ""},
 		{"manual, fast-startup", "oooooc", ByHousekeeper, fast, nil, "aaaakk", ""},
-		{"manual, aggressive is report-only", "oooooc", ByHousekeeper, aggressive, nil, "hhhhhk", "deletion-skipped"},
+		{"manual, aggressive works as fast-startup", "oooooc", ByHousekeeper, aggressive, nil, "aaaakk", ""},
 		{"automatic, conservative", "oooooc", ByManager, conservative, nil, "kkkkkk", ""},
 		{"automatic, segments were never saved", "oooooc", ByManager, RetentionRule{Strategy: Conservative}, nil, "kkkkkk", ""},
 		{"automatic, fast-startup", "oooooc", ByManager, fast, nil, "kkkkkk", ""},

@@ -94,8 +94,8 @@ func TestPlanSpace(t *testing.T) {
 			steps:  "nothing:01/0 media-recovery:23/0 !", retained: "needed-restart:4-4* current:5-5*"},
 		{name: "fast-startup deletes the media range at no cost", chain: "sssssc", restart: 4, media: 2, rule: RetentionRule{Strategy: FastStartup}, goal: 400,
 			change: forbidAggressive, steps: "nothing:0123/2 !", retained: "needed-restart:4-4* current:5-5*"},
-		{name: "a strategy that the platform forbids is replaced with conservative", chain: "sssssc", restart: 4, media: 2, rule: RetentionRule{Strategy: Aggressive}, goal: 400,
-			change: forbidAggressive, steps: "strategy:01/0 media-recovery:23/2 !", retained: "needed-restart:4-4* current:5-5*"},
+		{name: "a strategy that the platform forbids is replaced with its weakest", chain: "sssssc", restart: 4, media: 2, rule: RetentionRule{Strategy: Aggressive}, goal: 400,
+			change: forbidAggressive, steps: "nothing:0123/2 !", retained: "needed-restart:4-4* current:5-5*"},
 		{name: "holds apply under every rule", chain: "sssssc", restart: 4, media: 4, rule: conservative, goal: 1,
 			change: func(inv *Inventory) {
 				forbidAggressive(inv)

@@ -15,8 +15,7 @@ const examplePath = "../../examples/qm1.mqt"
 // Under each of the three bundled policies (conservative, fast-startup and aggressive),
 // the example must give the results that its comments and the README describe. Verdicts
 // name extents by the last three digits of their number, which wraps from 9999999 to 0:
-// "997-008 keep" means S9999997.LOG to S0000008.LOG. The verdict "defer" means that an
-// extent is not needed but its deletion is withheld. codes lists the codes of the
+// "997-008 keep" means S9999997.LOG to S0000008.LOG. codes lists the codes of the
 // expected findings.
 func TestExample(t *testing.T) {
 	tr, err := transcript.Open(examplePath)
@@ -26,7 +25,7 @@ func TestExample(t *testing.T) {
 	for i, want := range [3]struct{ verdicts, codes string }{
 		{"992-996 delete, 997-008 keep", "foreign-files disk-filling"},
 		{"992-002 archive+delete, 003-008 keep", "foreign-files disk-filling"},
-		{"992-005 defer, 006-008 keep", "foreign-files deletion-skipped disk-filling"},
+		{"992-002 archive+delete, 003-008 keep", "foreign-files disk-filling"},
 	} {
 		plan := planTranscript(t, tr, plantest.Bundled[i], nil)
 		if got := plantest.Verdicts(plan); got != want.verdicts {

@@ -15,8 +15,7 @@ import (
 // bundled policies: conservative, fast-startup and aggressive, in that order. In the
 // verdicts, "000-004 delete" means that the extents whose numbers end in 000 to 004 are
 // deleted (see [plantest.Verdicts]). "defer" means that the policy's strategy does not
-// need an extent but its deletion is withheld, for example because the aggressive policy
-// only reports.
+// need an extent but its deletion is withheld. Here, aggressive works as fast-startup.
 func TestScenarios(t *testing.T) {
 	// Frequent finding codes: the queue manager removes extents itself; a queue keeps the
 	// media recovery point from advancing.
@@ -27,19 +26,19 @@ func TestScenarios(t *testing.T) {
 		wantVerdicts [3]string
 		wantCodes    [3]string // space-separated finding codes, one entry per policy; if the second or third is empty, the first applies
 	}{
-		{"media_lag.mqt", [3]string{"000-065 keep", "000-055 archive+delete, 056-065 keep", "000-056 defer, 057-065 keep"},
-			[3]string{mediaLagCodes + " recovery-point-pinned", "", "deletion-skipped " + mediaLagCodes + " recovery-point-pinned"}},
-		{"media_lag_seen_earlier.mqt", [3]string{"000-065 keep"}, [3]string{mediaLagCodes + " recovery-point-pinned", "", "deletion-skipped " + mediaLagCodes + " recovery-point-pinned"}},
-		{"media_lag_new_log.mqt", [3]string{"000-065 keep"}, [3]string{"", "", "deletion-skipped"}},
+		{"media_lag.mqt", [3]string{"000-065 keep", "000-055 archive+delete, 056-065 keep", "000-055 archive+delete, 056-065 keep"},
+			[3]string{mediaLagCodes + " recovery-point-pinned"}},
+		{"media_lag_seen_earlier.mqt", [3]string{"000-065 keep"}, [3]string{mediaLagCodes + " recovery-point-pinned"}},
+		{"media_lag_new_log.mqt", [3]string{"000-065 keep"}, [3]string{}},
 		{"media_lag_automatic.mqt", [3]string{"000-065 keep", "000-065 keep", "000-065 keep"}, [3]string{managerRemovesCode + " " + mediaLagCodes + " recovery-point-pinned"}},
-		{"other_files.mqt", [3]string{"000-004 delete, 005-009 keep", "000-006 archive+delete, 007-009 keep", "000-008 defer, 009 keep"}, [3]string{"not-checked", "not-checked", "deletion-skipped not-checked"}},
+		{"other_files.mqt", [3]string{"000-004 delete, 005-009 keep", "000-006 archive+delete, 007-009 keep", "000-006 archive+delete, 007-009 keep"}, [3]string{"not-checked"}},
 		{"native_ha.mqt", [3]string{"000-009 keep", "000-009 keep", "000-009 keep"}, [3]string{managerRemovesCode}},
-		{"number_wrap.mqt", [3]string{"995-997 delete, 998-003 keep", "995-000 archive+delete, 001-003 keep", "995-002 defer, 003 keep"}, [3]string{"", "", "deletion-skipped"}},
-		{"long_unit_of_work.mqt", [3]string{"100-111 delete, 112-130 keep", "100-111 archive+delete, 112-130 keep", "100-129 defer, 130 keep"},
-			[3]string{"recovery-point-pinned", "", "deletion-skipped recovery-point-pinned"}},
-		{"file_times_out_of_order.mqt", [3]string{"100-103 delete, 104-130 keep", "100-127 archive+delete, 128-130 keep", "100-129 defer, 130 keep"},
-			[3]string{mediaLagCodes, "", "deletion-skipped " + mediaLagCodes}},
-		{"log_type_linear.mqt", [3]string{"100-103 delete, 104-130 keep", "100-127 archive+delete, 128-130 keep", "100-129 defer, 130 keep"}, [3]string{mediaLagCodes, "", "deletion-skipped " + mediaLagCodes}},
+		{"number_wrap.mqt", [3]string{"995-997 delete, 998-003 keep", "995-000 archive+delete, 001-003 keep", "995-000 archive+delete, 001-003 keep"}, [3]string{}},
+		{"long_unit_of_work.mqt", [3]string{"100-111 delete, 112-130 keep", "100-111 archive+delete, 112-130 keep", "100-111 archive+delete, 112-130 keep"},
+			[3]string{"recovery-point-pinned"}},
+		{"file_times_out_of_order.mqt", [3]string{"100-103 delete, 104-130 keep", "100-127 archive+delete, 128-130 keep", "100-127 archive+delete, 128-130 keep"},
+			[3]string{mediaLagCodes}},
+		{"log_type_linear.mqt", [3]string{"100-103 delete, 104-130 keep", "100-127 archive+delete, 128-130 keep", "100-127 archive+delete, 128-130 keep"}, [3]string{mediaLagCodes}},
 		{"log_type_replicated.mqt", [3]string{"100-130 keep", "100-130 keep", "100-130 keep"}, [3]string{managerRemovesCode + " " + mediaLagCodes}},
 		{"log_type_missing.mqt", [3]string{"100-103 defer, 104-130 keep", "100-103 defer, 104-130 keep", "100-103 defer, 104-130 keep"}, [3]string{"log-not-identified " + mediaLagCodes}},
 		{"awaiting_archive.mqt", [3]string{"125-126 keep, 127-129 archive, 130 keep", "125-126 keep, 127-129 archive, 130 keep", "125-126 keep, 127-129 archive, 130 keep"},
@@ -115,7 +114,6 @@ func TestScenarioActions(t *testing.T) {
 	}{
 		{"number_wrap.mqt", conservative, "delete-1 995; delete-2 996 after delete-1; delete-3 997 after delete-2"},
 		{"number_wrap.mqt", conservativeWithStore, "archive-1 995; delete-2 995 after archive-1; archive-3 996; delete-4 996 after archive-3 delete-2; archive-5 997; delete-6 997 after archive-5 delete-4"},
-		{"number_wrap.mqt", aggressive, ""},
 		{"media_lag_automatic.mqt", fastStartup, ""},
 		{"native_ha.mqt", fastStartup, ""},
 		{"log_type_missing.mqt", fastStartup, ""},

@@ -242,9 +242,14 @@ func TestDo(t *testing.T) {
 	if calls := fx.calls(); !slices.Equal(calls, []string{"rcdmqimg -m QM.1 -t all *"}) {
 		t.Errorf("ran %q, want only rcdmqimg", calls)
 	}
-	// Make the fake rcdmqimg exit with code 28.
-	fx.changeManager(func(m *fakemq.Manager) { m.ImageCode = 28 })
-	if _, state, err := fx.writer().Do(t.Context(), images); state != sdk.Failed || !errorContains(err, "exit code 28") {
+	for _, code := range []int{28, 135} {
+		fx.changeManager(func(m *fakemq.Manager) { m.ImageCode = code })
+		if _, state, err := fx.writer().Do(t.Context(), images); state != sdk.Done || err != nil {
+			t.Errorf("rcdmqimg that skips an object with exit code %d: %s, %v", code, state, err)
+		}
+	}
+	fx.changeManager(func(m *fakemq.Manager) { m.ImageCode = 132 })
+	if _, state, err := fx.writer().Do(t.Context(), images); state != sdk.Failed || !errorContains(err, "exit code 132") {
 		t.Errorf("failing rcdmqimg: %s, %v", state, err)
 	}
 	if _, state, err := fx.writer().Do(t.Context(), mqscCommand(fx.name, "RESET QMGR TYPE(ADVANCELOG)")); state != sdk.Done || err != nil {

@@ -36,6 +36,8 @@
 --     { ask 'DISPLAY QMSTATUS ALL'
 --       ask 'DISPLAY CONN(*) ALL'
 --       ask 'DISPLAY QSTATUS(*) TYPE(QUEUE) MEDIALOG CURDEPTH'
+--       ask 'DISPLAY QSTATUS(*) TYPE(QUEUE) ALL'
+--       ask 'DISPLAY QLOCAL(*) MAXMSGL'
 --     } >> "$F"
 --   Check the end of the file and remove anything but the responses.
 --

@@ -81,22 +81,26 @@ func (p ImagePlanner) Plan(ctx context.Context, decision recovery.Decision, requ
 	if reason := p.rangeHoldingLog(ctx, manager.Inventory, media, request.Target, host); reason != "" {
 		return skip(finding.Info, "%s", reason)
 	}
-	// Missing data needs no operator until the lag is worth a warning itself.
-	missingData := finding.Info
+	// Missing data, or missing space that this run may free, needs no operator until the
+	// lag is worth a warning itself.
+	severity := finding.Info
 	if isStalled || int64(segmentsBehind) > request.Config.Int("lag_warning_segments") {
-		missingData = finding.Warning
+		severity = finding.Warning
 	}
 	size, err := EstimateImageSize(ctx, host, request.Target, manager.Inventory, p.Segment)
 	if err != nil {
-		return skip(missingData, "cannot estimate their size: %v", err)
+		return skip(severity, "cannot estimate their size: %v", err)
 	}
 	pool, err := p.Space()
 	if err != nil {
-		return skip(missingData, "they would write %s; free space is unknown: %v", size, err)
+		return skip(severity, "they would write %s; free space is unknown: %v", size, err)
 	}
 	space := newImageSpace(pool, leaveFreePercent)
 	if !space.fits(size) {
-		return skip(finding.Warning, "they would write %s; %s", size, space)
+		if len(Deletable(manager)) == 0 {
+			severity = finding.Warning
+		}
+		return skip(severity, "they would write %s; %s", size, space)
 	}
 	actions, err := p.Actions(fmt.Sprintf("advances the media recovery point, which is %s behind %s (%s); writes %s; %s",
 		humanize.Count(segmentsBehind, p.Segment), p.Current, media.Name, size, space))
@@ -108,9 +112,16 @@ func (p ImagePlanner) Plan(ctx context.Context, decision recovery.Decision, requ
 
 // obstacle returns why images would be harmful or impossible, or "".
 func (p ImagePlanner) obstacle(decision recovery.Decision) string {
-	for _, f := range slices.Concat(decision.Managers[0].Inventory.Findings, decision.Findings) {
+	inventory := decision.Managers[0].Inventory
+	for _, f := range slices.Concat(inventory.Findings, decision.Findings) {
 		if f.BlocksDeletion || slices.Contains(p.Blockers, f.Code) {
 			return fmt.Sprintf("resolve %s first (%s)", f.Code, f.Message)
+		}
+	}
+	for _, required := range inventory.Required {
+		isUnknownToManager := required.Kind == recovery.Hold || required.Kind == recovery.DataBackup || required.Kind == recovery.Replay
+		if isUnknownToManager && inventory.Remover == recovery.ByManager {
+			return "the queue manager could then remove log that is needed by " + required.Source
 		}
 	}
 	return p.Unsupported

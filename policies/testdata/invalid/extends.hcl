@@ -74,7 +74,7 @@ policy "ambiguous" {
 }
 
 policy "no-base" {
-  mode = "apply" # ERROR: only together with extends; set it in the schedule block
+  store = "tape" # ERROR: only together with extends; set it in each task
 
   task "journal" "receivers" {
     targets  = ["ibmi/*"]

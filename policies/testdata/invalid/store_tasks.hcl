@@ -4,7 +4,6 @@ store "vault" {
 
 policy "a" {
   extends = "conservative"
-  store_task "verify" {} # ERROR: missing schedule block
   store_task "prun" { # ERROR: unknown operation "prun": did you mean "prune"?
     schedule {
       cron     = "@weekly"
@@ -26,4 +25,12 @@ policy "a" {
       timezone = "UTC"
     }
   }
+}
+
+policy "unscheduled" {
+  task "journal" "receivers" {
+    targets  = ["ibmi/*"]
+    strategy = "conservative"
+  }
+  store_task "verify" {} # ERROR: missing schedule block
 }

@@ -153,6 +153,7 @@ func TestWillNotStartPageIBMi(t *testing.T) {
 	r.run("mqhk sim fault ORDERS open-unit ORDERS.OUT") // holds the restart point in a detached receiver
 	r.runCL("CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)")
 	r.setIBMiPolicy("aggressive", "apply")
+	r.turnImagesOff()
 	r.run("mqhk run --apply")
 	r.run("mqhk sim fault ORDERS damage REPORTS && mqhk sim fault ORDERS crash")
 	r.run("mqhk sim cl ORDERS 'STRMQM MQMNAME(ORDERS)' # exit 1: AMQ7432")

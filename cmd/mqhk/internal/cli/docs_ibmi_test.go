@@ -40,8 +40,8 @@ func TestIBMiPage(t *testing.T) {
 	runner.writeOrders("orders.mqt")
 	runner.runAll(5 /* minCommands */)
 	script, err := os.ReadFile(filepath.Join(runner.dir, "delete.cl"))
-	if err != nil || strings.Count(string(script), "\nDLTJRNRCV ") != 5 {
-		t.Errorf("delete.cl does not delete the 5 saved receivers: %s, %v", script, err)
+	if err != nil || strings.Count(string(script), "\nDLTJRNRCV ") != 6 {
+		t.Errorf("delete.cl does not delete the 6 unneeded receivers: %s, %v", script, err)
 	}
 	// The page's last command placed a hold.
 	runner.run("mqhk eligible ORDERS AMQA000031 --policy conservative --transcript orders.mqt # exit 1: held")

@@ -87,7 +87,7 @@ func TestMultiplatformsPage(t *testing.T) {
 		"mqhk run --target QM1 --apply": func() { checkOldest("QM1", "S0000100.LOG") },
 		"mqhk history --target QM1":     func() { checkOldest("QM1", "S0000108.LOG") },
 		"mqhk run --target QM2 --apply": func() { checkOldest("QM2", "S0000100.LOG") },
-		"mqhk archive list QM2":         func() { checkOldest("QM2", "S0000103.LOG") },
+		"mqhk archive list QM2":         func() { checkOldest("QM2", "S0000105.LOG") }, // after images
 	}
 	runner.runSteps()
 	// The page recorded images before it wrote this script.
@@ -105,7 +105,8 @@ func (r *pageRunner) useFakeHost() *fakemq.Host {
 	}
 	err = errors.Join(
 		os.Symlink(filepath.Join(r.binDir, "mqhk"), filepath.Join(host.Bin, "mqhk")),
-		os.WriteFile(filepath.Join(host.Bin, "setmqenv"), []byte("#!/bin/sh\n"), 0o700), // the page sources this IBM script
+		os.WriteFile(filepath.Join(host.Bin, "setmqenv"), []byte("#!/bin/sh\n"), 0o700),                               // the page sources this IBM script
+		os.WriteFile(filepath.Join(host.Bin, "id"), []byte("#!/bin/sh\necho \"$(command -p id),999(mqm)\"\n"), 0o700), // rcdmqimg needs this group
 	)
 	if err != nil {
 		r.t.Fatal(err)
@@ -140,6 +141,12 @@ policy "nightly" {
   store   = "vault"
 }
 `
+
+// turnImagesOff edits the policy of emergencyConfig.
+func (r *pageRunner) turnImagesOff() {
+	r.t.Helper()
+	r.writeStepFile("mqhk.d/policy.hcl", strings.TrimSuffix(r.run("cat mqhk.d/policy.hcl"), "}\n")+noImages+"}\n")
+}
 
 // newEmergencyRunner returns a runner with the simulated queue manager QM1, which has a
 // workload. MQ commands such as strmqm operate on it. initFlags are for "mqhk sim init".
@@ -189,6 +196,7 @@ func TestDiskFullPage(t *testing.T) {
 func newBrokenRunner(t *testing.T) *pageRunner {
 	t.Helper()
 	r := newEmergencyRunner(t, "will-not-start.md", "--management archive")
+	r.turnImagesOff()
 	r.run("mqhk sim advance 2h")
 	// An open unit of work holds the restart point in a completed extent, which is archived.
 	r.run("mqhk sim fault QM1 open-unit ORDERS.OUT")

@@ -96,7 +96,7 @@ func TestGoingLivePage(t *testing.T) {
 			if err := host.Change("QM1", func(m *fakemq.Manager) { m.Restart = 120 }); err != nil {
 				t.Fatal(err)
 			}
-			runner.run("mqhk run --apply")
+			runner.run("mqhk run")
 		},
 		"mqhk hold lift 40": func() {
 			if err := host.Change("QM1", func(m *fakemq.Manager) { m.Media = 112 }); err != nil {

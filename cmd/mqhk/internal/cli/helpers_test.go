@@ -141,3 +141,19 @@ func timed(f func()) time.Duration {
 	f()
 	return time.Since(start)
 }
+
+// noImages turns media images off in a policy that extends a bundled one, for tests that
+// need an old media recovery point.
+const noImages = `
+  task "journal" "receivers" {
+    config { record_images = false }
+  }
+  task "archive" "extents" {
+    config { record_images = false }
+  }
+`
+
+// withoutImages returns a policy that replaces a bundled one and records no media images.
+func withoutImages(bundled string) string {
+	return fmt.Sprintf("policy %[1]q {\n  extends = %[1]q%s}\n", bundled, noImages)
+}

@@ -26,8 +26,8 @@ import (
 // queue manager, for a few nights normally and for thirty in the nightly CI run. After
 // each apply, both a restart after a crash and the media recovery of all queues must
 // bring back every committed persistent message. Under the policy "conservative" the log
-// on the system must be enough; under "fast-startup" extents may be restored from the
-// store. On this platform "aggressive" only reports and deletes nothing.
+// on the system must be enough; under the others, extents may be restored from the
+// store. "fast-startup" records no media images here, so that this is necessary.
 func TestMultiplatformsNights(t *testing.T) {
 	testrun.Integration(t)
 	t.Parallel()
@@ -35,9 +35,6 @@ func TestMultiplatformsNights(t *testing.T) {
 		t.Run(policy, func(t *testing.T) {
 			t.Parallel()
 			nights := testrun.Pick(4, 30)
-			if policy == "aggressive" { // deletes nothing
-				nights = testrun.Pick(2, 30)
-			}
 			fixture := newMultiplatformsNightsTest(t, policy)
 			for night := range nights {
 				fixture.simulateDay(night)
@@ -67,7 +64,7 @@ func newMultiplatformsNightsTest(t *testing.T, policy string) *multiplatformsNig
 	n.mqhk("sim", "init", "QM1", "--platform", "multiplatforms", "--pages", "64", "--primaries", "10", "--secondaries", "10",
 		"--zone", "Europe/Berlin", "--no-sync", "--configure")
 	store := "store \"vault\" {\n  kind = \"directory\"\n  path = \"../vault\"\n  same_filesystem = true\n}\n"
-	if err := os.WriteFile(filepath.Join(n.dir, "mqhk.d", "store.hcl"), []byte(store), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(n.dir, "mqhk.d", "store.hcl"), []byte(store+withoutImages("fast-startup")), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	profile, err := workload.BundledProfile("office")
@@ -178,7 +175,7 @@ func (n *multiplatformsNightsTest) checkNotNeeded(deleted []string) {
 	n.withEstate(func(e *sim.Estate) error {
 		status := e.MultiManager("QM1").LogStatus()
 		recoveryPoints := []string{status.Restart, status.Current}
-		if n.policy != "fast-startup" {
+		if n.policy == "conservative" {
 			recoveryPoints = append(recoveryPoints, status.Media)
 		}
 		for _, name := range deleted {
@@ -227,7 +224,7 @@ func (n *multiplatformsNightsTest) checkMediaRecovery() {
 	}
 	recreate := []string{"rcrmqobj", "-m", "QM1", "-t", "qlocal", "*"}
 	out, code := n.control(recreate...)
-	if code != 0 && n.policy == "fast-startup" && strings.Contains(out, "AMQ6767") {
+	if code != 0 && n.policy != "conservative" && strings.Contains(out, "AMQ6767") {
 		n.restoreCount++
 		n.mqhk("archive", "restore", "QM1", "--for", "media", "--until", "1h")
 		out, code = n.control(recreate...)
@@ -277,9 +274,7 @@ func (n *multiplatformsNightsTest) committedMessages() map[string][]string {
 // checkTotals checks that the test exercised deletion and restore as intended.
 func (n *multiplatformsNightsTest) checkTotals() {
 	switch {
-	case n.policy == "aggressive" && n.deletedExtents > 0:
-		n.Errorf("%d extents were deleted, want none", n.deletedExtents)
-	case n.policy != "aggressive" && n.deletedExtents < testrun.Pick(25, 50):
+	case n.deletedExtents < testrun.Pick(25, 50):
 		n.Errorf("only %d extents were ever deleted", n.deletedExtents)
 	case n.policy == "fast-startup" && n.restoreCount == 0:
 		n.Error("no media recovery needed a restore, so restoring was not tested")

@@ -172,6 +172,7 @@ func TestProgressBars(t *testing.T) {
 func TestProgressBarsEndAfterFailureAndInterrupt(t *testing.T) {
 	testrun.Integration(t)
 	tt := newTerminalTest(t)
+	writeFile(t, filepath.Join(tt.dir, "mqhk.d", "policy.hcl"), withoutImages("fast-startup"))
 	tt.onPipe("run --policy fast-startup")
 	tt.onPipe("run --policy fast-startup --apply")
 	tt.onPipe("sim advance 2h")

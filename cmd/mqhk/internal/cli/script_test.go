@@ -28,7 +28,7 @@ func TestScripts(t *testing.T) {
 	}
 	params.Cmds = map[string]func(*testscript.TestScript, bool, []string){
 		"mqhk": cmdMqhk, "exits": cmdExits, "damage": cmdDamage, "machine": cmdMachine, "edit": cmdEdit,
-		"capture": cmdCapture, "put": cmdPut,
+		"capture": cmdCapture, "put": cmdPut, "noimages": cmdNoImages,
 	}
 	params.Condition = func(name string) (bool, error) {
 		switch name {
@@ -160,6 +160,16 @@ func cmdExits(ts *testscript.TestScript, neg bool, args []string) {
 	if got := commands[args[1]](ts, args[2:]); strconv.Itoa(got) != args[0] {
 		ts.Fatalf("exit status %d, want %s", got, args[0])
 	}
+}
+
+// cmdNoImages implements the script command "noimages POLICY...", which replaces bundled
+// policies with ones that record no media images, in mqhk.d/noimages.hcl.
+func cmdNoImages(ts *testscript.TestScript, _ bool, args []string) {
+	var text []byte
+	for _, name := range args {
+		text = append(text, withoutImages(name)...)
+	}
+	ts.Check(os.WriteFile(ts.MkAbs("mqhk.d/noimages.hcl"), text, 0o600))
 }
 
 // cmdEdit implements the script command "edit FROM TO PATTERN REPLACEMENT", which copies

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -50,8 +51,8 @@ func newRemoteIBMi(t *testing.T, profile string) *remoteIBMi {
 	r.sim("advance", "130m")
 	r.sim("cl", "ORDERS", "CRTLIB LIB($VAULT)", "CRTUSRPRF USRPRF(MQHK) PASSWORD(*NONE)")
 	for kind, block := range map[string]string{"ssh": sshtest.Block(r.Endpoint), "sim": "connection \"sim\" {\nestate = \"../estate\"\n}\n"} {
-		site := "store \"vault\" {\nkind = \"directory\"\nlibrary = \"$VAULT\"\npath = \"../vault\"\nsame_filesystem = true\n}\n" +
-			"queue_manager \"ORDERS\" {\nplatform = \"ibmi\"\nzone = \"America/St_Johns\"\n" + block + "}\n"
+		site := "store \"vault\" {\nkind = \"directory\"\nlibrary = \"$VAULT\"\npath = \"../vault\"\nsame_filesystem = " + strconv.FormatBool(kind == "sim") + "\n}\n" +
+			"queue_manager \"ORDERS\" {\nplatform = \"ibmi\"\nzone = \"America/St_Johns\"\n" + block + "}\n" + withoutImages("aggressive")
 		if err := errors.Join(os.Mkdir(filepath.Join(r.dir, kind), 0o700), os.WriteFile(filepath.Join(r.dir, kind, "site.hcl"), []byte(site), 0o600)); err != nil {
 			t.Fatal(err)
 		}

@@ -26,7 +26,7 @@ func TestMultiplatformsOverSSH(t *testing.T) {
 	estate, bin, config := filepath.Join(dir, "estate"), filepath.Join(dir, "bin"), filepath.Join(dir, "mqhk.d")
 	server := sshtest.Start(t, sshtest.Options{Path: bin, Shell: "bash", LoginScript: "echo Welcome; export MQSERVER=OTHER"})
 	sim := func(args ...string) string { return mqhk(t, append([]string{"sim", "--estate", estate}, args...)...) }
-	site := "store \"vault\" {\nkind = \"directory\"\npath = \"../vault\"\n}\n"
+	site := "store \"vault\" {\nkind = \"directory\"\npath = \"../vault\"\n}\n" + withoutImages("fast-startup")
 	data := filepath.Join(estate, "systems", "SYS1", "var", "mqm")
 	for _, qm := range [][2]string{{"QM1", "--no-sync"}, {"QM2", "--management=archive"}} {
 		sim("init", qm[0], qm[1], "--platform", "multiplatforms", "--system", "SYS1", "--pages", "64", "--primaries", "10")

@@ -16,27 +16,17 @@ import (
 
 const storeTaskPolicy = `policy "nightly" {
   extends = "fast-startup"
-  mode    = "apply"
+  mode    = "apply"` + noImages + `
   store_task "verify" {
     schedule {
       cron     = "@weekly"
       timezone = "UTC"
     }
   }
-  store_task "prune" {
-    schedule {
-      cron     = "@weekly"
-      timezone = "UTC"
-    }
-  }
-  store_task "prune" {
-    store = "vault"
-    schedule {
-      cron     = "@monthly"
-      timezone = "UTC"
-      mode     = "apply"
-    }
-  }
+}
+policy "preview" {
+  extends = "conservative"
+  store_task "prune" {}
 }
 store "vault" {
   kind            = "directory"
@@ -72,7 +62,7 @@ func (s *storeTaskSite) copies() []string {
 func (s *storeTaskSite) run(name, key, wantOutcome string) record.Record {
 	s.Helper()
 	tasks := s.daemon.Tasks()
-	task := tasks[slices.IndexFunc(tasks, func(task daemon.Task) bool { return task.Name == "nightly/"+name })]
+	task := tasks[slices.IndexFunc(tasks, func(task daemon.Task) bool { return strings.HasSuffix(task.Name, "/"+name) })]
 	rec, err := s.daemon.Run(s.Context(), daemon.ScheduledRun{Task: &task, Target: task.Targets[0], Key: key})
 	if err != nil || rec.Run.Outcome != wantOutcome {
 		s.Fatalf("%s, run %s: outcome %s, want %s; error %v; %+v", name, key, rec.Run.Outcome, wantOutcome, err, rec.Targets)
@@ -145,7 +135,7 @@ func TestStoreTasks(t *testing.T) {
 	s.mqhk("sim init QM1 --platform multiplatforms --pages 64 --start 2026-01-05T09:00:00 --no-sync --configure")
 	writeFile(t, filepath.Join(s.dir, "config", "policy.hcl"), storeTaskPolicy)
 	for _, command := range []string{
-		"sim workload QM1 office", "sim advance 30m", "run", "run --apply", "sim control -- rcdmqimg -m QM1 -t all *",
+		"sim workload QM1 office", "sim advance 30m", "run", "run --policy nightly --apply", "sim control -- rcdmqimg -m QM1 -t all *",
 	} {
 		s.mqhk(command)
 	}

@@ -57,6 +57,7 @@ func TestActionsByLogManagement(t *testing.T) {
 	oneCopyDamaged.Inventory.Copies = []recovery.Copy{{Segment: extentID(101), Store: "vault", Verified: true, Incarnation: "qmid=QM1_2"}, {Segment: extentID(102), Store: "vault", Incarnation: "qmid=QM1_2"}}
 	const managerRemoves, unprotected = "deletion-skipped", "deletion-skipped segment-at-risk"
 	const archiveAll = "archive-1 101; archive-2 102; archive-3 103"
+	const archiveAndDelete = "archive-1 100; delete-2 100 after archive-1; archive-3 101; delete-4 101 after archive-3 delete-2; archive-5 102; delete-6 102 after archive-5 delete-4"
 	const archiveAndMark = "archive-1 101; mark-archived-2 101 after archive-1; archive-3 102; mark-archived-4 102 after archive-3; archive-5 103; mark-archived-6 103 after archive-5"
 	tests := []struct {
 		name  string
@@ -64,8 +65,7 @@ func TestActionsByLogManagement(t *testing.T) {
 		want  [3]string // actions under each bundled policy, in the notation of plantest.Actions
 		codes string    // finding codes under conservative, then "/", then those under fast-startup
 	}{
-		{"manual", manual, [3]string{"delete-1 100; delete-2 101 after delete-1",
-			"archive-1 100; delete-2 100 after archive-1; archive-3 101; delete-4 101 after archive-3 delete-2; archive-5 102; delete-6 102 after archive-5 delete-4", ""}, "/"},
+		{"manual", manual, [3]string{"delete-1 100; delete-2 101 after delete-1", archiveAndDelete, archiveAndDelete}, "/"},
 		{"automatic", automatic, [3]string{}, "deletion-skipped/deletion-skipped"},
 		{"replicated", replicated, [3]string{}, "deletion-skipped/deletion-skipped"},
 		{"archive", archiving, [3]string{"", archiveAndMark, archiveAndMark}, "deletion-skipped store-unusable/deletion-skipped"},
@@ -198,7 +198,7 @@ func TestActionsMatchVerdicts(t *testing.T) {
 			case sdk.KindDelete:
 				deleted++
 				inOrder := lastDelete.ID == "" || slices.Contains(a.DependsOn, lastDelete.ID) && segmentIndex[lastDelete.Segment] < segmentIndex[a.Segment]
-				mayDelete := remover == recovery.ByHousekeeper && verdict.Deletes() && p.request.Retention.Strategy != recovery.Aggressive
+				mayDelete := remover == recovery.ByHousekeeper && verdict.Deletes()
 				needsCopy := verdict == recovery.ArchiveDelete
 				if !mayDelete || !inOrder || waitsForCopy != needsCopy {
 					t.Fatalf("invalid delete action %+v for verdict %s", a, verdict)

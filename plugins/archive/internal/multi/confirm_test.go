@@ -67,7 +67,7 @@ func validImageAction(t *testing.T) sdk.Action {
 func TestConfirmRejectsInvalidAction(t *testing.T) {
 	for name, change := range map[string]func(*sdk.Action){
 		"a delete":                func(a *sdk.Action) { a.Kind = sdk.KindDelete },
-		"another command":         func(a *sdk.Action) { a.Command.Text = `rcrmqobj -m QM1 -t all "*"` },
+		"another command":         func(a *sdk.Action) { a.Command.Text = `rcrmqobj -m QM1 -t all '*'` },
 		"no command":              func(a *sdk.Action) { a.Command.Text = "" },
 		"shell syntax":            func(a *sdk.Action) { a.Command.Text = "rcdmqimg; rm" },
 		"no items":                func(a *sdk.Action) { a.Items = nil },

@@ -96,7 +96,7 @@ func (p planner) imageAction(reason string) sdk.Action {
 	baseline := imageBaseline{media: p.facts.Log.Media, current: p.facts.Log.Current, zone: p.request.Target.Zone}
 	return sdk.Action{
 		ID: string(sdk.KindCommand) + "-1", QueueManager: name, Kind: sdk.KindCommand,
-		Command: sdk.Command{Language: mq.CTL, QueueManager: name, Text: fmt.Sprintf(`%s -m %s -t all "*"`, imageCommand, name)},
+		Command: sdk.Command{Language: mq.CTL, QueueManager: name, Text: fmt.Sprintf(`%s -m %s -t all '*'`, imageCommand, name)},
 		Object:  name, Items: baseline.items(), Reason: reason, Timeout: recoverypoint.ImageTimeout,
 	}
 }

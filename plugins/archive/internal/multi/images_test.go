@@ -8,7 +8,6 @@ import (
 // "" for an unknown code or none.
 func TestExplainExitCode(t *testing.T) {
 	for output, want := range map[string]string{
-		"exit code 28":                            "an object is not media recoverable",
 		"rcdmqimg: exit code 68":                  "media recovery is not supported: the log is not linear",
 		"AMQ7084E: damaged\nexit code 132\n":      "an object is damaged",
 		"exit code 119 (QM1)":                     "the user is not authorised",

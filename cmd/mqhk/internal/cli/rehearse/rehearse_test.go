@@ -44,7 +44,14 @@ func checkSameWorkload(t *testing.T, r *result) {
 }
 
 func TestBundledPoliciesOnIBMi(t *testing.T) {
-	r := newSmallSite(t, "").rehearse(0, "--platform", "ibmi", "--nights", "6")
+	// With nightly media images, the strategies would hardly differ.
+	s, args := newSmallSite(t, ""), []string{"--platform", "ibmi", "--nights", "6"}
+	for _, name := range []string{"conservative", "fast-startup", "aggressive"} {
+		source, _ := policies.BundledSource(name)
+		s.write(name+".hcl", strings.NewReplacer("record_images = true", "", `store_task "prune" {}`, "").Replace(source), 0o600)
+		args = append(args, "--policy", name)
+	}
+	r := s.rehearse(0, args...)
 	checkSameWorkload(t, r)
 	restoredFor := map[string][]string{}
 	for _, p := range r.Policies {
@@ -219,6 +226,9 @@ policy "own" {
   extends = "fast-startup"
   store   = "hooks"
   mode    = "apply"
+  task "archive" "extents" {
+    config { record_images = false }
+  }
   store_task "verify" {
     schedule {
       cron     = "0 4 * * *"
@@ -228,7 +238,7 @@ policy "own" {
 }
 `, filepath.Join(s.config, "hook")), 0o600)
 	p := s.rehearse(0, "--nights", "4", "--policy", "own").Policies[0]
-	if p.ArchiveBytes == 0 || p.Restores != 1 || p.Runs != 8 {
+	if p.ArchiveBytes == 0 || p.Restores != 1 || p.Runs != 12 {
 		t.Errorf("the policy did not use its temporary store: %+v", p)
 	}
 	if files, _ := filepath.Glob(filepath.Join(s.config, "*")); len(files) != 3 {

@@ -1,0 +1,40 @@
+package cfbackup
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/observe/zos"
+)
+
+// The MAXARCH and the interval that the warning names are the smallest that clear it.
+func TestBackupsThatFillTheBSDS(t *testing.T) {
+	remedy := func(maxArch string, interval time.Duration) string {
+		g := newGroup()
+		g.Members[2].Log.Parameters["MAXARCH"] = maxArch
+		for i := range g.Structures {
+			g.Structures[i].SizeMaxKB = zos.Number{}
+			g.Structures[i].Backup.SizeMB = zos.KnownNumber(1) // 6 MiB in all, or 1.5 active logs
+		}
+		for _, f := range plannerFor(t, &g, map[string]any{"interval": interval}).findings() {
+			if f.Code == finding.SegmentAtRisk {
+				return f.Remedy + " " + f.Message
+			}
+		}
+		return ""
+	}
+	if got := remedy("30", time.Hour); !strings.Contains(got, "MAXARCH(72)") || !strings.Contains(got, `interval = "3h"`) {
+		t.Errorf("got %q, want MAXARCH(72) and 3h", got)
+	}
+	for _, test := range []struct {
+		maxArch  string
+		interval time.Duration
+		warns    bool
+	}{{"72", time.Hour, false}, {"71", time.Hour, true}, {"30", 3 * time.Hour, false}, {"30", 2 * time.Hour, true}} {
+		if got := remedy(test.maxArch, test.interval); (got != "") != test.warns {
+			t.Errorf("%+v: got %q", test, got)
+		}
+	}
+}
