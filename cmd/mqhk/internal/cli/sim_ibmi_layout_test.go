@@ -123,9 +123,7 @@ func TestIBMiReplyLayouts(t *testing.T) {
 				out, _ := estate.try(command...) // some must fail, as the replies then show
 				t.Log(out)
 			}
-			config := t.TempDir()
-			writeFile(t, filepath.Join(config, "policy.hcl"), withoutImages("conservative"))
-			checkIBMiLayout(t, state, mqhk(t, "--config", config, "target", "record", "--estate", string(estate)))
+			checkIBMiLayout(t, state, mqhk(t, "target", "record", "--estate", string(estate)))
 		})
 	}
 }
@@ -136,7 +134,7 @@ func TestIBMiReplyLayoutsOverSSH(t *testing.T) {
 		t.Run(user, func(t *testing.T) {
 			server, bin := serveIBMi(t, string(newLayoutEstate(t)), user)
 			config := t.TempDir()
-			writeFile(t, filepath.Join(config, "site.hcl"), "queue_manager \"ORDERS\" {\nplatform = \"ibmi\"\nzone = \"Europe/Berlin\"\n"+sshtest.Block(server.Endpoint)+"}\n"+withoutImages("conservative"))
+			writeFile(t, filepath.Join(config, "site.hcl"), "queue_manager \"ORDERS\" {\nplatform = \"ibmi\"\nzone = \"Europe/Berlin\"\n"+sshtest.Block(server.Endpoint)+"}\n")
 			var replies strings.Builder
 			execute([]string{"--config", config, "target", "record"}, &replies, &replies)
 
