@@ -1,0 +1,249 @@
+package alarmtest
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/sim"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
+)
+
+var all = flag.Bool("all", false, "test all faults, as the nightly run does")
+
+// incident is a threat to service or recovery.
+type incident struct {
+	name           string
+	inject, repair string // see site.do
+	want           string // see site.wantAlarm
+	// lingers is set if a warning, such as one about a console message, stays for up to a day after the repair.
+	lingers bool
+}
+
+// platform is a healthy site, and what can happen to it.
+type platform struct {
+	create       string
+	cron, period string     // each task runs once in a period
+	incidents    []incident // CI tests the first two
+	// silent says why each fault that no incident injects raises no alarm.
+	silent map[string]string
+}
+
+const (
+	startIBMi    = `sim cl QM1 "STRMQM MQMNAME(QM1)"`
+	endIBMi      = `sim cl QM1 "ENDMQM MQMNAME(QM1) OPTION(*IMMED)"`
+	imagesIBMi   = `sim cl QM1 "CHGJRN JRN(QMQM1/AMQAJRN) JRNRCV(*GEN)" "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(QM1) DSPJRNDTA(*YES)"`
+	recreateIBMi = `sim cl QM1 "RCRMQMOBJ OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(QM1)"`
+	retryIBMi    = `sim cl QM1 "SNDRPY MSGQ(QSYS/QSYSOPR) RPY(R)"`
+	startMulti   = `sim control -- strmqm QM1`
+	endMulti     = `sim control -- endmqm -i QM1`
+	imagesMulti  = `sim control -- rcdmqimg -m QM1 -t all *`
+
+	isRepair = "it is a repair"
+	isBackup = "it takes a backup"
+)
+
+var platforms = map[mq.Platform]platform{
+	mq.IBMi: {
+		create: `sim init QM1 --threshold 64KiB --no-sync --configure; sim workload QM1 quiet; sim advance 14h`,
+		cron:   "0 2 * * *", period: "24h",
+		incidents: []incident{
+			{name: "damaged queue", want: "critical object-damaged REPORTS",
+				inject: `sim fault QM1 damage REPORTS;` + endIBMi + ";" + startIBMi, repair: recreateIBMi},
+			{name: "full ASP", want: "critical disk-filling", inject: `sim fault QM1 asp 0`, repair: `sim fault QM1 asp none;` + retryIBMi},
+			{name: "damaged catalogue", want: "critical object-damaged", inject: `sim fault QM1 damage *CTLG`, repair: recreateIBMi + ";" + imagesIBMi},
+			{name: "crash", want: "critical queue-manager-not-running", inject: `sim fault QM1 crash`, repair: startIBMi},
+			{name: "IPL", want: "critical queue-manager-not-running", inject: `sim fault QM1 ipl`, repair: startIBMi},
+			{name: "lost receiver", want: "critical segment-missing", inject: `sim fault QM1 lose-receiver $oldest`, repair: imagesIBMi},
+			{name: "damaged receiver", want: "warning log-error CPF8136", inject: `sim fault QM1 damage-receiver $oldest`, repair: imagesIBMi},
+			{name: "locked receiver", want: "critical action-failed", inject: `sim fault QM1 lock $oldest`, repair: `sim fault QM1 unlock $oldest`},
+			{name: "exit program", want: "critical action-failed", inject: `sim fault QM1 exit-veto on`, repair: `sim fault QM1 exit-veto off`},
+			{name: "remote journal", want: "warning remote-journal-behind",
+				inject: `sim cl QM1 "ADDMQMJRN MQMNAME(QM1) RMTJRNRDB(OTHER)"; sim fault QM1 remote inactive 500`, repair: `sim fault QM1 remote active`},
+			{name: "receiver name taken", want: "critical duplicate-segment-name",
+				inject: `sim fault QM1 duplicate-segment-name; sim advance 24h`, repair: `sim cl QM1 "DLTJRNRCV JRNRCV($object) DLTOPT(*IGNINQMSG)";` + imagesIBMi},
+			{name: "last sequence number", want: "critical log-full", inject: `sim fault QM1 sequence 9999999999`,
+				repair: `sim cl QM1 "CHGJRN JRN(QMQM1/AMQAJRN) JRNRCV(*GEN) SEQOPT(*RESET)";` + retryIBMi},
+			{name: "old data restored", want: "critical queue-manager-not-running",
+				inject: endIBMi + `; sim fault QM1 backup $dir/old;` + startIBMi + `; sim advance 24h --agent;` + endIBMi +
+					`; sim fault QM1 backup $dir/new; sim fault QM1 restore $dir/old data; ? ` + startIBMi,
+				repair: `sim fault QM1 restore $dir/new data;` + startIBMi},
+			{name: "clock set back", want: "critical recovery-point-invalid", inject: `sim fault QM1 clock-back 72h`, repair: `sim fault QM1 clock-forward 72h`},
+			{name: "unit of work in doubt", want: "warning restart-point-not-moving",
+				inject: `sim fault QM1 open-unit REPORTS prepared; sim advance 168h`, repair: `sim fault QM1 end-unit $object commit`},
+		},
+		silent: map[string]string{
+			"unlock": isRepair, "end-unit": isRepair,
+			"clock-forward": "it looks like time that has passed, and retention follows positions in the log",
+			"flip-byte":     "nothing shows it until the system reads the receiver and reports it, which is damage-receiver",
+		},
+	},
+	mq.Multiplatforms: {
+		create: `sim init QM1 --platform multiplatforms --pages 64 --primaries 10 --secondaries 40 --no-sync --configure; sim workload QM1 quiet; sim advance 14h`,
+		cron:   "0 2 * * *", period: "24h",
+		incidents: []incident{
+			{name: "damaged queue", want: "critical object-damaged REPORTS", inject: `sim fault QM1 damage REPORTS`, repair: `sim control -- rcrmqobj -m QM1 -t ql REPORTS`},
+			{name: "full disk", want: "critical disk-filling", inject: `sim fault QM1 file-system 0`, repair: `sim fault QM1 file-system none; ? ` + startMulti},
+			{name: "full data disk", want: "critical disk-filling data disk", inject: `sim fault QM1 data-disk 99`, repair: `sim fault QM1 data-disk 40`},
+			{name: "quorum lost", want: "critical quorum-reduced", inject: `sim fault QM1 quorum 1`, repair: `sim fault QM1 quorum 3`},
+			{name: "damaged queue manager", want: "critical queue-manager-not-running", inject: `sim fault QM1 damage *QMGR`, repair: startMulti},
+			{name: "crash", want: "critical queue-manager-not-running", inject: `sim fault QM1 crash`, repair: startMulti},
+			{name: "lost extent", want: "critical segment-missing", inject: `sim fault QM1 lose-extent $oldest`, repair: imagesMulti},
+			{name: "lost queue file", want: "critical object-damaged REPORTS",
+				inject: `sim fault QM1 lose-file var/mqm/qmgrs/QM1/queues/REPORTS/q`, repair: `sim control -- rcrmqobj -m QM1 -t ql REPORTS`},
+			{name: "corrupt queue file", want: "critical object-damaged REPORTS",
+				inject: `sim fault QM1 flip-byte var/mqm/qmgrs/QM1/queues/REPORTS/q 20`, repair: `sim control -- rcrmqobj -m QM1 -t ql REPORTS`},
+			{name: "lost control file", want: "critical log-not-identified",
+				inject: endMulti + `; sim fault QM1 backup $dir/old;` + startMulti + `; sim fault QM1 lose-file var/mqm/log/QM1/amqhlctl.lfh`,
+				repair: `? ` + endMulti + `; sim fault QM1 restore $dir/old;` + startMulti},
+			{name: "old backup restored", want: "critical recovery-point-went-back", // the run that reports it accepts the new state
+				inject: endMulti + `; sim fault QM1 backup $dir/old;` + startMulti + `; sim advance 48h --agent;` + endMulti + `; sim fault QM1 restore $dir/old;` + startMulti},
+			{name: "unit of work in doubt", want: "warning log-filling",
+				inject: `sim fault QM1 open-unit REPORTS prepared; sim advance 168h`, repair: `sim fault QM1 end-unit $object commit`},
+		},
+		silent: map[string]string{
+			"end-unit":      isRepair,
+			"clock-back":    "recovery and retention follow extent numbers",
+			"clock-forward": "recovery and retention follow extent numbers",
+		},
+	},
+	mq.ZOS: {
+		create: `sim init QSG1 --platform zos --members QM01,QM02 --backup-member QMBK --active-logs 30 --log-size 256KiB --structure-size 4MiB --smds-primary 4MiB --no-sync --configure
+			sim mqsc QM01 "DEFINE QLOCAL(SHARED) QSGDISP(SHARED) CFSTRUCT(APP1)" "DEFINE QLOCAL(PRIVATE)" "ALTER CFSTRUCT(APP1) RECAUTO(NO)"
+			sim put QM01 SHARED --size 100KiB; sim mqsc QMBK "BACKUP CFSTRUCT(*)"; sim advance 30m; note pageset-backup QSG1`,
+		cron: "0 * * * *", period: "1h",
+		incidents: []incident{
+			{name: "offload hangs", want: "critical log-full QM01", // 54 of 60 active logs
+				inject: `sim fault QM01 stop-offload; sim put QM01 PRIVATE --count 68 --size 100KiB`, repair: `sim fault QM01 start-offload`},
+			{name: "connectivity lost", want: "critical structure-error APP1/QM02", lingers: true,
+				inject: `sim mqsc QM02 "ALTER QMGR CFCONLOS(TOLERATE)"; sim fault QM02 lose-connectivity APP1`, repair: `sim fault QM02 restore-connectivity APP1`},
+			{name: "offload falls behind", want: "warning log-full QM01",
+				inject: `sim fault QM01 stop-offload; sim put QM01 PRIVATE --count 25 --size 100KiB`, repair: `sim fault QM01 start-offload`},
+			{name: "offline page set", want: "critical object-damaged QM01", inject: `sim fault QM01 offline-page-set`, repair: `sim fault QM01 online-page-set`},
+			{name: "member crashes", want: "critical queue-manager-not-running QM02", inject: `sim fault QM02 crash`, repair: `sim mqsc QM02 "START QMGR"`},
+			{name: "group crashes", want: "critical no-response", inject: `sim fault QSG1 crash`,
+				repair: `sim mqsc QM01 "START QMGR"; sim mqsc QM02 "START QMGR"; sim mqsc QMBK "START QMGR"`},
+			{name: "structure fails", want: "critical structure-failed APP1", lingers: true,
+				inject: `sim fault QSG1 fail-structure APP1`, repair: `sim mqsc QM01 "RECOVER CFSTRUCT(APP1)"`},
+			{name: "Db2 stops", want: "critical response-invalid", inject: `sim fault QSG1 stop-db2`, repair: `sim fault QSG1 start-db2`},
+			{name: "member loses Db2", want: "warning structure-error QM02", inject: `sim fault QM02 stop-db2`, repair: `sim fault QM02 start-db2`},
+			{name: "message lost in Db2", want: "critical structure-error APP1", lingers: true,
+				inject: `sim mqsc QM01 "ALTER CFSTRUCT(APP1) OFFLOAD(DB2)"; sim put QM01 SHARED --size 100KiB; sim fault QSG1 delete-db2-row 1`,
+				repair: `sim mqsc QM01 "RECOVER CFSTRUCT(APP1)"`},
+			{name: "backup hangs", want: "critical action-failed", lingers: true,
+				inject: `sim fault QMBK hang-backups`, repair: `sim fault QMBK crash; sim mqsc QMBK "START QMGR"`},
+			{name: "volumes full", want: "critical expansion-failed APP1/QM01", lingers: true,
+				inject: `sim fault QSG1 fill-volumes APP1; sim fault QM01 spike SHARED 30 100`,
+				repair: `sim fault QSG1 add-volume APP1; sim fault QM01 drain SHARED; sim mqsc QM01 "ALTER SMDS(QM01) CFSTRUCT(APP1) DSEXPAND(YES)"`},
+			{name: "spike", want: "warning data-set-expanded APP1/QM01", lingers: true, inject: `sim fault QM01 spike SHARED 30 100`, repair: `sim fault QM01 drain SHARED`},
+			{name: "structure full", want: "critical structure-error APP1", inject: `sim fault QM01 spike SHARED 1000000 0`, repair: `sim fault QM01 drain SHARED`},
+			{name: "unit of work in doubt", want: "warning restart-point-not-moving QM01",
+				inject: `sim fault QM01 open-unit PRIVATE prepared; sim put QM01 PRIVATE --count 90 --size 100KiB`, repair: `sim fault QM01 end-unit $object commit`},
+		},
+		silent: map[string]string{
+			"restore-connectivity": isRepair, "start-offload": isRepair, "start-db2": isRepair, "add-volume": isRepair, "fast-volumes": isRepair,
+			"drain": isRepair, "online-page-set": isRepair, "end-unit": isRepair, "restore-db2": isRepair, "restore-strbackup": isRepair,
+			"copy-page-sets": isBackup, "copy-db2": isBackup,
+			"slow-volumes":     "nothing fails, and only SMF records show I/O times; see mqhk stats smds",
+			"delete-queue-row": "to every display it is a deleted queue; only CSQ5PQSG VERIFY QSG, which needs access to Db2, finds it",
+		},
+	},
+}
+
+func TestEveryFaultIsListed(t *testing.T) {
+	for _, name := range sim.Platforms() {
+		p := platforms[name]
+		for _, fault := range sim.Faults(name) {
+			command := regexp.MustCompile(`sim fault \w+ ` + fault.Name + `( |;|$)`)
+			isInjected := slices.ContainsFunc(p.incidents, func(i incident) bool { return command.MatchString(i.inject) })
+			if isInjected == (p.silent[fault.Name] != "") {
+				t.Errorf("%s: the fault %s needs either an incident or a reason for silence", name, fault.Name)
+			}
+		}
+	}
+}
+
+const policy = `policy "site" {
+  extends = "conservative"
+  mode    = "apply"
+  schedule { cron = %q }
+}`
+
+// newHealthySite returns a site that has had its first dry run and its first apply.
+func (p platform) newHealthySite(t *testing.T) *site {
+	s := newSite(t)
+	s.write("config/policy.hcl", fmt.Sprintf(policy, p.cron))
+	s.do(p.create + "; run")
+	p.runOnce(s)
+	s.wantQuiet("before the fault", pager, chat)
+	return s
+}
+
+func (p platform) runOnce(s *site) {
+	s.Log(s.do("? sim advance --agent " + p.period))
+	s.notify()
+}
+
+func TestFaults(t *testing.T) {
+	testrun.Integration(t)
+	for name, p := range platforms {
+		if !*all {
+			p.incidents = testrun.Sample(2, p.incidents...)
+		}
+		for _, i := range p.incidents {
+			t.Run(string(name)+"/"+i.name, func(t *testing.T) {
+				s := p.newHealthySite(t)
+				s.do(i.inject)
+				p.runOnce(s)
+				s.wantAlarm(i.want)
+
+				s.do(i.repair)
+				p.runOnce(s)
+				s.wantQuiet("after the repair", pager)
+				if i.lingers {
+					s.do(`sim advance 24h; sim mqsc QMBK "BACKUP CFSTRUCT(*)"`)
+					p.runOnce(s)
+				}
+				s.wantQuiet("after the repair", pager, chat)
+			})
+		}
+	}
+}
+
+// The task does not run in this test; only the checks of its default trigger do.
+func TestFailingDiskCheck(t *testing.T) {
+	testrun.Integration(t)
+	s := platforms[mq.IBMi].newHealthySite(t)
+	target, err := os.ReadFile(s.path("config/QM1.hcl"))
+	s.check(err)
+	s.write("config/QM1.hcl", strings.Replace(string(target), "{", "{\nlibrary = \"WRONG\"", 1))
+	s.do("sim advance --agent 20m")
+	s.notify()
+	s.wantQuiet("after a short outage", pager, chat)
+	s.do("sim advance --agent 40m")
+	s.notify()
+	s.wantAlarm("critical task-failed disk check")
+
+	s.write("config/QM1.hcl", string(target))
+	s.do("sim advance --agent 10m")
+	s.notify()
+	s.wantQuiet("after the repair", pager, chat)
+}
+
+func TestFullDiskStartsOneEarlyRun(t *testing.T) {
+	testrun.Integration(t)
+	for name, fault := range map[mq.Platform]string{mq.IBMi: "asp", mq.Multiplatforms: "file-system"} {
+		s := platforms[name].newHealthySite(t)
+		out := s.do("sim workload QM1 stop; sim fault QM1 " + fault + " 1; sim advance --agent 3h")
+		if !regexp.MustCompile(`\(triggered\) +apply +1 `).MatchString(out) {
+			t.Errorf("want one triggered run:\n%s", out)
+		}
+		s.notify()
+		s.wantAlarm("critical disk-filling")
+	}
+}
