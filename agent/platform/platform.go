@@ -81,6 +81,7 @@ type Snapshot struct {
 	// (Multiplatforms).
 	Lineage   string // identifies the log for the ledger and the sidecar file; empty if unknown
 	Forked    string // the lineage to adopt if the content of the extents shows a revert
+	FirstCopy string // the extent before which no copy is needed; empty if any may be
 	Directory string
 	Foreign   map[string]bool // names in Directory that are not segments
 	NotLocal  string          // why this host must not write to Directory; empty if it may

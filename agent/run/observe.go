@@ -17,6 +17,7 @@ import (
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -58,9 +59,14 @@ func (s AgentState) Query(ctx context.Context, q mq.Query) (mq.Response, error) 
 	switch {
 	case q.Language == mq.Store:
 		stores := make([]store.Store, 0, len(s.Stores))
+		from, isRange := strings.CutPrefix(q.Text, observe.ManifestsFrom)
 		var missingStoreErr error
 		for _, name := range slices.Sorted(maps.Keys(s.Stores)) {
-			stores = append(stores, s.Stores[name])
+			backend := s.Stores[name]
+			if catalog, ok := backend.(store.Catalog); ok && isRange {
+				backend = catalog.From(strings.ToUpper(from))
+			}
+			stores = append(stores, backend)
 			missingStoreErr = errors.Join(missingStoreErr, s.CheckStore(ctx, name, target))
 		}
 		body, err := store.ManifestsCSV(ctx, stores, q.QueueManager)

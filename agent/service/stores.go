@@ -163,6 +163,10 @@ func (s limitedStore) isUnusedBy(ctx context.Context, queueManager string) (unus
 	return unused
 }
 
+func (s limitedStore) From(extent string) store.Catalog {
+	return limitedStore{s.Catalog.From(extent), s.session}
+}
+
 func (s limitedStore) List(ctx context.Context, queueManager string) iter.Seq2[recovery.Copy, error] {
 	if s.isUnusedBy(ctx, queueManager) {
 		return func(func(recovery.Copy, error) bool) {}

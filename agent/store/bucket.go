@@ -26,8 +26,9 @@ type Bucket interface {
 	// wraps fs.ErrNotExist.
 	Get(ctx context.Context, key string) (io.ReadCloser, int64, error)
 	// List yields the objects whose keys begin with prefix. Keys with a further slash are
-	// yielded once, up to and including that slash. List ends after an error.
-	List(ctx context.Context, prefix string) iter.Seq2[Object, error]
+	// yielded once, up to and including that slash. List ends after an error. It may
+	// omit the keys up to prefix+after.
+	List(ctx context.Context, prefix, after string) iter.Seq2[Object, error]
 	// Upload stores the data that write produces, in bounded memory. size is an estimate,
 	// or 0. Upload may discard unfinished uploads whose keys begin with stalePrefix.
 	Upload(ctx context.Context, key, stalePrefix string, size int64, write func(io.Writer) error) error
@@ -91,8 +92,12 @@ func (b *bucketStorage) size(ctx context.Context, name string) (int64, error) {
 
 // objects returns the objects with the given prefix, by key.
 func (b *bucketStorage) objects(ctx context.Context, prefix string) (map[string]Object, error) {
+	return b.objectsAfter(ctx, prefix, "")
+}
+
+func (b *bucketStorage) objectsAfter(ctx context.Context, prefix, after string) (map[string]Object, error) {
 	objects := make(map[string]Object)
-	for object, err := range b.bucket.List(ctx, prefix) {
+	for object, err := range b.bucket.List(ctx, prefix, after) {
 		if err != nil {
 			return nil, err
 		}
@@ -102,8 +107,8 @@ func (b *bucketStorage) objects(ctx context.Context, prefix string) (map[string]
 }
 
 // list also fetches the manifests in dir that are not cached.
-func (b *bucketStorage) list(ctx context.Context, dir string) ([]string, index, error) {
-	objects, err := b.objects(ctx, strings.TrimPrefix(dir+"/", "./"))
+func (b *bucketStorage) list(ctx context.Context, dir, from string) ([]string, index, error) {
+	objects, err := b.objectsAfter(ctx, strings.TrimPrefix(dir+"/", "./"), from)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -179,7 +184,7 @@ func (l *bucketListing) size(ctx context.Context, name string) (int64, error) {
 
 func (b *bucketStorage) checkExists(ctx context.Context, dir string) error {
 	prefix := strings.TrimPrefix(dir+"/", "/")
-	for object, err := range b.bucket.List(ctx, prefix) {
+	for object, err := range b.bucket.List(ctx, prefix, "") {
 		if err != nil || dir != "" || isQueueManagerDir(path.Base(object.Key)) {
 			return nil // see storage.checkExists
 		}

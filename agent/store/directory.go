@@ -53,8 +53,12 @@ func (d *directory) size(ctx context.Context, name string) (int64, error) {
 	return f.size, f.Close()
 }
 
-func (d *directory) list(_ context.Context, dir string) ([]string, index, error) {
-	names, err := d.files.List(dir)
+func (d *directory) list(_ context.Context, dir, from string) (names []string, _ index, err error) {
+	if from == "" {
+		names, err = d.files.List(dir)
+	} else {
+		names, err = safeFS{root: d.path}.listFrom(dir, from)
+	}
 	if errors.Is(err, fs.ErrNotExist) {
 		err = nil
 	}

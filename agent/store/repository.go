@@ -72,6 +72,7 @@ type Repository struct {
 	gracePeriod   time.Duration
 	checkLog      func(logPath string) error
 	now           func() time.Time
+	from          string // see storage.list
 }
 
 var _ Catalog = (*Repository)(nil)
@@ -155,6 +156,15 @@ func (r *Repository) CheckExists(ctx context.Context, queueManager string) error
 	return nil
 }
 
+// From implements [Catalog].
+func (r *Repository) From(extent string) Catalog {
+	view := *r
+	if view.from = ""; extent != "" {
+		view.from = encodeName("") + "." + encodeName(extent) // the start of its stem
+	}
+	return &view
+}
+
 // List implements [Store].
 func (r *Repository) List(ctx context.Context, queueManager string) iter.Seq2[recovery.Copy, error] {
 	return func(yield func(recovery.Copy, error) bool) {
@@ -203,14 +213,14 @@ func (r *Repository) queueManagerDirs(ctx context.Context, queueManager string) 
 	if queueManager != "" {
 		return []string{queueManagerDir(queueManager)}, nil
 	}
-	names, _, err := r.storage.list(ctx, ".")
+	names, _, err := r.storage.list(ctx, ".", "")
 	return slices.DeleteFunc(names, func(name string) bool { return !isQueueManagerDir(name) }), err
 }
 
 // yieldEntries yields the entries in one directory. It returns false if iteration must
 // stop.
 func (r *Repository) yieldEntries(ctx context.Context, dir string, yield func(Entry, error) bool) bool {
-	names, files, err := r.storage.list(ctx, dir)
+	names, files, err := r.storage.list(ctx, dir, r.from)
 	if err != nil {
 		return yield(Entry{}, fmt.Errorf("store %s: listing %s: %w", r.name, dir, err))
 	}

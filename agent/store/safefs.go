@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/internal/fsys"
@@ -106,6 +107,21 @@ func (s safeFS) List(dir string) ([]string, error) {
 		return nil, err
 	}
 	return s.files.List(dir)
+}
+
+// listFrom is like List, but omits the names before from, without the cost of sorting them.
+func (s safeFS) listFrom(dir, from string) ([]string, error) {
+	if err := s.checkPath(dir); err != nil {
+		return nil, err
+	}
+	f, err := os.Open(filepath.Join(s.root, dir))
+	if err != nil {
+		return nil, err
+	}
+	names, err := f.Readdirnames(0)
+	names = slices.DeleteFunc(names, func(name string) bool { return name < from })
+	slices.Sort(names)
+	return names, errors.Join(err, f.Close())
 }
 
 func (s safeFS) MkdirAll(dir string) error {

@@ -17,8 +17,8 @@ type storage interface {
 	// open opens a file for reading.
 	open(ctx context.Context, name string) (storedFile, error)
 	// list returns the sorted base names of the entries of dir, which is "." for the root,
-	// and an index for reading many of them.
-	list(ctx context.Context, dir string) ([]string, index, error)
+	// and an index for reading many of them. It omits the names that sort before from.
+	list(ctx context.Context, dir, from string) ([]string, index, error)
 	// checkExists returns an error that describes the absence of a queue manager's
 	// directory or, if dir is empty, of all such directories. The error wraps ErrMissing.
 	// checkExists returns nil if it cannot tell, because list then fails too.

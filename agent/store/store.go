@@ -64,6 +64,9 @@ type Catalog interface {
 	// Entries is like List, but also yields each manifest and the reason a copy is
 	// unverified.
 	Entries(ctx context.Context, queueManager string) iter.Seq2[Entry, error]
+	// From returns a view of the store that lists only the copies of the named extent and of
+	// those with higher numbers, and reads no other manifest. An empty name selects all.
+	From(extent string) Catalog
 	// CheckExists returns an error wrapping ErrMissing if the store has no directory for
 	// queueManager. If queueManager is empty, the directory of any queue manager is
 	// enough. The first Put creates such a directory and mqhk never removes it, so its

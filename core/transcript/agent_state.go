@@ -42,6 +42,15 @@ func storedQuery(q mq.Query) mq.Query {
 	return q
 }
 
+// widenStoreQuery turns a query for some manifests into the query for all, which is the only
+// one that a transcript stores.
+func widenStoreQuery(q mq.Query) mq.Query {
+	if q.Language == mq.Store && strings.HasPrefix(q.Text, observe.ManifestsFrom) {
+		q.Text = observe.ManifestsQuery
+	}
+	return q
+}
+
 // widenHistoryQuery turns a query for selected HISTORY samples into a query for all
 // samples of the same kinds: "samples smds-used:largest" becomes "samples smds-used:all".
 // A plan that is replayed later may select different samples, because it uses another

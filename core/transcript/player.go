@@ -96,7 +96,7 @@ func (p *Player) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	if err := checkDisplay(q); err != nil {
 		return mq.Response{}, err
 	}
-	found, ok := p.next(storedQuery(q))
+	found, ok := p.next(storedQuery(widenStoreQuery(q)))
 	switch {
 	case !ok && q.Language.ServedByAgent():
 		return mq.Response{}, nil

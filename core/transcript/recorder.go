@@ -50,6 +50,7 @@ func NewRecorder(querier mq.Querier, targets []mq.Target) *Recorder {
 // because a replayed plan may select others (see [widenHistoryQuery]). A transcript has
 // one HISTORY block per target, so the responses to such queries are merged.
 func (r *Recorder) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+	q = widenStoreQuery(q)
 	got, err := r.querier.Query(ctx, widenHistoryQuery(q))
 	stored := storedQuery(q) // differs from q only if q selects HISTORY samples
 	e, ok := newEvent(stored, got, err)

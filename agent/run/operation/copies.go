@@ -22,13 +22,17 @@ import (
 // StoredCopies returns the target's copies in all stores. It skips what cannot be read,
 // because every observation of the target reports that.
 func (e Env) StoredCopies(ctx context.Context, target mq.Target) []store.Entry {
+	return e.copiesFrom(ctx, target, "")
+}
+
+func (e Env) copiesFrom(ctx context.Context, target mq.Target, extent string) []store.Entry {
 	var entries []store.Entry
 	for _, name := range slices.Sorted(maps.Keys(e.Backends)) {
 		catalog, ok := e.Backends[name].(store.Catalog)
 		if !ok {
 			continue
 		}
-		for entry, err := range catalog.Entries(ctx, target.ManagerName()) {
+		for entry, err := range catalog.From(extent).Entries(ctx, target.ManagerName()) {
 			if err == nil {
 				entries = append(entries, entry)
 			}
@@ -39,7 +43,7 @@ func (e Env) StoredCopies(ctx context.Context, target mq.Target) []store.Entry {
 
 // MarkedButNeeded returns the copies that a prune has marked although snap requires them.
 func (e Env) MarkedButNeeded(ctx context.Context, target mq.Target, snap snapshot.Snapshot) []store.Entry {
-	return slices.DeleteFunc(e.StoredCopies(ctx, target), func(entry store.Entry) bool {
+	return slices.DeleteFunc(e.copiesFrom(ctx, target, snap.FirstCopy), func(entry store.Entry) bool {
 		return entry.DeleteAfter.IsZero() || !snap.NeedOf(entry.Copy).Required
 	})
 }

@@ -55,9 +55,13 @@ func (d download) Read(p []byte) (int, error) {
 	return n, err
 }
 
-func (b *bucket) List(ctx context.Context, prefix string) iter.Seq2[store.Object, error] {
+func (b *bucket) List(ctx context.Context, prefix, after string) iter.Seq2[store.Object, error] {
+	opts := minio.ListObjectsOptions{Prefix: b.config.Prefix + prefix}
+	if after != "" {
+		opts.StartAfter = opts.Prefix + after
+	}
 	return func(yield func(store.Object, error) bool) {
-		for info := range b.client.ListObjectsIter(ctx, b.config.Bucket, minio.ListObjectsOptions{Prefix: b.config.Prefix + prefix}) {
+		for info := range b.client.ListObjectsIter(ctx, b.config.Bucket, opts) {
 			if info.Err != nil {
 				yield(store.Object{}, b.explain(ctx, info.Err))
 				return

@@ -77,7 +77,7 @@ func (s *Store) Location() string { return s.bucket.Location() }
 
 // Ping implements [store.Remote].
 func (s *Store) Ping(ctx context.Context) error {
-	for _, err := range s.bucket.List(ctx, "") {
+	for _, err := range s.bucket.List(ctx, "", "") {
 		return err
 	}
 	return nil

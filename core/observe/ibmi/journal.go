@@ -70,7 +70,8 @@ func ReadJournal(ctx context.Context, querier mq.Querier, target mq.Target) (Jou
 		jr.readPoints()
 		if jr.listReceivers() {
 			jr.recheckUserSpace()
-			jr.ReadAgentState(receiverCopyRules)
+			jr.ReadManifests(receiverCopyRules, "")
+			jr.ReadAgentState()
 			jr.notes = jr.ReadNotes()
 			jr.state.PastPoints = jr.PastPoints
 			jr.buildInventory()

@@ -28,6 +28,7 @@ type ExtentFacts struct {
 	Reverted     bool                // the log was reverted to an older state, and no run with --apply has recorded that yet
 	Lineage      string              // the log's QMID and timelines; empty if unknown
 	Forked       string              // the lineage to adopt if the content of the extents shows a revert
+	FirstCopy    string              // the extent before which no copy is needed; empty if any may be
 
 	// Damaged lists the extents of this log that have a damaged copy in a store. It maps
 	// the extent name to the copy's incarnation, the string that identifies its log.
@@ -151,10 +152,12 @@ func (r *logReader) readLinearLog() {
 	r.readDirectory()
 	r.checkManualManagement()
 	r.recheckPoints()
-	r.ReadAgentState(extentCopyRules)
+	r.ReadAgentState()
+	r.notes = r.ReadNotes()
+	r.facts.FirstCopy = r.firstCopy()
+	r.ReadManifests(extentCopyRules, r.facts.FirstCopy)
 	r.resolveLineage()
 	r.facts.PastPoints = r.PastPoints
-	r.notes = r.ReadNotes()
 	r.buildInventory()
 	_ = r.readFileSystem() // the free space is optional
 	r.reportUnchecked()

@@ -200,16 +200,9 @@ func (r *logReader) readIdentity() {
 // else from the ledger, and never from a store, which other queue managers may share. It
 // then drops the recovery points that were observed in other logs.
 func (r *logReader) resolveLineage() {
-	candidates := []string{r.Lineage}
-	for _, past := range slices.Backward(r.PastPoints) {
-		candidates = append(candidates, past.Lineage)
-	}
-	i := slices.IndexFunc(candidates, func(lineage string) bool {
-		return lineage != "" && (r.identity.qmid == "" || r.identity.qmid == parseIdentity(lineage).qmid)
-	})
-	switch {
-	case i >= 0:
-		found := parseIdentity(candidates[i])
+	switch lineage := r.knownLineage(); {
+	case lineage != "":
+		found := parseIdentity(lineage)
 		r.identity.qmid, r.identity.timelines = found.qmid, found.timelines
 	case !r.isRunning:
 		r.identity.qmid = cmp.Or(r.identity.qmid, unknown)
@@ -226,6 +219,20 @@ func (r *logReader) resolveLineage() {
 		}
 		return past.Lineage != r.identity.lineage()
 	})
+}
+
+// knownLineage returns the latest recorded lineage of this queue manager, or "".
+func (r *logReader) knownLineage() string {
+	candidates := []string{r.Lineage}
+	for _, past := range slices.Backward(r.PastPoints) {
+		candidates = append(candidates, past.Lineage)
+	}
+	for _, lineage := range candidates {
+		if lineage != "" && (r.identity.qmid == "" || r.identity.qmid == parseIdentity(lineage).qmid) {
+			return lineage
+		}
+	}
+	return ""
 }
 
 // distrustDivergedCopies handles a log whose lineage is lost. If the copies show that it

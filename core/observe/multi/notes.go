@@ -66,5 +66,6 @@ func (r *logReader) addNoteRange(n observe.Note, kind recovery.RangeKind, skip i
 }
 
 func (r *logReader) holdForNote(n observe.Note, reason string) {
+	r.facts.FirstCopy = ""
 	r.required = append(r.required, requiredExtents{offset: 0, RequiredRange: r.HoldForNote(n, reason)})
 }
