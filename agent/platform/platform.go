@@ -66,7 +66,8 @@ type SpaceReader interface {
 // guard checks a plugin's plan.
 type Snapshot struct {
 	Inventories []recovery.Inventory // one per queue manager
-	Segments    map[recovery.SegmentID]SegmentInfo
+	// Info describes a segment on the system, and returns the zero value for any other.
+	Info func(recovery.SegmentID) SegmentInfo
 
 	// Reverted is set if the log was reverted to an older state, for example by a restore
 	// of the disk, and no run in apply mode has recorded that yet. The first such run

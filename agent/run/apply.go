@@ -237,6 +237,7 @@ func (a *applier) plan(ctx context.Context) (planned jobPlan, err error) {
 		planned, err = a.planJob(ctx, a.job, a.shared.queryCache(cache.Source()))
 		return err
 	})
+	planned.plan.Decision = recovery.Decision{} // it is large, and the record has its verdicts
 	if planned.snapshot.Locate != nil {
 		a.shared.planned = planned.snapshot
 	}

@@ -306,7 +306,7 @@ func (a *applier) intentOutcome(ctx context.Context, intent ledger.OpenIntent, s
 			evidence += fmt.Sprintf("; its temporary file could not be deleted: %v", err)
 		}
 		return state, evidence
-	case kind == sdk.KindArchive && snap.Segments[action.Segment].Migrated:
+	case kind == sdk.KindArchive && snap.Info(action.Segment).Migrated:
 		return sdk.Done, "the catalog shows it as migrated"
 	case snap.IncompleteReason() != "":
 		return sdk.Unknown, "the list of segments is incomplete: " + snap.IncompleteReason()

@@ -67,7 +67,7 @@ func (a *applier) archive(ctx context.Context, action sdk.Action) (evidence stri
 		return "", fmt.Errorf("%s begins with only zeros, so it is not archived", action.Segment)
 	}
 
-	metadata := snap.Segments[action.Segment].Metadata
+	metadata := snap.Info(action.Segment).Metadata
 	metadata.Run, metadata.Time = a.ID, a.shared.started
 	metadata.Bytes, metadata.Origin, metadata.LogPath = content.Bytes, content.Origin, content.LocalPath
 	for _, inv := range snap.Inventories {
@@ -278,7 +278,7 @@ func (a *applier) deleteSegments(ctx context.Context, actions []sdk.Action) ([]s
 	for i, action := range actions {
 		segments[i], _ = a.guard.snapshot.Segment(action.Segment)
 		removals[i] = connect.Removal{
-			Segment: action.Segment, Fingerprint: action.Fingerprint, Unsaved: isUnsaved(segments[i]), Migrated: a.guard.snapshot.Segments[action.Segment].Migrated,
+			Segment: action.Segment, Fingerprint: action.Fingerprint, Unsaved: isUnsaved(segments[i]), Migrated: a.guard.snapshot.Info(action.Segment).Migrated,
 		}
 	}
 	if remover == nil {
@@ -381,7 +381,7 @@ func (a *applier) checkWithGuard(action sdk.Action) (postponeReason string, err 
 	}
 	// z/OS can keep two copies of each log (dual logging). A run removes data sets of
 	// only one of these log copies: the one from which it removed first.
-	logCopy := a.guard.snapshot.Segments[action.Segment].LogCopy
+	logCopy := a.guard.snapshot.Info(action.Segment).LogCopy
 	if a.shared.logCopy = cmp.Or(a.shared.logCopy, logCopy); logCopy != a.shared.logCopy {
 		return fmt.Sprintf("this run has removed data sets of log copy %d; copy %d is left for a later run", a.shared.logCopy, logCopy), nil
 	}

@@ -356,7 +356,7 @@ func (s *extentFixture) storeCopy(snap snapshot.Snapshot, runID string, number i
 	if !ok {
 		s.t.Fatalf("extent %d does not exist", number)
 	}
-	metadata := snap.Segments[segment.ID].Metadata
+	metadata := snap.Info(segment.ID).Metadata
 	metadata.Bytes, metadata.Run = int64(len(content)), runID
 	_, err := s.store.Put(s.t.Context(), segment, metadata, bytes.NewReader(content))
 	s.must(err)

@@ -353,7 +353,7 @@ func (g *deletionGuard) checkDualLog(plan []sdk.Action) *StopError {
 	var firstSegment recovery.SegmentID
 	firstLogCopy := 0 // 0 until the first removal
 	for _, a := range plan {
-		switch logCopy := g.snapshot.Segments[a.Segment].LogCopy; {
+		switch logCopy := g.snapshot.Info(a.Segment).LogCopy; {
 		case logCopy == 0 || a.Kind != sdk.KindDelete && a.Kind != sdk.KindArchive: // not a removal from a dual log
 		case firstLogCopy == 0:
 			firstSegment, firstLogCopy = a.Segment, logCopy

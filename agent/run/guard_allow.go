@@ -110,7 +110,9 @@ func (j job) capabilityToRun(c policies.Capability) policies.Capability {
 // splitByOptIn separates the actions that may run from those whose opt-in capability is
 // missing from the task's allow list. It also returns the missing capabilities.
 func (j job) splitByOptIn(actions []sdk.Action) (toRun, withheld []sdk.Action, missing policies.Capabilities) {
-	toRun = make([]sdk.Action, 0, len(actions))
+	if !slices.ContainsFunc(actions, func(a sdk.Action) bool { return j.optIn(a.Kind) != "" }) {
+		return actions, nil, missing // avoids a copy of a large plan
+	}
 	for _, action := range actions {
 		if c := (policies.Capability{Kind: j.optIn(action.Kind)}); c.Kind == "" || j.task.Allow.Has(c) {
 			toRun = append(toRun, action)

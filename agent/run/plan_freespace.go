@@ -66,7 +66,8 @@ func (r *runner) freeSpaceStep(j job, snap snapshot.Snapshot, step recovery.Step
 	for _, c := range r.constraintsFor(j)[1:] { // the first is the job's own
 		guard := recovery.GuardFor(snap.Decide(c.retention()))
 		if slices.ContainsFunc(step.Segments, func(id recovery.SegmentID) bool {
-			return guard.AllowOnceArchived(id, snap.Present[id].Fingerprint) != nil
+			segment, _ := snap.Segment(id)
+			return guard.AllowOnceArchived(id, segment.Fingerprint) != nil
 		}) {
 			entry.Prerequisites = append(entry.Prerequisites, "policy "+c.Policy+", which also applies to this target, retains some of them")
 		}

@@ -123,12 +123,12 @@ func (r *LogRate) measure(snapshot platform.Snapshot) {
 	var allSizes []int64
 	for _, inventory := range snapshot.Inventories {
 		segments := slices.CompactFunc(slices.Clone(inventory.Segments), func(a, b recovery.Segment) bool {
-			return snapshot.Segments[b.ID].LogCopy != 0 && a.From == b.From
+			return snapshot.Info(b.ID).LogCopy != 0 && a.From == b.From
 		})
 		// An extent has no start time of its own; it starts when the previous one ends.
 		start := func(i int) time.Time {
 			if i > 0 && segments[i].Opened == "" {
-				return snapshot.Segments[segments[i-1].ID].Modified
+				return snapshot.Info(segments[i-1].ID).Modified
 			}
 			if at, err := time.Parse(time.RFC3339, segments[i].Opened); err == nil {
 				return at

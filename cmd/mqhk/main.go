@@ -15,6 +15,7 @@ import (
 var release = ""
 
 func main() {
+	cliutil.LimitMemory()
 	build := cliutil.Build{Release: release, Builtins: builtin.Plugins(cliutil.Version(release))}
 	os.Exit(cli.Execute(build, os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 }

@@ -11,15 +11,21 @@ import (
 	"runtime"
 	"syscall"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/mqhk/mqhk/agent/connect"
 )
 
 // logDir implements [connect.Dir]. It holds the directory open, so renaming a parent
 // cannot redirect its operations.
 type logDir struct {
-	root *os.Root
-	path string
+	root    *os.Root
+	path    string
+	freeing errgroup.Group // closes unlinked files
 }
+
+// maxFreeing limits the load that deleting puts on the disk of the log.
+const maxFreeing = 4
 
 // OpenDir opens a directory. The path may be relative and may contain symbolic links.
 func (FS) OpenDir(_ context.Context, path string) (connect.Dir, error) {
@@ -31,10 +37,12 @@ func (FS) OpenDir(_ context.Context, path string) (connect.Dir, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &logDir{root, absolute}, nil
+	d := &logDir{root: root, path: absolute}
+	d.freeing.SetLimit(maxFreeing)
+	return d, nil
 }
 
-func (d *logDir) Close() error { return d.root.Close() }
+func (d *logDir) Close() error { return errors.Join(d.freeing.Wait(), d.root.Close()) }
 
 func (d *logDir) Names(context.Context) ([]string, error) { return readDirNames(d.root) }
 
@@ -94,7 +102,7 @@ func (d *logDir) remove(name, fingerprint string) error {
 	case fingerprint != fingerprintOf(info):
 		return fmt.Errorf("%w: %s is %s, expected %s", connect.ErrFileChanged, name, fingerprintOf(info), fingerprint)
 	}
-	return d.root.Remove(name)
+	return d.unlink(name)
 }
 
 // Sync syncs the directory where the operating system allows it. AIX syncs only
@@ -103,6 +111,9 @@ func (d *logDir) remove(name, fingerprint string) error {
 func (d *logDir) Sync(context.Context) (err error) {
 	if runtime.GOOS == "windows" {
 		return nil // NTFS journals directory changes
+	}
+	if err := d.freeing.Wait(); err != nil {
+		return err
 	}
 	dir, err := d.root.Open(".")
 	if err != nil {

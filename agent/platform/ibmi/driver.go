@@ -37,16 +37,17 @@ func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target,
 	if err != nil {
 		return platform.Snapshot{}, err
 	}
+	infos := make(map[recovery.SegmentID]platform.SegmentInfo, len(state.Receivers))
 	snapshot := platform.Snapshot{
 		Inventories: []recovery.Inventory{state.Inventory},
-		Segments:    make(map[recovery.SegmentID]platform.SegmentInfo, len(state.Receivers)),
+		Info:        func(id recovery.SegmentID) platform.SegmentInfo { return infos[id] },
 		Reverted:    state.Reverted,
 		MinReserve:  2,
 		MaxReserve:  10,
 		Locate:      state.Locate,
 	}
 	for _, r := range state.Receivers {
-		snapshot.Segments[r.ID] = platform.SegmentInfo{
+		infos[r.ID] = platform.SegmentInfo{
 			Metadata: store.Metadata{
 				Opened: formatTimestamp(r.Attach), Closed: formatTimestamp(r.Detach), First: formatSequence(r.First), Last: formatSequence(r.Last),
 				Incarnation: state.Inventory.Incarnation,

@@ -36,7 +36,6 @@ func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target,
 	// in the log directory that are not part of the log.
 	snapshot := platform.Snapshot{
 		Inventories: []recovery.Inventory{state.Inventory},
-		Segments:    make(map[recovery.SegmentID]platform.SegmentInfo, len(state.Extents)),
 		Reverted:    state.Reverted,
 		Lineage:     state.Lineage,
 		Forked:      state.Forked,
@@ -59,15 +58,23 @@ func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target,
 	for _, f := range state.Foreign {
 		snapshot.Foreign[f.Name] = true
 	}
-	for _, e := range state.Extents {
-		info := extentInfo(e, state.Inventory.Incarnation)
+	extents := make(map[string]*multi.Extent, len(state.Extents))
+	for i, e := range state.Extents {
+		extents[e.Name] = &state.Extents[i]
+	}
+	snapshot.Info = func(id recovery.SegmentID) platform.SegmentInfo {
+		e := extents[id.Name]
+		if e == nil || id.QueueManager != target.ManagerName() || id.Library != "" {
+			return platform.SegmentInfo{}
+		}
+		info := extentInfo(*e, state.Inventory.Incarnation)
 		if incarnation, ok := state.Damaged[e.Name]; ok {
 			// The stored copy of this extent is damaged. The incarnation, the text that
 			// identifies a log, is part of a copy's key in the store. Use the damaged
 			// copy's, so that a new copy replaces it.
 			info.Metadata.Incarnation = incarnation
 		}
-		snapshot.Segments[recovery.SegmentID{QueueManager: target.ManagerName(), Name: e.Name}] = info
+		return info
 	}
 	return snapshot, nil
 }

@@ -31,12 +31,13 @@ func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target,
 		return platform.Snapshot{}, err
 	}
 	logs := &groupLogs{group: &group, cache: map[archives.Rules]archives.Facts{}}
-	snapshot := platform.Snapshot{Segments: map[recovery.SegmentID]platform.SegmentInfo{}, Decider: logs.decide}
+	infos := map[recovery.SegmentID]platform.SegmentInfo{}
+	snapshot := platform.Snapshot{Info: func(id recovery.SegmentID) platform.SegmentInfo { return infos[id] }, Decider: logs.decide}
 	for _, log := range logs.facts(retention).Logs {
 		snapshot.Inventories = append(snapshot.Inventories, log.Inventory)
 		for i := range log.DataSets {
 			d := &log.DataSets[i]
-			snapshot.Segments[log.Inventory.Segments[i].ID] = platform.SegmentInfo{LogCopy: d.Copy, Migrated: d.Migrated}
+			infos[log.Inventory.Segments[i].ID] = platform.SegmentInfo{LogCopy: d.Copy, Migrated: d.Migrated}
 		}
 	}
 	return snapshot, nil

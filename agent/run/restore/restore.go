@@ -6,6 +6,7 @@
 package restore
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -147,8 +148,9 @@ func (r *restorer) tryLedger(update func() error) {
 type restorer struct {
 	Options
 
-	holdID int64           // the hold that this restore placed, or 0
-	meter  *progress.Meter // bytes restored; nil if progress is not shown
+	holdID     int64           // the hold that this restore placed, or 0
+	meter      *progress.Meter // bytes restored; nil if progress is not shown
+	prefetched map[recovery.Copy]chan *bytes.Buffer
 
 	warnings     repeat.Warnings // about single copies and files; logged at the end
 	ledgerFailed bool            // a ledger update failed, and the warning has been logged
@@ -232,7 +234,7 @@ func (r *restorer) plannedResult(snap snapshot.Snapshot, seg storedSegment) Resu
 	result := Result{Segment: seg.id(), Copy: seg.copies[0], State: sdk.Planned}
 	if s, exists := snap.Segment(seg.id()); exists && s.State.Readable() {
 		result.State, result.Evidence = sdk.Skipped, "already on the system, "+s.State.String()
-		if metadata, known := snap.Segments[seg.id()]; !known || !metadata.CopiedBy(result.Copy) {
+		if info := snap.Info(seg.id()); info.CopiedBy == nil || !info.CopiedBy(result.Copy) {
 			result.State, result.Evidence = sdk.Failed, "a different segment with this name is on the system"
 		}
 		return result
@@ -382,6 +384,7 @@ func (r *restorer) restoreInOrder(ctx context.Context, writer connect.Writer, wa
 	}
 	r.meter = r.ShowProgress.Start("restoring "+r.Target.Name, total, progress.Bytes)
 	defer r.meter.Finish()
+	r.prefetched = map[recovery.Copy]chan *bytes.Buffer{}
 	stopReason := ""
 	for i := range results {
 		result := &results[i]
@@ -393,6 +396,7 @@ func (r *restorer) restoreInOrder(ctx context.Context, writer connect.Writer, wa
 			result.State, result.Evidence = sdk.Skipped, "not attempted"
 			return context.Cause(ctx)
 		default:
+			r.prefetch(ctx, results[i:])
 			result.Copy, result.State, result.Evidence = r.restoreFromAnyStore(ctx, writer, wanted[i])
 		}
 		if result.State == sdk.Failed {
@@ -437,7 +441,7 @@ func (r *restorer) restoreFromAnyStore(ctx context.Context, writer connect.Write
 // damaged or unreadable copy.
 func (r *restorer) restoreCopy(ctx context.Context, writer connect.Writer, c recovery.Copy, item *progress.Item) (damaged bool, err error) {
 	backend := r.Backends[c.Store]
-	content, err := backend.Open(ctx, c)
+	content, err := r.open(ctx, c)
 	if err != nil {
 		return true, err
 	}

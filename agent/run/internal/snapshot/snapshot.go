@@ -20,10 +20,10 @@ import (
 // inventory (the list of a log's segments and of what recovery needs) per queue manager.
 type Snapshot struct {
 	platform.Snapshot
-	Present         map[recovery.SegmentID]recovery.Segment // the segments on the system
-	Identity        platform.LogIdentity                    // tells whether two snapshots show the same log
-	StablePositions bool                                    // whether log positions from different snapshots can be compared, as on z/OS
-	StartTime       string                                  // start time of the queue manager; empty if unknown or not queried
+	Present         map[recovery.SegmentID]*recovery.Segment // the segments on the system
+	Identity        platform.LogIdentity                     // tells whether two snapshots show the same log
+	StablePositions bool                                     // whether log positions from different snapshots can be compared, as on z/OS
+	StartTime       string                                   // start time of the queue manager; empty if unknown or not queried
 }
 
 // Take observes a target through its platform driver and returns the snapshot.
@@ -40,11 +40,11 @@ func Take(ctx context.Context, querier mq.Querier, target mq.Target, retention p
 
 // New returns a Snapshot that indexes a driver's observation by segment.
 func New(observed platform.Snapshot) Snapshot {
-	snap := Snapshot{Snapshot: observed, Present: make(map[recovery.SegmentID]recovery.Segment, len(observed.Segments))}
+	snap := Snapshot{Snapshot: observed, Present: make(map[recovery.SegmentID]*recovery.Segment)}
 	for _, inv := range observed.Inventories {
-		for _, s := range inv.Segments {
+		for i, s := range inv.Segments {
 			if _, duplicate := snap.Present[s.ID]; s.State != recovery.Absent && !duplicate {
-				snap.Present[s.ID] = s
+				snap.Present[s.ID] = &inv.Segments[i]
 			}
 		}
 	}
@@ -81,8 +81,10 @@ func (snap Snapshot) IsStandby() bool {
 
 // Segment returns a segment that is on the system.
 func (snap Snapshot) Segment(id recovery.SegmentID) (recovery.Segment, bool) {
-	s, ok := snap.Present[id]
-	return s, ok
+	if s, ok := snap.Present[id]; ok {
+		return *s, true
+	}
+	return recovery.Segment{}, false
 }
 
 // NotDeletedReason verifies a deletion. It returns why the segment with the given ID does

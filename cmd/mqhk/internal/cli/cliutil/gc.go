@@ -4,6 +4,7 @@ import (
 	"os"
 	"runtime"
 	"runtime/debug"
+	"runtime/metrics"
 )
 
 // This file tunes the garbage collector. By default (GOGC=100), the heap of a Go process
@@ -13,6 +14,9 @@ import (
 
 const (
 	defaultGCPercent = 100
+
+	// memoryGoal leaves room within 300 MB for the program itself and for SQLite.
+	memoryGoal = 200 << 20
 
 	// minGCPercent is the lowest GOGC that tuneGCForTranscript sets.
 	minGCPercent = 10
@@ -25,6 +29,18 @@ const (
 	// transcript has been loaded.
 	maxGarbage = 12 << 20
 )
+
+// LimitMemory keeps the memory of the process near memoryGoal. After each collection it
+// adjusts the limit, because one below the live data would make the collector run all the time.
+func LimitMemory() {
+	if os.Getenv("GOMEMLIMIT") != "" {
+		return
+	}
+	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+	metrics.Read(live)
+	debug.SetMemoryLimit(max(memoryGoal, int64(live[0].Value.Uint64())*4/3))
+	runtime.AddCleanup(new(*int), func(struct{}) { LimitMemory() }, struct{}{})
+}
 
 // TuneGCForPlugin lowers GOGC for a process that serves a built-in plugin.
 func TuneGCForPlugin() { setGCPercent(pluginGCPercent) }
