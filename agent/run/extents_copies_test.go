@@ -204,3 +204,14 @@ func TestDamagedExtentsAreNotALogReset(t *testing.T) {
 		t.Errorf("restored %s, error %v; want 111 done, 110 done", got, err)
 	}
 }
+
+// Needed copies are found on both sides of the wrap of the extent numbers.
+func TestCopiesAcrossWrap(t *testing.T) {
+	m := managerWithOlderMediaPoint()
+	m.First, m.Media, m.Restart, m.Current = 9999998, 9999998, 2, 3
+	fixture := newExtentFixture(t, m)
+	fixture.apply("fast-startup")
+	if totals := fixture.run(connect.Plan, "fast-startup").Totals; totals.Archived != 4 || totals.Lost != 0 {
+		t.Errorf("got %+v, want 4 archived extents", totals)
+	}
+}

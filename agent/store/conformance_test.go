@@ -37,6 +37,18 @@ func RunConformance(t *testing.T, option func(*testing.T, *Config)) {
 	t.Run("RemoveDamagedCopy", TestRemoveDamagedCopy)
 	t.Run("Prune", TestPruneWaitsForGracePeriod)
 	t.Run("ManifestsCSV", TestManifestsCSV)
+	t.Run("From", TestFrom)
+}
+
+func TestFrom(t *testing.T) {
+	repo := newStore(t)
+	for _, name := range []string{"S0000009.LOG", "S0000010.LOG", "S0000011.LOG"} {
+		put(t, repo, extent(name), Metadata{}, []byte(name))
+	}
+	copies, errs := listAll(repo.From("S0000010.LOG"), "")
+	if len(errs) > 0 || len(copies) != 2 || copies[0].Segment.Name != "S0000010.LOG" || !copies[0].Verified {
+		t.Errorf("got %v, %v; want the last two copies", copies, errs)
+	}
 }
 
 // countingFS counts the files that are opened or listed.

@@ -142,11 +142,14 @@ type memoryUsage struct {
 // exited count as zero.
 func readMemoryUsage(pid int) memoryUsage {
 	m := memoryUsage{process: readProcBytes(pid, "status", "VmHWM:"), all: readProcBytes(pid, "smaps_rollup", "Pss:")}
+	own, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
 	lists, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", pid))
 	for _, list := range lists {
 		children, _ := os.ReadFile(list)
 		for word := range strings.FieldsSeq(string(children)) {
-			if child, err := strconv.Atoi(word); err == nil {
+			// Until a child executes its program, it shows the memory of its parent.
+			command, _ := os.ReadFile("/proc/" + word + "/cmdline")
+			if child, err := strconv.Atoi(word); err == nil && string(command) != string(own) {
 				usage := readMemoryUsage(child)
 				m.process, m.all = max(m.process, usage.process), m.all+usage.all
 			}
