@@ -441,3 +441,17 @@ func TestShellScriptMatchesDocs(t *testing.T) {
 		}
 	}
 }
+
+func TestScriptCollectsQuorumAndDataDisk(t *testing.T) {
+	host := newFakeHost(t, "QM1")
+	host.fakeCommand("dspmq", `case $4 in status) echo 'QMNAME(QM1) STATUS(Replica)' ;; *) echo 'QMNAME(QM1) ROLE(Replica) QUORUM(1/3)' ;; esac`+"\n")
+	host.setResponse("DISPLAY QMSTATUS ALL", "AMQ8478E: Standby queue manager.\n", 20)
+	player, target := host.collect("/bin/sh"), mq.Target{Name: "QM1"}
+	facts, err := multi.ReadExtents(t.Context(), player, target)
+	if found := facts.Inventory.Findings; err != nil || len(found) != 1 || !strings.Contains(found[0].Message, "QUORUM(1/3)") {
+		t.Errorf("findings %v, error %v; want the lost quorum", found, err)
+	}
+	if space, err := multi.ReadPathSpace(t.Context(), player, target, host.data+"/qm.ini"); err != nil || space.Size == 0 {
+		t.Errorf("data disk: %+v, %v", space, err)
+	}
+}

@@ -89,7 +89,7 @@ func parseStartTime(body []byte, name string) mq.Timestamp {
 		}
 		date, clock := Attribute(o, "STARTDA"), Attribute(o, "STARTTI")
 		localTime, err := mq.ParseTimestamp(date + " " + clock)
-		if err != nil || Attribute(o, "STATUS") != "RUNNING" || date == "" || clock == "" || !found.IsZero() {
+		if err != nil || !strings.EqualFold(Attribute(o, "STATUS"), "RUNNING") || date == "" || clock == "" || !found.IsZero() {
 			return mq.Timestamp{}
 		}
 		found = localTime

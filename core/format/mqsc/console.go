@@ -28,7 +28,7 @@ var (
 	//	N 4000000 SYSA     2026147 23:03:00.00 STC00123 00000090  CSQE219I ...
 	//
 	// The submatches are the system, the date and time, the job and the text.
-	hardcopyFirst = lazyregexp.New(`^[ ]?[NMWXO][A-Z]? *[0-9A-F]{7,8} +([A-Z0-9@#$]{1,8}) +([0-9]{5,7} [0-9]{2}:[0-9]{2}:[0-9]{2}\.[0-9]{2}) +(?:([A-Z0-9@#$*]{1,8}) +)?[0-9A-F]{8} ?(.*)$`)
+	hardcopyFirst = lazyregexp.New(`^ *[NMWXO][A-Z]? *[0-9A-F]{7,8} +([A-Z0-9@#$]{1,8}) +([0-9]{5,7} [0-9]{2}:[0-9]{2}:[0-9]{2}\.[0-9]{2}) +(?:([A-Z0-9@#$*]{1,8}) +)?[0-9A-F]{8} ?(.*)$`)
 
 	// hardcopyContinuation matches a later line of a message in the hardcopy log. That is
 	// either a line of a multiline message (record type D, E or L, then the connect ID,
@@ -38,7 +38,7 @@ var (
 	//	S                                                         text
 	//
 	// The submatches are the connect ID and the text.
-	hardcopyContinuation = lazyregexp.New(`^[ ]?(?:[DELS][A-Z]? +([0-9]{3}) +(?:[0-9A-F]{8})? ?|S[A-Z]? {20,})(.*)$`)
+	hardcopyContinuation = lazyregexp.New(`^ *(?:[DELS][A-Z]? +([0-9]{3}) +(?:[0-9A-F]{8})? ?|S[A-Z]? {20,})(.*)$`)
 
 	// terminalLine matches a line as a console or automation product shows it, such as
 	// "02.00.01 STC00123 CSQE219I ...". The submatches are the time with its optional

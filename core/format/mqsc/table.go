@@ -186,12 +186,13 @@ func (t *Table) addHeading(line string) (aligned bool) {
 }
 
 // tableLayouts lists the columns of each report, by message ID, in the documented order
-// (IBM topic "DISPLAY USAGE"). The layouts are used for tables whose blanks were
+// (IBM topics "DISPLAY USAGE" and "DISPLAY GROUP"). The layouts are used for tables whose blanks were
 // collapsed, so that headings no longer line up with their cells.
 var tableLayouts = map[string][]string{
 	"CSQI010": {
 		"PAGE SET", "BUFFER POOL", "TOTAL PAGES", "UNUSED PAGES", "PERSISTENT DATA PAGES", "NONPERSIST DATA PAGES", "EXPANSION", "COUNT",
 	},
+	"CSQ5102": {"NAME", "NUM", "PREFIX", "STATUS", "VER", "DB2", "CONNECTION"},
 	"CSQE280": {"APPLICATION STRUCTURE", "OFFLOADED MESSAGES", "TOTAL BLOCKS", "TOTAL DATA BLOCKS", "USED DATA BLOCKS", "USED PART"},
 	"CSQE285": {
 		"APPLICATION STRUCTURE", "BLOCK SIZE", "TOTAL", "IN USE", "SAVED", "EMPTY", "READS SAVED", "LOWEST FREE", "WAIT RATE",

@@ -30,8 +30,13 @@ func (jr *journalReader) readOperatorMessages() {
 	}
 	var waiting []inquiry
 	for _, queue := range queues {
-		t, ok := jr.queryTable(fmt.Sprintf("QSYS2.MESSAGE_QUEUE_INFO MESSAGE_QUEUE_LIBRARY='%s' MESSAGE_QUEUE_NAME='%s'", queue.Library, queue.Name), optionalQuery)
+		body, ok := jr.Try(mq.SQL, fmt.Sprintf("QSYS2.MESSAGE_QUEUE_INFO MESSAGE_QUEUE_LIBRARY='%s' MESSAGE_QUEUE_NAME='%s'", queue.Library, queue.Name))
 		if !ok {
+			continue
+		}
+		t, err := mq.ReadTable(body)
+		if err != nil {
+			jr.AddFinding(finding.NotChecked, "not checked: journal failure messages on %s: %v", queue, err)
 			continue
 		}
 		messages, err := filterMessages(t, queue.Library, queue.Name, attachFailedMessage, writeFailedInquiry, writeFailedMessage, deleteUnsavedInquiry, deleteUnreplicatedInquiry,

@@ -14,14 +14,9 @@ import (
 	"github.com/mqhk/mqhk/core/observe"
 )
 
-// These are the STATUS values of a queue manager that is running on this host, as printed
-// by the MQSC command DISPLAY QMSTATUS and by dspmq, the control command that lists a
-// host's queue managers. They must match exactly: dspmq has other values that begin with
-// "Running".
-const (
-	qmstatusRunning = "RUNNING"
-	dspmqRunning    = "Running"
-)
+// isRunning reports whether a STATUS of DISPLAY QMSTATUS or dspmq means that the queue manager
+// runs on this host. dspmq has other values that begin with "Running".
+func isRunning(status string) bool { return strings.EqualFold(status, "running") }
 
 // HostState describes where a queue manager runs, as seen from the queried host.
 type HostState uint8
@@ -62,7 +57,7 @@ func (r *logReader) checkRunning() {
 	// Each case sets reason, unless the queue manager counts as running here. r.status is
 	// the result of DISPLAY QMSTATUS.
 	switch {
-	case reason != "": // the output of dspmq is invalid
+	case reason != "": // dspmq does not know the queue manager
 	case hasAnyPrefix(dspmqState, notRunningPrefixes):
 		reason = dspmqText + endedHint(dspmqState)
 		if r.status.kind == statusDown {
@@ -73,14 +68,14 @@ func (r *logReader) checkRunning() {
 		if dspmqState != "" {
 			reason += ", and " + dspmqText
 		}
-	case hasQMStatusState && qmstatusState != qmstatusRunning:
+	case hasQMStatusState && !isRunning(qmstatusState):
 		reason = "DISPLAY QMSTATUS reports STATUS(" + qmstatusState + ")"
 	case r.status.kind == statusOK && !hasQMStatusState && !dspmqRan: // it responded, so it counts as running
 		r.notChecked("whether the queue manager is running on this host: DISPLAY " +
 			"QMSTATUS reported no STATUS, and dspmq did not respond")
-	case r.status.kind == statusOK && !hasQMStatusState && dspmqState != dspmqRunning:
+	case r.status.kind == statusOK && !hasQMStatusState && !isRunning(dspmqState):
 		reason = "DISPLAY QMSTATUS reports no STATUS, and " + cmp.Or(r.FailureReasons(r.dspmqCommand()), dspmqText)
-	case r.status.kind == statusOK || dspmqState == dspmqRunning: // running
+	case r.status.kind == statusOK || isRunning(dspmqState): // running
 	case dspmqState != "":
 		reason = "DISPLAY QMSTATUS reports no state (" + r.noPointsReason() + "), and " + dspmqText + ", which is not recognized"
 	default:
@@ -113,7 +108,7 @@ func colonSuffix(text string) string {
 func (r *logReader) dspmqCommand() string { return "dspmq -m " + r.Target.Name + " -o status -x" }
 
 // readDspmq returns the STATUS that dspmq prints. ran reports whether dspmq was run, even
-// unsuccessfully. reason is set if the output is invalid or describes another queue
+// unsuccessfully. reason is set if the output is an error message or describes another queue
 // manager.
 func (r *logReader) readDspmq() (state string, ran bool, reason string) {
 	q := mq.Query{Language: mq.CTL, QueueManager: r.Target.Name, Text: r.dspmqCommand()}
@@ -123,8 +118,9 @@ func (r *logReader) readDspmq() (state string, ran bool, reason string) {
 	}
 	response, err := mqsc.ParseResponse(output.Body)
 	switch {
-	case err != nil:
-		return "", true, "dspmq: " + err.Error()
+	case err != nil || len(response.Objects)+len(response.Messages) == 0:
+		r.RecordFailure(q, fmt.Errorf("cannot read the output of dspmq: %q", mq.FirstLine(output.Body)))
+		return "", true, ""
 	case len(response.Objects) == 0:
 		return "", true, "dspmq reports no queue manager: " + mq.FirstLine(output.Body)
 	}

@@ -69,12 +69,13 @@ func (r *logReader) readSettings() {
 }
 
 // findDataDir returns the queue manager's data directory from mqs.ini or, if that file
-// cannot be read, from the dspmqinf command. Both results are empty if neither is
+// is unreadable, from the dspmqinf command. Both results are empty if neither is
 // available. reason is set if the response does not give the directory.
 func (r *logReader) findDataDir() (dir, reason string) {
 	source := mqsIniFile
 	body, ok := r.Try(mq.File, source)
-	if !ok {
+	hasDataDir := func(m mqini.Manager) bool { _, ok := m.DataDir(); return ok }
+	if !ok || !slices.ContainsFunc(mqini.Managers(mqini.Parse(body)), hasDataDir) {
 		source = "dspmqinf " + r.Target.Name
 		if body, ok = r.Try(mq.CTL, source); !ok {
 			return "", ""

@@ -182,7 +182,7 @@ func (r *logReader) compareStatus(second status) {
 		}
 		return
 	}
-	if value, reported := second.attribute("STATUS"); reported && value != qmstatusRunning && r.isRunning {
+	if value, reported := second.attribute("STATUS"); reported && !isRunning(value) && r.isRunning {
 		reason := fmt.Sprintf("%s reports STATUS(%s) after the directory listing", second.query, value)
 		r.facts.Log.Host, r.facts.Log.NotRunningReason = HostUnknown, reason
 		r.AddFinding(finding.QueueManagerNotRunning, "%s", reason)

@@ -64,6 +64,9 @@ func parseDateTime(date, timeOfDay string) mq.Timestamp {
 	if date == "" || timeOfDay == "" {
 		return mq.Timestamp{}
 	}
+	if len(timeOfDay) == len("1.56.15") {
+		timeOfDay = "0" + timeOfDay
+	}
 	stamp, err := mq.ParseTimestamp(date + " " + timeOfDay)
 	if err != nil {
 		return mq.Timestamp{}

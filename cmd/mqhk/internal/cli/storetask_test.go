@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -12,6 +13,8 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 )
 
 const storeTaskPolicy = `policy "nightly" {
@@ -153,4 +156,35 @@ func TestStoreTasks(t *testing.T) {
 	}); err != nil {
 		t.Fatal(err)
 	}
+}
+
+// The agent's tasks and its disk check succeed on a passive node, which has no log.
+func TestAgentOnPassiveNode(t *testing.T) {
+	t.Parallel()
+	s := &storeTaskSite{T: t, dir: t.TempDir()}
+	host, err := fakemq.New(filepath.Join(s.dir, "machine"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	a := newTestApp()
+	a.ConfigPath, a.StateDir = filepath.Join(s.dir, "config"), filepath.Join(s.dir, "state")
+	m, err := host.Create(fakemq.Manager{Name: "QM1", Ended: true, Status: "Status not available"})
+	if err := errors.Join(err, os.RemoveAll(m.Data), os.RemoveAll(filepath.Join(host.Root, "log")), os.Mkdir(a.ConfigPath, 0o700)); err != nil {
+		t.Fatal(err)
+	}
+	writeFile(t, filepath.Join(a.ConfigPath, "site.hcl"), storeTaskPolicy+localConnectionHCL(host, "QM1"))
+	s.mqhk("run")
+	if err := daemon.With(t.Context(), a.Service(), service.Selection{}, func(d *daemon.Daemon) error {
+		s.daemon = d
+		for _, task := range []string{"extents", "store-verify", "store-prune-vault"} {
+			s.run(task, "1", run.Done)
+		}
+		if _, err := d.UsedPercent(t.Context(), mq.Target{Name: "QM1", Platform: mq.Multiplatforms}); !errors.Is(err, errors.ErrUnsupported) {
+			t.Errorf("disk check: %v, want that there is no disk to measure", err)
+		}
+		return nil
+	}); err != nil {
+		t.Fatal(err)
+	}
+	s.mqhk("status --fail-on warning")
 }

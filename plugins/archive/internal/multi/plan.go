@@ -34,7 +34,7 @@ func Plan(ctx context.Context, request sdk.Request, host sdk.Host) (sdk.Plan, er
 	}
 	host.Log().Debug("log read", "extents", len(facts.Extents), "reuse", len(facts.Reuse), "open", len(facts.Inventory.Findings))
 	facts.Inventory.Findings = append(facts.Inventory.Findings, logFindings(facts, request)...)
-	if facts.Log.Host == observemulti.HostRunning {
+	if facts.Log.NotRunningReason == "" {
 		damaged, _ := observe.CheckQueues(ctx, host, request.Target)
 		facts.Inventory.Findings = append(facts.Inventory.Findings, damaged...)
 	}
