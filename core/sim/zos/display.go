@@ -43,7 +43,11 @@ func (m *member) display(snapshot *observezos.Group, cmd format.Command) (output
 	if m.noDB2() && slices.Contains([]string{"GROUP", "CFSTRUCT", "CFSTATUS", "SMDS"}, c.Object()) {
 		return output.Rejected(m.Name, m.prefix(), mqsc.ObjectModule, cmd, mqsc.Errorf("CSQM294I", "CSQMDRTC CANNOT GET INFORMATION FROM DB2")), nil
 	}
-	reply := output.Display(snapshot, &snapshot.Members[slices.Index(m.group.Members, m)], cmd)
+	observed := &snapshot.Members[slices.Index(m.group.Members, m)]
+	if c.Object() == "USAGE" && m.log.bsdsErr == nil { // not in every snapshot, because it searches the BSDS
+		observed.Usage = m.log.usage()
+	}
+	reply := output.Display(snapshot, observed, cmd)
 	if !reply.OK {
 		return reply, nil
 	}
@@ -140,7 +144,7 @@ func (m *member) snapshot() observezos.Member {
 		observed.Applications = []observezos.Application{{Type: "BATCH", Name: "MQHKSIM", Count: n}}
 	}
 	if m.log.bsdsErr == nil {
-		observed.Log, observed.Usage = m.log.status(), m.log.usage()
+		observed.Log = m.log.status()
 	}
 	return observed
 }
