@@ -89,18 +89,25 @@ func queueBound(loads []observe.QueueLoad) int64 {
 }
 
 // logBound returns the size of the log since the media recovery point, or unknownSize if
-// one of its segments is missing, incomplete or has no size.
+// one of its segments has no size, or is neither readable nor in a store.
 func logBound(inventory recovery.Inventory) int64 {
 	media, _, known := Oldest(inventory, recovery.Media)
 	if !known {
 		return unknownSize
+	}
+	stored := make(map[recovery.SegmentID]int64) // uncompressed sizes
+	for _, c := range inventory.Copies {
+		stored[c.Segment] = c.Bytes
 	}
 	total := int64(0)
 	for _, s := range inventory.Segments {
 		if s.From < media.From || !hasRecords(s) {
 			continue
 		}
-		if !s.State.Readable() || s.Bytes <= 0 {
+		if !s.State.Readable() {
+			s.Bytes = stored[s.ID]
+		}
+		if s.Bytes <= 0 {
 			return unknownSize
 		}
 		total = saturatingSum(total, s.Bytes)

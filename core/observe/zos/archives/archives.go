@@ -63,6 +63,8 @@ type Log struct {
 	// Uncatalogued lists archive logs that are missing from the catalog although the BSDS
 	// does not mark them as uncatalogued.
 	Uncatalogued []bsds.Log
+	// NeededFrom is the oldest RBA that a recovery reads, or 0 if that is unknown.
+	NeededFrom recovery.Position
 }
 
 // DataSet is an archive data set, with all its volumes and its catalog entry. A DataSet
@@ -158,7 +160,11 @@ func (l *memberLog) result(g *zos.Group, blocking []finding.Finding) Log {
 	for _, required := range l.required {
 		if required.Kind != recovery.Hold {
 			firstNeeded = min(firstNeeded, l.firstStartingAtOrAfter(required.From))
+			l.starts = append(l.starts, required.From)
 		}
+	}
+	if len(l.starts) > 0 {
+		log.NeededFrom = slices.Min(l.starts)
 	}
 	for i := firstNeeded; i < len(l.dataSets); i++ {
 		l.dataSets[i].Needed = l.dataSets[i].Copy > 0 // archive data sets only, not gaps or the active logs

@@ -34,7 +34,7 @@ const (
 const beforeAllSegments = -1
 
 // locate returns the index of the oldest segment needed to read the log from rba. The
-// index is valid only if the location is withinLog.
+// index is valid only if the location is withinLog; rba is then added to l.starts.
 func (l *memberLog) locate(rba bsds.RBA) (int, location) {
 	if !rba.Known() || rba.Width() != l.width || len(l.segments) == 0 {
 		return 0, incomparable
@@ -47,6 +47,7 @@ func (l *memberLog) locate(rba bsds.RBA) (int, location) {
 	case index == len(l.maxEnds):
 		return index, afterLog
 	}
+	l.starts = append(l.starts, p)
 	return index, withinLog
 }
 

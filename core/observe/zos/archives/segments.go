@@ -27,6 +27,9 @@ type memberLog struct {
 	member *zos.Member
 	logMap *logmap.Map // the BSDS combined with the z/OS catalog; nil if the BSDS was not read
 	width  bsds.Width  // size of the RBAs in the BSDS: 6 or 8 bytes
+	// starts holds the exact start of each required range. A recovery.RequiredRange has that
+	// of a segment, which is later if the range starts in an active log without an archive.
+	starts []recovery.Position
 
 	segments []recovery.Segment
 	dataSets []DataSet           // dataSets[i] describes segments[i]

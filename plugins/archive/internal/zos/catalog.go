@@ -2,11 +2,10 @@ package zos
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
+	"github.com/mqhk/mqhk/core/recovery"
 )
 
 // catalogFindings reports differences between a member's bootstrap data set (BSDS), which
@@ -42,7 +41,7 @@ func (p *planner) uncataloguedFindings(log *archives.Log) []finding.Finding {
 		// log.DataSets omits an unreadable data set if the active logs still hold its range.
 		i, inDataSets := indexByName[entry.DataSet]
 		switch {
-		case !inDataSets && !isUnneededRange(log, entry):
+		case !inDataSets && recovery.Position(entry.End.Value()) >= log.NeededFrom:
 			onlyInActiveLog = append(onlyInActiveLog, entry.DataSet)
 		case !inDataSets || !log.DataSets[i].Needed:
 			unneeded = append(unneeded, entry.DataSet)
@@ -65,13 +64,6 @@ func (p *planner) uncataloguedFindings(log *archives.Log) []finding.Finding {
 	add(finding.Warning, onlyInActiveLog, "this range exists only in active log data sets, which will be overwritten")
 	add(finding.Info, unneeded, "this range is not needed for recovery")
 	return found
-}
-
-// isUnneededRange reports whether another data set holds entry's range and is not needed
-// for recovery.
-func isUnneededRange(log *archives.Log, entry bsds.Log) bool {
-	i := slices.IndexFunc(log.DataSets, func(d archives.DataSet) bool { return d.Start == entry.Start && d.End == entry.End })
-	return i >= 0 && !log.DataSets[i].Needed
 }
 
 // dataSetsAre returns the subject and verb of a sentence about n data sets, such as "A
