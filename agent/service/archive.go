@@ -367,7 +367,7 @@ func (s *Service) Prune(ctx context.Context, source Source, target, storeName st
 	}
 	defer sess.close()
 	decisions, err := prune.Run(ctx, prune.Options{Env: sess.RunOptions(mode).Env(), Target: sess.target, Store: storeName})
-	if apply && !errors.As(err, new(*ledger.LeaseHeldError)) && !errors.Is(err, prune.ErrStandby) {
+	if apply && !errors.As(err, new(*ledger.LeaseHeldError)) && !errors.Is(err, prune.ErrNotApplicable) {
 		command := pruneCommand
 		if storeName != "" { // success says nothing about the other stores
 			command += " --store " + storeName
@@ -384,7 +384,7 @@ func (s *Service) Prune(ctx context.Context, source Source, target, storeName st
 // alarm, because the record shows a failure.
 func (s *Session) Prune(ctx context.Context, options prune.Options) error {
 	_, err := prune.Run(ctx, options)
-	if errors.Is(err, prune.ErrStandby) {
+	if errors.Is(err, prune.ErrNotApplicable) {
 		return nil
 	}
 	if err == nil && (options.Store == "" || len(options.Backends) == 1) && !options.Record.DryRun {

@@ -286,6 +286,13 @@ func (inv Inventory) Requires(kind RangeKind) bool {
 	return slices.ContainsFunc(inv.Required, func(r RequiredRange) bool { return r.Kind == kind })
 }
 
+// IsCircular reports whether the log is circular, in which case it has no segments to
+// delete and no recovery points.
+func (inv Inventory) IsCircular() bool {
+	return len(inv.Segments) == 0 && len(inv.Required) == 0 &&
+		slices.ContainsFunc(inv.Findings, func(f finding.Finding) bool { return f.Code == finding.CircularLog })
+}
+
 // IsStandby reports whether the log was not read because another host has the active instance.
 func (inv Inventory) IsStandby() bool {
 	return slices.ContainsFunc(inv.Findings, func(f finding.Finding) bool { return f.Code == finding.Standby })

@@ -45,8 +45,8 @@ type Options struct {
 // of the log a recovery requires.
 var ErrRangesUnknown = errors.New("cannot prune: the log ranges required for recovery are unknown")
 
-// ErrStandby means that the host of the active instance must prune.
-var ErrStandby = fmt.Errorf("%w on a standby; prune on the host of the active instance", ErrRangesUnknown)
+// ErrNotApplicable means that the target is healthy, but has no required ranges on this host.
+var ErrNotApplicable = fmt.Errorf("%w on a standby, where the active instance's host must prune, and for a circular log", ErrRangesUnknown)
 
 // Step is what a prune does with a copy.
 type Step string
@@ -139,8 +139,8 @@ func (p *Options) observe(ctx context.Context) (snap snapshot.Snapshot, unmarked
 	if snap, err = p.Snapshot(ctx, p.Target, platform.Retention{}); err != nil {
 		return snap, nil, err
 	}
-	if snap.IsStandby() {
-		return snap, nil, fmt.Errorf("%s: %w", p.Target.Name, ErrStandby)
+	if snap.IsStandby() || slices.ContainsFunc(snap.Inventories, recovery.Inventory.IsCircular) {
+		return snap, nil, fmt.Errorf("%s: %w", p.Target.Name, ErrNotApplicable)
 	}
 	if p.Gate.Mode() == connect.Apply {
 		unmarked = p.MarkedButNeeded(ctx, p.Target, snap)
