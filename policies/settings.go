@@ -7,10 +7,11 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/hashicorp/hcl/v2"
-	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"slices"
 	"time"
+
+	"github.com/hashicorp/hcl/v2"
+	"github.com/hashicorp/hcl/v2/hclsyntax"
 
 	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
@@ -41,6 +42,17 @@ func (s Settings) Dir() string { return filepath.Dir(s.at.File) }
 func (s Settings) Get(name string) any {
 	argument, _ := s.find(name)
 	return argument.value.native()
+}
+
+// Override returns s with a setting from other, and true, if the user wrote it there.
+func (s Settings) Override(other Settings, name string) (Settings, bool) {
+	argument, ok := other.find(name)
+	if !ok || argument.inherited {
+		return s, false
+	}
+	s.arguments = append(slices.DeleteFunc(slices.Clone(s.arguments), func(a setting) bool { return a.name == name }), argument)
+	slices.SortFunc(s.arguments, func(a, b setting) int { return cmp.Compare(a.name, b.name) })
+	return s, true
 }
 
 func (s Settings) find(name string) (setting, bool) {

@@ -312,6 +312,9 @@ func addCommands(d *document, plan record.Target, policy string) {
 	if more := forSegments - maxSegmentCommands; more > 0 {
 		d.addParagraph(styled(toneDim, "Not shown: "+humanize.Count(more, "more action")+". The details below summarize them, and --format json lists all."))
 	}
+	if forSegments > 0 && plan.ReadBack == nil {
+		d.addParagraph(styled(toneDim, "Do not copy these commands: they depend on checks that an apply makes. To work by hand, use --format script."))
+	}
 }
 
 // addCharts adds a timeline of each log in plan, which is one of the plans in g, and the

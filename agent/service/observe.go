@@ -94,9 +94,11 @@ const minRatePeriod = time.Hour
 // LogRate describes how a target writes its log.
 type LogRate struct {
 	Target       mq.Target
-	SegmentBytes int64         // median size of the complete segments
-	BytesPerDay  int64         // of all members together, counting one copy of a dual log
-	Period       time.Duration // the longest time that the segments of one log cover
+	SegmentBytes int64                  // median size of the complete segments
+	BytesPerDay  int64                  // of all members together, counting one copy of a dual log
+	Period       time.Duration          // the longest time that the segments of one log cover
+	Images       *observe.ImageSchedule // nil if unknown
+	Tasks        []policies.Task        // those of the site's policies
 }
 
 // LogRate computes the log rate of a target from the sizes and times of its segments. It
@@ -107,7 +109,7 @@ func (s *Service) LogRate(ctx context.Context, source Source, name string) (LogR
 		return LogRate{}, err
 	}
 	sess.state.Stores = nil
-	rate := LogRate{Target: sess.target}
+	rate := LogRate{Target: sess.target, Tasks: tasksOn(sess.target, SitePolicies(sess.Config)...)}
 	snapshot, err := sess.observe(ctx)
 	if err != nil {
 		return rate, failedError(fmt.Errorf("reading the log of %s: %w", rate.Target.Name, err))
@@ -115,6 +117,11 @@ func (s *Service) LogRate(ctx context.Context, source Source, name string) (LogR
 	if rate.measure(snapshot); rate.BytesPerDay == 0 {
 		err = fmt.Errorf("cannot determine the log rate of %s: its complete %ss with known sizes and times cover less than an hour; "+
 			"try again when it has written more log, or check it with mqhk plan", rate.Target.Name, rate.Target.Platform.SegmentNoun())
+	} else if rate.Target.Platform == mq.Multiplatforms {
+		err = sess.Query(ctx, func(ctx context.Context, querier mq.Querier) error {
+			rate.Images = observe.ReadImageSchedule(ctx, querier, rate.Target.ManagerName())
+			return nil
+		})
 	}
 	return rate, failedError(err)
 }

@@ -51,7 +51,8 @@ func NewCommand(a *cliutil.App) *cobra.Command {
 		Short: "Compare policies on simulated systems, with failures and recoveries",
 		Long: `Run each policy in mode apply on a temporary simulated system of its own, with the
 same workload and the same failures. Recover from each failure, and compare disk
-use, archive volume, the work of the recoveries and the messages lost.
+use, archive volume, the work of the recoveries and the messages lost. Then
+recommend one.
 
 Your targets, stores, ledger and notification channels are not used, except that
 --like reads from a target. --format html adds charts. The exit status is 3 if a
@@ -67,7 +68,7 @@ run or a recovery failed or a message was lost. See docs/rehearse.md.`,
 	flags.Uint64Var(&opts.seed, "seed", 1, "random seed `NUMBER` of the workload and the failures")
 	flags.StringVar(&opts.platform, "platform", string(mq.Multiplatforms), "`PLATFORM` to simulate: ibmi, multiplatforms or zos")
 	flags.StringArrayVar(&opts.policies, "policy", nil, "policy `NAME|FILE`; repeatable (default the bundled policies and your own)")
-	flags.StringVar(&opts.like, "like", "", "take the platform, segment size and log rate from `TARGET`, scaled down")
+	flags.StringVar(&opts.like, "like", "", "take the platform, segment size, log rate and image settings from `TARGET`, scaled down")
 	flags.StringVar(&opts.transcript, "transcript", "", "like --like, for the target in the transcript `FILE`")
 	cmd.MarkFlagsMutuallyExclusive("platform", "like")
 	cmd.MarkFlagsMutuallyExclusive("platform", "transcript")
@@ -135,7 +136,11 @@ func rehearse(ctx context.Context, a *cliutil.App, opts options) (_ *result, err
 			return os.RemoveAll(t.dir)
 		})
 	}
-	return res, group.Wait()
+	if err := group.Wait(); err != nil {
+		return nil, err
+	}
+	res.Recommendation = res.recommend()
+	return res, nil
 }
 
 // selectPolicies returns the named policies or, without names, all that have a task for the
@@ -166,6 +171,9 @@ func (r *result) selectPolicies(user *service.Service, names []string) ([]servic
 			continue
 		case len(tasks) < len(tasksOnPlatform(p, r.Platform)):
 			r.Notes = append(r.Notes, fmt.Sprintf("Policy %s ran only its tasks for %s.", p.Name, subject))
+		}
+		if p.Bundled && r.Like != nil {
+			r.useImageSettings(tasks)
 		}
 		overrides = append(overrides, service.Override{Policy: adaptPolicy(p, tasks), Plugins: plugins})
 	}

@@ -1,6 +1,7 @@
 package rehearse
 
 import (
+	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -24,6 +25,25 @@ func (s *scenario) tasksFor(p policies.Policy, config *policies.Configuration) (
 		}
 	}
 	return tasksOnPlatform(p, s.Platform), "platform " + string(s.Platform)
+}
+
+// useImageSettings gives the tasks of a bundled policy the image settings that the site wrote
+// for the target of --like. They would remain if the site's policy extended this one.
+func (r *result) useImageSettings(tasks []policies.Task) {
+	for _, own := range r.Like.tasks {
+		i := slices.IndexFunc(tasks, func(t policies.Task) bool { return t.Plugin == own.Plugin })
+		if i < 0 {
+			continue
+		}
+		for _, name := range []string{"record_images", "images_when_behind", "lag_warning_age"} {
+			var found bool
+			tasks[i].Config, found = tasks[i].Config.Override(own.Config, name)
+			note := fmt.Sprintf("The bundled policies ran with %s = %v, as in your task %s.", name, own.Config.Get(name), own.Name)
+			if found && !slices.Contains(r.Notes, note) {
+				r.Notes = append(r.Notes, note)
+			}
+		}
+	}
 }
 
 // tasksOnPlatform returns the tasks of p that can match a target on the platform.

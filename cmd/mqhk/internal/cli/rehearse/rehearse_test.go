@@ -22,6 +22,8 @@ import (
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/plugin"
+	simcli "github.com/mqhk/mqhk/cmd/mqhk/internal/cli/sim"
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/testutil/browser"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
@@ -191,7 +193,7 @@ policy "careless" {
 	}
 	var text cliutil.Text
 	r.writeText(&text)
-	for _, want := range []string{fmt.Sprintf(" 0 of 1 %d ", careless.MessagesLost), "FAILED careless did not recover from the damaged queue in night 3", "AMQ6767"} {
+	for _, want := range []string{fmt.Sprintf(" 0 of 1 %d ", careless.MessagesLost), "FAILED careless did not recover from the damaged queue in night 3", "AMQ6767", "Recommendation: conservative. It recovered"} {
 		if !strings.Contains(strings.Join(strings.Fields(text.String()), " "), want) {
 			t.Errorf("%q is missing in:\n%s", want, &text)
 		}
@@ -329,6 +331,59 @@ func TestLike(t *testing.T) {
 	_, err = user.LogRate(t.Context(), service.Source{Transcript: filepath.Join(s.config, "empty.mqt")}, "")
 	if err == nil || !strings.Contains(err.Error(), "cannot determine the log rate of QM1") {
 		t.Errorf("a transcript without extents: %v", err)
+	}
+}
+
+func TestLikeUsesImageSettings(t *testing.T) {
+	s := newSmallSite(t, `policy "own" {
+  extends = "conservative"
+  task "archive" "extents" {
+    config { record_images = false }
+  }
+}
+`)
+	simulate := func(args ...string) {
+		if out, err := s.execute(t.Context(), simcli.NewCommand, "text", append(args, "--estate", filepath.Join(s.config, "estate"))...); err != nil {
+			t.Fatalf("%v: %v\n%s", args, err, out)
+		}
+	}
+	simulate("init", "QM1", "--platform", "multiplatforms", "--pages", "64", "--no-sync", "--configure")
+	simulate("workload", "QM1", "quiet")
+	simulate("advance", "48h")
+	lastNight := func(attributes string) int64 {
+		simulate("mqsc", "QM1", "ALTER QMGR "+attributes)
+		return s.rehearse(0, "--like", "QM1", "--nights", "6", "--policy", "conservative").Policies[0].DiskBytes[5]
+	}
+	// The log grows only if neither the task nor the queue manager records images.
+	manual := lastNight("IMGSCHED(MANUAL)")
+	for _, attributes := range []string{"IMGSCHED(AUTO) IMGINTVL(720)", "IMGINTVL(OFF) IMGLOGLN(1)"} {
+		if got := lastNight(attributes); 3*got > 2*manual {
+			t.Errorf("%s: %d bytes of log, and %d without automatic images", attributes, got, manual)
+		}
+	}
+}
+
+func TestRecommendation(t *testing.T) {
+	simple := policyResult{Policy: "simple", PeakDiskBytes: 100, TypicalDiskBytes: 100, LogReadBytes: 10}
+	for _, test := range []struct {
+		other policyResult
+		want  string
+	}{
+		{policyResult{PeakDiskBytes: 90, TypicalDiskBytes: 10, Restores: 1}, "simple"},
+		{policyResult{PeakDiskBytes: 90, ArchiveBytes: 1}, "simple"},
+		{policyResult{PeakDiskBytes: 40, Restores: 1}, "other"},
+		{policyResult{PeakDiskBytes: 40, Restores: 1, LogReadBytes: 16}, "simple"},
+		{policyResult{PeakDiskBytes: 90, Restores: 1, SegmentsDeleted: 1}, "other"},
+		{policyResult{PeakDiskBytes: 40, MessagesLost: 1}, "simple"},
+		{policyResult{PeakDiskBytes: 40, Findings: []finding.Code{finding.DiskFilling}}, "simple"},
+	} {
+		test.other.Policy = "other"
+		if got := (&result{Policies: []policyResult{test.other, simple}}).recommend(); got.Policy != test.want {
+			t.Errorf("%+v: %s", test.other, got)
+		}
+	}
+	if got := (&result{Policies: []policyResult{{Policy: "failed", Stopped: true}}}).recommend(); got.Policy != "" {
+		t.Error(got)
 	}
 }
 

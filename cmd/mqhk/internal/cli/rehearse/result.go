@@ -9,6 +9,7 @@ import (
 
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/humanize"
 )
 
@@ -20,6 +21,17 @@ type result struct {
 	*scenario
 	Policies []policyResult `json:"policies"`
 	Notes    []string       `json:"notes"` // about policies that were skipped or ran in part
+
+	Recommendation recommendation `json:"recommendation"`
+}
+
+type recommendation struct {
+	Policy string `json:"policy"` // empty if none passed
+	Reason string `json:"reason"`
+}
+
+func (r recommendation) String() string {
+	return "Recommendation: " + cmp.Or(r.Policy, "none") + ". " + r.Reason
 }
 
 // policyResult holds the measurements of one trial.
@@ -73,6 +85,11 @@ func (r *result) Setup() []string {
 		lines = append(lines,
 			fmt.Sprintf("%s wrote %s per day in %ss of %s, measured over %.0f hours.", l.Target, humanize.Bytes(l.LogBytesPerDay), noun, humanize.Bytes(l.SegmentBytes), l.ObservedHours),
 			fmt.Sprintf("Scale: segment size 1:%s, log rate 1:%s. Multiply the sizes by %[2]s for %s.", formatFactor(l.SizeFactor), formatFactor(l.RateFactor), l.Target))
+		if interval := r.imageInterval(); interval > 0 {
+			lines = append(lines, fmt.Sprintf("%s has IMGSCHED(AUTO), so media images are also recorded every %.0f minutes.", l.Target, interval.Minutes()))
+		} else if l.Images == nil && r.Platform != mq.ZOS {
+			lines = append(lines, "IMGSCHED of "+l.Target+" is unknown, so MANUAL is assumed. With AUTO, the policies differ less.")
+		}
 	}
 	return append(lines, r.Notes...)
 }
@@ -118,19 +135,52 @@ func (r *result) Problems() []string {
 	return lines
 }
 
+// ranked returns the policies that passed. First is the one that needs the least from an
+// operator: no critical findings, no log to delete by hand, the fewest restores, and no archive.
+func (r *result) ranked() []policyResult {
+	passed := slices.DeleteFunc(slices.Clone(r.Policies), func(p policyResult) bool { return !p.succeeded() })
+	slices.SortStableFunc(passed, func(a, b policyResult) int {
+		return cmp.Or(cmp.Compare(len(a.Findings), len(b.Findings)), cmp.Compare(min(b.SegmentsDeleted, 1), min(a.SegmentsDeleted, 1)),
+			cmp.Compare(a.Restores, b.Restores), cmp.Compare(min(a.ArchiveBytes, 1), min(b.ArchiveBytes, 1)))
+	})
+	return passed
+}
+
+// recommend chooses the first of the ranked policies, unless another needs a much smaller disk.
+// It compares the peaks, because a restore needs the space that an archive saves on other nights.
+func (r *result) recommend() recommendation {
+	ranked := r.ranked()
+	if len(ranked) == 0 {
+		return recommendation{Reason: "Every policy had a failed run, a failed recovery or lost messages."}
+	}
+	best, reason := ranked[0], "No other policy halves the peak disk use without more critical findings or longer recoveries."
+	if len(ranked) == 1 {
+		reason = "It is the only policy that was rehearsed and passed."
+	}
+	for _, p := range ranked[1:] {
+		if 2*p.PeakDiskBytes < best.PeakDiskBytes && len(p.Findings) == len(best.Findings) && p.LogReadBytes <= best.LogReadBytes*5/4 {
+			best, reason = p, fmt.Sprintf("At its peak it uses %s disk than %s.", relative(p.PeakDiskBytes, ranked[0].PeakDiskBytes), ranked[0].Policy)
+		}
+	}
+	if best.SegmentsDeleted == 0 {
+		reason += " It deleted no log, so allow that or delete it by other means."
+	}
+	if len(best.Findings) > 0 {
+		reason += " Resolve its critical findings first."
+	}
+	return recommendation{best.Policy, "It " + best.describeRestores() + ". " + reason}
+}
+
 // Comparison explains the trade-off between the policies that had no problems.
 func (r *result) Comparison() []string {
-	successful := slices.DeleteFunc(slices.Clone(r.Policies), func(p policyResult) bool { return !p.succeeded() })
+	successful := r.ranked()
 	var lines []string
 	if len(successful) > 0 {
-		// The reference is the policy that recovers most easily, with the least disk.
-		base := slices.MinFunc(successful, func(a, b policyResult) int {
-			return cmp.Or(cmp.Compare(a.Restores, b.Restores), cmp.Compare(a.TypicalDiskBytes, b.TypicalDiskBytes))
-		})
+		base := successful[0]
 		lines = append(lines, fmt.Sprintf("%s typically uses %s of disk and %s.", base.Policy, humanize.Bytes(base.TypicalDiskBytes), base.describeRestores()))
 		for _, p := range successful {
 			if p.Policy != base.Policy {
-				lines = append(lines, p.compareWith(base))
+				lines = append(lines, r.compare(p, base))
 			}
 		}
 	}
@@ -161,8 +211,13 @@ func (p policyResult) describeRestores() string {
 	return fmt.Sprintf("needed a restore for %d of %d recoveries", p.Restores, len(p.Recoveries))
 }
 
-func (p policyResult) compareWith(base policyResult) string {
-	text := fmt.Sprintf("%s uses %s disk and %s", p.Policy, relative(p.TypicalDiskBytes, base.TypicalDiskBytes), p.describeRestores())
+func (r *result) compare(p, base policyResult) string {
+	disk := relative(p.TypicalDiskBytes, base.TypicalDiskBytes) + " disk"
+	// A percentage of a small log would suggest a gain that does not grow with the log.
+	if difference := p.TypicalDiskBytes - base.TypicalDiskBytes; max(difference, -difference) < r.SegmentBytes*3/2 {
+		disk = "the same disk space, within one " + r.Platform.SegmentNoun() + ","
+	}
+	text := fmt.Sprintf("%s uses %s and %s", p.Policy, disk, p.describeRestores())
 	if read := relative(p.LogReadBytes, base.LogReadBytes); read != similar {
 		text += "; its recoveries read " + read + " log"
 	}
@@ -205,4 +260,5 @@ func (r *result) writeText(out *cliutil.Text) {
 	for _, line := range r.Comparison() {
 		out.Printf("%s\n", line)
 	}
+	out.Printf("\n%s\n", r.Recommendation)
 }

@@ -2,6 +2,7 @@ package rehearse
 
 import (
 	"context"
+	"fmt"
 	"math/rand/v2"
 	"time"
 
@@ -9,8 +10,10 @@ import (
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	simcli "github.com/mqhk/mqhk/cmd/mqhk/internal/cli/sim"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/workload"
+	"github.com/mqhk/mqhk/policies"
 )
 
 const (
@@ -44,6 +47,9 @@ type scale struct {
 	ObservedHours  float64 `json:"observed_hours"` // the period over which the rate was measured
 	SizeFactor     float64 `json:"size_factor"`    // real segment size divided by the simulated one
 	RateFactor     float64 `json:"rate_factor"`    // real log rate divided by the simulated one
+
+	Images *observe.ImageSchedule `json:"images,omitempty"` // nil if unknown
+	tasks  []policies.Task        // the site's own for the target
 }
 
 func newScenario(ctx context.Context, user *service.Service, opts options) (*scenario, error) {
@@ -73,7 +79,28 @@ func (s *scenario) scaleDown(rate service.LogRate) {
 	s.Like = &scale{
 		Target: rate.Target.Name, SegmentBytes: rate.SegmentBytes, LogBytesPerDay: rate.BytesPerDay, ObservedHours: rate.Period.Hours(),
 		SizeFactor: float64(rate.SegmentBytes) / float64(s.SegmentBytes), RateFactor: float64(rate.BytesPerDay) / float64(s.LogBytesPerDay),
+		Images: rate.Images, tasks: rate.Tasks,
 	}
+}
+
+// imageInterval returns the time between the automatic media images of the target of --like,
+// or 0. IMGLOGLN counts as the time in which the target writes that much.
+func (s *scenario) imageInterval() time.Duration {
+	if s.Like == nil || s.Like.Images == nil {
+		return 0
+	}
+	perDay := 0.0
+	if minutes := s.Like.Images.Minutes; minutes > 0 {
+		perDay = day.Minutes() / float64(minutes)
+	}
+	if megabytes := s.Like.Images.Megabytes; megabytes > 0 {
+		perDay = max(perDay, float64(s.Like.LogBytesPerDay)/float64(megabytes<<20))
+	}
+	if perDay*maxNights < 1 {
+		return 0
+	}
+	// More than one image for each segment would free nothing more.
+	return time.Duration(float64(day) / min(perDay, maxSegmentsPerDay)).Round(time.Minute)
 }
 
 // createEstate creates the simulated system and starts its workload.
@@ -81,6 +108,12 @@ func (s *scenario) createEstate(ctx context.Context, e *sim.Estate) error {
 	model := models[s.Platform]
 	if err := model.create(ctx, e, s.SegmentBytes); err != nil {
 		return err
+	}
+	if interval := s.imageInterval(); interval > 0 {
+		alter := fmt.Appendf(nil, "ALTER QMGR IMGSCHED(AUTO) IMGINTVL(%.0f)\n", interval.Minutes())
+		if err := simcli.CheckCommand(e.Control(ctx, targetName, []string{"runmqsc", targetName}, alter)); err != nil {
+			return err
+		}
 	}
 	profile, err := workload.BundledProfile("deep")
 	if err != nil {
