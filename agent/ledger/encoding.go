@@ -17,6 +17,13 @@ var gzipWriters sync.Pool
 // compress compresses the body of an audit log row with gzip. A run record that lists
 // 10,000 journal receivers shrinks from 4 MB to about a tenth of that.
 func compress(body []byte) ([]byte, error) {
+	return compressOutput(func(w io.Writer) error {
+		_, err := w.Write(body)
+		return err
+	})
+}
+
+func compressOutput(write func(io.Writer) error) ([]byte, error) {
 	var compressed bytes.Buffer
 	w, ok := gzipWriters.Get().(*gzip.Writer)
 	if !ok {
@@ -24,7 +31,7 @@ func compress(body []byte) ([]byte, error) {
 	}
 	defer gzipWriters.Put(w)
 	w.Reset(&compressed)
-	if _, err := w.Write(body); err != nil {
+	if err := write(w); err != nil {
 		return nil, err
 	}
 	if err := w.Close(); err != nil {
@@ -53,11 +60,12 @@ func decompress(compressed []byte) ([]byte, error) {
 
 // encodeRecord returns a run record as compressed JSON, the body of its audit log row.
 func encodeRecord(rec record.Record) ([]byte, error) {
-	body, err := json.Marshal(rec)
+	// json.Marshal would make one more copy of a large record.
+	body, err := compressOutput(func(w io.Writer) error { return json.NewEncoder(w).Encode(rec) })
 	if err != nil {
 		return nil, fmt.Errorf("writing the record: %w", err)
 	}
-	return compress(body)
+	return body, nil
 }
 
 // decodeRecord decodes a record and rejects an unknown schema.

@@ -11,8 +11,8 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
+	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/agent/run/operation"
-	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -54,7 +54,7 @@ type applier struct {
 	unrecorded        []sdk.Result                     // delete results not yet written to the ledger
 	deleteStopReason  string                           // why this run deletes no more segments; empty if it continues
 	verifiedAt        map[recovery.SegmentID]time.Time // when this run made and verified a segment's copy
-	deleted           []recovery.Segment               // by this run
+	deleted           []deletedSegment                 // by this run
 	reconcileFindings []finding.Finding                // from checking the unfinished actions of earlier runs; reported with the plan's findings
 
 	connectionFailures connectionFailures
@@ -77,24 +77,20 @@ func (r *runner) newApplier(j job) *applier {
 // applyTarget applies the jobs of one target, one after another, and looks after its copies.
 func (r *runner) applyTarget(ctx context.Context, jobs []job, out []record.Target) {
 	target, shared := jobs[0].target, &targetState{}
-	var copies []store.Entry
 	if !jobs[0].onZOS() {
 		var err error
 		if shared.started, err = r.Env().AgentTime(ctx, target); err != nil { // all copies then count as due
 			r.Log.Warn("cannot read the clock", "target", target.Name, "err", err)
 		}
-		copies = r.Env().StoredCopies(ctx, target)
-		r.recheckDamagedCopies(ctx, copies)
+		shared.copies = r.Env().StoredCopies(ctx, target)
+		r.recheckDamagedCopies(ctx, shared.copies)
 	}
 	for i, j := range jobs {
 		leaseCtx, stop := j.lease.Context(ctx)
 		out[i] = r.applyJob(leaseCtx, j, shared)
 		stop()
 	}
-	if shared.planned.Locate == nil || shared.planned.IsStandby() { // the log was not observed
-		return
-	}
-	findings := r.verifyNeededCopies(ctx, target, copies, shared)
+	findings := r.verifyNeededCopies(ctx, target, shared)
 	hasLog := slices.ContainsFunc(out, func(t record.Target) bool { return !t.NoLog })
 	for i, j := range jobs {
 		if len(findings) > 0 && (!out[i].NoLog || !hasLog) {
@@ -184,7 +180,7 @@ func (a *applier) apply(ctx context.Context) (rec record.Target, err error) {
 	if err := a.checkConfig(); err != nil { // reported even if there is nothing to do
 		a.blockPlan(&firstPlan, []finding.Finding{finding.New(finding.RunStopped, "%v", err)})
 	}
-	return a.runRounds(ctx, firstPlan)
+	return a.runRounds(ctx, &firstPlan)
 }
 
 // stoppedRecord adds a request to stop to the record. It returns err unless the request
@@ -239,14 +235,14 @@ func (a *applier) plan(ctx context.Context) (planned jobPlan, err error) {
 	})
 	planned.plan.Decision = recovery.Decision{} // it is large, and the record has its verdicts
 	if planned.snapshot.Locate != nil {
-		a.shared.planned = planned.snapshot
+		a.shared.needed = neededCopies(a.shared.copies, planned.snapshot)
 	}
 	return planned, err
 }
 
 // runRounds executes the plan, and plans again as long as the plugin asks for it, up to
 // maxRounds. A saved plan has only one round.
-func (a *applier) runRounds(ctx context.Context, planned jobPlan) (record.Target, error) {
+func (a *applier) runRounds(ctx context.Context, planned *jobPlan) (record.Target, error) {
 	var err error
 	for a.round = 1; !planned.blocked && len(planned.plan.Actions) > 0; a.round++ {
 		if err = a.executePlan(ctx, planned); err != nil || !planned.plan.Replan || a.round == maxRounds || a.job.saved != nil {
@@ -255,6 +251,7 @@ func (a *applier) runRounds(ctx context.Context, planned jobPlan) (record.Target
 		if slices.ContainsFunc(planned.plan.Actions, a.isUnfinishedSegmentAction) {
 			break // the next round would repeat it
 		}
+		planned.plan.Actions = nil // they are large, and the record has them
 		if planned, err = a.replan(ctx); err != nil {
 			err = cmp.Or(context.Cause(ctx), err)
 			break
@@ -263,6 +260,7 @@ func (a *applier) runRounds(ctx context.Context, planned jobPlan) (record.Target
 	}
 	// If the guard has a snapshot of the log, take a final one to verify the result.
 	if a.guard != nil && len(a.guard.snapshot.Inventories) > 0 {
+		a.guard, planned.plan.Actions = nil, nil // free their memory for that snapshot
 		if readErr := a.readBack(context.WithoutCancel(ctx)); err == nil {
 			err = readErr
 		}
@@ -278,37 +276,38 @@ func (a *applier) isUnfinishedSegmentAction(action sdk.Action) bool {
 }
 
 // executePlan checks one plan with the deletion guard and performs its actions.
-func (a *applier) executePlan(ctx context.Context, planned jobPlan) error {
+func (a *applier) executePlan(ctx context.Context, planned *jobPlan) error {
 	// Leave out the actions that need an opt-in that the task's allow list lacks.
-	if planned.plan.Actions = a.withholdWithoutOptIn(planned.plan.Actions); len(planned.plan.Actions) == 0 {
+	plan := planned.plan
+	if plan.Actions = a.withholdWithoutOptIn(plan.Actions); len(plan.Actions) == 0 {
 		return nil
 	}
 	a.shared.invalidate() // the target is about to change, so cached responses become stale
 	start := time.Now()
-	err := a.prepareRound(ctx, planned)
+	err := a.prepareRound(ctx, planned, plan.Actions)
 	if err != nil {
-		a.skipRemaining(planned.plan.Actions, err.Error())
+		a.skipRemaining(plan.Actions, err.Error())
 		return err
 	}
 	stopLogging := context.AfterFunc(ctx, func() {
 		a.Log.InfoContext(ctx, "stopping; waiting for the current action to end", "target", a.job.target.Name)
 	})
-	lacksStore := a.lacksStore(a.job, planned.plan) // the findings give the reason
-	for _, action := range planned.plan.Actions {
+	lacksStore := a.lacksStore(a.job, plan) // the findings give the reason
+	for _, action := range plan.Actions {
 		if lacksStore && action.Kind == sdk.KindArchive {
 			a.setResult(action, resultf(sdk.Skipped, "no usable store"))
 		}
 	}
-	err = a.perform(ctx, planned.plan.Actions)
+	err = a.perform(ctx, plan.Actions)
 	stopLogging()
 	a.Log.Info("plan executed", "run", a.ID, "target", a.job.target.Name, "policy", a.job.policy.Name, "task", a.job.task.Name,
-		"round", a.round, "actions", len(planned.plan.Actions), "dur", time.Since(start))
+		"round", a.round, "actions", len(plan.Actions), "dur", time.Since(start))
 	return err
 }
 
 // prepareRound opens the writer, and has the deletion guard check the whole plan again,
 // against a fresh snapshot, before the first action runs.
-func (a *applier) prepareRound(ctx context.Context, planned jobPlan) error {
+func (a *applier) prepareRound(ctx context.Context, planned *jobPlan, actions []sdk.Action) error {
 	if err := a.openWriter(ctx); err != nil {
 		return err
 	}
@@ -317,12 +316,13 @@ func (a *applier) prepareRound(ctx context.Context, planned jobPlan) error {
 	if a.guard == nil || len(a.guard.snapshot.Inventories) == 0 {
 		a.guard = newDeletionGuard(a.job.target, a.constraintsFor(a.job), planned.snapshot, a.Now, a.takeSnapshot)
 	}
-	if a.job.needsSnapshot(planned.plan.Actions...) {
+	planned.snapshot = snapshot.Snapshot{} // it is large, and must not outlive the guard's use of it
+	if a.job.needsSnapshot(actions...) {
 		a.guard.invalidate()
 		if err := a.guard.refresh(ctx); err != nil {
 			return err
 		}
-		if stop := a.guard.checkPlan(planned.plan.Actions); stop != nil {
+		if stop := a.guard.checkPlan(actions); stop != nil {
 			return stop
 		}
 	}
@@ -345,11 +345,11 @@ func (a *applier) nextRound() {
 
 // replan plans the next round. To keep action IDs unique in the run, it prefixes them
 // with the round number, as in "2:ID".
-func (a *applier) replan(ctx context.Context) (jobPlan, error) {
+func (a *applier) replan(ctx context.Context) (*jobPlan, error) {
 	a.nextRound()
 	planned, err := a.plan(ctx)
 	if err != nil {
-		return planned, err
+		return &planned, err
 	}
 	prefix := fmt.Sprintf("%d:", a.round+1)
 	for i := range planned.plan.Actions {
@@ -362,7 +362,7 @@ func (a *applier) replan(ctx context.Context) (jobPlan, error) {
 		planned.record.Actions[i].ID, planned.record.Actions[i].DependsOn = action.ID, append([]string{}, action.DependsOn...)
 	}
 	a.mergeRound(planned.record)
-	return planned, nil
+	return &planned, nil
 }
 
 // roundFindings describe a state that media images and deletions change.

@@ -135,7 +135,7 @@ func TestReadBackIgnoresReusedName(t *testing.T) {
 	// another fingerprint it counts, and there is no finding.
 	for fingerprint, wantDeleted := range map[string]int{first.Fingerprint: 0, first.Fingerprint + " and again": 1} {
 		a.record = &record.Target{}
-		a.deleted = []recovery.Segment{{ID: first.ID, Bytes: 100, Fingerprint: fingerprint}}
+		a.deleted = []deletedSegment{{ID: first.ID, Bytes: 100, Fingerprint: fingerprint}}
 		fixture.must(a.readBack(t.Context()))
 		if readBack := a.record.ReadBack; readBack.Deleted != wantDeleted || readBack.BytesFreed != int64(wantDeleted)*100 || len(a.record.Findings) != 1-wantDeleted {
 			t.Errorf("fingerprint %q: read-back %+v, findings %v", fingerprint, *readBack, a.record.Findings)

@@ -163,7 +163,12 @@ func (a *applier) isMarkedArchived(id recovery.SegmentID) bool {
 // refreshAndCheckMarked takes a new snapshot and then calls isMarkedArchived.
 func (a *applier) refreshAndCheckMarked(ctx context.Context, id recovery.SegmentID) bool {
 	a.guard.invalidate()
-	return a.guard.refresh(ctx) == nil && a.isMarkedArchived(id)
+	previous := *a.guard
+	if a.guard.refresh(ctx) != nil {
+		*a.guard = previous // the run may continue
+		return false
+	}
+	return a.isMarkedArchived(id)
 }
 
 // verifyCopy reads a segment's copy and, if the segment is a file, compares the copy with
@@ -211,7 +216,7 @@ func (a *applier) performDeletes(ctx context.Context, actions []sdk.Action) erro
 			if err := a.deleteBatch(ctx, batch); err != nil {
 				return err
 			}
-			batch = nil
+			batch = batch[:0]
 			clear(inBatch)
 		}
 		if a.deleteStopReason != "" {
@@ -453,9 +458,16 @@ func isUnsaved(s recovery.Segment) bool {
 	return s.State != recovery.Saved && s.State != recovery.Freed
 }
 
+// deletedSegment is what readBack needs to know of a segment.
+type deletedSegment struct {
+	ID          recovery.SegmentID
+	Fingerprint string
+	Bytes       int64
+}
+
 // confirmDeleted counts a segment as deleted and returns the result of its action.
 func (a *applier) confirmDeleted(segment recovery.Segment, evidence string) sdk.Result {
 	a.guard.countDeleted(segment.ID.QueueManager)
-	a.deleted = append(a.deleted, segment)
+	a.deleted = append(a.deleted, deletedSegment{segment.ID, segment.Fingerprint, segment.Bytes})
 	return sdk.Result{State: sdk.Done, Evidence: cmp.Or(evidence, "confirmed by the system")}
 }

@@ -97,13 +97,25 @@ func dueForVerification(copies []store.Entry, now time.Time) []store.Entry {
 	return copies
 }
 
+// neededCopies returns the usable copies that the log needs and that this host looks after.
+func neededCopies(copies []store.Entry, snap snapshot.Snapshot) []store.Entry {
+	if snap.IsStandby() {
+		return nil
+	}
+	var needed []store.Entry
+	for _, entry := range copies {
+		if entry.Problem == nil && snap.NeedOf(entry.Copy).Required {
+			needed = append(needed, entry)
+		}
+	}
+	return needed
+}
+
 // verifyNeededCopies reads the needed copies that are due, and returns the findings. It
 // runs after the actions and without the target's lease, so that it delays neither the
 // freeing of space nor a restore.
-func (r *runner) verifyNeededCopies(ctx context.Context, target mq.Target, copies []store.Entry, shared *targetState) []finding.Finding {
-	due := dueForVerification(slices.DeleteFunc(copies, func(e store.Entry) bool {
-		return e.Problem != nil || !shared.planned.NeedOf(e.Copy).Required
-	}), shared.started)
+func (r *runner) verifyNeededCopies(ctx context.Context, target mq.Target, shared *targetState) []finding.Finding {
+	due := dueForVerification(shared.needed, shared.started)
 	if len(due) == 0 {
 		return nil
 	}

@@ -136,7 +136,10 @@ func (g *deletionGuard) setSnapshot(snap snapshot.Snapshot) {
 	}
 	g.snapshot = snap
 	g.planGuard = newGuard(snap.Snapshot, true /* applyLimits */, false /* migrate */)
-	g.segmentGuard = newGuard(snap.Snapshot, false /* applyLimits */, false /* migrate */)
+	g.segmentGuard = g.planGuard
+	if slices.ContainsFunc(g.constraints, func(c Constraint) bool { return c.Rule.MaxDeletes != 0 || c.Rule.MaxPercent != 0 }) {
+		g.segmentGuard = newGuard(snap.Snapshot, false /* applyLimits */, false /* migrate */)
+	}
 	if g.migrates() {
 		// z/OS has no stores, so the snapshot has no copies to leave out, and segmentGuard
 		// already gives the verdicts for empty stores.
@@ -169,11 +172,14 @@ func (g *deletionGuard) dependsOnCopy(a sdk.Action) bool {
 // refresh takes a new snapshot if the current one is marked as stale or is older than
 // maxSnapshotAge, or if the clock has gone back. It fails if the new snapshot is not a
 // continuation of the same log, for example after a restart of the queue manager. The
-// error is a *StopError or the context's error.
+// error is a *StopError or the context's error. After an error the guard knows no
+// segments, and so permits nothing.
 func (g *deletionGuard) refresh(ctx context.Context) error {
 	if !g.isStale && g.now().Sub(g.takenAt) < maxSnapshotAge && !g.now().Before(g.takenAt) {
 		return nil
 	}
+	g.setSnapshot(g.snapshot.WithoutSegments()) // two snapshots of a long log take too much memory
+	g.takenAt, g.isStale = time.Time{}, true
 	fresh, err := g.observe(ctx)
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -330,9 +336,12 @@ func (g *deletionGuard) checkOrder(plan []sdk.Action) *StopError {
 			continue
 		}
 		// remaining lists the segments that hold log data, oldest first.
-		remaining := slices.DeleteFunc(slices.Clone(inv.Segments), func(s recovery.Segment) bool {
-			return s.State == recovery.Absent || s.State == recovery.Empty || s.State == recovery.Reuse
-		})
+		remaining := make([]*recovery.Segment, 0, len(inv.Segments))
+		for i, s := range inv.Segments {
+			if s.State != recovery.Absent && s.State != recovery.Empty && s.State != recovery.Reuse {
+				remaining = append(remaining, &inv.Segments[i])
+			}
+		}
 		for _, a := range plan {
 			if a.Kind != sdk.KindDelete || a.Segment.QueueManager != inv.QueueManager {
 				continue

@@ -125,6 +125,18 @@ func TestGuardRefresh(t *testing.T) {
 	}
 }
 
+// The run continues after this check fails, and a guard without segments would count
+// every extent as marked.
+func TestFailedMarkCheckKeepsSnapshot(t *testing.T) {
+	a := &applier{guard: newDeletionGuard(testJob().target, nil, baseSnapshot(), time.Now, func(context.Context) (snapshot.Snapshot, error) {
+		return snapshot.Snapshot{}, errors.New("the connection broke")
+	})}
+	id := baseSnapshot().Inventories[0].Segments[0].ID
+	if a.refreshAndCheckMarked(t.Context(), id) || a.guard.snapshot.Present[id] == nil {
+		t.Errorf("%s counts as marked, or the guard has lost it", id)
+	}
+}
+
 // If the guard cannot observe the target, it stops the run with a StopError. If the
 // context was canceled, it returns the context's error instead.
 func TestGuardRefreshFails(t *testing.T) {
@@ -139,7 +151,7 @@ func TestGuardRefreshFails(t *testing.T) {
 	if err := guard.refresh(ctx); !errors.Is(err, context.Canceled) || errors.As(err, &stop) {
 		t.Errorf("with a canceled context: error %v, want context.Canceled", err)
 	}
-	if !guard.isStale || len(guard.snapshot.Present) == 0 {
+	if !guard.isStale || guard.snapshot.StartTime != baseSnapshot().StartTime {
 		t.Error("the guard adopted a failed snapshot")
 	}
 }

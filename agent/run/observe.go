@@ -133,7 +133,8 @@ func (s AgentState) CheckStore(ctx context.Context, name string, target mq.Targe
 type targetState struct {
 	responses *querycache.Cache // nil if none are cached
 	started   time.Time         // the agent's time; see [operation.Env.AgentTime]
-	planned   snapshot.Snapshot // of the latest plan, on a platform with stores
+	copies    []store.Entry     // in the stores when the apply began
+	needed    []store.Entry     // those of copies that the log needed at the latest plan
 	logCopy   int               // on z/OS, the copy (1 or 2) of the dual archive logs from which this run deletes; 0 until the first deletion
 }
 

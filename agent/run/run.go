@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -170,6 +171,11 @@ func Run(ctx context.Context, opts Options) (record.Record, error) {
 // FinishRun stores the final record of a run, even if ctx is canceled. Its error wraps
 // [ErrNotRecorded] only if it is temporary, because the agent then repeats the run.
 func FinishRun(ctx context.Context, env operation.Env, rec record.Record) error {
+	// Encoding a large record allocates faster than the collector frees the run's garbage.
+	const manySegments = 50_000
+	if rec.Totals.Segments > manySegments {
+		debug.FreeOSMemory()
+	}
 	switch err := env.Ledger.FinishRun(context.WithoutCancel(ctx), rec); {
 	case err == nil:
 		if err := env.Ledger.Expire(ctx); err != nil && ctx.Err() == nil {

@@ -78,7 +78,7 @@ func TestDiscontinuity(t *testing.T) {
 }
 
 // If a new snapshot is not a continuation of the same log, the guard stops the run and
-// keeps its previous snapshot.
+// does not adopt it.
 func TestGuardStopsOnDiscontinuity(t *testing.T) {
 	for name, test := range laterSnapshots() {
 		t.Run(name, func(t *testing.T) {

@@ -151,8 +151,9 @@ func isZeroed(path string) bool {
 	if err != nil {
 		return false
 	}
-	head, err := io.ReadAll(io.LimitReader(f, mq.ZeroedBytes))
-	return errors.Join(err, f.Close()) == nil && connect.IsZeroed(head)
+	var head [mq.ZeroedBytes]byte
+	n, err := f.ReadAt(head[:], 0)
+	return f.Close() == nil && (err == nil || errors.Is(err, io.EOF)) && connect.IsZeroed(head[:n])
 }
 
 // Space implements [connect.FileSystem].

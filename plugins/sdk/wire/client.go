@@ -75,7 +75,25 @@ func (c *Client) Plan(ctx context.Context, request sdk.Request, querier mq.Queri
 	if err != nil {
 		return sdk.Plan{}, err
 	}
+	shareStrings(reply.Plan)
 	return *reply.Plan, nil
+}
+
+// shareStrings saves memory: most segments of a long log have the same reasons, and
+// decoding makes a copy for each.
+func shareStrings(plan *sdk.Plan) {
+	for _, m := range plan.Decision.Managers {
+		for i := 1; i < len(m.Verdicts); i++ {
+			if m.Verdicts[i] == m.Verdicts[i-1] {
+				m.Verdicts[i] = m.Verdicts[i-1]
+			}
+		}
+	}
+	for i := 1; i < len(plan.Actions); i++ {
+		if previous := plan.Actions[i-1].Reason; plan.Actions[i].Reason == previous {
+			plan.Actions[i].Reason = previous
+		}
+	}
 }
 
 func (c *Client) validate(plan *sdk.Plan) error {

@@ -9,6 +9,7 @@ import (
 
 	goplugin "github.com/hashicorp/go-plugin"
 	"google.golang.org/grpc/encoding"
+	"google.golang.org/grpc/mem"
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -100,20 +101,26 @@ const maxObjects = 4 << 20
 // codec is the gRPC encoding of a [Message].
 type codec struct{}
 
-func init() { encoding.RegisterCodec(codec{}) }
+func init() { encoding.RegisterCodecV2(codec{}) }
 
 func (codec) Name() string { return "mqhk" }
 
-func (codec) Marshal(v any) ([]byte, error) {
+func (codec) Marshal(v any) (mem.BufferSlice, error) {
 	line, err := json.Marshal(v)
 	if m, ok := v.(*Message); ok && len(m.Body) > 0 {
 		line = slices.Concat(line, []byte("\n"), m.Body)
 	}
-	return line, err
+	return mem.BufferSlice{mem.SliceBuffer(line)}, err
 }
 
-func (codec) Unmarshal(data []byte, v any) error {
-	line, body, _ := bytes.Cut(data, []byte("\n"))
+func (codec) Unmarshal(data mem.BufferSlice, v any) error {
+	line, body, _ := bytes.Cut(data.Materialize(), []byte("\n"))
+	// gRPC would keep its copy of a large plan until it is decoded. Free that now, and
+	// leave empty buffers for gRPC to free.
+	for i, buffer := range data {
+		buffer.Free()
+		data[i] = mem.SliceBuffer(nil)
+	}
 	if bytes.Count(line, []byte("{")) > maxObjects {
 		return fmt.Errorf("the message has more than %d objects", maxObjects)
 	}

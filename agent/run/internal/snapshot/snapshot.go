@@ -143,6 +143,15 @@ func (snap Snapshot) Totals() (count int, bytes int64) {
 	return count, bytes
 }
 
+// WithoutSegments returns what [Discontinuity] needs of the earlier snapshot.
+func (snap Snapshot) WithoutSegments() Snapshot {
+	inventories := slices.Clone(snap.Inventories)
+	for i := range inventories {
+		inventories[i].Segments = nil
+	}
+	return Snapshot{Snapshot: platform.Snapshot{Inventories: inventories}, StartTime: snap.StartTime}
+}
+
 // Discontinuity returns why a later snapshot is not a continuation of an earlier one, or
 // "" if it is. In a continuation:
 //   - the queue managers are the same and have not been restarted;

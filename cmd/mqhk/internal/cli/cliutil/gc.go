@@ -16,7 +16,7 @@ const (
 	defaultGCPercent = 100
 
 	// memoryGoal leaves room within 300 MB for the program itself and for SQLite.
-	memoryGoal = 200 << 20
+	memoryGoal = 228 << 20
 
 	// minGCPercent is the lowest GOGC that tuneGCForTranscript sets.
 	minGCPercent = 10
@@ -38,7 +38,7 @@ func LimitMemory() {
 	}
 	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 	metrics.Read(live)
-	debug.SetMemoryLimit(max(memoryGoal, int64(live[0].Value.Uint64())*4/3))
+	debug.SetMemoryLimit(max(memoryGoal, int64(live[0].Value.Uint64())*5/4))
 	runtime.AddCleanup(new(*int), func(struct{}) { LimitMemory() }, struct{}{})
 }
 
