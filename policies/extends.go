@@ -91,10 +91,17 @@ func (b *block) override(other *block) {
 
 // checkBase reports p if it extends a name that another policy of c has redefined. The
 // author may expect the rules of that policy, which may keep more than the bundled one.
+// It also reports a task that matches a target which the policy's targets exclude.
 func (c *Configuration) checkBase(p Policy) (diags Diagnostics) {
 	if other, ok := c.Policy(p.Extends); ok && p.Extends != "" && !other.Bundled && other.Name != p.Name {
 		diags.add(p.extendsAt, fmt.Sprintf("cannot extend %q", p.Extends),
 			"the policy at %s replaces the bundled one, and only a bundled policy can be extended; rename that policy, or copy its block", other.At)
+	}
+	for _, t := range p.Tasks {
+		excluded, found := findFirst(c.Targets, func(target Target) bool { return target.Matches(t.Targets) && !target.Matches(p.targets) })
+		if found && len(p.targets) > 0 {
+			diags.add(t.args["targets"].value.at, "target outside the policy", "this matches %s, which the policy's targets exclude; narrow or remove one of the two lists", excluded.Name)
+		}
 	}
 	return diags
 }

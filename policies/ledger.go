@@ -89,7 +89,7 @@ func LoadLedger(paths ...string) (Ledger, error) {
 			}
 		}
 	}
-	if r.config.Ledger.At.Line == 0 {
+	if !r.config.Ledger.IsShared() {
 		invalid = append(invalid, suspect...)
 	}
 	return r.config.Ledger, invalid.err()

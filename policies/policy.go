@@ -25,6 +25,7 @@ type Policy struct {
 	At Position
 
 	mode      Mode     // of the tasks that set none
+	targets   []string // the targets argument, which restricts all tasks
 	extendsAt Position // position of the extends argument
 }
 
@@ -202,10 +203,12 @@ func (t StoreTask) Name() string {
 
 // AsTask returns the name, targets and schedule of a store task of p as a Task, which has
 // no plugin. Its targets are those of p's tasks, except those for z/OS, which uses no stores.
+// A prune also leaves out the tasks that override the mode with plan.
 func (p Policy) AsTask(s StoreTask) Task {
 	task := Task{Name: s.Name(), Store: s.Store, Schedule: &s.Schedule, At: s.At}
 	for _, t := range p.Tasks {
-		if !t.isZOSOnly() {
+		isPaused := p.mode == Apply && t.Schedule != nil && t.Schedule.Mode == Plan
+		if !t.isZOSOnly() && (!isPaused || s.Operation != PruneStore) {
 			task.Targets = append(task.Targets, narrowTargets([]string{"ibmi/*", "multiplatforms/*"}, t.Targets)...)
 		}
 	}

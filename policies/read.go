@@ -12,7 +12,7 @@ import (
 )
 
 func (r *reader) readPolicy(b *block) {
-	p := Policy{Extends: b.text("extends"), extendsAt: b.pos("extends")}
+	p := Policy{Extends: b.text("extends"), extendsAt: b.pos("extends"), targets: mapSlice(b.list("targets"), withPlatform)}
 	p.Name, p.At = r.label(b, 0)
 	r.check(b, "store", "invalid name", checkName)
 	if b.has("extends") {
@@ -123,7 +123,7 @@ func (r *reader) readStoreTask(b *block, p *Policy) {
 		r.diags.add(t.At, fmt.Sprintf("unknown operation %q", t.Operation), "%s", suggest(b.labels[0], known))
 	}
 	s := cmp.Or(r.readSchedule(b, *p), p.Schedule)
-	own, hasTargets := b.single("schedule"), len(p.AsTask(t).Targets) > 0
+	own, hasTargets := b.single("schedule"), len(p.AsTask(StoreTask{}).Targets) > 0
 	switch {
 	case !b.isEnabled(), b.inherited && !hasTargets:
 		return

@@ -26,6 +26,8 @@ const (
 	// minGrowth is the percentage points by which usage must grow before a trigger runs its
 	// task again. Other files may keep a disk above the threshold for months.
 	minGrowth = 2
+	// From criticalPercent on, there is no room left to wait for growth.
+	criticalPercent = 95
 )
 
 // trigger returns the task's trigger, or nil.
@@ -63,7 +65,7 @@ func (s *Scheduler) checkTrigger(ctx context.Context, r ScheduledRun) {
 		return
 	}
 	used, err := s.measure(ctx, r, state)
-	if err == nil && used >= max(trigger.UsedPercent, state.lowestUsed+minGrowth) && r.At.Sub(state.lastTriggered).Abs() >= trigger.MinInterval {
+	if err == nil && used >= max(trigger.UsedPercent, min(state.lowestUsed+minGrowth, criticalPercent)) && r.At.Sub(state.lastTriggered).Abs() >= trigger.MinInterval {
 		r.Trigger, err = s.triggerReason(ctx, r, used)
 	}
 	release()

@@ -36,7 +36,7 @@ const (
 	kindNote        = "note"         // a note was added
 	kindSavePlan    = "save-plan"    // a plan was saved
 	kindConsumePlan = "consume-plan" // a saved plan was used
-	kindAlarm       = "alarm"        // an archive command failed
+	kindAlarm       = "alarm"        // an operation outside a run failed
 	kindClear       = "clear"        // an alarm ended
 	kindExpiry      = "expiry"       // a day has passed, and old rows may have been deleted
 	kindAccepted    = "accepted"     // an operator accepted a head file mismatch; see Ledger.Accept

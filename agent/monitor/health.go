@@ -96,16 +96,16 @@ func taskFindings(t record.Target, dryRun bool) []finding.Finding {
 	if t.Error == "" && t.ReadBack == nil { // an apply reports the violations that it observes
 		findings = append(findings, unmetGuarantee(t.Recovery)...)
 	}
-	if t.Totals.Waiting > 0 && !hasCode(t.Findings, finding.StoreUnusable) {
+	if t.Totals.Waiting > 0 && !finding.Has(t.Findings, finding.StoreUnusable) {
 		findings = append(findings, finding.New(finding.StoreUnusable, "only %d of %s can be deleted until a store is available",
 			t.Totals.Delete-t.Totals.Waiting, humanize.Count(t.Totals.Delete, "segment")))
 	}
 	for i, f := range findings {
-		if f.Code == finding.StoreUnusable && t.Totals.Waiting > 0 && !dryRun && !hasCode(t.Findings, finding.FirstRun) {
+		if f.Code == finding.StoreUnusable && t.Totals.Waiting > 0 && !dryRun && !finding.Has(t.Findings, finding.FirstRun) {
 			findings[i].Severity = finding.Critical // housekeeping cannot proceed
 		}
 	}
-	if n := len(t.Unanswered); n > 0 && !slices.ContainsFunc(t.Findings, reportsMissingData) && !hasCode(t.Findings, finding.Standby) {
+	if n := len(t.Unanswered); n > 0 && !slices.ContainsFunc(t.Findings, reportsMissingData) && !finding.Has(t.Findings, finding.Standby) {
 		findings = append(findings, finding.New(finding.NotChecked, "no response to %s, first %s", humanize.Count(n, "query"), t.Unanswered[0]).
 			WithMeasurement(float64(n), finding.Count))
 	}
@@ -117,10 +117,6 @@ func taskFindings(t record.Target, dryRun bool) []finding.Finding {
 			About(t.Plugin).WithRemedy(`Allow "custom" only for a plugin that you trust.`))
 	}
 	return findings
-}
-
-func hasCode(findings []finding.Finding, code finding.Code) bool {
-	return slices.ContainsFunc(findings, func(f finding.Finding) bool { return f.Code == code })
 }
 
 func reportsMissingData(f finding.Finding) bool {
@@ -165,7 +161,7 @@ func actionFindings(t record.Target) []finding.Finding {
 	notStarted := func(a record.Action) bool {
 		return slices.Contains([]sdk.State{"", sdk.Planned, sdk.Skipped}, a.Outcome)
 	}
-	isExplained := t.Error != "" || hasCode(t.Findings, finding.FirstRun) ||
+	isExplained := t.Error != "" || finding.Has(t.Findings, finding.FirstRun) ||
 		slices.ContainsFunc(t.Findings, func(f finding.Finding) bool { return f.BlocksDeletion })
 	unsuccessful := slices.DeleteFunc(slices.Clone(t.Actions), func(a record.Action) bool {
 		return a.Outcome == sdk.Done || t.Withheld(a) || isExplained && notStarted(a)

@@ -46,9 +46,9 @@ func TaskRecoverability(plan record.Target) (worst Recoverability) {
 			}
 		}
 		return worst
-	case hasCode(plan.Findings, finding.CircularLog), hasCode(plan.Findings, finding.Standby):
+	case finding.Has(plan.Findings, finding.CircularLog), finding.Has(plan.Findings, finding.Standby):
 		return NotAssessed // a circular log has no media recovery, and the log of a standby is not read
-	case hasCode(plan.Findings, finding.NoRoomToRestore) || hasCode(plan.Findings, finding.SegmentDamaged):
+	case finding.Has(plan.Findings, finding.NoRoomToRestore) || finding.Has(plan.Findings, finding.SegmentDamaged):
 		return NotRecoverable // also if only a noted backup is affected, which has no scenario
 	}
 	r := plan.Recovery.Readiness
@@ -57,7 +57,7 @@ func TaskRecoverability(plan record.Target) (worst Recoverability) {
 	}
 	worst = max(ScenarioRecoverability(r.Restart), ScenarioRecoverability(r.MediaRecovery), ScenarioRecoverability(r.StartupDamage))
 	// The plan assumes that a store is available. Without one, the segments stay on the system.
-	if worst == RecoverableAfterRestore && plan.ReadBack == nil && hasCode(plan.Findings, finding.StoreUnusable) && plan.Totals.Archived == 0 {
+	if worst == RecoverableAfterRestore && plan.ReadBack == nil && finding.Has(plan.Findings, finding.StoreUnusable) && plan.Totals.Archived == 0 {
 		worst = Recoverable
 	}
 	// Deletion is usually blocked because data is missing or contradictory. For example, the

@@ -92,7 +92,7 @@ func (l *Checklist) Add(description string, result CheckResult, uses ...Use) {
 func (l *Checklist) AddObservation(findings []finding.Finding) {
 	const description = "log and recovery points"
 	verdict := No
-	if slices.ContainsFunc(findings, func(f finding.Finding) bool { return f.Code == finding.NoResponse }) {
+	if finding.Has(findings, finding.NoResponse) {
 		verdict = Unknown
 	}
 	if !slices.ContainsFunc(findings, func(f finding.Finding) bool { return f.BlocksDeletion }) {

@@ -73,7 +73,7 @@ func newResult(rec record.Record, plans []record.Target, policy string) result {
 		c := countChanges(plan, rec.DryRun)
 		// An apply would skip these segments. With a transcript there is no apply: the
 		// operator submits the commands.
-		if rec.DryRun && hasFinding(plan, finding.OptInRequired) && !slices.Contains(rec.Run.Transcripts, plan.Name) {
+		if rec.DryRun && finding.Has(plan.Findings, finding.OptInRequired) && !slices.Contains(rec.Run.Transcripts, plan.Name) {
 			c = changes{waiting: c.waiting + c.deleted, other: c.other}
 		}
 		r.changes.add(c)
@@ -249,11 +249,7 @@ func recoverabilityCell(r monitor.Recoverability) cell {
 }
 
 // lacksStore reports whether the task has no usable store to archive to.
-func lacksStore(plan record.Target) bool { return hasFinding(plan, finding.StoreUnusable) }
-
-func hasFinding(plan record.Target, code finding.Code) bool {
-	return slices.ContainsFunc(plan.Findings, func(f finding.Finding) bool { return f.Code == code })
-}
+func lacksStore(plan record.Target) bool { return finding.Has(plan.Findings, finding.StoreUnusable) }
 
 // isUnfinished reports whether the run was killed or is still running. The ledger then has
 // only its targets and tasks, and the actions that it has announced.

@@ -367,7 +367,8 @@ func (a *applier) replan(ctx context.Context) (*jobPlan, error) {
 
 // roundFindings describe a state that media images and deletions change.
 var roundFindings = []finding.Code{
-	finding.MediaPointNotMoving, finding.RestartPointNotMoving, finding.RecoveryPointPinned, finding.ChainLong, finding.DiskFilling,
+	finding.MediaPointNotMoving, finding.RestartPointNotMoving, finding.RecoveryPointPinned,
+	finding.ChainLong, finding.DiskFilling, finding.RestoreRequired,
 }
 
 // mergeRound adds a later round to the record. The verdicts and roundFindings are replaced;

@@ -178,7 +178,11 @@ func FinishRun(ctx context.Context, env operation.Env, rec record.Record) error 
 	}
 	switch err := env.Ledger.FinishRun(context.WithoutCancel(ctx), rec); {
 	case err == nil:
-		if err := env.Ledger.Expire(ctx); err != nil && ctx.Err() == nil {
+		err := env.Ledger.Expire(ctx)
+		if err == nil || errors.As(err, new(*ledger.IntegrityError)) { // no other check reads the oldest rows
+			err = errors.Join(err, env.Ledger.SetAlarm(ctx, ledger.Alarm{Command: "ledger expiry"}, err))
+		}
+		if err != nil && ctx.Err() == nil {
 			env.Log.Warn("the ledger keeps its old records; the next run tries again", "err", err)
 		}
 		return nil

@@ -83,19 +83,15 @@ func (b *bucketStorage) readManifest(ctx context.Context, name string) ([]byte, 
 }
 
 func (b *bucketStorage) size(ctx context.Context, name string) (int64, error) {
-	objects, err := b.objects(ctx, name)
+	objects, err := b.objects(ctx, name, "")
 	if _, found := objects[name]; err == nil && !found {
 		err = fmt.Errorf("%s: %w", name, fs.ErrNotExist)
 	}
 	return objects[name].Size, err
 }
 
-// objects returns the objects with the given prefix, by key.
-func (b *bucketStorage) objects(ctx context.Context, prefix string) (map[string]Object, error) {
-	return b.objectsAfter(ctx, prefix, "")
-}
-
-func (b *bucketStorage) objectsAfter(ctx context.Context, prefix, after string) (map[string]Object, error) {
+// objects returns the result of [Bucket.List] by key.
+func (b *bucketStorage) objects(ctx context.Context, prefix, after string) (map[string]Object, error) {
 	objects := make(map[string]Object)
 	for object, err := range b.bucket.List(ctx, prefix, after) {
 		if err != nil {
@@ -108,7 +104,7 @@ func (b *bucketStorage) objectsAfter(ctx context.Context, prefix, after string) 
 
 // list also fetches the manifests in dir that are not cached.
 func (b *bucketStorage) list(ctx context.Context, dir, from string) ([]string, index, error) {
-	objects, err := b.objectsAfter(ctx, strings.TrimPrefix(dir+"/", "./"), from)
+	objects, err := b.objects(ctx, strings.TrimPrefix(dir+"/", "./"), from)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -214,7 +210,7 @@ func (b *bucketStorage) lock(ctx context.Context, id identity) (lockedSegment, e
 	if err != nil {
 		return nil, err
 	}
-	objects, err := b.objects(ctx, id.filePrefix())
+	objects, err := b.objects(ctx, id.filePrefix(), "")
 	if err != nil {
 		return nil, errors.Join(err, release())
 	}
@@ -223,7 +219,7 @@ func (b *bucketStorage) lock(ctx context.Context, id identity) (lockedSegment, e
 
 // resumeRemovals completes the removals that were interrupted after deleting a manifest.
 func (b *bucketStorage) resumeRemovals(ctx context.Context, dir string) error {
-	markers, err := b.objects(ctx, markerPath(dir, ""))
+	markers, err := b.objects(ctx, markerPath(dir, ""), "")
 	if err != nil {
 		return err
 	}
@@ -232,7 +228,7 @@ func (b *bucketStorage) resumeRemovals(ctx context.Context, dir string) error {
 			continue
 		}
 		stem := dir + "/" + path.Base(marker)
-		objects, err := b.objects(ctx, stem+".")
+		objects, err := b.objects(ctx, stem+".", "")
 		if _, hasManifest := objects[stem+manifestSuffix]; err == nil && !hasManifest {
 			err = b.deleteExcept(ctx, objects)
 		}

@@ -130,6 +130,17 @@ func (f Finding) WithSeverity(severity Severity) Finding {
 	return f
 }
 
+// NonBlocking returns f as a warning that does not block deletion.
+func (f Finding) NonBlocking() Finding {
+	f.Severity, f.BlocksDeletion = Warning, false
+	return f
+}
+
+// Has reports whether one of the findings has the code.
+func Has(findings []Finding, code Code) bool {
+	return slices.ContainsFunc(findings, func(f Finding) bool { return f.Code == code })
+}
+
 // Blocking returns f as a critical finding that blocks deletion.
 func (f Finding) Blocking() Finding {
 	f.Severity, f.BlocksDeletion = Critical, true

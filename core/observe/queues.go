@@ -89,12 +89,24 @@ func localQueuesQuery(target mq.Target) string {
 var damagedQueuePattern = lazyregexp.New(`(?im)^[ \t]*AMQ8149[A-Z]?:.*(?:\s+\[ *2016, *([\w./%]+) *\])?`)
 
 // CheckQueues returns a finding for each damaged queue, and the names of the queues that are
-// known to be intact. A finding has no object if MQ does not show the name.
+// known to be intact. A finding has no object if MQ does not show the name. If the
+// command fails, the only finding says so.
 func CheckQueues(ctx context.Context, querier mq.Querier, target mq.Target) (damaged []finding.Finding, intact []string) {
-	response, err := querier.Query(ctx, mq.Query{Language: mq.MQSC, QueueManager: target.Name, Text: localQueuesQuery(target)})
-	if failed, ok := errors.AsType[*mq.QueryError](err); ok {
-		response.Body = failed.Body
+	var err error
+	for _, text := range slices.Compact([]string{localQueuesQuery(target), LocalQueuesQuery}) {
+		var response mq.Response
+		response, err = querier.Query(ctx, mq.Query{Language: mq.MQSC, QueueManager: target.Name, Text: text})
+		if failed, ok := errors.AsType[*mq.QueryError](err); ok {
+			response.Body = failed.Body
+		}
+		if damaged, intact = parseQueues(ctx, querier, target, response); len(damaged)+len(intact) > 0 || err == nil || errors.As(err, new(*mq.NoResponseError)) {
+			return damaged, intact
+		}
 	}
+	return []finding.Finding{finding.ForTarget(target.Name, finding.ResponseInvalid, "the queues were not checked for damage: %v", err).NonBlocking()}, nil
+}
+
+func parseQueues(ctx context.Context, querier mq.Querier, target mq.Target, response mq.Response) (damaged []finding.Finding, intact []string) {
 	var names []string
 	matches := damagedQueuePattern.FindAllStringSubmatch(string(response.Body), -1)
 	for _, match := range matches {

@@ -290,10 +290,10 @@ func (inv Inventory) Requires(kind RangeKind) bool {
 // delete and no recovery points.
 func (inv Inventory) IsCircular() bool {
 	return len(inv.Segments) == 0 && len(inv.Required) == 0 &&
-		slices.ContainsFunc(inv.Findings, func(f finding.Finding) bool { return f.Code == finding.CircularLog })
+		finding.Has(inv.Findings, finding.CircularLog)
 }
 
 // IsStandby reports whether the log was not read because another host has the active instance.
 func (inv Inventory) IsStandby() bool {
-	return slices.ContainsFunc(inv.Findings, func(f finding.Finding) bool { return f.Code == finding.Standby })
+	return finding.Has(inv.Findings, finding.Standby)
 }

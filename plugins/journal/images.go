@@ -51,13 +51,13 @@ func receiversSinceMoved(state ibmi.JournalState, mediaPoint recovery.RequiredRa
 	firstSeen, known := recoverypoint.UnchangedSince(state.PastPoints, mediaPoint)
 	hasMoved := slices.ContainsFunc(state.PastPoints, func(s observe.PastPoint) bool { return s.Kind == recovery.Media && s.Segment != mediaPoint.Name })
 	if !known || !hasMoved {
-		return len(state.Receivers)
+		return len(state.Inventory.Segments)
 	}
 	// Attach times have no time zone, so compare them with the system's local time.
 	movedAt := mq.LocalTimestamp(firstSeen.In(state.Inventory.Observed.Location()))
 	count := 0
-	for _, r := range state.Receivers {
-		if r.Attach.After(movedAt.Time) {
+	for _, s := range state.Inventory.Segments { // including those that are only in a store
+		if attached, err := mq.ParseTimestamp(s.Opened); err == nil && attached.After(movedAt.Time) {
 			count++
 		}
 	}

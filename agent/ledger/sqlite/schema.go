@@ -15,7 +15,7 @@ const applicationID = 0x4d51484b
 const Version = 8
 
 // schema has these tables:
-//   - audit_log: append-only and authoritative.
+//   - audit_log: append-only except for expiry, and authoritative.
 //   - run, run_target: a summary of each run and of its result on each target, derived
 //     from the audit log.
 //   - latest_run: the last run of each task with each kind of result.

@@ -93,7 +93,7 @@ func LatestRuns(ctx context.Context, l *ledger.Ledger, target, name string, limi
 
 // mayHideOthers reports whether f means that the task could not check everything.
 func mayHideOthers(f finding.Finding) bool {
-	return f.Severity == finding.Critical && (f.BlocksDeletion || f.Code == finding.NoResponse || f.Code == finding.ResponseInvalid)
+	return f.Severity == finding.Critical && (f.BlocksDeletion || f.Code == finding.NoResponse) || f.Code == finding.ResponseInvalid
 }
 
 // Measurements are the values that a run observed.

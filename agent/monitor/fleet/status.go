@@ -126,6 +126,7 @@ func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, now time.
 	}
 	others, isManaged := maps.Clone(f.histories[t.Name]), f.config.Selected
 	alarms := f.alarmFindings(target, "")
+	storeMayFail := len(alarms) > 0
 	for _, task := range tasks {
 		if !target.Matches(task.targets) {
 			continue
@@ -156,11 +157,16 @@ func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, now time.
 			add(name, "", others[name], findings)
 		}
 	}
+	if len(t.Tasks)+len(t.Findings) == 0 && !f.config.Selected {
+		unwatched := finding.New(finding.RunOverdue, "no task matches this target, so nothing watches its log").WithSeverity(finding.Warning).
+			WithRemedy(`Correct the targets of the policy, add a policy with mode = "plan" for it, or remove it from the configuration.`)
+		t.Findings = append(t.Findings, Finding{Target: t.Name, Finding: unwatched})
+	}
 	for _, alarm := range alarms {
 		t.Findings = append(t.Findings, Finding{Target: t.Name, Finding: alarm})
-		if t.Recoverability == monitor.RecoverableAfterRestore { // the alarm may be about the store
-			t.Recoverability = monitor.RecoverabilityUnknown
-		}
+	}
+	if storeMayFail && t.Recoverability == monitor.RecoverableAfterRestore {
+		t.Recoverability = monitor.RecoverabilityUnknown
 	}
 	slices.SortStableFunc(t.Findings, func(a, b Finding) int { return monitor.CompareFindings(a.Finding, b.Finding) })
 	t.State = stateOf(t.Findings, slices.ContainsFunc(t.Tasks, func(task Task) bool { return task.LastRun != nil }))

@@ -32,6 +32,10 @@ import (
 // expires. It is measured by the agent's clock.
 const DefaultHoldDuration = 7 * 24 * time.Hour
 
+// mediaHoldDuration replaces it for the media recovery of a running queue manager, which
+// goes on filling its disk and has no restart that would end the hold.
+const mediaHoldDuration = 12 * time.Hour
+
 // Options configures a restore. If Env.Gate is in plan mode, the restore is a dry run.
 // The ledger may be nil, read-only or damaged.
 type Options struct {
@@ -480,8 +484,12 @@ func (r *restorer) replaceHold(ctx context.Context, snap snapshot.Snapshot, id r
 	if err != nil {
 		return err
 	}
+	duration := DefaultHoldDuration
+	if r.For == recovery.Media && snap.StartTime != "" {
+		duration = mediaHoldDuration
+	}
 	hold, err := r.Ledger.AddHold(ctx, ledger.Hold{
-		Target: r.Target.Name, Since: now, Until: cmp.Or(r.Until, now.Add(DefaultHoldDuration)),
+		Target: r.Target.Name, Since: now, Until: cmp.Or(r.Until, now.Add(duration)),
 		UntilStart: true, TargetTime: snap.Inventories[0].Observed, StartID: snap.StartTime,
 		Library: id.Library, Segment: id.Name, Reason: "restored", By: r.Owner(),
 	})

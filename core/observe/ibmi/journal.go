@@ -93,7 +93,7 @@ func ReadJournal(ctx context.Context, querier mq.Querier, target mq.Target) (Jou
 // checkStandby discards the observation of a standby instance, whose journal is normally
 // a remote journal.
 func (jr *journalReader) checkStandby() {
-	if !jr.isStopped && !slices.ContainsFunc(jr.Inventory.Findings, func(f finding.Finding) bool { return f.Code == finding.LogNotIdentified }) {
+	if !jr.isStopped && !finding.Has(jr.Inventory.Findings, finding.LogNotIdentified) {
 		return
 	}
 	if _, body, _ := jr.queryStatus(); bytes.Contains(body, []byte(mq.StandbyMessage)) {

@@ -107,7 +107,7 @@ func (r *missingReceiver) add(entryTime mq.Timestamp, points ...int) {
 // reportNotListed adds one finding, which cites every source, about a named receiver that
 // is not on the system.
 func (jr *journalReader) reportNotListed(r missingReceiver) {
-	if slices.ContainsFunc(jr.Inventory.Findings, func(f finding.Finding) bool { return f.Code == finding.StoreUnreadable }) {
+	if finding.Has(jr.Inventory.Findings, finding.StoreUnreadable) {
 		return // the store may have it
 	}
 	sources, verb := make([]string, len(r.points)), "name"

@@ -93,7 +93,7 @@ func (r *reader) readHolds() {
 	}
 }
 
-// Kinds of [Sample] for z/OS. The first four measure a shared message data set (SMDS),
+// Kinds of [Sample] for z/OS. They measure a shared message data set (SMDS),
 // which holds large messages for a coupling facility structure and is owned by one
 // member.
 //
@@ -103,7 +103,6 @@ func (r *reader) readHolds() {
 const (
 	UsedBlocks  = "smds-used"    // data blocks that hold messages
 	ExtentCount = "smds-extents" // number of extents of the data set
-	BackupSize  = "backup-size"  // size of a structure backup in MB
 )
 
 // ReadSamples returns the history samples that match the selections, in no particular

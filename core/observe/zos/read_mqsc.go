@@ -33,28 +33,29 @@ func (r *reader) runMQSC(queueManager, text string) (*mqsc.ZOSResponse, error) {
 	if cached, ok := r.mqscCache[queueManager]; ok && bytes.Equal(cached.body, body) {
 		return cached.replies, nil
 	}
-	code := finding.ResponseInvalid
-	if strings.HasPrefix(text, "DISPLAY LOG") || strings.HasPrefix(text, "DISPLAY ARCHIVE") {
-		code = finding.NotChecked // no required range comes from them
+	reportInvalid := func(problem string) {
+		f := finding.New(finding.ResponseInvalid, "MQSC %s: %s: %s", queueManager, text, problem).About(queueManager)
+		if strings.HasPrefix(text, "DISPLAY LOG") || strings.HasPrefix(text, "DISPLAY ARCHIVE") {
+			f = f.NonBlocking() // no required range comes from them
+		}
+		r.report(f)
 	}
 	replies, err := mqsc.ParseReplies(body)
 	if fault := replies.Fault(); fault != "" {
-		r.report(finding.New(code, "MQSC %s: %s: %s", queueManager, text, fault).About(queueManager))
+		reportInvalid(fault)
 	}
 	if err == nil && replies.Empty() { // a job step that did not run leaves empty output
 		return nil, &mq.NoResponseError{Query: mq.Query{Language: mq.MQSC, QueueManager: queueManager, Text: text}}
 	}
 	if err != nil {
-		r.report(finding.New(code, "MQSC %s: %s: %v; the rest of the response is ignored", queueManager, text, err).
-			About(queueManager))
+		reportInvalid(err.Error() + "; the rest of the response is ignored")
 	}
 	// A response arrives in sets of messages. More means that a set is missing.
 	if replies.More {
-		r.report(finding.New(code, "MQSC %s: %s: the response is incomplete: its last reply set announces another", queueManager, text).
-			About(queueManager))
+		reportInvalid("the response is incomplete: its last reply set announces another")
 	}
 	if reason := incompleteReason(&replies); reason != "" && mustBeComplete(text) {
-		r.report(finding.New(code, "MQSC %s: %s: the response is incomplete: %s", queueManager, text, reason).About(queueManager))
+		reportInvalid("the response is incomplete: " + reason)
 	}
 	r.mqscCache[queueManager] = cachedResponse{body, &replies}
 	return &replies, nil

@@ -68,7 +68,7 @@ func (m *Manager) queueStatus(o *engine.Object) Object {
 		"MONQ", "OFF", "MSGAGE", "", "OPPROCS", strconv.Itoa(users), "QTIME", " , ", "UNCOM", yesNo(counts.Uncommitted > 0),
 	}
 	if m.IBMi {
-		return status.pick([]string{"TYPE", "CURDEPTH", "MEDIALOG", "UNCOM"})
+		return status.pick([]string{"TYPE", "CURDEPTH", "CURFSIZE", "MEDIALOG", "UNCOM"})
 	}
 	return status
 }

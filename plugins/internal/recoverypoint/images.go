@@ -44,7 +44,7 @@ type ImagePlanner struct {
 type ImagePlan struct {
 	Actions  []sdk.Action
 	Findings []finding.Finding
-	// OnSchedule means that images are planned, were just recorded, or are not due yet. The
+	// OnSchedule means that images are planned, were just recorded, are not due, or wait for a hold. The
 	// number of segments by which the media recovery point lags is then no cause for a warning.
 	OnSchedule bool
 }
@@ -78,14 +78,22 @@ func (p ImagePlanner) Plan(ctx context.Context, decision recovery.Decision, requ
 		plan.OnSchedule = true
 		return plan
 	}
-	if reason := p.rangeHoldingLog(ctx, manager.Inventory, media, request.Target, host); reason != "" {
-		return skip(finding.Info, "%s", reason)
-	}
-	// Missing data, or missing space that this run may free, needs no operator until the
+	// A hold, missing data, or missing space that this run may free, needs no operator until the
 	// lag is worth a warning itself.
 	severity := finding.Info
 	if isStalled || int64(segmentsBehind) > request.Config.Int("lag_warning_segments") {
 		severity = finding.Warning
+	}
+	for _, hold := range manager.Inventory.Required {
+		if hold.Kind == recovery.Hold && hold.From <= media.From {
+			plan := skip(severity, "%s is at least as old as the media recovery point, and keeps %s", hold.Source, humanize.Count(segmentsBehind, p.Segment))
+			plan.Findings[0] = plan.Findings[0].WithRemedy("Lift the hold when it is no longer needed (mqhk hold list).")
+			plan.OnSchedule = true // this finding has the cause of the lag
+			return plan
+		}
+	}
+	if reason := p.rangeHoldingLog(ctx, manager.Inventory, media, request.Target, host); reason != "" {
+		return skip(finding.Info, "%s", reason)
 	}
 	size, err := EstimateImageSize(ctx, host, request.Target, manager.Inventory, p.Segment)
 	if err != nil {
@@ -114,7 +122,8 @@ func (p ImagePlanner) Plan(ctx context.Context, decision recovery.Decision, requ
 func (p ImagePlanner) obstacle(decision recovery.Decision) string {
 	inventory := decision.Managers[0].Inventory
 	for _, f := range slices.Concat(inventory.Findings, decision.Findings) {
-		if f.BlocksDeletion || slices.Contains(p.Blockers, f.Code) {
+		// After a change to a stricter strategy, images make the archived segments unnecessary.
+		if f.BlocksDeletion && f.Code != finding.RestoreRequired || slices.Contains(p.Blockers, f.Code) {
 			return fmt.Sprintf("resolve %s first (%s)", f.Code, f.Message)
 		}
 	}
@@ -136,9 +145,9 @@ func (p ImagePlanner) rangeHoldingLog(ctx context.Context, inventory recovery.In
 			continue
 		}
 		switch required.Kind {
-		case recovery.Hold, recovery.Replay:
-			// Images move neither an operator's hold nor the position up to which a backup
-			// queue manager has replayed the log.
+		case recovery.Replay:
+			// Images do not move the position up to which a backup queue manager has
+			// replayed the log.
 			return required.Source + " is at least as old as the media recovery point"
 		case recovery.Restart, recovery.UnitOfWork:
 			// Recording images takes a checkpoint, but that advances the restart recovery

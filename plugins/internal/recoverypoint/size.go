@@ -176,10 +176,11 @@ type imageSpace struct {
 	reserve int64 // bytes that must stay free
 }
 
-// newImageSpace reserves a percentage of the total size. It divides before it multiplies,
-// to avoid an overflow.
+// newImageSpace reserves a percentage of the total size, but at most half of the free space:
+// without images, a disk that is nearly full would fill completely. It divides before it
+// multiplies, to avoid an overflow.
 func newImageSpace(space observe.PoolSpace, percent int64) imageSpace {
-	return imageSpace{space, space.Size/100*percent + space.Size%100*percent/100}
+	return imageSpace{space, min(space.Size/100*percent+space.Size%100*percent/100, space.Free/2)}
 }
 
 func (s imageSpace) fits(size ImageSize) bool {

@@ -329,7 +329,7 @@ of each range or, with --verbose, for every segment.`,
 	cmd.Flags().StringVar(&request.Store, "store", "", "restore only from the store `NAME`")
 	cmd.Flags().BoolVar(&request.Needed, "needed", false, "restore all missing segments that a restart or a media recovery needs")
 	cmd.Flags().StringVar(&request.For, "for", "", "restore the missing segments that this `RECOVERY` needs: restart or media")
-	cmd.Flags().StringVar(&request.Until, "until", "", "hold the restored segments at most until `TIME`, such as 7d or 2026-06-04T12:00:00+02:00 (default 7d)")
+	cmd.Flags().StringVar(&request.Until, "until", "", "hold the restored segments at most until `TIME`, such as 7d or 2026-06-04T12:00:00+02:00 (default 7d; 12h with --for media while the queue manager runs)")
 	cmd.Flags().BoolVar(&request.DryRun, "dry-run", false, "print the commands without changing anything")
 	return cmd
 }

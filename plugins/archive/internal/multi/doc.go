@@ -7,7 +7,7 @@
 //   - Archive: the queue manager removes an extent once it no longer needs it and the
 //     extent is marked as archived. mqhk archives and marks extents.
 //   - Automatic, or a replicated log: the queue manager removes extents, and mqhk
-//     monitors the log.
+//     monitors the log. With Automatic, it can also record media images.
 //
 // In the last two modes mqhk also archives extents that are needed for reasons unknown to
 // the queue manager: a data backup that an operator has recorded in a note, replay of the

@@ -73,16 +73,16 @@ func (p planner) imagePlan(ctx context.Context, decision recovery.Decision) reco
 func (p planner) extentsSinceMoved(media recovery.RequiredRange) int {
 	since, known := recoverypoint.UnchangedSince(p.facts.PastPoints, media)
 	if !known || !p.hasMoved(media) {
-		return len(p.facts.Extents)
+		return len(p.manager.Inventory.Segments)
 	}
 	i := slices.IndexFunc(p.facts.PastPoints, func(s observe.PastPoint) bool { return s.Kind == recovery.Restart && !s.At.Before(since) })
 	if i < 0 {
-		return len(p.facts.Extents)
+		return len(p.manager.Inventory.Segments)
 	}
 	from, okFrom := extentNumber(p.facts.PastPoints[i].Segment)
 	to, okTo := extentNumber(p.facts.Log.Current)
 	if !okFrom || !okTo {
-		return len(p.facts.Extents)
+		return len(p.manager.Inventory.Segments)
 	}
 	return max(0, mq.ExtentDistance(from, to))
 }

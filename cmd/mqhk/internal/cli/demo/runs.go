@@ -80,7 +80,7 @@ func CheckRun(record record.Record) error {
 	if t.Error != "" {
 		return fmt.Errorf("%s: %s", t.Name, t.Error)
 	}
-	if hasFinding(t, finding.FirstRun) {
+	if finding.Has(t.Findings, finding.FirstRun) {
 		return nil
 	}
 	for _, f := range t.Findings {
@@ -98,14 +98,10 @@ func CheckRun(record record.Record) error {
 	return nil
 }
 
-func hasFinding(t record.Target, code finding.Code) bool {
-	return slices.ContainsFunc(t.Findings, func(f finding.Finding) bool { return f.Code == code })
-}
-
 // describeRun summarizes a run that passed [CheckRun] in one line.
 func describeRun(record record.Record) string {
 	t := record.Targets[0]
-	if hasFinding(t, finding.FirstRun) {
+	if finding.Has(t.Findings, finding.FirstRun) {
 		return "dry run: the first run on a target changes nothing"
 	}
 	switch t.Plugin {
@@ -174,7 +170,7 @@ func describeDataSets(t record.Target) string {
 			text += "; set " + command[strings.LastIndex(command, " ")+1:] // the last word is the new setting, such as DSEXPAND(YES)
 		}
 	}
-	if hasFinding(t, finding.DataSetFull) {
+	if finding.Has(t.Findings, finding.DataSetFull) {
 		text += "; alert: an SMDS was full"
 	}
 	return text
