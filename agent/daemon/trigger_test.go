@@ -94,8 +94,8 @@ func TestTriggerTreatsTargetsSeparately(t *testing.T) {
 		}); err != nil {
 			t.Error(err)
 		}
-		checkLines(t, runs.lines, "00:05:00 QM2")
-		for _, parts := range [][]string{{"trigger cannot start", "target=QM0"}, {"run failed", `trigger="the ASP is 97% full (threshold 85%)"`}} {
+		checkLines(t, runs.lines, "00:05:00 QM2", "01:05:00 QM2") // it is too full to wait for growth
+		for _, parts := range [][]string{{"trigger cannot start", "target=QM0"}, {"run failed", "T00:05:00Z", `trigger="the ASP is 97% full (threshold 85%)"`}} {
 			if lines := logs.lines(parts...); len(lines) != 1 {
 				t.Errorf("want one log line with %q, got %q", parts, lines)
 			}

@@ -41,7 +41,7 @@ func TestExtentDeletesStopOnChange(t *testing.T) {
 		want    string // text expected in the run's messages; empty for any
 	}{
 		{"queue manager became a standby", change(func(m *fakemq.Manager) { m.Status = "Running as standby" }), "Running as standby"},
-		{"queue manager moved to another host", change(func(m *fakemq.Manager) { m.Status, m.Ended = "Running elsewhere", true }), "is not running"},
+		{"queue manager moved to another host", change(func(m *fakemq.Manager) { m.Status, m.Ended = "Running elsewhere", true }), "Running elsewhere"},
 		{"queue manager ended", change(func(m *fakemq.Manager) { m.Ended = true }), "is not running"},
 		{"queue manager re-created", change(func(m *fakemq.Manager) { m.ID = "QM1_2026-05-28_03.00.00" }), "identity of QM1 has changed"},
 		{"restart point moved back", change(func(m *fakemq.Manager) { m.Restart = 105 }), "S0000105.LOG"},

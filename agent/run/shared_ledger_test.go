@@ -44,7 +44,7 @@ func takeOverAfter(t *testing.T, url, condition string) {
 func checkFenced(t *testing.T, url string, kind sdk.Kind, policy string, run func(connect.Mode, string) record.Record) {
 	t.Helper()
 	run(connect.Plan, policy) // the first run on a target never applies
-	takeOverAfter(t, url, fmt.Sprintf(`NEW.kind = 'intent' AND instr(NEW.body, '"kind":"%s"') > 0`, kind))
+	takeOverAfter(t, url, fmt.Sprintf(`NEW.kind = 'intent' AND position('"kind":"%s"'::bytea IN NEW.body) > 0`, kind))
 	for _, action := range run(connect.Apply, policy).Targets[0].Actions {
 		if action.Kind == kind {
 			if action.Outcome == sdk.Done || !strings.Contains(action.Evidence, "taken over") {

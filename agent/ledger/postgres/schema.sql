@@ -139,7 +139,7 @@ CREATE TABLE notified (
 	object  TEXT COLLATE "C" NOT NULL,
 	since   BIGINT NOT NULL,
 	at      BIGINT NOT NULL,
-	event   TEXT NOT NULL,
+	event   TEXT COLLATE "C" NOT NULL,
 	PRIMARY KEY (channel, target, task, code, object)
 );
 CREATE TABLE notify_lock (
