@@ -103,6 +103,8 @@ func TestMultiFaults(t *testing.T) {
 				m.Errorf("%d bytes are free, want no limit", *got)
 			}
 		}}},
+		"data-disk": {{[]string{"97"}, func(m multiFixture) { m.wantStatus("DATFSUSE(97)") }}},
+		"quorum": {{[]string{"1"}, func(m multiFixture) { m.wantStatus("QUORUM(1/3)") }}},
 		// TestBackupAndRestore tests these two. A nil check skips the case.
 		"backup":  {{check: nil}},
 		"restore": {{check: nil}},
@@ -255,4 +257,10 @@ func TestBackupAndRestore(t *testing.T) {
 		checkDepthAfterStart(3)
 	})
 	withEstate(t, dir, func(e *sim.Estate) { multiFixture{t, e}.mustRun("strmqm", "QM1") })
+}
+
+func (m multiFixture) wantStatus(attribute string) {
+	if out := m.runWithInput("DISPLAY QMSTATUS ALL\n", "runmqsc", "QM1"); !strings.Contains(out, attribute) {
+		m.Errorf("DISPLAY QMSTATUS does not show %s: %s", attribute, out)
+	}
 }

@@ -151,8 +151,8 @@ func TestImagesSkipped(t *testing.T) {
 		{"there is a critical finding", withoutBlock(t, text, "LOGDIR QM1: /var/mqm/log/QM1/active"), nil, finding.ImagesNotRecorded, " first ("},
 		{"the log is nearly full", mustReplace(t, text, "LOGINUSE(12)", "LOGINUSE(93)"), nil, finding.ImagesNotRecorded, "resolve log-filling first"},
 		{"the log is replicated", mustReplace(t, mustReplace(t, text, "LOGTYPE(LINEAR)", "LOGTYPE(REPLICATED)"), "LogType=LINEAR", "LogType=REPLICATED"), nil, finding.ImagesNotRecorded, "the log is REPLICATED"},
-		{"not enough space", mustReplace(t, text, "free 85899345920", "free 10738000000"), nil, finding.ImagesNotRecorded,
-			"they would write up to 55.1 MiB uncompressed (estimate); 2 queues hold messages: ORDERS.PARKED (depth 61000), ORDERS.IN (depth 12); 10.0 GiB free, of which 10.0 GiB is reserved"},
+		{"not enough space", mustReplace(t, text, "free 85899345920", "free 52428800"), nil, finding.ImagesNotRecorded,
+			"they would write up to 55.1 MiB uncompressed (estimate); 2 queues hold messages: ORDERS.PARKED (depth 61000), ORDERS.IN (depth 12); 50.0 MiB free, of which 25.0 MiB is reserved"},
 		{"queue depths are unknown", withoutBlock(t, text, "MQSC QM1: DISPLAY QSTATUS"), nil, finding.ImagesNotRecorded, "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL"},
 	}
 	for _, test := range tests {

@@ -159,7 +159,16 @@ func (r *logReader) isPassiveNode(dspmqState string) bool {
 		return false
 	}
 	r.readSettings()
-	return !r.settings.isRead && r.settings.problem == ""
+	return r.settings.problem == "" && r.isMissing(r.settings.path)
+}
+
+// isMissing reports whether a file does not exist, as opposed to being unreadable.
+func (r *logReader) isMissing(path string) bool {
+	_, err := r.Querier.Query(r.Context, mq.Query{Language: mq.File, QueueManager: r.Target.Name, Text: path})
+	if failed, ok := errors.AsType[*mq.QueryError](err); ok {
+		return strings.Contains(strings.ToLower(string(failed.Body)), "no such file")
+	}
+	return errors.As(err, new(*mq.NoResponseError))
 }
 
 // reportStandby replaces the findings about a queue manager that runs on another host. That

@@ -283,11 +283,8 @@ func (m *logModel) isPrunable(strategy recovery.Strategy) bool {
 // Older extents that a recovery needs may be in a store instead.
 func (m *logModel) oldestRequiredOnDisk(strategy recovery.Strategy) int {
 	onDisk := m.restart
-	switch strategy {
-	case recovery.Conservative:
+	if strategy == recovery.Conservative { // aggressive works as fast-startup
 		onDisk = min(onDisk, m.media)
-	case recovery.Aggressive:
-		return m.current
 	}
 	if m.replayed >= 0 {
 		onDisk = min(onDisk, m.replayed+1)
@@ -382,7 +379,6 @@ func (m *logModel) check(t *rapid.T, verdicts []recovery.VerdictKind, rule recov
 		m.checkManaged(t, verdicts, prunable)
 		return 0, 0
 	}
-	prunable = prunable && rule.Strategy != recovery.Aggressive // Multiplatforms does not permit this strategy
 	onDisk := m.oldestRequiredOnDisk(rule.Strategy)
 	if m.held >= 0 {
 		onDisk = min(onDisk, m.held)

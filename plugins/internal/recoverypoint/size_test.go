@@ -116,8 +116,8 @@ func TestImageSpace(t *testing.T) {
 	if space.reserve != 100 || !space.fits(ImageSize{Bytes: 300}) || space.fits(ImageSize{Bytes: 301}) {
 		t.Errorf("space with a 10%% reserve: %+v", space)
 	}
-	if full := newImageSpace(observe.PoolSpace{Size: 1000, Free: 50}, 10); full.fits(ImageSize{}) {
-		t.Error("images fit although free space is below the reserve")
+	if full := newImageSpace(observe.PoolSpace{Size: 1000, Free: 50}, 10); !full.fits(ImageSize{Bytes: 25}) || full.fits(ImageSize{Bytes: 26}) {
+		t.Error("on a nearly full disk, images may take exactly half of the free space")
 	}
 	unlimited := newImageSpace(observe.PoolSpace{Unlimited: true}, 90)
 	if !unlimited.fits(ImageSize{Bytes: maxSize}) || !strings.Contains(unlimited.String(), "no limit") {

@@ -25,7 +25,7 @@ func TestTutorialPage(t *testing.T) {
 			runner.match("mqhk plan --target PAYMENTS", `restart +S0000008.LOG.*\nmedia +S0000007.LOG(?s:.*)S0000006.LOG +7 .* delete`)
 		},
 		"mqhk status --target PAYMENTS": func() {
-			runner.run("mqhk status --max-age 26h --fail-on warning")
+			runner.run("mqhk status --target PAYMENTS --max-age 26h --fail-on warning")
 			runner.match("mqhk history", `^RUN .*\n(.* apply +done .* [1-9]\d* deleted.*\n){3}.* 7 of 7 deleted.*\n.* plan .*\n$`)
 		},
 		"rm -r mqhk.d estate plan.html": func() {

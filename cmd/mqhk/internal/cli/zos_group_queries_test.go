@@ -160,8 +160,8 @@ func TestPartialHistoryGivesSamePlan(t *testing.T) {
 	if diff := cmp.Diff(want, plan(partialHistory)); diff != "" {
 		t.Errorf("plan on partial history differs: %s", diff)
 	}
-	// Each run records five series per data set and three per structure.
-	if total := runs * (5*len(g.DataSets) + 3*len(g.Structures)); fullHistory.rows != total || partialHistory.rows > total/2 {
+	// Each run records two series per data set that a plugin can read.
+	if total := runs * 2 * len(g.DataSets); fullHistory.rows != total || partialHistory.rows > total/2 {
 		t.Errorf("of %d rows, the full queries read %d and the partial ones %d", total, fullHistory.rows, partialHistory.rows)
 	}
 	// Record a transcript while planning.

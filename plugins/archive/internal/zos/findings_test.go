@@ -70,7 +70,11 @@ func TestDeletionBlocked(t *testing.T) {
 				g := healthyGroup(t)
 				c.change(g)
 				plan := planGroup(t, g, newGroupRequest(t, strategy, nil))
-				if len(plan.Actions) > 0 || plantest.Severity(plan, c.code) != "critical" || plan.Objects[0].Verdict != "keep" {
+				severity := "critical"
+				if strings.Contains(plantest.Text(plan, c.code), "STATUS(INBACKUP)") { // it ends without help
+					severity = "warning"
+				}
+				if len(plan.Actions) > 0 || plantest.Severity(plan, c.code) != severity || plan.Objects[0].Verdict != "keep" {
 					t.Errorf("%s: %d actions, %s is %q\n%v", strategy, len(plan.Actions), c.code, plantest.Severity(plan, c.code), plan.Findings)
 				}
 				for i, f := range plan.Findings {

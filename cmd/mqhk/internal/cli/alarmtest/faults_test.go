@@ -235,13 +235,13 @@ func TestFailingDiskCheck(t *testing.T) {
 	s.wantQuiet("after the repair", pager, chat)
 }
 
-func TestFullDiskStartsOneEarlyRun(t *testing.T) {
+func TestFullDiskStartsAnEarlyRunEachHour(t *testing.T) {
 	testrun.Integration(t)
 	for name, fault := range map[mq.Platform]string{mq.IBMi: "asp", mq.Multiplatforms: "file-system"} {
 		s := platforms[name].newHealthySite(t)
 		out := s.do("sim workload QM1 stop; sim fault QM1 " + fault + " 1; sim advance --agent 3h")
-		if !regexp.MustCompile(`\(triggered\) +apply +1 `).MatchString(out) {
-			t.Errorf("want one triggered run:\n%s", out)
+		if !regexp.MustCompile(`\(triggered\) +apply +[23] `).MatchString(out) {
+			t.Errorf("want one triggered run in each hour:\n%s", out)
 		}
 		s.notify()
 		s.wantAlarm("critical disk-filling")
