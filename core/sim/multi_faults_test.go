@@ -104,7 +104,7 @@ func TestMultiFaults(t *testing.T) {
 			}
 		}}},
 		"data-disk": {{[]string{"97"}, func(m multiFixture) { m.wantStatus("DATFSUSE(97)") }}},
-		"quorum": {{[]string{"1"}, func(m multiFixture) { m.wantStatus("QUORUM(1/3)") }}},
+		"quorum":    {{[]string{"1"}, func(m multiFixture) { m.wantStatus("QUORUM(1/3)") }}},
 		// TestBackupAndRestore tests these two. A nil check skips the case.
 		"backup":  {{check: nil}},
 		"restore": {{check: nil}},

@@ -159,7 +159,7 @@ func (r *logReader) isPassiveNode(dspmqState string) bool {
 		return false
 	}
 	r.readSettings()
-	return r.settings.problem == "" && r.isMissing(r.settings.path)
+	return r.settings.problem == "" && !r.settings.hasLocalData && r.isMissing(r.settings.path)
 }
 
 // isMissing reports whether a file does not exist, as opposed to being unreadable.

@@ -34,7 +34,7 @@ func TestReadLogSpaceFailsOnlyIfTheDiskShouldBeVisible(t *testing.T) {
 		"mqweb fails":            {byLanguage{mq.MQSC: ""}, false},
 		"disk fails":             {byLanguage{mq.MQSC: running, mq.Space: ""}, false},
 		"running elsewhere":      {byLanguage{mq.MQSC: down, mq.Space: "", mq.CTL: "QMNAME(QM1)   STATUS(Running elsewhere)\n"}, true},
-		"qm.ini is unreadable": {byLanguage{mq.MQSC: down, mq.Space: "", mq.File: "", mq.CTL: "QMNAME(QM1)   STATUS(Status not available)\n"}, false},
+		"qm.ini is unreadable":   {byLanguage{mq.MQSC: down, mq.Space: "", mq.File: "", mq.CTL: "QMNAME(QM1)   STATUS(Status not available)\n"}, false},
 		"passive node":           {byLanguage{mq.MQSC: down, mq.Space: "", mq.CTL: "QMNAME(QM1)   STATUS(Status not available)\n"}, true},
 	} {
 		_, err := ReadLogSpace(t.Context(), test.system, mq.Target{Name: "QM1", Platform: mq.Multiplatforms})

@@ -173,6 +173,7 @@ func TestAgentOnPassiveNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	writeFile(t, filepath.Join(a.ConfigPath, "site.hcl"), storeTaskPolicy+localConnectionHCL(host, "QM1"))
+	writeFile(t, filepath.Join(host.Root, "mqs.ini"), "QueueManager:\n Name=QM1\n DataPath="+m.Data+"\n")
 	s.mqhk("run")
 	if err := daemon.With(t.Context(), a.Service(), service.Selection{}, func(d *daemon.Daemon) error {
 		s.daemon = d
