@@ -17,7 +17,7 @@ var healthCatalog = []Entry{
 		Meaning: "An action failed or its outcome is unknown. It is a warning if the action was only skipped.",
 		Remedy:  "Correct the cause in the message and apply again. mqhk history RUN shows every action."},
 	{Code: RunOverdue, Severity: Critical, BlocksDeletion: false,
-		Meaning: "A scheduled run has not finished within the schedule's timeout, or the last success is older than --max-age.",
+		Meaning: "A scheduled run has not finished within the schedule's timeout, or the last success is older than --max-age. It is a warning for a target that no task matches.",
 		Remedy:  "Check that the agent or the cron job is running, and read its log."},
 	{Code: AgentLost, Severity: Critical, BlocksDeletion: false,
 		Meaning: "An agent has stopped recording its heartbeat, and no other agent is running.",

@@ -220,15 +220,16 @@ func (r *logReader) checkPrimaryFiles() {
 			missing = append(missing, Extent{Name: mq.ExtentName(number)})
 		}
 	}
-	if len(missing) == expected && len(present) >= expected {
+	switch {
+	case len(missing) == expected && len(present) >= expected:
 		// There are enough files, but with other numbers. That may be normal after IBM's
 		// migmqlog command has converted a linear log to circular.
 		r.notChecked("whether all primary log files exist: their numbers do not start at %s", mq.ExtentName(0))
-	} else if len(missing) > 0 {
+	case len(missing) > 0:
 		r.Report(finding.New(finding.SegmentMissing, "the circular log has %d primary files; missing or empty in %s: %s", log.Primary, log.Directory, joinNames(missing)).
 			WithRemedy("Do not stop the queue manager. If the file was moved, move it back. Otherwise save the definitions (dmpmqcfg) and messages, " +
 				"and contact IBM support."))
-	} else if expected < log.Primary && r.status.hasAny("LOGPRIM") {
+	case expected < log.Primary && r.status.hasAny("LOGPRIM"):
 		r.Report(finding.New(finding.LogGap, "the circular log has %d primary files, but %s has only %d", log.Primary, log.Directory, expected).
 			WithRemedy("If LogPrimaryFiles was raised, MQ adds the files as it needs them. Otherwise find the missing files before you stop the queue manager."))
 	}

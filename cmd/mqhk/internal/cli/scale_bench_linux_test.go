@@ -57,6 +57,7 @@ type benchSite struct {
 }
 
 func newBenchSite(b *testing.B) *benchSite {
+	b.Helper()
 	s := &benchSite{b: b, dir: ".", binary: filepath.Join(b.TempDir(), "mqhk")}
 	s.run("go", "build", "-o", s.binary, "../..")
 	return s

@@ -65,6 +65,7 @@ func BenchmarkNight90(b *testing.B) {
 }
 
 func replaceDir(tb testing.TB, dir, source string) {
+	tb.Helper()
 	if err := os.RemoveAll(dir); err != nil {
 		tb.Fatal(err)
 	}
@@ -95,6 +96,7 @@ type unattendedSite struct {
 
 // newUnattendedSite follows the tutorial: init, one dry run, and mode apply.
 func newUnattendedSite(tb testing.TB, policy string) *unattendedSite {
+	tb.Helper()
 	s := &unattendedSite{TB: tb, policy: policy, dir: tb.TempDir(), bytes: map[string][]int64{}, deleted: map[string]int{}}
 	s.config, s.estate = filepath.Join(s.dir, "mqhk.d"), filepath.Join(s.dir, "estate")
 	s.mqhk("init", "--simulator", "--estate", s.estate)
