@@ -181,13 +181,13 @@ func (s *unattendedSite) checkDiskUse() {
 	if s.files["archive logs"] >= s.files["BSDS copies"] || (s.files["store"] == 0) != (s.policy == "conservative") {
 		s.Errorf("files: %v", s.files)
 	}
-	const month = 30
+	const month, segment = 30, 600 << 10 // nights, bytes
 	if s.nights <= month {
 		return
 	}
 	for area, bytes := range s.bytes {
 		first, later := slices.Max(bytes[:month]), slices.Max(bytes[month:])
-		if s.Logf("%s: at most %d KiB in the first month, %d KiB later", area, first>>10, later>>10); later > first*3/2 {
+		if s.Logf("%s: at most %d KiB in the first month, %d KiB later", area, first>>10, later>>10); later > first*5/4+segment {
 			s.Errorf("%s: the size does not level off: %v", area, bytes)
 		}
 	}
