@@ -28,8 +28,10 @@ func Describe(p Policy) string {
 			fmt.Fprintf(&b, "\nTask %q runs mqhk archive %s for targets %s.\n", t.Name, p.StoreTasks[i-len(p.Tasks)].Operation, strings.Join(t.Targets, ", "))
 		}
 		switch s := p.ScheduleOf(t); {
+		case s == nil && p.ModeOf(t) == Apply:
+			b.WriteString("It has no schedule. mqhk run --apply APPLIES its plan.\n")
 		case s == nil:
-			b.WriteString("It has no schedule and runs only when started manually.\n")
+			b.WriteString("It has no schedule, and mqhk run changes nothing.\n")
 		case s.Mode == Apply:
 			b.WriteString("A scheduled run APPLIES its plan unattended.\n")
 		default:

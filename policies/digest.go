@@ -38,6 +38,8 @@ func (p Policy) properties(t Task) properties {
 			slices.Sort(windows)
 			all["schedule blackout"] = quoteAll(windows)
 		}
+	} else {
+		all["mode"] = strconv.Quote(string(p.ModeOf(t)))
 	}
 	if trigger := p.TriggerOf(t); trigger != nil && *trigger != defaultTrigger {
 		all.addFields("schedule trigger ", *trigger)

@@ -1,6 +1,7 @@
 package policies
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -54,6 +55,7 @@ type Task struct {
 	// where the task is defined, for diagnostics
 	At Position
 
+	mode          Mode               // its own or else the policy's; see [Policy.ModeOf]
 	defaultAllow  Capabilities       // value of Allow when there is no allow argument
 	args          map[string]setting // for the positions in diagnostics
 	inheritedFrom string             // the bundled policy from which extends copied the task, if any
@@ -97,10 +99,18 @@ func (p Policy) ScheduleOf(t Task) *Schedule {
 	return p.Schedule
 }
 
-// Mode selects whether a scheduled run applies its plan.
+// ModeOf returns the mode of a task or store task of p, whether or not it has a schedule.
+func (p Policy) ModeOf(t Task) Mode {
+	if s := p.ScheduleOf(t); s != nil {
+		return s.Mode
+	}
+	return cmp.Or(t.mode, Plan)
+}
+
+// Mode selects whether a task may change its targets.
 type Mode string
 
-// Schedule modes. Plan is the default.
+// The modes. Plan is the default.
 const (
 	Plan  Mode = "plan"
 	Apply Mode = "apply"
@@ -209,7 +219,7 @@ func (t StoreTask) Name() string {
 func (p Policy) AsTask(s StoreTask) Task {
 	task := Task{Name: s.Name(), Store: s.Store, Schedule: &s.Schedule, At: s.At}
 	for _, t := range p.Tasks {
-		isPaused := p.mode == Apply && t.Schedule != nil && t.Schedule.Mode == Plan
+		isPaused := p.mode == Apply && p.ModeOf(t) == Plan
 		if !t.isZOSOnly() && (!isPaused && !t.IsForFiles() || s.Operation != PruneStore) {
 			task.Targets = append(task.Targets, narrowTargets([]string{"ibmi/*", "multiplatforms/*"}, t.Targets)...)
 		}

@@ -58,7 +58,7 @@ func (r *reader) readPolicy(b *block) {
 }
 
 func (r *reader) readTask(b *block, p Policy) Task {
-	t := Task{Plugin: b.labels[0], Schedule: r.readSchedule(b, p), args: b.args}
+	t := Task{Plugin: b.labels[0], Schedule: r.readSchedule(b, p), mode: modeOf(b, p.mode), args: b.args}
 	t.Name, t.At = r.label(b, 1)
 	b.decode(&t)
 	r.readAllow(b, &t)
