@@ -131,11 +131,11 @@ func TestBundled(t *testing.T) {
 				strategy = "fast-startup"
 			}
 			if actual := (task{got.Plugin, got.Name, strings.Join(got.Targets, " "), got.Store, rule.Unsaved}); actual != w.tasks[j] ||
-				(rule.Strategy.String() == strategy) != got.usesStrategy() || rule.MaxPercent != 0 || rule.TrustErrorLog {
+				(rule.Strategy.String() == strategy) != got.UsesStrategy() || rule.MaxPercent != 0 || rule.TrustErrorLog {
 				t.Errorf("%s: %+v, want %+v", w.name, got, w.tasks[j])
 			}
 			// Tasks for logs and files use the policy's schedule; the others have their own.
-			isNightly := got.usesStrategy() || got.IsForFiles()
+			isNightly := got.UsesStrategy() || got.IsForFiles()
 			usesPolicySchedule := got.Schedule == nil
 			if rule.MaxDeletes != 0 || usesPolicySchedule != isNightly || p.ScheduleOf(got).Mode != Plan {
 				t.Errorf("%s: %s deletes %d at most, schedule %v", w.name, got.Name, rule.MaxDeletes, got.Schedule)

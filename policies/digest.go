@@ -26,7 +26,7 @@ func (p Policy) properties(t Task) properties {
 	if t.Plugin != "" {
 		all["plugin"], all["allow"] = strconv.Quote(t.Plugin), quoteAll(t.Allow.With().Strings())
 	}
-	if !t.usesStrategy() {
+	if !t.UsesStrategy() {
 		delete(all, "unsaved")
 	}
 	for _, argument := range t.Config.arguments {

@@ -52,7 +52,7 @@ func declaredBlock(kind string) BlockType {
 var modeNames = []string{string(Plan), string(Apply)}
 
 var (
-	taskModeField = schema.Field{Name: "mode", Kind: schema.String, OneOf: modeNames, Doc: "Mode of its scheduled runs (default that of the policy)."}
+	taskModeField = schema.Field{Name: "mode", Kind: schema.String, OneOf: modeNames, Doc: "Its mode, with or without a schedule (default that of the policy)."}
 	enabledField  = schema.Field{Name: "enabled", Kind: schema.Bool, Default: true, Doc: "`false` removes the task, also an inherited one."}
 )
 
@@ -67,7 +67,8 @@ var language = []BlockType{{
 		{Name: "extends", Kind: schema.String,
 			Doc: "Bundled policy whose tasks and schedules this policy inherits: `conservative`, `fast-startup` or `aggressive`. " +
 				"A `task` block with the header of an inherited task overrides only what it sets; any other adds a task."},
-		{Name: "mode", Kind: schema.String, OneOf: modeNames, Default: string(Plan), Doc: "Mode of the scheduled runs of all tasks that set none. `plan` is a recorded dry run. `apply` performs the actions."},
+		{Name: "mode", Kind: schema.String, OneOf: modeNames, Default: string(Plan), Doc: "Mode of all tasks that set none, with or without a schedule. " +
+			"`plan` is a recorded dry run, even in `mqhk run --apply`. `apply` performs the actions, and no other policy deletes what the task keeps."},
 		{Name: "targets", Kind: schema.Strings,
 			Doc: "Only with `extends`: restricts the inherited tasks to these target patterns. The platform may be omitted, as in `\"QM1\"` (default all)."},
 		{Name: "store", Kind: schema.String,

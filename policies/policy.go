@@ -177,9 +177,9 @@ var defaultTrigger = Trigger{UsedPercent: 80, CheckEvery: 5 * time.Minute, MinIn
 func (p Policy) TriggerOf(t Task) *Trigger {
 	s := p.ScheduleOf(t)
 	switch {
-	case s == nil || t.isZOSOnly() || t.IsForFiles() && t.Schedule == nil && slices.ContainsFunc(p.Tasks, Task.usesStrategy):
+	case s == nil || t.isZOSOnly() || t.IsForFiles() && t.Schedule == nil && slices.ContainsFunc(p.Tasks, Task.UsesStrategy):
 		return nil
-	case s.Trigger == nil && t.usesStrategy():
+	case s.Trigger == nil && t.UsesStrategy():
 		return new(defaultTrigger)
 	}
 	return s.Trigger
@@ -247,11 +247,11 @@ func (p Policy) usedStores() []string {
 
 // needsStore reports whether the task deletes segments only after it has archived them.
 func (t Task) needsStore() bool {
-	return t.usesStrategy() && !t.isZOSOnly() && (t.Unsaved == recovery.SaveUnsaved || t.Strategy > recovery.Conservative)
+	return t.UsesStrategy() && !t.isZOSOnly() && (t.Unsaved == recovery.SaveUnsaved || t.Strategy > recovery.Conservative)
 }
 
-// usesStrategy reports whether the task decides which segments to keep.
-func (t Task) usesStrategy() bool {
+// UsesStrategy reports whether the task decides which segments to keep.
+func (t Task) UsesStrategy() bool {
 	kinds := Actions(AllowDelete, AllowArchive, AllowMarkArchived, AllowDeleteArchiveLogs, AllowMigrateArchiveLogs)
 	return t.Plugin == "journal" || t.Plugin == "archive" || slices.ContainsFunc(kinds, t.Allow.Has)
 }
@@ -259,7 +259,7 @@ func (t Task) usesStrategy() bool {
 // IsForFiles reports whether the task only deletes or saves other files than those of the log.
 func (t Task) IsForFiles() bool {
 	hasCommands := slices.ContainsFunc(t.Allow, func(c Capability) bool { return c.Kind == AllowCommand })
-	return !t.usesStrategy() && !hasCommands && (filePlugins[t.Plugin] != "" || slices.ContainsFunc(Actions(AllowDeleteFile, AllowSaveDocument), t.Allow.Has))
+	return !t.UsesStrategy() && !hasCommands && (filePlugins[t.Plugin] != "" || slices.ContainsFunc(Actions(AllowDeleteFile, AllowSaveDocument), t.Allow.Has))
 }
 
 // IsExtra reports whether t is a task for files that came with a bundled policy. A target

@@ -62,10 +62,10 @@ func (r *reader) readTask(b *block, p Policy) Task {
 	t.Name, t.At = r.label(b, 1)
 	b.decode(&t)
 	r.readAllow(b, &t)
-	if t.usesStrategy() {
+	if t.UsesStrategy() {
 		r.require(b, "strategy")
 	}
-	if t.usesStrategy() || groupPlugins[t.Plugin] == "" && !t.IsForFiles() {
+	if t.UsesStrategy() || groupPlugins[t.Plugin] == "" && !t.IsForFiles() {
 		t.Strategy, _ = recovery.ParseStrategy(b.text("strategy"))
 	}
 	t.Unsaved, _ = recovery.ParseUnsaved(b.text("unsaved"))

@@ -56,6 +56,9 @@ func NewGate(mode Mode, dialers map[string]Dialer) Gate {
 // Mode returns the mode of the run.
 func (g Gate) Mode() Mode { return g.mode }
 
+// ReadOnly returns a gate for the same targets that opens no writer.
+func (g Gate) ReadOnly() Gate { return Gate{Plan, g.dialers} }
+
 // LocalLogPath maps the log path that a target reports to a path on this machine.
 // It returns "" if the log is not local, as with a container or a transcript.
 func (g Gate) LocalLogPath(target mq.Target, path string) string {

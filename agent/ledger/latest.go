@@ -28,9 +28,9 @@ func (l *Ledger) LatestRuns(ctx context.Context) ([]int64, error) {
 	return l.querySeqs(ctx, "SELECT DISTINCT finish_seq FROM latest_run ORDER BY 1")
 }
 
-func (w *writeTx) recordLatest(r runRow, targets []targetRow) error {
-	for _, t := range targets {
-		state := fmt.Sprintf("%s %s dry_run=%t succeeded=%t observed=%t", r.mode, r.outcome, r.dryRun, t.succeeded, t.observed != 0)
+func (w *writeTx) recordLatest(rec record.Record, r runRow, targets []targetRow) error {
+	for i, t := range targets {
+		state := fmt.Sprintf("%s %s dry_run=%t succeeded=%t observed=%t", r.mode, r.outcome, rec.IsDryRun(rec.Targets[i]), t.succeeded, t.observed != 0)
 		_, err := w.exec(`INSERT INTO latest_run (target, policy, task, state, finish_seq) VALUES (?, ?, ?, ?, ?)
 			ON CONFLICT (target, policy, task, state) DO UPDATE SET finish_seq = excluded.finish_seq`, t.target, t.policy, t.task, state, r.finishSeq)
 		if err != nil {

@@ -112,7 +112,7 @@ func (l *Ledger) FinishRun(ctx context.Context, rec record.Record) error {
 				return err
 			}
 		}
-		if err := w.recordLatest(run, targets); err != nil {
+		if err := w.recordLatest(rec, run, targets); err != nil {
 			return err
 		}
 		return w.indexRun(run, targets)
@@ -164,7 +164,7 @@ func indexRowsOf(rec record.Record) (runRow, []targetRow, error) {
 		}
 		targets[i] = targetRow{
 			target: t.Name, task: t.Task, policy: t.Policy, plugin: t.Plugin,
-			observed: observedNanos(t), succeeded: t.Succeeded(rec.DryRun), totals: string(totals),
+			observed: observedNanos(t), succeeded: t.Succeeded(rec.IsDryRun(t)), totals: string(totals),
 		}
 	}
 	return run, targets, nil

@@ -44,7 +44,7 @@ type Health struct {
 func OfTasks(dryRun bool, tasks ...record.Target) Health {
 	var findings []finding.Finding
 	for _, t := range tasks {
-		findings = append(findings, taskFindings(t, dryRun)...)
+		findings = append(findings, taskFindings(t, dryRun || t.IsInModePlan())...)
 	}
 	findings = append([]finding.Finding{}, repeat.Distinct(findings, func(f finding.Finding) finding.Finding { return f })...)
 	slices.SortStableFunc(findings, CompareFindings)

@@ -20,6 +20,9 @@ type Record struct {
 	Totals  Totals   `json:"totals"` // sum over Targets; not meaningful if a target has several policies
 }
 
+// IsDryRun reports whether t, which is one of the tasks of r, could change nothing.
+func (r Record) IsDryRun(t Target) bool { return r.DryRun || t.IsInModePlan() }
+
 // Only returns the part of the record that is about one target.
 func (r Record) Only(target string) Record {
 	r.Targets = slices.DeleteFunc(slices.Clone(r.Targets), func(t Target) bool { return t.Name != target })
@@ -85,6 +88,7 @@ type Target struct {
 	Policy       string            `json:"policy"`            // name of the policy
 	PolicyDigest string            `json:"policy_digest"`     // digest of the policy text
 	Task         string            `json:"task"`              // name of the task
+	Mode         string            `json:"mode,omitempty"`    // of the task; in mode plan it is a dry run, even in an apply; absent for a bundled policy or a saved plan
 	Plugin       string            `json:"plugin"`            // name of the task's plugin
 	Strategy     string            `json:"strategy"`          // conservative, fast-startup or aggressive; empty if the plugin has no strategies
 	Allow        []string          `json:"allow,omitempty"`   // the task's allow list, if it is not the default
@@ -227,7 +231,7 @@ type Action struct {
 	Prepare      []string  `json:"prepare,omitempty"`  // commands to run first, such as CRTSAVF
 	DependsOn    []string  `json:"depends_on"`         // IDs of prerequisite actions
 	Reason       string    `json:"reason"`             // why the action is planned
-	Outcome      sdk.State `json:"outcome"`            // planned, done, failed, unknown or skipped; in an apply, planned means that the task does not allow it
+	Outcome      sdk.State `json:"outcome"`            // planned, done, failed, unknown or skipped; in an apply, planned means that the task does not allow it or is in mode plan
 	Evidence     string    `json:"evidence"`           // how the outcome was determined
 
 	Directory string `json:"directory,omitempty"` // where Files are on the target
@@ -295,6 +299,9 @@ func (t *Totals) Add(other Totals) {
 	t.Waiting += other.Waiting
 	t.BytesWaiting += other.BytesWaiting
 }
+
+// IsInModePlan reports whether the task is a dry run even if the run is an apply.
+func (t Target) IsInModePlan() bool { return t.Mode == "plan" }
 
 // Succeeded reports whether the task has no error or critical finding, and completed its
 // actions.

@@ -67,7 +67,7 @@ func (o overview) addPlan(d *document, plan record.Target) {
 	}
 	if o.hasCounts() && !plan.HasNoLog() {
 		addRecoveryPoints(d, plan)
-		addSegments(d, plan, o.DryRun)
+		addSegments(d, plan, o.IsDryRun(plan))
 		d.addTableSection("Effect of the plan", effectTable(summary.Group{Plans: []record.Target{plan}}))
 	}
 	d.addTableSection("FDC probes", probeTable(plan.Objects))

@@ -272,7 +272,7 @@ func (o overview) section(t target, id string) targetSection {
 		case g.HasAlternatives():
 			d.addTable(effectTable(g))
 		default:
-			d.addTable(segmentSummary(first, o.DryRun))
+			d.addTable(segmentSummary(first, o.IsDryRun(first)))
 		}
 		for _, plan := range g.Plans {
 			if o.hasCounts() {

@@ -65,7 +65,7 @@ func addNextCommands(d *document, o overview, options Options) {
 	case !rec.DryRun || !canApply:
 	case inv.SavedPlan != "":
 		suggest("apply this plan", slices.Concat([]string{"run", "--plan", inv.SavedPlan, "--apply"}, inv.sourceFlags())...)
-	case o.hasAlternatives:
+	case o.hasAlternatives && (len(inv.Policies) > 0 || !slices.ContainsFunc(rec.Targets, isInModeApply)):
 		names := inv.Policies // these may be files
 		if len(names) == 0 {
 			names = policyNames(rec.Targets)
@@ -76,10 +76,17 @@ func addNextCommands(d *document, o overview, options Options) {
 		}
 	case len(rec.Run.Transcripts) > 0:
 		suggest("print the commands", append(inv.selection("plan", inv.Targets), "--format", "script")...)
+	case !slices.ContainsFunc(rec.Targets, wouldApply):
+		suggest(`first set mode = "apply" in the policy`, append(inv.selection("run", inv.Targets), "--apply")...)
 	default:
 		suggest("make these changes", append(inv.selection("run", inv.Targets), "--apply")...)
 	}
 }
+
+func isInModeApply(t record.Target) bool { return t.Mode == "apply" }
+
+// wouldApply reports whether an apply would perform actions of the task.
+func wouldApply(t record.Target) bool { return len(t.Actions) > 0 && !t.IsInModePlan() }
 
 // showAgain returns the arguments that show the report of the given targets again.
 func (inv Invocation) showAgain(rec record.Record, targets []string) []string {

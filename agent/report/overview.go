@@ -70,7 +70,7 @@ func newOverview(rec record.Record) overview {
 func newResult(rec record.Record, plans []record.Target, policy string) result {
 	r := result{name: plans[0].Name, policy: policy, plans: plans, health: healthOf(rec, plans...)}
 	for _, plan := range plans {
-		c := countChanges(plan, rec.DryRun)
+		c := countChanges(plan, rec.DryRun) // in an apply, a task in mode plan counts as no change
 		// An apply would skip these segments. With a transcript there is no apply: the
 		// operator submits the commands.
 		if rec.DryRun && finding.Has(plan.Findings, finding.OptInRequired) && !slices.Contains(rec.Run.Transcripts, plan.Name) {
@@ -151,14 +151,14 @@ func (p problem) Title() cell {
 // explanatoryCodes are the informational findings that a summary shows, because they say
 // why mqhk deletes less than it could, what it does not check, or what else uses the disk.
 var explanatoryCodes = []finding.Code{
-	finding.FirstRun, finding.LimitReached, finding.CheckSkipped, finding.OptInRequired, finding.OnHold,
+	finding.FirstRun, finding.LimitReached, finding.OtherPolicyKeeps, finding.CheckSkipped, finding.OptInRequired, finding.OnHold,
 	finding.StoppedOnRequest, finding.CircularLog, finding.Standby, finding.DeletionSkipped, finding.QueueUsesDisk,
 }
 
 // summaryProblems returns the problems that a summary shows.
 func (o overview) summaryProblems() []problem {
 	return slices.DeleteFunc(groupProblems(o.targets...), func(p problem) bool {
-		return p.Severity == finding.Info && (o.hasAlternatives || !slices.Contains(explanatoryCodes, p.Code))
+		return p.Severity == finding.Info && p.Code != finding.ModePlan && (o.hasAlternatives || !slices.Contains(explanatoryCodes, p.Code))
 	})
 }
 

@@ -103,7 +103,7 @@ func (o overview) describeStates() string {
 // of its targets.
 func isFirstRun(rec record.Record) bool {
 	return !rec.DryRun && len(rec.Targets) > 0 &&
-		!slices.ContainsFunc(rec.Targets, func(t record.Target) bool { return !finding.Has(t.Findings, finding.FirstRun) })
+		!slices.ContainsFunc(rec.Targets, func(t record.Target) bool { return !t.IsInModePlan() && !finding.Has(t.Findings, finding.FirstRun) })
 }
 
 // total adds up the changes of all targets. It is meaningless if they have alternatives.

@@ -35,7 +35,7 @@ func (o overview) addTargetSummary(d *document) {
 		default:
 			for _, plan := range g.Plans {
 				addShortTable(d, pointSummary(plan))
-				addShortTable(d, segmentSummary(plan, o.DryRun))
+				addShortTable(d, segmentSummary(plan, o.IsDryRun(plan)))
 			}
 		}
 	}

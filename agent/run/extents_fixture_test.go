@@ -42,6 +42,7 @@ import (
 // make copies and are named after their strategies.
 const extentPolicies = `
 policy "conservative" {
+  mode = "apply"
   task "archive" "extents" {
     targets  = ["multiplatforms/*"]
     strategy = "conservative"
@@ -49,6 +50,7 @@ policy "conservative" {
   }
 }
 policy "unsaved" {
+  mode = "apply"
   task "archive" "extents" {
     targets  = ["multiplatforms/*"]
     strategy = "conservative"
@@ -57,6 +59,7 @@ policy "unsaved" {
   }
 }
 policy "saved" {
+  mode = "apply"
   task "archive" "extents" {
     targets  = ["multiplatforms/*"]
     strategy = "conservative"
@@ -65,6 +68,7 @@ policy "saved" {
   }
 }
 policy "fast-startup" {
+  mode = "apply"
   task "archive" "extents" {
     targets  = ["multiplatforms/*"]
     strategy = "fast-startup"
@@ -73,6 +77,7 @@ policy "fast-startup" {
   }
 }
 policy "aggressive" {
+  mode = "apply"
   task "archive" "extents" {
     targets  = ["multiplatforms/*"]
     strategy = "aggressive"

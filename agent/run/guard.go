@@ -53,11 +53,11 @@ func (c Constraint) retention() platform.Retention {
 }
 
 // constraintsFor returns the retention constraints for a job (one task on one target):
-// first its own, then those of the other tasks that delete on its target.
+// first its own, then those of the other tasks in mode apply on its target.
 func (r *runner) constraintsFor(j job) []Constraint {
 	all := []Constraint{j.constraint()}
 	for _, c := range r.Constraints(j.target) {
-		if c != all[0] {
+		if !slices.Contains(all, c) {
 			all = append(all, c)
 		}
 	}

@@ -59,6 +59,7 @@ type journalFixture struct {
 // store "vault" first.
 const journalPolicies = `
 policy "conservative" {
+  mode = "apply"
   task "journal" "receivers" {
     targets  = ["ibmi/*"]
     strategy = "conservative"
@@ -67,6 +68,7 @@ policy "conservative" {
   }
 }
 policy "unsaved" {
+  mode = "apply"
   task "journal" "receivers" {
     targets  = ["ibmi/*"]
     strategy = "conservative"
@@ -75,6 +77,7 @@ policy "unsaved" {
   }
 }
 policy "fast-startup" {
+  mode = "apply"
   task "journal" "receivers" {
     targets  = ["ibmi/*"]
     strategy = "fast-startup"
@@ -83,6 +86,7 @@ policy "fast-startup" {
   }
 }
 policy "aggressive" {
+  mode = "apply"
   task "journal" "receivers" {
     targets  = ["ibmi/*"]
     strategy = "aggressive"

@@ -34,8 +34,9 @@ type HostTask struct {
 	policies.Task
 	Policy, Target string
 	Mode           policies.Mode // of its schedule, if it has one
+	MayApply       bool          // see [MayApply]
 	IsSelected     bool          // this command or agent runs it
-	IsBinding      bool          // it is in the configuration, so other tasks must keep what it keeps
+	IsBinding      bool          // it is in the configuration or in mode apply, so other tasks must keep what it keeps
 }
 
 // fileOwner returns the first target on the job's host for which the same work is done.
@@ -45,7 +46,11 @@ func (r *runner) fileOwner(j job) string {
 		mode = policies.Apply
 	}
 	for _, t := range j.host.Tasks {
-		if j.saved == nil && t.IsSelected && (r.Key == "" || t.Mode == mode) && slices.Equal(t.Directories, j.task.Directories) {
+		isSameMode := t.MayApply == j.mayApply()
+		if r.Key != "" { // the agent runs only scheduled tasks
+			isSameMode = t.Mode == mode
+		}
+		if j.saved == nil && t.IsSelected && isSameMode && slices.Equal(t.Directories, j.task.Directories) {
 			return t.Target
 		}
 	}

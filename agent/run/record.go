@@ -41,7 +41,7 @@ func (r *runner) finishRunRecord(ctx context.Context, rec *record.Record) {
 	rec.Run.Outcome = Skipped
 	for _, t := range rec.Targets {
 		rec.Totals.Add(t.Totals)
-		if outcome := taskOutcome(t, rec.DryRun); slices.Index(bestFirst, outcome) > slices.Index(bestFirst, rec.Run.Outcome) {
+		if outcome := taskOutcome(t, rec.IsDryRun(t)); slices.Index(bestFirst, outcome) > slices.Index(bestFirst, rec.Run.Outcome) {
 			rec.Run.Outcome = outcome
 		}
 	}
@@ -53,7 +53,7 @@ func (r *runner) finishRunRecord(ctx context.Context, rec *record.Record) {
 
 // RecordedOutcome returns the outcome of t, which is one of the tasks in rec.
 func RecordedOutcome(rec record.Record, t record.Target) string {
-	outcome := taskOutcome(t, rec.DryRun)
+	outcome := taskOutcome(t, rec.IsDryRun(t))
 	switch {
 	case rec.Run.Outcome == ledger.Unfinished: // the record lists the tasks without results
 		return ledger.Unfinished
@@ -80,7 +80,7 @@ func taskOutcome(t record.Target, isDryRun bool) string {
 func (r *runner) newTargetRecord(j job) record.Target {
 	return record.Target{
 		Name: j.target.Name, Platform: string(j.target.Platform),
-		Policy: j.policy.Name, PolicyDigest: policies.Digest(j.policy), Task: j.task.Name,
+		Policy: j.policy.Name, PolicyDigest: policies.Digest(j.policy), Task: j.task.Name, Mode: j.recordedMode(),
 		Plugin: j.task.Plugin, Strategy: j.task.Strategy.String(), Allow: j.task.AllowOverride().Strings(), NoLog: j.task.IsForFiles(),
 		Recovery: record.Recovery{Points: []record.Point{}, Guarantee: guaranteeRecord(effectiveStrategy(j)), Readiness: worstReadiness(nil)},
 		Segments: []record.Segment{}, Objects: []record.Object{}, Actions: []record.Action{},

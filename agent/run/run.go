@@ -47,6 +47,12 @@ const (
 // runner holds the state of one run.
 type runner struct {
 	Options
+	*runState
+	ledgerCheck *operation.LedgerCheck
+}
+
+// runState is the part of a runner that does not depend on the mode; see dryRunner.
+type runState struct {
 	isRecorded bool // snapshots are stored in the ledger
 	isSaving   bool // plans are collected in toSave
 	mu         sync.Mutex
@@ -59,15 +65,13 @@ type runner struct {
 	consumeOnce  sync.Once       // see consumeSavedPlan
 	consumeErr   error
 	leaseExpired atomic.Bool // the lease on a target expired during an apply
-
-	ledgerCheck *operation.LedgerCheck
 }
 
 func newRunner(opts Options) *runner {
-	r := &runner{
-		Options: opts, batch: cmp.Or(opts.Batch, new(Batch)),
+	r := &runner{Options: opts, runState: &runState{
+		batch:   cmp.Or(opts.Batch, new(Batch)),
 		plugins: map[string]*pluginState{}, lockedUntil: map[string]string{}, reverted: map[string]bool{},
-	}
+	}}
 	if r.ledgerCheck = &r.batch.planCheck; opts.Gate.Mode() == connect.Apply {
 		r.ledgerCheck = &r.batch.applyCheck
 	}
@@ -102,6 +106,9 @@ func (r *runner) plan(ctx context.Context) (record.Record, error) {
 // ledger. Tasks that another agent has locked are recorded as skipped. A scheduled run that
 // could claim no task is not recorded.
 //
+// In an apply, a task in mode plan is a dry run; see [MayApply]. If that is true of all
+// tasks, the run is recorded as a dry run and the error is [ErrNothingToApply].
+//
 // The error is [ErrNoConstraints], [ErrNoTarget], [operation.ErrNoLedger], a
 // [*ConfigError], a [*planfile.RejectedError] or a ledger error, such as
 // [ledger.ErrPlanConsumed] for a saved plan that was already applied. With the context's error,
@@ -118,6 +125,10 @@ func Run(ctx context.Context, opts Options) (record.Record, error) {
 	jobs, err := r.prepareJobs(ctx)
 	if err != nil {
 		return rec, err
+	}
+	modeErr := r.checkModes(jobs)
+	if modeErr != nil {
+		rec.DryRun, rec.Run.Mode = true, string(policies.Plan)
 	}
 	outages := r.Ledger.Outages()
 	jobs, err = r.leaseJobs(ctx, jobs, &rec)
@@ -141,7 +152,7 @@ func Run(ctx context.Context, opts Options) (record.Record, error) {
 		}
 		return rec, fmt.Errorf("%w: %w", ErrNotRecorded, err)
 	}
-	rec.Targets = r.forEachTarget(ctx, jobs, r.runTarget)
+	rec.Targets = r.forEachTarget(ctx, jobs, r.runByMode)
 	jobs = r.skipLockedTargets(ctx, jobs, &rec)
 	for i, j := range jobs {
 		if t := &rec.Targets[i]; j.lease.TakenFrom != "" {
@@ -153,7 +164,7 @@ func Run(ctx context.Context, opts Options) (record.Record, error) {
 	for i, j := range jobs {
 		outcome := Failed
 		if err == nil {
-			outcome = taskOutcome(rec.Targets[i], rec.DryRun)
+			outcome = taskOutcome(rec.Targets[i], rec.IsDryRun(rec.Targets[i]))
 		}
 		succeeded := outcome == Done || outcome == Planned
 		lostLedger := isLedgerUnavailable(err) || rec.Targets[i].Failure == FailedLedger || r.Ledger.Outages() != outages
@@ -165,7 +176,7 @@ func Run(ctx context.Context, opts Options) (record.Record, error) {
 		}
 		r.Env().ReleaseLease(ctx, j.lease, outcome)
 	}
-	return rec, cmp.Or(err, ctx.Err(), errIfNoUsablePlugin(jobs))
+	return rec, cmp.Or(err, ctx.Err(), errIfNoUsablePlugin(jobs), modeErr)
 }
 
 // FinishRun stores the final record of a run, even if ctx is canceled. Its error wraps
@@ -470,6 +481,8 @@ type Options struct {
 	Gate     connect.Gate             // opens the connections; its mode selects a dry run or an apply
 	// HostOf returns what else is configured on the host of a target. It may be nil.
 	HostOf func(context.Context, mq.Target) (SharedHost, error)
+	// Builtins names the plugins that are part of mqhk.
+	Builtins []string
 	// Simulated names the targets that are simulated.
 	Simulated []string
 	// Transcripts names the targets that are read from a transcript.
@@ -498,8 +511,8 @@ type Options struct {
 	Backends map[string]store.Store
 	// StateStore has the documents of tasks without a store. It may be nil.
 	StateStore *store.Documents
-	// Constraints returns the retention constraints of all scheduled tasks that may
-	// delete on a target, including tasks outside this run. A segment is deleted only if
+	// Constraints returns the retention constraints of all tasks in mode apply
+	// on a target, including tasks outside this run. A segment is deleted only if
 	// all of them permit it. It is required: without it, [Plan], [PlanToSave] and [Run]
 	// return [ErrNoConstraints].
 	Constraints func(mq.Target) []Constraint

@@ -41,12 +41,14 @@ import (
 //   - "report" does not allow deleting archive logs, so it only reports them.
 const groupPolicies = `
 policy "backup" {
+  mode = "apply"
   task "cfbackup" "structures" {
     targets  = ["zos/*"]
     strategy = "conservative"
   }
 }
 policy "delete" {
+  mode = "apply"
   task "archive" "archives" {
     targets  = ["zos/*"]
     strategy = "conservative"
@@ -54,6 +56,7 @@ policy "delete" {
   }
 }
 policy "migrate" {
+  mode = "apply"
   task "archive" "archives" {
     targets  = ["zos/*"]
     strategy = "fast-startup"
@@ -61,6 +64,7 @@ policy "migrate" {
   }
 }
 policy "newest-backup" {
+  mode = "apply"
   task "archive" "archives" {
     targets  = ["zos/*"]
     strategy = "aggressive"
@@ -71,6 +75,7 @@ policy "newest-backup" {
   }
 }
 policy "one-each" {
+  mode = "apply"
   task "archive" "archives" {
     targets  = ["zos/*"]
     strategy = "conservative"
@@ -81,6 +86,7 @@ policy "one-each" {
   }
 }
 policy "report" {
+  mode = "apply"
   task "smdsexpand" "data-sets" {
     targets  = ["zos/*"]
     strategy = "conservative"

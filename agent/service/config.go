@@ -234,21 +234,27 @@ func MayDelete(task policies.Task) bool {
 		policies.AllowDelete, policies.AllowMarkArchived, policies.AllowDeleteArchiveLogs, policies.AllowMigrateArchiveLogs), task.Allow.Has)
 }
 
-// retentionConstraints returns a function that lists the retention rules of all
-// tasks that are scheduled in apply mode and may delete on a target. A segment is
-// deleted only if each of them permits it, including tasks outside the current run.
-func retentionConstraints(config *policies.Configuration) func(mq.Target) []run.Constraint {
+// retentionConstraints returns a function that lists the retention rules of all tasks in
+// mode apply on a target, scheduled or not. A segment is deleted only if each of them
+// permits it, including tasks outside the current run.
+func retentionConstraints(list []policies.Policy) func(mq.Target) []run.Constraint {
 	return func(target mq.Target) []run.Constraint {
 		var constraints []run.Constraint
-		for _, policy := range config.Policies {
+		for _, policy := range list {
 			for _, task := range tasksOn(target, policy) {
-				if block := policy.ScheduleOf(task); block != nil && block.Mode == policies.Apply && MayDelete(task) {
+				if policy.ModeOf(task) == policies.Apply && task.UsesStrategy() {
 					constraints = append(constraints, run.ConstraintOf(policy, task))
 				}
 			}
 		}
 		return constraints
 	}
+}
+
+// knownPolicies returns the policies of the configuration, and those in the files that
+// --policy names. A policy may occur twice.
+func (s *Session) knownPolicies() []policies.Policy {
+	return slices.Concat(s.Config.Policies, cmp.Or(s.whole, s).Policies)
 }
 
 // resolvePath resolves the value of a setting in a configuration file in dir.

@@ -235,12 +235,14 @@ func SummarizeRuns(ctx context.Context, l *ledger.Ledger, filter ledger.Filter) 
 			return nil, err
 		}
 		s := RunSummary{Summary: r, Policies: []string{}, Tasks: []string{}, Targets: []string{}, Scheduled: rec.Run.Key != "", Trigger: rec.Run.Trigger}
-		for _, t := range r.Targets {
+		for k, t := range r.Targets {
 			s.Policies, s.Targets = appendNew(s.Policies, t.Policy), appendNew(s.Targets, t.Target)
 			if t.Task != "" {
 				s.Tasks = appendNew(s.Tasks, t.Policy+"/"+t.Task)
 			}
-			s.Totals.Add(t.Totals)
+			if r.DryRun || k >= len(rec.Targets) || !rec.Targets[k].IsInModePlan() {
+				s.Totals.Add(t.Totals)
+			}
 		}
 		counts := Summarize(rec)
 		s.Deletes = counts.PlannedDeletes

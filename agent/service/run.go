@@ -60,7 +60,7 @@ func (s *Service) Plan(ctx context.Context, request PlanRequest) (record.Record,
 // RunRequest is the input of [Service.Run].
 type RunRequest struct {
 	Selection
-	Apply    bool          // if false, do a dry run, which is still recorded in the ledger
+	Apply    bool          // let the tasks in mode apply make changes; a dry run is recorded in the ledger too
 	PlanFile string        // if set, run this saved plan instead of a new one
 	Lease    time.Duration // how long the lease that locks a target lasts; 0 means the default
 }
@@ -89,7 +89,7 @@ func (s *Service) Run(ctx context.Context, request RunRequest) (record.Record, e
 		callHook(s.Hooks.BeforeApply)
 		// If a target is a recorded transcript, no task may be applied to it.
 		for _, t := range sess.targets.list {
-			if sess.IsTranscript(t) && sess.hasTaskFor(t) {
+			if sess.IsTranscript(t) && (savedPlan != nil && sess.hasTaskFor(t) || sess.mayApplyTo(t)) {
 				return record.Record{}, InvalidErrorf("%s is a recorded transcript and cannot be changed", t)
 			}
 		}
@@ -109,6 +109,18 @@ func (s *Service) Run(ctx context.Context, request RunRequest) (record.Record, e
 		err = fmt.Errorf("the run timed out after %s: %w", timeout, err)
 	}
 	return result, classifyRunError(err)
+}
+
+// mayApplyTo reports whether an apply of the selected policies may change a target.
+func (s *Session) mayApplyTo(target mq.Target) bool {
+	for _, policy := range s.Policies {
+		for _, task := range tasksOn(target, policy) {
+			if run.MayApply(policy, task) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // loadPlan reads the saved plan, if any. Its policies and targets are the defaults of r.
@@ -170,7 +182,7 @@ func (s *Service) Eligible(ctx context.Context, selection Selection, segment str
 		}
 	}
 	if len(constraints) > 0 {
-		constraints = append(constraints, retentionConstraints(sess.Config)(target)...)
+		constraints = append(constraints, retentionConstraints(sess.knownPolicies())(target)...)
 	}
 	result, err := run.Eligible(ctx, sess.gate(connect.Plan, sess.state), target, constraints, segment)
 	if result.Eligible && objection == nil && sess.state.Ledger != nil {

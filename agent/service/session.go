@@ -218,7 +218,8 @@ func (s *Session) RunOptions(mode connect.Mode) run.Options {
 		Backends:    state.Stores,
 		StateStore:  state.StateStore,
 		Stores:      s.storeInfos,
-		Constraints: retentionConstraints(s.Config),
+		Constraints: retentionConstraints(s.knownPolicies()),
+		Builtins:    s.Builtins.Names(),
 		HostOf:      s.hostOf,
 		By:          CurrentUser(),
 

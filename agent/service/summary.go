@@ -14,10 +14,14 @@ type ActionCounts struct {
 	BytesFreed       int64 `json:"bytes_freed"` // confirmed by observing the target after the apply
 }
 
-// Summarize counts the actions of a run. For a dry run only PlannedDeletes is set.
+// Summarize counts the actions of a run. For a dry run only PlannedDeletes is set. An
+// apply does not count its tasks in mode plan.
 func Summarize(rec record.Record) ActionCounts {
 	var summary ActionCounts
 	for _, target := range rec.Targets {
+		if !rec.DryRun && target.IsInModePlan() {
+			continue
+		}
 		for _, action := range target.Actions {
 			if action.Kind == sdk.KindDelete {
 				summary.PlannedDeletes++

@@ -204,9 +204,11 @@ func (s *Session) hostOf(ctx context.Context, target mq.Target) (host run.Shared
 		_, isSelected := whole.targets.connections[t.Name]
 		for i, policy := range slices.Concat(whole.Policies, SitePolicies(s.Config)) {
 			for _, task := range tasksOn(t, policy) {
+				isConfigured := i >= len(whole.Policies)
 				host.Tasks = append(host.Tasks, run.HostTask{
 					Task: task, Policy: policy.Name, Target: t.Name, Mode: cmp.Or(policy.ScheduleOf(task), &policies.Schedule{}).Mode,
-					IsSelected: isSelected && i < len(whole.Policies), IsBinding: i >= len(whole.Policies),
+					MayApply: run.MayApply(policy, task), IsSelected: isSelected && !isConfigured,
+					IsBinding: isConfigured || policy.ModeOf(task) == policies.Apply,
 				})
 			}
 		}

@@ -6,7 +6,7 @@
 
 policy "aggressive" {
   description = "Keep the least log that the platform allows; save the rest before deleting it."
-  mode        = "plan" # scheduled runs change something only with "apply"
+  mode        = "plan" # a task changes something only with "apply"
 
   schedule {
     cron     = "0 2 * * *"

@@ -6,7 +6,7 @@
 
 policy "conservative" {
   description = "Keep all log needed for restart or media recovery."
-  mode        = "plan" # scheduled runs change something only with "apply"
+  mode        = "plan" # a task changes something only with "apply"
 
   schedule {
     cron     = "0 2 * * *" # minute, hour, day of month, month, day of week

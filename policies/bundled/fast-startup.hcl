@@ -7,7 +7,7 @@
 
 policy "fast-startup" {
   description = "Keep the log needed for restart; save older segments before deleting them."
-  mode        = "plan" # scheduled runs change something only with "apply"
+  mode        = "plan" # a task changes something only with "apply"
 
   schedule {
     cron     = "0 2 * * *"

@@ -42,8 +42,11 @@ type Run struct {
 func newRun(rec record.Record, t record.Target) *Run {
 	r := &Run{
 		ID: rec.Run.ID, Task: schedule.Name(t.Policy, t.Task), Mode: rec.Run.Mode, Outcome: run.RecordedOutcome(rec, t),
-		Complete: t.Error == "" && t.ActionsComplete(rec.DryRun) && !slices.ContainsFunc(t.Findings, mayHideOthers),
-		dryRun:   rec.DryRun, scheduled: rec.Run.Key != "", succeeded: t.Succeeded(rec.DryRun), recoverable: monitor.TaskRecoverability(t),
+		Complete: t.Error == "" && t.ActionsComplete(rec.IsDryRun(t)) && !slices.ContainsFunc(t.Findings, mayHideOthers),
+		dryRun:   rec.IsDryRun(t), scheduled: rec.Run.Key != "", succeeded: t.Succeeded(rec.IsDryRun(t)), recoverable: monitor.TaskRecoverability(t),
+	}
+	if t.IsInModePlan() {
+		r.Mode = t.Mode
 	}
 	// The ledger has validated both times.
 	r.Started, _ = time.Parse(time.RFC3339, rec.Run.Started)

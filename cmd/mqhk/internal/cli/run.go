@@ -31,6 +31,11 @@ observed, planned and done. Without --apply this is a recorded dry run. The firs
 run on a target is always a dry run, because there is no earlier observation to
 compare the target with.
 
+--apply permits changes, and does not override the mode: only the tasks with
+mode = "apply" make changes. The others are recorded as dry runs. If that leaves
+nothing to apply, the exit status is 4. Two things need no mode: a bundled policy
+that is named with --policy, and a saved plan.
+
 With --plan, use a saved plan instead of making a new one. Without --apply, the
 saved plan is checked against the current state, and the report shows what it
 would do or why it is refused. You can repeat this check as often as you like.
@@ -39,14 +44,15 @@ or if its policy, plugin, queue manager or segments have changed. Use the same
 --config and --state as for "mqhk plan".
 
 A signal stops the run after the current action. See docs/going-live.md.`,
-		Example: `  mqhk run --policy conservative --target ORDERS
+		Example: `  mqhk run
+  mqhk run --apply
   mqhk run --policy conservative --target ORDERS --apply
   mqhk run --plan tonight.plan`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return a.run(cmd.Context(), opts) },
 	}
 	a.addSelectionFlags(cmd, &opts.Selection)
-	cmd.Flags().BoolVar(&opts.Apply, "apply", false, "perform the planned actions, including deletions")
+	cmd.Flags().BoolVar(&opts.Apply, "apply", false, "let the tasks in mode apply perform their actions, including deletions")
 	cmd.Flags().StringVar(&opts.PlanFile, "plan", "", "check the plan that mqhk plan -o saved in `FILE`, or with --apply apply it (once only)")
 	addVerboseFlag(cmd, &opts.verbose)
 	cmd.Flags().StringVar(&opts.failOn, "fail-on", "critical", "exit with status 3 on findings of this `SEVERITY` or higher: warning, critical or never")
@@ -100,7 +106,7 @@ func runExitError(record record.Record, failOn string) error {
 			case sdk.Failed, sdk.Unknown:
 				failed, incomplete = true, true
 			case sdk.Planned: // not performed, which is expected in a dry run or if the task's allow list omits the action
-				incomplete = incomplete || !record.DryRun && !target.Withheld(action)
+				incomplete = incomplete || !record.IsDryRun(target) && !target.Withheld(action)
 			default:
 				incomplete = incomplete || !target.Withheld(action)
 			}

@@ -83,6 +83,11 @@ func (t *test) separatePoints(ctx context.Context) (string, error) {
 
 // runPolicy runs a policy with one task. It fails wherever mqhk run would.
 func (t *test) runPolicy(ctx context.Context, policy string, apply bool) (record.Target, error) {
+	if apply {
+		if err := t.writeConfig(policy); err != nil {
+			return record.Target{}, err
+		}
+	}
 	result, err := t.service.Run(ctx, service.RunRequest{Selection: service.Selection{Policies: []string{policy}}, Apply: apply})
 	if len(result.Targets) != 1 {
 		return record.Target{}, cmp.Or(err, fmt.Errorf("%d tasks ran instead of one", len(result.Targets)))

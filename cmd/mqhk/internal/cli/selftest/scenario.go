@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/mqhk/mqhk/agent/service"
 )
@@ -119,8 +120,16 @@ func (t *test) configure(dir string) error {
 		ConfigPath: filepath.Join(dir, t.name+".hcl"), StateDir: filepath.Join(dir, "state"),
 		Version: site.Version, Builtins: site.Builtins, Host: t.host, Log: slog.New(slog.DiscardHandler),
 	}
+	return t.writeConfig("")
+}
+
+// writeConfig writes the configuration with the named policy, if any, in mode apply. The
+// others stay in mode plan, because they would keep what that one is to delete.
+func (t *test) writeConfig(applied string) error {
+	header := fmt.Sprintf("policy %q {", applied)
+	source := strings.Replace(policySource, header, header+"\n  mode = \"apply\"", 1)
 	target := fmt.Sprintf("queue_manager %q {\nplatform = \"multiplatforms\"\nconnection \"local\" {}\n}\n", t.name)
-	return os.WriteFile(t.service.ConfigPath, []byte(policySource+target), 0o600)
+	return os.WriteFile(t.service.ConfigPath, []byte(source+target), 0o600)
 }
 
 // runSteps runs the scenario until ctx ends, and then deletes the queue manager.

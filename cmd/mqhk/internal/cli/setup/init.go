@@ -76,7 +76,7 @@ func NewCommand(shared *cliutil.App, execute demo.ExecuteFunc) *cobra.Command {
 		Long: `Find the queue managers on this host (Linux, AIX or Windows) and write site.hcl
 and policy.hcl to ./mqhk.d, or to the directory named by --config. Run it as the
 user who will run mqhk, normally a member of group mqm. It changes no queue
-manager and never overwrites a configuration. Scheduled runs are dry runs until
+manager and never overwrites a configuration. Every run is a dry run until
 you set mode = "apply" in policy.hcl.
 
 A queue manager that is not running on this host, or that you cannot query, is
@@ -261,7 +261,7 @@ func (r result) writeText(out *cliutil.Text) {
 	}
 	out.Printf("\nNext:\n")
 	writeColumns(out, steps)
-	out.Printf("\nTo let the agent delete, set mode = \"apply\" in %s.\n", policy)
+	out.Printf("\nTo let the agent or mqhk run --apply delete, set mode = \"apply\" in %s.\n", policy)
 }
 
 // columns returns the target's name, status and description.
