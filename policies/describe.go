@@ -20,12 +20,12 @@ func Describe(p Policy) string {
 	b.WriteString(strings.TrimSuffix(": "+p.Description, ": ") + "\n")
 	for i, t := range p.AllTasks() {
 		if i < len(p.Tasks) {
-			fmt.Fprintf(&b, "\nTask %q runs plugin %s on targets %s.\n", t.Name, t.Plugin, strings.Join(t.Targets, ", "))
+			fmt.Fprintf(&b, "\nTask %q runs plugin %s on targets %s.\n", t.Name, t.Plugin, t.describeTargets())
 			for _, sentence := range t.describe() {
 				b.WriteString(sentence + "\n")
 			}
 		} else {
-			fmt.Fprintf(&b, "\nTask %q runs mqhk archive %s for targets %s.\n", t.Name, p.StoreTasks[i-len(p.Tasks)].Operation, strings.Join(t.Targets, ", "))
+			fmt.Fprintf(&b, "\nTask %q runs mqhk archive %s for targets %s.\n", t.Name, p.StoreTasks[i-len(p.Tasks)].Operation, t.describeTargets())
 		}
 		switch s := p.ScheduleOf(t); {
 		case s == nil && p.ModeOf(t) == Apply:
@@ -39,12 +39,22 @@ func Describe(p Policy) string {
 		}
 		settings := p.properties(t)
 		for _, path := range sortedKeys(settings, nil) {
-			if path != "plugin" && path != "targets" {
+			if path != "plugin" && path != "targets" && path != "exclude" {
 				fmt.Fprintf(&b, "  %s = %s\n", path, settings[path])
 			}
 		}
 	}
 	return b.String()
+}
+
+// describeTargets lists the task's patterns. Those that only some tasks of a policy exclude
+// are left out for a store task.
+func (t Task) describeTargets() string {
+	text := strings.Join(t.Targets, ", ")
+	if len(t.Exclude) > 0 {
+		text += ", except " + strings.Join(t.Exclude, ", ")
+	}
+	return text
 }
 
 // groupPlugins describes the plugins that maintain a queue-sharing group but not its logs.

@@ -21,6 +21,7 @@ type properties map[string]string
 func (p Policy) properties(t Task) properties {
 	all := properties{}
 	t.Targets = slices.Compact(slices.Sorted(slices.Values(t.Targets)))
+	t.Exclude = slices.Compact(slices.Sorted(slices.Values(t.Exclude)))
 	all.addFields("", t)
 	all.addFields("limits ", t.Limits)
 	if t.Plugin != "" {

@@ -98,7 +98,7 @@ func (c *Configuration) checkBase(p Policy) (diags Diagnostics) {
 			"the policy at %s replaces the bundled one, and only a bundled policy can be extended; rename that policy, or copy its block", other.At)
 	}
 	for _, t := range p.Tasks {
-		excluded, found := findFirst(c.Targets, func(target Target) bool { return target.Matches(t.Targets) && !target.Matches(p.targets) })
+		excluded, found := findFirst(c.Targets, func(target Target) bool { return t.Selects(target.Target) && !target.Matches(p.targets) })
 		if found && len(p.targets) > 0 {
 			diags.add(t.args["targets"].value.at, "target outside the policy", "this matches %s, which the policy's targets exclude; narrow or remove one of the two lists", excluded.Name)
 		}

@@ -71,6 +71,8 @@ var language = []BlockType{{
 			"`plan` is a recorded dry run, even in `mqhk run --apply`. `apply` performs the actions, and no other policy deletes what the task keeps."},
 		{Name: "targets", Kind: schema.Strings,
 			Doc: "Only with `extends`: restricts the inherited tasks to these target patterns. The platform may be omitted, as in `\"QM1\"` (default all)."},
+		{Name: "exclude", Kind: schema.Strings,
+			Doc: "Patterns of targets on which no task or store task of this policy runs. The platform may be omitted, as in `\"TEST*\"`."},
 		{Name: "store", Kind: schema.String,
 			Doc: "Only with `extends`: the store for receivers, extents, diagnostic files and configuration backups. It does not change `unsaved` (default inherited)."},
 	},
@@ -134,6 +136,7 @@ var language = []BlockType{{
 		"`margin`, `keep_newest` and `min_age` can only keep more than the strategy does.",
 	Fields: []schema.Field{
 		{Name: "targets", Kind: schema.Strings, Required: true, Doc: "Target patterns; at least one."},
+		{Name: "exclude", Kind: schema.Strings, Doc: "Patterns of targets on which the task does not run, in addition to those that the policy excludes. The platform may be omitted."},
 		taskModeField, enabledField,
 		{Name: "strategy", Kind: schema.String,
 			OneOf: []string{recovery.Conservative.String(), recovery.FastStartup.String(), recovery.Aggressive.String()},

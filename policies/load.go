@@ -261,7 +261,7 @@ func (c *Configuration) checkStoreReferences(p Policy) (diags Diagnostics) {
 // mayUseStore reports whether t matches a target other than z/OS, or the targets are unknown.
 func (c *Configuration) mayUseStore(t Task) bool {
 	return len(c.Targets) == 0 ||
-		slices.ContainsFunc(c.Targets, func(target Target) bool { return target.Platform != mq.ZOS && target.Matches(t.Targets) })
+		slices.ContainsFunc(c.Targets, func(target Target) bool { return target.Platform != mq.ZOS && t.Selects(target.Target) })
 }
 
 // warnUnknownTargets warns of a pattern that matches no target, which

@@ -61,30 +61,55 @@ var platformNames = []string{string(mq.IBMi), string(mq.Multiplatforms), string(
 // checkPattern returns why a platform/name pattern is invalid, or "". As in
 // [mq.Target.Matches], * is the only wildcard.
 func checkPattern(pattern string) string {
-	platform, name, ok := strings.Cut(pattern, "/")
-	if !ok || platform == "" || name == "" {
-		return fmt.Sprintf("%q: a pattern must be platform/name, such as ibmi/* or multiplatforms/QM1", pattern)
+	if platform, name, ok := strings.Cut(pattern, "/"); !strings.HasPrefix(pattern, "!") && (!ok || platform == "" || name == "") {
+		return patternFormHint(pattern)
 	}
-	if strings.ContainsAny(pattern, `?[]\`) || strings.ContainsAny(name, "/ \t\n") {
-		return fmt.Sprintf("%q: the only wildcard is *, which matches any characters", pattern)
-	}
-	for _, known := range platformNames {
-		if (mq.Target{Platform: mq.Platform(known)}).Matches([]string{platform + "/"}) {
-			return ""
-		}
-	}
-	return fmt.Sprintf("%q is not a platform; %s", platform, suggest(platform, platformNames))
+	return checkOverridePattern(pattern)
+}
+
+func patternFormHint(pattern string) string {
+	return fmt.Sprintf("%q: a pattern must be platform/name, such as ibmi/* or multiplatforms/QM1", pattern)
 }
 
 // checkOverridePattern is like checkPattern, but the platform is optional.
 func checkOverridePattern(pattern string) string {
+	platform, name, _ := strings.Cut(withPlatform(pattern), "/")
 	switch {
 	case slices.Contains(platformNames, pattern):
 		return fmt.Sprintf("%q is a platform: write %q for all of its targets", pattern, pattern+"/*")
-	case pattern == "":
-		return checkPattern(pattern)
+	case platform == "" || name == "":
+		return patternFormHint(pattern)
+	case strings.HasPrefix(platform, "!") || strings.HasPrefix(name, "!"):
+		return fmt.Sprintf("%q: a pattern cannot be negated; to leave targets out of a policy or task, write exclude = [%q]", pattern, strings.ReplaceAll(pattern, "!", ""))
+	case strings.ContainsAny(pattern, ",;|") && !strings.ContainsAny(pattern, "({"):
+		separate := strings.FieldsFunc(pattern, func(r rune) bool { return strings.ContainsRune(",;| ", r) })
+		return fmt.Sprintf("%q: write each pattern as a string of its own: %s", pattern, quoteAll(separate))
+	case strings.ContainsAny(pattern, " \t\n"):
+		return fmt.Sprintf("%q: a pattern has no spaces; write each pattern as a string of its own", pattern)
+	case strings.ContainsAny(pattern, `?[]\^+(){}`) || strings.Contains(name, "/") || strings.HasPrefix(name, ".*"):
+		return fmt.Sprintf("%q: the only wildcard is *, which matches any characters", pattern)
 	}
-	return checkPattern(withPlatform(pattern))
+	platforms := slices.DeleteFunc(slices.Clone(platformNames), func(known string) bool {
+		return !mq.Target{Platform: mq.Platform(known)}.Matches([]string{platform + "/"})
+	})
+	switch {
+	case len(platforms) == 0:
+		return fmt.Sprintf("%q is not a platform; %s", platform, suggest(platform, platformNames))
+	case !slices.ContainsFunc(platforms, func(known string) bool { return canMatchName(name, mq.Platform(known)) }):
+		return fmt.Sprintf("%q cannot match a target: a name has letters, digits and . _ %% -; on z/OS, 1 to 4 of A-Z 0-9 $ # @", pattern)
+	}
+	return ""
+}
+
+// canMatchName reports whether a pattern without a platform matches any valid name of a target.
+func canMatchName(pattern string, platform mq.Platform) bool {
+	valid := targetLabel
+	if platform == mq.ZOS {
+		valid = zosName
+	}
+	// Only the first character of a name has a rule of its own.
+	shortest := strings.ReplaceAll(pattern, "*", "")
+	return valid.MatchString(shortest) || strings.HasPrefix(pattern, "*") && valid.MatchString("A"+shortest)
 }
 
 // withPlatform returns a pattern of the form platform/name: "QM1" gives "*/QM1".

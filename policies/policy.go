@@ -27,6 +27,7 @@ type Policy struct {
 
 	mode      Mode     // of the tasks that set none
 	targets   []string // the targets argument, which restricts all tasks
+	exclude   []string // the exclude argument, which each task includes in its own
 	extendsAt Position // position of the extends argument
 }
 
@@ -35,6 +36,7 @@ type Task struct {
 	Plugin     string
 	Name       string            // unique within its policy
 	Targets    []string          `hcl:"targets"`     // patterns of the form platform/name
+	Exclude    []string          `hcl:"exclude"`     // patterns of the same form, its own and the policy's; they override Targets
 	Strategy   recovery.Strategy `hcl:"strategy"`    // which recoveries must be possible without a restore; NoStrategy if it has no effect
 	Store      string            `hcl:"store"`       // store name; empty for none
 	Margin     int               `hcl:"margin"`      // segments to keep before the oldest one that a recovery needs
@@ -58,6 +60,7 @@ type Task struct {
 	mode          Mode               // its own or else the policy's; see [Policy.ModeOf]
 	defaultAllow  Capabilities       // value of Allow when there is no allow argument
 	args          map[string]setting // for the positions in diagnostics
+	sources       []Task             // of a store task: the tasks on whose targets it runs
 	inheritedFrom string             // the bundled policy from which extends copied the task, if any
 }
 
@@ -222,7 +225,14 @@ func (p Policy) AsTask(s StoreTask) Task {
 		isPaused := p.mode == Apply && p.ModeOf(t) == Plan
 		if !t.isZOSOnly() && (!isPaused && !t.IsForFiles() || s.Operation != PruneStore) {
 			task.Targets = append(task.Targets, narrowTargets([]string{"ibmi/*", "multiplatforms/*"}, t.Targets)...)
+			task.sources = append(task.sources, t)
 		}
+	}
+	for i, source := range task.sources {
+		if i == 0 {
+			task.Exclude = slices.Clone(source.Exclude)
+		}
+		task.Exclude = slices.DeleteFunc(task.Exclude, func(pattern string) bool { return !slices.Contains(source.Exclude, pattern) })
 	}
 	slices.Sort(task.Targets)
 	task.Targets = slices.Compact(task.Targets)
@@ -269,7 +279,15 @@ func (p Policy) IsExtra(t Task) bool { return t.IsForFiles() && p.Extends != "" 
 // Matches reports whether the task runs on a target. Transcripts are passed around, so they
 // have neither FDC files nor the configuration, which contain secrets.
 func (t Task) Matches(target mq.Target) bool {
-	return target.Matches(t.Targets) && (!target.IsTranscript || !t.IsForFiles())
+	return t.Selects(target) && (!target.IsTranscript || !t.IsForFiles())
+}
+
+// Selects reports whether the task's targets include a target, and nothing excludes it.
+func (t Task) Selects(target mq.Target) bool {
+	if !target.Matches(t.Targets) || target.Matches(t.Exclude) {
+		return false
+	}
+	return len(t.sources) == 0 || slices.ContainsFunc(t.sources, func(source Task) bool { return source.Selects(target) })
 }
 
 func (t Task) isZOSOnly() bool { return isZOSOnly(t.Plugin, t.Targets) }

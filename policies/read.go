@@ -14,6 +14,7 @@ import (
 func (r *reader) readPolicy(b *block) {
 	p := Policy{Extends: b.text("extends"), extendsAt: b.pos("extends"), targets: mapSlice(b.list("targets"), withPlatform)}
 	p.Name, p.At = r.label(b, 0)
+	p.exclude = r.readExclude(b)
 	r.check(b, "store", "invalid name", checkName)
 	if b.has("extends") {
 		if b = r.extend(b); b == nil {
@@ -61,6 +62,7 @@ func (r *reader) readTask(b *block, p Policy) Task {
 	t := Task{Plugin: b.labels[0], Schedule: r.readSchedule(b, p), mode: modeOf(b, p.mode), args: b.args}
 	t.Name, t.At = r.label(b, 1)
 	b.decode(&t)
+	t.Exclude = slices.Concat(p.exclude, r.readExclude(b))
 	r.readAllow(b, &t)
 	if t.UsesStrategy() {
 		r.require(b, "strategy")
@@ -101,6 +103,17 @@ func (r *reader) readPatterns(b *block, problem func(string) string) {
 			r.patterns = append(r.patterns, v)
 		}
 	}
+}
+
+// readExclude returns the exclude argument as platform/name patterns. It remembers all of them
+// for warnUnknownTargets, because a typo leaves a target in the policy.
+func (r *reader) readExclude(b *block) []string {
+	if len(b.list("exclude")) == 0 {
+		return nil
+	}
+	r.check(b, "exclude", "invalid target pattern", checkOverridePattern)
+	r.patterns = append(r.patterns, b.args["exclude"].value.list...)
+	return mapSlice(b.list("exclude"), withPlatform)
 }
 
 // checkPlugin reports an unknown plugin.

@@ -15,7 +15,7 @@ func suggest(word string, known []string) string {
 	switch {
 	case len(known) == 0:
 		return "none is defined"
-	case len(known) <= 12:
+	case len(known) <= 15:
 		return "expected one of " + strings.Join(slices.Sorted(slices.Values(known)), ", ")
 	}
 	return ""

@@ -113,6 +113,10 @@ func (d *Daemon) load(ctx context.Context) (*loadedConfig, error) {
 	if err != nil {
 		return nil, service.InvalidError(err)
 	}
+	unmatched := sess.UnmatchedTasks() // a task may match a target that --target leaves out
+	for i := range tasks {
+		tasks[i].warnUnmatched = slices.Contains(unmatched, tasks[i].Name)
+	}
 	for _, task := range tasks {
 		if i := slices.IndexFunc(task.Targets, sess.IsTranscript); i >= 0 && task.Mode() == connect.Apply {
 			return nil, service.InvalidErrorf("%s: %s in mode apply: %s is a recorded transcript and cannot be changed",

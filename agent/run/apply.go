@@ -110,6 +110,7 @@ func (r *runner) applyTarget(ctx context.Context, jobs []job, out []record.Targe
 func (r *runner) applyJob(ctx context.Context, j job, shared *targetState) record.Target {
 	a := r.newApplier(j)
 	a.shared = shared
+	a.job.earlier = &shared.removals
 	rec, err := a.apply(ctx)
 	var stop *StopError
 	switch {
@@ -329,10 +330,12 @@ func (a *applier) prepareRound(ctx context.Context, planned *jobPlan, actions []
 	if err := a.openWriter(ctx); err != nil {
 		return err
 	}
-	// Later rounds keep the guard, so that the delete limits cover all rounds. It is
+	// Later rounds keep the guard, so that it notices a restart between rounds. It is
 	// replaced only if its snapshot has no log (no inventories).
 	if a.guard == nil || len(a.guard.snapshot.Inventories) == 0 {
 		a.guard = newDeletionGuard(a.job.target, a.constraintsFor(a.job), planned.snapshot, a.Now, a.takeSnapshot)
+		a.guard.removals = &a.shared.removals
+		a.guard.removals.start(planned.snapshot)
 	}
 	planned.snapshot = snapshot.Snapshot{} // it is large, and must not outlive the guard's use of it
 	if a.job.needsSnapshot(actions...) {
@@ -386,7 +389,7 @@ func (a *applier) replan(ctx context.Context) (*jobPlan, error) {
 // roundFindings describe a state that media images and deletions change.
 var roundFindings = []finding.Code{
 	finding.MediaPointNotMoving, finding.RestartPointNotMoving, finding.RecoveryPointPinned,
-	finding.ChainLong, finding.DiskFilling, finding.RestoreRequired,
+	finding.ChainLong, finding.DiskFilling, finding.RestoreRequired, finding.OtherPolicyKeeps,
 }
 
 // mergeRound adds a later round to the record. The verdicts and roundFindings are replaced;

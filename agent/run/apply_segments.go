@@ -115,8 +115,7 @@ func (a *applier) markArchived(ctx context.Context, action sdk.Action) (sdk.Resu
 	}
 	// "Notify" is package recovery's word for marking as archived. AllowNotify checks that
 	// every policy permits it and that the segment has not changed since planning.
-	if err := a.guard.segmentGuard().AllowNotify(action.Segment, action.Fingerprint); err != nil {
-		stop := a.guard.refusal(err)
+	if stop := a.guard.checkAction(action); stop != nil {
 		return notAttempted(stop), stop
 	}
 	// The copy is read again, unless that was done recently. If it is bad, that only
@@ -138,6 +137,9 @@ func (a *applier) markArchived(ctx context.Context, action sdk.Action) (sdk.Resu
 	a.connectionFailures.record(err)
 	if state != sdk.Done && a.refreshAndCheckMarked(ctx, action.Segment) {
 		return resultAlreadyMarked, nil
+	}
+	if state == sdk.Done {
+		a.guard.countDeleted(action.Segment.QueueManager)
 	}
 	return sdk.Result{State: state, Evidence: cmp.Or(formatEvidence(response, err), "accepted by the queue manager")}, nil
 }
@@ -378,19 +380,17 @@ func (a *applier) checkBeforeRemoval(ctx context.Context, action sdk.Action, ref
 
 // checkWithGuard is the part of checkBeforeRemoval that depends on the action.
 func (a *applier) checkWithGuard(action sdk.Action) (postponeReason string, err error) {
-	if limit := a.guard.limitReached(action.Segment.QueueManager); limit != "" {
+	if limit := a.guard.limitReached(action); limit != "" {
 		return limit, nil
 	}
-	if err := a.guard.checkAction(action); err != nil {
-		return "", a.guard.refusal(err)
+	if stop := a.guard.checkAction(action); stop != nil {
+		return "", stop
 	}
 	// z/OS can keep two copies of each log (dual logging). A run removes data sets of
 	// only one of these log copies: the one from which it removed first.
 	logCopy := a.guard.snapshot.Info(action.Segment).LogCopy
-	if a.shared.logCopy = cmp.Or(a.shared.logCopy, logCopy); logCopy != a.shared.logCopy {
-		return fmt.Sprintf("this run has removed data sets of log copy %d; copy %d is left for a later run", a.shared.logCopy, logCopy), nil
-	}
-	return "", nil
+	a.guard.removals.logCopy = cmp.Or(a.guard.removals.logCopy, logCopy)
+	return a.guard.removals.otherLogCopy(logCopy), nil
 }
 
 // deletesPerSync is the number of deletes that are made durable together. Each batch
@@ -439,8 +439,8 @@ func (a *applier) verifyCopies(ctx context.Context, batch []sdk.Action) error {
 // the following ones up to the first that the guard does not permit. Each is checked as
 // if those before it had succeeded, so that together they stay within the delete limits.
 func (a *applier) permittedTogether(actions []sdk.Action) []sdk.Action {
-	deleted := maps.Clone(a.guard.deleted)
-	defer func() { a.guard.deleted = deleted }() // the real deletes are counted later
+	deleted := maps.Clone(a.guard.removals.deleted)
+	defer func() { a.guard.removals.deleted = deleted }() // the real deletes are counted later
 	for n := 1; n < len(actions); n++ {
 		a.guard.countDeleted(actions[n-1].Segment.QueueManager)
 		if postponeReason, err := a.checkWithGuard(actions[n]); postponeReason != "" || err != nil {

@@ -156,9 +156,9 @@ func TestGuardChecksEachSegmentOfBatch(t *testing.T) {
 	for _, test := range []struct{ maxDeletes, maxPercent, want int }{{0, 0, 6}, {5, 0, 3}, {0, 20, 2}} {
 		constraint.Rule.MaxDeletes, constraint.Rule.MaxPercent = test.maxDeletes, test.maxPercent
 		a := &applier{shared: &targetState{}, guard: newDeletionGuard(fixture.target, []Constraint{constraint}, snap, time.Now, nil)}
-		a.guard.deleted["QM1"] = 2 // extents 100 and 101
-		if got := len(a.permittedTogether(actions)); got != test.want || a.guard.deleted["QM1"] != 2 {
-			t.Errorf("%+v: the batch has %d deletes, and %d are counted as done", test, got, a.guard.deleted["QM1"])
+		a.guard.removals.deleted["QM1"] = 2 // extents 100 and 101
+		if got := len(a.permittedTogether(actions)); got != test.want || a.guard.removals.deleted["QM1"] != 2 {
+			t.Errorf("%+v: the batch has %d deletes, and %d are counted as done", test, got, a.guard.removals.deleted["QM1"])
 		}
 	}
 }

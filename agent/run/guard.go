@@ -70,28 +70,26 @@ const maxSnapshotAge = time.Minute
 // deletionGuard decides, independently of the plugin, whether a segment may be deleted.
 // It takes its own snapshots and checks every retention constraint on the target.
 //
-// Each of its [lazyGuard] fields holds the verdicts of all constraints on the latest
+// Each of its [lazyGuard] fields holds the verdicts on the latest
 // snapshot, for one kind of check. Their Allow methods return nil if an action is
 // permitted, and otherwise a *recovery.Refusal. The delete limits are the policy settings
 // max_deletes and max_percent, which cap how many segments one run may delete.
 type deletionGuard struct {
 	target      mq.Target
-	constraints []Constraint
+	constraints []Constraint // the first is the task's own
 	observe     func(context.Context) (snapshot.Snapshot, error)
 	now         func() time.Time
 
-	snapshot       snapshot.Snapshot // the latest snapshot
-	takenAt        time.Time         // zero until the first refresh
-	isStale        bool              // the snapshot is the one from planning, or invalidate was called since it was taken
-	planGuard      lazyGuard         // checks a whole plan, including the delete limits
-	segmentGuard   lazyGuard         // checks single segments; ignores the limits, which limitReached applies
-	noCopiesGuard  lazyGuard         // like segmentGuard, but as if the stores were empty; see dependsOnCopy
-	migrationGuard lazyGuard         // checks migrations; set only on z/OS
+	snapshot           snapshot.Snapshot // the latest snapshot
+	takenAt            time.Time         // zero until the first refresh
+	isStale            bool              // the snapshot is the one from planning, or invalidate was called since it was taken
+	planGuard          lazyGuard         // checks a whole plan against the task's own rule, including the delete limits
+	segmentGuard       lazyGuard         // checks single segments against all constraints; ignores the limits, which limitReached applies
+	noCopiesGuard      lazyGuard         // like segmentGuard, but as if the stores were empty; see dependsOnCopy
+	migrationGuard     lazyGuard         // like segmentGuard, for migrations; set only on z/OS
+	planMigrationGuard lazyGuard         // like planGuard, for migrations; set only on z/OS
 
-	// present and deleted count segments by queue manager, because the delete limits
-	// apply to each member of a queue-sharing group separately.
-	present map[string]int // segments on the system when the plan was made
-	deleted map[string]int // segments that this task deleted or migrated
+	removals *removals // of the whole run on the target
 }
 
 // lazyGuard returns a guard that is built on first use. Building one evaluates every
@@ -103,10 +101,8 @@ type lazyGuard func() recovery.Guard
 // refresh therefore always calls observe for a new one, and compares the two. observe may
 // be nil if the guard is never refreshed.
 func newDeletionGuard(target mq.Target, constraints []Constraint, planned snapshot.Snapshot, now func() time.Time, observe func(context.Context) (snapshot.Snapshot, error)) *deletionGuard {
-	g := &deletionGuard{target: target, constraints: constraints, observe: observe, now: now, isStale: true, present: map[string]int{}, deleted: map[string]int{}}
-	for id := range planned.Present {
-		g.present[id.QueueManager]++
-	}
+	g := &deletionGuard{target: target, constraints: constraints, observe: observe, now: now, isStale: true, removals: &removals{}}
+	g.removals.start(planned)
 	g.setSnapshot(planned)
 	return g
 }
@@ -117,33 +113,36 @@ func newDeletionGuard(target mq.Target, constraints []Constraint, planned snapsh
 // segments than were planned, and those must not count against the limits. Only this
 // run's deletions count; see limitReached.
 func (g *deletionGuard) setSnapshot(snap snapshot.Snapshot) {
-	// newGuard builds a recovery.Guard from all constraints. It applies their delete
-	// limits only if applyLimits is set, and decides on migration instead of deletion if
+	// newGuard builds a recovery.Guard that decides on migration instead of deletion if
 	// migrate is set.
-	newGuard := func(observed platform.Snapshot, applyLimits, migrate bool) lazyGuard {
+	newGuard := func(observed platform.Snapshot, constraints []Constraint, migrate bool) lazyGuard {
 		return sync.OnceValue(func() recovery.Guard {
-			decisions := make([]recovery.Decision, len(g.constraints))
-			for i, c := range g.constraints {
+			decisions := make([]recovery.Decision, len(constraints))
+			for i, c := range constraints {
 				retention := c.retention()
 				retention.Migrate = migrate
-				if !applyLimits {
-					retention.Rule.MaxDeletes, retention.Rule.MaxPercent = 0, 0
-				}
 				decisions[i] = observed.Decide(retention)
 			}
 			return recovery.GuardFor(decisions...)
 		})
 	}
 	g.snapshot = snap
-	g.planGuard = newGuard(snap.Snapshot, true /* applyLimits */, false /* migrate */)
+	own := g.constraints[:min(1, len(g.constraints))]
+	unlimited := slices.Clone(g.constraints)
+	for i := range unlimited {
+		unlimited[i].Rule.MaxDeletes, unlimited[i].Rule.MaxPercent = 0, 0
+	}
+	g.planGuard = newGuard(snap.Snapshot, own, false /* migrate */)
 	g.segmentGuard = g.planGuard
-	if slices.ContainsFunc(g.constraints, func(c Constraint) bool { return c.Rule.MaxDeletes != 0 || c.Rule.MaxPercent != 0 }) {
-		g.segmentGuard = newGuard(snap.Snapshot, false /* applyLimits */, false /* migrate */)
+	if !slices.Equal(own, unlimited) {
+		g.segmentGuard = newGuard(snap.Snapshot, unlimited, false /* migrate */)
 	}
 	if g.migrates() {
+		g.planMigrationGuard = newGuard(snap.Snapshot, own, true /* migrate */)
+		g.migrationGuard = newGuard(snap.Snapshot, unlimited, true /* migrate */)
 		// z/OS has no stores, so the snapshot has no copies to leave out, and segmentGuard
 		// already gives the verdicts for empty stores.
-		g.noCopiesGuard, g.migrationGuard = g.segmentGuard, newGuard(snap.Snapshot, true /* applyLimits */, true /* migrate */)
+		g.noCopiesGuard = g.segmentGuard
 		return
 	}
 	if !slices.ContainsFunc(snap.Inventories, func(inv recovery.Inventory) bool { return len(inv.Copies) > 0 }) {
@@ -155,7 +154,7 @@ func (g *deletionGuard) setSnapshot(snap snapshot.Snapshot) {
 	for i := range withoutCopies.Inventories {
 		withoutCopies.Inventories[i].Copies = nil
 	}
-	g.noCopiesGuard = newGuard(withoutCopies, false /* applyLimits */, false /* migrate */)
+	g.noCopiesGuard = newGuard(withoutCopies, unlimited, false /* migrate */)
 }
 
 // migrates reports whether an archive action on this platform migrates the segment off
@@ -206,13 +205,34 @@ func (g *deletionGuard) refreshIfOld(ctx context.Context) error {
 	return g.refresh(ctx)
 }
 
-// checkAction returns an error unless the latest snapshot permits the action. The action
-// must be a delete or, on z/OS, an archive action (a migration).
-func (g *deletionGuard) checkAction(a sdk.Action) error {
-	if a.Kind == sdk.KindArchive {
-		return g.withPolicyName(a, g.migrationGuard().Allow(a.Segment, a.Fingerprint))
+// checkAction returns an error unless the latest snapshot permits a removal under every
+// constraint. What other tasks keep was taken out of the plan, so if only one of them
+// objects, the target has changed since, and the plan is not at fault.
+func (g *deletionGuard) checkAction(a sdk.Action) *StopError {
+	var err error
+	switch a.Kind {
+	case sdk.KindArchive:
+		err = g.migrationGuard().Allow(a.Segment, a.Fingerprint)
+	case sdk.KindMarkArchived:
+		err = g.segmentGuard().AllowNotify(a.Segment, a.Fingerprint)
+	default:
+		err = g.segmentGuard().Allow(a.Segment, a.Fingerprint)
 	}
-	return g.withPolicyName(a, g.segmentGuard().Allow(a.Segment, a.Fingerprint))
+	if err == nil {
+		return nil
+	}
+	for i, c := range g.constraints {
+		c.Rule.MaxPercent = 0
+		objection := newConstraintGuard(c, g.snapshot.Snapshot).allow(a)
+		switch {
+		case objection == nil:
+		case i == 0:
+			return g.refusal(g.withPolicyName(objection))
+		default:
+			return stopErrorf(finding.RunStopped, "%s has changed since the plan was made: policy %s: %v", g.target.Name, c.Policy, objection)
+		}
+	}
+	return g.refusal(err)
 }
 
 // refusal returns the error that ends a run when the guard refuses an action. If a store
@@ -228,53 +248,35 @@ func (g *deletionGuard) refusal(err error) *StopError {
 	return stopErrorf(finding.GuardRefused, "%s: %v", g.target.Name, err)
 }
 
-// withPolicyName prefixes a refusal with the name of the policy that retains the segment.
-// It finds that policy by checking each constraint alone until one refuses for the same
-// reason. If none does, or if err is nil or not a refusal, it returns err unchanged.
-func (g *deletionGuard) withPolicyName(a sdk.Action, err error) error {
-	var refusal *recovery.Refusal
-	// A refusal records the retention strategy (such as "conservative") of the rule that
-	// caused it. NoStrategy means that no rule did, for example because the segment has
-	// changed since planning. There is then no policy to name.
-	if !errors.As(err, &refusal) || refusal.Strategy == recovery.NoStrategy {
+// withPolicyName prefixes a refusal by the task's own rule with the name of its policy.
+func (g *deletionGuard) withPolicyName(err error) error {
+	// NoStrategy means that no rule caused the refusal, for example because the segment has
+	// changed since planning.
+	if refusal, ok := errors.AsType[*recovery.Refusal](err); !ok || refusal.Strategy == recovery.NoStrategy {
 		return err
 	}
-	for _, c := range g.constraints {
-		retention := c.retention()
-		retention.Migrate = a.Kind == sdk.KindArchive
-		policyGuard := recovery.GuardFor(g.snapshot.Decide(retention))
-		var policyRefusal *recovery.Refusal
-		if errors.As(policyGuard.AllowOnceArchived(a.Segment, a.Fingerprint), &policyRefusal) && policyRefusal.Explanation == refusal.Explanation {
-			return fmt.Errorf("policy %s: %w", c.Policy, refusal)
-		}
-	}
-	return err
+	return fmt.Errorf("policy %s: %w", g.constraints[0].Policy, err)
 }
 
-// limitReached describes the limit that prevents another delete in this run, or returns
-// "". A task may plan and apply several times in one run; the limits apply to all these
-// rounds together.
-func (g *deletionGuard) limitReached(queueManager string) string {
-	deleted := g.deleted[queueManager]
+// limitReached describes the limit that prevents a removal in this run, or returns "". The
+// limits apply to all tasks and rounds on the target together.
+func (g *deletionGuard) limitReached(a sdk.Action) string {
 	for _, c := range g.constraints {
-		if limit := c.Rule.MaxDeletes; limit > 0 && deleted >= limit {
-			return fmt.Sprintf("policy %s allows deleting at most %s per run", c.Policy, g.target.Platform.CountSegments(limit))
-		}
-		if limit := c.Rule.MaxPercent; limit > 0 && (deleted+1)*100 > limit*g.present[queueManager] {
-			return fmt.Sprintf("policy %s allows deleting at most %d percent of the %ss per run", c.Policy, limit, g.target.Platform.SegmentNoun())
+		if limit := g.removals.limitReached(c, g.target.Platform, a); limit != "" {
+			return limit
 		}
 	}
 	return ""
 }
 
-// countDeleted counts a deleted or migrated segment against the limits.
-func (g *deletionGuard) countDeleted(queueManager string) { g.deleted[queueManager]++ }
+// countDeleted counts a removed segment against the limits.
+func (g *deletionGuard) countDeleted(queueManager string) { g.removals.deleted[queueManager]++ }
 
 // invalidate marks the snapshot as stale, so that the next refresh takes a new one. It is
 // called when the target may have changed, for example after a command.
 func (g *deletionGuard) invalidate() { g.isStale = true }
 
-// checkPlan returns an error if a plan removes any segment that must be retained.
+// checkPlan returns an error if a plan removes any segment that its own task must retain.
 // Deleting, migrating and marking as archived all count as removing. If the plan archives
 // a segment in an earlier action, the segment is checked as if its copy already existed.
 func (g *deletionGuard) checkPlan(plan []sdk.Action) *StopError {
@@ -285,7 +287,7 @@ func (g *deletionGuard) checkPlan(plan []sdk.Action) *StopError {
 		var err error
 		switch {
 		case a.Kind == sdk.KindArchive && g.migrates():
-			err = g.migrationGuard().Allow(a.Segment, a.Fingerprint)
+			err = g.planMigrationGuard().Allow(a.Segment, a.Fingerprint)
 		case a.Kind == sdk.KindArchive:
 			archivedByPlan[a.Segment] = true
 			continue
@@ -303,7 +305,7 @@ func (g *deletionGuard) checkPlan(plan []sdk.Action) *StopError {
 			continue
 		}
 		if refusalCount++; firstErr == nil {
-			firstErr = g.withPolicyName(a, err)
+			firstErr = g.withPolicyName(err)
 		}
 	}
 	if refusalCount == 0 {

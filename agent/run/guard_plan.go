@@ -70,34 +70,38 @@ func (r *runner) checkPlan(ctx context.Context, j job, planned *jobPlan, cache *
 	if len(refused) == 0 && j.saved == nil { // a saved plan has no verdicts of its own
 		refused = checkVerdicts(j, planned.plan)
 	}
+	if len(refused) == 0 {
+		r.deferToOtherTasks(j, planned)
+	}
 	r.blockPlan(planned, refused)
 	return nil
 }
 
-// guardFindings runs the deletion guard on a plan and returns its objection, if any. A
-// plan that deletes a segment retained by the task's own policy indicates a faulty
-// plugin. If only another policy retains the segment, a dry run gets a warning and an
-// apply is stopped.
+// guardFindings returns the deletion guard's objection to a plan that breaks the rule of its
+// own task. What other tasks keep is no objection; see deferToOtherTasks.
 func (r *runner) guardFindings(j job, planned *jobPlan) []finding.Finding {
-	constraints := r.constraintsFor(j)
-	ownConstraint := constraints[:1] // the others are those of other tasks
-	// These guards check only the snapshot from planning and never take another, so their
-	// observe function is nil.
-	if stop := newDeletionGuard(j.target, ownConstraint, planned.snapshot, r.Now, nil).checkPlan(planned.plan.Actions); stop != nil {
-		return []finding.Finding{stop.Finding}
-	}
-	if len(constraints) == 1 {
-		return nil
-	}
-	stop := newDeletionGuard(j.target, constraints, planned.snapshot, r.Now, nil).checkPlan(planned.plan.Actions)
+	// This guard never takes another snapshot, so its observe function is nil.
+	stop := newDeletionGuard(j.target, []Constraint{j.constraint()}, planned.snapshot, r.Now, nil).checkPlan(planned.plan.Actions)
 	switch {
 	case stop == nil:
 		return nil
-	case r.Gate.Mode() == connect.Apply:
-		return []finding.Finding{stop.Finding}
-	default:
-		return []finding.Finding{finding.New(finding.OtherPolicyKeeps, "%s", stop.Message)}
+	case stop.Code == finding.GuardRefused && j.saved == nil: // the plugin had the same responses
+		return []finding.Finding{stop.WithRemedy("%s", j.faultRemedy())}
 	}
+	return []finding.Finding{stop.Finding}
+}
+
+// faultRemedy returns the remedy for a plan that no correct plugin would make.
+func (j job) faultRemedy() string {
+	if j.isBuiltin {
+		return "This is a bug in mqhk. Please report it, with the output of mqhk version and of mqhk plan --verbose."
+	}
+	return "The plugin is faulty or malicious: stop using it and tell its author."
+}
+
+// faultFinding reports an action or query that no correct plugin would plan or send.
+func (j job) faultFinding(format string, args ...any) finding.Finding {
+	return finding.ForTarget(j.target.Name, finding.ActionRefused, format, args...).WithRemedy("%s", j.faultRemedy())
 }
 
 // blockPlan prevents all actions of a plan if there are any reasons, and updates the
@@ -156,7 +160,7 @@ func validatePlan(j job, description sdk.Description, plan sdk.Plan, refusedQuer
 	}
 	var findings []finding.Finding
 	for _, text := range refusals {
-		findings = append(findings, finding.ForTarget(j.target.Name, finding.ActionRefused, "%s", text))
+		findings = append(findings, j.faultFinding("%s", text))
 	}
 	return slices.Concat(j.files.refused, findings, checkAllowList(j, plan))
 }
@@ -174,7 +178,7 @@ func checkVerdicts(j job, plan sdk.Plan) []finding.Finding {
 	}
 	for _, a := range plan.Actions {
 		if a.Kind == sdk.KindDelete && !deletable[a.Segment] {
-			return []finding.Finding{finding.New(finding.ActionRefused, "%s: delete %s: the plan's own verdict retains %s", j.target.Name, a.ID, a.Segment)}
+			return []finding.Finding{j.faultFinding("delete %s: the plan's own verdict retains %s", a.ID, a.Segment)}
 		}
 	}
 	return nil
@@ -240,7 +244,7 @@ func checkScope(j job, planned *jobPlan) []finding.Finding {
 				continue
 			}
 			if err := j.driver().CheckScope(j.target, library, a.Command); err != nil {
-				findings = append(findings, finding.New(finding.ActionRefused, "%s: %s %s: %v", j.target.Name, a.Kind, a.ID, err))
+				findings = append(findings, j.faultFinding("%s %s: %v", a.Kind, a.ID, err))
 			}
 		}
 	}
@@ -256,8 +260,8 @@ func checkObjectPaths(j job, planned *jobPlan) []finding.Finding {
 	}
 	for _, a := range planned.plan.Actions {
 		if isSegmentAction(a.Kind) && a.Object != mq.JoinPath(planned.snapshot.Directory, a.Segment.Name) {
-			return []finding.Finding{finding.New(finding.ActionRefused, "%s: %s %s: its object is %s, but its segment is %s in %s",
-				j.target.Name, a.Kind, a.ID, a.Object, a.Segment, planned.snapshot.Directory)}
+			return []finding.Finding{j.faultFinding("%s %s: its object is %s, but its segment is %s in %s",
+				a.Kind, a.ID, a.Object, a.Segment, planned.snapshot.Directory)}
 		}
 	}
 	return nil

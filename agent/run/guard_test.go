@@ -66,21 +66,48 @@ func TestMissingConstraintsFailClosed(t *testing.T) {
 	}
 }
 
-// A run may not delete a segment that another scheduled policy on the target retains.
-// Here the policy "nightly" retains receivers that the policy "aggressive" would delete.
+// What another policy retains is deferred. Here the policy "nightly" retains receivers that
+// the policy "aggressive" would delete.
 func TestOtherPoliciesConstrainDeletes(t *testing.T) {
 	fixture := newDeletableFixture(t)
-	fixture.run(connect.Plan, "aggressive")
+	alone := fixture.run(connect.Plan, "aggressive")
 	fixture.constraints = func(mq.Target) []Constraint {
 		return []Constraint{{Policy: "nightly", Rule: recovery.RetentionRule{Strategy: recovery.Conservative}}}
 	}
+	dryRun := fixture.run(connect.Plan, "aggressive")
+	if got := dryRun.Totals; got.Delete == 0 || got.Defer == 0 || got.Delete+got.Defer != alone.Totals.Delete {
+		t.Errorf("totals = %+v, want the %d deletes split into deletes and deferrals", got, alone.Totals.Delete)
+	}
 	before := len(fixture.receivers())
 	rec := fixture.run(connect.Apply, "aggressive")
-	if f := rec.Targets[0].Findings[0]; f.Code != finding.GuardRefused || !strings.Contains(f.Message, "policy nightly") || len(fixture.receivers()) != before {
-		t.Errorf("first finding %v, %d of %d receivers remain; want a refusal by policy nightly and no deletes", f, len(fixture.receivers()), before)
+	result := rec.Targets[0]
+	if deleted := before - len(fixture.receivers()); deleted != dryRun.Totals.Delete || rec.Run.Outcome != Done {
+		t.Errorf("outcome %s with %d deletes, want done with %d; findings: %v", rec.Run.Outcome, deleted, dryRun.Totals.Delete, result.Findings)
 	}
-	if dryRun, err := Plan(t.Context(), fixture.options(connect.Plan, "aggressive")); err != nil || dryRun.Targets[0].Findings[0].Code != finding.OtherPolicyKeeps || dryRun.Totals.Delete != 0 || dryRun.Run.Outcome != Planned {
-		t.Errorf("the dry run did not report OtherPolicyKeeps (error %v)", err)
+	if !finding.Has(result.Findings, finding.OtherPolicyKeeps) {
+		t.Errorf("findings = %v, want %s", result.Findings, finding.OtherPolicyKeeps)
+	}
+	if got := dryRun.Targets[0].Recovery.Readiness.MediaRecovery.State; got != recovery.Immediate.String() {
+		t.Errorf("media recovery after the plan is %s, want immediate", got)
+	}
+}
+
+// If only another policy objects to a removal that was planned, the plan is not at fault.
+func TestLateObjectionOfOtherPolicy(t *testing.T) {
+	fixture := newDeletableFixture(t)
+	fixture.run(connect.Plan, "aggressive")
+	calls := 0
+	fixture.constraints = func(mq.Target) []Constraint {
+		calls++
+		if calls == 1 { // at planning
+			return nil
+		}
+		return []Constraint{{Policy: "nightly", Rule: recovery.RetentionRule{Strategy: recovery.Conservative, KeepNewest: 1000}}}
+	}
+	before := len(fixture.receivers())
+	f := fixture.run(connect.Apply, "aggressive").Targets[0].Findings[0]
+	if f.Code != finding.RunStopped || !strings.Contains(f.Message, "policy nightly") || len(fixture.receivers()) != before {
+		t.Errorf("first finding %v, %d of %d receivers remain; want a stop for policy nightly and no deletes", f, len(fixture.receivers()), before)
 	}
 }
 
@@ -204,8 +231,9 @@ func TestGuardLimits(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			log := logtest.Journal{From: 1, To: test.segments, Restart: test.segments, Media: test.segments}
 			guard := newDeletionGuard(testJob().target, []Constraint{{Policy: "other", Rule: recovery.RetentionRule{}}, {Policy: "this", Rule: test.rule}}, snapshotOf(log.Inventory()), time.Now, nil)
+			next := sdk.Action{Kind: sdk.KindDelete, Segment: log.Inventory().Segments[0].ID}
 			deleted := 0
-			for deleted < test.segments && guard.limitReached(log.Inventory().QueueManager) == "" {
+			for deleted < test.segments && guard.limitReached(next) == "" {
 				guard.countDeleted(log.Inventory().QueueManager)
 				log.From++ // later snapshots have fewer segments, which must not change the limits
 				if log.From <= log.To {
@@ -216,8 +244,8 @@ func TestGuardLimits(t *testing.T) {
 			switch want := test.want; {
 			case want < 0 && deleted != test.segments, want >= 0 && deleted != want:
 				t.Errorf("%d of %d deletes permitted, want %d", deleted, test.segments, want)
-			case want >= 0 && !strings.Contains(guard.limitReached(log.Inventory().QueueManager), "policy this"):
-				t.Errorf("the reason does not name the policy: %q", guard.limitReached(log.Inventory().QueueManager))
+			case want >= 0 && !strings.Contains(guard.limitReached(next), "policy this"):
+				t.Errorf("the reason does not name the policy: %q", guard.limitReached(next))
 			}
 		})
 	}

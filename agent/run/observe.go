@@ -153,7 +153,7 @@ type targetState struct {
 	started   time.Time         // the agent's time; see [operation.Env.AgentTime]
 	copies    []store.Entry     // in the stores when the apply began
 	needed    []store.Entry     // those of copies that the log needed at the latest plan
-	logCopy   int               // on z/OS, the copy (1 or 2) of the dual archive logs from which this run deletes; 0 until the first deletion
+	removals  removals
 }
 
 // queryCache returns a new cache for one task. Behind it is t.responses, which all tasks

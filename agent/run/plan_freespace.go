@@ -21,8 +21,11 @@ func (r *runner) reportFreeSpace(j job, planned *jobPlan) {
 		return
 	}
 	var space recovery.SpacePlan
-	// Raising an exceeded limit is one of the steps.
-	switch i := slices.IndexFunc(rec.Findings, func(f finding.Finding) bool { return f.BlocksDeletion && f.Code != finding.PercentLimitExceeded }); {
+	// Raising an exceeded limit is one of the steps. Relaxing this task frees nothing that another keeps.
+	isObstacle := func(f finding.Finding) bool {
+		return f.BlocksDeletion && f.Code != finding.PercentLimitExceeded || f.Code == finding.OtherPolicyKeeps
+	}
+	switch i := slices.IndexFunc(rec.Findings, isObstacle); {
 	case i >= 0 || planned.blocked:
 		space.Blocked = rec.Findings[max(i, 0)].Message
 	case j.onZOS():

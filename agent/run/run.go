@@ -556,9 +556,11 @@ type job struct {
 	request   sdk.Request
 	lease     *operation.Lease // nil unless the run is recorded
 	saved     *planfile.Task   // nil unless a saved plan is applied
+	earlier   *removals        // by this run; nil in a dry run
 	files     fileScope        // set while a plugin for files plans
 	host      SharedHost       // set for a plugin that deletes files
 	kinds     []sdk.Kind       // that its plugin declares
+	isBuiltin bool             // its plugin is part of mqhk
 	pluginErr error            // why its plugin is unusable, or nil
 }
 
@@ -601,7 +603,7 @@ func (o Options) jobs() []job {
 		for _, policy := range o.Policies {
 			for _, task := range policy.Tasks {
 				if task.Matches(target) {
-					list = append(list, job{target: target, policy: policy, task: task})
+					list = append(list, job{target: target, policy: policy, task: task, isBuiltin: slices.Contains(o.Builtins, task.Plugin)})
 				}
 			}
 		}

@@ -87,9 +87,10 @@ func (s *Service) Run(ctx context.Context, request RunRequest) (record.Record, e
 		}
 		mode = connect.Apply
 		callHook(s.Hooks.BeforeApply)
-		// If a target is a recorded transcript, no task may be applied to it.
+		// A configured transcript may have dry runs within an apply, but nothing else.
 		for _, t := range sess.targets.list {
-			if sess.IsTranscript(t) && (savedPlan != nil && sess.hasTaskFor(t) || sess.mayApplyTo(t)) {
+			isNamed := request.Transcript != "" || savedPlan != nil
+			if sess.IsTranscript(t) && sess.hasTaskFor(t) && (isNamed || sess.mayApplyTo(t)) {
 				return record.Record{}, InvalidErrorf("%s is a recorded transcript and cannot be changed", t)
 			}
 		}

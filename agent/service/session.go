@@ -241,12 +241,21 @@ func (s *Session) RunOptions(mode connect.Mode) run.Options {
 			options.Transcripts = append(options.Transcripts, t.Name)
 		}
 	}
-	for _, policy := range s.Policies {
-		for _, task := range policy.UnmatchedTasks(s.targets.list) {
-			s.Log.Warn("task matches no target", "task", policy.Name+"/"+task)
-		}
+	for _, task := range s.UnmatchedTasks() {
+		s.Log.Warn("task matches no target", "task", task)
 	}
 	return options
+}
+
+// UnmatchedTasks returns the selected tasks, as POLICY/TASK, that match no target. Targets
+// count even if --target leaves them out or they are on another host.
+func (s *Session) UnmatchedTasks() (names []string) {
+	for _, policy := range s.Policies {
+		for _, task := range policy.UnmatchedTasks(s.targets.all) {
+			names = append(names, policy.Name+"/"+task)
+		}
+	}
+	return names
 }
 
 // NewRunID returns an ID that sorts by time. A random suffix distinguishes runs

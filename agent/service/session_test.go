@@ -13,10 +13,8 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// The retention rules of a task constrain other runs only if the task is scheduled in
-// apply mode, may delete, and matches the target. Below, only task "orders" qualifies,
-// and only for ORDERS: "watched" is scheduled in plan mode, "deletes-none" may not
-// delete, and "receivers" has no schedule.
+// The retention rule of a task constrains other runs if the task is in mode apply and matches
+// the target. It needs neither a schedule nor the permission to delete.
 func TestRetentionConstraints(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "site.hcl")
 	text := `
@@ -40,7 +38,7 @@ policy "night" {
     }
   }
   task "journal" "deletes-none" {
-    targets  = ["ibmi/*"]
+    targets  = ["ibmi/STOCK"]
     strategy = "conservative"
     allow    = ["command:CHGJRN", "archive", "alert"]
   }
@@ -49,6 +47,11 @@ policy "by-hand" {
   task "journal" "receivers" {
     targets  = ["ibmi/*"]
     strategy = "conservative"
+  }
+  task "journal" "cron" {
+    targets  = ["ibmi/CRON"]
+    strategy = "conservative"
+    mode     = "apply"
   }
 }
 `
@@ -63,11 +66,14 @@ policy "by-hand" {
 	}
 	sess := &Session{Service: &Service{Log: slog.New(slog.DiscardHandler)}, Config: config}
 	options := sess.RunOptions(connect.Apply)
-	if got := options.Constraints(mq.Target{Name: "ORDERS", Platform: mq.IBMi}); len(got) != 1 || got[0].Policy != "night" || got[0].Rule.Strategy != recovery.Conservative {
-		t.Errorf("constraints on ORDERS: %+v, want one conservative constraint of policy night", got)
-	}
-	if got := options.Constraints(mq.Target{Name: "PAY", Platform: mq.IBMi}); len(got) != 0 {
-		t.Errorf("constraints on PAY: %+v, want none", got)
+	for name, want := range map[string]string{"ORDERS": "night", "STOCK": "night", "CRON": "by-hand", "PAY": ""} {
+		got := ""
+		for _, c := range options.Constraints(mq.Target{Name: name, Platform: mq.IBMi}) {
+			got += c.Policy
+		}
+		if got != want {
+			t.Errorf("the constraints on %s are from %q, want %q", name, got, want)
+		}
 	}
 }
 

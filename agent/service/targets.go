@@ -21,6 +21,7 @@ import (
 // targetSet is a list of targets with their connections.
 type targetSet struct {
 	list         []mq.Target
+	all          []mq.Target                   // including those that were not selected
 	byHost       func() map[string][]mq.Target // see groupByHost
 	connections  map[string]connection         // by target name
 	onOtherHosts []mq.Target                   // removed from list by skipOtherHosts
@@ -44,7 +45,7 @@ func (s *Service) resolveTargets(ctx context.Context, config *policies.Configura
 		return targetSet{}, InvalidError(err)
 	}
 	selected, err := selectTargets(all, selection.Targets)
-	targets := targetSet{connections: make(map[string]connection)}
+	targets := targetSet{all: all, connections: make(map[string]connection)}
 	targets.byHost = sync.OnceValue(func() map[string][]mq.Target { return groupByHost(config, all) })
 	for _, t := range selected {
 		if _, seen := targets.connections[t.Name]; !seen && err == nil {

@@ -19,6 +19,17 @@ func (d *decider) recoverability() Recoverability {
 	}
 }
 
+// WithVerdicts returns the decision with other verdicts, and the recoverability that follows
+// from them.
+func (m ManagerDecision) WithVerdicts(verdicts []Verdict) ManagerDecision {
+	d := newDecider(m.Inventory, RetentionRule{})
+	d.decide()
+	d.verdicts = verdicts
+	m.Verdicts = verdicts
+	m.Recoverability = d.recoverability()
+	return m
+}
+
 // unknownIndex stands for a recovery point that was not reported. It is not -1, which
 // stands for a recovery point that is older than all known segments.
 const unknownIndex = -2

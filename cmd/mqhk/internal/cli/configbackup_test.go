@@ -26,7 +26,7 @@ func TestConfigBackupOverSSH(t *testing.T) {
 		t.Errorf("discovered:\n%s", found)
 	}
 	site := "queue_manager \"QM1\" {\nplatform = \"multiplatforms\"\n" + sshtest.Block(server.Endpoint, fmt.Sprintf("data = %q", data)) + "}\n" +
-		"policy \"backup\" {\ntask \"configbackup\" \"configuration\" {\ntargets = [\"multiplatforms/*\"]\n}\n}\n"
+		"policy \"backup\" {\nmode = \"apply\"\ntask \"configbackup\" \"configuration\" {\ntargets = [\"multiplatforms/*\"]\n}\n}\n"
 	if err := errors.Join(os.Mkdir(config, 0o700), os.WriteFile(filepath.Join(config, "site.hcl"), []byte(site), 0o600)); err != nil {
 		t.Fatal(err)
 	}

@@ -110,7 +110,7 @@ func newExtentCrashTest(t *testing.T, policy, management string) *extentCrashTes
 	m, err := ect.host.Create(fakemq.Manager{Name: "QM1", Management: management, First: 100, Current: 112, Restart: 110, Media: 107, Bytes: 16384})
 	f.must(err)
 	ect.logDir = m.ActiveDir()
-	f.must(os.WriteFile(f.path("mqhk.d", "site.hcl"), []byte(extentPolicies+localConnectionHCL(ect.host, "QM1")), 0o600))
+	f.must(os.WriteFile(f.path("mqhk.d", "site.hcl"), []byte(inModeApply(extentPolicies, policy)+localConnectionHCL(ect.host, "QM1")), 0o600))
 	f.mqhk("run", "--policy", policy)
 	ect.recordDigests()
 	return ect

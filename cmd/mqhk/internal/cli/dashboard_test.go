@@ -88,6 +88,7 @@ policy "yearly" {
   task "journal" "receivers" {
     targets  = ["ibmi/*"]
     strategy = "conservative"
+    mode     = "apply"
   }
   task "archive" "extents" {
     targets  = ["multiplatforms/*"]

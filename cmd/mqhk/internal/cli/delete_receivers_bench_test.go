@@ -21,6 +21,7 @@ const backlogReceivers = 10_000
 // not, without limits.
 const unlimitedReceiverPolicy = `
 policy "unlimited" {
+  mode = "apply"
   task "journal" "receivers" {
     targets  = ["ibmi/*"]
     strategy = "conservative"

@@ -177,16 +177,18 @@ func TestDiskFullPage(t *testing.T) {
 	runner.run(images + " # exit 69: AMQ7083")
 	runner.run("mqhk run # exit 3: disk-filling")
 	runner.run("mqhk status --fail-on warning # exit 3: disk-filling")
-	runner.run(archive + " # exit 3: guard-refused")
+	runner.run(archive + " # exit 3: other-policy-keeps")
 
 	runner.beforeCommand = map[string]func(){
 		archive: func() {
 			runner.writeStepFile("mqhk.d/policy.hcl", strings.Replace(emergencyConfig, `"apply"`, `"plan"`, 1))
 		},
-		images: func() { runner.run("mqhk plan # exit 3: restore-required") },
+		images: func() {
+			runner.run("mqhk plan # exit 3: restore-required")
+			runner.writeStepFile("mqhk.d/policy.hcl", emergencyConfig)
+		},
 	}
 	runner.runSteps()
-	runner.writeStepFile("mqhk.d/policy.hcl", emergencyConfig)
 	runner.run("mqhk sim advance 10m > workload.txt && grep 'messages put' workload.txt && ! grep failed workload.txt")
 	runner.run("mqhk plan")
 }

@@ -28,7 +28,7 @@ Values are literals. There are no variables, operators or templates.
 | duration | Integers with the units 'w d h m s ms', largest first. A day is 24 hours. | '"90m"', '"1d12h"' |
 | size | An integer with a unit: 'B', 'KiB MiB GiB TiB' (powers of 1024) or 'KB MB GB TB' (powers of 1000). | '"16MiB"' |
 | name of a policy, task or store | Up to 64 letters, digits, '.', '-' and '_', beginning with a letter or digit. | '"nightly"' |
-| target pattern | 'platform/name', where '*' matches any characters. | '"ibmi/*"', '"*/QM1"' |
+| target pattern | 'platform/name', where '*' matches any characters. It is the only wildcard; to leave targets out, use 'exclude'. | '"ibmi/*"', '"*/QM1"' |
 | secret | 'env("NAME")' or 'file("path")', as the whole value. Only for passwords, keys, tokens and URLs that are marked as secret. | 'env("TOKEN")' |
 
 A relative path is resolved against the directory of the file that contains it. Files are UTF-8 and at most 1 MiB.

@@ -16,6 +16,7 @@ const extentBytes = 16785408
 func unlimitedExtentPolicy(settings string) string {
 	return `
 policy "unlimited" {
+  mode = "apply"
   task "archive" "extents" {
     targets = ["multiplatforms/*"]
     unsaved = "delete"

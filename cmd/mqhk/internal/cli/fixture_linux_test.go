@@ -81,6 +81,13 @@ policy "least" {
 }
 `
 
+// inModeApply returns the configuration with one policy in mode apply. The others stay in
+// mode plan, so that they keep nothing.
+func inModeApply(config, policy string) string {
+	header := "policy \"" + policy + "\" {"
+	return strings.Replace(config, header, header+"\n  mode = \"apply\"", 1)
+}
+
 // fixture is a complete mqhk installation in one temporary directory: an estate (the
 // files of the simulated systems) with the IBM i queue manager ORDERS, a configuration, a
 // ledger and stores.
@@ -109,7 +116,7 @@ func (f *fixture) populate(hours int) {
 	for _, dir := range []string{"mqhk.d", "tmp"} {
 		f.must(os.Mkdir(f.path(dir), 0o700))
 	}
-	f.must(os.WriteFile(f.path("mqhk.d", "site.hcl"), []byte(fixtureConfig), 0o600))
+	f.must(os.WriteFile(f.path("mqhk.d", "site.hcl"), []byte(inModeApply(fixtureConfig, f.policy)), 0o600))
 	start := time.Date(2026, 6, 1, 6, 0, 0, 0, time.UTC)
 	e, err := sim.Create(t.Context(), f.path("estate"), sim.Settings{Zone: "Europe/Berlin", Start: start})
 	f.must(err)

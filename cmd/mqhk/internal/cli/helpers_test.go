@@ -153,7 +153,7 @@ const noImages = `
   }
 `
 
-// withoutImages returns a policy that replaces a bundled one and records no media images.
+// withoutImages returns a policy in mode apply that replaces a bundled one and records no media images.
 func withoutImages(bundled string) string {
-	return fmt.Sprintf("policy %[1]q {\n  extends = %[1]q%s}\n", bundled, noImages)
+	return fmt.Sprintf("policy %[1]q {\n  extends = %[1]q\n  mode = \"apply\"%s}\n", bundled, noImages)
 }

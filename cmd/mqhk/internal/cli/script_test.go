@@ -165,14 +165,13 @@ func cmdExits(ts *testscript.TestScript, neg bool, args []string) {
 	}
 }
 
-// cmdNoImages implements the script command "noimages POLICY...", which replaces bundled
-// policies with ones that record no media images, in mqhk.d/noimages.hcl.
+// cmdNoImages implements the script command "noimages POLICY", which replaces a bundled
+// policy with one in mode apply that records no media images, in mqhk.d/noimages.hcl.
 func cmdNoImages(ts *testscript.TestScript, _ bool, args []string) {
-	var text []byte
-	for _, name := range args {
-		text = append(text, withoutImages(name)...)
+	if len(args) != 1 {
+		ts.Fatalf("usage: noimages POLICY")
 	}
-	ts.Check(os.WriteFile(ts.MkAbs("mqhk.d/noimages.hcl"), text, 0o600))
+	ts.Check(os.WriteFile(ts.MkAbs("mqhk.d/noimages.hcl"), []byte(withoutImages(args[0])), 0o600))
 }
 
 // cmdEdit implements the script command "edit FROM TO PATTERN REPLACEMENT", which copies

@@ -17,6 +17,7 @@ import (
 
 const diagnosticsConfig = `
 policy "unlimited" {
+  mode = "apply"
   task "diagnostics" "files" {
     targets = ["multiplatforms/*"]
   }

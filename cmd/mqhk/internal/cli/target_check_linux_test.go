@@ -38,6 +38,7 @@ queue_manager "QM1" {
   }
 }
 policy "site" {
+  mode = "apply"
   extends = "aggressive"
   task "diagnostics" "diagnostics" {
     directories = ["$PWD/extra"]

@@ -235,6 +235,7 @@ func TestHostilePluginChangesNothing(t *testing.T) {
 	config := "plugins {\n  directory = \"../plugins\"\n}\n"
 	for attack := range attacks {
 		config += fmt.Sprintf(`policy %q {
+  mode = "apply"
   task "grabby" "all" {
     targets  = ["ibmi/*"]
     strategy = "conservative"
@@ -282,6 +283,9 @@ func TestHostilePluginChangesNothing(t *testing.T) {
 		// The finding codes for refused actions, refused queries and the deletion guard all
 		// end in "-refused".
 		refused := strings.Contains(stdout.String(), "-refused")
+		if strings.Contains(stdout.String(), "bug in mqhk") {
+			t.Errorf("attack %s is reported as a bug in mqhk: %s", attack, stdout.String())
+		}
 		if !refused || status != cliutil.ExitCritical {
 			t.Errorf("%s: exit status %d:\n%s%s", attack, status, stdout.String(), stderr.String())
 		}

@@ -24,7 +24,9 @@ func TestArchiveLogsThroughZOSMF(t *testing.T) {
 	} {
 		config := "sharing_group \"QSG1\" {\nmembers = [\"QM01\", \"QM02\", \"QMBK\"]\nbackup_queue_manager = \"QMBK\"\nzone = \"Europe/Berlin\"\n" + connection + "}\n"
 		for operation, strategy := range map[string]string{"migrate": "fast-startup", "delete": "conservative"} {
-			config += fmt.Sprintf("policy %q {\ntask \"archive\" \"logs\" {\ntargets = [\"zos/*\"]\nstrategy = %q\nallow = [\"%[1]s-archive-logs\"]\n}\n}\n", operation, strategy)
+			// Each has a file of its own, because in one configuration "migrate" would keep what "delete" removes.
+			policy := fmt.Sprintf("policy %q {\nmode = \"apply\"\ntask \"archive\" \"logs\" {\ntargets = [\"zos/*\"]\nstrategy = %q\nallow = [\"%[1]s-archive-logs\"]\n}\n}\n", operation, strategy)
+			writeFile(t, filepath.Join(dir, operation+".hcl"), policy)
 		}
 		writeFile(t, filepath.Join(dir, name, "site.hcl"), config)
 	}
@@ -42,7 +44,7 @@ func TestArchiveLogsThroughZOSMF(t *testing.T) {
 	mqhk(t, through("sim", "note", "pageset-backup", "QSG1", "tape 1")...)
 
 	run := func(connection, policy string, flags ...string) map[string]any {
-		args := through(connection, "run", "--policy", policy, "--format", "json")
+		args := through(connection, "run", "--policy", filepath.Join(dir, policy+".hcl"), "--format", "json")
 		target := runJSONReport(t, append(args, flags...))["targets"].([]any)[0].(map[string]any)
 		return map[string]any{"segments": target["segments"], "actions": target["actions"]}
 	}

@@ -14,7 +14,7 @@ import (
 // chosen. A policy may have different tasks for different targets, which must not be mixed.
 func (s *scenario) tasksFor(p policies.Policy, config *policies.Configuration) (tasks []policies.Task, subject string) {
 	tasksOn := func(target mq.Target) []policies.Task {
-		return slices.DeleteFunc(slices.Clone(p.Tasks), func(t policies.Task) bool { return !target.Matches(t.Targets) })
+		return slices.DeleteFunc(slices.Clone(p.Tasks), func(t policies.Task) bool { return !t.Selects(target) })
 	}
 	if s.Like != nil {
 		return tasksOn(mq.Target{Name: s.Like.Target, Platform: s.Platform}), s.Like.Target
@@ -69,6 +69,7 @@ func adaptPolicy(p policies.Policy, tasks []policies.Task) policies.Policy {
 		// The simulated disk is unlimited, so a trigger would never fire.
 		schedule.Mode, schedule.Trigger = policies.Apply, nil
 		tasks[i].Schedule, tasks[i].Targets = &schedule, []string{"*/" + targetName}
+		tasks[i].Exclude = nil
 	}
 	p.Tasks, p.StoreTasks = tasks, slices.Clone(p.StoreTasks)
 	for i, t := range p.StoreTasks {
