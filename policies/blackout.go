@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Blackout is a period in which the agent starts no run. It is defined by what the clock
+// Blackout is a period in which the agent starts no apply. It is defined by what the clock
 // in the schedule's time zone shows, so it follows daylight saving time.
 type Blackout struct {
 	// A recurring window begins at from on each of days, and ends at to. Both are times of
@@ -70,6 +70,25 @@ func (b Blackout) describeTimes() string {
 // BlackoutAt returns a blackout window that contains any of the times, if there is one.
 func (s Schedule) BlackoutAt(times ...time.Time) (Blackout, bool) {
 	return findFirst(s.Blackouts, func(b Blackout) bool { return slices.ContainsFunc(times, b.Contains) })
+}
+
+// AfterBlackout returns the first time from t on that is in no blackout window. Windows may
+// overlap or follow each other. It returns false if recurring windows cover the whole week.
+func (s Schedule) AfterBlackout(t time.Time) (time.Time, bool) {
+	const maxSteps = 8 * 24 * 60 // minutes, after which recurring windows repeat
+	for range maxSteps {
+		window, ok := s.BlackoutAt(t)
+		if !ok {
+			return t, true
+		}
+		// Skip most of a fixed window, which may last for years. The margin allows for an
+		// end that is in a repeated hour.
+		if !window.Recurs() && window.End().Sub(t) > 2*time.Hour {
+			t = window.End().Add(-2 * time.Hour).In(t.Location())
+		}
+		t = t.Truncate(time.Minute).Add(time.Minute)
+	}
+	return t, false
 }
 
 const (

@@ -61,11 +61,18 @@ func (r *reader) open(raw *hclsyntax.Block) *block {
 // readArgument reads an argument of b. field is zero if another package declares it.
 func (r *reader) readArgument(b *block, field schema.Field, attribute *hclsyntax.Attribute) setting {
 	isWebhookURL := b.Name == "notify" && field.Name == "url" // may or may not be a secret
+	inputs := []Inputs{r.config.Inputs}
+	if b.Name == "store" {
+		inputs = append(inputs, r.config.StoreInputs)
+	}
 	v := evaluator{
-		source: r.source, diags: r.diags, hint: syntaxHint(field),
+		inputs: inputs, source: r.source, diags: r.diags, hint: syntaxHint(field),
 		allowSecrets: field.Name == "" || field.Secret || isWebhookURL,
 		skipSecrets:  b.Name == "notify" && !r.checks.ChannelSecrets,
 	}.readValue(attribute.Expr)
+	if v.kind == stringValue && namesFile(attribute.Name) && b.Name != "config" { // a plugin's files may be on the target
+		r.config.Inputs.add(r.source.dir(), v.text)
+	}
 	s := setting{name: attribute.Name, namePos: r.source.pos(attribute.NameRange), value: v}
 	if field.Name != "" {
 		field.Secret = field.Secret || isWebhookURL && v.kind == secretValue

@@ -18,6 +18,8 @@ type Configuration struct {
 	Plugins  PluginSettings
 	Ledger   Ledger
 	Warnings Diagnostics
+	// Inputs are the files that the configuration names, and StoreInputs the secrets of stores among them.
+	Inputs, StoreInputs Inputs
 	// OmittedStore is set by [LoadPartial] if Stores may be incomplete, and says why.
 	OmittedStore error
 

@@ -61,7 +61,7 @@ type reader struct {
 }
 
 func newReader(checks Checks) *reader {
-	return &reader{checks: checks, diags: new(Diagnostics), config: &Configuration{checks: checks}}
+	return &reader{checks: checks, diags: new(Diagnostics), config: &Configuration{checks: checks, Inputs: Inputs{}, StoreInputs: Inputs{}}}
 }
 
 // Load reads the given files, and the *.hcl files directly in the given directories, as

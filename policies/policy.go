@@ -125,7 +125,7 @@ type Schedule struct {
 	Jitter        time.Duration `hcl:"jitter"`          // maximum start delay
 	Timeout       time.Duration `hcl:"timeout"`         // maximum duration of one run
 	Retries       int           `hcl:"retries"`         // repetitions of a run that could not reach its target or start its plugin
-	Blackouts     []Blackout    // periods in which no run starts
+	Blackouts     []Blackout    // periods in which no apply starts
 	Trigger       *Trigger      // optional; see [Policy.TriggerOf]
 	// where the schedule is defined, for diagnostics
 	At Position
@@ -169,7 +169,10 @@ func (t *Trigger) String() string {
 		t.UsedPercent, formatDuration(t.CheckEvery), formatDuration(t.MinInterval))
 }
 
-var defaultTrigger = Trigger{UsedPercent: 80, CheckEvery: 5 * time.Minute, MinInterval: time.Hour}
+// DefaultWatchInterval is how often the agent watches a target, unless a trigger sets check_every.
+const DefaultWatchInterval = 5 * time.Minute
+
+var defaultTrigger = Trigger{UsedPercent: 80, CheckEvery: DefaultWatchInterval, MinInterval: time.Hour}
 
 // TriggerOf returns the trigger of the task's schedule, or the default for a scheduled task
 // that manages a log. It returns nil for a task that runs only on z/OS, where mqhk reads no
@@ -254,6 +257,15 @@ func (t Task) needsStore() bool {
 func (t Task) usesStrategy() bool {
 	kinds := Actions(AllowDelete, AllowArchive, AllowMarkArchived, AllowDeleteArchiveLogs, AllowMigrateArchiveLogs)
 	return t.Plugin == "journal" || t.Plugin == "archive" || slices.ContainsFunc(kinds, t.Allow.Has)
+}
+
+// ManagesLog reports whether the task reads the log and decides which segments to keep.
+func (t Task) ManagesLog() bool { return t.usesStrategy() }
+
+// BacksUp reports whether the task takes backups of structures or of the configuration, or on
+// z/OS checks the noted backups of page sets.
+func (t Task) BacksUp() bool {
+	return t.Plugin == "cfbackup" || t.Plugin == "configbackup" || t.ManagesLog() && t.isZOSOnly()
 }
 
 // IsForFiles reports whether the task only deletes or saves other files than those of the log.

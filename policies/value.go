@@ -65,6 +65,7 @@ const interpolationHint = "interpolation is not supported: write the value, or $
 // evaluator reads literals from the syntax tree. It never evaluates an HCL expression, so
 // a file cannot trigger unbounded computation.
 type evaluator struct {
+	inputs       []Inputs // each receives the secret files
 	source       *source
 	allowSecrets bool   // env and file are allowed
 	skipSecrets  bool   // env and file are not called, and give the zero Secret
@@ -183,6 +184,9 @@ func (e evaluator) readSecretCall(at Position, expr *hclsyntax.FunctionCallExpr)
 	secret, err := readEnv(argument.text)
 	worldReadable := false
 	if expr.Name == "file" {
+		for _, inputs := range e.inputs {
+			inputs.add(e.source.dir(), argument.text)
+		}
 		secret, worldReadable, err = readSecretFile(e.source.dir(), argument.text)
 	}
 	if err != nil {

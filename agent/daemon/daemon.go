@@ -1,4 +1,4 @@
-// Package daemon runs the tasks of policies on their schedules.
+// Package daemon runs the tasks of policies on their schedules, and watches their targets.
 //
 // A scheduled run executes one task on one target, independently of the task's other
 // targets, and is identified by a key derived from its scheduled time. It first claims that
@@ -42,8 +42,8 @@ type Daemon struct {
 	signals  <-chan os.Signal
 	onReload []func()
 
-	reloadMu    sync.Mutex // held during a check of the configuration files and a reload
-	fingerprint string     // of the files that were last read, whether or not they were valid
+	reloadMu    sync.Mutex  // held during a check of the configuration files and a reload
+	fingerprint fingerprint // of the files that were last read, whether or not they were valid
 	lastCheck   time.Time
 	checkCost   time.Duration // duration of the last check
 	lastAttempt time.Time     // of a reload
@@ -55,6 +55,12 @@ type loadedConfig struct {
 	*service.Session
 	tasks     []Task
 	reloadErr error // see [Daemon.ConfigError]
+}
+
+// watched returns the targets to watch. A transcript changes only when it is collected again,
+// so the runs watch it often enough.
+func (c *loadedConfig) watched() []mq.Target {
+	return slices.DeleteFunc(slices.Clone(c.Targets()), c.IsTranscript)
 }
 
 // With sets up the daemon for the selected policies and passes it to serve. The ledger
@@ -71,7 +77,7 @@ func WithSimulatedClock(ctx context.Context, s *service.Service, estateDir strin
 }
 
 func withDaemon(ctx context.Context, s *service.Service, selection service.Selection, check func(*service.Session) error, serve func(*Daemon) error) error {
-	d := &Daemon{LeaseTTL: LeaseTTL, service: s, selection: selection, fingerprint: s.ConfigFingerprint(selection.Policies)}
+	d := &Daemon{LeaseTTL: LeaseTTL, service: s, selection: selection, fingerprint: fingerprint{files: s.ConfigFingerprint(selection.Policies)}}
 	loaded, err := d.load(ctx)
 	if err != nil {
 		return err
@@ -85,11 +91,12 @@ func withDaemon(ctx context.Context, s *service.Service, selection service.Selec
 	defer s.CloseLedger(d.ledger)
 	loaded.AttachLedger(d.ledger)
 	d.loaded.Store(loaded)
+	d.fingerprint.inputs = loaded.Config.Inputs.Fingerprint()
 	d.Scheduler = newScheduler(d.ledger, d.runScheduled, s.Log)
-	d.UsedPercent = func(ctx context.Context, target mq.Target) (int, error) {
-		return d.loaded.Load().UsedPercent(ctx, target)
+	d.Watch = func(ctx context.Context, target mq.Target, interval time.Duration) (record.Watch, error) {
+		return d.loaded.Load().WatchTarget(ctx, target, interval)
 	}
-	d.fleet = fleet.New(d.ledger, d.fleetConfig(loaded))
+	d.fleet = fleet.New(d.ledger, loaded.FleetConfig())
 	return service.ClassifyLedgerError(serve(d))
 }
 
@@ -142,7 +149,7 @@ func (c *loadedConfig) checkReplacement(next *service.Session) error {
 // if the ledger cannot be read at startup. Any other failure affects only one run.
 func (d *Daemon) Serve(ctx context.Context) error {
 	if d.Clock.Simulated {
-		return d.serve(ctx, d.Tasks())
+		return d.serve(ctx, d.Tasks(), d.loaded.Load().watched())
 	}
 	defer d.beat(ctx, ledger.AgentStopped)
 	var background sync.WaitGroup
@@ -154,7 +161,7 @@ func (d *Daemon) Serve(ctx context.Context) error {
 	background.Go(func() { d.beatUntil(ctx, stopped) })
 	background.Go(func() { d.watchConfig(ctx) })
 	background.Go(func() { d.Status(ctx) }) // the first call can take longer than a request may wait
-	return d.serve(ctx, d.Tasks())
+	return d.serve(ctx, d.Tasks(), d.loaded.Load().watched())
 }
 
 // Config returns the last valid configuration.
@@ -188,8 +195,8 @@ func (d *Daemon) runTask(ctx context.Context, scheduled ScheduledRun) (record.Re
 		return record.Record{}, err
 	}
 	// A reload may have added a window while the run was waiting to start or to be retried.
-	if _, inBlackout := task.Settings.BlackoutAt(scheduled.At, d.Clock.Now()); inBlackout {
-		return record.Record{}, ErrUnscheduled
+	if err := checkBlackout(task.Settings, d.Clock.Now()); err != nil && task.Mode() == connect.Apply {
+		return record.Record{}, err
 	}
 	sess := loaded.Only(task.Targets[0], task.Policy)
 	if task.StoreTask != nil {
@@ -201,6 +208,7 @@ func (d *Daemon) runTask(ctx context.Context, scheduled ScheduledRun) (record.Re
 	options.Key, options.Trigger = scheduled.Key, scheduled.Trigger
 	options.Late = scheduled.Late > 0
 	options.Lease = d.LeaseTTL
+	options.WatchInterval = scheduled.WatchInterval
 	options.By = fmt.Sprintf("%s, agent %d", service.CurrentUser(), os.Getpid())
 	if task.StoreTask != nil {
 		return runStoreTask(ctx, sess, task, options)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"strings"
 	"time"
 
@@ -15,6 +16,9 @@ import (
 )
 
 func (s *Scheduler) logger(r ScheduledRun) *slog.Logger {
+	if r.Task == nil { // a watch
+		return s.Log.With("target", r.Target.Name)
+	}
 	return s.Log.With(append(r.Task.logAttrs(), "target", r.Target.Name, "key", r.Key)...)
 }
 
@@ -35,6 +39,8 @@ func (s *Scheduler) logResult(ctx context.Context, r ScheduledRun, res *result) 
 	switch {
 	case errors.Is(res.err, ErrUnscheduled):
 		message, outcome = "run cancelled by a configuration change", run.Skipped
+	case errors.Is(res.err, errBlackout):
+		message, outcome = "run skipped: blackout window", run.Skipped
 	case res.err != nil && ctx.Err() != nil:
 		level, message, outcome = slog.LevelWarn, "run stopped", run.Interrupted
 	case res.err != nil || outcome == run.Failed:
@@ -94,7 +100,7 @@ func (s *Scheduler) logSchedules(ctx context.Context, message string, tasks []Ta
 		if warning := t.Schedule.Warnings(s.Clock.Now()); warning != "" {
 			level, attrs = slog.LevelWarn, append(attrs, "warning", warning, "at", t.Settings.At.String())
 		}
-		if len(t.triggerEntries()) > 0 {
+		if t.trigger() != nil && slices.ContainsFunc(t.Targets, hasLogSpace) {
 			attrs = append(attrs, "trigger", t.trigger().String())
 		} else if t.trigger() != nil && t.Settings.Trigger != nil {
 			log.Warn("trigger has no effect: the task matches only z/OS targets, which have no log file system or ASP", "at", t.trigger().At.String())

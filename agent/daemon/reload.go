@@ -37,6 +37,16 @@ const (
 	reloadRetryInterval = time.Minute
 )
 
+// fingerprint changes with the configuration files, and with the files that they name.
+type fingerprint struct{ files, inputs string }
+
+func (d *Daemon) readFingerprint() fingerprint {
+	return fingerprint{
+		files:  d.service.ConfigFingerprint(d.selection.Policies),
+		inputs: d.Config().Inputs.Current().Fingerprint(),
+	}
+}
+
 // ConfigError returns why the last reload failed, or nil. Deletions are then suspended.
 func (d *Daemon) ConfigError() error { return d.loaded.Load().reloadErr }
 
@@ -52,7 +62,7 @@ func (d *Daemon) OnReload(f func()) { d.onReload = append(d.onReload, f) }
 func (d *Daemon) Reload(ctx context.Context) {
 	d.reloadMu.Lock()
 	defer d.reloadMu.Unlock()
-	d.fingerprint = d.service.ConfigFingerprint(d.selection.Policies)
+	d.fingerprint = d.readFingerprint()
 	d.reload(ctx, true)
 }
 
@@ -79,18 +89,18 @@ func (d *Daemon) refreshConfig(ctx context.Context) time.Duration {
 		return d.checkCost
 	}
 	d.lastCheck = time.Now()
-	current := d.service.ConfigFingerprint(d.selection.Policies)
+	current := d.readFingerprint()
 	d.checkCost = time.Since(d.lastCheck)
 	switch {
 	case current != d.fingerprint:
-		for previous := ""; current != previous; {
+		for previous := (fingerprint{}); current != previous; {
 			select {
 			case <-ctx.Done():
 				d.lastCheck = time.Time{} // the next run must check again
 				return d.checkCost
 			case <-time.After(settleTime):
 			}
-			previous, current = current, d.service.ConfigFingerprint(d.selection.Policies)
+			previous, current = current, d.readFingerprint()
 		}
 		d.fingerprint = current
 		d.reload(ctx, true)
@@ -118,8 +128,9 @@ func (d *Daemon) reload(ctx context.Context, reportSameError bool) {
 	} else {
 		loaded.AttachLedger(d.ledger)
 		d.loaded.Store(loaded)
-		d.fleet.Configure(d.fleetConfig(loaded))
-		d.replace(ctx, loaded.tasks)
+		d.fingerprint.inputs = loaded.Config.Inputs.Fingerprint()
+		d.fleet.Configure(loaded.FleetConfig())
+		d.replace(ctx, loaded.tasks, loaded.watched())
 	}
 	if !d.Clock.Simulated {
 		d.beat(ctx, ledger.AgentRunning) // so that the status shows the result at once
@@ -158,6 +169,9 @@ func (d *Daemon) configForRun(ctx context.Context, r ScheduledRun) (*loadedConfi
 // invalid files may contain a new rule that retains what the old configuration deletes.
 func (c *loadedConfig) checkDeletions(task Task) error {
 	t := task.Policy.Tasks[0]
+	if c.reloadErr == nil && (t.Store != "" || service.MayDelete(t)) {
+		return c.CheckStoreSecrets()
+	}
 	if c.reloadErr == nil || task.StoreTask == nil && !service.MayDelete(t) && !t.Allow.Has(policies.Capability{Kind: policies.AllowDeleteFile}) {
 		return nil
 	}

@@ -10,15 +10,16 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/policies"
 )
 
 // A run is attempted again, under the same key, for two reasons:
 //
 //   - It failed before any action, because of its target or plugin. The schedule's
 //     "retries" and timeout and the next scheduled time limit these retries.
-//   - It is blocked: another process holds the lease, or the ledger is unavailable. The run
-//     then waits without a limit until the ledger shows it as done, so that it is not lost
-//     if that process dies.
+//   - It is blocked: another process holds the lease, the ledger is unavailable, or a blackout
+//     window has begun since it was due. The run then waits without a limit until the ledger
+//     shows it as done, so that it is not lost if that process dies.
 const (
 	firstRetryDelay, maxRetryDelay = 30 * time.Second, 15 * time.Minute
 	firstPollDelay, maxPollDelay   = 5 * time.Second, time.Minute
@@ -64,8 +65,11 @@ func (s *Scheduler) complete(ctx context.Context, r ScheduledRun) {
 	}
 }
 
-// blockedBy describes the lease or the ledger failure that kept a run from starting, if any.
+// blockedBy describes the blackout, lease or ledger failure that kept a run from starting, if any.
 func (r *result) blockedBy() string {
+	if errors.Is(r.err, errBlackout) {
+		return r.err.Error()
+	}
 	if skipped := r.rec.Run.Skipped; len(skipped) > 0 && !skipped[0].AlreadyRun {
 		return "the target is locked: " + skipped[0].Reason
 	}
@@ -101,13 +105,16 @@ func (s *Scheduler) attemptWithRetries(ctx context.Context, r ScheduledRun) (res
 	mayRetryAfter := func(delay time.Duration) bool {
 		at := s.Clock.Now().Add(delay)
 		next, hasNext := r.Task.Schedule.Next(start)
-		_, inBlackout := settings.BlackoutAt(at)
-		return !s.Clock.Simulated && !inBlackout && at.Sub(start) < settings.Timeout && (!hasNext || at.Before(next.At))
+		return !s.Clock.Simulated && at.Sub(start) < settings.Timeout && (!hasNext || at.Before(next.At))
 	}
 	for retry, delay := 1, firstRetryDelay; ; retry, delay = retry+1, min(2*delay, maxRetryDelay) {
 		r.WillRetry = false
 		s.withSlot(ctx, r, func() {
-			if s.skipInBlackout(r) || res != nil && !mayRetryAfter(0) {
+			if err := checkBlackout(s.task(r.Task.entryName()).Settings, s.Clock.Now()); err != nil {
+				res = &result{err: err}
+				return
+			}
+			if res != nil && !mayRetryAfter(0) {
 				return
 			}
 			start = cmp.Or(start, s.Clock.Now())
@@ -125,14 +132,14 @@ func (s *Scheduler) attemptWithRetries(ctx context.Context, r ScheduledRun) (res
 	}
 }
 
-// skipInBlackout reports, and logs, whether a run's scheduled time or the present time is in
-// a blackout window.
-func (s *Scheduler) skipInBlackout(r ScheduledRun) bool {
-	window, inBlackout := s.task(r.Task.Name).Settings.BlackoutAt(r.At, s.Clock.Now())
-	if inBlackout {
-		s.logger(r).Info("run skipped: blackout window", "window", window.String())
+// errBlackout means that a run must wait for the end of a blackout window.
+var errBlackout = errors.New("a blackout window has begun")
+
+func checkBlackout(settings policies.Schedule, now time.Time) error {
+	if window, inBlackout := settings.BlackoutAt(now); inBlackout {
+		return fmt.Errorf("%w: %s", errBlackout, window)
 	}
-	return inBlackout
+	return nil
 }
 
 // attempt calls the Runner once.

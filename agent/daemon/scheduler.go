@@ -47,11 +47,13 @@ type ScheduledRun struct {
 	Key    string        // identifies the run in the ledger; see [schedule.Occurrence]
 	At     time.Time     // scheduled time in the schedule's zone, without jitter
 	Late   time.Duration // the delay after At plus jitter, or 0 if the run is on time
-	// Trigger says why the run starts ahead of its schedule, if it does. Key and At are then
-	// those of the check.
-	Trigger   string
-	Batch     *run.Batch // shared by the task's runs at this time
-	WillRetry bool       // see [run.Options]
+	// Trigger says why the run is made in addition to the scheduled ones, if it is: a watch has
+	// found the disk too full, or it is the dry run that replaces an apply in a blackout window.
+	Trigger string
+	// WatchInterval is how often this agent watches the target, or 0 if it does not.
+	WatchInterval time.Duration
+	Batch         *run.Batch // shared by the task's runs at this time
+	WillRetry     bool       // see [run.Options]
 }
 
 // Runner executes a scheduled run in its task's mode. It claims the run on its target
@@ -70,7 +72,6 @@ var ErrUnscheduled = errors.New("the task is no longer scheduled on this target"
 type Ledger interface {
 	ScheduledRuns(ctx context.Context, target, task string, limit int) ([]ledger.ScheduledRunStatus, error)
 	ScheduledRunState(ctx context.Context, scheduled ledger.ScheduledRun) (string, error)
-	SetAlarm(ctx context.Context, alarm ledger.Alarm, failure error) error
 }
 
 // Scheduler runs tasks on their schedules. It is the [schedule.Handler] of its loop.
@@ -79,18 +80,18 @@ type Scheduler struct {
 	Run    Runner
 	Log    *slog.Logger
 	Clock  schedule.Clock
-	// UsedPercent returns the usage of the file system or ASP that holds a target's log. It
-	// is called, possibly concurrently, only for tasks with a trigger. It returns
-	// [errors.ErrUnsupported] if there is no disk to measure.
-	UsedPercent func(context.Context, mq.Target) (int, error)
+	// Watch watches a target, and records the result. It is called concurrently.
+	Watch func(ctx context.Context, target mq.Target, interval time.Duration) (record.Watch, error)
 
 	slots      *semaphore.Weighted // see maxParallelRuns
-	checkSlots *semaphore.Weighted // the same for the checks of triggers, which must not delay runs
+	watchSlots *semaphore.Weighted // separate, so that watches and runs do not delay each other
 	updates    chan []schedule.Entry
 
-	mu     sync.Mutex
-	tasks  map[string]*Task         // by name of the schedule entry; the latest version of each
-	states map[[2]string]*taskState // by target and task
+	mu        sync.Mutex
+	tasks     map[string]*Task         // by name of the schedule entry; the latest version of each
+	watches   map[string]*watchList    // likewise
+	intervals map[string]time.Duration // of the watches, by target
+	states    map[[2]string]*taskState // by target and task
 }
 
 // taskState keeps the runs of a task on a target apart within this agent. A lease in the
@@ -103,10 +104,14 @@ type taskState struct {
 	// These are guarded by lock.
 	lastTriggered time.Time // a run that fails early leaves no row in the ledger
 	lowestUsed    int       // percent, since lastTriggered
-	failedChecks  int       // in a row
-	alarmCleared  bool      // the ledger is known to have no alarm about the checks
-	noDiskAt      time.Time // the last check that found no disk to measure
-	checkProblem  string    // as last logged
+	problem       string    // as last logged
+}
+
+// isNewProblem remembers the present problem, and reports whether it remains to be logged.
+func (t *taskState) isNewProblem(problem string) bool {
+	isNew := problem != "" && problem != t.problem
+	t.problem = problem
+	return isNew
 }
 
 func (s *Scheduler) state(target, task string) *taskState {
@@ -127,13 +132,14 @@ func (s *Scheduler) IsRetrying(target, task string) bool {
 func newScheduler(l Ledger, runner Runner, log *slog.Logger) *Scheduler {
 	return &Scheduler{
 		Ledger: l, Run: runner, Log: log, Clock: schedule.SystemClock(),
-		slots: semaphore.NewWeighted(maxParallelRuns), checkSlots: semaphore.NewWeighted(maxParallelRuns),
+		slots: semaphore.NewWeighted(maxParallelRuns), watchSlots: semaphore.NewWeighted(maxParallelWatches),
 		updates: make(chan []schedule.Entry, 1), tasks: map[string]*Task{}, states: map[[2]string]*taskState{},
+		watches: map[string]*watchList{}, intervals: map[string]time.Duration{},
 	}
 }
 
-// serve runs the tasks until ctx is cancelled; see [Daemon.Serve].
-func (s *Scheduler) serve(ctx context.Context, tasks []Task) (err error) {
+// serve runs the tasks and watches the targets until ctx is cancelled; see [Daemon.Serve].
+func (s *Scheduler) serve(ctx context.Context, tasks []Task, watched []mq.Target) (err error) {
 	tasks = slices.Clone(tasks)
 	for i, t := range tasks {
 		if tasks[i].Last, err = t.loadHistory(ctx, s.Ledger, s.Clock.Now()); err != nil {
@@ -144,7 +150,7 @@ func (s *Scheduler) serve(ctx context.Context, tasks []Task) (err error) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		schedule.Loop(ctx, s.register(tasks, false), s.updates, s.Clock, s)
+		schedule.Loop(ctx, s.register(tasks, watched, false), s.updates, s.Clock, s)
 	}()
 	<-ctx.Done()
 	s.Log.Info("agent stopping", "reason", context.Cause(ctx))
@@ -157,27 +163,40 @@ func (s *Scheduler) serve(ctx context.Context, tasks []Task) (err error) {
 	}
 }
 
-// replace replaces the tasks. A new task has no missed runs. Calls must not overlap.
-func (s *Scheduler) replace(ctx context.Context, tasks []Task) {
+// replace replaces the tasks and the watched targets. A new task has no missed runs. Calls must not overlap.
+func (s *Scheduler) replace(ctx context.Context, tasks []Task, watched []mq.Target) {
 	select {
 	case <-s.updates: // the loop has not taken the previous ones yet
 	default:
 	}
-	s.updates <- s.register(tasks, true)
+	s.updates <- s.register(tasks, watched, true)
 	s.logSchedules(ctx, "configuration reloaded", tasks)
 }
 
-// register adds tasks and returns their entries. Tasks that a reload has removed stay,
-// because a run of theirs may be about to start.
-func (s *Scheduler) register(tasks []Task, isReload bool) (entries []schedule.Entry) {
+// register adds tasks and watches, and returns their entries. Those that a reload has removed
+// stay, because one of them may be about to start.
+func (s *Scheduler) register(tasks []Task, watched []mq.Target, isReload bool) (entries []schedule.Entry) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, t := range tasks {
-		if isReload || s.tasks[t.Name] == nil { // a reload may precede the start of the loop
-			s.tasks[t.Name], s.tasks[run.TriggeredName(t.Name)] = &t, &t
+	for _, t := range slices.Concat(tasks, blackoutDryRuns(tasks)) {
+		entry := t.Entry
+		entry.Name = t.entryName()
+		if isReload || s.tasks[entry.Name] == nil { // a reload may precede the start of the loop
+			s.tasks[entry.Name] = &t
 		}
 		if len(t.Targets) > 0 {
-			entries = append(append(entries, t.Entry), t.triggerEntries()...)
+			entries = append(entries, entry)
+		}
+	}
+	for _, list := range newWatchLists(watched, tasks) {
+		entry := list.entry(s.Clock.Now())
+		entries = append(entries, entry)
+		if !isReload && s.watches[entry.Name] != nil {
+			continue
+		}
+		s.watches[entry.Name] = list
+		for _, target := range list.targets {
+			s.intervals[target.Name] = list.interval
 		}
 	}
 	return entries
@@ -189,27 +208,45 @@ func (s *Scheduler) task(name string) *Task {
 	return s.tasks[name]
 }
 
-// Fire runs a task, or checks its trigger, on each target. With a simulated clock the
-// targets take turns.
+// Fire runs a task on each of its targets, or watches the targets of a list.
 func (s *Scheduler) Fire(ctx context.Context, due schedule.Due) {
-	scheduled := ScheduledRun{Task: s.task(due.Entry), Key: due.Occurrence.Key, At: due.Occurrence.At, Batch: new(run.Batch)}
+	s.mu.Lock()
+	task, list := s.tasks[due.Entry], s.watches[due.Entry]
+	s.mu.Unlock()
+	scheduled := ScheduledRun{Task: task, Key: due.Occurrence.Key, At: due.Occurrence.At, Batch: new(run.Batch)}
+	if list != nil {
+		s.forEachTarget(ctx, scheduled, list.targets, func(ctx context.Context, r ScheduledRun) { s.watch(ctx, list, r) })
+		return
+	}
+	if task.replaces != nil {
+		window, inBlackout := task.replaces.BlackoutAt(due.Start)
+		if !inBlackout {
+			return
+		}
+		scheduled.Trigger = "a dry run during the blackout " + window.String()
+	}
 	if late := s.Clock.Now().Sub(due.Start); late > lateTolerance {
 		scheduled.Late = late.Round(time.Second)
 	}
-	perform := s.enqueue
-	if due.Entry != scheduled.Task.Name {
-		perform = s.checkTrigger
-	}
-	var targets sync.WaitGroup
+	s.forEachTarget(ctx, scheduled, task.Targets, s.enqueue)
+}
+
+// forEachTarget calls perform with a copy of scheduled for each target. With a simulated clock
+// the targets take turns.
+func (s *Scheduler) forEachTarget(ctx context.Context, scheduled ScheduledRun, targets []mq.Target, perform func(context.Context, ScheduledRun)) {
+	var active sync.WaitGroup
 	started := semaphore.NewWeighted(32 * maxParallelRuns) // a large fleet cannot have a goroutine for each target
-	for _, target := range scheduled.Task.Targets {
+	for _, target := range targets {
 		release, err := acquireSlot(ctx, started)
 		if err != nil {
 			break
 		}
 		r := scheduled
 		r.Target = target
-		targets.Go(func() {
+		s.mu.Lock()
+		r.WatchInterval = s.intervals[target.Name]
+		s.mu.Unlock()
+		active.Go(func() {
 			defer release()
 			defer func() {
 				if value := recover(); value != nil {
@@ -219,18 +256,18 @@ func (s *Scheduler) Fire(ctx context.Context, due schedule.Due) {
 			perform(ctx, r)
 		})
 		if s.Clock.Simulated {
-			targets.Wait()
+			active.Wait()
 		}
 	}
-	targets.Wait()
+	active.Wait()
 	if err := scheduled.Batch.Close(); err != nil {
-		s.Log.Warn("plugin did not stop cleanly", append(scheduled.Task.logAttrs(), "err", err)...)
+		s.Log.Warn("plugin did not stop cleanly", "key", scheduled.Key, "err", err)
 	}
 }
 
 // OnSkip logs the runs that were due while the agent was not running.
 func (s *Scheduler) OnSkip(skipped schedule.Skipped) {
-	if t, runs := s.task(skipped.Entry), skipped.Occurrences; skipped.Entry == t.Name {
+	if t, runs := s.task(skipped.Entry), skipped.Occurrences; t != nil && t.replaces == nil {
 		s.Log.Warn("scheduled runs missed", append(t.logAttrs(), "runs", len(runs), "truncated", skipped.Truncated, "first", runs[0].Key, "last", runs[len(runs)-1].Key)...)
 	}
 }
@@ -238,7 +275,7 @@ func (s *Scheduler) OnSkip(skipped schedule.Skipped) {
 // enqueue completes a run after the task's previous run on the target. Only one run may
 // wait, so that a slow target does not build up a backlog.
 func (s *Scheduler) enqueue(ctx context.Context, r ScheduledRun) {
-	state := s.state(r.Target.Name, r.Task.Name)
+	state := s.state(r.Target.Name, r.Task.entryName())
 	defer state.runs.Add(-1)
 	if state.runs.Add(1) > 2 {
 		s.logger(r).Warn("run skipped: an earlier run is still waiting")

@@ -21,10 +21,6 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-func (d *Daemon) fleetConfig(c *loadedConfig) fleet.Config {
-	return fleet.Config{Policies: c.Policies, Selected: len(d.selection.Policies) > 0, Targets: c.Targets(), OtherHostTargets: c.OtherHostTargets()}
-}
-
 // Status is like [fleet.Fleet.Status]. It adds what the ledger cannot show: that this agent
 // is unable to write to it.
 func (d *Daemon) Status(ctx context.Context) fleet.Status {
@@ -92,7 +88,7 @@ func (d *Daemon) Version() string { return d.service.Version }
 // recordFailure records a failure that the run's own record does not show: a timeout, or an
 // error before the run began, such as a plugin that rejected its settings.
 func (d *Daemon) recordFailure(ctx context.Context, scheduled ScheduledRun, started time.Time, cause error) {
-	if errors.Is(ctx.Err(), context.Canceled) || errors.Is(cause, ErrUnscheduled) || errors.Is(cause, run.ErrNotRecorded) {
+	if errors.Is(ctx.Err(), context.Canceled) || errors.Is(cause, ErrUnscheduled) || errors.Is(cause, errBlackout) || errors.Is(cause, run.ErrNotRecorded) {
 		return
 	}
 	if errors.Is(cause, context.DeadlineExceeded) && ctx.Err() != nil {

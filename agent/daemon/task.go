@@ -29,6 +29,36 @@ type Task struct {
 	StoreTask *policies.StoreTask
 
 	warnUnmatched bool // see [policies.Policy.UnmatchedTasks]
+	// replaces is set in the result of blackoutDryRuns, and is the schedule of the apply.
+	replaces *policies.Schedule
+}
+
+// blackoutDryRuns returns a task in mode plan for each one that a blackout can postpone. It
+// runs in its place, so that a change freeze hides no problem.
+func blackoutDryRuns(tasks []Task) []Task {
+	var dryRuns []Task
+	for _, t := range tasks {
+		if len(t.Settings.Blackouts) == 0 || t.StoreTask != nil {
+			continue
+		}
+		t.replaces = new(t.Settings)
+		t.Settings.Mode = policies.Plan
+		t.Settings.Blackouts = nil
+		t.Last = time.Time{}
+		dryRuns = append(dryRuns, t)
+	}
+	return dryRuns
+}
+
+// IsBlackoutDryRun reports whether t runs in place of an apply that a blackout postpones.
+func (t Task) IsBlackoutDryRun() bool { return t.replaces != nil }
+
+// entryName returns the name of the task in the schedule loop.
+func (t Task) entryName() string {
+	if t.replaces != nil {
+		return t.Name + " (blackout)"
+	}
+	return t.Name
 }
 
 // Tasks returns the scheduled tasks in policy order, each with its matching targets.

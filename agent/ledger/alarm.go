@@ -8,14 +8,14 @@ import (
 )
 
 // Alarm records that an "mqhk archive" command failed, for example because it found a
-// damaged copy, that a notification was not delivered, or that the checks of a trigger fail.
+// damaged copy, or that a notification was not delivered.
 // The alarm stays active until the operation succeeds.
 type Alarm struct {
 	ID      int64     `json:"-"`
 	At      time.Time `json:"-"`               // set by the ledger
 	Command string    `json:"command"`         // such as "archive verify"
 	Target  string    `json:"target"`          // empty: not limited to one target
-	Task    string    `json:"task,omitempty"`  // set for the checks of a trigger
+	Task    string    `json:"task,omitempty"`  // set only by 0.1.0, for what is now a failed watch
 	Store   string    `json:"store,omitempty"` // empty: not limited to one store
 	Error   string    `json:"error"`
 }

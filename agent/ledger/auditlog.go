@@ -38,6 +38,7 @@ const (
 	kindConsumePlan = "consume-plan" // a saved plan was used
 	kindAlarm       = "alarm"        // an operation outside a run failed
 	kindClear       = "clear"        // an alarm ended
+	kindRetire      = "retire"       // an operator retired a target; the body names the operator
 	kindExpiry      = "expiry"       // a day has passed, and old rows may have been deleted
 	kindAccepted    = "accepted"     // an operator accepted a head file mismatch; see Ledger.Accept
 	kindMismatch    = "mismatch"     // a host's head file did not match a shared ledger; the body is text

@@ -89,6 +89,8 @@ type Ledger struct {
 	path string      // of a writable SQLite database; see CheckFile
 	file os.FileInfo // of path, when it was opened
 
+	hasWatches atomic.Bool // the table watch is known to exist
+
 	retention time.Duration
 	verified  atomic.Pointer[int64] // the next value for the table verified, or nil
 

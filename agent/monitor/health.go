@@ -1,6 +1,9 @@
 // Package monitor decides whether a target is healthy. Everything that is wrong with a
 // target is a finding, and its state is the highest severity among them. Exit codes,
 // reports, mqhk status, the dashboard, metrics and notifications only show that result.
+//
+// The absence of complaints is not enough for the state ok. mqhk makes five promises about a
+// target, and [Assess] adds a warning for each one that lacks fresh evidence.
 package monitor
 
 import (
@@ -24,7 +27,7 @@ type State string
 const (
 	Critical State = "critical"
 	Warning  State = "warning"
-	Unknown  State = "unknown" // nothing is known to be wrong, but no task has run
+	Unknown  State = "unknown" // nothing is known to be wrong, but nothing has run
 	OK       State = "ok"
 )
 

@@ -24,6 +24,9 @@ func (r Recoverability) String() string {
 	return [...]string{"not-assessed", "yes", "after-restore", "unknown", "no"}[r]
 }
 
+// MarshalText implements encoding.TextMarshaler.
+func (r Recoverability) MarshalText() ([]byte, error) { return []byte(r.String()), nil }
+
 // ScenarioRecoverability returns the recoverability for one kind of recovery.
 func ScenarioRecoverability(s record.Scenario) Recoverability {
 	return cmp.Or(map[recovery.Readiness]Recoverability{

@@ -35,6 +35,10 @@ type Driver interface {
 	// error.
 	Observe(ctx context.Context, querier mq.Querier, target mq.Target, task Retention) (Snapshot, error)
 
+	// Condition reads whether the target is running and has room for its log, with as few
+	// queries as possible. asp is that of an earlier result, or 0.
+	Condition(ctx context.Context, querier mq.Querier, target mq.Target, asp int) (observe.Condition, error)
+
 	// Commands returns the commands that perform a delete, archive or mark-archived
 	// action, for a script that an operator runs by hand. It returns none for an action
 	// that only mqhk can perform. unsaved is set if the segment was never saved.

@@ -1,6 +1,7 @@
 package record
 
 import (
+	"math"
 	"slices"
 	"time"
 
@@ -45,12 +46,14 @@ type Run struct {
 	Plugins  []Plugin `json:"plugins"`  // plugins that the run started
 	// Simulated lists the targets that are simulated.
 	Simulated []string `json:"simulated,omitempty"`
+	// SimulatedTimes has the time of each simulated target's estate at the end of a recorded run, RFC 3339.
+	SimulatedTimes map[string]string `json:"simulated_times,omitempty"`
 	// Transcripts lists the targets that were read from a transcript. They cannot be changed.
 	Transcripts []string `json:"transcripts,omitempty"`
 	// Key identifies the scheduled run by its due time, and is empty for a manual run.
 	Key  string `json:"key,omitempty"`
 	Late bool   `json:"late,omitempty"` // the run catches up on a missed scheduled run
-	// Trigger says why the run started ahead of its schedule, if it did. Key is then the time of the check.
+	// Trigger says why the agent made a run that the schedule does not have: a filling disk, or a dry run in a blackout window.
 	Trigger string `json:"trigger,omitempty"`
 	// Skipped lists the tasks that another agent had locked or already run.
 	Skipped []Skipped `json:"skipped,omitempty"`
@@ -101,6 +104,7 @@ type Target struct {
 	Charts       []sdk.Chart       `json:"charts"`              // from the plugin
 	ReadBack     *ReadBack         `json:"read_back,omitempty"` // state of the target after an apply
 	LogSpace     *LogSpace         `json:"log_space,omitempty"` // the file system or ASP of the log at the end of the run
+	Stores       []Store           `json:"stores,omitempty"`    // in a recorded run, the stores on which the result depends
 	Reclaim      *Reclaim          `json:"reclaim,omitempty"`   // ways to free space; set by plan --need
 	Totals       Totals            `json:"totals"`
 }
@@ -119,6 +123,20 @@ type ReadBack struct {
 type LogSpace struct {
 	Bytes     int64 `json:"bytes"`      // total size
 	FreeBytes int64 `json:"free_bytes"` // available to the queue manager
+}
+
+// UsedPercent returns the used part, from 0 to 100.
+func (s LogSpace) UsedPercent() float64 { return float64(s.Bytes-s.FreeBytes) / float64(s.Bytes) * 100 }
+
+// RoundedPercent returns UsedPercent rounded up, as df does. It ignores the few bytes by
+// which a size that was derived from a percentage is off.
+func (s LogSpace) RoundedPercent() float64 { return max(math.Ceil(s.UsedPercent()-0.01), 0) }
+
+// Store says how a configuration reaches the copies in a store.
+type Store struct {
+	Name     string   `json:"name"`           // in the configuration
+	Location string   `json:"location"`       // its directory, or the address of its bucket
+	Keys     []string `json:"keys,omitempty"` // the public keys of "encryption_identity"
 }
 
 // Recovery describes the recovery points, what the policy guarantees about recovery, and

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"io"
 	"maps"
 	"slices"
 	"time"
@@ -115,7 +116,56 @@ func neededCopies(copies []store.Entry, snap snapshot.Snapshot) []store.Entry {
 // runs after the actions and without the target's lease, so that it delays neither the
 // freeing of space nor a restore.
 func (r *runner) verifyNeededCopies(ctx context.Context, target mq.Target, shared *targetState) []finding.Finding {
-	due := dueForVerification(shared.needed, shared.started)
+	return r.readCopies(ctx, target, dueForVerification(shared.needed, shared.started), func(entry store.Entry) error {
+		err := r.verifyStored(ctx, entry)
+		if catalog, ok := r.Backends[entry.Copy.Store].(store.Catalog); ok && err == nil {
+			if err = catalog.SetVerified(ctx, entry.Copy, shared.started); errors.Is(err, store.ErrBusy) {
+				err = nil // another host is changing the manifest
+			}
+		}
+		return err
+	})
+}
+
+// overdueCopies returns the needed copies that no apply has read within maxUnverified, for
+// example because of a change freeze.
+func (r *runner) overdueCopies(ctx context.Context, target mq.Target, snap snapshot.Snapshot) []store.Entry {
+	if snap.Locate == nil || len(snap.Inventories[0].Copies) == 0 || !r.Gate.HasAgentState(target) {
+		return nil
+	}
+	now, err := r.Env().AgentTime(ctx, target)
+	return slices.DeleteFunc(neededCopies(r.Env().CopiesFrom(ctx, target, snap.FirstCopy), snap), func(e store.Entry) bool {
+		read := cmp.Or(e.Manifest.Verified, e.Manifest.Created) // a new copy is read back
+		return err == nil && now.Sub(read).Abs() < maxUnverified
+	})
+}
+
+// readOverdueCopies lets a dry run prove that copies can be restored. It writes nothing to a
+// store, so each dry run reads them again. overdue[i] belongs to out[i]. The tasks of a target
+// need the same copies, so they are read once.
+func (r *runner) readOverdueCopies(ctx context.Context, target mq.Target, overdue [][]store.Entry, out []record.Target) {
+	copies := slices.MaxFunc(overdue, func(a, b []store.Entry) int { return len(a) - len(b) })
+	findings := r.readCopies(ctx, target, copies, func(entry store.Entry) error {
+		ctx, cancel := context.WithTimeout(ctx, operation.CopyTimeout)
+		defer cancel()
+		content, err := r.Backends[entry.Copy.Store].Open(ctx, entry.Copy)
+		if err != nil {
+			return err
+		}
+		_, err = io.Copy(io.Discard, content)
+		return errors.Join(err, content.Close())
+	})
+	for i := range out {
+		if len(findings) == 0 || len(overdue[i]) == 0 {
+			continue
+		}
+		out[i].Findings = slices.Concat(findings, out[i].Findings)
+		out[i].Recovery.Readiness = worstReadiness(nil)
+	}
+}
+
+// readCopies calls read for each copy, and returns a finding for each store with failures.
+func (r *runner) readCopies(ctx context.Context, target mq.Target, due []store.Entry, read func(store.Entry) error) []finding.Finding {
 	if len(due) == 0 {
 		return nil
 	}
@@ -130,12 +180,7 @@ func (r *runner) verifyNeededCopies(ctx context.Context, target mq.Target, share
 		if errors.As(r.Ledger.CheckUnclaimed(ctx, target.Name, operation.RestoreTask), new(*ledger.LeaseHeldError)) {
 			break // leave the store's bandwidth to the restore
 		}
-		err := r.verifyStored(ctx, entry)
-		if catalog, ok := r.Backends[entry.Copy.Store].(store.Catalog); ok && err == nil {
-			if err = catalog.SetVerified(ctx, entry.Copy, shared.started); errors.Is(err, store.ErrBusy) {
-				err = nil // another host is changing the manifest
-			}
-		}
+		err := read(entry)
 		meter.Add(entry.Copy.Bytes)
 		if ctx.Err() != nil {
 			break

@@ -13,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/agent/run/operation"
+	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -22,6 +23,7 @@ import (
 // job is one task on one target. The jobs share a query cache, so they see the same
 // responses. Planning changes nothing, so different plugins can run in parallel.
 func (r *runner) planTarget(ctx context.Context, jobs []job, out []record.Target) {
+	overdue := make([][]store.Entry, len(jobs))
 	err := errIfNoUsablePlugin(jobs)
 	if err == nil {
 		err = r.Env().Observe(ctx, jobs[0].target, func(cache *querycache.Cache) error {
@@ -33,6 +35,9 @@ func (r *runner) planTarget(ctx context.Context, jobs []job, out []record.Target
 					}
 					jobs[i].reportMissingOptIn(&planned)
 					out[i] = planned.record
+					if r.isRecorded {
+						overdue[i] = r.overdueCopies(ctx, jobs[i].target, planned.snapshot)
+					}
 				}
 			})
 			r.recordLogSpace(ctx, jobs, cache, out)
@@ -44,6 +49,7 @@ func (r *runner) planTarget(ctx context.Context, jobs []job, out []record.Target
 			out[i] = r.failedRecord(j, cmp.Or(j.pluginErr, replaceCancellation(ctx, err)))
 		}
 	}
+	r.readOverdueCopies(ctx, jobs[0].target, overdue, out)
 }
 
 // jobGroup holds the indexes of jobs that run sequentially.
@@ -97,6 +103,9 @@ func (r *runner) planJob(ctx context.Context, j job, cache *querycache.Cache) (j
 		plan = r.planFromSaved
 	}
 	planned, err := plan(ctx, j, cache)
+	if err == nil && r.isRecorded {
+		planned.record.Stores = r.storesOf(j, planned)
+	}
 	if driver, ok := j.driver().(platform.SpaceReader); ok && err == nil && !planned.record.NoLog {
 		actions := planned.plan.Actions
 		if planned.blocked || planned.record.Totals.Waiting > 0 {

@@ -2,7 +2,6 @@ package run
 
 import (
 	"context"
-	"math"
 	"slices"
 
 	"github.com/mqhk/mqhk/agent/platform"
@@ -47,8 +46,8 @@ func (r *runner) recordLogSpace(ctx context.Context, jobs []job, cache *querycac
 // updateSpaceFindings makes the findings of t agree with t.LogSpace. It also reports a full
 // ASP. If the plugin did that, a transcript without the ASP's size would count as incomplete.
 func updateSpaceFindings(t *record.Target, j job) {
-	used := float64(t.LogSpace.Bytes-t.LogSpace.FreeBytes) / float64(t.LogSpace.Bytes) * 100
-	percent, free := math.Ceil(used), humanize.Bytes(t.LogSpace.FreeBytes)
+	used := t.LogSpace.UsedPercent()
+	percent, free := t.LogSpace.RoundedPercent(), humanize.Bytes(t.LogSpace.FreeBytes)
 	limit := float64(j.request.Config.Int("disk_warning_percent"))
 	if j.target.Platform == mq.IBMi && limit > 0 && used >= limit {
 		t.Findings = append(t.Findings, finding.ForTarget(t.Name, finding.DiskFilling, "the ASP of the journal receivers is %.0f%% full, %s free", percent, free).

@@ -142,6 +142,7 @@ func Run(ctx context.Context, opts Options) (record.Record, error) {
 		return rec, fmt.Errorf("%w: %w", ErrNotRecorded, err)
 	}
 	rec.Targets = r.forEachTarget(ctx, jobs, r.runTarget)
+	rec.Run.SimulatedTimes = r.simulatedTimes(context.WithoutCancel(ctx))
 	jobs = r.skipLockedTargets(ctx, jobs, &rec)
 	for i, j := range jobs {
 		if t := &rec.Targets[i]; j.lease.TakenFrom != "" {
@@ -293,10 +294,13 @@ func (r *runner) forEachTarget(ctx context.Context, jobs []job, do func(context.
 func (r *runner) runTarget(ctx context.Context, jobs []job, out []record.Target) {
 	if r.Gate.Mode() != connect.Apply {
 		r.planTarget(ctx, jobs, out)
-		return
+	} else {
+		r.applyTarget(ctx, jobs, out)
+		r.recordLogSpace(ctx, jobs, nil, out)
 	}
-	r.applyTarget(ctx, jobs, out)
-	r.recordLogSpace(ctx, jobs, nil, out)
+	if r.RecordLogSpace {
+		r.watchTarget(ctx, jobs[0].target, out)
+	}
 }
 
 // Concurrency limits of a run.
@@ -484,7 +488,10 @@ type Options struct {
 	// After is used to wait. The default is time.After.
 	After func(time.Duration) <-chan time.Time
 	// RecordLogSpace makes [Run], and on IBM i also [Plan], set record.Target.LogSpace, which needs further queries.
+	// Run then also watches each target; Managed and WatchInterval are for its [record.Watch].
 	RecordLogSpace bool
+	Managed        bool
+	WatchInterval  time.Duration
 	// BytesToFree, if positive, adds to each plan a report on how to free that much space
 	// by relaxing the policy.
 	BytesToFree int64
@@ -496,6 +503,8 @@ type Options struct {
 	Ledger *ledger.Ledger
 	// Backends holds the open stores themselves, by the same names as Stores.
 	Backends map[string]store.Store
+	// StoreAccess describes the stores for record.Target.Stores.
+	StoreAccess []record.Store
 	// StateStore has the documents of tasks without a store. It may be nil.
 	StateStore *store.Documents
 	// Constraints returns the retention constraints of all scheduled tasks that may

@@ -250,14 +250,3 @@ func retentionConstraints(config *policies.Configuration) func(mq.Target) []run.
 		return constraints
 	}
 }
-
-// resolvePath resolves the value of a setting in a configuration file in dir.
-func resolvePath(dir, path string) string {
-	if home, err := os.UserHomeDir(); err == nil && strings.HasPrefix(path, "~/") {
-		return filepath.Join(home, path[1:])
-	}
-	if path == "" || filepath.IsAbs(path) {
-		return path
-	}
-	return filepath.Join(dir, path)
-}

@@ -151,7 +151,7 @@ func decodeConnection(block *policies.Connection) (connectionSettings, error) {
 }
 
 func (c connectionSettings) path(name string) string {
-	return resolvePath(c.block.Settings.Dir(), c.String(name))
+	return policies.ResolvePath(c.block.Settings.Dir(), c.String(name))
 }
 
 // locate adds the position of the block to err, unless that is nil.
@@ -279,7 +279,7 @@ func (t *transports) sshClient(settings connectionSettings) (*ssh.Client, error)
 	endpoint := ssh.Endpoint{
 		Host: settings.String("host"), Port: int(settings.Int("port")), User: settings.String("user"),
 		KeyFile: settings.path("key_file"), Passphrase: settings.String("passphrase"), JumpHost: settings.String("jump_host"),
-		KnownHosts: cmp.Or(settings.path("known_hosts"), resolvePath(settings.block.Settings.Dir(), "~/.ssh/known_hosts")),
+		KnownHosts: cmp.Or(settings.path("known_hosts"), policies.ResolvePath(settings.block.Settings.Dir(), "~/.ssh/known_hosts")),
 	}
 	if err := endpoint.Validate(); err != nil {
 		return nil, settings.locate(err)

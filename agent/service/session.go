@@ -14,8 +14,8 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/platform/drivers"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
-	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -43,12 +43,14 @@ type Session struct {
 	Config   *policies.Configuration
 	Policies []policies.Policy
 
+	selection   Selection
 	checkConfig func() error // see [run.Options.CheckConfig]
 	whole       *Session     // of which [Session.Only] made this one; may be nil
 	targets     targetSet
 	target      mq.Target      // set with oneTarget
 	state       run.AgentState // the stores, and the ledger once it is attached
 	storeInfos  map[string]connect.Store
+	storeAccess []record.Store
 }
 
 // openFlags say what an operation needs from [Service.open].
@@ -86,12 +88,13 @@ func (s *Service) open(ctx context.Context, selection Selection, flags openFlags
 	scoped := *s
 	scoped.ignoreSimulatorState = selection.Transcript != ""
 	fingerprint := s.ConfigFingerprint(selection.Policies) // before reading, so that a concurrent edit counts as a change
-	sess := &Session{Service: &scoped, checkConfig: func() error {
+	sess := &Session{Service: &scoped, selection: selection}
+	sess.checkConfig = func() error {
 		if s.ConfigFingerprint(selection.Policies) != fingerprint {
 			return errors.New("the configuration files have changed since this command started; all actions are blocked")
 		}
-		return nil
-	}}
+		return sess.CheckStoreSecrets()
+	}
 	if flags&emergency != 0 {
 		sess.Config, sess.checkConfig = s.LoadEmergencyConfig(), nil
 	} else {
@@ -119,10 +122,22 @@ func (s *Service) open(ctx context.Context, selection Selection, flags openFlags
 	}
 	sess.state.Stores, sess.storeInfos, err = newStores(sess.Config.Stores...)
 	sess.state.StateStore = sess.newStateStore()
+	if err == nil {
+		sess.storeAccess, err = storeAccess(sess.Config.Stores)
+	}
 	if err == nil && flags&withLedger != 0 {
 		sess.state.Ledger, err = sess.openLedgerReadOnly(ctx)
 	}
 	return sess, InvalidError(err)
+}
+
+// CheckStoreSecrets returns an error if a store's key has changed on disk. A copy that is made
+// with the key in memory could then never be restored.
+func (s *Session) CheckStoreSecrets() error {
+	if s.Config.StoreInputs.Changed() {
+		return errors.New("a secret file of a store has changed since this run started; all actions are blocked")
+	}
+	return nil
 }
 
 // AttachLedger sets the ledger that answers queries about holds, notes and history.
@@ -223,6 +238,8 @@ func (s *Session) RunOptions(mode connect.Mode) run.Options {
 		By:          CurrentUser(),
 
 		RecordLogSpace: true,
+		Managed:        s.selection.Source == Source{},
+		StoreAccess:    s.storeAccess,
 		ShowProgress:   s.Hooks.Progress,
 		CheckConfig:    s.checkConfig,
 	}
@@ -300,19 +317,4 @@ func (s *Session) Only(target mq.Target, selected ...policies.Policy) *Session {
 	only.whole = cmp.Or(s.whole, s)
 	only.Policies, only.target, only.targets.list = selected, target, []mq.Target{target}
 	return &only
-}
-
-// UsedPercent returns the usage of the file system or ASP that holds a target's log,
-// rounded down. It returns [errors.ErrUnsupported] if there is no limit, or if the connection
-// or this instance of the queue manager cannot show the disk.
-func (s *Session) UsedPercent(ctx context.Context, target mq.Target) (int, error) {
-	if _, ok := s.targets.connections[target.Name]; !ok || s.IsTranscript(target) { // a reload may have just removed it
-		return 0, errors.ErrUnsupported
-	}
-	env := operation.Env{Gate: s.Only(target).gate(connect.Plan, s.state), Log: s.Log}
-	space, err := env.LogSpace(ctx, target)
-	if err != nil || space.Size == 0 {
-		return 0, cmp.Or(err, errors.ErrUnsupported)
-	}
-	return int(float64(space.Size-space.Free) * 100 / float64(space.Size)), nil
 }

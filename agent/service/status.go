@@ -65,7 +65,9 @@ func (s *Service) Status(ctx context.Context, selection Selection, maxAge time.D
 	}
 	defer sess.close()
 	l := sess.state.Ledger
-	health := fleet.New(l, fleet.Config{Policies: sess.Policies, Selected: len(selection.Policies) > 0, Targets: sess.targets.list, MaxAge: maxAge}).Status(ctx)
+	config := sess.FleetConfig()
+	config.MaxAge = maxAge
+	health := fleet.New(l, config).Status(ctx)
 	status := Status{health, sess.LedgerLocation(), []Hold{}, []UnresolvedAction{}}
 	if l == nil || health.Err != nil {
 		return status, nil

@@ -96,9 +96,9 @@ func newStores(blocks ...policies.Store) (map[string]store.Store, map[string]con
 
 // newStore returns a store. policies.Load has already rejected unknown kinds.
 func newStore(block policies.Store, settings schema.Value) (store.Store, error) {
-	keys, err := store.ParseKeys(settings.String("encryption_identity"), settings.Strings("encryption_recipients"))
+	keys, err := parseKeys(block, settings)
 	if err != nil {
-		return nil, fmt.Errorf("store %s: %w", block.Name, err)
+		return nil, err
 	}
 	rate, compress, grace := settings.Int("rate"), settings.Bool("compress"), settings.Duration("grace_period")
 	switch block.Kind {
@@ -114,12 +114,20 @@ func newStore(block policies.Store, settings schema.Value) (store.Store, error) 
 			Endpoint: settings.String("endpoint"), AllowHTTP: settings.Bool("allow_http"), Timeout: settings.Duration("timeout"),
 			Bucket: settings.String("bucket"), Prefix: settings.String("prefix"), Region: settings.String("region"),
 			AccessKey: settings.String("access_key"), SecretKey: settings.String("secret_key"),
-			CAFile: resolvePath(block.Settings.Dir(), settings.String("ca_file")),
+			CAFile: policies.ResolvePath(block.Settings.Dir(), settings.String("ca_file")),
 		}, store.Config{Name: block.Name, Compress: compress, Keys: keys, Rate: rate, GracePeriod: grace})
 	}
 	return dirstore.New(dirstore.Config{
 		Name: block.Name, Path: block.Path, SameFilesystem: block.SameFilesystem, Compress: compress, Keys: keys, Rate: rate, GracePeriod: grace,
 	})
+}
+
+func parseKeys(block policies.Store, settings schema.Value) (*store.Keys, error) {
+	keys, err := store.ParseKeys(settings.String("encryption_identity"), settings.Strings("encryption_recipients"))
+	if err != nil {
+		return nil, fmt.Errorf("store %s: %w", block.Name, err)
+	}
+	return keys, nil
 }
 
 // stateStoreName is not a valid name for a store block.

@@ -61,6 +61,14 @@ func ParseKeys(identity string, recipients []string) (*Keys, error) {
 	return k, nil
 }
 
+// PublicKeys returns the public keys of the identities, which can decrypt. k may be nil.
+func (k *Keys) PublicKeys() []string {
+	if k == nil {
+		return nil
+	}
+	return slices.Clone(k.identityKeys)
+}
+
 // recipientNames returns the public keys to which new copies are encrypted.
 func (k *Keys) recipientNames() []string {
 	if k == nil {

@@ -5,20 +5,24 @@ const (
 	TaskFailed    Code = "task-failed"
 	ActionFailed  Code = "action-failed"
 	RunOverdue    Code = "run-overdue"
+	NoEvidence    Code = "no-evidence"
 	AgentLost     Code = "agent-lost"
 	ConfigInvalid Code = "config-invalid"
 )
 
 var healthCatalog = []Entry{
 	{Code: TaskFailed, Severity: Critical, BlocksDeletion: false,
-		Meaning: "A task, a notification, the disk check of a trigger, or an archive verify, restore or prune ended with an error.",
+		Meaning: "A task, a notification, or an archive verify, restore or prune ended with an error, or the watch of a target failed six times in a row.",
 		Remedy:  "Correct the cause in the message and run it again. mqhk target check tests the connection."},
 	{Code: ActionFailed, Severity: Critical, BlocksDeletion: false,
 		Meaning: "An action failed or its outcome is unknown. It is a warning if the action was only skipped.",
 		Remedy:  "Correct the cause in the message and apply again. mqhk history RUN shows every action."},
 	{Code: RunOverdue, Severity: Critical, BlocksDeletion: false,
-		Meaning: "A scheduled run has not finished within the schedule's timeout, or the last success is older than --max-age. It is a warning for a target that no task matches.",
+		Meaning: "A scheduled run has not finished within the schedule's timeout, or the last success is older than --max-age.",
 		Remedy:  "Check that the agent or the cron job is running, and read its log."},
+	{Code: NoEvidence, Severity: Warning, BlocksDeletion: false,
+		Meaning: "The evidence for a promise (watched, running, room, recoverable or backed up) is missing or too old. The object is the promise.",
+		Remedy:  "Run mqhk run, which changes nothing, and check that the agent or the cron job is running."},
 	{Code: AgentLost, Severity: Critical, BlocksDeletion: false,
 		Meaning: "An agent has stopped recording its heartbeat, and no other agent is running.",
 		Remedy:  "The agent was killed, hangs or cannot write to the ledger. Read its log and restart it."},

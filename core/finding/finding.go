@@ -67,6 +67,26 @@ type Finding struct {
 	Remedy         string      `json:"remedy,omitempty"`          // what the operator should do
 }
 
+// Subject identifies a problem on a target, whoever reports it.
+type Subject struct {
+	Code   Code   `json:"code"`
+	Object string `json:"object,omitempty"`
+}
+
+// Subject returns the code and object of f.
+func (f Finding) Subject() Subject { return Subject{f.Code, f.Object} }
+
+// Select returns the findings that have one of the subjects.
+func Select(findings []Finding, subjects []Subject) []Finding {
+	var selected []Finding
+	for _, f := range findings {
+		if slices.Contains(subjects, f.Subject()) {
+			selected = append(selected, f)
+		}
+	}
+	return selected
+}
+
 // DataDisk is the object of a [DiskFilling] finding that deleting log cannot resolve.
 const DataDisk = "data disk"
 
@@ -112,13 +132,13 @@ func (f Finding) WithMeasurement(value float64, unit Unit) Finding {
 	return f
 }
 
-// criticalPercent is the usage from which a disk or a log counts as full.
-const criticalPercent = 95
+// CriticalPercent is the usage from which a disk or a log counts as full.
+const CriticalPercent = 95
 
 // WithUsage returns f with the percentage of a disk or log that is in use. It is critical if
 // little space is left.
 func (f Finding) WithUsage(percent float64) Finding {
-	if percent >= criticalPercent {
+	if percent >= CriticalPercent {
 		f.Severity = Critical
 	}
 	return f.WithMeasurement(percent, Percent)

@@ -138,14 +138,9 @@ func backupRemedy(e zos.Event) string {
 
 // connectionFindings reports members that have failed, or cannot reach a structure or Db2.
 func (pl *planner) connectionFindings() []finding.Finding {
-	var found []finding.Finding
+	found := pl.group.FailedMembers()
 	structures := append([]zos.Structure{pl.group.Admin}, pl.group.Structures...)
 	for _, m := range pl.group.Members {
-		if m.Status == zos.MemberFailed {
-			f := pl.newFinding(finding.QueueManagerNotRunning, m.Name, "it has ended abnormally").WithRemedy("Find the cause in its job log, and issue START QMGR.")
-			f.BlocksDeletion = false // its BSDS shows which logs it needs
-			found = append(found, f)
-		}
 		if m.Status != zos.MemberActive {
 			continue
 		}

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/mqhk/mqhk/policies"
@@ -26,6 +27,9 @@ func NewEntry(policy policies.Policy, task policies.Task) (e Entry, err error) {
 	e.Name = Name(policy.Name, task.Name)
 	if settings := policy.ScheduleOf(task); settings != nil {
 		e.Settings = *settings
+		if settings.Mode != policies.Apply { // a blackout stops only changes
+			e.Settings.Blackouts = nil
+		}
 		if e.Schedule, err = Parse(settings.Cron, settings.Timezone); err != nil {
 			return e, fmt.Errorf("%s: schedule of %s: %w", settings.At, e.Name, err)
 		}
@@ -37,49 +41,62 @@ func NewEntry(policy policies.Policy, task policies.Task) (e Entry, err error) {
 type Due struct {
 	Entry      string // name of the entry
 	Occurrence Occurrence
-	Start      time.Time // Occurrence.At plus jitter
+	Start      time.Time // Occurrence.At plus jitter, or the end of a blackout window
+	Postponed  bool      // by a blackout window
 }
 
-// withJitter returns the run for an occurrence, with a start time that is delayed by the
-// jitter. The delay ends before the next occurrence, so runs stay in order.
-func (e Entry) withJitter(occurrence Occurrence) Due {
+// due returns the run for an occurrence. Its start is delayed by the jitter, which ends before
+// the next occurrence so that runs stay in order, and then to the end of a blackout window.
+func (e Entry) due(occurrence Occurrence) Due {
 	maxDelay := e.Settings.Jitter
 	if maxDelay > 0 {
 		if next, ok := e.Schedule.Next(occurrence.At); ok {
 			maxDelay = min(maxDelay, next.At.Sub(occurrence.At)-time.Second)
 		}
 	}
-	return Due{Entry: e.Name, Occurrence: occurrence, Start: occurrence.At.Add(Jitter(e.Name, occurrence.Key, maxDelay))}
+	start := occurrence.At.Add(Jitter(e.Name, occurrence.Key, maxDelay))
+	end, _ := e.Settings.AfterBlackout(start) // validation rejects windows without an end
+	return Due{Entry: e.Name, Occurrence: occurrence, Start: end, Postponed: end.After(start)}
 }
 
-// maxExcludedRuns ends the search for a run outside the blackout windows. It exceeds the
-// number of minutes in a week, after which recurring windows repeat.
-const maxExcludedRuns = 20_000
-
-// Upcoming returns, in order, up to count runs that start at or after t and outside the
-// blackout windows. Because of jitter, the scheduled time of the first may be before t.
+// Upcoming returns, in order, up to count runs that start at or after t. Because of jitter or a
+// blackout window, the scheduled time of the first may be before t. The runs that one window
+// postpones count as one.
 func (e Entry) Upcoming(t time.Time, count int) []Due {
 	var list []Due
 	// Subtract 1ns so that a run at exactly t is included.
 	from := t.Add(-e.Settings.Jitter - 1)
-	for excluded := 0; len(list) < count && excluded < maxExcludedRuns; excluded++ {
+	if _, inBlackout := e.Settings.BlackoutAt(t); inBlackout {
+		if last, _ := e.Schedule.Missed(time.Time{}, from, 1); len(last) > 0 {
+			from = last[0].At.Add(-1)
+		}
+	}
+	for len(list) < count {
 		occurrence, ok := e.Schedule.Next(from)
 		if !ok {
 			break
 		}
-		from = occurrence.At
-		due := e.withJitter(occurrence)
-		window, inBlackout := e.Settings.BlackoutAt(occurrence.At, due.Start)
-		if !inBlackout && !due.Start.Before(t) {
-			list, excluded = append(list, due), 0
-		}
-		// Skip most of a fixed window, which may last for years. The margin allows for an
-		// end that is in a repeated hour.
-		if inBlackout && !window.Recurs() && window.End().Sub(from) > 2*time.Hour {
-			from = window.End().Add(-2 * time.Hour)
+		due := e.lastOfWindow(e.due(occurrence))
+		from = due.Occurrence.At
+		if !due.Start.Before(t) {
+			list = append(list, due)
 		}
 	}
 	return list
+}
+
+// lastOfWindow returns the run that replaces a postponed one: the newest that starts with it.
+func (e Entry) lastOfWindow(due Due) Due {
+	if !due.Postponed {
+		return due
+	}
+	later, _ := e.Schedule.Missed(due.Occurrence.At, due.Start, 2) // the jitter may delay the last one
+	for _, occurrence := range later {
+		if other := e.due(occurrence); other.Start.Equal(due.Start) {
+			due = other
+		}
+	}
+	return due
 }
 
 // Deadline returns when the first run that is scheduled after the given time reaches its
@@ -113,7 +130,8 @@ func (e Entry) selectRun(due []Due, now time.Time) (run *Due, skipped []Occurren
 	if late > lateTolerance && late > e.Settings.CatchUpWithin {
 		return nil, occurrences(due)
 	}
-	return &newest, occurrences(due[:len(due)-1])
+	// The newest run stands for those that a blackout postponed, so they were not missed.
+	return &newest, occurrences(slices.DeleteFunc(slices.Clone(due[:len(due)-1]), func(d Due) bool { return d.Postponed }))
 }
 
 func occurrences(due []Due) []Occurrence {

@@ -23,6 +23,9 @@ type entryState struct {
 	handled time.Time // occurrences up to this time have been handled
 	next    *Due      // the next run, or nil if there is none
 	history runHistory
+	// released is when the settings last changed while a run was postponed. If that has removed
+	// the blackout window, the run is not late.
+	released time.Time
 }
 
 // newEntryState returns the initial state of an entry. Occurrences after e.Last count as
@@ -33,6 +36,9 @@ func newEntryState(e Entry, now time.Time) *entryState {
 	switch {
 	case e.Last.IsZero():
 		state.handled = now.Add(-e.Settings.Jitter)
+		if first := e.Upcoming(now, 1); len(first) > 0 && first[0].Occurrence.At.Before(state.handled) {
+			state.handled = first[0].Occurrence.At.Add(-1) // a blackout has postponed it
+		}
 		state.findNext()
 		for state.next != nil && state.next.Start.Before(now) {
 			state.handled = state.next.Occurrence.At
@@ -49,6 +55,9 @@ func newEntryState(e Entry, now time.Time) *entryState {
 // of the new schedule do not count as missed.
 func (state *entryState) update(e Entry, now time.Time) {
 	previous := state.next
+	if previous != nil && previous.Postponed {
+		state.released = now
+	}
 	state.Entry = e
 	state.findNext()
 	if previous == nil || state.next == nil || !state.next.Occurrence.At.Equal(previous.Occurrence.At) {
@@ -75,7 +84,7 @@ func (state *entryState) findNext() {
 			return
 		}
 		if checked, ok := state.history.checkRepeat(o, state.repeats()); ok {
-			due := state.withJitter(checked)
+			due := state.due(checked)
 			state.next = &due
 			return
 		}
@@ -95,12 +104,18 @@ func (state *entryState) takeDue(now time.Time) (due []Due, truncated bool) {
 		return nil, false
 	}
 	missed, truncated := state.Schedule.Missed(state.handled, now, maxListed)
+	if truncated {
+		state.handled = missed[0].At.Add(-1)
+	}
 	for _, o := range missed {
 		checked, ok := state.history.checkRepeat(o, state.repeats())
 		if ok {
-			d := state.withJitter(checked)
+			d := state.due(checked)
 			if d.Start.After(now) {
 				break
+			}
+			if d.Start.Before(state.released) {
+				d.Start, d.Postponed = state.released, true
 			}
 			due = append(due, d)
 		}

@@ -158,3 +158,7 @@ CREATE TABLE agent (
 	last_seen    BIGINT NOT NULL,
 	config_error TEXT COLLATE "C" NOT NULL
 );
+CREATE TABLE watch (
+	target TEXT COLLATE "C" PRIMARY KEY,
+	body   TEXT COLLATE "C" NOT NULL
+);

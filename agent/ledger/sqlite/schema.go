@@ -33,6 +33,7 @@ const Version = 9
 //   - notified: the unresolved problems that were sent to each notification channel.
 //   - notify_lock: which agent may currently send to a notification channel.
 //   - agent: the last heartbeat of each agent process.
+//   - watch: the last watch of each target. A ledger of 0.1.0 gets it on first use.
 const schema = `
 CREATE TABLE audit_log (
 	seq     INTEGER PRIMARY KEY,
@@ -193,6 +194,10 @@ CREATE TABLE agent (
 	last_seen    INTEGER NOT NULL, -- likewise
 	config_error TEXT    NOT NULL
 ) STRICT, WITHOUT ROWID;
+CREATE TABLE watch (
+	target TEXT PRIMARY KEY,
+	body   TEXT NOT NULL -- JSON
+) STRICT;
 `
 
 // checkVersion returns ErrNotLedger for another application's file and a *VersionError for

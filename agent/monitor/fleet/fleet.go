@@ -33,6 +33,19 @@ type Config struct {
 	Targets          []mq.Target
 	OtherHostTargets []mq.Target   // run by other agents that share the ledger
 	MaxAge           time.Duration // if set, a task is also overdue without a success in this time
+
+	// IsLocalElsewhere marks the targets that only another host can reach.
+	IsLocalElsewhere map[string]bool
+	Stores           []record.Store
+
+	// The functions may be nil.
+
+	// IsMissing reports whether a target would be among Targets, but is not in the configuration.
+	IsMissing func(mq.Target) bool
+	// DiskWarningPercent returns a task's threshold for the log disk, or 0.
+	DiskWarningPercent func(policies.Task) int
+	// Clocks returns the present time of each simulated target, by which its evidence ages.
+	Clocks func() map[string]time.Time
 }
 
 // Fleet follows the runs in a ledger, including manual ones and those of other agents. It
@@ -51,6 +64,8 @@ type Fleet struct {
 	histories map[string]map[string]*history // by target and task
 	alarms    []ledger.Alarm
 	leases    map[[2]string]ledger.ExpiredLease // by target and task
+	watches   map[string]record.Watch           // by target
+	clocks    map[string]time.Time              // see Config.Clocks
 	targets   []*Target
 	evaluated time.Time // when targets was derived; zero if it is out of date
 }
@@ -80,14 +95,17 @@ func (f *Fleet) Status(ctx context.Context) Status {
 	if f.loaded {
 		if f.isStale() {
 			f.evaluated = time.Now()
+			if f.config.Clocks != nil {
+				f.clocks = f.config.Clocks()
+			}
 			f.targets = f.evaluate(f.evaluated)
 		}
-		s.Targets, s.Time = f.targets, f.evaluated
+		s.Targets, s.Time, s.watches = f.targets, f.evaluated, f.watches
 	}
 	if s.Err != nil {
 		s.Add(LedgerFinding(fmt.Errorf("the ledger cannot be read: %w", s.Err)))
 	}
-	s.Add(append(agentFindings(s.Agents), f.alarmFindings(mq.Target{}, "")...)...)
+	s.Add(append(agentFindings(s.Agents), f.alarmFindings(mq.Target{})...)...)
 	return s
 }
 
@@ -127,8 +145,13 @@ func (f *Fleet) read(ctx context.Context, s *Status) error {
 	if err := f.readRuns(ctx, last); err != nil {
 		return err
 	}
+	watches, err := f.ledger.Watches(ctx) // after the runs, because a run records its watch first
+	if err != nil {
+		return err
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	f.watches = watches
 	f.loaded, f.evaluated, f.alarms, f.leases = true, time.Time{}, alarms, map[[2]string]ledger.ExpiredLease{}
 	for _, lease := range leases {
 		f.leases[[2]string{lease.Target, strings.TrimSuffix(lease.Task, run.TriggeredName(""))}] = lease

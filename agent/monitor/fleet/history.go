@@ -35,7 +35,13 @@ type Run struct {
 	Complete bool `json:"-"`
 
 	dryRun, scheduled, succeeded bool
-	recoverable                  monitor.Recoverability
+
+	// These are for [monitor.TaskEvidence].
+	evidenceAt      time.Time
+	failed, standby bool
+	unsaved         bool // it planned to save a document, but did not
+	recoverable     monitor.Recoverability
+	stores          []record.Store
 }
 
 // newRun summarizes t, which is one of the tasks in rec.
@@ -48,6 +54,11 @@ func newRun(rec record.Record, t record.Target) *Run {
 	// The ledger has validated both times.
 	r.Started, _ = time.Parse(time.RFC3339, rec.Run.Started)
 	r.Finished, _ = time.Parse(time.RFC3339, rec.Run.Finished)
+	r.evidenceAt = evidenceTime(rec.Run, t, r.Finished)
+	r.failed = t.Error != ""
+	r.standby = finding.Has(t.Findings, finding.Standby)
+	r.unsaved = slices.ContainsFunc(t.Actions, func(a record.Action) bool { return a.Kind == sdk.KindSaveDocument && a.Outcome != sdk.Done })
+	r.stores = t.Stores
 	if _, r.BytesFreed = t.CountFiles(sdk.KindDeleteFile, sdk.Done); t.ReadBack != nil {
 		r.BytesFreed += t.ReadBack.BytesFreed
 	}
@@ -65,6 +76,18 @@ func newRun(rec record.Record, t record.Target) *Run {
 		r.Measurements = newMeasurements(t, observed)
 	}
 	return r
+}
+
+// evidenceTime returns the time of a result by the clock of [record.Watch].
+func evidenceTime(run record.Run, t record.Target, finished time.Time) time.Time {
+	text := run.SimulatedTimes[t.Name]
+	if slices.Contains(run.Transcripts, t.Name) {
+		text = t.Observed
+	}
+	if at, err := time.Parse(time.RFC3339, text); err == nil {
+		return at
+	}
+	return finished
 }
 
 // LatestRuns returns up to limit finished runs of a task (POLICY/TASK) on a target, newest first.
@@ -144,6 +167,7 @@ type Counters struct {
 type history struct {
 	last, lastApply       *Run
 	success, applySuccess time.Time // ends of the last successful run and apply
+	saved                 time.Time // the evidenceAt of that apply
 	scheduled             time.Time // start of the last finished run that an agent scheduled
 	measurements          Measurements
 	counters              Counters
@@ -159,6 +183,7 @@ func (h *history) add(r *Run) {
 	}
 	if r.succeeded && !r.dryRun {
 		h.applySuccess = r.Finished
+		h.saved = r.evidenceAt
 	}
 	if r.scheduled && r.Started.After(h.scheduled) {
 		h.scheduled = r.Started
@@ -185,21 +210,6 @@ func (h *history) findings(mode policies.Mode, now time.Time) []Finding {
 	}))
 }
 
-// recoverability returns the worst result of the last run and of an apply whose findings
-// remain. A good result is no longer trusted when runs are missing.
-func (h *history) recoverability(findings []Finding) monitor.Recoverability {
-	worst := cmp.Or(h.last, &Run{}).recoverable
-	for _, f := range findings {
-		switch {
-		case h.lastApply != nil && f.Run == h.lastApply.ID:
-			worst = max(worst, h.lastApply.recoverable)
-		case f.Code == finding.RunOverdue && worst != monitor.NotAssessed:
-			worst = max(worst, monitor.RecoverabilityUnknown)
-		}
-	}
-	return worst
-}
-
 // manualFailureAge is how long a failed apply counts if no schedule will repeat it.
 const manualFailureAge = 7 * 24 * time.Hour
 
@@ -218,7 +228,7 @@ func (h *history) applyFindings(mode policies.Mode, now time.Time) (findings []F
 
 // missingRuns returns findings for runs that have left no result. lease may be the zero value.
 func (h *history) missingRuns(task expectedTask, lease ledger.ExpiredLease, now time.Time) (findings []finding.Finding) {
-	mode, last := task.entry.Settings.Mode, cmp.Or(h.last, &Run{})
+	mode, last := task.mode, cmp.Or(h.last, &Run{})
 	if lease.Until.Truncate(time.Second).After(last.Finished) { // runs are recorded in whole seconds
 		findings = append(findings, finding.New(finding.TaskFailed,
 			"a run (%s) did not finish: the process was killed, hangs or cannot write to the ledger", lease.Holder).About(task.entry.Name))
@@ -234,12 +244,12 @@ func (h *history) missingRuns(task expectedTask, lease ledger.ExpiredLease, now 
 	}
 	switch success := h.lastSuccess(mode); {
 	case !deadline.IsZero() && now.After(deadline):
-		return append(findings, finding.New(finding.RunOverdue, "a scheduled %s should have finished by %s", noun, formatTime(deadline)))
-	case task.maxAge == 0 || mode == "" && h.last == nil:
+		return append(findings, finding.New(finding.RunOverdue, "a scheduled %s should have finished by %s", noun, monitor.FormatTime(deadline)))
+	case task.maxAge == 0 || !task.isScheduled() && mode != policies.Apply && h.last == nil:
 	case success.IsZero():
 		return append(findings, finding.New(finding.RunOverdue, "no successful %s is recorded", noun))
 	case now.Sub(success) > task.maxAge:
-		return append(findings, finding.New(finding.RunOverdue, "the last successful %s, at %s, is older than --max-age", noun, formatTime(success)).
+		return append(findings, finding.New(finding.RunOverdue, "the last successful %s, at %s, is older than --max-age", noun, monitor.FormatTime(success)).
 			WithMeasurement(now.Sub(success).Seconds(), finding.Seconds))
 	}
 	return findings

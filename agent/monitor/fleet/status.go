@@ -4,12 +4,13 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"os"
 	"slices"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/daemon/schedule"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/monitor"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/fsys"
@@ -25,24 +26,36 @@ type Status struct {
 	Agents   []ledger.Agent `json:"agents"`
 	Targets  []*Target      `json:"targets"` // worst first; empty if the ledger could never be read
 	Err      error          `json:"-"`       // why the ledger could not be read
+
+	watches map[string]record.Watch
+}
+
+// IsRetired reports whether no host that uses the ledger manages a target any longer.
+func (s Status) IsRetired(target string) bool {
+	_, isWatched := s.watches[target]
+	return !isWatched && s.Err == nil && !slices.ContainsFunc(s.Targets, func(t *Target) bool { return t.Name == target })
 }
 
 // Target is the health of a target.
 type Target struct {
-	Name      string        `json:"name"`
-	Platform  mq.Platform   `json:"platform"`
-	OtherHost bool          `json:"other_host,omitempty"` // an agent on another host runs its tasks
-	State     monitor.State `json:"state"`
-	Findings  []Finding     `json:"findings"` // critical ones, then warnings
-	Tasks     []Task        `json:"tasks"`
-
-	Recoverability monitor.Recoverability `json:"-"`
+	Name           string                 `json:"name"`
+	Platform       mq.Platform            `json:"platform"`
+	OtherHost      bool                   `json:"other_host,omitempty"` // an agent on another host runs its tasks
+	State          monitor.State          `json:"state"`
+	Findings       []Finding              `json:"findings"` // critical ones, then warnings
+	Promises       []monitor.Verdict      `json:"promises"`
+	Recoverability monitor.Recoverability `json:"recoverable"`
+	// Observed is the time of the last watch, and Now the present time by the same clock.
+	Observed time.Time        `json:"observed,omitzero"`
+	Now      time.Time        `json:"-"`
+	LogSpace *record.LogSpace `json:"log_space,omitempty"` // at that watch
+	Tasks    []Task           `json:"tasks"`
 }
 
 // Task is the health of a task on a target.
 type Task struct {
 	Name        string        `json:"name"`           // POLICY/TASK
-	Mode        policies.Mode `json:"mode,omitempty"` // of its schedule, if it has one
+	Mode        policies.Mode `json:"mode,omitempty"` // empty if the task has no schedule
 	State       monitor.State `json:"state"`
 	LastRun     *Run          `json:"last_run,omitempty"`    // scheduled or manual
 	LastSuccess time.Time     `json:"last_success,omitzero"` // in mode apply, dry runs do not count
@@ -81,110 +94,124 @@ func (s *Status) Add(findings ...finding.Finding) {
 	s.State = stateOf(deciding, hasRun || len(s.Agents) > 0)
 }
 
-// expectedTask is a task of the configuration.
-type expectedTask struct {
-	matches    func(mq.Target) bool
-	isExtra    bool           // see [policies.Policy.IsExtra]
-	entry      schedule.Entry // has only a name if there is no schedule
-	maxAge     time.Duration
-	bundled    bool
-	hasTrigger bool
-	hasPlugin  bool // false for a store task
-}
-
-func (c Config) tasks() (tasks []expectedTask) {
-	for _, policy := range c.Policies {
-		for _, task := range policy.AllTasks() {
-			entry, _ := schedule.NewEntry(policy, task) // validated with the configuration
-			expected := expectedTask{matches: task.Matches, entry: entry, bundled: policy.Bundled, hasTrigger: policy.TriggerOf(task) != nil}
-			expected.isExtra = policy.IsExtra(task)
-			if task.Plugin != "" { // store tasks run much less often
-				expected.maxAge, expected.hasPlugin = c.MaxAge, true
-			}
-			tasks = append(tasks, expected)
-		}
-	}
-	return tasks
-}
-
 // evaluate returns the health of all targets, worst first.
 func (f *Fleet) evaluate(now time.Time) []*Target {
 	tasks, targets := f.config.tasks(), []*Target{}
 	for i, target := range slices.Concat(f.config.Targets, f.config.OtherHostTargets) {
-		t := f.evaluateTarget(target, tasks, now)
+		matching := slices.DeleteFunc(slices.Clone(tasks), func(task expectedTask) bool { return !task.Matches(target) })
+		t := f.evaluateTarget(target, matching, now)
 		t.OtherHost = i >= len(f.config.Targets)
 		targets = append(targets, t)
+	}
+	for _, watch := range f.missingTargets() {
+		t := &Target{Name: watch.Target, Platform: watch.Platform, Tasks: []Task{}}
+		t.assess(monitor.Evidence{Now: now, Watch: watch})
+		targets = append(targets, t)
+	}
+	if len(f.histories)+len(f.watches) == 0 { // probably the wrong ledger, which is one problem and not one for each target
+		for _, t := range targets {
+			t.Findings = slices.DeleteFunc(t.Findings, func(f Finding) bool { return f.Code == finding.NoEvidence })
+			t.State = stateOf(t.Findings, false)
+		}
 	}
 	slices.SortFunc(targets, func(a, b *Target) int { return cmp.Or(a.State.Compare(b.State), cmp.Compare(a.Name, b.Name)) })
 	return targets
 }
 
-// evaluateTarget derives the health of a target from its runs, leases and alarms.
+// missingTargets returns the watches of the targets that this host has managed, and that have
+// left its configuration.
+func (f *Fleet) missingTargets() []record.Watch {
+	if f.config.IsMissing == nil {
+		return nil
+	}
+	host, _ := os.Hostname() // as in the watches, even if that is empty
+	var missing []record.Watch
+	for _, watch := range f.watches {
+		isOwn := watch.Host == host || !f.ledger.IsShared() // a container may get a new name at each start
+		if watch.Managed && isOwn && f.config.IsMissing(mq.Target{Name: watch.Target, Platform: watch.Platform}) {
+			missing = append(missing, watch)
+		}
+	}
+	return missing
+}
+
+// evaluateTarget derives the health of a configured target from its watch, runs, leases and
+// alarms. tasks are those that match it.
 func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, now time.Time) *Target {
-	t := &Target{Name: target.Name, Platform: target.Platform, Findings: []Finding{}, Tasks: []Task{}}
+	t := &Target{Name: target.Name, Platform: target.Platform, Tasks: []Task{}}
 	add := func(name string, mode policies.Mode, h *history, findings []Finding) {
 		t.Tasks = append(t.Tasks, Task{name, mode, stateOf(findings, h.last != nil), h.last, h.lastSuccess(mode), h.measurements, h.counters})
 		t.Findings = append(t.Findings, findings...)
 	}
-	others, isManaged := maps.Clone(f.histories[t.Name]), f.config.Selected
-	alarms := f.alarmFindings(target, "")
-	storeMayFail, extras := len(alarms) > 0, 0
+	evidence := f.evidence(target, tasks, now)
+	others := maps.Clone(f.histories[t.Name])
+	isManaged := f.config.Selected
 	for _, task := range tasks {
-		if !task.matches(target) {
-			continue
-		}
-		name, mode := task.entry.Name, task.entry.Settings.Mode
+		name := task.entry.Name
 		h := cmp.Or(others[name], &history{})
 		delete(others, name)
-		isManaged = isManaged || !task.bundled && !task.isExtra // the bundled policies replace a lost policy file
-		findings := h.findings(mode, now)
+		isManaged = isManaged || task.isChosen
+		findings := h.findings(task.mode, now)
 		for _, missing := range h.missingRuns(task, f.leases[[2]string{t.Name, name}], now) {
 			findings = append(findings, Finding{Target: t.Name, Task: name, Finding: missing})
 		}
-		add(name, mode, h, findings)
-		if task.hasPlugin {
-			t.Recoverability = max(t.Recoverability, h.recoverability(findings))
-		}
-		if task.isExtra {
-			extras += 1 + len(findings)
-		}
-		if task.hasTrigger { // otherwise nothing would clear the alarm
-			alarms = append(alarms, f.alarmFindings(target, name)...)
+		add(name, task.entry.Settings.Mode, h, findings)
+		if space := evidence.Watch.Space; space != nil && task.ManagesLog() {
+			t.Tasks[len(t.Tasks)-1].Measurements.LogSpace = space
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(others)) { // applied with --policy, or since removed
 		if h := others[name]; !isManaged && h.lastApply != nil && !h.scheduled.IsZero() {
 			lost := finding.New(finding.RunOverdue, "an agent used to apply %s, but no policy in the configuration manages the log of this target", name).About(name).
-				WithRemedy("Restore the policy file, correct its targets, or name it with --policy. If the target is retired, remove it from the configuration.")
+				WithRemedy("Restore the policy file, correct its targets, or name it with --policy. If the target is gone, remove it from the configuration and run mqhk target retire.")
 			t.Findings = append(t.Findings, Finding{Target: t.Name, Finding: lost})
 		}
 		if findings := others[name].applyFindings("", now); len(findings) > 0 {
 			add(name, "", others[name], findings)
 		}
 	}
-	if len(t.Tasks)+len(t.Findings) == extras && !f.config.Selected {
-		unwatched := finding.New(finding.RunOverdue, "no task watches the log of this target").WithSeverity(finding.Warning).
-			WithRemedy(`Correct the targets of the policy, add a policy with mode = "plan" for it, or remove it from the configuration.`)
-		t.Findings = append(t.Findings, Finding{Target: t.Name, Finding: unwatched})
-	}
+	alarms := f.alarmFindings(target)
 	for _, alarm := range alarms {
 		t.Findings = append(t.Findings, Finding{Target: t.Name, Finding: alarm})
 	}
-	if storeMayFail && t.Recoverability == monitor.RecoverableAfterRestore {
+	t.assess(evidence)
+	if len(alarms) > 0 && t.Recoverability == monitor.RecoverableAfterRestore { // a store has failed
 		t.Recoverability = monitor.RecoverabilityUnknown
 	}
-	slices.SortStableFunc(t.Findings, func(a, b Finding) int { return monitor.CompareFindings(a.Finding, b.Finding) })
-	t.State = stateOf(t.Findings, slices.ContainsFunc(t.Tasks, func(task Task) bool { return task.LastRun != nil }))
 	return t
 }
 
-// alarmFindings returns the failed archive commands and notifications or, if task is set,
-// the failed checks of its trigger. Their object is the command.
-func (f *Fleet) alarmFindings(target mq.Target, task string) (findings []finding.Finding) {
+// assess completes t, which has the findings of its tasks, from the evidence.
+func (t *Target) assess(evidence monitor.Evidence) {
+	findings := []Finding{}
+	var reported []finding.Finding
+	for _, f := range t.Findings {
+		if !evidence.Supersedes(f.Finding) {
+			findings = append(findings, f)
+			reported = append(reported, f.Finding)
+		}
+	}
+	assessment := monitor.Assess(evidence, reported)
+	for _, f := range assessment.Findings {
+		findings = append(findings, Finding{Target: t.Name, Finding: f})
+	}
+	slices.SortStableFunc(findings, func(a, b Finding) int { return monitor.CompareFindings(a.Finding, b.Finding) })
+	t.Findings = findings
+	t.State = stateOf(findings, true)
+	t.Promises = assessment.Verdicts
+	t.Recoverability = assessment.Recoverability
+	t.Observed, t.Now = evidence.Watch.At, evidence.Now
+	if evidence.Configured {
+		t.LogSpace = evidence.Watch.Space
+	}
+}
+
+// alarmFindings returns the failed archive commands and notifications. Their object is the command.
+func (f *Fleet) alarmFindings(target mq.Target) (findings []finding.Finding) {
 	for _, a := range f.alarms {
 		// A verification of all copies knows their queue manager, but not the label of its target.
-		if a.Task == task && (a.Target == target.Name || a.Store != "" && a.Target == target.ManagerName()) {
-			findings = append(findings, finding.New(finding.TaskFailed, "%s failed at %s: %s", a.Command, formatTime(a.At), a.Error).
+		if a.Task == "" && (a.Target == target.Name || a.Store != "" && a.Target == target.ManagerName()) {
+			findings = append(findings, finding.New(finding.TaskFailed, "%s failed at %s: %s", a.Command, monitor.FormatTime(a.At), a.Error).
 				About(a.Command).WithRemedy("Correct the cause. The finding remains until this operation succeeds."))
 		}
 	}
@@ -200,7 +227,7 @@ func agentFindings(agents []ledger.Agent) (findings []finding.Finding) {
 		case a.State == ledger.AgentRunning && a.ConfigError != "":
 			findings = append(findings, finding.New(finding.ConfigInvalid, "deletions are suspended on %s: %s", a.Host, a.ConfigError).About(a.Host))
 		case a.State == ledger.AgentLost && !anyRunning:
-			findings = append(findings, finding.New(finding.AgentLost, "agent %d on %s has had no heartbeat since %s", a.PID, a.Host, formatTime(a.LastSeen)).About(a.Host))
+			findings = append(findings, finding.New(finding.AgentLost, "agent %d on %s has had no heartbeat since %s", a.PID, a.Host, monitor.FormatTime(a.LastSeen)).About(a.Host))
 		}
 	}
 	return findings
@@ -222,5 +249,3 @@ func checkSpace(l *ledger.Ledger) error {
 	}
 	return nil
 }
-
-func formatTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }

@@ -59,7 +59,7 @@ var (
 	freedBytes   = describeTask("mqhk_freed_bytes_total", "Size of the log segments deleted since the agent started.")
 	findings     = describeTask("mqhk_findings", "Current warnings and critical findings. Those about the agent have no target.", "code", "severity")
 	logBytes     = describeTask("mqhk_log_size_bytes", "Size of the log segments on the system after the last run.")
-	logSpaceUsed = describeTask("mqhk_log_filesystem_used_ratio", "Used part of the log's file system or ASP after the last run.")
+	logSpaceUsed = describeTask("mqhk_log_filesystem_used_ratio", "Used part of the log's file system or ASP at the last watch.")
 	backupTime   = describeTask("mqhk_cf_backup_timestamp_seconds", "When the coupling facility structure was last backed up, as of the last run.", "structure")
 	backupAge    = describeTask("mqhk_cf_backup_age_seconds", "Time since mqhk_cf_backup_timestamp_seconds.", "structure")
 	extentsLeft  = describeTask("mqhk_smds_extents_left", "Fewest extents that a shared message data set of the structure can still add.", "structure")

@@ -195,7 +195,10 @@ func (c *channel) compare(config policies.Channel, status fleet.Status, isStoppi
 	}
 	for key, old := range c.sent {
 		// Another agent may have seen the problem after this status was derived.
-		if old == nil || current[key] >= lowest || status.Err != nil || !complete[[2]string{key.Target, key.Task}] || status.Time.Before(old.At) {
+		if old == nil || current[key] >= lowest || status.Err != nil || status.Time.Before(old.At) {
+			continue
+		}
+		if !complete[[2]string{key.Target, key.Task}] && (key.Target == "" || !status.IsRetired(key.Target)) {
 			continue
 		}
 		changes[key] = nil

@@ -52,11 +52,10 @@ func (h *handler) status(r *http.Request) fleet.Status {
 // targetSummary is a row of the fleet page, and the top of the target's page.
 type targetSummary struct {
 	*fleet.Target
-	Recoverable string         `json:"recoverable"`
-	LastRun     time.Time      `json:"last_run,omitzero"`
-	LogBytes    int64          `json:"log_bytes"`
-	Disk        *disk          `json:"disk,omitempty"`
-	Holds       []service.Hold `json:"holds"` // only active ones; nil if they could not be read
+	LastRun  time.Time      `json:"last_run,omitzero"`
+	LogBytes int64          `json:"log_bytes"`
+	Disk     *disk          `json:"disk,omitempty"`
+	Holds    []service.Hold `json:"holds"` // only active ones; nil if they could not be read
 }
 
 // HoldsKnown reports whether the holds could be read.
@@ -64,14 +63,14 @@ func (s targetSummary) HoldsKnown() bool { return s.Holds != nil }
 
 // summarize returns the part of the summary that needs no ledger.
 func summarize(t *fleet.Target) targetSummary {
-	s := targetSummary{Target: t, Recoverable: t.Recoverability.String()}
+	s := targetSummary{Target: t}
+	if t.LogSpace != nil {
+		s.Disk = &disk{LogSpace: *t.LogSpace}
+	}
 	tasks := slices.DeleteFunc(slices.Clone(t.Tasks), func(task fleet.Task) bool { return task.LastRun == nil })
 	slices.SortStableFunc(tasks, func(a, b fleet.Task) int { return a.LastRun.Finished.Compare(b.LastRun.Finished) })
 	for _, task := range tasks {
 		s.LastRun, s.LogBytes = task.LastRun.Finished, cmp.Or(task.Measurements.LogBytes, s.LogBytes)
-		if space := task.Measurements.LogSpace; space != nil && space.Bytes > 0 {
-			s.Disk = &disk{LogSpace: *space}
-		}
 	}
 	return s
 }

@@ -81,15 +81,15 @@ func writeReport(w http.ResponseWriter, rec record.Record) error {
 // badge is the data of the report's template "badge".
 type badge struct{ Text, Tone string }
 
-// newBadge accepts a [monitor.State], a severity, the outcome of a run, or the state of an agent.
+// newBadge accepts a [monitor.State], a [monitor.PromiseState], a severity, the outcome of a run, or the state of an agent.
 func newBadge(status any) badge {
 	b := badge{Text: fmt.Sprint(status), Tone: "dim"}
 	switch b.Text {
-	case string(monitor.OK), run.Done, ledger.AgentRunning:
+	case string(monitor.OK), string(monitor.Kept), run.Done, ledger.AgentRunning:
 		b.Tone = "good"
-	case string(monitor.Warning), run.Partial, run.Interrupted:
+	case string(monitor.Warning), string(monitor.Unproved), run.Partial, run.Interrupted:
 		b.Tone = "warn"
-	case string(monitor.Critical), run.Failed, ledger.AgentLost:
+	case string(monitor.Critical), string(monitor.Broken), run.Failed, ledger.AgentLost:
 		b.Tone = "bad"
 	}
 	return b

@@ -33,9 +33,7 @@ type disk struct {
 }
 
 // Percent returns the used space, rounded up as df does.
-func (d disk) Percent() chart.Percent {
-	return chart.Percent(math.Ceil(100 * float64(d.Bytes-d.FreeBytes) / float64(d.Bytes)))
-}
+func (d disk) Percent() chart.Percent { return chart.Percent(d.RoundedPercent()) }
 
 // Forecast describes DaysUntilFull.
 func (d disk) Forecast() badge {

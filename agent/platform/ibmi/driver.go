@@ -31,6 +31,11 @@ func (Driver) LogSpace(ctx context.Context, querier mq.Querier, target mq.Target
 	return ibmi.ReadJournalSpace(ctx, querier, target.Unlabelled())
 }
 
+// Condition implements [platform.Driver].
+func (Driver) Condition(ctx context.Context, querier mq.Querier, target mq.Target, asp int) (observe.Condition, error) {
+	return ibmi.ReadCondition(ctx, querier, target.Unlabelled(), asp)
+}
+
 // Observe reads the queue manager's journal.
 func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target, _ platform.Retention) (platform.Snapshot, error) {
 	state, err := ibmi.ReadJournal(ctx, querier, target.Unlabelled())

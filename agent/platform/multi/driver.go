@@ -26,6 +26,11 @@ func (Driver) LogSpace(ctx context.Context, querier mq.Querier, target mq.Target
 	return multi.ReadLogSpace(ctx, querier, target.Unlabelled())
 }
 
+// Condition implements [platform.Driver].
+func (Driver) Condition(ctx context.Context, querier mq.Querier, target mq.Target, _ int) (observe.Condition, error) {
+	return multi.ReadCondition(ctx, querier, target.Unlabelled())
+}
+
 // Observe reads the queue manager's status and log directory.
 func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target, _ platform.Retention) (platform.Snapshot, error) {
 	state, err := multi.ReadExtents(ctx, querier, target.Unlabelled())

@@ -12,6 +12,7 @@ import (
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -22,6 +23,11 @@ import (
 type Driver struct{ platform.OpaqueIdentity }
 
 var _ platform.Tracker = Driver{}
+
+// Condition implements [platform.Driver].
+func (Driver) Condition(ctx context.Context, querier mq.Querier, target mq.Target, _ int) (observe.Condition, error) {
+	return zos.ReadCondition(ctx, querier, target)
+}
 
 // Observe reads the archive logs of all members of a queue-sharing group, or of a
 // stand-alone queue manager.

@@ -22,10 +22,11 @@ import (
 // StoredCopies returns the target's copies in all stores. It skips what cannot be read,
 // because every observation of the target reports that.
 func (e Env) StoredCopies(ctx context.Context, target mq.Target) []store.Entry {
-	return e.copiesFrom(ctx, target, "")
+	return e.CopiesFrom(ctx, target, "")
 }
 
-func (e Env) copiesFrom(ctx context.Context, target mq.Target, extent string) []store.Entry {
+// CopiesFrom is like StoredCopies, but leaves out the extents before the named one.
+func (e Env) CopiesFrom(ctx context.Context, target mq.Target, extent string) []store.Entry {
 	var entries []store.Entry
 	for _, name := range slices.Sorted(maps.Keys(e.Backends)) {
 		catalog, ok := e.Backends[name].(store.Catalog)
@@ -43,7 +44,7 @@ func (e Env) copiesFrom(ctx context.Context, target mq.Target, extent string) []
 
 // MarkedButNeeded returns the copies that a prune has marked although snap requires them.
 func (e Env) MarkedButNeeded(ctx context.Context, target mq.Target, snap snapshot.Snapshot) []store.Entry {
-	return slices.DeleteFunc(e.copiesFrom(ctx, target, snap.FirstCopy), func(entry store.Entry) bool {
+	return slices.DeleteFunc(e.CopiesFrom(ctx, target, snap.FirstCopy), func(entry store.Entry) bool {
 		return entry.DeleteAfter.IsZero() || !snap.NeedOf(entry.Copy).Required
 	})
 }

@@ -51,19 +51,28 @@ func ReadSpace(ctx context.Context, querier mq.Querier, target mq.Target, asp in
 // ReadJournalSpace returns the size and free space of the ASP that holds the attached
 // receiver of a queue manager's journal.
 func ReadJournalSpace(ctx context.Context, querier mq.Querier, target mq.Target) (observe.PoolSpace, error) {
+	asp, err := findASP(ctx, querier, target)
+	if err != nil {
+		return observe.PoolSpace{}, err
+	}
+	return ReadSpace(ctx, querier, target, asp)
+}
+
+// findASP returns the number of the ASP that holds the attached receiver.
+func findASP(ctx context.Context, querier mq.Querier, target mq.Target) (int, error) {
 	jr := &journalReader{Observer: observe.NewObserver(ctx, querier, target)}
 	jr.Inventory = &jr.state.Inventory
 	if jr.findJournal() && jr.listReceivers() && len(jr.chain.receivers) > 0 {
-		return ReadSpace(ctx, querier, target, jr.chain.receivers[len(jr.chain.receivers)-1].ASP)
+		return jr.chain.receivers[len(jr.chain.receivers)-1].ASP, nil
 	}
 	if jr.checkStandby(); jr.Inventory.IsStandby() {
-		return observe.PoolSpace{}, fmt.Errorf("finding the ASP of a standby: %w", errors.ErrUnsupported)
+		return 0, fmt.Errorf("finding the ASP of a standby: %w", errors.ErrUnsupported)
 	}
 	reason := "the journal has no receivers"
 	if findings := jr.Inventory.Findings; len(findings) > 0 {
 		reason = findings[len(findings)-1].Message
 	}
-	return observe.PoolSpace{}, fmt.Errorf("finding the ASP of the journal receivers: %s", reason)
+	return 0, fmt.Errorf("finding the ASP of the journal receivers: %s", reason)
 }
 
 // million is the number of bytes in the unit that ASP_INFO uses for capacities. IBM calls

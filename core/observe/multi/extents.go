@@ -220,20 +220,30 @@ func (r *logReader) readFileSystem() error {
 		log.Size, log.Free = space.Size, space.Free
 		return nil
 	}
-	total, used := r.status.fileSystem("LOG")
-	_, reported := r.status.attribute("LOGFSUSE")
-	// At most 40 bits, so that the conversion from megabytes to bytes cannot overflow.
-	size, errSize := strconv.ParseInt(total, 10, 40)
-	percent, errUsed := strconv.ParseInt(used, 10, 8)
-	if errSize == nil && errUsed == nil && size > 0 && percent >= 0 && percent <= 100 {
-		log.Size = size << 20
-		log.Free = log.Size / 100 * (100 - percent)
+	if space, ok := r.status.logSpace(); ok {
+		log.Size, log.Free = space.Size, space.Free
 		return nil
 	}
-	if reported && (errSize != nil || errUsed != nil) {
+	total, used := r.status.fileSystem("LOG")
+	_, errSize := strconv.Atoi(total)
+	_, errUsed := strconv.Atoi(used)
+	if _, reported := r.status.attribute("LOGFSUSE"); reported && (errSize != nil || errUsed != nil) {
 		r.notChecked("the free space in the log's file system (SPACE, LOGFSUSE or QMFSUSE)")
 	}
 	return err
+}
+
+// logSpace returns the space of the log's file system, if the status has it.
+func (s status) logSpace() (observe.PoolSpace, bool) {
+	total, used := s.fileSystem("LOG")
+	// At most 40 bits, so that the conversion from megabytes to bytes cannot overflow.
+	megabytes, errSize := strconv.ParseInt(total, 10, 40)
+	percent, errUsed := strconv.ParseInt(used, 10, 8)
+	if errSize != nil || errUsed != nil || megabytes <= 0 || percent < 0 || percent > 100 {
+		return observe.PoolSpace{}, false
+	}
+	size := megabytes << 20
+	return observe.PoolSpace{Size: size, Free: size / 100 * (100 - percent)}, true
 }
 
 // readDataDisk reads the usage of the file systems with the queue files. MQ reports it from

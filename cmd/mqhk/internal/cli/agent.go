@@ -34,9 +34,13 @@ Runs that were missed while no agent was running are logged, and one late run
 replaces them (see catch_up_within in the schedule). Several agents on one host may
 share a state directory; each scheduled run then takes place only once.
 
-The agent reloads the configuration when its files change and on SIGHUP. Running
-tasks finish under the old one. If the new one is invalid, the old schedules
-continue, but nothing is deleted until the errors are corrected.
+Every five minutes, the agent also checks that each target is running and has room
+for its log. This changes nothing, and continues in blackout windows.
+
+The agent reloads the configuration on SIGHUP, and when its files change or those
+that they name, such as keys and passwords. Running tasks finish under the old one.
+If the new one is invalid, the old schedules continue, but nothing is deleted until
+the errors are corrected.
 
 SIGTERM or SIGINT stops the agent: running tasks finish their current
 action and are recorded, and the exit status is 0. After one minute, or on a

@@ -27,6 +27,7 @@ import (
 type statusOptions struct {
 	service.Selection
 	maxAge, failOn string
+	verbose        bool
 	isMonitor      bool // one of these two was given
 }
 
@@ -35,10 +36,14 @@ func (a *app) statusCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Show the health of each target, and what to do about its findings",
-		Long: `Show the state and last run of each task on each target, worst first, followed
-by holds, actions without a known outcome, the agents, and all warnings and
-critical findings. The dashboard, metrics and notifications show the same findings.
-Only the ledger is read; no system is queried. Times are in UTC.
+		Long: `Show one row for each target, worst first, followed by holds, actions without a
+known outcome, the agents, and all warnings and critical findings. The dashboard,
+metrics and notifications show the same findings. Only the ledger and the
+configuration are read; no system is queried. Times are in UTC.
+
+A target is ok only with fresh evidence that it is watched, running, has room, is
+recoverable and is backed up. A run counts for 26 hours, or for --max-age if that
+is longer. See docs/monitoring.md.
 
 Once an agent has run a task, the task is overdue if it falls behind its schedule.
 If cron starts the runs, use --max-age. In mode "apply", only applies count.
@@ -53,6 +58,7 @@ With --max-age or --fail-on, a ledger without any run or agent is critical too.`
 	a.addPolicyFlag(cmd, &opts.Policies)
 	addTargetFlag(cmd, &opts.Targets)
 	addEstateFlag(cmd, &opts.Source)
+	cmd.Flags().BoolVarP(&opts.verbose, "verbose", "v", false, "also show the promises and the tasks of each target")
 	cmd.Flags().StringVar(&opts.maxAge, "max-age", "", "a task is also overdue without a successful run within `DURATION`, such as 26h or 2d")
 	cmd.Flags().StringVar(&opts.failOn, "fail-on", "critical", "exit with status 3 for findings of this `SEVERITY` or higher: warning, critical or never")
 	return cmd
@@ -76,28 +82,84 @@ func (a *app) status(ctx context.Context, opts statusOptions) error {
 	if opts.isMonitor && status.State == monitor.Unknown {
 		status.Add(finding.New(finding.RunOverdue, "no run is recorded in %s; check --state and --policy", status.Ledger))
 	}
-	if err := a.PrintText(status, func(out *cliutil.Text) { writeStatus(out, status) }); err != nil || !threshold.Includes(status.State) {
+	if err := a.PrintText(status, func(out *cliutil.Text) { writeStatus(out, status, opts.verbose) }); err != nil || !threshold.Includes(status.State) {
 		return err
 	}
 	return cliutil.Exit(cliutil.ExitCritical, nil)
 }
 
-func writeStatus(out *cliutil.Text, status service.Status) {
+func writeTargets(out *cliutil.Text, targets []*fleet.Target) {
 	var table cliutil.Table
-	table.Row("TARGET", "STATE", "TASK", "LAST SUCCESS", "LAST RUN", "MODE", "OUTCOME")
-	findings := status.Findings
-	for _, target := range status.Targets {
-		findings = append(findings, target.Findings...)
-		if len(target.Tasks) == 0 {
-			table.Row(target.Name, stateStatus(target.State), "none", "-", "-", "-", "-")
+	table.Row("TARGET", "STATE", "DISK", "RECOVERABLE", "OBSERVED", "MAIN PROBLEM")
+	for _, target := range targets {
+		disk, problem := "-", "-"
+		if target.LogSpace != nil {
+			disk = fmt.Sprintf("%.0f%%", target.LogSpace.RoundedPercent())
 		}
-		for _, task := range target.Tasks {
-			last := cmp.Or(task.LastRun, &fleet.Run{Mode: "-", Outcome: "-"})
-			table.Row(target.Name, stateStatus(target.State), task.Name, formatAge(task.LastSuccess), formatAge(last.Finished), last.Mode, outcomeStatus(last.Outcome))
+		if len(target.Findings) > 0 {
+			problem = string(target.Findings[0].Code)
+		}
+		table.Row(target.Name, stateStatus(target.State), disk, recoverabilityStatus(target.Recoverability), formatAgeAt(target.Now, target.Observed), problem)
+	}
+	out.Table(&table)
+	out.Printf("\n")
+}
+
+func recoverabilityStatus(r monitor.Recoverability) cliutil.Status {
+	switch r {
+	case monitor.Recoverable:
+		return cliutil.Good("yes")
+	case monitor.RecoverableAfterRestore:
+		return cliutil.Good("after restore")
+	case monitor.NotRecoverable:
+		return cliutil.Bad("NO")
+	case monitor.NotAssessed:
+		return cliutil.Good("-")
+	}
+	return cliutil.Warning("unknown")
+}
+
+func writePromises(out *cliutil.Text, targets []*fleet.Target) {
+	var table cliutil.Table
+	table.Row("TARGET", "PROMISE", "STATE", "EVIDENCE")
+	for _, target := range targets {
+		for _, p := range target.Promises {
+			evidence := "-"
+			if p.Reason != "" {
+				evidence = p.Reason
+			} else if !p.Observed.IsZero() {
+				evidence = formatAgeAt(target.Now, p.Observed)
+			}
+			table.Row(target.Name, string(p.Promise), string(p.State), evidence)
 		}
 	}
 	out.Table(&table)
 	out.Printf("\n")
+}
+
+func writeTasks(out *cliutil.Text, targets []*fleet.Target) {
+	var table cliutil.Table
+	table.Row("TARGET", "STATE", "TASK", "LAST SUCCESS", "LAST RUN", "MODE", "OUTCOME")
+	for _, target := range targets {
+		for _, task := range target.Tasks {
+			last := cmp.Or(task.LastRun, &fleet.Run{Mode: "-", Outcome: "-"})
+			table.Row(target.Name, stateStatus(task.State), task.Name, formatAge(task.LastSuccess), formatAge(last.Finished), last.Mode, outcomeStatus(last.Outcome))
+		}
+	}
+	out.Table(&table)
+	out.Printf("\n")
+}
+
+func writeStatus(out *cliutil.Text, status service.Status, verbose bool) {
+	writeTargets(out, status.Targets)
+	if verbose {
+		writePromises(out, status.Targets)
+		writeTasks(out, status.Targets)
+	}
+	findings := status.Findings
+	for _, target := range status.Targets {
+		findings = append(findings, target.Findings...)
+	}
 	if status.State == monitor.Unknown {
 		out.Printf("no run is recorded in %s\n", report.Printable(status.Ledger))
 	}
@@ -157,9 +219,11 @@ func stateStatus(state monitor.State) cliutil.Status {
 }
 
 // formatAge returns the time since t, such as "2d3h ago".
-func formatAge(t time.Time) string {
+func formatAge(t time.Time) string { return formatAgeAt(time.Now(), t) }
+
+func formatAgeAt(now, t time.Time) string {
 	const day = 24 * time.Hour
-	switch age := max(time.Since(t), 0); {
+	switch age := max(now.Sub(t), 0); {
 	case t.IsZero():
 		return "never"
 	case age >= day:

@@ -74,7 +74,7 @@ func (c *checker) checkConditionalRestarts(members []zos.Member) {
 		for _, record := range m.BSDS.Restarts {
 			if record.Active != bsds.No {
 				c.report(finding.New(finding.QueueManagerNotRunning, "the BSDS of %s has a conditional restart control record that is not cancelled or completed", m.Name).
-					About(m.Name).WithRemedy("Finish the recovery. If none is in progress, remove the record from both BSDS copies (CSQJU003 CRESTART CANCEL) before the member starts."))
+					About(m.Name + "/BSDS").WithRemedy("Finish the recovery. If none is in progress, remove the record from both BSDS copies (CSQJU003 CRESTART CANCEL) before the member starts."))
 			}
 		}
 	}

@@ -94,7 +94,9 @@ func (a *app) simulateAgent(ctx context.Context, start time.Time, duration time.
 
 func (r *agentResult) add(task *daemon.Task, rec record.Record) {
 	name := task.Name
-	if rec.Run.Trigger != "" {
+	if task.IsBlackoutDryRun() {
+		name += " (blackout)"
+	} else if rec.Run.Trigger != "" {
 		name = run.TriggeredName(name)
 	}
 	i := slices.IndexFunc(r.Tasks, func(t taskTotals) bool { return t.Task == name })

@@ -71,13 +71,13 @@ func (s *AgentSimulation) Run(ctx context.Context) (err error) {
 			}
 			return record, err
 		}
-		realUsedPercent := d.UsedPercent
-		d.UsedPercent = func(ctx context.Context, target mq.Target) (int, error) {
+		realWatch := d.Watch
+		d.Watch = func(ctx context.Context, target mq.Target, interval time.Duration) (record.Watch, error) {
 			if err := s.syncClocks(ctx); err != nil {
 				stop(err)
-				return 0, err
+				return record.Watch{}, err
 			}
-			return realUsedPercent(ctx, target)
+			return realWatch(ctx, target, interval)
 		}
 		d.Clock = schedule.Clock{
 			Simulated: true,

@@ -1,0 +1,179 @@
+package daemon
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/daemon/schedule"
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/policies"
+)
+
+const (
+	// maxParallelWatches is higher than maxParallelRuns, because a watch needs little memory.
+	maxParallelWatches = 32
+	// minGrowth is the percentage points by which usage must grow before a trigger runs its
+	// task again. Other files may keep a disk above the threshold for months.
+	minGrowth = 2
+)
+
+// watchList holds the targets that are watched at the same interval. All agents watch at the
+// same times. A triggered run has the key of its watch, so only one of them executes it.
+type watchList struct {
+	interval time.Duration
+	targets  []mq.Target
+	triggers map[string][]*Task // by target
+}
+
+// newWatchLists puts each target in a list. Its interval is the shortest check_every of its
+// tasks, or else the default.
+func newWatchLists(targets []mq.Target, tasks []Task) []*watchList {
+	triggers := map[string][]*Task{}
+	for i, task := range tasks {
+		if task.trigger() == nil {
+			continue
+		}
+		for _, target := range task.Targets {
+			triggers[target.Name] = append(triggers[target.Name], &tasks[i])
+		}
+	}
+	lists := map[time.Duration]*watchList{}
+	for _, target := range targets {
+		interval := watchInterval(triggers[target.Name])
+		if lists[interval] == nil {
+			lists[interval] = &watchList{interval: interval, triggers: triggers}
+		}
+		lists[interval].targets = append(lists[interval].targets, target)
+	}
+	var sorted []*watchList
+	for _, interval := range slices.Sorted(maps.Keys(lists)) {
+		sorted = append(sorted, lists[interval])
+	}
+	return sorted
+}
+
+func watchInterval(triggered []*Task) time.Duration {
+	if len(triggered) == 0 {
+		return policies.DefaultWatchInterval
+	}
+	interval := triggered[0].trigger().CheckEvery
+	for _, task := range triggered {
+		interval = min(interval, task.trigger().CheckEvery)
+	}
+	return interval
+}
+
+// entry returns the list's entry for the schedule loop. The latest watch before now counts as
+// missed, so that an agent watches as soon as it starts.
+func (l *watchList) entry(now time.Time) schedule.Entry {
+	every := "@every " + l.interval.String()
+	times, _ := schedule.Parse(every, "UTC") // validated with the policy
+	return schedule.Entry{Name: "watch " + every, Schedule: times, Settings: policies.Schedule{CatchUpWithin: l.interval}, Last: now.Add(-l.interval)}
+}
+
+// trigger returns the task's trigger, or nil.
+func (t Task) trigger() *policies.Trigger { return t.Policy.TriggerOf(t.Policy.Tasks[0]) }
+
+func hasLogSpace(target mq.Target) bool { return target.Platform != mq.ZOS }
+
+// watch watches r.Target, and then runs each task whose trigger says that it is too full.
+// Neither a blackout nor a run in progress keeps it from watching.
+func (s *Scheduler) watch(ctx context.Context, list *watchList, r ScheduledRun) {
+	watch, ok := s.watchOnce(ctx, r.Target, list.interval)
+	if !ok || watch.Failures > 0 || watch.Space == nil {
+		return
+	}
+	for _, task := range list.triggers[r.Target.Name] {
+		r.Task = task
+		s.runIfTriggered(ctx, r, int(watch.Space.UsedPercent()))
+	}
+}
+
+// watchOnce returns false if the previous watch has not ended, or the agent is stopping.
+func (s *Scheduler) watchOnce(ctx context.Context, target mq.Target, interval time.Duration) (record.Watch, bool) {
+	state := s.state(target.Name, "watch")
+	if !state.lock.TryAcquire(1) {
+		return record.Watch{}, false
+	}
+	defer state.lock.Release(1)
+	release, err := acquireSlot(ctx, s.watchSlots)
+	if err != nil {
+		return record.Watch{}, false
+	}
+	defer release()
+	watch, err := s.Watch(ctx, target, interval)
+	if ctx.Err() != nil {
+		return record.Watch{}, false
+	}
+
+	problem := watch.Error
+	if err != nil {
+		problem = err.Error()
+	} else if len(watch.Findings) > 0 {
+		problem = watch.Findings[0].Message
+	}
+	if state.isNewProblem(problem) {
+		s.Log.Warn("the watch found a problem", "target", target.Name, "err", problem)
+	}
+	return watch, true
+}
+
+// runIfTriggered runs a task on a target whose disk is too full, unless it is running there already.
+func (s *Scheduler) runIfTriggered(ctx context.Context, r ScheduledRun, used int) {
+	trigger, state := r.Task.trigger(), s.state(r.Target.Name, r.Task.Name)
+	if !state.lock.TryAcquire(1) {
+		return
+	}
+	defer state.lock.Release(1)
+	state.lowestUsed = min(state.lowestUsed, used)
+	// At a critical usage, there is no room left to wait for growth.
+	threshold := max(trigger.UsedPercent, min(state.lowestUsed+minGrowth, finding.CriticalPercent))
+	if used < threshold || r.At.Sub(state.lastTriggered).Abs() < trigger.MinInterval {
+		state.problem = ""
+		return
+	}
+	reason, err := s.triggerReason(ctx, r, used)
+	if window, inBlackout := r.Task.Settings.BlackoutAt(s.Clock.Now()); inBlackout && reason != "" {
+		err = fmt.Errorf("%s during the blackout %s", reason, window)
+	}
+	if err != nil {
+		if ctx.Err() == nil && state.isNewProblem(err.Error()) {
+			s.logger(r).Warn("trigger cannot start the task", "err", err)
+		}
+		return
+	}
+	if reason != "" {
+		r.Trigger = reason
+		state.lastTriggered = r.At
+		state.lowestUsed = used
+		s.complete(ctx, r)
+	}
+}
+
+// triggerReason returns why a task must run. It returns "" if any agent started the task
+// within the trigger's minimum interval.
+func (s *Scheduler) triggerReason(ctx context.Context, check ScheduledRun, used int) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	t, trigger := check.Task, check.Task.trigger()
+	isRecent := func(row ledger.ScheduledRunStatus) bool {
+		return check.At.Sub(t.Schedule.KeyTime(row.Key)).Abs() < trigger.MinInterval // the ledger's clock may not be the agent's
+	}
+	for _, name := range []string{t.Name, run.TriggeredName(t.Name)} {
+		if rows, err := s.Ledger.ScheduledRuns(ctx, check.Target.Name, name, keySearchLimit); err != nil || slices.ContainsFunc(rows, isRecent) {
+			return "", err
+		}
+	}
+	storage := "log file system"
+	if check.Target.Platform == mq.IBMi {
+		storage = "ASP"
+	}
+	return fmt.Sprintf("the %s is %d%% full (threshold %d%%)", storage, used, trigger.UsedPercent), nil
+}

@@ -1,0 +1,143 @@
+package ledger
+
+import (
+	"context"
+	"database/sql"
+	"encoding/json"
+	"fmt"
+
+	"github.com/mqhk/mqhk/agent/ledger/sqlite"
+	"github.com/mqhk/mqhk/agent/record"
+)
+
+// Watches returns the watch of every target that is not retired, by name. Watches are not
+// part of the audit log, and do not expire.
+func (l *Ledger) Watches(ctx context.Context) (map[string]record.Watch, error) {
+	return l.readWatches(ctx, "SELECT target, body FROM watch")
+}
+
+// Watch returns the watch of a target, or the zero value if there is none.
+func (l *Ledger) Watch(ctx context.Context, target string) (record.Watch, error) {
+	watches, err := l.readWatches(ctx, "SELECT target, body FROM watch WHERE target = ?", target)
+	return watches[target], err
+}
+
+func (l *Ledger) readWatches(ctx context.Context, query string, args ...any) (map[string]record.Watch, error) {
+	exists, err := l.hasWatchTable(ctx, l.db)
+	if err != nil {
+		return nil, fmt.Errorf("reading the watches: %w", sqlite.Classify(err))
+	}
+	if !exists {
+		return watchesFromRuns(ctx, l.db)
+	}
+	watches := map[string]record.Watch{}
+	err = forEachRow(ctx, l.db, func(rows *sql.Rows) error {
+		var target string
+		var body []byte
+		if err := rows.Scan(&target, &body); err != nil {
+			return err
+		}
+		var watch record.Watch
+		if json.Unmarshal(body, &watch) != nil { // it proves nothing, and the next watch replaces it
+			watch = record.Watch{Target: target, Managed: true}
+		}
+		watches[target] = watch
+		return nil
+	}, query, args...)
+	if err != nil {
+		return nil, fmt.Errorf("reading the watches: %w", err)
+	}
+	return watches, nil
+}
+
+// RecordWatch replaces the watch of a target.
+func (l *Ledger) RecordWatch(ctx context.Context, watch record.Watch) error {
+	return l.update(ctx, "recording the watch of "+watch.Target, func(w *writeTx) error {
+		if err := w.ensureWatchTable(); err != nil {
+			return err
+		}
+		return w.putWatch(watch)
+	})
+}
+
+// Retire removes the watch of a target, and records who did so. The target's runs, holds and
+// notes stay.
+func (l *Ledger) Retire(ctx context.Context, target, by string) error {
+	return l.update(ctx, "retiring "+target, func(w *writeTx) error {
+		if err := w.ensureWatchTable(); err != nil {
+			return err
+		}
+		if _, err := w.exec("DELETE FROM watch WHERE target = ?", target); err != nil {
+			return err
+		}
+		_, err := w.appendRow(row{Kind: kindRetire, Target: target, Body: []byte(by)})
+		return err
+	})
+}
+
+func (w *writeTx) putWatch(watch record.Watch) error {
+	body, err := json.Marshal(watch)
+	if err != nil {
+		return err
+	}
+	_, err = w.exec("INSERT INTO watch (target, body) VALUES (?, ?) ON CONFLICT (target) DO UPDATE SET body = excluded.body", watch.Target, string(body))
+	return err
+}
+
+// ensureWatchTable adds the table to a ledger of 0.1.0. The schema version stays the same,
+// so that the hosts of a shared ledger can be upgraded one at a time.
+func (w *writeTx) ensureWatchTable() error {
+	exists, err := w.ledger.hasWatchTable(w.ctx, w.tx)
+	if err != nil || exists {
+		return err
+	}
+	watches, err := watchesFromRuns(w.ctx, w.tx)
+	if err != nil {
+		return err
+	}
+	if _, err := w.exec("CREATE TABLE watch (target TEXT PRIMARY KEY, body TEXT NOT NULL)"); err != nil {
+		return err
+	}
+	for _, watch := range watches {
+		if err := w.putWatch(watch); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (l *Ledger) hasWatchTable(ctx context.Context, q querier) (bool, error) {
+	if l.hasWatches.Load() {
+		return true, nil
+	}
+	query := "SELECT count(*) > 0 FROM sqlite_schema WHERE name = 'watch'"
+	if l.shared {
+		query = "SELECT to_regclass('watch') IS NOT NULL"
+	}
+	var exists bool
+	err := q.QueryRowContext(ctx, query).Scan(&exists)
+	if exists {
+		l.hasWatches.Store(true)
+	}
+	return exists, err
+}
+
+// watchesFromRuns returns a watch without any evidence for each target on which a policy has
+// run. It stands in for the table in a ledger of 0.1.0.
+func watchesFromRuns(ctx context.Context, q querier) (map[string]record.Watch, error) {
+	watches := map[string]record.Watch{}
+	err := forEachRow(ctx, q, func(rows *sql.Rows) error {
+		watch := record.Watch{Managed: true}
+		err := rows.Scan(&watch.Target, &watch.Host)
+		watches[watch.Target] = watch
+		return err
+	}, `SELECT latest_run.target, run.host FROM latest_run JOIN run ON run.finish_seq = latest_run.finish_seq
+		WHERE run.mode IN ('plan', 'apply') ORDER BY run.finish_seq`)
+	if err != nil {
+		return nil, fmt.Errorf("listing the targets: %w", err)
+	}
+	return watches, nil
+}
+
+// IsShared reports whether the ledger is in PostgreSQL, where other hosts may use it.
+func (l *Ledger) IsShared() bool { return l.shared }

@@ -1,0 +1,143 @@
+package fleet
+
+import (
+	"time"
+
+	"github.com/mqhk/mqhk/agent/daemon/schedule"
+	"github.com/mqhk/mqhk/agent/monitor"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/policies"
+)
+
+const (
+	// maxScheduledAge limits how long a slow schedule makes a run count as evidence.
+	maxScheduledAge = 8 * 24 * time.Hour
+	// defaultWarningPercent applies to a disk for which no task sets a threshold.
+	defaultWarningPercent = 90
+)
+
+// expectedTask is a task of the configuration.
+type expectedTask struct {
+	policies.Task
+	mode           policies.Mode
+	entry          schedule.Entry // has only a name if there is no schedule
+	maxAge         time.Duration
+	warningPercent int  // 0 if the task has no such setting
+	isChosen       bool // an operator wrote or named it, and it is not only for files
+	hasTrigger     bool
+	nextRuns       map[time.Time]time.Time // caches nextRun, because most targets have the same clock
+}
+
+func (c Config) tasks() (tasks []expectedTask) {
+	for _, policy := range c.Policies {
+		for _, task := range policy.AllTasks() {
+			entry, _ := schedule.NewEntry(policy, task) // validated with the configuration
+			expected := expectedTask{
+				Task:       task,
+				mode:       policy.ModeOf(task),
+				entry:      entry,
+				isChosen:   !policy.Bundled && !policy.IsExtra(task), // the bundled policies replace a lost policy file
+				hasTrigger: policy.TriggerOf(task) != nil,
+				nextRuns:   map[time.Time]time.Time{},
+			}
+			if task.Plugin != "" { // store tasks run much less often
+				expected.maxAge = c.MaxAge
+			}
+			if c.DiskWarningPercent != nil {
+				expected.warningPercent = c.DiskWarningPercent(task)
+			}
+			tasks = append(tasks, expected)
+		}
+	}
+	return tasks
+}
+
+func (t expectedTask) isScheduled() bool { return t.entry.Settings.Cron != "" }
+
+// nextRun returns when an agent can next start the task, or the zero time if it has no schedule.
+func (t expectedTask) nextRun(now time.Time) time.Time {
+	next, ok := t.nextRuns[now]
+	if ok {
+		return next
+	}
+	_, inBlackout := t.entry.Settings.BlackoutAt(now)
+	if t.hasTrigger && t.mode == policies.Apply && !inBlackout {
+		next = now
+	} else if upcoming := t.entry.Upcoming(now, 1); len(upcoming) > 0 {
+		next = upcoming[0].Start
+	}
+	t.nextRuns[now] = next
+	return next
+}
+
+// validity returns how long a run of the task counts as evidence: until the next scheduled one
+// should have ended, and at least minimum.
+func (t expectedTask) validity(at time.Time, minimum time.Duration) time.Duration {
+	next, ok := t.entry.Schedule.Next(at)
+	if !ok {
+		return minimum
+	}
+	scheduled := next.At.Sub(at) + t.entry.Settings.Jitter + t.entry.Settings.Timeout
+	return max(minimum, min(scheduled, maxScheduledAge))
+}
+
+// evidence collects what is known about a configured target. tasks are those that match it.
+func (f *Fleet) evidence(target mq.Target, tasks []expectedTask, now time.Time) monitor.Evidence {
+	if simulated, ok := f.clocks[target.Name]; ok {
+		now = simulated
+	}
+	minAge := max(monitor.DefaultMaxAge, f.config.MaxAge)
+	e := monitor.Evidence{Now: now, Configured: true, Watch: f.watches[target.Name], Stores: f.config.Stores, MaxAge: minAge}
+	e.CompareStores = !f.config.IsLocalElsewhere[target.Name]
+	for _, task := range tasks {
+		if task.Plugin == "" {
+			continue
+		}
+		t := f.histories[target.Name][task.entry.Name].evidence(task, e.Watch.Since)
+		validity := minAge
+		if !t.At.IsZero() {
+			validity = task.validity(t.At, minAge)
+		}
+		t.Expires = t.At.Add(validity)
+		e.Tasks = append(e.Tasks, t)
+
+		if task.warningPercent > 0 && (e.WarningPercent == 0 || task.warningPercent < e.WarningPercent) {
+			e.WarningPercent = task.warningPercent
+		}
+		if !t.ManagesLog {
+			continue
+		}
+		e.MaxAge = max(e.MaxAge, validity)
+		if next := task.nextRun(now); !next.IsZero() && (e.NextRun.IsZero() || next.Before(e.NextRun)) {
+			e.NextRun = next
+		}
+	}
+	if e.WarningPercent == 0 {
+		e.WarningPercent = defaultWarningPercent
+	}
+	return e
+}
+
+// evidence returns the task's part of the evidence. h is nil if the task has never run. since
+// is the time of the target's first watch.
+func (h *history) evidence(task expectedTask, since time.Time) monitor.TaskEvidence {
+	t := monitor.TaskEvidence{Name: task.entry.Name, Plugin: task.Plugin, ManagesLog: task.ManagesLog(), BacksUp: task.BacksUp()}
+	if h == nil || h.last == nil {
+		return t
+	}
+	t.At = h.last.evidenceAt
+	t.Failed = h.last.failed
+	t.Standby = h.last.standby
+	t.Recoverability = h.last.recoverable
+	t.Stores = h.last.stores
+	if len(h.applyFindings(task.mode, time.Now())) > 0 { // an apply checks more than a dry run
+		t.Recoverability = max(t.Recoverability, h.lastApply.recoverable)
+	}
+	// A site that has only ever made dry runs does not expect backups.
+	if h.last.unsaved && h.saved.IsZero() && task.mode == policies.Apply {
+		t.UnsavedSince = since
+	} else if h.last.unsaved {
+		t.UnsavedSince = h.saved
+	}
+	return t
+}

@@ -1,0 +1,405 @@
+package monitor
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/internal/humanize"
+)
+
+// Promise is something that mqhk asserts about a target whose state is ok.
+type Promise string
+
+// The promises.
+const (
+	Watched       Promise = "watched"     // it is in the configuration, and was observed recently
+	Running       Promise = "running"     // it is active here, or is a healthy standby
+	Room          Promise = "room"        // the log has room until the next run
+	IsRecoverable Promise = "recoverable" // each needed segment is on the system or readable in a store
+	BackedUp      Promise = "backed-up"   // the backups that the site takes or notes are recent
+)
+
+// promises is the whole rule: a target is ok only if it has no finding, and each promise has
+// fresh evidence or does not apply.
+var promises = []struct {
+	name     Promise
+	prove    func(Evidence) proof
+	brokenBy []finding.Code
+}{
+	{Watched, Evidence.watched, nil},
+	{Running, Evidence.running, []finding.Code{finding.QueueManagerNotRunning}},
+	{Room, Evidence.room, []finding.Code{finding.DiskFilling, finding.LogFull, finding.SegmentAtRisk}},
+	{IsRecoverable, Evidence.recoverable, []finding.Code{finding.GuaranteeViolated, finding.SegmentMissing, finding.SegmentDamaged, finding.NoRoomToRestore}},
+	{BackedUp, Evidence.backedUp, []finding.Code{finding.BackupUnusable, finding.BackupIncomplete}},
+}
+
+// PromiseState says what the evidence for a promise shows.
+type PromiseState string
+
+// The values of PromiseState.
+const (
+	Kept          PromiseState = "kept"
+	Broken        PromiseState = "broken"   // a finding says how
+	Unproved      PromiseState = "unproved" // the evidence is missing or too old
+	NotApplicable PromiseState = "not-applicable"
+)
+
+// Verdict is the state of one promise on a target.
+type Verdict struct {
+	Promise  Promise      `json:"name"`
+	State    PromiseState `json:"state"`
+	Observed time.Time    `json:"observed,omitzero"` // time of the evidence
+	Reason   string       `json:"reason,omitempty"`  // why it is unproved
+}
+
+// Evidence is what is known about a target. All its times are by the clock of [record.Watch].
+type Evidence struct {
+	Now        time.Time
+	Configured bool
+	Watch      record.Watch
+	Tasks      []TaskEvidence // of the tasks that match the target
+	// Stores are those of the configuration. They are compared only if CompareStores is set,
+	// because another host has its own files.
+	Stores        []record.Store
+	CompareStores bool
+
+	MaxAge         time.Duration // of a watch that no agent repeats
+	NextRun        time.Time     // when the agent can next free space; zero if at any time
+	WarningPercent int           // disk usage
+}
+
+// TaskEvidence is the last result of a task on the target.
+type TaskEvidence struct {
+	Name       string // POLICY/TASK
+	Plugin     string
+	ManagesLog bool
+	BacksUp    bool
+
+	At      time.Time // of its last run; zero if there is none
+	Expires time.Time // when that run no longer counts
+	Failed  bool
+	Standby bool // the run found a standby instance
+
+	Recoverability Recoverability
+	Stores         []record.Store // on which the result depends
+	// UnsavedSince is set if the run found changes that the task is expected to back up, but
+	// did not. It is the time of its last backup.
+	UnsavedSince time.Time
+}
+
+const (
+	// DefaultMaxAge is how long a run counts as evidence, unless its schedule is slower. It
+	// allows for a nightly run that starts late.
+	DefaultMaxAge = 26 * time.Hour
+	// minWatchAge is how long a watch by the agent counts, unless it watches rarely.
+	minWatchAge = time.Hour
+	// alarmAfterFailures is the number of failed watches in a row that are critical. At the
+	// default interval, a host can restart without an alarm.
+	alarmAfterFailures = 6
+)
+
+// proof is the result of looking for the evidence of a promise. The zero value means that
+// the promise does not apply.
+type proof struct {
+	at     time.Time // of the evidence
+	gap    string    // why there is no fresh evidence
+	remedy string    // for the gap; empty for the catalog's
+}
+
+func gapf(at time.Time, format string, args ...any) proof {
+	return proof{at: at, gap: fmt.Sprintf(format, args...)}
+}
+
+func (p proof) withRemedy(remedy string) proof {
+	p.remedy = remedy
+	return p
+}
+
+// Assessment is the result of [Assess].
+type Assessment struct {
+	Verdicts       []Verdict
+	Findings       []finding.Finding // in addition to those of the tasks
+	Recoverability Recoverability
+}
+
+// Assess judges each promise. reported are the current findings of the target's tasks, without
+// those that [Evidence.Supersedes].
+func Assess(e Evidence, reported []finding.Finding) Assessment {
+	a := Assessment{Findings: e.watchFindings()}
+	known := slices.Concat(a.Findings, reported)
+	gaps := map[Promise]proof{}
+	for _, promise := range promises {
+		p := promise.prove(e)
+		verdict := Verdict{Promise: promise.name, State: Kept, Observed: p.at, Reason: p.gap}
+		switch {
+		case slices.ContainsFunc(known, func(f finding.Finding) bool { return slices.Contains(promise.brokenBy, f.Code) }):
+			verdict.State, verdict.Reason = Broken, ""
+		case p.gap != "":
+			verdict.State = Unproved
+			gaps[promise.name] = p
+		case p.at.IsZero():
+			verdict.State = NotApplicable
+		}
+		a.Verdicts = append(a.Verdicts, verdict)
+	}
+
+	for _, t := range e.Tasks {
+		a.Recoverability = max(a.Recoverability, t.Recoverability)
+	}
+	if e.recoverable().gap != "" {
+		a.Recoverability = max(a.Recoverability, RecoverabilityUnknown)
+	}
+	if !slices.ContainsFunc(known, explainsGaps) {
+		a.Findings = append(a.Findings, gapFindings(gaps)...)
+	}
+	return a
+}
+
+// explainsGaps reports whether f is a cause of missing evidence. One cause is one problem, so
+// the gaps are then not reported as well.
+func explainsGaps(f finding.Finding) bool {
+	return f.Severity == finding.Critical && (f.BlocksDeletion || f.Code == finding.TaskFailed || f.Code == finding.RunOverdue)
+}
+
+// gapFindings returns one warning for each reason. If the target is not watched, that is the
+// reason for all gaps.
+func gapFindings(gaps map[Promise]proof) []finding.Finding {
+	var reasons []proof
+	names := map[string][]string{} // by reason
+	for _, promise := range promises {
+		p, ok := gaps[promise.name]
+		if !ok {
+			continue
+		}
+		if names[p.gap] == nil {
+			reasons = append(reasons, p)
+		}
+		names[p.gap] = append(names[p.gap], string(promise.name))
+		if promise.name == Watched {
+			break
+		}
+	}
+	var findings []finding.Finding
+	for _, p := range reasons {
+		f := finding.New(finding.NoEvidence, `no evidence for "%s": %s`, strings.Join(names[p.gap], `", "`), p.gap).About(names[p.gap][0])
+		if p.remedy != "" {
+			f.Remedy = p.remedy
+		}
+		findings = append(findings, f)
+	}
+	return findings
+}
+
+// Supersedes reports whether the watch has looked for the problem that a task has reported.
+// A watch follows every run, so its result is the newer one.
+func (e Evidence) Supersedes(f finding.Finding) bool {
+	isLogDisk := f.Code == finding.DiskFilling && f.Object == e.Watch.Disk && e.Watch.SpaceError == ""
+	return e.Watch.Failures == 0 && (isLogDisk || slices.Contains(e.Watch.Checked, f.Subject())) ||
+		slices.ContainsFunc(e.watchFindings(), func(own finding.Finding) bool { return own.Subject() == f.Subject() })
+}
+
+// watchFindings returns the problems that the watch shows. They remain while it fails or is
+// old, because nothing shows that they have ended.
+func (e Evidence) watchFindings() []finding.Finding {
+	w := e.Watch
+	if !e.Configured {
+		return nil
+	}
+	var findings []finding.Finding
+	for _, f := range w.Findings {
+		findings = append(findings, f.ForPlatform(string(w.Platform)))
+	}
+	if f, ok := e.diskFinding(); ok {
+		findings = append(findings, f)
+	}
+	if w.Failures >= alarmAfterFailures {
+		findings = append(findings, finding.New(finding.TaskFailed, "the watch has failed %d times in a row: %s", w.Failures, w.Error).
+			About("watch").WithRemedy("Check that the system is up. mqhk target check tests the connection."))
+	}
+	return findings
+}
+
+// diskFinding reports a log disk that is too full, or will be before the next run.
+func (e Evidence) diskFinding() (finding.Finding, bool) {
+	w := e.Watch
+	if w.Space == nil {
+		return finding.Finding{}, false
+	}
+	disk := "the file system of " + w.Disk
+	if w.ASP != 0 {
+		disk = "the ASP of the journal receivers"
+	}
+	percent := w.Space.RoundedPercent()
+	f := finding.ForTarget(w.Target, finding.DiskFilling, "%s is %.0f%% full, %s free", disk, percent, humanize.Bytes(w.Space.FreeBytes)).
+		About(w.Disk).WithUsage(percent)
+	if w.Space.UsedPercent() >= float64(e.WarningPercent) || f.Severity == finding.Critical {
+		return f, true
+	}
+
+	nextRun := w.At.Add(e.watchMaxAge())
+	if w.Interval > 0 && e.NextRun.After(nextRun) {
+		nextRun = e.NextRun
+	}
+	then := *w.Space
+	then.FreeBytes -= int64(float64(w.Growth.BytesPerDay) * nextRun.Sub(w.At).Hours() / 24)
+	f.Message += fmt.Sprintf("; at %s a day, it will be %d%% full before the next run", humanize.Bytes(w.Growth.BytesPerDay), finding.CriticalPercent)
+	return f.WithRemedy("Enlarge it, or run mqhk run --apply earlier and more often."), then.UsedPercent() >= finding.CriticalPercent
+}
+
+func (e Evidence) watchMaxAge() time.Duration {
+	if e.Watch.Interval > 0 {
+		return max(minWatchAge, 2*e.Watch.Interval)
+	}
+	return e.MaxAge
+}
+
+// isFresh reports whether evidence from the time at still counts. A time far in the future
+// comes from a clock that was wrong.
+func (e Evidence) isFresh(at, expires time.Time) bool {
+	return !e.Now.After(expires) && at.Sub(e.Now) < DefaultMaxAge
+}
+
+func (e Evidence) watched() proof {
+	w := e.Watch
+	isFresh := !w.At.IsZero() && e.isFresh(w.At, w.At.Add(e.watchMaxAge()))
+	switch {
+	case !e.Configured:
+		return gapf(w.At, "the target is no longer in the configuration").
+			withRemedy("Restore the file that defined it. If it is gone for good, run mqhk target retire " + w.Target + ".")
+	case w.Failures > 0 && (w.Interval == 0 || !isFresh): // the agent tries again soon
+		return gapf(w.At, "the last watch failed: %s", w.Error).withRemedy("Check that the system is up. mqhk target check tests the connection.")
+	case len(e.Tasks) == 0:
+		return gapf(w.At, "no task matches the target").withRemedy(noTaskRemedy)
+	case w.At.IsZero():
+		return gapf(w.At, "the target has not been observed yet")
+	case !isFresh:
+		return gapf(w.At, "the target was last observed at %s", FormatTime(w.At))
+	}
+	return proof{at: w.At}
+}
+
+const noTaskRemedy = `Correct the targets of the policy, add a policy for this target (mode "plan" only watches), or remove it from the configuration.`
+
+func (e Evidence) running() proof { return e.watched() }
+
+func (e Evidence) room() proof {
+	w := e.Watch
+	switch p := e.watched(); {
+	case p.gap != "":
+		return p
+	case w.Standby:
+		return proof{}
+	case w.SpaceError != "":
+		return gapf(w.At, "the free space cannot be read: %s", w.SpaceError).withRemedy("Run mqhk target check, which names the missing access or response.")
+	case w.Disk != "":
+		return p
+	}
+	// Without a log disk, the limit is the list of archive logs, which only a task reads.
+	if !slices.ContainsFunc(e.Tasks, managesLog) {
+		return e.watched()
+	}
+	return e.newestOf(managesLog, func(t TaskEvidence) proof { return proof{at: t.At} })
+}
+
+func managesLog(t TaskEvidence) bool { return t.ManagesLog }
+
+func (e Evidence) recoverable() proof {
+	assesses := func(t TaskEvidence) bool { return t.ManagesLog || t.Recoverability != NotAssessed }
+	switch {
+	case !e.Configured:
+		return e.watched()
+	case e.Watch.Standby:
+		return proof{}
+	case !slices.ContainsFunc(e.Tasks, assesses):
+		return gapf(time.Time{}, "no task watches the log of this target").withRemedy(noTaskRemedy)
+	}
+	return e.newestOf(assesses, func(t TaskEvidence) proof {
+		switch t.Recoverability {
+		case NotAssessed: // a circular log
+			return proof{}
+		case RecoverabilityUnknown, NotRecoverable:
+			return gapf(t.At, "the last run of %s could not confirm it", t.Name).
+				withRemedy("Run mqhk run, which changes nothing. Its report shows what is missing.")
+		}
+		return proof{at: t.At}
+	})
+}
+
+// backedUp needs evidence from each plugin that the site uses for backups, and returns the oldest.
+func (e Evidence) backedUp() proof {
+	switch {
+	case !e.Configured:
+		return e.watched()
+	case e.Watch.Standby:
+		return proof{}
+	}
+	var oldest proof
+	for _, task := range e.Tasks {
+		if !task.BacksUp {
+			continue
+		}
+		p := e.newestOf(func(t TaskEvidence) bool { return t.BacksUp && t.Plugin == task.Plugin }, func(t TaskEvidence) proof {
+			if !t.UnsavedSince.IsZero() && t.At.Sub(t.UnsavedSince) > e.MaxAge {
+				return gapf(t.At, "%s has found changes, but has saved nothing since %s", t.Name, FormatTime(t.UnsavedSince)).
+					withRemedy(`Run mqhk run --apply with this task in mode "apply".`)
+			}
+			return proof{at: t.At}
+		})
+		if p.gap != "" {
+			return p
+		}
+		if oldest.at.IsZero() || p.at.Before(oldest.at) {
+			oldest = p
+		}
+	}
+	return oldest
+}
+
+// newestOf finds the latest run among the tasks that can give evidence, of which there must be
+// one. If that run still counts, it returns what judge makes of it.
+func (e Evidence) newestOf(canProve func(TaskEvidence) bool, judge func(TaskEvidence) proof) proof {
+	tasks := slices.DeleteFunc(slices.Clone(e.Tasks), func(t TaskEvidence) bool { return !canProve(t) })
+	t := slices.MaxFunc(tasks, func(a, b TaskEvidence) int { return a.At.Compare(b.At) })
+	switch {
+	case t.At.IsZero():
+		return gapf(t.At, "no run has checked it yet")
+	case !e.isFresh(t.At, t.Expires):
+		return gapf(t.At, "the last run was at %s", FormatTime(t.At))
+	case t.Failed:
+		return gapf(t.At, "the last run of %s failed", t.Name)
+	case t.Standby:
+		return gapf(t.At, "this instance was a standby at the last run")
+	}
+	for _, used := range t.Stores {
+		if change := e.storeChange(used); change != "" {
+			return gapf(t.At, "since the last run, %s", change).
+				withRemedy("Undo the change, or run mqhk run, which changes nothing, to check that the copies can still be read.")
+		}
+	}
+	return judge(t)
+}
+
+// storeChange describes why the present configuration may be unable to read what a run read
+// from a store, or returns "".
+func (e Evidence) storeChange(used record.Store) string {
+	if !e.CompareStores {
+		return ""
+	}
+	i := slices.IndexFunc(e.Stores, func(s record.Store) bool { return s.Location == used.Location })
+	if i < 0 {
+		return fmt.Sprintf("store %s (%s) has been moved or removed from the configuration", used.Name, used.Location)
+	}
+	for _, key := range used.Keys {
+		if !slices.Contains(e.Stores[i].Keys, key) {
+			return fmt.Sprintf(`the secret key of %s has been removed from "encryption_identity" of store %s`, key, e.Stores[i].Name)
+		}
+	}
+	return ""
+}
+
+// FormatTime formats a time for a finding.
+func FormatTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }

@@ -1,0 +1,72 @@
+package record
+
+import (
+	"time"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+)
+
+// Watch is the latest knowledge of whether a target is running and has room for its log.
+// Every recorded run updates it, and so does the agent every few minutes. The ledger keeps
+// one for each target. It is not part of the report.
+//
+// Its times are those of the agent's host, of the estate for a simulated target, and of the
+// recording for a transcript.
+type Watch struct {
+	Target   string      `json:"target"`
+	Platform mq.Platform `json:"platform,omitempty"`
+	Host     string      `json:"host"` // that made the last attempt
+	// Managed is set once the target was in a configuration, not only named with --estate or
+	// --transcript.
+	Managed bool      `json:"managed,omitempty"`
+	Since   time.Time `json:"since,omitzero"` // the first attempt
+	// Interval is the time until the next attempt, or 0 if no agent made the last one.
+	Interval time.Duration `json:"interval,omitempty"`
+
+	// Failures counts the attempts that have failed since At, and Error describes the last.
+	Failures int    `json:"failures,omitempty"`
+	Error    string `json:"error,omitempty"`
+
+	// These are from the last attempt that succeeded; see observe.Condition.
+	At         time.Time         `json:"at,omitzero"`
+	Standby    bool              `json:"standby,omitempty"`
+	Checked    []finding.Subject `json:"checked,omitempty"`
+	Findings   []finding.Finding `json:"findings,omitempty"`
+	Disk       string            `json:"disk,omitempty"`
+	ASP        int               `json:"asp,omitempty"`
+	Space      *LogSpace         `json:"space,omitempty"` // nil if it is unknown or unlimited
+	SpaceError string            `json:"space_error,omitempty"`
+
+	Growth Growth `json:"growth,omitzero"`
+}
+
+// Growth measures how fast a disk fills when mqhk deletes nothing.
+type Growth struct {
+	BytesPerDay int64 `json:"bytes_per_day"` // in the last complete period; 0 before the first
+
+	// The current period began at Start. Used is the bytes in use then, less what mqhk has
+	// freed since.
+	Start time.Time `json:"start"`
+	Used  int64     `json:"used"`
+}
+
+// growthPeriod is long enough that a burst is not taken for a rate, and ends at each nightly
+// run, even if that starts early.
+const growthPeriod = 20 * time.Hour
+
+// Add returns g with a measurement. freed is the number of bytes that mqhk has deleted since
+// the previous call.
+func (g Growth) Add(at time.Time, space LogSpace, freed int64) Growth {
+	used := space.Bytes - space.FreeBytes
+	elapsed := at.Sub(g.Start)
+	g.Used -= freed
+	switch {
+	case g.Start.IsZero() || elapsed < 0:
+		return Growth{Start: at, Used: used}
+	case elapsed < growthPeriod:
+		return g
+	}
+	perDay := float64(used-g.Used) / elapsed.Hours() * 24
+	return Growth{BytesPerDay: max(int64(perDay), 0), Start: at, Used: used}
+}

@@ -1,0 +1,138 @@
+package service
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/monitor/fleet"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/operation"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/sim"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// FleetConfig returns what the configuration expects of the selected targets.
+func (s *Session) FleetConfig() fleet.Config {
+	config := fleet.Config{
+		Policies:           s.Policies,
+		Selected:           len(s.selection.Policies) > 0,
+		Targets:            s.targets.list,
+		OtherHostTargets:   s.OtherHostTargets(),
+		IsLocalElsewhere:   map[string]bool{},
+		Stores:             s.storeAccess,
+		DiskWarningPercent: s.diskWarningPercent,
+		Clocks:             s.simulatedClocks,
+	}
+	for name, conn := range s.targets.connections {
+		config.IsLocalElsewhere[name] = conn.otherHost != nil
+	}
+	if s.selection.Source != (Source{}) {
+		return config
+	}
+	isConfigured := make(map[string]bool, len(s.Config.Targets))
+	for _, t := range s.Config.Targets {
+		isConfigured[t.Name] = t.Connection != nil
+	}
+	config.IsMissing = func(target mq.Target) bool {
+		if isConfigured[target.Name] {
+			return false
+		}
+		selected, _ := selectTargets([]mq.Target{target}, s.selection.Targets) // other patterns are for other targets
+		return len(selected) > 0
+	}
+	return config
+}
+
+// diskWarningPercent returns the task's setting of that name, or 0 if its plugin has none.
+func (s *Session) diskWarningPercent(task policies.Task) int {
+	builtin, ok := s.Builtins[task.Plugin]
+	if !ok {
+		return 0
+	}
+	settings, _ := policies.DecodeConfig(task.Config, builtin.Plugin.Describe().Schema) // validated with the configuration
+	percent, _ := settings.Settings()["disk_warning_percent"].(int64)
+	return int(percent)
+}
+
+// simulatedClocks implements [fleet.Config.Clocks]. It does not wait for a run that has an estate open.
+func (s *Session) simulatedClocks() map[string]time.Time {
+	byEstate, byTarget := map[string]time.Time{}, map[string]time.Time{}
+	for name, conn := range s.targets.connections {
+		if conn.estateDir == "" {
+			continue
+		}
+		if _, ok := byEstate[conn.estateDir]; !ok {
+			byEstate[conn.estateDir], _ = sim.ReadTime(conn.estateDir) // the watch reports a damaged estate
+		}
+		if now := byEstate[conn.estateDir]; !now.IsZero() {
+			byTarget[name] = now
+		}
+	}
+	return byTarget
+}
+
+// WatchTarget watches a target for an agent, which does so again after interval.
+func (s *Session) WatchTarget(ctx context.Context, target mq.Target, interval time.Duration) (record.Watch, error) {
+	if _, ok := s.targets.connections[target.Name]; !ok { // a reload has just removed it
+		return record.Watch{}, nil
+	}
+	env := operation.Env{Gate: s.Only(target).gate(connect.Plan, s.state), Ledger: s.state.Ledger, Log: s.Log, Now: time.Now, Clock: s.targets.now}
+	env.Host, _ = os.Hostname() // it matters only in a shared ledger, where hosts have names
+	return env.WatchTarget(ctx, operation.WatchRequest{Target: target, Managed: true, Interval: interval})
+}
+
+// Retire stops listing a target that has left the configuration. Its history, holds, notes
+// and copies stay.
+func (s *Service) Retire(ctx context.Context, name string) error {
+	config, err := s.LoadConfig() // an invalid file might define the target
+	if err != nil {
+		return err
+	}
+	if t, ok := config.Target(name); ok && t.Connection != nil {
+		return InvalidErrorf("%s is still in the configuration, at %s; remove it there first", name, t.At)
+	}
+	return s.updateLedger(ctx, func(l *ledger.Ledger) error {
+		watch, err := l.Watch(ctx, name)
+		if err != nil {
+			return err
+		}
+		if watch.Target == "" {
+			return InvalidErrorf("%s has no target %q, or it is already retired; mqhk status lists the targets", l.Location(), name)
+		}
+		return l.Retire(ctx, name, CurrentUser())
+	})
+}
+
+// storeAccess returns how the configuration reaches the copies of each store.
+func storeAccess(blocks []policies.Store) ([]record.Store, error) {
+	var all []record.Store
+	for _, block := range blocks {
+		settings, err := policies.DecodeConfig(block.Settings, storeSchemas()[block.Kind])
+		if err != nil {
+			return nil, err
+		}
+		keys, err := parseKeys(block, settings)
+		if err != nil {
+			return nil, err
+		}
+		access := record.Store{Name: block.Name, Keys: keys.PublicKeys()}
+		switch block.Kind {
+		case externalKind:
+			continue
+		case s3Kind:
+			access.Location = fmt.Sprintf("s3://%s/%s", settings.String("bucket"), settings.String("prefix"))
+		default:
+			if access.Location, err = filepath.Abs(block.Path); err != nil {
+				return nil, err
+			}
+		}
+		all = append(all, access)
+	}
+	return all, nil
+}
