@@ -96,8 +96,8 @@ var language = []BlockType{{
 	},
 }, {
 	Name: "blackout", Parent: "`schedule`", repeats: true,
-	Doc: "A blackout window is a period in which the agent starts no run. A run that is due in it is skipped; " +
-		"a run in progress finishes. Times are in the schedule's time zone. A schedule may have several windows. " +
+	Doc: "A blackout window is a period in which the agent starts no apply. It makes dry runs instead, and one apply when the window ends. " +
+		"A run in progress finishes. Times are in the schedule's time zone. A schedule may have several windows. " +
 		"Those in the schedule of a policy apply to all of its tasks and store tasks.",
 	Fields: []schema.Field{
 		{Name: "days", Kind: schema.Strings,
@@ -114,7 +114,7 @@ var language = []BlockType{{
 		"Without this block, the defaults apply to the tasks that manage a log. A trigger does not apply to z/OS.",
 	Fields: []schema.Field{
 		{Name: "used_percent", Kind: schema.Int, Default: int64(defaultTrigger.UsedPercent), Min: 1, Max: 100, Doc: "Usage at or above which the task runs."},
-		{Name: "check_every", Kind: schema.Duration, Default: defaultTrigger.CheckEvery, Min: int64(time.Minute), Max: int64(day), Doc: "How often the usage is read."},
+		{Name: "check_every", Kind: schema.Duration, Default: defaultTrigger.CheckEvery, Min: int64(time.Minute), Max: int64(day), Doc: "How often the target is watched, which reads the usage."},
 		{Name: "min_interval", Kind: schema.Duration, Default: defaultTrigger.MinInterval, Min: int64(time.Minute), Max: int64(7 * day),
 			Doc: "Minimum time since the previous scheduled or triggered run of the task on the target."},
 	},

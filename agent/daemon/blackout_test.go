@@ -7,37 +7,65 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 )
 
+const applyInUTC = "\ntimezone = \"UTC\"\nmode = \"apply\""
+
 // blackout returns the HCL of a blackout block.
 func blackout(from, to string) string {
 	return "\nblackout {\nfrom = \"" + from + "\"\nto = \"" + to + "\"\n}\n"
 }
 
-// The run of 01:00 continues into the window. That of 03:00 is not started.
-func TestRunInBlackoutIsSkipped(t *testing.T) {
-	tasks := nightlyTasks(t, "cron = \"0 1,3,5 * * *\"\ntimezone = \"UTC\""+blackout("01:30", "05:00"))
-	runner := &fakeRunner{duration: time.Hour}
-	withLedger(t, runner, func(t *testing.T, db *ledger.Ledger) {
-		if err := serve(t, 7*time.Hour, &testAgent{Tasks: tasks, Ledger: db, Run: runner.run}); err != nil {
-			t.Error(err)
-		}
-		checkLines(t, ledgerRows(t, db, "ORDERS"), "2000-01-01T01:00 done planned", "2000-01-01T05:00 done planned")
-	})
-}
-
-// The run of 02:00 is due before the window, but is queued until 02:30.
-func TestDelayedRunDoesNotStartInBlackout(t *testing.T) {
-	tasks := nightlyTasks(t, "cron = \"0 1,2 * * *\"\ntimezone = \"UTC\""+blackout("02:15", "03:00"))
-	runner := &fakeRunner{duration: 90 * time.Minute}
-	withLedger(t, runner, func(t *testing.T, db *ledger.Ledger) {
-		if err := serve(t, 7*time.Hour, &testAgent{Tasks: tasks, Ledger: db, Run: runner.run}); err != nil {
-			t.Error(err)
-		}
-		checkLines(t, runner.runs, "01T01:00:00 2000-01-01T01:00")
-	})
+func TestBlackoutPostponesApplies(t *testing.T) {
+	for name, test := range map[string]struct {
+		schedule string
+		duration time.Duration // of a run
+		want     []string
+	}{
+		"one apply replaces those in the window": {
+			`cron = "0 1,3,4 * * *"` + applyInUTC + blackout("01:30", "05:10"), 45 * time.Minute,
+			[]string{"01T01:00:00 2000-01-01T01:00", "01T03:00:00 2000-01-01T03:00 in mode plan", "01T04:00:00 2000-01-01T04:00 in mode plan", "01T05:10:00 2000-01-01T04:00"},
+		},
+		"a run is due when the window ends": {
+			`cron = "0 3,5 * * *"` + applyInUTC + blackout("01:30", "05:00"), time.Second,
+			[]string{"01T03:00:00 2000-01-01T03:00 in mode plan", "01T05:00:00 2000-01-01T05:00"},
+		},
+		"windows follow each other": {
+			`cron = "0 2 * * *"` + applyInUTC + blackout("01:30", "03:00") + blackout("2000-01-01 03:00", "2000-01-01 06:30"), time.Second,
+			[]string{"01T02:00:00 2000-01-01T02:00 in mode plan", "01T06:30:00 2000-01-01T02:00"},
+		},
+		"the window prevents nothing": {
+			`cron = "0 1 * * *"` + applyInUTC + blackout("01:30", "03:00"), time.Second,
+			[]string{"01T01:00:00 2000-01-01T01:00"},
+		},
+		"a run is queued until the window has begun": {
+			`cron = "0 1,2 * * *"` + applyInUTC + blackout("02:15", "03:00"), 90 * time.Minute,
+			[]string{"01T01:00:00 2000-01-01T01:00", "01T03:00:15 2000-01-01T02:00"},
+		},
+		"the agent starts in the window": {
+			`cron = "0 23 * * *"` + applyInUTC + blackout("1999-12-20", "2000-01-01 04:00"), time.Second,
+			[]string{"01T04:00:00 1999-12-31T23:00"},
+		},
+		"mode plan changes nothing anyway": {
+			"cron = \"0 2 * * *\"\ntimezone = \"UTC\"" + blackout("01:30", "03:00"), time.Second,
+			[]string{"01T02:00:00 2000-01-01T02:00"},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			tasks := nightlyTasks(t, test.schedule)
+			runner := &fakeRunner{duration: test.duration}
+			withLedger(t, runner, func(t *testing.T, db *ledger.Ledger) {
+				var logs logBuffer
+				if err := serve(t, 7*time.Hour, &testAgent{Tasks: tasks, Ledger: db, Run: runner.run, Log: logs.logger()}); err != nil {
+					t.Error(err)
+				}
+				checkLines(t, runner.runs, test.want...)
+				checkLines(t, logs.lines("runs missed"))
+			})
+		})
+	}
 }
 
 func TestUpcomingRunsAndDeadlineSkipBlackouts(t *testing.T) {
-	task := nightlyTasks(t, "cron = \"* * * * *\"\ntimezone = \"Europe/Berlin\""+blackout("2026-12-20", "2036-01-03")+blackout("23:00", "00:30"))[0]
+	task := nightlyTasks(t, "cron = \"* * * * *\"\nmode = \"apply\"\ntimezone = \"Europe/Berlin\""+blackout("2026-12-20", "2036-01-03")+blackout("23:00", "00:30"))[0]
 	from := time.Date(2026, time.December, 19, 21, 59, 0, 0, time.UTC)
 	var keys []string
 	for _, due := range task.Upcoming(from, 2) {

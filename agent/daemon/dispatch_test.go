@@ -116,7 +116,7 @@ func TestRetries(t *testing.T) {
 		"action attempted":    {daily, afterAction, 9, []string{"01:00:00 attempt", "01:00:00 failed"}},
 		"other error":         {daily, result{err: errors.New("invalid")}, 9, []string{"01:00:00 attempt", "01:00:00 failed"}},
 		"timeout":             {daily + `timeout = "1m"`, unreachable, 9, twoAttempts},
-		"blackout":            {daily + "blackout {\nfrom = \"01:01\"\nto = \"02:00\"\n}", unreachable, 9, twoAttempts},
+		"blackout":            {daily + `mode = "apply"` + blackout("01:01", "02:00"), unreachable, 2, []string{"01:00:00 attempt", "01:00:30 attempt", "02:00:45 attempt", "02:00:45 planned"}},
 		"next run":            {`cron = "0,1 1 * * *"`, unreachable, 2, append(slices.Clone(twoAttempts), "01:01:00 attempt", "01:01:00 planned")},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -152,6 +152,9 @@ func (r *fakeRunner) recordStart(scheduled ScheduledRun) {
 	if scheduled.Late > 0 {
 		line += " late " + scheduled.Late.String()
 	}
+	if scheduled.Task.IsBlackoutDryRun() {
+		line += " in mode " + string(scheduled.Task.Settings.Mode)
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.runs = append(r.runs, line)
@@ -214,10 +217,17 @@ func serve(t *testing.T, duration time.Duration, a *testAgent) error {
 		return attr
 	}})
 	s := newScheduler(a.Ledger, a.Run, cmp.Or(a.Log, slog.New(outcomes)))
-	if s.UsedPercent = a.UsedPercent; a.UsedPercent == nil {
-		s.UsedPercent = func(context.Context, mq.Target) (int, error) { return 0, errors.ErrUnsupported }
+	s.Watch = func(ctx context.Context, target mq.Target, _ time.Duration) (record.Watch, error) {
+		percent, err := a.UsedPercent(ctx, target)
+		if err != nil {
+			return record.Watch{Failures: 1, Error: err.Error()}, nil //nolint:nilerr // as a real watch reports it
+		}
+		return record.Watch{Space: &record.LogSpace{Bytes: 1000, FreeBytes: int64(999 - 10*percent)}}, nil
 	}
-	return s.serve(ctx, a.Tasks)
+	if a.UsedPercent == nil {
+		return s.serve(ctx, a.Tasks, nil)
+	}
+	return s.serve(ctx, a.Tasks, a.Tasks[0].Targets)
 }
 
 // withLedger calls test with a new ledger, which the runner also uses. It runs under
@@ -262,7 +272,5 @@ func (l fakeLedger) ScheduledRuns(_ context.Context, target, _ string, _ int) ([
 func (fakeLedger) ScheduledRunState(context.Context, ledger.ScheduledRun) (string, error) {
 	return "", nil
 }
-
-func (fakeLedger) SetAlarm(context.Context, ledger.Alarm, error) error { return nil }
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -11,6 +10,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"filippo.io/age"
 
 	"github.com/mqhk/mqhk/agent/daemon"
 	"github.com/mqhk/mqhk/agent/service"
@@ -80,8 +81,8 @@ func TestAgentRunsUseCurrentConfiguration(t *testing.T) {
 		writeFile(t, file, strings.Replace(scheduledPolicy, `"apply"`, "\"apply\"\nblackout {\nfrom = \"1990-01-01\"\nto = \"2999-01-01\"\n}", 1))
 		d.Reload(t.Context())
 		dueBeforeWindow := daemon.ScheduledRun{Task: &task, Target: task.Targets[0], Key: "retry", At: time.Date(1988, time.February, 29, 2, 0, 0, 0, time.UTC)}
-		if _, err := d.Run(t.Context(), dueBeforeWindow); !errors.Is(err, daemon.ErrUnscheduled) {
-			t.Fatalf("a retry in a new blackout window returned %v, want %v", err, daemon.ErrUnscheduled)
+		if _, err := d.Run(t.Context(), dueBeforeWindow); err == nil || !strings.Contains(err.Error(), "blackout") {
+			t.Fatalf("a retry in a new blackout window returned %v", err)
 		}
 
 		writeFile(t, file, scheduledPolicy)
@@ -139,5 +140,24 @@ func TestAgentReloads(t *testing.T) {
 		t.Errorf("the new schedule is not in use: %v", record)
 	}
 	expectNotification("STATUS=")
+
+	// A file that the configuration names counts too.
+	key := f.path("mqhk.d", "offsite.key")
+	writeNewKey(t, key)
+	writeFile(t, f.path("mqhk.d", "offsite.hcl"), "store \"offsite\" {\n kind = \"directory\"\n path = \"../offsite\"\n encryption_identity = file(\"offsite.key\")\n}\n")
+	expectNotification("STATUS=")
+	f.must(os.Truncate(key, 0))
+	expectNotification("STATUS=The configuration is invalid; deletions are suspended")
+	writeNewKey(t, key)
+	expectNotification("STATUS=")
 	p.stop(t)
+}
+
+func writeNewKey(t *testing.T, path string) {
+	t.Helper()
+	identity, err := age.GenerateX25519Identity()
+	if err != nil {
+		t.Fatal(err)
+	}
+	writeFile(t, path, identity.String()+"\n")
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/mqhk/mqhk/agent/daemon"
 	"github.com/mqhk/mqhk/agent/record"
@@ -183,8 +184,9 @@ func TestAgentOnPassiveNode(t *testing.T) {
 		for _, task := range []string{"extents", "store-verify", "store-prune-vault"} {
 			s.run(task, "1", run.Done)
 		}
-		if _, err := d.UsedPercent(t.Context(), mq.Target{Name: "QM1", Platform: mq.Multiplatforms, HACluster: true}); !errors.Is(err, errors.ErrUnsupported) {
-			t.Errorf("disk check: %v, want that there is no disk to measure", err)
+		watch, err := d.Watch(t.Context(), mq.Target{Name: "QM1", Platform: mq.Multiplatforms, HACluster: true}, time.Minute)
+		if err != nil || !watch.Standby || watch.Disk != "" {
+			t.Errorf("the watch is %+v (error %v), want a standby without a disk", watch, err)
 		}
 		return nil
 	}); err != nil {

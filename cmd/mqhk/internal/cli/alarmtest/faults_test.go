@@ -224,24 +224,70 @@ func TestFaults(t *testing.T) {
 	}
 }
 
-// The task does not run in this test; only the checks of its default trigger do.
-func TestFailingDiskCheck(t *testing.T) {
+// The task does not run in this test; only the watch does.
+func TestFailingWatch(t *testing.T) {
 	testrun.Integration(t)
 	s := platforms[mq.IBMi].newHealthySite(t)
 	target, err := os.ReadFile(s.path("config/QM1.hcl"))
 	s.check(err)
-	s.write("config/QM1.hcl", strings.Replace(string(target), "{", "{\nlibrary = \"WRONG\"", 1))
+	s.write("config/QM1.hcl", strings.Replace(string(target), "{", "{\nname = \"WRONG\"", 1))
 	s.do("sim advance --agent 20m")
 	s.notify()
 	s.wantQuiet("after a short outage", pager, chat)
 	s.do("sim advance --agent 40m")
 	s.notify()
-	s.wantAlarm("critical task-failed disk check")
+	s.wantAlarm("critical task-failed watch")
 
 	s.write("config/QM1.hcl", string(target))
 	s.do("sim advance --agent 10m")
 	s.notify()
 	s.wantQuiet("after the repair", pager, chat)
+}
+
+// Whatever keeps the tasks from changing a target, the next watch raises the alarm and ends it.
+func TestWatchWithoutApplies(t *testing.T) {
+	testrun.Integration(t)
+	const freeze = "blackout {\nfrom = \"2000-01-01\"\nto = \"2999-01-01\"\n}"
+	watched := map[mq.Platform][]string{
+		mq.IBMi:           {"full ASP", "crash"},
+		mq.Multiplatforms: {"full disk", "crash"},
+		mq.ZOS:            {"offload hangs", "member crashes"},
+	}
+	for name, incidents := range watched {
+		for mode, schedule := range map[string]string{"apply": freeze, "plan": ""} {
+			t.Run(string(name)+"/"+mode, func(t *testing.T) {
+				p := platforms[name]
+				s := p.newHealthySite(t)
+				s.write("config/policy.hcl", fmt.Sprintf("policy \"site\" {\nextends = \"conservative\"\nmode = %q\nschedule {\n%s\n}\n}", mode, schedule))
+				for _, i := range p.incidents {
+					if !slices.Contains(incidents, i.name) {
+						continue
+					}
+					s.do(i.inject + "; sim advance --agent 5m")
+					s.notify()
+					s.wantAlarm(i.want)
+					s.do(i.repair + "; sim advance --agent 5m")
+					s.notify()
+					s.wantQuiet("after the repair of "+i.name, pager)
+				}
+			})
+		}
+	}
+}
+
+func TestRetiringATargetResolvesItsAlarms(t *testing.T) {
+	testrun.Integration(t)
+	p := platforms[mq.Multiplatforms]
+	s := p.newHealthySite(t)
+	s.do("sim init QM2 --platform multiplatforms --pages 64 --configure; run; sim fault QM2 damage SYSTEM.DEFAULT.LOCAL.QUEUE; ? run")
+	s.notify()
+	s.wantAlarm("critical object-damaged")
+	s.check(os.Remove(s.path("config/QM2.hcl")))
+	s.notify()
+	s.wantAlarm("warning no-evidence watched")
+	s.do("target retire QM2")
+	s.notify()
+	s.wantQuiet("after the retirement", pager, chat)
 }
 
 func TestFullDiskStartsAnEarlyRunEachHour(t *testing.T) {

@@ -51,6 +51,7 @@ func (t *trial) run(ctx context.Context) error {
 		return err
 	}
 	simulation := simcli.AgentSimulation{App: t.app, Estate: t.estateDir(), Until: startTime.Add(time.Duration(t.Nights) * day), Jobs: t.jobs(), OnRun: t.onRun}
+	simulation.SkipWatches = true // the simulated disk is unlimited
 	if err := simulation.Run(ctx); err != nil && !errors.Is(err, errRecoveryFailed) {
 		return err
 	}

@@ -27,6 +27,8 @@ type AgentSimulation struct {
 	// OnRun is called after each run. An error ends the simulation. The estate is locked
 	// during the call; use [AgentSimulation.Update] to reach it.
 	OnRun func(daemon.ScheduledRun, record.Record) error
+	// SkipWatches leaves out the watches between the runs, and so the triggers.
+	SkipWatches bool
 
 	now time.Time // the agent's simulated time; syncClocks advances the estate to it before a run or job
 
@@ -73,6 +75,9 @@ func (s *AgentSimulation) Run(ctx context.Context) (err error) {
 		}
 		realWatch := d.Watch
 		d.Watch = func(ctx context.Context, target mq.Target, interval time.Duration) (record.Watch, error) {
+			if s.SkipWatches {
+				return record.Watch{}, nil
+			}
 			if err := s.syncClocks(ctx); err != nil {
 				stop(err)
 				return record.Watch{}, err

@@ -12,7 +12,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-const triggerSettings = "\ntimezone = \"UTC\"\ntrigger { used_percent = 85 }"
+const triggerSettings = applyInUTC + "\ntrigger { used_percent = 85 }"
 
 // fullFrom returns an Agent.UsedPercent that reaches the threshold at the given time of day,
 // and then grows by two points an hour.
@@ -81,11 +81,12 @@ func TestTriggerTreatsTargetsSeparately(t *testing.T) {
 		var runs timeline
 		if err := serve(t, 92*time.Minute, &testAgent{
 			Tasks: tasks, Ledger: db, Log: logs.logger(),
-			UsedPercent: func(ctx context.Context, target mq.Target) (int, error) {
+			UsedPercent: func(_ context.Context, target mq.Target) (int, error) {
 				if target.Name == "QM0" {
-					<-ctx.Done()
+					time.Sleep(time.Minute)
+					return 0, errors.New("timeout")
 				}
-				return map[string]int{"QM2": 97}[target.Name], ctx.Err()
+				return map[string]int{"QM2": 97}[target.Name], nil
 			},
 			Run: func(_ context.Context, s ScheduledRun) (record.Record, error) {
 				runs.add(s.Target.Name)
@@ -94,8 +95,8 @@ func TestTriggerTreatsTargetsSeparately(t *testing.T) {
 		}); err != nil {
 			t.Error(err)
 		}
-		checkLines(t, runs.lines, "00:05:00 QM2", "01:05:00 QM2") // it is too full to wait for growth
-		for _, parts := range [][]string{{"trigger cannot start", "target=QM0"}, {"run failed", "T00:05:00Z", `trigger="the ASP is 97% full (threshold 85%)"`}} {
+		checkLines(t, runs.lines, "00:00:00 QM2", "01:00:00 QM2") // it is too full to wait for growth
+		for _, parts := range [][]string{{"the watch found a problem", "target=QM0"}, {"run failed", "T00:00:00Z", `trigger="the ASP is 97% full (threshold 85%)"`}} {
 			if lines := logs.lines(parts...); len(lines) != 1 {
 				t.Errorf("want one log line with %q, got %q", parts, lines)
 			}
@@ -130,23 +131,20 @@ func TestDefaultTriggerRunsOnlyWhenUsageGrows(t *testing.T) {
 	})
 }
 
-func TestFailedChecksAddAtMostOneLedgerRow(t *testing.T) {
-	for _, test := range []struct {
-		err      error
-		blackout string
-		rows     int64
-	}{
-		{errors.New("no route to host"), "", 1},
-		{errors.New("no route to host"), blackout("00:00", "11:00"), 0},
-		{errors.ErrUnsupported, "", 0},
-	} {
-		tasks := nightlyTasks(t, `cron = "0 23 * * *"`+triggerSettings+test.blackout)
-		withLedger(t, &fakeRunner{}, func(t *testing.T, db *ledger.Ledger) {
-			before, _ := db.LastSeq(t.Context())
-			err := serve(t, 10*time.Hour, &testAgent{Tasks: tasks, Ledger: db, UsedPercent: func(context.Context, mq.Target) (int, error) { return 0, test.err }})
-			if after, _ := db.LastSeq(t.Context()); err != nil || after-before != test.rows {
-				t.Errorf("%+v: got %d rows, error %v", test, after-before, err)
-			}
-		})
-	}
+// Neither a run that takes hours nor a blackout window interrupts the watch.
+func TestWatchContinues(t *testing.T) {
+	tasks := nightlyTasks(t, `cron = "10 0 * * *"`+applyInUTC+blackout("01:00", "03:00"))
+	runner := &fakeRunner{duration: 2 * time.Hour}
+	withLedger(t, runner, func(t *testing.T, db *ledger.Ledger) {
+		var watches timeline
+		if err := serve(t, 179*time.Minute, &testAgent{Tasks: tasks, Ledger: db, Run: runner.run, UsedPercent: func(context.Context, mq.Target) (int, error) {
+			watches.add("watch")
+			return 10, nil
+		}}); err != nil {
+			t.Error(err)
+		}
+		if len(watches.lines) != 36 {
+			t.Errorf("want a watch every five minutes, got %q", watches.lines)
+		}
+	})
 }
