@@ -2,6 +2,7 @@ package monitor
 
 import (
 	"cmp"
+	"fmt"
 
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
@@ -26,6 +27,17 @@ func (r Recoverability) String() string {
 
 // MarshalText implements encoding.TextMarshaler.
 func (r Recoverability) MarshalText() ([]byte, error) { return []byte(r.String()), nil }
+
+// UnmarshalText implements encoding.TextUnmarshaler.
+func (r *Recoverability) UnmarshalText(text []byte) error {
+	for value := NotAssessed; value <= NotRecoverable; value++ {
+		if value.String() == string(text) {
+			*r = value
+			return nil
+		}
+	}
+	return fmt.Errorf("unknown recoverability %q", text)
+}
 
 // ScenarioRecoverability returns the recoverability for one kind of recovery.
 func ScenarioRecoverability(s record.Scenario) Recoverability {

@@ -45,6 +45,15 @@ groups:
           summary: mqhk has a critical finding about {{ or $labels.target "the agent" }}.
           description: Run "mqhk status" on {{ $labels.instance }} to see the finding and its remedy.
 
+      # A target has left the configuration, is no longer watched, or may not be recoverable.
+      - alert: MqhkNoEvidence
+        expr: sum without (task, code) (mqhk_findings{code="no-evidence"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: mqhk cannot show that {{ $labels.target }} is healthy.
+          description: Run "mqhk status" on {{ $labels.instance }} to see which evidence is missing.
+
       - alert: MqhkLogFilesystemFilling
         expr: mqhk_log_filesystem_used_ratio > 0.85
         labels: {severity: warning}

@@ -42,12 +42,14 @@ tests:
       - {series: 'mqhk_findings{target="BAD", code="no-response", severity="critical"}', values: _x28 1 1 1}
       - {series: 'mqhk_findings{target="RETRYING", code="task-failed", severity="critical"}', values: _x28 1 1 1}
       - {series: 'mqhk_findings{target="GOOD", code="not-saved", severity="warning"}', values: 3x30}
+      - {series: 'mqhk_findings{target="DROPPED", code="no-evidence", severity="warning"}', values: 1x30}
     promql_expr_test:
       - eval_time: 30m
         expr: count by (alertname, target) (ALERTS{alertstate="firing"})
         exp_samples:
           - {labels: '{alertname="MqhkCriticalFinding"}', value: 1}
           - {labels: '{alertname="MqhkCriticalFinding", target="BAD"}', value: 1}
+          - {labels: '{alertname="MqhkNoEvidence", target="DROPPED"}', value: 1}
 
   - name: measurements
     interval: 1m

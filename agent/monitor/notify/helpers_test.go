@@ -148,6 +148,11 @@ func newDaemon(t *testing.T, l *ledger.Ledger, config *policies.Configuration) *
 	expected := fleet.Config{Policies: must(config.Find("nightly"))}
 	for _, target := range config.Targets {
 		expected.Targets = append(expected.Targets, target.Target)
+		// A standby needs no other evidence, so the findings are only those that a test records.
+		watch := record.Watch{Target: target.Name, At: time.Now(), Interval: 1000 * time.Hour, Standby: true}
+		if err := l.RecordWatch(t.Context(), watch); err != nil {
+			t.Log(err)
+		}
 	}
 	d := &fakeDaemon{Fleet: fleet.New(l, expected), t: t, ledger: l}
 	d.config.Store(config)
