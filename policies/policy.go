@@ -259,13 +259,10 @@ func (t Task) UsesStrategy() bool {
 	return t.Plugin == "journal" || t.Plugin == "archive" || slices.ContainsFunc(kinds, t.Allow.Has)
 }
 
-// ManagesLog reports whether the task reads the log and decides which segments to keep.
-func (t Task) ManagesLog() bool { return t.usesStrategy() }
-
 // BacksUp reports whether the task takes backups of structures or of the configuration, or on
 // z/OS checks the noted backups of page sets.
 func (t Task) BacksUp() bool {
-	return t.Plugin == "cfbackup" || t.Plugin == "configbackup" || t.ManagesLog() && t.isZOSOnly()
+	return t.Plugin == "cfbackup" || t.Plugin == "configbackup" || t.UsesStrategy() && t.isZOSOnly()
 }
 
 // IsForFiles reports whether the task only deletes or saves other files than those of the log.

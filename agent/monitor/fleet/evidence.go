@@ -121,7 +121,7 @@ func (f *Fleet) evidence(target mq.Target, tasks []expectedTask, now time.Time) 
 // evidence returns the task's part of the evidence. h is nil if the task has never run. since
 // is the time of the target's first watch.
 func (h *history) evidence(task expectedTask, since time.Time) monitor.TaskEvidence {
-	t := monitor.TaskEvidence{Name: task.entry.Name, Plugin: task.Plugin, ManagesLog: task.ManagesLog(), BacksUp: task.BacksUp()}
+	t := monitor.TaskEvidence{Name: task.entry.Name, Plugin: task.Plugin, ManagesLog: task.UsesStrategy(), BacksUp: task.BacksUp()}
 	if h == nil || h.last == nil {
 		return t
 	}

@@ -156,7 +156,7 @@ func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, now time.
 			findings = append(findings, Finding{Target: t.Name, Task: name, Finding: missing})
 		}
 		add(name, task.entry.Settings.Mode, h, findings)
-		if space := evidence.Watch.Space; space != nil && task.ManagesLog() {
+		if space := evidence.Watch.Space; space != nil && task.UsesStrategy() {
 			t.Tasks[len(t.Tasks)-1].Measurements.LogSpace = space
 		}
 	}
