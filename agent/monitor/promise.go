@@ -197,9 +197,17 @@ func gapFindings(gaps map[Promise]proof) []finding.Finding {
 // Supersedes reports whether the watch has looked for the problem that a task has reported.
 // A watch follows every run, so its result is the newer one.
 func (e Evidence) Supersedes(f finding.Finding) bool {
-	isLogDisk := f.Code == finding.DiskFilling && f.Object == e.Watch.Disk && e.Watch.SpaceError == ""
-	return e.Watch.Failures == 0 && (isLogDisk || slices.Contains(e.Watch.Checked, f.Subject())) ||
-		slices.ContainsFunc(e.watchFindings(), func(own finding.Finding) bool { return own.Subject() == f.Subject() })
+	w := e.Watch
+	if slices.ContainsFunc(e.watchFindings(), func(own finding.Finding) bool { return own.Subject() == f.Subject() }) {
+		return true
+	}
+	if w.Failures > 0 {
+		return false
+	}
+	if f.Code == finding.DiskFilling {
+		return w.Disk != "" && f.Object == w.Disk && w.SpaceError == ""
+	}
+	return slices.Contains(w.Checked, f.Subject())
 }
 
 // watchFindings returns the problems that the watch shows. They remain while it fails or is
