@@ -130,7 +130,7 @@ func (r *reader) readGroup(b *block) {
 	}
 	r.check(b, "members", "invalid queue manager name", func(name string) string { return checkManagerName(name, mq.ZOS) })
 	r.check(b, "backup_queue_manager", "not a member", func(name string) string {
-		return unless(slices.Contains(t.Members, name), "%q; %s", name, suggest(name, t.Members))
+		return unless(slices.Contains(t.Members, name), `%q is missing from "members"; %s`, name, suggest(name, t.Members))
 	})
 	r.addTarget(b, t)
 }

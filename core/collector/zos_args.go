@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/transcript"
@@ -48,8 +49,8 @@ func (o *Options) SetGroup(ctx context.Context, args GroupArgs) (warnings []stri
 	}
 	for _, problem := range observed.Findings {
 		// With an incomplete list of members or structures, the job would query only
-		// part of the group.
-		if problem.BlocksDeletion {
+		// part of the group. A member that has left it is a reason to generate a new job.
+		if problem.BlocksDeletion && problem.Code != finding.MemberMismatch {
 			return warnings, fmt.Errorf("transcript %s is incomplete: %s", args.Transcript, problem.Message)
 		}
 		warnings = append(warnings, problem.Message)

@@ -51,6 +51,8 @@ func whyNoBackups(m *zos.Member) string {
 // member, or "".
 func whyLogUnusable(m *zos.Member) string {
 	switch log := m.Log; {
+	case m.Unconfigured:
+		return `it is missing from "members"`
 	case m.Status != zos.MemberActive:
 		return fmt.Sprintf("its status is %s", m.Status)
 	case m.CommandServer == zos.No: // if this is unknown, a response to DISPLAY LOG proves that it works

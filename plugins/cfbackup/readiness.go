@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
@@ -58,7 +59,8 @@ func (r *readiness) add(a answer, format string, args ...any) {
 // checkReadiness checks everything that RECOVER CFSTRUCT needs, for each structure.
 func (pl *planner) checkReadiness() {
 	pl.readiness = map[string]readiness{}
-	doubts := logmap.BlockingFindings(pl.group)
+	// A member that has left the group matters only if a recovery needs its log; see checkLogs.
+	doubts := slices.DeleteFunc(logmap.BlockingFindings(pl.group), func(f finding.Finding) bool { return f.Code == finding.MemberMismatch })
 	for _, s := range pl.group.Structures {
 		isRecoverable, known := s.Recoverable()
 		if known && !isRecoverable {

@@ -48,13 +48,14 @@ func planActions(g *zos.Group, dataSets []*dataSet, config schema.Value) []sdk.A
 }
 
 // commandMember returns the member that issues ALTER SMDS: the data set's owner if it is
-// active, otherwise any active member, or "" if there is none.
+// active and configured, otherwise any such member, or "" if there is none.
 func commandMember(g *zos.Group, owner string) string {
-	if m, ok := g.Member(owner); ok && m.Status == zos.MemberActive {
+	isUsable := func(m *zos.Member) bool { return m.Status == zos.MemberActive && !m.Unconfigured }
+	if m, ok := g.Member(owner); ok && isUsable(m) {
 		return owner
 	}
 	for _, m := range g.Members {
-		if m.Status == zos.MemberActive {
+		if isUsable(&m) {
 			return m.Name
 		}
 	}

@@ -164,7 +164,7 @@ func (s Settings) validate(target mq.Target) error {
 	}
 	for _, value := range slices.Concat(s.BSDS, s.MemberSystems) {
 		if member, _, ok := strings.Cut(value, "="); ok && !target.Owns(member) {
-			return fmt.Errorf(`%q in "bsds" or "member_systems": %s is not a member of %s`, value, member, target.Name)
+			return fmt.Errorf(`%q in "bsds" or "member_systems": %s is not a member of %s; correct the name or add it to "members"`, value, member, target.Name)
 		}
 	}
 	_, err := s.buildJob(newJobName(), mq.IDCAMS, target.Name, "LISTCAT ALL")

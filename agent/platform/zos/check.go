@@ -68,7 +68,9 @@ func (Driver) Preflight(ctx context.Context, querier mq.Querier, target mq.Targe
 		if group, err = zos.Read(ctx, queries, target, wanted); err != nil {
 			return append(results, platform.CheckResult{Description: check.description, Uses: uses, Verdict: platform.Unknown, Detail: err.Error()})
 		}
-		problems := slices.DeleteFunc(slices.Clone(group.Findings), func(f finding.Finding) bool { return slices.Contains(earlierProblems, f) })
+		problems := slices.DeleteFunc(slices.Clone(group.Findings), func(f finding.Finding) bool {
+			return slices.Contains(earlierProblems, f) || f.Code == finding.MemberMismatch // see checkMembers
+		})
 		result := queries.evaluate(problems)
 		result.Description, result.Uses, result.Optional = check.description, uses, check.optional
 		switch queries.neededConnection() {
@@ -92,10 +94,9 @@ func (Driver) Preflight(ctx context.Context, querier mq.Querier, target mq.Targe
 // checkMembers compares the members that the group reports with the configuration.
 func checkMembers(group *zos.Group, target mq.Target, needs platform.Needs) []platform.CheckResult {
 	configured := platform.CheckResult{Description: "every member is configured", Uses: needs.Filter(forAll...), Verdict: platform.Yes, MQSC: true}
-	for _, m := range group.Members {
-		if !target.Owns(m.Name) {
-			configured.Verdict = platform.No
-			configured.Detail = fmt.Sprintf("%s is a member of %s; add it to \"members\"", m.Name, target.Name)
+	for _, f := range group.Findings {
+		if f.Code == finding.MemberMismatch {
+			configured.Verdict, configured.Detail = platform.No, f.Message
 		}
 	}
 	if !needs.Includes(platform.ForBackup) {

@@ -31,6 +31,10 @@ type Member struct {
 	DB2           string // name of the Db2 subsystem
 	DB2Connection string // ACTIVE, PENDING, ...
 
+	// Unconfigured marks a member that the group has but the target does not name. Its log is
+	// read like any other, because a structure recovery needs it, but no action may address it.
+	Unconfigured bool
+
 	// CommandServer says whether the member's command server works. It is Yes if the
 	// member responded to a command that another member routed to it (CMDSCOPE), and No
 	// if it refused or stayed silent while other members responded.

@@ -1,6 +1,7 @@
 package zos
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/core/finding"
@@ -12,8 +13,8 @@ import (
 var groupNamePattern = lazyregexp.New(`(?i)\bIN GROUP ([A-Z][A-Z0-9@#$]{0,3})`)
 
 // readMembers reads the members (queue managers) of the queue-sharing group and their
-// states with DISPLAY GROUP. Members configured in the target are always included, with
-// an unknown state if the response omits them.
+// states with DISPLAY GROUP. Without a complete response, the members configured in the
+// target are included with an unknown state.
 func (r *reader) readMembers() {
 	for _, name := range r.target.Members {
 		r.members[name] = &Member{Name: name, Status: MemberUnknown}
@@ -80,14 +81,16 @@ func (r *reader) parseGroupReport(response mqsc.Response) {
 		r.addFinding(finding.ResponseInvalid, "DISPLAY GROUP: cannot parse the table of members")
 		return
 	}
+	var listed []string
 	for _, row := range table.Rows {
 		name := table.Get(row, "NAME")
 		if name == "" {
 			continue
 		}
+		listed = append(listed, name)
 		m := r.members[name]
 		if m == nil {
-			m = &Member{Name: name}
+			m = &Member{Name: name, Unconfigured: true}
 			r.members[name] = m
 		}
 		m.Number = parseNumber(table.Get(row, "NUM"))
@@ -96,6 +99,34 @@ func (r *reader) parseGroupReport(response mqsc.Response) {
 		m.Version = table.Get(row, "VER")
 		m.DB2 = table.Get(row, "DB2")
 		m.DB2Connection = strings.ToUpper(table.Get(row, "CONNECTION"))
+	}
+	r.reportUnconfiguredMembers()
+	if report.Ended() && len(listed) > 0 {
+		r.removeFormerMembers(listed)
+	}
+}
+
+func (r *reader) reportUnconfiguredMembers() {
+	// The first transcript of a group declares no members, because it is made to find them.
+	if len(r.target.Members) == 0 {
+		return
+	}
+	for _, name := range r.memberNames() {
+		if r.members[name].Unconfigured {
+			r.report(finding.New(finding.MemberMismatch, `%s is a member of the group but is missing from "members"`, name).About(name))
+		}
+	}
+}
+
+// removeFormerMembers removes the configured members that the group does not list, so that
+// each query for them does not fail with a finding of its own. Deletion is blocked, because
+// only an operator can tell that such a member has left the group.
+func (r *reader) removeFormerMembers(listed []string) {
+	for _, name := range r.memberNames() {
+		if !slices.Contains(listed, name) {
+			delete(r.members, name)
+			r.report(finding.New(finding.MemberMismatch, `%s is in "members" but DISPLAY GROUP does not list it`, name).About(name).Blocking())
+		}
 	}
 }
 

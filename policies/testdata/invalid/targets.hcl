@@ -50,7 +50,7 @@ queue_manager "SALES" {
 
 sharing_group "QSG10" { # ERROR: a group name must have 1 to 4 characters
   members              = ["QMA1", "QMA2"]
-  backup_queue_manager = "QMA3" # ERROR: not a member: "QMA3"; did you mean "QMA1"?
+  backup_queue_manager = "QMA3" # ERROR: not a member: "QMA3" is missing from "members"; did you mean "QMA1"?
   connection "sim" {}
 }
 

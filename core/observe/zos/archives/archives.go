@@ -65,6 +65,8 @@ type Log struct {
 	Uncatalogued []bsds.Log
 	// NeededFrom is the oldest RBA that a recovery reads, or 0 if that is unknown.
 	NeededFrom recovery.Position
+
+	unconfigured bool // see zos.Member.Unconfigured
 }
 
 // DataSet is an archive data set, with all its volumes and its catalog entry. A DataSet
@@ -151,7 +153,7 @@ func (b *builder) blockAll(code finding.Code, object, format string, args ...any
 // result returns the member's Log. blocking holds the findings that apply to the whole
 // group.
 func (l *memberLog) result(g *zos.Group, blocking []finding.Finding) Log {
-	log := Log{Member: l.member.Name, DataSets: l.dataSets, Uncatalogued: l.uncatalogued}
+	log := Log{Member: l.member.Name, DataSets: l.dataSets, Uncatalogued: l.uncatalogued, unconfigured: l.member.Unconfigured}
 	log.Inventory = recovery.Inventory{
 		QueueManager: l.member.Name, Incarnation: l.incarnation(g), Observed: g.Observed, WeakestStrategy: recovery.Conservative,
 		SegmentKind: recovery.LogDataSets, Segments: l.segments, Required: l.required, Findings: slices.Concat(blocking, l.findings),

@@ -78,7 +78,12 @@ func (f Facts) Decide(g *zos.Group, rule recovery.RetentionRule, op Operation, e
 	decision := recovery.Decide(f.inventories(blocking), effective)
 	for logIndex, manager := range decision.Managers {
 		for i, verdict := range manager.Verdicts {
-			if verdict.Kind.Deletes() {
+			switch {
+			case !verdict.Kind.Deletes():
+			case f.Logs[logIndex].unconfigured:
+				manager.Verdicts[i] = recovery.Verdict{Kind: recovery.Defer, Reason: string(finding.MemberMismatch),
+					Explanation: `not needed for recovery; its member is missing from "members"`}
+			default:
 				manager.Verdicts[i] = f.Logs[logIndex].DataSets[i].restrict(verdict, op, g.Now.Time)
 			}
 		}
