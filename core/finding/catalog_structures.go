@@ -35,8 +35,9 @@ var structureCatalog = []Entry{
 		Meaning: "A recoverable structure has never been backed up.",
 		Remedy:  "Back it up: apply the cfbackup task, or issue BACKUP CFSTRUCT."},
 	{Code: BackupLate, Severity: Warning,
-		Meaning: "The last backup of a structure is older than twice the interval. After a day, this is critical (CSQE041E).",
-		Remedy:  "Check that the scheduled runs take place and that their backups succeed."},
+		Meaning: "The last backup of a structure, or the last noted backup of a member's page sets, is older than twice the interval. " +
+			"For a structure, this is critical after a day (CSQE041E).",
+		Remedy: "Check that the cfbackup task is in mode apply, that its scheduled runs take place, and that their backups succeed."},
 	{Code: BackupFailed, Severity: Warning,
 		Meaning: "A backup failed (CSQE106E). The previous one remains valid.",
 		Remedy:  "Correct the cause, then back up the structure again."},

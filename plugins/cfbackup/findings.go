@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
@@ -86,7 +87,9 @@ func recoverCommand(s zos.Structure) string { return "RECOVER CFSTRUCT(" + s.Nam
 func (pl *planner) backupFindings(plan structurePlan) []finding.Finding {
 	var found []finding.Finding
 	interval := pl.config.Duration("interval")
-	if age, ok := pl.age(plan.Backup.EndedAt); ok && plan.Backup.Taken() && age >= min(2*interval, day) {
+	// A daily backup is not late when it has only just become due.
+	maxAge := min(2*interval, max(day, interval+time.Hour))
+	if age, ok := pl.age(plan.Backup.EndedAt); ok && plan.Backup.Taken() && age >= maxAge {
 		f := pl.newFinding(finding.BackupLate, plan.Name, "its last backup ended at %s, %s ago; the interval is %s",
 			plan.Backup.EndedAt, formatDuration(age), formatDuration(interval))
 		if age >= day { // MQ itself then issues CSQE041E

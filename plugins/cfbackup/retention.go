@@ -60,7 +60,7 @@ func (pl *planner) checkBSDSCapacity(m *zos.Member) (finding.Finding, bool) {
 			bytes += float64(plan.size.Value)
 		}
 	}
-	rate, logSize := logmap.ArchiveRateOf(m, pl.group.Observed), activeLogSize(m)
+	rate, logSize := logmap.ArchiveRateOf(m, pl.group.Observed, day), activeLogSize(m)
 	if bytes == 0 || logSize <= 0 || rate.Capacity.Value <= 0 {
 		return finding.Finding{}, false
 	}
@@ -104,7 +104,7 @@ func archiveLifetime(m zos.Member, now time.Time) (lifetime time.Duration, limit
 		const maxDays = 36500 // a time.Duration can hold this
 		lifetime, limit = time.Duration(min(days.Value, maxDays))*day, fmt.Sprintf("ARCRETN(%d)", days.Value)
 	}
-	rate := logmap.ArchiveRateOf(&m, now)
+	rate := logmap.ArchiveRateOf(&m, now, day)
 	if d, ok := rate.Lifetime(); ok && (limit == "" || d < lifetime) {
 		return d, fmt.Sprintf("MAXARCH(%d), at %.1f logs an hour,", cmp.Or(rate.Capacity.Value, bsds.MaxArchives), rate.PerHour)
 	}

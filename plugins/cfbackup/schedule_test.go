@@ -46,11 +46,13 @@ func TestSchedule(t *testing.T) {
 		change        change
 		want, finding string
 	}{
-		"healthy":       {nil, age(119 * time.Minute), all, ""},
-		"oldest first":  {nil, age(time.Minute), others + " APP1@QMBK", ""},
-		"late":          {nil, age(2 * time.Hour), all, "warning backup-late APP1 {7200 seconds}"},
-		"a day old":     {nil, age(day), all, "critical backup-late APP1"},
-		"window closed": {map[string]any{"backup_window": "03:00-05:00"}, age(time.Hour), "APP1@QMBK", ""},
+		"healthy":         {nil, age(119 * time.Minute), all, ""},
+		"oldest first":    {nil, age(time.Minute), others + " APP1@QMBK", ""},
+		"late":            {nil, age(2 * time.Hour), all, "warning backup-late APP1 {7200 seconds}"},
+		"a day old":       {nil, age(day), all, "critical backup-late APP1"},
+		"daily, just due": {map[string]any{"interval": day}, age(day + time.Minute), all, ""},
+		"daily, late":     {map[string]any{"interval": day}, age(25 * time.Hour), all, "critical backup-late APP1"},
+		"window closed":   {map[string]any{"backup_window": "03:00-05:00"}, age(time.Hour), "APP1@QMBK", ""},
 		"window open, empty": {map[string]any{"backup_window": "22:00-05:00"}, func(g *zos.Group, s *zos.Structure, _ *zos.Member) {
 			s.SizeUsed, g.Structures[1].SizeUsed, g.Structures[2].SizeUsed, g.DataSets = zos.KnownNumber(10), zos.KnownNumber(11), zos.Number{}, nil
 		}, "APP1@QMBK", ""},

@@ -271,27 +271,14 @@ func EntryLifetime(capacity int, perHour float64) (time.Duration, bool) {
 	return time.Duration(nanoseconds), true
 }
 
-// ArchivesPerHour returns the archiving rate of a log copy, measured over the given
-// period before its newest archive log. It returns false unless at least two archive logs
-// ended in that period, at different times.
-func (r *Report) ArchivesPerHour(logCopy int, period time.Duration) (float64, bool) {
-	var ends []time.Time
+// ArchivesSince returns the number of archive logs of copy 1 or 2 that ended after a
+// time.
+func (r *Report) ArchivesSince(logCopy int, since time.Time) int {
+	count := 0
 	for _, log := range r.archivesByAge(logCopy) {
-		if !log.EndTime.IsZero() {
-			ends = append(ends, log.EndTime)
+		if log.EndTime.After(since) {
+			count++
 		}
 	}
-	slices.SortFunc(ends, time.Time.Compare)
-	if len(ends) < 2 {
-		return 0, false
-	}
-	newest := ends[len(ends)-1]
-	for len(ends) > 0 && newest.Sub(ends[0]) > period {
-		ends = ends[1:]
-	}
-	span := newest.Sub(ends[0])
-	if len(ends) < 2 || span <= 0 {
-		return 0, false
-	}
-	return float64(len(ends)-1) / span.Hours(), true
+	return count
 }

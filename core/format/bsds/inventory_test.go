@@ -239,9 +239,8 @@ func TestEntryLifetime(t *testing.T) {
 	}
 }
 
-// A report with 1000 archive logs, one per minute, has a rate of 60 per hour. A rate
-// needs at least two different end times.
-func TestInventoryAndArchiveRate(t *testing.T) {
+// The report has 1000 archive logs, one per minute.
+func TestInventoryAndArchivesSince(t *testing.T) {
 	var report bsds.Report
 	for i := range 1000 {
 		start, _ := bsds.NewRBA(uint64(i+1)*0x1000, bsds.Width6)
@@ -249,20 +248,11 @@ func TestInventoryAndArchiveRate(t *testing.T) {
 		report.Archive[0] = append(report.Archive[0], bsds.Log{DataSet: "A", Start: start, End: end,
 			EndTime: time.Date(2026, 1, 28, 0, 0, 0, 0, time.UTC).Add(time.Duration(i) * time.Minute)})
 	}
-	// The first argument of ArchivesPerHour and Inventory selects log copy 1.
-	rate, ok := report.ArchivesPerHour(1, 2*time.Hour)
-	if !ok || rate != 60 {
-		t.Fatalf("ArchivesPerHour = %g, %v, want 60", rate, ok)
+	// The first argument of ArchivesSince and Inventory selects log copy 1.
+	if got := report.ArchivesSince(1, report.Archive[0][939].EndTime); got != 60 {
+		t.Errorf("ArchivesSince = %d, want 60", got)
 	}
 	if inventory := report.Inventory(1); inventory.Entries != 1000 || inventory.Oldest.Start.String() != "000000001000" || inventory.Newest.End.String() != "0000003E8FFF" {
 		t.Errorf("Inventory(1) = %+v, want 1000 entries from RBA 1000 to 3E8FFF", inventory)
-	}
-	report.Archive[0] = report.Archive[0][:1]
-	if _, ok := report.ArchivesPerHour(1, time.Hour); ok {
-		t.Error("got a rate from a single archive log")
-	}
-	report.Archive[0] = append(report.Archive[0], report.Archive[0][0])
-	if rate, ok := report.ArchivesPerHour(1, time.Hour); ok {
-		t.Errorf("got rate %g from two archive logs with the same end time", rate)
 	}
 }

@@ -1,6 +1,7 @@
 package logmap
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/mqhk/mqhk/core/format/bsds"
@@ -13,15 +14,15 @@ import (
 // use an archive log whose entry was overwritten (IBM topic q006070_).
 type ArchiveRate struct {
 	Capacity  zos.Number // entries per log copy: the MAXARCH parameter, at most 1000
-	PerHour   float64    // archive logs written per hour and log copy, over the last day
+	PerHour   float64    // archive logs written per hour and log copy
 	RateKnown bool
 }
 
-// ArchiveRateOf returns the BSDS capacity and the archiving rate of m. The rate comes
-// from the times of the archive logs in the BSDS. If now is not zero, the rate is
-// corrected for a member that has written almost no logs in the 24 hours before now.
-func ArchiveRateOf(m *zos.Member, now time.Time) ArchiveRate {
-	const day = 24 * time.Hour
+// ArchiveRateOf returns the BSDS capacity of m, and its average archiving rate over the
+// period before now. The period is at least a day, so that a burst counts as the logs that
+// it wrote and not as a rate that lasts. If now is zero, the period ends with the newest
+// archive log.
+func ArchiveRateOf(m *zos.Member, now time.Time, period time.Duration) ArchiveRate {
 	var rate ArchiveRate
 	if capacity := m.ArchiveCapacity(); capacity.Known {
 		rate.Capacity = zos.KnownNumber(min(max(capacity.Value, 0), bsds.MaxArchives))
@@ -30,20 +31,36 @@ func ArchiveRateOf(m *zos.Member, now time.Time) ArchiveRate {
 		return rate
 	}
 	const firstCopy = 1 // MQ can write each archive log twice, as copy 1 and copy 2
-	rate.PerHour, rate.RateKnown = m.BSDS.ArchivesPerHour(firstCopy, day)
+	inventory := m.BSDS.Inventory(firstCopy)
+	if inventory.Newest.EndTime.After(now) { // the BSDS may use local time
+		now = inventory.Newest.EndTime
+	}
 	if now.IsZero() {
 		return rate
 	}
-	inLastDay := 0
-	for _, log := range m.BSDS.Archive[firstCopy-1] {
-		if log.EndTime.After(now.Add(-day)) {
-			inLastDay++
-		}
-	}
-	if !rate.RateKnown || inLastDay < 2 { // the member is nearly idle, so the rate from the BSDS would be too high
-		rate.PerHour, rate.RateKnown = float64(inLastDay)/day.Hours(), true
-	}
+	period = max(period, day)
+	count := m.BSDS.ArchivesSince(firstCopy, now.Add(-period))
+
+	// The BSDS of a young or very busy member covers only a part of the period.
+	begin := cmp.Or(inventory.Oldest.StartTime, inventory.Oldest.EndTime)
+	period = min(period, max(now.Sub(begin), rate.shortestPeriod(count)))
+	rate.PerHour = float64(count) / period.Hours()
+	rate.RateKnown = true
 	return rate
+}
+
+const day = 24 * time.Hour
+
+// shortestPeriod returns the shortest period over which count archive logs are averaged.
+// Less than a day gives a rate only if the logs take a tenth of the BSDS, because waiting
+// for more data could then lose entries.
+func (rate ArchiveRate) shortestPeriod(count int) time.Duration {
+	const fewLogs = 5
+	capacity := cmp.Or(int(rate.Capacity.Value), bsds.MaxArchives)
+	if count <= fewLogs || count < capacity/10 {
+		return day
+	}
+	return time.Minute
 }
 
 // Lifetime returns how long an entry stays in the inventory, assuming the largest

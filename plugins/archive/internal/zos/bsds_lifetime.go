@@ -7,7 +7,10 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/core/observe/zos/archives"
 	"github.com/mqhk/mqhk/core/observe/zos/logmap"
+	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
@@ -31,7 +34,8 @@ type bsdsLifetime struct {
 func (l bsdsLifetime) isKnown() bool { return l.Capacity.Known && l.RateKnown }
 
 // estimateBSDSLifetime estimates the lifetime of a member's BSDS entries from the
-// capacity of the BSDS and the rate at which the member writes archive logs.
+// capacity of the BSDS and the rate at which the member has written archive logs since
+// its oldest backup.
 func (p *planner) estimateBSDSLifetime(member string) bsdsLifetime {
 	var estimate bsdsLifetime
 	estimate.oldestBackup, estimate.backupAge, estimate.hasBackup = p.oldestBackup(member)
@@ -39,7 +43,8 @@ func (p *planner) estimateBSDSLifetime(member string) bsdsLifetime {
 	if !ok {
 		return estimate
 	}
-	estimate.ArchiveRate = logmap.ArchiveRateOf(m, p.group.Observed)
+	// One busy day does not change a forecast for weeks.
+	estimate.ArchiveRate = logmap.ArchiveRateOf(m, p.group.Observed, estimate.backupAge)
 	estimate.manualSwitches = float64(p.request.Config.Int(switchesPerDaySetting)) / 24
 	estimate.PerHour += estimate.manualSwitches
 	estimate.lifetime, ok = estimate.Lifetime()
@@ -93,6 +98,50 @@ func (p *planner) bsdsLifetimeFindings(member string, estimate bsdsLifetime) []f
 		member, estimate.Capacity.Value, estimate.formatRate(), recoverypoint.FormatAge(estimate.lifetime), recoverypoint.FormatAge(estimate.backupAge), estimate.oldestBackup).
 		About(member).WithRemedy("If that backup no longer exists, end its note or set page_set_generations. "+
 		"Otherwise the BSDS needs %.0f entries: raise MAXARCH (at most 1000: SET LOG, CSQ6LOGP), or use larger active logs.", math.Ceil(2*estimate.backupAge.Hours()*estimate.PerHour))}
+}
+
+// bsdsFindings returns at most one finding about the room in a member's BSDS: the more
+// severe of the forecasts for the next day and for the life of a backup.
+func (p *planner) bsdsFindings(log *archives.Log, estimate bsdsLifetime) []finding.Finding {
+	found := p.bsdsLifetimeFindings(log.Member, estimate)
+	if severity, _ := finding.MaxSeverity(found); severity == finding.Critical {
+		return found
+	}
+	if f, ok := p.checkBSDSRoom(log); ok {
+		return []finding.Finding{f}
+	}
+	return found
+}
+
+// checkBSDSRoom reports a BSDS that, at the rate of the last day, overwrites a needed entry
+// within a day, which is the usual time between two runs. The finding does not block
+// deletion, because the needed logs are still known.
+func (p *planner) checkBSDSRoom(log *archives.Log) (finding.Finding, bool) {
+	m, ok := p.group.Member(log.Member)
+	if !ok || m.Status.Down() || m.BSDS == nil || log.NeededFrom == 0 {
+		return finding.Finding{}, false
+	}
+	rate := logmap.ArchiveRateOf(m, p.group.Observed, day)
+	if !rate.Capacity.Known {
+		return finding.Finding{}, false
+	}
+	needed := 0
+	for _, entry := range m.BSDS.Archive[0] {
+		if recovery.Position(entry.End.Value()) >= log.NeededFrom {
+			needed++
+		}
+	}
+	free := max(int(rate.Capacity.Value)-needed, 0)
+	left, ok := bsds.EntryLifetime(free, rate.PerHour)
+	if !ok || left >= min(day, p.untilOldestBackupEnds(m.Name)) {
+		return finding.Finding{}, false
+	}
+	return p.newFinding(finding.SegmentAtRisk,
+		"%s: the BSDS holds %d archive logs per copy, and recovery needs %d; at %s archive logs a day, a needed entry is overwritten in %s",
+		m.Name, rate.Capacity.Value, needed, perDay(rate.PerHour), recoverypoint.FormatAge(left)).
+		About(m.Name).WithSeverity(finding.Critical).WithMeasurement(left.Seconds(), finding.Seconds).
+		WithRemedy("Raise MAXARCH (at most 1000: SET LOG, CSQ6LOGP), or take and note a page set backup now and end the notes of the oldest. " +
+			"Larger active logs need fewer entries."), true
 }
 
 // missingData explains why the lifetime cannot be estimated.

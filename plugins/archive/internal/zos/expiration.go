@@ -63,7 +63,7 @@ func (p *planner) estimateRangeEnds(log *archives.Log) rangeEnds {
 		}
 		previousFrom = end.required.From
 		backupsRemaining := max(maxBackups-newerBackups, 1)
-		end.remaining = time.Duration(backupsRemaining) * p.request.Config.Duration(pageSetIntervalSetting)
+		end.remaining = time.Duration(backupsRemaining) * p.pageSetInterval()
 		end.event = fmt.Sprintf("%d more page set backups are noted", backupsRemaining)
 	}
 	return ends
@@ -126,7 +126,7 @@ func (p *planner) earlyExpirations(log *archives.Log, ends rangeEnds) []earlyExp
 			continue
 		}
 		end, ok := ends.longestNeededAt(log.Inventory.Segments[i].To)
-		neededFor, untilNextBackup := defaultLookahead, p.request.Config.Duration(pageSetIntervalSetting)
+		neededFor, untilNextBackup := defaultLookahead, p.pageSetInterval()
 		if ok && end.event != "" {
 			neededFor = end.remaining
 		}

@@ -2,15 +2,18 @@ package zos
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/format/idcams"
 	"github.com/mqhk/mqhk/core/mq"
 	observezos "github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
+	"github.com/mqhk/mqhk/core/observe/zos/logmap"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/sim/zos/zostest"
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
@@ -249,8 +252,7 @@ func TestBSDSLifetimeTooShort(t *testing.T) {
 	quietest := func(g *observezos.Group) *observezos.Member {
 		quiet := &g.Members[0]
 		for i := range g.Members {
-			// Compare the rates of log copy 1 over one day.
-			if rate, _ := g.Members[i].BSDS.ArchivesPerHour(1, day); rate < rateOnly(quiet.BSDS.ArchivesPerHour(1, day)) {
+			if logmap.ArchiveRateOf(&g.Members[i], g.Observed, day).PerHour < logmap.ArchiveRateOf(quiet, g.Observed, day).PerHour {
 				quiet = &g.Members[i]
 			}
 		}
@@ -313,20 +315,131 @@ func TestBSDSLifetimeTooShort(t *testing.T) {
 	}
 }
 
-// rateOnly drops the second result of ArchivesPerHour.
-func rateOnly(rate float64, _ bool) float64 { return rate }
+// A burst counts as the entries that it used. A BSDS that will soon overwrite a needed entry
+// is critical, however little time it covers.
+func TestBSDSRoom(t *testing.T) {
+	type phase struct {
+		logs int
+		each time.Duration // to fill one log
+	}
+	quiet := phase{4, 10 * day}
+	for name, c := range map[string]struct {
+		phases    []phase // oldest first; the last ends now
+		backupAge time.Duration
+		want      string
+	}{
+		"three logs in ten minutes":          {[]phase{quiet, {1, 5 * day}, {2, 5 * time.Minute}}, 5 * day, ""},
+		"a batch job, monthly backups":       {[]phase{quiet, {60, time.Minute}}, 30 * day, ""},
+		"a young member's first three logs":  {[]phase{{3, 3 * time.Minute}}, 10 * time.Minute, ""},
+		"a young member at a moderate rate":  {[]phase{{60, 10 * time.Minute}}, 10 * time.Hour, ""},
+		"a young and busy member":            {[]phase{{60, time.Minute}}, time.Hour, "critical"},
+		"a full BSDS that covers 17 hours":   {[]phase{{500, 2 * time.Minute}}, time.Hour, "critical"},
+		"a quiet member that became busy":    {[]phase{quiet, {260, time.Minute}}, 5 * day, "critical"},
+		"half of the entries are needed":     {[]phase{{500, time.Hour}}, 11 * day, "warning"},
+		"less than a day's entries are left": {[]phase{{500, time.Hour}}, 20 * day, "critical"},
+		"a full BSDS with a recent backup":   {[]phase{{500, time.Hour}}, 2 * day, ""},
+	} {
+		report := &bsds.Report{}
+		log := archives.Log{Member: "QMA1"}
+		at := zostest.Now
+		for _, phase := range c.phases {
+			at = at.Add(-time.Duration(phase.logs) * phase.each)
+		}
+		for _, phase := range c.phases {
+			for range phase.logs {
+				start, _ := bsds.NewRBA(uint64(len(report.Archive[0])+1)*0x1000, bsds.Width6)
+				end, _ := start.Add(0xFFF)
+				report.Archive[0] = append(report.Archive[0], bsds.Log{Start: start, End: end, StartTime: at, EndTime: at.Add(phase.each)})
+				at = at.Add(phase.each)
+				if log.NeededFrom == 0 && zostest.Now.Sub(at) < c.backupAge {
+					log.NeededFrom = recovery.Position(start.Value())
+				}
+			}
+		}
+		member := observezos.Member{Name: "QMA1", Status: observezos.MemberActive, BSDS: report}
+		member.Log.Parameters = observezos.Parameters{"MAXARCH": "500"}
+		g := &observezos.Group{Name: "QSG1", Observed: zostest.Now, Members: []observezos.Member{member}}
+		noteOldBackup(g, "QMA1", c.backupAge)
+		p := newPlanner(g, archives.Facts{}, newGroupRequest(t, recovery.Conservative, nil))
+		found := p.bsdsFindings(&log, p.estimateBSDSLifetime("QMA1"))
+		if got := plantest.Severity(sdk.Plan{Findings: found}, finding.SegmentAtRisk); got != c.want || len(found) > 1 {
+			t.Errorf("%s: %q, want %q: %v", name, got, c.want, found)
+		}
+	}
+}
+
+// A busy member's BSDS has room if the next page set backup releases entries in time.
+func TestOldestBackupEnds(t *testing.T) {
+	g := &observezos.Group{Observed: zostest.Now}
+	noteOldBackup(g, "QMA1", 20*time.Hour)
+	for _, c := range []struct {
+		generations int64
+		interval    time.Duration
+		ends        bool
+	}{{1, day, true}, {0, day, false}, {2, day, false}, {1, 12 * time.Hour, false}} {
+		settings := map[string]any{generationsSetting: c.generations, pageSetIntervalSetting: c.interval}
+		p := newPlanner(g, archives.Facts{}, newGroupRequest(t, recovery.Aggressive, settings))
+		if got := p.untilOldestBackupEnds("QMA1"); (got < day) != c.ends {
+			t.Errorf("%+v: the backup ends in %s", c, got)
+		}
+	}
+}
+
+func TestLatePageSetBackups(t *testing.T) {
+	for name, c := range map[string]struct {
+		daysAgo  []float64
+		interval time.Duration
+		status   observezos.MemberStatus
+		late     bool
+	}{
+		"daily, after a weekend":      {daysAgo: []float64{3, 4, 5}},
+		"daily, stopped":              {daysAgo: []float64{5, 6, 7}, late: true},
+		"four a day, stopped":         {daysAgo: []float64{5, 5.25, 5.5, 5.75}, late: true},
+		"daily, stopped again":        {daysAgo: []float64{5, 6, 7, 40, 41}, late: true},
+		"weekly":                      {daysAgo: []float64{8, 15}},
+		"weekly, with an extra one":   {daysAgo: []float64{6, 7, 14, 21}},
+		"weekly, stopped":             {daysAgo: []float64{15, 22, 29}, late: true},
+		"first week":                  {daysAgo: []float64{7}},
+		"first week, with a rerun":    {daysAgo: []float64{7, 7.1}},
+		"only one, long ago":          {daysAgo: []float64{9}, late: true},
+		"monthly":                     {daysAgo: []float64{31, 62}},
+		"90 days, whatever the notes": {daysAgo: []float64{90, 200, 310}, late: true},
+		"a note from the future":      {daysAgo: []float64{-30, 90}, late: true},
+		"set to a day":                {daysAgo: []float64{2.1}, interval: day, late: true},
+		"set to a month":              {daysAgo: []float64{40, 41}, interval: 30 * day},
+		"a stopped member":            {daysAgo: []float64{90}, status: observezos.MemberInactive},
+		"no note":                     {},
+	} {
+		g := &observezos.Group{Name: "QSG1", Observed: zostest.Now}
+		for i := range 2 {
+			member := "QMA" + strconv.Itoa(i+1)
+			g.Members = append(g.Members, observezos.Member{Name: member, Status: c.status})
+			for _, days := range c.daysAgo {
+				noteOldBackup(g, member, time.Duration(days*float64(day)))
+			}
+		}
+		settings := map[string]any{}
+		if c.interval > 0 {
+			settings[pageSetIntervalSetting] = c.interval
+		}
+		found := newPlanner(g, archives.Facts{}, newGroupRequest(t, recovery.Conservative, settings)).latePageSetFindings()
+		if len(found) > 1 || (len(found) == 1) != c.late {
+			t.Errorf("%s: %v, want late = %t", name, found, c.late)
+		}
+	}
+}
 
 // noteOldBackup records that member's page sets were backed up the given time ago.
 func noteOldBackup(g *observezos.Group, member string, ago time.Duration) {
 	g.Notes = append(g.Notes, observezos.Note{On: member, ID: "99", Kind: observezos.NotePageSets, At: g.Observed.Add(-ago)})
 }
 
-// makeIdle moves a member's archive logs two days into the past.
+// makeIdle moves a member's archive logs a week into the past.
 func makeIdle(m *observezos.Member) {
 	for logCopy := range m.BSDS.Archive {
 		for i := range m.BSDS.Archive[logCopy] {
 			log := &m.BSDS.Archive[logCopy][i]
-			log.StartTime, log.EndTime = log.StartTime.Add(-2*day), log.EndTime.Add(-2*day)
+			log.StartTime, log.EndTime = log.StartTime.Add(-7*day), log.EndTime.Add(-7*day)
 		}
 	}
 }

@@ -89,8 +89,9 @@ func (p *planner) collectFindings() {
 		p.findings = append(p.findings, p.unitOfWorkFindings(log.Member)...)
 		p.findings = append(p.findings, p.catalogFindings(log)...)
 		p.findings = append(p.findings, p.expirationFindings(log, p.rangeEnds[i])...)
-		p.findings = append(p.findings, p.bsdsLifetimeFindings(log.Member, p.bsdsLifetimes[i])...)
+		p.findings = append(p.findings, p.bsdsFindings(log, p.bsdsLifetimes[i])...)
 	}
+	p.findings = append(p.findings, p.latePageSetFindings()...)
 	if p.request.Retention.MinAge > 0 {
 		p.findings = append(p.findings, p.newFinding(finding.NotChecked,
 			"min_age = %s blocks all deletion: on z/OS, mqhk does not record when an archive log stopped being needed", p.request.Retention.MinAge))
@@ -150,8 +151,9 @@ func Fields() []schema.Field {
 		{Name: generationsSetting, Kind: schema.Int, Default: int64(0), Min: 0, Max: 1000,
 			Doc: "z/OS: number of page set backups that the site retains per member; 0 retains every backup " +
 				"whose note has not ended. All strategies except aggressive keep the log for one more."},
-		{Name: pageSetIntervalSetting, Kind: schema.Duration, Default: day, Min: int64(time.Hour), Max: int64(366 * day),
-			Doc: "z/OS: interval between page set backups. Used to estimate how long archive logs are needed."},
+		{Name: pageSetIntervalSetting, Kind: schema.Duration, Default: time.Duration(0), Min: 0, Max: int64(366 * day),
+			Doc: "z/OS: interval between page set backups. A newest backup older than twice the interval is a warning. " +
+				"With 0, that age follows from the notes, and the estimate of how long archive logs are needed assumes a day."},
 		{Name: structureIntervalSetting, Kind: schema.Duration, Default: time.Hour, Min: int64(time.Minute), Max: int64(day),
 			Doc: "z/OS: interval between structure backups (the interval of " +
 				"cfbackup). Used to estimate how long archive logs are needed."},
@@ -160,6 +162,6 @@ func Fields() []schema.Field {
 				"eligible data sets, or copy 2 in a tie. A run never prunes both."},
 		{Name: switchesPerDaySetting, Kind: schema.Int, Default: int64(1), Min: 0, Max: 24 * 60,
 			Doc: "z/OS: number of ARCHIVE LOG commands that the site's jobs issue per member and day, " +
-				"including those for cfbackup recovery sets. Added to the archive rate of the last day."},
+				"including those for cfbackup recovery sets. Added to the observed archive rate."},
 	}
 }
