@@ -34,7 +34,7 @@ var promises = []struct {
 	{Running, Evidence.running, []finding.Code{finding.QueueManagerNotRunning}},
 	{Room, Evidence.room, []finding.Code{finding.DiskFilling, finding.LogFull, finding.SegmentAtRisk}},
 	{IsRecoverable, Evidence.recoverable, []finding.Code{finding.GuaranteeViolated, finding.SegmentMissing, finding.SegmentDamaged, finding.NoRoomToRestore}},
-	{BackedUp, Evidence.backedUp, []finding.Code{finding.BackupUnusable, finding.BackupIncomplete}},
+	{BackedUp, Evidence.backedUp, []finding.Code{finding.NeverBackedUp, finding.BackupLate, finding.BackupUnusable, finding.BackupIncomplete}},
 }
 
 // PromiseState says what the evidence for a promise shows.
