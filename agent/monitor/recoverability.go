@@ -2,6 +2,7 @@ package monitor
 
 import (
 	"cmp"
+	"fmt"
 
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
@@ -22,6 +23,20 @@ const (
 
 func (r Recoverability) String() string {
 	return [...]string{"not-assessed", "yes", "after-restore", "unknown", "no"}[r]
+}
+
+// MarshalText implements encoding.TextMarshaler.
+func (r Recoverability) MarshalText() ([]byte, error) { return []byte(r.String()), nil }
+
+// UnmarshalText implements encoding.TextUnmarshaler.
+func (r *Recoverability) UnmarshalText(text []byte) error {
+	for value := NotAssessed; value <= NotRecoverable; value++ {
+		if value.String() == string(text) {
+			*r = value
+			return nil
+		}
+	}
+	return fmt.Errorf("unknown recoverability %q", text)
 }
 
 // ScenarioRecoverability returns the recoverability for one kind of recovery.

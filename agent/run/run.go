@@ -152,7 +152,13 @@ func Run(ctx context.Context, opts Options) (record.Record, error) {
 		}
 		return rec, fmt.Errorf("%w: %w", ErrNotRecorded, err)
 	}
-	rec.Targets = r.forEachTarget(ctx, jobs, r.runByMode)
+	rec.Targets = r.forEachTarget(ctx, jobs, func(ctx context.Context, jobs []job, out []record.Target) {
+		r.runByMode(ctx, jobs, out)
+		if r.RecordLogSpace {
+			r.watchTarget(ctx, jobs[0].target, out)
+		}
+	})
+	rec.Run.SimulatedTimes = r.simulatedTimes(context.WithoutCancel(ctx))
 	jobs = r.skipLockedTargets(ctx, jobs, &rec)
 	for i, j := range jobs {
 		if t := &rec.Targets[i]; j.lease.TakenFrom != "" {
@@ -497,7 +503,10 @@ type Options struct {
 	// After is used to wait. The default is time.After.
 	After func(time.Duration) <-chan time.Time
 	// RecordLogSpace makes [Run], and on IBM i also [Plan], set record.Target.LogSpace, which needs further queries.
+	// Run then also watches each target; Managed and WatchInterval are for its [record.Watch].
 	RecordLogSpace bool
+	Managed        bool
+	WatchInterval  time.Duration
 	// BytesToFree, if positive, adds to each plan a report on how to free that much space
 	// by relaxing the policy.
 	BytesToFree int64
@@ -509,6 +518,8 @@ type Options struct {
 	Ledger *ledger.Ledger
 	// Backends holds the open stores themselves, by the same names as Stores.
 	Backends map[string]store.Store
+	// StoreAccess describes the stores for record.Target.Stores.
+	StoreAccess []record.Store
 	// StateStore has the documents of tasks without a store. It may be nil.
 	StateStore *store.Documents
 	// Constraints returns the retention constraints of all tasks in mode apply

@@ -256,14 +256,3 @@ func retentionConstraints(list []policies.Policy) func(mq.Target) []run.Constrai
 func (s *Session) knownPolicies() []policies.Policy {
 	return slices.Concat(s.Config.Policies, cmp.Or(s.whole, s).Policies)
 }
-
-// resolvePath resolves the value of a setting in a configuration file in dir.
-func resolvePath(dir, path string) string {
-	if home, err := os.UserHomeDir(); err == nil && strings.HasPrefix(path, "~/") {
-		return filepath.Join(home, path[1:])
-	}
-	if path == "" || filepath.IsAbs(path) {
-		return path
-	}
-	return filepath.Join(dir, path)
-}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
@@ -86,7 +87,9 @@ func recoverCommand(s zos.Structure) string { return "RECOVER CFSTRUCT(" + s.Nam
 func (pl *planner) backupFindings(plan structurePlan) []finding.Finding {
 	var found []finding.Finding
 	interval := pl.config.Duration("interval")
-	if age, ok := pl.age(plan.Backup.EndedAt); ok && plan.Backup.Taken() && age >= min(2*interval, day) {
+	// A daily backup is not late when it has only just become due.
+	maxAge := min(2*interval, max(day, interval+time.Hour))
+	if age, ok := pl.age(plan.Backup.EndedAt); ok && plan.Backup.Taken() && age >= maxAge {
 		f := pl.newFinding(finding.BackupLate, plan.Name, "its last backup ended at %s, %s ago; the interval is %s",
 			plan.Backup.EndedAt, formatDuration(age), formatDuration(interval))
 		if age >= day { // MQ itself then issues CSQE041E
@@ -138,14 +141,9 @@ func backupRemedy(e zos.Event) string {
 
 // connectionFindings reports members that have failed, or cannot reach a structure or Db2.
 func (pl *planner) connectionFindings() []finding.Finding {
-	var found []finding.Finding
+	found := pl.group.FailedMembers()
 	structures := append([]zos.Structure{pl.group.Admin}, pl.group.Structures...)
 	for _, m := range pl.group.Members {
-		if m.Status == zos.MemberFailed {
-			f := pl.newFinding(finding.QueueManagerNotRunning, m.Name, "it has ended abnormally").WithRemedy("Find the cause in its job log, and issue START QMGR.")
-			f.BlocksDeletion = false // its BSDS shows which logs it needs
-			found = append(found, f)
-		}
 		if m.Status != zos.MemberActive {
 			continue
 		}

@@ -141,7 +141,8 @@ func TestValues(t *testing.T) {
 	s.apply(t, "second", "QM1")
 	s.apply(t, "third", "QM1")
 	expectLines(t, scrape(t, s),
-		`mqhk_targets{state="warning"} 1`,
+		`mqhk_targets{state="warning"} 2`,
+		`mqhk_findings{code="no-evidence",severity="warning",target="NEW",task=""} 1`,
 		`mqhk_runs_total{outcome="done",task="night/logs"} 2`,
 		`mqhk_last_success_timestamp_seconds{target="NEW",task="night/logs"} 0`,
 		`mqhk_last_success_timestamp_seconds{target="QM1",task="night/logs"} 1.77993366e+09`,

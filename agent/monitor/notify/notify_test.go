@@ -240,8 +240,8 @@ func TestSummary(t *testing.T) {
 			})
 		}
 		in.expect(t, awhile)
-		wantText(t, in.expect(t, awhile, "summary: 1 critical, 2 warnings").Text, "to 2000-01-01 01:15 CET: 2 runs (1 unsuccessful), 3 segments deleted, 3.0 GiB freed",
-			"connection refused", "on QM3\n  no task has run", "WARNING: disk-filling on QM1 (task nightly/logs)\n  91% used\n  What to do: ")
+		wantText(t, in.expect(t, awhile, "summary: 1 critical, 1 warning").Text, "to 2000-01-01 01:15 CET: 2 runs (1 unsuccessful), 3 segments deleted, 3.0 GiB freed",
+			"connection refused", "WARNING: disk-filling on QM1 (task nightly/logs)\n  91% used\n  What to do: ")
 
 		// A restart repeats no summary, and only the latest is sent after an outage.
 		d.stop()
@@ -249,7 +249,7 @@ func TestSummary(t *testing.T) {
 		startDaemon(t, d.ledger, in, channel).stop()
 		time.Sleep(48 * time.Hour)
 		startDaemon(t, d.ledger, in, channel)
-		wantText(t, in.expect(t, awhile, "summary: 3 critical, 2 warnings").Text, "From 2000-01-02 01:15 CET to 2000-01-03 01:15 CET: 0 runs", "run-overdue on QM1, QM2")
+		wantText(t, in.expect(t, awhile, "summary: 3 critical, 1 warning").Text, "From 2000-01-02 01:15 CET to 2000-01-03 01:15 CET: 0 runs", "run-overdue on QM1, QM2")
 	})
 }
 

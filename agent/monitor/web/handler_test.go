@@ -89,11 +89,12 @@ func (s *site) check(err error) {
 
 // result returns an apply that leaves 3 GiB of log. It planned to free 2 GiB, and freed 1.
 func result(target string) record.Target {
+	ready := record.Scenario{State: "immediate"}
 	return record.Target{
 		Name: target, Platform: "multiplatforms", Policy: "nightly", Task: "extents", Plugin: "archive", Observed: "2026-05-01T02:00:00Z",
 		Totals:   record.Totals{Segments: 4, Delete: 2, BytesFreed: 2 << 30, BytesKept: 2 << 30},
 		LogSpace: &record.LogSpace{Bytes: 100 << 30, FreeBytes: 50 << 30},
-		ReadBack: &record.ReadBack{Segments: 3, Bytes: 3 << 30, Deleted: 1, BytesFreed: 1 << 30},
+		ReadBack: &record.ReadBack{Segments: 3, Bytes: 3 << 30, Deleted: 1, BytesFreed: 1 << 30, Readiness: record.Readiness{Restart: ready, MediaRecovery: ready, StartupDamage: ready}},
 	}
 }
 
@@ -109,6 +110,9 @@ func (s *site) addRun(targets ...record.Target) string {
 		ID: fmt.Sprintf("run-%06d", s.runs), Mode: "apply", Outcome: "done", Host: "mq1",
 		Started: started.Format(time.RFC3339), Finished: started.Add(5 * time.Second).Format(time.RFC3339),
 	}}
+	for _, t := range targets {
+		s.check(s.daemon.Ledger().RecordWatch(s.tb.Context(), record.Watch{Target: t.Name, At: started, Disk: "/var/mqm/log", Space: t.LogSpace}))
+	}
 	s.check(s.daemon.Ledger().BeginRun(s.tb.Context(), rec))
 	s.check(s.daemon.Ledger().FinishRun(s.tb.Context(), rec))
 	return rec.Run.ID
@@ -266,7 +270,7 @@ func TestStructureCharts(t *testing.T) {
 
 func TestRecoverabilityAndFindings(t *testing.T) {
 	withSite(t, targetNames(1), func(s *site) {
-		s.expect("/api/v1/fleet", 200, `"recoverable": "not-assessed"`)
+		s.expect("/api/v1/fleet", 200, `"recoverable": "unknown"`, `"state": "unproved"`)
 		r, ready := result("QM00000"), record.Scenario{State: "immediate"}
 		r.Findings = []finding.Finding{finding.New(finding.CheckSkipped, "a notice").WithSeverity(finding.Info).WithRemedy("Its remedy.")}
 		for state, want := range map[string]string{"immediate": ">yes<", "restore-first": ">after restore<", "impossible": ">NO<"} {
