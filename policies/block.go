@@ -61,8 +61,11 @@ func (r *reader) open(raw *hclsyntax.Block) *block {
 // readArgument reads an argument of b. field is zero if another package declares it.
 func (r *reader) readArgument(b *block, field schema.Field, attribute *hclsyntax.Attribute) setting {
 	isWebhookURL := b.Name == "notify" && field.Name == "url" // may or may not be a secret
-	inputs := []Inputs{r.config.Inputs}
-	if b.Name == "store" {
+	var inputs []Inputs
+	if r.config != nil { // nil for a lock file or a single block
+		inputs = append(inputs, r.config.Inputs)
+	}
+	if r.config != nil && b.Name == "store" {
 		inputs = append(inputs, r.config.StoreInputs)
 	}
 	v := evaluator{
