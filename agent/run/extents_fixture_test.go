@@ -41,6 +41,10 @@ import (
 // store, "unsaved" has one but makes no copies, and "saved" makes copies. The other two
 // make copies and are named after their strategies.
 const extentPolicies = `
+store "vault" {
+  kind = "directory"
+  path = "vault"
+}
 policy "conservative" {
   mode = "apply"
   task "archive" "extents" {

@@ -136,8 +136,13 @@ func TestGuardChecksArchiveLogs(t *testing.T) {
 			}
 			fixture.forcePlannedActions(kind, name)
 			result := fixture.run(connect.Apply, test.policy).Targets[0]
-			refusal := findingText(result, finding.GuardRefused)
-			if (refusal == "") != (test.want == "") || !strings.Contains(refusal, test.want) || test.want == "" && hasCriticalFinding(result) {
+			code := finding.GuardRefused
+			if strings.HasPrefix(test.name, "another policy") {
+				code = finding.OtherPolicyKeeps
+			}
+			refusal := findingText(result, code)
+			mayBeCritical := test.want != "" && code == finding.GuardRefused
+			if (refusal == "") != (test.want == "") || !strings.Contains(refusal, test.want) || !mayBeCritical && hasCriticalFinding(result) {
 				t.Errorf("findings %v, want a refusal with %q", result.Findings, test.want)
 			}
 			if got := fixture.cataloguedLogs(); !slices.Equal(got, wantCatalog) {
@@ -160,12 +165,12 @@ func TestGuardAllowsOneCopyPerRun(t *testing.T) {
 	// The rule also holds across the tasks of a run. Left to itself, the plugin selects the
 	// copy that has more data sets eligible for deletion, or copy 2 in a tie. The first task
 	// therefore deletes copy 2 of logs 1 and 2 on both members. That leaves only copy 1 for
-	// the second task, whose four deletes must be skipped.
+	// the second task, whose four deletes must be deferred.
 	fixture.editPlan = nil
 	rec := fixture.run(connect.Apply, "delete", "newest-backup")
 	got := countOutcomes(rec.Targets[0]) + countOutcomes(rec.Targets[1])
-	if removed := before - len(fixture.cataloguedLogs()); got != "[done:4][skipped:4]" || removed != 4 {
-		t.Errorf("outcomes %s and %d data sets removed, want the first task done, the second skipped and 4 removed", got, removed)
+	if removed := before - len(fixture.cataloguedLogs()); got != "[done:4][]" || rec.Run.Outcome != Done || removed != 4 {
+		t.Errorf("outcomes %s and %d data sets removed, want the first task done, the second deferred and 4 removed", got, removed)
 	}
 }
 

@@ -72,7 +72,7 @@ func TestOtherPoliciesConstrainDeletes(t *testing.T) {
 	fixture := newDeletableFixture(t)
 	alone := fixture.run(connect.Plan, "aggressive")
 	fixture.constraints = func(mq.Target) []Constraint {
-		return []Constraint{{Policy: "nightly", Rule: recovery.RetentionRule{Strategy: recovery.Conservative}}}
+		return []Constraint{{Policy: "nightly", Rule: recovery.RetentionRule{Strategy: recovery.Conservative, Margin: 2}}}
 	}
 	dryRun := fixture.run(connect.Plan, "aggressive")
 	if got := dryRun.Totals; got.Delete == 0 || got.Defer == 0 || got.Delete+got.Defer != alone.Totals.Delete {

@@ -58,6 +58,10 @@ type journalFixture struct {
 // "unsaved" deletes receivers without archiving them; the others archive them to the
 // store "vault" first.
 const journalPolicies = `
+store "vault" {
+  kind = "directory"
+  path = "vault"
+}
 policy "conservative" {
   mode = "apply"
   task "journal" "receivers" {

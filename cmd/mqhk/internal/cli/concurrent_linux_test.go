@@ -41,12 +41,15 @@ func TestConcurrentApplies(t *testing.T) {
 	rounds := testrun.Pick(2, 200)
 	t.Parallel()
 	ct := newConcurrentTest(t)
+	// In a file of its own, "saves" does not make "images" wait for copies.
+	saves := fixtureConfig[strings.Index(fixtureConfig, `policy "saves"`):strings.Index(fixtureConfig, `policy "least"`)]
+	ct.must(os.WriteFile(ct.path("saves.hcl"), []byte(inModeApply(saves, "saves")), 0o600))
 	refusedCount, workedCount := 0, 0
 	for n := range rounds {
 		ct.runWorkload()
 		secondArgs := ct.applyArgs("--format", "json")
 		if n%2 == 1 {
-			secondArgs[2] = "saves" // the value of --policy: different policies must exclude each other too
+			secondArgs[2] = ct.path("saves.hcl") // the value of --policy: different policies must exclude each other too
 		}
 		applies := []*process{ct.start(ct.applyArgs("--format", "json")...), ct.start(secondArgs...)}
 		refusedThisRound := 0

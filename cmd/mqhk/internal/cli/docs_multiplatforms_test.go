@@ -177,7 +177,7 @@ func TestDiskFullPage(t *testing.T) {
 	runner.run(images + " # exit 69: AMQ7083")
 	runner.run("mqhk run # exit 3: disk-filling")
 	runner.run("mqhk status --fail-on warning # exit 3: disk-filling")
-	runner.run(archive + " # exit 3: other-policy-keeps")
+	runner.run("mqhk plan --policy fast-startup # exit 3: other-policy-keeps")
 
 	runner.beforeCommand = map[string]func(){
 		archive: func() {
