@@ -266,7 +266,8 @@ func TestWatchWithoutApplies(t *testing.T) {
 					s.do(i.inject + "; sim advance --agent 5m")
 					s.notify()
 					s.wantAlarm(i.want)
-					s.do(i.repair + "; sim advance --agent 5m")
+					repair := strings.TrimSuffix(i.repair, ";"+retryIBMi) // no job has had to wait yet
+					s.do(repair + "; sim advance --agent 5m")
 					s.notify()
 					s.wantQuiet("after the repair of "+i.name, pager)
 				}
@@ -295,7 +296,7 @@ func TestFullDiskStartsAnEarlyRunEachHour(t *testing.T) {
 	for name, fault := range map[mq.Platform]string{mq.IBMi: "asp", mq.Multiplatforms: "file-system"} {
 		s := platforms[name].newHealthySite(t)
 		out := s.do("sim workload QM1 stop; sim fault QM1 " + fault + " 1; sim advance --agent 3h")
-		if !regexp.MustCompile(`\(triggered\) +apply +[23] `).MatchString(out) {
+		if !regexp.MustCompile(`\(triggered\) +apply +[34] `).MatchString(out) {
 			t.Errorf("want one triggered run in each hour:\n%s", out)
 		}
 		s.notify()
