@@ -166,14 +166,16 @@ func (d *Daemon) configForRun(ctx context.Context, r ScheduledRun) (*loadedConfi
 }
 
 // checkDeletions returns an error if the task may delete and the last reload failed. The
-// invalid files may contain a new rule that retains what the old configuration deletes.
+// invalid files may contain a new rule that retains what the old configuration deletes. A task
+// that relies on a store also stops if the key on disk is no longer the one in memory.
 func (c *loadedConfig) checkDeletions(task Task) error {
 	t := task.Policy.Tasks[0]
-	if c.reloadErr == nil && (t.Store != "" || service.MayDelete(t)) {
+	mayDelete := task.StoreTask != nil || service.MayDelete(t) || t.Allow.Has(policies.Capability{Kind: policies.AllowDeleteFile})
+	if c.reloadErr != nil && mayDelete {
+		return fmt.Errorf("deletions are suspended because the agent could not reload its configuration: %w", c.reloadErr)
+	}
+	if t.Store != "" || service.MayDelete(t) {
 		return c.CheckStoreSecrets()
 	}
-	if c.reloadErr == nil || task.StoreTask == nil && !service.MayDelete(t) && !t.Allow.Has(policies.Capability{Kind: policies.AllowDeleteFile}) {
-		return nil
-	}
-	return fmt.Errorf("deletions are suspended because the agent could not reload its configuration: %w", c.reloadErr)
+	return nil
 }

@@ -103,8 +103,9 @@ type taskState struct {
 
 	// These are guarded by lock.
 	lastTriggered time.Time // a run that fails early leaves no row in the ledger
-	lowestUsed    int       // percent, since lastTriggered
-	problem       string    // as last logged
+	lastWatched   time.Time
+	lowestUsed    int    // percent, since lastTriggered
+	problem       string // as last logged
 }
 
 // isNewProblem remembers the present problem, and reports whether it remains to be logged.

@@ -86,8 +86,8 @@ func hasLogSpace(target mq.Target) bool { return target.Platform != mq.ZOS }
 // watch watches r.Target, and then runs each task whose trigger says that it is too full.
 // Neither a blackout nor a run in progress keeps it from watching.
 func (s *Scheduler) watch(ctx context.Context, list *watchList, r ScheduledRun) {
-	watch, ok := s.watchOnce(ctx, r.Target, list.interval)
-	if !ok || watch.Failures > 0 || watch.Space == nil {
+	watch, ok := s.watchOnce(ctx, r.Target, r.At, list.interval)
+	if !ok || watch.Failures > 0 || watch.SpaceError != "" || watch.Space == nil {
 		return
 	}
 	for _, task := range list.triggers[r.Target.Name] {
@@ -96,18 +96,23 @@ func (s *Scheduler) watch(ctx context.Context, list *watchList, r ScheduledRun) 
 	}
 }
 
-// watchOnce returns false if the previous watch has not ended, or the agent is stopping.
-func (s *Scheduler) watchOnce(ctx context.Context, target mq.Target, interval time.Duration) (record.Watch, bool) {
+// watchOnce makes the watch that is due at the given time. It returns false if an earlier round
+// is watching the target or has done so since then, so that slow rounds do not pile up.
+func (s *Scheduler) watchOnce(ctx context.Context, target mq.Target, due time.Time, interval time.Duration) (record.Watch, bool) {
 	state := s.state(target.Name, "watch")
 	if !state.lock.TryAcquire(1) {
 		return record.Watch{}, false
 	}
 	defer state.lock.Release(1)
+	if state.lastWatched.After(due) && !state.lastWatched.After(s.Clock.Now()) {
+		return record.Watch{}, false
+	}
 	release, err := acquireSlot(ctx, s.watchSlots)
 	if err != nil {
 		return record.Watch{}, false
 	}
 	defer release()
+	state.lastWatched = s.Clock.Now()
 	watch, err := s.Watch(ctx, target, interval)
 	if ctx.Err() != nil {
 		return record.Watch{}, false

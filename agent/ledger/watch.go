@@ -85,7 +85,7 @@ func (w *writeTx) putWatch(watch record.Watch) error {
 }
 
 // ensureWatchTable adds the table to a ledger of 0.1.0. The schema version stays the same,
-// so that the hosts of a shared ledger can be upgraded one at a time.
+// because 0.1.0 on another host can ignore the table.
 func (w *writeTx) ensureWatchTable() error {
 	exists, err := w.ledger.hasWatchTable(w.ctx, w.tx)
 	if err != nil || exists {

@@ -68,7 +68,7 @@ type Evidence struct {
 	CompareStores bool
 
 	MaxAge         time.Duration // of a watch that no agent repeats
-	NextRun        time.Time     // when the agent can next free space; zero if at any time
+	NextRun        time.Time     // when an agent can next free space; zero if nothing is scheduled
 	WarningPercent int           // disk usage
 }
 
@@ -237,25 +237,35 @@ func (e Evidence) diskFinding() (finding.Finding, bool) {
 	if w.Space == nil {
 		return finding.Finding{}, false
 	}
+	percent := w.Space.RoundedPercent()
+	isFull := w.Space.UsedPercent() >= float64(e.WarningPercent) || percent >= finding.CriticalPercent
+	if !isFull && e.usageAtNextRun() < finding.CriticalPercent {
+		return finding.Finding{}, false
+	}
 	disk := "the file system of " + w.Disk
 	if w.ASP != 0 {
 		disk = "the ASP of the journal receivers"
 	}
-	percent := w.Space.RoundedPercent()
 	f := finding.ForTarget(w.Target, finding.DiskFilling, "%s is %.0f%% full, %s free", disk, percent, humanize.Bytes(w.Space.FreeBytes)).
 		About(w.Disk).WithUsage(percent)
-	if w.Space.UsedPercent() >= float64(e.WarningPercent) || f.Severity == finding.Critical {
-		return f, true
+	if !isFull {
+		f.Message += fmt.Sprintf("; at %s a day, it will be %d%% full before the next run", humanize.Bytes(w.Growth.BytesPerDay), finding.CriticalPercent)
+		f.Remedy = "Enlarge it, or run mqhk run --apply earlier and more often."
 	}
+	return f, true
+}
 
-	nextRun := w.At.Add(e.watchMaxAge())
-	if w.Interval > 0 && e.NextRun.After(nextRun) {
-		nextRun = e.NextRun
+// usageAtNextRun forecasts the percentage of the log disk in use. Without an agent, the runs
+// are expected as often as they have come so far.
+func (e Evidence) usageAtNextRun() float64 {
+	w := e.Watch
+	wait := min(w.Growth.LongestGap, e.MaxAge)
+	if w.Interval > 0 {
+		wait = max(e.NextRun.Sub(w.At), minWatchAge)
 	}
-	then := *w.Space
-	then.FreeBytes -= int64(float64(w.Growth.BytesPerDay) * nextRun.Sub(w.At).Hours() / 24)
-	f.Message += fmt.Sprintf("; at %s a day, it will be %d%% full before the next run", humanize.Bytes(w.Growth.BytesPerDay), finding.CriticalPercent)
-	return f.WithRemedy("Enlarge it, or run mqhk run --apply earlier and more often."), then.UsedPercent() >= finding.CriticalPercent
+	space := *w.Space
+	space.FreeBytes -= int64(float64(w.Growth.BytesPerDay) * wait.Hours() / 24)
+	return space.UsedPercent()
 }
 
 func (e Evidence) watchMaxAge() time.Duration {
@@ -278,7 +288,7 @@ func (e Evidence) watched() proof {
 	case !e.Configured:
 		return gapf(w.At, "the target is no longer in the configuration").
 			withRemedy("Restore the file that defined it. If it is gone for good, run mqhk target retire " + w.Target + ".")
-	case w.Failures > 0 && (w.Interval == 0 || !isFresh): // the agent tries again soon
+	case w.Failures > 1 || w.Failures == 1 && (w.Interval == 0 || !isFresh): // an agent gets a second try
 		return gapf(w.At, "the last watch failed: %s", w.Error).withRemedy("Check that the system is up. mqhk target check tests the connection.")
 	case len(e.Tasks) == 0:
 		return gapf(w.At, "no task matches the target").withRemedy(noTaskRemedy)
@@ -310,7 +320,7 @@ func (e Evidence) room() proof {
 	if !slices.ContainsFunc(e.Tasks, managesLog) {
 		return e.watched()
 	}
-	return e.newestOf(managesLog, func(t TaskEvidence) proof { return proof{at: t.At} })
+	return e.eachPlugin(managesLog, func(t TaskEvidence) proof { return proof{at: t.At} })
 }
 
 func managesLog(t TaskEvidence) bool { return t.ManagesLog }
@@ -325,19 +335,18 @@ func (e Evidence) recoverable() proof {
 	case !slices.ContainsFunc(e.Tasks, assesses):
 		return gapf(time.Time{}, "no task watches the log of this target").withRemedy(noTaskRemedy)
 	}
-	return e.newestOf(assesses, func(t TaskEvidence) proof {
+	return e.eachPlugin(assesses, func(t TaskEvidence) proof {
 		switch t.Recoverability {
 		case NotAssessed: // a circular log
 			return proof{}
 		case RecoverabilityUnknown, NotRecoverable:
 			return gapf(t.At, "the last run of %s could not confirm it", t.Name).
-				withRemedy("Run mqhk run, which changes nothing. Its report shows what is missing.")
+				withRemedy("Run mqhk run --verbose, which changes nothing. Its report shows what is missing.")
 		}
 		return proof{at: t.At}
 	})
 }
 
-// backedUp needs evidence from each plugin that the site uses for backups, and returns the oldest.
 func (e Evidence) backedUp() proof {
 	switch {
 	case !e.Configured:
@@ -345,22 +354,28 @@ func (e Evidence) backedUp() proof {
 	case e.Watch.Standby:
 		return proof{}
 	}
+	return e.eachPlugin(func(t TaskEvidence) bool { return t.BacksUp }, func(t TaskEvidence) proof {
+		if !t.UnsavedSince.IsZero() && t.At.Sub(t.UnsavedSince) > e.MaxAge {
+			return gapf(t.At, "%s has found changes, but has saved nothing since %s", t.Name, FormatTime(t.UnsavedSince)).
+				withRemedy(`Run mqhk run --apply with this task in mode "apply".`)
+		}
+		return proof{at: t.At}
+	})
+}
+
+// eachPlugin needs evidence from each plugin whose tasks can give it, because each covers
+// something else. It returns the first gap, or else the oldest evidence.
+func (e Evidence) eachPlugin(canProve func(TaskEvidence) bool, judge func(TaskEvidence) proof) proof {
 	var oldest proof
 	for _, task := range e.Tasks {
-		if !task.BacksUp {
+		if !canProve(task) {
 			continue
 		}
-		p := e.newestOf(func(t TaskEvidence) bool { return t.BacksUp && t.Plugin == task.Plugin }, func(t TaskEvidence) proof {
-			if !t.UnsavedSince.IsZero() && t.At.Sub(t.UnsavedSince) > e.MaxAge {
-				return gapf(t.At, "%s has found changes, but has saved nothing since %s", t.Name, FormatTime(t.UnsavedSince)).
-					withRemedy(`Run mqhk run --apply with this task in mode "apply".`)
-			}
-			return proof{at: t.At}
-		})
+		p := e.newestOf(func(t TaskEvidence) bool { return t.Plugin == task.Plugin && canProve(t) }, judge)
 		if p.gap != "" {
 			return p
 		}
-		if oldest.at.IsZero() || p.at.Before(oldest.at) {
+		if oldest.at.IsZero() || !p.at.IsZero() && p.at.Before(oldest.at) {
 			oldest = p
 		}
 	}
@@ -400,6 +415,9 @@ func (e Evidence) storeChange(used record.Store) string {
 	i := slices.IndexFunc(e.Stores, func(s record.Store) bool { return s.Location == used.Location })
 	if i < 0 {
 		return fmt.Sprintf("store %s (%s) has been moved or removed from the configuration", used.Name, used.Location)
+	}
+	if e.Stores[i].Access != used.Access {
+		return fmt.Sprintf("the credentials or the restore command of store %s have changed", used.Name)
 	}
 	for _, key := range used.Keys {
 		if !slices.Contains(e.Stores[i].Keys, key) {

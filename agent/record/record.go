@@ -138,9 +138,10 @@ func (s LogSpace) RoundedPercent() float64 { return max(math.Ceil(s.UsedPercent(
 
 // Store says how a configuration reaches the copies in a store.
 type Store struct {
-	Name     string   `json:"name"`           // in the configuration
-	Location string   `json:"location"`       // its directory, or the address of its bucket
-	Keys     []string `json:"keys,omitempty"` // the public keys of "encryption_identity"
+	Name     string   `json:"name"`             // in the configuration
+	Location string   `json:"location"`         // its directory, or the address of its bucket
+	Access   string   `json:"access,omitempty"` // changes with the credentials or the restore command
+	Keys     []string `json:"keys,omitempty"`   // the public keys of "encryption_identity"
 }
 
 // Recovery describes the recovery points, what the policy guarantees about recovery, and

@@ -20,7 +20,7 @@ type Watch struct {
 	// Managed is set once the target was in a configuration, not only named with --estate or
 	// --transcript.
 	Managed bool      `json:"managed,omitempty"`
-	Since   time.Time `json:"since,omitzero"` // the first attempt
+	Since   time.Time `json:"since,omitzero"` // the first attempt that succeeded
 	// Interval is the time until the next attempt, or 0 if no agent made the last one.
 	Interval time.Duration `json:"interval,omitempty"`
 
@@ -35,38 +35,50 @@ type Watch struct {
 	Findings   []finding.Finding `json:"findings,omitempty"`
 	Disk       string            `json:"disk,omitempty"`
 	ASP        int               `json:"asp,omitempty"`
-	Space      *LogSpace         `json:"space,omitempty"` // nil if it is unknown or unlimited
+	Space      *LogSpace         `json:"space,omitempty"` // nil if it is unlimited; with SpaceError, the last known
 	SpaceError string            `json:"space_error,omitempty"`
 
 	Growth Growth `json:"growth,omitzero"`
+	// CopiesRead is when a dry run last read all needed copies, which it cannot record in a store.
+	CopiesRead time.Time `json:"copies_read,omitzero"`
 }
 
 // Growth measures how fast a disk fills when mqhk deletes nothing.
 type Growth struct {
-	BytesPerDay int64 `json:"bytes_per_day"` // in the last complete period; 0 before the first
+	// These are from the last complete period, and 0 before the first.
+	BytesPerDay int64         `json:"bytes_per_day"`
+	LongestGap  time.Duration `json:"longest_gap"` // between two measurements
 
 	// The current period began at Start. Used is the bytes in use then, less what mqhk has
 	// freed since.
-	Start time.Time `json:"start"`
-	Used  int64     `json:"used"`
+	Start time.Time     `json:"start"`
+	Used  int64         `json:"used"`
+	Gap   time.Duration `json:"gap"` // the longest so far
+
+	Last     time.Time `json:"last"` // the last measurement
+	LastUsed int64     `json:"last_used"`
 }
 
 // growthPeriod is long enough that a burst is not taken for a rate, and ends at each nightly
 // run, even if that starts early.
 const growthPeriod = 20 * time.Hour
 
-// Add returns g with a measurement. freed is the number of bytes that mqhk has deleted since
-// the previous call.
-func (g Growth) Add(at time.Time, space LogSpace, freed int64) Growth {
+// Add returns g with a measurement. If afterApply is set, a fall since the previous one is
+// what mqhk has freed.
+func (g Growth) Add(at time.Time, space LogSpace, afterApply bool) Growth {
 	used := space.Bytes - space.FreeBytes
 	elapsed := at.Sub(g.Start)
-	g.Used -= freed
-	switch {
-	case g.Start.IsZero() || elapsed < 0:
-		return Growth{Start: at, Used: used}
-	case elapsed < growthPeriod:
+	if g.Start.IsZero() || elapsed < 0 {
+		return Growth{Start: at, Used: used, Last: at, LastUsed: used}
+	}
+	if afterApply {
+		g.Used -= max(g.LastUsed-used, 0)
+	}
+	g.Gap = max(g.Gap, at.Sub(g.Last))
+	g.Last, g.LastUsed = at, used
+	if elapsed < growthPeriod {
 		return g
 	}
 	perDay := float64(used-g.Used) / elapsed.Hours() * 24
-	return Growth{BytesPerDay: max(int64(perDay), 0), Start: at, Used: used}
+	return Growth{BytesPerDay: max(int64(perDay), 0), LongestGap: g.Gap, Start: at, Used: used, Last: at, LastUsed: used}
 }

@@ -127,22 +127,30 @@ func (r *runner) verifyNeededCopies(ctx context.Context, target mq.Target, share
 	})
 }
 
-// overdueCopies returns the needed copies that no apply has read within maxUnverified, for
-// example because of a change freeze.
+// overdueCopies returns the needed copies if one of them has not been read within
+// maxUnverified, for example because of a change freeze.
 func (r *runner) overdueCopies(ctx context.Context, target mq.Target, snap snapshot.Snapshot) []store.Entry {
 	if snap.Locate == nil || len(snap.Inventories[0].Copies) == 0 || !r.Gate.HasAgentState(target) {
 		return nil
 	}
-	now, err := r.Env().AgentTime(ctx, target)
-	return slices.DeleteFunc(neededCopies(r.Env().CopiesFrom(ctx, target, snap.FirstCopy), snap), func(e store.Entry) bool {
-		read := cmp.Or(e.Manifest.Verified, e.Manifest.Created) // a new copy is read back
-		return err == nil && now.Sub(read).Abs() < maxUnverified
-	})
+	// After an error, the times are zero and the copies are read.
+	now, _ := r.Env().AgentTime(ctx, target)
+	watch, _ := r.Ledger.Watch(ctx, target.Name)
+	isOld := func(read time.Time) bool { return read.IsZero() || now.Sub(read).Abs() >= maxUnverified }
+	if !isOld(watch.CopiesRead) {
+		return nil
+	}
+	needed := neededCopies(r.Env().CopiesFrom(ctx, target, snap.FirstCopy), snap)
+	isOverdue := func(e store.Entry) bool { return isOld(cmp.Or(e.Manifest.Verified, e.Manifest.Created)) } // a new copy is read back
+	if !slices.ContainsFunc(needed, isOverdue) {
+		return nil
+	}
+	return needed
 }
 
 // readOverdueCopies lets a dry run prove that copies can be restored. It writes nothing to a
-// store, so each dry run reads them again. overdue[i] belongs to out[i]. The tasks of a target
-// need the same copies, so they are read once.
+// store. overdue[i] belongs to out[i]. The tasks of a target need the same copies, so they are
+// read once.
 func (r *runner) readOverdueCopies(ctx context.Context, target mq.Target, overdue [][]store.Entry, out []record.Target) {
 	copies := slices.MaxFunc(overdue, func(a, b []store.Entry) int { return len(a) - len(b) })
 	findings := r.readCopies(ctx, target, copies, func(entry store.Entry) error {
@@ -155,8 +163,14 @@ func (r *runner) readOverdueCopies(ctx context.Context, target mq.Target, overdu
 		_, err = io.Copy(io.Discard, content)
 		return errors.Join(err, content.Close())
 	})
+	if len(findings) == 0 {
+		if len(copies) > 0 && ctx.Err() == nil {
+			r.readCopiesOf.Store(target.Name, true)
+		}
+		return
+	}
 	for i := range out {
-		if len(findings) == 0 || len(overdue[i]) == 0 {
+		if len(overdue[i]) == 0 {
 			continue
 		}
 		out[i].Findings = slices.Concat(findings, out[i].Findings)

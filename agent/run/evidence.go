@@ -7,33 +7,67 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// watchTarget ends a recorded run on a target with a watch, so that a site without an agent
-// has one too. results are those of the run's tasks on the target.
-func (r *runner) watchTarget(ctx context.Context, target mq.Target, results []record.Target) {
-	request := operation.WatchRequest{
+// watchBeforeApply measures the log disks before a manual apply frees any of them, which shows
+// how much they have grown since the last one. An agent has just done that.
+func (r *runner) watchBeforeApply(ctx context.Context, jobs []job) {
+	if r.Gate.Mode() != connect.Apply || r.Key != "" {
+		return
+	}
+	var requests []operation.WatchRequest
+	for _, j := range jobs {
+		isNew := len(requests) == 0 || requests[len(requests)-1].Target.Name != j.target.Name
+		if _, hasDisk := j.driver().(platform.SpaceReader); hasDisk && isNew && j.mayApply() && j.task.UsesStrategy() {
+			requests = append(requests, r.watchRequest(j.target))
+		}
+	}
+	r.watchAll(ctx, requests)
+}
+
+// watchAfterRun ends a recorded run with a watch of each target, so that a site without an
+// agent has them too. results[i] is the result of jobs[i].
+func (r *runner) watchAfterRun(ctx context.Context, jobs []job, results []record.Target) {
+	hasFreed := slices.ContainsFunc(results, func(t record.Target) bool { return t.ReadBack != nil }) // targets may share a disk
+	var requests []operation.WatchRequest
+	for i, t := range results {
+		if i == 0 || t.Name != results[i-1].Name {
+			requests = append(requests, r.watchRequest(jobs[i].target))
+		}
+		request := &requests[len(requests)-1]
+		request.AfterApply = hasFreed
+		_, request.ReadCopies = r.readCopiesOf.Load(t.Name)
+		if t.Failure == FailedConnection || t.Failure == FailedAuthentication {
+			request.Unreachable = errors.New(t.Error)
+		}
+	}
+	r.watchAll(ctx, requests)
+}
+
+func (r *runner) watchRequest(target mq.Target) operation.WatchRequest {
+	return operation.WatchRequest{
 		Target:       target,
 		Managed:      r.Managed,
 		Interval:     r.WatchInterval,
 		IsTranscript: slices.Contains(r.Transcripts, target.Name),
-		AfterRun:     true,
+		InRun:        true,
 	}
-	for _, t := range results {
-		if t.ReadBack != nil {
-			request.Freed += t.ReadBack.BytesFreed
+}
+
+func (r *runner) watchAll(ctx context.Context, requests []operation.WatchRequest) {
+	if !r.RecordLogSpace {
+		return
+	}
+	forEachParallel(maxParallelTargets, requests, func(request operation.WatchRequest) {
+		if _, err := r.Env().WatchTarget(ctx, request); err != nil && ctx.Err() == nil {
+			r.Log.Warn("cannot record the watch of the target", "target", request.Target.Name, "err", err)
 		}
-	}
-	if last := results[len(results)-1]; last.Failure == FailedConnection || last.Failure == FailedAuthentication {
-		request.Unreachable = errors.New(last.Error)
-	}
-	if _, err := r.Env().WatchTarget(ctx, request); err != nil && ctx.Err() == nil {
-		r.Log.Warn("cannot record the watch of the target", "target", target.Name, "err", err)
-	}
+	})
 }
 
 // simulatedTimes returns the value of record.Run.SimulatedTimes.

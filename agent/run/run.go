@@ -62,6 +62,7 @@ type runState struct {
 	// lockedUntil holds, by target, when another agent's lease expires.
 	lockedUntil  map[string]string
 	reverted     map[string]bool // targets whose log this run found reverted to an older state
+	readCopiesOf sync.Map        // the names of the targets whose needed copies a dry run has read
 	consumeOnce  sync.Once       // see consumeSavedPlan
 	consumeErr   error
 	leaseExpired atomic.Bool // the lease on a target expired during an apply
@@ -152,12 +153,9 @@ func Run(ctx context.Context, opts Options) (record.Record, error) {
 		}
 		return rec, fmt.Errorf("%w: %w", ErrNotRecorded, err)
 	}
-	rec.Targets = r.forEachTarget(ctx, jobs, func(ctx context.Context, jobs []job, out []record.Target) {
-		r.runByMode(ctx, jobs, out)
-		if r.RecordLogSpace {
-			r.watchTarget(ctx, jobs[0].target, out)
-		}
-	})
+	r.watchBeforeApply(ctx, jobs)
+	rec.Targets = r.forEachTarget(ctx, jobs, r.runByMode)
+	r.watchAfterRun(ctx, jobs, rec.Targets)
 	rec.Run.SimulatedTimes = r.simulatedTimes(context.WithoutCancel(ctx))
 	jobs = r.skipLockedTargets(ctx, jobs, &rec)
 	for i, j := range jobs {

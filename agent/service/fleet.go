@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -126,7 +127,11 @@ func storeAccess(blocks []policies.Store) ([]record.Store, error) {
 		case externalKind:
 			continue
 		case s3Kind:
-			access.Location = fmt.Sprintf("s3://%s/%s", settings.String("bucket"), settings.String("prefix"))
+			access.Location = settings.String("endpoint") + "/" + settings.String("bucket") + "/" + settings.String("prefix")
+			access.Access = shortDigest(settings.String("access_key"), settings.String("secret_key"))
+		case commandKind:
+			access.Access = shortDigest(settings.Strings("restore")...)
+			fallthrough
 		default:
 			if access.Location, err = filepath.Abs(block.Path); err != nil {
 				return nil, err
@@ -135,4 +140,10 @@ func storeAccess(blocks []policies.Store) ([]record.Store, error) {
 		all = append(all, access)
 	}
 	return all, nil
+}
+
+// shortDigest has only 16 bits: enough to notice a change, and useless for guessing a secret.
+func shortDigest(values ...string) string {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q", values))
+	return fmt.Sprintf("%x", sum[:2])
 }

@@ -1,6 +1,8 @@
 package fleet
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/daemon/schedule"
@@ -25,7 +27,9 @@ type expectedTask struct {
 	warningPercent int  // 0 if the task has no such setting
 	isChosen       bool // an operator wrote or named it, and it is not only for files
 	hasTrigger     bool
-	nextRuns       map[time.Time]time.Time // caches nextRun, because most targets have the same clock
+
+	// Most targets ask for the same times, and finding the end of a blackout window is slow.
+	nextRuns, deadlines map[time.Time]time.Time
 }
 
 func (c Config) tasks() (tasks []expectedTask) {
@@ -38,6 +42,7 @@ func (c Config) tasks() (tasks []expectedTask) {
 				entry:      entry,
 				isChosen:   !policy.Bundled && !policy.IsExtra(task), // the bundled policies replace a lost policy file
 				hasTrigger: policy.TriggerOf(task) != nil,
+				deadlines:  map[time.Time]time.Time{},
 				nextRuns:   map[time.Time]time.Time{},
 			}
 			if task.Plugin != "" { // store tasks run much less often
@@ -70,6 +75,17 @@ func (t expectedTask) nextRun(now time.Time) time.Time {
 	return next
 }
 
+// deadline is like [schedule.Entry.Deadline].
+func (t expectedTask) deadline(after time.Time) time.Time {
+	next, _ := t.entry.Schedule.Next(after)
+	deadline, ok := t.deadlines[next.At]
+	if !ok {
+		deadline = t.entry.Deadline(after)
+		t.deadlines[next.At] = deadline
+	}
+	return deadline
+}
+
 // validity returns how long a run of the task counts as evidence: until the next scheduled one
 // should have ended, and at least minimum.
 func (t expectedTask) validity(at time.Time, minimum time.Duration) time.Duration {
@@ -79,6 +95,19 @@ func (t expectedTask) validity(at time.Time, minimum time.Duration) time.Duratio
 	}
 	scheduled := next.At.Sub(at) + t.entry.Settings.Jitter + t.entry.Settings.Timeout
 	return max(minimum, min(scheduled, maxScheduledAge))
+}
+
+// earliestRun returns the next run of a task that manages the log in a mode, or the zero time.
+func earliestRun(tasks []expectedTask, mode policies.Mode, now time.Time) (earliest time.Time) {
+	for _, task := range tasks {
+		if task.mode != mode || !task.UsesStrategy() {
+			continue
+		}
+		if next := task.nextRun(now); !next.IsZero() && (earliest.IsZero() || next.Before(earliest)) {
+			earliest = next
+		}
+	}
+	return earliest
 }
 
 // evidence collects what is known about a configured target. tasks are those that match it.
@@ -93,7 +122,7 @@ func (f *Fleet) evidence(target mq.Target, tasks []expectedTask, now time.Time) 
 		if task.Plugin == "" {
 			continue
 		}
-		t := f.histories[target.Name][task.entry.Name].evidence(task, e.Watch.Since)
+		t := f.histories[target.Name][task.entry.Name].evidence(task, e)
 		validity := minAge
 		if !t.At.IsZero() {
 			validity = task.validity(t.At, minAge)
@@ -104,23 +133,20 @@ func (f *Fleet) evidence(target mq.Target, tasks []expectedTask, now time.Time) 
 		if task.warningPercent > 0 && (e.WarningPercent == 0 || task.warningPercent < e.WarningPercent) {
 			e.WarningPercent = task.warningPercent
 		}
-		if !t.ManagesLog {
-			continue
-		}
-		e.MaxAge = max(e.MaxAge, validity)
-		if next := task.nextRun(now); !next.IsZero() && (e.NextRun.IsZero() || next.Before(e.NextRun)) {
-			e.NextRun = next
+		if t.ManagesLog {
+			e.MaxAge = max(e.MaxAge, validity)
 		}
 	}
+	// A dry run frees nothing, so it counts only where nothing is applied.
+	e.NextRun = cmp.Or(earliestRun(tasks, policies.Apply, now), earliestRun(tasks, policies.Plan, now))
 	if e.WarningPercent == 0 {
 		e.WarningPercent = defaultWarningPercent
 	}
 	return e
 }
 
-// evidence returns the task's part of the evidence. h is nil if the task has never run. since
-// is the time of the target's first watch.
-func (h *history) evidence(task expectedTask, since time.Time) monitor.TaskEvidence {
+// evidence returns the task's part of the evidence. h is nil if the task has never run.
+func (h *history) evidence(task expectedTask, e monitor.Evidence) monitor.TaskEvidence {
 	t := monitor.TaskEvidence{Name: task.entry.Name, Plugin: task.Plugin, ManagesLog: task.UsesStrategy(), BacksUp: task.BacksUp()}
 	if h == nil || h.last == nil {
 		return t
@@ -130,12 +156,13 @@ func (h *history) evidence(task expectedTask, since time.Time) monitor.TaskEvide
 	t.Standby = h.last.standby
 	t.Recoverability = h.last.recoverable
 	t.Stores = h.last.stores
-	if len(h.applyFindings(task.mode, time.Now())) > 0 { // an apply checks more than a dry run
+	remains := func(f Finding) bool { return !e.Supersedes(f.Finding) }
+	if slices.ContainsFunc(h.applyFindings(task.mode, time.Now()), remains) { // an apply checks more than a dry run
 		t.Recoverability = max(t.Recoverability, h.lastApply.recoverable)
 	}
 	// A site that has only ever made dry runs does not expect backups.
 	if h.last.unsaved && h.saved.IsZero() && task.mode == policies.Apply {
-		t.UnsavedSince = since
+		t.UnsavedSince = e.Watch.Since
 	} else if h.last.unsaved {
 		t.UnsavedSince = h.saved
 	}

@@ -243,7 +243,7 @@ func (h *history) missingRuns(task expectedTask, lease ledger.ExpiredLease, now 
 	// A schedule counts once an agent has followed it, because cron may start the runs instead.
 	var deadline time.Time
 	if !h.scheduled.IsZero() {
-		deadline = task.entry.Deadline(slices.MaxFunc([]time.Time{h.scheduled, last.Started}, time.Time.Compare))
+		deadline = task.deadline(slices.MaxFunc([]time.Time{h.scheduled, last.Started}, time.Time.Compare))
 	}
 	switch success := h.lastSuccess(mode); {
 	case !deadline.IsZero() && now.After(deadline):

@@ -99,6 +99,9 @@ func (f *Fleet) evaluate(now time.Time) []*Target {
 	tasks, targets := f.config.tasks(), []*Target{}
 	for i, target := range slices.Concat(f.config.Targets, f.config.OtherHostTargets) {
 		matching := slices.DeleteFunc(slices.Clone(tasks), func(task expectedTask) bool { return !task.Matches(target) })
+		if len(matching) == 0 && f.config.Selected { // another policy may manage it
+			continue
+		}
 		t := f.evaluateTarget(target, matching, now)
 		t.OtherHost = i >= len(f.config.Targets)
 		targets = append(targets, t)

@@ -28,9 +28,10 @@ type WatchRequest struct {
 	Interval     time.Duration // likewise
 	IsTranscript bool
 
-	// These describe the run that has just ended on the target, if any.
-	AfterRun    bool
-	Freed       int64 // bytes
+	// These describe the run that makes the watch, if any.
+	InRun       bool
+	AfterApply  bool  // see [record.Growth.Add]
+	ReadCopies  bool  // see record.Watch.CopiesRead
 	Unreachable error // if set, the target is not tried again
 }
 
@@ -39,73 +40,90 @@ type WatchRequest struct {
 // see record.Watch.Failures. The result is valid even if the ledger fails.
 func (e Env) WatchTarget(ctx context.Context, request WatchRequest) (record.Watch, error) {
 	target := request.Target
+	c, now, observeErr := e.readCondition(ctx, request)
+	if ctx.Err() != nil {
+		return record.Watch{}, context.Cause(ctx)
+	}
+	// Read it only now, so that a slow target does not undo what others have recorded meanwhile.
 	previous, ledgerErr := e.Ledger.Watch(ctx, target.Name)
 	watch := previous
 	watch.Target, watch.Platform = target.Name, target.Platform
 	watch.Host = e.Host
 	watch.Interval = request.Interval
 	watch.Managed = previous.Managed || request.Managed
-
-	err := e.observeCondition(ctx, request, &watch)
-	if ctx.Err() != nil {
-		return watch, context.Cause(ctx)
-	}
-	if err != nil {
+	if observeErr != nil {
 		watch.Failures++
-		watch.Error = excerpt(err)
+		watch.Error = excerpt(observeErr)
+	} else {
+		watch = withCondition(watch, c, now, request.AfterApply)
 	}
-	if ledgerErr != nil || !request.AfterRun && isRepetition(previous, watch) {
+	if request.ReadCopies {
+		watch.CopiesRead = now
+	}
+	if ledgerErr != nil || !request.InRun && isRepetition(previous, watch) {
 		return watch, ledgerErr
 	}
 	return watch, e.Ledger.RecordWatch(ctx, watch)
 }
 
-// observeCondition replaces the evidence in watch, unless it returns an error.
-func (e Env) observeCondition(ctx context.Context, request WatchRequest, watch *record.Watch) error {
+// readCondition returns the condition of the target, and its time by the clock of [record.Watch].
+func (e Env) readCondition(ctx context.Context, request WatchRequest) (c observe.Condition, now time.Time, err error) {
 	if request.Unreachable != nil {
-		return request.Unreachable
+		return c, now, request.Unreachable
 	}
 	ctx, cancel := context.WithTimeout(ctx, conditionTimeout)
 	defer cancel()
-	now, err := e.AgentTime(ctx, request.Target)
+	target := request.Target
+	now, err = e.AgentTime(ctx, target)
 	if err != nil {
-		return err
+		return c, now, err
 	}
-	asp := watch.ASP
-	if watch.SpaceError != "" || watch.At.UTC().YearDay() != now.UTC().YearDay() {
-		asp = 0 // the journal may have moved
+	asp := 0
+	if target.Platform == mq.IBMi {
+		asp = e.knownASP(ctx, target, now)
 	}
-	var c observe.Condition
-	err = e.Observe(ctx, request.Target, func(cache *querycache.Cache) (err error) {
-		c, err = drivers.For(request.Target).Condition(ctx, cache.View(), request.Target, asp)
+	err = e.Observe(ctx, target, func(cache *querycache.Cache) (err error) {
+		c, err = drivers.For(target).Condition(ctx, cache.View(), target, asp)
 		return err
 	})
-	if err != nil {
-		return err
-	}
 	if request.IsTranscript && !c.Observed.IsZero() {
 		now = c.Observed
 	}
+	return c, now, err
+}
 
+// knownASP returns the ASP that an earlier watch of the same day has found, or 0.
+func (e Env) knownASP(ctx context.Context, target mq.Target, now time.Time) int {
+	watch, err := e.Ledger.Watch(ctx, target.Name)
+	if err != nil || watch.SpaceError != "" || watch.At.UTC().YearDay() != now.UTC().YearDay() {
+		return 0
+	}
+	return watch.ASP
+}
+
+// withCondition returns watch with new evidence.
+func withCondition(watch record.Watch, c observe.Condition, now time.Time, afterApply bool) record.Watch {
 	if watch.Since.IsZero() {
 		watch.Since = now
-	}
-	if c.Disk != watch.Disk {
-		watch.Growth = record.Growth{}
 	}
 	watch.Failures, watch.Error = 0, ""
 	watch.At = now
 	watch.Standby = c.Standby
 	watch.Checked, watch.Findings = c.Checked, c.Findings
+	if c.SpaceErr != nil { // the last known space stays, because a full disk may be the cause
+		watch.SpaceError = excerpt(c.SpaceErr)
+		return watch
+	}
+	if c.Disk != watch.Disk {
+		watch.Growth = record.Growth{}
+	}
 	watch.Disk, watch.ASP = c.Disk, c.ASP
 	watch.Space, watch.SpaceError = nil, ""
-	if c.SpaceErr != nil {
-		watch.SpaceError = excerpt(c.SpaceErr)
-	} else if c.Space.Size > 0 {
+	if c.Space.Size > 0 {
 		watch.Space = &record.LogSpace{Bytes: c.Space.Size, FreeBytes: c.Space.Free}
-		watch.Growth = watch.Growth.Add(now, *watch.Space, request.Freed)
+		watch.Growth = watch.Growth.Add(now, *watch.Space, afterApply)
 	}
-	return nil
+	return watch
 }
 
 // isRepetition reports whether watch tells nothing that the stored one does not.

@@ -22,6 +22,7 @@ func ReadCondition(ctx context.Context, querier mq.Querier, target mq.Target, as
 	c := observe.Condition{Checked: []finding.Subject{{Code: finding.QueueManagerNotRunning}}}
 
 	q, body, err := jr.queryStatus()
+	c.Observed = jr.statusAt
 	switch {
 	case bytes.Contains(body, []byte(mq.StandbyMessage)):
 		c.Standby = true

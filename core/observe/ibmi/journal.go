@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
@@ -115,9 +116,10 @@ type journalReader struct {
 	listed       map[recovery.SegmentID]Receiver // the receivers in the system's listing
 	archive      *archiveIndex                   // the receivers that have a copy in a store
 
-	isStopped     bool // DISPLAY QMSTATUS found the queue manager unavailable
-	statusMissing bool // DISPLAY QMSTATUS returned no STATUS
-	remotesSeen   bool // REMOTE_JOURNAL_INFO was read
+	statusAt      time.Time // of the response to DISPLAY QMSTATUS; zero if unknown
+	isStopped     bool      // DISPLAY QMSTATUS found the queue manager unavailable
+	statusMissing bool      // DISPLAY QMSTATUS returned no STATUS
+	remotesSeen   bool      // REMOTE_JOURNAL_INFO was read
 }
 
 // queryNeed says whether a plan depends on a query.

@@ -1,0 +1,34 @@
+package ledger
+
+import (
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/record"
+)
+
+// A ledger of 0.1.0 has no table for watches, and gets it with the first one.
+func TestWatchesInOlderLedger(t *testing.T) {
+	l := mustOpen(t, stateDir(t), Options{})
+	rec := testRecord("1", time.Now())
+	must(t, l.BeginRun(t.Context(), rec))
+	must(t, l.FinishRun(t.Context(), rec))
+	_, err := l.db.ExecContext(t.Context(), "DROP TABLE watch")
+	must(t, err)
+	old := rec.Targets[0].Name
+	expect := func(count int, hasOld bool) {
+		t.Helper()
+		watches, err := l.Watches(t.Context())
+		must(t, err)
+		if len(watches) != count || watches[old].Managed != hasOld {
+			t.Fatalf("got %+v, want %d watches", watches, count)
+		}
+	}
+	expect(1, true)
+	must(t, l.RecordWatch(t.Context(), record.Watch{Target: "NEW"}))
+	expect(2, true)
+	must(t, l.Retire(t.Context(), old, "operator"))
+	expect(1, false)
+	_, err = l.Verify(t.Context())
+	must(t, err)
+}
