@@ -4,6 +4,7 @@ package sitetest
 
 import (
 	"flag"
+	"fmt"
 	"maps"
 	"os"
 	"slices"
@@ -19,7 +20,7 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-var replay = flag.String("steps", "", "the steps that TestReplay plays")
+var replay = flag.String("steps", "", "the steps that TestReplay and TestOperatorReplay play")
 
 // envRunAsMqhk makes the test binary behave as mqhk, so that a test can kill it.
 const envRunAsMqhk = "MQHK_TEST_AS_MQHK"
@@ -120,6 +121,7 @@ func drawSequence(t *rapid.T, p *platform) []string {
 func play(t *testing.T, f failer, p *platform, root string, sequence []string) *site {
 	s := newSite(t, f, p, root)
 	s.sequence = sequence
+	s.replay = fmt.Sprintf("-run TestReplay/%s -steps '%s'", p.name, strings.Join(sequence, " "))
 	for _, word := range sequence {
 		name, variant, _ := strings.Cut(word, ":")
 		step, ok := steps[name]

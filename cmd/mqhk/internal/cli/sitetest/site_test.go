@@ -3,11 +3,7 @@
 package sitetest
 
 import (
-	"bytes"
-	"encoding/json"
 	"fmt"
-	"io"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -15,12 +11,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/mqhk/mqhk/cmd/mqhk/internal/builtin/builtintest"
-	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli"
-	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
-	"github.com/mqhk/mqhk/internal/shell"
-	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // platform holds the arguments of "mqhk sim" that differ between the platforms.
@@ -48,25 +38,14 @@ var platforms = []*platform{{
 // damagedQueue is never empty, so its recovery reads the log from the media recovery point.
 const damagedQueue = "REPORTS"
 
-// host is one installation of mqhk. Its directory holds estate and mqhk.d, which the hosts
-// of a failover pair share, and its own state directory.
-type host struct{ dir, state string }
-
-// failer is a *testing.T or a *rapid.T.
-type failer interface {
-	Fatalf(format string, args ...any)
-}
-
 // site is the system under test and its model. Between steps, production's queue manager
 // is running and its workload is stopped.
 type site struct {
 	*platform
 	model
-	t        failer
-	root     string
+	terminal
 	sequence []string
-	step     int      // number of steps begun
-	trace    []string // the shell commands so far, relative to root
+	step     int // number of steps begun
 
 	active, standby host // production
 	other           host // a clone or another QM1 that shares the store; zero if there is none
@@ -74,19 +53,14 @@ type site struct {
 
 // newSite returns a failover pair that has some log and has made its first dry runs.
 func newSite(t *testing.T, f failer, p *platform, root string) *site {
-	s := &site{platform: p, t: f, root: filepath.Join(root, "site"), active: host{"prod", "a"}, standby: host{"prod", "b"}}
-	s.check(os.RemoveAll(s.root))
-	// The key is the directory, because the ledgers record paths.
-	testrun.Fixture(t, s.root, s.root, func() {
+	s := &site{platform: p, active: host{"prod", "a"}, standby: host{"prod", "b"}}
+	s.terminal = terminal{t: f, root: filepath.Join(root, "site")}
+	s.setUp(t, func() {
 		s.create(s.active, time.Date(2026, 1, 5, 10, 0, 0, 0, time.UTC))
 		s.runWorkload(s.active)
 		s.must(s.mqhk(s.active, "run"))
 		s.must(s.mqhk(s.standby, "run"))
-		s.check(os.WriteFile(s.path("setup.sh"), []byte(strings.Join(s.trace, "\n")), 0o600))
 	})
-	setup, err := os.ReadFile(s.path("setup.sh"))
-	s.check(err)
-	s.trace = []string{string(setup)}
 	return s
 }
 
@@ -119,6 +93,7 @@ func (s *site) writePolicy(h host, name string) {
 		strategy = "fast-startup"
 	}
 	s.write(h.dir+"/mqhk.d/policy.hcl", fmt.Sprintf(`policy "nightly" {
+  mode = "apply"
   task %q "logs" {
     targets = ["%s/*"]
     strategy = %q
@@ -197,93 +172,4 @@ func (s *site) copies() []string {
 	files, err := filepath.Glob(s.path("vault/*/*.zst"))
 	s.check(err)
 	return files
-}
-
-// result is the outcome of one command line.
-type result struct {
-	status         int
-	stdout, stderr string
-}
-
-func (r result) ok() bool { return r.status == 0 }
-
-var build = cliutil.Build{Builtins: builtintest.Plugins(cliutil.Version(""))}
-
-func execute(args []string, stdout, stderr io.Writer) int {
-	return cli.Execute(build, args, nil, stdout, stderr)
-}
-
-func (s *site) run(args ...string) result {
-	var stdout, stderr bytes.Buffer
-	r := result{execute(args, &stdout, &stderr), stdout.String(), stderr.String()}
-	line := commandLine(args)
-	if !r.ok() {
-		line += fmt.Sprintf("  # exit %d: %.400s", r.status, strings.Join(strings.Fields(r.stderr), " "))
-	}
-	s.trace = append(s.trace, line)
-	return r
-}
-
-func commandLine(args []string) string {
-	line, _ := shell.Line(args...) // all arguments are printable
-	return "mqhk " + line
-}
-
-func (s *site) flags(h host) []string {
-	return []string{"--config", s.path(h.dir, "mqhk.d"), "--state", s.path(h.dir, h.state)}
-}
-
-func (s *site) mqhk(h host, args ...string) result { return s.run(append(s.flags(h), args...)...) }
-
-func (s *site) sim(h host, args ...string) result {
-	return s.run(append([]string{"sim", "--estate", s.path(h.dir, "estate")}, args...)...)
-}
-
-func (s *site) path(names ...string) string { return filepath.Join(s.root, filepath.Join(names...)) }
-
-func (s *site) write(name, text string) {
-	s.trace = append(s.trace, fmt.Sprintf("mkdir -p %s; printf '%s\\n' >%s", filepath.Dir(name), strings.ReplaceAll(text, "\n", `\n`), name))
-	s.check(os.MkdirAll(filepath.Dir(s.path(name)), 0o700))
-	s.check(os.WriteFile(s.path(name), []byte(text+"\n"), 0o600))
-}
-
-func (s *site) remove(name string) {
-	s.trace = append(s.trace, "rm -rf "+name)
-	s.check(os.RemoveAll(s.path(name)))
-}
-
-func (s *site) rename(from, to string) {
-	s.trace = append(s.trace, "mv "+from+" "+to)
-	s.check(os.Rename(s.path(from), s.path(to)))
-}
-
-// copyDir replaces the directory to with a copy of from.
-func (s *site) copyDir(from, to string) {
-	s.remove(to)
-	s.trace = append(s.trace, "cp -a "+from+" "+to)
-	s.check(os.CopyFS(s.path(to), os.DirFS(s.path(from))))
-}
-
-func (s *site) must(r result) result {
-	if !r.ok() {
-		s.fail("the last command failed:\n%s%s", r.stdout, r.stderr)
-	}
-	return r
-}
-
-func (s *site) decode(r result, value any) { s.check(json.Unmarshal([]byte(r.stdout), value)) }
-
-func (s *site) check(err error) {
-	if err != nil {
-		s.fail("%v", err)
-	}
-}
-
-// script returns the shell commands that repeat the sequence in an empty directory.
-func (s *site) script() string {
-	return strings.ReplaceAll(strings.Join(s.trace, "\n"), s.root+string(filepath.Separator), "")
-}
-
-func (s *site) fail(format string, args ...any) {
-	s.t.Fatalf("%s\n\nFAILED: %s\n-run Replay/%s -steps '%s'", s.script(), fmt.Sprintf(format, args...), s.name, strings.Join(s.sequence, " "))
 }
