@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -57,6 +58,12 @@ func recordScheduledRun(ctx context.Context, l *ledger.Ledger, r ledger.Schedule
 	return lease.Release(ctx, run.Planned)
 }
 
+var allReady = record.Readiness{
+	Restart:       record.Scenario{State: "immediate"},
+	MediaRecovery: record.Scenario{State: "immediate"},
+	StartupDamage: record.Scenario{State: "immediate"},
+}
+
 // healthCase is the history of the task nightly/logs on QM1, and the health that follows from it.
 type healthCase struct {
 	result record.Target // of an apply
@@ -82,10 +89,12 @@ func TestHealthIsTheSameEverywhere(t *testing.T) {
 	alarm := func(l *ledger.Ledger, _ record.Record) error {
 		return l.ReplaceAlarms(ctx, nil, []ledger.Alarm{{Command: "archive verify", Target: "QM1", Error: "damaged"}})
 	}
+	nothing := func(*ledger.Ledger, record.Record) error { return nil }
 	then := func(mode, outcome, failure string) func(*ledger.Ledger, record.Record) error {
 		return func(l *ledger.Ledger, rec record.Record) error {
 			rec.DryRun, rec.Run.ID, rec.Run.Mode, rec.Run.Outcome = mode == "plan", "run-2", mode, outcome
 			rec.Targets = []record.Target{{Name: "QM1", Policy: "nightly", Task: "logs", Error: failure, Failure: failure}}
+			rec.Targets[0].Recovery.Readiness = allReady
 			return errors.Join(l.BeginRun(ctx, rec), l.FinishRun(ctx, rec))
 		}
 	}
@@ -99,7 +108,7 @@ func TestHealthIsTheSameEverywhere(t *testing.T) {
 		"failed action":   {result: record.Target{Actions: []record.Action{{Kind: "delete", Outcome: "failed"}}}, state: monitor.Critical, code: finding.ActionFailed},
 		"on schedule":     {age: time.Hour, after: scheduled, state: monitor.OK},
 		"overdue":         {age: 27 * time.Hour, after: scheduled, state: monitor.Critical, code: finding.RunOverdue},
-		"no agent":        {age: 27 * time.Hour, state: monitor.OK},
+		"no agent":        {age: 27 * time.Hour, after: nothing, state: monitor.Warning, code: finding.NoEvidence},
 		"killed run":      {age: time.Hour, after: killed, state: monitor.Critical, code: finding.TaskFailed},
 		"failed verify":   {after: alarm, state: monitor.Critical, code: finding.TaskFailed},
 		"later apply":     {result: failed, after: then("apply", run.Done, ""), state: monitor.OK},
@@ -139,12 +148,14 @@ func (c healthCase) check(t *testing.T) {
 	}
 
 	c.result.Name, c.result.Platform, c.result.Policy, c.result.Task = "QM1", "multiplatforms", "nightly", "logs"
+	c.result.Recovery.Readiness = cmp.Or(c.result.Recovery.Readiness, allReady)
 	rec := record.Record{Schema: record.Schema, Targets: []record.Target{c.result}, Run: record.Run{
 		ID: "run-1", Mode: "apply", Outcome: run.Done, Started: at.Format(time.RFC3339), Finished: at.Format(time.RFC3339),
 	}}
 	l, err := ledger.Open(ctx, filepath.Join(a.StateDir, service.LedgerDirName), ledger.Options{Clock: func() time.Time { return at }})
 	must(err)
 	defer l.Close()
+	must(l.RecordWatch(ctx, record.Watch{Target: "QM1", At: at, Disk: "/var/mqm/log"}))
 	must(errors.Join(l.BeginRun(ctx, rec), l.FinishRun(ctx, rec)))
 	if c.after != nil {
 		must(c.after(l, rec))

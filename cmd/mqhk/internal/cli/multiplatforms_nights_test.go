@@ -64,7 +64,10 @@ func newMultiplatformsNightsTest(t *testing.T, policy string) *multiplatformsNig
 	n.mqhk("sim", "init", "QM1", "--platform", "multiplatforms", "--pages", "64", "--primaries", "10", "--secondaries", "10",
 		"--zone", "Europe/Berlin", "--no-sync", "--configure")
 	store := "store \"vault\" {\n  kind = \"directory\"\n  path = \"../vault\"\n  same_filesystem = true\n}\n"
-	if err := os.WriteFile(filepath.Join(n.dir, "mqhk.d", "store.hcl"), []byte(store+withoutImages("fast-startup")), 0o600); err != nil {
+	if policy == "fast-startup" { // in mode apply, it would also constrain the others
+		store += withoutImages(policy)
+	}
+	if err := os.WriteFile(filepath.Join(n.dir, "mqhk.d", "store.hcl"), []byte(store), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	profile, err := workload.BundledProfile("office")
