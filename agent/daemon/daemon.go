@@ -138,6 +138,9 @@ func (c *loadedConfig) checkReplacement(next *service.Session) error {
 	if c.Config.Ledger.URL.Reveal() != next.Config.Ledger.URL.Reveal() || c.Config.Ledger.Retention != next.Config.Ledger.Retention {
 		return service.InvalidErrorf("the ledger block has changed; restart the agent")
 	}
+	if err := c.CheckKeysKept(next); err != nil {
+		return err
+	}
 	// A bundled policy is selected in place of a missing one, which would hide a lost file.
 	for _, p := range next.Policies {
 		if p.Bundled && !slices.ContainsFunc(c.Policies, func(old policies.Policy) bool { return old.Bundled && old.Name == p.Name }) {

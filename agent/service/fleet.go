@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
@@ -108,6 +109,20 @@ func (s *Service) Retire(ctx context.Context, name string) error {
 		}
 		return l.Retire(ctx, name, CurrentUser())
 	})
+}
+
+// CheckKeysKept returns an error if next lacks the key with which a store now encrypts. A
+// planned change adds the new key and keeps the old one, so the file was probably overwritten.
+func (s *Session) CheckKeysKept(next *Session) error {
+	for _, before := range s.storeAccess {
+		for _, after := range next.storeAccess {
+			if after.Location == before.Location && len(before.Keys) > 0 && !slices.Contains(after.Keys, before.Keys[0]) {
+				return InvalidErrorf(`store %q: the secret key of %s is no longer in "encryption_identity", so its copies could not be restored; `+
+					"put it back, after any new key, or restart the agent if no copy needs it", after.Name, before.Keys[0])
+			}
+		}
+	}
+	return nil
 }
 
 // storeAccess returns how the configuration reaches the copies of each store.

@@ -143,21 +143,22 @@ func TestAgentReloads(t *testing.T) {
 
 	// A file that the configuration names counts too.
 	key := f.path("mqhk.d", "offsite.key")
-	writeNewKey(t, key)
+	oldKey := newKey(t)
+	writeFile(t, key, oldKey)
 	writeFile(t, f.path("mqhk.d", "offsite.hcl"), "store \"offsite\" {\n kind = \"directory\"\n path = \"../offsite\"\n encryption_identity = file(\"offsite.key\")\n}\n")
 	expectNotification("STATUS=")
-	f.must(os.Truncate(key, 0))
+	writeFile(t, key, newKey(t))
 	expectNotification("STATUS=The configuration is invalid; deletions are suspended")
-	writeNewKey(t, key)
+	writeFile(t, key, newKey(t)+oldKey)
 	expectNotification("STATUS=")
 	p.stop(t)
 }
 
-func writeNewKey(t *testing.T, path string) {
+func newKey(t *testing.T) string {
 	t.Helper()
 	identity, err := age.GenerateX25519Identity()
 	if err != nil {
 		t.Fatal(err)
 	}
-	writeFile(t, path, identity.String()+"\n")
+	return identity.String() + "\n"
 }
