@@ -251,6 +251,23 @@ func (p Policy) AllTasks() []Task {
 	return all
 }
 
+// KeepsCopies reports whether p archives a target's segments in mode apply and never prunes
+// the copies. An empty store stands for any.
+func (p Policy) KeepsCopies(target mq.Target, store string) bool {
+	for _, t := range p.Tasks {
+		if p.ModeOf(t) != Apply || !t.needsStore() || !t.Matches(target) || store != "" && t.Store != store {
+			continue
+		}
+		prunes := func(s StoreTask) bool {
+			return s.Operation == PruneStore && s.Schedule.Mode == Apply && (s.Store == "" || s.Store == t.Store)
+		}
+		if !slices.ContainsFunc(p.StoreTasks, prunes) {
+			return true
+		}
+	}
+	return false
+}
+
 // usedStores returns the sorted names of the stores that the tasks of p archive segments to.
 func (p Policy) usedStores() []string {
 	names := mapSlice(slices.DeleteFunc(slices.Clone(p.Tasks), Task.IsForFiles), func(t Task) string { return t.Store })

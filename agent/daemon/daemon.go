@@ -205,6 +205,11 @@ func (d *Daemon) runTask(ctx context.Context, scheduled ScheduledRun) (record.Re
 	if err := checkBlackout(task.Settings, d.Clock.Now()); err != nil && task.Mode() == connect.Apply {
 		return record.Record{}, err
 	}
+	objection := loaded.Objection(task.Policy.Name, task.Policy.Tasks[0].Plugin, task.StoreTask, task.Targets[0], d.Clock.Now())
+	if objection != "" && task.Mode() == connect.Apply {
+		d.logger(scheduled).Info("this run is a dry run", "reason", objection)
+		task.Settings.Mode = policies.Plan
+	}
 	sess := loaded.Only(task.Targets[0], task.Policy)
 	if task.StoreTask != nil {
 		sess.Policies = nil // as for the manual commands, which see all stores

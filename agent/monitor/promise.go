@@ -33,7 +33,7 @@ var promises = []struct {
 	{Watched, Evidence.watched, nil},
 	{Running, Evidence.running, []finding.Code{finding.QueueManagerNotRunning}},
 	{Room, Evidence.room, []finding.Code{finding.DiskFilling, finding.LogFull, finding.SegmentAtRisk}},
-	{IsRecoverable, Evidence.recoverable, []finding.Code{finding.GuaranteeViolated, finding.SegmentMissing, finding.SegmentDamaged, finding.NoRoomToRestore}},
+	{IsRecoverable, Evidence.recoverable, []finding.Code{finding.GuaranteeViolated, finding.SegmentMissing, finding.SegmentDamaged, finding.LogError, finding.NoRoomToRestore}},
 	{BackedUp, Evidence.backedUp, []finding.Code{finding.NeverBackedUp, finding.BackupLate, finding.BackupUnusable, finding.BackupIncomplete}},
 }
 
@@ -64,12 +64,18 @@ type Evidence struct {
 	Tasks      []TaskEvidence // of the tasks that match the target
 	// Stores are those of the configuration. They are compared only if CompareStores is set,
 	// because another host has its own files.
-	Stores        []record.Store
+	Stores        []Store
 	CompareStores bool
 
 	MaxAge         time.Duration // of a watch that no agent repeats
 	NextRun        time.Time     // when an agent can next free space; zero if nothing is scheduled
 	WarningPercent int           // disk usage
+}
+
+// Store is a store of the present configuration.
+type Store struct {
+	record.Store
+	Missing error // set if it is a directory without any copy, such as an empty mount point
 }
 
 // TaskEvidence is the last result of a task on the target.
@@ -150,7 +156,8 @@ func Assess(e Evidence, reported []finding.Finding) Assessment {
 	for _, t := range e.Tasks {
 		a.Recoverability = max(a.Recoverability, t.Recoverability)
 	}
-	if e.recoverable().gap != "" {
+	isInDoubt := func(v Verdict) bool { return v.Promise == IsRecoverable && (v.State == Broken || v.State == Unproved) }
+	if slices.ContainsFunc(a.Verdicts, isInDoubt) {
 		a.Recoverability = max(a.Recoverability, RecoverabilityUnknown)
 	}
 	if !slices.ContainsFunc(known, explainsGaps) {
@@ -204,6 +211,9 @@ func (e Evidence) Supersedes(f finding.Finding) bool {
 	if w.Failures > 0 {
 		return false
 	}
+	if f.Code == finding.DiskFilling && f.Object == finding.DataDisk {
+		return w.DataDiskPercent > 0
+	}
 	if f.Code == finding.DiskFilling {
 		return w.Disk != "" && f.Object == w.Disk && w.SpaceError == ""
 	}
@@ -223,6 +233,9 @@ func (e Evidence) watchFindings() []finding.Finding {
 	}
 	if f, ok := e.diskFinding(); ok {
 		findings = append(findings, f)
+	}
+	if w.DataDiskPercent >= e.WarningPercent && w.DataDiskPercent > 0 {
+		findings = append(findings, finding.DataDiskFilling(w.Target, w.DataDiskPercent))
 	}
 	if w.Failures >= alarmAfterFailures {
 		findings = append(findings, finding.New(finding.TaskFailed, "the watch has failed %d times in a row: %s", w.Failures, w.Error).
@@ -250,7 +263,7 @@ func (e Evidence) diskFinding() (finding.Finding, bool) {
 		About(w.Disk).WithUsage(percent)
 	if !isFull {
 		f.Message += fmt.Sprintf("; at %s a day, it will be %d%% full before the next run", humanize.Bytes(w.Growth.BytesPerDay), finding.CriticalPercent)
-		f.Remedy = "Enlarge it, or run mqhk run --apply earlier and more often."
+		f.Remedy = "Enlarge it, or let an apply run sooner: more often, or after a shorter blackout window."
 	}
 	return f, true
 }
@@ -357,7 +370,7 @@ func (e Evidence) backedUp() proof {
 	return e.eachPlugin(func(t TaskEvidence) bool { return t.BacksUp }, func(t TaskEvidence) proof {
 		if !t.UnsavedSince.IsZero() && t.At.Sub(t.UnsavedSince) > e.MaxAge {
 			return gapf(t.At, "%s has found changes, but has saved nothing since %s", t.Name, FormatTime(t.UnsavedSince)).
-				withRemedy(`Run mqhk run --apply with this task in mode "apply".`)
+				withRemedy(`The next apply saves them. Check that the task is in mode "apply", and whether a blackout window postpones it.`)
 		}
 		return proof{at: t.At}
 	})
@@ -398,7 +411,7 @@ func (e Evidence) newestOf(canProve func(TaskEvidence) bool, judge func(TaskEvid
 		return gapf(t.At, "this instance was a standby at the last run")
 	}
 	for _, used := range t.Stores {
-		if change := e.storeChange(used); change != "" {
+		if change := e.storeChange(used, t.ManagesLog); change != "" {
 			return gapf(t.At, "since the last run, %s", change).
 				withRemedy("Undo the change, or run mqhk run, which changes nothing, to check that the copies can still be read.")
 		}
@@ -408,13 +421,16 @@ func (e Evidence) newestOf(canProve func(TaskEvidence) bool, judge func(TaskEvid
 
 // storeChange describes why the present configuration may be unable to read what a run read
 // from a store, or returns "".
-func (e Evidence) storeChange(used record.Store) string {
+func (e Evidence) storeChange(used record.Store, hasCopies bool) string {
 	if !e.CompareStores {
 		return ""
 	}
-	i := slices.IndexFunc(e.Stores, func(s record.Store) bool { return s.Location == used.Location })
+	i := slices.IndexFunc(e.Stores, func(s Store) bool { return s.Location == used.Location })
 	if i < 0 {
 		return fmt.Sprintf("store %s (%s) has been moved or removed from the configuration", used.Name, used.Location)
+	}
+	if err := e.Stores[i].Missing; err != nil && hasCopies {
+		return err.Error()
 	}
 	if e.Stores[i].Access != used.Access {
 		return fmt.Sprintf("the credentials or the restore command of store %s have changed", used.Name)

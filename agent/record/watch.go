@@ -29,14 +29,15 @@ type Watch struct {
 	Error    string `json:"error,omitempty"`
 
 	// These are from the last attempt that succeeded; see observe.Condition.
-	At         time.Time         `json:"at,omitzero"`
-	Standby    bool              `json:"standby,omitempty"`
-	Checked    []finding.Subject `json:"checked,omitempty"`
-	Findings   []finding.Finding `json:"findings,omitempty"`
-	Disk       string            `json:"disk,omitempty"`
-	ASP        int               `json:"asp,omitempty"`
-	Space      *LogSpace         `json:"space,omitempty"` // nil if it is unlimited; with SpaceError, the last known
-	SpaceError string            `json:"space_error,omitempty"`
+	At              time.Time         `json:"at,omitzero"`
+	Standby         bool              `json:"standby,omitempty"`
+	Checked         []finding.Subject `json:"checked,omitempty"`
+	Findings        []finding.Finding `json:"findings,omitempty"`
+	Disk            string            `json:"disk,omitempty"`
+	ASP             int               `json:"asp,omitempty"`
+	Space           *LogSpace         `json:"space,omitempty"` // nil if it is unlimited; with SpaceError, the last known
+	DataDiskPercent int               `json:"data_disk_percent,omitempty"`
+	SpaceError      string            `json:"space_error,omitempty"`
 
 	Growth Growth `json:"growth,omitzero"`
 	// CopiesRead is when a dry run last read all needed copies, which it cannot record in a store.

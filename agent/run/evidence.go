@@ -93,7 +93,7 @@ func (r *runner) storesOf(j job, planned jobPlan) []record.Store {
 		}
 	}
 	archives := slices.ContainsFunc(planned.plan.Actions, func(a sdk.Action) bool { return a.Kind == sdk.KindArchive })
-	if j.task.BacksUp() || archives && r.Gate.Mode() == connect.Apply {
+	if j.task.BacksUp() || archives && r.Gate.Mode() == connect.Apply && !planned.blocked {
 		isUsed[j.task.Store] = true
 	}
 	var stores []record.Store

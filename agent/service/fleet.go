@@ -9,11 +9,15 @@ import (
 	"slices"
 	"time"
 
+	"golang.org/x/sync/singleflight"
+
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/monitor/fleet"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/operation"
+	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/policies"
@@ -27,7 +31,7 @@ func (s *Session) FleetConfig() fleet.Config {
 		Targets:            s.targets.list,
 		OtherHostTargets:   s.OtherHostTargets(),
 		IsLocalElsewhere:   map[string]bool{},
-		Stores:             s.storeAccess,
+		Stores:             s.storeChecker(),
 		DiskWarningPercent: s.diskWarningPercent,
 		Clocks:             s.simulatedClocks,
 	}
@@ -49,6 +53,31 @@ func (s *Session) FleetConfig() fleet.Config {
 		return len(selected) > 0
 	}
 	return config
+}
+
+// storeChecker implements [fleet.Config.Stores]. It looks only at directories, and does not wait
+// long for one, because a network file system can hang for ever.
+func (s *Session) storeChecker() func() []monitor.Store {
+	const timeout = 2 * time.Second
+	var checks singleflight.Group
+	return func() []monitor.Store {
+		var stores []monitor.Store
+		for _, access := range s.storeAccess {
+			current := monitor.Store{Store: access}
+			catalog, isCatalog := s.state.Stores[access.Name].(store.Catalog)
+			if _, isLocal := catalog.(store.Local); isCatalog && isLocal {
+				check := func() (any, error) { return nil, catalog.CheckExists(context.Background(), "") }
+				select {
+				case result := <-checks.DoChan(access.Name, check):
+					current.Missing = result.Err
+				case <-time.After(timeout):
+					current.Missing = fmt.Errorf("store %q does not respond", access.Name)
+				}
+			}
+			stores = append(stores, current)
+		}
+		return stores
+	}
 }
 
 // diskWarningPercent returns the task's setting of that name, or 0 if its plugin has none.

@@ -74,7 +74,9 @@ func (d *directory) checkExists(_ context.Context, dir string) error {
 	if dir != "" {
 		return nil
 	}
-	if names, err := d.files.List("."); err == nil && !slices.ContainsFunc(names, isQueueManagerDir) {
+	// d.files would refuse an empty mount point because of its mode.
+	entries, err := os.ReadDir(d.path)
+	if err == nil && !slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return isQueueManagerDir(e.Name()) }) {
 		return fmt.Errorf("%w or unused: directory %s has no copies; check that it is mounted", ErrMissing, d.path)
 	}
 	return nil

@@ -90,6 +90,13 @@ func Select(findings []Finding, subjects []Subject) []Finding {
 // DataDisk is the object of a [DiskFilling] finding that deleting log cannot resolve.
 const DataDisk = "data disk"
 
+// DataDiskFilling returns the finding for a file system with queue files that is too full.
+func DataDiskFilling(target string, percent int) Finding {
+	return ForTarget(target, DiskFilling, "the file system with the queue files is %d%% full (QMFSUSE, DATFSUSE or df)", percent).
+		About(DataDisk).WithUsage(float64(percent)).
+		WithRemedy("Enlarge it, drain deep queues (CURFSIZE in DISPLAY QSTATUS), or remove old FDC and trace files. Deleting extents does not help.")
+}
+
 // Measurement is a measured value. Its zero value means that nothing was measured.
 type Measurement struct {
 	Value float64 `json:"value"` // in Unit

@@ -23,4 +23,7 @@ type Condition struct {
 	ASP      int // IBM i: the number of the ASP, or 0
 	Space    PoolSpace
 	SpaceErr error
+
+	// DataDiskPercent is the usage of a separate file system with the queue files, or 0.
+	DataDiskPercent int
 }

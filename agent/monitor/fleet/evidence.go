@@ -59,14 +59,18 @@ func (c Config) tasks() (tasks []expectedTask) {
 
 func (t expectedTask) isScheduled() bool { return t.entry.Settings.Cron != "" }
 
+func (t expectedTask) inBlackout(now time.Time) bool {
+	_, inBlackout := t.entry.Settings.BlackoutAt(now)
+	return inBlackout
+}
+
 // nextRun returns when an agent can next start the task, or the zero time if it has no schedule.
 func (t expectedTask) nextRun(now time.Time) time.Time {
 	next, ok := t.nextRuns[now]
 	if ok {
 		return next
 	}
-	_, inBlackout := t.entry.Settings.BlackoutAt(now)
-	if t.hasTrigger && t.mode == policies.Apply && !inBlackout {
+	if t.hasTrigger && t.mode == policies.Apply && !t.inBlackout(now) {
 		next = now
 	} else if upcoming := t.entry.Upcoming(now, 1); len(upcoming) > 0 {
 		next = upcoming[0].Start
@@ -98,12 +102,17 @@ func (t expectedTask) validity(at time.Time, minimum time.Duration) time.Duratio
 }
 
 // earliestRun returns the next run of a task that manages the log in a mode, or the zero time.
+// The blackout window of one task stops all.
 func earliestRun(tasks []expectedTask, mode policies.Mode, now time.Time) (earliest time.Time) {
 	for _, task := range tasks {
 		if task.mode != mode || !task.UsesStrategy() {
 			continue
 		}
-		if next := task.nextRun(now); !next.IsZero() && (earliest.IsZero() || next.Before(earliest)) {
+		next := task.nextRun(now)
+		if task.inBlackout(now) {
+			return next
+		}
+		if !next.IsZero() && (earliest.IsZero() || next.Before(earliest)) {
 			earliest = next
 		}
 	}
@@ -115,8 +124,8 @@ func (f *Fleet) evidence(target mq.Target, tasks []expectedTask, now time.Time) 
 	if simulated, ok := f.clocks[target.Name]; ok {
 		now = simulated
 	}
-	minAge := max(monitor.DefaultMaxAge, f.config.MaxAge)
-	e := monitor.Evidence{Now: now, Configured: true, Watch: f.watches[target.Name], Stores: f.config.Stores, MaxAge: minAge}
+	minAge := cmp.Or(f.config.MaxAge, monitor.DefaultMaxAge)
+	e := monitor.Evidence{Now: now, Configured: true, Watch: f.watches[target.Name], Stores: f.stores, MaxAge: minAge}
 	e.CompareStores = !f.config.IsLocalElsewhere[target.Name]
 	for _, task := range tasks {
 		if task.Plugin == "" {
@@ -124,7 +133,7 @@ func (f *Fleet) evidence(target mq.Target, tasks []expectedTask, now time.Time) 
 		}
 		t := f.histories[target.Name][task.entry.Name].evidence(task, e)
 		validity := minAge
-		if !t.At.IsZero() {
+		if !t.At.IsZero() && f.config.MaxAge == 0 {
 			validity = task.validity(t.At, minAge)
 		}
 		t.Expires = t.At.Add(validity)
@@ -161,10 +170,10 @@ func (h *history) evidence(task expectedTask, e monitor.Evidence) monitor.TaskEv
 		t.Recoverability = max(t.Recoverability, h.lastApply.recoverable)
 	}
 	// A site that has only ever made dry runs does not expect backups.
-	if h.last.unsaved && h.saved.IsZero() && task.mode == policies.Apply {
+	if h.last.unsaved && h.applySuccess == nil && task.mode == policies.Apply {
 		t.UnsavedSince = e.Watch.Since
-	} else if h.last.unsaved {
-		t.UnsavedSince = h.saved
+	} else if h.last.unsaved && h.applySuccess != nil {
+		t.UnsavedSince = h.applySuccess.evidenceAt
 	}
 	return t
 }

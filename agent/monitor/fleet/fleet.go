@@ -16,6 +16,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/daemon/schedule"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/core/finding"
@@ -36,7 +37,6 @@ type Config struct {
 
 	// IsLocalElsewhere marks the targets that only another host can reach.
 	IsLocalElsewhere map[string]bool
-	Stores           []record.Store
 
 	// The functions may be nil.
 
@@ -44,6 +44,8 @@ type Config struct {
 	IsMissing func(mq.Target) bool
 	// DiskWarningPercent returns a task's threshold for the log disk, or 0.
 	DiskWarningPercent func(policies.Task) int
+	// Stores returns the stores of the configuration.
+	Stores func() []monitor.Store
 	// Clocks returns the present time of each simulated target, by which its evidence ages.
 	Clocks func() map[string]time.Time
 }
@@ -65,7 +67,8 @@ type Fleet struct {
 	alarms    []ledger.Alarm
 	leases    map[[2]string]ledger.ExpiredLease // by target and task
 	watches   map[string]record.Watch           // by target
-	clocks    map[string]time.Time              // see Config.Clocks
+	stores    []monitor.Store
+	clocks    map[string]time.Time // see Config.Clocks
 	targets   []*Target
 	evaluated time.Time // when targets was derived; zero if it is out of date
 }
@@ -95,6 +98,9 @@ func (f *Fleet) Status(ctx context.Context) Status {
 	if f.loaded {
 		if f.isStale() {
 			f.evaluated = time.Now()
+			if f.config.Stores != nil {
+				f.stores = f.config.Stores()
+			}
 			if f.config.Clocks != nil {
 				f.clocks = f.config.Clocks()
 			}

@@ -35,6 +35,7 @@ type Run struct {
 	Complete bool `json:"-"`
 
 	dryRun, scheduled, succeeded bool
+	wasInModeApply               bool // under a policy of the site
 
 	// These are for [monitor.TaskEvidence].
 	evidenceAt      time.Time
@@ -58,6 +59,7 @@ func newRun(rec record.Record, t record.Target) *Run {
 	r.Started, _ = time.Parse(time.RFC3339, rec.Run.Started)
 	r.Finished, _ = time.Parse(time.RFC3339, rec.Run.Finished)
 	r.evidenceAt = evidenceTime(rec.Run, t, r.Finished)
+	r.wasInModeApply = t.Mode == string(policies.Apply)
 	r.failed = t.Error != ""
 	r.standby = finding.Has(t.Findings, finding.Standby)
 	r.unsaved = slices.ContainsFunc(t.Actions, func(a record.Action) bool { return a.Kind == sdk.KindSaveDocument && a.Outcome != sdk.Done })
@@ -169,8 +171,7 @@ type Counters struct {
 // history is what determines the health of a task on a target.
 type history struct {
 	last, lastApply       *Run
-	success, applySuccess time.Time // ends of the last successful run and apply
-	saved                 time.Time // the evidenceAt of that apply
+	success, applySuccess *Run      // the last successful run and apply
 	scheduled             time.Time // start of the last finished run that an agent scheduled
 	measurements          Measurements
 	counters              Counters
@@ -182,11 +183,10 @@ func (h *history) add(r *Run) {
 		h.lastApply = r
 	}
 	if r.succeeded {
-		h.success = r.Finished
+		h.success = r
 	}
 	if r.succeeded && !r.dryRun {
-		h.applySuccess = r.Finished
-		h.saved = r.evidenceAt
+		h.applySuccess = r
 	}
 	if r.scheduled && r.Started.After(h.scheduled) {
 		h.scheduled = r.Started
@@ -196,11 +196,12 @@ func (h *history) add(r *Run) {
 	}
 }
 
-func (h *history) lastSuccess(mode policies.Mode) time.Time {
+// lastSuccess returns a zero Run if there is none.
+func (h *history) lastSuccess(mode policies.Mode) *Run {
 	if mode == policies.Apply {
-		return h.applySuccess
+		return cmp.Or(h.applySuccess, &Run{})
 	}
-	return h.success
+	return cmp.Or(h.success, &Run{})
 }
 
 // findings returns those of the last run, and those of the last apply that a dry run does not resolve.
@@ -229,8 +230,23 @@ func (h *history) applyFindings(mode policies.Mode, now time.Time) (findings []F
 	return findings
 }
 
+// lostPolicy returns the finding for a task that a site has relied on, in case no policy has
+// taken its place. Without an agent it is a warning, because cron may name a policy file.
+func (h *history) lostPolicy(name string) (finding.Finding, bool) {
+	if h.lastApply == nil || h.scheduled.IsZero() && !h.lastApply.wasInModeApply {
+		return finding.Finding{}, false
+	}
+	f := finding.New(finding.RunOverdue, "%s used to be applied, but no policy in the configuration manages the log of this target", name).About(name).
+		WithRemedy("Restore the policy file, correct its targets, or name it with --policy. If the target is gone, remove it from the configuration and run mqhk target retire.")
+	if h.scheduled.IsZero() {
+		f.Severity = finding.Warning
+	}
+	return f, true
+}
+
 // missingRuns returns findings for runs that have left no result. lease may be the zero value.
-func (h *history) missingRuns(task expectedTask, lease ledger.ExpiredLease, now time.Time) (findings []finding.Finding) {
+// targetNow is the time by the clock of the target's evidence.
+func (h *history) missingRuns(task expectedTask, lease ledger.ExpiredLease, now, targetNow time.Time) (findings []finding.Finding) {
 	mode, last := task.mode, cmp.Or(h.last, &Run{})
 	if lease.Until.Truncate(time.Second).After(last.Finished) { // runs are recorded in whole seconds
 		findings = append(findings, finding.New(finding.TaskFailed,
@@ -245,15 +261,17 @@ func (h *history) missingRuns(task expectedTask, lease ledger.ExpiredLease, now 
 	if !h.scheduled.IsZero() {
 		deadline = task.deadline(slices.MaxFunc([]time.Time{h.scheduled, last.Started}, time.Time.Compare))
 	}
-	switch success := h.lastSuccess(mode); {
+	success := h.lastSuccess(mode)
+	age := max(now.Sub(success.Finished), targetNow.Sub(success.evidenceAt))
+	switch {
 	case !deadline.IsZero() && now.After(deadline):
 		return append(findings, finding.New(finding.RunOverdue, "a scheduled %s should have finished by %s", noun, monitor.FormatTime(deadline)))
 	case task.maxAge == 0 || !task.isScheduled() && mode != policies.Apply && h.last == nil:
-	case success.IsZero():
+	case success.Finished.IsZero():
 		return append(findings, finding.New(finding.RunOverdue, "no successful %s is recorded", noun))
-	case now.Sub(success) > task.maxAge:
-		return append(findings, finding.New(finding.RunOverdue, "the last successful %s, at %s, is older than --max-age", noun, monitor.FormatTime(success)).
-			WithMeasurement(now.Sub(success).Seconds(), finding.Seconds))
+	case age > task.maxAge:
+		return append(findings, finding.New(finding.RunOverdue, "the last successful %s, at %s, is older than --max-age", noun, monitor.FormatTime(success.evidenceAt)).
+			WithMeasurement(age.Seconds(), finding.Seconds))
 	}
 	return findings
 }

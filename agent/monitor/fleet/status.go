@@ -143,19 +143,26 @@ func (f *Fleet) missingTargets() []record.Watch {
 func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, now time.Time) *Target {
 	t := &Target{Name: target.Name, Platform: target.Platform, Tasks: []Task{}}
 	add := func(name string, mode policies.Mode, h *history, findings []Finding) {
-		t.Tasks = append(t.Tasks, Task{name, mode, stateOf(findings, h.last != nil), h.last, h.lastSuccess(mode), h.measurements, h.counters})
+		t.Tasks = append(t.Tasks, Task{name, mode, stateOf(findings, h.last != nil), h.last, h.lastSuccess(mode).Finished, h.measurements, h.counters})
 		t.Findings = append(t.Findings, findings...)
 	}
 	evidence := f.evidence(target, tasks, now)
 	others := maps.Clone(f.histories[t.Name])
 	isManaged := f.config.Selected
+	isFrozen := map[string]bool{} // by plugin
+	for _, task := range tasks {
+		isFrozen[task.Plugin] = isFrozen[task.Plugin] || task.inBlackout(evidence.Now)
+	}
 	for _, task := range tasks {
 		name := task.entry.Name
 		h := cmp.Or(others[name], &history{})
 		delete(others, name)
 		isManaged = isManaged || task.isChosen
 		findings := h.findings(task.mode, now)
-		for _, missing := range h.missingRuns(task, f.leases[[2]string{t.Name, name}], now) {
+		if isFrozen[task.Plugin] { // its dry runs are all that can be expected
+			task.mode = policies.Plan
+		}
+		for _, missing := range h.missingRuns(task, f.leases[[2]string{t.Name, name}], now, evidence.Now) {
 			findings = append(findings, Finding{Target: t.Name, Task: name, Finding: missing})
 		}
 		add(name, task.entry.Settings.Mode, h, findings)
@@ -164,9 +171,7 @@ func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, now time.
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(others)) { // applied with --policy, or since removed
-		if h := others[name]; !isManaged && h.lastApply != nil && !h.scheduled.IsZero() {
-			lost := finding.New(finding.RunOverdue, "an agent used to apply %s, but no policy in the configuration manages the log of this target", name).About(name).
-				WithRemedy("Restore the policy file, correct its targets, or name it with --policy. If the target is gone, remove it from the configuration and run mqhk target retire.")
+		if lost, ok := others[name].lostPolicy(name); ok && !isManaged {
 			t.Findings = append(t.Findings, Finding{Target: t.Name, Finding: lost})
 		}
 		if findings := others[name].applyFindings("", now); len(findings) > 0 {

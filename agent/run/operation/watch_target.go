@@ -109,6 +109,7 @@ func withCondition(watch record.Watch, c observe.Condition, now time.Time, after
 	watch.Failures, watch.Error = 0, ""
 	watch.At = now
 	watch.Standby = c.Standby
+	watch.DataDiskPercent = c.DataDiskPercent
 	watch.Checked, watch.Findings = c.Checked, c.Findings
 	if c.SpaceErr != nil { // the last known space stays, because a full disk may be the cause
 		watch.SpaceError = excerpt(c.SpaceErr)
@@ -139,6 +140,7 @@ func isRepetition(stored, watch record.Watch) bool {
 		watch.Interval == stored.Interval &&
 		watch.Managed == stored.Managed &&
 		watch.Standby == stored.Standby &&
+		watch.DataDiskPercent == stored.DataDiskPercent &&
 		watch.SpaceError == stored.SpaceError &&
 		percent(watch) == percent(stored) &&
 		slices.Equal(watch.Findings, stored.Findings)

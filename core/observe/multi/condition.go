@@ -43,6 +43,8 @@ func ReadCondition(ctx context.Context, querier mq.Querier, target mq.Target) (o
 	if !isElsewhere {
 		c.Space, c.SpaceErr = r.readSpaceCheaply()
 		c.Disk = r.facts.Log.Directory
+		r.readDataDisk()
+		c.DataDiskPercent = r.facts.DataDiskUsed
 	}
 	return c, nil
 }

@@ -33,9 +33,7 @@ func logFindings(facts observemulti.ExtentFacts, request sdk.Request) []finding.
 			About(log.Directory).WithUsage(percent))
 	}
 	if used := facts.DataDiskUsed; used > 0 && int64(used) >= request.Config.Int("disk_warning_percent") {
-		found = append(found, finding.ForTarget(name, finding.DiskFilling, "the file system with the queue files is %d%% full (QMFSUSE, DATFSUSE or df)", used).
-			About(finding.DataDisk).WithUsage(float64(used)).
-			WithRemedy("Enlarge it, drain deep queues (CURFSIZE in DISPLAY QSTATUS), or remove old FDC and trace files. Deleting extents does not help."))
+		found = append(found, finding.DataDiskFilling(name, used))
 	}
 	if len(log.Suppressed) > 0 {
 		found = append(found, finding.ForTarget(name, finding.CheckSkipped, "qm.ini suppresses %s in the error log", strings.Join(log.Suppressed, ", ")).

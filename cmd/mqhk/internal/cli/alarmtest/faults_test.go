@@ -253,7 +253,7 @@ func TestWatchWithoutApplies(t *testing.T) {
 	const freeze = "blackout {\nfrom = \"2000-01-01\"\nto = \"2999-01-01\"\n}"
 	watched := map[mq.Platform][]string{
 		mq.IBMi:           {"full ASP", "crash"},
-		mq.Multiplatforms: {"full disk", "crash"},
+		mq.Multiplatforms: {"full disk", "full data disk", "crash"},
 		mq.ZOS:            {"offload hangs", "member crashes"},
 	}
 	for name, incidents := range watched {
