@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/connect/sim"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/monitor/fleet"
@@ -19,7 +20,6 @@ import (
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -57,16 +57,16 @@ func (s *Session) FleetConfig() fleet.Config {
 
 // storeChecker implements [fleet.Config.Stores]. It looks only at directories, and does not wait
 // long for one, because a network file system can hang for ever.
-func (s *Session) storeChecker() func() []monitor.Store {
+func (s *Session) storeChecker() func(context.Context) []monitor.Store {
 	const timeout = 2 * time.Second
 	var checks singleflight.Group
-	return func() []monitor.Store {
+	return func(ctx context.Context) []monitor.Store {
 		var stores []monitor.Store
 		for _, access := range s.storeAccess {
 			current := monitor.Store{Store: access}
 			catalog, isCatalog := s.state.Stores[access.Name].(store.Catalog)
 			if _, isLocal := catalog.(store.Local); isCatalog && isLocal {
-				check := func() (any, error) { return nil, catalog.CheckExists(context.Background(), "") }
+				check := func() (any, error) { return nil, catalog.CheckExists(context.WithoutCancel(ctx), "") }
 				select {
 				case result := <-checks.DoChan(access.Name, check):
 					current.Missing = result.Err

@@ -55,6 +55,9 @@ func (t Transport) Now(ctx context.Context) (time.Time, error) {
 	return submitter{session: s}.Now(), s.Close() //nolint:contextcheck // Close must release the estate after cancellation too
 }
 
+// ReadTime returns the time of the estate in dir as last saved, without opening the estate.
+func ReadTime(dir string) (time.Time, error) { return sim.ReadTime(dir) }
+
 // Neighbors returns the names of the queue managers on the target's system.
 func (t Transport) Neighbors(ctx context.Context) ([]string, error) {
 	s, err := t.shared.openRead(ctx)

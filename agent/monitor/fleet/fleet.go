@@ -45,7 +45,7 @@ type Config struct {
 	// DiskWarningPercent returns a task's threshold for the log disk, or 0.
 	DiskWarningPercent func(policies.Task) int
 	// Stores returns the stores of the configuration.
-	Stores func() []monitor.Store
+	Stores func(context.Context) []monitor.Store
 	// Clocks returns the present time of each simulated target, by which its evidence ages.
 	Clocks func() map[string]time.Time
 }
@@ -99,7 +99,7 @@ func (f *Fleet) Status(ctx context.Context) Status {
 		if f.isStale() {
 			f.evaluated = time.Now()
 			if f.config.Stores != nil {
-				f.stores = f.config.Stores()
+				f.stores = f.config.Stores(ctx)
 			}
 			if f.config.Clocks != nil {
 				f.clocks = f.config.Clocks()
