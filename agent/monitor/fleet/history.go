@@ -233,12 +233,13 @@ func (h *history) applyFindings(mode policies.Mode, now time.Time) (findings []F
 // lostPolicy returns the finding for a task that a site has relied on, in case no policy has
 // taken its place. Without an agent it is a warning, because cron may name a policy file.
 func (h *history) lostPolicy(name string) (finding.Finding, bool) {
-	if h.lastApply == nil || h.scheduled.IsZero() && !h.lastApply.wasInModeApply {
+	wasScheduled := h.lastApply != nil && !h.scheduled.IsZero()
+	if !wasScheduled && (h.last == nil || !h.last.wasInModeApply) {
 		return finding.Finding{}, false
 	}
-	f := finding.New(finding.RunOverdue, "%s used to be applied, but no policy in the configuration manages the log of this target", name).About(name).
+	f := finding.New(finding.RunOverdue, "%s used to be in mode apply, but no policy in the configuration manages the log of this target", name).About(name).
 		WithRemedy("Restore the policy file, correct its targets, or name it with --policy. If the target is gone, remove it from the configuration and run mqhk target retire.")
-	if h.scheduled.IsZero() {
+	if !wasScheduled {
 		f.Severity = finding.Warning
 	}
 	return f, true

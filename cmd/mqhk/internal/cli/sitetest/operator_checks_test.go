@@ -104,7 +104,13 @@ func (o *operator) needsBackup(t *target) bool {
 			return true
 		}
 		for _, log := range t.logs {
-			if o.kind.hasStore() && log.segments[0] > log.keptFrom(p) {
+			from := log.keptFrom(p)
+			// IBM i reports a recovery point as a time. If that is close to the start of a
+			// receiver, mqhk also asks for the one before, which aggressive may have removed.
+			if o.wasAggressive && p.strategy != "aggressive" && o.kind.platform() == "ibmi" {
+				from--
+			}
+			if o.kind.hasStore() && log.segments[0] > from {
 				return true // the policy promises a recovery without a restore
 			}
 		}

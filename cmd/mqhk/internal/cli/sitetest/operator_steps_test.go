@@ -33,6 +33,8 @@ type operator struct {
 
 	agentUsed    bool
 	storeDamaged bool // copies may be out of reach, even with the right configuration
+
+	wasAggressive bool // the strategy has been aggressive at some step
 }
 
 // local is the operator's host.
@@ -149,6 +151,7 @@ func (o *operator) setMode(mode string) {
 
 func (o *operator) setStrategy(name string) {
 	o.nightly.strategy = name
+	o.wasAggressive = o.wasAggressive || name == "aggressive"
 	o.nightly.recordsImages = name == "with-images"
 	if name == "with-images" {
 		o.nightly.strategy = "fast-startup"

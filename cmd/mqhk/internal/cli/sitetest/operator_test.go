@@ -27,6 +27,7 @@ var operatorIncidents = map[string]string{
 	"key overwritten":    "cron overwrite:key repair cron rotate-key agent:new-key",
 	"store lost":         "cron lose-copies:unmount cron",
 	"silence":            "cron idle:30h",
+	"lost policy":        "remove:policy dry-run agent:night",
 }
 
 func TestOperatorIncidents(t *testing.T) {
