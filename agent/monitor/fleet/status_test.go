@@ -12,7 +12,7 @@ import (
 )
 
 func TestDamagedCopyOfLabelledTarget(t *testing.T) {
-	f := New(nil, Config{Selected: true, Targets: []mq.Target{{Name: "east", Manager: "QM1"}}})
+	f := New(nil, Config{Targets: []mq.Target{{Name: "east", Manager: "QM1"}}})
 	f.alarms = []ledger.Alarm{{Command: "archive verify", Target: "QM1", Store: "vault"}, {Command: "archive restore", Target: "QM1"}}
 	if got := f.Status(t.Context()).Targets[0]; got.State != monitor.Critical || len(got.Findings) != 1 {
 		t.Errorf("got %+v, want only the failed verification", got)

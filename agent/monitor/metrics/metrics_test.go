@@ -108,7 +108,7 @@ func (s *testSource) apply(tb testing.TB, id string, names ...string) {
 
 func TestTargetOnOtherHostIsNotExported(t *testing.T) {
 	s := newSource(t, "QM1")
-	s.Configure(fleet.Config{Selected: true, Targets: []mq.Target{{Name: "QM1"}}, OtherHostTargets: []mq.Target{{Name: "QM2"}}})
+	s.Configure(fleet.Config{Targets: []mq.Target{{Name: "QM1"}}, OtherHostTargets: []mq.Target{{Name: "QM2"}}})
 	expectLines(t, scrape(t, s), `mqhk_targets{state="unknown"} 1`)
 }
 
