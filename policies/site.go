@@ -47,6 +47,14 @@ func (c *Connection) Address() string {
 		prefix, filepath.Clean(cmp.Or(c.text("data"), "/var/mqm")))
 }
 
+// RemoteHost returns the host of an SSH connection in lower case, and "" for other kinds.
+func (c *Connection) RemoteHost() string {
+	if c.Kind != "ssh" {
+		return ""
+	}
+	return strings.ToLower(c.text("host"))
+}
+
 // IsEstate reports whether c is a connection to the simulated estate in dir.
 func (c *Connection) IsEstate(dir string) bool {
 	dir, err := filepath.Abs(dir)

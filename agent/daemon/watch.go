@@ -13,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -22,6 +23,8 @@ const (
 	// minGrowth is the percentage points by which usage must grow before a trigger runs its
 	// task again. Other files may keep a disk above the threshold for months.
 	minGrowth = 2
+	// smallImagesPercent is the size of media images for which the default threshold leaves room.
+	smallImagesPercent = 5
 )
 
 // watchList holds the targets that are watched at the same interval. All agents watch at the
@@ -92,7 +95,7 @@ func (s *Scheduler) watch(ctx context.Context, list *watchList, r ScheduledRun) 
 	}
 	for _, task := range list.triggers[r.Target.Name] {
 		r.Task = task
-		s.runIfTriggered(ctx, r, int(watch.Space.UsedPercent()))
+		s.runIfTriggered(ctx, r, watch)
 	}
 }
 
@@ -130,8 +133,16 @@ func (s *Scheduler) watchOnce(ctx context.Context, target mq.Target, due time.Ti
 	return watch, true
 }
 
+// triggerUsage returns the percentage that a trigger compares with its threshold. Large media
+// images count as used, so that the task runs while they still fit.
+func triggerUsage(watch record.Watch) int {
+	images := float64(watch.Images.Bytes) / float64(watch.Space.Bytes) * 100
+	return int(watch.Space.UsedPercent() + max(images-smallImagesPercent, 0))
+}
+
 // runIfTriggered runs a task on a target whose disk is too full, unless it is running there already.
-func (s *Scheduler) runIfTriggered(ctx context.Context, r ScheduledRun, used int) {
+func (s *Scheduler) runIfTriggered(ctx context.Context, r ScheduledRun, watch record.Watch) {
+	used := triggerUsage(watch)
 	trigger, state := r.Task.trigger(), s.state(r.Target.Name, r.Task.Name)
 	if !state.lock.TryAcquire(1) {
 		return
@@ -144,7 +155,7 @@ func (s *Scheduler) runIfTriggered(ctx context.Context, r ScheduledRun, used int
 		state.problem = ""
 		return
 	}
-	reason, err := s.triggerReason(ctx, r, used)
+	reason, err := s.triggerReason(ctx, r, watch)
 	if window, inBlackout := r.Task.Settings.BlackoutAt(s.Clock.Now()); inBlackout && reason != "" {
 		err = fmt.Errorf("%s during the blackout %s", reason, window)
 	}
@@ -164,7 +175,7 @@ func (s *Scheduler) runIfTriggered(ctx context.Context, r ScheduledRun, used int
 
 // triggerReason returns why a task must run. It returns "" if any agent started the task
 // within the trigger's minimum interval.
-func (s *Scheduler) triggerReason(ctx context.Context, check ScheduledRun, used int) (string, error) {
+func (s *Scheduler) triggerReason(ctx context.Context, check ScheduledRun, watch record.Watch) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	t, trigger := check.Task, check.Task.trigger()
@@ -179,6 +190,10 @@ func (s *Scheduler) triggerReason(ctx context.Context, check ScheduledRun, used 
 	storage := "log file system"
 	if check.Target.Platform == mq.IBMi {
 		storage = "ASP"
+	}
+	used := int(watch.Space.UsedPercent())
+	if used < trigger.UsedPercent {
+		return fmt.Sprintf("the %s is %d%% full, and media images need %s", storage, used, humanize.BytesUp(watch.Images.Bytes)), nil
 	}
 	return fmt.Sprintf("the %s is %d%% full (threshold %d%%)", storage, used, trigger.UsedPercent), nil
 }

@@ -10,6 +10,18 @@ type Reclaim struct {
 	Blocked  string          `json:"blocked,omitempty"` // why all deletion is blocked; empty if it is not
 	Steps    []ReclaimStep   `json:"steps"`             // in order of increasing cost
 	Retained []RetainedGroup `json:"retained"`          // segments that no step frees
+	// NoImages says why recording media images is not among the steps.
+	NoImages string `json:"no_images,omitempty"`
+	// Releases are the last resort: the notes and holds that may keep log.
+	Releases []Release `json:"releases,omitempty"`
+	// PolicyFile is where the settings of the steps are changed; empty for a bundled policy.
+	PolicyFile string `json:"policy_file,omitempty"`
+}
+
+// Release is a note or hold that an operator can end.
+type Release struct {
+	GivesUp string   `json:"gives_up"` // what it protects
+	Args    []string `json:"args"`     // the arguments of the mqhk command that ends it
 }
 
 // ReclaimStep describes the segments that one step frees in addition to those of the
@@ -17,10 +29,10 @@ type Reclaim struct {
 type ReclaimStep struct {
 	// Cost names the policy setting or guarantee that the step gives up:
 	//   - nothing: the policy already allows the deletion
-	//   - strategy: the platform does not allow the task's strategy, so the conservative
-	//     one is used
+	//   - images: media images are recorded; no recovery is affected
 	//   - limits: the limits on how many segments one run deletes
 	//   - min-age, keep-newest, margin: the retention setting of that name
+	//   - store: the policy allows the deletion once the segments can be archived
 	//   - unsaved: unneeded segments that were never saved are archived first
 	//   - media-recovery: media recovery then needs a restore first
 	//   - restart: a restart then needs a restore first
@@ -30,7 +42,7 @@ type ReclaimStep struct {
 	Last              string `json:"last"`                // newest segment
 	Segments          int    `json:"segments"`            // number of segments
 	SegmentsToArchive int    `json:"segments_to_archive"` // how many of Segments must be archived first
-	Bytes             int64  `json:"bytes"`               // space that the step frees; an unknown size counts as 0
+	Bytes             int64  `json:"bytes"`               // space that the step frees, less what images write; an unknown size counts as 0
 	TotalBytes        int64  `json:"total_bytes"`         // space freed, including earlier steps
 	// SegmentsToDelete is how many of the step's segments, oldest first, must be deleted
 	// to reach Reclaim.Bytes. It is 0 if even all of them free too little, or if the
@@ -39,6 +51,7 @@ type ReclaimStep struct {
 	Store            string    `json:"store,omitempty"`         // the task's store, if segments must be archived
 	Prerequisites    []string  `json:"prerequisites,omitempty"` // those that are not met
 	Settings         []string  `json:"settings,omitempty"`      // the changes to the task that this step needs
+	Commands         []string  `json:"commands,omitempty"`      // to run on the target before the policy is applied
 	Readiness        Readiness `json:"readiness"`               // which recoveries can start at once after this and all earlier steps
 }
 

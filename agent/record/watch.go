@@ -5,6 +5,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // Watch is the latest knowledge of whether a target is running and has room for its log.
@@ -40,6 +41,8 @@ type Watch struct {
 	SpaceError      string            `json:"space_error,omitempty"`
 
 	Growth Growth `json:"growth,omitzero"`
+	// Images is what the runs have learned about the size of media images.
+	Images sdk.ImageHistory `json:"images,omitzero"`
 	// CopiesRead is when a dry run last read all needed copies, which it cannot record in a store.
 	CopiesRead time.Time `json:"copies_read,omitzero"`
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report/internal/summary"
-	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/humanize"
@@ -41,7 +40,7 @@ func (o overview) addDetails(d *document, t target) {
 		for _, plan := range g.Plans {
 			d.addHeading(joinTexts(": policy ", fmt.Sprintf("%s (%s)", plan.Name, plan.Platform), plan.Policy))
 			o.addPlan(d, plan)
-			addReclaim(d, plan)
+			o.addReclaim(d, plan)
 		}
 	}
 }
@@ -263,65 +262,4 @@ func addRunInfo(d *document, run record.Run) {
 		info.Rows = append(info.Rows, row("plugin "+p.Name, joinTexts(", SHA-256 ", p.Version, p.SHA256)))
 	}
 	d.addTable(info)
-}
-
-// addReclaim adds the answer to "mqhk plan --need", if the plan has one.
-func addReclaim(d *document, plan record.Target) {
-	reclaim := plan.Reclaim
-	if reclaim == nil {
-		return
-	}
-	noun := segmentNoun(plan.Platform)
-	d.addSubheading(fmt.Sprintf("Options to free %s on %s (policy %s), lowest recovery impact first", humanize.Bytes(reclaim.Bytes), plan.Name, plan.Policy))
-	d.addParagraph(describeReclaim(*reclaim, noun))
-	steps := table{Header: []string{"gives up", humanize.Plural(noun), "count", "to archive", "frees", "total", "recoverable"}, Numeric: numeric(2, 3, 4, 5)}
-	var items [][]cell
-	for _, step := range reclaim.Steps {
-		worst := max(monitor.ScenarioRecoverability(step.Readiness.Restart), monitor.ScenarioRecoverability(step.Readiness.MediaRecovery))
-		steps.Rows = append(steps.Rows, append(row(step.Cost, formatRange(baseName(step.First), baseName(step.Last)), strconv.Itoa(step.Segments),
-			strconv.Itoa(step.SegmentsToArchive), humanize.Bytes(step.Bytes), humanize.Bytes(step.TotalBytes)), recoverabilityCell(worst)))
-		item := row(joinTexts("; archived to store ", step.Cost+": "+step.Explanation, step.Store))
-		for _, missing := range step.Prerequisites {
-			item = append(item, styled(toneError, "Prerequisite not met: "+missing))
-		}
-		how := "apply policy " + plan.Policy
-		if len(step.Settings) > 0 {
-			how = fmt.Sprintf("set %s in task %q, and apply the policy", strings.Join(step.Settings, ", "), plan.Task)
-		}
-		items = append(items, append(item, plain("How: "+how)))
-	}
-	d.addTable(steps)
-	d.addList(items)
-	retained := table{Header: []string{"retained", "count", "size", "reason"}, Numeric: numeric(1, 2)}
-	for _, r := range reclaim.Retained {
-		retained.Rows = append(retained.Rows, row(formatRange(baseName(r.First), baseName(r.Last)), strconv.Itoa(r.Segments), formatSize(r.Bytes),
-			joinTexts(": ", r.Reason, r.Explanation)))
-	}
-	d.addTable(retained)
-	for _, f := range plan.Findings {
-		if f.Code == finding.RecoveryPointPinned {
-			d.addList([][]cell{row("Pinned: "+f.Message, f.Remedy)})
-		}
-	}
-	d.addParagraph(styled(toneDim, "This section is advice only: the actions in this report follow the current policy. Each step includes the steps before it. "+
-		"To change a bundled task, copy it from mqhk policy show --source."))
-}
-
-// describeReclaim states which step, if any, frees enough space.
-func describeReclaim(reclaim record.Reclaim, noun string) cell {
-	if reclaim.Blocked != "" {
-		return styled(toneError, "DELETION BLOCKED for every step: "+reclaim.Blocked)
-	}
-	var total int64
-	for _, step := range reclaim.Steps {
-		if total = step.TotalBytes; step.SegmentsToDelete == 0 {
-			continue
-		}
-		text := fmt.Sprintf("The step that gives up %q frees enough space", step.Cost)
-		if step.SegmentsToDelete < step.Segments {
-			text += fmt.Sprintf(": it covers %s, of which the oldest %d would suffice", humanize.Count(step.Segments, noun), step.SegmentsToDelete)
-		}
-		return plain(text + ".")
-	}
-	return styled(toneError, "NOT ENOUGH: all steps together free "+humanize.Bytes(total)+".")
 }

@@ -278,7 +278,7 @@ func (o overview) section(t target, id string) targetSection {
 			if o.hasCounts() {
 				addCommands(d, plan, g.Label(plan))
 			}
-			addReclaim(d, plan)
+			o.addReclaim(d, plan)
 			details := block{Kind: foldedBlock, cell: plain(joinTexts(" of policy ", "Details", plan.Policy))}
 			o.addPlan(&details.Blocks, plan)
 			d.add(details)

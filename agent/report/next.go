@@ -25,7 +25,7 @@ type Invocation struct {
 // to carry out the plan.
 func addNextCommands(d *document, o overview, options Options) {
 	rec, inv := o.Record, options.Invocation
-	if inv.Command == "" || len(o.targets) == 0 || isOperation(rec.Run) {
+	if inv.Command == "" || len(o.targets) == 0 || isOperation(rec.Run) || applyFreesNothing(rec) {
 		return
 	}
 	suggest := func(purpose string, args ...string) {

@@ -21,6 +21,7 @@ type overview struct {
 	// hasAlternatives is set if a dry run planned several policies for one target. The rows
 	// cannot be added up then.
 	hasAlternatives bool
+	invocation      Invocation
 }
 
 // target is all that a run has about one target.
@@ -38,8 +39,8 @@ type result struct {
 	recoverable  monitor.Recoverability
 }
 
-func newOverview(rec record.Record) overview {
-	o := overview{Record: rec}
+func newOverview(rec record.Record, invocation Invocation) overview {
+	o := overview{Record: rec, invocation: invocation}
 	for _, plans := range repeat.Group(rec.Targets, func(p record.Target) string { return p.Name }) {
 		t := target{result: newResult(rec, plans, "")}
 		t.rows = []result{t.result}

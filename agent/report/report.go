@@ -72,12 +72,12 @@ func Write(w io.Writer, rec record.Record, options Options) error {
 	var text string
 	switch options.Format {
 	case Text, "":
-		text = renderText(buildDocument(newOverview(rec), options), options)
+		text = renderText(buildDocument(newOverview(rec, options.Invocation), options), options)
 	case Markdown:
 		options.Verbose = true
-		text = renderMarkdown(buildDocument(newOverview(rec), options))
+		text = renderMarkdown(buildDocument(newOverview(rec, options.Invocation), options))
 	case HTML:
-		page, err := renderHTML(newOverview(rec), options, maxHTMLSize)
+		page, err := renderHTML(newOverview(rec, options.Invocation), options, maxHTMLSize)
 		if err != nil {
 			return fmt.Errorf("writing the report of run %s as HTML: %w", plaintext.EscapeControl(rec.Run.ID), err)
 		}

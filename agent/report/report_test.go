@@ -106,7 +106,7 @@ func TestBannerDoesNotTrustTheMode(t *testing.T) {
 func TestHTMLSizeLimit(t *testing.T) {
 	rec := fleet(t)
 	limit := len(render(t, rec, Options{Format: HTML})) - 1
-	page, err := renderHTML(newOverview(rec), Options{}, limit)
+	page, err := renderHTML(newOverview(rec, Invocation{}), Options{}, limit)
 	if err != nil || len(page) > limit || !strings.Contains(page, "the last 1 of the targets") || strings.Contains(page, `"#t4"`) || !strings.Contains(page, `id="t3"`) {
 		t.Errorf("want at most %d bytes, without the section of the last target or a link to it; got %d, error %v", limit, len(page), err)
 	}

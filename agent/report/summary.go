@@ -44,7 +44,7 @@ func buildDocument(o overview, options Options) (d document) {
 			if isUnfinished(o.Run) {
 				d.addTableSection(fmt.Sprintf("Actions of %s/%s on %s", plan.Policy, plan.Task, plan.Name), actionTable(plan))
 			}
-			addReclaim(&d, plan)
+			o.addReclaim(&d, plan)
 		}
 		d.addBreak()
 		addFooter(&d, o.Record)

@@ -26,10 +26,10 @@ import (
 // each round the plugin makes a plan, the deletion guard (guard.go) checks the plan, and
 // its actions are performed (apply_actions.go).
 
-// maxRounds limits how often a task is planned in one run. A plugin asks for another
-// round when its commands make more segments eligible: recording media images, for
-// example, advances the media recovery point.
-const maxRounds = 3
+// maxRounds limits how often a task is planned in one run. A plugin asks for another round
+// when its actions make further ones possible. On a full disk these are: delete, archive what
+// then fits, archive the rest, record media images, and delete again.
+const maxRounds = 6
 
 // applier applies one task on one target.
 type applier struct {
@@ -37,6 +37,7 @@ type applier struct {
 	job        job
 	pluginInfo Plugin           // the plugin as first started; used only for its description, which a restart does not change
 	lease      *operation.Lease // the lease that gives this job the sole right to change the target
+	turn       *operation.Lease // nil unless the job has taken its turn on the machine; see takeTurn
 	watch      *operation.Watch // nil until the lease is taken
 	writer     connect.Writer
 	clock      connect.Clock // the clock of a simulated target while its writer is open; otherwise nil
@@ -170,6 +171,7 @@ func (a *applier) apply(ctx context.Context) (rec record.Target, err error) {
 		return record.Target{}, err
 	}
 	defer a.watch.Stop()
+	defer a.endTurn(ctx)
 	defer func() {
 		// A request that arrived after the last action stopped nothing.
 		if request := operation.StopRequested(ctx); request != nil && (err != nil || !rec.ActionsComplete(false)) {
@@ -183,7 +185,7 @@ func (a *applier) apply(ctx context.Context) (rec record.Target, err error) {
 	if err := a.reconcile(ctx); err != nil {
 		return record.Target{}, err
 	}
-	firstPlan, err := a.plan(ctx)
+	firstPlan, err := a.planRound(ctx)
 	if err != nil {
 		return record.Target{}, err
 	}
@@ -276,6 +278,9 @@ func (a *applier) runRounds(ctx context.Context, planned *jobPlan) (record.Targe
 		}
 		a.writeSidecar(ctx, planned.snapshot, planned.plan.Actions)
 	}
+	if err == nil {
+		a.waitForRoom(planned)
+	}
 	// If the guard has a snapshot of the log, take a final one to verify the result.
 	if a.guard != nil && len(a.guard.snapshot.Inventories) > 0 {
 		a.guard, planned.plan.Actions = nil, nil // free their memory for that snapshot
@@ -364,15 +369,35 @@ func (a *applier) nextRound() {
 	}
 }
 
-// replan plans the next round. To keep action IDs unique in the run, it prefixes them
-// with the round number, as in "2:ID".
+// replan plans the next round.
 func (a *applier) replan(ctx context.Context) (*jobPlan, error) {
 	a.nextRound()
-	planned, err := a.plan(ctx)
+	planned, err := a.planRound(ctx)
 	if err != nil {
 		return &planned, err
 	}
-	prefix := fmt.Sprintf("%d:", a.round+1)
+	*a.record = mergeRounds(*a.record, planned.record)
+	a.indexActions()
+	return &planned, nil
+}
+
+// planRound makes a plan that is to be performed.
+func (a *applier) planRound(ctx context.Context) (jobPlan, error) {
+	planned, err := a.plan(ctx)
+	if err == nil && a.needsTurn(planned) {
+		if err := a.takeTurn(ctx); err != nil {
+			return jobPlan{}, err
+		}
+		planned, err = a.plan(ctx) // the others may have used or freed space
+	}
+	if round := a.job.request.Round; round > 1 {
+		planned.prefixActionIDs(fmt.Sprintf("%d:", round))
+	}
+	return planned, err
+}
+
+// prefixActionIDs keeps the IDs of several rounds apart.
+func (planned *jobPlan) prefixActionIDs(prefix string) {
 	for i := range planned.plan.Actions {
 		action := &planned.plan.Actions[i]
 		action.ID = prefix + action.ID
@@ -382,27 +407,25 @@ func (a *applier) replan(ctx context.Context) (*jobPlan, error) {
 		}
 		planned.record.Actions[i].ID, planned.record.Actions[i].DependsOn = action.ID, append([]string{}, action.DependsOn...)
 	}
-	a.mergeRound(planned.record)
-	return &planned, nil
 }
 
 // roundFindings describe a state that media images and deletions change.
 var roundFindings = []finding.Code{
 	finding.MediaPointNotMoving, finding.RestartPointNotMoving, finding.RecoveryPointPinned,
 	finding.ChainLong, finding.DiskFilling, finding.RestoreRequired, finding.OtherPolicyKeeps,
+	finding.ImagesPlanned, finding.ImagesNotRecorded, finding.StoreUnusable, finding.LogFilling,
 }
 
-// mergeRound adds a later round to the record. The verdicts and roundFindings are replaced;
-// actions and other findings accumulate.
-func (a *applier) mergeRound(later record.Target) {
-	later.Actions = append(a.record.Actions, later.Actions...)
-	for _, f := range a.record.Findings {
+// mergeRounds returns the record of two rounds. The verdicts and roundFindings are those of
+// the later one; actions and other findings accumulate.
+func mergeRounds(earlier, later record.Target) record.Target {
+	later.Actions = append(earlier.Actions, later.Actions...)
+	for _, f := range earlier.Findings {
 		if !slices.Contains(later.Findings, f) && !slices.Contains(roundFindings, f.Code) {
 			later.Findings = append(later.Findings, f)
 		}
 	}
-	*a.record = later
-	a.indexActions()
+	return later
 }
 
 // checkConfig returns a *StopError if the configuration on disk differs from the one that

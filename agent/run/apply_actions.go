@@ -34,8 +34,8 @@ const (
 	deleteTimeout  = 2 * time.Minute
 )
 
-// perform runs the actions of one round. There are three phases, which repeat until no
-// action gets a result:
+// perform runs the actions of one round. It begins with the deletes that wait for nothing,
+// because archiving can take hours. Then three phases repeat until no action gets a result:
 //
 //   - Archive actions run first, so that the deletion guard needs only one new snapshot
 //     of the target to see all their copies.
@@ -46,6 +46,10 @@ const (
 // An error ends the round and skips the remaining actions. The error is a *StopError, or
 // comes from the context, the connection or the ledger.
 func (a *applier) perform(ctx context.Context, actions []sdk.Action) error {
+	if err := errors.Join(a.performDeletes(ctx, leadingDeletes(actions)), a.syncDeletes(ctx)); err != nil {
+		a.skipRemaining(actions, err.Error())
+		return err
+	}
 	for before := -1; len(a.results) > before; {
 		before = len(a.results)
 		err := a.performReady(ctx, actions, sdk.KindArchive, sdk.KindMarkArchived, sdk.KindAlert)
@@ -62,6 +66,14 @@ func (a *applier) perform(ctx context.Context, actions []sdk.Action) error {
 	}
 	a.skipRemaining(actions, "its dependencies did not run")
 	return nil
+}
+
+// leadingDeletes returns the deletes that precede all other actions.
+func leadingDeletes(actions []sdk.Action) []sdk.Action {
+	if i := slices.IndexFunc(actions, func(a sdk.Action) bool { return a.Kind != sdk.KindDelete }); i >= 0 {
+		return actions[:i]
+	}
+	return actions
 }
 
 // performReady runs the ready actions of the given kinds in plan order. The oldest extents

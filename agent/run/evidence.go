@@ -42,6 +42,7 @@ func (r *runner) watchAfterRun(ctx context.Context, jobs []job, results []record
 		request := &requests[len(requests)-1]
 		request.AfterApply = hasFreed
 		_, request.ReadCopies = r.readCopiesOf.Load(t.Name)
+		request.Images = r.learnedImages[t.Name]
 		if t.Failure == FailedConnection || t.Failure == FailedAuthentication {
 			request.Unreachable = errors.New(t.Error)
 		}

@@ -41,6 +41,7 @@ func (r *runner) planTarget(ctx context.Context, jobs []job, out []record.Target
 				}
 			})
 			r.recordLogSpace(ctx, jobs, cache, out)
+			referToOptions(out)
 			return nil
 		})
 	}
@@ -98,6 +99,7 @@ func (r *runner) planJob(ctx context.Context, j job, cache *querycache.Cache) (j
 			return jobPlan{}, err
 		}
 	}
+	j.request.Space = r.spaceRequest(ctx, j)
 	plan := r.planWithPlugin
 	if j.saved != nil {
 		plan = r.planFromSaved
@@ -105,6 +107,7 @@ func (r *runner) planJob(ctx context.Context, j job, cache *querycache.Cache) (j
 	planned, err := plan(ctx, j, cache)
 	if err == nil && r.isRecorded {
 		planned.record.Stores = r.storesOf(j, planned)
+		r.rememberImages(j, planned.plan.Space)
 	}
 	if driver, ok := j.driver().(platform.SpaceReader); ok && err == nil && !planned.record.NoLog {
 		actions := planned.plan.Actions
@@ -149,7 +152,7 @@ func (r *runner) planWithPlugin(ctx context.Context, j job, cache *querycache.Ca
 		return jobPlan{}, err
 	}
 	if !j.isOnlyForFiles() {
-		r.reportFreeSpace(j, &planned)
+		r.reportFreeSpace(ctx, j, &planned)
 	} else {
 		planned.record.Unanswered = []string{} // files that do not exist, which the plugin reports if they matter
 	}

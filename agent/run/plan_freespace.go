@@ -1,63 +1,179 @@
 package run
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"slices"
+	"strconv"
+	"time"
 
+	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/core/space"
 	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
 )
 
 // reportFreeSpace answers "mqhk plan --need SIZE" with steps that each relax the policy
 // further. It adds no actions.
-func (r *runner) reportFreeSpace(j job, planned *jobPlan) {
+func (r *runner) reportFreeSpace(ctx context.Context, j job, planned *jobPlan) {
 	rec := &planned.record
 	managesLog := len(rec.Segments) > 0 || j.task.Allow.Has(policies.Capability{Kind: policies.AllowDelete})
 	if r.BytesToFree <= 0 || !managesLog {
 		return
 	}
-	var space recovery.SpacePlan
+	var options recovery.SpacePlan
 	// Raising an exceeded limit is one of the steps. Relaxing this task frees nothing that another keeps.
 	isObstacle := func(f finding.Finding) bool {
 		return f.BlocksDeletion && f.Code != finding.PercentLimitExceeded || f.Code == finding.OtherPolicyKeeps
 	}
 	switch i := slices.IndexFunc(rec.Findings, isObstacle); {
 	case i >= 0 || planned.blocked:
-		space.Blocked = rec.Findings[max(i, 0)].Message
+		options.Blocked = rec.Findings[max(i, 0)].Message
 	case j.onZOS():
-		space.Blocked = "on z/OS the log alone does not show what can be deleted"
+		options.Blocked = "on z/OS the log alone does not show what can be deleted"
 	default:
-		space = recovery.PlanSpace(planned.snapshot.Inventories, j.request.Retention, r.BytesToFree)
+		options = recovery.PlanSpace(planned.snapshot.Inventories, j.request.Retention, r.BytesToFree, spaceOptions(j, planned))
 	}
-	rec.Reclaim = &record.Reclaim{Bytes: r.BytesToFree, Blocked: space.Blocked, Met: space.Met}
+	rec.Reclaim = &record.Reclaim{Bytes: r.BytesToFree, Blocked: options.Blocked, Met: options.Met}
+	if !j.policy.Bundled {
+		rec.Reclaim.PolicyFile = j.policy.At.File
+	}
+	if options.Blocked == "" {
+		rec.Reclaim.Releases = r.releases(ctx, j.target.Name)
+		if images := planned.imageOption(); !images.IsTaken() {
+			rec.Reclaim.NoImages = images.Reason
+		}
+	}
 	var total int64
-	for _, step := range space.Steps {
-		rec.Reclaim.Steps, total = append(rec.Reclaim.Steps, r.freeSpaceStep(j, planned.snapshot, step)), step.Total
+	for _, step := range options.Steps {
+		rec.Reclaim.Steps = append(rec.Reclaim.Steps, r.freeSpaceStep(j, planned, step))
+		total = step.Total
 	}
-	for _, retained := range space.Retained {
+	for _, retained := range options.Retained {
 		rec.Reclaim.Retained = append(rec.Reclaim.Retained, record.RetainedGroup{
 			Reason: retained.Verdict.Reason, Explanation: retained.Verdict.Explanation, First: retained.First.String(), Last: retained.Last.String(),
 			Segments: retained.Segments, Bytes: retained.Bytes,
 		})
 	}
-	if !space.Met {
+	if !options.Met {
 		rec.Findings = append(rec.Findings, finding.ForTarget(rec.Name, finding.SpaceGoalNotMet, "%s was requested, but at most %s can be freed",
 			humanize.Bytes(r.BytesToFree), humanize.Bytes(total)).WithMeasurement(float64(total), finding.Bytes))
 	}
 }
 
-func (r *runner) freeSpaceStep(j job, snap snapshot.Snapshot, step recovery.Step) record.ReclaimStep {
+// imageOption returns the zero value if the plugin says nothing about media images.
+func (planned *jobPlan) imageOption() sdk.ImageOption {
+	if plan := planned.plan.Space; plan != nil && plan.ImageOption != nil {
+		return *plan.ImageOption
+	}
+	return sdk.ImageOption{}
+}
+
+// afterImages returns the observed log as the option of media images leaves it.
+func (planned *jobPlan) afterImages() []recovery.Inventory {
+	images := planned.imageOption()
+	if !images.IsTaken() {
+		return nil
+	}
+	return []recovery.Inventory{space.AfterImages(planned.snapshot.Inventories[0], images.OldestUnit)}
+}
+
+func spaceOptions(j job, planned *jobPlan) recovery.SpaceOptions {
+	plan := planned.plan.Space
+	if plan == nil {
+		return recovery.SpaceOptions{}
+	}
+	images := planned.imageOption()
+	return recovery.SpaceOptions{
+		CannotArchive: !j.request.Space.CanArchive || plan.Decision.ArchiveRest.Verdict == space.NoRoom,
+		AfterImages:   planned.afterImages(),
+		ImageBytes:    images.Writes,
+		ImageSegments: images.Segments,
+	}
+}
+
+// releases returns the notes and holds of a target that can keep log.
+func (r *runner) releases(ctx context.Context, target string) []record.Release {
+	if r.Ledger == nil {
+		return nil
+	}
+	// The plan has just read both, and is blocked if that fails.
+	notes, _ := r.Ledger.Notes(ctx, target)
+	holds, _ := r.Ledger.Holds(ctx, target)
+	var releases []record.Release
+	for _, n := range notes {
+		if n.Kind == ledger.DataBackup {
+			releases = append(releases, record.Release{
+				GivesUp: fmt.Sprintf("rolling the backup of note %d forward (%s)", n.ID, cmp.Or(n.Text, n.At.Format(time.DateOnly))),
+				Args:    []string{"note", "end", target, strconv.FormatInt(n.ID, 10)},
+			})
+		}
+	}
+	for _, h := range holds {
+		releases = append(releases, record.Release{
+			GivesUp: fmt.Sprintf("the log that hold %d keeps (%s)", h.ID, h.Reason),
+			Args:    []string{"hold", "lift", strconv.FormatInt(h.ID, 10)},
+		})
+	}
+	return releases
+}
+
+// referToOptions replaces the remedies that would recommend "mqhk plan --need" in its own output.
+func referToOptions(results []record.Target) {
+	for _, t := range results {
+		for i, f := range t.Findings {
+			isAboutLogDisk := f.Code == finding.LogFull || f.Code == finding.DiskFilling && f.Object != finding.DataDisk
+			if t.Reclaim != nil && t.Platform != string(mq.ZOS) && isAboutLogDisk {
+				t.Findings[i].Remedy = "Enlarge the disk, or use the options in this report. See docs/disk-full.md."
+			}
+		}
+	}
+}
+
+// archiveObstacle says why the disk would lack room to archive the segments of a step, or returns "".
+func archiveObstacle(planned *jobPlan, step recovery.Step) string {
+	if planned.plan.Space == nil {
+		return ""
+	}
+	input := space.Input{Disk: planned.plan.Space.Disk}
+	input.Disk.Free += step.Total - step.Bytes
+	for i, id := range step.Segments {
+		segment, _ := planned.snapshot.Segment(id)
+		needsCopy := i >= len(step.Segments)-step.ToArchive // the newer ones, as a rule
+		input.Removals = append(input.Removals, space.Removal{Bytes: segment.Bytes, NeedsCopy: needsCopy})
+	}
+	if rest := space.Decide(input).ArchiveRest; rest.Verdict == space.NoRoom {
+		return rest.Reason
+	}
+	return ""
+}
+
+func (r *runner) freeSpaceStep(j job, planned *jobPlan, step recovery.Step) record.ReclaimStep {
+	snap := planned.snapshot
+	if after := planned.afterImages(); after != nil && step.Cost >= recovery.CostImages {
+		snap.Inventories = after
+	}
 	entry := record.ReclaimStep{
 		Cost: step.Cost.String(), Explanation: costExplanations[step.Cost], Settings: changedSettings(j.request.Retention, step.Rule),
 		First: step.Segments[0].String(), Last: step.Segments[len(step.Segments)-1].String(),
 		Segments: len(step.Segments), SegmentsToArchive: step.ToArchive, SegmentsToDelete: step.SegmentsToReachGoal,
 		Bytes: step.Bytes, TotalBytes: step.Total, Readiness: worstReadiness(step.Recoverability),
 	}
+	// A script has only the commands of the first round.
+	isScript := slices.Contains(r.Transcripts, j.target.Name)
+	if step.Cost == recovery.CostImages && (isScript || !planned.plan.Space.Decision.Images.IsTaken()) {
+		entry.Commands = planned.imageOption().Commands
+	}
 	if step.ToArchive > 0 {
+		if why := archiveObstacle(planned, step); why != "" {
+			entry.Prerequisites = append(entry.Prerequisites, why)
+		}
 		entry.Store = j.task.Store
 		for _, f := range r.storeFindings(j, r.Gate.LocalLogPath(j.target, snap.Directory)) {
 			entry.Prerequisites = append(entry.Prerequisites, f.Message)
@@ -80,6 +196,8 @@ func (r *runner) freeSpaceStep(j job, snap snapshot.Snapshot, step recovery.Step
 
 var costExplanations = map[recovery.Cost]string{
 	recovery.CostNothing:    "eligible for deletion under the current policy",
+	recovery.CostImages:     "eligible after new media images, which fit; no recovery is affected",
+	recovery.CostStore:      "eligible under the current policy, but only once they can be archived",
 	recovery.CostLimits:     "retained only by the policy's limits, which protect against wrong recovery points; check those first",
 	recovery.CostMinAge:     "not required by the recovery guarantee; retained only by min_age",
 	recovery.CostKeepNewest: "not required by the recovery guarantee; retained only by keep_newest",

@@ -1,6 +1,7 @@
 package run
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"testing"
@@ -47,7 +48,7 @@ func freeSpaceReport(bytesToFree int64, change func(*runner, *job, *jobPlan)) re
 	if change != nil {
 		change(r, &j, &p)
 	}
-	r.reportFreeSpace(j, &p)
+	r.reportFreeSpace(context.Background(), j, &p)
 	return p.record
 }
 

@@ -138,7 +138,7 @@ func (r *runner) planFromSaved(ctx context.Context, j job, cache *querycache.Cac
 	if j.needsSnapshot(plan.Actions...) {
 		plan.Decision = snap.Decide(j.constraint().retention())
 	}
-	if !j.needsSnapshot(plan.Actions...) || j.usesFiles() {
+	if !j.needsSnapshot(plan.Actions...) || j.usesFiles() || j.hasLogDisk() && slices.ContainsFunc(plan.Actions, mayNeedSpace) {
 		if err := r.compareWithFreshPlan(ctx, j, &plan, cache); err != nil {
 			return jobPlan{}, err
 		}
@@ -163,7 +163,8 @@ func (r *runner) planFromSaved(ctx context.Context, j job, cache *querycache.Cac
 // the command by comparing the later state with it. Take a command that backs up a
 // structure: with the saved Items, any backup made since planning would be mistaken for
 // its result. The saved plan is refused if the plugin no longer plans one of its
-// commands, or a document made of responses, which may be incomplete by now.
+// commands, or a document made of responses, which may be incomplete by now. Likewise if its
+// copies no longer fit.
 func (r *runner) compareWithFreshPlan(ctx context.Context, j job, saved *sdk.Plan, cache *querycache.Cache) error {
 	var fresh sdk.Plan
 	_, err := r.callPlugin(ctx, j, func(p Plugin) (err error) {
@@ -175,6 +176,10 @@ func (r *runner) compareWithFreshPlan(ctx context.Context, j job, saved *sdk.Pla
 	}
 	if j.isOnlyForFiles() { // otherwise this run would resolve the plugin's warnings
 		saved.Findings, saved.Objects = fresh.Findings, fresh.Objects
+	}
+	saved.Space = fresh.Space
+	if why := noLongerFits(*saved); why != "" {
+		return j.saved.Reject(planfile.CommandOutdated, "%s; make a new plan", why)
 	}
 	for i, a := range saved.Actions {
 		isSameDocument := func(f sdk.Action) bool { return f.Kind == a.Kind && f.Object == a.Object }

@@ -44,7 +44,7 @@ func (r *runner) recordLogSpace(ctx context.Context, jobs []job, cache *querycac
 }
 
 // updateSpaceFindings makes the findings of t agree with t.LogSpace. It also reports a full
-// ASP. If the plugin did that, a transcript without the ASP's size would count as incomplete.
+// ASP.
 func updateSpaceFindings(t *record.Target, j job) {
 	used := t.LogSpace.UsedPercent()
 	percent, free := t.LogSpace.RoundedPercent(), humanize.Bytes(t.LogSpace.FreeBytes)

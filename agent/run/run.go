@@ -60,18 +60,21 @@ type runState struct {
 	plugins    map[string]*pluginState // by name
 	toSave     []planfile.Task
 	// lockedUntil holds, by target, when another agent's lease expires.
-	lockedUntil  map[string]string
-	reverted     map[string]bool // targets whose log this run found reverted to an older state
-	readCopiesOf sync.Map        // the names of the targets whose needed copies a dry run has read
-	consumeOnce  sync.Once       // see consumeSavedPlan
-	consumeErr   error
-	leaseExpired atomic.Bool // the lease on a target expired during an apply
+	lockedUntil    map[string]string
+	reverted       map[string]bool // targets whose log this run found reverted to an older state
+	readCopiesOf   sync.Map        // the names of the targets whose needed copies a dry run has read
+	consumeOnce    sync.Once       // see consumeSavedPlan
+	consumeErr     error
+	learnedImages  map[string]*sdk.ImageHistory // by target; see rememberImages
+	waitingForRoom []waitingJob                 // see retryForRoom
+	leaseExpired   atomic.Bool                  // the lease on a target expired during an apply
 }
 
 func newRunner(opts Options) *runner {
 	r := &runner{Options: opts, runState: &runState{
 		batch:   cmp.Or(opts.Batch, new(Batch)),
 		plugins: map[string]*pluginState{}, lockedUntil: map[string]string{}, reverted: map[string]bool{},
+		learnedImages: map[string]*sdk.ImageHistory{},
 	}}
 	if r.ledgerCheck = &r.batch.planCheck; opts.Gate.Mode() == connect.Apply {
 		r.ledgerCheck = &r.batch.applyCheck
@@ -155,6 +158,7 @@ func Run(ctx context.Context, opts Options) (record.Record, error) {
 	}
 	r.watchBeforeApply(ctx, jobs)
 	rec.Targets = r.forEachTarget(ctx, jobs, r.runByMode)
+	r.retryForRoom(ctx, jobs, rec.Targets)
 	r.watchAfterRun(ctx, jobs, rec.Targets)
 	rec.Run.SimulatedTimes = r.simulatedTimes(context.WithoutCancel(ctx))
 	jobs = r.skipLockedTargets(ctx, jobs, &rec)
@@ -485,6 +489,9 @@ type Options struct {
 	Gate     connect.Gate             // opens the connections; its mode selects a dry run or an apply
 	// HostOf returns what else is configured on the host of a target. It may be nil.
 	HostOf func(context.Context, mq.Target) (SharedHost, error)
+	// Machines names, by target, the machine that has its log. Targets on one machine take turns
+	// with steps that need much space.
+	Machines map[string]string
 	// Builtins names the plugins that are part of mqhk.
 	Builtins []string
 	// Simulated names the targets that are simulated.

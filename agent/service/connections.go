@@ -112,6 +112,7 @@ func timeoutField(doc string) schema.Field {
 type connection struct {
 	dialer        connect.Dialer
 	estateDir     string // empty unless the target is simulated
+	remoteHost    string // empty for a target on this machine
 	isTranscript  bool
 	otherHost     error // not nil if the target is local to another host
 	hasAgentState bool  // the transcript answers queries about stores and history itself

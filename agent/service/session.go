@@ -236,6 +236,7 @@ func (s *Session) RunOptions(mode connect.Mode) run.Options {
 		Constraints: retentionConstraints(s.knownPolicies()),
 		Builtins:    s.Builtins.Names(),
 		HostOf:      s.hostOf,
+		Machines:    map[string]string{},
 		By:          CurrentUser(),
 
 		RecordLogSpace: true,
@@ -251,6 +252,7 @@ func (s *Session) RunOptions(mode connect.Mode) run.Options {
 		if len(s.Policies) > 0 && !s.hasTaskFor(t) { // a restore or prune has no policies
 			continue
 		}
+		options.Machines[t.Name] = cmp.Or(s.targets.connections[t.Name].remoteHost, host)
 		if s.EstateDir(t) != "" {
 			options.Simulated = append(options.Simulated, t.Name)
 		}

@@ -166,6 +166,7 @@ func (s *Service) configuredTargets(config *policies.Configuration, flags openFl
 				t.At, t.Name, simulatorState)
 		}
 		conn, err := s.newConnection(t, shared)
+		conn.remoteHost = t.Connection.RemoteHost()
 		if t.Connection.Kind == sshKind || t.Connection.Kind == mqwebKind {
 			if conn.remote = t.Connections(); err != nil && flags&deferRemoteErrors != 0 {
 				conn.dialer, err = failingDialer{err}, nil

@@ -56,6 +56,8 @@ type Local interface {
 	// CheckLog returns ErrSameFilesystem if the store would reject segments of the
 	// log at logPath. An empty path means a remote log. CheckLog writes nothing.
 	CheckLog(logPath string) error
+	// SharesFilesystem reports whether the store is on the file system of a local log.
+	SharesFilesystem(logPath string) (bool, error)
 }
 
 // Catalog is a store with manifests, such as a [Repository].

@@ -32,6 +32,7 @@ var services = map[string]struct {
 	"REMOTE_JOURNAL_INFO":   {columns: remoteColumns},
 	"MESSAGE_QUEUE_INFO":    {columns: messageColumns},
 	"ASP_INFO":              {columns: aspColumns},
+	"LIBRARY_INFO":          {columns: columnsOf(numberCell, `IASP_NUMBER`)},
 	"ACTIVE_JOB_INFO":       {columnsOf(textCell, `JOB_NAME JOB_STATUS`), "TABLE(QSYS2.ACTIVE_JOB_INFO(CURRENT_USER_LIST_FILTER => SESSION_USER)) X"},
 	"OBJECT_PRIVILEGES": {columns: columnsOf(textCell, `SYSTEM_OBJECT_SCHEMA SYSTEM_OBJECT_NAME OBJECT_TYPE AUTHORIZATION_NAME OBJECT_AUTHORITY
 		OBJECT_OPERATIONAL DATA_READ DATA_EXECUTE`)},
@@ -59,7 +60,7 @@ func SelectService(query string, omit []string) (Select, error) {
 		switch {
 		case err != nil:
 			return Select{}, err
-		case c.Column == "MESSAGE_QUEUE_LIBRARY" && name == "MESSAGE_QUEUE_INFO":
+		case c.Column == "MESSAGE_QUEUE_LIBRARY" && name == "MESSAGE_QUEUE_INFO", c.Column == "LIBRARY_NAME" && name == "LIBRARY_INFO":
 			library = value
 		case c.Column == "MESSAGE_QUEUE_NAME" && name == "MESSAGE_QUEUE_INFO":
 			queue = value
@@ -73,6 +74,10 @@ func SelectService(query string, omit []string) (Select, error) {
 		return Select{}, errors.New("the query must name MESSAGE_QUEUE_LIBRARY and MESSAGE_QUEUE_NAME")
 	case name == "MESSAGE_QUEUE_INFO":
 		s.From, s.Order = queueFunction(library, queue).newest(cmp.Or(filter, recoveryFilter)), "MESSAGE_TIMESTAMP"
+	case name == "LIBRARY_INFO" && (library == "" || filter != ""):
+		return Select{}, errors.New("the query must name LIBRARY_NAME, and nothing else")
+	case name == "LIBRARY_INFO":
+		s.From = "TABLE(QSYS2.LIBRARY_INFO(LIBRARY_NAME => " + library + ")) X"
 	case filter != "":
 		s.From += " WHERE " + filter
 	}

@@ -184,10 +184,16 @@ var UnavailablePattern = lazyregexp.New(`AMQ8146|AMQ8118|` + StandbyMessage)
 // StandbyMessage is the ID of the message with which a standby instance refuses runmqsc.
 const StandbyMessage = "AMQ8478"
 
-// IsOptional reports whether a transcript is complete without a response to q. The space
-// at qm.ini is that of the data disk.
+// IsOptional reports whether a transcript is complete without a response to q. A step that
+// needs the free space has a finding if that is unknown.
 func (q Query) IsOptional() bool {
-	return q.Language == Zeroed || q.Language == Space && strings.HasSuffix(q.Text, "qm.ini")
+	switch q.Language {
+	case Zeroed, Space:
+		return true
+	case SQL:
+		return strings.HasPrefix(q.Text, "QSYS2.ASP_INFO") || strings.HasPrefix(q.Text, "QSYS2.LIBRARY_INFO")
+	}
+	return false
 }
 
 // UnavailableMessage returns the message in body that reports the queue manager as

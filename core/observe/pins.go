@@ -30,27 +30,28 @@ const (
 // ReadPins returns the units of work and queues that need log segments. Failed queries
 // are ignored.
 func ReadPins(ctx context.Context, querier mq.Querier, target mq.Target) []Pin {
-	query := func(text string) []mqsc.Object {
-		objects, err := queryObjects(ctx, querier, target, text)
-		if err != nil {
-			return nil
-		}
-		return objects
-	}
-	var pins []Pin
-	for _, o := range query(ConnectionsQuery) {
-		if segment := Attribute(o, "UOWLOG"); isSegmentName(target, segment) {
-			description := fmt.Sprintf("unit of work of connection %s (%s, started %s %s)", Attribute(o, "CONN"), Attribute(o, "APPLTAG"), Attribute(o, "UOWLOGDA"), Attribute(o, "UOWLOGTI"))
-			pins = append(pins, Pin{Kind: recovery.Restart, Segment: segment, Description: description})
-		}
-	}
+	pins := ReadUnits(ctx, querier, target)
 	queues := MediaLogQuery
 	if target.Platform == mq.Multiplatforms {
 		queues = QueueStatusQuery
 	}
-	for _, o := range query(queues) {
+	objects, _ := queryObjects(ctx, querier, target, queues)
+	for _, o := range objects {
 		if segment := Attribute(o, "MEDIALOG"); isSegmentName(target, segment) {
 			pins = append(pins, queuePin(o, segment))
+		}
+	}
+	return pins
+}
+
+// ReadUnits returns the open units of work that have written to the log, or nil if the query fails.
+func ReadUnits(ctx context.Context, querier mq.Querier, target mq.Target) []Pin {
+	var pins []Pin
+	connections, _ := queryObjects(ctx, querier, target, ConnectionsQuery)
+	for _, o := range connections {
+		if segment := Attribute(o, "UOWLOG"); isSegmentName(target, segment) {
+			description := fmt.Sprintf("unit of work of connection %s (%s, started %s %s)", Attribute(o, "CONN"), Attribute(o, "APPLTAG"), Attribute(o, "UOWLOGDA"), Attribute(o, "UOWLOGTI"))
+			pins = append(pins, Pin{Kind: recovery.Restart, Segment: segment, Description: description})
 		}
 	}
 	return pins

@@ -48,6 +48,11 @@ type Verdict struct {
 	Explanation string      `json:"explanation"` // the reason as text for the report
 }
 
+// WaitsForCopy reports whether the segment may be deleted once a store has a copy of it.
+func (v Verdict) WaitsForCopy() bool {
+	return v.Kind == ArchiveDelete || v.Kind == Defer && v.Reason == string(finding.NotSaved)
+}
+
 // Decision is the result of [Decide] for all queue managers of a target.
 type Decision struct {
 	Rule     RetentionRule     `json:"rule,omitzero"`

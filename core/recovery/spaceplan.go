@@ -19,16 +19,18 @@ type Cost uint8
 // other settings are fields of [RetentionRule].
 const (
 	CostNothing       Cost = iota // the rule already allows the deletion
+	CostImages                    // media images are recorded, which takes time and writes log
 	CostLimits                    // MaxDeletes and MaxPercent are lifted
 	CostMinAge                    // MinAge is lifted
 	CostKeepNewest                // KeepNewest is lifted
 	CostMargin                    // Margin is lifted
+	CostStore                     // the rule allows the deletion after archiving, which must be made possible
 	CostUnsaved                   // unneeded segments that were never saved are archived first
 	CostMediaRecovery             // FastStartup: media recovery first needs segments restored from a store
 	CostRestart                   // Aggressive: a restart first needs segments restored from a store
 )
 
-var costNames = [...]string{"nothing", "limits", "min-age", "keep-newest", "margin", "unsaved", "media-recovery", "restart"}
+var costNames = [...]string{"nothing", "images", "limits", "min-age", "keep-newest", "margin", "store", "unsaved", "media-recovery", "restart"}
 
 // String returns the name used in reports.
 func (c Cost) String() string {
@@ -44,7 +46,7 @@ type Step struct {
 	Rule                RetentionRule    // the least relaxed rule that allows this step and all earlier ones
 	Segments            []SegmentID      // oldest first within each inventory; each is in only one step
 	ToArchive           int              // how many of Segments must be archived first
-	Bytes               int64            // bytes freed; unknown sizes count as 0
+	Bytes               int64            // bytes freed, less those that images write; unknown sizes count as 0
 	Total               int64            // bytes freed including earlier steps
 	SegmentsToReachGoal int              // how many of Segments must be deleted to reach the goal; 0 unless this step reaches it
 	Recoverability      []Recoverability // for each inventory, which recoveries can start after this step and the earlier ones
@@ -67,8 +69,22 @@ type SpacePlan struct {
 	Met      bool       // the steps together reach the goal
 }
 
+// SpaceOptions says which steps are open to [PlanSpace].
+type SpaceOptions struct {
+	// CannotArchive is set if there is no usable store, or no room for a save file.
+	CannotArchive bool
+	// AfterImages has the inventories as media images of ImageBytes would leave them. It is nil
+	// if images would not fit or not help.
+	AfterImages []Inventory
+	ImageBytes  int64
+	// ImageSegments is how many of the oldest segments a queue manager that removes them itself
+	// then releases.
+	ImageSegments int
+}
+
 // PlanSpace reports how to free goal bytes while weakening the rule as little as
-// possible. Each step is the result of [Decide] with one more setting relaxed: first the
+// possible. Media images weaken nothing, so they follow what the rule already allows.
+// Each further step is the result of [Decide] with one more setting relaxed: first the
 // limits per run, then MinAge, KeepNewest and Margin, then the handling of unsaved
 // segments, and finally the strategy, down to the weakest that the platform supports. No
 // step includes a segment that the weakest strategy keeps.
@@ -78,22 +94,22 @@ type SpacePlan struct {
 // limits to relax.
 //
 // PlanSpace is advisory. Runs always apply the configured rule.
-func PlanSpace(inventories []Inventory, rule RetentionRule, goal int64) SpacePlan {
-	planner := spacePlanner{inventories: inventories, goal: goal, freed: make([][]bool, len(inventories))}
+func PlanSpace(inventories []Inventory, rule RetentionRule, goal int64, options SpaceOptions) SpacePlan {
+	planner := spacePlanner{options: options, original: rule, inventories: inventories, goal: goal, freed: make([][]bool, len(inventories))}
 	for i, inv := range inventories {
 		planner.freed[i] = make([]bool, len(inv.Segments))
 	}
-	for i, relaxed := range relaxations(rule, weakestStrategy(inventories, rule)) {
+	for i, relaxed := range relaxations(rule, weakestStrategy(inventories, rule), options) {
+		if relaxed.cost == CostImages {
+			inventories = options.AfterImages
+		}
 		deciders, blockedReason := decideAll(inventories, relaxed.rule)
 		if blockedReason != "" && i == 0 {
 			return SpacePlan{Blocked: blockedReason}
 		}
 		if blockedReason == "" {
-			planner.addStep(relaxed, deciders)
+			planner.addStep(relaxed, inventories, deciders)
 		}
-	}
-	for i := range planner.plan.Steps {
-		planner.plan.Steps[i].Rule = undoNeedlessRelaxations(inventories, planner.plan.Steps[i].Rule, rule)
 	}
 	planner.collectRetained()
 	planner.plan.Met = planner.total >= goal
@@ -102,6 +118,8 @@ func PlanSpace(inventories []Inventory, rule RetentionRule, goal int64) SpacePla
 
 // spacePlanner holds the working state of [PlanSpace].
 type spacePlanner struct {
+	options      SpaceOptions
+	original     RetentionRule
 	inventories  []Inventory
 	goal, total  int64      // bytes to free, and bytes freed by the steps so far
 	freed        [][]bool   // by inventory and segment: already in a step
@@ -117,7 +135,7 @@ type relaxedRule struct {
 
 // relaxations returns successively weaker rules, from rule to the weakest that the
 // platform supports.
-func relaxations(rule RetentionRule, weakest Strategy) []relaxedRule {
+func relaxations(rule RetentionRule, weakest Strategy, options SpaceOptions) []relaxedRule {
 	rules := []relaxedRule{{CostNothing, rule}}
 	relax := func(cost Cost, applies bool, change func(*RetentionRule)) {
 		if applies {
@@ -125,10 +143,12 @@ func relaxations(rule RetentionRule, weakest Strategy) []relaxedRule {
 			rules = append(rules, relaxedRule{cost, rule})
 		}
 	}
+	relax(CostImages, options.AfterImages != nil, func(*RetentionRule) {})
 	relax(CostLimits, rule.MaxDeletes > 0 || rule.MaxPercent > 0, func(p *RetentionRule) { p.MaxDeletes, p.MaxPercent = 0, 0 })
 	relax(CostMinAge, rule.MinAge > 0, func(p *RetentionRule) { p.MinAge = 0 })
 	relax(CostKeepNewest, rule.KeepNewest > 0, func(p *RetentionRule) { p.KeepNewest = 0 })
 	relax(CostMargin, rule.Margin > 0, func(p *RetentionRule) { p.Margin = 0 })
+	relax(CostStore, options.CannotArchive, func(*RetentionRule) {})
 	relax(CostUnsaved, rule.Unsaved == DeferUnsaved, func(p *RetentionRule) { p.Unsaved = SaveUnsaved })
 	relax(CostMediaRecovery, rule.Strategy < FastStartup && FastStartup <= weakest, func(p *RetentionRule) { p.Strategy = FastStartup })
 	relax(CostRestart, rule.Strategy < Aggressive && Aggressive <= weakest, func(p *RetentionRule) { p.Strategy = Aggressive })
@@ -207,15 +227,24 @@ func sameDeletions(a, b []*decider) bool {
 }
 
 // addStep adds a step for the segments that a rule frees beyond the earlier steps.
-func (p *spacePlanner) addStep(relaxed relaxedRule, deciders []*decider) {
-	step := Step{Cost: relaxed.cost, Rule: relaxed.rule, Total: p.total}
+func (p *spacePlanner) addStep(relaxed relaxedRule, inventories []Inventory, deciders []*decider) {
+	step := Step{Cost: relaxed.cost, Total: p.total}
+	wasMet := p.total >= p.goal
+	if step.Cost == CostImages {
+		step.Bytes = -p.options.ImageBytes
+		step.Total += step.Bytes
+	}
 	for manager, d := range deciders {
 		for i, s := range p.inventories[manager].Segments {
-			if !d.verdicts[i].Kind.Deletes() || p.freed[manager][i] {
+			isReleased := step.Cost == CostImages && d.Remover != ByHousekeeper && d.isOnSystem(i) && len(step.Segments) < p.options.ImageSegments
+			if !d.verdicts[i].Kind.Deletes() && !isReleased || p.freed[manager][i] {
 				continue
 			}
+			if d.verdicts[i].Kind == ArchiveDelete && p.options.CannotArchive && step.Cost < CostStore {
+				break // segments are deleted oldest first
+			}
 			p.freed[manager][i] = true
-			alreadyMet := step.Total >= p.goal
+			alreadyMet := wasMet || step.Total >= p.goal
 			step.Segments = append(step.Segments, s.ID)
 			step.Bytes += s.Bytes
 			step.Total += s.Bytes
@@ -228,8 +257,10 @@ func (p *spacePlanner) addStep(relaxed relaxedRule, deciders []*decider) {
 		}
 		step.Recoverability = append(step.Recoverability, d.recoverability())
 	}
-	p.lastDeciders, p.total = deciders, step.Total
+	p.lastDeciders = deciders
 	if len(step.Segments) > 0 {
+		p.total = step.Total
+		step.Rule = undoNeedlessRelaxations(inventories, relaxed.rule, p.original)
 		p.plan.Steps = append(p.plan.Steps, step)
 	}
 }

@@ -120,7 +120,7 @@ func TestPlanSpace(t *testing.T) {
 			if test.change != nil {
 				test.change(&inv)
 			}
-			plan := PlanSpace([]Inventory{inv}, test.rule, test.goal)
+			plan := PlanSpace([]Inventory{inv}, test.rule, test.goal, SpaceOptions{})
 			if plan.Blocked != "" {
 				t.Fatal(plan.Blocked)
 			}
@@ -147,7 +147,7 @@ func TestPlanSpaceStepTotals(t *testing.T) {
 	// be deleted to reach the goal, or 0 if the goal is not reached in that step. The map
 	// gives its value in the two steps for each goal in bytes.
 	for goal, wantEnough := range map[int64][2]int{0: {0, 0}, 1: {1, 0}, 100: {1, 0}, 101: {0, 1}, 600: {0, 2}, 601: {0, 3}, 1500: {0, 4}, 1501: {0, 0}} {
-		plan := PlanSpace([]Inventory{inv}, RetentionRule{Strategy: Conservative}, goal)
+		plan := PlanSpace([]Inventory{inv}, RetentionRule{Strategy: Conservative}, goal, SpaceOptions{})
 		if len(plan.Steps) != 2 {
 			t.Fatalf("steps = %s, want two steps", formatSteps(plan))
 		}
@@ -173,7 +173,7 @@ func TestPlanSpaceRelaxesMinimally(t *testing.T) {
 		Required: []RequiredRange{rangeAt(Restart, 5), rangeAt(Media, 4)}}
 	original := RetentionRule{Strategy: Conservative, MaxDeletes: 3, MaxPercent: 90, KeepNewest: 2, Margin: 1}
 	var rules []RetentionRule
-	for _, step := range PlanSpace([]Inventory{inv}, original, 1).Steps {
+	for _, step := range PlanSpace([]Inventory{inv}, original, 1, SpaceOptions{}).Steps {
 		rules = append(rules, step.Rule)
 	}
 	archiveUnsaved, unchanged, fastStartup := original, original, original
@@ -203,7 +203,7 @@ func TestPlanSpaceBlockedByCriticalFinding(t *testing.T) {
 		inv, rule := healthy, RetentionRule{Strategy: Conservative}
 		inv.Segments, inv.Required = append([]Segment{}, healthy.Segments...), append([]RequiredRange{}, healthy.Required...)
 		change(&inv, &rule)
-		plan := PlanSpace([]Inventory{healthy, inv}, rule, 1)
+		plan := PlanSpace([]Inventory{healthy, inv}, rule, 1, SpaceOptions{})
 		if plan.Blocked == "" || len(plan.Steps) > 0 || len(plan.Retained) > 0 || plan.Met {
 			t.Errorf("%s: plan = %+v, want it blocked and empty", name, plan)
 		}
@@ -216,11 +216,11 @@ func TestPlanSpaceBlockedByCriticalFinding(t *testing.T) {
 // saying which. Weaker rules are still tried.
 func TestPlanSpaceSkipsBlockedRule(t *testing.T) {
 	inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("sssc"), Required: []RequiredRange{rangeAt(Published, 1)}}
-	if got := formatSteps(PlanSpace([]Inventory{inv}, RetentionRule{Strategy: Conservative}, 1)); got != "nothing:0/0 restart:12/2 !" {
+	if got := formatSteps(PlanSpace([]Inventory{inv}, RetentionRule{Strategy: Conservative}, 1, SpaceOptions{})); got != "nothing:0/0 restart:12/2 !" {
 		t.Errorf("steps = %q, want the unchanged rule and then aggressive", got)
 	}
 	inv.WeakestStrategy = FastStartup
-	if got := formatSteps(PlanSpace([]Inventory{inv}, RetentionRule{Strategy: Conservative}, 1)); got != "nothing:0/0 !" {
+	if got := formatSteps(PlanSpace([]Inventory{inv}, RetentionRule{Strategy: Conservative}, 1, SpaceOptions{})); got != "nothing:0/0 !" {
 		t.Errorf("with aggressive forbidden: steps = %q, want only the unchanged rule", got)
 	}
 }
@@ -241,8 +241,8 @@ func TestPlanSpaceProperties(t *testing.T) {
 			inv.Segments[i].Bytes = int64(upTo(t, 5, "bytes"))
 		}
 		rule, goal := drawRule(t), int64(upTo(t, 40, "goal"))
-		plan := PlanSpace([]Inventory{inv}, rule, goal)
-		if !reflect.DeepEqual(plan, PlanSpace([]Inventory{inv}, rule, goal)) {
+		plan := PlanSpace([]Inventory{inv}, rule, goal, SpaceOptions{})
+		if !reflect.DeepEqual(plan, PlanSpace([]Inventory{inv}, rule, goal, SpaceOptions{})) {
 			t.Fatal("the result is not deterministic")
 		}
 		checkSpacePlan(t, inv, rule, goal, plan)

@@ -25,6 +25,19 @@ func Bytes(n int64) string {
 	return fmt.Sprintf("%d.%d %s", n/base, n%base*10/base, units[0])
 }
 
+// BytesUp is like [Bytes] but rounds up, so that a space requirement is never understated.
+func BytesUp(n int64) string {
+	if n < 1<<10 {
+		return Bytes(n)
+	}
+	units, base := []string{"KiB", "MiB", "GiB", "TiB"}, int64(1<<10)
+	for len(units) > 1 && n/base >= 1<<10 {
+		units, base = units[1:], base<<10
+	}
+	tenths := n/base*10 + (n%base*10+base-1)/base // the remainder is scaled separately to avoid an overflow
+	return fmt.Sprintf("%d.%d %s", tenths/10, tenths%10, units[0])
+}
+
 // Comma formats n with thousands separators: "12,345".
 func Comma[N ~int | ~int64](n N) string { return humanize.Comma(int64(n)) }
 

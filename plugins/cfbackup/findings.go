@@ -11,7 +11,6 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/internal/humanize"
-	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
 func (pl *planner) findings() []finding.Finding {
@@ -36,7 +35,7 @@ func (pl *planner) recoveryFindings(s zos.Structure) []finding.Finding {
 	if failure := pl.describeFailure(s); failure != "" {
 		remedy := fmt.Sprintf("Issue %s, naming all failed structures in one command. It discards the structure's nonpersistent messages.", recoverCommand(s))
 		if r.logBytes.Known {
-			remedy += fmt.Sprintf(" It reads %s of log in about %s.", recoverypoint.BytesRoundedUp(r.logBytes.Value), humanize.Count(r.minutes(), "minute"))
+			remedy += fmt.Sprintf(" It reads %s of log in about %s.", humanize.BytesUp(r.logBytes.Value), humanize.Count(r.minutes(), "minute"))
 		}
 		if s.Defined.Recauto == zos.Yes {
 			remedy += " With RECAUTO(YES), the recovery may have started already."
@@ -118,7 +117,7 @@ func (pl *planner) backupFindings(plan structurePlan) []finding.Finding {
 		}
 		if free := plan.member.free; largest.Value > free && plan.size.Value <= free {
 			found = append(found, pl.newFinding(finding.BackupMayNotFit, plan.Name, "its backup could reach %s, but %s has %s of free active log space",
-				recoverypoint.BytesRoundedUp(largest.Value), plan.member.name, humanize.Bytes(free)).WithMeasurement(float64(largest.Value), finding.Bytes))
+				humanize.BytesUp(largest.Value), plan.member.name, humanize.Bytes(free)).WithMeasurement(float64(largest.Value), finding.Bytes))
 		}
 	}
 	return found

@@ -87,7 +87,7 @@ func (pl *planner) structureObject(plan structurePlan) sdk.Object {
 		attrs.Add("required_logs", strings.Join(pl.requiredMembers(s), ","))
 	}
 	if r.logBytes.Known {
-		attrs.Add("log_to_read", recoverypoint.BytesRoundedUp(r.logBytes.Value))
+		attrs.Add("log_to_read", humanize.BytesUp(r.logBytes.Value))
 		attrs.Add("recovery_minutes", strconv.FormatInt(r.minutes(), 10))
 	}
 	reason := cmp.Or(strings.Join(r.reasons, "; "), "all logs that RECOVER needs are available")

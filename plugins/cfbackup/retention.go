@@ -13,7 +13,7 @@ import (
 	"github.com/mqhk/mqhk/core/format/idcams"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/observe/zos/logmap"
-	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
+	"github.com/mqhk/mqhk/internal/humanize"
 )
 
 // retentionFindings reports, once for each member, archive logs that a recovery needs and
@@ -77,10 +77,10 @@ func (pl *planner) checkBSDSCapacity(m *zos.Member) (finding.Finding, bool) {
 	if hours := math.Ceil(interval.Hours() * excess); hours < day.Hours() {
 		remedies = append(remedies, fmt.Sprintf(`interval = "%.0fh" with a matching schedule`, hours))
 	}
-	remedies = append(remedies, "active logs of "+recoverypoint.BytesRoundedUp(int64(float64(logSize)*excess)))
+	remedies = append(remedies, "active logs of "+humanize.BytesUp(int64(float64(logSize)*excess)))
 	return pl.newFinding(finding.SegmentAtRisk, m.Name,
 		"backups of %s every %s write %.0f archive logs in %s, for which its page set backups need the log, but the BSDS lists only MAXARCH(%d)",
-		recoverypoint.BytesRoundedUp(int64(bytes)), formatDuration(interval), entries, formatDuration(span), rate.Capacity.Value).
+		humanize.BytesUp(int64(bytes)), formatDuration(interval), entries, formatDuration(span), rate.Capacity.Value).
 		WithMeasurement(entries, finding.Count).WithRemedy("Use %s.", strings.Join(remedies, ", or ")), true
 }
 

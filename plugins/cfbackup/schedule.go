@@ -10,7 +10,6 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/internal/humanize"
-	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -74,7 +73,7 @@ func (pl *planner) assignMember(plan *structurePlan, used map[string]int64) {
 		plan.decision, plan.reason = blocked, "the size of its backup is unknown, so it might fill the active logs"
 		return
 	}
-	size, reason := recoverypoint.BytesRoundedUp(plan.size.Value), "no member can back it up"
+	size, reason := humanize.BytesUp(plan.size.Value), "no member can back it up"
 	for _, m := range pl.members {
 		switch unreadable := pl.whyUnreadable(plan.Structure, m.name); {
 		case m.problem != "":
@@ -262,7 +261,7 @@ func (pl *planner) actions() []sdk.Action {
 			Command: sdk.Command{Language: mq.MQSC, QueueManager: member, Text: text},
 			Items:   before.items(),
 			Timeout: pl.config.Duration("backup_timeout"),
-			Reason:  fmt.Sprintf("%s; writes about %s to the log of %s", plan.reason, recoverypoint.BytesRoundedUp(plan.size.Value), member),
+			Reason:  fmt.Sprintf("%s; writes about %s to the log of %s", plan.reason, humanize.BytesUp(plan.size.Value), member),
 		})
 	}
 	if !pl.config.Bool("recovery_set") || !pl.backsUpAll() {

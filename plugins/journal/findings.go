@@ -90,7 +90,7 @@ func checkSequenceNumber(state ibmi.JournalState) (string, finding.Severity) {
 // recoveryPointFindings reports recovery points that lag behind, and the units of work or
 // queues that hold them back. A recovery point is the oldest journal position that a
 // restart or a media recovery needs.
-func recoveryPointFindings(ctx context.Context, state ibmi.JournalState, manager recovery.ManagerDecision, images recoverypoint.ImagePlan, request sdk.Request, host sdk.Host) []finding.Finding {
+func recoveryPointFindings(ctx context.Context, state ibmi.JournalState, manager recovery.ManagerDecision, isMediaLagExplained bool, request sdk.Request, host sdk.Host) []finding.Finding {
 	var found []finding.Finding
 	var holders []observe.Pin
 	for _, kind := range []recovery.RangeKind{recovery.Restart, recovery.Media} {
@@ -98,7 +98,7 @@ func recoveryPointFindings(ctx context.Context, state ibmi.JournalState, manager
 		if !ok {
 			continue
 		}
-		text, isLagging := checkLag(state, required, behind, kind == recovery.Media && images.OnSchedule, request)
+		text, isLagging := checkLag(state, required, behind, kind == recovery.Media && isMediaLagExplained, request)
 		if !isLagging {
 			continue
 		}

@@ -2,6 +2,7 @@ package journal
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/observe/ibmi"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/core/space"
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
@@ -21,27 +23,52 @@ import (
 // locks.
 const attachTimeout = 10 * time.Minute
 
-// newImagePlanner supplies the IBM i parts of planning media images. A media image is a
-// copy of an MQ object in the journal. Recording new images advances the media recovery
-// point, so that older receivers are no longer needed.
-func newImagePlanner(ctx context.Context, state ibmi.JournalState, request sdk.Request, host sdk.Host) recoverypoint.ImagePlanner {
-	return recoverypoint.ImagePlanner{
-		Terms: terms,
-		// With any of these findings, recording images would fail or would not move the
-		// media recovery point.
-		Blockers:    []finding.Code{finding.ObjectDamaged, finding.LogFull, finding.SequenceNearEnd},
-		NewSegments: func(media recovery.RequiredRange) int { return receiversSinceMoved(state, media) },
+// newStepPlanner supplies the IBM i parts of the decision about space.
+func newStepPlanner(ctx context.Context, state ibmi.JournalState, decision recovery.Decision, request sdk.Request, host sdk.Host) recoverypoint.Planner {
+	disk, diskErr := readDisk(ctx, state, request, host)
+	return recoverypoint.Planner{
+		Terms:          terms,
+		Request:        request,
+		Host:           host,
+		Decision:       decision,
+		Disk:           disk,
+		DiskErr:        diskErr,
+		ImagesFailWith: []finding.Code{finding.ObjectDamaged, finding.LogFull, finding.SequenceNearEnd},
+		NewSegments:    func(media recovery.RequiredRange) int { return receiversSinceMoved(state, media) },
 		Age: func(media recovery.RequiredRange) time.Duration {
 			age, _ := entryAge(state, media)
 			return age
 		},
-		Space: func() (observe.PoolSpace, error) {
-			// The last receiver is the one being written. Its ASP is its pool of disks.
-			attached := state.Receivers[len(state.Receivers)-1]
-			return ibmi.ReadSpace(ctx, host, request.Target, attached.ASP)
-		},
-		Actions: func(reason string) ([]sdk.Action, error) { return imageActions(state, request, reason) },
+		SegmentActions: func(manager recovery.ManagerDecision) []sdk.Action { return deleteActions(manager, request) },
+		ImageActions:   func(reason string) ([]sdk.Action, error) { return imageActions(state, request, reason) },
 	}
+}
+
+// readDisk returns the space in the ASP of the attached receiver, and in that of the save
+// files. Unless the system says otherwise, they are taken to be the same.
+func readDisk(ctx context.Context, state ibmi.JournalState, request sdk.Request, host sdk.Host) (space.Disk, error) {
+	if len(state.Receivers) == 0 {
+		return space.Disk{}, errors.New("the journal has no receivers")
+	}
+	asp := state.Receivers[len(state.Receivers)-1].ASP
+	pool, err := ibmi.ReadSpace(ctx, host, request.Target, asp)
+	if err != nil {
+		return space.Disk{}, err
+	}
+	disk := space.Disk{Size: pool.Size, Free: pool.Free, Staging: space.SaveFileOnDisk}
+	if request.Space.SaveLibrary == "" {
+		return disk, nil
+	}
+	saveASP, known := ibmi.ReadLibraryASP(ctx, host, request.Target, request.Space.SaveLibrary)
+	if !known || saveASP == asp {
+		return disk, nil
+	}
+	disk.Staging = "" // if that space is unknown, a save can fail but cannot stop the journal
+	if other, err := ibmi.ReadSpace(ctx, host, request.Target, saveASP); err == nil && !other.Unlimited {
+		disk.Staging = space.SaveFileElsewhere
+		disk.StagingFree = other.Free
+	}
+	return disk, nil
 }
 
 // receiversSinceMoved counts the receivers that were attached since the media recovery

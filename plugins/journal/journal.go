@@ -44,11 +44,7 @@ func (p Plugin) Describe() sdk.Description {
 }
 
 // Plan reads the target's journal and plans which receivers to archive and delete.
-//
-// If the task records media images, the run has two rounds, each with its own call of
-// Plan. The first plan records the images, deletes the receivers that are already
-// eligible, and requests a second round. The second plan deletes the receivers that the
-// images have made eligible.
+// Media images come last. A run calls Plan again after them, for the deletes that they made possible.
 func (p Plugin) Plan(ctx context.Context, request sdk.Request, host sdk.Host) (sdk.Plan, error) {
 	host.Progress("reading the journal of " + request.Target.Name)
 	state, err := ibmi.ReadJournal(ctx, host, request.Target)
@@ -61,15 +57,9 @@ func (p Plugin) Plan(ctx context.Context, request sdk.Request, host sdk.Host) (s
 	if state.Inventory.IsStandby() {
 		return sdk.Plan{Decision: decision, Findings: state.Inventory.Findings}, nil
 	}
-	images := newImagePlanner(ctx, state, request, host).Plan(ctx, decision, request, host)
-	plan := sdk.Plan{
-		Decision: decision,
-		Actions:  append(images.Actions, deleteActions(decision.Managers[0], request)...),
-		Replan:   len(images.Actions) > 0,
-	}
-	plan.Findings = append(plan.Findings, state.Inventory.Findings...)
-	plan.Findings = append(plan.Findings, recoveryPointFindings(ctx, state, decision.Managers[0], images, request, host)...)
-	plan.Findings = append(plan.Findings, images.Findings...)
+	plan, explainsLag := newStepPlanner(ctx, state, decision, request, host).Plan(ctx)
+	lagFindings := recoveryPointFindings(ctx, state, decision.Managers[0], explainsLag, request, host)
+	plan.Findings = slices.Concat(state.Inventory.Findings, lagFindings, plan.Findings)
 	host.Progress("planned")
 	return plan, ctx.Err()
 }

@@ -88,6 +88,7 @@ type Request struct {
 	Retention       recovery.RetentionRule `json:"retention"`
 	Store           string                 `json:"store"`            // name of the task's store, or empty
 	PreviousResults []Result               `json:"previous_results"` // results of the actions of earlier rounds
+	Space           SpaceRequest           `json:"space,omitzero"`   // set for Plan, except on z/OS and for tasks that manage no log
 
 	// The remaining fields are set only for a plugin that declares KindDeleteFile or
 	// KindSaveDocument.
@@ -121,6 +122,7 @@ type Plan struct {
 	Findings []finding.Finding `json:"findings,omitzero"` // in addition to Decision.Findings
 	Charts   []Chart           `json:"charts,omitzero"`   // in addition to the timelines drawn from Decision
 	Replan   bool              `json:"replan,omitzero"`   // plan another round after the actions have run
+	Space    *SpacePlan        `json:"space,omitzero"`    // optional
 }
 
 // Object is an item that a plan reports on, other than a log segment. Verdict and Reason

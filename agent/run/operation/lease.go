@@ -61,6 +61,28 @@ func (e Env) LockTarget(ctx context.Context, target, policy string) (*Lease, err
 	return e.AcquireLease(ctx, ledger.ScheduledRun{Target: target, Task: ApplyTask, Policy: policy})
 }
 
+// WaitForTurn takes the lease on the disk space of a machine, and waits for it while another
+// run has it. That run's actions have timeouts, and its lease expires if it is killed.
+func (e Env) WaitForTurn(ctx context.Context, machine, target string) (*Lease, error) {
+	const firstDelay, maxDelay = 20 * time.Millisecond, time.Second
+	claim := ledger.ScheduledRun{Target: "host:" + machine, Task: "disk space"} // no target has such a name
+	for delay := firstDelay; ; delay = min(2*delay, maxDelay) {
+		lease, err := e.AcquireLease(ctx, claim)
+		held, isHeld := errors.AsType[*ledger.LeaseHeldError](err)
+		if !isHeld {
+			return lease, err
+		}
+		if delay == firstDelay {
+			e.Log.Info("waiting for another queue manager that needs disk space on this host", "target", target, "holder", held.By)
+		}
+		select {
+		case <-ctx.Done():
+			return nil, context.Cause(ctx)
+		case <-time.After(delay):
+		}
+	}
+}
+
 // Context returns a context that is also canceled when the lease is lost.
 func (l *Lease) Context(ctx context.Context) (leaseCtx context.Context, stop func()) {
 	leaseCtx, cancel := context.WithCancelCause(ctx)

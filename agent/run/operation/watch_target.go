@@ -12,6 +12,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 const (
@@ -30,9 +31,10 @@ type WatchRequest struct {
 
 	// These describe the run that makes the watch, if any.
 	InRun       bool
-	AfterApply  bool  // see [record.Growth.Add]
-	ReadCopies  bool  // see record.Watch.CopiesRead
-	Unreachable error // if set, the target is not tried again
+	AfterApply  bool              // see [record.Growth.Add]
+	ReadCopies  bool              // see record.Watch.CopiesRead
+	Images      *sdk.ImageHistory // if set, it replaces record.Watch.Images
+	Unreachable error             // if set, the target is not tried again
 }
 
 // WatchTarget reads whether a target is running and has room, and records that in the
@@ -56,6 +58,9 @@ func (e Env) WatchTarget(ctx context.Context, request WatchRequest) (record.Watc
 		watch.Error = excerpt(observeErr)
 	} else {
 		watch = withCondition(watch, c, now, request.AfterApply)
+	}
+	if request.Images != nil {
+		watch.Images = *request.Images
 	}
 	if request.ReadCopies {
 		watch.CopiesRead = now

@@ -63,17 +63,17 @@ func (s *Store) CheckLog(logPath string) error {
 	if logPath == "" || s.allowSameFilesystem {
 		return nil
 	}
-	same, err := s.sharesFilesystem(logPath)
+	same, err := s.SharesFilesystem(logPath)
 	if err == nil && same {
 		err = store.ErrSameFilesystem
 	}
 	return err
 }
 
-// sharesFilesystem reports whether the store is on the file system of the log.
+// SharesFilesystem reports whether the store is on the file system of the log.
 // If the store's directory does not
 // exist yet, its nearest existing ancestor is used.
-func (s *Store) sharesFilesystem(logPath string) (bool, error) {
+func (s *Store) SharesFilesystem(logPath string) (bool, error) {
 	dir := s.Path()
 	for {
 		_, err := os.Stat(dir)

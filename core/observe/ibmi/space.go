@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
@@ -56,6 +57,25 @@ func ReadJournalSpace(ctx context.Context, querier mq.Querier, target mq.Target)
 		return observe.PoolSpace{}, err
 	}
 	return ReadSpace(ctx, querier, target, asp)
+}
+
+// ReadLibraryASP returns the number of the ASP that holds a library, from QSYS2.LIBRARY_INFO.
+// It returns false if the release lacks that service, or the user may not read the library.
+func ReadLibraryASP(ctx context.Context, querier mq.Querier, target mq.Target, library string) (int, bool) {
+	text := fmt.Sprintf("QSYS2.LIBRARY_INFO LIBRARY_NAME='%s'", strings.ToUpper(library))
+	response, err := querier.Query(ctx, mq.Query{Language: mq.SQL, QueueManager: target.Name, Text: text})
+	if err != nil {
+		return 0, false
+	}
+	table, err := mq.ReadTable(response.Body)
+	if err != nil || len(table.Rows()) != 1 {
+		return 0, false
+	}
+	number, err := mq.ReadNumber(table.Rows()[0], "IASP_NUMBER")
+	if err != nil || number > maxPool {
+		return 0, false
+	}
+	return max(int(number), systemPool), true // some services show the system ASP as 0
 }
 
 // findASP returns the number of the ASP that holds the attached receiver.

@@ -105,6 +105,7 @@ var services = map[string]service{
 		MESSAGE_SECOND_LEVEL_TEXT`, messageRows},
 	"ACTIVE_JOB_INFO": {`JOB_NAME AUTHORIZATION_NAME JOB_STATUS FUNCTION_TYPE FUNCTION MESSAGE_KEY`, jobRows},
 	"ASP_INFO":        {`ASP_NUMBER DEVICE_DESCRIPTION_NAME ASP_STATE ASP_TYPE TOTAL_CAPACITY TOTAL_CAPACITY_AVAILABLE`, aspRows},
+	"LIBRARY_INFO":    {`LIBRARY_NAME IASP_NUMBER`, libraryRows},
 	"OBJECT_PRIVILEGES": {`SYSTEM_OBJECT_SCHEMA SYSTEM_OBJECT_NAME OBJECT_TYPE AUTHORIZATION_NAME OBJECT_AUTHORITY
 		OBJECT_OPERATIONAL DATA_READ DATA_EXECUTE`, privilegeRows},
 }
@@ -246,6 +247,16 @@ func aspRows(s *System, _ string) ([]row, error) {
 		return []row{{1, "", "NONE", "SYSTEM", "", ""}}, nil
 	}
 	return []row{{1, "", "NONE", "SYSTEM", s.Capacity / 1e6, s.Free() / 1e6}}, nil
+}
+
+// libraryRows has the argument of the real table function as a column.
+func libraryRows(s *System, user string) (rows []row, _ error) {
+	for _, name := range s.Libraries {
+		if s.may(user, libraryObject(name), autRead) {
+			rows = append(rows, row{name, 1})
+		}
+	}
+	return rows, nil
 }
 
 // privilegeRows lists only the authorities to commands.

@@ -2,243 +2,412 @@ package recoverypoint
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
-	"time"
+	"strings"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/core/space"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// ImagePlanner decides whether to record media images of all objects. A media image is a
-// copy of an object, such as a queue, in the log. Media recovery re-creates a damaged
-// object from its latest image and the log after it, so the oldest such image is the
-// media recovery point. New images advance that point, so that older segments can be
-// deleted. The fields supply the platform-specific parts.
-type ImagePlanner struct {
-	Terms // the platform's words for messages, such as "extent" for a segment
-	// Blockers lists the codes of warnings that prevent images. Critical findings always
-	// prevent them.
-	Blockers []finding.Code
-	// Unsupported, if set, explains why images do not apply to this log.
-	Unsupported string
-	// NewSegments returns the number of segments that were started since a run first saw
-	// the media recovery point in its current position. Only these are compared with the
-	// setting images_when_behind. The images of queues with many messages themselves fill
-	// several segments after the recovery point, and those must not trigger new images.
-	NewSegments func(media recovery.RequiredRange) int
-	// Age returns how long the media recovery point has not moved, or 0 if that is unknown.
-	// Beyond the setting lag_warning_age, one segment of lag is enough for new images.
-	Age func(media recovery.RequiredRange) time.Duration
-	// Space returns the size and free space of the storage that holds the log.
-	Space func() (observe.PoolSpace, error)
-	// Actions returns the commands that record the images.
-	Actions func(reason string) ([]sdk.Action, error)
+// maxImageFailures is the number of failed attempts after which images are no longer expected
+// to free anything. Each attempt may write most of them.
+const maxImageFailures = 2
+
+// mediaLag describes how far the media recovery point is behind the end of the log.
+type mediaLag struct {
+	point       recovery.RequiredRange
+	behind      int // segments
+	newSegments int // those of them that the last images did not fill
+	isDue       bool
+	isOverdue   bool
+	isAlarming  bool // it is worth a warning
 }
 
-// ImagePlan is the part of a plan that concerns media images.
-type ImagePlan struct {
-	Actions  []sdk.Action
-	Findings []finding.Finding
-	// OnSchedule means that images are planned, were just recorded, are not due, or wait for a hold. The
-	// number of segments by which the media recovery point lags is then no cause for a warning.
-	OnSchedule bool
+// imageForecast is what images would do, and whether they fit.
+type imageForecast struct {
+	step       space.Step
+	images     space.Images
+	queues     []space.Queue
+	oldestUnit string // the segment in which the oldest open unit of work began, if that was read
 }
 
-// Plan returns the commands that record media images, or a finding that explains why
-// there are none. A run can ask the plugin for a new plan after it has applied the first;
-// each plan is a round. Images are planned only in the first round, because repeated
-// attempts would fill the disk.
-func (p ImagePlanner) Plan(ctx context.Context, decision recovery.Decision, request sdk.Request, host sdk.Host) ImagePlan {
-	if enabled := request.Config.Bool("record_images"); !enabled || request.Round > 1 {
-		return ImagePlan{OnSchedule: enabled}
+func (p Planner) inventory() recovery.Inventory { return p.Decision.Managers[0].Inventory }
+
+// addImages adds the media images to a plan, or a finding that says why they are left out. For
+// the result, see [Planner.Plan].
+func (p Planner) addImages(ctx context.Context, plan *sdk.Plan, input space.Input) (explainsLag bool) {
+	name := p.Request.Target.Name
+	skip := func(isWarning bool, reason, remedy string) {
+		f := finding.ForTarget(name, finding.ImagesNotRecorded, "media images skipped: %s", reason)
+		if !isWarning {
+			f = f.WithSeverity(finding.Info)
+		}
+		if remedy != "" {
+			f = f.WithRemedy("%s", remedy)
+		}
+		plan.Findings = append(plan.Findings, f)
 	}
-	skip := func(severity finding.Severity, format string, args ...any) ImagePlan {
-		return ImagePlan{Findings: []finding.Finding{
-			finding.ForTarget(request.Target.Name, finding.ImagesNotRecorded, "media images skipped: %s", fmt.Sprintf(format, args...)).WithSeverity(severity),
-		}}
+	if reason := p.obstacle(); reason != "" {
+		skip(false, reason, "")
+		return false
 	}
-	manager := decision.Managers[0]
-	if reason := p.obstacle(decision); reason != "" {
-		return skip(finding.Info, "%s", reason)
+
+	lag := p.mediaLag()
+	afterRemovals := p.Disk
+	afterRemovals.Free += plan.Space.Decision.Delete.Frees + plan.Space.Decision.Archive.Frees
+	isTight := afterRemovals.IsTight(plan.Space.Images.Bytes)
+	if !lag.isDue && (!isTight || lag.newSegments == 0) {
+		skip(false, fmt.Sprintf("the media recovery point is %s behind %s, %d of them new since it last moved; images_when_behind is %d",
+			humanize.Count(lag.behind, p.Segment), p.Current, lag.newSegments, p.Request.Config.Int("images_when_behind")), noActionNeeded)
+		return true
 	}
-	media, segmentsBehind, known := Oldest(manager.Inventory, recovery.Media)
-	if !known {
-		return skip(finding.Info, "the media recovery point is unknown")
+	options := "See the options in docs/disk-full.md."
+	if reason := p.operatorObstacle(lag); reason != "" {
+		skip(isTight || lag.isAlarming, reason, "Lift the hold or end the note when it is no longer needed. "+options)
+		return true
 	}
-	newSegments, threshold := min(segmentsBehind, p.NewSegments(media)), request.Config.Int("images_when_behind")
-	isStalled := segmentsBehind > 0 && p.Age(media) > request.Config.Duration("lag_warning_age")
-	if int64(newSegments) < threshold && !isStalled {
-		plan := skip(finding.Info, "the media recovery point is %s behind %s, %d of them new since it last moved; images_when_behind is %d",
-			humanize.Count(segmentsBehind, p.Segment), p.Current, newSegments, threshold)
-		plan.OnSchedule = true
-		return plan
+	forecast, err := p.forecast(ctx, input, lag, plan.Space.Images)
+	if err != nil {
+		skip(isTight || lag.isAlarming, err.Error(), "")
+		return false
 	}
-	// A hold, missing data, or missing space that this run may free, needs no operator until the
-	// lag is worth a warning itself.
-	severity := finding.Info
-	if isStalled || int64(segmentsBehind) > request.Config.Int("lag_warning_segments") {
-		severity = finding.Warning
+
+	step := forecast.step
+	plan.Space.Decision.Images = step
+	plan.Space.Images.Bytes = step.Writes
+	switch step.Verdict {
+	case space.Useless:
+		if forecast.images.KeptBy != "" && lag.isDue && afterRemovals.IsTight(step.Writes) {
+			skip(true, step.Reason, options)
+		} else {
+			skip(false, step.Reason, noActionNeeded)
+		}
+	case space.NoLog:
+		skip(true, step.Reason, "End any long-running unit of work, or raise LogSecondaryFiles in qm.ini and restart the queue manager. "+options)
+	case space.NoRoom:
+		skip(true, step.Reason+"; "+describeQueues(forecast.queues), fmt.Sprintf("Enlarge the %s, or drain the deepest queues. %s", p.Storage, options))
+		// A queue manager that waits for copies frees space itself once it has them.
+		plan.Replan = plan.Replan || slices.ContainsFunc(plan.Actions, func(a sdk.Action) bool { return a.Kind == sdk.KindMarkArchived })
+	case space.Later:
+		plan.Findings = append(plan.Findings, p.imagesPlanned(step))
+		plan.Replan = true
+	case space.Now:
+		actions, err := p.ImageActions(fmt.Sprintf("advances the media recovery point, which is %s behind %s (%s); writes up to %s (estimate); %s",
+			humanize.Count(lag.behind, p.Segment), p.Current, lag.point.Name, humanize.BytesUp(step.Writes), describeQueues(forecast.queues)))
+		if err != nil {
+			skip(true, err.Error(), "")
+			break
+		}
+		actions[0].DependsOn = lastProof(plan, forecast.images)
+		plan.Actions = append(plan.Actions, actions...)
+		plan.Findings = append(plan.Findings, p.imagesPlanned(step))
+		plan.Replan = true
 	}
-	for _, hold := range manager.Inventory.Required {
-		if hold.Kind == recovery.Hold && hold.From <= media.From {
-			plan := skip(severity, "%s is at least as old as the media recovery point, and keeps %s", hold.Source, humanize.Count(segmentsBehind, p.Segment))
-			plan.Findings[0] = plan.Findings[0].WithRemedy("Lift the hold when it is no longer needed (mqhk hold list).")
-			plan.OnSchedule = true // this finding has the cause of the lag
-			return plan
+	return true
+}
+
+const noActionNeeded = "No action needed."
+
+// lastProof returns the ID of the delete that shows that the log which images release can be
+// removed, if the plan has one. While deletes or a store fail, images would only add log.
+func lastProof(plan *sdk.Plan, images space.Images) []string {
+	deletes := plan.Space.Decision.Delete.Segments
+	if slices.ContainsFunc(images.Removals, func(r space.Removal) bool { return r.NeedsCopy }) {
+		deletes += plan.Space.Decision.Archive.Segments
+	}
+	for _, action := range plan.Actions {
+		if action.Kind != sdk.KindDelete {
+			continue
+		}
+		deletes--
+		if deletes == 0 {
+			return []string{action.ID}
 		}
 	}
-	if reason := p.rangeHoldingLog(ctx, manager.Inventory, media, request.Target, host); reason != "" {
-		return skip(finding.Info, "%s", reason)
-	}
-	size, err := EstimateImageSize(ctx, host, request.Target, manager.Inventory, p.Segment)
-	if err != nil {
-		return skip(severity, "cannot estimate their size: %v", err)
-	}
-	pool, err := p.Space()
-	if err != nil {
-		return skip(severity, "they would write %s; free space is unknown: %v", size, err)
-	}
-	space := newImageSpace(pool, leaveFreePercent)
-	if !space.fits(size) {
-		if len(Deletable(manager)) == 0 {
-			severity = finding.Warning
-		}
-		return skip(severity, "they would write %s; %s", size, space)
-	}
-	actions, err := p.Actions(fmt.Sprintf("advances the media recovery point, which is %s behind %s (%s); writes %s; %s",
-		humanize.Count(segmentsBehind, p.Segment), p.Current, media.Name, size, space))
-	if err != nil {
-		return skip(finding.Info, "%v", err)
-	}
-	return ImagePlan{Actions: actions, Findings: []finding.Finding{p.freedByImages(manager, request)}, OnSchedule: true}
+	return nil
 }
 
-// obstacle returns why images would be harmful or impossible, or "".
-func (p ImagePlanner) obstacle(decision recovery.Decision) string {
-	inventory := decision.Managers[0].Inventory
-	for _, f := range slices.Concat(inventory.Findings, decision.Findings) {
+func (p Planner) imagesPlanned(step space.Step) finding.Finding {
+	text := fmt.Sprintf("media images write up to %s, and make %s (%s) eligible", humanize.BytesUp(step.Writes), humanize.Count(step.Segments, "more "+p.Segment), humanize.Bytes(step.Frees))
+	if p.inventory().Remover != recovery.ByHousekeeper {
+		text = fmt.Sprintf("the queue manager itself removes the %s that the images make superfluous", humanize.Plural(p.Segment))
+	}
+	if step.Verdict == space.Later {
+		text += "; " + step.Reason
+	}
+	return finding.ForTarget(p.Request.Target.Name, finding.ImagesPlanned, "%s", text)
+}
+
+// imageOption returns what images would do, whatever the task's settings say about them.
+func (p Planner) imageOption(ctx context.Context, input space.Input) *sdk.ImageOption {
+	leftOut := func(reason string) *sdk.ImageOption {
+		return &sdk.ImageOption{Step: space.Step{Verdict: space.Useless, Reason: reason}}
+	}
+	if reason := p.obstacle(); reason != "" {
+		return leftOut(reason)
+	}
+	lag := p.mediaLag()
+	if lag.behind == 0 {
+		return leftOut("they are up to date")
+	}
+	if reason := p.operatorObstacle(lag); reason != "" {
+		return leftOut(reason)
+	}
+	lag.isDue = true
+	forecast, err := p.forecast(ctx, input, lag, p.Request.Space.Images)
+	if err != nil {
+		return leftOut(err.Error())
+	}
+	if forecast.step.IsTaken() && forecast.step.Frees <= forecast.step.Writes {
+		return leftOut(forecast.images.DescribeGain(forecast.step.Frees))
+	}
+	actions, err := p.ImageActions("")
+	if err != nil {
+		return leftOut(err.Error())
+	}
+	option := &sdk.ImageOption{Step: forecast.step, OldestUnit: forecast.oldestUnit}
+	for _, action := range actions {
+		option.Commands = append(option.Commands, action.Command.Text)
+	}
+	return option
+}
+
+// obstacle returns why images are impossible, or "". Another finding reports the cause.
+func (p Planner) obstacle() string {
+	for _, f := range slices.Concat(p.inventory().Findings, p.Decision.Findings) {
 		// After a change to a stricter strategy, images make the archived segments unnecessary.
-		if f.BlocksDeletion && f.Code != finding.RestoreRequired || slices.Contains(p.Blockers, f.Code) {
+		if f.BlocksDeletion && f.Code != finding.RestoreRequired || slices.Contains(p.ImagesFailWith, f.Code) {
 			return fmt.Sprintf("resolve %s first (%s)", f.Code, f.Message)
 		}
 	}
-	for _, required := range inventory.Required {
-		isUnknownToManager := required.Kind == recovery.Hold || required.Kind == recovery.DataBackup || required.Kind == recovery.Replay
-		if isUnknownToManager && inventory.Remover == recovery.ByManager {
-			return "the queue manager could then remove log that is needed by " + required.Source
-		}
+	if _, _, known := Oldest(p.inventory(), recovery.Media); !known && p.Unsupported == "" {
+		return "the media recovery point is unknown"
 	}
 	return p.Unsupported
 }
 
-// rangeHoldingLog describes a required range that would still need the log from the media
-// recovery point after new images, so that they would free no segment. It returns "" if
-// there is none.
-func (p ImagePlanner) rangeHoldingLog(ctx context.Context, inventory recovery.Inventory, media recovery.RequiredRange, target mq.Target, host sdk.Host) string {
+// operatorObstacle describes the hold or note that rules out images, or returns "".
+func (p Planner) operatorObstacle(lag mediaLag) string {
+	inventory := p.inventory()
 	for _, required := range inventory.Required {
-		if required.From > media.From {
-			continue
+		// Unlike a backup, these do not start at the media recovery point, so moving it gains nothing.
+		isFixed := required.Kind == recovery.Hold || required.Kind == recovery.Replay
+		if inventory.Remover == recovery.ByManager && (isFixed || required.Kind == recovery.DataBackup) {
+			return "the queue manager could then remove log that is needed by " + required.Source
 		}
-		switch required.Kind {
-		case recovery.Replay:
-			// Images do not move the position up to which a backup queue manager has
-			// replayed the log.
-			return required.Source + " is at least as old as the media recovery point"
-		case recovery.Restart, recovery.UnitOfWork:
-			// Recording images takes a checkpoint, but that advances the restart recovery
-			// point only up to the oldest open unit of work.
-			if required.From < media.From {
-				return fmt.Sprintf("the %s is older than the media recovery point (%s, %s), and images cannot move it past a unit of work", p.RestartPoint, required.Name, required.Source)
-			}
-			// Both points are at the same position. Ask whether an open unit of work keeps
-			// ("pins") the restart recovery point there.
-			for _, pin := range observe.ReadPins(ctx, host, target) {
-				if pin.Kind == recovery.Restart && pin.Segment == required.Name {
-					return fmt.Sprintf("the %s is as old as the media recovery point and is held by %s", p.RestartPoint, pin.Description)
-				}
-			}
+		if isFixed && required.From <= lag.point.From {
+			return fmt.Sprintf("%s is at least as old as the media recovery point, and keeps %s", required.Source, humanize.Count(lag.behind, p.Segment))
 		}
 	}
 	return ""
 }
 
-// freedByImages returns a finding that says how much can be deleted now, and how much at
-// most after the images are recorded.
-func (t Terms) freedByImages(manager recovery.ManagerDecision, request sdk.Request) finding.Finding {
-	if manager.Inventory.Remover != recovery.ByHousekeeper {
-		return finding.New(finding.ImagesPlanned, "%s: the queue manager itself removes the %s that the images make superfluous", request.Target.Name, humanize.Plural(t.Segment))
+func (p Planner) mediaLag() mediaLag {
+	config := p.Request.Config
+	point, behind, _ := Oldest(p.inventory(), recovery.Media)
+	age, maxAge := p.Age(point), config.Duration("lag_warning_age")
+	isStalled := behind > 0 && age > maxAge
+	newSegments := min(behind, p.NewSegments(point))
+	return mediaLag{
+		point:       point,
+		behind:      behind,
+		newSegments: newSegments,
+		isDue:       isStalled || int64(newSegments) >= config.Int("images_when_behind"),
+		isOverdue:   age > maxAge/4*3, // a nightly run then comes before the warning
+		isAlarming:  isStalled || int64(behind) > config.Int("lag_warning_segments"),
 	}
-	deletableNow, deletableAfter := Deletable(manager), Deletable(DecideAfterImages(manager.Inventory, request.Retention))
-	var present int
-	var bytesNow, bytesAfter int64
-	for _, s := range manager.Inventory.Segments {
-		if s.State != recovery.Absent && hasRecords(s) {
-			present++
-		}
-		if deletableNow[s.ID] {
-			bytesNow += s.Bytes
-		}
-		if deletableAfter[s.ID] {
-			bytesAfter += s.Bytes
-		}
-	}
-	return finding.New(finding.ImagesPlanned, "%s: of %s, up to %d (%s) could be deleted after recording media images; %d (%s) can be deleted now",
-		request.Target.Name, humanize.Count(present, t.Segment), len(deletableAfter), BytesRoundedUp(bytesAfter), len(deletableNow), humanize.Bytes(bytesNow))
 }
 
-// DecideAfterImages returns an upper bound on what can be deleted after media images are
-// recorded. Unless the site backs up (saves) more segments meanwhile, no later plan
-// deletes a segment that this decision keeps.
-//
-// It assumes the best case, in which every recovery starts in a new segment that holds
-// the images. This includes a restart: recording images takes a checkpoint, and the units
-// of work that hold the restart recovery point back may have ended by then. Holds and
-// findings about missing data still apply.
-//
-// Three parts of the rule are relaxed:
-//
-//   - The delete limits are ignored, because they apply per run.
-//   - Margin and KeepNewest, which keep extra segments before the oldest needed one and
-//     at the end of the log, are ignored, because the images may fill several segments.
-//   - Unless the strategy is conservative, segments without a backup are archived and
-//     deleted instead of kept.
-func DecideAfterImages(inventory recovery.Inventory, rule recovery.RetentionRule) recovery.ManagerDecision {
-	inventory.Segments = slices.Clone(inventory.Segments)
-	inventory.Required = slices.Clone(inventory.Required)
-	imageSegment := recovery.Segment{ID: recovery.SegmentID{QueueManager: inventory.QueueManager}, State: recovery.Current, From: 1, To: 1}
-	for i := range inventory.Segments {
-		s := &inventory.Segments[i]
-		imageSegment.From, imageSegment.To = s.To+1, s.To+1
-		if s.State == recovery.Current {
-			s.State = recovery.Online // no longer current after the images
+// forecast works out what images would write and free, and has [space.Decide] judge them.
+func (p Planner) forecast(ctx context.Context, input space.Input, lag mediaLag, history sdk.ImageHistory) (imageForecast, error) {
+	queues, err := readQueues(ctx, p.Host, p.Request.Target)
+	if err != nil {
+		return imageForecast{}, fmt.Errorf("cannot estimate their size: %w", err)
+	}
+	estimate, ok := p.estimate(queues, history.Measured)
+	if !ok {
+		return imageForecast{}, errors.New("cannot estimate their size: neither queue file sizes (CURFSIZE) nor maximum message lengths (MAXMSGL) are " +
+			"available, and part of the log since the media recovery point is missing or has no size")
+	}
+	if p.DiskErr != nil {
+		return imageForecast{}, fmt.Errorf("they would write up to %s; free space is unknown: %w", humanize.BytesUp(estimate.Bytes), p.DiskErr)
+	}
+
+	judge := func(unit observe.Pin) imageForecast {
+		images := p.describeImages(lag, unit, history)
+		images.Estimate = estimate
+		input.Images = &images
+		return imageForecast{step: space.Decide(input).Images, images: images, queues: queues, oldestUnit: unit.Segment}
+	}
+	// A busy queue manager has thousands of connections. They are listed only if the worst case,
+	// a unit of work at the restart point, makes a difference.
+	if restart, _, known := Oldest(p.inventory(), recovery.Restart); known && !p.Request.Space.WantsOptions {
+		worst := judge(observe.Pin{Segment: restart.Name, Description: "unit of work"})
+		if worst.step.IsTaken() && restart.From > lag.point.From {
+			return worst, nil
 		}
 	}
-	inventory.Segments = append(inventory.Segments, imageSegment)
-	for i := range inventory.Required {
-		if required := &inventory.Required[i]; required.Kind != recovery.Hold {
-			required.From, required.Name = imageSegment.From, ""
-		}
-	}
-	rule.MaxDeletes, rule.MaxPercent = 0, 0
-	rule.Margin, rule.KeepNewest = 0, 0
-	if rule.Strategy != recovery.Conservative && rule.Unsaved == recovery.DeferUnsaved {
-		rule.Unsaved = recovery.SaveUnsaved
-	}
-	return recovery.Decide([]recovery.Inventory{inventory}, rule).Managers[0]
+	return judge(p.oldestUnit(ctx)), nil
 }
 
-// Deletable returns the segments that a decision removes from the system.
-func Deletable(manager recovery.ManagerDecision) map[recovery.SegmentID]bool {
-	found := make(map[recovery.SegmentID]bool)
-	for i, v := range manager.Verdicts {
-		if v.Kind.Deletes() {
-			found[manager.Inventory.Segments[i].ID] = true
+// estimate returns the size of the images, in whole extents where the log has them.
+func (p Planner) estimate(queues []space.Queue, last *space.Measurement) (space.Estimate, bool) {
+	estimate, ok := space.EstimateImages(queues, mediaLogSize(p.inventory()), last)
+	if p.ExtentBytes > 0 {
+		estimate.Bytes = (estimate.Bytes/p.ExtentBytes + 1) * p.ExtentBytes
+	}
+	return estimate, ok
+}
+
+// oldestUnit returns the open unit of work that began first, or the zero value.
+func (p Planner) oldestUnit(ctx context.Context) observe.Pin {
+	units := map[string]observe.Pin{}
+	for _, pin := range observe.ReadUnits(ctx, p.Host, p.Request.Target) {
+		units[pin.Segment] = pin
+	}
+	for _, s := range p.inventory().Segments {
+		if unit, ok := units[s.ID.Name]; ok {
+			return unit
 		}
 	}
-	return found
+	// Images end with a checkpoint, so only a unit that no connection shows can have held the
+	// restart point behind the last ones.
+	restart, _, known := Oldest(p.inventory(), recovery.Restart)
+	media, _, _ := Oldest(p.inventory(), recovery.Media)
+	if known && restart.From < media.From {
+		return observe.Pin{Segment: restart.Name, Description: fmt.Sprintf("%s (%s)", p.RestartPoint, restart.Name)}
+	}
+	return observe.Pin{}
+}
+
+// describeImages returns what images would free, given the oldest open unit of work.
+func (p Planner) describeImages(lag mediaLag, unit observe.Pin, history sdk.ImageHistory) space.Images {
+	inventory := p.inventory()
+	images := space.Images{
+		NewLog:    newestLogSize(inventory, lag.newSegments),
+		IsDue:     lag.isDue,
+		IsOverdue: lag.isOverdue,
+	}
+	var held int64
+	if i := slices.IndexFunc(inventory.Segments, func(s recovery.Segment) bool { return s.ID.Name == unit.Segment }); i >= 0 && unit.Segment != "" {
+		held = max(logSizeFrom(inventory, inventory.Segments[i].From)-p.ExtentBytes, 0)
+		if inventory.Segments[i].From <= lag.point.From {
+			images.KeptBy = "the " + unit.Description
+			images.IsPinned = true
+		}
+	}
+	if p.ActiveExtents > 0 && p.ExtentBytes > 0 {
+		// The current extent may be nearly full.
+		images.ActiveLog = &space.ActiveLog{Size: int64(p.ActiveExtents-1) * p.ExtentBytes, HasUnit: unit.Segment != "", Held: held}
+	}
+	if history.Failures >= maxImageFailures {
+		images.KeptBy = fmt.Sprintf("whatever made the last %d attempts fail", history.Failures)
+		images.NewLog = mediaLogSize(inventory) - history.FailedLog
+		images.IsOverdue = false
+		return images
+	}
+
+	after := space.AfterImages(inventory, unit.Segment)
+	superfluous := superfluousSegments(after)
+	var keeps recovery.Verdict
+	images.Removals, keeps = p.removalsAfterImages(after, superfluous)
+	if len(images.Removals) >= len(superfluous) || images.IsPinned {
+		return images
+	}
+	firstKept := superfluous[len(images.Removals)]
+	images.KeptBy = fmt.Sprintf("%s (%s)", firstKept.ID, keeps.Explanation)
+	for _, required := range inventory.Required {
+		if required.Kind != recovery.DataBackup || p.Request.Space.CanArchive {
+			continue
+		}
+		if required.From <= firstKept.To {
+			images.KeptBy = required.Source
+			images.IsNoted = true
+		}
+		if required.From >= lag.point.From {
+			images.HasNewNote = true
+		}
+	}
+	return images
+}
+
+// superfluousSegments returns the segments on the system that are older than both recovery points.
+func superfluousSegments(inventory recovery.Inventory) []recovery.Segment {
+	oldest, _, _ := Oldest(inventory, recovery.Media)
+	if restart, _, known := Oldest(inventory, recovery.Restart); known && restart.From < oldest.From {
+		oldest = restart
+	}
+	var segments []recovery.Segment
+	for _, s := range inventory.Segments {
+		if s.From < oldest.From && s.State != recovery.Absent && hasRecords(s) {
+			segments = append(segments, s)
+		}
+	}
+	return segments
+}
+
+// removalsAfterImages returns what mqhk or the queue manager will remove, and the verdict that
+// keeps the next segment.
+func (p Planner) removalsAfterImages(after recovery.Inventory, superfluous []recovery.Segment) ([]space.Removal, recovery.Verdict) {
+	if after.Remover == recovery.ByHousekeeper {
+		return p.removals(decide(after, p.Request.Retention))
+	}
+	var removals []space.Removal
+	for _, s := range superfluous {
+		if after.Remover == recovery.ByManagerOnceArchived && s.State != recovery.Saved && !p.Request.Space.CanArchive {
+			break
+		}
+		removals = append(removals, space.Removal{Bytes: s.Bytes})
+	}
+	return removals, recovery.Verdict{Explanation: "the queue manager waits for it to be archived"}
+}
+
+// ImageResults returns the results of the commands for images in the earlier rounds of a run.
+func ImageResults(request sdk.Request) []sdk.Result {
+	var results []sdk.Result
+	for _, result := range request.PreviousResults {
+		if strings.Contains(result.Action, string(sdk.KindCommand)+"-") { // the host may put the round first
+			results = append(results, result)
+		}
+	}
+	return results
+}
+
+// imageHistory returns the request's history, with the outcome of the images of this run.
+func (p Planner) imageHistory(ctx context.Context) sdk.ImageHistory {
+	history := p.Request.Space.Images
+	media, _, known := Oldest(p.inventory(), recovery.Media)
+	if !known {
+		return history
+	}
+	if media.Name != history.FailedAt {
+		history = sdk.ImageHistory{Bytes: history.Bytes, Measured: history.Measured}
+	}
+	results := ImageResults(p.Request)
+	if len(results) == 0 {
+		return history
+	}
+	size := mediaLogSize(p.inventory())
+	switch results[len(results)-1].State {
+	case sdk.Skipped:
+	case sdk.Done:
+		queues, err := readQueues(ctx, p.Host, p.Request.Target)
+		if err != nil || size == space.Unknown {
+			break // the older measurement is still valid
+		}
+		history.Measured = new(space.Measure(size, queues))
+		estimate, _ := p.estimate(queues, history.Measured)
+		history.Bytes = estimate.Bytes
+	default:
+		history.Failures++
+		history.FailedAt = media.Name
+		history.FailedLog = size
+	}
+	return history
 }

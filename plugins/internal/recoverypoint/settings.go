@@ -13,11 +13,8 @@ const (
 	defaultNotMoving = 7 * day // setting "lag_warning_age"
 )
 
-// Limits for recording media images.
-const (
-	ImageTimeout     = time.Hour
-	leaveFreePercent = 10 // of the file system or ASP
-)
+// ImageTimeout is the time allowed for recording media images.
+const ImageTimeout = time.Hour
 
 // Terms holds a platform's terminology for messages and setting descriptions. The
 // comments give the values for Multiplatforms as examples.
@@ -45,7 +42,7 @@ func (t Terms) ImageFields(recordDoc string, minLag int64) []schema.Field {
 	return []schema.Field{
 		{Name: "record_images", Kind: schema.Bool, Default: false, Doc: recordDoc},
 		{Name: "images_when_behind", Kind: schema.Int, Default: int64(2), Min: minLag, Max: 1000000,
-			Doc: "Record images only if the media recovery point is at least this many " + humanize.Plural(t.Segment) + " behind " + t.Current + ", not counting those filled by the previous images, or is older than lag_warning_age."},
+			Doc: "Record images when the media recovery point is at least this many " + humanize.Plural(t.Segment) + " behind " + t.Current + ", not counting those filled by the previous images, or is older than lag_warning_age. On a disk that is filling up, they are recorded as soon as they make room."},
 	}
 }
 

@@ -39,7 +39,7 @@ var reportEnums = map[string]string{
 	"Segment.verdict":          "keep delete archive+delete archive defer archived lost",
 	"Segment.state":            "current online saved freed partial zeroed empty reuse absent unknown",
 	"Action.outcome":           "planned done failed pending retry unknown skipped",
-	"ReclaimStep.cost":         "nothing strategy limits min-age keep-newest margin unsaved media-recovery restart",
+	"ReclaimStep.cost":         "nothing images limits min-age keep-newest margin store unsaved media-recovery restart",
 }
 
 // generateReportSchema derives the schema from the Go types and their comments.

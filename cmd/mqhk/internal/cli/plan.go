@@ -42,8 +42,8 @@ within a day, with "mqhk run --plan FILE --apply". A plan without actions is not
 saved, and the exit status is 1.
 
 Use --need when a disk is filling up. The report then also lists ways to free
-space beyond the policy, starting with the one that weakens recovery least. These
-are suggestions and are not part of the plan.`,
+space, including media images, each with its command. They start with the one that
+gives up least. These are suggestions and are not part of the plan.`,
 		Example: `  mqhk plan --policy conservative --transcript orders.mqt
   mqhk plan --policy conservative --policy aggressive --target 'ibmi/*' --format html > plan.html
   mqhk plan --policy conservative --target QM1 --need 20GiB`,

@@ -1,12 +1,10 @@
 package multi
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
@@ -14,6 +12,7 @@ import (
 	"github.com/mqhk/mqhk/core/observe"
 	observemulti "github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/core/space"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -25,19 +24,15 @@ import (
 // older extents eligible for deletion.
 const imageCommand = "rcdmqimg"
 
-// imagePlan returns the plan for recording media images. A run plans in rounds: round 1
-// may plan images, and a later round plans again after they were recorded. In later
-// rounds, imagePlan only reports whether the images failed.
-func (p planner) imagePlan(ctx context.Context, decision recovery.Decision) recoverypoint.ImagePlan {
-	if p.request.Config.Bool("record_images") && p.request.Round > 1 {
-		return recoverypoint.ImagePlan{Findings: p.imageFailureFindings(), OnSchedule: true}
-	}
+// stepPlanner supplies the Multiplatforms parts of the decision about space.
+func (p planner) stepPlanner(decision recovery.Decision) recoverypoint.Planner {
 	log := p.facts.Log
-	images := recoverypoint.ImagePlanner{
-		Terms: terms,
-		// With these findings the active log is nearly full. Images could fill it, and
-		// the queue manager would then roll back units of work.
-		Blockers:    []finding.Code{finding.LogFilling},
+	steps := recoverypoint.Planner{
+		Terms:       terms,
+		Request:     p.request,
+		Host:        p.host,
+		Decision:    decision,
+		Disk:        space.Disk{Size: log.Size, Free: log.Free},
 		NewSegments: p.extentsSinceMoved,
 		Age: func(media recovery.RequiredRange) time.Duration {
 			if since, known := recoverypoint.UnchangedSince(p.facts.PastPoints, media); known {
@@ -45,23 +40,33 @@ func (p planner) imagePlan(ctx context.Context, decision recovery.Decision) reco
 			}
 			return 0
 		},
-		Space: func() (observe.PoolSpace, error) {
-			if log.Size <= 0 {
-				return observe.PoolSpace{}, errors.New("the size of the log file system was not reported")
-			}
-			return observe.PoolSpace{Size: log.Size, Free: log.Free}, nil
+		SegmentActions: func(manager recovery.ManagerDecision) []sdk.Action {
+			p.manager = manager
+			return p.actions()
 		},
-		Actions: func(reason string) ([]sdk.Action, error) { return []sdk.Action{p.imageAction(reason)}, nil },
+		ImageActions: func(reason string) ([]sdk.Action, error) { return []sdk.Action{p.imageAction(reason)}, nil },
+	}
+	if log.Size <= 0 {
+		steps.DiskErr = errors.New("the size of the log file system was not reported")
+	}
+	for _, extent := range p.facts.Reuse { // the log takes these before any free space
+		steps.Disk.Free += extent.Bytes
+	}
+	for _, extent := range p.facts.Extents {
+		steps.ExtentBytes = max(steps.ExtentBytes, extent.Bytes)
+	}
+	if log.Primary > 0 && log.Secondary > 0 {
+		steps.ActiveExtents = log.Primary + log.Secondary
 	}
 	// Images cannot move the media recovery point past a damaged queue. If its name is unknown
 	// they are still attempted, because rcdmqimg prints it.
 	if slices.ContainsFunc(p.facts.Inventory.Findings, func(f finding.Finding) bool { return f.Code == finding.ObjectDamaged && f.Object != "" }) {
-		images.Blockers = append(images.Blockers, finding.ObjectDamaged)
+		steps.ImagesFailWith = []finding.Code{finding.ObjectDamaged}
 	}
 	if log.Type != observemulti.Linear {
-		images.Unsupported = fmt.Sprintf("the log is %s: the queue manager records images itself or needs none", log.Type)
+		steps.Unsupported = fmt.Sprintf("the log is %s: the queue manager records images itself or needs none", log.Type)
 	}
-	return images.Plan(ctx, decision, p.request, p.host)
+	return steps
 }
 
 // extentsSinceMoved counts the extents that were started since the media recovery point
@@ -104,8 +109,8 @@ func (p planner) imageAction(reason string) sdk.Action {
 // imageFailureFindings reports images of an earlier round that failed or whose outcome is
 // unknown.
 func (p planner) imageFailureFindings() []finding.Finding {
-	for _, result := range p.request.PreviousResults {
-		if !strings.HasPrefix(result.Action, string(sdk.KindCommand)+"-") || result.State == sdk.Done {
+	for _, result := range recoverypoint.ImageResults(p.request) {
+		if result.State == sdk.Done {
 			continue
 		}
 		text := result.Evidence

@@ -21,11 +21,8 @@ var terms = recoverypoint.Terms{
 	Storage:      "log file system",
 }
 
-// Plan plans the archiving and deletion of one queue manager's log extents. If the task
-// records media images (copies of the queues in the log, which make older extents
-// unnecessary), Plan is called twice in a run. The first plan has the images, followed by
-// the deletes that are possible without them. The second call reads the log again and
-// plans the deletes that the images made possible.
+// Plan plans the archiving and deletion of one queue manager's log extents, and then media
+// images. A run calls it again after the images, for the deletes that they made possible.
 func Plan(ctx context.Context, request sdk.Request, host sdk.Host) (sdk.Plan, error) {
 	host.Progress("reading the log of " + request.Target.Name)
 	facts, err := observemulti.ReadExtents(ctx, host, request.Target)
@@ -44,18 +41,9 @@ func Plan(ctx context.Context, request sdk.Request, host sdk.Host) (sdk.Plan, er
 	}
 	manager := decision.Managers[0]
 	p := planner{facts: facts, manager: manager, request: request, host: host}
-	images := p.imagePlan(ctx, decision)
-	p.imagesOnSchedule = images.OnSchedule
-	plan := sdk.Plan{
-		Decision: decision,
-		Actions:  append(images.Actions, p.actions()...),
-		Replan:   len(images.Actions) > 0,
-	}
-	plan.Findings = append(plan.Findings, facts.Inventory.Findings...)
-	plan.Findings = append(plan.Findings, p.removerFindings()...)
-	plan.Findings = append(plan.Findings, p.lagFindings(ctx)...)
-	plan.Findings = append(plan.Findings, p.archiveGapFindings()...)
-	plan.Findings = append(plan.Findings, images.Findings...)
+	plan, explainsLag := p.stepPlanner(decision).Plan(ctx)
+	p.imagesOnSchedule = explainsLag
+	plan.Findings = slices.Concat(facts.Inventory.Findings, p.removerFindings(), p.lagFindings(ctx), p.archiveGapFindings(), plan.Findings, p.imageFailureFindings())
 	host.Progress("planned")
 	return plan, ctx.Err()
 }
@@ -68,7 +56,7 @@ type planner struct {
 	request sdk.Request
 	host    sdk.Host
 
-	imagesOnSchedule bool // see [recoverypoint.ImagePlan]
+	imagesOnSchedule bool // see [recoverypoint.Planner.Plan]
 }
 
 // Fields returns the task settings that apply to Multiplatforms.

@@ -1,0 +1,142 @@
+package report
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/mqhk/mqhk/agent/monitor"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/internal/shell"
+)
+
+// addReclaim adds the answer to "mqhk plan --need", if the plan has one.
+func (o overview) addReclaim(d *document, plan record.Target) {
+	reclaim := plan.Reclaim
+	if reclaim == nil {
+		return
+	}
+	noun := segmentNoun(plan.Platform)
+	d.addSubheading(fmt.Sprintf("Options to free %s on %s (policy %s), lowest recovery impact first", humanize.Bytes(reclaim.Bytes), plan.Name, plan.Policy))
+	d.addParagraph(describeReclaim(*reclaim, noun))
+	steps := table{Header: []string{"option", humanize.Plural(noun), "count", "to archive", "frees", "total", "recoverable"}, Numeric: numeric(2, 3, 4, 5)}
+	for i, step := range reclaim.Steps {
+		worst := max(monitor.ScenarioRecoverability(step.Readiness.Restart), monitor.ScenarioRecoverability(step.Readiness.MediaRecovery))
+		steps.Rows = append(steps.Rows, append(row(optionName(i, step), formatRange(baseName(step.First), baseName(step.Last)), strconv.Itoa(step.Segments),
+			strconv.Itoa(step.SegmentsToArchive), humanize.Bytes(step.Bytes), humanize.Bytes(step.TotalBytes)), recoverabilityCell(worst)))
+	}
+	d.addTable(steps)
+	for i, step := range reclaim.Steps {
+		o.addOption(d, plan, optionName(i, step), step)
+	}
+	for i, release := range reclaim.Releases {
+		d.addParagraph(plain(fmt.Sprintf("%d. Give up %s, and then look at the options again.", len(reclaim.Steps)+i+1, release.GivesUp)))
+		d.addCode("  " + o.invocation.line(release.Args...))
+	}
+	if reclaim.NoImages != "" {
+		d.addParagraph(plain("Media images are no option: " + reclaim.NoImages + "."))
+	}
+	d.addBreak()
+	retained := table{Header: []string{"retained", "count", "size", "reason"}, Numeric: numeric(1, 2)}
+	for _, r := range reclaim.Retained {
+		retained.Rows = append(retained.Rows, row(formatRange(baseName(r.First), baseName(r.Last)), strconv.Itoa(r.Segments), formatSize(r.Bytes),
+			joinTexts(": ", r.Reason, r.Explanation)))
+	}
+	d.addTable(retained)
+	for _, f := range plan.Findings {
+		if f.Code == finding.RecoveryPointPinned {
+			d.addList([][]cell{row("Pinned: "+f.Message, f.Remedy)})
+		}
+	}
+	if len(reclaim.Steps) > 1 {
+		d.addParagraph(styled(toneDim, "Each option needs those before it. The actions in this report follow the current policy."))
+	}
+}
+
+func optionName(index int, step record.ReclaimStep) string {
+	if step.Cost == recovery.CostNothing.String() {
+		return fmt.Sprintf("%d. delete", index+1)
+	}
+	return fmt.Sprintf("%d. %s", index+1, step.Cost)
+}
+
+// addOption says what one step gives up, and how to take it.
+func (o overview) addOption(d *document, plan record.Target, name string, step record.ReclaimStep) {
+	d.addParagraph(plain(joinTexts("; archived to store ", name+": "+step.Explanation, step.Store) + "."))
+	for _, missing := range step.Prerequisites {
+		d.addParagraph(styled(toneError, "Prerequisite not met: "+missing))
+	}
+	inv := o.invocation
+	if len(inv.Policies) != 1 { // one may be a file
+		inv.Policies = []string{plan.Policy}
+	}
+	settings := strings.Join(step.Settings, ", ")
+	switch file := plan.Reclaim.PolicyFile; {
+	case settings != "" && file == "":
+		d.addParagraph(plain(fmt.Sprintf(`First write a policy in mode "apply" that extends %s (docs/policies.md), with %s in task %q.`, plan.Policy, settings, plan.Task)))
+		inv.Policies = nil
+	case settings != "":
+		d.addParagraph(plain(fmt.Sprintf("First set %s in task %q (%s).", settings, plan.Task, file)))
+	}
+	if plan.IsInModePlan() && !slices.Contains(o.Run.Transcripts, plan.Name) {
+		d.addParagraph(plain(fmt.Sprintf(`Policy %s needs mode = "apply" (%s).`, plan.Policy, plan.Reclaim.PolicyFile)))
+	}
+
+	apply := inv.line(append(inv.selection("run", []string{plan.Name}), "--apply")...)
+	if slices.Contains(o.Run.Transcripts, plan.Name) {
+		apply = inv.line(append(inv.selection("plan", []string{plan.Name}), "--format", "script")...)
+		if len(step.Commands) > 0 {
+			apply += "  # with a new transcript"
+		}
+	}
+	var lines []string
+	for _, command := range append(slices.Clone(step.Commands), apply) {
+		lines = append(lines, "  "+command)
+	}
+	d.addCode(lines...)
+}
+
+// line returns an mqhk command with the same configuration and state directory.
+func (inv Invocation) line(args ...string) string {
+	line, _ := shell.Line(slices.Concat([]string{"mqhk"}, args, inv.Global)...)
+	return line
+}
+
+// applyFreesNothing reports whether "mqhk plan --need" has found that an apply alone frees no space.
+func applyFreesNothing(rec record.Record) bool {
+	hasAnswer := false
+	for _, t := range rec.Targets {
+		if t.Reclaim == nil {
+			continue
+		}
+		hasAnswer = true
+		if steps := t.Reclaim.Steps; len(steps) > 0 && len(steps[0].Settings)+len(steps[0].Commands) == 0 && steps[0].Cost != recovery.CostStore.String() {
+			return false
+		}
+	}
+	return hasAnswer
+}
+
+// describeReclaim states which step, if any, frees enough space.
+func describeReclaim(reclaim record.Reclaim, noun string) cell {
+	if reclaim.Blocked != "" {
+		return styled(toneError, "DELETION BLOCKED for every step: "+reclaim.Blocked)
+	}
+	var total int64
+	for i, step := range reclaim.Steps {
+		total = step.TotalBytes
+		if step.SegmentsToDelete == 0 {
+			continue
+		}
+		text := fmt.Sprintf("Option %d frees enough space", i+1)
+		if step.SegmentsToDelete < step.Segments {
+			text += fmt.Sprintf(": it covers %s, of which the oldest %d would suffice", humanize.Count(step.Segments, noun), step.SegmentsToDelete)
+		}
+		return plain(text + ".")
+	}
+	return styled(toneError, "NOT ENOUGH: all steps together free "+humanize.Bytes(total)+". Enlarge the disk, or see docs/disk-full.md.")
+}

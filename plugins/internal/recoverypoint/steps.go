@@ -1,0 +1,125 @@
+package recoverypoint
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/core/space"
+	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/plugins/sdk"
+)
+
+// Planner collects the input of [space.Decide] for one queue manager, and turns its decision
+// into actions. The fields supply what differs between platforms.
+type Planner struct {
+	Terms
+	Request  sdk.Request
+	Host     sdk.Host
+	Decision recovery.Decision
+
+	// Disk has the measured space and the staging. DiskErr says why the space is unknown.
+	Disk    space.Disk
+	DiskErr error
+	// ExtentBytes is the unit in which the log takes disk space, and ActiveExtents the number
+	// of primary and secondary extents. Both are 0 on IBM i, or if they are unknown.
+	ExtentBytes   int64
+	ActiveExtents int
+
+	// ImagesFailWith lists the findings with which MQ cannot record images or move the point.
+	ImagesFailWith []finding.Code
+	// Unsupported, if set, explains why images do not apply to this log.
+	Unsupported string
+	// NewSegments returns the number of segments that were started since a run first saw the
+	// media recovery point in its position. Those that the images filled must not cause new ones.
+	NewSegments func(media recovery.RequiredRange) int
+	// Age returns how long the media recovery point has not moved, or 0 if that is unknown.
+	Age func(media recovery.RequiredRange) time.Duration
+
+	// SegmentActions returns the actions that carry out the verdicts.
+	SegmentActions func(recovery.ManagerDecision) []sdk.Action
+	// ImageActions returns the commands that record the images. Each waits for the one before.
+	ImageActions func(reason string) ([]sdk.Action, error)
+}
+
+// Plan returns the steps that fit now, with a finding for each that is left out. It asks for
+// another round if these steps make further ones possible.
+//
+// explainsLag is set if the lag of the media recovery point needs no warning of its own: images
+// are planned, were just recorded or are not due, or a finding says what prevents them.
+func (p Planner) Plan(ctx context.Context) (plan sdk.Plan, explainsLag bool) {
+	p.Disk.Growth = p.Request.Space.Growth
+	p.Disk.WarningPercent = p.Request.Config.Int("disk_warning_percent")
+	if p.Request.Space.StoreOnDisk {
+		p.Disk.Staging = space.StoreOnDisk
+	}
+	manager := p.Decision.Managers[0]
+	input := space.Input{Disk: p.Disk}
+	input.Removals, _ = p.removals(manager)
+
+	plan.Space = &sdk.SpacePlan{Disk: p.Disk, Decision: space.Decide(input), Images: p.imageHistory(ctx)}
+	steps := plan.Space.Decision
+	if rest := steps.ArchiveRest; rest.Segments > 0 {
+		manager = deferFrom(manager, steps.Delete.Segments+steps.Archive.Segments, rest.Reason)
+		plan.Replan = rest.Verdict == space.Later
+		if rest.Verdict == space.NoRoom {
+			plan.Findings = append(plan.Findings, p.noRoomToArchive(rest))
+		}
+	}
+	plan.Decision = p.Decision
+	plan.Decision.Managers = []recovery.ManagerDecision{manager}
+	plan.Actions = p.SegmentActions(manager)
+
+	if p.Request.Space.WantsOptions {
+		plan.Space.ImageOption = p.imageOption(ctx, input)
+	}
+	if !p.Request.Config.Bool("record_images") {
+		return plan, false
+	}
+	if len(ImageResults(p.Request)) > 0 { // repeated attempts would fill the disk
+		return plan, true
+	}
+	explainsLag = p.addImages(ctx, &plan, input)
+	return plan, explainsLag
+}
+
+// removals returns what the host will really delete of a decision; see [space.Removals].
+func (p Planner) removals(own recovery.ManagerDecision) ([]space.Removal, recovery.Verdict) {
+	decisions := []recovery.ManagerDecision{own}
+	for _, rule := range p.Request.Space.OtherRules {
+		decisions = append(decisions, decide(own.Inventory, rule))
+	}
+	return space.Removals(decisions, p.Request.Space.CanArchive)
+}
+
+func decide(inventory recovery.Inventory, rule recovery.RetentionRule) recovery.ManagerDecision {
+	return recovery.Decide([]recovery.Inventory{inventory}, rule).Managers[0]
+}
+
+// deferFrom returns the decision with only the oldest deletes.
+func deferFrom(manager recovery.ManagerDecision, deletes int, why string) recovery.ManagerDecision {
+	verdicts := slices.Clone(manager.Verdicts)
+	for i, verdict := range verdicts {
+		if !verdict.Kind.Deletes() {
+			continue
+		}
+		deletes--
+		if deletes < 0 {
+			verdicts[i] = recovery.Verdict{Kind: recovery.Defer, Reason: string(space.NoRoom), Explanation: why}
+		}
+	}
+	return manager.WithVerdicts(verdicts)
+}
+
+func (p Planner) noRoomToArchive(step space.Step) finding.Finding {
+	remedy := fmt.Sprintf("Make room for %s in that ASP, set library in store %s to a library in another ASP, or save the receivers to tape. See docs/disk-full.md.",
+		humanize.BytesUp(step.Writes), p.Request.Store)
+	if p.Disk.Staging == space.StoreOnDisk {
+		remedy = fmt.Sprintf("Move store %s to another file system. See docs/disk-full.md.", p.Request.Store)
+	}
+	return finding.ForTarget(p.Request.Target.Name, finding.StoreUnusable, "%s cannot be archived: %s", humanize.Count(step.Segments, p.Segment), step.Reason).
+		About(p.Request.Store).WithRemedy("%s", remedy)
+}

@@ -1,0 +1,49 @@
+package sdk
+
+import (
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/core/space"
+)
+
+// SpaceRequest is what the host knows about the disk of a log, and no query shows. It is for a
+// plugin that calls [space.Decide]; others can ignore it. Sizes are in bytes.
+type SpaceRequest struct {
+	Growth int64        `json:"growth,omitzero"` // expected until the next run; 0 if unknown
+	Images ImageHistory `json:"images,omitzero"` // from the latest [SpacePlan] of a recorded run
+	// OtherRules are those of the other tasks on the target. The host defers what they keep.
+	OtherRules []recovery.RetentionRule `json:"other_rules,omitzero"`
+
+	CanArchive  bool   `json:"can_archive,omitzero"`   // the task has a store to which the host can copy
+	StoreOnDisk bool   `json:"store_on_disk,omitzero"` // that store is on the disk of the log
+	SaveLibrary string `json:"save_library,omitzero"`  // IBM i: the library of its save files
+
+	// WantsOptions asks for SpacePlan.ImageOption, for mqhk plan --need.
+	WantsOptions bool `json:"wants_options,omitzero"`
+}
+
+// ImageHistory is what runs have learned about the media images of a queue manager.
+type ImageHistory struct {
+	Bytes    int64              `json:"bytes,omitzero"`    // the latest estimate of their size
+	Measured *space.Measurement `json:"measured,omitzero"` // the last ones that succeeded
+	// Failures counts the attempts since the media recovery point last moved that left it in
+	// the segment FailedAt. FailedLog is the size of the log from there on, after the last one.
+	Failures  int    `json:"failures,omitzero"`
+	FailedAt  string `json:"failed_at,omitzero"`
+	FailedLog int64  `json:"failed_log,omitzero"`
+}
+
+// SpacePlan says how a plan uses the disk of the log. If it writes much, the host lets the
+// queue managers of one machine take turns, and asks for the plan again.
+type SpacePlan struct {
+	Disk        space.Disk     `json:"disk"`
+	Decision    space.Decision `json:"decision"`
+	Images      ImageHistory   `json:"images,omitzero"`
+	ImageOption *ImageOption   `json:"image_option,omitzero"`
+}
+
+// ImageOption says what media images would do if an operator recorded them after the deletes.
+type ImageOption struct {
+	space.Step
+	Commands   []string `json:"commands,omitzero"`
+	OldestUnit string   `json:"oldest_unit,omitzero"` // see [space.AfterImages]
+}
