@@ -38,7 +38,7 @@ func (o overview) addReclaim(d *document, plan record.Target) {
 		d.addCode("  " + o.invocation.line(release.Args...))
 	}
 	if reclaim.NoImages != "" {
-		d.addParagraph(plain("Media images are no option: " + reclaim.NoImages + "."))
+		d.addParagraph(plain("Media images are not an option: " + reclaim.NoImages + "."))
 	}
 	d.addBreak()
 	retained := table{Header: []string{"retained", "count", "size", "reason"}, Numeric: numeric(1, 2)}
@@ -98,6 +98,7 @@ func (o overview) addOption(d *document, plan record.Target, name string, step r
 		lines = append(lines, "  "+command)
 	}
 	d.addCode(lines...)
+	d.addBreak()
 }
 
 // line returns an mqhk command with the same configuration and state directory.

@@ -172,8 +172,8 @@ func TestRoundsAreLimited(t *testing.T) {
 			ids = append(ids, a.ID+" "+string(a.Outcome))
 		}
 	}
-	if got := strings.Join(ids, ", "); got != "once more done, 2:once more done, 3:once more done" {
-		t.Errorf("alerts: %s; want one done in each of three rounds", got)
+	if got := strings.Join(ids, ", "); got != "once more done, 2:once more done, 3:once more done, 4:once more done, 5:once more done, 6:once more done" {
+		t.Errorf("alerts: %s; want one done in each round", got)
 	}
 	for i, request := range *plugin.requests {
 		if request.Round != i+1 {

@@ -99,7 +99,7 @@ func TestLateObjectionOfOtherPolicy(t *testing.T) {
 	calls := 0
 	fixture.constraints = func(mq.Target) []Constraint {
 		calls++
-		if calls == 1 { // at planning
+		if calls <= 2 { // for the request, and for the check of the plan
 			return nil
 		}
 		return []Constraint{{Policy: "nightly", Rule: recovery.RetentionRule{Strategy: recovery.Conservative, KeepNewest: 1000}}}

@@ -99,7 +99,7 @@ func (r *runner) planJob(ctx context.Context, j job, cache *querycache.Cache) (j
 			return jobPlan{}, err
 		}
 	}
-	j.request.Space = r.spaceRequest(ctx, j)
+	j.request.Storage = r.describeStorage(ctx, j)
 	plan := r.planWithPlugin
 	if j.saved != nil {
 		plan = r.planFromSaved

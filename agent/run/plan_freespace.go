@@ -91,7 +91,7 @@ func spaceOptions(j job, planned *jobPlan) recovery.SpaceOptions {
 	}
 	images := planned.imageOption()
 	return recovery.SpaceOptions{
-		CannotArchive: !j.request.Space.CanArchive || plan.Decision.ArchiveRest.Verdict == space.NoRoom,
+		CannotArchive: !j.request.Storage.CanArchive || plan.Decision.ArchiveRest.Verdict == space.NoRoom,
 		AfterImages:   planned.afterImages(),
 		ImageBytes:    images.Writes,
 		ImageSegments: images.Segments,
@@ -149,7 +149,7 @@ func archiveObstacle(planned *jobPlan, step recovery.Step) string {
 		input.Removals = append(input.Removals, space.Removal{Bytes: segment.Bytes, NeedsCopy: needsCopy})
 	}
 	if rest := space.Decide(input).ArchiveRest; rest.Verdict == space.NoRoom {
-		return rest.Reason
+		return rest.Reason + "; " + input.Disk.Staging.Alternatives()
 	}
 	return ""
 }

@@ -21,17 +21,17 @@ func (j job) hasLogDisk() bool {
 	return ok && j.task.UsesStrategy()
 }
 
-// spaceRequest returns what a plugin needs to know for [space.Decide].
-func (r *runner) spaceRequest(ctx context.Context, j job) sdk.SpaceRequest {
+// describeStorage returns what a plugin needs to know for [space.Decide].
+func (r *runner) describeStorage(ctx context.Context, j job) sdk.Storage {
 	if !j.hasLogDisk() {
-		return sdk.SpaceRequest{}
+		return sdk.Storage{}
 	}
 	var watch record.Watch
 	if r.Ledger != nil {
 		// Without it the estimates are only rougher. The check of the ledger reports damage.
 		watch, _ = r.Ledger.Watch(ctx, j.target.Name)
 	}
-	request := sdk.SpaceRequest{
+	request := sdk.Storage{
 		Growth:       growthUntilNextRun(watch),
 		Images:       watch.Images,
 		WantsOptions: r.BytesToFree > 0,

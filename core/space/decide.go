@@ -37,6 +37,14 @@ const (
 	StoreOnDisk       Staging = "store"               // copies that stay on the disk of the log
 )
 
+// Alternatives says what would work if there is no room to archive.
+func (s Staging) Alternatives() string {
+	if s == StoreOnDisk {
+		return "move the store to another file system"
+	}
+	return "free that much, set the store's library to one in another ASP, or save the receivers to tape"
+}
+
 // Removal is a segment that the retention rules allow to be deleted.
 type Removal struct {
 	Bytes     int64

@@ -69,16 +69,14 @@ func imageFindings(plan sdk.Plan) []finding.Finding {
 	})
 }
 
-// The command that records media images is the first action. Extents that are already
-// eligible are deleted without waiting for it. In the expected actions, "delete-2 101
-// after delete-1" is the action with ID delete-2, on extent 101, which waits for
-// delete-1.
-func TestImagesPrecedeDeletes(t *testing.T) {
+// In the expected actions, "delete-2 101 after delete-1" is the action with ID delete-2, on
+// extent 101, which waits for delete-1.
+func TestDeletesPrecedeImages(t *testing.T) {
 	plan := planWithImages(t, readTestdata(t, "images.mqt"), 1, nil)
-	if got, want := plantest.Actions(plan), "command-1; delete-1 100; delete-2 101 after delete-1; delete-3 102 after delete-2; delete-4 103 after delete-3"; got != want || !plan.Replan {
+	if got, want := plantest.Actions(plan), "delete-1 100; delete-2 101 after delete-1; delete-3 102 after delete-2; delete-4 103 after delete-3; command-1 after delete-4"; got != want || !plan.Replan {
 		t.Fatalf("replan %v\n got %s\nwant %s", plan.Replan, got, want)
 	}
-	imageAction := plan.Actions[0]
+	imageAction := plan.Actions[4]
 	if imageAction.Command != (sdk.Command{Language: mq.CTL, QueueManager: "QM1", Text: `rcdmqimg -m QM1 -t all '*'`}) || imageAction.Timeout != time.Hour ||
 		imageAction.Object != "QM1" || !slices.Equal(imageAction.Items, []string{"media S0000104.LOG", "current S0000130.LOG", "zone Europe/Berlin"}) {
 		t.Errorf("image action: %+v", imageAction)
@@ -87,12 +85,11 @@ func TestImagesPrecedeDeletes(t *testing.T) {
 		t.Errorf("%s is %s, %v", imageAction.Command.Text, class, err)
 	}
 	const reason = "advances the media recovery point, which is 26 extents behind the current extent (S0000104.LOG); " +
-		"writes up to 55.1 MiB uncompressed (estimate); 2 queues hold messages: ORDERS.PARKED (depth 61000), ORDERS.IN (depth 12); " +
-		"80.0 GiB free, of which 10.0 GiB is reserved"
+		"writes up to 48.1 MiB (estimate); 2 queues hold messages: ORDERS.PARKED (depth 61000), ORDERS.IN (depth 12)"
 	if imageAction.Reason != reason {
 		t.Errorf("\n got %s\nwant %s", imageAction.Reason, reason)
 	}
-	const wantFinding = "QM1: of 31 extents, up to 31 (496.3 MiB) could be deleted after recording media images; 4 (64.0 MiB) can be deleted now"
+	const wantFinding = "QM1: media images write up to 48.1 MiB, and make 24 more extents (384.1 MiB) eligible"
 	if found := imageFindings(plan); len(found) != 1 || found[0] != finding.New(finding.ImagesPlanned, wantFinding) {
 		t.Errorf("%v\nwant %s", found, wantFinding)
 	}
@@ -126,6 +123,7 @@ func TestImagesSkipped(t *testing.T) {
 	text := readTestdata(t, "images.mqt")
 	const emptyUOWLog = "UOWLOG( )"
 	withoutQueueSizes := mustReplace(t, mustReplace(t, withoutBlock(t, text, "MQSC QM1: DISPLAY QLOCAL"), "CURFSIZE(40)", ""), "CURFSIZE(1)", "")
+	smallLog := mustReplace(t, mustReplace(t, text, "LOGPRIM(40)", "LOGPRIM(6)"), "LogPrimaryFiles=40", "LogPrimaryFiles=6")
 	// In withHistory, earlier runs saw the media recovery point move to extent 104 when
 	// the log had reached extent 128, two before the current extent.
 	withHistory := text + ">>> HISTORY QM1: segments\nAT,KIND,LIBRARY,SEGMENT,POSITION\n" +
@@ -144,15 +142,16 @@ func TestImagesSkipped(t *testing.T) {
 		{"lag below the threshold", text, map[string]any{"images_when_behind": int64(27)}, finding.ImagesNotRecorded, "the media recovery point is 26 extents behind the current extent, 26 of them new since it last moved; images_when_behind is 27"},
 		{"too few extents written since the previous images", withHistory, map[string]any{"images_when_behind": int64(3)}, finding.ImagesNotRecorded, "26 extents behind the current extent, 2 of them new since"},
 		{"the images are up to date", mustReplace(t, text, "MEDIALOG(S0000104.LOG)", "MEDIALOG(S0000130.LOG)"), nil, finding.ImagesNotRecorded, "the media recovery point is 0 extents behind"},
-		{"the restart recovery point is older", mustReplace(t, text, "RECLOG(S0000128.LOG)", "RECLOG(S0000103.LOG)"), nil, finding.ImagesNotRecorded, "the restart recovery point is older than the media recovery point (S0000103.LOG,"},
+		{"the restart recovery point is older", mustReplace(t, text, "RECLOG(S0000128.LOG)", "RECLOG(S0000103.LOG)"), nil, finding.ImagesNotRecorded, "free 0 B, because of the restart recovery point (S0000103.LOG)"},
 		{"a unit of work needs the same extent", mustReplace(t, mustReplace(t, text, "RECLOG(S0000128.LOG)", "RECLOG(S0000104.LOG)"), emptyUOWLog, "UOWLOG(S0000104.LOG)"), nil,
-			finding.ImagesNotRecorded, "the restart recovery point is as old as the media recovery point and is held by unit of work of connection A1B2C3D4"},
+			finding.ImagesNotRecorded, "free 0 B, because of the unit of work of connection A1B2C3D4"},
 		{"a hold keeps the oldest needed extent", text + ">>> HOLD QM1: holds\nID,SINCE,UNTIL,LIBRARY,SEGMENT,REASON\n7,2026-05-20T08:00:00Z,,,S0000104.LOG,case 4711\n", nil, finding.ImagesNotRecorded, "hold 7 case 4711 is at least as old as"},
 		{"there is a critical finding", withoutBlock(t, text, "LOGDIR QM1: /var/mqm/log/QM1/active"), nil, finding.ImagesNotRecorded, " first ("},
-		{"the log is nearly full", mustReplace(t, text, "LOGINUSE(12)", "LOGINUSE(93)"), nil, finding.ImagesNotRecorded, "resolve log-filling first"},
+		{"a unit of work leaves no room in the active log", mustReplace(t, mustReplace(t, smallLog, "RECLOG(S0000128.LOG)", "RECLOG(S0000106.LOG)"), emptyUOWLog, "UOWLOG(S0000106.LOG)"), nil,
+			finding.ImagesNotRecorded, "could cause its rollback"},
 		{"the log is replicated", mustReplace(t, mustReplace(t, text, "LOGTYPE(LINEAR)", "LOGTYPE(REPLICATED)"), "LogType=LINEAR", "LogType=REPLICATED"), nil, finding.ImagesNotRecorded, "the log is REPLICATED"},
-		{"not enough space", mustReplace(t, text, "free 85899345920", "free 52428800"), nil, finding.ImagesNotRecorded,
-			"they would write up to 55.1 MiB uncompressed (estimate); 2 queues hold messages: ORDERS.PARKED (depth 61000), ORDERS.IN (depth 12); 50.0 MiB free, of which 25.0 MiB is reserved"},
+		{"not enough space", mustReplace(t, mustReplace(t, text, "free 85899345920", "free 41943040"), "MEDIALOG(S0000104.LOG)", "MEDIALOG(S0000100.LOG)"), nil, finding.ImagesNotRecorded,
+			"they would write up to 48.1 MiB, but only 40.0 MiB is free; 2 queues hold messages"},
 		{"queue depths are unknown", withoutBlock(t, text, "MQSC QM1: DISPLAY QSTATUS"), nil, finding.ImagesNotRecorded, "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL"},
 	}
 	for _, test := range tests {
@@ -172,6 +171,9 @@ func TestImagesSkipped(t *testing.T) {
 				t.Errorf("%v\nwant %s: %s", found, test.code, test.want)
 			}
 		})
+	}
+	if plan := planWithImages(t, mustReplace(t, text, "LOGINUSE(12)", "LOGINUSE(93)"), 1, nil); !plan.Replan {
+		t.Errorf("a small primary log stops the images: %v", imageFindings(plan))
 	}
 	// Missing queue sizes do not prevent the images: the size of the log since the media
 	// recovery point then serves as an upper bound on their size.
@@ -194,7 +196,7 @@ func TestImagesUnderAutomaticLogManagement(t *testing.T) {
 // (images.mqt), as done once it has (images_after.mqt), and as unknown if the state of
 // the log cannot be determined.
 func TestConfirm(t *testing.T) {
-	planned := planWithImages(t, readTestdata(t, "images.mqt"), 1, nil).Actions[0]
+	planned := planWithImages(t, readTestdata(t, "images.mqt"), 1, nil).Actions[4]
 	for file, want := range map[string]sdk.State{"images.mqt": sdk.Pending, "images_after.mqt": sdk.Done, "log_type_missing.mqt": sdk.Unknown} {
 		result, err := Plugin{}.Confirm(t.Context(), planned, plantest.NewHost(openTestdata(t, file).Player()))
 		if err != nil || result.State != want || result.Action != planned.ID {
@@ -203,15 +205,15 @@ func TestConfirm(t *testing.T) {
 	}
 }
 
-// The finding that estimates how many extents the images would free is also reported
-// under the fast-startup strategy: up to 31 after the images, 28 without them.
+// If the log that images release must be archived, they wait until archiving has worked.
 func TestImagesUnderFastStartup(t *testing.T) {
 	request := plantest.Bundled[fastStartupPolicy]
+	request.Storage.CanArchive = true
 	plan := planTranscript(t, openTestdata(t, "images.mqt"), request, map[string]any{"record_images": true})
 	if !plan.Replan || plan.Decision.Rule.Strategy != recovery.FastStartup {
 		t.Fatalf("no images: %v", imageFindings(plan))
 	}
-	if text := plantest.Text(plan, finding.ImagesPlanned); !strings.Contains(text, "up to 31") || !strings.Contains(text, "28 (") {
-		t.Errorf("the finding is %q, want the counts 31 and 28", text)
+	if got := plantest.Actions(plan); !strings.HasSuffix(got, "command-1 after delete-56") {
+		t.Errorf("actions: %s", got)
 	}
 }

@@ -27,7 +27,7 @@ func confirmAction(t *testing.T, text string, index int) sdk.Result {
 	if err != nil {
 		t.Fatal(err)
 	}
-	action := planWithImages(t, readTestdata(t, "images.mqt"), 1, nil).Actions[index]
+	action := planWithImages(t, readTestdata(t, "images.mqt"), 1, nil).Actions[1+index] // after the delete
 	result, err := Plugin{}.Confirm(t.Context(), action, plantest.NewHost(tr.Player()))
 	if err != nil || result.Action != action.ID {
 		t.Fatalf("Confirm = %+v, %v", result, err)
@@ -99,7 +99,7 @@ func TestConfirm(t *testing.T) {
 //	since 2026-05-21 06:00:00
 //	zone Europe/Berlin
 func TestConfirmRejectsInvalidAction(t *testing.T) {
-	valid := planWithImages(t, readTestdata(t, "images.mqt"), 1, nil).Actions[1]
+	valid := planWithImages(t, readTestdata(t, "images.mqt"), 1, nil).Actions[2]
 	for name, change := range map[string]func(*sdk.Action){
 		"a delete":                 func(a *sdk.Action) { a.Kind = sdk.KindDelete },
 		"another command":          func(a *sdk.Action) { a.Command.Text = "DLTJRNRCV JRNRCV(QMQM1/AMQA000043)" },

@@ -56,10 +56,10 @@ func readDisk(ctx context.Context, state ibmi.JournalState, request sdk.Request,
 		return space.Disk{}, err
 	}
 	disk := space.Disk{Size: pool.Size, Free: pool.Free, Staging: space.SaveFileOnDisk}
-	if request.Space.SaveLibrary == "" {
+	if request.Storage.SaveLibrary == "" {
 		return disk, nil
 	}
-	saveASP, known := ibmi.ReadLibraryASP(ctx, host, request.Target, request.Space.SaveLibrary)
+	saveASP, known := ibmi.ReadLibraryASP(ctx, host, request.Target, request.Storage.SaveLibrary)
 	if !known || saveASP == asp {
 		return disk, nil
 	}

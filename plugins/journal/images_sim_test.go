@@ -17,7 +17,6 @@ import (
 	"github.com/mqhk/mqhk/core/sim/workload"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
-	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
@@ -87,7 +86,7 @@ func (fx *fixture) plan(round int) sdk.Plan {
 	fx.Helper()
 	config, err := schema.New(configSchema(), map[string]any{"record_images": true})
 	fx.must(err)
-	plan, err := Plugin{}.Plan(fx.ctx, sdk.Request{Round: round, Target: fx.sim.Targets()[0], Retention: fx.rule, Config: config}, plantest.NewHost(fx))
+	plan, err := Plugin{}.Plan(fx.ctx, sdk.Request{Round: round, PreviousResults: resultsBefore(round), Target: fx.sim.Targets()[0], Retention: fx.rule, Config: config}, plantest.NewHost(fx))
 	fx.must(err)
 	return plan
 }
@@ -125,8 +124,8 @@ func (fx *fixture) rememberMediaPoint() {
 	fx.history += fmt.Sprintf("%s,media,QMORDERS,%s,\n", fx.sim.Now().UTC().Format(time.RFC3339), fx.sim.Status().QueueManagers[0].Media.Receiver)
 }
 
-// Recording media images must advance the media recovery point. The bytes written and the
-// receivers freed must not exceed the plugin's estimates. The remaining journal must
+// Recording media images must advance the media recovery point. They must write no more, and
+// free no less, than the plugin expects. The remaining journal must
 // suffice for a restart.
 func TestImagesOnSimulator(t *testing.T) {
 	for seed := range testrun.Pick[uint64](2, 60) {
@@ -147,27 +146,17 @@ func TestImagesOnSimulator(t *testing.T) {
 // result. It then crashes and restarts the queue manager.
 func (fx *fixture) runBothRounds() {
 	first := fx.plan(1)
-	manager := first.Decision.Managers[0]
 	// A plan that records images asks for a second round.
 	if !first.Replan {
 		fx.Fatalf("no images: %v", imageFindings(first))
 	}
 	fx.rememberMediaPoint()
-	// estimated holds the receivers that the plugin expects to be deletable once the
-	// images are recorded.
-	estimated := recoverypoint.Deletable(recoverypoint.DecideAfterImages(manager.Inventory, fx.rule))
-	deletableBefore := recoverypoint.Deletable(manager)
-	fx.recordImages(first)
 	fx.runDeletes(first)
+	fx.recordImages(first)
 	second := fx.plan(2)
-	deletableAfter := recoverypoint.Deletable(second.Decision.Managers[0])
-	for _, s := range manager.Inventory.Segments {
-		if (deletableBefore[s.ID] || deletableAfter[s.ID]) && !estimated[s.ID] {
-			fx.Errorf("%s is deleted but is not in the estimate", s.ID)
-		}
-	}
-	if len(deletableAfter) == 0 || second.Replan {
-		fx.Errorf("the images freed %d receivers, replan %v: %v", len(deletableAfter), second.Replan, second.Findings)
+	expected, freed := first.Space.Decision.Images.Segments, second.Space.Decision.Delete.Segments
+	if expected == 0 || freed < expected || second.Replan {
+		fx.Errorf("the images freed %d receivers, expected %d, replan %v: %v", freed, expected, second.Replan, second.Findings)
 	}
 	fx.runDeletes(second)
 	fx.rememberMediaPoint()
@@ -176,7 +165,7 @@ func (fx *fixture) runBothRounds() {
 	fx.runCL("STRMQM MQMNAME(ORDERS)")
 	// Both commands of round 1 must still be confirmed as done, although the receiver
 	// that was attached at planning time may be deleted by now.
-	for _, a := range first.Actions[:2] {
+	for _, a := range first.Actions[len(first.Actions)-2:] {
 		fx.confirm(a, sdk.Done)
 	}
 	if third := fx.plan(1); third.Replan {
@@ -187,17 +176,17 @@ func (fx *fixture) runBothRounds() {
 // recordImages runs the plan's two commands, which attach a new receiver and record the
 // images. It checks Confirm before and after each.
 func (fx *fixture) recordImages(plan sdk.Plan) {
-	size, err := recoverypoint.EstimateImageSize(fx.ctx, fx, fx.sim.Targets()[0], plan.Decision.Managers[0].Inventory, "receiver")
-	fx.must(err)
-	attach, record := plan.Actions[0], plan.Actions[1]
+	estimate := plan.Space.Decision.Images.Writes
+	commands := plan.Actions[len(plan.Actions)-2:]
+	attach, record := commands[0], commands[1]
 	fx.confirm(attach, sdk.Pending)
 	fx.runCL(attach.Command.Text)
 	fx.confirm(attach, sdk.Done)
 	fx.confirm(record, sdk.Pending)
 	before := fx.journalBytes()
 	fx.runCL(record.Command.Text)
-	if written := fx.journalBytes() - before; written > size.Bytes {
-		fx.Fatalf("the images wrote %d bytes, estimate was %s", written, size)
+	if written := fx.journalBytes() - before; written > estimate {
+		fx.Fatalf("the images wrote %d bytes, estimate was %d", written, estimate)
 	}
 	fx.confirm(record, sdk.Done)
 }
@@ -216,9 +205,9 @@ func TestImagesFailWhenQueueManagerEnds(t *testing.T) {
 	fx.confirm(record, sdk.Failed)
 }
 
-// The pool is the system's disk space, here 7 MiB.
+// The pool is the system's disk space, here 5 MiB.
 func TestNoImagesWhenPoolIsFull(t *testing.T) {
-	fx := newFixture(t, 7<<20)
+	fx := newFixture(t, 5<<20)
 	fx.runWorkload(1, 7)
 	fx.expectNoImages(finding.ImagesNotRecorded, "media images skipped: they would write up to ")
 }
@@ -230,7 +219,7 @@ func TestNoImagesDuringLongUnitOfWork(t *testing.T) {
 	_, err := fx.sim.InjectFault(fx.ctx, "ORDERS", "open-unit", "SYSTEM.DEFAULT.LOCAL.QUEUE")
 	fx.must(err)
 	fx.runWorkload(1, 7)
-	fx.expectNoImages(finding.ImagesNotRecorded, "the startup recovery point is ")
+	fx.expectNoImages(finding.ImagesNotRecorded, "free 0 B, because of the unit of work")
 }
 
 // expectNoImages checks that the plan has no commands and one finding that explains why.

@@ -51,12 +51,20 @@ func planWithImages(t *testing.T, text string, round int, settings map[string]an
 		t.Fatal(err)
 	}
 	plan, err := Plugin{}.Plan(t.Context(), sdk.Request{
-		Round: round, Target: tr.Targets()[0], Retention: recovery.RetentionRule{Strategy: recovery.Conservative}, Config: config,
+		Round: round, PreviousResults: resultsBefore(round), Target: tr.Targets()[0], Retention: recovery.RetentionRule{Strategy: recovery.Conservative}, Config: config,
 	}, plantest.NewHost(tr.Player()))
 	if err != nil {
 		t.Fatal(err)
 	}
 	return plan
+}
+
+// resultsBefore returns the results that a run which records images has before a round.
+func resultsBefore(round int) []sdk.Result {
+	if round == 1 {
+		return nil
+	}
+	return []sdk.Result{{Action: "command-1", State: sdk.Done}, {Action: "command-2", State: sdk.Done}}
 }
 
 // imageFindings returns the plan's findings about media images.
@@ -66,15 +74,13 @@ func imageFindings(plan sdk.Plan) []finding.Finding {
 	})
 }
 
-// The commands come first: CHGJRN attaches a new receiver, then RCDMQMIMG records the
-// media images. The deletion of receivers that are already eligible does not wait for
-// these commands.
-func TestImagesPrecedeDeletes(t *testing.T) {
+// After the deletes, CHGJRN attaches a new receiver, and RCDMQMIMG records the media images.
+func TestDeletesPrecedeImages(t *testing.T) {
 	plan := planWithImages(t, readTestdata(t, "images.mqt"), 1, nil)
 	if len(plan.Actions) != 3 || !plan.Replan {
 		t.Fatalf("replan %v, actions %+v", plan.Replan, plan.Actions)
 	}
-	attach, record, remove := plan.Actions[0], plan.Actions[1], plan.Actions[2]
+	remove, attach, record := plan.Actions[0], plan.Actions[1], plan.Actions[2]
 	items := []string{"journal QMQM1/AMQAJRN", "attached QMQM1/AMQA000050", "since 2026-05-21 06:00:00", "zone Europe/Berlin"}
 	for _, a := range []sdk.Action{attach, record} {
 		if a.Kind != sdk.KindCommand || a.Command.Language != mq.CL || a.Command.QueueManager != "QM1" || a.QueueManager != "QM1" || !slices.Equal(a.Items, items) {
@@ -84,22 +90,21 @@ func TestImagesPrecedeDeletes(t *testing.T) {
 			t.Errorf("%s is classified as %s, %v; want a change command", a.Command.Text, class, err)
 		}
 	}
-	if attach.ID != "command-1" || attach.Command.Text != "CHGJRN JRN(QMQM1/AMQAJRN) JRNRCV(*GEN)" || attach.Object != "QMQM1/AMQAJRN" || len(attach.DependsOn) > 0 {
+	if attach.ID != "command-1" || attach.Command.Text != "CHGJRN JRN(QMQM1/AMQAJRN) JRNRCV(*GEN)" || attach.Object != "QMQM1/AMQAJRN" || !slices.Equal(attach.DependsOn, []string{remove.ID}) {
 		t.Errorf("CHGJRN action: %+v", attach)
 	}
 	if record.ID != "command-2" || record.Command.Text != "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(QM1) DSPJRNDTA(*YES)" || !slices.Equal(record.DependsOn, []string{attach.ID}) || record.Timeout != time.Hour {
 		t.Errorf("RCDMQMIMG action: %+v", record)
 	}
 	const reason = "advances the media recovery point, which is 6 receivers behind the attached receiver (AMQA000044); " +
-		"writes up to 27.6 MiB uncompressed (estimate); 2 queues hold messages: ORDERS.PARKED (depth 61), ORDERS.IN (depth 12); " +
-		"30.0 GiB free, of which 10.0 GiB is reserved"
+		"writes up to 22.2 MiB (estimate); 2 queues hold messages: ORDERS.PARKED (depth 61), ORDERS.IN (depth 12)"
 	if record.Reason != reason {
 		t.Errorf("\n got %s\nwant %s", record.Reason, reason)
 	}
 	if remove.ID != "delete-1" || remove.Segment.Name != "AMQA000043" || len(remove.DependsOn) > 0 {
 		t.Errorf("delete action: %+v", remove)
 	}
-	const after = "QM1: of 8 receivers, up to 7 (686.4 MiB) could be deleted after recording media images; 1 (98.0 MiB) can be deleted now"
+	const after = "QM1: media images write up to 22.2 MiB, and make 5 more receivers (490.2 MiB) eligible"
 	if found := imageFindings(plan); len(found) != 1 || found[0] != finding.New(finding.ImagesPlanned, after) {
 		t.Errorf("findings: %v", found)
 	}
@@ -148,14 +153,14 @@ func TestImagesSkipped(t *testing.T) {
 		{"lag caused by the previous images", text + ">>> HISTORY QM1: segments\nAT,KIND,LIBRARY,SEGMENT,POSITION\n2026-05-19T22:30:00Z,media,QMQM1,AMQA000040,\n2026-05-20T22:30:00Z,media,QMQM1,AMQA000044,\n2026-05-21T03:00:00Z,media,QMQM1,AMQA000044,\n", nil,
 			finding.ImagesNotRecorded, "6 receivers behind the attached receiver, 1 of them new since"},
 		{"the images are already recorded", readTestdata(t, "images_after.mqt"), nil, finding.ImagesNotRecorded, "the media recovery point is 0 receivers behind"},
-		{"the startup recovery point is older", edit(t, text, "AMQA000049QMQM1     20260521053000000", "AMQA000043QMQM1     20260519120500000"), nil, finding.ImagesNotRecorded, "the startup recovery point is older than the media recovery point (AMQA000043,"},
+		{"the startup recovery point is older", edit(t, text, "AMQA000049QMQM1     20260521053000000", "AMQA000043QMQM1     20260519120500000"), nil, finding.ImagesNotRecorded, "free 0 B, because of the startup recovery point (AMQA000043)"},
 		{"unit of work in the same receiver", edit(t, edit(t, text, "AMQA000049QMQM1     20260521053000000", "AMQA000044QMQM1     20260519181100000"), "UOWLOG( )", "UOWLOG(AMQA000044)"), nil,
-			finding.ImagesNotRecorded, "the startup recovery point is as old as the media recovery point and is held by unit of work of connection A1B2"},
+			finding.ImagesNotRecorded, "free 0 B, because of the unit of work of connection A1B2"},
 		{"a hold keeps the oldest needed receiver", text + ">>> HOLD QM1: holds\nID,SINCE,UNTIL,LIBRARY,SEGMENT,REASON\n7,2026-05-20T08:00:00Z,,QMQM1,AMQA000044,case 4711\n", nil, finding.ImagesNotRecorded, "hold 7 case 4711 is at least as old as"},
 		{"critical finding", edit(t, text, "QSYS,NO,", "QSYS,YES,"), nil, finding.ImagesNotRecorded, "resolve others-may-delete first"},
 		{"a damaged object", edit(t, text, "QMQM1,QMQMMSG,AMQ7462", "QMQM1,QMQMMSG,AMQ7472,2026-05-21-07.00.00.000000,object Q1 damaged,\nQMQM1,QMQMMSG,AMQ7462"), nil, finding.ImagesNotRecorded, "resolve object-damaged first"},
-		{"not enough space", edit(t, text, "free 32212254720", "free 52428800"), nil, finding.ImagesNotRecorded,
-			"they would write up to 27.6 MiB uncompressed (estimate); 2 queues hold messages: ORDERS.PARKED (depth 61), ORDERS.IN (depth 12); 50.0 MiB free, of which 25.0 MiB is reserved"},
+		{"not enough space", edit(t, edit(t, text, "free 32212254720", "free 1048576"), "AMQA000043,1,SAVED,100400", "AMQA000043,1,SAVED,1024"), nil, finding.ImagesNotRecorded,
+			"they would write up to 22.2 MiB, but only 2.0 MiB is free"},
 		{"queue depths unknown", withoutBlock("MQSC QM1: DISPLAY QSTATUS"), nil, finding.ImagesNotRecorded, "no response: MQSC QM1: DISPLAY QSTATUS(*) TYPE(QUEUE) ALL"},
 		{"queue and receiver sizes unknown", strings.ReplaceAll(noSizes, "AMQA000045,1,SAVED,100400", "AMQA000045,1,SAVED,"), nil, finding.ImagesNotRecorded, "neither queue file sizes (CURFSIZE) nor"},
 		{"storage pool unknown", edit(t, text, "JOURNAL_RECEIVER_ASP_NUMBER", "OTHER"), nil, finding.ImagesNotRecorded, "auxiliary storage pool is not known"},
@@ -178,11 +183,11 @@ func TestImagesSkipped(t *testing.T) {
 		})
 	}
 	// Images are still planned if the missing data is available from another source.
-	if plan := planWithImages(t, noSizes, 1, nil); !plan.Replan || !strings.Contains(plan.Actions[1].Reason, "up to 798.0 MiB") {
-		t.Errorf("the journal size was not used as an upper bound: %+v", plan.Actions[1])
+	if plan := planWithImages(t, noSizes, 1, nil); !plan.Replan || !strings.Contains(plan.Actions[2].Reason, "up to 70") {
+		t.Errorf("the journal size was not used as an upper bound: %+v", plan.Actions[2])
 	}
 	pool := withoutBlock("SPACE QM1: *SYSTEM") + ">>> SQL QM1: QSYS2.ASP_INFO\nASP_NUMBER,TOTAL_CAPACITY,TOTAL_CAPACITY_AVAILABLE\n1,100000,30000\n"
-	if plan := planWithImages(t, pool, 1, nil); !plan.Replan || !strings.Contains(plan.Actions[1].Reason, "27.9 GiB free, of which 9.4 GiB") {
+	if plan := planWithImages(t, pool, 1, nil); !plan.Replan || plan.Space.Disk.Free != 30000*1e6 {
 		t.Errorf("free space was not read from ASP_INFO: %v", imageFindings(plan))
 	}
 }

@@ -88,7 +88,7 @@ type Request struct {
 	Retention       recovery.RetentionRule `json:"retention"`
 	Store           string                 `json:"store"`            // name of the task's store, or empty
 	PreviousResults []Result               `json:"previous_results"` // results of the actions of earlier rounds
-	Space           SpaceRequest           `json:"space,omitzero"`   // set for Plan, except on z/OS and for tasks that manage no log
+	Storage         Storage                `json:"storage,omitzero"` // set for Plan, except on z/OS and for tasks that manage no log
 
 	// The remaining fields are set only for a plugin that declares KindDeleteFile or
 	// KindSaveDocument.

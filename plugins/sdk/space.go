@@ -5,9 +5,9 @@ import (
 	"github.com/mqhk/mqhk/core/space"
 )
 
-// SpaceRequest is what the host knows about the disk of a log, and no query shows. It is for a
+// Storage is what the host knows about the disk of a log, and no query shows. It is for a
 // plugin that calls [space.Decide]; others can ignore it. Sizes are in bytes.
-type SpaceRequest struct {
+type Storage struct {
 	Growth int64        `json:"growth,omitzero"` // expected until the next run; 0 if unknown
 	Images ImageHistory `json:"images,omitzero"` // from the latest [SpacePlan] of a recorded run
 	// OtherRules are those of the other tasks on the target. The host defers what they keep.

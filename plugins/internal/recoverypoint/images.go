@@ -67,9 +67,8 @@ func (p Planner) addImages(ctx context.Context, plan *sdk.Plan, input space.Inpu
 			humanize.Count(lag.behind, p.Segment), p.Current, lag.newSegments, p.Request.Config.Int("images_when_behind")), noActionNeeded)
 		return true
 	}
-	options := "See the options in docs/disk-full.md."
 	if reason := p.operatorObstacle(lag); reason != "" {
-		skip(isTight || lag.isAlarming, reason, "Lift the hold or end the note when it is no longer needed. "+options)
+		skip(isTight || lag.isAlarming, reason, "Lift the hold or end the note when it is no longer needed. "+seeOptions)
 		return true
 	}
 	forecast, err := p.forecast(ctx, input, lag, plan.Space.Images)
@@ -84,14 +83,14 @@ func (p Planner) addImages(ctx context.Context, plan *sdk.Plan, input space.Inpu
 	switch step.Verdict {
 	case space.Useless:
 		if forecast.images.KeptBy != "" && lag.isDue && afterRemovals.IsTight(step.Writes) {
-			skip(true, step.Reason, options)
+			skip(true, step.Reason, seeOptions)
 		} else {
 			skip(false, step.Reason, noActionNeeded)
 		}
 	case space.NoLog:
-		skip(true, step.Reason, "End any long-running unit of work, or raise LogSecondaryFiles in qm.ini and restart the queue manager. "+options)
+		skip(true, step.Reason, "End any long-running unit of work, or raise LogSecondaryFiles in qm.ini and restart the queue manager. "+seeOptions)
 	case space.NoRoom:
-		skip(true, step.Reason+"; "+describeQueues(forecast.queues), fmt.Sprintf("Enlarge the %s, or drain the deepest queues. %s", p.Storage, options))
+		skip(true, step.Reason+"; "+describeQueues(forecast.queues), fmt.Sprintf("Enlarge the %s, or drain the deepest queues. %s", p.Storage, seeOptions))
 		// A queue manager that waits for copies frees space itself once it has them.
 		plan.Replan = plan.Replan || slices.ContainsFunc(plan.Actions, func(a sdk.Action) bool { return a.Kind == sdk.KindMarkArchived })
 	case space.Later:
@@ -111,8 +110,6 @@ func (p Planner) addImages(ctx context.Context, plan *sdk.Plan, input space.Inpu
 	}
 	return true
 }
-
-const noActionNeeded = "No action needed."
 
 // lastProof returns the ID of the delete that shows that the log which images release can be
 // removed, if the plan has one. While deletes or a store fail, images would only add log.
@@ -135,6 +132,9 @@ func lastProof(plan *sdk.Plan, images space.Images) []string {
 
 func (p Planner) imagesPlanned(step space.Step) finding.Finding {
 	text := fmt.Sprintf("media images write up to %s, and make %s (%s) eligible", humanize.BytesUp(step.Writes), humanize.Count(step.Segments, "more "+p.Segment), humanize.Bytes(step.Frees))
+	if step.Segments == 0 {
+		text = fmt.Sprintf("media images write up to %s, and advance the media recovery point", humanize.BytesUp(step.Writes))
+	}
 	if p.inventory().Remover != recovery.ByHousekeeper {
 		text = fmt.Sprintf("the queue manager itself removes the %s that the images make superfluous", humanize.Plural(p.Segment))
 	}
@@ -160,7 +160,7 @@ func (p Planner) imageOption(ctx context.Context, input space.Input) *sdk.ImageO
 		return leftOut(reason)
 	}
 	lag.isDue = true
-	forecast, err := p.forecast(ctx, input, lag, p.Request.Space.Images)
+	forecast, err := p.forecast(ctx, input, lag, p.Request.Storage.Images)
 	if err != nil {
 		return leftOut(err.Error())
 	}
@@ -247,7 +247,7 @@ func (p Planner) forecast(ctx context.Context, input space.Input, lag mediaLag, 
 	}
 	// A busy queue manager has thousands of connections. They are listed only if the worst case,
 	// a unit of work at the restart point, makes a difference.
-	if restart, _, known := Oldest(p.inventory(), recovery.Restart); known && !p.Request.Space.WantsOptions {
+	if restart, _, known := Oldest(p.inventory(), recovery.Restart); known && !p.Request.Storage.WantsOptions {
 		worst := judge(observe.Pin{Segment: restart.Name, Description: "unit of work"})
 		if worst.step.IsTaken() && restart.From > lag.point.From {
 			return worst, nil
@@ -323,7 +323,7 @@ func (p Planner) describeImages(lag mediaLag, unit observe.Pin, history sdk.Imag
 	firstKept := superfluous[len(images.Removals)]
 	images.KeptBy = fmt.Sprintf("%s (%s)", firstKept.ID, keeps.Explanation)
 	for _, required := range inventory.Required {
-		if required.Kind != recovery.DataBackup || p.Request.Space.CanArchive {
+		if required.Kind != recovery.DataBackup || p.Request.Storage.CanArchive {
 			continue
 		}
 		if required.From <= firstKept.To {
@@ -360,7 +360,7 @@ func (p Planner) removalsAfterImages(after recovery.Inventory, superfluous []rec
 	}
 	var removals []space.Removal
 	for _, s := range superfluous {
-		if after.Remover == recovery.ByManagerOnceArchived && s.State != recovery.Saved && !p.Request.Space.CanArchive {
+		if after.Remover == recovery.ByManagerOnceArchived && s.State != recovery.Saved && !p.Request.Storage.CanArchive {
 			break
 		}
 		removals = append(removals, space.Removal{Bytes: s.Bytes})
@@ -381,7 +381,7 @@ func ImageResults(request sdk.Request) []sdk.Result {
 
 // imageHistory returns the request's history, with the outcome of the images of this run.
 func (p Planner) imageHistory(ctx context.Context) sdk.ImageHistory {
-	history := p.Request.Space.Images
+	history := p.Request.Storage.Images
 	media, _, known := Oldest(p.inventory(), recovery.Media)
 	if !known {
 		return history

@@ -2,7 +2,6 @@ package recoverypoint
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
@@ -51,9 +50,9 @@ type Planner struct {
 // explainsLag is set if the lag of the media recovery point needs no warning of its own: images
 // are planned, were just recorded or are not due, or a finding says what prevents them.
 func (p Planner) Plan(ctx context.Context) (plan sdk.Plan, explainsLag bool) {
-	p.Disk.Growth = p.Request.Space.Growth
+	p.Disk.Growth = p.Request.Storage.Growth
 	p.Disk.WarningPercent = p.Request.Config.Int("disk_warning_percent")
-	if p.Request.Space.StoreOnDisk {
+	if p.Request.Storage.StoreOnDisk {
 		p.Disk.Staging = space.StoreOnDisk
 	}
 	manager := p.Decision.Managers[0]
@@ -73,7 +72,7 @@ func (p Planner) Plan(ctx context.Context) (plan sdk.Plan, explainsLag bool) {
 	plan.Decision.Managers = []recovery.ManagerDecision{manager}
 	plan.Actions = p.SegmentActions(manager)
 
-	if p.Request.Space.WantsOptions {
+	if p.Request.Storage.WantsOptions {
 		plan.Space.ImageOption = p.imageOption(ctx, input)
 	}
 	if !p.Request.Config.Bool("record_images") {
@@ -89,10 +88,10 @@ func (p Planner) Plan(ctx context.Context) (plan sdk.Plan, explainsLag bool) {
 // removals returns what the host will really delete of a decision; see [space.Removals].
 func (p Planner) removals(own recovery.ManagerDecision) ([]space.Removal, recovery.Verdict) {
 	decisions := []recovery.ManagerDecision{own}
-	for _, rule := range p.Request.Space.OtherRules {
+	for _, rule := range p.Request.Storage.OtherRules {
 		decisions = append(decisions, decide(own.Inventory, rule))
 	}
-	return space.Removals(decisions, p.Request.Space.CanArchive)
+	return space.Removals(decisions, p.Request.Storage.CanArchive)
 }
 
 func decide(inventory recovery.Inventory, rule recovery.RetentionRule) recovery.ManagerDecision {
@@ -115,11 +114,12 @@ func deferFrom(manager recovery.ManagerDecision, deletes int, why string) recove
 }
 
 func (p Planner) noRoomToArchive(step space.Step) finding.Finding {
-	remedy := fmt.Sprintf("Make room for %s in that ASP, set library in store %s to a library in another ASP, or save the receivers to tape. See docs/disk-full.md.",
-		humanize.BytesUp(step.Writes), p.Request.Store)
-	if p.Disk.Staging == space.StoreOnDisk {
-		remedy = fmt.Sprintf("Move store %s to another file system. See docs/disk-full.md.", p.Request.Store)
-	}
-	return finding.ForTarget(p.Request.Target.Name, finding.StoreUnusable, "%s cannot be archived: %s", humanize.Count(step.Segments, p.Segment), step.Reason).
-		About(p.Request.Store).WithRemedy("%s", remedy)
+	return finding.ForTarget(p.Request.Target.Name, finding.StoreUnusable, "%s cannot be archived: %s; %s", humanize.Count(step.Segments, p.Segment), step.Reason, p.Disk.Staging.Alternatives()).
+		About(p.Request.Store).WithRemedy("%s", seeOptions)
 }
+
+// Remedies that several findings share.
+const (
+	noActionNeeded = "No action needed."
+	seeOptions     = "See the options in docs/disk-full.md."
+)

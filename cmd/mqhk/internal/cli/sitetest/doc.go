@@ -52,4 +52,20 @@
 //
 //	go test -tags integration ./cmd/mqhk/internal/cli/sitetest -v -timeout 1h -parallel 3 -run OperatorSequences -sequences 1-1000
 //	go test -tags integration ./cmd/mqhk/internal/cli/sitetest -v -run OperatorReplay/zos -steps 'stop:1 agent:6m'
+//
+// # A limited disk
+//
+// TestSpaceOfRandomSites has one to three queue managers on one disk, with any workload, policy
+// and notes, under cron or the agent. It first plays the site with an operator who deletes and
+// records images by hand, and measures the space that this needs. It then gives mqhk a disk of
+// 0.7 to 1.6 times that size, and checks that:
+//
+//  1. no action fails, and no apply fills the disk;
+//  2. the disk never fills if it has 1.25 times the operator's size, plus 3 MiB for each
+//     queue manager;
+//  3. if a smaller disk fills, status has named the problem before the period in which it did.
+//
+// To play a range of sites:
+//
+//	go test -tags integration ./cmd/mqhk/internal/cli/sitetest -v -timeout 2h -run SpaceOfRandomSites -sites 1-60
 package sitetest

@@ -15,6 +15,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/sim"
+	"github.com/mqhk/mqhk/core/sim/quota"
 	"github.com/mqhk/mqhk/core/sim/workload"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -63,11 +64,14 @@ func TestSpaceOfKnownSites(t *testing.T) {
 
 // Site number n depends only on n and the seed.
 func TestSpaceOfRandomSites(t *testing.T) {
-	first, last := 1, testrun.Pick(2, 120)
+	first, last := 1, testrun.Pick(0, 120)
 	if *spaceRange != "" {
 		if _, err := fmt.Sscanf(*spaceRange, "%d-%d", &first, &last); err != nil {
 			t.Fatalf("-sites %s: %v", *spaceRange, err)
 		}
+	}
+	if last < first {
+		t.Skip("each site takes about half a minute; set MQHK_NIGHTLY=1 or -sites")
 	}
 	for n := first; n <= last; n++ {
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
@@ -151,24 +155,21 @@ type spaceSite struct {
 	terminal
 	spaceCase
 	names             []string
-	capacity          int64
 	writtenOnFirstDay int64
 }
 
 func (c spaceCase) newSite(t *testing.T) *spaceSite {
-	s := &spaceSite{terminal: terminal{t: t, root: t.TempDir()}, spaceCase: c, capacity: 8 << 30}
+	s := &spaceSite{terminal: terminal{t: t, root: t.TempDir()}, spaceCase: c}
 	for i, profile := range c.workloads {
 		name := fmt.Sprint("QM", i+1)
 		args := []string{"init", name, "--platform", c.platform, "--system", "SYS1"}
-		sizeFlag := "--asp"
 		if c.platform == "ibmi" {
 			args = append(args, "--threshold", "1MiB")
 		} else {
 			args = append(args, "--pages", "256", "--primaries", "3", "--secondaries", "300")
-			sizeFlag = "--file-system"
 		}
 		if i == 0 {
-			args = append(args, "--no-sync", "--start", "2026-01-05T02:10:00", sizeFlag, fmt.Sprint(s.capacity>>30, "GiB"))
+			args = append(args, "--no-sync", "--start", "2026-01-05T02:10:00")
 		}
 		s.must(s.sim(local, args...))
 		s.must(s.sim(local, "workload", name, profile, "--seed", fmt.Sprint(c.seed+i)))
@@ -184,15 +185,16 @@ func (s *spaceSite) managers() []sim.ManagerStatus {
 	return status.QueueManagers
 }
 
-func (s *spaceSite) used() int64 { return s.capacity - *s.managers()[0].Free }
+func (s *spaceSite) used() int64 {
+	disk := quota.Disk{Dir: s.path("estate/systems/SYS1")}
+	return disk.Used()
+}
 
 // resize sets the size of the disk, but leaves some of it free.
 func (s *spaceSite) resize(size int64) {
-	used := s.used()
-	free := max(size-used, slackBytes) >> 10
+	free := max(size-s.used(), slackBytes) >> 10
 	fault := map[string]string{"ibmi": "asp", "multiplatforms": "file-system"}[s.platform]
 	s.must(s.sim(local, "fault", "QM1", fault, fmt.Sprint(free)))
-	s.capacity = used + free<<10
 }
 
 // operateByHand plays the site without mqhk, and returns the most space that it uses after the
@@ -222,7 +224,7 @@ func (s *spaceSite) operateByHand() (peak int64) {
 			if s.platform == "ibmi" {
 				s.must(s.sim(local, "cl", name, "CHGJRN JRN(QM"+name+"/AMQAJRN) JRNRCV(*GEN)", "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME("+name+") DSPJRNDTA(*YES)"))
 			} else {
-				s.must(s.sim(local, "control", "rcdmqimg", "-m", name, "-t", "all", "*"))
+				s.must(s.sim(local, "control", "--", "rcdmqimg", "-m", name, "-t", "all", "*"))
 			}
 			peak = max(peak, s.used())
 			s.deleteByHand(noted)

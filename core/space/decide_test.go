@@ -1,0 +1,179 @@
+package space
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid
+)
+
+func segments(count int, needsCopy bool) []Removal {
+	return slices.Repeat([]Removal{{Bytes: 16, NeedsCopy: needsCopy}}, count)
+}
+
+// Each case changes a disk of 1000 bytes with 500 free, and images that write 50 and free 160.
+func TestImageVerdicts(t *testing.T) {
+	kept := func(in *Input) {
+		in.Images.Removals = nil
+		in.Images.KeptBy = "min_age"
+	}
+	noted := func(in *Input) {
+		kept(in)
+		in.Images.IsNoted = true
+	}
+	free := func(bytes int64) func(*Input) { return func(in *Input) { in.Disk.Free = bytes } }
+	newLog := func(bytes int64) func(*Input) { return func(in *Input) { in.Images.NewLog = bytes } }
+	activeLog := func(log ActiveLog) func(*Input) { return func(in *Input) { in.Images.ActiveLog = &log } }
+	notDue := func(in *Input) { in.Images.IsDue = false }
+	overdue := func(in *Input) { in.Images.IsOverdue = true }
+	newNote := func(in *Input) { in.Images.HasNewNote = true }
+	growing := func(in *Input) { in.Disk.Growth = 480 }
+	deletes := func(in *Input) { in.Removals = segments(3, false) }
+	saveFiles := func(in *Input) { in.Images.Removals = segments(10, true) }
+	large := func(in *Input) { in.Images.Bytes = 170 }
+	guessed := func(in *Input) { in.Images.IsMeasured = false }
+
+	type changes = []func(*Input)
+	for name, test := range map[string]struct {
+		changes changes
+		want    Verdict
+	}{
+		"plenty of room":                    {nil, Now},
+		"out of the reserve":                {changes{free(50)}, Now},
+		"too large":                         {changes{free(49)}, NoRoom},
+		"after the deletes":                 {changes{free(10), deletes}, Later},
+		"no room for a save file after":     {changes{free(60), saveFiles}, NoRoom},
+		"room for a save file after":        {changes{free(70), saveFiles}, Now},
+		"not due":                           {changes{notDue}, Useless},
+		"not due, but the disk is filling":  {changes{notDue, free(150)}, Now},
+		"not due, but it fills by tomorrow": {changes{notDue, growing}, Now},
+		"they free less than they write":    {changes{large, free(180)}, Useless},
+		"but that is only a guess":          {changes{large, free(180), guessed}, Now},
+		"kept":                              {changes{kept}, Now},
+		"kept, and the log needs the space": {changes{kept, free(490), growing}, NoRoom},
+		"kept, tight and just recorded":     {changes{kept, free(150), newLog(99)}, Useless},
+		"noted":                             {changes{noted}, Useless},
+		"first after a note":                {changes{noted, newNote}, Now},
+		"noted for a week":                  {changes{noted, overdue}, Now},
+		"noted, tight and cheap":            {changes{noted, free(150), newLog(500)}, Now},
+		"noted, and in the reserve":         {changes{noted, overdue, free(90)}, NoRoom},
+		"each queue fits the active log":    {changes{activeLog(ActiveLog{Size: 30})}, Now},
+		"but a unit of work is open":        {changes{activeLog(ActiveLog{Size: 30, HasUnit: true})}, NoLog},
+		"a small active log on a full disk": {changes{activeLog(ActiveLog{Size: 10}), free(60)}, Now},
+		"an old unit of work, even then":    {changes{activeLog(ActiveLog{Size: 90, HasUnit: true, Held: 60}), free(60)}, NoLog},
+	} {
+		in := Input{
+			Disk: Disk{Size: 1000, Free: 500, WarningPercent: 80, Staging: SaveFileOnDisk},
+			Images: &Images{
+				Estimate: Estimate{Bytes: 50, IsMeasured: true, Content: 40, LargestQueue: 20},
+				Removals: segments(10, false), NewLog: 110, IsDue: true,
+			},
+		}
+		for _, change := range test.changes {
+			change(&in)
+		}
+		if got := Decide(in).Images; got.Verdict != test.want {
+			t.Errorf("%s: %+v, want %s", name, got, test.want)
+		}
+	}
+}
+
+func TestStaging(t *testing.T) {
+	removals := slices.Concat(segments(1, false), segments(4, true))
+	for disk, want := range map[Disk]string{
+		{Size: 1000, Free: 0}:                                                "4 now, 0 ",
+		{Size: 1000, Free: 17, Staging: SaveFileOnDisk}:                      "4 now, 0 ",
+		{Size: 1000, Free: 1, Staging: SaveFileOnDisk}:                       "0 , 4 later",
+		{Size: 1000, Free: 0, Staging: SaveFileOnDisk}:                       "0 , 4 no-room",
+		{Size: 1000, Free: 0, Staging: SaveFileElsewhere, StagingFree: 17}:   "4 now, 0 ",
+		{Size: 1000, Free: 500, Staging: SaveFileElsewhere, StagingFree: 16}: "0 , 4 no-room",
+		{Size: 1000, Free: 70, Staging: StoreOnDisk}:                         "2 now, 2 later",
+		{Staging: SaveFileOnDisk}:                                            "4 now, 0 ",
+	} {
+		d := Decide(Input{Disk: disk, Removals: removals})
+		got := fmt.Sprintf("%d %s, %d %s", d.Archive.Segments, d.Archive.Verdict, d.ArchiveRest.Segments, d.ArchiveRest.Verdict)
+		if got != want || d.Delete.Segments != 1 {
+			t.Errorf("%+v: %d deletes, then %q; want %q", disk, d.Delete.Segments, got, want)
+		}
+	}
+}
+
+// model is a disk on which a save file takes 17/16 of its receiver.
+type model struct {
+	free     int64
+	log      []Removal
+	eligible int // without images
+}
+
+func (m *model) removeOldest() bool {
+	if m.eligible == 0 || m.log[0].NeedsCopy && m.log[0].Bytes*17/16 > m.free {
+		return false
+	}
+	m.free += m.log[0].Bytes
+	m.log = m.log[1:]
+	m.eligible--
+	return true
+}
+
+func (m *model) removeAll() {
+	for m.removeOldest() {
+		continue
+	}
+}
+
+func (m *model) recordImages(bytes int64) bool {
+	m.free -= bytes
+	m.eligible = len(m.log)
+	return m.free >= 0
+}
+
+// Repeated decisions never write more than is free, and reach what trying each order by hand would.
+func TestDecisionsAgainstModel(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		removal := rapid.Custom(func(t *rapid.T) Removal {
+			return Removal{Bytes: rapid.Int64Range(1, 60).Draw(t, "bytes"), NeedsCopy: rapid.Bool().Draw(t, "copy")}
+		})
+		m := model{free: rapid.Int64Range(0, 100).Draw(t, "free"), log: rapid.SliceOfN(removal, 0, 10).Draw(t, "log")}
+		m.eligible = rapid.IntRange(0, len(m.log)).Draw(t, "eligible")
+		size := rapid.Int64Range(1, 150).Draw(t, "images")
+		growth := rapid.Int64Range(0, 500).Draw(t, "growth")
+
+		byHand := m
+		byHand.removeAll()
+		best := byHand.free
+		if byHand.recordImages(size) {
+			byHand.removeAll()
+			best = max(best, byHand.free)
+		}
+
+		for isImaged := false; ; {
+			in := Input{Disk: Disk{Size: 10000, Free: m.free, Growth: growth, WarningPercent: 80, Staging: SaveFileOnDisk}, Removals: m.log[:m.eligible]}
+			if !isImaged {
+				in.Images = &Images{Estimate: Estimate{Bytes: size, IsMeasured: true}, Removals: m.log, IsDue: true}
+			}
+			d := Decide(in)
+			for _, step := range []Step{d.Archive, d.ArchiveRest, d.Images} {
+				if step.Verdict == Now && step.Writes > m.free || step.Verdict != Now && step.Verdict != "" && step.Reason == "" {
+					t.Fatalf("%+v with %d free", step, m.free)
+				}
+			}
+			removals := d.Delete.Segments + d.Archive.Segments
+			for range removals {
+				if !m.removeOldest() {
+					t.Fatalf("a removal of %+v fails", d)
+				}
+			}
+			if d.Images.Verdict == Now {
+				isImaged = m.recordImages(size)
+			} else if removals == 0 {
+				break
+			}
+		}
+		if m.free != best {
+			t.Fatalf("%d bytes are free, but %d by hand", m.free, best)
+		}
+	})
+}

@@ -1,0 +1,41 @@
+package space
+
+import "testing"
+
+func TestEstimateImages(t *testing.T) {
+	const mib = 1 << 20
+	queue := func(name string, depth, fileMiB int64) Queue {
+		return Queue{Name: name, Depth: depth, FileBytes: max(fileMiB*mib, Unknown), MaxMsgLen: 4 * mib}
+	}
+	// The file of A is much larger than its messages.
+	measured := Measure(10*mib, []Queue{queue("A", 1000, 500), queue("B", 0, 300)})
+	withoutFiles := Measure(10*mib, []Queue{queue("A", 1000, Unknown)})
+	for name, test := range map[string]struct {
+		queues   []Queue
+		mediaLog int64
+		last     *Measurement
+		wantMiB  int64 // before the margin
+	}{
+		"an empty queue":               {[]Queue{queue("A", 0, 500)}, Unknown, nil, 0},
+		"the file":                     {[]Queue{queue("A", 1000, 500)}, Unknown, nil, 500},
+		"MAXMSGL":                      {[]Queue{queue("A", 2, 500)}, Unknown, nil, 8},
+		"the log":                      {[]Queue{queue("A", 1000, 500)}, 40 * mib, nil, 40},
+		"as measured":                  {[]Queue{queue("A", 1000, 500)}, Unknown, &measured, 10},
+		"three times as deep":          {[]Queue{queue("A", 3000, 500)}, Unknown, &measured, 30},
+		"half as deep":                 {[]Queue{queue("A", 500, 500)}, Unknown, &measured, 5},
+		"larger messages":              {[]Queue{queue("A", 1000, 600)}, Unknown, &measured, 600},
+		"a queue that was empty":       {[]Queue{queue("A", 1000, 500), queue("B", 100, 300)}, Unknown, &measured, 310},
+		"a small queue that was empty": {[]Queue{queue("A", 1000, 500), queue("C", 3, 1)}, Unknown, &measured, 10},
+		"before MQ 9.1.5":              {[]Queue{queue("A", 2000, Unknown)}, 900 * mib, &withoutFiles, 20},
+		"absurd values":                {[]Queue{queue("A", 1<<62, Unknown)}, Unknown, nil, maxBytes / mib},
+	} {
+		got, ok := EstimateImages(test.queues, test.mediaLog, test.last)
+		want := int64(float64(test.wantMiB*mib) * margin)
+		if !ok || got.Bytes < want || got.Bytes > want+mib/4 {
+			t.Errorf("%s: %d bytes, %t; want about %d", name, got.Bytes, ok, want)
+		}
+	}
+	if got, ok := EstimateImages([]Queue{{Depth: 1, FileBytes: Unknown, MaxMsgLen: Unknown}}, Unknown, nil); ok {
+		t.Errorf("an estimate without any size: %+v", got)
+	}
+}
