@@ -33,19 +33,6 @@ func journalFindings(state ibmi.JournalState, request sdk.Request) []finding.Fin
 	return found
 }
 
-// damageFindings reports the queues that are damaged now, and the objects that AMQ7472 has
-// named and that are not known to be repaired.
-func damageFindings(ctx context.Context, state ibmi.JournalState, target mq.Target, host sdk.Host) []finding.Finding {
-	found, intact := observe.CheckQueues(ctx, host, target)
-	for _, text := range slices.Backward(state.Messages.Damaged) {
-		name := observe.DamagedObject(text)
-		if !slices.Contains(intact, name) && !slices.ContainsFunc(found, func(f finding.Finding) bool { return f.Object == name }) {
-			found = append(found, finding.ForTarget(target.Name, finding.ObjectDamaged, "%s", text).About(name))
-		}
-	}
-	return found
-}
-
 // longChain is the number of receivers above which the chain is reported.
 const longChain = 200
 

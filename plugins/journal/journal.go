@@ -52,7 +52,7 @@ func (p Plugin) Plan(ctx context.Context, request sdk.Request, host sdk.Host) (s
 		return sdk.Plan{}, err
 	}
 	host.Log().Debug("journal read", "receivers", len(state.Receivers), "open", len(state.Inventory.Findings))
-	state.Inventory.Findings = slices.Concat(state.Inventory.Findings, journalFindings(state, request), damageFindings(ctx, state, request.Target, host))
+	state.Inventory.Findings = slices.Concat(state.Inventory.Findings, journalFindings(state, request))
 	decision := recovery.Decide([]recovery.Inventory{state.Inventory}, request.Retention)
 	if state.Inventory.IsStandby() {
 		return sdk.Plan{Decision: decision, Findings: state.Inventory.Findings}, nil

@@ -82,6 +82,7 @@ func ReadJournal(ctx context.Context, querier mq.Querier, target mq.Target) (Jou
 		} else {
 			jr.readOperatorMessages() // a damaged journal may be why the list failed
 		}
+		jr.reportDamagedObjects()
 	}
 	jr.checkStandby()
 	jr.state.Inventory.Observed = jr.Observed

@@ -151,7 +151,7 @@ func TestRecoveryFailedAndDamageMessages(t *testing.T) {
 		{name: "AMQ7432 at the same time", system: withMessage("LIBA,QMQMMSG,AMQ7432,2026-05-27-17.30.00.200000,entry not available,\n"), findings: "recovery-failed"},
 		{name: "AMQ7432 before the newest pair", system: withMessage("LIBA,QMQMMSG,AMQ7432,2026-05-27-17.29.00.000000,entry not available,\n"), deletes: defaultDeletes},
 		{name: "AMQ7432 on the message queue of another library", system: withMessage("LIBB,QMQMMSG,AMQ7432,2026-05-27-18.00.00.000000,entry not available,\n"), deletes: defaultDeletes},
-		{name: "AMQ7472 (object damaged) does not block deletion", system: withMessage("LIBA,QMQMMSG,AMQ7472E,2026-05-27-18.00.00.000000,object Q1 damaged,\n"), deletes: defaultDeletes},
+		{name: "AMQ7472 (object damaged) does not block deletion", system: withMessage("LIBA,QMQMMSG,AMQ7472E,2026-05-27-18.00.00.000000,object Q1 damaged,\n"), findings: "object-damaged", deletes: defaultDeletes},
 		{name: "AMQ7432 and no recovery point", system: fullSystem().with("messages", messageHeader+"LIBA,QMQMMSG,AMQ7432,2026-05-27-10.00.00.000000,x\n"), findings: "recovery-failed"},
 	})
 	damaged := withMessage("LIBA,QMQMMSG,AMQ7472E,2026-05-26-17.00.00.000000,object Q0 damaged,\nLIBA,QMQMMSG,AMQ7472E,2026-05-27-18.00.00.000000,object Q1 damaged,\n").read(t).Messages.Damaged

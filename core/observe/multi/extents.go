@@ -141,6 +141,16 @@ func (r *logReader) readLog() {
 	r.reportLogFailures()
 	r.checkQuorum()
 	r.readDataDisk()
+	r.reportDamage()
+}
+
+// reportDamage reports the damaged queues, for which [recovery.Decide] keeps more log.
+func (r *logReader) reportDamage() {
+	if r.facts.Log.NotRunningReason != "" {
+		return
+	}
+	damaged, _ := observe.CheckQueues(r.Context, r.Querier, r.Target)
+	r.Inventory.Findings = append(r.Inventory.Findings, damaged...)
 }
 
 func (r *logReader) readLinearLog() {

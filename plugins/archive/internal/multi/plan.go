@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/mqhk/mqhk/core/observe"
 	observemulti "github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
@@ -31,10 +30,6 @@ func Plan(ctx context.Context, request sdk.Request, host sdk.Host) (sdk.Plan, er
 	}
 	host.Log().Debug("log read", "extents", len(facts.Extents), "reuse", len(facts.Reuse), "open", len(facts.Inventory.Findings))
 	facts.Inventory.Findings = append(facts.Inventory.Findings, logFindings(facts, request)...)
-	if facts.Log.NotRunningReason == "" {
-		damaged, _ := observe.CheckQueues(ctx, host, request.Target)
-		facts.Inventory.Findings = append(facts.Inventory.Findings, damaged...)
-	}
 	decision := recovery.Decide([]recovery.Inventory{facts.Inventory}, request.Retention)
 	if facts.Inventory.IsStandby() {
 		return sdk.Plan{Decision: decision, Findings: facts.Inventory.Findings}, nil
