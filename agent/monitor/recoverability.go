@@ -3,6 +3,7 @@ package monitor
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
@@ -63,7 +64,7 @@ func TaskRecoverability(plan record.Target) (worst Recoverability) {
 		return worst
 	case finding.Has(plan.Findings, finding.CircularLog), finding.Has(plan.Findings, finding.Standby):
 		return NotAssessed // a circular log has no media recovery, and the log of a standby is not read
-	case finding.Has(plan.Findings, finding.NoRoomToRestore) || finding.Has(plan.Findings, finding.SegmentDamaged):
+	case slices.ContainsFunc(plan.Findings, preventsRecovery):
 		return NotRecoverable // also if only a noted backup is affected, which has no scenario
 	}
 	r := plan.Recovery.Readiness
@@ -81,4 +82,12 @@ func TaskRecoverability(plan record.Target) (worst Recoverability) {
 		return RecoverabilityUnknown
 	}
 	return worst
+}
+
+// preventsRecovery reports whether f says that some recovery cannot get its log.
+func preventsRecovery(f finding.Finding) bool {
+	if f.Code == finding.NoRoomToRestore || f.Code == finding.SegmentMissing {
+		return f.Severity == finding.Critical
+	}
+	return f.Code == finding.SegmentDamaged
 }

@@ -79,8 +79,8 @@ type Snapshot struct {
 	// refuses to delete anything, so that the operator notices.
 	Reverted bool
 
-	// A restore leaves a tenth of the disk free for further logging, but at least MinReserve
-	// and at most MaxReserve segments.
+	// A restore warns unless it leaves a tenth of the disk free for further logging, but at
+	// least MinReserve and at most MaxReserve segments.
 	MinReserve, MaxReserve int
 
 	// These fields are set on platforms whose segments are files in a directory

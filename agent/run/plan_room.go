@@ -12,8 +12,8 @@ import (
 )
 
 // reportRoom adds a finding to rec if, after the actions, a restore of the needed copies
-// would be refused for lack of space. In recoverability, it marks the recoveries that this prevents.
-// It calls readSpace only if copies are needed.
+// would be refused for lack of space, or would nearly fill the disk. In recoverability, it
+// marks the recoveries that a refusal prevents. It calls readSpace only if copies are needed.
 func reportRoom(rec *record.Target, recoverability *record.Readiness, snap snapshot.Snapshot, actions []sdk.Action, readSpace func() (observe.PoolSpace, error)) {
 	rec.Findings = slices.DeleteFunc(rec.Findings, func(f finding.Finding) bool { return f.Code == finding.NoRoomToRestore })
 	if len(snap.Inventories) != 1 {
@@ -40,6 +40,7 @@ func reportRoom(rec *record.Target, recoverability *record.Readiness, snap snaps
 				needed = append(needed, sizes[s.ID])
 			}
 		}
+		slices.Reverse(needed) // the order of a restore
 		return needed
 	}
 	all := sizesFrom(func(s recovery.Segment) bool {
@@ -53,12 +54,21 @@ func reportRoom(rec *record.Target, recoverability *record.Readiness, snap snaps
 		return // a restore goes ahead if the space is unknown
 	}
 	space.Free += freed
-	if err = snap.CheckRoom(space, all); err == nil {
+	warning, err := snap.CheckRoom(space, all)
+	if warning != "" {
+		f := finding.ForTarget(rec.Name, finding.NoRoomToRestore, "the needed log can be restored from the store, but %s", warning)
+		rec.Findings = append(rec.Findings, f.WithSeverity(finding.Warning))
+	}
+	if err == nil {
 		return
 	}
 	rec.Findings = slices.Insert(rec.Findings, 0, finding.ForTarget(rec.Name, finding.NoRoomToRestore, "not recoverable: the needed log cannot be restored from the store, because %v", err))
 	for _, r := range []*record.Scenario{&recoverability.Restart, &recoverability.MediaRecovery, &recoverability.StartupDamage} {
-		if r.InStore > 0 && snap.CheckRoom(space, sizesFrom(func(s recovery.Segment) bool { return s.ID.Name == r.First })) != nil {
+		if r.InStore == 0 {
+			continue
+		}
+		needed := sizesFrom(func(s recovery.Segment) bool { return s.ID.Name == r.First })
+		if _, err := snap.CheckRoom(space, needed); err != nil {
 			r.State = recovery.Impossible.String()
 		}
 	}

@@ -521,7 +521,11 @@ func (r *restorer) checkRoom(ctx context.Context, snap snapshot.Snapshot, wanted
 		r.Log.Warn("the free space is unknown; make sure that the restore does not fill the disk", "target", r.Target.Name, "err", err)
 		return nil
 	}
-	if err = snap.CheckRoom(space, sizes); err == nil {
+	warning, err := snap.CheckRoom(space, sizes)
+	if warning != "" {
+		r.Log.Warn("the restore nearly fills the disk; recover at once, then lift its hold and run mqhk run --apply", "target", r.Target.Name, "reason", warning)
+	}
+	if err == nil {
 		return nil
 	}
 	advice := "enlarge it or free space in it, and restore again"

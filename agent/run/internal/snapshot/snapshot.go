@@ -281,30 +281,43 @@ func (snap Snapshot) UnreliableRangesReason() string {
 	return ""
 }
 
-// CheckRoom returns an error unless copies of the given sizes can be restored into space,
-// with room left for the queue manager to go on logging.
-func (snap Snapshot) CheckRoom(space observe.PoolSpace, sizes []int64) error {
+// CheckRoom returns an error unless copies of the given sizes, newest first, can be restored
+// into space. If they fit but leave the queue manager little room, it returns a warning.
+func (snap Snapshot) CheckRoom(space observe.PoolSpace, sizes []int64) (warning string, err error) {
 	if space.Unlimited || len(sizes) == 0 {
-		return nil
+		return "", nil
 	}
-	var total, largest int64
+	usesSaveFiles := snap.Directory == ""
+	storage, files := "log file system", "the copies"
+	if usesSaveFiles {
+		storage, files = "ASP", "the copies and one save file"
+	}
+	var total, peak int64
 	for _, size := range sizes {
-		total, largest = total+size, max(largest, size)
+		total += size
+		inUse := total
+		if usesSaveFiles {
+			inUse += size
+		}
+		peak = max(peak, inUse)
 	}
-	segmentSize := largest
+	if peak > space.Free {
+		return "", fmt.Errorf("the %s is %s too small: %s need %s, and %s is free",
+			storage, humanize.Bytes(peak-space.Free), files, humanize.Bytes(peak), humanize.Bytes(space.Free))
+	}
+
+	segmentSize := slices.Max(sizes)
 	for _, s := range snap.Present {
 		segmentSize = max(segmentSize, s.Bytes)
 	}
-	reserve := min(max(space.Size/10, int64(snap.MinReserve)*segmentSize), int64(snap.MaxReserve)*segmentSize)
-	storage, purpose := "log file system", "further logging"
-	if snap.Directory == "" { // each receiver passes through a save file
-		storage, purpose, reserve = "ASP", "a save file and further logging", reserve+largest
+	reserve := max(space.Size/10, int64(snap.MinReserve)*segmentSize)
+	reserve = min(reserve, int64(snap.MaxReserve)*segmentSize)
+	left := space.Free - total
+	if left >= reserve {
+		return "", nil
 	}
-	if total+reserve <= space.Free {
-		return nil
-	}
-	return fmt.Errorf("the %s is %s too small: the copies need %s, %s must remain for %s, and %s is free",
-		storage, humanize.Bytes(total+reserve-space.Free), humanize.Bytes(total), humanize.Bytes(reserve), purpose, humanize.Bytes(space.Free))
+	return fmt.Sprintf("the copies leave only %s free in the %s, and further logging may need %s",
+		humanize.Bytes(left), storage, humanize.Bytes(reserve)), nil
 }
 
 // IsOfLog reports whether a copy may belong to the observed log.

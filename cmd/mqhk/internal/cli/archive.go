@@ -353,8 +353,9 @@ are held until --until, or until an apply finds that the queue manager has start
 again. A damaged ledger or a full state disk does not prevent a restore, but it is
 then not recorded and no hold is placed.
 
-Nothing is restored unless all of it fits, with room left for further logging. A
-running apply or prune is stopped after its current action.
+Nothing is restored unless all of it fits. If little room is left for further
+logging, there is a warning. A running apply or prune is stopped after its
+current action.
 
 mqhk never restores automatically, so this command needs no --apply. Use
 --dry-run to print the commands without changing anything: for the first segment
