@@ -15,8 +15,10 @@ import (
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/agent/run/operation"
+	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/policies"
@@ -29,6 +31,8 @@ type Receipt struct {
 	Notes    []ledger.Note `json:"notes,omitempty"`
 	Ledger   string        `json:"ledger"` // directory or database
 	Warnings []string      `json:"warnings,omitempty"`
+	// Unprotected says why the log that the entry needs can be lost although it was recorded.
+	Unprotected string `json:"unprotected,omitempty"`
 }
 
 // Hold is a hold that has not been lifted, in the time zone of the agent's clock.
@@ -70,6 +74,9 @@ func (s *Service) AddHold(ctx context.Context, source Source, h ledger.Hold, unt
 	receipt := sess.confirm(ctx, err)
 	receipt.Hold = newHold(added, now)
 	sess.checkLog(ctx, &receipt, h.Segment, "until it is, all segments of the target are held", true /* retainsLog */)
+	if receipt.Unprotected != "" { // the hold still stops mqhk, which is its main purpose
+		receipt.warnf("%s", receipt.Unprotected)
+	}
 	return receipt, nil
 }
 
@@ -211,16 +218,20 @@ func (s *Service) AddNote(ctx context.Context, source Source, note platform.Note
 // noteSource implements [platform.NoteSource].
 type noteSource struct{ *Session }
 
-// Inventory returns, for a queue-sharing group, only the segments of all members.
-func (n noteSource) Inventory(ctx context.Context) (merged recovery.Inventory, err error) {
+func (n noteSource) Inventory(ctx context.Context) (recovery.Inventory, error) {
 	snapshot, err := n.observe(ctx)
+	return mergeInventories(snapshot), err
+}
+
+// mergeInventories returns, for a queue-sharing group, only the segments of all members.
+func mergeInventories(snapshot platform.Snapshot) (merged recovery.Inventory) {
 	if len(snapshot.Inventories) == 1 {
-		return snapshot.Inventories[0], err
+		return snapshot.Inventories[0]
 	}
 	for _, inventory := range snapshot.Inventories {
 		merged.Segments = append(merged.Segments, inventory.Segments...)
 	}
-	return merged, err
+	return merged
 }
 
 func (n noteSource) Notes(ctx context.Context, queueManager string) ([]platform.Note, error) {
@@ -345,13 +356,14 @@ func (s *Session) confirm(ctx context.Context, headErr error) Receipt {
 }
 
 // checkLog warns, with advice, if the optional segment of a hold or note does not exist. With
-// retainsLog it also warns if the queue manager removes segments itself.
+// retainsLog it also checks that the queue manager will not remove the segments itself.
 func (s *Session) checkLog(ctx context.Context, r *Receipt, segment, advice string, retainsLog bool) {
 	if segment == "" && (!retainsLog || s.target.Platform != mq.Multiplatforms) {
 		return
 	}
 	name := s.target.Name
-	inventory, err := noteSource{s}.Inventory(ctx)
+	snapshot, err := s.observe(ctx)
+	inventory := mergeInventories(snapshot)
 	if err == nil && len(inventory.Segments) == 0 {
 		err = errors.New("it listed no segments")
 	}
@@ -362,14 +374,74 @@ func (s *Session) checkLog(ctx context.Context, r *Receipt, segment, advice stri
 	case !hasSegment(inventory, segment):
 		r.warnf("%s is not listed by %s: %s", segment, name, advice)
 	}
-	if retainsLog && err == nil && inventory.Remover != recovery.ByHousekeeper {
-		condition := "(LogManagement=Automatic, or a REPLICATED log)"
-		if inventory.Remover == recovery.ByManagerOnceArchived {
-			condition = "once they are marked as archived (LogManagement=Archive)"
-		}
-		r.warnf("%s removes extents itself %s and ignores holds and notes: the required extents survive only in a store, "+
-			"which the archive task of %s must name; mqhk plan reports extents without a copy (%s)", name, condition, name, finding.SegmentAtRisk)
+	if !retainsLog || err != nil {
+		return
 	}
+	switch inventory.Remover {
+	case recovery.ByManagerOnceArchived:
+		r.warnf("%s removes extents itself once they are marked as archived (LogManagement=Archive) and ignores holds and notes: "+
+			"the required extents survive only in a store, which its archive task must name", name)
+	case recovery.ByManager:
+		const removes = "removes extents itself (LogManagement=Automatic, or a REPLICATED log) and ignores holds and notes"
+		if finding.Has(inventory.Findings, finding.LogNotIdentified) {
+			r.Unprotected = fmt.Sprintf("it is unknown whether %s %s; see mqhk plan --target %[1]s", name, removes)
+		} else if err := s.checkCopiedInTime(ctx, inventory, snapshot.Directory); err != nil {
+			r.Unprotected = fmt.Sprintf("%s %s, and %v", name, removes, err)
+		} else {
+			r.warnf("%s %s: only their copies survive, so run mqhk run --apply --target %[1]s before you stop it or record media images", name, removes)
+		}
+	}
+}
+
+// checkCopiedInTime returns an error unless an apply will copy the extents of the session's
+// target before its queue manager removes them from directory.
+func (s *Session) checkCopiedInTime(ctx context.Context, inventory recovery.Inventory, directory string) error {
+	const alternative = "or set LogManagement=Archive in qm.ini"
+	task, ok := s.copyingTask()
+	if !ok {
+		return fmt.Errorf(`no task copies them to a store; give its archive task a store and mode = "apply", %s`, alternative)
+	}
+	if local, ok := s.state.Stores[task.Store].(store.Local); ok {
+		logPath := s.gate(connect.Plan, s.state).LocalLogPath(s.target, directory)
+		if err := local.CheckLog(logPath); err != nil {
+			return fmt.Errorf("store %s is unusable: %w", task.Store, err)
+		}
+	}
+
+	var images *observe.ImageSchedule
+	err := s.Query(ctx, func(ctx context.Context, querier mq.Querier) error {
+		images = observe.ReadImageSchedule(ctx, querier, s.target.ManagerName())
+		return nil
+	})
+	if err != nil || images == nil {
+		return errors.New("its IMGSCHED cannot be read; add the note while it is running")
+	}
+	// An image can release an extent just after it was completed, so no schedule is frequent enough.
+	if *images != (observe.ImageSchedule{}) {
+		return fmt.Errorf("with IMGSCHED(AUTO) it can remove them before the next run copies them; run ALTER QMGR IMGSCHED(MANUAL), %s", alternative)
+	}
+
+	decision := recovery.Decide([]recovery.Inventory{inventory}, task.RetentionRule())
+	for _, f := range slices.Concat(inventory.Findings, decision.Findings) {
+		if f.BlocksDeletion {
+			return fmt.Errorf("%s prevents copies; see mqhk plan --target %s", f.Code, s.target.Name)
+		}
+	}
+	return nil
+}
+
+// copyingTask returns a task in mode apply that can copy the log of the session's target.
+func (s *Session) copyingTask() (policies.Task, bool) {
+	for _, policy := range SitePolicies(s.Config) {
+		for _, task := range tasksOn(s.target, policy) {
+			info, hasStore := s.storeInfos[task.Store]
+			mayArchive := task.Allow.Has(policies.Capability{Kind: policies.AllowArchive})
+			if policy.ModeOf(task) == policies.Apply && mayArchive && hasStore && info.Kind != externalKind {
+				return task, true
+			}
+		}
+	}
+	return policies.Task{}, false
 }
 
 // hasSegment reports whether NAME or LIBRARY/NAME is on the target or in a store.

@@ -60,6 +60,11 @@ func (d *decider) checkNeededReadable() {
 	if lost.count > 0 && !d.copiesUnknown {
 		ranges, impact := d.describeImpact(lost.lastIndex, anyRecovery)
 		d.blockAndReport(finding.SegmentMissing, "%s: %s needed by %s, but neither on the system nor in a store: %s", d.QueueManager, lost, ranges, impact)
+		if d.isOnlyForNotes(lost.lastIndex) { // media images would not help
+			reported := &d.findings[len(d.findings)-1]
+			*reported = reported.WithRemedy("Restore the segments from your own backups. If there is no copy, "+
+				"end the note (see mqhk note list %s) and take a new backup.", d.QueueManager)
+		}
 	}
 	if unreadable.count > 0 {
 		ranges, impact := d.describeImpact(unreadable.lastIndex, anyRecovery)
@@ -76,6 +81,13 @@ func (d *decider) checkNeededReadable() {
 		d.findings = append(d.findings, finding.New(finding.SegmentArchived,
 			"%s: %s in a store and must be restored before a recovery from %s", d.QueueManager, archived, ranges))
 	}
+}
+
+// isOnlyForNotes reports whether data backups or replays need segment i, and no other recovery.
+func (d *decider) isOnlyForNotes(i int) bool {
+	isNote := func(kind RangeKind) bool { return kind == DataBackup || kind == Replay }
+	isOther := func(kind RangeKind) bool { return !isNote(kind) && kind != Hold }
+	return len(d.rangesCovering(i, isNote)) > 0 && len(d.rangesCovering(i, isOther)) == 0
 }
 
 // describeImpact returns two phrases for a finding about segment i: the ranges that

@@ -29,7 +29,10 @@ not a usable backup.
 On Multiplatforms and IBM i the default position is the older of the current
 restart and media recovery points. In that case, add the note before taking the
 snapshot, or while the queue manager is still stopped: these points only move
-forward, so an earlier position is safe and a later one is not.`
+forward, so an earlier position is safe and a later one is not.
+
+With LogManagement=Automatic, the queue manager ignores notes. The note is recorded,
+but the command exits with status 1 unless a store will get the extents in time.`
 
 	savedHelp = `Record that your own backup saved a segment. IBM MQ does not show whether an
 extent was saved, so with unsaved = "defer" or an external store, an extent is kept
@@ -98,7 +101,13 @@ func (a *app) noteKindCommand(kind ledger.NoteKind, short, long string) *cobra.C
 			if err != nil {
 				return err
 			}
-			return a.printNotes("noted", added)
+			if err := a.printNotes("noted", added); err != nil {
+				return err
+			}
+			if added.Unprotected != "" {
+				return cliutil.Failed(fmt.Errorf("note %d is recorded, but cannot protect the log: %s", added.Notes[0].ID, added.Unprotected))
+			}
+			return nil
 		},
 	}
 	addEstateFlag(cmd, &source)
