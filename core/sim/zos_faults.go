@@ -31,7 +31,7 @@ func zosFaults() []FaultKind {
 			onZOS("Log offload on %s is running", func(g *zos.Group, name string) error { return g.SetOffload(name, true) })},
 		{"offline-page-set", nil, "a page set without queues goes offline, and needs the log from now on (CSQI005I)",
 			onZOS("A page set of %s is offline", func(g *zos.Group, name string) error { return g.SetPageSetOnline(name, false) })},
-		{"online-page-set", nil, "that page set is online again",
+		{"online-page-set", nil, "that page set is online again, unless some of that log is missing",
 			onZOS("The page sets of %s are online", func(g *zos.Group, name string) error { return g.SetPageSetOnline(name, true) })},
 		{"stop-db2", nil, "Db2 is unavailable, so BACKUP and RECOVER CFSTRUCT fail (00C50006)",
 			onZOS("Db2 is unavailable to %s", func(g *zos.Group, name string) error { return g.SetDB2(name, false) })},

@@ -47,7 +47,8 @@
 //   - The only journals are those of queue managers, and only receivers can be saved.
 //   - A media image is one entry, so it never spans receivers.
 //   - When the journal is full, a put or get fails. IBM i makes it wait for a reply.
-//   - A remote journal only counts entries, and is never behind while it is active.
+//   - A remote journal only counts entries. If it lacks a receiver, DLTJRNRCV sends CPA705E
+//     whether it is active or not.
 //   - All receivers in a library have the same authorities. There are no special
 //     authorities, and QMQMADM is the only group.
 package ibmi

@@ -80,25 +80,35 @@ type Remote struct {
 	Name, Database string
 	Delivery       string // *SYNC or *ASYNC
 	Active         bool
-	Received       uint64 // the number of entries that it has, if it is not active
+	Received       uint64 // the number of entries that it had when its state was set
+	Lag            uint64 `json:",omitzero"` // the number of entries that it stays behind while it is active
 }
 
-// lacks returns the number of entries up to the end of a receiver that are not replicated.
-func (r *Remote) lacks(through *Receiver) uint64 {
-	if total := through.Before + through.Entries; !r.Active && total > r.Received {
-		return total - r.Received
+// lacks returns the number of entries up to the end of a receiver that r has not received.
+func (m *Manager) lacks(r *Remote, through *Receiver) uint64 {
+	received := r.Received
+	if r.Active {
+		received = m.entriesExcept(r.Lag)
 	}
-	return 0
+	total := through.Before + through.Entries
+	return total - min(received, total)
+}
+
+// entriesExcept returns the number of entries in the journal without the newest ones.
+func (m *Manager) entriesExcept(newest uint64) uint64 {
+	total := m.Attached().Before + m.Attached().Entries
+	return total - min(newest, total)
 }
 
 func (m *Manager) isUnreplicated(r *Receiver) bool {
-	return slices.ContainsFunc(m.Remotes, func(remote *Remote) bool { return remote.lacks(r) > 0 })
+	return slices.ContainsFunc(m.Remotes, func(remote *Remote) bool { return m.lacks(remote, r) > 0 })
 }
 
-// SetRemote makes a remote journal active, or inactive and a number of entries behind.
+// SetRemote makes a remote journal active or inactive, and a number of entries behind.
 func (m *Manager) SetRemote(r *Remote, active bool, behind uint64) {
-	total := m.Attached().Before + m.Attached().Entries
-	r.Active, r.Received = active, total-min(behind, total)
+	r.Active = active
+	r.Received = m.entriesExcept(behind)
+	r.Lag = behind
 }
 
 // addRemote implements ADDMQMJRN. The remote journal gets the first free letter.

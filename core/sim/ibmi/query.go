@@ -205,7 +205,7 @@ func remoteRows(s *System, user string) (rows []row, _ error) {
 	for _, m := range s.visibleManagers(user, autOperate|autRead) {
 		for _, r := range m.Remotes {
 			rows = append(rows, row{
-				m.Library, Journal, r.Database, m.Library, r.Name, ifElse(r.Active, "*ACTIVE", "*INACTIVE"), r.Delivery, "", r.lacks(m.Attached()),
+				m.Library, Journal, r.Database, m.Library, r.Name, ifElse(r.Active, "*ACTIVE", "*INACTIVE"), r.Delivery, "", m.lacks(r, m.Attached()),
 			})
 		}
 	}

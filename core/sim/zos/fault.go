@@ -76,13 +76,33 @@ func (g *Group) SetPageSetOnline(name string, online bool) error {
 			return fmt.Errorf("%w: %s is not active", ErrInvalid, m.Name)
 		}
 		if online {
-			m.OfflineRBA = 0
-			return nil
+			return m.recoverOfflinePageSet()
 		}
 		m.OfflineRBA = cmp.Or(m.OfflineRBA, m.RestartRBA, 1)
 		m.issue("CSQI005I", "CSQIECUR PAGE SET 9 OFFLINE. RECOVERY RBA = %s", rbaOf(m.OfflineRBA))
 		return m.checkpoint()
 	})
+}
+
+// recoverOfflinePageSet reads the log that was written while the page set was offline. If
+// some of it is missing, the page set stays offline.
+func (m *member) recoverOfflinePageSet() error {
+	if m.OfflineRBA == 0 {
+		return nil
+	}
+	if err := m.force(); err != nil {
+		return err
+	}
+	ranges, err := m.log.rangesFromRBA(m.OfflineRBA)
+	if err == nil {
+		reader := &logReader{log: m.log, ranges: ranges, rba: m.OfflineRBA}
+		err = mergeLogs([]*logReader{reader}, func(*member, *record) {}) // it has no queues to update
+	}
+	if err != nil {
+		return fmt.Errorf("page set 9 of %s stays offline until its log is restored: %w", m.Name, err)
+	}
+	m.OfflineRBA = 0
+	return nil
 }
 
 // HangBackups keeps the structure backups (BACKUP CFSTRUCT) that a member, or any member,

@@ -46,7 +46,7 @@ type member struct {
 	DB2Down        bool
 	OffloadStopped bool
 	BackupsHang    bool   `json:"-"`
-	OfflineRBA     uint64 `json:"-"` // recovery RBA of an offline page set, or 0
+	OfflineRBA     uint64 `json:",omitzero"` // recovery RBA of an offline page set, or 0
 
 	Status     observezos.MemberStatus `json:"-"`
 	StartedAt  time.Time               `json:"-"`
