@@ -23,8 +23,8 @@ import (
 
 // Kinds of sample for [Ledger.Trends].
 const (
-	DiskUsed  = "trend-disk-used"  // bytes in the file system or ASP of the log, after the run
-	LogSize   = "trend-log-size"   // bytes, after the run
+	DiskUsed  = "trend-disk-used"  // bytes in the file system or ASP of the log, before or after the run, whichever is more
+	LogSize   = "trend-log-size"   // bytes, likewise
 	BackupAge = "trend-backup-age" // seconds, for each structure
 	SMDSUse   = "trend-smds-use"   // percent, for the fullest data set of each structure
 )
@@ -64,11 +64,13 @@ type series struct {
 // samplesOf extracts the samples from a target's record.
 func samplesOf(t record.Target) map[series]int64 {
 	samples := map[series]int64{}
-	if bytes, _ := t.LogSize(); bytes > 0 {
-		samples[series{metric: metric{kind: LogSize}}] = bytes
+	if after, _ := t.LogSize(); after > 0 {
+		before := max(t.LogBefore, t.Totals.BytesKept+t.Totals.BytesFreed)
+		samples[series{metric: metric{kind: LogSize, peak: true}}] = max(before, after)
 	}
 	if t.LogSpace != nil {
-		samples[series{metric: metric{kind: DiskUsed}}] = t.LogSpace.Bytes - t.LogSpace.FreeBytes
+		after := t.LogSpace.Bytes - t.LogSpace.FreeBytes
+		samples[series{metric: metric{kind: DiskUsed, peak: true}}] = max(t.UsedBefore, after)
 	}
 	if mq.Platform(t.Platform) != mq.ZOS {
 		return samples
@@ -133,8 +135,10 @@ func (w *writeTx) insertSamples(target string, at int64, samples map[series]int6
 	fromNoon := func(table string) string {
 		return fmt.Sprintf("abs(%s.at - d.day * %d - %d)", table, nanosPerDay, nanosPerDay/2)
 	}
+	// A second task of the same run must not replace the peak with what the first has left.
 	err := w.insertAll(`INSERT INTO sample (target, kind, library, segment, at, value) VALUES %s
-		ON CONFLICT (target, kind, library, segment, at) DO UPDATE SET value = excluded.value`, recent)
+		ON CONFLICT (target, kind, library, segment, at) DO UPDATE SET value = excluded.value
+		WHERE excluded.value > sample.value OR sample.kind NOT IN ('`+DiskUsed+`', '`+LogSize+`')`, recent)
 	if err != nil {
 		return err
 	}

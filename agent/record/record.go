@@ -100,16 +100,18 @@ type Target struct {
 	Failure      string            `json:"failure,omitempty"` // kind of Error: plugin, connection, authentication, locked (by another agent), plan-rejected, interrupted, ledger or other
 	NoLog        bool              `json:"no_log,omitempty"`  // the plan does not cover log segments, so Recovery, Segments and Totals are empty
 	Recovery     Recovery          `json:"recovery"`
-	Segments     []Segment         `json:"segments"`            // all log segments, oldest first
-	Objects      []Object          `json:"objects"`             // other items in the plan
-	Actions      []Action          `json:"actions"`             // in plan order
-	Findings     []finding.Finding `json:"findings"`            // problems and observations; see docs/reference/findings.md
-	Unanswered   []string          `json:"unanswered"`          // queries that got no response
-	Charts       []sdk.Chart       `json:"charts"`              // from the plugin
-	ReadBack     *ReadBack         `json:"read_back,omitempty"` // state of the target after an apply
-	LogSpace     *LogSpace         `json:"log_space,omitempty"` // the file system or ASP of the log at the end of the run
-	Stores       []Store           `json:"stores,omitempty"`    // in a recorded run, the stores on which the result depends
-	Reclaim      *Reclaim          `json:"reclaim,omitempty"`   // ways to free space; set by plan --need
+	Segments     []Segment         `json:"segments"`             // all log segments, oldest first
+	Objects      []Object          `json:"objects"`              // other items in the plan
+	Actions      []Action          `json:"actions"`              // in plan order
+	Findings     []finding.Finding `json:"findings"`             // problems and observations; see docs/reference/findings.md
+	Unanswered   []string          `json:"unanswered"`           // queries that got no response
+	Charts       []sdk.Chart       `json:"charts"`               // from the plugin
+	ReadBack     *ReadBack         `json:"read_back,omitempty"`  // state of the target after an apply
+	LogSpace     *LogSpace         `json:"log_space,omitempty"`  // the file system or ASP of the log at the end of the run
+	UsedBefore   int64             `json:"used_before,omitzero"` // bytes in use in that file system or ASP before an apply
+	LogBefore    int64             `json:"log_before,omitzero"`  // bytes of log before an apply that planned again; Totals are then those of the last plan
+	Stores       []Store           `json:"stores,omitempty"`     // in a recorded run, the stores on which the result depends
+	Reclaim      *Reclaim          `json:"reclaim,omitempty"`    // ways to free space; set by plan --need
 	Totals       Totals            `json:"totals"`
 }
 

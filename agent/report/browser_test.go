@@ -28,7 +28,7 @@ func TestBrowser(t *testing.T) {
 	b.Expect(listed, "ORDERS,QM2,QM1,HEALTHY")
 	b.Expect(`all(".target").every((e) => e.querySelector(".lane rect").getBoundingClientRect().width > 0)`, "true")
 	b.Expect(`shown("td.command").some((e) => !e.closest("details") && e.textContent.startsWith("rm "))`, "true")
-	b.Do(chromedp.Click(chromedp.CSS("#fleet th:nth-child(7) button")))
+	b.Do(chromedp.Click(chromedp.CSS("#fleet th:nth-child(8) button")))
 	b.Expect(listed+"[0]", "QM2") // 1 GiB sorts above 80 MiB
 	b.Do(chromedp.Click(chromedp.CSS("#only-problems")), chromedp.SendKeys(chromedp.CSS("#filter"), "multiplatforms"))
 	b.Expect(listed, "QM2,QM1")

@@ -208,12 +208,12 @@ func newFleetRow(r result) fleetRow {
 		State:       sortableCell{r.stateCell(), int64(monitor.OK.Compare(r.health.State))},
 		Recoverable: sortableCell{recoverabilityCell(r.recoverable), int64(r.recoverable)},
 		Numbers: []sortableCell{
-			number(int64(c.deleted+c.files), humanize.Comma), number(int64(c.archived+c.savedFiles), humanize.Comma),
+			number(int64(c.deleted), humanize.Comma), number(int64(c.archived), humanize.Comma), number(int64(c.files), humanize.Comma),
 			number(c.freed+c.fileBytes, humanize.Bytes), number(int64(c.other+c.documents), humanize.Comma),
 		},
 	}
 	if c.waiting > 0 {
-		row.Numbers[0].Text += " of " + humanize.Comma(c.deleted+c.files+c.waiting)
+		row.Numbers[0].Text += " of " + humanize.Comma(c.deleted+c.waiting)
 	}
 	return row
 }
@@ -242,13 +242,14 @@ func (o overview) keyFigures() []keyFigure {
 		labels = []string{"To delete", "To archive", "Space to free"}
 	}
 	total, noun := o.total(), humanize.Plural(commonNoun(o.Targets))
+	deletedNote := noun
 	if total.files > 0 {
-		noun += " and other files"
+		deletedNote += ", and " + humanize.Count(total.files, "other file")
 	}
 	return []keyFigure{
 		state, recovery,
-		{Label: labels[0], Value: humanize.Comma(total.deleted + total.files), Note: noun},
-		{Label: labels[1], Value: humanize.Comma(total.archived + total.savedFiles), Note: noun},
+		{Label: labels[0], Value: humanize.Comma(total.deleted), Note: deletedNote},
+		{Label: labels[1], Value: humanize.Comma(total.archived), Note: noun},
 		{Label: labels[2], Value: humanize.Bytes(total.freed + total.fileBytes), Note: "on the targets"},
 	}
 }

@@ -203,7 +203,7 @@ type changes struct {
 	waiting           int // segments that cannot be deleted until the task has a store, or an opt-in
 	freed             int64
 	other             int // commands, such as media images and backups
-	files, savedFiles int // other than segments: deleted, and saved in documents
+	files             int // deleted files other than segments
 	documents         int
 	fileBytes         int64
 }
@@ -215,7 +215,6 @@ func (c *changes) add(other changes) {
 	c.freed += other.freed
 	c.other += other.other
 	c.files += other.files
-	c.savedFiles += other.savedFiles
 	c.documents += other.documents
 	c.fileBytes += other.fileBytes
 }
@@ -235,7 +234,6 @@ func countChanges(plan record.Target, isDryRun bool) changes {
 	}
 	c := changes{deleted: byKind[sdk.KindDelete], archived: byKind[sdk.KindArchive], other: byKind[sdk.KindCommand], documents: byKind[sdk.KindSaveDocument]}
 	c.files, c.fileBytes = plan.CountFiles(sdk.KindDeleteFile, counted)
-	c.savedFiles, _ = plan.CountFiles(sdk.KindSaveDocument, counted)
 	switch t := plan.Totals; {
 	case isDryRun && plan.Error == "":
 		c.deleted, c.archived, c.freed, c.waiting = t.Delete-t.Waiting, t.Archive, t.BytesFreed-t.BytesWaiting, t.Waiting

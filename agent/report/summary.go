@@ -165,9 +165,15 @@ func commonNoun(plans []record.Target) string {
 
 // table returns the table of targets, worst first.
 func (o overview) table() table {
+	const filesColumn = 4
 	t := table{Header: []string{"target", "status", "to delete", "to archive", "frees", "recoverable"}, Numeric: numeric(2, 3, 4), noWrap: true}
 	if !o.DryRun {
 		copy(t.Header[2:], []string{"deleted", "archived", "freed"})
+	}
+	showFiles := o.total().files > 0
+	if showFiles {
+		t.Header = slices.Insert(t.Header, filesColumn, "other files")
+		t.Numeric = numeric(2, 3, 4, 5)
 	}
 	// A single target's problems follow directly below the table.
 	showProblem := len(o.targets) > 1 && o.targets[0].mainProblem() != ""
@@ -176,12 +182,15 @@ func (o overview) table() table {
 	}
 	for _, target := range o.targets {
 		for _, r := range target.rows {
-			deleted := strconv.Itoa(r.changes.deleted + r.changes.files)
+			deleted := strconv.Itoa(r.changes.deleted)
 			if r.changes.waiting > 0 {
-				deleted += " of " + strconv.Itoa(r.changes.deleted+r.changes.files+r.changes.waiting)
+				deleted += " of " + strconv.Itoa(r.changes.deleted+r.changes.waiting)
 			}
-			cells := []cell{plain(r.label()), r.stateCell(), plain(deleted), plain(strconv.Itoa(r.changes.archived + r.changes.savedFiles)),
+			cells := []cell{plain(r.label()), r.stateCell(), plain(deleted), plain(strconv.Itoa(r.changes.archived)),
 				plain(formatSize(r.changes.freed + r.changes.fileBytes)), recoverabilityCell(r.recoverable), plain(r.mainProblem())}
+			if showFiles {
+				cells = slices.Insert(cells, filesColumn, plain(strconv.Itoa(r.changes.files)))
+			}
 			t.Rows = append(t.Rows, cells[:len(t.Header)])
 		}
 	}

@@ -425,6 +425,7 @@ func mergeRounds(earlier, later record.Target) record.Target {
 			later.Findings = append(later.Findings, f)
 		}
 	}
+	later.LogBefore = cmp.Or(earlier.LogBefore, earlier.Totals.BytesKept+earlier.Totals.BytesFreed)
 	return later
 }
 

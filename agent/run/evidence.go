@@ -30,6 +30,25 @@ func (r *runner) watchBeforeApply(ctx context.Context, jobs []job) {
 	r.watchAll(ctx, requests)
 }
 
+// diskUseBeforeApply returns, for each job that may free its log disk, the bytes in use at the
+// last watch. The value is only for charts, and 0 if it is unknown.
+func (r *runner) diskUseBeforeApply(ctx context.Context, jobs []job) []int64 {
+	if r.Gate.Mode() != connect.Apply || !r.RecordLogSpace {
+		return nil
+	}
+	used := make([]int64, len(jobs))
+	for i, j := range jobs {
+		if !j.mayApply() || !j.task.UsesStrategy() {
+			continue
+		}
+		watch, err := r.Ledger.Watch(ctx, j.target.Name)
+		if err == nil && watch.Space != nil {
+			used[i] = watch.Space.Bytes - watch.Space.FreeBytes
+		}
+	}
+	return used
+}
+
 // watchAfterRun ends a recorded run with a watch of each target, so that a site without an
 // agent has them too. results[i] is the result of jobs[i].
 func (r *runner) watchAfterRun(ctx context.Context, jobs []job, results []record.Target) {

@@ -157,8 +157,12 @@ func Run(ctx context.Context, opts Options) (record.Record, error) {
 		return rec, fmt.Errorf("%w: %w", ErrNotRecorded, err)
 	}
 	r.watchBeforeApply(ctx, jobs)
+	usedBefore := r.diskUseBeforeApply(ctx, jobs)
 	rec.Targets = r.forEachTarget(ctx, jobs, r.runByMode)
 	r.retryForRoom(ctx, jobs, rec.Targets)
+	for i, used := range usedBefore {
+		rec.Targets[i].UsedBefore = used
+	}
 	r.watchAfterRun(ctx, jobs, rec.Targets)
 	rec.Run.SimulatedTimes = r.simulatedTimes(context.WithoutCancel(ctx))
 	jobs = r.skipLockedTargets(ctx, jobs, &rec)

@@ -81,7 +81,7 @@ func (h *handler) complete(ctx context.Context, s *targetSummary) (err error) {
 		return err
 	}
 	used, err := h.daemon.Ledger().Trends(ctx, s.Name, ledger.DiskUsed)
-	s.Disk.DaysUntilFull = daysUntilFull(used, s.Disk.FreeBytes)
+	s.Disk.DaysUntilFull = daysUntilFull(used, s.Disk.LogSpace)
 	return err
 }
 

@@ -245,7 +245,27 @@ func TestDiskUse(t *testing.T) {
 			s.expect("/?q="+targetName(i), 200, ">"+test.want+"<", fmt.Sprintf("</svg>%d%%", test.used[len(test.used)-1]))
 		}
 		s.expect("/api/v1/fleet", 200, `"days_until_full": 11`)
-		s.expect("/targets/QM00001", 200, "11 days", "Last measured: 45 GiB", "full at 100", "Last measured: 3 GiB")
+		s.expect("/targets/QM00001", 200, "11 days", "Last measured: 45 GiB", "full at 100", "Last measured: 4 GiB")
+	})
+}
+
+// Each apply leaves the same, but the disk is fuller before each one.
+func TestForecastUsesPeaks(t *testing.T) {
+	withSite(t, targetNames(1), func(s *site) {
+		r := nightly("QM00000", 0)
+		for night, before := range []int64{60, 70, 80} {
+			r = nightly("QM00000", night)
+			r.LogSpace.FreeBytes = 90 << 30
+			r.UsedBefore = before << 30
+			s.addRun(r)
+		}
+		r.UsedBefore = 0 // a dry run just afterwards
+		s.addRun(r)
+		s.expect("/targets/QM00000", 200, "2 days", "Last measured: 80 GiB")
+
+		r.Observed = "2026-05-03T02:30:00Z"
+		s.addRun(r)
+		s.expect("/targets/QM00000", 200, "2 days")
 	})
 }
 

@@ -51,13 +51,30 @@ func (d disk) Forecast() badge {
 	}
 }
 
-// daysUntilFull extrapolates the growth that housekeeping has not removed. The days count
-// from the last sample.
-func daysUntilFull(used []ledger.Sample, free int64) *int {
-	if len(used) == 0 {
+// dailyPeaks replaces each sample with the highest of about the last day. A run soon after a
+// cleanup would otherwise hide how full the disk gets.
+func dailyPeaks(samples []ledger.Sample) []ledger.Sample {
+	peaks := slices.Clone(samples)
+	for i := range peaks {
+		for _, earlier := range slices.Backward(samples[:i]) {
+			if peaks[i].At.Sub(earlier.At) >= minGrowthPeriod {
+				break
+			}
+			peaks[i].Value = max(peaks[i].Value, earlier.Value)
+		}
+	}
+	return peaks
+}
+
+// daysUntilFull extrapolates the growth of the peaks before each run. The days count from the
+// last sample.
+func daysUntilFull(samples []ledger.Sample, space record.LogSpace) *int {
+	if len(samples) == 0 {
 		return nil
 	}
+	used := dailyPeaks(samples)
 	first, last := used[0], used[len(used)-1]
+	free := min(space.FreeBytes, space.Bytes-last.Value)
 	for _, s := range used {
 		// Growth since a cleanup must not be hidden by the higher use before it.
 		if age := last.At.Sub(s.At); age >= growthPeriod || age >= 2*minGrowthPeriod && s.Value < first.Value {
@@ -100,14 +117,14 @@ func newChart(kind string, series []ledger.Sample, d *disk) (ch sdk.Chart) {
 	divisor := 1.0
 	switch kind {
 	case ledger.DiskUsed:
-		ch.Title = "Disk use"
+		ch.Title = "Peak disk use"
 		ch.Unit, divisor = byteUnit(highest.Value)
 		if d != nil {
 			ch.Unit, divisor = byteUnit(d.Bytes)
 			ch.Limits = []sdk.ChartLimit{{Name: "full", Value: float64(d.Bytes) / divisor}}
 		}
 	case ledger.LogSize:
-		ch.Title = "Log size"
+		ch.Title = "Peak log size"
 		ch.Unit, divisor = byteUnit(highest.Value)
 	case ledger.BackupAge:
 		ch.Title, ch.Unit, divisor = "Backup age of "+highest.Structure, "hours", time.Hour.Seconds()

@@ -157,7 +157,7 @@ func navigate(b browser.Tab, base string) {
 	b.Expect(names, "ORDERS")
 	b.Follow("#targets tbody a")
 	b.Expect(heading, "ORDERS")
-	b.Expect(`shown("#trends .graph figcaption").map((e) => e.textContent.replace(/ \(.*/, ""))`, "Disk use,Log size")
+	b.Expect(`shown("#trends .graph figcaption").map((e) => e.textContent.replace(/ \(.*/, ""))`, "Peak disk use,Peak log size")
 	b.Expect(`all("#runs .badge").map((e) => e.textContent)`, "done,planned")
 
 	// The dry run covered three targets, but its link leads to the report on this one.

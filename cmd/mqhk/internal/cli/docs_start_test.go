@@ -26,7 +26,7 @@ func TestTutorialPage(t *testing.T) {
 		},
 		"mqhk status --target PAYMENTS": func() {
 			runner.run("mqhk status --target PAYMENTS --max-age 26h --fail-on warning")
-			runner.match("mqhk history", `^RUN .*\n((.* apply +done .*\n){2}.* done .*/extents: .* [1-9]\d* deleted.*\n){3}.* 35 of 35 deleted.*\n.* plan .*\n$`)
+			runner.match("mqhk history", `^RUN .*\n((.* apply +done .*\n){2}.* done .*/extents: .* [1-9]\d* deleted.*\n){3}.* 7 of 7 deleted, 28 other files deleted.*\n.* plan .*\n$`)
 		},
 		"rm -r mqhk.d estate plan.html": func() {
 			runner.match("mqhk sim mqsc PAYMENTS 'DISPLAY QLOCAL(ARCHIVE) CURDEPTH'", `CURDEPTH\(4\d\d\)`)

@@ -131,7 +131,14 @@ func formatApplyCounts(summary service.ActionCounts, totals record.Totals) strin
 	if summary.Documents > 0 && summary.PlannedDeletes+summary.Archived+totals.Segments == 0 {
 		return humanize.Count(summary.Documents, "document") + " saved"
 	}
-	text := fmt.Sprintf("%d of %d deleted", summary.CompletedDeletes, summary.PlannedDeletes)
+	var deleted []string
+	if segments := summary.PlannedDeletes - summary.PlannedFiles; segments > 0 || summary.DeletedFiles == 0 {
+		deleted = append(deleted, fmt.Sprintf("%d of %d deleted", summary.DeletedSegments(), segments))
+	}
+	if summary.DeletedFiles > 0 {
+		deleted = append(deleted, humanize.Count(summary.DeletedFiles, "other file")+" deleted")
+	}
+	text := strings.Join(deleted, ", ")
 	if summary.Archived > 0 || totals.Archive > 0 {
 		text += fmt.Sprintf(", %d archived", summary.Archived)
 	}

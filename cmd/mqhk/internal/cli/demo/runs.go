@@ -138,14 +138,14 @@ func describeRun(record record.Record) string {
 		kept = t.ReadBack.Segments
 	}
 	switch {
-	case totals.CompletedDeletes == 0:
+	case totals.DeletedSegments() == 0:
 		return "nothing is eligible for deletion yet"
 	case mq.Platform(t.Platform) == mq.ZOS:
-		return fmt.Sprintf("deleted %s (%s) that no recovery needs", humanize.Count(totals.CompletedDeletes, "archive log"), formatMiB(totals.BytesFreed))
-	case totals.Archived == totals.CompletedDeletes:
-		return fmt.Sprintf("saved and deleted %s (%s); kept %d", humanize.Count(totals.CompletedDeletes, noun), formatMiB(totals.BytesFreed), kept)
+		return fmt.Sprintf("deleted %s (%s) that no recovery needs", humanize.Count(totals.DeletedSegments(), "archive log"), formatMiB(totals.BytesFreed))
+	case totals.Archived == totals.DeletedSegments():
+		return fmt.Sprintf("saved and deleted %s (%s); kept %d", humanize.Count(totals.DeletedSegments(), noun), formatMiB(totals.BytesFreed), kept)
 	default:
-		return fmt.Sprintf("deleted %s (%s); kept %d", humanize.Count(totals.CompletedDeletes, noun), formatMiB(totals.BytesFreed), kept)
+		return fmt.Sprintf("deleted %s (%s); kept %d", humanize.Count(totals.DeletedSegments(), noun), formatMiB(totals.BytesFreed), kept)
 	}
 }
 

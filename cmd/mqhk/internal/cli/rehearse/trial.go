@@ -162,7 +162,7 @@ func (t *trial) onRun(_ daemon.ScheduledRun, rec record.Record) error {
 		}
 	}
 	summary := service.Summarize(rec)
-	r.SegmentsDeleted += summary.CompletedDeletes
+	r.SegmentsDeleted += summary.DeletedSegments()
 	if summary.BytesFreed > 0 || summary.Archived > 0 {
 		return t.measureDisk(summary.BytesFreed)
 	}

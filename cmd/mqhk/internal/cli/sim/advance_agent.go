@@ -29,15 +29,16 @@ type agentResult struct {
 
 // taskTotals adds up the scheduled runs of one task.
 type taskTotals struct {
-	Task       string   `json:"task"`
-	Mode       string   `json:"mode"`
-	Runs       int      `json:"runs"`
-	Skipped    int      `json:"skipped"` // locked or already performed by another run; not included in Runs
-	Failed     int      `json:"failed"`
-	Error      string   `json:"error,omitempty"` // of the first failed run
-	Deleted    int      `json:"deleted"`
-	BytesFreed int64    `json:"bytes_freed"`
-	Findings   []string `json:"findings"` // codes of warnings and critical findings
+	Task         string   `json:"task"`
+	Mode         string   `json:"mode"`
+	Runs         int      `json:"runs"`
+	Skipped      int      `json:"skipped"` // locked or already performed by another run; not included in Runs
+	Failed       int      `json:"failed"`
+	Error        string   `json:"error,omitempty"` // of the first failed run
+	Deleted      int      `json:"deleted"`         // log segments
+	DeletedFiles int      `json:"files_deleted"`
+	BytesFreed   int64    `json:"bytes_freed"`
+	Findings     []string `json:"findings"` // codes of warnings and critical findings
 }
 
 // advanceWithAgent advances the clock while the agent runs the configured schedules.
@@ -110,7 +111,8 @@ func (r *agentResult) add(task *daemon.Task, rec record.Record) {
 		return
 	}
 	totals.Runs++
-	totals.Deleted += summary.CompletedDeletes
+	totals.Deleted += summary.DeletedSegments()
+	totals.DeletedFiles += summary.DeletedFiles
 	totals.BytesFreed += summary.BytesFreed
 	for _, target := range rec.Targets {
 		for _, f := range monitor.OfTasks(rec.DryRun, target).Findings {
@@ -150,6 +152,9 @@ func (r agentResult) writeText(out *cliutil.Text) {
 	table.Row("TASK", "MODE", "RUNS", "FAILED", "DELETED", "FREED", "FINDINGS")
 	for _, t := range r.Tasks {
 		table.Row(t.Task, t.Mode, t.Runs, t.Failed, t.Deleted, humanize.Bytes(t.BytesFreed), strings.Join(t.Findings, ", "))
+		if t.DeletedFiles > 0 {
+			table.Detailf("%s deleted", humanize.Count(t.DeletedFiles, "other file"))
+		}
 		if t.Skipped > 0 {
 			table.Detailf("%s skipped: locked or already performed by another run", humanize.Count(t.Skipped, "run"))
 		}
