@@ -119,7 +119,11 @@ func (c spaceCase) play(t *testing.T) bool {
 	}
 	s.apply()
 	s.resize(size)
-	s.mqhk(local, "run")
+	if c.cronHours == 0 { // either way, mqhk sees the new size
+		s.mqhk(local, "sim", "--estate", s.path("estate"), "advance", "6m", "--agent")
+	} else {
+		s.mqhk(local, "run")
+	}
 	for hour := 0; hour < 24*c.days; hour += c.period() {
 		if c.takesBackupAt(hour) {
 			s.noteBackups()
