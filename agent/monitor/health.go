@@ -14,6 +14,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/internal/repeat"
@@ -47,9 +48,13 @@ type Health struct {
 func OfTasks(dryRun bool, tasks ...record.Target) Health {
 	var findings []finding.Finding
 	for _, t := range tasks {
-		findings = append(findings, taskFindings(t, dryRun || t.IsInModePlan())...)
+		for _, f := range taskFindings(t, dryRun || t.IsInModePlan()) {
+			findings = append(findings, f.CompleteRemedy(mq.Target{Name: t.Name, Platform: mq.Platform(t.Platform)}))
+		}
 	}
-	findings = append([]finding.Finding{}, repeat.Distinct(findings, func(f finding.Finding) finding.Finding { return f })...)
+	itself := func(f finding.Finding) finding.Finding { return f }
+	problems := GroupByCause(repeat.Distinct(findings, itself), itself)
+	findings = append([]finding.Finding{}, slices.Concat(problems...)...) // a cause before its effects
 	slices.SortStableFunc(findings, CompareFindings)
 	worst, _ := finding.MaxSeverity(findings)
 	return Health{StateOf(worst, len(tasks) > 0), findings}
@@ -183,7 +188,11 @@ func actionFindings(t record.Target) []finding.Finding {
 			separator = ", starting with"
 		}
 		message := fmt.Sprintf("%s %s%s %s: %s", humanize.Count(len(actions), string(first.Kind)+" action"), result, separator, cmp.Or(first.Object, first.Command), first.Evidence)
-		findings = append(findings, finding.New(finding.ActionFailed, "%s", strings.TrimSuffix(message, ": ")).About(first.Object).WithSeverity(severity))
+		f := finding.New(finding.ActionFailed, "%s", strings.TrimSuffix(message, ": ")).About(first.Object).WithSeverity(severity)
+		if first.Kind == sdk.KindCommand && first.Outcome == sdk.Unknown {
+			f.Remedy = "Do not repeat the command, which may still be running. `mqhk plan --target {target}` shows the present state, and what to do if it hangs."
+		}
+		findings = append(findings, f)
 	}
 	return findings
 }

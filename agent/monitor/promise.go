@@ -220,6 +220,12 @@ func (e Evidence) Supersedes(f finding.Finding) bool {
 	return slices.Contains(w.Checked, f.Subject())
 }
 
+const (
+	// watchObject is the object of the finding for a watch that keeps failing.
+	watchObject       = "watch"
+	unreachableRemedy = "Check that the system is up. `mqhk target check {target}` tests the connection."
+)
+
 // watchFindings returns the problems that the watch shows. They remain while it fails or is
 // old, because nothing shows that they have ended.
 func (e Evidence) watchFindings() []finding.Finding {
@@ -227,10 +233,7 @@ func (e Evidence) watchFindings() []finding.Finding {
 	if !e.Configured {
 		return nil
 	}
-	var findings []finding.Finding
-	for _, f := range w.Findings {
-		findings = append(findings, f.ForPlatform(string(w.Platform)))
-	}
+	findings := slices.Clone(w.Findings)
 	if f, ok := e.diskFinding(); ok {
 		findings = append(findings, f)
 	}
@@ -239,7 +242,7 @@ func (e Evidence) watchFindings() []finding.Finding {
 	}
 	if w.Failures >= alarmAfterFailures {
 		findings = append(findings, finding.New(finding.TaskFailed, "the watch has failed %d times in a row: %s", w.Failures, w.Error).
-			About("watch").WithRemedy("Check that the system is up. mqhk target check tests the connection."))
+			About(watchObject).WithRemedy(unreachableRemedy))
 	}
 	return findings
 }
@@ -261,7 +264,12 @@ func (e Evidence) diskFinding() (finding.Finding, bool) {
 	}
 	f := finding.ForTarget(w.Target, finding.DiskFilling, "%s is %.0f%% full, %s free", disk, percent, humanize.Bytes(w.Space.FreeBytes)).
 		About(w.Disk).WithUsage(percent)
-	if !isFull {
+	if isFull {
+		const mebibyte = 1 << 20
+		wantFree := w.Space.Bytes / 100 * int64(100-min(e.WarningPercent, finding.CriticalPercent-1))
+		need := max(wantFree-w.Space.FreeBytes, 0)/mebibyte + 1
+		f.Remedy = fmt.Sprintf("Run `mqhk plan --target {target} --need %dMiB` to see what can be deleted. %s", need, f.Remedy)
+	} else {
 		f.Message += fmt.Sprintf("; at %s a day, it will be %d%% full before the next run", humanize.Bytes(w.Growth.BytesPerDay), finding.CriticalPercent)
 		f.Remedy = "Enlarge it, or let an apply run sooner: more often, or after a shorter blackout window."
 	}
@@ -300,9 +308,9 @@ func (e Evidence) watched() proof {
 	switch {
 	case !e.Configured:
 		return gapf(w.At, "the target is no longer in the configuration").
-			withRemedy("Restore the file that defined it. If it is gone for good, run mqhk target retire " + w.Target + ".")
+			withRemedy("Restore the file that defined it. If it is gone for good, run `mqhk target retire {target}`.")
 	case w.Failures > 1 || w.Failures == 1 && (w.Interval == 0 || !isFresh): // an agent gets a second try
-		return gapf(w.At, "the last watch failed: %s", w.Error).withRemedy("Check that the system is up. mqhk target check tests the connection.")
+		return gapf(w.At, "the last watch failed: %s", w.Error).withRemedy(unreachableRemedy)
 	case len(e.Tasks) == 0:
 		return gapf(w.At, "no task matches the target").withRemedy(noTaskRemedy)
 	case w.At.IsZero():
@@ -325,7 +333,7 @@ func (e Evidence) room() proof {
 	case w.Standby:
 		return proof{}
 	case w.SpaceError != "":
-		return gapf(w.At, "the free space cannot be read: %s", w.SpaceError).withRemedy("Run mqhk target check, which names the missing access or response.")
+		return gapf(w.At, "the free space cannot be read: %s", w.SpaceError).withRemedy("Run `mqhk target check {target}`, which names the missing access or response.")
 	case w.Disk != "":
 		return p
 	}
@@ -354,7 +362,7 @@ func (e Evidence) recoverable() proof {
 			return proof{}
 		case RecoverabilityUnknown, NotRecoverable:
 			return gapf(t.At, "the last run of %s could not confirm it", t.Name).
-				withRemedy("Run mqhk run --verbose, which changes nothing. Its report shows what is missing.")
+				withRemedy("Run `mqhk run --target {target} --verbose`, which changes nothing. Its report shows what is missing.")
 		}
 		return proof{at: t.At}
 	})
@@ -413,7 +421,7 @@ func (e Evidence) newestOf(canProve func(TaskEvidence) bool, judge func(TaskEvid
 	for _, used := range t.Stores {
 		if change := e.storeChange(used, t.ManagesLog); change != "" {
 			return gapf(t.At, "since the last run, %s", change).
-				withRemedy("Undo the change, or run mqhk run, which changes nothing, to check that the copies can still be read.")
+				withRemedy("Undo the change, or run `mqhk run --target {target}`, which changes nothing, to check that the copies can still be read.")
 		}
 	}
 	return judge(t)

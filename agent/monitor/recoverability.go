@@ -3,6 +3,7 @@ package monitor
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
@@ -76,8 +77,10 @@ func TaskRecoverability(plan record.Target) (worst Recoverability) {
 		worst = Recoverable
 	}
 	// Deletion is usually blocked because data is missing or contradictory. For example, the
-	// loss of a stopped queue manager's newest extent cannot be seen.
-	if worst == Recoverable && plan.IsBlocked() {
+	// loss of a stopped queue manager's newest extent cannot be seen. A failed structure blocks
+	// deletion only as a precaution.
+	raisesDoubt := func(f finding.Finding) bool { return f.BlocksDeletion && f.Code != finding.StructureFailed }
+	if worst == Recoverable && slices.ContainsFunc(plan.Findings, raisesDoubt) {
 		return RecoverabilityUnknown
 	}
 	return worst

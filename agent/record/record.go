@@ -111,6 +111,9 @@ type Target struct {
 	Stores       []Store           `json:"stores,omitempty"`    // in a recorded run, the stores on which the result depends
 	Reclaim      *Reclaim          `json:"reclaim,omitempty"`   // ways to free space; set by plan --need
 	Totals       Totals            `json:"totals"`
+
+	// NeedsFirstRun is set in a plan that is not recorded, if an apply would only be a dry run.
+	NeedsFirstRun bool `json:"-"`
 }
 
 // ReadBack is the state of the target as observed again after an apply.

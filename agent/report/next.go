@@ -58,12 +58,13 @@ func addNextCommands(d *document, o overview, options Options) {
 			return r.changes.deleted+r.changes.archived+r.changes.other+r.changes.files+r.changes.documents > 0 && !slices.ContainsFunc(r.health.Findings, preventsApply)
 		})
 	})
+	needsFirstRun := slices.ContainsFunc(rec.Targets, func(t record.Target) bool { return t.NeedsFirstRun && len(t.Actions) > 0 })
 	switch {
 	case inv.Command == "history":
 	case isFirstRun(rec) && inv.SavedPlan == "" && !isCritical(worst.result):
 		suggest("review the plan, then repeat this run", inv.selection("plan", inv.Targets)...)
 	case !rec.DryRun || !canApply:
-	case inv.SavedPlan != "":
+	case inv.SavedPlan != "" && !needsFirstRun:
 		suggest("apply this plan", slices.Concat([]string{"run", "--plan", inv.SavedPlan, "--apply"}, inv.sourceFlags())...)
 	case o.hasAlternatives && (len(inv.Policies) > 0 || !slices.ContainsFunc(rec.Targets, isInModeApply)):
 		names := inv.Policies // these may be files
@@ -76,6 +77,8 @@ func addNextCommands(d *document, o overview, options Options) {
 		}
 	case len(rec.Run.Transcripts) > 0:
 		suggest("print the commands", append(inv.selection("plan", inv.Targets), "--format", "script")...)
+	case needsFirstRun:
+		suggest("record the first run, which never deletes", inv.selection("run", inv.Targets)...)
 	case !slices.ContainsFunc(rec.Targets, wouldApply):
 		suggest(`first set mode = "apply" in the policy`, append(inv.selection("run", inv.Targets), "--apply")...)
 	default:

@@ -135,6 +135,7 @@ func (r result) stateCell() cell { return stateStyles[r.health.State].cell }
 type problem struct {
 	finding.Finding              // without what differs between the occurrences
 	Occurrences     []occurrence // worst first
+	remedies        []string     // they differ only in their commands
 }
 
 // occurrence is one message of a [problem], with the targets that have it.
@@ -185,10 +186,16 @@ func groupProblems(targets ...target) (problems []problem) {
 	}
 	slices.SortStableFunc(all, func(a, b located) int { return monitor.CompareFindings(a.Finding, b.Finding) })
 	common := func(f located) finding.Finding {
-		return finding.Finding{Code: f.Code, Severity: f.Severity, BlocksDeletion: f.BlocksDeletion, Remedy: f.Remedy}
+		remedy := finding.ReplaceCommands(f.Remedy, func(string) string { return "" }) // they name the target
+		return finding.Finding{Code: f.Code, Severity: f.Severity, BlocksDeletion: f.BlocksDeletion, Remedy: remedy}
 	}
 	for _, alike := range repeat.Group(all, common) {
 		p := problem{Finding: common(alike[0])}
+		p.remedies = repeat.Distinct(alike, func(f located) string { return f.Remedy })
+		p.Remedy = p.remedies[0]
+		if len(p.remedies) > 1 {
+			p.Remedy += " Do likewise for the others."
+		}
 		for _, same := range repeat.Group(alike, func(f located) string { return f.Message }) {
 			p.Occurrences = append(p.Occurrences, occurrence{repeat.Distinct(same, func(f located) string { return f.target }), same[0].Message})
 		}

@@ -214,7 +214,11 @@ func addProblems(d *document, problems []problem, skipped []record.Skipped, inFu
 		if p.BlocksDeletion {
 			item = append(item, plain(blocksDeletionNote))
 		}
-		if p.Remedy != "" && (inFull || p.Severity >= finding.Critical || i == 0 && p.Severity == finding.Warning) {
+		if inFull && len(p.remedies) > 1 {
+			for _, remedy := range p.remedies {
+				item = append(item, plain("Remedy: "+remedy))
+			}
+		} else if p.Remedy != "" && (inFull || p.Severity >= finding.Critical || i == 0 && p.Severity == finding.Warning) {
 			item = append(item, plain("Remedy: "+p.Remedy))
 		}
 		items = append(items, item)

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/report/internal/plaintext"
+	"github.com/mqhk/mqhk/core/finding"
 )
 
 // Dimensions of text output. Text is ASCII when it is measured, so one byte is one column.
@@ -71,7 +72,11 @@ func (p *textPrinter) printLine(line string) {
 
 // printWrapped writes a cell after lead, and indents its further lines as far.
 func (p *textPrinter) printWrapped(lead string, c cell) {
-	for _, line := range wrap(plaintext.ASCII(c.Text), p.width-len(p.prefix)-len(lead)) {
+	// A command stays on one line, so that it can be pasted.
+	const joiner = "\x01" // plaintext.ASCII leaves no control character
+	text := finding.ReplaceCommands(plaintext.ASCII(c.Text), func(command string) string { return strings.ReplaceAll(command, " ", joiner) })
+	for _, line := range wrap(text, p.width-len(p.prefix)-len(lead)) {
+		line = strings.ReplaceAll(line, joiner, " ")
 		p.printLine(lead + p.colorize(line, c.Tone))
 		lead = strings.Repeat(" ", len(lead))
 	}

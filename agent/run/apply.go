@@ -138,17 +138,11 @@ func (a *applier) apply(ctx context.Context) (rec record.Target, err error) {
 	if a.job.pluginErr != nil {
 		return record.Target{}, a.job.pluginErr
 	}
-	// A run of one plugin must not count as the dry run of another that is due at the same
-	// time. On z/OS, nothing is deleted without an opt-in, and backups should start at once.
-	plugin := a.job.task.Plugin
-	if a.job.onZOS() {
-		plugin = ""
-	}
-	observed, err := a.Ledger.LastObserved(ctx, a.job.target.Name, plugin)
+	isFirst, err := a.isFirstRun(ctx, a.job)
 	if err != nil {
 		return record.Target{}, err
 	}
-	if observed.IsZero() {
+	if isFirst {
 		return a.planFirstRun(ctx)
 	}
 	a.lease, err = a.Env().LockTarget(ctx, a.job.target.Name, a.job.name())
@@ -229,6 +223,24 @@ func (a *applier) indexActions() {
 	for i, action := range a.record.Actions {
 		a.actionIndex[action.ID] = i
 	}
+}
+
+// isFirstRun reports whether an apply of the job would only be a dry run.
+func (r *runner) isFirstRun(ctx context.Context, j job) (bool, error) {
+	if r.Ledger == nil {
+		return true, nil
+	}
+	// A run of one plugin must not count as the dry run of another that is due at the same
+	// time. On z/OS, nothing is deleted without an opt-in, and backups should start at once.
+	plugin := j.task.Plugin
+	if j.onZOS() {
+		plugin = ""
+	}
+	observed, err := r.Ledger.LastObserved(ctx, j.target.Name, plugin)
+	if err != nil {
+		return false, err
+	}
+	return observed.IsZero(), nil
 }
 
 // planFirstRun makes a plan but blocks it, because the ledger has no record of the

@@ -51,6 +51,15 @@ func (r *runner) finishRunRecord(ctx context.Context, rec *record.Record) {
 	}
 }
 
+// completeRemedies covers the findings that were added after planning.
+func completeRemedies(jobs []job, results []record.Target) {
+	for i, j := range jobs {
+		for n, f := range results[i].Findings {
+			results[i].Findings[n] = f.CompleteRemedy(j.target)
+		}
+	}
+}
+
 // RecordedOutcome returns the outcome of t, which is one of the tasks in rec.
 func RecordedOutcome(rec record.Record, t record.Target) string {
 	outcome := taskOutcome(t, rec.IsDryRun(t))
@@ -259,7 +268,7 @@ func (r *runner) planFindings(j job, plan sdk.Plan) []finding.Finding {
 		if text, ok := strings.CutPrefix(f.Message, j.target.ManagerName()+": "); ok {
 			f.Message = j.target.Name + ": " + text
 		}
-		if f = f.ForPlatform(string(j.target.Platform)); !slices.Contains(unique, f) {
+		if f = f.CompleteRemedy(j.target); !slices.Contains(unique, f) {
 			unique = append(unique, f)
 		}
 	}

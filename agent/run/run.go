@@ -102,6 +102,10 @@ func (r *runner) plan(ctx context.Context) (record.Record, error) {
 		return rec, err
 	}
 	rec.Targets = r.forEachTarget(ctx, jobs, r.planTarget)
+	completeRemedies(jobs, rec.Targets)
+	for i, j := range jobs {
+		rec.Targets[i].NeedsFirstRun, _ = r.isFirstRun(ctx, j) // only advice depends on it
+	}
 	r.finishRunRecord(ctx, &rec)
 	return rec, cmp.Or(ctx.Err(), errIfNoUsablePlugin(jobs))
 }
@@ -167,6 +171,7 @@ func Run(ctx context.Context, opts Options) (record.Record, error) {
 			t.Findings = append(t.Findings, finding.ForTarget(t.Name, finding.PreviousRunUnfinished, "the previous run (%s) did not end normally", j.lease.TakenFrom))
 		}
 	}
+	completeRemedies(jobs, rec.Targets)
 	r.finishRunRecord(ctx, &rec)
 	err = FinishRun(ctx, r.Env(), rec)
 	for i, j := range jobs {

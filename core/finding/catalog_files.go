@@ -19,7 +19,7 @@ var fileCatalog = []Entry{
 	{Code: TraceRunning, Severity: Warning, BlocksDeletion: false,
 		Meaning: "MQ is writing trace files, which slows it down and fills the disk.",
 		Remedy:  "End the trace if it is no longer needed.",
-		IBMi:    "Run TRCMQM SET(*END).", Multiplatforms: "Run endmqtrc -a."},
+		IBMi:    "Run `TRCMQM SET(*END)`.", Multiplatforms: "Run `endmqtrc -a`."},
 	{Code: QueueUsesDisk, Severity: Info, BlocksDeletion: false,
 		Meaning: "A queue file is large, the dead-letter queue has messages, or an event or statistics queue is full.",
 		Remedy:  "Have an application read the queue, or limit it with CAPEXPRY or MAXFSIZE. mqhk never deletes messages."},

@@ -19,12 +19,11 @@ const (
 
 var structureCatalog = []Entry{
 	{Code: StructureFailed, Severity: Critical,
-		Meaning: "A structure or one of its shared message data sets has failed. mqhk does not recover it.",
-		Remedy:  "Name all failed structures in one RECOVER CFSTRUCT command. It discards their nonpersistent messages."},
+		Meaning: "A structure or one of its shared message data sets has failed. mqhk does not recover it, and deletes no archive log while a structure is failed.",
+		Remedy:  "Issue `RECOVER CFSTRUCT({object}) TYPE(NORMAL)`, naming all failed structures in one command. It discards nonpersistent messages."},
 	{Code: StructureError, Severity: Warning,
-		Meaning: "A structure is nearly full, a member cannot reach it or Db2, or a message reports an error in it or in a shared message data set. " +
-			"While the structure remains failed, this is critical and blocks deletion.",
-		Remedy: "Look up the message in IBM Documentation, correct the cause, and check DISPLAY CFSTATUS."},
+		Meaning: "A structure is nearly full, a member cannot reach it or Db2, or a message reports an error in it or in a shared message data set.",
+		Remedy:  "Look up the message in IBM Documentation, correct the cause, and check DISPLAY CFSTATUS."},
 	{Code: RecoverWouldFail, Severity: Critical,
 		Meaning: "RECOVER CFSTRUCT would fail, because something that it needs is missing.",
 		Remedy:  "Fix the cause and back up the structure now. A new backup does not need the older logs."},
@@ -33,7 +32,7 @@ var structureCatalog = []Entry{
 		Remedy:  "Collect the missing data, or fix the problem that the finding names."},
 	{Code: NeverBackedUp, Severity: Critical,
 		Meaning: "A recoverable structure has never been backed up.",
-		Remedy:  "Back it up: apply the cfbackup task, or issue BACKUP CFSTRUCT."},
+		Remedy:  "Back it up: apply the cfbackup task, or issue `BACKUP CFSTRUCT({object})`."},
 	{Code: BackupLate, Severity: Warning,
 		Meaning: "The last backup of a structure, or the last noted backup of a member's page sets, is older than twice the interval. " +
 			"For a structure, this is critical after a day (CSQE041E).",
@@ -43,7 +42,7 @@ var structureCatalog = []Entry{
 		Remedy:  "Correct the cause, then back up the structure again."},
 	{Code: BackupStuck, Severity: Critical,
 		Meaning: "A structure has been in use for twice backup_timeout, which blocks its backups and recoveries (CSQE101I, APAR PH63327).",
-		Remedy:  "If no backup is still writing log records, find the holder with D GRS,RES=(SYSZCSQE,*) and restart that queue manager."},
+		Remedy:  "If no backup is still writing log records, find the holder with `D GRS,RES=(SYSZCSQE,*)` and restart that queue manager."},
 	{Code: BackupBlocked, Severity: Warning,
 		Meaning: "A recoverable structure cannot be backed up in this run.",
 		Remedy:  "Remove the obstacle that the finding names."},

@@ -87,6 +87,10 @@ func Select(findings []Finding, subjects []Subject) []Finding {
 	return selected
 }
 
+// GroupMembers is the object of a finding that a z/OS target did not say who its members are.
+// That is the first query, so most other data is then missing too.
+const GroupMembers = "members and their states"
+
 // DataDisk is the object of a [DiskFilling] finding that deleting log cannot resolve.
 const DataDisk = "data disk"
 
@@ -94,7 +98,7 @@ const DataDisk = "data disk"
 func DataDiskFilling(target string, percent int) Finding {
 	return ForTarget(target, DiskFilling, "the file system with the queue files is %d%% full (QMFSUSE, DATFSUSE or df)", percent).
 		About(DataDisk).WithUsage(float64(percent)).
-		WithRemedy("Enlarge it, drain deep queues (CURFSIZE in DISPLAY QSTATUS), or remove old FDC and trace files. Deleting extents does not help.")
+		WithRemedy("Enlarge it, drain deep queues (CURFSIZE in DISPLAY QSTATUS), or remove old FDC and trace files. Deleting extents does not help. See docs/diagnostics.md#queues.")
 }
 
 // Measurement is a measured value. Its zero value means that nothing was measured.
@@ -174,18 +178,8 @@ func (f Finding) Blocking() Finding {
 	return f
 }
 
-// ForPlatform returns f with the catalog's advice for a platform ("ibmi", "multiplatforms" or "zos")
-// added to its remedy. A remedy that was set with [Finding.WithRemedy] is left as it is.
-func (f Finding) ForPlatform(platform string) Finding {
-	entry, _ := Lookup(f.Code)
-	advice := map[string]string{"ibmi": entry.IBMi, "multiplatforms": entry.Multiplatforms, "zos": entry.ZOS}[platform]
-	if advice != "" && f.Remedy == entry.Remedy {
-		f.Remedy += " " + advice
-	}
-	return f
-}
-
-// WithRemedy returns f with a remedy for this case instead of the catalog's.
+// WithRemedy returns f with a remedy for this case instead of the catalog's. See
+// [Finding.CompleteRemedy] for how to write a command.
 func (f Finding) WithRemedy(format string, args ...any) Finding {
 	f.Remedy = fmt.Sprintf(format, args...)
 	return f

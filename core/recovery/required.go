@@ -70,12 +70,33 @@ func (d *decider) checkNeededReadable() {
 		ranges, impact := d.describeImpact(mustRestore.lastIndex, guaranteed)
 		d.blockAndReport(finding.RestoreRequired, "%s: %s needed by %s, but only in a store, although %s guarantees recovery without a restore: %s",
 			d.QueueManager, mustRestore, ranges, d.rule.Strategy, impact)
+		if d.imagesReplaceRestore(mustRestore.lastIndex, guaranteed) {
+			d.findings[len(d.findings)-1].Remedy = imagesRemedy
+		}
 	}
 	if archived.count > 0 {
 		ranges, _ := d.describeImpact(archived.lastIndex, anyRecovery)
 		d.findings = append(d.findings, finding.New(finding.SegmentArchived,
 			"%s: %s in a store and must be restored before a recovery from %s", d.QueueManager, archived, ranges))
 	}
+}
+
+const imagesRemedy = "Do not restore them if the disk is short of space: only media recovery needs them, and new images end that. " +
+	"Keep the queue manager running and, when the queued messages fit in the log, run `{images}`. " +
+	"If an object is damaged before then, see docs/will-not-start.md."
+
+// imagesReplaceRestore reports whether media images can be recorded, and would make the segments
+// up to index i unnecessary. A restore could refill a disk that was freed by archiving them.
+func (d *decider) imagesReplaceRestore(i int, guaranteed func(RangeKind) bool) bool {
+	if d.inventoryBlocks || finding.Has(d.Findings, finding.ObjectDamaged) || d.recoveryStart(Restart) <= i {
+		return false
+	}
+	for kind := range d.rangesCovering(i, guaranteed) {
+		if kind != Media && kind != Published {
+			return false
+		}
+	}
+	return true
 }
 
 // describeImpact returns two phrases for a finding about segment i: the ranges that

@@ -33,7 +33,7 @@ func (pl *planner) recoveryFindings(s zos.Structure) []finding.Finding {
 	var found []finding.Finding
 	r := pl.readiness[s.Name]
 	if failure := pl.describeFailure(s); failure != "" {
-		remedy := fmt.Sprintf("Issue %s, naming all failed structures in one command. It discards the structure's nonpersistent messages.", recoverCommand(s))
+		remedy := fmt.Sprintf("Issue `%s`, naming all failed structures in one command. It discards the structure's nonpersistent messages.", recoverCommand(s))
 		if r.logBytes.Known {
 			remedy += fmt.Sprintf(" It reads %s of log in about %s.", humanize.BytesUp(r.logBytes.Value), humanize.Count(r.minutes(), "minute"))
 		}
@@ -64,7 +64,7 @@ func (pl *planner) usageFindings(s zos.Structure) []finding.Finding {
 		return nil
 	}
 	return []finding.Finding{pl.newFinding(finding.StructureError, s.Name, "it is %d%% full; at 100%%, puts fail with reason 2192", percent).
-		WithUsage(float64(percent)).WithRemedy("Drain its queues, or enlarge it (SETXCF START,ALTER).")}
+		WithUsage(float64(percent)).WithRemedy("Drain its queues, or enlarge it (SETXCF START,ALTER). See docs/zos.md#size-structures-and-data-sets.")}
 }
 
 // describeFailure says which part of a structure has failed, or returns "".
@@ -127,7 +127,7 @@ func (pl *planner) backupFindings(plan structurePlan) []finding.Finding {
 // codes X'C5', APAR PH56833, IBM technote 707913).
 func backupRemedy(e zos.Event) string {
 	remedies := map[string]string{
-		"00C50D00": "A shared message data set is unavailable (see CSQE222E). Issue START SMDSCONN(*) CFSTRUCT(" + e.Structure + ") CMDSCOPE(" + e.Member + ").",
+		"00C50D00": "A shared message data set is unavailable (see CSQE222E). Issue `START SMDSCONN(*) CFSTRUCT(" + e.Structure + ") CMDSCOPE(" + e.Member + ")`.",
 		"00C50006": "The member is not connected to Db2. Check Db2, or issue RESUME QMGR FACILITY(DB2).",
 		"00C50012": "The structure is full. Drain its queues or enlarge it.",
 		"00C50014": "Db2 returned an error. Check the CSQ5 messages.",
@@ -167,7 +167,7 @@ func (pl *planner) memberFindings() []finding.Finding {
 	for _, m := range pl.group.Members {
 		if m.Log.Suspended == zos.Yes {
 			found = append(found, pl.newFinding(finding.LogError, m.Name, "logging is suspended, which halts all its work").
-				WithSeverity(finding.Critical).WithRemedy("If the job that suspended logging has failed, issue RESUME QMGR LOG at the member's console."))
+				WithSeverity(finding.Critical).WithRemedy("If the job that suspended logging has failed, issue `RESUME QMGR LOG` at the member's console."))
 		}
 		if whyNoBackups(&m) == "" {
 			able = append(able, m.Name)

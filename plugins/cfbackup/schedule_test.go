@@ -61,7 +61,7 @@ func TestSchedule(t *testing.T) {
 		"RECOVER unknown":       {nil, structure(func(s *zos.Structure) { s.Defined.Recover = zos.FlagUnknown }), others, "backup-blocked APP1"},
 		"backup without RBA":    {nil, structure(func(s *zos.Structure) { s.Backup.End = zos.Position{} }), others, "could not be confirmed"},
 		"backup without member": {nil, structure(func(s *zos.Structure) { s.Backup.QueueManager = "" }), others, "could not be confirmed"},
-		"failed":                {nil, structure(func(s *zos.Structure) { s.Status = zos.Failed }), others, "Issue RECOVER CFSTRUCT(APP1) TYPE(NORMAL)"},
+		"failed":                {nil, structure(func(s *zos.Structure) { s.Status = zos.Failed }), others, "Issue `RECOVER CFSTRUCT(APP1) TYPE(NORMAL)"},
 		"data set failed":       {nil, func(g *zos.Group, _ *zos.Structure, _ *zos.Member) { g.DataSets[0].Status = zos.Failed }, others, "critical structure-failed APP1"},
 		"being recovered":       {nil, structure(func(s *zos.Structure) { s.Status = zos.InRecover }), others, "recover-would-fail APP1"},
 		"running":               {nil, message(zos.InBackup, "CSQE120I", time.Hour), others, "recoverability-unknown APP1"},

@@ -40,13 +40,14 @@ func (d *dataSet) checkAccess() {
 	}
 	switch {
 	case d.Status == zos.Failed || d.Access == "SUSPENDED":
-		d.add(d.newFinding(finding.StructureFailed, "the data set has STATUS(%s) ACCESS(%s)", d.Status, d.Access))
+		d.add(d.newFinding(finding.StructureFailed, "the data set has STATUS(%s) ACCESS(%s)", d.Status, d.Access).
+			WithRemedy("Issue `RECOVER CFSTRUCT(%s) TYPE(NORMAL)`, unless a recovery is running. It discards nonpersistent messages.", d.Structure))
 	case d.Access == "DISABLED":
 		d.add(d.newFinding(finding.DataSetUnavailable, "ACCESS(DISABLED)").
-			WithRemedy("When the data set is ready, issue RESET SMDS(%s) CFSTRUCT(%s) ACCESS(ENABLED).", d.Owner, d.Structure))
+			WithRemedy("When the data set is ready, issue `RESET SMDS(%s) CFSTRUCT(%s) ACCESS(ENABLED)`.", d.Owner, d.Structure))
 	case len(unusable) > 0:
 		d.add(d.newFinding(finding.DataSetUnavailable, "%s", strings.Join(unusable, ", ")).
-			WithRemedy("Remove the cause (see CSQE222E), then issue START SMDSCONN(%s) CFSTRUCT(%s) on those members.", d.Owner, d.Structure))
+			WithRemedy("Remove the cause (see CSQE222E), then issue `START SMDSCONN(%s) CFSTRUCT(%s)` on those members.", d.Owner, d.Structure))
 	}
 }
 
@@ -121,9 +122,9 @@ func (d *dataSet) growthRemedy() string {
 	switch {
 	case d.expandStatus == "MAXIMUM" || d.failure.ID == msgMaxExtents || d.headroom.isExhausted():
 	case d.expandStatus == "FAILED" || d.failure.ID != "":
-		return "Free space on its volumes or add volumes (IDCAMS ALTER ADDVOLUMES), then issue " + enable + "."
+		return "Free space on its volumes or add volumes (IDCAMS ALTER ADDVOLUMES), then issue `" + enable + "`."
 	case d.expands == zos.No:
-		return "Drain its queues, or issue " + enable + ". A data set never shrinks."
+		return "Drain its queues, or issue `" + enable + "`. A data set never shrinks."
 	}
 	return d.reallocateRemedy()
 }
@@ -135,7 +136,7 @@ func (d *dataSet) reallocateRemedy() string {
 
 func (d *dataSet) checkBuffers() {
 	if buffers, isShort := d.recommendBuffers(); isShort {
-		remedy := "Issue " + d.alterCommand("DSBUFS", buffers) + "."
+		remedy := "Issue `" + d.alterCommand("DSBUFS", buffers) + "`."
 		if buffers == d.buffers.Value {
 			remedy = "More buffers would exceed max_buffer_storage or MQ's limit. Ask your z/OS system programmer before you raise the setting."
 		}

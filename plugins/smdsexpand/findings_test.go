@@ -37,7 +37,7 @@ func TestPlan(t *testing.T) {
 		edits, want list
 	}{
 		"example": {nil, nil, list{"info data-set-filling APPSTR1/QMA1 {91 percent}", "warning data-set-expanded APPSTR1/QMA1 {112 count}",
-			"warning buffers-misconfigured APPSTR1/QMBK {12 count}", "Issue ALTER SMDS(QMBK) CFSTRUCT(APPSTR1) DSBUFS(112)",
+			"warning buffers-misconfigured APPSTR1/QMBK {12 count}", "Issue `ALTER SMDS(QMBK) CFSTRUCT(APPSTR1) DSBUFS(112)",
 			"APPSTR1/QMA1 filling", "APPSTR1/QMA2 ok", "extents:11 extents_left:112 extents_limit:123 forecast_blocks:", "!planned", "!critical"}},
 
 		"more buffers":           {alter, nil, list{"planned QMBK ALTER SMDS(QMBK) CFSTRUCT(APPSTR1) DSBUFS(112)", "!DSEXPAND(YES)"}},

@@ -69,7 +69,7 @@ func newRun(rec record.Record, t record.Target) *Run {
 	}
 	for _, f := range monitor.OfTasks(rec.DryRun, t).Findings {
 		if f.Severity > finding.Info {
-			r.Findings = append(r.Findings, Finding{t.Name, r.Task, r.ID, f})
+			r.Findings = append(r.Findings, Finding{Target: t.Name, Task: r.Task, Run: r.ID, Finding: f})
 		}
 	}
 	if observed, err := time.Parse(time.RFC3339, t.Observed); err == nil && t.Error == "" {
@@ -112,7 +112,7 @@ func LatestRuns(ctx context.Context, l *ledger.Ledger, target, name string, limi
 			r.Objects = t.Objects
 			for _, f := range t.Findings {
 				if f.Severity == finding.Info {
-					r.Info = append(r.Info, Finding{target, name, id, f})
+					r.Info = append(r.Info, Finding{Target: target, Task: name, Run: id, Finding: f})
 				}
 			}
 			runs = append(runs, r)
@@ -238,7 +238,7 @@ func (h *history) lostPolicy(name string) (finding.Finding, bool) {
 		return finding.Finding{}, false
 	}
 	f := finding.New(finding.RunOverdue, "%s used to be in mode apply, but no policy in the configuration manages the log of this target", name).About(name).
-		WithRemedy("Restore the policy file, correct its targets, or name it with --policy. If the target is gone, remove it from the configuration and run mqhk target retire.")
+		WithRemedy("Restore the policy file, correct its targets, or name it with --policy. If the target is gone, remove it from the configuration and run `mqhk target retire {target}`.")
 	if !wasScheduled {
 		f.Severity = finding.Warning
 	}

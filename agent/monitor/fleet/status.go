@@ -42,7 +42,7 @@ type Target struct {
 	Platform       mq.Platform            `json:"platform"`
 	OtherHost      bool                   `json:"other_host,omitempty"` // an agent on another host runs its tasks
 	State          monitor.State          `json:"state"`
-	Findings       []Finding              `json:"findings"` // critical ones, then warnings
+	Findings       []Finding              `json:"findings"` // one for each cause: critical ones, then warnings
 	Promises       []monitor.Verdict      `json:"promises"`
 	Recoverability monitor.Recoverability `json:"recoverable"`
 	// Observed is the time of the last watch, and Now the present time by the same clock.
@@ -65,14 +65,6 @@ type Task struct {
 	Counters     Counters     `json:"-"`
 }
 
-// Finding is a finding and its origin.
-type Finding struct {
-	Target string `json:"target,omitempty"`
-	Task   string `json:"task,omitempty"`
-	Run    string `json:"run,omitempty"` // ID of the run that reported it
-	finding.Finding
-}
-
 func stateOf(findings []Finding, hasRun bool) monitor.State {
 	worst := finding.Info
 	for _, f := range findings {
@@ -84,7 +76,7 @@ func stateOf(findings []Finding, hasRun bool) monitor.State {
 // Add adds findings that are not about one target, and updates the state.
 func (s *Status) Add(findings ...finding.Finding) {
 	for _, f := range findings {
-		s.Findings = append(s.Findings, Finding{Finding: f})
+		s.Findings = append(s.Findings, Finding{Finding: f.CompleteRemedy(mq.Target{})})
 	}
 	deciding := s.Findings
 	if len(s.Targets) > 0 {
@@ -108,7 +100,7 @@ func (f *Fleet) evaluate(now time.Time) []*Target {
 	}
 	for _, watch := range f.missingTargets() {
 		t := &Target{Name: watch.Target, Platform: watch.Platform, Tasks: []Task{}}
-		t.assess(monitor.Evidence{Now: now, Watch: watch})
+		t.assess(mq.Target{Name: t.Name, Platform: t.Platform}, monitor.Evidence{Now: now, Watch: watch})
 		targets = append(targets, t)
 	}
 	if len(f.histories)+len(f.watches) == 0 { // probably the wrong ledger, which is one problem and not one for each target
@@ -182,7 +174,7 @@ func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, now time.
 	for _, alarm := range alarms {
 		t.Findings = append(t.Findings, Finding{Target: t.Name, Finding: alarm})
 	}
-	t.assess(evidence)
+	t.assess(target, evidence)
 	if len(alarms) > 0 && t.Recoverability == monitor.RecoverableAfterRestore { // a store has failed
 		t.Recoverability = monitor.RecoverabilityUnknown
 	}
@@ -190,7 +182,7 @@ func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, now time.
 }
 
 // assess completes t, which has the findings of its tasks, from the evidence.
-func (t *Target) assess(evidence monitor.Evidence) {
+func (t *Target) assess(target mq.Target, evidence monitor.Evidence) {
 	findings := []Finding{}
 	var reported []finding.Finding
 	for _, f := range t.Findings {
@@ -203,8 +195,10 @@ func (t *Target) assess(evidence monitor.Evidence) {
 	for _, f := range assessment.Findings {
 		findings = append(findings, Finding{Target: t.Name, Finding: f})
 	}
-	slices.SortStableFunc(findings, func(a, b Finding) int { return monitor.CompareFindings(a.Finding, b.Finding) })
-	t.Findings = findings
+	for i, f := range findings {
+		findings[i].Finding = f.CompleteRemedy(target)
+	}
+	t.Findings = Group(findings)
 	t.State = stateOf(findings, true)
 	t.Promises = assessment.Verdicts
 	t.Recoverability = assessment.Recoverability

@@ -87,7 +87,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 			continue
 		}
 		states[target.State]++
-		out.findings(target.Findings)
+		out.findings(fleet.Ungroup(target.Findings...))
 		for _, task := range target.Tasks {
 			out.task(target.Name, task, now)
 			for i, outcome := range fleet.Outcomes { // also zeros, so that increase() sees the first run

@@ -163,7 +163,8 @@ func (c *channel) compare(config policies.Channel, status fleet.Status, isStoppi
 		if t.OtherHost {
 			continue
 		}
-		findings, complete[[2]string{t.Name}] = append(findings, t.Findings...), true
+		findings = append(findings, fleet.Ungroup(t.Findings...)...)
+		complete[[2]string{t.Name}] = true
 		for _, task := range t.Tasks {
 			if task.Mode != "" {
 				complete[[2]string{t.Name, task.Name}] = task.LastRun != nil && task.LastRun.Complete
@@ -174,28 +175,26 @@ func (c *channel) compare(config policies.Channel, status fleet.Status, isStoppi
 	if slices.Contains(config.On, policies.OnWarning) {
 		lowest, ended = finding.Warning, " is no longer reported."
 	}
-	now, current, changes := time.Now(), map[ledger.NotifiedKey]finding.Severity{summaryKey: lowest}, entries{}
-	for _, f := range findings { // those of a target are sorted worst first
+	// A finding that was sent has not ended if it is now listed under a cause. Those that this
+	// channel does not send are left out before grouping, so that they hide nothing.
+	current := map[ledger.NotifiedKey]bool{summaryKey: true}
+	var wanted []fleet.Finding
+	for _, f := range findings {
 		_, isOwn := complete[[2]string{f.Target, f.Task}]
 		if !isOwn || f.Severity < lowest || f.Object == AlarmName(c.name) {
 			continue
 		}
-		e := newEvent(f)
-		key := ledger.NotifiedKey{Target: e.Target, Task: e.Task, Code: string(e.Code), Object: e.Object}
-		if f.Severity < current[key] {
-			continue
-		}
-		current[key] = f.Severity
-		old := cmp.Or(c.sent[key], &ledger.Notified{})
-		isDue := old.Event != string(e.Type) || config.Remind > 0 && now.Sub(old.At) >= config.Remind
-		if isDue && slices.Contains(config.On, e.Type) && (f.Code != finding.TaskFailed || !c.daemon.IsRetrying(f.Target, f.Task)) {
-			e.Since = old.Since
-			events, changes[key] = append(events, e), &ledger.Notified{NotifiedKey: key, Since: cmp.Or(old.Since, now), At: now, Event: string(e.Type)}
+		current[problemKey(keyOf(f))] = true
+		isRetrying := f.Code == finding.TaskFailed && c.daemon.IsRetrying(f.Target, f.Task)
+		if !isRetrying && slices.Contains(config.On, policies.Event(f.Severity.String())) {
+			wanted = append(wanted, f)
 		}
 	}
-	for key, old := range c.sent {
+	events, changes = c.dueEvents(fleet.Group(wanted), config.Remind)
+	for _, key := range slices.SortedFunc(maps.Keys(c.sent), compareKeys) {
+		old := c.sent[key]
 		// Another agent may have seen the problem after this status was derived.
-		if old == nil || current[key] >= lowest || status.Err != nil || status.Time.Before(old.At) {
+		if old == nil || current[problemKey(key)] || status.Err != nil || status.Time.Before(old.At) {
 			continue
 		}
 		if !complete[[2]string{key.Target, key.Task}] && (key.Target == "" || !status.IsRetired(key.Target)) {
@@ -204,10 +203,62 @@ func (c *channel) compare(config policies.Channel, status fleet.Status, isStoppi
 		changes[key] = nil
 		if slices.Contains(config.On, policies.OnResolved) {
 			f := finding.Finding{Code: finding.Code(key.Code), Object: key.Object, Message: cmp.Or(key.Object, "This") + ended}
-			events = append(events, Event{policies.OnResolved, fleet.Finding{Target: key.Target, Task: key.Task, Finding: f}, old.Since})
+			events = append(events, Event{Type: policies.OnResolved, Finding: fleet.Finding{Target: key.Target, Task: key.Task, Finding: f}, Since: old.Since})
 		}
 	}
 	return events, changes
+}
+
+// dueEvents returns the events for the causes that are new, have another severity, or need a reminder.
+func (c *channel) dueEvents(causes []fleet.Finding, remind time.Duration) ([]Event, entries) {
+	sent := entries{} // by problemKey
+	for key, n := range c.sent {
+		other := sent[problemKey(key)]
+		if n != nil && (other == nil || n.At.After(other.At)) {
+			sent[problemKey(key)] = n
+		}
+	}
+	var events []Event
+	changes := entries{}
+	worst := map[ledger.NotifiedKey]finding.Severity{}
+	now := time.Now()
+	for _, f := range causes { // those of a target are sorted worst first
+		key := problemKey(keyOf(f))
+		if f.Severity < worst[key] {
+			continue
+		}
+		worst[key] = f.Severity
+		e := newEvent(f)
+		if sent[key] == nil {
+			sent[key] = &ledger.Notified{NotifiedKey: keyOf(f)}
+		}
+		old := sent[key]
+		isDue := old.Event != string(e.Type) || remind > 0 && now.Sub(old.At) >= remind
+		if !isDue {
+			continue
+		}
+		e.Task = old.Task // receivers match events by it, whichever task reports the problem now
+		e.Since = old.Since
+		events = append(events, e)
+		changes[old.NotifiedKey] = &ledger.Notified{NotifiedKey: old.NotifiedKey, Since: cmp.Or(old.Since, now), At: now, Event: string(e.Type)}
+	}
+	return events, changes
+}
+
+func keyOf(f fleet.Finding) ledger.NotifiedKey {
+	return ledger.NotifiedKey{Target: f.Target, Task: f.Task, Code: excerpt(string(f.Code)), Object: excerpt(f.Object)}
+}
+
+func compareKeys(a, b ledger.NotifiedKey) int {
+	return cmp.Or(cmp.Compare(a.Task, b.Task), cmp.Compare(a.Code, b.Code), cmp.Compare(a.Object, b.Object))
+}
+
+// problemKey is equal for the copies of a finding that several tasks report.
+func problemKey(key ledger.NotifiedKey) ledger.NotifiedKey {
+	if key.Object != "" { // without one, two tasks may mean different things
+		key.Task = ""
+	}
+	return key
 }
 
 // send delivers a message and clears the channel's alarm.

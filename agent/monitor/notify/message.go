@@ -40,6 +40,7 @@ const (
 	maxTargets    = 5  // in a paragraph
 	maxMessages   = 3  // in a paragraph
 	maxExcerpt    = 500
+	maxRemedy     = 700 // the longest of the catalog, with the longest names
 	maxReports    = 3
 	maxReportSize = 5 << 20 // of all attachments; mail servers often reject more than 10 MB
 )
@@ -67,9 +68,20 @@ type Event struct {
 }
 
 func newEvent(f fleet.Finding) Event {
-	f.Code, f.Object = finding.Code(excerpt(string(f.Code))), excerpt(f.Object)
-	f.Message, f.Remedy = excerpt(strings.TrimPrefix(f.Message, f.Target+": ")), excerpt(f.Remedy)
-	return Event{Type: policies.Event(f.Severity.String()), Finding: f}
+	e := Event{Type: policies.Event(f.Severity.String()), Finding: excerptFinding(f)}
+	for _, alike := range repeat.Group(f.Effects(), func(f fleet.Finding) finding.Code { return f.Code }) {
+		e.Related = append(e.Related, excerptFinding(alike[0])) // one for each code limits the size
+	}
+	return e
+}
+
+func excerptFinding(f fleet.Finding) fleet.Finding {
+	f.Code = finding.Code(excerpt(string(f.Code)))
+	f.Object = excerpt(f.Object)
+	f.Message = excerpt(strings.TrimPrefix(f.Message, f.Target+": "))
+	f.Remedy = truncate(f.Remedy, maxRemedy)
+	f.Related = nil
+	return f
 }
 
 // attachment is the HTML report of a run on one target.
@@ -99,9 +111,8 @@ func newMessage(messageType string, config policies.Channel, title string, event
 	if intro != "" {
 		paragraphs = append(paragraphs, intro)
 	}
-	slices.SortFunc(events, func(a, b Event) int {
-		return cmp.Or(cmp.Compare(a.Target, b.Target), cmp.Compare(a.Task, b.Task), cmp.Compare(a.Code, b.Code), cmp.Compare(a.Object, b.Object))
-	})
+	// The events of a target stay in the order of mqhk status.
+	slices.SortStableFunc(events, func(a, b Event) int { return cmp.Compare(a.Target, b.Target) })
 	for _, eventType := range eventTypes {
 		ofType := slices.DeleteFunc(slices.Clone(events), func(e Event) bool { return e.Type != eventType })
 		m.Counts[eventType] = len(ofType)
@@ -175,8 +186,19 @@ func paragraph(group []Event, config policies.Channel) string {
 	if len(group) > maxMessages {
 		lines = append(lines, "and "+humanize.Comma(len(group)-maxMessages)+" more")
 	}
-	if first.Remedy != "" {
-		lines = append(lines, "What to do: "+first.Remedy)
+	// A command names its target and object, so each message may have its own.
+	for _, remedy := range repeat.Distinct(group[:min(len(group), maxMessages)], func(e Event) string { return e.Remedy }) {
+		if remedy != "" {
+			lines = append(lines, "What to do: "+remedy)
+		}
+	}
+	var related []fleet.Finding
+	for _, e := range group {
+		related = append(related, e.Related...)
+	}
+	if len(related) > 0 {
+		codes := repeat.Distinct(related, func(f fleet.Finding) string { return string(f.Code) })
+		lines = append(lines, "Related: "+excerpt(strings.Join(codes, ", "))+" (see mqhk status)")
 	}
 	if !first.Since.IsZero() {
 		lines = append(lines, "First seen: "+formatTime(first.Since, config))
@@ -203,10 +225,12 @@ func formatTime(t time.Time, config policies.Channel) string {
 }
 
 // excerpt returns untrusted text as one printable line of limited length.
-func excerpt(text string) string {
+func excerpt(text string) string { return truncate(text, maxExcerpt) }
+
+func truncate(text string, limit int) string {
 	text = report.Printable(strings.ReplaceAll(strings.TrimSpace(text), "\n", "; "))
-	if len(text) > maxExcerpt {
-		return text[:maxExcerpt] + "..."
+	if len(text) > limit {
+		return text[:limit] + "..."
 	}
 	return text
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -57,7 +58,7 @@ func newSummary(ctx context.Context, l *ledger.Ledger, config policies.Channel, 
 	for _, t := range status.Targets {
 		findings, selected[t.Name] = append(findings, t.Findings...), true
 		if t.State == monitor.Unknown {
-			findings = append(findings, fleet.Finding{Target: t.Name, Finding: finding.New(finding.RunOverdue, "no task has run yet").WithSeverity(finding.Warning)})
+			findings = append(findings, fleet.Finding{Target: t.Name, Finding: finding.New(finding.RunOverdue, "no task has run yet").WithSeverity(finding.Warning).CompleteRemedy(mq.Target{})})
 		}
 	}
 	// A large fleet has too many runs in a day to hold them all in memory.

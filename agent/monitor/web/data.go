@@ -138,7 +138,8 @@ func (h *handler) fleet(r *http.Request) (data fleetData, err error) {
 
 type targetData struct {
 	targetSummary
-	Findings      []fleet.Finding      `json:"findings"`                // also the informational ones
+	Findings      []fleet.Finding      `json:"findings"` // also the informational ones
+	Info          []fleet.Finding      `json:"-"`
 	Probes        []record.Object      `json:"probes,omitempty"`        // of the FDC files
 	Configuration []record.Object      `json:"configuration,omitempty"` // its latest backup and changes
 	Graphs        []chart.Graph        `json:"-"`
@@ -154,7 +155,6 @@ func (h *handler) target(r *http.Request) (data targetData, err error) {
 		return data, cmp.Or[error](status.Err, errorf(http.StatusNotFound, "target %q is not in this agent's configuration", name))
 	}
 	data = targetData{targetSummary: summarize(status.Targets[i]), Runs: []*fleet.Run{}, NextRuns: map[string]time.Time{}, Notices: status.Findings}
-	data.Findings = slices.Clone(data.Target.Findings)
 	for _, task := range data.Tasks {
 		runs, err := fleet.LatestRuns(r.Context(), h.daemon.Ledger(), name, task.Name, runsPerTask)
 		if err != nil {
@@ -163,7 +163,8 @@ func (h *handler) target(r *http.Request) (data targetData, err error) {
 		if len(runs) == 0 {
 			continue
 		}
-		data.Runs, data.Findings = append(data.Runs, runs...), append(data.Findings, runs[0].Info...)
+		data.Runs = append(data.Runs, runs...)
+		data.Info = append(data.Info, runs[0].Info...)
 		for _, o := range runs[0].Objects {
 			switch o.Kind {
 			case "probe":
@@ -173,6 +174,8 @@ func (h *handler) target(r *http.Request) (data targetData, err error) {
 			}
 		}
 	}
+	data.Info = fleet.Group(data.Info)
+	data.Findings = append(slices.Clone(data.Target.Findings), data.Info...)
 	slices.SortStableFunc(data.Runs, func(a, b *fleet.Run) int { return cmp.Compare(b.ID, a.ID) })
 	for _, task := range h.daemon.Tasks() {
 		if next := task.Upcoming(time.Now(), 1); len(next) > 0 && slices.ContainsFunc(data.Tasks, func(t fleet.Task) bool { return t.Name == task.Name }) {

@@ -41,6 +41,8 @@ var templates = sync.OnceValue(func() *template.Template {
 		"count":      humanize.Count[int],
 		"add":        func(a, b int) int { return a + b },
 		"join":       func(items []string) string { return strings.Join(items, ", ") },
+		"split":      strings.Split,
+		"isOdd":      func(n int) bool { return n%2 == 1 },
 		"targetURL":  targetURL,
 		"pathEscape": url.PathEscape,
 		"statusText": http.StatusText,

@@ -181,7 +181,9 @@ func (r *logReader) verifyControlFile(hasControlFile, pathReported bool) {
 	case parseErr != nil:
 		r.AddFinding(finding.ResponseInvalid, "%s: %v", q, parseErr)
 	case !hasControlFile && !slices.ContainsFunc(files, func(f observe.ListedFile) bool { return isLogControlFile(f, parent) }):
-		r.AddFinding(finding.LogNotIdentified, "%s is neither in %s nor in %s", controlFile, r.facts.Log.Directory, parent)
+		r.Report(finding.New(finding.LogNotIdentified, "%s is neither in %s nor in %s", controlFile, r.facts.Log.Directory, parent).
+			WithRemedy("Check that this is the log directory. If the file was moved, move it back; never use that of another queue manager. " +
+				"If it is lost, see docs/will-not-start.md#if-there-is-no-copy."))
 	}
 	for _, f := range files {
 		if f.Name == name {

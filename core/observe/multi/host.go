@@ -87,12 +87,16 @@ func (r *logReader) checkRunning() {
 		return
 	}
 	f := finding.New(finding.QueueManagerNotRunning, "the queue manager is not running on this host: %s", reason)
-	if !r.Target.HACluster && r.lacksData(dspmqState) {
+	if r.Target.HACluster {
+		f = f.WithRemedy("Start it through the HA cluster, unless it was stopped on purpose.")
+	} else if r.lacksData(dspmqState) {
 		f = f.WithRemedy("Mount or restore the disk that holds %s. "+
 			"If this host is a passive node of an HA cluster, set ha_cluster = true in the queue_manager block.", r.settings.path)
 	}
 	r.Report(f)
 }
+
+const instancesRemedy = "Start the missing instances; `dspmq -m {manager} -o all -x` shows those that run. Native HA needs a majority of them."
 
 // endedHint returns text that explains an "Ended" state, so that the operator does not
 // look for another host. For other states it returns "".
@@ -190,7 +194,7 @@ func (r *logReader) reportStandby() {
 	listsInstances := false
 	for _, o := range r.instances {
 		if quorum := observe.Attribute(o, "QUORUM"); quorumSeverity(quorum) == finding.Critical {
-			r.AddFinding(finding.QueueManagerNotRunning, "no instance can be active: dspmq reports QUORUM(%s)", quorum)
+			r.Report(finding.New(finding.QueueManagerNotRunning, "no instance can be active: dspmq reports QUORUM(%s)", quorum).WithRemedy(instancesRemedy))
 			return
 		}
 		for _, a := range o.Attributes {
@@ -202,7 +206,7 @@ func (r *logReader) reportStandby() {
 	}
 	// A recovery group has a leader instead of an active instance.
 	if listsInstances && !slices.Contains(roles, "active") && !slices.Contains(roles, "leader") {
-		r.AddFinding(finding.QueueManagerNotRunning, "no instance is active: dspmq lists only %s", strings.Join(slices.Compact(roles), ", "))
+		r.Report(finding.New(finding.QueueManagerNotRunning, "no instance is active: dspmq lists only %s", strings.Join(slices.Compact(roles), ", ")).WithRemedy(instancesRemedy))
 		return
 	}
 	r.AddFinding(finding.Standby, "this host does not have the active instance: %s", r.facts.Log.NotRunningReason)

@@ -43,8 +43,12 @@ func (g *Group) FailedMembers() []finding.Finding {
 		if m.Status != MemberFailed {
 			continue
 		}
+		start := "START QMGR with its command prefix"
+		if m.Prefix != "" {
+			start = "`" + m.Prefix + " START QMGR`"
+		}
 		f := finding.ForTarget(g.Name, finding.QueueManagerNotRunning, "%s: it has ended abnormally", m.Name).
-			About(m.Name).WithRemedy("Find the cause in its job log, and issue START QMGR.")
+			About(m.Name).WithRemedy("Find the cause in its job log, and issue %s at the console.", start)
 		f.BlocksDeletion = false // its BSDS shows which logs it needs
 		findings = append(findings, f)
 	}

@@ -46,7 +46,7 @@ func (g *Group) Failures() []finding.Finding {
 		}
 		switch {
 		case g.isUnresolved(newest[k]) && f.Code == finding.StructureError:
-			f = f.Blocking() // its recovery may read any log
+			f = finding.New(finding.StructureFailed, "%s", f.Message).About(e.Structure).Blocking() // its recovery may read any log
 		case g.isUnresolved(newest[k]): // deleting archive logs may be what lets the offload succeed
 			f.Severity = finding.Critical
 		case !e.At.IsZero() && g.Now.Sub(e.At.Time) > recentFailureAge:

@@ -76,7 +76,7 @@ func TestFailures(t *testing.T) {
 		"an old error is unresolved":            {"2026-05-01 " + offloadFailed, oneLogWaiting, "critical log-error"},
 		"an unknown error without a time":       {"CSQJ999E !QMA1 X\n", nil, "warning log-error"},
 		"one log copy is inactive":              {"CSQJ004I !QMA1 ACTIVE LOG COPY 2 INACTIVE\n", nil, "warning log-error"},
-		"structure failed":                      {structureFailed, statusFailed, "critical structure-error"},
+		"structure failed":                      {structureFailed, statusFailed, "critical structure-failed"},
 		"structure recovered":                   {structureFailed, nil, "warning structure-error"},
 		"a shared message data set failed":      {"CSQE241I !QMA1 SMDS(QMA1) CFSTRUCT(APPSTR1) now has STATUS(FAILED)\n", nil, "warning structure-error"},
 		"normal startup":                        {"CSQE007I !QMA1 EEPLDISCFAILCONNECTION event received for structure APPSTR1\n", nil, ""},

@@ -19,7 +19,7 @@ func (r *reader) readMembers() {
 	for _, name := range r.target.Members {
 		r.members[name] = &Member{Name: name, Status: MemberUnknown}
 	}
-	response, ok := r.queryAny("members and their states", "DISPLAY GROUP", finding.NoResponse)
+	response, ok := r.queryAny(finding.GroupMembers, "DISPLAY GROUP", finding.NoResponse)
 	if ok {
 		r.checkReportsComplete(r.target.Name, "DISPLAY GROUP", response)
 		r.parseGroupReport(response)

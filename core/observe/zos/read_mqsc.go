@@ -78,7 +78,14 @@ func (r *reader) queryAny(subject, text string, missingCode finding.Code) (mqsc.
 			// some of the objects.
 			response := mergeReplies(replies)
 			if replies.Failed && (isRequired || !hasObjects(replies)) {
-				r.report(finding.New(finding.ResponseInvalid, "MQSC %s: %s ended abnormally%s", name, text, failureReason(response)).About(name))
+				f := finding.New(finding.ResponseInvalid, "MQSC %s: %s ended abnormally%s", name, text, failureReason(response)).About(name)
+				if subject == finding.GroupMembers {
+					f.Object = subject
+				}
+				if slices.ContainsFunc(response.Messages, func(m mqsc.Message) bool { return m.Is("CSQM294") }) {
+					f.Remedy = "Start Db2, or restore the members' connection to it. Then `DISPLAY GROUP` shows each member's connection."
+				}
+				r.report(f)
 			}
 			if isRequired {
 				r.checkDuplicateAttributes(text, response)

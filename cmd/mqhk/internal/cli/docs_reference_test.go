@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
@@ -80,7 +81,7 @@ Alerts and scripts can match on the code. [CHANGELOG.md](../../CHANGELOG.md) lis
 | info | No action is needed. |
 
 Severity does not decide whether deletion is blocked. This page gives the default of both for each code; a report may show another.
-A third-party plugin documents its own codes.
+A report has the real names in place of QM and NAME. A third-party plugin documents its own codes.
 `
 
 func TestReferenceFindings(t *testing.T) {
@@ -101,12 +102,17 @@ func TestReferenceFindings(t *testing.T) {
 		if entry.BlocksDeletion {
 			effect += "; blocks deletion"
 		}
-		fmt.Fprintf(&page, "\n## %s\n\n**%s.** %s\n\n%s\n", entry.Code, effect, markdownText(entry.Meaning), markdownText(entry.Remedy))
-		for _, advice := range [][2]string{{"IBM i", entry.IBMi}, {"Multiplatforms", entry.Multiplatforms}, {"z/OS", entry.ZOS}} {
-			if advice[1] != "" {
-				fmt.Fprintf(&page, "\n- %s: %s\n", advice[0], markdownText(advice[1]))
+		fmt.Fprintf(&page, "\n## %s\n\n**%s.** %s\n\n%s\n", entry.Code, effect, markdownText(entry.Meaning), markdownText(exampleRemedy(entry.Remedy, "")))
+		advice := map[mq.Platform]string{mq.IBMi: entry.IBMi, mq.Multiplatforms: entry.Multiplatforms, mq.ZOS: entry.ZOS}
+		for _, platform := range []mq.Platform{mq.IBMi, mq.Multiplatforms, mq.ZOS} {
+			if advice[platform] != "" {
+				fmt.Fprintf(&page, "\n- %s: %s\n", platform.DisplayName(), markdownText(exampleRemedy(advice[platform], platform)))
 			}
 		}
 	}
 	checkReferencePage(t, "findings.md", "Findings", "the catalog in core/finding", page.String())
+}
+
+func exampleRemedy(remedy string, platform mq.Platform) string {
+	return finding.ExpandRemedy(remedy, mq.Target{Name: "QM", Platform: platform}, "NAME")
 }

@@ -37,7 +37,7 @@ func (a *app) statusCommand() *cobra.Command {
 		Use:   "status",
 		Short: "Show the health of each target, and what to do about its findings",
 		Long: `Show one row for each target, worst first, followed by holds, actions without a
-known outcome, the agents, and all warnings and critical findings. The dashboard,
+known outcome, the agents, and the problems, grouped by cause. The dashboard,
 metrics and notifications show the same findings. Only the ledger and the
 configuration are read; no system is queried. Times are in UTC.
 
@@ -58,7 +58,7 @@ With --max-age or --fail-on, a ledger without any run or agent is critical too.`
 	a.addPolicyFlag(cmd, &opts.Policies)
 	addTargetFlag(cmd, &opts.Targets)
 	addEstateFlag(cmd, &opts.Source)
-	cmd.Flags().BoolVarP(&opts.verbose, "verbose", "v", false, "also show the promises and the tasks of each target")
+	cmd.Flags().BoolVarP(&opts.verbose, "verbose", "v", false, "also show the promises and the tasks of each target, and every related finding")
 	cmd.Flags().StringVar(&opts.maxAge, "max-age", "", "a task is also overdue without a successful run within `DURATION`, such as 26h or 2d")
 	cmd.Flags().StringVar(&opts.failOn, "fail-on", "critical", "exit with status 3 for findings of this `SEVERITY` or higher: warning, critical or never")
 	return cmd
@@ -182,18 +182,18 @@ func writeStatus(out *cliutil.Text, status service.Status, verbose bool) {
 	for _, a := range status.Agents {
 		out.Printf("agent %d on %s (mqhk %s): %s, last heartbeat %s\n", a.PID, report.Printable(a.Host), report.Printable(a.Version), a.State, formatAge(a.LastSeen))
 	}
-	writeStatusFindings(out, findings)
+	writeStatusFindings(out, findings, verbose)
 }
 
-// writeStatusFindings writes a line for each finding, except that similar ones share a line,
-// and each remedy once.
-func writeStatusFindings(out *cliutil.Text, findings []fleet.Finding) {
+// writeStatusFindings writes a line for each cause, except that similar ones share a line,
+// and each remedy once, followed by the effects.
+func writeStatusFindings(out *cliutil.Text, findings []fleet.Finding, verbose bool) {
 	slices.SortStableFunc(findings, func(a, b fleet.Finding) int { return monitor.CompareFindings(a.Finding, b.Finding) })
 	for _, related := range repeat.Group(findings, func(f fleet.Finding) string { return f.Severity.String() + f.Remedy }) {
 		out.Printf("\n")
 		for _, similar := range repeat.Group(related, func(f fleet.Finding) [3]string { return [3]string{f.Target, f.Task, repeat.Pattern(f.Message)} }) {
 			f := similar[0]
-			text := strings.TrimSpace(fmt.Sprint(f.Code, " ", f.Target, " ", f.Task)) + ": " + strings.TrimPrefix(f.Message, f.Target+": ")
+			text := strings.TrimSpace(fmt.Sprint(f.Code, " ", f.Target, " ", f.Tasks())) + ": " + strings.TrimPrefix(f.Message, f.Target+": ")
 			if len(similar) > 1 {
 				text += fmt.Sprintf(" (and %d similar)", len(similar)-1)
 			}
@@ -205,6 +205,23 @@ func writeStatusFindings(out *cliutil.Text, findings []fleet.Finding) {
 		if remedy := related[0].Remedy; remedy != "" {
 			out.Printf("  %s\n", report.Printable(remedy))
 		}
+		for _, f := range related {
+			writeEffects(out, f, verbose)
+		}
+	}
+}
+
+func writeEffects(out *cliutil.Text, cause fleet.Finding, verbose bool) {
+	var lines []string
+	if verbose {
+		for _, effect := range cause.Effects() {
+			lines = append(lines, effect.Line()+" ("+effect.Severity.String()+")")
+		}
+	} else {
+		lines = cause.EffectSummary()
+	}
+	for _, line := range lines {
+		out.Printf("    also on %s: %s\n", report.Printable(cause.Target), report.Printable(strings.ReplaceAll(line, "\n", "; ")))
 	}
 }
 

@@ -66,6 +66,9 @@ func TestUnusableBackupBlocksDeletion(t *testing.T) {
 	tests = append(tests, retentionCase{name: "backup NOTFOUND", change: changeBackup(func(b *zos.Backup) { b.Status = zos.NotFound })})
 	for _, test := range tests {
 		test.kept, test.findings = "QMA1 -, QMBK -", string(finding.BackupUnusable)
+		if test.name == "structure FAILED" || test.name == "CSQSYSAPPL has failed" {
+			test.findings = string(finding.StructureFailed)
+		}
 		test.run(t)
 	}
 }

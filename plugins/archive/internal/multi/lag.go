@@ -56,7 +56,7 @@ func (p planner) lagFindings(ctx context.Context) []finding.Finding {
 	}
 	if queues := p.queuesWithoutImage(ctx, mediaLags); len(queues) > 0 {
 		found = append(found, finding.New(finding.RecoveryPointPinned, "%s: queues with no media image since the oldest extent: %s", name, strings.Join(queues, ", ")).
-			WithRemedy("Record an image of each: rcdmqimg -m QM -t qlocal QUEUE.").WithSeverity(finding.Warning))
+			WithRemedy("If their messages fit in the log, run `{images}`.").WithSeverity(finding.Warning))
 	}
 	return found
 }

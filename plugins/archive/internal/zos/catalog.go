@@ -53,16 +53,18 @@ func (p *planner) uncataloguedFindings(log *archives.Log) []finding.Finding {
 		}
 	}
 	var found []finding.Finding
-	add := func(severity finding.Severity, names []string, consequence string) {
+	add := func(severity finding.Severity, names []string, consequence, remedy string) {
 		if n := len(names); n > 0 {
 			found = append(found, p.findingWithSeverity(severity, finding.SegmentAtRisk, "%s: %s in the BSDS but not catalogued: %s", log.Member, dataSetsAre(n, names[0], names[n-1]), consequence).
-				About(log.Member).WithRemedy("Find out who deleted or renamed them, and restore them from the other copy. If neither is readable, back up the structures and page sets now."))
+				About(log.Member).WithRemedy("%s", remedy))
 		}
 	}
-	add(finding.Critical, lost, "this range is needed for recovery and has no other readable copy")
-	add(finding.Warning, oneCopyLeft, "this range is needed for recovery and has only one copy left")
-	add(finding.Warning, onlyInActiveLog, "this range exists only in active log data sets, which will be overwritten")
-	add(finding.Info, unneeded, "this range is not needed for recovery")
+	const restore = "Restore and catalog them, or else back up the structures and page sets now. " +
+		"If no run in `mqhk history --target {target}` deleted them, find out what did. See docs/will-not-start.md#zos."
+	add(finding.Critical, lost, "this range is needed for recovery and has no other readable copy", restore)
+	add(finding.Warning, oneCopyLeft, "this range is needed for recovery and has only one copy left", restore)
+	add(finding.Warning, onlyInActiveLog, "this range exists only in active log data sets, which will be overwritten", restore)
+	add(finding.Info, unneeded, "this range is not needed for recovery", "No action needed. The BSDS still lists an archive log after it is deleted.")
 	return found
 }
 

@@ -48,12 +48,12 @@ func TestDeletionBlocked(t *testing.T) {
 		code   finding.Code
 	}{
 		"a structure was never backed up":            {setBackupStatus(observezos.None), finding.BackupUnusable},
-		"a structure backup failed":                  {setBackupStatus(observezos.Failed), finding.BackupUnusable},
+		"a structure backup failed":                  {setBackupStatus(observezos.Failed), finding.StructureFailed},
 		"a structure is being backed up":             {setBackupStatus(observezos.InBackup), finding.BackupUnusable},
 		"a structure is being recovered":             {setBackupStatus(observezos.InRecover), finding.BackupUnusable},
 		"backup status unknown":                      {setBackupStatus(observezos.Unknown), finding.BackupUnusable},
 		"backup status missing":                      {setBackupStatus(""), finding.BackupUnusable},
-		"the structure failed":                       {setStatus(observezos.Failed), finding.BackupUnusable},
+		"the structure failed":                       {setStatus(observezos.Failed), finding.StructureFailed},
 		"structure status is INBACKUP":               {setStatus(observezos.InBackup), finding.BackupUnusable},
 		"structure status missing":                   {setStatus(""), finding.BackupUnusable},
 		"recoverability not known":                   {func(g *observezos.Group) { recoverableStructure(g).Defined.Recover = observezos.FlagUnknown }, finding.BackupUnusable},
@@ -153,6 +153,12 @@ func TestUncataloguedDataSets(t *testing.T) {
 		plan := planGroup(t, g, newGroupRequest(t, recovery.Conservative, nil))
 		if got := plantest.Severity(plan, finding.SegmentAtRisk); got != c.severity {
 			t.Errorf("%s: %q, want %q: %s", name, got, c.severity, plantest.Text(plan, finding.SegmentAtRisk))
+		}
+		for _, f := range plan.Findings {
+			// mqhk's own deletions leave such entries.
+			if f.Code == finding.SegmentAtRisk && strings.HasPrefix(f.Remedy, "No action needed") != (c.severity == "info") {
+				t.Errorf("%s: the remedy is %q", name, f.Remedy)
+			}
 		}
 	}
 }

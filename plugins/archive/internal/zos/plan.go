@@ -111,7 +111,7 @@ func (p *planner) unitOfWorkFindings(member string) []finding.Finding {
 		}
 	}
 	return []finding.Finding{p.newFinding(finding.RestartPointNotMoving, "%s: a unit of work needs the archive logs from RBA %s", m.Name, unit.From).About(m.Name).
-		WithRemedy("Find it with DISPLAY CONN(*) UOWLOGDA UOWLOGTI or DISPLAY THREAD(*) TYPE(INDOUBT), and end or resolve it.")}
+		WithRemedy("Find it with `DISPLAY CONN(*) UOWLOGDA UOWLOGTI` or `DISPLAY THREAD(*) TYPE(INDOUBT)` on that member, and end or resolve it.")}
 }
 
 func (p *planner) newFinding(code finding.Code, format string, args ...any) finding.Finding {

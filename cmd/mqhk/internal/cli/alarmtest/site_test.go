@@ -61,6 +61,7 @@ type site struct {
 
 	mu   sync.Mutex
 	open map[string]map[[3]string]notify.Event // sent and not resolved, by channel
+	text string                                // of the last message to the chat
 }
 
 func newSite(t *testing.T) *site {
@@ -89,12 +90,18 @@ var (
 
 // do runs mqhk commands, which semicolons or newlines separate, and returns the last output.
 // A command that begins with "?" may fail. $object is what the last fault created, and
-// $oldest is the oldest segment at its first use.
+// $oldest is the oldest segment at its first use. The command "follow" is [site.followRemedy].
 func (s *site) do(script string) string {
 	s.Helper()
 	var out bytes.Buffer
 	for line := range strings.Lines(strings.ReplaceAll(script, ";", "\n")) {
 		line, mayFail := strings.CutPrefix(strings.TrimSpace(line), "? ")
+		if line == "follow" {
+			if !s.followRemedy() {
+				s.Fatal("the first remedy has no command")
+			}
+			continue
+		}
 		if strings.Contains(line, "$oldest") && s.vars["oldest"] == "" {
 			s.vars["oldest"] = segmentPattern.FindStringSubmatch(s.do("plan --format json"))[1]
 		}
@@ -124,11 +131,12 @@ func (s *site) ServeHTTP(_ http.ResponseWriter, r *http.Request) {
 	if err := json.NewDecoder(r.Body).Decode(&m); err != nil {
 		s.Error(err)
 	}
-	if r.URL.Path == chat {
-		s.Log(m.Text)
-	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if r.URL.Path == chat {
+		s.Log(m.Text)
+		s.text = m.Text
+	}
 	for _, e := range m.Events {
 		if key := [3]string{e.Task, string(e.Code), e.Object}; e.Type == policies.OnResolved {
 			delete(s.open[r.URL.Path], key)
@@ -144,11 +152,23 @@ func (s *site) notify() {
 	server := httptest.NewServer(s)
 	defer server.Close()
 	s.write("config/notify.hcl", fmt.Sprintf(channels, server.URL))
+	s.withDaemon(func(d *daemon.Daemon) {
+		stop := notify.Start(s.Context(), d, d.Log)
+		stop()
+	})
+}
+
+func (s *site) lastMessage() string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.text
+}
+
+func (s *site) withDaemon(use func(*daemon.Daemon)) {
 	app := cliutil.NewApp(build, io.Discard, io.Discard)
 	app.ConfigPath, app.StateDir = s.path("config"), s.path("state")
 	s.check(daemon.With(s.Context(), app.Service(), service.Selection{}, func(d *daemon.Daemon) error {
-		stop := notify.Start(s.Context(), d, d.Log)
-		stop()
+		use(d)
 		return nil
 	}))
 }

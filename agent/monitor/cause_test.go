@@ -1,0 +1,59 @@
+package monitor_test
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/mqhk/mqhk/agent/monitor"
+	"github.com/mqhk/mqhk/core/finding"
+)
+
+func group(findings ...finding.Finding) [][]finding.Finding {
+	return monitor.GroupByCause(findings, func(f finding.Finding) finding.Finding { return f })
+}
+
+func about(code finding.Code, object string) finding.Finding {
+	return finding.New(code, "%s %s", code, object).About(object)
+}
+
+func TestGroupingHidesNothingWorse(t *testing.T) {
+	outages := []finding.Code{finding.QueueManagerNotRunning, finding.LogFull, finding.DiskFilling, finding.ObjectDamaged,
+		finding.SegmentMissing, finding.StructureFailed, finding.DataSetFull, finding.RecoverWouldFail}
+	catalog := finding.Catalog()
+	for _, object := range []string{"", finding.GroupMembers} {
+		for _, a := range catalog {
+			for _, b := range catalog {
+				warning := about(a.Code, object).WithSeverity(finding.Warning)
+				critical := about(b.Code, object).WithSeverity(finding.Critical)
+				got := group(warning, critical)
+				if !slices.Equal(slices.Concat(got...), []finding.Finding{critical, warning}) {
+					t.Fatalf("want the critical finding and then the warning, got %v", got)
+				}
+				if a.Code != b.Code && slices.Contains(outages, a.Code) && len(got) != 2 {
+					t.Errorf("%s is listed under %s", a.Code, b.Code)
+				}
+			}
+		}
+	}
+}
+
+func TestIndependentProblemsStayApart(t *testing.T) {
+	for _, pair := range [][]finding.Finding{
+		{about(finding.StructureFailed, "APP1"), about(finding.StructureFailed, "APP2")},
+		{about(finding.StructureFailed, "APP1"), about(finding.BackupUnusable, "APP10")},
+		{about(finding.StructureError, "APP1/QM01").WithSeverity(finding.Critical), about(finding.StructureError, "APP1").WithUsage(91)},
+		{about(finding.QueueManagerNotRunning, "QM01"), about(finding.NotChecked, "APP1/QM02")},
+		{about(finding.QueueManagerNotRunning, ""), about(finding.NotChecked, "/var/mqm/errors")},
+		{about(finding.QueueManagerNotRunning, ""), about(finding.ResponseInvalid, "")},
+		{about(finding.NoResponse, finding.GroupMembers), about(finding.TaskFailed, "archive verify")},
+		{about(finding.NoResponse, finding.GroupMembers), about(finding.BackupUnusable, "QM01")},
+		{about(finding.NoResponse, "backups"), about(finding.NotChecked, "console messages")},
+		{about(finding.SegmentMissing, "QM01"), about(finding.LogGap, "QM02")},
+		{about(finding.ActionFailed, "APP1"), about(finding.ActionFailed, "APP2")},
+		{finding.New(finding.LogError, "CSQJ004I").About("QM01"), finding.New(finding.LogError, "CSQJ151I").About("QM01")},
+	} {
+		if got := group(pair...); len(got) != 2 {
+			t.Errorf("want two problems, got %v", got)
+		}
+	}
+}

@@ -1,0 +1,84 @@
+package fleet
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/mqhk/mqhk/agent/monitor"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/internal/repeat"
+)
+
+// Finding is a finding and its origin.
+type Finding struct {
+	Target string `json:"target,omitempty"`
+	Task   string `json:"task,omitempty"`
+	Run    string `json:"run,omitempty"` // ID of the run that reported it
+	finding.Finding
+	// Related are its copies from other tasks, and its effects; see [Group].
+	Related []Finding `json:"related,omitempty"`
+}
+
+// Group returns one finding for each cause on each target, with the others in Related.
+func Group(findings []Finding) []Finding {
+	causes := []Finding{}
+	for _, ofTarget := range repeat.Group(findings, func(f Finding) string { return f.Target }) {
+		for _, problem := range monitor.GroupByCause(ofTarget, func(f Finding) finding.Finding { return f.Finding }) {
+			cause := problem[0]
+			cause.Related = problem[1:]
+			causes = append(causes, cause)
+		}
+	}
+	return causes
+}
+
+// Ungroup reverses [Group].
+func Ungroup(causes ...Finding) []Finding {
+	var findings []Finding
+	for _, cause := range causes {
+		related := cause.Related
+		cause.Related = nil
+		findings = append(findings, cause)
+		findings = append(findings, related...)
+	}
+	return findings
+}
+
+// AnyBlocksDeletion reports whether f or a related finding blocks deletion.
+func (f Finding) AnyBlocksDeletion() bool {
+	return slices.ContainsFunc(Ungroup(f), func(f Finding) bool { return f.BlocksDeletion })
+}
+
+// Tasks lists the tasks that have reported f itself.
+func (f Finding) Tasks() string {
+	copies := slices.DeleteFunc(Ungroup(f), func(other Finding) bool { return other.Task == "" || other.Message != f.Message })
+	return strings.Join(repeat.Distinct(copies, func(f Finding) string { return f.Task }), ", ")
+}
+
+// Effects returns the related findings without repeated messages.
+func (f Finding) Effects() []Finding {
+	var effects []Finding
+	for _, copies := range repeat.Group(Ungroup(f), Finding.Line)[1:] {
+		effects = append(effects, copies[0])
+	}
+	return effects
+}
+
+// EffectSummary returns one line for each code among the effects.
+func (f Finding) EffectSummary() []string {
+	var lines []string
+	for _, alike := range repeat.Group(f.Effects(), func(f Finding) finding.Code { return f.Code }) {
+		line := alike[0].Line()
+		if len(alike) > 1 {
+			line += fmt.Sprintf(" (and %d more)", len(alike)-1)
+		}
+		lines = append(lines, line)
+	}
+	return lines
+}
+
+// Line returns the code and the message.
+func (f Finding) Line() string {
+	return string(f.Code) + ": " + strings.TrimPrefix(f.Message, f.Target+": ")
+}
