@@ -48,7 +48,7 @@ func TestDeletionBlocked(t *testing.T) {
 		code   finding.Code
 	}{
 		"a structure was never backed up":            {setBackupStatus(observezos.None), finding.BackupUnusable},
-		"a structure backup failed":                  {setBackupStatus(observezos.Failed), finding.StructureFailed},
+		"a structure backup failed":                  {setBackupStatus(observezos.Failed), finding.BackupUnusable},
 		"a structure is being backed up":             {setBackupStatus(observezos.InBackup), finding.BackupUnusable},
 		"a structure is being recovered":             {setBackupStatus(observezos.InRecover), finding.BackupUnusable},
 		"backup status unknown":                      {setBackupStatus(observezos.Unknown), finding.BackupUnusable},
