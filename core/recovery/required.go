@@ -75,6 +75,9 @@ func (d *decider) checkNeededReadable() {
 		ranges, impact := d.describeImpact(mustRestore.lastIndex, guaranteed)
 		d.blockAndReport(finding.RestoreRequired, "%s: %s needed by %s, but only in a store, although %s guarantees recovery without a restore: %s",
 			d.QueueManager, mustRestore, ranges, d.rule.Strategy, impact)
+		if d.imagesReplaceRestore(mustRestore.lastIndex, guaranteed) {
+			d.findings[len(d.findings)-1].Remedy = imagesRemedy
+		}
 	}
 	if archived.count > 0 {
 		ranges, _ := d.describeImpact(archived.lastIndex, anyRecovery)
@@ -88,6 +91,24 @@ func (d *decider) isOnlyForNotes(i int) bool {
 	isNote := func(kind RangeKind) bool { return kind == DataBackup || kind == Replay }
 	isOther := func(kind RangeKind) bool { return !isNote(kind) && kind != Hold }
 	return len(d.rangesCovering(i, isNote)) > 0 && len(d.rangesCovering(i, isOther)) == 0
+}
+
+const imagesRemedy = "Do not restore them if the disk is short of space: only media recovery needs them, and new images end that. " +
+	"Keep the queue manager running and, when the queued messages fit in the log, run `{images}`. " +
+	"If an object is damaged before then, see docs/will-not-start.md."
+
+// imagesReplaceRestore reports whether media images can be recorded, and would make the segments
+// up to index i unnecessary. A restore could refill a disk that was freed by archiving them.
+func (d *decider) imagesReplaceRestore(i int, guaranteed func(RangeKind) bool) bool {
+	if d.inventoryBlocks || finding.Has(d.Findings, finding.ObjectDamaged) || d.recoveryStart(Restart) <= i {
+		return false
+	}
+	for kind := range d.rangesCovering(i, guaranteed) {
+		if kind != Media && kind != Published {
+			return false
+		}
+	}
+	return true
 }
 
 // describeImpact returns two phrases for a finding about segment i: the ranges that
