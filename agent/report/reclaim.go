@@ -29,16 +29,20 @@ func (o overview) addReclaim(d *document, plan record.Target) {
 		steps.Rows = append(steps.Rows, append(row(optionName(i, step), formatRange(baseName(step.First), baseName(step.Last)), strconv.Itoa(step.Segments),
 			strconv.Itoa(step.SegmentsToArchive), humanize.Bytes(step.Bytes), humanize.Bytes(step.TotalBytes)), recoverabilityCell(worst)))
 	}
+	if reclaim.NoImages != "" {
+		d.addParagraph(plain("Media images are not an option: " + reclaim.NoImages + "."))
+	}
+	if len(reclaim.Steps) > 1 {
+		d.addParagraph(styled(toneDim, "Each option needs those before it. The actions in this report follow the current policy."))
+	}
 	d.addTable(steps)
 	for i, step := range reclaim.Steps {
 		o.addOption(d, plan, optionName(i, step), step)
 	}
 	for i, release := range reclaim.Releases {
-		d.addParagraph(plain(fmt.Sprintf("%d. Give up %s, and then look at the options again.", len(reclaim.Steps)+i+1, release.GivesUp)))
-		d.addCode("  " + o.invocation.line(release.Args...))
-	}
-	if reclaim.NoImages != "" {
-		d.addParagraph(plain("Media images are not an option: " + reclaim.NoImages + "."))
+		d.addSubheading(fmt.Sprintf("Option %d. %s", len(reclaim.Steps)+i+1, release.Args[0]))
+		d.addParagraph(plain("Give up " + release.GivesUp + ", and then look at the options again."))
+		d.addCode(o.invocation.line(release.Args...))
 	}
 	d.addBreak()
 	retained := table{Header: []string{"retained", "count", "size", "reason"}, Numeric: numeric(1, 2)}
@@ -52,9 +56,6 @@ func (o overview) addReclaim(d *document, plan record.Target) {
 			d.addList([][]cell{row("Pinned: "+f.Message, f.Remedy)})
 		}
 	}
-	if len(reclaim.Steps) > 1 {
-		d.addParagraph(styled(toneDim, "Each option needs those before it. The actions in this report follow the current policy."))
-	}
 }
 
 func optionName(index int, step record.ReclaimStep) string {
@@ -66,7 +67,8 @@ func optionName(index int, step record.ReclaimStep) string {
 
 // addOption says what one step gives up, and how to take it.
 func (o overview) addOption(d *document, plan record.Target, name string, step record.ReclaimStep) {
-	d.addParagraph(plain(joinTexts("; archived to store ", name+": "+step.Explanation, step.Store) + "."))
+	d.addSubheading("Option " + name)
+	d.addParagraph(plain(joinTexts("; archived to store ", "These "+humanize.Plural(segmentNoun(plan.Platform))+" are "+step.Explanation, step.Store) + "."))
 	for _, missing := range step.Prerequisites {
 		d.addParagraph(styled(toneError, "Prerequisite not met: "+missing))
 	}
@@ -93,12 +95,7 @@ func (o overview) addOption(d *document, plan record.Target, name string, step r
 			apply += "  # with a new transcript"
 		}
 	}
-	var lines []string
-	for _, command := range append(slices.Clone(step.Commands), apply) {
-		lines = append(lines, "  "+command)
-	}
-	d.addCode(lines...)
-	d.addBreak()
+	d.addCode(append(slices.Clone(step.Commands), apply)...)
 }
 
 // line returns an mqhk command with the same configuration and state directory.

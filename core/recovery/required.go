@@ -63,7 +63,7 @@ func (d *decider) checkNeededReadable() {
 		if d.isOnlyForNotes(lost.lastIndex) { // media images would not help
 			reported := &d.findings[len(d.findings)-1]
 			*reported = reported.WithRemedy("Restore the segments from your own backups. If there is no copy, "+
-				"end the note (see mqhk note list %s) and take a new backup.", d.QueueManager)
+				"end the note (see `mqhk note list {target}`) and take a new backup.")
 		}
 	}
 	if unreadable.count > 0 {

@@ -276,11 +276,12 @@ func (p Planner) oldestUnit(ctx context.Context) observe.Pin {
 			return unit
 		}
 	}
-	// Images end with a checkpoint, so only a unit that no connection shows can have held the
-	// restart point behind the last ones.
-	restart, _, known := Oldest(p.inventory(), recovery.Restart)
+	// There is a checkpoint after images and when the active log fills. If neither has moved the
+	// restart point, a unit that no connection shows holds it.
+	restart, behind, known := Oldest(p.inventory(), recovery.Restart)
 	media, _, _ := Oldest(p.inventory(), recovery.Media)
-	if known && restart.From < media.From {
+	isLogFull := p.ActiveExtents > 0 && behind+1 >= p.ActiveExtents
+	if known && (restart.From < media.From || isLogFull) {
 		return observe.Pin{Segment: restart.Name, Description: fmt.Sprintf("%s (%s)", p.RestartPoint, restart.Name)}
 	}
 	return observe.Pin{}
