@@ -175,7 +175,7 @@ func (t *Trigger) String() string {
 // DefaultWatchInterval is how often the agent watches a target, unless a trigger sets check_every.
 const DefaultWatchInterval = 5 * time.Minute
 
-var defaultTrigger = Trigger{UsedPercent: 80, CheckEvery: DefaultWatchInterval, MinInterval: time.Hour}
+var defaultTrigger = Trigger{UsedPercent: 80, CheckEvery: DefaultWatchInterval, MinInterval: DefaultWatchInterval}
 
 // TriggerOf returns the trigger of the task's schedule, or the default for a scheduled task
 // that manages a log. It returns nil for a task that runs only on z/OS, where mqhk reads no

@@ -13,7 +13,6 @@ import (
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -25,6 +24,11 @@ const (
 	minGrowth = 2
 	// smallImagesPercent is the size of media images for which the default threshold leaves room.
 	smallImagesPercent = 5
+	// unmeasuredImagesPercent is assumed until a run has recorded images. Their first estimate can
+	// be as large as the log, so the default trigger then starts below half of the disk.
+	unmeasuredImagesPercent = 40
+	// criticalInterval is how often a trigger runs its task on a disk that has no room left to grow.
+	criticalInterval = time.Hour
 )
 
 // watchList holds the targets that are watched at the same interval. All agents watch at the
@@ -135,23 +139,31 @@ func (s *Scheduler) watchOnce(ctx context.Context, target mq.Target, due time.Ti
 
 // triggerUsage returns the percentage that a trigger compares with its threshold. Large media
 // images count as used, so that the task runs while they still fit.
-func triggerUsage(watch record.Watch) int {
+func triggerUsage(watch record.Watch, mode policies.Mode) int {
+	used := watch.Space.UsedPercent()
+	if !watch.Images.IsEnabled || mode != policies.Apply {
+		return int(used)
+	}
 	images := float64(watch.Images.Bytes) / float64(watch.Space.Bytes) * 100
-	return int(watch.Space.UsedPercent() + max(images-smallImagesPercent, 0))
+	if watch.Images.Measured == nil {
+		images = max(images, unmeasuredImagesPercent)
+	}
+	return int(used + max(images-smallImagesPercent, 0))
 }
 
 // runIfTriggered runs a task on a target whose disk is too full, unless it is running there already.
 func (s *Scheduler) runIfTriggered(ctx context.Context, r ScheduledRun, watch record.Watch) {
-	used := triggerUsage(watch)
+	used := triggerUsage(watch, r.Task.Settings.Mode)
 	trigger, state := r.Task.trigger(), s.state(r.Target.Name, r.Task.Name)
 	if !state.lock.TryAcquire(1) {
 		return
 	}
 	defer state.lock.Release(1)
 	state.lowestUsed = min(state.lowestUsed, used)
-	// At a critical usage, there is no room left to wait for growth.
-	threshold := max(trigger.UsedPercent, min(state.lowestUsed+minGrowth, finding.CriticalPercent))
-	if used < threshold || r.At.Sub(state.lastTriggered).Abs() < trigger.MinInterval {
+	waited := r.At.Sub(state.lastTriggered).Abs()
+	hasGrown := used >= state.lowestUsed+minGrowth
+	isStillCritical := used >= finding.CriticalPercent && waited >= criticalInterval
+	if used < trigger.UsedPercent || waited < trigger.MinInterval || !hasGrown && !isStillCritical {
 		state.problem = ""
 		return
 	}
@@ -193,7 +205,7 @@ func (s *Scheduler) triggerReason(ctx context.Context, check ScheduledRun, watch
 	}
 	used := int(watch.Space.UsedPercent())
 	if used < trigger.UsedPercent {
-		return fmt.Sprintf("the %s is %d%% full, and media images need %s", storage, used, humanize.BytesUp(watch.Images.Bytes)), nil
+		return fmt.Sprintf("the %s is %d%% full, and media images may soon not fit", storage, used), nil
 	}
 	return fmt.Sprintf("the %s is %d%% full (threshold %d%%)", storage, used, trigger.UsedPercent), nil
 }

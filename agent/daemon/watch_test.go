@@ -12,7 +12,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-const triggerSettings = applyInUTC + "\ntrigger { used_percent = 85 }"
+const triggerSettings = applyInUTC + "\ntrigger {\nused_percent = 85\nmin_interval = \"1h\"\n}"
 
 // fullFrom returns an Agent.UsedPercent that reaches the threshold at the given time of day,
 // and then grows by two points an hour.

@@ -29,6 +29,11 @@ func (o overview) addReclaim(d *document, plan record.Target) {
 		steps.Rows = append(steps.Rows, append(row(optionName(i, step), formatRange(baseName(step.First), baseName(step.Last)), strconv.Itoa(step.Segments),
 			strconv.Itoa(step.SegmentsToArchive), humanize.Bytes(step.Bytes), humanize.Bytes(step.TotalBytes)), recoverabilityCell(worst)))
 	}
+	for _, f := range plan.Findings {
+		if f.Code == finding.RecoveryPointPinned {
+			d.addList([][]cell{row("Pinned: "+f.Message, f.Remedy)})
+		}
+	}
 	if reclaim.NoImages != "" {
 		d.addParagraph(plain("Media images are not an option: " + reclaim.NoImages + "."))
 	}
@@ -51,11 +56,6 @@ func (o overview) addReclaim(d *document, plan record.Target) {
 			joinTexts(": ", r.Reason, r.Explanation)))
 	}
 	d.addTable(retained)
-	for _, f := range plan.Findings {
-		if f.Code == finding.RecoveryPointPinned {
-			d.addList([][]cell{row("Pinned: "+f.Message, f.Remedy)})
-		}
-	}
 }
 
 func optionName(index int, step record.ReclaimStep) string {
@@ -95,7 +95,11 @@ func (o overview) addOption(d *document, plan record.Target, name string, step r
 			apply += "  # with a new transcript"
 		}
 	}
-	d.addCode(append(slices.Clone(step.Commands), apply)...)
+	lines := slices.Clone(step.Commands)
+	if plan.NeedsFirstRun && !slices.Contains(o.Run.Transcripts, plan.Name) {
+		lines = append(lines, inv.line(inv.selection("run", []string{plan.Name})...)+"  # the first run never deletes")
+	}
+	d.addCode(append(lines, apply)...)
 }
 
 // line returns an mqhk command with the same configuration and state directory.

@@ -28,7 +28,7 @@ import (
 
 // maxRounds limits how often a task is planned in one run. A plugin asks for another round
 // when its actions make further ones possible. On a full disk these are: delete, archive what
-// then fits, archive the rest, record media images, and delete again.
+// then fits (up to three times), record media images, and delete again.
 const maxRounds = 6
 
 // applier applies one task on one target.
@@ -396,7 +396,7 @@ func (a *applier) replan(ctx context.Context) (*jobPlan, error) {
 // planRound makes a plan that is to be performed.
 func (a *applier) planRound(ctx context.Context) (jobPlan, error) {
 	planned, err := a.plan(ctx)
-	if err == nil && a.needsTurn(planned) {
+	if err == nil && a.needsTurn(planned) && !a.deleteBeforeTurn(&planned) {
 		if err := a.takeTurn(ctx); err != nil {
 			return jobPlan{}, err
 		}
@@ -425,7 +425,7 @@ func (planned *jobPlan) prefixActionIDs(prefix string) {
 var roundFindings = []finding.Code{
 	finding.MediaPointNotMoving, finding.RestartPointNotMoving, finding.RecoveryPointPinned,
 	finding.ChainLong, finding.DiskFilling, finding.RestoreRequired, finding.OtherPolicyKeeps,
-	finding.ImagesPlanned, finding.ImagesNotRecorded, finding.StoreUnusable, finding.LogFilling,
+	finding.ImagesPlanned, finding.ImagesNotRecorded, finding.StoreUnusable, finding.LogFilling, finding.ObjectDamaged,
 }
 
 // mergeRounds returns the record of two rounds. The verdicts and roundFindings are those of

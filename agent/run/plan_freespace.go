@@ -95,6 +95,8 @@ func spaceOptions(j job, planned *jobPlan) recovery.SpaceOptions {
 		AfterImages:   planned.afterImages(),
 		ImageBytes:    images.Writes,
 		ImageSegments: images.Segments,
+
+		ImagesNeedLimitsLifted: images.NeedsLimitsLifted,
 	}
 }
 

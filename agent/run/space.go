@@ -68,9 +68,13 @@ func (r *runner) rememberImages(j job, plan *sdk.SpacePlan) {
 	if plan == nil || !j.hasLogDisk() {
 		return
 	}
+	if !plan.Images.IsEnabled && !j.mayApply() {
+		return // a policy that only watches says nothing about the images of another
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.learnedImages[j.target.Name] == nil || j.request.Round > 1 {
+	known := r.learnedImages[j.target.Name]
+	if known == nil || !known.IsEnabled || plan.Images.IsEnabled && j.request.Round > 1 {
 		r.learnedImages[j.target.Name] = &plan.Images
 	}
 }
@@ -119,6 +123,19 @@ func (a *applier) needsTurn(planned jobPlan) bool {
 	return slices.ContainsFunc(steps, func(s space.Step) bool {
 		return (s.Verdict == space.Now || s.Verdict == space.NoRoom) && float64(s.Writes) > float64(free)*negligibleShare
 	})
+}
+
+// deleteBeforeTurn cuts a first plan down to the deletes that need no space, so that they do
+// not wait for a turn. It reports whether there are any. The next round has the other actions.
+func (a *applier) deleteBeforeTurn(planned *jobPlan) bool {
+	deletes := leadingDeletes(planned.plan.Actions)
+	if len(deletes) == 0 || a.job.request.Round > 1 || a.job.saved != nil {
+		return false
+	}
+	planned.plan.Actions = deletes
+	planned.plan.Replan = true
+	planned.record.Actions = planned.record.Actions[:len(deletes)]
+	return true
 }
 
 // takeTurn waits until no other job uses much space on the target's machine. No query shows
@@ -190,8 +207,13 @@ func (r *runner) retryForRoom(ctx context.Context, jobs []job, results []record.
 		leaseCtx, stop := w.job.lease.Context(ctx)
 		later := r.applyJob(leaseCtx, w.job, w.shared)
 		stop()
-		if len(later.Actions) == 0 {
-			continue // the first result still says why
+		if later.Failure == FailedLocked {
+			continue // another run looks after the target
+		}
+		if len(later.Segments) == 0 && len(later.Actions) == 0 { // the log could not be read
+			results[i].Error, results[i].Failure = later.Error, later.Failure
+			results[i].Findings = append(later.Findings, results[i].Findings...)
+			continue
 		}
 		earlier := results[i].ReadBack
 		if later.ReadBack == nil {

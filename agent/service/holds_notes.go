@@ -389,6 +389,7 @@ func (s *Session) checkLog(ctx context.Context, r *Receipt, segment, advice stri
 			r.Unprotected = fmt.Sprintf("%s %s, and %v", name, removes, err)
 		} else {
 			r.warnf("%s %s: only their copies survive, so run mqhk run --apply --target %[1]s before you stop it or record media images", name, removes)
+			r.warnf("mqhk records no media images meanwhile, so the log of %s only grows; for notes that overlap, set LogManagement=Archive in qm.ini", name)
 		}
 	}
 }
@@ -396,10 +397,9 @@ func (s *Session) checkLog(ctx context.Context, r *Receipt, segment, advice stri
 // checkCopiedInTime returns an error unless an apply will copy the extents of the session's
 // target before its queue manager removes them from directory.
 func (s *Session) checkCopiedInTime(ctx context.Context, inventory recovery.Inventory, directory string) error {
-	const alternative = "or set LogManagement=Archive in qm.ini"
 	task, ok := s.copyingTask()
 	if !ok {
-		return fmt.Errorf(`no task copies them to a store; give its archive task a store and mode = "apply", %s`, alternative)
+		return errors.New(`no task copies them to a store; give its archive task a store and mode = "apply", and set LogManagement=Archive in qm.ini`)
 	}
 	if local, ok := s.state.Stores[task.Store].(store.Local); ok {
 		logPath := s.gate(connect.Plan, s.state).LocalLogPath(s.target, directory)
@@ -418,7 +418,7 @@ func (s *Session) checkCopiedInTime(ctx context.Context, inventory recovery.Inve
 	}
 	// An image can release an extent just after it was completed, so no schedule is frequent enough.
 	if *images != (observe.ImageSchedule{}) {
-		return fmt.Errorf("with IMGSCHED(AUTO) it can remove them before the next run copies them; run ALTER QMGR IMGSCHED(MANUAL), %s", alternative)
+		return errors.New("with IMGSCHED(AUTO) it can remove them before the next run copies them; set LogManagement=Archive in qm.ini")
 	}
 
 	decision := recovery.Decide([]recovery.Inventory{inventory}, task.RetentionRule())

@@ -30,7 +30,7 @@ const (
 // ReadPins returns the units of work and queues that need log segments. Failed queries
 // are ignored.
 func ReadPins(ctx context.Context, querier mq.Querier, target mq.Target) []Pin {
-	pins := ReadUnits(ctx, querier, target)
+	pins, _ := ReadUnits(ctx, querier, target)
 	queues := MediaLogQuery
 	if target.Platform == mq.Multiplatforms {
 		queues = QueueStatusQuery
@@ -44,17 +44,20 @@ func ReadPins(ctx context.Context, querier mq.Querier, target mq.Target) []Pin {
 	return pins
 }
 
-// ReadUnits returns the open units of work that have written to the log, or nil if the query fails.
-func ReadUnits(ctx context.Context, querier mq.Querier, target mq.Target) []Pin {
+// ReadUnits returns the open units of work that have written to the log.
+func ReadUnits(ctx context.Context, querier mq.Querier, target mq.Target) ([]Pin, error) {
+	connections, err := queryObjects(ctx, querier, target, ConnectionsQuery)
+	if err != nil {
+		return nil, err
+	}
 	var pins []Pin
-	connections, _ := queryObjects(ctx, querier, target, ConnectionsQuery)
 	for _, o := range connections {
 		if segment := Attribute(o, "UOWLOG"); isSegmentName(target, segment) {
 			description := fmt.Sprintf("unit of work of connection %s (%s, started %s %s)", Attribute(o, "CONN"), Attribute(o, "APPLTAG"), Attribute(o, "UOWLOGDA"), Attribute(o, "UOWLOGTI"))
 			pins = append(pins, Pin{Kind: recovery.Restart, Segment: segment, Description: description})
 		}
 	}
-	return pins
+	return pins, nil
 }
 
 // isSegmentName reports whether name is a valid segment name on the target's platform.

@@ -62,7 +62,7 @@ func (d *decider) checkNeededReadable() {
 		d.blockAndReport(finding.SegmentMissing, "%s: %s needed by %s, but neither on the system nor in a store: %s", d.QueueManager, lost, ranges, impact)
 		if d.isOnlyForNotes(lost.lastIndex) { // media images would not help
 			reported := &d.findings[len(d.findings)-1]
-			*reported = reported.WithRemedy("Restore the segments from your own backups. If there is no copy, "+
+			*reported = reported.WithRemedy("Restore the segments from your own backups. If there is no copy, " +
 				"end the note (see `mqhk note list {target}`) and take a new backup.")
 		}
 	}

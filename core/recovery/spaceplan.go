@@ -80,6 +80,8 @@ type SpaceOptions struct {
 	// ImageSegments is how many of the oldest segments a queue manager that removes them itself
 	// then releases.
 	ImageSegments int
+	// ImagesNeedLimitsLifted puts the images after the steps for the limits and MinAge.
+	ImagesNeedLimitsLifted bool
 }
 
 // PlanSpace reports how to free goal bytes while weakening the rule as little as
@@ -143,9 +145,11 @@ func relaxations(rule RetentionRule, weakest Strategy, options SpaceOptions) []r
 			rules = append(rules, relaxedRule{cost, rule})
 		}
 	}
-	relax(CostImages, options.AfterImages != nil, func(*RetentionRule) {})
+	hasImages := options.AfterImages != nil
+	relax(CostImages, hasImages && !options.ImagesNeedLimitsLifted, func(*RetentionRule) {})
 	relax(CostLimits, rule.MaxDeletes > 0 || rule.MaxPercent > 0, func(p *RetentionRule) { p.MaxDeletes, p.MaxPercent = 0, 0 })
 	relax(CostMinAge, rule.MinAge > 0, func(p *RetentionRule) { p.MinAge = 0 })
+	relax(CostImages, hasImages && options.ImagesNeedLimitsLifted, func(*RetentionRule) {})
 	relax(CostKeepNewest, rule.KeepNewest > 0, func(p *RetentionRule) { p.KeepNewest = 0 })
 	relax(CostMargin, rule.Margin > 0, func(p *RetentionRule) { p.Margin = 0 })
 	relax(CostStore, options.CannotArchive, func(*RetentionRule) {})

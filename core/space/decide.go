@@ -63,7 +63,10 @@ type Images struct {
 
 	IsDue     bool // the task's settings ask for images
 	IsOverdue bool // the media recovery point is about to be reported as too old
+	HasFailed bool // the last attempt
 
+	// IsDelayed is set if later runs free the old log by themselves, as with min_age.
+	IsDelayed bool
 	// IsPinned is set if an open unit of work is at least as old as the last images.
 	IsPinned bool
 	// IsNoted is set if the old log is kept for a noted backup, and HasNewNote if no images
@@ -130,7 +133,8 @@ const (
 	reservePercent = 10
 	// minNewLogFactor makes images rare while they free nothing: applications must first write
 	// this many times their size.
-	minNewLogFactor   = 2
+	minNewLogFactor = 2
+	// cheapNewLogFactor is the same for additional images under one note.
 	cheapNewLogFactor = 10
 )
 
@@ -184,7 +188,7 @@ func decideRest(disk Disk, rest []Removal) Step {
 	needs := humanize.BytesUp(step.Writes)
 	switch disk.Staging {
 	case SaveFileElsewhere:
-		step.Reason = fmt.Sprintf("a save file needs %s, but the ASP of the store's library has %s free", needs, humanize.Bytes(disk.StagingFree))
+		step.Reason = fmt.Sprintf("a save file needs %s, which is more than half of the %s free in the ASP of the store's library", needs, humanize.Bytes(disk.StagingFree))
 	case StoreOnDisk:
 		step.Reason = fmt.Sprintf("a copy needs %s, but the store shares the log's file system, which has only %s free", needs, humanize.Bytes(disk.Free))
 	default:
@@ -210,21 +214,30 @@ func decideImages(disk Disk, images Images, removed int) Step {
 	isTight := disk.IsTight(images.Bytes)
 	makesRoom := images.makeRoom(step.Frees)
 	writes, free := humanize.BytesUp(images.Bytes), humanize.Bytes(disk.Free)
+	logObjection := images.activeLogObjection((isTight || images.IsOverdue) && !images.HasFailed)
 	gain := images.DescribeGain(step.Frees)
 	switch {
 	case !images.IsDue && (!isTight || !makesRoom):
 		return leaveOut(Useless, "they are not due, and %s", gain)
 	case !makesRoom && !images.areWorthwhile(isTight):
 		return leaveOut(Useless, "%s", gain)
+	case logObjection != "":
+		return leaveOut(NoLog, "%s", logObjection)
 	case disk.Size > 0 && images.Bytes > disk.Free:
 		return leaveOut(NoRoom, "they would write up to %s, but only %s is free", writes, free)
+	}
+
 	// Images that make room may use the reserve: without them the log only grows, so they would
 	// never fit better.
-	case !makesRoom && !disk.fitsBesideReserve(images.Bytes):
-		return leaveOut(NoRoom, "%s; of the %s free, %s is reserved for applications", gain, free, humanize.BytesUp(disk.reserve()))
+	reserve := disk.reserve()
+	switch {
+	case images.KeptBy == "": // they take the space only until the next deletes
+		reserve = disk.standingReserve()
+	case images.IsDelayed: // applications must last until the room comes
+		reserve = disk.reserveForGrowth()
 	}
-	if reason := images.activeLogObjection(isTight || images.IsOverdue); reason != "" {
-		return leaveOut(NoLog, "%s", reason)
+	if disk.Size > 0 && !makesRoom && images.Bytes > disk.Free-reserve {
+		return leaveOut(NoRoom, "%s; of the %s free, %s is reserved for applications", gain, free, humanize.BytesUp(reserve))
 	}
 	return step
 }
@@ -267,7 +280,7 @@ func (i Images) areWorthwhile(isTight bool) bool {
 
 // activeLogObjection says why the active log lacks room for the images, or returns "". An old
 // unit of work would be rolled back, which is never accepted. Without one, the images can at
-// worst fail or end a recent unit, which is accepted if they are urgent.
+// worst fail or end a recent unit, which is worth one attempt if they are urgent.
 func (i Images) activeLogObjection(isUrgent bool) string {
 	log := i.ActiveLog
 	if log == nil {
@@ -304,11 +317,11 @@ func (d Disk) percent(p int64) int64 { return d.Size/100*p + d.Size%100*p/100 }
 
 // reserve is the space that applications keep. It is never all of the free space, because
 // without any images a log can only grow.
-func (d Disk) reserve() int64 {
-	standing := min(d.percent(reservePercent), d.Free/2)
-	untilNextRun := min(d.Growth, d.Free-d.Free/10)
-	return max(standing, untilNextRun)
-}
+func (d Disk) reserve() int64 { return max(d.standingReserve(), d.reserveForGrowth()) }
+
+func (d Disk) standingReserve() int64 { return min(d.percent(reservePercent), d.Free/2) }
+
+func (d Disk) reserveForGrowth() int64 { return min(d.Growth, d.Free-d.Free/10) }
 
 func (d Disk) fitsBesideReserve(bytes int64) bool {
 	return d.Size == 0 || bytes <= d.Free-d.reserve()
@@ -331,7 +344,7 @@ func (d Disk) canStage(bytes int64) bool {
 	case bytes == 0:
 		return true
 	case d.Staging == SaveFileElsewhere:
-		return bytes <= d.StagingFree
+		return bytes <= d.StagingFree/2 // that ASP gains nothing from it
 	case d.Staging == StoreOnDisk:
 		return d.fitsBesideReserve(bytes)
 	}

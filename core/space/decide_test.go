@@ -18,7 +18,7 @@ func segments(count int, needsCopy bool) []Removal {
 func TestImageVerdicts(t *testing.T) {
 	kept := func(in *Input) {
 		in.Images.Removals = nil
-		in.Images.KeptBy = "min_age"
+		in.Images.KeptBy = "the save job"
 	}
 	noted := func(in *Input) {
 		kept(in)
@@ -28,6 +28,8 @@ func TestImageVerdicts(t *testing.T) {
 	newLog := func(bytes int64) func(*Input) { return func(in *Input) { in.Images.NewLog = bytes } }
 	activeLog := func(log ActiveLog) func(*Input) { return func(in *Input) { in.Images.ActiveLog = &log } }
 	notDue := func(in *Input) { in.Images.IsDue = false }
+	delayed := func(in *Input) { in.Images.IsDelayed = true }
+	failed := func(in *Input) { in.Images.HasFailed = true }
 	overdue := func(in *Input) { in.Images.IsOverdue = true }
 	newNote := func(in *Input) { in.Images.HasNewNote = true }
 	growing := func(in *Input) { in.Disk.Growth = 480 }
@@ -55,6 +57,8 @@ func TestImageVerdicts(t *testing.T) {
 		"kept":                              {changes{kept}, Now},
 		"kept, and the log needs the space": {changes{kept, free(490), growing}, NoRoom},
 		"kept, tight and just recorded":     {changes{kept, free(150), newLog(99)}, Useless},
+		"kept, and in the reserve":          {changes{kept, free(60)}, NoRoom},
+		"but only for a while":              {changes{kept, free(60), delayed}, Now},
 		"noted":                             {changes{noted}, Useless},
 		"first after a note":                {changes{noted, newNote}, Now},
 		"noted for a week":                  {changes{noted, overdue}, Now},
@@ -63,6 +67,8 @@ func TestImageVerdicts(t *testing.T) {
 		"each queue fits the active log":    {changes{activeLog(ActiveLog{Size: 30})}, Now},
 		"but a unit of work is open":        {changes{activeLog(ActiveLog{Size: 30, HasUnit: true})}, NoLog},
 		"a small active log on a full disk": {changes{activeLog(ActiveLog{Size: 10}), free(60)}, Now},
+		"but only once":                     {changes{activeLog(ActiveLog{Size: 10}), free(60), failed}, NoLog},
+		"the space is needed only briefly":  {changes{large, growing, overdue}, Now},
 		"an old unit of work, even then":    {changes{activeLog(ActiveLog{Size: 90, HasUnit: true, Held: 60}), free(60)}, NoLog},
 	} {
 		in := Input{
@@ -88,8 +94,8 @@ func TestStaging(t *testing.T) {
 		{Size: 1000, Free: 17, Staging: SaveFileOnDisk}:                      "4 now, 0 ",
 		{Size: 1000, Free: 1, Staging: SaveFileOnDisk}:                       "0 , 4 later",
 		{Size: 1000, Free: 0, Staging: SaveFileOnDisk}:                       "0 , 4 no-room",
-		{Size: 1000, Free: 0, Staging: SaveFileElsewhere, StagingFree: 17}:   "4 now, 0 ",
-		{Size: 1000, Free: 500, Staging: SaveFileElsewhere, StagingFree: 16}: "0 , 4 no-room",
+		{Size: 1000, Free: 0, Staging: SaveFileElsewhere, StagingFree: 34}:   "4 now, 0 ",
+		{Size: 1000, Free: 500, Staging: SaveFileElsewhere, StagingFree: 33}: "0 , 4 no-room",
 		{Size: 1000, Free: 70, Staging: StoreOnDisk}:                         "2 now, 2 later",
 		{Staging: SaveFileOnDisk}:                                            "4 now, 0 ",
 	} {

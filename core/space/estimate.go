@@ -49,8 +49,8 @@ func Measure(bytes int64, queues []Queue) Measurement {
 type Estimate struct {
 	Bytes      int64 // the disk space to allow for them
 	IsMeasured bool  // it was corrected with a [Measurement]
-	// Content is the part that the sizes of the queue files confirm, without any margin, and
-	// LargestQueue is that of one queue.
+	// Content is the size of the messages, without any margin or rounding up. LargestQueue is
+	// that of one queue, or 0 if there is only a loose bound.
 	Content      int64
 	LargestQueue int64
 }
@@ -82,14 +82,19 @@ func EstimateImages(queues []Queue, mediaLog int64, last *Measurement) (Estimate
 		}
 		size := q.limit()
 		if last != nil {
-			then, now := last.project(q)
-			size = min(size, now)
-			growth += max(size-then, 0)
+			var grown float64
+			size, grown = last.project(q)
+			growth += grown
 		}
 		total += size
-		inFile := min(size, float64(max(q.FileBytes-fileUnit, 0)))
-		confirmed += inFile
-		largest = max(largest, inFile)
+		known := size
+		if q.FileBytes != Unknown {
+			known = min(size, float64(max(q.FileBytes-fileUnit, 0)))
+		}
+		confirmed += known
+		if q.FileBytes != Unknown || last != nil {
+			largest = max(largest, known)
+		}
 	}
 	overhead := float64(fixedBytes + len(queues)*perQueueBytes)
 	total = min(total, orInfinite(mediaLog)) + overhead
@@ -115,24 +120,26 @@ func (q Queue) limit() float64 {
 	return min(byLength, byFile)
 }
 
-// project returns the most that a queue can have held at the measurement, and what it holds
-// now if that has changed like its depth or its file.
-func (m Measurement) project(q Queue) (then, now float64) {
+// project returns the most that a queue holds now if its messages are like those at the
+// measurement, and how much of that may be new.
+func (m Measurement) project(q Queue) (size, grown float64) {
+	size = q.limit()
 	i := slices.IndexFunc(m.Queues, func(old Queue) bool { return old.Name == q.Name })
 	if i < 0 || m.Queues[i].Depth <= 0 {
-		if q.FileBytes > fileUnit || m.Messages <= 0 {
-			return 0, q.limit()
+		if q.FileBytes <= fileUnit && m.Messages > 0 {
+			// The file's size says nothing, so assume messages of twice the average size.
+			size = min(size, 2*float64(q.Depth)*float64(m.Bytes)/float64(m.Messages))
 		}
-		// The file's size says nothing, so assume messages of twice the average size.
-		return 0, 2 * float64(q.Depth) * float64(m.Bytes) / float64(m.Messages)
+		return size, size
 	}
 	old := m.Queues[i]
-	then = min(float64(m.Bytes), max(orInfinite(old.FileBytes), fileUnit))
-	now = then * float64(q.Depth) / float64(old.Depth)
 	if old.FileBytes != Unknown && q.FileBytes > old.FileBytes { // the file has filled up
-		now = q.limit()
+		return size, size
 	}
-	return then, now
+	then := min(float64(m.Bytes), max(orInfinite(old.FileBytes), fileUnit))
+	factor := float64(q.Depth) / float64(old.Depth)
+	size = min(size, then*factor)
+	return size, size * max(1-1/factor, 0)
 }
 
 func orInfinite(bytes int64) float64 {

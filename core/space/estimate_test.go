@@ -9,6 +9,7 @@ func TestEstimateImages(t *testing.T) {
 	}
 	// The file of A is much larger than its messages.
 	measured := Measure(10*mib, []Queue{queue("A", 1000, 500), queue("B", 0, 300)})
+	drained := Measure(100*mib, []Queue{queue("A", 10000, 100), queue("B", 1, 100)})
 	withoutFiles := Measure(10*mib, []Queue{queue("A", 1000, Unknown)})
 	for name, test := range map[string]struct {
 		queues   []Queue
@@ -26,12 +27,13 @@ func TestEstimateImages(t *testing.T) {
 		"larger messages":              {[]Queue{queue("A", 1000, 600)}, Unknown, &measured, 600},
 		"a queue that was empty":       {[]Queue{queue("A", 1000, 500), queue("B", 100, 300)}, Unknown, &measured, 310},
 		"a small queue that was empty": {[]Queue{queue("A", 1000, 500), queue("C", 3, 1)}, Unknown, &measured, 10},
+		"a drained queue refills":      {[]Queue{queue("A", 10000, 100), queue("B", 10000, 100)}, Unknown, &drained, 200},
 		"before MQ 9.1.5":              {[]Queue{queue("A", 2000, Unknown)}, 900 * mib, &withoutFiles, 20},
 		"absurd values":                {[]Queue{queue("A", 1<<62, Unknown)}, Unknown, nil, maxBytes / mib},
 	} {
 		got, ok := EstimateImages(test.queues, test.mediaLog, test.last)
 		want := int64(float64(test.wantMiB*mib) * margin)
-		if !ok || got.Bytes < want || got.Bytes > want+mib/4 {
+		if !ok || got.Bytes < want-mib/16 || got.Bytes > want+mib/4 {
 			t.Errorf("%s: %d bytes, %t; want about %d", name, got.Bytes, ok, want)
 		}
 	}

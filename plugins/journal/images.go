@@ -26,6 +26,11 @@ const attachTimeout = 10 * time.Minute
 // newStepPlanner supplies the IBM i parts of the decision about space.
 func newStepPlanner(ctx context.Context, state ibmi.JournalState, decision recovery.Decision, request sdk.Request, host sdk.Host) recoverypoint.Planner {
 	disk, diskErr := readDisk(ctx, state, request, host)
+	failWith := []finding.Code{finding.LogFull, finding.SequenceNearEnd}
+	// No query shows that another kind of object was repaired. Only its next image does.
+	if !state.QueuesIntact {
+		failWith = append(failWith, finding.ObjectDamaged)
+	}
 	return recoverypoint.Planner{
 		Terms:          terms,
 		Request:        request,
@@ -33,7 +38,7 @@ func newStepPlanner(ctx context.Context, state ibmi.JournalState, decision recov
 		Decision:       decision,
 		Disk:           disk,
 		DiskErr:        diskErr,
-		ImagesFailWith: []finding.Code{finding.ObjectDamaged, finding.LogFull, finding.SequenceNearEnd},
+		ImagesFailWith: failWith,
 		NewSegments:    func(media recovery.RequiredRange) int { return receiversSinceMoved(state, media) },
 		Age: func(media recovery.RequiredRange) time.Duration {
 			age, _ := entryAge(state, media)

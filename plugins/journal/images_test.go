@@ -158,7 +158,7 @@ func TestImagesSkipped(t *testing.T) {
 			finding.ImagesNotRecorded, "free 0 B, because of the unit of work of connection A1B2"},
 		{"a hold keeps the oldest needed receiver", text + ">>> HOLD QM1: holds\nID,SINCE,UNTIL,LIBRARY,SEGMENT,REASON\n7,2026-05-20T08:00:00Z,,QMQM1,AMQA000044,case 4711\n", nil, finding.ImagesNotRecorded, "hold 7 case 4711 is at least as old as"},
 		{"critical finding", edit(t, text, "QSYS,NO,", "QSYS,YES,"), nil, finding.ImagesNotRecorded, "resolve others-may-delete first"},
-		{"a damaged object", edit(t, text, "QMQM1,QMQMMSG,AMQ7462", "QMQM1,QMQMMSG,AMQ7472,2026-05-21-07.00.00.000000,object Q1 damaged,\nQMQM1,QMQMMSG,AMQ7462"), nil, finding.ImagesNotRecorded, "resolve object-damaged first"},
+		{"a damaged object", edit(t, withoutBlock("MQSC QM1: DISPLAY QLOCAL"), "QMQM1,QMQMMSG,AMQ7462", "QMQM1,QMQMMSG,AMQ7472,2026-05-21-07.00.00.000000,object Q1 damaged,\nQMQM1,QMQMMSG,AMQ7462"), nil, finding.ImagesNotRecorded, "resolve object-damaged first"},
 		{"not enough space", edit(t, edit(t, text, "free 32212254720", "free 1048576"), "AMQA000043,1,SAVED,100400", "AMQA000043,1,SAVED,1024"), nil, finding.ImagesNotRecorded,
 			"they would write up to 22.2 MiB, but only 2.0 MiB is free"},
 		{"queue depths unknown", withoutBlock("MQSC QM1: DISPLAY QSTATUS"), nil, finding.ImagesNotRecorded, "no response: MQSC QM1: DISPLAY QSTATUS(*) TYPE(QUEUE) ALL"},

@@ -23,8 +23,9 @@ type Storage struct {
 
 // ImageHistory is what runs have learned about the media images of a queue manager.
 type ImageHistory struct {
-	Bytes    int64              `json:"bytes,omitzero"`    // the latest estimate of their size
-	Measured *space.Measurement `json:"measured,omitzero"` // the last ones that succeeded
+	IsEnabled bool               `json:"is_enabled,omitzero"` // the task records images, and this kind of log has them
+	Bytes     int64              `json:"bytes,omitzero"`      // the latest estimate of their size
+	Measured  *space.Measurement `json:"measured,omitzero"`   // the last ones that succeeded
 	// Failures counts the attempts since the media recovery point last moved that left it in
 	// the segment FailedAt. FailedLog is the size of the log from there on, after the last one.
 	Failures  int    `json:"failures,omitzero"`
@@ -46,4 +47,6 @@ type ImageOption struct {
 	space.Step
 	Commands   []string `json:"commands,omitzero"`
 	OldestUnit string   `json:"oldest_unit,omitzero"` // see [space.AfterImages]
+	// NeedsLimitsLifted is set if they help only without min_age and the limits of the task.
+	NeedsLimitsLifted bool `json:"needs_limits_lifted,omitzero"`
 }

@@ -51,8 +51,8 @@ func TestSameFilesystem(t *testing.T) {
 	if err := put(t, s, logPath); !errors.Is(err, store.ErrSameFilesystem) {
 		t.Errorf("got %v, want %v", err, store.ErrSameFilesystem)
 	}
-	if same, err := s.sharesFilesystem(logPath); !same || err != nil {
-		t.Errorf("sharesFilesystem = %t, %v; want true, nil", same, err)
+	if same, err := s.SharesFilesystem(logPath); !same || err != nil {
+		t.Errorf("SharesFilesystem = %t, %v; want true, nil", same, err)
 	}
 	assertNotCreated(t, s)
 

@@ -19,6 +19,9 @@ import (
 // JournalState is the observed state of an IBM i queue manager's journal: the inventory
 // for core/recovery, and details for the report.
 type JournalState struct {
+	// QueuesIntact is set if the queues were checked, and none is damaged.
+	QueuesIntact bool
+
 	Inventory  recovery.Inventory
 	Library    string // the queue manager's library; set even if its journal was not found
 	Journal    Journal

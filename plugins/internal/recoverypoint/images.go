@@ -68,7 +68,11 @@ func (p Planner) addImages(ctx context.Context, plan *sdk.Plan, input space.Inpu
 		return true
 	}
 	if reason := p.operatorObstacle(lag); reason != "" {
-		skip(isTight || lag.isAlarming, reason, "Lift the hold or end the note when it is no longer needed. "+seeOptions)
+		remedy := "Lift the hold or end the note when it is no longer needed. "
+		if p.inventory().Remover == recovery.ByManager {
+			remedy += "With LogManagement=Archive and a store, a note would not stop them. "
+		}
+		skip(isTight || lag.isAlarming, reason, remedy+seeOptions)
 		return true
 	}
 	forecast, err := p.forecast(ctx, input, lag, plan.Space.Images)
@@ -82,7 +86,9 @@ func (p Planner) addImages(ctx context.Context, plan *sdk.Plan, input space.Inpu
 	plan.Space.Images.Bytes = step.Writes
 	switch step.Verdict {
 	case space.Useless:
-		if forecast.images.KeptBy != "" && lag.isDue && afterRemovals.IsTight(step.Writes) {
+		// Log that waits for a save or a store has a warning of its own.
+		isOnlyHint := forecast.images.IsNoted || forecast.images.IsPinned || forecast.images.IsDelayed
+		if isOnlyHint && lag.isDue && afterRemovals.IsTight(step.Writes) {
 			skip(true, step.Reason, seeOptions)
 		} else {
 			skip(false, step.Reason, noActionNeeded)
@@ -103,7 +109,7 @@ func (p Planner) addImages(ctx context.Context, plan *sdk.Plan, input space.Inpu
 			skip(true, err.Error(), "")
 			break
 		}
-		actions[0].DependsOn = lastProof(plan, forecast.images)
+		actions[0].DependsOn = prerequisiteDelete(plan, forecast.images)
 		plan.Actions = append(plan.Actions, actions...)
 		plan.Findings = append(plan.Findings, p.imagesPlanned(step))
 		plan.Replan = true
@@ -111,9 +117,9 @@ func (p Planner) addImages(ctx context.Context, plan *sdk.Plan, input space.Inpu
 	return true
 }
 
-// lastProof returns the ID of the delete that shows that the log which images release can be
+// prerequisiteDelete returns the ID of the delete that shows that the log which images release can be
 // removed, if the plan has one. While deletes or a store fail, images would only add log.
-func lastProof(plan *sdk.Plan, images space.Images) []string {
+func prerequisiteDelete(plan *sdk.Plan, images space.Images) []string {
 	deletes := plan.Space.Decision.Delete.Segments
 	if slices.ContainsFunc(images.Removals, func(r space.Removal) bool { return r.NeedsCopy }) {
 		deletes += plan.Space.Decision.Archive.Segments
@@ -144,8 +150,30 @@ func (p Planner) imagesPlanned(step space.Step) finding.Finding {
 	return finding.ForTarget(p.Request.Target.Name, finding.ImagesPlanned, "%s", text)
 }
 
+// withoutLimits returns p without the settings that only postpone a delete.
+func (p Planner) withoutLimits() Planner {
+	rule := &p.Request.Retention
+	rule.MinAge = 0
+	rule.MaxDeletes = 0
+	rule.MaxPercent = 0
+	return p
+}
+
 // imageOption returns what images would do, whatever the task's settings say about them.
 func (p Planner) imageOption(ctx context.Context, input space.Input) *sdk.ImageOption {
+	option := p.imageOptionUnderRule(ctx, input)
+	relaxed := p.withoutLimits()
+	if option.IsTaken() || relaxed.Request.Retention == p.Request.Retention {
+		return option
+	}
+	relaxed.Decision = recovery.Decide([]recovery.Inventory{p.inventory()}, relaxed.Request.Retention)
+	input.Removals, _ = relaxed.removals(relaxed.Decision.Managers[0])
+	option = relaxed.imageOptionUnderRule(ctx, input)
+	option.NeedsLimitsLifted = true
+	return option
+}
+
+func (p Planner) imageOptionUnderRule(ctx context.Context, input space.Input) *sdk.ImageOption {
 	leftOut := func(reason string) *sdk.ImageOption {
 		return &sdk.ImageOption{Step: space.Step{Verdict: space.Useless, Reason: reason}}
 	}
@@ -160,7 +188,9 @@ func (p Planner) imageOption(ctx context.Context, input space.Input) *sdk.ImageO
 		return leftOut(reason)
 	}
 	lag.isDue = true
-	forecast, err := p.forecast(ctx, input, lag, p.Request.Storage.Images)
+	history := p.imageHistory(ctx)
+	history.Failures = min(history.Failures, maxImageFailures-1) // an operator can correct the cause first
+	forecast, err := p.forecast(ctx, input, lag, history)
 	if err != nil {
 		return leftOut(err.Error())
 	}
@@ -268,7 +298,8 @@ func (p Planner) estimate(queues []space.Queue, last *space.Measurement) (space.
 // oldestUnit returns the open unit of work that began first, or the zero value.
 func (p Planner) oldestUnit(ctx context.Context) observe.Pin {
 	units := map[string]observe.Pin{}
-	for _, pin := range observe.ReadUnits(ctx, p.Host, p.Request.Target) {
+	pins, err := observe.ReadUnits(ctx, p.Host, p.Request.Target)
+	for _, pin := range pins {
 		units[pin.Segment] = pin
 	}
 	for _, s := range p.inventory().Segments {
@@ -281,7 +312,8 @@ func (p Planner) oldestUnit(ctx context.Context) observe.Pin {
 	restart, behind, known := Oldest(p.inventory(), recovery.Restart)
 	media, _, _ := Oldest(p.inventory(), recovery.Media)
 	isLogFull := p.ActiveExtents > 0 && behind+1 >= p.ActiveExtents
-	if known && (restart.From < media.From || isLogFull) {
+	mayBeHeld := err != nil && restart.From > media.From // the worst case that does not end all images
+	if known && (restart.From < media.From || isLogFull || mayBeHeld) {
 		return observe.Pin{Segment: restart.Name, Description: fmt.Sprintf("%s (%s)", p.RestartPoint, restart.Name)}
 	}
 	return observe.Pin{}
@@ -294,6 +326,7 @@ func (p Planner) describeImages(lag mediaLag, unit observe.Pin, history sdk.Imag
 		NewLog:    newestLogSize(inventory, lag.newSegments),
 		IsDue:     lag.isDue,
 		IsOverdue: lag.isOverdue,
+		HasFailed: history.Failures > 0,
 	}
 	var held int64
 	if i := slices.IndexFunc(inventory.Segments, func(s recovery.Segment) bool { return s.ID.Name == unit.Segment }); i >= 0 && unit.Segment != "" {
@@ -311,6 +344,7 @@ func (p Planner) describeImages(lag mediaLag, unit observe.Pin, history sdk.Imag
 		images.KeptBy = fmt.Sprintf("whatever made the last %d attempts fail", history.Failures)
 		images.NewLog = mediaLogSize(inventory) - history.FailedLog
 		images.IsOverdue = false
+		images.IsDelayed = true // the cause may have been corrected
 		return images
 	}
 
@@ -323,6 +357,8 @@ func (p Planner) describeImages(lag mediaLag, unit observe.Pin, history sdk.Imag
 	}
 	firstKept := superfluous[len(images.Removals)]
 	images.KeptBy = fmt.Sprintf("%s (%s)", firstKept.ID, keeps.Explanation)
+	relaxed, _ := p.withoutLimits().removalsAfterImages(after, superfluous)
+	images.IsDelayed = len(relaxed) >= len(superfluous) && !finding.Has(p.Decision.Findings, finding.LimitReached)
 	for _, required := range inventory.Required {
 		if required.Kind != recovery.DataBackup || p.Request.Storage.CanArchive {
 			continue
@@ -383,12 +419,13 @@ func ImageResults(request sdk.Request) []sdk.Result {
 // imageHistory returns the request's history, with the outcome of the images of this run.
 func (p Planner) imageHistory(ctx context.Context) sdk.ImageHistory {
 	history := p.Request.Storage.Images
+	history.IsEnabled = p.Request.Config.Bool("record_images") && p.Unsupported == ""
 	media, _, known := Oldest(p.inventory(), recovery.Media)
 	if !known {
 		return history
 	}
 	if media.Name != history.FailedAt {
-		history = sdk.ImageHistory{Bytes: history.Bytes, Measured: history.Measured}
+		history = sdk.ImageHistory{IsEnabled: history.IsEnabled, Bytes: history.Bytes, Measured: history.Measured}
 	}
 	results := ImageResults(p.Request)
 	if len(results) == 0 {

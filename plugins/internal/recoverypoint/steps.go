@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/space"
 	"github.com/mqhk/mqhk/internal/humanize"
@@ -74,6 +75,7 @@ func (p Planner) Plan(ctx context.Context) (plan sdk.Plan, explainsLag bool) {
 
 	if p.Request.Storage.WantsOptions {
 		plan.Space.ImageOption = p.imageOption(ctx, input)
+		plan.Findings = append(plan.Findings, p.unitFindings(ctx)...)
 	}
 	if !p.Request.Config.Bool("record_images") {
 		return plan, false
@@ -83,6 +85,16 @@ func (p Planner) Plan(ctx context.Context) (plan sdk.Plan, explainsLag bool) {
 	}
 	explainsLag = p.addImages(ctx, &plan, input)
 	return plan, explainsLag
+}
+
+// unitFindings names the units of work that keep older segments, however few.
+func (p Planner) unitFindings(ctx context.Context) []finding.Finding {
+	restart, behind, known := Oldest(p.inventory(), recovery.Restart)
+	if !known || behind == 0 {
+		return nil
+	}
+	units, _ := observe.ReadUnits(ctx, p.Host, p.Request.Target) // they are only a hint
+	return PinFindings(p.Request.Target.Name, p.RestartPoint, recovery.Restart, restart, units)
 }
 
 // removals returns what the host will really delete of a decision; see [space.Removals].

@@ -105,7 +105,7 @@ func TestDiskFullPageIBMi(t *testing.T) {
 		},
 		"no save": func(r *pageRunner) {
 			r.setIBMiPolicy("fast-startup", "apply")
-			r.run("mqhk run --apply # exit 1: SAVOBJ")
+			r.run("mqhk run --apply # exit 3: store-unusable")
 			r.setIBMiPolicy("fast-startup", "plan")
 			r.runSection("### Delete without a save", nil)
 		},

@@ -136,6 +136,7 @@ func (s *unattendedSite) advance(duration string) {
 		Tasks []struct {
 			Task     string
 			Deleted  int
+			Files    int `json:"files_deleted"`
 			Findings []string
 		}
 	}
@@ -144,7 +145,8 @@ func (s *unattendedSite) advance(duration string) {
 	}
 	s.mqhk("status", "--fail-on", "warning")
 	for _, task := range result.Tasks {
-		if s.deleted[task.Task] += task.Deleted; len(task.Findings) > 0 {
+		s.deleted[task.Task] += task.Deleted + task.Files
+		if len(task.Findings) > 0 {
 			s.Fatalf("after %d nights, task %s reported %v", s.nights, task.Task, task.Findings)
 		}
 	}

@@ -138,7 +138,7 @@ var exitCodeMeanings = map[int]string{
 	72:  "invalid queue manager name",
 	119: "the user is not authorised",
 	128: "no object was processed",
-	131: "resource problem",
+	131: "resource problem, such as a full disk or too few primary and secondary log files",
 	132: "an object is damaged",
 }
 
