@@ -24,9 +24,6 @@ const (
 	minGrowth = 2
 	// smallImagesPercent is the size of media images for which the default threshold leaves room.
 	smallImagesPercent = 5
-	// unmeasuredImagesPercent is assumed until a run has recorded images. Their first estimate can
-	// be as large as the log, so the default trigger then starts below half of the disk.
-	unmeasuredImagesPercent = 40
 	// criticalInterval is how often a trigger runs its task on a disk that has no room left to grow.
 	criticalInterval = time.Hour
 )
@@ -139,21 +136,23 @@ func (s *Scheduler) watchOnce(ctx context.Context, target mq.Target, due time.Ti
 
 // triggerUsage returns the percentage that a trigger compares with its threshold. Large media
 // images count as used, so that the task runs while they still fit.
-func triggerUsage(watch record.Watch, mode policies.Mode) int {
+func triggerUsage(watch record.Watch, task *Task) int {
 	used := watch.Space.UsedPercent()
-	if !watch.Images.IsEnabled || mode != policies.Apply {
+	recordsImages, _ := task.Policy.Tasks[0].Config.Get("record_images").(bool)
+	if !recordsImages || task.Settings.Mode != policies.Apply {
 		return int(used)
 	}
-	images := float64(watch.Images.Bytes) / float64(watch.Space.Bytes) * 100
-	if watch.Images.Measured == nil {
-		images = max(images, unmeasuredImagesPercent)
+	bytes := watch.Images.Bytes
+	if watch.Images.Measured == nil { // the first estimate can be as large as the log that was added
+		bytes = max(bytes, watch.Growth.BytesPerDay, watch.Growth.LastUsed-watch.Growth.Used)
 	}
+	images := float64(bytes) / float64(watch.Space.Bytes) * 100
 	return int(used + max(images-smallImagesPercent, 0))
 }
 
 // runIfTriggered runs a task on a target whose disk is too full, unless it is running there already.
 func (s *Scheduler) runIfTriggered(ctx context.Context, r ScheduledRun, watch record.Watch) {
-	used := triggerUsage(watch, r.Task.Settings.Mode)
+	used := triggerUsage(watch, r.Task)
 	trigger, state := r.Task.trigger(), s.state(r.Target.Name, r.Task.Name)
 	if !state.lock.TryAcquire(1) {
 		return

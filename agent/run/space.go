@@ -68,13 +68,9 @@ func (r *runner) rememberImages(j job, plan *sdk.SpacePlan) {
 	if plan == nil || !j.hasLogDisk() {
 		return
 	}
-	if !plan.Images.IsEnabled && !j.mayApply() {
-		return // a policy that only watches says nothing about the images of another
-	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	known := r.learnedImages[j.target.Name]
-	if known == nil || !known.IsEnabled || plan.Images.IsEnabled && j.request.Round > 1 {
+	if r.learnedImages[j.target.Name] == nil || j.request.Round > 1 {
 		r.learnedImages[j.target.Name] = &plan.Images
 	}
 }

@@ -33,7 +33,7 @@ func (pl *planner) recoveryFindings(s zos.Structure) []finding.Finding {
 	var found []finding.Finding
 	r := pl.readiness[s.Name]
 	if failure := pl.describeFailure(s); failure != "" {
-		remedy := fmt.Sprintf("Issue `%s`, naming all failed structures in one command. It discards the structure's nonpersistent messages.", recoverCommand(s))
+		remedy := "Issue `" + recoverCommand(s) + "`, naming all failed structures in one command. It discards the structure's nonpersistent messages."
 		if r.logBytes.Known {
 			remedy += fmt.Sprintf(" It reads %s of log in about %s.", humanize.BytesUp(r.logBytes.Value), humanize.Count(r.minutes(), "minute"))
 		}

@@ -23,9 +23,8 @@ type Storage struct {
 
 // ImageHistory is what runs have learned about the media images of a queue manager.
 type ImageHistory struct {
-	IsEnabled bool               `json:"is_enabled,omitzero"` // the task records images, and this kind of log has them
-	Bytes     int64              `json:"bytes,omitzero"`      // the latest estimate of their size
-	Measured  *space.Measurement `json:"measured,omitzero"`   // the last ones that succeeded
+	Bytes    int64              `json:"bytes,omitzero"`    // the latest estimate of their size
+	Measured *space.Measurement `json:"measured,omitzero"` // the last ones that succeeded
 	// Failures counts the attempts since the media recovery point last moved that left it in
 	// the segment FailedAt. FailedLog is the size of the log from there on, after the last one.
 	Failures  int    `json:"failures,omitzero"`

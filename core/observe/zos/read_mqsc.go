@@ -78,14 +78,7 @@ func (r *reader) queryAny(subject, text string, missingCode finding.Code) (mqsc.
 			// some of the objects.
 			response := mergeReplies(replies)
 			if replies.Failed && (isRequired || !hasObjects(replies)) {
-				f := finding.New(finding.ResponseInvalid, "MQSC %s: %s ended abnormally%s", name, text, failureReason(response)).About(name)
-				if subject == finding.GroupMembers {
-					f.Object = subject
-				}
-				if slices.ContainsFunc(response.Messages, func(m mqsc.Message) bool { return m.Is("CSQM294") }) {
-					f.Remedy = "Start Db2, or restore the members' connection to it. Then `DISPLAY GROUP` shows each member's connection."
-				}
-				r.report(f)
+				r.report(abnormalEnd(subject, name, text, response))
 			}
 			if isRequired {
 				r.checkDuplicateAttributes(text, response)
@@ -243,4 +236,16 @@ func hasData(reply mqsc.Reply) bool {
 	return len(reply.Objects) > 0 || slices.ContainsFunc(reply.Messages, func(m mqsc.Message) bool {
 		return !strings.HasPrefix(m.ID, "CSQN") && !strings.HasPrefix(m.ID, "CSQ90")
 	})
+}
+
+// abnormalEnd reports that the command text failed on the named member or group.
+func abnormalEnd(subject, name, text string, response mqsc.Response) finding.Finding {
+	f := finding.New(finding.ResponseInvalid, "MQSC %s: %s ended abnormally%s", name, text, failureReason(response)).About(name)
+	if subject == finding.GroupMembers {
+		f.Object = subject
+	}
+	if slices.ContainsFunc(response.Messages, func(m mqsc.Message) bool { return m.Is("CSQM294") }) {
+		f.Remedy = "Start Db2, or restore the members' connection to it. Then `DISPLAY GROUP` shows each member's connection."
+	}
+	return f
 }

@@ -419,13 +419,12 @@ func ImageResults(request sdk.Request) []sdk.Result {
 // imageHistory returns the request's history, with the outcome of the images of this run.
 func (p Planner) imageHistory(ctx context.Context) sdk.ImageHistory {
 	history := p.Request.Storage.Images
-	history.IsEnabled = p.Request.Config.Bool("record_images") && p.Unsupported == ""
 	media, _, known := Oldest(p.inventory(), recovery.Media)
 	if !known {
 		return history
 	}
 	if media.Name != history.FailedAt {
-		history = sdk.ImageHistory{IsEnabled: history.IsEnabled, Bytes: history.Bytes, Measured: history.Measured}
+		history = sdk.ImageHistory{Bytes: history.Bytes, Measured: history.Measured}
 	}
 	results := ImageResults(p.Request)
 	if len(results) == 0 {

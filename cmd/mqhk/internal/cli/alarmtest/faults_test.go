@@ -43,7 +43,7 @@ const (
 	startMulti = `sim control -- strmqm QM1`
 	endMulti   = `sim control -- endmqm -i QM1`
 
-	loseMessageInDb2 = `sim mqsc QM01 "ALTER CFSTRUCT(APP1) OFFLOAD(DB2)"; sim put QM01 SHARED --size 100KiB; sim fault QSG1 delete-db2-row 1`
+	loseOffloadedMessage = `sim mqsc QM01 "ALTER CFSTRUCT(APP1) OFFLOAD(DB2)"; sim put QM01 SHARED --size 100KiB; sim fault QSG1 delete-db2-row 1`
 
 	isRepair  = "it is a repair"
 	isBackup  = "it takes a backup"
@@ -172,7 +172,7 @@ var platforms = map[mq.Platform]platform{
 			{name: "member loses Db2", want: "warning structure-error QM02", remedy: "Start Db2",
 				inject: `sim fault QM02 stop-db2`, repair: `sim fault QM02 start-db2`},
 			{name: "message lost in Db2", want: "critical structure-failed APP1", remedy: "RECOVER CFSTRUCT(APP1)", lingers: true,
-				inject: loseMessageInDb2,
+				inject: loseOffloadedMessage,
 				repair: "follow"},
 			{name: "backup hangs", want: "critical action-failed", remedy: "mqhk plan --target QSG1", lingers: true,
 				inject: `sim fault QMBK hang-backups`, repair: `sim fault QMBK crash; sim mqsc QMBK "START QMGR"`},
