@@ -42,6 +42,9 @@ func (a *applier) archive(ctx context.Context, action sdk.Action) (evidence stri
 	if !ok {
 		return "", fmt.Errorf("store %q is not configured", action.Store)
 	}
+	if err := a.Env().CheckMounted(ctx, action.Store, a.job.target); err != nil {
+		return "", err
+	}
 	if !exists || segment.Fingerprint != action.Fingerprint {
 		return "", fmt.Errorf("%s is not the segment that was planned", action.Segment)
 	}

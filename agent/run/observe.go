@@ -140,8 +140,8 @@ func (s AgentState) holdsResponse(ctx context.Context, holds []ledger.Hold) (mq.
 	return ledger.HoldsResponse(ledger.Unexpired(holds, now))
 }
 
-// CheckStore returns an error if the ledger shows that segments of the target were
-// archived to the named store, but their directory is gone.
+// CheckStore returns an error if the ledger shows that segments or documents of the target
+// were saved in the named store, but their directory is gone.
 func (s AgentState) CheckStore(ctx context.Context, name string, target mq.Target) error {
 	return operation.CheckStore(ctx, s.Ledger, s.Stores, name, target)
 }

@@ -133,10 +133,16 @@ func (e Env) documents(ctx context.Context, d Document) (*store.Documents, error
 	if documents.CheckExists(ctx, d.Target.ManagerName()) == nil {
 		return documents, nil
 	}
-	return documents, cmp.Or(CheckDocuments(ctx, e.Ledger, documents, d.Target), CheckStore(ctx, e.Ledger, e.Backends, d.Store, d.Target))
+	if err := CheckDocuments(ctx, e.Ledger, documents, d.Target); err != nil {
+		return nil, err
+	}
+	if err := CheckStore(ctx, e.Ledger, e.Backends, d.Store, d.Target); err != nil {
+		return nil, err
+	}
+	return documents, e.CheckMounted(ctx, d.Store, d.Target)
 }
 
-// CheckDocuments is like [CheckStore] for documents.
+// CheckDocuments is like [CheckStore], but only for documents.
 func CheckDocuments(ctx context.Context, l *ledger.Ledger, documents *store.Documents, target mq.Target) error {
 	if l == nil {
 		return nil

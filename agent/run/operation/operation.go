@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -195,7 +196,7 @@ func (c *LedgerCheck) verify(ctx context.Context, e Env) error {
 }
 
 // CheckStore returns an error wrapping store.ErrMissing if the ledger shows that segments
-// were archived to the named store and their directory is gone. The zero target
+// or documents were saved in the named store and their directory is gone. The zero target
 // selects all targets. A store that was never used need not exist.
 func CheckStore(ctx context.Context, l *ledger.Ledger, backends map[string]store.Store, name string, target mq.Target) error {
 	catalog, ok := backends[name].(store.Catalog)
@@ -208,7 +209,42 @@ func CheckStore(ctx context.Context, l *ledger.Ledger, backends map[string]store
 	for _, archived := range targets {
 		err = cmp.Or(err, catalog.CheckExists(ctx, archived.ManagerName()))
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return CheckDocuments(ctx, l, catalog.Documents(), target)
+}
+
+// CheckMounted returns an error wrapping store.ErrMissing if the named store is empty although
+// this host has used it for any target. The first copy of a new target would otherwise fill
+// the mount point, and be hidden by the next mount.
+func (e Env) CheckMounted(ctx context.Context, name string, target mq.Target) error {
+	catalog, ok := e.Backends[name].(store.Catalog)
+	if !ok || e.Ledger == nil || catalog.CheckExists(ctx, target.ManagerName()) == nil {
+		return nil
+	}
+	missingErr := catalog.CheckExists(ctx, "")
+	if !errors.Is(missingErr, store.ErrMissing) {
+		return nil
+	}
+	withSegments, err := e.Ledger.ArchivedTargets(ctx, name, "")
+	if err != nil {
+		return err
+	}
+	withDocuments, err := e.Ledger.DocumentTargets(ctx, name, "")
+	if err != nil {
+		return err
+	}
+	for _, user := range slices.Concat(withSegments, withDocuments) {
+		watch, err := e.Ledger.Watch(ctx, user.Name)
+		if err != nil {
+			return err
+		}
+		if !e.Ledger.IsShared() || watch.Host == e.Host { // another host may have its own directory
+			return missingErr
+		}
+	}
+	return nil
 }
 
 // errNoSidecar means that the connection has no sidecar file, as on z/OS or in a transcript.
