@@ -45,12 +45,15 @@ var causeRules = []causeRule{
 	{finding.ObjectDamaged, codes{finding.BackupIncomplete}, always},
 	{finding.RecoveryPointInvalid, codes{finding.RecoveryPointInvalid}, sameStep},
 	{finding.RecoveryPointWentBack, codes{finding.RecoveryPointWentBack}, sameStep},
+	{finding.LogFull, codes{finding.RestartPointNotMoving, finding.LogFilling, finding.MediaPointNotMoving, finding.RecoveryPointPinned}, activeLogFull},
 	{finding.RestartPointNotMoving, codes{finding.LogFilling, finding.MediaPointNotMoving, finding.RecoveryPointPinned}, sameObject},
 	{finding.MediaPointNotMoving, codes{finding.RecoveryPointPinned}, sameObject},
 	{finding.LogFilling, codes{finding.LogFilling}, sameStep},
 }
 
 func always(_, _ finding.Finding) bool { return true }
+
+func activeLogFull(cause, _ finding.Finding) bool { return cause.Object == finding.ActiveLog }
 
 func lessSevere(cause, effect finding.Finding) bool { return effect.Severity < cause.Severity }
 

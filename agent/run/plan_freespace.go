@@ -130,7 +130,7 @@ func (r *runner) releases(ctx context.Context, target string) []record.Release {
 func referToOptions(results []record.Target) {
 	for _, t := range results {
 		for i, f := range t.Findings {
-			isAboutLogDisk := f.Code == finding.LogFull || f.Code == finding.DiskFilling && f.Object != finding.DataDisk
+			isAboutLogDisk := f.Code == finding.LogFull && f.Object != finding.ActiveLog || f.Code == finding.DiskFilling && f.Object != finding.DataDisk
 			if t.Reclaim != nil && t.Platform != string(mq.ZOS) && isAboutLogDisk {
 				t.Findings[i].Remedy = "Enlarge the disk, or use the options in this report. See docs/disk-full.md."
 			}

@@ -94,6 +94,9 @@ const GroupMembers = "members and their states"
 // DataDisk is the object of a [DiskFilling] finding that deleting log cannot resolve.
 const DataDisk = "data disk"
 
+// ActiveLog is the object of a [LogFull] finding that more disk space cannot resolve.
+const ActiveLog = "active log"
+
 // DataDiskFilling returns the finding for a file system with queue files that is too full.
 func DataDiskFilling(target string, percent int) Finding {
 	return ForTarget(target, DiskFilling, "the file system with the queue files is %d%% full (QMFSUSE, DATFSUSE or df)", percent).

@@ -3,6 +3,7 @@ package multi
 import (
 	"context"
 	"errors"
+	"math"
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/mqini"
@@ -15,9 +16,9 @@ import (
 // could contradict a plan.
 const measureFromPercent = 70
 
-// ReadCondition reads whether a queue manager is running, and how full its log file system
-// is. From MQ 9.3.2 on, a healthy queue manager needs one query, DISPLAY QMSTATUS. The error
-// means that it is unknown whether the queue manager is running.
+// ReadCondition reads whether a queue manager is running, and how full its active log and its
+// log file system are. From MQ 9.3.2 on, a healthy queue manager needs one query, DISPLAY
+// QMSTATUS. The error means that it is unknown whether the queue manager is running.
 func ReadCondition(ctx context.Context, querier mq.Querier, target mq.Target) (observe.Condition, error) {
 	r := &logReader{Observer: observe.NewObserver(ctx, querier, target)}
 	r.Inventory = &r.facts.Inventory
@@ -38,6 +39,10 @@ func ReadCondition(ctx context.Context, querier mq.Querier, target mq.Target) (o
 		Observed: r.Observed,
 		Standby:  r.Inventory.IsStandby(),
 		Checked:  []finding.Subject{{Code: finding.QueueManagerNotRunning}, {Code: finding.QuorumReduced}},
+	}
+	if r.status.hasAny("LOGINUSE") {
+		r.checkActiveLog()
+		c.Checked = append(c.Checked, finding.Subject{Code: finding.LogFull, Object: finding.ActiveLog})
 	}
 	c.Findings = finding.Select(r.Inventory.Findings, c.Checked)
 	if !isElsewhere {
@@ -63,4 +68,48 @@ func (r *logReader) readSpaceCheaply() (observe.PoolSpace, error) {
 	}
 	err := r.readFileSystem()
 	return observe.PoolSpace{Size: r.facts.Log.Size, Free: r.facts.Log.Free}, err
+}
+
+// minFullPercent is the lowest LOGINUSE of a full active log. The smallest has two primary
+// files and one secondary, of which the first and the last may be nearly unused.
+const minFullPercent = 50
+
+// checkActiveLog reports an active log that has reached the last of its primary and secondary
+// files. However large the disk is, MQ then refuses work.
+func (r *logReader) checkActiveLog() {
+	log := &r.facts.Log
+	r.readUsage()
+	if log.InUse < minFullPercent {
+		return
+	}
+	if log.Primary == 0 && r.settings.path == "" { // before MQ 9.3.2, only qm.ini has the numbers
+		r.readSettings()
+		r.readUsage()
+	}
+	if log.Primary <= 0 || log.Secondary <= 0 || r.activeFiles() < log.Primary+log.Secondary {
+		return
+	}
+	f := finding.New(finding.LogFull, "the active log spans all %d primary and %d secondary files, so persistent work fails or soon will", log.Primary, log.Secondary)
+	r.Report(f.About(finding.ActiveLog).WithRemedy("End the oldest unit of work: find it with `DISPLAY CONN(*) UOWLOG` in runmqsc. " +
+		"If it is in doubt, use `dspmqtrn -m {manager}` and rsvmqtrn. If the load is expected, raise LogPrimaryFiles and restart."))
+}
+
+// activeFiles returns the number of files that a restart would read.
+func (r *logReader) activeFiles() int {
+	restartName, _ := r.status.attribute("RECLOG")
+	currentName, _ := r.status.attribute("CURRLOG")
+	_, restart, restartErr := mq.ParseExtent(restartName)
+	_, current, currentErr := mq.ParseExtent(currentName)
+	if restartErr == nil && currentErr == nil {
+		return mq.ExtentDistance(restart, current) + 1
+	}
+	// A circular log names no extents, so estimate. LOGINUSE has only whole percents, and
+	// omits the space that MQ reserves to end units of work.
+	const reservedFiles = 0.25
+	log := r.facts.Log
+	files := float64(log.InUse+1) / 100 * float64(log.Primary)
+	if log.InUse >= 100 {
+		files += reservedFiles
+	}
+	return int(math.Ceil(files))
 }

@@ -138,6 +138,7 @@ func (r *logReader) readLog() {
 	} else {
 		r.readLinearLog()
 	}
+	r.checkActiveLog()
 	r.reportLogFailures()
 	r.checkQuorum()
 	r.readDataDisk()
