@@ -37,6 +37,8 @@ type Run struct {
 	dryRun, scheduled, succeeded bool
 	wasInModeApply               bool // under a policy of the site
 
+	soundStructures []string // those that it saw were not failed
+
 	// These are for [monitor.TaskEvidence].
 	evidenceAt      time.Time
 	failed, standby bool
@@ -64,6 +66,7 @@ func newRun(rec record.Record, t record.Target) *Run {
 	r.standby = finding.Has(t.Findings, finding.Standby)
 	r.unsaved = slices.ContainsFunc(t.Actions, func(a record.Action) bool { return a.Kind == sdk.KindSaveDocument && a.Outcome != sdk.Done })
 	r.stores = t.Stores
+	r.soundStructures = soundStructures(t)
 	if _, r.BytesFreed = t.CountFiles(sdk.KindDeleteFile, sdk.Done); t.ReadBack != nil {
 		r.BytesFreed += t.ReadBack.BytesFreed
 	}
@@ -81,6 +84,19 @@ func newRun(rec record.Record, t record.Target) *Run {
 		r.Measurements = newMeasurements(t, observed)
 	}
 	return r
+}
+
+// soundStructures returns the coupling facility structures that, according to t, need no recovery.
+func soundStructures(t record.Target) []string {
+	var names []string
+	for _, o := range t.Objects {
+		isSound := o.Kind == "structure" && slices.Contains([]string{"ACTIVE", "INBACKUP", "NOTFOUND"}, o.Attributes["status"])
+		failed := []finding.Subject{{Code: finding.StructureFailed, Object: o.Name}} // for example, one of its data sets
+		if isSound && len(finding.Select(t.Findings, failed)) == 0 {
+			names = append(names, o.Name)
+		}
+	}
+	return names
 }
 
 // evidenceTime returns the time of a result by the clock of [record.Watch].
@@ -212,6 +228,25 @@ func (h *history) findings(mode policies.Mode, now time.Time) []Finding {
 			return f.Code == old.Code && f.Object == old.Object && f.Severity == old.Severity
 		})
 	}))
+}
+
+// isRecovered reports whether f, one of h's findings, is the failure of a structure that a newer
+// run of any task has found sound. All tasks report a failure, but some run only daily.
+func (h *history) isRecovered(f Finding, all map[string]*history) bool {
+	if f.Code != finding.StructureFailed {
+		return false
+	}
+	reporter := h.last
+	if f.Run != reporter.ID {
+		reporter = h.lastApply
+	}
+	for _, other := range all {
+		newer := other.last
+		if newer != nil && newer.evidenceAt.After(reporter.evidenceAt) && slices.Contains(newer.soundStructures, f.Object) {
+			return true
+		}
+	}
+	return false
 }
 
 // manualFailureAge is how long a failed apply counts if no schedule will repeat it.

@@ -151,6 +151,7 @@ func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, now time.
 		delete(others, name)
 		isManaged = isManaged || task.isChosen
 		findings := h.findings(task.mode, now)
+		findings = slices.DeleteFunc(findings, func(old Finding) bool { return h.isRecovered(old, f.histories[t.Name]) })
 		if isFrozen[task.Plugin] { // its dry runs are all that can be expected
 			task.mode = policies.Plan
 		}
