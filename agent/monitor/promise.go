@@ -156,8 +156,8 @@ func Assess(e Evidence, reported []finding.Finding) Assessment {
 	for _, t := range e.Tasks {
 		a.Recoverability = max(a.Recoverability, t.Recoverability)
 	}
-	isInDoubt := func(v Verdict) bool { return v.Promise == IsRecoverable && (v.State == Broken || v.State == Unproved) }
-	if slices.ContainsFunc(a.Verdicts, isInDoubt) {
+	// Findings count by the same rule as in the report of a run, so that the two agree.
+	if e.recoverable().gap != "" || slices.ContainsFunc(known, preventsRecovery) {
 		a.Recoverability = max(a.Recoverability, RecoverabilityUnknown)
 	}
 	if !slices.ContainsFunc(known, explainsGaps) {
