@@ -118,7 +118,7 @@ func TestProblemIsSentOnceForAllTasks(t *testing.T) {
 	testrun.Integration(t)
 	p := platforms[mq.ZOS]
 	s := p.newHealthySite(t)
-	s.do(loseMessageInDb2)
+	s.do(loseOffloadedMessage)
 	p.runOnce(s)
 	first := s.lastMessage()
 	p.runOnce(s)
