@@ -79,15 +79,19 @@ func IsFailure(f finding.Finding) bool {
 }
 
 // CompareFindings orders findings worst first. Within one severity, the one about the
-// fullest resource comes first, because it is the closest to an outage.
+// fullest resource comes first, because it is the closest to an outage. A failed action comes
+// last, because another finding is often its cause.
 func CompareFindings(a, b finding.Finding) int {
-	percent := func(f finding.Finding) float64 {
+	urgency := func(f finding.Finding) float64 {
+		if f.Code == finding.ActionFailed {
+			return -1
+		}
 		if f.Measurement.Unit != finding.Percent {
 			return 0
 		}
 		return f.Measurement.Value
 	}
-	return cmp.Or(cmp.Compare(b.Severity, a.Severity), cmp.Compare(percent(b), percent(a)))
+	return cmp.Or(cmp.Compare(b.Severity, a.Severity), cmp.Compare(urgency(b), urgency(a)))
 }
 
 // taskFindings returns the findings in the record of a task, and one for each problem that
