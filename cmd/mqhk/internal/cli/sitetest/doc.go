@@ -63,7 +63,8 @@
 //  1. no action fails, and no apply fills the disk;
 //  2. the disk never fills if it has 1.25 times the operator's size, plus 3 MiB for each
 //     queue manager;
-//  3. if a smaller disk fills, status has named the problem before the period in which it did.
+//  3. if a smaller disk fills, status has warned before the period in which it did: of the
+//     disk, of skipped images, or of the unit of work that keeps the log.
 //
 // To play a range of sites:
 //

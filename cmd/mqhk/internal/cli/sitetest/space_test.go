@@ -136,7 +136,7 @@ func (c spaceCase) play(t *testing.T) bool {
 			s.fail("a disk of %d KiB filled, although the operator needs only %d KiB:\n%s", size>>10, needed>>10, s.mqhk(local, "history").stdout)
 		}
 		namesCause := func(code finding.Code) bool { return strings.Contains(status.stdout, string(code)) }
-		if status.ok() || !slices.ContainsFunc([]finding.Code{finding.DiskFilling, finding.ImagesNotRecorded}, namesCause) {
+		if status.ok() || !slices.ContainsFunc([]finding.Code{finding.DiskFilling, finding.ImagesNotRecorded, finding.RestartPointNotMoving}, namesCause) {
 			s.fail("the disk filled without a warning about it:\n%s", status.stdout)
 		}
 		return true
