@@ -19,9 +19,9 @@ func TestCompleteRemedy(t *testing.T) {
 		{mq.IBMi, "A.B", "`RCRMQMOBJ OBJ(A.B) OBJTYPE(*ALL) MQMNAME('qm1')`"},
 		{mq.IBMi, "A/B", "OBJ('A/B')"},
 		// There is no command without a name that is safe to paste.
-		{mq.Multiplatforms, "", "media image. If part"},
-		{mq.Multiplatforms, "A;reboot", "media image. If part"},
-		{mq.Multiplatforms, "-z", "media image. If part"},
+		{mq.Multiplatforms, "", "media image. With a circular"},
+		{mq.Multiplatforms, "A;reboot", "media image. With a circular"},
+		{mq.Multiplatforms, "-z", "media image. With a circular"},
 	} {
 		target := mq.Target{Name: "east", Manager: "qm1", Platform: test.platform}
 		f := finding.New(finding.ObjectDamaged, "damaged").About(test.queue).CompleteRemedy(target)
