@@ -47,6 +47,7 @@ var causeRules = []causeRule{
 	{finding.RecoveryPointWentBack, codes{finding.RecoveryPointWentBack}, sameStep},
 	{finding.LogFull, codes{finding.RestartPointNotMoving, finding.LogFilling, finding.MediaPointNotMoving, finding.RecoveryPointPinned}, activeLogFull},
 	{finding.RestartPointNotMoving, codes{finding.LogFilling, finding.MediaPointNotMoving, finding.RecoveryPointPinned}, sameObject},
+	{finding.ImagesNotRecorded, codes{finding.MediaPointNotMoving, finding.RecoveryPointPinned}, sameStep},
 	{finding.MediaPointNotMoving, codes{finding.RecoveryPointPinned}, sameObject},
 	{finding.LogFilling, codes{finding.LogFilling}, sameStep},
 }

@@ -59,6 +59,9 @@ func (p Plugin) Plan(ctx context.Context, request sdk.Request, host sdk.Host) (s
 	}
 	plan, explainsLag := newStepPlanner(ctx, state, decision, request, host).Plan(ctx)
 	lagFindings := recoveryPointFindings(ctx, state, decision.Managers[0], explainsLag, request, host)
+	if explainsLag {
+		lagFindings = terms.AdviseOnLag(lagFindings, plan.Findings)
+	}
 	plan.Findings = slices.Concat(state.Inventory.Findings, lagFindings, plan.Findings)
 	host.Progress("planned")
 	return plan, ctx.Err()

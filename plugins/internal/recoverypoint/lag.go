@@ -80,6 +80,26 @@ func FormatAge(d time.Duration) string {
 	return strings.TrimSuffix(d.String(), "0s")
 }
 
+// AdviseOnLag returns the findings about lagging recovery points. If a warning among those of
+// [Planner.Plan] says why images were left out, its remedy replaces the advice to record them:
+// by hand, they would be just as useless or harmful.
+func (t Terms) AdviseOnLag(lag, planned []finding.Finding) []finding.Finding {
+	obstacle := slices.IndexFunc(planned, func(f finding.Finding) bool {
+		return f.Code == finding.ImagesNotRecorded && f.Severity > finding.Info
+	})
+	if obstacle < 0 {
+		return lag
+	}
+	advised := slices.Clone(lag)
+	for i, f := range advised {
+		isMediaPin := f.Code == finding.RecoveryPointPinned && f.Object != t.RestartPoint
+		if isMediaPin || f.Code == finding.MediaPointNotMoving {
+			advised[i].Remedy = planned[obstacle].Remedy
+		}
+	}
+	return advised
+}
+
 // maxListed is the number of queues or units of work named in a message.
 const maxListed = 5
 

@@ -38,7 +38,11 @@ func Plan(ctx context.Context, request sdk.Request, host sdk.Host) (sdk.Plan, er
 	p := planner{facts: facts, manager: manager, request: request, host: host}
 	plan, explainsLag := p.stepPlanner(decision).Plan(ctx)
 	p.imagesOnSchedule = explainsLag
-	plan.Findings = slices.Concat(facts.Inventory.Findings, p.removerFindings(), p.lagFindings(ctx), p.archiveGapFindings(), plan.Findings, p.imageFailureFindings())
+	lagFindings := p.lagFindings(ctx)
+	if explainsLag {
+		lagFindings = terms.AdviseOnLag(lagFindings, plan.Findings)
+	}
+	plan.Findings = slices.Concat(facts.Inventory.Findings, p.removerFindings(), lagFindings, p.archiveGapFindings(), plan.Findings, p.imageFailureFindings())
 	host.Progress("planned")
 	return plan, ctx.Err()
 }

@@ -43,6 +43,7 @@ const (
 	startMulti = `sim control -- strmqm QM1`
 	endMulti   = `sim control -- endmqm -i QM1`
 
+	forgetHold           = `hold QM1 --reason case; sim advance 168h`
 	loseOffloadedMessage = `sim mqsc QM01 "ALTER CFSTRUCT(APP1) OFFLOAD(DB2)"; sim put QM01 SHARED --size 100KiB; sim fault QSG1 delete-db2-row 1`
 
 	isRepair  = "it is a repair"
@@ -94,6 +95,8 @@ var platforms = map[mq.Platform]platform{
 				inject: `sim fault QM1 clock-back 72h`, repair: `sim fault QM1 clock-forward 72h`},
 			{name: "unit of work in doubt", want: "warning restart-point-not-moving", remedy: "WRKMQMTRN MQMNAME(QM1)",
 				inject: `sim fault QM1 open-unit REPORTS prepared; sim advance 168h`, repair: `sim fault QM1 end-unit $object commit`},
+			{name: "forgotten hold", want: "warning images-not-recorded", remedy: "mqhk hold list QM1",
+				inject: forgetHold, repair: `hold lift $object`},
 		},
 		silent: map[string]string{
 			"old-diagnostics": isCleaned, "unlock": isRepair, "end-unit": isRepair,
@@ -138,6 +141,8 @@ var platforms = map[mq.Platform]platform{
 				inject: endMulti + `; sim fault QM1 backup $dir/old;` + startMulti + `; sim advance 48h --agent;` + endMulti + `; sim fault QM1 restore $dir/old;` + startMulti},
 			{name: "unit of work in doubt", want: "warning restart-point-not-moving", remedy: "DISPLAY CONN",
 				inject: `sim fault QM1 open-unit REPORTS prepared; sim advance 168h`, repair: `sim fault QM1 end-unit $object commit`},
+			{name: "forgotten hold", want: "warning images-not-recorded", remedy: "mqhk hold list QM1",
+				inject: forgetHold, repair: `hold lift $object`},
 		},
 		silent: map[string]string{
 			"end-unit":        isRepair,

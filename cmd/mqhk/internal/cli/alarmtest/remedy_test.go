@@ -173,3 +173,28 @@ policy "emergency" {
 	s.wantText(s.do("? plan"), "Run `mqhk archive restore QM1 --needed`")
 	s.do(startMulti + "; follow; run")
 }
+
+// Images by hand would only add to a log that is held, or fill a disk on which they do not fit.
+func TestNoAdviceToRecordImagesThatWereLeftOut(t *testing.T) {
+	testrun.Integration(t)
+	obstacles := map[string]string{
+		"hold":    forgetHold,
+		"no room": "sim advance 192h; sim fault QM1 $disk 100",
+	}
+	for platform, disk := range map[mq.Platform]string{mq.IBMi: "asp", mq.Multiplatforms: "file-system"} {
+		for name, inject := range obstacles {
+			t.Run(string(platform)+"/"+name, func(t *testing.T) {
+				s := platforms[platform].newHealthySite(t)
+				s.vars["disk"] = disk
+				s.do(inject + "; ? run")
+				s.wantText(s.do("? status"), "also on QM1: media-point-not-moving")
+				for _, command := range []string{"status", "plan --verbose", "plan --need 1MiB"} {
+					output := s.do("? " + command)
+					if strings.Contains(output, "`rcdmqimg") || strings.Contains(output, "`RCDMQMIMG") {
+						t.Errorf("mqhk %s advises images:\n%s", command, output)
+					}
+				}
+			})
+		}
+	}
+}

@@ -84,12 +84,12 @@ func (s *site) write(name, text string) {
 }
 
 var (
-	objectPattern  = regexp.MustCompile(`^(?:unit of work )?(\S+)`)
+	objectPattern  = regexp.MustCompile(`^(?:unit of work |held: )?(\S+)`)
 	segmentPattern = regexp.MustCompile(`"name": "(AMQA\d{6}|S\d{7}\.LOG)"`)
 )
 
 // do runs mqhk commands, which semicolons or newlines separate, and returns the last output.
-// A command that begins with "?" may fail. $object is what the last fault created, and
+// A command that begins with "?" may fail. $object is what the last fault or hold created, and
 // $oldest is the oldest segment at its first use. The command "follow" is [site.followRemedy].
 func (s *site) do(script string) string {
 	s.Helper()
@@ -118,7 +118,7 @@ func (s *site) do(script string) string {
 		if status != 0 && !mayFail {
 			s.Fatalf("mqhk %s: exit %d\n%s%s", line, status, &out, &stderr)
 		}
-		if match := objectPattern.FindStringSubmatch(out.String()); match != nil && slices.Contains(args, "fault") {
+		if match := objectPattern.FindStringSubmatch(out.String()); match != nil && (slices.Contains(args, "fault") || strings.HasPrefix(match[0], "held: ")) {
 			s.vars["object"] = match[1]
 		}
 	}
