@@ -160,8 +160,8 @@ func (p platform) NextSegment(segment uint64) (name string, size int64, err erro
 			p.host.quota.Recount()
 		}
 	}
-	if p.stampExtent(); segment > 0 {
-		p.completed, p.completedAt, run.NewExtent = p.SegmentFile(segment-1), p.Now(), true
+	if segment > 0 {
+		run.NewExtent = true
 	}
 	return name, p.extentBytes(), err
 }
@@ -207,14 +207,12 @@ func (m *Manager) ringNeeds(file int) bool {
 	return used && held >= m.control.Restart.Segment
 }
 
-// stampExtent sets the modification time of the last completed extent to the simulated time
-// of its completion, because mqhk compares it with other times of the system. That must wait
-// until the log has closed the file.
-func (m *Manager) stampExtent() {
-	if m.completed != "" {
-		_ = os.Chtimes(m.host.abs(m.completed), time.Time{}, m.completedAt) // it may have been deleted
-		m.completed = ""
-	}
+var _ wal.CloseObserver = platform{}
+
+// SegmentClosed gives the extent the simulated time, because mqhk compares its modification
+// time with other times of the system.
+func (p platform) SegmentClosed(segment uint64) {
+	_ = os.Chtimes(p.host.abs(p.SegmentFile(segment)), time.Time{}, p.Now()) // it may have been deleted
 }
 
 func (p platform) Checkpointed(points engine.RecoveryPoints) {

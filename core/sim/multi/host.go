@@ -149,7 +149,7 @@ func (h *Host) Tick() (err error) {
 // Suspend saves the running queue managers, so that the next process can resume them.
 func (h *Host) Suspend() (err error) {
 	for _, m := range h.managers {
-		if m.stampExtent(); m.Running() && !m.Suspended() {
+		if m.Running() && !m.Suspended() {
 			err = errors.Join(err, m.engine.Suspend(), m.saveState())
 		}
 	}

@@ -44,9 +44,6 @@ type Manager struct {
 	control controlFile
 	// ring maps the file numbers of a circular log to the segments that they hold.
 	ring map[int]uint64
-	// completed is the last extent that was filled; see stampExtent.
-	completed   string
-	completedAt time.Time
 
 	lastLogged     time.Time // time of the last JSON record
 	defaultObjects int       // number of objects that Create defined
@@ -404,7 +401,7 @@ func (m *Manager) stop(how string) error {
 
 // tick takes a checkpoint, records automatic images and completes a quiesce, if due.
 func (m *Manager) tick() error {
-	if m.stampExtent(); !m.Running() || m.Suspended() {
+	if !m.Running() || m.Suspended() {
 		return nil
 	}
 	if err := cmp.Or(m.checkpointIfDue(), m.recordDueImages()); err != nil {

@@ -21,6 +21,12 @@ type Files interface {
 	NextSegment(number uint64) (name string, size int64, err error)
 }
 
+// CloseObserver is an optional interface of [Files].
+type CloseObserver interface {
+	// SegmentClosed is called after the last write to a segment.
+	SegmentClosed(number uint64)
+}
+
 // Position locates a record.
 type Position struct {
 	Segment uint64 // number of the segment in which it begins
@@ -150,6 +156,9 @@ func (l *Log) Rotate() error {
 		return err
 	}
 	l.writer = next
+	if observer, ok := l.files.(CloseObserver); ok {
+		observer.SegmentClosed(current.Number)
+	}
 	return nil
 }
 
