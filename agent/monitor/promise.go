@@ -285,7 +285,7 @@ func (e Evidence) usageAtNextRun() float64 {
 		wait = max(e.NextRun.Sub(w.At), minWatchAge)
 	}
 	space := *w.Space
-	space.FreeBytes -= int64(float64(w.Growth.BytesPerDay) * wait.Hours() / 24)
+	space.FreeBytes -= w.Growth.Within(wait)
 	return space.UsedPercent()
 }
 

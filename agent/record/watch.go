@@ -51,13 +51,15 @@ type Watch struct {
 type Growth struct {
 	// These are from the last complete period, and 0 before the first.
 	BytesPerDay int64         `json:"bytes_per_day"`
-	LongestGap  time.Duration `json:"longest_gap"` // between two measurements
+	LongestGap  time.Duration `json:"longest_gap"`            // between two measurements
+	LargestRise int64         `json:"largest_rise,omitempty"` // in bytes, likewise
 
 	// The current period began at Start. Used is the bytes in use then, less what mqhk has
 	// freed since.
 	Start time.Time     `json:"start"`
 	Used  int64         `json:"used"`
-	Gap   time.Duration `json:"gap"` // the longest so far
+	Gap   time.Duration `json:"gap"`            // the longest so far
+	Rise  int64         `json:"rise,omitempty"` // the largest so far
 
 	Last     time.Time `json:"last"` // the last measurement
 	LastUsed int64     `json:"last_used"`
@@ -79,10 +81,21 @@ func (g Growth) Add(at time.Time, space LogSpace, afterApply bool) Growth {
 		g.Used -= max(g.LastUsed-used, 0)
 	}
 	g.Gap = max(g.Gap, at.Sub(g.Last))
+	g.Rise = max(g.Rise, used-g.LastUsed)
 	g.Last, g.LastUsed = at, used
 	if elapsed < growthPeriod {
 		return g
 	}
 	perDay := float64(used-g.Used) / elapsed.Hours() * 24
-	return Growth{BytesPerDay: max(int64(perDay), 0), LongestGap: g.Gap, Start: at, Used: used, Last: at, LastUsed: used}
+	return Growth{BytesPerDay: max(int64(perDay), 0), LongestGap: g.Gap, LargestRise: g.Rise, Start: at, Used: used, Last: at, LastUsed: used}
+}
+
+// Within returns the bytes by which the disk is expected to fill in the given time. Work is
+// not spread evenly over a day, so a part of a day may be as busy as the busiest one measured.
+func (g Growth) Within(wait time.Duration) int64 {
+	average := int64(float64(g.BytesPerDay) * wait.Hours() / 24)
+	if wait < g.LongestGap { // the rise may have taken longer, as during an outage
+		return average
+	}
+	return max(average, min(g.LargestRise, g.BytesPerDay))
 }

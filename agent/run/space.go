@@ -59,7 +59,7 @@ func growthUntilNextRun(watch record.Watch) int64 {
 	if watch.Interval > 0 {
 		wait = day
 	}
-	return int64(float64(watch.Growth.BytesPerDay) * float64(wait) / float64(day))
+	return watch.Growth.Within(wait)
 }
 
 // rememberImages keeps what a plan has learned about media images, for the watch after the run.
