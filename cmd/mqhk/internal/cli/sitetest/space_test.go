@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
@@ -25,14 +26,15 @@ var spaceRange = flag.String("sites", "", "the `FIRST-LAST` numbers of the sites
 
 // spaceCase describes a host whose queue managers share one limited disk.
 type spaceCase struct {
-	platform  string
-	workloads []string // one for each queue manager
-	policy    string
-	notes     string  // "", "daily" (each replaces the one before) or "kept" (one that never ends)
-	cronHours int     // 0 means that the agent runs
-	days      int     // after the first, on which the disk is large
-	size      float64 // of the disk, relative to what the operator needs
-	seed      int
+	platform   string
+	workloads  []string // one for each queue manager
+	policy     string
+	management string  // LogManagement on Multiplatforms; "" means manual
+	notes      string  // "", "daily" (each replaces the one before) or "kept" (one that never ends)
+	cronHours  int     // 0 means that the agent runs
+	days       int     // after the first, on which the disk is large
+	size       float64 // of the disk, relative to what the operator needs
+	seed       int
 }
 
 const (
@@ -43,18 +45,22 @@ const (
 	slackBytes = 3 << 20
 	// agentHours is how often the operator comes if mqhk runs as an agent.
 	agentHours = 3
+	// warningStep is how often the test looks for the warnings of an agent whose disk may fill.
+	warningStep = 30 * time.Minute
 )
 
+// Each of these is a random site that has found a fault; see docs/mutation.md.
 func TestSpaceOfKnownSites(t *testing.T) {
 	for name, c := range map[string]spaceCase{
-		"large images need an early trigger": {platform: "multiplatforms", workloads: []string{"deep"}, policy: "conservative", size: enoughSize},
-		"shared ASP":                         {platform: "ibmi", workloads: []string{"documents", "quiet"}, policy: "fast-startup", cronHours: 24, size: enoughSize},
-		"a note outgrows the disk":           {platform: "multiplatforms", workloads: []string{"documents"}, policy: "conservative", notes: "kept", cronHours: 12, size: 0.7},
+		"small ASP":               {platform: "ibmi", workloads: []string{"office"}, policy: "conservative", days: 2, size: enoughSize, seed: 22},
+		"shared disk":             {platform: "multiplatforms", workloads: []string{"documents", "office", "documents"}, policy: "conservative", days: 2, size: 1.6, seed: 32},
+		"images under a note":     {platform: "multiplatforms", workloads: []string{"night-batch"}, policy: "conservative", notes: "kept", cronHours: 24, days: 2, size: enoughSize, seed: 27},
+		"no room for a save file": {platform: "ibmi", workloads: []string{"documents", "deep", "office"}, policy: "fast-startup", cronHours: 24, days: 3, size: 0.7, seed: 20},
+		"peak between two runs":   {platform: "multiplatforms", workloads: []string{"office", "documents"}, policy: "conservative", cronHours: 6, days: 2, size: 0.7, seed: 88},
+		"archiving in a batch":    {platform: "multiplatforms", workloads: []string{"night-batch"}, policy: "aggressive", management: "archive", days: 2, size: 0.7, seed: 93},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c.days = 2
-			c.seed = 1
 			if filled := c.play(t); filled != (c.size < 1) {
 				t.Errorf("the disk has filled: %t", filled)
 			}
@@ -100,6 +106,13 @@ func drawSpaceCase(n int) spaceCase {
 	for range random.IntN(3) {
 		c.workloads = append(c.workloads, pick("deep", "documents", "office", "quiet"))
 	}
+	switch {
+	case c.platform == "ibmi":
+	case c.policy != "conservative": // it has a store
+		c.management = pick("", "archive")
+	case c.notes == "": // a note cannot protect an automatic log
+		c.management = pick("", "automatic")
+	}
 	return c
 }
 
@@ -114,8 +127,9 @@ func (c spaceCase) play(t *testing.T) bool {
 	s.writePolicy()
 	s.resize(max(3*needed, 2*byHand.writtenOnFirstDay))
 	s.mqhk(local, "run")
+	step := time.Duration(c.period()) * time.Hour
 	for hour := 0; hour < 24; hour += c.period() {
-		s.pass()
+		s.pass(step)
 	}
 	s.apply()
 	s.resize(size)
@@ -124,12 +138,15 @@ func (c spaceCase) play(t *testing.T) bool {
 	} else {
 		s.mqhk(local, "run")
 	}
-	for hour := 0; hour < 24*c.days; hour += c.period() {
-		if c.takesBackupAt(hour) {
+	if c.cronHours == 0 && c.size < enoughSize {
+		step = warningStep
+	}
+	for elapsed := time.Duration(0); elapsed < time.Duration(c.days)*24*time.Hour; elapsed += step {
+		if elapsed%time.Hour == 0 && c.takesBackupAt(int(elapsed.Hours())) {
 			s.noteBackups()
 		}
 		status := s.mqhk(local, "status", "--format", "json", "--fail-on", "warning")
-		if !s.pass() {
+		if !s.pass(step) {
 			continue
 		}
 		if c.size >= enoughSize {
@@ -171,6 +188,9 @@ func (c spaceCase) newSite(t *testing.T) *spaceSite {
 			args = append(args, "--threshold", "1MiB")
 		} else {
 			args = append(args, "--pages", "256", "--primaries", "3", "--secondaries", "300")
+		}
+		if c.management != "" {
+			args = append(args, "--management", c.management)
 		}
 		if i == 0 {
 			args = append(args, "--no-sync", "--start", "2026-01-05T02:10:00")
@@ -251,11 +271,7 @@ func (s *spaceSite) deleteByHand(noted map[string]int) {
 			keep = min(keep, segment)
 		}
 		if m.Log != nil {
-			for _, file := range s.glob("var/mqm/log/" + m.Name + "/active/S*.LOG") {
-				if segmentNumber(file) < keep {
-					s.check(os.Remove(file))
-				}
-			}
+			s.removeExtents(m.Name, keep)
 			continue
 		}
 		var commands []string
@@ -264,6 +280,21 @@ func (s *spaceSite) deleteByHand(noted map[string]int) {
 		}
 		if len(commands) > 0 {
 			s.must(s.sim(local, append([]string{"cl", m.Name}, commands...)...))
+		}
+	}
+}
+
+// removeExtents removes the extents before keep, in the way that the log's management allows.
+func (s *spaceSite) removeExtents(name string, keep int) {
+	for _, file := range s.glob("var/mqm/log/" + name + "/active/S*.LOG") {
+		if segmentNumber(file) >= keep {
+			continue
+		}
+		switch s.management {
+		case "":
+			s.check(os.Remove(file))
+		case "archive":
+			s.must(s.sim(local, "mqsc", name, "SET LOG ARCHIVED("+filepath.Base(file)+")"))
 		}
 	}
 }
@@ -297,9 +328,9 @@ func (s *spaceSite) noteBackups() {
 	}
 }
 
-// pass lets one period pass, with its runs. It reports whether applications have filled the disk.
-func (s *spaceSite) pass() bool {
-	period := fmt.Sprint(s.period(), "h")
+// pass lets time pass, with its runs. It reports whether applications have filled the disk.
+func (s *spaceSite) pass(step time.Duration) bool {
+	period := step.String()
 	if s.cronHours == 0 {
 		r := s.mqhk(local, "sim", "--estate", s.path("estate"), "advance", period, "--agent")
 		if strings.Contains(r.stdout, string(finding.ActionFailed)) {
