@@ -21,7 +21,7 @@ type Files interface {
 	NextSegment(number uint64) (name string, size int64, err error)
 }
 
-// CloseObserver is an optional interface of [Files].
+// CloseObserver may be implemented by a [Files] to learn when [Log.Rotate] closes a segment.
 type CloseObserver interface {
 	// SegmentClosed is called after the last write to a segment.
 	SegmentClosed(number uint64)

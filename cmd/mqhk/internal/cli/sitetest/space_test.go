@@ -328,7 +328,8 @@ func (s *spaceSite) noteBackups() {
 	}
 }
 
-// pass lets time pass, with its runs. It reports whether applications have filled the disk.
+// pass advances the clock by step and performs the runs that are due. It reports whether
+// applications have filled the disk.
 func (s *spaceSite) pass(step time.Duration) bool {
 	period := step.String()
 	if s.cronHours == 0 {
