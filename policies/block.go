@@ -74,7 +74,7 @@ func (r *reader) readArgument(b *block, field schema.Field, attribute *hclsyntax
 		skipSecrets:  b.Name == "notify" && !r.checks.ChannelSecrets,
 	}.readValue(attribute.Expr)
 	if r.config != nil && v.kind == stringValue && namesFile(attribute.Name) && b.Name != "config" { // a plugin's files may be on the target
-		r.config.Inputs.add(r.source.dir(), v.text)
+		r.addInput(v)
 	}
 	s := setting{name: attribute.Name, namePos: r.source.pos(attribute.NameRange), value: v}
 	if field.Name != "" {

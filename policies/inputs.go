@@ -2,12 +2,15 @@ package policies
 
 import (
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/mqhk/mqhk/internal/acl"
 )
 
 // Inputs holds a digest of each file that a configuration names, such as a key, a password or
@@ -19,6 +22,19 @@ func (in Inputs) add(dir, name string) {
 	path := ResolvePath(dir, name)
 	if _, known := in[path]; !known {
 		in[path] = digestFile(path)
+	}
+}
+
+// addInput adds the file that an argument names, and reports it if another user can change it.
+// Other errors are left to the code that reads the file, which this command may not need.
+func (r *reader) addInput(name value) {
+	if name.text == "" {
+		return
+	}
+	r.config.Inputs.add(r.source.dir(), name.text)
+	err := acl.CheckWriters(ResolvePath(r.source.dir(), name.text))
+	if errors.As(err, new(*acl.AccessError)) {
+		r.diags.add(name.at, untrustedFile, "%v", err)
 	}
 }
 
@@ -43,10 +59,10 @@ func (in Inputs) Fingerprint() string {
 	return fmt.Sprintf("%x", hash.Sum(nil))
 }
 
-// digestFile returns "" for a file that cannot be read. It opens no pipe or device.
+// digestFile returns "" for a file that cannot be read or trusted. It opens no pipe or device.
 func digestFile(path string) string {
 	info, err := os.Stat(path)
-	if err != nil || !info.Mode().IsRegular() {
+	if err != nil || !info.Mode().IsRegular() || acl.CheckWriters(path) != nil {
 		return ""
 	}
 	if info.Size() > maxFileSize {

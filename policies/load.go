@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/acl"
 	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
@@ -161,6 +162,10 @@ func (r *reader) listFiles(paths []string) []string {
 		}
 		if !info.IsDir() {
 			files = append(files, filepath.Clean(path))
+			continue
+		}
+		if err := acl.CheckWriters(path); err != nil {
+			r.diags.add(Position{File: path}, "directory is not trusted", "%v", err)
 			continue
 		}
 		entries, err := os.ReadDir(path)

@@ -102,6 +102,9 @@ func readSecretFile(dir, path string) (secret Secret, worldReadable bool, err er
 	case info.Size() > maxSecretSize:
 		return Secret{}, false, fmt.Errorf("secret file %s has more than %d bytes", full, maxSecretSize)
 	}
+	if err := acl.CheckWriters(full); err != nil {
+		return Secret{}, false, fmt.Errorf("secret file: %w", err)
+	}
 	text, err := os.ReadFile(full)
 	if err := cmp.Or(err, acl.CheckPrivate(full)); err != nil {
 		return Secret{}, false, fmt.Errorf("secret file: %w", err)

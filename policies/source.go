@@ -11,11 +11,16 @@ import (
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
+	"github.com/mqhk/mqhk/internal/acl"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // maxFileSize is the size limit of a policy file in bytes.
 const maxFileSize = 1 << 20
+
+// untrustedFile is the summary for a file that another user can change. That user could make
+// mqhk run any command, or delete any log.
+const untrustedFile = "file is not trusted"
 
 // source is the text of one file, without a byte order mark and with LF line endings.
 type source struct {
@@ -38,6 +43,9 @@ func readSource(name string) (*source, *Diagnostic) {
 		return fail("%s is not a regular file", name)
 	case info.Size() > maxFileSize:
 		return fail("it has more than %d bytes", maxFileSize)
+	}
+	if err := acl.CheckWriters(name); err != nil {
+		return nil, &Diagnostic{File: name, Summary: untrustedFile, Detail: err.Error()}
 	}
 	text, err := os.ReadFile(name)
 	if err != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/acl"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -36,9 +37,21 @@ func (s *Service) SimulatorStateDir() (string, bool) {
 	return dir, ok && s.StateDir == "" && !s.ignoreSimulatorState && isDir(dir)
 }
 
-// stateDir returns the directory that was named, that of a simulator configuration, or the
-// user's state directory.
+// stateDir returns the state directory, and an error if another user can change it.
 func (s *Service) stateDir() (string, error) {
+	dir, err := s.findStateDir()
+	if err != nil {
+		return "", err
+	}
+	if err := acl.CheckWriters(dir); errors.As(err, new(*acl.AccessError)) { // opening the ledger reports other errors
+		return dir, InvalidErrorf("the state directory is not trusted: %w", err)
+	}
+	return dir, nil
+}
+
+// findStateDir returns the directory that was named, that of a simulator configuration, or
+// the user's state directory.
+func (s *Service) findStateDir() (string, error) {
 	if dir, ok := s.SimulatorStateDir(); ok {
 		return dir, nil
 	}

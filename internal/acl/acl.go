@@ -1,21 +1,18 @@
-// Package acl keeps files private on Windows, where an access control list (ACL) takes the
-// place of the file mode. On other systems its checks find nothing.
+// Package acl checks who else can change a file, and creates private files.
 //
-// "Others" are the groups whose members are added automatically, such as Users and Everyone.
-// A private file may grant access to named users and to groups such as mqm, because a
-// service and the administrator who restores a log need the same files.
+// On Unix, "others" are all users except the current one and root.
+//
+// On Windows, an access control list (ACL) takes the place of the file mode. Others are the
+// groups whose members are added automatically, such as Users and Everyone. A file may grant
+// access to named users and to groups such as mqm, because a service and the administrator
+// who restores a log need the same files.
 package acl
 
-// Access rights of Windows.
-const (
-	genericAll  = 0x1000_0000
-	changeACL   = 0x000c_0000                                        // WRITE_DAC, WRITE_OWNER
-	readRights  = genericAll | changeACL | 0x8000_0001               // GENERIC_READ, FILE_READ_DATA
-	writeRights = genericAll | changeACL | 0x4000_0006 | 0x0001_0040 // GENERIC_WRITE, FILE_WRITE_DATA, FILE_APPEND_DATA; DELETE, FILE_DELETE_CHILD
-)
+// AccessError reports that others have access to a file. Its text has the command that
+// corrects that.
+type AccessError struct {
+	IsForeign bool // the cause is the owner, not the permissions
+	message   string
+}
 
-// CheckPrivate returns an error, with a remedy, if an ACL lets others read or change path.
-func CheckPrivate(path string) error { return check(path, readRights|writeRights, "read or change") }
-
-// CheckWriters is like [CheckPrivate], but permits others to read.
-func CheckWriters(path string) error { return check(path, writeRights, "change") }
+func (e *AccessError) Error() string { return e.message }

@@ -7,7 +7,8 @@ import (
 	"os"
 )
 
-func check(string, uint32, string) error { return nil }
+// CheckPrivate returns nil. It checks the ACL on Windows, where a file has no mode.
+func CheckPrivate(string) error { return nil }
 
 // Mkdir creates a private directory.
 func Mkdir(path string) error { return os.Mkdir(path, 0o700) }

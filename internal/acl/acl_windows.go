@@ -2,6 +2,7 @@ package acl
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -14,6 +15,26 @@ import (
 
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
+
+// Access rights of Windows.
+const (
+	genericAll  = 0x1000_0000
+	changeACL   = 0x000c_0000                                        // WRITE_DAC, WRITE_OWNER
+	readRights  = genericAll | changeACL | 0x8000_0001               // GENERIC_READ, FILE_READ_DATA
+	writeRights = genericAll | changeACL | 0x4000_0006 | 0x0001_0040 // GENERIC_WRITE, FILE_WRITE_DATA, FILE_APPEND_DATA; DELETE, FILE_DELETE_CHILD
+)
+
+// CheckPrivate returns an [*AccessError] if the ACL of path lets others read or change it.
+func CheckPrivate(path string) error { return check(path, readRights|writeRights, "read or change") }
+
+// CheckWriters returns an [*AccessError] if path exists and its ACL lets others change it. It
+// does not check the owner or the parent directories.
+func CheckWriters(path string) error {
+	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return check(path, writeRights, "change")
+}
 
 // othersSID matches the security identifiers of others. Their names are translated.
 var othersSID = lazyregexp.New(`^S-1-(` +
@@ -56,8 +77,8 @@ func inspect(sd *windows.SECURITY_DESCRIPTOR, rights uint32) (others []string, i
 func check(path string, rights uint32, verb string) error {
 	sd, err := read(path)
 	if others, _ := inspect(sd, rights); err == nil && len(others) > 0 {
-		return fmt.Errorf(`other users can %s %s; run icacls "%[2]s" /inheritance:d and then icacls "%[2]s" /remove:g *%s`,
-			verb, filepath.Clean(path), strings.Join(others, " *"))
+		return &AccessError{message: fmt.Sprintf(`other users can %s %s; run icacls "%[2]s" /inheritance:d and then icacls "%[2]s" /remove:g *%s`,
+			verb, filepath.Clean(path), strings.Join(others, " *"))}
 	}
 	return err
 }

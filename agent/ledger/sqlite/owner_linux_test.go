@@ -26,7 +26,7 @@ func TestOpenRejectsOtherOwner(t *testing.T) {
 	if err := os.Chown(dir, 65534, 65534); err != nil {
 		t.Skip(err)
 	}
-	if _, err := Open(t.Context(), dir, Options{}, func(*sql.DB) error { return nil }); err == nil || !strings.Contains(err.Error(), "belongs to user 65534") {
+	if _, err := Open(t.Context(), dir, Options{}, func(*sql.DB) error { return nil }); err == nil || !strings.Contains(err.Error(), "sudo -u") {
 		t.Errorf("Open returned %v, want an error about the owner", err)
 	}
 }

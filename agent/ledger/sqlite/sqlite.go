@@ -11,7 +11,6 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -19,7 +18,6 @@ import (
 
 	"github.com/mqhk/mqhk/internal/acl"
 	"github.com/mqhk/mqhk/internal/fsys"
-	"github.com/mqhk/mqhk/internal/shell"
 	"github.com/mqhk/mqhk/internal/sqlitedriver"
 )
 
@@ -31,7 +29,6 @@ const (
 	defaultBusyTimeout = 10 * time.Second // transactions take milliseconds
 	maxConnections     = 4                // one writer and a few readers
 	exclusiveLocking   = "locking_mode(EXCLUSIVE)"
-	groupOrOtherWrite  = 0o022
 )
 
 // Options configure the connections to a database.
@@ -67,32 +64,39 @@ func Open(ctx context.Context, dir string, options Options, initialize func(*sql
 	return db, nil
 }
 
-// PrepareDir creates dir durably, or checks the owner and mode of an existing one.
+// PrepareDir creates dir durably unless it exists, and checks its owner and mode.
 func PrepareDir(dir string) error {
-	info, err := os.Stat(dir)
-	if errors.Is(err, os.ErrNotExist) {
+	if _, err := os.Stat(dir); errors.Is(err, os.ErrNotExist) {
 		absolute, err := filepath.Abs(dir)
 		if err != nil {
 			return err
 		}
-		return fsys.Dir(filepath.Dir(absolute)).MkdirAll(filepath.Base(absolute))
-	}
-	switch {
-	case err != nil:
-		return err
-	case !info.IsDir():
-		return fmt.Errorf("%s is not a directory", dir)
-	case runtime.GOOS != "windows" && info.Mode().Perm()&groupOrOtherWrite != 0:
-		advice, ok := shell.Line("chmod", "go-w", dir)
-		if !ok { // the path is not printable
-			advice = "remove write permission for group and others"
+		if err := fsys.Dir(filepath.Dir(absolute)).MkdirAll(filepath.Base(absolute)); err != nil {
+			return err
 		}
-		return fmt.Errorf("the directory is writable by other users (mode %04o), who could change what mqhk deletes; %s", info.Mode().Perm(), advice)
+	}
+	info, err := os.Stat(dir)
+	if err != nil {
+		return err
+	}
+	if !info.IsDir() {
+		return fmt.Errorf("%s is not a directory", dir)
+	}
+	if err := checkWriters(dir); err != nil {
+		return err
 	}
 	if err := checkOwner(info); err != nil {
 		return fmt.Errorf("%s: %w", dir, err)
 	}
-	return acl.CheckWriters(dir)
+	return nil
+}
+
+// checkWriters returns an error if another user could change the database, and so remove a hold.
+func checkWriters(dir string) error {
+	if err := acl.CheckWriters(dir); err != nil {
+		return err
+	}
+	return acl.CheckWriters(filepath.Join(dir, FileName))
 }
 
 // create builds a database under a temporary name and links it into place. Other
@@ -143,6 +147,9 @@ type ReadOnlyDB struct {
 // OpenReadOnly opens the database in dir for reading. It
 // works on a full or read-only file system.
 func OpenReadOnly(ctx context.Context, dir string, options Options) (ReadOnlyDB, error) {
+	if err := checkWriters(dir); err != nil {
+		return ReadOnlyDB{}, err
+	}
 	path := filepath.Join(dir, FileName)
 	if _, err := os.Lstat(path); errors.Is(err, os.ErrNotExist) {
 		return ReadOnlyDB{}, ErrNotExist

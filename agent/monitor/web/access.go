@@ -63,10 +63,19 @@ func readSecurity(file string) (security, error) {
 	for user, hash := range config.Users {
 		s.users[user] = string(hash)
 	}
+	c.SetDirectory(filepath.Dir(file))
+	for _, path := range []string{file, c.TLSKeyPath, c.TLSCertPath, c.ClientCAs} {
+		if path == "" {
+			continue
+		}
+		if err := acl.CheckWriters(path); err != nil {
+			return security{}, err
+		}
+	}
 	if len(s.users) > 0 || c.TLSKey != "" {
 		err = acl.CheckPrivate(file)
 	}
-	if c.SetDirectory(filepath.Dir(file)); c.TLSKeyPath != "" {
+	if c.TLSKeyPath != "" {
 		err = cmp.Or(err, acl.CheckPrivate(c.TLSKeyPath))
 	}
 	return s, err

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/pluginhost"
+	"github.com/mqhk/mqhk/internal/acl"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/plugins/sdk/wire"
 	"github.com/mqhk/mqhk/policies"
@@ -152,4 +153,23 @@ func checkFile(path string) (State, string) {
 		return NotExecutable, path + " is not executable by this user; run chmod +x"
 	}
 	return "", ""
+}
+
+// checkTrusted returns a state and a reason if another user could create or replace the file
+// at path, and empty strings otherwise.
+func checkTrusted(path string) (State, string) {
+	err := acl.CheckWriters(filepath.Dir(path))
+	if err == nil {
+		err = acl.CheckWriters(path)
+	}
+	access, isAccessErr := errors.AsType[*acl.AccessError](err)
+	switch {
+	case err == nil:
+		return "", ""
+	case !isAccessErr:
+		return Broken, err.Error()
+	case access.IsForeign:
+		return ForeignOwner, err.Error()
+	}
+	return WorldWritable, err.Error()
 }

@@ -40,15 +40,7 @@ type Registry struct {
 // ReadLock reads the lock file of a configuration directory. It returns
 // [policies.Diagnostics] if the file is invalid or other users could modify it.
 func ReadLock(config string) (policies.Lock, error) {
-	file := filepath.Join(config, policies.LockName)
-	lock, err := policies.ReadLock(file)
-	if err != nil || len(lock.Plugins) == 0 {
-		return lock, err
-	}
-	if _, reason := checkTrusted(file); reason != "" {
-		return policies.Lock{File: file}, policies.Diagnostics{{File: file, Summary: "the lock file is not trusted, so no third-party plugin is allowed", Detail: reason}}
-	}
-	return lock, nil
+	return policies.ReadLock(filepath.Join(config, policies.LockName))
 }
 
 func (r *Registry) readLock() (policies.Lock, error) {
@@ -130,7 +122,7 @@ const (
 	Missing        State = "missing"          // locked but not installed
 	ShadowsBuiltIn State = "shadows-built-in" // has the name of a built-in plugin
 	NotExecutable  State = "not-executable"
-	WorldWritable  State = "world-writable" // the file or a parent directory is world-writable
+	WorldWritable  State = "world-writable" // other users can write the file or a parent directory
 	ForeignOwner   State = "foreign-owner"  // the file or a parent directory belongs to neither root nor this user
 	Broken         State = "broken"         // any other problem
 )
