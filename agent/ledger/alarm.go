@@ -29,7 +29,10 @@ func (l *Ledger) Alarms(ctx context.Context) ([]Alarm, error) {
 	return alarms, nil
 }
 
-const activeAlarmSQL = "kind = '" + kindAlarm + "' AND seq NOT IN (SELECT ref_seq FROM audit_log WHERE kind = '" + kindClear + "')"
+const (
+	notClearedSQL  = "seq NOT IN (SELECT ref_seq FROM audit_log WHERE kind = '" + kindClear + "')"
+	activeAlarmSQL = "kind = '" + kindAlarm + "' AND " + notClearedSQL
+)
 
 func activeAlarms(ctx context.Context, q querier) ([]Alarm, error) {
 	return readBodies(ctx, q, "", activeAlarmSQL, func(a *Alarm, r row) { a.ID, a.At = r.Seq, r.timestamp() })

@@ -126,7 +126,7 @@ func TestDatabaseErrors(t *testing.T) {
 			testrun.Unix(t)
 			dir := stateDir(t)
 			must(t, os.Mkdir(dir, 0o700))
-			must(t, os.Chmod(dir, 0o770))
+			must(t, os.Chmod(dir, 0o777))
 			_, err := Open(ctx, dir, Options{})
 			return err
 		}, nil, "chmod go-w"},

@@ -55,6 +55,9 @@ func (l *Ledger) AddHold(ctx context.Context, h Hold) (Hold, error) {
 	h.Since, h.Until, h.TargetTime = normalizeTime(h.Since), normalizeTime(h.Until), normalizeTime(h.TargetTime)
 	h.Key, h.Reason = newKey(), strings.TrimSpace(h.Reason)
 	h.Library, h.Segment = splitSegmentName(h.Library, h.Segment)
+	if err := validateField("target", h.Target, requiredField); err != nil {
+		return Hold{}, fmt.Errorf("%s: %w", op, InputError{err})
+	}
 	if err := h.validate(); err != nil {
 		return Hold{}, fmt.Errorf("%s: %w", op, InputError{err})
 	}
@@ -67,9 +70,6 @@ func (l *Ledger) AddHold(ctx context.Context, h Hold) (Hold, error) {
 }
 
 func (h Hold) validate() error {
-	if err := validateField("target", h.Target, requiredField); err != nil {
-		return err
-	}
 	if err := validateField("reason", h.Reason, requiredField); err != nil {
 		return err
 	}

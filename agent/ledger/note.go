@@ -72,6 +72,9 @@ func (l *Ledger) AddNote(ctx context.Context, n Note) (Note, error) {
 	n.Key, n.At = newKey(), normalizeTime(n.At)
 	n.Library, n.Segment = splitSegmentName(n.Library, n.Segment)
 	n.Position, n.Text = strings.TrimSpace(n.Position), strings.TrimSpace(n.Text)
+	if err := validateField("target", n.Target, requiredField); err != nil {
+		return Note{}, fmt.Errorf("%s: %w", op, InputError{err})
+	}
 	if err := n.validate(); err != nil {
 		return Note{}, fmt.Errorf("%s: %w", op, InputError{err})
 	}
@@ -84,9 +87,6 @@ func (l *Ledger) AddNote(ctx context.Context, n Note) (Note, error) {
 
 func (n Note) validate() error {
 	if _, err := ParseNoteKind(string(n.Kind)); err != nil {
-		return err
-	}
-	if err := validateField("target", n.Target, requiredField); err != nil {
 		return err
 	}
 	for name, value := range map[string]string{"position": n.Position, "text": n.Text, "by": n.By} {

@@ -1,13 +1,18 @@
 package ledger
 
 import (
-	"context"
 	"crypto/rand"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
+
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/jsonlimit"
+	"github.com/mqhk/mqhk/internal/shell"
 )
 
 // Sidecar is the content of the file that mqhk keeps beside a queue manager's log. The
@@ -30,7 +35,22 @@ type Sidecar struct {
 	Holds []Hold   `json:"holds,omitempty"`
 	Notes []Note   `json:"notes,omitempty"`
 	Ended []string `json:"ended,omitempty"` // keys of lifted holds and ended notes, oldest first
+	// Endings describes the entries in Ended, by key. Version 0.1.0 does not write it.
+	Endings map[string]Ending `json:"endings,omitempty"`
 }
+
+// Ending says who ended a hold or note. Whoever can write the file can forge it.
+type Ending struct {
+	By string    `json:"by,omitempty"` // user@host
+	At time.Time `json:"at,omitzero"`
+}
+
+// The limits of a sidecar file leave room for daily notes over ten years.
+const (
+	maxSidecarBytes   = 1 << 20
+	maxSidecarEntries = 5000
+	maxLineageBytes   = 16 << 10 // about 400 timelines
+)
 
 // maxEnded limits [Sidecar.Ended]. An entry whose key was dropped can become active again
 // through a ledger that has not run since. That only keeps more log.
@@ -42,37 +62,115 @@ const maxRuns = 50
 // newKey returns the key of a hold or note. Unlike its ID, it is the same in every ledger.
 func newKey() string { return rand.Text()[:16] }
 
-// ParseSidecar parses a sidecar file. A nil content stands for a file that does not exist.
+// ParseSidecar parses a sidecar file, and rejects values that no ledger would have recorded.
+// A nil content stands for a file that does not exist.
 func ParseSidecar(content []byte) (Sidecar, error) {
 	var s Sidecar
 	if content == nil {
 		return s, nil
 	}
-	err := json.Unmarshal(content, &s)
-	return s, err
+	if len(content) > maxSidecarBytes {
+		return s, fmt.Errorf("it has more than %d bytes", maxSidecarBytes)
+	}
+	if err := jsonlimit.Unmarshal(content, &s, maxSidecarEntries); err != nil {
+		return Sidecar{}, err
+	}
+	s.clearLocalFields()
+	if err := s.validate(); err != nil {
+		return Sidecar{}, err
+	}
+	return s, nil
+}
+
+func (s Sidecar) validate() error {
+	if len(s.Lineage) > maxLineageBytes || !shell.Printable(s.Lineage) {
+		return errors.New("the lineage is invalid")
+	}
+	texts := slices.Concat(s.Runs, s.Ended)
+	for _, h := range s.Holds {
+		if err := h.validate(); err != nil {
+			return fmt.Errorf("a hold is invalid: %w", err)
+		}
+		texts = append(texts, h.Key, h.StartID)
+	}
+	for _, n := range s.Notes {
+		if n.Kind != DataBackup && n.Kind != Replayed { // a "saved" note would permit a deletion
+			return fmt.Errorf("a note has the kind %.20q", n.Kind)
+		}
+		if err := n.validate(); err != nil {
+			return fmt.Errorf("a note is invalid: %w", err)
+		}
+		texts = append(texts, n.Key)
+	}
+	for _, ending := range s.Endings {
+		texts = append(texts, ending.By)
+	}
+	for kind, segment := range s.Points {
+		// Any other kind would pass for a row of the ledger's history; see AddToHistory.
+		if kind != recovery.Restart.String() && kind != recovery.Media.String() {
+			return fmt.Errorf("a recovery point has the kind %.20q", kind)
+		}
+		texts = append(texts, segment)
+	}
+	for _, text := range texts {
+		if err := validateField("a value", text, optionalField); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Encode returns the content of the file. It leaves out the holds that have expired at
-// now, and the notes that keep no log.
+// now, and the notes that keep no log. It fails if [ParseSidecar] would reject the result.
 func (s Sidecar) Encode(now time.Time) ([]byte, error) {
 	s.Holds = Unexpired(s.Holds, now)
-	lastReplay := make(map[string]Note) // the text of a replayed note names the backup queue manager
-	for _, n := range s.Notes {
-		if n.Kind == Replayed && !n.At.Before(lastReplay[n.Text].At) {
-			lastReplay[n.Text] = n
+	replays := lastReplays(s.Notes)
+	s.Notes = slices.DeleteFunc(slices.Clone(s.Notes), func(n Note) bool { return n.Kind != DataBackup && n != replays[n.site()] })
+	s.clearLocalFields()
+	s.Runs = s.Runs[max(0, len(s.Runs)-maxRuns):]
+	s.Ended = s.Ended[max(0, len(s.Ended)-maxEnded):]
+	s.Endings = maps.Clone(s.Endings)
+	maps.DeleteFunc(s.Endings, func(key string, _ Ending) bool { return !slices.Contains(s.Ended, key) })
+	content, err := json.MarshalIndent(s, "", " ")
+	if err != nil {
+		return nil, err
+	}
+	content = append(content, '\n')
+	if _, err := ParseSidecar(content); err != nil {
+		return nil, fmt.Errorf("%w; end the holds and notes that are no longer needed", err)
+	}
+	return content, nil
+}
+
+// lastReplays returns the last replayed note of each site.
+func lastReplays(notes []Note) map[string]Note {
+	last := make(map[string]Note)
+	for _, n := range notes {
+		if n.Kind == Replayed && !n.At.Before(last[n.site()].At) {
+			last[n.site()] = n
 		}
 	}
-	s.Notes = slices.DeleteFunc(slices.Clone(s.Notes), func(n Note) bool { return n.Kind != DataBackup && n.Key != lastReplay[n.Text].Key })
-	// IDs and labels differ between ledgers.
+	return last
+}
+
+// site returns the backup queue manager of a replayed note, as the reader of a NOTE response
+// sees it.
+func (n Note) site() string {
+	site := strings.Join(strings.Fields(n.Text), " ")
+	if isEmptyCell(site) {
+		return ""
+	}
+	return site
+}
+
+// clearLocalFields clears the IDs and labels, which differ between ledgers.
+func (s *Sidecar) clearLocalFields() {
 	for i := range s.Holds {
 		s.Holds[i].ID, s.Holds[i].Target = 0, ""
 	}
 	for i := range s.Notes {
 		s.Notes[i].ID, s.Notes[i].Target = 0, ""
 	}
-	s.Ended, s.Runs = s.Ended[max(0, len(s.Ended)-maxEnded):], s.Runs[max(0, len(s.Runs)-maxRuns):]
-	content, err := json.MarshalIndent(s, "", " ")
-	return append(content, '\n'), err
 }
 
 // Observe stores the lineage and the recovery points of an observation of a Multiplatforms log.
@@ -84,112 +182,4 @@ func (s *Sidecar) Observe(obs Observation) {
 	if obs.Lineage != "" && (obs.Lineage != s.Lineage || len(points) > 0 && !maps.Equal(points, s.Points)) {
 		s.Lineage, s.Points, s.PointsAt = obs.Lineage, points, normalizeTime(obs.At)
 	}
-}
-
-// Merge returns s with the active holds and notes of both s and the ledger. Those that
-// only s has have no ID. It changes nothing, and l may be nil.
-func (l *Ledger) Merge(ctx context.Context, target string, s Sidecar) (Sidecar, error) {
-	if l == nil {
-		return s, nil
-	}
-	merged, _, err := merge(ctx, l.db, target, s)
-	if err != nil {
-		return s, fmt.Errorf("reading the holds and notes of %s: %w", target, err)
-	}
-	return merged, nil
-}
-
-// Adopt adds the holds and notes that only s has to the ledger, so that they can be listed
-// and ended here, and ends those that another ledger has ended.
-func (l *Ledger) Adopt(ctx context.Context, target string, s Sidecar) error {
-	if _, changes, err := merge(ctx, l.db, target, s); err != nil || len(changes) == 0 {
-		return err
-	}
-	err := l.update(ctx, "adopting the holds and notes of "+target, func(w *writeTx) error {
-		_, changes, err := merge(w.ctx, w.tx, target, s)
-		for _, c := range changes {
-			if err == nil {
-				_, err = w.appendJSON(c.row, c.body)
-			}
-		}
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	return l.updateHead(ctx)
-}
-
-// change is a row that the audit log lacks.
-type change struct {
-	row  row
-	body any
-}
-
-// merge returns the result of [Ledger.Merge], and the changes that [Ledger.Adopt] makes.
-func merge(ctx context.Context, q querier, target string, s Sidecar) (merged Sidecar, changes []change, err error) {
-	merged = s
-	merged.Ended = slices.Clone(s.Ended)
-	if merged.Holds, err = activeHolds(ctx, q, target); err != nil {
-		return merged, nil, err
-	}
-	if merged.Notes, err = activeNotes(ctx, q, target); err != nil {
-		return merged, nil, err
-	}
-	endedElsewhere := func(key string, id int64) bool {
-		if key == "" || !slices.Contains(s.Ended, key) {
-			return false
-		}
-		changes = append(changes, change{row{Kind: kindLift, Target: target, RefSeq: id}, liftBody{By: "another ledger"}})
-		return true
-	}
-	merged.Holds = slices.DeleteFunc(merged.Holds, func(h Hold) bool { return endedElsewhere(h.Key, h.ID) })
-	merged.Notes = slices.DeleteFunc(merged.Notes, func(n Note) bool { return endedElsewhere(n.Key, n.ID) })
-	if len(s.Holds)+len(s.Notes) == 0 {
-		return merged, changes, nil
-	}
-
-	isActive, err := entryKeys(ctx, q, target)
-	isNew := func(kind, key string, body any) bool {
-		active, known := isActive[key]
-		if !known {
-			changes = append(changes, change{row{Kind: kind, Target: target}, body})
-		} else if !active {
-			merged.Ended = append(merged.Ended, key)
-		}
-		return !known
-	}
-	for _, h := range s.Holds {
-		if isNew(kindHold, h.Key, h) {
-			merged.Holds = append(merged.Holds, h)
-		}
-	}
-	for _, n := range s.Notes {
-		if isNew(kindNote, n.Key, n) {
-			merged.Notes = append(merged.Notes, n)
-		}
-	}
-	return merged, changes, err
-}
-
-// entryKeys returns the key of every hold and note of a target, and whether it is active.
-func entryKeys(ctx context.Context, q querier, target string) (map[string]bool, error) {
-	type entry struct {
-		Key string `json:"key"`
-	}
-	isActive := make(map[string]bool)
-	for _, active := range []bool{false, true} {
-		condition := "kind IN ('" + kindHold + "', '" + kindNote + "')"
-		if active {
-			condition = "((" + activeHoldSQL + ") OR (" + activeNoteSQL + "))"
-		}
-		entries, err := readBodies(ctx, q, target, condition, func(*entry, row) {})
-		if err != nil {
-			return nil, err
-		}
-		for _, e := range entries {
-			isActive[e.Key] = active
-		}
-	}
-	return isActive, nil
 }

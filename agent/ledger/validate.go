@@ -44,7 +44,7 @@ func validateSegmentName(library, segment string) error {
 		if err := validateField(field, name, optionalField); err != nil {
 			return err
 		}
-		if name != strings.TrimSpace(name) || name == "-" || strings.EqualFold(name, "NULL") {
+		if name != strings.TrimSpace(name) || isEmptyCell(name) {
 			return fmt.Errorf("%s: %q is not a valid name", field, name)
 		}
 	}
@@ -53,6 +53,8 @@ func validateSegmentName(library, segment string) error {
 	}
 	return nil
 }
+
+func isEmptyCell(text string) bool { return text == "-" || strings.EqualFold(text, "NULL") }
 
 // splitSegmentName splits a segment of the form LIBRARY/SEGMENT if library is empty.
 func splitSegmentName(library, segment string) (string, string) {

@@ -91,6 +91,10 @@ type Snapshot struct {
 	Directory string
 	Foreign   map[string]bool // names in Directory that are not segments
 	NotLocal  string          // why this host must not write to Directory; empty if it may
+	// RealDirectory is where Directory leads, and ResolveErr why that is unknown. Both are zero
+	// if there are no extents, or if a transcript does not say.
+	RealDirectory observe.DirectoryID
+	ResolveErr    error
 
 	// Locate returns the place of a stored copy in the log, or false if the copy belongs to
 	// another log or cannot be placed. It is nil on a platform without stores.

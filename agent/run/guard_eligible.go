@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
+	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
@@ -30,10 +30,10 @@ type Eligibility struct {
 // plugin.
 //
 // Missing or contradictory data makes the segment ineligible, with a reason. An error is
-// returned only if the connection fails or the context ends.
-func Eligible(ctx context.Context, gate connect.Gate, target mq.Target, constraints []Constraint, segment string) (Eligibility, error) {
+// returned only if the connection or the ledger fails, or the context ends.
+func Eligible(ctx context.Context, env operation.Env, target mq.Target, constraints []Constraint, segment string) (Eligibility, error) {
 	result := Eligibility{Target: target.Name, Segment: segment}
-	reader, err := gate.Reader(ctx, target)
+	reader, err := env.Gate.Reader(ctx, target)
 	if err != nil {
 		return result, err
 	}
@@ -44,6 +44,14 @@ func Eligible(ctx context.Context, gate connect.Gate, target mq.Target, constrai
 	}
 	for _, inv := range snap.Inventories {
 		result.Observed = inv.Observed
+	}
+	misplaced, err := env.CheckLocation(ctx, target, snap)
+	if err != nil {
+		return result, err
+	}
+	if len(misplaced) > 0 {
+		result.Reason = misplaced[0].Message
+		return result, nil
 	}
 	result.Eligible, result.Reason = isEligibleByName(snap, constraints, segment)
 	return result, nil

@@ -48,6 +48,15 @@ func (r *runner) checkPlan(ctx context.Context, j job, planned *jobPlan, cache *
 	if r.Gate.Mode() == connect.Apply { // the start time reveals a queue manager restart between planning and the first delete
 		planned.snapshot.ReadStartTime(ctx, view, j.target)
 	}
+	misplaced, err := r.checkLocation(ctx, j.target, planned.snapshot)
+	if err != nil {
+		return err
+	}
+	if len(misplaced) > 0 {
+		r.blockPlan(planned, append(refused, misplaced...))
+		planned.snapshot = snapshot.Snapshot{} // it may show another log, so nothing is recorded from it
+		return nil
+	}
 	if err := r.recordSnapshot(ctx, j, planned.snapshot); err != nil {
 		return err
 	}
@@ -75,6 +84,17 @@ func (r *runner) checkPlan(ctx context.Context, j job, planned *jobPlan, cache *
 	}
 	r.blockPlan(planned, refused)
 	return nil
+}
+
+// checkLocation is [operation.Env.CheckLocation]. A recorded run remembers the location first,
+// so that of two parallel runs on one directory at least one sees the other.
+func (r *runner) checkLocation(ctx context.Context, target mq.Target, snap snapshot.Snapshot) ([]finding.Finding, error) {
+	if r.isRecorded {
+		if err := r.Env().RememberLocation(context.WithoutCancel(ctx), target, snap); err != nil {
+			return nil, err
+		}
+	}
+	return r.Env().CheckLocation(ctx, target, snap)
 }
 
 // guardFindings returns the deletion guard's objection to a plan that breaks the rule of its

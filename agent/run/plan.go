@@ -42,6 +42,7 @@ func (r *runner) planTarget(ctx context.Context, jobs []job, out []record.Target
 			})
 			r.recordLogSpace(ctx, jobs, cache, out)
 			referToOptions(out)
+			r.previewEndings(ctx, jobs[0].target, cache.Source(), out)
 			return nil
 		})
 	}

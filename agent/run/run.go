@@ -175,9 +175,16 @@ func Run(ctx context.Context, opts Options) (record.Record, error) {
 			t.Findings = append(t.Findings, finding.ForTarget(t.Name, finding.PreviousRunUnfinished, "the previous run (%s) did not end normally", j.lease.TakenFrom))
 		}
 	}
+	var endings []ledger.EndedEntry
+	for _, target := range r.Targets {
+		endings = append(endings, r.warnOfEndings(ctx, target, ledger.Sidecar{}, rec.Targets)...)
+	}
 	completeRemedies(jobs, rec.Targets)
 	r.finishRunRecord(ctx, &rec)
 	err = FinishRun(ctx, r.Env(), rec)
+	if err == nil {
+		_ = r.Ledger.MarkReported(ctx, endings) // after an error, the next run warns again
+	}
 	for i, j := range jobs {
 		outcome := Failed
 		if err == nil {
@@ -498,7 +505,7 @@ type Options struct {
 	Gate     connect.Gate             // opens the connections; its mode selects a dry run or an apply
 	// HostOf returns what else is configured on the host of a target. It may be nil.
 	HostOf func(context.Context, mq.Target) (SharedHost, error)
-	// Machines names, by target, the machine that has its log. Targets on one machine take turns
+	// Machines is as in [operation.Env]. Targets on one machine take turns
 	// with steps that need much space.
 	Machines map[string]string
 	// Builtins names the plugins that are part of mqhk.
@@ -567,7 +574,7 @@ type Options struct {
 // Env returns the part of the options that a restore or a prune also needs.
 func (o Options) Env() operation.Env {
 	return operation.Env{
-		ID: o.ID, Host: o.Host, By: o.By, Gate: o.Gate, Simulated: o.Simulated,
+		ID: o.ID, Host: o.Host, By: o.By, Gate: o.Gate, Simulated: o.Simulated, Machines: o.Machines,
 		Ledger: o.Ledger, LeaseDuration: o.Lease, Stores: o.Stores, Backends: o.Backends, StateStore: o.StateStore,
 		Log: o.Log, Now: o.Now, Clock: o.Clock, ShowProgress: o.ShowProgress,
 	}

@@ -140,6 +140,24 @@ func (s *Service) Retire(ctx context.Context, name string) error {
 	})
 }
 
+// AcceptLocation records that the directory to which a target's log path now leads is the right one.
+func (s *Service) AcceptLocation(ctx context.Context, name string) (ledger.LogLocation, error) {
+	var location ledger.LogLocation
+	sess, err := s.open(ctx, Source{}.selecting(name), emergency|oneTarget)
+	if err != nil {
+		return location, err
+	}
+	if sess.target.Platform != mq.Multiplatforms {
+		return location, InvalidErrorf("%s has no log directory; this command is for Multiplatforms", sess.target)
+	}
+	err = sess.updateLedger(ctx, func(l *ledger.Ledger) error {
+		sess.AttachLedger(l)
+		location, err = sess.RunOptions(connect.Plan).Env().AcceptLocation(ctx, sess.target)
+		return err
+	})
+	return location, err
+}
+
 // CheckKeysKept returns an error if next lacks the key with which a store now encrypts. A
 // planned change adds the new key and keeps the old one, so the file was probably overwritten.
 func (s *Session) CheckKeysKept(next *Session) error {

@@ -185,7 +185,7 @@ func (s *Service) Eligible(ctx context.Context, selection Selection, segment str
 	if len(constraints) > 0 {
 		constraints = append(constraints, retentionConstraints(sess.knownPolicies())(target)...)
 	}
-	result, err := run.Eligible(ctx, sess.gate(connect.Plan, sess.state), target, constraints, segment)
+	result, err := run.Eligible(ctx, sess.RunOptions(connect.Plan).Env(), target, constraints, segment)
 	if result.Eligible && objection == nil && sess.state.Ledger != nil {
 		objection = sess.state.Ledger.VerifyIncrementally(ctx) // a damaged ledger may have lost a hold
 	}

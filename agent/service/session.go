@@ -248,11 +248,15 @@ func (s *Session) RunOptions(mode connect.Mode) run.Options {
 	if s.Now != nil {
 		options.Now, options.After = s.Now, s.After
 	}
+	for _, t := range s.targets.all {
+		if !s.IsTranscript(t) {
+			options.Machines[t.Name] = cmp.Or(s.targets.connections[t.Name].remoteHost, host)
+		}
+	}
 	for _, t := range s.targets.list {
 		if len(s.Policies) > 0 && !s.hasTaskFor(t) { // a restore or prune has no policies
 			continue
 		}
-		options.Machines[t.Name] = cmp.Or(s.targets.connections[t.Name].remoteHost, host)
 		if s.EstateDir(t) != "" {
 			options.Simulated = append(options.Simulated, t.Name)
 		}

@@ -49,6 +49,9 @@ func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target,
 		Foreign:     make(map[string]bool, len(state.Foreign)),
 		Locate:      func(c recovery.Copy) (recovery.Place, bool) { return locateCopy(state.Inventory, c) },
 	}
+	if len(state.Extents) > 0 && !state.Inventory.IsCircular() {
+		snapshot.RealDirectory, snapshot.ResolveErr = resolveDirectory(ctx, querier, target, snapshot.Directory)
+	}
 	// A running queue manager may allocate its secondary extents at any time.
 	snapshot.MinReserve, snapshot.MaxReserve = 2, 2
 	if state.Log.Host != multi.HostEnded {
@@ -82,6 +85,20 @@ func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target,
 		return info
 	}
 	return snapshot, nil
+}
+
+func resolveDirectory(ctx context.Context, querier mq.Querier, target mq.Target, path string) (observe.DirectoryID, error) {
+	const maxBytes = 8 << 10 // the ledger keeps the result
+	id, err := observe.ReadDirectoryID(ctx, querier, target, path)
+	switch {
+	case errors.As(err, new(*mq.NoResponseError)):
+		return observe.DirectoryID{}, nil
+	case err != nil:
+		return observe.DirectoryID{}, err
+	case id.Path == "" || len(id.Inode)+len(id.Path) > maxBytes:
+		return observe.DirectoryID{}, errors.New("the host reports no valid path for it")
+	}
+	return id, nil
 }
 
 // locateCopy places a copy by its number, because each extent counts as one position:

@@ -162,6 +162,9 @@ func checkTrusted(path string) (State, string) {
 	if err == nil {
 		err = acl.CheckWriters(path)
 	}
+	if resolved, linkErr := filepath.EvalSymlinks(path); err == nil && linkErr == nil {
+		err = acl.CheckWriters(filepath.Dir(resolved)) // a script may import the files beside it
+	}
 	access, isAccessErr := errors.AsType[*acl.AccessError](err)
 	switch {
 	case err == nil:

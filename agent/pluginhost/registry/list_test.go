@@ -32,7 +32,7 @@ func TestListUnusableFiles(t *testing.T) {
 		"linked":   {func(p string) error { return os.Symlink(script, p) }, NotLocked, "not in"},
 		"exposed": {func(p string) error { // link to a valid file in a world-writable directory
 			target := filepath.Join(outside, "everybody")
-			return errors.Join(os.Mkdir(target, 0o755), os.Chmod(target, 0o777), writeScriptWithMode(filepath.Join(target, "x"), 0o755),
+			return errors.Join(os.Mkdir(target, 0o755), os.Chmod(target, os.ModeSticky|0o777), writeScriptWithMode(filepath.Join(target, "x"), 0o755),
 				os.Symlink(filepath.Join(target, "x"), p))
 		}, WorldWritable, "everybody"},
 		"device":                   {func(p string) error { return os.Symlink("/dev/null", p) }, Broken, "not a regular file"},

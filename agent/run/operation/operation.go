@@ -39,6 +39,9 @@ type Env struct {
 	Gate connect.Gate
 	// Simulated names the targets that are simulated.
 	Simulated []string
+	// Machines names, for every configured target that is not read from a transcript, the
+	// machine that has its log.
+	Machines map[string]string
 
 	// Ledger may be nil; each operation documents whether it needs one.
 	Ledger *ledger.Ledger
@@ -268,7 +271,7 @@ func readSidecar(ctx context.Context, target mq.Querier, queueManager string) (s
 		return sidecar, nil, fmt.Errorf("cannot read the holds and notes of other ledgers: %w", err)
 	}
 	if sidecar, err = ledger.ParseSidecar(response.Body); err != nil {
-		return ledger.Sidecar{}, nil, fmt.Errorf("the file %s beside the log is damaged (%w); check that this ledger has all holds and notes, then delete the file", connect.SidecarName, err)
+		return ledger.Sidecar{}, nil, fmt.Errorf("the file %s beside the log is damaged (%.200s); check that this ledger has all holds and notes, then delete the file", connect.SidecarName, err.Error())
 	}
 	return sidecar, response.Body, nil
 }

@@ -13,6 +13,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"slices"
@@ -22,12 +23,18 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/acl"
+	"github.com/mqhk/mqhk/internal/jsonlimit"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // Schema identifies the file format. Other versions are rejected, because a plan is
 // applied exactly or not at all.
 const Schema = "mqhk.plan/v2"
+
+const (
+	maxBytes        = 100 << 20
+	minElementBytes = 32 // less than the average size of an action, a finding or a file in a plan
+)
 
 // Errors from reading a plan.
 var (
@@ -94,6 +101,9 @@ func Write(path string, p Plan) error {
 	if err != nil {
 		return err
 	}
+	if len(text) > maxBytes {
+		return fmt.Errorf("the plan has more than %d bytes; select fewer targets with --target, or set max_deletes", maxBytes)
+	}
 	f, err := acl.Create(path, 0o600)
 	if errors.Is(err, fs.ErrExist) {
 		return fmt.Errorf("writing the plan to %s: the file already exists", path)
@@ -110,7 +120,12 @@ func Write(path string, p Plan) error {
 // Read reads a plan from a file. The error wraps [ErrNotAPlan], [ErrVersion],
 // [ErrModified] or a file system error.
 func Read(path string) (Plan, error) {
-	text, err := os.ReadFile(path)
+	f, err := os.Open(path)
+	if err != nil {
+		return Plan{}, fmt.Errorf("reading the plan: %w", err)
+	}
+	defer f.Close()
+	text, err := io.ReadAll(io.LimitReader(f, maxBytes+1))
 	if err != nil {
 		return Plan{}, fmt.Errorf("reading the plan: %w", err)
 	}
@@ -123,8 +138,11 @@ func Read(path string) (Plan, error) {
 
 // parse decodes a plan, and rejects any modification other than white space.
 func parse(text []byte) (Plan, error) {
+	if len(text) > maxBytes {
+		return Plan{}, fmt.Errorf("%w: it has more than %d bytes", ErrNotAPlan, maxBytes)
+	}
 	var p Plan
-	switch err := json.Unmarshal(text, &p); {
+	switch err := jsonlimit.Unmarshal(text, &p, len(text)/minElementBytes); {
 	case p.Schema != "" && p.Schema != Schema:
 		return Plan{}, fmt.Errorf("%w: its schema is %q, this mqhk reads %q", ErrVersion, p.Schema, Schema)
 	case err != nil:

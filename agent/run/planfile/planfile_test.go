@@ -18,6 +18,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/testutil/logtest"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 var journalPluginRecord = record.Plugin{Name: "journal", Version: "1.0.0", SHA256: "5f1e"}
@@ -161,8 +162,11 @@ func FuzzParse(f *testing.F) {
 	f.Add(bytes.Replace(text, []byte("AMQA000001"), []byte("AMQA000004"), 1))
 	f.Add(text[:len(text)/2])
 	f.Add([]byte(`{"schema":"mqhk.plan/v2","id":"","created":"2026-05-28T02:00:00Z","tasks":null}`))
+	f.Add([]byte(`{"schema":"mqhk.plan/v2","tasks":[` + strings.Repeat("{},", 3000) + `{}]}`))
 	f.Fuzz(func(t *testing.T, text []byte) {
-		read, err := parse(text)
+		var read Plan
+		var err error
+		testrun.LimitAllocation(t, 1<<20+500*len(text), func() { read, err = parse(text) })
 		if err != nil {
 			return
 		}

@@ -152,6 +152,11 @@ func (p *Options) observe(ctx context.Context) (snap snapshot.Snapshot, unmarked
 	if err != nil {
 		return snap, nil, err
 	}
+	misplaced, err := p.CheckLocation(ctx, p.Target, snap)
+	if err != nil {
+		return snap, nil, err
+	}
+	problems = append(problems, misplaced...)
 	if len(problems) > 0 {
 		return snap, nil, fmt.Errorf("%w: %s", ErrRangesUnknown, problems[0].Message)
 	}

@@ -185,6 +185,10 @@ func (r *restorer) selectSegments(ctx context.Context) (snapshot.Snapshot, []sto
 	if why := snap.NotLocal; why != "" {
 		return snap, nil, nil, fmt.Errorf("restoring on %s: %w: %s", r.Target, connect.ErrNotLocal, why)
 	}
+	// The log may have been moved to make room for this restore, which overwrites nothing.
+	if misplaced, _ := r.CheckLocation(ctx, r.Target, snap); len(misplaced) > 0 {
+		r.Log.Warn("the log directory may be that of another log", "reason", misplaced[0].Message, "remedy", misplaced[0].Remedy)
+	}
 	// A store may also hold segments of other logs with the same names, for example from
 	// before the queue manager was re-created.
 	stored, listErr := listStored(ctx, r.Backends, r.Store, r.Target.ManagerName(), &r.warnings)

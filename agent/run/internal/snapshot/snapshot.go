@@ -149,13 +149,14 @@ func (snap Snapshot) WithoutSegments() Snapshot {
 	for i := range inventories {
 		inventories[i].Segments = nil
 	}
-	return Snapshot{Snapshot: platform.Snapshot{Inventories: inventories}, StartTime: snap.StartTime}
+	return Snapshot{Snapshot: platform.Snapshot{Inventories: inventories, RealDirectory: snap.RealDirectory}, StartTime: snap.StartTime}
 }
 
 // Discontinuity returns why a later snapshot is not a continuation of an earlier one, or
 // "" if it is. In a continuation:
 //   - the queue managers are the same and have not been restarted;
 //   - each has the same log, which is identified by the text in Inventory.Incarnation;
+//   - the log directory leads to the same place;
 //   - no recovery point (the log position at which a recovery starts) has moved back.
 func Discontinuity(earlier, later Snapshot) string {
 	if len(earlier.Inventories) != len(later.Inventories) {
@@ -183,6 +184,12 @@ func Discontinuity(earlier, later Snapshot) string {
 		if why != "" {
 			return strings.TrimSpace(before.QueueManager + ": " + why)
 		}
+	}
+	if later.ResolveErr != nil {
+		return fmt.Sprintf("cannot resolve %s: %v", later.Directory, later.ResolveErr)
+	}
+	if earlier.RealDirectory != later.RealDirectory && len(later.Present) > 0 {
+		return fmt.Sprintf("the log directory %s now leads to another directory", later.Directory)
 	}
 	return ""
 }

@@ -19,8 +19,35 @@ import (
 
 func (a *app) targetCommand() *cobra.Command {
 	cmd := cliutil.Group("target", "Discover, check and retire targets, and record transcripts")
-	cmd.AddCommand(setup.NewDiscoverCommand(a.App), a.targetCheckCommand(), a.targetRecordCommand(), a.targetRetireCommand())
+	cmd.AddCommand(setup.NewDiscoverCommand(a.App), a.targetCheckCommand(), a.targetRecordCommand(), a.targetAcceptCommand(), a.targetRetireCommand())
 	return cmd
+}
+
+func (a *app) targetAcceptCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "accept NAME",
+		Short: "Confirm that a target's log directory is the right one",
+		Long: `mqhk remembers where the log directory of a Multiplatforms queue manager really
+is. If its path later leads elsewhere, or to the directory of another target,
+nothing is archived or deleted, because the extents may be those of another log.
+
+Check the directory that "mqhk plan" names, then confirm it with this command.
+The ledger records who did so.`,
+		Example: `  mqhk target accept QM1`,
+		Args:    cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			location, err := a.Service().AcceptLocation(cmd.Context(), args[0])
+			if err != nil {
+				return err
+			}
+			return a.PrintText(location, func(out *cliutil.Text) {
+				out.Printf("Accepted %s as the log directory of %s.\n", report.Printable(location.RealPath), location.Target)
+				for _, other := range location.SharedWith {
+					out.Printf("It is also that of %s, whose policies do not protect it from runs on %s.\n", other, location.Target)
+				}
+			})
+		},
+	}
 }
 
 func (a *app) targetRetireCommand() *cobra.Command {

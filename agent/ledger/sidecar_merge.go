@@ -1,0 +1,256 @@
+package ledger
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+)
+
+// Merge returns s with the active holds and notes of both s and the ledger. Those that
+// only s has have no ID. It changes nothing, and l may be nil.
+func (l *Ledger) Merge(ctx context.Context, target string, s Sidecar) (Sidecar, error) {
+	if l == nil {
+		return s, nil
+	}
+	m, err := merge(ctx, l.db, target, s)
+	if err != nil {
+		return s, fmt.Errorf("reading the holds and notes of %s: %w", target, err)
+	}
+	return m.result, nil
+}
+
+// Adopt adds the holds and notes that only s has to the ledger, so that they can be listed
+// and ended here. It ends those that s has ended, and records each as an [EndedEntry].
+func (l *Ledger) Adopt(ctx context.Context, target string, s Sidecar) error {
+	m, err := merge(ctx, l.db, target, s)
+	if err != nil || len(m.added)+len(m.ended) == 0 {
+		return err
+	}
+	err = l.update(ctx, "adopting the holds and notes of "+target, func(w *writeTx) error { return w.adopt(target, s) })
+	if err != nil {
+		return err
+	}
+	return l.updateHead(ctx)
+}
+
+// adoptedTask is the task of the rows of holds and notes that came from a sidecar.
+const adoptedTask = "(adopted)"
+
+// maxAdoptedPerDay keeps one target from filling the ledger, in which holds and notes never
+// expire. An entry that is not adopted is honoured all the same.
+const maxAdoptedPerDay = 1000
+
+func (w *writeTx) adopt(target string, s Sidecar) error {
+	m, err := merge(w.ctx, w.tx, target, s)
+	if err != nil {
+		return err
+	}
+	for _, e := range m.ended {
+		if _, err := w.appendJSON(row{Kind: kindEnded, Target: target, RefSeq: e.ID}, e); err != nil {
+			return err
+		}
+		if e.IsSuperseded { // it counts again if the later note ends
+			continue
+		}
+		if err := w.lift(target, e.ID, liftBody{By: cmp.Or(e.By, "another ledger")}); err != nil {
+			return err
+		}
+	}
+	var today int
+	err = w.tx.QueryRowContext(w.ctx, "SELECT count(*) FROM audit_log WHERE "+entrySQL+" AND target = ? AND task = ? AND at LIKE ?",
+		target, adoptedTask, w.now.UTC().Format(time.DateOnly)+"%").Scan(&today)
+	if err != nil {
+		return err
+	}
+	for i, entry := range m.added {
+		if today+i >= maxAdoptedPerDay {
+			break
+		}
+		if _, err := w.appendJSON(row{Kind: entry.kind, Target: target, Task: adoptedTask}, entry.body); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// EndedEntry is a hold or note of this ledger that a sidecar has ended.
+type EndedEntry struct {
+	Ending
+	ID    int64     `json:"id"`
+	Kind  string    `json:"kind"`           // "hold" or "note"
+	Text  string    `json:"text,omitempty"` // the reason of a hold, or the text of a note
+	Until time.Time `json:"until,omitzero"` // when a hold would have expired
+	// IsSuperseded is set for a replayed note that a later one has replaced.
+	IsSuperseded bool `json:"is_superseded,omitempty"`
+
+	seq int64 // 0 until it is recorded
+}
+
+// UnreportedEndings returns the entries that a sidecar has ended, or that s would end, except
+// those that were passed to [Ledger.MarkReported].
+func (l *Ledger) UnreportedEndings(ctx context.Context, target string, s Sidecar) ([]EndedEntry, error) {
+	recorded, err := readBodies(ctx, l.db, target, "kind = '"+kindEnded+"' AND "+notClearedSQL, func(e *EndedEntry, r row) { e.seq = r.Seq })
+	if err != nil {
+		return nil, err
+	}
+	m, err := merge(ctx, l.db, target, s)
+	if err != nil {
+		return nil, err
+	}
+	return append(recorded, m.ended...), nil
+}
+
+// MarkReported records that a run has warned of the entries.
+func (l *Ledger) MarkReported(ctx context.Context, entries []EndedEntry) error {
+	if len(entries) == 0 {
+		return nil
+	}
+	return l.update(ctx, "recording the warning about ended holds and notes", func(w *writeTx) error {
+		for _, e := range entries {
+			if _, err := w.appendRow(row{Kind: kindClear, RefSeq: e.seq}); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// merger holds the result of [Ledger.Merge], and the changes that [Ledger.Adopt] makes.
+type merger struct {
+	result Sidecar
+	added  []addedEntry
+	ended  []EndedEntry
+	known  map[string]*entryState // by key
+}
+
+type addedEntry struct {
+	kind string
+	body any
+}
+
+func merge(ctx context.Context, q querier, target string, s Sidecar) (*merger, error) {
+	holds, err := activeHolds(ctx, q, target)
+	if err != nil {
+		return nil, err
+	}
+	notes, err := activeNotes(ctx, q, target)
+	if err != nil {
+		return nil, err
+	}
+	m := &merger{result: s}
+	m.result.Ended = slices.Clone(s.Ended)
+	m.result.Endings = make(map[string]Ending)
+	maps.Copy(m.result.Endings, s.Endings)
+	m.result.Holds = slices.DeleteFunc(holds, func(h Hold) bool {
+		return m.end(h.Key, EndedEntry{ID: h.ID, Kind: kindHold, Text: h.Reason, Until: h.Until})
+	})
+	m.result.Notes = slices.DeleteFunc(notes, func(n Note) bool {
+		return m.end(n.Key, EndedEntry{ID: n.ID, Kind: kindNote, Text: n.Text})
+	})
+	if len(s.Holds)+len(s.Notes) == 0 {
+		return m, nil
+	}
+
+	m.known, err = readEntryStates(ctx, q, target)
+	if err != nil {
+		return nil, err
+	}
+	before := lastReplays(m.result.Notes)
+	for _, h := range s.Holds {
+		if m.add(kindHold, h.Key, h) {
+			m.result.Holds = append(m.result.Holds, h)
+		}
+	}
+	for _, n := range s.Notes {
+		if m.add(kindNote, n.Key, n) {
+			m.result.Notes = append(m.result.Notes, n)
+		}
+	}
+	m.findSuperseded(before)
+	return m, nil
+}
+
+// end reports whether the sidecar ends an active entry of the ledger.
+func (m *merger) end(key string, entry EndedEntry) bool {
+	if key == "" || !slices.Contains(m.result.Ended, key) {
+		return false
+	}
+	entry.Ending = m.result.Endings[key]
+	m.ended = append(m.ended, entry)
+	return true
+}
+
+// add reports whether an entry of the sidecar is new to the ledger.
+func (m *merger) add(kind, key string, body any) bool {
+	state, isKnown := m.known[key]
+	switch {
+	case !isKnown:
+		m.added = append(m.added, addedEntry{kind, body})
+	case state.ending != nil && !slices.Contains(m.result.Ended, key):
+		m.result.Ended = append(m.result.Ended, key)
+		m.result.Endings[key] = *state.ending
+	}
+	return !isKnown
+}
+
+// findSuperseded finds the one way in which an added entry removes protection: only the last
+// replayed note of a site counts. A partner that advances its own notes is routine, so only
+// notes that were made in this ledger are reported. before is from [lastReplays].
+func (m *merger) findSuperseded(before map[string]Note) {
+	after := lastReplays(m.result.Notes)
+	for _, site := range slices.Sorted(maps.Keys(before)) {
+		old := before[site]
+		last := after[site]
+		state := m.known[old.Key]
+		if last.Key != old.Key && state != nil && !state.isAdopted && !state.isSuperseded {
+			m.ended = append(m.ended, EndedEntry{Ending: Ending{By: last.By, At: last.At}, ID: old.ID, Kind: kindNote, Text: site, IsSuperseded: true})
+		}
+	}
+}
+
+const entrySQL = "kind IN ('" + kindHold + "', '" + kindNote + "')"
+
+// entryState is what the ledger has recorded about a hold or note.
+type entryState struct {
+	isAdopted    bool
+	isSuperseded bool
+	ending       *Ending // nil while it is active
+}
+
+// readEntryStates returns the state of every hold and note of a target, by key.
+func readEntryStates(ctx context.Context, q querier, target string) (map[string]*entryState, error) {
+	rows, err := queryAll(ctx, q, scanRow, "SELECT "+rowColumns+" FROM audit_log WHERE target = ? AND kind IN (?, ?, ?, ?) ORDER BY seq",
+		target, kindHold, kindNote, kindLift, kindEnded)
+	if err != nil {
+		return nil, err
+	}
+	byKey := make(map[string]*entryState)
+	byID := make(map[int64]*entryState)
+	for _, r := range rows {
+		var body struct {
+			Key          string `json:"key"`
+			By           string `json:"by"`
+			IsSuperseded bool   `json:"is_superseded"`
+		}
+		if err := json.Unmarshal(r.Body, &body); err != nil {
+			return nil, fmt.Errorf("audit log row %d: %w", r.Seq, err)
+		}
+		state := byID[r.RefSeq]
+		switch {
+		case r.Kind == kindHold, r.Kind == kindNote:
+			state = &entryState{isAdopted: r.Task == adoptedTask}
+			byKey[body.Key] = state
+			byID[r.Seq] = state
+		case state == nil: // a damaged ledger, which its verification reports
+		case r.Kind == kindLift:
+			state.ending = &Ending{By: body.By, At: r.timestamp()}
+		default:
+			state.isSuperseded = body.IsSuperseded
+		}
+	}
+	return byKey, nil
+}
