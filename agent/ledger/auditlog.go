@@ -39,7 +39,7 @@ const (
 	kindAlarm       = "alarm"        // an operation outside a run failed
 	kindClear       = "clear"        // an alarm ended, or an "ended" row was reported
 	kindEnded       = "ended"        // a sidecar ended a hold or note; the body is an EndedEntry
-	kindLocation    = "location"     // the body is a LogLocation, and the task its real path
+	kindLocation    = "location"     // an operator accepted the LogLocation in the body
 	kindRetire      = "retire"       // an operator retired a target; the body names the operator
 	kindExpiry      = "expiry"       // a day has passed, and old rows may have been deleted
 	kindAccepted    = "accepted"     // an operator accepted a head file mismatch; see Ledger.Accept

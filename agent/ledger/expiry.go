@@ -122,13 +122,13 @@ func (l *Ledger) planExpiry(ctx context.Context, now time.Time) (next expiry, ex
 
 // neededRows returns the rows that do not expire: holds, notes, active alarms, the marks of
 // used plans and of mismatches, open intents with their runs, the latest runs of each task,
-// the last location of each log, and runs that finished after row through.
+// and runs that finished after row through.
 func neededRows(ctx context.Context, q querier, through int64) (map[int64]bool, error) {
 	seqs, err := queryAll(ctx, q, scanSeq, `WITH intents AS (SELECT seq, run FROM audit_log WHERE seq IN (SELECT id / ?2 FROM open_intent)),
 			runs AS (SELECT begin_seq, finish_seq FROM run WHERE begin_seq <= ?1
 				AND (finish_seq > ?1 OR finish_seq IN (SELECT finish_seq FROM latest_run) OR id IN (SELECT run FROM intents)))
 		SELECT seq FROM intents UNION SELECT begin_seq FROM runs UNION SELECT finish_seq FROM runs
-		UNION SELECT seq FROM audit_log WHERE seq <= ?1 AND (`+holdsSQL+` OR `+activeAlarmSQL+` OR `+latestLocationSQL+` OR kind IN (?3, ?4, ?5))`,
+		UNION SELECT seq FROM audit_log WHERE seq <= ?1 AND (`+holdsSQL+` OR `+activeAlarmSQL+` OR kind IN (?3, ?4, ?5))`,
 		through, MaxBatch, kindConsumePlan, kindMismatch, kindAccepted)
 	needed := make(map[int64]bool, len(seqs))
 	for _, seq := range seqs {

@@ -63,7 +63,6 @@ func TestExpiryKeepsWhatIsNeeded(t *testing.T) {
 	for range 2 {
 		must(t, l.ReplaceAlarms(ctx, func(Alarm) bool { return true }, []Alarm{{Command: "archive verify"}}))
 	}
-	must(t, l.RecordLogLocation(ctx, LogLocation{Target: "QM1", RealPath: "/mq/log"}))
 	rare, claim := testRecord("rare", start), scheduledRun("rare")
 	rare.Targets[0].Name, claim.Target = "RARE", "RARE"
 	addRun(t, l.Ledger, rare)
@@ -89,7 +88,6 @@ func TestExpiryKeepsWhatIsNeeded(t *testing.T) {
 	notes, _ := l.AllNotes(ctx, "ORDERS")
 	intents, _ := l.OpenIntents(ctx, "ORDERS")
 	alarms, _ := l.Alarms(ctx)
-	locations, _ := l.LogLocationsAt(ctx, "/mq/log")
 	archived, _ := l.ArchivedTargets(ctx, "vault", "")
 	scheduled, _ := l.LastScheduledRuns(ctx)
 	observed, _ := l.HasObserved(ctx, "RARE")
@@ -100,7 +98,6 @@ func TestExpiryKeepsWhatIsNeeded(t *testing.T) {
 		"hold": len(holds) == 1, "ended note": len(notes) == 1 && !notes[0].Ended.At.IsZero(), "open intent": len(intents) == 1,
 		"alarm": len(alarms) == 1, "used store": len(archived) == 1, "scheduled run": len(scheduled) == 2,
 		"first run": observed, "used plan": consumed, "origin of copies": ownRun && !foreignRun,
-		"log location": len(locations) == 1,
 	} {
 		if !kept {
 			t.Errorf("lost: %s", name)

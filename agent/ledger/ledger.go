@@ -23,6 +23,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -89,7 +90,7 @@ type Ledger struct {
 	path string      // of a writable SQLite database; see CheckFile
 	file os.FileInfo // of path, when it was opened
 
-	hasWatches atomic.Bool // the table watch is known to exist
+	knownTables sync.Map // see hasTable
 
 	retention time.Duration
 	verified  atomic.Pointer[int64] // the next value for the table verified, or nil
@@ -212,4 +213,21 @@ func (l *Ledger) Close() error {
 		return fmt.Errorf("closing the ledger in %s: %w", l.location, sqlite.Classify(err))
 	}
 	return nil
+}
+
+// hasTable reports whether the ledger has a table that 0.1.0 did not create.
+func (l *Ledger) hasTable(ctx context.Context, q querier, name string) (bool, error) {
+	if _, exists := l.knownTables.Load(name); exists {
+		return true, nil
+	}
+	query := "SELECT count(*) > 0 FROM sqlite_schema WHERE name = '" + name + "'"
+	if l.shared {
+		query = "SELECT to_regclass('" + name + "') IS NOT NULL"
+	}
+	var exists bool
+	err := q.QueryRowContext(ctx, query).Scan(&exists)
+	if exists {
+		l.knownTables.Store(name, true)
+	}
+	return exists, err
 }

@@ -5,58 +5,93 @@ import (
 	"database/sql"
 	"encoding/json"
 	"fmt"
+
+	"github.com/mqhk/mqhk/agent/ledger/sqlite"
 )
 
 // LogLocation says where the extents of a Multiplatforms log really are.
 type LogLocation struct {
-	Target      string `json:"-"`
+	Target      string `json:"target"`
 	Path        string `json:"path"`      // as the queue manager reports it
 	RealPath    string `json:"real_path"` // without symbolic links
 	Inode       string `json:"inode"`
 	Machine     string `json:"machine"`
 	Incarnation string `json:"incarnation"` // identifies the log and the queue manager's start
+	// Extents has the fingerprints of the last extents that were written, by name.
+	Extents map[string]string `json:"extents"`
 
 	AcceptedBy string   `json:"accepted_by,omitempty"` // set if an operator recorded the location
 	SharedWith []string `json:"shared_with,omitempty"` // the targets that an operator has accepted in the same directory
 }
 
-const latestLocationSQL = "seq IN (SELECT max(seq) FROM audit_log WHERE kind = '" + kindLocation + "' GROUP BY target)"
-
-// LogLocation returns the last recorded location of a target's log, or the zero value.
+// LogLocation returns the recorded location of a target's log, or the zero value.
 func (l *Ledger) LogLocation(ctx context.Context, target string) (LogLocation, error) {
-	found, err := l.readLocations(ctx, "kind = '"+kindLocation+"' AND target = ? ORDER BY seq DESC LIMIT 1", target)
+	found, err := l.readLocations(ctx, "target = ?", target)
 	if len(found) == 0 {
 		return LogLocation{}, err
 	}
 	return found[0], nil
 }
 
-// LogLocationsAt returns the last recorded locations that have the given real path.
+// LogLocationsAt returns the recorded locations that have the given real path.
 func (l *Ledger) LogLocationsAt(ctx context.Context, realPath string) ([]LogLocation, error) {
-	return l.readLocations(ctx, latestLocationSQL+" AND task = ? ORDER BY target", realPath)
+	return l.readLocations(ctx, "real_path = ?", realPath)
 }
 
 func (l *Ledger) readLocations(ctx context.Context, condition, arg string) ([]LogLocation, error) {
-	scan := func(rows *sql.Rows) (LogLocation, error) {
-		r, err := scanRow(rows)
-		if err != nil {
-			return LogLocation{}, err
-		}
-		location := LogLocation{Target: r.Target}
-		err = json.Unmarshal(r.Body, &location)
-		return location, err
-	}
-	found, err := queryAll(ctx, l.db, scan, "SELECT "+rowColumns+" FROM audit_log WHERE "+condition, arg)
+	const op = "reading the locations of logs"
+	exists, err := l.hasTable(ctx, l.db, "log_location")
 	if err != nil {
-		return nil, fmt.Errorf("reading the locations of logs: %w", err)
+		return nil, fmt.Errorf("%s: %w", op, sqlite.Classify(err))
+	}
+	if !exists {
+		return nil, nil
+	}
+	found, err := queryAll(ctx, l.db, scanLocation, "SELECT body FROM log_location WHERE "+condition+" ORDER BY target", arg)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", op, err)
 	}
 	return found, nil
 }
 
-// RecordLogLocation replaces the location of a target's log.
+func scanLocation(rows *sql.Rows) (LogLocation, error) {
+	var body []byte
+	if err := rows.Scan(&body); err != nil {
+		return LogLocation{}, err
+	}
+	var location LogLocation
+	err := json.Unmarshal(body, &location)
+	return location, err
+}
+
+// RecordLogLocation replaces the location of a target's log. One that an operator has accepted
+// is also added to the audit log.
 func (l *Ledger) RecordLogLocation(ctx context.Context, location LogLocation) error {
+	body, err := json.Marshal(location)
+	if err != nil {
+		return err
+	}
 	return l.update(ctx, "recording the location of the log of "+location.Target, func(w *writeTx) error {
-		_, err := w.appendJSON(row{Kind: kindLocation, Target: location.Target, Task: location.RealPath}, location)
+		if err := w.ensureLocationTable(); err != nil {
+			return err
+		}
+		if location.AcceptedBy != "" {
+			if _, err := w.appendRow(row{Kind: kindLocation, Target: location.Target, Body: body}); err != nil {
+				return err
+			}
+		}
+		_, err := w.exec(`INSERT INTO log_location (target, real_path, body) VALUES (?, ?, ?)
+			ON CONFLICT (target) DO UPDATE SET real_path = excluded.real_path, body = excluded.body`, location.Target, location.RealPath, string(body))
 		return err
 	})
+}
+
+// ensureLocationTable adds the table to a ledger of 0.1.0, which can ignore it.
+func (w *writeTx) ensureLocationTable() error {
+	exists, err := w.ledger.hasTable(w.ctx, w.tx, "log_location")
+	if err != nil || exists {
+		return err
+	}
+	_, err = w.exec("CREATE TABLE log_location (target TEXT PRIMARY KEY, real_path TEXT NOT NULL, body TEXT NOT NULL)")
+	return err
 }

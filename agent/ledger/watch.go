@@ -23,7 +23,7 @@ func (l *Ledger) Watch(ctx context.Context, target string) (record.Watch, error)
 }
 
 func (l *Ledger) readWatches(ctx context.Context, query string, args ...any) (map[string]record.Watch, error) {
-	exists, err := l.hasWatchTable(ctx, l.db)
+	exists, err := l.hasTable(ctx, l.db, "watch")
 	if err != nil {
 		return nil, fmt.Errorf("reading the watches: %w", sqlite.Classify(err))
 	}
@@ -87,7 +87,7 @@ func (w *writeTx) putWatch(watch record.Watch) error {
 // ensureWatchTable adds the table to a ledger of 0.1.0. The schema version stays the same,
 // because 0.1.0 on another host can ignore the table.
 func (w *writeTx) ensureWatchTable() error {
-	exists, err := w.ledger.hasWatchTable(w.ctx, w.tx)
+	exists, err := w.ledger.hasTable(w.ctx, w.tx, "watch")
 	if err != nil || exists {
 		return err
 	}
@@ -104,22 +104,6 @@ func (w *writeTx) ensureWatchTable() error {
 		}
 	}
 	return nil
-}
-
-func (l *Ledger) hasWatchTable(ctx context.Context, q querier) (bool, error) {
-	if l.hasWatches.Load() {
-		return true, nil
-	}
-	query := "SELECT count(*) > 0 FROM sqlite_schema WHERE name = 'watch'"
-	if l.shared {
-		query = "SELECT to_regclass('watch') IS NOT NULL"
-	}
-	var exists bool
-	err := q.QueryRowContext(ctx, query).Scan(&exists)
-	if exists {
-		l.hasWatches.Store(true)
-	}
-	return exists, err
 }
 
 // watchesFromRuns returns a watch without any evidence for each target on which a policy has

@@ -55,7 +55,7 @@ func (r *Recorder) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	got, err := r.querier.Query(ctx, widenHistoryQuery(q))
 	stored := storedQuery(q) // differs from q only if q selects HISTORY samples
 	e, ok := newEvent(stored, got, err)
-	if !ok {
+	if !ok || q.Language == mq.Sidecar { // a transcript has that file in its HOLD and NOTE blocks
 		return got, err
 	}
 	r.mu.Lock()

@@ -162,3 +162,8 @@ CREATE TABLE watch (
 	target TEXT COLLATE "C" PRIMARY KEY,
 	body   TEXT COLLATE "C" NOT NULL
 );
+CREATE TABLE log_location (
+	target    TEXT PRIMARY KEY,
+	real_path TEXT NOT NULL,
+	body      TEXT NOT NULL -- JSON
+);

@@ -34,6 +34,7 @@ const Version = 9
 //   - notify_lock: which agent may currently send to a notification channel.
 //   - agent: the last heartbeat of each agent process.
 //   - watch: the last watch of each target. A ledger of 0.1.0 gets it on first use.
+//   - log_location: where the log of each target really is. It is added in the same way.
 const schema = `
 CREATE TABLE audit_log (
 	seq     INTEGER PRIMARY KEY,
@@ -194,6 +195,11 @@ CREATE TABLE agent (
 	last_seen    INTEGER NOT NULL, -- likewise
 	config_error TEXT    NOT NULL
 ) STRICT, WITHOUT ROWID;
+CREATE TABLE log_location (
+	target    TEXT PRIMARY KEY,
+	real_path TEXT NOT NULL,
+	body      TEXT NOT NULL -- JSON
+) STRICT;
 CREATE TABLE watch (
 	target TEXT PRIMARY KEY,
 	body   TEXT NOT NULL -- JSON

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
 )
 
 // CheckLocation returns a finding if the target's log directory may be that of another log.
@@ -28,7 +30,7 @@ func (e Env) CheckLocation(ctx context.Context, target mq.Target, snap snapshot.
 	if err != nil {
 		return nil, err
 	}
-	problem := unexplainedMove(last, current, snap.Identity)
+	problem := unexplainedMove(last, current, snap)
 	step := "If the log was not moved on purpose, correct the link or mount."
 	if problem == "" {
 		others, err := e.sharingTargets(ctx, current, snap.Identity)
@@ -43,17 +45,19 @@ func (e Env) CheckLocation(ctx context.Context, target mq.Target, snap snapshot.
 }
 
 // RememberLocation records where the target's log is, unless it has moved without an
-// explanation or the snapshot is unreliable.
+// explanation.
 func (e Env) RememberLocation(ctx context.Context, target mq.Target, snap snapshot.Snapshot) error {
-	if !e.hasLocation(target, snap) || snap.ResolveErr != nil || snap.IncompleteReason() != "" {
+	if !e.hasLocation(target, snap) || snap.ResolveErr != nil {
 		return nil
 	}
 	last, current, err := e.locations(ctx, target, snap)
 	if err != nil {
 		return err
 	}
-	isUnchanged := last.Path == current.Path && last.Inode == current.Inode && last.Machine == current.Machine && last.Incarnation == current.Incarnation
-	if isUnchanged || unexplainedMove(last, current, snap.Identity) != "" {
+	if last.Path != "" && snap.IncompleteReason() != "" { // the path may be only a guess
+		return nil
+	}
+	if reflect.DeepEqual(last, current) || unexplainedMove(last, current, snap) != "" {
 		return nil
 	}
 	return e.Ledger.RecordLogLocation(ctx, current)
@@ -76,7 +80,7 @@ func (e Env) AcceptLocation(ctx context.Context, target mq.Target) (ledger.LogLo
 	if err != nil {
 		return ledger.LogLocation{}, err
 	}
-	if len(others) > 0 && unexplainedMove(last, current, snap.Identity) != "" { // the operator has been told only of the move
+	if len(others) > 0 && unexplainedMove(last, current, snap) != "" { // the operator has been told only of the move
 		return ledger.LogLocation{}, fmt.Errorf("%s leads to the log directory of %s; correct the link or mount, or remove one target from the configuration",
 			current.Path, strings.Join(others, " and "))
 	}
@@ -101,6 +105,7 @@ func (e Env) locations(ctx context.Context, target mq.Target, snap snapshot.Snap
 		Inode:       snap.RealDirectory.Inode,
 		Machine:     e.Machines[target.Name],
 		Incarnation: snap.Inventories[0].Incarnation,
+		Extents:     lastExtents(snap.Inventories[0].Segments),
 	}
 	if last.RealPath == current.RealPath {
 		current.SharedWith = last.SharedWith
@@ -109,17 +114,33 @@ func (e Env) locations(ctx context.Context, target mq.Target, snap snapshot.Snap
 }
 
 // unexplainedMove describes a change of location that needs an operator, or returns "".
-func unexplainedMove(last, current ledger.LogLocation, identity platform.LogIdentity) string {
+func unexplainedMove(last, current ledger.LogLocation, snap snapshot.Snapshot) string {
 	switch {
 	case last.Path != current.Path: // there is no record, or the queue manager itself names another directory
 		return ""
 	case last.RealPath != current.RealPath:
 		return fmt.Sprintf("the log directory %s now leads to %s; earlier runs found it in %s", current.Path, current.RealPath, last.RealPath)
-	case last.Inode != current.Inode && last.Machine == current.Machine && identity.SameStart(last.Incarnation, current.Incarnation):
-		// A failover or a new disk can change the inode too, but not without a restart.
-		return fmt.Sprintf("the log directory %s was replaced, or another was mounted there, while the queue manager was running", current.Path)
+	case last.Inode == current.Inode:
+		return ""
+	case !snap.Identity.SameStart(last.Incarnation, current.Incarnation): // a failover, or a new disk
+		return ""
 	}
-	return ""
+	for id, segment := range snap.Present {
+		if fingerprint, ok := last.Extents[id.Name]; ok && fingerprint == segment.Fingerprint { // the storage was migrated online
+			return ""
+		}
+	}
+	return fmt.Sprintf("the log directory %s was replaced, or another was mounted there, while the queue manager was running", current.Path)
+}
+
+// lastExtents returns the fingerprints of the current extent and the one before it, by name.
+func lastExtents(segments []recovery.Segment) map[string]string {
+	current := slices.IndexFunc(segments, func(s recovery.Segment) bool { return s.State == recovery.Current })
+	fingerprints := make(map[string]string)
+	for _, s := range segments[max(0, current-1) : current+1] {
+		fingerprints[s.ID.Name] = s.Fingerprint
+	}
+	return fingerprints
 }
 
 // sharingTargets returns the other configured targets that have the same directory, except
