@@ -86,8 +86,22 @@ nfpms:
       deb: {dependencies: [passwd, procps]}
       rpm: {dependencies: [/usr/sbin/useradd, /usr/bin/kill]}
 
+# Syft writes ARCHIVE.sbom.json in SPDX format. The packages contain the same programs. The
+# default arguments would also look up each module on the network.
+sboms:
+  - artifacts: archive
+    args: [$artifact, --output, spdx-json=$document]
+    env: [SYFT_CHECK_FOR_APP_UPDATE=false]
+
 checksum:
   name_template: checksums.txt
+
+# Cosign signs with the identity of the release workflow, so there is no key to keep.
+signs:
+  - artifacts: checksum
+    cmd: cosign
+    signature: ${artifact}.sigstore.json
+    args: [sign-blob, --yes, "--bundle=${signature}", "${artifact}"]
 
 # The release workflow takes the notes from CHANGELOG.md.
 release:

@@ -18,6 +18,7 @@ jobs:
     timeout-minutes: 90
     permissions:
       contents: write
+      id-token: write # for cosign
     steps:
       - uses: actions/checkout@v5
         with:
@@ -26,8 +27,18 @@ jobs:
       - uses: actions/setup-go@v6
         with:
           go-version: "1.26"
-          check-latest: true
           cache: false
+      # setup-go can be days behind a security release.
+      - name: Select the newest patch of Go
+        run: |
+          version="$(go list -m -f '{{.Version}}' go@patch)"
+          echo "GOTOOLCHAIN=go$version" >>"$GITHUB_ENV"
+      - uses: anchore/sbom-action/download-syft@v0
+        with:
+          syft-version: v1.44.0
+      - uses: sigstore/cosign-installer@v4.0.0
+        with:
+          cosign-release: v3.0.4
       - name: Take the release notes from the changelog
         run: |
           awk -v version="${GITHUB_REF_NAME#v}" '/^## / { found = $2 == version; next } found' CHANGELOG.md >"$RUNNER_TEMP/notes.md"
@@ -38,3 +49,10 @@ jobs:
           args: release --clean --timeout 80m --release-notes ${{ runner.temp }}/notes.md
         env:
           GITHUB_TOKEN: ${{ secrets.GITHUB_TOKEN }}
+      - name: Verify the release as in docs/installing.md
+        working-directory: dist
+        run: |
+          cosign verify-blob checksums.txt --bundle checksums.txt.sigstore.json \
+            --certificate-oidc-issuer https://token.actions.githubusercontent.com \
+            --certificate-identity "https://github.com/mqhk/mqhk/.github/workflows/release.yml@$GITHUB_REF"
+          sha256sum --check --strict checksums.txt
