@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/text/encoding/charmap"
 
+	"github.com/mqhk/mqhk/core/format/fdc"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
@@ -81,8 +82,13 @@ func queryHeads(ctx context.Context, dirs Directories, text string) (page []byte
 	start := time.Now()
 	deadline, hasDeadline := ctx.Deadline()
 	path, after, _ := strings.Cut(text, observe.HeadsAfter)
+	path, isSummary := strings.CutSuffix(path, observe.HeadsSummary)
+	shorten := shortenHead
+	if isSummary {
+		shorten = summarizeHead
+	}
 	err = dirs.Heads(ctx, path, after, func(name string, head []byte) bool {
-		page = fmt.Appendf(page, "%s %q\n", name, shortenHead(decodeHead(head)))
+		page = fmt.Appendf(page, "%s %q\n", name, shorten(decodeHead(head)))
 		isFull := len(page) > MaxOutput/2 || hasDeadline && time.Since(start) > time.Until(deadline)
 		if isFull {
 			page = append(page, observe.MoreHeads...)
@@ -99,6 +105,11 @@ func decodeHead(head []byte) []byte {
 	}
 	text, _ := charmap.CodePage037.NewDecoder().Bytes(head) // every byte is valid
 	return bytes.ReplaceAll(text, []byte("\u0085"), []byte("\n"))
+}
+
+func summarizeHead(head []byte) []byte {
+	header, _ := fdc.ParseHeader(string(head)) // zero if it is invalid
+	return []byte(header.Summary())
 }
 
 // shortenHead removes repeated blanks, and the body, which follows the first empty line.

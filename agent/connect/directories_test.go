@@ -3,6 +3,7 @@ package connect
 import (
 	"context"
 	"fmt"
+	"math"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -40,4 +41,16 @@ func TestHeadsOfSlowDiskComeInPages(t *testing.T) {
 			t.Errorf("%d heads, error %v; want 200", len(heads), err)
 		}
 	})
+}
+
+func TestAnySizeAndTimeCanBeListed(t *testing.T) {
+	for shift := range 64 {
+		n := int64(math.MaxInt64) >> shift
+		for _, seconds := range []int64{n, -n} {
+			line := DirEntry{Name: "a", Size: n, Modified: time.Unix(seconds, 0)}.AppendLine(nil)
+			if _, err := observe.ParseListing(line); err != nil {
+				t.Error(err)
+			}
+		}
+	}
 }

@@ -121,15 +121,21 @@ func FormatMode(mode fs.FileMode) string {
 	return string(text)
 }
 
+const maxListedSize = 1<<62 - 1
+
 // AppendLine appends the entry as a line of a LOGDIR response: name, size and
-// modification time, then owner and mode if the mode is known.
+// modification time, then owner and mode if the mode is known. The owner of a file can give it
+// a size or time that the format cannot express, which must not make the listing invalid.
 func (e DirEntry) AppendLine(out []byte) []byte {
 	if IsPlainName(e.Name) {
 		out = append(out, e.Name...)
 	} else {
 		out = strconv.AppendQuote(out, e.Name)
 	}
-	out = strconv.AppendInt(append(out, ' '), e.Size, 10)
+	if year := e.Modified.UTC().Year(); year < 1 || year > 9999 {
+		e.Modified = time.Time{}
+	}
+	out = strconv.AppendInt(append(out, ' '), min(e.Size, maxListedSize), 10)
 	out = e.Modified.UTC().AppendFormat(append(out, ' '), time.RFC3339Nano)
 	if e.Mode != "" {
 		out = append(append(append(append(out, ' '), cmp.Or(e.Owner, "-")...), ' '), e.Mode...)

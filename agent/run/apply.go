@@ -61,9 +61,9 @@ type applier struct {
 
 	connectionFailures connectionFailures
 
-	responses      map[mq.Query]mq.Response // the content of this round's documents
-	stuckDirectory string                   // where the last delete-file action could delete nothing
-	unsaved        map[string]bool          // the paths of the files that a document left out
+	responses   map[mq.Query]mq.Response // the content of this round's documents
+	undeletable map[fileGroup]bool       // of which a delete-file action could delete nothing
+	unsaved     map[string]bool          // the paths of the files that a document left out
 
 	logged       map[[2]string]bool // the kinds and states of actions that were logged as warnings
 	archiveMeter *progress.Meter    // bytes archived; nil if progress is not shown
@@ -73,6 +73,7 @@ func (r *runner) newApplier(j job) *applier {
 	return &applier{
 		runner: r, job: j, shared: &targetState{},
 		results:     map[string]sdk.Result{},
+		undeletable: map[fileGroup]bool{},
 		unsaved:     map[string]bool{},
 		unresolved:  map[string]string{},
 		logged:      map[[2]string]bool{},
@@ -92,9 +93,9 @@ func (r *runner) applyTarget(ctx context.Context, jobs []job, out []record.Targe
 		shared.copies = r.Env().StoredCopies(ctx, target)
 		r.recheckDamagedCopies(ctx, shared.copies)
 	}
-	for i, j := range jobs {
-		leaseCtx, stop := j.lease.Context(ctx)
-		out[i] = r.applyJob(leaseCtx, j, shared)
+	for _, i := range applyOrder(jobs) {
+		leaseCtx, stop := jobs[i].lease.Context(ctx)
+		out[i] = r.applyJob(leaseCtx, jobs[i], shared)
 		stop()
 	}
 	findings := r.verifyNeededCopies(ctx, target, shared)

@@ -22,13 +22,32 @@ import (
 // errNotSaved is why a delete skips a file that its document left out.
 var errNotSaved = errors.New("it was not saved")
 
+// fileGroup stands for the files of one owner in a directory, which share their permissions.
+type fileGroup struct{ directory, owner string }
+
+func groupOf(action sdk.Action) fileGroup { return fileGroup{action.Directory, action.Owner} }
+
+// applyOrder returns the indexes of jobs, with those for files last. Other users decide how
+// long those take, and the log must not wait for them.
+func applyOrder(jobs []job) []int {
+	var first, last []int
+	for i, j := range jobs {
+		if j.isOnlyForFiles() {
+			last = append(last, i)
+		} else {
+			first = append(first, i)
+		}
+	}
+	return append(first, last...)
+}
+
 func directoryOf(action sdk.Action) observe.DirectoryID {
 	return observe.DirectoryID{Inode: action.Fingerprint, Path: action.Directory}
 }
 
 // saveDocument saves the files and responses of an action as one version of a document.
 func (a *applier) saveDocument(ctx context.Context, action sdk.Action) sdk.Result {
-	if action.Directory != "" && action.Directory == a.stuckDirectory { // every run would save the same files
+	if a.undeletable[groupOf(action)] { // every run would save the same files
 		return notAttempted("files in " + action.Directory + " cannot be deleted")
 	}
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(action.Timeout, archiveTimeout))
@@ -93,7 +112,7 @@ func (a *applier) deleteFiles(ctx context.Context, action sdk.Action) (sdk.Resul
 	maps.Copy(skipped, left)
 	result := a.fileResult(action, "deleted "+humanize.Count(len(action.Files)-len(skipped), "file"), skipped)
 	if result.State == sdk.Failed {
-		a.stuckDirectory = action.Directory
+		a.undeletable[groupOf(action)] = true
 	}
 	return result, nil
 }
@@ -106,7 +125,8 @@ func fileActionFailure(ctx context.Context, err error) sdk.Result {
 }
 
 // fileResult notes in the record why files were skipped. Those that the next run would skip
-// again cause a warning or, if no file succeeded, a failure.
+// again cause a warning or, if no file succeeded, a failure. An owner who makes files unreadable
+// causes only a warning.
 func (a *applier) fileResult(action sdk.Action, evidence string, skipped connect.FileErrors) sdk.Result {
 	if len(skipped) == 0 {
 		return resultf(sdk.Done, "%s", evidence)
@@ -122,7 +142,8 @@ func (a *applier) fileResult(action sdk.Action, evidence string, skipped connect
 	}
 	if len(failures) > 0 {
 		err := fmt.Errorf("%s failed, starting with %w", humanize.Count(len(failures), "file"), failures[0])
-		if len(skipped) == len(files) {
+		isOwnersChoice := action.Kind == sdk.KindSaveDocument && action.Owner != ""
+		if len(skipped) == len(files) && !isOwnersChoice {
 			return resultf(sdk.Failed, "%v", err)
 		}
 		a.warnOfAction(action, err)

@@ -11,7 +11,7 @@ const (
 
 var fileCatalog = []Entry{
 	{Code: NewProbe, Severity: Warning, BlocksDeletion: false,
-		Meaning: "MQ has written an FDC file with a probe ID that no older file has.",
+		Meaning: "MQ has written an FDC file with a probe ID that no older file of that user has.",
 		Remedy:  "Read the file and the error log of that time, and search IBM Support for the probe ID."},
 	{Code: FDCBurst, Severity: Warning, BlocksDeletion: false,
 		Meaning: "MQ is writing far more FDC data than usual.",

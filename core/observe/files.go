@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mqhk/mqhk/core/format/fdc"
 	"github.com/mqhk/mqhk/core/mq"
 )
 
@@ -46,7 +47,23 @@ const (
 	MoreHeads = "more\n"
 	// HeadsAfter separates the directory from that name.
 	HeadsAfter = " >"
+	// HeadsSummary after the directory asks for only [fdc.Header.Summary] of each file.
+	HeadsSummary = " |summary"
 )
+
+// ReadFDCHeaders returns the headers of the files that [ReadHeads] reads. An invalid header is
+// zero. Unlike ReadHeads, it needs little memory for a file, whatever that contains.
+func ReadFDCHeaders(ctx context.Context, querier mq.Querier, target mq.Target, dir string) (map[string]fdc.Header, error) {
+	summaries, err := ReadHeads(ctx, querier, target, dir+HeadsSummary)
+	if err != nil {
+		return nil, err
+	}
+	headers := make(map[string]fdc.Header, len(summaries))
+	for name, summary := range summaries {
+		headers[name] = fdc.ParseSummary(summary)
+	}
+	return headers, nil
+}
 
 // ReadHeads returns, by name, the beginning of each readable regular file AMQ*.FDC in a
 // directory whose path has no symbolic link. Each ends before its first empty line, and has

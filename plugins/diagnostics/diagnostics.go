@@ -4,6 +4,9 @@
 // A probe is the place in MQ's code that detected a failure. An FDC file belongs to the probe
 // of its first record. The first file of each probe is never deleted, so the directory itself
 // shows which probes are known.
+//
+// Any user can write to these directories, and can forge all of a file except its owner. So a
+// file never decides what happens to the files of another owner.
 package diagnostics
 
 import (
@@ -43,6 +46,8 @@ func (p Plugin) Describe() sdk.Description {
 					Doc: "Age at which an FDC file is deleted. The first file of each probe ID is always kept."},
 				{Name: "trace_age", Kind: schema.Duration, Default: 14 * day, Min: int64(day), Max: int64(10 * year),
 					Doc: "Age at which a trace file is deleted."},
+				{Name: "save_limit", Kind: schema.Size, Default: int64(1 << 30), Min: 1 << 20, Max: maxFileBytes,
+					Doc: "How much of each directory one run saves in the store. The rest waits for later runs, and a larger file is kept."},
 			},
 		},
 	}

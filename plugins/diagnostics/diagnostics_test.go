@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqhk/mqhk/core/format/fdc"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins/diagnostics"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -17,7 +18,7 @@ import (
 const (
 	day     = 24 * time.Hour
 	listing = "LOGDIR /e"
-	heads   = "HEADS /e"
+	heads   = "HEADS /e |summary"
 	status  = "MQSC DISPLAY QSTATUS(*) TYPE(QUEUE) ALL"
 	deadQ   = "MQSC DISPLAY QMGR DEADQ"
 	disk    = "MQSC DISPLAY QMSTATUS ALL"
@@ -49,7 +50,7 @@ func (s *site) fdc(probe string, created, changed time.Duration, bytes int) {
 	s.processes++
 	name := fmt.Sprintf("AMQ%d.0.FDC", s.processes)
 	s.files(changed, bytes, name)
-	head := fmt.Sprintf("| MQ First Failure Symptom Report |\n| UTC Time :- %d.0 |\n| Probe Id :- %s |\n", now.Add(-created).Unix(), probe)
+	head := fdc.Header{Probe: probe, Time: now.Add(-created)}.Summary()
 	s.responses[heads] += fmt.Sprintf("%s %q\n", name, head)
 }
 
@@ -104,14 +105,15 @@ func TestPlan(t *testing.T) {
 		prepare    func(*site)
 	}{
 		{"healthy", "", func(s *site) { s.queue("DLQ", 0, 1); s.queue("SYSTEM.ADMIN.QMGR.EVENT", 2999, 3) }},
-		{"first by header, age by last change", "delete-file-1 AMQ1.0.FDC AMQ1.0.JOB AMQ9.0.dmp", func(s *site) {
+		{"first by header and by last change, age by last change", "delete-file-1 AMQ1.0.FDC AMQ1.0.JOB AMQ9.0.dmp; info not-checked /e", func(s *site) {
 			s.fdc("AA000001", 90*day, 90*day, 1)
 			s.fdc("AA000001", 99*day, 70*day, 1)
 			s.fdc("AA000001", 95*day, 59*day, 1)
 			s.fdc("BB000001", 80*day, 80*day, 1)
+			s.fdc("AA000001", 91*day, 91*day, 1)
 			s.files(90*day, 1, "AMQ1.0.JOB AMQ2.0.JOB AMQ3.0.dmp AMQ9.0.dmp")
 		}},
-		{"only MQ's names", "delete-file-1 AMQ.SSL.TRC.1 AMQ1.0.FMT AMQ1.0.TRC AMQ1.0.TRS", func(s *site) {
+		{"only MQ's names", "delete-file-1 AMQ.SSL.TRC.1 AMQ1.0.FMT AMQ1.0.TRC AMQ1.0.TRS; warning not-checked /e", func(s *site) {
 			s.files(15*day, 1, "AMQ1.0.TRC AMQ1.0.TRS AMQ1.0.FMT AMQ.SSL.TRC.1")
 			s.files(13*day, 1, "AMQ2.0.TRC")
 			s.files(99*day, 0, `AMQERR01.LOG AMQ1.0.FDC.keep my.TRC "AMQ3.0.TRC\n"`)
@@ -131,7 +133,7 @@ func TestPlan(t *testing.T) {
 		{"new after a recent run", "warning new-probe AA000001", func(s *site) { s.fdcs(1, day/2); s.PreviousRun = now }},
 		{"new in a weekly run", "warning new-probe AA000001", func(s *site) { s.fdcs(1, 5*day); s.PreviousRun = now.Add(-7 * day) }},
 		{"known in the first run", "", func(s *site) { s.fdcs(50, 2*day) }},
-		{"future", "", func(s *site) { s.fdcs(50, -9*day); s.files(-9*day, 1, "AMQ1.0.TRC") }},
+		{"future", "info not-checked /e", func(s *site) { s.fdcs(50, -9*day); s.files(-9*day, 1, "AMQ1.0.TRC") }},
 		{"trickle", "", (*site).trickle},
 		{"trickle in a weekly run", "", func(s *site) { s.trickle(); s.PreviousRun = now.Add(-7 * day) }},
 		{"trickle in one file", "", func(s *site) { s.fdc("AA000001", 200*day, 0, 1<<30) }},
@@ -143,7 +145,9 @@ func TestPlan(t *testing.T) {
 		{"batches by count", "save-document-1 1000; delete-file-2 1000 save-document-1; save-document-3 10; delete-file-4 10 save-document-3",
 			func(s *site) { s.Store = "vault"; s.fdcs(1011, 99*day) }},
 		{"batches by size", "save-document-1 AMQ1.TRC; delete-file-2 AMQ1.TRC save-document-1; save-document-3 AMQ2.TRC; delete-file-4 AMQ2.TRC save-document-3",
-			func(s *site) { s.Store = "vault"; s.files(99*day, 1<<30, "AMQ1.TRC AMQ2.TRC") }},
+			func(s *site) { s.Store = "vault"; s.files(99*day, 1<<29, "AMQ1.TRC AMQ2.TRC") }},
+		{"large without a store", "delete-file-1 AMQ1.TRC AMQ2.TRC", func(s *site) { s.files(99*day, 1<<35, "AMQ1.TRC AMQ2.TRC") }},
+		{"dump of a skipped file", "info not-checked /e", func(s *site) { s.fdcs(1, -9*day); s.files(99*day, 1, "AMQ1.0.dmp") }},
 		{"five largest", "info queue-uses-disk Q8; info queue-uses-disk Q7; info queue-uses-disk Q6; info queue-uses-disk Q5; info queue-uses-disk Q4", func(s *site) {
 			for i := range 9 {
 				s.queue(fmt.Sprint("Q", i), i%2, 300+i)

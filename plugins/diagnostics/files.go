@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 	"strconv"
@@ -26,16 +27,28 @@ var (
 )
 
 const (
-	traceIdle     = 15 * time.Minute // a trace that wrote nothing for this long has ended
-	maxBatchBytes = 256 << 20        // of one saved version, unless a single file is larger
+	traceIdle = 15 * time.Minute // a trace that wrote nothing for this long has ended
 
-	accessRemedy = "Check the connection, and that its user can read the directory and its files."
+	accessRemedy = "Check the connection, and that its user can read the directory and its files. If there are too many to list, see docs/diagnostics.md#skipped-files."
 )
+
+type file struct {
+	name     string
+	owner    string // the user; empty if unknown
+	bytes    int64
+	modified time.Time
+}
+
+func compareNames(a, b *file) int { return strings.Compare(a.name, b.name) }
+
+func compareModified(a, b *file) int { return a.modified.Compare(b.modified) }
 
 // directory holds MQ's diagnostic files in one directory, in order of name.
 type directory struct {
 	path                string
-	fdcs, dumps, traces []sdk.File
+	fdcs, dumps, traces []*file
+	hasFDC              map[string]bool // by name, including skipped files
+	skipped             []*skippedFiles
 	now                 time.Time // on the target
 	since               time.Time // the operator may not know of what happened after this
 }
@@ -45,30 +58,40 @@ func (p *planner) readDirectory(ctx context.Context, dir string) (*directory, er
 	if err != nil {
 		return nil, err
 	}
-	d := &directory{path: dir, now: now, since: now.Add(-day)}
+	if now.IsZero() {
+		return nil, errors.New("the target's time is unknown")
+	}
+	d := &directory{path: dir, hasFDC: map[string]bool{}, now: now, since: now.Add(-day)}
 	if !p.PreviousRun.IsZero() && p.PreviousRun.Before(d.since) {
 		d.since = p.PreviousRun
 	}
 	slices.SortFunc(listed, func(a, b observe.ListedFile) int { return strings.Compare(a.Name, b.Name) })
 	for _, entry := range listed {
-		f := sdk.File{Name: entry.Name, Bytes: entry.Bytes, Modified: entry.Modified}
-		switch {
-		case !entry.Regular() || sdk.CheckFileName(f.Name) != nil:
-			continue
-		case fdcName.MatchString(f.Name):
-			d.fdcs = append(d.fdcs, f)
-		case dumpName.MatchString(f.Name):
-			d.dumps = append(d.dumps, f)
-		case traceName.MatchString(f.Name):
-			d.traces = append(d.traces, f)
-		default:
-			continue
-		}
-		if now.IsZero() || f.Modified.IsZero() {
-			return nil, errors.New("the age of its files is unknown")
-		}
+		d.add(entry)
 	}
 	return d, nil
+}
+
+// add ignores an entry that does not have one of MQ's names.
+func (d *directory) add(entry observe.ListedFile) {
+	var list *[]*file
+	switch {
+	case fdcName.MatchString(entry.Name):
+		list = &d.fdcs
+		d.hasFDC[entry.Name] = true
+	case dumpName.MatchString(entry.Name):
+		list = &d.dumps
+	case traceName.MatchString(entry.Name):
+		list = &d.traces
+	default:
+		return
+	}
+	if reason, isOdd := checkEntry(entry, d.now); isOdd {
+		d.skip(entry.Name, reason)
+		return
+	}
+	owner, _, _ := strings.Cut(entry.Owner, ":")
+	*list = append(*list, &file{name: entry.Name, owner: owner, bytes: entry.Bytes, modified: entry.Modified})
 }
 
 // happenedAfter ignores times in the future, which would cause a warning until the clock
@@ -77,8 +100,8 @@ func (d *directory) happenedAfter(t, start time.Time) bool {
 	return t.After(start) && t.Before(d.now.Add(time.Hour))
 }
 
-func (d *directory) olderThan(age time.Duration, files []sdk.File) []sdk.File {
-	return slices.DeleteFunc(slices.Clone(files), func(f sdk.File) bool { return d.now.Sub(f.Modified) <= age })
+func (d *directory) olderThan(age time.Duration, files []*file) []*file {
+	return slices.DeleteFunc(slices.Clone(files), func(f *file) bool { return d.now.Sub(f.modified) <= age })
 }
 
 func (p *planner) planDirectory(ctx context.Context, dir string) error {
@@ -87,12 +110,22 @@ func (p *planner) planDirectory(ctx context.Context, dir string) error {
 		return err
 	}
 	fdcAge, traceAge := p.Config.Duration("fdc_age"), p.Config.Duration("trace_age")
-	fdcs := d.olderThan(fdcAge, p.checkFDCs(ctx, d))
-	fdcs = append(fdcs, d.olderThan(fdcAge, d.dumpsWithoutFDC(fdcs))...)
-	traces := d.olderThan(traceAge, d.traces)
+	oldFDCs := d.olderThan(fdcAge, p.checkFDCs(ctx, d))
+	expired := slices.Concat(oldFDCs, d.olderThan(fdcAge, d.dumpsWithoutFDC(oldFDCs)), d.olderThan(traceAge, d.traces))
+	selected := p.selectForRun(d, expired)
+	slices.SortFunc(selected, compareNames)
+	var fdcs, traces []*file
+	for _, f := range selected {
+		if traceName.MatchString(f.name) {
+			traces = append(traces, f)
+		} else {
+			fdcs = append(fdcs, f)
+		}
+	}
 	p.planDelete(dir, fdcs, "FDC files older than "+formatAge(fdcAge))
 	p.planDelete(dir, traces, "trace files older than "+formatAge(traceAge))
 	p.checkTrace(d)
+	p.reportSkipped(d)
 
 	all := slices.Concat(d.fdcs, d.dumps, d.traces)
 	if len(all) == 0 {
@@ -102,78 +135,42 @@ func (p *planner) planDirectory(ctx context.Context, dir string) error {
 		Kind: "directory", Name: dir, Verdict: "ok", Reason: describeFiles(all),
 		Attributes: map[string]string{"files": strconv.Itoa(len(all)), "bytes": strconv.FormatInt(totalBytes(all), 10)},
 	}
-	if old := slices.Concat(fdcs, traces); len(old) > 0 {
+	if len(expired) > 0 {
 		object.Verdict = "old files"
-		object.Reason += ", of which " + humanize.Comma(len(old)) + " expired"
+		object.Reason += ", of which " + humanize.Comma(len(expired)) + " expired"
 	}
 	p.Objects = append(p.Objects, object)
 	return nil
 }
 
 // dumpsWithoutFDC returns the dumps whose FDC file is gone or is among those to delete.
-func (d *directory) dumpsWithoutFDC(deleted []sdk.File) []sdk.File {
-	remains := map[string]bool{}
-	for _, f := range d.fdcs {
-		remains[f.Name] = true
-	}
+func (d *directory) dumpsWithoutFDC(deleted []*file) []*file {
+	remains := maps.Clone(d.hasFDC)
 	for _, f := range deleted {
-		delete(remains, f.Name)
+		delete(remains, f.name)
 	}
-	return slices.DeleteFunc(slices.Clone(d.dumps), func(f sdk.File) bool {
-		return remains[strings.TrimSuffix(f.Name, path.Ext(f.Name))+".FDC"]
+	return slices.DeleteFunc(slices.Clone(d.dumps), func(f *file) bool {
+		return remains[strings.TrimSuffix(f.name, path.Ext(f.name))+".FDC"]
 	})
 }
 
 func (p *planner) checkTrace(d *directory) {
-	if slices.ContainsFunc(d.traces, func(f sdk.File) bool {
-		return path.Ext(f.Name) == ".TRC" && d.happenedAfter(f.Modified, d.now.Add(-traceIdle))
+	if slices.ContainsFunc(d.traces, func(f *file) bool {
+		return path.Ext(f.name) == ".TRC" && d.happenedAfter(f.modified, d.now.Add(-traceIdle))
 	}) {
 		p.report(finding.New(finding.TraceRunning, "a trace is running; it has %s in %s", describeFiles(d.traces), d.path).
 			About(d.path).WithMeasurement(float64(totalBytes(d.traces)), finding.Bytes))
 	}
 }
 
-// planDelete gives each saved batch its own delete, so that a store that fills up does not
-// keep the files that it already has on the target.
-func (p *planner) planDelete(dir string, files []sdk.File, reason string) {
-	for len(files) > 0 {
-		action := sdk.Action{Kind: sdk.KindDeleteFile, Object: dir, Directory: dir, Files: files, Reason: reason}
-		if p.Store != "" {
-			action.Files = firstBatch(files)
-			save := action
-			save.Kind, save.Object, save.Keep = sdk.KindSaveDocument, Name, sdk.Keep{For: year}
-			action.DependsOn = []string{p.addAction(save)}
-		}
-		p.addAction(action)
-		files = files[len(action.Files):]
-	}
-}
-
-func (p *planner) addAction(action sdk.Action) (id string) {
-	action.ID, action.QueueManager = fmt.Sprintf("%s-%d", action.Kind, len(p.Actions)+1), p.Target.Name
-	p.Actions = append(p.Actions, action)
-	return action.ID
-}
-
-func firstBatch(files []sdk.File) []sdk.File {
-	var bytes int64
-	for i, f := range files {
-		bytes += f.Bytes
-		if i == sdk.MaxDocumentFiles || i > 0 && bytes > maxBatchBytes {
-			return files[:i]
-		}
-	}
-	return files
-}
-
-func totalBytes(files []sdk.File) (bytes int64) {
+func totalBytes(files []*file) (bytes int64) {
 	for _, f := range files {
-		bytes += f.Bytes
+		bytes += f.bytes
 	}
 	return bytes
 }
 
-func describeFiles(files []sdk.File) string {
+func describeFiles(files []*file) string {
 	return fmt.Sprintf("%s (%s)", humanize.Count(len(files), "file"), humanize.Bytes(totalBytes(files)))
 }
 

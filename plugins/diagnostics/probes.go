@@ -4,10 +4,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
@@ -26,112 +24,152 @@ const (
 	usualPeriod = 7 * day
 )
 
+// maxProbes limits the probes of a directory that are reported one by one.
+const maxProbes = 200
+
 const timeLayout = "2006-01-02 15:04 MST"
 
 // fdcFile is an FDC file. Its Time is that of its last change if the header has no earlier one.
 type fdcFile struct {
-	sdk.File
+	*file
 	fdc.Header
 }
 
 // checkFDCs reports on the FDC files, and returns those that may be deleted once they are old.
-func (p *planner) checkFDCs(ctx context.Context, d *directory) (deletable []sdk.File) {
+func (p *planner) checkFDCs(ctx context.Context, d *directory) (deletable []*file) {
 	if len(d.fdcs) == 0 {
 		return nil
 	}
-	heads, err := observe.ReadHeads(ctx, p.host, p.Target, d.path)
+	headers, err := observe.ReadFDCHeaders(ctx, p.host, p.Target, d.path)
 	if err != nil {
 		p.report(finding.New(finding.NotChecked, "the FDC files in %s are kept, because their headers could not be read: %v", d.path, err).
 			About(d.path).WithRemedy(accessRemedy))
 		return nil
 	}
-	var files []fdcFile
-	var unreadable []sdk.File
-	probes := map[string][]fdcFile{}
-	for _, listed := range d.fdcs {
-		header, err := fdc.ParseHeader(heads[listed.Name])
-		f := fdcFile{listed, header}
-		if f.Time.IsZero() || f.Time.After(f.Modified) {
-			f.Time = f.Modified
+	var files []*fdcFile
+	var ids []string // an owner with many files comes last, and so cannot hide the probes of others
+	probes := map[string][]*fdcFile{}
+	for _, listed := range slices.Concat(byOwner(d.fdcs)...) {
+		header, isReadable := headers[listed.name]
+		f := &fdcFile{listed, header}
+		if f.Time.IsZero() || f.Time.After(f.modified) {
+			f.Time = f.modified
 		}
 		files = append(files, f)
 		switch {
-		case f.Bytes == 0: // left by a full disk
+		case f.bytes == 0: // left by a full disk
 			deletable = append(deletable, listed)
-		case err != nil:
-			unreadable = append(unreadable, listed)
+		case !isReadable:
+			d.skip(f.name, unreadable)
+		case f.Probe == "" && d.happenedAfter(f.modified, d.since):
+			d.skip(f.name, newBadHeader)
+		case f.Probe == "":
+			d.skip(f.name, oldBadHeader)
 		default:
+			if probes[f.Probe] == nil {
+				ids = append(ids, f.Probe)
+			}
 			probes[f.Probe] = append(probes[f.Probe], f)
 		}
 	}
-	for _, id := range slices.Sorted(maps.Keys(probes)) {
+	slices.Sort(ids[:min(len(ids), maxProbes)])
+	for i, id := range ids {
 		slices.SortStableFunc(probes[id], compareTime)
-		p.reportProbe(d, probes[id])
-		for _, f := range probes[id][1:] {
-			deletable = append(deletable, f.File)
+		firsts, others := splitFirsts(probes[id])
+		deletable = append(deletable, others...)
+		if i < maxProbes {
+			p.reportProbe(d, probes[id])
+		}
+		for _, f := range firsts {
+			if i >= maxProbes {
+				d.skip(f.name, tooManyProbes)
+			} else if len(firsts) > 1 {
+				d.skip(f.name, severalFirsts)
+			}
 		}
 	}
-	p.reportUnreadable(d, unreadable, heads)
 	p.checkBurst(d, files)
 	return deletable
 }
 
-func compareTime(a, b fdcFile) int { return cmp.Or(a.Time.Compare(b.Time), compareModified(a, b)) }
+func compareTime(a, b *fdcFile) int {
+	return cmp.Or(a.Time.Compare(b.Time), compareModified(a.file, b.file))
+}
 
-func compareModified(a, b fdcFile) int { return a.Modified.Compare(b.Modified) }
+// splitFirsts takes the files of one probe, oldest first. Each owner has a first file by its
+// header and, in case that is forged, one by its last change. They are usually the same.
+func splitFirsts(files []*fdcFile) (firsts, others []*file) {
+	byHeader := map[string]*fdcFile{}
+	byChange := map[string]*fdcFile{}
+	for _, f := range files {
+		if byHeader[f.owner] == nil {
+			byHeader[f.owner] = f
+		}
+		if first := byChange[f.owner]; first == nil || f.modified.Before(first.modified) {
+			byChange[f.owner] = f
+		}
+	}
+	for _, f := range files {
+		if f == byHeader[f.owner] || f == byChange[f.owner] {
+			firsts = append(firsts, f.file)
+		} else {
+			others = append(others, f.file)
+		}
+	}
+	return firsts, others
+}
+
+// findNew takes the files of one probe, oldest first. It returns a recent file that is the
+// first of its owner, or nil.
+func (d *directory) findNew(files []*fdcFile) *fdcFile {
+	seen := map[string]bool{}
+	for _, f := range files {
+		if !seen[f.owner] && d.happenedAfter(f.Time, d.since) {
+			return f
+		}
+		seen[f.owner] = true
+	}
+	return nil
+}
+
+func (f *fdcFile) cause() string {
+	return cmp.Or(f.ErrorCode, "a failure") + " in " + cmp.Or(f.Component, "an unknown component")
+}
 
 // reportProbe takes the files of one probe, oldest first.
-func (p *planner) reportProbe(d *directory, files []fdcFile) {
-	f := files[0]
-	first, last := f.Time.UTC(), slices.MaxFunc(files, compareModified).Modified.UTC()
-	cause := cmp.Or(f.ErrorCode, "a failure") + " in " + cmp.Or(f.Component, "an unknown component")
+func (p *planner) reportProbe(d *directory, files []*fdcFile) {
 	verdict := "known"
-	if d.happenedAfter(first, d.since) {
+	if f := d.findNew(files); f != nil {
 		verdict = "new"
-		p.report(finding.New(finding.NewProbe, "probe %s (%s) first occurred at %s; see %s in %s", f.Probe, cause, first.Format(timeLayout), f.Name, d.path).
+		when := f.Time.UTC().Format(timeLayout)
+		if f != files[0] {
+			when += " for user " + f.owner
+		}
+		p.report(finding.New(finding.NewProbe, "probe %s (%s) first occurred at %s; see %s in %s", f.Probe, f.cause(), when, f.name, d.path).
 			About(f.Probe))
 	}
+	f := files[0]
+	first := f.Time.UTC()
+	last := slices.MaxFunc(files, func(a, b *fdcFile) int { return compareModified(a.file, b.file) }).modified.UTC()
 	p.Objects = append(p.Objects, sdk.Object{
 		Kind: "probe", Name: f.Probe, Verdict: verdict,
-		Reason: fmt.Sprintf("%s, first %s, last %s: %s", humanize.Count(len(files), "file"), first.Format(timeLayout), last.Format(timeLayout), cause),
+		Reason: fmt.Sprintf("%s, first %s, last %s: %s", humanize.Count(len(files), "file"), first.Format(timeLayout), last.Format(timeLayout), f.cause()),
 		Attributes: map[string]string{
 			"count": strconv.Itoa(len(files)), "first": first.Format(time.RFC3339), "last": last.Format(time.RFC3339),
-			"component": f.Component, "error": f.ErrorCode, "file": f.Name,
+			"component": f.Component, "error": f.ErrorCode, "file": f.name,
 		},
 	})
 }
 
-// reportUnreadable warns while a file is recent or cannot be opened. An old file with an
-// invalid header is only informational.
-func (p *planner) reportUnreadable(d *directory, files []sdk.File, heads map[string]string) {
-	if len(files) == 0 {
-		return
-	}
-	var names []string
-	severity := finding.Info
-	for _, f := range files {
-		names = append(names, f.Name)
-		if heads[f.Name] == "" || d.happenedAfter(f.Modified, d.since) {
-			severity = finding.Warning
-		}
-	}
-	if len(names) > 3 {
-		names = append(names[:3], "...")
-	}
-	p.report(finding.New(finding.NotChecked, "keeping %s without a readable FDC header in %s: %s", describeFiles(files), d.path, strings.Join(names, ", ")).
-		About(d.path).WithSeverity(severity).WithMeasurement(float64(len(files)), finding.Count).
-		WithRemedy("Let the connection's user read the files, or examine and delete them yourself. A file with several hard links is not read."))
-}
-
-func (p *planner) checkBurst(d *directory, files []fdcFile) {
-	var recent []fdcFile
+func (p *planner) checkBurst(d *directory, files []*fdcFile) {
+	var recent []*fdcFile
 	earlier := 0
 	for _, f := range files {
-		days := max(1, f.Modified.Sub(f.Time).Hours()/24)
+		days := max(1, f.modified.Sub(f.Time).Hours()/24)
 		switch {
-		case d.happenedAfter(f.Modified, d.since) && float64(f.Bytes)/days >= burstBytes:
-			p.report(finding.New(finding.FDCBurst, "%s in %s has grown to %s since %s", f.Name, d.path, humanize.Bytes(f.Bytes), f.Time.UTC().Format(timeLayout)).
-				About(d.path).WithMeasurement(float64(f.Bytes), finding.Bytes))
+		case d.happenedAfter(f.modified, d.since) && float64(f.bytes)/days >= burstBytes:
+			p.report(finding.New(finding.FDCBurst, "%s in %s has grown to %s since %s", f.name, d.path, humanize.Bytes(f.bytes), f.Time.UTC().Format(timeLayout)).
+				About(d.path).WithMeasurement(float64(f.bytes), finding.Bytes))
 			return
 		case d.happenedAfter(f.Time, d.since):
 			recent = append(recent, f)
@@ -143,7 +181,7 @@ func (p *planner) checkBurst(d *directory, files []fdcFile) {
 	if len(recent) >= burstFiles && float64(len(recent)) > burstFactor*usual {
 		first := slices.MinFunc(recent, compareTime)
 		p.report(finding.New(finding.FDCBurst, "%s has %s since %s, and had %d in the week before; the first is %s",
-			d.path, humanize.Count(len(recent), "new FDC file"), first.Time.UTC().Format(timeLayout), earlier, first.Name).
+			d.path, humanize.Count(len(recent), "new FDC file"), first.Time.UTC().Format(timeLayout), earlier, first.name).
 			About(d.path).WithMeasurement(float64(len(recent)), finding.Count))
 	}
 }

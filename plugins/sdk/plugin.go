@@ -184,6 +184,10 @@ type Action struct {
 	Directory string `json:"directory,omitzero"` // the Path of one of Request.Directories; empty if all Files are queries
 	Files     []File `json:"files,omitzero"`
 	Keep      Keep   `json:"keep,omitzero"` // which versions of the document remain after it is saved
+	// Owner is the user who owns all Files; it is optional. After a failed delete, the host
+	// saves no more files of that directory and owner. A save is done, with a warning, even
+	// if the owner lets none of the files be read.
+	Owner string `json:"owner,omitzero"`
 }
 
 // ItemMigrated in the Items of a z/OS delete action means that DFSMShsm, the z/OS storage

@@ -59,7 +59,11 @@ func (d directory) Entries(ctx context.Context) ([]connect.DirEntry, error) {
 	}
 	entries := make([]connect.DirEntry, len(infos))
 	for i, info := range infos {
-		entries[i] = connect.NewDirEntry(info, "")
+		owner := ""
+		if stat, ok := info.Sys().(*sftp.FileStat); ok {
+			owner = fmt.Sprintf("%d:%d", stat.UID, stat.GID)
+		}
+		entries[i] = connect.NewDirEntry(info, owner)
 	}
 	return entries, err
 }

@@ -84,11 +84,11 @@ func (f fileSystem) WriteFile(ctx context.Context, path string, content []byte) 
 }
 
 // findScript runs find on the entries of the directory $1, with the remaining arguments.
-const findScript = requireFunc + `require "$1/."; cd -- "$1" && shift && find . ! -name . -prune "$@" && echo end`
+const findScript = requireFunc + ignoreVanishedFunc + `require "$1/."; cd -- "$1" && shift && ignore_vanished find . ! -name . -prune "$@" && echo end`
 
 func (f fileSystem) find(ctx context.Context, path string, action ...string) (string, error) {
 	output, err := f.output(ctx, findScript, path, action...)
-	if errors.As(err, new(*connect.ExitError)) { // MQ may have removed a file meanwhile
+	if errors.As(err, new(*connect.ExitError)) { // a tool may report a removed file in other words
 		output, err = f.output(ctx, findScript, path, action...)
 	}
 	found, isComplete := strings.CutSuffix(string(output), "end\n")
@@ -100,7 +100,7 @@ func (f fileSystem) find(ctx context.Context, path string, action ...string) (st
 
 func (f fileSystem) List(ctx context.Context, path string) ([]byte, error) {
 	// Not every find passes on the exit code, so a failure also makes the output invalid.
-	listing, err := f.find(ctx, path, "-exec", "sh", "-c", describeFunc+`long=1; describe "$@" || { echo failed; exit 1; }`, "sh", "{}", "+")
+	listing, err := f.find(ctx, path, "-exec", "sh", "-c", describeFunc+ignoreVanishedFunc+`long=1; ignore_vanished describe "$@" || { echo failed; exit 1; }`, "sh", "{}", "+")
 	out := make([]byte, 0, len(listing))
 	for listing != "" {
 		var e connect.DirEntry

@@ -47,7 +47,7 @@ esac
 	describePerl = `BEGIN { eval { require Time::HiRes; Time::HiRes->import("lstat") } }
 $long = shift;
 for $name (@ARGV) {
-	(undef, $inode, $bits, $links, $uid, $gid, undef, $size, undef, $time) = lstat($name) or do { warn "$name: $!\n"; $code = 1; next };
+	(undef, $inode, $bits, $links, $uid, $gid, undef, $size, undef, $time) = lstat($name) or do { $name =~ tr/\n/?/; warn "$name: $!\n"; $code = 1; next };
 	$mode = substr("?pc?d?b?-?l?s???", $bits >> 12 & 15, 1);
 	printf "%s/%s%s/%s/%.9f", $name, $mode, $links, $size, $time;
 	$mode .= $bits & 0400 >> $_ ? substr("rwx", $_ % 3, 1) : "-" for 0..8;
@@ -78,6 +78,18 @@ else first_bytes() {
 	for file in "$@"; do test -r "$file" && printf '\n==> %s <==\n' "$file" && { dd if="$file" bs="$count" count=1 2>/dev/null || echo unreadable; }; done
 }
 fi
+`
+
+	// ignoreVanishedFunc defines "ignore_vanished COMMAND...", which also succeeds if the
+	// command only reports that files ./NAME are gone. Other users can remove files at any time.
+	ignoreVanishedFunc = `ignore_vanished() {
+	{ reason=$("$@" 2>&1 >&3); code=$?; } 3>&1
+	test $code = 0 && return
+	test $code = 1 && test -n "$reason" &&
+		reason=$(printf '%s\n' "$reason" | sed -e '/\.\/.*No such file or directory$/d' -e '/\.\/.*does not exist\.$/d') &&
+		test -z "$reason" && return
+	printf '%s\n' "$reason" >&2; return 1
+}
 `
 
 	// requireFunc defines "require PATH", which exits unless the path exists: with
@@ -112,6 +124,9 @@ func cutEntry(text string) (e connect.DirEntry, rest string, err error) {
 	integer, fraction, _ := strings.Cut(fields[2], ".")
 	size, sizeErr := strconv.ParseInt(fields[1], 10, 64)
 	seconds, secondsErr := strconv.ParseInt(integer, 10, 64)
+	if errors.Is(secondsErr, strconv.ErrRange) { // perl rounds the largest times up
+		secondsErr = nil
+	}
 	nano, nanoErr := strconv.ParseUint(fraction, 10, 32)
 	isDevice := strings.ContainsAny(fields[4][:1], "bc") // ls prints no size for it
 	if sizeErr != nil && !isDevice || size < 0 || secondsErr != nil || nanoErr != nil || len(fraction) != 9 {

@@ -6,6 +6,7 @@ package fdc
 
 import (
 	"errors"
+	"fmt"
 	"strconv"
 	"strings"
 	"time"
@@ -49,6 +50,22 @@ func ParseHeader(head string) (Header, error) {
 		return Header{}, errors.New("no First Failure Symptom Report with a probe ID")
 	}
 	return h, nil
+}
+
+// Summary returns the fields in one short line, for [ParseSummary].
+func (h Header) Summary() string {
+	return fmt.Sprintf("%s,%s,%s,%d", h.Probe, h.Component, h.ErrorCode, max(0, h.Time.Unix()))
+}
+
+// ParseSummary is the inverse of [Header.Summary].
+func ParseSummary(summary string) Header {
+	var h Header
+	for _, name := range []string{"Probe Id", "Component", "Major Errorcode", "UTC Time"} {
+		value, rest, _ := strings.Cut(summary, ",")
+		h.set(name, value)
+		summary = rest
+	}
+	return h
 }
 
 // set keeps the first value of a field, because a comment further down can contain any text.

@@ -53,7 +53,7 @@ type fileHost struct {
 func minimalPath(t *testing.T, shell string) string {
 	bin := t.TempDir()
 	must(t, os.Symlink(program.Require(t, shell), filepath.Join(bin, "sh")))
-	for _, name := range strings.Fields("cat dd env find head ls printf rm sleep stat timeout tr") {
+	for _, name := range strings.Fields("cat dd env find head ls printf rm sed sleep stat timeout tr") {
 		path, err := exec.LookPath(name)
 		must(t, err)
 		must(t, os.Symlink(path, filepath.Join(bin, name)))
@@ -224,9 +224,14 @@ func (h fileHost) testHostileEntries() {
 		"AMQ4.1.FDC": "----\n| A\n",
 	})
 
+	summaries, err := observe.ReadHeads(h.Context(), h.reader, fileTarget, h.id.Path+observe.HeadsSummary)
+	must(h.T, err)
+	h.equal("summary of a long head", summaries["AMQ4.0.FDC"], ",,,0")
+
 	listed, now, err := observe.ReadListing(h.Context(), h.reader, fileTarget, h.id.Path)
 	must(h.T, err)
 	h.equal("the time is unknown", now.IsZero(), false)
+	h.equal("the owner is unknown", listed[0].Owner == "", false)
 	var files []sdk.File
 	isRegular := map[string]bool{}
 	for _, f := range listed {
@@ -373,6 +378,25 @@ func TestFileDeletesInShell(t *testing.T) {
 				h.equal("reason", err.Error(), name+": Operation not permitted")
 			}
 		})
+	}
+}
+
+func TestListingIgnoresOnlyVanishedFiles(t *testing.T) {
+	stat, err := exec.LookPath("stat")
+	must(t, err)
+	for ending, wantErr := range map[string]bool{
+		"exit 1": false,
+		"echo 'stat: ./b: Input/output error' >&2; exit 1": true,
+		"exit 137": true,
+	} {
+		bin := t.TempDir()
+		script := fmt.Sprintf("#!/bin/sh\n%s \"$@\" ./vanished\n%s\n", stat, ending)
+		must(t, os.WriteFile(bin+"/stat", []byte(script), 0o700))
+		shell := local.New(local.Settings{Prefix: []string{"env", "PATH=" + bin + ":" + os.Getenv("PATH")}})
+		listing, err := shellfs.New(shell).Directories().List(t.Context(), bin)
+		if (err != nil) != wantErr || !wantErr && !strings.HasPrefix(string(listing), "stat ") {
+			t.Errorf("%s: listing %q, error %v", ending, listing, err)
+		}
 	}
 }
 

@@ -1,0 +1,148 @@
+package diagnostics_test
+
+import (
+	"context"
+	"fmt"
+	"io/fs"
+	"math"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/format/fdc"
+	_ "github.com/mqhk/mqhk/internal/testutil/testrun"
+	"github.com/mqhk/mqhk/plugins/diagnostics"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
+)
+
+type entry struct {
+	name, owner string
+	bytes       int64
+	modified    time.Time
+	mode        fs.FileMode
+	header      fdc.Header
+}
+
+type silentHost struct {
+	*site
+}
+
+func (silentHost) Progress(string) {}
+
+func planEntries(t rapid.TB, store string, entries []entry) sdk.Plan {
+	var listed, headers strings.Builder
+	for _, e := range entries {
+		fmt.Fprintln(&listed, e.name, e.bytes, e.modified.UTC().Format(time.RFC3339), e.owner+":mqm", e.mode)
+		fmt.Fprintf(&headers, "%s %q\n", e.name, e.header.Summary())
+	}
+	var plugin diagnostics.Plugin
+	config, err := schema.New(plugin.Describe().Schema, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := &site{responses: map[string]string{listing: listed.String(), heads: headers.String(), status: "!AMQ8478E: Standby queue manager."}}
+	request := sdk.Request{Config: config, Store: store, Directories: []sdk.Directory{{Path: "/e"}}}
+	plan, err := plugin.Plan(context.Background(), request, silentHost{s})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return plan
+}
+
+// outcome returns the deleted files of mqm, whose names begin with AMQ1, and all new probes.
+func outcome(plan sdk.Plan) (deleted, newProbes []string) {
+	for _, a := range plan.Actions {
+		for _, f := range a.Files {
+			if a.Kind == sdk.KindDeleteFile && strings.HasPrefix(f.Name, "AMQ1") {
+				deleted = append(deleted, f.Name)
+			}
+		}
+	}
+	for _, f := range plan.Findings {
+		if f.Code == finding.NewProbe {
+			newProbes = append(newProbes, f.Object)
+		}
+	}
+	slices.Sort(deleted)
+	return deleted, newProbes
+}
+
+func TestFilesOfOtherUserChangeNothing(t *testing.T) {
+	extensions := rapid.SampledFrom([]string{"FDC", "FDC", "TRC", "dmp"})
+	probes := rapid.SampledFrom([]string{"AA000001", "BB000001", ""})
+	usual := []time.Time{now.Add(-90 * day), now.Add(-70 * day), now.Add(-time.Hour)}
+	forged := rapid.SampledFrom(append([]time.Time{now.Add(-999 * day), {}, time.Unix(0, 0), time.Unix(-1, 0), now.AddDate(900, 0, 0)}, usual...))
+	sizes := rapid.SampledFrom([]int64{1, 1 << 30, 1 << 29, 0, 1 << 35, math.MaxInt64 / 2})
+	modes := rapid.SampledFrom([]fs.FileMode{0, 0, 0, fs.ModeNamedPipe, fs.ModeDir})
+	rapid.Check(t, func(t *rapid.T) {
+		store := rapid.SampledFrom([]string{"vault", ""}).Draw(t, "store")
+		var entries []entry
+		for i, at := range rapid.SliceOfN(rapid.SampledFrom(usual), 1, 10).Draw(t, "times") {
+			name := fmt.Sprintf("AMQ1%d.0.%s", i, extensions.Draw(t, "extension"))
+			entries = append(entries, entry{name, "mqm", 9000, at, 0, fdc.Header{Probe: probes.Draw(t, "probe"), Time: at}})
+		}
+		wantDeleted, wantProbes := outcome(planEntries(t, store, entries))
+
+		for i, at := range rapid.SliceOfN(forged, 5, 30).Draw(t, "forged times") {
+			name := fmt.Sprintf("AMQ0%d.0.%s", i, extensions.Draw(t, "extension"))
+			header := fdc.Header{Probe: probes.Draw(t, "probe"), Time: forged.Draw(t, "time")}
+			entries = append(entries, entry{name, "app", sizes.Draw(t, "size"), at, modes.Draw(t, "mode"), header})
+		}
+		plan := planEntries(t, store, entries)
+		deleted, newProbes := outcome(plan)
+		if !slices.Equal(deleted, wantDeleted) {
+			t.Errorf("deleted %v, want %v", deleted, wantDeleted)
+		}
+		for _, id := range wantProbes {
+			if !slices.Contains(newProbes, id) {
+				t.Errorf("probe %s is no longer new", id)
+			}
+		}
+		var saved int64
+		for _, a := range plan.Actions {
+			if a.Kind != sdk.KindSaveDocument {
+				continue
+			}
+			for _, f := range a.Files {
+				saved += f.Bytes
+				if strings.HasPrefix(f.Name, "AMQ1") != (a.Owner == "mqm") {
+					t.Errorf("%s is in a batch of %q", f.Name, a.Owner)
+				}
+			}
+		}
+		if saved > 1<<30 {
+			t.Errorf("%d bytes are saved", saved)
+		}
+	})
+}
+
+func TestFloodIsBounded(t *testing.T) {
+	entries := []entry{
+		{name: "AMQ1.0.TRC", owner: "mqm", modified: now.Add(-20 * day)},
+		{name: "AMQ1.0.FDC", owner: "mqm", modified: now, bytes: 1, header: fdc.Header{Probe: "ZZ000001"}},
+	}
+	for i := range 1000 {
+		header := fdc.Header{Probe: fmt.Sprintf("AA%06d", i)}
+		entries = append(entries, entry{name: fmt.Sprintf("AMQ0%d.0.FDC", i), owner: "app", modified: now, bytes: 1, header: header})
+	}
+	for i := range 50_009 {
+		entries = append(entries, entry{name: fmt.Sprintf("AMQ0%d.0.TRC", i), owner: "app", modified: now.Add(-99 * day)})
+	}
+	plan := planEntries(t, "", entries)
+	deleted, newProbes := outcome(plan)
+	if len(deleted) != 1 || len(plan.Actions[0].Files) != 50_000 {
+		t.Errorf("%d files are deleted, and of mqm %v", len(plan.Actions[0].Files), deleted)
+	}
+	if len(newProbes) != 200 || !slices.Contains(newProbes, "ZZ000001") {
+		t.Errorf("new probes: %v", newProbes)
+	}
+	message := plan.Findings[len(plan.Findings)-1].Message
+	if !strings.Contains(message, "801 files of more probes") || !strings.Contains(message, "10 files for a later run") || len(message) > 500 {
+		t.Errorf("the last finding is %.600q", message)
+	}
+}
