@@ -86,12 +86,12 @@ nfpms:
       deb: {dependencies: [passwd, procps]}
       rpm: {dependencies: [/usr/sbin/useradd, /usr/bin/kill]}
 
-# Syft writes ARCHIVE.sbom.json in SPDX format. The packages contain the same programs. The
-# default arguments would also look up each module on the network.
+# One SBOM for each program. Syft, the default tool, does not recognise the executables of AIX.
 sboms:
-  - artifacts: archive
-    args: [$artifact, --output, spdx-json=$document]
-    env: [SYFT_CHECK_FOR_APP_UPDATE=false]
+  - artifacts: binary
+    cmd: cyclonedx-gomod
+    documents: ["mqhk_{{ .Version }}_{{ .Os }}_{{ .Arch }}.cdx.json"]
+    args: [bin, -json, -std, -version, "v{{ .Version }}", -output, $document, $artifact]
 
 checksum:
   name_template: checksums.txt

@@ -33,9 +33,7 @@ jobs:
         run: |
           version="$(go list -m -f '{{.Version}}' go@patch)"
           echo "GOTOOLCHAIN=go$version" >>"$GITHUB_ENV"
-      - uses: anchore/sbom-action/download-syft@v0
-        with:
-          syft-version: v1.44.0
+      - run: go install github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0
       - uses: sigstore/cosign-installer@v4.0.0
         with:
           cosign-release: v3.0.4
