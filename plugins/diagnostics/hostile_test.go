@@ -14,6 +14,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/fdc"
+	"github.com/mqhk/mqhk/core/mq"
 	_ "github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/diagnostics"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -29,7 +30,12 @@ type entry struct {
 }
 
 type silentHost struct {
-	*site
+	sdk.Host
+	site *site
+}
+
+func (h silentHost) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+	return h.site.Query(ctx, q)
 }
 
 func (silentHost) Progress(string) {}
@@ -47,7 +53,7 @@ func planEntries(t rapid.TB, store string, entries []entry) sdk.Plan {
 	}
 	s := &site{responses: map[string]string{listing: listed.String(), heads: headers.String(), status: "!AMQ8478E: Standby queue manager."}}
 	request := sdk.Request{Config: config, Store: store, Directories: []sdk.Directory{{Path: "/e"}}}
-	plan, err := plugin.Plan(context.Background(), request, silentHost{s})
+	plan, err := plugin.Plan(context.Background(), request, silentHost{site: s})
 	if err != nil {
 		t.Fatal(err)
 	}
