@@ -1,22 +1,18 @@
 package ssh
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"crypto/ed25519"
 	"errors"
 	"fmt"
 	"net"
 	"net/url"
 	"os"
-	"slices"
 	"strconv"
 	"strings"
 
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/agent"
-	"golang.org/x/crypto/ssh/knownhosts"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/internal/acl"
@@ -61,6 +57,7 @@ func (e Endpoint) dial(ctx context.Context) (*ssh.Client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", connect.ErrAuthentication, err)
 	}
+	signers, advice := e.withCertificates(signers)
 	var client *ssh.Client
 	dial := new(net.Dialer).DialContext
 	for _, h := range route {
@@ -80,8 +77,8 @@ func (e Endpoint) dial(ctx context.Context) (*ssh.Client, error) {
 			return nil, cmp.Or(errors.Unwrap(err), err) // without "ssh: handshake failed"
 		// Package ssh has no error values for these. The second is sshd's MaxAuthTries.
 		case strings.Contains(err.Error(), "unable to authenticate"), strings.Contains(err.Error(), "authentication failures"):
-			return nil, fmt.Errorf(`%w: %s rejected user %s with %s; check "user" and "key_file", and add the public key to the user's authorized_keys`,
-				connect.ErrAuthentication, h.address, h.user, cmp.Or(e.KeyFile, "the keys of ssh-agent"))
+			return nil, fmt.Errorf(`%w: %s rejected user %s with %s; %s`,
+				connect.ErrAuthentication, h.address, h.user, cmp.Or(e.KeyFile, "the keys of ssh-agent"), advice)
 		case ctx.Err() != nil:
 			return nil, fmt.Errorf(`%s did not respond within "timeout"; check the network, the state of the host and its sshd, and %s`, h.address, h.settingNames)
 		default:
@@ -127,54 +124,4 @@ func (e Endpoint) signers(ctx context.Context) ([]ssh.Signer, error) {
 		return nil, fmt.Errorf(`%s: %w; "key_file" must name a private key`, e.KeyFile, err)
 	}
 	return []ssh.Signer{signer}, nil
-}
-
-// verifyHostKey makes config accept only the keys that a known_hosts file has for address.
-func verifyHostKey(config *ssh.ClientConfig, file, address string) error {
-	content, err := os.ReadFile(file)
-	if err != nil {
-		return err
-	}
-	check, err := knownhosts.New(file)
-	if err != nil {
-		return err
-	}
-	// A server with several keys presents the first type that the client offers, so the
-	// known types must come first. Checking a key that no host has returns the known keys.
-	invalid, err := ssh.NewPublicKey(make(ed25519.PublicKey, ed25519.PublicKeySize))
-	if err != nil {
-		return err
-	}
-	known := new(knownhosts.KeyError)
-	errors.As(check(address, &net.TCPAddr{}, invalid), &known)
-	lines, supported := bytes.Split(content, []byte("\n")), ssh.SupportedAlgorithms().HostKeys
-	for _, k := range known.Want {
-		switch {
-		case k.Line <= len(lines) && bytes.Contains(lines[k.Line-1], []byte("@cert-authority")):
-			config.HostKeyAlgorithms = append(config.HostKeyAlgorithms, supported...) // certificates are listed first
-		case k.Key.Type() == ssh.KeyAlgoRSA:
-			config.HostKeyAlgorithms = append(config.HostKeyAlgorithms, ssh.KeyAlgoRSASHA512, ssh.KeyAlgoRSASHA256)
-		case slices.Contains(supported, k.Key.Type()):
-			config.HostKeyAlgorithms = append(config.HostKeyAlgorithms, k.Key.Type())
-		}
-	}
-	slices.Reverse(supported) // so that an error shows the fingerprint of a key, not of a certificate
-	config.HostKeyAlgorithms = append(config.HostKeyAlgorithms, supported...)
-
-	config.HostKeyCallback = func(_ string, _ net.Addr, key ssh.PublicKey) error {
-		err := check(address, &net.TCPAddr{}, key)
-		if err == nil {
-			return nil
-		}
-		subject := fmt.Sprintf("the host key of %s (%s %s)", knownhosts.Normalize(address), key.Type(), ssh.FingerprintSHA256(key))
-		switch {
-		case len(known.Want) == 0:
-			return fmt.Errorf("%w: %s is not in %s; verify the fingerprint, then add the key with ssh-keyscan", connect.ErrAuthentication, subject, file)
-		case errors.As(err, new(*knownhosts.KeyError)):
-			return fmt.Errorf("%w: %s has changed and does not match %s:%d; replace that line only if the host's administrator confirms the new key",
-				connect.ErrAuthentication, subject, file, known.Want[0].Line)
-		}
-		return fmt.Errorf("%w: %s is not accepted by %s: %w", connect.ErrAuthentication, subject, file, err)
-	}
-	return nil
 }

@@ -6,10 +6,12 @@
 package ssh
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"sync"
 	"time"
 
@@ -94,14 +96,16 @@ type server struct {
 
 // connection is one attempt to connect, and the resulting connection.
 type connection struct {
-	close  context.CancelFunc
-	closed <-chan struct{}
-	spare  chan *ssh.Session // an unused session; see [connection.confirm]
+	close   context.CancelFunc
+	closed  <-chan struct{}
+	timeout time.Duration
+	spare   chan *ssh.Session // an unused session; see [connection.confirm]
 
-	dialed   chan struct{} // closed when the following fields are set
-	client   *ssh.Client
-	err      error
-	dialedAt time.Time
+	dialed      chan struct{} // closed when the following fields are set
+	client      *ssh.Client
+	err         error
+	dialedAt    time.Time
+	certificate []byte // the content of the user's certificate file, if any
 }
 
 // hold keeps the connection open until release is called.
@@ -130,9 +134,9 @@ func (s *server) hold() (release func()) {
 // share one attempt, which therefore does not end with the context of any of them.
 func (s *server) connect(ctx context.Context, timeout time.Duration) (*connection, error) {
 	s.mu.Lock()
-	if s.conn == nil || s.conn.needsDial() {
+	if s.conn == nil || s.conn.needsDial(s.endpoint) {
 		lifetime, cancel := context.WithCancel(context.WithoutCancel(ctx))
-		s.conn = &connection{close: cancel, closed: lifetime.Done(), spare: make(chan *ssh.Session, 1), dialed: make(chan struct{})}
+		s.conn = &connection{close: cancel, closed: lifetime.Done(), timeout: timeout, spare: make(chan *ssh.Session, 1), dialed: make(chan struct{})}
 		go s.conn.dialAndKeepAlive(lifetime, s.endpoint, timeout)
 	}
 	c := s.conn
@@ -145,9 +149,11 @@ func (s *server) connect(ctx context.Context, timeout time.Duration) (*connectio
 	}
 }
 
-func (c *connection) needsDial() bool {
+func (c *connection) needsDial(e Endpoint) bool {
 	if isClosed(c.dialed) && c.err != nil {
-		return !errors.Is(c.err, connect.ErrAuthentication) || time.Since(c.dialedAt) > rejectionTime
+		certificate, _ := os.ReadFile(e.certificateFile())
+		isRenewed := !bytes.Equal(certificate, c.certificate)
+		return isRenewed || !errors.Is(c.err, connect.ErrAuthentication) || time.Since(c.dialedAt) > rejectionTime
 	}
 	return isClosed(c.closed)
 }
@@ -167,6 +173,7 @@ func (c *connection) dialAndKeepAlive(ctx context.Context, e Endpoint, timeout t
 	defer c.close()
 	watchdog := time.AfterFunc(timeout, c.close)
 	defer watchdog.Stop()
+	c.certificate, _ = os.ReadFile(e.certificateFile()) // dial reports an error
 	c.client, c.err = e.dial(ctx)
 	c.dialedAt = time.Now()
 	close(c.dialed)
@@ -203,6 +210,8 @@ func (c *connection) newSession() (*ssh.Session, error) {
 }
 
 func (c *connection) openSession() (*ssh.Session, error) {
+	watchdog := time.AfterFunc(c.timeout, c.close) // a server may answer only the keep-alive requests
+	defer watchdog.Stop()
 	session, err := c.client.NewSession()
 	if err != nil && !isRefused(err) {
 		c.close()
