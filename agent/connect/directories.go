@@ -89,6 +89,10 @@ func queryHeads(ctx context.Context, dirs Directories, text string) (page []byte
 	}
 	err = dirs.Heads(ctx, path, after, func(name string, head []byte) bool {
 		page = fmt.Appendf(page, "%s %q\n", name, shorten(decodeHead(head)))
+		if reservationOf(ctx).grow(len(page)) != nil {
+			page = append(page, observe.MoreHeads...)
+			return false
+		}
 		isFull := len(page) > MaxOutput/2 || hasDeadline && time.Since(start) > time.Until(deadline)
 		if isFull {
 			page = append(page, observe.MoreHeads...)

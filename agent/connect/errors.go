@@ -78,7 +78,9 @@ type MessageError struct {
 	Request string // the command, or the read or write, that was rejected
 }
 
-func (e *MessageError) Error() string { return fmt.Sprintf("%s: %s: %s", e.Request, e.ID, e.Text) }
+func (e *MessageError) Error() string {
+	return fmt.Sprintf("%s: %s: %s", e.Request, e.ID, mq.Shorten(e.Text))
+}
 
 // TimeoutError means that a command did not complete in time.
 type TimeoutError struct {

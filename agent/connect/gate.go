@@ -67,6 +67,9 @@ func (g Gate) LocalLogPath(target mq.Target, path string) string {
 	if d, ok := dialer.(agentStateDialer); ok {
 		dialer = d.Dialer
 	}
+	if d, ok := dialer.(limitedDialer); ok {
+		dialer = d.Dialer
+	}
 	if d, ok := dialer.(interface{ LocalLogPath(string) string }); ok {
 		return d.LocalLogPath(path)
 	}

@@ -120,37 +120,8 @@ type Host struct {
 	Close    func() error
 }
 
-const (
-	// DefaultTimeout limits a query on a [Host] that sets no timeout.
-	DefaultTimeout = time.Minute
-	// MaxOutput limits the standard output of a program and the size of a file
-	// that is read into memory, in bytes.
-	MaxOutput = 64 << 20
-	// MaxStderr is the number of bytes of standard error that are kept. rcdmqimg writes a line
-	// for each object, and an error may be the last.
-	MaxStderr = 1 << 20
-)
-
-// ErrOutputTooLong means that a program printed more than [MaxOutput] bytes.
-var ErrOutputTooLong = fmt.Errorf("the command printed more than %d MiB", MaxOutput>>20)
-
-// LimitedBuffer keeps the first Limit bytes written to it and discards the rest.
-type LimitedBuffer struct {
-	Limit  int
-	OnFull func() // optional; called when the limit is reached
-	buf    []byte
-}
-
-func (b *LimitedBuffer) Write(p []byte) (int, error) {
-	b.buf = append(b.buf, p[:min(len(p), b.Limit-len(b.buf))]...)
-	if b.OnFull != nil && len(b.buf) == b.Limit {
-		b.OnFull()
-	}
-	return len(p), nil
-}
-
-// Bytes returns the bytes that were kept.
-func (b *LimitedBuffer) Bytes() []byte { return b.buf }
+// DefaultTimeout limits a query on a [Host] that sets no timeout.
+const DefaultTimeout = time.Minute
 
 // Executor runs programs. It is safe for concurrent use.
 type Executor interface {
@@ -188,6 +159,7 @@ var leadingMessageID = lazyregexp.New(`^AMQ[0-9]{4}`)
 // MQ message in the output, or else the first line other than IBM's copyright
 // notice.
 func NewExitError(result ExecResult) *ExitError {
+	result.Stdout = result.Stdout[:min(len(result.Stdout), MaxStderr)]
 	e := &ExitError{Code: result.ExitCode, Output: result.CombinedOutput()}
 	for line := range strings.Lines(string(e.Output)) {
 		line = strings.TrimSpace(line)
@@ -207,5 +179,5 @@ func (e *ExitError) Error() string {
 	if e.Message == "" {
 		return fmt.Sprintf("exit code %d", e.Code)
 	}
-	return fmt.Sprintf("%s (exit code %d)", e.Message, e.Code)
+	return fmt.Sprintf("%s (exit code %d)", mq.Shorten(e.Message), e.Code)
 }

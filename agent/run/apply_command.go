@@ -152,7 +152,7 @@ var (
 // formatEvidence condenses a command's output and error into one line. From the output of
 // runmqsc it keeps only the AMQ messages, except a message that err already contains.
 func formatEvidence(response mq.Response, err error) string {
-	output := string(response.Body)
+	output := string(response.Body[:min(len(response.Body), connect.MaxLine)])
 	if messages := messageLine.FindAllStringSubmatch(output, -1); len(messages) > 0 && runmqscBoilerplate.MatchString(output) {
 		output = ""
 		// msgErr keeps its empty ID if err is not a MessageError.

@@ -130,7 +130,7 @@ func (r *runner) planWithPlugin(ctx context.Context, j job, cache *querycache.Ca
 	plugin, err := r.callPlugin(ctx, j, func(p Plugin) error {
 		var err error
 		view = cache.View()
-		plan, err = p.Plan(ctx, j.request, view, r.progress(j.target))
+		plan, err = r.callPlan(ctx, p, j.target, j.request, view)
 		return err
 	})
 	if err != nil {

@@ -121,7 +121,7 @@ func (r *runner) honourOtherTasks(ctx context.Context, j job, plan *sdk.Plan, ca
 		_, err := r.callPlugin(ctx, j, func(p Plugin) (err error) {
 			request.Config, err = policies.DecodeConfig(t.Config, p.Describe().Schema)
 			if err == nil && !reflect.DeepEqual(request.Config, j.request.Config) {
-				other, err = p.Plan(ctx, request, cache.View(), r.progress(j.target))
+				other, err = r.callPlan(ctx, p, j.target, request, cache.View())
 			}
 			return err
 		})

@@ -168,7 +168,7 @@ func (r *runner) planFromSaved(ctx context.Context, j job, cache *querycache.Cac
 func (r *runner) compareWithFreshPlan(ctx context.Context, j job, saved *sdk.Plan, cache *querycache.Cache) error {
 	var fresh sdk.Plan
 	_, err := r.callPlugin(ctx, j, func(p Plugin) (err error) {
-		fresh, err = p.Plan(ctx, j.request, cache.View(), r.progress(j.target))
+		fresh, err = r.callPlan(ctx, p, j.target, j.request, cache.View())
 		return err
 	})
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/pluginhost"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -183,7 +184,7 @@ func (r *runner) callPlugin(ctx context.Context, j job, do func(Plugin) error) (
 	if err == nil {
 		return p, nil
 	}
-	if ctx.Err() == nil && errors.As(err, new(*pluginhost.DeadlineError)) {
+	if ctx.Err() == nil && errors.As(err, new(*pluginhost.DeadlineError)) && !errors.Is(err, errSlowTarget) {
 		r.batch.retire(name, p) // the process may be stuck
 		r.mu.Lock()
 		r.plugins[name].timeouts++
@@ -296,6 +297,19 @@ func pluginRecord(name string, p Plugin) record.Plugin {
 // maxPluginTimeouts is the number of timeouts after which a run stops calling a plugin.
 // Otherwise a hanging plugin would cost one full timeout for each target.
 const maxPluginTimeouts = 2
+
+// errSlowTarget marks a timeout that does not count against the plugin, which other targets
+// still need.
+var errSlowTarget = errors.New("most of that time was spent waiting for the target; check its host")
+
+// callPlan has a plugin plan. It adds errSlowTarget to a timeout that the queries have caused.
+func (r *runner) callPlan(ctx context.Context, p Plugin, target mq.Target, request sdk.Request, view *querycache.View) (sdk.Plan, error) {
+	plan, err := p.Plan(ctx, request, view, r.progress(target))
+	if timeout, ok := errors.AsType[*pluginhost.DeadlineError](err); ok && view.Waited() > timeout.Elapsed/2 {
+		err = fmt.Errorf("%w; %w", err, errSlowTarget)
+	}
+	return plan, err
+}
 
 // progress returns the function through which a plugin reports its progress on a target.
 func (r *runner) progress(target mq.Target) func(string) {

@@ -13,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/pluginhost"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
@@ -255,6 +256,27 @@ func TestPluginSkippedAfterTimeouts(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// waitingPlugin times out after spending all its time in queries.
+type waitingPlugin struct{ failingPlugin }
+
+func (waitingPlugin) Plan(ctx context.Context, _ sdk.Request, querier mq.Querier, _ func(string)) (sdk.Plan, error) {
+	view := querier.(*querycache.View)
+	for view.Waited() == 0 { // the clock may be coarse
+		_, _ = view.Query(ctx, mq.Query{Language: mq.MQSC, Text: "DISPLAY QMSTATUS"})
+	}
+	return sdk.Plan{}, &pluginhost.DeadlineError{Plugin: "b", Call: "Plan", Elapsed: view.Waited()}
+}
+
+func TestSlowTargetDoesNotDisablePlugin(t *testing.T) {
+	starter := newFakeStarter()
+	opts := transcriptOptions(t, policyWithPlugins("b")+strings.Replace(policyWithPlugins("b"), `"many"`, `"more"`, 1), starter)
+	opts.Plugins = namedStarter{starter, map[string]Plugin{"b": waitingPlugin{failingPlugin{fakePlugin: starter.fakePlugin}}}}
+	rec, err := Plan(t.Context(), opts)
+	if results := resultsByPlugin(rec)["b"]; err != nil || strings.Count(strings.Join(results, ""), "waiting for the target") != 4 {
+		t.Errorf("error %v, results %q, want four that blame the target", err, results)
 	}
 }
 

@@ -310,16 +310,27 @@ func (r *runner) skipLockedTargets(ctx context.Context, jobs []job, rec *record.
 // forEachTarget calls do with the jobs of each target, several targets at a time, and
 // returns one result per job.
 func (r *runner) forEachTarget(ctx context.Context, jobs []job, do func(context.Context, []job, []record.Target)) []record.Target {
-	type jobRange struct{ from, to int }
+	type jobRange struct{ from, to, onMachine int }
 	var targets []jobRange
+	counts := map[string]int{}
 	for i, j := range jobs {
 		if i == 0 || j.target.String() != jobs[i-1].target.String() {
-			targets = append(targets, jobRange{from: i})
+			machine := r.Machines[j.target.Name]
+			counts[machine]++
+			targets = append(targets, jobRange{from: i, onMachine: counts[machine]})
 		}
 		targets[len(targets)-1].to = i + 1
 	}
+	// The machines take turns, so that the many queue managers of one that hangs come last.
+	slices.SortStableFunc(targets, func(a, b jobRange) int { return a.onMachine - b.onMachine })
 	results := make([]record.Target, len(jobs))
-	forEachParallel(maxParallelTargets, targets, func(s jobRange) { do(ctx, jobs[s.from:s.to], results[s.from:s.to]) })
+	forEachParallel(maxParallelTargets, targets, func(s jobRange) {
+		do(ctx, jobs[s.from:s.to], results[s.from:s.to])
+		for i := s.from; i < s.to; i++ {
+			results[i].Error = mq.Shorten(results[i].Error)
+			results[i].Findings = finding.Limit(results[i].Findings)
+		}
+	})
 	return results
 }
 

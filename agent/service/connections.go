@@ -72,9 +72,9 @@ func connectionSchemas() map[string]schema.Schema {
 			{Name: "host", Kind: schema.String, Required: true, Doc: "Host name or IP address."},
 			{Name: "port", Kind: schema.Int, Default: int64(22), Min: 1, Max: 65535, Doc: "Port of the SSH server."},
 			{Name: "user", Kind: schema.String, Required: true, Doc: "User to log in as."},
-			{Name: "key_file", Kind: schema.String, Doc: "File with the private key (default the keys of ssh-agent)."},
+			{Name: "key_file", Kind: schema.String, Doc: "File with the private key (default the keys of ssh-agent). A certificate is read from the same path plus -cert.pub."},
 			{Name: "passphrase", Kind: schema.String, Secret: true, Doc: "Passphrase of the private key."},
-			{Name: "known_hosts", Kind: schema.String, Doc: "File that lists the keys of the host and the jump host (default ~/.ssh/known_hosts)."},
+			{Name: "known_hosts", Kind: schema.String, Doc: "File that lists the keys or certificate authorities of the host and the jump host (default ~/.ssh/known_hosts)."},
 			{Name: "jump_host", Kind: schema.String, Doc: "SSH server to connect through, as `[user@]host[:port]`. It gets the same key."},
 			{Name: "sudo_user", Kind: schema.String, Doc: "Multiplatforms: run every command as this user, with `sudo -n -u`."},
 			{Name: "bin", Kind: schema.String, Doc: "Multiplatforms: directory of runmqsc and the other commands (default from PATH, else /opt/mqm/bin or /usr/mqm/bin)."},
@@ -182,7 +182,8 @@ func (s *Service) newConnection(configured policies.Target, shared *transports) 
 			return connection{dialer: failingDialer{reason}, otherHost: reason}, nil //nolint:nilerr // the dialer reports it
 		}
 		host := cmp.Or(s.Host, localTransport(settings))
-		if conn.dialer = drivers.DialHost(host); !host.IsLocal() {
+		conn.dialer = responseBudget.Limit(drivers.DialHost(host), target)
+		if !host.IsLocal() {
 			conn.shell = host
 		}
 		return conn, nil
@@ -194,11 +195,16 @@ func (s *Service) newConnection(configured policies.Target, shared *transports) 
 			conn.shell, _ = transport.(connect.HostTransport)
 		}
 	}
-	if err == nil {
-		conn.dialer, err = drivers.Dial(target, transport)
+	if err != nil {
+		return conn, err
 	}
+	dialer, err := drivers.Dial(target, transport)
+	conn.dialer = responseBudget.Limit(dialer, target)
 	return conn, err
 }
+
+// responseBudget belongs to the process, because runs can outlast their configuration.
+var responseBudget connect.Budget
 
 func localTransport(settings connectionSettings) connect.HostTransport {
 	return local.New(local.Settings{

@@ -1,6 +1,7 @@
 package mq
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"slices"
@@ -145,7 +146,7 @@ var amqMessageLine = lazyregexp.New(`(?m)^[ \t]*(AMQ[0-9]{4}[A-Z]?:[^\r\n]*?)[ \
 // none it returns the first line.
 func FirstMessage(body []byte) string {
 	if match := amqMessageLine.FindSubmatch(body); match != nil {
-		return string(match[1])
+		return FirstLine(match[1])
 	}
 	return FirstLine(body)
 }
@@ -163,14 +164,25 @@ func (e *TimeoutError) Error() string {
 // Timeout reports true, in the manner of net.Error.
 func (e *TimeoutError) Timeout() bool { return true }
 
-// FirstLine returns the first line of a response.
+// FirstLine returns the first line of a response, limited by [Shorten].
 func FirstLine(body []byte) string {
-	for i, b := range body {
-		if b == '\n' || b == '\r' {
-			return string(body[:i])
-		}
+	if end := bytes.IndexAny(body, "\r\n"); end >= 0 {
+		body = body[:end]
 	}
-	return string(body)
+	return Shorten(body)
+}
+
+// MaxMessage limits a message that quotes a target, in bytes.
+const MaxMessage = 4 << 10
+
+// Shorten removes the middle of a text that is longer than [MaxMessage]. The end stays,
+// because it often says what to do.
+func Shorten[T string | []byte](text T) string {
+	if len(text) <= MaxMessage {
+		return string(text)
+	}
+	const keep = MaxMessage / 8
+	return strings.ToValidUTF8(string(text[:keep])+" [...] "+string(text[len(text)-keep:]), "")
 }
 
 // QMStatusSuffix ends the text that says where a recovery point was read, if it was read
@@ -201,7 +213,7 @@ func (q Query) IsOptional() bool {
 func UnavailableMessage(body []byte) string {
 	for _, line := range amqMessageLine.FindAllSubmatch(body, -1) {
 		if UnavailablePattern.Match(line[1]) {
-			return string(line[1])
+			return FirstLine(line[1])
 		}
 	}
 	return FirstLine(UnavailablePattern.Find(body))

@@ -22,16 +22,33 @@ func ReadDocument(ctx context.Context, querier mq.Querier, target mq.Target, sto
 	if err != nil {
 		return nil, err
 	}
-	files, archive := map[string][]byte{}, tar.NewReader(bytes.NewReader(response.Body))
+	files, err := splitTar(response.Body)
+	if err != nil {
+		return nil, fmt.Errorf("reading the document %s: %w", name, err)
+	}
+	return files, nil
+}
+
+// splitTar returns the files of an archive. Together they cannot be larger than the archive,
+// as sparse entries could be.
+func splitTar(content []byte) (map[string][]byte, error) {
+	files := map[string][]byte{}
+	archive := tar.NewReader(bytes.NewReader(content))
+	remaining := int64(len(content))
 	for {
 		header, err := archive.Next()
 		if errors.Is(err, io.EOF) {
 			return files, nil
-		} else if err == nil {
-			files[header.Name], err = io.ReadAll(archive)
+		} else if err != nil {
+			return nil, err
 		}
-		if err != nil {
-			return nil, fmt.Errorf("reading the document %s: %w", name, err)
+		if header.Size < 0 || header.Size > remaining {
+			return nil, fmt.Errorf("%.100q is larger than the archive", header.Name)
+		}
+		remaining -= header.Size
+		files[header.Name] = make([]byte, header.Size)
+		if _, err := io.ReadFull(archive, files[header.Name]); err != nil {
+			return nil, err
 		}
 	}
 }

@@ -109,7 +109,7 @@ func CheckQueues(ctx context.Context, querier mq.Querier, target mq.Target) (dam
 
 func parseQueues(ctx context.Context, querier mq.Querier, target mq.Target, response mq.Response) (damaged []finding.Finding, intact []string) {
 	var names []string
-	matches := damagedQueuePattern.FindAllStringSubmatch(string(response.Body), -1)
+	matches := damagedQueuePattern.FindAllStringSubmatch(string(response.Body), finding.MaxPerCode)
 	for _, match := range matches {
 		if match[1] != "" {
 			names = append(names, match[1])
@@ -118,7 +118,7 @@ func parseQueues(ctx context.Context, querier mq.Querier, target mq.Target, resp
 	if len(matches) > 0 && len(names) == 0 {
 		names = queuesWithoutStatus(ctx, querier, target)
 	}
-	for _, name := range names {
+	for _, name := range names[:min(len(names), finding.MaxPerCode)] {
 		damaged = append(damaged, finding.ForTarget(target.Name, finding.ObjectDamaged, "%s is damaged (AMQ8149)", cmp.Or(name, "a local queue")).About(name))
 	}
 	parsed, _ := mqsc.ParseResponse(response.Body) // an unreadable response shows no intact queue
@@ -131,7 +131,11 @@ func queuesWithoutStatus(ctx context.Context, querier mq.Querier, target mq.Targ
 	all, allErr := queryObjects(ctx, querier, target, "DISPLAY QLOCAL(*)")
 	status, statusErr := queryObjects(ctx, querier, target, QueueStatusQuery)
 	intact := queueNames(status)
-	names := slices.DeleteFunc(queueNames(all), func(name string) bool { return slices.Contains(intact, name) })
+	slices.Sort(intact)
+	names := slices.DeleteFunc(queueNames(all), func(name string) bool {
+		_, found := slices.BinarySearch(intact, name)
+		return found
+	})
 	if allErr != nil || statusErr != nil || len(intact) == 0 || len(names) == 0 {
 		return []string{""}
 	}

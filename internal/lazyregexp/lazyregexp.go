@@ -117,3 +117,6 @@ func (r *Regexp) String() string {
 func (r *Regexp) Split(s string, n int) []string {
 	return r.compiled().Split(s, n)
 }
+
+// FindAllSubmatchIndex calls [regexp.Regexp.FindAllSubmatchIndex].
+func (r *Regexp) FindAllSubmatchIndex(b []byte, n int) [][]int { return r.compiled().FindAllSubmatchIndex(b, n) }

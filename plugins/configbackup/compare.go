@@ -1,6 +1,7 @@
 package configbackup
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"maps"
@@ -22,7 +23,10 @@ const (
 func compare(previous, current configuration) []sdk.Object {
 	var objects, authorities []sdk.Object
 	for _, name := range allKeys(previous, current) {
-		before, after := previous[name], current[name]
+		if len(current[name]) > 0 && bytes.Equal(previous[name], current[name]) {
+			continue
+		}
+		before, after := previous.object(name), current.object(name)
 		change := sdk.Object{Kind: "change", Name: name}
 		switch {
 		case before == nil:

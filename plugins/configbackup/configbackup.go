@@ -83,6 +83,7 @@ func (b *backup) planSave(ctx context.Context, request sdk.Request) {
 		b.summarize("incomplete", "not saved; earlier versions remain")
 		return
 	}
+	clear(b.content) // makes room for the last version
 	size := humanize.Count(len(current), "object")
 	reason := "first backup"
 	switch previous, err := b.readPrevious(ctx, request.Store); {

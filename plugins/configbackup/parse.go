@@ -1,6 +1,7 @@
 package configbackup
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -15,49 +16,73 @@ import (
 )
 
 // configuration holds the attributes of each object, authority record and stanza, by the
-// name that reports show.
-type configuration map[string]attributes
+// name that reports show. Each name and value ends with a NUL. A map for each object would
+// take five times the memory.
+type configuration map[string][]byte
+
+// Limits on a dump, which the target supplies.
+const (
+	maxDefinitions     = 200_000
+	maxDefinitionBytes = 256 << 10
+	maxTrailerFields   = 1000
+)
 
 type attributes map[string]string
 
-func (c configuration) object(name string) attributes {
-	if c[name] == nil {
-		c[name] = attributes{}
+// add defines an object, or adds to it. pairs are names and values.
+func (c configuration) add(object string, pairs []string) {
+	var encoded []byte
+	for _, text := range pairs {
+		encoded = append(encoded, strings.ReplaceAll(text, "\x00", `\0`)...)
+		encoded = append(encoded, 0)
 	}
-	return c[name]
+	if len(c[object]) > maxDefinitionBytes { // only an object that is defined again and again
+		return
+	}
+	c[object] = append(c[object], encoded...)
 }
 
-// add keeps all values of an attribute that is repeated.
-func (a attributes) add(name, value string) {
-	if earlier, ok := a[name]; ok {
-		value = earlier + "; " + value
+// object returns nil if there is no such object. It keeps all values of a repeated attribute.
+func (c configuration) object(name string) attributes {
+	encoded, ok := c[name]
+	if !ok {
+		return nil
 	}
-	a[name] = value
+	values := map[string][]string{}
+	for rest := strings.Split(string(encoded), "\x00"); len(rest) > 1; rest = rest[2:] {
+		values[rest[0]] = append(values[rest[0]], rest[1])
+	}
+	a := attributes{}
+	for name, list := range values {
+		a[name] = strings.Join(list, "; ")
+	}
+	return a
 }
 
 // parse returns the configuration in the files of a document, or says why it is incomplete.
 // Errors never quote a definition, which may contain a password.
 func parse(queueManager string, files map[string][]byte) (configuration, error) {
 	c := configuration{}
-	found, err := c.addDump(queueManager, string(files[dumpFile]))
+	found, err := c.addDump(queueManager, files[dumpFile])
 	if err != nil {
 		return nil, fmt.Errorf("dmpmqcfg: %w", err)
 	}
 	// The dump has the same authority records, so these are not compared.
-	authorities := string(files[authorityFile])
+	authorities := files[authorityFile]
 	if _, err := readTrailer(queueManager, authorities); err != nil {
 		return nil, fmt.Errorf("dmpmqcfg -o setmqaut: %w", err)
 	}
-	if (found["AUTHREC"] > 0) != setmqautLine.MatchString(authorities) { // APAR IT19454
+	if (found["AUTHREC"] > 0) != setmqautLine.Match(authorities) { // APAR IT19454
 		return nil, errors.New("dmpmqcfg printed authority records in only one of two dumps")
 	}
 	for _, file := range []string{qmIni, mqsIni} {
 		for _, stanza := range mqini.Parse(files[file]).Stanzas {
 			name, _ := stanza.Get("Name")
-			object := c.object(strings.TrimSpace(file + " " + stanza.Name + " " + name))
+			var pairs []string
 			for _, a := range stanza.Attributes {
-				object.add(a.Name, a.Value)
+				pairs = append(pairs, a.Name, a.Value)
 			}
+			c.add(strings.TrimSpace(file+" "+stanza.Name+" "+name), pairs)
 		}
 	}
 	if _, ok := mqini.Parse(files[qmIni]).Get("Log"); !ok {
@@ -75,9 +100,16 @@ var (
 
 // readTrailer checks that dmpmqcfg ran to its end without an error, which its exit status
 // does not prove (APAR IT03921). It returns the fields of the header and the trailer.
-func readTrailer(queueManager, output string) (map[string]string, error) {
+func readTrailer(queueManager string, output []byte) (map[string]string, error) {
 	fields := map[string]string{}
-	for line := range strings.Lines(output) {
+	for raw := range bytes.Lines(output) {
+		if len(raw) > maxDefinitionBytes || len(fields) > maxTrailerFields {
+			return nil, errors.New("a line or the header is too long")
+		}
+		if !bytes.ContainsRune(raw, ':') {
+			continue
+		}
+		line := string(raw)
 		if match := errorMessage.FindStringSubmatch(line); match != nil {
 			return nil, errors.New(maskMessage(strings.TrimSpace(match[1])))
 		}
@@ -114,19 +146,25 @@ var (
 
 // addDump adds the definitions in a dump, except for dynamic queues and their authority
 // records. It returns the number of commands for each object type.
-func (c configuration) addDump(queueManager, dump string) (map[string]int, error) {
+func (c configuration) addDump(queueManager string, dump []byte) (map[string]int, error) {
 	trailer, err := readTrailer(queueManager, dump)
 	if err != nil {
 		return nil, err
 	}
 	found := map[string]int{}
 	isDynamic := map[string]bool{} // by queue name; a dump has the queues before the authority records
-	for line, text := range splitDump(dump) {
+	definitions := 0
+	for line, raw := range splitDump(dump) {
+		definitions++
+		if definitions > maxDefinitions || len(raw) > maxDefinitionBytes {
+			return nil, fmt.Errorf("at line %d, the output has more than %d definitions, or one of more than %d KiB", line, maxDefinitions, maxDefinitionBytes>>10)
+		}
+		text := string(raw)
 		command, ok := parseDefinition(text)
 		if !ok {
 			return nil, fmt.Errorf("the text from line %d is not a complete definition", line)
 		}
-		kind, name := command.Object(), command.Name()
+		kind, name := command.Object(), strings.Clone(command.Name())
 		found[kind]++
 		switch {
 		case kind == "": // the header
@@ -157,15 +195,15 @@ func (c configuration) addDump(queueManager, dump string) (map[string]int, error
 
 // splitDump yields the header and each definition, with the number of its first line. Parsing
 // a large dump at once would take hundreds of megabytes.
-func splitDump(dump string) iter.Seq2[int, string] {
-	return func(yield func(int, string) bool) {
+func splitDump(dump []byte) iter.Seq2[int, []byte] {
+	return func(yield func(int, []byte) bool) {
 		number, start, end := 1, 0, 0
-		for line := range strings.Lines(dump) {
-			if definitionStart.MatchString(line) {
+		for line := range bytes.Lines(dump) {
+			if definitionStart.Match(line) {
 				if !yield(number, dump[start:end]) {
 					return
 				}
-				number, start = number+strings.Count(dump[start:end], "\n"), end
+				number, start = number+bytes.Count(dump[start:end], []byte("\n")), end
 			}
 			end += len(line)
 		}
@@ -210,15 +248,16 @@ func (c configuration) addCommand(command mqsc.Command) {
 			name += " " + keyword + "(" + v + ")"
 		}
 	}
-	object := c.object(name)
+	var pairs []string
 	for _, p := range command.Params[1:] {
 		if p.Keyword == "AUTHADD" {
 			slices.Sort(p.Values)
 		}
 		if p.Values == nil { // such as TRIGGER and NOTRIGGER
-			object.add(strings.TrimPrefix(p.Keyword, "NO"), p.Keyword)
+			pairs = append(pairs, strings.TrimPrefix(p.Keyword, "NO"), p.Keyword)
 		} else {
-			object.add(p.Keyword, cmp.Or(strings.TrimRight(strings.Join(p.Values, ","), " "), "''"))
+			pairs = append(pairs, p.Keyword, cmp.Or(strings.TrimRight(strings.Join(p.Values, ","), " "), "''"))
 		}
 	}
+	c.add(name, pairs)
 }

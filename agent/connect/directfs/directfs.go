@@ -37,7 +37,7 @@ type Opener func(ctx context.Context, path string) (Dir, error)
 
 const (
 	batchSize = 64        // files that are handled concurrently, and so share round trips
-	readAhead = 512 << 10 // bytes of each file
+	readAhead = 128 << 10 // bytes of each file
 )
 
 // List implements [connect.Directories].
@@ -51,6 +51,9 @@ func (open Opener) List(ctx context.Context, path string) ([]byte, error) {
 	out := make([]byte, 0, 64*len(entries))
 	for _, entry := range entries {
 		out = entry.AppendLine(out)
+		if err := connect.CheckListing(ctx, len(entries), len(out)); err != nil { // quoting makes names longer
+			return nil, err
+		}
 	}
 	return out, err
 }
@@ -115,7 +118,7 @@ func readHead(dir Dir, name string) ([]byte, error) {
 		return nil, err
 	}
 	defer f.Close()
-	head := make([]byte, min(info.Size(), observe.HeadBytes))
+	head := make([]byte, min(max(info.Size(), 0), observe.HeadBytes))
 	_, err = io.ReadFull(f, head)
 	return head, err
 }

@@ -34,7 +34,7 @@ func (FS) OpenDir(_ context.Context, path string) (connect.Dir, error) {
 	if err != nil {
 		return nil, err
 	}
-	root, err := openRoot(absolute)
+	root, err := openDirectory(absolute)
 	if err != nil {
 		return nil, err
 	}
@@ -45,7 +45,7 @@ func (FS) OpenDir(_ context.Context, path string) (connect.Dir, error) {
 
 func (d *logDir) Close() error { return errors.Join(d.freeing.Wait(), d.root.Close()) }
 
-func (d *logDir) Names(context.Context) ([]string, error) { return readDirNames(d.root) }
+func (d *logDir) Names(ctx context.Context) ([]string, error) { return readDirNames(ctx, d.root) }
 
 // Verify checks that this is a log directory. The path must still name the directory that
 // was opened, and the file named marker must exist in the directory, in the parent of its

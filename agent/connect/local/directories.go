@@ -23,11 +23,15 @@ type directory struct{ *os.Root }
 
 // OpenDirectory is the [directfs.Opener] for this machine.
 func OpenDirectory(_ context.Context, path string) (directfs.Dir, error) {
+	root, err := openDirectory(path)
+	return directory{root}, err
+}
+
+func openDirectory(path string) (*os.Root, error) {
 	if info, err := os.Stat(path); err == nil && !info.IsDir() { // OpenRoot would wait for a named pipe
 		return nil, errors.New(path + " is not a directory")
 	}
-	root, err := openRoot(path)
-	return directory{root}, err
+	return openRoot(path)
 }
 
 func (d directory) Identify() (observe.DirectoryID, error) {
@@ -48,7 +52,7 @@ func (d directory) Identify() (observe.DirectoryID, error) {
 
 // Entries skips entries that disappear meanwhile.
 func (d directory) Entries(ctx context.Context) ([]connect.DirEntry, error) {
-	names, err := readDirNames(d.Root)
+	names, err := readDirNames(ctx, d.Root)
 	if err != nil {
 		return nil, err
 	}

@@ -29,8 +29,8 @@ func (t *Transport) Run(ctx context.Context, argv []string, stdin io.Reader) (co
 	if err != nil {
 		return connect.ExecResult{}, err
 	}
-	stdout := &connect.LimitedBuffer{Limit: connect.MaxOutput, OnFull: func() { cancel(connect.ErrOutputTooLong) }}
-	stderr := &connect.LimitedBuffer{Limit: connect.MaxStderr}
+	stdout := connect.NewOutput(ctx, cancel)
+	stderr := connect.NewStderr(ctx, cancel)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = stdin, stdout, stderr
 	err = cmd.Run()
 	result := connect.ExecResult{Stdout: stdout.Bytes(), Stderr: stderr.Bytes(), ExitCode: cmd.ProcessState.ExitCode()}
@@ -42,8 +42,6 @@ func (t *Transport) Run(ctx context.Context, argv []string, stdin io.Reader) (co
 	switch {
 	case ctx.Err() != nil:
 		return result, context.Cause(ctx)
-	case len(result.Stdout) == connect.MaxOutput:
-		return result, connect.ErrOutputTooLong
 	case cmd.ProcessState == nil:
 		return result, connect.NotSent(err)
 	case errors.Is(err, exec.ErrWaitDelay):
@@ -76,31 +74,34 @@ func (t *Transport) newCommand(ctx context.Context, argv []string) (*exec.Cmd, e
 
 // Start implements [shellfs.Shell].
 func (t *Transport) Start(ctx context.Context, argv []string) (io.ReadCloser, error) {
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := context.WithCancelCause(ctx)
 	cmd, err := t.newCommand(ctx, argv)
 	if err != nil {
-		cancel()
+		cancel(nil)
 		return nil, err
 	}
-	s := &commandOutput{stderr: &connect.LimitedBuffer{Limit: connect.MaxStderr}, cmd: cmd, cancel: cancel}
-	cmd.Stderr = s.stderr
-	s.stdout, err = cmd.StdoutPipe()
+	stderr := connect.NewStderr(ctx, cancel)
+	cmd.Stderr = stderr
+	stdout, err := cmd.StdoutPipe()
 	if err == nil {
 		err = cmd.Start()
 	}
 	if err != nil {
-		cancel()
+		cancel(nil)
 		return nil, connect.NotSent(err)
 	}
-	return s, nil
+	// A child that has left the process group could keep the pipe open forever.
+	context.AfterFunc(ctx, func() { _ = stdout.Close() })
+	return &commandOutput{ctx: ctx, stdout: stdout, stderr: stderr, cmd: cmd, cancel: cancel}, nil
 }
 
 // commandOutput is the standard output of a running command.
 type commandOutput struct {
+	ctx    context.Context
 	stdout io.Reader
 	stderr *connect.LimitedBuffer
 	cmd    *exec.Cmd
-	cancel context.CancelFunc
+	cancel context.CancelCauseFunc
 	err    error // returned by every later Read; nil while the command may be running
 }
 
@@ -118,6 +119,10 @@ func (s *commandOutput) Read(b []byte) (int, error) {
 
 func (s *commandOutput) wait() error {
 	err := s.cmd.Wait()
+	if s.ctx.Err() != nil {
+		procgroup.Kill(s.cmd)
+		return context.Cause(s.ctx)
+	}
 	var exit *exec.ExitError
 	if errors.As(err, &exit) && exit.Exited() {
 		return connect.NewExitError(connect.ExecResult{Stderr: s.stderr.Bytes(), ExitCode: exit.ExitCode()})
@@ -127,7 +132,7 @@ func (s *commandOutput) wait() error {
 
 // Close stops the command if its output was not read to the end.
 func (s *commandOutput) Close() error {
-	s.cancel()
+	s.cancel(nil)
 	if s.err == nil {
 		s.err = errors.New("the output of the command was closed")
 		_ = s.cmd.Wait() // its error only repeats the cancellation above

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/connect"
@@ -22,12 +23,12 @@ type FS struct{}
 
 // ReadFile implements [connect.FileSystem].
 func (FS) ReadFile(ctx context.Context, path string) ([]byte, error) {
-	return connect.RunCancelable(ctx, func() ([]byte, error) { return readRegular(path) })
+	return connect.RunCancelable(ctx, func() ([]byte, error) { return readRegular(ctx, path) })
 }
 
 // readRegular reads a file through one handle, so that an error log that is rotated
 // meanwhile is still read to its end.
-func readRegular(path string) (_ []byte, err error) {
+func readRegular(ctx context.Context, path string) (_ []byte, err error) {
 	if info, err := os.Lstat(path); err == nil && info.Mode()&os.ModeSymlink != 0 {
 		resolved, err := filepath.EvalSymlinks(path)
 		if err != nil {
@@ -51,11 +52,7 @@ func readRegular(path string) (_ []byte, err error) {
 	case info.Size() > connect.MaxOutput:
 		return nil, fmt.Errorf("%s has %d bytes, more than %d MiB", path, info.Size(), connect.MaxOutput>>20)
 	}
-	body, err := io.ReadAll(io.LimitReader(f, connect.MaxOutput+1))
-	if err == nil && len(body) > connect.MaxOutput {
-		err = fmt.Errorf("%s has more than %d MiB", path, connect.MaxOutput>>20)
-	}
-	return body, err
+	return connect.ReadAll(ctx, f)
 }
 
 // WriteFile implements [connect.FileSystem].
@@ -66,19 +63,53 @@ func (FS) WriteFile(ctx context.Context, path string, content []byte) error {
 	return err
 }
 
-func readDirNames(root *os.Root) (_ []string, err error) {
+func readDirNames(ctx context.Context, root *os.Root) (_ []string, err error) {
 	dir, err := root.Open(".")
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, dir.Close()) }()
-	return dir.Readdirnames(-1)
+	return readBatches(ctx, dir.Readdirnames, func(name string) string { return name })
+}
+
+// readBatches reads a directory within the limits of [connect.CheckListing].
+func readBatches[T any](ctx context.Context, read func(int) ([]T, error), name func(T) string) ([]T, error) {
+	var entries []T
+	size := 0
+	for ctx.Err() == nil {
+		batch, err := read(1000)
+		if errors.Is(err, io.EOF) {
+			return entries, nil
+		} else if err != nil {
+			return nil, err
+		}
+		entries = append(entries, batch...)
+		for _, entry := range batch {
+			size += len(name(entry))
+		}
+		if err := connect.CheckListing(ctx, len(entries), size); err != nil {
+			return nil, err
+		}
+	}
+	return nil, ctx.Err()
+}
+
+// readDir is like [os.ReadDir], with limits.
+func readDir(ctx context.Context, path string) ([]fs.DirEntry, error) {
+	dir, err := os.OpenFile(path, os.O_RDONLY|openNonblock, 0)
+	if err != nil {
+		return nil, err
+	}
+	defer dir.Close()
+	entries, err := readBatches(ctx, dir.ReadDir, fs.DirEntry.Name)
+	slices.SortFunc(entries, func(a, b fs.DirEntry) int { return strings.Compare(a.Name(), b.Name()) })
+	return entries, err
 }
 
 // Zeroed implements [connect.FileSystem].
 func (FS) Zeroed(ctx context.Context, path string, isBusy func(string) bool) ([]byte, error) {
 	return connect.RunCancelable(ctx, func() ([]byte, error) {
-		entries, err := os.ReadDir(path)
+		entries, err := readDir(ctx, path)
 		var out []byte
 		for _, entry := range entries {
 			if runtime.GOOS == "windows" && isBusy(entry.Name()) {

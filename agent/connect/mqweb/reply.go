@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/core/format/mqsc"
@@ -76,10 +75,10 @@ func (r *reply) check(messages []string) error {
 		r.failure = &reason
 		return nil
 	}
-	var responders []string
+	responders := map[string]bool{}
 	for _, part := range parsed.Replies {
-		if part.QueueManager != "" && !slices.Contains(responders, part.QueueManager) {
-			responders = append(responders, part.QueueManager)
+		if part.QueueManager != "" {
+			responders[part.QueueManager] = true
 		}
 	}
 	if len(responders) < parsed.SentTo {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/connect/rest"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
@@ -161,7 +162,7 @@ func (c *session) statusError(request string, response rest.Response) error {
 	}
 	id, text, reason := fmt.Sprintf("HTTP %d", response.Status), http.StatusText(response.Status), 0
 	if json.Unmarshal(response.Body, &body) == nil && len(body.Error) > 0 {
-		text, reason = strings.TrimSuffix(strings.Join(strings.Fields(body.Error[0].Message), " "), "."), body.Error[0].ReasonCode
+		text, reason = strings.TrimSuffix(strings.Join(strings.Fields(mq.Shorten(body.Error[0].Message)), " "), "."), body.Error[0].ReasonCode
 		if first, remainder, ok := strings.Cut(text, ": "); ok && strings.HasPrefix(first, "MQWB") {
 			id, text = first, remainder
 		}

@@ -44,18 +44,18 @@ type process struct {
 }
 
 // read reads the output of commandScript.
-func (p *process) read(stdout io.Reader) {
+func (p *process) read(ctx context.Context, stdout io.Reader) {
 	defer close(p.done)
-	lines := bufio.NewReader(io.LimitReader(stdout, connect.MaxOutput))
-	first, err := lines.ReadString('\n')
+	lines := bufio.NewReader(stdout)
+	first, err := lines.ReadSlice('\n')
 	if err == nil {
-		pid, _ := strconv.ParseInt(strings.TrimSpace(first), 10, 64) // needed only to end the job
+		pid, _ := strconv.ParseInt(strings.TrimSpace(string(first)), 10, 64) // needed only to end the job
 		p.pid.Store(pid)
-		p.result.Stdout, err = io.ReadAll(lines)
+		p.result.Stdout, err = connect.ReadAll(connect.ExpectList(ctx), lines)
 	}
 	var exit *connect.ExitError
 	switch {
-	case len(first)+len(p.result.Stdout) == connect.MaxOutput:
+	case errors.Is(err, bufio.ErrBufferFull):
 		p.err = connect.ErrOutputTooLong
 	case errors.As(err, &exit):
 		p.result.ExitCode = exit.Code
@@ -88,7 +88,7 @@ func (s *session) runCL(ctx context.Context, c sdk.Command) (mq.Response, error)
 	}
 	defer stdout.Close()
 	p := &process{done: make(chan struct{})}
-	go p.read(stdout)
+	go p.read(ctx, stdout)
 	if cause := s.wait(ctx, p); cause != nil {
 		after := time.Since(started).Round(time.Second)
 		endErr := s.endJob(context.WithoutCancel(ctx), p)

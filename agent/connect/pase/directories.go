@@ -54,6 +54,11 @@ func (d directory) Identify() (observe.DirectoryID, error) {
 
 func (d directory) Entries(ctx context.Context) ([]connect.DirEntry, error) {
 	infos, err := d.client.ReadDirContext(ctx, d.path)
+	if errors.Is(err, sftp.ErrSSHFxConnectionLost) && ctx.Err() == nil {
+		if cause := d.client.Wait(); errors.Is(cause, connect.ErrOutputTooLong) {
+			return nil, cause
+		}
+	}
 	if err == nil {
 		_, err = d.client.Stat(d.path) // a lost connection can look like the end of the list
 	}

@@ -203,5 +203,5 @@ func (r reader) mqsc(ctx context.Context, q mq.Query) (mq.Response, error) {
 
 // system runs a CL command that reads input.
 func (s *session) system(ctx context.Context, command, input string) (connect.ExecResult, error) {
-	return s.shell.Run(ctx, []string{"system", command}, strings.NewReader(input))
+	return s.shell.Run(connect.ExpectText(ctx), []string{"system", command}, strings.NewReader(input))
 }

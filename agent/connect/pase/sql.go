@@ -157,6 +157,9 @@ func decodeRows(lines []string) ([]byte, error) {
 		if length/2 >= maxRowBytes-3 {
 			return nil, fmt.Errorf("%w: row %d is longer than %d bytes", errIncomplete, number, maxRowBytes)
 		}
+		if len(digits)+len(part) > length {
+			return nil, fmt.Errorf("%w: row %d is damaged", errIncomplete, number)
+		}
 		if digits += part; len(digits) != length {
 			continue
 		}

@@ -61,7 +61,7 @@ func (t *Transport) ReadFile(ctx context.Context, _, path string) ([]byte, error
 	if err != nil {
 		return nil, fmt.Errorf("opening %s: %w", path, err)
 	}
-	content, err := io.ReadAll(io.LimitReader(file, connect.MaxOutput))
+	content, err := connect.ReadAll(connect.ExpectList(ctx), file)
 	return content, errors.Join(err, file.Close())
 }
 

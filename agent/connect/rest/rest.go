@@ -12,7 +12,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"net"
 	"net/http"
@@ -68,9 +67,12 @@ func New(s Settings, logins *Logins) (*Client, error) {
 	}
 	s.URL, s.Timeout = strings.TrimRight(s.URL, "/"), cmp.Or(s.Timeout, connect.DefaultTimeout)
 	return &Client{
-		settings:  s,
-		transport: &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: config, IdleConnTimeout: idleTimeout, DisableCompression: true},
-		login:     logins.get(loginKey{strings.ToLower(u.Hostname()), s.User, s.Password}),
+		settings: s,
+		transport: &http.Transport{
+			Proxy: http.ProxyFromEnvironment, TLSClientConfig: config, IdleConnTimeout: idleTimeout,
+			DisableCompression: true, MaxResponseHeaderBytes: connect.MaxLine,
+		},
+		login: logins.get(loginKey{strings.ToLower(u.Hostname()), s.User, s.Password}),
 	}, nil
 }
 
@@ -170,12 +172,10 @@ func (c *Client) send(ctx context.Context, request Request) (Response, error) {
 	if reply.StatusCode == http.StatusUnauthorized {
 		return response, nil // the rejection must count even if its body is cut off
 	}
-	response.Body, err = io.ReadAll(io.LimitReader(reply.Body, connect.MaxOutput+1))
+	response.Body, err = connect.ReadJSON(ctx, reply.Body)
 	switch {
 	case err != nil:
 		return Response{}, fmt.Errorf("the response is incomplete: %w", err)
-	case len(response.Body) > connect.MaxOutput:
-		return Response{}, connect.ErrOutputTooLong
 	case reply.ContentLength < 0 && len(reply.TransferEncoding) == 0:
 		return Response{}, errors.New("the response may be incomplete: it has neither a length nor chunked encoding")
 	case reply.StatusCode >= http.StatusBadRequest && c.settings.Password != "": // an error page may quote the request

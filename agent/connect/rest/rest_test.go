@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 const testPassword = "s3cret-pw"
@@ -166,6 +167,26 @@ func TestInvalidSettings(t *testing.T) {
 	} {
 		if _, err := New(s, &Logins{}); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), testPassword) {
 			t.Errorf("want an error with %q, got %v", want, err)
+		}
+	}
+}
+
+func TestEndlessResponse(t *testing.T) {
+	for _, part := range []string{"x", "{},", `\n`, "\n"} {
+		for _, status := range []int{http.StatusOK, http.StatusInternalServerError} {
+			_, settings := startServer(t, nil, func(w http.ResponseWriter, _ *http.Request) {
+				w.WriteHeader(status)
+				chunk := []byte(strings.Repeat(part, 10_000))
+				for err := error(nil); err == nil; {
+					_, err = w.Write(chunk)
+				}
+			})
+			testrun.LimitAllocation(t, 40<<20, func() {
+				_, err := newClient(t, settings, new(Logins)).Do(t.Context(), post)
+				if !errors.Is(err, connect.ErrOutputTooLong) || errors.Is(err, connect.ErrNotSent) {
+					t.Errorf("%q, status %d: %v", part, status, err)
+				}
+			})
 		}
 	}
 }

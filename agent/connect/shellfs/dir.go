@@ -169,7 +169,7 @@ func (d *logDir) Remove(ctx context.Context, files ...connect.Removal) (int, err
 	// ExitError, from which the caller concludes that the remaining files still exist.
 	deleted := bytes.Count(result.Stdout, []byte("."))
 	if string(result.Stdout) != strings.Repeat(".", deleted)+"end" || deleted > len(files) || deleted == 0 && err == nil {
-		return 0, fmt.Errorf("the output of the delete command is incomplete (exit code %d, error output %q)", result.ExitCode, bytes.TrimSpace(result.Stderr))
+		return 0, fmt.Errorf("the output of the delete command is incomplete (exit code %d, error output %.500q)", result.ExitCode, bytes.TrimSpace(result.Stderr))
 	}
 	if deleted == len(files) {
 		return deleted, nil

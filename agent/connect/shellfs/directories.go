@@ -25,6 +25,8 @@ import (
 const (
 	batchSize      = 250
 	exitDirChanged = 64
+	// maxHeadsBytes limits the output of headsScript after decompression.
+	maxHeadsBytes = connect.MaxEntries * (observe.HeadBytes + 512)
 
 	identifyScript = requireFunc + `require "$1"
 cd -P -- "$1" && set -- $(ls -di .) && printf '%s %s\n' "$1" "$(pwd -P)"`
@@ -134,7 +136,7 @@ func (f fileSystem) Heads(ctx context.Context, path, after string, yield func(st
 			return err
 		}
 	}
-	parts, label, isComplete := bufio.NewScanner(output), []byte("\n==> "+here), false
+	parts, label, isComplete := bufio.NewScanner(io.LimitReader(output, maxHeadsBytes)), []byte("\n==> "+here), false
 	parts.Split(func(data []byte, atEOF bool) (int, []byte, error) {
 		if end := bytes.Index(data, label); end >= 0 {
 			return end + len(label), data[:end], nil
@@ -202,7 +204,7 @@ func addSkipped(skipped connect.FileErrors, batch []sdk.File, line string) error
 		if word := " " + file.Name + " "; !strings.Contains(fields[0], word) {
 			skipped[file.Name] = fmt.Errorf("%w: %s is gone, modified or not a regular file with one link", connect.ErrFileChanged, file.Name)
 		} else if strings.Contains(fields[1], word) {
-			skipped[file.Name] = fmt.Errorf("%s: %s", file.Name, strings.TrimSpace(fields[2]))
+			skipped[file.Name] = fmt.Errorf("%s: %.200s", file.Name, strings.TrimSpace(fields[2]))
 		}
 	}
 	return nil
@@ -245,7 +247,7 @@ func (f fileSystem) ReadFiles(ctx context.Context, dir observe.DirectoryID, file
 		if err != nil {
 			return skipped, err
 		}
-		err = readBatches(bufio.NewReader(connect.ContextReader(ctx, stream)), marker, batches, skipped, read)
+		err = readBatches(bufio.NewReaderSize(connect.ContextReader(ctx, stream), connect.MaxLine), marker, batches, skipped, read)
 		if err := errors.Join(err, stream.Close()); err != nil {
 			return skipped, directoryError(dir.Path, err)
 		}
@@ -257,11 +259,11 @@ func (f fileSystem) ReadFiles(ctx context.Context, dir observe.DirectoryID, file
 // readBatches parses the output of readFilesScript.
 func readBatches(output *bufio.Reader, marker string, batches [][]sdk.File, skipped connect.FileErrors, read func(sdk.File, io.Reader) error) error {
 	for _, batch := range batches {
-		line, err := output.ReadString('\n')
+		line, err := output.ReadSlice('\n')
 		if err != nil {
 			return err
 		}
-		if err := addSkipped(skipped, batch, line); err != nil {
+		if err := addSkipped(skipped, batch, string(line)); err != nil {
 			return err
 		}
 		for _, file := range batch {

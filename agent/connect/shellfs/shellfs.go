@@ -87,6 +87,7 @@ func (f fileSystem) WriteFile(ctx context.Context, path string, content []byte) 
 const findScript = requireFunc + ignoreVanishedFunc + `require "$1/."; cd -- "$1" && shift && ignore_vanished find . ! -name . -prune "$@" && echo end`
 
 func (f fileSystem) find(ctx context.Context, path string, action ...string) (string, error) {
+	ctx = connect.ExpectList(ctx)
 	output, err := f.output(ctx, findScript, path, action...)
 	if errors.As(err, new(*connect.ExitError)) { // a tool may report a removed file in other words
 		output, err = f.output(ctx, findScript, path, action...)
@@ -94,6 +95,9 @@ func (f fileSystem) find(ctx context.Context, path string, action ...string) (st
 	found, isComplete := strings.CutSuffix(string(output), "end\n")
 	if !isComplete {
 		return "", cmp.Or(err, errIncomplete)
+	}
+	if err := connect.CheckListing(ctx, strings.Count(found, "\n"), len(found)); err != nil {
+		return "", err
 	}
 	return found, nil
 }
@@ -108,6 +112,9 @@ func (f fileSystem) List(ctx context.Context, path string) ([]byte, error) {
 			return nil, err
 		}
 		out = e.AppendLine(out)
+		if err := connect.CheckListing(ctx, 0, len(out)); err != nil { // quoting makes names longer
+			return nil, err
+		}
 	}
 	return out, err
 }
@@ -131,14 +138,23 @@ func (f fileSystem) Zeroed(ctx context.Context, path string, _ func(string) bool
 	if err != nil {
 		return nil, err
 	}
-	labels, heads := headLabel.FindAllSubmatch(output, -1), headLabel.Split(string(output), -1)
-	if len(labels) == 0 || labels[0][1] != nil || strings.TrimSpace(heads[1]) != "" {
+	if err := connect.CheckListing(ctx, bytes.Count(output, []byte("\n==> ")), 0); err != nil {
+		return nil, err
+	}
+	labels := headLabel.FindAllSubmatchIndex(output, -1)
+	head := func(i int) []byte {
+		if i+1 == len(labels) {
+			return output[labels[i][1]:]
+		}
+		return output[labels[i][1]:labels[i+1][0]]
+	}
+	if len(labels) == 0 || labels[0][2] >= 0 || len(bytes.TrimSpace(head(0))) > 0 {
 		return nil, fmt.Errorf("head cannot read the extents in %s", path)
 	}
 	var out []byte
 	for i, label := range labels {
-		if label[1] != nil && heads[i+1] == heads[1] {
-			out = append(append(out, label[1]...), '\n')
+		if from, to := label[2], label[3]; from >= 0 && bytes.Equal(head(i), head(0)) {
+			out = append(append(out, output[from:to]...), '\n')
 		}
 	}
 	return out, nil
@@ -151,7 +167,7 @@ func (f fileSystem) Space(ctx context.Context, path string) ([]byte, error) {
 	output, err := f.output(ctx, `exec df -Pk -- "$1"`, path)
 	match := dfColumns.FindStringSubmatch(string(output))
 	if match == nil {
-		return nil, cmp.Or(err, fmt.Errorf("unexpected output from df: %q", output))
+		return nil, cmp.Or(err, fmt.Errorf("unexpected output from df: %.200q", output))
 	}
 	used, _ := strconv.ParseUint(match[1], 10, 64)
 	available, _ := strconv.ParseUint(match[2], 10, 64) // 0 if it is negative

@@ -1,8 +1,10 @@
 package ssh
 
 import (
+	"bufio"
 	"cmp"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -101,11 +103,11 @@ func (c *Client) Run(ctx context.Context, argv []string, stdin io.Reader) (conne
 		return connect.ExecResult{}, err
 	}
 	defer stdout.Close()
-	output, err := io.ReadAll(io.LimitReader(stdout, connect.MaxOutput+1))
-	switch {
-	case len(output) > connect.MaxOutput:
-		return connect.ExecResult{}, connect.ErrOutputTooLong
-	case err != nil && (!errors.As(err, new(*connect.ExitError)) || stdout.result.ExitCode == 0): // stdin may fail with an ExitError
+	output, err := connect.ReadAll(ctx, stdout)
+	if errors.Is(err, connect.ErrOutputTooLong) && !errors.Is(err, connect.ErrStillRunning) {
+		err = fmt.Errorf("%w; %w", err, connect.ErrStillRunning)
+	}
+	if err != nil && (!errors.As(err, new(*connect.ExitError)) || stdout.result.ExitCode == 0) { // stdin may fail with an ExitError
 		return connect.ExecResult{}, err
 	}
 	return connect.ExecResult{Stdout: output, Stderr: stdout.result.Stderr, ExitCode: stdout.result.ExitCode}, nil
@@ -126,12 +128,12 @@ type output struct {
 	*io.PipeReader
 	result connect.ExecResult // without Stdout; set before Read returns io.EOF or an ExitError
 	input  sync.Mutex         // held while the caller's standard input is read
-	cancel context.CancelFunc
+	cancel context.CancelCauseFunc
 }
 
 // Close abandons the program if it is still running. Its input is not read afterwards.
 func (o *output) Close() error {
-	o.cancel()
+	o.cancel(nil)
 	o.input.Lock()
 	defer o.input.Unlock()
 	return o.PipeReader.Close()
@@ -150,7 +152,7 @@ func (c *Client) start(ctx context.Context, argv []string, stdin io.Reader, sema
 		s.close()
 		return nil, connect.NotSent(err)
 	}
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := context.WithCancelCause(ctx)
 	reader, writer := io.Pipe()
 	o := &output{PipeReader: reader, cancel: cancel}
 	stop := context.AfterFunc(ctx, func() {
@@ -167,7 +169,7 @@ func (c *Client) start(ctx context.Context, argv []string, stdin io.Reader, sema
 	}
 	go func() {
 		var err error
-		if o.result, err = c.execute(s, line, writer); err == nil && o.result.ExitCode != 0 {
+		if o.result, err = c.execute(s, line, writer, connect.NewStderr(ctx, cancel)); err == nil && o.result.ExitCode != 0 {
 			err = connect.NewExitError(o.result)
 		}
 		if stop() {
@@ -184,9 +186,9 @@ func (f readerFunc) Read(b []byte) (int, error) { return f(b) }
 
 // execute runs a line from [commandLine] and waits for it. A nonzero exit code is not an
 // error.
-func (c *Client) execute(s *session, line string, w io.Writer) (connect.ExecResult, error) {
-	messages := &connect.LimitedBuffer{Limit: connect.MaxStderr}
-	stdout, stderr := &afterMarker{w: w}, &afterMarker{w: messages}
+func (c *Client) execute(s *session, line string, w io.Writer, messages *connect.LimitedBuffer) (connect.ExecResult, error) {
+	stdout := &afterMarker{w: w, discarded: connect.LimitedBuffer{Stop: messages.Stop}}
+	stderr := &afterMarker{w: messages, discarded: connect.LimitedBuffer{Stop: messages.Stop}}
 	s.Stdout, s.Stderr = stdout, stderr
 	lost := fmt.Errorf("the SSH session to %s ended before the command's result arrived; %w", c.settings.Host, connect.ErrStillRunning)
 	if c.hasEndMarker && len(s.conn.spare) == 0 {
@@ -226,16 +228,62 @@ func (c *Client) SFTP(ctx context.Context, options ...sftp.ClientOption) (client
 	if err != nil {
 		return nil, nil, err
 	}
-	stop := context.AfterFunc(ctx, s.close)
-	release = func() { stop(); s.close() }
+	ctx, cancel := context.WithCancel(ctx)
+	release = func() { cancel(); s.close() }
+	// A server need not confirm that a session is closed. Closing the pipe ends the client.
+	packets, writer := io.Pipe()
+	context.AfterFunc(ctx, func() {
+		writer.CloseWithError(context.Cause(ctx))
+		s.close()
+	})
 	stdin, inErr := s.StdinPipe()
 	stdout, outErr := s.StdoutPipe()
-	if err = cmp.Or(inErr, outErr, s.RequestSubsystem("sftp")); err == nil {
-		client, err = sftp.NewClientPipe(stdout, stdin, options...)
+	watchdog := time.AfterFunc(c.settings.Timeout, s.conn.close)
+	err = cmp.Or(inErr, outErr, s.RequestSubsystem("sftp"))
+	watchdog.Stop()
+	if err == nil {
+		go func() { writer.CloseWithError(copyPackets(ctx, writer, stdout)) }()
+		client, err = sftp.NewClientPipe(packets, stdin, options...)
 	}
 	if err != nil {
 		release()
 		return nil, nil, connect.NotSent(fmt.Errorf("starting SFTP on %s: %w; sshd needs the sftp subsystem, and login scripts must print nothing", c.settings.Host, err))
 	}
 	return client, release, nil
+}
+
+// copyPackets copies the packets of an SFTP server, and limits the file names in them. Package
+// sftp would collect the entries of a directory without end.
+func copyPackets(ctx context.Context, w io.Writer, r io.Reader) error {
+	const (
+		typeName = 104 // SSH_FXP_NAME
+		// A packet begins with its length, type and request ID.
+		typeOffset  = 4
+		countOffset = 9
+	)
+	source := bufio.NewReader(r)
+	buffer := make([]byte, 64<<10)
+	var entries, size int
+	for {
+		header, err := source.Peek(typeOffset + 1)
+		if err != nil {
+			return err
+		}
+		length := typeOffset + int64(binary.BigEndian.Uint32(header))
+		// Package sftp reports a packet that is too long, such as the text of a login script.
+		if header[typeOffset] == typeName && length < connect.MaxOutput {
+			header, err = source.Peek(countOffset + 4)
+			if err != nil {
+				return err
+			}
+			entries += int(binary.BigEndian.Uint32(header[countOffset:]))
+			size += int(length)
+			if err := connect.CheckListing(ctx, entries, size); err != nil {
+				return err
+			}
+		}
+		if _, err := io.CopyBuffer(w, io.LimitReader(source, length), buffer); err != nil {
+			return err
+		}
+	}
 }

@@ -74,7 +74,7 @@ func TestRun(t *testing.T) {
 	server := sshtest.Start(t, sshtest.Options{LoginScript: `seq 20000; printf Welcome; echo 'stty: no terminal' >&2`})
 	client := newClient(server.Endpoint)
 	input := bytes.Repeat([]byte("\x00\xff--mqhk-output--\n"), 200_000)
-	result, err := client.Run(t.Context(), sh(`cat; printf %s "$1" >&2; exit 3`, "it's\n$HOME"), bytes.NewReader(input))
+	result, err := client.Run(connect.ExpectList(t.Context()), sh(`cat; printf %s "$1" >&2; exit 3`, "it's\n$HOME"), bytes.NewReader(input))
 	if err != nil || !bytes.Equal(result.Stdout, input) || string(result.Stderr) != "it's\n$HOME" || result.ExitCode != 3 {
 		t.Errorf("got %d of %d bytes, stderr %q, exit code %d, %v", len(result.Stdout), len(input), result.Stderr, result.ExitCode, err)
 	}
@@ -197,4 +197,12 @@ shift 4; AS=mqm exec "$@"`), 0o700))
 			t.Errorf("got %q, %v", result.Stdout, err)
 		}
 	})
+}
+
+func TestEndlessOutput(t *testing.T) {
+	for _, test := range []struct{ login, script string }{{"", "yes"}, {"", "yes >&2"}, {"yes", "true"}} {
+		client := newClient(sshtest.Start(t, sshtest.Options{LoginScript: test.login}).Endpoint)
+		_, err := client.Run(t.Context(), sh(test.script), nil)
+		wantError(t, err, connect.ErrOutputTooLong, "may still be running")
+	}
 }

@@ -7,6 +7,9 @@ import (
 	"io"
 	"slices"
 	"strings"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // marker is the line that precedes a program's standard output and standard error.
@@ -48,14 +51,16 @@ func commandLine(sudoUser string, argv []string) (string, error) {
 
 // afterMarker passes on what follows the first marker line.
 type afterMarker struct {
-	w       io.Writer
-	isFound bool
-	skipped []byte // the last bytes before the marker
+	w         io.Writer
+	isFound   bool
+	skipped   []byte                // the last bytes before the marker
+	discarded connect.LimitedBuffer // ends a login script that prints without end
 }
 
 func (a *afterMarker) Write(b []byte) (n int, err error) {
 	rest := b
 	if !a.isFound {
+		_, _ = a.discarded.Write(b) // cannot fail
 		a.skipped = append(a.skipped[max(0, len(a.skipped)-1024):], b...)
 		_, rest, a.isFound = bytes.Cut(a.skipped, []byte(marker+"\n"))
 	}
@@ -67,5 +72,5 @@ func (a *afterMarker) Write(b []byte) (n int, err error) {
 
 func lastLine(text []byte) string {
 	text = bytes.TrimSpace(text)
-	return string(text[bytes.LastIndexByte(text, '\n')+1:])
+	return mq.Shorten(text[bytes.LastIndexByte(text, '\n')+1:])
 }

@@ -21,6 +21,8 @@ const (
 	// pageSize is the number of messages after which z/OSMF truncates a response.
 	pageSize = 10000
 	maxPages = 50
+	// maxConsoleBytes limits the memory for MQ's messages in all pages.
+	maxConsoleBytes = 16 << 20
 	// logOverlap is read again by the next query, because messages reach the log with a delay.
 	logOverlap = time.Minute
 )
@@ -54,6 +56,15 @@ type console struct {
 	mu     sync.Mutex
 	items  []logItem // oldest first
 	readAt time.Time // by the server's clock
+}
+
+func (c *console) size() int {
+	const itemBytes = 40
+	size := 0
+	for _, item := range c.items {
+		size += itemBytes + len(item.Job) + len(item.Message)
+	}
+	return size
 }
 
 // readMessages returns a member's messages, one per line, after the local date and time.
@@ -104,6 +115,11 @@ func (r *reader) fetchUntil(ctx context.Context, now time.Time) error {
 			if item.Timestamp >= from && mqMessage.MatchString(item.Message) {
 				c.items = append(c.items, item)
 			}
+		}
+		if c.size() > maxConsoleBytes {
+			c.items = nil
+			c.readAt = time.Time{}
+			return errLogTooLong
 		}
 		switch n := len(page.Items); {
 		case n >= pageSize && page.Items[n-1].Timestamp <= from:

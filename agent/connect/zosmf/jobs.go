@@ -83,7 +83,7 @@ func (t *Transport) run(ctx context.Context, j job) (mq.Response, error) {
 		return mq.Response{}, t.abandon(ctx, j, status, time.Since(start), err)
 	}
 	response, err := t.readResult(ctx, j, status)
-	if err == nil {
+	if err == nil || connect.IsPostponed(ctx) {
 		t.purge(ctx, status)
 	}
 	return response, err

@@ -175,7 +175,7 @@ func (t *Transport) call(ctx context.Context, method, path, body, authority stri
 		}
 		_ = json.Unmarshal(response.Body, &report) // a proxy may respond with HTML
 		reason, _ := report.Reason.(string)
-		text := oneLine(cmp.Or(report.Message, reason, http.StatusText(response.Status)))
+		text := oneLine(mq.Shorten(cmp.Or(report.Message, reason, http.StatusText(response.Status))))
 		switch response.Status {
 		case http.StatusForbidden:
 			text += "; the user must be connected to the z/OSMF user group (IZUUSER) and needs " + authority

@@ -264,7 +264,7 @@ func (s *session) queryError(ctx context.Context, q mq.Query, err error) error {
 		return &mq.TimeoutError{Query: q, After: s.timeout(q)}
 	case errors.As(err, &exitErr):
 		body := append([]byte(exitErr.Error()+"\n"), exitErr.Output...)
-		return &mq.QueryError{Query: q, Body: body[:min(len(body), connect.MaxStderr)]}
+		return &mq.QueryError{Query: q, Body: body}
 	default:
 		return &mq.QueryError{Query: q, Body: []byte(err.Error() + "\n")}
 	}

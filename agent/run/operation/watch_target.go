@@ -10,6 +10,7 @@ import (
 	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -115,7 +116,7 @@ func withCondition(watch record.Watch, c observe.Condition, now time.Time, after
 	watch.At = now
 	watch.Standby = c.Standby
 	watch.DataDiskPercent = c.DataDiskPercent
-	watch.Checked, watch.Findings = c.Checked, c.Findings
+	watch.Checked, watch.Findings = c.Checked, finding.Limit(c.Findings)
 	if c.SpaceErr != nil { // the last known space stays, because a full disk may be the cause
 		watch.SpaceError = excerpt(c.SpaceErr)
 		return watch

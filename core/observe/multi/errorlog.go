@@ -115,7 +115,7 @@ func (r *logReader) readErrorLogs() (errlog.Marks, string) {
 func (r *logReader) readErrorLogFiles(dir string) (files []errlog.File, paths []string, reason string) {
 	for _, suffix := range []string{textSuffix, jsonSuffix} {
 		// MQ rotates through three files; 01 is the newest.
-		for n := 1; n <= 3; n++ {
+		for n, isEnough := 1, false; n <= 3 && !isEnough; n++ {
 			path := mq.JoinPath(dir, fmt.Sprintf("AMQERR%02d%s", n, suffix))
 			q := mq.Query{Language: mq.File, QueueManager: r.Target.Name, Text: path}
 			paths = append(paths, path)
@@ -129,10 +129,20 @@ func (r *logReader) readErrorLogFiles(dir string) (files []errlog.File, paths []
 			default:
 				r.SetObserved(response) // the age of messages is measured from this time
 				files = append(files, errlog.File{Name: path, Log: bytes.NewReader(response.Body)})
+				isEnough = len(response.Body) > largeErrorLog && r.hasBothPoints(path, response.Body)
 			}
 		}
 	}
 	return files, paths, reason
+}
+
+// largeErrorLog is the size above which an error log with both recovery points makes the older
+// ones unnecessary. Six full files are more than the agent accepts from one target.
+const largeErrorLog = 4 << 20
+
+func (r *logReader) hasBothPoints(path string, content []byte) bool {
+	marks, err := errlog.Watermarks(r.Target.Name, errlog.File{Name: path, Log: bytes.NewReader(content)})
+	return err == nil && len(marks.Missing()) == 0
 }
 
 // File name suffixes of the two error log formats.

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"slices"
 	"time"
 
 	goplugin "github.com/hashicorp/go-plugin"
@@ -106,7 +105,7 @@ func (codec) Name() string { return "mqhk" }
 func (codec) Marshal(v any) (mem.BufferSlice, error) {
 	line, err := json.Marshal(v)
 	if m, ok := v.(*Message); ok && len(m.Body) > 0 {
-		line = slices.Concat(line, []byte("\n"), m.Body)
+		return mem.BufferSlice{mem.SliceBuffer(append(line, '\n')), mem.SliceBuffer(m.Body)}, err
 	}
 	return mem.BufferSlice{mem.SliceBuffer(line)}, err
 }

@@ -24,7 +24,7 @@ import (
 type Cache struct {
 	source mq.Querier
 
-	mu      sync.Mutex // guards entries, and the fields newest, unanswered and refused of each View
+	mu      sync.Mutex // guards entries, and the fields newest, waited, unanswered and refused of each View
 	entries map[mq.Query]*entry
 }
 
@@ -73,6 +73,7 @@ type View struct {
 	lock       *semaphore.Weighted // guards replayed
 	replayed   map[*entry]int      // how many of each entry's responses this view has returned
 	newest     time.Time           // see Newest
+	waited     time.Duration       // see Waited
 	unanswered []string            // see Unanswered
 	refused    []string            // see Refusals
 }
@@ -84,9 +85,11 @@ func (v *View) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 		v.RecordRefusal(refused)
 		return mq.Response{}, refused
 	}
+	start := time.Now()
 	cached := v.next(ctx, q)
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	v.waited += time.Since(start)
 	if cached.err == nil && cached.response.At.After(v.newest) {
 		v.newest = cached.response.At
 	}
@@ -156,6 +159,13 @@ func (v *View) Newest() time.Time {
 	v.cache.mu.Lock()
 	defer v.cache.mu.Unlock()
 	return v.newest
+}
+
+// Waited returns the time that the queries took.
+func (v *View) Waited() time.Duration {
+	v.cache.mu.Lock()
+	defer v.cache.mu.Unlock()
+	return v.waited
 }
 
 // Unanswered returns the queries that had no response, in order.

@@ -1,0 +1,137 @@
+package connect_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
+)
+
+// fakeTarget is a dialer and its reader.
+type fakeTarget func(context.Context) ([]byte, error)
+
+func (f fakeTarget) Reader(context.Context) (connect.Reader, error) { return f, nil }
+func (fakeTarget) Writer(context.Context) (connect.Writer, error)   { return nil, connect.ErrReadOnly }
+func (fakeTarget) Close() error                                     { return nil }
+
+func (f fakeTarget) Query(ctx context.Context, _ mq.Query) (mq.Response, error) {
+	body, err := f(ctx)
+	return mq.Response{Body: body}, err
+}
+
+func openLimited(t *testing.T, budget *connect.Budget, target fakeTarget) connect.Reader {
+	reader, _ := budget.Limit(target, mq.Target{}).Reader(t.Context())
+	return reader
+}
+
+type endless string
+
+func (e endless) Read(p []byte) (int, error) { return copy(p, e), nil }
+
+// printing returns a target that prints size bytes of a repeated pattern.
+func printing(pattern string, size int) fakeTarget {
+	return func(ctx context.Context) ([]byte, error) {
+		return connect.ReadAll(ctx, io.LimitReader(endless(strings.Repeat(pattern, 4096)), int64(size)))
+	}
+}
+
+// linesPerMiB is the number of empty lines that count as one MiB.
+const linesPerMiB = 1 << 20 / 49
+
+var display = mq.Query{Language: mq.MQSC, Text: "DISPLAY QMSTATUS"}
+
+func TestOutputThatParsersAmplifyIsRefused(t *testing.T) {
+	for _, q := range []mq.Query{display, {Language: mq.SQL}, {Language: mq.File, Text: "/qm.ini"}} {
+		for _, pattern := range []string{"\x00", "\n", "A()A()\n", ",,,\n", "a b\n"} {
+			testrun.LimitAllocation(t, 8<<20, func() {
+				_, err := openLimited(t, new(connect.Budget), printing(pattern, 20<<20)).Query(t.Context(), q)
+				if !errors.Is(err, connect.ErrOutputTooLong) {
+					t.Errorf("%s, %q: %v", q, pattern, err)
+				}
+			})
+		}
+	}
+}
+
+// All readers get their responses, within the budget, and the small ones without waiting.
+func TestBudgetIsShared(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var budget connect.Budget
+		var held atomic.Int64
+		var readers sync.WaitGroup
+		random := rand.New(rand.NewPCG(1, 2))
+		for range 30 {
+			mebibytes := []int{0, 1, 3, 20}[random.IntN(4)]
+			size := mebibytes*linesPerMiB + 100
+			readers.Go(func() {
+				reader := openLimited(t, &budget, printing("\n", size))
+				defer reader.Close()
+				for n := range 2 {
+					start := time.Now()
+					response, err := reader.Query(t.Context(), mq.Query{Text: fmt.Sprint(n)})
+					if err != nil || len(response.Body) != size || mebibytes == 0 && time.Since(start) > 0 {
+						t.Errorf("got %d of %d bytes after %s: %v", len(response.Body), size, time.Since(start), err)
+					}
+					if total := held.Add(int64(mebibytes)); total > 8*4+2*16+40 {
+						t.Errorf("the readers hold %d MiB", total)
+					}
+					time.Sleep(time.Minute)
+				}
+				held.Add(int64(-2 * mebibytes))
+			})
+		}
+		readers.Wait()
+	})
+}
+
+func TestOnlyRetainedResponsesUseTheBudget(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { // waiting would be a deadlock
+		var budget connect.Budget
+		if _, err := openLimited(t, &budget, printing("\n", 1<<30)).Query(t.Context(), display); err == nil {
+			t.Fatal("a flood was accepted")
+		}
+		reader := openLimited(t, &budget, printing("\n", 50*linesPerMiB))
+		for _, page := range []string{"1", "1", "1", "2", "3"} {
+			if _, err := reader.Query(t.Context(), mq.Query{Text: page}); (err != nil) != (page == "3") {
+				t.Errorf("page %s: %v", page, err)
+			}
+		}
+	})
+}
+
+func TestSilentQueueManagerIsNotAskedAgain(t *testing.T) {
+	sent := 0
+	reader := openLimited(t, new(connect.Budget), func(context.Context) ([]byte, error) {
+		sent++
+		return nil, &mq.TimeoutError{}
+	})
+	for _, name := range []string{"A", "A", "A", "A", "B"} {
+		if _, err := reader.Query(t.Context(), mq.Query{QueueManager: name}); !errors.As(err, new(*mq.TimeoutError)) {
+			t.Errorf("got %v, want a timeout", err)
+		}
+	}
+	if sent != 3 {
+		t.Errorf("sent %d queries, want two to A and one to B", sent)
+	}
+}
+
+func TestErrorsAreShort(t *testing.T) {
+	text := "AMQ9999E: " + strings.Repeat("x", 2<<20)
+	for _, cause := range []error{errors.New(text), &mq.QueryError{Body: []byte(text)}, &connect.MessageError{Text: text}} {
+		_, err := openLimited(t, new(connect.Budget), func(context.Context) ([]byte, error) { return nil, cause }).Query(t.Context(), display)
+		if !errors.Is(err, cause) || len(err.Error()) > mq.MaxMessage || !strings.Contains(err.Error(), "AMQ9999E") {
+			t.Errorf("%T has %d bytes: %.100v", cause, len(err.Error()), err)
+		}
+	}
+}

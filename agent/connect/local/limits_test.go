@@ -1,0 +1,41 @@
+package local
+
+import (
+	"context"
+	"errors"
+	"io"
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/mqhk/mqhk/agent/connect"
+)
+
+func TestEndlessDirectory(t *testing.T) {
+	read := func(n int) ([]string, error) { return slices.Repeat([]string{"x"}, n), nil }
+	if _, err := readBatches(t.Context(), read, strings.Clone); !errors.Is(err, connect.ErrOutputTooLong) {
+		t.Error(err)
+	}
+}
+
+func TestStreamEndsAlthoughChildKeepsPipe(t *testing.T) {
+	if _, err := exec.LookPath("setsid"); err != nil {
+		t.Skip(err)
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	script := `setsid sh -c 'echo; while test -d "$0"; do sleep 1; done' "$0" 2>&- &`
+	stream, err := New(Settings{}).Start(ctx, []string{"sh", "-c", script, t.TempDir()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer stream.Close()
+	if _, err := stream.Read(make([]byte, 1)); err != nil {
+		t.Fatal(err)
+	}
+	cancel()
+	if _, err := io.ReadAll(stream); !errors.Is(err, context.Canceled) {
+		t.Error(err)
+	}
+}
