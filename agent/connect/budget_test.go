@@ -49,7 +49,7 @@ func printing(pattern string, size int) fakeTarget {
 // linesPerMiB is the number of empty lines that count as one MiB.
 const linesPerMiB = 1 << 20 / 49
 
-var display = mq.Query{Language: mq.MQSC, Text: "DISPLAY QMSTATUS"}
+var display = mq.Query{Language: mq.MQSC, Text: "DISPLAY QSTATUS(*)"}
 
 func TestOutputThatParsersAmplifyIsRefused(t *testing.T) {
 	for _, q := range []mq.Query{display, {Language: mq.SQL}, {Language: mq.File, Text: "/qm.ini"}} {

@@ -7,9 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/humanize"
 )
 
 // Limits on what a target supplies; see docs/limits.md.
@@ -54,17 +56,23 @@ var (
 	commandLimits = limits{bytes: 2 << 20, items: 100_000}
 	listLimits    = limits{bytes: 8 << 20}
 	textLimits    = limits{bytes: MaxOutput / 2, items: 1_500_000}
+	// statusLimits fit in the smallest size class, so that a watch does not wait for memory.
+	statusLimits = limits{bytes: 256 << 10, items: 10_000}
 )
 
 func queryLimits(q mq.Query) limits {
+	program, _, _ := strings.Cut(q.Text, " ")
 	switch {
-	case q.Language == mq.File && strings.HasSuffix(strings.ToLower(q.Text), ".ini"):
-		return commandLimits
+	case q.Language == mq.MQSC && strings.HasPrefix(q.Text, "DISPLAY QMSTATUS"),
+		q.Language == mq.CTL && slices.Contains([]string{"dspmq", "dspmqinf", "dspmqver", "id"}, program),
+		q.Language == mq.Space, q.Language == mq.DirID,
+		q.Language == mq.File && strings.HasSuffix(strings.ToLower(q.Text), ".ini"):
+		return statusLimits
 	case q.Language == mq.File, q.Language == mq.Zeroed, q.Language == mq.Heads:
 		return limits{bytes: MaxOutput}
 	case q.Language == mq.Sidecar: // finding the file takes commands, whose output is parsed
-		return limits{bytes: listLimits.bytes, items: textLimits.items, isJSON: true}
-	case q.Language == mq.CTL && strings.HasPrefix(q.Text, "dmpmqcfg"):
+		return limits{bytes: 4 << 20, items: 300_000, isJSON: true}
+	case q.Language == mq.CTL && program == "dmpmqcfg":
 		return limits{bytes: MaxOutput}
 	}
 	return textLimits
@@ -110,7 +118,7 @@ func (m *meter) cost() int { return m.bytes + m.items*itemCost }
 func (m *meter) add(p []byte) error {
 	m.bytes += len(p)
 	if m.bytes > m.limits.bytes {
-		return tooLong("it has more than %d MiB", m.limits.bytes>>20)
+		return tooLong("it has more than %s", humanize.Bytes(int64(m.limits.bytes)))
 	}
 	if m.limits.items > 0 {
 		if err := m.countItems(p); err != nil {
@@ -210,7 +218,7 @@ func CheckListing(ctx context.Context, entries, size int) error {
 // LimitedBuffer keeps the first Limit bytes written to it and discards the rest.
 type LimitedBuffer struct {
 	Limit int
-	// Stop, if set, is called after [MaxOutput] bytes, because the output may be endless.
+	// Stop, if set, is called after 16 MiB, because the output may be endless.
 	Stop    func(error)
 	buf     []byte
 	written int
@@ -227,8 +235,9 @@ func NewStderr(ctx context.Context, stop func(error)) *LimitedBuffer {
 func (b *LimitedBuffer) Write(p []byte) (int, error) {
 	b.buf = append(b.buf, p[:min(len(p), b.Limit-len(b.buf))]...)
 	b.written += len(p)
-	if b.Stop != nil && b.written > MaxOutput {
-		b.Stop(tooLong("it has more than %d MiB of messages", MaxOutput>>20))
+	const maxWritten = 16 << 20
+	if b.Stop != nil && b.written > maxWritten {
+		b.Stop(tooLong("it has more than %d MiB of messages", maxWritten>>20))
 	}
 	return len(p), nil
 }

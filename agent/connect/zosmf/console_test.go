@@ -1,6 +1,7 @@
 package zosmf
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -11,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
@@ -66,7 +68,7 @@ func TestMessages(t *testing.T) {
 	log.add(time.Hour, "QMB1MSTR", "CSQJ111A !QMB1 OUT OF SPACE IN ACTIVE LOG DATA SETS", 1)
 	log.add(time.Hour, "STC00124", "CSQJ111A XQMA1 OUT OF SPACE IN ACTIVE LOG DATA SETS", 1)
 	log.add(2*time.Second, "STC00123", "CSQJ110E !QMA2 LAST COPY 1 ACTIVE LOG DATA SET IS 75 PERCENT FULL", 1)
-	r := &reader{Transport: newTransport(t, log)}
+	r, _ := new(connect.Budget).Limit(readOnlyDialer{newTransport(t, log)}, testTarget).Reader(t.Context())
 	read := func() (events []string) {
 		group, err := zos.Read(t.Context(), r, testTarget, zos.Messages)
 		if err != nil {
@@ -131,4 +133,10 @@ func TestLocalZone(t *testing.T) {
 			t.Errorf("offset %v: got hour %d, want %d", hours, got, want)
 		}
 	}
+}
+
+type readOnlyDialer struct{ *Transport }
+
+func (readOnlyDialer) Writer(context.Context) (connect.Writer, error) {
+	return nil, connect.ErrReadOnly
 }

@@ -18,8 +18,10 @@ import (
 // one queue, channel or the like. A long value may be wrapped onto further lines.
 
 const (
-	maxWrappedLines    = 100 // number of lines that one value may be wrapped onto
-	maxAttributeStarts = 64  // number of positions in a message's text that are tried as the start of its attributes
+	maxWrappedLines    = 100     // number of lines that one value may be wrapped onto
+	maxAttributeStarts = 64      // number of positions in a message's text that are tried as the start of its attributes
+	maxParts           = 250_000 // number of messages and objects, which take far more memory than their text
+	maxAttributes      = 10_000  // of one object
 )
 
 var (
@@ -37,8 +39,8 @@ var (
 
 // ParseResponse parses a response from runmqsc or from z/OS, skipping banners, echoed
 // commands and trailers. A "not found" message yields no object. An [*Error] means that a
-// value has no closing parenthesis because the response is truncated; everything before
-// it is still returned.
+// value has no closing parenthesis because the response is truncated, or that it is too
+// large; everything before that is still returned.
 func ParseResponse(body []byte) (Response, error) {
 	lines := strings.Split(validText(body), "\n")
 	for i, line := range lines {
@@ -52,6 +54,9 @@ func parseLines(lines []string, store *attributeStore) (Response, error) {
 	for ; p.pos < len(p.lines); p.pos++ {
 		if err := p.parseLine(p.lines[p.pos]); err != nil {
 			return p.response, err
+		}
+		if p.isTooLarge() {
+			return p.response, &Error{p.pos + 1, 1, "too many messages, objects or attributes"}
 		}
 	}
 	return p.response, nil
@@ -69,6 +74,14 @@ type responseParser struct {
 	textOnly  bool   // the lines of the current message are plain text, even if they look like attributes
 	store     *attributeStore
 	row       []Attribute // reused storage for the attributes of a line
+}
+
+func (p *responseParser) isTooLarge() bool {
+	objects := p.response.Objects
+	if len(objects) > 0 && len(objects[len(objects)-1].Attributes) > maxAttributes {
+		return true
+	}
+	return len(objects)+len(p.response.Messages) > maxParts
 }
 
 func (p *responseParser) parseLine(text string) error {

@@ -207,3 +207,11 @@ func FuzzParseResponse(f *testing.F) {
 		}
 	})
 }
+
+func TestResponseWithTooManyParts(t *testing.T) {
+	for _, line := range []string{"AMQ8409I:\n", "QUEUE()\n", "DESCR()\n"} {
+		if _, err := ParseResponse([]byte("QUEUE(A)\n" + strings.Repeat(line, maxParts))); err == nil {
+			t.Errorf("%q: no error", line)
+		}
+	}
+}
