@@ -25,7 +25,7 @@ const (
 	// maxReaderBytes has room for MQ's three error logs of 32 MiB.
 	maxReaderBytes = 112 << 20
 	// memberBytes has room for the archive logs in a full BSDS, and their catalog entries.
-	memberBytes = 10 << 20
+	memberBytes = 20 << 20
 	// maxTimeouts is the number of consecutive timeouts after which a reader sends no more
 	// queries in that language to that queue manager.
 	maxTimeouts = 2
@@ -231,7 +231,7 @@ func (r *limitedReader) Query(ctx context.Context, q mq.Query) (mq.Response, err
 
 // queryWithRoom repeats a query whose response found no room, once there is some.
 func (r *limitedReader) queryWithRoom(ctx context.Context, q mq.Query) (mq.Response, error) {
-	ctx = context.WithValue(ctx, limitsKey{}, queryLimits(q))
+	ctx = ExpectResponse(ctx, q)
 	for size := 0; ; {
 		reserved, err := r.account.reserve(ctx, size)
 		if err != nil {

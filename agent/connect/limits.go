@@ -80,10 +80,15 @@ func queryLimits(q mq.Query) limits {
 
 type limitsKey struct{}
 
+// ExpectResponse returns a context with the limits for the response to q.
+func ExpectResponse(ctx context.Context, q mq.Query) context.Context {
+	return context.WithValue(ctx, limitsKey{}, queryLimits(q))
+}
+
 // ExpectList returns a context for a command that prints a line for each object or file, and
 // whose output is not parsed further. In a query, it has no effect.
 func ExpectList(ctx context.Context) context.Context {
-	if reservationOf(ctx) != nil {
+	if ctx.Value(limitsKey{}) != nil {
 		return ctx
 	}
 	return context.WithValue(ctx, limitsKey{}, listLimits)

@@ -119,4 +119,6 @@ func (r *Regexp) Split(s string, n int) []string {
 }
 
 // FindAllSubmatchIndex calls [regexp.Regexp.FindAllSubmatchIndex].
-func (r *Regexp) FindAllSubmatchIndex(b []byte, n int) [][]int { return r.compiled().FindAllSubmatchIndex(b, n) }
+func (r *Regexp) FindAllSubmatchIndex(b []byte, n int) [][]int {
+	return r.compiled().FindAllSubmatchIndex(b, n)
+}

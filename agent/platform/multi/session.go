@@ -210,7 +210,7 @@ func (r reader) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	}
 	queryCtx, cancel := context.WithTimeout(ctx, r.timeout(q))
 	defer cancel()
-	body, err := r.dispatch(queryCtx, q)
+	body, err := r.dispatch(connect.ExpectResponse(queryCtx, q), q)
 	if err == nil {
 		return mq.Response{Body: body, At: r.host.Now()}, nil
 	}

@@ -39,7 +39,8 @@ func Parse(body []byte) File {
 
 type parser struct {
 	file       File
-	current    *Stanza // last element of file.Stanzas
+	current    *Stanza        // last element of file.Stanzas
+	firstLines map[string]int // of the attributes of current, by name in lower case
 	lineNumber int
 }
 
@@ -82,6 +83,7 @@ func (p *parser) startStanza(name string) {
 	}
 	p.file.Stanzas = append(p.file.Stanzas, Stanza{Name: name, Line: p.lineNumber, End: p.lineNumber})
 	p.current = &p.file.Stanzas[len(p.file.Stanzas)-1]
+	p.firstLines = map[string]int{}
 }
 
 func (p *parser) addAttribute(name, value string) {
@@ -93,8 +95,11 @@ func (p *parser) addAttribute(name, value string) {
 		p.addProblem("attribute " + name + " is outside a stanza")
 		return
 	}
-	if earlier := p.current.All(name); len(earlier) > 0 {
-		p.addProblem(fmt.Sprintf("duplicate %s in stanza %s, first on line %d", name, p.current.Name, earlier[0].Line))
+	key := strings.ToLower(name)
+	if first, ok := p.firstLines[key]; ok {
+		p.addProblem(fmt.Sprintf("duplicate %s in stanza %s, first on line %d", name, p.current.Name, first))
+	} else {
+		p.firstLines[key] = p.lineNumber
 	}
 	p.current.Attributes = append(p.current.Attributes, Attribute{name, unquote(value), p.lineNumber})
 }

@@ -49,7 +49,7 @@ func TestPointsFromErrorLog(t *testing.T) {
 	statusWithoutPoints := defaultLog().with(qmstatus, "QMNAME(QM1) STATUS(RUNNING) CURRLOG(S0000130.LOG) STARTDA(2026-05-28) STARTTI(00.30.00)\n")
 	usable := []extentCase{
 		{"both points are in the newest file", withLog(completeLog), defaultDeleted, "recovery-point-uncertain"},
-		{"a large file with both points is enough", withLog(strings.Repeat(strings.Repeat(" ", 1023)+"\n", largeErrorLog>>10)+completeLog).with(thirdFile, completeLog), defaultDeleted, "recovery-point-uncertain"},
+		{"a large file with both points is enough", withLog(strings.Repeat(strings.Repeat(" ", 1023)+"\n", 4096)+completeLog).with(thirdFile, completeLog), defaultDeleted, "recovery-point-uncertain"},
 		{"both points are in the second file", withLog("").with(secondFile, completeLog), defaultDeleted, "recovery-point-uncertain"},
 		{"older MQ version reports no points", statusWithoutPoints.with(errorLog, completeLog).edit(t, qmstatus, "00.30.00", "00.00.00"), defaultDeleted, "recovery-point-uncertain"},
 		{"the points are only in the JSON log", withoutStatus.with(jsonFile, `{"ibm_messageId":"AMQ7467I","ibm_datetime":"2026-05-27T22:00:00.000Z","ibm_serverName":"QM1","ibm_commentInsert2":"S0000112.LOG","loglevel":"INFO","message":"AMQ7467I: x"}`+"\n"+

@@ -155,6 +155,9 @@ func (h *Host) readIni(name string) (string, mqini.File, error) {
 	if err != nil {
 		return "", mqini.File{}, fmt.Errorf("reading %s: %w", h.abs(name), err)
 	}
+	if len(content) > 1<<20 {
+		return "", mqini.File{}, fmt.Errorf("reading %s: it has more than 1 MiB", h.abs(name))
+	}
 	if h.anyRoot == nil {
 		h.anyRoot = regexp.MustCompile(`=.*` + regexp.QuoteMeta(filepath.FromSlash("/"+path.Base(path.Dir(h.root))+"/"+path.Base(h.root)+"/")))
 	}
