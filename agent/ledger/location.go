@@ -17,8 +17,9 @@ type LogLocation struct {
 	Inode       string `json:"inode"`
 	Machine     string `json:"machine"`
 	Incarnation string `json:"incarnation"` // identifies the log and the queue manager's start
-	// Extents has the fingerprints of the last extents that were written, by name.
-	Extents map[string]string `json:"extents"`
+	// Extents has, by name, when the current extent and the one before it were last written, in
+	// seconds since 1970. Not every host reports fractions.
+	Extents map[string]int64 `json:"extents"`
 
 	AcceptedBy string   `json:"accepted_by,omitempty"` // set if an operator recorded the location
 	SharedWith []string `json:"shared_with,omitempty"` // the targets that an operator has accepted in the same directory

@@ -53,6 +53,9 @@ func (e Endpoint) dial(ctx context.Context) (*ssh.Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := acl.CheckWriters(e.KnownHosts); err != nil { // the configuration does not name the default file
+		return nil, fmt.Errorf(`%w: "known_hosts": %w`, connect.ErrAuthentication, err)
+	}
 	signers, err := e.signers(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", connect.ErrAuthentication, err)

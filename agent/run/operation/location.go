@@ -105,7 +105,7 @@ func (e Env) locations(ctx context.Context, target mq.Target, snap snapshot.Snap
 		Inode:       snap.RealDirectory.Inode,
 		Machine:     e.Machines[target.Name],
 		Incarnation: snap.Inventories[0].Incarnation,
-		Extents:     lastExtents(snap.Inventories[0].Segments),
+		Extents:     lastExtents(snap),
 	}
 	if last.RealPath == current.RealPath {
 		current.SharedWith = last.SharedWith
@@ -125,22 +125,23 @@ func unexplainedMove(last, current ledger.LogLocation, snap snapshot.Snapshot) s
 	case !snap.Identity.SameStart(last.Incarnation, current.Incarnation): // a failover, or a new disk
 		return ""
 	}
-	for id, segment := range snap.Present {
-		if fingerprint, ok := last.Extents[id.Name]; ok && fingerprint == segment.Fingerprint { // the storage was migrated online
+	for id := range snap.Present {
+		if modified, ok := last.Extents[id.Name]; ok && modified == snap.Info(id).Modified.Unix() { // the storage was migrated online
 			return ""
 		}
 	}
 	return fmt.Sprintf("the log directory %s was replaced, or another was mounted there, while the queue manager was running", current.Path)
 }
 
-// lastExtents returns the fingerprints of the current extent and the one before it, by name.
-func lastExtents(segments []recovery.Segment) map[string]string {
+// lastExtents returns the value of [ledger.LogLocation.Extents].
+func lastExtents(snap snapshot.Snapshot) map[string]int64 {
+	segments := snap.Inventories[0].Segments
 	current := slices.IndexFunc(segments, func(s recovery.Segment) bool { return s.State == recovery.Current })
-	fingerprints := make(map[string]string)
+	modified := make(map[string]int64)
 	for _, s := range segments[max(0, current-1) : current+1] {
-		fingerprints[s.ID.Name] = s.Fingerprint
+		modified[s.ID.Name] = snap.Info(s.ID).Modified.Unix()
 	}
-	return fingerprints
+	return modified
 }
 
 // sharingTargets returns the other configured targets that have the same directory, except
