@@ -163,7 +163,7 @@ func (w *writeTx) deleteExpired(e expiry, seqs []int64) error {
 			return err
 		}
 	}
-	return nil
+	return w.deleteExpiredChecksums(e.Through)
 }
 
 // walkLog verifies and visits all rows up to row upTo. last is the latest expiry.

@@ -91,6 +91,7 @@ type Ledger struct {
 	file os.FileInfo // of path, when it was opened
 
 	knownTables sync.Map // see hasTable
+	unmigrated  sync.Map // by queue manager, the result of checksumsFromOutcomes
 
 	retention time.Duration
 	verified  atomic.Pointer[int64] // the next value for the table verified, or nil

@@ -22,13 +22,55 @@ import (
 	"github.com/mqhk/mqhk/internal/progress"
 )
 
-// checkMarks reports the needed copies that a prune has marked for deletion. An apply
-// removes the marks, even if its plan is blocked.
-func (r *runner) checkMarks(ctx context.Context, j job, snap snapshot.Snapshot) []finding.Finding {
+// checkCopies reports what a plugin cannot see: untrusted copies, and the marks of a prune.
+func (r *runner) checkCopies(ctx context.Context, j job, snap snapshot.Snapshot) []finding.Finding {
 	if snap.Locate == nil || snap.IsStandby() || !r.Gate.HasAgentState(j.target) {
 		return nil
 	}
-	marked := r.Env().MarkedButNeeded(ctx, j.target, snap)
+	var marked []store.Entry
+	var findings []finding.Finding
+	for entry := range r.Env().EntriesFrom(ctx, j.target, snap.FirstCopy) {
+		if operation.IsMarkedButNeeded(entry, snap) {
+			marked = append(marked, entry)
+		}
+		f, found := trustFinding(j.target, entry, snap)
+		if !found {
+			continue
+		}
+		// Keep the most severe of each code and store.
+		i := slices.IndexFunc(findings, func(other finding.Finding) bool { return other.Code == f.Code && other.Object == f.Object })
+		if i < 0 {
+			findings = append(findings, f)
+		} else if f.Severity > findings[i].Severity {
+			findings[i] = f
+		}
+	}
+	return append(findings, r.checkMarks(ctx, j, snap, marked)...)
+}
+
+// trustFinding returns the finding for a copy that was altered or awaits adoption.
+func trustFinding(target mq.Target, entry store.Entry, snap snapshot.Snapshot) (f finding.Finding, found bool) {
+	c := entry.Copy
+	switch {
+	case errors.Is(entry.Problem, store.ErrAltered):
+		f = finding.ForTarget(target.Name, finding.CopyDamaged, "%s in store %s is ignored: %v", c.Segment, c.Store, entry.Problem)
+	case !entry.Unauthenticated || errors.Is(entry.Problem, store.ErrNoKey):
+		return f, false
+	default:
+		f = finding.ForTarget(target.Name, finding.CopyUnauthenticated, "store %s has copies that its key does not authenticate, such as %s", c.Store, c.Segment)
+	}
+	if entry.IsTrusted || !snap.IsOfLog(c) || snap.NeedOf(c).Obsolete {
+		return f.About(c.Store), true
+	}
+	if segment, _ := snap.Segment(c.Segment); !segment.State.Readable() && !snap.HasCopy(c.Segment) {
+		f.Severity = finding.Critical
+	}
+	return f.About(c.Store), true
+}
+
+// checkMarks reports the needed copies that a prune has marked for deletion. An apply
+// removes the marks, even if its plan is blocked.
+func (r *runner) checkMarks(ctx context.Context, j job, snap snapshot.Snapshot, marked []store.Entry) []finding.Finding {
 	if len(marked) == 0 {
 		return nil
 	}

@@ -41,7 +41,7 @@ func (r *runner) checkPlan(ctx context.Context, j job, planned *jobPlan, cache *
 	if planned.snapshot, err = snapshot.Take(ctx, view, j.target, j.constraint().retention()); err != nil {
 		return err
 	}
-	planned.record.Findings = slices.Insert(planned.record.Findings, 0, r.checkMarks(ctx, j, planned.snapshot)...)
+	planned.record.Findings = slices.Insert(planned.record.Findings, 0, r.checkCopies(ctx, j, planned.snapshot)...)
 	// A run without an observation time does not count as the first run on the target.
 	planned.record.Observed = cmp.Or(planned.record.Observed, observedTime(planned.snapshot.Inventories...))
 	planned.record.Windows = mq.IsWindowsPath(planned.snapshot.Directory)

@@ -48,23 +48,30 @@ type CopyList struct {
 type Copy struct {
 	Store string `json:"store"`
 	store.Manifest
-	Problem     string    `json:"problem,omitempty"`     // empty if the copy is intact
-	DeleteAfter time.Time `json:"delete_after,omitzero"` // if a prune has marked the copy, the end of its grace period
+	Problem         string    `json:"problem,omitempty"`         // empty if the copy is intact
+	DeleteAfter     time.Time `json:"delete_after,omitzero"`     // if a prune has marked the copy, the end of its grace period
+	Unauthenticated bool      `json:"unauthenticated,omitempty"` // it awaits adoption
 
-	stored  recovery.Copy
-	catalog verifier
-	target  string // the label that selected the copy, or else the name of its queue manager
+	problem     error // from the listing
+	isConfirmed bool
+	stored      recovery.Copy
+	catalog     verifier
+	target      string // the label that selected the copy, or else the name of its queue manager
 }
 
 // verifier is a [store.Catalog] or [store.Documents].
 type verifier interface {
 	Name() string
 	Verify(context.Context, recovery.Copy) error
+	Adopt(context.Context, recovery.Copy) error
 	CheckExists(ctx context.Context, queueManager string) error
 }
 
 func newCopy(catalog verifier, e store.Entry, target string) Copy {
-	c := Copy{Store: catalog.Name(), Manifest: e.Manifest, DeleteAfter: e.DeleteAfter, stored: e.Copy, catalog: catalog, target: target}
+	c := Copy{
+		Store: catalog.Name(), Manifest: e.Manifest, DeleteAfter: e.DeleteAfter, Unauthenticated: e.Unauthenticated,
+		problem: e.Problem, isConfirmed: e.Confirmed, stored: e.Copy, catalog: catalog, target: target,
+	}
 	if e.Problem != nil {
 		c.Problem = e.Problem.Error()
 	}
@@ -90,20 +97,21 @@ func (l *CopyList) addProblem(storeName, target string, err error) {
 	}
 }
 
-// openStores starts an operation that reads the stores. It needs no ledger and no target.
-func (s *Service) openStores(ctx context.Context, filter CopyFilter) (sess *Session, err error) {
+// openStores starts an operation that reads the stores. It needs no target.
+func (s *Service) openStores(ctx context.Context, filter CopyFilter, flags openFlags) (sess *Session, err error) {
 	if len(filter.Targets) > 0 {
-		sess, err = s.open(ctx, filter.selecting(filter.Targets...), 0)
-	} else if sess, err = s.open(ctx, Selection{}, noTargets); err == nil {
+		sess, err = s.open(ctx, filter.selecting(filter.Targets...), flags)
+	} else if sess, err = s.open(ctx, Selection{}, flags|noTargets); err == nil {
 		sess.targets.list = []mq.Target{{}} // the zero target selects all copies
 	}
-	if err == nil && filter.Store != stateStoreName {
-		err = sess.checkStoreName(filter.Store)
+	if err != nil || filter.Store == stateStoreName {
+		return sess, err
 	}
-	if err == nil {
-		sess.state.Ledger = s.openOptionalLedger(ctx)
+	if err := sess.checkStoreName(filter.Store); err != nil {
+		sess.close()
+		return nil, err
 	}
-	return sess, err
+	return sess, nil
 }
 
 // checkStoreName returns an error unless name is empty or a configured store.
@@ -126,7 +134,7 @@ func (s *Session) catalogs(only string) (list []store.Catalog) {
 
 // ListCopies lists copies with the result of their last verification.
 func (s *Service) ListCopies(ctx context.Context, filter CopyFilter) (CopyList, error) {
-	sess, err := s.openStores(ctx, filter)
+	sess, err := s.openStores(ctx, filter, optionalLedger)
 	if err != nil {
 		return CopyList{}, err
 	}
@@ -188,7 +196,7 @@ func sortOldestFirst(copies []Copy) {
 // VerifyCopies reads each copy in full and compares it with its manifest. Failures appear in
 // [Service.Status] until a later verification succeeds.
 func (s *Service) VerifyCopies(ctx context.Context, filter CopyFilter) (CopyList, error) {
-	sess, err := s.openStores(ctx, filter)
+	sess, err := s.openStores(ctx, filter, optionalLedger)
 	if err != nil {
 		return CopyList{}, err
 	}
@@ -220,6 +228,7 @@ func (l *CopyList) hasAlarm(catalog store.Catalog) bool {
 func (s *Session) verify(ctx context.Context, list CopyList, only string, save func(context.Context, alarmUpdate)) (CopyList, error) {
 	s.addMissingCopies(ctx, &list, only)
 	s.addDocuments(ctx, &list, only) // afterwards, so that their problems hide no missing segment
+	s.warnOfUnauthenticated(list)
 	var total int64
 	for _, c := range slices.Concat(list.Copies, list.Documents) {
 		total += c.Bytes
@@ -251,7 +260,7 @@ func (l *CopyList) verify(ctx context.Context, copies []Copy, meter *progress.Me
 		case errors.Is(err, store.ErrNotFound) && c.catalog.CheckExists(ctx, c.QueueManager) == nil:
 			continue // pruned or replaced since it was listed
 		default:
-			damaged := errors.Is(err, store.ErrDamaged) || errors.Is(err, store.ErrBadManifest)
+			damaged := errors.Is(err, store.ErrDamaged) || errors.Is(err, store.ErrBadManifest) || errors.Is(err, store.ErrUntrusted)
 			l.Damaged, l.Incomplete = l.Damaged || damaged, l.Incomplete || !damaged
 			c.Problem = err.Error()
 			l.addAlarm(c.Store, c.target, err)
@@ -432,6 +441,8 @@ type RestoreRequest struct {
 	Store    string   // the store to restore from; empty means all stores
 	Until    string   // when the hold on the restored segments ends: a duration such as 7d, or an RFC 3339 time
 	DryRun   bool
+	// Unauthenticated also accepts copies that neither a key nor the ledger confirms.
+	Unauthenticated bool
 
 	// Document (NAME or NAME@VERSION) and To (a local directory) are for [Service.RestoreDocument].
 	Document, To string
@@ -454,6 +465,9 @@ func (s *Service) Restore(ctx context.Context, r RestoreRequest) ([]restore.Resu
 		return nil, err
 	}
 	defer sess.close()
+	if r.Unauthenticated {
+		sess.acceptUnauthenticated()
+	}
 	for _, text := range r.Segments {
 		segments, err := drivers.For(sess.target).ParseRange(text)
 		if err != nil {

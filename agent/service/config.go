@@ -42,7 +42,7 @@ func (s *Service) Checks() policies.Checks {
 		Connections: connectionSchemas(),
 		Stores:      storeSchemas(),
 		Store: func(block policies.Store) error { // for errors that a schema cannot express, such as an invalid command
-			_, _, err := newStores(block)
+			_, _, err := newStores(nil, block)
 			return err
 		},
 	}

@@ -15,7 +15,6 @@ import (
 
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/store"
-	"github.com/mqhk/mqhk/core/mq"
 )
 
 // documentStores is like catalogs, and includes the state store.
@@ -55,21 +54,21 @@ func (s *Session) addDocuments(ctx context.Context, list *CopyList, only string)
 	})
 }
 
-// RestoreDocument writes the files of r.Document to r.To, and returns the version. It uses
+// RestoreDocument writes the files of r.Document to r.To, and returns the version. It needs
 // neither the ledger nor the target, which need not be configured any more.
 func (s *Service) RestoreDocument(ctx context.Context, r RestoreRequest) (Copy, error) {
 	if r.Document == "" || r.To == "" || len(r.Segments) > 0 || r.Needed || r.For != "" || r.Until != "" {
 		return Copy{}, InvalidErrorf("use --document and --to together, and without segment names, --needed, --for or --until")
 	}
-	sess, err := s.open(ctx, Selection{}, emergency|noTargets)
-	if err == nil && r.Store != stateStoreName {
-		err = sess.checkStoreName(r.Store)
-	}
+	sess, err := s.openStores(ctx, CopyFilter{Store: r.Store}, emergency|optionalLedger)
 	if err != nil {
 		return Copy{}, err
 	}
+	defer sess.close()
+	if r.Unauthenticated {
+		sess.acceptUnauthenticated()
+	}
 	var list CopyList
-	sess.targets.list = []mq.Target{{}}
 	sess.addDocuments(ctx, &list, r.Store)
 	for _, problem := range list.Problems {
 		s.Log.Warn("some versions cannot be listed", "err", problem)

@@ -57,12 +57,13 @@ type Session struct {
 type openFlags int
 
 const (
-	emergency    openFlags = 1 << iota // use the valid targets and stores of an invalid configuration
-	withPolicies                       // select policies
-	thisHost                           // leave out the targets that are local to other hosts
-	oneTarget                          // require exactly one target
-	noTargets                          // resolve no targets
-	withLedger                         // attach the ledger for reading, if there is one; the caller must call close
+	emergency      openFlags = 1 << iota // use the valid targets and stores of an invalid configuration
+	withPolicies                         // select policies
+	thisHost                             // leave out the targets that are local to other hosts
+	oneTarget                            // require exactly one target
+	noTargets                            // resolve no targets
+	withLedger                           // attach the ledger for reading, if there is one; the caller must call close
+	optionalLedger                       // like withLedger, but only warn if it cannot be read
 
 	// forAgent also reads the secrets of notify blocks. Configured transcripts are read for each
 	// run instead of being kept in memory; the job that collects them may also replace them.
@@ -120,13 +121,17 @@ func (s *Service) open(ctx context.Context, selection Selection, flags openFlags
 		}
 		sess.target = sess.targets.list[0]
 	}
-	sess.state.Stores, sess.storeInfos, err = newStores(sess.Config.Stores...)
+	checksums := &storeLedger{session: sess, isOptional: flags&(emergency|optionalLedger) != 0}
+	sess.state.Stores, sess.storeInfos, err = newStores(checksums, sess.Config.Stores...)
 	sess.state.StateStore = sess.newStateStore()
 	if err == nil {
 		sess.storeAccess, err = storeAccess(sess.Config.Stores)
 	}
 	if err == nil && flags&withLedger != 0 {
 		sess.state.Ledger, err = sess.openLedgerReadOnly(ctx)
+	}
+	if err == nil && flags&optionalLedger != 0 {
+		sess.state.Ledger = sess.openOptionalLedger(ctx)
 	}
 	return sess, InvalidError(err)
 }

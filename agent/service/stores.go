@@ -43,7 +43,7 @@ func storeSchemas() map[string]schema.Schema {
 		"(default 100MiB for a log on this machine, else unlimited)."
 	library := schema.Field{Name: "library", Kind: schema.String, Doc: "IBM i: library that holds a save file while it is downloaded. Required to archive receivers."}
 	identity := schema.Field{Name: "encryption_identity", Kind: schema.String, Secret: true,
-		Doc: "Encrypt copies with age: secret keys from `age-keygen`, one per line. New copies are encrypted to the first; the others decrypt older copies."}
+		Doc: "Encrypt copies with age and authenticate their manifests: secret keys from `age-keygen`, one per line. New copies are encrypted to the first; the others decrypt older copies."}
 	recipients := schema.Field{Name: "encryption_recipients", Kind: schema.Strings,
 		Doc: "Further age public keys that can decrypt new copies, such as an offline recovery key. Requires `encryption_identity`."}
 	grace := schema.Field{Name: "grace_period", Kind: schema.Duration, Default: store.DefaultGracePeriod, Max: int64(10 * 365 * 24 * time.Hour),
@@ -79,14 +79,14 @@ func storeSchemas() map[string]schema.Schema {
 
 // newStores returns the stores by name, and what the platform drivers need to know about
 // them. It does not create or open any files.
-func newStores(blocks ...policies.Store) (map[string]store.Store, map[string]connect.Store, error) {
+func newStores(checksums store.Ledger, blocks ...policies.Store) (map[string]store.Store, map[string]connect.Store, error) {
 	stores, infos := make(map[string]store.Store), make(map[string]connect.Store)
 	for _, block := range blocks {
 		settings, err := policies.DecodeConfig(block.Settings, storeSchemas()[block.Kind])
 		if err != nil {
 			return nil, nil, err
 		}
-		if stores[block.Name], err = newStore(block, settings); err != nil {
+		if stores[block.Name], err = newStore(block, settings, checksums); err != nil {
 			return nil, nil, err
 		}
 		infos[block.Name] = connect.Store{Kind: block.Kind, Library: settings.String("library"), OnDisk: block.SameFilesystem}
@@ -95,7 +95,7 @@ func newStores(blocks ...policies.Store) (map[string]store.Store, map[string]con
 }
 
 // newStore returns a store. policies.Load has already rejected unknown kinds.
-func newStore(block policies.Store, settings schema.Value) (store.Store, error) {
+func newStore(block policies.Store, settings schema.Value, checksums store.Ledger) (store.Store, error) {
 	keys, err := parseKeys(block, settings)
 	if err != nil {
 		return nil, err
@@ -107,7 +107,7 @@ func newStore(block policies.Store, settings schema.Value) (store.Store, error) 
 	case commandKind:
 		return cmdstore.New(cmdstore.Config{
 			Name: block.Name, Path: block.Path, Rate: rate, Env: settings.Strings("env"), Timeout: settings.Duration("timeout"),
-			Archive: settings.Strings("archive"), Verify: settings.Strings("verify"), Restore: settings.Strings("restore"),
+			Archive: settings.Strings("archive"), Verify: settings.Strings("verify"), Restore: settings.Strings("restore"), Ledger: checksums,
 		})
 	case s3Kind:
 		return s3store.New(s3store.Config{
@@ -115,10 +115,11 @@ func newStore(block policies.Store, settings schema.Value) (store.Store, error) 
 			Bucket: settings.String("bucket"), Prefix: settings.String("prefix"), Region: settings.String("region"),
 			AccessKey: settings.String("access_key"), SecretKey: settings.String("secret_key"),
 			CAFile: policies.ResolvePath(block.Settings.Dir(), settings.String("ca_file")),
-		}, store.Config{Name: block.Name, Compress: compress, Keys: keys, Rate: rate, GracePeriod: grace})
+		}, store.Config{Name: block.Name, Compress: compress, Keys: keys, Rate: rate, GracePeriod: grace, Ledger: checksums})
 	}
 	return dirstore.New(dirstore.Config{
 		Name: block.Name, Path: block.Path, SameFilesystem: block.SameFilesystem, Compress: compress, Keys: keys, Rate: rate, GracePeriod: grace,
+		Ledger: checksums,
 	})
 }
 

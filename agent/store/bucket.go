@@ -9,6 +9,7 @@ import (
 	"io"
 	"io/fs"
 	"iter"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -37,6 +38,8 @@ type Bucket interface {
 	PutIf(ctx context.Context, key, version string, data []byte) error
 	// Delete deletes an object if it exists.
 	Delete(ctx context.Context, key string) error
+	// Versioning reports whether the bucket keeps deleted objects.
+	Versioning(ctx context.Context) Versioning
 }
 
 // Object describes an object in a [Bucket].
@@ -50,8 +53,9 @@ type Object struct {
 var uploadSlots = make(chan struct{}, maxConcurrentPuts)
 
 const (
-	maxConcurrentGets  = 16     // manifests that one listing fetches at a time
-	maxCachedManifests = 20_000 // about 1 kB each
+	maxConcurrentGets = 16       // manifests that one listing fetches at a time
+	maxCacheBytes     = 32 << 20 // about 20,000 manifests
+	maxPrefetchBytes  = 64 << 10 // a larger manifest is neither prefetched nor cached
 )
 
 // bucketStorage is the [storage] in a [Bucket].
@@ -64,8 +68,9 @@ type bucketStorage struct {
 	bucket Bucket
 	locks  *lockManager // excludes only the goroutines of this process
 
-	mu        sync.Mutex
-	manifests map[Object][]byte // a cache, because a run lists the store several times
+	mu         sync.Mutex
+	manifests  map[Object][]byte // a cache, because a run lists the store several times
+	cacheBytes int
 }
 
 func newBucketStorage(bucket Bucket) *bucketStorage {
@@ -93,41 +98,33 @@ func (b *bucketStorage) size(ctx context.Context, name string) (int64, error) {
 // objects returns the result of [Bucket.List] by key.
 func (b *bucketStorage) objects(ctx context.Context, prefix, after string) (map[string]Object, error) {
 	objects := make(map[string]Object)
+	var counter nameCounter
 	for object, err := range b.bucket.List(ctx, prefix, after) {
 		if err != nil {
 			return nil, err
+		}
+		if err := counter.add(len(object.Key) + len(object.Version)); err != nil {
+			return nil, err
+		}
+		if !strings.HasPrefix(object.Key, prefix) { // callers delete what is listed
+			return nil, fmt.Errorf(`the server lists %.100q under %q; check "endpoint" in the store block`, object.Key, prefix)
 		}
 		objects[object.Key] = object
 	}
 	return objects, nil
 }
 
-// list also fetches the manifests in dir that are not cached.
-func (b *bucketStorage) list(ctx context.Context, dir, from string) ([]string, index, error) {
+func (b *bucketStorage) list(ctx context.Context, dir, from string) ([]string, listing, error) {
 	objects, err := b.objects(ctx, strings.TrimPrefix(dir+"/", "./"), from)
 	if err != nil {
 		return nil, nil, err
 	}
-	listing := &bucketListing{storage: b, objects: objects, manifests: map[string][]byte{}}
-	var names []string
-	var mu sync.Mutex
-	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(maxConcurrentGets)
-	for key, object := range objects {
+	names := make([]string, 0, len(objects))
+	for key := range objects {
 		names = append(names, path.Base(key))
-		if dir == "." || !strings.HasSuffix(key, manifestSuffix) || object.Size > maxManifestBytes {
-			continue
-		}
-		group.Go(func() error {
-			text, err := b.cachedManifest(ctx, object)
-			mu.Lock()
-			defer mu.Unlock()
-			listing.manifests[key] = text
-			return err
-		})
 	}
 	slices.Sort(names)
-	return names, listing, group.Wait()
+	return slices.Compact(names), &bucketListing{storage: b, objects: objects}, nil
 }
 
 func (b *bucketStorage) cachedManifest(ctx context.Context, object Object) ([]byte, error) {
@@ -138,30 +135,59 @@ func (b *bucketStorage) cachedManifest(ctx context.Context, object Object) ([]by
 		return text, nil
 	}
 	text, err := b.readManifest(ctx, object.Key)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil // reported when the listing is read
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, ErrBadManifest) || len(text) > maxPrefetchBytes {
+		return nil, nil // read again, and reported, in its turn
 	}
 	if err != nil || object.Version == "" {
 		return text, err
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if len(b.manifests) >= maxCachedManifests {
-		for other := range b.manifests { // evict a random entry
-			delete(b.manifests, other)
+	if _, isCached := b.manifests[object]; !isCached {
+		b.manifests[object] = text
+		b.cacheBytes += cachedSize(object, text)
+	}
+	for other, otherText := range b.manifests { // evict random entries
+		if b.cacheBytes <= maxCacheBytes {
 			break
 		}
+		delete(b.manifests, other)
+		b.cacheBytes -= cachedSize(other, otherText)
 	}
-	b.manifests[object] = text
 	return text, nil
 }
 
-// bucketListing is the [index] of one directory of a bucket. A listing is not atomic, so
+func cachedSize(object Object, text []byte) int {
+	return len(object.Key) + len(object.Version) + cap(text)
+}
+
+// bucketListing is the [listing] of one directory of a bucket. A listing is not atomic, so
 // it asks the bucket about anything that it lacks.
 type bucketListing struct {
 	storage   *bucketStorage
 	objects   map[string]Object
 	manifests map[string][]byte
+}
+
+func (l *bucketListing) prefetch(ctx context.Context, names []string) error {
+	l.manifests = make(map[string][]byte, len(names))
+	var mu sync.Mutex
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(maxConcurrentGets)
+	for _, name := range names {
+		object, isListed := l.objects[name]
+		if !isListed || object.Size > maxPrefetchBytes {
+			continue
+		}
+		group.Go(func() error {
+			text, err := l.storage.cachedManifest(ctx, object)
+			mu.Lock()
+			defer mu.Unlock()
+			l.manifests[name] = text
+			return err
+		})
+	}
+	return group.Wait()
 }
 
 func (l *bucketListing) readManifest(ctx context.Context, name string) ([]byte, error) {
@@ -223,10 +249,8 @@ func (b *bucketStorage) resumeRemovals(ctx context.Context, dir string) error {
 	if err != nil {
 		return err
 	}
-	for marker := range markers {
-		if !isStem(path.Base(marker)) {
-			continue
-		}
+	keys := slices.DeleteFunc(slices.Sorted(maps.Keys(markers)), func(key string) bool { return !isStem(path.Base(key)) })
+	for _, marker := range keys[:min(len(keys), maxMarkers)] {
 		stem := dir + "/" + path.Base(marker)
 		objects, err := b.objects(ctx, stem+".", "")
 		if _, hasManifest := objects[stem+manifestSuffix]; err == nil && !hasManifest {
@@ -262,13 +286,9 @@ type bucketSegment struct {
 	release func() error
 }
 
-func (s *bucketSegment) writeManifest(ctx context.Context, m Manifest) error {
-	text, err := m.encode()
-	if err != nil {
-		return err
-	}
+func (s *bucketSegment) writeManifest(ctx context.Context, text []byte) error {
 	key := s.id.manifestPath()
-	err = s.bucket.PutIf(ctx, key, s.before[key].Version, text)
+	err := s.bucket.PutIf(ctx, key, s.before[key].Version, text)
 	if err == nil {
 		err = s.readBack(ctx, key, text)
 	} else if errors.Is(err, ErrBusy) && s.readBack(ctx, key, text) == nil {

@@ -52,7 +52,7 @@ func (d *directory) size(ctx context.Context, name string) (int64, error) {
 	return f.size, f.Close()
 }
 
-func (d *directory) list(_ context.Context, dir, from string) (names []string, _ index, err error) {
+func (d *directory) list(_ context.Context, dir, from string) (names []string, _ listing, err error) {
 	if from == "" {
 		names, err = d.files.List(dir)
 	} else {
@@ -63,6 +63,8 @@ func (d *directory) list(_ context.Context, dir, from string) (names []string, _
 	}
 	return names, d, err
 }
+
+func (*directory) prefetch(context.Context, []string) error { return nil }
 
 func (d *directory) checkExists(_ context.Context, dir string) error {
 	// Check the subdirectory too, because the root may be an empty mount point.
@@ -75,8 +77,8 @@ func (d *directory) checkExists(_ context.Context, dir string) error {
 		return nil
 	}
 	// d.files would refuse an empty mount point because of its mode.
-	entries, err := os.ReadDir(d.path)
-	if err == nil && !slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return isQueueManagerDir(e.Name()) }) {
+	names, err := readNames(d.path, "")
+	if err == nil && !slices.ContainsFunc(names, isQueueManagerDir) {
 		return fmt.Errorf("%w or unused: directory %s has no copies; check that it is mounted", ErrMissing, d.path)
 	}
 	return nil
@@ -129,10 +131,8 @@ func (d *directory) cleanUpAfterCrash(ctx context.Context, dir string) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	for _, stem := range stems {
-		if !isStem(stem) {
-			continue
-		}
+	stems = slices.DeleteFunc(stems, func(name string) bool { return !isStem(name) })
+	for _, stem := range stems[:min(len(stems), maxMarkers)] {
 		if err := d.removeLeftovers(ctx, dir, stem); err != nil {
 			return err
 		}
@@ -156,7 +156,7 @@ func (d *directory) removeLeftovers(ctx context.Context, dir, stem string) error
 		return err
 	}
 	manifestPath := dir + "/" + stem + manifestSuffix
-	m, err := loadManifest(ctx, d, manifestPath)
+	m, _, err := loadManifest(ctx, d, manifestPath, nil)
 	intact, absent := err == nil, errors.Is(err, fs.ErrNotExist)
 	for _, name := range names {
 		if name = dir + "/" + name; !strings.HasPrefix(name, dir+"/"+stem+".") {
@@ -198,12 +198,8 @@ func (s *directorySegment) createMarker(ctx context.Context) error {
 	return s.files.SyncDir(path.Dir(marker))
 }
 
-func (s *directorySegment) writeManifest(ctx context.Context, m Manifest) error {
-	text, err := m.encode()
-	if err != nil {
-		return err
-	}
-	_, err = s.size(ctx, s.id.manifestPath())
+func (s *directorySegment) writeManifest(ctx context.Context, text []byte) error {
+	_, err := s.size(ctx, s.id.manifestPath())
 	s.replaced = !errors.Is(err, fs.ErrNotExist)
 	if err := writeAtomic(s.files, s.id.manifestPath(), text); err != nil {
 		return fmt.Errorf("writing the manifest: %w", err)
@@ -263,7 +259,12 @@ func writeAtomic(files fsys.FS, name string, content []byte) error {
 
 // verifyWritten reads the named file and returns ErrDamaged if its content is not want.
 func verifyWritten(files fsys.FS, name string, want []byte) error {
-	got, err := fsys.ReadAll(files, name)
+	f, err := files.Open(name)
+	if err != nil {
+		return err
+	}
+	got, err := io.ReadAll(io.NewSectionReader(f, 0, int64(len(want))+1))
+	err = errors.Join(err, f.Close())
 	if err == nil && !bytes.Equal(got, want) {
 		err = fmt.Errorf("reading %s back: %w", name, ErrDamaged)
 	}

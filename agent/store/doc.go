@@ -8,6 +8,11 @@
 // It then writes the manifest the same way. A power failure at any point leaves either a
 // complete, listed copy or none, so the segment can be deleted once Put returns.
 //
+// Someone else may be able to write to a store. In a store with [Keys], a manifest is therefore
+// authenticated with an HMAC, and in any store it is compared with the [Ledger]. To adopt a copy
+// is to authenticate a manifest that has no HMAC. A copy that fails these checks is untrusted,
+// and is never counted, read or pruned.
+//
 // Package dirstore keeps segments, or IBM i save files, in a directory, and package
 // s3store keeps them in a [Bucket]; both can encrypt the content with [Keys]. Package
 // cmdstore passes them to the user's own archive product. All three are built on

@@ -10,6 +10,7 @@ import (
 	"io"
 	"io/fs"
 	"iter"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -39,6 +40,17 @@ type Document struct {
 // String returns NAME@VERSION.
 func (d Document) String() string { return fmt.Sprintf("%s@%d", d.Name, d.Version) }
 
+func (d Document) segmentName() string {
+	return fmt.Sprintf("%s_%06d", strings.ToUpper(d.Name), d.Version) // encodeName escapes lower case
+}
+
+func (id DocumentID) incarnation() string {
+	return fmt.Sprintf("document=%s; target=%s; qmid=%s", id.Name, id.Target, id.QMID)
+}
+
+// maxVersion keeps a planted version from making the next number overflow.
+const maxVersion = 1 << 30
+
 // Documents is the documents of a store. They have their own directories, and Documents is
 // not a [Store], so that nothing can take one for a segment.
 type Documents struct{ view Repository }
@@ -67,6 +79,9 @@ func (d *Documents) CheckExists(ctx context.Context, queueManager string) error 
 // Verify is like [Store.Verify].
 func (d *Documents) Verify(ctx context.Context, c recovery.Copy) error { return d.view.Verify(ctx, c) }
 
+// Adopt is like [Catalog.Adopt].
+func (d *Documents) Adopt(ctx context.Context, c recovery.Copy) error { return d.view.Adopt(ctx, c) }
+
 // Open is like [Store.Open].
 func (d *Documents) Open(ctx context.Context, c recovery.Copy) (io.ReadCloser, error) {
 	return d.view.Open(ctx, c)
@@ -81,7 +96,9 @@ func (d *Documents) Versions(ctx context.Context, queueManager string, id Docume
 		case err != nil:
 			return nil, 0, err
 		case other.Name == id.Name && other.Target == id.Target:
-			highest = max(highest, other.Version)
+			if other.Version < maxVersion || entry.Problem == nil && other.Version < math.MaxInt32 {
+				highest = max(highest, other.Version)
+			}
 			if id.QMID != "" && other.QMID == id.QMID {
 				versions = append(versions, entry)
 			}
@@ -115,7 +132,7 @@ func (d *Documents) Save(ctx context.Context, queueManager string, id DocumentID
 	document := &Document{DocumentID: id, Version: highest}
 	m := Manifest{
 		QueueManager: queueManager, Document: document, Form: Tar, Run: meta.Run, Created: meta.Time.UTC(), Verified: meta.Time.UTC(),
-		Incarnation: fmt.Sprintf("document=%s; target=%s; qmid=%s", id.Name, id.Target, id.QMID),
+		Incarnation: id.incarnation(),
 	}
 	reader, writer := io.Pipe()
 	written := make(chan error, 1)
@@ -145,7 +162,7 @@ func (d *Documents) Save(ctx context.Context, queueManager string, id DocumentID
 // version, because the content of one with a bad manifest may still be intact.
 func (d *Documents) put(ctx context.Context, m *Manifest, content io.Reader) error {
 	m.Document.Version++
-	m.Segment = fmt.Sprintf("%s_%06d", strings.ToUpper(m.Document.Name), m.Document.Version) // encodeName escapes lower case
+	m.Segment = m.Document.segmentName()
 	if err := cmp.Or(sdk.CheckFileName(m.Document.Name), m.validateMetadata()); err != nil {
 		return err
 	}
@@ -161,7 +178,7 @@ func (d *Documents) put(ctx context.Context, m *Manifest, content io.Reader) err
 	}
 	err = d.view.writeContent(ctx, m, WriteOptions{}, &throttledReader{ctx: ctx, src: content, limiter: d.view.remoteLimiter})
 	if err == nil {
-		err = locked.writeManifest(ctx, *m)
+		err = d.view.commit(ctx, locked, *m)
 	}
 	if err == nil {
 		err = locked.removeStale(ctx, *m)
@@ -201,7 +218,8 @@ func writeTar(dst io.Writer, now time.Time, write WriteFunc) (names []string, er
 
 // Expire removes the versions before saved that keep does not cover, and returns how many.
 // A version that is only too old is marked, and removed by a call after the grace period.
-// A version whose key is missing stays, as do all in a store that cannot be pruned.
+// A version that is untrusted, awaits adoption or lacks its key stays and does not count.
+// All stay in a store that cannot be pruned.
 func (d *Documents) Expire(ctx context.Context, saved Manifest, keep sdk.Keep) (removed int, err error) {
 	if _, ok := d.view.Pruner(); !ok {
 		return 0, nil
@@ -211,8 +229,11 @@ func (d *Documents) Expire(ctx context.Context, saved Manifest, keep sdk.Keep) (
 		return 0, err
 	}
 	earlier = slices.DeleteFunc(earlier, func(e Entry) bool {
-		return e.Manifest.Document.Version >= saved.Document.Version || errors.Is(e.Problem, ErrNoKey)
+		return e.Manifest.Document.Version >= saved.Document.Version || errors.Is(e.Problem, ErrNoKey) || errors.Is(e.Problem, ErrAltered)
 	})
+	isUnauthenticated := func(e Entry) bool { return e.Unauthenticated }
+	needsAdoption := slices.ContainsFunc(earlier, isUnauthenticated)
+	earlier = slices.DeleteFunc(earlier, isUnauthenticated)
 	surplus, err := d.countSurplus(ctx, earlier, keep.Versions)
 	now, isOld := saved.Created, keep.For > 0
 	for i, e := range earlier {
@@ -230,6 +251,9 @@ func (d *Documents) Expire(ctx context.Context, saved Manifest, keep sdk.Keep) (
 			stepErr = d.view.Unmark(ctx, e.Copy)
 		}
 		err = cmp.Or(err, stepErr)
+	}
+	if err == nil && needsAdoption {
+		err = fmt.Errorf("some are not authenticated; %s", AdoptionAdvice(d.Name()))
 	}
 	return removed, err
 }
@@ -272,6 +296,7 @@ func (d *Documents) Extract(ctx context.Context, c recovery.Copy, dir string) (e
 	} else if !errors.Is(err, fs.ErrExist) {
 		return err
 	}
+	files := 0
 	for archive, remaining := tar.NewReader(content), c.Bytes; ; {
 		header, err := archive.Next()
 		if err != nil {
@@ -283,7 +308,11 @@ func (d *Documents) Extract(ctx context.Context, c recovery.Copy, dir string) (e
 		}
 		remaining -= header.Size // a sparse file could otherwise fill the disk
 		if header.Typeflag != tar.TypeReg || remaining < 0 || sdk.CheckFileName(header.Name) != nil || !filepath.IsLocal(header.Name) {
-			return fmt.Errorf("%w: %q is not a plain file", ErrDamaged, header.Name)
+			return fmt.Errorf("%w: %.100q is not a plain file", ErrDamaged, header.Name)
+		}
+		files++
+		if files > sdk.MaxDocumentFiles {
+			return fmt.Errorf("%w: it has more than %d files", ErrDamaged, sdk.MaxDocumentFiles)
 		}
 		path := filepath.Join(dir, header.Name)
 		file, err := acl.Create(path, 0o600) // follows no link

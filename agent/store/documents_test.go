@@ -131,7 +131,7 @@ func TestExtractLeavesNothingOfBadDocument(t *testing.T) {
 		var content bytes.Buffer
 		archive := tar.NewWriter(&content)
 		repo, parent := newStore(t), t.TempDir()
-		m := Manifest{QueueManager: "QM1", Form: Tar, Document: &Document{DocumentID: testDocument}}
+		m := Manifest{QueueManager: "QM1", Incarnation: testDocument.incarnation(), Form: Tar, Document: &Document{DocumentID: testDocument}}
 		err := errors.Join(archive.WriteHeader(&tar.Header{Name: "first"}), archive.WriteHeader(&header), archive.Close(),
 			content.WriteByte(0), repo.Documents().put(t.Context(), &m, &content))
 		if err != nil {

@@ -78,12 +78,8 @@ type readCloser struct {
 	io.Closer
 }
 
-// stat returns an error if the key of the content is not configured, or if the content is
-// missing or has the wrong size. It does not read the content.
-func (b fileBackend) stat(ctx context.Context, files index, m Manifest) error {
-	if err := b.keys.check(m); err != nil {
-		return err
-	}
+// stat returns an error if the content is missing or has the wrong size. It does not read it.
+func (fileBackend) stat(ctx context.Context, files index, m Manifest) error {
 	size, err := files.size(ctx, m.contentPath())
 	return checkStoredSize(m, size, err)
 }
@@ -162,7 +158,8 @@ func (b fileBackend) openFile(ctx context.Context, m Manifest, name string) (_ i
 		}
 		return NewVerifyingReader(readCloser{&frameReader{frameFile: frames}, f}, m), frames, nil
 	}
-	raw := &rawReader{src: f}
+	// A decoder can skip any amount of input within one Read.
+	raw := &rawReader{src: &throttledReader{ctx: ctx, src: io.LimitReader(f, m.StoredBytes+1)}}
 	decrypted, err := b.keys.decrypt(m, raw)
 	if err != nil {
 		return nil, nil, raw.decodingError(err)
@@ -211,6 +208,9 @@ func (r *verifyingReader) Read(b []byte) (int, error) {
 	switch {
 	case r.sum.bytes > r.want.Bytes:
 		return 0, fmt.Errorf("%w: it has more than %d bytes", ErrDamaged, r.want.Bytes)
+	// The last bytes are withheld, because a receiver that knows the size may not wait for the end.
+	case r.sum.bytes == r.want.Bytes && r.sum.digest() != r.want.SHA256:
+		return r.checkAtEOF(0)
 	// A decoder may report a failed read as the end of the data.
 	case err != nil && r.raw != nil && (r.raw.err != nil || err != io.EOF): // a wrapped io.EOF is not the end of the data
 		return n, r.raw.decodingError(err)
@@ -280,5 +280,5 @@ func (r *rawReader) decodingError(err error) error {
 	if r.err != nil {
 		return r.err
 	}
-	return fmt.Errorf("%w: decoding failed: %s", ErrDamaged, err.Error())
+	return fmt.Errorf("%w: decoding failed: %s", ErrDamaged, shorten(err.Error()))
 }

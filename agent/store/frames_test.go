@@ -54,7 +54,7 @@ func TestFramesRoundTrip(t *testing.T) {
 // independently.
 func assertSeekTable(t *testing.T, repo *Repository, c recovery.Copy, frames int) {
 	t.Helper()
-	m, err := repo.find(t.Context(), identityOf(c))
+	m, err := findManifest(t.Context(), repo, c)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -123,7 +123,7 @@ func TestAnyFlippedBitIsDetected(t *testing.T) {
 	files := crashtest.New()
 	repo := newStoreOn(files, withCompression)
 	c := put(t, repo, extent("S0000007.LOG"), Metadata{}, content)
-	m, err := repo.find(t.Context(), identityOf(c))
+	m, err := findManifest(t.Context(), repo, c)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -157,7 +157,7 @@ func TestDamageErrorLocatesFrame(t *testing.T) {
 	files := crashtest.New()
 	repo := newStoreOn(files, withCompression)
 	c := put(t, repo, extent("S0000007.LOG"), Metadata{}, randomBytes(5, 4<<10))
-	m, err := repo.find(t.Context(), identityOf(c))
+	m, err := findManifest(t.Context(), repo, c)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -224,7 +224,7 @@ func FuzzFrames(f *testing.F) {
 	files := crashtest.New()
 	repo := newStoreOn(files, withCompression)
 	c := putCurrentFormat(f, repo, extent("S0000007.LOG"), Metadata{}, content)
-	m, err := repo.find(f.Context(), identityOf(c))
+	m, err := findManifest(f.Context(), repo, c)
 	if err != nil {
 		f.Fatal(err)
 	}

@@ -219,7 +219,7 @@ func putSingleStream(tb testing.TB, repo *Repository, segment recovery.Segment, 
 		tb.Fatal(err)
 	}
 	m.Encoding, m.Bytes, m.SHA256, m.StoredBytes = Zstd, int64(len(content)), digestOf(content), int64(compressed.Len())
-	text, err := m.encode()
+	text, err := m.encode(nil)
 	files := filesOf(repo)
 	if err := errors.Join(err, files.MkdirAll(m.identity().dir()), writeAtomic(files, m.contentPath(), compressed.Bytes()), writeAtomic(files, m.identity().manifestPath(), text)); err != nil {
 		tb.Fatal(err)
@@ -245,4 +245,14 @@ var encodings = map[string]struct {
 	"uncompressed":  {compress: false, put: putCurrentFormat},
 	"frames":        {compress: true, put: putCurrentFormat},
 	"single stream": {compress: true, put: putSingleStream},
+}
+
+func parseWithoutKeys(text []byte) (Manifest, error) {
+	m, err := parseManifest(text, nil)
+	return m.Manifest, err
+}
+
+func findManifest(ctx context.Context, repo *Repository, c recovery.Copy) (Manifest, error) {
+	m, err := repo.find(ctx, identityOf(c))
+	return m.Manifest, err
 }

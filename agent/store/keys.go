@@ -1,6 +1,10 @@
 package store
 
 import (
+	"crypto/hkdf"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -14,6 +18,7 @@ import (
 type Keys struct {
 	identities   []age.Identity
 	identityKeys []string // the public key of each identity
+	macKeys      []macKey // derived from each identity
 	recipients   []age.Recipient
 	names        []string // the public key of each recipient
 }
@@ -23,7 +28,7 @@ type Keys struct {
 // empty. Errors never contain a key.
 //
 // Copies are encrypted to the recipients and to the first identity, so that they can
-// always be read back. Further identities only decrypt older copies.
+// always be read back. Further identities only decrypt and authenticate older copies.
 func ParseKeys(identity string, recipients []string) (*Keys, error) {
 	if identity == "" {
 		if len(recipients) > 0 {
@@ -37,14 +42,21 @@ func ParseKeys(identity string, recipients []string) (*Keys, error) {
 	}
 	k := &Keys{identities: identities}
 	for _, identity := range identities {
+		var secret, public string
 		switch identity := identity.(type) {
 		case *age.X25519Identity:
-			k.identityKeys = append(k.identityKeys, identity.Recipient().String())
+			secret, public = identity.String(), identity.Recipient().String()
 		case *age.HybridIdentity:
-			k.identityKeys = append(k.identityKeys, identity.Recipient().String())
+			secret, public = identity.String(), identity.Recipient().String()
 		default:
 			return nil, fmt.Errorf(`"encryption_identity" has a key of the unsupported type %T; create a key with age-keygen`, identity)
 		}
+		key, err := hkdf.Key(sha256.New, []byte(secret), nil, macInfo, sha256.Size)
+		if err != nil {
+			return nil, fmt.Errorf(`deriving a key from "encryption_identity": %w`, err)
+		}
+		k.identityKeys = append(k.identityKeys, public)
+		k.macKeys = append(k.macKeys, macKey{id: shortDigest(public), key: key})
 	}
 	for i, name := range append([]string{k.identityKeys[0]}, recipients...) {
 		parsed, err := age.ParseRecipients(strings.NewReader(name))
@@ -91,7 +103,7 @@ func (k *Keys) check(m Manifest) error {
 	for i, key := range m.Recipients {
 		names[i] = fmt.Sprintf("%.62s", key) // post-quantum keys have about 2,000 characters
 	}
-	return fmt.Errorf(`%w: add the secret key of %s to "encryption_identity" in the store block`, ErrNoKey, strings.Join(names, " or "))
+	return fmt.Errorf(`%w: add the secret key of %s to "encryption_identity" in the store block`, ErrNoKey, shorten(strings.Join(names, " or ")))
 }
 
 // encrypt encrypts the data that write produces to dst.
@@ -115,4 +127,44 @@ func (k *Keys) decrypt(m Manifest, src io.Reader) (io.Reader, error) {
 		return src, nil
 	}
 	return age.Decrypt(src, k.identities...)
+}
+
+// macInfo separates the key for manifests from any other use of an identity. It is part of the format.
+const macInfo = "mqhk manifest authentication v1"
+
+// macKey authenticates manifests.
+type macKey struct {
+	id  string // a digest of the identity's public key
+	key []byte
+}
+
+func (k macKey) sum(manifest []byte) string {
+	mac := hmac.New(sha256.New, k.key)
+	mac.Write(manifest)
+	return hex.EncodeToString(mac.Sum(nil))
+}
+
+// macKeyFor prefers the identity to which m was encrypted, so that a copy never needs two keys.
+func (k *Keys) macKeyFor(m Manifest) macKey {
+	for _, recipient := range m.Recipients {
+		if i := slices.Index(k.identityKeys, recipient); i >= 0 {
+			return k.macKeys[i]
+		}
+	}
+	return k.macKeys[0]
+}
+
+// checkMAC checks the HMAC of an envelope whose manifest has been compacted.
+func (k *Keys) checkMAC(file envelope) macState {
+	if k == nil {
+		return macAbsent
+	}
+	i := slices.IndexFunc(k.macKeys, func(key macKey) bool { return key.id == file.HMACKeyID })
+	switch {
+	case i < 0:
+		return macAbsent
+	case hmac.Equal([]byte(file.HMAC), []byte(k.macKeys[i].sum(file.Manifest))):
+		return macValid
+	}
+	return macWrong
 }

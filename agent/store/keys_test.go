@@ -86,7 +86,7 @@ func TestNoPlaintextIsWritten(t *testing.T) {
 	}
 }
 
-// A store stays readable when encryption is enabled and when a new key is put first. The
+// A store stays readable when encryption is enabled and its copies are adopted, and when a new key is put first. The
 // old key cannot read newer copies.
 func TestKeyRotation(t *testing.T) {
 	oldKey, _ := newKey(t)
@@ -101,6 +101,7 @@ func TestKeyRotation(t *testing.T) {
 		put(t, newStoreOn(files, withKeys(t, oldKey)), extent("S0000002.LOG"), Metadata{}, []byte("S0000002.LOG")),
 		put(t, rotated, extent("S0000003.LOG"), Metadata{}, []byte("S0000003.LOG")),
 	}
+	must(t, rotated.Adopt(t.Context(), copies[0]))
 	for _, c := range copies {
 		if got, err := readCopy(rotated, c); err != nil || string(got) != c.Segment.Name {
 			t.Errorf("%s: read %q, %v", c.Segment, got, err)

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -23,8 +24,6 @@ const Schema = "mqhk.manifest/v3"
 // errSchema reports a manifest written by another version of mqhk. Such a manifest is
 // never overwritten.
 var errSchema = errors.New("another version of mqhk wrote it")
-
-const maxManifestBytes = 1 << 20
 
 // Encoding is the compression format of a copy.
 type Encoding string
@@ -78,12 +77,14 @@ type Damage struct {
 }
 
 // envelope is the format of a manifest file. SHA256 is the digest of the compacted
-// manifest JSON. It detects truncation and modification, and covers fields added by later
-// versions.
+// manifest JSON. It detects damage, and covers fields added by later versions. HMAC
+// covers the same bytes, and so binds the checksum of the content to the segment.
 type envelope struct {
-	Schema   string          `json:"schema"`
-	Manifest json.RawMessage `json:"manifest"`
-	SHA256   string          `json:"sha256"`
+	Schema    string          `json:"schema"`
+	Manifest  json.RawMessage `json:"manifest"`
+	SHA256    string          `json:"sha256"`
+	HMAC      string          `json:"hmac,omitempty"`
+	HMACKeyID string          `json:"hmac_key_id,omitempty"`
 }
 
 // ID returns the ID of the segment.
@@ -92,6 +93,17 @@ func (m Manifest) ID() recovery.SegmentID {
 }
 
 func (m Manifest) encrypted() bool { return len(m.Recipients) > 0 }
+
+// withContentOf returns m with the fields that describe the content file of other.
+func (m Manifest) withContentOf(other Manifest) Manifest {
+	m.Bytes, m.SHA256 = other.Bytes, other.SHA256
+	m.StoredBytes, m.StoredCRC32C = other.StoredBytes, other.StoredCRC32C
+	m.Encoding, m.FrameBytes = other.Encoding, other.FrameBytes
+	m.Form = other.Form
+	m.ContentID = other.ContentID
+	m.Recipients = other.Recipients
+	return m
+}
 
 // toCopy converts m to the [recovery.Copy] of the named store. A copy with recorded
 // damage never counts as verified.
@@ -161,11 +173,12 @@ var contentIDPattern = lazyregexp.New(`^[0-9A-Z]{0,32}$`)
 // validate checks that m describes a complete copy.
 func (m Manifest) validate() error {
 	digest, err := hex.DecodeString(m.SHA256)
+	_, _, extentErr := mq.ParseExtent(m.Segment)
 	switch {
+	case extentErr == nil && !extentName.MatchString(m.Segment): // the ledger would not know it
+		return fmt.Errorf("invalid spelling of the extent %q", m.Segment)
 	case err != nil || len(digest) != sha256.Size || m.SHA256 != strings.ToLower(m.SHA256):
 		return fmt.Errorf("invalid SHA-256 %q: want lower-case hex digits", m.SHA256)
-	case m.Bytes <= 0 || m.StoredBytes < 0:
-		return fmt.Errorf("invalid size: %d bytes, stored as %d", m.Bytes, m.StoredBytes)
 	case m.Encoding != Uncompressed && m.Encoding != Zstd:
 		return fmt.Errorf("unknown encoding %q", m.Encoding)
 	case m.FrameBytes < 0 || m.FrameBytes > frameBytes || m.FrameBytes > 0 && m.Encoding != Zstd:
@@ -174,47 +187,66 @@ func (m Manifest) validate() error {
 		return fmt.Errorf("invalid CRC-32C %q: want lower-case hex digits", m.StoredCRC32C)
 	case !contentIDPattern.MatchString(m.ContentID):
 		return fmt.Errorf("invalid content ID %q", m.ContentID)
+	case m.Document != nil && (m.Segment != m.Document.segmentName() || m.Incarnation != m.Document.incarnation()):
+		return fmt.Errorf("the document %q is stored as another", m.Document)
+	}
+	if err := m.checkSizes(); err != nil {
+		return err
 	}
 	return m.validateMetadata()
 }
 
-// encode returns the contents of the manifest file.
-func (m Manifest) encode() ([]byte, error) {
+// encode returns the contents of the manifest file, with an HMAC unless keys is nil.
+func (m Manifest) encode(keys *Keys) ([]byte, error) {
 	raw, err := json.Marshal(m)
 	if err != nil {
 		return nil, fmt.Errorf("writing the manifest of %s: %w", m.ID(), err)
 	}
-	text, err := json.MarshalIndent(envelope{Schema: Schema, Manifest: raw, SHA256: digestOf(raw)}, "", "  ")
+	file := envelope{Schema: Schema, Manifest: raw, SHA256: digestOf(raw)}
+	if keys != nil {
+		key := keys.macKeyFor(m)
+		file.HMACKeyID, file.HMAC = key.id, key.sum(raw)
+	}
+	text, err := json.MarshalIndent(file, "", "  ")
 	if err != nil {
 		return nil, fmt.Errorf("writing the manifest of %s: %w", m.ID(), err)
 	}
 	return append(text, '\n'), nil
 }
 
-// parseManifest parses and validates a manifest file. Errors wrap ErrBadManifest.
-func parseManifest(text []byte) (Manifest, error) {
+// parseManifest parses and validates a manifest file, and checks its HMAC. Errors wrap ErrBadManifest.
+func parseManifest(text []byte, keys *Keys) (checkedManifest, error) {
+	damaged := func(reason string) (checkedManifest, error) {
+		return checkedManifest{}, fmt.Errorf("%w: it is damaged: %s", ErrBadManifest, shorten(reason))
+	}
 	var file envelope
 	if err := json.Unmarshal(text, &file); err != nil {
-		return Manifest{}, fmt.Errorf("%w: it is damaged: %w", ErrBadManifest, err)
+		return damaged(err.Error())
 	}
 	if file.Schema != Schema {
-		return Manifest{}, fmt.Errorf("%w: %w (schema %q, not %s); restore with that version, and archive to a new store", ErrBadManifest, errSchema, file.Schema, Schema)
+		return checkedManifest{}, fmt.Errorf("%w: %w (schema %.40q, not %s); restore with that version, and archive to a new store", ErrBadManifest, errSchema, file.Schema, Schema)
 	}
 	var raw bytes.Buffer
 	if err := json.Compact(&raw, file.Manifest); err != nil {
-		return Manifest{}, fmt.Errorf("%w: it is damaged: %w", ErrBadManifest, err)
+		return damaged(err.Error())
 	}
-	if digestOf(raw.Bytes()) != file.SHA256 {
-		return Manifest{}, fmt.Errorf("%w: it is damaged: checksum mismatch", ErrBadManifest)
+	file.Manifest = raw.Bytes()
+	switch {
+	case digestOf(file.Manifest) != file.SHA256:
+		return damaged("checksum mismatch")
+	case !utf8.Valid(file.Manifest): // each invalid byte would decode to three
+		return damaged("invalid UTF-8")
+	case hasTooManyTokens(file.Manifest):
+		return damaged("too many values")
 	}
 	var m Manifest
-	if err := json.Unmarshal(raw.Bytes(), &m); err != nil {
-		return Manifest{}, fmt.Errorf("%w: it is damaged: %w", ErrBadManifest, err)
+	if err := json.Unmarshal(file.Manifest, &m); err != nil {
+		return damaged(err.Error())
 	}
 	if err := m.validate(); err != nil {
-		return Manifest{}, fmt.Errorf("%w: it is damaged: %w", ErrBadManifest, err)
+		return damaged(err.Error())
 	}
-	return m, nil
+	return checkedManifest{Manifest: m, mac: keys.checkMAC(file)}, nil
 }
 
 func digestOf(b []byte) string {
@@ -222,7 +254,7 @@ func digestOf(b []byte) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// CheckSize returns ErrInvalidSegment if the content is empty, or if want is positive and
+// CheckSize returns ErrInvalidSegment if the content is empty or too large, or if want is positive and
 // differs from m.Bytes.
 func (m Manifest) CheckSize(want int64) error {
 	switch {
@@ -230,6 +262,9 @@ func (m Manifest) CheckSize(want int64) error {
 		return fmt.Errorf("%w: it is empty", ErrInvalidSegment)
 	case want > 0 && m.Bytes != want:
 		return fmt.Errorf("%w: read %d bytes, expected %d", ErrInvalidSegment, m.Bytes, want)
+	}
+	if err := m.checkSizes(); err != nil {
+		return fmt.Errorf("%w: %w", ErrInvalidSegment, err)
 	}
 	return nil
 }

@@ -56,7 +56,7 @@ func TestManifestGolden(t *testing.T) {
 // unchanged.
 func assertGolden(t *testing.T, path string, m Manifest) {
 	t.Helper()
-	got, err := m.encode()
+	got, err := m.encode(nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -72,7 +72,7 @@ func assertGolden(t *testing.T, path string, m Manifest) {
 	if diff := cmp.Diff(string(want), string(got)); diff != "" {
 		t.Error(diff)
 	}
-	parsed, err := parseManifest(got)
+	parsed, err := parseWithoutKeys(got)
 	if diff := cmp.Diff(m, parsed); err != nil || diff != "" {
 		t.Error(err, diff)
 	}
@@ -84,11 +84,11 @@ func TestManifestUnknownField(t *testing.T) {
 	raw := `{"queue_manager":"QM1","segment":"S0000007.LOG","form":"segment","bytes":1,"sha256":"` + digestOf(nil) +
 		`","stored_bytes":1,"created":"2026-05-28T02:00:00Z","colour":"green"}`
 	text := `{"schema":"` + Schema + `","manifest":` + raw + `,"sha256":"` + digestOf([]byte(raw)) + `"}`
-	m, err := parseManifest([]byte(text))
+	m, err := parseWithoutKeys([]byte(text))
 	if want := (recovery.SegmentID{QueueManager: "QM1", Name: "S0000007.LOG"}); err != nil || m.ID() != want {
 		t.Errorf("parseManifest returned %+v, %v", m, err)
 	}
-	_, err = parseManifest([]byte(strings.Replace(text, "green", "greed", 1)))
+	_, err = parseWithoutKeys([]byte(strings.Replace(text, "green", "greed", 1)))
 	assertErrorIs(t, err, ErrBadManifest)
 }
 
@@ -111,11 +111,11 @@ func TestInvalidManifest(t *testing.T) {
 	} {
 		m := saveFileManifest(t)
 		change(&m)
-		text, err := m.encode()
+		text, err := m.encode(nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := parseManifest(text); err == nil {
+		if _, err := parseWithoutKeys(text); err == nil {
 			t.Errorf("%s: parseManifest accepted the invalid manifest", name)
 		} else {
 			assertErrorIs(t, err, ErrBadManifest)
@@ -126,7 +126,7 @@ func TestInvalidManifest(t *testing.T) {
 // Any manifest that parseManifest accepts can be encoded and parsed again unchanged, and
 // its content path is inside the store.
 func FuzzParseManifest(f *testing.F) {
-	good, err := saveFileManifest(f).encode()
+	good, err := saveFileManifest(f).encode(nil)
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -137,16 +137,16 @@ func FuzzParseManifest(f *testing.F) {
 	f.Add([]byte(`{}`))
 	f.Add([]byte(`[`))
 	f.Fuzz(func(t *testing.T, text []byte) {
-		m, err := parseManifest(text)
+		m, err := parseWithoutKeys(text)
 		if err != nil {
 			assertErrorIs(t, err, ErrBadManifest)
 			return
 		}
-		again, err := m.encode()
+		again, err := m.encode(nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		parsed, err := parseManifest(again)
+		parsed, err := parseWithoutKeys(again)
 		if diff := cmp.Diff(m, parsed); err != nil || diff != "" {
 			t.Error(err, diff)
 		}
@@ -171,11 +171,11 @@ func FuzzNewManifest(f *testing.F) {
 			return
 		}
 		m.Bytes, m.SHA256 = 1, digestOf(nil)
-		text, err := m.encode()
+		text, err := m.encode(nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		parsed, err := parseManifest(text)
+		parsed, err := parseWithoutKeys(text)
 		if diff := cmp.Diff(m, parsed); err != nil || diff != "" {
 			t.Error(err, diff)
 		}

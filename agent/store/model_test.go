@@ -66,7 +66,7 @@ func (m *model) damage(t *rapid.T) {
 	if stored.damaged {
 		t.Skip("a second flip would undo the damage")
 	}
-	manifest, err := m.store.find(t.Context(), identityOf(stored.copy))
+	manifest, err := findManifest(t.Context(), m.store, stored.copy)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,6 +14,14 @@ const DefaultGracePeriod = 14 * 24 * time.Hour
 // GracePeriod implements [Pruner].
 func (r *Repository) GracePeriod() time.Duration { return r.gracePeriod }
 
+// Versioning implements [Pruner].
+func (r *Repository) Versioning(ctx context.Context) Versioning {
+	if storage, ok := r.storage.(*bucketStorage); ok {
+		return storage.bucket.Versioning(ctx)
+	}
+	return Unversioned
+}
+
 func (r *Repository) deleteAfter(m Manifest) time.Time {
 	if m.Marked.IsZero() {
 		return time.Time{}
@@ -89,11 +97,17 @@ func (r *Repository) prune(ctx context.Context, cp recovery.Copy, gracePeriod ti
 		return err
 	}
 	m, err = r.manifestOf(ctx, cp) // the copy may have been replaced or unmarked meanwhile
+	if err == nil {
+		err = r.trust(m)
+	}
+	if err == nil && r.needsAdoption(m) { // its mark may be forged
+		err = ErrUnauthenticated
+	}
 	if err == nil && !m.IsDue(gracePeriod, now) {
 		err = ErrNotDue
 	}
 	if err == nil {
-		err = segment.remove(ctx, m)
+		err = segment.remove(ctx, m.Manifest)
 	}
 	return segment.unlock(err)
 }

@@ -17,7 +17,7 @@ var manifestColumns = []string{"STORE", "QUEUE_MANAGER", "LIBRARY", "SEGMENT", "
 
 // ManifestsCSV returns the response to the "STORE: manifests" query: the copies of one
 // queue manager in all stores. A copy whose content is missing or damaged is listed with
-// VERIFIED=NO.
+// VERIFIED=NO. Untrusted copies are left out, so that they neither count nor block deletion.
 //
 // If some manifests are unreadable, it returns the other rows and an error. The caller
 // must report the query as failed, or an existing copy would appear to be absent.
@@ -30,6 +30,9 @@ func ManifestsCSV(ctx context.Context, stores []Store, queueManager string) ([]b
 	errs := []error{w.Write(manifestColumns)}
 	for _, s := range stores {
 		for c, err := range s.List(ctx, queueManager) {
+			if errors.Is(err, ErrUntrusted) {
+				continue
+			}
 			if err == nil {
 				err = w.Write(csvRow(c))
 			}

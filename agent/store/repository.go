@@ -33,7 +33,7 @@ type Config struct {
 	Backend Backend
 	// Compress enables zstd compression if Backend is nil.
 	Compress bool
-	// Keys enables encryption if Backend is nil.
+	// Keys enables encryption and authentication if Backend is nil.
 	Keys *Keys
 	// Sequential allows only one Backend.Write at a time.
 	Sequential bool
@@ -52,6 +52,8 @@ type Config struct {
 	CheckLog func(logPath string) error
 	// GracePeriod is how long a copy must stay marked before Prune removes it.
 	GracePeriod time.Duration
+	// Ledger, if not nil, records and compares the checksums of copies.
+	Ledger Ledger
 	// Now returns the current time. Nil means time.Now.
 	Now func() time.Time
 }
@@ -64,6 +66,8 @@ type Repository struct {
 	path          string // Config.Path
 	storage       storage
 	backend       Backend
+	keys          *Keys
+	ledger        Ledger        // may be nil
 	writeSlots    chan struct{} // semaphore for Backend.Write
 	defaultForm   Form
 	remoteLimiter *rate.Limiter // for remote logs; nil means no limit
@@ -74,6 +78,8 @@ type Repository struct {
 	now           func() time.Time
 	from          string // see storage.list
 	hasDocuments  bool   // this view has the documents instead of the segments
+
+	acceptUnauthenticated bool
 }
 
 var _ Catalog = (*Repository)(nil)
@@ -96,7 +102,7 @@ func NewRepository(config Config) (*Repository, error) {
 
 func newRepository(config Config, storage storage) *Repository {
 	r := &Repository{
-		name: config.Name, path: config.Path, storage: storage, backend: config.Backend,
+		name: config.Name, path: config.Path, storage: storage, backend: config.Backend, keys: config.Keys, ledger: config.Ledger,
 		writeSlots: sharedPool.puts, defaultForm: cmp.Or(config.Form, Plain), remoteLimiter: newLimiter(config.Rate),
 		fullSpeed: config.FullSpeed, gracePeriod: config.GracePeriod, checkLog: config.CheckLog, now: config.Now,
 	}
@@ -140,6 +146,12 @@ type Entry struct {
 	Problem error
 	// DeleteAfter is the end of the grace period of a marked copy, and otherwise zero.
 	DeleteAfter time.Time
+	// IsTrusted means that the manifest can be believed, even if the content has a problem.
+	IsTrusted bool
+	// Unauthenticated means that the store has a key, and the copy awaits adoption.
+	Unauthenticated bool
+	// Confirmed means that the ledger has the copy's checksum.
+	Confirmed bool
 }
 
 // Name implements [Store].
@@ -169,18 +181,28 @@ func (r *Repository) From(extent string) Catalog {
 // List implements [Store].
 func (r *Repository) List(ctx context.Context, queueManager string) iter.Seq2[recovery.Copy, error] {
 	return func(yield func(recovery.Copy, error) bool) {
-		var keyErr error
+		var keyErr, trustErr error
 		withoutKey := 0
 		for entry, err := range r.Entries(ctx, queueManager) {
+			if errors.Is(entry.Problem, ErrUntrusted) {
+				trustErr = fmt.Errorf("store %s: %s: %w", r.name, entry.Copy.Segment, entry.Problem)
+				continue
+			}
 			if errors.Is(entry.Problem, ErrNoKey) {
 				withoutKey++
 				if keyErr == nil {
 					keyErr = fmt.Errorf("%s: %w", entry.Copy.Segment, entry.Problem)
 				}
+				if !entry.IsTrusted {
+					continue
+				}
 			}
 			if !yield(entry.Copy, err) {
 				return
 			}
+		}
+		if trustErr != nil && !yield(recovery.Copy{}, trustErr) {
+			return
 		}
 		if withoutKey > 1 {
 			keyErr = fmt.Errorf("%d copies need a missing key, for example %w", withoutKey, keyErr)
@@ -221,69 +243,151 @@ func (r *Repository) queueManagerDirs(ctx context.Context, queueManager string) 
 // yieldEntries yields the entries in one directory. It returns false if iteration must
 // stop.
 func (r *Repository) yieldEntries(ctx context.Context, dir string, yield func(Entry, error) bool) bool {
-	names, files, err := r.storage.list(ctx, dir, r.from)
-	if err != nil {
-		return yield(Entry{}, fmt.Errorf("store %s: listing %s: %w", r.name, dir, err))
+	listCtx, cancel := context.WithTimeout(ctx, maxListingTime)
+	defer cancel()
+	fail := func(err error) bool {
+		return yield(Entry{}, fmt.Errorf("store %s: listing %s: %w", r.name, shorten(dir), err)) && ctx.Err() == nil
 	}
-	for _, name := range names {
-		if !strings.HasSuffix(name, manifestSuffix) {
-			continue
+	names, files, err := r.storage.list(listCtx, dir, r.from)
+	if err != nil {
+		return fail(err)
+	}
+	names = slices.DeleteFunc(names, func(name string) bool { return !strings.HasSuffix(name, manifestSuffix) })
+	if len(names) > maxNames/2 {
+		return fail(errTooManyNames)
+	}
+	reader := manifestReader{files: files, dir: dir, keys: r.keys}
+	for batch := range slices.Chunk(names, listBatch) {
+		manifests, err := reader.readBatch(listCtx, batch)
+		if err != nil {
+			return fail(err)
 		}
-		if err := ctx.Err(); err != nil {
-			yield(Entry{}, fmt.Errorf("store %s: listing %s: %w", r.name, dir, err))
+		if err := r.compareWithLedger(listCtx, manifests); err != nil {
+			return fail(err)
+		}
+		for _, m := range manifests {
+			if !yield(r.newEntry(listCtx, files, m), nil) {
+				return false
+			}
+		}
+	}
+	for _, err := range reader.errs {
+		if !yield(Entry{}, fmt.Errorf("store %s: %w", r.name, err)) {
 			return false
 		}
-		entry, err := r.readEntry(ctx, files, dir+"/"+name)
-		if !yield(entry, err) {
-			return false
-		}
+	}
+	if reader.omittedErrs > 0 {
+		return fail(fmt.Errorf("%w in %d more files", ErrBadManifest, reader.omittedErrs))
 	}
 	return true
 }
 
-// readEntry returns the entry for the named manifest.
-func (r *Repository) readEntry(ctx context.Context, files index, name string) (Entry, error) {
-	m, err := loadManifest(ctx, files, name)
-	if err != nil {
-		return Entry{}, fmt.Errorf("store %s: %w", r.name, err)
+// manifestReader reads the manifests of one directory, within the limits of a listing.
+type manifestReader struct {
+	files listing
+	dir   string
+	keys  *Keys
+
+	excessBytes int
+	errs        []error // of single manifests
+	omittedErrs int
+}
+
+// readBatch returns the readable ones of the named manifests. An error ends the listing.
+func (r *manifestReader) readBatch(ctx context.Context, names []string) ([]checkedManifest, error) {
+	paths := make([]string, len(names))
+	for i, name := range names {
+		paths[i] = r.dir + "/" + name
 	}
-	var problem error
-	if backend, ok := r.backend.(fileBackend); ok {
-		problem = backend.stat(ctx, files, m)
+	if err := r.files.prefetch(ctx, paths); err != nil {
+		return nil, err
+	}
+	manifests := make([]checkedManifest, 0, len(paths))
+	for _, path := range paths {
+		m, err := r.read(ctx, path)
+		switch {
+		case ctx.Err() != nil:
+			return nil, ctx.Err()
+		case err == nil:
+			manifests = append(manifests, m)
+		case len(r.errs) < maxListErrors:
+			r.errs = append(r.errs, err)
+		default:
+			r.omittedErrs++
+		}
+	}
+	return manifests, nil
+}
+
+// read still reads the usual manifests after too many large ones, so that a restore finds them.
+func (r *manifestReader) read(ctx context.Context, path string) (checkedManifest, error) {
+	isFull := r.excessBytes > maxExcessBytes
+	if isFull {
+		if size, err := r.files.size(ctx, path); err == nil && size > 4*usualManifestBytes { // leaves room for post-quantum keys
+			return checkedManifest{}, fmt.Errorf("%s: %w", shorten(path), errTooManyLarge)
+		}
+	}
+	m, text, err := loadManifest(ctx, r.files, path, r.keys)
+	if m.mac == macValid {
+		return m, nil
+	}
+	excess := excessBytes(text, m.Manifest)
+	if isFull && excess > 0 {
+		return checkedManifest{}, fmt.Errorf("%s: %w", shorten(path), errTooManyLarge)
+	}
+	r.excessBytes += excess
+	return m, err
+}
+
+func (r *Repository) newEntry(ctx context.Context, files index, m checkedManifest) Entry {
+	problem := r.usable(m)
+	if backend, ok := r.backend.(fileBackend); ok && problem == nil {
+		problem = backend.stat(ctx, files, m.Manifest)
 	}
 	if problem == nil && m.Damage != nil {
 		problem = damageError(*m.Damage)
 	}
-	return Entry{m, m.toCopy(r.name, problem == nil), problem, r.deleteAfter(m)}, nil
+	return Entry{
+		Manifest: m.Manifest, Copy: m.toCopy(r.name, problem == nil), Problem: problem, DeleteAfter: r.deleteAfter(m.Manifest),
+		IsTrusted: r.trust(m) == nil, Unauthenticated: r.needsAdoption(m), Confirmed: m.ledger == Confirmed,
+	}
 }
 
 // damageError is an [ErrDamaged] that an earlier verification found.
 type damageError Damage
 
 func (e damageError) Error() string {
-	return e.Reason + " (detected " + e.Detected.Format(time.RFC3339) + ")"
+	return shorten(e.Reason) + " (detected " + e.Detected.Format(time.RFC3339) + ")"
 }
 
 func (damageError) Unwrap() error { return ErrDamaged }
 
 // find returns the manifest of a segment, or ErrNotFound.
-func (r *Repository) find(ctx context.Context, id identity) (Manifest, error) {
-	m, err := loadManifest(ctx, r.storage, id.manifestPath())
+func (r *Repository) find(ctx context.Context, id identity) (checkedManifest, error) {
+	m, _, err := loadManifest(ctx, r.storage, id.manifestPath(), r.keys)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return Manifest{}, ErrNotFound
-	case err == nil && m.identity() != id:
-		return Manifest{}, fmt.Errorf("%s: %w: it describes a different segment", id.manifestPath(), ErrBadManifest)
+		return m, ErrNotFound
+	case err != nil:
+		return m, err
+	case m.identity() != id:
+		return m, fmt.Errorf("%s: %w: it describes a different segment", id.manifestPath(), ErrBadManifest)
 	}
-	return m, err
+	found := []checkedManifest{m}
+	err = r.compareWithLedger(ctx, found)
+	return found[0], err
+}
+
+func (r *Repository) identityOf(cp recovery.Copy) identity {
+	id := identityOf(cp)
+	id.isDocument = r.hasDocuments
+	return id
 }
 
 // manifestOf returns the manifest of cp. It returns ErrNotFound if the stored copy has a
 // different digest.
-func (r *Repository) manifestOf(ctx context.Context, cp recovery.Copy) (Manifest, error) {
-	id := identityOf(cp)
-	id.isDocument = r.hasDocuments
-	m, err := r.find(ctx, id)
+func (r *Repository) manifestOf(ctx context.Context, cp recovery.Copy) (checkedManifest, error) {
+	m, err := r.find(ctx, r.identityOf(cp))
 	if err == nil && m.SHA256 != cp.SHA256 {
 		err = fmt.Errorf("want SHA-256 %s, found %s: %w", cp.SHA256, m.SHA256, ErrNotFound)
 	}
@@ -294,7 +398,7 @@ func (r *Repository) manifestOf(ctx context.Context, cp recovery.Copy) (Manifest
 // the error from verifying the copy. It writes nothing if the status is unchanged or if
 // the verification failed for another reason, such as an I/O error. The returned error
 // always includes result, so damage is reported even if it cannot be recorded.
-func (r *Repository) recordVerification(ctx context.Context, m Manifest, result error) error {
+func (r *Repository) recordVerification(ctx context.Context, m checkedManifest, result error) error {
 	damaged := errors.Is(result, ErrDamaged)
 	// There is nothing to record if the verification was inconclusive, or if the manifest
 	// already agrees with its result.
@@ -312,15 +416,15 @@ func (r *Repository) recordVerification(ctx context.Context, m Manifest, result 
 
 // updateManifest changes the manifest of the copy that m describes, unless that copy was
 // replaced since m was read.
-func (r *Repository) updateManifest(ctx context.Context, m Manifest, change func(*Manifest)) error {
+func (r *Repository) updateManifest(ctx context.Context, m checkedManifest, change func(*Manifest)) error {
 	segment, err := r.storage.lock(ctx, m.identity())
 	if err != nil {
 		return fmt.Errorf("updating the manifest: %w", err)
 	}
 	current, err := r.find(ctx, m.identity())
 	if err == nil && current.SHA256 == m.SHA256 && current.Created.Equal(m.Created) {
-		change(&current)
-		err = segment.writeManifest(ctx, current)
+		change(&current.Manifest)
+		err = r.rewrite(ctx, segment, current)
 	}
 	return segment.unlock(err)
 }
@@ -341,7 +445,7 @@ func (r *Repository) SetVerified(ctx context.Context, cp recovery.Copy, at time.
 //
 // If an intact copy exists, Put compares content with that copy and returns the copy, or
 // ErrConflict if they differ. IBM i save files are not compared, because two saves of one
-// journal receiver are never identical. A damaged copy is replaced.
+// journal receiver are never identical. A damaged or altered copy is replaced.
 //
 // Truncated content is detected only if Metadata.Bytes is set.
 //
@@ -383,17 +487,17 @@ func (r *Repository) put(ctx context.Context, m Manifest, opts WriteOptions, src
 		return m, err
 	}
 	defer func() { err = segment.unlock(err) }()
-	existing, err := r.findIntact(ctx, segment, m.identity(), opts.LowPriority)
+	existing, err := r.findIntact(ctx, m, opts.LowPriority)
 	switch {
 	case err != nil:
 		return m, err
 	case existing != nil:
-		return *existing, compareContent(*existing, src)
+		return r.reuse(ctx, segment, *existing, m, src)
 	}
 	if err := r.writeContent(ctx, &m, opts, src); err != nil {
 		return m, err
 	}
-	if err := segment.writeManifest(ctx, m); err != nil {
+	if err := r.commit(ctx, segment, m); err != nil {
 		return m, err
 	}
 	return m, segment.removeStale(ctx, m)
@@ -410,34 +514,52 @@ func (r *Repository) writeContent(ctx context.Context, m *Manifest, opts WriteOp
 	return r.backend.Write(ctx, m, opts, src)
 }
 
-// findIntact returns the manifest of an existing, intact copy. It returns nil if the copy
-// or its manifest is missing or damaged and may be replaced. A manifest in an unsupported
+// findIntact returns the manifest of an existing, intact copy of the segment of wanted. It returns
+// nil if the copy is missing, damaged or altered and may be replaced. A manifest in an unsupported
 // format version and a missing key are errors, because the copy must not be overwritten.
-func (r *Repository) findIntact(ctx context.Context, segment lockedSegment, id identity, lowPriority bool) (*Manifest, error) {
-	m, err := r.find(ctx, id)
+func (r *Repository) findIntact(ctx context.Context, wanted Manifest, lowPriority bool) (*checkedManifest, error) {
+	m, err := r.find(ctx, wanted.identity())
 	if err == nil {
-		err = r.backend.Verify(ctx, m, lowPriority)
+		err = r.usable(m)
+	}
+	// An unauthenticated copy may be the only good one, so it is compared instead of replaced.
+	if err == nil || errors.Is(err, ErrUnauthenticated) && wanted.Form == Plain && m.Form == Plain {
+		err = r.backend.Verify(ctx, m.Manifest, lowPriority)
 	}
 	switch {
 	case errors.Is(err, errSchema):
 		return nil, err
-	case errors.Is(err, ErrNotFound), errors.Is(err, ErrBadManifest), errors.Is(err, ErrDamaged):
+	case errors.Is(err, ErrNotFound), errors.Is(err, ErrBadManifest), errors.Is(err, ErrDamaged), errors.Is(err, ErrUntrusted):
 		return nil, nil
 	case err != nil:
 		return nil, err
 	}
-	if m.Damage != nil || !m.Marked.IsZero() { // it has just passed verification, and is wanted again
-		m.Damage, m.Marked = nil, time.Time{}
-		err = segment.writeManifest(ctx, m)
+	return &m, nil
+}
+
+// reuse returns the manifest of an existing copy that has just passed verification, or
+// ErrConflict if it differs from src. wanted is the manifest that a new copy would have.
+func (r *Repository) reuse(ctx context.Context, segment lockedSegment, existing checkedManifest, wanted Manifest, src io.Reader) (Manifest, error) {
+	isComparable := wanted.Form != SaveFile || existing.Form != SaveFile
+	var compareErr error
+	if isComparable {
+		compareErr = compareContent(existing.Manifest, src)
 	}
-	return &m, err
+	if isComparable && compareErr == nil && r.needsAdoption(existing) {
+		m := wanted.withContentOf(existing.Manifest) // nothing else in the old manifest is proven
+		return m, r.commit(ctx, segment, m)
+	}
+	if existing.Damage != nil || !existing.Marked.IsZero() {
+		existing.Damage, existing.Marked = nil, time.Time{}
+		if err := r.rewrite(ctx, segment, existing); err != nil {
+			return existing.Manifest, err
+		}
+	}
+	return existing.Manifest, compareErr
 }
 
 // compareContent returns ErrConflict if src differs from the copy that m describes.
 func compareContent(m Manifest, src io.Reader) error {
-	if m.Form == SaveFile {
-		return nil
-	}
 	sum := countingHash{hash: sha256.New()}
 	if _, err := io.CopyBuffer(onlyWriter{&sum}, onlyReader{src}, make([]byte, blockSize)); err != nil {
 		return fmt.Errorf("reading the segment to compare it with the existing copy: %w", err)
@@ -454,7 +576,10 @@ func compareContent(m Manifest, src io.Reader) error {
 func (r *Repository) Verify(ctx context.Context, cp recovery.Copy) error {
 	m, err := r.manifestOf(ctx, cp)
 	if err == nil {
-		result := runWithPriority(!r.fullSpeed, func() error { return r.backend.Verify(ctx, m, !r.fullSpeed) })
+		err = r.usable(m)
+	}
+	if err == nil {
+		result := runWithPriority(!r.fullSpeed, func() error { return r.backend.Verify(ctx, m.Manifest, !r.fullSpeed) })
 		err = r.recordVerification(ctx, m, result)
 	}
 	if err != nil {
@@ -466,9 +591,12 @@ func (r *Repository) Verify(ctx context.Context, cp recovery.Copy) error {
 // Open implements [Store].
 func (r *Repository) Open(ctx context.Context, cp recovery.Copy) (io.ReadCloser, error) {
 	m, err := r.manifestOf(ctx, cp)
+	if err == nil {
+		err = r.usable(m)
+	}
 	var content io.ReadCloser
 	if err == nil {
-		content, err = r.backend.Open(ctx, m)
+		content, err = r.backend.Open(ctx, m.Manifest)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("store %s: opening %s: %w", r.name, cp.Segment, err)

@@ -3,6 +3,7 @@ package store
 import (
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -106,26 +107,45 @@ func (s safeFS) Remove(name string) error {
 	return s.files.Remove(name)
 }
 
-func (s safeFS) List(dir string) ([]string, error) {
-	if err := s.checkPath(dir); err != nil {
-		return nil, err
-	}
-	return s.files.List(dir)
-}
+func (s safeFS) List(dir string) ([]string, error) { return s.listFrom(dir, "") }
 
 // listFrom is like List, but omits the names before from, without the cost of sorting them.
 func (s safeFS) listFrom(dir, from string) ([]string, error) {
 	if err := s.checkPath(dir); err != nil {
 		return nil, err
 	}
-	f, err := os.Open(filepath.Join(s.root, dir))
+	return readNames(filepath.Join(s.root, dir), from)
+}
+
+// readNames returns the sorted names in a directory, except those before from.
+func readNames(path, from string) ([]string, error) {
+	// With the dot, opening fails instead of waiting if a pipe has replaced the directory.
+	f, err := os.Open(path + string(filepath.Separator) + ".")
 	if err != nil {
 		return nil, err
 	}
-	names, err := f.Readdirnames(0)
-	names = slices.DeleteFunc(names, func(name string) bool { return name < from })
-	slices.Sort(names)
-	return names, errors.Join(err, f.Close())
+	defer f.Close()
+	var names []string
+	var counter nameCounter
+	for {
+		batch, err := f.Readdirnames(1024)
+		if errors.Is(err, io.EOF) {
+			slices.Sort(names)
+			return names, nil
+		}
+		if err != nil {
+			return nil, err
+		}
+		for _, name := range batch {
+			if name < from {
+				continue
+			}
+			if err := counter.add(len(name)); err != nil {
+				return nil, err
+			}
+			names = append(names, name)
+		}
+	}
 }
 
 func (s safeFS) MkdirAll(dir string) error {

@@ -17,8 +17,8 @@ type storage interface {
 	// open opens a file for reading.
 	open(ctx context.Context, name string) (storedFile, error)
 	// list returns the sorted base names of the entries of dir, which is "." for the root,
-	// and an index for reading many of them. It omits the names that sort before from.
-	list(ctx context.Context, dir, from string) ([]string, index, error)
+	// and a listing for reading many of them. It omits the names that sort before from.
+	list(ctx context.Context, dir, from string) ([]string, listing, error)
 	// checkExists returns an error that describes the absence of a queue manager's
 	// directory or, if dir is empty, of all such directories. The error wraps ErrMissing.
 	// checkExists returns nil if it cannot tell, because list then fails too.
@@ -39,10 +39,17 @@ type index interface {
 	size(ctx context.Context, name string) (int64, error)
 }
 
+// listing is the index of one directory.
+type listing interface {
+	index
+	// prefetch announces the manifests that are read next.
+	prefetch(ctx context.Context, names []string) error
+}
+
 // lockedSegment changes the files of one segment.
 type lockedSegment interface {
-	// writeManifest writes m durably and reads it back.
-	writeManifest(ctx context.Context, m Manifest) error
+	// writeManifest writes the manifest durably and reads it back.
+	writeManifest(ctx context.Context, text []byte) error
 	// removeStale removes content that m, which has just been written, does not describe.
 	removeStale(ctx context.Context, m Manifest) error
 	// remove removes m and then its content. If it is interrupted, the next writer
@@ -76,17 +83,19 @@ func readManifestFile(ctx context.Context, s storage, name string) ([]byte, erro
 // loadManifest reads a manifest and checks that the file name matches the segment that
 // the manifest describes. Otherwise a manifest that was copied to another name would make
 // a different segment appear to be archived.
-func loadManifest(ctx context.Context, files index, name string) (Manifest, error) {
+//
+// It also returns the text that it has read, even with an error.
+func loadManifest(ctx context.Context, files index, name string, keys *Keys) (checkedManifest, []byte, error) {
 	text, err := files.readManifest(ctx, name)
 	if err != nil {
-		return Manifest{}, fmt.Errorf("reading %s: %w", name, err)
+		return checkedManifest{}, text, fmt.Errorf("reading %s: %w", shorten(name), err)
 	}
-	m, err := parseManifest(text)
+	m, err := parseManifest(text, keys)
 	if err != nil {
-		return Manifest{}, fmt.Errorf("%s: %w", name, err)
+		return checkedManifest{}, text, fmt.Errorf("%s: %w", shorten(name), err)
 	}
 	if wantName := m.identity().manifestPath(); wantName != name {
-		return Manifest{}, fmt.Errorf("%s: %w: its file name should be %s", name, ErrBadManifest, wantName)
+		return checkedManifest{}, text, fmt.Errorf("%s: %w: its file name should be %s", shorten(name), ErrBadManifest, wantName)
 	}
-	return m, nil
+	return m, text, nil
 }

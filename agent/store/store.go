@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"iter"
 	"time"
@@ -27,8 +28,9 @@ type Store interface {
 	Open(ctx context.Context, c recovery.Copy) (io.ReadCloser, error)
 	// List yields the copies of queueManager, or all copies if it is empty. It yields an
 	// error for each unreadable manifest and continues. A copy whose content is missing
-	// or known to be damaged is listed as unverified. So is a copy whose key is missing,
-	// and List then ends with an error wrapping ErrNoKey, which blocks deletion.
+	// or known to be damaged is listed as unverified. If the key of a copy is missing,
+	// List ends with an error wrapping ErrNoKey, which blocks deletion.
+	// Untrusted copies are left out, and one error wrapping ErrUntrusted stands for them.
 	List(ctx context.Context, queueManager string) iter.Seq2[recovery.Copy, error]
 	// Pruner returns the interface for pruning the store, or false if another
 	// product manages the retention of its copies. It is a method rather than a type
@@ -48,6 +50,33 @@ type Pruner interface {
 	Prune(ctx context.Context, c recovery.Copy, now time.Time) error
 	// GracePeriod returns how long a copy must stay marked before Prune removes it.
 	GracePeriod() time.Duration
+	// Versioning reports whether the store keeps what Prune removes.
+	Versioning(ctx context.Context) Versioning
+}
+
+// Versioning says whether a bucket keeps deleted objects as noncurrent versions.
+type Versioning string
+
+// The states of versioning.
+const (
+	Unversioned         Versioning = ""
+	VersioningEnabled   Versioning = "enabled"
+	VersioningSuspended Versioning = "suspended" // objects from before the suspension are kept
+	VersioningUnknown   Versioning = "unknown"
+)
+
+// Effect says what a removal does to the space in use. It is empty if the space is freed.
+func (v Versioning) Effect() string {
+	switch v {
+	case Unversioned:
+		return ""
+	case VersioningEnabled:
+		return "the bucket is versioned, so no space is freed until a lifecycle rule expires the noncurrent versions"
+	case VersioningSuspended:
+		return "the bucket was versioned, so space may not be freed until a lifecycle rule expires the noncurrent versions"
+	default:
+		return "space is freed only if the bucket is not versioned, which could not be read (s3:GetBucketVersioning)"
+	}
 }
 
 // Local is a store whose content is on a file system of this machine.
@@ -76,6 +105,12 @@ type Catalog interface {
 	CheckExists(ctx context.Context, queueManager string) error
 	// SetVerified records when a copy passed Verify.
 	SetVerified(ctx context.Context, c recovery.Copy, at time.Time) error
+	// Adopt verifies an unauthenticated copy and authenticates its manifest, unless the
+	// ledger contradicts it.
+	Adopt(ctx context.Context, c recovery.Copy) error
+	// AcceptUnauthenticated returns a view of the store that reads the copies that Adopt
+	// would accept. It authenticates none.
+	AcceptUnauthenticated() Catalog
 	// Documents returns the documents in the store.
 	Documents() *Documents
 }
@@ -192,6 +227,12 @@ var (
 	// ErrNoKey reports that a copy is encrypted to keys that are not configured. The copy
 	// is not damaged, so it is neither replaced nor pruned.
 	ErrNoKey = errors.New("the copy cannot be decrypted")
+	// ErrUntrusted is wrapped by the next two errors.
+	ErrUntrusted = errors.New("the copy is not trusted")
+	// ErrAltered reports a wrong HMAC, or a checksum that contradicts the ledger.
+	ErrAltered = fmt.Errorf("%w, because it was altered", ErrUntrusted)
+	// ErrUnauthenticated reports that neither a key nor the ledger confirms a copy in a store with a key.
+	ErrUnauthenticated = fmt.Errorf("%w, because no configured key authenticates it", ErrUntrusted)
 	// ErrConflict reports that the store has an intact copy of the same segment with
 	// different content.
 	ErrConflict = errors.New("the store has a copy of the same segment with different content")

@@ -83,6 +83,13 @@ CREATE TABLE used_store (
 	PRIMARY KEY (store, target)
 );
 
+CREATE TABLE checksum (
+	queue_manager TEXT COLLATE "C" NOT NULL,
+	segment       TEXT COLLATE "C" NOT NULL,
+	seq           BIGINT NOT NULL,
+	body          TEXT COLLATE "C" NOT NULL,
+	PRIMARY KEY (queue_manager, segment, seq, body)
+);
 CREATE TABLE open_intent (
 	id     BIGINT PRIMARY KEY,
 	target TEXT COLLATE "C" NOT NULL,

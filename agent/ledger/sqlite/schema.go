@@ -20,6 +20,7 @@ const Version = 9
 //     from the audit log.
 //   - latest_run: the last run of each task with each kind of result.
 //   - used_store: the stores to which each target has archived.
+//   - checksum: the checksum of each copy. A ledger of 0.1.0 gets it on first use.
 //   - verified: the audit log row after which incremental verification continues.
 //   - open_intent: actions that were about to be performed and have no final outcome yet,
 //     derived from the audit log.
@@ -119,6 +120,13 @@ CREATE TABLE used_store (
 	target        TEXT NOT NULL,
 	queue_manager TEXT NOT NULL,
 	PRIMARY KEY (store, target)
+) STRICT, WITHOUT ROWID;
+CREATE TABLE checksum (
+	queue_manager TEXT    NOT NULL,
+	segment       TEXT    NOT NULL,
+	seq           INTEGER NOT NULL, -- the audit log row with which it expires
+	body          TEXT    NOT NULL, -- JSON
+	PRIMARY KEY (queue_manager, segment, seq, body)
 ) STRICT, WITHOUT ROWID;
 
 CREATE TABLE open_intent (

@@ -12,6 +12,8 @@ import (
 	"github.com/mqhk/mqhk/agent/platform/multi"
 	"github.com/mqhk/mqhk/agent/platform/zos"
 	"github.com/mqhk/mqhk/core/mq"
+	observeibmi "github.com/mqhk/mqhk/core/observe/ibmi"
+	observemulti "github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -30,6 +32,14 @@ func For(target mq.Target) platform.Driver {
 		panic(fmt.Sprintf("no driver for the platform of target %s", target))
 	}
 	return driver
+}
+
+// SameLog is [platform.LogIdentity.SameLog] for a platform with stores, without a snapshot.
+func SameLog(p mq.Platform, a, b, segment string) (same, known bool) {
+	if p == mq.IBMi {
+		return observeibmi.SameManager(a, b)
+	}
+	return observemulti.SameLog(a, b, segment)
 }
 
 // Generations returns how many backups of the z/OS page sets must remain recoverable

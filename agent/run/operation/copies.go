@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"maps"
 	"slices"
 	"time"
@@ -19,7 +20,7 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// StoredCopies returns the target's copies in all stores. It skips what cannot be read,
+// StoredCopies returns the target's trusted copies in all stores. It skips what cannot be read,
 // because every observation of the target reports that.
 func (e Env) StoredCopies(ctx context.Context, target mq.Target) []store.Entry {
 	return e.CopiesFrom(ctx, target, "")
@@ -28,25 +29,41 @@ func (e Env) StoredCopies(ctx context.Context, target mq.Target) []store.Entry {
 // CopiesFrom is like StoredCopies, but leaves out the extents before the named one.
 func (e Env) CopiesFrom(ctx context.Context, target mq.Target, extent string) []store.Entry {
 	var entries []store.Entry
-	for _, name := range slices.Sorted(maps.Keys(e.Backends)) {
-		catalog, ok := e.Backends[name].(store.Catalog)
-		if !ok {
-			continue
-		}
-		for entry, err := range catalog.From(extent).Entries(ctx, target.ManagerName()) {
-			if err == nil {
-				entries = append(entries, entry)
-			}
+	for entry := range e.EntriesFrom(ctx, target, extent) {
+		if entry.IsTrusted {
+			entries = append(entries, entry)
 		}
 	}
 	return entries
 }
 
+// EntriesFrom is like CopiesFrom, but also yields the untrusted copies.
+func (e Env) EntriesFrom(ctx context.Context, target mq.Target, extent string) iter.Seq[store.Entry] {
+	return func(yield func(store.Entry) bool) {
+		for _, name := range slices.Sorted(maps.Keys(e.Backends)) {
+			catalog, ok := e.Backends[name].(store.Catalog)
+			if !ok {
+				continue
+			}
+			for entry, err := range catalog.From(extent).Entries(ctx, target.ManagerName()) {
+				if err == nil && !yield(entry) {
+					return
+				}
+			}
+		}
+	}
+}
+
 // MarkedButNeeded returns the copies that a prune has marked although snap requires them.
 func (e Env) MarkedButNeeded(ctx context.Context, target mq.Target, snap snapshot.Snapshot) []store.Entry {
 	return slices.DeleteFunc(e.CopiesFrom(ctx, target, snap.FirstCopy), func(entry store.Entry) bool {
-		return entry.DeleteAfter.IsZero() || !snap.NeedOf(entry.Copy).Required
+		return !IsMarkedButNeeded(entry, snap)
 	})
+}
+
+// IsMarkedButNeeded is the condition of [Env.MarkedButNeeded].
+func IsMarkedButNeeded(entry store.Entry, snap snapshot.Snapshot) bool {
+	return entry.IsTrusted && !entry.DeleteAfter.IsZero() && snap.NeedOf(entry.Copy).Required
 }
 
 // Unmark removes the mark of a prune from a copy, if it has one.

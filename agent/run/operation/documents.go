@@ -92,7 +92,7 @@ func (e Env) alternatesWithOtherLedger(ctx context.Context, documents *store.Doc
 }
 
 // maxReadBytes limits a version that is read into memory.
-const maxReadBytes = 256 << 20
+const maxReadBytes = 32 << 20
 
 // ReadDocument returns the newest version as a tar file, or nothing if there is none. It
 // writes nothing.

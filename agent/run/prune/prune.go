@@ -10,6 +10,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
@@ -67,6 +68,8 @@ type Decision struct {
 	Reason      string        `json:"reason"`
 	DeleteAfter time.Time     `json:"delete_after,omitzero"` // end of the grace period; zero for a copy that neither has nor gets a mark
 	Done        bool          `json:"done"`                  // the store was changed
+	// Versioning is set for a deletion that may free no space.
+	Versioning store.Versioning `json:"versioning,omitempty"`
 
 	end   recovery.Position
 	store store.Pruner
@@ -183,6 +186,7 @@ func (p *Options) decide(ctx context.Context, now time.Time) ([]Decision, error)
 		if !ok || p.Store != "" && p.Store != name {
 			continue
 		}
+		versioning := sync.OnceValue(func() store.Versioning { return backend.Versioning(ctx) })
 		for entry, err := range backend.Entries(ctx, p.Target.ManagerName()) {
 			if err != nil {
 				return nil, err
@@ -190,6 +194,9 @@ func (p *Options) decide(ctx context.Context, now time.Time) ([]Decision, error)
 			d := decideCopy(backend, entry, snap.NeedOf(entry.Copy), now)
 			if wasUnmarked[entry.Copy] {
 				d.Step, d.Done = Unmark, true
+			}
+			if d.Step == Delete {
+				d.Versioning = versioning()
 			}
 			all = append(all, d)
 		}
@@ -205,11 +212,13 @@ func decideCopy(backend store.Pruner, entry store.Entry, need snapshot.Need, now
 	d := Decision{Copy: entry.Copy, Step: Keep, Reason: need.Reason, DeleteAfter: entry.DeleteAfter, end: need.End, store: backend}
 	isMarked := !entry.DeleteAfter.IsZero()
 	switch {
-	case need.Required && isMarked:
+	case need.Required && isMarked && entry.IsTrusted:
 		d.Step = Unmark
 	case entry.Problem != nil:
 		d.Reason = fmt.Sprintf("it is not verified and is kept for inspection: %v", entry.Problem)
 	case !need.Obsolete:
+	case entry.Unauthenticated:
+		d.Reason = "it is not authenticated; " + store.AdoptionAdvice(entry.Copy.Store)
 	case entry.Manifest.IsDue(backend.GracePeriod(), now):
 		d.Step = Delete
 	case isMarked:
@@ -290,6 +299,9 @@ func (p *Options) finishRecord(decisions []Decision, err error) {
 	for i, d := range slices.DeleteFunc(slices.Clone(decisions), func(d Decision) bool { return d.Step != Delete }) {
 		action := &rec.Targets[0].Actions[i]
 		action.Outcome, action.Evidence = sdk.Done, "deleted from store "+d.Copy.Store
+		if d.Versioning != store.Unversioned {
+			action.Evidence += "; " + d.Versioning.Effect()
+		}
 		if !d.Done {
 			action.Outcome, action.Evidence = sdk.Skipped, "not deleted"
 		}

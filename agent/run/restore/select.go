@@ -60,6 +60,9 @@ func listStored(ctx context.Context, stores map[string]store.Store, onlyStore, q
 		for c, err := range s.List(ctx, queueManager) {
 			switch {
 			case err != nil:
+				if errors.Is(err, store.ErrUnauthenticated) {
+					err = fmt.Errorf("%w; with only the recovery key, restore with --unauthenticated", err)
+				}
 				warnings.Add("cannot read a stored copy", err, "store", name)
 				if storeErr == nil && !errors.Is(err, store.ErrBadManifest) {
 					storeErr = err

@@ -46,6 +46,8 @@ type Config struct {
 	Timeout time.Duration
 	// Rate limits how fast segments are read, in bytes per second. Zero means no limit.
 	Rate int64
+	// Ledger, if not nil, records and compares the checksums of copies.
+	Ledger store.Ledger
 	// Now returns the current time. Nil means time.Now.
 	Now func() time.Time
 }
@@ -64,7 +66,7 @@ func New(config Config) (*store.Repository, error) {
 	config.Timeout = cmp.Or(max(config.Timeout, 0), DefaultTimeout)
 	return store.NewRepository(store.Config{
 		Name: config.Name, Path: config.Path, Backend: backend{config}, Sequential: true,
-		Rate: config.Rate, FullSpeed: true, Now: config.Now,
+		Rate: config.Rate, FullSpeed: true, Ledger: config.Ledger, Now: config.Now,
 	})
 }
 

@@ -132,8 +132,16 @@ func (b backend) start(ctx context.Context, name string, args []string, m store.
 		cancel()
 		return nil, fmt.Errorf("command %s: %w", name, err)
 	}
+	// A child that has left the process group survives the kill, and could keep the pipe open.
+	context.AfterFunc(cmdCtx, func() { _ = stdout.Close() })
 	p.stdout = stdout
-	p.wait = func() error { return b.wrapError(cmdCtx, name, cmd.Wait(), p.stderr) }
+	p.wait = func() error {
+		err := cmd.Wait()
+		if err == nil {
+			err = cmdCtx.Err()
+		}
+		return b.wrapError(cmdCtx, name, err, p.stderr)
+	}
 	return p, nil
 }
 

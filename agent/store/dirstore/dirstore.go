@@ -32,6 +32,8 @@ type Config struct {
 	Rate int64
 	// GracePeriod is how long a copy stays marked before it can be pruned.
 	GracePeriod time.Duration
+	// Ledger, if not nil, records and compares the checksums of copies.
+	Ledger store.Ledger
 	// Now returns the current time. Nil means time.Now.
 	Now func() time.Time
 }
@@ -50,7 +52,7 @@ func New(config Config) (*Store, error) {
 	var err error
 	s.Repository, err = store.NewRepository(store.Config{
 		Name: config.Name, Path: config.Path, Form: config.Form, Compress: config.Compress, Keys: config.Keys,
-		Rate: config.Rate, GracePeriod: config.GracePeriod, Now: config.Now, CheckLog: s.CheckLog,
+		Rate: config.Rate, GracePeriod: config.GracePeriod, Ledger: config.Ledger, Now: config.Now, CheckLog: s.CheckLog,
 	})
 	if err != nil {
 		return nil, err

@@ -61,7 +61,7 @@ func (b *bucket) List(ctx context.Context, prefix, after string) iter.Seq2[store
 		opts.StartAfter = opts.Prefix + after
 	}
 	return func(yield func(store.Object, error) bool) {
-		for info := range b.client.ListObjectsIter(ctx, b.config.Bucket, opts) {
+		for info := range b.client.ListObjectsIter(countPages(ctx), b.config.Bucket, opts) {
 			if info.Err != nil {
 				yield(store.Object{}, b.explain(ctx, info.Err))
 				return
@@ -108,6 +108,21 @@ func checksums(data []byte) (md5Base64, sha256Hex string) {
 
 func (b *bucket) Delete(ctx context.Context, key string) error {
 	return b.explain(ctx, b.client.RemoveObject(ctx, b.config.Bucket, b.config.Prefix+key, minio.RemoveObjectOptions{}))
+}
+
+func (b *bucket) Versioning(ctx context.Context) store.Versioning {
+	config, err := b.client.GetBucketVersioning(ctx, b.config.Bucket)
+	switch {
+	case minio.ToErrorResponse(err).StatusCode == http.StatusNotImplemented:
+		return store.Unversioned
+	case err != nil:
+		return store.VersioningUnknown
+	case config.Enabled():
+		return store.VersioningEnabled
+	case config.Suspended():
+		return store.VersioningSuspended
+	}
+	return store.Unversioned
 }
 
 // An upload holds one part in memory. S3 allows 10,000 parts, so a segment of more than 70

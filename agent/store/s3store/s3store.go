@@ -107,7 +107,7 @@ func NewBucket(config Config) (store.Bucket, error) {
 		return nil, err
 	}
 	client, err := minio.NewCore(endpoint.Host, &minio.Options{
-		Creds: newCredentials(config), Secure: endpoint.Scheme == "https", Region: config.Region, Transport: &outageTransport{next: transport},
+		Creds: newCredentials(config), Secure: endpoint.Scheme == "https", Region: config.Region, Transport: &outageTransport{next: limitTransport{transport, config.Timeout}},
 		MaxRetries: maxAttempts,
 	})
 	if err != nil {
@@ -152,6 +152,7 @@ func newTransport(config Config) (*http.Transport, error) {
 	return &http.Transport{
 		Proxy: http.ProxyFromEnvironment, TLSClientConfig: tlsConfig, DisableCompression: true,
 		MaxIdleConnsPerHost: 16, IdleConnTimeout: config.Timeout / 2,
+		MaxResponseHeaderBytes: maxHeaderBytes, TLSHandshakeTimeout: 2 * config.Timeout, ResponseHeaderTimeout: 2 * config.Timeout,
 		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
 			conn, err := dialer.DialContext(ctx, network, address)
 			if err != nil {

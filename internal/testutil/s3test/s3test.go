@@ -57,14 +57,15 @@ func Start(tb testing.TB) *Server {
 	tb.Cleanup(func() { _ = os.RemoveAll(root) })
 	s := &Server{Dir: filepath.Join(root, "data", Bucket)}
 	socket, metadata := filepath.Join(root, "socket"), filepath.Join(root, "metadata")
-	for _, dir := range []string{s.Dir, metadata} {
+	versions := filepath.Join(root, "versions")
+	for _, dir := range []string{s.Dir, metadata, versions} {
 		if err := os.MkdirAll(dir, 0o700); err != nil {
 			tb.Fatal(err)
 		}
 	}
 	var output bytes.Buffer
 	cmd := exec.CommandContext(tb.Context(), binary, "--quiet", "--keep-alive", "--port", socket, "--access", AccessKey, "--secret", SecretKey,
-		"posix", "--sidecar", metadata, filepath.Dir(s.Dir))
+		"posix", "--sidecar", metadata, "--versioning-dir", versions, filepath.Dir(s.Dir))
 	cmd.Stdout, cmd.Stderr = &output, &output
 	if err := cmd.Start(); err != nil {
 		tb.Fatal(err)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/prune"
 	"github.com/mqhk/mqhk/agent/run/restore"
 	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/internal/repeat"
@@ -21,8 +23,8 @@ import (
 )
 
 func (a *app) archiveCommand() *cobra.Command {
-	cmd := cliutil.Group("archive", "List, verify, restore and prune the copies in the stores")
-	cmd.AddCommand(a.archiveListCommand(), a.archiveVerifyCommand(), a.archiveRestoreCommand(), a.archivePruneCommand())
+	cmd := cliutil.Group("archive", "List, verify, restore, prune and adopt the copies in the stores")
+	cmd.AddCommand(a.archiveListCommand(), a.archiveVerifyCommand(), a.archiveRestoreCommand(), a.archivePruneCommand(), a.archiveAdoptCommand())
 	return cmd
 }
 
@@ -72,9 +74,9 @@ func (a *app) archiveVerifyCommand() *cobra.Command {
 results. A copy that does not match is marked as damaged. It no longer counts as
 a copy until it passes a later verification or the segment is saved again.
 
-The exit status is 3 if a copy is damaged, a store is missing, or no store has a
-copy that a recovery needs according to the last run. "mqhk status" then reports
-a failure until a later verification succeeds.
+The exit status is 3 if a copy is damaged or not trusted, a store is missing, or no
+store has a copy that a recovery needs according to the last run. "mqhk status"
+then reports a failure until a later verification succeeds.
 
 A store's directory is created with its first copy. If the ledger records no copy
 in a store, a missing directory is only a warning, unless --store names the store.`,
@@ -157,7 +159,7 @@ func copyRanges(copies []service.Copy, verbose bool) [][]service.Copy {
 	var ranges [][]service.Copy
 	for _, group := range groupUnless(verbose, copies, func(c service.Copy) [3]string { return [3]string{c.Store, c.QueueManager, c.Incarnation} }) {
 		ranges = append(ranges, repeat.Split(group, func(previous, c service.Copy) bool {
-			return repeat.Follows(copyName(previous), copyName(c)) && previous.DeleteAfter.Equal(c.DeleteAfter) &&
+			return repeat.Follows(copyName(previous), copyName(c)) && previous.DeleteAfter.Equal(c.DeleteAfter) && previous.Unauthenticated == c.Unauthenticated &&
 				repeat.Pattern(previous.Problem) == repeat.Pattern(c.Problem)
 		})...)
 	}
@@ -194,6 +196,8 @@ func copyState(c service.Copy) cliutil.Status {
 	switch {
 	case c.Problem != "":
 		return cliutil.Bad("NOT VERIFIED")
+	case c.Unauthenticated:
+		return cliutil.Warning("verified; not adopted")
 	case !c.DeleteAfter.IsZero():
 		return cliutil.Warning("marked; " + deletableFrom(c.DeleteAfter))
 	}
@@ -213,7 +217,8 @@ func writeDocuments(out *cliutil.Text, list service.CopyList, verbose bool) {
 	table.Row("STORE", "TARGET", "QMID", "DOCUMENT", "VERSIONS", "CREATED (UTC)", "SIZE", "STATE")
 	for _, versions := range repeat.Split(list.Documents, func(previous, c service.Copy) bool {
 		return !verbose && c.Store == previous.Store && c.Document.DocumentID == previous.Document.DocumentID &&
-			c.Document.Version == previous.Document.Version+1 && c.Problem == previous.Problem && c.DeleteAfter.Equal(previous.DeleteAfter)
+			c.Document.Version == previous.Document.Version+1 && c.Problem == previous.Problem &&
+			c.Unauthenticated == previous.Unauthenticated && c.DeleteAfter.Equal(previous.DeleteAfter)
 	}) {
 		c, numbers := versions[len(versions)-1], repeat.Range(versions, func(c service.Copy) string { return strconv.Itoa(c.Document.Version) })
 		table.Row(c.Store, c.Document.Target, cmp.Or(c.Document.QMID, "-"), c.Document.Name, numbers,
@@ -297,11 +302,16 @@ func writePruneDecisions(out *cliutil.Text, rows []prune.Decision, applied, verb
 	}
 	var freedBytes int64
 	var marked, deleted int
+	versioning := make(map[string]store.Versioning) // by store
 	for _, row := range rows {
 		switch happens := row.Done || !applied; {
 		case row.Step == prune.Delete && happens:
 			deleted++
-			freedBytes += row.Copy.Bytes
+			if row.Versioning == store.Unversioned {
+				freedBytes += row.Copy.Bytes
+			} else {
+				versioning[row.Copy.Store] = row.Versioning
+			}
 		case row.Step == prune.Mark && happens, row.Step == prune.Wait, row.Step == prune.Delete:
 			marked++
 		}
@@ -326,7 +336,14 @@ func writePruneDecisions(out *cliutil.Text, rows []prune.Decision, applied, verb
 	if !applied {
 		format = "%s would be kept, %d marked and %d deleted (%s)\n"
 	}
-	out.Printf(format, humanize.Count(len(rows)-marked-deleted, "copy"), marked, deleted, humanize.Bytes(freedBytes))
+	size := humanize.Bytes(freedBytes)
+	if len(versioning) > 0 {
+		size += " known to be freed"
+	}
+	out.Printf(format, humanize.Count(len(rows)-marked-deleted, "copy"), marked, deleted, size)
+	for _, name := range slices.Sorted(maps.Keys(versioning)) {
+		out.Printf("store %s: %s; see docs/stores.md#protect-against-ransomware\n", name, versioning[name].Effect())
+	}
 }
 
 func (a *app) archiveRestoreCommand() *cobra.Command {
@@ -381,6 +398,7 @@ nor the ledger. No file is overwritten, and nothing is sent to the queue manager
 	cmd.Flags().StringVar(&request.Until, "until", "", "hold the restored segments at most until `TIME`, such as 7d or 2026-06-04T12:00:00+02:00 (default 7d; 12h with --for media while the queue manager runs)")
 	cmd.Flags().StringVar(&request.Document, "document", "", "restore the files of the document `NAME[@VERSION]` (default version: the newest)")
 	cmd.Flags().StringVar(&request.To, "to", "", "write the files of the document to the local directory `DIR`")
+	cmd.Flags().BoolVar(&request.Unauthenticated, "unauthenticated", false, "also use copies that neither a key nor the ledger confirms, as when only the recovery key is left")
 	cmd.Flags().BoolVar(&request.DryRun, "dry-run", false, "print the commands without changing anything")
 	return cmd
 }

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -11,7 +12,7 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/s3test"
 )
 
-// TestS3Store runs testdata/s3.txtar against a real S3 server.
+// TestS3Store runs its scripts against a real S3 server.
 func TestS3Store(t *testing.T) {
 	server := s3test.Start(t)
 	faults := map[string]s3test.Fault{"cut-uploads": {AfterSent: 4 << 10}, "repair": {}}
@@ -26,8 +27,11 @@ func TestS3Store(t *testing.T) {
 		server.SetFault(faults[args[0]])
 	}
 	testscript.RunT(sequentialT{t}, testscript.Params{
-		Files: []string{"testdata/s3.txtar"},
-		Cmds:  map[string]func(*testscript.TestScript, bool, []string){"mqhk": cmdMqhk, "exits": cmdExits, "damage": cmdDamage, "edit": cmdEdit, "s3": cmdS3},
+		Files: []string{"testdata/s3.txtar", "testdata/s3_locked.txtar"},
+		Cmds: map[string]func(*testscript.TestScript, bool, []string){
+			"mqhk": cmdMqhk, "exits": cmdExits, "damage": cmdDamage, "edit": cmdEdit, "s3": cmdS3,
+			"noimages": cmdNoImages, "locked": lockedCommand(t, server),
+		},
 		Setup: func(env *testscript.Env) error {
 			for _, name := range []string{"GOGC", envSelfHash} {
 				env.Setenv(name, os.Getenv(name))
@@ -49,4 +53,42 @@ func TestS3Store(t *testing.T) {
 			return nil
 		},
 	})
+}
+
+// lockedCommand creates the bucket "locked", and returns its script command. "locked remember"
+// notes the current version of each object, "locked attack" tries to destroy those, and
+// "locked download DIR" fetches them.
+func lockedCommand(t *testing.T, server *s3test.Server) func(*testscript.TestScript, bool, []string) {
+	t.Helper()
+	ctx := t.Context()
+	bucket, err := server.NewLockedBucket(ctx, "locked")
+	if err != nil {
+		t.Fatal(err)
+	}
+	server.TakeRequests()
+	versions := map[string]string{}
+	return func(ts *testscript.TestScript, _ bool, args []string) {
+		switch args[0] {
+		case "remember":
+			clear(versions)
+			for object := range bucket.Versions(ctx) {
+				ts.Check(object.Err)
+				if object.IsLatest && !object.IsDeleteMarker {
+					versions[object.Key] = object.VersionID
+				}
+			}
+		case "attack":
+			for key, version := range versions {
+				ts.Check(bucket.Overwrite(ctx, key))
+				ts.Check(bucket.Delete(ctx, key, ""))
+				if bucket.Delete(ctx, key, version) == nil {
+					ts.Fatalf("a locked version of %s was deleted", key)
+				}
+			}
+		default:
+			for key, version := range versions {
+				ts.Check(bucket.Download(ctx, key, version, filepath.Join(ts.MkAbs(args[1]), key)))
+			}
+		}
+	}
 }

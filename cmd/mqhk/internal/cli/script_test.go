@@ -28,7 +28,7 @@ func TestScripts(t *testing.T) {
 	}
 	params.Cmds = map[string]func(*testscript.TestScript, bool, []string){
 		"mqhk": cmdMqhk, "exits": cmdExits, "damage": cmdDamage, "machine": cmdMachine, "edit": cmdEdit,
-		"capture": cmdCapture, "put": cmdPut, "noimages": cmdNoImages,
+		"capture": cmdCapture, "put": cmdPut, "noimages": cmdNoImages, "forge": cmdForge,
 	}
 	params.Condition = func(name string) (bool, error) {
 		switch name {

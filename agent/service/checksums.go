@@ -1,0 +1,103 @@
+package service
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/platform/drivers"
+	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/mq"
+)
+
+// storeLedger implements [store.Ledger] with the ledger of a session, which is attached after the
+// stores are made, or never.
+type storeLedger struct {
+	session    *Session
+	isOptional bool // a ledger that fails counts as none
+	hasFailed  atomic.Bool
+}
+
+func (s *storeLedger) Record(ctx context.Context, storeName string, m store.Manifest) error {
+	l := s.session.state.Ledger
+	if l == nil {
+		return nil
+	}
+	return l.RecordChecksum(ctx, m.QueueManager, checksumOf(storeName, m))
+}
+
+func checksumOf(storeName string, m store.Manifest) ledger.Checksum {
+	return ledger.Checksum{
+		Store: storeName, Library: m.Library, Segment: m.Segment, Opened: m.Opened, Closed: m.Closed,
+		Incarnation: m.Incarnation, IsDocument: m.Document != nil, Bytes: m.Bytes, SHA256: m.SHA256,
+	}
+}
+
+func (s *storeLedger) Compare(ctx context.Context, storeName string, manifests []store.Manifest) ([]store.Comparison, error) {
+	results := make([]store.Comparison, len(manifests))
+	l := s.session.state.Ledger
+	if l == nil || s.hasFailed.Load() {
+		return results, nil
+	}
+	names := make([]string, len(manifests))
+	for i, m := range manifests {
+		names[i] = m.Segment
+	}
+	recorded, err := l.Checksums(ctx, manifests[0].QueueManager, names)
+	if err != nil {
+		// A slow store must not be able to switch the comparison off.
+		if !s.isOptional || ctx.Err() != nil {
+			return nil, err
+		}
+		s.hasFailed.Store(true)
+		s.session.Log.Warn("copies are not compared with the ledger's checksums", "err", err)
+	}
+	for i, m := range manifests {
+		results[i] = compareChecksum(checksumOf(storeName, m), recorded[m.Segment])
+	}
+	return results, nil
+}
+
+// compareChecksum compares what a manifest claims with the records of that name, oldest first.
+// Only a record of this very copy confirms it. The record of any copy that it could pass for
+// contradicts it, because a forger chooses the fields of a manifest too.
+func compareChecksum(claim ledger.Checksum, recorded []ledger.Checksum) store.Comparison {
+	if slices.Contains(recorded, claim) {
+		return store.Confirmed
+	}
+	for _, r := range slices.Backward(recorded) {
+		same, known := couldPassFor(claim, r)
+		switch {
+		case !same:
+		case r.SHA256 != claim.SHA256 || r.Bytes != claim.Bytes:
+			return store.Contradicted
+		case r.IsMigrated && known:
+			return store.Confirmed
+		}
+	}
+	return store.NotRecorded
+}
+
+// couldPassFor reports whether a restore could use the claimed copy in place of the recorded one,
+// and whether they are known to be of the same segment. Names alone do not tell: they are
+// reused, and other queue managers of the same name may share the store.
+func couldPassFor(claim, r ledger.Checksum) (same, known bool) {
+	switch {
+	case r.IsDocument || claim.IsDocument:
+		return r.Store == claim.Store && r.Incarnation == claim.Incarnation, true
+	case r.Library == "":
+		same, known = drivers.SameLog(mq.Multiplatforms, r.Incarnation, claim.Incarnation, r.Segment)
+		return same, known || r.Incarnation == ""
+	}
+	same, _ = drivers.SameLog(mq.IBMi, r.Incarnation, claim.Incarnation, r.Segment)
+	if !same || r.Library != claim.Library || r.Store != claim.Store { // each store has its own save file
+		return false, true
+	}
+	seconds := func(text string) int64 { return mq.TimestampOrZero(text).Unix() }
+	sameStart := seconds(r.Opened) == seconds(claim.Opened)
+	sameEnd := seconds(r.Closed) == seconds(claim.Closed)
+	overlaps := seconds(r.Opened) < seconds(claim.Closed) && seconds(claim.Opened) < seconds(r.Closed)
+	// A migrated record has no QMID, and the receivers of another system overlap too.
+	return sameStart || sameEnd || overlaps && !r.IsMigrated, sameStart && sameEnd
+}
