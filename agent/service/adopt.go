@@ -8,6 +8,7 @@ import (
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/internal/progress"
 	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/policies"
 )
 
 // Adoption is the result of [Service.AdoptCopies].
@@ -93,10 +94,24 @@ func (s *Session) warnOfUnauthenticated(list CopyList) {
 	}
 }
 
-// acceptUnauthenticated lets a restore use the copies that an adoption would accept.
-func (s *Session) acceptUnauthenticated() {
-	s.Log.Warn("copies are not authenticated; anyone who can write to a store may have forged them")
-	for _, catalog := range s.catalogs("") {
-		s.state.Stores[catalog.Name()] = catalog.AcceptUnauthenticated()
+// acceptUnauthenticated lets a restore use the copies that an adoption would accept: on request,
+// and in the stores that have only a recovery key, which can authenticate nothing. The
+// configuration decides that, because a forger controls the manifests.
+func (s *Session) acceptUnauthenticated(isRequested bool) {
+	for _, block := range s.Config.Stores {
+		catalog, ok := s.state.Stores[block.Name].(store.Catalog)
+		if ok && (isRequested || hasOnlyRecoveryKey(block)) {
+			s.Log.Warn("copies that the ledger does not know are not authenticated; anyone who can write to the store may have forged them", "store", block.Name)
+			s.state.Stores[block.Name] = catalog.AcceptUnauthenticated()
+		}
 	}
+}
+
+func hasOnlyRecoveryKey(block policies.Store) bool {
+	settings, err := policies.DecodeConfig(block.Settings, storeSchemas()[block.Kind])
+	if err != nil {
+		return false
+	}
+	keys, err := parseKeys(block, settings)
+	return err == nil && keys.IsRecoveryOnly()
 }

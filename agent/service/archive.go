@@ -465,9 +465,7 @@ func (s *Service) Restore(ctx context.Context, r RestoreRequest) ([]restore.Resu
 		return nil, err
 	}
 	defer sess.close()
-	if r.Unauthenticated {
-		sess.acceptUnauthenticated()
-	}
+	sess.acceptUnauthenticated(r.Unauthenticated)
 	for _, text := range r.Segments {
 		segments, err := drivers.For(sess.target).ParseRange(text)
 		if err != nil {

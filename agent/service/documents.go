@@ -65,9 +65,7 @@ func (s *Service) RestoreDocument(ctx context.Context, r RestoreRequest) (Copy, 
 		return Copy{}, err
 	}
 	defer sess.close()
-	if r.Unauthenticated {
-		sess.acceptUnauthenticated()
-	}
+	sess.acceptUnauthenticated(r.Unauthenticated)
 	var list CopyList
 	sess.addDocuments(ctx, &list, r.Store)
 	for _, problem := range list.Problems {

@@ -16,11 +16,12 @@ import (
 
 // Keys are the age keys of a store. A nil *Keys encrypts nothing and decrypts nothing.
 type Keys struct {
-	identities   []age.Identity
-	identityKeys []string // the public key of each identity
-	macKeys      []macKey // derived from each identity
-	recipients   []age.Recipient
-	names        []string // the public key of each recipient
+	identities     []age.Identity
+	identityKeys   []string // the public key of each identity
+	macKeys        []macKey // derived from each identity
+	recipients     []age.Recipient
+	names          []string // the public key of each recipient
+	isRecoveryOnly bool
 }
 
 // ParseKeys parses the settings "encryption_identity", which holds one or more secret keys as written
@@ -58,6 +59,7 @@ func ParseKeys(identity string, recipients []string) (*Keys, error) {
 		k.identityKeys = append(k.identityKeys, public)
 		k.macKeys = append(k.macKeys, macKey{id: shortDigest(public), key: key})
 	}
+	k.isRecoveryOnly = !slices.ContainsFunc(k.identityKeys, func(key string) bool { return !slices.Contains(recipients, key) })
 	for i, name := range append([]string{k.identityKeys[0]}, recipients...) {
 		parsed, err := age.ParseRecipients(strings.NewReader(name))
 		if err != nil || len(parsed) != 1 || strings.ContainsAny(name, "\r\n") {
@@ -72,6 +74,10 @@ func ParseKeys(identity string, recipients []string) (*Keys, error) {
 	}
 	return k, nil
 }
+
+// IsRecoveryOnly reports whether every identity is also in "encryption_recipients", as when a
+// recovery key has replaced the lost identity. k may be nil.
+func (k *Keys) IsRecoveryOnly() bool { return k != nil && k.isRecoveryOnly }
 
 // PublicKeys returns the public keys of the identities, which can decrypt. k may be nil.
 func (k *Keys) PublicKeys() []string {
