@@ -18,7 +18,7 @@ type LogLocation struct {
 	Machine     string `json:"machine"`
 	Incarnation string `json:"incarnation"` // identifies the log and the queue manager's start
 	// Extents has, by name, when the current extent and the one before it were last written, in
-	// seconds since 1970. Not every host reports fractions.
+	// nanoseconds since 1970.
 	Extents map[string]int64 `json:"extents"`
 
 	AcceptedBy string   `json:"accepted_by,omitempty"` // set if an operator recorded the location
@@ -37,6 +37,11 @@ func (l *Ledger) LogLocation(ctx context.Context, target string) (LogLocation, e
 // LogLocationsAt returns the recorded locations that have the given real path.
 func (l *Ledger) LogLocationsAt(ctx context.Context, realPath string) ([]LogLocation, error) {
 	return l.readLocations(ctx, "real_path = ?", realPath)
+}
+
+// OtherLogLocations returns the recorded locations of all targets but one.
+func (l *Ledger) OtherLogLocations(ctx context.Context, target string) ([]LogLocation, error) {
+	return l.readLocations(ctx, "target <> ?", target)
 }
 
 func (l *Ledger) readLocations(ctx context.Context, condition, arg string) ([]LogLocation, error) {

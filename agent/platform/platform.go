@@ -138,6 +138,8 @@ type LogIdentity interface {
 	// SameLog reports whether the logs of two incarnations share the named segment. If
 	// there is no evidence either way, same is true and known is false.
 	SameLog(a, b, segment string) (same, known bool)
+	// SameManager is like SameLog for the queue manager, whose log may have diverged.
+	SameManager(a, b string) (same, known bool)
 	// ContinuesLog reports whether a later incarnation is known to describe the same log
 	// as an earlier one.
 	ContinuesLog(earlier, later string) bool
@@ -159,6 +161,9 @@ func (OpaqueIdentity) ContinuesLog(earlier, later string) bool { return earlier 
 
 // SameStart returns false, because the incarnations do not record restarts.
 func (OpaqueIdentity) SameStart(_, _ string) bool { return false }
+
+// SameManager implements [LogIdentity].
+func (OpaqueIdentity) SameManager(a, b string) (same, known bool) { return true, a == b }
 
 // RecoverySet describes the logs and backups from which a target is recovered at another
 // site.

@@ -61,9 +61,10 @@ type applier struct {
 
 	connectionFailures connectionFailures
 
-	responses   map[mq.Query]mq.Response // the content of this round's documents
-	undeletable map[fileGroup]bool       // of which a delete-file action could delete nothing
-	unsaved     map[string]bool          // the paths of the files that a document left out
+	responses     map[mq.Query]mq.Response // the content of this round's documents
+	retainedBytes int64                    // see retainResponses
+	undeletable   map[fileGroup]bool       // of which a delete-file action could delete nothing
+	unsaved       map[string]bool          // the paths of the files that a document left out
 
 	logged       map[[2]string]bool // the kinds and states of actions that were logged as warnings
 	archiveMeter *progress.Meter    // bytes archived; nil if progress is not shown
@@ -85,12 +86,13 @@ func (r *runner) newApplier(j job) *applier {
 // applyTarget applies the jobs of one target, one after another, and looks after its copies.
 func (r *runner) applyTarget(ctx context.Context, jobs []job, out []record.Target) {
 	target, shared := jobs[0].target, &targetState{}
+	var listErr error
 	if !jobs[0].onZOS() && slices.ContainsFunc(jobs, func(j job) bool { return !j.task.IsForFiles() }) {
 		var err error
 		if shared.started, err = r.Env().AgentTime(ctx, target); err != nil { // all copies then count as due
 			r.Log.Warn("cannot read the clock", "target", target.Name, "err", err)
 		}
-		shared.copies = r.Env().StoredCopies(ctx, target)
+		shared.copies, listErr = r.Env().ListCopies(ctx, target, "")
 		r.recheckDamagedCopies(ctx, shared.copies)
 	}
 	for _, i := range applyOrder(jobs) {
@@ -98,7 +100,12 @@ func (r *runner) applyTarget(ctx context.Context, jobs []job, out []record.Targe
 		out[i] = r.applyJob(leaseCtx, jobs[i], shared)
 		stop()
 	}
+	shared.invalidate() // frees the responses
 	findings := r.verifyNeededCopies(ctx, target, shared)
+	if listErr != nil {
+		f := finding.ForTarget(target.Name, finding.StoreUnusable, "copies can be neither verified nor pruned: %v", listErr)
+		findings = append(findings, f.WithRemedy("Move old files out of that directory; see docs/stores.md#limits."))
+	}
 	hasLog := slices.ContainsFunc(out, func(t record.Target) bool { return !t.NoLog })
 	for i, j := range jobs {
 		if len(findings) > 0 && (!out[i].NoLog || !hasLog) {
@@ -111,6 +118,7 @@ func (r *runner) applyTarget(ctx context.Context, jobs []job, out []record.Targe
 // permits.
 func (r *runner) applyJob(ctx context.Context, j job, shared *targetState) record.Target {
 	a := r.newApplier(j)
+	defer a.releaseResponses()
 	a.shared = shared
 	a.job.earlier = &shared.removals
 	rec, err := a.apply(ctx)
@@ -262,9 +270,13 @@ func (a *applier) planFirstRun(ctx context.Context) (record.Target, error) {
 
 // plan makes the plan for one round.
 func (a *applier) plan(ctx context.Context) (planned jobPlan, err error) {
+	a.releaseResponses()
 	err = a.Env().Observe(ctx, a.job.target, func(cache *querycache.Cache) (err error) {
 		planned, err = a.planJob(ctx, a.job, a.shared.queryCache(cache.Source()))
-		return err
+		if err != nil {
+			return err
+		}
+		return a.retainResponses(ctx, planned.responses)
 	})
 	planned.plan.Decision = recovery.Decision{} // it is large, and the record has its verdicts
 	if planned.snapshot.Locate != nil {
@@ -363,6 +375,14 @@ func (a *applier) prepareRound(ctx context.Context, planned *jobPlan, actions []
 		}
 		if stop := a.guard.checkPlan(actions); stop != nil {
 			return stop
+		}
+		// A parallel run may have found the same directory since this one planned.
+		misplaced, err := a.Env().CheckLocation(ctx, a.job.target, a.guard.snapshot)
+		if err != nil {
+			return err
+		}
+		if len(misplaced) > 0 {
+			return &StopError{misplaced[0]}
 		}
 	}
 	if a.round == 1 && !a.job.isOnlyForFiles() {

@@ -29,7 +29,10 @@ func (r *runner) checkCopies(ctx context.Context, j job, snap snapshot.Snapshot)
 	}
 	var marked []store.Entry
 	var findings []finding.Finding
-	for entry := range r.Env().EntriesFrom(ctx, j.target, snap.FirstCopy) {
+	for entry, err := range r.Env().EntriesFrom(ctx, j.target, snap.FirstCopy) {
+		if err != nil { // the plan reports it
+			continue
+		}
 		if operation.IsMarkedButNeeded(entry, snap) {
 			marked = append(marked, entry)
 		}

@@ -95,12 +95,18 @@ func (s *Session) warnOfUnauthenticated(list CopyList) {
 }
 
 // acceptUnauthenticated lets a restore use the copies that an adoption would accept: on request,
-// and in the stores that have only a recovery key, which can authenticate nothing. The
-// configuration decides that, because a forger controls the manifests.
-func (s *Session) acceptUnauthenticated(isRequested bool) {
+// or if nothing could confirm a copy, because the store has only a recovery key and the ledger
+// does not know the target. The manifests have no say in that, because a forger controls them.
+func (s *Session) acceptUnauthenticated(ctx context.Context, target string, isRequested bool) {
+	isKnown := false
+	if s.state.Ledger == nil {
+		s.Log.Warn("without the ledger's checksums, a forged copy in a store without a key is not detected")
+	} else {
+		isKnown, _ = s.state.Ledger.HasObserved(ctx, target) // a damaged ledger confirms nothing
+	}
 	for _, block := range s.Config.Stores {
 		catalog, ok := s.state.Stores[block.Name].(store.Catalog)
-		if ok && (isRequested || hasOnlyRecoveryKey(block)) {
+		if ok && (isRequested || !isKnown && hasOnlyRecoveryKey(block)) {
 			s.Log.Warn("copies that the ledger does not know are not authenticated; anyone who can write to the store may have forged them", "store", block.Name)
 			s.state.Stores[block.Name] = catalog.AcceptUnauthenticated()
 		}

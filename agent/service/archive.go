@@ -302,8 +302,15 @@ func (s *Session) checkNeededCopies(ctx context.Context, target mq.Target) error
 	if all.Damaged {
 		return nil // reported when that store is verified
 	}
+	log, err := s.state.Ledger.LogLocation(ctx, target.Name)
+	if err != nil {
+		return err
+	}
 	for _, c := range all.Copies {
-		delete(missing, c.ID().String())
+		// The extents of an earlier queue manager of this name do not count.
+		if same, _ := drivers.SameLog(mq.Multiplatforms, log.Incarnation, c.Incarnation, c.Segment); same || log.Path == "" {
+			delete(missing, c.ID().String())
+		}
 	}
 	stillNeeded, err := neededCopies(ctx, s.state.Ledger, target.Name) // a prune may have run meanwhile
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(missing)), func(name string) bool { return !stillNeeded[name] })
@@ -465,7 +472,6 @@ func (s *Service) Restore(ctx context.Context, r RestoreRequest) ([]restore.Resu
 		return nil, err
 	}
 	defer sess.close()
-	sess.acceptUnauthenticated(r.Unauthenticated)
 	for _, text := range r.Segments {
 		segments, err := drivers.For(sess.target).ParseRange(text)
 		if err != nil {
@@ -492,6 +498,7 @@ func (s *Service) Restore(ctx context.Context, r RestoreRequest) ([]restore.Resu
 	if options.LedgerErr != nil && !errors.Is(options.LedgerErr, ledger.ErrUnreachable) { // do not wait for a second timeout
 		sess.state.Ledger, _ = s.openLedgerReadOnly(ctx) // the restore warns with the first error
 	}
+	sess.acceptUnauthenticated(ctx, sess.target.Name, r.Unauthenticated)
 	options.Env, options.Target, options.OmittedStore = sess.RunOptions(mode).Env(), sess.target, sess.Config.OmittedStore
 	results, err := restore.Run(ctx, options)
 	if errors.Is(err, restore.ErrNoCopy) || errors.Is(err, restore.ErrNoRange) {

@@ -65,7 +65,7 @@ func (s *Service) RestoreDocument(ctx context.Context, r RestoreRequest) (Copy, 
 		return Copy{}, err
 	}
 	defer sess.close()
-	sess.acceptUnauthenticated(r.Unauthenticated)
+	sess.acceptUnauthenticated(ctx, path.Base(r.Target), r.Unauthenticated)
 	var list CopyList
 	sess.addDocuments(ctx, &list, r.Store)
 	for _, problem := range list.Problems {

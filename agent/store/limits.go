@@ -1,8 +1,6 @@
 package store
 
 import (
-	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
@@ -12,12 +10,12 @@ import (
 
 // Limits on one manifest and its content.
 const (
-	maxManifestBytes  = 1 << 20
-	maxManifestTokens = 4 * sdk.MaxDocumentFiles
-	maxErrorLen       = 600
-	maxContentBytes   = 2 << 40 // a journal receiver has at most 1 TB
-	maxExtentBytes    = 1 << 30 // MQ allows 65,535 pages of 4 KiB
-	maxFrames         = maxContentBytes / frameBytes
+	maxManifestBytes    = 1 << 20
+	maxManifestElements = 4 * sdk.MaxDocumentFiles
+	maxErrorLen         = 600
+	maxContentBytes     = 2 << 40 // a journal receiver has at most 1 TB
+	maxExtentBytes      = 1 << 30 // MQ allows 65,535 pages of 4 KiB
+	maxFrames           = maxContentBytes / frameBytes
 )
 
 // Limits on the listing of one directory.
@@ -37,7 +35,8 @@ const (
 const removeForeignAdvice = "move out what mqhk did not write or no recovery needs; see docs/stores.md#limits"
 
 var (
-	errTooManyNames = errors.New("the directory has too many files; " + removeForeignAdvice)
+	// ErrTooManyFiles reports that a directory of a store cannot be listed in bounded memory.
+	ErrTooManyFiles = errors.New("the directory has too many files; " + removeForeignAdvice)
 	errTooManyLarge = fmt.Errorf("%w: the directory has too many large manifests; %s", ErrBadManifest, removeForeignAdvice)
 )
 
@@ -48,7 +47,7 @@ func (c *nameCounter) add(size int) error {
 	c.names++
 	c.bytes += size
 	if c.names > maxNames || c.bytes > maxNameBytes {
-		return errTooManyNames
+		return ErrTooManyFiles
 	}
 	return nil
 }
@@ -61,21 +60,6 @@ func excessBytes(text []byte, m Manifest) int {
 		values += cap(m.Document.Files)
 	}
 	return max(0, len(text)+values*stringSize-usualManifestBytes)
-}
-
-// hasTooManyTokens detects long arrays, in which two bytes of JSON decode to a whole struct.
-func hasTooManyTokens(text []byte) bool {
-	if bytes.Count(text, []byte(",")) < maxManifestTokens {
-		return false
-	}
-	decoder := json.NewDecoder(bytes.NewReader(text))
-	decoder.UseNumber() // a number that is out of range must not end the count
-	for range maxManifestTokens {
-		if _, err := decoder.Token(); err != nil {
-			return false
-		}
-	}
-	return true
 }
 
 // checkSizes rejects sizes that would make a reader of the content use unbounded memory or time.

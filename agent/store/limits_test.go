@@ -77,7 +77,7 @@ func TestListingIsBounded(t *testing.T) {
 		entries int
 		want    error
 	}{
-		"endless listing":  {lyingBucket{count: -1}, 0, errTooManyNames},
+		"endless listing":  {lyingBucket{count: -1}, 0, ErrTooManyFiles},
 		"endless manifest": {lyingBucket{count: 2, content: func(Manifest) io.Reader { return endlessReader{} }}, 0, ErrBadManifest},
 		"large manifests":  {lyingBucket{count: 40, content: encoded(func(m *Manifest) { m.Origin = long })}, 35, errTooManyLarge},
 		"long errors":      {lyingBucket{count: 500, content: encoded(func(m *Manifest) { m.ContentID = long[:5000] })}, 1, ErrBadManifest},

@@ -14,6 +14,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/jsonlimit"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
@@ -236,11 +237,9 @@ func parseManifest(text []byte, keys *Keys) (checkedManifest, error) {
 		return damaged("checksum mismatch")
 	case !utf8.Valid(file.Manifest): // each invalid byte would decode to three
 		return damaged("invalid UTF-8")
-	case hasTooManyTokens(file.Manifest):
-		return damaged("too many values")
 	}
 	var m Manifest
-	if err := json.Unmarshal(file.Manifest, &m); err != nil {
+	if err := jsonlimit.Unmarshal(file.Manifest, &m, maxManifestElements); err != nil {
 		return damaged(err.Error())
 	}
 	if err := m.validate(); err != nil {

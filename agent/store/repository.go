@@ -182,10 +182,11 @@ func (r *Repository) From(extent string) Catalog {
 func (r *Repository) List(ctx context.Context, queueManager string) iter.Seq2[recovery.Copy, error] {
 	return func(yield func(recovery.Copy, error) bool) {
 		var keyErr, trustErr error
-		withoutKey := 0
+		var withoutKey, untrusted int
 		for entry, err := range r.Entries(ctx, queueManager) {
 			if errors.Is(entry.Problem, ErrUntrusted) {
-				trustErr = fmt.Errorf("store %s: %s: %w", r.name, entry.Copy.Segment, entry.Problem)
+				untrusted++
+				trustErr = fmt.Errorf("%s: %w", entry.Copy.Segment, entry.Problem)
 				continue
 			}
 			if errors.Is(entry.Problem, ErrNoKey) {
@@ -201,7 +202,10 @@ func (r *Repository) List(ctx context.Context, queueManager string) iter.Seq2[re
 				return
 			}
 		}
-		if trustErr != nil && !yield(recovery.Copy{}, trustErr) {
+		if untrusted > 1 {
+			trustErr = fmt.Errorf("%d copies are ignored, for example %w", untrusted, trustErr)
+		}
+		if trustErr != nil && !yield(recovery.Copy{}, fmt.Errorf("store %s: %w", r.name, trustErr)) {
 			return
 		}
 		if withoutKey > 1 {
@@ -254,7 +258,7 @@ func (r *Repository) yieldEntries(ctx context.Context, dir string, yield func(En
 	}
 	names = slices.DeleteFunc(names, func(name string) bool { return !strings.HasSuffix(name, manifestSuffix) })
 	if len(names) > maxNames/2 {
-		return fail(errTooManyNames)
+		return fail(ErrTooManyFiles)
 	}
 	reader := manifestReader{files: files, dir: dir, keys: r.keys}
 	for batch := range slices.Chunk(names, listBatch) {
@@ -445,7 +449,7 @@ func (r *Repository) SetVerified(ctx context.Context, cp recovery.Copy, at time.
 //
 // If an intact copy exists, Put compares content with that copy and returns the copy, or
 // ErrConflict if they differ. IBM i save files are not compared, because two saves of one
-// journal receiver are never identical. A damaged or altered copy is replaced.
+// journal receiver are never identical. A damaged copy is replaced.
 //
 // Truncated content is detected only if Metadata.Bytes is set.
 //
@@ -515,15 +519,19 @@ func (r *Repository) writeContent(ctx context.Context, m *Manifest, opts WriteOp
 }
 
 // findIntact returns the manifest of an existing, intact copy of the segment of wanted. It returns
-// nil if the copy is missing, damaged or altered and may be replaced. A manifest in an unsupported
+// nil if the copy is missing, damaged or forged and may be replaced. A manifest in an unsupported
 // format version and a missing key are errors, because the copy must not be overwritten.
 func (r *Repository) findIntact(ctx context.Context, wanted Manifest, lowPriority bool) (*checkedManifest, error) {
 	m, err := r.find(ctx, wanted.identity())
 	if err == nil {
 		err = r.usable(m)
 	}
-	// An unauthenticated copy may be the only good one, so it is compared instead of replaced.
-	if err == nil || errors.Is(err, ErrUnauthenticated) && wanted.Form == Plain && m.Form == Plain {
+	// An untrusted extent may be the only copy of another host's, so it is compared instead of
+	// replaced. Only a wrong HMAC proves that mqhk did not write it.
+	if errors.Is(err, ErrUntrusted) && m.mac != macWrong && wanted.Form == Plain && m.Form == Plain {
+		err = r.keys.check(m.Manifest)
+	}
+	if err == nil {
 		err = r.backend.Verify(ctx, m.Manifest, lowPriority)
 	}
 	switch {
@@ -545,7 +553,7 @@ func (r *Repository) reuse(ctx context.Context, segment lockedSegment, existing 
 	if isComparable {
 		compareErr = compareContent(existing.Manifest, src)
 	}
-	if isComparable && compareErr == nil && r.needsAdoption(existing) {
+	if isComparable && compareErr == nil && (r.needsAdoption(existing) || existing.ledger == Contradicted) {
 		m := wanted.withContentOf(existing.Manifest) // nothing else in the old manifest is proven
 		return m, r.commit(ctx, segment, m)
 	}

@@ -105,6 +105,8 @@ type Catalog interface {
 	CheckExists(ctx context.Context, queueManager string) error
 	// SetVerified records when a copy passed Verify.
 	SetVerified(ctx context.Context, c recovery.Copy, at time.Time) error
+	// HasKey reports whether the store encrypts and authenticates its copies.
+	HasKey() bool
 	// Adopt verifies an unauthenticated copy and authenticates its manifest, unless the
 	// ledger contradicts it.
 	Adopt(ctx context.Context, c recovery.Copy) error

@@ -133,6 +133,9 @@ func (r *Repository) rewrite(ctx context.Context, segment lockedSegment, m check
 	return segment.writeManifest(ctx, text)
 }
 
+// HasKey implements [Catalog].
+func (r *Repository) HasKey() bool { return r.keys != nil }
+
 // AcceptUnauthenticated implements [Catalog].
 func (r *Repository) AcceptUnauthenticated() Catalog {
 	view := *r

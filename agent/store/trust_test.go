@@ -165,6 +165,23 @@ func TestPutOverUnauthenticatedCopy(t *testing.T) {
 	}
 }
 
+// A clone has archived its own extent of that name elsewhere, so its ledger contradicts the copy.
+func TestPutKeepsAnotherHostsCopy(t *testing.T) {
+	secret, _ := newKey(t)
+	for _, keys := range []func(*Config){withKeys(t, ""), withKeys(t, secret)} {
+		shared := crashtest.New()
+		production := saveAs(t, newStoreOn(shared, keys), Plain, "ORDERS", "real")
+		ledger := memoryLedger{}
+		withLedger := func(config *Config) { config.Ledger = ledger }
+		saveAs(t, newStoreOn(crashtest.New(), keys, withLedger), Plain, "ORDERS", "clone")
+		_, err := newStoreOn(shared, keys, withLedger).Put(t.Context(), extent("S0000007.LOG"), Metadata{}, strings.NewReader("clone"))
+		assertErrorIs(t, err, ErrConflict)
+		if got, err := readCopy(production, onlyCopy(t, production)); err != nil || string(got) != "real" {
+			t.Errorf("read %q, %v", got, err)
+		}
+	}
+}
+
 func TestAdoptVerifiesAndUnmarks(t *testing.T) {
 	secret, _ := newKey(t)
 	files := crashtest.New()

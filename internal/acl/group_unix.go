@@ -4,6 +4,7 @@ package acl
 
 import (
 	"context"
+	"errors"
 	"os"
 	"os/exec"
 	"slices"
@@ -15,8 +16,10 @@ import (
 // group is an entry of the group database. Package os/user does not list members.
 type group struct {
 	id      int
-	name    string // empty if the database has no entry
+	name    string // empty if unknown
 	members []string
+	// isUnassigned is set if the group is known to have no entry, like the fsGroup of a pod.
+	isUnassigned bool
 }
 
 // account is the user of this process.
@@ -45,7 +48,7 @@ func (g group) isPrivateTo(a account) bool {
 		// MQ requires that the group can write /var/mqm, the user's home directory. Its
 		// members can run any program as that user anyway, with DEFINE SERVICE.
 		return true
-	case g.name == "", g.name == a.name, g.id == a.id: // the fsGroup of a pod has no name
+	case g.isUnassigned, g.name == a.name, g.id == a.id:
 		return !hasOthers
 	}
 	return false // the members that a directory service knows cannot all be listed
@@ -70,8 +73,12 @@ func lookupGroup(gid int) group {
 	// Without cgo, only getent can ask a directory service such as LDAP.
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
-	groups, _ = exec.CommandContext(ctx, "/usr/bin/getent", "group", strconv.Itoa(gid)).Output() // it fails if there is no entry
-	return parseGroup(gid, string(groups), string(users))
+	groups, err := exec.CommandContext(ctx, "/usr/bin/getent", "group", strconv.Itoa(gid)).Output()
+	g = parseGroup(gid, string(groups), string(users))
+	const exitNoEntry = 2
+	exitErr, hasExited := errors.AsType[*exec.ExitError](err)
+	g.isUnassigned = g.name == "" && (hasExited && exitErr.ExitCode() == exitNoEntry || isInPod())
+	return g
 }
 
 // parseGroup finds a group in the contents of /etc/group and /etc/passwd.

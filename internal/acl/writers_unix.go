@@ -33,10 +33,12 @@ func CheckWriters(path string) error {
 		lstat:          lstat,
 		self:           os.Geteuid(),
 		isPrivateGroup: isPrivateGroup,
-		isInPod:        os.Getenv("KUBERNETES_SERVICE_HOST") != "",
+		isInPod:        isInPod(),
 	}
 	return c.check(path)
 }
+
+func isInPod() bool { return os.Getenv("KUBERNETES_SERVICE_HOST") != "" }
 
 const (
 	groupWrite fs.FileMode = 0o020

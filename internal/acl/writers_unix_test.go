@@ -121,7 +121,7 @@ func TestSharedDirectories(t *testing.T) {
 func TestPrivateGroups(t *testing.T) {
 	const groups = "root:x:0:\nusers:x:100:\nmqm:x:900:ann\nann:x:1001:\nbob:x:1002:ann\ncyd:x:1003:\n"
 	const users = "root:x:0:0::/root:/bin/bash\nhalt:x:7:0::/sbin:/sbin/halt\nann:x:1000:1001::/:/bin/bash\ndev:x:1004:1003::/:/bin/sh\n"
-	ann := account{1000, "ann", []int{1001, 100, 900, 2000}}
+	ann := account{1000, "ann", []int{1001, 100, 900, 2000, 1500}}
 	for _, test := range []struct {
 		account account
 		gid     int
@@ -131,6 +131,7 @@ func TestPrivateGroups(t *testing.T) {
 		{ann, 0, true},
 		{ann, 2000, true}, // fsGroup
 		{ann, 2001, false},
+		{ann, 1500, false}, // the directory service does not respond
 		{ann, 100, false},
 		{ann, 900, false},
 		{account{900, "mqm", []int{900}}, 900, true},
@@ -138,7 +139,9 @@ func TestPrivateGroups(t *testing.T) {
 		{account{1003, "cyd", []int{1003}}, 1003, false},
 		{account{0, "root", []int{0}}, 1001, false},
 	} {
-		if got := parseGroup(test.gid, groups, users).isPrivateTo(test.account); got != test.want {
+		g := parseGroup(test.gid, groups, users)
+		g.isUnassigned = test.gid >= 2000
+		if got := g.isPrivateTo(test.account); got != test.want {
 			t.Errorf("%+v: got %t", test, got)
 		}
 	}

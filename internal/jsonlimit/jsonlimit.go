@@ -13,22 +13,23 @@ import (
 // Unmarshal is like [json.Unmarshal], but fails without decoding anything if the arrays in
 // text together have more than maxElements elements.
 func Unmarshal(text []byte, value any, maxElements int) error {
-	if json.Valid(text) && countElements(text) > maxElements {
+	mayHaveMore := bytes.Count(text, []byte(","))+bytes.Count(text, []byte("[")) > maxElements // much cheaper than decoding tokens
+	if mayHaveMore && json.Valid(text) && hasMoreElements(text, maxElements) {
 		return fmt.Errorf("its lists have more than %d entries", maxElements)
 	}
 	return json.Unmarshal(text, value) // it decodes nothing of an invalid text
 }
 
-// countElements returns the number of array elements in a valid text.
-func countElements(text []byte) int {
+// hasMoreElements counts the array elements in a valid text.
+func hasMoreElements(text []byte, limit int) bool {
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.UseNumber() // a number that is too large must not end the count
 	count := 0
 	var open []json.Token
-	for {
+	for count <= limit {
 		token, err := decoder.Token()
 		if err != nil {
-			return count
+			return false
 		}
 		if token == json.Delim(']') || token == json.Delim('}') {
 			open = open[:len(open)-1]
@@ -41,4 +42,5 @@ func countElements(text []byte) int {
 			open = append(open, token)
 		}
 	}
+	return true
 }

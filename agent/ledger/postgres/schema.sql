@@ -170,7 +170,7 @@ CREATE TABLE watch (
 	body   TEXT COLLATE "C" NOT NULL
 );
 CREATE TABLE log_location (
-	target    TEXT PRIMARY KEY,
-	real_path TEXT NOT NULL,
-	body      TEXT NOT NULL -- JSON
+	target    TEXT COLLATE "C" PRIMARY KEY,
+	real_path TEXT COLLATE "C" NOT NULL,
+	body      TEXT COLLATE "C" NOT NULL
 );

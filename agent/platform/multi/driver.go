@@ -132,6 +132,9 @@ func extentInfo(e multi.Extent, incarnation string) platform.SegmentInfo {
 	}
 }
 
+// SameManager implements [platform.LogIdentity].
+func (Driver) SameManager(a, b string) (same, known bool) { return multi.SameManager(a, b) }
+
 // SameLog implements [platform.LogIdentity].
 func (Driver) SameLog(a, b, segment string) (same, known bool) { return multi.SameLog(a, b, segment) }
 

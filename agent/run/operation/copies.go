@@ -28,25 +28,34 @@ func (e Env) StoredCopies(ctx context.Context, target mq.Target) []store.Entry {
 
 // CopiesFrom is like StoredCopies, but leaves out the extents before the named one.
 func (e Env) CopiesFrom(ctx context.Context, target mq.Target, extent string) []store.Entry {
-	var entries []store.Entry
-	for entry := range e.EntriesFrom(ctx, target, extent) {
+	entries, _ := e.ListCopies(ctx, target, extent)
+	return entries
+}
+
+// ListCopies is like CopiesFrom, and also returns any [store.ErrTooManyFiles]. A plan reports the
+// other errors, but may list too few copies to meet that one.
+func (e Env) ListCopies(ctx context.Context, target mq.Target, extent string) (entries []store.Entry, limitErr error) {
+	for entry, err := range e.EntriesFrom(ctx, target, extent) {
+		if errors.Is(err, store.ErrTooManyFiles) {
+			limitErr = err
+		}
 		if entry.IsTrusted {
 			entries = append(entries, entry)
 		}
 	}
-	return entries
+	return entries, limitErr
 }
 
-// EntriesFrom is like CopiesFrom, but also yields the untrusted copies.
-func (e Env) EntriesFrom(ctx context.Context, target mq.Target, extent string) iter.Seq[store.Entry] {
-	return func(yield func(store.Entry) bool) {
+// EntriesFrom is like CopiesFrom, but also yields the untrusted copies and the errors.
+func (e Env) EntriesFrom(ctx context.Context, target mq.Target, extent string) iter.Seq2[store.Entry, error] {
+	return func(yield func(store.Entry, error) bool) {
 		for _, name := range slices.Sorted(maps.Keys(e.Backends)) {
 			catalog, ok := e.Backends[name].(store.Catalog)
 			if !ok {
 				continue
 			}
 			for entry, err := range catalog.From(extent).Entries(ctx, target.ManagerName()) {
-				if err == nil && !yield(entry) {
+				if !yield(entry, err) {
 					return
 				}
 			}

@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/platform"
@@ -30,21 +31,30 @@ func (e Env) CheckLocation(ctx context.Context, target mq.Target, snap snapshot.
 	if err != nil {
 		return nil, err
 	}
-	problem := unexplainedMove(last, current, snap)
-	step := "If the log was not moved on purpose, correct the link or mount."
-	if problem == "" {
-		others, err := e.sharingTargets(ctx, current, snap.Identity)
-		if err != nil || len(others) == 0 {
-			return nil, err
-		}
-		problem = fmt.Sprintf("%s is also the log directory of %s", current.RealPath, strings.Join(others, " and "))
-		step = "Each target ignores the policies of the other. If that is not intended, correct the link, or remove one target from the configuration."
+	refuse := func(problem, step string) ([]finding.Finding, error) {
+		f := finding.ForTarget(target.Name, finding.LogNotIdentified, "%s", problem).About(current.Path)
+		return []finding.Finding{f.WithRemedy("%s Otherwise run `mqhk target accept %s`.", step, target.Name)}, nil
 	}
-	f := finding.ForTarget(target.Name, finding.LogNotIdentified, "%s", problem).About(current.Path)
-	return []finding.Finding{f.WithRemedy("%s Otherwise run `mqhk target accept %s`.", step, target.Name)}, nil
+	if move := unexplainedMove(last, current, snap); move != "" {
+		return refuse(move, "If the log was not moved on purpose, correct the link or mount.")
+	}
+	other, err := e.impersonatedTarget(ctx, last, current, snap.Identity)
+	if err != nil {
+		return nil, err
+	}
+	if other != "" {
+		return refuse(fmt.Sprintf("its QMID no longer tells it from %s, so it could add and prune that target's copies", other),
+			"Unless it was restored from a backup of "+other+", check the connection and the host.")
+	}
+	others, err := e.sharingTargets(ctx, current, snap.Identity)
+	if err != nil || len(others) == 0 {
+		return nil, err
+	}
+	return refuse(fmt.Sprintf("%s is also the log directory of %s", current.RealPath, strings.Join(others, " and ")),
+		"Each target ignores the policies of the other. If that is not intended, correct the link, or remove one target from the configuration.")
 }
 
-// RememberLocation records where the target's log is, unless it has moved without an
+// RememberLocation records where the target's log is, unless it has changed without an
 // explanation.
 func (e Env) RememberLocation(ctx context.Context, target mq.Target, snap snapshot.Snapshot) error {
 	if !e.hasLocation(target, snap) || snap.ResolveErr != nil {
@@ -59,6 +69,9 @@ func (e Env) RememberLocation(ctx context.Context, target mq.Target, snap snapsh
 	}
 	if reflect.DeepEqual(last, current) || unexplainedMove(last, current, snap) != "" {
 		return nil
+	}
+	if other, err := e.impersonatedTarget(ctx, last, current, snap.Identity); err != nil || other != "" {
+		return err
 	}
 	return e.Ledger.RecordLogLocation(ctx, current)
 }
@@ -126,11 +139,16 @@ func unexplainedMove(last, current ledger.LogLocation, snap snapshot.Snapshot) s
 		return ""
 	}
 	for id := range snap.Present {
-		if modified, ok := last.Extents[id.Name]; ok && modified == snap.Info(id).Modified.Unix() { // the storage was migrated online
+		if modified, ok := last.Extents[id.Name]; ok && isSameTime(time.Unix(0, modified), snap.Info(id).Modified) { // the storage was migrated online
 			return ""
 		}
 	}
 	return fmt.Sprintf("the log directory %s was replaced, or another was mounted there, while the queue manager was running", current.Path)
+}
+
+// isSameTime allows for a host or a file system that reports no fractions of a second.
+func isSameTime(a, b time.Time) bool {
+	return a.Equal(b) || a.Truncate(time.Second).Equal(b) || b.Truncate(time.Second).Equal(a)
 }
 
 // lastExtents returns the value of [ledger.LogLocation.Extents].
@@ -139,9 +157,27 @@ func lastExtents(snap snapshot.Snapshot) map[string]int64 {
 	current := slices.IndexFunc(segments, func(s recovery.Segment) bool { return s.State == recovery.Current })
 	modified := make(map[string]int64)
 	for _, s := range segments[max(0, current-1) : current+1] {
-		modified[s.ID.Name] = snap.Info(s.ID).Modified.Unix()
+		modified[s.ID.Name] = snap.Info(s.ID).Modified.UnixNano()
 	}
 	return modified
+}
+
+// impersonatedTarget returns a configured target for which this one can pass now, but could not
+// before, or "". Only the QMID keeps apart the copies of queue managers that have one name.
+func (e Env) impersonatedTarget(ctx context.Context, last, current ledger.LogLocation, identity platform.LogIdentity) (string, error) {
+	if last.Path == "" || last.Incarnation == current.Incarnation {
+		return "", nil
+	}
+	others, err := e.Ledger.OtherLogLocations(ctx, current.Target)
+	for _, other := range others {
+		_, isConfigured := e.Machines[other.Target]
+		passedBefore, _ := identity.SameManager(last.Incarnation, other.Incarnation)
+		passesNow, _ := identity.SameManager(current.Incarnation, other.Incarnation)
+		if isConfigured && passesNow && !passedBefore {
+			return other.Target, nil
+		}
+	}
+	return "", err
 }
 
 // sharingTargets returns the other configured targets that have the same directory, except
@@ -155,11 +191,22 @@ func (e Env) sharingTargets(ctx context.Context, own ledger.LogLocation, identit
 	for _, other := range candidates {
 		_, isConfigured := e.Machines[other.Target]
 		isAccepted := slices.Contains(own.SharedWith, other.Target) || slices.Contains(other.SharedWith, own.Target)
-		// Hosts from one image have equal paths and inodes. One host can have several names.
-		isSameHost := other.Machine == own.Machine || other.Incarnation == own.Incarnation && identity.SameStart(other.Incarnation, own.Incarnation)
-		if other.Target != own.Target && other.Inode == own.Inode && isSameHost && isConfigured && !isAccepted {
+		if other.Target != own.Target && isConfigured && !isAccepted && isSameDirectory(own, other, identity) {
 			names = append(names, other.Target)
 		}
 	}
 	return names, nil
+}
+
+// isSameDirectory compares two locations that have the same real path. Hosts and containers from
+// one image can have equal paths and inodes, and one host can have several names.
+func isSameDirectory(a, b ledger.LogLocation, identity platform.LogIdentity) bool {
+	isSameManager, _ := identity.SameManager(a.Incarnation, b.Incarnation)
+	switch {
+	case a.Inode != b.Inode:
+		return false
+	case a.Machine != b.Machine:
+		return isSameManager && identity.SameStart(a.Incarnation, b.Incarnation)
+	}
+	return isSameManager || a.Path != b.Path // two queue managers with one LogPath are in two containers
 }

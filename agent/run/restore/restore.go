@@ -192,6 +192,9 @@ func (r *restorer) selectSegments(ctx context.Context) (snapshot.Snapshot, []sto
 	// A store may also hold segments of other logs with the same names, for example from
 	// before the queue manager was re-created.
 	stored, listErr := listStored(ctx, r.Backends, r.Store, r.Target.ManagerName(), &r.warnings)
+	if errors.Is(listErr, store.ErrTooManyFiles) { // list only what a run lists before it deletes
+		stored, listErr = listStored(ctx, storesFrom(r.Backends, snap.FirstCopy), r.Store, r.Target.ManagerName(), &r.warnings)
+	}
 	storedOfAllLogs := sortStored(stored, snap)
 	restorable, err := restorableExtents(storedOfAllLogs, snap, r.Segments)
 	if err != nil {

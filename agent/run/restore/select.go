@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -38,7 +39,7 @@ var (
 // storedSegment is a segment with its copies, one from each store that has it.
 type storedSegment struct {
 	opened, closed mq.Timestamp    // when writing to the segment began and ended; zero for an extent
-	copies         []recovery.Copy // sorted by store name; never empty
+	copies         []recovery.Copy // by rank and name of the store; never empty
 	position       int             // position in the current chain, oldest first, from 1; 0 if the segment is not placed
 	byChecksum     bool            // the operator selected it as NAME@CHECKSUM, so it may belong to any log
 }
@@ -73,7 +74,9 @@ func listStored(ctx context.Context, stores map[string]store.Store, onlyStore, q
 		}
 	}
 	for _, copies := range found {
-		slices.SortFunc(copies, func(a, b recovery.Copy) int { return strings.Compare(a.Store, b.Store) })
+		slices.SortFunc(copies, func(a, b recovery.Copy) int {
+			return cmp.Or(cmp.Compare(rank(stores[a.Store]), rank(stores[b.Store])), strings.Compare(a.Store, b.Store))
+		})
 		opened, errOpened := mq.ParseTimestamp(copies[0].Opened)
 		closed, errClosed := mq.ParseTimestamp(copies[0].Closed)
 		if errOpened == nil && errClosed == nil { // otherwise the segment cannot be identified
@@ -81,6 +84,25 @@ func listStored(ctx context.Context, stores map[string]store.Store, onlyStore, q
 		}
 	}
 	return all, storeErr
+}
+
+// rank is lower for a store whose copies cannot be forged.
+func rank(s store.Store) int {
+	if catalog, ok := s.(store.Catalog); ok && catalog.HasKey() {
+		return 0
+	}
+	return 1
+}
+
+// storesFrom returns views of the stores without the extents before the named one.
+func storesFrom(stores map[string]store.Store, extent string) map[string]store.Store {
+	views := maps.Clone(stores)
+	for name, s := range stores {
+		if catalog, ok := s.(store.Catalog); ok {
+			views[name] = catalog.From(extent)
+		}
+	}
+	return views
 }
 
 // sortStored sets the position of each segment and sorts the segments, oldest first.

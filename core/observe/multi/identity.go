@@ -138,6 +138,11 @@ func SameLog(a, b, extent string) (same, known bool) {
 	return parseIdentity(a).sameLog(parseIdentity(b), number)
 }
 
+// SameManager is like [SameLog], but ignores timelines.
+func SameManager(a, b string) (same, known bool) {
+	return parseIdentity(a).sameManager(parseIdentity(b))
+}
+
 // ContinuesLog reports whether the incarnations from two observations are known to
 // describe the same log, with no sign that it went back in between.
 func ContinuesLog(earlier, later string) bool {
