@@ -151,6 +151,28 @@ func checkErrors(t *testing.T, want map[string][]string, diags Diagnostics) {
 	}
 }
 
+// TestMain runs the tests in a copy of this directory, because Load refuses the files of a
+// checkout that another user can change.
+func TestMain(m *testing.M) {
+	flag.Parse()
+	if *update || flag.Lookup("test.fuzz").Value.String() != "" { // these write to testdata
+		m.Run()
+		return
+	}
+	dir, err := os.MkdirTemp("", "policies")
+	if err != nil {
+		panic(err)
+	}
+	defer os.RemoveAll(dir)
+	if err := os.CopyFS(dir, os.DirFS(".")); err != nil {
+		panic(err)
+	}
+	if err := os.Chdir(dir); err != nil {
+		panic(err)
+	}
+	m.Run()
+}
+
 var update = flag.Bool("update", false, "update the golden files")
 
 // checkGolden compares got with a file in testdata.

@@ -165,6 +165,25 @@ func (a *account) close() {
 	_ = a.resize(0) // it shrinks
 }
 
+// Claim keeps the responses of one reader in the [Budget] after the reader is closed. The zero
+// value is ready for use. It is not safe for concurrent use.
+type Claim struct{ account *account }
+
+type claimKey struct{}
+
+// Attach returns the context with which to open the reader.
+func (c *Claim) Attach(ctx context.Context) context.Context {
+	return context.WithValue(ctx, claimKey{}, c)
+}
+
+// Release returns the memory, if any, to the budget.
+func (c *Claim) Release() {
+	if c.account != nil {
+		c.account.close()
+		c.account = nil
+	}
+}
+
 // Limit returns a dialer whose readers use the budget.
 func (b *Budget) Limit(dialer Dialer, target mq.Target) Dialer {
 	return limitedDialer{dialer, b, max(maxReaderBytes, len(target.Members)*memberBytes)}
@@ -181,10 +200,15 @@ func (d limitedDialer) Reader(ctx context.Context) (Reader, error) {
 	if err != nil {
 		return nil, shortenError(err)
 	}
-	return &limitedReader{
+	limited := &limitedReader{
 		source: reader, account: &account{budget: d.budget, limit: d.limit},
 		bodies: map[mq.Query][]byte{}, timeouts: map[responder][]error{},
-	}, nil
+	}
+	if claim, ok := ctx.Value(claimKey{}).(*Claim); ok && claim.account == nil {
+		claim.account = limited.account
+		limited.isClaimed = true
+	}
+	return limited, nil
 }
 
 // responder is a part of a target that can hang while the others work.
@@ -194,8 +218,9 @@ type responder struct {
 }
 
 type limitedReader struct {
-	source  Reader
-	account *account
+	source    Reader
+	isClaimed bool // a Claim closes the account
+	account   *account
 
 	mu       sync.Mutex
 	bodies   map[mq.Query][]byte // of the latest responses
@@ -203,7 +228,9 @@ type limitedReader struct {
 }
 
 func (r *limitedReader) Close() error {
-	r.account.close()
+	if !r.isClaimed {
+		r.account.close()
+	}
 	r.mu.Lock()
 	clear(r.bodies)
 	r.mu.Unlock()

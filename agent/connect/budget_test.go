@@ -135,3 +135,25 @@ func TestErrorsAreShort(t *testing.T) {
 		}
 	}
 }
+
+func TestClaimOutlivesItsReader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var budget connect.Budget
+		large := budget.Limit(printing("\n", 20*linesPerMiB), mq.Target{})
+		read := func(ctx context.Context) {
+			reader, _ := large.Reader(ctx)
+			defer reader.Close()
+			if _, err := reader.Query(ctx, display); err != nil {
+				t.Error(err)
+			}
+		}
+		var claim connect.Claim
+		read(claim.Attach(t.Context()))
+		start := time.Now()
+		time.AfterFunc(time.Minute, claim.Release)
+		read(t.Context())
+		if waited := time.Since(start); waited != time.Minute {
+			t.Errorf("the second reader waited for %s", waited)
+		}
+	})
+}

@@ -5,24 +5,30 @@ import (
 	"database/sql"
 	"encoding/json"
 	"fmt"
+	"time"
 
 	"github.com/mqhk/mqhk/agent/ledger/sqlite"
 )
 
 // LogLocation says where the extents of a Multiplatforms log really are.
 type LogLocation struct {
-	Target      string `json:"target"`
-	Path        string `json:"path"`      // as the queue manager reports it
-	RealPath    string `json:"real_path"` // without symbolic links
-	Inode       string `json:"inode"`
-	Machine     string `json:"machine"`
-	Incarnation string `json:"incarnation"` // identifies the log and the queue manager's start
-	// Extents has, by name, when the current extent and the one before it were last written, in
-	// nanoseconds since 1970.
-	Extents map[string]int64 `json:"extents"`
+	Target      string     `json:"target"`
+	Path        string     `json:"path"`      // as the queue manager reports it
+	RealPath    string     `json:"real_path"` // without symbolic links
+	Inode       string     `json:"inode"`
+	Machine     string     `json:"machine"`
+	Incarnation string     `json:"incarnation"` // identifies the log and the queue manager's start
+	Current     ExtentTime `json:"current"`
+	Previous    ExtentTime `json:"previous"` // the extent before Current
 
 	AcceptedBy string   `json:"accepted_by,omitempty"` // set if an operator recorded the location
 	SharedWith []string `json:"shared_with,omitempty"` // the targets that an operator has accepted in the same directory
+}
+
+// ExtentTime says when an extent was last written.
+type ExtentTime struct {
+	Name     string    `json:"name"`
+	Modified time.Time `json:"modified"` // in UTC
 }
 
 // LogLocation returns the recorded location of a target's log, or the zero value.

@@ -61,10 +61,10 @@ type applier struct {
 
 	connectionFailures connectionFailures
 
-	responses     map[mq.Query]mq.Response // the content of this round's documents
-	retainedBytes int64                    // see retainResponses
-	undeletable   map[fileGroup]bool       // of which a delete-file action could delete nothing
-	unsaved       map[string]bool          // the paths of the files that a document left out
+	responses      map[mq.Query]mq.Response // the content of this round's documents
+	responseMemory connect.Claim            // keeps them in the memory budget
+	undeletable    map[fileGroup]bool       // of which a delete-file action could delete nothing
+	unsaved        map[string]bool          // the paths of the files that a document left out
 
 	logged       map[[2]string]bool // the kinds and states of actions that were logged as warnings
 	archiveMeter *progress.Meter    // bytes archived; nil if progress is not shown
@@ -103,7 +103,7 @@ func (r *runner) applyTarget(ctx context.Context, jobs []job, out []record.Targe
 	shared.invalidate() // frees the responses
 	findings := r.verifyNeededCopies(ctx, target, shared)
 	if listErr != nil {
-		f := finding.ForTarget(target.Name, finding.StoreUnusable, "copies can be neither verified nor pruned: %v", listErr)
+		f := finding.ForTarget(target.Name, finding.NotChecked, "copies can be neither verified nor pruned: %v", listErr)
 		findings = append(findings, f.WithRemedy("Move old files out of that directory; see docs/stores.md#limits."))
 	}
 	hasLog := slices.ContainsFunc(out, func(t record.Target) bool { return !t.NoLog })
@@ -118,7 +118,7 @@ func (r *runner) applyTarget(ctx context.Context, jobs []job, out []record.Targe
 // permits.
 func (r *runner) applyJob(ctx context.Context, j job, shared *targetState) record.Target {
 	a := r.newApplier(j)
-	defer a.releaseResponses()
+	defer a.responseMemory.Release()
 	a.shared = shared
 	a.job.earlier = &shared.removals
 	rec, err := a.apply(ctx)
@@ -270,14 +270,14 @@ func (a *applier) planFirstRun(ctx context.Context) (record.Target, error) {
 
 // plan makes the plan for one round.
 func (a *applier) plan(ctx context.Context) (planned jobPlan, err error) {
-	a.releaseResponses()
-	err = a.Env().Observe(ctx, a.job.target, func(cache *querycache.Cache) (err error) {
+	a.responseMemory.Release()
+	err = a.Env().Observe(a.responseMemory.Attach(ctx), a.job.target, func(cache *querycache.Cache) (err error) {
 		planned, err = a.planJob(ctx, a.job, a.shared.queryCache(cache.Source()))
-		if err != nil {
-			return err
-		}
-		return a.retainResponses(ctx, planned.responses)
+		return err
 	})
+	if len(planned.responses) == 0 || !a.job.isOnlyForFiles() { // the next snapshot would wait for that memory
+		a.responseMemory.Release()
+	}
 	planned.plan.Decision = recovery.Decision{} // it is large, and the record has its verdicts
 	if planned.snapshot.Locate != nil {
 		a.shared.needed = neededCopies(a.shared.copies, planned.snapshot)

@@ -118,7 +118,13 @@ func (e Env) locations(ctx context.Context, target mq.Target, snap snapshot.Snap
 		Inode:       snap.RealDirectory.Inode,
 		Machine:     e.Machines[target.Name],
 		Incarnation: snap.Inventories[0].Incarnation,
-		Extents:     lastExtents(snap),
+	}
+	for _, s := range snap.Inventories[0].Segments {
+		if s.State == recovery.Current {
+			_, number, _ := mq.ParseExtent(s.ID.Name)
+			current.Current = extentTime(snap, s.ID.Name)
+			current.Previous = extentTime(snap, mq.ExtentName(number-1))
+		}
 	}
 	if last.RealPath == current.RealPath {
 		current.SharedWith = last.SharedWith
@@ -137,29 +143,36 @@ func unexplainedMove(last, current ledger.LogLocation, snap snapshot.Snapshot) s
 		return ""
 	case !snap.Identity.SameStart(last.Incarnation, current.Incarnation): // a failover, or a new disk
 		return ""
-	}
-	for id := range snap.Present {
-		if modified, ok := last.Extents[id.Name]; ok && isSameTime(time.Unix(0, modified), snap.Info(id).Modified) { // the storage was migrated online
-			return ""
-		}
+	case hasSameExtents(last, snap): // the storage was migrated online
+		return ""
 	}
 	return fmt.Sprintf("the log directory %s was replaced, or another was mounted there, while the queue manager was running", current.Path)
+}
+
+// hasSameExtents reports whether the files in snap continue those that were last seen.
+func hasSameExtents(last ledger.LogLocation, snap snapshot.Snapshot) bool {
+	current := extentTime(snap, last.Current.Name).Modified
+	previous := extentTime(snap, last.Previous.Name).Modified
+	switch {
+	case current.IsZero():
+		return false
+	case isSameTime(current, last.Current.Modified):
+		return true
+	case previous.IsZero(): // it has been deleted
+		return current.After(last.Current.Modified)
+	}
+	return isSameTime(previous, last.Previous.Modified)
+}
+
+// extentTime returns the zero time for an extent that is not in the directory.
+func extentTime(snap snapshot.Snapshot, name string) ledger.ExtentTime {
+	id := recovery.SegmentID{QueueManager: snap.Inventories[0].QueueManager, Name: name}
+	return ledger.ExtentTime{Name: name, Modified: snap.Info(id).Modified.UTC()}
 }
 
 // isSameTime allows for a host or a file system that reports no fractions of a second.
 func isSameTime(a, b time.Time) bool {
 	return a.Equal(b) || a.Truncate(time.Second).Equal(b) || b.Truncate(time.Second).Equal(a)
-}
-
-// lastExtents returns the value of [ledger.LogLocation.Extents].
-func lastExtents(snap snapshot.Snapshot) map[string]int64 {
-	segments := snap.Inventories[0].Segments
-	current := slices.IndexFunc(segments, func(s recovery.Segment) bool { return s.State == recovery.Current })
-	modified := make(map[string]int64)
-	for _, s := range segments[max(0, current-1) : current+1] {
-		modified[s.ID.Name] = snap.Info(s.ID).Modified.UnixNano()
-	}
-	return modified
 }
 
 // impersonatedTarget returns a configured target for which this one can pass now, but could not

@@ -43,7 +43,7 @@ func (t *test) readCompleted(ctx context.Context) (map[string]string, error) {
 		if f.Name >= p.current {
 			break
 		}
-		switch content, err := t.session.Files.ReadFile(ctx, mq.JoinPath(t.logDir, f.Name)); {
+		switch content, err := t.readFile(ctx, mq.JoinPath(t.logDir, f.Name)); {
 		case err != nil:
 			return nil, err
 		case f.Bytes != first.Bytes || f.Owner != first.Owner:
@@ -175,8 +175,13 @@ func (t *test) checkDamageReported(ctx context.Context) (string, error) {
 	return fmt.Sprintf("archive and configbackup report it; dmpmqcfg exits with %d", exitCode(dumpErr)), nil
 }
 
+// readFile reads a file that may be large or binary.
+func (t *test) readFile(ctx context.Context, path string) ([]byte, error) {
+	return t.session.Files.ReadFile(connect.ExpectResponse(ctx, mq.Query{Language: mq.File, Text: path}), path)
+}
+
 func (t *test) errorLog(ctx context.Context) ([]byte, error) {
-	return t.session.Files.ReadFile(ctx, mq.JoinPath(mq.JoinPath(t.dataDir, "errors"), "AMQERR01.LOG"))
+	return t.readFile(ctx, mq.JoinPath(mq.JoinPath(t.dataDir, "errors"), "AMQERR01.LOG"))
 }
 
 // lastLogged returns the last message with an ID in the error log.

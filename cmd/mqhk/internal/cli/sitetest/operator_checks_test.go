@@ -389,7 +389,8 @@ func (o *operator) inCopy(do func()) {
 	o.check(os.Rename(original, o.root))
 }
 
-// copyEntry keeps permissions, unlike [os.CopyFS]: mqhk refuses a key that others can read.
+// copyEntry keeps permissions and times, unlike [os.CopyFS]: mqhk refuses a key that others can
+// read, and recognises a log by the times of its extents.
 func copyEntry(from, to string, entry fs.DirEntry) error {
 	info, err := entry.Info()
 	if err != nil {
@@ -402,5 +403,8 @@ func copyEntry(from, to string, entry fs.DirEntry) error {
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(to, data, info.Mode())
+	if err := os.WriteFile(to, data, info.Mode()); err != nil {
+		return err
+	}
+	return os.Chtimes(to, info.ModTime(), info.ModTime())
 }
