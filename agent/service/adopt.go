@@ -89,7 +89,7 @@ func (s *Session) warnOfUnauthenticated(list CopyList) {
 	for _, c := range slices.Concat(list.Copies, list.Documents) {
 		if c.Unauthenticated && c.Problem == "" && !warned[c.Store] {
 			warned[c.Store] = true
-			s.Log.Warn("some copies match the ledger, but are not authenticated; "+store.AdoptionAdvice(c.Store), "store", c.Store)
+			s.Log.Warn("some copies match the ledger, but are not authenticated", "store", c.Store, "remedy", store.AdoptionAdvice(c.Store))
 		}
 	}
 }

@@ -63,6 +63,7 @@ const (
 	shellField      = 6
 )
 
+//nolint:contextcheck // like the lookups of os/user, it cannot be canceled
 func lookupGroup(gid int) group {
 	groups, _ := os.ReadFile("/etc/group") // a container may have neither file
 	users, _ := os.ReadFile("/etc/passwd")

@@ -25,7 +25,7 @@ func (e Env) CheckLocation(ctx context.Context, target mq.Target, snap snapshot.
 		return nil, nil
 	}
 	if snap.ResolveErr != nil {
-		return []finding.Finding{finding.ForTarget(target.Name, finding.LogNotIdentified, "cannot resolve %s: %v", snap.Directory, snap.ResolveErr)}, nil
+		return []finding.Finding{finding.ForTarget(target.Name, finding.LogNotIdentified, "cannot resolve %s: %v", snap.Directory, snap.ResolveErr)}, nil //nolint:nilerr // it is the finding
 	}
 	last, current, err := e.locations(ctx, target, snap)
 	if err != nil {
@@ -57,7 +57,7 @@ func (e Env) CheckLocation(ctx context.Context, target mq.Target, snap snapshot.
 // RememberLocation records where the target's log is, unless it has changed without an
 // explanation.
 func (e Env) RememberLocation(ctx context.Context, target mq.Target, snap snapshot.Snapshot) error {
-	if !e.hasLocation(target, snap) || snap.ResolveErr != nil {
+	if !e.hasLocation(target, snap) || snap.RealDirectory.Path == "" {
 		return nil
 	}
 	last, current, err := e.locations(ctx, target, snap)
