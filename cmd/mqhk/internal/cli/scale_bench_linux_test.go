@@ -122,11 +122,11 @@ func BenchmarkDeleteHundredThousand(b *testing.B) {
 		files := b.TempDir()
 		createExtents(b, s.ActiveDir(), count)
 		createExtents(b, files, count)
-		s.mqhk("run --policy p") // the first run on a target is a dry run
+		s.mqhk("run --policy unlimited") // the first run on a target is a dry run
 		s.run("sync", "-f", ".")
 		find := s.run("find", files, "-name", "S*.LOG", "-delete")
 		s.run("sync", "-f", ".")
-		apply := s.mqhk("run --policy p --apply --log-format json")
+		apply := s.mqhk("run --policy unlimited --apply --log-format json")
 		s.requireExtents(4)
 		metrics := compareTimes(apply, find)
 		metrics["actions-s"] = actionsDuration(b, apply.output, count).Seconds()
@@ -146,8 +146,8 @@ func BenchmarkRestoreGiB(b *testing.B) {
 	for n := range count {
 		s.must(os.WriteFile(filepath.Join(s.ActiveDir(), mq.ExtentName(n)), content[n:n+extentBytes], 0o660))
 	}
-	s.mqhk("run --policy p")
-	s.mqhk("run --policy p --apply")
+	s.mqhk("run --policy unlimited")
+	s.mqhk("run --policy unlimited --apply")
 	s.measure(func() map[string]float64 {
 		s.requireExtents(1)
 		s.run("sh", "-c", "mkdir out && sync -f .")
@@ -189,7 +189,7 @@ func BenchmarkPlanLargeStore(b *testing.B) {
 			// The first run on a target reads every manifest, so it gets an empty store.
 			s.create(fakemq.Manager{First: current - needed, Current: current, Restart: current, Media: current - needed}, settings)
 			s.must(os.Rename(path, path+".later"))
-			s.mqhk("run --policy p")
+			s.mqhk("run --policy unlimited")
 			s.must(os.Rename(path+".later", path))
 			s.run("find", s.ActiveDir(), "-name", "S01*", "-delete")
 			dirs[size+" "+kind] = s.dir
@@ -198,7 +198,7 @@ func BenchmarkPlanLargeStore(b *testing.B) {
 	plan := func(site string) (cpu, requests float64) {
 		s.dir = dirs[site]
 		server.TakeRequests()
-		m := s.mqhk("plan --policy p --format json")
+		m := s.mqhk("plan --policy unlimited --format json")
 		if got := strings.Count(m.output, `"verdict": "archived"`); got != needed {
 			b.Fatalf("%s: the plan found %d copies, want %d\n%.3000s", site, got, needed, m.output)
 		}
