@@ -63,7 +63,9 @@ const (
 	shellField      = 6
 )
 
-//nolint:contextcheck // like the lookups of os/user, it cannot be canceled
+// lookupGroup cannot be canceled, like the lookups of os/user.
+//
+//nolint:contextcheck,nolintlint // contextcheck reads this line itself, so it seems unused
 func lookupGroup(gid int) group {
 	groups, _ := os.ReadFile("/etc/group") // a container may have neither file
 	users, _ := os.ReadFile("/etc/passwd")

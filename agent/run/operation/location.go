@@ -170,9 +170,10 @@ func extentTime(snap snapshot.Snapshot, name string) ledger.ExtentTime {
 	return ledger.ExtentTime{Name: name, Modified: snap.Info(id).Modified.UTC()}
 }
 
-// isSameTime allows for a host or a file system that reports no fractions of a second.
+// isSameTime allows for a host or a file system that reports no fractions of a second, or only
+// microseconds. On AIX the time comes from perl, as a floating-point number.
 func isSameTime(a, b time.Time) bool {
-	return a.Equal(b) || a.Truncate(time.Second).Equal(b) || b.Truncate(time.Second).Equal(a)
+	return a.Sub(b).Abs() < time.Microsecond || a.Truncate(time.Second).Equal(b) || b.Truncate(time.Second).Equal(a)
 }
 
 // impersonatedTarget returns a configured target for which this one can pass now, but could not
