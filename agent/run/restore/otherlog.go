@@ -202,7 +202,7 @@ func otherLogError(candidates []storedSegment, snap snapshot.Snapshot) error {
 	var choices []string
 	for _, seg := range candidates {
 		c := seg.copies[0]
-		choices = append(choices, fmt.Sprintf("%s@%.*s (%s)", c.Segment.Name, minChecksumDigits, c.SHA256, c.Incarnation))
+		choices = append(choices, fmt.Sprintf("%s@%.*s in store %s (%s)", c.Segment.Name, minChecksumDigits, c.SHA256, c.Store, c.Incarnation))
 	}
 	slices.Sort(choices)
 	return fmt.Errorf("%s: %w (current log: %s); if you are recovering that log, for example from a backup, select the copy by checksum and append ..LAST for a range: %s",
