@@ -38,6 +38,9 @@ func (b *bucket) Get(ctx context.Context, key string) (io.ReadCloser, int64, err
 	if err != nil {
 		return nil, 0, b.explain(ctx, err)
 	}
+	if reply, ok := body.(*replyBody); ok {
+		body = reply.ReadCloser // package store knows how large an object may be
+	}
 	return download{body, func(err error) error { return b.explain(ctx, err) }}, info.Size, nil
 }
 

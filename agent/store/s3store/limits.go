@@ -54,11 +54,7 @@ func (t limitTransport) RoundTrip(request *http.Request) (*http.Response, error)
 	if request.Method == http.MethodPost {
 		timeout = max(timeout, maxPostTime)
 	}
-	response.Body = &progressBody{ReadCloser: response.Body, timeout: timeout}
-	isObject := request.Method == http.MethodGet && request.URL.RawQuery == "" && response.StatusCode == http.StatusOK
-	if !isObject { // package store knows how large an object may be
-		response.Body = &replyBody{ReadCloser: response.Body}
-	}
+	response.Body = &replyBody{ReadCloser: &progressBody{ReadCloser: response.Body, timeout: timeout}}
 	return response, nil
 }
 
@@ -85,7 +81,8 @@ func (b *progressBody) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// replyBody limits a body that the client decodes in memory.
+// replyBody limits a body that the client decodes in memory or discards. [bucket.Get] removes it
+// from an object.
 type replyBody struct {
 	io.ReadCloser
 	bytes, tags int

@@ -28,7 +28,9 @@ func FuzzListing(f *testing.F) {
 		f.Add("<ListBucketResult>", filler, false)
 	}
 	f.Add("<ListBucketResult><Contents><Key>", "x", false)
-	f.Add("<ListBucketResult><Contents><Key>QM1.qm/a.json</Key></Contents></ListBucketResult>", "", false)
+	const oneManifest = "<ListBucketResult><Contents><Key>QM1.qm/a.json</Key></Contents></ListBucketResult>"
+	f.Add(oneManifest, "", false)
+	f.Add(oneManifest, "x", false) // the client discards an object that has no Last-Modified
 	f.Add("<Error><Code>", "x", true)
 	f.Fuzz(func(t *testing.T, head, filler string, isError bool) {
 		block := []byte(strings.Repeat(filler, 1+(32<<10)/(1+len(filler))))
