@@ -40,7 +40,7 @@ const (
 	kindClear       = "clear"        // an alarm ended, or an "ended" row was reported
 	kindEnded       = "ended"        // a sidecar ended a hold or note; the body is an EndedEntry
 	kindLocation    = "location"     // an operator accepted the LogLocation in the body
-	kindRetire      = "retire"       // an operator retired a target; the body names the operator
+	kindDocument    = "document"     // the body is a SavedDocument
 	kindExpiry      = "expiry"       // a day has passed, and old rows may have been deleted
 	kindAccepted    = "accepted"     // an operator accepted a head file mismatch; see Ledger.Accept
 	kindMismatch    = "mismatch"     // a host's head file did not match a shared ledger; the body is text

@@ -147,28 +147,7 @@ func (l *Ledger) unmigratedChecksums(ctx context.Context, queueManager string) (
 // of its archive actions. It recorded none for documents.
 func (l *Ledger) checksumsFromOutcomes(ctx context.Context, queueManager string) (map[string][]checksumRow, error) {
 	var archived []checksumRow
-	err := forEachRow(ctx, l.db, func(rows *sql.Rows) error {
-		r, err := scanRow(rows)
-		if err != nil {
-			return err
-		}
-		var body outcomeBody
-		if err := json.Unmarshal(r.Body, &body); err != nil {
-			return fmt.Errorf("audit log row %d: %w", r.Seq, err)
-		}
-		for _, o := range body.Outcomes {
-			content, isArchive := strings.CutPrefix(o.Evidence, "in store "+o.Store+", ")
-			if !isArchive || o.State != sdk.Done {
-				continue
-			}
-			c := Checksum{Store: o.Store, IsMigrated: true}
-			if _, err := fmt.Sscanf(content, "%d bytes, SHA-256 %s", &c.Bytes, &c.SHA256); err == nil {
-				archived = append(archived, checksumRow{c, intentSeq(o.Intent)})
-			}
-		}
-		return nil
-	}, "SELECT "+rowColumns+" FROM audit_log WHERE kind = ? AND target IN (SELECT target FROM used_store WHERE queue_manager = ? AND store NOT LIKE ?) ORDER BY seq",
-		kindOutcome, queueManager, "%"+documentsSuffix)
+	err := l.forEachArchived(ctx, queueManager, func(_ string, c checksumRow) { archived = append(archived, c) })
 	if err != nil {
 		return nil, err
 	}
@@ -204,6 +183,32 @@ func (l *Ledger) checksumsFromOutcomes(ctx context.Context, queueManager string)
 		found[c.Segment] = append(found[c.Segment], c)
 	}
 	return found, nil
+}
+
+// forEachArchived visits the completed archive actions of all targets whose queue manager has the given name.
+func (l *Ledger) forEachArchived(ctx context.Context, queueManager string, visit func(target string, c checksumRow)) error {
+	return forEachRow(ctx, l.db, func(rows *sql.Rows) error {
+		r, err := scanRow(rows)
+		if err != nil {
+			return err
+		}
+		var body outcomeBody
+		if err := json.Unmarshal(r.Body, &body); err != nil {
+			return fmt.Errorf("audit log row %d: %w", r.Seq, err)
+		}
+		for _, o := range body.Outcomes {
+			content, isArchive := strings.CutPrefix(o.Evidence, "in store "+o.Store+", ")
+			if !isArchive || o.State != sdk.Done {
+				continue
+			}
+			c := Checksum{Store: o.Store, IsMigrated: true}
+			if _, err := fmt.Sscanf(content, "%d bytes, SHA-256 %s", &c.Bytes, &c.SHA256); err == nil {
+				visit(r.Target, checksumRow{c, intentSeq(o.Intent)})
+			}
+		}
+		return nil
+	}, "SELECT "+rowColumns+" FROM audit_log WHERE kind = ? AND target IN (SELECT target FROM used_store WHERE queue_manager = ? AND store NOT LIKE ?) ORDER BY seq",
+		kindOutcome, queueManager, "%"+documentsSuffix)
 }
 
 // lineageAt returns the lineage of the log in the run of an intent, or else the oldest that is known.

@@ -30,6 +30,8 @@ type intentBody struct {
 	Epoch   int64        `json:"epoch"`
 	Task    string       `json:"task"` // as POLICY/TASK; the row has the task of the lease
 	Actions []sdk.Action `json:"actions"`
+	// Segments is empty, or has an element for each action.
+	Segments []SegmentDetails `json:"segments,omitempty"`
 }
 
 // intentRow is a row of the open_intent table.
@@ -50,14 +52,14 @@ func intentSeq(id int64) int64 { return id / MaxBatch }
 // RecordIntent durably records actions that are about to be performed. It must return
 // before any of them is sent. An intent covers either up to MaxBatch deletes on one queue
 // manager or a single other action. It returns ErrLeaseLost if the lease is no longer
-// valid.
-func (l *Ledger) RecordIntent(ctx context.Context, lease *Lease, actions []sdk.Action) error {
+// valid. For deletes, segments describes the segment of each action; see [Ledger.Deletions].
+func (l *Ledger) RecordIntent(ctx context.Context, lease *Lease, actions []sdk.Action, segments ...SegmentDetails) error {
 	run := lease.run
 	op := fmt.Sprintf("recording the intent of %s, %d actions", run, len(actions))
 	if err := checkBatch(actions); err != nil {
 		return fmt.Errorf("%s: %w", op, err)
 	}
-	body := intentBody{Epoch: lease.epoch, Task: run.Policy, Actions: actions}
+	body := intentBody{Epoch: lease.epoch, Task: run.Policy, Actions: actions, Segments: segments}
 	return l.update(ctx, op, func(w *writeTx) error {
 		if err := lease.checkOwnership(w.ctx, w.tx, rejectExpired); err != nil {
 			return err

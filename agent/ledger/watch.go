@@ -5,15 +5,23 @@ import (
 	"database/sql"
 	"encoding/json"
 	"fmt"
+	"maps"
 
 	"github.com/mqhk/mqhk/agent/ledger/sqlite"
 	"github.com/mqhk/mqhk/agent/record"
 )
 
-// Watches returns the watch of every target that is not retired, by name. Watches are not
+// Watches returns the watch of every target, by name. Watches are not
 // part of the audit log, and do not expire.
 func (l *Ledger) Watches(ctx context.Context) (map[string]record.Watch, error) {
 	return l.readWatches(ctx, "SELECT target, body FROM watch")
+}
+
+// RetiredWatches is like [Ledger.Watches] for the retired targets.
+func (l *Ledger) RetiredWatches(ctx context.Context) (map[string]record.Watch, error) {
+	watches, err := l.readWatches(ctx, "SELECT target, body FROM watch WHERE body LIKE ?", `%"retired":%`) // a fleet has thousands of others
+	maps.DeleteFunc(watches, func(_ string, watch record.Watch) bool { return watch.Retired == nil })
+	return watches, err
 }
 
 // Watch returns the watch of a target, or the zero value if there is none.
@@ -57,21 +65,6 @@ func (l *Ledger) RecordWatch(ctx context.Context, watch record.Watch) error {
 			return err
 		}
 		return w.putWatch(watch)
-	})
-}
-
-// Retire removes the watch of a target, and records who did so. The target's runs, holds and
-// notes stay.
-func (l *Ledger) Retire(ctx context.Context, target, by string) error {
-	return l.update(ctx, "retiring "+target, func(w *writeTx) error {
-		if err := w.ensureWatchTable(); err != nil {
-			return err
-		}
-		if _, err := w.exec("DELETE FROM watch WHERE target = ?", target); err != nil {
-			return err
-		}
-		_, err := w.appendRow(row{Kind: kindRetire, Target: target, Body: []byte(by)})
-		return err
 	})
 }
 

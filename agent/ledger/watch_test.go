@@ -27,8 +27,11 @@ func TestWatchesInOlderLedger(t *testing.T) {
 	expect(1, true)
 	must(t, l.RecordWatch(t.Context(), record.Watch{Target: "NEW"}))
 	expect(2, true)
-	must(t, l.Retire(t.Context(), old, "operator"))
-	expect(1, false)
+	must(t, l.RecordWatch(t.Context(), record.Watch{Target: old, Retired: &record.Retirement{}}))
+	expect(2, false)
+	if retired, err := l.RetiredWatches(t.Context()); len(retired) != 1 || retired[old].Retired == nil {
+		t.Errorf("retired: %+v, %v", retired, err)
+	}
 	_, err = l.Verify(t.Context())
 	must(t, err)
 }

@@ -40,13 +40,14 @@ func (r Record) Only(target string) Record {
 
 // Run holds the fields that differ between two runs over identical observations.
 type Run struct {
-	ID       string   `json:"id"`       // as shown by mqhk history
-	Mode     string   `json:"mode"`     // plan, apply, or a command such as prune
-	Started  string   `json:"started"`  // start time, RFC 3339
-	Finished string   `json:"finished"` // end time, RFC 3339
-	Outcome  string   `json:"outcome"`  // planned, done, partial, failed, interrupted, skipped or unfinished
-	Host     string   `json:"host"`     // where the agent ran
-	Plugins  []Plugin `json:"plugins"`  // plugins that the run started
+	ID       string   `json:"id"`             // as shown by mqhk history
+	Mode     string   `json:"mode"`           // plan, apply, or a command such as prune
+	Started  string   `json:"started"`        // start time, RFC 3339
+	Finished string   `json:"finished"`       // end time, RFC 3339
+	Outcome  string   `json:"outcome"`        // planned, done, partial, failed, interrupted, skipped or unfinished
+	Host     string   `json:"host"`           // where the agent ran
+	User     string   `json:"user,omitempty"` // the account under which it ran; absent in records of 0.1.0
+	Plugins  []Plugin `json:"plugins"`        // plugins that the run started
 	// Simulated lists the targets that are simulated.
 	Simulated []string `json:"simulated,omitempty"`
 	// SimulatedTimes has the time of each simulated target's estate at the end of a recorded run, RFC 3339.
@@ -250,6 +251,7 @@ type Action struct {
 	QueueManager string    `json:"queue_manager"`      // where the action is performed
 	Store        string    `json:"store,omitempty"`    // in a prune or restore, the store of the copy
 	SHA256       string    `json:"sha256,omitempty"`   // in a prune or restore, the checksum of the copy
+	Bytes        int64     `json:"bytes,omitempty"`    // in a prune, the size of the copy before compression
 	Language     string    `json:"language,omitempty"` // language of Command: CL (IBM i), MQSC, CTL (a control command), IDCAMS or TSO (z/OS)
 	Command      string    `json:"command"`            // what the agent sends, or its manual equivalent; may be empty
 	Prepare      []string  `json:"prepare,omitempty"`  // commands to run first, such as CRTSAVF

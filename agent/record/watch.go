@@ -1,6 +1,7 @@
 package record
 
 import (
+	"slices"
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
@@ -17,7 +18,9 @@ import (
 type Watch struct {
 	Target   string      `json:"target"`
 	Platform mq.Platform `json:"platform,omitempty"`
-	Host     string      `json:"host"` // that made the last attempt
+	Manager  string      `json:"manager,omitempty"` // the queue manager's name, if Target is a label
+	Estate   string      `json:"estate,omitempty"`  // the directory of a simulated target
+	Host     string      `json:"host"`              // that made the last attempt
 	// Managed is set once the target was in a configuration, not only named with --estate or
 	// --transcript.
 	Managed bool      `json:"managed,omitempty"`
@@ -45,6 +48,24 @@ type Watch struct {
 	Images sdk.ImageHistory `json:"images,omitzero"`
 	// CopiesRead is when a dry run last read all needed copies, which it cannot record in a store.
 	CopiesRead time.Time `json:"copies_read,omitzero"`
+
+	// Retired is set by an operator. It is cleared when the queue manager is found running.
+	Retired *Retirement `json:"retired,omitempty"`
+}
+
+// IsRunning reports whether the last attempt found the queue manager running, on any host.
+func (w Watch) IsRunning() bool { return w.Failures == 0 && !w.At.IsZero() && IsRunning(w.Findings) }
+
+// IsRunning reports whether the findings of a successful watch show no stopped queue manager.
+func IsRunning(findings []finding.Finding) bool {
+	return !slices.ContainsFunc(findings, func(f finding.Finding) bool { return f.Code == finding.QueueManagerNotRunning })
+}
+
+// Retirement records that a target is no longer managed.
+type Retirement struct {
+	At        time.Time `json:"at,omitzero"`         // the start of its copies' grace period; zero if they are kept
+	NextPrune time.Time `json:"next_prune,omitzero"` // when a copy can next be deleted; zero if none remains
+	Host      string    `json:"host"`                // whose stores have the copies
 }
 
 // Growth measures how fast a disk fills when mqhk deletes nothing.

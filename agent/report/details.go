@@ -257,7 +257,7 @@ func addRunInfo(d *document, run record.Run) {
 		due += ", late: catching up on a missed run"
 	}
 	info := pairs("run", cmp.Or(run.ID, "(not recorded)"), "mode", run.Mode, "outcome", run.Outcome, "started", run.Started, "finished", run.Finished,
-		"host", run.Host, "due", due, "triggered", run.Trigger, "saved plan", run.Plan)
+		"host", run.Host, "user", run.User, "due", due, "triggered", run.Trigger, "saved plan", run.Plan)
 	for _, p := range run.Plugins {
 		info.Rows = append(info.Rows, row("plugin "+p.Name, joinTexts(", SHA-256 ", p.Version, p.SHA256)))
 	}

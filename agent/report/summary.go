@@ -37,6 +37,10 @@ func buildDocument(o overview, options Options) (d document) {
 		d.addBreak()
 	} else {
 		addProblems(&d, o.summaryProblems(), o.Run.Skipped, false)
+		if options.Invocation.Command == "history" && o.Run.User != "" {
+			d.addBreak()
+			d.addParagraph(plain(fmt.Sprintf("This run was started at %s by %s on %s.", o.Run.Started, o.Run.User, o.Run.Host)))
+		}
 		if len(o.targets) == 1 && o.hasCounts() {
 			o.addTargetSummary(&d)
 		}

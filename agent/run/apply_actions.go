@@ -213,14 +213,14 @@ func actionContext(ctx context.Context, timeout time.Duration) (context.Context,
 // recordIntent makes the intent to perform actions durable; no action runs without one.
 // It fails if the task does not allow an action, the configuration has changed, the target
 // cannot be reached or the lease is lost.
-func (a *applier) recordIntent(ctx context.Context, actions []sdk.Action) error {
+func (a *applier) recordIntent(ctx context.Context, actions []sdk.Action, segments ...ledger.SegmentDetails) error {
 	if err := cmp.Or(a.recheckAllowList(actions), a.checkConfig(), a.connectionFailures.check()); err != nil {
 		return err
 	}
 	if request := operation.StopRequested(ctx); request != nil {
 		return request
 	}
-	return a.stopIfLeaseLost(a.Ledger.RecordIntent(ctx, a.lease.Lease, actions))
+	return a.stopIfLeaseLost(a.Ledger.RecordIntent(ctx, a.lease.Lease, actions, segments...))
 }
 
 // checkLease returns an error unless the ledger confirms that this run still holds the

@@ -12,6 +12,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/finding"
@@ -242,7 +243,7 @@ func (a *applier) deleteBatch(ctx context.Context, batch []sdk.Action) (err erro
 	if err := a.verifyCopies(ctx, batch); err != nil {
 		return err
 	}
-	if err := a.recordIntent(ctx, batch); err != nil {
+	if err := a.recordIntent(ctx, batch, segmentDetails(a.guard.snapshot, batch)...); err != nil {
 		return err
 	}
 	for len(batch) > 0 {
@@ -267,6 +268,24 @@ func (a *applier) deleteBatch(ctx context.Context, batch []sdk.Action) (err erro
 		err = errors.Join(err, a.syncDeletes(ctx))
 	}
 	return err
+}
+
+// segmentDetails returns what an audit needs to know of the segments that a batch deletes.
+func segmentDetails(snap snapshot.Snapshot, batch []sdk.Action) []ledger.SegmentDetails {
+	stores := map[recovery.SegmentID]string{}
+	for _, inv := range snap.Inventories {
+		for _, c := range inv.Copies {
+			if c.Verified {
+				stores[c.Segment] = c.Store
+			}
+		}
+	}
+	details := make([]ledger.SegmentDetails, len(batch))
+	for i, action := range batch {
+		segment, _ := snap.Segment(action.Segment)
+		details[i] = ledger.SegmentDetails{Bytes: segment.Bytes, Store: stores[action.Segment]}
+	}
+	return details
 }
 
 // deleteSegments calls the writer once. It returns the result of the first action and, if

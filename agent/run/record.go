@@ -26,7 +26,7 @@ func (r *runner) newRunRecord(mode connect.Mode) record.Record {
 		modeName = "apply"
 	}
 	return record.Record{Schema: record.Schema, DryRun: mode != connect.Apply, Targets: []record.Target{}, Run: record.Run{
-		ID: r.ID, Mode: modeName, Host: r.Host, Started: r.Now().Format(time.RFC3339), Outcome: ledger.Unfinished,
+		ID: r.ID, Mode: modeName, Host: r.Host, User: r.User, Started: r.Now().Format(time.RFC3339), Outcome: ledger.Unfinished,
 		Simulated: r.Simulated, Transcripts: r.Transcripts, Key: r.Key, Late: r.Late, Trigger: r.Trigger, Plugins: []record.Plugin{},
 	}}
 }

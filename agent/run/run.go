@@ -510,6 +510,7 @@ func failureKind(err error) string {
 type Options struct {
 	ID       string // identifies the run in the ledger and in reports
 	Host     string // the name of the host on which mqhk runs
+	User     string // the account under which it runs
 	Policies []policies.Policy
 	Targets  []mq.Target
 	Stores   map[string]connect.Store // by store name: the settings that commands need, such as the IBM i library for save files
@@ -575,6 +576,8 @@ type Options struct {
 	Trigger string
 	// By describes the host and process that perform the run, for display.
 	By string
+	// EstateOf is as in [operation.Env].
+	EstateOf func(mq.Target) string
 	// Lease is how long the run's lease on a target lasts without renewal. A lease is a
 	// lock in the ledger that keeps other agents out. The default is two minutes.
 	Lease time.Duration
@@ -585,7 +588,7 @@ type Options struct {
 // Env returns the part of the options that a restore or a prune also needs.
 func (o Options) Env() operation.Env {
 	return operation.Env{
-		ID: o.ID, Host: o.Host, By: o.By, Gate: o.Gate, Simulated: o.Simulated, Machines: o.Machines,
+		ID: o.ID, Host: o.Host, User: o.User, By: o.By, Gate: o.Gate, Simulated: o.Simulated, Machines: o.Machines, EstateOf: o.EstateOf,
 		Ledger: o.Ledger, LeaseDuration: o.Lease, Stores: o.Stores, Backends: o.Backends, StateStore: o.StateStore,
 		Log: o.Log, Now: o.Now, Clock: o.Clock, ShowProgress: o.ShowProgress,
 	}

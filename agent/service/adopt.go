@@ -35,13 +35,8 @@ func (s *Service) AdoptCopies(ctx context.Context, filter CopyFilter, apply bool
 	defer sess.close()
 	if sess.state.Ledger == nil {
 		s.Log.Warn("there is no ledger to compare the copies with; if there should be one, check --state")
-	} else if apply {
-		writable, err := s.OpenLedger(ctx)
-		if err != nil {
-			return Adoption{}, err
-		}
-		sess.close()
-		sess.AttachLedger(writable)
+	} else if _, err := sess.reopenLedger(ctx, apply); err != nil {
+		return Adoption{}, err
 	}
 	list := sess.listCopies(ctx, filter.Store)
 	sess.addDocuments(ctx, &list, filter.Store)

@@ -392,6 +392,12 @@ func (s *Service) openForChange(ctx context.Context, source Source, target, stor
 // Prune finds the copies that no recovery requires, in the named store or in all. With apply
 // it marks or removes them. It may return decisions together with an error.
 func (s *Service) Prune(ctx context.Context, source Source, target, storeName string, apply bool) ([]prune.Decision, error) {
+	if source == (Source{}) {
+		decisions, err := s.pruneRetired(ctx, withoutPlatform(target), storeName, apply)
+		if !errors.Is(err, errNotRetired) {
+			return decisions, err
+		}
+	}
 	sess, err := s.openForChange(ctx, source, target, storeName, 0)
 	if err != nil {
 		return nil, err
@@ -422,6 +428,9 @@ func (s *Service) Prune(ctx context.Context, source Source, target, storeName st
 // alarm, because the record shows a failure.
 func (s *Session) Prune(ctx context.Context, options prune.Options) error {
 	_, err := prune.Run(ctx, options)
+	if !options.Record.DryRun {
+		s.pruneAllRetired(ctx, options)
+	}
 	if errors.Is(err, prune.ErrNotApplicable) {
 		return nil
 	}

@@ -113,31 +113,9 @@ func (s *Session) WatchTarget(ctx context.Context, target mq.Target, interval ti
 	if _, ok := s.targets.connections[target.Name]; !ok { // a reload has just removed it
 		return record.Watch{}, nil
 	}
-	env := operation.Env{Gate: s.Only(target).gate(connect.Plan, s.state), Ledger: s.state.Ledger, Log: s.Log, Now: time.Now, Clock: s.targets.now}
+	env := operation.Env{Gate: s.Only(target).gate(connect.Plan, s.state), Ledger: s.state.Ledger, Log: s.Log, Now: time.Now, Clock: s.targets.now, EstateOf: s.EstateDir}
 	env.Host, _ = os.Hostname() // it matters only in a shared ledger, where hosts have names
 	return env.WatchTarget(ctx, operation.WatchRequest{Target: target, Managed: true, Interval: interval})
-}
-
-// Retire stops listing a target that has left the configuration. Its history, holds, notes
-// and copies stay.
-func (s *Service) Retire(ctx context.Context, name string) error {
-	config, err := s.LoadConfig() // an invalid file might define the target
-	if err != nil {
-		return err
-	}
-	if t, ok := config.Target(name); ok && t.Connection != nil {
-		return InvalidErrorf("%s is still in the configuration, at %s; remove it there first", name, t.At)
-	}
-	return s.updateLedger(ctx, func(l *ledger.Ledger) error {
-		watch, err := l.Watch(ctx, name)
-		if err != nil {
-			return err
-		}
-		if watch.Target == "" {
-			return InvalidErrorf("%s has no target %q, or it is already retired; mqhk status lists the targets", l.Location(), name)
-		}
-		return l.Retire(ctx, name, CurrentUser())
-	})
 }
 
 // AcceptLocation records that the directory to which a target's log path now leads is the right one.

@@ -280,8 +280,13 @@ func (s *Session) readNotes(ctx context.Context, l *ledger.Ledger) ([]ledger.Not
 // older it also ends the older notes of the same kind. It returns the notes that it ended.
 func (s *Service) EndNote(ctx context.Context, source Source, target string, id int64, older bool, text string) (Receipt, error) {
 	sess, _, err := s.openForEntry(ctx, source, target)
-	if err != nil {
-		return Receipt{}, err
+	isConfigured := err == nil
+	if !isConfigured { // a note must be ended before its target is retired
+		sess = s.openFromLedger(ctx, source, withoutPlatform(target))
+		if sess == nil {
+			return Receipt{}, err
+		}
+		sess.targets.list = []mq.Target{sess.target}
 	}
 	r := Receipt{Ledger: sess.LedgerLocation()}
 	err = sess.updateLedger(ctx, func(l *ledger.Ledger) error {
@@ -294,7 +299,9 @@ func (s *Service) EndNote(ctx context.Context, source Source, target string, id 
 				return err
 			}
 		}
-		sess.shareEnd(ctx, l)
+		if isConfigured {
+			sess.shareEnd(ctx, l)
+		}
 		return nil
 	})
 	return r, err

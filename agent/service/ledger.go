@@ -212,8 +212,9 @@ type RunSummary struct {
 	Tasks     []string      `json:"tasks"` // as policy/task
 	Targets   []string      `json:"targets"`
 	Totals    record.Totals `json:"totals"` // what was planned
-	Deletes   int           `json:"-"`      // planned, of segments and other files
+	Counts    ActionCounts  `json:"-"`
 	Scheduled bool          `json:"-"`
+	User      string        `json:"user,omitempty"`
 	Trigger   string        `json:"trigger,omitempty"` // why the run started ahead of its schedule
 	Done      *ActionCounts `json:"done,omitempty"`    // what was performed; set for a finished apply
 }
@@ -227,6 +228,25 @@ func (s *Service) History(ctx context.Context, filter ledger.Filter) ([]RunSumma
 		return nil, nil
 	}
 	return runs, err
+}
+
+// Deletions returns what was deleted from the target and in the period of filter. An empty
+// list is evidence, so a missing or damaged ledger and an unknown target are errors.
+func (s *Service) Deletions(ctx context.Context, filter ledger.Filter) (ledger.DeletionList, error) {
+	filter.Target = withoutPlatform(filter.Target)
+	return readLedger(ctx, s, func(l *ledger.Ledger) (ledger.DeletionList, error) {
+		if err := l.VerifyIncrementally(ctx); err != nil {
+			return ledger.DeletionList{}, err
+		}
+		runs, err := l.Runs(ctx, ledger.Filter{Target: filter.Target, Limit: 1})
+		if err != nil {
+			return ledger.DeletionList{}, err
+		}
+		if filter.Target != "" && len(runs) == 0 {
+			return ledger.DeletionList{}, InvalidErrorf("the ledger in %s has no target %q; mqhk history lists the targets", l.Location(), filter.Target)
+		}
+		return l.Deletions(ctx, filter)
+	})
 }
 
 // withoutPlatform returns the name that the ledger has for a target such as ibmi/ORDERS.
@@ -258,7 +278,8 @@ func SummarizeRuns(ctx context.Context, l *ledger.Ledger, filter ledger.Filter) 
 			}
 		}
 		counts := Summarize(rec)
-		s.Deletes = counts.PlannedDeletes
+		s.Counts = counts
+		s.User = rec.Run.User
 		if !r.DryRun && !r.Finished.IsZero() && r.Mode != RestoreMode {
 			s.Done = &counts
 		}

@@ -102,12 +102,15 @@ func callHook(hook func()) {
 // CurrentUser returns user@host, which the ledger records as the author of an entry. It
 // omits the host if that is unknown.
 func CurrentUser() string {
-	name := cmp.Or(os.Getenv("USER"), "unknown")
-	if u, err := user.Current(); err == nil && u.Username != "" {
-		name = u.Username
-	}
 	host, _ := os.Hostname()
-	return strings.TrimSuffix(name+"@"+host, "@")
+	return strings.TrimSuffix(userName()+"@"+host, "@")
+}
+
+func userName() string {
+	if u, err := user.Current(); err == nil && u.Username != "" {
+		return u.Username
+	}
+	return cmp.Or(os.Getenv("USER"), "unknown")
 }
 
 // ErrorKind classifies an [Error].

@@ -227,6 +227,8 @@ func (s *Session) RunOptions(mode connect.Mode) run.Options {
 	options := run.Options{
 		ID:          NewRunID(time.Now()),
 		Host:        host,
+		User:        userName(),
+		EstateOf:    s.EstateDir,
 		Policies:    s.Policies,
 		Targets:     s.targets.list,
 		Gate:        s.gate(mode, state),

@@ -2,6 +2,9 @@ package service
 
 import (
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/prune"
+	"github.com/mqhk/mqhk/core/classify"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -14,6 +17,37 @@ type ActionCounts struct {
 	Archived         int   `json:"saved"`                  // segments and other files copied to a store and verified
 	Documents        int   `json:"documents"`              // versions that were saved
 	BytesFreed       int64 `json:"bytes_freed"`            // confirmed by observing the target after the apply
+
+	Commands   map[string]int `json:"commands,omitempty"` // those that succeeded, by verb, such as BACKUP CFSTRUCT
+	Released   int            `json:"released,omitzero"`  // extents that MQ was told are archived
+	Marked     int            `json:"marked,omitzero"`    // copies that a prune or a retirement was to mark
+	Completed  int            `json:"-"`                  // actions of any kind that are done
+	Incomplete int            `json:"-"`                  // all other actions
+}
+
+func (c *ActionCounts) add(action record.Action) {
+	if action.Kind == sdk.KindDelete {
+		c.PlannedDeletes++
+	}
+	if action.Outcome != sdk.Done {
+		c.Incomplete++
+		return
+	}
+	c.Completed++
+	switch action.Kind {
+	case sdk.KindDelete:
+		c.CompletedDeletes++
+	case sdk.KindArchive:
+		c.Archived++
+	case sdk.KindMarkArchived:
+		c.Released++
+	case sdk.KindSaveDocument:
+		c.Documents++
+	case sdk.KindCommand:
+		_, verb, _ := classify.Classify(mq.Language(action.Language), action.Command) // the guard has classified it before
+		c.Commands[string(verb)]++
+	default:
+	}
 }
 
 // DeletedSegments returns the number of log segments that were deleted.
@@ -22,22 +56,17 @@ func (c ActionCounts) DeletedSegments() int { return c.CompletedDeletes - c.Dele
 // Summarize counts the actions of a run. For a dry run only the planned counts are set. An
 // apply does not count its tasks in mode plan.
 func Summarize(rec record.Record) ActionCounts {
-	var summary ActionCounts
+	summary := ActionCounts{Commands: map[string]int{}}
 	for _, target := range rec.Targets {
 		if !rec.DryRun && target.IsInModePlan() {
 			continue
 		}
 		for _, action := range target.Actions {
-			if action.Kind == sdk.KindDelete {
-				summary.PlannedDeletes++
-			}
-			switch {
-			case action.Kind == sdk.KindDelete && action.Outcome == sdk.Done:
-				summary.CompletedDeletes++
-			case action.Kind == sdk.KindArchive && action.Outcome == sdk.Done:
-				summary.Archived++
-			case action.Kind == sdk.KindSaveDocument && action.Outcome == sdk.Done:
-				summary.Documents++
+			summary.add(action)
+		}
+		for _, object := range target.Objects {
+			if object.Kind == "copy" && object.Verdict == string(prune.Mark) {
+				summary.Marked++
 			}
 		}
 		planned, _ := target.CountFiles(sdk.KindDeleteFile, sdk.Planned)

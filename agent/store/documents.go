@@ -79,6 +79,9 @@ func (d *Documents) CheckExists(ctx context.Context, queueManager string) error 
 // Verify is like [Store.Verify].
 func (d *Documents) Verify(ctx context.Context, c recovery.Copy) error { return d.view.Verify(ctx, c) }
 
+// Pruner is like [Store.Pruner].
+func (d *Documents) Pruner() (Pruner, bool) { return d.view.Pruner() }
+
 // Adopt is like [Catalog.Adopt].
 func (d *Documents) Adopt(ctx context.Context, c recovery.Copy) error { return d.view.Adopt(ctx, c) }
 
@@ -216,17 +219,17 @@ func writeTar(dst io.Writer, now time.Time, write WriteFunc) (names []string, er
 	return names, archive.Close()
 }
 
-// Expire removes the versions before saved that keep does not cover, and returns how many.
+// Expire removes the versions before saved that keep does not cover, and returns them.
 // A version that is only too old is marked, and removed by a call after the grace period.
 // A version that is untrusted, awaits adoption or lacks its key stays and does not count.
 // All stay in a store that cannot be pruned.
-func (d *Documents) Expire(ctx context.Context, saved Manifest, keep sdk.Keep) (removed int, err error) {
+func (d *Documents) Expire(ctx context.Context, saved Manifest, keep sdk.Keep) (removed []Manifest, err error) {
 	if _, ok := d.view.Pruner(); !ok {
-		return 0, nil
+		return nil, nil
 	}
 	earlier, _, err := d.Versions(ctx, saved.QueueManager, saved.Document.DocumentID)
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
 	earlier = slices.DeleteFunc(earlier, func(e Entry) bool {
 		return e.Manifest.Document.Version >= saved.Document.Version || errors.Is(e.Problem, ErrNoKey) || errors.Is(e.Problem, ErrAltered)
@@ -243,7 +246,7 @@ func (d *Documents) Expire(ctx context.Context, saved Manifest, keep sdk.Keep) (
 		switch {
 		case i < surplus, isOld && e.Manifest.IsDue(d.view.gracePeriod, now):
 			if stepErr = d.view.prune(ctx, e.Copy, 0, now); stepErr == nil {
-				removed++
+				removed = append(removed, e.Manifest)
 			}
 		case isOld:
 			stepErr = d.view.Mark(ctx, e.Copy, now)

@@ -217,8 +217,8 @@ func TestPlantedVersionsExpireNothing(t *testing.T) {
 	saved, err := repo.Documents().Save(t.Context(), "QM1", testDocument, Metadata{Time: testTime.Add(time.Hour)}, func(add addFunc) error { return addText(add, "a", "b") })
 	must(t, err)
 	removed, err := repo.Documents().Expire(t.Context(), saved, sdk.Keep{Versions: 2})
-	if removed != 0 || err == nil || errors.Is(err, ErrUntrusted) || !strings.Contains(err.Error(), "mqhk archive adopt") {
-		t.Errorf("removed %d, %v; want none, and advice", removed, err)
+	if len(removed) != 0 || err == nil || errors.Is(err, ErrUntrusted) || !strings.Contains(err.Error(), "mqhk archive adopt") {
+		t.Errorf("removed %d, %v; want none, and advice", len(removed), err)
 	}
 }
 

@@ -273,7 +273,7 @@ func (h *history) lostPolicy(name string) (finding.Finding, bool) {
 		return finding.Finding{}, false
 	}
 	f := finding.New(finding.RunOverdue, "%s used to be in mode apply, but no policy in the configuration manages the log of this target", name).About(name).
-		WithRemedy("Restore the policy file, correct its targets, or name it with --policy. If the target is gone, remove it from the configuration and run `mqhk target retire {target}`.")
+		WithRemedy("Restore the policy file, correct its targets, or name it with --policy. If the target is gone, run `mqhk target retire {target}`.")
 	if !wasScheduled {
 		f.Severity = finding.Warning
 	}

@@ -32,8 +32,8 @@ type Status struct {
 
 // IsRetired reports whether no host that uses the ledger manages a target any longer.
 func (s Status) IsRetired(target string) bool {
-	_, isWatched := s.watches[target]
-	return !isWatched && s.Err == nil && !slices.ContainsFunc(s.Targets, func(t *Target) bool { return t.Name == target })
+	watch, isWatched := s.watches[target]
+	return (!isWatched || watch.Retired != nil) && s.Err == nil && !slices.ContainsFunc(s.Targets, func(t *Target) bool { return t.Name == target })
 }
 
 // Target is the health of a target.
@@ -123,7 +123,7 @@ func (f *Fleet) missingTargets() []record.Watch {
 	var missing []record.Watch
 	for _, watch := range f.watches {
 		isOwn := watch.Host == host || !f.ledger.IsShared() // a container may get a new name at each start
-		if watch.Managed && isOwn && f.config.IsMissing(mq.Target{Name: watch.Target, Platform: watch.Platform}) {
+		if watch.Managed && watch.Retired == nil && isOwn && f.config.IsMissing(mq.Target{Name: watch.Target, Platform: watch.Platform}) {
 			missing = append(missing, watch)
 		}
 	}

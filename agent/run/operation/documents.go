@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/mq"
@@ -62,15 +63,24 @@ func (e Env) SaveDocument(ctx context.Context, d Document, write func(add func(s
 		return "", err
 	}
 	evidence = fmt.Sprintf("%s verified in store %s: %s, %s", m.Document, documents.Name(), humanize.Count(len(m.Document.Files), "file"), humanize.Bytes(m.Bytes))
-	if id.QMID == "" {
-		return evidence + "; it will not expire, because the queue manager did not report its QMID", nil
+	var removed []store.Manifest
+	switch {
+	case id.QMID == "":
+		evidence += "; it will not expire, because the queue manager did not report its QMID"
+	case d.Keep.Versions > 0 && e.alternatesWithOtherLedger(ctx, documents, m):
+		err = errors.New("another host keeps saving other versions under this label and QMID; if it is a clone, give it another label or store")
+	default:
+		removed, err = documents.Expire(ctx, m, d.Keep)
 	}
-	if d.Keep.Versions > 0 && e.alternatesWithOtherLedger(ctx, documents, m) {
-		return evidence, fmt.Errorf("%w: another host keeps saving other versions under this label and QMID; if it is a clone, give it another label or store", ErrNotExpired)
+	if len(removed) > 0 {
+		evidence += "; removed " + humanize.Count(len(removed), "earlier version")
 	}
-	removed, err := documents.Expire(ctx, m, d.Keep)
-	if removed > 0 {
-		evidence += "; removed " + humanize.Count(removed, "earlier version")
+	saved := ledger.SavedDocument{Store: documents.Name(), Version: m.Document.String()}
+	for _, version := range removed {
+		saved.Expired = append(saved.Expired, record.File{Name: version.Document.String(), Bytes: version.Bytes})
+	}
+	if err := e.Ledger.RecordDocument(context.WithoutCancel(ctx), e.ID, d.Target.Name, saved); err != nil {
+		return evidence, err
 	}
 	if err != nil {
 		return evidence, fmt.Errorf("%w: %w", ErrNotExpired, err)

@@ -33,12 +33,15 @@ import (
 type Env struct {
 	ID   string // the operation's run ID in the ledger
 	Host string // the host that this process runs on
+	User string // the account of this process
 	By   string // describes the host and process, for display
 
 	// Gate connects to the targets. In plan mode it provides no writer.
 	Gate connect.Gate
 	// Simulated names the targets that are simulated.
 	Simulated []string
+	// EstateOf returns the directory of a simulated target's estate, or "". It may be nil.
+	EstateOf func(mq.Target) string
 	// Machines names, for every configured target that is not read from a transcript, the
 	// machine that has its log.
 	Machines map[string]string
@@ -151,7 +154,7 @@ func (e Env) NewRecord(target mq.Target, task string) record.Record {
 		Findings: []finding.Finding{}, Unanswered: []string{},
 	}
 	return record.Record{Schema: record.Schema, Targets: []record.Target{t}, Run: record.Run{
-		ID: e.ID, Mode: task, Host: e.Host, Started: e.Now().Format(time.RFC3339), Outcome: ledger.Unfinished,
+		ID: e.ID, Mode: task, Host: e.Host, User: e.User, Started: e.Now().Format(time.RFC3339), Outcome: ledger.Unfinished,
 		Simulated: e.Simulated, Plugins: []record.Plugin{},
 	}}
 }

@@ -3,6 +3,7 @@ package operation
 import (
 	"context"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -51,6 +52,10 @@ func (e Env) WatchTarget(ctx context.Context, request WatchRequest) (record.Watc
 	previous, ledgerErr := e.Ledger.Watch(ctx, target.Name)
 	watch := previous
 	watch.Target, watch.Platform = target.Name, target.Platform
+	if request.Managed || !previous.Managed { // a trial with --estate says nothing about the configured target
+		watch.Manager = target.Manager
+		watch.Estate = e.absoluteEstate(target)
+	}
 	watch.Host = e.Host
 	watch.Interval = request.Interval
 	watch.Managed = previous.Managed || request.Managed
@@ -59,6 +64,10 @@ func (e Env) WatchTarget(ctx context.Context, request WatchRequest) (record.Watc
 		watch.Error = excerpt(observeErr)
 	} else {
 		watch = withCondition(watch, c, now, request.AfterApply)
+	}
+	if watch.Retired != nil && watch.IsRunning() {
+		watch.Managed = request.Managed
+		watch.Retired = nil
 	}
 	if request.Images != nil {
 		watch.Images = *request.Images
@@ -70,6 +79,15 @@ func (e Env) WatchTarget(ctx context.Context, request WatchRequest) (record.Watc
 		return watch, ledgerErr
 	}
 	return watch, e.Ledger.RecordWatch(ctx, watch)
+}
+
+// absoluteEstate returns where the clock of a simulated target is, even after it has left the configuration.
+func (e Env) absoluteEstate(target mq.Target) string {
+	if e.EstateOf == nil || e.EstateOf(target) == "" {
+		return ""
+	}
+	dir, _ := filepath.Abs(e.EstateOf(target)) // otherwise the clock of this machine applies
+	return dir
 }
 
 // readCondition returns the condition of the target, and its time by the clock of [record.Watch].
@@ -145,6 +163,7 @@ func isRepetition(stored, watch record.Watch) bool {
 		watch.Failures == stored.Failures &&
 		watch.Interval == stored.Interval &&
 		watch.Managed == stored.Managed &&
+		watch.Retired == stored.Retired &&
 		watch.Standby == stored.Standby &&
 		watch.DataDiskPercent == stored.DataDiskPercent &&
 		watch.SpaceError == stored.SpaceError &&

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
@@ -25,7 +26,7 @@ import (
 )
 
 // Task is the task name and the mode of a prune in the ledger.
-const Task = "prune"
+const Task = ledger.PruneMode
 
 // Options configures a prune. If Env.Gate is in plan mode, the prune is a dry run, which
 // needs no ledger.
@@ -38,6 +39,8 @@ type Options struct {
 	// each copy to delete. It finishes the record and stores it in the ledger only if it
 	// starts to mark or delete.
 	Record *record.Record
+	// Policy, if set, is the policy whose schedule has caused a [RunRetired].
+	Policy string
 	// CheckConfig, if set, is called before the first mark or deletion. An error prevents all.
 	CheckConfig func() error
 }
@@ -64,6 +67,7 @@ const (
 // Decision is the step for one copy.
 type Decision struct {
 	Copy        recovery.Copy `json:"copy"`
+	Document    string        `json:"document,omitempty"` // NAME@VERSION, unless the copy is of a segment
 	Step        Step          `json:"step"`
 	Reason      string        `json:"reason"`
 	DeleteAfter time.Time     `json:"delete_after,omitzero"` // end of the grace period; zero for a copy that neither has nor gets a mark
@@ -74,6 +78,9 @@ type Decision struct {
 	end   recovery.Position
 	store store.Pruner
 }
+
+// Name returns the name of the segment or the version.
+func (d Decision) Name() string { return cmp.Or(d.Document, d.Copy.Segment.String()) }
 
 // Run marks the copies that precede every required range of the log, and deletes those of
 // them that an earlier prune marked at least a grace period ago. A range is required by:
@@ -103,19 +110,30 @@ func Run(ctx context.Context, opts Options) ([]Decision, error) {
 	if opts.Ledger == nil {
 		return nil, operation.ErrNoLedger
 	}
-	// Take the same lease as an apply, so that nothing else changes the target meanwhile.
-	lease, err := p.LockTarget(ctx, opts.Target.Name, Task)
+	return p.underLease(ctx, Task, func(ctx context.Context, lease *operation.Lease) ([]Decision, error) {
+		decisions, err := p.decide(ctx, now)
+		if err != nil || !hasChanges(decisions) {
+			return decisions, err
+		}
+		return decisions, p.performAll(ctx, lease, decisions, now)
+	})
+}
+
+// underLease calls change with the same lease as an apply, so that nothing else changes the
+// target meanwhile. A new hold or note, or a restore, stops it.
+func (p *Options) underLease(ctx context.Context, task string, change func(context.Context, *operation.Lease) ([]Decision, error)) ([]Decision, error) {
+	lease, err := p.LockTarget(ctx, p.Target.Name, task)
 	if err != nil {
-		return nil, fmt.Errorf("pruning the copies of %s: %w", opts.Target, err)
+		return nil, fmt.Errorf("changing the copies of %s: %w", p.Target.Name, err)
 	}
 	leaseCtx, stop := lease.Context(ctx)
 	defer stop()
 	var decisions []Decision
-	watched, watch, err := p.Watch(leaseCtx, opts.Target, true /* removesLog */)
+	watched, watch, err := p.Watch(leaseCtx, p.Target, true /* removesLog */)
 	if err == nil {
-		decisions, err = p.prune(watched, lease, now)
+		decisions, err = change(watched, lease)
 		if request := operation.StopRequested(watched); request != nil {
-			p.Log.Warn("the prune stopped early; a later one continues", "target", opts.Target.Name, "reason", request.Reason)
+			p.Log.Warn("the prune stopped early; a later one continues", "target", p.Target.Name, "reason", request.Reason)
 			err = unlessStopped(watched, err)
 		}
 		watch.Stop()
@@ -229,25 +247,27 @@ func decideCopy(backend store.Pruner, entry store.Entry, need snapshot.Need, now
 	return d
 }
 
-// prune marks and deletes copies. It records the planned deletions in the ledger first, and
+func hasChanges(decisions []Decision) bool {
+	return slices.ContainsFunc(decisions, func(d Decision) bool { return d.Step == Mark || d.Step == Delete })
+}
+
+// performAll changes the stores. It records the planned deletions in the ledger first, and
 // their results afterwards.
-func (p *Options) prune(ctx context.Context, lease *operation.Lease, now time.Time) ([]Decision, error) {
-	decisions, err := p.decide(ctx, now)
-	if !slices.ContainsFunc(decisions, func(d Decision) bool { return d.Step == Mark || d.Step == Delete }) {
-		return decisions, err
-	}
+func (p *Options) performAll(ctx context.Context, lease *operation.Lease, decisions []Decision, now time.Time) error {
 	if p.CheckConfig != nil {
 		if err := p.CheckConfig(); err != nil {
-			return nil, err
+			return err
 		}
 	}
 	if err := p.Ledger.BeginRun(ctx, *p.Record); err != nil {
-		return nil, err
+		return err
 	}
-	// Delete first, because a mark needs space in the store.
-	err = errors.Join(perform(ctx, lease, decisions, Delete, now), perform(ctx, lease, decisions, Mark, now))
+	var err error
+	for _, step := range []Step{Unmark, Delete, Mark} { // a mark needs space in the store
+		err = errors.Join(err, perform(ctx, lease, decisions, step, now))
+	}
 	p.finishRecord(decisions, err)
-	return decisions, errors.Join(err, p.Ledger.FinishRun(context.WithoutCancel(ctx), *p.Record))
+	return errors.Join(err, p.Ledger.FinishRun(context.WithoutCancel(ctx), *p.Record))
 }
 
 // perform carries out one kind of step, oldest copy first. In each store it stops at the
@@ -257,17 +277,21 @@ func perform(ctx context.Context, lease *operation.Lease, decisions []Decision, 
 	stopped := make(map[string]bool) // by store
 	for i := range decisions {
 		d := &decisions[i]
-		if d.Step != step || stopped[d.Copy.Store] {
+		if d.Step != step || d.Done || stopped[d.Copy.Store] {
 			continue
 		}
 		if err := cmp.Or(ctx.Err(), lease.CheckQuickly(ctx)); err != nil {
 			return errors.Join(append(errs, unlessStopped(ctx, err))...)
 		}
-		do := d.store.Mark
-		if step == Delete {
-			do = d.store.Prune
+		var err error
+		switch step {
+		case Delete:
+			err = d.store.Prune(ctx, d.Copy, now)
+		case Unmark:
+			err = d.store.Unmark(ctx, d.Copy)
+		default:
+			err = d.store.Mark(ctx, d.Copy, now)
 		}
-		err := do(ctx, d.Copy, now)
 		d.Done, stopped[d.Copy.Store], errs = err == nil, err != nil, append(errs, unlessStopped(ctx, err))
 	}
 	return errors.Join(errs...)
@@ -280,12 +304,12 @@ func (p *Options) addActions(decisions []Decision) {
 		case Delete:
 			t.Actions = append(t.Actions, record.Action{
 				ID: fmt.Sprintf("prune-%d", len(t.Actions)+1), Kind: sdk.KindDelete,
-				Object: d.Copy.Segment.String(), Store: d.Copy.Store, SHA256: d.Copy.SHA256,
+				Object: d.Name(), Store: d.Copy.Store, SHA256: d.Copy.SHA256, Bytes: d.Copy.Bytes,
 				QueueManager: p.Target.ManagerName(), DependsOn: []string{}, Reason: d.Reason, Outcome: sdk.Planned,
 			})
 		case Mark:
 			t.Objects = append(t.Objects, record.Object{
-				Kind: "copy", Name: d.Copy.Segment.String(), Owner: d.Copy.Store, Verdict: string(Mark), Reason: d.Reason,
+				Kind: "copy", Name: d.Name(), Owner: d.Copy.Store, Verdict: string(Mark), Reason: d.Reason,
 				Attributes: map[string]string{"sha256": d.Copy.SHA256, "delete_after": d.DeleteAfter.Format(time.RFC3339)},
 			})
 		case Keep, Wait, Unmark:

@@ -257,6 +257,8 @@ needed and the store's grace_period (default 14 days) has passed. Until then it
 can be restored, and an apply, prune or restore on any host that needs it removes
 the mark. Copies of another queue manager with the same name are left alone.
 
+For a queue manager that was deleted, run "mqhk target retire" first.
+
 Without --apply this is a dry run. Copies are deleted from stores of kind
 directory and s3; any other archive must expire its own copies.`,
 		Example: `  mqhk archive prune QM1
@@ -319,9 +321,10 @@ func writePruneDecisions(out *cliutil.Text, rows []prune.Decision, applied, verb
 	var table cliutil.Table
 	for _, group := range repeat.Split(rows, func(previous, row prune.Decision) bool {
 		return !verbose && row.Step == previous.Step && row.Done == previous.Done && row.Copy.Store == previous.Copy.Store &&
+			repeat.Pattern(row.Document) == repeat.Pattern(previous.Document) &&
 			row.DeleteAfter.Equal(previous.DeleteAfter) && (row.Reason == previous.Reason || repeat.Pattern(row.Reason) == repeat.Pattern(previous.Reason))
 	}) {
-		label := repeat.Range(group, func(row prune.Decision) string { return row.Copy.Segment.String() })
+		label := repeat.Range(group, prune.Decision.Name)
 		if len(group) > 1 {
 			label = fmt.Sprintf("%d copies, %s,", len(group), label)
 		}

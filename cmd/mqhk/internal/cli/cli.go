@@ -140,7 +140,7 @@ on any machine. Then run "mqhk plan", which changes nothing.`,
 		"(default $MQHK_CONFIG, else ./mqhk.d, else the user's configuration directory)")
 	flags.StringVar(&a.StateDir, "state", "", "state `DIR` with the ledger of earlier runs "+
 		"(default that of a configuration from init --simulator, else $MQHK_STATE, else the user's state directory)")
-	flags.StringVar(&a.Format, "format", "text", "output `FORMAT`: text or json; for plans and runs also markdown, html or script")
+	flags.StringVar(&a.Format, "format", "text", "output `FORMAT`: text or json; for plans and runs also markdown, html or script; for deletions also csv")
 	flags.StringVar(&a.logLevel, "log-level", "info", "minimum log `LEVEL`: debug, info, warn or error")
 	flags.StringVar(&a.logFormat, "log-format", "tint", "log `FORMAT`: tint (human-readable) or json")
 	_ = root.RegisterFlagCompletionFunc("format", completeFormats) // fails only for an unknown flag
@@ -175,11 +175,17 @@ func (a *app) addCommands(root *cobra.Command) {
 // support the formats markdown, html and script.
 const annotationReport = "reported"
 
+// annotationCSV marks the commands that support the format csv.
+const annotationCSV = "csv"
+
 // completeFormats is the shell completion function for --format.
 func completeFormats(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
 	formats := []string{"text", "json"}
 	if _, ok := cmd.Annotations[annotationReport]; ok {
 		formats = append(formats, "markdown", "html", "script")
+	}
+	if _, ok := cmd.Annotations[annotationCSV]; ok {
+		formats = append(formats, "csv")
 	}
 	return formats, cobra.ShellCompDirectiveNoFileComp
 }

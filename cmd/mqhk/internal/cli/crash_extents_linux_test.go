@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/mq"
@@ -240,6 +241,31 @@ func (ect *extentCrashTest) checkHistory(outcomes ...string) {
 	for name := range ect.digests {
 		if named[name] == "" {
 			ect.t.Errorf("%s is gone, but no run has a delete of it with an outcome in %q", name, outcomes)
+		}
+	}
+	ect.checkDeletions(outcomes)
+}
+
+// checkDeletions compares "mqhk history deletions" with the log directory.
+func (ect *extentCrashTest) checkDeletions(outcomes []string) {
+	ect.t.Helper()
+	var list ledger.DeletionList
+	ect.must(json.Unmarshal([]byte(ect.mqhk("history", "deletions", "--format", "json")), &list))
+	accounted := ect.currentDigests()
+	for _, d := range list.Deletions {
+		if d.Outcome == sdk.Done && accounted[d.Object] != "" {
+			ect.t.Errorf("%s is listed as deleted, but exists or was listed before", d.Object)
+		}
+		if d.Bytes == nil || d.User == "" || (d.CopyStore == "vault") != (ect.policy == "saves") {
+			ect.t.Errorf("wrong size, user or copy: %+v", d)
+		}
+		if slices.Contains(outcomes, string(d.Outcome)) {
+			accounted[d.Object] = d.Run
+		}
+	}
+	for name := range ect.digests {
+		if accounted[name] == "" {
+			ect.t.Errorf("%s is gone, but is not among the deletions with an outcome in %q", name, outcomes)
 		}
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -12,6 +14,8 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report"
+	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/agent/run/prune"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/internal/humanize"
@@ -20,6 +24,7 @@ import (
 
 func (a *app) historyCommand() *cobra.Command {
 	var filter ledger.Filter
+	var period periodFlags
 	var verbose bool
 	cmd := &cobra.Command{
 		Use:         "history [RUN]",
@@ -28,21 +33,47 @@ func (a *app) historyCommand() *cobra.Command {
 		Long: `List the runs in the ledger, newest first. With a run ID, show the recorded
 report of that run, in any --format. A run ID begins with the start time in UTC.`,
 		Example: `  mqhk history --target ORDERS --outcome failed
+  mqhk history --since 7d
   mqhk history --format json 20260528T000001.114Z-3fa2b1`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 1 {
 				return a.historyShow(cmd.Context(), args[0], filter.Target, verbose)
 			}
+			if err := period.limit(&filter); err != nil {
+				return err
+			}
+			if !filter.Since.IsZero() && !cmd.Flags().Changed("limit") {
+				filter.Limit = 0
+			}
 			return a.historyList(cmd.Context(), filter)
 		},
 	}
 	cmd.Flags().StringVar(&filter.Target, "target", "", "list only runs on `TARGET`; with a run ID, show only that target")
 	cmd.Flags().StringVar(&filter.Outcome, "outcome", "", "list only runs with this `OUTCOME`: planned, done, partial, failed, interrupted, skipped or unfinished")
-	cmd.Flags().IntVar(&filter.Limit, "limit", 20, "maximum `NUMBER` of runs to list, or 0 for all")
+	cmd.Flags().IntVar(&filter.Limit, "limit", 20, "maximum `NUMBER` of runs to list, or 0 for all; with --since, all are listed unless it is set")
+	period.add(cmd)
 	addVerboseFlag(cmd, &verbose)
-	cmd.AddCommand(a.historyVerifyCommand(), a.historyAcceptCommand(), a.historyImportCommand())
+	cmd.AddCommand(a.historyDeletionsCommand(), a.historyVerifyCommand(), a.historyAcceptCommand(), a.historyImportCommand())
 	return cmd
+}
+
+// periodFlags are --since and --until.
+type periodFlags struct{ since, until cliutil.When }
+
+func (p *periodFlags) add(cmd *cobra.Command) {
+	cmd.Flags().Var(&p.since, "since", "begin at `WHEN`: an age such as 30d, a date, or a time; UTC unless it has an offset")
+	cmd.Flags().Var(&p.until, "until", "end at `WHEN`; a date includes that day")
+}
+
+// limit sets the period of filter.
+func (p *periodFlags) limit(filter *ledger.Filter) error {
+	now := time.Now()
+	filter.Since, filter.Until = p.since.Start(now), p.until.End(now)
+	if !filter.Until.IsZero() && !filter.Since.Before(filter.Until) {
+		return cliutil.Usagef("--since %s is not before --until %s", &p.since, &p.until)
+	}
+	return nil
 }
 
 // historyShow prints the report of one recorded run.
@@ -113,45 +144,66 @@ func formatRunResult(r service.RunSummary) string {
 	if len(r.Tasks) == 1 && r.Scheduled { // an agent starts a run for each task
 		names = report.Printable(r.Tasks[0])
 	}
+	counts := r.Counts
 	switch {
-	case r.Mode == service.RestoreMode:
-		return "-"
-	case r.Finished.IsZero(), r.Mode == string(policies.VerifyStore), r.Mode == string(policies.PruneStore) && r.DryRun:
+	case r.Finished.IsZero():
 		return names + ": -"
+	case r.Mode == service.RestoreMode:
+		return names + ": " + humanize.Count(counts.Completed, "segment") + " restored"
+	case r.Outcome == run.Failed && counts.Completed == 0:
+		return names + ": -"
+	case r.Mode == string(policies.VerifyStore):
+		return names + ": copies checked"
+	case r.Mode == prune.UnretireTask:
+		return names + ": retirement ended"
+	case r.Mode == prune.Task && r.DryRun:
+		return fmt.Sprintf("%s: %s to delete, %d to mark", names, humanize.Count(counts.PlannedDeletes, "copy"), counts.Marked)
+	case r.Mode == prune.Task, r.Mode == prune.RetireTask:
+		return fmt.Sprintf("%s: %s deleted, %d marked", names, humanize.Count(counts.CompletedDeletes, "copy"), counts.Marked)
 	case r.Done != nil:
-		return names + ": " + formatApplyCounts(*r.Done, r.Totals)
-	case r.Totals.Segments == 0 && r.Deletes > 0:
-		return names + ": " + humanize.Count(r.Deletes, "file") + " eligible for deletion"
+		return names + ": " + formatApplyCounts(counts, r.Totals)
+	case r.Totals.Segments+r.Totals.Lost > 0:
+		return names + ": " + formatPlanCounts(r.Totals)
+	case counts.PlannedDeletes > 0:
+		return names + ": " + humanize.Count(counts.PlannedDeletes, "file") + " eligible for deletion"
 	}
-	return names + ": " + formatPlanCounts(r.Totals)
+	return names + ": " + humanize.Count(counts.Incomplete, "action") + " planned"
 }
 
 // formatApplyCounts summarizes what a run in mode "apply" did, compared with its plan.
-func formatApplyCounts(summary service.ActionCounts, totals record.Totals) string {
-	if summary.Documents > 0 && summary.PlannedDeletes+summary.Archived+totals.Segments == 0 {
-		return humanize.Count(summary.Documents, "document") + " saved"
+func formatApplyCounts(counts service.ActionCounts, totals record.Totals) string {
+	var parts []string
+	add := func(count int, text string) {
+		if count > 0 {
+			parts = append(parts, text)
+		}
 	}
-	var deleted []string
-	if segments := summary.PlannedDeletes - summary.PlannedFiles; segments > 0 || summary.DeletedFiles == 0 {
-		deleted = append(deleted, fmt.Sprintf("%d of %d deleted", summary.DeletedSegments(), segments))
+	segments := counts.PlannedDeletes - counts.PlannedFiles
+	add(segments, fmt.Sprintf("%d of %d deleted", counts.DeletedSegments(), segments))
+	add(counts.DeletedFiles, humanize.Count(counts.DeletedFiles, "other file")+" deleted")
+	add(counts.Archived+totals.Archive, fmt.Sprintf("%d archived", counts.Archived))
+	add(counts.Released, fmt.Sprintf("%d released to MQ", counts.Released))
+	if counts.BytesFreed > 0 {
+		parts = append(parts, humanize.Bytes(counts.BytesFreed)+" freed")
 	}
-	if summary.DeletedFiles > 0 {
-		deleted = append(deleted, humanize.Count(summary.DeletedFiles, "other file")+" deleted")
+	add(counts.Documents, humanize.Count(counts.Documents, "document")+" saved")
+	for _, verb := range slices.Sorted(maps.Keys(counts.Commands)) {
+		parts = append(parts, formatCommands(verb, counts.Commands[verb]))
 	}
-	text := strings.Join(deleted, ", ")
-	if summary.Archived > 0 || totals.Archive > 0 {
-		text += fmt.Sprintf(", %d archived", summary.Archived)
+	add(counts.Incomplete, humanize.Count(counts.Incomplete, "action")+" not done")
+	add(totals.Defer, fmt.Sprintf("%d deferred", totals.Defer))
+	add(totals.Lost, fmt.Sprintf("%d LOST", totals.Lost))
+	return cmp.Or(strings.Join(parts, ", "), "no changes")
+}
+
+func formatCommands(verb string, count int) string {
+	switch strings.ToUpper(verb) {
+	case "BACKUP CFSTRUCT":
+		return humanize.Count(count, "structure") + " backed up"
+	case "RCDMQIMG", "RCDMQMIMG":
+		return "media images recorded"
 	}
-	if summary.BytesFreed > 0 {
-		text += fmt.Sprintf(", %s freed", humanize.Bytes(summary.BytesFreed))
-	}
-	if totals.Defer > 0 {
-		text += fmt.Sprintf(", %d deferred", totals.Defer)
-	}
-	if totals.Lost > 0 {
-		text += fmt.Sprintf(", %d LOST", totals.Lost)
-	}
-	return text
+	return humanize.Count(count, verb+" command")
 }
 
 // formatPlanCounts summarizes the decisions of a plan.
@@ -191,8 +243,9 @@ func writeRestoreRecord(out *cliutil.Text, rec record.Record, verbose bool) {
 	if len(rec.Targets) > 0 && len(rec.Targets[0].Actions) > 0 {
 		reason = ", " + report.Printable(rec.Targets[0].Actions[0].Reason)
 	}
-	out.Printf("run %s%s, %s\n  started %s, finished %s on %s\n", report.Printable(rec.Run.ID), reason, report.Printable(rec.Run.Outcome),
-		report.Printable(inUTC(rec.Run.Started)), report.Printable(cmp.Or(inUTC(rec.Run.Finished), "-")), report.Printable(rec.Run.Host))
+	out.Printf("run %s%s, %s\n  started %s, finished %s on %s by %s\n", report.Printable(rec.Run.ID), reason, report.Printable(rec.Run.Outcome),
+		report.Printable(inUTC(rec.Run.Started)), report.Printable(cmp.Or(inUTC(rec.Run.Finished), "-")), report.Printable(rec.Run.Host),
+		report.Printable(cmp.Or(rec.Run.User, "an unknown user")))
 }
 
 // historyVerifyCommand returns "mqhk history verify". The ledger's records form a hash

@@ -216,14 +216,14 @@ func cmdDamage(ts *testscript.TestScript, neg bool, args []string) {
 }
 
 // cmdCapture implements the script command "capture VARIABLE PATTERN", which sets a
-// variable to the first group of PATTERN in the latest standard output.
+// variable to the first group of PATTERN in the latest output.
 func cmdCapture(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 2 {
 		ts.Fatalf("usage: capture VARIABLE PATTERN")
 	}
 	pattern, err := regexp.Compile("(?m)" + args[1])
 	ts.Check(err)
-	match := pattern.FindStringSubmatch(ts.ReadFile("stdout"))
+	match := pattern.FindStringSubmatch(ts.ReadFile("stdout") + ts.ReadFile("stderr"))
 	if len(match) < 2 {
 		ts.Fatalf("stdout has no match with a group for %s", args[1])
 	}

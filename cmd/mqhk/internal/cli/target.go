@@ -51,30 +51,6 @@ The ledger records who did so.`,
 	}
 }
 
-func (a *app) targetRetireCommand() *cobra.Command {
-	return &cobra.Command{
-		Use:   "retire NAME",
-		Short: "Stop listing a target that has left the configuration",
-		Long: `A target that this host has managed stays in "mqhk status" as a warning when it
-leaves the configuration, because a lost file looks the same. Remove the target
-from the configuration, then confirm that with this command.
-
-Nothing is deleted: its history, holds, notes and copies stay. To manage it again,
-add it to the configuration.`,
-		Example: `  mqhk target retire QM2`,
-		Args:    cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := a.Service().Retire(cmd.Context(), args[0]); err != nil {
-				return err
-			}
-			result := map[string]string{"retired": args[0]}
-			return a.PrintText(result, func(out *cliutil.Text) {
-				out.Printf("%s is retired. Its history, holds, notes and copies stay.\n", report.Printable(args[0]))
-			})
-		},
-	}
-}
-
 func (a *app) targetRecordCommand() *cobra.Command {
 	var selection service.Selection
 	var output string

@@ -330,7 +330,7 @@ func TestRetiringATargetResolvesItsAlarms(t *testing.T) {
 	s.check(os.Remove(s.path("config/QM2.hcl")))
 	s.notify()
 	s.wantAlarm("warning no-evidence watched")
-	s.do("target retire QM2")
+	s.do("target retire QM2 --keep-copies --apply")
 	s.notify()
 	s.wantQuiet("after the retirement", pager, chat)
 }

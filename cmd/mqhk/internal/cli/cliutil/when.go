@@ -38,7 +38,7 @@ func (w *When) Set(text string) error {
 	}
 	for _, form := range whenLayouts {
 		if start, err := time.Parse(form.layout, text); err == nil {
-			*w = When{text: text, start: start, length: form.length}
+			*w = When{text: text, start: clampYear(start), length: form.length}
 			return nil
 		}
 	}
@@ -62,3 +62,9 @@ func (w *When) Start(now time.Time) time.Time {
 // End returns the first instant after w, or the zero time if w is unset. A period that ends
 // with a date thus includes that day.
 func (w *When) End(now time.Time) time.Time { return w.Start(now).Add(w.length) }
+
+// clampYear keeps a date such as 9999-12-31 within what Unix nanoseconds can express.
+func clampYear(t time.Time) time.Time {
+	year := min(max(t.Year(), 1971), 2200)
+	return t.AddDate(year-t.Year(), 0, 0)
+}

@@ -260,7 +260,7 @@ func (o *operator) overwriteFile(file string) {
 func (o *operator) retire(number string) {
 	t := o.target(number)
 	o.removeFile(t.file)
-	r := o.mqhk(local, "target", "retire", t.name)
+	r := o.mqhk(local, "target", "retire", t.name, "--keep-copies", "--apply")
 	if o.canRun() && !t.retired && o.damage["policy"] == intact {
 		o.must(r)
 	}

@@ -1,0 +1,392 @@
+package ledger
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/plugins/sdk"
+)
+
+// The values of Deletion.Kind.
+const (
+	DeletedSegment = "segment" // on the target
+	DeletedFile    = "file"    // any other file on the target
+	DeletedCopy    = "copy"    // in a store: the copy of a segment, or a version of a document
+)
+
+// PruneMode is the mode of a run that deletes copies. Its record lists them; it has no intents.
+const PruneMode = "prune"
+
+// Deletion is an object that mqhk deleted, or may have deleted.
+type Deletion struct {
+	Time    time.Time `json:"time"` // when its batch began, by the agent's clock
+	Target  string    `json:"target"`
+	Kind    string    `json:"kind"`
+	Object  string    `json:"object"`
+	Store   string    `json:"store"`   // from which a copy was deleted
+	Bytes   *int64    `json:"bytes"`   // nil if it was not recorded
+	Outcome sdk.State `json:"outcome"` // done or unknown
+	User    string    `json:"user"`
+	Host    string    `json:"host"`
+	Policy  string    `json:"policy"`
+	Task    string    `json:"task"`
+	Reason  string    `json:"reason"`
+	// CopyStore and CopyName say where mqhk had a copy of the object; they are empty if it
+	// had none. CopyDeleted is set if mqhk has since deleted that too.
+	CopyStore   string    `json:"copy_store"`
+	CopyName    string    `json:"copy_name"`
+	CopyDeleted time.Time `json:"copy_deleted,omitzero"`
+	Run         string    `json:"run"`
+}
+
+// DeletionList is the result of [Ledger.Deletions].
+type DeletionList struct {
+	Deletions []Deletion `json:"deletions"` // oldest first
+	// RecordedSince is when the ledger was created, or the time before which it has expired.
+	RecordedSince time.Time `json:"recorded_since"`
+}
+
+// SegmentDetails is what an intent records about a segment before it is deleted.
+type SegmentDetails struct {
+	Bytes int64  `json:"bytes,omitempty"`
+	Store string `json:"store,omitempty"` // that has a verified copy
+}
+
+// SavedDocument is the result of the save-document action whose intent precedes it.
+type SavedDocument struct {
+	Store   string        `json:"store"`
+	Version string        `json:"version"`           // as NAME@NUMBER
+	Expired []record.File `json:"expired,omitempty"` // the earlier versions that were deleted
+}
+
+// RecordDocument records a new version of a document.
+func (l *Ledger) RecordDocument(ctx context.Context, run, target string, document SavedDocument) error {
+	return l.update(ctx, "recording "+document.Version+" of "+target, func(w *writeTx) error {
+		_, err := w.appendJSON(row{Kind: kindDocument, Target: target, Run: run}, document)
+		return err
+	})
+}
+
+// Deletions returns the deletions that match the target and the period of filter, including
+// those of runs that were killed. It returns an *IntegrityError if a row that it reads was changed.
+func (l *Ledger) Deletions(ctx context.Context, filter Filter) (DeletionList, error) {
+	list, err := l.deletions(ctx, filter)
+	if err != nil {
+		return DeletionList{}, fmt.Errorf("reading the deletions: %w", err)
+	}
+	// Only now, because a later deletion can be that of a copy.
+	list.Deletions = slices.DeleteFunc(list.Deletions, func(d Deletion) bool {
+		return d.Time.Before(filter.Since) || !filter.Until.IsZero() && !d.Time.Before(filter.Until)
+	})
+	return list, nil
+}
+
+func (l *Ledger) deletions(ctx context.Context, filter Filter) (DeletionList, error) {
+	list := DeletionList{Deletions: []Deletion{}}
+	expired, err := lastExpiry(ctx, l.db)
+	if err != nil {
+		return list, err
+	}
+	list.RecordedSince, err = l.recordedSince(ctx, expired)
+	if err != nil {
+		return list, err
+	}
+	runs, err := queryAll(ctx, l.db, scanRun, "SELECT "+runColumns+` FROM run r
+		WHERE r.dry_run = ? AND (r.finish_seq = 0 OR r.finished >= ?) ORDER BY r.begin_seq`, false, toNanos(filter.Since.Truncate(time.Second)))
+	if err != nil || len(runs) == 0 {
+		return list, err
+	}
+	last, err := l.LastSeq(ctx)
+	if err != nil {
+		return list, err
+	}
+	trail := newAuditTrail(filter.Target)
+	if err := walkChain(ctx, l.db, max(runs[0].beginSeq-1, expired.Through), last, trail.add); err != nil {
+		return list, err
+	}
+	for _, run := range runs {
+		if run.mode != PruneMode && len(trail.byRun[run.id]) == 0 {
+			continue
+		}
+		rec, err := l.Run(ctx, run.id)
+		if err != nil {
+			return list, err
+		}
+		if filter.Target != "" {
+			rec = rec.Only(filter.Target)
+		}
+		list.Deletions = append(list.Deletions, trail.deletionsOf(rec)...)
+	}
+	linkDeletedCopies(list.Deletions)
+	slices.SortStableFunc(list.Deletions, func(a, b Deletion) int { return a.Time.Compare(b.Time) })
+	return list, nil
+}
+
+func (l *Ledger) recordedSince(ctx context.Context, last expiry) (time.Time, error) {
+	if last.Through > 0 {
+		return last.Before, nil
+	}
+	var created row
+	err := l.db.QueryRowContext(ctx, "SELECT at FROM audit_log WHERE seq = 1").Scan(&created.At)
+	return created.timestamp(), err
+}
+
+// intendedAction is an action of an intent, with what later rows say about it.
+type intendedAction struct {
+	sdk.Action
+	at           time.Time
+	target, task string // the task as POLICY/TASK
+	state        sdk.State
+	details      SegmentDetails
+	saved        SavedDocument // by this action or, for a delete-file action, by one that it depends on
+}
+
+// segmentKey tells a segment from others of the same name.
+type segmentKey struct {
+	target      string
+	id          recovery.SegmentID
+	fingerprint string
+}
+
+// auditTrail collects, from consecutive rows of the audit log, the actions that delete.
+type auditTrail struct {
+	target   string // if set, other targets are ignored
+	byRun    map[string][]*intendedAction
+	open     map[int64]*intendedAction    // by intent ID
+	saves    map[string][]*intendedAction // the save-document actions, by run and target
+	archived map[segmentKey]string        // the names of stores
+	holders  map[string]string            // of the leases, by run
+}
+
+func newAuditTrail(target string) *auditTrail {
+	return &auditTrail{
+		target:   target,
+		byRun:    map[string][]*intendedAction{},
+		open:     map[int64]*intendedAction{},
+		saves:    map[string][]*intendedAction{},
+		archived: map[segmentKey]string{},
+		holders:  map[string]string{},
+	}
+}
+
+func (t *auditTrail) add(r row) error {
+	if t.target != "" && r.Target != t.target {
+		return nil
+	}
+	var err error
+	switch r.Kind {
+	case kindIntent:
+		err = t.addIntent(r)
+	case kindOutcome:
+		err = t.addOutcomes(r)
+	case kindDocument:
+		if saves := t.saves[r.Run+" "+r.Target]; len(saves) > 0 {
+			err = json.Unmarshal(r.Body, &saves[len(saves)-1].saved)
+		}
+	case kindClaim:
+		var claim claimBody
+		err = json.Unmarshal(r.Body, &claim)
+		t.holders[r.Run] = claim.Holder
+	}
+	if err != nil {
+		return fmt.Errorf("audit log row %d: %w", r.Seq, err)
+	}
+	return nil
+}
+
+func (t *auditTrail) addIntent(r row) error {
+	var intent intentBody
+	if err := json.Unmarshal(r.Body, &intent); err != nil {
+		return err
+	}
+	savesKey := r.Run + " " + r.Target
+	for i, action := range intent.Actions {
+		a := &intendedAction{Action: action, at: r.timestamp(), target: r.Target, task: intent.Task}
+		t.open[intentID(r.Seq, i)] = a
+		switch a.Kind {
+		case sdk.KindDelete:
+			if i < len(intent.Segments) {
+				a.details = intent.Segments[i]
+			}
+			// The intent may not know a copy that its run has only just made.
+			a.details.Store = cmp.Or(a.details.Store, t.archived[segmentKey{a.target, a.Segment, a.Fingerprint}])
+		case sdk.KindDeleteFile:
+			for _, save := range t.saves[savesKey] {
+				if save.task == a.task && slices.Contains(a.DependsOn, save.ID) {
+					a.saved = save.saved
+				}
+			}
+		case sdk.KindSaveDocument:
+			t.saves[savesKey] = append(t.saves[savesKey], a)
+		default:
+			continue
+		}
+		t.byRun[r.Run] = append(t.byRun[r.Run], a)
+	}
+	return nil
+}
+
+func (t *auditTrail) addOutcomes(r row) error {
+	var body outcomeBody
+	if err := json.Unmarshal(r.Body, &body); err != nil {
+		return err
+	}
+	for _, o := range body.Outcomes {
+		a, ok := t.open[o.Intent]
+		if !ok {
+			continue
+		}
+		a.state = o.State
+		if a.Kind == sdk.KindArchive && o.Store != "" {
+			t.archived[segmentKey{a.target, a.Segment, a.Fingerprint}] = o.Store
+		}
+		if a.Kind == sdk.KindSaveDocument && a.saved.Store == "" && o.Store != "" { // 0.1.0 recorded no version
+			a.saved = SavedDocument{Store: o.Store, Version: a.Object}
+		}
+		if isFinal(o.State) {
+			delete(t.open, o.Intent)
+		}
+	}
+	return nil
+}
+
+// deletionsOf returns the deletions of a run.
+func (t *auditTrail) deletionsOf(rec record.Record) []Deletion {
+	run := rec.Run
+	if run.User == "" { // 0.1.0 recorded it only in the leases
+		run.User, _, _ = strings.Cut(t.holders[run.ID], "@"+run.Host)
+	}
+	var list []Deletion
+	for _, task := range rec.Targets {
+		common := Deletion{Target: task.Name, Outcome: sdk.Done, User: run.User, Host: run.Host, Policy: task.Policy, Task: task.Task, Run: run.ID}
+		if run.Mode == PruneMode {
+			started, _ := time.Parse(time.RFC3339, run.Started) // BeginRun has checked it
+			common.Time = started.UTC()
+			list = append(list, prunedCopies(common, task)...)
+		}
+		sizes := segmentSizes(task)
+		for _, a := range t.byRun[run.ID] {
+			if a.target != task.Name || a.task != task.Policy+"/"+task.Task {
+				continue
+			}
+			common.Time = a.at.Truncate(time.Second)
+			common.Reason = a.Reason
+			switch a.Kind {
+			case sdk.KindDelete:
+				list = append(list, deletedSegment(common, a, sizes)...)
+			case sdk.KindDeleteFile:
+				list = append(list, deletedFiles(common, a, task)...)
+			default:
+				list = append(list, expiredVersions(common, a.saved)...)
+			}
+		}
+	}
+	return list
+}
+
+// segmentSizes stands in for the sizes that the intents of 0.1.0 lack.
+func segmentSizes(task record.Target) map[recovery.SegmentID]int64 {
+	sizes := make(map[recovery.SegmentID]int64, len(task.Segments))
+	for _, s := range task.Segments {
+		sizes[recovery.SegmentID{QueueManager: s.QueueManager, Library: s.Library, Name: s.Name}] = s.Bytes
+	}
+	return sizes
+}
+
+// knownSize returns nil for 0, because no segment or copy is empty.
+func knownSize(bytes int64) *int64 {
+	if bytes == 0 {
+		return nil
+	}
+	return &bytes
+}
+
+func deletedSegment(d Deletion, a *intendedAction, sizes map[recovery.SegmentID]int64) []Deletion {
+	if !isFinal(a.state) {
+		d.Outcome = sdk.Unknown
+	} else if a.state != sdk.Done {
+		return nil
+	}
+	d.Kind = DeletedSegment
+	d.Object = a.Segment.String()
+	d.Bytes = knownSize(cmp.Or(a.details.Bytes, sizes[a.Segment]))
+	if a.details.Store != "" {
+		d.CopyStore, d.CopyName = a.details.Store, a.Segment.String()
+	}
+	return []Deletion{d}
+}
+
+// deletedFiles needs the run's final record, which says which files were skipped. An action
+// that failed or was stopped may have deleted any of the others.
+func deletedFiles(d Deletion, a *intendedAction, task record.Target) []Deletion {
+	files := record.Files(a.Action)
+	i := slices.IndexFunc(task.Actions, func(recorded record.Action) bool { return recorded.ID == a.ID })
+	if i >= 0 {
+		files = task.Actions[i].Files
+	}
+	if i < 0 || a.state != sdk.Done {
+		d.Outcome = sdk.Unknown
+	}
+	d.Kind = DeletedFile
+	d.CopyStore, d.CopyName = a.saved.Store, a.saved.Version
+	var list []Deletion
+	for _, f := range files {
+		if f.Skipped == "" {
+			d.Object = mq.JoinPath(a.Directory, f.Name)
+			d.Bytes = &f.Bytes
+			list = append(list, d)
+		}
+	}
+	return list
+}
+
+func expiredVersions(d Deletion, saved SavedDocument) []Deletion {
+	d.Kind = DeletedCopy
+	d.Store = saved.Store
+	d.Reason = "expired when " + saved.Version + " was saved"
+	var list []Deletion
+	for _, version := range saved.Expired {
+		d.Object = version.Name
+		d.Bytes = knownSize(version.Bytes)
+		list = append(list, d)
+	}
+	return list
+}
+
+func prunedCopies(common Deletion, task record.Target) []Deletion {
+	var list []Deletion
+	for _, a := range task.Actions {
+		d := common
+		if a.Outcome == sdk.Planned { // the run has not finished
+			d.Outcome = sdk.Unknown
+		} else if a.Outcome != sdk.Done {
+			continue
+		}
+		d.Kind = DeletedCopy
+		d.Store, d.Object = a.Store, a.Object
+		d.Bytes = knownSize(a.Bytes)
+		d.Reason = a.Reason
+		list = append(list, d)
+	}
+	return list
+}
+
+// linkDeletedCopies sets CopyDeleted in a list that is in the order of the runs.
+func linkDeletedCopies(list []Deletion) {
+	type copyKey struct{ target, store, name string }
+	deleted := map[copyKey]time.Time{}
+	for i, d := range slices.Backward(list) {
+		if d.Kind == DeletedCopy && d.Outcome == sdk.Done {
+			deleted[copyKey{d.Target, d.Store, d.Object}] = d.Time
+		}
+		list[i].CopyDeleted = deleted[copyKey{d.Target, d.CopyStore, d.CopyName}]
+	}
+}

@@ -1,0 +1,149 @@
+package prune
+
+import (
+	"context"
+	"iter"
+	"maps"
+	"slices"
+
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/run/operation"
+	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/observe/multi"
+)
+
+// storedCopy is the copy of a segment, or a version of a document, under the name of a
+// retired queue manager. The queue manager cannot be asked which of these are its own, so the
+// ledger must prove it.
+type storedCopy struct {
+	store.Entry
+	pruner store.Pruner // nil if another product expires the store's copies
+	isOwn  bool
+	// user describes another queue manager that may need an own copy, if there is one: a
+	// clone, or the same queue manager under another label or ledger.
+	user string
+}
+
+// listing is the segments or the documents of a store.
+type listing interface {
+	Entries(ctx context.Context, queueManager string) iter.Seq2[store.Entry, error]
+	Pruner() (store.Pruner, bool)
+}
+
+// storedCopies returns all that the stores have under the name of the target's queue manager.
+func (p *Options) storedCopies(ctx context.Context) ([]storedCopy, error) {
+	var listings []listing
+	for _, name := range slices.Sorted(maps.Keys(p.Backends)) {
+		if err := operation.CheckStore(ctx, p.Ledger, p.Backends, name, p.Target); err != nil {
+			return nil, err
+		}
+		if catalog, ok := p.Backends[name].(store.Catalog); ok {
+			listings = append(listings, catalog, catalog.Documents())
+		}
+	}
+	if p.StateStore != nil {
+		listings = append(listings, p.StateStore)
+	}
+	var copies []storedCopy
+	for _, l := range listings {
+		pruner, canPrune := l.Pruner()
+		if !canPrune {
+			pruner = nil
+		}
+		for entry, err := range l.Entries(ctx, p.Target.ManagerName()) {
+			if err != nil {
+				return nil, err
+			}
+			copies = append(copies, storedCopy{Entry: entry, pruner: pruner})
+		}
+	}
+	provenance, err := p.Ledger.Provenance(ctx, p.Target.Name, p.Target.ManagerName())
+	if err != nil {
+		return nil, err
+	}
+	findOwn(copies, p.Target.Name, provenance)
+	others, err := p.otherLogs(ctx, copies)
+	if err != nil {
+		return nil, err
+	}
+	incarnations := slices.Sorted(maps.Keys(others))
+	for i, c := range copies {
+		if k := slices.IndexFunc(incarnations, c.belongsTo); k >= 0 {
+			copies[i].user = others[incarnations[k]]
+		}
+	}
+	return copies, nil
+}
+
+// findOwn sets isOwn. A copy is the target's if the ledger shows that it was made for that target
+// alone. Where the ledger is silent, because the run was killed or has expired, the QMID decides.
+func findOwn(copies []storedCopy, target string, provenance ledger.Provenance) {
+	identities := slices.Clone(provenance.Lineages)
+	var undecided []*storedCopy
+	for i := range copies {
+		c := &copies[i]
+		m := c.Manifest
+		madeFor := provenance.Archivers[m.SHA256]
+		if m.Document != nil {
+			madeFor = []string{m.Document.Target}
+		}
+		isForTarget := slices.Contains(madeFor, target)
+		isForOthers := slices.ContainsFunc(madeFor, func(name string) bool { return name != target })
+		switch {
+		case !c.IsTrusted, isForOthers && !isForTarget:
+		case provenance.Runs[m.Run] && isForTarget && !isForOthers:
+			c.isOwn = true
+			identities = append(identities, m.Incarnation)
+		case provenance.Runs[m.Run], m.Created.Before(provenance.Expired):
+			undecided = append(undecided, c)
+		}
+	}
+	slices.Sort(identities)
+	identities = slices.Compact(identities)
+	for _, c := range undecided {
+		c.isOwn = slices.ContainsFunc(identities, c.belongsTo)
+	}
+}
+
+// belongsTo reports whether the copy is known to be of the log, or the document of the queue
+// manager, that has the given incarnation. The incarnations of IBM i and of documents have
+// their QMID in the same form as those of Multiplatforms.
+func (c storedCopy) belongsTo(incarnation string) bool {
+	m := c.Manifest
+	same, known := multi.SameLog(m.Incarnation, incarnation, m.Segment)
+	if m.Document != nil {
+		same, known = multi.SameManager(m.Incarnation, incarnation)
+	}
+	return same && known
+}
+
+// otherLogs describes, by incarnation, the logs that are in use elsewhere: those of the
+// ledger's other targets, and those that were saved to a store after the target's last copy.
+func (p *Options) otherLogs(ctx context.Context, copies []storedCopy) (map[string]string, error) {
+	var lastOwn string // run IDs sort by time
+	for _, c := range copies {
+		if c.isOwn {
+			lastOwn = max(lastOwn, c.Manifest.Run)
+		}
+	}
+	others := map[string]string{}
+	for _, c := range copies {
+		if !c.isOwn && c.DeleteAfter.IsZero() && c.Manifest.Run >= lastOwn {
+			others[c.Manifest.Incarnation] = "another target or host, which has saved newer copies,"
+		}
+	}
+	locations, err := p.Ledger.OtherLogLocations(ctx, p.Target.Name)
+	if err != nil {
+		return nil, err
+	}
+	watches, err := p.Ledger.Watches(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, location := range locations {
+		if watches[location.Target].Retired == nil {
+			others[location.Incarnation] = "target " + location.Target
+		}
+	}
+	return others, nil
+}

@@ -1,0 +1,253 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/connect/sim"
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/platform/drivers"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/prune"
+	"github.com/mqhk/mqhk/core/mq"
+)
+
+// RetireRequest is the input of [Service.Retire].
+type RetireRequest struct {
+	Target     string
+	Apply      bool // otherwise it is a dry run, unless Undo is set
+	KeepCopies bool // only stop listing the target
+	Undo       bool
+}
+
+// RetireResult is the result of [Service.Retire].
+type RetireResult struct {
+	Target string           `json:"target"`
+	DryRun bool             `json:"dry_run"`
+	Copies []prune.Decision `json:"copies"`
+	// Unconfirmed says why the target could not be asked whether the queue manager is gone.
+	Unconfirmed  string `json:"unconfirmed,omitempty"`
+	ConfiguredAt string `json:"configured_at,omitempty"` // FILE:LINE, if it is still in the configuration
+}
+
+// Retire stops listing a target whose queue manager was deleted, and starts the grace period of
+// its copies. Its history stays. It may return copies together with an error.
+func (s *Service) Retire(ctx context.Context, r RetireRequest) (RetireResult, error) {
+	result := RetireResult{Target: withoutPlatform(r.Target), DryRun: !r.Apply && !r.Undo}
+	flags := noTargets | withLedger
+	if r.Undo {
+		flags |= emergency
+	}
+	sess, err := s.open(ctx, Selection{}, flags)
+	if err != nil {
+		return result, err
+	}
+	defer sess.close()
+	retiree, err := sess.findRetiree(ctx, result.Target)
+	if err != nil {
+		return result, err
+	}
+	result.ConfiguredAt = retiree.configuredAt
+	if r.KeepCopies && retiree.configuredAt != "" {
+		return result, InvalidErrorf("%s is still in the configuration, at %s; remove it there first", result.Target, retiree.configuredAt)
+	}
+	if !r.Undo && !r.KeepCopies {
+		result.Unconfirmed, err = sess.checkDeleted(ctx, retiree)
+		if err != nil {
+			return result, err
+		}
+	}
+	mode, err := sess.reopenLedger(ctx, !result.DryRun)
+	if err != nil {
+		return result, err
+	}
+	options := sess.retireOptions(retiree, mode)
+	if r.Undo || r.KeepCopies {
+		result.Copies, err = prune.Unretire(ctx, options, r.KeepCopies)
+	} else {
+		result.Copies, err = prune.Retire(ctx, options)
+	}
+	if err == nil && r.Apply && !r.Undo { // no command could clear them any more
+		sess.replaceAlarms(ctx, alarmUpdate{wasRechecked: func(old ledger.Alarm) bool { return old.Target == result.Target }})
+	}
+	return result, ClassifyLedgerError(err)
+}
+
+// reopenLedger makes the attached ledger writable for an apply, and returns the mode.
+func (s *Session) reopenLedger(ctx context.Context, apply bool) (connect.Mode, error) {
+	if !apply {
+		return connect.Plan, nil
+	}
+	writable, err := s.OpenLedger(ctx)
+	if err != nil {
+		return connect.Plan, err
+	}
+	s.close()
+	s.AttachLedger(writable)
+	return connect.Apply, nil
+}
+
+// retiree is a target that is retired, or is about to be.
+type retiree struct {
+	mq.Target
+	configuredAt string // empty if only the ledger knows it
+	estate       string // whose clock it follows, if it was simulated
+}
+
+func (s *Session) findRetiree(ctx context.Context, name string) (retiree, error) {
+	l := s.state.Ledger
+	if l == nil {
+		return retiree{}, s.noLedgerError()
+	}
+	watch, err := l.Watch(ctx, name)
+	if err != nil {
+		return retiree{}, ClassifyLedgerError(err)
+	}
+	if watch.Target == "" {
+		return retiree{}, InvalidErrorf("the ledger in %s has no target %q; mqhk status lists the targets", l.Location(), name)
+	}
+	found := retiree{estate: watch.Estate}
+	if t, ok := s.Config.Target(name); ok && t.Connection != nil {
+		found.Target, found.configuredAt = t.Target, fmt.Sprint(t.At)
+		return found, nil
+	}
+	found.Target = mq.Target{Name: name, Platform: watch.Platform}
+	found.Manager, err = l.QueueManagerOf(ctx, name)
+	found.Manager = cmp.Or(watch.Manager, found.Manager)
+	return found, ClassifyLedgerError(err)
+}
+
+// errExists is wrapped by the error of checkDeleted if the queue manager has not been deleted.
+var errExists = errors.New("it needs its copies")
+
+// checkDeleted returns an error if the queue manager still exists. A stopped one needs its
+// copies as much as a running one. If the target cannot be asked, the result says why.
+func (s *Session) checkDeleted(ctx context.Context, r retiree) (unconfirmed string, _ error) {
+	if r.configuredAt == "" {
+		return "it is not in the configuration", nil
+	}
+	probe := s.Only(r.Target)
+	var err error
+	probe.targets, err = s.resolveTargets(ctx, s.Config, Source{}.selecting(r.Name), deferRemoteErrors)
+	if err != nil {
+		return "", err
+	}
+	if err := probe.skipOtherHosts(nil); err != nil {
+		return "", err
+	}
+	err = probe.Query(ctx, func(ctx context.Context, querier mq.Querier) error {
+		c, err := drivers.For(r.Target).Condition(ctx, querier, r.Target, 0)
+		switch {
+		case err != nil:
+			return err
+		case record.IsRunning(c.Findings):
+			return fmt.Errorf("%s still answers, so %w", r.Name, errExists)
+		case c.SpaceErr == nil:
+			return fmt.Errorf("%s is stopped but still has its log, so %w", r.Name, errExists)
+		}
+		return nil
+	})
+	switch {
+	case errors.Is(err, errExists):
+		return "", failedError(fmt.Errorf("%w; delete the queue manager first or, if it lives on, "+
+			"remove it from the configuration at %s and retire it with --keep-copies", err, r.configuredAt))
+	case err != nil:
+		return err.Error(), ctx.Err()
+	}
+	return "", nil
+}
+
+// retireOptions returns options that have no connection.
+func (s *Session) retireOptions(r retiree, mode connect.Mode) prune.Options {
+	offline := s.Only(r.Target)
+	offline.targets = targetSet{}
+	env := offline.RunOptions(mode).Env()
+	env.Clock = func(context.Context, mq.Target) (time.Time, error) { return timeOf(r.estate), nil }
+	return prune.Options{Env: env, Target: r.Target, CheckConfig: s.checkConfig}
+}
+
+// timeOf returns the time of an estate or, if there is none, of this machine.
+func timeOf(estate string) time.Time {
+	if estate != "" {
+		if now, err := sim.ReadTime(estate); err == nil {
+			return now
+		}
+	}
+	return time.Now()
+}
+
+// errNotRetired means that an ordinary prune applies to a target.
+var errNotRetired = errors.New("the target is not retired")
+
+// pruneRetired is [Service.Prune] for a target that may be retired.
+func (s *Service) pruneRetired(ctx context.Context, name, storeName string, apply bool) ([]prune.Decision, error) {
+	sess, err := s.openStores(ctx, CopyFilter{Store: storeName}, withLedger)
+	if err != nil {
+		return nil, err
+	}
+	defer sess.close()
+	if sess.state.Ledger == nil {
+		return nil, errNotRetired
+	}
+	watch, err := sess.state.Ledger.Watch(ctx, name)
+	if err != nil {
+		return nil, ClassifyLedgerError(err)
+	}
+	if watch.Retired == nil {
+		return nil, errNotRetired
+	}
+	mode, err := sess.reopenLedger(ctx, apply)
+	if err != nil {
+		return nil, err
+	}
+	decisions, err := sess.pruneRetiree(ctx, name, mode, prune.Options{Store: storeName, CheckConfig: sess.checkConfig})
+	return decisions, ClassifyLedgerError(err)
+}
+
+// pruneRetiree uses the fields Store, Policy and CheckConfig of request.
+func (s *Session) pruneRetiree(ctx context.Context, name string, mode connect.Mode, request prune.Options) ([]prune.Decision, error) {
+	r, err := s.findRetiree(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	_, err = s.checkDeleted(ctx, r)
+	if errors.Is(err, errExists) { // it is back, and its next watch ends the retirement
+		return nil, errNotRetired
+	} else if err != nil {
+		return nil, err
+	}
+	options := s.retireOptions(r, mode)
+	options.Store = request.Store
+	options.Policy = request.Policy
+	options.CheckConfig = request.CheckConfig
+	return prune.RunRetired(ctx, options)
+}
+
+// pruneAllRetired follows a scheduled prune, because no task matches a target that has left the
+// configuration. A failure loses nothing, and the next prune tries again.
+func (s *Session) pruneAllRetired(ctx context.Context, scheduled prune.Options) {
+	l := s.state.Ledger
+	watches, err := l.RetiredWatches(ctx)
+	if err != nil {
+		s.Log.Warn("cannot prune the copies of retired targets", "err", err)
+	}
+	scheduled.Policy = scheduled.Record.Targets[0].Policy
+	for _, name := range slices.Sorted(maps.Keys(watches)) {
+		watch := watches[name]
+		isDue := !watch.Retired.NextPrune.IsZero() && !timeOf(watch.Estate).Before(watch.Retired.NextPrune)
+		isOwn := !l.IsShared() || watch.Retired.Host == scheduled.Host // another host may have other stores
+		if !isDue || !isOwn {
+			continue
+		}
+		_, err := s.pruneRetiree(ctx, name, connect.Apply, scheduled)
+		if err != nil && !errors.Is(err, errNotRetired) && !errors.As(err, new(*ledger.LeaseHeldError)) {
+			s.Log.Warn("cannot prune the copies of a retired target", "target", name, "err", err)
+		}
+	}
+}

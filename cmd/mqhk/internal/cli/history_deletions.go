@@ -1,0 +1,150 @@
+package cli
+
+import (
+	"cmp"
+	"encoding/csv"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/report"
+	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
+	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
+	"github.com/mqhk/mqhk/plugins/sdk"
+)
+
+func (a *app) historyDeletionsCommand() *cobra.Command {
+	var filter ledger.Filter
+	var period periodFlags
+	cmd := &cobra.Command{
+		Use:         "deletions",
+		Annotations: map[string]string{annotationCSV: ""},
+		Short:       "List everything that was deleted or pruned, by whom and why",
+		Long: `List each segment and file that mqhk deleted on a target, and each copy that it
+deleted from a store, oldest first. --format is text, json or csv.
+
+The outcome is "unknown" if a run was killed or lost its connection while it
+deleted the object, and no later run has found out. The exit status is 3 if the
+records of the period were changed.
+
+The list has only what this ledger recorded. Extents that the queue manager
+removes itself (LogManagement=Automatic or Archive) are not in it.`,
+		Example: `  mqhk history deletions --since 30d --target QM1
+  mqhk history deletions --since 2026-01-01 --until 2026-03-31 --format csv`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if a.Format != "text" && a.Format != "json" && a.Format != "csv" {
+				return cliutil.Usagef("invalid --format %q: use text, json or csv", a.Format)
+			}
+			if err := period.limit(&filter); err != nil {
+				return err
+			}
+			list, err := a.Service().Deletions(cmd.Context(), filter)
+			if err != nil {
+				return err
+			}
+			if a.Format == "csv" {
+				if !filter.Since.IsZero() && filter.Since.Before(list.RecordedSince) {
+					a.Log.Warn("the ledger does not cover the whole period", "begins", formatTime(list.RecordedSince, time.UTC))
+				}
+				return writeDeletionsCSV(a.Stdout, list.Deletions)
+			}
+			location := a.Service().LedgerLocation()
+			result := map[string]any{"schema": "mqhk.deletions/v1", "ledger": location, "recorded_since": list.RecordedSince, "deletions": list.Deletions}
+			return a.PrintText(result, func(out *cliutil.Text) {
+				writeDeletions(out, list.Deletions)
+				out.Printf("The ledger in %s begins at %s.\n", report.Printable(location), formatTime(list.RecordedSince, time.UTC))
+			})
+		},
+	}
+	cmd.Flags().StringVar(&filter.Target, "target", "", "list only deletions of `TARGET`")
+	period.add(cmd)
+	return cmd
+}
+
+func writeDeletions(out *cliutil.Text, deletions []ledger.Deletion) {
+	if len(deletions) == 0 {
+		out.Printf("No matching deletions.\n")
+		return
+	}
+	var table cliutil.Table
+	table.Row("TIME", "TARGET", "OBJECT", "SIZE", "OUTCOME", "COPY", "BY", "POLICY", "RUN", "REASON")
+	var deleted, total int64
+	for _, d := range deletions {
+		object := d.Object
+		if d.Store != "" {
+			object += " in store " + d.Store
+		}
+		size := "?"
+		if d.Bytes != nil {
+			size = humanize.Bytes(*d.Bytes)
+		}
+		if d.Outcome == sdk.Done {
+			deleted++
+			total += *cmp.Or(d.Bytes, new(int64))
+		}
+		table.Row(formatTime(d.Time, time.UTC), d.Target, object, size, outcomeStatus(string(d.Outcome)), formatCopyOf(d),
+			cmp.Or(d.User, "?")+"@"+d.Host, d.Policy+"/"+d.Task, d.Run, d.Reason)
+	}
+	out.Table(&table)
+	out.Printf("%s deleted (%s)", humanize.Count(deleted, "object"), humanize.Bytes(total))
+	if unknown := int64(len(deletions)) - deleted; unknown > 0 {
+		out.Printf(", and possibly %d more", unknown)
+	}
+	out.Printf(".\n")
+}
+
+func formatCopyOf(d ledger.Deletion) string {
+	text := cmp.Or(d.CopyStore, "-")
+	if d.Kind == ledger.DeletedFile && d.CopyStore != "" {
+		text += ": " + d.CopyName
+	}
+	if !d.CopyDeleted.IsZero() {
+		text += " (deleted " + d.CopyDeleted.Format(time.DateOnly) + ")"
+	}
+	return text
+}
+
+func writeDeletionsCSV(w io.Writer, deletions []ledger.Deletion) error {
+	rows := [][]string{{
+		"time", "target", "kind", "object", "store", "bytes", "outcome", "user", "host",
+		"policy", "task", "reason", "copy_store", "copy_name", "copy_deleted", "run",
+	}}
+	for _, d := range deletions {
+		var bytes, copyDeleted string
+		if d.Bytes != nil {
+			bytes = strconv.FormatInt(*d.Bytes, 10)
+		}
+		if !d.CopyDeleted.IsZero() {
+			copyDeleted = formatTime(d.CopyDeleted, time.UTC)
+		}
+		cells := []string{
+			formatTime(d.Time, time.UTC), d.Target, d.Kind, d.Object, d.Store, bytes, string(d.Outcome), d.User, d.Host,
+			d.Policy, d.Task, d.Reason, d.CopyStore, d.CopyName, copyDeleted, d.Run,
+		}
+		for i, cell := range cells {
+			cells[i] = guardCell(cell)
+		}
+		rows = append(rows, cells)
+	}
+	if err := csv.NewWriter(w).WriteAll(rows); err != nil {
+		return cliutil.Failed(fmt.Errorf("writing the result: %w", err))
+	}
+	return nil
+}
+
+// formulaStart also matches after a semicolon, where spreadsheets in many locales begin a new cell.
+var formulaStart = lazyregexp.New(`(^|;)([\s"]*[-=+@\x{FF0D}\x{FF1D}\x{FF0B}\x{FF20}])`)
+
+// guardCell keeps a spreadsheet from evaluating text as a formula (OWASP, "CSV Injection").
+// Any user of a target can choose the name of a diagnostic file.
+func guardCell(text string) string {
+	oneLine := strings.NewReplacer("\n", `\n`, "\t", `\t`).Replace(text)
+	return formulaStart.ReplaceAllString(report.EscapeLines(oneLine), "$1'$2")
+}

@@ -1,0 +1,85 @@
+package cli
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/mqhk/mqhk/agent/report"
+	"github.com/mqhk/mqhk/agent/run/prune"
+	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
+)
+
+func (a *app) targetRetireCommand() *cobra.Command {
+	var request service.RetireRequest
+	var verbose bool
+	cmd := &cobra.Command{
+		Use:   "retire NAME",
+		Short: "Retire a deleted queue manager, and start the grace period of its copies",
+		Long: `Retire a target after its queue manager was deleted. Its copies and documents are
+marked, and "mqhk status" stops listing it once it has left the configuration.
+Without --apply this is a dry run.
+
+This command deletes nothing. After the store's grace_period (default 14 days),
+the agent's next scheduled prune deletes the copies, and so does "mqhk archive
+prune NAME --apply". Until then, --undo removes the marks. The history stays.
+
+No connection is needed, but a target that is still configured is asked first. A
+queue manager that still exists, has a hold or has a noted backup is refused.
+Only the copies that this ledger made for this target are marked.
+
+If the queue manager lives on, under another label or on another agent, remove it
+from the configuration and use --keep-copies.`,
+		Example: `  mqhk target retire QM2
+  mqhk target retire QM2 --apply
+  mqhk target retire QM2 --undo`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			request.Target = args[0]
+			result, err := a.Service().Retire(cmd.Context(), request)
+			if result.Copies == nil {
+				return err
+			}
+			printErr := a.PrintText(result, func(out *cliutil.Text) {
+				writePruneDecisions(out, result.Copies, !result.DryRun, verbose)
+				if err == nil {
+					writeRetirement(out, request, result)
+				}
+			})
+			return cmp.Or(err, printErr)
+		},
+	}
+	addPerSegmentFlag(cmd, &verbose)
+	cmd.Flags().BoolVar(&request.Apply, "apply", false, "retire the target (default is a dry run)")
+	cmd.Flags().BoolVar(&request.KeepCopies, "keep-copies", false, "only stop listing the target")
+	cmd.Flags().BoolVar(&request.Undo, "undo", false, "end the retirement and keep the remaining copies; needs no --apply")
+	cmd.MarkFlagsMutuallyExclusive("keep-copies", "undo")
+	return cmd
+}
+
+// writeRetirement writes the state of the target, and the next steps.
+func writeRetirement(out *cliutil.Text, request service.RetireRequest, result service.RetireResult) {
+	name := report.Printable(result.Target)
+	if request.Undo {
+		out.Printf("%s is not retired. To see what was already deleted: mqhk history deletions --target %[1]s\n", name)
+		return
+	}
+	hasMarks := slices.ContainsFunc(result.Copies, func(d prune.Decision) bool { return !d.DeleteAfter.IsZero() })
+	if hasMarks && result.Unconfirmed != "" {
+		out.Statusf(cliutil.Warning("warning"), ": cannot confirm that %s was deleted: %s\n", name, report.Printable(result.Unconfirmed))
+		out.Printf("  If it still exists, it needs these copies: use --keep-copies.\n")
+	}
+	if result.DryRun {
+		out.Printf("To retire %s, repeat this command with --apply.\n", name)
+		return
+	}
+	out.Printf("%s is retired. To undo that: mqhk target retire %[1]s --undo\n", name)
+	if hasMarks {
+		out.Printf("After the grace period, a scheduled prune deletes the marked copies, or: mqhk archive prune %s --apply\n", name)
+	}
+	if result.ConfiguredAt != "" {
+		out.Printf("Now remove it from the configuration, at %s.\n", report.Printable(result.ConfiguredAt))
+	}
+}
