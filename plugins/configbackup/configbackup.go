@@ -10,6 +10,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/mqini"
+	"github.com/mqhk/mqhk/core/format/qmconfig"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/observe/multi"
@@ -20,15 +21,6 @@ import (
 
 // Name is the plugin's name in policies.
 const Name = "configbackup"
-
-// The document and its files.
-const (
-	document      = "configuration"
-	dumpFile      = "objects.mqsc"
-	authorityFile = "authorities.sh"
-	qmIni         = "qm.ini"
-	mqsIni        = "mqs.ini"
-)
 
 // maxChanges limits the report. An upgrade of MQ can add an attribute to every queue.
 const maxChanges = 100
@@ -94,7 +86,7 @@ func (b *backup) planSave(ctx context.Context, request sdk.Request) {
 	case previous == nil:
 		b.summarize("new", "first backup of "+size)
 	default:
-		changes := compare(previous, current)
+		changes := qmconfig.Compare(previous, current)
 		if len(changes) == 0 {
 			b.summarize("unchanged", size+", as in the last backup")
 			return
@@ -105,10 +97,12 @@ func (b *backup) planSave(ctx context.Context, request sdk.Request) {
 			changes, summary = changes[:maxChanges], fmt.Sprintf("%s; %d are listed", summary, maxChanges)
 		}
 		b.summarize("changed", summary)
-		b.plan.Objects = append(b.plan.Objects, changes...)
+		for _, c := range changes {
+			b.plan.Objects = append(b.plan.Objects, sdk.Object{Kind: "change", Name: c.Object, Verdict: c.Verdict, Reason: c.Summary()})
+		}
 	}
 	b.plan.Actions = []sdk.Action{{
-		ID: "save-configuration", QueueManager: b.target.ManagerName(), Kind: sdk.KindSaveDocument, Object: document,
+		ID: "save-configuration", QueueManager: b.target.ManagerName(), Kind: sdk.KindSaveDocument, Object: qmconfig.Document,
 		Files: b.files, Keep: sdk.Keep{Versions: int(request.Config.Int("versions"))}, Reason: reason,
 	}}
 }
@@ -122,24 +116,24 @@ func (b *backup) report(code finding.Code, message string) {
 }
 
 // readCurrent reads the files of the document from the target.
-func (b *backup) readCurrent(ctx context.Context) (configuration, error) {
+func (b *backup) readCurrent(ctx context.Context) (qmconfig.Configuration, error) {
 	name := b.target.ManagerName()
-	if err := b.read(ctx, mqsIni, mq.File, "/var/mqm/mqs.ini"); err != nil { // the connection knows where it really is
+	if err := b.read(ctx, qmconfig.MQSIni, mq.File, "/var/mqm/mqs.ini"); err != nil { // the connection knows where it really is
 		return nil, err
 	}
-	manager, err := mqini.FindManager(mqini.Parse(b.content[mqsIni]), name)
+	manager, err := mqini.FindManager(mqini.Parse(b.content[qmconfig.MQSIni]), name)
 	dir, found := manager.DataDir()
 	if err != nil || !found {
 		return nil, fmt.Errorf("mqs.ini does not give the data directory of %s", name)
 	}
-	if err := b.read(ctx, qmIni, mq.File, mq.JoinPath(dir, qmIni)); err != nil {
+	if err := b.read(ctx, qmconfig.QMIni, mq.File, mq.JoinPath(dir, qmconfig.QMIni)); err != nil {
 		return nil, err
 	}
 	// Without -a, a replay is wrong if a default object was changed.
-	if err := b.read(ctx, dumpFile, mq.CTL, "dmpmqcfg -m "+name+" -a"); err != nil {
+	if err := b.read(ctx, qmconfig.DumpFile, mq.CTL, "dmpmqcfg -m "+name+" -a"); err != nil {
 		return nil, err
 	}
-	if err := b.read(ctx, authorityFile, mq.CTL, "dmpmqcfg -m "+name+" -o setmqaut"); err != nil {
+	if err := b.read(ctx, qmconfig.AuthorityFile, mq.CTL, "dmpmqcfg -m "+name+" -o setmqaut"); err != nil {
 		return nil, err
 	}
 	// The counts of a dump cannot show that a queue is missing.
@@ -147,14 +141,14 @@ func (b *backup) readCurrent(ctx context.Context) (configuration, error) {
 	if finding.Has(problems, finding.ObjectDamaged) {
 		return nil, fmt.Errorf("%s is damaged, so its definition cannot be read", cmp.Or(problems[0].Object, "a local queue"))
 	}
-	return parse(name, b.content)
+	return qmconfig.Parse(name, b.content)
 }
 
 func (b *backup) read(ctx context.Context, file string, language mq.Language, text string) error {
 	query := mq.Query{Language: language, QueueManager: b.target.ManagerName(), Text: text}
 	response, err := b.host.Query(ctx, query)
 	if failed, ok := errors.AsType[*mq.QueryError](err); ok {
-		return fmt.Errorf("%s: %s", text, maskMessage(mq.FirstMessage(failed.Body)))
+		return fmt.Errorf("%s: %s", text, qmconfig.MaskMessage(mq.FirstMessage(failed.Body)))
 	}
 	if language == mq.File && errors.As(err, new(*mq.NoResponseError)) {
 		return fmt.Errorf("%s was not found", file)
@@ -164,13 +158,13 @@ func (b *backup) read(ctx context.Context, file string, language mq.Language, te
 }
 
 // readPrevious returns the newest saved configuration, or nil if there is none.
-func (b *backup) readPrevious(ctx context.Context, store string) (configuration, error) {
-	files, err := observe.ReadDocument(ctx, b.host, b.target, store, document)
+func (b *backup) readPrevious(ctx context.Context, store string) (qmconfig.Configuration, error) {
+	files, err := observe.ReadDocument(ctx, b.host, b.target, store, qmconfig.Document)
 	if failed, ok := errors.AsType[*mq.QueryError](err); ok {
 		return nil, errors.New(mq.FirstLine(failed.Body))
 	}
 	if err != nil || len(files) == 0 {
 		return nil, err
 	}
-	return parse(b.target.ManagerName(), files)
+	return qmconfig.Parse(b.target.ManagerName(), files)
 }

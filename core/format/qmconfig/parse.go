@@ -1,4 +1,6 @@
-package configbackup
+// Package qmconfig reads and compares the saved configurations of a queue manager. One consists
+// of the output of dmpmqcfg (the dump), the authority records, qm.ini and mqs.ini.
+package qmconfig
 
 import (
 	"bytes"
@@ -15,10 +17,19 @@ import (
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
-// configuration holds the attributes of each object, authority record and stanza, by the
+// The document that holds a configuration, and its files.
+const (
+	Document      = "configuration"
+	DumpFile      = "objects.mqsc"
+	AuthorityFile = "authorities.sh"
+	QMIni         = "qm.ini"
+	MQSIni        = "mqs.ini"
+)
+
+// Configuration holds the attributes of each object, authority record and stanza, by the
 // name that reports show. Each name and value ends with a NUL. A map for each object would
 // take five times the memory.
-type configuration map[string][]byte
+type Configuration map[string][]byte
 
 // Limits on a dump, which the target supplies.
 const (
@@ -30,7 +41,7 @@ const (
 type attributes map[string]string
 
 // add defines an object, or adds to it. pairs are names and values.
-func (c configuration) add(object string, pairs []string) {
+func (c Configuration) add(object string, pairs []string) {
 	var encoded []byte
 	for _, text := range pairs {
 		encoded = append(encoded, strings.ReplaceAll(text, "\x00", `\0`)...)
@@ -43,7 +54,7 @@ func (c configuration) add(object string, pairs []string) {
 }
 
 // object returns nil if there is no such object. It keeps all values of a repeated attribute.
-func (c configuration) object(name string) attributes {
+func (c Configuration) object(name string) attributes {
 	encoded, ok := c[name]
 	if !ok {
 		return nil
@@ -59,23 +70,23 @@ func (c configuration) object(name string) attributes {
 	return a
 }
 
-// parse returns the configuration in the files of a document, or says why it is incomplete.
+// Parse returns the configuration in the files of a document, or says why it is incomplete.
 // Errors never quote a definition, which may contain a password.
-func parse(queueManager string, files map[string][]byte) (configuration, error) {
-	c := configuration{}
-	found, err := c.addDump(queueManager, files[dumpFile])
+func Parse(queueManager string, files map[string][]byte) (Configuration, error) {
+	c := Configuration{}
+	found, err := c.addDump(queueManager, files[DumpFile])
 	if err != nil {
 		return nil, fmt.Errorf("dmpmqcfg: %w", err)
 	}
 	// The dump has the same authority records, so these are not compared.
-	authorities := files[authorityFile]
+	authorities := files[AuthorityFile]
 	if _, err := readTrailer(queueManager, authorities); err != nil {
 		return nil, fmt.Errorf("dmpmqcfg -o setmqaut: %w", err)
 	}
 	if (found["AUTHREC"] > 0) != setmqautLine.Match(authorities) { // APAR IT19454
 		return nil, errors.New("dmpmqcfg printed authority records in only one of two dumps")
 	}
-	for _, file := range []string{qmIni, mqsIni} {
+	for _, file := range []string{QMIni, MQSIni} {
 		for _, stanza := range mqini.Parse(files[file]).Stanzas {
 			name, _ := stanza.Get("Name")
 			var pairs []string
@@ -85,7 +96,7 @@ func parse(queueManager string, files map[string][]byte) (configuration, error) 
 			c.add(strings.TrimSpace(file+" "+stanza.Name+" "+name), pairs)
 		}
 	}
-	if _, ok := mqini.Parse(files[qmIni]).Get("Log"); !ok {
+	if _, ok := mqini.Parse(files[QMIni]).Get("Log"); !ok {
 		return nil, errors.New("qm.ini has no Log stanza")
 	}
 	return c, nil
@@ -111,7 +122,7 @@ func readTrailer(queueManager string, output []byte) (map[string]string, error) 
 		}
 		line := string(raw)
 		if match := errorMessage.FindStringSubmatch(line); match != nil {
-			return nil, errors.New(maskMessage(strings.TrimSpace(match[1])))
+			return nil, errors.New(MaskMessage(strings.TrimSpace(match[1])))
 		}
 		if match := commentField.FindStringSubmatch(line); match != nil {
 			fields[match[1]] = match[2]
@@ -146,7 +157,7 @@ var (
 
 // addDump adds the definitions in a dump, except for dynamic queues and their authority
 // records. It returns the number of commands for each object type.
-func (c configuration) addDump(queueManager string, dump []byte) (map[string]int, error) {
+func (c Configuration) addDump(queueManager string, dump []byte) (map[string]int, error) {
 	trailer, err := readTrailer(queueManager, dump)
 	if err != nil {
 		return nil, err
@@ -241,13 +252,18 @@ var identifyingKeywords = map[string][]string{
 	"CHLAUTH": {"TYPE", "ADDRESS", "CLNTUSER", "QMNAME", "SSLPEER", "SSLCERTI"},
 }
 
-func (c configuration) addCommand(command mqsc.Command) {
+// objectName returns the key of a definition in a [Configuration].
+func objectName(command mqsc.Command) string {
 	name := command.Params[0].String()
 	for _, keyword := range identifyingKeywords[command.Object()] {
 		if v := value(command, keyword); v != "" {
 			name += " " + keyword + "(" + v + ")"
 		}
 	}
+	return name
+}
+
+func (c Configuration) addCommand(command mqsc.Command) {
 	var pairs []string
 	for _, p := range command.Params[1:] {
 		if p.Keyword == "AUTHADD" {
@@ -259,5 +275,5 @@ func (c configuration) addCommand(command mqsc.Command) {
 			pairs = append(pairs, p.Keyword, cmp.Or(strings.TrimRight(strings.Join(p.Values, ","), " "), "''"))
 		}
 	}
-	c.add(name, pairs)
+	c.add(objectName(command), pairs)
 }
