@@ -23,13 +23,14 @@ type Event string
 
 // The events that a notify block can select.
 const (
-	OnCritical Event = "critical"
-	OnWarning  Event = "warning"
-	OnResolved Event = "resolved"
-	OnSummary  Event = "summary"
+	OnCritical      Event = "critical"
+	OnWarning       Event = "warning"
+	OnResolved      Event = "resolved"
+	OnSummary       Event = "summary"
+	OnConfiguration Event = "configuration"
 )
 
-var eventNames = []string{string(OnCritical), string(OnWarning), string(OnResolved), string(OnSummary)}
+var eventNames = []string{string(OnCritical), string(OnWarning), string(OnResolved), string(OnSummary), string(OnConfiguration)}
 
 // How an e-mail channel encrypts its connection.
 const (

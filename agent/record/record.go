@@ -293,6 +293,23 @@ func (t Target) CountFiles(kind sdk.Kind, outcome sdk.State) (count int, bytes i
 	return count, bytes
 }
 
+// SavedConfiguration returns the plugin's summary of the configuration that the task has saved,
+// and how that differs from the version before. Both are empty if it has saved none.
+func (t Target) SavedConfiguration() (summary string, changes []Object) {
+	if !slices.ContainsFunc(t.Actions, func(a Action) bool { return a.Kind == sdk.KindSaveDocument && a.Outcome == sdk.Done }) {
+		return "", nil
+	}
+	for _, o := range t.Objects {
+		switch o.Kind {
+		case "configuration":
+			summary = o.Reason
+		case "change":
+			changes = append(changes, o)
+		}
+	}
+	return summary, changes
+}
+
 // Totals counts segments by verdict.
 type Totals struct {
 	Segments   int   `json:"segments"`    // on the system

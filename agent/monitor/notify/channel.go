@@ -42,6 +42,7 @@ type channel struct {
 	sent       entries // kept in memory too, so that nothing is repeated while the ledger is down
 	unsaved    entries // the changes to sent that the ledger does not have yet
 	unreadable bool    // the last check could not read the ledger
+	startSeq   *int64  // the end of the audit log when the channel started; nil if a subscription must not begin there
 }
 
 // run sends messages until stopping is closed, and then makes one last attempt.
@@ -144,6 +145,7 @@ func (c *channel) check(ctx context.Context, config policies.Channel, isLast boo
 		return !mq.Target{Name: t.Name, Platform: t.Platform}.Matches(config.Targets)
 	})
 	events, changes := c.compare(config, status, isLast)
+	events = append(events, c.configurationEvents(ctx, config, changes)...)
 	if len(events) > 0 {
 		if err := c.send(ctx, config, newAlert(config, events)); err != nil {
 			return false, err
@@ -177,7 +179,7 @@ func (c *channel) compare(config policies.Channel, status fleet.Status, isStoppi
 	}
 	// A finding that was sent has not ended if it is now listed under a cause. Those that this
 	// channel does not send are left out before grouping, so that they hide nothing.
-	current := map[ledger.NotifiedKey]bool{summaryKey: true}
+	current := map[ledger.NotifiedKey]bool{summaryKey: true, configurationKey: true}
 	var wanted []fleet.Finding
 	for _, f := range findings {
 		_, isOwn := complete[[2]string{f.Target, f.Task}]

@@ -31,7 +31,7 @@ const (
 )
 
 // eventTypes lists the types of event in the order in which a message shows them.
-var eventTypes = []policies.Event{policies.OnCritical, policies.OnWarning, policies.OnResolved}
+var eventTypes = []policies.Event{policies.OnCritical, policies.OnWarning, policies.OnResolved, policies.OnConfiguration}
 
 // Limits on the size of a message. Mattermost splits one of more than 16,383 characters.
 const (
@@ -60,11 +60,12 @@ type Message struct {
 	reports []attachment
 }
 
-// Event is a finding, or its end.
+// Event is a finding, its end, or a change of a configuration.
 type Event struct {
 	Type policies.Event `json:"type"` // one of eventTypes
 	fleet.Finding
-	Since time.Time `json:"since,omitzero"` // when the finding was first sent, if it was sent before
+	Since   time.Time `json:"since,omitzero"` // when the finding was first sent, if it was sent before
+	Changes []Change  `json:"changes,omitempty"`
 }
 
 func newEvent(f fleet.Finding) Event {
@@ -144,6 +145,8 @@ func countEvents(events []Event) string {
 		switch n := counts[t]; {
 		case n > 0 && t == policies.OnWarning:
 			parts = append(parts, humanize.Count(n, "warning"))
+		case n > 0 && t == policies.OnConfiguration:
+			parts = append(parts, humanize.Count(n, "configuration change"))
 		case n > 0:
 			parts = append(parts, humanize.Comma(n)+" "+string(t))
 		}

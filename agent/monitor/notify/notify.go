@@ -55,6 +55,7 @@ func start(ctx context.Context, d Daemon, log *slog.Logger, sender sender) (stop
 					name: config.Name, daemon: d, log: log.With("channel", config.Name), sender: sender, holder: rand.Text(),
 					reloaded: make(chan struct{}, 1), sent: entries{}, unsaved: entries{},
 				}
+				c.subscribe(ctx, config)
 				channels[c.name] = c
 				workers.Go(func() { c.run(ctx, stopping.Done()) })
 			}
