@@ -115,6 +115,14 @@ func (d *Daemon) recordFailure(ctx context.Context, scheduled ScheduledRun, star
 	}
 }
 
+// StoreNames is like [service.Session.StoreNames].
+func (d *Daemon) StoreNames() []string { return d.loaded.Load().StoreNames() }
+
+// StoreContents is like [service.Session.StoreContents].
+func (d *Daemon) StoreContents(ctx context.Context, store, target string) service.StoreContents {
+	return d.loaded.Load().StoreContents(ctx, store, target)
+}
+
 // ActiveHolds returns the holds on a target that have not expired or been lifted.
 func (d *Daemon) ActiveHolds(ctx context.Context, target string) ([]service.Hold, error) {
 	return d.loaded.Load().ActiveHolds(ctx, mq.Target{Name: target})

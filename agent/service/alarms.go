@@ -12,15 +12,23 @@ import (
 type alarmUpdate struct {
 	// wasRechecked reports whether the operation has repeated the check behind an existing
 	// alarm. Such alarms are cleared.
-	wasRechecked func(ledger.Alarm) bool
-	raised       []ledger.Alarm
+	wasRechecked  func(ledger.Alarm) bool
+	raised        []ledger.Alarm
+	verifications []ledger.Verification
+}
+
+func (u alarmUpdate) record(ctx context.Context, l *ledger.Ledger) error {
+	if err := l.ReplaceAlarms(ctx, u.wasRechecked, u.raised); err != nil {
+		return err
+	}
+	return l.RecordVerifications(ctx, u.verifications)
 }
 
 // updateAlarms records update in the ledger. It never creates a ledger, and logs its own
 // errors instead of returning them.
 func (s *Service) updateAlarms(ctx context.Context, update alarmUpdate) {
 	ctx = context.WithoutCancel(ctx)
-	err := s.updateLedger(ctx, func(l *ledger.Ledger) error { return l.ReplaceAlarms(ctx, update.wasRechecked, update.raised) })
+	err := s.updateLedger(ctx, func(l *ledger.Ledger) error { return update.record(ctx, l) })
 	if err != nil && len(update.raised) > 0 {
 		s.Log.Warn("cannot record this failure; mqhk status will not show it", "err", err)
 	}

@@ -238,7 +238,7 @@ func (s *Session) verify(ctx context.Context, list CopyList, only string, save f
 	list.Copies = list.verify(ctx, list.Copies, meter)
 	list.Documents = list.verify(ctx, list.Documents, meter)
 	if ctx.Err() == nil {
-		save(ctx, alarmUpdate{raised: list.alarms, wasRechecked: func(old ledger.Alarm) bool {
+		save(ctx, alarmUpdate{raised: list.alarms, verifications: s.verifications(list), wasRechecked: func(old ledger.Alarm) bool {
 			return old.Command == verifyCommand && (only == "" || old.Store == only) &&
 				slices.ContainsFunc(s.targets.list, func(t mq.Target) bool { return t.Name == "" || t.Name == old.Target })
 		}})
@@ -441,7 +441,7 @@ func (s *Session) Prune(ctx context.Context, options prune.Options) error {
 }
 
 func (s *Session) replaceAlarms(ctx context.Context, update alarmUpdate) {
-	if err := s.state.Ledger.ReplaceAlarms(context.WithoutCancel(ctx), update.wasRechecked, update.raised); err != nil {
+	if err := update.record(context.WithoutCancel(ctx), s.state.Ledger); err != nil {
 		s.Log.Warn("cannot record this result; mqhk status will not show it", "err", err)
 	}
 }

@@ -90,6 +90,23 @@ func (d *Documents) Open(ctx context.Context, c recovery.Copy) (io.ReadCloser, e
 	return d.view.Open(ctx, c)
 }
 
+// maxReadBytes limits a version that is read into memory.
+const maxReadBytes = 32 << 20
+
+// Read returns the verified content of a version, which is a tar file.
+func (d *Documents) Read(ctx context.Context, c recovery.Copy) ([]byte, error) {
+	content, err := d.Open(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	defer content.Close()
+	data, err := io.ReadAll(io.LimitReader(content, maxReadBytes+1))
+	if len(data) > maxReadBytes {
+		return nil, fmt.Errorf("store %s: %s is too large to compare", d.Name(), c.Segment)
+	}
+	return data, err
+}
+
 // Versions returns the versions of a document, oldest first, and the highest number that the
 // target has used for it with any QMID. It skips bad manifests, which must not prevent a backup.
 func (d *Documents) Versions(ctx context.Context, queueManager string, id DocumentID) (versions []Entry, highest int, err error) {

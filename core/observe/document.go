@@ -22,16 +22,16 @@ func ReadDocument(ctx context.Context, querier mq.Querier, target mq.Target, sto
 	if err != nil {
 		return nil, err
 	}
-	files, err := splitTar(response.Body)
+	files, err := SplitTar(response.Body)
 	if err != nil {
 		return nil, fmt.Errorf("reading the document %s: %w", name, err)
 	}
 	return files, nil
 }
 
-// splitTar returns the files of an archive. Together they cannot be larger than the archive,
+// SplitTar returns the files of an archive. Together they cannot be larger than the archive,
 // as sparse entries could be.
-func splitTar(content []byte) (map[string][]byte, error) {
+func SplitTar(content []byte) (map[string][]byte, error) {
 	files := map[string][]byte{}
 	archive := tar.NewReader(bytes.NewReader(content))
 	remaining := int64(len(content))

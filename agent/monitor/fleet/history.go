@@ -31,6 +31,7 @@ type Run struct {
 	Findings     []Finding       `json:"-"` // critical ones, then warnings
 	Info         []Finding       `json:"-"` // the other findings; set only by [LatestRuns], to save memory
 	Objects      []record.Object `json:"-"` // likewise
+	Points       []record.Point  `json:"-"` // likewise
 	// Complete is set if the task did all its work, so that it has no problem other than Findings.
 	Complete bool `json:"-"`
 
@@ -126,6 +127,7 @@ func LatestRuns(ctx context.Context, l *ledger.Ledger, target, name string, limi
 			}
 			r := newRun(rec, t)
 			r.Objects = t.Objects
+			r.Points = t.Recovery.Points
 			for _, f := range t.Findings {
 				if f.Severity == finding.Info {
 					r.Info = append(r.Info, Finding{Target: target, Task: name, Run: id, Finding: f})

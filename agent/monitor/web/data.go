@@ -138,14 +138,16 @@ func (h *handler) fleet(r *http.Request) (data fleetData, err error) {
 
 type targetData struct {
 	targetSummary
-	Findings      []fleet.Finding      `json:"findings"` // also the informational ones
-	Info          []fleet.Finding      `json:"-"`
-	Probes        []record.Object      `json:"probes,omitempty"`        // of the FDC files
-	Configuration []record.Object      `json:"configuration,omitempty"` // its latest backup and changes
-	Graphs        []chart.Graph        `json:"-"`
-	Runs          []*fleet.Run         `json:"runs"`      // the latest of each task, newest first
-	NextRuns      map[string]time.Time `json:"next_runs"` // by task
-	Notices       []fleet.Finding      `json:"-"`         // the findings about the agent
+	restoreData
+	Findings         []fleet.Finding      `json:"findings"` // also the informational ones
+	Info             []fleet.Finding      `json:"-"`
+	Probes           []record.Object      `json:"probes,omitempty"`        // of the FDC files
+	Configuration    []record.Object      `json:"configuration,omitempty"` // its latest backup and changes
+	ConfigurationRun string               `json:"-"`
+	Graphs           []chart.Graph        `json:"-"`
+	Runs             []*fleet.Run         `json:"runs"`      // the latest of each task, newest first
+	NextRuns         map[string]time.Time `json:"next_runs"` // by task
+	Notices          []fleet.Finding      `json:"-"`         // the findings about the agent
 }
 
 func (h *handler) target(r *http.Request) (data targetData, err error) {
@@ -171,6 +173,7 @@ func (h *handler) target(r *http.Request) (data targetData, err error) {
 				data.Probes = append(data.Probes, o)
 			case "configuration", "change":
 				data.Configuration = append(data.Configuration, o)
+				data.ConfigurationRun = runs[0].ID
 			}
 		}
 	}
@@ -185,6 +188,7 @@ func (h *handler) target(r *http.Request) (data targetData, err error) {
 	if err := h.complete(r.Context(), &data.targetSummary); err != nil {
 		return data, err
 	}
+	data.restoreData = h.restorable(r.Context(), data.Target, data.Runs)
 	data.Graphs, err = h.graphs(r.Context(), data.targetSummary)
 	return data, err
 }

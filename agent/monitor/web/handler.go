@@ -37,11 +37,12 @@ type handler struct {
 	daemon  *daemon.Daemon
 	stopErr func() error // not nil once the agent is stopping
 	pages   *semaphore.Weighted
+	stores  *storeReader
 }
 
 // NewHandler returns the handler of all paths. ctx is the context of the daemon's scheduler.
 func NewHandler(ctx context.Context, d *daemon.Daemon, metrics http.Handler) http.Handler {
-	h := &handler{daemon: d, stopErr: ctx.Err, pages: semaphore.NewWeighted(maxConcurrentPages)}
+	h := &handler{daemon: d, stopErr: ctx.Err, pages: semaphore.NewWeighted(maxConcurrentPages), stores: newStoreReader(d.StoreContents)}
 	mux := http.NewServeMux()
 	// The server runs only as long as the scheduler, so any answer shows that both are running.
 	mux.HandleFunc("/livez", func(w http.ResponseWriter, _ *http.Request) { writeText(w, http.StatusOK, "ok") })

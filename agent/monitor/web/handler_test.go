@@ -29,6 +29,7 @@ import (
 // to the ledger themselves.
 type site struct {
 	tb        testing.TB
+	service   *service.Service
 	daemon    *daemon.Daemon
 	handler   http.Handler
 	configDir string
@@ -71,6 +72,7 @@ func withSiteConfig(tb testing.TB, extra string, targets []string, test func(*si
 	}
 	writeFile(tb, filepath.Join(s.configDir, "site.hcl"), extra+config.String()+sitePolicy)
 	svc := service.Service{ConfigPath: s.configDir, StateDir: filepath.Join(tb.TempDir(), "state"), Builtins: service.Builtins{archive.Name: {Plugin: archive.Plugin{Version: "test"}}}, Log: slog.New(slog.DiscardHandler)}
+	s.service = &svc
 	ctx, cancel := context.WithCancel(tb.Context())
 	defer cancel()
 	s.check(daemon.With(ctx, &svc, service.Selection{}, func(d *daemon.Daemon) error {

@@ -101,9 +101,6 @@ func (e Env) alternatesWithOtherLedger(ctx context.Context, documents *store.Doc
 	return slices.Equal(isOwn, []bool{false, true, false, true})
 }
 
-// maxReadBytes limits a version that is read into memory.
-const maxReadBytes = 32 << 20
-
 // ReadDocument returns the newest version as a tar file, or nothing if there is none. It
 // writes nothing.
 func (e Env) ReadDocument(ctx context.Context, target mq.Querier, d Document) ([]byte, error) {
@@ -116,15 +113,10 @@ func (e Env) ReadDocument(ctx context.Context, target mq.Querier, d Document) ([
 		return nil, err
 	}
 	newest := versions[len(versions)-1]
-	if newest.Problem != nil || newest.Copy.Bytes > maxReadBytes {
-		return nil, fmt.Errorf("%s: %w", newest.Manifest.Document, cmp.Or(newest.Problem, errors.New("it is too large to compare")))
+	if newest.Problem != nil {
+		return nil, fmt.Errorf("%s: %w", newest.Manifest.Document, newest.Problem)
 	}
-	content, err := documents.Open(ctx, newest.Copy)
-	if err != nil {
-		return nil, err
-	}
-	defer content.Close()
-	return io.ReadAll(content)
+	return documents.Read(ctx, newest.Copy)
 }
 
 // documents returns the store of d, or an error if it was used before and is missing.

@@ -156,14 +156,10 @@ func sizeOf(copies []service.Copy) (bytes int64) {
 // copyRanges returns the copies as ranges of consecutive segments of one log in one store,
 // with the same state. If verbose is set, each range has one copy.
 func copyRanges(copies []service.Copy, verbose bool) [][]service.Copy {
-	var ranges [][]service.Copy
-	for _, group := range groupUnless(verbose, copies, func(c service.Copy) [3]string { return [3]string{c.Store, c.QueueManager, c.Incarnation} }) {
-		ranges = append(ranges, repeat.Split(group, func(previous, c service.Copy) bool {
-			return repeat.Follows(copyName(previous), copyName(c)) && previous.DeleteAfter.Equal(c.DeleteAfter) && previous.Unauthenticated == c.Unauthenticated &&
-				repeat.Pattern(previous.Problem) == repeat.Pattern(c.Problem)
-		})...)
+	if verbose {
+		return slices.Collect(slices.Chunk(copies, 1))
 	}
-	return ranges
+	return service.SplitRanges(copies)
 }
 
 // copyTable returns a table with one row per range. Only journal receivers have the times

@@ -163,7 +163,7 @@ func (a *app) addCommands(root *cobra.Command) {
 	addGroup("start", "Get started:", setup.NewCommand(a.App, a.executeNested), demo.NewCommand(a.App, a.executeNested),
 		selftest.NewCommand(a.App), rehearse.NewCommand(a.App))
 	addGroup("run", "Plan and run:", a.planCommand(), a.runCommand(), a.agentCommand())
-	addGroup("monitor", "Monitor:", a.statusCommand(), a.historyCommand(), capacity.NewStatsCommand(a.App), a.nextCommand(), a.notifyCommand())
+	addGroup("monitor", "Monitor:", a.statusCommand(), a.historyCommand(), a.configurationCommand(), capacity.NewStatsCommand(a.App), a.nextCommand(), a.notifyCommand())
 	addGroup("protect", "Protect and restore logs:", a.holdCommand(), a.noteCommand(), a.archiveCommand(), a.eligibleCommand(), recovery.NewCommand(a.App))
 	addGroup("configure", "Configure:", a.targetCommand(), a.policyCommand(), a.collectorCommand(), a.sizeCommand(), plugin.NewCommand(a.App))
 	addGroup("other", "Other commands:", sim.NewCommand(a.App), a.versionCommand(), plugin.NewServeCommand(a.App))

@@ -122,6 +122,15 @@ func (a *App) ReportFormat() (report.Format, error) {
 // text may contain names from files and targets.
 func (a *App) Print(text string) error { return a.write(report.EscapeLines(text)) }
 
+// PrintScript writes input for another program, which must have no control characters. Except
+// on a terminal, it keeps tabs and text that is not UTF-8.
+func (a *App) PrintScript(text string) error {
+	if isTerminal(a.Stdout) {
+		return a.Print(text)
+	}
+	return a.write(text)
+}
+
 // write writes escaped text to standard output.
 func (a *App) write(escaped string) error {
 	if _, err := io.WriteString(a.Stdout, escaped); err != nil {
