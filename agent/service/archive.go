@@ -513,7 +513,8 @@ func (s *Service) Restore(ctx context.Context, r RestoreRequest) ([]restore.Resu
 	if errors.Is(err, restore.ErrNoCopy) || errors.Is(err, restore.ErrNoRange) {
 		return results, InvalidError(err)
 	}
-	if !r.DryRun && options.LedgerErr == nil {
+	// On a standby, no later restore could succeed and clear the alarm.
+	if !r.DryRun && options.LedgerErr == nil && !errors.Is(err, restore.ErrStandby) {
 		command := strings.Join(append([]string{"archive restore"}, options.Segments...), " ")
 		if r.For != "" {
 			command += " --for " + r.For

@@ -15,6 +15,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
@@ -37,7 +38,7 @@ func (p Plugin) Describe() sdk.Description {
 		Version:   p.Version,
 		Doc:       "Deletes old FDC and trace files, and reports new failures and the queues that fill the data disk.",
 		Platforms: []mq.Platform{mq.IBMi, mq.Multiplatforms},
-		Languages: []mq.Language{mq.MQSC, mq.LogDir, mq.Heads},
+		Languages: []mq.Language{mq.MQSC, mq.CTL, mq.File, mq.LogDir, mq.Heads},
 		Actions:   []sdk.Kind{sdk.KindDeleteFile, sdk.KindSaveDocument},
 		Schema: schema.Schema{
 			Doc: "How long diagnostic files stay on the target after their last change.",
@@ -69,11 +70,20 @@ func (Plugin) Plan(ctx context.Context, request sdk.Request, host sdk.Host) (sdk
 		}
 	}
 	host.Progress("reading the queues of " + request.Target.Name)
-	if err := p.checkQueues(ctx); err != nil {
+	if err := p.checkQueues(ctx); err != nil && !p.isStandby(ctx) {
 		p.report(finding.New(finding.NotChecked, "not all queues were checked for their use of the disk: %v", err).
 			WithRemedy("Check the connection, and the authority to display the queue manager and all queues."))
 	}
 	return p.Plan, ctx.Err()
+}
+
+// isStandby asks dspmq, because runmqsc can fail in any way on a host without the data.
+func (p *planner) isStandby(ctx context.Context) bool {
+	if p.Target.Platform != mq.Multiplatforms {
+		return false
+	}
+	state, _ := multi.ReadHost(ctx, p.host, p.Target)
+	return state == multi.HostElsewhere
 }
 
 func (p *planner) report(f finding.Finding) {

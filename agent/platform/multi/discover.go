@@ -17,6 +17,7 @@ import (
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/observe/multi"
 )
 
 // Discover returns the queue managers of a host, sorted by name. It runs only display
@@ -126,6 +127,8 @@ func (s *session) describe(ctx context.Context, name string, listing mqsc.Object
 		advice = "; the connection's user must be a member of group " + adminGroup
 	}
 	switch {
+	case !isRunning && multi.HasSecondaryRole(listing):
+		found.Problem = "on standby, as the secondary for disaster recovery"
 	case !isRunning && found.Status != "" && found.Status != "Running":
 		found.Problem = "not running on this host"
 	case statusErr != nil:

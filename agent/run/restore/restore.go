@@ -60,6 +60,9 @@ type Options struct {
 	Until time.Time
 }
 
+// ErrStandby accompanies [connect.ErrNotLocal] if this host is a healthy standby.
+var ErrStandby = errors.New("restore on the host that has the active instance")
+
 // Result is the outcome of restoring one segment.
 type Result struct {
 	Segment    recovery.SegmentID
@@ -181,6 +184,9 @@ func (r *restorer) selectSegments(ctx context.Context) (snapshot.Snapshot, []sto
 	snap, err := r.observe(ctx)
 	if err != nil {
 		return snap, nil, nil, err
+	}
+	if snap.IsStandby() && snap.NotLocal != "" {
+		return snap, nil, nil, fmt.Errorf("restoring on %s: %w: %s; %w", r.Target, connect.ErrNotLocal, snap.NotLocal, ErrStandby)
 	}
 	if why := snap.NotLocal; why != "" {
 		return snap, nil, nil, fmt.Errorf("restoring on %s: %w: %s", r.Target, connect.ErrNotLocal, why)

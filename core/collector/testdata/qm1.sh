@@ -454,6 +454,12 @@ case $reply in
 *'STATUS(Replica)'*) ctl dspmq -m "$QM" -o nativeha -x ;;
 *'STATUS(Running '* | *'not available)'*) COLLECTED=yes ;; # a passive node has no files
 esac
+case $reply in
+*'STATUS(Ended '* | *'not available)'*) ctl dspmq -m "$QM" -o all ;;
+esac
+case $reply in
+*'DRROLE(Secondary)'*) COLLECTED=yes ;; # nor has the secondary of an RDQM pair
+esac
 ctl id
 file "$DATA/qm.ini" && COLLECTED=yes
 INI=$DATA/qm.ini

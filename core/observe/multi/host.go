@@ -54,10 +54,13 @@ func (r *logReader) checkRunning() {
 	dspmqState, dspmqRan, reason := r.readDspmq()
 	dspmqText := "dspmq reports STATUS(" + dspmqState + ")"
 	qmstatusState, hasQMStatusState := r.status.attribute("STATUS")
+	isSecondary := r.isDRSecondary(dspmqState)
 	// Each case sets reason, unless the queue manager counts as running here. r.status is
 	// the result of DISPLAY QMSTATUS.
 	switch {
 	case reason != "": // dspmq does not know the queue manager
+	case isSecondary:
+		reason = "it is the secondary for disaster recovery; dspmq reports DRROLE(Secondary)"
 	case hasAnyPrefix(dspmqState, notRunningPrefixes):
 		reason = dspmqText + endedHint(dspmqState)
 		if r.status.kind == statusDown {
@@ -82,7 +85,7 @@ func (r *logReader) checkRunning() {
 		reason = "neither DISPLAY QMSTATUS nor dspmq reports it as running" + colonSuffix(r.FailureReasons(statusQuery, logStatusQuery, r.dspmqCommand()))
 	}
 	r.isRunning, r.dspmqState = reason == "", dspmqState
-	r.facts.Log.Host, r.facts.Log.NotRunningReason = r.hostState(dspmqState), reason
+	r.facts.Log.Host, r.facts.Log.NotRunningReason = r.hostState(dspmqState, isSecondary), reason
 	if r.isRunning {
 		return
 	}
@@ -146,14 +149,34 @@ func (r *logReader) readDspmq() (state string, ran bool, reason string) {
 	return "", true, "dspmq reports a different queue manager: " + observe.Attribute(response.Objects[0], "QMNAME")
 }
 
+// isDRSecondary reports whether this host has the secondary of an RDQM pair for disaster
+// recovery, whose status is that of an ended queue manager. dspmq prints the role only with
+// -o dr, which old versions reject, or -o all.
+func (r *logReader) isDRSecondary(dspmqState string) bool {
+	if r.status.kind == statusOK || dspmqState == "" || isRunning(dspmqState) || hasAnyPrefix(dspmqState, otherHostPrefixes) {
+		return false
+	}
+	body, _ := r.Try(mq.CTL, "dspmq -m "+r.Target.Name+" -o all")
+	response, _ := mqsc.ParseResponse(body) // without a role, the status stands
+	return slices.ContainsFunc(response.Objects, func(o mqsc.Object) bool {
+		return observe.Attribute(o, "QMNAME") == r.Target.Name && HasSecondaryRole(o)
+	})
+}
+
+// HasSecondaryRole reports whether a line of "dspmq -o all" describes the secondary of an RDQM
+// pair for disaster recovery.
+func HasSecondaryRole(listing mqsc.Object) bool {
+	return strings.EqualFold(observe.Attribute(listing, "DRROLE"), "secondary")
+}
+
 // hostState combines the state that dspmq printed with the result of DISPLAY QMSTATUS. It
 // returns HostUnknown if the queue manager responds although dspmq reports it as ended.
-func (r *logReader) hostState(dspmqState string) HostState {
+func (r *logReader) hostState(dspmqState string, isSecondary bool) HostState {
 	noResponse := r.status.kind == statusNone || r.status.kind == statusDown || r.status.kind == statusFailed
 	switch {
 	case r.isRunning:
 		return HostRunning
-	case hasAnyPrefix(dspmqState, otherHostPrefixes), r.Target.HACluster && r.lacksData(dspmqState),
+	case isSecondary, hasAnyPrefix(dspmqState, otherHostPrefixes), r.Target.HACluster && r.lacksData(dspmqState),
 		dspmqState == "" && strings.Contains(r.status.message, mq.StandbyMessage):
 		return HostElsewhere
 	case noResponse && hasAnyPrefix(dspmqState, endedPrefixes):

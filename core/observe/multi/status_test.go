@@ -307,3 +307,28 @@ func TestHostState(t *testing.T) {
 		}
 	}
 }
+
+// Only the role of this queue manager makes it a standby, and only if it does not respond.
+func TestDisasterRecoveryRole(t *testing.T) {
+	const all = "CTL QM1: dspmq -m QM1 -o all"
+	base := defaultLog()
+	hosts := map[string]fakeHost{"responds": base, "down": base.with(qmstatus, "AMQ8146E: not available.\n"), "silent": base.without(qmstatus)}
+	for name, host := range hosts {
+		for _, state := range []string{"Ended immediately", "Ended unexpectedly", "Status not available", "Running"} {
+			for line, isSecondary := range map[string]bool{
+				"QMNAME(QM1) HA() DRROLE(Secondary)":           true,
+				"QMNAME(QM1) HA(REPLICATED) DRROLE(SECONDARY)": true,
+				"QMNAME(QM2) HA() DRROLE(Secondary)":           false,
+				"QMNAME(QM1) HA() DRROLE(Primary)":             false,
+				"QMNAME(QM1) HA() DRROLE()":                    false,
+				"QMNAME(QM1) DEFAULT(no)":                      false,
+			} {
+				facts := host.with(dspmq, "QMNAME(QM1) STATUS("+state+")\n").with(all, line+"\n").read(t)
+				want := isSecondary && name != "responds" && state != "Running"
+				if got := facts.Inventory.IsStandby(); got != want {
+					t.Errorf("%s, %s, %s: standby is %t", name, state, line, got)
+				}
+			}
+		}
+	}
+}
