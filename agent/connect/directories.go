@@ -1,16 +1,21 @@
 package connect
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
 	"golang.org/x/text/encoding/charmap"
+	"golang.org/x/text/runes"
+	"golang.org/x/text/transform"
 
 	"github.com/mqhk/mqhk/core/format/fdc"
 	"github.com/mqhk/mqhk/core/mq"
@@ -30,6 +35,9 @@ type Directories interface {
 	// [observe.HeadBytes] of each FDC file whose name is greater than after. It omits links
 	// and files that it cannot read, and may shorten runs of blanks.
 	Heads(ctx context.Context, path, after string, yield func(name string, head []byte) bool) error
+	// Probes reads FDC files to their end, and calls yield for each. It omits links and files
+	// that it cannot read. The names must satisfy [IsFDCName].
+	Probes(ctx context.Context, path string, names []string, yield func(name string, probes []fdc.Probe) error) error
 	// RemoveFiles and ReadFiles are as in [Writer].
 	RemoveFiles(ctx context.Context, dir observe.DirectoryID, files []sdk.File) (FileErrors, error)
 	ReadFiles(ctx context.Context, dir observe.DirectoryID, files []sdk.File, read func(sdk.File, io.Reader) error) (FileErrors, error)
@@ -65,6 +73,9 @@ func QueryDirectory(ctx context.Context, dirs Directories, q mq.Query) ([]byte, 
 		case mq.LogDir:
 			return dirs.List(ctx, q.Text)
 		case mq.Heads:
+			if path, versions, ok := strings.Cut(q.Text, observe.HeadsProbes); ok {
+				return queryProbes(ctx, dirs, path, strings.Fields(versions))
+			}
 			return queryHeads(ctx, dirs, q.Text)
 		}
 		id, err := dirs.Identify(ctx, q.Text)
@@ -77,18 +88,34 @@ func QueryDirectory(ctx context.Context, dirs Directories, q mq.Query) ([]byte, 
 	})
 }
 
+func queryProbes(ctx context.Context, dirs Directories, path string, versions []string) (body []byte, err error) {
+	pending := map[string]string{} // versions by name
+	for _, version := range versions {
+		name, _, _ := strings.Cut(version, "/")
+		if !IsFDCName(name) {
+			return nil, fmt.Errorf("%.100q is not the name of an FDC file", name)
+		}
+		pending[name] = version
+	}
+	err = dirs.Probes(ctx, path, slices.Sorted(maps.Keys(pending)), func(name string, probes []fdc.Probe) error {
+		version, ok := pending[name]
+		if !ok {
+			return fmt.Errorf("unexpected output about %.100q", name)
+		}
+		delete(pending, name)
+		body = fmt.Appendln(body, version, fdc.FormatProbes(probes))
+		return reservationOf(ctx).grow(len(body))
+	})
+	return body, err
+}
+
 // queryHeads returns one page, which ends at half the limit on size or time.
 func queryHeads(ctx context.Context, dirs Directories, text string) (page []byte, err error) {
 	start := time.Now()
 	deadline, hasDeadline := ctx.Deadline()
 	path, after, _ := strings.Cut(text, observe.HeadsAfter)
-	path, isSummary := strings.CutSuffix(path, observe.HeadsSummary)
-	shorten := shortenHead
-	if isSummary {
-		shorten = summarizeHead
-	}
 	err = dirs.Heads(ctx, path, after, func(name string, head []byte) bool {
-		page = fmt.Appendf(page, "%s %q\n", name, shorten(decodeHead(head)))
+		page = fmt.Appendf(page, "%s %q\n", name, shortenHead(decodeHead(head)))
 		if reservationOf(ctx).grow(len(page)) != nil {
 			page = append(page, observe.MoreHeads...)
 			return false
@@ -102,18 +129,24 @@ func queryHeads(ctx context.Context, dirs Directories, text string) (page []byte
 	return page, err
 }
 
-// decodeHead converts a file whose box begins with EBCDIC hyphens, as it may on IBM i.
-func decodeHead(head []byte) []byte {
-	if !bytes.Contains(head[:min(len(head), 16)], []byte("\x60\x60\x60\x60")) {
-		return head
+// DecodeFDC converts a file whose box begins with EBCDIC hyphens, as it may on IBM i.
+func DecodeFDC(content *bufio.Reader) io.Reader {
+	start, _ := content.Peek(16) // an error recurs when the caller reads
+	if !bytes.Contains(start, []byte("\x60\x60\x60\x60")) {
+		return content
 	}
-	text, _ := charmap.CodePage037.NewDecoder().Bytes(head) // every byte is valid
-	return bytes.ReplaceAll(text, []byte("\u0085"), []byte("\n"))
+	newlines := runes.Map(func(r rune) rune {
+		if r == '\u0085' {
+			return '\n'
+		}
+		return r
+	})
+	return transform.NewReader(content, transform.Chain(charmap.CodePage037.NewDecoder(), newlines))
 }
 
-func summarizeHead(head []byte) []byte {
-	header, _ := fdc.ParseHeader(string(head)) // zero if it is invalid
-	return []byte(header.Summary())
+func decodeHead(head []byte) []byte {
+	text, _ := io.ReadAll(DecodeFDC(bufio.NewReader(bytes.NewReader(head)))) // every byte is valid
+	return text
 }
 
 // shortenHead removes repeated blanks, and the body, which follows the first empty line.

@@ -202,6 +202,9 @@ func (l *Ledger) CheckFile() error {
 	return err
 }
 
+// IsReadOnly reports whether the ledger was opened with [OpenReadOnly].
+func (l *Ledger) IsReadOnly() bool { return l.readOnly }
+
 // DiskFull reports whether [OpenReadOnly] found the file system full.
 func (l *Ledger) DiskFull() bool { return l.diskFull }
 

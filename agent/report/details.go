@@ -179,7 +179,7 @@ func isProbe(object record.Object) bool { return object.Kind == "probe" }
 
 // probeTable lists the probe IDs of the FDC files.
 func probeTable(objects []record.Object) table {
-	t := table{Header: []string{"probe", "files", "first", "last", "details"}, Numeric: numeric(1)}
+	t := table{Header: []string{"probe", "count", "first", "last", "details"}, Numeric: numeric(1)}
 	for _, o := range objects {
 		if a := o.Attributes; isProbe(o) {
 			t.Rows = append(t.Rows, row(o.Name, a["count"], a["first"], a["last"], joinTexts(", ", a["component"], a["error"], a["file"])))

@@ -189,7 +189,12 @@ func (s *Session) gate(mode connect.Mode, state run.AgentState) connect.Gate {
 		}
 		dialers[target.Name] = dialer
 	}
-	return connect.NewGate(mode, dialers)
+	gate := connect.NewGate(mode, dialers)
+	dir, err := s.findStateDir()
+	if err != nil || state.Ledger == nil { // opening the ledger has checked who can change the directory
+		return gate
+	}
+	return gate.WithProbeCache(connect.ProbeCache{StateDir: dir, IsReadOnly: state.Ledger.IsReadOnly(), Log: s.Log})
 }
 
 // queryTimeout limits the queries outside a run, such as those for a hold or note.

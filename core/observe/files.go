@@ -47,22 +47,41 @@ const (
 	MoreHeads = "more\n"
 	// HeadsAfter separates the directory from that name.
 	HeadsAfter = " >"
-	// HeadsSummary after the directory asks for only [fdc.Header.Summary] of each file.
-	HeadsSummary = " |summary"
+	// HeadsProbes separates the directory from words of the form NAME/VERSION, and asks for the
+	// probes of those files instead. The response has a line for each file that was read to its
+	// end: that word, and [fdc.FormatProbes].
+	HeadsProbes = " |probes "
 )
 
-// ReadFDCHeaders returns the headers of the files that [ReadHeads] reads. An invalid header is
-// zero. Unlike ReadHeads, it needs little memory for a file, whatever that contains.
-func ReadFDCHeaders(ctx context.Context, querier mq.Querier, target mq.Target, dir string) (map[string]fdc.Header, error) {
-	summaries, err := ReadHeads(ctx, querier, target, dir+HeadsSummary)
+// ReadProbes returns, by name, the probes in all records of the first count FDC files: as many
+// as suit one query, and at least one. count is valid even with an error. Unreadable files are
+// omitted. The agent reads a file again only if its size or modification time has changed.
+func ReadProbes(ctx context.Context, querier mq.Querier, target mq.Target, dir string, files []ListedFile) (probes map[string][]fdc.Probe, count int, err error) {
+	const (
+		maxText  = 32_000 // with one more name, within the limit of package classify
+		maxBytes = 16 << 20
+	)
+	text := []byte(dir + HeadsProbes)
+	var bytes int64
+	for _, f := range files {
+		bytes += f.Bytes
+		if count > 0 && (bytes > maxBytes || len(text) > maxText) {
+			break
+		}
+		text = fmt.Appendf(text, "%s/%s.%s ", f.Name, strconv.FormatInt(f.Bytes, 36), strconv.FormatInt(f.Modified.UnixNano(), 36))
+		count++
+	}
+	response, err := querier.Query(ctx, mq.Query{Language: mq.Heads, QueueManager: target.ManagerName(), Text: string(text)})
 	if err != nil {
-		return nil, err
+		return nil, count, err
 	}
-	headers := make(map[string]fdc.Header, len(summaries))
-	for name, summary := range summaries {
-		headers[name] = fdc.ParseSummary(summary)
+	probes = map[string][]fdc.Probe{}
+	for line := range strings.Lines(string(response.Body)) {
+		version, list, _ := strings.Cut(line, " ")
+		name, _, _ := strings.Cut(version, "/")
+		probes[name] = fdc.ParseProbes(list)
 	}
-	return headers, nil
+	return probes, count, nil
 }
 
 // ReadHeads returns, by name, the beginning of each readable regular file AMQ*.FDC in a

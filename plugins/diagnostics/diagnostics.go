@@ -1,9 +1,9 @@
 // Package diagnostics implements the plugin that deletes old first failure data capture (FDC)
 // and trace files, and reports the queues that fill the data disk.
 //
-// A probe is the place in MQ's code that detected a failure. An FDC file belongs to the probe
-// of its first record. The first file of each probe is never deleted, so the directory itself
-// shows which probes are known.
+// A probe is the place in MQ's code that detected a failure. An FDC file has a record for each
+// failure of one process, and so can have many probes. The first file of each probe is never
+// deleted, so the directory itself shows which probes are known.
 //
 // Any user can write to these directories, and can forge all of a file except its owner. So a
 // file never decides what happens to the files of another owner.
@@ -57,12 +57,13 @@ func (p Plugin) Describe() sdk.Description {
 type planner struct {
 	sdk.Request
 	sdk.Plan
-	host sdk.Host
+	host      sdk.Host
+	readUntil time.Time // no FDC file is opened after this
 }
 
 // Plan implements [sdk.Plugin]. What cannot be read is a warning, and the rest goes ahead.
 func (Plugin) Plan(ctx context.Context, request sdk.Request, host sdk.Host) (sdk.Plan, error) {
-	p := &planner{Request: request, host: host}
+	p := &planner{Request: request, host: host, readUntil: time.Now().Add(maxReadTime)}
 	for _, dir := range request.Directories {
 		host.Progress("reading " + dir.Path)
 		if err := p.planDirectory(ctx, dir.Path); err != nil {

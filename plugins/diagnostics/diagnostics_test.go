@@ -9,6 +9,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/format/fdc"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/plugins/diagnostics"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/plugins/sdk/plugintest"
@@ -18,7 +19,7 @@ import (
 const (
 	day     = 24 * time.Hour
 	listing = "LOGDIR /e"
-	heads   = "HEADS /e |summary"
+	heads   = "HEADS /e"
 	status  = "MQSC DISPLAY QSTATUS(*) TYPE(QUEUE) ALL"
 	deadQ   = "MQSC DISPLAY QMGR DEADQ"
 	disk    = "MQSC DISPLAY QMSTATUS ALL"
@@ -33,6 +34,7 @@ type site struct {
 }
 
 func (s *site) Query(_ context.Context, q mq.Query) (mq.Response, error) {
+	q.Text, _, _ = strings.Cut(q.Text, observe.HeadsProbes)
 	body, fails := strings.CutPrefix(s.responses[string(q.Language)+" "+q.Text], "!")
 	if fails {
 		return mq.Response{}, &mq.QueryError{Query: q, Body: []byte(body)}
@@ -46,12 +48,19 @@ func (s *site) files(age time.Duration, bytes int, names string) {
 	}
 }
 
+func records(id string, count int, first, last time.Duration) fdc.Probe {
+	return fdc.Probe{Header: fdc.Header{Probe: id, Time: now.Add(-first)}, Last: now.Add(-last), Records: count}
+}
+
 func (s *site) fdc(probe string, created, changed time.Duration, bytes int) {
+	s.fdcWith(changed, bytes, records(probe, 1, created, created))
+}
+
+func (s *site) fdcWith(changed time.Duration, bytes int, probes ...fdc.Probe) {
 	s.processes++
 	name := fmt.Sprintf("AMQ%d.0.FDC", s.processes)
 	s.files(changed, bytes, name)
-	head := fdc.Header{Probe: probe, Time: now.Add(-created)}.Summary()
-	s.responses[heads] += fmt.Sprintf("%s %q\n", name, head)
+	s.responses[heads] += fmt.Sprintln(name, fdc.FormatProbes(probes))
 }
 
 func (s *site) fdcs(count int, age time.Duration) {
@@ -140,6 +149,19 @@ func TestPlan(t *testing.T) {
 		{"burst", "warning fdc-burst /e", func(s *site) { s.trickle(); s.fdcs(100, 0) }},
 		{"burst in one file", "warning fdc-burst /e", func(s *site) { s.fdc("AA000001", 3*day, 0, 1<<30) }},
 		{"ended burst in one file", "", func(s *site) { s.fdc("AA000001", 3*day, 2*day, 1<<30) }},
+		{"new in a large old file", "warning new-probe BB000001", func(s *site) {
+			s.fdcWith(0, 1<<30, records("AA000001", 9000, 200*day, 0), records("BB000001", 1, 0, 0))
+		}},
+		{"burst of records", "warning fdc-burst /e", func(s *site) { s.fdcs(1, 9*day); s.fdcWith(0, 1, records("AA000001", 20, day/2, 0)) }},
+		{"too large to read", "warning not-checked /e", func(s *site) { s.fdcs(1, 99*day); s.fdc("AA000001", 90*day, 90*day, 9<<30) }},
+		{"more probes than were counted", "warning not-checked /e", func(s *site) {
+			var probes []fdc.Probe
+			for i := range fdc.MaxProbes {
+				probes = append(probes, records(fmt.Sprintf("AA%06d", i), 1, 99*day, 99*day))
+			}
+			s.fdcWith(99*day, 1, probes...)
+			s.fdcWith(98*day, 1, probes...)
+		}},
 		{"running trace", "warning trace-running /e", func(s *site) { s.files(time.Minute, 1, "AMQ1.0.TRC") }},
 		{"formatted trace", "", func(s *site) { s.files(time.Hour, 1, "AMQ1.0.TRC"); s.files(0, 1, "AMQ1.0.FMT") }},
 		{"batches by count", "save-document-1 1000; delete-file-2 1000 save-document-1; save-document-3 10; delete-file-4 10 save-document-3",

@@ -44,14 +44,18 @@ func planEntries(t rapid.TB, store string, entries []entry) sdk.Plan {
 	var listed, headers strings.Builder
 	for _, e := range entries {
 		fmt.Fprintln(&listed, e.name, e.bytes, e.modified.UTC().Format(time.RFC3339), e.owner+":mqm", e.mode)
-		fmt.Fprintf(&headers, "%s %q\n", e.name, e.header.Summary())
+		fmt.Fprintln(&headers, e.name, fdc.FormatProbes([]fdc.Probe{{Header: e.header, Records: 1}}))
 	}
+	return planResponses(t, store, listed.String(), headers.String())
+}
+
+func planResponses(t rapid.TB, store, listed, probes string) sdk.Plan {
 	var plugin diagnostics.Plugin
 	config, err := schema.New(plugin.Describe().Schema, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &site{responses: map[string]string{listing: listed.String(), heads: headers.String(), status: "!AMQ8478E: Standby queue manager."}}
+	s := &site{responses: map[string]string{listing: listed, heads: probes, status: "!AMQ8478E: Standby queue manager."}}
 	request := sdk.Request{Config: config, Store: store, Directories: []sdk.Directory{{Path: "/e"}}}
 	plan, err := plugin.Plan(context.Background(), request, silentHost{site: s})
 	if err != nil {
@@ -123,6 +127,37 @@ func TestFilesOfOtherUserChangeNothing(t *testing.T) {
 		}
 		if saved > 1<<30 {
 			t.Errorf("%d bytes are saved", saved)
+		}
+	})
+}
+
+func TestOnlyFilesWithoutNewProbeAreDeleted(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		s := &site{responses: map[string]string{}}
+		counts := map[string]int{}
+		var want []string
+		for i, ids := range rapid.SliceOfN(rapid.SliceOfNDistinct(rapid.IntRange(0, 5), 1, 4, rapid.ID), 1, 9).Draw(t, "files") {
+			age := time.Duration(99-i) * day
+			known := len(counts)
+			var probes []fdc.Probe
+			for _, id := range ids {
+				probe := records(fmt.Sprintf("AA%06d", id), rapid.IntRange(1, 9).Draw(t, "records"), age, age)
+				counts[probe.Probe] += probe.Records
+				probes = append(probes, probe)
+			}
+			s.fdcWith(age, rapid.IntRange(1, 1<<30).Draw(t, "bytes"), probes...)
+			if len(counts) == known {
+				want = append(want, fmt.Sprintf("AMQ%d.0.FDC", i+1))
+			}
+		}
+		plan := planResponses(t, "", s.responses[listing], s.responses[heads])
+		if got := strings.TrimPrefix(summarize(plan), "delete-file-1 "); got != strings.Join(want, " ") {
+			t.Errorf("plan %s, want to delete %v", got, want)
+		}
+		for id, count := range counts {
+			if !slices.ContainsFunc(plan.Objects, func(o sdk.Object) bool { return o.Name == id && o.Attributes["count"] == fmt.Sprint(count) }) {
+				t.Errorf("want %d records of %s in %v", count, id, plan.Objects)
+			}
 		}
 	})
 }

@@ -3,104 +3,180 @@ package diagnostics
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/fdc"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// A burst is burstFiles or more new files at over burstFactor times the rate of the preceding
+// A burst is burstRecords or more new records at over burstFactor times the rate of the preceding
 // usualPeriod, or one file that has grown by burstBytes a day, which is about 1,000 records.
 const (
-	burstFiles  = 20
-	burstFactor = 4
-	burstBytes  = 100 << 20
-	usualPeriod = 7 * day
+	burstRecords = 20
+	burstFactor  = 4
+	burstBytes   = 100 << 20
+	usualPeriod  = 7 * day
 )
 
-// maxProbes limits the probes of a directory that are reported one by one.
-const maxProbes = 200
+const (
+	maxProbes      = 200             // of a directory, that are reported one by one
+	maxOccurrences = 250_000         // of a directory
+	maxReadBytes   = 8 << 30         // of one file; a sparse one costs its owner nothing
+	maxReadTime    = 3 * time.Minute // of one plan; the agent remembers what was read, so the next continues
+)
 
 const timeLayout = "2006-01-02 15:04 MST"
 
-// fdcFile is an FDC file. Its Time is that of its last change if the header has no earlier one.
-type fdcFile struct {
+// occurrence is a probe in one file. Its times are that of the file's last change if the records
+// have no earlier ones.
+type occurrence struct {
 	*file
 	fdc.Header
+	last    time.Time
+	records int
+}
+
+func newOccurrence(f *file, probe fdc.Probe) *occurrence {
+	o := &occurrence{f, probe.Header, probe.Last, probe.Records}
+	if o.Time.IsZero() || o.Time.After(f.modified) {
+		o.Time = f.modified
+	}
+	if o.last.Before(o.Time) || o.last.After(f.modified) {
+		o.last = f.modified
+	}
+	return o
+}
+
+// readProbes returns the probes of the FDC files by name, and skips the files that it cannot
+// read. It begins with the smallest, so that a large file cannot hold up the others.
+func (p *planner) readProbes(ctx context.Context, d *directory) map[string][]fdc.Probe {
+	var pending []observe.ListedFile
+	for _, f := range d.fdcs {
+		if f.bytes > maxReadBytes {
+			d.skip(f.name, tooLargeToRead)
+		} else if f.bytes > 0 {
+			pending = append(pending, observe.ListedFile{Name: f.name, Bytes: f.bytes, Modified: f.modified})
+		}
+	}
+	slices.SortStableFunc(pending, func(a, b observe.ListedFile) int { return cmp.Compare(a.Bytes, b.Bytes) })
+	all := map[string][]fdc.Probe{}
+	occurrences := 0
+	var failure skipReason // only the first, to keep the finding short
+	for len(pending) > 0 && occurrences < maxOccurrences && time.Now().Before(p.readUntil) {
+		read, count, err := observe.ReadProbes(ctx, p.host, p.Target, d.path, pending)
+		for _, f := range pending[:count] {
+			switch probes, ok := read[f.Name]; {
+			case err != nil:
+				failure = cmp.Or(failure, readFailure(err))
+				d.skip(f.Name, failure)
+			case !ok:
+				d.skip(f.Name, unreadable)
+			default:
+				all[f.Name] = probes
+				occurrences += len(probes)
+			}
+		}
+		pending = pending[count:]
+	}
+	for _, f := range pending {
+		d.skip(f.Name, postponed)
+	}
+	return all
+}
+
+// readFailure leaves out the query, which names hundreds of files.
+func readFailure(err error) skipReason {
+	text := mq.Shorten(err.Error())
+	if failed, ok := errors.AsType[*mq.QueryError](err); ok {
+		text = mq.FirstLine(failed.Body)
+	}
+	if errors.As(err, new(*mq.TimeoutError)) {
+		text = `it takes longer than the connection's "timeout"`
+	}
+	return skipReason{"that could not be read: " + text, finding.Warning}
 }
 
 // checkFDCs reports on the FDC files, and returns those that may be deleted once they are old.
 func (p *planner) checkFDCs(ctx context.Context, d *directory) (deletable []*file) {
-	if len(d.fdcs) == 0 {
-		return nil
-	}
-	headers, err := observe.ReadFDCHeaders(ctx, p.host, p.Target, d.path)
-	if err != nil {
-		p.report(finding.New(finding.NotChecked, "the FDC files in %s are kept, because their headers could not be read: %v", d.path, err).
-			About(d.path).WithRemedy(accessRemedy))
-		return nil
-	}
-	var files []*fdcFile
+	read := p.readProbes(ctx, d)
+	var all []*occurrence
 	var ids []string // an owner with many files comes last, and so cannot hide the probes of others
-	probes := map[string][]*fdcFile{}
-	for _, listed := range slices.Concat(byOwner(d.fdcs)...) {
-		header, isReadable := headers[listed.name]
-		f := &fdcFile{listed, header}
-		if f.Time.IsZero() || f.Time.After(f.modified) {
-			f.Time = f.modified
-		}
-		files = append(files, f)
+	byID := map[string][]*occurrence{}
+	for _, f := range slices.Concat(byOwner(d.fdcs)...) {
+		probes, wasRead := read[f.name]
 		switch {
 		case f.bytes == 0: // left by a full disk
-			deletable = append(deletable, listed)
-		case !isReadable:
-			d.skip(f.name, unreadable)
-		case f.Probe == "" && d.happenedAfter(f.modified, d.since):
+			deletable = append(deletable, f)
+		case !wasRead:
+		case len(probes) == 0 && d.happenedAfter(f.modified, d.since):
 			d.skip(f.name, newBadHeader)
-		case f.Probe == "":
+		case len(probes) == 0:
 			d.skip(f.name, oldBadHeader)
+		case len(probes) >= fdc.MaxProbes:
+			d.skip(f.name, tooManyProbes)
 		default:
-			if probes[f.Probe] == nil {
-				ids = append(ids, f.Probe)
+			deletable = append(deletable, f)
+		}
+		if len(probes) == 0 { // it still counts towards a burst
+			all = append(all, newOccurrence(f, fdc.Probe{Records: 1}))
+		}
+		for _, probe := range probes {
+			o := newOccurrence(f, probe)
+			if byID[o.Probe] == nil {
+				ids = append(ids, o.Probe)
 			}
-			probes[f.Probe] = append(probes[f.Probe], f)
+			byID[o.Probe] = append(byID[o.Probe], o)
+			all = append(all, o)
 		}
 	}
 	slices.Sort(ids[:min(len(ids), maxProbes)])
+	kept := map[*file]skipReason{} // zero if there is nothing to report
 	for i, id := range ids {
-		slices.SortStableFunc(probes[id], compareTime)
-		firsts, others := splitFirsts(probes[id])
-		deletable = append(deletable, others...)
+		slices.SortStableFunc(byID[id], compareTime)
+		firsts := firstFiles(byID[id])
+		var reason skipReason
+		if len(firsts) > 1 {
+			reason = severalFirsts
+		}
 		if i < maxProbes {
-			p.reportProbe(d, probes[id])
+			p.reportProbe(d, byID[id])
+		} else {
+			reason = tooManyProbes
 		}
 		for _, f := range firsts {
-			if i >= maxProbes {
-				d.skip(f.name, tooManyProbes)
-			} else if len(firsts) > 1 {
-				d.skip(f.name, severalFirsts)
-			}
+			kept[f] = cmp.Or(reason, kept[f])
 		}
 	}
-	p.checkBurst(d, files)
-	return deletable
+	for _, f := range deletable {
+		if kept[f] != (skipReason{}) {
+			d.skip(f.name, kept[f])
+		}
+	}
+	p.checkBurst(d, all)
+	return slices.DeleteFunc(deletable, func(f *file) bool {
+		_, isKept := kept[f]
+		return isKept
+	})
 }
 
-func compareTime(a, b *fdcFile) int {
+func compareTime(a, b *occurrence) int {
 	return cmp.Or(a.Time.Compare(b.Time), compareModified(a.file, b.file))
 }
 
-// splitFirsts takes the files of one probe, oldest first. Each owner has a first file by its
+// firstFiles takes the files of one probe, oldest first. Each owner has a first file by its
 // header and, in case that is forged, one by its last change. They are usually the same.
-func splitFirsts(files []*fdcFile) (firsts, others []*file) {
-	byHeader := map[string]*fdcFile{}
-	byChange := map[string]*fdcFile{}
+func firstFiles(files []*occurrence) (firsts []*file) {
+	byHeader := map[string]*occurrence{}
+	byChange := map[string]*occurrence{}
 	for _, f := range files {
 		if byHeader[f.owner] == nil {
 			byHeader[f.owner] = f
@@ -112,16 +188,14 @@ func splitFirsts(files []*fdcFile) (firsts, others []*file) {
 	for _, f := range files {
 		if f == byHeader[f.owner] || f == byChange[f.owner] {
 			firsts = append(firsts, f.file)
-		} else {
-			others = append(others, f.file)
 		}
 	}
-	return firsts, others
+	return firsts
 }
 
 // findNew takes the files of one probe, oldest first. It returns a recent file that is the
 // first of its owner, or nil.
-func (d *directory) findNew(files []*fdcFile) *fdcFile {
+func (d *directory) findNew(files []*occurrence) *occurrence {
 	seen := map[string]bool{}
 	for _, f := range files {
 		if !seen[f.owner] && d.happenedAfter(f.Time, d.since) {
@@ -132,12 +206,12 @@ func (d *directory) findNew(files []*fdcFile) *fdcFile {
 	return nil
 }
 
-func (f *fdcFile) cause() string {
+func (f *occurrence) cause() string {
 	return cmp.Or(f.ErrorCode, "a failure") + " in " + cmp.Or(f.Component, "an unknown component")
 }
 
 // reportProbe takes the files of one probe, oldest first.
-func (p *planner) reportProbe(d *directory, files []*fdcFile) {
+func (p *planner) reportProbe(d *directory, files []*occurrence) {
 	verdict := "known"
 	if f := d.findNew(files); f != nil {
 		verdict = "new"
@@ -150,38 +224,57 @@ func (p *planner) reportProbe(d *directory, files []*fdcFile) {
 	}
 	f := files[0]
 	first := f.Time.UTC()
-	last := slices.MaxFunc(files, func(a, b *fdcFile) int { return compareModified(a.file, b.file) }).modified.UTC()
+	last := slices.MaxFunc(files, func(a, b *occurrence) int { return a.last.Compare(b.last) }).last.UTC()
+	records := 0
+	for _, o := range files {
+		records += o.records
+	}
 	p.Objects = append(p.Objects, sdk.Object{
 		Kind: "probe", Name: f.Probe, Verdict: verdict,
-		Reason: fmt.Sprintf("%s, first %s, last %s: %s", humanize.Count(len(files), "file"), first.Format(timeLayout), last.Format(timeLayout), f.cause()),
+		Reason: fmt.Sprintf("%s in %s, first %s, last %s: %s",
+			humanize.Count(records, "record"), humanize.Count(len(files), "file"), first.Format(timeLayout), last.Format(timeLayout), f.cause()),
 		Attributes: map[string]string{
-			"count": strconv.Itoa(len(files)), "first": first.Format(time.RFC3339), "last": last.Format(time.RFC3339),
+			"count": strconv.Itoa(records), "files": strconv.Itoa(len(files)), "first": first.Format(time.RFC3339), "last": last.Format(time.RFC3339),
 			"component": f.Component, "error": f.ErrorCode, "file": f.name,
 		},
 	})
 }
 
-func (p *planner) checkBurst(d *directory, files []*fdcFile) {
-	var recent []*fdcFile
-	earlier := 0
-	for _, f := range files {
-		days := max(1, f.modified.Sub(f.Time).Hours()/24)
-		switch {
-		case d.happenedAfter(f.modified, d.since) && float64(f.bytes)/days >= burstBytes:
-			p.report(finding.New(finding.FDCBurst, "%s in %s has grown to %s since %s", f.name, d.path, humanize.Bytes(f.bytes), f.Time.UTC().Format(timeLayout)).
-				About(d.path).WithMeasurement(float64(f.bytes), finding.Bytes))
+// recordsAfter assumes that the records between the first and the last are evenly spread.
+func (d *directory) recordsAfter(o *occurrence, start time.Time) int {
+	switch {
+	case !d.happenedAfter(o.last, start):
+		return 0
+	case o.Time.After(start):
+		return o.records
+	}
+	share := o.last.Sub(start).Hours() / o.last.Sub(o.Time).Hours()
+	return int(math.Ceil(share * float64(o.records-1)))
+}
+
+// checkBurst takes the occurrences file by file, in order of appearance.
+func (p *planner) checkBurst(d *directory, all []*occurrence) {
+	var first *occurrence
+	var recent, earlier int
+	for i, o := range all {
+		beginsFile := i == 0 || all[i-1].file != o.file
+		days := max(1, o.modified.Sub(o.Time).Hours()/24)
+		if beginsFile && d.happenedAfter(o.modified, d.since) && float64(o.bytes)/days >= burstBytes {
+			p.report(finding.New(finding.FDCBurst, "%s in %s has grown to %s since %s", o.name, d.path, humanize.Bytes(o.bytes), o.Time.UTC().Format(timeLayout)).
+				About(d.path).WithMeasurement(float64(o.bytes), finding.Bytes))
 			return
-		case d.happenedAfter(f.Time, d.since):
-			recent = append(recent, f)
-		case d.happenedAfter(f.Time, d.since.Add(-usualPeriod)):
-			earlier++
+		}
+		count := d.recordsAfter(o, d.since)
+		recent += count
+		earlier += d.recordsAfter(o, d.since.Add(-usualPeriod)) - count
+		if count > 0 && (first == nil || compareTime(o, first) < 0) {
+			first = o
 		}
 	}
 	usual := float64(earlier) * d.now.Sub(d.since).Hours() / usualPeriod.Hours()
-	if len(recent) >= burstFiles && float64(len(recent)) > burstFactor*usual {
-		first := slices.MinFunc(recent, compareTime)
-		p.report(finding.New(finding.FDCBurst, "%s has %s since %s, and had %d in the week before; the first is %s",
-			d.path, humanize.Count(len(recent), "new FDC file"), first.Time.UTC().Format(timeLayout), earlier, first.name).
-			About(d.path).WithMeasurement(float64(len(recent)), finding.Count))
+	if recent >= burstRecords && float64(recent) > burstFactor*usual {
+		p.report(finding.New(finding.FDCBurst, "%s has about %s since %s, and had %d in the week before; begin with %s",
+			d.path, humanize.Count(recent, "new FDC record"), d.since.UTC().Format(timeLayout), earlier, first.name).
+			About(d.path).WithMeasurement(float64(recent), finding.Count))
 	}
 }

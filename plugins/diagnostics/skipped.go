@@ -34,6 +34,7 @@ var (
 	oldBadHeader   = skipReason{"without a valid FDC header", finding.Info}
 	severalFirsts  = skipReason{"claiming to be the first of a probe that has several such files", finding.Info}
 	tooManyProbes  = skipReason{"of more probes than a report lists", finding.Warning}
+	tooLargeToRead = skipReason{"of more than 8 GiB, whose probes are not read", finding.Warning}
 	tooLargeToSave = skipReason{"larger than save_limit", finding.Warning}
 	postponed      = skipReason{"for a later run, beyond the limits of this one", finding.Warning}
 )

@@ -14,6 +14,7 @@ import (
 	"sync"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/core/format/fdc"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
@@ -121,6 +122,53 @@ func readHead(dir Dir, name string) ([]byte, error) {
 	head := make([]byte, min(max(info.Size(), 0), observe.HeadBytes))
 	_, err = io.ReadFull(f, head)
 	return head, err
+}
+
+// Probes implements [connect.Directories].
+func (open Opener) Probes(ctx context.Context, path string, names []string, yield func(string, []fdc.Probe) error) error {
+	dir, err := open(ctx, path)
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	id, err := dir.Identify()
+	if err != nil || id.Path != path {
+		return fmt.Errorf("%s: %w", path, cmp.Or(err, connect.ErrDirChanged))
+	}
+	for batch := range slices.Chunk(names, batchSize) {
+		counters := make([]fdc.Counter, len(batch))
+		errs := concurrently(batch, func(i int, name string) error { return countProbes(ctx, dir, name, &counters[i]) })
+		if err := verify(ctx, dir, id); err != nil {
+			return err
+		}
+		for i, name := range batch {
+			if errs[i] != nil {
+				continue
+			}
+			if err := yield(name, counters[i].End()); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func countProbes(ctx context.Context, dir Dir, name string, counter *fdc.Counter) error {
+	info, err := statRegular(dir, name)
+	if err != nil {
+		return err
+	}
+	f, err := dir.Open(info)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	file := sdk.File{Name: name, Bytes: info.Size()}
+	return connect.ReadExactly(file, connect.ContextReader(ctx, f), func(_ sdk.File, content io.Reader) error {
+		const maxRead = 512 << 10 // with SFTP, each read takes a round trip
+		buffered := bufio.NewReaderSize(content, int(min(file.Bytes, maxRead)))
+		return fdc.ReadLines(connect.DecodeFDC(buffered), counter.Add)
+	})
 }
 
 // RemoveFiles implements [connect.Directories].

@@ -15,6 +15,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/core/format/fdc"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
@@ -58,6 +59,25 @@ for f in "$@"; do
 done
 heads end`
 
+	// copyFunc defines "copy NAME", which prints a regular file.
+	copyFunc = `copy() { dd if=$1 iflag=nofollow,nonblock bs=64k status=none; }
+copy /dev/null 2>/dev/null || copy() { test -f $1 && test ! -h $1 && cat $1; }
+`
+
+	// probesScript prints what the sed script $3 selects of the files $4. Each ends with a line
+	// that has the marker $2 and, if all of the file was read, its name. sed holds a whole line in
+	// memory, and any user can supply a long one.
+	probesScript = enterScript + copyFunc + `set -f
+{
+	for f in $(describe $4 2>/dev/null); do
+		case $f in (*/-1/*) f=${f%%/*};; (*) continue;; esac
+		copy $f 2>/dev/null || f=
+		printf '\n%s\n' "$2$f"
+	done
+	echo "$2end"
+} | tr -d '\000' | (ulimit -d 262144 2>/dev/null; sed -n -e "/^$2/p" -e "$3") | tr -s ' '
+verify`
+
 	// batchScript checks that the directory has the inode $2. "unchanged" takes the results
 	// of describeBatch, and sets $names to the files that match.
 	batchScript = enterScript + `test "$(echo $(ls -di .))" = "$2 ." || exit 64
@@ -83,9 +103,7 @@ verify; printf end`
 
 	// readFilesScript takes a marker and batches. For each batch it prints the line "UNCHANGED;
 	// UNREADABLE;REASON", and then the content of each readable file followed by the marker.
-	readFilesScript = batchScript + `marker=$1; shift
-copy() { dd if=$1 iflag=nofollow,nonblock bs=64k status=none; }
-copy /dev/null 2>/dev/null || copy() { test -f $1 && test ! -h $1 && cat $1; }
+	readFilesScript = batchScript + copyFunc + `marker=$1; shift
 while test $# -gt 1; do
 	unchanged "$1" "$2"; before=$(echo $names)
 	echo $names ";" $(for f in $names; do test -r $f || echo $f; done) ";Permission denied"
@@ -151,6 +169,40 @@ func (f fileSystem) Heads(ctx context.Context, path, after string, yield func(st
 	}
 	if parts.Err() != nil || !isComplete {
 		return directoryError(path, parts.Err())
+	}
+	return nil
+}
+
+func (f fileSystem) Probes(ctx context.Context, path string, names []string, yield func(string, []fdc.Probe) error) error {
+	marker := rand.Text()
+	stream, err := f.shell.Start(ctx, []string{"sh", "-c", probesScript, "sh", path, marker, fdc.Filter, strings.Join(names, " ")})
+	if err != nil {
+		return err
+	}
+	defer stream.Close()
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	var counter fdc.Counter
+	isComplete := false
+	err = fdc.ReadLines(connect.ContextReader(ctx, stream), func(line []byte) {
+		switch name, isMarker := strings.CutPrefix(string(line), marker); {
+		case !isMarker:
+			counter.Add(line)
+		case name == "end\n":
+			isComplete = true
+		case name == "\n", !strings.HasSuffix(name, "\n"):
+			counter.End()
+		default:
+			if err := yield(strings.TrimSpace(name), counter.End()); err != nil {
+				stop(err)
+			}
+		}
+	})
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	if err != nil || !isComplete {
+		return directoryError(path, err)
 	}
 	return nil
 }

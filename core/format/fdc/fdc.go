@@ -1,4 +1,4 @@
-// Package fdc parses the header of a first failure data capture (FDC) file.
+// Package fdc parses the headers in a first failure data capture (FDC) file.
 //
 // A process appends a record to its FDC file for each failure. A record begins with a box of
 // "| Name :- value |" lines. The rest contains memory and environment variables.
@@ -6,7 +6,6 @@ package fdc
 
 import (
 	"errors"
-	"fmt"
 	"strconv"
 	"strings"
 	"time"
@@ -14,7 +13,7 @@ import (
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
-// Header describes the first record of a file. Its strings are short identifiers, and so are
+// Header describes a record. Its strings are short identifiers, and so are
 // safe to show. A field that is missing or invalid is zero.
 type Header struct {
 	Probe     string    // identifies the place in MQ's code that detected the failure
@@ -22,6 +21,8 @@ type Header struct {
 	ErrorCode string    // "Major Errorcode"
 	Time      time.Time // old versions have only a localized time, which is ignored
 }
+
+const title = "First Failure Symptom Report"
 
 var (
 	probeID    = lazyregexp.New(`^[A-Za-z0-9]{6,12}$`)
@@ -34,17 +35,14 @@ func ParseHeader(head string) (Header, error) {
 	hasTitle := false
 	for line := range strings.Lines(head) {
 		if !hasTitle {
-			hasTitle = strings.Contains(line, "First Failure Symptom Report")
+			hasTitle = strings.Contains(line, title)
 			continue
 		}
 		line, isInBox := strings.CutPrefix(strings.TrimSpace(line), "|")
 		if !isInBox {
 			break
 		}
-		line, isComplete := strings.CutSuffix(line, "|")
-		if name, value, ok := strings.Cut(line, ":-"); ok && isComplete {
-			h.set(strings.TrimSpace(name), strings.TrimSpace(value))
-		}
+		h.setLine(line)
 	}
 	if h.Probe == "" {
 		return Header{}, errors.New("no First Failure Symptom Report with a probe ID")
@@ -52,35 +50,33 @@ func ParseHeader(head string) (Header, error) {
 	return h, nil
 }
 
-// Summary returns the fields in one short line, for [ParseSummary].
-func (h Header) Summary() string {
-	return fmt.Sprintf("%s,%s,%s,%d", h.Probe, h.Component, h.ErrorCode, max(0, h.Time.Unix()))
-}
-
-// ParseSummary is the inverse of [Header.Summary].
-func ParseSummary(summary string) Header {
-	var h Header
-	for _, name := range []string{"Probe Id", "Component", "Major Errorcode", "UTC Time"} {
-		value, rest, _ := strings.Cut(summary, ",")
-		h.set(name, value)
-		summary = rest
+// setLine takes a line of the box without its left edge.
+func (h *Header) setLine(line string) {
+	line, isComplete := strings.CutSuffix(line, "|")
+	if name, value, ok := strings.Cut(line, ":-"); ok && isComplete {
+		h.set(strings.TrimSpace(name), strings.TrimSpace(value))
 	}
-	return h
 }
 
 // set keeps the first value of a field, because a comment further down can contain any text.
 func (h *Header) set(name, value string) {
 	switch {
 	case name == "Probe Id" && h.Probe == "" && probeID.MatchString(value):
-		h.Probe = value
+		h.Probe = strings.Clone(value)
 	case name == "Component" && h.Component == "" && identifier.MatchString(value):
-		h.Component = value
+		h.Component = strings.Clone(value)
 	case name == "Major Errorcode" && h.ErrorCode == "" && identifier.MatchString(value):
-		h.ErrorCode = value
+		h.ErrorCode = strings.Clone(value)
 	case (name == "UTC Time" || name == "UTC Time/Zone") && h.Time.IsZero():
-		whole, _, _ := strings.Cut(value, ".")
-		if seconds, err := strconv.ParseUint(whole, 10, 33); err == nil && seconds > 0 {
-			h.Time = time.Unix(int64(seconds), 0).UTC()
-		}
+		h.Time = parseTime(value)
 	}
+}
+
+func parseTime(value string) time.Time {
+	whole, _, _ := strings.Cut(value, ".")
+	seconds, err := strconv.ParseUint(whole, 10, 33)
+	if err != nil || seconds == 0 {
+		return time.Time{}
+	}
+	return time.Unix(int64(seconds), 0).UTC()
 }

@@ -52,3 +52,16 @@ func TestCutValuesAreIgnored(t *testing.T) {
 		}
 	}
 }
+
+// A full disk can cut a record anywhere, and the next then follows on the same line.
+func TestRecordAfterCutRecord(t *testing.T) {
+	for n := range len(record) {
+		var c Counter
+		text := record + strings.ReplaceAll(record[:n], "AB123", "CD456") + strings.Repeat("\x00", 20*n) + record
+		err := ReadLines(strings.NewReader(text), c.Add)
+		got := ParseProbes(FormatProbes(c.End()))
+		if err != nil || len(got) == 0 || got[0] != (Probe{whole, whole.Time, 2}) || len(got) != 2 && n > strings.Index(record, "Component") {
+			t.Errorf("%d bytes: %+v, %v", n, got, err)
+		}
+	}
+}

@@ -13,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ffst"
 	"github.com/mqhk/mqhk/internal/testutil/netproxy"
 	"github.com/mqhk/mqhk/internal/testutil/sshtest"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 const diagnosticsConfig = `
@@ -26,9 +27,9 @@ queue_manager "QM1" {
   platform = "multiplatforms"
 `
 
-func newFDCHost(b *testing.B, rtt time.Duration, count int) *distantHost {
-	b.Helper()
-	h := newDistantHost(b, rtt, 8192, 0, 0)
+func newFDCHost(tb testing.TB, rtt time.Duration, count int) *distantHost {
+	tb.Helper()
+	h := newDistantHost(tb, rtt, 8192, 0, 0)
 	config := diagnosticsConfig + sshtest.Block(h.endpoint, fmt.Sprintf("bin = %q\ndata = %q", h.host.Bin, h.host.Root)) + "}\n"
 	h.must(os.WriteFile(filepath.Join(h.dir, "site.hcl"), []byte(config), 0o600))
 	h.createFDCs(count)
@@ -57,6 +58,29 @@ func (h *distantHost) createFDCs(count int) {
 	}
 	// A file that is not on the disk yet is deleted much faster.
 	h.must(exec.Command("sync", "-f", h.errorsDir()).Run())
+}
+
+func TestFDCFilesAreFilteredOnHostAndReadOnce(t *testing.T) {
+	testrun.Integration(t)
+	h := newFDCHost(t, 0, 2)
+	record := ffst.Record{Probe: ffst.Probe{ID: "XC130003"}}.String()
+	content := record + strings.Repeat("-} xcsFunction rc=OK\n", 400_000) + strings.ReplaceAll(record, "XC130003", "HL083114")
+	h.must(os.WriteFile(filepath.Join(h.errorsDir(), "AMQ7.0.FDC"), []byte(content), 0o600))
+	before := fmt.Sprint(snapshotDir(t, h.errorsDir()))
+	for range 2 {
+		if report, _ := h.mqhk("run"); !strings.Contains(report, "probe HL083114") {
+			t.Errorf("the last record is not reported:\n%s", report)
+		}
+	}
+	if reads := strings.Count(strings.Join(h.server.Commands(), "\n"), "AMQ7.0.FDC"); reads != 1 {
+		t.Errorf("the file was read %d times", reads)
+	}
+	if received := h.proxy.Stats().Bytes[netproxy.ToClient]; received > 100_000 {
+		t.Errorf("%d bytes were received for a file of %d", received, len(content))
+	}
+	if fmt.Sprint(snapshotDir(t, h.errorsDir())) != before {
+		t.Error("a dry run changed the directory")
+	}
 }
 
 // BenchmarkPlanFDCOverSSH compares plans for 10,000 and for 100 FDC files. The goal is at most

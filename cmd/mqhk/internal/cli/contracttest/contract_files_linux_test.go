@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"golang.org/x/text/encoding/charmap"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/connect/local"
@@ -27,8 +28,10 @@ import (
 	"github.com/mqhk/mqhk/agent/connect/ssh"
 	"github.com/mqhk/mqhk/agent/platform/ibmi"
 	"github.com/mqhk/mqhk/agent/platform/multi"
+	"github.com/mqhk/mqhk/core/format/fdc"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/sim/ffst"
 	"github.com/mqhk/mqhk/internal/testutil/hosttools"
 	"github.com/mqhk/mqhk/internal/testutil/program"
 	"github.com/mqhk/mqhk/internal/testutil/sshtest"
@@ -122,6 +125,7 @@ func TestFileContract(t *testing.T) {
 				{"hostile entries", fileHost.testHostileEntries},
 				{"replaced directory", fileHost.testReplacedDirectory},
 				{"changes during a read", fileHost.testChangesDuringRead},
+				{"many records", fileHost.testManyRecords},
 				{"many files", fileHost.testManyFiles},
 			} {
 				t.Run(test.name, func(t *testing.T) {
@@ -224,9 +228,14 @@ func (h fileHost) testHostileEntries() {
 		"AMQ4.1.FDC": "----\n| A\n",
 	})
 
-	summaries, err := observe.ReadHeads(h.Context(), h.reader, fileTarget, h.id.Path+observe.HeadsSummary)
+	probes, err := h.probes("AMQ2.0.FDC", "AMQ4.0.FDC", "AMQ5.0.FDC", "AMQ6.0.FDC", "AMQ7.0.FDC", "AMQ9.0.FDC")
 	must(h.T, err)
-	h.equal("summary of a long head", summaries["AMQ4.0.FDC"], ",,,0")
+	h.equal("probes", probes, map[string][]fdc.Probe{"AMQ2.0.FDC": nil, "AMQ4.0.FDC": nil})
+	for _, name := range hostile {
+		if _, err := h.probes(name); err == nil {
+			h.Errorf("the probes of %q were read", name)
+		}
+	}
 
 	listed, now, err := observe.ReadListing(h.Context(), h.reader, fileTarget, h.id.Path)
 	must(h.T, err)
@@ -279,6 +288,9 @@ func (h fileHost) testReplacedDirectory() {
 		if heads, err := observe.ReadHeads(h.Context(), h.reader, fileTarget, h.id.Path); err == nil {
 			h.Errorf("HEADS followed a link: %v", heads)
 		}
+		if probes, err := h.probes("AMQ1.0.FDC"); err == nil {
+			h.Errorf("HEADS followed a link: %v", probes)
+		}
 		h.equal("DIRID resolves the link", strings.Contains(h.identify(h.id.Path).Path, ".old"), true)
 		must(h.T, errors.Join(os.Remove(dir), os.Rename(dir+".old", dir)))
 	}
@@ -305,6 +317,43 @@ func (h fileHost) testChangesDuringRead() {
 			h.Errorf("change %d: got %v, want %v", i, err, test.want)
 		}
 	}
+}
+
+func (h fileHost) probes(names ...string) (map[string][]fdc.Probe, error) {
+	var files []observe.ListedFile
+	for _, name := range names {
+		files = append(files, observe.ListedFile{Name: name})
+	}
+	probes, _, err := observe.ReadProbes(h.Context(), h.reader, fileTarget, h.id.Path, files)
+	return probes, err
+}
+
+func (h fileHost) testManyRecords() {
+	start := time.Unix(1_600_000_000, 0).UTC()
+	record := func(id string, at time.Time) string {
+		return ffst.Record{Probe: ffst.Probe{ID: id, Component: "abcOpen", ErrorCode: "STOP"}, Time: at}.String()
+	}
+	header := func(id string) fdc.Header {
+		return fdc.Header{Probe: id, Component: "abcOpen", ErrorCode: "STOP", Time: start}
+	}
+	last := start.Add(time.Hour)
+	want := map[string][]fdc.Probe{}
+	for _, body := range []string{"", "\x00", "x", "\xff\n", "-} xcsFunction rc=OK\n", "| Probe Id :- ZZ999999 |\n"} {
+		for _, style := range [][]string{nil, {"\n", "\r\n"}, {"UTC Time     ", "UTC Time/Zone", "\n|", "\n |"}} {
+			name := fmt.Sprintf("AMQ%d.0.FDC", len(want))
+			text := record("AA000001", start) + strings.Repeat(body, testrun.Pick(70_000, 1_100_000)/(len(body)+1)) + record("AA000001", last) + record("BB000001", start)
+			h.write(name, strings.NewReplacer(style...).Replace(text)+"cut")
+			want[name] = []fdc.Probe{{Header: header("AA000001"), Last: last, Records: 2}, {Header: header("BB000001"), Last: start, Records: 1}}
+		}
+	}
+	if h.isSFTP {
+		text, err := charmap.CodePage037.NewEncoder().String(strings.ReplaceAll(strings.Repeat(record("AA000001", start), 50), "\n", "\u0085"))
+		must(h.T, err)
+		want[h.write("AMQ0.1.FDC", text).Name] = []fdc.Probe{{Header: header("AA000001"), Last: start, Records: 50}}
+	}
+	got, err := h.probes(slices.Collect(maps.Keys(want))...)
+	must(h.T, err)
+	h.equal("probes", got, want)
 }
 
 // The nightly number needs several pages of heads, and several commands to read and delete.
@@ -408,9 +457,10 @@ func TestFileOutputCutShort(t *testing.T) {
 	dirs := shellfs.New(local.New(local.Settings{Prefix: prefix})).Directories()
 	_, idErr := dirs.Identify(t.Context(), h.id.Path)
 	headsErr := dirs.Heads(t.Context(), h.id.Path, "", func(string, []byte) bool { return true })
+	probesErr := dirs.Probes(t.Context(), h.id.Path, []string{"AMQ1.0.FDC"}, func(string, []fdc.Probe) error { return nil })
 	_, readErr := dirs.ReadFiles(t.Context(), h.id, files, func(sdk.File, io.Reader) error { return nil })
 	_, removeErr := dirs.RemoveFiles(t.Context(), h.id, files)
-	for i, err := range []error{idErr, headsErr, readErr, removeErr} {
+	for i, err := range []error{idErr, headsErr, probesErr, readErr, removeErr} {
 		if !strings.Contains(fmt.Sprint(err), "incomplete") {
 			t.Errorf("call %d: %v", i, err)
 		}
