@@ -50,7 +50,7 @@ const (
 // according to their attribute; in the surrounding prose only known names are replaced.
 func (s *anonymiser) rewriteOutputLine(line string) string {
 	if iniComment.MatchString(line) {
-		return s.rewriteFreeText(line, personal)
+		return s.rewriteComment(line)
 	}
 	if m := iniStanza.FindStringSubmatch(line); len(m) > 1 && attributeNames[strings.ToUpper(m[1])] {
 		return line

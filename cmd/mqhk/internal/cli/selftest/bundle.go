@@ -32,7 +32,8 @@ func (b *bundle) addTranscript(file string, t *transcript.Transcript) {
 }
 
 // addText adds a file of free text, such as a log of commands and replies. A line that
-// starts with # or ; counts as a comment in an ini file, and is masked.
+// starts with # or ; counts as a comment in an ini file, and is masked unless dmpmqcfg
+// wrote it.
 func (b *bundle) addText(file, text string) {
 	b.textFiles, b.texts = append(b.textFiles, file), append(b.texts, &text)
 }
