@@ -40,11 +40,14 @@ func (c *Connection) SameSystem(other *Connection) bool {
 }
 
 // Address returns the settings that select a system and its queue managers.
-func (c *Connection) Address() string {
+func (c *Connection) Address() string { return c.AddressWithData(c.text("data")) }
+
+// AddressWithData is like Address, with another value of the setting "data".
+func (c *Connection) AddressWithData(data string) string {
 	port, _ := c.Settings.Get("port").(int64)
 	prefix, _ := c.Settings.Get("prefix").([]string)
 	return fmt.Sprintln(c.Kind, c.path("estate"), c.path("path"), strings.ToLower(c.text("host")), cmp.Or(port, 22), c.text("jump_host"),
-		prefix, filepath.Clean(cmp.Or(c.text("data"), "/var/mqm")))
+		prefix, filepath.Clean(cmp.Or(data, "/var/mqm")))
 }
 
 // RemoteHost returns the host of an SSH connection in lower case, and "" for other kinds.

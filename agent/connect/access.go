@@ -16,21 +16,20 @@ const (
 
 var accessScripts = map[mq.Language]string{
 	Writable:   `test -d "$1" || exit; test -w "$1" && test -x "$1" && echo yes || echo no`,
-	Executable: `for p; do test -x "$(command -v "$p")" && echo yes && exit; done; echo no`,
+	Executable: `test -x "$(command -v "$1")" && echo yes || echo no`,
 }
 
-// QueryAccess answers a [Writable] query for one path, or an [Executable] query for any of
-// several. The error is an [*mq.QueryError] if access is denied, and an
-// [*mq.NoResponseError] if the host cannot tell.
-func QueryAccess(ctx context.Context, host Executor, q mq.Query, paths ...string) error {
+// QueryAccess answers a [Writable] or an [Executable] query for a path. The error is an
+// [*mq.QueryError] if access is denied, and an [*mq.NoResponseError] if the host cannot tell.
+func QueryAccess(ctx context.Context, host Executor, q mq.Query, path string) error {
 	ctx, cancel := context.WithTimeout(ctx, DefaultTimeout)
 	defer cancel()
-	result, _ := host.Run(ctx, append([]string{"sh", "-c", accessScripts[q.Language], "sh"}, paths...), nil)
+	result, _ := host.Run(ctx, []string{"sh", "-c", accessScripts[q.Language], "sh", path}, nil)
 	switch strings.TrimSpace(string(result.Stdout)) {
 	case "yes":
 		return nil
 	case "no":
-		return &mq.QueryError{Query: q, Body: []byte("not " + strings.ToLower(string(q.Language)) + ": " + strings.Join(paths, ", "))}
+		return &mq.QueryError{Query: q, Body: []byte("not " + strings.ToLower(string(q.Language)) + ": " + path)}
 	}
 	return &mq.NoResponseError{Query: q}
 }

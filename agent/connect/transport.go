@@ -113,8 +113,10 @@ type HostTransport interface {
 type Host struct {
 	Exec     Executor
 	Files    FileSystem
-	Bin      string        // the directory of the MQ commands; empty to search for them
-	DataRoot string        // the directory of mqs.ini; empty for the default
+	Bin      string // the directory of the MQ commands; empty to search for them
+	DataRoot string // MQ's data directory; empty for the default
+	MQSIni   string // the location of mqs.ini; empty for the default
+	Login    Login
 	Timeout  time.Duration // limits one query; zero means [DefaultTimeout]
 	Now      func() time.Time
 	Close    func() error

@@ -199,6 +199,8 @@ type QueueManager struct {
 	Status        string `json:"status,omitempty"`         // as dspmq prints it
 	Version       string `json:"version,omitempty"`        // of its installation
 	Bin           string `json:"bin,omitempty"`            // directory of its installation's commands
+	Data          string `json:"data,omitempty"`           // MQ's data directory, if it is relocated
+	MQSIni        string `json:"mqs_ini,omitempty"`        // likewise
 	LogType       string `json:"log_type,omitempty"`       // linear, circular or replicated
 	LogManagement string `json:"log_management,omitempty"` // of a linear log: manual, automatic or archive
 	Problem       string `json:"problem,omitempty"`        // why a plan for it would fail now

@@ -68,7 +68,7 @@ func connectionSchemas() map[string]schema.Schema {
 			{Name: "estate", Kind: schema.String, Required: true, Doc: "Directory of the estate, relative to the configuration file."},
 			{Name: "user", Kind: schema.String, Doc: "IBM i: user profile for queries and commands (default QMQM, which has all authorities)."},
 		}},
-		sshKind: {Doc: "A queue manager on another machine, accessed over SSH.", Fields: []schema.Field{
+		sshKind: {Doc: "A queue manager on another machine, accessed over SSH.", Fields: append([]schema.Field{
 			{Name: "host", Kind: schema.String, Required: true, Doc: "Host name or IP address."},
 			{Name: "port", Kind: schema.Int, Default: int64(22), Min: 1, Max: 65535, Doc: "Port of the SSH server."},
 			{Name: "user", Kind: schema.String, Required: true, Doc: "User to log in as."},
@@ -77,17 +77,24 @@ func connectionSchemas() map[string]schema.Schema {
 			{Name: "known_hosts", Kind: schema.String, Doc: "File that lists the keys or certificate authorities of the host and the jump host (default ~/.ssh/known_hosts)."},
 			{Name: "jump_host", Kind: schema.String, Doc: "SSH server to connect through, as `[user@]host[:port]`. It gets the same key."},
 			{Name: "sudo_user", Kind: schema.String, Doc: "Multiplatforms: run every command as this user, with `sudo -n -u`."},
-			{Name: "bin", Kind: schema.String, Doc: "Multiplatforms: directory of runmqsc and the other commands (default from PATH, else /opt/mqm/bin or /usr/mqm/bin)."},
-			{Name: "data", Kind: schema.String, Doc: "Multiplatforms: directory of mqs.ini (default /var/mqm)."},
 			timeoutField("Timeout of connecting, of a query and of a keep-alive request."),
-		}},
-		localKind: {Doc: "A queue manager on this machine (Multiplatforms), accessed as the user who runs mqhk.", Fields: []schema.Field{
+		}, installationFields()...)},
+		localKind: {Doc: "A queue manager on this machine (Multiplatforms), accessed as the user who runs mqhk.", Fields: append([]schema.Field{
 			{Name: "host", Kind: schema.String, Doc: "Name of the queue manager's machine, as `hostname` or `hostname -s` prints it. mqhk on other machines skips the target. Required with a [ledger](#ledger) block."},
 			{Name: "prefix", Kind: schema.Strings, Doc: "Prefix of every command, for a container: `[\"docker\", \"exec\", \"-i\", \"NAME\"]`. Files are read and changed through it too."},
-			{Name: "bin", Kind: schema.String, Doc: "Directory of runmqsc and the other commands; with a prefix, in the container (default from PATH, else /opt/mqm/bin; on AIX /usr/mqm/bin)."},
-			{Name: "data", Kind: schema.String, Doc: "Directory of mqs.ini (default /var/mqm; on Windows, MQ's data directory)."},
 			timeoutField("Timeout of a query."),
-		}},
+		}, installationFields()...)},
+	}
+}
+
+// installationFields returns the settings that the connections local and ssh share.
+func installationFields() []schema.Field {
+	return []schema.Field{
+		{Name: "bin", Kind: schema.String, Doc: "Multiplatforms: directory in which to try runmqsc and the other commands first (default from PATH). If they are missing or belong to another installation, those of the queue manager's installation are used."},
+		{Name: "data", Kind: schema.String, Doc: "Multiplatforms: MQ's data directory (default MQ_OVERRIDE_DATA_PATH, else /var/mqm; on Windows, from the registry). On Linux and AIX, MQ's commands receive it as MQ_OVERRIDE_DATA_PATH."},
+		{Name: "mqs_ini", Kind: schema.String, Doc: "Linux and AIX: location of mqs.ini (default AMQ_MQS_INI_LOCATION, else in the data directory). MQ's commands receive it as AMQ_MQS_INI_LOCATION."},
+		{Name: "mq_user", Kind: schema.String, Doc: "Multiplatforms: user for `runmqsc -u` and `dmpmqcfg -u`, if CHCKLOCL is REQUIRED or REQDADM."},
+		{Name: "mq_password", Kind: schema.String, Secret: true, Doc: "Password of `mq_user`. After runmqsc was refused, it is not sent again for 30 minutes, or until the configuration is reloaded."},
 	}
 }
 
@@ -148,7 +155,15 @@ type connectionSettings struct {
 
 func decodeConnection(block *policies.Connection) (connectionSettings, error) {
 	value, err := policies.DecodeConfig(block.Settings, connectionSchemas()[block.Kind])
-	return connectionSettings{value, block}, err
+	settings := connectionSettings{value, block}
+	if err == nil && (block.Kind == localKind || block.Kind == sshKind) {
+		err = settings.locate(settings.login().Validate())
+	}
+	return settings, err
+}
+
+func (c connectionSettings) login() connect.Login {
+	return connect.Login{User: c.String("mq_user"), Password: c.String("mq_password")}
 }
 
 func (c connectionSettings) path(name string) string {
@@ -209,7 +224,13 @@ var responseBudget connect.Budget
 func localTransport(settings connectionSettings) connect.HostTransport {
 	return local.New(local.Settings{
 		Prefix: settings.Strings("prefix"), Bin: settings.String("bin"),
-		DataRoot: settings.String("data"), Timeout: settings.Duration("timeout"),
+		DataRoot: settings.String("data"), MQSIni: settings.String("mqs_ini"), Login: settings.login(), Timeout: settings.Duration("timeout"),
+	})
+}
+
+func sshHost(client *ssh.Client, settings connectionSettings) connect.HostTransport {
+	return client.Host(ssh.HostSettings{
+		Bin: settings.String("bin"), DataRoot: settings.String("data"), MQSIni: settings.String("mqs_ini"), Login: settings.login(),
 	})
 }
 
@@ -227,7 +248,7 @@ func HostTransport(block *policies.Connection) (connect.HostTransport, error) {
 	if err != nil {
 		return nil, err
 	}
-	return client.Host(settings.String("bin"), settings.String("data")), nil
+	return sshHost(client, settings), nil
 }
 
 // checkTargetHost returns an error unless host is empty or names this machine.
@@ -296,10 +317,12 @@ func (t *transports) sshClient(settings connectionSettings) (*ssh.Client, error)
 
 func sshTransport(client *ssh.Client, platform mq.Platform, settings connectionSettings) (connect.Transport, error) {
 	if platform != mq.IBMi {
-		return client.Host(settings.String("bin"), settings.String("data")), nil
+		return sshHost(client, settings), nil
 	}
-	if settings.String("sudo_user")+settings.String("bin")+settings.String("data") != "" {
-		return nil, settings.locate(errors.New(`"sudo_user", "bin" and "data" do not apply to IBM i; remove them`))
+	for _, field := range append(installationFields(), schema.Field{Name: "sudo_user"}) {
+		if settings.String(field.Name) != "" {
+			return nil, settings.locate(fmt.Errorf("%q does not apply to IBM i; remove it", field.Name))
+		}
 	}
 	return pase.New(client, settings.Duration("timeout")), nil
 }

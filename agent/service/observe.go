@@ -131,7 +131,7 @@ func (s *Service) SurveyTarget(ctx context.Context, name string, show func(platf
 // connectionNames returns the hosts and users in a target's connection blocks.
 func connectionNames(target policies.Target) (names []string) {
 	for _, block := range target.Connections() {
-		for _, setting := range []string{"host", "user", "sudo_user", "jump_host", "url"} {
+		for _, setting := range []string{"host", "user", "sudo_user", "mq_user", "jump_host", "url"} {
 			value, _ := block.Settings.Get(setting).(string)
 			if u, err := url.Parse("//" + strings.TrimPrefix(value, "https://")); err == nil {
 				short, _, _ := strings.Cut(u.Hostname(), ".")

@@ -10,6 +10,7 @@ import (
 	"cmp"
 	"context"
 	"os"
+	"runtime"
 	"slices"
 	"time"
 
@@ -23,8 +24,9 @@ type Settings struct {
 	Prefix []string
 	// Timeout limits one query. The default is [connect.DefaultTimeout].
 	Timeout time.Duration
-	// Bin and DataRoot are passed on to the platform driver; see [connect.Host].
-	Bin, DataRoot string
+	// These are passed on to the platform driver; see [connect.Host].
+	Bin, DataRoot, MQSIni string
+	Login                 connect.Login
 }
 
 // Transport implements [connect.HostTransport].
@@ -33,6 +35,10 @@ type Transport struct{ settings Settings }
 // New returns a transport. It runs and opens nothing.
 func New(s Settings) *Transport {
 	s.Timeout = cmp.Or(s.Timeout, connect.DefaultTimeout)
+	if len(s.Prefix) == 0 && runtime.GOOS != "windows" {
+		s.DataRoot = cmp.Or(s.DataRoot, os.Getenv(connect.EnvDataRoot))
+		s.MQSIni = cmp.Or(s.MQSIni, os.Getenv(connect.EnvMQSIni))
+	}
 	return &Transport{s}
 }
 
@@ -43,6 +49,7 @@ func (t *Transport) IsLocal() bool { return len(t.settings.Prefix) == 0 }
 func (t *Transport) OpenHost(context.Context, connect.Mode) (connect.Host, error) {
 	return connect.Host{
 		Exec: t, Files: t.files(), Bin: t.settings.Bin, DataRoot: t.settings.DataRoot, Timeout: t.settings.Timeout,
+		MQSIni: t.settings.MQSIni, Login: t.settings.Login,
 		Now: time.Now, Close: func() error { return nil },
 	}, nil
 }
@@ -60,6 +67,7 @@ func (t *Transport) files() connect.FileSystem {
 var inheritedEnv = []string{
 	"PATH", "HOME", "USER", "LOGNAME", "TZ", "TMPDIR", "LD_LIBRARY_PATH", "LIBPATH",
 	"MQ_INSTALLATION_PATH", "MQ_INSTALLATION_NAME", "MQ_DATA_PATH", "MQ_JRE_PATH", "MQ_JAVA_LIB_PATH",
+	"MQ_OVERRIDE_INSTALLATION_NAME", "MQ_USER_NAME", // set by IBM's container image
 	"SystemRoot", "SystemDrive", "ComSpec", "PATHEXT", "ProgramData", "ProgramFiles", "TEMP", "TMP",
 	"windir", "COMPUTERNAME", "USERNAME", "USERDOMAIN", "USERPROFILE", "MQ_FILE_PATH",
 }
@@ -82,7 +90,11 @@ func (t *Transport) environment() []string {
 		}
 	}
 	env = append(env, "MQS_FORCE_NTLANGID=1033") // English on Windows, where MQ ignores the locale
-	return append(env, shellfs.CLocale()...)
+	return slices.Concat(env, shellfs.CLocale(), t.dataVariables())
+}
+
+func (t *Transport) dataVariables() []string {
+	return connect.DataVariables(t.settings.DataRoot, t.settings.MQSIni)
 }
 
 // commandLine applies the Prefix setting to argv. A signal to docker exec does not reach
@@ -92,5 +104,5 @@ func (t *Transport) commandLine(ctx context.Context, argv []string) []string {
 	if t.IsLocal() {
 		return argv
 	}
-	return slices.Concat(t.settings.Prefix, shellfs.Wrap(ctx, t.settings.Timeout, argv))
+	return slices.Concat(t.settings.Prefix, shellfs.Wrap(ctx, t.settings.Timeout, argv, t.dataVariables()...))
 }

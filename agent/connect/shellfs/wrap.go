@@ -38,8 +38,8 @@ cat <&4; exit $code`
 // Wrap returns a command that runs argv on a host that signals from this process do not
 // reach. The host ends it shortly before ctx expires, or before timeout if ctx has no
 // deadline. It runs in the C locale, and without the variables that could redirect it to
-// another queue manager or change what tools print.
-func Wrap(ctx context.Context, timeout time.Duration, argv []string) []string {
+// another queue manager or change what tools print. variables, as NAME=VALUE, are added.
+func Wrap(ctx context.Context, timeout time.Duration, argv []string, variables ...string) []string {
 	if deadline, ok := ctx.Deadline(); ok {
 		timeout = time.Until(deadline)
 	}
@@ -50,7 +50,11 @@ func Wrap(ctx context.Context, timeout time.Duration, argv []string) []string {
 	if path.Base(argv[0]) == "strmqm" {
 		argv = append([]string{"sh", "-c", daemonScript, "sh"}, argv...)
 	}
-	script := "export " + strings.Join(CLocale(), " ") + "; " + limitScript
+	exported := CLocale()
+	for _, variable := range variables {
+		exported = append(exported, "'"+strings.ReplaceAll(variable, "'", `'\''`)+"'")
+	}
+	script := "export " + strings.Join(exported, " ") + "; " + limitScript
 	return append([]string{"sh", "-c", script, "sh", seconds}, argv...)
 }
 

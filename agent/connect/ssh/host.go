@@ -41,19 +41,25 @@ func (c *clock) now() time.Time { return time.Now().Add(c.skew).In(c.zone) }
 // host is the transport to a Linux or AIX host.
 type host struct {
 	*Client
-	bin, dataRoot string
-	clock         *atomic.Pointer[clock] // the latest reading
-	isReadOnly    bool
+	mq         HostSettings
+	clock      *atomic.Pointer[clock] // the latest reading
+	isReadOnly bool
 }
 
-// Host returns the transport to the queue managers of a Linux or AIX host. See
-// [connect.Host] for bin and dataRoot.
-func (c *Client) Host(bin, dataRoot string) connect.HostTransport {
+// HostSettings are passed on to the platform driver; see [connect.Host].
+type HostSettings struct {
+	Bin, DataRoot, MQSIni string
+	Login                 connect.Login
+}
+
+// Host returns the transport to the queue managers of a Linux or AIX host.
+func (c *Client) Host(s HostSettings) connect.HostTransport {
+	variables := connect.DataVariables(s.DataRoot, s.MQSIni)
 	wrapped := *c
 	wrapped.wrap = func(ctx context.Context, argv []string) []string {
-		return slices.Concat([]string{"sh", "-c", pathScript, "sh"}, shellfs.Wrap(ctx, c.settings.Timeout, argv))
+		return slices.Concat([]string{"sh", "-c", pathScript, "sh"}, shellfs.Wrap(ctx, c.settings.Timeout, argv, variables...))
 	}
-	return host{Client: &wrapped, bin: bin, dataRoot: dataRoot, clock: new(atomic.Pointer[clock])}
+	return host{Client: &wrapped, mq: s, clock: new(atomic.Pointer[clock])}
 }
 
 func (host) IsLocal() bool { return false }
@@ -70,7 +76,7 @@ func (h host) OpenHost(ctx context.Context, mode connect.Mode) (connect.Host, er
 		return connect.Host{}, err
 	}
 	return connect.Host{
-		Exec: h, Files: shellfs.New(h), Bin: h.bin, DataRoot: h.dataRoot, Timeout: h.settings.Timeout,
+		Exec: h, Files: shellfs.New(h), Bin: h.mq.Bin, DataRoot: h.mq.DataRoot, MQSIni: h.mq.MQSIni, Login: h.mq.Login, Timeout: h.settings.Timeout,
 		Now: clock.now, Close: func() error { release(); return nil },
 	}, nil
 }
@@ -108,7 +114,7 @@ func (h host) Run(ctx context.Context, argv []string, stdin io.Reader) (connect.
 		defer cancel()
 	}
 	run := h.Client.Run
-	if h.isReadOnly {
+	if _, isSecret := stdin.(connect.SecretInput); h.isReadOnly && !isSecret { // ps and sudo's log show a query's input
 		run = h.query
 	}
 	result, err := run(ctx, argv, stdin)

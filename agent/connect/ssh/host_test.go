@@ -26,7 +26,7 @@ import (
 
 func openHost(t *testing.T, client *ssh.Client) connect.Host {
 	t.Helper()
-	host, err := client.Host("", "").OpenHost(t.Context(), connect.Apply)
+	host, err := client.Host(ssh.HostSettings{}).OpenHost(t.Context(), connect.Apply)
 	must(t, err)
 	t.Cleanup(func() { host.Close() })
 	return host
@@ -49,7 +49,7 @@ func TestHostEnvironment(t *testing.T) {
 
 func TestQuery(t *testing.T) {
 	open := func(o sshtest.Options) connect.Executor {
-		host, err := newClient(sshtest.Start(t, o).Endpoint).Host("", "").OpenHost(t.Context(), connect.Plan)
+		host, err := newClient(sshtest.Start(t, o).Endpoint).Host(ssh.HostSettings{}).OpenHost(t.Context(), connect.Plan)
 		must(t, err)
 		t.Cleanup(func() { host.Close() })
 		return host.Exec
@@ -79,7 +79,7 @@ func TestHostClock(t *testing.T) {
 	bin := t.TempDir()
 	must(t, os.WriteFile(filepath.Join(bin, "date"), []byte("#!/bin/sh\ntest $# = 1 && echo 2001-06-15 12:00:00 || echo 2001-06-15 06:30:01"), 0o700))
 	server := sshtest.Start(t, sshtest.Options{Path: bin})
-	transport := newClient(server.Endpoint).Host("", "")
+	transport := newClient(server.Endpoint).Host(ssh.HostSettings{})
 	for range 2 {
 		host, err := transport.OpenHost(t.Context(), connect.Plan)
 		must(t, err)
@@ -174,7 +174,7 @@ func TestAbandonedCommandIsNotReportedAsEnded(t *testing.T) {
 	started := filepath.Join(bin, "started")
 	must(t, os.WriteFile(filepath.Join(bin, "rcdmqimg"), []byte("#!/bin/sh\nset -- '"+bin+"'; touch \"$1/started\"; "+untilTestEnds), 0o700))
 	server := sshtest.Start(t, sshtest.Options{Path: bin})
-	writer, err := multi.Dial(newClient(server.Endpoint).Host("", "")).Writer(t.Context())
+	writer, err := multi.Dial(newClient(server.Endpoint).Host(ssh.HostSettings{})).Writer(t.Context())
 	must(t, err)
 	defer writer.Close()
 	ctx, cancel := context.WithCancel(t.Context())

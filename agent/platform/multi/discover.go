@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"path"
 	"slices"
 	"strings"
 
@@ -24,12 +23,16 @@ import (
 // commands. dspmq lists the queue managers of all installations; each is then queried
 // with the runmqsc of its own installation, because no other can connect to it.
 func Discover(ctx context.Context, t connect.HostTransport) (_ []platform.QueueManager, err error) {
-	s, err := dialer{t, &statusCache{latest: map[string]logStatus{}}}.open(ctx, connect.Plan)
+	s, err := dialer{t, newHostCache()}.open(ctx, connect.Plan)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, s.Close()) }()
-	listed, err := s.listQueueManagers(ctx)
+	relocated, err := s.relocation(ctx)
+	if err != nil {
+		return nil, err
+	}
+	listed, err := s.listQueueManagers(ctx, relocated)
 	if err != nil {
 		return nil, err
 	}
@@ -38,6 +41,8 @@ func Discover(ctx context.Context, t connect.HostTransport) (_ []platform.QueueM
 	for _, name := range slices.Sorted(maps.Keys(listed)) {
 		manager := s.describe(ctx, name, listed[name])
 		manager.Zone = zone
+		manager.Data = relocated.dataRoot
+		manager.MQSIni = relocated.mqsIni
 		found = append(found, manager)
 	}
 	return found, ctx.Err()
@@ -60,22 +65,23 @@ func (s *session) remoteZone(ctx context.Context) string {
 }
 
 // listQueueManagers returns the attributes that dspmq prints, by queue manager name.
-func (s *session) listQueueManagers(ctx context.Context) (map[string]mqsc.Object, error) {
+func (s *session) listQueueManagers(ctx context.Context, relocated relocation) (map[string]mqsc.Object, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.host.Timeout)
 	defer cancel()
-	ini, iniErr := s.host.Files.ReadFile(ctx, s.mqsIniPath())
-	if iniErr != nil && s.host.DataRoot != defaultDataRoot && s.host.DataRoot != localDataRoot() {
+	ini, iniErr := s.readMQSIni(ctx)
+	dataRoot := s.dataRoot(relocated)
+	if iniErr != nil && (relocated.mqsIni != "" || dataRoot != s.dataRoot(relocation{})) {
 		return nil, fmt.Errorf("reading the list of queue managers: %w", iniErr)
 	}
 	output, err := s.runControl(ctx, "", "dspmq -o all")
 	switch {
 	case errors.Is(err, connect.ErrNotSent) && !errors.Is(err, fs.ErrPermission) && errors.Is(iniErr, fs.ErrNotExist):
-		return nil, fmt.Errorf("%w: %s does not exist, and dspmq cannot be started", platform.ErrNotInstalled, s.mqsIniPath())
+		return nil, fmt.Errorf("%w: %s does not exist, and dspmq cannot be started", platform.ErrNotInstalled, mq.JoinPath(dataRoot, mqsIniName))
 	case err != nil:
 		return nil, fmt.Errorf("listing the queue managers with dspmq: %w", err)
 	}
 	listed := map[string]mqsc.Object{}
-	// dspmq knows only the default data directory, unless the environment selects another.
+	// On Windows, dspmq knows only the data directory in the registry.
 	for _, manager := range mqini.Managers(mqini.Parse(ini)) {
 		if manager.Name != "" {
 			listed[manager.Name] = mqsc.Object{}
@@ -131,6 +137,8 @@ func (s *session) describe(ctx context.Context, name string, listing mqsc.Object
 		found.Problem = "on standby, as the secondary for disaster recovery"
 	case !isRunning && found.Status != "" && found.Status != "Running":
 		found.Problem = "not running on this host"
+	case isLoginRefused(statusErr) && s.host.Login.User == "":
+		found.Problem = `not authorized (AMQ8135)` + advice + `; if CHCKLOCL is REQUIRED or REQDADM, set "mq_user" and "mq_password" with --mq-user and --mq-password-file`
 	case statusErr != nil:
 		found.Problem = "runmqsc failed: " + mq.FirstLine([]byte(statusErr.Error()))
 		if isDenied(statusErr) {
@@ -145,16 +153,4 @@ func (s *session) describe(ctx context.Context, name string, listing mqsc.Object
 		}
 	}
 	return found
-}
-
-// binDir returns the directory of an installation's commands, or "" if the path of the
-// installation is unknown.
-func binDir(installation string) string {
-	switch {
-	case mq.IsWindowsPath(installation):
-		return strings.TrimRight(installation, `\`) + `\bin64`
-	case path.IsAbs(installation):
-		return path.Join(installation, "bin")
-	}
-	return ""
 }

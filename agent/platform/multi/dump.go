@@ -39,7 +39,7 @@ func (s *session) dump(ctx context.Context, q mq.Query) ([]byte, error) {
 	if match := dumpCommand.FindStringSubmatch(q.Text); len(match) < 2 || match[1] != q.QueueManager {
 		return nil, errDumpOptions
 	}
-	result, err := s.runMQCommand(ctx, strings.Fields(q.Text), nil)
+	result, err := s.runWithLogin(ctx, q.QueueManager, strings.Fields(q.Text), "")
 	if err != nil {
 		return nil, err
 	}

@@ -2,7 +2,9 @@
 
 package multi
 
-func localDataRoot() string { return defaultDataRoot }
+import "github.com/mqhk/mqhk/agent/connect"
+
+func localDataRoot() string { return connect.DefaultDataRoot }
 
 // localACLs is nil, because only Windows needs it.
 var localACLs aclChecker

@@ -111,12 +111,10 @@ func (s *session) readLogSettings(ctx context.Context, queueManager string) (mqi
 	return mqini.Log(mqini.Parse(body)), nil
 }
 
-func (s *session) mqsIniPath() string { return mq.JoinPath(s.host.DataRoot, "mqs.ini") }
-
 // findDataDir returns the queue manager's data directory from mqs.ini, or else from
 // dspmqinf.
 func (s *session) findDataDir(ctx context.Context, queueManager string) (string, error) {
-	body, err := s.host.Files.ReadFile(ctx, s.mqsIniPath())
+	body, err := s.readMQSIni(ctx)
 	if err == nil {
 		var dataDir string
 		if dataDir, err = parseDataDir(body, queueManager); err == nil {

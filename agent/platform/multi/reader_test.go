@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -283,15 +282,15 @@ func TestDefaultInstallationDirectory(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "dspmqver"), []byte("#!/bin/sh\necho 9.4.0.0\n"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	original := defaultBinByOS
-	t.Cleanup(func() { defaultBinByOS = original })
-	defaultBinByOS = map[string]string{runtime.GOOS: dir}
+	original := defaultBins
+	t.Cleanup(func() { defaultBins = original })
+	defaultBins = []string{dir}
 	t.Setenv("PATH", t.TempDir())
 	sess := openSession(t, local.Settings{})
-	if result, err := sess.runMQCommand(t.Context(), []string{"dspmqver"}, nil); err != nil || string(result.Stdout) != "9.4.0.0\n" {
+	if result, err := sess.runMQCommand(t.Context(), "", []string{"dspmqver"}, nil); err != nil || string(result.Stdout) != "9.4.0.0\n" {
 		t.Errorf("dspmqver printed %q (error %v), want the version", result.Stdout, err)
 	}
-	if _, err := sess.runMQCommand(t.Context(), []string{"dspmq"}, nil); !errors.Is(err, connect.ErrNotSent) || !errorContains(err, "cannot run dspmq") {
+	if _, err := sess.runMQCommand(t.Context(), "", []string{"dspmq"}, nil); !errors.Is(err, connect.ErrNotSent) || !errorContains(err, "cannot run", "dspmq") {
 		t.Errorf("missing dspmq: got %v, want ErrNotSent with the command's name", err)
 	}
 }

@@ -37,8 +37,7 @@ var (
 // which every MQ version supports. The caller must have used [classify.Classify] to
 // ensure that text is a single command.
 func (s *session) runmqsc(ctx context.Context, queueManager, text string) (mq.Response, mqsc.Response, error) {
-	input := strings.NewReader(text + "\nend\n")
-	result, err := s.runMQCommand(ctx, []string{"runmqsc", queueManager}, input)
+	result, err := s.runWithLogin(ctx, queueManager, []string{"runmqsc", queueManager}, text+"\nend\n")
 	response := mq.Response{Body: result.Stdout, At: s.host.Now()}
 	if err != nil {
 		return response, mqsc.Response{}, err

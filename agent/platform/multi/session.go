@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os/exec"
 	"path"
@@ -13,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/core/classify"
@@ -23,20 +23,20 @@ import (
 )
 
 const (
-	defaultDataRoot = "/var/mqm"
-	logControlFile  = "amqhlctl.lfh" // in or next to every log directory
-	queryStatus     = "DISPLAY QMSTATUS ALL"
+	mqsIniName     = "mqs.ini"
+	logControlFile = "amqhlctl.lfh" // in or next to every log directory
+	queryStatus    = "DISPLAY QMSTATUS ALL"
 )
 
 // Dial returns a dialer that reaches a queue manager through t. It runs the MQ control
 // commands and runmqsc on the queue manager's own host.
 func Dial(t connect.HostTransport) connect.Dialer {
-	return dialer{t, &statusCache{latest: map[string]logStatus{}}}
+	return dialer{t, newHostCache()}
 }
 
 type dialer struct {
 	transport connect.HostTransport
-	statuses  *statusCache
+	cache     *hostCache
 }
 
 func (d dialer) Reader(ctx context.Context) (connect.Reader, error) {
@@ -73,55 +73,31 @@ func (d dialer) open(ctx context.Context, mode connect.Mode) (*session, error) {
 		return nil, err
 	}
 	host.Timeout = cmp.Or(host.Timeout, connect.DefaultTimeout)
-	if host.DataRoot == "" && d.transport.IsLocal() {
-		host.DataRoot = localDataRoot()
-	}
-	host.DataRoot = cmp.Or(host.DataRoot, defaultDataRoot)
-	return &session{host: host, isLocal: d.transport.IsLocal(), statuses: d.statuses}, nil
+	return &session{host: host, isLocal: d.transport.IsLocal(), cache: d.cache}, nil
 }
 
 // session is the connection of one reader or writer to the queue manager's host.
 type session struct {
-	host     connect.Host
-	isLocal  bool
-	statuses *statusCache // shared by all sessions of a dialer
+	host    connect.Host
+	isLocal bool
+	cache   *hostCache // shared by all sessions of a dialer
 }
 
 // Close closes the host.
 func (s *session) Close() error { return s.host.Close() }
 
-// defaultBinByOS holds the directory of the MQ commands for each operating system on
-// which it is not /opt/mqm/bin.
-var defaultBinByOS = map[string]string{"aix": "/usr/mqm/bin", "windows": `C:\Program Files\IBM\MQ\bin64`}
+// hostCache holds what sessions have learned about a host. Its keys are queue manager names.
+type hostCache struct {
+	relocation atomic.Pointer[relocation]
 
-func defaultBin() string { return cmp.Or(defaultBinByOS[runtime.GOOS], "/opt/mqm/bin") }
-
-// runMQCommand runs a program of the MQ installation from the host's Bin directory. If
-// Bin is empty, the program is searched for in PATH. If it is not found there and the
-// host is this machine, the default installation directory is tried.
-func (s *session) runMQCommand(ctx context.Context, argv []string, stdin io.Reader) (connect.ExecResult, error) {
-	runFrom := func(dir string) (connect.ExecResult, error) {
-		program := argv[0]
-		if dir != "" {
-			program = mq.JoinPath(mq.CleanPath(dir), program)
-		}
-		return s.host.Exec.Run(ctx, append([]string{program}, argv[1:]...), stdin)
-	}
-	result, err := runFrom(s.host.Bin)
-	if s.host.Bin == "" && s.isLocal && errors.Is(err, exec.ErrNotFound) {
-		// ErrNotSent means that the program could not be started from there either. The
-		// first error is then returned.
-		if fallback, fallbackErr := runFrom(defaultBin()); !errors.Is(fallbackErr, connect.ErrNotSent) {
-			return fallback, fallbackErr
-		}
-	}
-	return result, err
+	mu         sync.Mutex
+	statuses   map[string]logStatus
+	bins       map[string]string
+	rejections map[string]rejection
 }
 
-// statusCache holds the latest log status of each queue manager.
-type statusCache struct {
-	mu     sync.Mutex
-	latest map[string]logStatus
+func newHostCache() *hostCache {
+	return &hostCache{statuses: map[string]logStatus{}, bins: map[string]string{}, rejections: map[string]rejection{}}
 }
 
 // logStatus holds attributes of DISPLAY QMSTATUS. Attributes that were not reported are
@@ -157,17 +133,17 @@ func (s *session) cacheStatus(queueManager string, parsed mqsc.Response) {
 			current: attribute("CURRLOG"), restart: attribute("RECLOG"),
 		}
 		_, status.hasArchLog = object.Get("ARCHLOG")
-		s.statuses.mu.Lock()
-		s.statuses.latest[queueManager] = status
-		s.statuses.mu.Unlock()
+		s.cache.mu.Lock()
+		s.cache.statuses[queueManager] = status
+		s.cache.mu.Unlock()
 	}
 }
 
 // latestStatus returns the cached log status, or the zero value if there is none.
 func (s *session) latestStatus(queueManager string) logStatus {
-	s.statuses.mu.Lock()
-	defer s.statuses.mu.Unlock()
-	return s.statuses.latest[queueManager]
+	s.cache.mu.Lock()
+	defer s.cache.mu.Unlock()
+	return s.cache.statuses[queueManager]
 }
 
 // reader answers queries by running runmqsc and MQ control commands, such as dspmq, and
@@ -188,16 +164,14 @@ func (r reader) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	case q.Language == connect.Writable:
 		return mq.Response{}, connect.QueryAccess(ctx, r.host.Exec, q, q.Text)
 	case q.Language == connect.Executable:
-		paths := []string{path.Join(r.host.Bin, q.Text)}
-		if r.host.Bin == "" && r.isLocal {
-			paths = append(paths, path.Join(defaultBin(), q.Text))
-		}
-		if runtime.GOOS == "windows" && r.isLocal && r.host.Bin != "" { // there is no sh
-			if _, err := exec.LookPath(paths[0]); err != nil {
+		bin := r.bin(q.QueueManager)
+		program := path.Join(bin, q.Text)
+		if runtime.GOOS == "windows" && r.isLocal && bin != "" { // there is no sh
+			if _, err := exec.LookPath(program); err != nil {
 				return mq.Response{}, r.queryError(ctx, q, err)
 			}
 		}
-		return mq.Response{}, connect.QueryAccess(ctx, r.host.Exec, q, paths...)
+		return mq.Response{}, connect.QueryAccess(ctx, r.host.Exec, q, program)
 	case q.Language == mq.Sidecar && validQueueManagerName.MatchString(q.QueueManager): // only the agent can send it
 	case err != nil:
 		return mq.Response{}, &mq.RefusedError{Query: q, Reason: err.Error()}
@@ -228,15 +202,19 @@ func (s *session) dispatch(ctx context.Context, q mq.Query) ([]byte, error) {
 		}
 		return s.runControl(ctx, q.QueueManager, q.Text)
 	case mq.File:
-		if q.Text == defaultDataRoot+"/mqs.ini" { // queries always use the default path
-			q.Text = s.mqsIniPath()
+		if _, name := mq.SplitPath(q.Text); name == mqsIniName { // only the connection knows where it is
+			return s.readMQSIni(ctx)
 		}
 		return s.host.Files.ReadFile(ctx, q.Text)
 	case mq.Sidecar:
 		return s.readSidecar(ctx, q.QueueManager)
 	case mq.LogDir, mq.DirID, mq.Heads:
 		if q.Language == mq.DirID && q.Text == observe.DataDirectory {
-			q.Text = s.host.DataRoot
+			r, err := s.relocation(ctx)
+			if err != nil {
+				return nil, err
+			}
+			q.Text = s.dataRoot(r)
 		}
 		return connect.QueryDirectory(ctx, s.host.Files.Directories(), q)
 	case mq.Zeroed:
@@ -287,11 +265,13 @@ func (s *session) runControl(ctx context.Context, queueManager, text string) ([]
 	if !slices.Contains(allowedQueryCommands, name) {
 		return nil, errUnsupportedQuery
 	}
-	run := s.runMQCommand
+	args[0] = name
+	var result connect.ExecResult
 	if name == "id" { // id is not an MQ command, so it is not in the MQ directory
-		run = s.host.Exec.Run
+		result, err = s.host.Exec.Run(ctx, args, nil)
+	} else {
+		result, err = s.runMQCommand(ctx, queueManager, args, nil)
 	}
-	result, err := run(ctx, append([]string{name}, args[1:]...), nil)
 	switch {
 	case err != nil:
 		return nil, err

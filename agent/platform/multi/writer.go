@@ -112,7 +112,7 @@ func (w *writer) Do(ctx context.Context, c sdk.Command) (mq.Response, sdk.State,
 	start := time.Now()
 	ctx, cancel := withDefaultTimeout(ctx, imageTimeout)
 	defer cancel()
-	result, err := w.runMQCommand(connect.ExpectList(ctx), argv, nil)
+	result, err := w.runMQCommand(connect.ExpectList(ctx), c.QueueManager, argv, nil)
 	if err == nil && !slices.Contains([]int{0, exitNotRecoverable, exitTemporaryObject}, result.ExitCode) {
 		err = connect.NewExitError(result)
 	}

@@ -368,7 +368,7 @@ func BenchmarkRemove(b *testing.B) {
 		}
 		w := newWriter(sess)
 		w.logDirs["QM1"] = &logDir{Dir: opened, path: dir}
-		sess.statuses.latest["QM1"] = logStatus{path: dir, logType: "LINEAR", current: mq.ExtentName(count), restart: mq.ExtentName(count)}
+		sess.cache.statuses["QM1"] = logStatus{path: dir, logType: "LINEAR", current: mq.ExtentName(count), restart: mq.ExtentName(count)}
 		removals := make([]connect.Removal, count)
 		for i, name := range names {
 			info, err := os.Lstat(filepath.Join(dir, name))

@@ -14,6 +14,8 @@
 #     sh qm1.sh
 #   It works with sh on Linux and AIX and sends only display commands.
 #   Each command times out after 60 seconds; set MQHK_SECONDS to change that.
+#   If CHCKLOCL is REQUIRED or REQDADM, set MQHK_MQ_USER to a user, and
+#   MQHK_MQ_PASSWORD_FILE to the path of a file with the password.
 #
 # Step 2: review the file, then mail or copy it as UTF-8
 #   It contains no message data. It contains names of queues, applications,
@@ -46,6 +48,19 @@ set -C # never overwrite a file
 QM=QM1
 OUT=mqhk-QM1.mqt
 ROOT=/var/mqm
+if [ "$ROOT" = /var/mqm ]; then
+	ROOT=${MQ_OVERRIDE_DATA_PATH:-$ROOT}
+else
+	MQ_OVERRIDE_DATA_PATH=$ROOT
+	export MQ_OVERRIDE_DATA_PATH
+fi
+MQSINI=${AMQ_MQS_INI_LOCATION:-$ROOT/mqs.ini}
+[ ! -d "$MQSINI" ] || MQSINI=$MQSINI/mqs.ini
+MQUSER=${MQHK_MQ_USER:-}
+if [ -n "$MQUSER" ] && { [ ! -r "${MQHK_MQ_PASSWORD_FILE:-}" ] || [ ! -s "$MQHK_MQ_PASSWORD_FILE" ]; }; then
+	echo "mqhk collector: set MQHK_MQ_PASSWORD_FILE to a readable file with the password" >&2
+	exit 1
+fi
 QMDIR=QM1 # default name of the queue manager's directories
 SECONDS_EACH=${MQHK_SECONDS:-60}
 NEWLINE='
@@ -210,12 +225,15 @@ clock() {
 # "Object not found" (AMQ8147) is a valid response.
 mqsc() {
 	reply=$(
-		run_limited runmqsc "$QM" 2>&1 <<END
-$1
-END
+		if [ -n "$MQUSER" ]; then
+			{ awk 'NR == 1' <"$MQHK_MQ_PASSWORD_FILE"; printf '%s\n' "$1"; } | run_limited runmqsc -u "$MQUSER" "$QM" 2>&1
+		else
+			printf '%s\n' "$1" | run_limited runmqsc "$QM" 2>&1
+		fi
 	)
 	status=$?
 	case $status:$reply in
+	20:*AMQ8135*) MQUSER= ;; # more attempts could lock the account
 	10:*AMQ8405* | 10:*AMQ8135*) ;;
 	10:*AMQ8147*) status=0 ;;
 	esac
@@ -440,8 +458,8 @@ header "ZONE $QM "Europe/Berlin
 clock
 
 DATA=
-if file "$ROOT/mqs.ini" /var/mqm/mqs.ini; then
-	DATA=$(data_dir "$(cat "$ROOT/mqs.ini")")
+if file "$MQSINI" /var/mqm/mqs.ini; then
+	DATA=$(data_dir "$(cat "$MQSINI")")
 fi
 if ctl dspmqinf "$QM" && [ -z "$DATA" ]; then
 	DATA=$(data_dir "$reply")

@@ -83,7 +83,7 @@ output to --transcript to generate the full job.`,
 	cmd.Flags().StringVar(&options.Output, "output", "", "`PATH` of the transcript on the system; the file must not exist (default "+
 		"mqhk-NAME.mqt, in the user's /home directory on IBM i and in the working "+
 		"directory on Multiplatforms; required on z/OS, as a z/OS UNIX file)")
-	cmd.Flags().StringVar(&options.DataRoot, "data-root", "", "`PATH` of the directory that contains mqs.ini (multiplatforms; default /var/mqm)")
+	cmd.Flags().StringVar(&options.DataRoot, "data-root", "", "`PATH` of MQ's data directory (multiplatforms; default MQ_OVERRIDE_DATA_PATH, else /var/mqm)")
 	cmd.Flags().BoolVar(&options.MQSC, "mqsc", false, "print only the runmqsc commands (multiplatforms)")
 	groupFlagNames = registerGroupFlags(cmd, &group)
 	return cmd

@@ -189,7 +189,7 @@ func BenchmarkFetchOverSSH(b *testing.B) {
 		ours, theirs := b.TempDir(), b.TempDir()
 		fetch := timed(func() {
 			client := new(ssh.Pool).Client(ssh.Settings{Endpoint: h.endpoint})
-			writer, err := multi.Dial(client.Host(h.host.Bin, h.host.Root)).Writer(b.Context())
+			writer, err := multi.Dial(client.Host(ssh.HostSettings{Bin: h.host.Bin, DataRoot: h.host.Root})).Writer(b.Context())
 			h.must(err)
 			for n := range count {
 				content, err := writer.Save(b.Context(), recovery.SegmentID{QueueManager: "QM1", Name: mq.ExtentName(n)}, connect.Store{})

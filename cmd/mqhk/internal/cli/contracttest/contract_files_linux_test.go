@@ -84,9 +84,9 @@ func dialFiles(t *testing.T, kind string) (dialer connect.Dialer, dataDir string
 	case variant == "local":
 		transport = local.New(local.Settings{DataRoot: s.dataDir()})
 	case variant == "ssh":
-		transport = client(sshtest.Options{}).Host("", s.dataDir())
+		transport = client(sshtest.Options{}).Host(ssh.HostSettings{DataRoot: s.dataDir()})
 	case strings.HasPrefix(variant, "ssh "):
-		transport = client(hosttools.SSH(hosttools.Dir(t, variant[len("ssh "):]), s.dir)).Host("", s.dataDir())
+		transport = client(hosttools.SSH(hosttools.Dir(t, variant[len("ssh "):]), s.dir)).Host(ssh.HostSettings{DataRoot: s.dataDir()})
 	case variant != "sim":
 		transport = local.New(local.Settings{DataRoot: s.dataDir(), Prefix: []string{"env", "PATH=" + minimalPath(t, variant)}})
 	}

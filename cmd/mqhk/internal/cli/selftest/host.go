@@ -6,15 +6,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"runtime"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/agent/platform/multi"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
-	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 const (
@@ -127,38 +127,25 @@ func exitCode(err error) int {
 	return 0
 }
 
-var versionField = lazyregexp.New(`(?m)^(\w+): +(.*\S)`)
-
 // findInstallation finds the commands and the sample programs. It changes nothing.
-func (h *host) findInstallation(ctx context.Context, where string) (err error) {
-	dirs := []string{"", "/opt/mqm/bin", "/usr/mqm/bin"}
-	if h.session.Bin != "" {
-		dirs = []string{h.session.Bin}
-	} else if h.IsLocal() && runtime.GOOS == "windows" {
-		dirs = []string{"", `C:\Program Files\IBM\MQ\bin64`}
-	}
-	var output string
-	for _, h.bin = range dirs {
-		if output, err = h.run(ctx, "dspmqver"); !errors.Is(err, connect.ErrNotSent) {
-			break
-		}
-	}
-	if errors.Is(err, connect.ErrNotSent) {
+func (h *host) findInstallation(ctx context.Context, where string) error {
+	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
+	defer cancel()
+	found, err := multi.FindInstallation(ctx, h.session)
+	if errors.Is(err, platform.ErrNotInstalled) {
 		return fmt.Errorf("IBM MQ is not installed %s (dspmqver cannot be started); use --bin DIR, ssh://USER@HOST, --container NAME or --simulator", where)
 	}
-	fields := map[string]string{}
-	for _, match := range versionField.FindAllStringSubmatch(output, -1) {
-		fields[match[1]] = match[2]
-	}
-	if err != nil && fields["Version"] == "" {
+	if err != nil {
 		return err
 	}
-	installation := fields["InstPath"]
-	h.version, h.dataRoot, h.isWindows = fields["Version"], fields["DataPath"], mq.IsWindowsPath(installation)
+	h.bin = found.Bin
+	h.version = found.Version
+	h.dataRoot = found.DataPath
+	h.isWindows = mq.IsWindowsPath(found.Path)
 
-	samples := installation + "/samp/bin"
+	samples := found.Path + "/samp/bin"
 	if h.isWindows {
-		samples = installation + `\Tools\c\Samples\Bin64`
+		samples = found.Path + `\Tools\c\Samples\Bin64`
 	}
 	for _, h.samples = range []string{samples, h.bin} {
 		if _, err := h.runFrom(ctx, h.samples, "", "amqsput"); exitCode(err) == exitSampleUsage {

@@ -90,7 +90,7 @@ func (a *app) block(t target, c *policies.Connection, host string) string {
 	if set("zone", quote(t.Zone)); t.Zone == "" && c.Kind != "local" {
 		text.WriteString("# Set the system's time zone, which could not be determined:\n# zone = \"Area/City\"\n")
 	}
-	detected := map[string]string{"bin": t.Bin, "host": host}
+	detected := map[string]string{"bin": t.Bin, "data": t.Data, "mqs_ini": t.MQSIni, "host": host}
 	fmt.Fprintf(&text, "connection %s {\n", quote(c.Kind))
 	for _, field := range a.Service().Checks().Connections[c.Kind].Fields {
 		if value := detected[field.Name]; value != "" {

@@ -24,8 +24,11 @@ import (
 // connectionFlags are the flags of mqhk target discover. Each sets one argument of the
 // connection block.
 var connectionFlags = []struct{ name, argument, usage string }{
-	{"bin", "bin", "`DIR` of dspmq, on this machine or over SSH"},
-	{"data", "data", "`DIR` of mqs.ini, on this machine or over SSH (default that of MQ)"},
+	{"bin", "bin", "`DIR` of MQ's commands (default from PATH, else found with dspmqver)"},
+	{"data", "data", "`DIR` of MQ's data (default MQ_OVERRIDE_DATA_PATH, else that of MQ)"},
+	{"mqs-ini", "mqs_ini", "`PATH` of mqs.ini (default AMQ_MQS_INI_LOCATION, else in the data directory)"},
+	{"mq-user", "mq_user", "`USER` for runmqsc -u, if CHCKLOCL is REQUIRED or REQDADM"},
+	{"mq-password-file", "mq_password", "`FILE` with the password of --mq-user"},
 	{"key-file", "key_file", "`FILE` with the private key (for SSH, default ssh-agent)"},
 	{"passphrase-file", "passphrase", "ssh: `FILE` with the passphrase of the key"},
 	{"known-hosts", "known_hosts", "ssh: `FILE` with the host keys (default ~/.ssh/known_hosts)"},
@@ -76,13 +79,17 @@ are printed only as references to their files.`,
 // AddHostFlags adds the flags of mqhk target discover that apply to this machine or to SSH,
 // and returns their names.
 func AddHostFlags(cmd *cobra.Command) []string {
-	names := []string{"bin", "data", "key-file", "passphrase-file", "known-hosts", "jump-host", "sudo-user"}
+	names := []string{"bin", "data", "mqs-ini", "key-file", "passphrase-file", "known-hosts", "jump-host", "sudo-user"}
+	addConnectionFlags(cmd, names)
+	return names
+}
+
+func addConnectionFlags(cmd *cobra.Command, names []string) {
 	for _, flag := range connectionFlags {
 		if slices.Contains(names, flag.name) {
 			cmd.Flags().String(flag.name, "", flag.usage)
 		}
 	}
-	return names
 }
 
 // ConnectionBlock returns the block for the flags of cmd and an address. If that is empty,
@@ -106,6 +113,7 @@ func ConnectionBlock(a *cliutil.App, cmd *cobra.Command, address string, prefix 
 			continue
 		case i < 0:
 			return nil, cliutil.Usagef("--%s does not apply to a connection of kind %q", flag.name, c.kind)
+		case strings.Contains(flag.usage, "`USER`"): // not a path
 		case c.kind == "local" && len(prefix) == 0 || strings.Contains(flag.usage, "`FILE`"):
 			// The output may be saved in any directory.
 			if value, err = filepath.Abs(value); err != nil {
@@ -152,7 +160,8 @@ func (a *app) discover(ctx context.Context, block *policies.Connection, config *
 		t := target{QueueManager: manager, Enabled: manager.Problem == "" || a.all}
 		hasName := func(c policies.Target) bool { return c.Name == t.Name || c.Owns(t.Name) }
 		isSame := func(c policies.Target) bool {
-			return c.Owns(t.Name) && (t.Platform == mq.ZOS || c.Connection.SameSystem(block))
+			hasDetectedAddress := c.Connection != nil && c.Connection.Address() == block.AddressWithData(t.Data)
+			return c.Owns(t.Name) && (t.Platform == mq.ZOS || c.Connection.SameSystem(block) || hasDetectedAddress)
 		}
 		switch same, namesake := slices.IndexFunc(config.Targets, isSame), slices.IndexFunc(config.Targets, hasName); {
 		case same >= 0:

@@ -32,12 +32,15 @@ const defaultEstateDir = "estate"
 
 const simulatorHint = "To try mqhk without IBM MQ, run: mqhk init --simulator"
 
+// localFlags are the connection flags of mqhk init.
+var localFlags = []string{"bin", "data", "mqs-ini", "mq-user", "mq-password-file"}
+
 // app holds the flags of mqhk init and mqhk target discover.
 type app struct {
 	*cliutil.App
 	execute        demo.ExecuteFunc
 	simulator, all bool
-	bin, data      string
+	local          *policies.Connection // from localFlags
 	estate         string
 	zone           string
 }
@@ -88,12 +91,18 @@ IBM i, Linux and z/OS systems and a day of history. Its runs, holds and notes ar
 recorded in the configuration directory, apart from those of real targets.`,
 		Example: `  mqhk init
   mqhk init --config /etc/mqhk --bin /opt/mqm94/bin
+  mqhk init --mq-user mqadmin --mq-password-file /etc/mqhk/mq-password.txt
   mqhk init --simulator`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := a.checkFlags(cmd.Flags().Changed); err != nil {
 				return err
 			}
+			local, err := ConnectionBlock(shared, cmd, "")
+			if err != nil {
+				return err
+			}
+			a.local = local
 			return a.run(cmd.Context())
 		},
 	}
@@ -101,8 +110,7 @@ recorded in the configuration directory, apart from those of real targets.`,
 	flags.BoolVar(&a.simulator, "simulator", false, "create a simulated estate with all three platforms and configure that")
 	flags.StringVar(&a.estate, "estate", defaultEstateDir, "with --simulator, the `DIR` to create for the estate")
 	flags.BoolVar(&a.all, "all", false, "also enable queue managers that are stopped, on standby or cannot be queried")
-	flags.StringVar(&a.bin, "bin", "", "`DIR` of dspmq (default from PATH, else /opt/mqm/bin)")
-	flags.StringVar(&a.data, "data", "", "`DIR` of mqs.ini (default /var/mqm; on Windows, MQ's data directory)")
+	addConnectionFlags(cmd, localFlags)
 	return cmd
 }
 
@@ -118,7 +126,7 @@ func (a *app) checkFlags(isSet func(string) bool) error {
 	case a.estate == "":
 		return cliutil.Usagef("--estate is empty")
 	}
-	for _, name := range []string{"all", "bin", "data", "state"} {
+	for _, name := range append([]string{"all", "state"}, localFlags...) {
 		if a.simulator && isSet(name) {
 			return cliutil.Usagef("--%s cannot be used with --simulator", name)
 		}
@@ -152,21 +160,7 @@ func (a *app) run(ctx context.Context) error {
 
 // configureHost writes the configuration for the queue managers on this host.
 func (a *app) configureHost(ctx context.Context, r *result, created *createdPaths) (err error) {
-	// A local connection resolves relative paths against the working directory.
-	local := connection{"local", map[string]string{}}
-	for name, dir := range map[string]string{"bin": a.bin, "data": a.data} {
-		if dir != "" {
-			if dir, err = filepath.Abs(dir); err != nil {
-				return err
-			}
-			local.arguments[name] = quote(dir)
-		}
-	}
-	block, err := local.parse()
-	if err != nil {
-		return err
-	}
-	r.Targets, err = a.discover(ctx, block, &policies.Configuration{})
+	r.Targets, err = a.discover(ctx, a.local, &policies.Configuration{})
 	const locationHint = "If IBM MQ is installed elsewhere, name its directories with --bin and --data."
 	switch {
 	case errors.Is(err, platform.ErrNotInstalled):
