@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"path"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -21,6 +22,7 @@ type memoryHost struct {
 	files      map[string]string
 	dirs       map[string]string // the installation of the commands in each directory
 	associated string
+	delay      time.Duration      // FAILDLAY
 	reply      connect.ExecResult // of a command that reaches QM1
 	reached    []string           // those commands
 }
@@ -45,6 +47,7 @@ func (h *memoryHost) Run(_ context.Context, argv []string, _ io.Reader) (connect
 		return connect.ExecResult{ExitCode: 62}, nil
 	}
 	h.reached = append(h.reached, argv[0])
+	time.Sleep(h.delay)
 	return h.reply, nil
 }
 
@@ -92,10 +95,17 @@ func TestRejectedPasswordIsTriedAgainLater(t *testing.T) {
 		h, s := newMemorySession("/a/bin")
 		s.host.Login = connect.Login{User: "mqadmin", Password: "wrong"}
 		h.reply = connect.ExecResult{Stdout: []byte("AMQ8135E: Not authorized.\n"), ExitCode: 20}
+		h.delay = time.Second
 		for range 60 {
-			if _, err := s.runWithLogin(t.Context(), "QM1", []string{"runmqsc"}, ""); !strings.Contains(fmt.Sprint(err), "mq_password") {
-				t.Fatalf("got %v, want an error that names the setting", err)
+			var tasks sync.WaitGroup
+			for range 3 {
+				tasks.Go(func() {
+					if _, err := s.runWithLogin(t.Context(), "QM1", []string{"runmqsc"}, ""); !strings.Contains(fmt.Sprint(err), "mq_password") {
+						t.Errorf("got %v, want an error that names the setting", err)
+					}
+				})
 			}
+			tasks.Wait()
 			time.Sleep(time.Minute)
 		}
 		if len(h.reached) != 2 {

@@ -48,6 +48,17 @@ func (s *session) runWithLogin(ctx context.Context, queueManager string, argv []
 		return result, checkAuthorized(result, adviceWithoutLogin)
 	}
 
+	// Tasks that start together must not each try a wrong password. dmpmqcfg is left out, because
+	// it takes minutes, and may be refused for an authority that nothing else needs.
+	testsPassword := argv[0] == "runmqsc"
+	if testsPassword {
+		select {
+		case s.cache.loginTurn <- struct{}{}:
+			defer func() { <-s.cache.loginTurn }()
+		case <-ctx.Done():
+			return connect.ExecResult{}, connect.NotSent(ctx.Err())
+		}
+	}
 	s.cache.mu.Lock()
 	last := s.cache.rejections[queueManager]
 	s.cache.mu.Unlock()
@@ -68,7 +79,7 @@ func (s *session) runWithLogin(ctx context.Context, queueManager string, argv []
 		return connect.ExecResult{}, errPasswordEchoed
 	}
 	err = checkAuthorized(result, adviceWithLogin)
-	if err != nil && argv[0] == "runmqsc" { // dmpmqcfg needs more authority, which must not stop the rest
+	if err != nil && testsPassword {
 		s.cache.mu.Lock()
 		s.cache.rejections[queueManager] = rejection{time.Now(), err}
 		s.cache.mu.Unlock()

@@ -89,6 +89,7 @@ func (s *session) Close() error { return s.host.Close() }
 // hostCache holds what sessions have learned about a host. Its keys are queue manager names.
 type hostCache struct {
 	relocation atomic.Pointer[relocation]
+	loginTurn  chan struct{} // full while runmqsc runs with a password
 
 	mu         sync.Mutex
 	statuses   map[string]logStatus
@@ -97,7 +98,10 @@ type hostCache struct {
 }
 
 func newHostCache() *hostCache {
-	return &hostCache{statuses: map[string]logStatus{}, bins: map[string]string{}, rejections: map[string]rejection{}}
+	return &hostCache{
+		loginTurn: make(chan struct{}, 1),
+		statuses:  map[string]logStatus{}, bins: map[string]string{}, rejections: map[string]rejection{},
+	}
 }
 
 // logStatus holds attributes of DISPLAY QMSTATUS. Attributes that were not reported are

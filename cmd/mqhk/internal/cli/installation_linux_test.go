@@ -147,8 +147,10 @@ func (h *installedHost) install(version string) {
 	root := h.instPath(version)
 	h.check(os.MkdirAll(root+"/bin", 0o700))
 	h.check(os.MkdirAll(root+"/samp/bin", 0o700))
-	// Except at night, crtmqm accepts only one of the self-test's queue managers, which saves time.
-	only := testrun.Pick(circularScenario, "1-4")
+	only := circularScenario
+	if h.hasFullSelftest() {
+		only = "1-4"
+	}
 	head := fmt.Sprintf("installation='%s' version=%s only='*[%s]'\n", root, version, only)
 	h.replace("../../opt/mqm"+version+"/command", head+h.read("testdata/installation.sh"))
 	for _, name := range multi.Commands() {
@@ -224,9 +226,17 @@ func (h *installedHost) readBundle(name, file string) string {
 	return string(content)
 }
 
+// hasFullSelftest reports whether crtmqm accepts all queue managers of the self-test, instead of
+// one. The kinds with two installations have every layout that the self-test can notice.
+func (h *installedHost) hasFullSelftest() bool { return testrun.Nightly() && h.second }
+
 func (h *installedHost) selftest() {
-	pattern := testrun.Pick(`ok sample programs.*ok circular/configbackup.*, 3 failed`, `53 ok, 0 failed`)
-	h.run(testrun.Pick(1, 0), pattern, append([]string{"selftest", "--yes", "-o", "bundle.zip"}, h.flags...)...)
+	args := append([]string{"selftest", "--yes", "-o", "bundle.zip"}, h.flags...)
+	if h.hasFullSelftest() {
+		h.run(0, `53 ok, 0 failed`, args...)
+	} else {
+		h.run(1, `ok sample programs.*ok circular/configbackup.*, 3 failed`, args...)
+	}
 	if h.relocated {
 		h.copyMQSIni()
 	}
