@@ -103,7 +103,7 @@ const hidden = "(hidden)"
 // may contain a password or token), or an age key. The two groups together are the text
 // before it.
 var secretLike = lazyregexp.New(`(?i)^(.*?)(?:` +
-	`((?:^|\{)\s*[\w-]*(?:pass|pwd|secret|token|credential|key|identity|url)[\w-]*\s*[=:]\s*)\S|` +
+	`((?:^|\{)\s*[\w-]*(?:pass|word|pwd|secret|token|credential|key|identity|url)[\w-]*\s*[=:]\s*)\S|` +
 	`\b(?:env|file)\(|"?\w+://|"?AGE-SECRET-KEY-)`)
 
 // ageSecretKey matches an age key in a message, which may quote any value.

@@ -145,6 +145,7 @@ type intendedAction struct {
 	at           time.Time
 	target, task string // the task as POLICY/TASK
 	state        sdk.State
+	settledBy    string // the run that recorded the state
 	details      SegmentDetails
 	saved        SavedDocument // by this action or, for a delete-file action, by one that it depends on
 }
@@ -245,6 +246,7 @@ func (t *auditTrail) addOutcomes(r row) error {
 			continue
 		}
 		a.state = o.State
+		a.settledBy = r.Run
 		if a.Kind == sdk.KindArchive && o.Store != "" {
 			t.archived[segmentKey{a.target, a.Segment, a.Fingerprint}] = o.Store
 		}
@@ -315,6 +317,9 @@ func deletedSegment(d Deletion, a *intendedAction, sizes map[recovery.SegmentID]
 	} else if a.state != sdk.Done {
 		return nil
 	}
+	if a.state == sdk.Done && a.settledBy != d.Run {
+		d.Reason += "; the run recorded no result, but run " + a.settledBy + " found it gone"
+	}
 	d.Kind = DeletedSegment
 	d.Object = a.Segment.String()
 	d.Bytes = knownSize(cmp.Or(a.details.Bytes, sizes[a.Segment]))
@@ -365,7 +370,7 @@ func prunedCopies(common Deletion, task record.Target) []Deletion {
 	var list []Deletion
 	for _, a := range task.Actions {
 		d := common
-		if a.Outcome == sdk.Planned { // the run has not finished
+		if a.Outcome == sdk.Unknown || a.Outcome == sdk.Planned { // planned, if the run has not finished
 			d.Outcome = sdk.Unknown
 		} else if a.Outcome != sdk.Done {
 			continue

@@ -24,9 +24,11 @@ func (l *Ledger) RetiredWatches(ctx context.Context) (map[string]record.Watch, e
 	return watches, err
 }
 
+const oneWatchSQL = "SELECT target, body FROM watch WHERE target = ?"
+
 // Watch returns the watch of a target, or the zero value if there is none.
 func (l *Ledger) Watch(ctx context.Context, target string) (record.Watch, error) {
-	watches, err := l.readWatches(ctx, "SELECT target, body FROM watch WHERE target = ?", target)
+	watches, err := l.readWatches(ctx, oneWatchSQL, target)
 	return watches[target], err
 }
 
@@ -38,8 +40,12 @@ func (l *Ledger) readWatches(ctx context.Context, query string, args ...any) (ma
 	if !exists {
 		return watchesFromRuns(ctx, l.db)
 	}
+	return queryWatches(ctx, l.db, query, args...)
+}
+
+func queryWatches(ctx context.Context, q querier, query string, args ...any) (map[string]record.Watch, error) {
 	watches := map[string]record.Watch{}
-	err = forEachRow(ctx, l.db, func(rows *sql.Rows) error {
+	err := forEachRow(ctx, q, func(rows *sql.Rows) error {
 		var target string
 		var body []byte
 		if err := rows.Scan(&target, &body); err != nil {
@@ -58,12 +64,30 @@ func (l *Ledger) readWatches(ctx context.Context, query string, args ...any) (ma
 	return watches, nil
 }
 
-// RecordWatch replaces the watch of a target.
+// RecordWatch replaces the watch of a target. Unless the target is running, it keeps the stored
+// retirement, which an operator may have changed since the watch was read.
 func (l *Ledger) RecordWatch(ctx context.Context, watch record.Watch) error {
-	return l.update(ctx, "recording the watch of "+watch.Target, func(w *writeTx) error {
+	return l.UpdateWatch(ctx, watch.Target, func(stored *record.Watch) {
+		if !watch.IsRunning() {
+			watch.Retired = stored.Retired
+		}
+		*stored = watch
+	})
+}
+
+// UpdateWatch reads, changes and writes the watch of a target in one transaction.
+func (l *Ledger) UpdateWatch(ctx context.Context, target string, change func(*record.Watch)) error {
+	return l.update(ctx, "recording the watch of "+target, func(w *writeTx) error {
 		if err := w.ensureWatchTable(); err != nil {
 			return err
 		}
+		watches, err := queryWatches(w.ctx, w.tx, oneWatchSQL, target)
+		if err != nil {
+			return err
+		}
+		watch := watches[target]
+		watch.Target = target
+		change(&watch)
 		return w.putWatch(watch)
 	})
 }

@@ -27,7 +27,8 @@ func TestWatchesInOlderLedger(t *testing.T) {
 	expect(1, true)
 	must(t, l.RecordWatch(t.Context(), record.Watch{Target: "NEW"}))
 	expect(2, true)
-	must(t, l.RecordWatch(t.Context(), record.Watch{Target: old, Retired: &record.Retirement{}}))
+	must(t, l.UpdateWatch(t.Context(), old, func(w *record.Watch) { w.Retired = &record.Retirement{} }))
+	must(t, l.RecordWatch(t.Context(), record.Watch{Target: old, Failures: 1}))
 	expect(2, false)
 	if retired, err := l.RetiredWatches(t.Context()); len(retired) != 1 || retired[old].Retired == nil {
 		t.Errorf("retired: %+v, %v", retired, err)

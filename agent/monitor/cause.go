@@ -27,6 +27,8 @@ var causeRules = []causeRule{
 	{finding.NoResponse, missingData, membersUnknown},
 	{finding.ResponseInvalid, missingData, membersUnknown},
 	{finding.QueueManagerNotRunning, codes{finding.NotChecked, finding.ResponseInvalid, finding.BackupIncomplete}, warningOfSameManager},
+	{finding.RecoveryPointMissing, codes{finding.NotChecked, finding.ResponseInvalid, finding.BackupIncomplete}, warningWithoutAuthority},
+	{finding.RecoveryPointUncertain, codes{finding.NotChecked, finding.ResponseInvalid, finding.BackupIncomplete}, warningWithoutAuthority},
 
 	{finding.StructureFailed, codes{finding.StructureFailed}, sameOrPart},
 	{finding.StructureFailed, codes{finding.StructureError, finding.BackupUnusable, finding.BackupBlocked, finding.BackupFailed, finding.BackupLate, finding.ActionFailed}, sameObject},
@@ -55,6 +57,10 @@ var causeRules = []causeRule{
 func always(_, _ finding.Finding) bool { return true }
 
 func activeLogFull(cause, _ finding.Finding) bool { return cause.Object == finding.ActiveLog }
+
+func warningWithoutAuthority(cause, effect finding.Finding) bool {
+	return cause.Object == finding.Authority && effect.Severity < finding.Critical
+}
 
 func lessSevere(cause, effect finding.Finding) bool { return effect.Severity < cause.Severity }
 

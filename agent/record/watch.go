@@ -63,9 +63,10 @@ func IsRunning(findings []finding.Finding) bool {
 
 // Retirement records that a target is no longer managed.
 type Retirement struct {
-	At        time.Time `json:"at,omitzero"`         // the start of its copies' grace period; zero if they are kept
-	NextPrune time.Time `json:"next_prune,omitzero"` // when a copy can next be deleted; zero if none remains
-	Host      string    `json:"host"`                // whose stores have the copies
+	At          time.Time `json:"at,omitzero"` // the start of its copies' grace period
+	KeepsCopies bool      `json:"keeps_copies,omitempty"`
+	NextPrune   time.Time `json:"next_prune,omitzero"` // when a copy can next be deleted; zero if none remains
+	Host        string    `json:"host"`                // whose stores have the copies
 }
 
 // Growth measures how fast a disk fills when mqhk deletes nothing.

@@ -102,6 +102,9 @@ func (r *runner) applyTarget(ctx context.Context, jobs []job, out []record.Targe
 	}
 	shared.invalidate() // frees the responses
 	findings := r.verifyNeededCopies(ctx, target, shared)
+	if err := r.Env().UnmarkDocuments(ctx, target, r.documentStores(jobs)); err != nil {
+		findings = append(findings, finding.ForTarget(target.Name, finding.CopyMarked, "a retirement has marked its documents for deletion: %v", err))
+	}
 	if listErr != nil {
 		f := finding.ForTarget(target.Name, finding.NotChecked, "copies can be neither verified nor pruned: %v", listErr)
 		findings = append(findings, f.WithRemedy("Move old files out of that directory; see docs/stores.md#limits."))

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/connect"
@@ -39,6 +40,17 @@ func applyOrder(jobs []job) []int {
 		}
 	}
 	return append(first, last...)
+}
+
+// documentStores returns the stores in which the jobs save documents.
+func (r *runner) documentStores(jobs []job) []string {
+	var names []string
+	for _, j := range jobs {
+		if name := r.documentStore(j); slices.Contains(j.kinds, sdk.KindSaveDocument) && !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 func directoryOf(action sdk.Action) observe.DirectoryID {
@@ -92,6 +104,10 @@ func (a *applier) saveDocument(ctx context.Context, action sdk.Action) sdk.Resul
 func (a *applier) deleteFiles(ctx context.Context, action sdk.Action) (sdk.Result, error) {
 	a.watch.Check(ctx)
 	if err := a.checkLease(ctx); err != nil {
+		untouched := a.record.Actions[a.actionIndex[action.ID]].Files
+		for i := range untouched { // an audit would otherwise count them as possibly deleted
+			untouched[i].Skipped = "the run was stopped"
+		}
 		return notAttempted(err), err
 	}
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(action.Timeout, commandTimeout))

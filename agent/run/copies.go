@@ -74,7 +74,7 @@ func trustFinding(target mq.Target, entry store.Entry, snap snapshot.Snapshot) (
 // checkMarks reports the needed copies that a prune has marked for deletion. An apply
 // removes the marks, even if its plan is blocked.
 func (r *runner) checkMarks(ctx context.Context, j job, snap snapshot.Snapshot, marked []store.Entry) []finding.Finding {
-	if len(marked) == 0 {
+	if len(marked) == 0 || len(snap.Present) == 0 && r.isRetired(ctx, j) {
 		return nil
 	}
 	first := slices.MinFunc(marked, func(a, b store.Entry) int { return a.DeleteAfter.Compare(b.DeleteAfter) })
@@ -93,6 +93,14 @@ func (r *runner) checkMarks(ctx context.Context, j job, snap snapshot.Snapshot, 
 		f.Severity, f.Message = f.Severity-1, f.Message+"; this run removed the marks"
 	}
 	return []finding.Finding{f}
+}
+
+func (r *runner) isRetired(ctx context.Context, j job) bool {
+	if r.Ledger == nil {
+		return false
+	}
+	watch, err := r.Ledger.Watch(ctx, j.target.Name)
+	return err == nil && watch.Retired != nil
 }
 
 // recheckDamagedCopies reads again the copies that failed verification, so that the plan

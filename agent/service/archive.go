@@ -427,10 +427,14 @@ func (s *Service) Prune(ctx context.Context, source Source, target, storeName st
 // Prune is like [Service.Prune] for a scheduled run, which has options.Record. It raises no
 // alarm, because the record shows a failure.
 func (s *Session) Prune(ctx context.Context, options prune.Options) error {
-	_, err := prune.Run(ctx, options)
 	if !options.Record.DryRun {
 		s.pruneAllRetired(ctx, options)
 	}
+	watch, err := s.state.Ledger.Watch(ctx, options.Target.Name)
+	if err != nil || watch.Retired != nil { // without recovery points, all its copies would be unmarked
+		return err
+	}
+	_, err = prune.Run(ctx, options)
 	if errors.Is(err, prune.ErrNotApplicable) {
 		return nil
 	}

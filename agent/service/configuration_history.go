@@ -86,6 +86,10 @@ func (s *Service) OpenConfigurationHistory(ctx context.Context, filter Configura
 	}
 
 	all := configurationVersions(list.Documents, h.Target)
+	if sess.target.Name == "" && len(all)+len(h.Problems) == 0 {
+		sess.close()
+		return nil, InvalidErrorf("%q is not a configured target, and no store has its configuration; mqhk status lists the targets", filter.Target)
+	}
 	h.Versions = sess.ownVersions(ctx, h.Target, all)
 	qmid := filter.QMID
 	if qmid == "" && len(h.Versions) == 0 && len(all) > 0 {
@@ -320,6 +324,9 @@ func (h *ConfigurationHistory) Script(ctx context.Context, at VersionSelector, o
 	}
 	if catalog, ok := h.session.state.Stores[v.Store].(store.Catalog); ok && !catalog.HasKey() && !v.source.isConfirmed {
 		h.session.Log.Warn("neither a key nor the ledger confirms this version; read the commands before you run them", "store", v.Store)
+	}
+	if !script.HasDefinition && !strings.ContainsAny(object, "*?") {
+		h.session.Log.Warn("this version has only records for the object, and no definition; if it was deleted, name an earlier version with --at")
 	}
 	for _, password := range script.Masked {
 		h.session.Log.Warn("MQ hid a password in the backup; if one was set, set it again", "attribute", password)

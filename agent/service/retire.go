@@ -15,6 +15,7 @@ import (
 	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/prune"
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 )
 
@@ -58,7 +59,7 @@ func (s *Service) Retire(ctx context.Context, r RetireRequest) (RetireResult, er
 		return result, InvalidErrorf("%s is still in the configuration, at %s; remove it there first", result.Target, retiree.configuredAt)
 	}
 	if !r.Undo && !r.KeepCopies {
-		result.Unconfirmed, err = sess.checkDeleted(ctx, retiree)
+		result.Unconfirmed, err = sess.askIfDeleted(ctx, retiree)
 		if err != nil {
 			return result, err
 		}
@@ -68,9 +69,12 @@ func (s *Service) Retire(ctx context.Context, r RetireRequest) (RetireResult, er
 		return result, err
 	}
 	options := sess.retireOptions(retiree, mode)
-	if r.Undo || r.KeepCopies {
-		result.Copies, err = prune.Unretire(ctx, options, r.KeepCopies)
-	} else {
+	switch {
+	case r.Undo:
+		result.Copies, err = prune.Unretire(ctx, options)
+	case r.KeepCopies:
+		result.Copies, err = prune.RetireKeepingCopies(ctx, options)
+	default:
 		result.Copies, err = prune.Retire(ctx, options)
 	}
 	if err == nil && r.Apply && !r.Undo { // no command could clear them any more
@@ -123,12 +127,12 @@ func (s *Session) findRetiree(ctx context.Context, name string) (retiree, error)
 	return found, ClassifyLedgerError(err)
 }
 
-// errExists is wrapped by the error of checkDeleted if the queue manager has not been deleted.
+// errExists is wrapped by the error of askIfDeleted if the queue manager has not been deleted.
 var errExists = errors.New("it needs its copies")
 
-// checkDeleted returns an error if the queue manager still exists. A stopped one needs its
+// askIfDeleted returns an error if the queue manager still exists. A stopped one needs its
 // copies as much as a running one. If the target cannot be asked, the result says why.
-func (s *Session) checkDeleted(ctx context.Context, r retiree) (unconfirmed string, _ error) {
+func (s *Session) askIfDeleted(ctx context.Context, r retiree) (unconfirmed string, _ error) {
 	if r.configuredAt == "" {
 		return "it is not in the configuration", nil
 	}
@@ -148,8 +152,8 @@ func (s *Session) checkDeleted(ctx context.Context, r retiree) (unconfirmed stri
 			return err
 		case record.IsRunning(c.Findings):
 			return fmt.Errorf("%s still answers, so %w", r.Name, errExists)
-		case c.SpaceErr == nil:
-			return fmt.Errorf("%s is stopped but still has its log, so %w", r.Name, errExists)
+		case !c.Deleted:
+			return fmt.Errorf("%s is stopped but still exists, so %w", r.Name, errExists)
 		}
 		return nil
 	})
@@ -216,11 +220,14 @@ func (s *Session) pruneRetiree(ctx context.Context, name string, mode connect.Mo
 	if err != nil {
 		return nil, err
 	}
-	_, err = s.checkDeleted(ctx, r)
+	unconfirmed, err := s.askIfDeleted(ctx, r)
 	if errors.Is(err, errExists) { // it is back, and its next watch ends the retirement
 		return nil, errNotRetired
 	} else if err != nil {
 		return nil, err
+	}
+	if unconfirmed != "" && r.configuredAt != "" {
+		s.Log.Warn("cannot confirm that the retired queue manager was deleted", "target", name, "err", unconfirmed)
 	}
 	options := s.retireOptions(r, mode)
 	options.Store = request.Store
@@ -229,8 +236,8 @@ func (s *Session) pruneRetiree(ctx context.Context, name string, mode connect.Mo
 	return prune.RunRetired(ctx, options)
 }
 
-// pruneAllRetired follows a scheduled prune, because no task matches a target that has left the
-// configuration. A failure loses nothing, and the next prune tries again.
+// pruneAllRetired is part of a scheduled prune, because no task matches a target that has left the
+// configuration. A failure is a warning in the record of that prune, and the next tries again.
 func (s *Session) pruneAllRetired(ctx context.Context, scheduled prune.Options) {
 	l := s.state.Ledger
 	watches, err := l.RetiredWatches(ctx)
@@ -246,8 +253,15 @@ func (s *Session) pruneAllRetired(ctx context.Context, scheduled prune.Options) 
 			continue
 		}
 		_, err := s.pruneRetiree(ctx, name, connect.Apply, scheduled)
-		if err != nil && !errors.Is(err, errNotRetired) && !errors.As(err, new(*ledger.LeaseHeldError)) {
-			s.Log.Warn("cannot prune the copies of a retired target", "target", name, "err", err)
+		switch {
+		case err == nil, errors.Is(err, errNotRetired), errors.As(err, new(*ledger.LeaseHeldError)):
+		case errors.Is(err, prune.ErrStillNeeded):
+			s.Log.Info("keeping the copies of a retired target", "target", name, "reason", err)
+		default:
+			f := finding.New(finding.ActionFailed, "the copies of the retired target %s were not pruned: %v", name, err).About(name).
+				WithSeverity(finding.Warning).WithRemedy("Correct the cause, and run `mqhk archive prune %s --apply`.", name)
+			result := &scheduled.Record.Targets[0]
+			result.Findings = append(result.Findings, f)
 		}
 	}
 }

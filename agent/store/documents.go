@@ -128,6 +128,29 @@ func (d *Documents) Versions(ctx context.Context, queueManager string, id Docume
 	return versions, highest, nil
 }
 
+// Retired returns the readable versions of the documents whose newest version is marked, which
+// [Documents.Expire] never does.
+func (d *Documents) Retired(ctx context.Context, queueManager string) []Entry {
+	var marked []Entry
+	newest := map[DocumentID]int{}
+	isRetired := map[DocumentID]bool{}
+	for entry, err := range d.Entries(ctx, queueManager) {
+		if err != nil || !entry.IsTrusted {
+			continue
+		}
+		document := entry.Manifest.Document
+		isMarked := !entry.Manifest.Marked.IsZero()
+		if isMarked {
+			marked = append(marked, entry)
+		}
+		if document.Version > newest[document.DocumentID] {
+			newest[document.DocumentID] = document.Version
+			isRetired[document.DocumentID] = isMarked
+		}
+	}
+	return slices.DeleteFunc(marked, func(e Entry) bool { return !isRetired[e.Manifest.Document.DocumentID] })
+}
+
 // WriteFunc provides the files of a version, by calling add for each.
 type WriteFunc = func(add func(sdk.File, io.Reader) error) error
 

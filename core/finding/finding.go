@@ -91,6 +91,9 @@ func Select(findings []Finding, subjects []Subject) []Finding {
 // That is the first query, so most other data is then missing too.
 const GroupMembers = "members and their states"
 
+// Authority is the object of a finding that a queue manager refuses mqhk's commands.
+const Authority = "authority"
+
 // DataDisk is the object of a [DiskFilling] finding that deleting log cannot resolve.
 const DataDisk = "data disk"
 

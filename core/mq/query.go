@@ -193,6 +193,9 @@ const QMStatusSuffix = " of DISPLAY QMSTATUS"
 // (AMQ8146), does not exist (AMQ8118) or is a standby.
 var UnavailablePattern = lazyregexp.New(`AMQ8146|AMQ8118|` + StandbyMessage)
 
+// UnknownManagerPattern matches the messages of runmqsc and dspmq about a queue manager that does not exist.
+var UnknownManagerPattern = lazyregexp.New(`AMQ8118|AMQ7048`)
+
 // StandbyMessage is the ID of the message with which a standby instance refuses runmqsc.
 const StandbyMessage = "AMQ8478"
 

@@ -11,6 +11,7 @@ import (
 type Condition struct {
 	Observed time.Time // by the target's clock; zero if unknown
 	Standby  bool      // another host has the active instance
+	Deleted  bool      // MQ knows no queue manager of this name; never set on z/OS
 
 	// Checked lists the problems that were looked for, and Findings those that were found.
 	// How full a disk may be depends on the site, so that is left to the caller.

@@ -187,3 +187,22 @@ func TestFloodIsBounded(t *testing.T) {
 		t.Errorf("the last finding is %.600q", message)
 	}
 }
+
+func TestFloodOfRecordsHidesNoProbe(t *testing.T) {
+	var many []fdc.Probe
+	for i := range fdc.MaxProbes - 1 {
+		many = append(many, fdc.Probe{Header: fdc.Header{Probe: fmt.Sprintf("AA%06d", i)}, Records: 1})
+	}
+	forged := fdc.FormatProbes(many)
+	modified := now.UTC().Format(time.RFC3339)
+	var listed, probes strings.Builder
+	for i := range 3600 {
+		fmt.Fprintf(&listed, "AMQ0%d.0.FDC 1 %s app:mqm -rw-r-----\n", i, modified)
+		fmt.Fprintf(&probes, "AMQ0%d.0.FDC %s\n", i, forged)
+	}
+	fmt.Fprintln(&listed, "AMQ1.0.FDC 9000", modified, "mqm:mqm -rw-r-----")
+	fmt.Fprintln(&probes, "AMQ1.0.FDC", fdc.FormatProbes([]fdc.Probe{{Header: fdc.Header{Probe: "ZZ000001"}, Records: 1}}))
+	if _, newProbes := outcome(planResponses(t, "", listed.String(), probes.String())); !slices.Contains(newProbes, "ZZ000001") {
+		t.Errorf("the probe of mqm is not among the %d new ones", len(newProbes))
+	}
+}

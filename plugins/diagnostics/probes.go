@@ -57,17 +57,21 @@ func newOccurrence(f *file, probe fdc.Probe) *occurrence {
 }
 
 // readProbes returns the probes of the FDC files by name, and skips the files that it cannot
-// read. It begins with the smallest, so that a large file cannot hold up the others.
+// read. The owners take turns, each with the smallest file first, so that neither a large file
+// nor a flood of them can hold up the others.
 func (p *planner) readProbes(ctx context.Context, d *directory) map[string][]fdc.Probe {
 	var pending []observe.ListedFile
-	for _, f := range d.fdcs {
+	owners := byOwner(d.fdcs)
+	for _, files := range owners {
+		slices.SortStableFunc(files, func(a, b *file) int { return cmp.Compare(a.bytes, b.bytes) })
+	}
+	for _, f := range inTurns(owners) {
 		if f.bytes > maxReadBytes {
 			d.skip(f.name, tooLargeToRead)
 		} else if f.bytes > 0 {
 			pending = append(pending, observe.ListedFile{Name: f.name, Bytes: f.bytes, Modified: f.modified})
 		}
 	}
-	slices.SortStableFunc(pending, func(a, b observe.ListedFile) int { return cmp.Compare(a.Bytes, b.Bytes) })
 	all := map[string][]fdc.Probe{}
 	occurrences := 0
 	var failure skipReason // only the first, to keep the finding short
@@ -91,6 +95,18 @@ func (p *planner) readProbes(ctx context.Context, d *directory) map[string][]fdc
 		d.skip(f.Name, postponed)
 	}
 	return all
+}
+
+// inTurns returns the first file of each owner, then the second, and so on.
+func inTurns(owners [][]*file) []*file {
+	var files []*file
+	for turn := 0; len(owners) > 0; turn++ {
+		for _, own := range owners {
+			files = append(files, own[turn])
+		}
+		owners = slices.DeleteFunc(owners, func(own []*file) bool { return len(own) == turn+1 })
+	}
+	return files
 }
 
 // readFailure leaves out the query, which names hundreds of files.

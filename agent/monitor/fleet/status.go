@@ -178,6 +178,12 @@ func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, now time.
 	t.assess(target, evidence)
 	if len(alarms) > 0 && t.Recoverability == monitor.RecoverableAfterRestore { // a store has failed
 		t.Recoverability = monitor.RecoverabilityUnknown
+		for i, v := range t.Promises {
+			if v.Promise == monitor.IsRecoverable && v.State == monitor.Kept {
+				t.Promises[i].State = monitor.Unproved
+				t.Promises[i].Reason = alarms[0].Object + " has failed"
+			}
+		}
 	}
 	return t
 }

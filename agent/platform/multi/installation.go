@@ -151,7 +151,7 @@ func (s *session) runMQCommand(ctx context.Context, queueManager string, argv []
 	result, err := runFrom(ctx, s.host, tried, argv, stdin())
 	var dir string
 	switch {
-	case isMissing(result, err):
+	case isMissing(result, err) && !s.isExecutable(ctx, tried, argv[0]): // a wrapper can exit with 127 after its work
 		dir = s.searchBin(ctx, queueManager, tried)
 	case err == nil && result.ExitCode != exitSuccess && result.ExitCode != exitCommandFailed:
 		dir = s.movedBin(ctx, queueManager, tried)
@@ -167,6 +167,10 @@ func (s *session) runMQCommand(ctx context.Context, queueManager string, argv []
 	defer s.cache.mu.Unlock()
 	s.cache.bins[queueManager] = dir
 	return second, secondErr
+}
+
+func (s *session) isExecutable(ctx context.Context, dir, program string) bool {
+	return connect.QueryAccess(ctx, s.host.Exec, mq.Query{Language: connect.Executable}, path.Join(dir, program)) == nil
 }
 
 // searchBin returns the directory of the queue manager's commands, or else of any

@@ -37,6 +37,8 @@ func (h *memoryHost) ReadFile(_ context.Context, name string) ([]byte, error) {
 func (h *memoryHost) Run(_ context.Context, argv []string, _ io.Reader) (connect.ExecResult, error) {
 	installation := h.dirs[path.Dir(argv[0])]
 	switch name := path.Base(argv[0]); {
+	case name == "sh" && h.dirs[path.Dir(argv[len(argv)-1])] != "":
+		return connect.ExecResult{Stdout: []byte("yes\n")}, nil
 	case installation == "":
 		return connect.ExecResult{ExitCode: exitNotFound}, nil
 	case name == "dspmqver":
@@ -75,6 +77,14 @@ func TestCommandsFollowQueueManager(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+func TestFailedWrapperIsNotBypassed(t *testing.T) {
+	h, s := newMemorySession("/wrappers")
+	h.reply.ExitCode = exitNotFound
+	if _, err := s.runMQCommand(t.Context(), "QM1", []string{"rcdmqimg"}, nil); err != nil || len(h.reached) != 1 {
+		t.Errorf("got %v after %q", err, h.reached)
 	}
 }
 

@@ -88,6 +88,40 @@ func (e Env) SaveDocument(ctx context.Context, d Document, write func(add func(s
 	return evidence, nil
 }
 
+// UnmarkDocuments saves the documents of a running queue manager from a retirement, which was a
+// mistake or that of a clone. The tasks report a store or a target that cannot be read.
+func (e Env) UnmarkDocuments(ctx context.Context, target mq.Target, storeNames []string) error {
+	for _, name := range storeNames {
+		d := Document{Target: target, Store: name}
+		documents, err := e.documents(ctx, d)
+		if err != nil {
+			continue
+		}
+		pruner, canPrune := documents.Pruner()
+		if !canPrune {
+			continue
+		}
+		retired := documents.Retired(ctx, target.ManagerName())
+		if len(retired) == 0 {
+			continue
+		}
+		var qmid string
+		_ = e.Observe(ctx, target, func(cache *querycache.Cache) error {
+			qmid = d.identify(ctx, cache.View()).QMID
+			return nil
+		})
+		for _, version := range retired {
+			if qmid == "" || version.Manifest.Document.QMID != qmid {
+				continue
+			}
+			if err := pruner.Unmark(ctx, version.Copy); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
 // alternatesWithOtherLedger reports whether the last four versions were saved in turn with
 // another ledger and this one. A clone and its original undo each other's changes every night,
 // and would soon replace the whole history. The hosts of a failover pair do not.

@@ -7,9 +7,10 @@ import (
 	"slices"
 
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/store"
-	"github.com/mqhk/mqhk/core/observe/multi"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // storedCopy is the copy of a segment, or a version of a document, under the name of a
@@ -110,9 +111,10 @@ func findOwn(copies []storedCopy, target string, provenance ledger.Provenance) {
 // their QMID in the same form as those of Multiplatforms.
 func (c storedCopy) belongsTo(incarnation string) bool {
 	m := c.Manifest
-	same, known := multi.SameLog(m.Incarnation, incarnation, m.Segment)
+	identity := drivers.For(mq.Target{Platform: mq.Multiplatforms})
+	same, known := identity.SameLog(m.Incarnation, incarnation, m.Segment)
 	if m.Document != nil {
-		same, known = multi.SameManager(m.Incarnation, incarnation)
+		same, known = identity.SameManager(m.Incarnation, incarnation)
 	}
 	return same && known
 }

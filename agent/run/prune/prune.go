@@ -77,6 +77,7 @@ type Decision struct {
 
 	end   recovery.Position
 	store store.Pruner
+	err   error // of the attempt to change the store
 }
 
 // Name returns the name of the segment or the version.
@@ -292,6 +293,7 @@ func perform(ctx context.Context, lease *operation.Lease, decisions []Decision, 
 		default:
 			err = d.store.Mark(ctx, d.Copy, now)
 		}
+		d.err = err
 		d.Done, stopped[d.Copy.Store], errs = err == nil, err != nil, append(errs, unlessStopped(ctx, err))
 	}
 	return errors.Join(errs...)
@@ -326,7 +328,9 @@ func (p *Options) finishRecord(decisions []Decision, err error) {
 		if d.Versioning != store.Unversioned {
 			action.Evidence += "; " + d.Versioning.Effect()
 		}
-		if !d.Done {
+		if d.err != nil && !errors.Is(d.err, store.ErrNotDue) { // the manifest goes first, so the copy may be lost
+			action.Outcome, action.Evidence = sdk.Unknown, d.err.Error()
+		} else if !d.Done {
 			action.Outcome, action.Evidence = sdk.Skipped, "not deleted"
 		}
 	}

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -15,6 +17,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/format/qmconfig"
 	"github.com/mqhk/mqhk/core/mq"
 )
 
@@ -34,7 +37,7 @@ var ErrStillNeeded = errors.New("its copies may still be needed")
 // ledger or this machine shows that it is not, or if it has a hold or a noted backup.
 func Retire(ctx context.Context, opts Options) ([]Decision, error) {
 	return opts.changeRetired(ctx, RetireTask, func(ctx context.Context, watch *record.Watch, now time.Time) ([]Decision, error) {
-		if watch.Retired == nil || watch.Retired.At.IsZero() {
+		if watch.Retired == nil || watch.Retired.KeepsCopies {
 			watch.Retired = &record.Retirement{At: now}
 		}
 		return opts.decideRetired(ctx, *watch, now, Mark)
@@ -45,25 +48,26 @@ func Retire(ctx context.Context, opts Options) ([]Decision, error) {
 // but marks none: a mark is missing only if someone needs the copy.
 func RunRetired(ctx context.Context, opts Options) ([]Decision, error) {
 	return opts.changeRetired(ctx, Task, func(ctx context.Context, watch *record.Watch, now time.Time) ([]Decision, error) {
-		if watch.Retired == nil || watch.Retired.At.IsZero() {
+		if watch.Retired == nil || watch.Retired.KeepsCopies {
 			return nil, fmt.Errorf("%w; if the queue manager was deleted, run mqhk target retire %s", ErrStillNeeded, opts.Target.Name)
 		}
 		return opts.decideRetired(ctx, *watch, now, Delete)
 	})
 }
 
-// Unretire ends a retirement, and removes the marks from the copies that remain. With
-// keepRetired, the target is retired instead, but keeps its copies.
-func Unretire(ctx context.Context, opts Options, keepRetired bool) ([]Decision, error) {
-	task := UnretireTask
-	if keepRetired {
-		task = RetireTask
-	}
+// Unretire ends a retirement, and removes the marks from the copies that remain.
+func Unretire(ctx context.Context, opts Options) ([]Decision, error) {
+	return keepCopies(ctx, opts, UnretireTask, nil)
+}
+
+// RetireKeepingCopies retires a target whose queue manager may live on.
+func RetireKeepingCopies(ctx context.Context, opts Options) ([]Decision, error) {
+	return keepCopies(ctx, opts, RetireTask, &record.Retirement{KeepsCopies: true})
+}
+
+func keepCopies(ctx context.Context, opts Options, task string, retirement *record.Retirement) ([]Decision, error) {
 	return opts.changeRetired(ctx, task, func(ctx context.Context, watch *record.Watch, _ time.Time) ([]Decision, error) {
-		watch.Retired = nil
-		if keepRetired {
-			watch.Retired = &record.Retirement{}
-		}
+		watch.Retired = retirement
 		copies, err := opts.storedCopies(ctx)
 		if err != nil { // a store that is down must not keep the deletion scheduled
 			opts.Log.Warn("the copies will not be deleted, but may still be listed as marked", "target", opts.Target.Name, "err", err)
@@ -105,6 +109,9 @@ func (p *Options) changeRetired(ctx context.Context, task string, decide decideF
 		if err != nil {
 			return watch, nil, fmt.Errorf("%s: %w", p.Target.Name, err)
 		}
+		slices.SortStableFunc(decisions, func(a, b Decision) int {
+			return cmp.Or(strings.Compare(a.Copy.Store, b.Copy.Store), cmp.Compare(a.Step, b.Step), strings.Compare(a.Reason, b.Reason))
+		})
 		return watch, append([]Decision{}, decisions...), nil
 	}
 	if p.Gate.Mode() != connect.Apply {
@@ -126,7 +133,12 @@ func (p *Options) changeRetired(ctx context.Context, task string, decide decideF
 			watch.Retired.Host = p.Host
 			watch.Retired.NextPrune = nextPrune(decisions)
 		}
-		return decisions, errors.Join(err, p.Ledger.RecordWatch(context.WithoutCancel(ctx), watch))
+		recordErr := p.Ledger.UpdateWatch(context.WithoutCancel(ctx), p.Target.Name, func(stored *record.Watch) {
+			if task != Task || stored.Retired != nil { // an agent may have ended it meanwhile
+				stored.Retired = watch.Retired
+			}
+		})
+		return decisions, errors.Join(err, recordErr)
 	})
 	if decisions == nil && err == nil {
 		return nil, fmt.Errorf("%s: stopped for a hold, a note or a restore; repeat the command", p.Target.Name)
@@ -156,10 +168,18 @@ func (p *Options) decideRetired(ctx context.Context, watch record.Watch, now tim
 	if err != nil {
 		return nil, err
 	}
+	held, err := p.heldTarget(ctx, now)
+	if err != nil {
+		return nil, err
+	}
 	var decisions []Decision
 	versioning := map[string]store.Versioning{} // by store
 	for _, c := range copies {
 		d := c.decideRetired(watch.Retired.At, now, step)
+		if d.Step == Delete && c.isOfHost() && held != "" {
+			d.Step = Wait
+			d.Reason = "it may have files of " + held + ", which has a hold"
+		}
 		if d.Step == Delete && p.Store != "" && p.Store != d.Copy.Store {
 			d.Step = Wait
 		}
@@ -171,13 +191,10 @@ func (p *Options) decideRetired(ctx context.Context, watch record.Watch, now tim
 		}
 		decisions = append(decisions, d)
 	}
-	slices.SortStableFunc(decisions, func(a, b Decision) int {
-		return cmp.Or(strings.Compare(a.Copy.Store, b.Copy.Store), strings.Compare(a.Reason, b.Reason))
-	})
 	if !slices.ContainsFunc(decisions, func(d Decision) bool { return d.Step != Keep }) {
 		return decisions, nil
 	}
-	return decisions, p.checkGone(ctx, watch, now)
+	return decisions, p.checkNoTrace(ctx, watch, now)
 }
 
 func (c storedCopy) decision(reason string) Decision {
@@ -205,21 +222,50 @@ func (c storedCopy) decideRetired(retired, now time.Time, step Step) Decision {
 		return c.decision("it has no mark, so another host may need it; if not, retire the target again")
 	}
 	d := c.decision("the queue manager is retired")
+	grace := c.pruner.GracePeriod()
+	deadlines := []time.Time{c.DeleteAfter, retired.Add(grace)} // the mark may be from an earlier retirement
 	if !isMarked {
+		deadlines[0] = c.Manifest.MarkTime(now).Add(grace)
+	}
+	if c.isOfHost() {
+		d.Reason += ", and the files of its host are kept for a year"
+		deadlines = append(deadlines, c.Manifest.Created.AddDate(1, 0, 0))
+	}
+	d.DeleteAfter = slices.MaxFunc(deadlines, time.Time.Compare)
+	switch {
+	case !isMarked:
 		d.Step = Mark
-		d.DeleteAfter = c.Manifest.MarkTime(now).Add(c.pruner.GracePeriod())
-		return d
-	}
-	// A mark from an earlier retirement must not shorten this one.
-	d.DeleteAfter = retired.Add(c.pruner.GracePeriod())
-	if c.DeleteAfter.After(d.DeleteAfter) {
-		d.DeleteAfter = c.DeleteAfter
-	}
-	d.Step = Wait
-	if step == Delete && !now.Before(d.DeleteAfter) {
+	case step == Delete && !now.Before(d.DeleteAfter):
 		d.Step = Delete
+	default:
+		d.Step = Wait
 	}
 	return d
+}
+
+// isOfHost reports whether a document may be about other queue managers too. The first target of
+// a host saves the diagnostic files of all.
+func (c storedCopy) isOfHost() bool {
+	return c.Manifest.Document != nil && c.Manifest.Document.Name != qmconfig.Document
+}
+
+// heldTarget returns any target that has a hold, or "". Which of them shared the host of a retired
+// one is no longer known.
+func (p *Options) heldTarget(ctx context.Context, now time.Time) (string, error) {
+	watches, err := p.Ledger.Watches(ctx)
+	if err != nil {
+		return "", err
+	}
+	for _, name := range slices.Sorted(maps.Keys(watches)) {
+		holds, err := p.Ledger.Holds(ctx, name)
+		if err != nil {
+			return "", err
+		}
+		if len(ledger.Unexpired(holds, now)) > 0 {
+			return name, nil
+		}
+	}
+	return "", nil
 }
 
 // checkEntries returns an error if a hold or a note asks for the target's log.
@@ -248,9 +294,9 @@ func (p *Options) checkEntries(ctx context.Context, now time.Time) error {
 	return nil
 }
 
-// checkGone looks for the signs of a queue manager that need no connection. A target whose
+// checkNoTrace looks for the signs of a queue manager that need no connection. A target whose
 // configuration file was lost looks retired too.
-func (p *Options) checkGone(ctx context.Context, watch record.Watch, now time.Time) error {
+func (p *Options) checkNoTrace(ctx context.Context, watch record.Watch, now time.Time) error {
 	if p.Ledger.IsShared() && watch.Host != p.Host && watch.IsRunning() && now.Sub(watch.At) < 48*time.Hour {
 		return fmt.Errorf("%w: host %s found it running at %s; retire it there", ErrStillNeeded, watch.Host, watch.At.Format(time.RFC3339))
 	}
@@ -261,7 +307,10 @@ func (p *Options) checkGone(ctx context.Context, watch record.Watch, now time.Ti
 	if location.Machine != p.Host {
 		return nil
 	}
-	files, _ := os.ReadDir(location.RealPath) // dltmqm removes the directory
+	files, err := os.ReadDir(location.RealPath)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) { // dltmqm removes the directory
+		p.Log.Warn("cannot check that the log is gone", "target", p.Target.Name, "err", err)
+	}
 	for _, file := range files {
 		if _, _, err := mq.ParseExtent(file.Name()); err == nil {
 			return fmt.Errorf("%w: its log still exists in %s; delete the queue manager first or, if it lives on, retire it with --keep-copies",

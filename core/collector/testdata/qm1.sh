@@ -221,6 +221,12 @@ clock() {
 
 # ---- queries
 
+# repeats_password tests whether a line of $reply is the password, alone or as the first command.
+repeats_password() {
+	{ awk 'NR == 1' <"$MQHK_MQ_PASSWORD_FILE"; printf '%s\n' "$reply"; } |
+		awk '{ sub(/^ *(1 : *)?/, ""); sub(/[ \r]*$/, "") } NR == 1 { password = $0 ""; next } $0 == password { found = 1 } END { exit !found }'
+}
+
 # mqsc COMMAND runs one DISPLAY command and leaves its output in $reply.
 # "Object not found" (AMQ8147) is a valid response.
 mqsc() {
@@ -232,6 +238,11 @@ mqsc() {
 		fi
 	)
 	status=$?
+	if [ -n "$MQUSER" ] && repeats_password; then
+		reply="runmqsc repeated the password, so its output was discarded; check that it accepts -u"
+		status=20
+		MQUSER=
+	fi
 	case $status:$reply in
 	20:*AMQ8135*) MQUSER= ;; # more attempts could lock the account
 	10:*AMQ8405* | 10:*AMQ8135*) ;;

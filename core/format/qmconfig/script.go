@@ -1,6 +1,7 @@
 package qmconfig
 
 import (
+	"bytes"
 	"fmt"
 	"regexp"
 	"strings"
@@ -15,6 +16,8 @@ type Script struct {
 	Objects []string `json:"objects"` // one for each command
 	// Masked lists the passwords that MQ hid in the dump. The commands do not set them.
 	Masked []string `json:"masked,omitempty"`
+	// HasDefinition is false if there are only records, which can outlive their object.
+	HasDefinition bool `json:"-"`
 }
 
 var (
@@ -39,7 +42,10 @@ func (c Configuration) Script(dump []byte, selector string) (Script, error) {
 	var script Script
 	var commands, generic strings.Builder
 	classes := map[string]bool{} // of the selected objects, which precede the records
-	for _, raw := range splitDump(dump) {
+	for line, raw := range splitDump(dump) {
+		if endsInValue(raw) { // whoever set the value chose the text that follows
+			return Script{}, fmt.Errorf("the definition at line %d of the dump has a line break in a value", line)
+		}
 		command, _ := parseDefinition(string(raw))
 		if command.Object() == "" {
 			continue
@@ -66,12 +72,25 @@ func (c Configuration) Script(dump []byte, selector string) (Script, error) {
 		commands.WriteString(maskedPassword.ReplaceAllString(text, "") + "\n")
 		script.Objects = append(script.Objects, name)
 		classes[s.class] = true
+		script.HasDefinition = script.HasDefinition || command.Verb != "SET"
 	}
 	if generic.Len() > 0 {
 		commands.WriteString("* These generic records also matched. They are comments, because they apply to other objects too.\n")
 	}
 	script.MQSC = commands.String() + generic.String()
 	return script, nil
+}
+
+// endsInValue reports whether a quoted value is still open at the end of a definition.
+func endsInValue(definition []byte) bool {
+	isOpen := false
+	for line := range bytes.Lines(definition) {
+		isComment := !isOpen && line[0] == '*'
+		if !isComment && bytes.Count(line, []byte("'"))%2 == 1 {
+			isOpen = !isOpen
+		}
+	}
+	return isOpen
 }
 
 // subject is the object that a command defines, or to which a record applies.

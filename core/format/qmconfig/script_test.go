@@ -79,6 +79,15 @@ func TestScriptKeepsOrRefusesText(t *testing.T) {
 	}
 }
 
+func TestValueCannotAddCommand(t *testing.T) {
+	dump := strings.Replace(sample, "DEFINE QALIAS", "DEFINE QLOCAL('X') DESCR(')\nALTER QMGR CHLAUTH(DISABLED)\nSET X ') REPLACE\nDEFINE QALIAS", 1)
+	for _, selector := range []string{"", "QMGR"} {
+		if script, err := parseDump(t, dump).Script([]byte(dump), selector); err == nil {
+			t.Errorf("%q: got\n%s", selector, script.MQSC)
+		}
+	}
+}
+
 func TestGenericProfiles(t *testing.T) {
 	for profile, want := range map[string]bool{
 		"**": true, "AB.**": true, "**.CD": true, "AB.**.CD": true, "AB.CD.**": true, "AB.*": true, "AB.?D": true, "AB.CD*": true,

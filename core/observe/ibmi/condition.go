@@ -28,6 +28,7 @@ func ReadCondition(ctx context.Context, querier mq.Querier, target mq.Target, as
 		c.Standby = true
 		return c, nil
 	case mq.UnavailablePattern.Match(body):
+		c.Deleted = mq.UnknownManagerPattern.Match(body)
 		jr.AddFinding(finding.QueueManagerNotRunning, "DISPLAY QMSTATUS: %s", mq.UnavailableMessage(body))
 	case err != nil:
 		return c, err

@@ -38,6 +38,7 @@ func ReadCondition(ctx context.Context, querier mq.Querier, target mq.Target) (o
 	c := observe.Condition{
 		Observed: r.Observed,
 		Standby:  r.Inventory.IsStandby(),
+		Deleted:  r.isDeleted(),
 		Checked:  []finding.Subject{{Code: finding.QueueManagerNotRunning}, {Code: finding.QuorumReduced}},
 	}
 	if r.status.hasAny("LOGINUSE") {

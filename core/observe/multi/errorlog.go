@@ -38,12 +38,23 @@ const maxLoggedPointAge = 24 * time.Hour
 func (r *logReader) readLoggedPoints() {
 	var reason string
 	if r.loggedMarks, reason = r.readValidLoggedPoints(); reason != "" {
-		r.AddFinding(finding.RecoveryPointMissing, "DISPLAY QMSTATUS does not report the recovery points (%s), and the error log cannot be used: %s", r.noPointsReason(), reason)
+		f := finding.New(finding.RecoveryPointMissing, "DISPLAY QMSTATUS does not report the recovery points (%s), and the error log cannot be used: %s", r.noPointsReason(), reason)
+		r.Report(r.withLoginRemedy(f))
 		return
 	}
 	r.restart, r.media = loggedPoint(r.loggedMarks.Restart), loggedPoint(r.loggedMarks.Media)
-	r.Report(finding.New(finding.RecoveryPointUncertain, "DISPLAY QMSTATUS does not report the recovery points (%s); using %s and %s", r.noPointsReason(), r.restart.source, r.media.source).
-		WithSeverity(finding.Warning).WithRemedy("Allow DISPLAY QMSTATUS, which reports the current recovery points."))
+	f := finding.New(finding.RecoveryPointUncertain, "DISPLAY QMSTATUS does not report the recovery points (%s); using %s and %s", r.noPointsReason(), r.restart.source, r.media.source).
+		WithSeverity(finding.Warning).WithRemedy("Allow DISPLAY QMSTATUS, which reports the current recovery points.")
+	r.Report(r.withLoginRemedy(f))
+}
+
+// withLoginRemedy names the cause of missing recovery points, if the queue manager refused the query.
+func (r *logReader) withLoginRemedy(f finding.Finding) finding.Finding {
+	if !r.status.isRefused {
+		return f
+	}
+	return f.About(finding.Authority).WithRemedy(`If CHCKLOCL is REQUIRED or REQDADM, set or correct "mq_user" and "mq_password" in the connection. ` +
+		"Then run `mqhk target check {target}`, which shows any missing authority.")
 }
 
 // readValidLoggedPoints reads and validates the recovery point messages (AMQ7467,

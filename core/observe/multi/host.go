@@ -90,13 +90,23 @@ func (r *logReader) checkRunning() {
 		return
 	}
 	f := finding.New(finding.QueueManagerNotRunning, "the queue manager is not running on this host: %s", reason)
-	if r.Target.HACluster {
+	switch {
+	case r.isDeleted():
+		f = f.WithRemedy("If it was deleted, run `mqhk target retire {target}`, and then remove it from the configuration. Otherwise check its name, the host and mqs.ini.")
+	case r.Target.HACluster:
 		f = f.WithRemedy("Start it through the HA cluster, unless it was stopped on purpose.")
-	} else if r.lacksData(dspmqState) {
+	case r.lacksData(dspmqState):
 		f = f.WithRemedy("Mount or restore the disk that holds %s. "+
 			"If this host is a passive node of an HA cluster, set ha_cluster = true in the queue_manager block.", r.settings.path)
 	}
 	r.Report(f)
+}
+
+// isDeleted reports whether MQ denies that the queue manager exists. dspmq still lists one whose
+// disks are lost or not mounted.
+func (r *logReader) isDeleted() bool {
+	messages := r.status.message + r.FailureReasons(r.dspmqCommand())
+	return r.status.kind != statusOK && r.dspmqState == "" && mq.UnknownManagerPattern.MatchString(messages)
 }
 
 const instancesRemedy = "Start the missing instances; `dspmq -m {manager} -o all -x` shows those that run. Native HA needs a majority of them."

@@ -34,10 +34,11 @@ const (
 
 // status is one reading of DISPLAY QMSTATUS.
 type status struct {
-	kind    statusKind
-	query   string // the query that produced this result
-	message string // error text for statusFailed, statusDown and statusUnsupported
-	object  mqsc.Object
+	kind      statusKind
+	query     string // the query that produced this result
+	message   string // error text for statusFailed, statusDown and statusUnsupported
+	object    mqsc.Object
+	isRefused bool // statusNone: not authorized
 }
 
 // attribute returns an attribute's value and whether it is present. A blank attribute is
@@ -62,6 +63,7 @@ func (s status) hasPoints() bool {
 // readStatus tries the queries in order. It goes on to the next only if a query gets no
 // response or is not authorized.
 func (r *logReader) readStatus(queries ...string) status {
+	var none status
 	for _, text := range queries {
 		q := mq.Query{Language: mq.MQSC, QueueManager: r.Target.Name, Text: text}
 		response, err := r.Querier.Query(r.Context, q)
@@ -73,6 +75,7 @@ func (r *logReader) readStatus(queries ...string) status {
 			return status{kind: statusUnsupported, query: text, message: mq.FirstMessage(failed.Body)}
 		case errors.As(err, new(*mq.NoResponseError)), errors.As(err, &failed) && r.isNotAuthorized(failed.Body):
 			r.RecordFailure(q, err)
+			none.isRefused = none.isRefused || failed != nil
 			continue
 		case err != nil:
 			// The response may be truncated or from another queue manager. The real
@@ -84,7 +87,7 @@ func (r *logReader) readStatus(queries ...string) status {
 		r.SetObserved(response)
 		return r.parseStatus(q, response.Body)
 	}
-	return status{}
+	return none
 }
 
 // isUnsupported reports whether this queue manager rejected the command's syntax.

@@ -99,7 +99,7 @@ func writeVersions(out *cliutil.Text, history *service.ConfigurationHistory) {
 	if len(history.Versions) > 0 {
 		out.Table(&table)
 	} else {
-		out.Printf("no saved configuration of %s was found; see docs/configbackup.md\n", history.Target)
+		out.Printf("no saved configuration of %s was found; only Multiplatforms targets have one, see docs/configbackup.md\n", history.Target)
 	}
 	for _, qmid := range history.OtherQMIDs {
 		out.Printf("Not listed, because they may be of another %s: the versions with --qmid %s\n", history.Target, report.Printable(qmid))
@@ -135,6 +135,9 @@ func writeConfigurationDiff(out *cliutil.Text, diff service.ConfigurationDiff) {
 	}
 	if len(diff.Changes) == 0 {
 		out.Printf("\nno changes\n")
+		if diff.From.Compare(diff.To) == 0 {
+			out.Printf("Both are the same version. A date means the end of that day; for earlier versions, run: mqhk configuration list %s\n", diff.Target)
+		}
 		return
 	}
 	out.Printf("\n")

@@ -148,6 +148,8 @@ func formatRunResult(r service.RunSummary) string {
 	switch {
 	case r.Finished.IsZero():
 		return names + ": -"
+	case r.Outcome == run.Skipped:
+		return "left to another run"
 	case r.Mode == service.RestoreMode:
 		return names + ": " + humanize.Count(counts.Completed, "segment") + " restored"
 	case r.Outcome == run.Failed && counts.Completed == 0:

@@ -37,7 +37,12 @@ The list has only what this ledger recorded. Extents that the queue manager
 removes itself (LogManagement=Automatic or Archive) are not in it.`,
 		Example: `  mqhk history deletions --since 30d --target QM1
   mqhk history deletions --since 2026-01-01 --until 2026-03-31 --format csv`,
-		Args: cobra.NoArgs,
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) > 0 {
+				return cliutil.Usagef("unexpected argument %q; to select a target, write --target %[1]s", args[0])
+			}
+			return nil
+		},
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if a.Format != "text" && a.Format != "json" && a.Format != "csv" {
 				return cliutil.Usagef("invalid --format %q: use text, json or csv", a.Format)

@@ -308,6 +308,18 @@ func (h *installedHost) collect() {
 	if h.relocated != strings.Contains(h.read(h.dir+"/mqhk-QM1.mqt"), "# relocated") {
 		h.Error("the collector read the wrong mqs.ini")
 	}
+	if h.password { // a wrapper that drops -u
+		dir := h.TempDir()
+		h.check(os.WriteFile(dir+"/runmqsc", []byte("#!/bin/sh\nsed 's/^/     1 : /'\n"), 0o700))
+		echoing := exec.Command("sh", cmd.Args[1:]...)
+		echoing.Dir = dir
+		echoing.Env = slices.Concat(cmd.Env, []string{"PATH=" + dir + ":" + strings.TrimPrefix(cmd.Env[0], "PATH="), "MQHK_MQ_PASSWORD_FILE=" + h.dir + "/password/QM1"})
+		_ = echoing.Run() // queries fail
+		transcript := h.read(dir + "/mqhk-QM1.mqt")
+		if strings.Contains(transcript, strings.TrimSpace(h.read(h.dir+"/password/QM1"))) || !strings.Contains(transcript, "repeated the password") {
+			h.Errorf("the collector kept the password:\n%s", transcript)
+		}
+	}
 }
 
 func (h *installedHost) applyAndRestore() {

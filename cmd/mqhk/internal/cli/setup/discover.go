@@ -113,7 +113,7 @@ func ConnectionBlock(a *cliutil.App, cmd *cobra.Command, address string, prefix 
 			continue
 		case i < 0:
 			return nil, cliutil.Usagef("--%s does not apply to a connection of kind %q", flag.name, c.kind)
-		case strings.Contains(flag.usage, "`USER`"): // not a path
+		case flag.argument == "mq_user": // the only argument of a local connection that is not a path
 		case c.kind == "local" && len(prefix) == 0 || strings.Contains(flag.usage, "`FILE`"):
 			// The output may be saved in any directory.
 			if value, err = filepath.Abs(value); err != nil {
