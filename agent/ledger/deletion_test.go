@@ -63,6 +63,8 @@ func TestDeletionOutcomes(t *testing.T) {
 			}
 		}
 	}
+	_, err := l.QueueManagerOf(ctx, "ORDERS")
+	must(t, err)
 	p, err := l.Provenance(ctx, "ORDERS", "ORDERS")
 	if err != nil || len(p.Runs) != 10 {
 		t.Errorf("provenance: %+v, %v", p, err)

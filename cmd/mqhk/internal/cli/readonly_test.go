@@ -29,7 +29,8 @@ func TestReadOnlyCommandsChangeNothing(t *testing.T) {
 		{"plan", "--policy", "aggressive"}, {"plan", "--policy", "conservative", "--policy", "fast-startup"},
 		{"eligible", "ORDERS", "AMQA000003", "--policy", "conservative"}, {"target", "record"},
 		{"hold", "list"}, {"note", "list"}, {"history"}, {"history", "verify"}, {"status"},
-		{"archive", "list"}, {"archive", "verify"}, {"archive", "restore", "ORDERS", "--needed", "--dry-run"},
+		{"archive", "list"}, {"archive", "restore", "ORDERS", "--needed", "--dry-run"},
+		{"history", "deletions"}, {"configuration", "list", "ORDERS"}, {"target", "retire", "ORDERS"}, {"archive", "prune", "ORDERS"},
 		{"run", "--apply", "--transcript", "nonesuch.mqt"}, {"run", "--plan", "nonesuch.plan", "--apply"},
 	} {
 		var stdout, stderr bytes.Buffer
@@ -37,6 +38,14 @@ func TestReadOnlyCommandsChangeNothing(t *testing.T) {
 		if diff := cmp.Diff(before, snapshotAll()); diff != "" {
 			t.Fatalf("mqhk %s changed:\n%s", strings.Join(command, " "), diff)
 		}
+	}
+	// A verification records its result in the ledger, and changes nothing else.
+	mqhk(t, append(globalFlags, "archive", "verify")...)
+	after := snapshotAll()
+	database := filepath.Join(dirs["state"], "ledger", "ledger.db")
+	after[database] = before[database]
+	if diff := cmp.Diff(before, after); diff != "" {
+		t.Errorf("mqhk archive verify changed:\n%s", diff)
 	}
 	missingDir := filepath.Join(t.TempDir(), "none")
 	mqhk(t, "--config", dirs["config"], "--state", missingDir, "plan", "--fail-on", "never")
