@@ -206,3 +206,31 @@ func TestFloodOfRecordsHidesNoProbe(t *testing.T) {
 		t.Errorf("the probe of mqm is not among the %d new ones", len(newProbes))
 	}
 }
+
+// A process keeps its FDC file for as long as it runs, which can be months.
+func TestBurstInOldFile(t *testing.T) {
+	for _, days := range []int{10, 37, 307} {
+		for _, interval := range []time.Duration{30 * time.Minute, 1000 * day} {
+			for _, burstAge := range []time.Duration{time.Hour, 20 * time.Hour, 50 * time.Hour} {
+				var times []time.Time
+				for at := now.AddDate(0, 0, -days); at.Before(now); at = at.Add(interval) {
+					times = append(times, at)
+				}
+				times = append(times, slices.Repeat([]time.Time{now.Add(-burstAge)}, 500)...)
+				slices.SortFunc(times, time.Time.Compare)
+				var counter fdc.Counter
+				for _, at := range times {
+					counter.Add([]byte("| IBM MQ First Failure Symptom Report |"))
+					counter.Add(fmt.Appendf(nil, "| UTC Time :- %d.000000 |", at.Unix()))
+					counter.Add([]byte("| Probe Id :- AA000001 |"))
+				}
+				listed := fmt.Sprintln("AMQ1.0.FDC 9000", now.UTC().Format(time.RFC3339), "mqm:mqm -rw-r-----")
+				plan := planResponses(t, "", listed, fmt.Sprintln("AMQ1.0.FDC", fdc.FormatProbes(counter.End())))
+				got := slices.ContainsFunc(plan.Findings, func(f finding.Finding) bool { return f.Code == finding.FDCBurst })
+				if got != (burstAge < day) {
+					t.Errorf("%d days, a record every %v, a burst %v ago: reported %t", days, interval, burstAge, got)
+				}
+			}
+		}
+	}
+}

@@ -43,10 +43,11 @@ type occurrence struct {
 	fdc.Header
 	last    time.Time
 	records int
+	lastDay fdc.Period
 }
 
 func newOccurrence(f *file, probe fdc.Probe) *occurrence {
-	o := &occurrence{f, probe.Header, probe.Last, probe.Records}
+	o := &occurrence{f, probe.Header, probe.Last, probe.Records, probe.LastDay}
 	if o.Time.IsZero() || o.Time.After(f.modified) {
 		o.Time = f.modified
 	}
@@ -256,16 +257,26 @@ func (p *planner) reportProbe(d *directory, files []*occurrence) {
 	})
 }
 
-// recordsAfter assumes that the records between the first and the last are evenly spread.
+// recordsAfter counts the last day apart, because an average over the life of an old file would
+// hide a burst.
 func (d *directory) recordsAfter(o *occurrence, start time.Time) int {
-	switch {
-	case !d.happenedAfter(o.last, start):
-		return 0
-	case o.Time.After(start):
-		return o.records
+	earlier := fdc.Period{First: o.Time, Records: o.records - o.lastDay.Records}
+	if o.lastDay.Records == 0 {
+		return d.shareAfter(earlier, o.last, start)
 	}
-	share := o.last.Sub(start).Hours() / o.last.Sub(o.Time).Hours()
-	return int(math.Ceil(share * float64(o.records-1)))
+	return d.shareAfter(earlier, o.last.Add(-day), start) + d.shareAfter(o.lastDay, o.last, start)
+}
+
+// shareAfter assumes that the records of a period are evenly spread up to its end.
+func (d *directory) shareAfter(p fdc.Period, end, start time.Time) int {
+	switch {
+	case !d.happenedAfter(end, start):
+		return 0
+	case p.First.After(start):
+		return p.Records
+	}
+	share := end.Sub(start).Hours() / end.Sub(p.First).Hours()
+	return int(math.Ceil(share * float64(p.Records-1)))
 }
 
 // checkBurst takes the occurrences file by file, in order of appearance.

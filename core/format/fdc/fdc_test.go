@@ -60,7 +60,7 @@ func TestRecordAfterCutRecord(t *testing.T) {
 		text := record + strings.ReplaceAll(record[:n], "AB123", "CD456") + strings.Repeat("\x00", 20*n) + record
 		err := ReadLines(strings.NewReader(text), c.Add)
 		got := ParseProbes(FormatProbes(c.End()))
-		if err != nil || len(got) == 0 || got[0] != (Probe{whole, whole.Time, 2}) || len(got) != 2 && n > strings.Index(record, "Component") {
+		if err != nil || len(got) == 0 || got[0] != (Probe{whole, whole.Time, 2, Period{}}) || len(got) != 2 && n > strings.Index(record, "Component") {
 			t.Errorf("%d bytes: %+v, %v", n, got, err)
 		}
 	}
