@@ -106,7 +106,7 @@ linters:
             - {pkg: github.com/mqhk/mqhk/core/observe/multi, desc: use platform.Driver}
             - {pkg: github.com/mqhk/mqhk/core/observe/zos, desc: use platform.Driver}
         simulator:
-          files: ["$all", "!$test", "!${config-path}/core/sim/**", "!${config-path}/agent/connect/sim/**", "!${config-path}/cmd/mqhk/internal/**", "!${config-path}/internal/**"]
+          files: ["$all", "!$test", "!${config-path}/core/sim/**", "!${config-path}/agent/connect/sim/**", "!${config-path}/cmd/mqhk/internal/**", "!${config-path}/tests/**", "!${config-path}/internal/**"]
           deny:
             - {pkg: github.com/mqhk/mqhk/core/sim, desc: reach the simulator through agent/connect/sim}
         grpc:
@@ -116,7 +116,7 @@ linters:
             - {pkg: google.golang.org/protobuf, desc: only for the plugin protocol}
             - {pkg: github.com/hashicorp/go-plugin, desc: only for the plugin protocol}
         hcl:
-          files: ["$all", "!${config-path}/policies/**", "!${config-path}/cmd/mqhk/internal/cli/**"]
+          files: ["$all", "!${config-path}/policies/**", "!${config-path}/tests/**", "!${config-path}/cmd/mqhk/internal/cli/**"]
           deny:
             - {pkg: github.com/hashicorp/hcl, desc: only for policies and the CLI}
             - {pkg: github.com/zclconf/go-cty, desc: only for policies and the CLI}
@@ -160,7 +160,7 @@ linters:
             - {pkg: github.com/minio/minio-go, desc: only for agent/store/s3store}
             - {pkg: filippo.io/age, desc: only for agent/store}
         test-only:
-          files: ["!$test", "!${config-path}/internal/testutil/**", "!**/fixture/**", "!**/builtintest/**"]
+          files: ["!$test", "!${config-path}/internal/testutil/**", "!**/fixture/**", "!**/builtintest/**", "!${config-path}/tests/**"]
           deny:
             - {pkg: github.com/mqhk/mqhk/internal/testutil, desc: only for tests}
             - {pkg: pgregory.net/rapid, desc: only for tests}
@@ -255,9 +255,9 @@ linters:
     presets:
       - std-error-handling # Close, Flush, Fprint and similar
     rules:
-      - path: _test\.go
+      - path: _test\.go|^tests/
         linters: [funlen, unparam, noctx, contextcheck, gocritic, errcheck, misspell]
-      - path: _test\.go
+      - path: _test\.go|^tests/
         linters: [revive]
         text: "exported|unused-parameter"
       - path: core/sim/zos/db2_messages\.go # a simulated put or get cannot be canceled

@@ -8,7 +8,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// Package alarmtest checks the remedies of the whole catalog.
+// tests/alarms checks the remedies of the whole catalog.
 func TestCompleteRemedy(t *testing.T) {
 	for _, test := range []struct {
 		platform    mq.Platform

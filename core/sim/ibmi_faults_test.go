@@ -209,7 +209,7 @@ func TestIBMiFaults(t *testing.T) {
 		}}},
 	}
 	for _, kind := range sim.Faults(mq.IBMi) {
-		// cmd/mqhk/internal/cli/sitetest rolls backups forward.
+		// tests/safety/sequences rolls backups forward.
 		if len(cases[kind.Name]) == 0 && kind.Name != "backup" && kind.Name != "restore" {
 			t.Errorf("fault %s has no test", kind.Name)
 		}

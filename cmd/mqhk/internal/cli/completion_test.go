@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"strings"
 	"testing"
 )
 
@@ -9,9 +10,9 @@ import (
 func TestCompleteFormats(t *testing.T) {
 	root := newTestApp().rootCommand()
 	for command, want := range map[string]int{"plan": 5, "run": 5, "history": 5, "status": 2, "history verify": 2, "hold list": 2} {
-		cmd, problem := findCommand(root, command)
-		if problem != "" {
-			t.Fatal(command, problem)
+		cmd, _, err := root.Find(strings.Fields(command))
+		if err != nil {
+			t.Fatal(err)
 		}
 		if offered, _ := completeFormats(cmd, nil, ""); len(offered) != want {
 			t.Errorf("formats offered for %s: %v, want %d formats", command, offered, want)

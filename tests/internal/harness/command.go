@@ -1,0 +1,204 @@
+package harness
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/cmd/mqhk/mqhktest"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
+)
+
+// The exit codes in docs/reference/cli.md.
+const (
+	ExitFailed      = 1
+	ExitActions     = 2
+	ExitCritical    = 3
+	ExitUsage       = 4
+	ExitPlugin      = 5
+	ExitInterrupted = 130
+)
+
+// Execute runs a command line in the test's process, and returns its exit code.
+func Execute(args []string, stdout, stderr io.Writer) int {
+	return mqhktest.Execute(args, nil, stdout, stderr)
+}
+
+// Run runs a command line and returns its output. It fails the test if the command
+// fails.
+func Run(t *testing.T, args ...string) string {
+	t.Helper()
+	var stdout, stderr bytes.Buffer
+	if status := Execute(args, &stdout, &stderr); status != 0 {
+		t.Fatalf("mqhk %s: exit %d: %s", strings.Join(args, " "), status, stderr.String())
+	}
+	return stdout.String()
+}
+
+// PlanJSON runs "mqhk plan" and returns its JSON report without the "run" section, which
+// holds IDs and times that differ between runs.
+func PlanJSON(t *testing.T, args ...string) map[string]any {
+	t.Helper()
+	return RunJSONReport(t, append([]string{"plan", "--format", "json", "--fail-on", "never"}, args...))
+}
+
+// RunJSONReport runs a command line that prints a JSON report, and returns the report
+// without its "run" section.
+func RunJSONReport(t *testing.T, args []string) map[string]any {
+	t.Helper()
+	out := Run(t, args...)
+	var record map[string]any
+	if err := json.Unmarshal([]byte(out), &record); err != nil {
+		t.Fatal(err)
+	}
+	delete(record, "run")
+	return record
+}
+
+// SnapshotDir returns the modification time and content of every file under dir, except
+// the lock file.
+func SnapshotDir(t *testing.T, dir string) map[string]string {
+	t.Helper()
+	all := map[string]string{}
+	err := filepath.WalkDir(dir, func(path string, entry os.DirEntry, err error) error {
+		if err != nil || entry.IsDir() || entry.Name() == "lock" {
+			return err
+		}
+		content, err := os.ReadFile(path)
+		if err != nil {
+			return err
+		}
+		info, err := entry.Info()
+		all[path] = fmt.Sprint(info.ModTime(), len(content), crc32.ChecksumIEEE(content))
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return all
+}
+
+// PlanJSONWith is like PlanJSON with global flags before the command.
+func PlanJSONWith(t *testing.T, globalFlags []string, args ...string) map[string]any {
+	t.Helper()
+	return RunJSONReport(t, append(globalFlags, append([]string{"plan", "--format", "json", "--fail-on", "never"}, args...)...))
+}
+
+// NewSiteWithHistory creates a configuration, a state directory, a store ("vault") and
+// an estate (simulated systems), all of which have been in use: an apply has saved and
+// deleted journal receivers, time has passed, a receiver was restored, and an operator
+// has added a hold and a note. It returns the global flags that select these directories,
+// and the directories by name.
+func NewSiteWithHistory(t *testing.T) (globalFlags []string, dirs map[string]string) {
+	t.Helper()
+	dir := t.TempDir()
+	dirs = map[string]string{}
+	for _, name := range []string{"config", "state", "vault", "estate"} {
+		dirs[name] = filepath.Join(dir, name)
+	}
+	config := `queue_manager "ORDERS" {
+  platform = "ibmi"
+  connection "sim" {
+    estate = "../estate"
+  }
+}
+
+store "vault" {
+  kind            = "directory"
+  path            = "../vault"
+  library         = "QGPL"
+  compress        = true
+  same_filesystem = true
+}
+`
+	err := os.Mkdir(dirs["config"], 0o700)
+	if err = errors.Join(err, os.WriteFile(filepath.Join(dirs["config"], "site.hcl"), []byte(config), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	globalFlags = []string{"--config", dirs["config"], "--state", dirs["state"]}
+	run := func(command ...string) { Run(t, append(globalFlags, command...)...) }
+	sim := func(command ...string) {
+		Run(t, append([]string{"sim", "--estate", dirs["estate"]}, command...)...)
+	}
+	testrun.Fixture(t, "fixture with history", dir, func() {
+		sim("init", "ORDERS", "--zone", "Europe/Berlin", "--threshold", "512KiB", "--no-sync")
+		sim("workload", "ORDERS", "office", "--seed", "5")
+		sim("advance", "10h")
+		run("run", "--policy", "fast-startup")
+		run("run", "--policy", "fast-startup", "--apply")
+		sim("advance", "10h")
+		run("note", "saved", "ORDERS", "--segment", "QMORDERS/AMQA000000", "BRMS")
+		run("archive", "restore", "ORDERS", "AMQA000002")
+		run("hold", "ORDERS", "--segment", "QMORDERS/AMQA000020", "--until", "3d", "--reason", "case 4711")
+	})
+	return globalFlags, dirs
+}
+
+func WriteFile(tb testing.TB, path, content string) {
+	tb.Helper()
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		tb.Fatal(err)
+	}
+	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
+		tb.Fatal(err)
+	}
+}
+
+// Timed returns how long f takes.
+func Timed(f func()) time.Duration {
+	start := time.Now()
+	f()
+	return time.Since(start)
+}
+
+// NoImages turns media images off in a policy that extends a bundled one, for tests that
+// need an old media recovery point.
+const NoImages = `
+  task "journal" "receivers" {
+    config { record_images = false }
+  }
+  task "archive" "extents" {
+    config { record_images = false }
+  }
+`
+
+// WithoutImages returns a policy in mode apply that replaces a bundled one and records no media images.
+func WithoutImages(bundled string) string {
+	return fmt.Sprintf("policy %[1]q {\n  extends = %[1]q\n  mode = \"apply\"%s}\n", bundled, NoImages)
+}
+
+// RecordScheduledRun records that an agent has completed a run.
+func RecordScheduledRun(ctx context.Context, l *ledger.Ledger, r ledger.ScheduledRun) error {
+	r.Holder, r.TTL = "test", time.Minute
+	lease, err := l.Claim(ctx, r)
+	if err != nil {
+		return err
+	}
+	return lease.Release(ctx, run.Planned)
+}
+
+// IsObservedTime reports whether p is the observation time of a target.
+func IsObservedTime(p cmp.Path) bool {
+	key, ok := p.Last().(cmp.MapIndex)
+	return ok && key.Key().String() == "observed"
+}
+
+// WithoutFileTasks makes a comparison of JSON reports ignore the tasks that do not run on a transcript.
+var WithoutFileTasks = cmpopts.IgnoreSliceElements(func(element any) bool {
+	task, _ := element.(map[string]any)
+	return task["plugin"] == "diagnostics" || task["plugin"] == "configbackup"
+})

@@ -1,0 +1,40 @@
+package harness
+
+import (
+	"archive/tar"
+	"bytes"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/rogpeppe/go-internal/testscript"
+
+	"github.com/mqhk/mqhk/agent/store"
+)
+
+// cmdForge implements the script command "forge PATTERN", which replaces the copy whose manifest
+// matches with a plain one of the same size, as 0.1.0 would have written it.
+func cmdForge(ts *testscript.TestScript, _ bool, args []string) {
+	paths, _ := filepath.Glob(ts.MkAbs(args[0]) + ".json")
+	if len(paths) != 1 {
+		ts.Fatalf("%d manifests match", len(paths))
+	}
+	var file struct{ Manifest store.Manifest }
+	ts.Check(json.Unmarshal([]byte(ts.ReadFile(paths[0])), &file))
+	m := file.Manifest
+	var header bytes.Buffer // makes it a valid document too
+	ts.Check(tar.NewWriter(&header).WriteHeader(&tar.Header{Name: "FORGED"}))
+	content := make([]byte, m.Bytes)
+	copy(content, header.Bytes())
+	m.SHA256, m.StoredBytes = fmt.Sprintf("%x", sha256.Sum256(content)), m.Bytes
+	m.Encoding, m.FrameBytes = store.Uncompressed, 0
+	m.Recipients = nil
+	m.ContentID = "FORGED"
+	raw, err := json.Marshal(m)
+	ts.Check(err)
+	ts.Check(os.WriteFile(strings.TrimSuffix(paths[0], "json")+"FORGED."+string(m.Form), content, 0o600))
+	ts.Check(os.WriteFile(paths[0], fmt.Appendf(nil, `{"schema":%q,"manifest":%s,"sha256":"%x"}`, store.Schema, raw, sha256.Sum256(raw)), 0o600))
+}

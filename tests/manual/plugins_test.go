@@ -1,0 +1,62 @@
+package manual
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/mqhk/mqhk/internal/lazyregexp"
+	"github.com/mqhk/mqhk/tests/internal/harness"
+)
+
+// goBlock matches a Markdown code block of Go declarations.
+var goBlock = lazyregexp.New("(?ms)^```go\n(.*?)^```$")
+
+// The commands of docs/plugins.md lead from an empty directory to a plugin that plans on
+// the simulator. The generated code and the page's Go example
+// pass gofmt and go vet. GOPROXY=off checks that the plugin needs no module that mqhk does
+// not need. See pageRunner.
+func TestPluginsPage(t *testing.T) {
+	runner := newPageRunner(t, "plugins.md")
+	// Linking without debug information is faster.
+	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -ldflags=-w")
+	t.Setenv("GOPROXY", "off")
+	checkout, err := filepath.Abs("../..")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("CHECKOUT", checkout)
+	// Adapt the commands of the page to the test. Each command runs in a new shell, where
+	// "cd" would have no lasting effect, so it changes runner.dir and is replaced by a
+	// no-op.
+	runner.rewrite = func(text string) string {
+		if dir, ok := strings.CutPrefix(text, "cd "); ok {
+			runner.dir = filepath.Join(runner.dir, strings.TrimSpace(dir))
+			return "true"
+		}
+		if harness.BuiltWithTrimpath() {
+			return strings.Replace(text, "mqhk plugin new", `mqhk plugin new --replace "$CHECKOUT"`, 1)
+		}
+		return text
+	}
+	const minCommands = 15 // finding fewer would mean that the page was not parsed correctly
+	runner.runAll(minCommands)
+
+	example := goBlock.FindStringSubmatch(runner.page)
+	if example == nil {
+		t.Fatal("the page has no Go example")
+	}
+	const header = "package main\n\nimport (\n\t\"github.com/mqhk/mqhk/core/mq\"\n\t\"github.com/mqhk/mqhk/plugins/sdk\"\n)\n\n"
+	if err := os.WriteFile(filepath.Join(runner.dir, "example.go"), []byte(header+example[1]), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for name, args := range map[string][]string{"gofmt": {"gofmt", "-l", "."}, "vet": {"go", "vet", "./..."}} {
+		cmd := exec.Command(args[0], args[1:]...)
+		cmd.Dir = runner.dir
+		if out, err := cmd.CombinedOutput(); err != nil || len(out) > 0 {
+			t.Errorf("%s: %v\n%s", name, err, out)
+		}
+	}
+}

@@ -1,0 +1,119 @@
+package manual
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
+	"github.com/mqhk/mqhk/tests/internal/harness"
+)
+
+// The tests named TestReference... generate the pages in docs/reference.
+
+const updateReference = "go test ./tests/manual -run TestReference -update"
+
+// checkReferencePage compares a page in docs/reference with the title and body generated
+// from source. With -update it rewrites the page.
+func checkReferencePage(t *testing.T, name, title, source, body string) {
+	t.Helper()
+	want := fmt.Sprintf("# %s\n\n<!-- Generated from %s. Do not edit; run: %s -->\n\n%s", title, source, updateReference, body)
+	if *harness.Update {
+		if err := os.WriteFile(filepath.Join("..", "..", "docs", "reference", name), []byte(want), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if diff := cmp.Diff(readRepositoryFile(t, "docs/reference/"+name), want); diff != "" {
+		t.Errorf("docs/reference/%s is out of date; run %s:\n%s", name, updateReference, diff)
+	}
+}
+
+var (
+	markdownEscaper = strings.NewReplacer(`\`, `\\`, "*", `\*`, "<", `\<`, "|", `\|`, "$", `\$`, "~", `\~`)
+	codeOrText      = lazyregexp.New("`[^`]*`|[^`]+|`")
+)
+
+// markdownText converts plain text to Markdown. It keeps inline code, and turns a page of
+// the manual into a link.
+func markdownText(text string) string {
+	return codeOrText.ReplaceAllStringFunc(text, func(part string) string {
+		if strings.HasPrefix(part, "`") {
+			return strings.ReplaceAll(part, "|", `\|`)
+		}
+		return pageMention.ReplaceAllStringFunc(markdownEscaper.Replace(part), func(page string) string {
+			return fmt.Sprintf("[%s](../%s)", page, strings.TrimPrefix(page, "docs/"))
+		})
+	})
+}
+
+// writeTableHeader starts a Markdown table.
+func writeTableHeader(w io.Writer, columns ...string) {
+	fmt.Fprintln(w)
+	writeTableRow(w, columns...)
+	fmt.Fprintf(w, "|%s\n", strings.Repeat(" --- |", len(columns)))
+}
+
+func writeTableRow(w io.Writer, cells ...string) {
+	fmt.Fprintf(w, "| %s |\n", strings.Join(cells, " | "))
+}
+
+func upperFirst(text string) string { return strings.ToUpper(text[:1]) + text[1:] }
+
+// sentence returns text on one line, with a capital letter and a full stop.
+func sentence(text string) string {
+	return strings.TrimSuffix(upperFirst(strings.Join(strings.Fields(text), " ")), ".") + "."
+}
+
+const findingsIntroduction = `A finding is a problem or an observation in a report. It has a severity, a code and a message.
+Alerts and scripts can match on the code. [CHANGELOG.md](../../CHANGELOG.md) lists any code that changes.
+
+| Severity | Effect on a run |
+| --- | --- |
+| critical | MQ has stopped working or soon will, a recovery would fail, or housekeeping cannot proceed. The exit code is 3. |
+| warning | Act within days. The exit code is 3 only with ` + "`--fail-on warning`" + `. |
+| info | No action is needed. |
+
+Severity does not decide whether deletion is blocked. This page gives the default of both for each code; a report may show another.
+A report has the real names in place of QM and NAME. A third-party plugin documents its own codes.
+`
+
+func TestReferenceFindings(t *testing.T) {
+	var page strings.Builder
+	page.WriteString(findingsIntroduction)
+	for _, severity := range []finding.Severity{finding.Critical, finding.Warning, finding.Info} {
+		var links []string
+		for _, entry := range finding.Catalog() {
+			if entry.Severity == severity {
+				links = append(links, fmt.Sprintf("[%s](#%[1]s)", entry.Code))
+			}
+		}
+		slices.Sort(links)
+		fmt.Fprintf(&page, "\n**%s:**\n%s\n", upperFirst(severity.String()), strings.Join(links, ",\n"))
+	}
+	for _, entry := range finding.Catalog() {
+		effect := upperFirst(entry.Severity.String())
+		if entry.BlocksDeletion {
+			effect += "; blocks deletion"
+		}
+		fmt.Fprintf(&page, "\n## %s\n\n**%s.** %s\n\n%s\n", entry.Code, effect, markdownText(entry.Meaning), markdownText(exampleRemedy(entry.Remedy, "")))
+		advice := map[mq.Platform]string{mq.IBMi: entry.IBMi, mq.Multiplatforms: entry.Multiplatforms, mq.ZOS: entry.ZOS}
+		for _, platform := range []mq.Platform{mq.IBMi, mq.Multiplatforms, mq.ZOS} {
+			if advice[platform] != "" {
+				fmt.Fprintf(&page, "\n- %s: %s\n", platform.DisplayName(), markdownText(exampleRemedy(advice[platform], platform)))
+			}
+		}
+	}
+	checkReferencePage(t, "findings.md", "Findings", "the catalog in core/finding", page.String())
+}
+
+func exampleRemedy(remedy string, platform mq.Platform) string {
+	return finding.ExpandRemedy(remedy, mq.Target{Name: "QM", Platform: platform}, "NAME")
+}

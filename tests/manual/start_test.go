@@ -1,0 +1,152 @@
+package manual
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/mqhk/mqhk/internal/lazyregexp"
+	"github.com/mqhk/mqhk/internal/testutil/fakemq"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
+)
+
+// These tests run the commands of docs/tutorial.md, docs/going-live.md and
+// docs/operating.md; see pageRunner.
+
+// Besides running the tutorial, the test checks what its text says about the output.
+func TestTutorialPage(t *testing.T) {
+	testrun.Integration(t)
+	runner := newPageRunner(t, "tutorial.md")
+	runner.beforeCommand = map[string]func(){
+		"mqhk plan": func() { checkExample(t, "tutorial.md", runner.run("mqhk plan --fail-on warning")) },
+		"mqhk run": func() {
+			runner.match("mqhk plan --target PAYMENTS", `restart +S0000008.LOG.*\nmedia +S0000007.LOG(?s:.*)S0000006.LOG +7 .* delete`)
+		},
+		"mqhk status --target PAYMENTS": func() {
+			runner.run("mqhk status --target PAYMENTS --max-age 26h --fail-on warning")
+			runner.match("mqhk history", `^RUN .*\n((.* apply +done .*\n){2}.* done .*/extents: .* [1-9]\d* deleted.*\n){3}.* 7 of 7 deleted, 28 other files deleted.*\n.* plan .*\n$`)
+		},
+		"rm -r mqhk.d estate plan.html": func() {
+			runner.match("mqhk sim mqsc PAYMENTS 'DISPLAY QLOCAL(ARCHIVE) CURDEPTH'", `CURDEPTH\(4\d\d\)`)
+		},
+	}
+	runner.runSteps()
+	if files, err := os.ReadDir(runner.dir); err != nil || len(files) > 0 {
+		t.Errorf("the tutorial left the files %v (%v)", files, err)
+	}
+}
+
+// match runs a command and fails the test unless its output matches pattern.
+func (r *pageRunner) match(command, pattern string) {
+	r.t.Helper()
+	if out := r.run(command); !regexp.MustCompile(pattern).MatchString(out) {
+		r.t.Errorf("the output of %s does not match %s:\n%s", command, pattern, out)
+	}
+}
+
+// newSiteRunner returns a runner on a fake host with the queue manager QM1, whose extents
+// 100 to 107 are eligible for deletion. The pages' absolute paths are moved into the test's
+// directory, and commands get the flags of the pages' shell alias.
+func newSiteRunner(t *testing.T, page string) (runner *pageRunner, host *fakemq.Host) {
+	t.Helper()
+	runner = newPageRunner(t, page)
+	host = runner.useFakeHost()
+	if _, err := host.Create(fakemq.Manager{Name: "QM1", First: 100, Current: 120, Restart: 112, Media: 108, Bytes: 16384}); err != nil {
+		t.Fatal(err)
+	}
+	runner.run("mkdir -p -m 700 etc/mqhk var/lib/mqhk backup")
+	const alias = "mqhk --config etc/mqhk --state var/lib/mqhk "
+	paths := strings.NewReplacer("/usr/bin/", "", " /etc/", " etc/", " /var/", " var/", " /backup/", " backup/",
+		"hold lift 40", "hold lift "+firstID(alias+"hold list"))
+	forHost := runner.rewrite
+	runner.rewrite = func(text string) string {
+		text = forHost(text)
+		if args, ok := strings.CutPrefix(text, "mqhk "); ok {
+			text = alias + args
+		}
+		return paths.Replace(text)
+	}
+	return runner, host
+}
+
+var (
+	// crontabBlock matches a code block with one crontab entry. Group 1 is its command.
+	crontabBlock = lazyregexp.New("(?m)^```cron\n(?:\\S+ ){5}(.*)$")
+	// unitCommand matches the command of a systemd unit.
+	unitCommand = lazyregexp.New(`(?m)^ExecStart=(.*)$`)
+)
+
+func TestGoingLivePage(t *testing.T) {
+	testrun.Integration(t)
+	runner, host := newSiteRunner(t, "going-live.md")
+	runner.page = crontabBlock.ReplaceAllString(runner.page, "```sh\n$1")
+	const monitor = "mqhk status --max-age 26h --fail-on warning"
+	checkOldest := func(want string) { runner.match("ls '"+host.Root+"/log/QM1/active'", "^"+want) }
+	runner.beforeCommand = map[string]func(){
+		"mqhk run --plan tonight.plan --apply": func() { checkOldest("S0000100") },
+		"mqhk policy show nightly": func() {
+			checkOldest("S0000108")
+			runner.run("mqhk run --plan tonight.plan --apply # exit 1: already")
+		},
+		monitor: func() {
+			// A warning raises the alert until a run no longer reports it.
+			runner.run(monitor + " # exit 3: log-filling")
+			if err := host.Change("QM1", func(m *fakemq.Manager) { m.Restart = 120 }); err != nil {
+				t.Fatal(err)
+			}
+			runner.run("mqhk run")
+		},
+		"mqhk hold lift 40": func() {
+			if err := host.Change("QM1", func(m *fakemq.Manager) { m.Media = 112 }); err != nil {
+				t.Fatal(err)
+			}
+			runner.run("mqhk run --apply")
+			checkOldest("S0000108")
+		},
+	}
+	runner.runSteps()
+	runner.run("mqhk run --apply")
+	checkOldest("S0000112")
+
+	// The unit's command starts an agent in mode apply, without warnings. SIGTERM stops it.
+	unit, err := os.ReadFile("../../deploy/systemd/mqhk.service")
+	if err != nil {
+		t.Fatal(err)
+	}
+	agent := unitCommand.FindStringSubmatch(string(unit))[1]
+	self, err := os.Executable() // a signal needs a real process
+	if err != nil {
+		t.Fatal(err)
+	}
+	runner.run("'" + self + "'" + strings.TrimPrefix(agent, "/usr/bin/mqhk") + " 2> agent.log & until grep -qs 'agent started' agent.log || ! kill -0 $!; do sleep 0.1; done; " +
+		"kill $! && wait $! && grep 'task=extents.*mode=apply' agent.log")
+	runner.run("! grep WRN agent.log")
+}
+
+// The page's commands run on a site that has moved extents to a store. Its ledger is
+// damaged before the steps that recover it.
+func TestOperatingPage(t *testing.T) {
+	testrun.Integration(t)
+	runner, host := newSiteRunner(t, "operating.md")
+	runner.run("mqhk init")
+	runner.writeStepFile("etc/mqhk/policy.hcl", strings.Replace(emergencyConfig, "conservative", "fast-startup", 1))
+	runner.run("mqhk run")
+	runner.run("mqhk run --apply")
+	needed := filepath.Join(host.Root, "log", "QM1", "active", "S0000108.LOG")
+	runner.beforeCommand = map[string]func(){
+		"mv /var/lib/mqhk/ledger /var/lib/mqhk/ledger.damaged": func() {
+			// This run archives more extents, so the backup of the ledger is out of date.
+			if err := host.Change("QM1", func(m *fakemq.Manager) { m.Restart = 115 }); err != nil {
+				t.Fatal(err)
+			}
+			runner.run("mqhk run --apply")
+			runner.writeStepFile("var/lib/mqhk/ledger/ledger.db", "not a database")
+			runner.run("mqhk history verify # exit 1: ledger")
+		},
+		"mqhk archive restore QM1 --needed": func() { runner.run("test ! -e '" + needed + "'") },
+	}
+	runner.runSteps()
+	runner.match("mqhk plan --policy conservative", `(?m)^QM1 .* yes$`)
+}

@@ -1,0 +1,276 @@
+package platforms
+
+import (
+	"archive/zip"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"golang.org/x/sys/unix"
+
+	"github.com/mqhk/mqhk/internal/testutil/sshtest"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
+	"github.com/mqhk/mqhk/tests/internal/harness"
+)
+
+// selftestHost has the simulator's commands in bin, the queue manager PAYROLL, and FDC and
+// trace files that a bundled policy would delete.
+type selftestHost struct {
+	*testing.T
+	dir, bin, data string
+	before         map[string]string
+}
+
+func newSelftestHost(t *testing.T) *selftestHost {
+	testrun.Integration(t)
+	t.Parallel()
+	dir := t.TempDir()
+	h := &selftestHost{T: t, dir: dir, bin: dir + "/bin", data: dir + "/estate/systems/SYS1/var/mqm"}
+	sim := func(args ...string) { harness.Run(t, append([]string{"sim", "--estate", dir + "/estate"}, args...)...) }
+	sim("init", "PAYROLL", "--platform", "multiplatforms", "--pages", "64", "--no-sync")
+	sim("fault", "PAYROLL", "old-diagnostics")
+	sim("control", "--", "endmqm", "-i", "PAYROLL") // or the simulator itself would write its files
+	sim("commands", h.bin, "--program", harness.Program(t))
+	sim("commands", dir+"/real", "--program", harness.Program(t))
+	h.check(os.Mkdir(dir+"/tmp", 0o700))
+	h.replace("id", `test $# = 0 || exec /usr/bin/id "$@"; echo "$(/usr/bin/id | cut -d' ' -f1-3),1414(mqm)"`)
+	h.before = h.files()
+	return h
+}
+
+func (h *selftestHost) check(err error) {
+	if h.Helper(); err != nil {
+		h.Fatal(err)
+	}
+}
+
+func (h *selftestHost) files() map[string]string {
+	files := harness.SnapshotDir(h.T, h.data)
+	ini, err := os.ReadFile(h.data + "/mqs.ini")
+	h.check(err)
+	files[h.data+"/mqs.ini"] = string(ini) // its time changes
+	return files
+}
+
+// replace replaces a command with a script, in which $qm is the last argument.
+func (h *selftestHost) replace(name, script string) {
+	head := fmt.Sprintf("#!/bin/sh\ncd '%s'; data='%s'; for qm; do :; done\n", h.dir, h.data)
+	// A process that is forked meanwhile would keep the file open, and make it busy.
+	write := exec.Command("sh", "-c", `cat >"$0" && chmod +x "$0"`, filepath.Join(h.bin, name))
+	write.Stdin = strings.NewReader(head + script + "\n")
+	h.check(write.Run())
+}
+
+const fastStartupScenario, circularScenario = "2", "4"
+
+// only saves time: the queue managers of the other scenarios cannot be created.
+func (h *selftestHost) only(scenario string) {
+	h.replace("crtmqm", `case $qm in *`+scenario+`) exec real/crtmqm "$@";; esac; exit 71`)
+}
+
+func (h *selftestHost) command(args ...string) *exec.Cmd {
+	self, err := os.Executable()
+	h.check(err)
+	cmd := exec.Command(self, append([]string{"selftest", "-o", "bundle.zip"}, args...)...)
+	cmd.Dir, cmd.Env = h.dir, append(os.Environ(), harness.EnvTestBuild+"=1", "TMPDIR="+h.dir+"/tmp", "PATH="+h.bin+":"+os.Getenv("PATH"))
+	return cmd
+}
+
+func (h *selftestHost) expect(cmd *exec.Cmd, status int, patterns ...string) {
+	h.Helper()
+	var out strings.Builder
+	if cmd.Stderr = &out; cmd.Stdout == nil {
+		cmd.Stdout = &out
+	}
+	if err := cmd.Run(); cmd.ProcessState.ExitCode() != status {
+		h.Fatalf("got %v, want exit status %d:\n%s", err, status, &out)
+	}
+	for _, pattern := range patterns {
+		if !regexp.MustCompile("(?m)" + pattern).MatchString(out.String()) {
+			h.Fatalf("no match for %s:\n%s", pattern, &out)
+		}
+	}
+}
+
+func (h *selftestHost) expectUnchanged() {
+	h.Helper()
+	if diff := cmp.Diff(h.before, h.files()); diff != "" {
+		h.Errorf("the host's files changed:\n%s", diff)
+	}
+	if left, _ := os.ReadDir(h.dir + "/tmp"); len(left) > 0 {
+		h.Errorf("temporary files are left: %v", left)
+	}
+}
+
+// The scripts add what IBM MQ has and the simulator lacks.
+func TestSelftestOnThisHost(t *testing.T) {
+	h := newSelftestHost(t)
+	const queue = `q=$data/qmgrs/$qm/queues/SELFTEST; ` // a file instead of a directory
+	h.replace("endmqm", queue+`real/endmqm "$@" && mv $q/q file && rmdir $q && mv file $q`)
+	h.replace("strmqm", queue+`test -f $q && mv $q file && mkdir $q && mv file $q/q; exec real/strmqm "$@"`)
+	h.replace("amqsget", `touch open; echo 'DEFINE QLOCAL(AMQ.1)' | real/runmqsc $qm; while test -f open; do sleep 0.1; done`)
+	h.replace("rcdmqimg", `real/rcdmqimg "$@" || exit; test -f open || exit 0; rm open; exit 135`)
+	h.replace("runmqsc", `sed 's/DEFINE AUTHINFO.*LDAPPWD/ALTER QMGR SSLCRYP/' | real/runmqsc "$@"`)
+	h.expect(h.command("--yes"), 0, `images-temporary: .* exits with 135`, `^55 ok, 0 failed, 1 skipped`)
+	h.expectUnchanged()
+
+	bundle, err := zip.OpenReader(h.dir + "/bundle.zip")
+	h.check(err)
+	defer bundle.Close()
+	var all strings.Builder
+	for _, file := range bundle.File {
+		content, err := fs.ReadFile(bundle, file.Name)
+		h.check(err)
+		fmt.Fprintf(&all, "%s\n%s", file.Name, content)
+	}
+	for _, want := range []string{"$ crtmqm -lln", "$ amqsput", "$ dltmqm", "SET LOG ARCHIVED(S0000000.LOG)\nend\n[stdout]", "$ rcdmqimg", "conservative/put", "AMQ6767", "archive.mqt"} {
+		if !strings.Contains(all.String(), want) {
+			t.Errorf("the bundle lacks %q", want)
+		}
+	}
+	if private := regexp.MustCompile(`.*(PAYROLL|` + t.Name() + `).*`).FindString(all.String()); private != "" {
+		t.Errorf("the bundle has %q", private)
+	}
+}
+
+func TestSelftestOverSSH(t *testing.T) {
+	h := newSelftestHost(t)
+	s := sshtest.Start(t, sshtest.Options{Path: h.bin})
+	cmd := h.command("ssh://"+s.User+"@"+s.Addr(), "--key-file", s.KeyFile, "--known-hosts", s.KnownHosts, "--yes")
+	cmd.Env = append(cmd.Env, "PATH=")
+	h.expectRemote(cmd)
+}
+
+func TestSelftestInContainer(t *testing.T) {
+	testrun.NightlyOnly(t, "it repeats a scenario")
+	h := newSelftestHost(t)
+	h.check(os.Mkdir(h.dir+"/tools", 0o700))
+	h.replace("../tools/docker", `echo "No such container: $3" >&2; exit 1`)
+	h.replace("../tools/podman", `test "$1 $2 $3" = 'exec -i box' || exit 125; shift 3; PATH=$PWD/bin:$PATH exec "$@"`)
+	command := func(name string) *exec.Cmd {
+		cmd := h.command("--container", name, "--yes")
+		cmd.Env = append(cmd.Env, "PATH="+h.dir+"/tools:"+os.Getenv("PATH"))
+		return cmd
+	}
+	h.expect(command("other"), 1, `docker: No such container: other; podman: exit status 125`)
+	h.expectRemote(command("box"))
+}
+
+// expectRemote runs all scenarios at night, and otherwise only the one with a restore.
+func (h *selftestHost) expectRemote(cmd *exec.Cmd) {
+	if testrun.Nightly() {
+		h.expect(cmd, 0, `^53 ok, 0 failed, 3 skipped`)
+	} else {
+		h.only(fastStartupScenario)
+		h.expect(cmd, 1, `^ok +fast-startup/restart`, `, 3 failed`)
+	}
+	h.expectUnchanged()
+}
+
+func TestSelftestCleansUpAfterSignal(t *testing.T) {
+	for signal, during := range map[string]string{"INT": "crtmqm", "TERM": "strmqm", "HUP": "dspmqinf"} {
+		t.Run(signal, func(t *testing.T) {
+			h := newSelftestHost(t)
+			for _, name := range []string{during, "endmqm"} { // the second signal arrives during the cleanup
+				h.replace(name, "kill -"+signal+" $PPID; exec real/"+name+` "$@"`)
+			}
+			h.expect(h.command("--yes"), harness.ExitInterrupted, `^ok +conservative/remove`, `results are in bundle.zip`)
+			h.expectUnchanged()
+		})
+	}
+}
+
+func TestSelftestWithClosedOutput(t *testing.T) {
+	h := newSelftestHost(t)
+	h.only(circularScenario)
+	h.replace("runmqsc", "exit 20")
+	reader, writer, err := os.Pipe()
+	h.check(err)
+	defer writer.Close()
+	reader.Close()
+	cmd := h.command("--yes")
+	cmd.Stdout = writer
+	h.expect(cmd, 1)
+	h.expectUnchanged()
+}
+
+func TestSelftestKeepsAnotherQueueManagerOfItsName(t *testing.T) {
+	h := newSelftestHost(t)
+	h.replace("crtmqm", `real/crtmqm -lf 64 $qm >/dev/null; exec real/crtmqm "$@"`)
+	h.expect(h.command("--yes"), 1, `conservative/create: .*exit code 8`)
+	if kept, _ := filepath.Glob(h.data + "/qmgrs/MQHK_*"); len(kept) != 4 {
+		t.Errorf("only %v are left", kept)
+	}
+}
+
+func TestSelftestPrintsManualCleanup(t *testing.T) {
+	h := newSelftestHost(t)
+	h.only(circularScenario)
+	h.replace("strmqm", "exit 71")
+	h.replace("dltmqm", "exit 71")
+	h.expect(h.command("--yes"), 1, `^mqhk: removing .* run "endmqm -p MQHK_\w+" and "dltmqm MQHK_\w+"`)
+}
+
+func TestSelftestLeavesDaemonsRunning(t *testing.T) {
+	testrun.NightlyOnly(t, "it repeats a scenario")
+	h := newSelftestHost(t)
+	h.only(circularScenario)
+	h.replace("strmqm", `mkfifo stop; timeout --foreground 120 cat stop & exec real/strmqm "$@"`)
+	h.replace("dltmqm", `timeout 60 sh -c ': >stop' && exec real/dltmqm "$@"`)
+	h.expect(h.command("--yes"), 1, `^ok +circular/create`, `^ok +circular/remove`)
+}
+
+func TestSelftestWithoutSamples(t *testing.T) {
+	testrun.NightlyOnly(t, "it repeats most of the self-test")
+	h := newSelftestHost(t)
+	h.check(os.Remove(h.bin + "/amqsput"))
+	h.expect(h.command("--yes"), 1, `^No recovery will be tested`, `^FAILED +sample programs`, `^ok +conservative/delete`, `^skipped conservative/damage: .*install MQ's sample programs`)
+	h.expectUnchanged()
+}
+
+func TestSelftestAsks(t *testing.T) {
+	h := newSelftestHost(t)
+	h.replace("crtmqm", "exit 71")
+	h.expect(h.command(), harness.ExitUsage, `create the queue managers MQHK_`, `not a terminal; add --yes`)
+
+	keyboard, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
+	if err != nil {
+		t.Skip("no pseudo-terminals here: ", err)
+	}
+	defer keyboard.Close()
+	h.check(unix.IoctlSetPointerInt(int(keyboard.Fd()), unix.TIOCSPTLCK, 0))
+	number, err := unix.IoctlGetUint32(int(keyboard.Fd()), unix.TIOCGPTN)
+	h.check(err)
+	tty, err := os.OpenFile(fmt.Sprint("/dev/pts/", number), os.O_RDWR|unix.O_NOCTTY, 0)
+	h.check(err)
+	defer tty.Close()
+	for _, c := range [][2]string{{"", "nothing was created"}, {"y", "conservative/create"}} {
+		fmt.Fprintln(keyboard, c[0])
+		cmd := h.command()
+		cmd.Stdin = tty
+		h.expect(cmd, 1, `Continue\? \[y/N\]`, c[1])
+	}
+}
+
+func TestSelftestNoticesChangedMessage(t *testing.T) {
+	testrun.NightlyOnly(t, "it repeats a scenario")
+	h := newSelftestHost(t)
+	h.only(fastStartupScenario)
+	h.replace("amqsput", `sed '3s/.$/x/' | real/amqsput "$@"`)
+	h.expect(h.command("--yes"), 1, `^FAILED +fast-startup/put: the 10 messages on the queue differ`)
+}
+
+// MQ may recover a queue as it starts, and then does not start without the extents.
+func TestSelftestWithRecoveryAtStart(t *testing.T) {
+	testrun.NightlyOnly(t, "it repeats a scenario")
+	h := newSelftestHost(t)
+	h.only(fastStartupScenario)
+	h.replace("strmqm", `real/strmqm $qm || exit; real/rcrmqobj -m $qm -t ql SELFTEST; test $? != 66 || { real/endmqm -i $qm; exit 23; }`)
+	h.expect(h.command("--yes"), 1, `^ok +fast-startup/restore-needed: .* 23`, `^ok +fast-startup/recover: MQ recovered the queue by itself`)
+}

@@ -1,0 +1,73 @@
+// Package sequences tests whole sites through the command line, with random sequences of
+// steps. What is committed, and what is on the system, comes from the simulator.
+//
+// # A failover pair
+//
+// TestRandomSequences has a failover pair with one queue manager, a second site that shares
+// its store, and a careless operator. It ends each sequence with a disaster, and checks that:
+//
+//  1. if the last report said "recoverable" and no damage was injected after it, then
+//     docs/will-not-start.md returns exactly the committed messages;
+//  2. nothing that a hold or a note covers is gone;
+//  3. a recovery that fails was announced by a critical finding.
+//
+// Unless a copy was damaged or the disk filled, every recovery must succeed, whatever
+// was reported.
+//
+// A failure prints its steps and its command lines. To play the steps again:
+//
+//	go test -tags integration ./tests/safety/sequences -v -run TestReplay/ibmi -steps 'work backup images apply'
+//
+// # An operator who edits the configuration
+//
+// TestOperatorSequences has one host with two targets, on each of the three platforms. The
+// operator changes policies, stores and keys, damages their files, stops queue managers,
+// fills disks and repairs all this. Cron, the agent or nothing runs in between. After each
+// step, the test checks for each target that:
+//
+//  1. if its status is ok, then it is in the configuration, has a policy, is running and has
+//     a disk below 95%; and in a copy of the site, docs/will-not-start.md recovers it from
+//     a crash and from a damaged queue or, on z/OS, a failed structure;
+//  2. no segment is gone that a policy in mode apply keeps, and nothing has changed if no
+//     such policy could run;
+//  3. if nothing is wrong, and each policy has run since something last was, it is ok.
+//
+// The status command queries no target, so check 1 allows these delays:
+//
+//	a change to the configuration or the keys   none
+//	a stopped queue manager, a full disk        the next run, or five minutes of the agent,
+//	                                            also in a blackout
+//	a stopped stand-alone z/OS queue manager    the next run, or 30 minutes of the agent
+//	a missing store, copy or archive log        the next run
+//	a copy with damaged content                 the first run after seven days
+//	neither cron nor the agent runs             26 hours
+//
+// A run of a bundled policy counts as a policy for 26 hours. On z/OS, the disk is the active
+// logs. The recovery is repeated only when a segment has been deleted, or the store or its
+// configuration has changed. Commands run in the test's process, but each reads the
+// configuration and the keys again.
+//
+// With -v, the test logs how often each check applied. A sequence depends only on its
+// number and MQHK_SEED. To play a range, or the steps that a failure prints:
+//
+//	go test -tags integration ./tests/safety/sequences -v -timeout 1h -parallel 3 -run OperatorSequences -sequences 1-1000
+//	go test -tags integration ./tests/safety/sequences -v -run OperatorReplay/zos -steps 'stop:1 agent:6m'
+//
+// # A limited disk
+//
+// TestSpaceOfRandomSites has one to three queue managers on one disk, with any workload, policy,
+// LogManagement and notes, under cron or the agent. It first plays the site with an operator who
+// deletes and records images by hand, and measures the space that this needs. It then gives mqhk
+// a disk of 0.7 to 1.6 times that size, and checks that:
+//
+//  1. no action fails, and no apply fills the disk;
+//  2. the disk never fills if it has 1.25 times the operator's size, plus 3 MiB for each
+//     queue manager;
+//  3. if a smaller disk fills, status has warned before the period in which it did: of the
+//     disk, of skipped images, or of the unit of work that keeps the log. A period is the time
+//     between two runs of cron, or half an hour with the agent.
+//
+// To play a range of sites:
+//
+//	go test -tags integration ./tests/safety/sequences -v -timeout 2h -run SpaceOfRandomSites -sites 1-60
+package sequences
