@@ -289,7 +289,7 @@ func (s *Site) Start(args ...string) *Process {
 
 // Wait waits for the process and returns its exit status, or -1 if a signal ended it.
 func (p *Process) Wait() int {
-	_ = p.Wait() // the result is in p.ProcessState
+	_ = p.Cmd.Wait() // the result is in p.ProcessState
 	return p.ProcessState.ExitCode()
 }
 
