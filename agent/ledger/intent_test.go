@@ -235,28 +235,3 @@ func TestStoredFormat(t *testing.T) {
 	}
 	assertGolden(t, "stored.txt", strings.NewReplacer(hold.Key, "RANDOM", note.Key, "RANDOM").Replace(text.String()))
 }
-
-func BenchmarkIntents(b *testing.B) {
-	ctx := context.Background()
-	l := mustOpen(b, stateDir(b), Options{})
-	run := scheduledRun("")
-	run.TTL = time.Hour
-	lease := mustClaim(b, l, run)
-	actions := deleteBatch(0, MaxBatch)
-	results := make([]sdk.Result, len(actions))
-	for i, a := range actions {
-		results[i] = sdk.Result{Action: a.ID, State: sdk.Done, Evidence: "it is no longer listed"}
-	}
-	b.Run("intent and outcome of 256 deletes", func(b *testing.B) {
-		for b.Loop() {
-			must(b, l.RecordIntent(ctx, lease, actions))
-			must(b, l.RecordOutcomes(ctx, lease, results))
-		}
-		b.ReportMetric(float64(b.N*MaxBatch)/b.Elapsed().Seconds(), "deletes/s")
-	})
-	b.Run("check", func(b *testing.B) {
-		for b.Loop() {
-			must(b, lease.Check(ctx))
-		}
-	})
-}

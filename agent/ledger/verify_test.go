@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -288,7 +289,7 @@ func FuzzParseHead(f *testing.F) {
 // BenchmarkVerify verifies a year of nightly runs with 1,000 segments each.
 func BenchmarkVerify(b *testing.B) {
 	l := mustOpen(b, stateDir(b), Options{})
-	for night := range 365 {
+	for night := range testrun.Size(2, 365) {
 		r := testRecord(fmt.Sprint("run-", night), newClock().now.AddDate(0, 0, night))
 		must(b, l.BeginRun(b.Context(), r))
 		for i := range 999 {

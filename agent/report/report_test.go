@@ -3,6 +3,7 @@ package report
 import (
 	"encoding/json"
 	"flag"
+	"fmt"
 	"os"
 	"reflect"
 	"regexp"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // fixes the random seed of property tests
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
@@ -23,7 +25,7 @@ import (
 var update = flag.Bool("update", false, "rewrite the golden files")
 
 // load returns one of the records in testdata, which are JSON reports of examples/*.mqt.
-func load(t *testing.T, name string) (rec record.Record) {
+func load(t testing.TB, name string) (rec record.Record) {
 	t.Helper()
 	data, err := os.ReadFile("testdata/" + name + ".json")
 	if err == nil {
@@ -174,4 +176,31 @@ func TestHostileText(t *testing.T) {
 			rt.Fatalf("markup was injected:\n%s", out)
 		}
 	})
+}
+
+// BenchmarkThousandTargets renders a run in which every tenth target is a queue-sharing group.
+func BenchmarkThousandTargets(b *testing.B) {
+	rec := load(b, "qm1")
+	manager := rec.Targets
+	group := load(b, "qsg1").Targets
+	rec.Targets = nil
+	for n := range testrun.Size(10, 1000) {
+		tasks := manager
+		if n%10 == 0 {
+			tasks = group
+		}
+		for _, task := range tasks {
+			task.Name = fmt.Sprintf("Q%03d", n)
+			rec.Targets = append(rec.Targets, task)
+		}
+	}
+	for _, format := range []Format{JSON, Text, HTML} {
+		b.Run(string(format), func(b *testing.B) {
+			var size int
+			for b.Loop() {
+				size = len(render(b, rec, Options{Format: format}))
+			}
+			b.ReportMetric(float64(size)/1e6, "MB")
+		})
+	}
 }

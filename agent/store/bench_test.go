@@ -20,12 +20,12 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/internal/fsys"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 var corpusMiB = flag.Int("archive-mib", 256, "amount of data that BenchmarkArchive archives, in MiB")
 
 const (
-	corpusFileSize  = 64 << 20
 	benchmarkRounds = 5 // how often each implementation is measured
 )
 
@@ -38,13 +38,13 @@ const (
 // compression time relative to zstd -T2 -3 (x-zstd), and peak memory.
 func BenchmarkArchive(b *testing.B) {
 	dir := b.TempDir()
-	files := writeCorpus(b, dir, max(1, *corpusMiB<<20/corpusFileSize))
+	files := writeCorpus(b, dir, testrun.Size(1, max(1, *corpusMiB<<20/corpusFileSize())))
 	_, err := exec.LookPath("zstd")
 	hasZstd := err == nil
 	times := map[string][]time.Duration{}
 	var peak int64
 	for b.Loop() {
-		for range benchmarkRounds {
+		for range testrun.Size(1, benchmarkRounds) {
 			measure(b, times, "store", func() error { return archiveToStore(b, filepath.Join(dir, "vault"), files) })
 			peak = max(peak, peakMemory())
 			measure(b, times, "compress", func() error { return compressOnly(filepath.Join(dir, "out"), files) })
@@ -114,7 +114,7 @@ func archiveToStore(b *testing.B, storeDir string, files []string) error {
 		wg.Go(func() {
 			f, err := os.Open(path)
 			if err == nil {
-				_, err = repo.Put(b.Context(), extent(filepath.Base(path)), Metadata{Bytes: corpusFileSize, LogPath: path}, f)
+				_, err = repo.Put(b.Context(), extent(filepath.Base(path)), Metadata{Bytes: int64(corpusFileSize()), LogPath: path}, f)
 				err = errors.Join(err, f.Close())
 			}
 			errs[i] = err
@@ -176,7 +176,7 @@ func runShell(script, out string, files []string) error {
 // incompressible data and 30% zeros.
 func writeCorpus(b *testing.B, dir string, count int) []string {
 	b.Helper()
-	content := make([]byte, corpusFileSize)
+	content := make([]byte, corpusFileSize())
 	files := make([]string, count)
 	for i := range files {
 		files[i] = filepath.Join(dir, fmt.Sprintf("S%07d.LOG", i))
@@ -217,3 +217,5 @@ func fillExtent(r *rand.Rand, content []byte) {
 	}
 	clear(content[noiseEnd:])
 }
+
+func corpusFileSize() int { return testrun.Size(1<<20, 64<<20) }

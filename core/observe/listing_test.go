@@ -5,8 +5,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/mqhk/mqhk/core/mq"
 )
 
 // A line of a directory listing has the form "name size [mtime owner mode]", in which a
@@ -76,19 +74,4 @@ func FuzzParseListing(f *testing.F) {
 			}
 		}
 	})
-}
-
-func BenchmarkParseListing(b *testing.B) {
-	const n = 100_000
-	var text strings.Builder
-	for i := range n {
-		text.WriteString(mq.ExtentName(i) + " 16785408 2026-05-27T20:00:00.123456789Z mqm:mqm -rw-rw----\n")
-	}
-	body := []byte(text.String())
-	for b.Loop() {
-		if _, err := ParseListing(body); err != nil {
-			b.Fatal(err)
-		}
-	}
-	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/n, "ns/line")
 }

@@ -4,12 +4,14 @@ import (
 	"fmt"
 	"runtime"
 	"testing"
+
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // BenchmarkDecide decides on n journal receivers, half of which are needed for recovery.
 // The budget per receiver is one microsecond and 200 bytes.
 func BenchmarkDecide(b *testing.B) {
-	for _, n := range []int{1e4, 1e5, 1e6} {
+	for _, n := range testrun.Size([]int{1e3}, []int{1e4, 1e5, 1e6}) {
 		inventory := longInventory(n)
 		for _, strategy := range []Strategy{Conservative, FastStartup, Aggressive} {
 			b.Run(fmt.Sprintf("%s/%d", strategy, n), func(b *testing.B) {

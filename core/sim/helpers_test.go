@@ -2,9 +2,7 @@ package sim_test
 
 import (
 	"context"
-	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -99,27 +97,6 @@ func must(tb testing.TB, err error) {
 	if err != nil {
 		tb.Fatal(err)
 	}
-}
-
-// createBacklog creates an estate whose queue manager ORDERS has the given number of
-// detached receivers. For speed it does not sync files to disk while it does so. It then
-// removes the no_sync setting, so that the caller gets an estate that syncs.
-func createBacklog(tb testing.TB, dir string, receivers int) {
-	tb.Helper()
-	start := time.Date(2026, 1, 5, 6, 0, 0, 0, time.UTC)
-	e, err := sim.Create(tb.Context(), dir, sim.Settings{Zone: "Europe/Berlin", Start: start, NoSync: true})
-	must(tb, err)
-	must(tb, e.Add(tb.Context(), sim.IBMi{Spec: ibmi.Spec{Name: "ORDERS"}}))
-	job := e.NewJob()
-	for range receivers {
-		_, err := e.CL(tb.Context(), "ORDERS", job, "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)")
-		must(tb, err)
-	}
-	must(tb, e.Close(tb.Context()))
-	name := filepath.Join(dir, "estate.json")
-	state, err := os.ReadFile(name)
-	must(tb, err)
-	must(tb, os.WriteFile(name, []byte(strings.Replace(string(state), `"no_sync": true,`, "", 1)), 0o600))
 }
 
 // ibmiManager returns an IBM i queue manager that is known to exist.

@@ -101,19 +101,6 @@ func TestCancelledOrStandalone(t *testing.T) {
 	}
 }
 
-// BenchmarkPlan plans the largest supported group.
-func BenchmarkPlan(b *testing.B) {
-	text := string(zostest.Transcript(zostest.Group(zostest.Size{Members: 32, Structures: 63, Archives: 500}), zostest.CommandServer))
-	tr := plantest.Parse(b, text)
-	request := newRequest(b, tr, map[string]any{"backup_queue_manager": "QMBK"})
-	b.ReportAllocs()
-	for b.Loop() {
-		if _, err := (Plugin{}).Plan(b.Context(), request, plantest.NewHost(tr.Player())); err != nil {
-			b.Fatal(err)
-		}
-	}
-}
-
 // A recovery set is a consistent set of backups and archive logs for a disaster recovery
 // site. The operator records that it was sent there with a note of kind "shipped" for
 // each member. The set becomes invalid once archive logs that its backups need are

@@ -2,7 +2,6 @@ package smdsexpand
 
 import (
 	"context"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -97,27 +96,6 @@ func TestConformance(t *testing.T) {
 		Transcript: tr,
 		Settings:   map[string]any{"alter_buffers": true},
 	})
-}
-
-// largestGroup returns the largest supported group: 32 members, 63 structures and 90 days
-// of history.
-func largestGroup(tb testing.TB) (*transcript.Transcript, mq.Target) {
-	tb.Helper()
-	g := zostest.Group(zostest.Size{Members: 32, Structures: 63, Days: 90})
-	tr, err := transcript.Parse("group.mqt", strings.NewReader(string(zostest.Transcript(g, zostest.CommandServer))), nil)
-	if err != nil {
-		tb.Fatal(err)
-	}
-	return tr, tr.Targets()[0]
-}
-
-func BenchmarkPlanLargestGroup(b *testing.B) {
-	tr, target := largestGroup(b)
-	runtime.GC()
-	b.ReportAllocs()
-	for b.Loop() {
-		planTarget(b, tr.Player(), target, nil)
-	}
 }
 
 // Whatever numbers the target reports, planning must not fail, loop forever or request

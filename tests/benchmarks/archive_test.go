@@ -20,6 +20,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/fsys"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // envArchiver is an environment variable that makes the test binary archive extents (log
@@ -47,7 +48,7 @@ func BenchmarkCommitsWhileArchiving(b *testing.B) {
 	for b.Loop() {
 		var baseline, archiving []time.Duration
 		var ratios []float64
-		for range rounds {
+		for range testrun.Size(1, rounds) {
 			withoutArchiver := timeCommits(b, logDir)
 			archiver := startArchiver(b, logDir)
 			withArchiver := timeCommits(b, logDir)
@@ -76,7 +77,7 @@ func writeExtents(b *testing.B) (logDir string) {
 	b.Helper()
 	logDir = filepath.Join(b.TempDir(), "QM1", "active")
 	rng := rand.New(rand.NewPCG(1, 2)) //nolint:gosec // generates test data, not secrets
-	content := make([]byte, 16<<20)
+	content := make([]byte, testrun.Size(4<<10, 16<<20))
 	err := os.MkdirAll(logDir, 0o700)
 	for n := 0; err == nil && n < filledExtents; n++ {
 		for i := range content {
@@ -103,7 +104,7 @@ func timeCommits(b *testing.B, logDir string) []time.Duration {
 	if _, err := f.Write(make([]byte, commitsPerRound*messageBytes)); errors.Join(err, f.Sync()) != nil {
 		b.Fatal("allocating the extent:", err)
 	}
-	durations, message := make([]time.Duration, commitsPerRound), make([]byte, messageBytes)
+	durations, message := make([]time.Duration, testrun.Size(10, commitsPerRound)), make([]byte, messageBytes)
 	for i := range durations {
 		start := time.Now()
 		_, err := f.WriteAt(message, int64(i)*messageBytes)

@@ -12,11 +12,9 @@ import (
 
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/ibmi"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/tests/internal/harness"
 )
-
-// backlogReceivers is the number of IBM i journal receivers that the benchmark deletes.
-const backlogReceivers = 10_000
 
 // unlimitedReceiverPolicy deletes every receiver that recovery does not need, saved or
 // not, without limits.
@@ -36,9 +34,9 @@ policy "unlimited" {
 `
 
 // createBacklog creates an estate (a directory of simulated systems) whose queue manager
-// ORDERS has backlogReceivers receivers that no recovery needs. For speed, syncing to
+// ORDERS has count receivers that no recovery needs. For speed, syncing to
 // disk is off while the estate is created; it is on afterwards.
-func createBacklog(b *testing.B, dir string) {
+func createBacklog(b *testing.B, dir string, count int) {
 	b.Helper()
 	must := func(err error) {
 		b.Helper()
@@ -52,7 +50,7 @@ func createBacklog(b *testing.B, dir string) {
 	must(e.Add(b.Context(), sim.IBMi{Spec: ibmi.Spec{Name: "ORDERS"}}))
 	job := e.NewJob()
 	// Each CHGJRN starts a new receiver.
-	for range backlogReceivers {
+	for range count {
 		_, err := e.CL(b.Context(), "ORDERS", job, "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)")
 		must(err)
 	}
@@ -83,7 +81,9 @@ func createBacklog(b *testing.B, dir string) {
 //	go test ./tests/benchmarks -run '^$' -bench DeleteTenThousand -benchtime 1x
 func BenchmarkDeleteTenThousand(b *testing.B) {
 	dir := b.TempDir()
-	binary, template := filepath.Join(dir, "mqhk"), filepath.Join(dir, "template")
+	binary := buildMqhk(b)
+	count := testrun.Size(20, 10_000)
+	template := filepath.Join(dir, "template")
 	runCommand := func(name string, args ...string) string {
 		b.Helper()
 		c := exec.Command(name, args...)
@@ -94,15 +94,12 @@ func BenchmarkDeleteTenThousand(b *testing.B) {
 		}
 		return string(out)
 	}
-	if out, err := exec.Command("go", "build", "-o", binary, "../../cmd/mqhk").CombinedOutput(); err != nil {
-		b.Fatalf("building: %v\n%s", err, out)
-	}
-	createBacklog(b, template)
+	createBacklog(b, template, count)
 	policy := filepath.Join(dir, "unlimited.hcl")
 	if err := os.WriteFile(policy, []byte(unlimitedReceiverPolicy), 0o600); err != nil {
 		b.Fatal(err)
 	}
-	const rounds = 5
+	rounds := testrun.Size(1, 5)
 	for b.Loop() {
 		var findTimes, planTimes, deleteTimes, applyTimes []time.Duration
 		for range rounds {
@@ -121,7 +118,7 @@ func BenchmarkDeleteTenThousand(b *testing.B) {
 			applyTimes = append(applyTimes, harness.Timed(func() {
 				output = runCommand(binary, append([]string{"run", "--apply", "--log-format", "json"}, flags...)...)
 			}))
-			deleteTimes = append(deleteTimes, actionsDuration(b, output, backlogReceivers))
+			deleteTimes = append(deleteTimes, actionsDuration(b, output, count))
 			left, err := filepath.Glob(filepath.Join(estate, "systems/SYS1/QSYS.LIB/QMORDERS.LIB/AMQA*"))
 			if err != nil || len(left) > 5 {
 				b.Fatalf("%d receivers are left (error: %v), want at most 5", len(left), err)

@@ -19,6 +19,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/tests/internal/harness"
 )
 
@@ -30,11 +31,8 @@ var idleTime = flag.Duration("idle", 0, "how long BenchmarkAgentFleet measures t
 //   - all-MB, the peak memory of all processes together
 //   - idle-%, the share of a core that the agent uses afterwards, with -idle
 func BenchmarkAgentFleet(b *testing.B) {
-	binary := filepath.Join(b.TempDir(), "mqhk")
-	if out, err := exec.Command("go", "build", "-o", binary, "../../cmd/mqhk").CombinedOutput(); err != nil {
-		b.Fatalf("building: %v\n%s", err, out)
-	}
-	for _, targets := range []int{2, 100, 1000, 10_000} {
+	binary := buildMqhk(b)
+	for _, targets := range testrun.Size([]int{2}, []int{2, 100, 1000, 10_000}) {
 		b.Run(fmt.Sprint("targets=", targets), func(b *testing.B) {
 			var cpu time.Duration
 			var peak memoryUsage

@@ -5,6 +5,8 @@ package benchmarks
 import (
 	"fmt"
 	"os"
+	"os/exec"
+	"path/filepath"
 	"testing"
 
 	"github.com/mqhk/mqhk/tests/internal/harness"
@@ -16,4 +18,29 @@ func TestMain(m *testing.M) {
 		os.Exit(1)
 	}
 	harness.Main(m)
+	os.RemoveAll(buildDir)
+}
+
+// buildDir holds the result of buildMqhk.
+var buildDir string
+
+// buildMqhk returns the path of the real program, which is smaller than the test binary.
+func buildMqhk(b *testing.B) string {
+	b.Helper()
+	if buildDir == "" {
+		dir, err := os.MkdirTemp("", "mqhk-bench-") //nolint:usetesting // all benchmarks share it
+		if err != nil {
+			b.Fatal(err)
+		}
+		buildDir = dir
+		out, err := exec.Command("go", "build", "-o", dir, "../../cmd/mqhk").CombinedOutput()
+		if err != nil {
+			b.Fatalf("building: %v\n%s", err, out)
+		}
+	}
+	path, err := exec.LookPath(filepath.Join(buildDir, "mqhk"))
+	if err != nil {
+		b.Fatal(err)
+	}
+	return path
 }

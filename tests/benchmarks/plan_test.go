@@ -3,12 +3,12 @@ package benchmarks
 import (
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"testing"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/pluginhost"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/tests/internal/harness"
 )
 
@@ -17,13 +17,7 @@ import (
 // SHA-256 check. The metrics are medians of 21 alternating runs of each. "ratio" is the
 // time of the plan divided by that of the bare start; the goal is at most 3.
 func BenchmarkPlanAgainstBareStart(b *testing.B) {
-	binary := filepath.Join(b.TempDir(), "mqhk")
-	if runtime.GOOS == "windows" {
-		binary += ".exe"
-	}
-	if out, err := exec.Command("go", "build", "-o", binary, "../../cmd/mqhk").CombinedOutput(); err != nil {
-		b.Fatalf("building: %v\n%s", err, out)
-	}
+	binary := buildMqhk(b)
 	orders := filepath.Join("..", "..", "examples", "orders.mqt")
 	plan := func() {
 		if out, err := exec.Command(binary, "plan", "--policy", "conservative", "--transcript", orders).CombinedOutput(); err != nil {
@@ -43,7 +37,7 @@ func BenchmarkPlanAgainstBareStart(b *testing.B) {
 	plan()
 	bareStart()
 	for b.Loop() {
-		const pairs = 21
+		pairs := testrun.Size(1, 21)
 		var plans, starts []time.Duration
 		for range pairs {
 			plans = append(plans, harness.Timed(plan))

@@ -20,6 +20,7 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 	"github.com/mqhk/mqhk/internal/testutil/s3test"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/tests/internal/harness"
 )
 
@@ -38,9 +39,7 @@ type benchSite struct {
 
 func newBenchSite(b *testing.B) *benchSite {
 	b.Helper()
-	s := &benchSite{b: b, dir: ".", binary: filepath.Join(b.TempDir(), "mqhk")}
-	s.run("go", "build", "-o", s.binary, "../../cmd/mqhk")
-	return s
+	return &benchSite{b: b, binary: buildMqhk(b)}
 }
 
 // create starts again with a new host. storeSettings is the body of a store block, or empty.
@@ -117,7 +116,7 @@ func compareTimes(subject, baseline measurement) map[string]float64 {
 
 // BenchmarkDeleteHundredThousand compares a whole apply with find -delete on equal files.
 func BenchmarkDeleteHundredThousand(b *testing.B) {
-	s, count := newBenchSite(b), 1000**benchPercent
+	s, count := newBenchSite(b), testrun.Size(20, 1000**benchPercent)
 	s.measure(func() map[string]float64 {
 		s.create(fakemq.Manager{Bytes: extentBytes, First: count, Current: count + 3, Restart: count, Media: count}, "")
 		files := b.TempDir()
@@ -137,7 +136,7 @@ func BenchmarkDeleteHundredThousand(b *testing.B) {
 
 // BenchmarkRestoreGiB compares a whole restore of 64 extents with zstd -d, sha256sum and sync.
 func BenchmarkRestoreGiB(b *testing.B) {
-	s, count, vault := newBenchSite(b), 64**benchPercent/100, filepath.Join(b.TempDir(), "vault")
+	s, count, vault := newBenchSite(b), testrun.Size(1, max(1, 64**benchPercent/100)), filepath.Join(b.TempDir(), "vault")
 	s.create(fakemq.Manager{Bytes: extentBytes, Current: count, Restart: count}, directoryStore(vault))
 	rng := rand.New(rand.NewPCG(1, 2))
 	var content []byte
@@ -171,7 +170,7 @@ func BenchmarkPlanLargeStore(b *testing.B) {
 	b.Setenv("ACCESS_KEY", s3test.AccessKey)
 	b.Setenv("SECRET_KEY", s3test.SecretKey)
 	dirs := map[string]string{}
-	for size, count := range map[string]int{"small": 100, "large": 1000 * *benchPercent} {
+	for size, count := range map[string]int{"small": 100, "large": testrun.Size(110, 1000**benchPercent)} {
 		path := filepath.Join(server.Dir, size)
 		s.must(os.MkdirAll(filepath.Join(path, "QM1.qm"), 0o700))
 		repo, err := store.NewRepository(store.Config{Name: "vault", Bucket: fileBucket{dir: path}})

@@ -102,9 +102,9 @@ func BenchmarkPlanFDCOverSSH(b *testing.B) {
 	for b.Loop() {
 		plan(0, 2) // the first plan of a process is slower
 		var trips []float64
-		for _, count := range []int{100, 10_000} {
-			seconds, stats := plan(benchmarkRTT, count)
-			slower, _ := plan(benchmarkRTT+time.Second, count)
+		for _, count := range testrun.Size([]int{2, 4}, []int{100, 10_000}) {
+			seconds, stats := plan(benchmarkRTT(), count)
+			slower, _ := plan(benchmarkRTT()+testrun.Size(0, time.Second), count)
 			trips = append(trips, slower-seconds)
 			b.ReportMetric(slower-seconds, fmt.Sprintf("trips-%d", count))
 			b.ReportMetric(float64(stats.RoundTrips), fmt.Sprintf("turns-%d", count))
@@ -122,9 +122,10 @@ func BenchmarkPlanFDCOverSSH(b *testing.B) {
 // "ratio" covers the action with its checks and the ledger. Its baseline includes the login,
 // and that of "open-ratio" does not. "whole-ratio" covers all of "mqhk run --apply".
 func BenchmarkDeleteFDCOverSSH(b *testing.B) {
-	const count, socket = 10_000, "-oControlPath=control"
+	const socket = "-oControlPath=control"
+	count := testrun.Size(4, 10_000)
 	for b.Loop() {
-		h := newFDCHost(b, benchmarkRTT, count)
+		h := newFDCHost(b, benchmarkRTT(), count)
 		h.mqhk("run") // the first run on a target is a dry run
 		var log string
 		apply := harness.Timed(func() { _, log = h.mqhk("run", "--apply", "--log-format", "json") })

@@ -31,7 +31,7 @@ import (
 //
 //	go test ./tests/benchmarks -run '^$' -bench OverSSH -benchtime 1x
 
-const benchmarkRTT = 50 * time.Millisecond
+func benchmarkRTT() time.Duration { return testrun.Size(time.Millisecond, 50*time.Millisecond) }
 
 // distantHost is a fake queue manager behind sshd and a proxy.
 type distantHost struct {
@@ -130,8 +130,8 @@ func TestSSHCommandsOfPlanDoNotDependOnExtents(t *testing.T) {
 func BenchmarkPlanOverSSH(b *testing.B) {
 	for b.Loop() {
 		var roundTrips []float64
-		for _, backlog := range []int{10, 5000} {
-			h, elapsed := planOverSSH(b, benchmarkRTT, backlog)
+		for _, backlog := range []int{10, testrun.Size(20, 5000)} {
+			h, elapsed := planOverSSH(b, benchmarkRTT(), backlog)
 			roundTrips = append(roundTrips, float64(h.proxy.Stats().RoundTrips))
 			b.ReportMetric(roundTrips[len(roundTrips)-1], fmt.Sprintf("trips-%d", backlog))
 			b.ReportMetric(float64(len(h.server.Commands())), fmt.Sprintf("commands-%d", backlog))
@@ -149,9 +149,9 @@ func BenchmarkPlanOverSSH(b *testing.B) {
 // the sync. "whole-ratio" covers all of "mqhk run --apply", including login, planning and
 // the final snapshot.
 func BenchmarkDeleteOverSSH(b *testing.B) {
-	const count = 500
+	count := testrun.Size(2, 500)
 	for b.Loop() {
-		h := newDistantHost(b, benchmarkRTT, extentBytes, count, count)
+		h := newDistantHost(b, benchmarkRTT(), extentBytes, count, count)
 		createExtents(b, h.logDir, count)
 		h.mqhk("run") // the first run on a target is a dry run
 		before := len(h.server.Commands())
@@ -184,9 +184,9 @@ func BenchmarkDeleteOverSSH(b *testing.B) {
 // another, with one sftp process that gets them all. Both times include the login. The
 // goal is a ratio of at most 1.5.
 func BenchmarkFetchOverSSH(b *testing.B) {
-	const count = 20
+	count := testrun.Size(1, 20)
 	for b.Loop() {
-		h := newDistantHost(b, benchmarkRTT, extentBytes, 0, count)
+		h := newDistantHost(b, benchmarkRTT(), extentBytes, 0, count)
 		ours, theirs := b.TempDir(), b.TempDir()
 		fetch := harness.Timed(func() {
 			client := new(ssh.Pool).Client(ssh.Settings{Endpoint: h.endpoint})

@@ -20,6 +20,7 @@ import (
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/cmd/mqhk/mqhktest"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -27,7 +28,7 @@ import (
 // memory, so the cost of a connection and of runmqsc is not included. In the case "changed",
 // every watch is written to the ledger.
 func BenchmarkWatch(b *testing.B) {
-	for _, targets := range []int{100, 10_000} {
+	for _, targets := range testrun.Size([]int{2}, []int{100, 10_000}) {
 		host := new(statusHost)
 		a := mqhktest.NewApp()
 		a.ConfigPath, a.StateDir = writeLocalFleet(b, targets), b.TempDir()

@@ -18,6 +18,7 @@ import (
 	"github.com/mqhk/mqhk/core/format/idcams"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/sim/zos/zostest"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // BenchmarkGroup measures "mqhk plan" for the largest possible z/OS queue-sharing group:
@@ -33,11 +34,8 @@ import (
 //   - process-MB, the peak resident memory of a single process
 //   - all-MB, the peak for all processes together, with shared memory counted once
 func BenchmarkGroup(b *testing.B) {
-	binary := filepath.Join(b.TempDir(), "mqhk")
-	if out, err := exec.Command("go", "build", "-o", binary, "../../cmd/mqhk").CombinedOutput(); err != nil {
-		b.Fatalf("building: %v\n%s", err, out)
-	}
-	for _, archives := range []int{50, 500} {
+	binary := buildMqhk(b)
+	for _, archives := range testrun.Size([]int{50}, []int{50, 500}) {
 		for _, history := range []string{"transcript", "ledger"} {
 			b.Run(fmt.Sprintf("archives=%d/history=%s", archives, history), func(b *testing.B) {
 				g, stateDir := largestGroup(archives), b.TempDir()
@@ -97,7 +95,7 @@ func measureGroup(b *testing.B, binary string, g zos.Group, stateDir string) {
 // Structure backups are due, and the oldest fifth of the archive logs predates the last
 // page set backup and is therefore eligible for deletion.
 func largestGroup(archives int) zos.Group {
-	g := zostest.Group(zostest.Size{Members: 32, Structures: 63, Days: 90, Archives: archives})
+	g := zostest.Group(zostest.Size{Members: testrun.Size(3, 32), Structures: testrun.Size(3, 63), Days: 90, Archives: archives})
 	zostest.NotePageSets(&g, archives*8/10)
 	for _, m := range g.Members {
 		for i := range m.Archives.NonVSAM {

@@ -39,11 +39,11 @@ func TestUnattended(t *testing.T) {
 // BenchmarkNight90 compares an apply of all tasks after 94 nights with one after 10, which is
 // the same day of the week. It also makes the checks of TestUnattended.
 func BenchmarkNight90(b *testing.B) {
-	for _, policy := range []string{"conservative", "fast-startup", "aggressive"} {
+	for _, policy := range testrun.Size([]string{"aggressive"}, []string{"conservative", "fast-startup", "aggressive"}) {
 		b.Run(policy, func(b *testing.B) {
 			s := newUnattendedSite(b, policy)
 			saved := []string{filepath.Join(b.TempDir(), "early"), filepath.Join(b.TempDir(), "late")}
-			for i, night := range []int{10, 94} {
+			for i, night := range testrun.Size([]int{1, 2}, []int{10, 94}) {
 				s.runUntilNight(night)
 				replaceDir(b, saved[i], s.dir)
 			}
@@ -52,7 +52,7 @@ func BenchmarkNight90(b *testing.B) {
 			var elapsed [2]time.Duration
 			for _, dir := range saved { // up to the next nightly run
 				replaceDir(b, s.dir, dir)
-				s.advance("21h40m")
+				s.advance(testrun.Size("1h", "21h40m"))
 				replaceDir(b, dir, s.dir)
 			}
 			for b.Loop() {

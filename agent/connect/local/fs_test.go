@@ -218,30 +218,6 @@ func TestSpaceExcludesReservedBlocks(t *testing.T) {
 	}
 }
 
-// BenchmarkList lists 100,000 extents, directly and through shell commands. One iteration
-// is enough: use -benchtime 1x.
-func BenchmarkList(b *testing.B) {
-	const count = 100_000
-	dir := b.TempDir()
-	for i := range count {
-		if err := os.WriteFile(filepath.Join(dir, mq.ExtentName(i)), nil, 0o600); err != nil {
-			b.Fatal(err)
-		}
-	}
-	for name, prefix := range map[string][]string{"direct": nil, "prefix": {"env"}} {
-		b.Run(name, func(b *testing.B) {
-			transport := New(Settings{Prefix: prefix})
-			for b.Loop() {
-				body, err := transport.files().Directories().List(b.Context(), dir)
-				if lines := bytes.Count(body, []byte("\n")); err != nil || lines != count {
-					b.Fatal(lines, err)
-				}
-			}
-			b.ReportMetric(float64(b.Elapsed().Microseconds())/float64(b.N)/count, "µs/extent")
-		})
-	}
-}
-
 // A link in a directory that anyone can write must not turn a key stash into an FDC file.
 func TestReadFileThroughLink(t *testing.T) {
 	forEachFS(t, defaultManager(), func(t *testing.T, fx *fixture) {

@@ -28,6 +28,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/testutil/pgtest"
 	"github.com/mqhk/mqhk/internal/testutil/program"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -348,7 +349,7 @@ func TestMetricNames(t *testing.T) {
 
 func BenchmarkScrape(b *testing.B) {
 	var names []string
-	for i := range 10000 {
+	for i := range testrun.Size(10, 10_000) {
 		names = append(names, fmt.Sprintf("QM%05d", i))
 	}
 	s := newSource(b, names...)

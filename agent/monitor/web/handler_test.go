@@ -22,6 +22,7 @@ import (
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/testutil/pgtest"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/archive"
 )
 
@@ -438,7 +439,7 @@ func TestLedgerUnreachable(t *testing.T) {
 // BenchmarkFleetPage requests the fleet page. Every target has a run of its own, and one in
 // ten has failed. "after-run" includes the cost of reading one new run for each request.
 func BenchmarkFleetPage(b *testing.B) {
-	for _, targets := range []int{100, 10_000} {
+	for _, targets := range testrun.Size([]int{100}, []int{100, 10_000}) {
 		withSite(b, targetNames(targets), func(s *site) {
 			for i := range targets {
 				if i%10 == 0 {

@@ -348,51 +348,6 @@ func mqscCommand(name, text string) sdk.Command {
 	return sdk.Command{Language: mq.MQSC, QueueManager: name, Text: text}
 }
 
-// BenchmarkRemove lists and deletes many extents.
-func BenchmarkRemove(b *testing.B) {
-	const count = 20_000
-	for b.Loop() {
-		b.StopTimer()
-		dir := b.TempDir()
-		names := make([]string, count)
-		for i := range names {
-			names[i] = mq.ExtentName(i)
-			if err := os.WriteFile(filepath.Join(dir, names[i]), nil, 0o600); err != nil {
-				b.Fatal(err)
-			}
-		}
-		sess := openSession(b, local.Settings{})
-		opened, err := sess.host.Files.OpenDir(b.Context(), dir)
-		if err != nil {
-			b.Fatal(err)
-		}
-		w := newWriter(sess)
-		w.logDirs["QM1"] = &logDir{Dir: opened, path: dir}
-		sess.cache.statuses["QM1"] = logStatus{path: dir, logType: "LINEAR", current: mq.ExtentName(count), restart: mq.ExtentName(count)}
-		removals := make([]connect.Removal, count)
-		for i, name := range names {
-			info, err := os.Lstat(filepath.Join(dir, name))
-			if err != nil {
-				b.Fatal(err)
-			}
-			removals[i] = connect.Removal{Segment: recovery.SegmentID{QueueManager: "QM1", Name: name}, Fingerprint: fingerprintOf(info)}
-		}
-		b.StartTimer()
-		start := time.Now()
-		if _, err := sess.host.Files.Directories().List(b.Context(), dir); err != nil {
-			b.Fatal(err)
-		}
-		listTime := time.Since(start)
-		for _, r := range removals {
-			if _, state, err := w.Remove(b.Context(), r); state != sdk.Done {
-				b.Fatal(err)
-			}
-		}
-		b.ReportMetric(float64(listTime.Microseconds())/count, "µs/listed")
-		b.ReportMetric(float64((time.Since(start)-listTime).Microseconds())/count, "µs/removed")
-	}
-}
-
 // The writer accepts the deletion of every extent that the retention rule finds eligible,
 // given the state read over the same connection. These are the 12 extents before the
 // restart point.

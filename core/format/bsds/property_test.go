@@ -147,28 +147,6 @@ func FuzzParseLRSN(f *testing.F) {
 	})
 }
 
-// BenchmarkParse parses a report with 1,000 archive logs in each copy. Planning for a
-// queue-sharing group parses one such report for each of up to 32 members.
-func BenchmarkParse(b *testing.B) {
-	var report bsds.Report
-	for logCopy := range bsds.Copies {
-		for i := range 1000 {
-			start, _ := bsds.NewRBA(uint64(i)<<32, bsds.Width8)
-			end, _ := start.Add(1<<32 - 1)
-			lrsn, _ := bsds.NewLRSN(0xE4B100000000+uint64(i)<<24, bsds.Width8)
-			report.Archive[logCopy] = append(report.Archive[logCopy], bsds.Log{DataSet: "QMA1.ARCLOG1.A0000001", Start: start, End: end,
-				StartLRSN: lrsn, EndLRSN: lrsn, StartTime: baseTime, EndTime: baseTime, Created: baseTime, Volume: "ARC001", Unit: "3390", Catalogued: bsds.Yes})
-		}
-	}
-	text := []byte(report.String())
-	b.SetBytes(int64(len(text)))
-	for b.Loop() {
-		if _, err := bsds.Parse(text); err != nil {
-			b.Fatal(err)
-		}
-	}
-}
-
 // drawReport generates a random report of a bootstrap data set (BSDS). Its log has no
 // gaps and consists of up to 12 archive logs, in two copies, followed by 1 to 4 active
 // logs.

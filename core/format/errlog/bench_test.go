@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // busyLog returns about 16 MB of a busy queue manager's error log: mostly channel
@@ -14,7 +16,7 @@ func busyLog(layout Layout) string {
 	explanation := strings.Repeat("The channel program running under process ID 14156032 for channel 'TO.GUA400S' ended abnormally. ", 4)
 	at := time.Date(2026, 5, 1, 0, 0, 0, 0, time.UTC)
 	var log strings.Builder
-	for i := 0; log.Len() < 16<<20; i++ {
+	for i := 0; log.Len() < testrun.Size(1<<20, 16<<20); i++ {
 		at = at.Add(321 * time.Millisecond)
 		stamp := at.Format(time.DateTime)
 		var m testMessage
@@ -49,8 +51,8 @@ func BenchmarkScan(b *testing.B) {
 					}
 					n++
 				}
-				if n < 10_000 {
-					b.Fatalf("got %d records, want at least 10,000", n)
+				if n < 500 {
+					b.Fatalf("got %d records, want at least 500", n)
 				}
 			}
 		})

@@ -11,6 +11,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/workload"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // This file measures how much log the recovery of a coupling facility structure (RECOVER
@@ -116,8 +117,8 @@ func TestOneRecoverReadsTheLogOnce(t *testing.T) {
 
 func BenchmarkRecoverEightStructures(b *testing.B) {
 	for b.Loop() {
-		const logSize, traffic = 2 << 20, 128 << 20
-		together, separately := recoverEightStructures(b, logSize, traffic)
+		const logSize = 2 << 20
+		together, separately := recoverEightStructures(b, logSize, testrun.Size[int64](4<<20, 128<<20))
 		b.ReportMetric(together, "one-command/required")
 		b.ReportMetric(separately, "eight-commands/required")
 	}
@@ -137,12 +138,12 @@ func BenchmarkDedicatedBackupMember(b *testing.B) {
 				}
 				fx := newFixture(b, spec)
 				// 200 messages of 100,000 bytes
-				fx.putMessages("QSG1", 200, 100_000)
+				fx.putMessages("QSG1", testrun.Size(2, 200), 100_000)
 				profile, err := workload.BundledProfile("office")
 				fx.check(err)
 				generator, before := workload.New(profile, 1, fx.clock), fx.logBytes("QM01", "QM02")
 				setClock := func(t time.Time) error { fx.clock = t; return fx.Tick() }
-				for range 8 {
+				for range testrun.Size(1, 8) {
 					fx.advanceMinutes(1)
 					fx.mustRun(member, "BACKUP CFSTRUCT(APP1)")
 					end := fx.clock.Add(59 * time.Minute)

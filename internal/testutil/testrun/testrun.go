@@ -68,6 +68,15 @@ func Pick[T any](normal, nightly T) T {
 	return normal
 }
 
+// Size returns a benchmark's size: tiny with -short, and otherwise full. CI runs every
+// benchmark with -short, to show that it still works.
+func Size[T any](tiny, full T) T {
+	if testing.Short() {
+		return tiny
+	}
+	return full
+}
+
 // Sample returns all cases in the nightly run, and otherwise the first n.
 func Sample[T any](n int, cases ...T) []T { return Pick(cases[:n], cases) }
 

@@ -144,19 +144,3 @@ func checkActions(rt *rapid.T, g *observezos.Group, facts archives.Facts, plan s
 		rt.Fatal("the plan prunes copy 1 of one log and copy 2 of another")
 	}
 }
-
-// BenchmarkPlanGroup measures planning for the largest supported group. It does not
-// include querying the group.
-func BenchmarkPlanGroup(b *testing.B) {
-	g := zostest.Group(zostest.Size{Members: 32, Structures: 63, Archives: 1000, LogSize: 32 << 10})
-	zostest.NotePageSets(&g, 40)
-	forEachCatalogEntry(&g, func(e *idcams.NonVSAM) { e.Expiration = idcams.Expiration{Known: true} }) // no expiration date
-	request := newGroupRequest(b, recovery.Conservative, nil)
-	request.Retention.MaxDeletes = 500
-	b.ReportAllocs()
-	for b.Loop() {
-		if plan := planGroup(b, &g, request); len(plan.Actions) != 32*500 {
-			b.Fatal(len(plan.Actions), plan.Findings)
-		}
-	}
-}

@@ -11,6 +11,7 @@ import (
 
 	simcli "github.com/mqhk/mqhk/cmd/mqhk/internal/cli/sim"
 	"github.com/mqhk/mqhk/core/sim"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 func timeRehearsal(s site, platform, policy string, nights int) float64 {
@@ -21,13 +22,13 @@ func timeRehearsal(s site, platform, policy string, nights int) float64 {
 
 // BenchmarkLinear reports the time per night of 90 nights divided by that of 30 nights.
 func BenchmarkLinear(b *testing.B) {
-	for _, platform := range []string{"multiplatforms", "ibmi", "zos"} {
+	for _, platform := range benchmarkPlatforms() {
 		b.Run(platform, func(b *testing.B) {
 			s := newSite(b, "")
 			var short, long float64
 			for b.Loop() {
-				short += timeRehearsal(s, platform, "fast-startup", 30)
-				long += timeRehearsal(s, platform, "fast-startup", 90)
+				short += timeRehearsal(s, platform, "fast-startup", testrun.Size(4, 30))
+				long += timeRehearsal(s, platform, "fast-startup", testrun.Size(4, 90))
 			}
 			b.ReportMetric(long/short/3, "x-per-night")
 		})
@@ -37,9 +38,9 @@ func BenchmarkLinear(b *testing.B) {
 // BenchmarkOverhead reports the time of a rehearsal of 30 nights divided by that of
 // mqhk sim advance on the same system with the same workload.
 func BenchmarkOverhead(b *testing.B) {
-	const nights = 30
-	for _, platform := range []string{"multiplatforms", "ibmi", "zos"} {
-		for _, policy := range []string{"conservative", "fast-startup", "aggressive"} {
+	nights := testrun.Size(4, 30)
+	for _, platform := range benchmarkPlatforms() {
+		for _, policy := range testrun.Size([]string{"aggressive"}, []string{"conservative", "fast-startup", "aggressive"}) {
 			b.Run(platform+"/"+policy, func(b *testing.B) {
 				s := newSite(b, "")
 				var advance, rehearsal float64
@@ -73,4 +74,8 @@ func timeAdvance(b *testing.B, s site, platform string, nights int) float64 {
 		b.Fatal(err)
 	}
 	return time.Since(began).Seconds()
+}
+
+func benchmarkPlatforms() []string {
+	return testrun.Size([]string{"ibmi"}, []string{"multiplatforms", "ibmi", "zos"})
 }
