@@ -39,7 +39,7 @@ func TestSeveralAgentsRunATriggerOncePerInterval(t *testing.T) {
 				}
 			})
 		}
-		agents.Wait()
+		agents.Wait() // no deadline: under synctest
 		checkLines(t, runner.runs, "01T00:25:00 2000-01-01T00:25:00Z", "01T01:25:00 2000-01-01T01:25:00Z", "01T02:00:00 2000-01-01T02:00",
 			"01T03:00:00 2000-01-01T03:00:00Z", "01T04:20:00 2000-01-01T04:20:00Z")
 		checkLines(t, ledgerRows(t, db, "ORDERS"), "2000-01-01T02:00 done planned") // catching up reads only these

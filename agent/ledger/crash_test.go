@@ -222,8 +222,7 @@ func startChild(t *testing.T, role, dir string) *child {
 	must(t, err)
 	out, err := cmd.StdoutPipe()
 	must(t, err)
-	must(t, cmd.Start())
-	t.Cleanup(func() { _ = cmd.Process.Kill() })
+	testrun.Start(t, cmd)
 	return &child{cmd, in, bufio.NewScanner(out)}
 }
 

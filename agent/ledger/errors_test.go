@@ -179,19 +179,19 @@ func TestCancelWhileWaitingForLock(t *testing.T) {
 	go func() {
 		err := l.update(context.Background(), "waiting", func(*writeTx) error {
 			close(locked)
-			<-unlock
+			testrun.Receive(t, unlock)
 			return nil
 		})
 		done <- err
 	}()
-	<-locked
+	testrun.Receive(t, locked)
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	if _, err := l.Claim(ctx, scheduledRun("k")); !errors.Is(err, context.Canceled) {
 		t.Errorf("Claim returned %v, want context.Canceled", err)
 	}
 	close(unlock)
-	must(t, <-done)
+	must(t, testrun.Receive(t, done))
 }
 
 func TestUpdateRollsBackOnError(t *testing.T) {

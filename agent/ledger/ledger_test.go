@@ -70,7 +70,7 @@ func TestConcurrentCreate(t *testing.T) {
 			addRun(t, l, testRecord(string(rune('a'+i)), time.Now()))
 		})
 	}
-	wg.Wait()
+	testrun.Wait(t, &wg)
 	for _, l := range ledgers {
 		if l == nil {
 			continue

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // A plan ID can be saved only once, and of several concurrent callers only one can
@@ -41,7 +43,7 @@ func TestSavedPlanIsConsumedOnce(t *testing.T) {
 			}
 		})
 	}
-	wg.Wait()
+	testrun.Wait(t, &wg)
 	if successes.Load() != 1 {
 		t.Errorf("the plan was consumed %d times, want once", successes.Load())
 	}

@@ -65,7 +65,7 @@ func testRewrittenInPlace(t *testing.T) {
 		for {
 			write(tampered)
 			write(approved)
-			time.Sleep(200 * time.Microsecond) // give Start a chance to see the approved content
+			time.Sleep(200 * time.Microsecond) // no deadline: only gives Start a chance to see the approved content
 			select {
 			case <-done:
 				return
@@ -88,7 +88,7 @@ func testRewrittenInPlace(t *testing.T) {
 		}
 	}
 	close(done)
-	writing.Wait()
+	testrun.Wait(t, &writing)
 	t.Logf("%d ran, %d were refused", ran, refused)
 	if _, err := os.Stat(ranFile); err == nil {
 		t.Error("the tampered content was executed")

@@ -59,7 +59,7 @@ func (fakePlugin) Plan(ctx context.Context, request sdk.Request, host sdk.Host) 
 		go panic("out of queues")
 		select {}
 	case "hang":
-		<-ctx.Done()
+		<-ctx.Done() // no deadline: a plugin that hangs
 	}
 	return sdk.Plan{}, nil
 }

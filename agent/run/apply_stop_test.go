@@ -12,18 +12,22 @@ import (
 	"github.com/mqhk/mqhk/agent/run/restore"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // stalledStore is a store whose copies end only when they are abandoned.
 type stalledStore struct {
 	store.Store
+	t       *testing.T
 	copying func()
 }
 
 func (s stalledStore) Put(ctx context.Context, _ recovery.Segment, _ store.Metadata, _ io.Reader) (recovery.Copy, error) {
 	s.copying()
-	<-ctx.Done()
-	return recovery.Copy{}, ctx.Err()
+	if !s.t.Failed() { // one timeout is enough
+		testrun.Receive(s.t, ctx.Done())
+	}
+	return recovery.Copy{}, context.Canceled
 }
 
 // A hold or a restore stops an apply in the middle of a copy, which is not a failure. The
@@ -46,10 +50,10 @@ func TestApplyStopsOnRequest(t *testing.T) {
 				requested <- err
 			}
 			opts := fixture.options(connect.Apply, "fast-startup")
-			opts.Backends = map[string]store.Store{"vault": stalledStore{fixture.store, sync.OnceFunc(func() { go send() })}}
+			opts.Backends = map[string]store.Store{"vault": stalledStore{fixture.store, t, sync.OnceFunc(func() { go send() })}}
 			rec, err := Run(t.Context(), opts)
 			fixture.must(err)
-			fixture.must(<-requested)
+			fixture.must(testrun.Receive(t, requested))
 			if messages := allMessages(rec.Targets[0]); rec.Run.Outcome != Done || !strings.Contains(messages, "stopped-on-request") || !strings.Contains(messages, request) {
 				t.Errorf("outcome %s with messages %s; want a stop for the %s", rec.Run.Outcome, messages, request)
 			}
@@ -75,10 +79,10 @@ func TestApplyStopsForHoldOfOtherLedger(t *testing.T) {
 	fixture.must(err)
 	shared := make(chan error, 1)
 	share := sync.OnceFunc(func() { shared <- otherHost.WriteSidecar(t.Context(), fixture.target, nil) })
-	opts.Backends = map[string]store.Store{"vault": stalledStore{fixture.store, share}}
+	opts.Backends = map[string]store.Store{"vault": stalledStore{fixture.store, t, share}}
 	rec, err := Run(t.Context(), opts)
 	fixture.must(err)
-	fixture.must(<-shared)
+	fixture.must(testrun.Receive(t, shared))
 	if messages := allMessages(rec.Targets[0]); !strings.Contains(messages, "stopped-on-request") || !strings.Contains(messages, "a migration") {
 		t.Errorf("messages %s; want a stop for the hold", messages)
 	}

@@ -27,6 +27,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/transcript"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/plugins/sdk/schema"
 	"github.com/mqhk/mqhk/policies"
@@ -44,10 +45,10 @@ import (
 // in "first then second". It also sends one query that gets no response. The plan covers
 // two invented receivers, of which the older one is not required.
 type fakePlugin struct {
-	queries     *atomic.Int64   // counts the queries of the user space
-	crashesLeft *atomic.Int64   // the number of further Plan calls that fail as if the process had died
-	diagnostic  string          // returned by Check
-	barrier     *sync.WaitGroup // if set, Plan waits for it before querying
+	queries     *atomic.Int64 // counts the queries of the user space
+	crashesLeft *atomic.Int64 // the number of further Plan calls that fail as if the process had died
+	diagnostic  string        // returned by Check
+	barrier     func()        // if set, Plan calls it before querying
 }
 
 func (p fakePlugin) Describe() sdk.Description {
@@ -77,8 +78,7 @@ func (p fakePlugin) Plan(ctx context.Context, request sdk.Request, querier mq.Qu
 	}
 	progress("asking")
 	if p.barrier != nil {
-		p.barrier.Done()
-		p.barrier.Wait()
+		p.barrier()
 	}
 	userSpaceQuery := mq.Query{Language: mq.UsrSpc, QueueManager: request.Target.Name, Text: "LIB/AMQJRNINF"}
 	var seen []string
@@ -230,8 +230,14 @@ func TestPoliciesShareResponses(t *testing.T) {
 // plugin, "other", and the barrier makes each plugin wait until both have begun to plan.
 func TestParallelPluginsShareResponses(t *testing.T) {
 	starter := newFakeStarter()
-	starter.barrier = new(sync.WaitGroup)
-	starter.barrier.Add(2)
+	var planning atomic.Int64
+	both := make(chan struct{})
+	starter.barrier = func() {
+		if planning.Add(1) == 2 {
+			close(both)
+		}
+		testrun.Receive(t, both)
+	}
 	rec, err := Plan(t.Context(), transcriptOptions(t, strings.Replace(twoPolicies, `"keeper"`, `"other"`, 1), starter))
 	if err != nil {
 		t.Fatal(err)

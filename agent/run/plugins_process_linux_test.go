@@ -9,7 +9,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
+
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // dieLeavingChild runs in the plugin process (see plugins_process_test.go). It starts a
@@ -17,7 +18,7 @@ import (
 // envPIDFile, and kills the plugin process.
 func dieLeavingChild() {
 	child := exec.Command("sleep", "600")
-	err := child.Start()
+	err := child.Start() // no deadline: nothing waits for it
 	if err == nil {
 		err = os.WriteFile(os.Getenv(envPIDFile), []byte(strconv.Itoa(child.Process.Pid)), 0o600)
 	}
@@ -54,10 +55,10 @@ func TestKilledPluginIsRestartedAndItsChildIsKilled(t *testing.T) {
 		cmdline, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", child))
 		return len(cmdline) > 0
 	}
-	for deadline := time.Now().Add(time.Minute); running(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
+	defer func() {
+		if running() {
 			_ = syscall.Kill(child, syscall.SIGKILL)
-			t.Fatal("the child of the killed plugin is still running")
 		}
-	}
+	}()
+	testrun.Until(t, "the child of the killed plugin ends", func() bool { return !running() })
 }

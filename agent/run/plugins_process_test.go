@@ -88,7 +88,7 @@ func (p subprocessPlugin) Plan(ctx context.Context, request sdk.Request, host sd
 	case "returns an error":
 		return sdk.Plan{}, errors.New("I do not like " + request.Target.Name)
 	case "hangs":
-		<-ctx.Done()
+		<-ctx.Done() // no deadline: a plugin that hangs
 	}
 	return sdk.Plan{}, nil
 }

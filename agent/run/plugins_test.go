@@ -45,7 +45,7 @@ func newBarrierStarter(expectedStarts int, startErrors map[string]error) barrier
 func (starter barrierStarter) Start(ctx context.Context, name string) (Plugin, error) {
 	starter.pendingStarts.Done()
 	allStarting := make(chan struct{})
-	go func() { starter.pendingStarts.Wait(); close(allStarting) }()
+	go func() { starter.pendingStarts.Wait(); close(allStarting) }() // no deadline: the select has it
 	select {
 	case <-allStarting:
 	case <-time.After(time.Minute):

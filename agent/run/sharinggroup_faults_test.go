@@ -6,11 +6,11 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -99,11 +99,7 @@ func TestCancellationIsLoggedDuringAction(t *testing.T) {
 	fixture := newGroupFixture(t, 0)
 	fixture.system = &faultySystem{submit: func() error {
 		cancel()
-		select {
-		case <-logged:
-		case <-time.After(time.Minute):
-			t.Error("nothing was logged while the action ran")
-		}
+		testrun.Receive(t, logged)
 		return connect.ErrNotSent
 	}}
 	opts := fixture.options(connect.Apply, "delete")

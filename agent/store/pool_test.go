@@ -73,7 +73,7 @@ func TestPutConcurrencyLimit(t *testing.T) {
 			}
 		})
 	}
-	wg.Wait()
+	testrun.Wait(t, &wg)
 	if peak.Load() > maxConcurrentPuts {
 		t.Errorf("%d sources were read concurrently, want at most maxConcurrentPuts", peak.Load())
 	}
@@ -106,7 +106,7 @@ func TestStalledSources(t *testing.T) {
 					signaled = true
 					reading <- struct{}{}
 				}
-				<-stalled
+				testrun.Receive(t, stalled)
 				return 0, errors.New("stalled")
 			})
 			src := io.MultiReader(bytes.NewReader(content[:frameBytes+1]), stall)
@@ -116,14 +116,14 @@ func TestStalledSources(t *testing.T) {
 		})
 	}
 	for range maxConcurrentPuts - 1 {
-		<-reading
+		testrun.Receive(t, reading)
 	}
 	put(t, repo, extent("S0000001.LOG"), Metadata{}, content)
 	if err := repo.Verify(t.Context(), c); err != nil {
 		t.Error(err)
 	}
 	close(stalled)
-	wg.Wait()
+	testrun.Wait(t, &wg)
 	assertPoolIdle(t)
 }
 
@@ -188,7 +188,7 @@ func memoryChild(args []string) int {
 			}
 		})
 	}
-	wg.Wait()
+	testrun.Wait(t, &wg)
 	if failed.Load() {
 		return 1
 	}

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 var errDone = errors.New("end of test input")
@@ -50,7 +52,7 @@ func TestLowPriority(t *testing.T) {
 				t.Errorf("a later goroutine has nice %d, want the original value", nice)
 			}
 		})
-		<-done
+		testrun.Receive(t, done)
 	}
 	if nice, classAfter := threadPriority(t); nice != before || classAfter != class {
 		t.Errorf("the caller has nice %d and I/O class %d, want the original values", nice, classAfter)

@@ -18,6 +18,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // These tests archive IBM i journal receivers (AMQA000007) and log extents (S0000007.LOG).
@@ -274,7 +275,7 @@ func TestConcurrentPutProcesses(t *testing.T) {
 			}
 		})
 	}
-	wg.Wait()
+	testrun.Wait(t, &wg)
 	repo := newStoreAt(t, path)
 	c := onlyCopy(t, repo)
 	if err := repo.Verify(t.Context(), c); err != nil || !c.Verified {
@@ -298,7 +299,7 @@ func TestConcurrentPutGoroutines(t *testing.T) {
 			}
 		})
 	}
-	wg.Wait()
+	testrun.Wait(t, &wg)
 	if copies, errs := listAll(repo, "ORDERS"); len(copies) != 6 || len(errs) != 0 {
 		t.Errorf("List returned %+v, errors %v", copies, errs)
 	}

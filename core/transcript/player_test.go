@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // playerTranscript has repeated queries, queries with and without parameters, and CLOCK
@@ -174,7 +175,7 @@ func TestPlayerIsSafeForConcurrentUse(t *testing.T) {
 			}
 		})
 	}
-	wg.Wait()
+	testrun.Wait(t, &wg)
 	if seen["log 1\n"] != 1 || seen["log 2\n"] != 19 {
 		t.Errorf("response counts = %v, want the first response once and the second 19 times", seen)
 	}

@@ -50,6 +50,9 @@ func TestHandshakeAndExit(t *testing.T) {
 	if err := command.Start(); err != nil {
 		t.Fatal(err)
 	}
+	// The timeout is generous for busy machines.
+	timer := time.AfterFunc(2*time.Minute, func() { _ = command.Process.Kill() })
+	defer timer.Stop()
 	handshake, err := bufio.NewReader(stdout).ReadString('\n')
 	fields := strings.Split(strings.TrimSpace(handshake), "|")
 	if err != nil || len(fields) != 6 || strings.Join(fields[:3], "|") != "1|1|unix" || fields[4] != "grpc" {
@@ -60,9 +63,6 @@ func TestHandshakeAndExit(t *testing.T) {
 		t.Errorf("invalid certificate %v, %v", cert, err)
 	}
 
-	// The timeout is generous for busy machines.
-	timer := time.AfterFunc(time.Minute, func() { _ = command.Process.Kill() })
-	defer timer.Stop()
 	_ = hostEnd.Close()
 	rest, _ := io.ReadAll(stdout)
 	if err := command.Wait(); err == nil || err.Error() != "exit status 1" || len(rest) > 0 {

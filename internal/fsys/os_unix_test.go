@@ -10,7 +10,8 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
-	"time"
+
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // Open and OpenWrite reject pipes, directories and sockets without blocking. They follow
@@ -48,11 +49,7 @@ func TestOnlyRegularFilesAreOpened(t *testing.T) {
 				}
 			}
 		}()
-		select {
-		case <-done:
-		case <-time.After(time.Minute):
-			t.Fatalf("opening %s blocks", name)
-		}
+		testrun.Receive(t, done)
 	}
 	if _, err := d.Create("dangling"); !errors.Is(err, fs.ErrExist) {
 		t.Errorf("Create through a dangling link: got %v, want fs.ErrExist", err)

@@ -11,7 +11,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
+
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // Each script starts a background child and prints the child's process ID. The child must
@@ -22,9 +23,9 @@ func TestCancelStopsDescendants(t *testing.T) {
 		script        string
 		stopsOnCancel bool
 	}{
-		"kill":                 {KillOnCancel, `trap '' TERM; sleep 60 & echo $!; wait`, true},
-		"terminate":            {TerminateOnCancel, `sleep 60 & echo $!; wait`, true},
-		"terminate is ignored": {TerminateOnCancel, `trap '' TERM; sleep 60 & echo $!; wait; sleep 60`, false},
+		"kill":                 {KillOnCancel, `trap '' TERM; sleep 3600 & echo $!; wait`, true},
+		"terminate":            {TerminateOnCancel, `sleep 3600 & echo $!; wait`, true},
+		"terminate is ignored": {TerminateOnCancel, `trap '' TERM; sleep 3600 & echo $!; wait; sleep 3600`, false},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -35,9 +36,7 @@ func TestCancelStopsDescendants(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if err := cmd.Start(); err != nil {
-				t.Fatal(err)
-			}
+			testrun.Start(t, cmd)
 			line, err := bufio.NewReader(output).ReadString('\n')
 			child, parseErr := strconv.Atoi(strings.TrimSpace(line))
 			if err := errors.Join(err, parseErr); err != nil {
@@ -60,11 +59,8 @@ func TestCancelStopsDescendants(t *testing.T) {
 // waitForExit waits until a process no longer exists or is a zombie.
 func waitForExit(t *testing.T, pid int) {
 	t.Helper()
-	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(time.Millisecond) {
+	testrun.Until(t, "the child exits", func() bool {
 		state, err := exec.Command("ps", "-o", "stat=", "-p", strconv.Itoa(pid)).Output()
-		if syscall.Kill(pid, 0) != nil || err != nil || strings.HasPrefix(strings.TrimSpace(string(state)), "Z") {
-			return
-		}
-	}
-	t.Errorf("process %d is still running", pid)
+		return syscall.Kill(pid, 0) != nil || err != nil || strings.HasPrefix(strings.TrimSpace(string(state)), "Z")
+	})
 }

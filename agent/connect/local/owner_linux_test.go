@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // otherUID is neither root nor the user who runs the tests.
@@ -42,7 +43,7 @@ func withoutChown(t *testing.T, do func()) {
 		}
 		do()
 	}()
-	<-done
+	testrun.Receive(t, done)
 }
 
 // A restore must fail if it cannot give the extent the right owner, because the queue

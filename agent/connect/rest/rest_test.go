@@ -76,7 +76,7 @@ func TestRejectedPasswordIsSentOnce(t *testing.T) {
 			}
 		})
 	}
-	wg.Wait()
+	testrun.Wait(t, &wg)
 	if n := attempts.Load(); n != 1 {
 		t.Errorf("the wrong password was sent %d times", n)
 	}
@@ -135,7 +135,7 @@ func TestRedirectTimeoutAndRefusedConnection(t *testing.T) {
 	at := time.Date(2026, 1, 6, 6, 0, 0, 0, time.UTC)
 	server, settings := startServer(t, nil, func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/hang" {
-			<-r.Context().Done()
+			testrun.Receive(t, r.Context().Done())
 			return
 		}
 		w.Header().Set("Date", at.Format(http.TimeFormat))

@@ -14,6 +14,7 @@ import (
 	"github.com/mqhk/mqhk/core/format/mqini"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/multi"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // fixture is an estate (a directory of simulated systems) with the Multiplatforms queue
@@ -127,7 +128,7 @@ func TestWritableHost(t *testing.T) {
 		wg.Go(func() { fx.run(manager.host, "", "rcdmqimg", "-m", manager.name, "-t", "all", "*") })
 		wg.Go(func() { fx.run(manager.host, "DISPLAY QMSTATUS ALL\nend\n", "runmqsc", manager.name) })
 	}
-	wg.Wait()
+	testrun.Wait(t, &wg)
 	for _, host := range []connect.Host{writable, other, readOnly} {
 		fx.must(host.Close())
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect/ssh"
 	"github.com/mqhk/mqhk/internal/testutil/program"
 	"github.com/mqhk/mqhk/internal/testutil/sshtest"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // openssh runs a program of OpenSSH in dir.
@@ -152,9 +153,9 @@ func TestCertificateInAgent(t *testing.T) {
 	socket := filepath.Join(dir, "s")
 	t.Setenv("SSH_AUTH_SOCK", socket)
 	agent := exec.CommandContext(t.Context(), program.Require(t, "ssh-agent"), "-D", "-a", socket)
-	must(t, agent.Start())
-	t.Cleanup(func() { agent.Wait() })
-	waitFor(t, "ssh-agent listens", func() bool { return strings.Contains(connectError(t, newClient(e)).Error(), "ssh-agent has no keys") })
+	testrun.Start(t, agent)
+	t.Cleanup(func() { _ = agent.Wait() })
+	testrun.Until(t, "ssh-agent listens", func() bool { return strings.Contains(connectError(t, newClient(e)).Error(), "ssh-agent has no keys") })
 
 	for range 4 { // more than MaxAuthTries
 		openssh(t, dir, "ssh-keygen -I user -s ca -V -2d:-1d -n "+e.User, "rsa")

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
-	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/connect/ssh"
@@ -40,15 +39,6 @@ func run(t *testing.T, e connect.Executor, argv ...string) string {
 		t.Fatalf("%q: exit code %d, %v: %s", argv, result.ExitCode, err, result.Stderr)
 	}
 	return string(result.Stdout)
-}
-
-func waitFor(t *testing.T, what string, condition func() bool) {
-	t.Helper()
-	for start := time.Now(); !condition(); time.Sleep(10 * time.Millisecond) {
-		if time.Since(start) > 2*time.Minute {
-			t.Fatalf("timed out waiting until %s", what)
-		}
-	}
 }
 
 // wantError checks that err wraps target, is one line and contains the texts.

@@ -19,6 +19,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect/ssh"
 	"github.com/mqhk/mqhk/internal/testutil/program"
 	"github.com/mqhk/mqhk/internal/testutil/sshtest"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 func connectError(t *testing.T, client *ssh.Client) error {
@@ -129,9 +130,9 @@ func TestAgent(t *testing.T) {
 	wantError(t, connectError(t, newClient(e)), connect.ErrAuthentication, "SSH_AUTH_SOCK")
 
 	agent := exec.CommandContext(t.Context(), program.Require(t, "ssh-agent"), "-D", "-a", socket)
-	must(t, agent.Start())
-	t.Cleanup(func() { agent.Wait() })
-	waitFor(t, "ssh-agent listens", func() bool { return strings.Contains(connectError(t, newClient(e)).Error(), "ssh-agent has no keys") })
+	testrun.Start(t, agent)
+	t.Cleanup(func() { _ = agent.Wait() })
+	testrun.Until(t, "ssh-agent listens", func() bool { return strings.Contains(connectError(t, newClient(e)).Error(), "ssh-agent has no keys") })
 	must(t, exec.Command(program.Require(t, "ssh-add"), server.KeyFile).Run())
 	run(t, newClient(e), "true")
 }
@@ -148,7 +149,7 @@ func TestJumpHost(t *testing.T) {
 	if total, _ := jump.Connections(); total != 2 || len(jump.Commands()) != 0 || len(server.Commands()) != 1 {
 		t.Errorf("the jump host had %d connections and ran %q; the host ran %q", total, jump.Commands(), server.Commands())
 	}
-	waitFor(t, "the jump host is disconnected", func() bool { _, open := jump.Connections(); return open == 0 })
+	testrun.Until(t, "the jump host is disconnected", func() bool { _, open := jump.Connections(); return open == 0 })
 
 	server.ChangeHostKeys()
 	wantError(t, connectError(t, newClient(e)), connect.ErrAuthentication, knownhosts.Normalize(server.Addr()), "has changed")

@@ -119,10 +119,10 @@ func TestDaemonsSurvive(t *testing.T) {
 			t.Fatalf("got %+v, %v", result, err)
 		}
 		if testrun.Nightly() {
-			<-ctx.Done()
+			testrun.Receive(t, ctx.Done())
 		}
 		must(t, os.Remove(strmqm))
-		waitFor(t, "the daemon responds", func() bool { _, err := os.Stat(strmqm + ".alive"); return err == nil })
+		testrun.Until(t, "the daemon responds", func() bool { _, err := os.Stat(strmqm + ".alive"); return err == nil })
 	})
 }
 
@@ -140,7 +140,7 @@ func TestTimeoutAfterLostConnection(t *testing.T) {
 			proxy.Cut()
 			cancel()
 		}
-		waitFor(t, "the child has ended", func() bool {
+		testrun.Until(t, "the child has ended", func() bool {
 			command, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
 			return len(command) == 0
 		})
@@ -166,7 +166,7 @@ func testTimeoutEndsCommand(t *testing.T, server *sshtest.Server) {
 	if !errors.Is(err, connect.ErrStillRunning) && !hasEnded() {
 		t.Error("the command is reported as ended, but is running")
 	}
-	waitFor(t, "the command has ended", hasEnded)
+	testrun.Until(t, "the command has ended", hasEnded)
 }
 
 func TestAbandonedCommandIsNotReportedAsEnded(t *testing.T) {
@@ -184,10 +184,10 @@ func TestAbandonedCommandIsNotReportedAsEnded(t *testing.T) {
 		_, _, err := writer.Do(ctx, sdk.Command{Language: mq.CTL, QueueManager: "QM1", Text: "rcdmqimg -m QM1 -t all '*'"})
 		done <- err
 	}()
-	waitFor(t, "rcdmqimg runs", func() bool { _, err := os.Stat(started); return err == nil || len(done) > 0 })
+	testrun.Until(t, "rcdmqimg runs", func() bool { _, err := os.Stat(started); return err == nil || len(done) > 0 })
 	cancel()
 	var timeout *connect.TimeoutError
-	if err := <-done; !errors.As(err, &timeout) || timeout.JobEnded {
+	if err := testrun.Receive(t, done); !errors.As(err, &timeout) || timeout.JobEnded {
 		t.Errorf("got %v", err)
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect/ssh"
 	"github.com/mqhk/mqhk/internal/testutil/sshtest"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 func TestConnectionIsClosedAfterLastUse(t *testing.T) {
@@ -26,7 +27,7 @@ func TestConnectionIsClosedAfterLastUse(t *testing.T) {
 		t.Errorf("%d connections, want 1", total)
 	}
 	release()
-	waitFor(t, "the connection is closed", func() bool { _, open := server.Connections(); return open == 0 })
+	testrun.Until(t, "the connection is closed", func() bool { _, open := server.Connections(); return open == 0 })
 	run(t, first, "true")
 }
 
@@ -55,7 +56,7 @@ func TestManyTargetsShareOneConnection(t *testing.T) {
 				}
 			})
 		}
-		targets.Wait()
+		testrun.Wait(t, &targets)
 		if total, _ := server.Connections(); total != 1 || len(server.Commands()) != 50 {
 			t.Errorf("%s: %d connections and %d commands, want 1 and 50", config, total, len(server.Commands()))
 		}
@@ -97,7 +98,7 @@ func TestDeadPeer(t *testing.T) {
 	}()
 	settings := ssh.Settings{Endpoint: server.Via(listener.Addr().(*net.TCPAddr).Port), Timeout: 250 * time.Millisecond}
 	var client *ssh.Client
-	waitFor(t, "the timeout suffices to connect", func() bool {
+	testrun.Until(t, "the timeout suffices to connect", func() bool {
 		settings.Timeout *= 2
 		client = new(ssh.Pool).Client(settings)
 		_, err := client.Run(t.Context(), []string{"true"}, nil)

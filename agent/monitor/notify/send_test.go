@@ -24,6 +24,7 @@ import (
 	"github.com/emersion/go-sasl"
 	"github.com/emersion/go-smtp"
 
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -76,7 +77,7 @@ func TestWebhook(t *testing.T) {
 	if err := Test(t.Context(), channel); err != nil {
 		t.Fatal(err)
 	}
-	wantText(t, fmt.Sprint(<-requests), "POST /s3cr3t application/json Bearer s3cr3t", "schema:mqhk.notification/v1", "type:test", "text:mqhk: test of channel ops", "events:[]")
+	wantText(t, fmt.Sprint(testrun.Receive(t, requests)), "POST /s3cr3t application/json Bearer s3cr3t", "schema:mqhk.notification/v1", "type:test", "text:mqhk: test of channel ops", "events:[]")
 
 	for _, c := range []struct {
 		status int64
@@ -84,7 +85,8 @@ func TestWebhook(t *testing.T) {
 	}{{307, "redirects"}, {401, `"token"`}, {404, `"url"`}, {429, "429"}, {503, "503"}} {
 		status.Store(c.status)
 		wantError(t, Test(t.Context(), channel), c.want)
-		if <-requests; len(requests) > 0 {
+		testrun.Receive(t, requests)
+		if len(requests) > 0 {
 			t.Errorf("status %d caused a second request", c.status)
 		}
 	}
@@ -168,7 +170,7 @@ func TestEmail(t *testing.T) {
 			d.Config().Channels = []policies.Channel{config}
 			id := d.run("QM1", "connection refused")
 			Start(t.Context(), d, slog.New(slog.DiscardHandler))() // stopping delivers what is pending
-			msg := must(mail.ReadMessage(strings.NewReader(<-received)))
+			msg := must(mail.ReadMessage(strings.NewReader(testrun.Receive(t, received))))
 			wantText(t, fmt.Sprint(msg.Header), "Subject:[mqhk: "+failed+"]", "ops@example.com", "ann@example.com", "Message-Id:", "Date:")
 			_, params, _ := mime.ParseMediaType(msg.Header.Get("Content-Type"))
 			parts := multipart.NewReader(msg.Body, params["boundary"])

@@ -4,6 +4,7 @@ package notify
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -11,8 +12,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -42,16 +43,23 @@ func TestCommandGroupIsKilled(t *testing.T) {
 	if out, err := exec.Command("mkfifo", fifo).CombinedOutput(); err != nil {
 		t.Fatalf("mkfifo: %v: %s", err, out)
 	}
-	config := shellChannel(t, `sleep 600 > "$0" & wait`, fifo)
+	config := shellChannel(t, `sleep 3600 > "$0" & wait`, fifo)
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error)
 	go func() { done <- Test(ctx, config) }()
-	pipe := must(os.Open(fifo)) // returns when the child has opened it
-	defer pipe.Close()
+	steps := make(chan error, 2)
+	go func() {
+		pipe, err := os.Open(fifo)
+		steps <- err
+		defer pipe.Close()
+		_, err = io.ReadAll(pipe)
+		steps <- err
+	}()
+	openErr := testrun.Receive(t, steps) // the child has opened the pipe
 	cancel()
-	wantError(t, <-done, "stopped")
-	pipe.SetReadDeadline(time.Now().Add(time.Minute))
-	if _, err := io.ReadAll(pipe); err != nil {
-		t.Errorf("the command's child is still running: %v", err)
+	wantError(t, testrun.Receive(t, done), "stopped")
+	readErr := testrun.Receive(t, steps) // the child has ended
+	if err := errors.Join(openErr, readErr); err != nil {
+		t.Error(err)
 	}
 }

@@ -14,6 +14,7 @@ import (
 	simconn "github.com/mqhk/mqhk/agent/connect/sim"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -83,7 +84,7 @@ func TestConcurrentReadersAndWriters(t *testing.T) {
 			}
 		})
 	}
-	wg.Wait()
+	testrun.Wait(t, &wg)
 }
 
 // A writer cannot be opened while the estate is open elsewhere or for reading only. If

@@ -19,6 +19,7 @@ import (
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // The reader answers every kind of query that a plan sends. See fixture_test.go for the
@@ -161,7 +162,7 @@ func TestInvalidResponses(t *testing.T) {
 		fx.must(fx.host.SetBehaviour("runmqsc", test.behaviour))
 		wg.Go(func() { results[i] = fx.tryQuery(mq.MQSC, "DISPLAY QMSTATUS ALL") })
 	}
-	wg.Wait()
+	testrun.Wait(t, &wg)
 	for i, test := range tests {
 		got := results[i]
 		if testing.Short() && test.behaviour == fakemq.Flooding {
@@ -200,7 +201,7 @@ func TestTimeoutInContainer(t *testing.T) {
 		fx.must(fx.host.SetBehaviour("dspmq", behaviour))
 		wg.Go(func() { results[i] = fx.tryQuery(mq.CTL, "dspmq -m QM.1 -o status -x") })
 	}
-	wg.Wait()
+	testrun.Wait(t, &wg)
 	for i, behaviour := range behaviours {
 		if err := results[i].err; !errors.As(err, new(*mq.TimeoutError)) {
 			t.Errorf("%s: got %v, want a timeout", behaviour, err)
@@ -256,16 +257,10 @@ func TestTimeoutKillsChildren(t *testing.T) {
 		}
 		pid, _ = os.ReadFile(filepath.Join(dir, "pid"))
 	}
-	for deadline := time.Now().Add(time.Minute); ; {
+	testrun.Until(t, "the child is gone or a zombie", func() bool {
 		state, err := exec.CommandContext(t.Context(), "ps", "-o", "stat=", "-p", strings.TrimSpace(string(pid))).Output()
-		// the child is gone, or is a zombie
-		if err != nil || strings.HasPrefix(string(state), "Z") {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("child %s is still running: %s", pid, state)
-		}
-	}
+		return err != nil || strings.HasPrefix(string(state), "Z")
+	})
 }
 
 func TestMissingProgram(t *testing.T) {

@@ -19,6 +19,7 @@ import (
 	"github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -308,7 +309,7 @@ func TestDoOutcomes(t *testing.T) {
 			outcomes[behaviour] = outcome{state, err, ctx.Err() != nil}
 		})
 	}
-	wg.Wait()
+	testrun.Wait(t, &wg)
 	for behaviour, want := range wants {
 		got := outcomes[behaviour]
 		if got.state != want || (got.err == nil) != (want == sdk.Done) {

@@ -16,6 +16,7 @@ import (
 	"github.com/gofrs/flock"
 
 	"github.com/mqhk/mqhk/agent/pluginhost"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -109,7 +110,7 @@ func TestConcurrentLock(t *testing.T) {
 		commands, names = append(commands, cmd), append(names, name)
 	}
 	for _, cmd := range commands {
-		fx.must(cmd.Start())
+		testrun.Start(t, cmd)
 	}
 	for _, cmd := range commands {
 		if err := cmd.Wait(); err != nil {

@@ -137,7 +137,7 @@ func TestConcurrentWritesDoNotOverwrite(t *testing.T) {
 			}
 		})
 	}
-	group.Wait()
+	testrun.Wait(t, &group)
 	entries, err := os.ReadDir(dir)
 	if err != nil || wrote.Load() != 1 || len(entries) != 1 {
 		t.Errorf("%d writes succeeded, the directory contains %v, %v; want one write and one file", wrote.Load(), entries, err)

@@ -25,6 +25,7 @@ import (
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/testutil/s3test"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // TestS3Conformance in package store runs the tests that all stores have in common.
@@ -376,7 +377,7 @@ func TestUnresponsiveServer(t *testing.T) {
 	var requests atomic.Int32
 	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		requests.Add(1)
-		<-r.Context().Done()
+		testrun.Receive(t, r.Context().Done())
 	}))
 	defer server.Close()
 	s := newStore(t, Config{

@@ -25,6 +25,7 @@ import (
 	"github.com/mqhk/mqhk/core/sim/server"
 	"github.com/mqhk/mqhk/core/sim/zos"
 	"github.com/mqhk/mqhk/internal/testutil/servetest"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	_ "github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
@@ -331,21 +332,12 @@ func TestReadsChangeNothing(t *testing.T) {
 	}
 }
 
-func waitFor(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(time.Minute); !done(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timeout waiting for %s", what)
-		}
-	}
-}
-
 func TestBackupCompletesInRealTime(t *testing.T) {
 	t.Parallel()
 	c := start(t, servetest.NewEstate(t), func(o *server.Options) { o.BackupDelay = time.Millisecond })
 	for _, member := range []string{"QMBK", "QM02"} {
 		c.mqsc(member, "BACKUP CFSTRUCT(APP1)").want(200, succeeded)
-		waitFor(t, "the backup", func() bool {
+		testrun.Until(t, "the backup completes", func() bool {
 			return strings.Contains(c.mqsc("QM01", "DISPLAY CFSTATUS(APP1) TYPE(BACKUP)").body, "QMNAME("+member+" ") &&
 				strings.Contains(c.mqsc("QM01", "DISPLAY CFSTATUS(APP1)").body, "STATUS(ACTIVE ")
 		})
@@ -363,7 +355,7 @@ func TestConcurrentRequests(t *testing.T) {
 		})
 	}
 	c.advance(time.Minute)
-	clients.Wait()
+	testrun.Wait(t, &clients)
 	c.mqsc("QM01", "DISPLAY QLOCAL(Q*)").want(200, "COUNT=      10")
 }
 
@@ -382,6 +374,6 @@ func TestCommandRunsAfterDisconnect(t *testing.T) {
 		defer time.Sleep(100 * time.Millisecond) // lets the server notice; the result is the same if it does not
 		return conn.CloseWrite()
 	})
-	waitFor(t, "the request", func() bool { return len(c.Requests()) > 0 })
+	testrun.Until(t, "the request arrives", func() bool { return len(c.Requests()) > 0 })
 	c.mqsc("QM01", "DISPLAY QLOCAL(Q)").want(200, "COUNT=       3", "QUEUE(Q ")
 }

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // Direction is the direction in which bytes travel.
@@ -57,7 +59,10 @@ func Start(tb testing.TB, address string, rtt time.Duration) *Proxy {
 	ctx, cancel := context.WithCancel(context.Background())
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
 	p := &Proxy{listener: listener, delay: rtt / 2, limits: [2]int64{-1, -1}, links: map[*link]bool{}}
-	tb.Cleanup(func() { cancel(); p.wg.Wait() })
+	tb.Cleanup(func() {
+		cancel()
+		testrun.Wait(tb, &p.wg)
+	})
 	if err != nil {
 		tb.Fatal(err)
 	}

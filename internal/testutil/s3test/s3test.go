@@ -11,10 +11,10 @@ import (
 	"path/filepath"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/internal/testutil/program"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // The bucket and credentials of every server.
@@ -72,20 +72,19 @@ func Start(tb testing.TB) *Server {
 	}
 	exited := make(chan struct{})
 	go func() { _ = cmd.Wait(); close(exited) }()
-	tb.Cleanup(func() { <-exited })
-	for timeout := time.After(2 * time.Minute); ; {
-		if conn, err := new(net.Dialer).DialContext(tb.Context(), "unix", socket); err == nil {
-			_ = conn.Close()
-			break
-		}
+	tb.Cleanup(func() { testrun.Receive(tb, exited) })
+	testrun.Until(tb, "versitygw listens", func() bool {
 		select {
 		case <-exited:
 			tb.Fatalf("versitygw exited: %s", &output)
-		case <-timeout:
-			tb.Fatal("versitygw did not start")
-		case <-time.After(10 * time.Millisecond):
+		default:
 		}
-	}
+		conn, err := new(net.Dialer).DialContext(tb.Context(), "unix", socket)
+		if err == nil {
+			_ = conn.Close()
+		}
+		return err == nil
+	})
 	s.startProxy(tb, socket)
 	return s
 }
@@ -115,7 +114,10 @@ func (s *Server) startProxy(tb testing.TB, socket string) {
 	}
 	s.Endpoint = "http://" + listener.Addr().String()
 	var wg sync.WaitGroup
-	tb.Cleanup(func() { _ = listener.Close(); wg.Wait() })
+	tb.Cleanup(func() {
+		_ = listener.Close()
+		testrun.Wait(tb, &wg)
+	})
 	wg.Go(func() {
 		for {
 			client, err := listener.Accept()

@@ -23,6 +23,7 @@ import (
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/server"
 	"github.com/mqhk/mqhk/core/sim/zos"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // Server is a running server. It stops when the test ends.
@@ -88,7 +89,7 @@ func Start(tb testing.TB, estate string, configure ...func(*server.Options)) *Se
 	go func() { done <- listening.Serve(ctx) }()
 	tb.Cleanup(func() {
 		stop()
-		check(tb, <-done)
+		check(tb, testrun.Receive(tb, done))
 	})
 	return s
 }

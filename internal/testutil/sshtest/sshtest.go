@@ -30,6 +30,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect/ssh"
 	"github.com/mqhk/mqhk/internal/testutil/program"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // Options configure a server. All are optional.
@@ -109,7 +110,7 @@ Subsystem sftp `, "DIR", s.Dir)+o.SFTP+"\n")
 	})
 	tb.Cleanup(func() {
 		_ = listener.Close()
-		running.Wait()
+		testrun.Wait(tb, &running)
 		if log, _ := os.ReadFile(s.path("log")); tb.Failed() {
 			tb.Logf("log of sshd:\n%s", log)
 		}

@@ -1,5 +1,5 @@
-// Package testrun sets the random seed and the number of repetitions of tests, and caches
-// their fixtures.
+// Package testrun sets the random seed and the number of repetitions of tests, caches
+// their fixtures, and gives their waits a deadline.
 //
 // By default the seed is fixed and repetitions are few, so a commit always runs the same
 // inputs. .ci/nightly sets two environment variables:

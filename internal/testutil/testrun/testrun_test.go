@@ -1,9 +1,8 @@
 package testrun
 
 import (
-	"os/exec"
+	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -38,16 +37,16 @@ func TestEnvironment(t *testing.T) {
 
 // A package that uses rapid without this package would test random inputs in CI.
 func TestEveryUserOfRapidIsSeeded(t *testing.T) {
-	const format = `{{.ImportPath}} {{join .TestImports " "}} {{join .XTestImports " "}}`
-	out, err := exec.Command("go", "list", "-f", format, "github.com/mqhk/mqhk/...").Output()
-	if err != nil {
-		t.Fatal(err)
+	_, files := parseTests(t)
+	seeded := map[string]bool{}
+	for name, file := range files {
+		if imports(file, "github.com/mqhk/mqhk/internal/testutil/testrun") || file.Name.Name == "testrun" {
+			seeded[filepath.Dir(name)] = true
+		}
 	}
-	for line := range strings.Lines(string(out)) {
-		paths := strings.Fields(line)
-		if slices.Contains(paths, "pgregory.net/rapid") &&
-			!slices.Contains(paths, "github.com/mqhk/mqhk/internal/testutil/testrun") {
-			t.Errorf("the tests of %s import rapid but not testrun", paths[0])
+	for name, file := range files {
+		if imports(file, "pgregory.net/rapid") && !seeded[filepath.Dir(name)] {
+			t.Errorf("%s imports rapid, but no test of its package imports testrun", name)
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/transcript"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
@@ -100,13 +101,13 @@ func TestCancelPlan(t *testing.T) {
 	plugin := samplePlugin{onQueryError: func(err error) { ended <- err }}
 	outcome := Start(t, plugin).Plan(ctx, Request(t, plugin, openSampleTranscript(t), nil), querierFunc(func(ctx context.Context, _ mq.Query) (mq.Response, error) {
 		cancel()
-		<-ctx.Done()
+		testrun.Receive(t, ctx.Done())
 		return mq.Response{}, ctx.Err()
 	}))
 	if !errors.Is(outcome.Err, context.Canceled) {
 		t.Errorf("the plan ended with %v", outcome.Err)
 	}
-	if err := <-ended; !errors.Is(err, context.Canceled) {
+	if err := testrun.Receive(t, ended); !errors.Is(err, context.Canceled) {
 		t.Errorf("the plugin's query ended with %v", err)
 	}
 }

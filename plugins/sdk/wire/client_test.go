@@ -13,6 +13,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/plugins/sdk/plugintest"
 	"github.com/mqhk/mqhk/plugins/sdk/schema"
@@ -64,7 +65,7 @@ func TestValuesArriveUnchanged(t *testing.T) {
 				}
 			})
 		}
-		group.Wait()
+		testrun.Wait(t, &group)
 		return sdk.Plan{}
 	}))
 	outcome := p.Plan(t.Context(), request, querier(func(q mq.Query) (mq.Response, error) {

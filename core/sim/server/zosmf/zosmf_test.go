@@ -21,6 +21,7 @@ import (
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/server/requestlog"
 	"github.com/mqhk/mqhk/core/sim/zos"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // The JSON documents are those of the "z/OSMF Programming Guide" and of the real responses
@@ -112,7 +113,7 @@ func (f *fixture) submitJob(jcl string) string {
 // output waits for all jobs, and returns a job's result and its files by DD name.
 func (f *fixture) output(url string) (any, map[string]string) {
 	f.t.Helper()
-	f.running.Wait()
+	testrun.Wait(t, &f.running)
 	files := map[string]string{}
 	for _, file := range decode[[]object](f, f.send("GET", url+"/files", ""), 200) {
 		text := f.send("GET", fmt.Sprint(file["records-url"]), "").Body.String()
@@ -208,7 +209,7 @@ func TestHoldCancelAndPurge(t *testing.T) {
 	f := newFixture(t)
 	steps := idcamsStep + " DELETE " + f.archives[0]
 	held, waiting := f.submitJob("//HELD JOB TYPRUN=HOLD\n"+steps), f.submitJob("//WAITS JOB TYPRUN=HOLD\n"+steps)
-	f.running.Wait()
+	testrun.Wait(t, &f.running)
 	want := object{
 		"jobname": "HELD", "jobid": "JOB00001", "job-correlator": "J0000001N1......E0000000.......:", "owner": "OPER", "subsystem": "JES2", "type": "JOB",
 		"class": "A", "status": "INPUT", "retcode": nil, "phase": 130.0, "phase-name": "Job is queued for execution", "url": held, "files-url": held + "/files",
@@ -254,7 +255,7 @@ func TestOldOutputIsPurged(t *testing.T) {
 func TestErrors(t *testing.T) {
 	f := newFixture(t)
 	url := f.submitJob(card + "//S1 EXEC PGM=IEFBR14")
-	f.running.Wait()
+	testrun.Wait(t, &f.running)
 	for reason, w := range map[float64]*httptest.ResponseRecorder{
 		1:  f.send("PUT", jobsPath, card, "X-IBM-Intrdr-Mode", "X"),
 		3:  f.send("PUT", jobsPath, card, "Content-Type", "text/html"),
