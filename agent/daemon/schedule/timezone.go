@@ -117,7 +117,7 @@ func (s Schedule) clockChanges(from time.Time) []time.Time {
 	}
 	var list []time.Time
 	for at := from.In(s.zone); ; {
-		_, end := at.ZoneBounds()
+		_, end := offsetAt(at, s.zone)
 		if end.IsZero() || end.After(from.Add(dstLookahead)) {
 			return list
 		}

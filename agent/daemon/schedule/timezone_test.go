@@ -1,6 +1,7 @@
 package schedule
 
 import (
+	"strings"
 	"testing"
 	"time"
 )
@@ -30,6 +31,14 @@ func TestClockChangeWarning(t *testing.T) {
 	}
 	if got := (Schedule{}).ClockChangeWarning(from); got != "" {
 		t.Errorf("the zero Schedule has the warning %q, want none", got)
+	}
+}
+
+// The search passes the last day of a leap year that the zone file does not list; see offsetAt.
+func TestClockChangeWarningAfterLeapYear(t *testing.T) {
+	got := mustParse(t, "30 2 * * *", "Europe/Berlin").ClockChangeWarning(time.Date(2040, 12, 1, 0, 0, 0, 0, time.UTC))
+	if !strings.Contains(got, "2041-03-31T02:30 does not exist") {
+		t.Errorf("got %q, want a warning about March 2041", got)
 	}
 }
 
