@@ -44,9 +44,15 @@ static LONG openPrivately(HANDLE *file, ACCESS_MASK access, OBJECT_ATTRIBUTES *o
   return openFile(file, access, object, io, share, options);
 }
 
-// Redirects a system call, which in Wine is 32 bytes of relocatable code, and returns the original.
-static void *redirect(const char *name, void *to) {
-  BYTE *entry = (BYTE *)GetProcAddress(GetModuleHandleA("ntdll"), name);
+// Wine reports success without creating a symbolic link. Windows refuses one to an ordinary user.
+static BOOLEAN refuseLink(void) {
+  SetLastError(ERROR_PRIVILEGE_NOT_HELD);
+  return FALSE;
+}
+
+// Redirects a function. For a system call, which in Wine is 32 bytes of relocatable code, it returns the original.
+static void *redirect(const char *module, const char *name, void *to) {
+  BYTE *entry = (BYTE *)GetProcAddress(GetModuleHandleA(module), name);
   void *original = memcpy(VirtualAlloc(NULL, 32, MEM_COMMIT, PAGE_EXECUTE_READWRITE), entry, 32);
   DWORD protection;
   VirtualProtect(entry, 32, PAGE_EXECUTE_READWRITE, &protection);
@@ -57,9 +63,10 @@ static void *redirect(const char *name, void *to) {
 
 BOOL WINAPI DllMain(HINSTANCE self, DWORD reason, void *reserved) {
   if (reason == DLL_PROCESS_ATTACH && self == GetModuleHandleA("bcryptprimitives")) {
-    setInformation = redirect("NtSetInformationFile", translate);
-    createFile = redirect("NtCreateFile", inherit);
-    openFile = redirect("NtOpenFile", openPrivately);
+    setInformation = redirect("ntdll", "NtSetInformationFile", translate);
+    createFile = redirect("ntdll", "NtCreateFile", inherit);
+    openFile = redirect("ntdll", "NtOpenFile", openPrivately);
+    redirect("kernelbase", "CreateSymbolicLinkW", refuseLink);
   }
   return TRUE;
 }

@@ -18,6 +18,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/plugins/sdk/serve"
 	"github.com/mqhk/mqhk/plugins/sdk/wire"
@@ -153,9 +154,12 @@ func TestStopKillsSuspendedPluginAndItsChild(t *testing.T) {
 	if !errors.Is(err, ErrStopped) {
 		t.Errorf("got %v, want ErrStopped", err)
 	}
-	fifo.SetDeadline(time.Now().Add(time.Minute))
-	_, err = io.ReadAll(fifo) // ends when the child has exited
-	must(t, err)
+	ended := make(chan error, 1) // macOS has no deadlines for named pipes
+	go func() {
+		_, err := io.ReadAll(fifo) // ends when the child has exited
+		ended <- err
+	}()
+	must(t, testrun.Receive(t, ended))
 }
 
 // The end of standard input is all that a plugin sees of its host's death.

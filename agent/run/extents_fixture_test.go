@@ -120,7 +120,6 @@ func managerWithOlderMediaPoint() fakemq.Manager {
 // unless m sets another size.
 func newExtentFixture(t *testing.T, m fakemq.Manager) *extentFixture {
 	t.Helper()
-	testrun.Unix(t)
 	fixture := &extentFixture{journalFixture: &journalFixture{t: t, policyText: extentPolicies, target: mq.Target{Name: m.Name, Platform: mq.Multiplatforms}}}
 	fixture.now = func() time.Time { return time.Now().Add(time.Duration(fixture.clockOffset.Load())) }
 	var err error

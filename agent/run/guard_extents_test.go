@@ -14,6 +14,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // This file tests that the deletion guard notices changes that happen on Multiplatforms
@@ -142,6 +143,7 @@ func TestChangedExtentIsRetained(t *testing.T) {
 		"truncated": func(fixture *extentFixture, file string) { fixture.must(os.Truncate(file, 100)) },
 		"replaced by a symbolic link": func(fixture *extentFixture, file string) {
 			fixture.must(os.Rename(file, filepath.Join(fixture.scratchDir(), "moved")))
+			testrun.Unix(fixture.t)
 			fixture.must(os.Symlink(fixture.extentPath(125), file))
 		},
 		"replaced by a directory": func(fixture *extentFixture, file string) {

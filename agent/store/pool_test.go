@@ -188,7 +188,7 @@ func memoryChild(args []string) int {
 			}
 		})
 	}
-	testrun.Wait(t, &wg)
+	testrun.Wait(b, &wg)
 	if failed.Load() {
 		return 1
 	}

@@ -8,6 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // fixes the random seed of property tests
 )
 
@@ -60,9 +61,7 @@ func TestLine(t *testing.T) {
 
 // A real shell splits the result of Line back into the original words.
 func TestLineRoundTrip(t *testing.T) {
-	if _, err := exec.LookPath("sh"); err != nil {
-		t.Skip("sh is not installed")
-	}
+	testrun.Unix(t)
 	rapid.Check(t, func(t *rapid.T) {
 		words := rapid.SliceOfN(rapid.StringMatching(`[ -~äöü€]{0,20}`), 1, 20).Draw(t, "words")
 		line, ok := Line(words...)

@@ -132,7 +132,9 @@ func TestWritableHost(t *testing.T) {
 	for _, host := range []connect.Host{writable, other, readOnly} {
 		fx.must(host.Close())
 	}
-	if out := fx.run(fx.openReadOnly("QM1"), "DISPLAY QLOCAL(A)\nend\n", "runmqsc", "QM1"); !strings.Contains(out, "QUEUE(A)") {
+	reopened := fx.openReadOnly("QM1")
+	defer reopened.Close()
+	if out := fx.run(reopened, "DISPLAY QLOCAL(A)\nend\n", "runmqsc", "QM1"); !strings.Contains(out, "QUEUE(A)") {
 		t.Errorf("the new queue is missing after the estate was reopened:\n%s", out)
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // Every installed login shell passes the arguments to the program unchanged.
@@ -14,6 +16,7 @@ func FuzzCommandLine(f *testing.F) {
 	f.Add("a\nb\n", "\n'; echo injected\n")
 	f.Add("!! !$ \\! ~ {a,b} #", "-n \t\r\xff\xe6\x97")
 	f.Add("nul\x00", marker+"\n")
+	testrun.Unix(f) // Windows quotes the arguments of a shell differently
 	var shells []string
 	for _, name := range []string{"sh", "bash", "ksh", "tcsh"} {
 		if path, err := exec.LookPath(name); err == nil {

@@ -128,7 +128,7 @@ func TestListenErrors(t *testing.T) {
 		{local, "tls_server_config: " + password, "line 1: cannot unmarshal"},
 		{local, "users: {}\nport: 1", "field users not found"},
 		{local, strings.Replace(tlsSection, "cert.pem", "key.pem", 1), "failed to load X509KeyPair"},
-		{local, strings.Replace(tlsSection, "key.pem", `"-----BEGIN PRIVATE KEY-----\n`+password+`"`, 1), "failed to read key_file"},
+		{local, strings.Replace(tlsSection, "key.pem", `"-----BEGIN PRIVATE KEY-----\n`+password+`"`, 1), "(value hidden)"},
 	} {
 		options := Options{Address: test.address}
 		if test.config != "" {

@@ -242,6 +242,7 @@ func TestCallerDeadline(t *testing.T) {
 
 // When a command times out, the processes that it started are killed too.
 func TestTimeoutKillsChildren(t *testing.T) {
+	testrun.Unix(t) // process groups
 	dir := t.TempDir()
 	script := "#!/bin/sh\nsleep 300 &\necho $! > '" + dir + "/pid'\nwait\n"
 	if err := os.WriteFile(filepath.Join(dir, "dspmq"), []byte(script), 0o700); err != nil {
@@ -273,6 +274,7 @@ func TestMissingProgram(t *testing.T) {
 
 // A command that is not in PATH is run from the default installation directory.
 func TestDefaultInstallationDirectory(t *testing.T) {
+	testrun.Unix(t) // the command is a shell script
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "dspmqver"), []byte("#!/bin/sh\necho 9.4.0.0\n"), 0o700); err != nil {
 		t.Fatal(err)

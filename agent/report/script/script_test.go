@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -235,7 +236,7 @@ var shellBoilerplate = regexp.MustCompile("^(#!/bin/sh|extent '[^'`]+'|runmqsc [
 func checkScript(t *rapid.T, text string, target record.Target) {
 	commandCount := 0
 	isShell := strings.HasPrefix(text, "#!/bin/sh\n")
-	if isShell {
+	if isShell && runtime.GOOS != "windows" {
 		parse := exec.CommandContext(t.Context(), "sh", "-n")
 		parse.Stdin = strings.NewReader(text)
 		if output, err := parse.CombinedOutput(); err != nil {

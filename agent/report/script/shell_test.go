@@ -12,6 +12,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -26,6 +27,7 @@ type shellEnv struct {
 // path contains a space.
 func newShellEnv(t *testing.T) shellEnv {
 	t.Helper()
+	testrun.Unix(t) // the scripts run in sh
 	root := filepath.Join(t.TempDir(), "with blanks")
 	e := shellEnv{t: t, dir: root, logDir: filepath.Join(root, "log", "active"), binDir: filepath.Join(root, "bin")}
 	for _, dir := range []string{e.logDir, e.binDir} {

@@ -30,9 +30,15 @@ type call struct {
 	stderr io.Writer
 }
 
+// commandFlag precedes the path of the command where a batch file starts the program.
+const commandFlag = "-fakemq"
+
 // Main runs a fake command and exits, if the process was started under that command's
 // name. Otherwise Main returns.
 func Main() {
+	if len(os.Args) > 2 && os.Args[1] == commandFlag {
+		os.Args = os.Args[2:]
+	}
 	path, err := exec.LookPath(os.Args[0]) // os.Args[0] may be a bare name
 	if err != nil {
 		path = os.Args[0]

@@ -17,6 +17,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"sync"
 
@@ -106,7 +107,7 @@ func New(root string) (*Host, error) {
 		}
 	}
 	for name := range commands {
-		if err := os.Symlink(program, filepath.Join(h.Bin, name)); err != nil {
+		if err := install(program, filepath.Join(h.Bin, name)); err != nil {
 			return nil, err
 		}
 	}
@@ -115,6 +116,14 @@ func New(root string) (*Host, error) {
 		return s.writeMQSIni()
 	})
 	return h, err
+}
+
+// install creates a command that runs program.
+func install(program, command string) error {
+	if runtime.GOOS == "windows" { // a symbolic link needs a privilege
+		return os.WriteFile(command+".cmd", []byte(`@"`+program+`" `+commandFlag+` "%~dpn0" %*`+"\r\n"), 0o700)
+	}
+	return os.Symlink(program, command)
 }
 
 // SetBehaviour sets the behaviour of later calls of a command.
@@ -222,7 +231,7 @@ func buildHelper() {
 		return
 	}
 	helper.dir = dir
-	file := filepath.Join(dir, "mq")
+	file := filepath.Join(dir, "mq.exe") // Windows needs the extension
 	command := exec.CommandContext(context.Background(), "go", "build", "-ldflags=-w", "-o", file, "github.com/mqhk/mqhk/internal/testutil/fakemq/prog")
 	if command.Run() == nil {
 		helper.file = file
