@@ -13,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/agent/store/dirstore"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // This file tests plans whose store is unusable or external. See extents_fixture_test.go
@@ -24,6 +25,9 @@ import (
 // If prefix is set, MQ commands are run through that command, as for a container.
 func (s *extentFixture) runWithStrictStore(mode connect.Mode, prefix []string) record.Record {
 	s.t.Helper()
+	if len(prefix) > 0 {
+		testrun.Linux(s.t)
+	}
 	strict, err := dirstore.New(dirstore.Config{Name: "vault", Path: s.storeDir})
 	s.must(err)
 	opts := s.options(mode, "saved")

@@ -188,7 +188,7 @@ func memoryChild(args []string) int {
 			}
 		})
 	}
-	testrun.Wait(b, &wg)
+	wg.Wait() // no deadline: a child process has no test to fail
 	if failed.Load() {
 		return 1
 	}

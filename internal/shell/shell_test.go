@@ -9,7 +9,6 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
-	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // fixes the random seed of property tests
 )
 
 // Word quotes a word only if necessary, and rejects words with unprintable characters.

@@ -19,6 +19,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/mqhk/mqhk/internal/testutil/browser"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/tests/internal/harness"
 )
 
@@ -59,13 +60,11 @@ func (inst installation) run(wantStatus int, args ...string) string {
 func (inst installation) startAgent() string {
 	cmd := inst.command("agent", "--listen", "127.0.0.1:0", "--log-format", "json")
 	stderr, err := cmd.StderrPipe()
-	if err == nil {
-		err = cmd.Start()
-	}
 	if err != nil {
 		inst.t.Fatal(err)
 	}
-	inst.t.Cleanup(func() { cmd.Wait() })
+	testrun.Start(inst.t, cmd)
+	inst.t.Cleanup(func() { _ = cmd.Wait() })
 	for lines := bufio.NewScanner(stderr); lines.Scan(); {
 		inst.t.Log(lines.Text())
 		var entry struct{ URL string }

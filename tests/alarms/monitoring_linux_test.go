@@ -112,7 +112,7 @@ func TestStatusShowsAgent(t *testing.T) {
 	harness.WriteFile(t, f.Path("mqhk.d", "scheduled.hcl"), harness.ScheduledPolicy)
 	waitForStatus := func(wantStatus int, wantText string) {
 		t.Helper()
-		harness.Eventually(t, time.Minute, func() string {
+		testrun.Eventually(t, func() string {
 			if status, out := f.Try("status", "--fail-on", "critical"); status != wantStatus || !strings.Contains(out, wantText) {
 				return fmt.Sprintf("exit status %d, want %d and %q in:\n%s", status, wantStatus, wantText, out)
 			}
@@ -128,7 +128,7 @@ func TestStatusShowsAgent(t *testing.T) {
 	f.Must(p.Process.Signal(syscall.SIGHUP))
 	waitForStatus(4, "a running agent deletes nothing")
 	// The monitor may have a valid configuration of its own, for example on another host.
-	harness.Eventually(t, time.Minute, func() string {
+	testrun.Eventually(t, func() string {
 		var out strings.Builder
 		if harness.Execute([]string{"status", "--config", f.Path("mqhk.d", "site.hcl"), "--state", f.Path("state")}, &out, &out) != 3 || !strings.Contains(out.String(), "config-invalid") {
 			return out.String()

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/monitor/notify"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/tests/internal/harness"
 )
 
@@ -66,7 +67,7 @@ func TestAgentNotifies(t *testing.T) {
 	agent.WaitForLog(t, "run completed", "run failed")
 	agent.Process.Signal(syscall.SIGHUP) // makes the channel check at once
 	agent.WaitForLog(t, "notification not delivered")
-	harness.Eventually(t, time.Minute, func() string {
+	testrun.Eventually(t, func() string {
 		if out := status(); !strings.Contains(out, "403 Forbidden") {
 			return out
 		}

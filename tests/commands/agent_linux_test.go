@@ -57,11 +57,7 @@ func TestAgentCatchesUpAndStops(t *testing.T) {
 	if record["late"] == nil {
 		t.Errorf("the run is not logged as late: %v", record)
 	}
-	for deadline := time.Now().Add(time.Minute); childPIDs(t, daemon.Process.Pid) != ""; time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("child processes are still running after the run")
-		}
-	}
+	testrun.Until(t, "the child processes have ended", func() bool { return childPIDs(t, daemon.Process.Pid) == "" })
 	var out bytes.Buffer
 	if code := harness.Execute([]string{"sim", "advance", "1m", "--estate", filepath.Join(home, "estate")}, &out, &out); code != 0 || strings.Contains(out.String(), "waiting") {
 		t.Errorf("the estate is still locked between runs: exit %d: %s", code, &out)

@@ -9,8 +9,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
-	"time"
 
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/tests/internal/harness"
 )
 
@@ -52,11 +52,7 @@ func startDemo(t *testing.T, dir string) (*exec.Cmd, <-chan string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	watchdog := time.AfterFunc(3*time.Minute, func() { _ = cmd.Process.Kill() })
-	t.Cleanup(func() { watchdog.Stop(); _ = cmd.Process.Kill() })
+	testrun.Start(t, cmd)
 	lines := make(chan string)
 	go func() {
 		defer close(lines)

@@ -83,7 +83,7 @@ func (tt terminalTest) onTerminal(line, term string, interrupt bool) (int, strin
 	cmd := tt.command(line, term)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = tty, tty, tty
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
-	tt.check(cmd.Start())
+	testrun.Start(tt.T, cmd)
 	tt.check(tty.Close())
 	tt.check(keyboard.SetReadDeadline(time.Now().Add(2 * time.Minute)))
 	var out []byte
@@ -98,7 +98,7 @@ func (tt terminalTest) onTerminal(line, term string, interrupt bool) (int, strin
 	if os.IsTimeout(err) {
 		cmd.Process.Kill()
 	}
-	cmd.Wait()
+	_ = cmd.Wait()
 	return cmd.ProcessState.ExitCode(), string(out)
 }
 

@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
-	"time"
 
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/tests/internal/harness"
 )
 
@@ -24,14 +24,12 @@ func TestSignalWhileReading(t *testing.T) {
 			}
 			cmd := exec.Command(os.Args[0], "plan", "--transcript", pipe)
 			cmd.Env = append(os.Environ(), harness.EnvRunAsMqhk+"=1")
-			if err := cmd.Start(); err != nil {
-				t.Fatal(err)
-			}
-			time.AfterFunc(time.Minute, func() { _ = cmd.Process.Kill() }) // in case it hangs
-			writer, err := os.OpenFile(pipe, os.O_WRONLY, 0)               // blocks until mqhk opens the pipe
-			if err != nil {
-				t.Fatal(err)
-			}
+			testrun.Start(t, cmd)
+			var writer *os.File
+			testrun.Until(t, "mqhk opens the pipe", func() bool {
+				writer, _ = os.OpenFile(pipe, os.O_WRONLY|syscall.O_NONBLOCK, 0)
+				return writer != nil
+			})
 			defer writer.Close()
 			if err := cmd.Process.Signal(sig); err != nil {
 				t.Fatal(err)

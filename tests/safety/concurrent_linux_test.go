@@ -189,12 +189,12 @@ func TestSuspendedApplyLosesLease(t *testing.T) {
 			outputBefore, err := os.ReadFile(logPath)
 			ct.Must(err)
 			// Wait until the leases of the suspended apply have expired.
-			harness.Eventually(t, time.Minute, ct.describeActiveLease)
+			testrun.Eventually(t, ct.describeActiveLease)
 			// startSeq is the number of the newest audit log row. The second apply counts
 			// as having acquired the lease once it has added two more rows.
 			ct.startSeq = lastAuditSeq(ct.Site)
 			second := ct.Start(ct.ApplyArgs("--lease", "1m")...)
-			harness.Eventually(t, time.Minute, func() string {
+			testrun.Eventually(t, func() string {
 				if lastAuditSeq(ct.Site) < ct.startSeq+2 {
 					return "the second apply has not acquired the lease"
 				}
@@ -237,11 +237,10 @@ func (ct *crashTest) startAndSuspend(trigger func() bool, extraArgs ...string) (
 		logFile, err := os.Create(logPath)
 		ct.Must(err)
 		p.Stdout, p.Stderr = logFile, logFile
-		ct.Must(p.Start())
+		testrun.Start(ct.T, p.Cmd)
 		ct.Must(logFile.Close())
-		ct.T.Cleanup(func() { _ = p.Process.Kill() }) // normally it has already exited
 		for !trigger() && p.IsRunning() {
-			time.Sleep(100 * time.Microsecond)
+			time.Sleep(100 * time.Microsecond) // no deadline: the process has one, and Until polls too slowly
 		}
 		ct.suspend(p)
 		isMidRun := ct.hasTwoDeletesLeft(logPath) && trigger() && ct.describeActiveLease() != ""
@@ -266,7 +265,7 @@ func (ct *crashTest) startAndSuspend(trigger func() bool, extraArgs ...string) (
 func (ct *crashTest) suspend(p *harness.Process) {
 	ct.T.Helper()
 	_ = p.Process.Signal(syscall.SIGSTOP) // it may have exited already
-	harness.Eventually(ct.T, time.Minute, func() string {
+	testrun.Eventually(ct.T, func() string {
 		if !p.IsRunning() {
 			return ""
 		}

@@ -124,7 +124,7 @@ func TestBrokenPipe(t *testing.T) {
 		if test.pipeStderr {
 			p.Stderr = writer
 		}
-		ct.Must(p.Start())
+		testrun.Start(ct.T, p.Cmd)
 		ct.Must(writer.Close())
 		lines := bufio.NewReaderSize(reader, 16)
 		for range test.linesToRead {

@@ -102,7 +102,7 @@ func (ct *crashTest) killAfter(p *harness.Process, trigger func() bool, delay ti
 	case <-ended:
 	case <-time.After(delay):
 		_ = p.Process.Kill() // it may have exited already
-		<-ended
+		<-ended              // no deadline: the process was killed
 	}
 }
 

@@ -123,7 +123,7 @@ func TestConcurrentSimulatedCommands(t *testing.T) {
 	// unknown queue manager.
 	wg.Go(func() { run("DISPLAY QLOCAL(NOT.THERE)\n", 10, "runmqsc", "QM1") })
 	wg.Go(func() { run("", 72, "rcdmqimg", "-m", "QM9", "-t", "all", "*") })
-	wg.Wait()
+	testrun.Wait(t, &wg)
 	out := run("DISPLAY QLOCAL(QUEUE.*)\n", 0, "runmqsc", "QM1")
 	if got := strings.Count(out, "QUEUE(QUEUE."); got != 4 {
 		t.Errorf("%d queues were created, want 4: %s", got, out)

@@ -28,9 +28,7 @@ func TestKilledSimulatorRecovers(t *testing.T) {
 	for n := range testrun.Pick(1, 100) {
 		cmd := exec.Command(os.Args[0], "sim", "--estate", estate, "advance", "2000h")
 		cmd.Env = append(os.Environ(), harness.EnvRunAsMqhk+"=1")
-		if err := cmd.Start(); err != nil {
-			t.Fatal(err)
-		}
+		testrun.Start(t, cmd)
 		waitForChange(t, filepath.Join(estate, "estate.json"), 1+n%3)
 		if err := cmd.Process.Kill(); err != nil {
 			t.Fatal(err)
@@ -54,15 +52,13 @@ func waitForChange(t *testing.T, name string, times int) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for deadline := time.Now().Add(time.Minute); times > 0; time.Sleep(time.Millisecond) {
+	testrun.Until(t, name+" is replaced", func() bool {
 		current, err := os.Stat(name)
 		if err == nil && !os.SameFile(current, last) {
 			last, times = current, times-1
 		}
-		if time.Now().After(deadline) {
-			t.Fatal("timed out waiting for the estate to change")
-		}
-	}
+		return times == 0
+	})
 }
 
 // Queue manager A1 has an empty configuration file qm.ini. "sim status" reports it as
@@ -163,9 +159,7 @@ func TestKilledGroupLosesNoMessage(t *testing.T) {
 	for n := range testrun.Pick(2, 40) {
 		cmd := exec.Command(os.Args[0], append([]string{"sim", "--estate", estate}, commands[n%2]...)...)
 		cmd.Env = append(os.Environ(), harness.EnvRunAsMqhk+"=1")
-		if err := cmd.Start(); err != nil {
-			t.Fatal(err)
-		}
+		testrun.Start(t, cmd)
 		waitForChange(t, filepath.Join(estate, "estate.json"), 1+random.IntN(2))
 		time.Sleep(time.Duration(random.IntN(20)) * time.Millisecond)
 		if err := cmd.Process.Kill(); err != nil {

@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"testing"
-	"time"
 
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/tests/internal/harness"
@@ -58,13 +57,7 @@ func killAdvance(t *testing.T, estate simDir) {
 	limit := size() + 1<<20
 	cmd := exec.Command(os.Args[0], "sim", "--estate", string(estate), "advance", "2000h")
 	cmd.Env = append(os.Environ(), harness.EnvRunAsMqhk+"=1")
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	testrun.Start(t, cmd)
 	defer func() { _, _ = cmd.Process.Kill(), cmd.Wait() }() // Wait reports the kill
-	for deadline := time.Now().Add(time.Minute); size() < limit; time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("timed out waiting for the log to grow")
-		}
-	}
+	testrun.Until(t, "the log has grown", func() bool { return size() >= limit })
 }

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/internal/testutil/servetest"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/tests/internal/harness"
 )
 
@@ -28,9 +29,7 @@ func TestSimServe(t *testing.T) {
 	}
 	server := serve("127.0.0.1:0")
 	stdout, _ := server.StdoutPipe()
-	if err := server.Start(); err != nil {
-		t.Fatal(err)
-	}
+	testrun.Start(t, server)
 	line, _ := bufio.NewReader(stdout).ReadString('\n')
 	_, address, _ := strings.Cut(line, "https://")
 	address, _, _ = strings.Cut(address, ". ")

@@ -40,6 +40,9 @@ func defaultManager() fakemq.Manager {
 func newFixture(t *testing.T, m fakemq.Manager, prefix ...string) *fixture {
 	t.Helper()
 	testrun.Unix(t)
+	if len(prefix) > 0 {
+		testrun.Linux(t)
+	}
 	host, err := fakemq.New(filepath.Join(t.TempDir(), "with blanks"))
 	must(t, err)
 	m, err = host.Create(m)

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 func TestEndlessDirectory(t *testing.T) {
@@ -20,6 +21,7 @@ func TestEndlessDirectory(t *testing.T) {
 }
 
 func TestStreamEndsAlthoughChildKeepsPipe(t *testing.T) {
+	testrun.Unix(t) // process groups
 	if _, err := exec.LookPath("setsid"); err != nil {
 		t.Skip(err)
 	}

@@ -59,6 +59,9 @@ func newFixture(t *testing.T, m fakemq.Manager, options ...func(*local.Settings)
 	for _, option := range options {
 		option(&settings)
 	}
+	if len(settings.Prefix) > 0 {
+		testrun.Linux(t)
+	}
 	return &fixture{t, host, Dial(local.New(settings)), m.Name, m.ActiveDir()}
 }
 

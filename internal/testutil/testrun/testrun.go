@@ -147,3 +147,12 @@ func Unix(tb testing.TB) {
 		tb.Skip("needs Unix")
 	}
 }
+
+// Linux skips a test on other systems. It is for tests that run mqhk's scripts for an MQ
+// host on this machine. They are not written for the tools of macOS.
+func Linux(tb testing.TB) {
+	if runtime.GOOS != "linux" {
+		tb.Helper()
+		tb.Skip("needs the tools of Linux")
+	}
+}

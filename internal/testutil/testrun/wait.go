@@ -27,13 +27,24 @@ func Receive[T any](tb testing.TB, channel <-chan T) (value T) {
 // describes the condition, as in "the server listens".
 func Until(tb testing.TB, what string, condition func() bool) {
 	tb.Helper()
+	Eventually(tb, func() string {
+		if condition() {
+			return ""
+		}
+		return "still waiting until " + what
+	})
+}
+
+// Eventually is like [Until] for a check that returns what is still wrong, or "".
+func Eventually(tb testing.TB, check func() string) {
+	tb.Helper()
 	start := time.Now()
-	for !condition() {
+	for problem := check(); problem != ""; problem = check() {
 		waited := time.Since(start)
 		if waited > timeout {
-			tb.Fatalf("timed out after %v waiting until %s", timeout, what)
+			tb.Fatalf("after %v: %s", timeout, problem)
 		}
-		time.Sleep(time.Millisecond + waited/50)
+		time.Sleep(time.Millisecond + waited/20)
 	}
 }
 

@@ -54,7 +54,7 @@ func helperFor(node ast.Node, parents []ast.Node) string {
 			return "Until"
 		case name == "Wait" && len(node.Args) == 0 && isStatement: // that of a process has a result
 			return "Wait"
-		case name == "Start" && len(node.Args) == 0 && !isStatement && imports(parents[0].(*ast.File), "os/exec"):
+		case name == "Start" && len(node.Args) == 0 && !isStatement: // that of httptest has no result
 			return "Start"
 		}
 	}

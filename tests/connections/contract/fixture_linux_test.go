@@ -30,6 +30,7 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/relay"
 	"github.com/mqhk/mqhk/internal/testutil/servetest"
 	"github.com/mqhk/mqhk/internal/testutil/sshtest"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 var mqhkRelay = relay.Relay{Run: func(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
@@ -195,11 +196,7 @@ func (c *client) disconnect(t *testing.T) {
 		c.proxy.Cut()
 		c.proxy.RefuseAfterCut(false)
 	}
-	for deadline := time.Now().Add(2 * time.Minute); c.isBusy(); time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("the server is still busy")
-		}
-	}
+	testrun.Until(t, "the server is idle", func() bool { return !c.isBusy() })
 }
 
 func (c *client) plan(t *testing.T) record.Target {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // agentConfig is a configuration with an hourly task. The %d stands for the minute of the
@@ -97,14 +98,7 @@ func StartAgentsWithFlags(t *testing.T, home string, n int, flags ...string) []*
 		cmd := exec.Command(os.Args[0], append([]string{"agent", "--log-format", "json"}, flags...)...)
 		cmd.Dir, cmd.Stderr = home, w
 		cmd.Env = append(os.Environ(), EnvRunAsMqhk+"=1", "TMPDIR="+filepath.Join(home, "tmp"))
-		if err := cmd.Start(); err != nil {
-			t.Fatal(err)
-		}
-		watchdog := time.AfterFunc(time.Minute, func() { _ = cmd.Process.Kill() })
-		t.Cleanup(func() {
-			watchdog.Stop()
-			_ = cmd.Process.Kill() // normally it has already exited
-		})
+		testrun.Start(t, cmd)
 		agents = append(agents, &agentProcess{cmd, log})
 	}
 	return agents

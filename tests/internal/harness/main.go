@@ -120,6 +120,10 @@ func WriteMqhkWrapper(t *testing.T, dir string) string {
 	}
 	script := fmt.Sprintf("#!/bin/sh\n%s=1 exec '%s' \"$@\"\n", EnvRunAsMqhk, self)
 	path := filepath.Join(dir, "mqhk")
+	if runtime.GOOS == "windows" {
+		script = "@set " + EnvRunAsMqhk + "=1\r\n@\"" + self + "\" %*\r\n"
+		path += ".cmd"
+	}
 	if err := os.WriteFile(path, []byte(script), 0o700); err != nil {
 		t.Fatal(err)
 	}

@@ -64,10 +64,24 @@ func ScriptParams(t *testing.T) testscript.Params {
 		env.Setenv("XDG_CONFIG_HOME", filepath.Join(env.WorkDir, "config"))
 		env.Setenv("AppData", filepath.Join(env.WorkDir, "config"))
 		env.Setenv("XDG_STATE_HOME", filepath.Join(env.WorkDir, "state"))
+		if runtime.GOOS == "darwin" {
+			return linkUserConfig(env, t.TempDir())
+		}
 		return nil
 	}
 	params.Deadline, _ = t.Deadline()
 	return params
+}
+
+// linkUserConfig makes $WORK/config the user's configuration directory on macOS, which
+// ignores XDG_CONFIG_HOME.
+func linkUserConfig(env *testscript.Env, home string) error {
+	env.Setenv("HOME", home)
+	library := filepath.Join(home, "Library")
+	if err := os.Mkdir(library, 0o700); err != nil {
+		return err
+	}
+	return os.Symlink(env.Getenv("XDG_CONFIG_HOME"), filepath.Join(library, "Application Support"))
 }
 
 // BuiltWithTrimpath reports whether the test binary, like a release, does not know its checkout.

@@ -22,6 +22,7 @@ import (
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/ibmi"
 	"github.com/mqhk/mqhk/core/sim/workload"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // SiteConfig has one policy for each way to delete an IBM i journal receiver:
@@ -314,28 +315,12 @@ func (s *Site) orphans() []string {
 // CheckNoOrphans waits until all processes started for the site have exited.
 func (s *Site) CheckNoOrphans() {
 	s.T.Helper()
-	Eventually(s.T, time.Minute, func() string {
+	testrun.Eventually(s.T, func() string {
 		if left := s.orphans(); len(left) > 0 {
 			return fmt.Sprintf("processes %v are still running", left)
 		}
 		return ""
 	})
-}
-
-// Eventually polls check, which describes what is still missing, until it returns "".
-// After timeout it fails the test with the last description.
-func Eventually(t *testing.T, timeout time.Duration, check func() string) {
-	t.Helper()
-	for start := time.Now(); ; {
-		problem := check()
-		if problem == "" {
-			return
-		}
-		if time.Since(start) > timeout {
-			t.Fatalf("after %s: %s", timeout, problem)
-		}
-		time.Sleep(5*time.Millisecond + time.Since(start)/10)
-	}
 }
 
 // StartAgent starts "mqhk agent" in a child process and captures its log.
@@ -345,12 +330,7 @@ func (s *Site) StartAgent(args ...string) *agentProcess {
 	p.Stderr = nil
 	stderr, err := p.StderrPipe()
 	s.Must(err)
-	s.Must(p.Start())
-	watchdog := time.AfterFunc(2*time.Minute, func() { _ = p.Process.Kill() })
-	s.T.Cleanup(func() {
-		watchdog.Stop()
-		_ = p.Process.Kill() // normally it has already exited
-	})
+	testrun.Start(s.T, p.Cmd)
 	return &agentProcess{p.Cmd, bufio.NewScanner(stderr)}
 }
 

@@ -125,7 +125,7 @@ func (s *site) pending(target string) int {
 func (s *site) waitForRuns(round, count int) {
 	s.t.Helper()
 	run := ledger.ScheduledRun{Task: task, Key: roundTime(round).Format(time.RFC3339)}
-	for deadline := time.Now().Add(hangTimeout); ; time.Sleep(100 * time.Millisecond) {
+	testrun.Eventually(s.t, func() string {
 		var open []string
 		for run.Target = range s.hosts {
 			if state, err := s.ledger.ScheduledRunState(s.t.Context(), run); state != ledger.StateDone {
@@ -133,12 +133,10 @@ func (s *site) waitForRuns(round, count int) {
 			}
 		}
 		if len(s.hosts)-len(open) >= count {
-			return
+			return ""
 		}
-		if time.Now().After(deadline) {
-			s.t.Fatalf("round %d was lost on %v", round, open)
-		}
-	}
+		return fmt.Sprintf("round %d was lost on %v", round, open)
+	})
 }
 
 // finishRound starts a round on the agents, and checks that it does all its work.

@@ -159,7 +159,7 @@ func (p *pauser) Handle(ctx context.Context, r slog.Record) error {
 	isDestructive := r.Message == "action" && attrs["outcome"] == "done" && !strings.HasPrefix(attrs["evidence"], "in store")
 	if isDestructive && p.alone.Load() && p.armed.CompareAndSwap(true, false) {
 		fmt.Println("paused", attrs["target"])
-		<-p.resume
+		<-p.resume // no deadline: this is the agent, which the test resumes or kills
 	}
 	if r.Level < slog.LevelWarn {
 		return nil
@@ -187,7 +187,7 @@ func startAgent(t *testing.T, config string) *agentProcess {
 	must(t, err)
 	out, err := a.cmd.StdoutPipe()
 	must(t, err)
-	must(t, a.cmd.Start())
+	must(t, a.cmd.Start()) // no deadline: it serves all rounds, and each wait for a line has one
 	go func() {
 		defer close(a.lines)
 		for scanner := bufio.NewScanner(out); scanner.Scan(); {

@@ -129,7 +129,9 @@ func (s *site) killApply(lines string) {
 		cmd.Env = append(os.Environ(), harness.EnvRunAsMqhk+"=1")
 		log, err := cmd.StderrPipe()
 		s.check(err)
-		s.check(cmd.Start())
+		s.check(cmd.Start()) // no deadline: the watchdog is one; s.t may be a rapid.T
+		watchdog := time.AfterFunc(5*time.Minute, func() { _ = cmd.Process.Kill() })
+		defer watchdog.Stop()
 		for scanner := bufio.NewScanner(log); count > 0 && scanner.Scan(); {
 			count--
 		}

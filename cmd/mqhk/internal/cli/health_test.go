@@ -25,6 +25,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 const healthSite = `
@@ -174,7 +175,7 @@ func (c healthCase) check(t *testing.T) {
 		return nil
 	}))
 	if close(messages); len(messages) > 0 || c.state == monitor.Critical {
-		shows("notification", <-messages, "mqhk: %s: ")
+		shows("notification", testrun.Receive(t, messages), "mqhk: %s: ")
 	}
 	for _, limit := range []monitor.State{monitor.Warning, monitor.Critical} {
 		code, text := command("status", "--fail-on", string(limit))

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/internal/progress"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 type writerFunc func([]byte) (int, error)
@@ -22,7 +23,7 @@ func TestProgressWithStoppedTerminal(t *testing.T) {
 	for _, writeErr := range []error{nil, errors.New("hangup")} {
 		var out bytes.Buffer
 		blocked, resume := make(chan struct{}), make(chan struct{})
-		block := sync.OnceFunc(func() { close(blocked); <-resume })
+		block := sync.OnceFunc(func() { close(blocked); testrun.Receive(t, resume) })
 		bars := &progressBars{out: writerFunc(func(b []byte) (int, error) {
 			block()
 			out.Write(b)
@@ -30,7 +31,7 @@ func TestProgressWithStoppedTerminal(t *testing.T) {
 		})}
 		show := progress.Func(bars.show)
 		show.Start("never finished\x1b]", 10, progress.Bytes)
-		<-blocked
+		testrun.Receive(t, blocked)
 		for i := range 20 {
 			meter := show.Start("archiving", 10, progress.Bytes)
 			meter.Add(10)

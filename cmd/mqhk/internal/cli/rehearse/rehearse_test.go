@@ -257,7 +257,7 @@ func TestInterrupt(t *testing.T) {
 			if copies, _ := filepath.Glob(s.temporary + "/*/*/store0/*"); len(copies) > 0 {
 				return
 			}
-			time.Sleep(10 * time.Millisecond)
+			time.Sleep(10 * time.Millisecond) // no deadline: the test does not wait for this goroutine
 		}
 	}()
 	if out, err := s.execute(ctx, NewCommand, "text", "--nights", "730"); err == nil || out != "" || ctx.Err() == nil {
