@@ -17,6 +17,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -71,6 +72,7 @@ func (s *extentFixture) applyInBatches(ctx context.Context, onDelete func(runDel
 }
 
 func TestBatchContinuesWhereCommandStopped(t *testing.T) {
+	testrun.Linux(t)
 	fixture := newExtentFixture(t, managerWithOlderMediaPoint())
 	commands := 0
 	target := fixture.applyInBatches(t.Context(), func(run runDelete) (connect.ExecResult, error) {
