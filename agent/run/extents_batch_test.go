@@ -60,6 +60,7 @@ func (s interceptingShell) Run(ctx context.Context, argv []string, stdin io.Read
 // applyInBatches applies the policy "conservative" on a shellHost.
 func (s *extentFixture) applyInBatches(ctx context.Context, onDelete func(runDelete) (connect.ExecResult, error)) record.Target {
 	s.t.Helper()
+	testrun.Linux(s.t)
 	s.run(connect.Plan, "conservative")
 	opts := s.options(connect.Apply, "conservative")
 	dialer := multi.Dial(shellHost{fakeCommands{s.host}, shellfs.New(interceptingShell{local.New(local.Settings{}), onDelete})})
@@ -72,7 +73,6 @@ func (s *extentFixture) applyInBatches(ctx context.Context, onDelete func(runDel
 }
 
 func TestBatchContinuesWhereCommandStopped(t *testing.T) {
-	testrun.Linux(t)
 	fixture := newExtentFixture(t, managerWithOlderMediaPoint())
 	commands := 0
 	target := fixture.applyInBatches(t.Context(), func(run runDelete) (connect.ExecResult, error) {

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -184,6 +185,9 @@ func TestDocumentedConfigurationsAreValid(t *testing.T) {
 				continue
 			}
 			complete++
+			if runtime.GOOS == "windows" { // the path of a program must be absolute
+				example = strings.ReplaceAll(example, `command = ["/`, `command = ["C:/`)
+			}
 			if err := checkConfigurationExample(t, checks, example); err != nil {
 				t.Errorf("%s: %v in\n%s", page, err, example)
 			}

@@ -3,6 +3,7 @@ package manual
 import (
 	"encoding/json"
 	"os"
+	"path"
 	"path/filepath"
 	"reflect"
 	"strings"
@@ -57,6 +58,9 @@ func generateReportSchema(t *testing.T) *jsonschema.Schema {
 		if err := reflector.AddGoComments("github.com/mqhk/mqhk/tests/manual", repositoryRoot+"/"+dir, jsonschema.WithFullComment()); err != nil {
 			t.Fatal(err)
 		}
+	}
+	for name, comment := range reflector.CommentMap { // on Windows, the names contain ..\..
+		reflector.CommentMap[path.Clean(filepath.ToSlash(name))] = comment
 	}
 	schema := reflector.Reflect(report.JSONReport{})
 	schema.Title = "mqhk report"

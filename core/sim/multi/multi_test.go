@@ -263,7 +263,7 @@ func TestCommandLines(t *testing.T) {
 	f.run(exitBadLogLocation, "crtmqm -ld /elsewhere QM2", "outside")
 	f.run(exitExists, "crtmqm QM1")
 	f.run(exitRunning, "dltmqm QM1")
-	f.run(0, "crtmqm -q -lla -lf 64 -c mine -md "+f.host.abs("data")+" QM.2", "/data/QM!2' created")
+	f.run(0, "crtmqm -q -lla -lf 64 -c mine -md "+f.host.abs("data")+" QM.2", filepath.FromSlash("/data/QM!2' created"))
 	f.run(0, "dspmqinf -o command QM.2", "addmqinf -s QueueManager -v Name=QM.2 -v Prefix=", "-v DataPath=")
 	f.run(0, "strmqm", "'QM.2' started")
 	f.run(0, "dmpmqcfg -mQM.2", "DESCR('mine')")

@@ -113,7 +113,7 @@ func (f *fixture) submitJob(jcl string) string {
 // output waits for all jobs, and returns a job's result and its files by DD name.
 func (f *fixture) output(url string) (any, map[string]string) {
 	f.t.Helper()
-	testrun.Wait(t, &f.running)
+	testrun.Wait(f.t, &f.running)
 	files := map[string]string{}
 	for _, file := range decode[[]object](f, f.send("GET", url+"/files", ""), 200) {
 		text := f.send("GET", fmt.Sprint(file["records-url"]), "").Body.String()
