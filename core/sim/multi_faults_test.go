@@ -204,7 +204,7 @@ func TestMultiFaultsRejectInvalidArguments(t *testing.T) {
 	dir := newMultiEstate(t, linearLog)
 	withEstate(t, dir, func(e *sim.Estate) {
 		for _, c := range [][]string{
-			{"lose-file", "/etc/passwd"}, {"lose-file", filepath.Join(dir, "estate.json")}, {"lose-extent", "qm.ini"},
+			{"lose-file", t.TempDir()}, {"lose-file", filepath.Join(dir, "estate.json")}, {"lose-extent", "qm.ini"},
 			{"flip-byte", filepath.Join(dir, "estate.json"), "1"}, {"flip-byte", "S0000000.LOG", "-1"}, {"file-system", "much"},
 		} {
 			if _, err := e.InjectFault(t.Context(), "QM1", c[0], c[1:]...); !errors.Is(err, sim.ErrUsage) {
