@@ -72,7 +72,7 @@ func TestFindErrors(t *testing.T) {
 		"nothing like it":  "expected one of aggressive, conservative, fast-startup, orders, structures, unscheduled",
 		"./absent.hcl":     "policy file ./absent.hcl",
 		path:               "store in a policy file",
-		"testdata/valid/x": "no such file",
+		"testdata/valid/x": "cannot read file",
 	} {
 		if _, err := c.Find(arg); err == nil || !strings.Contains(err.Error(), wantMessage) {
 			t.Errorf("Find(%s): %v, want %q", arg, err, wantMessage)

@@ -137,7 +137,9 @@ func checkErrors(t *testing.T, want map[string][]string, diags Diagnostics) {
 		}
 		key := fmt.Sprintf("%s:%d", d.File, d.Line)
 		text := d.Summary + ": " + d.Detail
-		i := slices.IndexFunc(want[key], func(w string) bool { return strings.Contains(text, w) })
+		i := slices.IndexFunc(want[key], func(w string) bool {
+			return strings.Contains(filepath.ToSlash(text), filepath.ToSlash(w))
+		})
 		if i < 0 {
 			t.Errorf("unexpected error: %s", d)
 			continue

@@ -31,7 +31,7 @@ func TestLoadPolicy(t *testing.T) {
 		t.Errorf("schedule %+v, want %+v", got, want)
 	}
 	task := p.Tasks[0]
-	if task.Plugin != "journal" || task.Name != "receivers" || task.Store != "vault" || task.At.String() != "testdata/valid/orders.hcl:18:18" {
+	if task.Plugin != "journal" || task.Name != "receivers" || task.Store != "vault" || filepath.ToSlash(task.At.String()) != "testdata/valid/orders.hcl:18:18" {
 		t.Errorf("task %q %q, store %q, at %s", task.Plugin, task.Name, task.Store, task.At)
 	}
 	rule := recovery.RetentionRule{Strategy: recovery.FastStartup, Margin: 2, KeepNewest: 3, MinAge: 7 * 24 * time.Hour,

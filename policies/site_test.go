@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -137,6 +138,7 @@ func TestLockedPluginIsKnown(t *testing.T) {
 func TestStorePathAndCheck(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "stores.hcl")
+	tape := t.TempDir()
 	text := `store "vault" {
   kind = "directory"
   path = "vault"
@@ -144,7 +146,7 @@ func TestStorePathAndCheck(t *testing.T) {
 
 store "tape" {
   kind = "command"
-  path = "/var/tape"
+  path = ` + strconv.Quote(tape) + `
 }
 
 store "brms" {
@@ -161,7 +163,7 @@ store "brms" {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for name, want := range map[string]string{"vault": filepath.Join(dir, "vault"), "tape": "/var/tape", "brms": ""} {
+	for name, want := range map[string]string{"vault": filepath.Join(dir, "vault"), "tape": tape, "brms": ""} {
 		if s, ok := c.Store(name); !ok || s.Path != want {
 			t.Errorf("store %s: path %q, want %q", name, s.Path, want)
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // This file tests which files are deleted from the log directory on Multiplatforms. See
@@ -116,6 +117,7 @@ func TestOtherFilesInLogDirectoryAreKept(t *testing.T) {
 
 // An extent whose file has an unexpected owner is retained, and so are all newer extents.
 func TestExtentWithOtherOwnerIsRetained(t *testing.T) {
+	testrun.Unix(t) // file owners
 	fixture := newExtentFixture(t, managerWithOlderRestartPoint())
 	fixture.wrapDialer = func(d connect.Dialer) connect.Dialer {
 		faulty := newFaultyDialer(d)
@@ -190,6 +192,7 @@ func TestExtentsNotDeletedInOtherLogModes(t *testing.T) {
 
 // An extent is deleted only after its copy is verified and has a complete manifest.
 func TestExtentsArchivedBeforeDeletion(t *testing.T) {
+	testrun.Unix(t) // file owners
 	fixture := newExtentFixture(t, managerWithOlderRestartPoint())
 	contents := fixture.extentChecksums(100, 130)
 	fixture.hook.before = func(op string, id recovery.SegmentID) {

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -84,7 +85,7 @@ func TestExtentsRestoredForMediaRecovery(t *testing.T) {
 	for n := 108; n < 115; n++ {
 		info, err := os.Stat(fixture.extentPath(n))
 		fixture.must(err)
-		if info.Mode().Perm() != 0o640 {
+		if runtime.GOOS != "windows" && info.Mode().Perm() != 0o640 {
 			t.Errorf("restored extent %d has mode %s, want 0640", n, info.Mode())
 		}
 	}

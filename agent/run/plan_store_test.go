@@ -81,6 +81,7 @@ func TestUnusableStoreIsReported(t *testing.T) {
 // A store that other users can access is reported as a problem of the store, with the
 // remedy, and not as missing data from the target.
 func TestStoreWithOpenPermissions(t *testing.T) {
+	testrun.Unix(t) // file modes
 	fixture := newExtentFixture(t, managerWithOlderMediaPoint())
 	fixture.apply("fast-startup")
 	fixture.must(os.Chmod(fixture.storeDir, 0o755))
