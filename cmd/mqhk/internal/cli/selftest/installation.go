@@ -67,6 +67,9 @@ func testInstallation(ctx context.Context, cmd *cobra.Command, r *report, o opti
 	if err := h.findInstallation(ctx, where); err != nil {
 		return cliutil.Failed(err)
 	}
+	if o.simulator {
+		h.bin = "" // its commands are not files, which mqhk would look for on Windows
+	}
 	prefix := "MQHK_" + rand.Text()[:8] + "_"
 	if !o.simulator {
 		fmt.Fprintf(r.app.Stderr, announcement, h.version, where, prefix, len(scenarios))
