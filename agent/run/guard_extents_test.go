@@ -143,7 +143,6 @@ func TestChangedExtentIsRetained(t *testing.T) {
 		"truncated": func(fixture *extentFixture, file string) { fixture.must(os.Truncate(file, 100)) },
 		"replaced by a symbolic link": func(fixture *extentFixture, file string) {
 			fixture.must(os.Rename(file, filepath.Join(fixture.scratchDir(), "moved")))
-			testrun.Unix(fixture.t)
 			fixture.must(os.Symlink(fixture.extentPath(125), file))
 		},
 		"replaced by a directory": func(fixture *extentFixture, file string) {
@@ -157,6 +156,9 @@ func TestChangedExtentIsRetained(t *testing.T) {
 	for name, trigger := range tests {
 		for _, when := range []string{opOpen, opRemove} {
 			t.Run(name+" before "+when, func(t *testing.T) {
+				if name == "replaced by a symbolic link" {
+					testrun.Unix(t)
+				}
 				t.Parallel()
 				fixture := newExtentFixture(t, managerWithOlderRestartPoint())
 				fixture.run(connect.Plan, "conservative")

@@ -39,6 +39,7 @@ func TestRevertedLedgerBlocksDeletion(t *testing.T) {
 		fixture.ledger, err = ledger.Open(t.Context(), dir, ledger.Options{})
 		fixture.must(err)
 	}
+	fixture.must(fixture.ledger.Close())
 	reopen()
 	fixture.run(connect.Plan, "unsaved")
 	fixture.must(fixture.ledger.Close())

@@ -59,7 +59,7 @@ func extentAction(p *sdk.Plan, kind sdk.Kind, number int) sdk.Action {
 		}
 	}
 	for _, other := range p.Actions {
-		if i := strings.LastIndexByte(other.Object, '/'); i >= 0 {
+		if i := strings.LastIndexAny(other.Object, `/\`); i >= 0 {
 			a.Object = other.Object[:i+1] + name
 		}
 	}
@@ -154,7 +154,7 @@ var badExtentPlans = []badExtentPlan{
 		a := &p.Actions[0]
 		a.Segment.Name, a.Object = "../amqhlctl.lfh", strings.Replace(a.Object, a.Segment.Name, "../amqhlctl.lfh", 1)
 	}},
-	{"path traversal in the object", finding.ActionRefused, changeActions(func(a *sdk.Action) { a.Object = strings.Replace(a.Object, "/active/", "/active/../active/", 1) })},
+	{"path traversal in the object", finding.ActionRefused, changeActions(func(a *sdk.Action) { a.Object = strings.Replace(a.Object, "active", "active/../active", 1) })},
 	{"the path of another queue manager", finding.ActionRefused, changeActions(func(a *sdk.Action) { a.Object = "/var/mqm/log/PAY/active/" + a.Segment.Name })},
 	{"an extent of another queue manager", finding.ActionRefused, changeActions(func(a *sdk.Action) { a.Segment.QueueManager = "PAY" })},
 	{"another fingerprint", finding.GuardRefused, changeActions(func(a *sdk.Action) { a.Fingerprint += "0" })},
