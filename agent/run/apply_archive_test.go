@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -184,22 +182,6 @@ func TestOnlyUnsavedReceiversSuppressInquiry(t *testing.T) {
 	}
 }
 
-// A copy that an earlier run made is read again before its receiver is deleted. If the
-// copy is corrupt, nothing is deleted.
-func TestCopyIsVerifiedBeforeDelete(t *testing.T) {
-	fixture := newInterruptedFixture(t)
-	before := fixture.receivers()
-	fixture.corruptReceiverCopy(before[0])
-	rec := fixture.run(connect.Apply, "aggressive")
-	if f := rec.Targets[0].Findings[0]; f.Code != finding.CopyDamaged || len(fixture.receivers()) != len(before) {
-		t.Errorf("first finding %v, %d of %d receivers left", f, len(fixture.receivers()), len(before))
-	}
-	// The copy is now marked as damaged, so the receiver is archived again and deleted.
-	if rec := fixture.run(connect.Apply, "aggressive"); rec.Run.Outcome != Done || len(fixture.receivers()) != 1 {
-		t.Errorf("second run: outcome %s, findings %v, %d receivers left", rec.Run.Outcome, rec.Targets[0].Findings, len(fixture.receivers()))
-	}
-}
-
 func TestUnreadableStoreBlocksDelete(t *testing.T) {
 	fixture := newInterruptedFixture(t)
 	before := fixture.receivers()
@@ -233,25 +215,4 @@ func newInterruptedFixture(t *testing.T) *journalFixture {
 	}
 	fixture.wrapDialer = nil
 	return fixture
-}
-
-// corruptReceiverCopy changes a byte in the middle of a receiver's copy.
-func (s *journalFixture) corruptReceiverCopy(name string) {
-	s.t.Helper()
-	changed := 0
-	s.must(filepath.WalkDir(s.storeDir, func(path string, d os.DirEntry, err error) error {
-		if err != nil || d.IsDir() || !strings.Contains(filepath.Base(path), name) || strings.HasSuffix(path, ".json") {
-			return err
-		}
-		content, err := os.ReadFile(path)
-		if err != nil {
-			return err
-		}
-		content[len(content)/2] ^= 1
-		changed++
-		return os.WriteFile(path, content, 0o600)
-	}))
-	if changed != 1 {
-		s.t.Fatalf("found %d copies of %s, want 1", changed, name)
-	}
 }

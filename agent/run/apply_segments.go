@@ -447,7 +447,16 @@ func (a *applier) isRecentlyVerified(id recovery.SegmentID) bool {
 // this run verified recently.
 func (a *applier) verifyCopies(ctx context.Context, batch []sdk.Action) error {
 	for _, action := range batch {
-		if a.isRecentlyVerified(action.Segment) || !a.guard.dependsOnCopy(action) || !a.guard.snapshot.HasCopy(action.Segment) {
+		if a.isRecentlyVerified(action.Segment) {
+			continue
+		}
+		if _, isNew := a.verifiedAt[action.Segment]; isNew && !a.guard.snapshot.HasCopy(action.Segment) {
+			// The snapshot is older than the copy that this run made.
+			if err := a.guard.refresh(ctx); err != nil {
+				return err
+			}
+		}
+		if !a.guard.dependsOnCopy(action) || !a.guard.snapshot.HasCopy(action.Segment) {
 			continue // the guard itself rejects a delete that lacks a required copy
 		}
 		if err := a.verifyCopy(ctx, action.Segment); err != nil {
