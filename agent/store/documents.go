@@ -19,6 +19,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/acl"
+	"github.com/mqhk/mqhk/internal/fsys"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -336,6 +337,10 @@ func (d *Documents) Extract(ctx context.Context, c recovery.Copy, dir string) (e
 	}()
 	if err := acl.Mkdir(dir); err == nil {
 		created = append(created, dir)
+		// The user may be unable to read the parent, which must not stop a restore.
+		if err := fsys.Dir(filepath.Join(dir, "..")).SyncDir("."); err != nil && !errors.Is(err, fs.ErrPermission) {
+			return err
+		}
 	} else if !errors.Is(err, fs.ErrExist) {
 		return err
 	}
@@ -344,8 +349,8 @@ func (d *Documents) Extract(ctx context.Context, c recovery.Copy, dir string) (e
 		header, err := archive.Next()
 		if err != nil {
 			_, damage := io.Copy(io.Discard, content) // the digest is checked at the end
-			if errors.Is(err, io.EOF) {
-				return damage
+			if errors.Is(err, io.EOF) && damage == nil {
+				return fsys.Dir(dir).SyncDir(".")
 			}
 			return cmp.Or(damage, err)
 		}
@@ -364,7 +369,7 @@ func (d *Documents) Extract(ctx context.Context, c recovery.Copy, dir string) (e
 		}
 		created = append(created, path)
 		_, err = io.Copy(file, archive)
-		if err := errors.Join(err, file.Close(), os.Chtimes(path, time.Time{}, header.ModTime)); err != nil {
+		if err := errors.Join(err, file.Sync(), file.Close(), os.Chtimes(path, time.Time{}, header.ModTime)); err != nil {
 			return err
 		}
 	}

@@ -69,10 +69,10 @@ func (f fileSystem) ReadFile(ctx context.Context, path string) ([]byte, error) {
 	return f.output(ctx, catScript, path)
 }
 
-// writeScript replaces the file $1 with standard input. It checks the size, $2, because a
-// lost connection looks like the end of the input.
+// writeScript durably replaces the file $1, an absolute path, with standard input. It checks
+// the size, $2, because a lost connection looks like the end of the input.
 const writeScript = flushFunc + `set -C; umask 002; new=$1.$$.new
-cat > "$new" && test $(wc -c < "$new") -eq "$2" && flush "$new" && mv -f -- "$new" "$1" && exit 0
+cat > "$new" && test $(wc -c < "$new") -eq "$2" && flush "$new" && mv -f -- "$new" "$1" && flush "${1%/*}/" && exit 0
 rm -f -- "$new"; exit 1`
 
 func (f fileSystem) WriteFile(ctx context.Context, path string, content []byte) error {
