@@ -159,6 +159,33 @@ func TestDocumentedCoverageNamesTests(t *testing.T) {
 	}
 }
 
+// Each invariant links to a script by its name, or to the file of a test by the test's name.
+func TestInvariantsNameSystemTests(t *testing.T) {
+	architecture := strings.ReplaceAll(readRepositoryFile(t, "ARCHITECTURE.md"), "\r", "")
+	table := regexp.MustCompile(`(?m)^\| Invariant \|.*\n.*\n((?:\|.*\n)+)`).FindStringSubmatch(architecture)
+	if table == nil {
+		t.Fatal("ARCHITECTURE.md has no table of invariants")
+	}
+	testLink := regexp.MustCompile(`^\[(\w+)\]\((tests/\S+)\)$`)
+	for row := range strings.Lines(table[1]) {
+		cells := strings.Split(strings.Trim(row, "|\n"), "|")
+		for mention := range strings.SplitSeq(cells[len(cells)-1], ",") {
+			link := testLink.FindStringSubmatch(strings.TrimSpace(mention))
+			if link == nil {
+				t.Errorf("invariant %q: %q is not a link to a system test", cells[0], mention)
+				continue
+			}
+			name, file := link[1], link[2]
+			content := readRepositoryFile(t, file)
+			isScript := path.Base(file) == name+".txtar"
+			isTest := strings.HasPrefix(name, "Test") && strings.Contains(content, "\nfunc "+name+"(")
+			if !isScript && !isTest {
+				t.Errorf("invariant %q: %s has no test %s", cells[0], file, name)
+			}
+		}
+	}
+}
+
 func TestVersionIsTheNewestInTheChangelog(t *testing.T) {
 	newest := regexp.MustCompile(`(?m)^## (\d\S*)`).FindStringSubmatch(readRepositoryFile(t, "CHANGELOG.md"))
 	var output strings.Builder
