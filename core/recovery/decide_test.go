@@ -17,12 +17,12 @@ import (
 //	o  online: complete, never saved   r  reuse: kept by MQ to be overwritten
 //	s  saved by a backup               a  absent: no longer on the system
 //	f  freed: saved, its data removed  u  unknown state
-//	p  partial: incomplete
+//	p  partial: incomplete             z  zeroed: begins with only zeros
 //
 // Segment i is named LIB/i, has 100 bytes and the fingerprint "fi" (f0, f1, ...). Segment
 // 0 covers positions 10 to 19, segment 1 covers 20 to 29, and so on.
 func chain(letters string) []Segment {
-	states := map[rune]State{'c': Current, 'o': Online, 's': Saved, 'f': Freed, 'p': Partial, 'e': Empty, 'r': Reuse, 'a': Absent, 'u': StateUnknown}
+	states := map[rune]State{'c': Current, 'o': Online, 's': Saved, 'f': Freed, 'p': Partial, 'e': Empty, 'r': Reuse, 'a': Absent, 'u': StateUnknown, 'z': Zeroed}
 	var segments []Segment
 	for i, letter := range letters {
 		segments = append(segments, Segment{
@@ -132,6 +132,13 @@ func TestDecide(t *testing.T) {
 		{name: "a needed segment is partial", chain: "spsc", restart: 3, media: 1, rule: conservative, want: "hkkk", findings: "segment-unreadable"},
 		{name: "a needed segment is freed but has a copy", chain: "sfsc", restart: 2, media: 1, rule: fast, change: withCopies(1), want: "ddkk", findings: "segment-archived"},
 		{name: "a needed segment is freed and has no copy", chain: "sfsc", restart: 2, media: 1, rule: fast, want: "hkkk", findings: "segment-unreadable"},
+		{name: "a zeroed segment is kept only if it is needed", chain: "zzsc", restart: 2, media: 1, rule: fast, want: "dhkk"},
+		{name: "a damaged object keeps the media range", chain: "sssc", restart: 3, media: 1, rule: fast, change: withFinding(finding.ObjectDamaged), want: "dkkk"},
+		{name: "an absent segment may be in an unreadable store", chain: "asc", restart: 2, media: 0, rule: conservative, change: withFinding(finding.StoreUnreadable), want: "kkk"},
+		{name: "a failed query explains an unknown state", chain: "suc", restart: 2, media: 1, rule: conservative, change: withFailedCatalogQuery, want: "hkk"},
+		{name: "a circular log has nothing to decide", restart: -1, media: -1, rule: conservative, change: withFinding(finding.CircularLog)},
+		{name: "a segment with only some of its entries does not replace a lost one", chain: "sac", restart: 2, media: 0, rule: conservative,
+			change: func(inv *Inventory) { inv.Segments[1].From = inv.Segments[0].From }, want: "kLk", findings: "segment-missing"},
 		{name: "gap before the needed range", chain: "sassc", restart: 3, media: 3, rule: conservative, want: "dkdkk"},
 		{name: "no restart point, fast", chain: "sssc", restart: -1, media: 1, rule: fast, want: "hkkk", findings: "recovery-point-missing"},
 		{name: "no media point, conservative", chain: "sssc", restart: 2, media: -1, rule: conservative, want: "hhkk", findings: "recovery-point-missing"},
@@ -153,12 +160,9 @@ func TestDecide(t *testing.T) {
 		{name: "conservative: with a hold on the whole log, the media range still demands a restore", chain: "asssc", restart: 3, media: 0, rule: conservative,
 			change: func(inv *Inventory) { withCopies(0)(inv); withRanges(RequiredRange{Kind: Hold})(inv) }, want: "Akkkk", findings: "restore-required"},
 		{name: "an operator's hold of one segment, aggressive", chain: "ssssc", restart: 4, media: 4, rule: aggressive, change: withRanges(rangeAt(Hold, 2)), want: "ddhhk", findings: "on-hold"},
-		{name: "critical finding blocks", chain: "sssc", restart: 3, media: 3, rule: conservative,
-			change: func(inv *Inventory) { inv.Findings = []finding.Finding{finding.New(finding.NoResponse, "x")} }, want: "hhhk"},
-		{name: "findings that follow from a critical one are suppressed", chain: "ssss", restart: -1, media: -1, rule: conservative,
-			change: func(inv *Inventory) { inv.Findings = []finding.Finding{finding.New(finding.NoResponse, "x")} }, want: "hhhh"},
-		{name: "a warning does not block", chain: "sssc", restart: 3, media: 3, rule: conservative,
-			change: func(inv *Inventory) { inv.Findings = []finding.Finding{finding.New(finding.ChainLong, "x")} }, want: "dddk"},
+		{name: "critical finding blocks", chain: "sssc", restart: 3, media: 3, rule: conservative, change: withFinding(finding.NoResponse), want: "hhhk"},
+		{name: "findings that follow from a critical one are suppressed", chain: "ssss", restart: -1, media: -1, rule: conservative, change: withFinding(finding.NoResponse), want: "hhhh"},
+		{name: "a warning does not block", chain: "sssc", restart: 3, media: 3, rule: conservative, change: withFinding(finding.ChainLong), want: "dddk"},
 		{name: "no current segment", chain: "ssss", restart: 3, media: 3, rule: conservative, want: "hhhk", findings: "segment-order-unknown"},
 		{name: "two current segments", chain: "scsc", restart: 3, media: 3, rule: conservative, want: "hkkk", findings: "segment-order-unknown"},
 		{name: "two current segments and no others", chain: "cc", restart: 1, media: 1, rule: conservative, want: "kk", findings: "segment-order-unknown"},
@@ -215,6 +219,27 @@ func withCopies(indices ...int) func(*Inventory) {
 // withRanges returns a function that adds required ranges to an inventory.
 func withRanges(more ...RequiredRange) func(*Inventory) {
 	return func(inv *Inventory) { inv.Required = append(inv.Required, more...) }
+}
+
+func withFinding(code finding.Code) func(*Inventory) {
+	return func(inv *Inventory) { inv.Findings = append(inv.Findings, finding.New(code, "x")) }
+}
+
+func withFailedCatalogQuery(inv *Inventory) {
+	inv.SegmentKind = LogDataSets
+	withFinding(finding.NoResponse)(inv)
+}
+
+func TestWaitsForCopy(t *testing.T) {
+	for verdict, want := range map[Verdict]bool{
+		{Kind: ArchiveDelete}:                           true,
+		{Kind: Defer, Reason: string(finding.NotSaved)}: true,
+		{Kind: Defer, Reason: string(finding.OnHold)}:   false,
+	} {
+		if got := verdict.WaitsForCopy(); got != want {
+			t.Errorf("%+v: got %t", verdict, got)
+		}
+	}
 }
 
 // Each queue manager gets its own verdicts, and a finding names the queue manager that it

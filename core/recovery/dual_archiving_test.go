@@ -41,6 +41,7 @@ func TestDualCopies(t *testing.T) {
 		{"one copy has an unknown state, one is readable", "ss su us c", 1, "ddkkkkk", ""},
 		{"both copies have an unknown state", "ss uu c", 1, "hhkkk", finding.SegmentUnreadable},
 		{"one copy is absent, one has an unknown state", "ss au c", 1, "hhkkk", finding.SegmentUnreadable},
+		{"only the active log is left of a range", "ss aas c", 1, "ddkkkk", ""},
 		{"unneeded copy absent", "sa as ss c", 2, "dkkdkkk", ""},
 		{"unknown state is never deleted", "su ss c", 1, "dhkkk", finding.StateUnknown},
 		{"a recovery point inside a range keeps both copies", "ss ss c", 0, "kkkkk", ""},
@@ -82,7 +83,7 @@ func TestMissingPageSetPoint(t *testing.T) {
 // a restart can start immediately.
 func TestDualCopiesRecoverability(t *testing.T) {
 	inv := Inventory{QueueManager: "QMA1", Segments: dualChain("sa us c"), Required: []RequiredRange{rangeAt(Restart, 0), rangeAt(PageSet, 1)}}
-	if got := Decide([]Inventory{inv}, RetentionRule{Strategy: Conservative}).Managers[0].Recoverability.Restart; got.Readiness != Immediate || got.Missing != 0 {
-		t.Errorf("restart recoverability = %+v, want Immediate with nothing missing", got)
+	if got := Decide([]Inventory{inv}, RetentionRule{Strategy: Conservative}).Managers[0].Recoverability.Restart; got.Readiness != Immediate || got.OnSystem != 3 {
+		t.Errorf("restart recoverability = %+v, want Immediate with 3 segments", got)
 	}
 }

@@ -67,6 +67,31 @@ func TestUnknownEnumNames(t *testing.T) {
 	}
 }
 
+func TestEnumText(t *testing.T) {
+	for want := StateUnknown; want <= Zeroed; want++ {
+		text, err := want.MarshalText()
+		if err != nil {
+			t.Fatal(err)
+		}
+		var got State
+		if err := got.UnmarshalText(text); err != nil || got != want {
+			t.Errorf("%s is decoded as %s, %v", want, got, err)
+		}
+	}
+	if text, err := State(len(stateNames)).MarshalText(); err == nil {
+		t.Errorf("an invalid state is encoded as %s", text)
+	}
+}
+
+func TestHasRecoveryPoints(t *testing.T) {
+	for kinds, want := range map[[2]RangeKind]bool{{Restart, Media}: true, {Published, Hold}: true, {Restart, Hold}: false, {Media, Hold}: false} {
+		inv := Inventory{Required: []RequiredRange{{Kind: kinds[0]}, {Kind: kinds[1]}}}
+		if got := inv.HasRecoveryPoints(); got != want {
+			t.Errorf("%v: got %t", kinds, got)
+		}
+	}
+}
+
 func TestSegmentIDString(t *testing.T) {
 	if s := (SegmentID{"QM", "LIB", "AMQA000001"}).String(); s != "LIB/AMQA000001" {
 		t.Errorf("String with a library = %q, want LIB/AMQA000001", s)

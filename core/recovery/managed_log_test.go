@@ -126,8 +126,10 @@ func TestNotifyOnlyAwaitedSegments(t *testing.T) {
 			if manager.ShouldNotify(i) {
 				got += s.ID.Name
 			}
-			if guard.AllowNotify(s.ID, s.Fingerprint) == nil {
+			if err := guard.AllowNotify(s.ID, s.Fingerprint); err == nil {
 				allowed += s.ID.Name
+			} else if !strings.Contains(err.Error(), "not waiting for it") {
+				t.Errorf("remover %d: %v, want a refusal because the queue manager is not waiting", remover, err)
 			}
 			if guard.AllowOnceArchived(s.ID, s.Fingerprint) == nil {
 				t.Errorf("remover %d: the guard allows deleting %s, want a refusal", remover, s.ID)
@@ -185,6 +187,8 @@ func TestNotifyDelayed(t *testing.T) {
 		{"keep_newest", conservativeWith(func(p *RetentionRule) { p.KeepNewest = 3 }), nil, "rrrxxk", "one of the 3 newest", ""},
 		{"min_age", conservativeWith(func(p *RetentionRule) { p.MinAge = time.Hour }), withAges, "rxxxxk", "unneeded for 1h", ""},
 		{"max_deletes", conservativeWith(func(p *RetentionRule) { p.MaxDeletes = 2 }), nil, "rrxxxk", "not among the oldest 2", "limit-reached"},
+		{"max_deletes does not count held segments", conservativeWith(func(p *RetentionRule) { p.MaxDeletes = 2 }), withRange(Hold, 2), "rrxxxk", "held", ""},
+		{"the first of two holds is named", conservative, withRanges(RequiredRange{Kind: Hold, Source: "hold 7"}, rangeAt(Hold, 0)), "xxxxxk", "held: hold 7", ""},
 		{"max_deletes, with the segments already copied", conservativeWith(func(p *RetentionRule) { p.MaxDeletes = 2 }), withCopies(2, 3, 4), "rrhhhk", "not among the oldest 2", "limit-reached"},
 	}
 	for _, test := range tests {

@@ -45,6 +45,7 @@ func TestVerdictReasons(t *testing.T) {
 func TestReasonNamesOldestRange(t *testing.T) {
 	for _, order := range [][]RequiredRange{
 		{{Kind: Media, From: 25, Name: "1"}, {Kind: Media, From: 35, Name: "2"}},
+		{{Kind: Media, From: 25, Name: "1"}, {Kind: Media, From: 25, Name: "the same point"}},
 		{{Kind: Media, From: 35, Name: "2"}, {Kind: Media, From: 25, Name: "1"}},
 	} {
 		inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("ssssc"), Required: append(order, rangeAt(Restart, 3))}
@@ -119,6 +120,8 @@ func TestMissingSegmentNamesImpact(t *testing.T) {
 			"LIB/0 is needed by the data-backup recovery point 0 (note 17), but neither on the system nor in a store: the backup could not be rolled forward"},
 		{"a backup and a backup queue manager need the segment", "sassc", []RequiredRange{backup, replay, restart, {Kind: Media, From: 35, Source: "MEDIALOG"}}, Conservative, nil,
 			"LIB/1 is needed by the data-backup recovery point 0 (note 17) and the replay recovery point 1 (note 18), but neither on the system nor in a store: the backup could not be rolled forward, and the backup queue manager could not be brought up to date"},
+		{"several segments are lost", "aassc", []RequiredRange{media, restart}, Conservative, nil,
+			"at least 2 segments from LIB/0 to LIB/1 are needed by the media recovery point 0 (MEDIALOG), but neither on the system nor in a store: media recovery would fail"},
 		{"the segment is incomplete", "sspsc", []RequiredRange{media, restart}, FastStartup, nil,
 			"LIB/2 is needed by the restart point 2 (RECLOG) and the media recovery point 0 (MEDIALOG), but partial on the system and not in a store: the next start of the queue manager would fail, and media recovery would fail"},
 		{"the segment is in the store, as the strategy allows", "sassc", []RequiredRange{media, restart}, FastStartup, []int{1},
@@ -134,22 +137,63 @@ func TestMissingSegmentNamesImpact(t *testing.T) {
 	}
 }
 
-// On Multiplatforms, the finding codes refer to extents instead of receivers.
-func TestExtentFindingCodes(t *testing.T) {
-	for _, test := range []struct {
-		chain  string
-		copied []int // indexes of the segments that have a copy in a store
-		want   finding.Code
+// A special remedy is given only where it is enough. Segment 0 is absent, and the case's
+// ranges need it.
+func TestRemedyForAbsentSegment(t *testing.T) {
+	const endNote, recordImages = "end the note", "Do not restore"
+	needs := func(kind RangeKind) func(*Inventory) { return withRanges(rangeAt(kind, 0)) }
+	copied := withCopies(0)
+	type changes = []func(*Inventory)
+	for name, test := range map[string]struct {
+		changes changes
+		want    string
 	}{
-		{"sassc", nil, finding.SegmentMissing},
-		{"spssc", nil, finding.SegmentUnreadable},
-		{"sassc", []int{1}, finding.SegmentArchived},
+		"lost for a backup":                {changes{needs(DataBackup)}, endNote},
+		"lost for a replay, and held":      {changes{needs(Replay), needs(Hold)}, endNote},
+		"lost for media recovery too":      {changes{needs(DataBackup), needs(Media)}, ""},
+		"stored for media recovery":        {changes{copied, needs(Media), needs(Published)}, recordImages},
+		"stored for a replay too":          {changes{copied, needs(Media), needs(Replay)}, ""},
+		"stored, but an object is damaged": {changes{copied, needs(Media), withFinding(finding.ObjectDamaged)}, ""},
+		"stored, but data is missing":      {changes{copied, needs(Media), withFinding(finding.NoResponse)}, ""},
+		"stored, perhaps for a restart":    {changes{copied, func(inv *Inventory) { inv.Required = nil }, needs(Published)}, ""},
 	} {
-		inv := Inventory{QueueManager: "QM", SegmentKind: Extents, Ordered: true, Segments: chain(test.chain), Required: []RequiredRange{rangeAt(Restart, 3), rangeAt(Media, 1)}}
-		withCopies(test.copied...)(&inv)
-		found := Decide([]Inventory{inv}, RetentionRule{Strategy: FastStartup}).Findings
-		if len(found) != 1 || found[0].Code != test.want {
-			t.Errorf("%s: got %+v, want %s", test.chain, found, test.want)
+		inv := Inventory{Segments: chain("ac"), Required: []RequiredRange{rangeAt(Restart, 1), rangeAt(Media, 1)}}
+		for _, change := range test.changes {
+			change(&inv)
+		}
+		remedy := Decide([]Inventory{inv}, RetentionRule{Strategy: Conservative}).Findings[0].Remedy
+		for _, special := range []string{endNote, recordImages} {
+			if strings.Contains(remedy, special) != (special == test.want) {
+				t.Errorf("%s: remedy %q, want %q", name, remedy, test.want)
+			}
+		}
+	}
+}
+
+// In a queue-sharing group, each member's loss is a problem of its own.
+func TestFindingNamesMember(t *testing.T) {
+	for kind, want := range map[SegmentKind]string{Extents: "", LogDataSets: "QM"} {
+		inv := Inventory{QueueManager: "QM", SegmentKind: kind, Segments: chain("ac"), Required: []RequiredRange{rangeAt(Restart, 1)}}
+		got := Decide([]Inventory{inv}, RetentionRule{Strategy: FastStartup}).Findings[0]
+		if got.Object != want || strings.Contains(got.Remedy, "end the note") {
+			t.Errorf("got %+v, want the object %q and the usual remedy", got, want)
+		}
+	}
+}
+
+func TestReasonOfOldestNeededSegment(t *testing.T) {
+	for _, test := range []struct {
+		reported string // the segment that MQ names for the media recovery point
+		strategy Strategy
+		want     string
+	}{
+		{"1", Conservative, "needed by the media point in 1 (its entry may be in 0)"},
+		{"9", Conservative, "needed by the media point in 9"},
+		{"0", FastStartup, "needed for media recovery; the queue manager removes or reuses it when it is no longer needed"},
+	} {
+		inv := Inventory{Remover: ByManager, Segments: chain("sc"), Required: []RequiredRange{rangeAt(Restart, 1), {Kind: Media, From: 15, Name: test.reported}}}
+		if got := Decide([]Inventory{inv}, RetentionRule{Strategy: test.strategy}).Managers[0].Verdicts[0].Explanation; got != test.want {
+			t.Errorf("got %q, want %q", got, test.want)
 		}
 	}
 }

@@ -48,6 +48,8 @@ func TestMovedBack(t *testing.T) {
 		{"points from different sources are not compared", newInventory("123", restart("3", "AMQ7460 x")), newInventory("123", restart("1", "RECLOG x")), false},
 		{"points from the same source are compared", newInventory("123", restart("3", "RECLOG x")), newInventory("123", restart("1", "RECLOG y")), true},
 		{"a point without a segment name is skipped", newInventory("123", media("")), newInventory("123", media("2")), false},
+		{"a point that has lost its segment name is skipped", newInventory("123", media("2")), newInventory("123", media("")), false},
+		{"skipped points hide no later one", newInventory("123", media(""), restart("3", "RECLOG")), newInventory("123", media("1"), restart("3", "AMQ7460"), restart("1", "RECLOG")), true},
 		{"a hold is not a recovery point", newInventory("123", RequiredRange{Kind: Hold, Name: "3"}), newInventory("123", RequiredRange{Kind: Hold, Name: "1"}), false},
 	}
 	for _, test := range tests {

@@ -2,6 +2,8 @@ package recovery
 
 import (
 	"testing"
+
+	"github.com/mqhk/mqhk/core/finding"
 )
 
 // The tests in this file describe a log with one letter per segment, oldest first, and
@@ -71,6 +73,9 @@ func TestRecoverability(t *testing.T) {
 		{"a needed segment is partial and has no copy", "spsc", 2, 1, fast, nil, Recoverability{ready(2), impossible(2, 0, 1, "", ""), impossible(2, 0, 1, "", "")}},
 		{"a media recovery point is older than all segments", "ssc", 2, 2, conservative, withRanges(RequiredRange{Kind: Media, From: 1}), Recoverability{ready(1), impossible(3, 0, 1, "", ""), impossible(3, 0, 1, "", "")}},
 		{"empty and reusable segments are not read", "sercsr", 0, 0, conservative, func(inv *Inventory) { inv.Segments[4].State = Empty }, Recoverability{ready(2), ready(2), ready(2)}},
+		{"an absent segment may be in an unreadable store", "asc", 2, 0, conservative, withFinding(finding.StoreUnreadable), Recoverability{Restart: ready(1)}},
+		{"a segment could not be checked", "usc", 2, 0, conservative, withFailedCatalogQuery, Recoverability{Restart: ready(1)}},
+		{"an unchecked segment hides no lost one", "uac", 2, 0, conservative, withFailedCatalogQuery, Recoverability{ready(1), impossible(1, 0, 1, "", ""), impossible(1, 0, 1, "", "")}},
 		{"a hold is not a recovery", "sssc", 3, 3, conservative, withRanges(rangeAt(Hold, 0)), Recoverability{ready(1), ready(1), ready(1)}},
 	}
 	for _, test := range tests {
@@ -99,6 +104,15 @@ func TestRecoverability(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestRecoverabilityWithOtherVerdicts(t *testing.T) {
+	m := ManagerDecision{Inventory: Inventory{Segments: chain("sc"), Required: []RequiredRange{rangeAt(Media, 0)}}}
+	for kind, want := range map[VerdictKind]Readiness{Keep: Immediate, ArchiveDelete: RestoreFirst, Delete: Impossible} {
+		if got := m.WithVerdicts([]Verdict{{Kind: kind}, {Kind: Keep}}).Recoverability.Media.Readiness; got != want {
+			t.Errorf("media recovery after %s: got %s, want %s", kind, got, want)
+		}
 	}
 }
 

@@ -166,6 +166,40 @@ func TestPlanSpaceStepTotals(t *testing.T) {
 	}
 }
 
+// The images write 30 bytes, and move the recovery points from segment 3 to segment 5.
+func TestPlanSpaceOptions(t *testing.T) {
+	for name, test := range map[string]struct {
+		chain      string
+		remover    Remover
+		maxDeletes int
+		options    SpaceOptions
+		steps      string
+		total      int64
+	}{
+		"images":                   {"aasssc", ByHousekeeper, 0, SpaceOptions{ImageBytes: 30, ImageSegments: 9}, "nothing:2/0 images:34/0 !", 270},
+		"images up to a limit":     {"sssssc", ByHousekeeper, 4, SpaceOptions{ImageBytes: 30}, "nothing:012/0 images:3/0 limits:4/0 !", 470},
+		"images after the limits":  {"sssssc", ByHousekeeper, 1, SpaceOptions{ImageBytes: 30, ImagesNeedLimitsLifted: true}, "nothing:0/0 limits:12/0 images:34/0 !", 470},
+		"images for a managed log": {"rooooc", ByManager, 0, SpaceOptions{ImageBytes: 30, ImageSegments: 2}, "images:12/0 !", 170},
+		"no store":                 {"sosssc", ByHousekeeper, 0, SpaceOptions{CannotArchive: true}, "nothing:0/0 store:12/1 !", 300},
+	} {
+		withPointsIn := func(i int) []Inventory {
+			return []Inventory{{Ordered: true, Remover: test.remover, WeakestStrategy: Conservative, Segments: chain(test.chain), Required: []RequiredRange{rangeAt(Published, i)}}}
+		}
+		if test.options.ImageBytes > 0 {
+			test.options.AfterImages = withPointsIn(5)
+		}
+		plan := PlanSpace(withPointsIn(3), RetentionRule{Strategy: Conservative, Unsaved: SaveUnsaved, MaxDeletes: test.maxDeletes}, 100, test.options)
+		if got := formatSteps(plan); got != test.steps || plan.Steps[len(plan.Steps)-1].Total != test.total {
+			t.Fatalf("%s: got %s, want %s and %d bytes\n%+v", name, got, test.steps, test.total, plan.Steps)
+		}
+		for _, step := range plan.Steps[1:] {
+			if step.SegmentsToReachGoal != 0 {
+				t.Errorf("%s: step %s reaches the goal again", name, step.Cost)
+			}
+		}
+	}
+}
+
 // The rule of each step must differ from the original rule only in the settings that
 // affect the step's deletions.
 func TestPlanSpaceRelaxesMinimally(t *testing.T) {
@@ -203,9 +237,9 @@ func TestPlanSpaceBlockedByCriticalFinding(t *testing.T) {
 		inv, rule := healthy, RetentionRule{Strategy: Conservative}
 		inv.Segments, inv.Required = append([]Segment{}, healthy.Segments...), append([]RequiredRange{}, healthy.Required...)
 		change(&inv, &rule)
-		plan := PlanSpace([]Inventory{healthy, inv}, rule, 1, SpaceOptions{})
-		if plan.Blocked == "" || len(plan.Steps) > 0 || len(plan.Retained) > 0 || plan.Met {
-			t.Errorf("%s: plan = %+v, want it blocked and empty", name, plan)
+		plan := PlanSpace([]Inventory{healthy, inv, {QueueManager: "LAST"}}, rule, 1, SpaceOptions{})
+		if plan.Blocked == "" || strings.Contains(plan.Blocked, "LAST") || len(plan.Steps) > 0 || len(plan.Retained) > 0 || plan.Met {
+			t.Errorf("%s: plan = %+v, want it empty, and blocked for the first reason", name, plan)
 		}
 	}
 }

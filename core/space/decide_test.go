@@ -3,6 +3,7 @@ package space
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -35,8 +36,10 @@ func TestImageVerdicts(t *testing.T) {
 	growing := func(in *Input) { in.Disk.Growth = 480 }
 	deletes := func(in *Input) { in.Removals = segments(3, false) }
 	saveFiles := func(in *Input) { in.Images.Removals = segments(10, true) }
-	large := func(in *Input) { in.Images.Bytes = 170 }
 	guessed := func(in *Input) { in.Images.IsMeasured = false }
+	writes := func(bytes int64) func(*Input) { return func(in *Input) { in.Images.Bytes = bytes } }
+	large := writes(170)
+	unlimited := func(in *Input) { in.Disk = Disk{} }
 
 	type changes = []func(*Input)
 	for name, test := range map[string]struct {
@@ -70,6 +73,15 @@ func TestImageVerdicts(t *testing.T) {
 		"but only once":                     {changes{activeLog(ActiveLog{Size: 10}), free(60), failed}, NoLog},
 		"the space is needed only briefly":  {changes{large, growing, overdue}, Now},
 		"an old unit of work, even then":    {changes{activeLog(ActiveLog{Size: 90, HasUnit: true, Held: 60}), free(60)}, NoLog},
+		"a queue fills the active log":      {changes{activeLog(ActiveLog{Size: 20})}, NoLog},
+		"an unlimited disk":                 {changes{kept, unlimited}, Now},
+		"they free what they write":         {changes{writes(160), free(180)}, Useless},
+		"they free half of a guess":         {changes{writes(320), free(330), guessed}, Useless},
+		"kept, tight and enough new log":    {changes{kept, free(150), newLog(100)}, Now},
+		"kept, and just beside the reserve": {changes{kept, free(100)}, Now},
+		"kept, and growth leaves a tenth":   {changes{kept, growing}, Now},
+		"noted and tight, but not cheap":    {changes{noted, free(150), newLog(499)}, Useless},
+		"they need not wait for deletes":    {changes{free(100), deletes}, Now},
 	} {
 		in := Input{
 			Disk: Disk{Size: 1000, Free: 500, WarningPercent: 80, Staging: SaveFileOnDisk},
@@ -81,8 +93,50 @@ func TestImageVerdicts(t *testing.T) {
 		for _, change := range test.changes {
 			change(&in)
 		}
-		if got := Decide(in).Images; got.Verdict != test.want {
+		if got := Decide(in).Images; got.Verdict != test.want || got.IsTaken() != (test.want == Now || test.want == Later) {
 			t.Errorf("%s: %+v, want %s", name, got, test.want)
+		}
+	}
+}
+
+// Each step can use what all earlier ones free.
+func TestStepsAddUp(t *testing.T) {
+	removals := []Removal{{16, false}, {16, true}, {48, true}, {64, true}, {500, false}}
+	got := Decide(Input{
+		Disk:     Disk{Size: 1000, Free: 20, Staging: SaveFileOnDisk},
+		Removals: removals[:4],
+		Images:   &Images{Estimate: Estimate{Bytes: 164}, Removals: removals, IsDue: true},
+	})
+	want := Decision{
+		Delete:      Step{Verdict: Now, Segments: 1, Frees: 16},
+		Archive:     Step{Verdict: Now, Segments: 1, Writes: 17, Frees: 16},
+		ArchiveRest: Step{Verdict: Later, Segments: 2, Writes: 51, Frees: 112, Reason: "there is room to archive it only after older log is deleted"},
+		Images:      Step{Verdict: Later, Segments: 1, Writes: 164, Frees: 500, Reason: "the deletes first free 144 B, and the space is then measured again"},
+	}
+	if got != want {
+		t.Errorf("got  %+v\nwant %+v", got, want)
+	}
+}
+
+// The site wants 210 bytes free, and the reserve is 105.
+func TestIsTight(t *testing.T) {
+	type sizes struct{ free, images int64 }
+	for test, want := range map[sizes]bool{{210, 105}: false, {209, 0}: true, {210, 106}: true} {
+		disk := Disk{Size: 1050, Free: test.free, WarningPercent: 80}
+		if got := disk.IsTight(test.images); got != want {
+			t.Errorf("%+v: got %t", test, got)
+		}
+	}
+}
+
+func TestAdvice(t *testing.T) {
+	for want, got := range map[string]string{
+		"move the store":              StoreOnDisk.Alternatives(),
+		"another ASP":                 SaveFileOnDisk.Alternatives(),
+		"free 5 B, because of a hold": Images{KeptBy: "a hold"}.DescribeGain(5),
+	} {
+		if !strings.Contains(got, want) {
+			t.Errorf("%q lacks %q", got, want)
 		}
 	}
 }

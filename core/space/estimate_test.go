@@ -41,3 +41,32 @@ func TestEstimateImages(t *testing.T) {
 		t.Errorf("an estimate without any size: %+v", got)
 	}
 }
+
+// All sizes are in KiB. Images take 128 KiB, 8 KiB for each queue and 1 KiB for each message, in
+// addition to the messages.
+func TestEstimateParts(t *testing.T) {
+	queue := func(name string, depth, file int64) Queue {
+		return Queue{Name: name, Depth: depth, FileBytes: max(file<<10, Unknown), MaxMsgLen: 99 << 10}
+	}
+	measured := Measure(400<<10, []Queue{queue("A", 10, Unknown), queue("B", 10, Unknown), queue("C", 0, Unknown)})
+	if len(measured.Queues) != 2 {
+		t.Errorf("an empty queue takes a place in %+v", measured)
+	}
+	for name, test := range map[string]struct {
+		queues                  []Queue
+		last                    *Measurement
+		total, content, largest int64
+	}{
+		"the last MiB of a file may be unused": {[]Queue{queue("A", 0, 1024), queue("B", 99, 3072), queue("C", 99, 2048)}, nil, 5120 + 152, 3072, 2048},
+		"a file of no size":                    {[]Queue{queue("A", 99, 0)}, nil, 1024 + 136, 0, 0},
+		"MAXMSGL is only a loose bound":        {[]Queue{queue("A", 10, Unknown)}, nil, 1000 + 136, 1000, 0},
+		"two queues have doubled":              {[]Queue{queue("A", 20, Unknown), queue("B", 20, Unknown)}, &measured, 400 + 800, 1200, 800},
+		"new messages are twice the average":   {[]Queue{queue("C", 5, Unknown)}, &measured, 200 + 136, 200, 200},
+		"an empty measurement":                 {[]Queue{queue("C", 5, Unknown)}, &Measurement{Queues: []Queue{{Name: "C"}}}, 500, 500, 500},
+	} {
+		want := Estimate{Bytes: int64(float64(test.total<<10) * margin), IsMeasured: test.last != nil, Content: test.content << 10, LargestQueue: test.largest << 10}
+		if got, _ := EstimateImages(test.queues, Unknown, test.last); got != want {
+			t.Errorf("%s: got %+v, want %+v", name, got, want)
+		}
+	}
+}
