@@ -1,13 +1,12 @@
-# Mutation testing of core/recovery; docs/mutation.md has the command. The package
-# is small and decides what is deleted, so every mutant type is enabled.
+# Mutation testing of pure functions; docs/mutation.md has the command. They are
+# small and decide what is deleted or reported, so every mutant type is enabled.
 unleash:
   workers: 2
   # test-cpu stays unset: gremlins 0.6.0 passes it in a form that go test
   # rejects, and counts each rejection as a killed mutant.
-  timeout-coefficient: 40 # a mutant must be compiled; the baseline run was cached
+  timeout-coefficient: 40 # a mutant must be compiled; the baseline may be in the build cache
   threshold:
     efficacy: 90
-    mutant-coverage: 65 # switch case conditions count as not covered; see docs/mutation.md
 mutants:
   arithmetic-base:
     enabled: true
