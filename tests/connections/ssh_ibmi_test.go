@@ -72,13 +72,37 @@ func (r *remoteIBMi) expect(pattern string, args ...string) {
 	}
 }
 
+// wrapSystem replaces the utility "system" with a script, in which "$0.sim" is the original.
+func (r *remoteIBMi) wrapSystem(script string) {
+	r.t.Helper()
+	system := filepath.Join(r.bin, "system")
+	if _, err := os.Stat(system + ".sim"); err != nil {
+		if err := os.Rename(system, system+".sim"); err != nil {
+			r.t.Fatal(err)
+		}
+	}
+	if err := os.WriteFile(system, []byte("#!/bin/sh\n"+script+"\n"), 0o700); err != nil {
+		r.t.Fatal(err)
+	}
+}
+
+// The real db2 utility exits with 1 if it finds no rows, and with 2 after a warning.
+func TestIBMiDb2ExitCodesOverSSH(t *testing.T) {
+	r := newRemoteIBMi(t, "QMQM")
+	const warning = `printf '%s\n' ' **** CLI ERROR *****' ' SQLSTATE: 01548' 'NATIVE ERROR CODE: 551' 'Not authorized.'; `
+	for _, db2 := range []string{`"$0.sim" "$@" && exit 1`, warning + `"$0.sim" "$@" && exit 2`} {
+		r.wrapSystem(`case $* in *QZDFMDB2*) ` + db2 + `;; *) exec "$0.sim" "$@"; esac`)
+		r.expect(`would archive [1-9].* is ok`, "plan", "--policy", "aggressive")
+	}
+
+	r.wrapSystem(`echo 'DB2>'`)
+	r.expect(`STRTCPSVR`, "plan", "--policy", "aggressive")
+}
+
 func TestIBMiDryRunOverSSH(t *testing.T) {
 	r := newRemoteIBMi(t, "QMQM")
 	// SQL and MQSC are sent on standard input, which the server does not log.
-	system := filepath.Join(r.bin, "system")
-	if err := errors.Join(os.Rename(system, system+".sim"), os.WriteFile(system, []byte("#!/bin/sh\ntee -a \"$0.log\" | \"$0.sim\" \"$@\"\n"), 0o700)); err != nil {
-		t.Fatal(err)
-	}
+	r.wrapSystem(`tee -a "$0.log" | "$0.sim" "$@"`)
 	unchanged := harness.SnapshotDir(t, r.estate)
 	plan := func(kind string) any {
 		target := harness.PlanJSON(t, append(r.flags(kind), "--policy", "aggressive")...)["targets"].([]any)[0].(map[string]any)
@@ -104,7 +128,7 @@ func TestIBMiDryRunOverSSH(t *testing.T) {
 			t.Errorf("sent %s", command)
 		}
 	}
-	input, _ := os.ReadFile(system + ".log")
+	input, _ := os.ReadFile(filepath.Join(r.bin, "system.log"))
 	if !regexp.MustCompile(`^((SELECT|WITH R \(N, T, L\) AS \(SELECT) [^;\n]*;\n|DISPLAY .*\n|end\n)+$`).Match(input) || strings.Contains(string(input), "QSYS2.ASSOCIATE") {
 		t.Errorf("sent this input:\n%s", input)
 	}
@@ -131,6 +155,12 @@ func TestIBMiCheckOverSSH(t *testing.T) {
 	r := newRemoteIBMi(t, "MQHK")
 	r.expect(`(?s)user profile MQHK.*no +required +plan +log and recovery points.*AMQ8135E.*GRTOBJAUT OBJ\(QSYS/QM\$A#@\.1\) OBJTYPE\(\*LIB\) USER\(MQHK\)`, "target", "check", "ORDERS")
 	r.expect(`(?s)log-not-identified.*no\s+authority.*mqhk\s+target\s+check`, "plan", "--policy", "aggressive")
+
+	// CHGUSRPRF replaces groups, so it must prompt if the profile has some, or may have.
+	for _, edit := range []string{`/Group profile/s/\*NONE/OPS/`, `s/Group profile/Gruppenprofil/`} {
+		r.wrapSystem(`case $* in *DSPUSRPRF*) "$0.sim" "$@" | sed '` + edit + `';; *) exec "$0.sim" "$@"; esac`)
+		r.expect(`\? CHGUSRPRF USRPRF\(MQHK\) /\* add the group QMQMADM`, "target", "check", "ORDERS")
+	}
 
 	r.expect(`yes +required +plan +SFTP`, "target", "check", "ORDERS")
 	if err := os.WriteFile(filepath.Join(r.bin, "sftp-server"), []byte("#!/bin/sh\necho Welcome\n"), 0o700); err != nil {

@@ -8,15 +8,18 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
+	"filippo.io/age"
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/mqhk/mqhk/agent/store"
 )
 
-// cmdForge implements the script command "forge PATTERN", which replaces the copy whose manifest
-// matches with a plain one of the same size, as 0.1.0 would have written it.
+// cmdForge implements the script command "forge PATTERN [encrypted]", which replaces the copy
+// whose manifest matches with one of the same size, as 0.1.0 would have written it. That is plain,
+// or encrypted to the public keys in the manifest.
 func cmdForge(ts *testscript.TestScript, _ bool, args []string) {
 	paths, _ := filepath.Glob(ts.MkAbs(args[0]) + ".json")
 	if len(paths) != 1 {
@@ -31,10 +34,29 @@ func cmdForge(ts *testscript.TestScript, _ bool, args []string) {
 	copy(content, header.Bytes())
 	m.SHA256, m.StoredBytes = fmt.Sprintf("%x", sha256.Sum256(content)), m.Bytes
 	m.Encoding, m.FrameBytes = store.Uncompressed, 0
-	m.Recipients = nil
+	name := strings.TrimSuffix(paths[0], "json") + "FORGED." + string(m.Form)
+	if slices.Contains(args, "encrypted") {
+		name += ".age"
+		content = encrypt(ts, content, m.Recipients)
+		m.StoredBytes = int64(len(content))
+	} else {
+		m.Recipients = nil
+	}
 	m.ContentID = "FORGED"
 	raw, err := json.Marshal(m)
 	ts.Check(err)
-	ts.Check(os.WriteFile(strings.TrimSuffix(paths[0], "json")+"FORGED."+string(m.Form), content, 0o600))
+	ts.Check(os.WriteFile(name, content, 0o600))
 	ts.Check(os.WriteFile(paths[0], fmt.Appendf(nil, `{"schema":%q,"manifest":%s,"sha256":"%x"}`, store.Schema, raw, sha256.Sum256(raw)), 0o600))
+}
+
+func encrypt(ts *testscript.TestScript, content []byte, publicKeys []string) []byte {
+	recipients, err := age.ParseRecipients(strings.NewReader(strings.Join(publicKeys, "\n")))
+	ts.Check(err)
+	var encrypted bytes.Buffer
+	w, err := age.Encrypt(&encrypted, recipients...)
+	ts.Check(err)
+	_, err = w.Write(content)
+	ts.Check(err)
+	ts.Check(w.Close())
+	return encrypted.Bytes()
 }

@@ -41,6 +41,8 @@ func ScriptParams(t *testing.T) testscript.Params {
 			return testrun.RunsIntegration(), nil
 		case "nightly":
 			return testrun.Nightly(), nil
+		case "root":
+			return os.Geteuid() == 0, nil
 		case "trimpath":
 			return BuiltWithTrimpath(), nil
 		}
