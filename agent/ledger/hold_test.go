@@ -51,7 +51,7 @@ func TestHolds(t *testing.T) {
 }
 
 // A hold with UntilStart is lifted by the first queue manager start that is strictly
-// later than the hold's Since.
+// later than the hold, by the target's clock.
 func TestLiftHoldsAfterStart(t *testing.T) {
 	ctx := context.Background()
 	clock := newClock()
@@ -64,20 +64,21 @@ func TestLiftHoldsAfterStart(t *testing.T) {
 		must(t, err)
 		return added
 	}
-	restored := add(Hold{Target: "ORDERS", Segment: "QMORDERS/AMQA000003", Since: start, Until: start.Add(7 * 24 * time.Hour), UntilStart: true})
+	restored := add(Hold{Target: "ORDERS", Segment: "QMORDERS/AMQA000003", Since: start.Add(5 * time.Hour), TargetTime: start, Until: start.Add(7 * 24 * time.Hour), UntilStart: true})
 	untilLifted := add(Hold{Target: "ORDERS", Since: start})
-	later := add(Hold{Target: "ORDERS", Segment: "AMQA000004", Since: start.Add(time.Hour), UntilStart: true})
+	later := add(Hold{Target: "ORDERS", Segment: "AMQA000004", Since: start, TargetTime: start.Add(time.Hour), UntilStart: true})
+	oneClock := add(Hold{Target: "ORDERS", Since: start.Add(time.Hour), UntilStart: true})
 	other := add(Hold{Target: "PAYROLL", Since: start, UntilStart: true})
 	for _, test := range []struct {
 		started    time.Time // start time of the queue manager
 		wantLifted []Hold
 		wantActive []Hold
 	}{
-		{time.Time{}, nil, []Hold{restored, untilLifted, later}},
-		{start, nil, []Hold{restored, untilLifted, later}},
-		{start.Add(time.Minute), []Hold{restored}, []Hold{untilLifted, later}},
-		{start.Add(time.Minute), nil, []Hold{untilLifted, later}},
-		{start.Add(2 * time.Hour), []Hold{later}, []Hold{untilLifted}},
+		{time.Time{}, nil, []Hold{restored, untilLifted, later, oneClock}},
+		{start, nil, []Hold{restored, untilLifted, later, oneClock}},
+		{start.Add(time.Minute), []Hold{restored}, []Hold{untilLifted, later, oneClock}},
+		{start.Add(time.Minute), nil, []Hold{untilLifted, later, oneClock}},
+		{start.Add(2 * time.Hour), []Hold{later, oneClock}, []Hold{untilLifted}},
 	} {
 		lifted, err := l.LiftHoldsAfterStart(ctx, "ORDERS", test.started, "", "run-1")
 		must(t, err)

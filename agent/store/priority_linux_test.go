@@ -62,6 +62,9 @@ func TestLowPriority(t *testing.T) {
 // Put reads a segment at low priority only if the log is local (Metadata.LogPath is set)
 // and Config.FullSpeed is not set.
 func TestPutPriority(t *testing.T) {
+	if nice, _ := threadPriority(t); nice >= lowNice {
+		t.Skip("needs a process that does not have a low priority already")
+	}
 	for name, test := range map[string]struct {
 		logPath   string
 		fullSpeed bool

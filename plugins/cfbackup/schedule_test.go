@@ -19,6 +19,7 @@ func TestSchedule(t *testing.T) {
 	type change func(g *zos.Group, app1 *zos.Structure, qmbk *zos.Member)
 	const all, others, onFallback = "APP1@QMBK APP2@QMBK CSQSYSAPPL@QMBK", "APP2@QMBK CSQSYSAPPL@QMBK", "APP1@QMA2 APP2@QMA2 CSQSYSAPPL@QMA2"
 	fallback := map[string]any{"fallback_queue_managers": []string{"qma2", "QMBK"}}
+	closed := map[string]any{"backup_window": "03:00-05:00"}
 	structure := func(f func(*zos.Structure)) change {
 		return func(_ *zos.Group, s *zos.Structure, _ *zos.Member) { f(s) }
 	}
@@ -52,10 +53,13 @@ func TestSchedule(t *testing.T) {
 		"a day old":       {nil, age(day), all, "critical backup-late APP1"},
 		"daily, just due": {map[string]any{"interval": day}, age(day + time.Minute), all, ""},
 		"daily, late":     {map[string]any{"interval": day}, age(25 * time.Hour), all, "critical backup-late APP1"},
-		"window closed":   {map[string]any{"backup_window": "03:00-05:00"}, age(time.Hour), "APP1@QMBK", ""},
+		"window closed":   {closed, age(time.Hour), "APP1@QMBK", ""},
 		"window open, empty": {map[string]any{"backup_window": "22:00-05:00"}, func(g *zos.Group, s *zos.Structure, _ *zos.Member) {
 			s.SizeUsed, g.Structures[1].SizeUsed, g.Structures[2].SizeUsed, g.DataSets = zos.KnownNumber(10), zos.KnownNumber(11), zos.Number{}, nil
 		}, "APP1@QMBK", ""},
+		"window closed, age unknown": {closed, structure(func(s *zos.Structure) { s.Backup.EndedAt = mq.Timestamp{} }), "APP1@QMBK", "APP1"},
+		"window closed, no backup":   {closed, structure(func(s *zos.Structure) { s.Backup = zos.Backup{Known: true, Status: zos.None} }), "APP1@QMBK", "never-backed-up APP1"},
+
 		"first backup hangs":    {nil, structure(func(s *zos.Structure) { s.Backup = zos.Backup{Known: true, Status: zos.InBackup} }), others, "critical never-backed-up APP1"},
 		"CFLEVEL(2)":            {nil, structure(func(s *zos.Structure) { s.Defined.Level.Value = 2 }), others, ""},
 		"RECOVER unknown":       {nil, structure(func(s *zos.Structure) { s.Defined.Recover = zos.FlagUnknown }), others, "backup-blocked APP1"},

@@ -52,6 +52,7 @@ func TestPlan(t *testing.T) {
 		"expansion failed":     {alter, append(change(connection, "EXPANDST(NORMAL)", "EXPANDST(FAILED)"), off...), list{"critical expansion-failed APPSTR1/QMA1", "ADDVOLUMES", "!" + enable}},
 		"failure message":      {alter, append(message("2026148 01:10", "CSQE218E"), off...), list{"critical expansion-failed APPSTR1/QMA1", "!" + enable}},
 		"maximum reached":      {nil, message("2026148 01:10", "CSQE215I"), list{"critical expansion-failed", "RESET SMDS(QMA1)"}},
+		"maximum, no message":  {alter, append(change(connection, "EXPANDST(NORMAL)", "EXPANDST(MAXIMUM)"), off...), list{"critical expansion-failed APPSTR1/QMA1", "RESET SMDS(QMA1)", "!" + enable}},
 		"expanded since":       {nil, message("2026147 20:00", "CSQE218E"), list{"!expansion-failed"}},
 		"full":                 {nil, message("2026148 01:10", "CSQE239I"), list{"critical data-set-full APPSTR1/QMA1"}},
 		"full two days ago":    {nil, message("2026146 01:10", "CSQE239I"), list{"!data-set-full"}},
@@ -66,6 +67,10 @@ func TestPlan(t *testing.T) {
 		"not connected": {nil, change(connection, "STATUS(OPEN)", "STATUS(ALLOCFAIL)"), list{"warning data-set-unavailable APPSTR1/QMA1", "START SMDSCONN(QMA1) CFSTRUCT(APPSTR1)"}},
 		"disabled":      {nil, change(status, "ENABLED", "DISABLED"), list{"warning data-set-unavailable APPSTR1/QMA2"}},
 		"failed":        {nil, change(status, "ACTIVE", "FAILED"), list{"critical structure-failed APPSTR1/QMA2", "critical structure-failed CSQSYSAPPL/QMA2", "APPSTR1/QMA2 failed"}},
+		"not enabled":   {nil, change(connection, "STATUS(OPEN)", "STATUS(NOTENABLED)"), list{"warning data-set-unavailable APPSTR1/QMA1"}},
+		"error":         {nil, change(connection, "AVAIL(NORMAL)", "AVAIL(ERROR)"), list{"warning data-set-unavailable APPSTR1/QMA1"}},
+		"stopped":       {nil, change(connection, "AVAIL(NORMAL)", "AVAIL(STOPPED)"), list{"warning data-set-unavailable APPSTR1/QMA1"}},
+		"suspended":     {nil, change(status, "ENABLED", "SUSPENDED"), list{"critical structure-failed APPSTR1/QMA2"}},
 		"offload rule":  {nil, list{"SIZEUSED(43)", "SIZEUSED(85)"}, list{"APPSTR1/ offload rule active it is 85% full: OFFLD2SZ(4K) OFFLD2TH(80)"}},
 	}
 	for name, test := range tests {

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/iotest"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/store"
@@ -152,6 +153,27 @@ func TestCommandFailure(t *testing.T) {
 		}
 		if copies, errs := listAll(s, ""); len(copies)+len(errs) != 0 {
 			t.Errorf("%s: List returned %+v, errors %v", test.archive, copies, errs)
+		}
+	}
+}
+
+// The commands cannot know that their input was not the whole segment.
+func TestIncompleteSegmentIsNotListed(t *testing.T) {
+	for name, test := range map[string]struct {
+		bytes   int64
+		content io.Reader
+	}{
+		"too short":  {5, strings.NewReader("some")},
+		"too long":   {3, strings.NewReader("some")},
+		"empty":      {0, strings.NewReader("")},
+		"read error": {0, io.MultiReader(strings.NewReader("some"), iotest.ErrReader(io.ErrUnexpectedEOF))},
+	} {
+		s, _ := newStore(t, "archive", "verify", "restore")
+		meta := testMetadata
+		meta.Bytes = test.bytes
+		_, err := s.Put(t.Context(), testSegment, meta, test.content)
+		if copies, _ := listAll(s, ""); err == nil || len(copies) > 0 {
+			t.Errorf("%s: got %v and the copies %+v", name, err, copies)
 		}
 	}
 }
