@@ -155,7 +155,7 @@ linters:
           deny:
             - {pkg: github.com/jackc/pgx, desc: only for agent/ledger/postgres}
         stores:
-          files: ["$all", "!$test", "!${config-path}/agent/store/**", "!${config-path}/internal/testutil/**"]
+          files: ["$all", "!$test", "!${config-path}/agent/store/**", "!${config-path}/tests/**", "!${config-path}/internal/testutil/**"]
           deny:
             - {pkg: github.com/minio/minio-go, desc: only for agent/store/s3store}
             - {pkg: filippo.io/age, desc: only for agent/store}

@@ -25,14 +25,14 @@ import (
 var update = flag.Bool("update", false, "rewrite the golden files")
 
 // load returns one of the records in testdata, which are JSON reports of examples/*.mqt.
-func load(t testing.TB, name string) (rec record.Record) {
-	t.Helper()
+func load(tb testing.TB, name string) (rec record.Record) {
+	tb.Helper()
 	data, err := os.ReadFile("testdata/" + name + ".json")
 	if err == nil {
 		err = json.Unmarshal(data, &rec)
 	}
 	if err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
 	return rec
 }

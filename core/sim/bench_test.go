@@ -33,7 +33,7 @@ func BenchmarkTenNights(b *testing.B) {
 			b.Fatal(err)
 		}
 		b.StartTimer()
-		results, err := e.Advance(b.Context(), testrun.Size[time.Duration](1, 240)*time.Hour, nil)
+		results, err := e.Advance(b.Context(), testrun.Size(time.Hour, 240*time.Hour), nil)
 		if err != nil {
 			b.Fatal(err)
 		}
