@@ -80,6 +80,10 @@ func (w writer) WriteFile(ctx context.Context, _, path string, content []byte) e
 		return err
 	}
 	_, err = file.Write(content)
+	version, _ := client.HasExtension("fsync@openssh.com")
+	if err == nil && version == "1" {
+		err = file.Sync()
+	}
 	if err := errors.Join(err, file.Chmod(0o664), file.Close()); err != nil {
 		return errors.Join(err, client.Remove(temp))
 	}
