@@ -68,16 +68,28 @@ func (d *Daemon) Reload(ctx context.Context) {
 
 // watchConfig reloads the configuration when necessary, until ctx is cancelled.
 func (d *Daemon) watchConfig(ctx context.Context) {
+	var timing pollTiming
 	for {
-		checkCost := d.refreshConfig(ctx)
+		interval := timing.next(d.refreshConfig(ctx))
 		select {
 		case <-ctx.Done():
 			return
 		case <-d.signals:
 			d.Reload(ctx)
-		case <-time.After(min(max(pollCostFactor*checkCost, minPollInterval), maxPollInterval)):
+		case <-time.After(interval):
 		}
 	}
+}
+
+// pollTiming chooses the intervals between the checks of the configuration.
+type pollTiming struct{ previousCost time.Duration }
+
+// next returns the interval after a check that took checkCost. The faster of two checks
+// counts, because on a busy host any single one can be slow.
+func (p *pollTiming) next(checkCost time.Duration) time.Duration {
+	cost := min(checkCost, p.previousCost)
+	p.previousCost = checkCost
+	return min(max(pollCostFactor*cost, minPollInterval), maxPollInterval)
 }
 
 // refreshConfig reloads the configuration if its files have changed or a retry is due. It
