@@ -215,7 +215,8 @@ func (c *client) apply(t *testing.T, wrap func(connect.Dialer) connect.Dialer) r
 	s.WrapDialer = wrap
 	s.Now = func() time.Time { return time.Now().Add(time.Duration(skipped.Load())) }
 	s.After = func(d time.Duration) <-chan time.Time {
-		skipped.Add(int64(d))
+		// The steps grow, because a command that was cut off stays pending for an hour.
+		skipped.Add(max(int64(d), skipped.Load()/4))
 		return time.After(50 * time.Millisecond)
 	}
 	rec, err := s.Run(t.Context(), service.RunRequest{Apply: true})
