@@ -31,9 +31,11 @@ func ScriptParams(t *testing.T) testscript.Params {
 	if err != nil {
 		t.Fatal(err)
 	}
+	var paused pauser
 	params.Cmds = map[string]func(*testscript.TestScript, bool, []string){
 		"mqhk": cmdMqhk, "exits": cmdExits, "damage": cmdDamage, "machine": cmdMachine, "edit": cmdEdit,
 		"capture": cmdCapture, "put": cmdPut, "noimages": cmdNoImages, "forge": cmdForge,
+		"pause": paused.cmdPause, "resume": paused.cmdResume, "ledgerfaults": cmdLedgerFaults,
 	}
 	params.Condition = func(name string) (bool, error) {
 		switch name {
@@ -140,12 +142,17 @@ func runMqhk(ts *testscript.TestScript, args []string) int {
 	if !testrun.Shortcuts() {
 		return runProgram(ts, append([]string{"mqhk"}, args...))
 	}
+	defer enterScript(ts)()
+	return Execute(args, ts.Stdout(), ts.Stderr())
+}
+
+// enterScript calls [Enter] with the directory and the variables of a script.
+func enterScript(ts *testscript.TestScript) (leave func()) {
 	var environment []string
 	for _, name := range scriptVariables {
 		environment = append(environment, name+"="+ts.Getenv(name))
 	}
-	defer Enter(ts, ts.MkAbs("."), environment)()
-	return Execute(args, ts.Stdout(), ts.Stderr())
+	return Enter(ts, ts.MkAbs("."), environment)
 }
 
 // Enter replaces the working directory and the environment of the process until leave is called.
