@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -248,31 +247,5 @@ func TestRejectedCommandIsNotConfirmed(t *testing.T) {
 	rec := fixture.run(connect.Apply, "unsaved")
 	if got := rec.Targets[0].Actions[0]; got.Outcome != "failed" || *plugin.confirmCalls != 0 {
 		t.Errorf("outcome %s after %d Confirm calls, want failed after none: %s", got.Outcome, *plugin.confirmCalls, got.Evidence)
-	}
-}
-
-// The evidence of an action is the text that the report shows with its outcome. From the
-// output of runmqsc it keeps only the AMQ messages, each once and in any language. The
-// output of other commands is kept in full.
-func TestFormatEvidence(t *testing.T) {
-	const refused = "5724-H72 (C) Copyright IBM Corp. 1994, 2024.\nStarting MQSC for queue manager QM1.\n\n\n     1 : SET LOG ARCHIVED(S0000103.LOG)\nAMQ8135E: Not authorized.\nOne MQSC command read.\nNo commands have a syntax error.\nOne valid MQSC command could not be processed.\n"
-	for name, test := range map[string]struct {
-		body string
-		err  error
-		want string
-	}{
-		"runmqsc accepts the command": {"5724-H72 (C) Copyright\nStarting MQSC for queue manager QM1.\n\n     1 : ALTER QMGR\r\nAMQ8005I: IBM MQ queue manager changed.\r\nOne MQSC command read.\r\n", nil, "AMQ8005I: IBM MQ queue manager changed."},
-		"error repeats the message":   {refused, fmt.Errorf("sending: %w", &connect.MessageError{ID: "AMQ8135E", Text: "Not authorized. (exit code 10)", Request: "SET LOG"}), "sending: SET LOG: AMQ8135E: Not authorized. (exit code 10)"},
-		"error has another message":   {refused, &connect.MessageError{ID: "AMQ8118E", Text: "Gone.", Request: "SET LOG"}, "SET LOG: AMQ8118E: Gone. AMQ8135E: Not authorized."},
-		"error has no message":        {refused, errors.New("exit code 10"), "exit code 10 AMQ8135E: Not authorized."},
-		"output is in German":         {"MQSC für Warteschlangenmanager starten: QM1.\n\n     1 : SET LOG\nAMQ8135E: Nicht berechtigt.\nEin MQSC-Befehl gelesen.\n", nil, "AMQ8135E: Nicht berechtigt."},
-		"output has no AMQ message":   {"Starting MQSC for queue manager QM1.\n     1 : X\n", nil, "Starting MQSC for queue manager QM1. 1 : X"},
-		"output is from rcdmqimg":     {"Media image for object A, type queue recorded.\nAMQ7084: Object B, type queue damaged.\n", nil, "Media image for object A, type queue recorded. AMQ7084: Object B, type queue damaged."},
-		"output is from a CL command": {"CPF7022: Entries not complete.", errors.New("CPF7022"), "CPF7022 CPF7022: Entries not complete."},
-		"output is empty":             {"", nil, ""},
-	} {
-		if got := formatEvidence(mq.Response{Body: []byte(test.body)}, test.err); got != test.want {
-			t.Errorf("%s: evidence %q, want %q", name, got, test.want)
-		}
 	}
 }

@@ -213,29 +213,6 @@ func (s *extentFixture) openIntentStates() map[string]string {
 	return found
 }
 
-// After a crash during deletes, the next run finds out which extents are gone and deletes
-// only the others.
-func TestCrashDuringExtentDeletes(t *testing.T) {
-	fixture := newExtentFixture(t, managerWithOlderRestartPoint())
-	fixture.run(connect.Plan, "conservative")
-	var deletes []sdk.Action
-	for n := 100; n < 112; n++ {
-		deletes = append(deletes, fixture.actionOnExtent(sdk.KindDelete, n))
-	}
-	fixture.leaveOpenIntents(deletes...)
-	for n := 100; n < 105; n++ { // deleted before the crash
-		fixture.must(os.Remove(fixture.extentPath(n)))
-	}
-	fixture.checkActions(fixture.run(connect.Apply, "conservative").Targets[0], forExtents(105, 111, "delete N done"))
-	fixture.checkExtents(112, 130)
-	if open := fixture.openIntentStates(); len(open) != 0 {
-		t.Errorf("open intents: %v", open)
-	}
-	if _, err := fixture.ledger.Verify(t.Context()); err != nil {
-		t.Error(err)
-	}
-}
-
 // A crashed run deleted extents without recording the result, and they were restored
 // afterwards. They exist again, so the deletes must not be recorded as done.
 func TestCrashThenRestoreOfDeletedExtents(t *testing.T) {

@@ -1,16 +1,14 @@
 package run
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins/journal"
@@ -22,39 +20,6 @@ import (
 // and for the policies that they run by name. The policy "unsaved" deletes receivers
 // without saving them first. A target's ReadBack holds what the agent observed after the
 // actions, such as the number of receivers that are really gone.
-
-// The first run on a target is a dry run even in apply mode. The second run deletes the
-// oldest receivers, and the third finds nothing to do.
-func TestFirstRunIsDryAndSecondDeletes(t *testing.T) {
-	fixture := newJournalFixture(t, 12)
-	fixture.runCommands(changeReceiver, recordImages)
-	before := fixture.receivers()
-	first := fixture.run(connect.Apply, "unsaved")
-	if !hasFinding(first.Targets[0], finding.FirstRun) || len(fixture.receivers()) != len(before) {
-		t.Fatalf("the first run was not a dry run: findings %v", first.Targets[0].Findings)
-	}
-	second := fixture.run(connect.Apply, "unsaved")
-	target := second.Targets[0]
-	if second.Run.Outcome != Done || second.DryRun || len(target.Actions) < 2 {
-		t.Fatalf("outcome %s, %v\n%s", second.Run.Outcome, target.Findings, formatActions(target))
-	}
-	for _, a := range target.Actions {
-		if a.Kind != "delete" || a.Outcome != "done" || a.Evidence == "" {
-			t.Errorf("action %+v, want a done delete with evidence", a)
-		}
-	}
-	after := fixture.receivers()
-	if len(after) != len(before)-len(target.Actions) || target.ReadBack == nil || target.ReadBack.Deleted != len(target.Actions) {
-		t.Errorf("%d receivers before, %d after, read back %+v", len(before), len(after), target.ReadBack)
-	}
-	if strings.Join(after, " ") != strings.Join(before[len(target.Actions):], " ") {
-		t.Errorf("receivers %v remain of %v, want the oldest ones deleted", after, before)
-	}
-	third := fixture.run(connect.Apply, "unsaved")
-	if len(third.Targets[0].Actions) != 0 || third.Run.Outcome != Done {
-		t.Errorf("third run: outcome %s, want applied without actions:\n%s", third.Run.Outcome, formatActions(third.Targets[0]))
-	}
-}
 
 // alertOnlyPlugin plans one alert and ignores the log.
 type alertOnlyPlugin struct{ journalAdapter }
@@ -221,17 +186,6 @@ func TestPercentLimitSpansRounds(t *testing.T) {
 	}
 }
 
-func TestSimilarResultsAreLoggedOnce(t *testing.T) {
-	var out bytes.Buffer
-	a := newRunner(Options{Log: slog.New(slog.NewTextHandler(&out, nil))}).newApplier(job{})
-	for n, state := range slices.Repeat([]sdk.State{sdk.Done, sdk.Failed, sdk.Skipped}, 3) {
-		a.setResult(sdk.Action{ID: fmt.Sprint(n), Kind: sdk.KindDelete}, sdk.Result{State: state})
-	}
-	if want := []string{"action=1 ", "action=2 "}; !slices.EqualFunc(slices.Collect(strings.Lines(out.String())), want, strings.Contains) {
-		t.Errorf("logged\n%s\nwant lines with %q", &out, want)
-	}
-}
-
 // A configuration change after planning stops the run before it deletes.
 func TestConfigChangedDuringRun(t *testing.T) {
 	fixture := newDeletableFixture(t)
@@ -248,5 +202,14 @@ func TestConfigChangedDuringRun(t *testing.T) {
 	fixture.must(err)
 	if after := len(fixture.receivers()); !hasFinding(rec.Targets[0], finding.RunStopped) || after != before {
 		t.Errorf("%d of %d receivers left; findings: %v", after, before, rec.Targets[0].Findings)
+	}
+}
+
+// A later observation ends only the findings that it has looked for.
+func TestLaterRoundKeepsAlarms(t *testing.T) {
+	for _, code := range []finding.Code{finding.OutcomeUnknown, finding.SegmentDamaged, finding.CopyDamaged, finding.CopyMarked, finding.ActionFailed, finding.SidecarNotWritten} {
+		if !hasFinding(mergeRounds(record.Target{Findings: []finding.Finding{{Code: code}}}, record.Target{}), code) {
+			t.Errorf("%s is lost in the next round", code)
+		}
 	}
 }

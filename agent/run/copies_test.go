@@ -38,3 +38,11 @@ func TestEachCopyIsVerifiedWithinAWeek(t *testing.T) {
 		}
 	}
 }
+
+func TestVerificationInTheFutureDoesNotCount(t *testing.T) {
+	now := time.Now()
+	copies := []store.Entry{{Manifest: store.Manifest{Verified: now}}, {Manifest: store.Manifest{Verified: now.Add(time.Hour)}}}
+	if due := dueForVerification(copies, now); len(due) != 1 || !due[0].Manifest.Verified.After(now) {
+		t.Errorf("due: %+v", due)
+	}
+}

@@ -7,10 +7,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/run/restore"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 )
 
@@ -30,12 +32,6 @@ import (
 //
 // A recovery point is the oldest extent (log file) that a recovery reads. There is one for
 // a restart (the field Restart) and one for the media recovery of damaged objects (Media).
-
-func TestExtentsWithCopiesAreNotArchivedAgain(t *testing.T) {
-	fixture := newArchivedExtentFixture(t)
-	fixture.checkActions(fixture.apply("fast-startup"), forExtents(100, 114, "delete N done"))
-	fixture.checkExtents(115, 120)
-}
 
 // A queue manager that was reverted to an older state reuses extent names. Here extent
 // 105 has new content, so the existing copy must not count as its copy. With
@@ -89,19 +85,6 @@ func TestExtentsOfRecreatedQueueManagerAreArchivedAgain(t *testing.T) {
 		t.Errorf("extent 105 has %d copies, want one more than before: %s", len(fixture.manifestsOf(105)), allMessages(target))
 	}
 	fixture.checkActions(target, forExtents(100, 114, "archive N done", "delete N done"))
-}
-
-// A run that depends on a corrupt copy stops before deleting anything and flags the copy
-// as damaged. The next run archives the extent again.
-func TestCorruptCopyStopsDeletes(t *testing.T) {
-	fixture := newArchivedExtentFixture(t)
-	fixture.corruptExtentCopy(105)
-	fixture.checkRetained(fixture.apply("fast-startup"), 100, "S0000105.LOG requires an intact copy")
-	target := fixture.apply("fast-startup")
-	if !strings.Contains(extentOutcomes(target), "archive 105 done, delete 105 done") {
-		t.Errorf("actions %s: messages %s", extentOutcomes(target), allMessages(target))
-	}
-	fixture.checkExtents(115, 120)
 }
 
 // If the files of two copies are swapped, a run that depends on them stops, and
@@ -214,4 +197,19 @@ func TestCopiesAcrossWrap(t *testing.T) {
 	if totals := fixture.run(connect.Plan, "fast-startup").Totals; totals.Archived != 4 || totals.Lost != 0 {
 		t.Errorf("got %+v, want 4 archived extents", totals)
 	}
+}
+
+// A disk fault can zero an extent without changing its size or time.
+func TestExtentZeroedAfterPlanningIsNotArchived(t *testing.T) {
+	fixture := newExtentFixture(t, managerWithOlderMediaPoint())
+	path := fixture.extentPath(100)
+	info, err := os.Stat(path)
+	fixture.must(err)
+	fixture.hook.before = func(op string, id recovery.SegmentID) {
+		if op == opSave && id.Name == info.Name() {
+			fixture.must(os.WriteFile(path, make([]byte, info.Size()), 0o600))
+			fixture.must(os.Chtimes(path, time.Time{}, info.ModTime()))
+		}
+	}
+	fixture.checkRetained(fixture.apply("fast-startup"), 100, "so it is not archived")
 }

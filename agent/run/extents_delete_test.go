@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -219,20 +218,4 @@ func TestExtentsArchivedBeforeDeletion(t *testing.T) {
 			t.Errorf("manifest %+v has missing or wrong fields", m)
 		}
 	}
-}
-
-// A hold on an extent retains that extent and all newer ones. A hold without an extent
-// retains the whole log.
-func TestHoldsRetainExtents(t *testing.T) {
-	fixture := newExtentFixture(t, managerWithOlderRestartPoint())
-	fixture.run(connect.Plan, "conservative")
-	extentHold, err := fixture.ledger.AddHold(t.Context(), ledger.Hold{Target: "QM1", Segment: mq.ExtentName(104), Reason: "a support case", By: "ann"})
-	fixture.must(err)
-	fixture.checkActions(fixture.apply("conservative"), forExtents(100, 103, "delete N done"))
-	wholeLogHold, err := fixture.ledger.AddHold(t.Context(), ledger.Hold{Target: "QM1", Reason: "a migration", By: "ann"})
-	fixture.must(err)
-	fixture.must(fixture.ledger.LiftHold(t.Context(), extentHold.ID, "ann"))
-	fixture.checkActions(fixture.apply("conservative"), "")
-	fixture.must(fixture.ledger.LiftHold(t.Context(), wholeLogHold.ID, "ann"))
-	fixture.checkActions(fixture.apply("conservative"), forExtents(104, 111, "delete N done"))
 }

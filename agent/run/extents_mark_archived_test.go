@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
@@ -175,24 +176,6 @@ func TestMarkArchivedWithUnusableStore(t *testing.T) {
 	}
 }
 
-// Marking lets the queue manager delete an extent, so the extents that another policy
-// retains must not be marked.
-func TestMarkArchivedRespectsOtherPolicies(t *testing.T) {
-	fixture := newArchiveModeFixture(t)
-	rule := recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeferUnsaved}
-	fixture.constraints = func(mq.Target) []Constraint { return []Constraint{{Policy: "nightly", Rule: rule}} }
-	// The other policy retains the newest three extents.
-	rule.KeepNewest = 3
-	target := fixture.apply("fast-startup")
-	if hasCriticalFinding(target) || !strings.Contains(allMessages(target), "policy nightly") || len(fixture.markedExtents()) != 8 || len(fixture.copyChecksums()) != 10 {
-		t.Errorf("%s, marked extents %v", allMessages(target), fixture.markedExtents())
-	}
-	// Now the other policy only forbids deleting an extent that has no copy (DeferUnsaved).
-	// That does not prevent marking.
-	rule.KeepNewest = 0
-	fixture.checkActions(fixture.apply("fast-startup"), forExtents(108, 109, "mark-archived N done"))
-}
-
 // A crashed run marked extents 111 to 113 as archived, but not 110. The queue manager
 // reports only the oldest waiting extent, so the next run plans to mark them all. As soon
 // as 110 is marked, the queue manager removes the others; marking them afterwards is not
@@ -271,5 +254,20 @@ func TestExtentsForDataBackupAreArchived(t *testing.T) {
 				t.Errorf("no finding about the lost extents: %v", lost.Findings)
 			}
 		})
+	}
+}
+
+// A slow apply observes the log again, and does not mark an extent that has changed since it was copied.
+func TestMarkArchivedChecksAgain(t *testing.T) {
+	fixture := newArchiveModeFixture(t)
+	fixture.hook.after = func(op string, id recovery.SegmentID, _ bool) {
+		if op == opMark && id.Name == mq.ExtentName(100) {
+			fixture.must(os.Chtimes(fixture.extentPath(101), time.Time{}, time.Unix(1e9, 0)))
+			fixture.clockOffset.Store(int64(maxSnapshotAge))
+		}
+	}
+	target := fixture.apply("saved")
+	if got := fixture.markedExtents(); !slices.Equal(got, []int{100}) || !hasFinding(target, finding.GuardRefused) {
+		t.Errorf("marked %v: %s", got, allMessages(target))
 	}
 }

@@ -14,9 +14,11 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/run/prune"
+	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // This file tests pruning: deleting from the store the copies of extents that no recovery
@@ -242,4 +244,36 @@ func TestPruneAfterMQUpgrade(t *testing.T) {
 		t.Errorf("restored %s, error %v", formatRestored(results), err)
 	}
 
+}
+
+func TestHoldStopsPrune(t *testing.T) {
+	fixture := newArchivedExtentFixture(t)
+	opts := prune.Options{Env: fixture.options(connect.Apply, "saved").Env(), Target: fixture.target}
+	pruner, _ := fixture.store.Pruner()
+	opts.Backends = map[string]store.Store{"vault": interruptedStore{fixture.store, interruptedPruner{pruner, func(ctx context.Context) {
+		_, err := fixture.ledger.AddHold(t.Context(), ledger.Hold{Target: "QM1", Reason: "audit"})
+		fixture.must(err)
+		testrun.Receive(t, ctx.Done())
+	}}}}
+	if _, err := prune.Run(t.Context(), opts); err != nil || len(fixture.copyChecksums()) != 15 {
+		t.Errorf("got %v, and %d of 15 copies are left", err, len(fixture.copyChecksums()))
+	}
+}
+
+type interruptedStore struct {
+	store.Store
+	pruner store.Pruner
+}
+
+func (s interruptedStore) Pruner() (store.Pruner, bool) { return s.pruner, true }
+
+// interruptedPruner calls interrupt after a prune has observed the log, and before it deletes.
+type interruptedPruner struct {
+	store.Pruner
+	interrupt func(context.Context)
+}
+
+func (p interruptedPruner) Versioning(ctx context.Context) store.Versioning {
+	p.interrupt(ctx)
+	return store.Unversioned
 }

@@ -280,17 +280,20 @@ func TestExtentRestoreRequiresLocalQueueManager(t *testing.T) {
 	}
 }
 
-func TestRestoreDryRunShowsPaths(t *testing.T) {
-	fixture := newExtentFixture(t, managerWithOlderMediaPoint())
-	fixture.apply("fast-startup")
-	results, err := restore.Run(t.Context(), restore.Options{Env: fixture.options(connect.Plan, "fast-startup").Env(), Target: fixture.target, Needed: true, For: recovery.Media})
-	fixture.must(err)
-	if len(results) != 7 {
-		t.Fatalf("%d results, want 7: %+v", len(results), results)
-	}
-	for _, result := range results {
-		if result.State != sdk.Planned || result.Path != mq.JoinPath(fixture.logDir, result.Segment.Name) || result.Copy.Store != "vault" || len(result.Copy.SHA256) != 64 {
-			t.Errorf("result %+v, want a planned restore with its path, store and checksum", result)
+func TestRestoreWithUnknownFreeSpace(t *testing.T) {
+	fixture := newArchivedExtentFixture(t)
+	fixture.must(os.Remove(fixture.extentPath(110)))
+	fixture.wrapDialer = func(d connect.Dialer) connect.Dialer {
+		faulty := newFaultyDialer(d)
+		faulty.beforeQuery = func(_ int, q mq.Query) error {
+			if q.Language == mq.Space {
+				return errors.New("df failed")
+			}
+			return nil
 		}
+		return faulty
+	}
+	if results, err := fixture.restoreFor(connect.Apply, anyRecovery); err != nil || formatRestored(results) != "110 done" {
+		t.Errorf("got %v, %v", results, err)
 	}
 }

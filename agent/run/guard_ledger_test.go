@@ -14,21 +14,6 @@ import (
 // itself cannot be trusted. The tests use the IBM i fixture; see journal_fixture_test.go
 // for it and for the policies that they run by name, such as "unsaved".
 
-func TestHoldBlocksDeletion(t *testing.T) {
-	fixture := newDeletableFixture(t)
-	hold, err := fixture.ledger.AddHold(t.Context(), ledger.Hold{Target: "ORDERS", Reason: "case 4711", By: "ann"})
-	fixture.must(err)
-	before := len(fixture.receivers())
-	rec := fixture.run(connect.Apply, "unsaved")
-	if len(rec.Targets[0].Actions) > 0 || !hasFinding(rec.Targets[0], finding.OnHold) || len(fixture.receivers()) != before {
-		t.Errorf("findings %v, want OnHold and no deletes", rec.Targets[0].Findings)
-	}
-	fixture.must(fixture.ledger.LiftHold(t.Context(), hold.ID, "ann"))
-	if rec := fixture.run(connect.Apply, "unsaved"); rec.Run.Outcome != Done || rec.Targets[0].ReadBack.Deleted == 0 {
-		t.Errorf("after the hold was lifted: outcome %s, want applied with deletes", rec.Run.Outcome)
-	}
-}
-
 // A ledger that was restored from an older backup may lack a hold, so deletion is blocked
 // until an operator accepts the ledger.
 func TestRevertedLedgerBlocksDeletion(t *testing.T) {

@@ -268,3 +268,26 @@ func TestValidateGroupActions(t *testing.T) {
 		}
 	}
 }
+
+func TestProtectedFiles(t *testing.T) {
+	const names = `AMQ1.0.FDC S0000001.LOG R0000001.LOG amqhlctl.lfh amqalchk.fil q QMQMOBJCAT QMANAGER AMQERR01.LOG AMQERR01.json
+		a.ini a.env a.mqsc a.tab a.kdb a.sth a.rdb a.p12 a.jks a.pem a.key a.crt mqhk.json ledger.db ledger.head a.hcl`
+	j := testJob()
+	j.files.inodes = map[string]string{"/errors": "1"}
+	now := time.Now()
+	isValid := func(dir string, f sdk.File) bool {
+		files := []sdk.File{{Name: "AMQ2.0.FDC", Modified: now}, f}
+		return validateFileAction(j, sdk.Action{Kind: sdk.KindDeleteFile, Directory: dir, Files: files}) == ""
+	}
+	for i, name := range strings.Fields(names) {
+		if got := isValid("/errors", sdk.File{Name: name, Modified: now}); got != (i == 0) {
+			t.Errorf("%s may be deleted: %t", name, got)
+		}
+	}
+	if isValid("/errors", sdk.File{Name: "qm.ini", Query: mq.Query{Language: mq.MQSC, QueueManager: "ORDERS", Text: "DISPLAY QMGR"}}) {
+		t.Error("a query lets a protected file be deleted")
+	}
+	if isValid("/errors", sdk.File{Name: "a"}) || isValid("", sdk.File{Name: "a", Modified: now}) {
+		t.Error("a file without a time or a directory may be deleted")
+	}
+}

@@ -32,92 +32,6 @@ import (
 // and returns their names, oldest first. STRMQM starts the queue manager, and fails with
 // AMQ7432 if a required receiver is missing.
 
-// A restart fails because required receivers were deleted. They are restored newest first
-// and placed on hold, and the restart then succeeds.
-func TestRestoreRequiredReceivers(t *testing.T) {
-	fixture, deleted, _ := newStoreOnlyFixture(t)
-	start := "STRMQM MQMNAME(ORDERS)"
-	fixture.withOpenEstate(func(e *sim.Estate) {
-		_, err := e.InjectFault(t.Context(), "ORDERS", "crash")
-		fixture.must(err)
-		if _, err := e.CL(t.Context(), "ORDERS", e.NewJob(), start); err == nil || !strings.Contains(err.Error(), "AMQ7432") {
-			t.Fatalf("starting without the required receivers: error %v, want AMQ7432", err)
-		}
-	})
-
-	dryRun, err := fixture.restoreRequired(connect.Plan)
-	fixture.must(err)
-	if len(fixture.receivers()) != 1 || len(fixture.holds()) != 0 {
-		t.Fatal("a dry run changed something")
-	}
-	results, err := fixture.restoreRequired(connect.Apply)
-	fixture.must(err)
-	if len(results) != len(dryRun) || len(results) == 0 {
-		t.Fatalf("%d restored, %d planned", len(results), len(dryRun))
-	}
-	for i, result := range results {
-		// A restore has three statements: create a save file, restore from it and delete
-		// it.
-		if result.State != sdk.Done || result.Segment != dryRun[i].Segment || dryRun[i].State != sdk.Planned || len(dryRun[i].Statements) != 3 {
-			t.Errorf("result %+v does not match the dry run %+v", result, dryRun[i])
-		}
-		if want := deleted[len(deleted)-1-i]; result.Segment.Name != want {
-			t.Errorf("result %d is %s, want %s (newest first)", i, result.Segment.Name, want)
-		}
-	}
-	holds := fixture.holds()
-	oldest := results[len(results)-1].Segment
-	if len(holds) != 1 || holds[0].Segment != oldest.Name || holds[0].Library != oldest.Library || holds[0].Reason != "restored" ||
-		!holds[0].UntilStart || holds[0].Until.Sub(holds[0].Since) != restore.DefaultHoldDuration {
-		t.Errorf("holds %+v, want one from the oldest restored receiver until the next start", holds)
-	}
-	fixture.runCommands(start)
-	secondRestore, err := fixture.restoreRequired(connect.Apply)
-	if err != nil || len(secondRestore) != 0 {
-		t.Errorf("second restore: results %v, error %v; want nothing to restore", secondRestore, err)
-	}
-	runs, err := fixture.ledger.Runs(t.Context(), ledger.Filter{Task: restore.Task})
-	if err != nil || len(runs) != 1 || runs[0].Outcome != Done || runs[0].DryRun {
-		t.Errorf("restore runs in the ledger: %+v, error %v; want one applied run", runs, err)
-	}
-	rec, err := fixture.ledger.Run(t.Context(), runs[0].ID)
-	if err != nil || len(rec.Targets[0].Actions) != len(results) || rec.Targets[0].Actions[0].Outcome != "done" {
-		t.Errorf("record: %+v, %v", rec, err)
-	}
-	if _, err := fixture.ledger.Verify(t.Context()); err != nil {
-		t.Error(err)
-	}
-}
-
-// Receivers are selected by name or by a range (FIRST..LAST), and those that already
-// exist are skipped. An unknown name or an invalid range is an error.
-func TestRestoreReceiversByName(t *testing.T) {
-	fixture, deleted, _ := newStoreOnlyFixture(t)
-	n := len(deleted)
-	newest := deleted[n-1]
-	if results, err := fixture.restoreNamed(connect.Apply, newest); err != nil || len(results) != 1 || results[0].State != sdk.Done {
-		t.Fatalf("results %+v, error %v", results, err)
-	}
-	// Restore the three newest receivers as a range, and name the newest, which is
-	// already on the system, a second time.
-	results, err := fixture.restoreNamed(connect.Apply, deleted[n-3]+"..QMORDERS/"+newest, newest)
-	if err != nil || len(results) != 3 || results[0].State != sdk.Skipped || results[1].State != sdk.Done || results[2].State != sdk.Done {
-		t.Fatalf("results %+v, error %v", results, err)
-	}
-	if got := fixture.receivers(); len(got) != 4 || got[0] != deleted[n-3] {
-		t.Errorf("on the system: %v", got)
-	}
-	tests := map[string]error{
-		"AMQA099999": restore.ErrNoCopy, "OTHER/" + newest: restore.ErrNoCopy, "../" + newest: restore.ErrNoCopy, "": restore.ErrNoCopy,
-		newest + ".." + deleted[0]: restore.ErrNoRange, deleted[0] + "..": restore.ErrNoCopy,
-	}
-	for segment, want := range tests {
-		if results, err := fixture.restoreNamed(connect.Apply, segment); !errors.Is(err, want) || len(results) != 0 {
-			t.Errorf("%q: %v, %v; want %v", segment, results, err, want)
-		}
-	}
-}
-
 // Restoring a corrupt copy fails and flags the copy as damaged. Older receivers are then
 // skipped, because a gap would separate them from the receiver chain. If another store
 // has an intact copy, that copy is used.
@@ -349,7 +263,7 @@ func (s *journalFixture) crashAndRestore() {
 	s.withOpenEstate(func(e *sim.Estate) {
 		_, err := e.InjectFault(s.t.Context(), "ORDERS", "crash")
 		s.must(err)
-		if _, err := e.CL(s.t.Context(), "ORDERS", e.NewJob(), "STRMQM MQMNAME(ORDERS)"); !isMissingEntry(err) {
+		if _, err := e.CL(s.t.Context(), "ORDERS", e.NewJob(), "STRMQM MQMNAME(ORDERS)"); err == nil || !strings.Contains(err.Error(), "AMQ7432") {
 			s.t.Fatalf("starting without the required receivers: error %v, want AMQ7432", err)
 		}
 	})

@@ -167,6 +167,9 @@ func TestTaskInterruptedBeforeStart(t *testing.T) {
 	r := newRunner(fixture.options(connect.Apply, "unsaved"))
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
+	if isFirst, err := r.isFirstRun(ctx, r.jobs()[0]); !isFirst && err == nil {
+		t.Error("a failed query counts as an earlier run")
+	}
 	got := r.applyJob(ctx, r.jobs()[0], &targetState{})
 	if got.Error != errInterrupted.Error() || got.Failure != FailedInterrupted {
 		t.Errorf("error %q of kind %q, want %q", got.Error, got.Failure, errInterrupted)

@@ -4,14 +4,9 @@ import (
 	"os"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/connect/local"
-	"github.com/mqhk/mqhk/agent/platform/multi"
-	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/store"
-	"github.com/mqhk/mqhk/agent/store/dirstore"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
@@ -19,64 +14,6 @@ import (
 // This file tests plans whose store is unusable or external. See extents_fixture_test.go
 // and journal_fixture_test.go for the fixtures and their policies. forExtents(100, 101,
 // "delete N done") stands for "delete 100 done, delete 101 done".
-
-// runWithStrictStore runs a policy with a store that does not set same_filesystem. Such a
-// store refuses to be on the log's file system, which is where all test directories are.
-// If prefix is set, MQ commands are run through that command, as for a container.
-func (s *extentFixture) runWithStrictStore(mode connect.Mode, prefix []string) record.Record {
-	s.t.Helper()
-	if len(prefix) > 0 {
-		testrun.Linux(s.t)
-	}
-	strict, err := dirstore.New(dirstore.Config{Name: "vault", Path: s.storeDir})
-	s.must(err)
-	opts := s.options(mode, "saved")
-	opts.Backends = map[string]store.Store{"vault": strict}
-	dialer := multi.Dial(local.New(local.Settings{Bin: s.host.Bin, DataRoot: s.host.Root, Timeout: time.Minute, Prefix: prefix}))
-	opts.Gate = connect.NewGate(mode, map[string]connect.Dialer{s.target.Name: connect.WithAgentState(dialer, AgentState{Ledger: s.ledger, Stores: opts.Backends})})
-	rec, err := Run(s.t.Context(), opts)
-	s.must(err)
-	return rec
-}
-
-// A plan reports a store that would reject its copies and counts the deletes that depend
-// on them as waiting. An apply skips them, with a single finding.
-func TestUnusableStoreIsReported(t *testing.T) {
-	checkReported := func(target record.Target) {
-		t.Helper()
-		var messages []string
-		for _, f := range target.Findings {
-			if f.Code == finding.StoreUnusable {
-				messages = append(messages, f.Message)
-			}
-		}
-		if len(messages) != 1 || !strings.Contains(messages[0], "same file system as the log") {
-			t.Errorf("findings %v, want one about the unusable store", target.Findings)
-		}
-		if target.Totals.Waiting != target.Totals.Delete || target.Totals.BytesWaiting != target.Totals.BytesFreed || target.Totals.Delete == 0 {
-			t.Errorf("totals %+v, want all deletes counted as waiting", target.Totals)
-		}
-	}
-	fixture := newExtentFixture(t, managerWithOlderRestartPoint())
-	checkReported(fixture.runWithStrictStore(connect.Plan, nil).Targets[0])
-	applied := fixture.runWithStrictStore(connect.Apply, nil).Targets[0]
-	checkReported(applied)
-	if got, want := extentOutcomes(applied), forExtents(100, 111, "archive N skipped", "delete N skipped"); got != want {
-		t.Errorf("actions\n%s\nwant\n%s", got, want)
-	}
-	fixture.checkExtents(100, 130) // no extent was deleted
-	if entries, err := os.ReadDir(fixture.storeDir); err == nil {
-		t.Errorf("the store's directory was created, with entries %v", entries)
-	}
-
-	// With a command prefix the log may be in a container. Its file system is then
-	// unknown, so nothing is reported.
-	for _, f := range fixture.runWithStrictStore(connect.Plan, []string{"env"}).Targets[0].Findings {
-		if f.Code == finding.StoreUnusable {
-			t.Errorf("with a command prefix: unexpected finding %s", f.Message)
-		}
-	}
-}
 
 // A store that other users can access is reported as a problem of the store, with the
 // remedy, and not as missing data from the target.

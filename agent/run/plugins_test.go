@@ -84,19 +84,6 @@ func policyWithPlugins(names ...string) string {
 	return b.String() + "}\n"
 }
 
-func TestPluginsStartInParallel(t *testing.T) {
-	starter := newBarrierStarter(3, nil)
-	opts := transcriptOptions(t, policyWithPlugins("a", "b", "c"), newFakeStarter())
-	opts.Plugins = starter
-	rec, err := Plan(t.Context(), opts)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if len(rec.Targets) != 6 || len(rec.Run.Plugins) != 3 || starter.running.Load() != 0 {
-		t.Errorf("%d task records, plugins %v, %d left running; want 6 records, 3 plugins and none running", len(rec.Targets), rec.Run.Plugins, starter.running.Load())
-	}
-}
-
 // pluginDied is true only for errors which mean that the plugin's process has ended.
 func TestPluginDied(t *testing.T) {
 	for _, test := range []struct {

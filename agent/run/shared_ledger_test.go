@@ -3,14 +3,18 @@ package run
 import (
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/operation"
+	"github.com/mqhk/mqhk/agent/run/prune"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/testutil/pgtest"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -87,6 +91,28 @@ func TestSharedLedger(t *testing.T) {
 		decisions, err := fixture.prune(connect.Apply)
 		if text := formatDecisions(decisions); !errors.Is(err, ledger.ErrLeaseLost) || strings.Contains(text, "deleted") {
 			t.Errorf("got %s and error %v, want no deletion", text, err)
+		}
+	})
+	t.Run("retire what another host has found running", func(t *testing.T) {
+		fixture := newArchiveModeFixture(t)
+		fixture.useSharedLedger(server)
+		fixture.apply("saved")
+		opts := prune.Options{Env: fixture.options(connect.Plan, "saved").Env(), Target: fixture.target}
+		_, err := opts.WatchTarget(t.Context(), operation.WatchRequest{Target: fixture.target})
+		fixture.must(err)
+		opts.Host = "standby"
+		fixture.clockOffset.Add(int64(47 * time.Hour))
+		if _, err := prune.Retire(t.Context(), opts); !errors.Is(err, prune.ErrStillNeeded) {
+			t.Errorf("got %v, want a refusal", err)
+		}
+
+		// Only the host that has used the store knows that it is not mounted.
+		fixture.must(os.RemoveAll(fixture.storeDir))
+		for host, isMissing := range map[string]bool{"here": true, "standby": false} {
+			opts.Host = host
+			if err := opts.CheckMounted(t.Context(), "vault", mq.Target{Name: "QM2"}); (err != nil) != isMissing {
+				t.Errorf("host %s: got %v", host, err)
+			}
 		}
 	})
 	// A query for the holds fails, which the run reports as missing data. After a second

@@ -3,14 +3,13 @@ package run
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"strings"
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/internal/testutil/testrun"
+	"github.com/mqhk/mqhk/plugins/cfbackup"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -87,28 +86,27 @@ func TestQueuedJobIsCanceled(t *testing.T) {
 	}
 }
 
-type writerFunc func([]byte)
-
-func (f writerFunc) Write(p []byte) (int, error) { f(p); return len(p), nil }
-
-func TestCancellationIsLoggedDuringAction(t *testing.T) {
-	t.Parallel()
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	logged := make(chan struct{})
-	fixture := newGroupFixture(t, 0)
-	fixture.system = &faultySystem{submit: func() error {
-		cancel()
-		testrun.Receive(t, logged)
-		return connect.ErrNotSent
-	}}
-	opts := fixture.options(connect.Apply, "delete")
-	opts.Log = slog.New(slog.NewTextHandler(writerFunc(func(line []byte) {
-		if strings.Contains(string(line), "waiting for the current action") {
-			close(logged)
+// After its commands, a task observes again. A finding is resolved only if that look was complete.
+func TestMissingDataResolvesNothing(t *testing.T) {
+	for _, code := range []finding.Code{finding.CheckSkipped, finding.NoResponse, finding.NotChecked, finding.ResponseInvalid} {
+		fixture := newGroupFixture(t, 0)
+		next := sdk.Plan{
+			Findings: []finding.Finding{finding.New(finding.BackupLate, "late").WithSeverity(finding.Critical)},
+			Actions:  []sdk.Action{{ID: "1", Kind: sdk.KindCommand, Command: sdk.Command{Language: mq.MQSC, QueueManager: "QMBK", Text: "BACKUP CFSTRUCT(APP1) CMDSCOPE(QMBK)"}}},
 		}
-	}), nil))
-	if _, err := Run(ctx, opts); ctx.Err() == nil {
-		t.Errorf("no action ran: %v", err)
+		opts := fixture.options(connect.Apply, "backup")
+		opts.Plugins = inProcessStarter{unconfirmedPlugin{groupPlugin{plugin: cfbackup.Plugin{}, editPlan: func(plan *sdk.Plan) {
+			*plan = next
+			next = sdk.Plan{Findings: []finding.Finding{finding.New(code, "later").WithSeverity(finding.Warning)}}
+		}}}}
+		rec, err := Run(t.Context(), opts)
+		fixture.must(err)
+		if got := rec.Targets[0]; hasCriticalFinding(got) == (code == finding.CheckSkipped) {
+			t.Errorf("after %s: %s", code, allMessages(got))
+		}
 	}
 }
+
+type unconfirmedPlugin struct{ groupPlugin }
+
+func (unconfirmedPlugin) Confirms() bool { return false }

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 )
@@ -17,6 +18,66 @@ func TestDirectoryChangesDuringRun(t *testing.T) {
 	for _, dir := range []observe.DirectoryID{planned, {Inode: "2", Path: "/a"}, {Inode: "1", Path: "/b"}, {}} {
 		if why := Discontinuity(in(planned).WithoutSegments(), in(dir)); (why == "") != (dir == planned) {
 			t.Errorf("%v: got %q", dir, why)
+		}
+	}
+}
+
+// Every member of a group counts, not only the first.
+func TestSecondMember(t *testing.T) {
+	group := func(restart recovery.Position, findings ...finding.Finding) Snapshot {
+		second := recovery.Inventory{Findings: findings, Required: []recovery.RequiredRange{{Kind: recovery.PageSet}, {Kind: recovery.Restart, From: restart}}}
+		return Snapshot{Snapshot: platform.Snapshot{Inventories: []recovery.Inventory{{}, second}}, StablePositions: true}
+	}
+	if Discontinuity(group(2), group(2)) != "" || Discontinuity(group(2), group(1)) == "" {
+		t.Error("its restart points are not compared")
+	}
+	if group(1, finding.Finding{}, finding.Finding{BlocksDeletion: true, Message: "missing"}).IncompleteReason() == "" {
+		t.Error("its missing data is ignored")
+	}
+}
+
+func TestNeedOf(t *testing.T) {
+	restart := recovery.RequiredRange{Kind: recovery.Restart, From: 9}
+	media := recovery.RequiredRange{Kind: recovery.Media, From: 5}
+	hold := recovery.RequiredRange{Kind: recovery.Hold, From: 1}
+	type ranges = []recovery.RequiredRange
+	for name, test := range map[string]struct {
+		ranges                       ranges
+		end                          recovery.Position
+		uncertain, unplaced          bool
+		required, heldOnly, obsolete bool
+	}{
+		"older":            {ranges: ranges{restart, media}, end: 4, obsolete: true},
+		"uncertain":        {ranges: ranges{restart, media}, end: 4, uncertain: true},
+		"unplaced":         {ranges: ranges{restart, media}, unplaced: true},
+		"no media point":   {ranges: ranges{restart}, end: 4, required: true},
+		"held":             {ranges: ranges{restart, media, hold}, required: true, heldOnly: true},
+		"needed, and held": {ranges: ranges{restart, media, hold}, end: 5, required: true},
+	} {
+		inv := recovery.Inventory{Segments: make([]recovery.Segment, 1), Required: test.ranges, Copies: make([]recovery.Copy, 1)}
+		snap := New(platform.Snapshot{Inventories: []recovery.Inventory{inv}})
+		snap.Identity = platform.OpaqueIdentity{}
+		snap.Locate = func(recovery.Copy) (recovery.Place, bool) {
+			return recovery.Place{End: test.end, Certain: !test.uncertain}, !test.unplaced
+		}
+		got := snap.NeedOf(inv.Copies[0])
+		if got.Required != test.required || got.Obsolete != test.obsolete || got.Required && got.HeldOnly != test.heldOnly {
+			t.Errorf("%s: got %+v", name, got)
+		}
+		if snap.HasCopy(inv.Copies[0].Segment) {
+			t.Errorf("%s: an unverified copy counts", name)
+		}
+	}
+}
+
+// A receiver needs room for its save file, too.
+func TestRoomForRestore(t *testing.T) {
+	for directory, needed := range map[string]int64{"/log": 13, "": 22} {
+		snap := New(platform.Snapshot{Directory: directory})
+		for _, free := range []int64{needed - 1, needed} {
+			if _, err := snap.CheckRoom(observe.PoolSpace{Size: 100, Free: free}, []int64{2, 10, 1}); (err == nil) != (free == needed) {
+				t.Errorf("directory %q, %d bytes free: %v", directory, free, err)
+			}
 		}
 	}
 }

@@ -1,0 +1,63 @@
+package operation
+
+import (
+	"errors"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
+)
+
+// The agent skips the write of a watch only if nothing has changed that status shows.
+func TestEachChangeIsRecorded(t *testing.T) {
+	now := time.Now()
+	healthy := observe.Condition{Disk: "/log", Space: observe.PoolSpace{Size: 100, Free: 50}, Findings: []finding.Finding{{Severity: finding.Warning}}}
+	stored := withCondition(record.Watch{}, healthy, now, false)
+	for name, change := range map[string]func(*observe.Condition){
+		"nothing":     func(*observe.Condition) {},
+		"standby":     func(c *observe.Condition) { c.Standby = true },
+		"data disk":   func(c *observe.Condition) { c.DataDiskPercent = 99 },
+		"log disk":    func(c *observe.Condition) { c.Space.Free-- },
+		"space error": func(c *observe.Condition) { c.Space, c.SpaceErr = observe.PoolSpace{}, errors.New("df failed") },
+		"severity":    func(c *observe.Condition) { c.Findings = []finding.Finding{{Severity: finding.Critical}} },
+	} {
+		condition := healthy
+		change(&condition)
+		watch := withCondition(stored, condition, now, false)
+		if isRepetition(stored, watch) != (name == "nothing") || watch.Space == nil {
+			t.Errorf("%s: got %+v", name, watch)
+		}
+	}
+	var zero time.Time
+	for _, watch := range []record.Watch{{Failures: 1}, {Interval: 1}, {Managed: true}, {Retired: &record.Retirement{}}, {At: zero.Add(time.Hour)}, {At: zero.Add(-time.Hour)}} {
+		if isRepetition(record.Watch{}, watch) {
+			t.Errorf("%+v is not recorded", watch)
+		}
+	}
+}
+
+// On z/OS, notes belong to the members, and a shipped recovery set needs log.
+func TestNoteOnMemberStopsGroup(t *testing.T) {
+	l, err := ledger.Open(t.Context(), filepath.Join(t.TempDir(), "ledger"), ledger.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	ctx, watch, err := Env{Ledger: l}.Watch(t.Context(), mq.Target{Name: "QSG1", Platform: mq.ZOS, Members: []string{"QM01", "QM02", "QM03"}}, true)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer watch.Stop()
+	if _, err := l.AddNote(t.Context(), ledger.Note{Target: "QM02", Kind: ledger.Shipped, Position: "1000"}); err != nil {
+		t.Fatal(err)
+	}
+	watch.Check(ctx)
+	if StopRequested(ctx) == nil {
+		t.Error("the operation goes on")
+	}
+}
