@@ -27,7 +27,7 @@ func TestPostgreSQL(t *testing.T) {
 		cmd.Args = append(cmd.Args, "-"+name+"="+flag.Lookup(name).Value.String())
 	}
 	// Each case of these creates a schema, and has no SQL that the other tests lack.
-	cmd.Args = append(cmd.Args, "-test.skip="+testrun.Pick("HeadAfterCrash|DamagedHeadFile|CustomHeadPath|Validation|TamperedRow|SampledMetrics", ""))
+	cmd.Args = append(cmd.Args, "-test.skip="+testrun.Pick("HeadAfterCrash|DamagedHeadFile|CustomHeadPath|Validation|TamperedRow|SampledMetrics|SampleRetention|TamperedHead|VerifyIncrementally|ClockJump|CannotFill|SidecarContent", ""))
 	cmd.Env = append(os.Environ(), serverURLEnv+"="+pgtest.Start(t).URL)
 	if output, err := cmd.CombinedOutput(); err != nil {
 		t.Errorf("%v\n%s", err, output)

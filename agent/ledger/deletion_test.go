@@ -79,3 +79,15 @@ func TestHiddenDeletion(t *testing.T) {
 		t.Errorf("got %v, want an integrity error", err)
 	}
 }
+
+func TestPrunedCopies(t *testing.T) {
+	s, ctx := newScenario(t)
+	rec := testRecord("1", firstNight)
+	rec.Run.Mode = PruneMode
+	rec.Targets[0].Actions = nil
+	for _, state := range []sdk.State{sdk.Done, sdk.Failed, sdk.Unknown, sdk.Planned} {
+		rec.Targets[0].Actions = append(rec.Targets[0].Actions, record.Action{Object: string(state), Store: "vault", Outcome: state})
+	}
+	must(t, s.BeginRun(ctx, rec))
+	s.show("all but the failed one may be gone", func() (any, error) { return s.Deletions(ctx, Filter{}) })
+}

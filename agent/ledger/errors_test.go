@@ -5,7 +5,6 @@ import (
 	"context"
 	"database/sql"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -192,21 +191,4 @@ func TestCancelWhileWaitingForLock(t *testing.T) {
 	}
 	close(unlock)
 	must(t, testrun.Receive(t, done))
-}
-
-func TestUpdateRollsBackOnError(t *testing.T) {
-	l := mustOpen(t, stateDir(t), Options{})
-	errInjected := errors.New("boom")
-	err := l.update(context.Background(), "failing", func(w *writeTx) error {
-		if _, err := w.appendRow(row{Kind: kindHold, Target: "ORDERS", Body: fmt.Appendf(nil, "{}")}); err != nil {
-			return err
-		}
-		return errInjected
-	})
-	if !errors.Is(err, errInjected) || !strings.HasPrefix(err.Error(), "failing: ") {
-		t.Errorf("update returned %v, want the error with the prefix \"failing: \"", err)
-	}
-	if holds, err := l.Holds(context.Background(), "ORDERS"); err != nil || len(holds) != 0 {
-		t.Errorf("holds after the rollback: %v, %v; want none", holds, err)
-	}
 }

@@ -145,3 +145,36 @@ func TestExpiredHead(t *testing.T) {
 		}
 	}
 }
+
+// A run expires by its end, and a mismatch never. Of two processes, only one expires rows.
+func TestExpiryKeepsLongRunAndMismatch(t *testing.T) {
+	l := newAgingLedger(t)
+	l.retention = 2 * oneDay
+	ctx := t.Context()
+	long := testRecord("long", l.clock.Now())
+	must(t, l.BeginRun(ctx, long))
+	l.runNights(1, sdk.Result{State: sdk.Done})
+	must(t, l.FinishRun(ctx, long))
+	l.runNights(2, sdk.Result{State: sdk.Done})
+	must(t, errorOf(l.Run(ctx, "long")))
+	must(t, l.reportMismatch(ctx, &IntegrityError{Detail: "restored"}))
+	other := mustOpen(t, l.dir, Options{Clock: l.clock.Now, Retention: l.retention})
+	calls := 0
+	l.Ledger.clock = func() time.Time {
+		calls++
+		if calls%2 == 0 { // between the plan and its transaction
+			must(t, other.Expire(ctx))
+		}
+		return l.clock.Now()
+	}
+	for range 3 {
+		l.clock.Advance(oneDay)
+		before, _ := l.LastSeq(ctx)
+		must(t, l.Expire(ctx))
+		must(t, other.Expire(ctx))
+		if after, _ := l.LastSeq(ctx); after != before+1 {
+			t.Fatalf("%d expiries in a day", after-before)
+		}
+	}
+	wantError(t, checkNoMismatch(ctx, l.db), "restored")
+}

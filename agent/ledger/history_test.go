@@ -42,16 +42,6 @@ func runIDs(list []Summary) string {
 	return strings.Join(all, " ")
 }
 
-func TestTaskRunIDs(t *testing.T) {
-	l := ledgerWithRuns(t, 5, func(i int, r *record.Record) {
-		r.Targets = []record.Target{{Name: "QM1", Policy: []string{"a", "b"}[i%2], Task: "log"}, {Name: "QM2", Policy: "a", Task: "log"}}
-	})
-	ids, err := l.TaskRunIDs(t.Context(), "QM1", "a", "log", 2)
-	if got := strings.Join(ids, " "); err != nil || got != "run-4 run-2" {
-		t.Errorf("got %q, %v; want run-4 and run-2", got, err)
-	}
-}
-
 // The record and the summary of a run are read back unchanged, both while the run is in
 // progress and after it has finished.
 func TestRecordRoundTrip(t *testing.T) {

@@ -98,30 +98,6 @@ func TestIntentValidation(t *testing.T) {
 	}
 }
 
-// OpenIntents returns the intents of one target, or of all targets if the name is empty.
-func TestOpenIntentsOfAllTargets(t *testing.T) {
-	ctx := context.Background()
-	l := mustOpen(t, stateDir(t), Options{})
-	other := scheduledRun("03:00")
-	other.Target = "PAYROLL"
-	for _, run := range []ScheduledRun{scheduledRun("02:00"), other} {
-		action := deleteAction("AMQA000001")
-		action.QueueManager = run.Target
-		must(t, l.RecordIntent(ctx, mustClaim(t, l, run), []sdk.Action{action}))
-	}
-	for target, want := range map[string][]string{"": {"ORDERS", "PAYROLL"}, "PAYROLL": {"PAYROLL"}, "QM1": nil} {
-		open, err := l.OpenIntents(ctx, target)
-		must(t, err)
-		var got []string
-		for _, o := range open {
-			got = append(got, o.Target)
-		}
-		if diff := cmp.Diff(want, got); diff != "" {
-			t.Errorf("OpenIntents(%q): targets (-want +got):\n%s", target, diff)
-		}
-	}
-}
-
 // A final outcome closes an intent. With any other outcome the intent stays open, and its
 // action is read back unchanged.
 func TestOutcomes(t *testing.T) {

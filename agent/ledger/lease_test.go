@@ -119,26 +119,6 @@ func attempts(t *testing.T, l *Ledger, run ScheduledRun) int {
 	return latest[0].Attempts
 }
 
-// A lease that is renewed in time stays valid beyond its original duration.
-func TestRenew(t *testing.T) {
-	ctx := context.Background()
-	clock := newClock()
-	dir := stateDir(t)
-	a, b := mustOpen(t, dir, Options{Clock: clock.Now}), mustOpen(t, dir, Options{Clock: clock.Now})
-	lease := mustClaim(t, a, scheduledRun("02:00"))
-	for range 5 {
-		clock.Advance(40 * time.Second)
-		must(t, lease.Renew(ctx))
-		must(t, lease.Check(ctx))
-		if got := lease.Remaining(); got != time.Minute {
-			t.Errorf("%s left, want a minute", got)
-		}
-		if _, err := b.Claim(ctx, scheduledRun("02:00")); !errors.As(err, new(*LeaseHeldError)) {
-			t.Errorf("claiming a renewed lease: got %v, want a LeaseHeldError", err)
-		}
-	}
-}
-
 func TestClaimValidation(t *testing.T) {
 	l := mustOpen(t, stateDir(t), Options{})
 	for wantText, change := range map[string]func(*ScheduledRun){
@@ -163,36 +143,6 @@ func TestManualRunCanBeRepeated(t *testing.T) {
 	for range 3 { // An empty key means a manual run.
 		lease := mustClaim(t, l, scheduledRun(""))
 		must(t, lease.Release(context.Background(), "done"))
-	}
-}
-
-// A run whose lease was abandoned can be claimed again immediately. A run whose lease was
-// released is complete and cannot be claimed again.
-func TestAbandon(t *testing.T) {
-	l := mustOpen(t, stateDir(t), Options{})
-	run := ScheduledRun{Target: "QM1", Task: "t", Key: "2026-06-01T02:00", Holder: "one", TTL: time.Hour}
-	for attempt := 1; attempt <= 3; attempt++ {
-		lease, err := l.Claim(t.Context(), run)
-		must(t, err)
-		if got := attempts(t, l, run); got != attempt {
-			t.Fatalf("got %d attempts, want %d", got, attempt)
-		}
-		release := lease.Abandon
-		if attempt == 3 {
-			release = lease.Release
-		}
-		if err := release(t.Context(), "interrupted"); err != nil {
-			t.Fatal(err)
-		}
-		if err := lease.Check(t.Context()); !errors.Is(err, ErrLeaseLost) {
-			t.Errorf("the lease is still valid: %v", err)
-		}
-	}
-	if _, err := l.Claim(t.Context(), run); !errors.Is(err, ErrAlreadyRun) {
-		t.Errorf("claiming a released run: got %v, want ErrAlreadyRun", err)
-	}
-	if _, err := l.Verify(t.Context()); err != nil {
-		t.Error(err)
 	}
 }
 

@@ -3,6 +3,7 @@ package ledger
 import (
 	"context"
 	"os"
+	"path/filepath"
 	"sync"
 	"testing"
 	"time"
@@ -87,5 +88,27 @@ func TestConcurrentCreate(t *testing.T) {
 	defer reader.Close()
 	if _, err := reader.Verify(context.Background()); err != nil {
 		t.Error(err)
+	}
+}
+
+// Without shared memory, as on a full disk, a reader must still see the write-ahead log.
+func TestReaderWithoutSharedMemory(t *testing.T) {
+	testrun.Unix(t)
+	sqliteOnly(t)
+	dir := stateDir(t)
+	must(t, errorOf(mustOpen(t, dir, Options{}).AddHold(t.Context(), Hold{Target: "QM1", Reason: "audit"})))
+	crashed := stateDir(t)
+	must(t, os.Mkdir(crashed, 0o700))
+	for _, name := range []string{FileName, FileName + "-wal"} {
+		content, err := os.ReadFile(filepath.Join(dir, name))
+		must(t, err)
+		must(t, os.WriteFile(filepath.Join(crashed, name), content, 0o600))
+	}
+	must(t, os.Symlink("no/where", filepath.Join(crashed, FileName+"-shm")))
+	l, err := OpenReadOnly(t.Context(), crashed, Options{})
+	must(t, err)
+	defer l.Close()
+	if holds, err := l.Holds(t.Context(), "QM1"); len(holds) != 1 {
+		t.Errorf("got %v, %v", holds, err)
 	}
 }

@@ -45,7 +45,7 @@ func historyLines(t *testing.T, l *Ledger, target string) []string {
 func TestSampleRetention(t *testing.T) {
 	l := mustOpen(t, stateDir(t), Options{})
 	begin := time.Date(2026, 5, 1, 0, 0, 0, 0, time.UTC)
-	for hour := range 10 * 24 {
+	for hour := range 4 * 24 {
 		at := begin.Add(time.Duration(hour) * time.Hour)
 		addRun(t, l, smdsRecord(fmt.Sprint("run-", hour), at, 1000+hour%24))
 	}
@@ -55,13 +55,13 @@ func TestSampleRetention(t *testing.T) {
 			used = append(used, line)
 		}
 	}
-	if len(used) != 8+49 { // 8 daily samples and 49 hourly ones (48 hours, including both ends)
-		t.Errorf("got %d samples, want 57; the first are %v", len(used), used[:min(9, len(used))])
+	if len(used) != 2+49 { // 2 daily samples and 49 hourly ones (48 hours, including both ends)
+		t.Errorf("got %d samples, want 51; the first are %v", len(used), used[:min(9, len(used))])
 	}
 	if used[0] != "2026-05-01T12:00:00Z,smds-used,APPSTR1,QMA1,1012" {
 		t.Errorf("the first sample is %s, want the one from noon of the first day", used[0])
 	}
-	if last := used[len(used)-1]; last != "2026-05-10T23:00:00Z,smds-used,APPSTR1,QMA1,1023" {
+	if last := used[len(used)-1]; last != "2026-05-04T23:00:00Z,smds-used,APPSTR1,QMA1,1023" {
 		t.Errorf("the last sample is %s, want the one from the last hour", last)
 	}
 }

@@ -25,17 +25,19 @@ func TestShared(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Start(t)
 	for name, test := range map[string]func(*testing.T, string){
-		"same schema as SQLite": testSameSchema,
-		"read-only open":        testReadOnlyOpen,
-		"unsupported schema":    testUnsupportedSchema,
-		"clock skew":            testClockSkew,
-		"suspended writer":      testSuspendedWriter,
-		"restored database":     testRestoredDatabase,
-		"change of backend":     testChangeOfBackend,
-		"import":                testImport,
-		"heartbeat":             testHeartbeatRecordsHead,
-		"invalid text":          testInvalidText,
-		"invalid URL":           testInvalidURL,
+		"same schema as SQLite":       testSameSchema,
+		"read-only open":              testReadOnlyOpen,
+		"unsupported schema":          testUnsupportedSchema,
+		"clock skew":                  testClockSkew,
+		"suspended writer":            testSuspendedWriter,
+		"restored database":           testRestoredDatabase,
+		"change of backend":           testChangeOfBackend,
+		"import":                      testImport,
+		"heartbeat":                   testHeartbeatRecordsHead,
+		"failed statement":            testFailedStatement,
+		"import beside other entries": testImportBesideOthers,
+		"invalid text":                testInvalidText,
+		"invalid URL":                 testInvalidURL,
 	} {
 		t.Run(name, func(t *testing.T) { test(t, server.NewSchema(t)) })
 	}
@@ -194,6 +196,8 @@ func testRestoredDatabase(t *testing.T, url string) {
 		must(t, err)
 	}
 
+	must(t, witness.reportMismatch(ctx, &IntegrityError{Detail: "a second restore"}))
+	wantError(t, requireIntegrityError(t, other), "a second restore")
 	pgtest.Exec(t, url, "DELETE FROM audit_log")
 	_, err = OpenReadOnly(ctx, witnessDir, Options{URL: url})
 	wantError(t, err, "the database is empty")
@@ -339,9 +343,46 @@ func testServerCrash(t *testing.T, server *pgtest.Server) {
 			t.Errorf("got %v, want ErrUnavailable", err)
 		}
 	}
+	if l.Outages() == 0 {
+		t.Error("the outage was not counted")
+	}
 	server.Resume(t)
 	must(t, lease.Check(ctx))
 	if open, err := l.OpenIntents(ctx, ""); err != nil || len(open) != 1 {
 		t.Errorf("got open intents %v, %v; want one", open, err)
+	}
+}
+
+func testFailedStatement(t *testing.T, url string) {
+	l := openHost(t, url)
+	const failsLate = "SELECT 1 / (3 - n) FROM generate_series(1, 3) AS n"
+	wantError(t, errorOf(l.querySeqs(t.Context(), failsLate)), "22012")
+	wantError(t, l.update(t.Context(), "ignoring an error", func(w *writeTx) error {
+		w.exec(failsLate)
+		return nil
+	}), "aborted")
+}
+
+// Two hosts number their rows alike, so an imported lift could end the other's hold.
+func testImportBesideOthers(t *testing.T, url string) {
+	ctx := t.Context()
+	shared := openHost(t, url)
+	for i, target := range []string{"QM1", "QM2"} {
+		dir := stateDir(t)
+		local := mustOpen(t, dir, Options{})
+		for range 2 {
+			must(t, errorOf(local.AddNote(ctx, Note{Target: target, Kind: DataBackup, Segment: "A"})))
+		}
+		must(t, local.EndNote(ctx, target, int64(2+i), "ann", ""))
+		must(t, local.Adopt(ctx, target, Sidecar{Holds: []Hold{{Key: "same"}}}))
+		must(t, errorOf(Import(ctx, dir, Options{URL: url})))
+		must(t, local.Close())
+		must(t, os.WriteFile(filepath.Join(dir, FileName), []byte("may have had holds"), 0o600))
+		wantError(t, errorOf(Open(ctx, dir, Options{URL: url})), "reading the SQLite ledger")
+	}
+	for _, target := range []string{"QM1", "QM2"} {
+		if got, err := shared.Merge(ctx, target, Sidecar{}); len(got.Holds) != 1 || len(got.Notes) != 1 {
+			t.Errorf("%s: got %+v, %v; want a hold and a note", target, got, err)
+		}
 	}
 }

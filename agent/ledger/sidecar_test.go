@@ -72,7 +72,8 @@ func TestPartnersReplaysAreReportedOnce(t *testing.T) {
 }
 
 func TestSidecarCannotFillLedger(t *testing.T) {
-	l := mustOpen(t, stateDir(t), Options{Clock: newClock().Now})
+	clock := newClock()
+	l := mustOpen(t, stateDir(t), Options{Clock: clock.Now})
 	var s Sidecar
 	for i := range maxAdoptedPerDay + 5 {
 		s.Holds = append(s.Holds, Hold{Key: strconv.Itoa(i), Reason: "flood"})
@@ -85,5 +86,13 @@ func TestSidecarCannotFillLedger(t *testing.T) {
 	must(t, err)
 	if len(adopted) != maxAdoptedPerDay || len(merged.Holds) != len(s.Holds) {
 		t.Errorf("%d holds were adopted, and %d are honoured", len(adopted), len(merged.Holds))
+	}
+	// The limit is for one target and one day.
+	for _, target := range []string{"QM2", "QM1"} {
+		must(t, l.Adopt(t.Context(), target, Sidecar{Holds: []Hold{{Key: "real"}}}))
+		if holds, err := l.Holds(t.Context(), target); len(holds)%maxAdoptedPerDay != 1 {
+			t.Errorf("%s has %d holds, %v", target, len(holds), err)
+		}
+		clock.Advance(oneDay)
 	}
 }

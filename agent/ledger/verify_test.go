@@ -74,6 +74,8 @@ func TestTamperedRow(t *testing.T) {
 		"body":                       "UPDATE audit_log SET body = (SELECT body FROM audit_log WHERE seq = 1) WHERE seq = 5",
 		"sum":                        "UPDATE audit_log SET sum = (SELECT sum FROM audit_log WHERE seq = 1) WHERE seq = 5",
 		"text moved between columns": "UPDATE audit_log SET target = '', task = target || task WHERE seq = 5",
+		"open_intents":               "UPDATE audit_log SET open_intents = 99 WHERE seq = 5",
+		"holds_sum":                  "UPDATE audit_log SET holds_sum = sum WHERE seq = 5",
 		"deleted":                    "DELETE FROM audit_log WHERE seq = 5",
 		"swapped": `CREATE TEMP TABLE s AS SELECT * FROM audit_log WHERE seq IN (5, 6); DELETE FROM audit_log WHERE seq IN (5, 6);
 			INSERT INTO audit_log SELECT 11 - seq, at, kind, target, task, run, ref_seq, open_intents, holds_sum, body, sum FROM s`,
@@ -334,4 +336,11 @@ func TestVerifyDetectsStaleIndexPage(t *testing.T) {
 	if err := l.VerifyIncrementally(t.Context()); !errors.As(err, new(*IntegrityError)) {
 		t.Errorf("VerifyIncrementally returned %v, want an integrity error", err)
 	}
+}
+
+func TestIncrementalVerificationStartsAgain(t *testing.T) {
+	l := mustOpen(t, stateDir(t), Options{})
+	must(t, l.RecordVerifications(t.Context(), make([]Verification, 2*rangeRows)))
+	must(t, errorOf(l.db.Exec("UPDATE verified SET seq = 60; UPDATE audit_log SET task = 'other' WHERE seq = 2")))
+	wantError(t, l.VerifyIncrementally(t.Context()), "row 2")
 }
