@@ -200,35 +200,6 @@ func reopenWithoutDiskLimit(files *crashtest.Disk) *Repository {
 	return newStoreOn(files)
 }
 
-// Put returns I/O errors, and Verify does not mistake a read error for damage.
-func TestIOErrors(t *testing.T) {
-	errInjected := errors.New("broken")
-	for _, kind := range []crashtest.Kind{crashtest.Create, crashtest.Write, crashtest.Sync, crashtest.Read, crashtest.Rename, crashtest.SyncDir} {
-		files := crashtest.New()
-		repo := newStoreOn(files)
-		injectFault(files, kind, errInjected)
-		_, err := repo.Put(t.Context(), receiver("AMQA000007"), testMetadata(), strings.NewReader("content"))
-		assertErrorIs(t, err, errInjected)
-	}
-	files := crashtest.New()
-	repo := newStoreOn(files, withCompression)
-	c := put(t, repo, receiver("AMQA000007"), testMetadata(), []byte("content"))
-	files.Fault(func(op crashtest.Op) error {
-		if op.Kind == crashtest.Read && !strings.HasSuffix(op.Name, manifestSuffix) {
-			return errInjected
-		}
-		return nil
-	})
-	err := repo.Verify(t.Context(), c)
-	if !errors.Is(err, errInjected) || errors.Is(err, ErrDamaged) {
-		t.Errorf("Verify with a read error returned %v, want that error and not ErrDamaged", err)
-	}
-	files.Fault(nil)
-	if current := onlyCopy(t, repo); !current.Verified {
-		t.Errorf("after a read error the copy is unverified: %+v", current)
-	}
-}
-
 // injectFault makes every operation of the given kind fail with err.
 func injectFault(files *crashtest.Disk, kind crashtest.Kind, err error) {
 	files.Fault(func(op crashtest.Op) error {

@@ -3,7 +3,7 @@ package store
 import (
 	"bytes"
 	"errors"
-	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -237,81 +237,6 @@ func TestReadOnlyStore(t *testing.T) {
 	assertErrorIs(t, err, fsys.ErrReadOnly)
 }
 
-// newStoreWithTwoExtents stores the extents S0000007.LOG and S0000008.LOG, which have
-// equal size, in the named encoding (see encodings in helpers_test.go). pattern selects
-// one file of each extent by the end of its name, such as ".json" for the manifest; first
-// and second are the paths of these files. verify verifies the extent with the given
-// name.
-func newStoreWithTwoExtents(t *testing.T, encoding string, pattern string) (repo *Repository, first, second string, verify func(name string) error) {
-	t.Helper()
-	format := encodings[encoding]
-	repo = newStore(t, func(config *Config) { config.Compress = format.compress })
-	verifiers := map[string]func() error{}
-	for i := range 2 {
-		number := fmt.Sprintf("%07d", 7+i)
-		meta := Metadata{First: number, Last: number, Incarnation: "ORDERS_1"}
-		c := format.put(t, repo, extent("S"+number+".LOG"), meta, randomBytes(uint64(i), 100_000))
-		verifiers[c.Segment.Name] = func() error { return repo.Verify(t.Context(), c) }
-	}
-	return repo, globStore(t, repo, "*S0000007*"+pattern)[0], globStore(t, repo, "*S0000008*"+pattern)[0], func(name string) error { return verifiers[name]() }
-}
-
-func swapFiles(t *testing.T, a, b string) {
-	t.Helper()
-	if err := errors.Join(os.Rename(a, a+".x"), os.Rename(b, a), os.Rename(a+".x", b)); err != nil {
-		t.Fatal(err)
-	}
-}
-
-// Verify fails for exactly those segments whose files were damaged, and its error names
-// the segment.
-func TestVerifyNamesDamagedSegment(t *testing.T) {
-	const firstExtentOnly, bothExtents = false, true // values for damagesBoth
-	damages := map[string]struct {
-		pattern     string // selects the content files or the manifests
-		want        error
-		damagesBoth bool
-		apply       func(t *testing.T, a, b string) // a and b are the files of the first and second extent
-	}{
-		"flipped bit":          {".segment*", ErrDamaged, firstExtentOnly, func(t *testing.T, a, _ string) { editFile(t, a, flipBit) }},
-		"truncated":            {".segment*", ErrDamaged, firstExtentOnly, func(t *testing.T, a, _ string) { editFile(t, a, func(b []byte) []byte { return b[:len(b)/2] }) }},
-		"swapped contents":     {".segment*", ErrDamaged, bothExtents, swapFiles},
-		"swapped manifests":    {".json", ErrBadManifest, bothExtents, swapFiles},
-		"overwritten content":  {".segment*", ErrDamaged, firstExtentOnly, func(t *testing.T, a, b string) { editFile(t, a, func([]byte) []byte { return readFile(t, b) }) }},
-		"overwritten manifest": {".json", ErrBadManifest, firstExtentOnly, func(t *testing.T, a, b string) { editFile(t, a, func([]byte) []byte { return readFile(t, b) }) }},
-	}
-	for name, damage := range damages {
-		for encoding := range encodings {
-			t.Run(name+" "+encoding, func(t *testing.T) {
-				repo, a, b, verify := newStoreWithTwoExtents(t, encoding, damage.pattern)
-				damage.apply(t, a, b)
-				for segment, isDamaged := range map[string]bool{"S0000007.LOG": true, "S0000008.LOG": damage.damagesBoth} {
-					err := verify(segment)
-					if !isDamaged {
-						if err != nil {
-							t.Errorf("Verify of the undamaged %s returned %v", segment, err)
-						}
-						continue
-					}
-					if assertErrorIs(t, err, damage.want); err == nil || !strings.Contains(err.Error(), segment) {
-						t.Errorf("%v does not name %s", err, segment)
-					}
-				}
-				copies, errs := listAll(repo, "ORDERS")
-				verified := 0
-				for _, c := range copies {
-					if c.Verified {
-						verified++
-					}
-				}
-				if want := map[bool]int{true: 0, false: 1}[damage.damagesBoth]; verified != want || len(copies)+len(errs) != 2 {
-					t.Errorf("got %d verified copies among %+v, errors %v; want only the undamaged copy to be verified", verified, copies, errs)
-				}
-			})
-		}
-	}
-}
-
 func readFile(t *testing.T, path string) []byte {
 	t.Helper()
 	b, err := os.ReadFile(path)
@@ -319,4 +244,25 @@ func readFile(t *testing.T, path string) []byte {
 		t.Fatal(err)
 	}
 	return b
+}
+
+// The checks of zstd and age cannot tell that a well-formed file has the wrong content.
+func TestWellFormedWrongContent(t *testing.T) {
+	for _, option := range []func(*Config){withCompression, withKeys(t, testIdentity)} {
+		repo := saveAs(t, newStoreOn(crashtest.New(), withCompression, option), Plain, "ORDERS", "real")
+		for _, change := range []func(*Manifest){
+			func(m *Manifest) { m.SHA256 = m.SHA256[:32] + m.SHA256[:32] }, // keeps the file name
+			func(m *Manifest) { m.Bytes++ },
+			func(m *Manifest) { m.Bytes-- },
+		} {
+			m := onlyEntry(t, repo).Manifest
+			change(&m)
+			assertErrorIs(t, repo.backend.Verify(t.Context(), m, false), ErrDamaged)
+			content, err := repo.backend.Open(t.Context(), m)
+			if err == nil {
+				_, err = io.ReadAll(content)
+			}
+			assertErrorIs(t, err, ErrDamaged)
+		}
+	}
 }

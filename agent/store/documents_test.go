@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -94,6 +96,9 @@ func TestDocumentAgeWithWrongClock(t *testing.T) {
 	onDay(31, 1, 2, 3, 4, 5) // marks 1 and 2 again
 	onDay(44, 1, 2, 3, 4, 5, 6)
 	onDay(45, 3, 4, 5, 6, 7)
+	onDay(500, 3, 4, 5, 6, 7, 8)
+	// A longer retention saves the versions whose marks are due.
+	saveVersion(t, repo, testDocument, testTime.AddDate(0, 0, 600), sdk.Keep{For: 900 * 24 * time.Hour}, 3, 4, 5, 6, 7, 8, 9)
 }
 
 func TestIncompleteDocumentIsNotSaved(t *testing.T) {
@@ -144,5 +149,74 @@ func TestExtractLeavesNothingOfBadDocument(t *testing.T) {
 		if left, _ := os.ReadDir(parent); len(left) > 0 || !errors.Is(err, ErrDamaged) && !errors.Is(err, fs.ErrExist) {
 			t.Errorf("%q: got %v, and left %v", header.Name, err, left)
 		}
+	}
+}
+
+func saveDocument(t *testing.T, repo *Repository, id DocumentID) (Manifest, error) {
+	return repo.Documents().Save(t.Context(), "QM1", id, Metadata{Time: testTime}, func(add addFunc) error { return addText(add, "qm.ini", "Log:") })
+}
+
+// Only the marked versions of a document whose newest trusted version is marked are retired.
+func TestRetiredDocuments(t *testing.T) {
+	s := newFaultyStore(false)
+	for _, history := range []string{"marked kept marked", "marked kept", "kept altered"} {
+		for state := range strings.FieldsSeq(history) {
+			m, err := saveDocument(t, s.Repository, DocumentID{"configuration", "QM1", history})
+			must(t, err)
+			if state != "kept" {
+				must(t, s.Documents().view.Mark(t.Context(), m.toCopy("", true), testTime))
+			}
+			if state == "altered" {
+				s.memoryLedger[m.Key()] = "other"
+			}
+		}
+	}
+	got := s.Documents().Retired(t.Context(), "QM1")
+	if len(got) != 2 || got[0].Manifest.Document.Version != 1 || got[1].Manifest.Document.Version != 3 {
+		t.Errorf("got %+v, want versions 1 and 3", got)
+	}
+}
+
+func TestOnlyEarlierUsableVersionsExpire(t *testing.T) {
+	disk := crashtest.New()
+	ledger := memoryLedger{}
+	repo := newStoreOn(disk, func(c *Config) { c.Ledger = ledger })
+	saveAs(t, newStoreOn(disk, withKeys(t, testIdentity)), Tar, "QM1", "encrypted")
+	_, err := saveDocument(t, repo, testDocument)
+	assertErrorIs(t, err, ErrNoKey)
+	m := onlyEntry(t, &repo.Documents().view).Manifest
+	for range 4 {
+		must(t, repo.Documents().put(t.Context(), &m, strings.NewReader("plain")))
+		if m.Document.Version == 2 {
+			ledger[m.Key()] = "altered"
+		}
+	}
+	m.Document.Version = 4 // another host has saved the fifth since
+	for versions, want := range []int{0, 1} {
+		m.Created = testTime
+		removed, err := repo.Documents().Expire(t.Context(), m, sdk.Keep{Versions: versions})
+		if err != nil || len(removed) != want || slices.Contains(slices.Collect(maps.Values(intact(t, &repo.Documents().view))), true) {
+			t.Errorf("keeping %d: removed %v, %v; want %d removed and none marked", versions, removed, err, want)
+		}
+	}
+}
+
+func TestExtractKeepsExistingFile(t *testing.T) {
+	repo := saveAs(t, newStoreOn(crashtest.New()), Tar, "QM1", "old")
+	path := filepath.Join(t.TempDir(), "qm.ini")
+	must(t, os.WriteFile(path, []byte("live"), 0o600))
+	assertErrorIs(t, repo.Documents().Extract(t.Context(), onlyEntry(t, repo).Copy, filepath.Dir(path)), fs.ErrExist)
+	if got := readFile(t, path); string(got) != "live" {
+		t.Errorf("the file now has %q", got)
+	}
+}
+
+func TestTruncatedDocumentIsNotExtracted(t *testing.T) {
+	repo := saveAs(t, newStoreOn(crashtest.New()), Tar, "QM1", "content")
+	m := onlyEntry(t, repo).Manifest
+	whole := readContentFile(t, repo, m)
+	for _, size := range []int{100, bytes.Index(whole, []byte("tent"))} {
+		must(t, repo.Documents().put(t.Context(), &m, bytes.NewReader(whole[:size])))
+		assertErrorIs(t, repo.Documents().Extract(t.Context(), m.toCopy("", true), t.TempDir()), io.ErrUnexpectedEOF)
 	}
 }

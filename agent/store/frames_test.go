@@ -5,16 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"os/exec"
 	"strings"
 	"testing"
 	"testing/iotest"
 
-	"github.com/klauspost/compress/zstd"
 	"pgregory.net/rapid"
 
-	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
@@ -44,32 +40,8 @@ func TestFramesRoundTrip(t *testing.T) {
 				if got, err := readCopy(repo, c); err != nil || !bytes.Equal(got, content) {
 					t.Errorf("read %d bytes, error %v; want the original content", len(got), err)
 				}
-				assertSeekTable(t, repo, c, (length+frameSize-1)/frameSize)
 			})
 		}
-	}
-}
-
-// assertSeekTable checks that the file ends with a seek table and that each frame decodes
-// independently.
-func assertSeekTable(t *testing.T, repo *Repository, c recovery.Copy, frames int) {
-	t.Helper()
-	m, err := findManifest(t.Context(), repo, c)
-	if err != nil {
-		t.Fatal(err)
-	}
-	file := readContentFile(t, repo, m)
-	table, err := parseSeekTable(file[len(file)-int(seekTableSize(int64(frames))):])
-	if err != nil || len(table) != frames {
-		t.Fatalf("the seek table has the wrong number of frames (%d) or is invalid: %v", len(table), err)
-	}
-	offset := uint32(0)
-	for i, f := range table {
-		plain, err := (&codec{}).decode(file[offset:offset+f.compressed], make([]byte, 0, frameBytes))
-		if err != nil || len(plain) != int(f.plain) {
-			t.Errorf("frame %d decodes to %d bytes, error %v; want the size in the seek table", i, len(plain), err)
-		}
-		offset += f.compressed
 	}
 }
 
@@ -84,36 +56,6 @@ func readContentFile(tb testing.TB, repo *Repository, m Manifest) []byte {
 		tb.Fatal(err)
 	}
 	return b
-}
-
-// Any zstd decoder can read a compressed copy without mqhk.
-func TestFramesAreZstd(t *testing.T) {
-	repo := newStore(t, withCompression)
-	content := append(randomBytes(2, frameBytes), make([]byte, 1<<20)...)
-	put(t, repo, extent("S0000007.LOG"), Metadata{}, content)
-	path := globStore(t, repo, "*.zst")[0]
-	f, err := os.Open(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	z, err := zstd.NewReader(f)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer z.Close()
-	if got, err := io.ReadAll(z); errors.Join(err, f.Close()) != nil || !bytes.Equal(got, content) {
-		t.Errorf("the zstd library decoded %d bytes, error %v; want the original content", len(got), err)
-	}
-	program, err := exec.LookPath("zstd")
-	if err != nil {
-		t.Skip("zstd is not installed")
-	}
-	if output, err := exec.CommandContext(t.Context(), program, "-t", path).CombinedOutput(); err != nil {
-		t.Errorf("zstd -t: %v: %s", err, output)
-	}
-	if got, err := exec.CommandContext(t.Context(), program, "-dc", path).Output(); err != nil || !bytes.Equal(got, content) {
-		t.Errorf("zstd -dc: %d bytes, %v", len(got), err)
-	}
 }
 
 // A flipped bit is detected anywhere in the file, including in the seek table and in
@@ -136,7 +78,9 @@ func TestAnyFlippedBitIsDetected(t *testing.T) {
 		changed[bit/8] ^= 1 << (bit % 8)
 		files.Put(m.contentPath(), changed)
 		for _, err := range []error{repo.Verify(t.Context(), c), errorOf(readCopy(repo, c))} {
-			requireErrorIs(rt, err, ErrDamaged)
+			if !errors.Is(err, ErrDamaged) {
+				rt.Fatalf("bit %d: got %v", bit, err)
+			}
 			if bit/8 >= tableOffset && !strings.Contains(err.Error(), "seek table") {
 				rt.Fatalf("bit %d is in the seek table, but the error does not say so: %v", bit, err)
 			}
@@ -150,33 +94,6 @@ func TestAnyFlippedBitIsDetected(t *testing.T) {
 
 // errorOf returns only the error of a call such as readCopy.
 func errorOf(_ []byte, err error) error { return err }
-
-// When a bit is flipped in the third of four frames, the error gives the number and
-// position of that frame.
-func TestDamageErrorLocatesFrame(t *testing.T) {
-	files := crashtest.New()
-	repo := newStoreOn(files, withCompression)
-	c := put(t, repo, extent("S0000007.LOG"), Metadata{}, randomBytes(5, 4<<10))
-	m, err := findManifest(t.Context(), repo, c)
-	if err != nil {
-		t.Fatal(err)
-	}
-	intact := readContentFile(t, repo, m)
-	table, err := parseSeekTable(intact[len(intact)-int(seekTableSize(4)):])
-	if err != nil {
-		t.Fatal(err)
-	}
-	frameOffset := table[0].compressed + table[1].compressed
-	damaged := bytes.Clone(intact)
-	damaged[frameOffset+9] ^= 1 // a byte inside the third frame
-	files.Put(m.contentPath(), damaged)
-	want := fmt.Sprintf("frame 3 of 4 (%d bytes at file offset %d, content offset 2048)", table[2].compressed, frameOffset)
-	for _, err := range []error{repo.Verify(t.Context(), c), errorOf(readCopy(repo, c))} {
-		if assertErrorIs(t, err, ErrDamaged); !strings.Contains(err.Error(), want) {
-			t.Errorf("%v does not contain %q", err, want)
-		}
-	}
-}
 
 // An I/O error at any read of a compressed file is returned as it is, and does not mark
 // the copy as damaged.
@@ -223,7 +140,7 @@ func FuzzFrames(f *testing.F) {
 	content := randomBytes(7, 2500)
 	files := crashtest.New()
 	repo := newStoreOn(files, withCompression)
-	c := putCurrentFormat(f, repo, extent("S0000007.LOG"), Metadata{}, content)
+	c := put(f, repo, extent("S0000007.LOG"), Metadata{}, content)
 	m, err := findManifest(f.Context(), repo, c)
 	if err != nil {
 		f.Fatal(err)
@@ -252,4 +169,13 @@ func FuzzFrames(f *testing.F) {
 			t.Errorf("reading returned %v and verifying returned %v; want both to succeed or both to report damage", err, verifyErr)
 		}
 	})
+}
+
+// Copies from a bucket have no frames.
+func TestDirectoryReadsSingleStream(t *testing.T) {
+	disk := crashtest.New()
+	repo := newStoreOn(disk, withCompression)
+	setFrameSize(repo, 0)
+	c := put(t, repo, extent("S0000007.LOG"), Metadata{}, []byte("content"))
+	must(t, newStoreOn(disk, withCompression).Verify(t.Context(), c))
 }

@@ -14,7 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/klauspost/compress/zstd"
 	"go.uber.org/goleak"
 
 	"github.com/mqhk/mqhk/core/recovery"
@@ -26,13 +25,8 @@ var update = flag.Bool("update", false, "update golden files")
 
 // TestMain also runs the child processes that some tests start.
 func TestMain(m *testing.M) {
-	if len(os.Args) > 1 {
-		switch os.Args[1] {
-		case putChildArg:
-			os.Exit(putChild(os.Args[2:]))
-		case memoryChildArg:
-			os.Exit(memoryChild(os.Args[2:]))
-		}
+	if len(os.Args) > 1 && os.Args[1] == memoryChildArg {
+		os.Exit(memoryChild(os.Args[2:]))
 	}
 	goleak.VerifyTestMain(m)
 }
@@ -102,11 +96,11 @@ func setFrameSize(repo *Repository, size int64) {
 }
 
 // put archives content and fails the test on an error.
-func put(t *testing.T, s Store, segment recovery.Segment, meta Metadata, content []byte) recovery.Copy {
-	t.Helper()
-	c, err := s.Put(t.Context(), segment, meta, bytes.NewReader(content))
+func put(tb testing.TB, s Store, segment recovery.Segment, meta Metadata, content []byte) recovery.Copy {
+	tb.Helper()
+	c, err := s.Put(tb.Context(), segment, meta, bytes.NewReader(content))
 	if err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
 	return c
 }
@@ -199,53 +193,6 @@ func copyFiles(files fsys.FS) ([]string, error) {
 }
 
 var _ fsys.FS = (*crashtest.Disk)(nil)
-
-// putSingleStream stores content as a bucket does: as one zstd stream
-// instead of independent frames and a seek table.
-func putSingleStream(tb testing.TB, repo *Repository, segment recovery.Segment, meta Metadata, content []byte) recovery.Copy {
-	tb.Helper()
-	meta.Form = Plain
-	m, err := newManifest(segment, meta, testTime)
-	if err != nil {
-		tb.Fatal(err)
-	}
-	var compressed bytes.Buffer
-	z, err := zstd.NewWriter(&compressed, zstd.WithWindowSize(4<<20))
-	if err != nil {
-		tb.Fatal(err)
-	}
-	_, err = z.Write(content)
-	if err := errors.Join(err, z.Close()); err != nil {
-		tb.Fatal(err)
-	}
-	m.Encoding, m.Bytes, m.SHA256, m.StoredBytes = Zstd, int64(len(content)), digestOf(content), int64(compressed.Len())
-	text, err := m.encode(nil)
-	files := filesOf(repo)
-	if err := errors.Join(err, files.MkdirAll(m.identity().dir()), writeAtomic(files, m.contentPath(), compressed.Bytes()), writeAtomic(files, m.identity().manifestPath(), text)); err != nil {
-		tb.Fatal(err)
-	}
-	return m.toCopy(repo.name, true)
-}
-
-func putCurrentFormat(tb testing.TB, repo *Repository, segment recovery.Segment, meta Metadata, content []byte) recovery.Copy {
-	tb.Helper()
-	c, err := repo.Put(tb.Context(), segment, meta, bytes.NewReader(content))
-	if err != nil {
-		tb.Fatal(err)
-	}
-	return c
-}
-
-// encodings lists the formats of a content file. For each format,
-// compress is the value for Config.Compress, and put stores a copy in that format.
-var encodings = map[string]struct {
-	compress bool
-	put      func(testing.TB, *Repository, recovery.Segment, Metadata, []byte) recovery.Copy
-}{
-	"uncompressed":  {compress: false, put: putCurrentFormat},
-	"frames":        {compress: true, put: putCurrentFormat},
-	"single stream": {compress: true, put: putSingleStream},
-}
 
 func parseWithoutKeys(text []byte) (Manifest, error) {
 	m, err := parseManifest(text, nil)

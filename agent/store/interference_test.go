@@ -118,3 +118,21 @@ func TestChangeWhileWaitingForLock(t *testing.T) {
 		}
 	}
 }
+
+// A mark that was meant for a copy must not land on its replacement.
+func TestReplacementIsNotMarked(t *testing.T) {
+	for content, created := range map[string]time.Time{"new": testTime, "real": testTime.Add(time.Hour)} {
+		disk := crashtest.New()
+		repo := saveAs(t, newStoreOn(disk), Plain, "ORDERS", "real")
+		other := newStoreOn(disk)
+		other.now = func() time.Time { return created }
+		repo.storage = delayedLock{repo.storage, func() {
+			damageAndVerify(t, other)
+			saveAs(t, other, Plain, "ORDERS", content)
+		}}
+		must(t, repo.Mark(t.Context(), onlyCopy(t, repo), testTime))
+		if e := onlyEntry(t, other); !e.DeleteAfter.IsZero() {
+			t.Errorf("%s is marked", content)
+		}
+	}
+}

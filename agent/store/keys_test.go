@@ -128,8 +128,8 @@ func TestWrongOrMissingKey(t *testing.T) {
 				t.Errorf("%q is not one line that names the key and the setting", err)
 			}
 		}
-		if bytes.Contains(csv, []byte("YES")) {
-			t.Errorf("the copy is listed as verified: %s", csv)
+		if bytes.Contains(csv, []byte("YES")) || bytes.Contains(csv, []byte("ORDERS")) != (identity == "") {
+			t.Errorf("want the copy unverified, and listed only if it is trusted: %s", csv)
 		}
 		assertCopiesIntact(t, owner, map[string][]byte{"S0000007.LOG": []byte("content")})
 		onlyCopy(t, owner)

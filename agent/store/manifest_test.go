@@ -94,6 +94,11 @@ func TestManifestUnknownField(t *testing.T) {
 
 func TestInvalidManifest(t *testing.T) {
 	for name, change := range map[string]func(*Manifest){
+		"extent in lower case":               func(m *Manifest) { m.Segment = "s0000007.log" },
+		"document stored as another":         func(m *Manifest) { m.Document, m.Incarnation = &Document{}, DocumentID{}.incarnation() },
+		"document of another target":         func(m *Manifest) { m.Document, m.Segment = &Document{}, Document{}.segmentName() },
+		"content outside the store":          func(m *Manifest) { m.ContentID = "/../A" },
+		"too large":                          func(m *Manifest) { m.Bytes = maxContentBytes + 1 },
 		"no digest":                          func(m *Manifest) { m.SHA256 = "" },
 		"short digest":                       func(m *Manifest) { m.SHA256 = "6f1e" },
 		"upper-case digest":                  func(m *Manifest) { m.SHA256 = strings.ToUpper(m.SHA256) },
@@ -183,4 +188,10 @@ func FuzzNewManifest(f *testing.F) {
 			t.Errorf("the copy of %+v has a different identity", m)
 		}
 	})
+}
+
+func TestLargestSegmentsFit(t *testing.T) {
+	for name, size := range map[string]int64{"S0000007.LOG": 65537 << 12, "AMQA000007": 1 << 40} {
+		must(t, Manifest{Segment: name, Bytes: size, StoredBytes: size + size/100, FrameBytes: frameBytes}.CheckSize(size))
+	}
 }

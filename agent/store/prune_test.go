@@ -28,6 +28,10 @@ func TestPruneWaitsForGracePeriod(t *testing.T) {
 
 	must(repo.Mark(ctx, c, at(600))) // by a clock that is ahead
 	must(repo.Mark(ctx, c, at(0)))
+	must(repo.SetVerified(ctx, c, at(-5)))
+	if e := onlyEntry(t, repo); !e.DeleteAfter.Equal(at(660)) || !e.Manifest.Verified.Equal(at(-5)) {
+		t.Errorf("due at %s, verified at %s", e.DeleteAfter, e.Manifest.Verified)
+	}
 	assertErrorIs(t, repo.Prune(ctx, c, at(659)), ErrNotDue)
 	must(repo.Unmark(ctx, c))
 	assertErrorIs(t, repo.Prune(ctx, c, at(660)), ErrNotDue)

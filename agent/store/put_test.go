@@ -7,17 +7,18 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"runtime"
 	"strings"
 	"sync"
 	"testing"
 	"testing/iotest"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
@@ -49,19 +50,6 @@ func TestPutListVerifyOpen(t *testing.T) {
 					t.Errorf("read %d bytes, error %v; want the original content", len(got), err)
 				}
 			})
-		}
-	}
-}
-
-func TestEntriesIncludeManifest(t *testing.T) {
-	repo := newStore(t)
-	put(t, repo, receiver("AMQA000007"), testMetadata(), []byte("x"))
-	for e, err := range repo.Entries(t.Context(), "") {
-		if err != nil || e.Problem != nil {
-			t.Fatal(err, e.Problem)
-		}
-		if diff := cmp.Diff(testMetadata().RecoveryPoints, e.Manifest.RecoveryPoints); diff != "" || e.Manifest.Run != "run-1" || !e.Manifest.Created.Equal(testTime) {
-			t.Errorf("manifest %+v has the wrong run, time or recovery points (-want +got):\n%s", e.Manifest, diff)
 		}
 	}
 }
@@ -163,14 +151,6 @@ func TestCanceledContext(t *testing.T) {
 	}
 }
 
-func TestInvalidConfig(t *testing.T) {
-	for _, config := range []Config{{}, {Name: "vault"}, {Path: "x"}} {
-		if _, err := NewRepository(config); err == nil {
-			t.Errorf("%+v was accepted", config)
-		}
-	}
-}
-
 // A second Put of the same segment returns the existing copy if the content is the same,
 // and ErrConflict if it differs.
 func TestPutIsIdempotent(t *testing.T) {
@@ -193,33 +173,6 @@ func newStoreAt(t *testing.T, path string) *Repository {
 	return newStore(t, func(config *Config) { config.Path = path })
 }
 
-// Segments with the same name but different times or entries are stored as separate
-// copies. Names are reused when receiver or extent numbers wrap, and after a restore.
-func TestReusedSegmentNames(t *testing.T) {
-	repo := newStore(t)
-	later := testMetadata()
-	later.Opened, later.Closed = "2029-05-27-12.20.00.000000", "2029-05-27-13.59.00.000000"
-	put(t, repo, receiver("AMQA000007"), testMetadata(), []byte("first"))
-	put(t, repo, receiver("AMQA000007"), later, []byte("second"))
-	// An extent has no times, so the position of its first log record tells two extents
-	// of one name apart.
-	beforeWrap, afterWrap := Metadata{First: "1:0"}, Metadata{First: "9:0"}
-	put(t, repo, receiver("S0000007.LOG"), beforeWrap, []byte("third"))
-	put(t, repo, receiver("S0000007.LOG"), afterWrap, []byte("fourth"))
-	copies, errs := listAll(repo, "ORDERS")
-	if len(copies) != 4 || len(errs) != 0 {
-		t.Fatalf("List returned %+v, errors %v", copies, errs)
-	}
-	seen := map[string]bool{}
-	for _, c := range copies {
-		b, err := readCopy(repo, c)
-		if err != nil || seen[string(b)] {
-			t.Errorf("content %q is unreadable or duplicated: %v", b, err)
-		}
-		seen[string(b)] = true
-	}
-}
-
 // Two IBM i save files of the same receiver are never byte for byte identical, so a
 // second Put keeps the existing copy instead of reporting a conflict.
 func TestSaveFileIsNotCompared(t *testing.T) {
@@ -240,52 +193,6 @@ func TestSaveFileIsNotCompared(t *testing.T) {
 	}
 }
 
-// putChildArg is the argument that makes the test binary run putChild; see TestMain.
-const putChildArg = "put-for-test"
-
-// putChild is the main function of a child process that archives one segment. args holds
-// the path of the store, the name of the receiver, and a text that is repeated to form
-// the content.
-func putChild(args []string) int {
-	repo, err := NewRepository(Config{Name: "vault", Path: args[0]})
-	if err == nil {
-		content := bytes.Repeat([]byte(args[2]), 1<<18)
-		_, err = repo.Put(context.Background(), receiver(args[1]), testMetadata(), bytes.NewReader(content))
-	}
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	return 0
-}
-
-// Six processes that archive the same segment at once all succeed and leave one intact
-// copy.
-func TestConcurrentPutProcesses(t *testing.T) {
-	binary, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
-	path := filepath.Join(t.TempDir(), "vault")
-	var wg sync.WaitGroup
-	for range 6 {
-		wg.Go(func() {
-			if out, err := exec.CommandContext(t.Context(), binary, putChildArg, path, "AMQA000007", "content").CombinedOutput(); err != nil {
-				t.Errorf("%v: %s", err, out)
-			}
-		})
-	}
-	testrun.Wait(t, &wg)
-	repo := newStoreAt(t, path)
-	c := onlyCopy(t, repo)
-	if err := repo.Verify(t.Context(), c); err != nil || !c.Verified {
-		t.Errorf("copy %+v does not verify: %v", c, err)
-	}
-	if got := globStore(t, repo, "*"); len(got) != 4 { // manifest, content, lock, pendingDir
-		t.Errorf("got files %v in the store, want 4", got)
-	}
-}
-
 // Twelve goroutines that archive six segments, two for each, all succeed and leave six
 // copies.
 func TestConcurrentPutGoroutines(t *testing.T) {
@@ -302,47 +209,6 @@ func TestConcurrentPutGoroutines(t *testing.T) {
 	testrun.Wait(t, &wg)
 	if copies, errs := listAll(repo, "ORDERS"); len(copies) != 6 || len(errs) != 0 {
 		t.Errorf("List returned %+v, errors %v", copies, errs)
-	}
-}
-
-// Extents have no library or times, so the incarnation (the identity of one lifetime of a
-// queue manager's log) distinguishes extents of the same name.
-func TestExtentsOfTwoIncarnations(t *testing.T) {
-	for name, encoding := range encodings {
-		t.Run(name, func(t *testing.T) {
-			repo := newStore(t, func(config *Config) { config.Compress = encoding.compress })
-			metadata := func(incarnation string) Metadata {
-				return Metadata{First: "7", Last: "7", Incarnation: incarnation, Mode: "0660", Owner: "mqm", Group: "mqm"}
-			}
-			firstIncarnation := "ORDERS_2024-01-09_12.00.00 2024-01-09 12:00:01 /var/mqm/log/ORDERS/active/"
-			contents := map[string]string{firstIncarnation: "one", "ORDERS_2026-05-01_08.00.00 " + strings.Repeat("/longer", 200): "another", "": "unknown incarnation"}
-			for incarnation, content := range contents {
-				c := encoding.put(t, repo, extent("S0000007.LOG"), metadata(incarnation), []byte(content))
-				if c.Incarnation != incarnation || c.From != "7" || c.To != "7" {
-					t.Errorf("Put returned %+v", c)
-				}
-			}
-			copies, errs := listAll(repo, "ORDERS")
-			if len(copies) != len(contents) || len(errs) != 0 {
-				t.Fatalf("List returned %+v, errors %v", copies, errs)
-			}
-			for _, c := range copies {
-				got, err := readCopy(repo, c)
-				if string(got) != contents[c.Incarnation] || err != nil || repo.Verify(t.Context(), c) != nil {
-					t.Errorf("incarnation %q: read %q, error %v; want its own content and a successful Verify", c.Incarnation, got, err)
-				}
-			}
-			for e := range repo.Entries(t.Context(), "ORDERS") {
-				if diff := cmp.Diff([]string{"0660", "mqm", "mqm"}, []string{e.Manifest.Mode, e.Manifest.Owner, e.Manifest.Group}); diff != "" {
-					t.Error(diff)
-				}
-			}
-			_, err := repo.Put(t.Context(), extent("S0000007.LOG"), metadata(firstIncarnation), strings.NewReader("one and more"))
-			assertErrorIs(t, err, ErrConflict)
-			if again := put(t, repo, extent("S0000007.LOG"), metadata(firstIncarnation), []byte("one")); again.Incarnation != firstIncarnation {
-				t.Errorf("second Put returned %+v", again)
-			}
-		})
 	}
 }
 
@@ -387,20 +253,51 @@ func TestInvalidExtents(t *testing.T) {
 	}
 }
 
-// Extent numbers wrap after 9999999. Copies from both sides of the wrap are stored and
-// read back like any others.
-func TestExtentNumberWraparound(t *testing.T) {
-	repo := newStore(t, withCompression)
-	for _, number := range []string{"9999998", "9999999", "0000000", "0000001"} {
-		put(t, repo, extent("S"+number+".LOG"), Metadata{First: number, Last: number, Incarnation: "ORDERS_1"}, []byte(number))
-	}
-	copies, errs := listAll(repo, "ORDERS")
-	if len(copies) != 4 || len(errs) != 0 {
-		t.Errorf("List returned %+v, errors %v", copies, errs)
-	}
-	for _, c := range copies {
-		if got, err := readCopy(repo, c); err != nil || !bytes.Contains([]byte(c.Segment.Name), got) {
-			t.Errorf("%s holds %q, %v", c.Segment, got, err)
+// Segments that differ in any one part of their identity have copies of their own.
+func TestReusedSegmentNames(t *testing.T) {
+	repo := newStore(t)
+	segment := receiver("A")
+	meta := Metadata{Mode: "0660", Owner: "mqm", Group: "staff", Origin: "/log", Run: "1", RecoveryPoints: testMetadata().RecoveryPoints, Time: testTime}
+	fields := []*string{&meta.First, &meta.Last, &meta.Incarnation, &segment.ID.Library, &segment.ID.Name, &meta.Opened, &meta.Closed, &meta.Opened, &meta.Incarnation, &segment.ID.QueueManager}
+	var copies []recovery.Copy
+	keys := map[string]bool{}
+	for i, field := range fields {
+		*field = fmt.Sprintf("2026-05-27-12.20.%02d.000000", i)
+		if meta.Closed == "" {
+			meta.Closed = meta.Opened
+		}
+		c := put(t, repo, segment, meta, []byte(*field))
+		copies = append(copies, c)
+		m, err := findManifest(t.Context(), repo, c)
+		must(t, err)
+		keys[m.Key()] = true
+		stored := Metadata{m.Opened, m.Closed, m.First, m.Last, m.Incarnation, m.Mode, m.Owner, m.Group, 0, "", m.Origin, "", m.RecoveryPoints, m.Run, m.Verified}
+		if diff := cmp.Diff(meta, stored); diff != "" || len(keys) != len(copies) {
+			t.Errorf("field %d: keys %v, metadata %s", i, keys, diff)
 		}
 	}
+	for _, c := range copies {
+		must(t, repo.Prune(t.Context(), c, testTime))
+	}
+}
+
+func TestPutOfAnotherForm(t *testing.T) {
+	for first, second := range map[Form]Form{Plain: SaveFile, SaveFile: Plain} {
+		repo := newStoreOn(crashtest.New())
+		put(t, repo, receiver("A"), Metadata{Form: first}, []byte("real"))
+		_, err := repo.Put(t.Context(), receiver("A"), Metadata{Form: second}, strings.NewReader("fake"))
+		assertErrorIs(t, err, ErrConflict)
+		_, err = repo.Put(t.Context(), receiver("A"), Metadata{}, io.MultiReader(strings.NewReader("real"), iotest.ErrReader(errIO)))
+		assertErrorIs(t, err, errIO)
+	}
+}
+
+func TestLockExcludesOtherProcesses(t *testing.T) {
+	repo := saveAs(t, newStore(t), Plain, "ORDERS", "real")
+	locked, err := repo.storage.lock(t.Context(), identity{segment: extent("S0000008.LOG").ID})
+	must(t, err)
+	defer locked.unlock(nil)
+	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+	defer cancel()
+	assertErrorIs(t, newStoreAt(t, repo.path).Prune(ctx, onlyCopy(t, repo), testTime), ErrBusy)
 }

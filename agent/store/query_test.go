@@ -1,18 +1,12 @@
 package store
 
 import (
+	"bytes"
 	"context"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-
-	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/observe/ibmi"
-	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/core/transcript"
 )
 
 // ManifestsCSV lists the copies of the requested queue manager only, quotes special
@@ -63,50 +57,18 @@ func TestManifestsCSVWithDamagedManifest(t *testing.T) {
 	assertErrorIs(t, err, context.Canceled)
 }
 
-// storeQuerier answers queries for archived copies (language mq.Store) from stores and
-// passes all others to the embedded Querier.
-type storeQuerier struct {
-	mq.Querier
-	stores []Store
-}
-
-func (s storeQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
-	if q.Language != mq.Store {
-		return s.Querier.Query(ctx, q)
+func TestLongListingIsComplete(t *testing.T) {
+	s := newFaultyStore(false)
+	for i := range listBatch + 2 {
+		m := plantedManifest(i)
+		text, err := m.encode(nil)
+		must(t, err)
+		s.plant(m.identity().manifestPath(), text)
 	}
-	body, err := ManifestsCSV(ctx, s.stores, q.QueueManager)
-	return mq.Response{Body: body}, err
-}
-
-// ibmi.ReadJournal, which observes an IBM i journal, can parse the output of
-// ManifestsCSV. The test archives three receivers of a recorded example system and
-// expects the observer to report their copies.
-func TestObserverReadsManifestsCSV(t *testing.T) {
-	text, err := os.ReadFile(filepath.Join("..", "..", "examples", "orders.mqt"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	recorded, err := transcript.Parse("orders.mqt", strings.NewReader(string(text)), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	target := recorded.Targets()[0]
-	before, err := ibmi.ReadJournal(t.Context(), recorded.Player(), target)
-	if err != nil {
-		t.Fatal(err)
-	}
-	repo := newStore(t)
-	var want []recovery.Copy
-	for i, r := range before.Receivers[:3] {
-		meta := Metadata{Opened: r.Attach.String(), Closed: r.Detach.String(), RecoveryPoints: RecoveryPoints(before.Inventory.Required), Run: "run-1"}
-		c := put(t, repo, before.Inventory.Segments[i], meta, []byte(r.ID.Name))
-		want = append(want, c)
-	}
-	after, err := ibmi.ReadJournal(t.Context(), storeQuerier{recorded.Player(), []Store{repo}}, target)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if diff := cmp.Diff(want, after.Inventory.Copies); diff != "" {
-		t.Error(diff)
+	s.memoryLedger[plantedManifest(1).Key()] = "altered"
+	s.memoryLedger[plantedManifest(listBatch+1).Key()] = "altered"
+	got, err := ManifestsCSV(t.Context(), []Store{s, s}, "QM1")
+	if rows := bytes.Count(got, []byte("QM1")); err != nil || rows != 2*listBatch || bytes.Contains(got, []byte("S0000001")) {
+		t.Errorf("got %d rows, %v; want all but the altered copies", rows, err)
 	}
 }

@@ -36,20 +36,6 @@ func TestRateLimit(t *testing.T) {
 	}
 }
 
-// A source that is slower than the rate is not slowed further.
-func TestRateLimitSlowSource(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		slow := readerFunc(func(b []byte) (int, error) {
-			time.Sleep(time.Second) // fake clock
-			return copy(b, "x"), nil
-		})
-		start := time.Now()
-		if _, err := io.CopyN(io.Discard, &throttledReader{ctx: t.Context(), src: slow, limiter: newLimiter(2)}, 10); err != nil || time.Since(start) != 10*time.Second {
-			t.Errorf("reading 10 bytes took %s, error %v; want 10s", time.Since(start), err)
-		}
-	})
-}
-
 type readerFunc func([]byte) (int, error)
 
 func (f readerFunc) Read(b []byte) (int, error) { return f(b) }

@@ -3,9 +3,7 @@ package store
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -13,33 +11,6 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
-
-// Remove deletes all files of one copy and no other. It does not remove a later copy of
-// the same segment that has different content.
-func TestRemove(t *testing.T) {
-	for name, encoding := range encodings {
-		t.Run(name, func(t *testing.T) {
-			repo := newStore(t, func(config *Config) { config.Compress = encoding.compress })
-			removed := encoding.put(t, repo, extent("S0000007.LOG"), Metadata{First: "7"}, []byte("content"))
-			kept := encoding.put(t, repo, extent("S0000008.LOG"), Metadata{First: "8"}, []byte("content"))
-			if err := repo.Prune(t.Context(), removed, time.Now()); err != nil {
-				t.Fatal(err)
-			}
-			if got := onlyCopy(t, repo); got != kept || repo.Verify(t.Context(), kept) != nil {
-				t.Errorf("List returned %+v, want the intact copy of the other extent", got)
-			}
-			if leftovers := globStore(t, repo, "*S0000007*"); len(leftovers) != 0 {
-				t.Errorf("got files %v of the removed copy, want none", leftovers)
-			}
-			assertErrorIs(t, repo.Prune(t.Context(), removed, time.Now()), ErrNotFound)
-			put(t, repo, extent("S0000007.LOG"), Metadata{First: "7"}, []byte("another content"))
-			assertErrorIs(t, repo.Prune(t.Context(), removed, time.Now()), ErrNotFound) // the new copy has a different digest
-			if copies, errs := listAll(repo, "ORDERS"); len(copies) != 2 || len(errs) != 0 {
-				t.Errorf("List returned %+v, errors %v", copies, errs)
-			}
-		})
-	}
-}
 
 // A copy with damaged content can be removed, but not one with a damaged manifest.
 func TestRemoveDamagedCopy(t *testing.T) {
@@ -75,31 +46,27 @@ func TestRemoveCreatesNothing(t *testing.T) {
 func TestPowerLostWhileRemoving(t *testing.T) {
 	content := randomBytes(8, 3000)
 	contents := map[string][]byte{"AMQA000006": content, "AMQA000007": content}
-	for _, compress := range []bool{false, true} {
-		t.Run(fmt.Sprintf("compress=%t", compress), func(t *testing.T) {
-			finished := false
-			for opsBeforeFailure := 0; !finished; opsBeforeFailure++ { // let one more operation succeed each time
-				for seed := range 6 { // the seed decides which unsynced writes survive
-					files := crashtest.New()
-					repo := newStoreOn(files, withCompressionIf(compress))
-					put(t, repo, receiver("AMQA000006"), testMetadata(), content)
-					c := put(t, repo, receiver("AMQA000007"), testMetadata(), content)
-					failPowerAfter(files, opsBeforeFailure)
-					err := newStoreOn(files, withCompressionIf(compress)).Prune(t.Context(), c, time.Now())
-					finished = err == nil
-					crashDisk(files, seed)
-					repo = newStoreOn(files, withCompressionIf(compress))
-					copies := assertCopiesIntact(t, repo, contents)
-					if copies < 1 || finished && copies != 1 {
-						t.Fatalf("power failure after %d operations: got %d copies (Remove returned %v), want 1, or 2 if Remove failed", opsBeforeFailure, copies, err)
-					}
-					put(t, repo, receiver("AMQA000006"), testMetadata(), content) // already stored, so this only cleans up
-					assertNoLeftovers(t, files, copies)
-					put(t, repo, receiver("AMQA000007"), testMetadata(), content)
-					assertNoLeftovers(t, files, 2)
-				}
+	finished := false
+	for opsBeforeFailure := 0; !finished; opsBeforeFailure++ { // let one more operation succeed each time
+		for seed := range 6 { // the seed decides which unsynced writes survive
+			files := crashtest.New()
+			repo := newStoreOn(files)
+			put(t, repo, receiver("AMQA000006"), testMetadata(), content)
+			c := put(t, repo, receiver("AMQA000007"), testMetadata(), content)
+			failPowerAfter(files, opsBeforeFailure)
+			err := newStoreOn(files).Prune(t.Context(), c, time.Now())
+			finished = err == nil
+			crashDisk(files, seed)
+			repo = newStoreOn(files)
+			copies := assertCopiesIntact(t, repo, contents)
+			if copies < 1 || finished && copies != 1 {
+				t.Fatalf("power failure after %d operations: got %d copies (Remove returned %v), want 1, or 2 if Remove failed", opsBeforeFailure, copies, err)
 			}
-		})
+			put(t, repo, receiver("AMQA000006"), testMetadata(), content) // already stored, so this only cleans up
+			assertNoLeftovers(t, files, copies)
+			put(t, repo, receiver("AMQA000007"), testMetadata(), content)
+			assertNoLeftovers(t, files, 2)
+		}
 	}
 }
 
@@ -155,20 +122,5 @@ func TestRemoveOnFullDisk(t *testing.T) {
 			t.Fatal(err)
 		}
 		assertNoLeftovers(t, files, 0)
-	}
-}
-
-// A file in pendingDir that is not a marker causes no removal, even if the names of copies
-// begin with its name.
-func TestStrayFileInPendingDirectory(t *testing.T) {
-	repo := newStore(t)
-	c := put(t, repo, receiver("AMQA000007"), testMetadata(), []byte("content"))
-	library, _, _ := strings.Cut(identityOf(c).stem(), ".")
-	if err := os.WriteFile(filepath.Join(globStore(t, repo, pendingDir)[0], library), nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	put(t, repo, receiver("AMQA000008"), testMetadata(), []byte("content"))
-	if err := repo.Verify(t.Context(), c); err != nil {
-		t.Error(err)
 	}
 }

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
@@ -70,7 +72,7 @@ func saveAs(tb testing.TB, repo *Repository, form Form, queueManager, text strin
 	}
 	segment.ID.QueueManager = queueManager
 	meta.Form = form
-	putCurrentFormat(tb, repo, segment, meta, []byte(text))
+	put(tb, repo, segment, meta, []byte(text))
 	return repo
 }
 
@@ -232,4 +234,64 @@ func TestHMACIsStable(t *testing.T) {
 	if got := keys.macKeys[0].sum([]byte("{}")); got != "78af4368f532c92789df0df17d4df33a046c345ba749d31278c8c84e9b87bed1" {
 		t.Errorf("got %s", got)
 	}
+}
+
+func TestKeyAndLedgerDisagree(t *testing.T) {
+	ctx := t.Context()
+	for _, test := range []struct {
+		form             Form
+		writer, sum      string // the writer's key, and the checksum in the reader's ledger
+		reading, pruning error
+	}{
+		{Plain, testIdentity, "other", ErrAltered, ErrAltered},
+		{SaveFile, testIdentity, "other", nil, ErrNotDue}, // another host may have saved it again
+		{Plain, "", digestOf([]byte("real")), nil, ErrUnauthenticated},
+	} {
+		disk := crashtest.New()
+		e := onlyEntry(t, saveAs(t, newStoreOn(disk, withKeys(t, test.writer), withCompression), test.form, "ORDERS", "real"))
+		repo := newStoreOn(disk, withKeys(t, testIdentity), withGraceHour)
+		repo.ledger = memoryLedger{e.Manifest.Key(): test.sum}
+		assertErrorIs(t, repo.Mark(ctx, e.Copy, testTime), test.reading)
+		assertErrorIs(t, repo.Verify(ctx, e.Copy), test.reading)
+		assertErrorIs(t, repo.Prune(ctx, e.Copy, testTime), test.pruning)
+		_, errs := listAll(repo, "ORDERS")
+		assertErrorIs(t, errors.Join(errs...), test.reading)
+		if got := onlyEntry(t, repo); got.IsTrusted != (test.reading == nil) || got.Copy.Verified != got.IsTrusted || got.Confirmed != (test.writer == "") {
+			t.Errorf("%+v: got %+v", test, got)
+		}
+		// The original proves the content.
+		got := onlyEntry(t, saveAs(t, repo, test.form, "ORDERS", "real"))
+		if diff := cmp.Diff(e.Manifest, got.Manifest); diff != "" || got.Problem != nil || got.Unauthenticated {
+			t.Errorf("%+v: after another Put: %+v %s", test, got, diff)
+		}
+	}
+}
+
+func TestRecoveryKeys(t *testing.T) {
+	first, firstPublic := newKey(t)
+	second, secondPublic := newKey(t)
+	disk := crashtest.New()
+	c := onlyCopy(t, saveAs(t, newStoreOn(disk, withKeys(t, testIdentity, firstPublic, secondPublic)), Plain, "ORDERS", "real"))
+	if newStoreOn(disk, withKeys(t, first+"\n"+testIdentity, firstPublic)).keys.IsRecoveryOnly() {
+		t.Error("the store's own key counts as a recovery key")
+	}
+	for _, key := range []string{first, second} {
+		repo := newStoreOn(disk, withKeys(t, key, firstPublic, secondPublic))
+		must(t, repo.AcceptUnauthenticated().Verify(t.Context(), c))
+		assertErrorIs(t, repo.Verify(t.Context(), c), ErrUnauthenticated)
+		if !repo.keys.IsRecoveryOnly() {
+			t.Error("a recovery key counts as the store's own")
+		}
+	}
+}
+
+func TestPutRepairsManifest(t *testing.T) {
+	repo := saveAs(t, newStoreOn(crashtest.New(), withKeys(t, testIdentity)), Plain, "ORDERS", "real")
+	m := onlyEntry(t, repo).Manifest
+	content := readContentFile(t, repo, m)
+	damageAndVerify(t, repo)
+	must(t, writeAtomic(filesOf(repo), m.contentPath(), content))
+	must(t, onlyEntry(t, saveAs(t, repo, Plain, "ORDERS", "real")).Problem)
+	transplant(t, repo, saveAs(t, newStoreOn(crashtest.New()), Plain, "QM2", "real"), repo) // the HMAC is now wrong
+	must(t, onlyEntry(t, saveAs(t, repo, Plain, "ORDERS", "real")).Problem)
 }

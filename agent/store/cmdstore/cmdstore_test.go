@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -243,8 +244,8 @@ func TestArguments(t *testing.T) {
 		}
 	}
 	m := testManifest()
-	got, err := expandArgs([]string{absolute, "--name={queue_manager}/{library}/{segment}", "-x", "{sha256}:{bytes}", "$({key})"}, m)
-	want := []string{absolute, "--name=ORDERS/QMORDERS/AMQA000007", "-x", m.SHA256 + ":102821888", "$(ORDERS.QMORDERS.AMQA000007.20260527122000.3DD46BE6BA4BCEA7)"}
+	got, err := expandArgs([]string{absolute, "--name={queue_manager}/{library}/{segment}", "-x", "{sha256}:{bytes}", "$({key})", "{opened} {closed}"}, m)
+	want := []string{absolute, "--name=ORDERS/QMORDERS/AMQA000007", "-x", m.SHA256 + ":102821888", "$(ORDERS.QMORDERS.AMQA000007.20260527122000.3DD46BE6BA4BCEA7)", m.Opened + " " + m.Closed}
 	if err != nil || !slices.Equal(got, want) {
 		t.Errorf("expandArgs returned %q, %v", got, err)
 	}
@@ -292,5 +293,38 @@ func TestDocumentsAreSavedAndNeverRemoved(t *testing.T) {
 	err = documents.Extract(t.Context(), versions[0].Copy, dir)
 	if got, _ := os.ReadFile(filepath.Join(dir, "qm.ini")); err != nil || string(got) != "A" {
 		t.Errorf("got %q, %v", got, err)
+	}
+}
+
+type contradictingLedger struct{}
+
+func (contradictingLedger) Record(context.Context, string, store.Manifest) error { return nil }
+
+func (contradictingLedger) Compare(context.Context, string, []store.Manifest) ([]store.Comparison, error) {
+	return []store.Comparison{store.Contradicted}, nil
+}
+
+func TestLedgerIsAsked(t *testing.T) {
+	s, _ := newStore(t, "archive", "verify", "restore", func(c *Config) { c.Ledger = contradictingLedger{} })
+	assertErrorIs(t, s.Verify(t.Context(), put(t, s, []byte("content"))), store.ErrAltered)
+}
+
+func TestAbnormalEnd(t *testing.T) {
+	testrun.Unix(t)
+	b := backend{Config{Timeout: time.Minute, Restore: []string{"/bin/sh", "-c", "printf x; exit 1"}}}
+	m := store.Manifest{Bytes: 1, SHA256: digestOf([]byte("x"))}
+	for _, command := range [][]string{{"/bin/sh", "-c", "kill -9 $$"}, {"/no/such/program"}} {
+		b.config.Verify = command
+		if err := b.Verify(t.Context(), m, false); err == nil || errors.Is(err, store.ErrDamaged) {
+			t.Errorf("%q proves nothing, but got %v", command, err)
+		}
+	}
+	content, err := b.Open(t.Context(), m)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer content.Close()
+	if _, err := io.ReadAll(content); err == nil {
+		t.Error("the exit code of the restore was ignored")
 	}
 }

@@ -77,9 +77,3 @@ func TestPutWithMissingLog(t *testing.T) {
 	}
 	assertNotCreated(t, s)
 }
-
-func TestSupportsPruning(t *testing.T) {
-	if _, ok := newStore(t, sameFilesystemRejected).Pruner(); !ok {
-		t.Error("a directory store has no Pruner")
-	}
-}

@@ -1,8 +1,11 @@
 package s3store
 
 import (
+	"context"
 	"errors"
+	"fmt"
 	"io"
+	"io/fs"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -93,5 +96,37 @@ func TestVersioningResponses(t *testing.T) {
 		if got := s.Versioning(t.Context()); got != want {
 			t.Errorf("status %d: got %q, want %q", status, got, want)
 		}
+	}
+}
+
+// A refused request is neither a success nor a missing object, which would be replaced.
+func TestRefusedRequests(t *testing.T) {
+	ctx := t.Context()
+	for code, status := range map[string]int{"AccessDenied": 403, "NoSuchBucket": 404, "ConditionalRequestConflict": 409, "PreconditionFailed": 412} {
+		b := serve(t, func(w http.ResponseWriter, _ *http.Request) {
+			w.WriteHeader(status)
+			fmt.Fprintf(w, "<Error><Code>%s</Code></Error>", code)
+		}).bucket
+		_, _, getErr := b.Get(ctx, "a")
+		for i, err := range []error{getErr, b.Delete(ctx, "a"), b.PutIf(ctx, "a", "1", nil), b.Upload(ctx, "a", "a", 0, func(io.Writer) error { return nil })} {
+			if err == nil || errors.Is(err, fs.ErrNotExist) {
+				t.Errorf("%s, request %d: got %v", code, i, err)
+			}
+		}
+	}
+}
+
+func TestCanceledListingIsNotComplete(t *testing.T) {
+	s := serve(t, func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprint(w, "<ListBucketResult><Contents><Key>a</Key></Contents><IsTruncated>true</IsTruncated><NextContinuationToken>a</NextContinuationToken></ListBucketResult>")
+	})
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	var last error
+	for _, last = range s.bucket.List(ctx, "", "") {
+		cancel()
+	}
+	if !errors.Is(last, context.Canceled) {
+		t.Errorf("the listing ended with %v", last)
 	}
 }
