@@ -2,6 +2,7 @@ package drivers
 
 import (
 	"context"
+	"fmt"
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect"
@@ -55,5 +56,33 @@ func TestUnreachableTarget(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestLogIdentity(t *testing.T) {
+	for _, test := range []struct {
+		platform               mq.Platform
+		a, b                   string
+		same, known, continues bool
+	}{
+		{mq.IBMi, "J; qmid=1", "J; qmid=1", true, true, true},
+		{mq.IBMi, "J; qmid=1", "J; qmid=2", false, true, false},
+		{mq.IBMi, "J; qmid=1", "K; qmid=1", true, true, false},
+		{mq.IBMi, "J", "J; qmid=1", true, false, true},
+		{mq.Multiplatforms, "qmid=1", "qmid=1", true, true, true},
+		{mq.Multiplatforms, "qmid=1", "qmid=2", false, true, false},
+		{mq.ZOS, "a", "b", true, false, false},
+	} {
+		d := For(mq.Target{Platform: test.platform})
+		want := fmt.Sprint(test.same, test.known)
+		if fmt.Sprint(d.SameLog(test.a, test.b, "S0000001.LOG")) != want || fmt.Sprint(SameLog(test.platform, test.a, test.b, "S0000001.LOG")) != want {
+			t.Errorf("%+v: SameLog differs", test)
+		}
+		if d.ContinuesLog(test.a, test.b) != test.continues || d.SameStart(test.a, test.b) {
+			t.Errorf("%+v: ContinuesLog differs, or an unknown start counts as the same", test)
+		}
+		if same, known := d.SameManager(test.a, test.b); (same && known) != (test.a == test.b) {
+			t.Errorf("%+v: SameManager returned %t, %t", test, same, known)
+		}
 	}
 }

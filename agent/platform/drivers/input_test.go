@@ -52,6 +52,7 @@ func TestParseRange(t *testing.T) {
 	}{
 		{mq.Multiplatforms, "s0000105", "S0000105.LOG"},
 		{mq.Multiplatforms, "S0000105..S0000107.LOG", "S0000105.LOG..S0000107.LOG"},
+		{mq.Multiplatforms, "S0000105@ab12", "S0000105.LOG@AB12"},
 		{mq.Multiplatforms, "../../S0000105.LOG", ""},
 		{mq.Multiplatforms, "R0000105.LOG", ""},
 		{mq.IBMi, "amqa000001@2026-05-27T13:59:00", "AMQA000001@2026-05-27T13:59:00"},
@@ -81,6 +82,8 @@ func TestResolveNoteValidation(t *testing.T) {
 		{qm1, platform.NoteDataBackup, "S0000123.LOG", "", ""},
 		{qm1, platform.NoteDataBackup, "", "", ""}, // the extent defaults to the queue manager's oldest recovery point
 		{qm1, platform.NoteDataBackup, "", "<0:0:8:65136>", "names no extent"},
+		{qm1, platform.NotePageSetBackup, "S0000123.LOG", "", "only z/OS"},
+		{mq.Target{Platform: mq.ZOS, Group: true}, platform.NoteShipped, "A", "", "--member"},
 		{qm1, "replayed", "", "", "names no extent"},
 		{qm1, "replayed", "", "4711", "names no extent"},
 		{qm1, platform.NoteShipped, "", "", "names no extent"},

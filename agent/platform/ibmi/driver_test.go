@@ -1,13 +1,20 @@
 package ibmi
 
 import (
-	"errors"
+	"context"
+	"fmt"
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe/ibmi"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -57,35 +64,55 @@ func TestCommands(t *testing.T) {
 	}
 }
 
-// RestoreCommands creates a save file, restores the receiver from it and deletes it. It
-// fails for a store that has no valid library or is external.
-func TestRestoreCommands(t *testing.T) {
-	id := recovery.SegmentID{QueueManager: "ORDERS", Library: "QMORDERS", Name: "AMQA000004"}
-	commands, err := (Driver{}).RestoreCommands(id, connect.Store{Kind: "directory", Library: "MQVAULT"})
-	if err != nil {
-		t.Fatal(err)
+func TestBackupStart(t *testing.T) {
+	var inventory recovery.Inventory
+	for n := range 3 {
+		inventory.Segments = append(inventory.Segments, recovery.Segment{ID: receiverID("ORDERS", n+1), From: recovery.Position(n + 1)})
 	}
-	want := []string{"CRTSAVF FILE(MQVAULT/MQHKNK6WOS) TEXT('mqhk: QMORDERS/AMQA000004 of ORDERS')",
-		"RSTOBJ OBJ(AMQA000004) SAVLIB(QMORDERS) DEV(*SAVF) OBJTYPE(*JRNRCV) SAVF(MQVAULT/MQHKNK6WOS)", "DLTF FILE(MQVAULT/MQHKNK6WOS)"}
-	if len(commands) != len(want) {
-		t.Fatalf("got %d commands, want %d", len(commands), len(want))
-	}
-	for i, c := range commands {
-		if c.Text != want[i] || c.Language != mq.CL || c.QueueManager != "ORDERS" {
-			t.Errorf("got  %+v\nwant %s", c, want[i])
+	for oldest := range 3 {
+		inventory.Required = []recovery.RequiredRange{{Kind: recovery.Restart, From: 3}, {Kind: recovery.Media, From: 3}, {Kind: recovery.Published, From: 3}}
+		inventory.Required[oldest].From = 2
+		if got, _, err := (Driver{}).backupStart(inventory); got != "QMORDERS/AMQA000002" {
+			t.Errorf("%v: got %q, %v", inventory.Required, got, err)
 		}
 	}
-	for _, test := range []struct {
-		id    recovery.SegmentID
-		store connect.Store
-		want  error // nil accepts any error
-	}{
-		{id, connect.Store{Kind: "directory"}, connect.ErrNoLibrary},
-		{id, connect.Store{Kind: "external", Library: "MQVAULT"}, connect.ErrExternalStore},
-		{id, connect.Store{Kind: "directory", Library: "MQ VAULT"}, nil},
-	} {
-		if commands, err := (Driver{}).RestoreCommands(test.id, test.store); err == nil || len(commands) > 0 || test.want != nil && !errors.Is(err, test.want) {
-			t.Errorf("store %+v: got commands %v, error %v; want no commands and an error", test.store, commands, err)
+	for _, unusable := range []recovery.RequiredRange{{Kind: recovery.Restart, From: 2}, {Kind: recovery.Media, From: 2}, {Kind: recovery.Published, From: 0}} {
+		inventory.Required = []recovery.RequiredRange{unusable}
+		if got, _, err := (Driver{}).backupStart(inventory); err == nil {
+			t.Errorf("only %v: got %q", unusable, got)
 		}
 	}
+}
+
+// laterHistory remembers a restart point that the journal has not reached.
+type laterHistory struct{ mq.Querier }
+
+func (h laterHistory) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+	if q.Language == mq.History {
+		return mq.Response{Body: []byte("AT,KIND,LIBRARY,SEGMENT,POSITION\n2026-03-10T06:00:00Z,restart,QMORDERS,AMQA000009,2026-03-11 00.00.00\n")}, nil
+	}
+	return h.Querier.Query(ctx, q)
+}
+
+func TestSnapshotIdentifiesReceivers(t *testing.T) {
+	fx := newFixture(t, "ORDERS")
+	fx.withEstate(func(e *sim.Estate) {
+		fx.runCL(e, "ORDERS", "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS) DSPJRNDTA(*YES)")
+		snapshot, err := Driver{}.Observe(t.Context(), e, fx.target("ORDERS"), platform.Retention{})
+		fx.must(err)
+		state, err := ibmi.ReadJournal(t.Context(), e, fx.target("ORDERS"))
+		fx.must(err)
+		r := state.Receivers[1]
+		want := store.Metadata{Opened: r.Attach.String(), Closed: r.Detach.String(), First: fmt.Sprint(r.First), Last: fmt.Sprint(r.Last), Incarnation: state.Inventory.Incarnation}
+		info := snapshot.Info(r.ID)
+		if diff := cmp.Diff(want, info.Metadata); diff != "" || snapshot.MinReserve != 2 || snapshot.MaxReserve != 10 {
+			t.Errorf("reserve %d to %d, metadata %s", snapshot.MinReserve, snapshot.MaxReserve, diff)
+		}
+		if after, err := (Driver{}).Observe(t.Context(), laterHistory{e}, fx.target("ORDERS"), platform.Retention{}); snapshot.Reverted || !after.Reverted {
+			t.Errorf("reverted %t, then %t, %v", snapshot.Reverted, after.Reverted, err)
+		}
+		if info.CopiedBy(recovery.Copy{Segment: r.ID, Opened: "2020-01-01 00:00:00", Closed: want.Closed}) {
+			t.Error("an older receiver of the same name counts as a copy")
+		}
+	})
 }

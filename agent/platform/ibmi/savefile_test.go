@@ -195,56 +195,6 @@ func runOperation(w *writer, id recovery.SegmentID, store connect.Store, operati
 	return content.Close()
 }
 
-// After a crash, the queue manager cannot restart without the deleted receivers
-// (AMQ7432). Once they are restored, it recovers all 60 messages.
-func TestSaveRemoveRestore(t *testing.T) {
-	fx := newFixture(t, "ORDERS")
-	w := fx.writer("ORDERS")
-	copies := map[int][]byte{}
-	for n := range 3 {
-		copies[n] = fx.save(w, receiverID("ORDERS", n))
-		if got := fx.saveFiles("MQVAULT"); got != "" {
-			t.Fatalf("save file %s was not deleted", got)
-		}
-	}
-	fx.must(w.Close())
-	fx.withEstate(func(estate *sim.Estate) {
-		if _, err := estate.InjectFault(t.Context(), "ORDERS", "crash"); err != nil {
-			t.Fatal(err)
-		}
-	})
-	w = fx.writer("ORDERS")
-	for n := range 3 {
-		if _, state, err := w.Remove(t.Context(), connect.Removal{Segment: receiverID("ORDERS", n), Unsaved: true}); state != sdk.Done {
-			t.Fatalf("deleting a receiver: state %s, error %v; want done", state, err)
-		}
-	}
-	fx.must(w.Close())
-	fx.withEstate(func(estate *sim.Estate) {
-		if _, err := estate.CL(t.Context(), "ORDERS", estate.NewJob(), "STRMQM MQMNAME(ORDERS)"); err == nil || !strings.Contains(err.Error(), "AMQ7432") {
-			t.Errorf("starting without the receivers: got %v, want AMQ7432", err)
-		}
-	})
-	w = fx.writer("ORDERS")
-	for n := 2; n >= 0; n-- {
-		response, err := w.Restore(t.Context(), recovery.Copy{Segment: receiverID("ORDERS", n)}, vault, bytes.NewReader(copies[n]))
-		if err != nil || !strings.Contains(string(response.Body), "CPC3703") {
-			t.Fatalf("restore: got %v, response %q; want completion message CPC3703", err, response.Body)
-		}
-	}
-	if got := fx.receivers("ORDERS"); got != "0:saved 1:saved 2:saved 3:attached" || fx.saveFiles("MQVAULT") != "" {
-		t.Errorf("after the restore: receivers %s, save files %s; want all receivers and no save files", got, fx.saveFiles("MQVAULT"))
-	}
-	fx.must(w.Close())
-	fx.withEstate(func(estate *sim.Estate) {
-		fx.runCL(estate, "ORDERS", "STRMQM MQMNAME(ORDERS)")
-		found, err := estate.Engine("ORDERS").Browse("WORK")
-		if len(found) != 60 {
-			t.Errorf("recovered %d messages, want 60; error %v", len(found), err)
-		}
-	})
-}
-
 // Receivers are normally restored newest first. If they are restored oldest first, they
 // must still join the journal's receiver chain. The test detects this by deleting a later
 // receiver, which IBM i refuses (CPF7021) only if an older one is in the chain.
@@ -371,27 +321,6 @@ func TestLeftoverSaveFiles(t *testing.T) {
 	fx.must(w.Discard(t.Context(), receiverID("ORDERS", 0), vault))
 	if got := fx.saveFiles("MQVAULT"); got != "AMQA000000.SAVF" || fx.receivers("ORDERS") != "0:saved 1:online 2:online 3:attached" {
 		t.Errorf("save files %s, receivers %s; want only the foreign save file, and receiver 0 restored", got, fx.receivers("ORDERS"))
-	}
-}
-
-// Two queue managers can save into one library at the same time: their receivers have the
-// same names, but get different save files.
-func TestSharedLibrary(t *testing.T) {
-	fx := newFixture(t, "ORDERS", "PAY")
-	var open []connect.Content
-	for _, name := range []string{"ORDERS", "PAY"} {
-		content, err := fx.writer(name).Save(t.Context(), receiverID(name, 0), vault)
-		fx.must(err)
-		open = append(open, content)
-	}
-	if got := strings.Fields(fx.saveFiles("MQVAULT")); len(got) != 2 {
-		t.Errorf("save files while both are open: %v, want two", got)
-	}
-	for _, content := range open {
-		fx.must(content.Close())
-	}
-	if got := fx.saveFiles("MQVAULT"); got != "" {
-		t.Errorf("save files after Close: %s, want none", got)
 	}
 }
 

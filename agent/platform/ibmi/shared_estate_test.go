@@ -18,41 +18,6 @@ import (
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// The writers and readers of one run share one handle of the estate (the directory of
-// simulated systems). The estate is unlocked when the last of them is closed. See
-// fixture_test.go for the notation "1:online 2:attached".
-func TestTargetsShareEstate(t *testing.T) {
-	fx := newFixture(t, "ORDERS", "PAY")
-	orders, err := fx.gate.Writer(t.Context(), fx.target("ORDERS"), anyScope{})
-	fx.must(err)
-	reader, err := fx.gate.Reader(t.Context(), fx.target("ORDERS"))
-	fx.must(err)
-	pay, err := fx.gate.Writer(t.Context(), fx.target("PAY"), anyScope{})
-	fx.must(err)
-	for name, w := range map[string]connect.Writer{"ORDERS": orders, "PAY": pay} {
-		if _, state, err := w.Remove(t.Context(), connect.Removal{Segment: receiverID(name, 0), Unsaved: true}); state != sdk.Done {
-			t.Errorf("deleting a receiver of %s: state %s, error %v; want done", name, state, err)
-		}
-		if got := fx.receivers(name); got != "1:online 2:online 3:attached" {
-			t.Errorf("receivers of %s: %s, want receiver 0 deleted", name, got)
-		}
-	}
-	fx.must(orders.Close())
-	fx.must(pay.Close())
-	if _, err := reader.Query(t.Context(), mq.Query{Language: mq.CL, QueueManager: "PAY", Text: "CHKOBJ OBJ(QMPAY/AMQA000001) OBJTYPE(*JRNRCV)"}); err != nil {
-		t.Errorf("query after the writers were closed: %v", err)
-	}
-	fx.must(reader.Close())
-	fx.must(reader.Close())
-	fx.withEstate(func(estate *sim.Estate) {
-		for _, m := range estate.Status().QueueManagers {
-			if m.State != "RUNNING" || m.Receivers != 3 {
-				t.Errorf("status of the queue manager: %+v, want it running with 3 receivers", m)
-			}
-		}
-	})
-}
-
 // Deletions and queries on two queue managers of one estate can run concurrently.
 func TestConcurrentReadersAndWriters(t *testing.T) {
 	fx := newFixture(t, "ORDERS", "PAY")

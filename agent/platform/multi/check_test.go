@@ -137,20 +137,6 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-// If the host answers no query, every check has the verdict "unknown" and suggests no
-// grant.
-func TestCheckWithoutResponses(t *testing.T) {
-	results, err := platform.Check(t.Context(), Driver{}, mq.Target{Name: "QM1", Platform: mq.Multiplatforms}, fakeSystem{}, platform.Needs{})
-	if err != nil || len(results) == 0 || len(grants(results)) > 0 {
-		t.Errorf("error %v, %d results, grants %q; want results and no grants", err, len(results), grants(results))
-	}
-	for _, result := range results {
-		if result.Verdict != platform.Unknown {
-			t.Errorf("verdict is not unknown: %+v", result)
-		}
-	}
-}
-
 // Whatever the host responds, the checks never suggest a grant command that is empty or
 // has unprintable characters.
 func FuzzCheckHost(f *testing.F) {

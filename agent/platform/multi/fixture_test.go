@@ -16,7 +16,7 @@ import (
 	"github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
-	"github.com/mqhk/mqhk/internal/testutil/testrun" // fixes the random seed of property tests
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // TestMain lets the test binary act as the fake MQ commands; see package fakemq.
@@ -176,24 +176,6 @@ func forEachFS(t *testing.T, m fakemq.Manager, test func(*testing.T, *fixture)) 
 			test(t, newFixture(t, m, func(s *local.Settings) { s.Prefix = prefix }))
 		})
 	}
-}
-
-// forEachFSUnlessShort is forEachFS for tests that hardly depend on file access. With
-// -short it uses direct access only, because starting the fake commands is slow under the
-// race detector.
-func forEachFSUnlessShort(t *testing.T, m fakemq.Manager, test func(*testing.T, *fixture)) {
-	t.Helper()
-	if testing.Short() {
-		withDirectFS(t, m, test)
-		return
-	}
-	forEachFS(t, m, test)
-}
-
-// withDirectFS runs test with direct file access only.
-func withDirectFS(t *testing.T, m fakemq.Manager, test func(*testing.T, *fixture)) {
-	t.Helper()
-	test(t, newFixture(t, m))
 }
 
 func must(t *testing.T, err error) {

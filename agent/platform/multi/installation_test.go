@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // memoryHost has several installations and the queue manager QM1.
@@ -94,7 +95,7 @@ func TestRelocatedMQSIni(t *testing.T) {
 		h.files = map[string]string{"/data/mqs.ini": "data", "/ha/mqs.ini": "ha"}
 		s.host.DataRoot = "/data"
 		s.host.MQSIni = location
-		if got, err := s.readMQSIni(t.Context()); string(got) != want {
+		if got, err := s.dispatch(t.Context(), mq.Query{Language: mq.File, Text: "/var/mqm/mqs.ini"}); string(got) != want {
 			t.Errorf("location %q: got %q, %v; want %q", location, got, err, want)
 		}
 	}

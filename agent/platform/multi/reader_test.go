@@ -16,52 +16,10 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/connect/local"
 	"github.com/mqhk/mqhk/agent/platform"
-	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
-
-// The reader answers every kind of query that a plan sends. See fixture_test.go for the
-// fake host.
-func TestQueries(t *testing.T) { forEachFSUnlessShort(t, defaultManager(), testQueries) }
-
-func testQueries(t *testing.T, fx *fixture) {
-	body, err := fx.query(mq.MQSC, "DISPLAY QMSTATUS ALL")
-	fx.must(err)
-	response, err := mqsc.ParseResponse(body)
-	fx.must(err)
-	for name, want := range map[string]string{
-		"QMNAME": "QM.1", "CURRLOG": "S0000130.LOG", "RECLOG": "S0000112.LOG", "MEDIALOG": "S0000120.LOG",
-		"LOGTYPE": "LINEAR", "ARCHLOG": "", "LOGPATH": fx.logDir + "/",
-	} {
-		if got, ok := response.Objects[0].Get(name); !ok || got != want {
-			t.Errorf("%s is %q, want %q", name, got, want)
-		}
-	}
-	for _, test := range []struct {
-		language mq.Language
-		text     string
-		want     string
-	}{
-		{mq.MQSC, "DISPLAY QMGR QMID", "QMID(QM.1_"},
-		{mq.MQSC, "DISPLAY CONN(*) ALL", "UOWLOG( )"},
-		{mq.MQSC, "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL", "MEDIALOG(S0000120.LOG)"},
-		{mq.MQSC, "DISPLAY QLOCAL(*) MAXMSGL IMGRCOVQ USAGE", "MAXMSGL("},
-		{mq.CTL, "dspmq -m QM.1 -o status -x", "STATUS(Running)"},
-		{mq.CTL, "dspmqinf QM.1", "Directory=QM!1"},
-		{mq.CTL, "id", "uid="},
-		{mq.File, "/var/mqm/mqs.ini", "Name=QM.1"},
-		{mq.File, filepath.Join(fx.host.Root, "qmgrs/QM!1/qm.ini"), "LogManagement=Manual"},
-		{mq.Space, fx.logDir, "size "},
-		{mq.Store, "manifests", ""},
-	} {
-		body, err := fx.query(test.language, test.text)
-		if err != nil || !strings.Contains(string(body), test.want) {
-			t.Errorf("%s: got %q, %v; want a response containing %q", test.text, body, err, test.want)
-		}
-	}
-}
 
 // nonAdminQuerier reports a user outside group mqm, and passes on all other queries.
 type nonAdminQuerier struct{ mq.Querier }

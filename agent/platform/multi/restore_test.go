@@ -116,7 +116,7 @@ func TestSaveRefusesCurrentExtent(t *testing.T) {
 // Restore refuses unless the queue manager is running or stopped on this host. The writer
 // checks this itself, because another host may have taken over since the plan was made.
 func TestRestoreRefusesRemoteLog(t *testing.T) {
-	forEachFSUnlessShort(t, defaultManager(), func(t *testing.T, fx *fixture) {
+	forEachFS(t, defaultManager(), func(t *testing.T, fx *fixture) {
 		fx.must(os.Remove(fx.path(105)))
 		before := fx.listLogDir()
 		w := fx.writer()

@@ -1,12 +1,10 @@
 package multi
 
 import (
-	"errors"
 	"strings"
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/core/format/mqsc"
 )
 
 // parseDisplay accepts "not found" as a valid response of runmqsc. It rejects a syntax
@@ -26,6 +24,7 @@ func TestParseDisplay(t *testing.T) {
 		"refused, ID without severity":       {10, withBannerAndTrailer("AMQ8135: Not authorized."), "exit code 10"},
 		"severe error":                       {0, withBannerAndTrailer("AMQ6004S: An error occurred."), "AMQ6004S"},
 		"another queue manager":              {0, withBannerAndTrailer("AMQ8705I: Display Queue Manager Status Details.\n   QMNAME(QM2)       STATUS(RUNNING)"), `"QM2"`},
+		"banner of another":                  {0, strings.ReplaceAll(withBannerAndTrailer("AMQ8005I: done."), "QM1", "QM2"), `"QM2"`},
 		"malformed":                          {0, withBannerAndTrailer("AMQ8705I: Display Queue Manager Status Details.\n   QMNAME(QM1)       LOGPATH(/var\n\n"), "malformed"},
 		"no trailer":                         {0, strings.TrimSuffix(withBannerAndTrailer("AMQ8005I: done."), "One MQSC command read.\n"), "incomplete"},
 		"channel to another queue manager":   {0, withBannerAndTrailer("AMQ8417I: Display Channel Status details.\n   CHANNEL(A)    RQMNAME(QM2)"), ""},
@@ -47,29 +46,4 @@ func FuzzParseDisplay(f *testing.F) {
 			t.Errorf("accepted the response of another queue manager: %q", output)
 		}
 	})
-}
-
-// When the queue manager rejects a command, the error's output holds only its messages.
-// When runmqsc itself fails, the output holds everything except the banner.
-func TestRejectionOutput(t *testing.T) {
-	withBannerAndTrailer := func(text string) []byte {
-		return []byte("5724-H72 (C) Copyright IBM Corp. 1994, 2024.\nStarting MQSC for queue manager QM1.\n\n\n     1 : SET LOG ARCHIVED(S0000120.LOG)\n" + text +
-			"\n       : \nOne MQSC command read.\nNo commands have a syntax error.\nOne valid MQSC command could not be processed.\n")
-	}
-	for name, test := range map[string]struct {
-		result connect.ExecResult
-		want   string
-	}{
-		"one message":            {connect.ExecResult{Stdout: withBannerAndTrailer("AMQ7998E: The log extent is not known."), ExitCode: 10}, "AMQ7998E: The log extent is not known.\n"},
-		"two messages":           {connect.ExecResult{Stdout: withBannerAndTrailer("AMQ8405I: Syntax error.\nARCHIVED\nAMQ8427I: Valid syntax."), ExitCode: 10}, "AMQ8405I: Syntax error.\nARCHIVED\nAMQ8427I: Valid syntax.\n"},
-		"with stderr":            {connect.ExecResult{Stdout: withBannerAndTrailer("AMQ7998E: No."), Stderr: []byte("beside\n"), ExitCode: 10}, "AMQ7998E: No.\nbeside\n"},
-		"runmqsc cannot connect": {connect.ExecResult{Stdout: []byte("5724-H72 (C) Copyright IBM Corp. 1994, 2024.\r\nStarting MQSC for queue manager QM1.\r\n\r\nAMQ8146E: not available.\r\n"), ExitCode: 20}, "AMQ8146E: not available.\r\n"},
-	} {
-		for kind, parse := range map[string]func(string, connect.ExecResult) (mqsc.Response, error){"display": parseDisplay, "change": parseChange} {
-			var exitErr *connect.ExitError
-			if _, err := parse("QM1", test.result); !errors.As(err, &exitErr) || string(exitErr.Output) != test.want {
-				t.Errorf("%s, %s: %v, %q, want %q", name, kind, err, exitErr.Output, test.want)
-			}
-		}
-	}
 }

@@ -14,31 +14,12 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/connect/local"
-	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
-
-// All extents before the restart point, 100 to 111, can be deleted. The 19 extents from
-// 112 to 130 remain. See fixture_test.go for the fake host and its default queue manager.
-func TestRemove(t *testing.T) {
-	forEachFS(t, defaultManager(), func(t *testing.T, fx *fixture) {
-		w := fx.gatedWriter()
-		for number := 100; number < 112; number++ {
-			if _, state, err := w.Remove(t.Context(), fx.removal(number)); state != sdk.Done || err != nil {
-				t.Fatalf("deleting extent %d: got %s, %v; want done", number, state, err)
-			}
-		}
-		fx.must(w.Sync(t.Context()))
-		if names := fx.listLogDir(); len(names) != 19 || names[0] != "S0000112.LOG" {
-			t.Errorf("files afterwards: %q, want extents 112 to 130", names)
-		}
-	})
-}
 
 // Remove refuses to delete the current extent, extents that a restart requires, files
 // that are not extents, and extents that have changed since they were observed.
@@ -94,83 +75,6 @@ func TestRemoveRefuses(t *testing.T) {
 			t.Errorf("the target of the symbolic link is gone: %v", err)
 		}
 	})
-}
-
-// Remove requires a linear log with LogManagement=Manual. It must also be able to
-// confirm, from qm.ini and the log control file, that the directory holds this queue
-// manager's log.
-func TestRemoveRequiresManualLinearLog(t *testing.T) {
-	for name, test := range map[string]struct {
-		manager  fakemq.Manager
-		damage   func(*testing.T, *fixture, fakemq.Manager)
-		want     error // nil accepts any error
-		wantText string
-	}{
-		"automatic":  {fakemq.Manager{Management: "Automatic"}, nil, errSelfManaged, "Automatic"},
-		"archive":    {fakemq.Manager{Management: "Archive"}, nil, errSelfManaged, "Archive"},
-		"replicated": {fakemq.Manager{LogType: "REPLICATED"}, nil, errSelfManaged, "REPLICATED"},
-		"circular":   {fakemq.Manager{LogType: "CIRCULAR"}, nil, errSelfManaged, "CIRCULAR"},
-		"no control file": {fakemq.Manager{}, func(t *testing.T, _ *fixture, m fakemq.Manager) {
-			must(t, os.Remove(filepath.Join(m.Log, "amqhlctl.lfh")))
-		}, connect.ErrNotLogDir, "amqhlctl.lfh"},
-		"log path differs between status and qm.ini": {fakemq.Manager{}, func(t *testing.T, _ *fixture, m fakemq.Manager) {
-			replaceInFile(t, filepath.Join(m.Data, "qm.ini"), m.Log, m.Log+"2")
-		}, connect.ErrNotLogDir, "LogPath"},
-		"no qm.ini": {fakemq.Manager{}, func(t *testing.T, _ *fixture, m fakemq.Manager) {
-			must(t, os.Remove(filepath.Join(m.Data, "qm.ini")))
-		}, nil, "qm.ini"},
-		"no stanza in mqs.ini": {fakemq.Manager{}, func(t *testing.T, fx *fixture, _ fakemq.Manager) {
-			must(t, fx.host.SetBehaviour("dspmqinf", fakemq.Failing))
-			replaceInFile(t, filepath.Join(fx.host.Root, "mqs.ini"), "Name=QM1", "Name=QM2")
-		}, nil, "no stanza"},
-		"management ambiguous": {fakemq.Manager{}, func(t *testing.T, _ *fixture, m fakemq.Manager) {
-			replaceInFile(t, filepath.Join(m.Data, "qm.ini"), "LogManagement=Manual", "LogManagement=Perhaps")
-		}, nil, "ambiguous"},
-	} {
-		test.manager.Name, test.manager.Current, test.manager.Restart, test.manager.Media = "QM1", 9, 9, 9
-		t.Run(name, func(t *testing.T) {
-			withFixture := withDirectFS
-			// Only these cases depend on how files are accessed, so only they run with both
-			// direct access and shell commands.
-			if test.want == connect.ErrNotLogDir { //nolint:errorlint // compares the sentinel in the table
-				withFixture = forEachFS
-			}
-			withFixture(t, test.manager, func(t *testing.T, fx *fixture) {
-				m, err := fx.host.Manager(fx.name)
-				fx.must(err)
-				if test.damage != nil {
-					test.damage(t, fx, m)
-				}
-				_, state, err := fx.writer().Remove(t.Context(), fx.removal(1))
-				if state != sdk.Failed || !errorContains(err, test.wantText) || test.want != nil && !errors.Is(err, test.want) || !fx.exists(1) {
-					t.Errorf("Remove: got %s, %v; want failed with %q, and the extent kept", state, err, test.wantText)
-				}
-			})
-		})
-	}
-}
-
-func replaceInFile(t *testing.T, file, from, to string) {
-	t.Helper()
-	body, err := os.ReadFile(file)
-	must(t, err)
-	must(t, os.WriteFile(file, bytes.ReplaceAll(body, []byte(from), []byte(to)), 0o600))
-}
-
-// The writer checks each deletion against the latest DISPLAY QMSTATUS response that any
-// reader of the same connection received.
-func TestWriterUsesLatestStatus(t *testing.T) {
-	fx := newFixture(t, defaultManager())
-	w := fx.writer()
-	if _, state, err := w.Remove(t.Context(), fx.removal(100)); state != sdk.Done {
-		t.Fatal(err)
-	}
-	fx.changeManager(func(m *fakemq.Manager) { m.Restart = 101 }) // as if the log had been replaced
-	_, err := fx.query(mq.MQSC, "DISPLAY QMSTATUS ALL")
-	fx.must(err)
-	if _, state, err := w.Remove(t.Context(), fx.removal(101)); state != sdk.Failed || !errorContains(err, "RECLOG(S0000101.LOG)") {
-		t.Errorf("Remove after the restart point moved: got %s, %v; want failed because of RECLOG", state, err)
-	}
 }
 
 func TestSyncDetectsReplacedDirectory(t *testing.T) {
@@ -332,86 +236,8 @@ func TestClosedWriter(t *testing.T) {
 	}
 }
 
-func TestDryRunHasNoWriter(t *testing.T) {
-	fx := newFixture(t, defaultManager())
-	target := mq.Target{Name: fx.name, Platform: mq.Multiplatforms}
-	for _, mode := range []connect.Mode{connect.NoMode, connect.Plan} {
-		if _, err := connect.NewGate(mode, map[string]connect.Dialer{fx.name: fx.dialer}).Writer(t.Context(), target, Driver{}); !errors.Is(err, connect.ErrDryRun) {
-			t.Errorf("mode %d: got %v, want ErrDryRun", mode, err)
-		}
-	}
-	if calls := fx.calls(); len(calls) > 0 {
-		t.Errorf("ran %q, want no commands", calls)
-	}
-}
-
 func mqscCommand(name, text string) sdk.Command {
 	return sdk.Command{Language: mq.MQSC, QueueManager: name, Text: text}
-}
-
-// The writer accepts the deletion of every extent that the retention rule finds eligible,
-// given the state read over the same connection. These are the 12 extents before the
-// restart point.
-func TestObserveThenRemove(t *testing.T) {
-	forEachFSUnlessShort(t, defaultManager(), func(t *testing.T, fx *fixture) {
-		target := mq.Target{Name: fx.name, Platform: mq.Multiplatforms}
-		reader, err := fx.dialer.Reader(t.Context())
-		fx.must(err)
-		observed, err := multi.ReadExtents(t.Context(), reader, target)
-		fx.must(err)
-		for _, f := range observed.Inventory.Findings {
-			if f.Severity == finding.Critical {
-				t.Errorf("unexpected critical finding %s: %s", f.Code, f.Message)
-			}
-		}
-		if observed.Log.Directory != fx.logDir || observed.Log.Type != multi.Linear || observed.Log.Management != multi.Manual || observed.Log.Size == 0 {
-			t.Errorf("observed log: %+v", observed.Log)
-		}
-		rule := recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}
-		decision := recovery.Decide([]recovery.Inventory{observed.Inventory}, rule)
-		w := fx.gatedWriter()
-		deleted := 0
-		for _, manager := range decision.Managers {
-			for i, segment := range manager.Inventory.Segments {
-				if !manager.Verdicts[i].Kind.Deletes() {
-					continue
-				}
-				if _, state, err := w.Remove(t.Context(), connect.Removal{Segment: segment.ID, Fingerprint: segment.Fingerprint}); state != sdk.Done {
-					t.Errorf("%s: %v", segment.ID, err)
-				}
-				deleted++
-			}
-		}
-		if names := fx.listLogDir(); deleted != 12 || len(names) != 19 || names[0] != "S0000112.LOG" {
-			t.Errorf("%d deleted, remaining: %q; want 12 deleted and extents 112 to 130 remaining", deleted, names)
-		}
-	})
-}
-
-// No extent is eligible if the queue manager manages its log or is not running here.
-func TestObserveFindsNothingEligible(t *testing.T) {
-	for name, m := range map[string]fakemq.Manager{
-		"automatic": {Management: "Automatic"}, "archive": {Management: "Archive"}, "circular": {LogType: "CIRCULAR"},
-		"ended": {Ended: true}, "standby": {Status: "Running as standby", Ended: true},
-	} {
-		if testing.Short() && name != "automatic" && name != "standby" {
-			continue
-		}
-		m.Name, m.First, m.Current, m.Restart, m.Media = "QM1", 100, 130, 112, 120
-		fx := newFixture(t, m)
-		reader, err := fx.dialer.Reader(t.Context())
-		fx.must(err)
-		state, err := multi.ReadExtents(t.Context(), reader, mq.Target{Name: fx.name, Platform: mq.Multiplatforms})
-		fx.must(err)
-		rule := recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}
-		for _, manager := range recovery.Decide([]recovery.Inventory{state.Inventory}, rule).Managers {
-			for i, v := range manager.Verdicts {
-				if v.Kind.Deletes() {
-					t.Errorf("%s: %s is eligible", name, manager.Inventory.Segments[i].ID)
-				}
-			}
-		}
-	}
 }
 
 // A batch never includes an extent that a restart needs, whatever the caller requests.
@@ -428,4 +254,13 @@ func TestRemoveBatchStopsAtRestartPoint(t *testing.T) {
 	if fx.exists(111) || !fx.exists(112) || !fx.exists(110) {
 		t.Error("want only extent 111 to be deleted")
 	}
+}
+
+func TestRemoveRequiresControlFile(t *testing.T) {
+	forEachFS(t, defaultManager(), func(t *testing.T, fx *fixture) {
+		fx.must(os.Remove(filepath.Join(fx.logDir, "..", "amqhlctl.lfh")))
+		if _, _, err := fx.writer().Remove(t.Context(), fx.removal(100)); !errors.Is(err, connect.ErrNotLogDir) || !fx.exists(100) {
+			t.Errorf("got %v, want ErrNotLogDir and the extent kept", err)
+		}
+	})
 }

@@ -1,12 +1,17 @@
 package zos
 
 import (
+	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/core/observe/zos/archives"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
@@ -93,5 +98,76 @@ func TestCheckScope(t *testing.T) {
 				t.Errorf("got %v, want %q", err, test.wantErr)
 			}
 		})
+	}
+}
+
+func TestBackupInProgress(t *testing.T) {
+	const summary, backup = "CFTYPE(APPL)\nSTATUS(", "TYPE(BACKUP)\nSTATUS("
+	for _, test := range []struct {
+		from, to       string
+		running, known bool
+	}{
+		{"", "", false, true},
+		{summary + "ACTIVE", summary + "INBACKUP", true, true},
+		{backup + "ACTIVE", backup + "INBACKUP", true, true},
+		{"CFSTATUS(*) TYPE(SUMMARY)", "QMGR", false, false},
+		{"CFSTATUS(*) TYPE(BACKUP)", "QMGR", false, false},
+	} {
+		querier, target := exampleGroup(t, test.from, test.to)
+		running, known := Driver{}.InProgress(t.Context(), querier, target, sdk.Command{Text: "BACKUP CFSTRUCT(APPSTR1)"})
+		if running != test.running || known != test.known {
+			t.Errorf("%+v: got %t, %t", test, running, known)
+		}
+	}
+}
+
+// One snapshot serves the rules of several tasks.
+func TestSnapshotDecidesEachRetention(t *testing.T) {
+	const note = "1,2026-05-27T16:45"
+	querier, target := exampleGroup(t, note, "9,2026-05-26T00:00:00Z,pageset-backup,,,0000002F00007000,\n"+note)
+	group, err := zos.Read(t.Context(), querier, target, archives.RequiredData|zos.FailureData)
+	if err != nil {
+		t.Fatal(err)
+	}
+	snapshot, err := Driver{}.Observe(t.Context(), querier, target, platform.Retention{Rule: recovery.RetentionRule{Strategy: recovery.Aggressive}, Generations: 1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, inventory := range snapshot.Inventories {
+		for _, s := range inventory.Segments {
+			if info := snapshot.Info(s.ID); strings.Contains(s.ID.Name, "ARC2") && info.LogCopy != 2 {
+				t.Fatalf("%s is in log copy %d", s.ID, info.LogCopy)
+			}
+		}
+	}
+	for _, strategy := range []recovery.Strategy{recovery.Aggressive, recovery.Conservative, recovery.FastStartup} {
+		rule := recovery.RetentionRule{Strategy: strategy, Unsaved: recovery.DeleteUnsaved}
+		operation := archives.OperationFor(strategy)
+		for generations := range 3 {
+			want := archives.Build(&group, archives.RulesFor(strategy, generations)).Decide(&group, rule, operation, nil)
+			if got := snapshot.Decide(platform.Retention{Rule: rule, Generations: generations, Migrate: operation == archives.Migrate}); !reflect.DeepEqual(got, want) {
+				t.Errorf("%v with %d generations differs from the plugin's decision", strategy, generations)
+			}
+		}
+		// In the example, only the facts of the aggressive strategy leave a log unneeded.
+		logs := groupLogs{&group, map[archives.Rules]archives.Facts{archives.RulesFor(strategy, 1): archives.Build(&group, archives.RulesFor(recovery.Aggressive, 1))}}
+		deletes := false
+		for _, m := range logs.decide(platform.Retention{Rule: rule, Generations: 1}).Managers {
+			deletes = deletes || slices.ContainsFunc(m.Verdicts, func(v recovery.Verdict) bool { return v.Kind.Deletes() })
+		}
+		if deletes != (operation == archives.Delete) {
+			t.Errorf("%v deletes: %t", strategy, deletes)
+		}
+	}
+}
+
+func TestSnapshotShowsMigration(t *testing.T) {
+	for volume, want := range map[string]bool{"MQA000": false, "MIGRAT": true} {
+		querier, target := exampleGroup(t, "VOLSER-", "VOLSER---"+volume+"   OLD-")
+		snapshot, err := Driver{}.Observe(t.Context(), querier, target, platform.Retention{})
+		isMigrated := func(s recovery.Segment) bool { return snapshot.Info(s.ID).Migrated }
+		if err != nil || slices.ContainsFunc(snapshot.Inventories[0].Segments, isMigrated) != want {
+			t.Errorf("%s: want migrated %t, got error %v", volume, want, err)
+		}
 	}
 }

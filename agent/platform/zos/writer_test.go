@@ -48,6 +48,9 @@ func TestOutcomeFromReply(t *testing.T) {
 	}{
 		{"accepted", backup, "CSQN205I COUNT=       2, RETURN=00000000, REASON=00000000\nCSQ9022I +QM01 CSQELRBK ' BACKUP CFSTRUCT' NORMAL COMPLETION\n", nil, sdk.Done, ""},
 		{"rejected", backup, "CSQN205I COUNT=       3, RETURN=00000008, REASON=00000008\nCSQM125I +QM01 CSQELRBK CFSTRUCT(APP1) WAS NOT FOUND\nCSQ9023E +QM01 CSQELRBK ' BACKUP CFSTRUCT' ABNORMAL COMPLETION\n", nil, sdk.Failed, "CSQM125I"},
+		{"only routed", backup, "CSQN205I COUNT= 2, RETURN=00000000, REASON=00000004\nCSQ9022I +QM01 CSQNDISP ' BACKUP CFSTRUCT' NORMAL COMPLETION\n", nil, sdk.Unknown, ""},
+		{"no completion", backup, "CSQE105I +QM01 CSQELRBK BACKUP task initiated\n", nil, sdk.Unknown, ""},
+		{"deletion with a warning", remove, completed + "4\n", nil, sdk.Failed, "IDC0001I"},
 		{"empty MQSC reply", backup, "", nil, sdk.Unknown, ""},
 		{"not sent", backup, "", connect.ErrNotSent, sdk.Failed, ""},
 		{"connection lost", backup, "", io.ErrUnexpectedEOF, sdk.Unknown, ""},
@@ -59,12 +62,17 @@ func TestOutcomeFromReply(t *testing.T) {
 		{"migration failed", migrate, "ARC1001I MQ.QM01.ARC1.A0000001 MIGRATE FAILED, RC=0002, REAS=0000\n", nil, sdk.Failed, "ARC1001I"},
 		{"migrated without a message", migrate, "", nil, sdk.Done, ""},
 		{"still on its volume", migrate, "ARC1000I MQ.QM01.ARC1.A0000001 MIGRATE PROCESSING ENDED\n", nil, sdk.Failed, ""},
+		{"another is listed", migrate, "", nil, sdk.Unknown, ""},
+		{"empty IDCAMS reply", remove, "", nil, sdk.Unknown, ""},
 		{"catalog unreadable", migrate, "ARC1000I MQ.QM01.ARC1.A0000001 MIGRATE PROCESSING ENDED\n", nil, sdk.Unknown, ""},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			system := &fakeSystem{body: test.reply, err: test.err}
 			w := writer{Submitter: system, openReader: func(context.Context) (connect.Reader, error) {
-				return fakeCatalog{volume: volumes[test.name]}, nil
+				if test.name == "another is listed" {
+					return fakeCatalog{"MQ.OTHER", "MIGRAT"}, nil
+				}
+				return fakeCatalog{id.Name, volumes[test.name]}, nil
 			}}
 			var state sdk.State
 			var err error
@@ -86,7 +94,7 @@ func TestOutcomeFromReply(t *testing.T) {
 }
 
 // fakeCatalog lists one archive log on a volume, or fails if there is no volume.
-type fakeCatalog struct{ volume string }
+type fakeCatalog struct{ name, volume string }
 
 func (fakeCatalog) Close() error { return nil }
 
@@ -94,6 +102,6 @@ func (c fakeCatalog) Query(context.Context, mq.Query) (mq.Response, error) {
 	if c.volume == "" {
 		return mq.Response{}, io.ErrUnexpectedEOF
 	}
-	return mq.Response{Body: []byte("NONVSAM ------- MQ.QM01.ARC1.A0000001\n     VOLUMES\n       VOLSER------------" + c.volume +
+	return mq.Response{Body: []byte("NONVSAM ------- " + c.name + "\n     VOLUMES\n       VOLSER------------" + c.volume +
 		"\nIDC0001I FUNCTION COMPLETED, HIGHEST CONDITION CODE WAS 0\n")}, nil
 }
