@@ -1,32 +1,490 @@
-package fleet
+package fleet_test
 
 import (
+	"context"
+	"database/sql"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strconv"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/monitor"
+	"github.com/mqhk/mqhk/agent/monitor/fleet"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/sqlitedriver"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
+	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
 )
 
-func TestDamagedCopyOfLabelledTarget(t *testing.T) {
-	f := New(nil, Config{Targets: []mq.Target{{Name: "east", Manager: "QM1"}}})
-	f.alarms = []ledger.Alarm{{Command: "archive verify", Target: "QM1", Store: "vault"}, {Command: "archive restore", Target: "QM1"}}
-	if got := f.Status(t.Context()).Targets[0]; got.State != monitor.Critical || len(got.Findings) != 1 {
-		t.Errorf("got %+v, want only the failed verification", got)
+func TestOnlyAnApplyEndsFindingsOfApply(t *testing.T) {
+	for _, schedule := range []string{nightly + applies, nightly + applies + changeFreeze} {
+		withSite(t, logs(schedule), func(s *site) {
+			vault := critical(finding.StoreUnusable, "vault")
+			s.apply(record.Target{Findings: []finding.Finding{vault, critical(finding.LogError, "")}, ReadBack: &record.ReadBack{Readiness: readiness("restore-first").Readiness}})
+			s.plan(found(vault))
+			s.expect("STORE-UNUSABLE", "LOG-ERROR")
+			s.plan(found(vault.About("offsite"), vault.WithSeverity(finding.Warning), critical(finding.LogGap, "vault")))
+			s.expect("STORE-UNUSABLE", "LOG-ERROR", "STORE-UNUSABLE", "store-unusable", "LOG-GAP")
+			time.Sleep(8 * day)
+			s.apply(record.Target{Mode: "plan"})
+			s.record(record.Run{Mode: "restore"}, found())
+			s.record(record.Run{Mode: "apply", Outcome: run.Interrupted}, record.Target{Error: "stopped", Failure: run.FailedInterrupted})
+			equal(s, s.expect("STORE-UNUSABLE", "LOG-ERROR").Recoverability, monitor.RecoverableAfterRestore)
+			s.plan(record.Target{Recovery: readiness("impossible")})
+			equal(s, s.expect("STORE-UNUSABLE", "LOG-ERROR").Recoverability, monitor.NotRecoverable)
+			s.apply(found())
+			s.expect()
+			s.record(record.Run{Mode: "prune", Key: "due"}, record.Target{Error: "refused"})
+			s.expect("TASK-FAILED")
+		})
 	}
 }
 
-func TestDryRunKeepsFindingAboutOtherObject(t *testing.T) {
-	about := func(object string) []Finding {
-		return []Finding{{Finding: finding.Finding{Code: finding.StoreUnusable, Severity: finding.Critical, Object: object}}}
+func TestFailedManualApplyCountsForAWeek(t *testing.T) {
+	withSite(t, logs(nightly), func(s *site) {
+		s.plan(record.Target{Task: "another"})
+		s.apply(record.Target{Task: "removed", Actions: []record.Action{{Kind: sdk.KindDelete, Outcome: sdk.Failed}}})
+		s.apply(record.Target{Error: "refused", Findings: []finding.Finding{critical(finding.LogGap, "")}})
+		time.Sleep(7*day - time.Minute)
+		s.plan(found())
+		s.expect("TASK-FAILED", "ACTION-FAILED")
+		time.Sleep(time.Minute)
+		s.expect()
+	})
+}
+
+func TestStructureFailureEndsWithNewerEvidence(t *testing.T) {
+	withSite(t, logs(nightly+applies), func(s *site) {
+		see := func(kind, name, status string, findings ...finding.Finding) {
+			objects := []record.Object{{}, {Kind: kind, Name: name, Attributes: map[string]string{"status": status}}}
+			s.plan(record.Target{Task: kind + name + status, Objects: objects, Findings: findings})
+		}
+		failed := critical(finding.StructureFailed, "APP1")
+		s.apply(found(critical(finding.BackupLate, "APP1")))
+		see("structure", "APP1", "INBACKUP")
+		s.plan(found(failed))
+		see("structure", "APP2", "ACTIVE")
+		see("data-set", "APP1", "ACTIVE")
+		see("structure", "APP1", "ACTIVE", failed)
+		for _, status := range []string{"FAILED", "INRECOVER", "UNKNOWN", ""} {
+			see("structure", "APP1", status)
+		}
+		s.expect("STRUCTURE-FAILED", "BACKUP-LATE")
+		s.apply(found(failed))
+		see("structure", "APP1", "ACTIVE")
+		s.plan(found())
+		s.expect()
+	})
+}
+
+func TestScheduledRunIsOverdue(t *testing.T) {
+	withSite(t, logs(nightly+applies)+task("diagnostics", "files", nightly+applies+changeFreeze), func(s *site) {
+		s.apply(found())
+		time.Sleep(2 * day)
+		s.expect("no-evidence") // no agent has followed the schedule
+		s.scheduled("apply")
+		time.Sleep(day)
+		s.apply(found())
+		time.Sleep(day + policies.DefaultTimeout - time.Minute)
+		s.plan(found())
+		s.expect()
+		time.Sleep(time.Minute)
+		s.expect("RUN-OVERDUE")
+		s.config.MaxAge = 30 * day
+		s.plan(record.Target{Task: "files"})
+		s.expect("RUN-OVERDUE")
+	})
+	withSite(t, logs(nightly), func(s *site) {
+		s.scheduled("plan")
+		time.Sleep(2 * day)
+		s.must(s.claim("decoy", "p/logs", "due").Release(s.Context(), "done"))
+		s.expect("RUN-OVERDUE")
+		s.plan(found())
+		s.expect()
+	})
+}
+
+func TestMaxAgeNeedsSuccess(t *testing.T) {
+	withSite(t, logs(weekly+applies), func(s *site) {
+		s.config.MaxAge = time.Hour
+		s.plan(found())
+		s.expect("RUN-OVERDUE")
+		s.apply(found())
+		s.expect()
+		time.Sleep(time.Hour)
+		s.apply(record.Target{Actions: []record.Action{{Kind: sdk.KindDelete, Outcome: sdk.Skipped}}})
+		s.plan(found())
+		s.expect("RUN-OVERDUE")
+		time.Sleep(2 * time.Hour)
+		equal(s, s.expect("RUN-OVERDUE").Recoverability, monitor.RecoverabilityUnknown)
+	})
+	const byCron = "task \"diagnostics\" \"cron\" {\ntargets = [\"multiplatforms/*\"]\n" + applies + "}\n"
+	withSite(t, logs("")+task("diagnostics", "files", nightly)+byCron, func(s *site) {
+		s.config.MaxAge = time.Hour
+		s.expect("RUN-OVERDUE", "RUN-OVERDUE")
+		s.plan(record.Target{Task: "files"})
+		s.apply(record.Target{Task: "cron"})
+		s.plan(record.Target{Error: "refused"})
+		s.expect("RUN-OVERDUE", "TASK-FAILED")
+	})
+}
+
+func TestEvidenceExpires(t *testing.T) {
+	for schedule, validity := range map[string]time.Duration{
+		"":                       monitor.DefaultMaxAge,
+		"cron = \"0 * * * *\"\n": monitor.DefaultMaxAge,
+		weekly:                   7*day + policies.DefaultTimeout,
+		"cron = \"0 0 1 * *\"\n": 8 * day,
+	} {
+		withSite(t, logs(schedule)+task("diagnostics", "files", weekly), func(s *site) {
+			s.plan(found())
+			time.Sleep(validity - time.Minute)
+			s.plan(record.Target{Task: "files"})
+			s.expect()
+			time.Sleep(time.Minute)
+			s.expect("no-evidence")
+			time.Sleep(validity + time.Minute)
+			s.plan(found())
+			equal(s, s.fleet.Status(s.Context()).Targets[1].Promises[0].State, monitor.Unproved) // the watch
+		})
 	}
-	var h history
-	h.add(&Run{Findings: about("vault")})
-	h.add(&Run{Findings: about("offsite"), dryRun: true})
-	if got := h.findings(policies.Apply, time.Now()); len(got) != 2 {
-		t.Errorf("got %+v, want both findings", got)
+}
+
+func TestEvidenceAgesByClockOfTarget(t *testing.T) {
+	withSite(t, logs(nightly), func(s *site) {
+		old := time.Now().Add(-2 * day)
+		backup := record.Target{Observed: monitor.FormatTime(old), Objects: []record.Object{
+			{Kind: "structure", Name: "APP1", Attributes: map[string]string{"backup_age_seconds": "0"}},
+		}}
+		s.record(record.Run{Mode: "plan", Transcripts: []string{"east"}}, backup)
+		equal(s, s.expect("no-evidence").Tasks[0].Measurements.CFBackups["APP1"].Unix(), old.Unix())
+		s.config.MaxAge = day
+		s.expect("RUN-OVERDUE")
+
+		s.record(record.Run{Mode: "plan", SimulatedTimes: map[string]string{"east": backup.Observed}}, found())
+		s.expect("RUN-OVERDUE")
+		s.config.Clocks = func() map[string]time.Time { return map[string]time.Time{"east": old} }
+		s.expect()
+		time.Sleep(2 * day)
+		s.expect("RUN-OVERDUE")
+	})
+}
+
+func TestRunThatProvesNothing(t *testing.T) {
+	withSite(t, logs(nightly), func(s *site) {
+		s.plan(found(finding.New(finding.Standby, "standby")))
+		s.expect("no-evidence")
+		s.plan(record.Target{Error: "refused", NoLog: true})
+		equal(s, s.expect("TASK-FAILED").Recoverability, monitor.RecoverabilityUnknown)
+
+		vault := monitor.Store{Store: record.Store{Name: "vault", Location: "/vault"}}
+		s.config.Stores = func(context.Context) []monitor.Store { return []monitor.Store{vault} }
+		s.plan(record.Target{Stores: []record.Store{vault.Store}})
+		s.expect()
+		vault.Missing = fs.ErrNotExist
+		s.config.IsLocalElsewhere = map[string]bool{"decoy": true}
+		s.expect("no-evidence")
+		s.config.IsLocalElsewhere["east"] = true
+		s.expect()
+	})
+}
+
+func TestUnsavedConfiguration(t *testing.T) {
+	changed := func(outcome sdk.State) record.Target {
+		return record.Target{Task: "backup", NoLog: true, Actions: []record.Action{{Kind: sdk.KindSaveDocument, Outcome: outcome}}}
 	}
+	for mode, neverSaved := range map[string][]string{applies: {"no-evidence"}, "": nil} {
+		withSite(t, logs(nightly)+task("configbackup", "backup", nightly+mode), func(s *site) {
+			for _, want := range [][]string{neverSaved, {"no-evidence"}} {
+				time.Sleep(2 * day)
+				s.plan(found())
+				s.plan(record.Target{Task: "backup"})
+				s.expect()
+				s.plan(changed(sdk.Planned))
+				s.expect(want...)
+				s.apply(changed(sdk.Skipped))
+				s.expect(append(want, "action-failed")...)
+				s.apply(changed(sdk.Done))
+				s.plan(changed(sdk.Planned))
+				s.expect()
+			}
+		})
+	}
+}
+
+func TestDiskMustLastUntilNextRun(t *testing.T) {
+	filling := []string{"disk-filling"}
+	for tasks, want := range map[string][]string{
+		logs(weekly):           filling,
+		logs(weekly + applies): nil, // its trigger starts it sooner
+		logs(weekly) + task("archive", "b", nightly):                               nil,
+		logs(nightly) + task("archive", "b", weekly):                               nil,
+		logs(weekly) + task("archive", "b", ""):                                    filling,
+		task("diagnostics", "b", nightly+applies) + logs(weekly):                   filling,
+		logs(nightly) + task("archive", "b", nightly+applies+changeFreeze):         filling,
+		logs(nightly+applies) + task("archive", "b", nightly+applies+changeFreeze): filling,
+	} {
+		withSite(t, tasks, func(s *site) {
+			s.watch.Interval = time.Minute
+			s.watch.Space = &record.LogSpace{Bytes: 1000, FreeBytes: 500}
+			s.watch.Growth.BytesPerDay = 100
+			s.plan(found())
+			s.expect(want...)
+		})
+	}
+}
+
+func TestLowestDiskThresholdCounts(t *testing.T) {
+	withSite(t, logs(nightly)+task("archive", "b", ""), func(s *site) {
+		s.plan(found(critical(finding.DiskFilling, "/log"), critical(finding.LogGap, "")))
+		s.watch.Space = &record.LogSpace{Bytes: 100, FreeBytes: 10}
+		east := s.expect("disk-filling", "LOG-GAP")
+		equal(s, east.LogSpace.FreeBytes, 10)
+		equal(s, east.Tasks[0].Measurements.LogSpace.FreeBytes, 10)
+		s.watch.Space.FreeBytes = 30
+		s.expect("LOG-GAP")
+		for _, percent := range []map[string]int{{"logs": 70}, {"logs": 70, "b": 80}, {"logs": 80, "b": 70}} {
+			s.config.DiskWarningPercent = func(task policies.Task) int { return percent[task.Name] }
+			s.expect("disk-filling", "LOG-GAP")
+		}
+	})
+}
+
+func TestKilledRun(t *testing.T) {
+	withSite(t, logs(nightly+applies), func(s *site) {
+		s.claim("west", "p/logs", "")
+		for _, name := range []string{"p/logs", run.TriggeredName("p/logs"), "p/logs"} {
+			s.scheduled("apply")
+			s.claim("east", name, "")
+			s.expect()
+			time.Sleep(time.Minute)
+			s.expect("TASK-FAILED")
+		}
+		time.Sleep(2 * day)
+		s.expect("TASK-FAILED", "RUN-OVERDUE")
+	})
+}
+
+func TestLostPolicy(t *testing.T) {
+	withSite(t, task("diagnostics", "files", ""), func(s *site) {
+		policy := &s.config.Policies[0]
+		policy.Bundled = true
+		s.watch.Standby = true // needs no other evidence
+		s.plan(found())
+		s.expect()
+		s.apply(record.Target{Mode: "apply"})
+		s.expect("run-overdue")
+		s.scheduled("apply")
+		s.plan(found())
+		s.expect("RUN-OVERDUE")
+		policy.Bundled = false
+		s.expect()
+		policy.Extends = "conservative"
+		s.expect("RUN-OVERDUE")
+		policy.Tasks[0].Exclude = []string{"*/decoy"}
+		s.config.Selected = true
+		equal(s, s.expect().State, monitor.OK)
+		s.config.Selected = false
+		policy.Extends = ""
+		policy.Tasks[0].Exclude = []string{"*/east"}
+		s.expect("RUN-OVERDUE")
+	})
+}
+
+func TestLostTarget(t *testing.T) {
+	withSite(t, logs(nightly), func(s *site) {
+		isRetired := func() bool { return s.fleet.Status(s.Context()).IsRetired("east") }
+		equal(s, isRetired(), false)
+		s.config.OtherHostTargets = s.config.Targets[1:]
+		s.config.Targets = s.config.Targets[:1]
+		equal(s, s.expect("no-evidence").OtherHost, true)
+		s.config.OtherHostTargets = nil
+		s.expect()
+		equal(s, isRetired(), false)
+		s.config.IsMissing = func(mq.Target) bool { return true }
+		s.watch.Host = "an earlier container"
+		s.must(s.ledger.RecordWatch(s.Context(), record.Watch{Target: "west", Managed: true}))
+		s.expect("no-evidence")
+		equal(s, len(s.fleet.Status(s.Context()).Targets), 3)
+		s.watch.Retired = &record.Retirement{}
+		s.expect()
+		equal(s, isRetired(), true)
+		s.must(s.ledger.Close())
+		equal(s, isRetired(), false)
+	})
+}
+
+func TestAlarms(t *testing.T) {
+	withSite(t, logs(nightly), func(s *site) {
+		raise := func(alarm ledger.Alarm) { s.must(s.ledger.SetAlarm(s.Context(), alarm, fs.ErrInvalid)) }
+		raise(ledger.Alarm{Command: "archive restore", Target: "decoy"})
+		equal(s, s.fleet.Status(s.Context()).State, monitor.Critical) // before any run or watch
+		s.plan(record.Target{Recovery: readiness("restore-first")})
+		raise(ledger.Alarm{Command: "archive restore", Target: "QM1"})
+		raise(ledger.Alarm{Command: "archive verify", Target: "QM2", Store: "vault"})
+		s.expect()
+		raise(ledger.Alarm{Command: "archive verify", Target: "QM1", Store: "vault"})
+		east := s.expect("TASK-FAILED")
+		equal(s, east.Recoverability, monitor.RecoverabilityUnknown)
+		equal(s, east.Promises[3].State, monitor.Unproved)
+		raise(ledger.Alarm{Command: "archive restore", Target: "east"})
+		raise(ledger.Alarm{Command: "archive prune", Store: "vault"})
+		s.plan(record.Target{Recovery: readiness("impossible")})
+		equal(s, s.expect("TASK-FAILED", "TASK-FAILED", "TASK-FAILED").Recoverability, monitor.NotRecoverable)
+	})
+}
+
+func TestAgents(t *testing.T) {
+	withSite(t, logs(nightly), func(s *site) {
+		beat := func(host, state, configError string) {
+			s.must(s.ledger.Heartbeat(s.Context(), ledger.Agent{ID: host, Host: host, State: state, ConfigError: configError}))
+		}
+		equal(s, s.fleet.Status(s.Context()).State, monitor.Unknown)
+		s.plan(found())
+		beat("a", ledger.AgentStopped, "")
+		beat("b", ledger.AgentRunning, "syntax error")
+		s.expect("CONFIG-INVALID")
+		time.Sleep(time.Hour)
+		s.expect("AGENT-LOST")
+		beat("c", ledger.AgentRunning, "")
+		s.expect()
+	})
+}
+
+func TestIncompleteRunKeepsMeasurements(t *testing.T) {
+	withSite(t, logs(nightly), func(s *site) {
+		measured := found(critical(finding.NoResponse, ""))
+		for _, left := range []string{"9", "7", "8", ""} {
+			measured.Objects = append(measured.Objects, record.Object{Kind: "data-set", Name: "APP1", Attributes: map[string]string{"extents_left": left}})
+		}
+		measured.Objects = append(measured.Objects, record.Object{Kind: "structure", Name: "APP1"})
+		measured.Actions = []record.Action{
+			{Command: "BACKUP CFSTRUCT(APP1)", Object: "APP1", Outcome: sdk.Planned},
+			{Command: "BACKUP CFSTRUCT(APP1)", Object: "APP1", Outcome: sdk.Unknown},
+			{Command: "ALTER CFSTRUCT(APP1)", Object: "APP1", Outcome: sdk.Done},
+			{Command: "BACKUP CFSTRUCT(APP2)", Object: "APP2", Outcome: sdk.Done},
+		}
+		for _, result := range []record.Target{
+			measured,
+			{Error: "refused", Totals: record.Totals{Segments: 1}},
+			found(critical(finding.LogGap, "").Blocking()),
+			found(critical(finding.ResponseInvalid, "").WithSeverity(finding.Warning)),
+			found(critical(finding.NoResponse, "")),
+		} {
+			s.plan(result)
+			got := s.fleet.Status(s.Context()).Targets
+			for _, target := range got {
+				if task := target.Tasks[0]; target.Name == "east" {
+					equal(s, task.LastRun.Complete, false)
+					equal(s, task.Measurements.SMDSExtentsLeft["APP1"], 7)
+					equal(s, len(task.Measurements.CFBackups), 1)
+				}
+			}
+		}
+	})
+}
+
+// A watch adds no row to the audit log.
+func TestNewWatchIsSeenWithoutRun(t *testing.T) {
+	withSite(t, logs(nightly), func(s *site) {
+		s.plan(found())
+		s.expect()
+		s.watch.Findings = []finding.Finding{critical(finding.LogFull, "")}
+		s.must(s.ledger.RecordWatch(s.Context(), s.watch))
+		time.Sleep(30 * time.Second)
+		equal(s, s.fleet.Status(s.Context()).State, monitor.Critical)
+	})
+}
+
+func (s *site) ledgerFile() string { return filepath.Join(s.ledger.Location(), "ledger.db") }
+
+func (s *site) exec(statement string) {
+	s.Helper()
+	db, err := sql.Open(sqlitedriver.Name, s.ledgerFile())
+	s.must(err)
+	defer db.Close()
+	_, err = db.ExecContext(s.Context(), statement)
+	s.must(err)
+}
+
+func TestFailedReadIsReportedAndLosesNothing(t *testing.T) {
+	withSite(t, logs(nightly), func(s *site) {
+		s.plan(found(critical(finding.LogGap, "")))
+		for _, column := range [][2]string{{"agent", "pid"}, {"lease", "holder"}, {"scheduled_run", "state"}, {"latest_run", "finish_seq"}, {"watch", "body"}, {"audit_log", "ref_seq"}} {
+			s.exec("ALTER TABLE " + column[0] + " RENAME " + column[1] + " TO hidden")
+			s.fleet = fleet.New(s.ledger, s.config)
+			if got := s.fleet.Status(s.Context()); got.Err == nil || got.State != monitor.Critical {
+				s.Errorf("without %s: got %+v", column, got)
+			}
+			s.exec("ALTER TABLE " + column[0] + " RENAME hidden TO " + column[1])
+			s.expect("LOG-GAP")
+		}
+	})
+}
+
+// expiringContext reports each use, so that a test can end it at any step.
+type expiringContext struct {
+	context.Context
+	use func()
+}
+
+func (c expiringContext) Done() <-chan struct{} {
+	c.use()
+	return c.Context.Done()
+}
+
+func TestInterruptedReadLosesNoRun(t *testing.T) {
+	withSite(t, logs(nightly), func(s *site) {
+		s.plan(found())
+		s.expect()
+		for n := int64(1); ; n++ {
+			object := strconv.FormatInt(n, 10)
+			s.plan(found(critical(finding.LogGap, object)))
+			ctx, cancel := context.WithCancel(s.Context())
+			var uses atomic.Int64
+			status := s.fleet.Status(expiringContext{ctx, func() {
+				if uses.Add(1) == n {
+					cancel()
+				}
+			}})
+			cancel()
+			if status.Err != nil {
+				time.Sleep(30 * time.Second) // the targets are cached
+				status = s.fleet.Status(s.Context())
+			}
+			equal(s, status.Targets[0].Findings[0].Object, object)
+			if uses.Load() < n {
+				return
+			}
+		}
+	})
+}
+
+func TestLedgerRestoredFromBackup(t *testing.T) {
+	withSite(t, logs(nightly+applies), func(s *site) {
+		s.plan(found(critical(finding.LogGap, "")))
+		s.apply(found(critical(finding.LogError, "")))
+		s.expect("LOG-ERROR")
+		s.exec(`DELETE FROM latest_run WHERE state LIKE 'apply%'; DELETE FROM audit_log WHERE seq > (SELECT max(finish_seq) FROM latest_run)`)
+		findings := s.fleet.Status(s.Context()).Targets[0].Findings
+		equal(s, len(findings), 1)
+		equal(s, findings[0].Code, finding.LogGap)
+	})
+}
+
+func TestRemovedLedger(t *testing.T) {
+	testrun.Unix(t) // Windows cannot remove an open file
+	withSite(t, logs(nightly), func(s *site) {
+		s.plan(found())
+		s.must(os.Remove(s.ledgerFile()))
+		equal(s, s.fleet.Status(s.Context()).State, monitor.Critical)
+	})
 }

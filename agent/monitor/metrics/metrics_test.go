@@ -107,10 +107,31 @@ func (s *testSource) apply(tb testing.TB, id string, names ...string) {
 	must(tb, s.ledger.FinishRun(tb.Context(), rec))
 }
 
-func TestTargetOnOtherHostIsNotExported(t *testing.T) {
-	s := newSource(t, "QM1")
-	s.Configure(fleet.Config{Targets: []mq.Target{{Name: "QM1"}}, OtherHostTargets: []mq.Target{{Name: "QM2"}}})
-	expectLines(t, scrape(t, s), `mqhk_targets{state="unknown"} 1`)
+type fixedSource fleet.Status
+
+func (s fixedSource) Status(context.Context) fleet.Status { return fleet.Status(s) }
+func (fixedSource) Version() string                       { return "" }
+
+func TestEverythingOfOwnTargetsIsExported(t *testing.T) {
+	effect := fleet.Finding{Target: "QSG1", Finding: finding.Finding{Code: finding.BackupLate, Severity: finding.Critical}}
+	synctest.Test(t, func(t *testing.T) {
+		task := fleet.Task{Name: "b", Measurements: fleet.Measurements{
+			LogSpace:        &record.LogSpace{Bytes: 1000},
+			CFBackups:       map[string]time.Time{"APP1": time.Now(), "APP2": time.Now().Add(-time.Minute)},
+			SMDSExtentsLeft: map[string]int64{"APP1": 0, "APP2": 1},
+		}}
+		expectLines(t, scrape(t, fixedSource{Targets: []*fleet.Target{
+			{Name: "QM1", State: "critical", OtherHost: true},
+			{Name: "QSG1", State: "critical", Findings: []fleet.Finding{{Related: []fleet.Finding{effect, effect}}}, Tasks: []fleet.Task{{Name: "a"}, task}},
+		}}),
+			`mqhk_targets{state="critical"} 1`,
+			`mqhk_findings{code="backup-late",severity="critical",target="QSG1",task=""} 2`,
+			`mqhk_log_filesystem_used_ratio{target="QSG1",task="b"} 1`,
+			`mqhk_cf_backup_age_seconds{structure="APP1",target="QSG1",task="b"} 0`,
+			`mqhk_cf_backup_age_seconds{structure="APP2",target="QSG1",task="b"} 60`,
+			`mqhk_smds_extents_left{structure="APP1",target="QSG1",task="b"} 0`,
+			`mqhk_smds_extents_left{structure="APP2",target="QSG1",task="b"} 1`)
+	})
 }
 
 func scrape(tb testing.TB, s Source) string {
@@ -153,23 +174,6 @@ func TestValues(t *testing.T) {
 		`mqhk_log_size_bytes{target="QM1",task="night/logs"} 200`,
 		`mqhk_log_filesystem_used_ratio{target="QM1",task="night/logs"} 0.75`,
 		`mqhk_cf_backup_timestamp_seconds{structure="APP1",target="QM1",task="night/logs"} 1.779933e+09`,
-		`mqhk_smds_extents_left{structure="APP1",target="QM1",task="night/logs"} 7`)
-}
-
-// A run on a target that does not respond has no error, and its outcome is not "failed".
-func TestUnreachableTarget(t *testing.T) {
-	s := newSource(t, "QM1")
-	s.apply(t, "1", "QM1")
-	later := started.Add(time.Hour).Format(time.RFC3339)
-	rec := record.Record{Schema: record.Schema, Run: record.Run{ID: "2", Mode: "apply", Started: later, Finished: later}, Targets: []record.Target{
-		{Name: "QM1", Policy: "night", Task: "logs", Observed: later, Findings: []finding.Finding{finding.New(finding.NoResponse, "no response")}},
-	}}
-	must(t, s.ledger.BeginRun(t.Context(), rec))
-	must(t, s.ledger.FinishRun(t.Context(), rec))
-	expectLines(t, scrape(t, s),
-		`mqhk_findings{code="no-response",severity="critical",target="QM1",task="night/logs"} 1`,
-		`mqhk_targets{state="critical"} 1`,
-		`mqhk_last_success_timestamp_seconds{target="QM1",task="night/logs"} 1.77993366e+09`,
 		`mqhk_smds_extents_left{structure="APP1",target="QM1",task="night/logs"} 7`)
 }
 

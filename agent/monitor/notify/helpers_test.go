@@ -130,12 +130,13 @@ func (in *inbox) expect(t *testing.T, wait time.Duration, titles ...string) (las
 // fakeDaemon is a Daemon whose runs the test records.
 type fakeDaemon struct {
 	*fleet.Fleet
-	t        *testing.T
-	config   atomic.Pointer[policies.Configuration]
-	retrying atomic.Bool
-	ledger   *ledger.Ledger
-	onReload func()
-	stop     func()
+	t          *testing.T
+	config     atomic.Pointer[policies.Configuration]
+	retrying   atomic.Bool
+	editStatus atomic.Pointer[func(*fleet.Status)]
+	ledger     *ledger.Ledger
+	onReload   func()
+	stop       func()
 }
 
 func openLedger(t *testing.T) *ledger.Ledger {
@@ -170,6 +171,14 @@ func (d *fakeDaemon) Config() *policies.Configuration { return d.config.Load() }
 func (d *fakeDaemon) Ledger() *ledger.Ledger          { return d.ledger }
 func (d *fakeDaemon) IsRetrying(_, _ string) bool     { return d.retrying.Load() }
 func (d *fakeDaemon) OnReload(f func())               { d.onReload = f }
+
+func (d *fakeDaemon) Status(ctx context.Context) fleet.Status {
+	status := d.Fleet.Status(ctx)
+	if edit := d.editStatus.Load(); edit != nil {
+		(*edit)(&status)
+	}
+	return status
+}
 
 func (d *fakeDaemon) reload(channels string) {
 	d.config.Store(loadConfig(d.t, site()+channels))

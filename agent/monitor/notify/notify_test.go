@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/monitor/fleet"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
@@ -91,6 +92,15 @@ func TestTwoAgentsSendOneMessage(t *testing.T) {
 
 		second.run("QM1", "")
 		in.expect(t, awhile, resolved)
+		first.stop()
+		second.run("QM1", "plugin did not start")
+		in.expect(t, awhile, failed)
+
+		// Another agent sends "resolved", and the problem returns before this one has looked.
+		if err := second.ledger.UnlockChannel(t.Context(), "ops", "", entries{must(second.ledger.Notified(t.Context(), "ops"))[0].NotifiedKey: nil}); err != nil {
+			t.Fatal(err)
+		}
+		in.expect(t, awhile, failed)
 	})
 }
 
@@ -203,6 +213,9 @@ func TestFailureIsSentAfterItsRetries(t *testing.T) {
 		in.expect(t, awhile)
 		d.retrying.Store(false)
 		in.expect(t, awhile, failed)
+		d.retrying.Store(true)
+		d.show(func(s *fleet.Status) { s.Targets[1].Tasks[0].Name = "nightly/logs" }, reported("nightly/logs", finding.TaskFailed, "nightly/logs"))
+		in.expect(t, awhile) // a retry does not resolve it
 	})
 }
 
@@ -261,7 +274,7 @@ func TestWarningIsSentAgainWhenItsSeverityChanges(t *testing.T) {
 		in.expect(t, awhile, "WARNING"+subject)
 		d.run("QM1", "", disk.WithUsage(86))
 		in.expect(t, awhile)
-		d.run("QM1", "", disk.WithUsage(86), disk.WithUsage(99))
+		d.run("QM1", "", finding.New(finding.DiskFilling, "another message"), disk.WithUsage(99))
 		in.expect(t, awhile, "CRITICAL"+subject)
 		d.run("QM1", "", disk.WithUsage(85))
 		in.expect(t, awhile, "WARNING"+subject)
@@ -273,5 +286,128 @@ func TestWarningIsSentAgainWhenItsSeverityChanges(t *testing.T) {
 		in.expect(t, awhile, "WARNING"+subject)
 		d.run("QM1", "", disk.WithUsage(99))
 		in.expect(t, awhile) // worse is not resolved
+	})
+}
+
+// show makes a target with the complete tasks a and b, and these findings, the whole status.
+func (d *fakeDaemon) show(change func(*fleet.Status), findings ...fleet.Finding) {
+	edit := func(s *fleet.Status) {
+		target := &fleet.Target{Name: "QM1", Platform: "zos", Findings: fleet.Group(findings)}
+		for _, name := range []string{"a", "b"} {
+			target.Tasks = append(target.Tasks, fleet.Task{Name: name, Mode: policies.Plan, LastRun: &fleet.Run{Complete: true}})
+		}
+		s.Targets = []*fleet.Target{{Name: "QM0", Platform: "zos", OtherHost: true}, target}
+		if change != nil {
+			change(s)
+		}
+	}
+	d.editStatus.Store(&edit)
+}
+
+func reported(task string, code finding.Code, object string) fleet.Finding {
+	return fleet.Finding{Target: "QM1", Task: task, Finding: finding.Finding{Code: code, Object: object, Severity: finding.Critical, Message: task + object}}
+}
+
+func TestOnlyEvidenceResolves(t *testing.T) {
+	withDaemon(t, hook("ops", `targets = ["zos/*"]`), func(t *testing.T, d *fakeDaemon, in *inbox) {
+		late := reported("a", finding.BackupLate, "APP1")
+		d.show(nil, late)
+		in.expect(t, awhile, "CRITICAL: backup-late on QM1 (task a)")
+		for _, change := range []func(*fleet.Status){
+			func(s *fleet.Status) { s.Err = errors.New("unreadable") },
+			func(s *fleet.Status) { s.Time = s.Time.Add(-time.Hour) },
+			func(s *fleet.Status) { s.Targets = nil },
+			func(s *fleet.Status) { s.Targets[1].OtherHost = true },
+			func(s *fleet.Status) { s.Targets[1].Tasks[0].Mode = "" },
+			func(s *fleet.Status) { s.Targets[1].Tasks[0].LastRun = nil },
+			func(s *fleet.Status) { s.Targets[1].Tasks[0].LastRun.Complete = false },
+		} {
+			d.show(change)
+			in.expect(t, 3*checkInterval)
+		}
+		d.show(nil, late, reported("b", finding.StructureFailed, "APP1"))
+		in.expect(t, awhile, "CRITICAL: structure-failed on QM1 (task b)")
+		d.show(nil, reported("b", finding.BackupLate, "APP1"))
+		in.expect(t, awhile, "RESOLVED: structure-failed on QM1 (task b)")
+	})
+}
+
+func TestStopDoesNotResolveProblemOfAgent(t *testing.T) {
+	withDaemon(t, hook("ops"), func(t *testing.T, d *fakeDaemon, in *inbox) {
+		d.show(func(s *fleet.Status) { s.Add(finding.New(finding.ConfigInvalid, "syntax error")) })
+		in.expect(t, awhile, "CRITICAL: config-invalid")
+		d.show(nil)
+		d.stop()
+		in.expect(t, 0)
+	})
+}
+
+func TestNoProblemHidesAnother(t *testing.T) {
+	withDaemon(t, hook("ops"), func(t *testing.T, d *fakeDaemon, in *inbox) {
+		d.retrying.Store(true)
+		findings := []fleet.Finding{reported("manual", finding.StructureFailed, "APP1"), reported("a", finding.TaskFailed, "a")}
+		for _, f := range []fleet.Finding{
+			reported("a", finding.BackupLate, "APP1"), // its cause is not sent
+			reported("a", finding.LogError, "APP1"),
+			reported("a", finding.LogError, ""),
+			reported("b", finding.LogError, ""),
+			reported("", finding.LogFull, ""),
+		} {
+			findings = append(findings, f)
+			d.show(nil, findings...)
+			in.expect(t, awhile, heading([]Event{newEvent(f)}))
+		}
+	})
+}
+
+func TestSameProblemOnSecondTargetAndChannel(t *testing.T) {
+	withDaemon(t, hook("a")+hook("b"), func(t *testing.T, d *fakeDaemon, in *inbox) {
+		for _, target := range []string{"QM1", "QM2"} {
+			d.run(target, "connection refused")
+			title := strings.Replace(failed, "QM1", target, 1)
+			in.expect(t, awhile, title, title)
+		}
+		d.reload(hook("a") + hook("b") + hook("c"))
+		in.expect(t, awhile, "2 critical on QM1, QM2")
+	})
+}
+
+func TestFailedChannelIsReportedOnAnother(t *testing.T) {
+	channels := hook("broken") + hook("ops", `targets = ["*/QM2"]`)
+	withDaemon(t, channels, func(t *testing.T, d *fakeDaemon, in *inbox) {
+		in.before = func(_ context.Context, config policies.Channel) error {
+			return map[string]error{"broken": errors.New("503")}[config.Name]
+		}
+		d.run("QM1", "connection refused")
+		in.expect(t, awhile, "CRITICAL: task-failed")
+		if err := d.ledger.SetAlarm(t.Context(), ledger.Alarm{Command: "archive verify"}, errors.New("damaged")); err != nil {
+			t.Fatal(err)
+		}
+		clearRemovedAlarms(t.Context(), d)
+		wantAlarms(t, d, 2)
+	})
+}
+
+func TestChannelWorksAgainAfterItsRemoval(t *testing.T) {
+	withDaemon(t, hook("ops"), func(t *testing.T, d *fakeDaemon, in *inbox) {
+		d.reload("")
+		d.run("QM1", "connection refused")
+		in.expect(t, awhile)
+		d.reload(hook("ops"))
+		in.expect(t, 0, failed)
+	})
+}
+
+func TestFailedSummaryIsRetried(t *testing.T) {
+	withDaemon(t, hook("ops", `on = ["summary"]`, `summary_at = "00:05"`), func(t *testing.T, d *fakeDaemon, in *inbox) {
+		d.show(func(s *fleet.Status) {
+			s.Targets[0].State = "unknown"
+			s.Add(finding.New(finding.ConfigInvalid, "syntax error"))
+		})
+		in.failWith(errors.New("503"))
+		in.expect(t, 3*time.Hour)
+		wantAlarms(t, d, 1)
+		in.failWith(nil)
+		in.expect(t, maxRetry, "summary: 2 critical, 1 warning")
 	})
 }
