@@ -65,3 +65,40 @@ func TestMinAge(t *testing.T) {
 		t.Errorf("just below the minimum age: %+v", verdicts[:2])
 	}
 }
+
+func TestRevertIsDetected(t *testing.T) {
+	for _, rows := range []string{
+		"2026-05-27T20:00:00Z,media,AMQA000009",
+		"2026-05-27T20:00:00Z,media,AMQA000012",
+		"2026-06-27T20:00:00Z,media,OTHER",
+		"2026-05-27T20:00:00Z,restart,AMQA000001\n2026-05-27T20:00:00Z,media,AMQA000009",
+		"2026-05-27T19:00:00Z,restart,AMQA000009\n2026-05-27T20:00:00Z,restart,AMQA000010\n2026-05-27T20:00:00Z,media,AMQA000008",
+	} {
+		s := fullSystem().with("history", "AT,KIND,SEGMENT\n"+rows+"\n")
+		for _, s := range []*fakeSystem{s, s.without("status"), s.edited(t, "status", "MEDIALOG", "OTHER")} {
+			if state := s.read(t); !state.Reverted || findingCodes(state) != "recovery-point-went-back" {
+				t.Errorf("%s: reverted: %t, findings %v", rows, state.Reverted, state.Inventory.Findings)
+			}
+		}
+	}
+}
+
+// MQ says that the receiver of an entry is gone, but the time falls in one on the system.
+func TestRestoredReceiverNeedsEvidence(t *testing.T) {
+	gone := deletedMediaPoint().with("user space", "**********LIBA      20260527130000000")
+	seen := func(row string) *fakeSystem {
+		return gone.with("history", "AT,KIND,SEGMENT,POSITION\n2026-05-27T20:00:00Z,published,"+row+"\n")
+	}
+	held := func(name string) *fakeSystem {
+		return gone.with("holds", "ID,UNTIL,SEGMENT,REASON\n1,,"+name+",restore\n")
+	}
+	runCases(t, []journalCase{
+		{name: "seen there", system: seen("AMQA000007,2026-05-27 13:00:00"), deletes: "006 delete"},
+		{name: "held", system: held("LIBA/AMQA000007"), deletes: "006 delete"},
+		{name: "another entry was seen", system: seen("AMQA000007,2026-05-27 13:00:01"), findings: "recovery-point-invalid"},
+		{name: "seen elsewhere", system: seen("AMQA000006,2026-05-27 13:00:00"), findings: "recovery-point-invalid"},
+		{name: "seen in a copy of another time", system: seen("AMQA000005,2026-05-27 13:00:00"), findings: "recovery-point-invalid"},
+		{name: "another is held", system: held("AMQA000008"), findings: "recovery-point-invalid"},
+		{name: "held in another library", system: held("LIBB/AMQA000007"), findings: "recovery-point-invalid on-hold"},
+	})
+}

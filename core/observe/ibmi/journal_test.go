@@ -64,6 +64,9 @@ func runCases(t *testing.T, tests []journalCase) {
 			if got := formatPoints(state); test.points != "" && got != test.points {
 				t.Errorf("points %s, want %s", got, test.points)
 			}
+			if other := test.system.withUnrelatedRows().read(t); findingCodes(other) != findingCodes(state) || formatPoints(other) != formatPoints(state) {
+				t.Errorf("with unrelated messages: findings %q, points %s", findingCodes(other), formatPoints(other))
+			}
 			if t.Failed() {
 				t.Log(state.Inventory.Findings)
 			}
@@ -343,5 +346,47 @@ func TestSkippedChecksAreReported(t *testing.T) {
 	clockless.at = time.Time{} // the current time is unknown
 	if got := notCheckedText(clockless.read(t)); !strings.Contains(got, "CLOCK") {
 		t.Errorf("without a clock: %q", got)
+	}
+}
+
+// withUnrelatedRows returns a copy of s in which the messages begin with one that means nothing.
+func (s *fakeSystem) withUnrelatedRows() *fakeSystem {
+	s = s.without("")
+	header, rows, _ := strings.Cut(s.responses["messages"], "\n")
+	if rows == "" {
+		return s
+	}
+	return s.with("messages", header+"\nCPF0001"+strings.Repeat(",CPF0001", strings.Count(header, ","))+"\n"+rows)
+}
+
+func TestEachRemoteJournalCanPin(t *testing.T) {
+	const healthy = "SOURCE_JOURNAL_LIBRARY,SOURCE_JOURNAL,REMOTE_JOURNAL_STATE,ESTIMATED_TIME_BEHIND,NUMBER_ENTRIES_BEHIND,ENTRIES_BEHIND\nLIBB,AMQAJRN,*FAILED,0,0,0\nLIBA,AMQAJRN,*ACTIVE,0,0,0\n"
+	for row, want := range map[string]bool{"*ACTIVE,0,0,0": false, "*ACTIVE,0,1,0": true, "*ACTIVE,0,0,1": true, "*PENDING,0,0,0": true} {
+		for _, s := range archivedSystem().with("remote", healthy+"LIBA,AMQAJRN,"+row+"\n").read(t).Inventory.Segments[1:] {
+			if (s.Pin != "") != want {
+				t.Errorf("%s: %s has the pin %q", row, s.ID, s.Pin)
+			}
+		}
+	}
+}
+
+func TestDamageCountsUntilNextImage(t *testing.T) {
+	const queues = "MQSC QM1: DISPLAY QLOCAL(*) MAXMSGL"
+	messages := fullSystem().responses["messages"]
+	for _, row := range []string{"09.00.00,Object OLD", "15.00.00,Object A", "15.10.00,Object B"} {
+		messages += "LIBA,QMQMMSG,AMQ7472,2026-05-27-" + row + " type queue damaged.,\n"
+	}
+	const intactB = "AMQ8409I: Display Queue details.\n QUEUE(B) MAXMSGL(1)\n"
+	for response, want := range map[string]string{"": "BA", intactB: "A", intactB + "AMQ8149S: IBM MQ object damaged.\n [2016, C]\n": "CA"} {
+		state := fullSystem().with("messages", messages).with(queues, response).read(t)
+		got := ""
+		for _, f := range state.Inventory.Findings {
+			if f.Code == finding.ObjectDamaged {
+				got += f.Object
+			}
+		}
+		if got != want || state.QueuesIntact != (response == intactB) {
+			t.Errorf("%q: got %s, want %s; intact: %t", response, got, want, state.QueuesIntact)
+		}
 	}
 }

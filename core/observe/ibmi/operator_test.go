@@ -75,6 +75,7 @@ func TestInquiries(t *testing.T) {
 		{"several jobs", row("CPA7090", "INQUIRY", "18.00.00", "0A", "", "", stopped) + row("CPA7090", "INQUIRY", "18.30.00", "0B", "", "", stopped), finding.LogFull, "sent 2026-05-27 18:30:00; 1 more like it"},
 		{"answered with R for retry", row("CPA7090", "INQUIRY", "18.00.00", "0A", "", "", stopped) + row("", "REPLY", "18.01.00", "0B", "0a", "", "R"), "", ""},
 		{"the reply is to another inquiry", row("CPA7090", "INQUIRY", "18.00.00", "0A", "", "", stopped) + row("", "REPLY", "18.01.00", "0B", "09", "", "R"), finding.LogFull, ""},
+		{"the reply is on another queue", row("CPA7090", "INQUIRY", "18.00.00", "0A", "", "", stopped) + strings.Replace(row("", "REPLY", "18.01.00", "0B", "0A", "", "R"), "QSYSOPR", "OTHER", 1), finding.LogFull, ""},
 		{"later recovery points show that journaling resumed", row("CPA7090", "INQUIRY", "17.29.59", "0A", "", "", stopped), "", ""},
 		{"message about another journal", row("CPA7090", "INQUIRY", "18.00.00", "0A", "", "", strings.ReplaceAll(stopped, "LIBA", "LIBAB")), "", ""},
 		{"the sender's copy", row("CPA7090", "SENDER", "18.00.00", "0A", "", "", stopped), "", ""},
@@ -108,7 +109,7 @@ func TestInquiries(t *testing.T) {
 // answered. The journal's own message queue is checked too.
 func TestInquiriesWithoutReplyColumns(t *testing.T) {
 	s := fullSystem().edited(t, "journal", "AMQA000010,LIBA,QSYSOPR,QSYS", "AMQA000010,LIBA,JRNMSGQ,LIBA").
-		with("journal queue", "MESSAGE_ID,MESSAGE_TIMESTAMP,MESSAGE_TEXT\nCPA7090,2026-05-27-18.00.00,AMQAJRN in LIBA\n")
+		with("journal queue", "MESSAGE_ID,MESSAGE_TIMESTAMP,MESSAGE_TEXT\nCPA7090,2026-05-27-18.00.00,AMQAJRN in LIBA\n").failing("operator", "CPF9802")
 	state := s.read(t)
 	if want := "CPA7090 on LIBA/JRNMSGQ, sent 2026-05-27 18:00:00 (it may have been answered: the reply columns are missing)"; findingCodes(state) != "log-full" || !strings.HasSuffix(state.Inventory.Findings[0].Message, want) {
 		t.Errorf("findings %v, want log-full ending in %q", state.Inventory.Findings, want)
@@ -135,7 +136,8 @@ func TestJournalFailuresAreReported(t *testing.T) {
 		"no receiver could be attached":           {row("CPI70E3", "INFORMATIONAL", "Journal AMQAJRN in LIBA."), string(finding.DuplicateSegmentName)},
 		"attach failure in another library":       {row("CPI70E3", "INFORMATIONAL", "Journal AMQAJRN in LIBZ."), ""},
 	} {
-		if got := findingCodes(fullSystem().with("operator", operatorHeader+test.rows).read(t)); got != test.want {
+		other := row("CPA7090", "INQUIRY", "Entry not journaled to journal AMQAJRN in LIBZ.")
+		if got := findingCodes(fullSystem().with("operator", operatorHeader+other+test.rows+other).read(t)); got != test.want {
 			t.Errorf("%s: findings %q, want %q", name, got, test.want)
 		}
 	}

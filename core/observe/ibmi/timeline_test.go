@@ -278,3 +278,18 @@ func TestOlderSlots(t *testing.T) {
 		})
 	}
 }
+
+func TestCopyMustJoinBothNeighbours(t *testing.T) {
+	for spec, want := range map[string]int{
+		"008 13.59 15.00 901 1200": 1,
+		"008 13.59 15.00 902 1200": 0,
+		"008 13.59 15.00 901 1199": 0,
+		"008 14.00 15.00 901 1200": 0,
+		"008 13.59 14.59 901 1200": 0,
+	} {
+		inventory := withNumberedCopies(withoutReceivers(t, "008"), spec).read(t).Inventory
+		if len(inventory.Copies) != want {
+			t.Errorf("%s: got the copies %v", spec, inventory.Copies)
+		}
+	}
+}

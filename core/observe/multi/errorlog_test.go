@@ -1,9 +1,11 @@
 package multi_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -72,6 +74,9 @@ func TestPointsFromErrorLog(t *testing.T) {
 		{"the middle file is missing", withLog("").with(thirdFile, completeLog), "", rejected},
 		{"the newest file is missing", withoutStatus.with(secondFile, completeLog), "", rejected},
 		{"two extents in one message", withLog(errorLogText(startedRecord, restartRecord, replace(mediaRecord, "is S0000104.LOG", "is S0000104.LOG or S0000105.LOG"))), "", rejected},
+		{"a newer message names no extent", withLog(completeLog + errorLogText(replace(replace(mediaRecord, "T22:", "T23:"), "S0000104.LOG", "unknown"))), "", rejected},
+		{"the start time is unreadable", usable[3].log.edit(t, qmstatus, "00.00.00", "noon"), "", rejected},
+		{"the start time cannot be compared", fakeHost{blocks: usable[3].log.edit(t, qmstatus, "05-28", "05-27").blocks}, "", rejected},
 		{"the queue manager is not running", withLog(completeLog).with(dspmq, "QMNAME(QM1) STATUS(Ended normally)\n"), "", "queue-manager-not-running"},
 		{"QMSTATUS reports a blank restart point (RECLOG)", defaultLog().with(errorLog, completeLog).edit(t, qmstatus, "RECLOG(S0000112.LOG)", "RECLOG( )"), "", rejected},
 		{"invalid QMSTATUS", defaultLog().with(errorLog, completeLog).with(qmstatus, "QMNAME(QM1"), "", "response-invalid"},
@@ -318,6 +323,17 @@ func TestRecoveryPointsLoggedDuringStartup(t *testing.T) {
 		facts := defaultLog().without(qmstatus).with(errorLog, test.log).read(t)
 		if got := extentsWithVerdict(facts, trusting, recovery.Delete); got != test.want {
 			t.Errorf("%s: deletes %q, want %q; findings %v", name, got, test.want, facts.Inventory.Findings)
+		}
+	}
+}
+
+func TestLogFailureIsCriticalUntilNextStart(t *testing.T) {
+	ended := defaultLog().failing(qmstatus, "AMQ8146E: not available").with(dspmq, "QMNAME(QM1) STATUS(Ended unexpectedly)")
+	ended.clock = "2026-06-28T02:00:00+02:00"
+	findings := ended.with(errorLog, errorLogText(startedRecord, "2026-05-27T11:00:00.000Z AMQ7463E: full.", "2026-05-27T12:00:00.000Z AMQ6767E: failed.")).read(t).Inventory.Findings
+	for _, code := range []finding.Code{finding.LogFull, finding.LogError} {
+		if !slices.ContainsFunc(findings, func(f finding.Finding) bool { return f.Code == code && f.Severity == finding.Critical }) {
+			t.Errorf("no critical %s in %v", code, findings)
 		}
 	}
 }

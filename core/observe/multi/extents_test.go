@@ -112,3 +112,16 @@ func TestReadPathSpace(t *testing.T) {
 		t.Error("an invalid response was accepted")
 	}
 }
+
+func TestPrimaryFilesOfCircularLog(t *testing.T) {
+	circular := defaultLog().with(qmstatus, "QMNAME(QM1) STATUS(RUNNING) LOGTYPE(CIRCULAR) LOGPRIM(3)").edit(t, qmini, "LINEAR", "CIRCULAR")
+	listed := func(listing string) fakeHost { return circular.with(activeDir, listing) }
+	runExtentCases(t, []extentCase{
+		{"complete", listed(extentLines(0, 2)), "", "circular-log"},
+		{"the first is missing", listed(extentLines(1, 2) + fileLine("other") + fileLine("R0000000.LOG")), "", "circular-log segment-missing"},
+		{"one is empty", listed(extentLines(0, 2)).edit(t, activeDir, "1.LOG 16785408", "1.LOG 0"), "", "circular-log segment-missing"},
+		{"all are missing", listed(fileLine("other")), "", "circular-log segment-missing"},
+		{"the last is missing", listed(extentLines(0, 1)), "", "circular-log log-gap"},
+		{"unreadable", circular.failing(activeDir, "denied"), "", "circular-log not-checked"},
+	})
+}

@@ -117,3 +117,34 @@ func TestSameLog(t *testing.T) {
 		}
 	}
 }
+
+func TestSameStart(t *testing.T) {
+	first := defaultLog().read(t).Inventory.Incarnation
+	if !multi.SameStart(first, first) || multi.SameStart(defaultIncarnation, defaultIncarnation) {
+		t.Error("want the same start only if its time is known")
+	}
+	for _, attribute := range []string{"STARTDA(", "STARTTI(", "LOGSTRDA(", "LOGSTRTI(", "LOGSTRL("} {
+		if multi.SameStart(first, defaultLog().edit(t, qmstatus, attribute, attribute+"1").read(t).Inventory.Incarnation) {
+			t.Errorf("%s) is ignored", attribute)
+		}
+	}
+}
+
+func TestDamagedCopyMustBeOfThisLog(t *testing.T) {
+	rows := manifestWith(105, 1, "NO", "qmid=OTHER") + manifestWith(106, 1, "NO", "") + manifestWith(107, 1, "NO", defaultIncarnation)
+	got := defaultLog().with(manifests, manifestColumns+rows).read(t).Damaged
+	if len(got) != 1 || got["S0000107.LOG"] == "" {
+		t.Errorf("got %v, want only S0000107.LOG", got)
+	}
+}
+
+func TestMinAgeBeginsAgainOnNewTimeline(t *testing.T) {
+	segments := defaultLog().with(historyQuery, `AT,KIND,SEGMENT,LINEAGE
+,lineage,,qmid=QM1_2024-01-01_12.00.00; timelines=2026-05-27T22:00:00Z@S0000100.LOG
+2026-05-27T21:00:00Z,unneeded,S0000100.LOG,
+2026-05-27T23:00:00Z,media,S0000100.LOG,
+2026-05-27T23:00:00Z,unneeded,S0000101.LOG,`).read(t).Inventory.Segments
+	if !segments[0].UnneededSince.IsZero() || segments[1].UnneededSince.IsZero() {
+		t.Errorf("got %+v", segments[:2])
+	}
+}

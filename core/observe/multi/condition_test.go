@@ -1,0 +1,113 @@
+package multi_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe/multi"
+)
+
+func TestCondition(t *testing.T) {
+	const logSpace = "SPACE QM1: /var/mqm/log/QM1/active"
+	space := func(size, free int) string { return fmt.Sprintf("size %d\nfree %d\n", size, free) }
+	base := defaultLog().with(logSpace, space(1000, 400))
+	running := func(attributes string) fakeHost {
+		return base.with(qmstatus, "QMNAME(QM1) STATUS(RUNNING) "+attributes)
+	}
+	down := base.failing(qmstatus, "AMQ8146E: IBM MQ queue manager not available.")
+	shows := func(state string) fakeHost { return down.with(dspmq, "QMNAME(QM1) "+state) }
+	replica := func(instances string) fakeHost {
+		return shows("STATUS(Replica)").with("CTL QM1: dspmq -m QM1 -o nativeha -x", "QMNAME(QM1) ROLE(Replica) "+instances)
+	}
+	dataDisk := func(size, free int) fakeHost {
+		return running("").with("SPACE QM1: /var/mqm/qmgrs/QM1/qm.ini", space(size, free))
+	}
+	for want, hosts := range map[string][]fakeHost{
+		"log 60%": {
+			base, running("QUORUM(3/3)"), running("LOGINUSE(120)"), dataDisk(1000, 395),
+			running("LOGINUSE(160) RECLOG(S0000127.LOG) CURRLOG(S0000130.LOG)"),
+			running("LOGFSSZ(100) LOGFSUSE(70)"), running("LOGFSSZ(100) LOGFSUSE(x)"), running("LOGFSSZ(100) LOGFSUSE(-1)"),
+		},
+		"log 10%":           {running("LOGFSSZ(100) LOGFSUSE(10)"), running("LOGFSSZ(SHARED) LOGFSUSE(SHARED) QMFSSZ(100) QMFSUSE(10)")},
+		"log 96%":           {running("LOGFSSZ(100) LOGFSUSE(96)").without(logSpace)},
+		"log unknown":       {base.failing(logSpace, "denied"), running("LOGFSSZ(0) LOGFSUSE(0)").without(logSpace)},
+		"log 60%, data 60%": {dataDisk(1010, 404), running("LOGFSSZ(100) LOGFSUSE(60) QMFSSZ(200) QMFSUSE(60)")},
+		"log 60%, data 95%": {
+			dataDisk(1000, 50),
+			running("LOGFSSZ(100) LOGFSUSE(60) QMFSSZ(100) QMFSUSE(95) DATFSSZ(5) DATFSUSE(1)"),
+			running("QMFSSZ(100) QMFSUSE(1) DATFSSZ(5) DATFSUSE(95)"),
+		},
+		"critical log-full, log 60%": {
+			running("LOGINUSE(126)"), base.edit(t, qmstatus, "LOGINUSE(31)", "LOGINUSE(50)"),
+			running("LOGINUSE(101) RECLOG(S9999998.LOG) CURRLOG(S0000002.LOG)"),
+		},
+		"warning quorum-reduced, log 60%":  {running("QUORUM(2/3)")},
+		"critical quorum-reduced, log 60%": {running("QUORUM(1/3)"), running("QUORUM(1/2)")},
+		"critical queue-manager-not-running, log 60%": {
+			down, down.without(dspmq), base.edit(t, qmstatus, "RUNNING", "QUIESCING"),
+			shows("STATUS(Ended normally)").without(qmstatus), shows("STATUS(Status not available)").without(qmini),
+			shows("STATUS(Ended normally)").failing(qmstatus, "AMQ8478E: Standby queue manager."),
+		},
+		"critical queue-manager-not-running": {
+			shows("STATUS(Running as standby)\n INSTANCE(a) MODE(Standby)"),
+			replica("QUORUM(1/3)"), replica("QUORUM(2/3)\n INSTANCE(a) ROLE(Replica)\n INSTANCE(b) ROLE(Unknown)"),
+		},
+		"standby": {
+			shows("STATUS(Running as standby)\n INSTANCE(a) MODE(Standby)\n INSTANCE(b) MODE(Active)"),
+			replica("QUORUM(2/3)"), replica("QUORUM(3/3)\n INSTANCE(a) ROLE(Leader)"),
+		},
+		"error": {base.without(qmstatus, dspmq), base.without(dspmq).failing(qmstatus, "broken pipe"), base.without(dspmq).with(qmstatus, "QMNAME(QM")},
+	} {
+		for i, h := range hosts {
+			if got := h.condition(t); got != want {
+				t.Errorf("case %d of %q: got %q", i, want, got)
+			}
+		}
+	}
+}
+
+func (h fakeHost) condition(t *testing.T) string {
+	t.Helper()
+	c, err := multi.ReadCondition(t.Context(), h.player(t), mq.Target{Name: "QM1", Platform: mq.Multiplatforms})
+	if err != nil {
+		return "error"
+	}
+	var parts []string
+	for _, f := range c.Findings {
+		parts = append(parts, fmt.Sprint(f.Severity, " ", f.Code))
+	}
+	switch {
+	case c.Standby:
+		parts = append(parts, "standby")
+	case c.Deleted:
+		parts = append(parts, "deleted")
+	case c.SpaceErr != nil:
+		parts = append(parts, "log unknown")
+	case c.Disk != "":
+		parts = append(parts, fmt.Sprintf("log %d%%", 100-100*c.Space.Free/c.Space.Size))
+	}
+	if c.DataDiskPercent > 0 {
+		parts = append(parts, fmt.Sprintf("data %d%%", c.DataDiskPercent))
+	}
+	return strings.Join(parts, ", ")
+}
+
+// Only missing data makes a node of an HA cluster passive.
+func TestClusterNodeWithUnreadableDataIsNotPassive(t *testing.T) {
+	down := defaultLog().failing(qmstatus, "AMQ8146E: not available").with(dspmq, "QMNAME(QM1) STATUS(Status not available)")
+	for i, h := range []fakeHost{
+		down.failing(qmini, "No such file or directory"),
+		down,
+		down.failing(qmini, "Permission denied"),
+		down.without(qmini).edit(t, mqsini, "Name=QM1", "Name=QM2"),
+		down.without(qmini).failing(qmstatus, "broken pipe"),
+		down.without(qmini).with(dspmq, "QMNAME(QM1) STATUS(Ended unexpectedly)"),
+	} {
+		got, _ := multi.ReadHost(t.Context(), h.player(t), mq.Target{Name: "QM1", HACluster: true})
+		if (got == multi.HostElsewhere) != (i == 0) {
+			t.Errorf("case %d: got %v", i, got)
+		}
+	}
+}
