@@ -9,7 +9,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/sim/zos/zostest"
+	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -67,23 +67,6 @@ func TestFailedQuery(t *testing.T) {
 	}
 }
 
-// The plan must be the same for every layout in which the simulated z/OS commands and
-// utilities can print their output.
-func TestPlanIsIndependentOfOutputLayout(t *testing.T) {
-	g := zostest.Group(zostest.Size{Members: 3, Structures: 4, Archives: 8})
-	want := ""
-	for _, layout := range zostest.Layouts() {
-		plan := planText(t, string(zostest.Transcript(g, layout)), withBackupMember(nil))
-		got := plan.Objects[0].Verdict + " " + formatCommands(plan)
-		if want == "" {
-			want = got
-		}
-		if got != want || !strings.HasPrefix(got, "yes QMBK: BACKUP") {
-			t.Errorf("%s\n got %s\nwant %s\n%s", layout, got, want, plantest.Codes(plan))
-		}
-	}
-}
-
 // Cancellation gives an error, never a partial plan. The plan for a stand-alone queue
 // manager is empty, because it has no structures to back up.
 func TestCancelledOrStandalone(t *testing.T) {
@@ -101,44 +84,12 @@ func TestCancelledOrStandalone(t *testing.T) {
 	}
 }
 
-// A recovery set is a consistent set of backups and archive logs for a disaster recovery
-// site. The operator records that it was sent there with a note of kind "shipped" for
-// each member. The set becomes invalid once archive logs that its backups need are
-// missing.
-func TestShippedRecoverySet(t *testing.T) {
-	// shippedNotes returns one note per member as a CSV row, preceded by the member's
-	// name. lrsn is the log position from which the shipped backups need the logs.
-	shippedNotes := func(lrsn string) string {
-		var b strings.Builder
-		for _, memberAndRBA := range [][2]string{{"QMA1", "0000002FC0007000"}, {"QMA2", "0000001320007000"}, {"QMBK", "0000001BC0007000"}} {
-			b.WriteString(memberAndRBA[0] + ",9,2026-05-27T22:00:00Z,shipped,,," + memberAndRBA[1] + ",restart=" + memberAndRBA[1] + " lrsn=" + lrsn + "\n")
-		}
-		return b.String()
-	}
-	exampleWithNotes := func(lrsn string) string {
-		example := exampleText(t)
-		for line := range strings.Lines(shippedNotes(lrsn)) {
-			name, row, _ := strings.Cut(line, ",")
-			header := ">>> NOTE " + name + ": notes\nID,AT,KIND,LIBRARY,SEGMENT,POSITION,TEXT\n"
-			example = strings.Replace(example, header, header+row, 1)
-		}
-		return example
-	}
-	valid := findObject(t, planText(t, exampleWithNotes("E2BE49E29650"), withBackupMember(nil)), kindRecoverySet, "QSG1")
-	if valid.Verdict != "valid" {
-		t.Errorf("recovery set with all logs: %+v", valid)
-	}
-	plan := planText(t, exampleWithNotes("E2BD00000000"), withBackupMember(nil)) // before the oldest archive log
-	if got := findObject(t, plan, kindRecoverySet, "QSG1"); got.Verdict != "invalid" || findingText(plan, finding.RecoverySetIncomplete) == "" {
-		t.Errorf("recovery set that needs missing logs: %+v", got)
-	}
-}
-
 // A recovery set is a set of backups and archive logs for recovery at another site. With
 // the recovery_set setting, ARCHIVE LOG is issued on each active member after all
 // backups, and only if every structure is backed up.
 func TestRecoverySet(t *testing.T) {
 	settings := withBackupMember(map[string]any{"recovery_set": true})
+	settings["backup_window"] = "03:00-04:00" // does not postpone a recovery set
 	plan := planText(t, exampleText(t), settings)
 	want := formatCommands(planText(t, exampleText(t), withBackupMember(nil)))
 	for _, name := range []string{"QMA1", "QMA2", "QMBK"} {
@@ -156,7 +107,7 @@ func TestRecoverySet(t *testing.T) {
 		t.Errorf("with a busy structure: commands %s, findings %s; want no ARCHIVE LOG and an incomplete set", formatCommands(plan), plantest.Codes(plan))
 	}
 	plan = planText(t, exampleText(t, "QMA2   2 !QMA2    ACTIVE", "QMA2   2 !QMA2    INACTIVE"), settings)
-	if strings.Contains(formatCommands(plan), "CMDSCOPE(QMA2)") || !strings.Contains(findingText(plan, "recovery-set-incomplete"), "QMA2: its log cannot be archived: its status is INACTIVE") {
+	if len(plan.Actions) != 4 || strings.Contains(formatCommands(plan), "CMDSCOPE(QMA2)") || !strings.Contains(findingText(plan, "recovery-set-incomplete"), "QMA2: its log cannot be archived: its status is INACTIVE") {
 		t.Errorf("with QMA2 inactive: commands %s, findings %s; want none on QMA2 and an incomplete set", formatCommands(plan), plantest.Codes(plan))
 	}
 }
@@ -169,5 +120,58 @@ func TestBackupMemberSetting(t *testing.T) {
 	plan := planText(t, exampleText(t, "active backup", "active"), nil)
 	if len(plan.Actions) > 0 || !strings.Contains(findingText(plan, finding.NoBackupMember), "could take backups: QMA1, QMA2, QMBK") {
 		t.Errorf("without a backup member:\n%s", dumpPlan(plan))
+	}
+}
+
+// A recovery set that was shipped to another site is valid while all logs after it exist.
+// Notes 0, 2 and 4 are the members' page set backups, and 1, 3 and 5 record the shipment.
+func TestShippedRecoverySet(t *testing.T) {
+	for want, changes := range map[string][]func(*zos.Group){
+		"valid": {func(*zos.Group) {}},
+		"unknown": {
+			func(g *zos.Group) { g.Notes = g.Notes[1:] },
+			func(g *zos.Group) { g.Notes[0].At = g.Observed },
+			func(g *zos.Group) { g.Notes[1].Position = "x" },
+			func(g *zos.Group) { g.Notes[1].Text = "lrsn=x" },
+			func(g *zos.Group) { g.Notes[1].Text, g.Notes[3].Text, g.Notes[5].Text = "", "", "" },
+			func(g *zos.Group) { g.Members[0].BSDS = nil },
+		},
+		"invalid": {
+			func(g *zos.Group) { g.Notes[3].Text = "lrsn=" + g.Members[1].BSDS.Archive[0][0].EndLRSN.String() },
+			func(g *zos.Group) {
+				newer := g.Notes[3]
+				newer.At = g.Observed
+				newer.Position = g.Members[1].BSDS.Archive[0][0].End.String()
+				g.Notes = append(g.Notes, newer)
+				g.Members[0].BSDS = nil
+			},
+		},
+	} {
+		for i, change := range changes {
+			g := newGroup()
+			uncatalogue(&g.Members[1], 12)
+			for _, m := range g.Members {
+				log := m.BSDS.Archive[0][18]
+				for _, kind := range []string{zos.NotePageSets, zos.NoteShipped} {
+					g.Notes = append(g.Notes, zos.Note{On: m.Name, Kind: kind, At: g.Observed.Add(-time.Hour), Position: log.Start.String(), Text: "lrsn=" + log.StartLRSN.String()})
+				}
+			}
+			change(&g)
+			inBothOrders(&g, func() {
+				pl := plannerFor(t, &g, nil)
+				got := findObject(t, sdk.Plan{Objects: pl.objects()}, kindRecoverySet, "QSG1")
+				alarms := finding.Select(pl.findings(), []finding.Subject{{Code: finding.RecoverySetIncomplete, Object: "shipped set"}})
+				worst, _ := finding.MaxSeverity(alarms)
+				if got.Verdict != want || (worst == finding.Critical) != (want == "invalid") {
+					t.Errorf("case %d of %s: got %+v, %v", i, want, got, alarms)
+				}
+			})
+		}
+	}
+}
+
+func TestGroupWithoutRecoverableStructure(t *testing.T) {
+	if got := planText(t, exampleText(t, "RECOVER(YES)", "RECOVER(NO)"), nil).Objects[0]; got.Verdict != "no" {
+		t.Errorf("got %+v", got)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
@@ -68,6 +69,10 @@ func TestConfirmBackup(t *testing.T) {
 		"unknown reason code":                  {[]string{syslogEnd, syslogLine("02:00:10", strings.Replace(failed, "00C50D00", "00C5FFFF", 1))}, sdk.Failed, "00C5FFFF; Look up the reason code"},
 		"structure was in use":                 {[]string{syslogEnd, syslogLine("02:00:10", inUse)}, sdk.Retry, "no longer in use"},
 		"structure still in use":               {[]string{syslogEnd, syslogLine("02:00:10", inUse), summaryRow, strings.Replace(summaryRow, "ACTIVE", "INRECOVER", 1)}, sdk.Failed, "INRECOVER"},
+		"the member was stopped":               {[]string{"QMBK   3 !QMBK    ACTIVE  ", "QMBK   3 !QMBK    INACTIVE"}, sdk.Failed, "INACTIVE"},
+		"another member failed to back up":     {[]string{syslogEnd, syslogLine("02:00:10", strings.Replace(failed, "!QMBK", "!QMA1", 1))}, sdk.Pending, ""},
+		"only the end moved":                   {[]string{"BKUPERBA(0000001C035A8504)", "BKUPERBA(0000001C035A9000)"}, sdk.Unknown, "may have reverted"},
+		"new backup without an end":            {[]string{backupRow, strings.Replace(newBackupRow, "1C03990000", "0000000000", 1)}, sdk.Pending, ""},
 		"the member failed":                    {[]string{"QMBK   3 !QMBK    ACTIVE", "QMBK   3 !QMBK    FAILED"}, sdk.Failed, "00C510AB"},
 		"DISPLAY CFSTATUS fails":               {[]string{">>> MQSC QSG1: DISPLAY CFSTATUS(*) TYPE(BACKUP)", ">>> ERROR MQSC QSG1: DISPLAY CFSTATUS(*) TYPE(BACKUP)"}, sdk.Unknown, "did not report"},
 		"new backup despite a failure message": {[]string{backupRow, newBackupRow, syslogEnd, syslogLine("02:00:10", failed)}, sdk.Done, ""},
@@ -126,6 +131,7 @@ func TestConfirmArchiveLog(t *testing.T) {
 		"the log has not switched":                     {nil, sdk.Pending},
 		"the log has switched and is archived":         {logSwitch, sdk.Done},
 		"the log has switched but is not archived yet": {append([]string{"Full logs to offload - 0 of 4", "Full logs to offload - 1 of 4"}, logSwitch...), sdk.Pending},
+		"only one copy has switched":                   {logSwitch[:2], sdk.Pending},
 		"DISPLAY LOG fails":                            {[]string{">>> MQSC QSG1: DISPLAY LOG CMDSCOPE(*)", ">>> ERROR MQSC QSG1: DISPLAY LOG CMDSCOPE(*)"}, sdk.Unknown},
 	} {
 		got, err := Plugin{}.Confirm(t.Context(), action, plantest.NewHost(plantest.Parse(t, exampleText(t, test.changes...)).Player()))
@@ -150,6 +156,27 @@ func TestConfirmRejectsInvalidAction(t *testing.T) {
 		change(&a)
 		if got, err := (Plugin{}).Confirm(t.Context(), a, plantest.NewHost(plantest.Parse(t, exampleText(t)).Player())); err == nil {
 			t.Errorf("%s: Confirm = %+v, want an error", name, got)
+		}
+	}
+}
+
+func TestConfirmNeedsCompleteData(t *testing.T) {
+	g := newGroup()
+	undated := baseline{backup: zos.Backup{QueueManager: "QMA1"}}
+	switched := baseline{activeLogs: []string{"EARLIER"}}
+	g.Members[0].Log.Copies = nil
+	g.Members[1].Log.ToOffload = zos.Number{}
+	g.Structures[1].Backup.Start = zos.Position{}
+	for i, got := range []sdk.Result{
+		undated.checkBackup(&g, sdk.Action{Object: "APP1"}),
+		undated.checkBackup(&g, sdk.Action{Object: "GONE"}),
+		baseline{backup: g.Structures[0].Backup}.checkBackup(&g, sdk.Action{Object: "APP2"}),
+		switched.checkArchiveLog(&g, sdk.Action{QueueManager: "QMA1"}),
+		switched.checkArchiveLog(&g, sdk.Action{QueueManager: "QMA2"}),
+		undated.checkArchiveLog(&g, sdk.Action{QueueManager: "QMBK"}),
+	} {
+		if got.State == sdk.Done {
+			t.Errorf("case %d: got %+v", i, got)
 		}
 	}
 }

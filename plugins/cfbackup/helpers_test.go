@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -144,4 +145,17 @@ func dumpPlan(plan sdk.Plan) string {
 // setBackupAge sets the age of the last backup of the structure with index i.
 func setBackupAge(g *zos.Group, i int, age time.Duration) {
 	g.Structures[i].Backup.EndedAt = mq.Timestamp{Time: g.Now.Add(-age)}
+}
+
+// inBothOrders calls check, reverses the lists in g, puts a structure that is not recoverable
+// first, and calls check again. That finds a loop that ends too early.
+func inBothOrders(g *zos.Group, check func()) {
+	check()
+	g.Structures = append(slices.Clone(g.Structures), zos.Structure{Name: "TEMP", Defined: zos.Definition{Known: true, Recover: zos.No}})
+	slices.Reverse(g.Structures)
+	slices.Reverse(g.Members)
+	slices.Reverse(g.DataSets)
+	slices.Reverse(g.Repository)
+	slices.Reverse(g.Notes)
+	check()
 }

@@ -2,6 +2,7 @@ package cfbackup
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -63,14 +64,33 @@ func TestReadiness(t *testing.T) {
 		want   answer
 		reason string // substring of the reasons
 	}{
-		"healthy":                           {func(*zos.Group, *zos.Structure) {}, yes, ""},
-		"never backed up":                   {func(_ *zos.Group, s *zos.Structure) { s.Backup = zos.Backup{Known: true, Status: zos.None} }, no, "never backed up"},
-		"backup not reported":               {func(_ *zos.Group, s *zos.Structure) { s.Backup = zos.Backup{} }, unknown, "last backup is unknown"},
-		"being recovered":                   {func(_ *zos.Group, s *zos.Structure) { s.Status = zos.InRecover }, no, "CSQE101I"},
-		"CFLEVEL not reported":              {func(_ *zos.Group, s *zos.Structure) { s.Defined.Level = zos.Number{} }, unknown, "CFLEVEL"},
-		"no row in the backup table":        {func(g *zos.Group, s *zos.Structure) { g.Repository = g.Repository[1:] }, no, "CSQE109E"},
-		"backup table names another member": {func(g *zos.Group, s *zos.Structure) { g.Repository[0].QueueManager = "QMA1" }, unknown, "a different backup"},
-		"backup table not read":             {func(g *zos.Group, s *zos.Structure) { g.Repository, g.HasRepository = nil, false }, unknown, "was not read"},
+		"healthy":                                 {func(*zos.Group, *zos.Structure) {}, yes, ""},
+		"never backed up":                         {func(_ *zos.Group, s *zos.Structure) { s.Backup = zos.Backup{Known: true, Status: zos.None} }, no, "never backed up"},
+		"backup not reported":                     {func(_ *zos.Group, s *zos.Structure) { s.Backup = zos.Backup{} }, unknown, "last backup is unknown"},
+		"being recovered":                         {func(_ *zos.Group, s *zos.Structure) { s.Status = zos.InRecover }, no, "CSQE101I"},
+		"CFLEVEL not reported":                    {func(_ *zos.Group, s *zos.Structure) { s.Defined.Level = zos.Number{} }, unknown, "CFLEVEL"},
+		"no row in the backup table":              {func(g *zos.Group, s *zos.Structure) { g.Repository = g.Repository[1:] }, no, "CSQE109E"},
+		"backup table names another member":       {func(g *zos.Group, s *zos.Structure) { g.Repository[0].QueueManager = "QMA1" }, unknown, "a different backup"},
+		"backup table not read":                   {func(g *zos.Group, s *zos.Structure) { g.Repository, g.HasRepository = nil, false }, unknown, "was not read"},
+		"backup table has another start":          {func(g *zos.Group, _ *zos.Structure) { g.Repository[0].Start = g.Repository[1].Start }, unknown, "a different backup"},
+		"backup table has another end":            {func(g *zos.Group, _ *zos.Structure) { g.Repository[0].End = g.Repository[1].End }, unknown, "a different backup"},
+		"only the backup status shows a recovery": {func(_ *zos.Group, s *zos.Structure) { s.Backup.Status = zos.InRecover }, no, "CSQE101I"},
+		"a member could not read the log": {func(g *zos.Group, s *zos.Structure) {
+			g.Events = []zos.Event{{ID: "CSQE112E", Structure: s.Name}}
+		}, unknown, "CSQE112E"},
+		"only stopped members have Db2": {func(g *zos.Group, _ *zos.Structure) {
+			forEachMember(g, func(m *zos.Member) { m.Status = zos.MemberInactive })
+		}, no, "00C50006"},
+		"a doubt does not hide a loss": {func(g *zos.Group, s *zos.Structure) {
+			g.Members[0].BSDS = nil
+			g.Structures[1].Status = zos.Unknown
+			uncatalogue(&g.Members[2], 5)
+		}, no, "not catalogued"},
+		"a log is missing on a member whose connection failed": {func(g *zos.Group, s *zos.Structure) {
+			s.Backup.Logs = []string{"QMBK"}
+			s.Connections = []zos.StructureConnection{{Member: "QMBK"}, {Member: "QMA1", Status: zos.Failed}}
+			uncatalogue(&g.Members[0], 4)
+		}, unknown, "QMA1"},
 		"Db2 has ended": {func(g *zos.Group, _ *zos.Structure) {
 			forEachMember(g, func(m *zos.Member) { m.DB2Connection = "PENDING" })
 		}, no, "00C50006"},
@@ -156,14 +176,16 @@ func TestReadiness(t *testing.T) {
 			g := newGroup()
 			s := moveBackupToArchive(&g)
 			test.change(&g, s)
-			pl := plannerFor(t, &g, nil)
-			r := pl.readiness[s.Name]
-			if r.answer != test.want || !strings.Contains(strings.Join(r.reasons, "; "), test.reason) {
-				t.Errorf("answer %s with reasons %v, want %s with a reason that contains %q", r.answer, r.reasons, test.want, test.reason)
-			}
-			if overall, _ := pl.groupReadiness(); overall > r.answer {
-				t.Errorf("the group's answer %s is better than the structure's", overall)
-			}
+			inBothOrders(&g, func() {
+				pl := plannerFor(t, &g, nil)
+				r := pl.readiness[s.Name]
+				if r.answer != test.want || !strings.Contains(strings.Join(r.reasons, "; "), test.reason) {
+					t.Errorf("answer %s with reasons %v, want %s with a reason that contains %q", r.answer, r.reasons, test.want, test.reason)
+				}
+				if overall, _ := pl.groupReadiness(); overall > r.answer {
+					t.Errorf("the group's answer %s is better than the structure's", overall)
+				}
+			})
 		})
 	}
 }
@@ -277,4 +299,21 @@ func TestStructureStuckInUse(t *testing.T) {
 			t.Errorf("%s: alerted %v, backup planned %v, recoverable %v", name, alerted, planned, recoverable)
 		}
 	}
+}
+
+func TestLastCopyOfLogExpires(t *testing.T) {
+	g := newGroup()
+	moveBackupToArchive(&g)
+	m := &g.Members[2]
+	expiring := m.BSDS.Archive[1][len(m.BSDS.Archive[1])-5].DataSet
+	entry := m.Archives.NonVSAM[slices.IndexFunc(m.Archives.NonVSAM, func(e idcams.NonVSAM) bool { return e.Name == expiring })]
+	entry.Expiration = idcams.Expiration{Known: true, Day: g.Now.Truncate(day)}
+	uncatalogue(m, 5)
+	m.Archives.Missing = m.Archives.Missing[:1]
+	m.Archives.NonVSAM = append(m.Archives.NonVSAM, entry)
+	inBothOrders(&g, func() {
+		if got := fmt.Sprint(plannerFor(t, &g, nil).findings()); !strings.Contains(got, expiring+" expires") {
+			t.Errorf("findings: %s", got)
+		}
+	})
 }

@@ -11,8 +11,10 @@ import (
 
 // The MAXARCH and the interval that the warning names are the smallest that clear it.
 func TestBackupsThatFillTheBSDS(t *testing.T) {
+	var notes []zos.Note
 	remedy := func(maxArch string, interval time.Duration) string {
 		g := newGroup()
+		g.Notes = notes
 		g.Members[2].Log.Parameters["MAXARCH"] = maxArch
 		for i := range g.Structures {
 			g.Structures[i].SizeMaxKB = zos.Number{}
@@ -36,5 +38,11 @@ func TestBackupsThatFillTheBSDS(t *testing.T) {
 		if got := remedy(test.maxArch, test.interval); (got != "") != test.warns {
 			t.Errorf("%+v: got %q", test, got)
 		}
+	}
+	for _, age := range []time.Duration{8 * day, day} {
+		notes = append(notes, zos.Note{On: "QMBK", Kind: zos.NotePageSets, At: newGroup().Observed.Add(-age), Position: "000000001000"})
+	}
+	if got := remedy("72", time.Hour); !strings.Contains(got, "MAXARCH(504)") {
+		t.Errorf("with weekly page set backups: got %q", got)
 	}
 }

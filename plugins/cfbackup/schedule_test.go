@@ -41,6 +41,25 @@ func TestSchedule(t *testing.T) {
 			g.Structures[1].Backup.SizeMB, g.Structures[1].SizeUsed = zos.KnownNumber(1), zos.KnownNumber(50)
 		}
 	}
+	group := func(f func(*zos.Group)) change { return func(g *zos.Group, _ *zos.Structure, _ *zos.Member) { f(g) } }
+	both := func(a, b change) change {
+		return func(g *zos.Group, s *zos.Structure, m *zos.Member) {
+			a(g, s, m)
+			b(g, s, m)
+		}
+	}
+	then := func(member, id, structure string) change {
+		return group(func(g *zos.Group) {
+			g.Events = append(g.Events, zos.Event{Member: member, ID: id, Structure: structure, At: g.Now})
+		})
+	}
+	lost := []zos.StructureConnection{{Member: "QMA1", Status: zos.Active}, {Member: "QMBK", Status: zos.Failed}}
+	hanging := message(zos.InBackup, "CSQE105I", 2*time.Hour)
+	failure := message(zos.Active, "CSQE106E", time.Minute)
+	retention := func(days, catalog string) change {
+		return member(func(m *zos.Member) { m.Archive = zos.Parameters{"ARCRETN": days, "CATALOG": catalog} })
+	}
+	drained := structure(func(s *zos.Structure) { s.Backup.SizeMB.Value, s.OffloadUse = 1000, "SMDS" })
 	disconnect := func(g *zos.Group, _ *zos.Structure, _ *zos.Member) { g.DataSets[0].Connections[2].Status = "ALLOCFAIL" }
 	tests := map[string]struct {
 		settings      map[string]any
@@ -73,6 +92,41 @@ func TestSchedule(t *testing.T) {
 		"backup failed":         {nil, message(zos.Active, "CSQE106E", 0), all, "Enlarge the region of QMBK"},
 		"earlier backup failed": {nil, message(zos.Active, "CSQE106E", time.Hour), all, ""},
 
+		"hangs after its start": {nil, both(hanging, then("QMBK", "CSQE120I", "APP1")), others, "critical backup-stuck APP1"},
+		"hangs, another ends":   {nil, both(hanging, both(then("QMBK", "CSQE121I", "APP2"), then("QMA1", "CSQE106E", "APP1"))), others, "critical backup-stuck APP1"},
+		"hangs after others": {nil, both(hanging, group(func(g *zos.Group) {
+			g.Events = append([]zos.Event{{ID: "CSQE120I", Structure: "APP2"}, {ID: "CSQE121I", Structure: "APP1"}}, g.Events...)
+		})), others, "critical backup-stuck APP1"},
+		"fails, another ends":        {nil, both(failure, then("QMBK", "CSQE121I", "APP2")), all, "backup-failed APP1"},
+		"fails, starts again":        {nil, both(failure, then("QMBK", "CSQE120I", "APP1")), all, "backup-failed APP1"},
+		"late and blocked":           {nil, both(age(day), disconnect), others, "critical backup-late APP1"},
+		"twice a day, late":          {map[string]any{"interval": 13 * time.Hour}, age(day), all, "critical backup-late APP1"},
+		"full":                       {nil, structure(func(s *zos.Structure) { s.SizeUsed.Value = 96 }), all, "critical structure-error APP1"},
+		"no entries":                 {nil, structure(func(s *zos.Structure) { s.EntriesUsed = s.EntriesMax }), all, "critical structure-error APP1"},
+		"full, RECOVER(NO)":          {nil, structure(func(s *zos.Structure) { s.SizeUsed.Value, s.Defined.Recover = 91, zos.No }), others, "warning structure-error APP1"},
+		"connectivity lost":          {fallback, structure(func(s *zos.Structure) { s.Connections = lost }), "APP1@QMA2 " + others, "critical structure-error APP1/QMBK"},
+		"CSQ_ADMIN lost":             {fallback, group(func(g *zos.Group) { g.Admin.Connections, g.Members[0].Status = lost, zos.MemberInactive }), onFallback, "critical structure-error CSQ_ADMIN/QMBK"},
+		"Db2 lost":                   {nil, group(func(g *zos.Group) { g.Members[0].DB2Connection = "PENDING" }), all, "structure-error QMA1"},
+		"other member failed":        {nil, group(func(g *zos.Group) { g.Members[0].Status = zos.MemberFailed }), all, "critical queue-manager-not-running QMA1"},
+		"data set in recovery":       {nil, group(func(g *zos.Group) { g.DataSets[0].Status = zos.InRecover }), others, "backup-blocked APP1"},
+		"data set suspended":         {nil, group(func(g *zos.Group) { g.DataSets[0].Access = "SUSPENDED" }), others, "backup-blocked APP1"},
+		"short ARCRETN":              {nil, both(retention("1", "YES"), age(day-time.Minute)), all, "ARCRETN(1)"},
+		"ARCRETN(0)":                 {nil, retention("0", "NO"), all, "ARCRETN(0)"},
+		"ARCRETN(0) on disk":         {nil, retention("0", "YES"), all, ""},
+		"ARCRETN(0), device unknown": {nil, both(retention("0", "YES"), member(func(m *zos.Member) { m.Archives.NonVSAM[1].Volumes = nil })), all, "ARCRETN(0)"},
+
+		"first size, usage unknown": {nil, structure(func(s *zos.Structure) {
+			s.Backup.SizeMB, s.SizeUsed, s.SizeMaxKB = zos.Number{}, zos.Number{}, zos.KnownNumber(1<<20)
+		}), others, "set exceed_active_logs"},
+		"first size, offloaded": {nil, group(func(g *zos.Group) {
+			g.Structures[0].Backup.SizeMB, g.DataSets[0].Usage.Used = zos.Number{}, zos.KnownNumber(1<<20)
+		}), others, "set exceed_active_logs"},
+		"drained":                {nil, drained, all, ""},
+		"drained, but Db2":       {nil, both(drained, structure(func(s *zos.Structure) { s.OffloadUse = "BOTH" })), others, "set exceed_active_logs"},
+		"drained, block unknown": {nil, both(drained, structure(func(s *zos.Structure) { s.Defined.DSBlock = zos.Number{} })), others, "set exceed_active_logs"},
+		"drained, usage unknown": {nil, both(drained, group(func(g *zos.Group) { g.DataSets[0].Usage = zos.SpaceUsage{} })), others, "set exceed_active_logs"},
+		"drained, no data sets":  {nil, both(drained, group(func(g *zos.Group) { g.DataSets = nil })), others, "set exceed_active_logs"},
+
 		"size unknown":            {nil, structure(func(s *zos.Structure) { s.Backup.SizeMB, s.SizeMaxKB = zos.Number{}, zos.Number{} }), others, "size of its backup is unknown"},
 		"fits only alone":         {nil, size(-1), "APP1@QMBK CSQSYSAPPL@QMBK", ""},
 		"too large":               {nil, size(1), others, "set exceed_active_logs"},
@@ -83,6 +137,8 @@ func TestSchedule(t *testing.T) {
 
 		"member failed":        {nil, member(func(m *zos.Member) { m.Status = zos.MemberFailed }), "", "critical no-backup-member QMBK"},
 		"member state unknown": {fallback, member(func(m *zos.Member) { m.Status = zos.MemberUnknown }), onFallback, "status is UNKNOWN"},
+		"not configured":       {fallback, member(func(m *zos.Member) { m.Unconfigured = true }), onFallback, "members"},
+		"no log copies":        {fallback, member(func(m *zos.Member) { m.Log.Copies = nil }), onFallback, "log space is unknown"},
 		"no command server":    {fallback, member(func(m *zos.Member) { m.CommandServer = zos.No }), onFallback, "command server"},
 		"Db2 unknown":          {fallback, member(func(m *zos.Member) { m.DB2Connection = "" }), onFallback, "Db2 connection is unknown"},
 		"log suspended":        {fallback, member(func(m *zos.Member) { m.Log.Suspended = zos.Yes }), onFallback, "critical log-error QMBK"},
@@ -98,21 +154,23 @@ func TestSchedule(t *testing.T) {
 				setBackupAge(&g, i, time.Duration(50-i)*time.Minute)
 			}
 			test.change(&g, &g.Structures[0], &g.Members[2])
-			pl := plannerFor(t, &g, test.settings)
-			var backups []string
-			for _, a := range pl.actions() {
-				backups = append(backups, a.Object+"@"+a.QueueManager)
-			}
-			if got := strings.Join(backups, " "); got != test.want {
-				t.Errorf("backups %q, want %q", got, test.want)
-			}
-			got := ""
-			for _, f := range pl.findings() {
-				got += fmt.Sprintln(f.Severity, f.Code, f.Object, f.Measurement, f.Message, f.Remedy)
-			}
-			if !strings.Contains(got, test.finding) || test.finding == "" && got != "" {
-				t.Errorf("findings\n%swant %q", got, test.finding)
-			}
+			inBothOrders(&g, func() {
+				pl := plannerFor(t, &g, test.settings)
+				var backups []string
+				for _, a := range pl.actions() {
+					backups = append(backups, a.Object+"@"+a.QueueManager)
+				}
+				if got := strings.Join(backups, " "); got != test.want {
+					t.Errorf("backups %q, want %q", got, test.want)
+				}
+				got := ""
+				for _, f := range pl.findings() {
+					got += fmt.Sprintln(f.Severity, f.Code, f.Object, f.Measurement, f.Message, f.Remedy)
+				}
+				if !strings.Contains(got, test.finding) || test.finding == "" && got != "" {
+					t.Errorf("findings\n%swant %q", got, test.finding)
+				}
+			})
 		})
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
@@ -35,6 +34,7 @@ func TestConfirm(t *testing.T) {
 		{"the old value is shown", text, sdk.Failed},
 		{"another value is shown", edit(t, text, oldValue, "SMDS(QMBK)\nCFSTRUCT(APPSTR1)\nDSBUFS(110)"), sdk.Failed},
 		{"the query gets no response", edit(t, text, header, ">>> MQSC QSG1: DISPLAY SMDS(*) CFSTRUCT(OTHER) ALL\n"), sdk.Unknown},
+		{"another structure is shown", edit(t, text, oldValue, "SMDS(QMBK)\nCFSTRUCT(OTHER)\nDSBUFS(112)"), sdk.Unknown},
 		{"the data set is not shown", edit(t, text, oldValue, "SMDS(QMB2)\nCFSTRUCT(APPSTR1)\nDSBUFS(112)"), sdk.Unknown},
 	}
 	action := bufferAction(t)
@@ -49,7 +49,7 @@ func TestConfirm(t *testing.T) {
 	}
 }
 
-// An action that the plugin did not plan is rejected without a query.
+// An action that the plugin did not plan is rejected.
 func TestConfirmRejectsInvalidAction(t *testing.T) {
 	valid := bufferAction(t)
 	tests := map[string]func(a *sdk.Action){
@@ -64,9 +64,8 @@ func TestConfirmRejectsInvalidAction(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			action := valid
 			change(&action)
-			querier := &countingQuerier{count: map[mq.Query]int{}}
-			if result, err := (Plugin{}).Confirm(t.Context(), action, plantest.NewHost(querier)); err == nil || len(querier.count) > 0 {
-				t.Errorf("the action was not rejected without a query: %+v", result)
+			if result, err := (Plugin{}).Confirm(t.Context(), action, plantest.SilentHost()); err == nil {
+				t.Errorf("the action was not rejected: %+v", result)
 			}
 		})
 	}

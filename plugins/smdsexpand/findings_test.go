@@ -3,6 +3,7 @@ package smdsexpand
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -31,6 +32,15 @@ func TestPlan(t *testing.T) {
 		return list{"EXTENTS---------------11", "EXTENTS--------------" + n, "EXTENT-NUMBER---------11", "EXTENT-NUMBER--------" + n}
 	}
 	off := change(definition, "DSEXPAND(DEFAULT)", "DSEXPAND(NO)")
+	used := func(percent string) list { return list{"6634   91%", "6634   " + percent + "%"} }
+	undated := func(id string) list {
+		return list{syslog, syslog + id + " !QMA1 CSQEDSS2 SMDS(QMA1) CFSTRUCT(APPSTR1) data set X\n"}
+	}
+	onOthers := func(state string) list {
+		return change(strings.Replace(connection, "UPDATE", "READONLY", 1), "EXPANDST(NORMAL)", state)
+	}
+	noHistory := list{"smds-used", "other"}
+	at4GiB := list{"EXT-ADDR", "", "1911767040", "4294000000"}
 	alter := map[string]any{"alter_buffers": true, "alter_expand": true}
 	tests := map[string]struct {
 		settings    map[string]any
@@ -63,6 +73,25 @@ func TestPlan(t *testing.T) {
 		"no extents":           {alter, append(extents("119"), off...), list{"critical data-set-full", "!" + enable}},
 		"more volumes": {map[string]any{"extent_constraint_removal_classes": list{"DCSMDS"}, "dynamic_volume_count": int64(59)}, extents("119"),
 			list{"extents_limit:7257", "!data-set-full"}},
+
+		"failed on another member":  {nil, onOthers("EXPANDST(FAILED)"), list{"critical expansion-failed APPSTR1/QMA1", "critical data-set-full APPSTR1/QMA1"}},
+		"maximum on another member": {nil, onOthers("EXPANDST(MAXIMUM)"), list{"critical expansion-failed APPSTR1/QMA1", "critical data-set-full APPSTR1/QMA1"}},
+		"undated failure":           {nil, undated("CSQE218E"), list{"critical expansion-failed"}},
+		"failed before and after":   {nil, slices.Concat(message("2026147 20:00", "CSQE218E"), message("2026148 01:10", "CSQE218E"), message("2026147 20:00", "CSQE218E"), message("2026140 20:00", "CSQE218E")), list{"critical expansion-failed"}},
+		"failure repaired":          {nil, append(message("2026148 01:10", "CSQE218E"), change(definition, "DSEXPAND(DEFAULT)", "DSEXPAND(YES)")...), list{"warning expansion-failed"}},
+		"off for the structure":     {nil, list{"DSEXPAND(YES)", "DSEXPAND(NO)"}, list{"critical data-set-full APPSTR1/QMA1"}},
+		"off and filling":           {nil, slices.Concat(off, used("80"), noHistory), list{"warning data-set-capacity-low APPSTR1/QMA1"}},
+		"off and growing":           {alter, append(used("50"), off...), list{"warning data-set-capacity-low APPSTR1/QMA1", "!" + enable}},
+		"growing":                   {nil, used("50"), list{"info data-set-filling APPSTR1/QMA1"}},
+		"was full":                  {nil, append(used("50"), message("2026148 01:10", "CSQE239I")...), list{"warning data-set-full APPSTR1/QMA1"}},
+		"full, usage unknown":       {nil, append(message("2026148 01:10", "CSQE239I"), "_APPSTR1         19902    7292       7291       6634   91%\n", ""), list{"critical data-set-full APPSTR1/QMA1", "APPSTR1/QMA1 unknown"}},
+		"few extents, no growth":    {nil, slices.Concat(extents("113"), used("50"), noHistory), list{"warning data-set-capacity-low APPSTR1/QMA1"}},
+		"on, but no extents":        {nil, extents("119"), list{"critical data-set-full"}},
+		"no count by volume":        {nil, append(extents("119")[:2], "EXTENT-NUMBER---------11", ""), list{"critical data-set-full"}},
+		"another data class":        {map[string]any{"extent_constraint_removal_classes": list{"OTHER"}, "dynamic_volume_count": int64(59)}, nil, list{"extents_limit:255", "!extents_limit:7257"}},
+		"maximum size":              {nil, at4GiB, list{"critical data-set-full APPSTR1/QMA1"}},
+		"extents unknown":           {nil, list{"EXTENTS---------------11", ""}, list{"not-checked APPSTR1/QMA1"}},
+		"stopped, usage unknown":    {nil, list{"QMA2   2 !QMA2    ACTIVE ", "QMA2   2 !QMA2    INACTIVE", "_APPSTR1          2865    2812       2811        955   34%\n", ""}, list{"not-checked APPSTR1/QMA2"}},
 
 		"not connected": {nil, change(connection, "STATUS(OPEN)", "STATUS(ALLOCFAIL)"), list{"warning data-set-unavailable APPSTR1/QMA1", "START SMDSCONN(QMA1) CFSTRUCT(APPSTR1)"}},
 		"disabled":      {nil, change(status, "ENABLED", "DISABLED"), list{"warning data-set-unavailable APPSTR1/QMA2"}},
