@@ -51,26 +51,29 @@ func TestHealthOfApply(t *testing.T) {
 		state monitor.State
 		want  string
 	}{
-		"healthy":                    {record.Target{Actions: actions(sdk.KindDelete, sdk.Done), Recovery: mediaRecovery("immediate")}, monitor.OK, ""},
-		"mode plan":                  {record.Target{Mode: "plan", Actions: skipped}, monitor.OK, ""},
-		"an error explains the rest": {record.Target{Error: "x", Actions: skipped, Recovery: mediaRecovery("impossible")}, monitor.Critical, "critical task-failed"},
-		"so does the first run":      {record.Target{Findings: info(finding.FirstRun), Actions: skipped}, monitor.OK, "info first-run"},
-		"skipped":                    {record.Target{Actions: skipped}, monitor.Warning, "warning action-failed: 2 delete actions skipped, starting with A"},
-		"unconfirmed":                {record.Target{Actions: actions(sdk.KindDelete, sdk.Unknown)}, monitor.Critical, "critical .* 2 delete actions with unknown outcome.*; Correct"},
-		"commands fail separately":   {record.Target{Actions: actions(sdk.KindCommand, sdk.Failed)}, monitor.Critical, `.*action failed: A.*\n.*action failed: B`},
-		"a command may still run":    {record.Target{Actions: actions(sdk.KindCommand, sdk.Unknown)[:1]}, monitor.Critical, ".*; Do not repeat"},
-		"needs a restore":            {record.Target{Recovery: mediaRecovery("restore-first")}, monitor.Critical, ".*media recovery would need a restore"},
-		"cannot recover":             {record.Target{Recovery: mediaRecovery("impossible")}, monitor.Critical, ".*media recovery would fail"},
-		"deletes wait for a store":   {record.Target{Totals: waiting}, monitor.Critical, "critical store-unusable: only 3 of 5"},
-		"they would wait":            {record.Target{Totals: waiting, Mode: "plan"}, monitor.Warning, "warning store-unusable"},
-		"none waits":                 {record.Target{Findings: list(warning(finding.StoreUnusable, ""))}, monitor.Warning, "warning store-unusable"},
-		"unanswered":                 {record.Target{Unanswered: list("Q"), Findings: info(finding.NotChecked)}, monitor.Warning, `warning not-checked: no response to 1 query.*\ninfo`},
-		"unanswered and reported":    {record.Target{Unanswered: list("Q"), Findings: list(warning(finding.NotChecked, ""))}, monitor.Warning, "warning not-checked"},
-		"unanswered and blocked":     {record.Target{Unanswered: list("Q"), Findings: list(about(finding.NoResponse, ""))}, monitor.Critical, "critical no-response"},
-		"unanswered on a standby":    {record.Target{Unanswered: list("Q"), Findings: info(finding.Standby)}, monitor.OK, "info standby"},
+		"healthy":                     {record.Target{Actions: actions(sdk.KindDelete, sdk.Done), Recovery: mediaRecovery("immediate")}, monitor.OK, ""},
+		"mode plan":                   {record.Target{Mode: "plan", Actions: skipped}, monitor.OK, ""},
+		"an error explains the rest":  {record.Target{Error: "x", Actions: skipped, Recovery: mediaRecovery("impossible")}, monitor.Critical, "critical task-failed"},
+		"so does the first run":       {record.Target{Findings: info(finding.FirstRun), Actions: skipped}, monitor.OK, "info first-run"},
+		"skipped":                     {record.Target{Actions: skipped}, monitor.Warning, "warning action-failed: 2 delete actions skipped, starting with A"},
+		"unconfirmed":                 {record.Target{Actions: actions(sdk.KindDelete, sdk.Unknown)}, monitor.Critical, "critical .* 2 delete actions with unknown outcome.*; Correct"},
+		"commands fail separately":    {record.Target{Actions: actions(sdk.KindCommand, sdk.Failed)}, monitor.Critical, `.*action failed: A.*\n.*action failed: B`},
+		"a command may still run":     {record.Target{Actions: actions(sdk.KindCommand, sdk.Unknown)[:1]}, monitor.Critical, ".*; Do not repeat"},
+		"needs a restore":             {record.Target{Recovery: mediaRecovery("restore-first")}, monitor.Critical, ".*media recovery would need a restore"},
+		"cannot recover":              {record.Target{Recovery: mediaRecovery("impossible")}, monitor.Critical, ".*media recovery would fail"},
+		"deletes wait for a store":    {record.Target{Totals: waiting}, monitor.Critical, "critical store-unusable: only 3 of 5"},
+		"they would wait":             {record.Target{Totals: waiting, Mode: "plan"}, monitor.Warning, "warning store-unusable"},
+		"none waits":                  {record.Target{Findings: list(warning(finding.StoreUnusable, ""))}, monitor.Warning, "warning store-unusable"},
+		"unanswered":                  {record.Target{Unanswered: list("Q"), Findings: info(finding.NotChecked)}, monitor.Warning, `warning not-checked: no response to 1 query.*\ninfo`},
+		"unanswered, another warning": {record.Target{Unanswered: list("Q"), Findings: list(warning(finding.LogGap, ""))}, monitor.Warning, `warning log-gap.*\nwarning not-checked`},
+		"waiting, another warning":    {record.Target{Totals: waiting, Findings: list(warning(finding.LogGap, ""))}, monitor.Critical, `critical store-unusable.*\nwarning log-gap`},
+		"skipped, another warning":    {record.Target{Actions: skipped, Findings: list(warning(finding.LogGap, ""))}, monitor.Warning, `warning log-gap.*\nwarning action-failed`},
+		"unanswered and reported":     {record.Target{Unanswered: list("Q"), Findings: list(warning(finding.NotChecked, ""))}, monitor.Warning, "warning not-checked"},
+		"unanswered and blocked":      {record.Target{Unanswered: list("Q"), Findings: list(about(finding.NoResponse, ""))}, monitor.Critical, "critical no-response"},
+		"unanswered on a standby":     {record.Target{Unanswered: list("Q"), Findings: info(finding.Standby)}, monitor.OK, "info standby"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			got := monitor.OfTasks(false, test.task)
+			got := monitor.OfTasks(false, record.Target{Mode: "plan"}, test.task)
 			if got.State != test.state {
 				t.Errorf("state %s, want %s", got.State, test.state)
 			}
@@ -118,10 +121,13 @@ func TestTaskRecoverability(t *testing.T) {
 		"unknown": {
 			{Recovery: ready, Error: "x"},
 			{Recovery: ready, Findings: list(about(finding.NoResponse, ""))},
+			{Plugin: "cfbackup", Objects: []record.Object{{Kind: "recovery", Verdict: "unknown"}}},
 			{Plugin: "cfbackup", NoLog: true, Error: "x"},
 		},
 		"no": {
 			{Recovery: mediaRecovery("impossible"), Findings: noStore},
+			{Recovery: mediaRecovery("impossible"), Findings: list(about(finding.NoResponse, ""))},
+			{Plugin: "cfbackup", Objects: []record.Object{{Kind: "structure"}, {Kind: "recovery", Verdict: "no"}, {Kind: "recovery", Verdict: "yes"}}},
 			{Recovery: ready, Findings: list(critical(finding.NoRoomToRestore, ""))},
 			{Recovery: ready, Findings: list(critical(finding.SegmentMissing, ""))},
 			{Recovery: ready, Findings: list(about(finding.SegmentDamaged, ""))},
@@ -135,6 +141,19 @@ func TestTaskRecoverability(t *testing.T) {
 			if got := monitor.TaskRecoverability(task); got != want {
 				t.Errorf("case %d of %q: got %s", i, name, got)
 			}
+		}
+	}
+}
+
+func TestEachKindOfRecoveryCounts(t *testing.T) {
+	for i := range 3 {
+		task := record.Target{Recovery: mediaRecovery("immediate")}
+		r := &task.Recovery
+		*list(&r.Guarantee.Restart, &r.Guarantee.MediaRecovery, &r.Guarantee.StartupDamage)[i] = "restore-first"
+		list(&r.Readiness.Restart, &r.Readiness.MediaRecovery, &r.Readiness.StartupDamage)[i].State = "impossible"
+		checkFindings(t, monitor.OfTasks(true, task).Findings, "critical guarantee-violated")
+		if got := monitor.TaskRecoverability(task); got != monitor.NotRecoverable {
+			t.Errorf("kind %d: got %s", i, got)
 		}
 	}
 }

@@ -84,21 +84,31 @@ func TestAssess(t *testing.T) {
 		"full data disk":              {list(dataDisk(80)), "kkbkk", "warning disk-filling: .*queue files"},
 		"data disk with room":         {list(dataDisk(79)), "kkkkk", ""},
 		"no disk is measured":         {list(noDisk, warnAt(0)), "kkkkk", ""},
+		"a standby is not watched":    {list(failures(2), func(e *monitor.Evidence) { e.Watch.Standby = true }), "uuunn", ".*the last watch failed"},
+		"full at the last good watch": {list(free(0), failures(2), spaceUnreadable), "uubkk", `critical disk-filling.*\nwarning no-evidence`},
 		"space unknown":               {list(spaceUnreadable), "kkukk", `.*"room": .*denied`},
 
-		"an old run":                {list(expired), "kkkuk", `.*for "recoverable": the last run was`},
-		"and only runs see room":    {list(expired, noDisk), "kkuuk", `.*for "room", "recoverable": the last run was`},
-		"and its cause is known":    {list(expired, shows(critical(finding.RunOverdue, ""))), "kkkuk", "critical run-overdue"},
-		"and another problem":       {list(expired, shows(critical(finding.LogFull, ""))), "kkbuk", `critical log-full.*\nwarning no-evidence`},
+		"an old run":                  {list(expired), "kkkuk", `.*for "recoverable": the last run was`},
+		"and only runs see room":      {list(expired, noDisk), "kkuuk", `.*for "room", "recoverable": the last run was`},
+		"and its cause is known":      {list(expired, shows(critical(finding.RunOverdue, ""))), "kkkuk", "critical run-overdue"},
+		"and another problem":         {list(expired, shows(critical(finding.LogFull, ""))), "kkbuk", `critical log-full.*\nwarning no-evidence`},
+		"and only a warning":          {list(expired, shows(warning(finding.RunOverdue, ""))), "kkkuk", `warning run-overdue.*\nwarning no-evidence`},
+		"and another gap":             {list(expired, spaceUnreadable), "kkuuk", `.*"room".*\n.*"recoverable"`},
+		"and a task that proves less": {list(expired, func(e *monitor.Evidence) { e.Tasks[1].Plugin, e.Tasks[1].At = "archive", now.Add(1) }), "kkkuk", ".*the last run was"},
+		"a newer run failed": {list(func(e *monitor.Evidence) {
+			e.Tasks = append(e.Tasks, monitor.TaskEvidence{Plugin: "configbackup", BacksUp: true, At: now.Add(1), Expires: now, Failed: true})
+		}), "kkkku", ".*failed"},
 		"a circular log":            {list(func(e *monitor.Evidence) { e.Tasks[0].Recoverability = monitor.NotAssessed }), "kkknk", ""},
 		"another plugin has doubts": {list(func(e *monitor.Evidence) { e.Tasks[1].Recoverability = monitor.RecoverabilityUnknown }), "kkkuk", ".*could not confirm"},
 		"recent changes":            {list(unsaved(26 * time.Hour)), "kkkkk", ""},
 		"old changes":               {list(unsaved(26*time.Hour + 1)), "kkkku", ".*has saved nothing"},
 
-		"store removed":     {list(func(e *monitor.Evidence) { e.Stores = nil }), "kkkuu", ".*moved or removed"},
-		"store unmounted":   {list(func(e *monitor.Evidence) { e.Stores[0].Missing = fs.ErrNotExist }), "kkkuk", ".*does not exist"},
-		"other credentials": {list(func(e *monitor.Evidence) { e.Stores[0].Access = "new" }), "kkkuu", ".*credentials"},
-		"other key":         {list(func(e *monitor.Evidence) { e.Stores[0].Keys = list("age2") }), "kkkuu", ".*secret key of age1"},
+		"store removed":        {list(func(e *monitor.Evidence) { e.Stores = nil }), "kkkuu", ".*moved or removed"},
+		"store unmounted":      {list(func(e *monitor.Evidence) { e.Stores[0].Missing = fs.ErrNotExist }), "kkkuk", ".*does not exist"},
+		"other credentials":    {list(func(e *monitor.Evidence) { e.Stores[0].Access = "new" }), "kkkuu", ".*credentials"},
+		"second key removed":   {list(func(e *monitor.Evidence) { e.Tasks[0].Stores[0].Keys = list("age1", "age2") }), "kkkuk", ".*secret key of age2"},
+		"second store removed": {list(func(e *monitor.Evidence) { e.Tasks[0].Stores = append(e.Tasks[0].Stores, record.Store{Name: "vault"}) }), "kkkuk", ".*moved or removed"},
+		"other key":            {list(func(e *monitor.Evidence) { e.Stores[0].Keys = list("age2") }), "kkkuu", ".*secret key of age1"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got := monitor.Assess(evidence(test.changes...), nil)
@@ -143,10 +153,41 @@ func TestSupersedes(t *testing.T) {
 		"data disk measured again": {evidence(dataDisk(10)), queueDisk, true},
 		"data disk not measured":   {evidence(), queueDisk, false},
 		"the watch reports it too": {evidence(dataDisk(90), failures(1)), queueDisk, true},
-		"not looked for":           {evidence(), about(finding.SegmentMissing, "/log"), false},
+		"another object": {evidence(func(e *monitor.Evidence) {
+			e.Watch.Findings = list(about(finding.LogFull, "QM01"))
+			e.Watch.Checked = list(e.Watch.Findings[0].Subject())
+		}), about(finding.LogFull, "QM02"), false},
+		"no disk":        {evidence(noDisk), about(finding.DiskFilling, ""), false},
+		"not looked for": {evidence(), about(finding.SegmentMissing, "/log"), false},
 	} {
 		if got := test.evidence.Supersedes(test.reported); got != test.want {
 			t.Errorf("%s: got %t", name, got)
+		}
+	}
+}
+
+func TestFindingBreaksItsPromise(t *testing.T) {
+	for i, codes := range [][]finding.Code{
+		1: {finding.QueueManagerNotRunning},
+		2: {finding.DiskFilling, finding.LogFull, finding.SegmentAtRisk},
+		3: {finding.GuaranteeViolated, finding.SegmentMissing, finding.SegmentDamaged, finding.LogError, finding.NoRoomToRestore},
+		4: {finding.NeverBackedUp, finding.BackupLate, finding.BackupUnusable, finding.BackupIncomplete},
+	} {
+		for _, code := range codes {
+			got := monitor.Assess(evidence(), list(critical(code, "")))
+			if got.Verdicts[i].State != monitor.Broken || code == finding.SegmentMissing && got.Recoverability != monitor.RecoverabilityUnknown {
+				t.Errorf("%s: got %+v", code, got)
+			}
+		}
+	}
+}
+
+func TestWorstRecoverabilityCounts(t *testing.T) {
+	for i := range 2 {
+		e := evidence()
+		e.Tasks[i].Recoverability = monitor.NotRecoverable
+		if got := monitor.Assess(e, nil).Recoverability; got != monitor.NotRecoverable {
+			t.Errorf("task %d: got %s", i, got)
 		}
 	}
 }

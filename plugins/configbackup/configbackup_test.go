@@ -26,7 +26,7 @@ const (
 	qmIni       = "/data/QM1/qm.ini"
 	mqsIni      = "/var/mqm/mqs.ini"
 	status      = "dspmq -m QM1 -o status -x"
-	saved       = "document configuration "
+	saved       = "document configuration vault"
 )
 
 func (s system) Query(_ context.Context, q mq.Query) (mq.Response, error) {
@@ -55,10 +55,10 @@ func TestPlan(t *testing.T) {
 			"ApiExitLocal:\n Name=audit\n Data=hunter2\nVariables:\n PIN=hunter2\n",
 	}
 	plugin := plugintest.Start(t, configbackup.Plugin{})
-	config, _ := schema.New(configbackup.Plugin{}.Describe().Schema, nil)
-	request := sdk.Request{Round: 1, Target: mq.Target{Name: "QM1", Platform: mq.Multiplatforms}, Config: config}
+	config, _ := schema.New(configbackup.Plugin{}.Describe().Schema, map[string]any{"versions": int64(90)})
+	request := sdk.Request{Round: 1, Target: mq.Target{Name: "QM1", Platform: mq.Multiplatforms}, Config: config, Store: "vault"}
 	first := plugin.Plan(t.Context(), request, base)
-	if len(first.Plan.Actions) != 1 || len(first.Plan.Objects) != 1 || first.Plan.Actions[0].Keep.Versions != 30 {
+	if len(first.Plan.Actions) != 1 || len(first.Plan.Objects) != 1 || first.Plan.Actions[0].Keep.Versions != 90 {
 		t.Fatalf("first plan: %+v", first)
 	}
 	var version bytes.Buffer
@@ -113,6 +113,11 @@ func TestPlan(t *testing.T) {
 		{"empty qm.ini", qmIni, "", "", "incomplete", "no Log stanza"},
 		{"missing qm.ini", mqsIni, "/data", "/other", "incomplete", "qm.ini was not found"},
 
+		{"damaged queue", "DISPLAY QLOCAL(*) MAXMSGL IMGRCOVQ USAGE", "", "!AMQ8149S: Damaged.\n [2016, PAY]", "incomplete", "PAY is damaged"},
+		{"dump fails after its output", dump, "", "!" + base[dump], "incomplete", dump},
+		{"authorities fail", authorities, "", "!" + base[authorities], "incomplete", authorities},
+		{"queue manager not in mqs.ini", mqsIni, "Name=QM1", "Name=QM2", "incomplete", "data directory"},
+		{"last version cut off", saved, "", base[saved][:520], "new", "warning store-unreadable"},
 		{"store fails", saved, "", "!no key", "new", "warning store-unreadable"},
 		{"last version invalid", saved, "completed: 14", "completed: 13", "new", "warning store-unreadable"},
 		{"standby", status, "Running", "Running as standby", "skipped", "0 findings"},

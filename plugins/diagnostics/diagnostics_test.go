@@ -128,6 +128,33 @@ func TestPlan(t *testing.T) {
 			s.files(99*day, 0, `AMQERR01.LOG AMQ1.0.FDC.keep my.TRC "AMQ3.0.TRC\n"`)
 			s.responses[listing] += "AMQ4.0.TRC 1 2020-01-01T00:00:00Z mqm lrwxrwxrwx\n"
 		}},
+		{"longer ages", "delete-file-1 AMQ3.0.FDC; delete-file-2 AMQ3.TRC", func(s *site) {
+			s.Config, _ = schema.New(plugin.Describe().Schema, map[string]any{"fdc_age": 200 * day, "trace_age": 100 * day})
+			s.files(99*day, 0, "AMQ1.TRC")
+			s.files(199*day, 0, "AMQ2.0.FDC AMQ9.0.dmp AMQ3.TRC")
+			s.files(201*day, 0, "AMQ3.0.FDC")
+		}},
+		{"first of its second probe", "", func(s *site) {
+			s.fdcs(1, 99*day)
+			s.fdcWith(98*day, 1, records("AA000001", 1, 98*day, 98*day), records("BB000001", 1, 98*day, 98*day))
+		}},
+		{"another directory fails", "warning not-checked /d; warning new-probe AA000001", func(s *site) {
+			s.Directories = []sdk.Directory{{Path: "/d"}, {Path: "/e"}}
+			s.responses["LOGDIR /d"] = "!denied"
+			s.fdcs(1, 0)
+		}},
+		{"burst with dates in the future", "warning new-probe AA000001; warning fdc-burst /e", func(s *site) {
+			s.fdcWith(0, 1, records("AA000001", 20, -9*day, -9*day))
+		}},
+		{"burst without headers", "warning fdc-burst /e", func(s *site) {
+			for range 20 {
+				s.fdcWith(0, 0)
+			}
+		}},
+		{"a harmless reason comes last", "warning not-checked /e", func(s *site) {
+			s.files(-999*day, 1, "AMQ1.TRC")
+			s.files(-9*day, 1, "AMQ2.TRC")
+		}},
 		{"empty", "delete-file-1 AMQ1.0.FDC", func(s *site) { s.files(61*day, 0, "AMQ1.0.FDC"); s.files(0, 0, "AMQ2.0.FDC") }},
 		{"old binary", "info not-checked /e", func(s *site) { s.fdc("\x00", 99*day, 99*day, 1); s.fdc("\x00", 98*day, 98*day, 1) }},
 		{"new binary", "warning not-checked /e", func(s *site) { s.fdc("\x00", 0, 0, 1) }},
@@ -186,6 +213,13 @@ func TestPlan(t *testing.T) {
 			s.queue("SYSTEM.ADMIN.STATISTICS.QUEUE", 3000, 9)
 		}},
 		{"standby", "", func(s *site) { s.responses[status] = "!AMQ8478E: Standby queue manager." }},
+		{"disk unknown", "info queue-uses-disk A; warning not-checked", func(s *site) { s.queue("A", 1, 5000) }},
+		{"depth unknown", "warning not-checked", func(s *site) { s.queue("A", -1, 1); s.queue("B", 1, 1) }},
+		{"status cut off", "warning not-checked", func(s *site) { s.responses[status] += "AMQ8450I: x\n QUEUE(A" }},
+		{"maximum depth unknown", "warning not-checked", func(s *site) {
+			s.queue("SYSTEM.ADMIN.QMGR.EVENT", 1, 1)
+			s.responses["MQSC DISPLAY QLOCAL(SYSTEM.ADMIN.QMGR.EVENT) MAXDEPTH"] = "!denied"
+		}},
 		{"not authorized", "warning not-checked", func(s *site) { s.responses[status] = "!AMQ8135E: Not authorized." }},
 		{"no dead-letter attribute", "warning not-checked", func(s *site) { s.responses[deadQ] = "" }},
 	} {

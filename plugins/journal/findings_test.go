@@ -7,8 +7,12 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/ibmi"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/core/space"
+	"github.com/mqhk/mqhk/plugins/internal/plantest"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // Each case changes ordersTranscript (see journal_test.go) or a setting, and lists the
@@ -35,6 +39,7 @@ func TestFindings(t *testing.T) {
 			[]string{"duplicate-segment-name: CPI70E3 on QSYS/QSYSOPR at 2026-05-27 16:00:00: AMQAJRN in QMQM1"}},
 		{"a message reports a damaged object", ordersTranscript + messagesHeader + "QMQM1,QMQMMSG,AMQ7472,2026-05-27-16.00.00,object Q1 damaged\n", nil, []string{"object-damaged: AMQ7472 sent 2026-05-27 16:00:00 object Q1 damaged"}},
 
+		{"the sequence numbers run out", edit(t, ordersTranscript, "501,600", "501,9999999999"), nil, []string{"sequence-near-end: has stopped"}},
 		{"lag at the limit", ordersTranscript, map[string]any{"lag_warning_segments": int64(3)}, nil},
 		{"media recovery point lags", ordersTranscript, map[string]any{"lag_warning_segments": int64(2)}, []string{
 			"media-point-not-moving: the media recovery point is 3 receivers behind the attached receiver (AMQA000003, MEDIALOG of DISPLAY QMSTATUS)",
@@ -112,7 +117,10 @@ func TestCheckSequenceNumber(t *testing.T) {
 		// ignored.
 		state := ibmi.JournalState{Journal: ibmi.Journal{SizeOption: test.option}, Receivers: []ibmi.Receiver{
 			{First: 18446744073709551600}, {ID: recovery.SegmentID{Library: "L", Name: "AMQA000002"}, First: 1, Last: test.number}}}
-		got, _ := checkSequenceNumber(state)
+		got, severity := checkSequenceNumber(state)
+		if (severity == finding.Critical) != strings.Contains(test.want, "stopped") || (severity == finding.Info) != (test.want == "") {
+			t.Errorf("option %q, number %d: severity %s", test.option, test.number, severity)
+		}
 		if (got == "") != (test.want == "") || !strings.HasSuffix(got, test.want) {
 			t.Errorf("option %q, number %d: warning %q, want suffix %q", test.option, test.number, got, test.want)
 		}
@@ -123,5 +131,33 @@ func TestCheckSequenceNumber(t *testing.T) {
 	}
 	if got, _ := checkSequenceNumber(ibmi.JournalState{}); got != "" {
 		t.Errorf("warning without receivers: %q", got)
+	}
+}
+
+func TestImagesDoNotExplainEveryLag(t *testing.T) {
+	text := edit(t, ordersTranscript, "RECLOG(AMQA000005)", "RECLOG(AMQA000003)") + ">>> HOLD QM1: holds\nID,UNTIL,SEGMENT,REASON\n1,,,audit\n"
+	settings := map[string]any{"record_images": true, "lag_warning_segments": int64(2)}
+	for code, age := range map[finding.Code]time.Duration{finding.RestartPointNotMoving: day, finding.MediaPointNotMoving: time.Hour} {
+		settings["lag_warning_age"] = age
+		if got := planText(t, text, recovery.RetentionRule{Strategy: recovery.Conservative}, settings).Findings; !finding.Has(got, code) {
+			t.Errorf("no %s in %v", code, got)
+		}
+	}
+}
+
+func TestSaveFileCountsOnItsPool(t *testing.T) {
+	const pools = ">>> QMGR QM1 ibmi\n>>> SPACE QM1: 2\nsize 100\nfree 20\n>>> SPACE QM1: 3\nsize 100\nfree 30\n>>> SQL QM1: QSYS2.LIBRARY_INFO\nIASP_NUMBER\n"
+	state := ibmi.JournalState{Receivers: []ibmi.Receiver{{ASP: 3}, {ASP: 2}}}
+	request := sdk.Request{Target: mq.Target{Name: "QM1"}, Storage: sdk.Storage{SaveLibrary: "SAVES"}}
+	same := space.Disk{Size: 100, Free: 20, Staging: space.SaveFileOnDisk}
+	for asp, want := range map[string]space.Disk{
+		"2": same, "x": same, "": same, "999": same,
+		"3": {Size: 100, Free: 20, Staging: space.SaveFileElsewhere, StagingFree: 30},
+		"4": {Size: 100, Free: 20},
+	} {
+		got, err := readDisk(t.Context(), state, request, plantest.NewHost(plantest.Parse(t, pools+asp+"\n").Player()))
+		if err != nil || got != want {
+			t.Errorf("ASP %q: got %+v, %v", asp, got, err)
+		}
 	}
 }

@@ -327,6 +327,7 @@ func TestUndeliveredNotifications(t *testing.T) {
 	withSite(t, targetNames(1), func(s *site) {
 		s.check(s.daemon.Ledger().ReplaceAlarms(t.Context(), nil, []ledger.Alarm{{Command: "archive verify"}, {Command: notify.AlarmName("chat")}}))
 		s.expect("/", 200, "notify chat failed")
+		s.expect("/targets/QM00000", 200, "notify chat failed")
 	})
 }
 
@@ -345,6 +346,13 @@ func TestTargetOnOtherHost(t *testing.T) {
 		s.expect("/", 200, "of 2 targets", "disk failure")
 		s.expect("/api/v1/targets/FAR", 200, `"other_host": true`)
 		s.expect("/targets/FAR", 200, "disk failure")
+
+		// Each host reports only the targets that have left its own configuration.
+		s.check(s.daemon.Ledger().RecordWatch(t.Context(), record.Watch{Target: "OWN", Host: host, Managed: true}))
+		s.check(s.daemon.Ledger().RecordWatch(t.Context(), record.Watch{Target: "OTHER", Host: "other.invalid", Managed: true}))
+		s.addRun(result("NEAR"))
+		s.expect("/targets/OWN", 200, "no longer in the configuration")
+		s.expect("/targets/OTHER", 404)
 	})
 }
 
@@ -432,6 +440,7 @@ func TestLedgerUnreachable(t *testing.T) {
 		s.expect("/", 200, "the ledger cannot be read", "no route to host", `"Holds">unknown`)
 		s.expect("/readyz", 503, "the ledger cannot be read")
 		s.expect("/livez", 200, "ok")
+		s.expect("/targets/QM00000", 500)
 		s.expect("/api/v1/runs", 500, `"error": "`)
 	})
 }

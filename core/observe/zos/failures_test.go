@@ -1,14 +1,18 @@
 package zos_test
 
 import (
+	"bytes"
 	"fmt"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/observe/zos/logmap"
+	"github.com/mqhk/mqhk/core/transcript"
 )
 
 // jobLogDate is the line that gives the date of the following messages in a job log.
@@ -79,6 +83,14 @@ func TestFailures(t *testing.T) {
 		"structure failed":                      {structureFailed, statusFailed, "critical structure-failed"},
 		"structure recovered":                   {structureFailed, nil, "warning structure-error"},
 		"a shared message data set failed":      {"CSQE241I !QMA1 SMDS(QMA1) CFSTRUCT(APPSTR1) now has STATUS(FAILED)\n", nil, "warning structure-error"},
+		"the offload is behind":                 {"", []string{"0 of 4", "5 of 20"}, "warning log-full"},
+		"the offload is far behind":             {"", []string{"0 of 4", "16 of 20"}, "critical log-full"},
+		"the backlog is unknown":                {offloadFailed, []string{"Full logs to offload - 0 of 4", ""}, "critical log-error"},
+		"it failed again":                       {offloadFailed + "01.51.00 CSQJ003I !QMA1 X\n01.52.00 CSQJ115E !QMA1 X\n", oneLogWaiting, "critical log-error"},
+		"it failed on two members":              {offloadFailed + "01.51.00 CSQJ115E !QMA2 X\n", oneLogWaiting, "critical log-error, warning log-error"},
+		"the offload task failed":               {"CSQJ128E !QMA1 X\nCSQJ114I !QMA1 X\nCSQJ151I !QMA1 X\n", oneLogWaiting, "critical log-error, warning log-error, warning log-error"},
+		"another structure recovered":           {structureFailed + "01.51.00 CSQE035E !QMA1 Structure APPSTR2\n01.52.00 CSQE131I !QMA1 Structure APPSTR2\n", statusFailed, "critical structure-failed, warning structure-error"},
+		"connectivity lost":                     {"CSQE142I !QMA1 X\nCSQE143I !QMA1 X\nCSQI034E !QMA1 X\nCSQE007I !QMA1 EEPLLOSSCONN\n", nil, strings.Repeat("warning structure-error, ", 3) + "warning structure-error"},
 		"normal startup":                        {"CSQE007I !QMA1 EEPLDISCFAILCONNECTION event received for structure APPSTR1\n", nil, ""},
 	} {
 		const header = ">>> SYSLOG QMA2\n"
@@ -113,5 +125,35 @@ func TestCheckpointBeyondLog(t *testing.T) {
 		if got := summarize(logmap.BlockingFindings(g)); got != test.want {
 			t.Errorf("%s: got %q, want %q", name, got, test.want)
 		}
+	}
+}
+
+func TestCondition(t *testing.T) {
+	read := func(report string) (observe.Condition, error) {
+		parsed, err := transcript.Parse("group.mqt", bytes.NewReader(groupTranscript(report)), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return zos.ReadCondition(t.Context(), parsed.Player(), parsed.Targets()[0])
+	}
+	if c, err := read(""); err == nil {
+		t.Errorf("without a response: got %+v", c)
+	}
+	c, err := read(regexp.MustCompile(`(!QM(A2|BK) +)ACTIVE`).ReplaceAllString(groupReport, "${1}FAILED"))
+	if err != nil || len(finding.Select(c.Findings, c.Checked)) != 2 || len(c.Checked) != 3 {
+		t.Errorf("want two failed members, and no log that counts as checked; got %+v, %v", c, err)
+	}
+}
+
+func TestOfflinePageSetKeepsOldestRBA(t *testing.T) {
+	const header = ">>> SYSLOG QMA2\n"
+	log := header + jobLogDate + "CSQI005I !QMA2 cut off\n"
+	for _, position := range []string{"0000", "3000", "2000", "0000", "4000"} {
+		log += "02.01.00 CSQI005I !QMA2 PAGE SET 01 OFFLINE. RECOVERY RBA = 000000000000" + position + "\n"
+	}
+	log += "01.00.00 CSQI005I !QMA2 PAGE SET 77 OFFLINE. RECOVERY RBA = 0000002000000000\n"
+	g := editedExample(t, zos.Usage|zos.Messages, header, log)
+	if got := g.Members[1].Offline; len(got) != 2 || got["1"].Value() != 0x2000 || summarize(g.Findings) != "critical object-damaged" {
+		t.Errorf("got %v, findings %v", got, g.Findings)
 	}
 }

@@ -73,3 +73,11 @@ func TestPageSetNotesWithTheSameRBA(t *testing.T) {
 		}
 	}
 }
+
+func TestNoteAppliesToItsGroup(t *testing.T) {
+	for text, want := range map[string]bool{"": true, "qsg=qsg1": true, "qsg=QSG2": false} {
+		if got := (zos.Note{Text: text}).AppliesTo("QSG1"); got != want {
+			t.Errorf("%q: got %t", text, got)
+		}
+	}
+}

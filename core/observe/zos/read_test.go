@@ -60,6 +60,7 @@ func TestRoundTrip(t *testing.T) {
 		t.Run(string(layout), func(t *testing.T) {
 			want := zostest.Group(zostest.Size{Members: 3, Structures: 3, Days: 1, Archives: 4})
 			zostest.NotePageSets(&want, 2)
+			want.Members[1].Log.Suspended = zos.Yes
 			want.Holds = []zos.Hold{{On: "QMA1", ID: "7", Segment: "MQ.QMA1.ARC1.A0000002", Reason: "case 4711", Until: want.Observed.Add(time.Hour)}, {On: "QMBK", ID: "8", Reason: "audit"}}
 			got := readGroup(t, zostest.Transcript(want, layout), zos.Everything&^zos.Allocations)
 			if layout == zostest.ByMember {

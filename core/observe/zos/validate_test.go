@@ -83,21 +83,24 @@ func TestIncompleteResponses(t *testing.T) {
 		"a backup is missing":                  {backupsHeader + countMessage("2", "CFSTATUS") + cfStatus("BACKUP", completedBackup), zos.Backups, "expected 2 CFSTATUS objects, got 1"},
 		"one block for all types":              {anyTypeHeader + countMessage("1", "CFSTATUS") + cfStatus("SUMMARY", "STATUS(ACTIVE)") + countMessage("1", "CFSTATUS") + cfStatus("BACKUP", completedBackup), zos.Structures | zos.Backups, ""},
 
-		"connections of two members":         {offloadingStructure + connections(replyFrom("QMA1")+countMessage("1", "SMDSCONN")+conn+replyFrom("QMA2")+countMessage("1", "SMDSCONN")+conn), zos.DataSets, ""},
-		"a connection is missing":            {offloadingStructure + connections(replyFrom("QMA1")+countMessage("1", "SMDSCONN")+conn+replyFrom("QMA2")+countMessage("2", "SMDSCONN")+conn), zos.DataSets, "expected 3 SMDSCONN objects, got 2"},
-		"a Db2 row of a known structure":     {structsHeader + structureOne + backupTable, zos.Structures | zos.Repository, ""},
-		"a Db2 row of an unknown structure":  {structsHeader + structureTwo + backupTable, zos.Structures | zos.Repository, "has rows for APPSTR1, which DISPLAY CFSTRUCT does not show"},
-		"a Db2 row, definitions not queried": {backupTable, zos.Repository, ""},
-		"the same definition twice":          {structsHeader + structureOne + structureOne, zos.Structures, ""},
-		"two different definitions":          {structsHeader + structureOne + strings.Replace(structureOne, "YES", "NO", 1), zos.Structures, "APPSTR1 " + reportedTwice},
-		"the same state twice":               {summaryHeader + cfStatus("SUMMARY", "STATUS(ACTIVE)\nSIZEUSED(4)") + cfStatus("SUMMARY", "STATUS(ACTIVE)\nSIZEUSED(5)"), zos.Structures, ""},
-		"two different states":               {summaryHeader + cfStatus("SUMMARY", "STATUS(ACTIVE)") + cfStatus("SUMMARY", "STATUS(FAILED)"), zos.Structures, "APPSTR1 " + reportedTwice},
-		"two states in one object":           {backupsHeader + cfStatus("BACKUP", completedBackup+"\nSTATUS(FAILED)"), zos.Backups, "STATUS of APPSTR1 " + reportedTwice},
-		"reply from a non-member":            {offloadingStructure + connections(replyFrom("QMZ9")+conn), zos.DataSets, "QMZ9 responded for the group"},
-		"invalid structure name":             {structsHeader + "CFSTRUCT('A) PURGE') CFLEVEL(5)\n", zos.Structures, "is not a valid structure name"},
-		"the same backup twice":              {backupsHeader + cfStatus("BACKUP", completedBackup) + cfStatus("BACKUP", completedBackup), zos.Backups, ""},
-		"two different backups":              {backupsHeader + cfStatus("BACKUP", completedBackup) + cfStatus("BACKUP", strings.ReplaceAll(completedBackup, "00002000", "00003000")), zos.Backups, "APPSTR1 " + reportedTwice},
-		"two backups, one truncated":         {backupsHeader + cfStatus("BACKUP", completedBackup) + cfStatus("BACKUP", strings.ReplaceAll(completedBackup, "(000000002000)", "(0000)")), zos.Backups, "APPSTR1 " + reportedTwice},
+		"connections of two members":           {offloadingStructure + connections(replyFrom("QMA1")+countMessage("1", "SMDSCONN")+conn+replyFrom("QMA2")+countMessage("1", "SMDSCONN")+conn), zos.DataSets, ""},
+		"a connection is missing":              {offloadingStructure + connections(replyFrom("QMA1")+countMessage("1", "SMDSCONN")+conn+replyFrom("QMA2")+countMessage("2", "SMDSCONN")+conn), zos.DataSets, "expected 3 SMDSCONN objects, got 2"},
+		"a Db2 row of a known structure":       {structsHeader + structureOne + backupTable, zos.Structures | zos.Repository, ""},
+		"a Db2 row of an unknown structure":    {structsHeader + structureTwo + backupTable, zos.Structures | zos.Repository, "has rows for APPSTR1, which DISPLAY CFSTRUCT does not show"},
+		"a Db2 row, definitions not queried":   {backupTable, zos.Repository, ""},
+		"a Db2 row after one of another group": {structsHeader + structureOne + backupTable + "QSG2,OTHER,QM,,\nQSG1,OWN,QM,,\n", zos.Structures | zos.Repository, "has rows for OWN,"},
+		"a Db2 row with an invalid start":      {backupTable + "QSG1,A,QM,x,\n", zos.Repository, "not an RBA"},
+		"a Db2 row with an invalid end":        {backupTable + "QSG1,A,QM,,x\n", zos.Repository, "not an RBA"},
+		"the same definition twice":            {structsHeader + structureOne + structureOne, zos.Structures, ""},
+		"two different definitions":            {structsHeader + structureOne + strings.Replace(structureOne, "YES", "NO", 1), zos.Structures, "APPSTR1 " + reportedTwice},
+		"the same state twice":                 {summaryHeader + cfStatus("SUMMARY", "STATUS(ACTIVE)\nSIZEUSED(4)") + cfStatus("SUMMARY", "STATUS(ACTIVE)\nSIZEUSED(5)"), zos.Structures, ""},
+		"two different states":                 {summaryHeader + cfStatus("SUMMARY", "STATUS(ACTIVE)") + cfStatus("SUMMARY", "STATUS(FAILED)"), zos.Structures, "APPSTR1 " + reportedTwice},
+		"two states in one object":             {backupsHeader + cfStatus("BACKUP", completedBackup+"\nSTATUS(FAILED)"), zos.Backups, "STATUS of APPSTR1 " + reportedTwice},
+		"reply from a non-member":              {offloadingStructure + connections(replyFrom("QMZ9")+conn), zos.DataSets, "QMZ9 responded for the group"},
+		"invalid structure name":               {structsHeader + "CFSTRUCT('A) PURGE') CFLEVEL(5)\n", zos.Structures, "is not a valid structure name"},
+		"the same backup twice":                {backupsHeader + cfStatus("BACKUP", completedBackup) + cfStatus("BACKUP", completedBackup), zos.Backups, ""},
+		"two different backups":                {backupsHeader + cfStatus("BACKUP", completedBackup) + cfStatus("BACKUP", strings.ReplaceAll(completedBackup, "00002000", "00003000")), zos.Backups, "APPSTR1 " + reportedTwice},
+		"two backups, one truncated":           {backupsHeader + cfStatus("BACKUP", completedBackup) + cfStatus("BACKUP", strings.ReplaceAll(completedBackup, "(000000002000)", "(0000)")), zos.Backups, "APPSTR1 " + reportedTwice},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got := invalidResponseText(readGroup(t, groupTranscript(groupReport+test.blocks), test.kindsToRead))
@@ -262,6 +265,37 @@ func TestTruncatedReports(t *testing.T) {
 		g := editedExample(t, zos.DataSets|zos.Logs|zos.Archives, last+"\n", "")
 		if got := summarize(g.Findings); got != "warning not-checked" {
 			t.Errorf("without %q: findings = %q, want one not-checked warning", last, got)
+		}
+	}
+}
+
+func TestResponsesOfWrongSystem(t *testing.T) {
+	for want, change := range map[string]func(*zos.Group){
+		"for queue manager QMZ9": func(g *zos.Group) { g.Members[1].BSDS.Member = "QMZ9" },
+		"of group QSG2":          func(g *zos.Group) { g.Members[1].BSDS.Group = "QSG2" },
+	} {
+		g := editedExample(t, zos.BSDS)
+		change(g)
+		got := readGroup(t, groupTranscript(groupReport+">>> JOB QMA2: CSQJU004\n"+g.Members[1].BSDS.String()), zos.BSDS)
+		if got.Members[1].BSDS != nil || !strings.Contains(invalidResponseText(got), want) {
+			t.Errorf("%s: findings %v", want, got.Findings)
+		}
+	}
+
+	g := readGroup(t, groupTranscript(strings.ReplaceAll(groupReport, "QMA2", "QMZ9")), 0)
+	if len(g.Findings) != 2 || !g.Findings[1].BlocksDeletion || !g.Members[2].Unconfigured {
+		t.Errorf("with another member: findings %v, members %+v", g.Findings, g.Members)
+	}
+}
+
+// A member that is taken for a single queue manager would lose the log of the group's structures.
+func TestStandaloneNeedsProof(t *testing.T) {
+	const report = ">>> MQSC QM1: DISPLAY SYSTEM\nCSQJ322I !QM1 DISPLAY SYSTEM report ...\nParameter   Initial value          SET value\n----------- ---------------------- ----------------------\nLOGLOAD     500000\n"
+	const end = "End of SYSTEM report\n"
+	for i, text := range []string{report + end, report + "QSGNAME     QSG1\n" + end, report, ">>> MQSC QM1: DISPLAY SYSTEM\n" + normalEnd, ""} {
+		g := readGroup(t, []byte(">>> QMGR QM1 zos\n"+text), 0)
+		if slices.ContainsFunc(g.Findings, func(f finding.Finding) bool { return f.BlocksDeletion }) != (i > 0) {
+			t.Errorf("case %d: findings %v", i, g.Findings)
 		}
 	}
 }

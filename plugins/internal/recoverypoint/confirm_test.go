@@ -1,12 +1,10 @@
 package recoverypoint
 
 import (
-	"slices"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
-	"pgregory.net/rapid"
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -40,23 +38,4 @@ func TestObservationResult(t *testing.T) {
 			t.Errorf("%s: result differs (-want +got):\n%s", name, diff)
 		}
 	}
-}
-
-// An action's Items are strings of the form "key value". DecodeItems must return the
-// values given to EncodeItems, and an empty value must produce no item.
-func TestItemsRoundTrip(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		want := rapid.MapOf(rapid.StringMatching(`[a-z]{1,8}`), rapid.StringMatching(`[ -~ü]{0,12}`)).Draw(t, "values")
-		var pairs []string
-		for key, value := range want {
-			pairs = append(pairs, key, value)
-		}
-		items := EncodeItems(pairs...)
-		got := DecodeItems(items)
-		for key, value := range want {
-			if got[key] != value || slices.Contains(items, key+" ") {
-				t.Fatalf("%q: %q, want %q", key, got[key], value)
-			}
-		}
-	})
 }

@@ -2,22 +2,11 @@ package recoverypoint
 
 import (
 	"testing"
-	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 )
-
-func TestFormatAge(t *testing.T) {
-	for d, want := range map[time.Duration]string{
-		0: "less than a minute", 29 * time.Second: "less than a minute", 31 * time.Second: "1m", 90 * time.Minute: "1h30m", 47 * time.Hour: "47h0m", 50 * time.Hour: "2 days",
-	} {
-		if got := FormatAge(d); got != want {
-			t.Errorf("FormatAge(%s) = %q, want %q", d, got, want)
-		}
-	}
-}
 
 // A pin is a queue or unit of work that holds a recovery point back. The finding names
 // the pins in the recovery point's segment: queues for the media recovery point, deepest

@@ -7,8 +7,10 @@ import (
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
+	"github.com/mqhk/mqhk/core/recovery"
 )
 
 // archiveEntry returns an archive log as a member's bootstrap data set (BSDS), its list
@@ -28,6 +30,19 @@ func archiveEntry(g *zos.Group, member, copyIndex, logIndex int) *bsds.Log {
 // lrsnIn(7) are positions within log number 7.
 func TestContradictoryData(t *testing.T) {
 	twoGenerations := archives.Rules{Generations: 2}
+	// secondRow gives the Db2 table the last backup and another that differs in one column.
+	secondRow := func(change func(*zos.BackupRow)) func(*zos.Group) {
+		return func(g *zos.Group) {
+			b := g.Structures[0].Backup
+			row := zos.BackupRow{Structure: "APPL1", QueueManager: b.QueueManager, Start: b.Start, End: b.End}
+			g.HasRepository = true
+			g.Repository = []zos.BackupRow{row, row}
+			change(&g.Repository[1])
+		}
+	}
+	shipped := func(g *zos.Group, text string) {
+		g.Notes = append(g.Notes, zos.Note{On: "QMA1", Kind: zos.NoteShipped, Segment: "A", Position: rbaIn(8).String(), Text: text})
+	}
 	for _, test := range []retentionCase{
 		{name: "an archive name is reused by another member", change: func(g *zos.Group) {
 			archiveEntry(g, 0, 1, 0).DataSet = archiveEntry(g, 1, 1, 9).DataSet
@@ -63,6 +78,22 @@ func TestContradictoryData(t *testing.T) {
 			b.Start, b.End = rbaIn(10), rbaIn(9)
 		}, kept: "QMA1 -, QMBK -", findings: string(finding.BackupUnusable)},
 		{name: "the Db2 table has no backup of the structure", change: func(g *zos.Group) { g.HasRepository = true }, kept: "QMA1 -, QMBK -", findings: string(finding.BackupUnusable)},
+		{name: "the Db2 table has an older start", change: secondRow(func(r *zos.BackupRow) { r.Start = rbaIn(3) }), kept: "QMA1 2, QMBK 2"},
+		{name: "the Db2 table has another member", change: secondRow(func(r *zos.BackupRow) { r.QueueManager = "GONE" }), kept: "QMA1 -, QMBK -", findings: "backup-unusable"},
+		{name: "the Db2 table has another end and no start", change: secondRow(func(r *zos.BackupRow) { r.Start, r.End = bsds.RBA{}, rbaIn(3) }), kept: "QMA1 -, QMBK -", findings: "backup-unusable"},
+		{name: "a shipped set may have structures", change: func(g *zos.Group) {
+			shipped(g, "lrsn=000000000000")
+			g.Structures[0].Defined.Recover = zos.No
+		}, kept: "QMA1 -, QMBK -", findings: "note-position-unknown on-hold"},
+		{name: "an archive log ends before it begins", change: func(g *zos.Group) { archiveEntry(g, 0, 1, 7).End = rbaIn(1) }, kept: "QMA1 -, QMBK 5", findings: "response-invalid"},
+		{name: "a name is reused for an earlier range", change: func(g *zos.Group) {
+			archiveEntry(g, 0, 1, 1).DataSet = archiveEntry(g, 0, 1, 7).DataSet
+			slices.Reverse(g.Members[0].BSDS.Archive[1])
+		}, kept: "QMA1 -, QMBK 5", findings: "response-invalid"},
+		{name: "an archive has the name of an active log of copy 2", change: func(g *zos.Group) {
+			g.Members[0].BSDS.Active[1][2].DataSet = archiveEntry(g, 0, 1, 1).DataSet
+		}, kept: "QMA1 -, QMBK -", findings: string(finding.DuplicateSegmentName)},
+		{name: "an active log has no status", change: func(g *zos.Group) { g.Members[0].BSDS.Active[1][1].Status = "" }, kept: "QMA1 -, QMBK -", findings: "response-invalid"},
 		{name: "the two copies of a log have different start LRSNs, and the lower one is used", change: func(g *zos.Group) {
 			usePageSetBackupsInCurrentRange(g)
 			archiveEntry(g, 1, 1, 10).StartLRSN = lrsnIn(4)
@@ -86,6 +117,25 @@ func TestRecreatedDataSetIsKept(t *testing.T) {
 	for _, set := range deletedDataSets(archives.Build(g, archives.Rules{}))["QMA1"] {
 		if set.DataSet == name {
 			t.Errorf("%s is deleted, want it kept", name)
+		}
+	}
+}
+
+func TestDecideKeepsMoreThanTheInventory(t *testing.T) {
+	for i, change := range []func(*zos.Group){
+		func(*zos.Group) {},
+		func(g *zos.Group) { g.Members[0].Unconfigured = true },
+		func(g *zos.Group) { g.Notes = g.Notes[:1] },
+		func(g *zos.Group) { uncatalogueBoth(g, "QMBK", 8) },
+		func(g *zos.Group) {
+			g.Events = []zos.Event{{ID: "CSQE035E", Structure: "APPL1", At: mq.LocalTimestamp(g.Observed.Add(time.Second))}}
+		},
+	} {
+		g := defaultGroup()
+		change(g)
+		decision := archives.Build(g, archives.Rules{}).Decide(g, recovery.RetentionRule{Strategy: recovery.Aggressive}, archives.Delete, nil)
+		if got := decision.Managers[0].Verdicts[0]; got.Kind.Deletes() != (i == 0) {
+			t.Errorf("case %d: got %+v", i, got)
 		}
 	}
 }

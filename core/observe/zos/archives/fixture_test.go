@@ -244,6 +244,21 @@ func (r retentionCase) run(t *testing.T) {
 			r.change(g)
 		}
 		checkRetention(t, g, r.rules, r.kept, r.findings)
+
+		// Neither the order nor entries that need no log may change the result.
+		slices.Reverse(g.Members)
+		slices.Reverse(g.Structures)
+		slices.Reverse(g.Repository)
+		if len(g.Structures) > 0 {
+			g.Structures = slices.Insert(g.Structures, 0, zos.Structure{Name: "TEMP", Defined: zos.Definition{Known: true, Recover: zos.No}})
+		}
+		g.Repository = slices.Insert(g.Repository, 0, zos.BackupRow{Structure: "APPL1"})
+		g.Holds = slices.Insert(g.Holds, 0, zos.Hold{On: "GONE"})
+		g.Notes = slices.Insert(g.Notes, 0, zos.Note{On: "QMA1", Kind: zos.NoteSaved})
+		g.Findings = slices.Insert(g.Findings, 0, finding.New(finding.NotChecked, "harmless"))
+		kept := strings.Split(r.kept, ", ")
+		slices.Reverse(kept)
+		checkRetention(t, g, r.rules, strings.Join(kept, ", "), r.findings)
 	})
 }
 

@@ -25,6 +25,13 @@ func TestUsageRanges(t *testing.T) {
 		{name: "offline page sets are older", change: usage(func(u *zos.LogUsage) { u.RestartOffline, u.HasOffline = rbaIn(1), true }), kept: "QMA1 1, QMBK 5"},
 		{name: "offline page sets are not older", change: usage(func(u *zos.LogUsage) { u.Restart, u.RestartOffline, u.HasOffline = rbaIn(2), rbaIn(7), true }), kept: "QMA1 2, QMBK 5"},
 		{name: "invalid offline restart RBA", change: usage(func(u *zos.LogUsage) { u.HasOffline = true }), kept: "QMA1 -, QMBK 5", findings: "recovery-point-missing"},
+		{name: "offline restart RBA is zero", change: usage(func(u *zos.LogUsage) { u.RestartOffline, u.HasOffline = rba(0), true }), kept: "QMA1 -, QMBK 5", findings: "recovery-point-missing"},
+		{name: "several offline page sets", change: func(g *zos.Group) {
+			g.Members[0].Offline = map[string]bsds.RBA{"1": rba(0), "2": rbaIn(4), "3": rbaIn(2)}
+		}, kept: "QMA1 2, QMBK 5"},
+		{name: "an offline page set without an RBA", change: func(g *zos.Group) {
+			g.Members[0].Offline = map[string]bsds.RBA{"1": {}}
+		}, kept: "QMA1 -, QMBK 5", findings: "recovery-point-invalid"},
 		{name: "a unit of work is the oldest", change: usage(func(u *zos.LogUsage) { u.Unit = zos.OldestRBA{From: rbaIn(3), Printed: true} }), kept: "QMA1 3, QMBK 5"},
 		{name: "no unit of work", change: usage(func(u *zos.LogUsage) { u.Unit = zos.OldestRBA{From: rba(0), Printed: true} }), kept: "QMA1 5, QMBK 5"},
 		{name: "invalid unit of work RBA", change: usage(func(u *zos.LogUsage) { u.Unit = zos.OldestRBA{Printed: true} }), kept: "QMA1 -, QMBK 5", findings: "recovery-point-invalid"},
@@ -60,6 +67,10 @@ func TestHolds(t *testing.T) {
 		{name: "hold on the group", change: hold("QSG1", ""), kept: "QMA1 -, QMBK -", findings: "on-hold"},
 		{name: "hold on a member", change: hold("QMBK", ""), kept: "QMA1 5, QMBK -", findings: "on-hold"},
 		{name: "hold on a data set covers both copies", change: hold("QMA1", archiveName("QMA1", 2, 3)), kept: "QMA1 3, QMBK 5", findings: "on-hold"},
+		{name: "the second hold is older", change: func(g *zos.Group) {
+			hold("QMA1", archiveName("QMA1", 1, 3))(g)
+			hold("QMA1", archiveName("QMA1", 1, 1))(g)
+		}, kept: "QMA1 1, QMBK 5", findings: "on-hold"},
 		{name: "group hold on a data set", change: hold("QSG1", archiveName("QMA1", 1, 3)), kept: "QMA1 3, QMBK 5", findings: "on-hold"},
 		{name: "hold on an unknown data set", change: hold("QMA1", "MQP.QMA1.ARC1.A0009999"), kept: "QMA1 -, QMBK 5", findings: "on-hold"},
 		{name: "group hold on an unknown data set", change: hold("QSG1", "MQP.QMA1.ARC1.A0009999"), kept: "QMA1 -, QMBK -", findings: "on-hold"},
@@ -94,6 +105,10 @@ func TestStoppedMember(t *testing.T) {
 	for _, test := range []retentionCase{
 		{name: "the RBA in the note is older", change: stop(func(*zos.Group, *zos.Member) {}), kept: "QMA1 4, QMBK 9"},
 		{name: "the last checkpoint is older", change: stop(func(_ *zos.Group, m *zos.Member) { m.BSDS.Checkpoints = m.BSDS.Checkpoints[1:] }), kept: "QMA1 1, QMBK 9"},
+		{name: "a page set is offline", change: stop(func(_ *zos.Group, m *zos.Member) { m.Offline = map[string]bsds.RBA{"1": rbaIn(2)} }), kept: "QMA1 2, QMBK 9"},
+		{name: "it answered before it stopped", change: stop(func(_ *zos.Group, m *zos.Member) { m.Usage = zos.LogUsage{Known: true, Restart: rbaIn(2)} }), kept: "QMA1 2, QMBK 9"},
+		{name: "the note is from the future", change: stop(func(g *zos.Group, _ *zos.Member) { g.Notes[2].At = g.Observed.AddDate(1, 0, 0) }), kept: "QMA1 -, QMBK 9", findings: missing},
+		{name: "a checkpoint ends after the log", change: stop(func(_ *zos.Group, m *zos.Member) { m.BSDS.Checkpoints[1].End = rbaIn(13) }), kept: "QMA1 -, QMBK -", findings: "recovery-point-invalid"},
 		{name: "no checkpoint", change: stop(func(_ *zos.Group, m *zos.Member) { m.BSDS.Checkpoints = nil }), kept: "QMA1 -, QMBK 9", findings: missing},
 		{name: "no note has a restart RBA", change: stop(func(g *zos.Group, _ *zos.Member) { g.Notes[2].Text = "" }), kept: "QMA1 -, QMBK 9", findings: missing},
 		{name: "running, but no DISPLAY USAGE response", change: stop(func(_ *zos.Group, m *zos.Member) { m.Status = zos.MemberActive }), kept: "QMA1 -, QMBK 9", findings: missing},

@@ -2,6 +2,7 @@ package logmap_test
 
 import (
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
@@ -89,7 +90,19 @@ func TestRecoveryStartOnIdleMember(t *testing.T) {
 		wantOldHour, wantNewHour float64 // earliest hour at which the backups of OLD and NEW can have started, given the data
 	}{
 		"all data is available": {change: func(*zos.Group) {}, wantOldHour: 50, wantNewHour: 70},
-		"no start messages":     {change: func(g *zos.Group) { g.Events = nil }, wantOldHour: 50, wantNewHour: 50},
+		"messages of other backups": {change: func(g *zos.Group) {
+			e := g.Events[slices.IndexFunc(g.Events, func(e zos.Event) bool { return e.Structure == "NEW" })]
+			g.Events = []zos.Event{e, e, e, e}
+			g.Events[0].At.Time = e.At.Add(time.Minute)
+			g.Events[1].Member = "QMA1"
+			g.Events[2].Structure = "OTHER"
+			g.Events[3].Values = map[string]string{"RBA": "000000001001"}
+		}, wantOldHour: 50, wantNewHour: 50},
+		"another member reports a newer backup": {change: func(g *zos.Group) {
+			other := zos.Member{Usage: zos.LogUsage{Structures: zos.OldestLRSN{From: lrsnAt(60)}}}
+			g.Members = []zos.Member{other, g.Members[0], other}
+		}, wantOldHour: 50, wantNewHour: 70},
+		"no start messages": {change: func(g *zos.Group) { g.Events = nil }, wantOldHour: 50, wantNewHour: 50},
 		// The start messages are present, but there is no LRSN to add their difference to.
 		"no DISPLAY USAGE": {change: func(g *zos.Group) { g.Members[0].Usage = zos.LogUsage{} }, wantOldHour: 0, wantNewHour: 0},
 		// DISPLAY USAGE says hour 60, and there are no start messages. The backup of OLD had
@@ -141,5 +154,20 @@ func TestFirstRBA(t *testing.T) {
 	report.Archive[0][1].StartLRSN, report.Archive[0][1].EndLRSN = bsds.LRSN{}, bsds.LRSN{}
 	if got, _ := m.FirstRBA(lrsnAt(4.5)); got != rba(0x2000) {
 		t.Errorf("an archive log without LRSNs was skipped: got %s, want 2000", got)
+	}
+}
+
+func TestRangeOutsideTheBSDSIsNotReadable(t *testing.T) {
+	m := logmap.New(&idleGroup().Members[0])
+	for i, got := range []logmap.Availability{
+		m.CheckRange(rba(0x1000), rba(0x1FFF)),
+		m.CheckRange(rba(0x1000), rba(0x2000)),
+		m.CheckRange(rba(0x0FFF), rba(0x1FFF)),
+		m.CheckRange(rba(0x1000), bsds.RBA{}),
+		m.CheckFromLRSN(bsds.LRSN{}),
+	} {
+		if (got.State == logmap.Readable) != (i == 0) {
+			t.Errorf("case %d: got %+v", i, got)
+		}
 	}
 }

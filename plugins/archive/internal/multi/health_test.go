@@ -116,3 +116,21 @@ func TestArchiveGap(t *testing.T) {
 		})
 	}
 }
+
+func TestDiskThresholdAppliesToBothDisks(t *testing.T) {
+	facts := observemulti.ExtentFacts{Log: observemulti.Log{Size: 100, Free: 40}, DataDiskUsed: 60}
+	for percent, want := range map[int64]int{60: 2, 61: 0} {
+		if got := logFindings(facts, newRequest(t, map[string]any{"disk_warning_percent": percent})); len(got) != want {
+			t.Errorf("at %d%%: got %v", percent, got)
+		}
+	}
+}
+
+func TestObstaclesToImages(t *testing.T) {
+	facts := newLog(100, recovery.Online, recovery.Current)
+	facts.Inventory.Findings = []finding.Finding{finding.New(finding.ObjectDamaged, "damaged").About("Q1")}
+	got := newTestPlanner(facts, newRequest(t, nil)).stepPlanner(recovery.Decision{})
+	if got.DiskErr == nil || len(got.ImagesFailWith) == 0 {
+		t.Errorf("the unknown space or the damaged queue is ignored: %v, %v", got.DiskErr, got.ImagesFailWith)
+	}
+}

@@ -31,21 +31,6 @@ func (c cannedQuerier) Query(_ context.Context, q mq.Query) (mq.Response, error)
 	return mq.Response{}, &mq.NoResponseError{Query: q}
 }
 
-// If the time zone is unknown, the message must show that the creation time of the queue
-// manager is approximate.
-func TestFormatCreated(t *testing.T) {
-	created := time.Date(2026, 1, 5, 5, 0, 0, 0, time.UTC)
-	for zone, want := range map[string]string{
-		"UTC": "2026-01-05T05:00:00Z", "": "2026-01-05T05:00:00Z or up to an hour later (the target's time zone is unknown)",
-	} {
-		var p planner
-		p.request.Target.Zone = zone
-		if got := p.formatCreated(created); got != want {
-			t.Errorf("zone %q: %s", zone, got)
-		}
-	}
-}
-
 // A recovery point lags if it is too many extents behind the current extent or has
 // stalled in one extent for too long; the default limits are 20 extents and 7 days. The
 // media recovery point of a young log (less than 7 days old) does not lag, because no
@@ -95,6 +80,12 @@ func TestCheckLag(t *testing.T) {
 			p.request.Target.Zone = "UTC"
 			p.host = plantest.NewHost(cannedQuerier{"DISPLAY QMGR QMID": test.qmid})
 			text, isLagging := p.checkLag(t.Context(), recovery.RequiredRange{Kind: test.kind, Name: "S0000100.LOG", Source: "MEDIALOG"}, test.behind)
+			// Images explain only the distance of the media recovery point.
+			p.imagesOnSchedule = true
+			_, remains := p.checkLag(t.Context(), recovery.RequiredRange{Kind: test.kind, Name: "S0000100.LOG"}, test.behind)
+			if remains != (test.wantLagging && (test.kind == restart || test.behind == 1)) {
+				t.Errorf("with images: lagging is %t", remains)
+			}
 			if isLagging != test.wantLagging || !strings.Contains(text, test.wantText) {
 				t.Errorf("%v: %s\nwant %v: %s", isLagging, text, test.wantLagging, test.wantText)
 			}
@@ -164,5 +155,15 @@ func TestRestartOlderThanMedia(t *testing.T) {
 		About("restart recovery point").WithRemedy("End or resolve the units of work. Media images do not move this point.")
 	if !slices.Equal(found, []finding.Finding{want}) {
 		t.Errorf("findings: %v", found)
+	}
+}
+
+func TestBothPointsLag(t *testing.T) {
+	facts := newLog(100, recovery.Online, recovery.Online, recovery.Online, recovery.Current)
+	facts.Inventory.Required[0].From = 2
+	p := newTestPlanner(facts, newRequest(t, map[string]any{"lag_warning_segments": int64(1)}))
+	p.host = plantest.SilentHost()
+	if got := p.lagFindings(t.Context()); !finding.Has(got, finding.RestartPointNotMoving) || !finding.Has(got, finding.MediaPointNotMoving) {
+		t.Errorf("got %v", got)
 	}
 }

@@ -237,6 +237,8 @@ func TestEarlyExpiration(t *testing.T) {
 		"the range that is needed longer counts":  {[2]idcams.Expiration{inDays(1), inDays(1)}, []recovery.RequiredRange{structure, pageSetBackup("7")}, 1, "critical", "page set backup (note 7)"},
 		"needed indefinitely, expires in 7 days":  {[2]idcams.Expiration{inDays(7), inDays(7)}, []recovery.RequiredRange{pageSetBackup("7")}, 0, "warning", "for an unknown time"},
 		"needed indefinitely, expires in 8 days":  {[2]idcams.Expiration{inDays(8), inDays(8)}, []recovery.RequiredRange{pageSetBackup("7")}, 0, "", ""},
+		"needed by a structure and a restart":     {[2]idcams.Expiration{inDays(1), inDays(1)}, []recovery.RequiredRange{structure, restart}, 1, "critical", "restart"},
+		"the longer need comes first":             {[2]idcams.Expiration{inDays(1), inDays(1)}, []recovery.RequiredRange{pageSetBackup("7"), structure}, 1, "critical", "note 7"},
 		"needed by a restart":                     {[2]idcams.Expiration{inDays(1), inDays(1)}, []recovery.RequiredRange{restart, structure}, 1, "critical", "restart (CSQI024I) for an unknown time"},
 	} {
 		p := newPlanner(&observezos.Group{Name: "QSG1", Now: mq.LocalTimestamp(zostest.Now), Observed: zostest.Now}, archives.Facts{},
@@ -417,9 +419,13 @@ func TestLatePageSetBackups(t *testing.T) {
 		"no note":                     {},
 	} {
 		g := &observezos.Group{Name: "QSG1", Observed: zostest.Now}
+		// These must hide nothing.
+		g.Members = []observezos.Member{{Name: "DOWN", Status: observezos.MemberFailed}, {Name: "GOOD"}}
+		noteOldBackup(g, "GOOD", 0)
 		for i := range 2 {
 			member := "QMA" + strconv.Itoa(i+1)
 			g.Members = append(g.Members, observezos.Member{Name: member, Status: c.status})
+			g.Notes = append(g.Notes, observezos.Note{On: member, Kind: observezos.NoteShipped, At: g.Observed})
 			for _, days := range c.daysAgo {
 				noteOldBackup(g, member, time.Duration(days*float64(day)))
 			}
@@ -446,6 +452,36 @@ func makeIdle(m *observezos.Member) {
 		for i := range m.BSDS.Archive[logCopy] {
 			log := &m.BSDS.Archive[logCopy][i]
 			log.StartTime, log.EndTime = log.StartTime.Add(-7*day), log.EndTime.Add(-7*day)
+		}
+	}
+}
+
+// Each check must reach the plan, also for the last member.
+func TestRisksOfLastMember(t *testing.T) {
+	for want, change := range map[string]func(*observezos.Group, *observezos.Member){
+		"a unit of work needs the archive logs": func(_ *observezos.Group, m *observezos.Member) {
+			m.Usage.Unit = observezos.OldestRBA{From: m.BSDS.Archive[0][5].Start, Printed: true}
+		},
+		"may expire too early": func(g *observezos.Group, m *observezos.Member) {
+			for i, entry := range m.Archives.NonVSAM {
+				if strings.HasSuffix(entry.Name, "A0000019") {
+					m.Archives.NonVSAM[i].Expiration.Day = g.Now.Truncate(day)
+				}
+			}
+		},
+		"backup of CSQSYSAPPL": func(g *observezos.Group, m *observezos.Member) {
+			m.Log.Parameters["MAXARCH"] = "100"
+			g.Structures[2].Backup.EndedAt.Time = g.Now.Add(-9 * day)
+		},
+		"full and not offloaded": func(_ *observezos.Group, m *observezos.Member) { m.Log.ToOffload = m.Log.Total },
+	} {
+		g := healthyGroup(t)
+		change(g, &g.Members[2])
+		findings := planGroup(t, g, newGroupRequest(t, recovery.Conservative, nil)).Findings
+		if !slices.ContainsFunc(findings, func(f finding.Finding) bool {
+			return f.Object == "QMBK" && f.Severity > finding.Info && strings.Contains(f.Message, want)
+		}) {
+			t.Errorf("no %q in %v", want, findings)
 		}
 	}
 }
