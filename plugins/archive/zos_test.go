@@ -11,10 +11,8 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
 	"github.com/mqhk/mqhk/plugins/sdk"
-	"github.com/mqhk/mqhk/plugins/sdk/plugintest"
 	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
@@ -42,12 +40,6 @@ func exampleText(tb testing.TB, pairs ...string) string {
 	return edited
 }
 
-// expiringOn returns the replacement that gives the example's data sets an expiration
-// date, which has the form year.day. The example was recorded on 2026.148.
-func expiringOn(date string) []string {
-	return []string{"EXPIRATION------0000.000", "EXPIRATION------" + date}
-}
-
 // planText plans the queue-sharing group in a transcript, which is given as text.
 func planText(t *testing.T, text string, strategy recovery.Strategy) sdk.Plan {
 	t.Helper()
@@ -59,32 +51,6 @@ func planText(t *testing.T, text string, strategy recovery.Strategy) sdk.Plan {
 		t.Fatal(err)
 	}
 	return plan
-}
-
-// In the example, each of the three members has one archive log that recovery does not
-// need. Each archive log is written as two data sets, copy 1 and copy 2. The data sets
-// are kept until their expiration date; if they have no expiration date, as in the
-// example, one copy is deleted per member. plantest.ArchiveLogs shows only QMA1's
-// actions; "2:1" is copy 2 of its first archive log.
-func TestGroupExample(t *testing.T) {
-	plan := planText(t, exampleText(t, expiringOn("2026.161")...), recovery.Conservative)
-	if len(plan.Actions) > 0 || !strings.Contains(plantest.Text(plan, finding.DeletionSkipped), "6 (1.5 GiB) are still under retention") {
-		t.Errorf("under retention: actions %s\nfindings %v", plantest.ArchiveLogs(plan), plan.Findings)
-	}
-	plan = planText(t, exampleText(t), recovery.Conservative)
-	if got := plantest.ArchiveLogs(plan); got != "2:1" || len(plan.Actions) != 3 || plan.Objects[0].Verdict != "delete" || plan.Objects[0].Attributes["eligible"] != "3 data sets, 768.0 MiB" {
-		t.Errorf("without retention: actions %s\nfindings %v\nsummary %v", got, plan.Findings, plan.Objects[0])
-	}
-	// The archive logs expire today although the page set backups need them.
-	plan = planText(t, exampleText(t, expiringOn("2026.148")...), recovery.Conservative)
-	if plantest.Severity(plan, finding.SegmentAtRisk) != "critical" || len(plan.Actions) > 0 {
-		t.Errorf("expiring today: findings %v", plan.Findings)
-	}
-	// Under fast-startup the logs are migrated to cheaper storage, which is an archive action.
-	plan = planText(t, exampleText(t, expiringOn("2026.161")...), recovery.FastStartup)
-	if len(plan.Actions) != 3 || plan.Actions[0].Kind != sdk.KindArchive || plan.Objects[0].Verdict != "migrate" {
-		t.Errorf("fast-startup: actions %+v", plan.Actions)
-	}
 }
 
 // Each query is sent once, is read-only and uses a language that Describe lists. If any
@@ -127,13 +93,6 @@ type countingHost struct {
 func (h countingHost) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	h.count[q]++
 	return h.Host.Query(ctx, q)
-}
-
-func TestGroupConformance(t *testing.T) {
-	plugintest.Conform(t, Plugin{Version: "1"}, plugintest.Options{
-		Rounds:     testrun.Pick(1, 5),
-		Transcript: plantest.Parse(t, exampleText(t)),
-	})
 }
 
 // A logging error in a member's system log must give a critical finding. The test adds

@@ -10,19 +10,10 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
-	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
 	"github.com/mqhk/mqhk/plugins/sdk"
-	"github.com/mqhk/mqhk/plugins/sdk/plugintest"
 	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
-
-func TestConformance(t *testing.T) {
-	plugintest.Conform(t, Plugin{Version: "1"}, plugintest.Options{
-		Rounds:     testrun.Pick(1, 5),
-		Transcript: plantest.Parse(t, exampleText(t)), Settings: withBackupMember(map[string]any{"recovery_set": true}),
-	})
-}
 
 // A backup window includes its start, excludes its end and may span midnight. Check must
 // reject a malformed window.

@@ -6,7 +6,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"pgregory.net/rapid"
+
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/transcript"
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
@@ -117,6 +122,23 @@ func TestConfirmRejectsInvalidAction(t *testing.T) {
 	if _, err := (Plugin{}).Confirm(ctx, valid, plantest.SilentHost()); !errors.Is(err, context.Canceled) {
 		t.Errorf("Confirm with a cancelled context: %v, want context.Canceled", err)
 	}
+}
+
+// A baseline is the journal's state at the time of the plan. It must be unchanged after
+// it is encoded as an action's Items and parsed again.
+func TestBaselineRoundTrip(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		name := rapid.StringMatching(`[A-Z$#@][A-Z0-9_.$#@]{0,9}`)
+		id := func(label string) recovery.SegmentID {
+			return recovery.SegmentID{Library: name.Draw(t, label+" library"), Name: name.Draw(t, label)}
+		}
+		since := mq.LocalTimestamp(time.Unix(rapid.Int64Range(1e9, 2e9).Draw(t, "since"), 0).UTC())
+		b := journalBaseline{journal: id("journal"), receiver: id("receiver"), attachedAt: since.String(), zone: rapid.SampledFrom([]string{"", "Europe/Berlin"}).Draw(t, "zone")}
+		got, err := parseBaseline(b.items())
+		if err != nil || got != b {
+			t.Fatalf("%+v is read as %+v, %v", b, got, err)
+		}
+	})
 }
 
 // An action's items are read back from the ledger, so they may contain anything. A

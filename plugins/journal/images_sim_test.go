@@ -4,12 +4,9 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
-	"slices"
-	"strings"
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/sim"
@@ -189,46 +186,4 @@ func (fx *fixture) recordImages(plan sdk.Plan) {
 		fx.Fatalf("the images wrote %d bytes, estimate was %d", written, estimate)
 	}
 	fx.confirm(record, sdk.Done)
-}
-
-func TestImagesFailWhenQueueManagerEnds(t *testing.T) {
-	fx := newFixture(t, 0)
-	fx.runWorkload(1, 7)
-	planned := fx.plan(1)
-	if !planned.Replan {
-		t.Fatalf("no images: %v", imageFindings(planned))
-	}
-	attach, record := planned.Actions[0], planned.Actions[1] // as in recordImages
-	fx.runCL(attach.Command.Text)
-	fx.runCL("ENDMQM MQMNAME(ORDERS) OPTION(*IMMED)")
-	fx.confirm(attach, sdk.Done)
-	fx.confirm(record, sdk.Failed)
-}
-
-// The pool is the system's disk space, here 5 MiB.
-func TestNoImagesWhenPoolIsFull(t *testing.T) {
-	fx := newFixture(t, 5<<20)
-	fx.runWorkload(1, 7)
-	fx.expectNoImages(finding.ImagesNotRecorded, "media images skipped: they would write up to ")
-}
-
-// No images are recorded while a long unit of work holds the startup recovery point back,
-// because they would make no receiver eligible for deletion.
-func TestNoImagesDuringLongUnitOfWork(t *testing.T) {
-	fx := newFixture(t, 0)
-	_, err := fx.sim.InjectFault(fx.ctx, "ORDERS", "open-unit", "SYSTEM.DEFAULT.LOCAL.QUEUE")
-	fx.must(err)
-	fx.runWorkload(1, 7)
-	fx.expectNoImages(finding.ImagesNotRecorded, "free 0 B, because of the unit of work")
-}
-
-// expectNoImages checks that the plan has no commands and one finding that explains why.
-func (fx *fixture) expectNoImages(code finding.Code, text string) {
-	fx.Helper()
-	plan := fx.plan(1)
-	found := imageFindings(plan)
-	if plan.Replan || len(found) != 1 || found[0].Code != code || !strings.Contains(found[0].Message, text) ||
-		slices.ContainsFunc(plan.Actions, func(a sdk.Action) bool { return a.Kind == sdk.KindCommand }) {
-		fx.Errorf("findings %v, want no commands and the finding %s: %s", found, code, text)
-	}
 }

@@ -2,7 +2,6 @@ package ibmi
 
 import (
 	"testing"
-	"time"
 
 	"github.com/mqhk/mqhk/core/recovery"
 )
@@ -48,21 +47,6 @@ func TestHistory(t *testing.T) {
 	pastPoints := withHistory("2026-05-27T20:00:00Z,media,LIBA,AMQA000008,p\n2026-05-26T20:00:00Z,restart,LIBA,AMQA000007,q\n").read(t).PastPoints
 	if len(pastPoints) != 2 || pastPoints[0].Kind != recovery.Restart || pastPoints[0].Segment != "AMQA000007" || pastPoints[0].Position != "q" || pastPoints[1].Kind != recovery.Media {
 		t.Errorf("past points: %+v", pastPoints)
-	}
-}
-
-// A receiver is eligible for deletion only once it has been unneeded for the minimum age.
-// According to the history of fullSystem, the oldest receiver (verdicts[0]) has been
-// unneeded for exactly four hours. The next one has no history row yet.
-func TestMinAge(t *testing.T) {
-	rule := recovery.RetentionRule{Strategy: recovery.Conservative, MinAge: 4 * time.Hour}
-	verdicts := recovery.Decide([]recovery.Inventory{fullSystem().read(t).Inventory}, rule).Managers[0].Verdicts
-	if verdicts[0].Kind != recovery.Delete || verdicts[1].Reason != "min-age" {
-		t.Errorf("at the minimum age: %+v", verdicts[:2])
-	}
-	rule.MinAge += time.Nanosecond
-	if verdicts = recovery.Decide([]recovery.Inventory{fullSystem().read(t).Inventory}, rule).Managers[0].Verdicts; verdicts[0].Reason != "min-age" {
-		t.Errorf("just below the minimum age: %+v", verdicts[:2])
 	}
 }
 

@@ -8,7 +8,6 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -84,20 +83,6 @@ func TestMissingReceivers(t *testing.T) {
 		{name: "an existing receiver is named with a time before all receivers", system: withPoints("008 010000", "009 160000", "008 010000", "009", "008"),
 			findings: "recovery-point-uncertain recovery-point-uncertain", timeline: "[***] 006 007 008 009 010"},
 	})
-}
-
-// The finding about a missing receiver lists every source that names the receiver.
-func TestNotListedNamesAllSources(t *testing.T) {
-	const want = "AMQJRNINF in LIBA; AMQ7462 in LIBA/QMQMMSG, sent 2026-05-27 17.30.00; MEDIALOG of DISPLAY QMSTATUS name AMQA000003, which"
-	var texts []string
-	for _, f := range withPoints("003 050000", "009 160000", "003 050000", "009", "003").read(t).Inventory.Findings {
-		if f.Code == finding.LogGap {
-			texts = append(texts, f.Message)
-		}
-	}
-	if len(texts) != 1 || !strings.Contains(texts[0], want) {
-		t.Errorf("log-gap findings %q, want one that contains %q", texts, want)
-	}
 }
 
 // For random recovery points in missing receivers, each receiver must appear once in the

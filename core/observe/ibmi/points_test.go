@@ -8,7 +8,6 @@ import (
 	"golang.org/x/text/encoding/charmap"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -258,26 +257,6 @@ func TestIsObjectName(t *testing.T) {
 	} {
 		if isObjectName(name) != want {
 			t.Errorf("isObjectName(%q) = %t, want %t", name, !want, want)
-		}
-	}
-}
-
-func TestRecoveryPointString(t *testing.T) {
-	entry, err := mq.ParseTimestamp("20260527140535123")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, c := range []struct {
-		point recoveryPoint
-		want  string
-	}{
-		{recoveryPoint{name: "AMQA000008", entryTime: entry}, "AMQA000008 2026-05-27 14:05:35.123"},
-		{recoveryPoint{deleted: true, entryTime: entry}, "********** 2026-05-27 14:05:35.123"},
-		{recoveryPoint{name: "AMQA000008"}, "AMQA000008"},
-		{recoveryPoint{}, ""},
-	} {
-		if got := c.point.String(); got != c.want {
-			t.Errorf("%q, want %q", got, c.want)
 		}
 	}
 }

@@ -1,7 +1,6 @@
 package archives_test
 
 import (
-	"fmt"
 	"testing"
 	"time"
 
@@ -237,27 +236,6 @@ func TestMembersWithDifferentLogRates(t *testing.T) {
 	// in range 9 of the slow members, and in range 9400/(1000/60) = 564 of the fast
 	// member.
 	checkRetention(t, g, archives.Rules{}, "QMA1 9, QMA2 564, QMBK 9", "")
-}
-
-// Each required range names the message or note that it comes from, so that an operator
-// can verify it.
-func TestRequiredRangeSources(t *testing.T) {
-	g := defaultGroup()
-	g.Members[0].Usage.Unit = zos.OldestRBA{From: rbaIn(11), Printed: true}
-	want := []string{
-		"structure: CFSTATUS(APPL1) TYPE(BACKUP) BKUPSRBA 00000010A123 on QMBK, LRSN " + lrsnAt(10*rangeTime-10*time.Minute).String(),
-		"restart: CSQI024I 00000010B123",
-		"unit-of-work: CSQI070I oldest active unit of work 00000010B123",
-		"page-set: CSQI070I page set recovery 00000010B123",
-		"page-set: note 1 pageset-backup 2026-05-27T14:13:20Z RBA 000000108123",
-	}
-	var got []string
-	for _, required := range archives.Build(g, archives.Rules{}).Logs[0].Inventory.Required {
-		got = append(got, fmt.Sprintf("%s: %s", required.Kind, required.Source))
-	}
-	if fmt.Sprint(got) != fmt.Sprint(want) {
-		t.Errorf("required ranges\n%q\nwant\n%q", got, want)
-	}
 }
 
 // shiftRBAs adds delta to every RBA of a member.

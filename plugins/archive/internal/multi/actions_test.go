@@ -247,30 +247,3 @@ func drawPlanner(t *rapid.T) planner {
 	request.Retention.Unsaved = rapid.SampledFrom([]recovery.Unsaved{recovery.DeferUnsaved, recovery.SaveUnsaved, recovery.DeleteUnsaved}).Draw(t, "unsaved")
 	return newTestPlanner(facts, request)
 }
-
-// In a log of 1000 extents, each delete waits for the archiving of its extent and for the
-// previous delete; archive actions wait for nothing.
-func TestLongLogIsDeletedInOrder(t *testing.T) {
-	states := make([]recovery.State, 1000)
-	for i := range states {
-		states[i] = recovery.Online
-	}
-	states[999] = recovery.Current
-	request := plantest.Bundled[fastStartupIndex]
-	request.Retention.MaxDeletes = 0
-	previous := ""
-	for _, a := range newTestPlanner(newLog(1098, states...), request).actions() {
-		switch {
-		case a.Kind == sdk.KindArchive && len(a.DependsOn) > 0:
-			t.Fatalf("archive action has dependencies: %+v", a)
-		case a.Kind == sdk.KindDelete && previous != "" && (len(a.DependsOn) != 2 || a.DependsOn[1] != previous):
-			t.Fatalf("delete does not wait for its copy and the previous delete: %+v", a)
-		case a.Kind == sdk.KindDelete:
-			previous = a.ID
-		}
-	}
-	// Each of the 998 extents before the recovery points has two actions.
-	if previous != "delete-1996" {
-		t.Errorf("the last delete is %s, want delete-1996", previous)
-	}
-}

@@ -7,7 +7,10 @@ import (
 	"strings"
 	"testing"
 
+	"pgregory.net/rapid"
+
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
 	observemulti "github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
@@ -86,6 +89,17 @@ func TestConfirmRejectsInvalidAction(t *testing.T) {
 	if _, err := Confirm(ctx, validImageAction(t), plantest.SilentHost()); !errors.Is(err, context.Canceled) {
 		t.Errorf("cancelled Confirm returned %v, want context.Canceled", err)
 	}
+}
+
+func TestBaselineRoundTrip(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		name := func(label string) string { return mq.ExtentName(rapid.IntRange(0, 9999999).Draw(t, label)) }
+		b := imageBaseline{media: name("media"), current: name("current"), zone: rapid.SampledFrom([]string{"", "Europe/Berlin"}).Draw(t, "zone")}
+		got, err := parseBaseline(b.items())
+		if err != nil || got != b {
+			t.Fatalf("%+v is read as %+v, %v", b, got, err)
+		}
+	})
 }
 
 // An action's Items are read back from the ledger and may be corrupt. Whatever

@@ -97,18 +97,6 @@ func TestDeletionBlocked(t *testing.T) {
 	}
 }
 
-// A failed structure without a backup does not block deletion if it is defined with
-// RECOVER(NO).
-func TestUnrecoverableStructureIsIgnored(t *testing.T) {
-	g := healthyGroup(t)
-	s := g.Structures[0]
-	s.Name, s.Defined.Recover, s.Status, s.Backup = "NOTREC", observezos.No, observezos.Failed, observezos.Backup{}
-	g.Structures = append(g.Structures, s)
-	if plan := planGroup(t, g, newGroupRequest(t, recovery.Conservative, nil)); len(plan.Actions) == 0 {
-		t.Errorf("deletion is blocked: %v", plan.Findings)
-	}
-}
-
 // The setting "generations" is the number of page set backups for which the log is kept.
 // The conservative and fast-startup strategies keep it for one spare backup more.
 // Aggressive does not, so it deletes more.

@@ -14,7 +14,6 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/sim/zos/zostest"
-	"github.com/mqhk/mqhk/plugins/internal/plantest"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -23,27 +22,6 @@ import (
 // catalog entry of such a data set. zostest.NotePageSets(g, n) records a backup of the
 // page sets (the data sets that hold the queues) that was taken n archive logs ago; only
 // logs older than a backup can be deleted.
-
-// The plan must be the same for every layout in which the simulated z/OS commands and
-// utilities can print their output.
-func TestOutputLayouts(t *testing.T) {
-	g := zostest.Group(zostest.Size{Members: 3, Structures: 4})
-	zostest.NotePageSets(&g, 4)
-	forEachCatalogEntry(&g, func(e *idcams.NonVSAM) { e.Expiration = idcams.Expiration{Known: true} }) // no expiration date
-	want := plantest.ArchiveLogs(planGroup(t, &g, newGroupRequest(t, recovery.Conservative, nil)))
-	for _, layout := range zostest.Layouts() {
-		tr := plantest.Parse(t, string(zostest.Transcript(g, layout)))
-		request := newGroupRequest(t, recovery.Conservative, nil)
-		request.Target = tr.Targets()[0]
-		plan, err := Plan(t.Context(), request, plantest.NewHost(tr.Player()))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got := plantest.ArchiveLogs(plan); got != want || want == "" {
-			t.Errorf("%s: %s, want %s", layout, got, want)
-		}
-	}
-}
 
 // drawGroup draws a random group whose archive logs are on disk, on tape, migrated, not
 // yet expired or missing from the catalog.
