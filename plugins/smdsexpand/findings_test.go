@@ -76,7 +76,7 @@ func TestPlan(t *testing.T) {
 
 		"failed on another member":  {nil, onOthers("EXPANDST(FAILED)"), list{"critical expansion-failed APPSTR1/QMA1", "critical data-set-full APPSTR1/QMA1"}},
 		"maximum on another member": {nil, onOthers("EXPANDST(MAXIMUM)"), list{"critical expansion-failed APPSTR1/QMA1", "critical data-set-full APPSTR1/QMA1"}},
-		"undated failure":           {nil, undated("CSQE218E"), list{"critical expansion-failed"}},
+		"undated failure":           {nil, append(undated("CSQE218E"), message("2026147 20:00", "CSQE218E")...), list{"critical expansion-failed"}},
 		"failed before and after":   {nil, slices.Concat(message("2026147 20:00", "CSQE218E"), message("2026148 01:10", "CSQE218E"), message("2026147 20:00", "CSQE218E"), message("2026140 20:00", "CSQE218E")), list{"critical expansion-failed"}},
 		"failure repaired":          {nil, append(message("2026148 01:10", "CSQE218E"), change(definition, "DSEXPAND(DEFAULT)", "DSEXPAND(YES)")...), list{"warning expansion-failed"}},
 		"off for the structure":     {nil, list{"DSEXPAND(YES)", "DSEXPAND(NO)"}, list{"critical data-set-full APPSTR1/QMA1"}},

@@ -258,6 +258,17 @@ func TestLowestDiskThresholdCounts(t *testing.T) {
 	})
 }
 
+func TestEveryPolicyAndStoreTaskCounts(t *testing.T) {
+	withSite(t, logs(nightly), func(s *site) {
+		verify := policies.Policy{Name: "p", Tasks: []policies.Task{{Name: "verify", Targets: []string{"*/east"}}}}
+		s.config.Policies = append([]policies.Policy{verify}, s.config.Policies...)
+		s.config.MaxAge = time.Hour
+		s.plan(record.Target{Task: "verify", Findings: []finding.Finding{critical(finding.CopyDamaged, "")}})
+		s.plan(found())
+		equal(s, s.expect("COPY-DAMAGED").Tasks[0].State, monitor.Critical)
+	})
+}
+
 func TestKilledRun(t *testing.T) {
 	withSite(t, logs(nightly+applies), func(s *site) {
 		s.claim("west", "p/logs", "")
@@ -380,8 +391,7 @@ func TestIncompleteRunKeepsMeasurements(t *testing.T) {
 			found(critical(finding.NoResponse, "")),
 		} {
 			s.plan(result)
-			got := s.fleet.Status(s.Context()).Targets
-			for _, target := range got {
+			for _, target := range s.fleet.Status(s.Context()).Targets {
 				if task := target.Tasks[0]; target.Name == "east" {
 					equal(s, task.LastRun.Complete, false)
 					equal(s, task.Measurements.SMDSExtentsLeft["APP1"], 7)
@@ -477,6 +487,15 @@ func TestLedgerRestoredFromBackup(t *testing.T) {
 		findings := s.fleet.Status(s.Context()).Targets[0].Findings
 		equal(s, len(findings), 1)
 		equal(s, findings[0].Code, finding.LogGap)
+	})
+}
+
+func TestDamagedRecordHidesNoLaterRun(t *testing.T) {
+	withSite(t, logs(nightly), func(s *site) {
+		s.plan(record.Target{Task: "other"})
+		s.plan(found(critical(finding.LogGap, "")))
+		s.exec("DELETE FROM audit_log WHERE seq = (SELECT min(finish_seq) FROM latest_run)")
+		s.expect("LOG-GAP")
 	})
 }
 

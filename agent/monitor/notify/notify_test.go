@@ -360,6 +360,18 @@ func TestNoProblemHidesAnother(t *testing.T) {
 	})
 }
 
+func TestSkippedEntryHidesNoLaterOne(t *testing.T) {
+	withDaemon(t, hook("ops", `on = ["critical", "warning", "resolved"]`), func(t *testing.T, d *fakeDaemon, in *inbox) {
+		findings := []fleet.Finding{reported("a", finding.LogError, "A"), reported("b", finding.LogError, "A"), reported("b", finding.LogError, "B")}
+		findings[1].Severity = finding.Warning
+		findings[2].Severity = finding.Warning
+		d.show(nil, findings...)
+		in.expect(t, awhile, "1 critical, 1 warning on QM1")
+		d.show(func(s *fleet.Status) { s.Targets[1].Tasks[0].LastRun = nil })
+		in.expect(t, awhile, "RESOLVED: log-error on QM1 (task b)")
+	})
+}
+
 func TestSameProblemOnSecondTargetAndChannel(t *testing.T) {
 	withDaemon(t, hook("a")+hook("b"), func(t *testing.T, d *fakeDaemon, in *inbox) {
 		for _, target := range []string{"QM1", "QM2"} {

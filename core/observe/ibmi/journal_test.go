@@ -377,7 +377,7 @@ func TestDamageCountsUntilNextImage(t *testing.T) {
 		messages += "LIBA,QMQMMSG,AMQ7472,2026-05-27-" + row + " type queue damaged.,\n"
 	}
 	const intactB = "AMQ8409I: Display Queue details.\n QUEUE(B) MAXMSGL(1)\n"
-	for response, want := range map[string]string{"": "BA", intactB: "A", intactB + "AMQ8149S: IBM MQ object damaged.\n [2016, C]\n": "CA"} {
+	for response, want := range map[string]string{"": "BA", intactB: "A", intactB + "AMQ8149S: IBM MQ object damaged.\n [2016, C]\nAMQ8149S: x\n [2016, D]\n": "CDA"} {
 		state := fullSystem().with("messages", messages).with(queues, response).read(t)
 		got := ""
 		for _, f := range state.Inventory.Findings {

@@ -29,3 +29,11 @@ func TestNotes(t *testing.T) {
 		}
 	}
 }
+
+// A copy that could not be found again must not replace a receiver that only a note needs.
+func TestNoteNeedsUnambiguousCopy(t *testing.T) {
+	s := withCopies(fullSystem(), "007 12.20 13.59", "007 12.30 13.59").with("NOTE QM1: notes", "ID,AT,KIND,SEGMENT\n1,2026-05-27T20:00:00Z,data-backup,AMQA000007\n")
+	if got := s.read(t).Inventory.Copies; len(got) > 0 {
+		t.Errorf("got %v", got)
+	}
+}

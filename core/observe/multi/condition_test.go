@@ -111,3 +111,12 @@ func TestClusterNodeWithUnreadableDataIsNotPassive(t *testing.T) {
 		}
 	}
 }
+
+// Versions before 9.0.2 reject the first form of the display.
+func TestDamagedQueueOnOldVersion(t *testing.T) {
+	const display = "MQSC QM1: DISPLAY QLOCAL(*) MAXMSGL"
+	h := defaultLog().failing(display+" IMGRCOVQ USAGE", "AMQ8405: Syntax error").with(display, "AMQ8149: damaged\n [2016, A]")
+	if got := findingCodes(h.read(t)); got != "object-damaged" {
+		t.Errorf("got %q", got)
+	}
+}

@@ -294,8 +294,21 @@ func TestStandaloneNeedsProof(t *testing.T) {
 	const end = "End of SYSTEM report\n"
 	for i, text := range []string{report + end, report + "QSGNAME     QSG1\n" + end, report, ">>> MQSC QM1: DISPLAY SYSTEM\n" + normalEnd, ""} {
 		g := readGroup(t, []byte(">>> QMGR QM1 zos\n"+text), 0)
-		if slices.ContainsFunc(g.Findings, func(f finding.Finding) bool { return f.BlocksDeletion }) != (i > 0) {
+		if !g.Standalone || slices.ContainsFunc(g.Findings, func(f finding.Finding) bool { return f.BlocksDeletion }) != (i > 0) {
 			t.Errorf("case %d: findings %v", i, g.Findings)
+		}
+	}
+}
+
+// Without CSQI025I, only a complete list of the page sets shows that none is offline.
+func TestOfflinePageSetsUnknown(t *testing.T) {
+	for _, edit := range [][]string{
+		{"CSQI010I", "CSQI999I"},
+		{"End of page set report", ""},
+		{">>> MQSC QSG1: DISPLAY USAGE CMDSCOPE", ">>> ERROR MQSC QSG1: DISPLAY USAGE CMDSCOPE"},
+	} {
+		if g := editedExample(t, zos.Usage, edit...); !hasFinding(*g, finding.ResponseInvalid, "offline page sets are unknown") {
+			t.Errorf("%q: findings %v", edit, g.Findings)
 		}
 	}
 }

@@ -136,12 +136,12 @@ func TestPlan(t *testing.T) {
 	noSizes := fails(observe.QueueStatusQuery)
 	for want, cases := range map[string][][]change{
 		"ddc replan": {
-			{}, {needs(recovery.Hold, 9)}, {needs(recovery.Media, 10)}, {failedAt(3)}, {failedAt(2), free(15)}, {restartIn(5), activeLog(7)},
+			{}, {needs(recovery.DataBackup, 3)}, {needs(recovery.Hold, 9)}, {needs(recovery.Media, 10)}, {failedAt(3)}, {failedAt(2), free(15)}, {restartIn(5), activeLog(7)},
 			{notDue, stalled}, {notDue, free(15)}, {notDue, set("disk_warning_percent", 40)},
 			{notDue, func(s *logState) { s.Request.Storage.Growth = 40 * extent }},
 		},
 		"dd replan": {{free(1)}},
-		"dd":        {{notDue}, {notDue, free(19)}, {hold}, {needs(recovery.Replay, 3)}, {unitIn(3)}},
+		"dd":        {{notDue}, {notDue, free(19)}, {hold}, {needs(recovery.Replay, 3)}, {needs(recovery.DataBackup, 3), func(s *logState) { s.NewSegments = func(recovery.RequiredRange) int { return 2 } }}, {unitIn(3)}},
 		"dd images-not-recorded": {
 			{hold, stalled}, {hold, free(15)}, {hold, set("lag_warning_segments", 6)}, {unitIn(3), free(15)}, {failedAt(3), free(15), stalled},
 			{unitIn(5), activeLog(7)}, {restartIn(5), activeLog(6)}, {restartIn(5), activeLog(7), fails(observe.ConnectionsQuery)},
@@ -180,6 +180,7 @@ func TestFailedImagesAreRemembered(t *testing.T) {
 		plan, _ := planLog(t, func(s *logState) {
 			s.Request.Storage.Images.Bytes = 1
 			s.Request.PreviousResults = []sdk.Result{{Action: "command-1", State: sdk.Done}, {Action: "command-2", State: state}}
+			s.Segments = append(s.Segments, recovery.Segment{From: 11, To: 11, Bytes: extent, State: recovery.Empty})
 			s.Segments[3].State = recovery.Absent
 			s.Segments[3].Bytes = 0
 			s.Copies = []recovery.Copy{{}, {Segment: s.Segments[3].ID, Bytes: extent}}

@@ -333,6 +333,7 @@ func TestBSDSRoom(t *testing.T) {
 		"a quiet member that became busy":    {[]phase{quiet, {260, time.Minute}}, 5 * day, "critical"},
 		"half of the entries are needed":     {[]phase{{500, time.Hour}}, 11 * day, "warning"},
 		"less than a day's entries are left": {[]phase{{500, time.Hour}}, 20 * day, "critical"},
+		"a needed entry was overwritten":     {[]phase{{500, time.Hour}}, 30 * day, "critical"},
 		"a full BSDS with a recent backup":   {[]phase{{500, time.Hour}}, 2 * day, ""},
 	} {
 		report := &bsds.Report{}
@@ -358,6 +359,9 @@ func TestBSDSRoom(t *testing.T) {
 		noteOldBackup(g, "QMA1", c.backupAge)
 		p := newPlanner(g, archives.Facts{}, newGroupRequest(t, recovery.Conservative, nil))
 		found := p.bsdsFindings(&log, p.estimateBSDSLifetime("QMA1"))
+		if name == "a needed entry was overwritten" && !found[0].BlocksDeletion {
+			t.Errorf("%s: deletion is not blocked", name)
+		}
 		if got := plantest.Severity(sdk.Plan{Findings: found}, finding.SegmentAtRisk); got != c.want || len(found) > 1 {
 			t.Errorf("%s: %q, want %q: %v", name, got, c.want, found)
 		}
