@@ -28,7 +28,9 @@ func ReadCondition(ctx context.Context, querier mq.Querier, target mq.Target) (o
 	}
 	c := observe.Condition{Observed: group.Observed, Findings: append(group.FailedMembers(), group.fullLogFindings()...)}
 	for _, m := range group.Members {
-		c.Checked = append(c.Checked, finding.Subject{Code: finding.QueueManagerNotRunning, Object: m.Name})
+		if m.Status != MemberUnknown {
+			c.Checked = append(c.Checked, finding.Subject{Code: finding.QueueManagerNotRunning, Object: m.Name})
+		}
 		if m.Log.Known {
 			c.Checked = append(c.Checked, finding.Subject{Code: finding.LogFull, Object: m.Name})
 		}

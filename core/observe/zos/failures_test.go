@@ -143,6 +143,10 @@ func TestCondition(t *testing.T) {
 	if err != nil || len(finding.Select(c.Findings, c.Checked)) != 2 || len(c.Checked) != 3 {
 		t.Errorf("want two failed members, and no log that counts as checked; got %+v, %v", c, err)
 	}
+	c, err = read(regexp.MustCompile(`(!QMA2 +)ACTIVE `).ReplaceAllString(groupReport, "${1}UNKNOWN"))
+	if err != nil || len(c.Checked) != 2 {
+		t.Errorf("a member whose status is unknown must not count as checked; got %+v, %v", c, err)
+	}
 }
 
 func TestOfflinePageSetKeepsOldestRBA(t *testing.T) {
