@@ -179,7 +179,7 @@ func (r *restorer) dryRun(ctx context.Context) ([]Result, error) {
 }
 
 // selectSegments observes the target and returns the stored segments to restore, and a
-// failed result for each required segment that has no copy.
+// failed result for each required segment that has no copy or is zeroed.
 func (r *restorer) selectSegments(ctx context.Context) (snapshot.Snapshot, []storedSegment, []Result, error) {
 	snap, err := r.observe(ctx)
 	if err != nil {
@@ -243,8 +243,15 @@ func (r *restorer) selectSegments(ctx context.Context) (snapshot.Snapshot, []sto
 		}
 		results = append(results, result)
 	}
+	for _, s := range r.requiredSegments(snap) {
+		if s.State == recovery.Zeroed {
+			results = append(results, Result{Segment: s.ID, State: sdk.Failed, Evidence: zeroedEvidence})
+		}
+	}
 	return snap, union(restorable, wanted, required), results, nil
 }
+
+const zeroedEvidence = "the file exists and begins with only zeros; move it out of the log directory and restore again"
 
 // plannedResult returns the commands that restore a segment, or why it is not restored.
 func (r *restorer) plannedResult(snap snapshot.Snapshot, seg storedSegment) Result {
@@ -257,7 +264,7 @@ func (r *restorer) plannedResult(snap snapshot.Snapshot, seg storedSegment) Resu
 		return result
 	}
 	if s, _ := snap.Segment(seg.id()); s.State == recovery.Zeroed {
-		result.State, result.Evidence = sdk.Failed, "the file exists and begins with only zeros; move it out of the log directory and restore again"
+		result.State, result.Evidence = sdk.Failed, zeroedEvidence
 		return result
 	}
 	commands, err := drivers.For(r.Target).RestoreCommands(seg.id(), r.Stores[result.Copy.Store])
@@ -371,12 +378,8 @@ func (r *restorer) damagedOnSystem(ctx context.Context, writer connect.Writer, s
 		return nil
 	}
 	var results []Result
-	inv := filterRanges(snap.Inventories, r.For)[0]
-	for _, s := range inv.Segments {
-		isRequired := slices.ContainsFunc(inv.Required, func(required recovery.RequiredRange) bool {
-			return required.Kind != recovery.Hold && required.From <= s.To
-		})
-		if !isRequired || s.State == recovery.Absent {
+	for _, s := range r.requiredSegments(snap) {
+		if s.State == recovery.Absent || s.State == recovery.Zeroed { // selectSegments reports these
 			continue
 		}
 		if c, ok := snap.VerifiedCopy(s.ID); ok {
@@ -386,6 +389,21 @@ func (r *restorer) damagedOnSystem(ctx context.Context, writer connect.Writer, s
 		}
 	}
 	return results
+}
+
+// requiredSegments returns the segments that the requested kind of recovery reads.
+func (r *restorer) requiredSegments(snap snapshot.Snapshot) []recovery.Segment {
+	var segments []recovery.Segment
+	inv := filterRanges(snap.Inventories, r.For)[0]
+	for _, s := range inv.Segments {
+		isRequired := slices.ContainsFunc(inv.Required, func(required recovery.RequiredRange) bool {
+			return required.Kind != recovery.Hold && required.From <= s.To
+		})
+		if isRequired {
+			segments = append(segments, s)
+		}
+	}
+	return segments
 }
 
 // restoreInOrder restores the wanted segments, newest first, and updates the
