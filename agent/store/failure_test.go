@@ -250,6 +250,30 @@ func TestFailedCallOnSegment(t *testing.T) {
 	})
 }
 
+// A failed call must not switch off the check that would have found a second fault.
+func TestFailedCallHidesNoDamage(t *testing.T) {
+	for n := 1; ; n++ {
+		s := newFaultyStore(true)
+		s.failing = n
+		bucket := newMemoryBucket()
+		bucket.fault = func(isWrite bool) error {
+			for key := range bucket.objects {
+				if strings.HasSuffix(key, ".segment") {
+					bucket.objects[key] = []byte("fake")
+				}
+			}
+			return s.fault(isWrite)
+		}
+		_, err := newStoreIn(bucket).Put(t.Context(), extent("S0000007.LOG"), Metadata{}, strings.NewReader("real"))
+		if err == nil {
+			t.Fatalf("call %d failed, and the damaged copy was accepted", n)
+		}
+		if s.calls < n {
+			return
+		}
+	}
+}
+
 func TestFailedCallOnDocument(t *testing.T) {
 	failEachCall(t, Tar, func(s *faultyStore, e Entry) func() error {
 		return func() error { return errorOf(s.Documents().Read(t.Context(), e.Copy)) }

@@ -137,8 +137,19 @@ func TestJournalFailuresAreReported(t *testing.T) {
 		"attach failure in another library":       {row("CPI70E3", "INFORMATIONAL", "Journal AMQAJRN in LIBZ."), ""},
 	} {
 		other := row("CPA7090", "INQUIRY", "Entry not journaled to journal AMQAJRN in LIBZ.")
-		if got := findingCodes(fullSystem().with("operator", operatorHeader+other+test.rows+other).read(t)); got != test.want {
-			t.Errorf("%s: findings %q, want %q", name, got, test.want)
+		messages := operatorHeader + other + test.rows + other
+		twoQueues := func(operator, own string) *fakeSystem {
+			s := fullSystem().edited(t, "journal", "AMQA000010,LIBA,QSYSOPR,QSYS", "AMQA000010,LIBA,JRNMSG,LIBA")
+			return s.with("operator", operator).with("journal queue", strings.ReplaceAll(own, "QSYS,QSYSOPR", "LIBA,JRNMSG"))
+		}
+		for queue, s := range map[string]*fakeSystem{
+			"the only queue":   fullSystem().with("operator", messages),
+			"the first queue":  twoQueues(messages, operatorHeader),
+			"the second queue": twoQueues(operatorHeader, messages),
+		} {
+			if got := findingCodes(s.read(t)); got != test.want {
+				t.Errorf("%s on %s: findings %q, want %q", name, queue, got, test.want)
+			}
 		}
 	}
 	got := findingCodes(fullSystem().without("receivers").with("operator", operatorHeader+stopped+damaged).read(t))
