@@ -249,3 +249,23 @@ func TestRejectedCommandIsNotConfirmed(t *testing.T) {
 		t.Errorf("outcome %s after %d Confirm calls, want failed after none: %s", got.Outcome, *plugin.confirmCalls, got.Evidence)
 	}
 }
+
+// forbiddenConfirmer sends a change as a query, and then reports success.
+type forbiddenConfirmer struct{ commandPlugin }
+
+func (forbiddenConfirmer) Confirms() bool { return true }
+
+func (forbiddenConfirmer) Confirm(ctx context.Context, _ sdk.Action, querier mq.Querier, _ func(string)) (sdk.Result, error) {
+	_, _ = querier.Query(ctx, mq.Query{Language: mq.CL, QueueManager: "ORDERS", Text: changeReceiver})
+	return sdk.Result{State: sdk.Done, Evidence: "surely"}, nil
+}
+
+func TestConfirmationWithForbiddenQueryDoesNotCount(t *testing.T) {
+	fixture := newDeletableFixture(t)
+	fixture.plugin = forbiddenConfirmer{newCommandPlugin(changeReceiver)}
+	for _, want := range []string{"unknown skipped", "skipped skipped"} { // the second run asks again
+		if got := actionOutcomes(fixture.run(connect.Apply, "unsaved")); !strings.HasPrefix(got, want) {
+			t.Errorf("outcomes %s, want %s", got, want)
+		}
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/agent/store"
 )
 
@@ -43,6 +44,27 @@ func TestFindOwn(t *testing.T) {
 		for i, test := range tests {
 			if copies[i].isOwn != test.want {
 				t.Errorf("%s, %s: isOwn = %t", prefix, test.name, copies[i].isOwn)
+			}
+		}
+	}
+}
+
+type prunerWithoutGrace struct{ store.Pruner }
+
+func (prunerWithoutGrace) GracePeriod() time.Duration { return 0 }
+
+// The manifest of such a copy may lie about its log and its position.
+func TestDoubtfulCopyIsKept(t *testing.T) {
+	now := time.Now()
+	for name, entry := range map[string]store.Entry{
+		"genuine":         {IsTrusted: true},
+		"altered":         {Problem: store.ErrAltered},
+		"unauthenticated": {IsTrusted: true, Unauthenticated: true},
+	} {
+		c := storedCopy{Entry: entry, isOwn: true, pruner: prunerWithoutGrace{}}
+		for _, d := range []Decision{decideCopy(c.pruner, entry, snapshot.Need{Obsolete: true}, now), c.decideRetired(now, now, Mark)} {
+			if (d.Step == Keep) == (name == "genuine") {
+				t.Errorf("%s: %s, because %s", name, d.Step, d.Reason)
 			}
 		}
 	}

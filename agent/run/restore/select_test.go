@@ -139,3 +139,20 @@ func FuzzSelectByName(f *testing.F) {
 		}
 	})
 }
+
+func TestGapInAnyRangeIsReported(t *testing.T) {
+	var stored []storedSegment
+	for _, spec := range []string{"1 08:00 09:00 1 10", "3 10:00 11:00 21 30", "5 12:00 13:00 41 50", "6 13:00 14:00 51 60"} {
+		stored = append(stored, storedSegment{copies: []recovery.Copy{parseCopy(spec)}})
+	}
+	if gaps := rangeGaps(stored, snapshot.Snapshot{}, []string{"AMQA000001", "AMQA000001..AMQA000006", "AMQA000006"}); len(gaps) != 2 {
+		t.Errorf("got %v, want 2 gaps", gaps)
+	}
+}
+
+func TestRestartNeedsOpenUnitsOfWork(t *testing.T) {
+	inv := recovery.Inventory{Required: []recovery.RequiredRange{{Kind: recovery.Restart}, {Kind: recovery.Media}, {Kind: recovery.UnitOfWork}}}
+	if got := filterRanges([]recovery.Inventory{inv}, recovery.Restart)[0]; !got.Requires(recovery.UnitOfWork) || got.Requires(recovery.Media) {
+		t.Errorf("got %v", got.Required)
+	}
+}

@@ -64,6 +64,9 @@ func TestNeedOf(t *testing.T) {
 		if got.Required != test.required || got.Obsolete != test.obsolete || got.Required && got.HeldOnly != test.heldOnly {
 			t.Errorf("%s: got %+v", name, got)
 		}
+		if why := snap.UnreliableRangesReason(); (why != "") != (name == "no media point") {
+			t.Errorf("%s: the ranges are unreliable because %q", name, why)
+		}
 		if snap.HasCopy(inv.Copies[0].Segment) {
 			t.Errorf("%s: an unverified copy counts", name)
 		}

@@ -1,0 +1,472 @@
+package run
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"io"
+	"io/fs"
+	"iter"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"testing/iotest"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/internal/querycache"
+	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
+	"github.com/mqhk/mqhk/agent/run/prune"
+	"github.com/mqhk/mqhk/agent/run/restore"
+	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/testutil/fakemq"
+	"github.com/mqhk/mqhk/plugins/sdk"
+)
+
+// failedCall makes one kind of call to the store or the target fail while it is active.
+type failedCall struct {
+	name     string
+	err      error
+	isActive atomic.Bool
+}
+
+// or returns the injected error if the named call is to fail, and otherwise err.
+func (f *failedCall) or(name string, err error) error {
+	if f.isActive.Load() && name == f.name {
+		return f.err
+	}
+	return err
+}
+
+func (f *failedCall) wrap(name string, content io.ReadCloser) io.ReadCloser {
+	var reader io.Reader = content
+	if err := f.or("read "+name, nil); err != nil {
+		reader = io.MultiReader(io.LimitReader(content, 5000), iotest.ErrReader(err))
+	}
+	return failedContent{reader, func() error { return f.or("close "+name, content.Close()) }}
+}
+
+type failedContent struct {
+	io.Reader
+	onClose func() error
+}
+
+func (c failedContent) Close() error { return c.onClose() }
+
+type failedStore struct {
+	store.Catalog
+	fault *failedCall
+}
+
+func (s failedStore) Verify(ctx context.Context, c recovery.Copy) error {
+	return s.fault.or("verify", s.Catalog.Verify(ctx, c))
+}
+
+func (s failedStore) Put(ctx context.Context, segment recovery.Segment, m store.Metadata, content io.Reader) (recovery.Copy, error) {
+	c, err := s.Catalog.Put(ctx, segment, m, content)
+	return c, s.fault.or("put", err)
+}
+
+func (s failedStore) Open(ctx context.Context, c recovery.Copy) (io.ReadCloser, error) {
+	if err := s.fault.or("open copy", nil); err != nil {
+		return nil, err
+	}
+	content, err := s.Catalog.Open(ctx, c)
+	return s.fault.wrap("copy", content), err
+}
+
+func (s failedStore) Pruner() (store.Pruner, bool) {
+	pruner, ok := s.Catalog.Pruner()
+	return failedPruner{pruner, s.fault}, ok
+}
+
+type failedPruner struct {
+	store.Pruner
+	fault *failedCall
+}
+
+func (p failedPruner) Unmark(ctx context.Context, c recovery.Copy) error {
+	return p.fault.or("unmark", p.Pruner.Unmark(ctx, c))
+}
+
+func (p failedPruner) Entries(ctx context.Context, queueManager string) iter.Seq2[store.Entry, error] {
+	if err := p.fault.or("list", nil); err != nil {
+		return func(yield func(store.Entry, error) bool) { yield(store.Entry{}, err) }
+	}
+	return p.Pruner.Entries(ctx, queueManager)
+}
+
+type failedDialer struct {
+	connect.Dialer
+	fault *failedCall
+}
+
+func (d failedDialer) Reader(ctx context.Context) (connect.Reader, error) {
+	if err := d.fault.or("connect", nil); err != nil {
+		return nil, err
+	}
+	return d.Dialer.Reader(ctx)
+}
+
+func (d failedDialer) Writer(ctx context.Context) (connect.Writer, error) {
+	writer, err := d.Dialer.Writer(ctx)
+	return failedWriter{writer, d.fault}, d.fault.or("open writer", err)
+}
+
+type failedWriter struct {
+	connect.Writer
+	fault *failedCall
+}
+
+func (w failedWriter) Save(ctx context.Context, id recovery.SegmentID, s connect.Store) (connect.Content, error) {
+	if err := w.fault.or("open extent", nil); err != nil {
+		return connect.Content{}, err
+	}
+	content, err := w.Writer.Save(ctx, id, s)
+	content.ReadCloser = w.fault.wrap("extent", content.ReadCloser)
+	return content, err
+}
+
+func (w failedWriter) Sync(ctx context.Context) error { return w.fault.or("sync", w.Writer.Sync(ctx)) }
+
+func (w failedWriter) Close() error { return w.fault.or("close writer", w.Writer.Close()) }
+
+// newOneExtentFixture returns a fixture in which "fast-startup" archives and removes extent 100,
+// which media recovery needs.
+func newOneExtentFixture(t *testing.T, management string, hasCopy bool) *extentFixture {
+	t.Helper()
+	s := newExtentFixture(t, fakemq.Manager{Name: "QM1", Management: management, First: 100, Current: 101, Restart: 101, Media: 100})
+	runID := s.run(connect.Plan, "fast-startup").Run.ID
+	if hasCopy {
+		content, err := os.ReadFile(s.extentPath(100))
+		s.must(err)
+		s.storeCopy(s.takeSnapshot(), runID, 100, content)
+	}
+	return s
+}
+
+// A check that could not run has not passed, whatever the kind of its error.
+func TestFailedCallIsNoSuccess(t *testing.T) {
+	applies := func(s *extentFixture) bool { return applyOutcome(s.apply("fast-startup")) == Done }
+	removes := func(s *extentFixture) bool {
+		return applies(s) || len(s.extentNumbers()) < 2 || len(s.manager().SetLogs) > 0
+	}
+	restores := func(s *extentFixture) bool {
+		results, err := s.restoreFor(connect.Apply, anyRecovery)
+		return err == nil && !slices.ContainsFunc(results, func(r restore.Result) bool { return r.State == sdk.Failed })
+	}
+	plans := func(s *extentFixture) bool {
+		return !hasCriticalFinding(s.run(connect.Plan, "fast-startup").Targets[0])
+	}
+	prunes := func(s *extentFixture) bool {
+		_, err := s.prune(connect.Apply)
+		return err == nil
+	}
+	comparison := []string{"open extent", "read extent", "close extent", "connect", "open writer"}
+	tests := []struct {
+		name, management  string
+		noCopy, isDeleted bool
+		from              string // the operation that starts the fault; by default, it is there at once
+		calls             []string
+		succeeds          func(*extentFixture) bool
+	}{
+		{name: "archive", noCopy: true, calls: append([]string{"put"}, comparison...), succeeds: removes},
+		{name: "delete", from: opOpen, calls: append([]string{"verify", "unmark"}, comparison...), succeeds: removes},
+		{name: "mark as archived", management: "Archive", calls: []string{"verify", "unmark", "read extent"}, succeeds: removes},
+		{name: "after a delete", from: opRemove, calls: []string{"sync", "connect", "close writer"}, succeeds: applies},
+		{name: "weekly apply", isDeleted: true, calls: []string{"verify"}, succeeds: applies},
+		{name: "weekly dry run", isDeleted: true, calls: []string{"open copy", "read copy", "close copy"}, succeeds: plans},
+		{name: "restore", isDeleted: true, calls: []string{"open copy", "read copy", "close copy", "close writer"}, succeeds: restores},
+		{name: "restore of an existing extent", calls: comparison, succeeds: restores},
+		{name: "prune", calls: []string{"list", "connect"}, succeeds: prunes},
+	}
+	// The first error is lost if only some kinds count, and the second if one is excepted.
+	errs := []error{errors.New("injected"), errors.Join(context.DeadlineExceeded, context.Canceled, fs.ErrNotExist, fs.ErrPermission,
+		io.ErrUnexpectedEOF, errors.ErrUnsupported, connect.ErrUnreachable, connect.ErrNotSent, store.ErrBusy, store.ErrMissing, store.ErrNoKey)}
+	for _, test := range tests {
+		try := func(t *testing.T, fault *failedCall) bool {
+			s := newOneExtentFixture(t, test.management, !test.noCopy)
+			if test.isDeleted {
+				s.must(os.Remove(s.extentPath(100)))
+				s.clockOffset.Store(int64(2 * maxUnverified))
+			}
+			s.store = failedStore{s.store.(store.Catalog), fault}
+			s.wrapDialer = func(d connect.Dialer) connect.Dialer { return failedDialer{d, fault} }
+			fault.isActive.Store(test.from == "")
+			s.hook.before = func(op string, _ recovery.SegmentID) { fault.isActive.CompareAndSwap(false, op == test.from) }
+			return test.succeeds(s)
+		}
+		t.Run(test.name, func(t *testing.T) {
+			if !try(t, &failedCall{}) {
+				t.Fatal("it fails without a fault")
+			}
+			for _, call := range test.calls {
+				for _, err := range errs {
+					if try(t, &failedCall{name: call, err: err}) {
+						t.Errorf("it succeeds although %q fails with %q", call, err)
+					}
+				}
+			}
+		})
+	}
+}
+
+// breakTable makes every use of a table of the ledger fail.
+func (s *extentFixture) breakTable(name string) {
+	s.t.Helper()
+	db, err := sql.Open("sqlite", filepath.Join(s.stateDir, ledger.FileName)+"?_pragma=busy_timeout(60000)")
+	s.must(err)
+	defer db.Close()
+	_, err = db.ExecContext(s.t.Context(), "ALTER TABLE "+name+" RENAME TO broken")
+	s.must(err)
+}
+
+func TestLedgerFailsDuringApply(t *testing.T) {
+	for op, tables := range map[string][]string{
+		opOpen: {"log_location", "recovery_point", "open_intent", "audit_log", "lease"},
+		opSync: {"recovery_point", "open_intent", "run"},
+	} {
+		for _, table := range tables {
+			s := newOneExtentFixture(t, "", true)
+			s.hook.before = func(current string, _ recovery.SegmentID) {
+				if current == op {
+					s.breakTable(table)
+				}
+			}
+			opts := s.options(connect.Apply, "fast-startup")
+			opts.Machines = map[string]string{"QM1": "here"}
+			rec, err := Run(t.Context(), opts)
+			if err == nil && rec.Run.Outcome == Done || op == opOpen && len(s.extentNumbers()) < 2 {
+				t.Errorf("%s fails from %s: outcome %s, extents %v", table, op, rec.Run.Outcome, s.extentNumbers())
+			}
+		}
+	}
+}
+
+func TestLedgerErrorDoesNotHideUnmountedStore(t *testing.T) {
+	for _, table := range []string{"used_store", "watch"} {
+		s := newOneExtentFixture(t, "", false)
+		s.apply("fast-startup")
+		s.must(os.RemoveAll(s.storeDir))
+		s.breakTable(table)
+		if s.options(connect.Apply, "saved").Env().CheckMounted(t.Context(), "vault", mq.Target{Name: "QM2"}) == nil {
+			t.Errorf("without %s, the store counts as mounted", table)
+		}
+	}
+}
+
+// Each job that waits for room is tried again, whatever became of those before it, and reports
+// its own failure.
+func TestRetryForRoomReportsFailures(t *testing.T) {
+	s := newOneExtentFixture(t, "", false)
+	r := newRunner(s.options(connect.Apply, "saved"))
+	var jobs []job
+	for i, cause := range []error{io.EOF, &ledger.LeaseHeldError{}, io.EOF, io.EOF} {
+		lease, err := r.Env().AcquireLease(t.Context(), ledger.ScheduledRun{Target: "QM1", Task: "abcd"[i:]})
+		s.must(err)
+		lease.StopRenewing()
+		j := job{target: s.target, lease: lease, pluginErr: cause}
+		jobs = append(jobs, j)
+		r.waitingForRoom = append(r.waitingForRoom, waitingJob{job: j, shared: &targetState{}, needs: int64(i)})
+	}
+	results := []record.Target{0: {Error: "earlier", Failure: FailedOther}, 4: {Name: "QM2", ReadBack: &record.ReadBack{BytesFreed: 1}}}
+	r.retryForRoom(t.Context(), jobs, results)
+	for i, want := range []string{"earlier", "", "EOF", "EOF"} {
+		if got := results[i]; got.Error != want || (got.Failure == "") != (want == "") {
+			t.Errorf("job %d: error %q of kind %q, want %q", i, got.Error, got.Failure, want)
+		}
+	}
+}
+
+// listedStore lists an unreadable manifest, and then its entries.
+type listedStore struct {
+	store.Catalog
+	entries []store.Entry
+}
+
+func (s listedStore) From(string) store.Catalog { return s }
+
+func (s listedStore) Entries(context.Context, string) iter.Seq2[store.Entry, error] {
+	return func(yield func(store.Entry, error) bool) {
+		more := yield(store.Entry{}, store.ErrBadManifest)
+		for _, entry := range s.entries {
+			more = more && yield(entry, nil)
+		}
+	}
+}
+
+// fail makes the fixture's later connections fail in the named call.
+func (s *extentFixture) fail(call string) {
+	fault := &failedCall{name: call, err: errors.New("injected")}
+	fault.isActive.Store(true)
+	s.wrapDialer = func(d connect.Dialer) connect.Dialer { return failedDialer{d, fault} }
+}
+
+func TestUnobservedSegmentIsNotGone(t *testing.T) {
+	s := newOneExtentFixture(t, "", false)
+	segment := s.takeSnapshot().Inventories[0].Segments[0]
+	s.fail("connect")
+	a := newRunner(s.options(connect.Apply, "saved")).newApplier(job{target: s.target})
+	incomplete := snapshotOf(recovery.Inventory{Findings: []finding.Finding{{BlocksDeletion: true, Message: "no listing"}}})
+	foreign := snapshotOf()
+	foreign.Foreign = map[string]bool{segment.ID.Name: true}
+	for i, snap := range []snapshot.Snapshot{incomplete, foreign} {
+		a.guard = newDeletionGuard(s.target, nil, snap, time.Now, a.takeSnapshot)
+		if a.isMarkedArchived(segment.ID) || a.refreshAndCheckMarked(t.Context(), segment.ID) {
+			t.Errorf("case %d: it counts as marked", i)
+		}
+	}
+	action := sdk.Action{ID: "a", Kind: sdk.KindDelete, QueueManager: "QM1", Segment: segment.ID, Fingerprint: segment.Fingerprint}
+	if result, err := a.markArchived(t.Context(), action); err == nil {
+		t.Errorf("marking: %+v", result)
+	}
+	if results := a.checkDeleteOutcomes(t.Context(), []recovery.Segment{segment}, "", false); results[0].State != sdk.Unknown {
+		t.Errorf("unconfirmed delete: %+v", results)
+	}
+	lease, err := a.Env().LockTarget(t.Context(), "QM1", "saved")
+	s.must(err)
+	s.must(s.ledger.RecordIntent(t.Context(), lease.Lease, []sdk.Action{action}))
+	a.Env().ReleaseLease(t.Context(), lease, Interrupted)
+	s.apply("saved")
+	if s.countOpenIntents() != 1 {
+		t.Error("an interrupted delete got an outcome")
+	}
+}
+
+// A divergence gives up the copies, so an error must not count as a sign of one.
+func TestErrorIsNoDivergence(t *testing.T) {
+	for name, fault := range map[string]func(*extentFixture){
+		"none":    func(*extentFixture) {},
+		"sidecar": func(s *extentFixture) { s.fail("connect") },
+		"ledger":  func(s *extentFixture) { s.must(s.ledger.Close()) },
+	} {
+		s := newOneExtentFixture(t, "", false)
+		s.storeCopy(s.takeSnapshot(), "of a clone", 100, make([]byte, 8192))
+		snap := s.takeSnapshot()
+		fault(s)
+		a := newRunner(s.options(connect.Apply, "saved")).newApplier(job{target: s.target})
+		s.must(a.openWriter(t.Context()))
+		if got := a.Env().CompareLog(t.Context(), a.writer, s.target, snap); len(got.Extents) != 1 || got.Diverged != (name == "none") {
+			t.Errorf("%s: got %+v", name, got)
+		}
+		s.must(a.writer.Close())
+	}
+}
+
+func TestUnresolvedLogDirectory(t *testing.T) {
+	s := newOneExtentFixture(t, "", false)
+	env := s.options(connect.Plan, "saved").Env()
+	env.Machines = map[string]string{"QM1": "here"}
+	snap := s.takeSnapshot()
+	snap.RealDirectory.Path = ""
+	snap.ResolveErr = fs.ErrPermission
+	findings, err := env.CheckLocation(t.Context(), s.target, snap)
+	if why := snapshot.Discontinuity(snap, snap); len(findings) == 0 || why == "" {
+		t.Errorf("findings %v, error %v, discontinuity %q", findings, err, why)
+	}
+}
+
+func TestOperationsReportLedgerErrors(t *testing.T) {
+	s := newOneExtentFixture(t, "", true)
+	s.changeManager(func(m *fakemq.Manager) { m.Media = 101 })
+	env := s.options(connect.Apply, "saved").Env()
+	unrecordable := new(record.Record{Targets: make([]record.Target, 1)}) // it has no ID
+	if _, err := prune.Run(t.Context(), prune.Options{Env: env, Target: s.target, Record: unrecordable}); err == nil || len(s.manifestsOf(100)) == 0 {
+		t.Errorf("a prune without a record: %v", err)
+	}
+	s.breakTable("audit_log")
+	if s.saveDocument(env, "first") == nil {
+		t.Error("a document counts as saved without a record")
+	}
+	if _, watch, err := env.Watch(t.Context(), s.target, true); err == nil {
+		watch.Stop()
+		t.Error("a watch starts without the holds")
+	}
+	env.Gate = connect.NewGate(connect.Apply, map[string]connect.Dialer{"QM1": s.hook.Dialer}) // shows the sidecar
+	if env.WriteSidecar(t.Context(), s.target, nil) == nil {
+		t.Error("the sidecar is written without the holds")
+	}
+}
+
+type failedQuerier struct{}
+
+func (failedQuerier) Query(context.Context, mq.Query) (mq.Response, error) {
+	return mq.Response{}, fs.ErrPermission
+}
+
+func TestFileChecksThatCannotRun(t *testing.T) {
+	ctx := t.Context()
+	cache := querycache.New(failedQuerier{})
+	j := testJob()
+	if checkListedDirectory(ctx, cache, j.target, "/a/b") == nil {
+		t.Error("an unreadable directory is accepted")
+	}
+	j.addDirectory(ctx, cache, sdk.Directory{Kind: sdk.ErrorsDirectory, Path: "/a/errors"})
+	if len(j.files.findings) == 0 {
+		t.Error("an unreadable directory is not reported")
+	}
+
+	r := newRunner(newOneExtentFixture(t, "", false).options(connect.Plan, "saved"))
+	j.kinds = []sdk.Kind{sdk.KindSaveDocument}
+	query := mq.Query{Language: mq.MQSC, QueueManager: "ORDERS", Text: "DISPLAY QMGR"}
+	plan := sdk.Plan{Actions: []sdk.Action{{Kind: sdk.KindAlert}, {Kind: sdk.KindSaveDocument, Files: []sdk.File{{Name: "a"}, {Name: "b", Query: query}}}}}
+	if _, err := r.completeFileActions(ctx, j, &plan, cache, nil); err == nil {
+		t.Error("a document is planned without its content")
+	}
+	defer r.stopPlugins()
+	r.Plugins = inProcessStarter{failedPlugin{}}
+	jobs, err := r.prepareJobs(ctx)
+	if err != nil {
+		t.Fatal(err)
+	}
+	j.task = jobs[0].task
+	j.host.Tasks = []HostTask{{}, {Task: j.task, IsBinding: true}}
+	plan.Actions = []sdk.Action{{Kind: sdk.KindDeleteFile}}
+	if _, err := r.completeFileActions(ctx, j, &plan, cache, nil); err == nil {
+		t.Error("files are deleted without asking another task")
+	}
+}
+
+type failedPlugin struct{ archiveAdapter }
+
+func (failedPlugin) Plan(context.Context, sdk.Request, mq.Querier, func(string)) (sdk.Plan, error) {
+	return sdk.Plan{}, errors.New("injected")
+}
+
+// A critical finding is resolved only if all actions succeeded and the result was observed.
+func TestFindingIsResolvedOnlyWithEvidence(t *testing.T) {
+	g := newGroupFixture(t, 0)
+	r := newRunner(g.options(connect.Apply, "backup"))
+	defer r.stopPlugins()
+	jobs, err := r.prepareJobs(t.Context())
+	g.must(err)
+	for name, change := range map[string]func(*applier){
+		"resolved":        func(*applier) {},
+		"failed action":   func(a *applier) { a.record.Actions[1].Outcome = sdk.Failed },
+		"not observed":    func(a *applier) { a.job.pluginErr = io.EOF },
+		"unknown outcome": func(a *applier) { a.record.Findings[0].Code = finding.OutcomeUnknown },
+	} {
+		a := r.newApplier(jobs[0])
+		planned, err := a.plan(t.Context())
+		g.must(err)
+		a.record = &planned.record
+		a.record.Actions = slices.Repeat([]record.Action{{Outcome: sdk.Done}}, 3)
+		a.record.Findings = slices.Insert(a.record.Findings, 0, finding.Finding{Severity: finding.Critical})
+		change(a)
+		critical := a.record.Findings[0]
+		a.reassess(t.Context())
+		if slices.Contains(a.record.Findings, critical) == (name == "resolved") {
+			t.Errorf("%s: %v", name, a.record.Findings)
+		}
+	}
+	if !hasNewMissingData(record.Target{Unanswered: []string{"a"}}, record.Target{Unanswered: []string{"a", "b"}}) {
+		t.Error("a query without a response does not count")
+	}
+}

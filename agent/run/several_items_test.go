@@ -1,0 +1,292 @@
+package run
+
+import (
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/operation"
+	"github.com/mqhk/mqhk/agent/run/planfile"
+	"github.com/mqhk/mqhk/agent/run/prune"
+	"github.com/mqhk/mqhk/agent/run/restore"
+	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/agent/store/dirstore"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/testutil/fakemq"
+	"github.com/mqhk/mqhk/plugins/sdk"
+)
+
+// Archiving the later extents takes long, or the clock is set back meanwhile.
+func TestFirstCopyOfLongRunIsReadAgain(t *testing.T) {
+	for _, shift := range []time.Duration{time.Hour, -time.Hour} {
+		s := newExtentFixture(t, fakemq.Manager{Name: "QM1", First: 100, Current: 103, Restart: 103, Media: 100})
+		s.run(connect.Plan, "fast-startup")
+		var offset atomic.Int64
+		s.hook.before = func(op string, id recovery.SegmentID) {
+			if op == opSave && id.Name == "S0000102.LOG" {
+				s.corruptExtentCopy(100)
+				offset.Store(int64(shift))
+			}
+		}
+		opts := s.options(connect.Apply, "fast-startup")
+		opts.Now = func() time.Time { return time.Now().Add(time.Duration(offset.Load())) }
+		_, err := Run(t.Context(), opts)
+		s.must(err)
+		s.checkExtents(100, 103)
+	}
+}
+
+// withDecoyStores adds an external and an empty store on each side of "vault".
+func (s *extentFixture) withDecoyStores(opts Options) Options {
+	s.t.Helper()
+	for _, prefix := range []string{"a-", "z-"} {
+		empty, err := dirstore.New(dirstore.Config{Name: prefix + "new", Path: filepath.Join(s.t.TempDir(), "new"), SameFilesystem: true})
+		s.must(err)
+		opts.Backends[prefix+"new"] = empty
+		opts.Backends[prefix+"external"] = store.NewExternal(prefix + "external")
+	}
+	return opts
+}
+
+func TestStoreAmongOthers(t *testing.T) {
+	s := newOneExtentFixture(t, "", false)
+	s.apply("fast-startup")
+	ctx := t.Context()
+	env := s.withDecoyStores(s.options(connect.Apply, "saved")).Env()
+
+	pruner, _ := s.store.Pruner()
+	s.must(pruner.Mark(ctx, env.StoredCopies(ctx, s.target)[0].Copy, s.now()))
+	decisions, err := prune.Run(ctx, prune.Options{Env: env, Target: s.target})
+	if err != nil || len(decisions) != 1 || decisions[0].Step != prune.Unmark {
+		t.Errorf("the needed copy keeps its mark: %v, %v", decisions, err)
+	}
+
+	s.must(s.saveDocument(env, "first"))
+	s.must(s.saveDocument(env, "second"))
+	documents := s.store.(store.Catalog).Documents()
+	pruner, _ = documents.Pruner()
+	for entry, err := range documents.Entries(ctx, "QM1") {
+		s.must(err)
+		s.must(pruner.Mark(ctx, entry.Copy, s.now()))
+	}
+	marked := len(documents.Retired(ctx, "QM1"))
+	s.must(env.UnmarkDocuments(ctx, s.target, []string{"a-external", "a-new", "vault", "z-new"}))
+	if left := len(documents.Retired(ctx, "QM1")); marked != 2 || left != 0 {
+		t.Errorf("%d of %d documents keep their marks", left, marked)
+	}
+
+	s.must(os.RemoveAll(s.storeDir))
+	if _, err := restore.Run(ctx, restore.Options{Env: env, Target: s.target, Segments: []string{"S0000100.LOG"}}); !errors.Is(err, store.ErrMissing) {
+		t.Errorf("restore without the store: %v", err)
+	}
+	if _, err := prune.Retire(ctx, prune.Options{Env: env, Target: s.target}); !errors.Is(err, store.ErrMissing) {
+		t.Errorf("retirement without the store: %v", err)
+	}
+	if err := s.saveDocument(env, "third"); !errors.Is(err, store.ErrMissing) {
+		t.Errorf("document without the store: %v", err)
+	}
+}
+
+func (s *extentFixture) saveDocument(env operation.Env, name string) error {
+	_, err := env.SaveDocument(s.t.Context(), operation.Document{Target: s.target, Store: "vault", Name: name}, func(add func(sdk.File, io.Reader) error) error {
+		return add(sdk.File{Name: "a", Bytes: int64(len(name)), Modified: s.now()}, strings.NewReader(name))
+	})
+	return err
+}
+
+func TestEachTaskReportsDamagedCopy(t *testing.T) {
+	s := newOneExtentFixture(t, "", true)
+	s.corruptExtentCopy(100)
+	r := newRunner(s.options(connect.Plan, "saved"))
+	copies := r.Env().StoredCopies(t.Context(), s.target)
+	overdue := [][]store.Entry{nil, copies, copies, nil}
+	out := make([]record.Target, len(overdue))
+	r.readOverdueCopies(t.Context(), s.target, overdue, out)
+	for i := range out {
+		if hasFinding(out[i], finding.CopyDamaged) != (overdue[i] != nil) {
+			t.Errorf("task %d: %v", i, out[i].Findings)
+		}
+	}
+}
+
+func TestEachStoreReportsUntrustedCopies(t *testing.T) {
+	s := newOneExtentFixture(t, "", true)
+	r := newRunner(s.options(connect.Plan, "saved"))
+	entry := r.Env().StoredCopies(t.Context(), s.target)[0]
+	for _, name := range []string{"attic", "vault"} {
+		entry.Copy.Store = name
+		r.Backends[name] = listedStore{entries: []store.Entry{entry, {Copy: entry.Copy, Unauthenticated: true}, {Copy: entry.Copy, Problem: store.ErrAltered}}}
+	}
+	if got := r.checkCopies(t.Context(), job{target: s.target}, s.takeSnapshot()); len(got) != 4 {
+		t.Errorf("got %v, want two findings for each store", got)
+	}
+}
+
+func TestRestoreOfSeveralArgumentsAndGaps(t *testing.T) {
+	s := newArchivedExtentFixture(t)
+	sums := s.extentChecksums(100, 114)
+	for _, n := range []int{100, 101, 103, 104, 106, 109, 111, 116, 118} {
+		s.must(os.Remove(s.extentPath(n)))
+	}
+	check := func(want string, names ...string) {
+		t.Helper()
+		results, err := s.restoreFor(connect.Apply, anyRecovery, names...)
+		if got := formatRestored(results); got != want || (err != nil) != (want == "") {
+			t.Errorf("%v: got %q, %v; want %q", names, got, err, want)
+		}
+	}
+	check("118 failed, 116 failed, 111 done, 109 done")
+	check("", "S0000106.LOG", "S0000099.LOG", "S0000100.LOG")
+	s.changeManager(func(m *fakemq.Manager) { m.ID = "QM1_2026-05-11_11.11.11" })
+	s.storeCopy(s.takeSnapshot(), "later", 102, []byte("of the new log"))
+	check("", "S0000106.LOG@"+sums[100])
+	s.must(os.Remove(s.extentPath(102)))
+	check("104 done, 103 done, 102 done, 101 done, 100 done", "S0000100.LOG@"+sums[100]+"..S0000102.LOG", "S0000103.LOG@"+sums[103]+"..S0000104.LOG")
+	if s.extentChecksums(102, 102)[102] != sums[102] {
+		t.Error("the range has an extent of another log")
+	}
+}
+
+// On a clone, each wanted extent is judged, not only the newest.
+func TestRestoreAfterDivergence(t *testing.T) {
+	s := newArchivedExtentFixture(t)
+	s.storeCopy(s.takeSnapshot(), "of a clone", 115, make([]byte, 8192))
+	sum := s.extentChecksums(110, 110)[110]
+	s.must(os.Remove(s.extentPath(110)))
+	for _, names := range [][]string{nil, {"S0000110.LOG..S0000112.LOG"}} {
+		if _, err := s.restoreFor(connect.Apply, anyRecovery, names...); !errors.Is(err, restore.ErrOtherLog) {
+			t.Errorf("%v: got %v", names, err)
+		}
+	}
+	if results, err := s.restoreFor(connect.Apply, anyRecovery, "S0000110.LOG@"+sum); formatRestored(results) != "110 done" {
+		t.Errorf("by checksum: got %v, %v", results, err)
+	}
+}
+
+func TestSecondTargetAppearsDuringApply(t *testing.T) {
+	s := newOneExtentFixture(t, "", true)
+	s.hook.before = func(string, recovery.SegmentID) {
+		location, err := s.ledger.LogLocation(t.Context(), "QM1")
+		s.must(err)
+		location.Target = "TWIN"
+		s.must(s.ledger.RecordLogLocation(t.Context(), location))
+	}
+	opts := s.options(connect.Apply, "fast-startup")
+	opts.Machines = map[string]string{"QM1": "here", "TWIN": "here"}
+	_, err := Run(t.Context(), opts)
+	s.must(err)
+	s.checkExtents(100, 101)
+}
+
+func TestNamesakeAmongOtherTargets(t *testing.T) {
+	s := newOneExtentFixture(t, "", false)
+	s.apply("fast-startup")
+	env := s.options(connect.Plan, "saved").Env()
+	env.Machines = map[string]string{"QM1": "", "A": "", "B": "", "C": ""}
+	snap := s.takeSnapshot()
+	for name, incarnation := range map[string]string{"QM1": "qmid=1", "A": "qmid=2", "B": snap.Inventories[0].Incarnation, "C": "qmid=3"} {
+		s.must(s.ledger.RecordLogLocation(t.Context(), ledger.LogLocation{Target: name, Path: "/" + name, RealPath: "/" + name, Incarnation: incarnation}))
+	}
+	if findings, err := env.CheckLocation(t.Context(), s.target, snap); len(findings) == 0 {
+		t.Errorf("QM1 may take the QMID of B: %v", err)
+	}
+	decisions, err := prune.Retire(t.Context(), prune.Options{Env: env, Target: s.target})
+	if len(decisions) != 1 || !strings.HasPrefix(decisions[0].Reason, "target B") {
+		t.Errorf("the retirement ignores B: %v, %v", decisions, err)
+	}
+	for _, kind := range []ledger.NoteKind{ledger.Saved, ledger.DataBackup, ledger.Saved} {
+		s.addNote(kind, 100)
+	}
+	if _, err := prune.Retire(t.Context(), prune.Options{Env: env, Target: s.target}); !errors.Is(err, prune.ErrStillNeeded) {
+		t.Errorf("the retirement ignores the backup: %v", err)
+	}
+}
+
+// One dependency that is pending, deferred or dropped is enough to keep an action from running.
+func TestEachDependencyCounts(t *testing.T) {
+	segment := recovery.SegmentID{Name: "kept"}
+	actions := []sdk.Action{
+		{ID: "a"}, {ID: "b", Kind: sdk.KindDelete, Segment: segment}, {ID: "c"},
+		{ID: "d", DependsOn: []string{"a", "b", "c"}}, {ID: "e", DependsOn: []string{"d"}},
+	}
+	a := &applier{results: map[string]sdk.Result{"a": {State: sdk.Done}, "c": {State: sdk.Done}}}
+	if a.isReady(actions[3], nil) {
+		t.Error("it is ready")
+	}
+	for name, drop := range map[string]func(*sdk.Plan){
+		"deferred": func(p *sdk.Plan) { applyDeferrals(testJob(), p, []deferral{{segment: segment}}) },
+		"file is kept": func(p *sdk.Plan) {
+			p.Actions[1] = sdk.Action{ID: "b", Kind: sdk.KindDeleteFile, Files: []sdk.File{{Name: "kept"}}}
+			restrictFileDeletes(p, nil)
+		},
+		"an older segment is not saved": func(p *sdk.Plan) {
+			p.Decision.Managers = []recovery.ManagerDecision{{}, {
+				Inventory: recovery.Inventory{Ordered: true, Segments: []recovery.Segment{{ID: recovery.SegmentID{Name: "older"}}, {ID: segment}}},
+				Verdicts:  []recovery.Verdict{{Kind: recovery.ArchiveDelete}, {Kind: recovery.Delete}},
+			}}
+			r := runner{Options: Options{Stores: map[string]connect.Store{"": {Kind: externalStore}}}}
+			r.retainUncopied(testJob(), p)
+		},
+	} {
+		plan := sdk.Plan{Actions: slices.Clone(actions)}
+		drop(&plan)
+		if len(plan.Actions) != 2 {
+			t.Errorf("%s: %d actions remain, want a and c", name, len(plan.Actions))
+		}
+	}
+}
+
+func TestSavedPlanOfSeveralTargetsAndMembers(t *testing.T) {
+	r := runner{runState: &runState{isSaving: true}}
+	var jobs []job
+	for _, name := range []string{"A", "B", "C"} {
+		j := testJob()
+		j.target.Name = name
+		jobs = append(jobs, j)
+		plan := sdk.Plan{Actions: make([]sdk.Action, 1), Decision: recovery.Decision{Managers: make([]recovery.ManagerDecision, 2)}}
+		r.addToSavedPlan(j, record.Plugin{}, jobPlan{plan: plan, blocked: name == "A", record: record.Target{Name: name, Policy: j.policy.Name, Task: j.task.Name}})
+	}
+	r.SavedPlan = &planfile.Plan{Tasks: r.toSave}
+	selected, err := r.selectSavedJobs(jobs)
+	if len(selected) != 2 {
+		t.Fatalf("%d jobs, %v", len(selected), err)
+	}
+	for _, j := range selected {
+		if j.target.Name != j.saved.Target || len(j.saved.Logs) != 2 {
+			t.Errorf("%s has the task %+v", j.target.Name, *j.saved)
+		}
+	}
+}
+
+func TestOneTaskPreventsRetry(t *testing.T) {
+	unreachable := record.Target{Failure: FailedConnection, Actions: []record.Action{{Outcome: sdk.Planned}, {Outcome: sdk.Skipped}}}
+	attempted := record.Target{Failure: FailedConnection, Actions: []record.Action{{Outcome: sdk.Skipped}, {Outcome: sdk.Unknown}}}
+	rejected := record.Target{Failure: failureKind(&operation.ConnectionError{Err: connect.ErrAuthentication})}
+	for i, task := range []record.Target{unreachable, attempted, rejected} {
+		if got := Retryable(record.Record{Targets: []record.Target{unreachable, task, unreachable}}, nil); got != (i == 0) {
+			t.Errorf("case %d: got %t", i, got)
+		}
+	}
+}
+
+func TestLockedTargetHidesNoOther(t *testing.T) {
+	s := newOneExtentFixture(t, "", false)
+	r := newRunner(s.options(connect.Apply, "saved"))
+	lease, err := r.Env().AcquireLease(t.Context(), ledger.ScheduledRun{Target: "QM1", Task: operation.RestoreTask})
+	s.must(err)
+	_, err = r.Env().LockTarget(t.Context(), "QM1", "saved")
+	rec := record.Record{Targets: []record.Target{{Failure: failureKind(err)}, {Error: "down"}, {Error: "full"}}}
+	if rest := r.skipLockedTargets(t.Context(), []job{{lease: lease}, {}, {}}, &rec); len(rest) != 2 || len(rec.Targets) != 2 {
+		t.Errorf("%d jobs and %d records remain, want 2", len(rest), len(rec.Targets))
+	}
+}
