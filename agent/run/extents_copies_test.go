@@ -123,9 +123,9 @@ func TestRestoreMergesCopiesOfOneLog(t *testing.T) {
 	fixture.must(err)
 	fixture.storeCopy(fixture.takeSnapshot(), "earlier", 110, body)
 	fixture.must(os.Remove(fixture.extentPath(110)))
-	results, err := fixture.restoreFor(connect.Apply, anyRecovery, "S0000109.LOG..S0000110.LOG")
-	if got := formatRestored(results); err != nil || got != "110 done, 109 skipped" {
-		t.Errorf("restored %s, error %v; want 110 done, 109 skipped", got, err)
+	results, err := fixture.restoreFor(connect.Apply, anyRecovery, "S0000109.LOG..S0000111.LOG")
+	if got := formatRestored(results); err != nil || got != "111 skipped, 110 done, 109 skipped" {
+		t.Errorf("restored %s, error %v; want only 110 done", got, err)
 	}
 }
 

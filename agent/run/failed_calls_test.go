@@ -116,8 +116,11 @@ func (d failedDialer) Reader(ctx context.Context) (connect.Reader, error) {
 }
 
 func (d failedDialer) Writer(ctx context.Context) (connect.Writer, error) {
+	if err := d.fault.or("open writer", nil); err != nil {
+		return nil, err
+	}
 	writer, err := d.Dialer.Writer(ctx)
-	return failedWriter{writer, d.fault}, d.fault.or("open writer", err)
+	return failedWriter{writer, d.fault}, err
 }
 
 type failedWriter struct {
@@ -345,7 +348,7 @@ func TestErrorIsNoDivergence(t *testing.T) {
 	for name, fault := range map[string]func(*extentFixture){
 		"none":    func(*extentFixture) {},
 		"sidecar": func(s *extentFixture) { s.fail("connect") },
-		"ledger":  func(s *extentFixture) { s.must(s.ledger.Close()) },
+		"ledger":  func(s *extentFixture) { s.breakTable("run") },
 	} {
 		s := newOneExtentFixture(t, "", false)
 		s.storeCopy(s.takeSnapshot(), "of a clone", 100, make([]byte, 8192))
@@ -454,6 +457,7 @@ func TestFindingIsResolvedOnlyWithEvidence(t *testing.T) {
 		"unknown outcome": func(a *applier) { a.record.Findings[0].Code = finding.OutcomeUnknown },
 	} {
 		a := r.newApplier(jobs[0])
+		a.job.files.findings = []finding.Finding{{Code: finding.CheckSkipped}} // every plan repeats it
 		planned, err := a.plan(t.Context())
 		g.must(err)
 		a.record = &planned.record
@@ -461,6 +465,7 @@ func TestFindingIsResolvedOnlyWithEvidence(t *testing.T) {
 		a.record.Findings = slices.Insert(a.record.Findings, 0, finding.Finding{Severity: finding.Critical})
 		change(a)
 		critical := a.record.Findings[0]
+		a.record.Findings = append(a.record.Findings[1:], finding.Finding{Code: finding.LogFull}, critical)
 		a.reassess(t.Context())
 		if slices.Contains(a.record.Findings, critical) == (name == "resolved") {
 			t.Errorf("%s: %v", name, a.record.Findings)

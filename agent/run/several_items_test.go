@@ -13,7 +13,9 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/run/planfile"
 	"github.com/mqhk/mqhk/agent/run/prune"
@@ -21,6 +23,8 @@ import (
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/agent/store/dirstore"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -71,6 +75,10 @@ func TestStoreAmongOthers(t *testing.T) {
 		t.Errorf("the needed copy keeps its mark: %v, %v", decisions, err)
 	}
 
+	qmid := s.manager().ID
+	s.changeManager(func(m *fakemq.Manager) { m.ID = "QM1_2020-01-01_00.00.00" })
+	s.must(s.saveDocument(env, "another"))
+	s.changeManager(func(m *fakemq.Manager) { m.ID = qmid })
 	s.must(s.saveDocument(env, "first"))
 	s.must(s.saveDocument(env, "second"))
 	documents := s.store.(store.Catalog).Documents()
@@ -81,11 +89,14 @@ func TestStoreAmongOthers(t *testing.T) {
 	}
 	marked := len(documents.Retired(ctx, "QM1"))
 	s.must(env.UnmarkDocuments(ctx, s.target, []string{"a-external", "a-new", "vault", "z-new"}))
-	if left := len(documents.Retired(ctx, "QM1")); marked != 2 || left != 0 {
-		t.Errorf("%d of %d documents keep their marks", left, marked)
+	if left := len(documents.Retired(ctx, "QM1")); marked != 3 || left != 1 {
+		t.Errorf("%d of %d documents keep their marks, want only that of the namesake", left, marked)
 	}
 
 	s.must(os.RemoveAll(s.storeDir))
+	if _, err := (AgentState{Ledger: s.ledger, Stores: env.Backends}).Query(ctx, mq.Query{Language: mq.Store, QueueManager: "QM1"}); err == nil {
+		t.Error("a plan is not told of the missing store")
+	}
 	if _, err := restore.Run(ctx, restore.Options{Env: env, Target: s.target, Segments: []string{"S0000100.LOG"}}); !errors.Is(err, store.ErrMissing) {
 		t.Errorf("restore without the store: %v", err)
 	}
@@ -168,7 +179,7 @@ func TestRestoreAfterDivergence(t *testing.T) {
 			t.Errorf("%v: got %v", names, err)
 		}
 	}
-	if results, err := s.restoreFor(connect.Apply, anyRecovery, "S0000110.LOG@"+sum); formatRestored(results) != "110 done" {
+	if results, err := s.restoreFor(connect.Apply, anyRecovery, "S0000110.LOG@"+sum, "S0000111.LOG"); formatRestored(results) != "111 skipped, 110 done" {
 		t.Errorf("by checksum: got %v, %v", results, err)
 	}
 }
@@ -200,8 +211,10 @@ func TestNamesakeAmongOtherTargets(t *testing.T) {
 	if findings, err := env.CheckLocation(t.Context(), s.target, snap); len(findings) == 0 {
 		t.Errorf("QM1 may take the QMID of B: %v", err)
 	}
+	env.ID = s.manifestsOf(100)[0].Run
+	s.must(s.saveDocument(env, "first"))
 	decisions, err := prune.Retire(t.Context(), prune.Options{Env: env, Target: s.target})
-	if len(decisions) != 1 || !strings.HasPrefix(decisions[0].Reason, "target B") {
+	if len(decisions) != 2 || slices.ContainsFunc(decisions, func(d prune.Decision) bool { return !strings.HasPrefix(d.Reason, "target B") }) {
 		t.Errorf("the retirement ignores B: %v, %v", decisions, err)
 	}
 	for _, kind := range []ledger.NoteKind{ledger.Saved, ledger.DataBackup, ledger.Saved} {
@@ -288,5 +301,144 @@ func TestLockedTargetHidesNoOther(t *testing.T) {
 	rec := record.Record{Targets: []record.Target{{Failure: failureKind(err)}, {Error: "down"}, {Error: "full"}}}
 	if rest := r.skipLockedTargets(t.Context(), []job{{lease: lease}, {}, {}}, &rec); len(rest) != 2 || len(rec.Targets) != 2 {
 		t.Errorf("%d jobs and %d records remain, want 2", len(rest), len(rec.Targets))
+	}
+}
+
+// A store is missing if the directory of any queue manager that has used it is.
+func TestEachUserOfStoreCounts(t *testing.T) {
+	var s *extentFixture
+	for _, name := range []string{"QM1", "QM2", "QM3"} {
+		next := newExtentFixture(t, fakemq.Manager{Name: name, First: 100, Current: 101, Restart: 101, Media: 100})
+		if s != nil {
+			next.must(next.ledger.Close())
+			next.ledger = s.ledger
+			next.store = s.store
+			next.storeDir = s.storeDir
+		}
+		s = next
+		s.apply("fast-startup")
+	}
+	env := s.options(connect.Apply, "saved").Env()
+	s.must(operation.CheckStore(t.Context(), s.ledger, env.Backends, "vault", mq.Target{}))
+	s.must(os.RemoveAll(filepath.Join(s.storeDir, "QM2.qm")))
+	if err := operation.CheckStore(t.Context(), s.ledger, env.Backends, "vault", mq.Target{}); !errors.Is(err, store.ErrMissing) {
+		t.Errorf("got %v", err)
+	}
+	s.target.Name = "QM2"
+	if err := s.saveDocument(env, "first"); !errors.Is(err, store.ErrMissing) {
+		t.Errorf("saving a document: %v", err)
+	}
+}
+
+func TestHoldOfAnyNeighborCounts(t *testing.T) {
+	s := newOneExtentFixture(t, "", false)
+	r := newRunner(s.options(connect.Apply, "saved"))
+	j := job{host: SharedHost{Targets: []mq.Target{{Name: "A"}, {Name: "B"}, {Name: "C"}}}}
+	watched, watch, err := r.Env().Watch(t.Context(), s.target, true, j.host.Targets...)
+	s.must(err)
+	defer watch.Stop()
+	_, err = s.ledger.AddHold(t.Context(), ledger.Hold{Target: "B", Reason: "audit", By: "ann"})
+	s.must(err)
+	watch.Check(watched)
+	if operation.StopRequested(watched) == nil {
+		t.Error("a running apply goes on")
+	}
+	save := sdk.Action{ID: "save", Kind: sdk.KindSaveDocument, Files: []sdk.File{{Name: "a"}}, Keep: sdk.Keep{Versions: 1}}
+	plan := sdk.Plan{Actions: []sdk.Action{save, save, {Kind: sdk.KindDeleteFile, Files: []sdk.File{{Name: "b"}, {Name: "c"}}}}}
+	s.must(r.checkFileDeletes(t.Context(), j, &plan, querycache.New(failedQuerier{})))
+	if slices.ContainsFunc(plan.Actions, func(a sdk.Action) bool { return isFileDelete(a) || a.Keep.Versions > 0 }) {
+		t.Errorf("the plan deletes files or versions: %+v", plan.Actions)
+	}
+}
+
+func TestAnyPolicyDefersDeletes(t *testing.T) {
+	snap := snapshotOf(baseJournal.Inventory())
+	snap.Info = func(recovery.SegmentID) platform.SegmentInfo { return platform.SegmentInfo{} }
+	var plan sdk.Plan
+	for _, s := range snap.Inventories[0].Segments[:2] {
+		plan.Actions = append(plan.Actions, sdk.Action{Kind: sdk.KindDelete, Segment: s.ID, Fingerprint: s.Fingerprint})
+	}
+	lax := Constraint{Rule: recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}}
+	for _, rule := range []recovery.RetentionRule{{Margin: 1}, {MaxDeletes: 1}} {
+		rule.Strategy, rule.Unsaved = lax.Rule.Strategy, lax.Rule.Unsaved
+		constraints := []Constraint{lax, lax, {Rule: rule}, lax}
+		if got := findDeferrals(testJob(), constraints, plan, snap); len(got) != 1 {
+			t.Errorf("%+v: deferrals %v", rule, got)
+		}
+		a := applier{guard: newDeletionGuard(testJob().target, constraints, snap, time.Now, nil)}
+		if got := a.permittedTogether(plan.Actions); len(got) != 1 {
+			t.Errorf("%+v: the guard permits %d deletes", rule, len(got))
+		}
+	}
+}
+
+func TestEachRecoveryNeedsRoom(t *testing.T) {
+	s := newOneExtentFixture(t, "", true)
+	s.must(os.Remove(s.extentPath(100)))
+	stored := record.Scenario{InStore: 1, First: "S0000100.LOG"}
+	got := record.Readiness{MediaRecovery: stored, StartupDamage: stored}
+	reportRoom(&record.Target{}, &got, s.takeSnapshot(), nil, func() (observe.PoolSpace, error) { return observe.PoolSpace{Size: 1}, nil })
+	if got.MediaRecovery.State != "impossible" || got.StartupDamage.State != "impossible" {
+		t.Errorf("got %+v", got)
+	}
+}
+
+func TestEachStepOfSavedPlanMustFit(t *testing.T) {
+	plan := sdk.Plan{Space: &sdk.SpacePlan{}, Actions: slices.Repeat([]sdk.Action{{Kind: sdk.KindArchive}, {Kind: sdk.KindDelete}}, 2)}
+	plan.Space.Decision.ArchiveRest.Segments = 1
+	for fitting := range 3 {
+		plan.Space.Decision.Archive.Segments = fitting
+		if why := noLongerFits(plan); (why == "") != (fitting == 2) {
+			t.Errorf("%d of 2 copies fit: %q", fitting, why)
+		}
+	}
+}
+
+func TestEachUsedStoreIsRecorded(t *testing.T) {
+	r := runner{Options: Options{StoreAccess: []record.Store{{Name: "a"}, {Name: "b"}, {Name: "c"}}}}
+	snap := snapshotOf(recovery.Inventory{}, recovery.Inventory{Copies: []recovery.Copy{{Store: "b"}, {Store: "c"}}})
+	if got := r.storesOf(testJob(), jobPlan{snapshot: snap}); len(got) != 2 {
+		t.Errorf("got %v", got)
+	}
+}
+
+func TestReadBackOfEachMember(t *testing.T) {
+	for _, member := range []string{"QM01", "QMBK"} {
+		g := newGroupFixture(t, 0)
+		for _, name := range g.cataloguedLogs() {
+			if strings.Contains(name, member) {
+				g.removeDataSet(name)
+			}
+		}
+		a := newRunner(g.options(connect.Apply, "backup")).newApplier(job{target: g.target})
+		a.record = &record.Target{Recovery: record.Recovery{Guarantee: record.Guarantee{MediaRecovery: "immediate"}}}
+		g.must(a.readBack(t.Context()))
+		if !hasFinding(*a.record, finding.GuaranteeViolated) {
+			t.Errorf("%s has lost its logs: %+v", member, a.record.ReadBack)
+		}
+	}
+}
+
+func TestEachEndedHoldIsReported(t *testing.T) {
+	s := newOneExtentFixture(t, "", false)
+	for _, reason := range []string{"first", "second"} {
+		_, err := s.ledger.AddHold(t.Context(), ledger.Hold{Target: "QM1", Reason: reason, By: "ann"})
+		s.must(err)
+	}
+	sidecar, err := s.ledger.Merge(t.Context(), "QM1", ledger.Sidecar{})
+	s.must(err)
+	other := newOneExtentFixture(t, "", false).ledger
+	s.must(other.Adopt(t.Context(), "QM1", sidecar))
+	holds, err := other.Holds(t.Context(), "QM1")
+	s.must(err)
+	for _, h := range holds {
+		s.must(other.LiftHold(t.Context(), h.ID, "bob"))
+	}
+	sidecar, err = other.Merge(t.Context(), "QM1", sidecar)
+	s.must(err)
+	results := []record.Target{{Name: "A"}, {Name: "QM1"}}
+	newRunner(s.options(connect.Plan, "saved")).warnOfEndings(t.Context(), s.target, sidecar, results)
+	if got := findingText(results[1], finding.EndedElsewhere); !strings.Contains(got, "first") || !strings.Contains(got, "second") {
+		t.Errorf("got %q", got)
 	}
 }

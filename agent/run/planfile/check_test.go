@@ -325,3 +325,13 @@ func TestCheckAgainstModel(t *testing.T) {
 		}
 	})
 }
+
+// A member's log counts even if the plan removes nothing from it.
+func TestCheckComparesEachLog(t *testing.T) {
+	saved := planFor(t, plannedJournal)
+	task := saved.Tasks[0]
+	task.Logs = append(task.Logs, Log{QueueManager: "GONE"})
+	if saved.Check(logtest.ObservedAt, task, stateFor(saved, plannedJournal.Inventory())) == nil {
+		t.Error("the plan is accepted")
+	}
+}
