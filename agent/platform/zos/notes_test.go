@@ -84,12 +84,12 @@ func exampleGroup(t *testing.T, changes ...string) (mq.Querier, mq.Target) {
 	return parsed.Player(), parsed.Targets()[0]
 }
 
-// Each RBA in turn is the oldest, or unusable.
+// Each RBA in turn is the oldest, or unusable. The others differ, so each comparison matters.
 func TestNoteHasOldestRBA(t *testing.T) {
 	narrow, _ := bsds.ParseRBA("000000000001")
 	for i := range 6 {
 		for value, want := range map[bsds.RBA]bsds.RBA{rba(1): rba(1), rba(0): rba(5), {}: {}, narrow: {}} {
-			r := slices.Repeat([]bsds.RBA{rba(5)}, 6)
+			r := []bsds.RBA{rba(5), rba(7), rba(9), rba(5), rba(8), rba(6)}
 			r[i] = value
 			got, _, err := oldestRequiredRBA(zos.Member{Offline: map[string]zos.Position{"1": r[0], "2": r[1]}, Usage: zos.LogUsage{
 				Known: true, Restart: r[2], RestartOffline: r[3], HasOffline: true,
