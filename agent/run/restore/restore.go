@@ -179,7 +179,7 @@ func (r *restorer) dryRun(ctx context.Context) ([]Result, error) {
 }
 
 // selectSegments observes the target and returns the stored segments to restore, and a
-// failed result for each required segment that has no copy or is zeroed.
+// failed result for each required segment that has no copy or a visible defect.
 func (r *restorer) selectSegments(ctx context.Context) (snapshot.Snapshot, []storedSegment, []Result, error) {
 	snap, err := r.observe(ctx)
 	if err != nil {
@@ -243,15 +243,52 @@ func (r *restorer) selectSegments(ctx context.Context) (snapshot.Snapshot, []sto
 		}
 		results = append(results, result)
 	}
+	defects := visibleDefects(snap)
 	for _, s := range r.requiredSegments(snap) {
-		if s.State == recovery.Zeroed {
-			results = append(results, Result{Segment: s.ID, State: sdk.Failed, Evidence: zeroedEvidence})
+		if defect, ok := defects[s.ID]; ok {
+			advice := defectAdvice(s.ID, restorable, cmp.Or(storeErr, notSearched))
+			results = append(results, Result{Segment: s.ID, State: sdk.Failed, Evidence: defect + "; " + advice})
 		}
 	}
 	return snap, union(restorable, wanted, required), results, nil
 }
 
-const zeroedEvidence = "the file exists and begins with only zeros; move it out of the log directory and restore again"
+const (
+	zeroedDefect  = "the file exists and begins with only zeros"
+	moveOutAdvice = "move it out of the log directory and restore again"
+)
+
+// visibleDefects describes the extents in the log directory that no recovery can read, as far
+// as that is known without comparing them with a copy.
+func visibleDefects(snap snapshot.Snapshot) map[recovery.SegmentID]string {
+	if snap.Directory == "" {
+		return nil
+	}
+	defects := map[recovery.SegmentID]string{}
+	var laterSize int64 // the newest file may be short because MQ has not finished formatting it
+	for _, s := range slices.Backward(snap.Inventories[0].Segments) {
+		switch {
+		case s.State == recovery.Zeroed:
+			defects[s.ID] = zeroedDefect
+		case s.State == recovery.Partial && s.Bytes < laterSize:
+			defects[s.ID] = fmt.Sprintf("the file exists and has only %d of %d bytes", s.Bytes, laterSize)
+		}
+		laterSize = max(laterSize, s.Bytes)
+	}
+	return defects
+}
+
+// defectAdvice says how to replace an extent. searchErr, if not nil, is why restorable may
+// be incomplete.
+func defectAdvice(id recovery.SegmentID, restorable []storedSegment, searchErr error) string {
+	switch {
+	case slices.ContainsFunc(restorable, func(s storedSegment) bool { return s.id() == id }):
+		return moveOutAdvice
+	case searchErr != nil:
+		return searchErr.Error()
+	}
+	return "no store has a copy, so use your own backups, or record media images (rcdmqimg) if the queue manager runs"
+}
 
 // plannedResult returns the commands that restore a segment, or why it is not restored.
 func (r *restorer) plannedResult(snap snapshot.Snapshot, seg storedSegment) Result {
@@ -264,7 +301,7 @@ func (r *restorer) plannedResult(snap snapshot.Snapshot, seg storedSegment) Resu
 		return result
 	}
 	if s, _ := snap.Segment(seg.id()); s.State == recovery.Zeroed {
-		result.State, result.Evidence = sdk.Failed, zeroedEvidence
+		result.State, result.Evidence = sdk.Failed, zeroedDefect+"; "+moveOutAdvice
 		return result
 	}
 	commands, err := drivers.For(r.Target).RestoreCommands(seg.id(), r.Stores[result.Copy.Store])
@@ -378,8 +415,9 @@ func (r *restorer) damagedOnSystem(ctx context.Context, writer connect.Writer, s
 		return nil
 	}
 	var results []Result
+	defects := visibleDefects(snap)
 	for _, s := range r.requiredSegments(snap) {
-		if s.State == recovery.Absent || s.State == recovery.Zeroed { // selectSegments reports these
+		if s.State == recovery.Absent || defects[s.ID] != "" { // selectSegments reports these
 			continue
 		}
 		if c, ok := snap.VerifiedCopy(s.ID); ok {

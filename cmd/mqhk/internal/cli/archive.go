@@ -414,7 +414,7 @@ func (a *app) archiveRestore(ctx context.Context, request service.RestoreRequest
 			text = "nothing to restore: no segment needed for a restart is known to be missing\n" +
 				"A restart with a damaged object also needs those for media recovery; restore them with --for media.\n"
 		}
-		text += "If the queue manager has ended, mqhk cannot detect that the newest segments of its log are missing.\n"
+		text += "If the queue manager has ended, mqhk cannot detect that the newest segments of its log are missing or damaged.\n"
 		return a.PrintResult([]restoreRow{}, func() string { return text })
 	}
 	return cmp.Or(a.printRestoreResults(list, verbose), err, restoreExitError(list))
