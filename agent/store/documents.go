@@ -15,6 +15,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/mqhk/mqhk/core/recovery"
@@ -319,6 +320,16 @@ func (d *Documents) countSurplus(ctx context.Context, earlier []Entry, limit int
 	return surplus, nil
 }
 
+// syncIfPossible syncs a directory, unless the user cannot read it or its file system does
+// not sync directories. Neither must stop a restore.
+func syncIfPossible(dir string) error {
+	err := fsys.Dir(dir).SyncDir(".")
+	if errors.Is(err, fs.ErrPermission) || errors.Is(err, errors.ErrUnsupported) || errors.Is(err, syscall.EINVAL) {
+		return nil
+	}
+	return err
+}
+
 // Extract writes the files of a version to dir, which it creates if necessary. It overwrites
 // nothing, and removes what it created if it fails.
 func (d *Documents) Extract(ctx context.Context, c recovery.Copy, dir string) (err error) {
@@ -337,8 +348,7 @@ func (d *Documents) Extract(ctx context.Context, c recovery.Copy, dir string) (e
 	}()
 	if err := acl.Mkdir(dir); err == nil {
 		created = append(created, dir)
-		// The user may be unable to read the parent, which must not stop a restore.
-		if err := fsys.Dir(filepath.Join(dir, "..")).SyncDir("."); err != nil && !errors.Is(err, fs.ErrPermission) {
+		if err := syncIfPossible(filepath.Join(dir, "..")); err != nil {
 			return err
 		}
 	} else if !errors.Is(err, fs.ErrExist) {
@@ -350,7 +360,7 @@ func (d *Documents) Extract(ctx context.Context, c recovery.Copy, dir string) (e
 		if err != nil {
 			_, damage := io.Copy(io.Discard, content) // the digest is checked at the end
 			if errors.Is(err, io.EOF) && damage == nil {
-				return fsys.Dir(dir).SyncDir(".")
+				return syncIfPossible(dir)
 			}
 			return cmp.Or(damage, err)
 		}

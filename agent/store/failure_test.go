@@ -16,6 +16,7 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/fsys"
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -44,9 +45,17 @@ func (b *memoryBucket) request(isWrite bool, do func() error) error {
 	return do()
 }
 
+func (b *memoryBucket) snapshot() (objects map[string][]byte, err error) {
+	err = b.request(false, func() error {
+		objects = maps.Clone(b.objects)
+		return nil
+	})
+	return objects, err
+}
+
 func (b *memoryBucket) Get(_ context.Context, key string) (io.ReadCloser, int64, error) {
-	err := b.request(false, noop)
-	data, exists := b.objects[key]
+	objects, err := b.snapshot()
+	data, exists := objects[key]
 	if err == nil && !exists {
 		err = fs.ErrNotExist
 	}
@@ -55,11 +64,12 @@ func (b *memoryBucket) Get(_ context.Context, key string) (io.ReadCloser, int64,
 
 func (b *memoryBucket) List(_ context.Context, prefix, _ string) iter.Seq2[Object, error] {
 	return func(yield func(Object, error) bool) {
-		if err := b.request(false, noop); err != nil {
+		objects, err := b.snapshot()
+		if err != nil {
 			yield(Object{}, err)
 			return
 		}
-		for key, data := range b.objects {
+		for key, data := range objects {
 			if strings.HasPrefix(key, prefix) && !yield(Object{key, int64(len(data)), digestOf(data)}, nil) {
 				return
 			}
@@ -370,4 +380,13 @@ func TestNewManifestFindsOldContent(t *testing.T) {
 	repo.ledger = memoryLedger{onlyEntry(t, repo).Manifest.Key(): "other"}
 	saveAs(t, repo, Plain, "ORDERS", "real") // replaces only the manifest
 	must(t, repo.Verify(t.Context(), onlyCopy(t, repo)))
+}
+
+func TestDirectoryThatCannotBeSynced(t *testing.T) {
+	testrun.Linux(t)
+	if fsys.Dir("/proc").SyncDir(".") == nil {
+		t.Skip("this kernel syncs /proc")
+	}
+	must(t, syncIfPossible("/proc"))
+	assertErrorIs(t, syncIfPossible("/proc/missing"), fs.ErrNotExist)
 }
