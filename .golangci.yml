@@ -142,12 +142,12 @@ linters:
           deny:
             - {pkg: github.com/prometheus/client_golang, desc: only for agent/monitor/metrics}
         sqlite:
-          files: ["$all", "!${config-path}/internal/sqlitedriver/**"]
+          files: ["$all", "!${config-path}/internal/sqlitedriver/**", "!${config-path}/tests/internal/harness/ledger_faults.go"]
           deny:
             - {pkg: modernc.org/sqlite, desc: use internal/sqlitedriver}
             - {pkg: github.com/ncruces/go-sqlite3, desc: use internal/sqlitedriver}
         sqlite-users:
-          files: ["$all", "!${config-path}/agent/ledger/**", "!${config-path}/core/sim/zos/*.go"]
+          files: ["$all", "!$test", "!${config-path}/agent/ledger/**", "!${config-path}/core/sim/zos/*.go"]
           deny:
             - {pkg: github.com/mqhk/mqhk/internal/sqlitedriver, desc: only for the ledger and the simulated Db2; plugins must not link SQLite}
         postgresql:

@@ -5,12 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -370,5 +373,77 @@ func TestParallelPlanningMatchesSequential(t *testing.T) {
 	}
 	if diff := cmp.Diff(targets[0], targets[1]); diff != "" {
 		t.Error(diff)
+	}
+}
+
+// planStartMinutes runs Plan with the named plugins. Each plugin takes one minute of fake
+// time per task and then returns failure. The result maps each plugin to the minutes at
+// which its Plan calls began: {"a": {0, 1}} means that plugin "a" was called at the start
+// and one minute later.
+func planStartMinutes(t *testing.T, opts Options, failure error, names ...string) map[string][]int {
+	t.Helper()
+	minutes := map[string][]int{}
+	synctest.Test(t, func(t *testing.T) {
+		var mu sync.Mutex
+		starter, startTime := newFakeStarter(), time.Now()
+		slow := namedStarter{starter, map[string]Plugin{}}
+		for _, name := range names {
+			slow.plugins[name] = failingPlugin{fakePlugin: starter.fakePlugin, plan: func() error {
+				mu.Lock()
+				minutes[name] = append(minutes[name], int(time.Since(startTime).Minutes()))
+				mu.Unlock()
+				time.Sleep(time.Minute)
+				return failure
+			}}
+		}
+		opts.Plugins = slow
+		if _, err := Plan(t.Context(), opts); err != nil {
+			t.Fatal(err)
+		}
+	})
+	return minutes
+}
+
+// On one target, each plugin plans one task at a time, and at most three plugins run in
+// parallel. policyWithPlugins, in plugins_test.go, gives each plugin two tasks.
+func TestPluginsPlanInParallel(t *testing.T) {
+	secondPolicy := func(names ...string) string {
+		return strings.Replace(policyWithPlugins(names...), `"many"`, `"more"`, 1)
+	}
+	errPlan := errors.New("no")
+	for name, test := range map[string]struct {
+		policyText string
+		sequential bool
+		failure    error
+		want       map[string][]int // the result of planStartMinutes
+	}{
+		"tasks of one plugin run in turn": {
+			policyText: policyWithPlugins("a"), failure: errPlan,
+			want: map[string][]int{"a": {0, 1}},
+		},
+		"fourth plugin waits for the others": {
+			policyText: policyWithPlugins("a", "b", "c", "d"), failure: errPlan,
+			want: map[string][]int{"a": {0, 1}, "b": {0, 1}, "c": {0, 1}, "d": {2, 3}},
+		},
+		"two policies share a plugin": {
+			policyText: policyWithPlugins("a", "b") + secondPolicy("a"), failure: errPlan,
+			want: map[string][]int{"a": {0, 1, 2, 3}, "b": {0, 1}},
+		},
+		"Sequential runs one task at a time": {
+			policyText: policyWithPlugins("a", "b") + secondPolicy("a"), sequential: true, failure: errPlan,
+			want: map[string][]int{"a": {0, 1, 4, 5}, "b": {2, 3}},
+		},
+		"plugin is not called after two timeouts": {
+			policyText: policyWithPlugins("a") + secondPolicy("a"), failure: &pluginhost.DeadlineError{Plugin: "a", Call: "Plan", Elapsed: time.Minute},
+			want: map[string][]int{"a": {0, 1}},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			opts := transcriptOptions(t, test.policyText, newFakeStarter())
+			opts.Sequential = test.sequential
+			if got := planStartMinutes(t, opts, test.failure, "a", "b", "c", "d"); !maps.EqualFunc(got, test.want, slices.Equal) {
+				t.Errorf("calls began at minutes %v, want %v", got, test.want)
+			}
+		})
 	}
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // timeout is how long a test waits for something that should happen at once. It allows for
-// a busy machine, and in the nightly run for many repetitions under the race detector.
+// a busy machine, and in the nightly run for many repetitions.
 var timeout = Pick(2*time.Minute, 20*time.Minute)
 
 // Receive returns the next value of a channel. If none arrives in time, it fails the test

@@ -8,9 +8,11 @@ import (
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
+
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-const pauseTimeout = 2 * time.Minute
+var pauseTimeout = testrun.Pick(5*time.Minute, 20*time.Minute)
 
 // pausedCommand is a command that waits while it writes a line of its log.
 type pausedCommand struct {

@@ -148,7 +148,7 @@ func runMqhk(ts *testscript.TestScript, args []string) int {
 
 // enterScript calls [Enter] with the directory and the variables of a script.
 func enterScript(ts *testscript.TestScript) (leave func()) {
-	var environment []string
+	environment := []string{"MQHK_NIGHTLY=" + os.Getenv("MQHK_NIGHTLY")} // for the commands that run during a pause
 	for _, name := range scriptVariables {
 		environment = append(environment, name+"="+ts.Getenv(name))
 	}
