@@ -467,7 +467,7 @@ func TestInterruptedReadLosesNoRun(t *testing.T) {
 			}})
 			cancel()
 			if status.Err != nil {
-				time.Sleep(30 * time.Second) // the targets are cached
+				time.Sleep(30 * time.Second) // no deadline: the clock is fake, and this outlasts the cache of the targets
 				status = s.fleet.Status(s.Context())
 			}
 			equal(s, status.Targets[0].Findings[0].Object, object)
