@@ -27,6 +27,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -157,6 +158,7 @@ func newOneExtentFixture(t *testing.T, management string, hasCopy bool) *extentF
 
 // A check that could not run has not passed, whatever the kind of its error.
 func TestFailedCallIsNoSuccess(t *testing.T) {
+	testrun.Slow(t)
 	applies := func(s *extentFixture) bool { return applyOutcome(s.apply("fast-startup")) == Done }
 	removes := func(s *extentFixture) bool {
 		return applies(s) || len(s.extentNumbers()) < 2 || len(s.manager().SetLogs) > 0

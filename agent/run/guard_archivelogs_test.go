@@ -10,6 +10,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -73,6 +74,7 @@ func (g *groupFixture) takeNewerBackups() {
 // In each case the plugin plans to delete or migrate one archive log, and the deletion
 // guard must permit or refuse it.
 func TestGuardChecksArchiveLogs(t *testing.T) {
+	testrun.Slow(t)
 	conservative := recovery.RetentionRule{Strategy: recovery.Conservative}
 	for _, test := range []struct {
 		name, policy string

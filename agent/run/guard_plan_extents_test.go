@@ -10,6 +10,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/archive"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
@@ -178,6 +179,7 @@ var badExtentPlans = []badExtentPlan{
 // Whatever a plugin plans, it cannot remove a retained extent or any other file, or make
 // the queue manager do so.
 func TestHostileArchivePluginIsBlocked(t *testing.T) {
+	testrun.Slow(t)
 	fixture := newExtentFixture(t, managerWithOlderRestartPoint())
 	fixture.checkBlocked(t, "unsaved", badExtentPlans)
 	fixture.plugin = archiveAdapter{archive.Plugin{Version: "1"}}

@@ -12,6 +12,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/journal"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
@@ -67,6 +68,7 @@ func asCommand(text string) func(int, sdk.Action) sdk.Action {
 // Whatever a plugin plans, it cannot remove what the policy retains, and the run reports
 // why.
 func TestHostilePluginIsBlocked(t *testing.T) {
+	testrun.Slow(t)
 	asDelete := func(_ int, a sdk.Action) sdk.Action { a.Kind = sdk.KindDelete; return a }
 	tests := []badPlan{
 		{"delete of every receiver", finding.GuardRefused, "must be retained", func(_ context.Context, p *sdk.Plan, _ mq.Querier) { actOnEveryReceiver(p, asDelete) }},

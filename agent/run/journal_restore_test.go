@@ -23,6 +23,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/sim"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -275,6 +276,7 @@ func (s *journalFixture) crashAndRestore() {
 // If a required copy is missing or corrupt, the finding is critical and nothing is
 // deleted until the copy is repaired.
 func TestLostCopyBlocksDeletion(t *testing.T) {
+	testrun.Slow(t)
 	for _, loss := range []string{"the file is gone", "a byte is changed"} {
 		t.Run(loss, func(t *testing.T) {
 			fixture, deleted, storeDir := newStoreOnlyFixture(t)

@@ -22,6 +22,7 @@ import (
 	"github.com/mqhk/mqhk/core/sim/zos/zostest"
 	"github.com/mqhk/mqhk/core/transcript"
 	"github.com/mqhk/mqhk/internal/testutil/jobtest"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // These tests run the generated z/OS job on a fake system (package jobtest), and then
@@ -104,6 +105,7 @@ var groupCmpOptions = []cmp.Option{
 // A job's output yields the same data as direct responses, both for a small group and for
 // one that needs several jobs.
 func TestJobCollectsSameData(t *testing.T) {
+	testrun.Slow(t)
 	for _, size := range []struct{ members, structures int }{{2, 2}, {5, 63}} {
 		g := testGroup(size.members, size.structures)
 		s, direct := newFakeSystem(t, g)
@@ -246,6 +248,7 @@ const plainUsage = "MQSC QSG1: DISPLAY USAGE CMDSCOPE(*)"
 // report the failed query, as a finding or as unanswered, and must not mistake the
 // missing response for data.
 func TestFailedStepIsReported(t *testing.T) {
+	testrun.Slow(t)
 	g := testGroup(2, 2)
 	o := optionsFor(t, g)
 	healthy, _ := newFakeSystem(t, g)

@@ -15,6 +15,7 @@ import (
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/ibmi"
 	"github.com/mqhk/mqhk/internal/fsys"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // These tests cover creating, opening, advancing and closing an estate (a directory of
@@ -25,6 +26,7 @@ import (
 // Closing and reopening the estate every hour must give the same result as advancing a
 // whole day at once.
 func TestAdvanceIsIndependentOfStepCount(t *testing.T) {
+	testrun.Slow(t)
 	queries := []mq.Query{
 		{Language: mq.SQL, QueueManager: "ORDERS", Text: "QSYS2.JOURNAL_RECEIVER_INFO"},
 		{Language: mq.SQL, QueueManager: "ORDERS", Text: "QSYS2.JOURNAL_INFO"},

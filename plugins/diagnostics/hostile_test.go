@@ -15,6 +15,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/fdc"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	_ "github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/diagnostics"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -189,6 +190,7 @@ func TestFloodIsBounded(t *testing.T) {
 }
 
 func TestFloodOfRecordsHidesNoProbe(t *testing.T) {
+	testrun.Slow(t)
 	var many []fdc.Probe
 	for i := range fdc.MaxProbes - 1 {
 		many = append(many, fdc.Probe{Header: fdc.Header{Probe: fmt.Sprintf("AA%06d", i)}, Records: 1})

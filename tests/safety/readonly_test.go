@@ -11,6 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/tests/internal/harness"
 )
 
@@ -18,6 +19,7 @@ import (
 // the configuration, the state directory (including SQLite's auxiliary files), the store
 // or the estate (the simulated systems).
 func TestReadOnlyCommandsChangeNothing(t *testing.T) {
+	testrun.Slow(t)
 	globalFlags, dirs := harness.NewSiteWithHistory(t)
 	snapshotAll := func() map[string]string {
 		all := map[string]string{}

@@ -14,6 +14,7 @@ import (
 	_ "time/tzdata"
 
 	"github.com/mqhk/mqhk/core/sim/engine"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 var monday = time.Date(2026, 1, 5, 0, 0, 0, 0, time.UTC)
@@ -201,6 +202,7 @@ func reload(t *testing.T, s *State) (loaded *State) {
 // The tutorial, the demo and the README show results of these sequences of calls. The
 // period runs from Sunday evening to Monday morning in local time.
 func TestBundledProfilesAreReproducible(t *testing.T) {
+	testrun.Slow(t)
 	berlin, err := time.LoadLocation("Europe/Berlin")
 	if err != nil {
 		t.Fatal(err)

@@ -96,6 +96,18 @@ func Integration(tb testing.TB) {
 // RunsIntegration reports whether this run includes the [Integration] tests.
 func RunsIntegration() bool { return integration || !Shortcuts() }
 
+// Slow marks a test that needs only Go, but more than a second or two. On Linux it runs with
+// the [Integration] tests. Other systems have no such run, so there it always runs.
+func Slow(tb testing.TB) {
+	tb.Helper()
+	if !RunsSlow() {
+		tb.Skip("needs -tags integration")
+	}
+}
+
+// RunsSlow reports whether this run includes the [Slow] tests.
+func RunsSlow() bool { return RunsIntegration() || runtime.GOOS != "linux" }
+
 // NightlyOnly skips a test unless this is the nightly run.
 func NightlyOnly(t *testing.T, reason string) {
 	t.Helper()

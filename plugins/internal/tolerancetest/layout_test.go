@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/sdk/plugintest"
 )
 
@@ -90,6 +91,7 @@ func recount(before, after string) string {
 // A variant is a transcript of the repository in which one variation has changed the
 // responses in one language.
 func TestLayoutIsNotMeaning(t *testing.T) {
+	testrun.Slow(t)
 	total, same, used := map[mq.Platform]int{}, map[mq.Platform]int{}, map[string]bool{}
 	err := fs.WalkDir(os.DirFS(root), ".", func(path string, _ fs.DirEntry, err error) error {
 		if err != nil || !strings.HasSuffix(path, ".mqt") {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/archive"
 	"github.com/mqhk/mqhk/plugins/cfbackup"
 	"github.com/mqhk/mqhk/plugins/journal"
@@ -28,6 +29,7 @@ var garblings = map[string]func(string) string{
 
 // Each response is garbled in turn. Only a source that an action or alert needs may take it away.
 func TestUnreadableSourceDisablesOnlyWhatDependsOnIt(t *testing.T) {
+	testrun.Slow(t)
 	removals := func(o outcome) []string { return o.removals }
 	commands := func(o outcome) []string { return o.commands }
 	alert := func(code string) func(outcome) []string {

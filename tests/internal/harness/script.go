@@ -41,6 +41,8 @@ func ScriptParams(t *testing.T) testscript.Params {
 		switch name {
 		case "integration":
 			return testrun.RunsIntegration(), nil
+		case "slow":
+			return testrun.RunsSlow(), nil
 		case "nightly":
 			return testrun.Nightly(), nil
 		case "root":
