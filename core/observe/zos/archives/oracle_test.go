@@ -155,7 +155,7 @@ func possibleRecoveries(t *rapid.T, sc scenario) []simulatedRecovery {
 		if owner == nil || owner.BSDS == nil || !s.Backup.Start.Known() {
 			continue
 		}
-		all = append(all, simulatedRecovery{"RECOVER " + s.Name, structureReads(t, g, owner, s.Backup.Start, s.Backup.End)})
+		all = append(all, simulatedRecovery{"RECOVER " + s.Name, structureReads(t, g, owner, s.Backup.Start, s.Backup.End, oldestBackupLRSN(g))})
 	}
 	for _, n := range g.Notes {
 		if n.Kind == "shipped" {
@@ -165,7 +165,7 @@ func possibleRecoveries(t *rapid.T, sc scenario) []simulatedRecovery {
 	// Repository holds the rows of the Db2 table in which MQ records structure backups.
 	for _, row := range g.Repository {
 		if owner, _ := g.Member(row.QueueManager); owner != nil && owner.BSDS != nil {
-			all = append(all, simulatedRecovery{"RECOVER from the backup in the Db2 table: " + row.Structure, structureReads(t, g, owner, row.Start, row.End)})
+			all = append(all, simulatedRecovery{"RECOVER from the backup in the Db2 table: " + row.Structure, structureReads(t, g, owner, row.Start, row.End, 0)})
 		}
 	}
 	return all
@@ -217,17 +217,10 @@ func guaranteedBackupNotes(sc scenario, member string) []zos.Note {
 
 // structureReads returns the log that RECOVER CFSTRUCT reads: the backup data from start
 // to end in the log of owner, the member that took the backup, and every member's log
-// from EXCLINT seconds before the backup started.
-func structureReads(t *rapid.T, g *zos.Group, owner *zos.Member, start, end bsds.RBA) []logRead {
+// from EXCLINT seconds before the backup started. See backupPeriod for notBefore.
+func structureReads(t *rapid.T, g *zos.Group, owner *zos.Member, start, end bsds.RBA, notBefore uint64) []logRead {
 	reads := []logRead{{owner.Name, start.Value(), end.Value()}}
-	// The backup started at some time between the first and last LRSN of the data set that
-	// contains its start.
-	var earliest, latest uint64
-	for _, r := range rangesOf(owner.BSDS) {
-		if r.from <= start.Value() && start.Value() <= r.to {
-			earliest, latest = r.log.StartLRSN.Value(), max(r.log.StartLRSN.Value(), r.log.EndLRSN.Value())
-		}
-	}
+	earliest, latest := backupPeriod(owner, start, notBefore)
 	if earliest == 0 { // the BSDS gives no LRSN for the start
 		return reads
 	}
@@ -244,6 +237,35 @@ func structureReads(t *rapid.T, g *zos.Group, owner *zos.Member, start, end bsds
 		}
 	}
 	return reads
+}
+
+// backupPeriod returns the LRSNs between which a backup started: those of the data set that
+// contains its first RBA. If the LRSN notBefore lies in that data set, the period begins there.
+func backupPeriod(owner *zos.Member, start bsds.RBA, notBefore uint64) (earliest, latest uint64) {
+	for _, r := range rangesOf(owner.BSDS) {
+		if start.Value() < r.from || r.to < start.Value() {
+			continue
+		}
+		earliest = r.log.StartLRSN.Value()
+		if end := r.log.EndLRSN; !end.Known() || notBefore <= end.Value() {
+			earliest = max(earliest, notBefore)
+		}
+		latest = max(earliest, r.log.EndLRSN.Value())
+	}
+	return earliest, latest
+}
+
+// oldestBackupLRSN returns the lowest LRSN that DISPLAY USAGE reports for structure recovery,
+// or 0. IBM defines it as the time of the oldest current backup of any structure in the group
+// (Inquire Usage, MQUSAGE_DS_OLDEST_CF_RECOVERY), so no current backup is older.
+func oldestBackupLRSN(g *zos.Group) uint64 {
+	var oldest uint64
+	for i := range g.Members {
+		if row := g.Members[i].Usage.Structures; row.Printed && (oldest == 0 || row.From.Value() < oldest) {
+			oldest = row.From.Value()
+		}
+	}
+	return oldest
 }
 
 // deletedDataSets returns the data sets that would be deleted, by member.
@@ -439,20 +461,17 @@ func requiredLogOf(sc scenario, m *zos.Member, readable map[string]bool) require
 		noted, _ := bsds.ParseRBA(n.Position)
 		required.from[n.String()] = threeLogsBefore(m, noted.Value(), readable)
 	}
-	for i := range sc.group.Members {
-		if row := sc.group.Members[i].Usage.Structures; row.Printed {
-			required.lrsn = min(required.lrsn, row.From.Value())
-		}
+	oldestBackup := oldestBackupLRSN(sc.group)
+	if oldestBackup != 0 {
+		required.lrsn = oldestBackup
 	}
 	for _, s := range sc.group.Structures {
 		if s.Backup.QueueManager == m.Name {
 			required.from["backup of "+s.Name] = s.Backup.Start.Value()
 		}
 		owner, _ := sc.group.Member(s.Backup.QueueManager)
-		for _, r := range rangesOf(owner.BSDS) {
-			if r.from <= s.Backup.Start.Value() && s.Backup.Start.Value() <= r.to {
-				required.lrsn = min(required.lrsn, r.log.StartLRSN.Value()-maxExclint*lrsnUnitsPerSecond)
-			}
+		if earliest, _ := backupPeriod(owner, s.Backup.Start, oldestBackup); earliest != 0 {
+			required.lrsn = min(required.lrsn, earliest-maxExclint*lrsnUnitsPerSecond)
 		}
 	}
 	for _, n := range sc.group.Notes {
