@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/store"
 )
@@ -82,6 +83,9 @@ func (s *Service) RestoreDocument(ctx context.Context, r RestoreRequest) (Copy, 
 	}
 	if !r.DryRun {
 		err = sess.documentStores(c.Store)[0].Extract(ctx, c.stored, r.To)
+		if err != nil {
+			s.verifyVersion(ctx, c)
+		}
 	} else if c.Problem != "" {
 		err = errors.New(c.Problem)
 	}
@@ -92,6 +96,21 @@ func (s *Service) RestoreDocument(ctx context.Context, r RestoreRequest) (Copy, 
 		return c, failedError(fmt.Errorf("restoring %s of %s: %w", c.Document, c.target, err))
 	}
 	return c, nil
+}
+
+// verifyVersion raises the alarm of [Service.VerifyCopies] if a version cannot be read. A
+// restore that failed because of its destination therefore raises none.
+func (s *Service) verifyVersion(ctx context.Context, c Copy) {
+	var result CopyList
+	result.verify(ctx, []Copy{c}, nil)
+	if len(result.alarms) == 0 {
+		return
+	}
+	// An alarm about another copy in the store remains.
+	isRepeated := func(old ledger.Alarm) bool {
+		return old.Command == verifyCommand && old.Target == c.target && old.Error == result.alarms[0].Error
+	}
+	s.updateAlarms(ctx, alarmUpdate{raised: result.alarms, wasRechecked: isRepeated})
 }
 
 // selectVersion returns the newest of the sorted versions that NAME[@VERSION] selects. It does
