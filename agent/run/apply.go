@@ -284,6 +284,7 @@ func (a *applier) plan(ctx context.Context) (planned jobPlan, err error) {
 	planned.plan.Decision = recovery.Decision{} // it is large, and the record has its verdicts
 	if planned.snapshot.Locate != nil {
 		a.shared.needed = neededCopies(a.shared.copies, planned.snapshot)
+		a.shared.extents = newExtentsOnDisk(a.job, planned, a.shared.needed)
 	}
 	return planned, err
 }

@@ -165,19 +165,35 @@ func neededCopies(copies []store.Entry, snap snapshot.Snapshot) []store.Entry {
 	return needed
 }
 
-// verifyNeededCopies reads the needed copies that are due, and returns the findings. It
-// runs after the actions and without the target's lease, so that it delays neither the
-// freeing of space nor a restore.
+// verifyNeededCopies reads the needed copies that are due, compares them with their extents
+// if those are on disk, and returns the findings. It runs after the actions and without the
+// target's lease, so that it delays neither the freeing of space nor a restore.
 func (r *runner) verifyNeededCopies(ctx context.Context, target mq.Target, shared *targetState) []finding.Finding {
-	return r.readCopies(ctx, target, dueForVerification(shared.needed, shared.started), func(entry store.Entry) error {
-		err := r.verifyStored(ctx, entry)
-		if catalog, ok := r.Backends[entry.Copy.Store].(store.Catalog); ok && err == nil {
-			if err = catalog.SetVerified(ctx, entry.Copy, shared.started); errors.Is(err, store.ErrBusy) {
-				err = nil // another host is changing the manifest
-			}
+	comparison := extentComparison{applier: r.newApplier(shared.extents.job)}
+	defer comparison.close()
+	findings := r.readCopies(ctx, target, dueForVerification(shared.needed, shared.started), func(entry store.Entry) error {
+		if err := r.verifyStored(ctx, entry); err != nil {
+			return err
 		}
-		return err
+		verified := shared.started
+		if shared.extents.ids[entry.Copy.Segment] && !comparison.matches(ctx, entry.Copy) {
+			verified = time.Time{} // the copy stays due, so that every apply repeats the finding
+		}
+		return r.setVerified(ctx, entry.Copy, verified)
 	})
+	return append(findings, comparison.findings(ctx)...)
+}
+
+func (r *runner) setVerified(ctx context.Context, c recovery.Copy, at time.Time) error {
+	catalog, ok := r.Backends[c.Store].(store.Catalog)
+	if !ok {
+		return nil
+	}
+	err := catalog.SetVerified(ctx, c, at)
+	if errors.Is(err, store.ErrBusy) { // another host is changing the manifest
+		return nil
+	}
+	return err
 }
 
 // overdueCopies returns the needed copies if one of them has not been read within
@@ -277,10 +293,11 @@ func (r *runner) reportFailedVerification(ctx context.Context, j job, rec *recor
 		r.Log.Warn("cannot observe the effect of the failed verification", "target", j.target.Name, "err", err)
 	}
 	for _, f := range snap.Decide(j.constraint().retention()).Findings {
-		if f.BlocksDeletion && !slices.Contains(rec.Findings, f) {
+		if f.BlocksDeletion {
 			findings = append(findings, f)
 		}
 	}
+	findings = slices.DeleteFunc(findings, func(f finding.Finding) bool { return slices.Contains(rec.Findings, f) })
 	rec.Findings = slices.Concat(findings, rec.Findings)
 	for i := range rec.Segments {
 		s := &rec.Segments[i]

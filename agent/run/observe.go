@@ -153,6 +153,7 @@ type targetState struct {
 	started   time.Time         // the agent's time; see [operation.Env.AgentTime]
 	copies    []store.Entry     // in the stores when the apply began
 	needed    []store.Entry     // those of copies that the log needed at the latest plan
+	extents   extentsOnDisk     // at the latest plan
 	removals  removals
 }
 

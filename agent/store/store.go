@@ -103,7 +103,7 @@ type Catalog interface {
 	// enough. The first Put creates such a directory and mqhk never removes it, so its
 	// absence suggests that the store is not mounted.
 	CheckExists(ctx context.Context, queueManager string) error
-	// SetVerified records when a copy passed Verify.
+	// SetVerified records when a copy passed Verify. The zero time makes it due again.
 	SetVerified(ctx context.Context, c recovery.Copy, at time.Time) error
 	// HasKey reports whether the store encrypts and authenticates its copies.
 	HasKey() bool

@@ -116,6 +116,13 @@ func (e Env) CompareWithCopy(ctx context.Context, writer connect.Writer, c recov
 	return nil
 }
 
+// IsComparable reports whether a segment is a complete file on disk, which
+// [Env.CompareWithCopy] can read.
+func IsComparable(snap snapshot.Snapshot, id recovery.SegmentID) bool {
+	s, exists := snap.Segment(id)
+	return snap.Directory != "" && exists && (s.State == recovery.Online || s.State == recovery.Saved)
+}
+
 // CopyTimeout is the default timeout for reading or writing one stored copy.
 const CopyTimeout = time.Hour
 
@@ -170,17 +177,16 @@ func (e Env) differingExtents(ctx context.Context, writer connect.Writer, snap s
 	}
 	var names []string
 	for _, c := range slices.Backward(snap.Inventories[0].Copies) {
-		s, exists := snap.Segment(c.Segment)
-		if !exists || s.State != recovery.Online && s.State != recovery.Saved || slices.Contains(names, s.ID.Name) {
+		if !IsComparable(snap, c.Segment) || slices.Contains(names, c.Segment.Name) {
 			continue
 		}
 		switch err := e.CompareWithCopy(ctx, writer, c); {
 		case err == nil:
 			return names
 		case errors.Is(err, ErrContentDiffers):
-			names = append(names, s.ID.Name)
+			names = append(names, c.Segment.Name)
 		default: // the queue manager may have removed the extent meanwhile
-			e.Log.Debug("cannot compare extent with its copy", "segment", s.ID.Name, "err", err)
+			e.Log.Debug("cannot compare extent with its copy", "segment", c.Segment.Name, "err", err)
 		}
 		if len(names) == 2 || ctx.Err() != nil {
 			break
