@@ -195,6 +195,9 @@ func (a *applier) apply(ctx context.Context) (rec record.Target, err error) {
 	if err != nil {
 		return record.Target{}, err
 	}
+	if firstPlan.snapshot.Locate != nil {
+		a.shared.extents = newExtentsOnDisk(a.job, firstPlan.snapshot)
+	}
 	a.record = &firstPlan.record
 	a.record.Findings = append(a.reconcileFindings, a.record.Findings...)
 	a.indexActions()
@@ -284,7 +287,6 @@ func (a *applier) plan(ctx context.Context) (planned jobPlan, err error) {
 	planned.plan.Decision = recovery.Decision{} // it is large, and the record has its verdicts
 	if planned.snapshot.Locate != nil {
 		a.shared.needed = neededCopies(a.shared.copies, planned.snapshot)
-		a.shared.extents = newExtentsOnDisk(a.job, planned, a.shared.needed)
 	}
 	return planned, err
 }
@@ -489,6 +491,7 @@ func (a *applier) readBack(ctx context.Context) error {
 	if err := a.recordSnapshot(ctx, a.job, snap); err != nil {
 		return err
 	}
+	a.shared.extents = newExtentsOnDisk(a.job, snap)
 	result := &record.ReadBack{Observed: observedTime(snap.Inventories...)}
 	result.Segments, result.Bytes = snap.Totals()
 	for _, s := range a.deleted {

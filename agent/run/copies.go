@@ -176,7 +176,7 @@ func (r *runner) verifyNeededCopies(ctx context.Context, target mq.Target, share
 			return err
 		}
 		verified := shared.started
-		if shared.extents.ids[entry.Copy.Segment] && !comparison.matches(ctx, entry.Copy) {
+		if shared.extents.hasOriginal(entry.Copy) && !comparison.matches(ctx, entry.Copy) {
 			verified = time.Time{} // the copy stays due, so that every apply repeats the finding
 		}
 		return r.setVerified(ctx, entry.Copy, verified)

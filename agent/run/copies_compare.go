@@ -8,44 +8,43 @@ import (
 
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/agent/run/operation"
-	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// extentsOnDisk are the extents in the log directory that also have a needed copy. A recovery
+// extentsOnDisk are the complete extents in the log directory that also have a copy. A recovery
 // reads such an extent and not its copy, so an intact copy is not enough.
 type extentsOnDisk struct {
-	job job // whose plan listed them
-	ids map[recovery.SegmentID]bool
+	job    job                           // that observed them
+	sha256 map[recovery.SegmentID]string // of their copies
 }
 
-func newExtentsOnDisk(j job, planned jobPlan, needed []store.Entry) extentsOnDisk {
-	extents := extentsOnDisk{job: j, ids: map[recovery.SegmentID]bool{}}
-	if planned.snapshot.NotLocal != "" { // the directory is not that of the queue manager
+func newExtentsOnDisk(j job, snap snapshot.Snapshot) extentsOnDisk {
+	extents := extentsOnDisk{job: j, sha256: map[recovery.SegmentID]string{}}
+	if snap.NotLocal != "" || snap.Reverted { // the directory may not hold the log that was copied
 		return extents
 	}
-	for _, entry := range needed {
-		if hasExtent(planned.snapshot, entry.Copy) {
-			extents.ids[entry.Copy.Segment] = true
+	for _, inv := range snap.Inventories {
+		for _, c := range inv.Copies {
+			if c.Verified && operation.IsComparable(snap, c.Segment) {
+				extents.sha256[c.Segment] = c.SHA256
+			}
 		}
 	}
 	return extents
 }
 
-// hasExtent reports whether stored counts as the copy of a complete extent on disk. That of
-// an earlier timeline may have the same name.
-func hasExtent(snap snapshot.Snapshot, stored recovery.Copy) bool {
-	if !operation.IsComparable(snap, stored.Segment) {
-		return false
-	}
-	current, _ := snap.VerifiedCopy(stored.Segment)
-	return current.SHA256 == stored.SHA256
+// hasOriginal reports whether stored is the copy of one of the extents. The name is not enough,
+// because an earlier timeline has the same names.
+func (e extentsOnDisk) hasOriginal(stored recovery.Copy) bool {
+	sum, ok := e.sha256[stored.Segment]
+	return ok && sum == stored.SHA256
 }
 
 // extentComparison compares extents with their copies, and collects the failures.
 type extentComparison struct {
 	applier  *applier
+	openErr  error // a failed connection is not tried again for each extent
 	failures []comparisonFailure
 }
 
@@ -56,7 +55,10 @@ type comparisonFailure struct {
 
 // matches reports whether the extent was read and is equal to its copy.
 func (c *extentComparison) matches(ctx context.Context, stored recovery.Copy) bool {
-	err := c.applier.openWriter(ctx)
+	if c.openErr == nil {
+		c.openErr = c.applier.openWriter(ctx)
+	}
+	err := c.openErr
 	if err == nil {
 		readCtx, cancel := context.WithTimeout(ctx, operation.CopyTimeout)
 		defer cancel()
@@ -79,10 +81,11 @@ func (c *extentComparison) findings(ctx context.Context) []finding.Finding {
 	if err != nil {
 		return c.notChecked(err)
 	}
+	extents := newExtentsOnDisk(a.job, snap)
 	var damaged []string
 	var findings []finding.Finding
 	for _, failure := range c.failures {
-		if !hasExtent(snap, failure.stored) || !snap.NeedOf(failure.stored).Required {
+		if !extents.hasOriginal(failure.stored) || !snap.NeedOf(failure.stored).Required {
 			continue
 		}
 		if errors.Is(failure.err, operation.ErrContentDiffers) {
@@ -91,14 +94,10 @@ func (c *extentComparison) findings(ctx context.Context) []finding.Finding {
 			findings = c.notChecked(failure.err)
 		}
 	}
-	if len(damaged) == 0 {
-		return findings
+	if len(damaged) > 0 {
+		findings = append(findings, a.damageFinding(newestNames(damaged)...))
 	}
-	// The advice for damage would put extents of another timeline into the log.
-	if snap.Reverted || a.Env().CompareLog(ctx, a.writer, a.job.target, snap).Diverged {
-		return findings
-	}
-	return append(findings, a.damageFinding(newestNames(damaged)...))
+	return findings
 }
 
 func (c *extentComparison) notChecked(err error) []finding.Finding {
@@ -114,7 +113,7 @@ func (c *extentComparison) close() {
 // newestNames returns the first few of the distinct extent names, newest first, and a count of
 // the others.
 func newestNames(names []string) []string {
-	const limit = 5
+	const limit = 3
 	slices.Sort(names)
 	names = slices.Compact(names)
 	slices.Reverse(names)

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/iotest"
@@ -240,9 +241,10 @@ func TestLedgerFailsDuringApply(t *testing.T) {
 	} {
 		for _, table := range tables {
 			s := newOneExtentFixture(t, "", true)
+			breakTable := sync.OnceFunc(func() { s.breakTable(table) })
 			s.hook.before = func(current string, _ recovery.SegmentID) {
 				if current == op {
-					s.breakTable(table)
+					breakTable()
 				}
 			}
 			opts := s.options(connect.Apply, "fast-startup")

@@ -153,7 +153,7 @@ type targetState struct {
 	started   time.Time         // the agent's time; see [operation.Env.AgentTime]
 	copies    []store.Entry     // in the stores when the apply began
 	needed    []store.Entry     // those of copies that the log needed at the latest plan
-	extents   extentsOnDisk     // at the latest plan
+	extents   extentsOnDisk     // at the latest plan or read-back
 	removals  removals
 }
 
@@ -253,10 +253,13 @@ func (a *applier) writeSidecar(ctx context.Context, snap snapshot.Snapshot, acti
 	}
 }
 
-// damageFinding reports extents that differ from their intact copies.
+// damageFinding reports extents that differ from their intact copies. Extents that were written
+// again after a backup was restored can look the same, and their copies would break the log.
 func (a *applier) damageFinding(extents ...string) finding.Finding {
-	return finding.ForTarget(a.job.target.Name, finding.SegmentDamaged, "the content of %s differs from the archived copy, so it is probably damaged; "+
-		"move it out of the log directory and run mqhk archive restore --needed", strings.Join(extents, " and ")).About(extents[0])
+	f := finding.ForTarget(a.job.target.Name, finding.SegmentDamaged, "the content of %s differs from the archived copy, so it is probably damaged", strings.Join(extents, " and "))
+	return f.About(extents[0]).WithRemedy("If the queue manager was restored from a backup or cold-started after the copy was made, the copy is outdated: "+
+		"leave the log as it is, and record media images (rcdmqimg). Otherwise move each such extent out of the log directory, keep it, "+
+		"and run `mqhk archive restore %s --needed`. See docs/will-not-start.md.", a.job.target.Name)
 }
 
 // checkLogContent compares extents on disk with their archived copies. It reports damaged
