@@ -76,14 +76,18 @@ func TestSelftestOfTarget(t *testing.T) {
 			recorded := s.run(0, "target", "record")
 			s.configure(test.block + "zone = \"UTC\"\nconnection \"transcript\" {\npath = \"../garbled.mqt\"\n}\n}\n")
 			seen := map[string]bool{}
+			languages := map[string]bool{} // each is garbled at least once
 			for _, at := range regexp.MustCompile(`(?m)^>>> (.*?)(?: BASE64)?\n(?:[^>\n].*\n|\n)+`).FindAllStringSubmatchIndex(recorded, -1) {
 				query := recorded[at[2]:at[3]]
 				if seen[query] || regexp.MustCompile(`^(NOTE|HOLD|STORE|HISTORY|ZEROED) `).MatchString(query) {
 					continue
 				}
-				if seen[query] = true; len(seen)%testrun.Pick(4, 1) != 0 {
+				seen[query] = true
+				language, _, _ := strings.Cut(query, " ")
+				if languages[language] && len(seen)%testrun.Pick(4, 1) != 0 {
 					continue
 				}
+				languages[language] = true
 				for _, garbage := range testrun.Sample(1, "\nBefehl unbekannt\n", " BASE64\nAAHY1NbZxA==\n", "\n7#\"x, ODD(\n") {
 					harness.WriteFile(t, s.path("garbled.mqt"), recorded[:at[3]]+garbage+recorded[at[1]:])
 					if !strings.Contains(s.selftest(1, test.name, "QM01"), "FAILED  reply to "+query) {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -71,6 +72,9 @@ func checkPlans(r *report, survey service.Survey) {
 	r.check("plans from these replies", err)
 }
 
+// directoryID matches the reply that [observe.ReadDirectoryID] expects for an existing directory.
+var directoryID = regexp.MustCompile(`^(-|\d+) \S`)
+
 // parseReply reads a reply with the parser that plans use for its format. Most parsers
 // ignore lines that they do not know, so it also requires that they found something.
 func parseReply(system mq.Platform, q mq.Query, body []byte) (err error) {
@@ -99,6 +103,8 @@ func parseReply(system mq.Platform, q mq.Query, body []byte) (err error) {
 		_, err = observe.ParseSpace(body)
 	case language == mq.LogDir:
 		_, err = observe.ParseListing(body)
+	case language == mq.DirID:
+		found = len(body) == 0 || directoryID.Match(body)
 	case language == mq.Job:
 		_, err = bsds.Parse(body)
 	case language == mq.IDCAMS:
