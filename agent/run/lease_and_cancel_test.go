@@ -434,19 +434,19 @@ func TestClockJumpsWhileDeleting(t *testing.T) {
 			fixture := newDeletableFixture(t)
 			fixture.run(connect.Plan, "unsaved")
 			before := fixture.receivers()
+			offset := fixture.shiftableClock()
 			fixture.wrapDialer = func(d connect.Dialer) connect.Dialer {
 				faulty := newFaultyDialer(d)
 				faulty.remove = func(n int, next func() (mq.Response, sdk.State, error)) (mq.Response, sdk.State, error) {
 					response, state, err := next()
 					if n == 2 {
-						fixture.now = shiftedClock(test.offset)
+						offset.Store(int64(test.offset))
 					}
 					return response, state, err
 				}
 				return faulty
 			}
 			opts := fixture.options(connect.Apply, "unsaved")
-			opts.Now = func() time.Time { return fixture.now() }
 			rec, err := Run(t.Context(), opts)
 			if err != nil && test.deleted == allPlanned {
 				t.Fatal(err)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 )
 
 // model is what the test knows about production without asking mqhk, and the last report.
@@ -150,7 +151,14 @@ func (s *site) recover(queueDamaged bool) {
 	s.hasRestored = true
 	refused := false
 	restore := func(recovery string) {
-		refused = !s.mqhk(s.active, "archive", "restore", "QM1", "--for", recovery).ok() || refused
+		r := s.mqhk(s.active, "archive", "restore", "QM1", "--for", recovery)
+		// After a revert, the other host may have saved a receiver again, and this host's ledger
+		// cannot tell that from a forgery. See docs/stores.md#if-a-copy-was-altered.
+		maybeSavedAgain := s.platform.name == "ibmi" && slices.Contains(s.sequence, "revert")
+		if !r.ok() && maybeSavedAgain && strings.Contains(r.stderr, "the ledger has another checksum") {
+			r = s.mqhk(s.standby, "archive", "restore", "QM1", "--for", recovery)
+		}
+		refused = refused || !r.ok()
 	}
 	attempt := func() bool {
 		if !s.status(s.active).running() {

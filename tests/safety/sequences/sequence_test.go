@@ -45,6 +45,14 @@ func TestIncidents(t *testing.T) {
 	})
 }
 
+// Both hosts archive a segment of the same name, one before a revert and one after it.
+func TestRevertAndFailover(t *testing.T) {
+	const sequence = "apply:fast-startup backup work apply revert work failover apply apply failover apply"
+	forEachPlatform(t, func(t *testing.T, p *platform, root string) {
+		play(t, t, p, root, strings.Fields(sequence))
+	})
+}
+
 func TestRandomSequences(t *testing.T) {
 	testrun.Checks(t, 1, 500) // for each platform
 	forEachPlatform(t, func(t *testing.T, p *platform, root string) {
