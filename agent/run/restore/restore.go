@@ -401,7 +401,8 @@ func (r *restorer) unmark(ctx context.Context, snap snapshot.Snapshot, wanted []
 func (r *restorer) compareExtent(ctx context.Context, writer connect.Writer, c recovery.Copy) (state sdk.State, evidence string) {
 	switch err := r.CompareWithCopy(ctx, writer, c); {
 	case errors.Is(err, operation.ErrContentDiffers):
-		return sdk.Failed, "the file exists and differs from the copy; if it is damaged, move it out of the log directory and restore again"
+		return sdk.Failed, "the file exists and differs from the copy; if the queue manager was restored from a backup or cold-started " +
+			"after the copy was made, the copy is outdated, so leave the file; otherwise it is damaged, so " + moveOutAdvice
 	case err != nil:
 		return sdk.Failed, "the file exists and cannot be compared with the copy: " + err.Error()
 	}
