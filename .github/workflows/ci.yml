@@ -17,7 +17,7 @@ jobs:
     # their files in /dev/shm, and need an init process that reaps orphans.
     container:
       image: golang:1.26-bookworm
-      options: --privileged --init --shm-size 4g
+      options: --privileged --init --tmpfs /dev/shm:rw,exec,size=8g
     steps:
       - uses: actions/checkout@v5
         with:
@@ -46,4 +46,4 @@ jobs:
       - uses: actions/setup-go@v6
         with:
           go-version: "1.26"
-      - run: go test -timeout 30m ./...
+      - run: go test ./...

@@ -39,7 +39,7 @@ jobs:
     timeout-minutes: 350
     container: # as in ci.yml
       image: golang:1.26-bookworm
-      options: --privileged --init --shm-size 4g
+      options: --privileged --init --tmpfs /dev/shm:rw,exec,size=8g
     env:
       MQHK_SEED: ${{ inputs.seed || github.run_id }}
       STEP: ${{ matrix.step }}
