@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/agent/run/operation"
@@ -62,7 +63,7 @@ func (c *extentComparison) matches(ctx context.Context, stored recovery.Copy) bo
 	if err == nil {
 		readCtx, cancel := context.WithTimeout(ctx, operation.CopyTimeout)
 		defer cancel()
-		err = c.applier.Env().CompareWithCopy(readCtx, c.applier.writer, stored)
+		err = c.applier.Env().CompareAtStoreRate(readCtx, c.applier.writer, stored)
 	}
 	if err != nil {
 		c.failures = append(c.failures, comparisonFailure{stored, err})
@@ -79,29 +80,50 @@ func (c *extentComparison) findings(ctx context.Context) []finding.Finding {
 	a := c.applier
 	snap, err := a.takeSnapshot(ctx)
 	if err != nil {
-		return c.notChecked(err)
+		return []finding.Finding{c.notChecked(err)}
 	}
 	extents := newExtentsOnDisk(a.job, snap)
-	var damaged []string
-	var findings []finding.Finding
+	var differing, unreadable []string
+	var readErr error
 	for _, failure := range c.failures {
 		if !extents.hasOriginal(failure.stored) || !snap.NeedOf(failure.stored).Required {
 			continue
 		}
 		if errors.Is(failure.err, operation.ErrContentDiffers) {
-			damaged = append(damaged, failure.stored.Segment.Name)
+			differing = append(differing, failure.stored.Segment.Name)
 		} else {
-			findings = c.notChecked(failure.err)
+			unreadable = append(unreadable, failure.stored.Segment.Name)
+			readErr = failure.err
 		}
 	}
-	if len(damaged) > 0 {
-		findings = append(findings, a.damageFinding(newestNames(damaged)...))
+
+	var findings []finding.Finding
+	if len(differing) > 0 {
+		findings = append(findings, a.damageFinding(newestNames(differing)...))
+	}
+	switch {
+	case len(unreadable) == 0:
+	case c.openErr != nil:
+		findings = append(findings, c.notChecked(c.openErr))
+	default:
+		findings = append(findings, c.unreadable(newestNames(unreadable), readErr))
 	}
 	return findings
 }
 
-func (c *extentComparison) notChecked(err error) []finding.Finding {
-	return []finding.Finding{finding.ForTarget(c.applier.job.target.Name, finding.NotChecked, "needed extents could not be compared with their copies: %v", err)}
+// unreadable reports needed extents that could not be read, although the target responds. A
+// failing disk shows in this way more often than by other content.
+func (c *extentComparison) unreadable(extents []string, err error) finding.Finding {
+	target := c.applier.job.target.Name
+	f := finding.ForTarget(target, finding.SegmentDamaged, "a recovery needs %s, which could not be read: %v", strings.Join(extents, " and "), err)
+	return f.About(extents[0]).WithRemedy("Check the disk, the permissions and the connection; the next apply tries again. "+
+		"If the disk cannot read such an extent, move it out of the log directory and run `mqhk archive restore %s --needed`.", target)
+}
+
+func (c *extentComparison) notChecked(err error) finding.Finding {
+	target := c.applier.job.target.Name
+	f := finding.ForTarget(target, finding.NotChecked, "needed extents could not be compared with their copies: %v", err)
+	return f.WithRemedy("Run `mqhk target check %s`. The next apply tries again.", target)
 }
 
 func (c *extentComparison) close() {

@@ -84,6 +84,10 @@ func (s failedStore) Open(ctx context.Context, c recovery.Copy) (io.ReadCloser, 
 	return s.fault.wrap("copy", content), err
 }
 
+func (s failedStore) ReadLog(ctx context.Context, dst io.Writer, content io.Reader, logPath string) error {
+	return s.fault.or("read at rate", s.Catalog.ReadLog(ctx, dst, content, logPath))
+}
+
 func (s failedStore) Pruner() (store.Pruner, bool) {
 	pruner, ok := s.Catalog.Pruner()
 	return failedPruner{pruner, s.fault}, ok
@@ -221,6 +225,36 @@ func TestFailedCallIsNoSuccess(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// A recovery reads the extent and not its copy, so an extent that cannot be read is damaged.
+// Without a connection, nothing is known about it.
+func TestFailedComparisonOfNeededExtent(t *testing.T) {
+	for call, want := range map[string]finding.Code{
+		"open extent":  finding.SegmentDamaged,
+		"read extent":  finding.SegmentDamaged,
+		"close extent": finding.SegmentDamaged,
+		"read at rate": finding.SegmentDamaged,
+		"open writer":  finding.NotChecked,
+	} {
+		s := newOneExtentFixture(t, "", true)
+		reports := func() bool {
+			findings := s.apply("saved").Findings
+			return slices.ContainsFunc(findings, func(f finding.Finding) bool { return f.Code == want })
+		}
+		s.clockOffset.Store(int64(2 * maxUnverified))
+		fault := &failedCall{name: call, err: errors.New("injected")}
+		s.store = failedStore{s.store.(store.Catalog), fault}
+		s.wrapDialer = func(d connect.Dialer) connect.Dialer { return failedDialer{d, fault} }
+		fault.isActive.Store(true)
+		if !reports() || !reports() {
+			t.Errorf("%q fails, but not every apply reports %s", call, want)
+		}
+		fault.isActive.Store(false)
+		if reports() {
+			t.Errorf("%s remains although %q works again", want, call)
+		}
 	}
 }
 

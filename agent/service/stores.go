@@ -37,9 +37,9 @@ const commandStoreDoc = "Your own commands archive, verify and restore segments.
 // and are not included.
 func storeSchemas() map[string]schema.Schema {
 	compress := schema.Field{Name: "compress", Kind: schema.Bool, Default: true, Doc: "Compress copies with zstd. `zstd -dc` can read them."}
-	rate := schema.Field{Name: "rate", Kind: schema.Size, Doc: "Maximum bytes per second read from the log (default unlimited)."}
+	rate := schema.Field{Name: "rate", Kind: schema.Size, Doc: "Maximum bytes per second read from the log for archiving and routine checks (default unlimited)."}
 	localRate := rate
-	localRate.Doc = "Maximum bytes per second read from the log. On Linux, a local log is also read at low priority " +
+	localRate.Doc = "Maximum bytes per second read from the log for archiving and routine checks. On Linux, a local log is also read at low priority " +
 		"(default 100MiB for a log on this machine, else unlimited)."
 	library := schema.Field{Name: "library", Kind: schema.String, Doc: "IBM i: library that holds a save file while it is downloaded. Required to archive receivers."}
 	identity := schema.Field{Name: "encryption_identity", Kind: schema.String, Secret: true,

@@ -36,6 +36,18 @@ func TestRateLimit(t *testing.T) {
 	}
 }
 
+func TestReadLogKeepsRate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		repo := newStore(t, func(config *Config) { config.Rate = 1 << 20 })
+		var read bytes.Buffer
+		start := time.Now()
+		err := repo.ReadLog(t.Context(), &read, bytes.NewReader(make([]byte, 3<<20)), "")
+		if elapsed := time.Since(start).Round(time.Second); err != nil || read.Len() != 3<<20 || elapsed != 3*time.Second {
+			t.Errorf("read %d bytes in %s: %v", read.Len(), elapsed, err)
+		}
+	})
+}
+
 type readerFunc func([]byte) (int, error)
 
 func (f readerFunc) Read(b []byte) (int, error) { return f(b) }
@@ -91,7 +103,7 @@ func TestDefaultRateLimit(t *testing.T) {
 	} {
 		repo := newStore(t, func(config *Config) { config.Rate, config.FullSpeed = test.rate, test.fullSpeed })
 		var got int64
-		if limiter := repo.limiterFor(Metadata{LogPath: test.logPath}); limiter != nil {
+		if limiter := repo.limiterFor(test.logPath); limiter != nil {
 			got = int64(limiter.Limit())
 		}
 		if got != test.want {

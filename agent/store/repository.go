@@ -464,9 +464,9 @@ func (r *Repository) Put(ctx context.Context, segment recovery.Segment, meta Met
 		err = r.checkLog(meta.LogPath)
 	}
 	if err == nil {
-		opts := WriteOptions{Size: meta.Bytes, LowPriority: meta.LogPath != "" && !r.fullSpeed}
+		opts := WriteOptions{Size: meta.Bytes, LowPriority: r.isLowPriority(meta.LogPath)}
 		err = runWithPriority(opts.LowPriority, func() (err error) {
-			m, err = r.put(ctx, m, opts, &throttledReader{ctx: ctx, src: content, limiter: r.limiterFor(meta)})
+			m, err = r.put(ctx, m, opts, &throttledReader{ctx: ctx, src: content, limiter: r.limiterFor(meta.LogPath)})
 			return err
 		})
 	}
@@ -476,8 +476,18 @@ func (r *Repository) Put(ctx context.Context, segment recovery.Segment, meta Met
 	return m.toCopy(r.name, true), nil
 }
 
-func (r *Repository) limiterFor(meta Metadata) *rate.Limiter {
-	if meta.LogPath != "" {
+// ReadLog implements [Catalog].
+func (r *Repository) ReadLog(ctx context.Context, dst io.Writer, content io.Reader, logPath string) error {
+	return runWithPriority(r.isLowPriority(logPath), func() error {
+		_, err := io.Copy(dst, &throttledReader{ctx: ctx, src: content, limiter: r.limiterFor(logPath)})
+		return err
+	})
+}
+
+func (r *Repository) isLowPriority(logPath string) bool { return logPath != "" && !r.fullSpeed }
+
+func (r *Repository) limiterFor(logPath string) *rate.Limiter {
+	if logPath != "" {
 		return r.localLimiter
 	}
 	return r.remoteLimiter

@@ -101,12 +101,31 @@ var ErrContentDiffers = errors.New("the stored copy is not of this segment: thei
 // differs from that of the stored copy c. Extent numbers repeat after a log is reverted
 // to an older state, and only the content tells such extents apart.
 func (e Env) CompareWithCopy(ctx context.Context, writer connect.Writer, c recovery.Copy) error {
+	return e.compare(ctx, writer, c, func(dst io.Writer, content connect.Content) error {
+		_, err := io.Copy(dst, content)
+		return err
+	})
+}
+
+// CompareAtStoreRate is like [Env.CompareWithCopy], but reads the extent at the rate and
+// priority of archiving. It is for routine checks, for which no deletion or restore waits.
+func (e Env) CompareAtStoreRate(ctx context.Context, writer connect.Writer, c recovery.Copy) error {
+	catalog, ok := e.Backends[c.Store].(store.Catalog)
+	if !ok {
+		return e.CompareWithCopy(ctx, writer, c)
+	}
+	return e.compare(ctx, writer, c, func(dst io.Writer, content connect.Content) error {
+		return catalog.ReadLog(ctx, dst, content, content.LocalPath)
+	})
+}
+
+func (e Env) compare(ctx context.Context, writer connect.Writer, c recovery.Copy, read func(io.Writer, connect.Content) error) error {
 	content, err := writer.Save(ctx, c.Segment, e.Stores[c.Store]) // despite its name, Save only opens an extent for reading
 	if err != nil {
 		return err
 	}
 	sum := sha256.New()
-	_, err = io.Copy(sum, content)
+	err = read(sum, content)
 	if err := errors.Join(err, content.Close()); err != nil {
 		return fmt.Errorf("reading %s: %w", c.Segment, err)
 	}
