@@ -36,6 +36,7 @@ func (r *logReader) buildInventory() {
 	states := r.newExtentStates(extents)
 	extents = r.excludeForeign(extents, states, oldest)
 	states.zeroed = r.findZeroed(extents, states, oldest)
+	r.reportWrongSizes(extents, states, oldest)
 	firstPreformatted := len(extents)
 	if r.isCurrentKnown {
 		// Preformatted extents start at offset 1.

@@ -9,6 +9,8 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
+const restoreAdvice = "a store has a copy, so move each file out of the log directory and restore it with mqhk archive restore"
+
 // findZeroed returns the offsets of the completed extents that begin with only zeros, and
 // reports those from oldestNeeded on. Extents that MQ has not yet written may hold zeros.
 func (r *logReader) findZeroed(extents []extentAtOffset, states extentStates, oldestNeeded int) map[int]bool {
@@ -44,8 +46,8 @@ func (r *logReader) findZeroed(extents []extentAtOffset, states extentStates, ol
 			lost = append(lost, extent.Extent)
 		}
 	}
-	r.reportZeroed(restorable, "a store has a copy, so move each file out of the log directory and restore it with mqhk archive restore")
-	r.reportZeroed(lost, "a recovery would fail and no store has a copy, so record media images (rcdmqimg) now and take a new backup")
+	r.reportZeroed(restorable, restoreAdvice)
+	r.reportZeroed(lost, "a recovery would fail and no store has a copy, so record media images (rcdmqimg) now; then note and take a new backup, and end the older notes")
 	r.reportZeroed(unarchivable, "the queue manager waits for a copy that cannot be made, so release each with SET LOG ARCHIVED")
 	return zeroed
 }
@@ -53,6 +55,21 @@ func (r *logReader) findZeroed(extents []extentAtOffset, states extentStates, ol
 func (r *logReader) reportZeroed(extents []Extent, advice string) {
 	if len(extents) > 0 {
 		r.AddFinding(finding.SegmentDamaged, "found only zeros at the start of %s; %s", joinNames(extents), advice)
+	}
+}
+
+// reportWrongSizes reports the needed extents that have the wrong size and a copy. They would
+// count as archived, but a restore cannot replace a file. Without a copy, they count as missing.
+func (r *logReader) reportWrongSizes(extents []extentAtOffset, states extentStates, oldestNeeded int) {
+	var damaged []Extent
+	for _, extent := range extents {
+		isNeeded := extent.offset >= oldestNeeded && r.isCompleted(extent.offset)
+		if isNeeded && states.stateOf(extent) == recovery.Partial && r.hasCopy(extent.offset) {
+			damaged = append(damaged, extent.Extent)
+		}
+	}
+	if len(damaged) > 0 {
+		r.AddFinding(finding.SegmentDamaged, "the size of %s is not that of an extent; %s", joinNames(damaged), restoreAdvice)
 	}
 }
 
