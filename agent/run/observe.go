@@ -257,7 +257,7 @@ func (a *applier) writeSidecar(ctx context.Context, snap snapshot.Snapshot, acti
 // again after a backup was restored can look the same, and their copies would break the log.
 func (a *applier) damageFinding(extents ...string) finding.Finding {
 	f := finding.ForTarget(a.job.target.Name, finding.SegmentDamaged, "the content of %s differs from the archived copy, so it is probably damaged", strings.Join(extents, " and "))
-	return f.About(extents[0]).WithRemedy("If the queue manager was restored from a backup or cold-started after the copy was made, the copy is outdated: "+
+	return f.About(extents[0]).WithRemedy("If the log was restored from a backup or cold-started after the copy was made, the copy is outdated: "+
 		"leave the log as it is, and record media images (rcdmqimg). Otherwise move each such extent out of the log directory, keep it, "+
 		"and run `mqhk archive restore %s --needed`. See docs/will-not-start.md.", a.job.target.Name)
 }

@@ -517,8 +517,9 @@ func (s *Service) Restore(ctx context.Context, r RestoreRequest) ([]restore.Resu
 	if errors.Is(err, restore.ErrNoCopy) || errors.Is(err, restore.ErrNoRange) {
 		return results, InvalidError(err)
 	}
-	// On a standby, no later restore could succeed and clear the alarm.
-	if !r.DryRun && options.LedgerErr == nil && !errors.Is(err, restore.ErrStandby) {
+	// After these errors, no later restore would clear the alarm.
+	isNotNeeded := errors.Is(err, restore.ErrStandby) || errors.Is(err, restore.ErrReverted)
+	if !r.DryRun && options.LedgerErr == nil && !isNotNeeded {
 		command := strings.Join(append([]string{"archive restore"}, options.Segments...), " ")
 		if r.For != "" {
 			command += " --for " + r.For

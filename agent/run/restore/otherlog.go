@@ -30,14 +30,19 @@ import (
 // belong to an earlier log of the queue manager.
 var ErrOtherLog = errors.New("the copy may belong to a different log")
 
+// ErrReverted means that the log may be in an older state than the copies, so that they do
+// not continue it.
+var ErrReverted = errors.New("a queue manager whose data and log were restored from one backup needs no restore, so start it")
+
 // excludeDiverged compares the extents on disk with their copies. If the log has
 // diverged from the copies, only those from before the oldest extent on disk
 // belong to it. excludeDiverged removes the others from wanted, unless they were selected
-// by checksum. It returns [ErrOtherLog] if that leaves a gap in the log.
+// by checksum. It returns [ErrOtherLog] if that leaves a gap in the log, and otherwise the error
+// of [restorer.checkContinues].
 func (r *restorer) excludeDiverged(ctx context.Context, writer connect.Writer, snap snapshot.Snapshot, wanted []storedSegment) (_ []storedSegment, diverged bool, err error) {
 	difference := r.CompareLog(ctx, writer, r.Target, snap)
 	if !difference.Diverged {
-		return wanted, false, nil
+		return wanted, false, r.checkContinues(snap, wanted, difference.Extents)
 	}
 	var kept []storedSegment
 	for _, seg := range wanted {
@@ -53,6 +58,22 @@ func (r *restorer) excludeDiverged(ctx context.Context, writer connect.Writer, s
 		}
 	}
 	return kept, true, nil
+}
+
+// checkContinues refuses to append extents to a log whose end differs from the copies. A log
+// from a backup ends within an extent, and MQ does not start if later ones follow.
+func (r *restorer) checkContinues(snap snapshot.Snapshot, wanted []storedSegment, differing []string) error {
+	if len(differing) == 0 {
+		return nil
+	}
+	for _, seg := range wanted {
+		if _, exists := snap.Present[seg.id()]; !exists && !hasNewerExtent(snap, seg.id().Name) {
+			return fmt.Errorf("restoring on %s: the content of %s differs from the archived copy, so %s would not continue the log; %w; "+
+				"to repair damage or to roll forward, move each extent that differs out of %s, keep it, and restore it too",
+				r.Target, strings.Join(differing, " and "), seg.id().Name, ErrReverted, snap.Directory)
+		}
+	}
+	return nil
 }
 
 // hasNewerExtent reports whether an extent after the named one is on disk.

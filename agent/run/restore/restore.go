@@ -81,9 +81,9 @@ type Result struct {
 // automatically.
 //
 // The results are valid even if there is an error. The error wraps [ErrNoCopy],
-// [ErrNoRange], [ErrAmbiguous], [ErrPointsUnknown], [ErrOtherLog], [store.ErrMissing],
-// [connect.ErrNotLocal] or [*ledger.LeaseHeldError], or comes from the connection or the context.
-// Other ledger errors are logged and never stop a restore.
+// [ErrNoRange], [ErrAmbiguous], [ErrPointsUnknown], [ErrOtherLog], [ErrReverted],
+// [store.ErrMissing], [connect.ErrNotLocal] or [*ledger.LeaseHeldError], or comes from
+// the connection or the context. Other ledger errors are logged and never stop a restore.
 func Run(ctx context.Context, opts Options) ([]Result, error) {
 	if opts.Target.Platform == mq.ZOS { // z/OS migrates its logs instead of using stores
 		return nil, fmt.Errorf("restoring on %s: %w", opts.Target, connect.ErrNoStores)
@@ -225,6 +225,9 @@ func (r *restorer) selectSegments(ctx context.Context) (snapshot.Snapshot, []sto
 	}
 	if !r.Needed {
 		return snap, wanted, results, nil
+	}
+	if !r.hasRecoveryPoints(snap) && wentBack(snap) {
+		return snap, nil, nil, fmt.Errorf("restoring on %s: the log ends earlier than at the last run; %w; otherwise, %w", r.Target, ErrReverted, ErrPointsUnknown)
 	}
 	if !r.hasRecoveryPoints(snap) {
 		return snap, nil, nil, cmp.Or(storeErr, r.unknownLogError(storedOfAllLogs, snap), withCause(fmt.Errorf("restoring on %s: %w", r.Target, ErrPointsUnknown), notSearched))
@@ -401,7 +404,7 @@ func (r *restorer) unmark(ctx context.Context, snap snapshot.Snapshot, wanted []
 func (r *restorer) compareExtent(ctx context.Context, writer connect.Writer, c recovery.Copy) (state sdk.State, evidence string) {
 	switch err := r.CompareWithCopy(ctx, writer, c); {
 	case errors.Is(err, operation.ErrContentDiffers):
-		return sdk.Failed, "the file exists and differs from the copy; if the queue manager was restored from a backup or cold-started " +
+		return sdk.Failed, "the file exists and differs from the copy; if the log was restored from a backup or cold-started " +
 			"after the copy was made, the copy is outdated, so leave the file; otherwise it is damaged, so " + moveOutAdvice
 	case err != nil:
 		return sdk.Failed, "the file exists and cannot be compared with the copy: " + err.Error()
