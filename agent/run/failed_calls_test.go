@@ -248,8 +248,10 @@ func TestFailedComparisonOfNeededExtent(t *testing.T) {
 		s.store = failedStore{s.store.(store.Catalog), fault}
 		s.wrapDialer = func(d connect.Dialer) connect.Dialer { return failedDialer{d, fault} }
 		fault.isActive.Store(true)
-		if !reports() || !reports() {
-			t.Errorf("%q fails, but not every apply reports %s", call, want)
+		for i := range 2 {
+			if !reports() {
+				t.Errorf("%q fails, but apply %d does not report %s", call, i+1, want)
+			}
 		}
 		fault.isActive.Store(false)
 		if reports() {
