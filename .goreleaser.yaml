@@ -26,6 +26,8 @@ builds:
     id: aix
     targets: [aix_ppc64]
     tags: [sqlite3_dotlk] # see docs/decisions/0009-ledger.md
+    # With -s, Go cannot read the list of modules in an AIX binary, which the SBOM needs.
+    ldflags: ["-w -X main.release={{ .Version }}"]
     skip: *amd64-only
   - <<: *build
     id: other
