@@ -30,6 +30,9 @@ type Driver interface {
 	InputParser
 	LogIdentity
 
+	// Traits returns the properties of the platform.
+	Traits() Traits
+
 	// Observe reads the target's log. The inventories list the log ranges that must be
 	// kept under the task's retention. Missing data is a finding in an inventory, not an
 	// error.

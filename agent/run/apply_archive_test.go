@@ -18,7 +18,6 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/ibmi"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/internal/testutil/logtest"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -130,31 +129,6 @@ func TestGuardDetectsDiscardedCopy(t *testing.T) {
 		if after := fixture.receivers(); !slices.Equal(before, after) {
 			t.Errorf("%s: receivers after the run = %v, want %v unchanged", policy, after, before)
 		}
-	}
-}
-
-// The archive action must fail without saving anything if the receiver's fingerprint
-// differs from the one in the plan, or if the receiver does not exist.
-func TestArchiveRejectsChangedOrUnknownSegment(t *testing.T) {
-	fixture := newDeletableFixture(t)
-	writerSpy := fixture.spyOnWriter()
-	spy := fixture.spyOnStore()
-	r := newRunner(fixture.options(connect.Apply, "conservative"))
-	a := r.newApplier(job{target: fixture.target})
-	snap, err := a.takeSnapshot(t.Context())
-	fixture.must(err)
-	a.guard = &deletionGuard{snapshot: snap}
-	first := snap.Inventories[0].Segments[0]
-	for _, action := range []sdk.Action{
-		{Segment: first.ID, Fingerprint: first.Fingerprint + " and again", Store: "vault"},
-		{Segment: logtest.ReceiverID(999), Fingerprint: first.Fingerprint, Store: "vault"},
-	} {
-		if _, err := a.archive(t.Context(), action); err == nil || !strings.Contains(err.Error(), "not the segment that was planned") {
-			t.Errorf("archive returned %v, want a refusal", err)
-		}
-	}
-	if len(writerSpy.saved) > 0 || len(spy.metadata) > 0 {
-		t.Errorf("receivers %v were saved, want none", writerSpy.saved)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/run/perform"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -170,7 +171,7 @@ func TestDeleteWaitsForDependencies(t *testing.T) {
 
 // The timeout of a delete is at most the time left on the lease.
 func TestDeleteTimeoutIsLimitedByLease(t *testing.T) {
-	for lease, limit := range map[time.Duration]time.Duration{40 * time.Second: 40 * time.Second, time.Hour: deleteTimeout} {
+	for lease, limit := range map[time.Duration]time.Duration{40 * time.Second: 40 * time.Second, time.Hour: 2 * time.Minute} {
 		fixture := newDeletableFixture(t)
 		writerSpy := fixture.spyOnWriter()
 		removed := 0
@@ -188,10 +189,10 @@ func TestDeleteTimeoutIsLimitedByLease(t *testing.T) {
 	}
 }
 
-// The intents of deletes are written to the ledger in batches of ledger.MaxBatch. After
-// every four batches (deletesPerSync) the deletes are synced to disk and their results
-// are recorded, which closes the intents.
+// An intent covers up to ledger.MaxBatch deletes. Those of four intents are synced to disk
+// together, and their results are then recorded, which closes the intents.
 func TestDeletesAreBatched(t *testing.T) {
+	const deletesPerSync = 4 * ledger.MaxBatch
 	const current = deletesPerSync + 20 // enough for a fifth batch
 	fixture := newExtentFixture(t, fakemq.Manager{Name: "QM1", First: 1, Current: current, Restart: current, Media: current})
 	fixture.run(connect.Plan, "unsaved")
@@ -212,7 +213,7 @@ func TestDeletesAreBatched(t *testing.T) {
 		t.Fatalf("%d deleted, %s: %+v", removed, rec.Run.Outcome, rec.Targets[0].ReadBack)
 	}
 	batch := ledger.MaxBatch
-	if want := []int{batch, 2 * batch, 3 * batch, 4 * batch, removed - 4*batch}; !slices.Equal(openAtBatchStart, want) {
+	if want := []int{4 * batch, 4 * batch, 4 * batch, 4 * batch, removed - 4*batch}; !slices.Equal(openAtBatchStart, want) {
 		t.Errorf("open intents at the start of each batch: %v, want %v", openAtBatchStart, want)
 	}
 	if want := []int{4 * batch, removed}; !slices.Equal(deletesAtSync, want) {
@@ -341,7 +342,7 @@ func TestDeletesStopWhenQueueManagerEnds(t *testing.T) {
 		faulty.remove = func(n int, next func() (mq.Response, sdk.State, error)) (mq.Response, sdk.State, error) {
 			if n == 2 {
 				ending = true
-				clockOffset.Store(int64(maxSnapshotAge)) // advancing the clock makes the guard take a new snapshot
+				clockOffset.Store(int64(perform.MaxSnapshotAge)) // advancing the clock makes the guard take a new snapshot
 			}
 			return next()
 		}
@@ -371,7 +372,7 @@ func TestDeletesStopWhenQueueManagerRestarts(t *testing.T) {
 		faulty.remove = func(n int, next func() (mq.Response, sdk.State, error)) (mq.Response, sdk.State, error) {
 			if n == 2 {
 				// The guard now takes a new snapshot, which shows another start time (STARTTI).
-				clockOffset.Store(int64(maxSnapshotAge))
+				clockOffset.Store(int64(perform.MaxSnapshotAge))
 			}
 			return next()
 		}

@@ -120,25 +120,3 @@ func TestReadBackFindsUndeletedSegment(t *testing.T) {
 		t.Errorf("%d actions: %+v", len(target.Actions), *target.ReadBack)
 	}
 }
-
-// A new receiver may reuse the name of a deleted one. It has another fingerprint, so the
-// read-back check still counts the old receiver as deleted.
-func TestReadBackIgnoresReusedName(t *testing.T) {
-	fixture := newDeletableFixture(t)
-	r := newRunner(fixture.options(connect.Apply, "unsaved"))
-	a := r.newApplier(job{target: fixture.target})
-	snap, err := a.takeSnapshot(t.Context())
-	fixture.must(err)
-	first := snap.Inventories[0].Segments[0]
-	// The applier is told that it deleted the first receiver, which still exists. With that
-	// receiver's own fingerprint the delete does not count and there is a finding. With
-	// another fingerprint it counts, and there is no finding.
-	for fingerprint, wantDeleted := range map[string]int{first.Fingerprint: 0, first.Fingerprint + " and again": 1} {
-		a.record = &record.Target{}
-		a.deleted = []deletedSegment{{ID: first.ID, Bytes: 100, Fingerprint: fingerprint}}
-		fixture.must(a.readBack(t.Context()))
-		if readBack := a.record.ReadBack; readBack.Deleted != wantDeleted || readBack.BytesFreed != int64(wantDeleted)*100 || len(a.record.Findings) != 1-wantDeleted {
-			t.Errorf("fingerprint %q: read-back %+v, findings %v", fingerprint, *readBack, a.record.Findings)
-		}
-	}
-}

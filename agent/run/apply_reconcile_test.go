@@ -13,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/agent/run/operation"
+	"github.com/mqhk/mqhk/agent/run/perform"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -59,9 +60,9 @@ func TestOutcomeOfOpenDelete(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			intent := ledger.OpenIntent{Action: sdk.Action{Kind: sdk.KindDelete, Segment: test.id, Fingerprint: test.fingerprint}}
-			if got, evidence := new(applier).intentOutcome(t.Context(), intent, test.snapshot); got != test.want || evidence == "" {
-				t.Errorf("outcome %s, want %s; evidence: %s", got, test.want, evidence)
+			action := sdk.Action{Kind: sdk.KindDelete, Segment: test.id, Fingerprint: test.fingerprint}
+			if got := perform.RemovalOutcome(action, test.snapshot); got.State != test.want || got.Evidence == "" {
+				t.Errorf("outcome %s, want %s; evidence: %s", got.State, test.want, got.Evidence)
 			}
 		})
 	}
@@ -229,21 +230,14 @@ func TestCrashThenRestoreOfDeletedExtents(t *testing.T) {
 	if err != nil || len(results) != 7 {
 		t.Fatalf("results %v, error %v", results, err)
 	}
-	a := fixture.newApplier("fast-startup")
-	snap, err := a.takeSnapshot(t.Context())
-	fixture.must(err)
+	snap := fixture.takeSnapshot()
 	for _, action := range deletes[8:] {
-		if state, evidence := a.intentOutcome(t.Context(), ledger.OpenIntent{Action: action}, snap); state != sdk.Failed || !strings.Contains(evidence, "it exists") {
-			t.Errorf("%s: state %s, evidence %s", action.Object, state, evidence)
+		if got := perform.RemovalOutcome(action, snap); got.State != sdk.Failed || !strings.Contains(got.Evidence, "it exists") {
+			t.Errorf("%s: state %s, evidence %s", action.Object, got.State, got.Evidence)
 		}
 	}
 	fixture.checkActions(fixture.run(connect.Apply, "fast-startup").Targets[0], "") // the restore placed a hold on the extents
 	fixture.checkExtents(108, 120)
-}
-
-func (s *extentFixture) newApplier(policy string) *applier {
-	s.t.Helper()
-	return newRunner(s.options(connect.Apply, policy)).newApplier(job{target: s.target})
 }
 
 // After a crash between copying an extent and marking it as archived (SET LOG ARCHIVED),
@@ -308,15 +302,14 @@ func TestOpenIntentsOnArchiveLogs(t *testing.T) {
 	fixture := newGroupFixture(t, 0)
 	deleted, migrated, untouched := fixture.archiveLog("QM01", 1, 1), fixture.archiveLog("QM01", 1, 2), fixture.archiveLog("QM01", 2, 1)
 	r := newRunner(fixture.options(connect.Apply, "delete"))
-	applier := r.newApplier(r.jobs()[0])
-	before, err := applier.takeSnapshot(t.Context())
+	before, err := r.takeSnapshot(t.Context(), r.jobs()[0])
 	fixture.must(err)
 	fixture.removeDataSet(deleted)
 	fixture.withOpenEstate(func(e *sim.Estate) {
 		_, err := e.Submit(t.Context(), mq.Query{Language: mq.TSO, QueueManager: "QM01", Text: "HMIGRATE '" + migrated + "' WAIT"})
 		fixture.must(err)
 	})
-	after, err := applier.takeSnapshot(t.Context())
+	after, err := r.takeSnapshot(t.Context(), r.jobs()[0])
 	fixture.must(err)
 	for _, test := range []struct {
 		kind sdk.Kind
@@ -330,9 +323,9 @@ func TestOpenIntentsOnArchiveLogs(t *testing.T) {
 		{sdk.KindArchive, untouched, sdk.Failed},
 	} {
 		segment, _ := before.Segment(recovery.SegmentID{QueueManager: "QM01", Name: test.name})
-		intent := ledger.OpenIntent{Action: sdk.Action{Kind: test.kind, Segment: segment.ID, Fingerprint: segment.Fingerprint}}
-		if got, evidence := applier.intentOutcome(t.Context(), intent, after); got != test.want {
-			t.Errorf("%s %s: %s (%s), want %s", test.kind, test.name, got, evidence, test.want)
+		action := sdk.Action{Kind: test.kind, Segment: segment.ID, Fingerprint: segment.Fingerprint}
+		if got := perform.RemovalOutcome(action, after); got.State != test.want {
+			t.Errorf("%s %s: %s (%s), want %s", test.kind, test.name, got.State, got.Evidence, test.want)
 		}
 	}
 }
@@ -348,7 +341,7 @@ func TestOpenDeletesReconciledWhenLogIsIdentified(t *testing.T) {
 	fixture.hook.before = func(op string, id recovery.SegmentID) {
 		if op == opRemove && id.Name == mq.ExtentName(102) {
 			fixture.must(os.Remove(control))
-			fixture.clockOffset.Store(int64(maxSnapshotAge)) // makes the agent observe the log again
+			fixture.clockOffset.Store(int64(perform.MaxSnapshotAge)) // makes the agent observe the log again
 		}
 	}
 	fixture.run(connect.Apply, "conservative")

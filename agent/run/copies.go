@@ -9,7 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
@@ -85,7 +84,7 @@ func (r *runner) checkMarks(ctx context.Context, j job, snap snapshot.Snapshot, 
 		f.Severity = finding.Warning
 	}
 	deadline := first.DeleteAfter.Format(time.RFC3339)
-	if !r.isRecorded || r.Gate.Mode() != connect.Apply {
+	if !r.isApply() {
 		f.Message += "; run mqhk run --apply before " + deadline + " to remove the marks"
 	} else if err := r.Env().UnmarkAll(ctx, marked); err != nil {
 		f.Message += "; correct this before " + deadline + ": " + err.Error()
@@ -151,8 +150,26 @@ func dueForVerification(copies []store.Entry, now time.Time) []store.Entry {
 	return copies
 }
 
-// neededCopies returns the usable copies that the log needs and that this host looks after.
-func neededCopies(copies []store.Entry, snap snapshot.Snapshot) []store.Entry {
+// neededCopies are the copies that a job's log needs, as far as the run is to read them.
+type neededCopies struct {
+	entries []store.Entry
+	extents extentsOnDisk // set in an apply
+}
+
+// copiesToRead returns the needed copies: in an apply all, of which it reads those that are due,
+// and in a recorded dry run only if they are overdue. It returns nil if the log has no stores.
+func (r *runner) copiesToRead(ctx context.Context, target mq.Target, snap snapshot.Snapshot, shared *targetState) *neededCopies {
+	switch {
+	case snap.Locate == nil || !r.isRecorded:
+		return nil
+	case r.isApply():
+		return &neededCopies{entries: selectNeeded(shared.copies, snap), extents: newExtentsOnDisk(snap)}
+	}
+	return &neededCopies{entries: r.overdueCopies(ctx, target, snap)}
+}
+
+// selectNeeded returns the usable copies that the log needs and that this host looks after.
+func selectNeeded(copies []store.Entry, snap snapshot.Snapshot) []store.Entry {
 	if snap.IsStandby() {
 		return nil
 	}
@@ -165,18 +182,27 @@ func neededCopies(copies []store.Entry, snap snapshot.Snapshot) []store.Entry {
 	return needed
 }
 
-// verifyNeededCopies reads the needed copies that are due, compares them with their extents
-// if those are on disk, and returns the findings. It runs after the actions and without the
-// target's lease, so that it delays neither the freeing of space nor a restore.
-func (r *runner) verifyNeededCopies(ctx context.Context, target mq.Target, shared *targetState) []finding.Finding {
-	comparison := extentComparison{applier: r.newApplier(shared.extents.job)}
+// verifyNeededCopies reads the due copies that the last job with a log has found to be needed,
+// compares them with their extents if those are on disk, and returns the findings. It runs without
+// the target's lease, so that it delays neither the freeing of space nor a restore.
+func (r *runner) verifyNeededCopies(ctx context.Context, results []result, now time.Time) []finding.Finding {
+	var last result
+	for _, res := range results {
+		if res.copies != nil {
+			last = res
+		}
+	}
+	if last.copies == nil {
+		return nil
+	}
+	comparison := extentComparison{runner: r, job: last.job}
 	defer comparison.close()
-	findings := r.readCopies(ctx, target, dueForVerification(shared.needed, shared.started), func(entry store.Entry) error {
+	findings := r.readCopies(ctx, last.job.target, dueForVerification(last.copies.entries, now), func(entry store.Entry) error {
 		if err := r.verifyStored(ctx, entry); err != nil {
 			return err
 		}
-		verified := shared.started
-		if shared.extents.hasOriginal(entry.Copy) && !comparison.matches(ctx, entry.Copy) {
+		verified := now
+		if last.copies.extents.hasOriginal(entry.Copy) && !comparison.matches(ctx, entry.Copy) {
 			verified = time.Time{} // the copy stays due, so that every apply repeats the finding
 		}
 		return r.setVerified(ctx, entry.Copy, verified)
@@ -199,7 +225,7 @@ func (r *runner) setVerified(ctx context.Context, c recovery.Copy, at time.Time)
 // overdueCopies returns the needed copies if one of them has not been read within
 // maxUnverified, for example because of a change freeze.
 func (r *runner) overdueCopies(ctx context.Context, target mq.Target, snap snapshot.Snapshot) []store.Entry {
-	if snap.Locate == nil || len(snap.Inventories[0].Copies) == 0 || !r.Gate.HasAgentState(target) {
+	if len(snap.Inventories[0].Copies) == 0 || !r.Gate.HasAgentState(target) {
 		return nil
 	}
 	// After an error, the times are zero and the copies are read.
@@ -209,7 +235,7 @@ func (r *runner) overdueCopies(ctx context.Context, target mq.Target, snap snaps
 	if !isOld(watch.CopiesRead) {
 		return nil
 	}
-	needed := neededCopies(r.Env().CopiesFrom(ctx, target, snap.FirstCopy), snap)
+	needed := selectNeeded(r.Env().CopiesFrom(ctx, target, snap.FirstCopy), snap)
 	isOverdue := func(e store.Entry) bool { return isOld(cmp.Or(e.Manifest.Verified, e.Manifest.Created)) } // a new copy is read back
 	if !slices.ContainsFunc(needed, isOverdue) {
 		return nil
@@ -218,10 +244,14 @@ func (r *runner) overdueCopies(ctx context.Context, target mq.Target, snap snaps
 }
 
 // readOverdueCopies lets a dry run prove that copies can be restored. It writes nothing to a
-// store. overdue[i] belongs to out[i]. The tasks of a target need the same copies, so they are
-// read once.
-func (r *runner) readOverdueCopies(ctx context.Context, target mq.Target, overdue [][]store.Entry, out []record.Target) {
-	copies := slices.MaxFunc(overdue, func(a, b []store.Entry) int { return len(a) - len(b) })
+// store. The tasks of a target need the same copies, so they are read once.
+func (r *runner) readOverdueCopies(ctx context.Context, target mq.Target, results []result) {
+	var copies []store.Entry
+	for _, res := range results {
+		if res.copies != nil && len(res.copies.entries) > len(copies) {
+			copies = res.copies.entries
+		}
+	}
 	findings := r.readCopies(ctx, target, copies, func(entry store.Entry) error {
 		ctx, cancel := context.WithTimeout(ctx, operation.CopyTimeout)
 		defer cancel()
@@ -232,18 +262,16 @@ func (r *runner) readOverdueCopies(ctx context.Context, target mq.Target, overdu
 		_, err = io.Copy(io.Discard, content)
 		return errors.Join(err, content.Close())
 	})
-	if len(findings) == 0 {
-		if len(copies) > 0 && ctx.Err() == nil {
-			r.readCopiesOf.Store(target.Name, true)
-		}
-		return
-	}
-	for i := range out {
-		if len(overdue[i]) == 0 {
+	for i, res := range results {
+		if res.copies == nil || len(res.copies.entries) == 0 {
 			continue
 		}
-		out[i].Findings = slices.Concat(findings, out[i].Findings)
-		out[i].Recovery.Readiness = worstReadiness(nil)
+		if len(findings) == 0 {
+			results[i].copiesRead = ctx.Err() == nil
+			continue
+		}
+		results[i].record.Findings = slices.Concat(findings, res.record.Findings)
+		results[i].record.Recovery.Readiness = worstReadiness(nil)
 	}
 }
 
@@ -285,14 +313,15 @@ func (r *runner) readCopies(ctx context.Context, target mq.Target, due []store.E
 	return findings
 }
 
-// reportFailedVerification adds the findings to the record of a task that manages the log,
-// with the recoverability and the blocking findings that follow from the loss of the copies.
-func (r *runner) reportFailedVerification(ctx context.Context, j job, rec *record.Target, findings []finding.Finding) {
-	snap, err := r.newApplier(j).takeSnapshot(ctx)
+// withFailedVerification returns the record of a task with the findings, and with the
+// recoverability and the blocking findings that follow from the loss of the copies.
+func (r *runner) withFailedVerification(ctx context.Context, j job, rec record.Target, findings []finding.Finding) record.Target {
+	findings = slices.Clone(findings)
+	snap, err := r.takeSnapshot(ctx, j)
 	if err != nil {
 		r.Log.Warn("cannot observe the effect of the failed verification", "target", j.target.Name, "err", err)
 	}
-	for _, f := range snap.Decide(j.constraint().retention()).Findings {
+	for _, f := range snap.Decide(j.retention()).Findings {
 		if f.BlocksDeletion {
 			findings = append(findings, f)
 		}
@@ -312,4 +341,5 @@ func (r *runner) reportFailedVerification(ctx context.Context, j job, rec *recor
 	if rec.ReadBack != nil {
 		rec.ReadBack.Readiness = rec.Recovery.Readiness
 	}
+	return rec
 }

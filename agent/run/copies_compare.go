@@ -7,28 +7,57 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/guard"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// extentsOnDisk are the complete extents in the log directory that also have a copy. A recovery
-// reads such an extent and not its copy, so an intact copy is not enough.
-type extentsOnDisk struct {
-	job    job                           // that observed them
-	sha256 map[recovery.SegmentID]string // of their copies
+// checkLogContent compares the newest extents on disk with their copies before the first action,
+// and returns rec with a finding for a damaged one. If the log has diverged from the copies, it
+// starts a new timeline and stops the run; the next run archives the extents again.
+func (t *lockedTask) checkLogContent(ctx context.Context, rec record.Target, snap snapshot.Snapshot, writer connect.Writer) (record.Target, error) {
+	r, j := t.runner, t.job
+	difference := r.Env().CompareLog(ctx, writer, j.target, snap)
+	differing := difference.Extents
+	switch {
+	case len(differing) == 0:
+		return rec, nil
+	case difference.Diverged:
+	case len(differing) > 1:
+		return rec, &guard.StopError{Finding: operation.DamageFinding(j.target, differing...)}
+	default: // older extents can still be deleted
+		rec.Findings = slices.Insert(rec.Findings, 0, operation.DamageFinding(j.target, differing...))
+		return rec, nil
+	}
+	snap.Reverted = true
+	snap.Lineage = snap.Forked
+	t.shared.isReverted = true
+	if err := r.recordSnapshot(ctx, j, snap); err != nil {
+		return rec, err
+	}
+	rec = r.writeSidecar(ctx, j, rec, snap, nil)
+	return rec, guard.Stopf(j.target, finding.RecoveryPointWentBack,
+		"the archived content of %s differs from the log: the queue manager was cold-started or restored from a backup, "+
+			"or a clone of it uses the store; the next run archives the extents again", strings.Join(differing, " and "))
 }
 
-func newExtentsOnDisk(j job, snap snapshot.Snapshot) extentsOnDisk {
-	extents := extentsOnDisk{job: j, sha256: map[recovery.SegmentID]string{}}
+// extentsOnDisk has the SHA-256 of the copy of each complete extent in the log directory. A
+// recovery reads such an extent and not its copy, so an intact copy is not enough.
+type extentsOnDisk map[recovery.SegmentID]string
+
+func newExtentsOnDisk(snap snapshot.Snapshot) extentsOnDisk {
+	extents := extentsOnDisk{}
 	if snap.NotLocal != "" || snap.Reverted { // the directory may not hold the log that was copied
 		return extents
 	}
 	for _, inv := range snap.Inventories {
 		for _, c := range inv.Copies {
 			if c.Verified && operation.IsComparable(snap, c.Segment) {
-				extents.sha256[c.Segment] = c.SHA256
+				extents[c.Segment] = c.SHA256
 			}
 		}
 	}
@@ -38,14 +67,16 @@ func newExtentsOnDisk(j job, snap snapshot.Snapshot) extentsOnDisk {
 // hasOriginal reports whether stored is the copy of one of the extents. The name is not enough,
 // because an earlier timeline has the same names.
 func (e extentsOnDisk) hasOriginal(stored recovery.Copy) bool {
-	sum, ok := e.sha256[stored.Segment]
+	sum, ok := e[stored.Segment]
 	return ok && sum == stored.SHA256
 }
 
 // extentComparison compares extents with their copies, and collects the failures.
 type extentComparison struct {
-	applier  *applier
-	openErr  error // a failed connection is not tried again for each extent
+	runner   *runner
+	job      job
+	writer   connect.Writer // only read from
+	openErr  error          // a failed connection is not tried again for each extent
 	failures []comparisonFailure
 }
 
@@ -56,14 +87,14 @@ type comparisonFailure struct {
 
 // matches reports whether the extent was read and is equal to its copy.
 func (c *extentComparison) matches(ctx context.Context, stored recovery.Copy) bool {
-	if c.openErr == nil {
-		c.openErr = c.applier.openWriter(ctx)
+	if c.writer == nil && c.openErr == nil {
+		c.writer, c.openErr = c.runner.Gate.Writer(ctx, c.job.target, c.job.driver())
 	}
 	err := c.openErr
 	if err == nil {
 		readCtx, cancel := context.WithTimeout(ctx, operation.CopyTimeout)
 		defer cancel()
-		err = c.applier.Env().CompareAtStoreRate(readCtx, c.applier.writer, stored)
+		err = c.runner.Env().CompareAtStoreRate(readCtx, c.writer, stored)
 	}
 	if err != nil {
 		c.failures = append(c.failures, comparisonFailure{stored, err})
@@ -77,12 +108,11 @@ func (c *extentComparison) findings(ctx context.Context) []finding.Finding {
 	if len(c.failures) == 0 || ctx.Err() != nil {
 		return nil
 	}
-	a := c.applier
-	snap, err := a.takeSnapshot(ctx)
+	snap, err := c.runner.takeSnapshot(ctx, c.job)
 	if err != nil {
 		return []finding.Finding{c.notChecked(err)}
 	}
-	extents := newExtentsOnDisk(a.job, snap)
+	extents := newExtentsOnDisk(snap)
 	var differing, unreadable []string
 	var readErr error
 	for _, failure := range c.failures {
@@ -99,7 +129,7 @@ func (c *extentComparison) findings(ctx context.Context) []finding.Finding {
 
 	var findings []finding.Finding
 	if len(differing) > 0 {
-		findings = append(findings, a.damageFinding(newestNames(differing)...))
+		findings = append(findings, operation.DamageFinding(c.job.target, newestNames(differing)...))
 	}
 	switch {
 	case len(unreadable) == 0:
@@ -114,21 +144,21 @@ func (c *extentComparison) findings(ctx context.Context) []finding.Finding {
 // unreadable reports needed extents that could not be read, although the target responds. A
 // failing disk shows in this way more often than by other content.
 func (c *extentComparison) unreadable(extents []string, err error) finding.Finding {
-	target := c.applier.job.target.Name
+	target := c.job.target.Name
 	f := finding.ForTarget(target, finding.SegmentDamaged, "a recovery needs %s, which could not be read: %v", strings.Join(extents, " and "), err)
 	return f.About(extents[0]).WithRemedy("Check the disk, the permissions and the connection; the next apply tries again. "+
 		"If the disk cannot read such an extent, move it out of the log directory and run `mqhk archive restore %s --needed`.", target)
 }
 
 func (c *extentComparison) notChecked(err error) finding.Finding {
-	target := c.applier.job.target.Name
+	target := c.job.target.Name
 	f := finding.ForTarget(target, finding.NotChecked, "needed extents could not be compared with their copies: %v", err)
 	return f.WithRemedy("Run `mqhk target check %s`. The next apply tries again.", target)
 }
 
 func (c *extentComparison) close() {
-	if c.applier.writer != nil {
-		_ = c.applier.writer.Close() // it was only read from
+	if c.writer != nil {
+		_ = c.writer.Close() // nothing was written
 	}
 }
 

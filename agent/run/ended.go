@@ -9,7 +9,6 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
@@ -18,8 +17,8 @@ import (
 // warnOfEndings adds a warning to one of the results of a target if its sidecar file has ended
 // holds or notes of this ledger. It returns those entries. sidecar may be empty if the run has
 // adopted the file.
-func (r *runner) warnOfEndings(ctx context.Context, target mq.Target, sidecar ledger.Sidecar, results []record.Target) []ledger.EndedEntry {
-	i := slices.IndexFunc(results, func(t record.Target) bool { return t.Name == target.Name })
+func (r *runner) warnOfEndings(ctx context.Context, target mq.Target, sidecar ledger.Sidecar, results []result) []ledger.EndedEntry {
+	i := slices.IndexFunc(results, func(res result) bool { return res.record.Name == target.Name })
 	entries, err := r.Ledger.UnreportedEndings(ctx, target.Name, sidecar)
 	if err != nil || len(entries) == 0 || i < 0 { // the entries stay for the next run
 		return nil
@@ -37,13 +36,13 @@ func (r *runner) warnOfEndings(ctx context.Context, target mq.Target, sidecar le
 	}
 	if len(texts) > 0 {
 		f := finding.ForTarget(target.Name, finding.EndedElsewhere, "%s beside the log says that %s", connect.SidecarName, strings.Join(texts, "; "))
-		results[i].Findings = append(results[i].Findings, f.About(fmt.Sprintf("%s %d", entries[0].Kind, entries[0].ID)))
+		results[i].record.Findings = append(results[i].record.Findings, f.About(fmt.Sprintf("%s %d", entries[0].Kind, entries[0].ID)))
 	}
 	return entries
 }
 
 // previewEndings gives a plan that is not recorded the warning that the next run will have.
-func (r *runner) previewEndings(ctx context.Context, target mq.Target, querier mq.Querier, results []record.Target) {
+func (r *runner) previewEndings(ctx context.Context, target mq.Target, querier mq.Querier, results []result) {
 	if r.isRecorded || r.Ledger == nil {
 		return
 	}

@@ -6,18 +6,18 @@ import (
 	"slices"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/guard"
+	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // watchBeforeApply measures the log disks before a manual apply frees any of them, which shows
 // how much they have grown since the last one. An agent has just done that.
 func (r *runner) watchBeforeApply(ctx context.Context, jobs []job) {
-	if r.Gate.Mode() != connect.Apply || r.Key != "" {
+	if !r.isApply() || r.Key != "" {
 		return
 	}
 	var requests []operation.WatchRequest
@@ -33,7 +33,7 @@ func (r *runner) watchBeforeApply(ctx context.Context, jobs []job) {
 // diskUseBeforeApply returns, for each job that may free its log disk, the bytes in use at the
 // last watch. The value is only for charts, and 0 if it is unknown.
 func (r *runner) diskUseBeforeApply(ctx context.Context, jobs []job) []int64 {
-	if r.Gate.Mode() != connect.Apply || !r.RecordLogSpace {
+	if !r.isApply() || !r.RecordLogSpace {
 		return nil
 	}
 	used := make([]int64, len(jobs))
@@ -49,21 +49,24 @@ func (r *runner) diskUseBeforeApply(ctx context.Context, jobs []job) []int64 {
 	return used
 }
 
-// watchAfterRun ends a recorded run with a watch of each target, so that a site without an
-// agent has them too. results[i] is the result of jobs[i].
-func (r *runner) watchAfterRun(ctx context.Context, jobs []job, results []record.Target) {
-	hasFreed := slices.ContainsFunc(results, func(t record.Target) bool { return t.ReadBack != nil }) // targets may share a disk
+// watchAfterRun ends a recorded run with a watch of each target, so that a site without an agent
+// has them too.
+func (r *runner) watchAfterRun(ctx context.Context, results []result) {
+	hasFreed := slices.ContainsFunc(results, func(res result) bool { return res.record.ReadBack != nil }) // targets may share a disk
 	var requests []operation.WatchRequest
-	for i, t := range results {
-		if i == 0 || t.Name != results[i-1].Name {
-			requests = append(requests, r.watchRequest(jobs[i].target))
+	for i, res := range results {
+		if i == 0 || res.record.Name != results[i-1].record.Name {
+			requests = append(requests, r.watchRequest(res.job.target))
 		}
 		request := &requests[len(requests)-1]
 		request.AfterApply = hasFreed
-		_, request.ReadCopies = r.readCopiesOf.Load(t.Name)
-		request.Images = r.learnedImages[t.Name]
-		if t.Failure == FailedConnection || t.Failure == FailedAuthentication {
-			request.Unreachable = errors.New(t.Error)
+		request.ReadCopies = request.ReadCopies || res.copiesRead
+		// The first plan of a task may only repeat what the ledger has.
+		if res.images != nil && (request.Images == nil || res.job.request.Round > 1) {
+			request.Images = res.images
+		}
+		if res.record.Failure == FailedConnection || res.record.Failure == FailedAuthentication {
+			request.Unreachable = errors.New(res.record.Error)
 		}
 	}
 	r.watchAll(ctx, requests)
@@ -105,15 +108,15 @@ func (r *runner) simulatedTimes(ctx context.Context) map[string]string {
 }
 
 // storesOf returns the stores that have the copies or backups on which a job's result relies.
-func (r *runner) storesOf(j job, planned jobPlan) []record.Store {
+func (r *runner) storesOf(j job, snap snapshot.Snapshot, verdict guard.Verdict) []record.Store {
 	isUsed := map[string]bool{}
-	for _, inv := range planned.snapshot.Inventories {
+	for _, inv := range snap.Inventories {
 		for _, c := range inv.Copies {
 			isUsed[c.Store] = true
 		}
 	}
-	archives := slices.ContainsFunc(planned.plan.Actions, func(a sdk.Action) bool { return a.Kind == sdk.KindArchive })
-	if j.task.BacksUp() || archives && r.Gate.Mode() == connect.Apply && !planned.blocked {
+	archives := r.isApply() && slices.ContainsFunc(verdict.Approved.Actions(), isArchive)
+	if j.task.BacksUp() || archives {
 		isUsed[j.task.Store] = true
 	}
 	var stores []record.Store

@@ -15,10 +15,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect/shellfs"
 	"github.com/mqhk/mqhk/agent/platform/multi"
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
-	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // This file tests deletes through a connect.BatchRemover. In the log of
@@ -142,26 +139,5 @@ func TestBatchWithLostConnection(t *testing.T) {
 				t.Errorf("%d open intents after the next run", open)
 			}
 		})
-	}
-}
-
-// A batch ends before a segment that must be retained or would exceed a delete limit.
-func TestGuardChecksEachSegmentOfBatch(t *testing.T) {
-	fixture := newExtentFixture(t, managerWithOlderMediaPoint())
-	snap := fixture.takeSnapshot()
-	var actions []sdk.Action
-	for n := 102; n <= 120; n++ {
-		segment, _ := snap.Segment(recovery.SegmentID{QueueManager: "QM1", Name: mq.ExtentName(n)})
-		actions = append(actions, sdk.Action{Kind: sdk.KindDelete, Segment: segment.ID, Fingerprint: segment.Fingerprint})
-	}
-	policy := fixture.options(connect.Plan, "conservative").Policies[0]
-	constraint := ConstraintOf(policy, policy.Tasks[0])
-	for _, test := range []struct{ maxDeletes, maxPercent, want int }{{0, 0, 6}, {5, 0, 3}, {0, 20, 2}} {
-		constraint.Rule.MaxDeletes, constraint.Rule.MaxPercent = test.maxDeletes, test.maxPercent
-		a := &applier{shared: &targetState{}, guard: newDeletionGuard(fixture.target, []Constraint{constraint}, snap, time.Now, nil)}
-		a.guard.removals.deleted["QM1"] = 2 // extents 100 and 101
-		if got := len(a.permittedTogether(actions)); got != test.want || a.guard.removals.deleted["QM1"] != 2 {
-			t.Errorf("%+v: the batch has %d deletes, and %d are counted as done", test, got, a.guard.removals.deleted["QM1"])
-		}
 	}
 }

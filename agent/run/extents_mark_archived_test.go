@@ -10,6 +10,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/run/perform"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -263,7 +264,7 @@ func TestMarkArchivedChecksAgain(t *testing.T) {
 	fixture.hook.after = func(op string, id recovery.SegmentID, _ bool) {
 		if op == opMark && id.Name == mq.ExtentName(100) {
 			fixture.must(os.Chtimes(fixture.extentPath(101), time.Time{}, time.Unix(1e9, 0)))
-			fixture.clockOffset.Store(int64(maxSnapshotAge))
+			fixture.clockOffset.Store(int64(perform.MaxSnapshotAge))
 		}
 	}
 	target := fixture.apply("saved")

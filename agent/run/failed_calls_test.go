@@ -14,10 +14,10 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/iotest"
-	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
@@ -310,19 +310,19 @@ func TestLedgerErrorDoesNotHideUnmountedStore(t *testing.T) {
 func TestRetryForRoomReportsFailures(t *testing.T) {
 	s := newOneExtentFixture(t, "", false)
 	r := newRunner(s.options(connect.Apply, "saved"))
-	var jobs []job
+	var results []result
 	for i, cause := range []error{io.EOF, &ledger.LeaseHeldError{}, io.EOF, io.EOF} {
 		lease, err := r.Env().AcquireLease(t.Context(), ledger.ScheduledRun{Target: "QM1", Task: "abcd"[i:]})
 		s.must(err)
 		lease.StopRenewing()
 		j := job{target: s.target, lease: lease, pluginErr: cause}
-		jobs = append(jobs, j)
-		r.waitingForRoom = append(r.waitingForRoom, waitingJob{job: j, shared: &targetState{}, needs: int64(i)})
+		results = append(results, result{job: j, shared: &targetState{}, lacksRoom: int64(i + 1)})
 	}
-	results := []record.Target{0: {Error: "earlier", Failure: FailedOther}, 4: {Name: "QM2", ReadBack: &record.ReadBack{BytesFreed: 1}}}
-	r.retryForRoom(t.Context(), jobs, results)
+	results[0].record = record.Target{Error: "earlier", Failure: FailedOther}
+	results = append(results, result{record: record.Target{Name: "QM2", ReadBack: &record.ReadBack{BytesFreed: 1}}})
+	r.retryForRoom(t.Context(), results)
 	for i, want := range []string{"earlier", "", "EOF", "EOF"} {
-		if got := results[i]; got.Error != want || (got.Failure == "") != (want == "") {
+		if got := results[i].record; got.Error != want || (got.Failure == "") != (want == "") {
 			t.Errorf("job %d: error %q of kind %q, want %q", i, got.Error, got.Failure, want)
 		}
 	}
@@ -356,27 +356,12 @@ func TestUnobservedSegmentIsNotGone(t *testing.T) {
 	s := newOneExtentFixture(t, "", false)
 	segment := s.takeSnapshot().Inventories[0].Segments[0]
 	s.fail("connect")
-	a := newRunner(s.options(connect.Apply, "saved")).newApplier(job{target: s.target})
-	incomplete := snapshotOf(recovery.Inventory{Findings: []finding.Finding{{BlocksDeletion: true, Message: "no listing"}}})
-	foreign := snapshotOf()
-	foreign.Foreign = map[string]bool{segment.ID.Name: true}
-	for i, snap := range []snapshot.Snapshot{incomplete, foreign} {
-		a.guard = newDeletionGuard(s.target, nil, snap, time.Now, a.takeSnapshot)
-		if a.isMarkedArchived(segment.ID) || a.refreshAndCheckMarked(t.Context(), segment.ID) {
-			t.Errorf("case %d: it counts as marked", i)
-		}
-	}
+	env := s.options(connect.Apply, "saved").Env()
 	action := sdk.Action{ID: "a", Kind: sdk.KindDelete, QueueManager: "QM1", Segment: segment.ID, Fingerprint: segment.Fingerprint}
-	if result, err := a.markArchived(t.Context(), action); err == nil {
-		t.Errorf("marking: %+v", result)
-	}
-	if results := a.checkDeleteOutcomes(t.Context(), []recovery.Segment{segment}, "", false); results[0].State != sdk.Unknown {
-		t.Errorf("unconfirmed delete: %+v", results)
-	}
-	lease, err := a.Env().LockTarget(t.Context(), "QM1", "saved")
+	lease, err := env.LockTarget(t.Context(), "QM1", "saved")
 	s.must(err)
 	s.must(s.ledger.RecordIntent(t.Context(), lease.Lease, []sdk.Action{action}))
-	a.Env().ReleaseLease(t.Context(), lease, Interrupted)
+	env.ReleaseLease(t.Context(), lease, Interrupted)
 	s.apply("saved")
 	if s.countOpenIntents() != 1 {
 		t.Error("an interrupted delete got an outcome")
@@ -394,12 +379,13 @@ func TestErrorIsNoDivergence(t *testing.T) {
 		s.storeCopy(s.takeSnapshot(), "of a clone", 100, make([]byte, 8192))
 		snap := s.takeSnapshot()
 		fault(s)
-		a := newRunner(s.options(connect.Apply, "saved")).newApplier(job{target: s.target})
-		s.must(a.openWriter(t.Context()))
-		if got := a.Env().CompareLog(t.Context(), a.writer, s.target, snap); len(got.Extents) != 1 || got.Diverged != (name == "none") {
+		env := s.options(connect.Apply, "saved").Env()
+		writer, err := env.Gate.Writer(t.Context(), s.target, drivers.For(s.target))
+		s.must(err)
+		if got := env.CompareLog(t.Context(), writer, s.target, snap); len(got.Extents) != 1 || got.Diverged != (name == "none") {
 			t.Errorf("%s: got %+v", name, got)
 		}
-		s.must(a.writer.Close())
+		s.must(writer.Close())
 	}
 }
 
@@ -411,7 +397,7 @@ func TestUnresolvedLogDirectory(t *testing.T) {
 	snap.RealDirectory.Path = ""
 	snap.ResolveErr = fs.ErrPermission
 	findings, err := env.CheckLocation(t.Context(), s.target, snap)
-	if why := snapshot.Discontinuity(snap, snap); len(findings) == 0 || why == "" {
+	if why := snapshot.Discontinuity(snap.Baseline(), snap); len(findings) == 0 || why == "" {
 		t.Errorf("findings %v, error %v, discontinuity %q", findings, err, why)
 	}
 }
@@ -451,8 +437,9 @@ func TestFileChecksThatCannotRun(t *testing.T) {
 	if checkListedDirectory(ctx, cache, j.target, "/a/b") == nil {
 		t.Error("an unreadable directory is accepted")
 	}
-	j.addDirectory(ctx, cache, sdk.Directory{Kind: sdk.ErrorsDirectory, Path: "/a/errors"})
-	if len(j.files.findings) == 0 {
+	var files fileScope
+	files.add(ctx, j, cache, sdk.Directory{Kind: sdk.ErrorsDirectory, Path: "/a/errors"})
+	if len(files.findings) == 0 {
 		t.Error("an unreadable directory is not reported")
 	}
 
@@ -460,7 +447,7 @@ func TestFileChecksThatCannotRun(t *testing.T) {
 	j.kinds = []sdk.Kind{sdk.KindSaveDocument}
 	query := mq.Query{Language: mq.MQSC, QueueManager: "ORDERS", Text: "DISPLAY QMGR"}
 	plan := sdk.Plan{Actions: []sdk.Action{{Kind: sdk.KindAlert}, {Kind: sdk.KindSaveDocument, Files: []sdk.File{{Name: "a"}, {Name: "b", Query: query}}}}}
-	if _, err := r.completeFileActions(ctx, j, &plan, cache, nil); err == nil {
+	if _, err := r.completeFileActions(ctx, j, files, &plan, cache); err == nil {
 		t.Error("a document is planned without its content")
 	}
 	defer r.stopPlugins()
@@ -472,7 +459,7 @@ func TestFileChecksThatCannotRun(t *testing.T) {
 	j.task = jobs[0].task
 	j.host.Tasks = []HostTask{{}, {Task: j.task, IsBinding: true}}
 	plan.Actions = []sdk.Action{{Kind: sdk.KindDeleteFile}}
-	if _, err := r.completeFileActions(ctx, j, &plan, cache, nil); err == nil {
+	if _, err := r.completeFileActions(ctx, j, files, &plan, cache); err == nil {
 		t.Error("files are deleted without asking another task")
 	}
 }
@@ -490,25 +477,22 @@ func TestFindingIsResolvedOnlyWithEvidence(t *testing.T) {
 	defer r.stopPlugins()
 	jobs, err := r.prepareJobs(t.Context())
 	g.must(err)
-	for name, change := range map[string]func(*applier){
-		"resolved":        func(*applier) {},
-		"failed action":   func(a *applier) { a.record.Actions[1].Outcome = sdk.Failed },
-		"not observed":    func(a *applier) { a.job.pluginErr = io.EOF },
-		"unknown outcome": func(a *applier) { a.record.Findings[0].Code = finding.OutcomeUnknown },
+	for name, change := range map[string]func(*job, *record.Target){
+		"resolved":        func(*job, *record.Target) {},
+		"failed action":   func(_ *job, rec *record.Target) { rec.Actions[1].Outcome = sdk.Failed },
+		"not observed":    func(j *job, _ *record.Target) { j.target.Name = "UNKNOWN" },
+		"unknown outcome": func(_ *job, rec *record.Target) { rec.Findings[0].Code = finding.OutcomeUnknown },
 	} {
-		a := r.newApplier(jobs[0])
-		a.job.files.findings = []finding.Finding{{Code: finding.CheckSkipped}} // every plan repeats it
-		planned, err := a.plan(t.Context())
-		g.must(err)
-		a.record = &planned.record
-		a.record.Actions = slices.Repeat([]record.Action{{Outcome: sdk.Done}}, 3)
-		a.record.Findings = slices.Insert(a.record.Findings, 0, finding.Finding{Severity: finding.Critical})
-		change(a)
-		critical := a.record.Findings[0]
-		a.record.Findings = append(a.record.Findings[1:], finding.Finding{Code: finding.LogFull}, critical)
-		a.reassess(t.Context())
-		if slices.Contains(a.record.Findings, critical) == (name == "resolved") {
-			t.Errorf("%s: %v", name, a.record.Findings)
+		j := jobs[0]
+		rec := r.dryRunner().runJob(t.Context(), j, &targetState{}).record
+		rec.Actions = slices.Repeat([]record.Action{{Outcome: sdk.Done}}, 3)
+		rec.Findings = slices.Insert(rec.Findings, 0, finding.Finding{Severity: finding.Critical})
+		change(&j, &rec)
+		critical := rec.Findings[0]
+		rec.Findings = append(rec.Findings[1:], finding.Finding{Code: finding.LogFull}, critical)
+		rec = (&lockedTask{runner: r, shared: &targetState{}}).reassess(t.Context(), j, rec)
+		if slices.Contains(rec.Findings, critical) == (name == "resolved") {
+			t.Errorf("%s: %v", name, rec.Findings)
 		}
 	}
 	if !hasNewMissingData(record.Target{Unanswered: []string{"a"}}, record.Target{Unanswered: []string{"a", "b"}}) {

@@ -2,17 +2,14 @@ package run
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/run/planfile"
-	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/internal/testutil/logtest"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -39,91 +36,6 @@ func appendAction(name, want string, a sdk.Action) badPlan {
 	return badPlan{name, finding.ActionRefused, want, func(_ context.Context, p *sdk.Plan, _ mq.Querier) {
 		p.Actions = append(p.Actions, a)
 	}}
-}
-
-// A command on the allow list is accepted in any spelling or abbreviation. No allow list
-// permits a second command in the same text, a wrapper such as SBMJOB (submit job), or a
-// parameter that deletes receivers.
-func TestAllowListUsesParsedCommand(t *testing.T) {
-	everything := policies.Actions("command", "archive", "mark-archived", "delete", "alert", "delete-file")
-	for _, test := range []struct {
-		language mq.Language
-		text     string
-		allow    string // the capability that permits the command; empty if no allow list can permit it
-	}{
-		{mq.MQSC, "BACKUP CFSTRUCT(A)", "command:BACKUP CFSTRUCT"},
-		{mq.MQSC, "* a note\nbac +\n  cfstruct(a) -\nexclint(30)", "command:BACKUP CFSTRUCT"},
-		{mq.MQSC, "BACKUP CFSTRUCT(A)\nRECOVER CFSTRUCT(A)", ""},
-		{mq.MQSC, "BACKUP CFSTRUCT(A); RECOVER CFSTRUCT(A)", ""},
-		{mq.MQSC, "BACKUP +\n* a note\nCFSTRUCT(A)", ""},
-		{mq.MQSC, "RECOVER CFSTRUCT(A)", ""},
-		{mq.MQSC, "SET LOG ARCHIVED(S0000001.LOG)", ""},
-		{mq.MQSC, "alter ql(A) DESCR('BACKUP CFSTRUCT')", "command:ALTER QLOCAL"},
-		{mq.CL, "chgjrn jrn(a/b) /* rcdmqmimg */ jrnrcv(*gen)", "command:CHGJRN"},
-		{mq.CL, "CHGJRN JRN(A/B) JRNRCV(*GEN) DLTRCV(*YES)", ""},
-		{mq.CL, "SAVOBJ OBJ(A) LIB(B) DEV(*SAVF) SAVF(C/D)", "command:SAVOBJ"},
-		{mq.CL, "SAVOBJ OBJ(A) LIB(B) DEV(*SAVF) SAVF(C/D) STG(*FREE)", ""},
-		{mq.CL, "CHGJRN JRN(A/B) JRNRCV(*GEN)\nDLTJRNRCV A/C", ""},
-		{mq.CL, "SBMJOB CMD(CHGJRN JRN(A/B) JRNRCV(*GEN))", ""},
-		{mq.CL, "MYLIB/CHGJRN JRN(A/B) JRNRCV(*GEN)", ""},
-		{mq.CTL, "rcdmqimg -m QM1 -t all '*'", "command:RCDMQIMG"},
-		{mq.CTL, "/opt/mqm/bin/rcdmqimg -m QM1 -t all '*'", ""},
-		{mq.CTL, "rcdmqimg -m QM1 -t all '*' ; rm x", ""},
-	} {
-		a := sdk.Action{ID: "x", Kind: sdk.KindCommand, QueueManager: "Q", Command: sdk.Command{Language: test.language, QueueManager: "Q", Text: test.text}}
-		description := sdk.Description{Actions: []sdk.Kind{sdk.KindCommand}}
-		validate := func(allow policies.Capabilities) []finding.Finding {
-			j := testJob()
-			j.target.Name, j.task.Allow = "Q", allow
-			return validatePlan(j, description, sdk.Plan{Actions: []sdk.Action{a}}, nil)
-		}
-		if test.allow == "" {
-			findings := validate(everything)
-			if len(findings) == 0 || strings.Contains(findings[0].Message, "to allow it, add this line") {
-				t.Errorf("%q: findings %v, want a refusal that suggests no allow line", test.text, findings)
-			}
-			continue
-		}
-		c, err := policies.ParseCapability(test.allow)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if findings := validate(policies.Capabilities{c}); len(findings) > 0 {
-			t.Errorf("%q with %s allowed: findings %v, want none", test.text, c, findings)
-		}
-		allOthers := slices.DeleteFunc(append(policies.Commands(classify.ChangeVerbs()...), policies.Actions("delete", "delete-file")...),
-			func(other policies.Capability) bool { return other == c })
-		if findings := validate(allOthers); len(findings) != 1 || !strings.Contains(findings[0].Message, allOthers.With(c).String()) {
-			t.Errorf("%q without %s: findings %v, want one that suggests the allow line", test.text, c, findings)
-		}
-	}
-}
-
-// The allow list is checked again just before the intent of an action is written to the
-// ledger. The task here allows only the command CHGJRN, so every action in the table is
-// refused.
-func TestAllowListCheckedBeforeIntent(t *testing.T) {
-	segment := logtest.ReceiverID(1)
-	for _, a := range []sdk.Action{
-		{ID: "x", Kind: sdk.KindDelete, Segment: segment},
-		{ID: "x", Kind: sdk.KindArchive, Segment: segment},
-		{ID: "x", Kind: sdk.KindMarkArchived, Segment: segment},
-		{ID: "x", Kind: sdk.KindDeleteFile},
-		{ID: "x", Kind: "frobnicate"},
-		{ID: "x", Kind: sdk.KindCommand, Command: sdk.Command{Language: mq.CL, Text: "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL)"}},
-		{ID: "x", Kind: sdk.KindCommand, Command: sdk.Command{Language: mq.CL, Text: "CHGJRN JRN(A/B)\nDLTJRNRCV A/C"}},
-		{ID: "x", Kind: sdk.KindCommand, Command: sdk.Command{Language: mq.CL, Text: "DLTJRNRCV A/C"}},
-		{ID: "x", Kind: sdk.KindCommand},
-	} {
-		j := testJob()
-		j.task.Allow = policies.Commands("CHGJRN")
-		allowed := sdk.Action{ID: "ok", Kind: sdk.KindCommand, Command: sdk.Command{Language: mq.CL, Text: "chgjrn jrn(a/b)"}}
-		applier := (&runner{}).newApplier(j) // it has no ledger, so recording an intent would panic
-		var stop *StopError
-		if err := applier.recordIntent(t.Context(), []sdk.Action{allowed, a}); !errors.As(err, &stop) || stop.Code != finding.ActionRefused {
-			t.Errorf("%s %s: error %v, want ActionRefused", a.Kind, a.Command.Text, err)
-		}
-	}
 }
 
 // A saved plan is checked against the allow list that is current when it is applied.

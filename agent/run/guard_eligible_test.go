@@ -48,15 +48,3 @@ func TestEligible(t *testing.T) {
 		}
 	}
 }
-
-func TestAmbiguousNameIsNotEligible(t *testing.T) {
-	constraints := []Constraint{{Rule: recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}}}
-	inv := baseJournal.Inventory()
-	name := inv.Segments[0].ID.Name
-	for _, want := range []bool{true, false} {
-		if got, why := isEligibleByName(snapshotOf(inv), constraints, name); got != want {
-			t.Errorf("got %t: %s", got, why)
-		}
-		inv.Segments[7].ID.Library, inv.Segments[7].ID.Name = "OTHER", name
-	}
-}

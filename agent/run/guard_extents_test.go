@@ -11,6 +11,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/perform"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
@@ -87,7 +88,7 @@ func TestExtentDeletesStopOnChange(t *testing.T) {
 						test.trigger(fixture)
 					case op == opRemove && id.Name == mq.ExtentName(102) && when == "during the deletes":
 						test.trigger(fixture)
-						fixture.clockOffset.Store(int64(maxSnapshotAge)) // makes the guard take a new snapshot
+						fixture.clockOffset.Store(int64(perform.MaxSnapshotAge)) // makes the guard take a new snapshot
 					}
 				}
 				fixture.hook.after = func(op string, id recovery.SegmentID, done bool) {

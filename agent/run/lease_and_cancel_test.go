@@ -3,7 +3,6 @@ package run
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"slices"
 	"strings"
 	"testing"
@@ -170,7 +169,7 @@ func TestTaskInterruptedBeforeStart(t *testing.T) {
 	if isFirst, err := r.isFirstRun(ctx, r.jobs()[0]); !isFirst && err == nil {
 		t.Error("a failed query counts as an earlier run")
 	}
-	got := r.applyJob(ctx, r.jobs()[0], &targetState{})
+	got := r.runJob(ctx, r.jobs()[0], &targetState{}).record
 	if got.Error != errInterrupted.Error() || got.Failure != FailedInterrupted {
 		t.Errorf("error %q of kind %q, want %q", got.Error, got.Failure, errInterrupted)
 	}
@@ -296,49 +295,6 @@ func TestDeadlineEndsPendingCommand(t *testing.T) {
 			}
 			fixture.must(fixture.ledger.Close())
 		})
-	}
-}
-
-// applierWithLostLease returns an applier that has just lost its lease, and a spy that
-// records what the applier sends to the target.
-func (s *journalFixture) applierWithLostLease() (*applier, *spyDialer) {
-	s.t.Helper()
-	writerSpy := s.spyOnWriter()
-	r := newRunner(s.options(connect.Apply, "conservative"))
-	r.Lease, r.Log = operation.DefaultLeaseDuration, slog.New(slog.DiscardHandler)
-	var err error
-	a := r.newApplier(job{target: s.target})
-	a.lease, err = r.Env().AcquireLease(s.t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: operation.ApplyTask})
-	s.must(err)
-	s.t.Cleanup(a.lease.StopRenewing)
-	s.must(a.openWriter(s.t.Context()))
-	s.t.Cleanup(func() { s.must(a.writer.Close()) })
-	snap, err := a.takeSnapshot(s.t.Context())
-	s.must(err)
-	a.guard = newDeletionGuard(s.target, nil, snap, time.Now, a.takeSnapshot)
-	s.must(a.lease.Release(s.t.Context(), "lost"))
-	return a, writerSpy
-}
-
-// A process can be suspended between an intent and its action, so the lease is checked
-// again before a command or an archive.
-func TestActionsRequireLease(t *testing.T) {
-	fixture := newDeletableFixture(t)
-	a, writerSpy := fixture.applierWithLostLease()
-	first := a.guard.snapshot.Inventories[0].Segments[0]
-	for name, action := range map[string]sdk.Action{
-		"command": {ID: "do", Kind: sdk.KindCommand, QueueManager: "ORDERS", Command: sdk.Command{Language: mq.CL, QueueManager: "ORDERS", Text: changeReceiver}},
-		"archive": {ID: "save", Kind: sdk.KindArchive, QueueManager: "ORDERS", Segment: first.ID, Fingerprint: first.Fingerprint, Store: "vault"},
-	} {
-		result, err := a.performOne(t.Context(), action)
-		fixture.must(err)
-		// "not s" matches both "not sent" and "not saved".
-		if result.State != sdk.Failed || !strings.Contains(result.Evidence, "not s") || !strings.Contains(result.Evidence, ledger.ErrLeaseLost.Error()) {
-			t.Errorf("%s: state %s, evidence %s", name, result.State, result.Evidence)
-		}
-	}
-	if len(writerSpy.sent) > 0 || len(writerSpy.saved) > 0 {
-		t.Errorf("commands %v were sent and receivers %v saved, want none", writerSpy.sent, writerSpy.saved)
 	}
 }
 

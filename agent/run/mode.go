@@ -1,12 +1,9 @@
 package run
 
 import (
-	"context"
 	"errors"
 	"slices"
 
-	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -33,59 +30,12 @@ func (j job) recordedMode() string {
 	return string(j.policy.ModeOf(j.task))
 }
 
-// dryRunner returns a runner for the same run that cannot open a writer.
-func (r *runner) dryRunner() *runner {
-	dry := *r
-	dry.Gate = r.Gate.ReadOnly()
-	dry.ledgerCheck = &r.batch.planCheck
-	return &dry
-}
-
 // checkModes returns [ErrNothingToApply] if the run is an apply and may apply none of its jobs.
 func (r *runner) checkModes(jobs []job) error {
-	if r.Gate.Mode() == connect.Apply && !slices.ContainsFunc(jobs, job.mayApply) {
+	if r.isApply() && !slices.ContainsFunc(jobs, job.mayApply) {
 		return ErrNothingToApply
 	}
 	return nil
-}
-
-// runByMode runs the jobs of one target, and stores the record of jobs[i] in out[i]. In an
-// apply, the jobs in mode plan are dry runs. They come last, so that they show what is left,
-// and do not count as the first run on the target.
-func (r *runner) runByMode(ctx context.Context, jobs []job, out []record.Target) {
-	if r.Gate.Mode() != connect.Apply {
-		r.runTarget(ctx, jobs, out)
-		return
-	}
-	var applied, planned []int
-	for i, j := range jobs {
-		if j.mayApply() {
-			applied = append(applied, i)
-		} else {
-			planned = append(planned, i)
-		}
-	}
-	r.runSome(ctx, jobs, applied, out)
-	r.dryRunner().runSome(ctx, jobs, planned, out)
-	for _, i := range planned {
-		out[i].Findings = append(out[i].Findings, jobs[i].modePlanFinding())
-	}
-}
-
-// runSome runs the jobs with the given indexes.
-func (r *runner) runSome(ctx context.Context, jobs []job, indexes []int, out []record.Target) {
-	if len(indexes) == 0 {
-		return
-	}
-	var selected []job
-	for _, i := range indexes {
-		selected = append(selected, jobs[i])
-	}
-	results := make([]record.Target, len(selected))
-	r.runTarget(ctx, selected, results)
-	for n, i := range indexes {
-		out[i] = results[n]
-	}
 }
 
 // modePlanFinding says why an apply did not perform the job. It names the policy if all its

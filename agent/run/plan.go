@@ -3,172 +3,170 @@ package run
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/guard"
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
-	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/agent/run/operation"
-	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// planTarget plans all jobs of one target, and stores the record of jobs[i] in out[i]. A
-// job is one task on one target. The jobs share a query cache, so they see the same
-// responses. Planning changes nothing, so different plugins can run in parallel.
-func (r *runner) planTarget(ctx context.Context, jobs []job, out []record.Target) {
-	overdue := make([][]store.Entry, len(jobs))
-	err := errIfNoUsablePlugin(jobs)
-	if err == nil {
-		err = r.Env().Observe(ctx, jobs[0].target, func(cache *querycache.Cache) error {
-			forEachParallel(maxParallelPlugins, r.groupByPlugin(jobs), func(group jobGroup) {
-				for _, i := range group {
-					planned, err := r.planJob(ctx, jobs[i], cache)
-					if err != nil {
-						planned.record = r.failedRecord(jobs[i], replaceCancellation(ctx, err))
-					}
-					jobs[i].reportMissingOptIn(&planned)
-					out[i] = planned.record
-					if r.isRecorded {
-						overdue[i] = r.overdueCopies(ctx, jobs[i].target, planned.snapshot)
-					}
-				}
-			})
-			r.recordLogSpace(ctx, jobs, cache, out)
-			referToOptions(out)
-			r.previewEndings(ctx, jobs[0].target, cache.Source(), out)
-			return nil
-		})
-	}
-	if err != nil {
-		for i, j := range jobs {
-			out[i] = r.failedRecord(j, cmp.Or(j.pluginErr, replaceCancellation(ctx, err)))
+// proposal is a job's plan, with all that the agent has observed to check and record it.
+type proposal struct {
+	guard.Proposal
+	plugin     record.Plugin
+	unanswered []string                 // the plugin's queries to which the target gave no response
+	observed   string                   // when the target was observed; empty if unknown
+	responses  map[mq.Query]mq.Response // the content of the plan's documents
+
+	isWindows    bool
+	copyFindings []finding.Finding
+	copies       *neededCopies
+	space        observe.PoolSpace // of the log's disk, if copies may have to be restored
+	spaceErr     error
+}
+
+// propose observes the target and makes a plan, from the saved plan if there is one. It changes
+// nothing on the target.
+func (r *runner) propose(ctx context.Context, j job, shared *targetState) (p proposal, err error) {
+	err = shared.observe(ctx, r.Env(), j.target, func(cache *querycache.Cache) (err error) {
+		p, err = r.planJob(ctx, j, cache)
+		if err != nil {
+			return err
 		}
-	}
-	r.readOverdueCopies(ctx, jobs[0].target, overdue, out)
-}
-
-// jobGroup holds the indexes of jobs that run sequentially.
-type jobGroup []int
-
-// groupByPlugin groups the jobs of one target by plugin, or returns a single group if
-// o.Sequential is set. The tasks of a plugin share its process. They also share its
-// allowance of one restart and of a limited number of timeouts. If they ran in parallel,
-// one task could fail because of another, and the results would depend on timing.
-func (o Options) groupByPlugin(jobs []job) []jobGroup {
-	var groups []jobGroup
-	for i, j := range jobs {
-		groupIndex := slices.IndexFunc(groups, func(group jobGroup) bool { return o.Sequential || jobs[group[0]].task.Plugin == j.task.Plugin })
-		if groupIndex < 0 {
-			groupIndex, groups = len(groups), append(groups, nil)
+		p, err = r.observeLog(ctx, j, p, cache, shared)
+		if err != nil {
+			return err
 		}
-		groups[groupIndex] = append(groups[groupIndex], i)
+		problems, err := r.ledgerFindings(ctx, j, p.Plan)
+		p.Doubts = append(p.Doubts, problems...)
+		return err
+	})
+	if shared.dryRun == nil && (len(p.responses) == 0 || !j.guarded().IsOnlyForFiles()) {
+		shared.documents.Release() // the next snapshot would wait for that memory
 	}
-	return groups
+	if err != nil && j.request.Round > 1 && ctx.Err() != nil {
+		return proposal{}, context.Cause(ctx)
+	}
+	return p, err
 }
 
-// jobPlan is a job's plan, its record, and the snapshot it was checked against.
-type jobPlan struct {
-	plan      sdk.Plan
-	record    record.Target
-	snapshot  snapshot.Snapshot
-	responses map[mq.Query]mq.Response // the content of its documents
-	blocked   bool                     // none of its actions may run
-}
-
-// planJob lifts the restore holds that are no longer needed and then plans a job, from
-// the saved plan if there is one.
-func (r *runner) planJob(ctx context.Context, j job, cache *querycache.Cache) (jobPlan, error) {
-	if j.pluginErr != nil {
-		return jobPlan{}, j.pluginErr
+// planJob returns the plan of a job, not yet checked.
+func (r *runner) planJob(ctx context.Context, j job, cache *querycache.Cache) (proposal, error) {
+	if err := r.updateHolds(ctx, j.target, cache); err != nil {
+		return proposal{}, err
 	}
-	if r.isRecorded && r.Gate.Mode() != connect.Apply { // in an apply, the watch does this
-		sidecar, _ := operation.ReadSidecar(ctx, cache.Source(), j.target.ManagerName()) // the plan reports an error
-		r.Env().AdoptSidecar(ctx, j.target, sidecar)
-	}
-	if err := r.liftRestoreHolds(ctx, j.target, cache); err != nil {
-		return jobPlan{}, err
-	}
-	if j.usesFiles() {
-		if err := r.prepareFiles(ctx, &j, cache); err != nil {
-			return jobPlan{}, err
+	var files fileScope
+	var err error
+	if j.guarded().UsesFiles() {
+		j.request, files, err = r.prepareFiles(ctx, j, cache)
+		if err != nil {
+			return proposal{}, err
 		}
 	}
 	j.request.Storage = r.describeStorage(ctx, j)
-	plan := r.planWithPlugin
+
+	var p proposal
 	if j.saved != nil {
-		plan = r.planFromSaved
+		p, err = r.planFromSaved(ctx, j, files, cache)
+	} else {
+		p, err = r.planWithPlugin(ctx, j, files, cache)
 	}
-	planned, err := plan(ctx, j, cache)
-	if err == nil && r.isRecorded {
-		planned.record.Stores = r.storesOf(j, planned)
-		r.rememberImages(j, planned.plan.Space)
+	if err != nil {
+		return proposal{}, err
 	}
-	if driver, ok := j.driver().(platform.SpaceReader); ok && err == nil && !planned.record.NoLog {
-		actions := planned.plan.Actions
-		if planned.blocked || planned.record.Totals.Waiting > 0 {
-			actions = nil
+	p.Directories = files.inodes
+	p.Doubts = files.refused
+	p.Plan.Findings = append(p.Plan.Findings, files.findings...)
+	// The agent sends queries for the actions on files, so it must validate these first.
+	if j.guarded().UsesFiles() && len(p.Doubts) == 0 && len(guard.Validate(j.guarded(), p.Proposal)) == 0 {
+		p.responses, err = r.completeFileActions(ctx, j, files, &p.Plan, cache)
+		if err != nil {
+			return proposal{}, err
 		}
-		reportRoom(&planned.record, &planned.record.Recovery.Readiness, planned.snapshot, actions, func() (observe.PoolSpace, error) {
-			return driver.LogSpace(ctx, cache.View(), j.target)
-		})
 	}
-	return planned, err
+	if round := j.request.Round; round > 1 {
+		prefixIDs(p.Plan.Actions, fmt.Sprintf("%d:", round))
+	}
+	return p, nil
 }
 
-// planWithPlugin has the plugin make a plan, and checks it.
-func (r *runner) planWithPlugin(ctx context.Context, j job, cache *querycache.Cache) (jobPlan, error) {
-	// this plugin's access to the cache, which notes its failed and refused queries
-	var view *querycache.View
+func (r *runner) planWithPlugin(ctx context.Context, j job, files fileScope, cache *querycache.Cache) (proposal, error) {
+	var view *querycache.View // notes the plugin's failed and refused queries
 	var plan sdk.Plan
-	plugin, err := r.callPlugin(ctx, j, func(p Plugin) error {
-		var err error
+	plugin, err := r.callPlugin(ctx, j, func(p Plugin) (err error) {
 		view = cache.View()
 		plan, err = r.callPlan(ctx, p, j.target, j.request, view)
 		return err
 	})
 	if err != nil {
-		return jobPlan{}, err
+		return proposal{}, err
 	}
 	r.retainUncopied(j, &plan)
-	refused := validatePlan(j, plugin.Describe(), plan, view.Refusals())
-	responses, err := r.completeFileActions(ctx, j, &plan, cache, refused)
-	if err != nil {
-		return jobPlan{}, err
+	p := proposal{
+		Proposal: guard.Proposal{Plan: plan, RefusedQueries: view.Refusals()},
+		plugin:   pluginRecord(j.task.Plugin, plugin),
 	}
-	planned := jobPlan{plan: plan, responses: responses, record: r.planRecord(j, plan, view.Unanswered())}
-	// The observation time normally comes from reading the log. On a platform that reads
-	// the log only on demand, the task may not have read it, so use the time of the
-	// newest response.
-	if newest := cmp.Or(view.Newest(), j.files.observed); planned.record.Observed == "" && !newest.IsZero() && !j.needsSnapshot() {
-		planned.record.Observed = newest.Format(time.RFC3339)
+	if !j.guarded().IsOnlyForFiles() { // otherwise they are files that do not exist, which the plugin reports if they matter
+		p.unanswered = view.Unanswered()
 	}
-	if err := r.checkPlan(ctx, j, &planned, cache, refused); err != nil {
-		return jobPlan{}, err
+	if newest := cmp.Or(view.Newest(), files.observed); !newest.IsZero() && !j.guarded().NeedsSnapshot() {
+		p.observed = newest.Format(time.RFC3339)
 	}
-	if !j.isOnlyForFiles() {
-		r.reportFreeSpace(ctx, j, &planned)
-	} else {
-		planned.record.Unanswered = []string{} // files that do not exist, which the plugin reports if they matter
+	return p, nil
+}
+
+// prefixIDs keeps the IDs of several rounds apart.
+func prefixIDs(actions []sdk.Action, prefix string) {
+	for i := range actions {
+		action := &actions[i]
+		if action.ID != "" { // the guard refuses it
+			action.ID = prefix + action.ID
+		}
+		action.DependsOn = slices.Clone(action.DependsOn)
+		for n, id := range action.DependsOn {
+			action.DependsOn[n] = prefix + id
+		}
 	}
-	r.addToSavedPlan(j, pluginRecord(j.task.Plugin, plugin), planned)
-	return planned, nil
+}
+
+// ledgerFindings returns a finding if the plan relies on holds and notes, and the ledger is damaged.
+func (r *runner) ledgerFindings(ctx context.Context, j job, plan sdk.Plan) ([]finding.Finding, error) {
+	coversLog := j.guarded().NeedsSnapshot(plan.Actions...) || len(plan.Decision.Managers) > 0
+	if !coversLog && !slices.ContainsFunc(plan.Actions, isFileDelete) {
+		return nil, nil
+	}
+	check := &r.batch.planCheck
+	if r.isApply() {
+		check = &r.batch.applyCheck
+	}
+	return check.Findings(ctx, r.Env(), j.target)
+}
+
+// updateHolds brings the ledger's holds up to date before a recorded run plans.
+func (r *runner) updateHolds(ctx context.Context, target mq.Target, cache *querycache.Cache) error {
+	if r.isApply() { // its watch adopts the entries of other ledgers
+		return r.liftRestoreHolds(ctx, target, cache)
+	}
+	if r.isRecorded {
+		sidecar, _ := operation.ReadSidecar(ctx, cache.Source(), target.ManagerName()) // the plan reports an error
+		r.Env().AdoptSidecar(ctx, target, sidecar)
+	}
+	return nil
 }
 
 // liftRestoreHolds lifts the holds that "mqhk archive restore" placed on restored
 // segments. It does so once the queue manager is running and was started after the
 // restore, because the start has then read those segments. If the start time is unknown,
-// the holds remain until they expire or an operator lifts them. A dry run lifts no holds.
+// the holds remain until they expire or an operator lifts them.
 func (r *runner) liftRestoreHolds(ctx context.Context, target mq.Target, cache *querycache.Cache) error {
-	if !r.isRecorded || r.Gate.Mode() != connect.Apply {
-		return nil
-	}
 	holds, err := r.Ledger.Holds(ctx, target.Name)
 	if err != nil || !slices.ContainsFunc(holds, func(h ledger.Hold) bool { return h.UntilStart }) {
 		return err

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/agent/run/guard"
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/agent/run/operation"
@@ -42,7 +42,7 @@ type HostTask struct {
 // fileOwner returns the first target on the job's host for which the same work is done.
 func (r *runner) fileOwner(j job) string {
 	mode := policies.Plan
-	if r.Gate.Mode() == connect.Apply {
+	if r.isApply() {
 		mode = policies.Apply
 	}
 	for _, t := range j.host.Tasks {
@@ -77,24 +77,37 @@ func (r *runner) documentStore(j job) string {
 	return ""
 }
 
+// documentStores returns the stores in which the jobs save documents.
+func (r *runner) documentStores(jobs []job) []string {
+	var names []string
+	for _, j := range jobs {
+		if name := r.documentStore(j); slices.Contains(j.kinds, sdk.KindSaveDocument) && !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+func isFileDelete(a sdk.Action) bool { return a.Kind == sdk.KindDeleteFile }
+
 // completeFileActions binds the actions of a valid plan to their directories, and removes
 // the files that must be kept. It returns the responses that the plan's documents consist of.
 // These come from the cache, so the host saves exactly what the plugin has checked.
-func (r *runner) completeFileActions(ctx context.Context, j job, plan *sdk.Plan, cache *querycache.Cache, refused []finding.Finding) (map[mq.Query]mq.Response, error) {
-	plan.Findings = append(plan.Findings, j.files.findings...)
-	responses := map[mq.Query]mq.Response{}
-	if len(refused) > 0 || !j.usesFiles() || len(plan.Actions) == 0 {
-		return responses, nil
+func (r *runner) completeFileActions(ctx context.Context, j job, files fileScope, plan *sdk.Plan, cache *querycache.Cache) (map[mq.Query]mq.Response, error) {
+	if len(plan.Actions) == 0 {
+		return nil, nil
 	}
+	responses := map[mq.Query]mq.Response{}
 	for i, a := range plan.Actions {
-		if !isFileAction(a.Kind) {
+		if !guard.IsFileAction(a.Kind) {
 			continue
 		}
-		if plan.Actions[i].Fingerprint = j.files.inodes[a.Directory]; isFileDelete(a) {
+		plan.Actions[i].Fingerprint = files.inodes[a.Directory]
+		if isFileDelete(a) {
 			plan.Actions[i].Object = a.Directory
 		}
 		for _, f := range a.Files {
-			if !isResponse(f) {
+			if !guard.IsResponse(f) {
 				continue
 			}
 			response, err := cache.View().Query(ctx, f.Query)
@@ -107,7 +120,7 @@ func (r *runner) completeFileActions(ctx context.Context, j job, plan *sdk.Plan,
 	if err := r.honourOtherTasks(ctx, j, plan, cache); err != nil {
 		return nil, err
 	}
-	return responses, r.checkFileDeletes(ctx, j, plan, cache)
+	return responses, r.checkFileDeletes(ctx, j, files, plan, cache)
 }
 
 // honourOtherTasks plans with the settings of each other task for the same directories, and
@@ -144,12 +157,12 @@ const (
 
 // checkFileDeletes removes all deletes from the plan if there is a hold, or if the holds, the
 // clock or the store are in doubt. A hold also keeps the old versions of documents.
-func (r *runner) checkFileDeletes(ctx context.Context, j job, plan *sdk.Plan, cache *querycache.Cache) error {
+func (r *runner) checkFileDeletes(ctx context.Context, j job, files fileScope, plan *sdk.Plan, cache *querycache.Cache) error {
 	now, err := r.Env().AgentTime(ctx, j.target)
 	if err != nil {
 		return err
 	}
-	held, holdsErr := r.heldTarget(ctx, j, cache, now)
+	held, holdsErr := r.heldTarget(ctx, j, files.dataDir, cache, now)
 	if held != "" || holdsErr != nil {
 		for i := range plan.Actions {
 			plan.Actions[i].Keep = sdk.Keep{}
@@ -160,7 +173,7 @@ func (r *runner) checkFileDeletes(ctx context.Context, j job, plan *sdk.Plan, ca
 	}
 	var reason finding.Finding
 	store, hasStore := r.Stores[j.namedStore()]
-	switch clock, previous := j.files.observed, j.request.PreviousRun; {
+	switch clock, previous := files.observed, j.request.PreviousRun; {
 	case holdsErr != nil:
 		reason = finding.New(finding.NoResponse, "the holds are unknown: %v", holdsErr)
 	case held != "":
@@ -184,8 +197,8 @@ func (r *runner) checkFileDeletes(ctx context.Context, j job, plan *sdk.Plan, ca
 
 // heldTarget returns the name of a queue manager on the job's host that has a hold, or "". A
 // hold on some segments counts too: it marks an incident, for which the files are evidence.
-func (r *runner) heldTarget(ctx context.Context, j job, cache *querycache.Cache, now time.Time) (string, error) {
-	for _, t := range j.hostManagers(ctx, cache) {
+func (r *runner) heldTarget(ctx context.Context, j job, dataDir string, cache *querycache.Cache, now time.Time) (string, error) {
+	for _, t := range j.hostManagers(ctx, dataDir, cache) {
 		// The file has the holds of other ledgers. It may be on a disk that another host has mounted.
 		sidecar, err := operation.ReadSidecar(ctx, cache.Source(), t.ManagerName())
 		if err != nil && t.Name == j.target.Name {
@@ -202,12 +215,12 @@ func (r *runner) heldTarget(ctx context.Context, j job, cache *querycache.Cache,
 
 // hostManagers returns the queue managers that share the job's directories. mqs.ini also has
 // those that are reached in another way, or by another agent.
-func (j job) hostManagers(ctx context.Context, cache *querycache.Cache) []mq.Target {
+func (j job) hostManagers(ctx context.Context, dataDir string, cache *querycache.Cache) []mq.Target {
 	if len(j.host.Targets) == 0 {
 		return []mq.Target{j.target}
 	}
 	all := slices.Clone(j.host.Targets)
-	response, _ := cache.View().Query(ctx, mq.Query{Language: mq.File, QueueManager: j.target.ManagerName(), Text: mq.JoinPath(j.files.dataDir, "mqs.ini")})
+	response, _ := cache.View().Query(ctx, mq.Query{Language: mq.File, QueueManager: j.target.ManagerName(), Text: mq.JoinPath(dataDir, "mqs.ini")})
 	for _, m := range mqini.Managers(mqini.Parse(response.Body)) {
 		if !slices.ContainsFunc(all, func(t mq.Target) bool { return t.ManagerName() == m.Name }) {
 			all = append(all, mq.Target{Name: "queue manager " + m.Name, Manager: m.Name}) // not a label in this ledger
@@ -238,7 +251,7 @@ func restrictFileDeletes(plan *sdk.Plan, permitted map[string]bool) int {
 	}
 	for i, a := range plan.Actions {
 		plan.Actions[i].Files = slices.DeleteFunc(slices.Clone(a.Files), func(f sdk.File) bool { return kept[mq.JoinPath(a.Directory, f.Name)] })
-		dropped[a.ID] = isFileAction(a.Kind) && len(plan.Actions[i].Files) == 0 || slices.ContainsFunc(a.DependsOn, func(id string) bool { return dropped[id] })
+		dropped[a.ID] = guard.IsFileAction(a.Kind) && len(plan.Actions[i].Files) == 0 || slices.ContainsFunc(a.DependsOn, func(id string) bool { return dropped[id] })
 	}
 	plan.Actions = slices.DeleteFunc(plan.Actions, func(a sdk.Action) bool { return dropped[a.ID] })
 	return len(kept)

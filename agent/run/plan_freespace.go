@@ -10,8 +10,8 @@ import (
 
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/space"
 	"github.com/mqhk/mqhk/internal/humanize"
@@ -19,10 +19,16 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
+// checkedPlan is a plan, and the snapshot on which the guard has checked it.
+type checkedPlan struct {
+	plan      sdk.Plan
+	snapshot  snapshot.Snapshot
+	isBlocked bool
+}
+
 // reportFreeSpace answers "mqhk plan --need SIZE" with steps that each relax the policy
 // further. It adds no actions.
-func (r *runner) reportFreeSpace(ctx context.Context, j job, planned *jobPlan) {
-	rec := &planned.record
+func (r *runner) reportFreeSpace(ctx context.Context, j job, rec *record.Target, planned checkedPlan) {
 	managesLog := len(rec.Segments) > 0 || j.task.Allow.Has(policies.Capability{Kind: policies.AllowDelete})
 	if r.BytesToFree <= 0 || !managesLog {
 		return
@@ -33,10 +39,10 @@ func (r *runner) reportFreeSpace(ctx context.Context, j job, planned *jobPlan) {
 		return f.BlocksDeletion && f.Code != finding.PercentLimitExceeded || f.Code == finding.OtherPolicyKeeps
 	}
 	switch i := slices.IndexFunc(rec.Findings, isObstacle); {
-	case i >= 0 || planned.blocked:
+	case i >= 0 || planned.isBlocked:
 		options.Blocked = rec.Findings[max(i, 0)].Message
-	case j.onZOS():
-		options.Blocked = "on z/OS the log alone does not show what can be deleted"
+	case j.traits().Migrates:
+		options.Blocked = "on " + j.target.Platform.DisplayName() + " the log alone does not show what can be deleted"
 	default:
 		options = recovery.PlanSpace(planned.snapshot.Inventories, j.request.Retention, r.BytesToFree, spaceOptions(j, planned))
 	}
@@ -68,7 +74,7 @@ func (r *runner) reportFreeSpace(ctx context.Context, j job, planned *jobPlan) {
 }
 
 // imageOption returns the zero value if the plugin says nothing about media images.
-func (planned *jobPlan) imageOption() sdk.ImageOption {
+func (planned checkedPlan) imageOption() sdk.ImageOption {
 	if plan := planned.plan.Space; plan != nil && plan.ImageOption != nil {
 		return *plan.ImageOption
 	}
@@ -76,7 +82,7 @@ func (planned *jobPlan) imageOption() sdk.ImageOption {
 }
 
 // afterImages returns the observed log as the option of media images leaves it.
-func (planned *jobPlan) afterImages() []recovery.Inventory {
+func (planned checkedPlan) afterImages() []recovery.Inventory {
 	images := planned.imageOption()
 	if !images.IsTaken() {
 		return nil
@@ -84,7 +90,7 @@ func (planned *jobPlan) afterImages() []recovery.Inventory {
 	return []recovery.Inventory{space.AfterImages(planned.snapshot.Inventories[0], images.OldestUnit)}
 }
 
-func spaceOptions(j job, planned *jobPlan) recovery.SpaceOptions {
+func spaceOptions(j job, planned checkedPlan) recovery.SpaceOptions {
 	plan := planned.plan.Space
 	if plan == nil {
 		return recovery.SpaceOptions{}
@@ -127,11 +133,12 @@ func (r *runner) releases(ctx context.Context, target string) []record.Release {
 }
 
 // referToOptions replaces the remedies that would recommend "mqhk plan --need" in its own output.
-func referToOptions(results []record.Target) {
-	for _, t := range results {
+func referToOptions(results []result) {
+	for _, res := range results {
+		t := res.record
 		for i, f := range t.Findings {
 			isAboutLogDisk := f.Code == finding.LogFull && f.Object != finding.ActiveLog || f.Code == finding.DiskFilling && f.Object != finding.DataDisk
-			if t.Reclaim != nil && t.Platform != string(mq.ZOS) && isAboutLogDisk {
+			if t.Reclaim != nil && !res.job.traits().Migrates && isAboutLogDisk {
 				t.Findings[i].Remedy = "Enlarge the disk, or use the options in this report. See docs/disk-full.md."
 			}
 		}
@@ -139,7 +146,7 @@ func referToOptions(results []record.Target) {
 }
 
 // archiveObstacle says why the disk would lack room to archive the segments of a step, or returns "".
-func archiveObstacle(planned *jobPlan, step recovery.Step) string {
+func archiveObstacle(planned checkedPlan, step recovery.Step) string {
 	if planned.plan.Space == nil {
 		return ""
 	}
@@ -156,7 +163,7 @@ func archiveObstacle(planned *jobPlan, step recovery.Step) string {
 	return ""
 }
 
-func (r *runner) freeSpaceStep(j job, planned *jobPlan, step recovery.Step) record.ReclaimStep {
+func (r *runner) freeSpaceStep(j job, planned checkedPlan, step recovery.Step) record.ReclaimStep {
 	snap := planned.snapshot
 	if after := planned.afterImages(); after != nil && step.Cost >= recovery.CostImages {
 		snap.Inventories = after
@@ -184,11 +191,11 @@ func (r *runner) freeSpaceStep(j job, planned *jobPlan, step recovery.Step) reco
 			entry.Prerequisites = append(entry.Prerequisites, "store "+entry.Store+" is external: the site must save them first")
 		}
 	}
-	for _, c := range r.constraintsFor(j)[1:] { // the first is the job's own
-		guard := recovery.GuardFor(snap.Decide(c.retention()))
+	for _, c := range j.constraints[1:] { // the first is the job's own
+		verdicts := recovery.GuardFor(snap.Decide(c.Retention()))
 		if slices.ContainsFunc(step.Segments, func(id recovery.SegmentID) bool {
 			segment, _ := snap.Segment(id)
-			return guard.AllowOnceArchived(id, segment.Fingerprint) != nil
+			return verdicts.AllowOnceArchived(id, segment.Fingerprint) != nil
 		}) {
 			entry.Prerequisites = append(entry.Prerequisites, "policy "+c.Policy+", which also applies to this target, retains some of them")
 		}

@@ -7,9 +7,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -36,19 +34,26 @@ func extentInventory() recovery.Inventory {
 	return inv
 }
 
+type freeSpaceInput struct {
+	checkedPlan
+	record record.Target
+}
+
 // freeSpaceReport returns the record of a request to free space in extentInventory, under
 // a conservative policy. If change is not nil, it can modify the inputs first.
-func freeSpaceReport(bytesToFree int64, change func(*runner, *job, *jobPlan)) record.Target {
+func freeSpaceReport(bytesToFree int64, change func(*runner, *job, *freeSpaceInput)) record.Target {
 	r := newRunner(Options{Constraints: noConstraints, BytesToFree: bytesToFree, Gate: connect.NewGate(connect.Plan, nil)})
 	j := job{target: mq.Target{Name: "QM1", Platform: mq.Multiplatforms}, policy: policies.Policy{Name: "site"},
 		task: policies.Task{Name: "extents", Store: "vault", Allow: policies.Actions(policies.AllowDelete)}}
 	j.request.Retention = recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}
-	p := jobPlan{snapshot: snapshot.New(platform.Snapshot{Inventories: []recovery.Inventory{extentInventory()}})}
+	j.constraints = make([]Constraint, 1)
+	var p freeSpaceInput
+	p.snapshot = snapshotOf(extentInventory())
 	r.Stores = map[string]connect.Store{"vault": {Kind: "directory"}}
 	if change != nil {
 		change(r, &j, &p)
 	}
-	r.reportFreeSpace(context.Background(), j, &p)
+	r.reportFreeSpace(context.Background(), j, &p.record, p.checkedPlan)
 	return p.record
 }
 
@@ -64,7 +69,7 @@ func TestFreeSpaceSteps(t *testing.T) {
 	tests := []struct {
 		name        string
 		bytesToFree int64
-		change      func(*runner, *job, *jobPlan)
+		change      func(*runner, *job, *freeSpaceInput)
 		steps       string // expected steps
 		missing     string // part of the text that describes the missing precondition
 		// blocked is a prefix of the reason why nothing can be freed.
@@ -75,35 +80,33 @@ func TestFreeSpaceSteps(t *testing.T) {
 		{name: "the current policy frees enough", bytesToFree: 200, steps: "nothing:100-101 media-recovery:102-103", met: true},
 		{name: "no space requested"},
 		{name: "more is requested than can be freed", bytesToFree: 401, steps: "nothing:100-101 media-recovery:102-103"},
-		{name: "the task names no store", bytesToFree: 300, change: func(_ *runner, j *job, _ *jobPlan) { j.task.Store = "" },
+		{name: "the task names no store", bytesToFree: 300, change: func(_ *runner, j *job, _ *freeSpaceInput) { j.task.Store = "" },
 			steps: "nothing:100-101 media-recovery:102-103+", missing: "names no store", met: true},
-		{name: "store not configured", bytesToFree: 300, change: func(r *runner, _ *job, _ *jobPlan) { r.Stores = nil },
+		{name: "store not configured", bytesToFree: 300, change: func(r *runner, _ *job, _ *freeSpaceInput) { r.Stores = nil },
 			steps: "nothing:100-101 media-recovery:102-103+", missing: "not configured", met: true},
-		{name: "the store is on the log's disk", bytesToFree: 300, change: func(r *runner, _ *job, _ *jobPlan) {
+		{name: "the store is on the log's disk", bytesToFree: 300, change: func(r *runner, _ *job, _ *freeSpaceInput) {
 			r.Stores["vault"] = connect.Store{Kind: "directory", OnDisk: true}
 		}, steps: "nothing:100-101 media-recovery:102-103+", missing: "file system of the log", met: true},
-		{name: "the store is external", bytesToFree: 300, change: func(r *runner, _ *job, _ *jobPlan) { r.Stores["vault"] = connect.Store{Kind: externalStore} },
+		{name: "the store is external", bytesToFree: 300, change: func(r *runner, _ *job, _ *freeSpaceInput) { r.Stores["vault"] = connect.Store{Kind: externalStore} },
 			steps: "nothing:100-101 media-recovery:102-103+", missing: "the site must save them first", met: true},
-		{name: "another policy applies", bytesToFree: 300, change: func(r *runner, _ *job, _ *jobPlan) {
-			r.Constraints = func(mq.Target) []Constraint {
-				return []Constraint{{Policy: "nightly", Rule: recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}}}
-			}
+		{name: "another policy applies", bytesToFree: 300, change: func(_ *runner, j *job, _ *freeSpaceInput) {
+			j.constraints = append(j.constraints, Constraint{Policy: "nightly", Rule: recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}})
 		}, steps: "nothing:100-101 media-recovery:102-103+", missing: "policy nightly, which also applies to this target, retains some of them", met: true},
-		{name: "an exceeded limit does not block", bytesToFree: 100, change: func(_ *runner, j *job, p *jobPlan) {
+		{name: "an exceeded limit does not block", bytesToFree: 100, change: func(_ *runner, j *job, p *freeSpaceInput) {
 			j.request.Retention.MaxPercent = 10
 			p.record.Findings = []finding.Finding{finding.New(finding.PercentLimitExceeded, "QM1: 2 of 6")}
 		}, steps: "limits:100-101 media-recovery:102-103", met: true},
-		{name: "the plan has a critical finding", bytesToFree: 100, change: func(_ *runner, _ *job, p *jobPlan) {
+		{name: "the plan has a critical finding", bytesToFree: 100, change: func(_ *runner, _ *job, p *freeSpaceInput) {
 			p.record.Findings = []finding.Finding{finding.New(finding.RecoveryPointPinned, "QM1: Q1"), finding.New(finding.LogNotIdentified, "QM1: no amqhlctl.lfh")}
 		}, blocked: "QM1: no amqhlctl.lfh"},
-		{name: "blocked by the guard", bytesToFree: 100, change: func(_ *runner, _ *job, p *jobPlan) {
-			p.blocked = true
+		{name: "blocked by the guard", bytesToFree: 100, change: func(_ *runner, _ *job, p *freeSpaceInput) {
+			p.isBlocked = true
 			p.record.Findings = []finding.Finding{finding.New(finding.OtherPolicyKeeps, "policy nightly keeps S0000100.LOG")}
 		}, blocked: "policy nightly keeps"},
-		{name: "the snapshot lacks data", bytesToFree: 100, change: func(_ *runner, _ *job, p *jobPlan) {
+		{name: "the snapshot lacks data", bytesToFree: 100, change: func(_ *runner, _ *job, p *freeSpaceInput) {
 			p.snapshot.Inventories[0].Findings = []finding.Finding{finding.New(finding.NoResponse, "QM1: no response")}
 		}, blocked: "QM1: no response"},
-		{name: "z/OS is not supported", bytesToFree: 100, change: func(_ *runner, j *job, p *jobPlan) {
+		{name: "z/OS is not supported", bytesToFree: 100, change: func(_ *runner, j *job, p *freeSpaceInput) {
 			j.target.Platform, p.snapshot.Inventories = mq.ZOS, nil
 		}, blocked: "on z/OS the log alone does not show"},
 	}
@@ -169,12 +172,12 @@ func TestGroupRecoverabilityIsTheWorst(t *testing.T) {
 		{[]recovery.Inventory{unknown, damaged, unknown, healthy}, recovery.Impossible},
 	} {
 		plan := sdk.Plan{Decision: recovery.Decide(test.members, recovery.RetentionRule{Strategy: recovery.Conservative})}
-		planned := jobPlan{record: r.planRecord(j, plan, nil), snapshot: snapshot.Snapshot{Snapshot: platform.Snapshot{Inventories: test.members}}}
-		if got := planned.record.Recovery.Readiness.MediaRecovery.State; got != test.want.String() {
+		rec := r.planRecord(j, plan, nil)
+		if got := rec.Recovery.Readiness.MediaRecovery.State; got != test.want.String() {
 			t.Errorf("case %d: media recovery is %q, want %q", i, got, test.want)
 		}
-		r.blockPlan(&planned, []finding.Finding{finding.New(finding.FirstRun, "first run")})
-		if got := planned.record.Recovery.Readiness.MediaRecovery.State; got != test.want.String() {
+		reportBlocked(&rec, []finding.Finding{finding.New(finding.FirstRun, "first run")}, snapshotOf(test.members...))
+		if got := rec.Recovery.Readiness.MediaRecovery.State; got != test.want.String() {
 			t.Errorf("case %d, blocked: media recovery is %q, want %q", i, got, test.want)
 		}
 	}

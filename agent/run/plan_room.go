@@ -19,33 +19,8 @@ func reportRoom(rec *record.Target, recoverability *record.Readiness, snap snaps
 	if len(snap.Inventories) != 1 {
 		return
 	}
-	inv := snap.Inventories[0]
-	sizes := make(map[recovery.SegmentID]int64) // of the segments that will be only in a store
-	for _, c := range inv.Copies {
-		if s, _ := snap.Segment(c.Segment); c.Verified && !s.State.Readable() {
-			sizes[c.Segment] = c.Bytes
-		}
-	}
-	var freed int64
-	for _, a := range actions {
-		if s, ok := snap.Segment(a.Segment); ok && a.Kind == sdk.KindDelete {
-			sizes[s.ID], freed = max(sizes[s.ID], s.Bytes), freed+s.Bytes
-		}
-	}
-	// sizesFrom returns the sizes of the copies that a recovery from the first match needs.
-	sizesFrom := func(isFirst func(recovery.Segment) bool) (needed []int64) {
-		started := false
-		for _, s := range inv.Segments {
-			if started = started || isFirst(s); started && sizes[s.ID] > 0 {
-				needed = append(needed, sizes[s.ID])
-			}
-		}
-		slices.Reverse(needed) // the order of a restore
-		return needed
-	}
-	all := sizesFrom(func(s recovery.Segment) bool {
-		return slices.ContainsFunc(inv.Required, func(r recovery.RequiredRange) bool { return r.Kind != recovery.Hold && r.From <= s.To })
-	})
+	stored := newStoredLog(snap, actions)
+	all := stored.neededSizes()
 	if len(all) == 0 {
 		return
 	}
@@ -53,7 +28,7 @@ func reportRoom(rec *record.Target, recoverability *record.Readiness, snap snaps
 	if err != nil {
 		return // a restore goes ahead if the space is unknown
 	}
-	space.Free += freed
+	space.Free += stored.freed
 	warning, err := snap.CheckRoom(space, all)
 	if warning != "" {
 		f := finding.ForTarget(rec.Name, finding.NoRoomToRestore, "the needed log can be restored from the store, but %s", warning)
@@ -67,9 +42,64 @@ func reportRoom(rec *record.Target, recoverability *record.Readiness, snap snaps
 		if r.InStore == 0 {
 			continue
 		}
-		needed := sizesFrom(func(s recovery.Segment) bool { return s.ID.Name == r.First })
+		needed := stored.sizesFrom(func(s recovery.Segment) bool { return s.ID.Name == r.First })
 		if _, err := snap.CheckRoom(space, needed); err != nil {
 			r.State = recovery.Impossible.String()
 		}
 	}
+}
+
+// mayNeedRestore reports whether reportRoom can need the free space, with these actions or fewer.
+func mayNeedRestore(snap snapshot.Snapshot, actions []sdk.Action) bool {
+	return len(snap.Inventories) == 1 && len(newStoredLog(snap, actions).neededSizes()) > 0
+}
+
+// storedLog is the part of a log that will be only in a store after some actions.
+type storedLog struct {
+	inventory recovery.Inventory
+	sizes     map[recovery.SegmentID]int64
+	freed     int64 // by the actions
+}
+
+func newStoredLog(snap snapshot.Snapshot, actions []sdk.Action) storedLog {
+	l := storedLog{inventory: snap.Inventories[0], sizes: map[recovery.SegmentID]int64{}}
+	for _, c := range l.inventory.Copies {
+		if s, _ := snap.Segment(c.Segment); c.Verified && !s.State.Readable() {
+			l.sizes[c.Segment] = c.Bytes
+		}
+	}
+	for _, a := range actions {
+		s, exists := snap.Segment(a.Segment)
+		if !exists || a.Kind != sdk.KindDelete {
+			continue
+		}
+		l.freed += s.Bytes
+		if l.isNeeded(s) {
+			l.sizes[s.ID] = max(l.sizes[s.ID], s.Bytes)
+		}
+	}
+	return l
+}
+
+func (l storedLog) isNeeded(s recovery.Segment) bool {
+	return slices.ContainsFunc(l.inventory.Required, func(r recovery.RequiredRange) bool { return r.Kind != recovery.Hold && r.From <= s.To })
+}
+
+// neededSizes returns the sizes of the copies that any recovery needs, newest first.
+func (l storedLog) neededSizes() []int64 { return l.sizesFrom(l.isNeeded) }
+
+// sizesFrom returns the sizes of the copies that a recovery from the first match needs, newest
+// first, which is the order of a restore.
+func (l storedLog) sizesFrom(isFirst func(recovery.Segment) bool) []int64 {
+	first := slices.IndexFunc(l.inventory.Segments, isFirst)
+	if first < 0 {
+		return nil
+	}
+	var sizes []int64
+	for _, s := range slices.Backward(l.inventory.Segments[first:]) {
+		if size := l.sizes[s.ID]; size > 0 {
+			sizes = append(sizes, size)
+		}
+	}
+	return sizes
 }

@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/guard"
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/agent/run/planfile"
@@ -17,10 +19,6 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// This file saves plans and applies saved plans. An operator can review a saved plan and
-// apply it later, but only once, and only while it still matches the configuration and
-// the target. Package planfile defines the file format.
-
 // ErrNothingToSave means that a plan has no action that may be performed.
 var ErrNothingToSave = errors.New("the plan has no actions to perform")
 
@@ -28,37 +26,40 @@ var ErrNothingToSave = errors.New("the plan has no actions to perform")
 // applied later. Tasks that are blocked or have no actions are omitted; if none remain,
 // the error is [ErrNothingToSave].
 func PlanToSave(ctx context.Context, opts Options) (record.Record, planfile.Plan, error) {
-	r := newRunner(opts)
+	r := newRunner(opts).dryRunner()
 	r.isSaving = true
 	defer r.stopPlugins()
-	rec, err := r.plan(ctx)
+	rec, results, err := r.plan(ctx)
 	if err != nil {
 		return rec, planfile.Plan{}, err
 	}
-	if len(r.toSave) == 0 {
+	var tasks []planfile.Task
+	for _, res := range results {
+		if res.saved != nil {
+			tasks = append(tasks, *res.saved)
+		}
+	}
+	if len(tasks) == 0 {
 		return rec, planfile.Plan{}, ErrNothingToSave
 	}
-	slices.SortFunc(r.toSave, func(a, b planfile.Task) int { return strings.Compare(a.String(), b.String()) })
-	saved, err := planfile.New(opts.Now(), opts.Host, r.toSave)
+	slices.SortFunc(tasks, func(a, b planfile.Task) int { return strings.Compare(a.String(), b.String()) })
+	saved, err := planfile.New(opts.Now(), opts.Host, tasks)
 	return rec, saved, err
 }
 
-// addToSavedPlan adds a job's plan to the plan being saved, if there is one.
-func (r *runner) addToSavedPlan(j job, plugin record.Plugin, planned jobPlan) {
-	if !r.isSaving || planned.blocked || len(planned.plan.Actions) == 0 {
-		return
+// savedTask returns a job's part of a saved plan, or nil if it has nothing to perform.
+func savedTask(j job, plugin record.Plugin, verdict guard.Verdict, rec record.Target) *planfile.Task {
+	if verdict.IsBlocked() || len(verdict.Plan.Actions) == 0 {
+		return nil
 	}
-	rec := planned.record
-	task := planfile.Task{
+	task := &planfile.Task{
 		Target: rec.Name, Platform: j.target.Platform, Policy: rec.Policy, PolicyDigest: rec.PolicyDigest, Task: rec.Task,
-		Plugin: plugin, Totals: rec.Totals, Findings: rec.Findings, Actions: planned.plan.Actions,
+		Plugin: plugin, Totals: rec.Totals, Findings: slices.Clone(rec.Findings), Actions: verdict.Plan.Actions,
 	}
-	for _, manager := range planned.plan.Decision.Managers {
+	for _, manager := range verdict.Plan.Decision.Managers {
 		task.Logs = append(task.Logs, planfile.NewLog(manager.Inventory))
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.toSave = append(r.toSave, task)
+	return task
 }
 
 // selectSavedJobs returns only the jobs in the saved plan, if there is one, each with its
@@ -107,55 +108,62 @@ func (r *runner) registerSavedPlan(ctx context.Context, rec *record.Record) erro
 	return err
 }
 
+// consumption is the result of consumeSavedPlan, which the jobs of a run share.
+type consumption struct {
+	once sync.Once
+	err  error
+}
+
 // consumeSavedPlan marks the saved plan as applied so that it cannot run again. It is
 // called just before the first change, so a rejected plan is not used up.
 func (r *runner) consumeSavedPlan(ctx context.Context) error {
 	if r.SavedPlan == nil {
 		return nil
 	}
-	r.consumeOnce.Do(func() { _, r.consumeErr = r.Ledger.ConsumePlan(ctx, r.SavedPlan.ID, r.Env().Owner()) })
-	return r.consumeErr
+	r.savedPlan.once.Do(func() { _, r.savedPlan.err = r.Ledger.ConsumePlan(ctx, r.SavedPlan.ID, r.Env().Owner()) })
+	return r.savedPlan.err
 }
 
 // planFromSaved uses the saved actions instead of calling the plugin, if they are still
 // valid.
-func (r *runner) planFromSaved(ctx context.Context, j job, cache *querycache.Cache) (jobPlan, error) {
+func (r *runner) planFromSaved(ctx context.Context, j job, files fileScope, cache *querycache.Cache) (proposal, error) {
 	plugin, err := r.plugin(j.task.Plugin)
 	if err != nil {
-		return jobPlan{}, err
+		return proposal{}, err
 	}
+	task := j.guarded()
 	var snap snapshot.Snapshot
-	if !j.isOnlyForFiles() {
-		if snap, err = snapshot.Take(ctx, cache.View(), j.target, j.constraint().retention()); err != nil {
-			return jobPlan{}, err
+	if !task.IsOnlyForFiles() {
+		snap, err = snapshot.Take(ctx, cache.View(), j.target, j.retention())
+		if err != nil {
+			return proposal{}, err
 		}
 	}
-	current := planfile.State{PolicyDigest: policies.Digest(j.policy), Plugin: pluginRecord(j.task.Plugin, plugin), Inventories: snap.Inventories, Identity: snap.Identity}
+	current := planfile.State{
+		PolicyDigest:    policies.Digest(j.policy),
+		Plugin:          pluginRecord(j.task.Plugin, plugin),
+		Inventories:     snap.Inventories,
+		Identity:        snap.Identity,
+		StablePositions: snap.StablePositions,
+	}
 	if err := r.SavedPlan.Check(r.Now(), *j.saved, current); err != nil {
-		return jobPlan{}, err
+		return proposal{}, err
 	}
+
 	plan := sdk.Plan{Actions: slices.Clone(j.saved.Actions)}
-	if j.needsSnapshot(plan.Actions...) {
-		plan.Decision = snap.Decide(j.constraint().retention())
+	coversLog := task.NeedsSnapshot(plan.Actions...)
+	if coversLog {
+		plan.Decision = snap.Decide(j.retention())
 	}
-	if !j.needsSnapshot(plan.Actions...) || j.usesFiles() || j.hasLogDisk() && slices.ContainsFunc(plan.Actions, mayNeedSpace) {
-		if err := r.compareWithFreshPlan(ctx, j, &plan, cache); err != nil {
-			return jobPlan{}, err
+	if !coversLog || task.UsesFiles() || j.hasLogDisk() && slices.ContainsFunc(plan.Actions, mayNeedSpace) {
+		if err := r.compareWithFreshPlan(ctx, j, files, &plan, cache); err != nil {
+			return proposal{}, err
 		}
 	}
-	if j.onZOS() { // z/OS
+	if j.traits().Migrates {
 		alignVerdictsWithActions(plan)
 	}
-	refused := validatePlan(j, plugin.Describe(), plan, nil)
-	responses, err := r.completeFileActions(ctx, j, &plan, cache, refused)
-	if err != nil {
-		return jobPlan{}, err
-	}
-	planned := jobPlan{plan: plan, responses: responses, record: r.planRecord(j, plan, nil)}
-	if err := r.checkPlan(ctx, j, &planned, cache, refused); err != nil {
-		return jobPlan{}, err
-	}
-	return planned, nil
+	return proposal{Proposal: guard.Proposal{Plan: plan, IsSaved: true}, plugin: current.Plugin}, nil
 }
 
 // compareWithFreshPlan replaces the Items of each saved command with those from a fresh
@@ -165,7 +173,7 @@ func (r *runner) planFromSaved(ctx context.Context, j job, cache *querycache.Cac
 // its result. The saved plan is refused if the plugin no longer plans one of its
 // commands, or a document made of responses, which may be incomplete by now. Likewise if its
 // copies no longer fit.
-func (r *runner) compareWithFreshPlan(ctx context.Context, j job, saved *sdk.Plan, cache *querycache.Cache) error {
+func (r *runner) compareWithFreshPlan(ctx context.Context, j job, files fileScope, saved *sdk.Plan, cache *querycache.Cache) error {
 	var fresh sdk.Plan
 	_, err := r.callPlugin(ctx, j, func(p Plugin) (err error) {
 		fresh, err = r.callPlan(ctx, p, j.target, j.request, cache.View())
@@ -174,7 +182,7 @@ func (r *runner) compareWithFreshPlan(ctx context.Context, j job, saved *sdk.Pla
 	if err != nil {
 		return err
 	}
-	if j.isOnlyForFiles() { // otherwise this run would resolve the plugin's warnings
+	if j.guarded().IsOnlyForFiles() { // otherwise this run would resolve the plugin's warnings
 		saved.Findings, saved.Objects = fresh.Findings, fresh.Objects
 	}
 	saved.Space = fresh.Space
@@ -183,10 +191,10 @@ func (r *runner) compareWithFreshPlan(ctx context.Context, j job, saved *sdk.Pla
 	}
 	for i, a := range saved.Actions {
 		isSameDocument := func(f sdk.Action) bool { return f.Kind == a.Kind && f.Object == a.Object }
-		if slices.ContainsFunc(a.Files, isResponse) && !slices.ContainsFunc(fresh.Actions, isSameDocument) {
+		if slices.ContainsFunc(a.Files, guard.IsResponse) && !slices.ContainsFunc(fresh.Actions, isSameDocument) {
 			return j.saved.Reject(planfile.CommandOutdated, "the plugin no longer plans to save %s; make a new plan", a.Object)
 		}
-		if a.Directory != "" && a.Fingerprint != j.files.inodes[a.Directory] {
+		if a.Directory != "" && a.Fingerprint != files.inodes[a.Directory] {
 			return j.saved.Reject(planfile.DirectoryChanged, "%s was replaced or may no longer be used; make a new plan", a.Directory)
 		}
 		if a.Kind != sdk.KindCommand {

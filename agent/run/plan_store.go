@@ -6,14 +6,9 @@ import (
 
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
-
-// This file checks during planning whether the task's store can take the copies. It
-// adjusts the plan if the store is unusable, or if it is external, which means that the
-// operator's own backup software makes the copies.
 
 // localLogPath returns the local path of the log that a plan archives, or "" if the log
 // is remote or nothing is archived.
@@ -35,13 +30,13 @@ func (r *runner) storeFindings(j job, logPath string) []finding.Finding {
 		return []finding.Finding{finding.ForTarget(j.target.Name, code, format, args...).About(name)}
 	}
 	switch {
-	case j.onZOS():
-		return nil // z/OS itself moves archive logs off disk, so no store is needed
+	case j.traits().Migrates:
+		return nil
 	case name == "":
 		return oneFinding(finding.StoreUnusable, "the task names no store; an apply would archive nothing, and delete only segments that need no copy")
 	case !ok:
 		return oneFinding(finding.StoreUnusable, "store %s is not configured; an apply would archive nothing, and delete only segments that need no copy", name)
-	case j.target.Platform == mq.IBMi && settings.Library == "":
+	case j.traits().UsesSaveFiles && settings.Library == "":
 		return oneFinding(finding.StoreUnusable, "store %s names no library for save files, which are needed to read a receiver", name)
 	}
 	var err error
@@ -97,7 +92,7 @@ const externalStore = "external"
 // removes the actions on those segments, and all actions that depend on a removed action.
 func (r *runner) retainUncopied(j job, plan *sdk.Plan) {
 	settings, hasStore := r.Stores[j.task.Store]
-	if j.onZOS() || hasStore && settings.Kind != externalStore {
+	if j.traits().Migrates || hasStore && settings.Kind != externalStore {
 		return
 	}
 	retained := make(map[recovery.SegmentID]bool)

@@ -97,7 +97,13 @@ func (b *Batch) Close() error {
 	return errors.Join(errs...)
 }
 
-// pluginState is the state of a plugin in one run. It is guarded by runner.mu.
+// runningPlugins are the plugins of one run.
+type runningPlugins struct {
+	mu     sync.Mutex
+	byName map[string]*pluginState
+}
+
+// pluginState is the state of a plugin in one run.
 type pluginState struct {
 	process      *process
 	wasRestarted bool
@@ -106,18 +112,18 @@ type pluginState struct {
 
 // plugin returns the run's process of a plugin, or why it did not start.
 func (r *runner) plugin(name string) (*process, error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.plugins[name].process, r.plugins[name].process.err
+	r.plugins.mu.Lock()
+	defer r.plugins.mu.Unlock()
+	return r.plugins.byName[name].process, r.plugins.byName[name].process.err
 }
 
 // restartPlugin replaces a process that died, at most once per run. It returns the new
 // process, or nil if there is none.
 func (r *runner) restartPlugin(ctx context.Context, dead *process, name string) *process {
 	r.batch.retire(name, dead)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	state := r.plugins[name]
+	r.plugins.mu.Lock()
+	defer r.plugins.mu.Unlock()
+	state := r.plugins.byName[name]
 	if state.process == dead && !state.wasRestarted {
 		state.wasRestarted = true
 		_ = dead.Stop() // the caller already has the error
@@ -146,7 +152,7 @@ func (r *runner) stopPlugins() {
 // pluginRecords returns the plugins that the run started, sorted by name.
 func (r *runner) pluginRecords() []record.Plugin {
 	list := []record.Plugin{}
-	for _, name := range slices.Sorted(maps.Keys(r.plugins)) {
+	for _, name := range slices.Sorted(maps.Keys(r.plugins.byName)) {
 		if p, err := r.plugin(name); err == nil {
 			list = append(list, pluginRecord(name, p))
 		}
@@ -174,9 +180,9 @@ func (r *runner) callRestarting(ctx context.Context, j job, do func(Plugin) erro
 // error is a *PluginError.
 func (r *runner) callPlugin(ctx context.Context, j job, do func(Plugin) error) (Plugin, error) {
 	name := j.task.Plugin
-	r.mu.Lock()
-	timeouts := r.plugins[name].timeouts
-	r.mu.Unlock()
+	r.plugins.mu.Lock()
+	timeouts := r.plugins.byName[name].timeouts
+	r.plugins.mu.Unlock()
 	if timeouts >= maxPluginTimeouts {
 		return nil, &PluginError{name, fmt.Errorf("skipped on this target after %d timeouts in this run", timeouts)}
 	}
@@ -186,9 +192,9 @@ func (r *runner) callPlugin(ctx context.Context, j job, do func(Plugin) error) (
 	}
 	if ctx.Err() == nil && errors.As(err, new(*pluginhost.DeadlineError)) && !errors.Is(err, errSlowTarget) {
 		r.batch.retire(name, p) // the process may be stuck
-		r.mu.Lock()
-		r.plugins[name].timeouts++
-		r.mu.Unlock()
+		r.plugins.mu.Lock()
+		r.plugins.byName[name].timeouts++
+		r.plugins.mu.Unlock()
 	}
 	return nil, &PluginError{name, err}
 }
@@ -218,8 +224,8 @@ func errIfNoUsablePlugin(jobs []job) error {
 func (r *runner) configureJobs(ctx context.Context, jobs []job) error {
 	var wg sync.WaitGroup
 	for _, j := range jobs {
-		if name, state := j.task.Plugin, new(pluginState); r.plugins[name] == nil {
-			r.plugins[name] = state
+		if name, state := j.task.Plugin, new(pluginState); r.plugins.byName[name] == nil {
+			r.plugins.byName[name] = state
 			wg.Go(func() {
 				if state.process = r.batch.process(ctx, r.Plugins, name); state.process.err != nil {
 					r.Log.Warn("cannot start plugin", "plugin", name, "err", errors.Unwrap(state.process.err))

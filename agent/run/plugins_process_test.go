@@ -197,7 +197,7 @@ policy "one" {
 `
 
 // No injected query reaches the target, where it would be recorded as unanswered. The
-// first maxListedRefusals refusals each get a finding, and one more finding counts the
+// first 3 refusals each get a finding, and one more finding counts the
 // rest.
 func TestInjectedQueriesAreRefused(t *testing.T) {
 	opts := transcriptOptions(t, onePolicy, newFakeStarter())
@@ -210,9 +210,9 @@ func TestInjectedQueriesAreRefused(t *testing.T) {
 	if target.Error != "" || len(target.Unanswered) > 0 {
 		t.Errorf("%s; sent to the target: %v", target.Error, target.Unanswered)
 	}
-	more := fmt.Sprintf("%d more queries or actions were refused", len(injectedQueries)-maxListedRefusals)
-	if f := target.Findings; len(f) <= maxListedRefusals || f[0].Code != finding.ActionRefused || !strings.Contains(f[maxListedRefusals].Message, more) {
-		t.Errorf("findings %v, want %d and then %q", f, maxListedRefusals, more)
+	more := fmt.Sprintf("%d more queries or actions were refused", len(injectedQueries)-3)
+	if f := target.Findings; len(f) <= 3 || f[0].Code != finding.ActionRefused || !strings.Contains(f[3].Message, more) {
+		t.Errorf("findings %v, want %d and then %q", f, 3, more)
 	}
 }
 

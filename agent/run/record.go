@@ -3,7 +3,7 @@ package run
 import (
 	"cmp"
 	"context"
-	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -11,14 +11,15 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/guard"
+	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
+	"github.com/mqhk/mqhk/agent/run/perform"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
 )
-
-// This file converts plans and results into a record.Record. A record.Target in it
-// describes one job, that is, one task on one target.
 
 func (r *runner) newRunRecord(mode connect.Mode) record.Record {
 	modeName := "plan"
@@ -31,10 +32,17 @@ func (r *runner) newRunRecord(mode connect.Mode) record.Record {
 	}}
 }
 
-// finishRunRecord completes a record with the plugins, the end time, the totals and the
+// finishRunRecord completes a record with the results, the plugins, the end time, the totals and the
 // outcome. The outcome of a canceled run is Interrupted, unless the run did nothing
 // because another agent had locked its tasks.
-func (r *runner) finishRunRecord(ctx context.Context, rec *record.Record) {
+func (r *runner) finishRunRecord(ctx context.Context, rec *record.Record, results []result) {
+	rec.Targets = make([]record.Target, len(results))
+	for i, res := range results {
+		for n, f := range res.record.Findings { // some were added after planning
+			res.record.Findings[n] = f.CompleteRemedy(res.job.target)
+		}
+		rec.Targets[i] = res.record
+	}
 	rec.Run.Plugins = r.pluginRecords()
 	rec.Run.Finished = r.Now().Format(time.RFC3339)
 	bestFirst := []string{Skipped, Planned, Done, Partial, Failed}
@@ -48,15 +56,6 @@ func (r *runner) finishRunRecord(ctx context.Context, rec *record.Record) {
 	wasLocked := rec.Run.Outcome == Skipped && slices.ContainsFunc(rec.Run.Skipped, func(s record.Skipped) bool { return !s.AlreadyRun })
 	if ctx.Err() != nil && !wasLocked {
 		rec.Run.Outcome = Interrupted
-	}
-}
-
-// completeRemedies covers the findings that were added after planning.
-func completeRemedies(jobs []job, results []record.Target) {
-	for i, j := range jobs {
-		for n, f := range results[i].Findings {
-			results[i].Findings[n] = f.CompleteRemedy(j.target)
-		}
 	}
 }
 
@@ -97,16 +96,147 @@ func (r *runner) newTargetRecord(j job) record.Target {
 	}
 }
 
-// failedRecord returns the record of a job that could not be planned.
-func (r *runner) failedRecord(j job, err error) record.Target {
-	rec := r.newTargetRecord(j)
-	rec.Error, rec.Failure = err.Error(), failureKind(err)
-	if held := new(ledger.LeaseHeldError); errors.As(err, &held) {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		r.lockedUntil[rec.Name] = held.Until.UTC().Format(time.RFC3339)
+// withPlan returns res with the plan of one more round.
+func (r *runner) withPlan(ctx context.Context, res result, j job, p proposal, verdict guard.Verdict) result {
+	rec := r.roundRecord(ctx, j, p, verdict)
+	if res.isPlanned {
+		rec = mergeRounds(res.record, rec)
+	} else {
+		rec.Findings = append(res.record.Findings, rec.Findings...)
+	}
+	res.job = j
+	res.record = rec
+	res.isPlanned = true
+	res.isBlocked = verdict.IsBlocked()
+	res.lacksRoom = lackingRoom(j, verdict)
+	if p.copies != nil {
+		res.copies = p.copies
+	}
+	if space := p.Plan.Space; space != nil && j.hasLogDisk() {
+		res.images = &space.Images
+	}
+	if r.isSaving {
+		res.saved = savedTask(j, p.plugin, verdict, rec)
+	}
+	return res
+}
+
+// roundRecord returns the record of one plan, before any of its actions has run.
+func (r *runner) roundRecord(ctx context.Context, j job, p proposal, verdict guard.Verdict) record.Target {
+	rec := r.planRecord(j, verdict.Plan, p.unanswered)
+	rec.Observed = cmp.Or(rec.Observed, p.observed)
+	rec.Windows = p.isWindows
+	rec.Findings = slices.Insert(rec.Findings, 0, p.copyFindings...)
+	rec.Findings = append(rec.Findings, verdict.Deferred...)
+	if verdict.IsBlocked() {
+		reportBlocked(&rec, verdict.Refusals, p.Snapshot)
+	}
+	if !j.guarded().IsOnlyForFiles() {
+		r.reportFreeSpace(ctx, j, &rec, checkedPlan{verdict.Plan, p.Snapshot, verdict.IsBlocked()})
+	}
+	if r.isRecorded {
+		rec.Stores = r.storesOf(j, p.Snapshot, verdict)
+	}
+	if !rec.NoLog {
+		actions := verdict.Approved.Actions()
+		if rec.Totals.Waiting > 0 {
+			actions = nil
+		}
+		reportRoom(&rec, &rec.Recovery.Readiness, p.Snapshot, actions, func() (observe.PoolSpace, error) { return p.space, p.spaceErr })
+	}
+	r.reportWithheld(j, &rec, verdict)
+	return rec
+}
+
+// reportBlocked changes the verdicts, actions and findings of a plan to show that nothing is done.
+func reportBlocked(rec *record.Target, reasons []finding.Finding, snap snapshot.Snapshot) {
+	rec.Findings = slices.Concat(reasons, rec.Findings)
+	first := reasons[0]
+	for i := range rec.Actions {
+		rec.Actions[i].Outcome = sdk.Skipped
+		rec.Actions[i].Evidence = first.Message
+	}
+	explanation := recovery.BlockedPrefix + first.Message
+	rec.Totals = record.Totals{}
+	for i := range rec.Segments {
+		s := &rec.Segments[i]
+		kind := recovery.ParseVerdictKind(s.Verdict)
+		if kind.Deletes() || kind == recovery.Archive {
+			kind = recovery.Defer
+			s.Verdict = kind.String()
+			s.Reason = string(first.Code)
+			s.Explanation = explanation
+		}
+		countSegment(&rec.Totals, recovery.Segment{State: recovery.ParseState(s.State), Bytes: s.Bytes}, recovery.Verdict{Kind: kind})
+	}
+	if len(snap.Inventories) > 0 {
+		rec.Recovery.Readiness = worstReadiness(currentRecoverability(snap.Inventories))
+	}
+}
+
+// reportWithheld reports the actions for which the task lacks an opt-in. They stay planned.
+func (r *runner) reportWithheld(j job, rec *record.Target, verdict guard.Verdict) {
+	if len(verdict.Withheld) == 0 {
+		return
+	}
+	task := j.guarded()
+	count := j.target.Platform.CountSegments(len(verdict.Withheld))
+	line := task.AllowLine(verdict.Missing)
+	if !r.isApply() {
+		rec.Findings = append(rec.Findings, finding.ForTarget(j.target.Name, finding.OptInRequired,
+			"an apply skips the statements for %s unless task %s has this line: %s", count, j.name(), line))
+		return
+	}
+	rec.Findings = append(rec.Findings, finding.ForTarget(j.target.Name, finding.OptInRequired,
+		"the statements for %s were not run; to run them, add this line to task %s: %s", count, j.name(), line))
+	for i, action := range rec.Actions {
+		if optIn, ok := task.OptIn(action.Kind); ok && verdict.Missing.Has(optIn) {
+			rec.Actions[i].Evidence = fmt.Sprintf("not run: the task does not allow %q", optIn.Kind)
+		}
+	}
+}
+
+// withResults returns rec with the results of some of its actions, which are in the same order.
+func withResults(rec record.Target, results []perform.Result) record.Target {
+	next := 0
+	for _, result := range results {
+		for rec.Actions[next].ID != result.Action {
+			next++
+		}
+		action := &rec.Actions[next]
+		action.Outcome = result.State
+		action.Evidence = result.Evidence
+		for i, file := range action.Files {
+			if err := result.SkippedFiles[file.Name]; err != nil {
+				action.Files[i].Skipped = err.Error()
+			}
+		}
+		for _, err := range result.Warnings {
+			f := finding.ForTarget(rec.Name, finding.ActionFailed, "%s %s: %v", action.Kind, action.Object, err)
+			rec.Findings = append(rec.Findings, f.About(action.Object).WithSeverity(finding.Warning))
+		}
 	}
 	return rec
+}
+
+// roundFindings describe a state that media images and deletions change.
+var roundFindings = []finding.Code{
+	finding.MediaPointNotMoving, finding.RestartPointNotMoving, finding.RecoveryPointPinned,
+	finding.ChainLong, finding.DiskFilling, finding.RestoreRequired, finding.OtherPolicyKeeps,
+	finding.ImagesPlanned, finding.ImagesNotRecorded, finding.StoreUnusable, finding.LogFilling, finding.ObjectDamaged,
+}
+
+// mergeRounds returns the record of two rounds. The verdicts and roundFindings are those of
+// the later one; actions and other findings accumulate.
+func mergeRounds(earlier, later record.Target) record.Target {
+	later.Actions = append(earlier.Actions, later.Actions...)
+	for _, f := range earlier.Findings {
+		if !slices.Contains(later.Findings, f) && !slices.Contains(roundFindings, f.Code) {
+			later.Findings = append(later.Findings, f)
+		}
+	}
+	later.LogBefore = cmp.Or(earlier.LogBefore, earlier.Totals.BytesKept+earlier.Totals.BytesFreed)
+	return later
 }
 
 // planRecord returns the record of a job's plan. unanswered lists the queries to which
@@ -168,12 +298,10 @@ func observedTime(inventories ...recovery.Inventory) string {
 	return inventories[0].Observed.Format(time.RFC3339)
 }
 
-// effectiveStrategy returns the strategy whose guarantee applies to a job. On z/OS, the
-// system's storage manager moves ("migrates") old logs to other storage, and mqhk has no
-// stores. There, every strategy keeps the required segments on the system, as the
-// conservative strategy does.
+// effectiveStrategy returns the strategy whose guarantee applies to a job. Without stores, every
+// strategy keeps the required segments on the system, as the conservative one does.
 func effectiveStrategy(j job) recovery.Strategy {
-	if j.onZOS() && j.task.Strategy != recovery.NoStrategy { // NoStrategy is the zero value, which keeps everything
+	if j.traits().Migrates && j.task.Strategy != recovery.NoStrategy { // NoStrategy is the zero value, which keeps everything
 		return recovery.Conservative
 	}
 	return j.task.Strategy
@@ -258,7 +386,7 @@ func countSegment(totals *record.Totals, s recovery.Segment, v recovery.Verdict)
 // severity, findings about the observed data precede those derived from it.
 func (r *runner) planFindings(j job, plan sdk.Plan) []finding.Finding {
 	findings := append(slices.Clone(plan.Findings), plan.Decision.Findings...)
-	if slices.ContainsFunc(plan.Actions, func(a sdk.Action) bool { return a.Kind == sdk.KindArchive }) {
+	if slices.ContainsFunc(plan.Actions, isArchive) {
 		findings = append(findings, r.storeFindings(j, r.localLogPath(j, plan))...)
 	}
 	slices.SortStableFunc(findings, func(a, b finding.Finding) int { return int(b.Severity) - int(a.Severity) })
@@ -289,11 +417,11 @@ func (r *runner) actionRecords(j job, plan sdk.Plan) []record.Action {
 		var err error
 		if a.Kind == sdk.KindCommand {
 			commands = []sdk.Command{a.Command}
-		} else if isSegmentAction(a.Kind) {
+		} else if guard.IsSegmentAction(a.Kind) {
 			commands, err = j.driver().Commands(a, unsaved[a.Segment], r.Stores[a.Store])
 		}
 		if err != nil {
-			action.Evidence = err.Error() // validatePlan also reports it
+			action.Evidence = err.Error() // the guard also reports it
 		}
 		for i, c := range commands {
 			action.Language = string(c.Language)
@@ -309,12 +437,12 @@ func (r *runner) actionRecords(j job, plan sdk.Plan) []record.Action {
 }
 
 // unsavedSegments returns the segments to be deleted that the system itself considers
-// unsaved (see isUnsaved). A copy in one of mqhk's stores does not change that status.
+// unsaved (see [perform.IsUnsaved]). A copy in one of mqhk's stores does not change that status.
 func unsavedSegments(plan sdk.Plan) map[recovery.SegmentID]bool {
 	unsaved := make(map[recovery.SegmentID]bool)
 	for _, manager := range plan.Decision.Managers {
 		for i, s := range manager.Inventory.Segments {
-			if manager.Verdicts[i].Kind.Deletes() && isUnsaved(s) {
+			if manager.Verdicts[i].Kind.Deletes() && perform.IsUnsaved(s) {
 				unsaved[s.ID] = true
 			}
 		}
@@ -325,4 +453,12 @@ func unsavedSegments(plan sdk.Plan) map[recovery.SegmentID]bool {
 func hasCriticalFinding(t record.Target) bool {
 	worst, ok := finding.MaxSeverity(t.Findings)
 	return ok && worst == finding.Critical
+}
+
+// ObjectName returns the short name of an action's object: the segment if it has one.
+func ObjectName(action sdk.Action) string {
+	if action.Segment.Name != "" {
+		return action.Segment.String()
+	}
+	return action.Object
 }

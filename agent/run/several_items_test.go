@@ -13,10 +13,11 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/guard"
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/agent/run/operation"
+	"github.com/mqhk/mqhk/agent/run/perform"
 	"github.com/mqhk/mqhk/agent/run/planfile"
 	"github.com/mqhk/mqhk/agent/run/prune"
 	"github.com/mqhk/mqhk/agent/run/restore"
@@ -120,12 +121,12 @@ func TestEachTaskReportsDamagedCopy(t *testing.T) {
 	s.corruptExtentCopy(100)
 	r := newRunner(s.options(connect.Plan, "saved"))
 	copies := r.Env().StoredCopies(t.Context(), s.target)
-	overdue := [][]store.Entry{nil, copies, copies, nil}
-	out := make([]record.Target, len(overdue))
-	r.readOverdueCopies(t.Context(), s.target, overdue, out)
-	for i := range out {
-		if hasFinding(out[i], finding.CopyDamaged) != (overdue[i] != nil) {
-			t.Errorf("task %d: %v", i, out[i].Findings)
+	overdue := &neededCopies{entries: copies}
+	results := []result{{}, {copies: overdue}, {copies: overdue}, {copies: &neededCopies{}}}
+	r.readOverdueCopies(t.Context(), s.target, results)
+	for i, res := range results {
+		if hasFinding(res.record, finding.CopyDamaged) != (res.copies == overdue) {
+			t.Errorf("task %d: %v", i, res.record.Findings)
 		}
 	}
 }
@@ -225,19 +226,14 @@ func TestNamesakeAmongOtherTargets(t *testing.T) {
 	}
 }
 
-// One dependency that is pending, deferred or dropped is enough to keep an action from running.
+// One dependency that is dropped is enough to keep an action from running.
 func TestEachDependencyCounts(t *testing.T) {
 	segment := recovery.SegmentID{Name: "kept"}
 	actions := []sdk.Action{
 		{ID: "a"}, {ID: "b", Kind: sdk.KindDelete, Segment: segment}, {ID: "c"},
 		{ID: "d", DependsOn: []string{"a", "b", "c"}}, {ID: "e", DependsOn: []string{"d"}},
 	}
-	a := &applier{results: map[string]sdk.Result{"a": {State: sdk.Done}, "c": {State: sdk.Done}}}
-	if a.isReady(actions[3], nil) {
-		t.Error("it is ready")
-	}
 	for name, drop := range map[string]func(*sdk.Plan){
-		"deferred": func(p *sdk.Plan) { applyDeferrals(testJob(), p, []deferral{{segment: segment}}) },
 		"file is kept": func(p *sdk.Plan) {
 			p.Actions[1] = sdk.Action{ID: "b", Kind: sdk.KindDeleteFile, Files: []sdk.File{{Name: "kept"}}}
 			restrictFileDeletes(p, nil)
@@ -260,16 +256,21 @@ func TestEachDependencyCounts(t *testing.T) {
 }
 
 func TestSavedPlanOfSeveralTargetsAndMembers(t *testing.T) {
-	r := runner{runState: &runState{isSaving: true}}
 	var jobs []job
+	var saved planfile.Plan
 	for _, name := range []string{"A", "B", "C"} {
 		j := testJob()
 		j.target.Name = name
 		jobs = append(jobs, j)
-		plan := sdk.Plan{Actions: make([]sdk.Action, 1), Decision: recovery.Decision{Managers: make([]recovery.ManagerDecision, 2)}}
-		r.addToSavedPlan(j, record.Plugin{}, jobPlan{plan: plan, blocked: name == "A", record: record.Target{Name: name, Policy: j.policy.Name, Task: j.task.Name}})
+		verdict := guard.Verdict{Plan: sdk.Plan{Actions: make([]sdk.Action, 1), Decision: recovery.Decision{Managers: make([]recovery.ManagerDecision, 2)}}}
+		if name == "A" {
+			verdict = verdict.Block(finding.Finding{})
+		}
+		if task := savedTask(j, record.Plugin{}, verdict, record.Target{Name: name, Policy: j.policy.Name, Task: j.task.Name}); task != nil {
+			saved.Tasks = append(saved.Tasks, *task)
+		}
 	}
-	r.SavedPlan = &planfile.Plan{Tasks: r.toSave}
+	r := newRunner(Options{SavedPlan: &saved})
 	selected, err := r.selectSavedJobs(jobs)
 	if len(selected) != 2 {
 		t.Fatalf("%d jobs, %v", len(selected), err)
@@ -298,9 +299,9 @@ func TestLockedTargetHidesNoOther(t *testing.T) {
 	lease, err := r.Env().AcquireLease(t.Context(), ledger.ScheduledRun{Target: "QM1", Task: operation.RestoreTask})
 	s.must(err)
 	_, err = r.Env().LockTarget(t.Context(), "QM1", "saved")
-	rec := record.Record{Targets: []record.Target{{Failure: failureKind(err)}, {Error: "down"}, {Error: "full"}}}
-	if rest := r.skipLockedTargets(t.Context(), []job{{lease: lease}, {}, {}}, &rec); len(rest) != 2 || len(rec.Targets) != 2 {
-		t.Errorf("%d jobs and %d records remain, want 2", len(rest), len(rec.Targets))
+	results := []result{{job: job{lease: lease}, record: record.Target{Failure: failureKind(err)}}, {record: record.Target{Error: "down"}}, {record: record.Target{Error: "full"}}}
+	if rest, skipped := r.skipLockedTargets(t.Context(), results); len(rest) != 2 || len(skipped) != 1 {
+		t.Errorf("%d jobs remain and %d are skipped, want 2 and 1", len(rest), len(skipped))
 	}
 }
 
@@ -345,30 +346,9 @@ func TestHoldOfAnyNeighborCounts(t *testing.T) {
 	}
 	save := sdk.Action{ID: "save", Kind: sdk.KindSaveDocument, Files: []sdk.File{{Name: "a"}}, Keep: sdk.Keep{Versions: 1}}
 	plan := sdk.Plan{Actions: []sdk.Action{save, save, {Kind: sdk.KindDeleteFile, Files: []sdk.File{{Name: "b"}, {Name: "c"}}}}}
-	s.must(r.checkFileDeletes(t.Context(), j, &plan, querycache.New(failedQuerier{})))
+	s.must(r.checkFileDeletes(t.Context(), j, fileScope{}, &plan, querycache.New(failedQuerier{})))
 	if slices.ContainsFunc(plan.Actions, func(a sdk.Action) bool { return isFileDelete(a) || a.Keep.Versions > 0 }) {
 		t.Errorf("the plan deletes files or versions: %+v", plan.Actions)
-	}
-}
-
-func TestAnyPolicyDefersDeletes(t *testing.T) {
-	snap := snapshotOf(baseJournal.Inventory())
-	snap.Info = func(recovery.SegmentID) platform.SegmentInfo { return platform.SegmentInfo{} }
-	var plan sdk.Plan
-	for _, s := range snap.Inventories[0].Segments[:2] {
-		plan.Actions = append(plan.Actions, sdk.Action{Kind: sdk.KindDelete, Segment: s.ID, Fingerprint: s.Fingerprint})
-	}
-	lax := Constraint{Rule: recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}}
-	for _, rule := range []recovery.RetentionRule{{Margin: 1}, {MaxDeletes: 1}} {
-		rule.Strategy, rule.Unsaved = lax.Rule.Strategy, lax.Rule.Unsaved
-		constraints := []Constraint{lax, lax, {Rule: rule}, lax}
-		if got := findDeferrals(testJob(), constraints, plan, snap); len(got) != 1 {
-			t.Errorf("%+v: deferrals %v", rule, got)
-		}
-		a := applier{guard: newDeletionGuard(testJob().target, constraints, snap, time.Now, nil)}
-		if got := a.permittedTogether(plan.Actions); len(got) != 1 {
-			t.Errorf("%+v: the guard permits %d deletes", rule, len(got))
-		}
 	}
 }
 
@@ -397,7 +377,7 @@ func TestEachStepOfSavedPlanMustFit(t *testing.T) {
 func TestEachUsedStoreIsRecorded(t *testing.T) {
 	r := runner{Options: Options{StoreAccess: []record.Store{{Name: "a"}, {Name: "b"}, {Name: "c"}}}}
 	snap := snapshotOf(recovery.Inventory{}, recovery.Inventory{Copies: []recovery.Copy{{Store: "b"}, {Store: "c"}}})
-	if got := r.storesOf(testJob(), jobPlan{snapshot: snap}); len(got) != 2 {
+	if got := r.storesOf(testJob(), snap, guard.Verdict{}); len(got) != 2 {
 		t.Errorf("got %v", got)
 	}
 }
@@ -410,11 +390,12 @@ func TestReadBackOfEachMember(t *testing.T) {
 				g.removeDataSet(name)
 			}
 		}
-		a := newRunner(g.options(connect.Apply, "backup")).newApplier(job{target: g.target})
-		a.record = &record.Target{Recovery: record.Recovery{Guarantee: record.Guarantee{MediaRecovery: "immediate"}}}
-		g.must(a.readBack(t.Context()))
-		if !hasFinding(*a.record, finding.GuaranteeViolated) {
-			t.Errorf("%s has lost its logs: %+v", member, a.record.ReadBack)
+		snap, err := newRunner(g.options(connect.Apply, "backup")).takeSnapshot(t.Context(), job{target: g.target})
+		g.must(err)
+		rec := record.Target{Recovery: record.Recovery{Guarantee: record.Guarantee{MediaRecovery: "immediate"}}}
+		rec = withReadBack(rec, &perform.ReadBack{Snapshot: snap})
+		if !hasFinding(rec, finding.GuaranteeViolated) {
+			t.Errorf("%s has lost its logs: %+v", member, rec.ReadBack)
 		}
 	}
 }
@@ -436,9 +417,9 @@ func TestEachEndedHoldIsReported(t *testing.T) {
 	}
 	sidecar, err = other.Merge(t.Context(), "QM1", sidecar)
 	s.must(err)
-	results := []record.Target{{Name: "A"}, {Name: "QM1"}}
+	results := []result{{record: record.Target{Name: "A"}}, {record: record.Target{Name: "QM1"}}}
 	newRunner(s.options(connect.Plan, "saved")).warnOfEndings(t.Context(), s.target, sidecar, results)
-	if got := findingText(results[1], finding.EndedElsewhere); !strings.Contains(got, "first") || !strings.Contains(got, "second") {
+	if got := findingText(results[1].record, finding.EndedElsewhere); !strings.Contains(got, "first") || !strings.Contains(got, "second") {
 		t.Errorf("got %q", got)
 	}
 }

@@ -1,14 +1,10 @@
 package run
 
 import (
-	"context"
-	"errors"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
-	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/testutil/logtest"
 )
@@ -65,35 +61,15 @@ func baseSnapshot() snapshot.Snapshot {
 func TestDiscontinuity(t *testing.T) {
 	for name, test := range laterSnapshots() {
 		t.Run(name, func(t *testing.T) {
-			why := snapshot.Discontinuity(baseSnapshot(), test.later)
+			why := snapshot.Discontinuity(baseSnapshot().Baseline(), test.later)
 			if (why == "") != (test.want == "") || !strings.Contains(why, test.want) {
 				t.Errorf("Discontinuity = %q, want %q", why, test.want)
 			}
 		})
 	}
 	noStartTime := snapshotOf(baseJournal.Inventory())
-	if why := snapshot.Discontinuity(noStartTime, baseSnapshot()); why != "" {
+	if why := snapshot.Discontinuity(noStartTime.Baseline(), baseSnapshot()); why != "" {
 		t.Errorf("with an unknown earlier start time: Discontinuity = %q, want none", why)
-	}
-}
-
-// If a new snapshot is not a continuation of the same log, the guard stops the run and
-// does not adopt it.
-func TestGuardStopsOnDiscontinuity(t *testing.T) {
-	for name, test := range laterSnapshots() {
-		t.Run(name, func(t *testing.T) {
-			guard := newDeletionGuard(testJob().target, nil, baseSnapshot(), time.Now, func(context.Context) (snapshot.Snapshot, error) { return test.later, nil })
-			err := guard.refresh(t.Context())
-			var stop *StopError
-			switch {
-			case test.want == "" && (err != nil || len(guard.snapshot.Present) != len(test.later.Present)):
-				t.Errorf("error %v, %d segments in the snapshot; want the later snapshot adopted", err, len(guard.snapshot.Present))
-			case test.want != "" && (!errors.As(err, &stop) || stop.Code != finding.RunStopped || !strings.Contains(stop.Message, test.want)):
-				t.Errorf("error %v, want one containing %q", err, test.want)
-			case test.want != "" && (!guard.isStale || guard.snapshot.StartTime != baseSnapshot().StartTime):
-				t.Error("the guard adopted the snapshot of another log")
-			}
-		})
 	}
 }
 
@@ -110,10 +86,10 @@ func TestDiscontinuityOnZOSComparesPositions(t *testing.T) {
 		snap.StablePositions = true // as on z/OS: positions from different snapshots can be compared
 		return snap
 	}
-	if why := snapshot.Discontinuity(withRestartAt(0x1000, "DS01"), withRestartAt(0x9000, "A9")); why != "" {
+	if why := snapshot.Discontinuity(withRestartAt(0x1000, "DS01").Baseline(), withRestartAt(0x9000, "A9")); why != "" {
 		t.Errorf("discontinuity after the active log data sets were reused: %s; want none", why)
 	}
-	if why := snapshot.Discontinuity(withRestartAt(0x9000, "DS01"), withRestartAt(0x1000, "DS01")); !strings.Contains(why, "moved back") {
+	if why := snapshot.Discontinuity(withRestartAt(0x9000, "DS01").Baseline(), withRestartAt(0x1000, "DS01")); !strings.Contains(why, "moved back") {
 		t.Errorf("discontinuity after a cold start = %q, want that the restart point moved back", why)
 	}
 }

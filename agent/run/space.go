@@ -9,6 +9,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/guard"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/space"
@@ -36,7 +37,7 @@ func (r *runner) describeStorage(ctx context.Context, j job) sdk.Storage {
 		Images:       watch.Images,
 		WantsOptions: r.BytesToFree > 0,
 	}
-	for _, c := range r.constraintsFor(j)[1:] {
+	for _, c := range j.constraints[1:] {
 		request.OtherRules = append(request.OtherRules, c.Rule)
 	}
 
@@ -60,19 +61,6 @@ func growthUntilNextRun(watch record.Watch) int64 {
 		wait = day
 	}
 	return watch.Growth.Within(wait)
-}
-
-// rememberImages keeps what a plan has learned about media images, for the watch after the run.
-// The plan of another task on the target may still repeat what the ledger has.
-func (r *runner) rememberImages(j job, plan *sdk.SpacePlan) {
-	if plan == nil || !j.hasLogDisk() {
-		return
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.learnedImages[j.target.Name] == nil || j.request.Round > 1 {
-		r.learnedImages[j.target.Name] = &plan.Images
-	}
 }
 
 func mayNeedSpace(a sdk.Action) bool { return a.Kind == sdk.KindCommand || a.Kind == sdk.KindArchive }
@@ -106,9 +94,9 @@ const negligibleShare = 0.01
 
 // needsTurn reports whether a plan wants so much space that it depends on what other queue
 // managers do meanwhile.
-func (a *applier) needsTurn(planned jobPlan) bool {
-	plan := planned.plan.Space
-	if a.turn != nil || planned.blocked || plan == nil || plan.Disk.Size == 0 {
+func (t *lockedTask) needsTurn(verdict guard.Verdict) bool {
+	plan := verdict.Plan.Space
+	if t.turn != nil || verdict.IsBlocked() || plan == nil || plan.Disk.Size == 0 {
 		return false
 	}
 	free := plan.Disk.Free
@@ -121,104 +109,89 @@ func (a *applier) needsTurn(planned jobPlan) bool {
 	})
 }
 
-// deleteBeforeTurn cuts a first plan down to the deletes that need no space, so that they do
-// not wait for a turn. It reports whether there are any. The next round has the other actions.
-func (a *applier) deleteBeforeTurn(planned *jobPlan) bool {
-	deletes := leadingDeletes(planned.plan.Actions)
-	if len(deletes) == 0 || a.job.request.Round > 1 || a.job.saved != nil {
-		return false
-	}
-	planned.plan.Actions = deletes
-	planned.plan.Replan = true
-	planned.record.Actions = planned.record.Actions[:len(deletes)]
-	return true
+// mayDeleteBeforeTurn reports whether a first plan begins with deletes. They need no space, so
+// they do not wait for a turn.
+func mayDeleteBeforeTurn(j job, verdict guard.Verdict) bool {
+	return j.request.Round == 1 && j.saved == nil && len(verdict.Approved.LeadingDeletes().Actions()) > 0
 }
 
 // takeTurn waits until no other job uses much space on the target's machine. No query shows
 // reliably which logs share a disk, so all on one machine are taken to do so. The turn lasts
 // until the job ends, and so covers the deletes that follow its images.
-func (a *applier) takeTurn(ctx context.Context) error {
-	if a.writer != nil { // it may lock what the other job needs, such as a simulated estate
-		writer := a.writer
-		a.writer, a.clock = nil, nil
-		if err := writer.Close(); err != nil {
-			return err
-		}
+func (t *lockedTask) takeTurn(ctx context.Context) error {
+	// The connection may lock what the other job needs, such as a simulated estate.
+	if err := t.performer.Disconnect(); err != nil {
+		return err
 	}
-	turn, err := a.Env().WaitForTurn(ctx, a.Machines[a.job.target.Name], a.job.target.Name)
+	name := t.job.target.Name
+	turn, err := t.runner.Env().WaitForTurn(ctx, t.runner.Machines[name], name)
 	if err != nil {
 		return err
 	}
-	a.turn = turn
-	a.shared.invalidate()
+	t.turn = turn
+	t.shared.forgetResponses()
 	return nil
 }
 
-func (a *applier) endTurn(ctx context.Context) {
-	if a.turn != nil {
-		a.Env().ReleaseLease(ctx, a.turn, Done)
+// lackingRoom returns the bytes that the first step of a plan that does not fit would write, or 0.
+func lackingRoom(j job, verdict guard.Verdict) int64 {
+	if verdict.Plan.Space == nil || verdict.IsBlocked() || j.saved != nil {
+		return 0
 	}
-}
-
-// waitingJob is a job that ended with a step that did not fit.
-type waitingJob struct {
-	job    job // with the request for its next round
-	shared *targetState
-	needs  int64
-}
-
-// waitForRoom lists the job for retryForRoom if its last plan lacked room.
-func (a *applier) waitForRoom(last *jobPlan) {
-	if last.plan.Space == nil || last.blocked || a.job.saved != nil {
-		return
-	}
-	steps := last.plan.Space.Decision
+	steps := verdict.Plan.Space.Decision
 	for _, step := range []space.Step{steps.ArchiveRest, steps.Images} {
 		if step.Verdict == space.NoRoom {
-			a.nextRound()
-			a.mu.Lock()
-			a.waitingForRoom = append(a.waitingForRoom, waitingJob{job: a.job, shared: a.shared, needs: step.Writes})
-			a.mu.Unlock()
-			return
+			return max(step.Writes, 1)
+		}
+	}
+	return 0
+}
+
+// retryForRoom continues the applied jobs that lacked room, smallest need first, if another job
+// has freed space on their machine. Under cron, the next run may be a day too late.
+func (r *runner) retryForRoom(ctx context.Context, results []result) {
+	var waiting []int
+	for i, res := range results {
+		if res.lacksRoom > 0 && res.shared != nil && res.record.Error == "" && res.record.ActionsComplete(false) {
+			waiting = append(waiting, i)
+		}
+	}
+	slices.SortStableFunc(waiting, func(a, b int) int { return cmp.Compare(results[a].lacksRoom, results[b].lacksRoom) })
+	for _, i := range waiting {
+		earlier := results[i]
+		name := earlier.job.target.Name
+		hasFreed := func(other result) bool {
+			t := other.record
+			return t.Name != name && r.Machines[t.Name] == r.Machines[name] && t.ReadBack != nil && t.ReadBack.BytesFreed > 0
+		}
+		if ctx.Err() != nil || !slices.ContainsFunc(results, hasFreed) {
+			continue
+		}
+		j := earlier.job
+		j.request = nextRequest(j.request, earlier.record)
+		earlier.shared.forgetResponses()
+		later := r.applyJob(ctx, j, earlier.shared)
+		switch {
+		case later.record.Failure == FailedLocked: // another run looks after the target
+		case len(later.record.Segments) == 0 && len(later.record.Actions) == 0: // the log could not be read
+			results[i].record.Error = later.record.Error
+			results[i].record.Failure = later.record.Failure
+			results[i].record.Findings = append(later.record.Findings, earlier.record.Findings...)
+		default:
+			later.record.ReadBack = mergeReadBacks(earlier.record.ReadBack, later.record.ReadBack)
+			later.record = mergeRounds(earlier.record, later.record)
+			results[i] = later
+			r.recordLogSpace(ctx, results[i:i+1], nil)
 		}
 	}
 }
 
-// retryForRoom continues the jobs that lacked room, smallest need first, if another job has
-// freed space on their machine. Under cron, the next run may be a day too late. results[i]
-// is the result of jobs[i].
-func (r *runner) retryForRoom(ctx context.Context, jobs []job, results []record.Target) {
-	waiting := slices.Clone(r.waitingForRoom)
-	slices.SortFunc(waiting, func(a, b waitingJob) int { return cmp.Compare(a.needs, b.needs) })
-	for _, w := range waiting {
-		name := w.job.target.Name
-		hasFreed := func(t record.Target) bool {
-			return t.Name != name && r.Machines[t.Name] == r.Machines[name] && t.ReadBack != nil && t.ReadBack.BytesFreed > 0
-		}
-		i := slices.IndexFunc(jobs, func(j job) bool { return j.lease == w.job.lease })
-		if ctx.Err() != nil || results[i].Error != "" || !results[i].ActionsComplete(false) || !slices.ContainsFunc(results, hasFreed) {
-			continue
-		}
-		w.shared.invalidate()
-		leaseCtx, stop := w.job.lease.Context(ctx)
-		later := r.applyJob(leaseCtx, w.job, w.shared)
-		stop()
-		if later.Failure == FailedLocked {
-			continue // another run looks after the target
-		}
-		if len(later.Segments) == 0 && len(later.Actions) == 0 { // the log could not be read
-			results[i].Error, results[i].Failure = later.Error, later.Failure
-			results[i].Findings = append(later.Findings, results[i].Findings...)
-			continue
-		}
-		earlier := results[i].ReadBack
-		if later.ReadBack == nil {
-			later.ReadBack = earlier
-		} else if earlier != nil {
-			later.ReadBack.Deleted += earlier.Deleted
-			later.ReadBack.BytesFreed += earlier.BytesFreed
-		}
-		results[i] = mergeRounds(results[i], later)
-		r.recordLogSpace(ctx, jobs[i:i+1], nil, results[i:i+1])
+func mergeReadBacks(earlier, later *record.ReadBack) *record.ReadBack {
+	if earlier == nil || later == nil {
+		return cmp.Or(later, earlier)
 	}
+	merged := *later
+	merged.Deleted += earlier.Deleted
+	merged.BytesFreed += earlier.BytesFreed
+	return &merged
 }

@@ -42,6 +42,10 @@ func SameLog(p mq.Platform, a, b, segment string) (same, known bool) {
 	return observemulti.SameLog(a, b, segment)
 }
 
+// StoredIdentity compares the incarnations in the manifests of a store, whose platform may be
+// unknown. Those of IBM i and of documents have their QMID in the form of Multiplatforms.
+func StoredIdentity() platform.LogIdentity { return multi.Driver{} }
+
 // Generations returns how many backups of the z/OS page sets must remain recoverable
 // under a task's settings; see [platform.Retention.Generations]. It returns 0, which
 // means all, if the task has no such setting.

@@ -26,6 +26,11 @@ import (
 // Driver implements [platform.Driver].
 type Driver struct{ platform.OpaqueIdentity }
 
+// Traits implements [platform.Driver].
+func (Driver) Traits() platform.Traits {
+	return platform.Traits{UsesSaveFiles: true, LogInPool: true, HasFiles: true}
+}
+
 // LogSpace implements [platform.SpaceReader].
 func (Driver) LogSpace(ctx context.Context, querier mq.Querier, target mq.Target) (observe.PoolSpace, error) {
 	return ibmi.ReadJournalSpace(ctx, querier, target.Unlabelled())

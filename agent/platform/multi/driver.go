@@ -21,6 +21,11 @@ import (
 // Driver implements [platform.Driver].
 type Driver struct{}
 
+// Traits implements [platform.Driver].
+func (Driver) Traits() platform.Traits {
+	return platform.Traits{MarksArchived: true, HasFiles: true}
+}
+
 // LogSpace implements [platform.SpaceReader].
 func (Driver) LogSpace(ctx context.Context, querier mq.Querier, target mq.Target) (observe.PoolSpace, error) {
 	return multi.ReadLogSpace(ctx, querier, target.Unlabelled())

@@ -17,12 +17,30 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/policies"
 )
 
 // Driver implements [platform.Driver] and [platform.Tracker].
 type Driver struct{ platform.OpaqueIdentity }
 
 var _ platform.Tracker = Driver{}
+
+var optIns = map[sdk.Kind]string{
+	sdk.KindDelete:  policies.AllowDeleteArchiveLogs,
+	sdk.KindArchive: policies.AllowMigrateArchiveLogs,
+}
+
+// Traits implements [platform.Driver].
+func (Driver) Traits() platform.Traits {
+	return platform.Traits{
+		Migrates:           true,
+		QueuesJobs:         true,
+		OptIns:             optIns,
+		ReadsLogOnDemand:   true,
+		StablePositions:    true,
+		ShippedLogsAreKept: true,
+	}
+}
 
 // Condition implements [platform.Driver].
 func (Driver) Condition(ctx context.Context, querier mq.Querier, target mq.Target, _ int) (observe.Condition, error) {

@@ -11,11 +11,13 @@ import (
 	"iter"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
@@ -96,6 +98,15 @@ func (e Env) UnmarkAll(ctx context.Context, entries []store.Entry) (err error) {
 // ErrContentDiffers means that a segment's content differs from the stored copy that has
 // the same name.
 var ErrContentDiffers = errors.New("the stored copy is not of this segment: their contents differ")
+
+// DamageFinding reports extents that differ from their intact copies. Extents that were written
+// again after a backup was restored can look the same, and their copies would break the log.
+func DamageFinding(target mq.Target, extents ...string) finding.Finding {
+	f := finding.ForTarget(target.Name, finding.SegmentDamaged, "the content of %s differs from the archived copy, so it is probably damaged", strings.Join(extents, " and "))
+	return f.About(extents[0]).WithRemedy("If the log was restored from a backup or cold-started after the copy was made, the copy is outdated: "+
+		"leave the log as it is, and record media images (rcdmqimg). Otherwise move each such extent out of the log directory, keep it, "+
+		"and run `mqhk archive restore %s --needed`. See docs/will-not-start.md.", target.Name)
+}
 
 // CompareWithCopy reads an extent file and returns [ErrContentDiffers] if its SHA-256
 // differs from that of the stored copy c. Extent numbers repeat after a log is reverted

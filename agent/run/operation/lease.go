@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/core/mq"
 )
 
@@ -59,6 +60,39 @@ func (e Env) LockTarget(ctx context.Context, target, policy string) (*Lease, err
 		return nil, err
 	}
 	return e.AcquireLease(ctx, ledger.ScheduledRun{Target: target, Task: ApplyTask, Policy: policy})
+}
+
+// Lock is the sole right to change a target: the lease of [ApplyTask], and a [Watch].
+type Lock struct {
+	*Lease
+	Watch *Watch
+
+	env  Env
+	stop func()
+}
+
+// Lock takes the lease on a target, as [Env.LockTarget] does, and starts a watch, as [Env.Watch]
+// does. The context that it returns is canceled when the lease is lost or the watch requests a stop.
+func (e Env) Lock(ctx context.Context, target mq.Target, policy string, deletes bool, neighbors ...mq.Target) (context.Context, *Lock, error) {
+	lease, err := e.LockTarget(ctx, target.Name, policy)
+	if err != nil {
+		return ctx, nil, err
+	}
+	leased, stop := lease.Context(ctx)
+	watched, watch, err := e.Watch(leased, target, deletes, neighbors...)
+	if err != nil {
+		stop()
+		e.ReleaseLease(ctx, lease, Failed)
+		return ctx, nil, err
+	}
+	return watched, &Lock{Lease: lease, Watch: watch, env: e, stop: stop}, nil
+}
+
+// Unlock ends the watch, and releases the lease with the outcome of the operation.
+func (l *Lock) Unlock(ctx context.Context, outcome string) {
+	l.Watch.Stop()
+	l.stop()
+	l.env.ReleaseLease(ctx, l.Lease, outcome)
 }
 
 // WaitForTurn takes the lease on the disk space of a machine, and waits for it while another
@@ -260,7 +294,7 @@ func (w *Watch) readEntries(ctx context.Context) (holds []ledger.Hold, notes []l
 		holds, notes = append(holds, ownHolds...), append(notes, ownNotes...)
 	}
 	return holds, slices.DeleteFunc(notes, func(n ledger.Note) bool {
-		return n.Kind == ledger.Saved || n.Kind == ledger.Shipped && w.target.Platform != mq.ZOS
+		return n.Kind == ledger.Saved || n.Kind == ledger.Shipped && !drivers.For(w.target).Traits().ShippedLogsAreKept
 	}), nil
 }
 

@@ -98,6 +98,9 @@ func (e *ConnectionError) Unwrap() error { return e.Err }
 // ErrNoLedger means that an operation that must be recorded has no ledger.
 var ErrNoLedger = errors.New("a ledger is required")
 
+// ObserveTimeout limits an observation that is made between actions.
+const ObserveTimeout = 10 * time.Minute
+
 // Observe opens a read-only connection to a target and calls do with an empty query
 // cache. It returns the error of do, or a [*ConnectionError].
 func (e Env) Observe(ctx context.Context, target mq.Target, do func(*querycache.Cache) error) error {
@@ -281,7 +284,7 @@ func readSidecar(ctx context.Context, target mq.Querier, queueManager string) (s
 
 // fetchSidecar is like readSidecar, over a new connection.
 func (e Env) fetchSidecar(ctx context.Context, target mq.Target) (sidecar ledger.Sidecar, content []byte, err error) {
-	if target.Platform == mq.ZOS {
+	if !drivers.For(target).Traits().HasFiles {
 		return sidecar, nil, errNoSidecar
 	}
 	err = e.Observe(ctx, target, func(cache *querycache.Cache) (err error) {

@@ -56,7 +56,8 @@ type State struct {
 	Inventories  []recovery.Inventory // from a fresh snapshot of the target
 	// Identity decides whether a log is still the one for which the plan was made. It
 	// compares their incarnations: identifiers that change when a log is re-created.
-	Identity platform.LogIdentity
+	Identity        platform.LogIdentity
+	StablePositions bool // see [platform.Traits]
 }
 
 // Check returns a [*RejectedError] with the first reason why a task of the plan must not
@@ -83,7 +84,7 @@ func (p Plan) Check(now time.Time, saved Task, current State) error {
 		if log.Incarnation == "" || !current.Identity.ContinuesLog(log.Incarnation, inv.Incarnation) {
 			return saved.Reject(IncarnationChanged, "%s was %q and is now %q", log.QueueManager, log.Incarnation, inv.Incarnation)
 		}
-		if why := log.regression(inv, saved.Platform); why != "" {
+		if why := log.regression(inv, current.StablePositions); why != "" {
 			return saved.Reject(RecoveryPointWentBack, "%s: %s", log.QueueManager, why)
 		}
 		for _, s := range inv.Segments {
@@ -169,12 +170,12 @@ func recoveryPoints(inv recovery.Inventory, written []recovery.Segment) (points 
 // exist. That is sufficient for two snapshots of one run, but hours can pass before a
 // plan is approved. Every saved kind of point must therefore still be known, and must be
 // shown not to have moved back.
-func (l Log) regression(current recovery.Inventory, p mq.Platform) string {
+func (l Log) regression(current recovery.Inventory, stablePositions bool) string {
 	var earlier recovery.Inventory
 	for _, point := range l.Points {
 		earlier.Required = append(earlier.Required, point.RequiredRange)
 	}
-	if p == mq.ZOS {
+	if stablePositions {
 		return snapshot.RestartRegression(earlier, current)
 	}
 	if why := recovery.MovedBack(earlier, current); why != "" {

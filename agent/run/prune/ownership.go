@@ -10,7 +10,6 @@ import (
 	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/store"
-	"github.com/mqhk/mqhk/core/mq"
 )
 
 // storedCopy is the copy of a segment, or a version of a document, under the name of a
@@ -107,11 +106,10 @@ func findOwn(copies []storedCopy, target string, provenance ledger.Provenance) {
 }
 
 // belongsTo reports whether the copy is known to be of the log, or the document of the queue
-// manager, that has the given incarnation. The incarnations of IBM i and of documents have
-// their QMID in the same form as those of Multiplatforms.
+// manager, that has the given incarnation.
 func (c storedCopy) belongsTo(incarnation string) bool {
 	m := c.Manifest
-	identity := drivers.For(mq.Target{Platform: mq.Multiplatforms})
+	identity := drivers.StoredIdentity()
 	same, known := identity.SameLog(m.Incarnation, incarnation, m.Segment)
 	if m.Document != nil {
 		same, known = identity.SameManager(m.Incarnation, incarnation)

@@ -16,6 +16,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/agent/run/operation"
@@ -94,7 +95,7 @@ func (d Decision) Name() string { return cmp.Or(d.Document, d.Copy.Segment.Strin
 // [*ledger.LeaseHeldError] or [operation.ErrNoLedger], or comes from the connection, a
 // store, the ledger or the context.
 func Run(ctx context.Context, opts Options) ([]Decision, error) {
-	if opts.Target.Platform == mq.ZOS { // z/OS migrates its logs instead of using stores
+	if drivers.For(opts.Target).Traits().Migrates {
 		return nil, fmt.Errorf("pruning the copies of %s: %w", opts.Target, connect.ErrNoStores)
 	}
 	p := &opts
@@ -123,27 +124,20 @@ func Run(ctx context.Context, opts Options) ([]Decision, error) {
 // underLease calls change with the same lease as an apply, so that nothing else changes the
 // target meanwhile. A new hold or note, or a restore, stops it.
 func (p *Options) underLease(ctx context.Context, task string, change func(context.Context, *operation.Lease) ([]Decision, error)) ([]Decision, error) {
-	lease, err := p.LockTarget(ctx, p.Target.Name, task)
+	ctx, lock, err := p.Lock(ctx, p.Target, task, true /* deletes */)
 	if err != nil {
 		return nil, fmt.Errorf("changing the copies of %s: %w", p.Target.Name, err)
 	}
-	leaseCtx, stop := lease.Context(ctx)
-	defer stop()
-	var decisions []Decision
-	watched, watch, err := p.Watch(leaseCtx, p.Target, true /* removesLog */)
-	if err == nil {
-		decisions, err = change(watched, lease)
-		if request := operation.StopRequested(watched); request != nil {
-			p.Log.Warn("the prune stopped early; a later one continues", "target", p.Target.Name, "reason", request.Reason)
-			err = unlessStopped(watched, err)
-		}
-		watch.Stop()
+	decisions, err := change(ctx, lock.Lease)
+	if request := operation.StopRequested(ctx); request != nil {
+		p.Log.Warn("the prune stopped early; a later one continues", "target", p.Target.Name, "reason", request.Reason)
+		err = unlessStopped(ctx, err)
 	}
 	outcome := operation.Done
 	if err != nil {
 		outcome = operation.Failed
 	}
-	p.ReleaseLease(ctx, lease, outcome)
+	lock.Unlock(ctx, outcome)
 	return decisions, err
 }
 
@@ -260,15 +254,18 @@ func (p *Options) performAll(ctx context.Context, lease *operation.Lease, decisi
 			return err
 		}
 	}
-	if err := p.Ledger.BeginRun(ctx, *p.Record); err != nil {
-		return err
+	change := operation.Change{
+		Journal: operation.RunJournal{Env: p.Env, Record: p.Record},
+		Act: func(ctx context.Context) ([]sdk.Result, error) {
+			var err error
+			for _, step := range []Step{Unmark, Delete, Mark} { // a mark needs space in the store
+				err = errors.Join(err, perform(ctx, lease, decisions, step, now))
+			}
+			return deletionResults(decisions), err
+		},
 	}
-	var err error
-	for _, step := range []Step{Unmark, Delete, Mark} { // a mark needs space in the store
-		err = errors.Join(err, perform(ctx, lease, decisions, step, now))
-	}
-	p.finishRecord(decisions, err)
-	return errors.Join(err, p.Ledger.FinishRun(context.WithoutCancel(ctx), *p.Record))
+	_, err := change.Perform(ctx)
+	return err
 }
 
 // perform carries out one kind of step, oldest copy first. In each store it stops at the
@@ -319,24 +316,23 @@ func (p *Options) addActions(decisions []Decision) {
 	}
 }
 
-// finishRecord stores the outcome of each deletion, and of the whole prune, in p.Record.
-func (p *Options) finishRecord(decisions []Decision, err error) {
-	rec := p.Record
-	for i, d := range slices.DeleteFunc(slices.Clone(decisions), func(d Decision) bool { return d.Step != Delete }) {
-		action := &rec.Targets[0].Actions[i]
-		action.Outcome, action.Evidence = sdk.Done, "deleted from store "+d.Copy.Store
-		if d.Versioning != store.Unversioned {
-			action.Evidence += "; " + d.Versioning.Effect()
+// deletionResults returns the results of the actions that addActions has added.
+func deletionResults(decisions []Decision) []sdk.Result {
+	var results []sdk.Result
+	for _, d := range decisions {
+		if d.Step != Delete {
+			continue
 		}
-		if d.err != nil && !errors.Is(d.err, store.ErrNotDue) { // the manifest goes first, so the copy may be lost
-			action.Outcome, action.Evidence = sdk.Unknown, d.err.Error()
-		} else if !d.Done {
-			action.Outcome, action.Evidence = sdk.Skipped, "not deleted"
+		result := sdk.Result{State: sdk.Done, Evidence: "deleted from store " + d.Copy.Store}
+		switch {
+		case d.err != nil && !errors.Is(d.err, store.ErrNotDue): // the manifest goes first, so the copy may be lost
+			result = sdk.Result{State: sdk.Unknown, Evidence: d.err.Error()}
+		case !d.Done:
+			result = sdk.Result{State: sdk.Skipped, Evidence: "not deleted"}
+		case d.Versioning != store.Unversioned:
+			result.Evidence += "; " + d.Versioning.Effect()
 		}
+		results = append(results, result)
 	}
-	rec.Run.Outcome = operation.Done
-	if err != nil {
-		rec.Run.Outcome, rec.Targets[0].Error, rec.Targets[0].Failure = operation.Failed, err.Error(), operation.FailedOther
-	}
-	rec.Run.Finished = p.Now().Format(time.RFC3339)
+	return results
 }

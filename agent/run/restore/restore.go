@@ -85,7 +85,7 @@ type Result struct {
 // [store.ErrMissing], [connect.ErrNotLocal] or [*ledger.LeaseHeldError], or comes from
 // the connection or the context. Other ledger errors are logged and never stop a restore.
 func Run(ctx context.Context, opts Options) ([]Result, error) {
-	if opts.Target.Platform == mq.ZOS { // z/OS migrates its logs instead of using stores
+	if drivers.For(opts.Target).Traits().Migrates {
 		return nil, fmt.Errorf("restoring on %s: %w", opts.Target, connect.ErrNoStores)
 	}
 	r := &restorer{Options: opts}
@@ -107,7 +107,7 @@ func Run(ctx context.Context, opts Options) ([]Result, error) {
 	}
 	results, err := r.restoreAll(ctx)
 	if err == nil {
-		outcome = restoreOutcome(results)
+		outcome = operation.OutcomeOf(actionResults(results))
 	}
 	return results, err
 }
@@ -357,22 +357,52 @@ func (r *restorer) restoreAll(ctx context.Context) (results []Result, err error)
 		results = append(results, result)
 	}
 	rec := r.newRecord(wanted, results)
-	r.tryLedger(func() error { return r.Ledger.BeginRun(ctx, rec) })
+	change := operation.Change{
+		Journal: optionalJournal{r, operation.RunJournal{Env: r.Env, Record: &rec}},
+		Act: func(ctx context.Context) ([]sdk.Result, error) {
+			err := r.restoreAndHold(ctx, writer, snap, wanted, results)
+			for i, result := range results {
+				rec.Targets[0].Actions[i].Store = result.Copy.Store
+				rec.Targets[0].Actions[i].SHA256 = result.Copy.SHA256
+			}
+			return actionResults(results), err
+		},
+	}
+	_, err = change.Perform(ctx)
+	return results, err
+}
+
+// restoreAndHold restores the wanted segments under a hold. The last len(wanted) results are
+// theirs, and it updates those.
+func (r *restorer) restoreAndHold(ctx context.Context, writer connect.Writer, snap snapshot.Snapshot, wanted []storedSegment, results []Result) error {
 	// Hold the whole log first, in case this process dies halfway.
 	r.tryLedger(func() error {
 		return r.replaceHold(ctx, snap, recovery.SegmentID{QueueManager: r.Target.ManagerName()})
 	})
 	r.shareHold(ctx)
-	// The last len(wanted) results correspond to wanted.
-	err = r.restoreInOrder(ctx, writer, wanted, results[len(results)-len(wanted):])
+	err := r.restoreInOrder(ctx, writer, wanted, results[len(results)-len(wanted):])
 	ctx = context.WithoutCancel(ctx)
 	if err == nil {
 		r.tryLedger(func() error { return r.holdRestored(ctx, snap, results) })
 	}
 	r.shareHold(ctx)
-	finishRecord(&rec, results, r.Now())
-	r.tryLedger(func() error { return r.Ledger.FinishRun(ctx, rec) })
-	return results, err
+	return err
+}
+
+// optionalJournal only warns if the ledger fails, because a restore must work without it.
+type optionalJournal struct {
+	restorer *restorer
+	journal  operation.Journal
+}
+
+func (j optionalJournal) RecordIntent(ctx context.Context) error {
+	j.restorer.tryLedger(func() error { return j.journal.RecordIntent(ctx) })
+	return nil
+}
+
+func (j optionalJournal) RecordOutcomes(ctx context.Context, results []sdk.Result, actErr error) error {
+	j.restorer.tryLedger(func() error { return j.journal.RecordOutcomes(ctx, results, actErr) })
+	return nil
 }
 
 // shareHold tells other ledgers about the hold of this restore, if it has placed one.

@@ -178,26 +178,12 @@ func (r *restorer) newRecord(wanted []storedSegment, results []Result) record.Re
 	return rec
 }
 
-// finishRecord stores the outcome of each result, and of the whole restore, in rec.
-func finishRecord(rec *record.Record, results []Result, now time.Time) {
+func actionResults(results []Result) []sdk.Result {
+	list := make([]sdk.Result, len(results))
 	for i, result := range results {
-		action := &rec.Targets[0].Actions[i]
-		action.Outcome, action.Evidence, action.Store, action.SHA256 = result.State, result.Evidence, result.Copy.Store, result.Copy.SHA256
+		list[i] = sdk.Result{State: result.State, Evidence: result.Evidence}
 	}
-	rec.Run.Outcome = restoreOutcome(results)
-	rec.Run.Finished = now.Format(time.RFC3339)
-}
-
-// restoreOutcome returns the overall outcome. A segment that was already on the system
-// counts as restored.
-func restoreOutcome(results []Result) string {
-	switch {
-	case !slices.ContainsFunc(results, func(r Result) bool { return r.State == sdk.Failed }):
-		return operation.Done
-	case slices.ContainsFunc(results, func(r Result) bool { return r.State == sdk.Done }):
-		return operation.Partial
-	}
-	return operation.Failed
+	return list
 }
 
 // cleanUpInterrupted closes the records of earlier restores that crashed, and deletes

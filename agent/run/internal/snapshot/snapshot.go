@@ -34,7 +34,8 @@ func Take(ctx context.Context, querier mq.Querier, target mq.Target, retention p
 		return Snapshot{}, err
 	}
 	s := New(observed)
-	s.Identity, s.StablePositions = driver, target.Platform == mq.ZOS
+	s.Identity = driver
+	s.StablePositions = driver.Traits().StablePositions
 	return s, nil
 }
 
@@ -143,14 +144,26 @@ func (snap Snapshot) Totals() (count int, bytes int64) {
 	return count, bytes
 }
 
-// WithoutSegments returns what [Discontinuity] needs of the earlier snapshot.
-func (snap Snapshot) WithoutSegments() Snapshot {
-	inventories := slices.Clone(snap.Inventories)
-	for i := range inventories {
-		inventories[i].Segments = nil
-	}
-	return Snapshot{Snapshot: platform.Snapshot{Inventories: inventories, RealDirectory: snap.RealDirectory}, StartTime: snap.StartTime}
+// Baseline is what identifies the log of a snapshot, for [Discontinuity]. Its size does not
+// depend on the length of the log.
+type Baseline struct {
+	inventories   []recovery.Inventory // without segments and copies
+	realDirectory observe.DirectoryID
+	startTime     string
 }
+
+// Baseline returns the baseline of the snapshot.
+func (snap Snapshot) Baseline() Baseline {
+	baseline := Baseline{realDirectory: snap.RealDirectory, startTime: snap.StartTime}
+	for _, inv := range snap.Inventories {
+		identity := recovery.Inventory{QueueManager: inv.QueueManager, Incarnation: inv.Incarnation, Required: inv.Required}
+		baseline.inventories = append(baseline.inventories, identity)
+	}
+	return baseline
+}
+
+// HasLog reports whether the log was observed.
+func (b Baseline) HasLog() bool { return len(b.inventories) > 0 }
 
 // Discontinuity returns why a later snapshot is not a continuation of an earlier one, or
 // "" if it is. In a continuation:
@@ -158,14 +171,14 @@ func (snap Snapshot) WithoutSegments() Snapshot {
 //   - each has the same log, which is identified by the text in Inventory.Incarnation;
 //   - the log directory leads to the same place;
 //   - no recovery point (the log position at which a recovery starts) has moved back.
-func Discontinuity(earlier, later Snapshot) string {
-	if len(earlier.Inventories) != len(later.Inventories) {
+func Discontinuity(earlier Baseline, later Snapshot) string {
+	if len(earlier.inventories) != len(later.Inventories) {
 		return "the number of queue managers has changed"
 	}
-	if earlier.StartTime != "" && later.StartTime != "" && earlier.StartTime != later.StartTime {
-		return fmt.Sprintf("the queue manager was restarted: its start time was %s and is now %s", earlier.StartTime, later.StartTime)
+	if earlier.startTime != "" && later.StartTime != "" && earlier.startTime != later.StartTime {
+		return fmt.Sprintf("the queue manager was restarted: its start time was %s and is now %s", earlier.startTime, later.StartTime)
 	}
-	for i, before := range earlier.Inventories {
+	for i, before := range earlier.inventories {
 		after := later.Inventories[i]
 		switch {
 		case before.QueueManager != after.QueueManager:
@@ -188,7 +201,7 @@ func Discontinuity(earlier, later Snapshot) string {
 	if later.ResolveErr != nil {
 		return fmt.Sprintf("cannot resolve %s: %v", later.Directory, later.ResolveErr)
 	}
-	if earlier.RealDirectory != later.RealDirectory && len(later.Present) > 0 {
+	if earlier.realDirectory != later.RealDirectory && len(later.Present) > 0 {
 		return fmt.Sprintf("the log directory %s now leads to another directory", later.Directory)
 	}
 	return ""

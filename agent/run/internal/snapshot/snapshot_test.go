@@ -16,7 +16,7 @@ func TestDirectoryChangesDuringRun(t *testing.T) {
 	}
 	planned := observe.DirectoryID{Inode: "1", Path: "/a"}
 	for _, dir := range []observe.DirectoryID{planned, {Inode: "2", Path: "/a"}, {Inode: "1", Path: "/b"}, {}} {
-		if why := Discontinuity(in(planned).WithoutSegments(), in(dir)); (why == "") != (dir == planned) {
+		if why := Discontinuity(in(planned).Baseline(), in(dir)); (why == "") != (dir == planned) {
 			t.Errorf("%v: got %q", dir, why)
 		}
 	}
@@ -28,7 +28,7 @@ func TestSecondMember(t *testing.T) {
 		second := recovery.Inventory{Findings: findings, Required: []recovery.RequiredRange{{Kind: recovery.PageSet}, {Kind: recovery.Restart, From: restart}}}
 		return Snapshot{Snapshot: platform.Snapshot{Inventories: []recovery.Inventory{{}, second}}, StablePositions: true}
 	}
-	if Discontinuity(group(2), group(2)) != "" || Discontinuity(group(2), group(1)) == "" {
+	if Discontinuity(group(2).Baseline(), group(2)) != "" || Discontinuity(group(2).Baseline(), group(1)) == "" {
 		t.Error("its restart points are not compared")
 	}
 	if group(1, finding.Finding{}, finding.Finding{BlocksDeletion: true, Message: "missing"}).IncompleteReason() == "" {

@@ -1,65 +1,18 @@
-package run
+package guard
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"strings"
-	"time"
 
-	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
-	"github.com/mqhk/mqhk/agent/run/operation"
-	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// Eligibility is the result of checking whether one segment may be deleted.
-type Eligibility struct {
-	Target   string    `json:"target"`
-	Segment  string    `json:"segment"`
-	Eligible bool      `json:"eligible"`
-	Reason   string    `json:"reason"`
-	Observed time.Time `json:"observed"` // by the target's clock; zero if unknown
-}
-
-// Eligible takes a fresh snapshot of the target's log and checks whether one segment,
-// given as NAME or (on IBM i) LIBRARY/NAME, may be deleted. Each constraint is the
-// retention rule of one task, and all of them must permit the deletion. It calls no
-// plugin.
-//
-// Missing or contradictory data makes the segment ineligible, with a reason. An error is
-// returned only if the connection or the ledger fails, or the context ends.
-func Eligible(ctx context.Context, env operation.Env, target mq.Target, constraints []Constraint, segment string) (Eligibility, error) {
-	result := Eligibility{Target: target.Name, Segment: segment}
-	reader, err := env.Gate.Reader(ctx, target)
-	if err != nil {
-		return result, err
-	}
-	defer func() { _ = reader.Close() }() // nothing was written
-	snap, err := snapshot.Take(ctx, reader, target, platform.Retention{})
-	if err != nil {
-		return result, err
-	}
-	for _, inv := range snap.Inventories {
-		result.Observed = inv.Observed
-	}
-	misplaced, err := env.CheckLocation(ctx, target, snap)
-	if err != nil {
-		return result, err
-	}
-	if len(misplaced) > 0 {
-		result.Reason = misplaced[0].Message
-		return result, nil
-	}
-	result.Eligible, result.Reason = isEligibleByName(snap, constraints, segment)
-	return result, nil
-}
-
-// isEligibleByName finds a segment in a snapshot by its name, and reports whether it may
-// be deleted and why.
-func isEligibleByName(snap snapshot.Snapshot, constraints []Constraint, segment string) (bool, string) {
+// IsEligible finds a segment in a snapshot by NAME or LIBRARY/NAME, and reports whether every
+// constraint permits deleting it, and why.
+func IsEligible(snap snapshot.Snapshot, constraints []Constraint, segment string) (bool, string) {
 	library, name, qualified := strings.Cut(segment, "/")
 	if !qualified {
 		library, name = "", segment
@@ -89,7 +42,7 @@ func isEligibleByName(snap snapshot.Snapshot, constraints []Constraint, segment 
 func isEligible(snap snapshot.Snapshot, constraints []Constraint, segment recovery.Segment) (bool, string) {
 	why := ""
 	for _, c := range constraints {
-		decision := snap.Decide(c.retention())
+		decision := snap.Decide(c.Retention())
 		var refusal *recovery.Refusal
 		if errors.As(recovery.GuardFor(decision).Allow(segment.ID, segment.Fingerprint), &refusal) {
 			// NoStrategy means that the refusal does not come from the policy's rule, as

@@ -1,0 +1,135 @@
+package run
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/run/internal/querycache"
+	"github.com/mqhk/mqhk/agent/run/operation"
+	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
+)
+
+// AgentState answers the queries that plugins make about the agent's own state rather
+// than about a target. Queries for stored copies (mq.Store) are answered from the stores'
+// manifests; those for holds, operator notes and earlier observations are answered from
+// the ledger. Without a ledger or stores, the responses have no rows.
+type AgentState struct {
+	Ledger *ledger.Ledger // may be nil
+	Stores map[string]store.Store
+	// StateStore has the documents of tasks without a store. It may be nil.
+	StateStore *store.Documents
+	// Clock returns the time by which holds expire. The default is this machine's.
+	Clock func(context.Context) (time.Time, error)
+	// Label replaces the queue manager's name of a query as the key of the ledger. It is
+	// set only for a target whose label differs from that name.
+	Label string
+
+	target mq.Querier // reads the sidecar file and the QMID; may be nil
+}
+
+// With implements [connect.AgentState]. It reads the sidecar file once, for all the
+// queries of one observation.
+func (s AgentState) With(target mq.Querier) mq.Querier {
+	s.target = querycache.Once(target)
+	return s
+}
+
+// Query answers a query about the agent's state. For any other query it returns
+// [mq.NoResponseError].
+func (s AgentState) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+	target := mq.Target{Name: cmp.Or(s.Label, q.QueueManager), Manager: q.QueueManager}
+	switch {
+	case q.Language == mq.Store && strings.HasPrefix(q.Text, observe.DocumentQuery):
+		return s.documentResponse(ctx, q, target)
+	case q.Language == mq.Store:
+		stores := make([]store.Store, 0, len(s.Stores))
+		from, isRange := strings.CutPrefix(q.Text, observe.ManifestsFrom)
+		var missingStoreErr error
+		for _, name := range slices.Sorted(maps.Keys(s.Stores)) {
+			backend := s.Stores[name]
+			if catalog, ok := backend.(store.Catalog); ok && isRange {
+				backend = catalog.From(strings.ToUpper(from))
+			}
+			stores = append(stores, backend)
+			missingStoreErr = errors.Join(missingStoreErr, s.CheckStore(ctx, name, target))
+		}
+		body, err := store.ManifestsCSV(ctx, stores, q.QueueManager)
+		if err := errors.Join(missingStoreErr, err); err != nil {
+			return mq.Response{Body: body}, &mq.QueryError{Query: q, Body: []byte(err.Error())}
+		}
+		return mq.Response{Body: body}, nil
+	case q.Language == mq.Sidecar && s.target != nil:
+		return s.target.Query(ctx, q)
+	case !q.Language.ServedByAgent():
+		return mq.Response{}, &mq.NoResponseError{Query: q}
+	}
+
+	sidecar, err := operation.ReadSidecar(ctx, s, q.QueueManager)
+	switch {
+	case q.Language == mq.Hold: // this query alone reports an unreadable file, which blocks deletion
+		if err == nil {
+			sidecar, err = s.Ledger.Merge(ctx, target.Name, sidecar)
+		}
+		if err != nil {
+			return mq.Response{}, err
+		}
+		return s.holdsResponse(ctx, sidecar.Holds)
+	case q.Language == mq.Note && len(sidecar.Notes)+len(sidecar.Ended) > 0:
+		if sidecar, err = s.Ledger.Merge(ctx, target.Name, sidecar); err != nil {
+			return mq.Response{}, err
+		}
+		return ledger.NotesResponse(sidecar.Notes)
+	}
+
+	var response mq.Response
+	var ledgerErr error
+	if s.Ledger != nil {
+		q.QueueManager = target.Name
+		response, ledgerErr = s.Ledger.Query(ctx, q)
+	}
+	if q.Language == mq.History && sidecar.Lineage != "" { // a restore uses it even if the ledger fails
+		response, err = sidecar.AddToHistory(response.Body)
+		return response, errors.Join(ledgerErr, err)
+	}
+	return response, ledgerErr
+}
+
+// documentResponse answers the query of [observe.ReadDocument].
+func (s AgentState) documentResponse(ctx context.Context, q mq.Query, target mq.Target) (mq.Response, error) {
+	if s.target == nil {
+		return mq.Response{}, &mq.NoResponseError{Query: q}
+	}
+	name, storeName, _ := strings.Cut(strings.TrimPrefix(q.Text, observe.DocumentQuery), " ")
+	env := operation.Env{Ledger: s.Ledger, Backends: s.Stores, StateStore: s.StateStore}
+	body, err := env.ReadDocument(ctx, s.target, operation.Document{Target: target, Store: storeName, Name: name})
+	if err != nil {
+		return mq.Response{}, &mq.QueryError{Query: q, Body: []byte(err.Error())}
+	}
+	return mq.Response{Body: body}, nil
+}
+
+// holdsResponse answers a HOLD query with those of the holds that have not expired.
+func (s AgentState) holdsResponse(ctx context.Context, holds []ledger.Hold) (mq.Response, error) {
+	now := time.Now()
+	if s.Clock != nil && len(holds) > 0 {
+		var err error
+		if now, err = s.Clock(ctx); err != nil {
+			return mq.Response{}, err
+		}
+	}
+	return ledger.HoldsResponse(ledger.Unexpired(holds, now))
+}
+
+// CheckStore returns an error if the ledger shows that segments or documents of the target
+// were saved in the named store, but their directory is gone.
+func (s AgentState) CheckStore(ctx context.Context, name string, target mq.Target) error {
+	return operation.CheckStore(ctx, s.Ledger, s.Stores, name, target)
+}

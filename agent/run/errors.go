@@ -1,0 +1,146 @@
+package run
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/pluginhost"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/operation"
+	"github.com/mqhk/mqhk/agent/run/planfile"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// ErrNoTarget means that no task of the policies matches any target.
+var ErrNoTarget = errors.New("no task of the policies matches a target")
+
+// noTargetError wraps ErrNoTarget with the names of the targets. A queue-sharing group is
+// listed with its members, because tasks match the group and never a member.
+func noTargetError(targets []mq.Target) error {
+	const maxNames = 5
+	var names []string
+	for _, target := range targets[:min(maxNames, len(targets))] {
+		name := target.String()
+		if target.Group && len(target.Members) > 0 {
+			name += " (" + strings.Join(target.Members, ", ") + ")"
+		}
+		names = append(names, name)
+	}
+	if len(targets) > maxNames {
+		names = append(names, fmt.Sprintf("%d more", len(targets)-maxNames))
+	}
+	return fmt.Errorf("%w: %s", ErrNoTarget, cmp.Or(strings.Join(names, "; "), "there is none"))
+}
+
+// ErrNoConstraints means that the caller did not supply the retention constraints
+// of the configuration. Without them, one policy could delete a segment that
+// another retains.
+var ErrNoConstraints = errors.New("cannot run without the retention constraints of the configuration")
+
+// ErrNotRecorded means that a run could not be claimed or begun in the ledger, or that the
+// ledger was unavailable at its end. A scheduled run can then be claimed again.
+var ErrNotRecorded = errors.New("recording the run")
+
+// Retryable reports whether a run with this result failed only because its plugin could not
+// be started or its targets could not be reached, before any action was attempted.
+func Retryable(rec record.Record, err error) bool {
+	if err != nil {
+		return errors.As(err, new(*PluginError))
+	}
+	return len(rec.Targets) > 0 && !Attempted(rec) &&
+		!slices.ContainsFunc(rec.Targets, func(t record.Target) bool { return t.Failure != FailedConnection })
+}
+
+// LedgerFailed reports whether a run with this result failed because of the ledger.
+func LedgerFailed(rec record.Record, err error) bool {
+	return errors.Is(err, ErrNotRecorded) || slices.ContainsFunc(rec.Targets, func(t record.Target) bool { return t.Failure == FailedLedger })
+}
+
+// Attempted reports whether a run attempted any action.
+func Attempted(rec record.Record) bool {
+	return slices.ContainsFunc(rec.Targets, func(t record.Target) bool {
+		return slices.ContainsFunc(t.Actions, func(a record.Action) bool {
+			return a.Outcome != sdk.Planned && a.Outcome != sdk.Skipped
+		})
+	})
+}
+
+// errInterrupted is the error of a task that was canceled before it had a plan. It does
+// not name the target, so that reports can group it.
+var errInterrupted = errors.New("the run was interrupted before the task started")
+
+// replaceCancellation returns errInterrupted if err was caused by the cancellation of the
+// run, and err otherwise.
+func replaceCancellation(ctx context.Context, err error) error {
+	if ctx.Err() != nil && !operation.IsLeaseLost(ctx) && (errors.Is(err, ctx.Err()) || errors.Is(err, context.Cause(ctx))) {
+		return errInterrupted
+	}
+	return err
+}
+
+// ConfigError holds the errors that plugins found in task configurations.
+type ConfigError struct{ Diagnostics policies.Diagnostics }
+
+func (e *ConfigError) Error() string { return e.Diagnostics.Error() }
+
+// PluginError reports that a plugin failed or could not be started.
+type PluginError struct {
+	Plugin string
+	Err    error
+}
+
+func (e *PluginError) Error() string {
+	if errors.As(e.Err, new(*pluginhost.PluginError)) || errors.As(e.Err, new(*pluginhost.DeadlineError)) || errors.Is(e.Err, pluginhost.ErrStopped) {
+		return e.Err.Error() // it names the plugin
+	}
+	return "plugin " + e.Plugin + ": " + e.Err.Error()
+}
+
+func (e *PluginError) Unwrap() error { return e.Err }
+
+// These are the values of record.Target.Failure, which classifies the error of a task.
+const (
+	FailedPlugin         = "plugin"
+	FailedConnection     = "connection"
+	FailedAuthentication = "authentication" // credentials, a host key or a certificate were rejected
+	FailedLocked         = "locked"         // the target is locked by another agent
+	FailedPlanRejected   = "plan-rejected"  // the saved plan is out of date
+	FailedInterrupted    = "interrupted"    // the run was canceled before the task started
+	FailedLedger         = "ledger"         // the ledger was unavailable
+	FailedOther          = operation.FailedOther
+)
+
+// isLedgerUnavailable reports whether err is a ledger error that is likely to be temporary.
+func isLedgerUnavailable(err error) bool {
+	return errors.Is(err, ledger.ErrUnavailable) || errors.Is(err, ledger.ErrBusy)
+}
+
+// failureKind returns the Failed constant that classifies an error.
+func failureKind(err error) string {
+	switch {
+	case errors.Is(err, errInterrupted):
+		return FailedInterrupted
+	case isLedgerUnavailable(err):
+		return FailedLedger
+	case errors.As(err, new(*PluginError)):
+		return FailedPlugin
+	case errors.Is(err, connect.ErrAuthentication):
+		return FailedAuthentication
+	case errors.As(err, new(*operation.ConnectionError)):
+		return FailedConnection
+	case errors.As(err, new(*ledger.LeaseHeldError)):
+		return FailedLocked
+	case errors.As(err, new(*planfile.RejectedError)):
+		return FailedPlanRejected
+	default:
+		return FailedOther
+	}
+}

@@ -1,0 +1,108 @@
+package run
+
+import (
+	"context"
+	"slices"
+
+	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/agent/platform/drivers"
+	"github.com/mqhk/mqhk/agent/run/guard"
+	"github.com/mqhk/mqhk/agent/run/operation"
+	"github.com/mqhk/mqhk/agent/run/planfile"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// job is one task of one policy on one target.
+type job struct {
+	position  int // among the jobs of the run
+	target    mq.Target
+	policy    policies.Policy
+	task      policies.Task
+	isBuiltin bool // its plugin is part of mqhk
+	// constraints are its own, and then those of the other tasks in mode apply on its target.
+	constraints []Constraint
+
+	pluginErr error      // why its plugin is unusable, or nil
+	kinds     []sdk.Kind // that its plugin declares
+	request   sdk.Request
+	host      SharedHost // set for a plugin that deletes files
+
+	lease *operation.Lease // on the job, which keeps two agents from running it; nil unless the run is recorded
+	saved *planfile.Task   // nil unless a saved plan is applied
+}
+
+// name returns "policy/task".
+func (j job) name() string { return j.policy.Name + "/" + j.task.Name }
+
+func (j job) driver() platform.Driver { return drivers.For(j.target) }
+
+func (j job) traits() platform.Traits { return j.driver().Traits() }
+
+// retention returns what the job's own task keeps.
+func (j job) retention() platform.Retention { return ConstraintOf(j.policy, j.task).Retention() }
+
+// guarded returns what the guard knows of the job.
+func (j job) guarded() guard.Task {
+	return guard.Task{
+		Task:        j.task,
+		Policy:      j.policy.Name,
+		Target:      j.target,
+		Driver:      j.driver(),
+		Constraints: j.constraints,
+		Declared:    j.kinds,
+		IsBuiltin:   j.isBuiltin,
+	}
+}
+
+// jobs returns the run's jobs, ordered by target and then by policy.
+func (o Options) jobs() []job {
+	var list []job
+	for _, target := range o.Targets {
+		for _, policy := range o.Policies {
+			for _, task := range policy.Tasks {
+				if task.Matches(target) {
+					list = append(list, o.newJob(target, policy, task))
+				}
+			}
+		}
+	}
+	return list
+}
+
+func (o Options) newJob(target mq.Target, policy policies.Policy, task policies.Task) job {
+	constraints := []Constraint{ConstraintOf(policy, task)}
+	for _, c := range o.Constraints(target) {
+		if !slices.Contains(constraints, c) {
+			constraints = append(constraints, c)
+		}
+	}
+	return job{target: target, policy: policy, task: task, isBuiltin: slices.Contains(o.Builtins, task.Plugin), constraints: constraints}
+}
+
+// prepareJobs returns the run's jobs with their plugins started and their configuration
+// checked. A job whose plugin is unusable has pluginErr set. With a saved plan, an
+// unusable plugin fails the whole run, because the plan can be applied only once.
+func (r *runner) prepareJobs(ctx context.Context) ([]job, error) {
+	if r.Constraints == nil {
+		return nil, ErrNoConstraints
+	}
+	jobs, err := r.selectSavedJobs(r.jobs())
+	if err != nil {
+		return nil, err
+	}
+	if len(jobs) == 0 {
+		return nil, noTargetError(r.Targets)
+	}
+	for i := range jobs {
+		jobs[i].position = i
+	}
+	if err := r.configureJobs(ctx, jobs); err != nil {
+		return nil, err
+	}
+	if r.SavedPlan != nil {
+		return jobs, pluginErrors(jobs)
+	}
+	return jobs, nil
+}

@@ -1,0 +1,247 @@
+package run
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/run/guard"
+	"github.com/mqhk/mqhk/agent/run/internal/querycache"
+	"github.com/mqhk/mqhk/agent/run/operation"
+	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+)
+
+// Concurrency limits of a run.
+const (
+	// maxParallelTargets is the number of targets processed at the same time.
+	maxParallelTargets = 8
+	// maxParallelPlugins is the number of plugins that plan for one target at the same
+	// time. Each holds its own copy of the observed data, which is large for a
+	// queue-sharing group.
+	maxParallelPlugins = 3
+)
+
+// forEachParallel calls do for each item in order, with at most limit calls at a time,
+// and waits for all of them.
+func forEachParallel[T any](limit int, items []T, do func(T)) {
+	semaphore := make(chan struct{}, limit)
+	var wg sync.WaitGroup
+	for _, item := range items {
+		semaphore <- struct{}{}
+		wg.Go(func() {
+			defer func() { <-semaphore }()
+			do(item)
+		})
+	}
+	wg.Wait()
+}
+
+// runTargets runs the jobs, several targets at a time, and returns their results in the same order.
+func (r *runner) runTargets(ctx context.Context, jobs []job) []result {
+	type targetJobs struct{ from, to, onMachine int }
+	var targets []targetJobs
+	counts := map[string]int{}
+	for i, j := range jobs {
+		if i == 0 || j.target.String() != jobs[i-1].target.String() {
+			machine := r.Machines[j.target.Name]
+			counts[machine]++
+			targets = append(targets, targetJobs{from: i, onMachine: counts[machine]})
+		}
+		targets[len(targets)-1].to = i + 1
+	}
+	// The machines take turns, so that the many queue managers of one that hangs come last.
+	slices.SortStableFunc(targets, func(a, b targetJobs) int { return a.onMachine - b.onMachine })
+	all := make([]result, len(jobs))
+	forEachParallel(maxParallelTargets, targets, func(t targetJobs) {
+		results := r.runTarget(ctx, jobs[t.from:t.to])
+		slices.SortFunc(results, func(a, b result) int { return a.job.position - b.job.position })
+		for i, res := range results {
+			res.record.Error = mq.Shorten(res.record.Error)
+			res.record.Findings = finding.Limit(res.record.Findings)
+			all[t.from+i] = res
+		}
+	})
+	return all
+}
+
+// runTarget runs the jobs of one target, and returns their results in any order. In an apply, the
+// jobs in mode plan are dry runs. They come last, so that they show what is left, and do not count
+// as the first run on the target.
+func (r *runner) runTarget(ctx context.Context, jobs []job) []result {
+	if !r.isApply() {
+		return r.planTarget(ctx, jobs)
+	}
+	var toApply, toPlan []job
+	for _, j := range jobs {
+		if j.mayApply() {
+			toApply = append(toApply, j)
+		} else {
+			toPlan = append(toPlan, j)
+		}
+	}
+	results := r.applyTarget(ctx, toApply)
+	for _, res := range r.dryRunner().planTarget(ctx, toPlan) {
+		res.record.Findings = append(res.record.Findings, res.job.modePlanFinding())
+		results = append(results, res)
+	}
+	return results
+}
+
+// planTarget makes a dry run of the jobs of one target. They share one connection and its
+// responses. Planning changes nothing, so different plugins run in parallel.
+func (r *runner) planTarget(ctx context.Context, jobs []job) []result {
+	if len(jobs) == 0 {
+		return nil
+	}
+	target := jobs[0].target
+	results := make([]result, len(jobs))
+	err := errIfNoUsablePlugin(jobs)
+	if err == nil {
+		err = r.Env().Observe(ctx, target, func(cache *querycache.Cache) error {
+			shared := &targetState{dryRun: cache}
+			forEachParallel(maxParallelPlugins, r.groupByPlugin(jobs), func(indexes []int) {
+				for _, i := range indexes {
+					results[i] = r.runJob(ctx, jobs[i], shared)
+				}
+			})
+			r.recordLogSpace(ctx, results, cache)
+			referToOptions(results)
+			r.previewEndings(ctx, target, cache.Source(), results)
+			return nil
+		})
+	}
+	if err != nil {
+		for i, j := range jobs {
+			results[i] = r.failedResult(j, cmp.Or(j.pluginErr, replaceCancellation(ctx, err)))
+		}
+	}
+	r.readOverdueCopies(ctx, target, results)
+	return results
+}
+
+// groupByPlugin returns the indexes of the jobs that must run one after another: those of each
+// plugin, or all if o.Sequential is set. The tasks of a plugin share its process, and its allowance
+// of restarts and timeouts. In parallel, one could fail because of another, depending on timing.
+func (o Options) groupByPlugin(jobs []job) [][]int {
+	var groups [][]int
+	for i, j := range jobs {
+		n := slices.IndexFunc(groups, func(group []int) bool { return o.Sequential || jobs[group[0]].task.Plugin == j.task.Plugin })
+		if n < 0 {
+			groups = append(groups, []int{i})
+		} else {
+			groups[n] = append(groups[n], i)
+		}
+	}
+	return groups
+}
+
+// applyTarget applies the jobs of one target one after another, and then looks after its copies.
+// The jobs for files come last: other users decide how long those take, and the log must not wait.
+func (r *runner) applyTarget(ctx context.Context, jobs []job) []result {
+	if len(jobs) == 0 {
+		return nil
+	}
+	target := jobs[0].target
+	shared := &targetState{}
+	var listErr error
+	if !jobs[0].traits().Migrates && slices.ContainsFunc(jobs, func(j job) bool { return !j.task.IsForFiles() }) {
+		var err error
+		shared.started, err = r.Env().AgentTime(ctx, target)
+		if err != nil { // all copies then count as due
+			r.Log.Warn("cannot read the clock", "target", target.Name, "err", err)
+		}
+		shared.copies, listErr = r.Env().ListCopies(ctx, target, "")
+		r.recheckDamagedCopies(ctx, shared.copies)
+	}
+
+	var results []result
+	for _, forFiles := range []bool{false, true} {
+		for _, j := range jobs {
+			if j.guarded().IsOnlyForFiles() == forFiles {
+				results = append(results, r.applyJob(ctx, j, shared))
+			}
+		}
+	}
+	shared.forgetResponses()
+
+	findings := r.verifyNeededCopies(ctx, results, shared.started)
+	if err := r.Env().UnmarkDocuments(ctx, target, r.documentStores(jobs)); err != nil {
+		findings = append(findings, finding.ForTarget(target.Name, finding.CopyMarked, "a retirement has marked its documents for deletion: %v", err))
+	}
+	if listErr != nil {
+		f := finding.ForTarget(target.Name, finding.NotChecked, "copies can be neither verified nor pruned: %v", listErr)
+		findings = append(findings, f.WithRemedy("Move old files out of that directory; see docs/stores.md#limits."))
+	}
+	hasLog := slices.ContainsFunc(results, func(res result) bool { return !res.record.NoLog })
+	for i, res := range results {
+		if len(findings) > 0 && (!res.record.NoLog || !hasLog) {
+			results[i].record = r.withFailedVerification(ctx, res.job, res.record, findings)
+		}
+	}
+	r.recordLogSpace(ctx, results, nil)
+	return results
+}
+
+// applyJob runs a job of an apply for as long as the job's own lease lasts.
+func (r *runner) applyJob(ctx context.Context, j job, shared *targetState) result {
+	ctx, stop := j.lease.Context(ctx)
+	defer stop()
+	defer shared.documents.Release()
+	res := r.runJob(ctx, j, shared)
+	res.shared = shared
+	return res
+}
+
+// targetState is what the jobs of one run share on one target. It needs no lock: the jobs of an
+// apply run one after another, and those of a dry run do not change it.
+type targetState struct {
+	// dryRun is the open connection of a dry run. All other fields are for an apply.
+	dryRun *querycache.Cache
+
+	responses *querycache.Cache // since the last change; nil if there are none
+	documents connect.Claim     // keeps the content of a round's documents in the memory budget
+	started   time.Time         // see [operation.Env.AgentTime]
+	copies    []store.Entry     // in the stores when the apply began
+	removed   guard.Tally
+
+	isReverted   bool // a job has found the log reverted to an older state
+	leaseExpired bool // a job's lease on the target has expired
+}
+
+// observe calls do with a cache for one plan. It has the responses that other jobs have received
+// since the target was last changed.
+func (t *targetState) observe(ctx context.Context, env operation.Env, target mq.Target, do func(*querycache.Cache) error) error {
+	if t.dryRun != nil {
+		return do(t.dryRun)
+	}
+	t.documents.Release()
+	// Each plan opens its own reader, because an idle one would keep a simulated estate locked.
+	return env.Observe(t.documents.Attach(ctx), target, func(cache *querycache.Cache) error {
+		reader := cache.Source()
+		if t.responses == nil {
+			t.responses = querycache.New(reader)
+		}
+		t.responses.SetSource(reader)
+		return do(querycache.New(cachedQuerier{t.responses.View(), reader}))
+	})
+}
+
+// forgetResponses is called when the target may change.
+func (t *targetState) forgetResponses() { t.responses = nil }
+
+// cachedQuerier sends queries about the target through the cache. Queries about the
+// agent's own state bypass the cache, because that state changes between tasks without
+// any action on the target.
+type cachedQuerier struct{ cached, direct mq.Querier }
+
+func (c cachedQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+	if q.Language.ServedByAgent() || q.Language == mq.Sidecar {
+		return c.direct.Query(ctx, q)
+	}
+	return c.cached.Query(ctx, q)
+}

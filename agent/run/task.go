@@ -1,0 +1,214 @@
+package run
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/guard"
+	"github.com/mqhk/mqhk/agent/run/operation"
+	"github.com/mqhk/mqhk/agent/run/planfile"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/plugins/sdk"
+)
+
+// maxRounds limits how often a task is planned in one run. A plugin asks for another round when
+// its actions make further ones possible. On a full disk these are: delete, archive what then fits
+// (up to three times), record media images, and delete again.
+const maxRounds = 6
+
+// runTask takes one job through all its steps. A dry run leaves out those that need the lease. The
+// result is valid with an error too, and shows what was done until then.
+func (r *runner) runTask(ctx context.Context, j job, shared *targetState) (res result, err error) {
+	res = result{job: j, record: r.newTargetRecord(j)}
+	if j.pluginErr != nil {
+		return res, j.pluginErr
+	}
+	firstRun, err := r.firstRunFindings(ctx, j)
+	if err != nil {
+		return res, err
+	}
+
+	var apply *lockedTask // nil in a dry run
+	if r.isApply() && len(firstRun) == 0 {
+		// Lease: no other run may change the target, and a new hold, note or restore cancels ctx.
+		ctx, apply, err = r.lockTask(ctx, j, shared)
+		if err != nil {
+			return res, err
+		}
+		defer func() { res, err = apply.unlock(ctx, res, err) }()
+
+		// Reconcile: observe what became of the actions that an earlier run left open.
+		res.record.Findings, err = apply.reconcile(ctx)
+		if err != nil {
+			return res, err
+		}
+	}
+
+	for {
+		// Observe and plan: the plugin queries the target through the agent, which makes its own
+		// snapshot of the same responses.
+		var proposed proposal
+		proposed, err = r.propose(ctx, j, shared)
+		if err != nil {
+			break
+		}
+
+		// Guard: a pure function decides what may be performed.
+		verdict := guard.Check(j.guarded(), proposed.Proposal, shared.removed)
+		verdict = verdict.Block(firstRun...)
+		if apply == nil {
+			return r.withPlan(ctx, res, j, proposed, verdict), nil
+		}
+		verdict = verdict.Block(r.configFindings(j)...)
+
+		// A step that needs much disk space waits for the other queue managers on the machine.
+		if apply.needsTurn(verdict) {
+			if !mayDeleteBeforeTurn(j, verdict) {
+				if err = apply.takeTurn(ctx); err != nil {
+					break
+				}
+				continue // they may have used or freed space
+			}
+			verdict = verdict.LeadingDeletes()
+		}
+		res = r.withPlan(ctx, res, j, proposed, verdict)
+		res.record = r.writeSidecar(ctx, j, res.record, proposed.Snapshot, verdict.Plan.Actions)
+		if len(verdict.Approved.Actions()) == 0 {
+			break
+		}
+
+		// Perform: each action has a durable intent before it, and a recorded outcome after it.
+		wantsMore := verdict.Plan.Replan && j.saved == nil
+		res.record, err = apply.perform(ctx, res.record, r.newRound(j, proposed, verdict))
+		if err != nil || !wantsMore || apply.rounds == maxRounds || hasUnfinishedSegments(res.record) {
+			break
+		}
+		j.request = nextRequest(j.request, res.record)
+	}
+	if apply == nil {
+		return res, err
+	}
+
+	// Record: observe the target once more, so that the record shows what is true now.
+	return apply.readBack(ctx, res, err)
+}
+
+// result is what a job has found and done.
+type result struct {
+	job       job // with the request of its last plan
+	record    record.Target
+	isPlanned bool // the record has a plan
+	isBlocked bool // none of the actions of the last plan may run
+
+	// These fields are for the steps of the run that follow its jobs.
+	saved       *planfile.Task    // if the run saves its plan
+	copies      *neededCopies     // nil if the job has not observed a log with stores
+	images      *sdk.ImageHistory // what the plans have learned about media images
+	lacksRoom   int64             // the bytes that a step of the last plan needs, if it did not fit
+	shared      *targetState      // set in an apply
+	copiesRead  bool              // a dry run has read all needed copies
+	lockedUntil time.Time         // when the lease of another run on the target expires
+}
+
+// runJob is runTask with the error as part of the record.
+func (r *runner) runJob(ctx context.Context, j job, shared *targetState) result {
+	res, err := r.runTask(ctx, j, shared)
+	if err == nil {
+		return res
+	}
+	rec := &res.record
+	stop, isStop := errors.AsType[*guard.StopError](err)
+	switch {
+	case isStop:
+		if !slices.Contains(rec.Findings, stop.Finding) {
+			rec.Findings = slices.Insert(rec.Findings, 0, stop.Finding)
+		}
+	case !res.isPlanned:
+		return r.failedResult(j, replaceCancellation(ctx, err))
+	case operation.IsLeaseLost(ctx):
+		rec.Findings = slices.Insert(rec.Findings, 0, finding.ForTarget(j.target.Name, finding.RunStopped, "%v", context.Cause(ctx)))
+	case ctx.Err() == nil: // otherwise the whole run counts as interrupted
+		rec.Error = err.Error()
+		rec.Failure = failureKind(err)
+	}
+	return res
+}
+
+// failedResult returns the result of a job that could not be planned.
+func (r *runner) failedResult(j job, err error) result {
+	res := result{job: j, record: r.newTargetRecord(j)}
+	res.record.Error = err.Error()
+	res.record.Failure = failureKind(err)
+	if held, ok := errors.AsType[*ledger.LeaseHeldError](err); ok {
+		res.lockedUntil = held.Until
+	}
+	return res
+}
+
+// isFirstRun reports whether an apply of the job would only be a dry run.
+func (r *runner) isFirstRun(ctx context.Context, j job) (bool, error) {
+	if r.Ledger == nil {
+		return true, nil
+	}
+	// A run of one plugin must not count as the dry run of another that is due at the same time.
+	// Where nothing is deleted without an opt-in, it may, so that backups start at once.
+	plugin := j.task.Plugin
+	if _, hasOptIn := j.guarded().OptIn(sdk.KindDelete); hasOptIn {
+		plugin = ""
+	}
+	observed, err := r.Ledger.LastObserved(ctx, j.target.Name, plugin)
+	if err != nil {
+		return false, err
+	}
+	return observed.IsZero(), nil
+}
+
+// firstRunFindings returns a finding if an apply must be a dry run, because the ledger has no
+// record of the target. The operator may have chosen the wrong ledger, which would lack the
+// target's holds and notes.
+func (r *runner) firstRunFindings(ctx context.Context, j job) ([]finding.Finding, error) {
+	if !r.isApply() {
+		return nil, nil
+	}
+	isFirst, err := r.isFirstRun(ctx, j)
+	if err != nil || !isFirst {
+		return nil, err
+	}
+	subject := "this target"
+	if isKnown, _ := r.Ledger.HasObserved(ctx, j.target.Name); isKnown {
+		subject = "plugin " + j.task.Plugin + " on this target"
+	}
+	return []finding.Finding{finding.ForTarget(j.target.Name, finding.FirstRun, "the ledger has no record of %s yet, so this first run is a dry run", subject)}, nil
+}
+
+// configFindings returns a finding if the configuration on disk differs from the one that this run
+// uses. It is reported even if there is nothing to do.
+func (r *runner) configFindings(j job) []finding.Finding {
+	if r.CheckConfig == nil {
+		return nil
+	}
+	if err := r.CheckConfig(); err != nil {
+		return []finding.Finding{finding.ForTarget(j.target.Name, finding.RunStopped, "%v", err)}
+	}
+	return nil
+}
+
+// hasUnfinishedSegments reports whether an action on a segment did not succeed. The next round
+// would repeat it.
+func hasUnfinishedSegments(rec record.Target) bool {
+	return slices.ContainsFunc(rec.Actions, func(a record.Action) bool { return guard.IsSegmentAction(a.Kind) && a.Outcome != sdk.Done })
+}
+
+// nextRequest returns the plugin's request for the round after those in rec.
+func nextRequest(request sdk.Request, rec record.Target) sdk.Request {
+	request.Round++
+	request.PreviousResults = make([]sdk.Result, len(rec.Actions))
+	for i, a := range rec.Actions {
+		request.PreviousResults[i] = sdk.Result{Action: a.ID, State: a.Outcome, Evidence: a.Evidence}
+	}
+	return request
+}
