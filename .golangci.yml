@@ -92,10 +92,30 @@ linters:
           deny:
             - {pkg: github.com/mqhk/mqhk/cmd/mqhk/internal/cli, desc: only cmd/mqhk imports the CLI}
             - {pkg: github.com/spf13/cobra, desc: flags belong in cmd/mqhk/internal/cli}
-        service:
-          files: ["${config-path}/agent/service/**"]
+        # Within agent, imports run one way: views, daemon, service, monitor, run, and then all others.
+        views:
+          files: ["${config-path}/agent/**", "!${config-path}/agent/report/**", "!${config-path}/agent/web/**", "!${config-path}/agent/metrics/**", "!${config-path}/agent/notify/**"]
           deny:
-            - {pkg: github.com/mqhk/mqhk/agent/daemon$, desc: the daemon imports the service}
+            - {pkg: github.com/mqhk/mqhk/agent/report, desc: only commands and views import a view}
+            - {pkg: github.com/mqhk/mqhk/agent/web, desc: only commands and views import a view}
+            - {pkg: github.com/mqhk/mqhk/agent/metrics, desc: only commands and views import a view}
+            - {pkg: github.com/mqhk/mqhk/agent/notify, desc: only commands and views import a view}
+        daemon:
+          files: ["${config-path}/agent/**", "!${config-path}/agent/report/**", "!${config-path}/agent/web/**", "!${config-path}/agent/metrics/**", "!${config-path}/agent/notify/**", "!${config-path}/agent/daemon/**"]
+          deny:
+            - {pkg: github.com/mqhk/mqhk/agent/daemon, desc: only commands and views import the daemon}
+        service:
+          files: ["${config-path}/agent/**", "!${config-path}/agent/report/**", "!${config-path}/agent/web/**", "!${config-path}/agent/metrics/**", "!${config-path}/agent/notify/**", "!${config-path}/agent/daemon/**", "!${config-path}/agent/service/**"]
+          deny:
+            - {pkg: github.com/mqhk/mqhk/agent/service, desc: only the daemon and what is above it import the service}
+        monitor:
+          files: ["${config-path}/agent/**", "!${config-path}/agent/report/**", "!${config-path}/agent/web/**", "!${config-path}/agent/metrics/**", "!${config-path}/agent/notify/**", "!${config-path}/agent/daemon/**", "!${config-path}/agent/service/**", "!${config-path}/agent/monitor/**"]
+          deny:
+            - {pkg: github.com/mqhk/mqhk/agent/monitor, desc: only the service and what is above it import the monitor}
+        run:
+          files: ["${config-path}/agent/**", "!${config-path}/agent/report/**", "!${config-path}/agent/web/**", "!${config-path}/agent/metrics/**", "!${config-path}/agent/notify/**", "!${config-path}/agent/daemon/**", "!${config-path}/agent/service/**", "!${config-path}/agent/monitor/**", "!${config-path}/agent/run/**"]
+          deny:
+            - {pkg: github.com/mqhk/mqhk/agent/run, desc: only the monitor and what is above it import the run}
         platforms:
           files: ["${config-path}/agent/**", "${config-path}/cmd/mqhk/internal/cli/*.go", "!${config-path}/agent/platform/**", "!**/fixture/**", "!$test"]
           deny:
@@ -121,26 +141,26 @@ linters:
             - {pkg: github.com/hashicorp/hcl, desc: only for policies and the CLI}
             - {pkg: github.com/zclconf/go-cty, desc: only for policies and the CLI}
         web-server:
-          files: ["$all", "!${config-path}/agent/monitor/web/**"]
+          files: ["$all", "!${config-path}/agent/web/**"]
           deny:
-            - {pkg: github.com/prometheus/exporter-toolkit, desc: only for agent/monitor/web}
+            - {pkg: github.com/prometheus/exporter-toolkit, desc: only for agent/web}
         ssh:
           files: ["$all", "!$test", "!${config-path}/agent/connect/**", "!${config-path}/core/sim/pase/**", "!${config-path}/internal/testutil/**"]
           deny:
             - {pkg: golang.org/x/crypto/ssh, desc: only for the transports in agent/connect}
             - {pkg: github.com/pkg/sftp, desc: only for the transports in agent/connect}
         mail:
-          files: ["$all", "!${config-path}/agent/monitor/notify/**"]
+          files: ["$all", "!${config-path}/agent/notify/**"]
           deny:
-            - {pkg: github.com/wneessen/go-mail, desc: only for agent/monitor/notify}
+            - {pkg: github.com/wneessen/go-mail, desc: only for agent/notify}
         progress-bars:
           files: ["$all", "!${config-path}/cmd/mqhk/internal/cli/**"]
           deny:
             - {pkg: github.com/vbauerster/mpb, desc: report progress through internal/progress}
         prometheus:
-          files: ["$all", "!${config-path}/agent/monitor/metrics/**"]
+          files: ["$all", "!${config-path}/agent/metrics/**"]
           deny:
-            - {pkg: github.com/prometheus/client_golang, desc: only for agent/monitor/metrics}
+            - {pkg: github.com/prometheus/client_golang, desc: only for agent/metrics}
         sqlite:
           files: ["$all", "!${config-path}/internal/sqlitedriver/**", "!${config-path}/tests/internal/harness/ledger_faults.go"]
           deny:

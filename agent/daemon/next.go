@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/daemon/schedule"
+	"github.com/mqhk/mqhk/agent/schedule"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/policies"
 )

@@ -17,7 +17,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/daemon"
-	"github.com/mqhk/mqhk/agent/monitor/notify"
+	"github.com/mqhk/mqhk/agent/notify"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/cmd/mqhk/mqhktest"
 	"github.com/mqhk/mqhk/policies"

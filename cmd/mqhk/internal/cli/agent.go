@@ -11,10 +11,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/mqhk/mqhk/agent/daemon"
-	"github.com/mqhk/mqhk/agent/monitor/metrics"
-	"github.com/mqhk/mqhk/agent/monitor/notify"
-	"github.com/mqhk/mqhk/agent/monitor/web"
+	"github.com/mqhk/mqhk/agent/metrics"
+	"github.com/mqhk/mqhk/agent/notify"
 	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/agent/web"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 )
 

@@ -17,13 +17,13 @@ import (
 
 	"github.com/mqhk/mqhk/agent/daemon"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/metrics"
 	"github.com/mqhk/mqhk/agent/monitor"
-	"github.com/mqhk/mqhk/agent/monitor/metrics"
-	"github.com/mqhk/mqhk/agent/monitor/notify"
-	"github.com/mqhk/mqhk/agent/monitor/web"
+	"github.com/mqhk/mqhk/agent/notify"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/agent/web"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )

@@ -4,9 +4,9 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/daemon"
-	"github.com/mqhk/mqhk/agent/daemon/schedule"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/operation"
+	"github.com/mqhk/mqhk/agent/schedule"
 )
 
 func TestSkippedRunsAreCountedSeparately(t *testing.T) {

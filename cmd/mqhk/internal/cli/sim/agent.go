@@ -8,9 +8,9 @@ import (
 
 	simconnect "github.com/mqhk/mqhk/agent/connect/sim"
 	"github.com/mqhk/mqhk/agent/daemon"
-	"github.com/mqhk/mqhk/agent/daemon/schedule"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/agent/schedule"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"

@@ -33,11 +33,11 @@ import (
 )
 
 const (
-	rulesFile     = "../../../deploy/prometheus/alerts.yml"
-	rulesTestFile = "../../../deploy/prometheus/alerts_test.yml"
-	dashboardFile = "../../../deploy/grafana/dashboard.json"
+	rulesFile     = "../../deploy/prometheus/alerts.yml"
+	rulesTestFile = "../../deploy/prometheus/alerts_test.yml"
+	dashboardFile = "../../deploy/grafana/dashboard.json"
 	ledgerDown    = `mqhk_findings{code="ledger-broken",severity="critical",target="",task=""} 1`
-	manualPage    = "../../../docs/monitoring.md"
+	manualPage    = "../../docs/monitoring.md"
 )
 
 func TestMain(m *testing.M) {
