@@ -37,6 +37,7 @@ linters:
     - unused
     # package layers
     - depguard
+    - forbidigo
     # readability
     - funlen
     - godox
@@ -125,6 +126,13 @@ linters:
             - {pkg: github.com/mqhk/mqhk/core/observe/ibmi, desc: use platform.Driver}
             - {pkg: github.com/mqhk/mqhk/core/observe/multi, desc: use platform.Driver}
             - {pkg: github.com/mqhk/mqhk/core/observe/zos, desc: use platform.Driver}
+        built-in-plugins: # see also TestAgentNamesNoPlugin in cmd/mqhk
+          files: ["${config-path}/agent/**", "!$test"]
+          list-mode: lax
+          allow:
+            - github.com/mqhk/mqhk/plugins/sdk
+          deny:
+            - {pkg: github.com/mqhk/mqhk/plugins, desc: the agent knows plugins only through the SDK}
         simulator:
           files: ["$all", "!$test", "!${config-path}/core/sim/**", "!${config-path}/agent/connect/sim/**", "!${config-path}/cmd/mqhk/internal/**", "!${config-path}/tests/**", "!${config-path}/internal/**"]
           deny:
@@ -201,6 +209,11 @@ linters:
         - io.WriteString(hash.Hash)
         - io.WriteString(fmt.State)
         - (hash.Hash).Write
+    forbidigo: # applies only to the folders named under exclusions
+      analyze-types: true
+      forbid:
+        - pattern: ^mq\.(IBMi|Multiplatforms|ZOS)$
+          msg: name no platform here; let platform.Driver supply the behaviour
     funlen:
       lines: 80
       statements: 60
@@ -280,6 +293,13 @@ linters:
       - path: _test\.go|^tests/
         linters: [revive]
         text: "exported|unused-parameter"
+      - path-except: ^agent/(run|monitor|daemon)/
+        linters: [forbidigo]
+      - path: _test\.go
+        linters: [forbidigo]
+      # TEMPORARY: delete this rule when agent/run no longer tests the platform.
+      - path: ^agent/run/
+        linters: [forbidigo]
       - path: core/sim/zos/db2_messages\.go # a simulated put or get cannot be canceled
         linters: [noctx, contextcheck]
 

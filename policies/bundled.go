@@ -15,7 +15,7 @@ var bundledNames = []string{"conservative", "fast-startup", "aggressive"}
 // the one that keeps the least. All are scheduled in plan mode. Their tasks have the
 // default capabilities from [Checks.Allow].
 func Bundled(checks Checks) []Policy {
-	r := newReader(Checks{Allow: checks.Allow})
+	r := newReader(Checks{Allow: checks.Allow, Traits: checks.Traits})
 	for i, name := range bundledNames {
 		b := bundledBlocks()[name]
 		r.source = b.at.source

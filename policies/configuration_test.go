@@ -114,7 +114,7 @@ func TestBundled(t *testing.T) {
 		{"fast-startup", []task{receivers("vault", recovery.SaveUnsaved), extents("vault", recovery.SaveUnsaved), structures, dataSets, archives}},
 		{"aggressive", []task{receivers("vault", recovery.SaveUnsaved), extents("vault", recovery.SaveUnsaved), structures, dataSets, archives}},
 	}
-	bundled := Bundled(Checks{})
+	bundled := Bundled(bundledChecks())
 	if len(bundled) != len(want) {
 		t.Fatalf("got %d bundled policies, want 3", len(bundled))
 	}

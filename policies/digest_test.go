@@ -64,7 +64,7 @@ func mustParsePolicy(t *rapid.T, text string) Policy {
 		t.Fatal(problem)
 	}
 	var diags Diagnostics
-	r := &reader{diags: &diags, config: &Configuration{}}
+	r := &reader{checks: bundledChecks(), diags: &diags, config: &Configuration{}}
 	if r.readFile(s); len(diags) > 0 || len(r.config.Policies) != 1 {
 		t.Fatalf("%v\n%s", diags, text)
 	}

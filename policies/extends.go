@@ -28,7 +28,7 @@ func (r *reader) extend(b *block) *block {
 	r.checkTaskHeaders(b, merged)
 	r.readPatterns(b, checkOverridePattern)
 	for _, task := range merged.all("task") {
-		if b.valid("store") && !isZOSOnly(task.labels[0], task.list("targets")) {
+		if b.valid("store") && !selectOnlyZOS(task.list("targets")) {
 			task.args["store"] = b.args["store"]
 		}
 		if targets := b.args["targets"]; b.valid("targets") {

@@ -30,7 +30,7 @@ func loadExtension(t *testing.T, checks Checks, base, body string) (Policy, *Con
 
 // bundledChecks returns checks without plugin schemas: the fake ones lack settings that
 // the bundled policies use.
-func bundledChecks() Checks { return Checks{Allow: testChecks().Allow} }
+func bundledChecks() Checks { return Checks{Allow: testChecks().Allow, Traits: testChecks().Traits} }
 
 func TestExtendsWithoutOverrides(t *testing.T) {
 	for _, base := range Bundled(bundledChecks()) {

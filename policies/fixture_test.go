@@ -72,6 +72,7 @@ func testChecks() Checks {
 			"diagnostics":  Actions(AllowDeleteFile, AllowSaveDocument),
 			"configbackup": Actions(AllowSaveDocument),
 		},
+		Traits: map[string]PluginTraits{"cfbackup": {BacksUp: true, OnlyZOS: true}, "smdsexpand": {OnlyZOS: true}, "configbackup": {BacksUp: true}},
 		Connections: map[string]schema.Schema{
 			"sim":   {Fields: []schema.Field{{Name: "path", Kind: schema.String}}},
 			"local": {},

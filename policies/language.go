@@ -261,6 +261,7 @@ var language = []BlockType{{
 	Fields: []schema.Field{
 		{Name: "version", Kind: schema.String, Required: true, Doc: "Version that the plugin reports."},
 		{Name: "protocol", Kind: schema.Int, Required: true, Min: 1, Max: 1000, Doc: "Version of the plugin protocol."},
+		{Name: "backs_up", Kind: schema.Bool, Doc: "The plugin declares that it takes backups, so the promise `backed-up` needs its runs."},
 	},
 }, {
 	Name: "file", Labels: `"GOOS/GOARCH"`, Parent: "`plugin`", repeats: true,

@@ -35,6 +35,8 @@ type Checks struct {
 	// Allow holds, for each built-in plugin, the allow list of a task that does not set
 	// one. Tasks of other plugins may only raise alerts by default.
 	Allow map[string]Capabilities
+	// Traits has an entry for each plugin that has any.
+	Traits map[string]PluginTraits
 	// Store runs the checks that a schema cannot express, such as whether a command is
 	// executable.
 	Store func(Store) error
@@ -43,6 +45,12 @@ type Checks struct {
 	ChannelSecrets bool
 
 	skipStores bool // do not check that the stores of policies are defined
+}
+
+// PluginTraits is what a policy needs to know of a plugin, without starting it.
+type PluginTraits struct {
+	BacksUp bool // as in its description
+	OnlyZOS bool // it supports no other platform; known only of a built-in plugin
 }
 
 // reader reads the files of one configuration into config, and collects their errors and

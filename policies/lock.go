@@ -43,6 +43,7 @@ type LockedPlugin struct {
 	Name     string
 	Version  string            `hcl:"version"`
 	Protocol int               `hcl:"protocol"`
+	BacksUp  bool              `hcl:"backs_up"`
 	SHA256   map[string]string // lower-case hex, by GOOS/GOARCH
 	At       Position          // where the entry is in the lock file
 }
@@ -171,6 +172,11 @@ func setPluginBlock(body *hclwrite.Body, p LockedPlugin) {
 	}
 	entry.Body().SetAttributeValue("version", cty.StringVal(p.Version))
 	entry.Body().SetAttributeValue("protocol", cty.NumberIntVal(int64(p.Protocol)))
+	if p.BacksUp {
+		entry.Body().SetAttributeValue("backs_up", cty.True)
+	} else {
+		entry.Body().RemoveAttribute("backs_up")
+	}
 	for _, old := range entry.Body().Blocks() {
 		if labels := old.Labels(); old.Type() == "file" && len(labels) == 1 && p.SHA256[labels[0]] == "" {
 			entry.Body().RemoveBlock(old)
@@ -187,5 +193,5 @@ func setPluginBlock(body *hclwrite.Body, p LockedPlugin) {
 
 // Equal reports whether two entries are equal, ignoring their positions.
 func (p LockedPlugin) Equal(other LockedPlugin) bool {
-	return p.Name == other.Name && p.Version == other.Version && p.Protocol == other.Protocol && maps.Equal(p.SHA256, other.SHA256)
+	return p.Name == other.Name && p.Version == other.Version && p.Protocol == other.Protocol && p.BacksUp == other.BacksUp && maps.Equal(p.SHA256, other.SHA256)
 }

@@ -58,6 +58,7 @@ type Task struct {
 	At Position
 
 	mode          Mode               // its own or else the policy's; see [Policy.ModeOf]
+	traits        PluginTraits       // of its plugin
 	defaultAllow  Capabilities       // value of Allow when there is no allow argument
 	args          map[string]setting // for the positions in diagnostics
 	sources       []Task             // of a store task: the tasks on whose targets it runs
@@ -280,22 +281,28 @@ func (t Task) needsStore() bool {
 	return t.UsesStrategy() && !t.isZOSOnly() && (t.Unsaved == recovery.SaveUnsaved || t.Strategy > recovery.Conservative)
 }
 
-// UsesStrategy reports whether the task decides which segments to keep.
+// UsesStrategy reports whether the task decides which segments to keep. A task that withholds
+// these actions from a plugin that has them by default still decides, and constrains the others.
 func (t Task) UsesStrategy() bool {
 	kinds := Actions(AllowDelete, AllowArchive, AllowMarkArchived, AllowDeleteArchiveLogs, AllowMigrateArchiveLogs)
-	return t.Plugin == "journal" || t.Plugin == "archive" || slices.ContainsFunc(kinds, t.Allow.Has)
+	return slices.ContainsFunc(kinds, t.hasOrWithholds)
 }
 
-// BacksUp reports whether the task takes backups of structures or of the configuration, or on
+// hasOrWithholds reports whether the task has c, or would have it without an allow argument.
+func (t Task) hasOrWithholds(c Capability) bool {
+	return t.Allow.Has(c) || t.defaultAllow.Has(c)
+}
+
+// BacksUp reports whether the task has a plugin that takes backups, or on
 // z/OS checks the noted backups of page sets.
 func (t Task) BacksUp() bool {
-	return t.Plugin == "cfbackup" || t.Plugin == "configbackup" || t.UsesStrategy() && t.isZOSOnly()
+	return t.traits.BacksUp || t.UsesStrategy() && t.isZOSOnly()
 }
 
 // IsForFiles reports whether the task only deletes or saves other files than those of the log.
 func (t Task) IsForFiles() bool {
 	hasCommands := slices.ContainsFunc(t.Allow, func(c Capability) bool { return c.Kind == AllowCommand })
-	return !t.UsesStrategy() && !hasCommands && (filePlugins[t.Plugin] != "" || slices.ContainsFunc(Actions(AllowDeleteFile, AllowSaveDocument), t.Allow.Has))
+	return !t.UsesStrategy() && !hasCommands && slices.ContainsFunc(Actions(AllowDeleteFile, AllowSaveDocument), t.hasOrWithholds)
 }
 
 // IsExtra reports whether t is a task for files that came with a bundled policy. A target
@@ -316,10 +323,9 @@ func (t Task) Selects(target mq.Target) bool {
 	return len(t.sources) == 0 || slices.ContainsFunc(t.sources, func(source Task) bool { return source.Selects(target) })
 }
 
-func (t Task) isZOSOnly() bool { return isZOSOnly(t.Plugin, t.Targets) }
+// isZOSOnly reports whether the task can run only on z/OS.
+func (t Task) isZOSOnly() bool { return t.traits.OnlyZOS || selectOnlyZOS(t.Targets) }
 
-// isZOSOnly reports whether a task with this plugin and these patterns can run only on z/OS.
-func isZOSOnly(plugin string, targets []string) bool {
-	return groupPlugins[plugin] != "" ||
-		len(targets) > 0 && !slices.ContainsFunc(targets, func(pattern string) bool { return !strings.HasPrefix(pattern, "zos/") })
+func selectOnlyZOS(patterns []string) bool {
+	return len(patterns) > 0 && !slices.ContainsFunc(patterns, func(pattern string) bool { return !strings.HasPrefix(pattern, "zos/") })
 }

@@ -17,7 +17,7 @@ func loadPolicy(t *testing.T, text string) Policy {
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	c, err := Load(Checks{}, path)
+	c, err := Load(bundledChecks(), path)
 	if err != nil {
 		t.Fatal(err)
 	}

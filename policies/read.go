@@ -63,11 +63,12 @@ func (r *reader) readTask(b *block, p Policy) Task {
 	t.Name, t.At = r.label(b, 1)
 	b.decode(&t)
 	t.Exclude = slices.Concat(p.exclude, r.readExclude(b))
+	t.traits = r.checks.Traits[t.Plugin]
 	r.readAllow(b, &t)
 	if t.UsesStrategy() {
 		r.require(b, "strategy")
 	}
-	if t.UsesStrategy() || groupPlugins[t.Plugin] == "" && !t.IsForFiles() {
+	if t.UsesStrategy() || !t.traits.OnlyZOS && !t.IsForFiles() {
 		t.Strategy, _ = recovery.ParseStrategy(b.text("strategy"))
 	}
 	t.Unsaved, _ = recovery.ParseUnsaved(b.text("unsaved"))

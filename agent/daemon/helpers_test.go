@@ -28,6 +28,12 @@ import (
 // orders is the default target of the tests: a queue manager on IBM i.
 var orders = mq.Target{Name: "ORDERS", Platform: mq.IBMi}
 
+// logPlugins makes the plugins that the tests name manage a log.
+var logPlugins = policies.Checks{Allow: map[string]policies.Capabilities{
+	"journal": policies.Actions(policies.AllowDelete),
+	"archive": policies.Actions(policies.AllowDelete),
+}}
+
 // nightlyTasks returns the single task "nightly/receivers". schedule is the HCL body of
 // its schedule block. If no targets are given, the task runs on orders.
 func nightlyTasks(t *testing.T, schedule string, targets ...mq.Target) []Task {
@@ -45,7 +51,7 @@ func nightlyTasks(t *testing.T, schedule string, targets ...mq.Target) []Task {
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	configuration, err := policies.Load(policies.Checks{}, file)
+	configuration, err := policies.Load(logPlugins, file)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -19,7 +19,7 @@ func loadPolicies(t *testing.T, text string) []policies.Policy {
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	configuration, err := policies.Load(policies.Checks{}, file)
+	configuration, err := policies.Load(logPlugins, file)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,11 +8,14 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/schedule"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -85,7 +88,10 @@ func (l *watchList) entry(now time.Time) schedule.Entry {
 // trigger returns the task's trigger, or nil.
 func (t Task) trigger() *policies.Trigger { return t.Policy.TriggerOf(t.Policy.Tasks[0]) }
 
-func hasLogSpace(target mq.Target) bool { return target.Platform != mq.ZOS }
+func hasLogSpace(target mq.Target) bool {
+	_, ok := drivers.For(target).(platform.SpaceReader)
+	return ok
+}
 
 // watch watches r.Target, and then runs each task whose trigger says that it is too full.
 // Neither a blackout nor a run in progress keeps it from watching.
@@ -138,7 +144,7 @@ func (s *Scheduler) watchOnce(ctx context.Context, target mq.Target, due time.Ti
 // images count as used, so that the task runs while they still fit.
 func triggerUsage(watch record.Watch, task *Task) int {
 	used := watch.Space.UsedPercent()
-	recordsImages, _ := task.Policy.Tasks[0].Config.Get("record_images").(bool)
+	recordsImages, _ := task.Policy.Tasks[0].Config.Get(sdk.SettingRecordImages).(bool)
 	if !recordsImages || task.Settings.Mode != policies.Apply {
 		return int(used)
 	}
@@ -198,9 +204,9 @@ func (s *Scheduler) triggerReason(ctx context.Context, check ScheduledRun, watch
 			return "", err
 		}
 	}
-	storage := "log file system"
-	if check.Target.Platform == mq.IBMi {
-		storage = "ASP"
+	storage := "disk"
+	if driver, ok := drivers.For(check.Target).(platform.SpaceReader); ok {
+		storage = driver.DiskNoun()
 	}
 	used := int(watch.Space.UsedPercent())
 	if used < trigger.UsedPercent {

@@ -21,32 +21,21 @@ import (
 // nearest to noon UTC. A fixed hour shows growth without the daily cycle, whereas daily
 // maxima would bias the forecast upwards.
 
-// Kinds of sample for [Ledger.Trends].
+// The trends of the log, for [Ledger.Trends]. The others are the gauges of plugins.
 const (
-	DiskUsed  = "trend-disk-used"  // bytes in the file system or ASP of the log, before or after the run, whichever is more
-	LogSize   = "trend-log-size"   // bytes, likewise
-	BackupAge = "trend-backup-age" // seconds, for each structure
-	SMDSUse   = "trend-smds-use"   // percent, for the fullest data set of each structure
+	DiskUsed = "disk-used" // bytes in the file system or ASP of the log, before or after the run, whichever is more
+	LogSize  = "log-size"  // bytes, likewise
 )
 
-// sampledMetrics maps the attributes of z/OS objects that are sampled to their metrics.
-var sampledMetrics = map[metricKey]metric{
-	{"data-set", "used_blocks"}:         {kind: "smds-used"},
-	{"data-set", "extents"}:             {kind: "smds-extents"},
-	{"data-set", "used_percent"}:        {kind: SMDSUse, peak: true},
-	{"structure", "backup_age_seconds"}: {kind: BackupAge, peak: true},
-}
+// trendPrefix and the name of a trend make up the kind of its samples.
+const trendPrefix = "trend-"
 
 // metric describes a measured attribute. kind is its name in the ledger. If peak is set, a
-// sample is the maximum of all members, and the daily sample is the day's maximum.
+// sample is the maximum of all owners, and the daily sample is the day's maximum.
 type metric struct {
 	kind string
 	peak bool
 }
-
-// metricKey is a kind of object and the name of one of its attributes, as in
-// record.Object.
-type metricKey struct{ kind, attribute string }
 
 const (
 	sampleRetention      = 48 * time.Hour
@@ -54,8 +43,8 @@ const (
 )
 
 // series identifies the samples of one metric for one object. The columns of a HISTORY query
-// (see [Ledger.Query]) were designed for log segments: library is here the structure, and
-// segment the member that owns a data set. Both are empty for a metric of the whole target.
+// (see [Ledger.Query]) were designed for log segments: library is here the name of the
+// object, and segment its owner. Both are empty for a metric of the whole target.
 type series struct {
 	metric
 	library, segment string
@@ -64,31 +53,35 @@ type series struct {
 // samplesOf extracts the samples from a target's record.
 func samplesOf(t record.Target) map[series]int64 {
 	samples := map[series]int64{}
+	keepLargest := func(s series, value int64) {
+		if other, ok := samples[s]; !ok || value > other {
+			samples[s] = value
+		}
+	}
 	if after, _ := t.LogSize(); after > 0 {
 		before := max(t.LogBefore, t.Totals.BytesKept+t.Totals.BytesFreed)
-		samples[series{metric: metric{kind: LogSize, peak: true}}] = max(before, after)
+		samples[trendSeries(LogSize, "")] = max(before, after)
 	}
 	if t.LogSpace != nil {
 		after := t.LogSpace.Bytes - t.LogSpace.FreeBytes
-		samples[series{metric: metric{kind: DiskUsed, peak: true}}] = max(t.UsedBefore, after)
+		samples[trendSeries(DiskUsed, "")] = max(t.UsedBefore, after)
 	}
-	if mq.Platform(t.Platform) != mq.ZOS {
-		return samples
-	}
-	for _, o := range t.Objects {
-		for key, sampled := range sampledMetrics {
-			value, err := strconv.ParseInt(o.Attributes[key.attribute], 10, 64)
-			if key.kind != o.Kind || err != nil {
-				continue
+	for _, g := range t.DeclaredGauges() {
+		hasTrend := g.Trend.Name != "" && g.Trend.Name != DiskUsed && g.Trend.Name != LogSize
+		for o, value := range t.Values(g) {
+			if g.History != "" {
+				keepLargest(series{metric{kind: g.History}, o.Name, o.Owner}, value)
 			}
-			s := series{sampled, o.Name, o.Owner}
-			if s.peak {
-				s.segment = ""
+			if hasTrend {
+				keepLargest(trendSeries(g.Trend.Name, o.Name), value)
 			}
-			samples[s] = max(samples[s], value)
 		}
 	}
 	return samples
+}
+
+func trendSeries(name, object string) series {
+	return series{metric: metric{kind: trendPrefix + name, peak: true}, library: object}
 }
 
 // recordSamples stores the samples in a record and deletes expired ones.
@@ -138,7 +131,7 @@ func (w *writeTx) insertSamples(target string, at int64, samples map[series]int6
 	// A second task of the same run must not replace the peak with what the first has left.
 	err := w.insertAll(`INSERT INTO sample (target, kind, library, segment, at, value) VALUES %s
 		ON CONFLICT (target, kind, library, segment, at) DO UPDATE SET value = excluded.value
-		WHERE excluded.value > sample.value OR sample.kind NOT IN ('`+DiskUsed+`', '`+LogSize+`')`, recent)
+		WHERE excluded.value > sample.value OR sample.kind NOT IN ('`+trendPrefix+DiskUsed+`', '`+trendPrefix+LogSize+`')`, recent)
 	if err != nil {
 		return err
 	}
@@ -158,25 +151,25 @@ func (w *writeTx) expireSamples(target string, at int64) error {
 }
 
 // allSamplesQuery selects the samples for forecasts of the target in parameter ?1.
-var allSamplesQuery = listQuery("target = ?1 AND kind NOT LIKE 'trend-%'")
+var allSamplesQuery = listQuery("target = ?1 AND kind NOT LIKE '" + trendPrefix + "%'")
 
 // Sample is one measurement.
 type Sample struct {
-	At        time.Time // by the target's clock
-	Structure string    // empty if it is about the whole target
-	Value     int64
+	At     time.Time // by the target's clock
+	Object string    // empty if it is about the whole target
+	Value  int64
 }
 
-// Trends returns a target's samples of one kind, oldest first.
-func (l *Ledger) Trends(ctx context.Context, target, kind string) ([]Sample, error) {
+// Trends returns the samples of one of a target's trends, oldest first.
+func (l *Ledger) Trends(ctx context.Context, target, name string) ([]Sample, error) {
 	scan := func(rows *sql.Rows) (s Sample, err error) {
 		var at int64
 		var unused string
-		err = rows.Scan(&at, &unused, &s.Structure, &unused, &s.Value)
+		err = rows.Scan(&at, &unused, &s.Object, &unused, &s.Value)
 		s.At = fromNanos(at).UTC()
 		return s, err
 	}
-	return queryAll(ctx, l.db, scan, listQuery("target = ?1 AND kind = ?2"), target, kind)
+	return queryAll(ctx, l.db, scan, listQuery("target = ?1 AND kind = ?2"), target, trendPrefix+name)
 }
 
 // listQuery returns a query for the samples that match where, oldest first. It omits

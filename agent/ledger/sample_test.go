@@ -81,14 +81,14 @@ func TestDailySample(t *testing.T) {
 	if got, want := strings.Join(historyLines(t, l, "QSG1"), "\n"), "2026-05-01T11:50:00Z,smds-used,APPSTR1,QMA1,300\n"; !strings.Contains(got, want) {
 		t.Errorf("missing sample %s", want)
 	}
-	got, err := l.Trends(t.Context(), "QSG1", SMDSUse)
+	got, err := l.Trends(t.Context(), "QSG1", "smds-use")
 	must(t, err)
 	if len(got) != 3+49 || got[0].Value != 90 || got[51].Value != 40 {
 		t.Errorf("got %v, want 3 daily and 49 hourly samples, from 90 to 40", got)
 	}
 }
 
-// Only the attributes listed in sampledMetrics become samples, and only from a successful
+// Without declared gauges, only the attributes of 0.1.0 become samples, and only from a successful
 // observation of a z/OS target.
 func TestSampledMetrics(t *testing.T) {
 	l := mustOpen(t, stateDir(t), Options{})

@@ -41,7 +41,11 @@ func newRegistry(source Source) *prometheus.Registry {
 	return registry
 }
 
+// agentMetrics has the names that were passed to describe.
+var agentMetrics = map[string]bool{}
+
 func describe(name, help string, labels ...string) *prometheus.Desc {
+	agentMetrics[name] = true
 	return prometheus.NewDesc(name, help, labels, nil)
 }
 
@@ -60,9 +64,6 @@ var (
 	findings     = describeTask("mqhk_findings", "Current warnings and critical findings. Those about the agent have no target.", "code", "severity")
 	logBytes     = describeTask("mqhk_log_size_bytes", "Size of the log segments on the system after the last run.")
 	logSpaceUsed = describeTask("mqhk_log_filesystem_used_ratio", "Used part of the log's file system or ASP at the last watch.")
-	backupTime   = describeTask("mqhk_cf_backup_timestamp_seconds", "When the coupling facility structure was last backed up, as of the last run.", "structure")
-	backupAge    = describeTask("mqhk_cf_backup_age_seconds", "Time since mqhk_cf_backup_timestamp_seconds.", "structure")
-	extentsLeft  = describeTask("mqhk_smds_extents_left", "Fewest extents that a shared message data set of the structure can still add.", "structure")
 )
 
 // ledgerTimeout is well below the default scrape timeout of 10 s.
@@ -77,7 +78,9 @@ func (collector) Describe(chan<- *prometheus.Desc) {}
 func (c collector) Collect(ch chan<- prometheus.Metric) {
 	ctx, cancel := context.WithTimeout(context.Background(), ledgerTimeout)
 	defer cancel()
-	out, status, now := samples(ch), c.Status(ctx), time.Now()
+	status := c.Status(ctx)
+	now := time.Now()
+	out := samples{metrics: ch, ofPlugins: map[string]*prometheus.Desc{}}
 	out.gauge(buildInfo, 1, c.Version(), runtime.Version())
 	out.gauge(collected, unixSeconds(now))
 	out.findings(status.Findings)
@@ -104,7 +107,10 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 }
 
 // samples receives the values of one collection.
-type samples chan<- prometheus.Metric
+type samples struct {
+	metrics   chan<- prometheus.Metric
+	ofPlugins map[string]*prometheus.Desc // by name
+}
 
 func (s samples) findings(list []fleet.Finding) {
 	counts := map[[4]string]float64{}
@@ -128,13 +134,34 @@ func (s samples) task(target string, t fleet.Task, now time.Time) {
 	if space := t.Measurements.LogSpace; space != nil && space.Bytes > 0 {
 		s.gauge(logSpaceUsed, 1-float64(space.FreeBytes)/float64(space.Bytes), target, t.Name)
 	}
-	for structure, at := range t.Measurements.CFBackups {
-		s.gauge(backupTime, unixSeconds(at), target, t.Name, structure)
-		s.gauge(backupAge, unixSeconds(now)-unixSeconds(at), target, t.Name, structure)
+	for _, r := range t.Measurements.Readings {
+		s.reading(target, t.Name, r, now)
 	}
-	for structure, left := range t.Measurements.SMDSExtentsLeft {
-		s.gauge(extentsLeft, float64(left), target, t.Name, structure)
+}
+
+func (s samples) reading(target, task string, r fleet.Reading, now time.Time) {
+	m := r.Metric
+	name := "mqhk_" + m.Name
+	for object, value := range r.Values {
+		s.pluginGauge(name, m.Help, m.Label, float64(value), target, task, object)
 	}
+	timestamp := name + "_timestamp_seconds"
+	for object, at := range r.Times {
+		s.pluginGauge(timestamp, m.Help, m.Label, unixSeconds(at), target, task, object)
+		s.pluginGauge(name+"_age_seconds", "Time since "+timestamp+".", m.Label, unixSeconds(now)-unixSeconds(at), target, task, object)
+	}
+}
+
+// pluginGauge adds a value of a plugin's metric. Prometheus drops the values of a name whose
+// descriptions differ, so the first description counts, and no plugin can use a name of the agent.
+func (s samples) pluginGauge(name, help, label string, value float64, labels ...string) {
+	if agentMetrics[name] {
+		return
+	}
+	if s.ofPlugins[name] == nil {
+		s.ofPlugins[name] = prometheus.NewDesc(name, help, []string{"target", "task", label}, nil)
+	}
+	s.gauge(s.ofPlugins[name], value, labels...)
 }
 
 func (s samples) gauge(desc *prometheus.Desc, value float64, labels ...string) {
@@ -144,7 +171,7 @@ func (s samples) gauge(desc *prometheus.Desc, value float64, labels ...string) {
 func (s samples) add(desc *prometheus.Desc, kind prometheus.ValueType, value float64, labels ...string) {
 	// The only possible error is a label that is not UTF-8, which must not stop the agent.
 	if metric, err := prometheus.NewConstMetric(desc, kind, value, labels...); err == nil {
-		s <- metric
+		s.metrics <- metric
 	}
 }
 

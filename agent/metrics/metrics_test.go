@@ -29,6 +29,7 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/pgtest"
 	"github.com/mqhk/mqhk/internal/testutil/program"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
+	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -116,9 +117,11 @@ func TestEverythingOfOwnTargetsIsExported(t *testing.T) {
 	effect := fleet.Finding{Target: "QSG1", Finding: finding.Finding{Code: finding.BackupLate, Severity: finding.Critical}}
 	synctest.Test(t, func(t *testing.T) {
 		task := fleet.Task{Name: "b", Measurements: fleet.Measurements{
-			LogSpace:        &record.LogSpace{Bytes: 1000},
-			CFBackups:       map[string]time.Time{"APP1": time.Now(), "APP2": time.Now().Add(-time.Minute)},
-			SMDSExtentsLeft: map[string]int64{"APP1": 0, "APP2": 1},
+			LogSpace: &record.LogSpace{Bytes: 1000},
+			Readings: []fleet.Reading{
+				{Metric: sdk.Metric{Name: "cf_backup", Label: "structure"}, Times: map[string]time.Time{"APP1": time.Now(), "APP2": time.Now().Add(-time.Minute)}},
+				{Metric: sdk.Metric{Name: "smds_extents_left", Label: "structure"}, Values: map[string]int64{"APP1": 0, "APP2": 1}},
+			},
 		}}
 		expectLines(t, scrape(t, fixedSource{Targets: []*fleet.Target{
 			{Name: "QM1", State: "critical", OtherHost: true},

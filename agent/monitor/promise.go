@@ -61,6 +61,7 @@ type Evidence struct {
 	Now        time.Time
 	Configured bool
 	Watch      record.Watch
+	LogDisk    string         // the disk of the watch in a sentence, such as "the file system of /var/mqm/log"
 	Tasks      []TaskEvidence // of the tasks that match the target
 	// Stores are those of the configuration. They are compared only if CompareStores is set,
 	// because another host has its own files.
@@ -258,11 +259,7 @@ func (e Evidence) diskFinding() (finding.Finding, bool) {
 	if !isFull && e.usageAtNextRun() < finding.CriticalPercent {
 		return finding.Finding{}, false
 	}
-	disk := "the file system of " + w.Disk
-	if w.ASP != 0 {
-		disk = "the ASP of the journal receivers"
-	}
-	f := finding.ForTarget(w.Target, finding.DiskFilling, "%s is %.0f%% full, %s free", disk, percent, humanize.Bytes(w.Space.FreeBytes)).
+	f := finding.ForTarget(w.Target, finding.DiskFilling, "%s is %.0f%% full, %s free", e.LogDisk, percent, humanize.Bytes(w.Space.FreeBytes)).
 		About(w.Disk).WithUsage(percent)
 	if isFull {
 		const mebibyte = 1 << 20

@@ -22,7 +22,8 @@ func evidence(changes ...change) monitor.Evidence {
 	vault := record.Store{Name: "vault", Location: "/vault", Keys: list("age1")}
 	e := monitor.Evidence{
 		Now: now, Configured: true, MaxAge: monitor.DefaultMaxAge, WarningPercent: 80,
-		Watch: record.Watch{At: now, Disk: "/log", Space: &record.LogSpace{Bytes: 1000 * mib, FreeBytes: 500 * mib}},
+		LogDisk: "the file system of /log",
+		Watch:   record.Watch{At: now, Disk: "/log", Space: &record.LogSpace{Bytes: 1000 * mib, FreeBytes: 500 * mib}},
 		Tasks: []monitor.TaskEvidence{
 			{Plugin: "archive", ManagesLog: true, At: now, Expires: now, Stores: list(vault), Recoverability: monitor.Recoverable},
 			{Plugin: "configbackup", BacksUp: true, At: now, Expires: now, Stores: list(vault)},

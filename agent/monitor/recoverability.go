@@ -8,6 +8,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // Recoverability says whether a target can be recovered. A greater value is worse.
@@ -47,21 +48,38 @@ func ScenarioRecoverability(s record.Scenario) Recoverability {
 	}[recovery.ParseReadiness(s.State)], RecoverabilityUnknown)
 }
 
-// TaskRecoverability returns the worst readiness of all kinds of recovery: as observed
-// after an apply, or else as expected after the plan. Plugin cfbackup, which manages no
-// log, states it as the verdict of an object of kind "recovery".
-func TaskRecoverability(plan record.Target) (worst Recoverability) {
+// TaskRecoverability returns the worse of what the task's plugin declares and what its log allows.
+func TaskRecoverability(plan record.Target) Recoverability {
+	declared := declaredRecoverability(plan)
+	hasFailed := plan.Error != "" && plan.ReadBack == nil
 	switch {
-	case plan.Error != "" && plan.ReadBack == nil && (!plan.NoLog || plan.Plugin == "cfbackup"):
+	case hasFailed && (!plan.NoLog || declared != NotAssessed):
 		return RecoverabilityUnknown
 	case plan.HasNoLog():
-		verdicts := map[string]Recoverability{"yes": Recoverable, "no": NotRecoverable}
-		for _, object := range plan.Objects {
-			if object.Kind == "recovery" && plan.Plugin == "cfbackup" {
-				worst = max(worst, cmp.Or(verdicts[object.Verdict], RecoverabilityUnknown))
-			}
+		return declared
+	}
+	return max(declared, logRecoverability(plan))
+}
+
+func declaredRecoverability(plan record.Target) Recoverability {
+	worst := NotAssessed
+	for _, answer := range plan.DeclaredRecoverability() {
+		switch answer {
+		case sdk.Recoverable:
+			worst = max(worst, Recoverable)
+		case sdk.NotRecoverable:
+			worst = max(worst, NotRecoverable)
+		default:
+			worst = max(worst, RecoverabilityUnknown)
 		}
-		return worst
+	}
+	return worst
+}
+
+// logRecoverability returns the worst readiness of all kinds of recovery: as observed
+// after an apply, or else as expected after the plan.
+func logRecoverability(plan record.Target) Recoverability {
+	switch {
 	case finding.Has(plan.Findings, finding.CircularLog), finding.Has(plan.Findings, finding.Standby):
 		return NotAssessed // a circular log has no media recovery, and the log of a standby is not read
 	case slices.ContainsFunc(plan.Findings, preventsRecovery):
@@ -71,7 +89,7 @@ func TaskRecoverability(plan record.Target) (worst Recoverability) {
 	if plan.ReadBack != nil {
 		r = plan.ReadBack.Readiness
 	}
-	worst = max(ScenarioRecoverability(r.Restart), ScenarioRecoverability(r.MediaRecovery), ScenarioRecoverability(r.StartupDamage))
+	worst := max(ScenarioRecoverability(r.Restart), ScenarioRecoverability(r.MediaRecovery), ScenarioRecoverability(r.StartupDamage))
 	// The plan assumes that a store is available. Without one, the segments stay on the system.
 	if worst == RecoverableAfterRestore && plan.ReadBack == nil && finding.Has(plan.Findings, finding.StoreUnusable) && plan.Totals.Archived == 0 {
 		worst = Recoverable

@@ -68,6 +68,10 @@ type Tracker interface {
 type SpaceReader interface {
 	// LogSpace returns its size and free space. It needs fewer queries than Observe.
 	LogSpace(ctx context.Context, querier mq.Querier, target mq.Target) (observe.PoolSpace, error)
+	// DiskNoun returns the platform's term for it, such as "ASP".
+	DiskNoun() string
+	// DescribeDisk returns a phrase for the disk that an [observe.Condition] names.
+	DescribeDisk(name string) string
 }
 
 // Snapshot is the agent's own observation of a target's log, against which the deletion

@@ -107,6 +107,7 @@ type Target struct {
 	Findings     []finding.Finding `json:"findings"`             // problems and observations; see docs/reference/findings.md
 	Unanswered   []string          `json:"unanswered"`           // queries that got no response
 	Charts       []sdk.Chart       `json:"charts"`               // from the plugin
+	Gauges       []sdk.Gauge       `json:"gauges,omitempty"`     // the attributes of Objects that the plugin declares as measurements
 	ReadBack     *ReadBack         `json:"read_back,omitempty"`  // state of the target after an apply
 	LogSpace     *LogSpace         `json:"log_space,omitempty"`  // the file system or ASP of the log at the end of the run
 	UsedBefore   int64             `json:"used_before,omitzero"` // bytes in use in that file system or ASP before an apply
@@ -241,6 +242,8 @@ type Object struct {
 	Attributes map[string]string `json:"attributes"` // observed values
 	Verdict    string            `json:"verdict"`    // defined by the plugin
 	Reason     string            `json:"reason"`     // why the object has this verdict
+
+	Recoverable sdk.Recoverability `json:"recoverable,omitempty"` // yes, no or unknown, if the recovery of the target depends on the object
 }
 
 // Action is one step of a plan.
@@ -301,9 +304,9 @@ func (t Target) SavedConfiguration() (summary string, changes []Object) {
 	}
 	for _, o := range t.Objects {
 		switch o.Kind {
-		case "configuration":
+		case sdk.ObjectConfiguration:
 			summary = o.Reason
-		case "change":
+		case sdk.ObjectChange:
 			changes = append(changes, o)
 		}
 	}

@@ -175,14 +175,15 @@ func objectTable(plan record.Target) table {
 	return t
 }
 
-func isProbe(object record.Object) bool { return object.Kind == "probe" }
+func isProbe(object record.Object) bool { return object.Kind == sdk.ObjectProbe }
 
 // probeTable lists the probe IDs of the FDC files.
 func probeTable(objects []record.Object) table {
 	t := table{Header: []string{"probe", "count", "first", "last", "details"}, Numeric: numeric(1)}
 	for _, o := range objects {
 		if a := o.Attributes; isProbe(o) {
-			t.Rows = append(t.Rows, row(o.Name, a["count"], a["first"], a["last"], joinTexts(", ", a["component"], a["error"], a["file"])))
+			details := joinTexts(", ", a[sdk.AttributeComponent], a[sdk.AttributeError], a[sdk.AttributeFile])
+			t.Rows = append(t.Rows, row(o.Name, a[sdk.AttributeCount], a[sdk.AttributeFirst], a[sdk.AttributeLast], details))
 		}
 	}
 	return t

@@ -14,6 +14,7 @@ import (
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/internal/repeat"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // maxSummaryRows limits the length of each table in the summary of a target.
@@ -130,15 +131,15 @@ func objectSummary(objects []record.Object) table {
 	t := table{Header: []string{"objects", "verdict", "details"}}
 	for i, o := range objects {
 		switch {
-		case o.Kind == "structure" && o.Verdict == "yes":
+		case o.Kind == sdk.ObjectStructure && o.Verdict == string(sdk.Recoverable):
 			objects[i].Verdict, objects[i].Reason = "recoverable", ""
-		case o.Kind == "structure" && o.Attributes["recover"] == "NO":
+		case o.Kind == sdk.ObjectStructure && o.Attributes[sdk.AttributeRecover] == "NO":
 			objects[i].Reason = "RECOVER(NO), so messages are lost in a failure"
 		}
 	}
 	for _, alike := range repeat.Group(objects, func(o record.Object) [3]string { return [3]string{o.Kind, o.Verdict, o.Reason} }) {
 		first := alike[0]
-		if first.Kind == "recovery" && first.Verdict == "yes" {
+		if first.Kind == sdk.ObjectRecovery && first.Verdict == string(sdk.Recoverable) {
 			continue // the table of targets already says so
 		}
 		var names []string
@@ -160,17 +161,17 @@ func objectSummary(objects []record.Object) table {
 // describeObject returns an object's name with its most important attribute.
 func describeObject(object record.Object) string {
 	name := object.Name
-	if object.Kind == "data-set" { // each member has one per structure
+	if object.Kind == sdk.ObjectDataSet { // each member has one per structure
 		name = joinTexts("/", name, object.Owner)
 	}
-	if seconds, err := strconv.Atoi(object.Attributes["backup_age_seconds"]); err == nil {
+	if seconds, err := strconv.Atoi(object.Attributes[sdk.AttributeBackupAge]); err == nil {
 		age := time.Duration(seconds) * time.Second
 		if age < time.Hour {
 			return fmt.Sprintf("%s (backup %.0f min old)", name, age.Minutes())
 		}
 		return fmt.Sprintf("%s (backup %g h old)", name, age.Round(30*time.Minute).Hours())
 	}
-	if used := object.Attributes["used_percent"]; used != "" {
+	if used := object.Attributes[sdk.AttributeUsedPercent]; used != "" {
 		return name + " (" + used + "% used)"
 	}
 	return name

@@ -260,6 +260,7 @@ func withResolvedFindings(rec, later record.Target) record.Target {
 	rec.Observed = later.Observed
 	rec.Objects = later.Objects
 	rec.Charts = later.Charts
+	rec.Gauges = later.Gauges
 	return rec
 }
 

@@ -184,6 +184,7 @@ func (r *runner) compareWithFreshPlan(ctx context.Context, j job, files fileScop
 	}
 	if j.guarded().IsOnlyForFiles() { // otherwise this run would resolve the plugin's warnings
 		saved.Findings, saved.Objects = fresh.Findings, fresh.Objects
+		saved.Gauges = fresh.Gauges
 	}
 	saved.Space = fresh.Space
 	if why := noLongerFits(*saved); why != "" {

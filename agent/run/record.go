@@ -253,6 +253,7 @@ func (r *runner) planRecord(j job, plan sdk.Plan, unanswered []string) record.Ta
 		rec.Objects = append(rec.Objects, record.Object(o))
 	}
 	rec.Charts = plan.Charts
+	rec.Gauges = plan.Gauges
 	rec.Findings = r.planFindings(j, plan)
 	rec.Actions = r.actionRecords(j, plan)
 	// Without a usable store nothing can be archived. Report how many segments, and how

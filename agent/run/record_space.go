@@ -10,6 +10,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // recordLogSpace sets LogSpace in those records of a target's jobs that cover its log. If
@@ -46,7 +47,7 @@ func (r *runner) recordLogSpace(ctx context.Context, results []result, cache *qu
 func updateSpaceFindings(t *record.Target, j job) {
 	used := t.LogSpace.UsedPercent()
 	percent, free := t.LogSpace.RoundedPercent(), humanize.Bytes(t.LogSpace.FreeBytes)
-	limit := float64(j.request.Config.Int("disk_warning_percent"))
+	limit := float64(j.request.Config.Int(sdk.SettingDiskWarningPercent))
 	if j.traits().LogInPool && limit > 0 && used >= limit {
 		t.Findings = append(t.Findings, finding.ForTarget(t.Name, finding.DiskFilling, "the ASP of the journal receivers is %.0f%% full, %s free", percent, free).
 			About("ASP").WithUsage(percent))

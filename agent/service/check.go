@@ -118,10 +118,8 @@ func (s *Session) requirements(target mq.Target) (needs platform.Needs, storeNam
 		if task.Allow.Has(policies.Commands("BACKUP CFSTRUCT")[0]) {
 			needs.Uses = append(needs.Uses, platform.ForBackup)
 		}
-		if isBuiltin { // policies.Load has validated its settings
-			if settings, _ := policies.DecodeConfig(task.Config, builtin.Plugin.Describe().Schema); settings.Bool("record_images") {
-				needs.Uses = append(needs.Uses, platform.ForImages)
-			}
+		if recordsImages, _ := task.Config.Get(sdk.SettingRecordImages).(bool); recordsImages {
+			needs.Uses = append(needs.Uses, platform.ForImages)
 		}
 		if info, ok := s.storeInfos[task.Store]; ok && info.Kind != externalKind {
 			if !task.IsForFiles() {

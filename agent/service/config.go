@@ -27,9 +27,14 @@ const DefaultConfigDir = "mqhk.d"
 // Checks returns the validations for [policies.Load]: the schemas of the built-in
 // plugins, connections and stores, and the syntax of schedules.
 func (s *Service) Checks() policies.Checks {
-	schemas, allow := make(map[string]schema.Schema), make(map[string]policies.Capabilities)
+	schemas := make(map[string]schema.Schema)
+	allow := make(map[string]policies.Capabilities)
+	traits := make(map[string]policies.PluginTraits)
 	for name, builtin := range s.Builtins {
-		schemas[name], allow[name] = builtin.Plugin.Describe().Schema, builtin.Allow
+		description := builtin.Plugin.Describe()
+		schemas[name] = description.Schema
+		allow[name] = builtin.Allow
+		traits[name] = policies.PluginTraits{BacksUp: description.BacksUp, OnlyZOS: slices.Equal(description.Platforms, []mq.Platform{mq.ZOS})}
 	}
 	return policies.Checks{
 		Cron: func(expression, timezone string) (string, error) {
@@ -39,6 +44,7 @@ func (s *Service) Checks() policies.Checks {
 		Blackouts:   checkBlackouts,
 		Plugins:     schemas,
 		Allow:       allow,
+		Traits:      traits,
 		Connections: connectionSchemas(),
 		Stores:      storeSchemas(),
 		Store: func(block policies.Store) error { // for errors that a schema cannot express, such as an invalid command
@@ -135,6 +141,11 @@ func (s *Service) loadConfigWith(checks policies.Checks, paths ...string) (*poli
 			return nil, InvalidError(err)
 		}
 		checks.Locked = lock.Names()
+		for _, plugin := range lock.Plugins {
+			if _, isBuiltin := s.Builtins[plugin.Name]; !isBuiltin {
+				checks.Traits[plugin.Name] = policies.PluginTraits{BacksUp: plugin.BacksUp}
+			}
+		}
 		if len(paths) == 0 {
 			paths = []string{path}
 		}

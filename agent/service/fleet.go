@@ -20,6 +20,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -87,7 +88,7 @@ func (s *Session) diskWarningPercent(task policies.Task) int {
 		return 0
 	}
 	settings, _ := policies.DecodeConfig(task.Config, builtin.Plugin.Describe().Schema) // validated with the configuration
-	percent, _ := settings.Settings()["disk_warning_percent"].(int64)
+	percent, _ := settings.Settings()[sdk.SettingDiskWarningPercent].(int64)
 	return int(percent)
 }
 

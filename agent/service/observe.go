@@ -238,7 +238,7 @@ func (s *Service) RecoverySet(ctx context.Context, source Source, name string, m
 	}
 	set.BackupMember = sess.target.Backup
 	for _, task := range tasksOn(sess.target, SitePolicies(sess.Config)...) {
-		name, _ := task.Config.Get("backup_queue_manager").(string)
+		name, _ := task.Config.Get(sdk.SettingBackupQueueManager).(string)
 		set.BackupMember = cmp.Or(strings.ToUpper(name), set.BackupMember)
 	}
 	if history.err != nil {

@@ -39,7 +39,8 @@ func (s *Service) Registry() (*registry.Registry, error) {
 	if path, ok := s.FindConfig(); ok {
 		paths = []string{path}
 	}
-	config, err := policies.Load(policies.Checks{}, paths...)
+	known := s.Checks()
+	config, err := policies.Load(policies.Checks{Allow: known.Allow, Traits: known.Traits}, paths...)
 	if err != nil {
 		return nil, InvalidError(err)
 	}

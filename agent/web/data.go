@@ -18,6 +18,7 @@ import (
 	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/agent/report/chart"
 	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 const (
@@ -169,9 +170,9 @@ func (h *handler) target(r *http.Request) (data targetData, err error) {
 		data.Info = append(data.Info, runs[0].Info...)
 		for _, o := range runs[0].Objects {
 			switch o.Kind {
-			case "probe":
+			case sdk.ObjectProbe:
 				data.Probes = append(data.Probes, o)
-			case "configuration", "change":
+			case sdk.ObjectConfiguration, sdk.ObjectChange:
 				data.Configuration = append(data.Configuration, o)
 				data.ConfigurationRun = runs[0].ID
 			}
@@ -189,7 +190,7 @@ func (h *handler) target(r *http.Request) (data targetData, err error) {
 		return data, err
 	}
 	data.restoreData = h.restorable(r.Context(), data.Target, data.Runs)
-	data.Graphs, err = h.graphs(r.Context(), data.targetSummary)
+	data.Graphs, err = h.graphs(r.Context(), data.targetSummary, data.Runs)
 	return data, err
 }
 

@@ -9,9 +9,9 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/mqhk/mqhk/agent/monitor/fleet"
+	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/service"
-	"github.com/mqhk/mqhk/core/mq"
 )
 
 const (
@@ -55,7 +55,7 @@ func (h *handler) restorable(ctx context.Context, target *fleet.Target, runs []*
 			break
 		}
 	}
-	if target.Platform == mq.ZOS { // its archive logs are never copied to a store
+	if !drivers.HasStores(target.Platform) {
 		return data
 	}
 	data.Stores = h.stores.read(ctx, h.daemon.StoreNames(), target.Name)

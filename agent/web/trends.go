@@ -3,11 +3,13 @@ package web
 import (
 	"cmp"
 	"context"
+	"maps"
 	"math"
 	"slices"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/monitor/fleet"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report/chart"
 	"github.com/mqhk/mqhk/internal/humanize"
@@ -22,8 +24,8 @@ const (
 	minGrowthPeriod = 20 * time.Hour
 	// maxDaysUntilFull stands for any longer time, and for a disk whose use does not grow.
 	maxDaysUntilFull = 365
-	// maxStructureGraphs limits the charts of one kind, because a group can have 63 structures.
-	maxStructureGraphs = 4
+	// maxGraphsPerTrend limits the objects that get a chart, because a group can have 63 structures.
+	maxGraphsPerTrend = 4
 )
 
 // disk is the file system or ASP of a target's log.
@@ -93,17 +95,40 @@ func daysUntilFull(samples []ledger.Sample, space record.LogSpace) *int {
 	}
 }
 
-// graphs returns the charts of a target. Of its structures, those with the highest values are shown.
-func (h *handler) graphs(ctx context.Context, t targetSummary) (graphs []chart.Graph, err error) {
-	for _, kind := range []string{ledger.DiskUsed, ledger.LogSize, ledger.BackupAge, ledger.SMDSUse} {
-		samples, err := h.daemon.Ledger().Trends(ctx, t.Name, kind)
+// trendGauges returns the gauges that are charted: those of the log, and then those that plugins
+// have declared in runs, which are newest first.
+func trendGauges(d *disk, runs []*fleet.Run) []sdk.Gauge {
+	diskUse := sdk.Gauge{Unit: sdk.UnitBytes, Trend: sdk.Trend{Name: ledger.DiskUsed, Title: "Peak disk use"}}
+	if d != nil {
+		diskUse.Trend.Full = d.Bytes
+	}
+	gauges := []sdk.Gauge{diskUse, {Unit: sdk.UnitBytes, Trend: sdk.Trend{Name: ledger.LogSize, Title: "Peak log size"}}}
+
+	declared := map[string]sdk.Gauge{}
+	for _, r := range slices.Backward(runs) {
+		for _, g := range r.Gauges {
+			declared[g.Trend.Name] = g
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(declared)) {
+		if name != "" && name != ledger.DiskUsed && name != ledger.LogSize {
+			gauges = append(gauges, declared[name])
+		}
+	}
+	return gauges
+}
+
+// graphs returns the charts of a target. Of its objects, those with the highest values are shown.
+func (h *handler) graphs(ctx context.Context, t targetSummary, runs []*fleet.Run) (graphs []chart.Graph, err error) {
+	for _, g := range trendGauges(t.Disk, runs) {
+		samples, err := h.daemon.Ledger().Trends(ctx, t.Name, g.Trend.Name)
 		if err != nil {
 			return nil, err
 		}
-		all := repeat.Group(samples, func(s ledger.Sample) string { return s.Structure })
+		all := repeat.Group(samples, func(s ledger.Sample) string { return s.Object })
 		slices.SortStableFunc(all, func(a, b []ledger.Sample) int { return cmp.Compare(b[len(b)-1].Value, a[len(a)-1].Value) })
-		for _, series := range all[:min(len(all), maxStructureGraphs)] {
-			if graph, ok := chart.SeriesGraph(newChart(kind, series, t.Disk)); ok && len(series) > 1 {
+		for _, series := range all[:min(len(all), maxGraphsPerTrend)] {
+			if graph, ok := chart.SeriesGraph(newChart(g, series)); ok && len(series) > 1 {
 				graphs = append(graphs, graph)
 			}
 		}
@@ -111,36 +136,37 @@ func (h *handler) graphs(ctx context.Context, t targetSummary) (graphs []chart.G
 	return graphs, nil
 }
 
-// newChart returns the chart of a series. d may be nil.
-func newChart(kind string, series []ledger.Sample, d *disk) (ch sdk.Chart) {
+// newChart returns the chart of one object's samples.
+func newChart(g sdk.Gauge, series []ledger.Sample) sdk.Chart {
 	highest := slices.MaxFunc(series, func(a, b ledger.Sample) int { return cmp.Compare(a.Value, b.Value) })
-	divisor := 1.0
-	switch kind {
-	case ledger.DiskUsed:
-		ch.Title = "Peak disk use"
-		ch.Unit, divisor = byteUnit(highest.Value)
-		if d != nil {
-			ch.Unit, divisor = byteUnit(d.Bytes)
-			ch.Limits = []sdk.ChartLimit{{Name: "full", Value: float64(d.Bytes) / divisor}}
-		}
-	case ledger.LogSize:
-		ch.Title = "Peak log size"
-		ch.Unit, divisor = byteUnit(highest.Value)
-	case ledger.BackupAge:
-		ch.Title, ch.Unit, divisor = "Backup age of "+highest.Structure, "hours", time.Hour.Seconds()
-	case ledger.SMDSUse:
-		ch = sdk.Chart{Title: "Fullest SMDS of " + highest.Structure, Unit: "%", Limits: []sdk.ChartLimit{{Name: "full", Value: 100}}}
+	unit, divisor := chartUnit(g.Unit, cmp.Or(g.Trend.Full, highest.Value))
+	ch := sdk.Chart{Title: g.Trend.Title, Unit: unit}
+	if highest.Object != "" {
+		ch.Title += " of " + highest.Object
 	}
-	ch.Title += " (" + ch.Unit + ")"
+	if unit != "" {
+		ch.Title += " (" + unit + ")"
+	}
+	if g.Trend.Full != 0 {
+		ch.Limits = []sdk.ChartLimit{{Name: "full", Value: float64(g.Trend.Full) / divisor}}
+	}
 	for _, s := range series {
 		ch.Values = append(ch.Values, sdk.ChartValue{At: s.At, Value: math.Round(100*float64(s.Value)/divisor) / 100})
 	}
 	return ch
 }
 
-func byteUnit(highest int64) (name string, bytes float64) {
-	if highest < 1<<30 {
+// chartUnit returns the unit in which values up to highest are shown, and its size.
+func chartUnit(unit sdk.Unit, highest int64) (name string, size float64) {
+	switch {
+	case unit == sdk.UnitPercent:
+		return "%", 1
+	case unit == sdk.UnitAge:
+		return "hours", time.Hour.Seconds()
+	case unit == sdk.UnitBytes && highest < 1<<30:
 		return "MiB", 1 << 20
+	case unit == sdk.UnitBytes:
+		return "GiB", 1 << 30
 	}
-	return "GiB", 1 << 30
+	return "", 1
 }

@@ -45,6 +45,7 @@ func (p Plugin) Describe() sdk.Description {
 		Languages: []mq.Language{mq.MQSC, mq.Job, mq.IDCAMS, mq.DB2, mq.Syslog, mq.Note},
 		Actions:   []sdk.Kind{sdk.KindCommand},
 		Schema:    configSchema(),
+		BacksUp:   true,
 	}
 }
 
@@ -58,7 +59,7 @@ func (Plugin) Plan(ctx context.Context, request sdk.Request, host sdk.Host) (sdk
 		return sdk.Plan{Decision: recovery.Decision{Rule: request.Retention}}, ctx.Err()
 	}
 	host.Progress("reading the group " + request.Target.Name)
-	request.Target.Backup = cmp.Or(strings.ToUpper(request.Config.String("backup_queue_manager")), request.Target.Backup)
+	request.Target.Backup = cmp.Or(strings.ToUpper(request.Config.String(sdk.SettingBackupQueueManager)), request.Target.Backup)
 	group, err := zos.Read(ctx, host, request.Target, requiredData)
 	if err != nil {
 		return sdk.Plan{}, err
@@ -67,6 +68,7 @@ func (Plugin) Plan(ctx context.Context, request sdk.Request, host sdk.Host) (sdk
 	plan := sdk.Plan{
 		Decision: recovery.Decision{Rule: request.Retention},
 		Objects:  pl.objects(),
+		Gauges:   gauges,
 		Actions:  pl.actions(),
 		Findings: slices.Concat(group.Findings, group.Failures(), pl.findings()),
 	}

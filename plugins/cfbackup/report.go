@@ -16,15 +16,27 @@ import (
 
 // Kinds of report object.
 const (
-	kindRecovery    = "recovery" // summary for the whole group
-	kindStructure   = "structure"
+	kindRecovery    = sdk.ObjectRecovery // summary for the whole group
+	kindStructure   = sdk.ObjectStructure
 	kindMember      = "member" // a member that is configured to take backups
 	kindRecoverySet = "recovery-set"
 )
 
+var gauges = []sdk.Gauge{{
+	Kind: kindStructure, Attribute: sdk.AttributeBackupAge, Unit: sdk.UnitAge,
+	Metric: sdk.Metric{
+		Name: "cf_backup", Label: "structure", StatusKey: "cf_backups", ResetBy: "BACKUP CFSTRUCT(",
+		Help: "When the coupling facility structure was last backed up, as of the last run.",
+	},
+	Trend: sdk.Trend{Name: "backup-age", Title: "Backup age"},
+}}
+
 func (pl *planner) objects() []sdk.Object {
 	overall, reason := pl.groupReadiness()
-	all := []sdk.Object{{Kind: kindRecovery, Name: pl.group.Name, Verdict: overall.String(), Reason: "RECOVER would succeed now: " + overall.String() + "; " + reason}}
+	all := []sdk.Object{{
+		Kind: kindRecovery, Name: pl.group.Name, Recoverable: sdk.Recoverability(overall.String()),
+		Verdict: overall.String(), Reason: "RECOVER would succeed now: " + overall.String() + "; " + reason,
+	}}
 	for _, plan := range pl.structures {
 		all = append(all, pl.structureObject(plan))
 	}
@@ -62,9 +74,9 @@ func (pl *planner) groupReadiness() (answer, string) {
 func (pl *planner) structureObject(plan structurePlan) sdk.Object {
 	s, attrs := plan.Structure, recoverypoint.Attributes{}
 	attrs.AddNumber("cflevel", s.Defined.Level.Value, s.Defined.Level.Known)
-	attrs.Add("recover", s.Defined.Recover.String())
+	attrs.Add(sdk.AttributeRecover, s.Defined.Recover.String())
 	attrs.Add("recauto", s.Defined.Recauto.String())
-	attrs.Add("status", string(s.Status))
+	attrs.Add(sdk.AttributeStatus, string(s.Status))
 	attrs.AddNumber("size_used", s.SizeUsed.Value, s.SizeUsed.Known)
 	if plan.decision == notRecoverable {
 		return sdk.Object{Kind: kindStructure, Name: s.Name, Attributes: attrs, Verdict: string(notRecoverable), Reason: plan.reason}
@@ -74,11 +86,11 @@ func (pl *planner) structureObject(plan structurePlan) sdk.Object {
 		attrs.Add("next_backup", string(plan.decision)+": "+plan.reason)
 	}
 	if pl.describeFailure(s) != "" {
-		attrs.Add("recover_command", recoverCommand(s))
+		attrs.Add(sdk.AttributeRecoverCommand, recoverCommand(s))
 	}
 	if b := s.Backup; b.Taken() {
 		age, known := pl.age(b.EndedAt)
-		attrs.AddNumber("backup_age_seconds", int64(age.Seconds()), known)
+		attrs.AddNumber(sdk.AttributeBackupAge, int64(age.Seconds()), known)
 		attrs.AddNumber("backup_size", b.SizeMB.Value, b.SizeMB.Known)
 		attrs.Add("backup_ended", b.EndedAt.String())
 		attrs.Add("backup_by", b.QueueManager)
@@ -87,8 +99,8 @@ func (pl *planner) structureObject(plan structurePlan) sdk.Object {
 		attrs.Add("required_logs", strings.Join(pl.requiredMembers(s), ","))
 	}
 	if r.logBytes.Known {
-		attrs.Add("log_to_read", humanize.BytesUp(r.logBytes.Value))
-		attrs.Add("recovery_minutes", strconv.FormatInt(r.minutes(), 10))
+		attrs.Add(sdk.AttributeLogToRead, humanize.BytesUp(r.logBytes.Value))
+		attrs.Add(sdk.AttributeRecoveryMinutes, strconv.FormatInt(r.minutes(), 10))
 	}
 	reason := cmp.Or(strings.Join(r.reasons, "; "), "all logs that RECOVER needs are available")
 	return sdk.Object{Kind: kindStructure, Name: s.Name, Attributes: attrs, Verdict: r.answer.String(), Reason: reason}

@@ -23,7 +23,7 @@ func configSchema() schema.Schema {
 			{Name: "interval", Kind: schema.Duration, Default: time.Hour, Min: int64(time.Minute), Max: int64(day),
 				Doc: "Backup interval. A backup older than twice the interval is a warning; one older than 24 hours is critical, " +
 					"once it has been due for an hour."},
-			{Name: "backup_queue_manager", Kind: schema.String, Default: "",
+			{Name: sdk.SettingBackupQueueManager, Kind: schema.String, Default: "",
 				Doc: "Member that takes the backups. If empty, the backup member of the target is used."},
 			{Name: "fallback_queue_managers", Kind: schema.Strings, Default: []string{},
 				Doc: "Members, in order of preference, that take a backup when the backup member cannot."},

@@ -37,6 +37,7 @@ func (p Plugin) Describe() sdk.Description {
 		Platforms: []mq.Platform{mq.Multiplatforms},
 		Languages: []mq.Language{mq.MQSC, mq.CTL, mq.File, mq.Store},
 		Actions:   []sdk.Kind{sdk.KindSaveDocument},
+		BacksUp:   true,
 		Schema: schema.Schema{Fields: []schema.Field{
 			{Name: "versions", Kind: schema.Int, Default: int64(30), Min: 1, Max: 10000, Doc: "Number of versions to keep."},
 		}},
@@ -98,7 +99,7 @@ func (b *backup) planSave(ctx context.Context, request sdk.Request) {
 		}
 		b.summarize("changed", summary)
 		for _, c := range changes {
-			b.plan.Objects = append(b.plan.Objects, sdk.Object{Kind: "change", Name: c.Object, Verdict: c.Verdict, Reason: c.Summary()})
+			b.plan.Objects = append(b.plan.Objects, sdk.Object{Kind: sdk.ObjectChange, Name: c.Object, Verdict: c.Verdict, Reason: c.Summary()})
 		}
 	}
 	b.plan.Actions = []sdk.Action{{
@@ -108,7 +109,7 @@ func (b *backup) planSave(ctx context.Context, request sdk.Request) {
 }
 
 func (b *backup) summarize(verdict, reason string) {
-	b.plan.Objects = append(b.plan.Objects, sdk.Object{Kind: "configuration", Name: b.target.Name, Verdict: verdict, Reason: reason})
+	b.plan.Objects = append(b.plan.Objects, sdk.Object{Kind: sdk.ObjectConfiguration, Name: b.target.Name, Verdict: verdict, Reason: reason})
 }
 
 func (b *backup) report(code finding.Code, message string) {

@@ -247,12 +247,17 @@ func (p *planner) reportProbe(d *directory, files []*occurrence) {
 		records += o.records
 	}
 	p.Objects = append(p.Objects, sdk.Object{
-		Kind: "probe", Name: f.Probe, Verdict: verdict,
+		Kind: sdk.ObjectProbe, Name: f.Probe, Verdict: verdict,
 		Reason: fmt.Sprintf("%s in %s, first %s, last %s: %s",
 			humanize.Count(records, "record"), humanize.Count(len(files), "file"), first.Format(timeLayout), last.Format(timeLayout), f.cause()),
 		Attributes: map[string]string{
-			"count": strconv.Itoa(records), "files": strconv.Itoa(len(files)), "first": first.Format(time.RFC3339), "last": last.Format(time.RFC3339),
-			"component": f.Component, "error": f.ErrorCode, "file": f.name,
+			sdk.AttributeCount:     strconv.Itoa(records),
+			sdk.AttributeFirst:     first.Format(time.RFC3339),
+			sdk.AttributeLast:      last.Format(time.RFC3339),
+			sdk.AttributeComponent: f.Component,
+			sdk.AttributeError:     f.ErrorCode,
+			sdk.AttributeFile:      f.name,
+			"files":                strconv.Itoa(len(files)),
 		},
 	})
 }

@@ -63,6 +63,8 @@ type Description struct {
 	Languages []mq.Language `json:"languages,omitzero"` // the host refuses queries in other languages
 	Actions   []Kind        `json:"actions,omitzero"`   // the kinds of action that the plugin plans; the host rejects others
 	Schema    schema.Schema `json:"schema,omitzero"`    // settings of a task's config block
+	// BacksUp makes a recent successful run of the plugin part of the promise "backed-up" of a target.
+	BacksUp bool `json:"backs_up,omitzero"`
 }
 
 // Host is a plugin's read-only access to the target and the agent. It is safe for
@@ -121,19 +123,9 @@ type Plan struct {
 	Actions  []Action          `json:"actions,omitzero"`
 	Findings []finding.Finding `json:"findings,omitzero"` // in addition to Decision.Findings
 	Charts   []Chart           `json:"charts,omitzero"`   // in addition to the timelines drawn from Decision
+	Gauges   []Gauge           `json:"gauges,omitzero"`   // the attributes of Objects that are measurements
 	Replan   bool              `json:"replan,omitzero"`   // plan another round after the actions have run
 	Space    *SpacePlan        `json:"space,omitzero"`    // optional
-}
-
-// Object is an item that a plan reports on, other than a log segment. Verdict and Reason
-// are the plugin's assessment of the item, as shown in the report.
-type Object struct {
-	Kind       string            `json:"kind,omitzero"` // such as "structure", "data-set", "queue" or "member"
-	Name       string            `json:"name,omitzero"`
-	Owner      string            `json:"owner,omitzero"`
-	Attributes map[string]string `json:"attributes,omitzero"`
-	Verdict    string            `json:"verdict,omitzero"`
-	Reason     string            `json:"reason,omitzero"`
 }
 
 // Kind is the type of an action.

@@ -12,8 +12,17 @@ import (
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// object returns the data set's report object. The agent records used_blocks and extents
-// as samples for later runs.
+var gauges = []sdk.Gauge{
+	{Kind: sdk.ObjectDataSet, Attribute: "used_blocks", History: zos.UsedBlocks},
+	{Kind: sdk.ObjectDataSet, Attribute: "extents", History: zos.ExtentCount},
+	{Kind: sdk.ObjectDataSet, Attribute: sdk.AttributeUsedPercent, Unit: sdk.UnitPercent, Trend: sdk.Trend{Name: "smds-use", Title: "Fullest SMDS", Full: 100}},
+	{Kind: sdk.ObjectDataSet, Attribute: "extents_left", Metric: sdk.Metric{
+		Name: "smds_extents_left", Label: "structure", Lowest: true,
+		Help: "Fewest extents that a shared message data set of the structure can still add.",
+	}},
+}
+
+// object returns the data set's report object.
 func (d *dataSet) object() sdk.Object {
 	attrs := recoverypoint.Attributes{}
 	attrs.Add("name", d.Name)
@@ -22,7 +31,7 @@ func (d *dataSet) object() sdk.Object {
 	attrs.Add("dsexpand", d.expands.String())
 	attrs.Add("expandst", d.expandStatus)
 	for name, n := range map[string]zos.Number{
-		"used_blocks": d.Usage.Used, "data_blocks": d.Usage.Data, "used_percent": d.percentUsed, "messages": d.Usage.Messages,
+		"used_blocks": d.Usage.Used, "data_blocks": d.Usage.Data, sdk.AttributeUsedPercent: d.percentUsed, "messages": d.Usage.Messages,
 		"forecast_blocks": d.forecastBlocks(), "block_bytes": d.blockSize, "buffers": d.buffers, "lowest_free": d.Buffers.LowestFree,
 	} {
 		attrs.AddNumber(name, n.Value, n.Known)
@@ -35,7 +44,7 @@ func (d *dataSet) object() sdk.Object {
 		attrs.Add("size", humanize.Bytes(d.size.Value))
 		attrs.Add("guaranteed_size", humanize.Bytes(largest.Value))
 	}
-	return sdk.Object{Kind: "data-set", Name: d.Structure, Owner: d.Owner, Attributes: attrs, Verdict: d.verdict(), Reason: d.whyCannotExpand()}
+	return sdk.Object{Kind: sdk.ObjectDataSet, Name: d.Structure, Owner: d.Owner, Attributes: attrs, Verdict: d.verdict(), Reason: d.whyCannotExpand()}
 }
 
 // verdict sums up the data set's findings about its space.
@@ -63,10 +72,10 @@ func (d *dataSet) verdict() string {
 func structureObject(s zos.Structure) sdk.Object {
 	const disabledSize, disabledThreshold = 64 << 10, 100
 	attrs := recoverypoint.Attributes{}
-	attrs.Add("status", string(s.Status))
+	attrs.Add(sdk.AttributeStatus, string(s.Status))
 	attrs.AddNumber("size_used", s.SizeUsed.Value, s.SizeUsed.Known)
 	attrs.AddNumber("entries_used", s.EntriesUsed.Value, s.EntriesUsed.Known)
-	object := sdk.Object{Kind: "structure", Name: s.Name, Attributes: attrs, Verdict: "offloads large messages"}
+	object := sdk.Object{Kind: sdk.ObjectStructure, Name: s.Name, Attributes: attrs, Verdict: "offloads large messages"}
 	percent, smallest := s.SizeUsed.Value, int64(disabledSize)
 	if s.EntriesMax.Value > 0 {
 		percent = max(percent, s.EntriesUsed.Value*100/s.EntriesMax.Value)

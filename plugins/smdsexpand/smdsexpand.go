@@ -84,6 +84,7 @@ func (Plugin) Plan(ctx context.Context, request sdk.Request, host sdk.Host) (sdk
 		Actions:  planActions(&group, dataSets, request.Config),
 		Findings: slices.Concat(group.Findings, group.Failures()),
 		Charts:   charts(dataSets),
+		Gauges:   gauges,
 	}
 	for _, d := range dataSets {
 		d.check()

@@ -30,7 +30,7 @@ const Version = 9
 //   - unneeded: log segments that no recovery needs, and since when.
 //   - point: past positions in the log at which a restart or a media recovery would
 //     start.
-//   - sample, sample_day: recent and daily measurements of z/OS objects, for forecasts.
+//   - sample, sample_day: recent and daily values of gauges, for forecasts and charts.
 //   - notified: the unresolved problems that were sent to each notification channel.
 //   - notify_lock: which agent may currently send to a notification channel.
 //   - agent: the last heartbeat of each agent process.

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/monitor"
+	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/agent/schedule"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/policies"
@@ -126,6 +128,9 @@ func (f *Fleet) evidence(target mq.Target, tasks []expectedTask, now time.Time) 
 	}
 	minAge := cmp.Or(f.config.MaxAge, monitor.DefaultMaxAge)
 	e := monitor.Evidence{Now: now, Configured: true, Watch: f.watches[target.Name], Stores: f.stores, MaxAge: minAge}
+	if driver, ok := drivers.For(target).(platform.SpaceReader); ok {
+		e.LogDisk = driver.DescribeDisk(e.Watch.Disk)
+	}
 	e.CompareStores = !f.config.IsLocalElsewhere[target.Name]
 	for _, task := range tasks {
 		if task.Plugin == "" {

@@ -45,6 +45,16 @@ func task(plugin, name, schedule string) string {
 
 func logs(schedule string) string { return task("archive", "logs", schedule) }
 
+// builtins is what the agent knows of the plugins that the tests name.
+var builtins = policies.Checks{
+	Allow: map[string]policies.Capabilities{
+		"archive":      policies.Actions(policies.AllowDelete),
+		"diagnostics":  policies.Actions(policies.AllowDeleteFile),
+		"configbackup": policies.Actions(policies.AllowSaveDocument),
+	},
+	Traits: map[string]policies.PluginTraits{"configbackup": {BacksUp: true}},
+}
+
 // site has the policy p and the target "east", whose queue manager is QM1. Every run begins
 // with a success on the target "decoy".
 type site struct {
@@ -61,7 +71,7 @@ func withSite(t *testing.T, tasks string, test func(*site)) {
 		s := &site{T: t, watch: record.Watch{Target: "east", Disk: "/log", Since: time.Now(), Managed: true}}
 		path := filepath.Join(t.TempDir(), "site.hcl")
 		s.must(os.WriteFile(path, []byte("policy \"p\" {\n"+tasks+"}\n"), 0o600))
-		config, err := policies.Load(policies.Checks{}, path)
+		config, err := policies.Load(builtins, path)
 		s.must(err)
 		s.config.Policies, err = config.Find("p")
 		s.must(err)

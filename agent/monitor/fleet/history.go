@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -31,6 +30,7 @@ type Run struct {
 	Findings     []Finding       `json:"-"` // critical ones, then warnings
 	Info         []Finding       `json:"-"` // the other findings; set only by [LatestRuns], to save memory
 	Objects      []record.Object `json:"-"` // likewise
+	Gauges       []sdk.Gauge     `json:"-"` // likewise
 	Points       []record.Point  `json:"-"` // likewise
 	// Complete is set if the task did all its work, so that it has no problem other than Findings.
 	Complete bool `json:"-"`
@@ -91,9 +91,8 @@ func newRun(rec record.Record, t record.Target) *Run {
 func soundStructures(t record.Target) []string {
 	var names []string
 	for _, o := range t.Objects {
-		isSound := o.Kind == "structure" && slices.Contains([]string{"ACTIVE", "INBACKUP", "NOTFOUND"}, o.Attributes["status"])
 		failed := []finding.Subject{{Code: finding.StructureFailed, Object: o.Name}} // for example, one of its data sets
-		if isSound && len(finding.Select(t.Findings, failed)) == 0 {
+		if sdk.Object(o).IsSoundStructure() && len(finding.Select(t.Findings, failed)) == 0 {
 			names = append(names, o.Name)
 		}
 	}
@@ -127,6 +126,7 @@ func LatestRuns(ctx context.Context, l *ledger.Ledger, target, name string, limi
 			}
 			r := newRun(rec, t)
 			r.Objects = t.Objects
+			r.Gauges = t.DeclaredGauges()
 			r.Points = t.Recovery.Points
 			for _, f := range t.Findings {
 				if f.Severity == finding.Info {
@@ -142,39 +142,6 @@ func LatestRuns(ctx context.Context, l *ledger.Ledger, target, name string, limi
 // mayHideOthers reports whether f means that the task could not check everything.
 func mayHideOthers(f finding.Finding) bool {
 	return f.Severity == finding.Critical && (f.BlocksDeletion || f.Code == finding.NoResponse) || f.Code == finding.ResponseInvalid
-}
-
-// Measurements are the values that a run observed.
-type Measurements struct {
-	LogBytes    int64            `json:"log_bytes"`    // size of the log segments on the system after the run
-	LogSegments int              `json:"log_segments"` // 0 if the task does not manage the log
-	LogSpace    *record.LogSpace `json:"log_space,omitempty"`
-	// CFBackups is the time of the last backup of each coupling facility structure.
-	CFBackups map[string]time.Time `json:"cf_backups,omitempty"`
-	// SMDSExtentsLeft is, by structure, the fewest extents that one of its shared message
-	// data sets can still add.
-	SMDSExtentsLeft map[string]int64 `json:"smds_extents_left,omitempty"`
-}
-
-func newMeasurements(t record.Target, observed time.Time) Measurements {
-	m := Measurements{LogSpace: t.LogSpace, CFBackups: map[string]time.Time{}, SMDSExtentsLeft: map[string]int64{}}
-	m.LogBytes, m.LogSegments = t.LogSize()
-	for _, o := range t.Objects {
-		if age, err := strconv.ParseInt(o.Attributes["backup_age_seconds"], 10, 64); err == nil && o.Kind == "structure" {
-			m.CFBackups[o.Name] = observed.Add(-time.Duration(age) * time.Second)
-		}
-		if left, err := strconv.ParseInt(o.Attributes["extents_left"], 10, 64); err == nil && o.Kind == "data-set" {
-			if fewest, ok := m.SMDSExtentsLeft[o.Name]; !ok || left < fewest {
-				m.SMDSExtentsLeft[o.Name] = left
-			}
-		}
-	}
-	for _, a := range t.Actions { // the objects were observed before the actions
-		if a.Outcome == sdk.Done && strings.HasPrefix(a.Command, "BACKUP CFSTRUCT(") {
-			m.CFBackups[a.Object] = observed
-		}
-	}
-	return m
 }
 
 // Outcomes are those of a finished run.
@@ -209,7 +176,7 @@ func (h *history) add(r *Run) {
 	if r.scheduled && r.Started.After(h.scheduled) {
 		h.scheduled = r.Started
 	}
-	if m := r.Measurements; r.Complete || m.LogSegments+len(m.CFBackups)+len(m.SMDSExtentsLeft) > 0 {
+	if m := r.Measurements; r.Complete || m.LogSegments+len(m.Readings) > 0 {
 		h.measurements = m
 	}
 }

@@ -3,6 +3,7 @@ package fleet_test
 import (
 	"context"
 	"database/sql"
+	"encoding/json"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -165,7 +166,7 @@ func TestEvidenceAgesByClockOfTarget(t *testing.T) {
 			{Kind: "structure", Name: "APP1", Attributes: map[string]string{"backup_age_seconds": "0"}},
 		}}
 		s.record(record.Run{Mode: "plan", Transcripts: []string{"east"}}, backup)
-		equal(s, s.expect("no-evidence").Tasks[0].Measurements.CFBackups["APP1"].Unix(), old.Unix())
+		equal(s, s.expect("no-evidence").Tasks[0].Measurements.Readings[0].Times["APP1"].Unix(), old.Unix())
 		s.config.MaxAge = day
 		s.expect("RUN-OVERDUE")
 
@@ -394,8 +395,9 @@ func TestIncompleteRunKeepsMeasurements(t *testing.T) {
 			for _, target := range s.fleet.Status(s.Context()).Targets {
 				if task := target.Tasks[0]; target.Name == "east" {
 					equal(s, task.LastRun.Complete, false)
-					equal(s, task.Measurements.SMDSExtentsLeft["APP1"], 7)
-					equal(s, len(task.Measurements.CFBackups), 1)
+					text, err := json.Marshal(task.Measurements)
+					s.must(err)
+					equal(s, string(text), `{"log_bytes":0,"log_segments":0,"cf_backups":{"APP2":"2000-01-01T00:00:01Z"},"smds_extents_left":{"APP1":7}}`)
 				}
 			}
 		}

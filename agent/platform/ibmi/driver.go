@@ -36,6 +36,12 @@ func (Driver) LogSpace(ctx context.Context, querier mq.Querier, target mq.Target
 	return ibmi.ReadJournalSpace(ctx, querier, target.Unlabelled())
 }
 
+// DiskNoun implements [platform.SpaceReader].
+func (Driver) DiskNoun() string { return "ASP" }
+
+// DescribeDisk implements [platform.SpaceReader].
+func (Driver) DescribeDisk(string) string { return "the ASP of the journal receivers" }
+
 // Condition implements [platform.Driver].
 func (Driver) Condition(ctx context.Context, querier mq.Querier, target mq.Target, asp int) (observe.Condition, error) {
 	return ibmi.ReadCondition(ctx, querier, target.Unlabelled(), asp)

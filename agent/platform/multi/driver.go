@@ -31,6 +31,12 @@ func (Driver) LogSpace(ctx context.Context, querier mq.Querier, target mq.Target
 	return multi.ReadLogSpace(ctx, querier, target.Unlabelled())
 }
 
+// DiskNoun implements [platform.SpaceReader].
+func (Driver) DiskNoun() string { return "log file system" }
+
+// DescribeDisk implements [platform.SpaceReader].
+func (Driver) DescribeDisk(name string) string { return "the file system of " + name }
+
 // Condition implements [platform.Driver].
 func (Driver) Condition(ctx context.Context, querier mq.Querier, target mq.Target, _ int) (observe.Condition, error) {
 	return multi.ReadCondition(ctx, querier, target.Unlabelled())

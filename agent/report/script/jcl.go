@@ -268,17 +268,17 @@ func (w *jobWriter) endInStreamData() {
 }
 
 // writeManualRecovery writes a comment for each RECOVER CFSTRUCT command that the plan
-// recommends in an object's attribute "recover_command", with its estimated cost. mqhk never
+// recommends in [sdk.AttributeRecoverCommand], with its estimated cost. mqhk never
 // runs this command itself.
 func (wr *writer) writeManualRecovery(plan record.Target) {
 	for _, o := range plan.Objects {
-		text, ok := o.Attributes["recover_command"]
+		text, ok := o.Attributes[sdk.AttributeRecoverCommand]
 		if !ok {
 			continue
 		}
 		cost := ""
-		if minutes := o.Attributes["recovery_minutes"]; minutes != "" {
-			cost = fmt.Sprintf(" It would read %s of log, about %s minutes.", cmp.Or(o.Attributes["log_to_read"], "an unknown amount"), minutes)
+		if minutes := o.Attributes[sdk.AttributeRecoveryMinutes]; minutes != "" {
+			cost = fmt.Sprintf(" It would read %s of log, about %s minutes.", cmp.Or(o.Attributes[sdk.AttributeLogToRead], "an unknown amount"), minutes)
 		}
 		wr.writeComment(fmt.Sprintf("MANUAL ONLY, NEVER AUTOMATIC: %s: %s discards its nonpersistent messages.%s", o.Name, text, cost))
 	}

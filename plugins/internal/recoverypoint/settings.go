@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
@@ -40,7 +41,7 @@ func (t Terms) LagFields(notMovingDoc string) []schema.Field {
 // description of record_images; minLag is the lowest valid value of images_when_behind.
 func (t Terms) ImageFields(recordDoc string, minLag int64) []schema.Field {
 	return []schema.Field{
-		{Name: "record_images", Kind: schema.Bool, Default: false, Doc: recordDoc},
+		{Name: sdk.SettingRecordImages, Kind: schema.Bool, Default: false, Doc: recordDoc},
 		{Name: "images_when_behind", Kind: schema.Int, Default: int64(2), Min: minLag, Max: 1000000,
 			Doc: "Record images when the media recovery point is at least this many " + humanize.Plural(t.Segment) + " behind " + t.Current + ", not counting those filled by the previous images, or is older than lag_warning_age. On a disk that is filling up, they are recorded as soon as they make room."},
 	}
@@ -48,6 +49,6 @@ func (t Terms) ImageFields(recordDoc string, minLag int64) []schema.Field {
 
 // DiskFields returns the setting that controls when a filling disk is reported.
 func (t Terms) DiskFields(defaultPercent int64) []schema.Field {
-	return []schema.Field{{Name: "disk_warning_percent", Kind: schema.Int, Default: defaultPercent, Min: 1, Max: 95,
+	return []schema.Field{{Name: sdk.SettingDiskWarningPercent, Kind: schema.Int, Default: defaultPercent, Min: 1, Max: 95,
 		Doc: "Report the " + t.Storage + " if its usage has reached this percentage. From 95% the finding is critical."}}
 }

@@ -52,7 +52,7 @@ type Planner struct {
 // are planned, were just recorded or are not due, or a finding says what prevents them.
 func (p Planner) Plan(ctx context.Context) (plan sdk.Plan, explainsLag bool) {
 	p.Disk.Growth = p.Request.Storage.Growth
-	p.Disk.WarningPercent = p.Request.Config.Int("disk_warning_percent")
+	p.Disk.WarningPercent = p.Request.Config.Int(sdk.SettingDiskWarningPercent)
 	if p.Request.Storage.StoreOnDisk {
 		p.Disk.Staging = space.StoreOnDisk
 	}
@@ -77,7 +77,7 @@ func (p Planner) Plan(ctx context.Context) (plan sdk.Plan, explainsLag bool) {
 		plan.Space.ImageOption = p.imageOption(ctx, input)
 		plan.Findings = append(plan.Findings, p.unitFindings(ctx)...)
 	}
-	if !p.Request.Config.Bool("record_images") {
+	if !p.Request.Config.Bool(sdk.SettingRecordImages) {
 		return plan, false
 	}
 	if len(ImageResults(p.Request)) > 0 { // repeated attempts would fill the disk

@@ -106,6 +106,9 @@ func (c *Client) validate(plan *sdk.Plan) error {
 			return fmt.Errorf("action %.100q has kind %.100q, which the plugin does not declare", action.ID, action.Kind)
 		}
 	}
+	if err := sdk.ValidateGauges(plan.Gauges); err != nil {
+		return err
+	}
 	return sdk.ValidateCharts(plan.Charts)
 }
 

@@ -51,6 +51,8 @@ func Main(m *testing.M) {
 	switch {
 	case strings.HasPrefix(name, "mqhk-plugin-tidy"):
 		serve.Plugin(tidyPlugin{})
+	case name == "mqhk-plugin-backlog":
+		serve.Plugin(backlogPlugin{})
 	case len(os.Args) > 1 && os.Args[1] == "plugin-serve": // how mqhk starts a built-in plugin
 		fastexit.Exit(mqhktest.Main())
 	case os.Getenv(EnvTestBuild) != "":

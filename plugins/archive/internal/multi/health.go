@@ -27,12 +27,12 @@ func logFindings(facts observemulti.ExtentFacts, request sdk.Request) []finding.
 	if text := checkLogUsage(log); text != "" {
 		found = append(found, finding.ForTarget(name, finding.LogFilling, "%s", text).WithMeasurement(float64(max(log.InUse, log.Utilised)), finding.Percent))
 	}
-	if used := float64(log.Size-log.Free) / float64(log.Size) * 100; log.Size > 0 && used >= float64(request.Config.Int("disk_warning_percent")) {
+	if used := float64(log.Size-log.Free) / float64(log.Size) * 100; log.Size > 0 && used >= float64(request.Config.Int(sdk.SettingDiskWarningPercent)) {
 		percent := math.Ceil(used) // as df does
 		found = append(found, finding.ForTarget(name, finding.DiskFilling, "the file system of %s is %.0f%% full, %s free", log.Directory, percent, humanize.Bytes(log.Free)).
 			About(log.Directory).WithUsage(percent))
 	}
-	if used := facts.DataDiskUsed; used > 0 && int64(used) >= request.Config.Int("disk_warning_percent") {
+	if used := facts.DataDiskUsed; used > 0 && int64(used) >= request.Config.Int(sdk.SettingDiskWarningPercent) {
 		found = append(found, finding.DataDiskFilling(name, used))
 	}
 	if len(log.Suppressed) > 0 {

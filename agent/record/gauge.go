@@ -1,0 +1,45 @@
+package record
+
+import (
+	"iter"
+	"strconv"
+
+	"github.com/mqhk/mqhk/plugins/sdk"
+)
+
+// DeclaredGauges returns the gauges of the task's plugin. Callers must not modify them.
+func (t Target) DeclaredGauges() []sdk.Gauge {
+	if len(t.Gauges) == 0 {
+		return t.impliedGauges()
+	}
+	return t.Gauges
+}
+
+// Values returns the objects that have a value for a gauge, each with that value.
+func (t Target) Values(g sdk.Gauge) iter.Seq2[Object, int64] {
+	return func(yield func(Object, int64) bool) {
+		for _, o := range t.Objects {
+			if o.Kind != g.Kind {
+				continue
+			}
+			value, err := strconv.ParseInt(o.Attributes[g.Attribute], 10, 64)
+			if err == nil && !yield(o, value) {
+				return
+			}
+		}
+	}
+}
+
+// DeclaredRecoverability returns what the task's plugin says about the recovery of its objects.
+func (t Target) DeclaredRecoverability() []sdk.Recoverability {
+	var answers []sdk.Recoverability
+	for _, o := range t.Objects {
+		if o.Recoverable != "" {
+			answers = append(answers, o.Recoverable)
+		}
+	}
+	if len(answers) == 0 {
+		return t.impliedRecoverability()
+	}
+	return answers
+}
