@@ -293,6 +293,13 @@ func (t Task) hasOrWithholds(c Capability) bool {
 	return t.Allow.Has(c) || t.defaultAllow.Has(c)
 }
 
+// MayDelete reports whether the task allows its plugin to remove segments, directly or
+// by telling the queue manager that it may remove them.
+func (t Task) MayDelete() bool {
+	return slices.ContainsFunc(Actions(
+		AllowDelete, AllowMarkArchived, AllowDeleteArchiveLogs, AllowMigrateArchiveLogs), t.Allow.Has)
+}
+
 // BacksUp reports whether the task has a plugin that takes backups, or on
 // z/OS checks the noted backups of page sets.
 func (t Task) BacksUp() bool {

@@ -9,7 +9,6 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -182,11 +181,11 @@ func (d *Daemon) configForRun(ctx context.Context, r ScheduledRun) (*loadedConfi
 // that relies on a store also stops if the key on disk is no longer the one in memory.
 func (c *loadedConfig) checkDeletions(task Task) error {
 	t := task.Policy.Tasks[0]
-	mayDelete := task.StoreTask != nil || service.MayDelete(t) || t.Allow.Has(policies.Capability{Kind: policies.AllowDeleteFile})
+	mayDelete := task.StoreTask != nil || t.MayDelete() || t.Allow.Has(policies.Capability{Kind: policies.AllowDeleteFile})
 	if c.reloadErr != nil && mayDelete {
 		return fmt.Errorf("deletions are suspended because the agent could not reload its configuration: %w", c.reloadErr)
 	}
-	if t.Store != "" || service.MayDelete(t) {
+	if t.Store != "" || t.MayDelete() {
 		return c.CheckStoreSecrets()
 	}
 	return nil

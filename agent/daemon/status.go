@@ -18,6 +18,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/agent/stored"
 	"github.com/mqhk/mqhk/core/mq"
 )
 
@@ -119,7 +120,7 @@ func (d *Daemon) recordFailure(ctx context.Context, scheduled ScheduledRun, star
 func (d *Daemon) StoreNames() []string { return d.loaded.Load().StoreNames() }
 
 // StoreContents is like [service.Session.StoreContents].
-func (d *Daemon) StoreContents(ctx context.Context, store, target string) service.StoreContents {
+func (d *Daemon) StoreContents(ctx context.Context, store, target string) stored.Contents {
 	return d.loaded.Load().StoreContents(ctx, store, target)
 }
 

@@ -5,23 +5,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/platform/drivers"
-	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/run/prune"
 	"github.com/mqhk/mqhk/agent/run/restore"
-	"github.com/mqhk/mqhk/agent/store"
-	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/agent/stored"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/internal/progress"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -32,70 +26,8 @@ type CopyFilter struct {
 	Store   string   // name of a store; if empty, all stores
 }
 
-// CopyList is a list of copies, oldest first.
-type CopyList struct {
-	Copies    []Copy   `json:"copies"`
-	Documents []Copy   `json:"documents"` // the versions of documents
-	Problems  []string `json:"problems"`  // missing stores or copies, and unreadable manifests
-
-	Damaged    bool `json:"-"` // there are problems, or a verification found a damaged copy
-	Incomplete bool `json:"-"` // a verification could not check a copy
-
-	alarms []ledger.Alarm // the first failure of each store and target
-}
-
-// Copy is the copy of a segment, or a version of a document, in a store.
-type Copy struct {
-	Store string `json:"store"`
-	store.Manifest
-	Problem         string    `json:"problem,omitempty"`         // empty if the copy is intact
-	DeleteAfter     time.Time `json:"delete_after,omitzero"`     // if a prune has marked the copy, the end of its grace period
-	Unauthenticated bool      `json:"unauthenticated,omitempty"` // it awaits adoption
-
-	problem     error // from the listing
-	isConfirmed bool
-	stored      recovery.Copy
-	catalog     verifier
-	target      string // the label that selected the copy, or else the name of its queue manager
-}
-
-// verifier is a [store.Catalog] or [store.Documents].
-type verifier interface {
-	Name() string
-	Verify(context.Context, recovery.Copy) error
-	Adopt(context.Context, recovery.Copy) error
-	CheckExists(ctx context.Context, queueManager string) error
-}
-
-func newCopy(catalog verifier, e store.Entry, target string) Copy {
-	c := Copy{
-		Store: catalog.Name(), Manifest: e.Manifest, DeleteAfter: e.DeleteAfter, Unauthenticated: e.Unauthenticated,
-		problem: e.Problem, isConfirmed: e.Confirmed, stored: e.Copy, catalog: catalog, target: target,
-	}
-	if e.Problem != nil {
-		c.Problem = e.Problem.Error()
-	}
-	return c
-}
-
-// The commands under which failures are recorded as alarms.
-const (
-	verifyCommand = "archive verify"
-	pruneCommand  = "archive prune"
-)
-
-func (l *CopyList) addAlarm(storeName, target string, err error) {
-	if !slices.ContainsFunc(l.alarms, func(a ledger.Alarm) bool { return a.Target == target && a.Store == storeName }) {
-		l.alarms = append(l.alarms, ledger.Alarm{Command: verifyCommand, Target: target, Store: storeName, Error: err.Error()})
-	}
-}
-
-func (l *CopyList) addProblem(storeName, target string, err error) {
-	if err != nil {
-		l.Problems, l.Damaged = append(l.Problems, err.Error()), true
-		l.addAlarm(storeName, target, err)
-	}
-}
+// pruneCommand is the command under which the failure of a prune is recorded as an alarm.
+const pruneCommand = "archive prune"
 
 // openStores starts an operation that reads the stores. It needs no target.
 func (s *Service) openStores(ctx context.Context, filter CopyFilter, flags openFlags) (sess *Session, err error) {
@@ -104,7 +36,7 @@ func (s *Service) openStores(ctx context.Context, filter CopyFilter, flags openF
 	} else if sess, err = s.open(ctx, Selection{}, flags|noTargets); err == nil {
 		sess.targets.list = []mq.Target{{}} // the zero target selects all copies
 	}
-	if err != nil || filter.Store == stateStoreName {
+	if err != nil || filter.Store == stored.StateStoreName {
 		return sess, err
 	}
 	if err := sess.checkStoreName(filter.Store); err != nil {
@@ -112,6 +44,23 @@ func (s *Service) openStores(ctx context.Context, filter CopyFilter, flags openF
 		return nil, err
 	}
 	return sess, nil
+}
+
+// stores returns the session's stores and ledger, for its targets.
+func (s *Session) stores() stored.Stores {
+	return stored.Stores{ByName: s.state.Stores, State: s.state.StateStore, Ledger: s.state.Ledger, Targets: s.targets.list, Log: s.Log, Progress: s.Hooks.Progress}
+}
+
+// StoreNames returns the names of the stores that can be listed, including the state store.
+func (s *Session) StoreNames() []string { return s.stores().Names() }
+
+// StoreContents lists a store. It needs the ledger, and does not connect to the target.
+func (s *Session) StoreContents(ctx context.Context, storeName, targetName string) stored.Contents {
+	target := mq.Target{Name: targetName}
+	if i := slices.IndexFunc(s.targets.all, func(t mq.Target) bool { return t.Name == targetName }); i >= 0 {
+		target = s.targets.all[i]
+	}
+	return s.stores().Contents(ctx, storeName, target)
 }
 
 // checkStoreName returns an error unless name is empty or a configured store.
@@ -122,259 +71,56 @@ func (s *Session) checkStoreName(name string) error {
 	return InvalidErrorf("--store %q cannot be used: %v", name, cmp.Or(s.Config.OmittedStore, errors.New("it is not in the configuration")))
 }
 
-// catalogs returns the stores that can be listed: all, or only the named one.
-func (s *Session) catalogs(only string) (list []store.Catalog) {
-	for _, name := range slices.Sorted(maps.Keys(s.state.Stores)) {
-		if catalog, ok := s.state.Stores[name].(store.Catalog); ok && (only == "" || name == only) {
-			list = append(list, catalog)
-		}
-	}
-	return list
-}
-
 // ListCopies lists copies with the result of their last verification.
-func (s *Service) ListCopies(ctx context.Context, filter CopyFilter) (CopyList, error) {
+func (s *Service) ListCopies(ctx context.Context, filter CopyFilter) (stored.CopyList, error) {
 	sess, err := s.openStores(ctx, filter, optionalLedger)
 	if err != nil {
-		return CopyList{}, err
+		return stored.CopyList{}, err
 	}
 	defer sess.close()
-	list := sess.listCopies(ctx, filter.Store)
-	sess.addDocuments(ctx, &list, filter.Store)
+	list := sess.stores().List(ctx, filter.Store)
 	return list, ctx.Err()
-}
-
-// listCopies lists the targets' copies. A missing store is a problem if the ledger shows
-// that it has been used.
-func (s *Session) listCopies(ctx context.Context, only string) CopyList {
-	list := CopyList{Copies: []Copy{}, Documents: []Copy{}, Problems: []string{}}
-	for _, catalog := range s.catalogs(only) {
-		listed := make(map[string]bool) // targets of the same name have one list of copies
-		for _, target := range s.targets.list {
-			list.addProblem(catalog.Name(), target.Name, s.state.CheckStore(ctx, catalog.Name(), target))
-			if listed[target.ManagerName()] {
-				continue
-			}
-			listed[target.ManagerName()] = true
-			for e, err := range catalog.Entries(ctx, target.ManagerName()) {
-				if err != nil {
-					list.addProblem(catalog.Name(), target.Name, err)
-					continue
-				}
-				list.Copies = append(list.Copies, newCopy(catalog, e, cmp.Or(target.Name, e.Manifest.QueueManager)))
-			}
-		}
-	}
-	sortOldestFirst(list.Copies)
-	return list
-}
-
-// sortOldestFirst sorts receivers by attach time, and extents by number, which may wrap
-// around. Different logs are ordered by the time of their first copy.
-func sortOldestFirst(copies []Copy) {
-	logOf := func(c Copy) string { return c.QueueManager + " " + c.Incarnation }
-	first := make(map[string]Copy)
-	for _, c := range copies {
-		if other, ok := first[logOf(c)]; !ok || c.Created.Before(other.Created) {
-			first[logOf(c)] = c
-		}
-	}
-	offset := func(c Copy) int {
-		_, base, _ := mq.ParseExtent(first[logOf(c)].Segment) // both are 0 for receivers
-		_, number, _ := mq.ParseExtent(c.Segment)
-		return mq.ExtentDistance(base, number)
-	}
-	slices.SortStableFunc(copies, func(x, y Copy) int {
-		if x.Opened != "" || y.Opened != "" {
-			return cmp.Compare(x.Opened, y.Opened)
-		}
-		byLog := cmp.Or(first[logOf(x)].Created.Compare(first[logOf(y)].Created), cmp.Compare(logOf(x), logOf(y)))
-		return cmp.Or(byLog, cmp.Compare(offset(x), offset(y)), x.Created.Compare(y.Created))
-	})
 }
 
 // VerifyCopies reads each copy in full and compares it with its manifest. Failures appear in
 // [Service.Status] until a later verification succeeds.
-func (s *Service) VerifyCopies(ctx context.Context, filter CopyFilter) (CopyList, error) {
+func (s *Service) VerifyCopies(ctx context.Context, filter CopyFilter) (stored.CopyList, error) {
 	sess, err := s.openStores(ctx, filter, optionalLedger)
 	if err != nil {
-		return CopyList{}, err
+		return stored.CopyList{}, err
 	}
 	defer sess.close()
-	list := sess.listCopies(ctx, filter.Store)
-	for _, catalog := range sess.catalogs(filter.Store) {
-		switch err := catalog.CheckExists(ctx, ""); {
-		case err == nil || list.hasAlarm(catalog):
-		case operation.CheckDocuments(ctx, sess.state.Ledger, catalog.Documents(), sess.targets.list[0]) != nil: // verify reports it
-		case sess.state.Ledger == nil || filter.Store != "":
-			list.addProblem(catalog.Name(), sess.targets.list[0].Name, err)
-		default: // the first copy creates the directory, so a new installation has none
-			s.Log.Warn("store not verified: the ledger records no copy in it", "store", catalog.Name(), "err", err)
-		}
+	list, err := sess.stores().VerifyOnRequest(ctx, filter.Store)
+	if err == nil {
+		s.updateAlarms(ctx, sess.verificationAlarms(list, filter.Store))
 	}
-	return sess.verify(ctx, list, filter.Store, s.updateAlarms)
+	return list, err
 }
 
 // VerifyCopies is like [Service.VerifyCopies] for a scheduled run.
-func (s *Session) VerifyCopies(ctx context.Context, only string) (CopyList, error) {
-	return s.verify(ctx, s.listCopies(ctx, only), only, s.replaceAlarms)
+func (s *Session) VerifyCopies(ctx context.Context, only string) (stored.CopyList, error) {
+	list, err := s.stores().Verify(ctx, only)
+	if err == nil {
+		s.replaceAlarms(ctx, s.verificationAlarms(list, only))
+	}
+	return list, err
 }
 
-func (l *CopyList) hasAlarm(catalog store.Catalog) bool {
-	return slices.ContainsFunc(l.alarms, func(a ledger.Alarm) bool { return a.Store == catalog.Name() })
-}
-
-// verify verifies the listed copies and the documents, and passes the resulting alarms to save.
-func (s *Session) verify(ctx context.Context, list CopyList, only string, save func(context.Context, alarmUpdate)) (CopyList, error) {
-	s.addMissingCopies(ctx, &list, only)
-	s.addDocuments(ctx, &list, only) // afterwards, so that their problems hide no missing segment
-	s.warnOfUnauthenticated(list)
-	var total int64
-	for _, c := range slices.Concat(list.Copies, list.Documents) {
-		total += c.Bytes
-	}
-	meter := s.Hooks.Progress.Start("verifying", total, progress.Bytes)
-	defer meter.Finish()
-	list.Copies = list.verify(ctx, list.Copies, meter)
-	list.Documents = list.verify(ctx, list.Documents, meter)
-	if ctx.Err() == nil {
-		save(ctx, alarmUpdate{raised: list.alarms, verifications: s.verifications(list), wasRechecked: func(old ledger.Alarm) bool {
-			return old.Command == verifyCommand && (only == "" || old.Store == only) &&
-				slices.ContainsFunc(s.targets.list, func(t mq.Target) bool { return t.Name == "" || t.Name == old.Target })
-		}})
-	}
-	return list, ctx.Err()
-}
-
-// verify returns the copies that still exist, with their results, and records failures in l.
-func (l *CopyList) verify(ctx context.Context, copies []Copy, meter *progress.Meter) []Copy {
-	checked := copies[:0]
-	for _, c := range copies {
-		err := c.catalog.Verify(ctx, c.stored)
-		meter.Add(c.Bytes)
-		switch {
-		case ctx.Err() != nil:
-			return nil
-		case err == nil:
-			c.Problem, c.Damage = "", nil
-		case errors.Is(err, store.ErrNotFound) && c.catalog.CheckExists(ctx, c.QueueManager) == nil:
-			continue // pruned or replaced since it was listed
-		default:
-			damaged := errors.Is(err, store.ErrDamaged) || errors.Is(err, store.ErrBadManifest) || errors.Is(err, store.ErrUntrusted)
-			l.Damaged, l.Incomplete = l.Damaged || damaged, l.Incomplete || !damaged
-			c.Problem = err.Error()
-			l.addAlarm(c.Store, c.target, err)
-		}
-		checked = append(checked, c)
-	}
-	return checked
-}
-
-// addMissingCopies looks in the ledger for copies that were removed with their manifests.
-// It reports only those that a recovery needs: an operator may remove a damaged copy, and
-// the alarm must end when it no longer matters.
-func (s *Session) addMissingCopies(ctx context.Context, list *CopyList, only string) {
-	checked := make(map[string]bool)
-	for _, catalog := range s.catalogs(only) {
-		if s.state.Ledger == nil || list.hasAlarm(catalog) {
-			continue
-		}
-		for _, selected := range s.targets.list {
-			targets, err := s.state.Ledger.ArchivedTargets(ctx, catalog.Name(), selected.Name)
-			list.addProblem(catalog.Name(), selected.Name, err)
-			for _, target := range targets {
-				if !checked[target.Name] {
-					checked[target.Name] = true
-					list.addProblem(catalog.Name(), target.Name, s.checkNeededCopies(ctx, target))
-				}
-			}
+// verificationAlarms returns the effect of a verification of all stores, or of only one.
+func (s *Session) verificationAlarms(list stored.CopyList, only string) alarmUpdate {
+	targets := s.targets.list
+	isAll := targets[0].Name == ""
+	if isAll {
+		targets = nil
+		for _, t := range s.Config.Targets {
+			targets = append(targets, t.Target)
 		}
 	}
-}
-
-// checkNeededCopies returns an error if no store has a copy that the target needs.
-func (s *Session) checkNeededCopies(ctx context.Context, target mq.Target) error {
-	missing, err := neededCopies(ctx, s.state.Ledger, target.Name)
-	if err != nil || len(missing) == 0 {
-		return err
+	wasRechecked := func(old ledger.Alarm) bool {
+		isSelected := isAll || slices.ContainsFunc(targets, func(t mq.Target) bool { return t.Name == old.Target })
+		return old.Command == stored.VerifyCommand && (only == "" || old.Store == only) && isSelected
 	}
-	all := s.Only(target).listCopies(ctx, "")
-	if all.Damaged {
-		return nil // reported when that store is verified
-	}
-	log, err := s.state.Ledger.LogLocation(ctx, target.Name)
-	if err != nil {
-		return err
-	}
-	for _, c := range all.Copies {
-		// The extents of an earlier queue manager of this name do not count.
-		if same, _ := drivers.SameLog(mq.Multiplatforms, log.Incarnation, c.Incarnation, c.Segment); same || log.Path == "" {
-			delete(missing, c.ID().String())
-		}
-	}
-	stillNeeded, err := neededCopies(ctx, s.state.Ledger, target.Name) // a prune may have run meanwhile
-	names := slices.DeleteFunc(slices.Sorted(maps.Keys(missing)), func(name string) bool { return !stillNeeded[name] })
-	if err != nil || len(names) == 0 {
-		return err
-	}
-	if len(names) > 3 {
-		names = append(names[:3], fmt.Sprintf("and %d more", len(names)-3))
-	}
-	return fmt.Errorf("%s: no store has a copy of %s, which a recovery needs according to the last run; restore the content and "+
-		"manifest files from a backup of the store, or record new media images and run again", target.Name, strings.Join(names, ", "))
-}
-
-// recentRuns is how many runs are searched for the last one that observed the log.
-const recentRuns = 200
-
-// neededCopies returns the segments that the last run left needed and off the system,
-// except those that were pruned since.
-func neededCopies(ctx context.Context, l *ledger.Ledger, target string) (map[string]bool, error) {
-	runs, err := l.Runs(ctx, ledger.Filter{Target: target, Limit: recentRuns})
-	if err != nil {
-		return nil, err
-	}
-	needed, pruned := make(map[string]bool), make(map[string]bool)
-	hasSegments := func(t ledger.TargetSummary) bool { return t.Target == target && t.Totals.Segments > 0 }
-	for _, summary := range runs {
-		isPrune := summary.Mode == prune.Task && !summary.DryRun
-		if !isPrune && !slices.ContainsFunc(summary.Targets, hasSegments) {
-			continue
-		}
-		rec, err := l.Run(ctx, summary.ID)
-		if err != nil {
-			return nil, err
-		}
-		if isPrune {
-			for _, action := range rec.Targets[0].Actions {
-				pruned[action.Object] = true
-			}
-		} else if len(rec.Run.Transcripts) == 0 {
-			for _, t := range rec.Only(target).Targets {
-				addNeededCopies(needed, t)
-			}
-			break
-		}
-	}
-	maps.DeleteFunc(needed, func(name string, _ bool) bool { return pruned[name] })
-	return needed, nil
-}
-
-func addNeededCopies(needed map[string]bool, t record.Target) {
-	deleted := make(map[string]bool)
-	for _, a := range t.Actions {
-		if a.Kind == sdk.KindDelete && a.Outcome == sdk.Done {
-			deleted[a.Object[strings.LastIndexAny(a.Object, `/\`)+1:]] = true // without the directory or library
-		}
-	}
-	for _, s := range t.Segments {
-		name := recovery.SegmentID{QueueManager: s.QueueManager, Library: s.Library, Name: s.Name}.String()
-		verdict := recovery.ParseVerdictKind(s.Verdict)
-		wasAbsent := verdict == recovery.Archived || verdict == recovery.Lost || s.Reason == string(finding.StoreUnreadable) && s.State == recovery.Absent.String()
-		if wasAbsent || deleted[s.Name] && (s.Reason == "in-store" || s.Reason == "needed-save-first") {
-			needed[name] = true
-		}
-	}
+	return alarmUpdate{raised: list.Alarms, verifications: list.Verifications(targets), wasRechecked: wasRechecked}
 }
 
 // openForChange starts a prune or a restore.

@@ -5,11 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
-	"os"
-	"path/filepath"
-	"runtime"
 	"slices"
 	"time"
 
@@ -23,9 +19,7 @@ import (
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/internal/acl"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
-	"github.com/mqhk/mqhk/internal/shell"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -92,7 +86,7 @@ func (s *Service) CheckTargets(ctx context.Context, source Source, patterns []st
 		return result, err
 	}
 	result.Host = append(result.Host,
-		checkDirectory("state directory", dir, platform.ForDelete, platform.ForSave, platform.ForImages, platform.ForRestore))
+		platform.CheckDirectory("state directory", dir, platform.ForDelete, platform.ForSave, platform.ForImages, platform.ForRestore))
 	if ledgerErr != nil {
 		result.Host = append(result.Host, checkResult("ledger", ledgerErr, platform.ForDelete, platform.ForSave, platform.ForImages))
 	}
@@ -311,7 +305,7 @@ func (s *Session) checkStoreAccess(ctx context.Context, block policies.Store, lo
 		checks = append(checks, checkResult(label+" "+location, err, platform.ForSave, platform.ForRestore))
 		checks[0].Detail = cmp.Or(checks[0].Detail, "can be listed; writing is not tested")
 	} else if block.Path != "" && len(logDirs) > 0 {
-		checks = append(checks, checkDirectory(label, block.Path, platform.ForSave, platform.ForRestore))
+		checks = append(checks, platform.CheckDirectory(label, block.Path, platform.ForSave, platform.ForRestore))
 	}
 	for _, dir := range logDirs {
 		if local, ok := backend.(store.Local); ok && dir != "" && !block.SameFilesystem {
@@ -319,67 +313,4 @@ func (s *Session) checkStoreAccess(ctx context.Context, block policies.Store, lo
 		}
 	}
 	return checks
-}
-
-// checkDirectory checks that a directory is private and writable, or can be created.
-// Private means that only its owner has access, as with mode 0700, which the ledger and
-// the stores use. uses lists the operations that depend on the directory.
-func checkDirectory(label, path string, uses ...platform.Use) platform.CheckResult {
-	check := platform.CheckResult{Description: label + " " + path, Uses: uses, Verdict: platform.No}
-	info, err := os.Stat(path)
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		parent := path
-		for !isDir(parent) && parent != filepath.Dir(parent) {
-			parent = filepath.Dir(parent)
-		}
-		check.Verdict = checkWritable(parent)
-		check.Detail = "does not exist yet; it will be created in " + parent
-		if check.Verdict == platform.No {
-			check.Detail = "does not exist and cannot be created in " + parent
-			if runtime.GOOS != "windows" {
-				check.Grant = shellCommand("mkdir", "-p", "-m", "700", path)
-			}
-		}
-	case err != nil:
-		check.Verdict, check.Detail = platform.Unknown, err.Error()
-	case !info.IsDir():
-		check.Detail = "not a directory"
-	case runtime.GOOS != "windows" && info.Mode().Perm()&0o077 != 0:
-		check.Detail = fmt.Sprintf("mode %04o gives other users access", info.Mode().Perm())
-		check.Grant = shellCommand("chmod", "700", path)
-	default:
-		if err := acl.CheckPrivate(path); err != nil {
-			check.Detail = err.Error()
-		} else if check.Verdict = checkWritable(path); check.Verdict == platform.No {
-			check.Detail = "not writable"
-		} else if entry := findUnwritable(path); entry != "" {
-			check.Verdict, check.Detail = platform.No, entry+" is not writable; give it the owner of the directory"
-		}
-	}
-	return check
-}
-
-// ownEntry matches what mqhk changes in the state directory or a store.
-var ownEntry = lazyregexp.New(`^ledger\.db|\.(qm|docs)$`)
-
-// findUnwritable returns an entry of dir that mqhk cannot change, as after a run as root, or "".
-func findUnwritable(dir string) string {
-	entries, _ := os.ReadDir(dir)
-	for _, entry := range entries {
-		if path := filepath.Join(dir, entry.Name()); ownEntry.MatchString(entry.Name()) && checkWritable(path) == platform.No {
-			return path
-		}
-	}
-	return ""
-}
-
-// shellCommand returns a value for CheckResult.Grant, the commands that fix a problem:
-// one quoted command line, or nil if an argument has unprintable characters.
-func shellCommand(args ...string) []string {
-	line, ok := shell.Line(args...)
-	if !ok {
-		return nil
-	}
-	return []string{line}
 }

@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/pluginhost/registry"
@@ -41,7 +40,7 @@ func (s *Service) Checks() policies.Checks {
 			_, err := schedule.Parse(expression, timezone)
 			return "", err
 		},
-		Blackouts:   checkBlackouts,
+		Blackouts:   schedule.CheckBlackouts,
 		Plugins:     schemas,
 		Allow:       allow,
 		Traits:      traits,
@@ -52,35 +51,6 @@ func (s *Service) Checks() policies.Checks {
 			return err
 		},
 	}
-}
-
-// checkBlackouts returns an error if every run of s is in a recurring blackout window. It
-// ignores an invalid cron expression or time zone.
-func checkBlackouts(s policies.Schedule) error {
-	s.Blackouts = slices.DeleteFunc(slices.Clone(s.Blackouts), func(b policies.Blackout) bool { return !b.Recurs() })
-	parsed, _ := schedule.Parse(s.Cron, s.Timezone)
-	// With a fixed start, a file is valid or invalid regardless of the date.
-	after := time.Date(2026, time.January, 1, 0, 0, 0, 0, time.UTC)
-	const maxRuns = 20_000 // more than the minutes in a week, after which recurring windows repeat
-	var window policies.Blackout
-	for range maxRuns {
-		occurrence, ok := parsed.Next(after)
-		if !ok {
-			break
-		}
-		after = occurrence.At
-		// A run that leaves its window only when the clock skips its time does not count.
-		if !strings.HasPrefix(occurrence.Key, after.Format("2006-01-02T15:04")) {
-			continue
-		}
-		if window, ok = s.BlackoutAt(after); !ok {
-			return nil
-		}
-	}
-	if !window.Recurs() {
-		return nil
-	}
-	return fmt.Errorf("every run of cron = %q is in a blackout window, such as %s; change cron or the window", s.Cron, window)
 }
 
 // FindConfig returns the configuration that was named, or else the first default directory
@@ -242,13 +212,6 @@ func tasksOn(target mq.Target, list ...policies.Policy) (tasks []policies.Task) 
 		}
 	}
 	return tasks
-}
-
-// MayDelete reports whether a task allows its plugin to remove segments, directly or
-// by telling the queue manager that it may remove them.
-func MayDelete(task policies.Task) bool {
-	return slices.ContainsFunc(policies.Actions(
-		policies.AllowDelete, policies.AllowMarkArchived, policies.AllowDeleteArchiveLogs, policies.AllowMigrateArchiveLogs), task.Allow.Has)
 }
 
 // retentionConstraints returns a function that lists the retention rules of all tasks in

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/mqhk/mqhk/agent/history"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/mq"
@@ -202,28 +203,11 @@ func (s *Service) AcceptLedger(ctx context.Context, reason string) (accepted boo
 	return accepted, err
 }
 
-// RestoreMode is the run mode under which the ledger records a restore.
-const RestoreMode = "restore"
-
-// RunSummary is a recorded run with the totals of its targets.
-type RunSummary struct {
-	ledger.Summary
-	Policies  []string      `json:"policies"`
-	Tasks     []string      `json:"tasks"` // as policy/task
-	Targets   []string      `json:"targets"`
-	Totals    record.Totals `json:"totals"` // what was planned
-	Counts    ActionCounts  `json:"-"`
-	Scheduled bool          `json:"-"`
-	User      string        `json:"user,omitempty"`
-	Trigger   string        `json:"trigger,omitempty"` // why the run started ahead of its schedule
-	Done      *ActionCounts `json:"done,omitempty"`    // what was performed; set for a finished apply
-}
-
 // History returns the recorded runs that match filter, or nil if there is no ledger.
 // filter.Target may have the form platform/name.
-func (s *Service) History(ctx context.Context, filter ledger.Filter) ([]RunSummary, error) {
+func (s *Service) History(ctx context.Context, filter ledger.Filter) ([]history.Run, error) {
 	filter.Target = withoutPlatform(filter.Target)
-	runs, err := readLedger(ctx, s, func(l *ledger.Ledger) ([]RunSummary, error) { return SummarizeRuns(ctx, l, filter) })
+	runs, err := readLedger(ctx, s, func(l *ledger.Ledger) ([]history.Run, error) { return history.Runs(ctx, l, filter) })
 	if errors.Is(err, ledger.ErrNotExist) {
 		return nil, nil
 	}
@@ -256,36 +240,6 @@ func withoutPlatform(target string) string {
 		return name
 	}
 	return target
-}
-
-// SummarizeRuns returns the runs in l that match filter, newest first.
-func SummarizeRuns(ctx context.Context, l *ledger.Ledger, filter ledger.Filter) ([]RunSummary, error) {
-	runs, err := l.Runs(ctx, filter)
-	summaries := make([]RunSummary, len(runs))
-	for i, r := range runs {
-		rec, err := l.Run(ctx, r.ID)
-		if err != nil {
-			return nil, err
-		}
-		s := RunSummary{Summary: r, Policies: []string{}, Tasks: []string{}, Targets: []string{}, Scheduled: rec.Run.Key != "", Trigger: rec.Run.Trigger}
-		for k, t := range r.Targets {
-			s.Policies, s.Targets = appendNew(s.Policies, t.Policy), appendNew(s.Targets, t.Target)
-			if t.Task != "" {
-				s.Tasks = appendNew(s.Tasks, t.Policy+"/"+t.Task)
-			}
-			if r.DryRun || k >= len(rec.Targets) || !rec.Targets[k].IsInModePlan() {
-				s.Totals.Add(t.Totals)
-			}
-		}
-		counts := Summarize(rec)
-		s.Counts = counts
-		s.User = rec.Run.User
-		if !r.DryRun && !r.Finished.IsZero() && r.Mode != RestoreMode {
-			s.Done = &counts
-		}
-		summaries[i] = s
-	}
-	return summaries, err
 }
 
 // appendNew appends item unless list contains it.

@@ -20,7 +20,6 @@ import (
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
-	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/runbook"
 	"github.com/mqhk/mqhk/core/transcript"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -142,17 +141,12 @@ func connectionNames(target policies.Target) (names []string) {
 	return names
 }
 
-// minRatePeriod is the shortest period from which a log rate is computed.
-const minRatePeriod = time.Hour
-
 // LogRate describes how a target writes its log.
 type LogRate struct {
-	Target       mq.Target
-	SegmentBytes int64                  // median size of the complete segments
-	BytesPerDay  int64                  // of all members together, counting one copy of a dual log
-	Period       time.Duration          // the longest time that the segments of one log cover
-	Images       *observe.ImageSchedule // nil if unknown
-	Tasks        []policies.Task        // those of the site's policies
+	Target mq.Target
+	platform.LogRate
+	Images *observe.ImageSchedule // nil if unknown
+	Tasks  []policies.Task        // those of the site's policies
 }
 
 // LogRate computes the log rate of a target from the sizes and times of its segments. It
@@ -168,7 +162,8 @@ func (s *Service) LogRate(ctx context.Context, source Source, name string) (LogR
 	if err != nil {
 		return rate, failedError(fmt.Errorf("reading the log of %s: %w", rate.Target.Name, err))
 	}
-	if rate.measure(snapshot); rate.BytesPerDay == 0 {
+	rate.LogRate = snapshot.LogRate()
+	if rate.BytesPerDay == 0 {
 		err = fmt.Errorf("cannot determine the log rate of %s: its complete %ss with known sizes and times cover less than an hour; "+
 			"try again when it has written more log, or check it with mqhk plan", rate.Target.Name, rate.Target.Platform.SegmentNoun())
 	} else if rate.Target.Platform == mq.Multiplatforms {
@@ -178,40 +173,6 @@ func (s *Service) LogRate(ctx context.Context, source Source, name string) (LogR
 		})
 	}
 	return rate, failedError(err)
-}
-
-func (r *LogRate) measure(snapshot platform.Snapshot) {
-	var allSizes []int64
-	for _, inventory := range snapshot.Inventories {
-		segments := slices.CompactFunc(slices.Clone(inventory.Segments), func(a, b recovery.Segment) bool {
-			return snapshot.Info(b.ID).LogCopy != 0 && a.From == b.From
-		})
-		// An extent has no start time of its own; it starts when the previous one ends.
-		start := func(i int) time.Time {
-			if i > 0 && segments[i].Opened == "" {
-				return snapshot.Info(segments[i-1].ID).Modified
-			}
-			if at, err := time.Parse(time.RFC3339, segments[i].Opened); err == nil {
-				return at
-			}
-			return mq.TimestampOrZero(segments[i].Opened).Time
-		}
-		var bytes int64
-		var period time.Duration
-		var sizes []int64
-		for i := 0; i+1 < len(segments) && segments[i].State != recovery.Current; i++ {
-			if from, to := start(i), start(i+1); segments[i].Bytes > 0 && !from.IsZero() && !to.Before(from) {
-				bytes, period, sizes = bytes+segments[i].Bytes, period+to.Sub(from), append(sizes, segments[i].Bytes)
-			}
-		}
-		if period >= minRatePeriod {
-			r.BytesPerDay += int64(float64(bytes) * 24 / period.Hours())
-			r.Period, allSizes = max(r.Period, period), append(allSizes, sizes...)
-		}
-	}
-	if slices.Sort(allSizes); len(allSizes) > 0 {
-		r.SegmentBytes = allSizes[len(allSizes)/2]
-	}
 }
 
 // RecoverySet reads the input of the runbook that recovers a target at another site. It

@@ -174,7 +174,7 @@ func (s *Service) Eligible(ctx context.Context, selection Selection, segment str
 	var objection error
 	for _, policy := range sess.Policies {
 		// On z/OS, many tasks do not concern the log at all.
-		tasks := slices.DeleteFunc(tasksOn(target, policy), func(t policies.Task) bool { return t.IsForFiles() || target.Platform == mq.ZOS && !MayDelete(t) })
+		tasks := slices.DeleteFunc(tasksOn(target, policy), func(t policies.Task) bool { return t.IsForFiles() || target.Platform == mq.ZOS && !t.MayDelete() })
 		for _, task := range tasks {
 			constraints = append(constraints, run.ConstraintOf(policy, task))
 		}

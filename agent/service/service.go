@@ -25,6 +25,7 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/pluginhost/registry"
 	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/agent/stored"
 	"github.com/mqhk/mqhk/internal/progress"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -172,6 +173,13 @@ func ClassifyLedgerError(err error) error {
 	case errors.As(err, new(*ledger.IntegrityError)):
 		return withKind(Critical, err)
 	case errors.As(err, new(ledger.InputError)):
+		return InvalidError(err)
+	}
+	return failedError(err)
+}
+
+func classifyStoredError(err error) error {
+	if errors.As(err, new(stored.RequestError)) {
 		return InvalidError(err)
 	}
 	return failedError(err)

@@ -16,6 +16,7 @@ import (
 	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/agent/stored"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -121,7 +122,11 @@ func (s *Service) open(ctx context.Context, selection Selection, flags openFlags
 		}
 		sess.target = sess.targets.list[0]
 	}
-	checksums := &storeLedger{session: sess, isOptional: flags&(emergency|optionalLedger) != 0}
+	checksums := &stored.Checksums{
+		Ledger:     func() *ledger.Ledger { return sess.state.Ledger },
+		IsOptional: flags&(emergency|optionalLedger) != 0,
+		Log:        s.Log,
+	}
 	sess.state.Stores, sess.storeInfos, err = newStores(checksums, sess.Config.Stores...)
 	sess.state.StateStore = sess.newStateStore()
 	if err == nil {

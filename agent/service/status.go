@@ -6,35 +6,12 @@ import (
 	"errors"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/monitor/fleet"
-	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
 )
-
-// Threshold is a value of --fail-on.
-type Threshold string
-
-// ParseThreshold parses "warning", "critical" or "never".
-func ParseThreshold(text string) (Threshold, error) {
-	if state := monitor.State(text); state != monitor.Warning && state != monitor.Critical && text != "never" {
-		return "", InvalidErrorf("--fail-on %q is not one of warning, critical, never", text)
-	}
-	return Threshold(text), nil
-}
-
-// Includes reports whether a state counts as a failure.
-func (t Threshold) Includes(state monitor.State) bool {
-	return t != "never" && state.Compare(monitor.State(t)) <= 0
-}
-
-// ReachedBy reports whether the health of a target in a run counts as a failure.
-func (t Threshold) ReachedBy(rec record.Record) bool {
-	return t.Includes(monitor.OfTasks(rec.DryRun, rec.Targets...).State)
-}
 
 // Status is the health of the targets, with their holds and unresolved actions.
 type Status struct {

@@ -14,6 +14,7 @@ import (
 	"github.com/mqhk/mqhk/agent/store/cmdstore"
 	"github.com/mqhk/mqhk/agent/store/dirstore"
 	"github.com/mqhk/mqhk/agent/store/s3store"
+	"github.com/mqhk/mqhk/agent/stored"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins/sdk/schema"
 	"github.com/mqhk/mqhk/policies"
@@ -131,9 +132,6 @@ func parseKeys(block policies.Store, settings schema.Value) (*store.Keys, error)
 	return keys, nil
 }
 
-// stateStoreName is not a valid name for a store block.
-const stateStoreName = ".state"
-
 // newStateStore returns the built-in store for documents, or nil if there is no state
 // directory, which most commands do not need. It creates no file.
 func (s *Service) newStateStore() *store.Documents {
@@ -141,7 +139,7 @@ func (s *Service) newStateStore() *store.Documents {
 	if err != nil {
 		return nil
 	}
-	repository, err := store.NewRepository(store.Config{Name: stateStoreName, Path: filepath.Join(dir, "documents"), Compress: true})
+	repository, err := store.NewRepository(store.Config{Name: stored.StateStoreName, Path: filepath.Join(dir, "documents"), Compress: true})
 	if err != nil {
 		return nil
 	}

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/history"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/monitor/fleet"
@@ -195,9 +196,9 @@ func (h *handler) target(r *http.Request) (data targetData, err error) {
 }
 
 type runsData struct {
-	Runs   []service.RunSummary `json:"runs"`
-	Next   string               `json:"next,omitempty"` // URL of the older runs
-	Filter ledger.Filter        `json:"-"`
+	Runs   []history.Run `json:"runs"`
+	Next   string        `json:"next,omitempty"` // URL of the older runs
+	Filter ledger.Filter `json:"-"`
 }
 
 func (h *handler) runs(r *http.Request) (data runsData, err error) {
@@ -207,7 +208,7 @@ func (h *handler) runs(r *http.Request) (data runsData, err error) {
 	}
 	// One more run shows whether there is another page.
 	data.Filter = ledger.Filter{Target: r.FormValue("target"), Before: r.FormValue("before"), Limit: limit + 1}
-	data.Runs, err = service.SummarizeRuns(r.Context(), h.daemon.Ledger(), data.Filter)
+	data.Runs, err = history.Runs(r.Context(), h.daemon.Ledger(), data.Filter)
 	if len(data.Runs) > limit {
 		data.Runs = data.Runs[:limit]
 		data.Next = withParameter(r, "before", data.Runs[limit-1].ID)

@@ -12,9 +12,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/history"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/agent/stored"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
@@ -225,7 +226,7 @@ func (ect *extentCrashTest) checkHistory(outcomes ...string) {
 	if ect.manager().Management == "Archive" {
 		return // the queue manager removes the extents
 	}
-	var history struct{ Runs []service.RunSummary }
+	var history struct{ Runs []history.Run }
 	ect.Must(json.Unmarshal([]byte(ect.Run("history", "--limit", "0", "--format", "json")), &history))
 	named := ect.currentDigests()
 	for _, run := range history.Runs {
@@ -332,7 +333,7 @@ func (ect *extentCrashTest) checkExtents() {
 // verifiedCopies runs mqhk archive verify and returns the digests of the copies.
 func (ect *extentCrashTest) verifiedCopies() map[string]string {
 	ect.T.Helper()
-	var list struct{ Copies []service.Copy }
+	var list struct{ Copies []stored.Copy }
 	status, out := ect.Try("archive", "verify", "--format", "json")
 	if jsonStart := strings.Index(out, "{"); status != 0 || jsonStart < 0 || json.Unmarshal([]byte(out[jsonStart:]), &list) != nil {
 		ect.T.Fatalf("archive verify: exit status %d: %s", status, out)

@@ -16,6 +16,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/restore"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/agent/stored"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/internal/repeat"
@@ -83,7 +84,7 @@ in a store, a missing directory is only a warning, unless --store names the stor
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			filter.Targets = args
-			list, err := cliutil.WithProgress(a.App, func(s *service.Service) (service.CopyList, error) { return s.VerifyCopies(cmd.Context(), filter) })
+			list, err := cliutil.WithProgress(a.App, func(s *service.Service) (stored.CopyList, error) { return s.VerifyCopies(cmd.Context(), filter) })
 			if err != nil {
 				return err
 			}
@@ -96,7 +97,7 @@ in a store, a missing directory is only a warning, unless --store names the stor
 }
 
 // printCopies prints a list, and returns the error that sets the exit code.
-func (a *app) printCopies(list service.CopyList, verbose bool) error {
+func (a *app) printCopies(list stored.CopyList, verbose bool) error {
 	err := a.PrintText(list, func(out *cliutil.Text) {
 		writeCopies(out, list, verbose)
 		writeDocuments(out, list, verbose)
@@ -114,7 +115,7 @@ func (a *app) printCopies(list service.CopyList, verbose bool) error {
 
 // writeCopies writes a table of copies and a total. Problems come first, so that they are
 // not overlooked in a long list.
-func writeCopies(out *cliutil.Text, result service.CopyList, verbose bool) {
+func writeCopies(out *cliutil.Text, result stored.CopyList, verbose bool) {
 	if len(result.Copies)+len(result.Documents)+len(result.Problems) == 0 {
 		out.Printf("no copies found\n")
 		return
@@ -137,16 +138,16 @@ func writeCopies(out *cliutil.Text, result service.CopyList, verbose bool) {
 			verified += len(copies)
 		} else {
 			out.Statusf(cliutil.Bad("NOT VERIFIED"), ": %s of %s in store %s: %s\n", report.Printable(repeat.Range(copies, copyName)),
-				report.Printable(c.QueueManager), report.Printable(c.Store), report.Printable(groupMessage(copies, func(c service.Copy) string { return c.Problem })))
+				report.Printable(c.QueueManager), report.Printable(c.Store), report.Printable(groupMessage(copies, func(c stored.Copy) string { return c.Problem })))
 		}
 	}
 	out.Table(copyTable(ranges, verbose))
 	out.Printf("%s, %s, %d of them verified\n", humanize.Count(len(result.Copies), "copy"), humanize.Bytes(totalBytes), verified)
 }
 
-func copyName(c service.Copy) string { return segmentName(c.Library, c.Segment) }
+func copyName(c stored.Copy) string { return segmentName(c.Library, c.Segment) }
 
-func sizeOf(copies []service.Copy) (bytes int64) {
+func sizeOf(copies []stored.Copy) (bytes int64) {
 	for _, c := range copies {
 		bytes += c.Bytes
 	}
@@ -155,17 +156,17 @@ func sizeOf(copies []service.Copy) (bytes int64) {
 
 // copyRanges returns the copies as ranges of consecutive segments of one log in one store,
 // with the same state. If verbose is set, each range has one copy.
-func copyRanges(copies []service.Copy, verbose bool) [][]service.Copy {
+func copyRanges(copies []stored.Copy, verbose bool) [][]stored.Copy {
 	if verbose {
 		return slices.Collect(slices.Chunk(copies, 1))
 	}
-	return service.SplitRanges(copies)
+	return stored.SplitRanges(copies)
 }
 
 // copyTable returns a table with one row per range. Only journal receivers have the times
 // OPENED and CLOSED, because the files of extents are created before they are used.
-func copyTable(ranges [][]service.Copy, verbose bool) *cliutil.Table {
-	hasTimes := slices.ContainsFunc(ranges, func(copies []service.Copy) bool { return copies[0].Opened != "" })
+func copyTable(ranges [][]stored.Copy, verbose bool) *cliutil.Table {
+	hasTimes := slices.ContainsFunc(ranges, func(copies []stored.Copy) bool { return copies[0].Opened != "" })
 	var table cliutil.Table
 	row := func(store, queueManager, segment, count, opened, closed, created, size, state any) {
 		switch {
@@ -188,7 +189,7 @@ func copyTable(ranges [][]service.Copy, verbose bool) *cliutil.Table {
 	return &table
 }
 
-func copyState(c service.Copy) cliutil.Status {
+func copyState(c stored.Copy) cliutil.Status {
 	switch {
 	case c.Problem != "":
 		return cliutil.Bad("NOT VERIFIED")
@@ -202,7 +203,7 @@ func copyState(c service.Copy) cliutil.Status {
 
 // writeDocuments writes a row for each range of consecutive versions with the same state or,
 // if verbose is set, for each version. The line of a file names its version, for grep.
-func writeDocuments(out *cliutil.Text, list service.CopyList, verbose bool) {
+func writeDocuments(out *cliutil.Text, list stored.CopyList, verbose bool) {
 	if len(list.Documents) == 0 {
 		return
 	}
@@ -211,12 +212,12 @@ func writeDocuments(out *cliutil.Text, list service.CopyList, verbose bool) {
 	}
 	var table cliutil.Table
 	table.Row("STORE", "TARGET", "QMID", "DOCUMENT", "VERSIONS", "CREATED (UTC)", "SIZE", "STATE")
-	for _, versions := range repeat.Split(list.Documents, func(previous, c service.Copy) bool {
+	for _, versions := range repeat.Split(list.Documents, func(previous, c stored.Copy) bool {
 		return !verbose && c.Store == previous.Store && c.Document.DocumentID == previous.Document.DocumentID &&
 			c.Document.Version == previous.Document.Version+1 && c.Problem == previous.Problem &&
 			c.Unauthenticated == previous.Unauthenticated && c.DeleteAfter.Equal(previous.DeleteAfter)
 	}) {
-		c, numbers := versions[len(versions)-1], repeat.Range(versions, func(c service.Copy) string { return strconv.Itoa(c.Document.Version) })
+		c, numbers := versions[len(versions)-1], repeat.Range(versions, func(c stored.Copy) string { return strconv.Itoa(c.Document.Version) })
 		table.Row(c.Store, c.Document.Target, cmp.Or(c.Document.QMID, "-"), c.Document.Name, numbers,
 			formatTime(c.Created, time.UTC), humanize.Bytes(sizeOf(versions)), copyState(c))
 		if c.Problem != "" {

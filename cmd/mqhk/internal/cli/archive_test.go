@@ -5,17 +5,17 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/agent/stored"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 )
 
 // A range of copies ends at a gap and at each different problem.
 func TestCopyRanges(t *testing.T) {
-	var list service.CopyList
+	var list stored.CopyList
 	for n, problem := range []string{"", "", "gap", "", "damaged", "damaged", "unreadable"} {
 		name := fmt.Sprintf("S%07d.LOG", n)
-		c := service.Copy{Store: "vault", Manifest: store.Manifest{QueueManager: "QM1", Segment: name, Created: time.Date(2026, 1, 5, 5, n, 0, 0, time.UTC), Bytes: 1024}}
+		c := stored.Copy{Store: "vault", Manifest: store.Manifest{QueueManager: "QM1", Segment: name, Created: time.Date(2026, 1, 5, 5, n, 0, 0, time.UTC), Bytes: 1024}}
 		if problem != "" {
 			c.Problem = name + " is " + problem
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/mqhk/mqhk/agent/history"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report"
@@ -86,7 +87,7 @@ func (a *app) historyShow(ctx context.Context, id, target string, verbose bool) 
 	if err != nil {
 		return err
 	}
-	if record.Run.Mode == service.RestoreMode && format == report.Text {
+	if record.Run.Mode == history.RestoreMode && format == report.Text {
 		return a.PrintText(record, func(out *cliutil.Text) { writeRestoreRecord(out, record, verbose) })
 	}
 	if target != "" {
@@ -103,7 +104,7 @@ func (a *app) historyList(ctx context.Context, filter ledger.Filter) error {
 		return err
 	}
 	location := a.Service().LedgerLocation()
-	result := map[string]any{"schema": "mqhk.history/v1", "ledger": location, "runs": append([]service.RunSummary{}, runs...)}
+	result := map[string]any{"schema": "mqhk.history/v1", "ledger": location, "runs": append([]history.Run{}, runs...)}
 	return a.PrintText(result, func(out *cliutil.Text) {
 		if runs == nil {
 			out.Printf("no runs recorded: there is no ledger in %s\n", report.Printable(location))
@@ -114,7 +115,7 @@ func (a *app) historyList(ctx context.Context, filter ledger.Filter) error {
 }
 
 // writeHistory writes a table with one row per run.
-func writeHistory(out *cliutil.Text, runs []service.RunSummary) {
+func writeHistory(out *cliutil.Text, runs []history.Run) {
 	if len(runs) == 0 {
 		out.Printf("no matching runs\n")
 		return
@@ -139,7 +140,7 @@ func writeHistory(out *cliutil.Text, runs []service.RunSummary) {
 }
 
 // formatRunResult formats the last column of the history table.
-func formatRunResult(r service.RunSummary) string {
+func formatRunResult(r history.Run) string {
 	names := report.Printable(cmp.Or(strings.Join(r.Policies, ","), "-"))
 	if len(r.Tasks) == 1 && r.Scheduled { // an agent starts a run for each task
 		names = report.Printable(r.Tasks[0])
@@ -150,7 +151,7 @@ func formatRunResult(r service.RunSummary) string {
 		return names + ": -"
 	case r.Outcome == run.Skipped:
 		return "left to another run"
-	case r.Mode == service.RestoreMode:
+	case r.Mode == history.RestoreMode:
 		return names + ": " + humanize.Count(counts.Completed, "segment") + " restored"
 	case r.Outcome == run.Failed && counts.Completed == 0:
 		return names + ": -"
@@ -173,7 +174,7 @@ func formatRunResult(r service.RunSummary) string {
 }
 
 // formatApplyCounts summarizes what a run in mode "apply" did, compared with its plan.
-func formatApplyCounts(counts service.ActionCounts, totals record.Totals) string {
+func formatApplyCounts(counts history.ActionCounts, totals record.Totals) string {
 	var parts []string
 	add := func(count int, text string) {
 		if count > 0 {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/agent/run"
@@ -64,8 +65,8 @@ func (a *app) plan(ctx context.Context, opts planOptions) error {
 	if err != nil {
 		return err
 	}
-	if _, err := service.ParseThreshold(opts.failOn); err != nil {
-		return err
+	if _, err := monitor.ParseThreshold(opts.failOn); err != nil {
+		return service.InvalidError(err)
 	}
 	bytesToFree, err := parseNeed(opts.need)
 	if err != nil {
@@ -154,7 +155,7 @@ func planExitError(record record.Record, opts planOptions) error {
 		return cliutil.Exit(cliutil.ExitPlugin, nil)
 	case failed:
 		return cliutil.Exit(cliutil.ExitFailed, nil)
-	case service.Threshold(opts.failOn).ReachedBy(record):
+	case monitor.Threshold(opts.failOn).ReachedBy(record):
 		return cliutil.Exit(cliutil.ExitCritical, nil)
 	case hasActions && opts.detailedExitCode:
 		return cliutil.Exit(cliutil.ExitActions, nil)

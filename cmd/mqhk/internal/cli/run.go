@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/agent/service"
@@ -66,8 +67,8 @@ func (a *app) run(ctx context.Context, opts runOptions) error {
 	if err != nil {
 		return err
 	}
-	if _, err := service.ParseThreshold(opts.failOn); err != nil {
-		return err
+	if _, err := monitor.ParseThreshold(opts.failOn); err != nil {
+		return service.InvalidError(err)
 	}
 	record, err := cliutil.WithProgress(a.App, func(s *service.Service) (record.Record, error) { return s.Run(ctx, opts.RunRequest) })
 	if err != nil && len(record.Targets) == 0 {
@@ -115,7 +116,7 @@ func runExitError(record record.Record, failOn string) error {
 	switch {
 	case failed && !done:
 		return cliutil.Exit(cliutil.ExitFailed, nil)
-	case incomplete || service.Threshold(failOn).ReachedBy(record):
+	case incomplete || monitor.Threshold(failOn).ReachedBy(record):
 		return cliutil.Exit(cliutil.ExitCritical, nil)
 	}
 	return nil

@@ -65,9 +65,9 @@ With --max-age or --fail-on, a ledger without any run or agent is critical too.`
 }
 
 func (a *app) status(ctx context.Context, opts statusOptions) error {
-	threshold, err := service.ParseThreshold(opts.failOn)
+	threshold, err := monitor.ParseThreshold(opts.failOn)
 	if err != nil {
-		return err
+		return service.InvalidError(err)
 	}
 	maxAge, err := policies.ParseDuration(cmp.Or(opts.maxAge, "0s"))
 	if opts.maxAge != "" && (err != nil || maxAge <= 0) {

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/daemon"
+	"github.com/mqhk/mqhk/agent/history"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report"
-	"github.com/mqhk/mqhk/agent/service"
 	simcli "github.com/mqhk/mqhk/cmd/mqhk/internal/cli/sim"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
@@ -130,7 +130,7 @@ func describeRun(record record.Record) string {
 		}
 		return last.Reason
 	}
-	totals := service.Summarize(record)
+	totals := history.CountActions(record)
 	noun := mq.Platform(t.Platform).SegmentNoun()
 	kept := t.Totals.Segments
 	// ReadBack holds the totals that were observed after the actions.

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/daemon"
+	"github.com/mqhk/mqhk/agent/history"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
@@ -161,7 +162,7 @@ func (t *trial) onRun(_ daemon.ScheduledRun, rec record.Record) error {
 			}
 		}
 	}
-	summary := service.Summarize(rec)
+	summary := history.CountActions(rec)
 	r.SegmentsDeleted += summary.DeletedSegments()
 	if summary.BytesFreed > 0 || summary.Archived > 0 {
 		return t.measureDisk(summary.BytesFreed)

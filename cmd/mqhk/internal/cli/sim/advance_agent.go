@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/daemon"
+	"github.com/mqhk/mqhk/agent/history"
 	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/run/operation"
-	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/sim"
@@ -105,7 +105,7 @@ func (r *agentResult) add(task *daemon.Task, rec record.Record) {
 		i = len(r.Tasks)
 		r.Tasks = append(r.Tasks, taskTotals{Task: name, Mode: string(task.Settings.Mode), Findings: []string{}})
 	}
-	totals, summary := &r.Tasks[i], service.Summarize(rec)
+	totals, summary := &r.Tasks[i], history.CountActions(rec)
 	if rec.Run.Outcome == operation.Skipped {
 		totals.Skipped++
 		return

@@ -1,4 +1,4 @@
-package service
+package stored
 
 import (
 	"context"
@@ -12,14 +12,14 @@ import (
 	"github.com/mqhk/mqhk/internal/repeat"
 )
 
-// StoreContents has only the newest ranges and versions.
+// Contents has only the newest ranges and versions.
 const (
 	maxRanges   = 20
 	maxVersions = 10
 )
 
-// StoreContents summarizes what a store holds for a target, according to its manifests.
-type StoreContents struct {
+// Contents summarizes what a store holds for a target, according to its manifests.
+type Contents struct {
 	Name         string                 `json:"name"`
 	Problem      string                 `json:"problem,omitempty"` // why the lists may be incomplete
 	Copies       []CopyRange            `json:"copies,omitempty"`  // oldest first
@@ -40,27 +40,12 @@ type CopyRange struct {
 	Unidentified bool      `json:"unidentified,omitempty"` // nothing shows that they are of this queue manager
 }
 
-// StoreNames returns the names of the stores that can be listed, including the state store.
-func (s *Session) StoreNames() []string {
-	var names []string
-	for _, documents := range s.documentStores("") {
-		names = append(names, documents.Name())
-	}
-	return names
-}
-
-// StoreContents lists a store. It needs the ledger, and does not connect to the target.
-func (s *Session) StoreContents(ctx context.Context, storeName, targetName string) StoreContents {
-	target := mq.Target{Name: targetName}
-	if i := slices.IndexFunc(s.targets.all, func(t mq.Target) bool { return t.Name == targetName }); i >= 0 {
-		target = s.targets.all[i]
-	}
-	only := s.Only(target)
-	list := only.listCopies(ctx, storeName)
-	only.addDocuments(ctx, &list, storeName)
-	verification, err := s.state.Ledger.LastVerification(ctx, storeName, target.Name)
+// Contents lists one store for a target. It needs the ledger.
+func (s Stores) Contents(ctx context.Context, storeName string, target mq.Target) Contents {
+	list := s.only(target).List(ctx, storeName)
+	verification, err := s.Ledger.LastVerification(ctx, storeName, target.Name)
 	list.addProblem(storeName, target.Name, err)
-	contents := StoreContents{Name: storeName, Verification: verification}
+	contents := Contents{Name: storeName, Verification: verification}
 	if len(list.Problems) > 0 {
 		contents.Problem = list.Problems[0]
 	}
@@ -75,17 +60,17 @@ func (s *Session) StoreContents(ctx context.Context, storeName, targetName strin
 }
 
 // recordedIncarnation returns the incarnation of a Multiplatforms log, or "" if it is unknown.
-func (s *Session) recordedIncarnation(ctx context.Context, target string) string {
-	if s.state.Ledger == nil {
+func (s Stores) recordedIncarnation(ctx context.Context, target string) string {
+	if s.Ledger == nil {
 		return ""
 	}
-	location, _ := s.state.Ledger.LogLocation(ctx, target)
+	location, _ := s.Ledger.LogLocation(ctx, target)
 	return location.Incarnation
 }
 
 // addCopies adds the copies of the log with the given incarnation. Without one, that is the log
 // of the newest copy that the ledger confirms.
-func (s *StoreContents) addCopies(copies []Copy, incarnation string) {
+func (s *Contents) addCopies(copies []Copy, incarnation string) {
 	for _, c := range slices.Backward(copies) {
 		if incarnation == "" && c.isConfirmed {
 			incarnation = c.Incarnation
@@ -154,37 +139,4 @@ func SplitRanges(copies []Copy) [][]Copy {
 		})...)
 	}
 	return ranges
-}
-
-// verifications counts the results in a list that has just been verified. It has none if a
-// part could not be listed, because that was not read.
-func (s *Session) verifications(list CopyList) []ledger.Verification {
-	if len(list.Problems) > 0 {
-		return nil
-	}
-	targets := s.targets.list
-	if targets[0].Name == "" { // all copies were read
-		targets = nil
-		for _, t := range s.Config.Targets {
-			targets = append(targets, t.Target)
-		}
-	}
-	var results []ledger.Verification
-	for _, copies := range repeat.Group(slices.Concat(list.Copies, list.Documents), func(c Copy) [2]string { return [2]string{c.Store, c.QueueManager} }) {
-		result := ledger.Verification{Store: copies[0].Store}
-		for _, c := range copies {
-			if c.Problem == "" {
-				result.Intact++
-			} else {
-				result.Failed++
-			}
-		}
-		for _, t := range targets {
-			if t.ManagerName() == copies[0].QueueManager {
-				result.Target = t.Name
-				results = append(results, result)
-			}
-		}
-	}
-	return results
 }

@@ -1,16 +1,15 @@
-package service
+package platform
 
 import (
 	"golang.org/x/sys/windows"
 
-	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/internal/acl"
 )
 
 // checkWritable tests whether this user may change a file, or create subdirectories in a directory.
-func checkWritable(path string) platform.Verdict {
+func checkWritable(path string) Verdict {
 	if acl.Probe(path, windows.FILE_APPEND_DATA) == nil {
-		return platform.Yes
+		return Yes
 	}
-	return platform.No
+	return No
 }

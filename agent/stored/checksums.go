@@ -1,7 +1,8 @@
-package service
+package stored
 
 import (
 	"context"
+	"log/slog"
 	"slices"
 	"sync/atomic"
 
@@ -11,16 +12,18 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// storeLedger implements [store.Ledger] with the ledger of a session, which is attached after the
-// stores are made, or never.
-type storeLedger struct {
-	session    *Session
-	isOptional bool // a ledger that fails counts as none
-	hasFailed  atomic.Bool
+// Checksums implements [store.Ledger].
+type Checksums struct {
+	Ledger     func() *ledger.Ledger // which is opened after the stores are made; nil if there is none
+	IsOptional bool                  // a ledger that fails counts as none
+	Log        *slog.Logger
+
+	hasFailed atomic.Bool
 }
 
-func (s *storeLedger) Record(ctx context.Context, storeName string, m store.Manifest) error {
-	l := s.session.state.Ledger
+// Record implements [store.Ledger].
+func (s *Checksums) Record(ctx context.Context, storeName string, m store.Manifest) error {
+	l := s.Ledger()
 	if l == nil {
 		return nil
 	}
@@ -34,9 +37,10 @@ func checksumOf(storeName string, m store.Manifest) ledger.Checksum {
 	}
 }
 
-func (s *storeLedger) Compare(ctx context.Context, storeName string, manifests []store.Manifest) ([]store.Comparison, error) {
+// Compare implements [store.Ledger].
+func (s *Checksums) Compare(ctx context.Context, storeName string, manifests []store.Manifest) ([]store.Comparison, error) {
 	results := make([]store.Comparison, len(manifests))
-	l := s.session.state.Ledger
+	l := s.Ledger()
 	if l == nil || s.hasFailed.Load() {
 		return results, nil
 	}
@@ -47,11 +51,11 @@ func (s *storeLedger) Compare(ctx context.Context, storeName string, manifests [
 	recorded, err := l.Checksums(ctx, manifests[0].QueueManager, names)
 	if err != nil {
 		// A slow store must not be able to switch the comparison off.
-		if !s.isOptional || ctx.Err() != nil {
+		if !s.IsOptional || ctx.Err() != nil {
 			return nil, err
 		}
 		s.hasFailed.Store(true)
-		s.session.Log.Warn("copies are not compared with the ledger's checksums", "err", err)
+		s.Log.Warn("copies are not compared with the ledger's checksums", "err", err)
 	}
 	for i, m := range manifests {
 		results[i] = compareChecksum(checksumOf(storeName, m), recorded[m.Segment])

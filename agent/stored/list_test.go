@@ -1,13 +1,11 @@
-package service
+package stored
 
 import (
-	"context"
 	"os"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/agent/store/dirstore"
 	"github.com/mqhk/mqhk/core/mq"
@@ -88,20 +86,20 @@ func TestCopyDisappearsDuringVerification(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := (&Session{Service: &Service{}, state: run.AgentState{Stores: map[string]store.Store{"vault": vault}}}).Only(mq.Target{Name: "QM1"})
-	listed, discard := s.listCopies(t.Context(), ""), func(context.Context, alarmUpdate) {}
+	s := Stores{ByName: map[string]store.Store{"vault": vault}, Targets: []mq.Target{{Name: "QM1"}}}
+	listed := s.listSegments(t.Context(), "")
 
 	if err := vault.Prune(t.Context(), stored, time.Now()); err != nil {
 		t.Fatal(err)
 	}
-	if list, err := s.verify(t.Context(), listed, "", discard); err != nil || len(list.Copies)+len(list.alarms) != 0 {
-		t.Errorf("after pruning: got %+v, problems %v, error %v; want none", list, list.alarms, err)
+	if list, err := s.verify(t.Context(), listed, ""); err != nil || len(list.Copies)+len(list.Alarms) != 0 {
+		t.Errorf("after pruning: got %+v, problems %v, error %v; want none", list, list.Alarms, err)
 	}
 
 	if err := os.RemoveAll(vault.Path()); err != nil {
 		t.Fatal(err)
 	}
-	if list, err := s.verify(t.Context(), listed, "", discard); err != nil || len(list.alarms) != 1 {
-		t.Errorf("without the store: got problems %v, error %v; want one problem", list.alarms, err)
+	if list, err := s.verify(t.Context(), listed, ""); err != nil || len(list.Alarms) != 1 {
+		t.Errorf("without the store: got problems %v, error %v; want one problem", list.Alarms, err)
 	}
 }

@@ -1,4 +1,4 @@
-package service
+package history
 
 import (
 	"github.com/mqhk/mqhk/agent/record"
@@ -53,9 +53,9 @@ func (c *ActionCounts) add(action record.Action) {
 // DeletedSegments returns the number of log segments that were deleted.
 func (c ActionCounts) DeletedSegments() int { return c.CompletedDeletes - c.DeletedFiles }
 
-// Summarize counts the actions of a run. For a dry run only the planned counts are set. An
+// CountActions counts the actions of a run. For a dry run only the planned counts are set. An
 // apply does not count its tasks in mode plan.
-func Summarize(rec record.Record) ActionCounts {
+func CountActions(rec record.Record) ActionCounts {
 	summary := ActionCounts{Commands: map[string]int{}}
 	for _, target := range rec.Targets {
 		if !rec.DryRun && target.IsInModePlan() {

@@ -1,4 +1,4 @@
-package service
+package schedule
 
 import (
 	"fmt"
@@ -24,7 +24,7 @@ func TestCheckBlackouts(t *testing.T) {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := policies.Load(policies.Checks{Blackouts: checkBlackouts}, file); (err != nil) != wantError {
+		if _, err := policies.Load(policies.Checks{Blackouts: CheckBlackouts}, file); (err != nil) != wantError {
 			t.Errorf("%s: error %v, want an error: %v", settings, err, wantError)
 		}
 	}

@@ -1,0 +1,65 @@
+// Package history summarizes the runs that a ledger has recorded.
+package history
+
+import (
+	"context"
+	"slices"
+
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
+)
+
+// RestoreMode is the run mode under which the ledger records a restore.
+const RestoreMode = "restore"
+
+// Run is a recorded run with the totals of its targets.
+type Run struct {
+	ledger.Summary
+	Policies  []string      `json:"policies"`
+	Tasks     []string      `json:"tasks"` // as policy/task
+	Targets   []string      `json:"targets"`
+	Totals    record.Totals `json:"totals"` // what was planned
+	Counts    ActionCounts  `json:"-"`
+	Scheduled bool          `json:"-"`
+	User      string        `json:"user,omitempty"`
+	Trigger   string        `json:"trigger,omitempty"` // why the run started ahead of its schedule
+	Done      *ActionCounts `json:"done,omitempty"`    // what was performed; set for a finished apply
+}
+
+// Runs returns the runs in l that match filter, newest first.
+func Runs(ctx context.Context, l *ledger.Ledger, filter ledger.Filter) ([]Run, error) {
+	runs, err := l.Runs(ctx, filter)
+	summaries := make([]Run, len(runs))
+	for i, r := range runs {
+		rec, err := l.Run(ctx, r.ID)
+		if err != nil {
+			return nil, err
+		}
+		s := Run{Summary: r, Policies: []string{}, Tasks: []string{}, Targets: []string{}, Scheduled: rec.Run.Key != "", Trigger: rec.Run.Trigger}
+		for k, t := range r.Targets {
+			s.Policies, s.Targets = appendNew(s.Policies, t.Policy), appendNew(s.Targets, t.Target)
+			if t.Task != "" {
+				s.Tasks = appendNew(s.Tasks, t.Policy+"/"+t.Task)
+			}
+			if r.DryRun || k >= len(rec.Targets) || !rec.Targets[k].IsInModePlan() {
+				s.Totals.Add(t.Totals)
+			}
+		}
+		counts := CountActions(rec)
+		s.Counts = counts
+		s.User = rec.Run.User
+		if !r.DryRun && !r.Finished.IsZero() && r.Mode != RestoreMode {
+			s.Done = &counts
+		}
+		summaries[i] = s
+	}
+	return summaries, err
+}
+
+// appendNew appends item unless list contains it.
+func appendNew(list []string, item string) []string {
+	if slices.Contains(list, item) {
+		return list
+	}
+	return append(list, item)
+}

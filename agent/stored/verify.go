@@ -1,0 +1,226 @@
+package stored
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/platform/drivers"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/operation"
+	"github.com/mqhk/mqhk/agent/run/prune"
+	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/progress"
+	"github.com/mqhk/mqhk/internal/repeat"
+	"github.com/mqhk/mqhk/plugins/sdk"
+)
+
+// VerifyCommand is the command under which the failures of a verification are recorded as alarms.
+const VerifyCommand = "archive verify"
+
+// Verify reads each copy and document in full, in all stores or only in the named one, and compares
+// it with its manifest. The only error is that of ctx.
+func (s Stores) Verify(ctx context.Context, only string) (CopyList, error) {
+	return s.verify(ctx, s.listSegments(ctx, only), only)
+}
+
+// VerifyOnRequest is like [Stores.Verify], and also reports a missing store of which the ledger
+// knows nothing: an operator may have named the wrong one.
+func (s Stores) VerifyOnRequest(ctx context.Context, only string) (CopyList, error) {
+	list := s.listSegments(ctx, only)
+	for _, catalog := range s.catalogs(only) {
+		switch err := catalog.CheckExists(ctx, ""); {
+		case err == nil || list.hasAlarm(catalog):
+		case operation.CheckDocuments(ctx, s.Ledger, catalog.Documents(), s.Targets[0]) != nil: // verify reports it
+		case s.Ledger == nil || only != "":
+			list.addProblem(catalog.Name(), s.Targets[0].Name, err)
+		default: // the first copy creates the directory, so a new installation has none
+			s.Log.Warn("store not verified: the ledger records no copy in it", "store", catalog.Name(), "err", err)
+		}
+	}
+	return s.verify(ctx, list, only)
+}
+
+func (l *CopyList) hasAlarm(catalog store.Catalog) bool {
+	return slices.ContainsFunc(l.Alarms, func(a ledger.Alarm) bool { return a.Store == catalog.Name() })
+}
+
+// verify verifies the listed copies and the documents.
+func (s Stores) verify(ctx context.Context, list CopyList, only string) (CopyList, error) {
+	s.addMissingCopies(ctx, &list, only)
+	s.addDocuments(ctx, &list, only) // afterwards, so that their problems hide no missing segment
+	s.warnOfUnauthenticated(list)
+	var total int64
+	for _, c := range slices.Concat(list.Copies, list.Documents) {
+		total += c.Bytes
+	}
+	meter := s.Progress.Start("verifying", total, progress.Bytes)
+	defer meter.Finish()
+	list.Copies = list.verify(ctx, list.Copies, meter)
+	list.Documents = list.verify(ctx, list.Documents, meter)
+	return list, ctx.Err()
+}
+
+// verify returns the copies that still exist, with their results, and records failures in l.
+func (l *CopyList) verify(ctx context.Context, copies []Copy, meter *progress.Meter) []Copy {
+	checked := copies[:0]
+	for _, c := range copies {
+		err := c.catalog.Verify(ctx, c.stored)
+		meter.Add(c.Bytes)
+		switch {
+		case ctx.Err() != nil:
+			return nil
+		case err == nil:
+			c.Problem, c.Damage = "", nil
+		case errors.Is(err, store.ErrNotFound) && c.catalog.CheckExists(ctx, c.QueueManager) == nil:
+			continue // pruned or replaced since it was listed
+		default:
+			damaged := errors.Is(err, store.ErrDamaged) || errors.Is(err, store.ErrBadManifest) || errors.Is(err, store.ErrUntrusted)
+			l.Damaged, l.Incomplete = l.Damaged || damaged, l.Incomplete || !damaged
+			c.Problem = err.Error()
+			l.addAlarm(c.Store, c.target, err)
+		}
+		checked = append(checked, c)
+	}
+	return checked
+}
+
+// addMissingCopies looks in the ledger for copies that were removed with their manifests.
+// It reports only those that a recovery needs: an operator may remove a damaged copy, and
+// the alarm must end when it no longer matters.
+func (s Stores) addMissingCopies(ctx context.Context, list *CopyList, only string) {
+	checked := make(map[string]bool)
+	for _, catalog := range s.catalogs(only) {
+		if s.Ledger == nil || list.hasAlarm(catalog) {
+			continue
+		}
+		for _, selected := range s.Targets {
+			targets, err := s.Ledger.ArchivedTargets(ctx, catalog.Name(), selected.Name)
+			list.addProblem(catalog.Name(), selected.Name, err)
+			for _, target := range targets {
+				if !checked[target.Name] {
+					checked[target.Name] = true
+					list.addProblem(catalog.Name(), target.Name, s.checkNeededCopies(ctx, target))
+				}
+			}
+		}
+	}
+}
+
+// checkNeededCopies returns an error if no store has a copy that the target needs.
+func (s Stores) checkNeededCopies(ctx context.Context, target mq.Target) error {
+	missing, err := neededCopies(ctx, s.Ledger, target.Name)
+	if err != nil || len(missing) == 0 {
+		return err
+	}
+	all := s.only(target).listSegments(ctx, "")
+	if all.Damaged {
+		return nil // reported when that store is verified
+	}
+	log, err := s.Ledger.LogLocation(ctx, target.Name)
+	if err != nil {
+		return err
+	}
+	for _, c := range all.Copies {
+		// The extents of an earlier queue manager of this name do not count.
+		if same, _ := drivers.SameLog(mq.Multiplatforms, log.Incarnation, c.Incarnation, c.Segment); same || log.Path == "" {
+			delete(missing, c.ID().String())
+		}
+	}
+	stillNeeded, err := neededCopies(ctx, s.Ledger, target.Name) // a prune may have run meanwhile
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(missing)), func(name string) bool { return !stillNeeded[name] })
+	if err != nil || len(names) == 0 {
+		return err
+	}
+	if len(names) > 3 {
+		names = append(names[:3], fmt.Sprintf("and %d more", len(names)-3))
+	}
+	return fmt.Errorf("%s: no store has a copy of %s, which a recovery needs according to the last run; restore the content and "+
+		"manifest files from a backup of the store, or record new media images and run again", target.Name, strings.Join(names, ", "))
+}
+
+// recentRuns is how many runs are searched for the last one that observed the log.
+const recentRuns = 200
+
+// neededCopies returns the segments that the last run left needed and off the system,
+// except those that were pruned since.
+func neededCopies(ctx context.Context, l *ledger.Ledger, target string) (map[string]bool, error) {
+	runs, err := l.Runs(ctx, ledger.Filter{Target: target, Limit: recentRuns})
+	if err != nil {
+		return nil, err
+	}
+	needed, pruned := make(map[string]bool), make(map[string]bool)
+	hasSegments := func(t ledger.TargetSummary) bool { return t.Target == target && t.Totals.Segments > 0 }
+	for _, summary := range runs {
+		isPrune := summary.Mode == prune.Task && !summary.DryRun
+		if !isPrune && !slices.ContainsFunc(summary.Targets, hasSegments) {
+			continue
+		}
+		rec, err := l.Run(ctx, summary.ID)
+		if err != nil {
+			return nil, err
+		}
+		if isPrune {
+			for _, action := range rec.Targets[0].Actions {
+				pruned[action.Object] = true
+			}
+		} else if len(rec.Run.Transcripts) == 0 {
+			for _, t := range rec.Only(target).Targets {
+				addNeededCopies(needed, t)
+			}
+			break
+		}
+	}
+	maps.DeleteFunc(needed, func(name string, _ bool) bool { return pruned[name] })
+	return needed, nil
+}
+
+func addNeededCopies(needed map[string]bool, t record.Target) {
+	deleted := make(map[string]bool)
+	for _, a := range t.Actions {
+		if a.Kind == sdk.KindDelete && a.Outcome == sdk.Done {
+			deleted[a.Object[strings.LastIndexAny(a.Object, `/\`)+1:]] = true // without the directory or library
+		}
+	}
+	for _, s := range t.Segments {
+		name := recovery.SegmentID{QueueManager: s.QueueManager, Library: s.Library, Name: s.Name}.String()
+		verdict := recovery.ParseVerdictKind(s.Verdict)
+		wasAbsent := verdict == recovery.Archived || verdict == recovery.Lost || s.Reason == string(finding.StoreUnreadable) && s.State == recovery.Absent.String()
+		if wasAbsent || deleted[s.Name] && (s.Reason == "in-store" || s.Reason == "needed-save-first") {
+			needed[name] = true
+		}
+	}
+}
+
+// Verifications counts the results for each target in a list that has just been verified. It has
+// none if a part could not be listed, because that was not read.
+func (l *CopyList) Verifications(targets []mq.Target) []ledger.Verification {
+	if len(l.Problems) > 0 {
+		return nil
+	}
+	var results []ledger.Verification
+	for _, copies := range repeat.Group(slices.Concat(l.Copies, l.Documents), func(c Copy) [2]string { return [2]string{c.Store, c.QueueManager} }) {
+		result := ledger.Verification{Store: copies[0].Store}
+		for _, c := range copies {
+			if c.Problem == "" {
+				result.Intact++
+			} else {
+				result.Failed++
+			}
+		}
+		for _, t := range targets {
+			if t.ManagerName() == copies[0].QueueManager {
+				result.Target = t.Name
+				results = append(results, result)
+			}
+		}
+	}
+	return results
+}
