@@ -2,6 +2,9 @@ package drivers
 
 import "github.com/mqhk/mqhk/core/mq"
 
-// HasStores reports whether segments and documents of a platform can be in a store. z/OS
-// migrates its archive logs instead.
-func HasStores(p mq.Platform) bool { return p != mq.ZOS }
+// HasStores reports whether a target of a platform can have copies in a store. Unlike [For], it
+// accepts an unknown platform, which a target has if only the ledger knows it.
+func HasStores(p mq.Platform) bool {
+	driver, ok := byPlatform[p]
+	return !ok || !driver.Traits().Migrates
+}
