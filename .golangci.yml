@@ -299,9 +299,6 @@ linters:
         linters: [forbidigo]
       - path: _test\.go
         linters: [forbidigo]
-      # TEMPORARY: delete this rule when agent/run no longer tests the platform.
-      - path: ^agent/run/
-        linters: [forbidigo]
       - path: core/sim/zos/db2_messages\.go # a simulated put or get cannot be canceled
         linters: [noctx, contextcheck]
 
