@@ -1,14 +1,11 @@
 package connect
 
 import (
-	"bytes"
 	"context"
-	"encoding/csv"
 	"errors"
-	"fmt"
 	"slices"
-	"strings"
 
+	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/mq"
 )
 
@@ -89,62 +86,38 @@ type mergingReader struct {
 	state mq.Querier
 }
 
-// mergedColumns lists the columns of the responses that are merged; see
-// docs/transcript.md.
-var mergedColumns = map[mq.Language]struct{ required, optional []string }{
-	mq.Hold: {[]string{"ID", "UNTIL", "SEGMENT", "REASON"}, []string{"SINCE", "LIBRARY"}},
-	mq.Note: {[]string{"ID", "AT", "KIND"}, []string{"LIBRARY", "SEGMENT", "POSITION", "TEXT"}},
+func (r mergingReader) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+	sources := []mq.Querier{r.Reader, r.state}
+	switch q.Language {
+	case mq.Hold:
+		return merge(ctx, q, sources, agentstate.DecodeHolds, agentstate.EncodeHolds)
+	case mq.Note:
+		return merge(ctx, q, sources, agentstate.DecodeNotes, agentstate.EncodeNotes)
+	}
+	return r.Reader.Query(ctx, q)
 }
 
-// Query merges the holds or notes of the target with those of the agent. It fails if
-// either response is unreadable, because the other alone would be incomplete.
-func (r mergingReader) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
-	columns, isMerged := mergedColumns[q.Language]
-	if !isMerged {
-		return r.Reader.Query(ctx, q)
-	}
-	responses := make([]mq.Response, 2)
-	for i, querier := range []mq.Querier{r.Reader, r.state} {
-		response, err := querier.Query(ctx, q)
+// merge returns the holds or notes of all sources. It fails if one response is unreadable,
+// because the others would be incomplete. It drops duplicates, which occur when the
+// transcript was recorded from this agent's ledger.
+func merge[T comparable](ctx context.Context, q mq.Query, sources []mq.Querier,
+	decode func(on string, body []byte) ([]T, []error), encode func([]T) []byte,
+) (mq.Response, error) {
+	var merged []T
+	for _, source := range sources {
+		response, err := source.Query(ctx, q)
 		if err != nil && !errors.As(err, new(*mq.NoResponseError)) {
 			return response, err
 		}
-		responses[i] = response
-	}
-	body, err := mergeTables(columns.required, slices.Concat(columns.required, columns.optional), responses)
-	if err != nil {
-		return mq.Response{}, fmt.Errorf("%s: %w", q, err)
-	}
-	return mq.Response{Body: body}, nil
-}
-
-// mergeTables combines CSV responses into one table with the given columns. Each response
-// must have the required columns. Duplicate rows, which occur when the transcript was
-// recorded from this agent's ledger, are dropped.
-func mergeTables(required, columns []string, responses []mq.Response) ([]byte, error) {
-	lines := [][]string{columns}
-	for _, response := range responses {
-		if len(bytes.TrimSpace(response.Body)) == 0 {
-			continue
+		entries, problems := decode(q.QueueManager, response.Body)
+		if len(problems) > 0 {
+			return mq.Response{}, problems[0]
 		}
-		table, err := mq.ReadTable(response.Body)
-		if err != nil {
-			return nil, err
-		}
-		if missing := table.Missing(required...); len(missing) > 0 {
-			return nil, fmt.Errorf("missing columns: %s", strings.Join(missing, ", "))
-		}
-		for _, row := range table.Rows() {
-			line := make([]string, len(columns))
-			for i, column := range columns {
-				line[i] = row.Text(column)
-			}
-			if !slices.ContainsFunc(lines, func(other []string) bool { return slices.Equal(other, line) }) {
-				lines = append(lines, line)
+		for _, entry := range entries {
+			if !slices.Contains(merged, entry) {
+				merged = append(merged, entry)
 			}
 		}
 	}
-	var body bytes.Buffer
-	err := csv.NewWriter(&body).WriteAll(lines)
-	return body.Bytes(), err
+	return mq.Response{Body: encode(merged)}, nil
 }

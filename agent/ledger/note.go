@@ -7,18 +7,20 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/mqhk/mqhk/core/agentstate"
 )
 
 // NoteKind is the kind of event that a note records.
 type NoteKind string
 
-// These are the kinds of notes. See NOTE in docs/transcript.md.
+// The kinds of note that can be recorded.
 const (
-	DataBackup    NoteKind = "data-backup"    // backup of queue manager data, to be rolled forward from the log
-	PageSetBackup NoteKind = "pageset-backup" // backup of the page sets (z/OS)
-	Saved         NoteKind = "saved"          // one of the user's own jobs saved a segment
-	Shipped       NoteKind = "shipped"        // a segment was sent to another site
-	Replayed      NoteKind = "replayed"       // another site has replayed the log up to this point
+	DataBackup    NoteKind = agentstate.DataBackup
+	PageSetBackup NoteKind = agentstate.PageSetBackup
+	Saved         NoteKind = agentstate.Saved
+	Shipped       NoteKind = agentstate.Shipped
+	Replayed      NoteKind = agentstate.Replayed
 )
 
 // ParseNoteKind parses a note kind, ignoring case and surrounding space.

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/observe"
 )
 
 // AddNote rejects invalid notes. A valid note of each kind is read back unchanged.
@@ -86,7 +86,7 @@ func TestEndNote(t *testing.T) {
 	if len(all) != 2 || all[0] != ended || all[1] != july {
 		t.Errorf("AllNotes returned %+v, want %+v and %+v", all, ended, july)
 	}
-	response, err := l.Query(ctx, mq.Query{Language: mq.Note, QueueManager: "QM1", Text: observe.NotesQuery})
+	response, err := l.Query(ctx, mq.Query{Language: mq.Note, QueueManager: "QM1", Text: agentstate.NotesQuery})
 	must(t, err)
 	if text := string(response.Body); strings.Contains(text, "june") || !strings.Contains(text, "july") {
 		t.Errorf("got response %q, want only the note \"july\"", text)

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -39,7 +39,7 @@ func dayOfMonth(rfc3339 string) string { return rfc3339[8:10] }
 // month.
 func unneededSegments(t *testing.T, l *Ledger) string {
 	t.Helper()
-	table, err := mq.ReadTable([]byte(queryLedger(t, l, mq.History, observe.SegmentsQuery)))
+	table, err := mq.ReadTable([]byte(queryLedger(t, l, mq.History, agentstate.SegmentsQuery)))
 	must(t, err)
 	var all []string
 	for _, row := range table.Rows() {
@@ -102,7 +102,7 @@ func TestRecoveryPointHistory(t *testing.T) {
 		}))
 	}
 	var got []string
-	table, err := mq.ReadTable([]byte(queryLedger(t, l, mq.History, observe.SegmentsQuery)))
+	table, err := mq.ReadTable([]byte(queryLedger(t, l, mq.History, agentstate.SegmentsQuery)))
 	must(t, err)
 	for _, row := range table.Rows() {
 		// Each element is the segment followed by the day of the month, such as "A01".

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
@@ -142,13 +142,13 @@ func TestEntries(t *testing.T) {
 		if err != nil {
 			return nil, err
 		}
-		return HoldsResponse(holds)
+		return HoldsResponse(holds), nil
 	})
 	for _, id := range []int64{6, 7, 8, 10} {
 		s.doWithHead(func() error { return s.EndNote(ctx, "QM1", id, "ann", "") })
 	}
 	s.show("notes, with the backup before the oldest", func() (any, error) {
-		return s.Query(ctx, mq.Query{Language: mq.Note, QueueManager: "QM1", Text: observe.NotesQuery})
+		return s.Query(ctx, mq.Query{Language: mq.Note, QueueManager: "QM1", Text: agentstate.NotesQuery})
 	})
 	for _, id := range []string{"used", "unused"} {
 		s.doWithHead(func() error { return s.SavePlan(ctx, id, nil) })
@@ -190,7 +190,7 @@ func TestObservations(t *testing.T) {
 	add := func(obs Observation) { s.do(func() error { return s.RecordObservation(ctx, obs) }) }
 	history := func(label, target string) {
 		s.show(label, func() (any, error) {
-			return s.Query(ctx, mq.Query{Language: mq.History, QueueManager: target, Text: observe.SegmentsQuery})
+			return s.Query(ctx, mq.Query{Language: mq.History, QueueManager: target, Text: agentstate.SegmentsQuery})
 		})
 	}
 	obs := Observation{
@@ -422,7 +422,9 @@ func TestSidecarContent(t *testing.T) {
 			obs.Points = []ObservedPoint{{Kind: recovery.Media, Segment: step[1]}, {Kind: recovery.Restart, Segment: "9"}}
 		}
 		file.Observe(obs)
-		s.show(fmt.Sprintf("after %q", step), func() (any, error) { return file.AddToHistory([]byte("header\nrows of the ledger")) })
+		s.show(fmt.Sprintf("after %q", step), func() (any, error) {
+			return (*Ledger)(nil).HistoryResponse(t.Context(), mq.Query{}, file)
+		})
 	}
 	file.Holds = slices.Repeat([]Hold{{Reason: strings.Repeat("x", maxFieldBytes)}}, 1000)
 	wantError(t, errorOf(file.Encode(now)), "more than")

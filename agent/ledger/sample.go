@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/mq"
 )
 
@@ -197,11 +198,9 @@ func (l *Ledger) perSeriesQuery(column, where string) string {
 	return aggregate("(" + aggregate("sample WHERE "+where) + " UNION ALL " + aggregate("sample_day WHERE "+where) + ") AS samples")
 }
 
-// selectedLines returns the CSV rows for a HISTORY query that selects a subset of the
-// samples. It lists the samples of each selection in order, and skips duplicate
-// selections.
-func (l *Ledger) selectedLines(ctx context.Context, target string, selections []mq.Selection) ([][]string, error) {
-	var lines [][]string
+// selectedSamples returns the samples of each selection in order, and skips duplicate selections.
+func (l *Ledger) selectedSamples(ctx context.Context, target string, selections []mq.Selection) ([]agentstate.Observation, error) {
+	var samples []agentstate.Observation
 	seen := map[string]bool{}
 	for _, s := range selections {
 		if seen[s.String()] {
@@ -221,23 +220,24 @@ func (l *Ledger) selectedLines(ctx context.Context, target string, selections []
 			query = l.perSeriesQuery("at", metric+" AND at < ?3")
 			args = append(args, s.Before.Sub(time.Unix(0, 0)).Nanoseconds()) // Sub saturates instead of overflowing
 		}
-		more, err := l.sampleLines(ctx, query, args...)
+		more, err := l.querySamples(ctx, query, args...)
 		if err != nil {
 			return nil, err
 		}
-		lines = append(lines, more...)
+		samples = append(samples, more...)
 	}
-	return lines, nil
+	return samples, nil
 }
 
-// sampleLines runs a sample query and formats the result as HISTORY rows, in the order of
-// historyColumns.
-func (l *Ledger) sampleLines(ctx context.Context, query string, args ...any) ([][]string, error) {
-	scan := func(rows *sql.Rows) ([]string, error) {
+// querySamples runs a query for the columns at, kind, library, segment and value.
+func (l *Ledger) querySamples(ctx context.Context, query string, args ...any) ([]agentstate.Observation, error) {
+	scan := func(rows *sql.Rows) (agentstate.Observation, error) {
+		var o agentstate.Observation
 		var at, value int64
-		var kind, library, segment string
-		err := rows.Scan(&at, &kind, &library, &segment, &value)
-		return []string{formatTime(fromNanos(at)), kind, library, segment, strconv.FormatInt(value, 10), ""}, err
+		err := rows.Scan(&at, &o.Kind, &o.Library, &o.Segment, &value)
+		o.At = fromNanos(at).UTC()
+		o.Position = strconv.FormatInt(value, 10)
+		return o, err
 	}
 	return queryAll(ctx, l.db, scan, query, args...)
 }

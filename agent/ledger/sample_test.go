@@ -9,8 +9,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/observe"
 )
 
 // smdsRecord returns the record of a run on a queue-sharing group in which the shared
@@ -35,7 +35,7 @@ func smdsRecord(id string, at time.Time, used int) record.Record {
 // LIBRARY, SEGMENT and POSITION, because other rows of the history describe log segments.
 func historyLines(t *testing.T, l *Ledger, target string) []string {
 	t.Helper()
-	response, err := l.Query(t.Context(), mq.Query{Language: mq.History, QueueManager: target, Text: observe.SegmentsQuery})
+	response, err := l.Query(t.Context(), mq.Query{Language: mq.History, QueueManager: target, Text: agentstate.SegmentsQuery})
 	must(t, err)
 	lines := strings.Split(strings.TrimSpace(strings.ReplaceAll(string(response.Body), ",\n", "\n")), "\n") // samples have no lineage
 	return lines[1:]

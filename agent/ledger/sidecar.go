@@ -106,7 +106,7 @@ func (s Sidecar) validate() error {
 		texts = append(texts, ending.By)
 	}
 	for kind, segment := range s.Points {
-		// Any other kind would pass for a row of the ledger's history; see AddToHistory.
+		// Any other kind would pass for a row of the ledger's history; see HistoryResponse.
 		if kind != recovery.Restart.String() && kind != recovery.Media.String() {
 			return fmt.Errorf("a recovery point has the kind %.20q", kind)
 		}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
@@ -27,17 +28,6 @@ type InputParser interface {
 	// invalid request results in an [InvalidNoteError].
 	ResolveNote(ctx context.Context, source NoteSource, target mq.Target, request NoteRequest) (NoteSet, error)
 }
-
-// The note kinds that need platform-specific handling. The values equal those stored in
-// the ledger.
-const (
-	// the queue manager's data was backed up
-	NoteDataBackup = "data-backup"
-	// the page sets (z/OS data files) were backed up
-	NotePageSetBackup = "pageset-backup"
-	// a segment was sent to another site
-	NoteShipped = "shipped"
-)
 
 // Note records that a job outside mqhk, such as a backup, has run, and its position in
 // the log.
@@ -105,11 +95,11 @@ func ResolveSegmentNote(ctx context.Context, parser InputParser, source NoteSour
 	note, err := r.SingleNote(parser, target)
 	noun := target.Platform.SegmentNoun()
 	switch {
-	case r.Kind == NotePageSetBackup:
-		return NoteSet{}, InvalidNotef("%s note for %s: only z/OS has page sets; note a backup of the data as %s", r.Kind, target, NoteDataBackup)
+	case r.Kind == agentstate.PageSetBackup:
+		return NoteSet{}, InvalidNotef("%s note for %s: only z/OS has page sets; note a backup of the data as %s", r.Kind, target, agentstate.DataBackup)
 	case err != nil || note.Segment != "":
 		return NoteSet{Notes: []Note{note}}, err
-	case note.Kind != NoteDataBackup || note.Position != "":
+	case note.Kind != agentstate.DataBackup || note.Position != "":
 		return NoteSet{}, InvalidNotef("%s note for %s names no %s: add --segment NAME", note.Kind, target, noun)
 	}
 	inventory, err := source.Inventory(ctx)

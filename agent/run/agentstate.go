@@ -13,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 )
@@ -51,7 +52,7 @@ func (s AgentState) Query(ctx context.Context, q mq.Query) (mq.Response, error) 
 		return s.documentResponse(ctx, q, target)
 	case q.Language == mq.Store:
 		stores := make([]store.Store, 0, len(s.Stores))
-		from, isRange := strings.CutPrefix(q.Text, observe.ManifestsFrom)
+		from, isRange := strings.CutPrefix(q.Text, agentstate.ManifestsFrom)
 		var missingStoreErr error
 		for _, name := range slices.Sorted(maps.Keys(s.Stores)) {
 			backend := s.Stores[name]
@@ -61,7 +62,7 @@ func (s AgentState) Query(ctx context.Context, q mq.Query) (mq.Response, error) 
 			stores = append(stores, backend)
 			missingStoreErr = errors.Join(missingStoreErr, s.CheckStore(ctx, name, target))
 		}
-		body, err := store.ManifestsCSV(ctx, stores, q.QueueManager)
+		body, err := store.ManifestsResponse(ctx, stores, q.QueueManager)
 		if err := errors.Join(missingStoreErr, err); err != nil {
 			return mq.Response{Body: body}, &mq.QueryError{Query: q, Body: []byte(err.Error())}
 		}
@@ -86,20 +87,17 @@ func (s AgentState) Query(ctx context.Context, q mq.Query) (mq.Response, error) 
 		if sidecar, err = s.Ledger.Merge(ctx, target.Name, sidecar); err != nil {
 			return mq.Response{}, err
 		}
-		return ledger.NotesResponse(sidecar.Notes)
+		return ledger.NotesResponse(sidecar.Notes), nil
 	}
 
-	var response mq.Response
-	var ledgerErr error
-	if s.Ledger != nil {
-		q.QueueManager = target.Name
-		response, ledgerErr = s.Ledger.Query(ctx, q)
-	}
+	q.QueueManager = target.Name
 	if q.Language == mq.History && sidecar.Lineage != "" { // a restore uses it even if the ledger fails
-		response, err = sidecar.AddToHistory(response.Body)
-		return response, errors.Join(ledgerErr, err)
+		return s.Ledger.HistoryResponse(ctx, q, sidecar)
 	}
-	return response, ledgerErr
+	if s.Ledger == nil {
+		return mq.Response{}, nil
+	}
+	return s.Ledger.Query(ctx, q)
 }
 
 // documentResponse answers the query of [observe.ReadDocument].
@@ -125,7 +123,7 @@ func (s AgentState) holdsResponse(ctx context.Context, holds []ledger.Hold) (mq.
 			return mq.Response{}, err
 		}
 	}
-	return ledger.HoldsResponse(ledger.Unexpired(holds, now))
+	return ledger.HoldsResponse(ledger.Unexpired(holds, now)), nil
 }
 
 // CheckStore returns an error if the ledger shows that segments or documents of the target

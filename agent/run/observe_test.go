@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/observe"
 )
 
 // These tests check what a run records in the ledger about its snapshot, the observed
@@ -20,7 +20,7 @@ import (
 // media recovery reads), and "unneeded" for a segment that no recovery needs.
 func (s *journalFixture) history() string {
 	s.t.Helper()
-	response, err := s.ledger.Query(s.t.Context(), mq.Query{Language: mq.History, QueueManager: "ORDERS", Text: observe.SegmentsQuery})
+	response, err := s.ledger.Query(s.t.Context(), mq.Query{Language: mq.History, QueueManager: "ORDERS", Text: agentstate.SegmentsQuery})
 	s.must(err)
 	_, lines, _ := strings.Cut(string(response.Body), "\n")
 	return lines

@@ -18,6 +18,7 @@ import (
 	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/runbook"
@@ -63,7 +64,7 @@ func (s *Session) record(ctx context.Context, first ...mq.Query) (*transcript.Tr
 	var recorder *replay.Recording
 	s.WrapDialer = func(dialer connect.Dialer) connect.Dialer {
 		// The transcript must include the notes even on a platform whose plans never query them.
-		notes := mq.Query{Language: mq.Note, QueueManager: s.target.ManagerName(), Text: observe.NotesQuery}
+		notes := mq.Query{Language: mq.Note, QueueManager: s.target.ManagerName(), Text: agentstate.NotesQuery}
 		recorder = replay.Record(dialer, s.target.Unlabelled(), append(first, notes)...)
 		return recorder
 	}

@@ -36,7 +36,7 @@ func RunConformance(t *testing.T, option func(*testing.T, *Config)) {
 	t.Run("CopyNotFound", TestCopyNotFound)
 	t.Run("RemoveDamagedCopy", TestRemoveDamagedCopy)
 	t.Run("Prune", TestPruneWaitsForGracePeriod)
-	t.Run("ManifestsCSV", TestManifestsCSV)
+	t.Run("ManifestsResponse", TestManifestsResponse)
 	t.Run("From", TestFrom)
 	t.Run("DocumentVersions", TestDocumentVersions)
 	t.Run("IncompleteDocument", TestIncompleteDocumentIsNotSaved)

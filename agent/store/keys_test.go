@@ -122,7 +122,7 @@ func TestWrongOrMissingKey(t *testing.T) {
 		c := put(t, owner, extent("S0000007.LOG"), Metadata{}, []byte("content"))
 		_, putErr := repo.Put(t.Context(), extent("S0000007.LOG"), Metadata{}, strings.NewReader("content"))
 		_, openErr := repo.Open(t.Context(), c)
-		csv, queryErr := ManifestsCSV(t.Context(), []Store{repo}, "ORDERS")
+		csv, queryErr := ManifestsResponse(t.Context(), []Store{repo}, "ORDERS")
 		for _, err := range []error{putErr, openErr, queryErr, repo.Verify(t.Context(), c)} {
 			if assertErrorIs(t, err, ErrNoKey); err != nil && (!strings.Contains(err.Error(), public+` to "encryption_identity"`) || strings.Contains(err.Error(), "\n")) {
 				t.Errorf("%q is not one line that names the key and the setting", err)

@@ -9,9 +9,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// ManifestsCSV lists the copies of the requested queue manager only, quotes special
+// ManifestsResponse lists the copies of the requested queue manager only, quotes special
 // characters, and reports a copy whose content is missing as not verified.
-func TestManifestsCSV(t *testing.T) {
+func TestManifestsResponse(t *testing.T) {
 	repo := newStore(t)
 	put(t, repo, receiver("AMQA000007"), testMetadata(), []byte("content"))
 	missingContent := receiver("AMQA000008")
@@ -22,7 +22,7 @@ func TestManifestsCSV(t *testing.T) {
 	put(t, repo, other, testMetadata(), []byte("content"))
 	put(t, repo, extent("S0000007.LOG"), Metadata{First: "7", Last: "7", Incarnation: `ORDERS_2026-05-01 <0:0:0:0> /var/mqm/"log",1`}, []byte("content"))
 
-	got, err := ManifestsCSV(t.Context(), []Store{NewExternal("brms"), repo}, "ORDERS")
+	got, err := ManifestsResponse(t.Context(), []Store{NewExternal("brms"), repo}, "ORDERS")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -36,24 +36,24 @@ func TestManifestsCSV(t *testing.T) {
 	}
 }
 
-// With a damaged manifest, ManifestsCSV returns the other rows and an error. It also
+// With a damaged manifest, ManifestsResponse returns the other rows and an error. It also
 // fails without a queue manager name and with a canceled context.
-func TestManifestsCSVWithDamagedManifest(t *testing.T) {
+func TestManifestsResponseWithDamagedManifest(t *testing.T) {
 	repo := newStore(t)
 	put(t, repo, receiver("AMQA000007"), testMetadata(), []byte("content"))
 	put(t, repo, receiver("AMQA000008"), testMetadata(), []byte("content"))
 	editFile(t, globStore(t, repo, "*AMQA000007*.json")[0], flipBit)
-	got, err := ManifestsCSV(t.Context(), []Store{repo}, "ORDERS")
+	got, err := ManifestsResponse(t.Context(), []Store{repo}, "ORDERS")
 	assertErrorIs(t, err, ErrBadManifest)
 	if strings.Contains(string(got), "AMQA000007") || !strings.Contains(string(got), "AMQA000008") {
 		t.Errorf("want only the undamaged copy, got:\n%s", got)
 	}
-	if _, err := ManifestsCSV(t.Context(), nil, ""); err == nil {
+	if _, err := ManifestsResponse(t.Context(), nil, ""); err == nil {
 		t.Error("an empty queue manager name was accepted")
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	_, err = ManifestsCSV(ctx, []Store{repo}, "ORDERS")
+	_, err = ManifestsResponse(ctx, []Store{repo}, "ORDERS")
 	assertErrorIs(t, err, context.Canceled)
 }
 
@@ -67,7 +67,7 @@ func TestLongListingIsComplete(t *testing.T) {
 	}
 	s.memoryLedger[plantedManifest(1).Key()] = "altered"
 	s.memoryLedger[plantedManifest(listBatch+1).Key()] = "altered"
-	got, err := ManifestsCSV(t.Context(), []Store{s, s}, "QM1")
+	got, err := ManifestsResponse(t.Context(), []Store{s, s}, "QM1")
 	if rows := bytes.Count(got, []byte("QM1")); err != nil || rows != 2*listBatch || bytes.Contains(got, []byte("S0000001")) {
 		t.Errorf("got %d rows, %v; want all but the altered copies", rows, err)
 	}

@@ -143,7 +143,7 @@ func assertUntrusted(t *testing.T, repo *Repository, isProven bool) {
 	assertErrorIs(t, err, ErrUntrusted)
 	assertErrorIs(t, repo.Verify(ctx, c), ErrUntrusted)
 	assertErrorIs(t, repo.Prune(ctx, c, testTime.AddDate(1, 0, 0)), ErrUntrusted)
-	if csv, err := ManifestsCSV(ctx, []Store{repo}, "QM1"); err != nil || bytes.Contains(csv, []byte("QM1")) {
+	if csv, err := ManifestsResponse(ctx, []Store{repo}, "QM1"); err != nil || bytes.Contains(csv, []byte("QM1")) {
 		t.Errorf("a plugin gets %s, %v; want no row and no error", csv, err)
 	}
 }

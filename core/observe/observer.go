@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -28,10 +29,10 @@ type Observer struct {
 	// copies of segments in the stores
 	Copies []recovery.Copy
 	// operators' holds, which block deletion
-	Holds []HoldRow
+	Holds []agentstate.Hold
 	// what earlier runs recorded about the target
-	History    []HistoryRow
-	Lineage    string         // see [LineageKind]; empty if unknown
+	History    []agentstate.Observation
+	Lineage    string         // see [agentstate.LineageKind]; empty if unknown
 	PastPoints []PastPoint    // recovery points that earlier runs observed, oldest first
 	Failures   []QueryFailure // optional queries that failed
 }

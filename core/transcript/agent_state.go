@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/observe"
 )
 
 // Agent state is the data that the agent keeps itself. It is read with queries, like the
@@ -19,10 +19,10 @@ import (
 
 // agentQueries holds, for each language of agent state, the only query that a block may have.
 var agentQueries = map[mq.Language]string{
-	mq.Store:   observe.ManifestsQuery,
-	mq.Hold:    observe.HoldsQuery,
-	mq.Note:    observe.NotesQuery,
-	mq.History: observe.SegmentsQuery,
+	mq.Store:   agentstate.ManifestsQuery,
+	mq.Hold:    agentstate.HoldsQuery,
+	mq.Note:    agentstate.NotesQuery,
+	mq.History: agentstate.SegmentsQuery,
 }
 
 // hasStandardAgentQuery reports whether b, a block of agent state, has the query listed
@@ -37,7 +37,7 @@ func (b *block) hasStandardAgentQuery() bool {
 // so such a query is replaced by the standard HISTORY query.
 func storedQuery(q mq.Query) mq.Query {
 	if len(q.Selections()) > 0 {
-		q.Text = observe.SegmentsQuery
+		q.Text = agentstate.SegmentsQuery
 	}
 	return q
 }
@@ -45,8 +45,8 @@ func storedQuery(q mq.Query) mq.Query {
 // widenStoreQuery turns a query for some manifests into the query for all, which is the only
 // one that a transcript stores.
 func widenStoreQuery(q mq.Query) mq.Query {
-	if q.Language == mq.Store && strings.HasPrefix(q.Text, observe.ManifestsFrom) {
-		q.Text = observe.ManifestsQuery
+	if q.Language == mq.Store && strings.HasPrefix(q.Text, agentstate.ManifestsFrom) {
+		q.Text = agentstate.ManifestsQuery
 	}
 	return q
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
@@ -143,8 +144,8 @@ func TestShippedRecoverySet(t *testing.T) {
 			uncatalogue(&g.Members[1], 12)
 			for _, m := range g.Members {
 				log := m.BSDS.Archive[0][18]
-				for _, kind := range []string{zos.NotePageSets, zos.NoteShipped} {
-					g.Notes = append(g.Notes, zos.Note{On: m.Name, Kind: kind, At: g.Observed.Add(-time.Hour), Position: log.Start.String(), Text: "lrsn=" + log.StartLRSN.String()})
+				for _, kind := range []string{agentstate.PageSetBackup, agentstate.Shipped} {
+					g.Notes = append(g.Notes, agentstate.Note{On: m.Name, Kind: kind, At: g.Observed.Add(-time.Hour), Position: log.Start.String(), Text: "lrsn=" + log.StartLRSN.String()})
 				}
 			}
 			change(&g)

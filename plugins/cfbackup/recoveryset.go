@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/bsds"
-	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
 // backsUpAll reports whether the run backs up every recoverable structure. A recovery set
@@ -44,9 +44,9 @@ func (pl *planner) recoverySetFindings() []finding.Finding {
 // checkShippedSet checks that the logs which the last shipped set needs still exist. Newer
 // backups may have allowed them to be deleted. It returns false if no shipment is noted.
 func (pl *planner) checkShippedSet() (readiness, bool) {
-	shipped := map[string]zos.Note{} // the newest note of each member
+	shipped := map[string]agentstate.Note{} // the newest note of each member
 	for _, n := range pl.group.Notes {
-		if n.Kind == zos.NoteShipped && n.Position != "" && n.At.After(shipped[n.On].At) {
+		if n.Kind == agentstate.Shipped && n.Position != "" && n.At.After(shipped[n.On].At) {
 			shipped[n.On] = n
 		}
 	}
@@ -57,7 +57,7 @@ func (pl *planner) checkShippedSet() (readiness, bool) {
 	var oldest bsds.LRSN // the shipped structure backups need all logs from here
 	for _, member := range slices.Sorted(maps.Keys(shipped)) {
 		switch lrsn, err := shipped[member].LRSN(); {
-		case err != nil && !errors.Is(err, zos.ErrNoLRSN):
+		case err != nil && !errors.Is(err, agentstate.ErrNoLRSN):
 			r.add(unknown, "%s of %s: %v", shipped[member], member, err)
 		case err == nil && (!oldest.Known() || lrsn.Before(oldest)):
 			oldest = lrsn
@@ -68,7 +68,9 @@ func (pl *planner) checkShippedSet() (readiness, bool) {
 	}
 	for _, m := range pl.group.Members {
 		note, log := shipped[m.Name], pl.logs.Members[m.Name]
-		if !slices.ContainsFunc(pl.group.Notes, func(n zos.Note) bool { return n.Kind == zos.NotePageSets && n.On == m.Name && !n.At.After(note.At) }) {
+		if !slices.ContainsFunc(pl.group.Notes, func(n agentstate.Note) bool {
+			return n.Kind == agentstate.PageSetBackup && n.On == m.Name && !n.At.After(note.At)
+		}) {
 			r.add(unknown, "no earlier page set backup of %s is noted", m.Name)
 		}
 		if log == nil {

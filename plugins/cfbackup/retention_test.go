@@ -5,13 +5,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
 // The MAXARCH and the interval that the warning names are the smallest that clear it.
 func TestBackupsThatFillTheBSDS(t *testing.T) {
-	var notes []zos.Note
+	var notes []agentstate.Note
 	remedy := func(maxArch string, interval time.Duration) string {
 		g := newGroup()
 		g.Notes = notes
@@ -40,7 +41,7 @@ func TestBackupsThatFillTheBSDS(t *testing.T) {
 		}
 	}
 	for _, age := range []time.Duration{8 * day, day} {
-		notes = append(notes, zos.Note{On: "QMBK", Kind: zos.NotePageSets, At: newGroup().Observed.Add(-age), Position: "000000001000"})
+		notes = append(notes, agentstate.Note{On: "QMBK", Kind: agentstate.PageSetBackup, At: newGroup().Observed.Add(-age), Position: "000000001000"})
 	}
 	if got := remedy("72", time.Hour); !strings.Contains(got, "MAXARCH(504)") {
 		t.Errorf("with weekly page set backups: got %q", got)

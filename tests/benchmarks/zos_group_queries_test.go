@@ -19,8 +19,8 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/cmd/mqhk/mqhktest"
+	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/sim/zos/zostest"
@@ -117,7 +117,7 @@ func (h *historyCounter) Query(ctx context.Context, q mq.Query) (mq.Response, er
 		return h.Querier.Query(ctx, q)
 	}
 	if h.returnsFullHistory {
-		q.Text = observe.SegmentsQuery
+		q.Text = agentstate.SegmentsQuery
 	}
 	response, err := h.history.Query(ctx, q)
 	h.rows += bytes.Count(response.Body, []byte("\n")) - 1 // without the header line

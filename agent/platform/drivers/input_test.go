@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
@@ -79,26 +80,26 @@ func TestResolveNoteValidation(t *testing.T) {
 	}{
 		{qm1, "replayed", "S0000123.LOG", "", ""},
 		{qm1, "saved", "S9999999.LOG", "", ""},
-		{qm1, platform.NoteDataBackup, "S0000123.LOG", "", ""},
-		{qm1, platform.NoteDataBackup, "", "", ""}, // the extent defaults to the queue manager's oldest recovery point
-		{qm1, platform.NoteDataBackup, "", "<0:0:8:65136>", "names no extent"},
-		{qm1, platform.NotePageSetBackup, "S0000123.LOG", "", "only z/OS"},
-		{mq.Target{Platform: mq.ZOS, Group: true}, platform.NoteShipped, "A", "", "--member"},
+		{qm1, agentstate.DataBackup, "S0000123.LOG", "", ""},
+		{qm1, agentstate.DataBackup, "", "", ""}, // the extent defaults to the queue manager's oldest recovery point
+		{qm1, agentstate.DataBackup, "", "<0:0:8:65136>", "names no extent"},
+		{qm1, agentstate.PageSetBackup, "S0000123.LOG", "", "only z/OS"},
+		{mq.Target{Platform: mq.ZOS, Group: true}, agentstate.Shipped, "A", "", "--member"},
 		{qm1, "replayed", "", "", "names no extent"},
 		{qm1, "replayed", "", "4711", "names no extent"},
-		{qm1, platform.NoteShipped, "", "", "names no extent"},
+		{qm1, agentstate.Shipped, "", "", "names no extent"},
 		{qm1, "replayed", "S123.LOG", "", "is not a log extent name"},
 		{qm1, "replayed", "QM1/S0000123.LOG", "", "is not a log extent name"},
 		{qm1, "saved", "AMQA000001", "", "is not a log extent name"},
 		{qm1, "saved", "AMQHLCTL.LFH", "", "is not a log extent name"},
 		{qm1, "saved", "R0000123.LOG", "", "kept for reuse"},
 		{orders, "saved", "QMORDERS/AMQA000001", "", ""},
-		{orders, platform.NoteDataBackup, "", "4711", "--segment"},
-		{qm01, platform.NotePageSetBackup, "MQP.QM01.ARC1.A0000001", "", "names no RBA"},
-		{qm01, platform.NotePageSetBackup, "", "yesterday", "--position"},
-		{qm01, platform.NotePageSetBackup, "", "2FC0007000", "--position"},
-		{qm01, platform.NotePageSetBackup, "", "0000002fc0007000", ""},
-		{qm01, platform.NotePageSetBackup, "", "002FC0007000", ""},
+		{orders, agentstate.DataBackup, "", "4711", "--segment"},
+		{qm01, agentstate.PageSetBackup, "MQP.QM01.ARC1.A0000001", "", "names no RBA"},
+		{qm01, agentstate.PageSetBackup, "", "yesterday", "--position"},
+		{qm01, agentstate.PageSetBackup, "", "2FC0007000", "--position"},
+		{qm01, agentstate.PageSetBackup, "", "0000002fc0007000", ""},
+		{qm01, agentstate.PageSetBackup, "", "002FC0007000", ""},
 		{qm01, "saved", "MQP.QM01.ARC1.A0000001", "", ""},
 	}
 	for _, test := range tests {

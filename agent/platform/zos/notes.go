@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/mq"
@@ -31,7 +32,7 @@ import (
 // fails if the RBA of a running member is unknown.
 func (d Driver) ResolveNote(ctx context.Context, source platform.NoteSource, target mq.Target, request platform.NoteRequest) (platform.NoteSet, error) {
 	hasExplicitPosition := request.Position != "" || request.Segment != ""
-	needsDisplayUsage := request.Kind == platform.NotePageSetBackup && !hasExplicitPosition && request.Member == ""
+	needsDisplayUsage := request.Kind == agentstate.PageSetBackup && !hasExplicitPosition && request.Member == ""
 	if !target.Group && !needsDisplayUsage {
 		note, err := d.standAloneNote(target, request)
 		return platform.NoteSet{Notes: []platform.Note{note}}, err
@@ -59,7 +60,7 @@ func (d Driver) standAloneNote(target mq.Target, request platform.NoteRequest) (
 	if err != nil {
 		return note, err
 	}
-	if note.Position == "" && note.Kind == platform.NotePageSetBackup {
+	if note.Position == "" && note.Kind == agentstate.PageSetBackup {
 		return note, platform.InvalidNotef("%s note for %s names no RBA: omit --segment to read it from DISPLAY USAGE, or give --position", note.Kind, target)
 	}
 	note.Position, err = parsePosition(note.Position)
@@ -82,7 +83,7 @@ func parsePosition(text string) (string, error) {
 // members.
 func checkMemberRequest(target mq.Target, request platform.NoteRequest) error {
 	switch {
-	case request.Kind != platform.NotePageSetBackup && request.Kind != platform.NoteShipped:
+	case request.Kind != agentstate.PageSetBackup && request.Kind != agentstate.Shipped:
 		return platform.InvalidNotef("%s note for %s: a sharing group has no log of its own; record the note for the member that owns the segment", request.Kind, target)
 	case request.Member != "" && !slices.Contains(target.Members, request.Member):
 		return platform.InvalidNotef("%q is not a member of %s; its members are %s", request.Member, target.Name, strings.Join(target.Members, ", "))
@@ -96,7 +97,7 @@ func checkMemberRequest(target mq.Target, request platform.NoteRequest) error {
 
 // noteText joins the operator's comment and the log positions (values) that were read
 // from the member, as in "weekly: restart=000000100000 lrsn=E4B190000000". For a group it
-// also adds the group's name. The text is stored in the ledger and parsed by [zos.Note].
+// also adds the group's name. The text is stored in the ledger and parsed by [agentstate.Note].
 func noteText(target mq.Target, comment, values string) string {
 	if values != "" {
 		comment += ": " + values
@@ -105,7 +106,7 @@ func noteText(target mq.Target, comment, values string) string {
 	if !target.Group {
 		return text
 	}
-	return zos.TagWithGroup(text, target.Name)
+	return agentstate.TagWithGroup(text, target.Name)
 }
 
 // memberPosition is the log position from which a member's log is required.
@@ -126,7 +127,7 @@ func notesFromUsage(ctx context.Context, source platform.NoteSource, target mq.T
 	if err != nil {
 		return nil, fmt.Errorf("no note recorded for %s: %w", target.Name, err)
 	}
-	if request.Kind == platform.NotePageSetBackup && request.Member == "" {
+	if request.Kind == agentstate.PageSetBackup && request.Member == "" {
 		// A stopped member gets no new note. Its earlier notes stay in effect, and retain
 		// more log than a new one would.
 		group.Members = slices.DeleteFunc(group.Members, func(m zos.Member) bool { return m.Status.Down() && !m.Usage.Known })
@@ -142,7 +143,7 @@ func notesFromUsage(ctx context.Context, source platform.NoteSource, target mq.T
 
 	var notes []platform.Note
 	for _, position := range positions {
-		if request.Kind == platform.NoteShipped {
+		if request.Kind == agentstate.Shipped {
 			if err := position.rewindToPageSetBackup(ctx, source, target.Name, group); err != nil {
 				return nil, err
 			}
@@ -247,7 +248,7 @@ func (p *memberPosition) rewindToPageSetBackup(ctx context.Context, source platf
 	}
 	history := zos.Group{Observed: group.Observed, Notes: slices.Clone(group.Notes)}
 	for _, n := range recorded {
-		note := zos.Note{On: p.member, ID: strconv.FormatInt(n.ID, 10), Kind: n.Kind, At: n.At, Position: n.Position, Text: n.Text}
+		note := agentstate.Note{On: p.member, ID: strconv.FormatInt(n.ID, 10), Kind: n.Kind, At: n.At, Position: n.Position, Text: n.Text}
 		if note.AppliesTo(groupName) {
 			history.Notes = append(history.Notes, note)
 		}

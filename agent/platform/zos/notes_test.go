@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/mq"
@@ -31,12 +32,12 @@ func lrsn(n uint64) bsds.LRSN {
 func day(n uint64) time.Time { return time.Date(2026, 5, int(n), 0, 0, 0, 0, time.UTC) }
 
 // noteOf returns a note whose day, RBA and LRSN are n.
-func noteOf(member, kind string, n uint64) zos.Note {
-	return zos.Note{On: member, Kind: kind, At: day(n), Position: rba(n).String(), Text: "lrsn=" + lrsn(n).String()}
+func noteOf(member, kind string, n uint64) agentstate.Note {
+	return agentstate.Note{On: member, Kind: kind, At: day(n), Position: rba(n).String(), Text: "lrsn=" + lrsn(n).String()}
 }
 
-func ofOtherGroup(n zos.Note) zos.Note {
-	n.Text = zos.TagWithGroup(n.Text, "QSG2")
+func ofOtherGroup(n agentstate.Note) agentstate.Note {
+	n.Text = agentstate.TagWithGroup(n.Text, "QSG2")
 	return n
 }
 
@@ -44,7 +45,7 @@ func ofOtherGroup(n zos.Note) zos.Note {
 type fakeAgent struct {
 	platform.NoteSource
 	querier mq.Querier
-	notes   []zos.Note
+	notes   []agentstate.Note
 	err     error
 	deleted map[string]time.Time
 	warned  bool
@@ -119,21 +120,21 @@ func TestNoNoteFromIncompleteUsage(t *testing.T) {
 
 // A recovery set needs the log from the newest page set backup of its own group.
 func TestShippedNoteStartsAtBackup(t *testing.T) {
-	backup := func(n uint64) zos.Note { return noteOf("A", zos.NotePageSets, n) }
+	backup := func(n uint64) agentstate.Note { return noteOf("A", agentstate.PageSetBackup, n) }
 	narrow := backup(3)
 	narrow.Position = narrow.Position[4:]
 	future := backup(4)
 	future.At = day(30)
 	for i, test := range []struct {
-		observed, recorded []zos.Note
+		observed, recorded []agentstate.Note
 		want               uint64 // 0 for an error
 	}{
 		{nil, nil, 5},
-		{nil, []zos.Note{backup(6)}, 5},
-		{[]zos.Note{backup(2)}, nil, 2},
-		{[]zos.Note{backup(2)}, []zos.Note{narrow, ofOtherGroup(backup(4))}, 3},
-		{nil, []zos.Note{backup(2), future}, 2},
-		{nil, []zos.Note{{On: "A", Kind: zos.NotePageSets}}, 0},
+		{nil, []agentstate.Note{backup(6)}, 5},
+		{[]agentstate.Note{backup(2)}, nil, 2},
+		{[]agentstate.Note{backup(2)}, []agentstate.Note{narrow, ofOtherGroup(backup(4))}, 3},
+		{nil, []agentstate.Note{backup(2), future}, 2},
+		{nil, []agentstate.Note{{On: "A", Kind: agentstate.PageSetBackup}}, 0},
 	} {
 		agent := &fakeAgent{notes: test.recorded}
 		p := memberPosition{member: "A", rba: rba(5).String(), lrsn: lrsn(5)}
@@ -154,13 +155,13 @@ func TestNotesOfGroup(t *testing.T) {
 		ledgerErr    error
 		want         []string // nil for an error
 	}{
-		{zos.NoteShipped, "", nil, nil, []string{"QMA1", "QMA2", "QMBK"}},
-		{zos.NoteShipped, "qma2", nil, nil, []string{"QMA2"}},
-		{zos.NoteShipped, "", nil, io.EOF, nil},
-		{zos.NoteShipped, "", slices.Concat(down, silent), nil, nil},
-		{zos.NotePageSets, "", slices.Concat(down, silent), nil, []string{"QMA1", "QMBK"}},
-		{zos.NotePageSets, "", down, nil, []string{"QMA1", "QMA2", "QMBK"}},
-		{zos.NotePageSets, "", silent, nil, nil},
+		{agentstate.Shipped, "", nil, nil, []string{"QMA1", "QMA2", "QMBK"}},
+		{agentstate.Shipped, "qma2", nil, nil, []string{"QMA2"}},
+		{agentstate.Shipped, "", nil, io.EOF, nil},
+		{agentstate.Shipped, "", slices.Concat(down, silent), nil, nil},
+		{agentstate.PageSetBackup, "", slices.Concat(down, silent), nil, []string{"QMA1", "QMBK"}},
+		{agentstate.PageSetBackup, "", down, nil, []string{"QMA1", "QMA2", "QMBK"}},
+		{agentstate.PageSetBackup, "", silent, nil, nil},
 	} {
 		querier, target := exampleGroup(t, test.changes...)
 		request := platform.NoteRequest{Note: platform.Note{Kind: test.kind}, Member: test.member}
@@ -181,7 +182,7 @@ func TestNotesOfGroup(t *testing.T) {
 func TestGivenPositionIsNoted(t *testing.T) {
 	querier, group := exampleGroup(t)
 	for member, target := range map[string]mq.Target{"QMA2": group, "": {Name: "QMA2", Platform: mq.ZOS}} {
-		request := platform.NoteRequest{Note: platform.Note{QueueManager: target.Name, Kind: zos.NotePageSets, Position: rba(7).String()}, Member: member}
+		request := platform.NoteRequest{Note: platform.Note{QueueManager: target.Name, Kind: agentstate.PageSetBackup, Position: rba(7).String()}, Member: member}
 		set, err := Driver{}.ResolveNote(t.Context(), &fakeAgent{querier: querier}, target, request)
 		if err != nil || len(set.Notes) != 1 || set.Notes[0].QueueManager != "QMA2" || set.Notes[0].Position != request.Position {
 			t.Errorf("%s: got %+v, %v", target, set, err)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
@@ -77,11 +78,11 @@ type setBuilder struct {
 
 	// The newest "shipped" note dates the copy of CSQ.ADMIN_B_STRBACKUP. No backup that
 	// the copy names needs log from before shippedLRSN.
-	shipped     zos.Note
+	shipped     agentstate.Note
 	shippedLRSN bsds.LRSN
 }
 
-func describeNote(n zos.Note) string {
+func describeNote(n agentstate.Note) string {
 	return fmt.Sprintf("note %s (%s, %s UTC)", n.ID, n.Kind, n.At.UTC().Format(time.DateTime))
 }
 
@@ -124,7 +125,7 @@ func missingDataSets(m *logmap.Map) (names []string) {
 // pageSetBackup returns the position of the page set copies of a member, and records the
 // member's "shipped" note.
 func (b *setBuilder) pageSetBackup(ctx context.Context, member string) runbook.Backup {
-	newest := func(notes []zos.Note, kind string, until time.Time) (found zos.Note) {
+	newest := func(notes []agentstate.Note, kind string, until time.Time) (found agentstate.Note) {
 		for _, n := range notes {
 			if n.On == member && n.Kind == kind && n.Position != "" && !n.At.Before(found.At) && (until.IsZero() || !n.At.After(until)) {
 				found = n
@@ -132,16 +133,16 @@ func (b *setBuilder) pageSetBackup(ctx context.Context, member string) runbook.B
 		}
 		return found
 	}
-	var ended []zos.Note
+	var ended []agentstate.Note
 	for _, n := range b.history.EndedNotes(ctx, member) {
-		note := zos.Note{On: member, ID: strconv.FormatInt(n.ID, 10), Kind: n.Kind, At: n.At, Position: n.Position, Text: n.Text}
+		note := agentstate.Note{On: member, ID: strconv.FormatInt(n.ID, 10), Kind: n.Kind, At: n.At, Position: n.Position, Text: n.Text}
 		if note.AppliesTo(b.group.Name) {
 			ended = append(ended, note)
 		}
 	}
 	// Ending the last note releases its logs, but the other site has received nothing newer.
-	shipped := cmp.Or(newest(b.group.Notes, zos.NoteShipped, time.Time{}), newest(ended, zos.NoteShipped, time.Time{}))
-	copied := newest(b.group.Notes, zos.NotePageSets, shipped.At)
+	shipped := cmp.Or(newest(b.group.Notes, agentstate.Shipped, time.Time{}), newest(ended, agentstate.Shipped, time.Time{}))
+	copied := newest(b.group.Notes, agentstate.PageSetBackup, shipped.At)
 	if shipped.Position != "" {
 		if !shipped.At.Before(b.shipped.At) {
 			b.shipped = shipped
@@ -149,7 +150,7 @@ func (b *setBuilder) pageSetBackup(ctx context.Context, member string) runbook.B
 		if lrsn, err := shipped.LRSN(); err == nil && !b.shippedLRSN.Before(lrsn) {
 			b.shippedLRSN = lrsn
 		}
-		copied = cmp.Or(copied, newest(ended, zos.NotePageSets, shipped.At))
+		copied = cmp.Or(copied, newest(ended, agentstate.PageSetBackup, shipped.At))
 	}
 	note := cmp.Or(shipped, copied)
 	rba, err := bsds.ParseRBA(note.Position)

@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/format/idcams"
 	"github.com/mqhk/mqhk/core/mq"
@@ -78,16 +79,16 @@ _ 12     1   720000   719000        1000          0 USER       3   NO
 
 // The other site has only the page set copies from before the last shipment.
 func TestRecoverySetChoosesNotes(t *testing.T) {
-	copied := func(n uint64) zos.Note { return noteOf("A", zos.NotePageSets, n) }
-	shipped := func(n uint64) zos.Note { return noteOf("A", zos.NoteShipped, n) }
+	copied := func(n uint64) agentstate.Note { return noteOf("A", agentstate.PageSetBackup, n) }
+	shipped := func(n uint64) agentstate.Note { return noteOf("A", agentstate.Shipped, n) }
 	for i, test := range []struct {
-		active, ended []zos.Note
+		active, ended []agentstate.Note
 		want          runbook.Backup
 	}{
-		{nil, []zos.Note{copied(1)}, runbook.Backup{}},
-		{[]zos.Note{copied(2), copied(1), noteOf("B", zos.NotePageSets, 3), {On: "A", Kind: zos.NotePageSets, At: day(4)}}, nil, runbook.Backup{Start: rba(2), At: day(2)}},
-		{[]zos.Note{copied(1), shipped(3), copied(4)}, []zos.Note{copied(2), shipped(5)}, runbook.Backup{Start: rba(3), At: day(1)}},
-		{[]zos.Note{copied(4)}, []zos.Note{copied(1), shipped(2), copied(3), ofOtherGroup(shipped(5))}, runbook.Backup{Start: rba(2), At: day(1)}},
+		{nil, []agentstate.Note{copied(1)}, runbook.Backup{}},
+		{[]agentstate.Note{copied(2), copied(1), noteOf("B", agentstate.PageSetBackup, 3), {On: "A", Kind: agentstate.PageSetBackup, At: day(4)}}, nil, runbook.Backup{Start: rba(2), At: day(2)}},
+		{[]agentstate.Note{copied(1), shipped(3), copied(4)}, []agentstate.Note{copied(2), shipped(5)}, runbook.Backup{Start: rba(3), At: day(1)}},
+		{[]agentstate.Note{copied(4)}, []agentstate.Note{copied(1), shipped(2), copied(3), ofOtherGroup(shipped(5))}, runbook.Backup{Start: rba(2), At: day(1)}},
 	} {
 		b := setBuilder{group: &zos.Group{Name: "QSG1", Notes: test.active}, history: &fakeAgent{notes: test.ended}}
 		if got := b.pageSetBackup(t.Context(), "A"); got != test.want {
@@ -120,7 +121,7 @@ func builderOfThree(history *fakeAgent) *setBuilder {
 
 func TestRecoverySetStructures(t *testing.T) {
 	b := builderOfThree(&fakeAgent{
-		notes:   []zos.Note{noteOf("A", zos.NoteShipped, 6), noteOf("B", zos.NoteShipped, 3), noteOf("C", zos.NoteShipped, 5)},
+		notes:   []agentstate.Note{noteOf("A", agentstate.Shipped, 6), noteOf("B", agentstate.Shipped, 3), noteOf("C", agentstate.Shipped, 5)},
 		deleted: map[string]time.Time{"MQ.A0000002": day(11), "MQ.A0000003": day(13), "MQ.A0000004": day(12), "MQ.A0000005": day(14)},
 	})
 	b.group.Members[0].BSDS.Active[0] = []bsds.Log{{Start: rba(40), End: rba(99)}} // lost with the site

@@ -17,9 +17,9 @@ import (
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
@@ -67,11 +67,11 @@ func (r *restorer) manifestHistory(ctx context.Context, snap snapshot.Snapshot) 
 			newest = e.Manifest
 		}
 	}
-	history := fmt.Appendf(nil, "AT,KIND,SEGMENT,LINEAGE\n,%s,,%q\n", observe.LineageKind, snap.Lineage)
+	history := []agentstate.Observation{{Kind: agentstate.LineageKind, Lineage: snap.Lineage}}
 	for _, point := range newest.RecoveryPoints {
-		history = fmt.Appendf(history, "%s,%s,%s,%q\n", newest.Created.Format(time.RFC3339Nano), point.Kind, point.Segment, snap.Lineage)
+		history = append(history, agentstate.Observation{At: newest.Created, Kind: point.Kind, Segment: point.Segment, Lineage: snap.Lineage})
 	}
-	return history
+	return agentstate.EncodeHistory(history)
 }
 
 // restoreQuerier wraps a querier so that it tolerates a damaged store or ledger. If some

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
@@ -113,7 +114,7 @@ type journalReader struct {
 	clock        wallClock // compares the system's local times
 	state        JournalState
 	points       []recoveryPoint
-	notes        []observe.Note
+	notes        []agentstate.Note
 	firstReading recoveryPoint                   // AMQJRNINF before the listing
 	pointsSentAt mq.Timestamp                    // when the newest recovery point message was sent; zero if unknown
 	chain        receiverChain                   // the receivers on the system, in attach order

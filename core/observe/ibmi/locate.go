@@ -3,6 +3,7 @@ package ibmi
 import (
 	"slices"
 
+	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
@@ -228,7 +229,7 @@ func (jr *journalReader) reportDeletedAmbiguous(point recoveryPoint, present, ab
 func (jr *journalReader) isRestored(id recovery.SegmentID, point recoveryPoint) bool {
 	wasThere := func(p observe.PastPoint) bool { return p.Segment == id.Name && p.Position == point.entryTime.String() }
 	return slices.ContainsFunc(jr.state.PastPoints, wasThere) ||
-		slices.ContainsFunc(jr.Holds, func(h observe.HoldRow) bool {
-			return h.Name == id.Name && (h.Library == "" || h.Library == id.Library)
+		slices.ContainsFunc(jr.Holds, func(h agentstate.Hold) bool {
+			return h.Segment == id.Name && (h.Library == "" || h.Library == id.Library)
 		})
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 )
@@ -25,7 +26,7 @@ func (jr *journalReader) noteRanges(timeline []slot) (ranges, holds []recovery.R
 }
 
 // locateNote returns the index of the first slot that a note requires, or -1.
-func (jr *journalReader) locateNote(timeline []slot, n observe.Note) int {
+func (jr *journalReader) locateNote(timeline []slot, n agentstate.Note) int {
 	i := findSlot(timeline, recoveryPoint{library: n.Library, name: n.Segment})
 	switch {
 	case n.RangeKind() != recovery.Replay:

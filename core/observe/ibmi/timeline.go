@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -258,9 +258,9 @@ func (jr *journalReader) addEmptyReceivers() {
 // rows from before a receiver was attached refer to an earlier receiver with the same
 // name.
 func (jr *journalReader) setUnneededSince() {
-	first := make(map[[2]string]observe.HistoryRow)
+	first := make(map[[2]string]agentstate.Observation)
 	for _, h := range jr.History {
-		key := [2]string{h.Library, h.Name}
+		key := [2]string{h.Library, h.Segment}
 		if other, ok := first[key]; h.Kind == "unneeded" && jr.isAfterAttach(h) && (!ok || h.At.Before(other.At)) {
 			first[key] = h
 		}
@@ -275,7 +275,7 @@ func (jr *journalReader) setUnneededSince() {
 
 // isAfterAttach reports whether a history row was recorded after the listed receiver of
 // that name was attached.
-func (jr *journalReader) isAfterAttach(h observe.HistoryRow) bool {
-	id := recovery.SegmentID{QueueManager: jr.Target.Name, Library: h.Library, Name: h.Name}
+func (jr *journalReader) isAfterAttach(h agentstate.Observation) bool {
+	id := recovery.SegmentID{QueueManager: jr.Target.Name, Library: h.Library, Name: h.Segment}
 	return jr.WallTime(h.At).After(jr.listed[id].Attach.Time)
 }

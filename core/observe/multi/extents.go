@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/errlog"
 	"github.com/mqhk/mqhk/core/format/mqsc"
@@ -199,7 +200,7 @@ type logReader struct {
 	stored          []storedExtent    // copies that can replace an extent of this log, sorted by offset
 	otherLogCopies  []int             // offsets of copies of another log with the same name
 	preRevertCopies []int             // offsets of copies of another timeline
-	notes           []observe.Note    // operators' records of backups, replays and saved extents
+	notes           []agentstate.Note // operators' records of backups, replays and saved extents
 	required        []requiredExtents // required ranges, excluding operator holds
 	gaps            []extentRange     // missing extents that no recovery needs
 	unchecked       []string          // checks that could not be made

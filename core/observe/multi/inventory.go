@@ -205,8 +205,8 @@ func (r *logReader) reportGaps() {
 func (r *logReader) setUnneededSince() {
 	firstUnneeded := make(map[string]time.Time, len(r.History))
 	for _, event := range r.History {
-		if earliest, ok := firstUnneeded[event.Name]; event.Kind == "unneeded" && !r.predatesLog(event.At) && (!ok || event.At.Before(earliest)) {
-			firstUnneeded[event.Name] = event.At
+		if earliest, ok := firstUnneeded[event.Segment]; event.Kind == "unneeded" && !r.predatesLog(event.At) && (!ok || event.At.Before(earliest)) {
+			firstUnneeded[event.Segment] = event.At
 		}
 	}
 	if len(firstUnneeded) == 0 {

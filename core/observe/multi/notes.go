@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -34,7 +35,7 @@ func (r *logReader) notedSaved() map[int]time.Time {
 	}
 	for _, n := range r.notes {
 		kind, number, err := mq.ParseExtent(n.Segment)
-		if n.Kind == observe.SavedNote && err == nil && kind == mq.LogExtent && !r.predatesLog(n.At) && n.At.After(saved[number]) {
+		if n.Kind == agentstate.Saved && err == nil && kind == mq.LogExtent && !r.predatesLog(n.At) && n.At.After(saved[number]) {
 			saved[number] = n.At
 		}
 	}
@@ -44,7 +45,7 @@ func (r *logReader) notedSaved() map[int]time.Time {
 // addNoteRange adds a required range that begins at the note's extent if skip is 0, or at
 // the next extent if skip is 1. The range is added even if its extents no longer exist,
 // so that the loss is reported.
-func (r *logReader) addNoteRange(n observe.Note, kind recovery.RangeKind, skip int) {
+func (r *logReader) addNoteRange(n agentstate.Note, kind recovery.RangeKind, skip int) {
 	if len(r.listed) == 0 && !r.isCurrentKnown {
 		return // there is nothing to delete, and no current extent to measure offsets from
 	}
@@ -65,7 +66,7 @@ func (r *logReader) addNoteRange(n observe.Note, kind recovery.RangeKind, skip i
 	}
 }
 
-func (r *logReader) holdForNote(n observe.Note, reason string) {
+func (r *logReader) holdForNote(n agentstate.Note, reason string) {
 	r.facts.FirstCopy = ""
 	r.required = append(r.required, requiredExtents{offset: 0, RequiredRange: r.HoldForNote(n, reason)})
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 )
@@ -26,13 +27,13 @@ type Group struct {
 	Structures []Structure // all other structures, sorted by name
 	DataSets   []DataSet   // shared message data sets, sorted by structure and owner
 
-	Repository    []BackupRow  // rows of the Db2 table of structure backups; see BackupRow
-	HasRepository bool         // the Db2 table was read; it may be empty
-	Allocated     []Allocation // structures as reported by z/OS itself (XCF)
-	Events        []Event      // messages that the members wrote to their system logs, in that order
-	Notes         []Note       // operators' notes ("mqhk note") on the group and its members
-	Holds         []Hold       // active holds on the group and its members
-	History       []Sample     // samples from earlier runs, oldest first
+	Repository    []BackupRow       // rows of the Db2 table of structure backups; see BackupRow
+	HasRepository bool              // the Db2 table was read; it may be empty
+	Allocated     []Allocation      // structures as reported by z/OS itself (XCF)
+	Events        []Event           // messages that the members wrote to their system logs, in that order
+	Notes         []agentstate.Note // operators' notes ("mqhk note") on the group and its members
+	Holds         []agentstate.Hold // active holds on the group and its members
+	History       []Sample          // samples from earlier runs, oldest first
 
 	// Findings holds the findings about missing or invalid data.
 	Findings []finding.Finding
@@ -205,20 +206,6 @@ type Allocation struct {
 	Facility    string   // name of the coupling facility
 	Connections []string // names of the connections to the structure
 }
-
-// Hold is an active operator hold (mqhk hold) on the group or a member. A hold with an
-// invalid end time never expires.
-type Hold struct {
-	On      string // group or member name
-	ID      string
-	Segment string    // data set name; empty for all data sets
-	Until   time.Time // zero if the hold does not expire
-	Reason  string
-	Line    int // line in the response, starting at 1
-}
-
-// String identifies the hold in reports.
-func (h Hold) String() string { return strings.TrimSpace("hold " + h.ID + " " + h.Reason) }
 
 // Sample is a measurement that the agent recorded in an earlier run.
 type Sample struct {

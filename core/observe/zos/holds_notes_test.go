@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
@@ -66,7 +67,7 @@ func TestPageSetNotesWithTheSameRBA(t *testing.T) {
 	for apart, want := range map[time.Duration]int{time.Hour: 1, 24 * time.Hour: 3} {
 		g := zos.Group{Observed: time.Date(2026, time.May, 28, 2, 0, 0, 0, time.UTC)}
 		for i := range 3 {
-			g.Notes = append(g.Notes, zos.Note{On: "QMBK", Kind: zos.NotePageSets, At: g.Observed.Add(-time.Duration(i) * apart), Position: "0000000000001000"})
+			g.Notes = append(g.Notes, agentstate.Note{On: "QMBK", Kind: agentstate.PageSetBackup, At: g.Observed.Add(-time.Duration(i) * apart), Position: "0000000000001000"})
 		}
 		if notes, backups := g.PageSetNotes("QMBK", 2 /* limit on distinct RBAs */); len(notes) != 3 || backups != want {
 			t.Errorf("%s apart: %d notes for %d backups, want 3 for %d", apart, len(notes), backups, want)
@@ -76,7 +77,7 @@ func TestPageSetNotesWithTheSameRBA(t *testing.T) {
 
 func TestNoteAppliesToItsGroup(t *testing.T) {
 	for text, want := range map[string]bool{"": true, "qsg=qsg1": true, "qsg=QSG2": false} {
-		if got := (zos.Note{Text: text}).AppliesTo("QSG1"); got != want {
+		if got := (agentstate.Note{Text: text}).AppliesTo("QSG1"); got != want {
 			t.Errorf("%q: got %t", text, got)
 		}
 	}

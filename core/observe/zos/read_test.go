@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
+	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/format/idcams"
@@ -47,8 +48,6 @@ var compareOptions = []cmp.Option{
 	cmpopts.IgnoreFields(idcams.NonVSAM{}, "Line"),
 	cmpopts.IgnoreFields(idcams.Cluster{}, "Line"),
 	cmpopts.IgnoreFields(zos.BackupRow{}, "Line"),
-	cmpopts.IgnoreFields(zos.Note{}, "Line"),
-	cmpopts.IgnoreFields(zos.Hold{}, "Line"),
 	cmpopts.IgnoreFields(zos.Event{}, "Line"),
 	cmpopts.EquateEmpty(),
 }
@@ -61,7 +60,7 @@ func TestRoundTrip(t *testing.T) {
 			want := zostest.Group(zostest.Size{Members: 3, Structures: 3, Days: 1, Archives: 4})
 			zostest.NotePageSets(&want, 2)
 			want.Members[1].Log.Suspended = zos.Yes
-			want.Holds = []zos.Hold{{On: "QMA1", ID: "7", Segment: "MQ.QMA1.ARC1.A0000002", Reason: "case 4711", Until: want.Observed.Add(time.Hour)}, {On: "QMBK", ID: "8", Reason: "audit"}}
+			want.Holds = []agentstate.Hold{{On: "QMA1", ID: "7", Segment: "MQ.QMA1.ARC1.A0000002", Reason: "case 4711", Until: want.Observed.Add(time.Hour)}, {On: "QMBK", ID: "8", Reason: "audit"}}
 			got := readGroup(t, zostest.Transcript(want, layout), zos.Everything&^zos.Allocations)
 			if layout == zostest.ByMember {
 				for i := range want.Members {

@@ -243,8 +243,8 @@ func TestInvalidResponses(t *testing.T) {
 		"truncated BSDS":                    {">>> JOB QMA1: CSQJU004\n LOG MAP OF THE BSDS\n", zos.BSDS, "JOB QMA1: CSQJU004"},
 		"truncated listing":                 {">>> MQSC QSG1: DISPLAY CFSTRUCT\nCFSTRUCT(A) OFFLOAD(SMDS) DSGROUP('M.*.S')\n>>> MQSC QSG1: DISPLAY SMDS\nSMDS(QMA1) CFSTRUCT(A)\n>>> IDCAMS QSG1: LISTCAT\nCLUSTER ------- M.QMA1.S\n", zos.Catalog, "LISTCAT"},
 		"the Db2 table has unknown columns": {">>> DB2 QSG1: CSQ.ADMIN_B_STRBACKUP\nA,B\n1,2\n", zos.Repository, "none of the columns"},
-		"invalid time in a note":            {">>> NOTE QMA1\nID,AT,KIND\n1,yesterday,pageset-backup\n", zos.Notes, "not a time with a UTC offset"},
-		"history without a column":          {">>> HISTORY QSG1\nAT,KIND\n2026-05-28T02:00:00Z,smds-used\n", zos.History, "SEGMENT are missing"},
+		"invalid time in a note":            {">>> NOTE QMA1\nID,AT,KIND\n1,yesterday,pageset-backup\n", zos.Notes, "not a time with an offset"},
+		"history without a column":          {">>> HISTORY QSG1\nAT,KIND\n2026-05-28T02:00:00Z,smds-used\n", zos.History, "has no column SEGMENT"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/mq"
@@ -41,7 +42,7 @@ func TestContradictoryData(t *testing.T) {
 		}
 	}
 	shipped := func(g *zos.Group, text string) {
-		g.Notes = append(g.Notes, zos.Note{On: "QMA1", Kind: zos.NoteShipped, Segment: "A", Position: rbaIn(8).String(), Text: text})
+		g.Notes = append(g.Notes, agentstate.Note{On: "QMA1", Kind: agentstate.Shipped, Segment: "A", Position: rbaIn(8).String(), Text: text})
 	}
 	for _, test := range []retentionCase{
 		{name: "an archive name is reused by another member", change: func(g *zos.Group) {
@@ -55,7 +56,7 @@ func TestContradictoryData(t *testing.T) {
 		}, kept: "QMA1 -, QMBK 5", findings: string(finding.DuplicateSegmentName)},
 		{name: "two page set backups must be recoverable, but only one is noted", rules: twoGenerations, kept: "QMA1 -, QMBK -", findings: string(finding.BackupUnusable)},
 		{name: "a backup noted twice counts once", rules: twoGenerations, change: func(g *zos.Group) {
-			moreNotes := []zos.Note{pageSetNote("QMA1", 3, 11), pageSetNote("QMA1", 4, 11), pageSetNote("QMBK", 5, 9)}
+			moreNotes := []agentstate.Note{pageSetNote("QMA1", 3, 11), pageSetNote("QMA1", 4, 11), pageSetNote("QMBK", 5, 9)}
 			moreNotes[1].At = moreNotes[0].At.Add(time.Hour)
 			g.Notes = append(g.Notes, moreNotes...)
 		}, kept: "QMA1 5, QMBK 5"},

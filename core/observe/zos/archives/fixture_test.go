@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/format/idcams"
@@ -113,8 +114,8 @@ func newStructure(name, owner string, k int) zos.Structure {
 
 // pageSetNote returns a note, with the given ID, recording that the member's page sets
 // were backed up in range k.
-func pageSetNote(member string, id, k int) zos.Note {
-	return zos.Note{On: member, ID: fmt.Sprint(id), Kind: "pageset-backup", At: logStart.Add(time.Duration(k) * rangeTime), Position: rbaIn(k).String(), Line: 2}
+func pageSetNote(member string, id, k int) agentstate.Note {
+	return agentstate.Note{On: member, ID: fmt.Sprint(id), Kind: "pageset-backup", At: logStart.Add(time.Duration(k) * rangeTime), Position: rbaIn(k).String()}
 }
 
 // defaultGroup returns a healthy group. QMA1 and QMBK each have 12 archived ranges and a
@@ -130,7 +131,7 @@ func defaultGroup() *zos.Group {
 		Name: "QSG1", Observed: now, Now: mq.LocalTimestamp(now),
 		Members:    []zos.Member{newMember("QMA1", 12), newMember("QMBK", 12)},
 		Structures: []zos.Structure{newStructure("APPL1", "QMBK", 10)},
-		Notes:      []zos.Note{pageSetNote("QMA1", 1, 8), pageSetNote("QMBK", 2, 8)},
+		Notes:      []agentstate.Note{pageSetNote("QMA1", 1, 8), pageSetNote("QMBK", 2, 8)},
 	}
 }
 
@@ -253,8 +254,8 @@ func (r retentionCase) run(t *testing.T) {
 			g.Structures = slices.Insert(g.Structures, 0, zos.Structure{Name: "TEMP", Defined: zos.Definition{Known: true, Recover: zos.No}})
 		}
 		g.Repository = slices.Insert(g.Repository, 0, zos.BackupRow{Structure: "APPL1"})
-		g.Holds = slices.Insert(g.Holds, 0, zos.Hold{On: "GONE"})
-		g.Notes = slices.Insert(g.Notes, 0, zos.Note{On: "QMA1", Kind: zos.NoteSaved})
+		g.Holds = slices.Insert(g.Holds, 0, agentstate.Hold{On: "GONE"})
+		g.Notes = slices.Insert(g.Notes, 0, agentstate.Note{On: "QMA1", Kind: agentstate.Saved})
 		g.Findings = slices.Insert(g.Findings, 0, finding.New(finding.NotChecked, "harmless"))
 		kept := strings.Split(r.kept, ", ")
 		slices.Reverse(kept)
@@ -265,7 +266,7 @@ func (r retentionCase) run(t *testing.T) {
 // usePageSetBackupsInCurrentRange moves the page set backups to the current range, so
 // that they no longer determine the oldest log to keep.
 func usePageSetBackupsInCurrentRange(g *zos.Group) {
-	g.Notes = []zos.Note{pageSetNote("QMA1", 1, 12), pageSetNote("QMBK", 2, 12)}
+	g.Notes = []agentstate.Note{pageSetNote("QMA1", 1, 12), pageSetNote("QMBK", 2, 12)}
 }
 
 // bothCopies can be passed instead of the copy number 1 or 2 to the test helpers

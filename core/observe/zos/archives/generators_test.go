@@ -7,6 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/format/idcams"
 	"github.com/mqhk/mqhk/core/observe/zos"
@@ -84,7 +85,7 @@ func timeWritten(report *bsds.Report, rba bsds.RBA, now time.Time) time.Time {
 	return now
 }
 
-func countDistinctRBAs(notes []zos.Note) int {
+func countDistinctRBAs(notes []agentstate.Note) int {
 	all := map[string]bool{}
 	for _, n := range notes {
 		all[n.Position] = true
@@ -96,8 +97,8 @@ func countDistinctRBAs(notes []zos.Note) int {
 // which record that a set of backups was sent to a disaster recovery site. The members
 // switch logs at different times, so the LRSN is chosen to lie within every member's
 // BSDS.
-func withCommonLRSN(g *zos.Group) []zos.Note {
-	var notes []zos.Note
+func withCommonLRSN(g *zos.Group) []agentstate.Note {
+	var notes []agentstate.Note
 	for _, n := range g.Notes {
 		if n.Kind == "shipped" {
 			n.Text = "lrsn=" + g.Members[0].Usage.Structures.From.String()
@@ -133,11 +134,11 @@ func drawGroup(t *rapid.T) *zos.Group {
 		m := &g.Members[i]
 		for n := range 1 + upTo(t, 2, "page set backups") {
 			noted := rba(drawRBA(t, m.BSDS, maxAge[pageSetBackup]*(n+1), "noted"))
-			g.Notes = append(g.Notes, zos.Note{On: m.Name, ID: fmt.Sprint(len(g.Notes) + 1), Kind: "pageset-backup", At: timeWritten(m.BSDS, noted, now), Position: noted.String()})
+			g.Notes = append(g.Notes, agentstate.Note{On: m.Name, ID: fmt.Sprint(len(g.Notes) + 1), Kind: "pageset-backup", At: timeWritten(m.BSDS, noted, now), Position: noted.String()})
 		}
 		if oneIn(t, 6, "shipped") {
 			log := m.BSDS.Archive[0][max(0, len(m.BSDS.Archive[0])-1-upTo(t, 8, "age of shipped backups"))]
-			g.Notes = append(g.Notes, zos.Note{On: m.Name, ID: fmt.Sprint(len(g.Notes) + 1), Kind: "shipped", At: log.StartTime, Position: log.Start.String(),
+			g.Notes = append(g.Notes, agentstate.Note{On: m.Name, ID: fmt.Sprint(len(g.Notes) + 1), Kind: "shipped", At: log.StartTime, Position: log.Start.String(),
 				Text: "lrsn=" + m.BSDS.Archive[0][len(m.BSDS.Archive[0])-1].StartLRSN.String()})
 		}
 	}
@@ -267,7 +268,7 @@ func drawAnomaly(t *rapid.T, g *zos.Group) {
 		func() { m.BSDS.Active = [bsds.Copies][]bsds.Log{} },
 		func() { m.BSDS.Active[copyIndex][len(m.BSDS.Active[copyIndex])-1].Status = bsds.Stopped },
 		func() { m.Archives, m.HasArchives = idcams.Listing{}, false },
-		func() { g.Holds = append(g.Holds, zos.Hold{On: m.Name, ID: "1", Segment: log.DataSet}) },
+		func() { g.Holds = append(g.Holds, agentstate.Hold{On: m.Name, ID: "1", Segment: log.DataSet}) },
 		// MQ's Db2 table of backups names another backup of the structure.
 		func() {
 			g.HasRepository = true

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/observe/zos"
@@ -35,11 +36,11 @@ const maxClockDifference = 15 * time.Hour
 func (b *builder) addNotes() {
 	for _, n := range b.group.Notes {
 		l := b.byName[n.On] // nil if the note is not about a member
-		aboutOneDataSet := n.Kind == zos.NoteSaved || n.Kind == zos.NoteShipped && n.Position == "" && n.Segment != ""
+		aboutOneDataSet := n.Kind == agentstate.Saved || n.Kind == agentstate.Shipped && n.Position == "" && n.Segment != ""
 		switch {
 		case aboutOneDataSet:
 			// Such a note requires no log.
-		case n.Kind == zos.NoteEndedPageSets:
+		case n.Kind == agentstate.EndedPageSetBackup:
 			// If the number of backups (Generations) is fixed, addPageSetBackups includes
 			// the spare backup instead.
 			if l != nil && l.logMap != nil && b.rules.Spare && b.rules.Generations == 0 {
@@ -49,9 +50,9 @@ func (b *builder) addNotes() {
 			b.holdAllForNote(n, "applies to the whole group, but an RBA is valid for only one member")
 		case l == nil:
 			// The note is about a queue manager outside the group.
-		case n.Kind == zos.NotePageSets:
+		case n.Kind == agentstate.PageSetBackup:
 			// addPageSetBackups handles these notes below.
-		case n.Kind == zos.NoteShipped:
+		case n.Kind == agentstate.Shipped:
 			b.addShipped(l, n)
 		default:
 			l.addFinding(finding.NotePositionUnknown, "%s has a kind that does not apply to z/OS: all logs are held", n)
@@ -92,7 +93,7 @@ func (b *builder) addPageSetBackups(l *memberLog) {
 // noteRBA returns the RBA of a note, or the zero RBA (unknown) if the note has no valid
 // one. A 6-byte RBA that was noted before the BSDS was converted to 8-byte RBAs is still
 // valid and is widened.
-func (l *memberLog) noteRBA(n zos.Note) bsds.RBA {
+func (l *memberLog) noteRBA(n agentstate.Note) bsds.RBA {
 	rba, err := bsds.ParseRBA(n.Position)
 	if err != nil || rba.Zero() {
 		return bsds.RBA{}
@@ -107,7 +108,7 @@ func (l *memberLog) noteRBA(n zos.Note) bsds.RBA {
 // extraLogsBeforeRBA data sets before it. It does so even if DISPLAY USAGE shows that the
 // current page sets need less. isFuture means that the note is dated after the group was
 // observed.
-func (l *memberLog) addPageSetBackup(n zos.Note, isFuture bool) {
+func (l *memberLog) addPageSetBackup(n agentstate.Note, isFuture bool) {
 	rba := l.noteRBA(n)
 	source := fmt.Sprintf("%s RBA %s", n, rba)
 	if !rba.Known() {
@@ -143,7 +144,7 @@ func (l *memberLog) requireForNote(index int, source string) {
 // addSpareBackup keeps the log for one extra page set backup as a safety margin. n is the
 // note of the newest backup that the installation no longer keeps. No recovery depends on
 // that backup, so it is ignored if its log is already incomplete.
-func (l *memberLog) addSpareBackup(n zos.Note) {
+func (l *memberLog) addSpareBackup(n agentstate.Note) {
 	rba := l.noteRBA(n)
 	index, loc := l.locate(rba)
 	if loc != withinLog {
@@ -169,7 +170,7 @@ func (l *memberLog) oldestForPageSets(index int, rba bsds.RBA) int {
 // Each range is added twice, with the kinds RecoverySet and Hold. For a RecoverySet
 // range, core/recovery accepts a copy in a store in place of the segment. z/OS has no
 // stores, so the Hold range keeps the logs on the system.
-func (b *builder) addShipped(l *memberLog, n zos.Note) {
+func (b *builder) addShipped(l *memberLog, n agentstate.Note) {
 	if l.logMap == nil {
 		return // the unread BSDS is already reported
 	}
@@ -184,7 +185,7 @@ func (b *builder) addShipped(l *memberLog, n zos.Note) {
 	}
 	lrsn, err := n.LRSN()
 	switch {
-	case errors.Is(err, zos.ErrNoLRSN) && !b.mayHaveRecoverableStructure(): // the set has no structure backups
+	case errors.Is(err, agentstate.ErrNoLRSN) && !b.mayHaveRecoverableStructure(): // the set has no structure backups
 		return
 	case err != nil:
 		b.holdAllForNote(n, "does not show which logs its structure backups need ("+err.Error()+")")
@@ -220,7 +221,7 @@ func (b *builder) mayHaveRecoverableStructure() bool {
 
 // holdAllForNote holds the logs of all members because of a note whose position is
 // unknown. It adds one finding, which includes detail.
-func (b *builder) holdAllForNote(n zos.Note, detail string) {
+func (b *builder) holdAllForNote(n agentstate.Note, detail string) {
 	for i, l := range b.members {
 		if i == 0 {
 			l.findings = append(l.findings, finding.ForTarget(b.group.Name, finding.NotePositionUnknown, "%s on %s %s: all logs are held", n, n.On, detail).

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
@@ -22,7 +23,7 @@ import (
 // that QMA1 keeps the log from range 3 and that QMBK deletes nothing. The BSDS is a
 // member's list of its log data sets.
 func TestPageSetNotes(t *testing.T) {
-	addNotes := func(notes ...zos.Note) func(*zos.Group) {
+	addNotes := func(notes ...agentstate.Note) func(*zos.Group) {
 		return func(g *zos.Group) { g.Notes = append(g.Notes, notes...) }
 	}
 	// setNotedRBA changes the RBA in QMA1's default note.
@@ -32,7 +33,11 @@ func TestPageSetNotes(t *testing.T) {
 		{name: "with one generation only the newest backup is protected", change: addNotes(pageSetNote("QMA1", 3, 6), pageSetNote("QMBK", 4, 7)), rules: archives.Rules{Generations: 1}, kept: "QMA1 5, QMBK 5"},
 		{name: "the newest backup and a spare are protected", change: addNotes(pageSetNote("QMA1", 3, 6), pageSetNote("QMA1", 4, 4), pageSetNote("QMBK", 5, 9)), rules: archives.Rules{Generations: 1, Spare: true}, kept: "QMA1 3, QMBK 5"},
 		{name: "Spare changes nothing if all backups are protected", change: addNotes(pageSetNote("QMA1", 3, 6)), rules: archives.Rules{Spare: true}, kept: "QMA1 3, QMBK 5"},
-		{name: "a note dated in the future does not replace the newest backup", change: addNotes(func() zos.Note { n := pageSetNote("QMA1", 3, 9); n.At = logStart.Add(30 * 24 * time.Hour); return n }()),
+		{name: "a note dated in the future does not replace the newest backup", change: addNotes(func() agentstate.Note {
+			n := pageSetNote("QMA1", 3, 9)
+			n.At = logStart.Add(30 * 24 * time.Hour)
+			return n
+		}()),
 			rules: archives.Rules{Generations: 1}, kept: "QMA1 5, QMBK 5"},
 		{name: "fewer than three ranges precede the backup", change: addNotes(pageSetNote("QMA1", 3, 2)), kept: "QMA1 -, QMBK 5"},
 		{name: "QMA1 has no note", change: func(g *zos.Group) { g.Notes = g.Notes[1:] }, kept: "QMA1 -, QMBK 5", findings: "backup-unusable"},
@@ -44,9 +49,9 @@ func TestPageSetNotes(t *testing.T) {
 		{name: "the oldest of the three earlier logs is missing", change: func(g *zos.Group) { uncatalogueBoth(g, "QMA1", 5) }, kept: "QMA1 6, QMBK 5"},
 		{name: "the middle of the three earlier logs is missing", change: func(g *zos.Group) { uncatalogueBoth(g, "QMA1", 6) }, kept: "QMA1 -, QMBK 5", findings: "segment-missing"},
 		{name: "note on a queue manager that left the group", change: addNotes(pageSetNote("QMX", 9, 1)), kept: "QMA1 5, QMBK 5"},
-		{name: "a note of a kind that does not apply to z/OS", change: addNotes(zos.Note{On: "QMA1", ID: "9", Kind: "data-backup", At: logStart, Position: rbaIn(11).String()}), kept: "QMA1 -, QMBK 5", findings: "note-position-unknown on-hold"},
-		{name: "a note of kind saved needs no log", change: addNotes(zos.Note{On: "QMA1", ID: "9", Kind: "saved", At: logStart, Segment: archiveName("QMA1", 1, 0)}), kept: "QMA1 5, QMBK 5"},
-		{name: "note on the whole group", change: addNotes(zos.Note{On: "QSG1", ID: "9", Kind: "pageset-backup", At: logStart, Position: rbaIn(11).String()}), kept: "QMA1 -, QMBK -", findings: "note-position-unknown on-hold"},
+		{name: "a note of a kind that does not apply to z/OS", change: addNotes(agentstate.Note{On: "QMA1", ID: "9", Kind: "data-backup", At: logStart, Position: rbaIn(11).String()}), kept: "QMA1 -, QMBK 5", findings: "note-position-unknown on-hold"},
+		{name: "a note of kind saved needs no log", change: addNotes(agentstate.Note{On: "QMA1", ID: "9", Kind: "saved", At: logStart, Segment: archiveName("QMA1", 1, 0)}), kept: "QMA1 5, QMBK 5"},
+		{name: "note on the whole group", change: addNotes(agentstate.Note{On: "QSG1", ID: "9", Kind: "pageset-backup", At: logStart, Position: rbaIn(11).String()}), kept: "QMA1 -, QMBK -", findings: "note-position-unknown on-hold"},
 	}
 	for _, test := range tests {
 		test.run(t)
@@ -82,10 +87,10 @@ func widenRBAs(m *zos.Member) {
 // positions in range k. See TestPageSetNotes for the notation.
 func TestShippedNotes(t *testing.T) {
 	// shipped returns a note on a member, with an RBA in range k.
-	shipped := func(on string, k int, text string) zos.Note {
-		return zos.Note{On: on, ID: "20", Kind: "shipped", At: logStart.Add(rangeTime), Position: rbaIn(k).String(), Text: text}
+	shipped := func(on string, k int, text string) agentstate.Note {
+		return agentstate.Note{On: on, ID: "20", Kind: "shipped", At: logStart.Add(rangeTime), Position: rbaIn(k).String(), Text: text}
 	}
-	addNotes := func(all ...zos.Note) func(*zos.Group) {
+	addNotes := func(all ...agentstate.Note) func(*zos.Group) {
 		return func(g *zos.Group) { g.Notes = append(g.Notes, all...) }
 	}
 	textWithLRSN := "restart=000000100000 lrsn=" + lrsnIn(4).String()
@@ -99,8 +104,8 @@ func TestShippedNotes(t *testing.T) {
 		}, kept: "QMA1 3, QMBK 5", findings: "on-hold"},
 		{name: "an LRSN of eight bytes where the BSDS has six", change: addNotes(shipped("QMA1", 6, "lrsn="+lrsnIn(2).String()+"0000")), kept: "QMA1 -, QMBK -", findings: "on-hold recovery-point-invalid"},
 		{name: "an LRSN before the oldest log", change: addNotes(shipped("QMA1", 6, "lrsn=000000000001")), kept: "QMA1 -, QMBK -", findings: "on-hold segment-missing"},
-		{name: "a single shipped data set needs no log", change: addNotes(zos.Note{On: "QMA1", ID: "20", Kind: "shipped", At: logStart, Segment: archiveName("QMA1", 1, 0)}), kept: "QMA1 5, QMBK 5"},
-		{name: "neither RBA nor data set", change: addNotes(zos.Note{On: "QMA1", ID: "20", Kind: "shipped", At: logStart}), kept: "QMA1 -, QMBK -", findings: "note-position-unknown on-hold recovery-point-invalid"},
+		{name: "a single shipped data set needs no log", change: addNotes(agentstate.Note{On: "QMA1", ID: "20", Kind: "shipped", At: logStart, Segment: archiveName("QMA1", 1, 0)}), kept: "QMA1 5, QMBK 5"},
+		{name: "neither RBA nor data set", change: addNotes(agentstate.Note{On: "QMA1", ID: "20", Kind: "shipped", At: logStart}), kept: "QMA1 -, QMBK -", findings: "note-position-unknown on-hold recovery-point-invalid"},
 	}
 	for _, test := range tests {
 		test.run(t)
@@ -113,7 +118,7 @@ func TestShippedNotes(t *testing.T) {
 func TestSpareGeneration(t *testing.T) {
 	addSupersededBackup := func(g *zos.Group) {
 		n := pageSetNote("QMA1", 3, 5)
-		n.Kind = zos.NoteEndedPageSets
+		n.Kind = agentstate.EndedPageSetBackup
 		g.Notes = append(g.Notes, n)
 	}
 	spare := archives.Rules{Spare: true}

@@ -8,6 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
@@ -174,7 +175,7 @@ func possibleRecoveries(t *rapid.T, sc scenario) []simulatedRecovery {
 // shippedReads returns the log needed to recover from backups that were sent to a
 // disaster recovery site, as recorded by note n: its member's log from the noted RBA, and
 // every member's log from the noted LRSN.
-func shippedReads(g *zos.Group, n zos.Note) []logRead {
+func shippedReads(g *zos.Group, n agentstate.Note) []logRead {
 	noted, _ := bsds.ParseRBA(n.Position)
 	_, hex, _ := strings.Cut(n.Text, "lrsn=")
 	since, _ := bsds.ParseLRSN(hex)
@@ -199,14 +200,14 @@ func shippedReads(g *zos.Group, n zos.Note) []logRead {
 // guaranteedBackupNotes returns the notes (operators' records) of a member's page set
 // backups that must stay recoverable: the newest Rules.Generations backups, or all if
 // that is 0. Notes with the same RBA count as one backup.
-func guaranteedBackupNotes(sc scenario, member string) []zos.Note {
-	var notes []zos.Note
+func guaranteedBackupNotes(sc scenario, member string) []agentstate.Note {
+	var notes []agentstate.Note
 	for _, n := range sc.group.Notes {
 		if n.On == member && n.Kind == "pageset-backup" {
 			notes = append(notes, n)
 		}
 	}
-	slices.SortStableFunc(notes, func(a, b zos.Note) int { return b.At.Compare(a.At) })
+	slices.SortStableFunc(notes, func(a, b agentstate.Note) int { return b.At.Compare(a.At) })
 	for n := range notes {
 		if limit := sc.rules.Generations; limit > 0 && countDistinctRBAs(notes[:n+1]) > limit {
 			return notes[:n]
@@ -490,7 +491,7 @@ func requiredLogOf(sc scenario, m *zos.Member, readable map[string]bool) require
 
 // guaranteedAndSpareBackupNotes returns the notes of the page set backups whose logs are
 // kept: those of guaranteedBackupNotes and, if Rules.Spare is set, one older backup.
-func guaranteedAndSpareBackupNotes(sc scenario, member string) []zos.Note {
+func guaranteedAndSpareBackupNotes(sc scenario, member string) []agentstate.Note {
 	if sc.rules.Generations > 0 && sc.rules.Spare {
 		sc.rules.Generations++
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sort"
 
+	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/observe/zos"
@@ -172,7 +173,7 @@ func (l *memberLog) requireRestartWhileStopped(g *zos.Group) {
 		}
 	}
 	notes, _ := g.PageSetNotes(m.Name, 0) // 0: no limit on the number of notes
-	noteIndex := slices.IndexFunc(notes, func(n zos.Note) bool { return n.FromUsage() && !g.IsFutureNote(n) })
+	noteIndex := slices.IndexFunc(notes, func(n agentstate.Note) bool { return n.FromUsage() && !g.IsFutureNote(n) })
 	switch {
 	case !lastCheckpoint.Known():
 		l.addFinding(finding.RecoveryPointMissing, "it is %s and its BSDS lists no checkpoint, so its restart RBA is unknown; start it", m.Status)
@@ -214,7 +215,7 @@ func (b *builder) addHolds() {
 
 // holdMembers holds the whole log of each of the members. If the hold names a data set,
 // holdMembers adds one finding that the data set was not found.
-func (b *builder) holdMembers(members []*memberLog, hold zos.Hold) {
+func (b *builder) holdMembers(members []*memberLog, hold agentstate.Hold) {
 	for i, l := range members {
 		if hold.Segment != "" && i == 0 {
 			l.findings = append(l.findings, finding.ForTarget(hold.On, finding.OnHold, "%s names %s, which is not in the inventory: all logs are held", hold, hold.Segment).

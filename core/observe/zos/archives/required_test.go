@@ -3,6 +3,7 @@ package archives_test
 import (
 	"testing"
 
+	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/observe/zos"
@@ -60,7 +61,7 @@ func TestUsageRanges(t *testing.T) {
 func TestHolds(t *testing.T) {
 	hold := func(on, segment string) func(*zos.Group) {
 		return func(g *zos.Group) {
-			g.Holds = append(g.Holds, zos.Hold{On: on, ID: "7", Segment: segment, Reason: "case 4711"})
+			g.Holds = append(g.Holds, agentstate.Hold{On: on, ID: "7", Segment: segment, Reason: "case 4711"})
 		}
 	}
 	tests := []retentionCase{

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/observe/zos"
@@ -231,7 +232,7 @@ func TestMembersWithDifferentLogRates(t *testing.T) {
 		}
 	}
 	g.Structures[0].Backup.Logs = []string{"QMBK", "QMA1", "QMA2"}
-	g.Notes = []zos.Note{pageSetNote("QMA1", 1, 12), pageSetNote("QMA2", 2, 700), pageSetNote("QMBK", 3, 12)}
+	g.Notes = []agentstate.Note{pageSetNote("QMA1", 1, 12), pageSetNote("QMA2", 2, 700), pageSetNote("QMBK", 3, 12)}
 	// The log is needed from 9400 s, which is 600 s before the start of range 10. That is
 	// in range 9 of the slow members, and in range 9400/(1000/60) = 564 of the fast
 	// member.

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
@@ -15,11 +16,11 @@ import (
 // cannot observe.) The backup is dated at the start of an archive log: the newest if
 // logsBack is 0, the one before it if logsBack is 1, and so on. A member with too few
 // archive logs gets no note.
-func NotePageSets(g *zos.Group, logsBack int) { addNotes(g, zos.NotePageSets, logsBack) }
+func NotePageSets(g *zos.Group, logsBack int) { addNotes(g, agentstate.PageSetBackup, logsBack) }
 
 // NoteShipped is like [NotePageSets], but the notes say that the backups needed for
 // disaster recovery were sent to another site.
-func NoteShipped(g *zos.Group, logsBack int) { addNotes(g, zos.NoteShipped, logsBack) }
+func NoteShipped(g *zos.Group, logsBack int) { addNotes(g, agentstate.Shipped, logsBack) }
 
 func addNotes(g *zos.Group, kind string, logsBack int) {
 	for _, m := range g.Members {
@@ -29,7 +30,7 @@ func addNotes(g *zos.Group, kind string, logsBack int) {
 			continue
 		}
 		log := logs[len(logs)-1-logsBack]
-		g.Notes = append(g.Notes, zos.Note{
+		g.Notes = append(g.Notes, agentstate.Note{
 			On: m.Name, ID: strconv.Itoa(len(g.Notes) + 1), Kind: kind, At: log.StartTime.Add(time.Minute).Truncate(time.Second),
 			Position: log.Start.String(), Text: fmt.Sprintf("restart=%s lrsn=%s", log.Start, log.StartLRSN),
 		})

@@ -2,18 +2,18 @@ package zostest
 
 import (
 	"bytes"
-	"encoding/csv"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/format/idcams"
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/sim/zos/output"
+	"github.com/mqhk/mqhk/internal/repeat"
 )
 
 // Layout is the form in which MQSC replies were captured.
@@ -199,32 +199,21 @@ func (w *writer) writeListcat(name string, catalog idcams.Listing) {
 // writeAgentState writes the usage history, the operators' notes about backups, and their
 // holds on deletion. These come from the agent's ledger, not from z/OS.
 func (w *writer) writeAgentState() {
-	history, notes, holds := map[string][][]string{}, map[string][][]string{}, map[string][][]string{}
+	var history []agentstate.Observation
 	for _, s := range w.group.History {
-		row := []string{s.At.Format(time.RFC3339), s.Kind, s.Structure, s.Owner, strconv.FormatInt(s.Value.Value, 10)}
-		history[w.group.Name] = append(history[w.group.Name], row)
+		value := strconv.FormatInt(s.Value.Value, 10)
+		history = append(history, agentstate.Observation{At: s.At, Kind: s.Kind, Library: s.Structure, Segment: s.Owner, Position: value})
 	}
-	for _, n := range w.group.Notes {
-		notes[n.On] = append(notes[n.On], []string{n.ID, n.At.Format(time.RFC3339), n.Kind, "", n.Segment, n.Position, n.Text})
+	if len(history) > 0 {
+		w.writeBlock("HISTORY", w.group.Name, agentstate.SegmentsQuery, nil)
+		w.out.Write(agentstate.EncodeHistory(history))
 	}
-	for _, h := range w.group.Holds {
-		until := ""
-		if !h.Until.IsZero() {
-			until = h.Until.Format(time.RFC3339)
-		}
-		holds[h.On] = append(holds[h.On], []string{h.ID, until, "", h.Segment, h.Reason})
+	for _, notes := range repeat.Group(w.group.Notes, func(n agentstate.Note) string { return n.On }) {
+		w.writeBlock("NOTE", notes[0].On, agentstate.NotesQuery, nil)
+		w.out.Write(agentstate.EncodeNotes(notes))
 	}
-	// In HISTORY rows, the columns LIBRARY, SEGMENT and POSITION hold the structure, the
-	// owning member and the measured value.
-	w.writeTables("HISTORY", "segments", "AT,KIND,LIBRARY,SEGMENT,POSITION", history)
-	w.writeTables("NOTE", "notes", "ID,AT,KIND,LIBRARY,SEGMENT,POSITION,TEXT", notes)
-	w.writeTables("HOLD", "holds", "ID,UNTIL,LIBRARY,SEGMENT,REASON", holds)
-}
-
-// writeTables writes one block with a CSV table for each target.
-func (w *writer) writeTables(language, query, header string, rowsByTarget map[string][][]string) {
-	for _, name := range slices.Sorted(maps.Keys(rowsByTarget)) {
-		w.writeBlock(language, name, query, []string{header})
-		_ = csv.NewWriter(&w.out).WriteAll(rowsByTarget[name]) // writing to a bytes.Buffer cannot fail
+	for _, holds := range repeat.Group(w.group.Holds, func(h agentstate.Hold) string { return h.On }) {
+		w.writeBlock("HOLD", holds[0].On, agentstate.HoldsQuery, nil)
+		w.out.Write(agentstate.EncodeHolds(holds))
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/format/idcams"
@@ -417,7 +418,7 @@ func TestLatePageSetBackups(t *testing.T) {
 		for i := range 2 {
 			member := "QMA" + strconv.Itoa(i+1)
 			g.Members = append(g.Members, observezos.Member{Name: member, Status: c.status})
-			g.Notes = append(g.Notes, observezos.Note{On: member, Kind: observezos.NoteShipped, At: g.Observed})
+			g.Notes = append(g.Notes, agentstate.Note{On: member, Kind: agentstate.Shipped, At: g.Observed})
 			for _, days := range c.daysAgo {
 				noteOldBackup(g, member, time.Duration(days*float64(day)))
 			}
@@ -435,7 +436,7 @@ func TestLatePageSetBackups(t *testing.T) {
 
 // noteOldBackup records that member's page sets were backed up the given time ago.
 func noteOldBackup(g *observezos.Group, member string, ago time.Duration) {
-	g.Notes = append(g.Notes, observezos.Note{On: member, ID: "99", Kind: observezos.NotePageSets, At: g.Observed.Add(-ago)})
+	g.Notes = append(g.Notes, agentstate.Note{On: member, ID: "99", Kind: agentstate.PageSetBackup, At: g.Observed.Add(-ago)})
 }
 
 // makeIdle moves a member's archive logs a week into the past.

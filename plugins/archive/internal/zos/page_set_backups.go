@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/finding"
-	observezos "github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
@@ -61,7 +61,7 @@ func (p *planner) pageSetBackupTimes(member string) []time.Time {
 	}
 	var times []time.Time
 	for _, n := range p.group.Notes {
-		isBackup := n.Kind == observezos.NotePageSets || n.Kind == observezos.NoteEndedPageSets
+		isBackup := n.Kind == agentstate.PageSetBackup || n.Kind == agentstate.EndedPageSetBackup
 		if n.On == member && isBackup && !p.group.IsFutureNote(n) {
 			times = append(times, n.At)
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/sim"
 	simzos "github.com/mqhk/mqhk/core/sim/zos"
 )
@@ -42,7 +43,7 @@ func (s *AgentSimulation) addBackupJobs(e *sim.Estate) {
 // backUpPageSets notes and takes a backup, and discards the generations that it replaces.
 func (s *AgentSimulation) backUpPageSets(ctx context.Context, spec simzos.Spec) error {
 	svc, source := s.App.Service(), service.Source{Estate: s.Estate}
-	note := platform.Note{QueueManager: spec.Name, Kind: platform.NotePageSetBackup, Text: BackupJobNote}
+	note := platform.Note{QueueManager: spec.Name, Kind: agentstate.PageSetBackup, Text: BackupJobNote}
 	if _, err := svc.AddNote(ctx, source, platform.NoteRequest{Note: note}); err != nil {
 		return err
 	}
