@@ -160,8 +160,8 @@ func unmetGuarantee(r record.Recovery) []finding.Finding {
 	return nil
 }
 
-// actionFindings returns one finding for each set of actions of an apply that did not
-// succeed for the same reason.
+// actionFindings returns one finding for each set of like actions of an apply that did not
+// succeed.
 func actionFindings(t record.Target) []finding.Finding {
 	notStarted := func(a record.Action) bool {
 		return slices.Contains([]sdk.State{"", sdk.Planned, sdk.Skipped}, a.Outcome)
@@ -172,15 +172,21 @@ func actionFindings(t record.Target) []finding.Finding {
 		return a.Outcome == sdk.Done || t.Withheld(a) || isExplained && notStarted(a)
 	})
 	var findings []finding.Finding
-	for _, actions := range repeat.Group(unsuccessful, func(a record.Action) string {
-		key := fmt.Sprint(a.Kind, " ", a.Outcome, " ")
+	type likeness struct {
+		kind                              sdk.Kind
+		outcome                           sdk.State
+		manager, store, directory, object string
+	}
+	for _, actions := range repeat.Group(unsuccessful, func(a record.Action) likeness {
+		key := likeness{kind: a.Kind, outcome: a.Outcome}
 		switch {
-		case notStarted(a): // the evidence only names the preceding action
-			return key
+		case notStarted(a): // they only follow from the preceding action
 		case a.Kind == sdk.KindCommand: // each structure is a problem of its own
-			return key + a.Object
+			key.object = a.Object
+		default:
+			key.manager, key.store, key.directory = a.QueueManager, a.Store, a.Directory
 		}
-		return key + repeat.Pattern(a.Evidence)
+		return key
 	}) {
 		first, severity, result, separator := actions[0], finding.Critical, "with unknown outcome", ":"
 		if notStarted(first) {

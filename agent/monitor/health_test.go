@@ -45,6 +45,8 @@ func TestHealthOfApply(t *testing.T) {
 	}
 	info := func(code finding.Code) []finding.Finding { return list(about(code, "").WithSeverity(finding.Info)) }
 	skipped := actions(sdk.KindDelete, sdk.Skipped)
+	failedArchives := append(actions(sdk.KindArchive, sdk.Failed), record.Action{Kind: sdk.KindArchive, Outcome: sdk.Failed, Object: "C", QueueManager: "QMA2"})
+	failedArchives[1].Evidence = "B is in use"
 	waiting := record.Totals{Delete: 5, Waiting: 2}
 	for name, test := range map[string]struct {
 		task  record.Target
@@ -58,6 +60,7 @@ func TestHealthOfApply(t *testing.T) {
 		"skipped":                     {record.Target{Actions: skipped}, monitor.Warning, "warning action-failed: 2 delete actions skipped, starting with A"},
 		"unconfirmed":                 {record.Target{Actions: actions(sdk.KindDelete, sdk.Unknown)}, monitor.Critical, "critical .* 2 delete actions with unknown outcome.*; Correct"},
 		"commands fail separately":    {record.Target{Actions: actions(sdk.KindCommand, sdk.Failed)}, monitor.Critical, `.*action failed: A.*\n.*action failed: B`},
+		"segments fail together":      {record.Target{Actions: failedArchives}, monitor.Critical, `.*2 archive actions failed, starting with A.*\n.*1 archive action failed: C`},
 		"a command may still run":     {record.Target{Actions: actions(sdk.KindCommand, sdk.Unknown)[:1]}, monitor.Critical, ".*; Do not repeat"},
 		"needs a restore":             {record.Target{Recovery: mediaRecovery("restore-first")}, monitor.Critical, ".*media recovery would need a restore"},
 		"cannot recover":              {record.Target{Recovery: mediaRecovery("impossible")}, monitor.Critical, ".*media recovery would fail"},

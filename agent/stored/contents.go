@@ -135,7 +135,7 @@ func SplitRanges(copies []Copy) [][]Copy {
 	for _, group := range repeat.Group(copies, func(c Copy) [3]string { return [3]string{c.Store, c.QueueManager, c.Incarnation} }) {
 		ranges = append(ranges, repeat.Split(group, func(previous, c Copy) bool {
 			return repeat.Follows(previous.name(), c.name()) && previous.DeleteAfter.Equal(c.DeleteAfter) && previous.Unauthenticated == c.Unauthenticated &&
-				repeat.Pattern(previous.Problem) == repeat.Pattern(c.Problem)
+				previous.Cause == c.Cause
 		})...)
 	}
 	return ranges

@@ -20,6 +20,8 @@ type CopyList struct {
 	Documents []Copy   `json:"documents"` // the versions of documents
 	Problems  []string `json:"problems"`  // missing stores or copies, and unreadable manifests
 
+	Causes map[string]store.Cause `json:"-"` // of each of the problems
+
 	Damaged    bool `json:"-"` // there are problems, or a verification found a damaged copy
 	Incomplete bool `json:"-"` // a verification could not check a copy
 
@@ -33,6 +35,8 @@ type Copy struct {
 	Problem         string    `json:"problem,omitempty"`         // empty if the copy is intact
 	DeleteAfter     time.Time `json:"delete_after,omitzero"`     // if a prune has marked the copy, the end of its grace period
 	Unauthenticated bool      `json:"unauthenticated,omitempty"` // it awaits adoption
+
+	Cause store.Cause `json:"-"` // of Problem
 
 	problem     error // from the listing
 	isConfirmed bool
@@ -56,6 +60,7 @@ func newCopy(catalog verifier, e store.Entry, target string) Copy {
 	}
 	if e.Problem != nil {
 		c.Problem = e.Problem.Error()
+		c.Cause = store.CauseOf(c.Store, e.Problem)
 	}
 	return c
 }
@@ -67,10 +72,16 @@ func (l *CopyList) addAlarm(storeName, target string, err error) {
 }
 
 func (l *CopyList) addProblem(storeName, target string, err error) {
-	if err != nil {
-		l.Problems, l.Damaged = append(l.Problems, err.Error()), true
-		l.addAlarm(storeName, target, err)
+	if err == nil {
+		return
 	}
+	if l.Causes == nil {
+		l.Causes = map[string]store.Cause{}
+	}
+	l.Problems = append(l.Problems, err.Error())
+	l.Causes[err.Error()] = store.CauseOf(storeName, err)
+	l.Damaged = true
+	l.addAlarm(storeName, target, err)
 }
 
 // catalogs returns the stores that can be listed: all, or only the named one.

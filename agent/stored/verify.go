@@ -74,6 +74,7 @@ func (l *CopyList) verify(ctx context.Context, copies []Copy, meter *progress.Me
 	for _, c := range copies {
 		err := c.catalog.Verify(ctx, c.stored)
 		meter.Add(c.Bytes)
+		c.Cause = store.CauseOf(c.Store, err)
 		switch {
 		case ctx.Err() != nil:
 			return nil

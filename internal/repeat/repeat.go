@@ -1,32 +1,12 @@
-// Package repeat groups items and messages that differ only in the segment that they
-// are about, so that output has one line for hundreds of segments.
+// Package repeat groups items that differ only in the segment that they are about,
+// so that output has one line for hundreds of segments.
 package repeat
 
 import (
 	"strconv"
-	"strings"
 
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
-
-// segmentSpecific matches the parts of a message that vary from segment to segment. It
-// must not match message IDs, reason codes or exit statuses, which distinguish errors.
-var segmentSpecific = lazyregexp.New(strings.Join([]string{
-	`[\w=.]+\.[0-9A-F]{16}\b`,                   // file in a store
-	`\b[SR]\d{7}\.LOG\b`,                        // extent
-	`\bAMQ[A-Z]\d{6}\b`,                         // journal receiver
-	`\bMQHK[A-Z2-7]{6}\b`,                       // temporary save file
-	`(\.[DE]\d{5,7}\.T\d{7})?\.[AB]\d{7}\b`,     // last qualifiers of an archive log
-	`\b[0-9a-f]{64}\b`,                          // SHA-256
-	`\b\d{4}-\d\d-\d\d[T -]\d\d[:.]\d\d[\d:.]*`, // time
-	`\b\d+ bytes( instead of \d+)?`,             // size
-	`\b(archive|archived|delete)-\d+\b`,         // action ID
-}, "|"))
-
-// Pattern returns message without segment names, checksums, sizes and times. Two messages
-// with the same pattern report the same thing about different segments. Text that Pattern
-// does not recognize is kept, so in case of doubt messages count as different.
-func Pattern(message string) string { return segmentSpecific.ReplaceAllString(message, "*") }
 
 // Group returns the items grouped by key, in the order in which the keys first occur.
 func Group[T any, K comparable](items []T, key func(T) K) [][]T {

@@ -75,6 +75,8 @@ type Decision struct {
 	Done        bool          `json:"done"`                  // the store was changed
 	// Versioning is set for a deletion that may free no space.
 	Versioning store.Versioning `json:"versioning,omitempty"`
+	// Cause is set if Reason quotes a problem of the copy.
+	Cause store.Cause `json:"-"`
 
 	end   recovery.Position
 	store store.Pruner
@@ -229,6 +231,7 @@ func decideCopy(backend store.Pruner, entry store.Entry, need snapshot.Need, now
 		d.Step = Unmark
 	case entry.Problem != nil:
 		d.Reason = fmt.Sprintf("it is not verified and is kept for inspection: %v", entry.Problem)
+		d.Cause = store.CauseOf(entry.Copy.Store, entry.Problem)
 	case !need.Obsolete:
 	case entry.Unauthenticated:
 		d.Reason = "it is not authenticated; " + store.AdoptionAdvice(entry.Copy.Store)

@@ -209,7 +209,9 @@ func (c storedCopy) decideRetired(retired, now time.Time, step Step) Decision {
 	isMarked := !c.DeleteAfter.IsZero()
 	switch {
 	case !c.IsTrusted:
-		return c.decision(fmt.Sprintf("it is kept for inspection: %v", c.Problem))
+		d := c.decision(fmt.Sprintf("it is kept for inspection: %v", c.Problem))
+		d.Cause = store.CauseOf(c.Copy.Store, c.Problem)
+		return d
 	case !c.isOwn:
 		return c.decision("it was made for another target, or with another ledger")
 	case c.user != "":

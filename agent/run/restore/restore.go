@@ -74,6 +74,9 @@ type Result struct {
 	// skipped if it is already on the system or a newer one failed.
 	State    sdk.State
 	Evidence string // explains State to the operator
+	// Cause is equal for results whose Evidence differs only in the details of the segment. It
+	// is empty if Evidence has no such details.
+	Cause string
 }
 
 // Run restores segments from the stores, newest first, and places a hold on them. Each
@@ -250,7 +253,7 @@ func (r *restorer) selectSegments(ctx context.Context) (snapshot.Snapshot, []sto
 	for _, s := range r.requiredSegments(snap) {
 		if defect, ok := defects[s.ID]; ok {
 			advice := defectAdvice(s.ID, restorable, cmp.Or(storeErr, notSearched))
-			results = append(results, Result{Segment: s.ID, State: sdk.Failed, Evidence: defect + "; " + advice})
+			results = append(results, Result{Segment: s.ID, State: sdk.Failed, Evidence: defect + "; " + advice, Cause: s.State.String() + "; " + advice})
 		}
 	}
 	return snap, union(restorable, wanted, required), results, nil
@@ -352,7 +355,7 @@ func (r *restorer) restoreAll(ctx context.Context) (results []Result, err error)
 		result := r.plannedResult(snap, seg)
 		// An extent that is already in the log directory is compared with its copy.
 		if result.State == sdk.Skipped && snap.Directory != "" {
-			result.State, result.Evidence = r.compareExtent(ctx, writer, result.Copy)
+			r.compareExtent(ctx, writer, &result)
 		}
 		results = append(results, result)
 	}
@@ -411,7 +414,7 @@ func (r *restorer) shareHold(ctx context.Context) {
 		return
 	}
 	if err := r.WriteSidecar(ctx, r.Target, nil); err != nil {
-		r.warnings.Add("a host with another ledger may not see the hold on the restored segments", err, "target", r.Target.Name)
+		r.warnings.Add("a host with another ledger may not see the hold on the restored segments", nil, err, "target", r.Target.Name)
 	}
 }
 
@@ -431,15 +434,20 @@ func (r *restorer) unmark(ctx context.Context, snap snapshot.Snapshot, wanted []
 
 // compareExtent decides the outcome for an extent that is already in the log
 // directory: skipped if it is identical to the copy, otherwise failed.
-func (r *restorer) compareExtent(ctx context.Context, writer connect.Writer, c recovery.Copy) (state sdk.State, evidence string) {
-	switch err := r.CompareWithCopy(ctx, writer, c); {
+func (r *restorer) compareExtent(ctx context.Context, writer connect.Writer, result *Result) {
+	switch err := r.CompareWithCopy(ctx, writer, result.Copy); {
 	case errors.Is(err, operation.ErrContentDiffers):
-		return sdk.Failed, "the file exists and differs from the copy; if the log was restored from a backup or cold-started " +
+		result.State = sdk.Failed
+		result.Evidence = "the file exists and differs from the copy; if the log was restored from a backup or cold-started " +
 			"after the copy was made, the copy is outdated, so leave the file; otherwise it is damaged, so " + moveOutAdvice
 	case err != nil:
-		return sdk.Failed, "the file exists and cannot be compared with the copy: " + err.Error()
+		result.State = sdk.Failed
+		result.Cause = "the file exists and cannot be compared with the copy"
+		result.Evidence = result.Cause + ": " + err.Error()
+	default:
+		result.State = sdk.Skipped
+		result.Evidence = "already on the system and identical to the copy"
 	}
-	return sdk.Skipped, "already on the system and identical to the copy"
 }
 
 // damagedOnSystem returns the needed extents that are in the log directory but
@@ -455,8 +463,10 @@ func (r *restorer) damagedOnSystem(ctx context.Context, writer connect.Writer, s
 			continue
 		}
 		if c, ok := snap.VerifiedCopy(s.ID); ok {
-			if state, evidence := r.compareExtent(ctx, writer, c); state == sdk.Failed {
-				results = append(results, Result{Segment: s.ID, Copy: c, State: state, Evidence: evidence})
+			result := Result{Segment: s.ID, Copy: c}
+			r.compareExtent(ctx, writer, &result)
+			if result.State == sdk.Failed {
+				results = append(results, result)
 			}
 		}
 	}
@@ -559,7 +569,7 @@ func (r *restorer) restoreCopy(ctx context.Context, writer connect.Writer, c rec
 	if damaged {
 		// Verify marks the copy as damaged in its store.
 		if verifyErr := backend.Verify(ctx, c); verifyErr != nil {
-			r.warnings.Add("verification failed", verifyErr, "store", c.Store, "segment", c.Segment.String())
+			r.warnings.Add("verification failed", store.CauseOf(c.Store, verifyErr), verifyErr, "store", c.Store, "segment", c.Segment.String())
 		}
 	}
 	return damaged || reader.err != nil, err

@@ -64,7 +64,7 @@ func listStored(ctx context.Context, stores map[string]store.Store, onlyStore, q
 				if errors.Is(err, store.ErrUnauthenticated) {
 					err = fmt.Errorf("%w; with only the recovery key, restore with --unauthenticated", err)
 				}
-				warnings.Add("cannot read a stored copy", err, "store", name)
+				warnings.Add("cannot read a stored copy", store.CauseOf(name, err), err, "store", name)
 				if storeErr == nil && !errors.Is(err, store.ErrBadManifest) {
 					storeErr = err
 				}

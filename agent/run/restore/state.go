@@ -222,7 +222,7 @@ func (r *restorer) cleanUpRun(ctx context.Context, writer connect.Writer, rec re
 			}
 			id := recovery.SegmentID{QueueManager: r.Target.ManagerName(), Library: library, Name: name}
 			if err := writer.Discard(ctx, id, settings); err != nil {
-				r.warnings.Add("cannot delete a temporary file of an interrupted restore", err, "run", rec.Run.ID, "segment", o.Name)
+				r.warnings.Add("cannot delete a temporary file of an interrupted restore", rec.Run.ID, err, "run", rec.Run.ID, "segment", o.Name)
 			}
 		}
 		for k := range t.Actions {

@@ -120,7 +120,7 @@ func writeCopies(out *cliutil.Text, result stored.CopyList, verbose bool) {
 		out.Printf("no copies found\n")
 		return
 	}
-	for _, group := range groupUnless(verbose, result.Problems, repeat.Pattern) {
+	for _, group := range groupUnless(verbose, result.Problems, func(problem string) store.Cause { return result.Causes[problem] }) {
 		out.Statusf(cliutil.Bad("PROBLEM"), ": %s\n", report.Printable(group[0]))
 		if len(group) > 1 {
 			out.Printf("  and %d more like it (--verbose lists them); the last: %s\n", len(group)-1, report.Printable(group[len(group)-1]))
@@ -317,9 +317,9 @@ func writePruneDecisions(out *cliutil.Text, rows []prune.Decision, applied, verb
 	}
 	var table cliutil.Table
 	for _, group := range repeat.Split(rows, func(previous, row prune.Decision) bool {
+		sameReason := row.Cause == previous.Cause && (row.Cause != store.Cause{} || row.Reason == previous.Reason)
 		return !verbose && row.Step == previous.Step && row.Done == previous.Done && row.Copy.Store == previous.Copy.Store &&
-			repeat.Pattern(row.Document) == repeat.Pattern(previous.Document) &&
-			row.DeleteAfter.Equal(previous.DeleteAfter) && (row.Reason == previous.Reason || repeat.Pattern(row.Reason) == repeat.Pattern(previous.Reason))
+			row.Document == previous.Document && row.DeleteAfter.Equal(previous.DeleteAfter) && sameReason
 	}) {
 		label := repeat.Range(group, prune.Decision.Name)
 		if len(group) > 1 {
@@ -450,6 +450,7 @@ type restoreRow struct {
 	Statements []string `json:"statements"`
 
 	displayName string // name of the segment or range in text output
+	cause       string // equal for rows that can share a line
 }
 
 func (a *app) printRestoreResults(list []restore.Result, verbose bool) error {
@@ -458,6 +459,7 @@ func (a *app) printRestoreResults(list []restore.Result, verbose bool) error {
 		rows[i] = restoreRow{
 			Segment: result.Segment.String(), Last: result.Last.Name, Store: result.Copy.Store, Opened: result.Copy.Opened, SHA256: result.Copy.SHA256, Path: result.Path,
 			Outcome: string(result.State), Evidence: result.Evidence, Statements: append([]string{}, result.Statements...), displayName: result.Name(),
+			cause: cmp.Or(result.Cause, result.Evidence),
 		}
 	}
 	if len(rows) == 0 {
@@ -474,7 +476,7 @@ func writeRestoreRows(out *cliutil.Text, rows []restoreRow, verbose bool) {
 	var table cliutil.Table
 	for _, group := range repeat.Split(rows, func(previous, r restoreRow) bool {
 		return !verbose && repeat.Follows(r.displayName, previous.displayName) &&
-			r.Outcome == previous.Outcome && r.Store == previous.Store && repeat.Pattern(r.Evidence) == repeat.Pattern(previous.Evidence)
+			r.Outcome == previous.Outcome && r.Store == previous.Store && (r.Outcome == string(sdk.Done) || r.cause == previous.cause)
 	}) {
 		r := group[0]
 		text, evidence := r.displayName, groupMessage(group, func(r restoreRow) string { return r.Evidence })

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"syscall"
 	"testing"
 	"time"
 
@@ -18,6 +19,7 @@ func TestCopyRanges(t *testing.T) {
 		c := stored.Copy{Store: "vault", Manifest: store.Manifest{QueueManager: "QM1", Segment: name, Created: time.Date(2026, 1, 5, 5, n, 0, 0, time.UTC), Bytes: 1024}}
 		if problem != "" {
 			c.Problem = name + " is " + problem
+			c.Cause = store.CauseOf("vault", map[string]error{"damaged": store.ErrDamaged, "unreadable": syscall.EIO}[problem])
 		}
 		if problem != "gap" {
 			list.Copies = append(list.Copies, c)
