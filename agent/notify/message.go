@@ -79,7 +79,7 @@ func newEvent(f fleet.Finding) Event {
 func excerptFinding(f fleet.Finding) fleet.Finding {
 	f.Code = finding.Code(excerpt(string(f.Code)))
 	f.Object = excerpt(f.Object)
-	f.Message = excerpt(strings.TrimPrefix(f.Message, f.Target+": "))
+	f.Message = excerpt(f.Text(f.Target))
 	f.Remedy = truncate(f.Remedy, maxRemedy)
 	f.Related = nil
 	return f

@@ -179,7 +179,7 @@ func groupProblems(targets ...target) (problems []problem) {
 				if len(t.rows) > 1 && slices.ContainsFunc(t.rows, func(other result) bool { return !slices.Contains(other.health.Findings, f) }) {
 					name = r.label()
 				}
-				f.Message = strings.TrimPrefix(f.Message, t.name+": ")
+				f.Message = f.Text(t.name)
 				all = append(all, located{f, name})
 			}
 		}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
@@ -393,11 +392,8 @@ func (r *runner) planFindings(j job, plan sdk.Plan) []finding.Finding {
 	slices.SortStableFunc(findings, func(a, b finding.Finding) int { return int(b.Severity) - int(a.Severity) })
 	unique := []finding.Finding{}
 	for _, f := range findings {
-		// Observers and plugins do not know the label; see [finding.ForTarget].
-		if text, ok := strings.CutPrefix(f.Message, j.target.ManagerName()+": "); ok {
-			f.Message = j.target.Name + ": " + text
-		}
-		if f = f.CompleteRemedy(j.target); !slices.Contains(unique, f) {
+		f = f.Relabel(j.target).CompleteRemedy(j.target)
+		if !slices.Contains(unique, f) {
 			unique = append(unique, f)
 		}
 	}

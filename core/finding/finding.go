@@ -6,6 +6,9 @@ package finding
 import (
 	"fmt"
 	"slices"
+	"strings"
+
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // Severity is the urgency of a finding. Higher values are more urgent.
@@ -191,10 +194,33 @@ func (f Finding) WithRemedy(format string, args ...any) Finding {
 	return f
 }
 
-// ForTarget is like [New] but prefixes the message with the target's name. The name is
-// kept out of the format string because it may contain a percent sign.
+// ForTarget is like [New] followed by [Finding.For].
 func ForTarget(target string, code Code, format string, args ...any) Finding {
-	return New(code, "%s: %s", target, fmt.Sprintf(format, args...))
+	return New(code, format, args...).For(target)
+}
+
+// For returns f with a message that names the target first, as in "QM1: the log is full".
+// Ledgers, JSON reports and the plugin protocol carry messages in this form.
+func (f Finding) For(target string) Finding {
+	f.Message = target + ": " + f.Message
+	return f
+}
+
+// Text reverses [Finding.For], for output that already names the target. No other code
+// knows the form of a message, and no decision may depend on it.
+func (f Finding) Text(target string) string {
+	return strings.TrimPrefix(f.Message, target+": ")
+}
+
+// Relabel returns f with the label of a target in place of its queue manager's name.
+// Observers and plugins know only the name.
+func (f Finding) Relabel(target mq.Target) Finding {
+	text := f.Text(target.ManagerName())
+	if text == f.Message {
+		return f
+	}
+	f.Message = text
+	return f.For(target.Name)
 }
 
 // MaxSeverity returns the highest severity among the findings, or false if there are

@@ -49,8 +49,7 @@ func (o *Observer) AddFinding(code finding.Code, format string, args ...any) {
 
 // Report is like AddFinding, for a finding that has more than a message.
 func (o *Observer) Report(f finding.Finding) {
-	f.Message = o.Target.Name + ": " + f.Message
-	o.Inventory.Findings = append(o.Inventory.Findings, f)
+	o.Inventory.Findings = append(o.Inventory.Findings, f.For(o.Target.Name))
 }
 
 const missingServiceRemedy = "Install the Db2 for i group PTF that provides the service: SF99703 level 28 on IBM i 7.3, SF99704 level 20 on 7.4. " +

@@ -88,6 +88,6 @@ func (p *planner) isStandby(ctx context.Context) bool {
 }
 
 func (p *planner) report(f finding.Finding) {
-	f.Message = p.Target.Name + ": " + f.Message
+	f = f.For(p.Target.Name)
 	p.Findings = append(p.Findings, f)
 }

@@ -80,5 +80,5 @@ func (f Finding) EffectSummary() []string {
 
 // Line returns the code and the message.
 func (f Finding) Line() string {
-	return string(f.Code) + ": " + strings.TrimPrefix(f.Message, f.Target+": ")
+	return string(f.Code) + ": " + f.Text(f.Target)
 }

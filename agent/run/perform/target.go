@@ -166,8 +166,7 @@ func (o *observer) observe(ctx context.Context) (snapshot.Snapshot, error) {
 		return snapshot.Snapshot{}, &guard.StopError{Finding: finding.New(finding.RunStopped, "cannot observe %s any longer: %v", target.Name, err)}
 	}
 	if why := snapshot.Discontinuity(o.baseline, snap); why != "" {
-		// Avoid repeating the name when the target is a single queue manager.
-		return snapshot.Snapshot{}, guard.Stopf(target, finding.RunStopped, "%s", strings.TrimPrefix(why, target.Name+": "))
+		return snapshot.Snapshot{}, guard.Stopf(target, finding.RunStopped, "%s", why)
 	}
 	o.baseline = snap.Baseline()
 	return snap, nil

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
@@ -22,7 +21,7 @@ func ReadCondition(ctx context.Context, querier mq.Querier, target mq.Target) (o
 	if !slices.ContainsFunc(group.Members, func(m Member) bool { return m.Status == MemberActive }) {
 		reason := "no member is active"
 		if len(group.Findings) > 0 {
-			reason = strings.TrimPrefix(group.Findings[0].Message, target.Name+": ")
+			reason = group.Findings[0].Text(target.Name)
 		}
 		return observe.Condition{}, errors.New(reason)
 	}

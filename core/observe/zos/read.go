@@ -161,7 +161,7 @@ func (r *reader) addFinding(code finding.Code, format string, args ...any) {
 }
 
 func (r *reader) report(f finding.Finding) {
-	f.Message = r.target.Name + ": " + f.Message
+	f = f.For(r.target.Name)
 	if !slices.Contains(r.group.Findings, f) {
 		r.group.Findings = append(r.group.Findings, f)
 	}

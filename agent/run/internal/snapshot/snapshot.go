@@ -6,10 +6,10 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/platform/drivers"
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -63,15 +63,17 @@ func (snap *Snapshot) ReadStartTime(ctx context.Context, querier mq.Querier, tar
 
 // IncompleteReason returns the text of the first blocking finding, which means that the
 // list of segments is unreliable. It returns "" if there is none.
-func (snap Snapshot) IncompleteReason() string {
+func (snap Snapshot) IncompleteReason() string { return snap.firstBlocking().Message }
+
+func (snap Snapshot) firstBlocking() finding.Finding {
 	for _, inv := range snap.Inventories {
 		for _, f := range inv.Findings {
 			if f.BlocksDeletion {
-				return f.Message
+				return f
 			}
 		}
 	}
-	return ""
+	return finding.Finding{}
 }
 
 // IsStandby reports whether another host has the active instance, and so looks after the
@@ -184,7 +186,7 @@ func Discontinuity(earlier Baseline, later Snapshot) string {
 		case before.QueueManager != after.QueueManager:
 			return fmt.Sprintf("queue manager %s responded instead of %s", after.QueueManager, before.QueueManager)
 		case before.Incarnation != after.Incarnation && later.IncompleteReason() != "":
-			return strings.TrimPrefix(later.IncompleteReason(), before.QueueManager+": ") // missing data explains the difference
+			return later.firstBlocking().Text(before.QueueManager) // missing data explains the difference
 		case before.Incarnation != after.Incarnation:
 			return fmt.Sprintf("the identity of %s has changed from %q to %q", before.QueueManager, before.Incarnation, after.Incarnation)
 		}
@@ -194,8 +196,11 @@ func Discontinuity(earlier Baseline, later Snapshot) string {
 		if later.StablePositions {
 			why = RestartRegression(before, after)
 		}
+		if why != "" && len(later.Inventories) > 1 { // the caller names only the group
+			return before.QueueManager + ": " + why
+		}
 		if why != "" {
-			return strings.TrimSpace(before.QueueManager + ": " + why)
+			return why
 		}
 	}
 	if later.ResolveErr != nil {

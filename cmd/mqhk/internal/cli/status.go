@@ -194,7 +194,7 @@ func writeStatusFindings(out *cliutil.Text, findings []fleet.Finding, verbose bo
 		out.Printf("\n")
 		for _, similar := range repeat.Group(related, similarityKey) {
 			f := similar[0]
-			text := strings.TrimSpace(fmt.Sprint(f.Code, " ", f.Target, " ", f.Tasks())) + ": " + strings.TrimPrefix(f.Message, f.Target+": ")
+			text := strings.TrimSpace(fmt.Sprint(f.Code, " ", f.Target, " ", f.Tasks())) + ": " + f.Text(f.Target)
 			if len(similar) > 1 {
 				text += fmt.Sprintf(" (and %d similar)", len(similar)-1)
 			}

@@ -48,7 +48,7 @@ func (l *memberLog) addFinding(code finding.Code, format string, args ...any) {
 
 // report is like addFinding, for a finding that has its own remedy.
 func (l *memberLog) report(f finding.Finding) {
-	f.Object, f.Message = l.member.Name, l.member.Name+": "+f.Message
+	f = f.For(l.member.Name).About(l.member.Name)
 	if !slices.Contains(l.findings, f) {
 		l.findings = append(l.findings, f)
 	}

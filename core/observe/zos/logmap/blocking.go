@@ -38,7 +38,7 @@ type checker struct {
 }
 
 func (c *checker) report(f finding.Finding) {
-	f.Message = c.group.Name + ": " + f.Message
+	f = f.For(c.group.Name)
 	if !slices.Contains(c.findings, f) {
 		c.findings = append(c.findings, f)
 	}
