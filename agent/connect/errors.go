@@ -76,6 +76,8 @@ type MessageError struct {
 	ID      string // message ID, such as CPF7022
 	Text    string // may be translated, so do not match on it
 	Request string // the command, or the read or write, that was rejected
+	// ExitCode is that of the program that reported the message, or zero.
+	ExitCode int
 }
 
 func (e *MessageError) Error() string {

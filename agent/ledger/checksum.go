@@ -147,7 +147,11 @@ func (l *Ledger) unmigratedChecksums(ctx context.Context, queueManager string) (
 // of its archive actions. It recorded none for documents.
 func (l *Ledger) checksumsFromOutcomes(ctx context.Context, queueManager string) (map[string][]checksumRow, error) {
 	var archived []checksumRow
-	err := l.forEachArchived(ctx, queueManager, func(_ string, c checksumRow) { archived = append(archived, c) })
+	err := l.forEachArchived(ctx, queueManager, func(_ string, o outcome) {
+		if c, ok := parseOldEvidence(o); ok {
+			archived = append(archived, checksumRow{c, intentSeq(o.Intent)})
+		}
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -185,8 +189,9 @@ func (l *Ledger) checksumsFromOutcomes(ctx context.Context, queueManager string)
 	return found, nil
 }
 
-// forEachArchived visits the completed archive actions of all targets whose queue manager has the given name.
-func (l *Ledger) forEachArchived(ctx context.Context, queueManager string, visit func(target string, c checksumRow)) error {
+// forEachArchived visits the outcomes of the actions that wrote to a store, on all targets whose
+// queue manager has the given name.
+func (l *Ledger) forEachArchived(ctx context.Context, queueManager string, visit func(target string, o outcome)) error {
 	return forEachRow(ctx, l.db, func(rows *sql.Rows) error {
 		r, err := scanRow(rows)
 		if err != nil {
@@ -197,18 +202,25 @@ func (l *Ledger) forEachArchived(ctx context.Context, queueManager string, visit
 			return fmt.Errorf("audit log row %d: %w", r.Seq, err)
 		}
 		for _, o := range body.Outcomes {
-			content, isArchive := strings.CutPrefix(o.Evidence, "in store "+o.Store+", ")
-			if !isArchive || o.State != sdk.Done {
-				continue
-			}
-			c := Checksum{Store: o.Store, IsMigrated: true}
-			if _, err := fmt.Sscanf(content, "%d bytes, SHA-256 %s", &c.Bytes, &c.SHA256); err == nil {
-				visit(r.Target, checksumRow{c, intentSeq(o.Intent)})
+			if o.State == sdk.Done && o.Store != "" {
+				visit(r.Target, o)
 			}
 		}
 		return nil
 	}, "SELECT "+rowColumns+" FROM audit_log WHERE kind = ? AND target IN (SELECT target FROM used_store WHERE queue_manager = ? AND store NOT LIKE ?) ORDER BY seq",
 		kindOutcome, queueManager, "%"+documentsSuffix)
+}
+
+// parseOldEvidence returns the checksum of an archive action that 0.1.0 recorded. Those rows
+// have it only in their evidence, and cannot be rewritten.
+func parseOldEvidence(o outcome) (Checksum, bool) {
+	content, isArchive := strings.CutPrefix(o.Evidence, "in store "+o.Store+", ")
+	if !isArchive {
+		return Checksum{}, false
+	}
+	c := Checksum{Store: o.Store, IsMigrated: true}
+	_, err := fmt.Sscanf(content, "%d bytes, SHA-256 %s", &c.Bytes, &c.SHA256)
+	return c, err == nil
 }
 
 // lineageAt returns the lineage of the log in the run of an intent, or else the oldest that is known.

@@ -34,7 +34,8 @@ type outcome struct {
 	Action   string    `json:"action"`
 	State    sdk.State `json:"state"`
 	Evidence string    `json:"evidence,omitempty"`
-	Store    string    `json:"store,omitempty"` // to which an archive action wrote its copy
+	Store    string    `json:"store,omitempty"`  // to which an archive action wrote its copy
+	SHA256   string    `json:"sha256,omitempty"` // of that copy; not recorded by 0.1.0
 }
 
 // isFinal reports whether state is a final outcome, which closes an intent. Retry is
@@ -80,7 +81,7 @@ func (l *Ledger) RecordOutcomes(ctx context.Context, lease *Lease, results []sdk
 				return nil, fmt.Errorf("action %s: %w", r.Action, ErrNoIntent)
 			}
 			delete(ids, r.Action) // rejects a duplicate result
-			outcomes[i] = outcome{Intent: id, Action: r.Action, State: r.State, Evidence: r.Evidence, Store: r.Store}
+			outcomes[i] = outcome{Intent: id, Action: r.Action, State: r.State, Evidence: r.Evidence, Store: r.Store, SHA256: r.SHA256}
 		}
 		return outcomes, nil
 	})

@@ -44,8 +44,12 @@ func (l *Ledger) readProvenance(ctx context.Context, target, queueManager string
 	if err != nil {
 		return p, err
 	}
-	err = l.forEachArchived(ctx, queueManager, func(archiver string, c checksumRow) {
-		p.Archivers[c.SHA256] = append(p.Archivers[c.SHA256], archiver)
+	err = l.forEachArchived(ctx, queueManager, func(archiver string, o outcome) {
+		if o.SHA256 != "" {
+			p.Archivers[o.SHA256] = append(p.Archivers[o.SHA256], archiver)
+		} else if old, ok := parseOldEvidence(o); ok {
+			p.Archivers[old.SHA256] = append(p.Archivers[old.SHA256], archiver)
+		}
 	})
 	return p, err
 }

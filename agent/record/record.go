@@ -262,6 +262,7 @@ type Action struct {
 	Reason       string    `json:"reason"`             // why the action is planned
 	Outcome      sdk.State `json:"outcome"`            // planned, done, failed, unknown or skipped; in an apply, planned means that the task does not allow it or is in mode plan
 	Evidence     string    `json:"evidence"`           // how the outcome was determined
+	ExitCode     int       `json:"-"`                  // of a command that failed; for the next round
 
 	Directory string `json:"directory,omitempty"` // where Files are on the target
 	Files     []File `json:"files,omitempty"`     // of a delete-file or save-document action

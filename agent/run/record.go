@@ -205,6 +205,7 @@ func withResults(rec record.Target, results []perform.Result) record.Target {
 		action := &rec.Actions[next]
 		action.Outcome = result.State
 		action.Evidence = result.Evidence
+		action.ExitCode = result.ExitCode
 		for i, file := range action.Files {
 			if err := result.SkippedFiles[file.Name]; err != nil {
 				action.Files[i].Skipped = err.Error()

@@ -103,11 +103,12 @@ func TestNoImagesInSecondRound(t *testing.T) {
 	if got := plantest.Verdicts(plan); got != "100-129 delete, 130-133 keep" || plan.Replan || len(imageFindings(plan)) > 0 {
 		t.Errorf("replan %v, verdicts %s, findings %v", plan.Replan, got, imageFindings(plan))
 	}
-	for evidence, want := range map[string]string{
-		"exit code 132":           "QM1: rcdmqimg: failed: exit code 132: an object is damaged",
-		"exit code 999: AMQ7047S": "QM1: rcdmqimg: failed: exit code 999: AMQ7047S",
+	for exitCode, want := range map[int]string{
+		132: "QM1: rcdmqimg: failed: AMQ7047S: an object is damaged",
+		999: "QM1: rcdmqimg: failed: AMQ7047S",
 	} {
-		plan := planWithImages(t, readTestdata(t, "images.mqt"), 2, nil, sdk.Result{Action: "delete-1", State: sdk.Failed}, sdk.Result{Action: "command-1", State: sdk.Failed, Evidence: evidence})
+		failed := sdk.Result{Action: "command-1", State: sdk.Failed, Evidence: "AMQ7047S", ExitCode: exitCode}
+		plan := planWithImages(t, readTestdata(t, "images.mqt"), 2, nil, sdk.Result{Action: "delete-1", State: sdk.Failed}, failed)
 		if found := imageFindings(plan); len(found) != 1 || found[0].Code != finding.ImagesNotRecorded || found[0].Message != want || plan.Replan {
 			t.Errorf("replan %v, findings %v", plan.Replan, found)
 		}

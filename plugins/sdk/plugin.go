@@ -206,6 +206,8 @@ type Result struct {
 	Action    string        `json:"action,omitzero"` // the action's ID
 	State     State         `json:"state"`
 	PollAfter time.Duration `json:"poll_after,omitzero"` // Pending only: delay before the next Confirm
-	Evidence  string        `json:"evidence,omitzero"`   // how the state was determined
+	Evidence  string        `json:"evidence,omitzero"`   // how the state was determined; only people read it
+	ExitCode  int           `json:"exit_code,omitzero"`  // set by the host: that of a command that failed
 	Store     string        `json:"-"`                   // set by the host: the store to which it archived the segment
+	SHA256    string        `json:"-"`                   // set by the host: the checksum of that copy
 }

@@ -157,7 +157,7 @@ func commandOutcome(ctx context.Context, c sdk.Command, start time.Time, respons
 		return response, sdk.Done, nil
 	case errors.As(err, &exitErr):
 		response.Body = exitErr.Output
-		return response, sdk.Failed, &connect.MessageError{ID: exitErr.MessageID, Text: exitErr.Error(), Request: c.Text}
+		return response, sdk.Failed, &connect.MessageError{ID: exitErr.MessageID, Text: exitErr.Error(), Request: c.Text, ExitCode: exitErr.Code}
 	case errors.Is(err, connect.ErrNotSent):
 		return response, sdk.Failed, fmt.Errorf("%s: %w: %w", c.Text, connect.ErrNotSent, err)
 	case ctx.Err() != nil, errors.Is(err, context.DeadlineExceeded):

@@ -60,7 +60,11 @@ func (c *commands) sendAndConfirm(ctx context.Context, action sdk.Action) Result
 		cancel()
 		c.failures.record(err)
 
-		result = c.confirm(ctx, action, sdk.Result{State: state, Evidence: formatEvidence(response, err)}, timeout)
+		reply := sdk.Result{State: state, Evidence: formatEvidence(response, err)}
+		if rejected, ok := errors.AsType[*connect.MessageError](err); ok {
+			reply.ExitCode = rejected.ExitCode
+		}
+		result = c.confirm(ctx, action, reply, timeout)
 		if result.State != sdk.Retry {
 			return result
 		}

@@ -352,6 +352,7 @@ func (s *segments) archiveOne(ctx context.Context, snap snapshot.Snapshot, actio
 	}
 	result := resultf(sdk.Done, "in store %s, %d bytes, SHA-256 %s", stored.Store, stored.Bytes, stored.SHA256)
 	result.Store = action.Store
+	result.SHA256 = stored.SHA256
 	return result
 }
 

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
@@ -13,7 +12,6 @@ import (
 	observemulti "github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/space"
-	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
@@ -114,7 +112,7 @@ func (p planner) imageFailureFindings() []finding.Finding {
 			continue
 		}
 		text := result.Evidence
-		if meaning := explainExitCode(text); meaning != "" {
+		if meaning := exitCodeMeanings[result.ExitCode]; meaning != "" {
 			text += ": " + meaning
 		}
 		return []finding.Finding{finding.New(finding.ImagesNotRecorded, "%s: rcdmqimg: %s: %s", p.request.Target.Name, result.State, text).
@@ -140,17 +138,4 @@ var exitCodeMeanings = map[int]string{
 	128: "no object was processed",
 	131: "resource problem, such as a full disk or too few primary and secondary log files",
 	132: "an object is damaged",
-}
-
-var exitCodePattern = lazyregexp.New(`exit code (\d{1,5})\b`)
-
-// explainExitCode returns the meaning of the exit code in a command's output, or "" if
-// there is no known code.
-func explainExitCode(output string) string {
-	match := exitCodePattern.FindStringSubmatch(output)
-	if match == nil {
-		return ""
-	}
-	number, _ := strconv.Atoi(match[1])
-	return exitCodeMeanings[number]
 }
