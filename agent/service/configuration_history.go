@@ -9,6 +9,7 @@ import (
 	"github.com/mqhk/mqhk/agent/stored"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/queries"
 )
 
 // ConfigurationFilter selects the saved configurations of a queue manager.
@@ -57,7 +58,7 @@ func (s *Session) readQMID(ctx context.Context) string {
 	var qmid string
 	if name := s.target.ManagerName(); name != "" {
 		_ = s.Query(ctx, func(ctx context.Context, target mq.Querier) error { // it may be down
-			response, err := target.Query(ctx, mq.Query{Language: mq.MQSC, QueueManager: name, Text: observe.QMIDQuery})
+			response, err := target.Query(ctx, mq.Query{Language: mq.MQSC, QueueManager: name, Text: queries.QMID})
 			qmid = observe.ParseQMID(response.Body, name)
 			return err
 		})

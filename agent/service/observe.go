@@ -21,6 +21,7 @@ import (
 	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/queries"
 	"github.com/mqhk/mqhk/core/runbook"
 	"github.com/mqhk/mqhk/core/transcript"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -117,14 +118,8 @@ func (s *Service) SurveyTarget(ctx context.Context, name string, show func(platf
 	for name, info := range sess.storeInfos {
 		survey.Names = append(survey.Names, name, info.Library)
 	}
-	var occasional []mq.Query // plans send these only when a recovery point lags
-	if target.Platform != mq.ZOS {
-		for _, text := range []string{observe.QueueStatusQuery, observe.MediaLogQuery, observe.ConnectionsQuery} {
-			occasional = append(occasional, mq.Query{Language: mq.MQSC, QueueManager: target.ManagerName(), Text: text})
-		}
-	}
 	sess.Policies = policies.Bundled(s.Checks())
-	survey.Transcript, survey.Plans, survey.PlanErr = sess.record(ctx, occasional...)
+	survey.Transcript, survey.Plans, survey.PlanErr = sess.record(ctx, queries.Occasional(target)...)
 	return survey, nil
 }
 

@@ -7,6 +7,7 @@ import (
 	"text/template"
 
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/queries"
 )
 
 // ibmiTemplate is the template of the IBM i script, a single SQL compound statement
@@ -165,7 +166,8 @@ func ibmiScript(o Options) (string, error) {
 		Path, File string // the output file, as an SQL expression and as shown in comments
 		Steps      []step
 		After      int // the number of the first step after the receiver list
-	}{Options: o, Path: o.pathSQL(), File: o.displayPath(), After: len(before) + 1}
+		Displays   []string
+	}{Options: o, Path: o.pathSQL(), File: o.displayPath(), After: len(before) + 1, Displays: queries.Collected(mq.IBMi)}
 	for i, query := range append(before, queriesFromReread(o)...) {
 		data.Steps = append(data.Steps, step{query, i + 1, o})
 	}

@@ -9,6 +9,8 @@ import (
 	"text/template"
 
 	"github.com/mqhk/mqhk/core/format/mqini"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/queries"
 	"github.com/mqhk/mqhk/internal/shell"
 )
 
@@ -23,17 +25,6 @@ const defaultRoot = "/var/mqm"
 
 // maxPathLength is the longest path that both AIX and Linux accept.
 const maxPathLength = 1023
-
-// displayCommands are sent to the queue manager in order. The first command is repeated
-// after the extents are listed, to detect whether the oldest required extents (RECLOG and
-// MEDIALOG) changed meanwhile.
-var displayCommands = []string{
-	"DISPLAY QMSTATUS ALL",
-	"DISPLAY QMGR QMID",
-	"DISPLAY CONN(*) ALL",
-	"DISPLAY QSTATUS(*) TYPE(QUEUE) ALL",
-	"DISPLAY QLOCAL(*) MAXMSGL IMGRCOVQ USAGE",
-}
 
 // forMultiplatforms validates the options for Multiplatforms and fills in defaults.
 func (o Options) forMultiplatforms() (Options, error) {
@@ -83,7 +74,7 @@ func multiplatformsScript(o Options) (string, error) {
 		Options
 		Script, File, Dir string
 		Displays          []string
-	}{o, o.scriptName(), o.Output, mqini.MangledName(o.QueueManager), displayCommands})
+	}{o, o.scriptName(), o.Output, mqini.MangledName(o.QueueManager), queries.Collected(mq.Multiplatforms)})
 	if err != nil {
 		return "", fmt.Errorf("collector for multiplatforms: %w", err)
 	}
@@ -113,8 +104,8 @@ func mqscScript(o Options) string {
 	line("* All are DISPLAY commands. Run:  runmqsc %s < FILE", o.QueueManager)
 	line("* In the transcript, put each response below its header, which is the")
 	line("* comment above the command without its asterisk (docs/transcript.md).")
-	// The first command is repeated at the end; see displayCommands.
-	for _, text := range append(displayCommands[:len(displayCommands):len(displayCommands)], displayCommands[0]) {
+	// The status is repeated, to detect whether RECLOG and MEDIALOG have changed meanwhile.
+	for _, text := range append(queries.Collected(mq.Multiplatforms), queries.Status) {
 		line("*\n* >>> MQSC %s: %s\n%s", o.QueueManager, text, text)
 	}
 	return out.String()

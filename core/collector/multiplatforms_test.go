@@ -19,6 +19,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/multi"
+	"github.com/mqhk/mqhk/core/queries"
 	"github.com/mqhk/mqhk/core/transcript"
 )
 
@@ -369,7 +370,7 @@ func TestMQSCScript(t *testing.T) {
 			}
 		}
 	}
-	if diff := cmp.Diff(headers, commands); diff != "" || len(commands) != len(displayCommands)+1 {
+	if diff := cmp.Diff(headers, commands); diff != "" || len(commands) != len(queries.Collected(mq.Multiplatforms))+1 {
 		t.Errorf("commands %q must match their headers and repeat the first one:\n%s", commands, diff)
 	}
 }

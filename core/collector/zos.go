@@ -7,8 +7,10 @@ import (
 	"strings"
 	"text/template"
 
+	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/core/queries"
 )
 
 // This file generates the z/OS collector, a batch job written in JCL (job control
@@ -72,29 +74,16 @@ const allMembers = " CMDSCOPE(*)"
 // queries returns the job's queries, most volatile data first. g.Backup is the member
 // that backs up structures, if one is known.
 func (g Group) queries() []jobQuery {
-	list := []jobQuery{
-		g.mqscQuery("DISPLAY GROUP", "Group members. Any active member responds for the whole group."),
-		g.mqscQuery("DISPLAY CFSTRUCT(*) ALL", "The structures: definitions, states, backups, connections."),
-		g.mqscQuery("DISPLAY CFSTATUS(*) TYPE(SUMMARY)", ""),
-		g.mqscQuery("DISPLAY CFSTATUS(*) TYPE(BACKUP)", ""),
-		g.mqscQuery("DISPLAY CFSTATUS(*) TYPE(CONNECT)", ""),
-		g.mqscQuery("DISPLAY CFSTATUS(*) TYPE(SMDS)", ""),
-		g.mqscQuery("DISPLAY USAGE TYPE(DATASET)"+allMembers, "Each member's required log range and log status."),
-		g.mqscQuery("DISPLAY USAGE"+allMembers, ""),
-		g.mqscQuery("DISPLAY LOG"+allMembers, ""),
-		g.mqscQuery("DISPLAY ARCHIVE"+allMembers, ""),
-		g.mqscQuery("DISPLAY SYSTEM"+allMembers, ""),
-		g.mqscQuery("DISPLAY USAGE TYPE(SMDS)"+allMembers, "Usage of the shared message data sets."),
-	}
-	if g.Backup != "" {
-		list = append(list, g.applicationsQuery())
-	}
-	for i, name := range g.Structures {
-		about := ""
-		if i == 0 {
-			about = "Each structure's shared message data sets and their connections."
+	var list []jobQuery
+	for _, q := range queries.CollectedOnZOS(g.Structures) {
+		switch {
+		case q.Scope == queries.AnyMember:
+			list = append(list, g.mqscQuery(q.Text, q.Section))
+		case q.Scope == queries.EachMember:
+			list = append(list, g.mqscQuery(q.Text+allMembers, q.Section))
+		case g.Backup != "":
+			list = append(list, g.backupMemberQuery(q))
 		}
-		list = append(list, g.mqscQuery("DISPLAY SMDS(*) CFSTRUCT("+name+") ALL", about), g.mqscQuery("DISPLAY SMDSCONN(*) CFSTRUCT("+name+")"+allMembers, ""))
 	}
 	list = append(list, g.bsdsQueries()...)
 	list = append(list, g.catalogQueries()...)
@@ -105,14 +94,12 @@ func (g Group) queries() []jobQuery {
 	return list
 }
 
-// applicationsQuery returns the query for the applications that are connected to the
-// member that backs up structures. The full command is too long for one line. The
-// transcript header therefore has only DISPLAY CONN, and the job's input splits the
-// command over lines that end in "+".
-func (g Group) applicationsQuery() jobQuery {
-	q := g.mqscQuery(zos.UserConnections, "Applications connected to the member that backs up structures.")
-	q.Header = blockHeader(mq.MQSC, g.Name, "DISPLAY CONN")
-	q.Input = append(wrapSentences([]string{zos.UserConnections}, jclWidth-len(" +")), "  CMDSCOPE("+g.Backup+")")
+// backupMemberQuery returns a query for the member that backs up structures. The full command
+// may be too long for one line. The transcript header therefore has only its verb and object,
+// and the job's input splits the command over lines that end in "+".
+func (g Group) backupMemberQuery(row queries.ZOS) jobQuery {
+	q := g.mqscQuery(classify.VerbObject(mq.MQSC, row.Text), row.Section)
+	q.Input = append(wrapSentences([]string{row.Text}, jclWidth-len(" +")), "  CMDSCOPE("+g.Backup+")")
 	for i := range q.Input[:len(q.Input)-1] {
 		q.Input[i] += " +"
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/mqhk/mqhk/core/format/idcams"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/core/queries"
 	"github.com/mqhk/mqhk/core/sim/zos/zostest"
 	"github.com/mqhk/mqhk/core/transcript"
 	"github.com/mqhk/mqhk/internal/testutil/jobtest"
@@ -190,7 +191,7 @@ func TestJobQueriesApplications(t *testing.T) {
 	if _, err := zos.Read(t.Context(), logger, target, zos.Applications); err != nil {
 		t.Fatal(err)
 	}
-	q := Group{Name: g.Name, Backup: target.Backup}.applicationsQuery()
+	q := Group{Name: g.Name, Backup: target.Backup}.backupMemberQuery(queries.Applications)
 	// Join the job's input lines, which end in + where the command continues.
 	text := blockHeader(mq.MQSC, g.Name, classify.Fold(strings.ReplaceAll(strings.Join(q.Input, " "), "+", "")))
 	if !slices.Contains(logger.queries, text) || !strings.HasPrefix(text, q.Header) {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/queries"
 )
 
 // ImageSchedule says when a queue manager records media images by itself. A value is 0 if
@@ -18,7 +19,7 @@ type ImageSchedule struct {
 // ReadImageSchedule returns nil if the queue manager does not show its schedule, as before
 // IBM MQ 9.0.2 or while it is not running.
 func ReadImageSchedule(ctx context.Context, querier mq.Querier, queueManager string) *ImageSchedule {
-	reply, err := querier.Query(ctx, mq.Query{Language: mq.MQSC, QueueManager: queueManager, Text: "DISPLAY QMGR IMGSCHED IMGINTVL IMGLOGLN"})
+	reply, err := querier.Query(ctx, mq.Query{Language: mq.MQSC, QueueManager: queueManager, Text: queries.Images})
 	if err != nil {
 		return nil
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/queries"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
@@ -21,19 +22,13 @@ type Pin struct {
 	Depth       int                // messages on the queue; -1 if unknown; 0 for a unit of work
 }
 
-// The queries of [ReadPins].
-const (
-	ConnectionsQuery = "DISPLAY CONN(*) ALL"
-	MediaLogQuery    = "DISPLAY QSTATUS(*) TYPE(QUEUE) MEDIALOG CURDEPTH"
-)
-
 // ReadPins returns the units of work and queues that need log segments. Failed queries
 // are ignored.
 func ReadPins(ctx context.Context, querier mq.Querier, target mq.Target) []Pin {
 	pins, _ := ReadUnits(ctx, querier, target)
-	queues := MediaLogQuery
+	queues := queries.MediaLogs
 	if target.Platform == mq.Multiplatforms {
-		queues = QueueStatusQuery
+		queues = queries.QueueStatus
 	}
 	objects, _ := queryObjects(ctx, querier, target, queues)
 	for _, o := range objects {
@@ -46,7 +41,7 @@ func ReadPins(ctx context.Context, querier mq.Querier, target mq.Target) []Pin {
 
 // ReadUnits returns the open units of work that have written to the log.
 func ReadUnits(ctx context.Context, querier mq.Querier, target mq.Target) ([]Pin, error) {
-	connections, err := queryObjects(ctx, querier, target, ConnectionsQuery)
+	connections, err := queryObjects(ctx, querier, target, queries.Connections)
 	if err != nil {
 		return nil, err
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/queries"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
@@ -35,7 +36,7 @@ type QueueLoad struct {
 // Recoverable come from a second query, DISPLAY QLOCAL, and stay unknown if it fails. On
 // IBM i, that query is sent only if some queue has messages.
 func ReadQueueLoads(ctx context.Context, querier mq.Querier, target mq.Target) ([]QueueLoad, error) {
-	status, err := queryObjects(ctx, querier, target, QueueStatusQuery)
+	status, err := queryObjects(ctx, querier, target, queries.QueueStatus)
 	if err != nil {
 		return nil, err
 	}
@@ -73,17 +74,11 @@ func ReadQueueLoads(ctx context.Context, querier mq.Querier, target mq.Target) (
 	return loads, nil
 }
 
-// LocalQueuesQuery begins the display of local queues, which is optional in a transcript.
-const LocalQueuesQuery = "DISPLAY QLOCAL(*) MAXMSGL"
-
-// QueueStatusQuery displays the status of all local queues that are not damaged.
-const QueueStatusQuery = "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL"
-
 func localQueuesQuery(target mq.Target) string {
 	if target.Platform == mq.Multiplatforms {
-		return LocalQueuesQuery + " IMGRCOVQ USAGE" // versions before 9.0.2 reject this command
+		return queries.QueueImages
 	}
-	return LocalQueuesQuery
+	return queries.QueueLimits
 }
 
 // damagedQueuePattern matches AMQ8149, and the line with the queue's name that may follow.
@@ -94,7 +89,7 @@ var damagedQueuePattern = lazyregexp.New(`(?im)^[ \t]*AMQ8149[A-Z]?:.*(?:\s+\[ *
 // command fails, the only finding says so.
 func CheckQueues(ctx context.Context, querier mq.Querier, target mq.Target) (damaged []finding.Finding, intact []string) {
 	var err error
-	for _, text := range slices.Compact([]string{localQueuesQuery(target), LocalQueuesQuery}) {
+	for _, text := range slices.Compact([]string{localQueuesQuery(target), queries.QueueLimits}) {
 		var response mq.Response
 		response, err = querier.Query(ctx, mq.Query{Language: mq.MQSC, QueueManager: target.Name, Text: text})
 		if failed, ok := errors.AsType[*mq.QueryError](err); ok {
@@ -128,8 +123,8 @@ func parseQueues(ctx context.Context, querier mq.Querier, target mq.Target, resp
 // queuesWithoutStatus names the damaged queues: a display without attributes lists them, but
 // DISPLAY QSTATUS does not. It returns one empty name if it finds none.
 func queuesWithoutStatus(ctx context.Context, querier mq.Querier, target mq.Target) []string {
-	all, allErr := queryObjects(ctx, querier, target, "DISPLAY QLOCAL(*)")
-	status, statusErr := queryObjects(ctx, querier, target, QueueStatusQuery)
+	all, allErr := queryObjects(ctx, querier, target, queries.QueueNames)
+	status, statusErr := queryObjects(ctx, querier, target, queries.QueueStatus)
 	intact := queueNames(status)
 	slices.Sort(intact)
 	names := slices.DeleteFunc(queueNames(all), func(name string) bool {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/queries"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -154,7 +155,7 @@ func TestCheckQueuesWhenTheMessageHasNoName(t *testing.T) {
 		system := responses{
 			qm1 + localQueuesQuery(target): "AMQ8149S: IBM MQ object damaged.\n" + x1,
 			qm1 + "DISPLAY QLOCAL(*)":      x0 + x1,
-			qm1 + QueueStatusQuery:         status,
+			qm1 + queries.QueueStatus:      status,
 		}
 		if damaged, _ := CheckQueues(t.Context(), system, target); len(damaged) != 1 || damaged[0].Object != want {
 			t.Errorf("got %v, want one finding about %q", damaged, want)

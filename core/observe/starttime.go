@@ -7,6 +7,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/queries"
 )
 
 // ReadStartTime returns when a running queue manager was started, from STARTDA and
@@ -25,7 +26,7 @@ func ReadStartTime(ctx context.Context, querier mq.Querier, target mq.Target) (t
 // ReadCreationTime returns the creation time of a queue manager, taken from its unique
 // identifier, the QMID. Time zones are handled as in [ReadStartTime].
 func ReadCreationTime(ctx context.Context, querier mq.Querier, target mq.Target) (time.Time, bool) {
-	q := mq.Query{Language: mq.MQSC, QueueManager: target.ManagerName(), Text: QMIDQuery}
+	q := mq.Query{Language: mq.MQSC, QueueManager: target.ManagerName(), Text: queries.QMID}
 	return queryTime(ctx, querier, target, q, func(body []byte, name string) mq.Timestamp { return CreationTime(ParseQMID(body, name)) })
 }
 
@@ -72,7 +73,7 @@ func ReadStartID(ctx context.Context, querier mq.Querier, target mq.Target) stri
 }
 
 func statusQuery(target mq.Target) mq.Query {
-	return mq.Query{Language: mq.MQSC, QueueManager: target.ManagerName(), Text: "DISPLAY QMSTATUS ALL"}
+	return mq.Query{Language: mq.MQSC, QueueManager: target.ManagerName(), Text: queries.Status}
 }
 
 // parseStartTime returns the start time of a running queue manager, or zero if the
@@ -97,11 +98,8 @@ func parseStartTime(body []byte, name string) mq.Timestamp {
 	return found
 }
 
-// QMIDQuery displays the QMID, which changes when a queue manager is deleted and created
-// again.
-const QMIDQuery = "DISPLAY QMGR QMID"
-
-// ParseQMID returns the QMID in a response to [QMIDQuery], or "".
+// ParseQMID returns the QMID in a response to [queries.QMID], or "". The QMID changes when
+// a queue manager is deleted and created again.
 func ParseQMID(body []byte, queueManager string) string {
 	response, err := mqsc.ParseResponse(body)
 	if err != nil || len(response.Objects) != 1 {

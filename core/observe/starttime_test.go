@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/queries"
 )
 
 // statusQuerier responds only to DISPLAY QMSTATUS and the QMID query.
@@ -15,7 +16,7 @@ type statusQuerier struct {
 }
 
 func (s statusQuerier) Query(_ context.Context, q mq.Query) (mq.Response, error) {
-	if q.Text != "DISPLAY QMSTATUS ALL" && q.Text != QMIDQuery {
+	if q.Text != "DISPLAY QMSTATUS ALL" && q.Text != queries.QMID {
 		return mq.Response{}, &mq.NoResponseError{Query: q}
 	}
 	if s.body == "" {

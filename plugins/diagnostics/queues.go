@@ -13,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/queries"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -40,7 +41,7 @@ func (p *planner) checkQueues(ctx context.Context) error {
 	if len(queues) == 0 {
 		return statusErr
 	}
-	manager, managerErr := p.display(ctx, "DISPLAY QMGR DEADQ")
+	manager, managerErr := p.display(ctx, queries.DeadLetters)
 	maxDepths, depthErr := p.readMaxDepths(ctx, queues)
 	threatBytes, diskErr := p.readThreatBytes(ctx, queues[0])
 	for i, q := range queues {
@@ -91,7 +92,7 @@ func queueObject(q observe.QueueLoad, verdict string) sdk.Object {
 
 // readQueues returns the queues that have messages or are large, largest first.
 func (p *planner) readQueues(ctx context.Context) (queues []observe.QueueLoad, err error) {
-	objects, err := p.display(ctx, observe.QueueStatusQuery)
+	objects, err := p.display(ctx, queries.QueueStatus)
 	for _, o := range objects {
 		q, parseErr := observe.ParseQueueLoad(o)
 		err = cmp.Or(err, parseErr)
@@ -128,7 +129,7 @@ func (p *planner) readThreatBytes(ctx context.Context, largest observe.QueueLoad
 	if largest.FileBytes < largeBytes {
 		return 0, nil
 	}
-	status, err := p.display(ctx, "DISPLAY QMSTATUS ALL")
+	status, err := p.display(ctx, queries.Status)
 	if len(status) == 0 {
 		return 0, err
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/queries"
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
@@ -55,7 +56,7 @@ func (p Plugin) Confirm(ctx context.Context, action sdk.Action, host sdk.Host) (
 		return sdk.Result{}, fmt.Errorf("confirming %s: %w", action.ID, err)
 	}
 	result := sdk.Result{Action: action.ID, State: sdk.Unknown}
-	response, err := host.Query(ctx, mq.Query{Language: mq.MQSC, QueueManager: a.group, Text: "DISPLAY SMDS(*) CFSTRUCT(" + a.structure + ") ALL"})
+	response, err := host.Query(ctx, mq.Query{Language: mq.MQSC, QueueManager: a.group, Text: queries.DataSets.For(a.structure).Text})
 	if ctx.Err() != nil {
 		return sdk.Result{}, ctx.Err()
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/observe/ibmi"
+	"github.com/mqhk/mqhk/core/queries"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
@@ -45,8 +46,8 @@ func (Driver) Preflight(ctx context.Context, querier mq.Querier, target mq.Targe
 	list.Add("user profile "+c.user.name, resultOf(err).AsOptional(), platform.ForPlan)
 	list.Add("mqs.ini", c.checkQuery(mq.File, mqsIni, "CHGAUT OBJ('"+mqsIni+"') USER("+c.user.name+") DTAAUT(*R)").AsOptional(), platform.ForPlan)
 	list.AddObservation(state.Inventory.Findings)
-	list.Add("queue manager status", c.checkQuery(mq.MQSC, "DISPLAY QMSTATUS ALL", joinAdmins).AsOptional(), platform.ForPlan)
-	list.Add("queue depths", c.checkQuery(mq.MQSC, "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL", joinAdmins), platform.ForImages)
+	list.Add("queue manager status", c.checkQuery(mq.MQSC, queries.Status, joinAdmins).AsOptional(), platform.ForPlan)
+	list.Add("queue depths", c.checkQuery(mq.MQSC, queries.QueueStatus, joinAdmins), platform.ForImages)
 	list.Add("free space in the ASP", c.checkQuery(mq.Space, "*SYSTEM"), platform.ForImages)
 	for _, req := range c.requirements(target, needs) {
 		result := c.checkRequirement(req)

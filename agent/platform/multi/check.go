@@ -15,6 +15,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/observe/multi"
+	"github.com/mqhk/mqhk/core/queries"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
@@ -58,7 +59,7 @@ func (Driver) Preflight(ctx context.Context, querier mq.Querier, target mq.Targe
 		list.Add("standby; check again when this host has the active instance", platform.Yes.Result(""), platform.ForPlan)
 		return list.Results
 	}
-	list.Add("queue manager status", c.checkQuery(mq.MQSC, queryStatus), platform.ForPlan)
+	list.Add("queue manager status", c.checkQuery(mq.MQSC, queries.Status), platform.ForPlan)
 	listing := c.checkQuery(mq.LogDir, dir)
 	if listing.Verdict == platform.Yes {
 		listing.LogDir = dir
@@ -74,8 +75,8 @@ func (Driver) Preflight(ctx context.Context, querier mq.Querier, target mq.Targe
 	if c.Log.Type == multi.Circular {
 		return list.Results
 	}
-	queues, space := c.checkQuery(mq.MQSC, "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL"), c.checkQuery(mq.Space, dir)
-	list.Add("units of work that hold the restart point", c.checkQuery(mq.MQSC, "DISPLAY CONN(*) ALL").AsOptional(), platform.ForPlan)
+	queues, space := c.checkQuery(mq.MQSC, queries.QueueStatus), c.checkQuery(mq.Space, dir)
+	list.Add("units of work that hold the restart point", c.checkQuery(mq.MQSC, queries.Connections).AsOptional(), platform.ForPlan)
 	list.Add("queues that hold the media recovery point", queues.AsOptional(), platform.ForPlan)
 	list.Add("queue depths", queues, platform.ForImages)
 	list.Add("free space in the log file system", space, platform.ForImages)

@@ -11,6 +11,7 @@ import (
 	"github.com/mqhk/mqhk/core/format/mqini"
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/queries"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
@@ -84,7 +85,7 @@ func (s *session) sameLog(a, b string) bool {
 // QMSTATUS ALL and, if the queue manager rejects that, DISPLAY QMSTATUS LOG. On failure
 // the cached status remains.
 func (s *session) refreshStatus(ctx context.Context, queueManager string) (parsed mqsc.Response, err error) {
-	for _, query := range []string{queryStatus, "DISPLAY QMSTATUS LOG"} {
+	for _, query := range []string{queries.Status, queries.LogStatus} {
 		queryCtx, cancel := context.WithTimeout(ctx, s.host.Timeout)
 		_, parsed, err = s.runmqsc(queryCtx, queueManager, query)
 		cancel()

@@ -25,7 +25,6 @@ import (
 const (
 	mqsIniName     = "mqs.ini"
 	logControlFile = "amqhlctl.lfh" // in or next to every log directory
-	queryStatus    = "DISPLAY QMSTATUS ALL"
 )
 
 // Dial returns a dialer that reaches a queue manager through t. It runs the MQ control

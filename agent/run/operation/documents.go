@@ -14,6 +14,7 @@ import (
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/queries"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
@@ -28,7 +29,7 @@ type Document struct {
 // identify asks the target for its QMID. A stopped queue manager does not report it.
 func (d Document) identify(ctx context.Context, target mq.Querier) store.DocumentID {
 	id := store.DocumentID{Name: d.Name, Target: d.Target.Name}
-	if response, err := target.Query(ctx, mq.Query{Language: mq.MQSC, QueueManager: d.Target.ManagerName(), Text: observe.QMIDQuery}); err == nil {
+	if response, err := target.Query(ctx, mq.Query{Language: mq.MQSC, QueueManager: d.Target.ManagerName(), Text: queries.QMID}); err == nil {
 		id.QMID = observe.ParseQMID(response.Body, d.Target.ManagerName())
 	}
 	return id

@@ -6,6 +6,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/queries"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -30,7 +31,7 @@ func SameManager(a, b string) (same, known bool) {
 
 // readQMID adds the QMID of a running queue manager to the incarnation.
 func (jr *journalReader) readQMID() {
-	if body, ok := jr.Try(mq.MQSC, observe.QMIDQuery); ok {
+	if body, ok := jr.Try(mq.MQSC, queries.QMID); ok {
 		jr.setQMID(observe.ParseQMID(body, jr.Target.Name))
 	}
 }

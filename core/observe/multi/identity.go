@@ -9,6 +9,7 @@ import (
 	"github.com/mqhk/mqhk/core/format/mqini"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/queries"
 )
 
 // identity distinguishes a queue manager's log from other logs that have the same extent
@@ -192,11 +193,11 @@ func (r *logReader) readIdentity() {
 	date, _ = r.status.attribute("STARTDA")
 	timeOfDay, _ = r.status.attribute("STARTTI")
 	r.identity.started = strings.TrimSpace(date + " " + timeOfDay)
-	if body, ok := r.Try(mq.MQSC, observe.QMIDQuery); ok {
+	if body, ok := r.Try(mq.MQSC, queries.QMID); ok {
 		r.identity.qmid = observe.ParseQMID(body, r.Target.Name)
 	}
 	if r.identity.qmid == "" {
-		r.notChecked("whether the queue manager was re-created: %s returned no QMID%s", observe.QMIDQuery, colonSuffix(r.FailureReasons(observe.QMIDQuery)))
+		r.notChecked("whether the queue manager was re-created: %s returned no QMID%s", queries.QMID, colonSuffix(r.FailureReasons(queries.QMID)))
 	}
 }
 

@@ -10,14 +10,15 @@ import (
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/queries"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // These are the status queries. logStatusQuery is sent only if statusQuery gets no
 // response.
-const (
-	statusQuery    = "DISPLAY QMSTATUS ALL"
-	logStatusQuery = "DISPLAY QMSTATUS LOG"
+var (
+	statusQuery    = queries.Status
+	logStatusQuery = queries.LogStatus
 )
 
 // statusKind is the outcome of DISPLAY QMSTATUS.
@@ -62,9 +63,9 @@ func (s status) hasPoints() bool {
 
 // readStatus tries the queries in order. It goes on to the next only if a query gets no
 // response or is not authorized.
-func (r *logReader) readStatus(queries ...string) status {
+func (r *logReader) readStatus(texts ...string) status {
 	var none status
-	for _, text := range queries {
+	for _, text := range texts {
 		q := mq.Query{Language: mq.MQSC, QueueManager: r.Target.Name, Text: text}
 		response, err := r.Querier.Query(r.Context, q)
 		var failed *mq.QueryError

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/core/queries"
 )
 
 // Application is a set of connections to a member with the same type, name and channel.
@@ -15,11 +16,6 @@ type Application struct {
 	Channel string // only for connections of the channel initiator (CHINIT)
 	Count   int
 }
-
-// UserConnections is the command that lists connections other than the queue manager's
-// own. DISPLAY CONN can be routed (CMDSCOPE) only to a single member (IBM topic
-// q086140_).
-const UserConnections = "DISPLAY CONN(*) WHERE(APPLTYPE NE SYSTEM) TYPE(CONN) APPLTYPE APPLTAG CHANNEL"
 
 // systemTypes are the APPLTYPE values of the queue manager's own connections.
 var systemTypes = []string{"SYSTEM", "SYSTEMAL", "SYSTEMEXT"}
@@ -35,11 +31,11 @@ func (r *reader) readApplications() {
 	// Route the command through the group. If the member does not reply, query it
 	// directly.
 	byMember := map[string]mqsc.Reply{}
-	if replies, err := r.runMQSC(r.target.Name, UserConnections+" CMDSCOPE("+name+")"); err == nil && !replies.Failed {
+	if replies, err := r.runMQSC(r.target.Name, queries.Applications, " CMDSCOPE("+name+")"); err == nil && !replies.Failed {
 		r.assignReplies(byMember, replies, "")
 	}
 	if _, ok := byMember[name]; !ok {
-		if direct, err := r.runMQSC(name, UserConnections); err == nil && !direct.Failed {
+		if direct, err := r.runMQSC(name, queries.Applications, ""); err == nil && !direct.Failed {
 			r.assignReplies(byMember, direct, name)
 		}
 	}

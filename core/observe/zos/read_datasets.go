@@ -6,6 +6,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/core/queries"
 )
 
 // This file reads the shared message data sets (SMDS) of a queue-sharing group. A
@@ -45,13 +46,13 @@ func (r *reader) offloadingStructures() []string {
 
 // readDataSets reads the status and definition of the shared message data sets.
 func (r *reader) readDataSets() {
-	for _, o := range r.queryCFStatus("SMDS", "states of shared message data sets", finding.NotChecked) {
+	for _, o := range r.queryCFStatus(queries.DataSetStates, "SMDS") {
 		if d := r.ensureDataSet(attrText(o, "CFSTATUS"), attrText(o, "SMDS")); d != nil {
 			d.Status, d.Access = parseStatus(attrText(o, "STATUS")), strings.ToUpper(attrText(o, "ACCESS"))
 		}
 	}
 	for _, name := range r.offloadingStructures() {
-		response, ok := r.queryAny("shared message data sets of "+name, "DISPLAY SMDS(*) CFSTRUCT("+name+") ALL", finding.NotChecked)
+		response, ok := r.queryAny(queries.DataSets.For(name))
 		if !ok {
 			continue
 		}
@@ -77,7 +78,7 @@ func belongsTo(o mqsc.Object, structure string) bool {
 // to the data sets of all owners.
 func (r *reader) readDataSetConnections() {
 	for _, name := range r.offloadingStructures() {
-		for member, response := range r.queryEach("connections to the data sets of "+name, "DISPLAY SMDSCONN(*) CFSTRUCT("+name+")") {
+		for member, response := range r.queryEach(queries.DataSetConnections.For(name)) {
 			for _, o := range response.Objects {
 				if !belongsTo(o, name) {
 					continue
@@ -110,7 +111,7 @@ func (r *reader) readDataSetUsage() {
 	if r.hasDefinitions && len(r.offloadingStructures()) == 0 {
 		return
 	}
-	for owner, response := range r.queryEach("usage of shared message data sets", "DISPLAY USAGE TYPE(SMDS)") {
+	for owner, response := range r.queryEach(queries.DataSetUsage) {
 		for _, message := range response.Messages {
 			switch {
 			case message.Is("CSQE280"):

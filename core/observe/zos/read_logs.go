@@ -8,6 +8,7 @@ import (
 	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/queries"
 )
 
 // This file reads each member's log status, its log, archive and system parameters, and
@@ -15,7 +16,7 @@ import (
 
 // readLogs reads DISPLAY LOG of every member.
 func (r *reader) readLogs() {
-	for name, response := range r.queryEach("log status", "DISPLAY LOG") {
+	for name, response := range r.queryEach(queries.Log) {
 		log := &r.members[name].Log
 		log.Parameters = parseParameters(response.Response)
 		// the log status report
@@ -44,14 +45,14 @@ func (r *reader) readLogs() {
 
 // readArchives reads DISPLAY ARCHIVE of every member.
 func (r *reader) readArchives() {
-	for name, response := range r.queryEach("archive parameters", "DISPLAY ARCHIVE") {
+	for name, response := range r.queryEach(queries.Archive) {
 		r.members[name].Archive = parseParameters(response.Response)
 	}
 }
 
 // readSystems reads DISPLAY SYSTEM of every member.
 func (r *reader) readSystems() {
-	for name, response := range r.queryEach("system parameters", "DISPLAY SYSTEM") {
+	for name, response := range r.queryEach(queries.System) {
 		r.members[name].System = parseParameters(response.Response)
 	}
 }

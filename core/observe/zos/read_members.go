@@ -6,6 +6,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/core/queries"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
@@ -19,9 +20,9 @@ func (r *reader) readMembers() {
 	for _, name := range r.target.Members {
 		r.members[name] = &Member{Name: name, Status: MemberUnknown}
 	}
-	response, ok := r.queryAny(finding.GroupMembers, "DISPLAY GROUP", finding.NoResponse)
+	response, ok := r.queryAny(queries.Group)
 	if ok {
-		r.checkReportsComplete(r.target.Name, "DISPLAY GROUP", response)
+		r.checkReportsComplete(r.target.Name, queries.Group.Text, response)
 		r.parseGroupReport(response)
 	}
 	r.indexPrefixes()
@@ -34,7 +35,7 @@ func (r *reader) readStandalone() {
 	m := &Member{Name: r.target.Name, Status: MemberUnknown}
 	r.group.Standalone, r.members[m.Name] = true, m
 	r.indexPrefixes()
-	response, ok := r.queryAny("queue-sharing group membership", "DISPLAY SYSTEM", finding.NoResponse)
+	response, ok := r.queryAny(queries.Membership)
 	if !ok {
 		return
 	}

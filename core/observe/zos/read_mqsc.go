@@ -10,6 +10,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/queries"
 )
 
 // This file sends MQSC commands to a queue-sharing group. A response contains one reply
@@ -19,13 +20,14 @@ import (
 // allMembersScope routes a command to all active members.
 const allMembersScope = " CMDSCOPE(*)"
 
-// runMQSC runs an MQSC command and parses the response. It adds findings for a response
+// runMQSC runs a query, followed by cmdScope, and parses the response. It adds findings for a response
 // that is malformed or incomplete.
 //
 // A transcript may answer consecutive commands that have the same verb and object with
 // the same text. To avoid parsing that text again, the latest response of each queue
 // manager is cached.
-func (r *reader) runMQSC(queueManager, text string) (*mqsc.ZOSResponse, error) {
+func (r *reader) runMQSC(queueManager string, q queries.ZOS, cmdScope string) (*mqsc.ZOSResponse, error) {
+	text := q.Text + cmdScope
 	body, err := r.query(mq.MQSC, queueManager, text)
 	if err != nil {
 		return nil, err
@@ -35,8 +37,8 @@ func (r *reader) runMQSC(queueManager, text string) (*mqsc.ZOSResponse, error) {
 	}
 	reportInvalid := func(problem string) {
 		f := finding.New(finding.ResponseInvalid, "MQSC %s: %s: %s", queueManager, text, problem).About(queueManager)
-		if strings.HasPrefix(text, "DISPLAY LOG") || strings.HasPrefix(text, "DISPLAY ARCHIVE") {
-			f = f.NonBlocking() // no required range comes from them
+		if q.IsAdvisory {
+			f = f.NonBlocking()
 		}
 		r.report(f)
 	}
@@ -63,35 +65,35 @@ func (r *reader) runMQSC(queueManager, text string) (*mqsc.ZOSResponse, error) {
 
 // queryAny runs a command that has the same result on every member. It sends the command
 // to the group and then to each member, until one responds. If none does, it returns
-// false and adds the finding "<subject> unknown: ...", whose code is missingCode.
-//
-// Pass finding.NoResponse as missingCode for data that is required. The response is then
-// also checked more strictly.
-func (r *reader) queryAny(subject, text string, missingCode finding.Code) (mqsc.Response, bool) {
-	isRequired := missingCode == finding.NoResponse
-	var queries []mq.Query
+// false and adds the finding "<subject> unknown: ...".
+func (r *reader) queryAny(q queries.ZOS) (mqsc.Response, bool) {
+	var sent []mq.Query
 	var firstErr error
 	for _, name := range r.groupAndMembers(r.reachableMembers()) {
-		replies, err := r.runMQSC(name, text)
+		replies, err := r.runMQSC(name, q, "")
 		if err == nil {
 			// Required data must be complete. A failed command may have returned only
 			// some of the objects.
 			response := mergeReplies(replies)
-			if replies.Failed && (isRequired || !hasObjects(replies)) {
-				r.report(abnormalEnd(subject, name, text, response))
+			if replies.Failed && (q.IsRequired || !hasObjects(replies)) {
+				r.report(abnormalEnd(q.Subject, name, q.Text, response))
 			}
-			if isRequired {
-				r.checkDuplicateAttributes(text, response)
+			if q.IsRequired {
+				r.checkDuplicateAttributes(q.Text, response)
 			}
 			return response, true
 		}
 		if firstErr == nil {
 			firstErr = err
 		}
-		queries = append(queries, mq.Query{Language: mq.MQSC, QueueManager: name, Text: text})
+		sent = append(sent, mq.Query{Language: mq.MQSC, QueueManager: name, Text: q.Text})
+	}
+	missingCode := finding.NotChecked
+	if q.IsRequired {
+		missingCode = finding.NoResponse
 	}
 	// the finding cites only the first attempt
-	r.reportUnanswered(missingCode, subject, queries[:1], firstErr)
+	r.reportUnanswered(missingCode, q.Subject, sent[:1], firstErr)
 	return mqsc.Response{}, false
 }
 
@@ -138,12 +140,12 @@ func (s MemberStatus) Down() bool {
 // and reply, sorted by name so that findings have a stable order. It routes the command
 // to all members and then directly queries any member whose reply is missing. If that
 // fails too, it adds the finding "<subject> unknown: ...".
-func (r *reader) queryEach(subject, text string) iter.Seq2[string, mqsc.Reply] {
+func (r *reader) queryEach(q queries.ZOS) iter.Seq2[string, mqsc.Reply] {
 	byMember := map[string]mqsc.Reply{}
 	var replies *mqsc.ZOSResponse
 	var err error
 	if !r.group.Standalone {
-		replies, err = r.runMQSC(r.target.Name, text+allMembersScope)
+		replies, err = r.runMQSC(r.target.Name, q, allMembersScope)
 	}
 	groupResponded := replies != nil
 	if groupResponded {
@@ -162,20 +164,20 @@ func (r *reader) queryEach(subject, text string) iter.Seq2[string, mqsc.Reply] {
 		if groupResponded && len(byMember) > 0 {
 			r.setCommandServer(name, No)
 		}
-		direct, directErr := r.runMQSC(name, text)
+		direct, directErr := r.runMQSC(name, q, "")
 		if directErr != nil {
 			if err == nil {
 				err = directErr
 			}
-			missing = append(missing, mq.Query{Language: mq.MQSC, QueueManager: name, Text: text})
+			missing = append(missing, mq.Query{Language: mq.MQSC, QueueManager: name, Text: q.Text})
 			continue
 		}
 		r.assignReplies(byMember, direct, name)
 	}
-	r.reportUnanswered(finding.NotChecked, subject, missing, err)
+	r.reportUnanswered(finding.NotChecked, q.Subject, missing, err)
 	return func(yield func(string, mqsc.Reply) bool) {
 		for _, name := range slices.Sorted(maps.Keys(byMember)) {
-			r.checkReportsComplete(name, text, byMember[name].Response)
+			r.checkReportsComplete(name, q.Text, byMember[name].Response)
 			if !yield(name, byMember[name]) {
 				return
 			}

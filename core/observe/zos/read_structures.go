@@ -7,6 +7,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/queries"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
@@ -45,7 +46,7 @@ func attrNumber(o mqsc.Object, name string) Number { return parseNumber(attrText
 
 // readDefinitions reads DISPLAY CFSTRUCT.
 func (r *reader) readDefinitions() {
-	response, ok := r.queryAny("definitions of structures", "DISPLAY CFSTRUCT(*) ALL", finding.NoResponse)
+	response, ok := r.queryAny(queries.Structures)
 	if !ok {
 		return
 	}
@@ -82,12 +83,9 @@ func parseDefinition(o mqsc.Object) Definition {
 }
 
 // queryCFStatus runs DISPLAY CFSTATUS(*) TYPE(statusType) and returns the objects of that
-// type. It drops the others, because a transcript may return objects of all types. If
-// there is no response, it adds a finding with missingCode that names subject as the
-// missing data.
-func (r *reader) queryCFStatus(statusType, subject string, missingCode finding.Code) []mqsc.Object {
-	query := "DISPLAY CFSTATUS(*)"
-	response, ok := r.queryAny(subject, query+" TYPE("+statusType+")", missingCode)
+// type. It drops the others, because a transcript may return objects of all types.
+func (r *reader) queryCFStatus(q queries.ZOS, statusType string) []mqsc.Object {
+	response, ok := r.queryAny(q)
 	if !ok {
 		return nil
 	}
@@ -103,7 +101,7 @@ func (r *reader) queryCFStatus(statusType, subject string, missingCode finding.C
 // readSummary reads CFSTATUS TYPE(SUMMARY).
 func (r *reader) readSummary() {
 	seen := map[string][]string{}
-	for _, o := range r.queryCFStatus("SUMMARY", "states of structures", finding.NoResponse) {
+	for _, o := range r.queryCFStatus(queries.StructureStates, "SUMMARY") {
 		s := r.ensureStructure(attrText(o, "CFSTATUS"))
 		if s == nil || !firstOccurrence(r, seen, "DISPLAY CFSTATUS TYPE(SUMMARY)", s.Name, stableAttributes(o)) {
 			continue
@@ -134,7 +132,7 @@ func failedAt(o mqsc.Object) mq.Timestamp {
 // readBackups reads CFSTATUS TYPE(BACKUP).
 func (r *reader) readBackups() {
 	seen := map[string]Backup{}
-	for _, o := range r.queryCFStatus("BACKUP", "backups", finding.NoResponse) {
+	for _, o := range r.queryCFStatus(queries.StructureBackups, "BACKUP") {
 		s := r.ensureStructure(attrText(o, "CFSTATUS"))
 		if s == nil {
 			continue
@@ -158,7 +156,7 @@ func (r *reader) readBackups() {
 
 // readConnections reads CFSTATUS TYPE(CONNECT), one row for each queue manager.
 func (r *reader) readConnections() {
-	for _, o := range r.queryCFStatus("CONNECT", "connections to structures", finding.NotChecked) {
+	for _, o := range r.queryCFStatus(queries.StructureConnections, "CONNECT") {
 		s, name := r.ensureStructure(attrText(o, "CFSTATUS")), attrText(o, "QMNAME")
 		if s == nil || name == "" {
 			continue

@@ -11,7 +11,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/queries"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/space"
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
@@ -48,7 +48,7 @@ func planLog(t *testing.T, changes ...func(*logState)) (sdk.Plan, bool) {
 	s := &logState{
 		Inventory: recovery.Inventory{Ordered: true, Required: []recovery.RequiredRange{rangeFrom(recovery.Restart, 9), rangeFrom(recovery.Media, 3)}},
 		settings:  map[string]any{"record_images": true},
-		responses: map[string]string{observe.QueueStatusQuery: "QUEUE(A) CURDEPTH(9) CURFSIZE(150)", observe.ConnectionsQuery: "CONN(1)"},
+		responses: map[string]string{queries.QueueStatus: "QUEUE(A) CURDEPTH(9) CURFSIZE(150)", queries.Connections: "CONN(1)"},
 	}
 	for n := 1; n <= 10; n++ {
 		at := recovery.Position(n)
@@ -112,7 +112,7 @@ func TestPlan(t *testing.T) {
 	unitIn := func(n int) change {
 		return func(s *logState) {
 			restartIn(n)(s)
-			s.responses[observe.ConnectionsQuery] = fmt.Sprintf("AMQ8276I: x\n CONN(1) UOWLOG(S0000010.LOG)\nAMQ8276I: x\n CONN(2) UOWLOG(%s)", mq.ExtentName(n))
+			s.responses[queries.Connections] = fmt.Sprintf("AMQ8276I: x\n CONN(1) UOWLOG(S0000010.LOG)\nAMQ8276I: x\n CONN(2) UOWLOG(%s)", mq.ExtentName(n))
 		}
 	}
 	failedAt := func(n int) change {
@@ -133,7 +133,7 @@ func TestPlan(t *testing.T) {
 	}
 	notDue := set("images_when_behind", 8)
 	hold := needs(recovery.Hold, 3)
-	noSizes := fails(observe.QueueStatusQuery)
+	noSizes := fails(queries.QueueStatus)
 	for want, cases := range map[string][][]change{
 		"ddc replan": {
 			{}, {needs(recovery.DataBackup, 3)}, {needs(recovery.Hold, 9)}, {needs(recovery.Media, 10)}, {failedAt(3)}, {failedAt(2), free(15)}, {restartIn(5), activeLog(7)},
@@ -144,7 +144,7 @@ func TestPlan(t *testing.T) {
 		"dd":        {{notDue}, {notDue, free(19)}, {hold}, {needs(recovery.Replay, 3)}, {needs(recovery.DataBackup, 3), func(s *logState) { s.NewSegments = func(recovery.RequiredRange) int { return 2 } }}, {unitIn(3)}},
 		"dd images-not-recorded": {
 			{hold, stalled}, {hold, free(15)}, {hold, set("lag_warning_segments", 6)}, {unitIn(3), free(15)}, {failedAt(3), free(15), stalled},
-			{unitIn(5), activeLog(7)}, {restartIn(5), activeLog(6)}, {restartIn(5), activeLog(7), fails(observe.ConnectionsQuery)},
+			{unitIn(5), activeLog(7)}, {restartIn(5), activeLog(6)}, {restartIn(5), activeLog(7), fails(queries.Connections)},
 			{func(s *logState) {
 				s.ImageActions = func(string) ([]sdk.Action, error) { return nil, errors.New("invalid") }
 			}},

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -14,7 +13,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/queries"
 )
 
 // Cache holds the responses of one target, so that several policies are planned from the
@@ -94,7 +93,7 @@ func (v *View) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 		v.newest = cached.response.At
 	}
 	// A query that needs another connection is reported as finding.CheckSkipped instead.
-	isOptional := q.IsOptional() || strings.HasPrefix(q.Text, observe.LocalQueuesQuery)
+	isOptional := q.IsOptional() || queries.IsOptional(q)
 	if e, ok := errors.AsType[*mq.NoResponseError](cached.err); ok && e.Needs == "" && !isOptional && !slices.Contains(v.unanswered, q.String()) {
 		v.unanswered = append(v.unanswered, q.String())
 	}

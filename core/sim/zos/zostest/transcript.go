@@ -12,6 +12,7 @@ import (
 	"github.com/mqhk/mqhk/core/format/idcams"
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/core/queries"
 	"github.com/mqhk/mqhk/core/sim/zos/output"
 	"github.com/mqhk/mqhk/internal/repeat"
 )
@@ -72,19 +73,20 @@ func (w *writer) writeDisplays() {
 	if len(w.active) == 0 {
 		return
 	}
-	w.writeGroupDisplay("DISPLAY GROUP")
-	w.writeGroupDisplay("DISPLAY CFSTRUCT(*) ALL")
-	for _, kind := range []string{"SUMMARY", "BACKUP", "CONNECT", "SMDS"} {
-		w.writeGroupDisplay("DISPLAY CFSTATUS(*) TYPE(" + kind + ")")
-	}
+	var offloading []string
 	for _, s := range w.group.Structures {
 		if s.Offloads() {
-			w.writeGroupDisplay("DISPLAY SMDS(*) CFSTRUCT(" + s.Name + ") ALL")
-			w.writeMemberDisplays("DISPLAY SMDSCONN(*) CFSTRUCT(" + s.Name + ")")
+			offloading = append(offloading, s.Name)
 		}
 	}
-	for _, object := range []string{"USAGE TYPE(SMDS)", "USAGE TYPE(DATASET)", "USAGE", "LOG", "ARCHIVE", "SYSTEM"} {
-		w.writeMemberDisplays("DISPLAY " + object)
+	for _, q := range queries.CollectedOnZOS(offloading) {
+		switch q.Scope {
+		case queries.AnyMember:
+			w.writeGroupDisplay(q.Text)
+		case queries.EachMember:
+			w.writeMemberDisplays(q.Text)
+		case queries.BackupMember: // a group has no such member; only a target names one
+		}
 	}
 }
 

@@ -1,0 +1,74 @@
+// Package queries lists the MQSC commands with which mqhk observes a target. There is one
+// table for Multiplatforms and IBM i, which share runmqsc, and one for z/OS. The observers,
+// the collectors and the self-test take their commands from these tables.
+//
+// A row permits nothing. core/classify accepts any DISPLAY command as a query, and no other.
+package queries
+
+import (
+	"slices"
+
+	"github.com/mqhk/mqhk/core/mq"
+)
+
+// The queries for Multiplatforms and IBM i, in the order of the collectors. Status comes first.
+var (
+	Status      = add(row{text: "DISPLAY QMSTATUS ALL", collectOn: both})
+	LogStatus   = add(row{text: "DISPLAY QMSTATUS LOG"}) // if Status gets no response
+	QMID        = add(row{text: "DISPLAY QMGR QMID", collectOn: multiplatforms})
+	Images      = add(row{text: "DISPLAY QMGR IMGSCHED IMGINTVL IMGLOGLN"})
+	Connections = add(row{text: "DISPLAY CONN(*) ALL", collectOn: both, isOccasional: true})
+	MediaLogs   = add(row{text: "DISPLAY QSTATUS(*) TYPE(QUEUE) MEDIALOG CURDEPTH", collectOn: ibmi, isOccasional: true})
+	QueueStatus = add(row{text: "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL", collectOn: both, isOccasional: true})               // omits damaged queues
+	QueueNames  = add(row{text: "DISPLAY QLOCAL(*)"})                                                                     // includes them
+	QueueImages = add(row{text: "DISPLAY QLOCAL(*) MAXMSGL IMGRCOVQ USAGE", collectOn: multiplatforms, isOptional: true}) // from IBM MQ 9.0.2
+	QueueLimits = add(row{text: "DISPLAY QLOCAL(*) MAXMSGL", collectOn: ibmi, isOptional: true})
+	DeadLetters = add(row{text: "DISPLAY QMGR DEADQ"})
+)
+
+type row struct {
+	text         string
+	collectOn    []mq.Platform // the collectors that record it
+	isOccasional bool          // only some plans send it, so the self-test sends it itself
+	isOptional   bool          // a transcript is complete without it, as one of an earlier version must be
+}
+
+var (
+	multiplatforms = []mq.Platform{mq.Multiplatforms}
+	ibmi           = []mq.Platform{mq.IBMi}
+	both           = []mq.Platform{mq.Multiplatforms, mq.IBMi}
+)
+
+var rows []row
+
+func add(r row) string {
+	rows = append(rows, r)
+	return r.text
+}
+
+// Collected returns the commands that the collector for Multiplatforms or IBM i records.
+func Collected(platform mq.Platform) []string {
+	var commands []string
+	for _, r := range rows {
+		if slices.Contains(r.collectOn, platform) {
+			commands = append(commands, r.text)
+		}
+	}
+	return commands
+}
+
+// Occasional returns the queries that the self-test sends in addition to those of the plans.
+func Occasional(target mq.Target) []mq.Query {
+	var list []mq.Query
+	for _, r := range rows {
+		if r.isOccasional && target.Platform != mq.ZOS {
+			list = append(list, mq.Query{Language: mq.MQSC, QueueManager: target.ManagerName(), Text: r.text})
+		}
+	}
+	return list
+}
+
+// IsOptional reports whether the table lets a transcript lack the response to q.
+func IsOptional(q mq.Query) bool {
+	return q.Language == mq.MQSC && slices.ContainsFunc(rows, func(r row) bool { return r.isOptional && r.text == q.Text })
+}
