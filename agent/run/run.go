@@ -166,7 +166,7 @@ func (r *runner) endRun(ctx context.Context, rec *record.Record, results []resul
 	for i, res := range results {
 		if previous := res.job.lease.TakenFrom; previous != "" {
 			f := finding.ForTarget(res.record.Name, finding.PreviousRunUnfinished, "the previous run (%s) did not end normally", previous)
-			results[i].record.Findings = append(res.record.Findings, f)
+			results[i].record.Findings = append(results[i].record.Findings, f)
 		}
 	}
 	var endings []ledger.EndedEntry

@@ -176,7 +176,7 @@ func (r *runner) retryForRoom(ctx context.Context, results []result) {
 		case len(later.record.Segments) == 0 && len(later.record.Actions) == 0: // the log could not be read
 			results[i].record.Error = later.record.Error
 			results[i].record.Failure = later.record.Failure
-			results[i].record.Findings = append(later.record.Findings, earlier.record.Findings...)
+			results[i].record.Findings = slices.Concat(later.record.Findings, earlier.record.Findings)
 		default:
 			later.record.ReadBack = mergeReadBacks(earlier.record.ReadBack, later.record.ReadBack)
 			later.record = mergeRounds(earlier.record, later.record)

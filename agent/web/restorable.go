@@ -55,7 +55,7 @@ func (h *handler) restorable(ctx context.Context, target *fleet.Target, runs []*
 			break
 		}
 	}
-	if !drivers.HasStores(target.Platform) {
+	if drivers.TraitsOf(target.Platform).Migrates {
 		return data
 	}
 	data.Stores = h.stores.read(ctx, h.daemon.StoreNames(), target.Name)

@@ -34,6 +34,16 @@ func For(target mq.Target) platform.Driver {
 	return driver
 }
 
+// TraitsOf returns the traits of a platform. Unlike [For], it accepts an unknown platform, which a
+// target has if only the ledger knows it. Such a target may have copies and a sidecar file.
+func TraitsOf(p mq.Platform) platform.Traits {
+	driver, ok := byPlatform[p]
+	if !ok {
+		return platform.Traits{HasFiles: true}
+	}
+	return driver.Traits()
+}
+
 // SameLog is [platform.LogIdentity.SameLog] for a platform with stores, without a snapshot.
 func SameLog(p mq.Platform, a, b, segment string) (same, known bool) {
 	if p == mq.IBMi {

@@ -294,7 +294,7 @@ func (w *Watch) readEntries(ctx context.Context) (holds []ledger.Hold, notes []l
 		holds, notes = append(holds, ownHolds...), append(notes, ownNotes...)
 	}
 	return holds, slices.DeleteFunc(notes, func(n ledger.Note) bool {
-		return n.Kind == ledger.Saved || n.Kind == ledger.Shipped && !drivers.For(w.target).Traits().ShippedLogsAreKept
+		return n.Kind == ledger.Saved || n.Kind == ledger.Shipped && !drivers.TraitsOf(w.target.Platform).ShippedLogsAreKept
 	}), nil
 }
 

@@ -284,7 +284,7 @@ func readSidecar(ctx context.Context, target mq.Querier, queueManager string) (s
 
 // fetchSidecar is like readSidecar, over a new connection.
 func (e Env) fetchSidecar(ctx context.Context, target mq.Target) (sidecar ledger.Sidecar, content []byte, err error) {
-	if !drivers.For(target).Traits().HasFiles {
+	if !drivers.TraitsOf(target.Platform).HasFiles {
 		return sidecar, nil, errNoSidecar
 	}
 	err = e.Observe(ctx, target, func(cache *querycache.Cache) (err error) {

@@ -103,7 +103,7 @@ func (e Env) readCondition(ctx context.Context, request WatchRequest) (c observe
 		return c, now, err
 	}
 	asp := 0
-	if drivers.For(target).Traits().LogInPool {
+	if drivers.TraitsOf(target.Platform).LogInPool {
 		asp = e.knownASP(ctx, target, now)
 	}
 	err = e.Observe(ctx, target, func(cache *querycache.Cache) (err error) {

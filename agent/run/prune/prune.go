@@ -97,7 +97,7 @@ func (d Decision) Name() string { return cmp.Or(d.Document, d.Copy.Segment.Strin
 // [*ledger.LeaseHeldError] or [operation.ErrNoLedger], or comes from the connection, a
 // store, the ledger or the context.
 func Run(ctx context.Context, opts Options) ([]Decision, error) {
-	if drivers.For(opts.Target).Traits().Migrates {
+	if drivers.TraitsOf(opts.Target.Platform).Migrates {
 		return nil, fmt.Errorf("pruning the copies of %s: %w", opts.Target, connect.ErrNoStores)
 	}
 	p := &opts

@@ -88,7 +88,7 @@ type Result struct {
 // [store.ErrMissing], [connect.ErrNotLocal] or [*ledger.LeaseHeldError], or comes from
 // the connection or the context. Other ledger errors are logged and never stop a restore.
 func Run(ctx context.Context, opts Options) ([]Result, error) {
-	if drivers.For(opts.Target).Traits().Migrates {
+	if drivers.TraitsOf(opts.Target.Platform).Migrates {
 		return nil, fmt.Errorf("restoring on %s: %w", opts.Target, connect.ErrNoStores)
 	}
 	r := &restorer{Options: opts}
