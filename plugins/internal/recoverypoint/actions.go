@@ -2,6 +2,7 @@ package recoverypoint
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -38,6 +39,13 @@ func (b *ActionBuilder) Add(kind sdk.Kind, segment recovery.Segment, reason stri
 // delete, so that a failure never leaves a gap in the log. Archive actions wait for
 // nothing and can run in parallel.
 func (b ActionBuilder) DeleteActions(manager recovery.ManagerDecision) []sdk.Action {
+	count := 0
+	for _, verdict := range manager.Verdicts {
+		if verdict.Kind.Deletes() {
+			count++
+		}
+	}
+	b.Actions = slices.Grow(b.Actions, count)
 	previous := ""
 	for i, verdict := range manager.Verdicts {
 		if !verdict.Kind.Deletes() {

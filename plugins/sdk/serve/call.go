@@ -68,7 +68,11 @@ func (s server) call(ctx context.Context, start *wire.Message, h *host) (reply *
 		return &wire.Message{Diagnostics: checker.Check(ctx, request)}, nil
 	case start.Method == "Plan":
 		plan, err := s.plugin.Plan(ctx, request, h)
-		return &wire.Message{Plan: &plan}, err
+		if err != nil || !start.AcceptsRanges {
+			return &wire.Message{Plan: &plan}, err
+		}
+		rest, ranges := wire.ToRanges(plan)
+		return &wire.Message{Plan: rest, Ranges: ranges}, nil
 	case start.Method == "Confirm" && confirms:
 		result, err := confirmer.Confirm(ctx, start.Action, h)
 		return &wire.Message{Result: &result}, err

@@ -63,38 +63,26 @@ func (c *Client) Check(ctx context.Context, request sdk.Request) ([]sdk.Diagnost
 
 // Plan asks the plugin to plan for one target.
 func (c *Client) Plan(ctx context.Context, request sdk.Request, querier mq.Querier, progress func(string)) (sdk.Plan, error) {
-	reply, err := c.call(ctx, &Message{Method: "Plan", Request: encodeRequest(request)}, callbacks{querier: querier, progress: progress})
-	if err == nil {
-		err = c.validate(reply.Plan)
-	}
+	start := &Message{Method: "Plan", Request: encodeRequest(request), AcceptsRanges: true}
+	reply, err := c.call(ctx, start, callbacks{querier: querier, progress: progress})
 	if err != nil {
 		return sdk.Plan{}, err
 	}
-	shareStrings(reply.Plan)
+	if reply.Plan == nil {
+		return sdk.Plan{}, errors.New("the plugin returned no plan")
+	}
+	if reply.Ranges != nil {
+		if err := reply.Ranges.Expand(reply.Plan); err != nil {
+			return sdk.Plan{}, fmt.Errorf("the ranges of the plan are invalid: %w", err)
+		}
+	}
+	if err := c.validate(reply.Plan); err != nil {
+		return sdk.Plan{}, err
+	}
 	return *reply.Plan, nil
 }
 
-// shareStrings saves memory: most segments of a long log have the same reasons, and
-// decoding makes a copy for each.
-func shareStrings(plan *sdk.Plan) {
-	for _, m := range plan.Decision.Managers {
-		for i := 1; i < len(m.Verdicts); i++ {
-			if m.Verdicts[i] == m.Verdicts[i-1] {
-				m.Verdicts[i] = m.Verdicts[i-1]
-			}
-		}
-	}
-	for i := 1; i < len(plan.Actions); i++ {
-		if previous := plan.Actions[i-1].Reason; plan.Actions[i].Reason == previous {
-			plan.Actions[i].Reason = previous
-		}
-	}
-}
-
 func (c *Client) validate(plan *sdk.Plan) error {
-	if plan == nil {
-		return errors.New("the plugin returned no plan")
-	}
 	for _, m := range plan.Decision.Managers {
 		if len(m.Verdicts) != len(m.Inventory.Segments) {
 			return fmt.Errorf("the plan for %.100q has %d verdicts for %d segments; each segment needs exactly one",

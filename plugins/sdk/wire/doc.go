@@ -35,4 +35,11 @@
 // {"progress":"..."} and {"query":{...}}. The host answers
 // each query in order: with {"error":{...}}, or with {"at":TIME} followed in the
 // same message by a newline and the system's unchanged output.
+//
+// # Ranges
+//
+// If the start of a Plan call has "accepts_ranges":true, the plugin may end with
+// {"plan":{...},"ranges":{...}}. The plan then omits its segments, its verdicts and any of its
+// deletes, which [Ranges] holds in a shorter form. This is optional, and matters only for a log
+// of many thousand segments.
 package wire

@@ -39,6 +39,8 @@ type Message struct {
 	Method  string     `json:"method,omitzero"`
 	Request Request    `json:"request,omitzero"`
 	Action  sdk.Action `json:"action,omitzero"`
+	// AcceptsRanges allows the plugin to send Ranges. A host of version 0.1.0 would ignore them.
+	AcceptsRanges bool `json:"accepts_ranges,omitzero"`
 
 	Progress *string   `json:"progress,omitzero"`
 	Query    *mq.Query `json:"query,omitzero"`
@@ -49,6 +51,7 @@ type Message struct {
 	Description Description      `json:"description,omitzero"`
 	Diagnostics []sdk.Diagnostic `json:"diagnostics,omitzero"`
 	Plan        *sdk.Plan        `json:"plan,omitzero"`
+	Ranges      *Ranges          `json:"ranges,omitzero"`
 	Result      *sdk.Result      `json:"result,omitzero"`
 	Error       *Error           `json:"error,omitzero"`
 }
