@@ -92,14 +92,14 @@ type FileErrors map[string]error
 // SidecarName is the name of mqhk's own file beside a log; see ledger.Sidecar.
 const SidecarName = "mqhk.json"
 
-// BatchRemover is implemented by a [Writer] for which one command per segment is too
+// BatchRemover is implemented by a [Writer] for which one call per segment is too
 // slow. Obtain it from [BatchRemoverOf].
 type BatchRemover interface {
 	// RemoveBatch is like [Writer.Remove] for one or more segments of one queue manager.
 	// It deletes them in order, stops at the first failure, and returns the number of
 	// confirmed deletes. The state describes the remaining segments:
 	//   - Done: none was attempted, and at least one delete is confirmed. A batch stops
-	//     after about a second, so that the caller can repeat its checks.
+	//     within about a second, so that the caller can repeat its checks.
 	//   - Failed: the first failed, and the others were not attempted.
 	//   - Unknown: any of them may be deleted, and the command may still be running.
 	RemoveBatch(context.Context, []Removal) (deleted int, state sdk.State, err error)

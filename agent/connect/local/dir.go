@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"syscall"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -22,6 +23,7 @@ import (
 type logDir struct {
 	root    *os.Root
 	path    string
+	ext4    *os.File       // the directory, if freeing is used; otherwise nil
 	freeing errgroup.Group // closes unlinked files
 }
 
@@ -38,12 +40,18 @@ func (FS) OpenDir(_ context.Context, path string) (connect.Dir, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &logDir{root: root, path: absolute}
+	d := &logDir{root: root, path: absolute, ext4: openIfFreeingIsSlow(root)}
 	d.freeing.SetLimit(maxFreeing)
 	return d, nil
 }
 
-func (d *logDir) Close() error { return errors.Join(d.freeing.Wait(), d.root.Close()) }
+func (d *logDir) Close() error {
+	err := errors.Join(d.freeing.Wait(), d.root.Close())
+	if d.ext4 != nil {
+		err = errors.Join(err, d.ext4.Close())
+	}
+	return err
+}
 
 func (d *logDir) Names(ctx context.Context) ([]string, error) { return readDirNames(ctx, d.root) }
 
@@ -75,12 +83,21 @@ func (d *logDir) Verify(_ context.Context, marker string) error {
 	return fmt.Errorf("%w: there is no %s in %s or its parent", connect.ErrNotLogDir, marker, d.path)
 }
 
-// Remove deletes only the first file, because a batch would not be faster.
-func (d *logDir) Remove(_ context.Context, files ...connect.Removal) (int, error) {
-	if err := d.remove(files[0].Segment.Name, files[0].Fingerprint); err != nil {
-		return 0, err
+// maxBatchTime is how long Remove goes on deleting before its caller can repeat its checks.
+const maxBatchTime = 20 * time.Millisecond
+
+// Remove implements [connect.Dir].
+func (d *logDir) Remove(ctx context.Context, files ...connect.Removal) (int, error) {
+	start := time.Now()
+	for i, file := range files {
+		if i > 0 && (ctx.Err() != nil || time.Since(start) > maxBatchTime) {
+			return i, nil //nolint:nilerr // the caller checks ctx before it goes on
+		}
+		if err := d.remove(file.Segment.Name, file.Fingerprint); err != nil {
+			return i, err
+		}
 	}
-	return 1, nil
+	return len(files), nil
 }
 
 // remove unlinks the named file if it is a regular file with one hard link and still has

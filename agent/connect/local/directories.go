@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/connect/directfs"
@@ -56,6 +57,7 @@ func (d directory) Entries(ctx context.Context) ([]connect.DirEntry, error) {
 	if err != nil {
 		return nil, err
 	}
+	slices.Sort(names) // extents are then read in the order in which they were created
 	owners, entries := ownerCache{}, make([]connect.DirEntry, 0, len(names))
 	for _, name := range names {
 		info, err := lstat(d.Root, name)

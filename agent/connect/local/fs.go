@@ -1,7 +1,6 @@
 package local
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -94,44 +93,43 @@ func readBatches[T any](ctx context.Context, read func(int) ([]T, error), name f
 	return nil, ctx.Err()
 }
 
-// readDir is like [os.ReadDir], with limits.
-func readDir(ctx context.Context, path string) ([]fs.DirEntry, error) {
+// Zeroed implements [connect.FileSystem].
+func (FS) Zeroed(ctx context.Context, path string, isBusy func(string) bool) ([]byte, error) {
+	return connect.RunCancelable(ctx, func() ([]byte, error) { return listZeroed(ctx, path, isBusy) })
+}
+
+func listZeroed(ctx context.Context, path string, isBusy func(string) bool) ([]byte, error) {
 	dir, err := os.OpenFile(path, os.O_RDONLY|openNonblock, 0)
 	if err != nil {
 		return nil, err
 	}
 	defer dir.Close()
 	entries, err := readBatches(ctx, dir.ReadDir, fs.DirEntry.Name)
-	slices.SortFunc(entries, func(a, b fs.DirEntry) int { return strings.Compare(a.Name(), b.Name()) })
-	return entries, err
-}
-
-// Zeroed implements [connect.FileSystem].
-func (FS) Zeroed(ctx context.Context, path string, isBusy func(string) bool) ([]byte, error) {
-	return connect.RunCancelable(ctx, func() ([]byte, error) {
-		entries, err := readDir(ctx, path)
-		var out []byte
-		for _, entry := range entries {
-			if runtime.GOOS == "windows" && isBusy(entry.Name()) {
-				continue
-			}
-			kind, _, nameErr := mq.ParseExtent(entry.Name())
-			if nameErr == nil && kind == mq.LogExtent && entry.Type().IsRegular() && ctx.Err() == nil && isZeroed(filepath.Join(path, entry.Name())) {
-				out = append(out, entry.Name()+"\n"...)
-			}
-		}
-		return out, cmp.Or(err, ctx.Err())
-	})
-}
-
-func isZeroed(path string) bool {
-	f, err := openRead(path)
 	if err != nil {
-		return false
+		return nil, err
 	}
-	var head [mq.ZeroedBytes]byte
-	n, err := f.ReadAt(head[:], 0)
-	return f.Close() == nil && (err == nil || errors.Is(err, io.EOF)) && connect.IsZeroed(head[:n])
+	var names []string
+	for _, entry := range entries {
+		kind, _, err := mq.ParseExtent(entry.Name())
+		if err == nil && kind == mq.LogExtent && entry.Type().IsRegular() {
+			names = append(names, entry.Name())
+		}
+	}
+	slices.Sort(names)
+	var out []byte
+	start := make([]byte, mq.ZeroedBytes)
+	for _, name := range names {
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
+		if runtime.GOOS == "windows" && isBusy(name) {
+			continue
+		}
+		if n, err := readStart(dir, name, start); err == nil && connect.IsZeroed(start[:n]) {
+			out = append(out, name+"\n"...)
+		}
+	}
+	return out, nil
 }
 
 // Space implements [connect.FileSystem].

@@ -1,6 +1,8 @@
 package local
 
 import (
+	"context"
+	"errors"
 	"io"
 	"os"
 	"path/filepath"
@@ -21,6 +23,27 @@ func (fx *fixture) removals() []connect.Removal {
 		removals = append(removals, connect.Removal{Segment: recovery.SegmentID{Name: mq.ExtentName(n)}, Fingerprint: fingerprintOf(info)})
 	}
 	return removals
+}
+
+func TestLocalBatchStops(t *testing.T) {
+	fx := newFixture(t, defaultManager())
+	removals := fx.removals()
+	removals[3].Fingerprint = "bytes=1"
+	dir := fx.openDir()
+	canceled, cancel := context.WithCancel(t.Context())
+	cancel()
+	deleted, err := dir.Remove(canceled, removals...)
+	if deleted != 1 || err != nil {
+		t.Fatalf("with a canceled context: %d deleted, error %v", deleted, err)
+	}
+	for err == nil && deleted < len(removals) { // on a slow machine, a batch ends early
+		var n int
+		n, err = dir.Remove(t.Context(), removals[deleted:]...)
+		deleted += n
+	}
+	if left := len(fx.listExtents()); !errors.Is(err, connect.ErrFileChanged) || deleted != 3 || left != 28 {
+		t.Errorf("at a changed file: %d deleted and %d left, error %v", deleted, left, err)
+	}
 }
 
 func TestSlowBatchStopsEarly(t *testing.T) {

@@ -51,9 +51,6 @@ func (d dialer) Writer(ctx context.Context) (connect.Writer, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !s.isLocal {
-		return remoteWriter{newWriter(s)}, nil
-	}
 	return newWriter(s), nil
 }
 

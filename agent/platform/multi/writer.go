@@ -270,11 +270,8 @@ func (w *writer) Remove(ctx context.Context, r connect.Removal) (mq.Response, sd
 	return mq.Response{}, state, err
 }
 
-// remoteWriter is the writer for a host whose files are reached through commands.
-type remoteWriter struct{ *writer }
-
 // RemoveBatch implements [connect.BatchRemover]. It checks each extent as Remove does.
-func (w remoteWriter) RemoveBatch(ctx context.Context, removals []connect.Removal) (int, sdk.State, error) {
+func (w *writer) RemoveBatch(ctx context.Context, removals []connect.Removal) (int, sdk.State, error) {
 	return w.remove(ctx, removals...)
 }
 
