@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"bufio"
 	"bytes"
 	"compress/gzip"
 	"encoding/json"
@@ -60,12 +61,79 @@ func decompress(compressed []byte) ([]byte, error) {
 
 // encodeRecord returns a run record as compressed JSON, the body of its audit log row.
 func encodeRecord(rec record.Record) ([]byte, error) {
-	// json.Marshal would make one more copy of a large record.
-	body, err := compressOutput(func(w io.Writer) error { return json.NewEncoder(w).Encode(rec) })
+	body, err := compressOutput(func(w io.Writer) error { return writeRecord(w, rec) })
 	if err != nil {
 		return nil, fmt.Errorf("writing the record: %w", err)
 	}
 	return body, nil
+}
+
+// writeRecord writes rec as JSON. Package json holds all its output in memory, which for a
+// long log is larger than the record itself, so it gets one segment or action at a time.
+func writeRecord(w io.Writer, rec record.Record) error {
+	// A field of the outer struct hides the list with the same key.
+	type recordHead struct {
+		record.Record
+		Targets struct{} `json:"targets,omitzero"`
+	}
+	type targetHead struct {
+		record.Target
+		Segments struct{} `json:"segments,omitzero"`
+		Actions  struct{} `json:"actions,omitzero"`
+	}
+	out := &jsonWriter{out: bufio.NewWriter(w)}
+	out.openObject(recordHead{Record: rec})
+	writeList(out, "targets", rec.Targets, func(t *record.Target) {
+		out.openObject(targetHead{Target: *t})
+		writeList(out, "segments", t.Segments, func(s *record.Segment) { out.value(s) })
+		writeList(out, "actions", t.Actions, func(a *record.Action) { out.value(a) })
+		out.text("}")
+	})
+	out.text("}\n")
+	if out.err != nil {
+		return out.err
+	}
+	return out.out.Flush()
+}
+
+// jsonWriter writes JSON in pieces, and keeps the first error.
+type jsonWriter struct {
+	out   *bufio.Writer
+	piece bytes.Buffer
+	err   error
+}
+
+func (w *jsonWriter) text(text string) { _, _ = w.out.WriteString(text) } // Flush reports an error
+
+func (w *jsonWriter) value(v any) { w.encode(v, "\n") }
+
+// openObject writes an object that has at least one key, without its closing brace.
+func (w *jsonWriter) openObject(v any) { w.encode(v, "}\n") }
+
+func (w *jsonWriter) encode(v any, omittedSuffix string) {
+	if w.err != nil {
+		return
+	}
+	w.piece.Reset()
+	w.err = json.NewEncoder(&w.piece).Encode(v)
+	_, _ = w.out.Write(bytes.TrimSuffix(w.piece.Bytes(), []byte(omittedSuffix))) // Flush reports an error
+}
+
+// writeList adds a key and its list to the open object.
+func writeList[T any](w *jsonWriter, key string, list []T, write func(*T)) {
+	w.text(`,"` + key + `":`)
+	if list == nil {
+		w.text("null")
+		return
+	}
+	w.text("[")
+	for i := range list {
+		if i > 0 {
+			w.text(",")
+		}
+		write(&list[i])
+	}
+	w.text("]")
 }
 
 // decodeRecord decodes a record and rejects an unknown schema.

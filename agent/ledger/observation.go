@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"context"
+	"database/sql"
 	"fmt"
 	"slices"
 	"time"
@@ -105,49 +106,51 @@ func (l *Ledger) RecordObservation(ctx context.Context, obs Observation) error {
 // segments that no recovery requires. It preserves the time at which each segment was
 // first listed.
 func (w *writeTx) recordUnneeded(obs Observation) error {
+	type name struct{ library, segment string }
+	type state struct {
+		opened   string
+		at       int64
+		isStored bool
+	}
+	unneeded := make(map[name]state, len(obs.Segments))
+	for _, s := range obs.Segments { // of two segments with one name, the later counts
+		if !s.Needed {
+			unneeded[name{s.ID.Library, s.ID.Name}] = state{opened: s.Opened, at: toNanos(obs.At)}
+		}
+	}
 	const deleteAll = "DELETE FROM unneeded_segment WHERE target = ?"
-	if !slices.ContainsFunc(obs.Segments, func(s ObservedSegment) bool { return !s.Needed }) {
+	if len(unneeded) == 0 {
 		_, err := w.exec(deleteAll, obs.Target) // there is no time to preserve
 		return err
 	}
-	type segmentKey struct{ library, segment, opened string }
-	since := map[segmentKey]int64{}
-	rows, err := w.tx.QueryContext(w.ctx, "SELECT library, segment, opened, at FROM unneeded_segment WHERE target = ?", obs.Target)
+	hasOutdatedRows := false
+	var key name
+	stored := state{isStored: true}
+	err := forEachRow(w.ctx, w.tx, func(rows *sql.Rows) error {
+		if err := rows.Scan(&key.library, &key.segment, &stored.opened, &stored.at); err != nil {
+			return err
+		}
+		if current, ok := unneeded[key]; ok && current.opened == stored.opened {
+			unneeded[key] = stored
+		} else {
+			hasOutdatedRows = true
+		}
+		return nil
+	}, "SELECT library, segment, opened, at FROM unneeded_segment WHERE target = ?", obs.Target)
 	if err != nil {
 		return err
 	}
-	defer rows.Close()
-	for rows.Next() {
-		var key segmentKey
-		var at int64
-		if err := rows.Scan(&key.library, &key.segment, &key.opened, &at); err != nil {
-			return err
-		}
-		since[key] = at
-	}
-	if err := rows.Err(); err != nil {
-		return err
-	}
-	var kept, added [][]any
-	listed := make(map[[2]string]bool, len(obs.Segments))
-	for _, segment := range slices.Backward(obs.Segments) { // of two segments with one name, the later counts
-		name := [2]string{segment.ID.Library, segment.ID.Name}
-		if segment.Needed || listed[name] {
-			continue
-		}
-		listed[name] = true
-		key := segmentKey{segment.ID.Library, segment.ID.Name, segment.Opened}
-		if at, wasUnneeded := since[key]; wasUnneeded {
-			kept = append(kept, []any{obs.Target, key.library, key.segment, key.opened, at})
-		} else {
-			added = append(added, []any{obs.Target, key.library, key.segment, key.opened, toNanos(obs.At)})
-		}
-	}
-	if len(kept) < len(since) { // otherwise the existing rows are still correct
+	if hasOutdatedRows {
 		if _, err := w.exec(deleteAll, obs.Target); err != nil {
 			return err
 		}
-		added = append(added, kept...)
+	}
+	var added [][]any
+	for _, s := range obs.Segments { // in this order, because the table's key has about the same
+		key := name{s.ID.Library, s.ID.Name}
+		if current, ok := unneeded[key]; ok && (hasOutdatedRows || !current.isStored) {
+			added = append(added, []any{obs.Target, key.library, key.segment, current.opened, current.at})
+		}
 	}
 	return w.insertAll("INSERT INTO unneeded_segment (target, library, segment, opened, at) VALUES %s ON CONFLICT DO NOTHING", added)
 }

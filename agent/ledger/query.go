@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/mqhk/mqhk/agent/ledger/sqlite"
 	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/mq"
@@ -129,24 +130,43 @@ func (l *Ledger) history(ctx context.Context, q mq.Query) ([]agentstate.Observat
 	return history, nil
 }
 
-// wholeHistory returns, oldest first, the segments that runs found to be no longer needed and
-// the latest maxPositions positions of each recovery point. The samples follow.
+// wholeHistory returns the segments that runs found to be no longer needed, the latest
+// maxPositions positions of each recovery point, oldest first, and the samples.
 func (l *Ledger) wholeHistory(ctx context.Context, target string) ([]agentstate.Observation, error) {
+	unneeded, err := l.unneededSegments(ctx, target)
+	if err != nil {
+		return nil, err
+	}
 	scan := func(rows *sql.Rows) (agentstate.Observation, error) {
 		var o agentstate.Observation
 		var at int64
 		err := rows.Scan(&at, &o.Kind, &o.Library, &o.Segment, &o.Position, &o.Lineage)
-		o.At = fromNanos(at).UTC()
+		o.At = fromNanos(at)
 		return o, err
 	}
-	history, err := queryAll(ctx, l.db, scan, `SELECT at, kind, library, segment, position, lineage FROM (
-			SELECT at, 'unneeded' AS kind, library, segment, '' AS position, '' AS lineage, 0 AS id FROM unneeded_segment WHERE target = ?1
-			UNION ALL
-			SELECT at, kind, library, segment, position, lineage, id FROM recovery_point WHERE target = ?1
-		) AS history ORDER BY at, id, library, segment`, target)
+	points, err := queryAll(ctx, l.db, scan, "SELECT at, kind, library, segment, position, lineage FROM recovery_point WHERE target = ? ORDER BY at, id", target)
 	if err != nil {
 		return nil, err
 	}
 	samples, err := l.querySamples(ctx, allSamplesQuery, target)
-	return append(history, samples...), err
+	return append(unneeded, append(points, samples...)...), err
+}
+
+// unneededSegments reads as little as it can, and in the order of the table's key, because a
+// long log has a row for each segment.
+func (l *Ledger) unneededSegments(ctx context.Context, target string) ([]agentstate.Observation, error) {
+	var count int
+	if err := l.db.QueryRowContext(ctx, "SELECT count(*) FROM unneeded_segment WHERE target = ?", target).Scan(&count); err != nil {
+		return nil, sqlite.Classify(err)
+	}
+	list := slices.Grow([]agentstate.Observation(nil), count)
+	var at int64
+	o := agentstate.Observation{Kind: "unneeded"}
+	err := forEachRow(ctx, l.db, func(rows *sql.Rows) error {
+		err := rows.Scan(&at, &o.Library, &o.Segment)
+		o.At = fromNanos(at)
+		list = append(list, o)
+		return err
+	}, "SELECT at, library, segment FROM unneeded_segment WHERE target = ? ORDER BY library, segment", target)
+	return list, err
 }
