@@ -14,8 +14,11 @@ import (
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
-// safeWord matches words that need no quoting.
-var safeWord = lazyregexp.New(`^[A-Za-z0-9_./:=,@%+-]+$`)
+// needsQuotes reports whether a word with this character must be quoted.
+func needsQuotes(c rune) bool {
+	isAlphanumeric := 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9'
+	return !isAlphanumeric && !strings.ContainsRune("_./:=,@%+-", c)
+}
 
 // specialInDoubleQuotes holds the characters that the shell or its history expansion
 // interprets inside double quotes.
@@ -40,7 +43,7 @@ func Word(word string) (string, bool) {
 	switch {
 	case !Printable(word):
 		return "", false
-	case safeWord.MatchString(word):
+	case word != "" && !strings.ContainsFunc(word, needsQuotes):
 		return word, true
 	case strings.Contains(word, "'") && !strings.ContainsAny(word, specialInDoubleQuotes),
 		runtime.GOOS == "windows" && plainWindowsPath.MatchString(word):
