@@ -31,34 +31,46 @@ type QueueLoad struct {
 	Recoverable string
 }
 
-// ReadQueueLoads returns the load of every local queue. It fails if the response to
-// DISPLAY QSTATUS is truncated, lists no queues, or lacks a depth. MaxMsgLen and
-// Recoverable come from a second query, DISPLAY QLOCAL, and stay unknown if it fails. On
-// IBM i, that query is sent only if some queue has messages.
+// ReadQueueLoads combines [ReadQueueStatus] and [AddQueueSettings]. On IBM i, it reads the
+// settings only if some queue has messages.
 func ReadQueueLoads(ctx context.Context, querier mq.Querier, target mq.Target) ([]QueueLoad, error) {
+	loads, err := ReadQueueStatus(ctx, querier, target)
+	if err != nil {
+		return nil, err
+	}
+	if target.Platform != mq.IBMi || slices.ContainsFunc(loads, func(q QueueLoad) bool { return q.Depth > 0 }) {
+		AddQueueSettings(ctx, querier, target, loads)
+	}
+	return loads, ctx.Err()
+}
+
+// ReadQueueStatus returns the load of every local queue, without MaxMsgLen and Recoverable. It
+// fails if the response to DISPLAY QSTATUS is truncated, lists no queues, or lacks a depth.
+func ReadQueueStatus(ctx context.Context, querier mq.Querier, target mq.Target) ([]QueueLoad, error) {
 	status, err := queryObjects(ctx, querier, target, queries.QueueStatus)
 	if err != nil {
 		return nil, err
 	}
 	loads := make([]QueueLoad, 0, len(status))
-	hasMessages := false
 	for _, o := range status {
 		load, err := ParseQueueLoad(o)
 		if err != nil {
 			return nil, fmt.Errorf("DISPLAY QSTATUS: %w", err)
 		}
 		loads = append(loads, load)
-		hasMessages = hasMessages || load.Depth > 0
 	}
 	if len(loads) == 0 {
 		return nil, errors.New("DISPLAY QSTATUS shows no queue")
 	}
-	if target.Platform == mq.IBMi && !hasMessages {
-		return loads, nil
-	}
+	return loads, nil
+}
+
+// AddQueueSettings sets MaxMsgLen and Recoverable from DISPLAY QLOCAL. They stay unknown if
+// that query fails.
+func AddQueueSettings(ctx context.Context, querier mq.Querier, target mq.Target, loads []QueueLoad) {
 	local, err := queryObjects(ctx, querier, target, localQueuesQuery(target))
 	if err != nil {
-		return loads, ctx.Err() // DISPLAY QLOCAL is optional, so only an ended context is an error
+		return
 	}
 	defined := make(map[string]mqsc.Object, len(local))
 	for _, o := range local {
@@ -71,7 +83,6 @@ func ReadQueueLoads(ctx context.Context, querier mq.Querier, target mq.Target) (
 		}
 		loads[i].Recoverable = Attribute(o, "IMGRCOVQ")
 	}
-	return loads, nil
 }
 
 func localQueuesQuery(target mq.Target) string {

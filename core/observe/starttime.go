@@ -20,38 +20,27 @@ import (
 // earlier instant is returned. If only the UTC offset is known, an hour is subtracted,
 // because daylight saving time may have begun or ended since the start.
 func ReadStartTime(ctx context.Context, querier mq.Querier, target mq.Target) (time.Time, bool) {
-	return queryTime(ctx, querier, target, statusQuery(target), parseStartTime)
+	response, err := querier.Query(ctx, statusQuery(target))
+	if err != nil {
+		return time.Time{}, false
+	}
+	return EarliestInstant(parseStartTime(response.Body, target.ManagerName()), target, response.At)
 }
 
-// ReadCreationTime returns the creation time of a queue manager, taken from its unique
-// identifier, the QMID. Time zones are handled as in [ReadStartTime].
-func ReadCreationTime(ctx context.Context, querier mq.Querier, target mq.Target) (time.Time, bool) {
-	q := mq.Query{Language: mq.MQSC, QueueManager: target.ManagerName(), Text: queries.QMID}
-	return queryTime(ctx, querier, target, q, func(body []byte, name string) mq.Timestamp { return CreationTime(ParseQMID(body, name)) })
-}
-
-// queryTime sends a query, finds a local time in the response with parse, and converts it
-// to an instant as described at [ReadStartTime].
-func queryTime(ctx context.Context, querier mq.Querier, target mq.Target, q mq.Query, parse func(body []byte, name string) mq.Timestamp) (time.Time, bool) {
+// EarliestInstant converts a past local time of the target to an instant, as described at
+// [ReadStartTime]. now is the time of a response from the target, or zero.
+func EarliestInstant(localTime mq.Timestamp, target mq.Target, now time.Time) (time.Time, bool) {
 	zone, err := time.LoadLocation(target.Zone)
-	if err != nil {
-		return time.Time{}, false
-	}
-	response, err := querier.Query(ctx, q)
-	if err != nil {
-		return time.Time{}, false
-	}
-	localTime := parse(response.Body, target.ManagerName())
-	if localTime.IsZero() || target.Zone == "" && response.At.IsZero() {
+	if err != nil || localTime.IsZero() || target.Zone == "" && now.IsZero() {
 		return time.Time{}, false
 	}
 	var margin time.Duration
 	if target.Zone == "" {
-		zone, margin = response.At.Location(), time.Hour
+		zone, margin = now.Location(), time.Hour
 	}
 	earliest, _ := localTime.Bounds(zone)
 	earliest = earliest.Add(-margin)
-	if !response.At.IsZero() && earliest.After(response.At) {
+	if !now.IsZero() && earliest.After(now) {
 		return time.Time{}, false
 	}
 	return earliest.In(zone), true

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/queries"
 )
 
 // statusQuerier responds only to DISPLAY QMSTATUS and the QMID query.
@@ -16,7 +15,7 @@ type statusQuerier struct {
 }
 
 func (s statusQuerier) Query(_ context.Context, q mq.Query) (mq.Response, error) {
-	if q.Text != "DISPLAY QMSTATUS ALL" && q.Text != queries.QMID {
+	if q.Text != "DISPLAY QMSTATUS ALL" {
 		return mq.Response{}, &mq.NoResponseError{Query: q}
 	}
 	if s.body == "" {
@@ -59,8 +58,8 @@ func TestReadStartTime(t *testing.T) {
 }
 
 // The creation time is the end of the queue manager's identifier, the QMID. An empty want
-// means that ReadCreationTime must report the time as unknown.
-func TestReadCreationTime(t *testing.T) {
+// means that the time is unknown.
+func TestCreationTime(t *testing.T) {
 	now := time.Date(2026, 12, 1, 0, 0, 0, 0, time.UTC)
 	const qmid = "QMNAME(QM1) QMID(QM_1_2026-05-27_10.15.30)"
 	tests := []struct{ name, body, zone, want string }{
@@ -73,7 +72,7 @@ func TestReadCreationTime(t *testing.T) {
 		{"not available", "", "Europe/Berlin", ""},
 	}
 	for _, test := range tests {
-		got, ok := ReadCreationTime(t.Context(), statusQuerier{test.body, now}, mq.Target{Name: "QM1", Platform: mq.Multiplatforms, Zone: test.zone})
+		got, ok := EarliestInstant(CreationTime(ParseQMID([]byte(test.body), "QM1")), mq.Target{Zone: test.zone}, now)
 		if text := got.Format(time.RFC3339); ok != (test.want != "") || ok && text != test.want {
 			t.Errorf("%s: %s, %v; want %q", test.name, text, ok, test.want)
 		}

@@ -77,16 +77,12 @@ func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target,
 	for _, f := range state.Foreign {
 		snapshot.Foreign[f.Name] = true
 	}
-	extents := make(map[string]*multi.Extent, len(state.Extents))
-	for i, e := range state.Extents {
-		extents[e.Name] = &state.Extents[i]
-	}
 	snapshot.Info = func(id recovery.SegmentID) platform.SegmentInfo {
-		e := extents[id.Name]
-		if e == nil || id.QueueManager != target.ManagerName() || id.Library != "" {
+		e, ok := state.Extent(id.Name)
+		if !ok || id.QueueManager != target.ManagerName() || id.Library != "" {
 			return platform.SegmentInfo{}
 		}
-		info := extentInfo(*e, state.Inventory.Incarnation)
+		info := extentInfo(e, state.Inventory.Incarnation)
 		if incarnation, ok := state.Damaged[e.Name]; ok {
 			// The stored copy of this extent is damaged. The incarnation, the text that
 			// identifies a log, is part of a copy's key in the store. Use the damaged

@@ -106,8 +106,13 @@ func (l Log) parseExtentName(name string) (mq.ExtentKind, int, bool) {
 func (r *logReader) classifyFiles(files []observe.ListedFile) {
 	windows := mq.IsWindowsPath(r.facts.Log.Directory)
 	r.indexByNumber, r.listed = make(map[int]int, len(files)), make([]Extent, 0, len(files))
+	var owner, mode string // copies, so that the extents do not keep the whole listing in memory
 	for _, f := range files {
-		e := Extent{Name: f.Name, Bytes: f.Bytes, Modified: f.Modified, Owner: f.Owner, Mode: f.Mode}
+		if f.Owner != owner || f.Mode != mode {
+			owner = strings.Clone(f.Owner)
+			mode = strings.Clone(f.Mode)
+		}
+		e := Extent{Name: f.Name, Bytes: f.Bytes, Modified: f.Modified, Owner: owner, Mode: mode}
 		kind, number, hasExtentName := r.facts.Log.parseExtentName(f.Name)
 		e.Number = number
 		switch {

@@ -3,6 +3,7 @@ package multi
 import (
 	"context"
 	"fmt"
+	"sort"
 	"strconv"
 	"strings"
 	"time"
@@ -25,6 +26,7 @@ type ExtentFacts struct {
 	Reuse        []Extent            // extents kept for reuse (Rnnnnnnn.LOG), sorted by name
 	Foreign      []Extent            // files that are not part of this log, sorted by name
 	PastPoints   []observe.PastPoint // recovery points observed by earlier runs, oldest first
+	Created      mq.Timestamp        // of the queue manager, from the QMID that it reported; zero if unknown
 	DataDiskUsed int                 // percent in use of the file system with the queues; 0 if unknown or shared with the log
 	Reverted     bool                // the log was reverted to an older state, and no run with --apply has recorded that yet
 	Lineage      string              // the log's QMID and timelines; empty if unknown
@@ -34,6 +36,20 @@ type ExtentFacts struct {
 	// Damaged lists the extents of this log that have a damaged copy in a store. It maps
 	// the extent name to the copy's incarnation, the string that identifies its log.
 	Damaged map[string]string
+}
+
+// Extent returns the element of Extents that has the given name.
+func (f *ExtentFacts) Extent(name string) (Extent, bool) {
+	_, number, err := mq.ParseExtent(name)
+	if err != nil || len(f.Extents) == 0 {
+		return Extent{}, false
+	}
+	afterOldest := func(number int) int { return mq.WrapExtentNumber(number - f.Extents[0].Number) }
+	i := sort.Search(len(f.Extents), func(i int) bool { return afterOldest(f.Extents[i].Number) >= afterOldest(number) })
+	if i == len(f.Extents) || f.Extents[i].Name != name {
+		return Extent{}, false
+	}
+	return f.Extents[i], true
 }
 
 // LogType is the type of a queue manager's log.
@@ -91,11 +107,13 @@ type Extent struct {
 
 // Fingerprint returns the attributes that must be unchanged when the extent is deleted.
 func (e Extent) Fingerprint() string {
-	text := fmt.Sprintf("bytes=%d", e.Bytes)
+	text := append(make([]byte, 0, 80), "bytes="...)
+	text = strconv.AppendInt(text, e.Bytes, 10)
 	if !e.Modified.IsZero() {
-		text += " modified=" + e.Modified.UTC().Format(time.RFC3339Nano)
+		text = append(text, " modified="...)
+		text = e.Modified.UTC().AppendFormat(text, time.RFC3339Nano)
 	}
-	return text
+	return string(text)
 }
 
 // ReadExtents observes the log of one queue manager.

@@ -54,6 +54,9 @@ func (r *logReader) excludeForeign(extents []extentAtOffset, states extentStates
 		}
 		excluded[extent.offset] = true
 	}
+	if len(excluded) == 0 {
+		return extents
+	}
 	r.markForeign(wrongSize, "files named like extents differ in size from %s (%d bytes) and are ignored: %s", states.current.Name, states.current.Bytes)
 	r.markForeign(tooOld, "files separated from this log by more than %d missing extent "+
 		"numbers may belong to another log and are ignored: %s", maxGap)

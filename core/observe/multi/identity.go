@@ -195,6 +195,7 @@ func (r *logReader) readIdentity() {
 	r.identity.started = strings.TrimSpace(date + " " + timeOfDay)
 	if body, ok := r.Try(mq.MQSC, queries.QMID); ok {
 		r.identity.qmid = observe.ParseQMID(body, r.Target.Name)
+		r.facts.Created = observe.CreationTime(r.identity.qmid)
 	}
 	if r.identity.qmid == "" {
 		r.notChecked("whether the queue manager was re-created: %s returned no QMID%s", queries.QMID, colonSuffix(r.FailureReasons(queries.QMID)))

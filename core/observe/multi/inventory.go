@@ -203,22 +203,27 @@ func (r *logReader) reportGaps() {
 // saw that no recovery needed the extent. It ignores that time if the extent's file was
 // modified later, because then the name was reused or the extent was needed again.
 func (r *logReader) setUnneededSince() {
-	firstUnneeded := make(map[string]time.Time, len(r.History))
+	firstUnneeded := make([]time.Time, len(r.listed))
 	for _, event := range r.History {
-		if earliest, ok := firstUnneeded[event.Segment]; event.Kind == "unneeded" && !r.predatesLog(event.At) && (!ok || event.At.Before(earliest)) {
-			firstUnneeded[event.Segment] = event.At
+		i, ok := r.listedIndex(event.Segment)
+		if !ok || event.Kind != "unneeded" || r.predatesLog(event.At) {
+			continue
 		}
-	}
-	if len(firstUnneeded) == 0 {
-		return
+		if firstUnneeded[i].IsZero() || event.At.Before(firstUnneeded[i]) {
+			firstUnneeded[i] = event.At
+		}
 	}
 	segments := r.Inventory.Segments
-	for i := range segments {
-		unneededAt, ok := firstUnneeded[segments[i].ID.Name]
-		_, number, err := mq.ParseExtent(segments[i].ID.Name)
-		index, isOnDisk := r.indexByNumber[number]
-		if ok && err == nil && isOnDisk && !unneededAt.Before(r.listed[index].Modified) {
-			segments[i].UnneededSince = unneededAt
+	for s := range segments {
+		if i, ok := r.listedIndex(segments[s].ID.Name); ok && !firstUnneeded[i].Before(r.listed[i].Modified) {
+			segments[s].UnneededSince = firstUnneeded[i]
 		}
 	}
+}
+
+// listedIndex returns the index in r.listed of the extent with this name.
+func (r *logReader) listedIndex(name string) (int, bool) {
+	_, number, err := mq.ParseExtent(name)
+	i, ok := r.indexByNumber[number]
+	return i, err == nil && ok && r.listed[i].Name == name
 }

@@ -39,7 +39,7 @@ func (p planner) lagFindings(ctx context.Context) []finding.Finding {
 		if !known || !p.hasCurrentExtent() {
 			continue
 		}
-		text, isLagging := p.checkLag(ctx, point, extentsBehind)
+		text, isLagging := p.checkLag(point, extentsBehind)
 		if isLagging {
 			mediaLags = mediaLags || kind == recovery.Media
 			found = append(found, finding.New(notMovingCodes[kind], "%s: %s", name, text).
@@ -73,16 +73,16 @@ func (p planner) hasCurrentExtent() bool {
 //   - It is not in the current extent, and has not moved for longer than the setting
 //     "lag_warning_age" allows. That duration comes from earlier runs, because an extent's
 //     modification time does not show when the recovery point reached it.
-func (p planner) checkLag(ctx context.Context, point recovery.RequiredRange, extentsBehind int) (string, bool) {
+func (p planner) checkLag(point recovery.RequiredRange, extentsBehind int) (string, bool) {
 	text := fmt.Sprintf("the %s recovery point is %s behind the current extent (%s, %s)", point.Kind, humanize.Count(extentsBehind, terms.Segment), point.Name, point.Source)
 	unchangedSince, hasHistory := recoverypoint.UnchangedSince(p.facts.PastPoints, point)
 	mayBeAtLogStart := point.Kind == recovery.Media && extentsBehind > 0 && !p.hasMoved(point)
 	var created time.Time
 	if mayBeAtLogStart {
 		// No run has seen the media recovery point move. For a young queue manager that is
-		// normal, because no media image was due yet. Its age must be queried: extent
+		// normal, because no media image was due yet. Its age comes from its QMID: extent
 		// numbers wrap, so a low number does not show that the log is new.
-		created, mayBeAtLogStart = observe.ReadCreationTime(ctx, p.host, p.request.Target)
+		created, mayBeAtLogStart = observe.EarliestInstant(p.facts.Created, p.request.Target, p.manager.Inventory.Observed)
 		if mayBeAtLogStart && p.age(created) < p.request.Config.Duration("lag_warning_age") {
 			return text, false
 		}
@@ -100,7 +100,7 @@ func (p planner) checkLag(ctx context.Context, point recovery.RequiredRange, ext
 }
 
 // formatCreated formats the queue manager's creation time. If the target's time zone is
-// unknown, [observe.ReadCreationTime] has subtracted an hour as a margin, so the text
+// unknown, [observe.EarliestInstant] has subtracted an hour as a margin, so the text
 // adds "or up to an hour later".
 func (p planner) formatCreated(created time.Time) string {
 	text := created.Format(time.RFC3339)
@@ -145,14 +145,20 @@ func (p planner) queuesWithoutImage(ctx context.Context, mediaLags bool) []strin
 	if p.facts.Log.Type != observemulti.Linear && p.facts.Log.Type != observemulti.Replicated || len(p.facts.Extents) == 0 {
 		return nil
 	}
-	queues, err := observe.ReadQueueLoads(ctx, p.host, p.request.Target)
+	queues, err := observe.ReadQueueStatus(ctx, p.host, p.request.Target)
 	if err != nil {
 		return nil
 	}
+	queues = slices.DeleteFunc(queues, func(q observe.QueueLoad) bool { return !q.HasMediaLog || !p.lacksImage(q, mediaLags) })
+	if len(queues) == 0 {
+		return nil
+	}
+	observe.AddQueueSettings(ctx, p.host, p.request.Target, queues)
 	var names []string
 	omitted := 0
 	for _, q := range queues {
-		if !q.HasMediaLog || q.Recoverable == "NO" || !p.lacksImage(q, mediaLags) {
+		mayNeedNoImage := q.Recoverable == "" && q.MediaLog == ""
+		if q.Recoverable == "NO" || mayNeedNoImage {
 			continue
 		}
 		if len(names) == maxListedQueues {
@@ -174,8 +180,7 @@ const maxListedQueues = 5
 // pruning always stops at the extent of some queue's image.
 func (p planner) lacksImage(q observe.QueueLoad, mediaLags bool) bool {
 	if q.MediaLog == "" { // no extent holds an image of q
-		isRecoverabilityKnown := q.Recoverable != ""
-		return isRecoverabilityKnown && !dynamicQueueName.MatchString(q.Name)
+		return !dynamicQueueName.MatchString(q.Name)
 	}
 	_, number, err := mq.ParseExtent(q.MediaLog)
 	return err == nil && mediaLags && mq.ExtentDistance(p.facts.Extents[0].Number, number) <= 0

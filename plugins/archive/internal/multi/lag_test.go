@@ -78,11 +78,11 @@ func TestCheckLag(t *testing.T) {
 			facts.PastPoints, facts.Inventory.Observed = test.seen, now
 			p := newTestPlanner(facts, newRequest(t, nil))
 			p.request.Target.Zone = "UTC"
-			p.host = plantest.NewHost(cannedQuerier{"DISPLAY QMGR QMID": test.qmid})
-			text, isLagging := p.checkLag(t.Context(), recovery.RequiredRange{Kind: test.kind, Name: "S0000100.LOG", Source: "MEDIALOG"}, test.behind)
+			p.facts.Created = observe.CreationTime(observe.ParseQMID([]byte(test.qmid), p.request.Target.Name))
+			text, isLagging := p.checkLag(recovery.RequiredRange{Kind: test.kind, Name: "S0000100.LOG", Source: "MEDIALOG"}, test.behind)
 			// Images explain only the distance of the media recovery point.
 			p.imagesOnSchedule = true
-			_, remains := p.checkLag(t.Context(), recovery.RequiredRange{Kind: test.kind, Name: "S0000100.LOG"}, test.behind)
+			_, remains := p.checkLag(recovery.RequiredRange{Kind: test.kind, Name: "S0000100.LOG"}, test.behind)
 			if remains != (test.wantLagging && (test.kind == restart || test.behind == 1)) {
 				t.Errorf("with images: lagging is %t", remains)
 			}
