@@ -32,6 +32,7 @@ var benchPercent = flag.Int("percent", 100, "size of the delete, store and resto
 // benchSite is a host with the queue manager QM1, on which mqhk runs as a process.
 type benchSite struct {
 	fakemq.Manager
+	host        *fakemq.Host
 	b           *testing.B
 	dir, binary string
 	peak        memoryUsage
@@ -47,6 +48,7 @@ func (s *benchSite) create(m fakemq.Manager, storeSettings string) {
 	s.dir, m.Name = s.b.TempDir(), "QM1"
 	host, err := fakemq.New(s.dir)
 	s.must(err)
+	s.host = host
 	s.Manager, err = host.Create(m)
 	s.must(err)
 	task, block := `strategy = "conservative"`, ""
@@ -130,6 +132,33 @@ func BenchmarkDeleteHundredThousand(b *testing.B) {
 		s.requireExtents(4)
 		metrics := compareTimes(apply, find)
 		metrics["actions-s"] = actionsDuration(b, apply.output, count).Seconds()
+		return metrics
+	})
+}
+
+// BenchmarkDeleteThreeHundred compares a whole apply with find -delete on extents that are not
+// sparse, and counts the runmqsc processes.
+func BenchmarkDeleteThreeHundred(b *testing.B) {
+	s, count := newBenchSite(b), testrun.Size(2, 3**benchPercent)
+	content := bytes.Repeat([]byte{1}, extentBytes)
+	fill := func(dir string) {
+		for n := range count {
+			s.must(os.WriteFile(filepath.Join(dir, mq.ExtentName(n)), content, 0o660))
+		}
+		s.run("sync", "-f", ".")
+	}
+	s.measure(func() map[string]float64 {
+		s.create(fakemq.Manager{Bytes: extentBytes, First: count, Current: count + 3, Restart: count, Media: count}, "")
+		files := b.TempDir()
+		fill(files)
+		find := s.run("find", files, "-name", "S*.LOG", "-delete")
+		fill(s.ActiveDir())
+		s.mqhk("run --policy unlimited") // the first run on a target is a dry run
+		before := countRunmqsc(b, s.host)
+		apply := s.mqhk("run --policy unlimited --apply")
+		s.requireExtents(4)
+		metrics := compareTimes(apply, find)
+		metrics["runmqsc"] = float64(countRunmqsc(b, s.host) - before)
 		return metrics
 	})
 }
