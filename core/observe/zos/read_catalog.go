@@ -212,7 +212,13 @@ func archivePrefixes(archive Parameters) []string {
 // addArchives adds the entries of a listing that are not yet in known, and adds their
 // names to known.
 func (m *Member) addArchives(listing idcams.Listing, known map[string]bool) {
-	m.Archives.NonVSAM = slices.Grow(m.Archives.NonVSAM, len(listing.NonVSAM))
+	added := 0
+	for i := range listing.NonVSAM {
+		if !known[listing.NonVSAM[i].Name] {
+			added++
+		}
+	}
+	m.Archives.NonVSAM = slices.Grow(m.Archives.NonVSAM, added)
 	for _, entry := range listing.NonVSAM {
 		if !known[entry.Name] {
 			known[entry.Name] = true

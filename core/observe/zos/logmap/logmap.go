@@ -11,6 +11,7 @@ package logmap
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -98,22 +99,29 @@ func (m *Map) IsUnwritten(rba bsds.RBA) bool {
 }
 
 // Filter returns the BSDS with only the log data sets for which keep returns true.
+// The result shares memory with m.BSDS, and must not be changed.
 func (m *Map) Filter(keep func(State, *bsds.Log) bool) *bsds.Report {
 	filtered := *m.BSDS
 	for copyIndex := range bsds.Copies {
-		filtered.Active[copyIndex], filtered.Archive[copyIndex] = nil, nil
-		for i := range m.BSDS.Active[copyIndex] {
-			if log := &m.BSDS.Active[copyIndex][i]; keep(ActiveLogState(log), log) {
-				filtered.Active[copyIndex] = append(filtered.Active[copyIndex], *log)
-			}
-		}
-		for i := range m.BSDS.Archive[copyIndex] {
-			if log := &m.BSDS.Archive[copyIndex][i]; keep(m.ArchiveLogState(log), log) {
-				filtered.Archive[copyIndex] = append(filtered.Archive[copyIndex], *log)
-			}
-		}
+		filtered.Active[copyIndex] = filterLogs(m.BSDS.Active[copyIndex], func(log *bsds.Log) bool { return keep(ActiveLogState(log), log) })
+		filtered.Archive[copyIndex] = filterLogs(m.BSDS.Archive[copyIndex], func(log *bsds.Log) bool { return keep(m.ArchiveLogState(log), log) })
 	}
 	return &filtered
+}
+
+// filterLogs copies logs only if it leaves one out, which in a healthy group it does not.
+func filterLogs(logs []bsds.Log, keep func(*bsds.Log) bool) []bsds.Log {
+	count := 0
+	for count < len(logs) && keep(&logs[count]) {
+		count++
+	}
+	kept := slices.Clip(logs[:count])
+	for i := count + 1; i < len(logs); i++ {
+		if keep(&logs[i]) {
+			kept = append(kept, logs[i])
+		}
+	}
+	return kept
 }
 
 // Availability says whether a log range can be read. Its Coverage, which locates the
