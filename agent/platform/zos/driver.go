@@ -55,13 +55,19 @@ func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target,
 		return platform.Snapshot{}, err
 	}
 	logs := &groupLogs{group: &group, cache: map[archives.Rules]archives.Facts{}}
-	infos := map[recovery.SegmentID]platform.SegmentInfo{}
-	snapshot := platform.Snapshot{Info: func(id recovery.SegmentID) platform.SegmentInfo { return infos[id] }, Decider: logs.decide}
+	dataSets := map[recovery.SegmentID]*archives.DataSet{}
+	snapshot := platform.Snapshot{Decider: logs.decide}
+	snapshot.Info = func(id recovery.SegmentID) platform.SegmentInfo {
+		d := dataSets[id]
+		if d == nil {
+			return platform.SegmentInfo{}
+		}
+		return platform.SegmentInfo{LogCopy: d.Copy, Migrated: d.Migrated}
+	}
 	for _, log := range logs.facts(retention).Logs {
 		snapshot.Inventories = append(snapshot.Inventories, log.Inventory)
 		for i := range log.DataSets {
-			d := &log.DataSets[i]
-			infos[log.Inventory.Segments[i].ID] = platform.SegmentInfo{LogCopy: d.Copy, Migrated: d.Migrated}
+			dataSets[log.Inventory.Segments[i].ID] = &log.DataSets[i]
 		}
 	}
 	return snapshot, nil
