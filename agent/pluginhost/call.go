@@ -28,6 +28,13 @@ func (p *Process) Plan(ctx context.Context, request sdk.Request, querier mq.Quer
 	})
 }
 
+// PlanRanges calls the client's PlanRanges with a timeout.
+func (p *Process) PlanRanges(ctx context.Context, request sdk.Request, querier mq.Querier, progress func(string)) (sdk.Plan, error) {
+	return call(ctx, p, "Plan", func(ctx context.Context) (sdk.Plan, error) {
+		return p.Client.PlanRanges(ctx, request, querier, sanitizing(progress))
+	})
+}
+
 // Confirm calls the client's Confirm with a timeout.
 func (p *Process) Confirm(ctx context.Context, action sdk.Action, querier mq.Querier, progress func(string)) (sdk.Result, error) {
 	return call(ctx, p, "Confirm", func(ctx context.Context) (sdk.Result, error) {

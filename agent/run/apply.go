@@ -113,8 +113,8 @@ func (r *runner) newRound(j job, proposed proposal, verdict guard.Verdict) perfo
 	return perform.Round{Approved: verdict.Approved, Responses: proposed.responses, NoStore: r.lacksStore(j, verdict.Plan)}
 }
 
-// perform performs one round, and returns rec with the results.
-func (t *lockedTask) perform(ctx context.Context, rec record.Target, round perform.Round) (record.Target, error) {
+// perform performs one round. It returns rec with the findings of its last checks.
+func (t *lockedTask) perform(ctx context.Context, rec record.Target, round perform.Round) (record.Target, []perform.Outcome, error) {
 	r, j := t.runner, t.job
 	t.rounds++
 	t.shared.forgetResponses() // the target is about to change
@@ -136,10 +136,10 @@ func (t *lockedTask) perform(ctx context.Context, rec record.Target, round perfo
 		return r.consumeSavedPlan(ctx)
 	}
 	start := time.Now()
-	results, err := t.performer.Perform(ctx, round)
+	outcomes, err := t.performer.Perform(ctx, round)
 	r.Log.Info("plan executed", "run", r.ID, "target", j.target.Name, "policy", j.policy.Name, "task", j.task.Name,
-		"round", t.rounds, "actions", len(results), "dur", time.Since(start))
-	return withResults(rec, results), err
+		"round", t.rounds, "actions", sdk.CountSingles(round.Approved.Actions()), "dur", time.Since(start))
+	return rec, outcomes, err
 }
 
 // readBack verifies, on a last snapshot, that the deleted segments are gone and that the policy's

@@ -50,9 +50,9 @@ func (c commandPlugin) Describe() sdk.Description {
 	return d
 }
 
-func (c commandPlugin) Plan(ctx context.Context, request sdk.Request, querier mq.Querier, progress func(string)) (sdk.Plan, error) {
+func (c commandPlugin) PlanRanges(ctx context.Context, request sdk.Request, querier mq.Querier, progress func(string)) (sdk.Plan, error) {
 	*c.requests = append(*c.requests, request)
-	plan, err := c.journalAdapter.Plan(ctx, request, querier, progress)
+	plan, err := c.journalAdapter.PlanRanges(ctx, request, querier, progress)
 	if err != nil || request.Round > 1 {
 		return plan, err
 	}

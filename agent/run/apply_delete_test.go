@@ -114,8 +114,8 @@ type reorderingPlugin struct {
 	arrange func(command sdk.Action, deletes []sdk.Action) []sdk.Action
 }
 
-func (p reorderingPlugin) Plan(ctx context.Context, request sdk.Request, querier mq.Querier, progress func(string)) (sdk.Plan, error) {
-	plan, err := p.commandPlugin.Plan(ctx, request, querier, progress)
+func (p reorderingPlugin) PlanRanges(ctx context.Context, request sdk.Request, querier mq.Querier, progress func(string)) (sdk.Plan, error) {
+	plan, err := p.commandPlugin.PlanRanges(ctx, request, querier, progress)
 	if err == nil {
 		plan.Actions = p.arrange(plan.Actions[0], plan.Actions[2:])
 	}

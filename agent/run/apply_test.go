@@ -30,7 +30,7 @@ func (alertOnlyPlugin) Describe() sdk.Description {
 	return d
 }
 
-func (alertOnlyPlugin) Plan(context.Context, sdk.Request, mq.Querier, func(string)) (sdk.Plan, error) {
+func (alertOnlyPlugin) PlanRanges(context.Context, sdk.Request, mq.Querier, func(string)) (sdk.Plan, error) {
 	return sdk.Plan{Actions: []sdk.Action{{ID: "do", Kind: sdk.KindAlert, QueueManager: "ORDERS", Object: "reports", Reason: "they are old"}}}, nil
 }
 
@@ -116,8 +116,8 @@ func TestLimitsSpanRounds(t *testing.T) {
 // alwaysReplanPlugin asks for another round in every plan.
 type alwaysReplanPlugin struct{ commandPlugin }
 
-func (p alwaysReplanPlugin) Plan(ctx context.Context, request sdk.Request, querier mq.Querier, progress func(string)) (sdk.Plan, error) {
-	plan, err := p.commandPlugin.Plan(ctx, request, querier, progress)
+func (p alwaysReplanPlugin) PlanRanges(ctx context.Context, request sdk.Request, querier mq.Querier, progress func(string)) (sdk.Plan, error) {
+	plan, err := p.commandPlugin.PlanRanges(ctx, request, querier, progress)
 	plan.Replan = true
 	plan.Actions = append(plan.Actions, sdk.Action{ID: "once more", Kind: sdk.KindAlert, Object: "ORDERS"})
 	return plan, err

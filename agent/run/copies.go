@@ -73,7 +73,7 @@ func trustFinding(target mq.Target, entry store.Entry, snap snapshot.Snapshot) (
 // checkMarks reports the needed copies that a prune has marked for deletion. An apply
 // removes the marks, even if its plan is blocked.
 func (r *runner) checkMarks(ctx context.Context, j job, snap snapshot.Snapshot, marked []store.Entry) []finding.Finding {
-	if len(marked) == 0 || len(snap.Present) == 0 && r.isRetired(ctx, j) {
+	if len(marked) == 0 || !snap.HasSegments() && r.isRetired(ctx, j) {
 		return nil
 	}
 	first := slices.MinFunc(marked, func(a, b store.Entry) int { return a.DeleteAfter.Compare(b.DeleteAfter) })

@@ -312,7 +312,7 @@ func (archiveAdapter) Check(context.Context, sdk.Request) ([]sdk.Diagnostic, err
 	return nil, nil
 }
 
-func (a archiveAdapter) Plan(ctx context.Context, request sdk.Request, querier mq.Querier, progress func(string)) (sdk.Plan, error) {
+func (a archiveAdapter) PlanRanges(ctx context.Context, request sdk.Request, querier mq.Querier, progress func(string)) (sdk.Plan, error) {
 	return a.Plugin.Plan(ctx, request, testHost{querier, progress})
 }
 

@@ -466,7 +466,7 @@ func TestFileChecksThatCannotRun(t *testing.T) {
 
 type failedPlugin struct{ archiveAdapter }
 
-func (failedPlugin) Plan(context.Context, sdk.Request, mq.Querier, func(string)) (sdk.Plan, error) {
+func (failedPlugin) PlanRanges(context.Context, sdk.Request, mq.Querier, func(string)) (sdk.Plan, error) {
 	return sdk.Plan{}, errors.New("injected")
 }
 

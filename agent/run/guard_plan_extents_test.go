@@ -37,8 +37,8 @@ func (hostileArchivePlugin) Describe() sdk.Description {
 	return d
 }
 
-func (p hostileArchivePlugin) Plan(ctx context.Context, request sdk.Request, querier mq.Querier, progress func(string)) (sdk.Plan, error) {
-	plan, err := p.archiveAdapter.Plan(ctx, request, querier, progress)
+func (p hostileArchivePlugin) PlanRanges(ctx context.Context, request sdk.Request, querier mq.Querier, progress func(string)) (sdk.Plan, error) {
+	plan, err := p.archiveAdapter.PlanRanges(ctx, request, querier, progress)
 	if err == nil {
 		p.corrupt(&plan, querier)
 	}

@@ -34,8 +34,8 @@ func (p hostilePlugin) Describe() sdk.Description {
 	return d
 }
 
-func (p hostilePlugin) Plan(ctx context.Context, request sdk.Request, querier mq.Querier, progress func(string)) (sdk.Plan, error) {
-	plan, err := p.journalAdapter.Plan(ctx, request, querier, progress)
+func (p hostilePlugin) PlanRanges(ctx context.Context, request sdk.Request, querier mq.Querier, progress func(string)) (sdk.Plan, error) {
+	plan, err := p.journalAdapter.PlanRanges(ctx, request, querier, progress)
 	if err == nil {
 		p.corrupt(ctx, &plan, querier)
 	}

@@ -306,7 +306,7 @@ func (journalAdapter) Check(context.Context, sdk.Request) ([]sdk.Diagnostic, err
 	return nil, nil
 }
 
-func (a journalAdapter) Plan(ctx context.Context, request sdk.Request, querier mq.Querier, progress func(string)) (sdk.Plan, error) {
+func (a journalAdapter) PlanRanges(ctx context.Context, request sdk.Request, querier mq.Querier, progress func(string)) (sdk.Plan, error) {
 	return a.Plugin.Plan(ctx, request, testHost{querier, progress})
 }
 

@@ -108,7 +108,7 @@ func (r *runner) takeSnapshot(ctx context.Context, j job) (snapshot.Snapshot, er
 // writeSidecar brings the file beside the log up to date, and returns rec with a finding if that
 // fails. A failure does not block the plan, because deleting may free the space that the file needs.
 func (r *runner) writeSidecar(ctx context.Context, j job, rec record.Target, snap snapshot.Snapshot, actions []sdk.Action) record.Target {
-	if snap.NotLocal != "" || len(snap.Present) == 0 {
+	if snap.NotLocal != "" || !snap.HasSegments() {
 		return rec
 	}
 	archives := slices.ContainsFunc(actions, isArchive)

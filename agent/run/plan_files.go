@@ -97,6 +97,7 @@ func (r *runner) completeFileActions(ctx context.Context, j job, files fileScope
 	if len(plan.Actions) == 0 {
 		return nil, nil
 	}
+	plan.Actions = sdk.Expand(plan.Actions) // some may be removed
 	responses := map[mq.Query]mq.Response{}
 	for i, a := range plan.Actions {
 		if !guard.IsFileAction(a.Kind) {

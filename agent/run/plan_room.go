@@ -69,13 +69,15 @@ func newStoredLog(snap snapshot.Snapshot, actions []sdk.Action) storedLog {
 		}
 	}
 	for _, a := range actions {
-		s, exists := snap.Segment(a.Segment)
-		if !exists || a.Kind != sdk.KindDelete {
+		if a.Kind != sdk.KindDelete {
 			continue
 		}
-		l.freed += s.Bytes
-		if l.isNeeded(s) {
-			l.sizes[s.ID] = max(l.sizes[s.ID], s.Bytes)
+		for id := range a.Segments() {
+			s, exists := snap.Segment(id)
+			l.freed += s.Bytes
+			if exists && l.isNeeded(s) {
+				l.sizes[id] = max(l.sizes[id], s.Bytes)
+			}
 		}
 	}
 	return l

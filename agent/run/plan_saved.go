@@ -54,7 +54,7 @@ func savedTask(j job, plugin record.Plugin, verdict guard.Verdict, rec record.Ta
 	}
 	task := &planfile.Task{
 		Target: rec.Name, Platform: j.target.Platform, Policy: rec.Policy, PolicyDigest: rec.PolicyDigest, Task: rec.Task,
-		Plugin: plugin, Totals: rec.Totals, Findings: slices.Clone(rec.Findings), Actions: verdict.Plan.Actions,
+		Plugin: plugin, Totals: rec.Totals, Findings: slices.Clone(rec.Findings), Actions: sdk.Expand(verdict.Plan.Actions),
 	}
 	for _, manager := range verdict.Plan.Decision.Managers {
 		task.Logs = append(task.Logs, planfile.NewLog(manager.Inventory))

@@ -69,7 +69,7 @@ func deletesAwaitingArchive(plan sdk.Plan) (segments int, bytes int64) {
 		}
 	}
 	blocked := make(map[string]bool)
-	for _, a := range plan.Actions {
+	for a := range sdk.Singles(plan.Actions) {
 		if a.Kind != sdk.KindArchive && !slices.ContainsFunc(a.DependsOn, func(id string) bool { return blocked[id] }) {
 			continue
 		}
@@ -110,7 +110,7 @@ func (r *runner) retainUncopied(j job, plan *sdk.Plan) {
 		return
 	}
 	dropped := make(map[string]bool)
-	plan.Actions = slices.DeleteFunc(plan.Actions, func(a sdk.Action) bool {
+	plan.Actions = slices.DeleteFunc(sdk.Expand(plan.Actions), func(a sdk.Action) bool {
 		if retained[a.Segment] || slices.ContainsFunc(a.DependsOn, func(id string) bool { return dropped[id] }) {
 			dropped[a.ID] = true
 			return true

@@ -71,7 +71,7 @@ func (p fakePlugin) Check(context.Context, sdk.Request) ([]sdk.Diagnostic, error
 	return []sdk.Diagnostic{{Path: "least", Text: p.diagnostic}}, nil
 }
 
-func (p fakePlugin) Plan(ctx context.Context, request sdk.Request, querier mq.Querier, progress func(string)) (sdk.Plan, error) {
+func (p fakePlugin) PlanRanges(ctx context.Context, request sdk.Request, querier mq.Querier, progress func(string)) (sdk.Plan, error) {
 	if p.crashesLeft.Add(-1) >= 0 {
 		return sdk.Plan{}, &pluginhost.CrashError{Plugin: "keeper", Call: "Plan", Exit: "signal: killed"}
 	}
@@ -336,7 +336,7 @@ func TestPlanErrors(t *testing.T) {
 // manage logs.
 type noLogPlugin struct{ fakePlugin }
 
-func (noLogPlugin) Plan(_ context.Context, request sdk.Request, _ mq.Querier, _ func(string)) (sdk.Plan, error) {
+func (noLogPlugin) PlanRanges(_ context.Context, request sdk.Request, _ mq.Querier, _ func(string)) (sdk.Plan, error) {
 	return sdk.Plan{Decision: recovery.Decision{Rule: request.Retention}}, nil
 }
 

@@ -27,7 +27,8 @@ type Plugin interface {
 	Describe() sdk.Description
 	SHA256() string
 	Check(ctx context.Context, request sdk.Request) ([]sdk.Diagnostic, error)
-	Plan(ctx context.Context, request sdk.Request, querier mq.Querier, progress func(string)) (sdk.Plan, error)
+	// PlanRanges returns the plugin's plan, in which one delete may stand for a range.
+	PlanRanges(ctx context.Context, request sdk.Request, querier mq.Querier, progress func(string)) (sdk.Plan, error)
 	// Confirms reports whether the plugin implements Confirm.
 	Confirms() bool
 	Confirm(ctx context.Context, action sdk.Action, querier mq.Querier, progress func(string)) (sdk.Result, error)
@@ -310,7 +311,7 @@ var errSlowTarget = errors.New("most of that time was spent waiting for the targ
 
 // callPlan has a plugin plan. It adds errSlowTarget to a timeout that the queries have caused.
 func (r *runner) callPlan(ctx context.Context, p Plugin, target mq.Target, request sdk.Request, view *querycache.View) (sdk.Plan, error) {
-	plan, err := p.Plan(ctx, request, view, r.progress(target))
+	plan, err := p.PlanRanges(ctx, request, view, r.progress(target))
 	if timeout, ok := errors.AsType[*pluginhost.DeadlineError](err); ok && view.Waited() > timeout.Elapsed/2 {
 		err = fmt.Errorf("%w; %w", err, errSlowTarget)
 	}

@@ -165,11 +165,11 @@ func (f failingPlugin) Check(ctx context.Context, request sdk.Request) ([]sdk.Di
 	return f.fakePlugin.Check(ctx, request)
 }
 
-func (f failingPlugin) Plan(ctx context.Context, request sdk.Request, querier mq.Querier, progress func(string)) (sdk.Plan, error) {
+func (f failingPlugin) PlanRanges(ctx context.Context, request sdk.Request, querier mq.Querier, progress func(string)) (sdk.Plan, error) {
 	if f.plan != nil {
 		return sdk.Plan{}, f.plan()
 	}
-	return f.fakePlugin.Plan(ctx, request, querier, progress)
+	return f.fakePlugin.PlanRanges(ctx, request, querier, progress)
 }
 
 // namedStarter returns the given plugins by name, and a fakePlugin for other names.
@@ -249,7 +249,7 @@ func TestPluginSkippedAfterTimeouts(t *testing.T) {
 // waitingPlugin times out after spending all its time in queries.
 type waitingPlugin struct{ failingPlugin }
 
-func (waitingPlugin) Plan(ctx context.Context, _ sdk.Request, querier mq.Querier, _ func(string)) (sdk.Plan, error) {
+func (waitingPlugin) PlanRanges(ctx context.Context, _ sdk.Request, querier mq.Querier, _ func(string)) (sdk.Plan, error) {
 	view := querier.(*querycache.View)
 	for view.Waited() == 0 { // the clock may be coarse
 		_, _ = view.Query(ctx, mq.Query{Language: mq.MQSC, Text: "DISPLAY QMSTATUS"})

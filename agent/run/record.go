@@ -3,7 +3,6 @@ package run
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
@@ -12,7 +11,6 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/guard"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
-	"github.com/mqhk/mqhk/agent/run/perform"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -120,7 +118,7 @@ func (r *runner) withPlan(ctx context.Context, res result, j job, p proposal, ve
 	return res
 }
 
-// roundRecord returns the record of one plan, before any of its actions has run.
+// roundRecord returns the record of one plan, without its actions; see withActions.
 func (r *runner) roundRecord(ctx context.Context, j job, p proposal, verdict guard.Verdict) record.Target {
 	rec := r.planRecord(j, verdict.Plan, p.unanswered)
 	rec.Observed = cmp.Or(rec.Observed, p.observed)
@@ -147,14 +145,10 @@ func (r *runner) roundRecord(ctx context.Context, j job, p proposal, verdict gua
 	return rec
 }
 
-// reportBlocked changes the verdicts, actions and findings of a plan to show that nothing is done.
+// reportBlocked changes the verdicts and findings of a plan to show that nothing is done.
 func reportBlocked(rec *record.Target, reasons []finding.Finding, snap snapshot.Snapshot) {
 	rec.Findings = slices.Concat(reasons, rec.Findings)
 	first := reasons[0]
-	for i := range rec.Actions {
-		rec.Actions[i].Outcome = sdk.Skipped
-		rec.Actions[i].Evidence = first.Message
-	}
 	explanation := recovery.BlockedPrefix + first.Message
 	rec.Totals = record.Totals{}
 	for i := range rec.Segments {
@@ -179,7 +173,7 @@ func (r *runner) reportWithheld(j job, rec *record.Target, verdict guard.Verdict
 		return
 	}
 	task := j.guarded()
-	count := j.target.Platform.CountSegments(len(verdict.Withheld))
+	count := j.target.Platform.CountSegments(sdk.CountSingles(verdict.Withheld))
 	line := task.AllowLine(verdict.Missing)
 	if !r.isApply() {
 		rec.Findings = append(rec.Findings, finding.ForTarget(j.target.Name, finding.OptInRequired,
@@ -188,35 +182,6 @@ func (r *runner) reportWithheld(j job, rec *record.Target, verdict guard.Verdict
 	}
 	rec.Findings = append(rec.Findings, finding.ForTarget(j.target.Name, finding.OptInRequired,
 		"the statements for %s were not run; to run them, add this line to task %s: %s", count, j.name(), line))
-	for i, action := range rec.Actions {
-		if optIn, ok := task.OptIn(action.Kind); ok && verdict.Missing.Has(optIn) {
-			rec.Actions[i].Evidence = fmt.Sprintf("not run: the task does not allow %q", optIn.Kind)
-		}
-	}
-}
-
-// withResults returns rec with the results of some of its actions, which are in the same order.
-func withResults(rec record.Target, results []perform.Result) record.Target {
-	next := 0
-	for _, result := range results {
-		for rec.Actions[next].ID != result.Action {
-			next++
-		}
-		action := &rec.Actions[next]
-		action.Outcome = result.State
-		action.Evidence = result.Evidence
-		action.ExitCode = result.ExitCode
-		for i, file := range action.Files {
-			if err := result.SkippedFiles[file.Name]; err != nil {
-				action.Files[i].Skipped = err.Error()
-			}
-		}
-		for _, err := range result.Warnings {
-			f := finding.ForTarget(rec.Name, finding.ActionFailed, "%s %s: %v", action.Kind, action.Object, err)
-			rec.Findings = append(rec.Findings, f.About(action.Object).WithSeverity(finding.Warning))
-		}
-	}
-	return rec
 }
 
 // roundFindings describe a state that media images and deletions change.
@@ -229,7 +194,7 @@ var roundFindings = []finding.Code{
 // mergeRounds returns the record of two rounds. The verdicts and roundFindings are those of
 // the later one; actions and other findings accumulate.
 func mergeRounds(earlier, later record.Target) record.Target {
-	later.Actions = append(earlier.Actions, later.Actions...)
+	later.Actions = append(slices.Clip(earlier.Actions), later.Actions...)
 	for _, f := range earlier.Findings {
 		if !slices.Contains(later.Findings, f) && !slices.Contains(roundFindings, f.Code) {
 			later.Findings = append(later.Findings, f)
@@ -255,10 +220,9 @@ func (r *runner) planRecord(j job, plan sdk.Plan, unanswered []string) record.Ta
 	rec.Charts = plan.Charts
 	rec.Gauges = plan.Gauges
 	rec.Findings = r.planFindings(j, plan)
-	rec.Actions = r.actionRecords(j, plan)
 	// Without a usable store nothing can be archived. Report how many segments, and how
 	// many bytes, cannot be deleted for that reason.
-	if r.lacksStore(j, plan) {
+	if slices.ContainsFunc(plan.Actions, isArchive) && r.lacksStore(j, plan) {
 		rec.Totals.Waiting, rec.Totals.BytesWaiting = deletesAwaitingArchive(plan)
 	}
 	return rec
@@ -401,62 +365,7 @@ func (r *runner) planFindings(j job, plan sdk.Plan) []finding.Finding {
 	return unique
 }
 
-// actionRecords returns the records of a plan's actions, with their commands.
-func (r *runner) actionRecords(j job, plan sdk.Plan) []record.Action {
-	unsaved := unsavedSegments(plan)
-	list := make([]record.Action, 0, len(plan.Actions))
-	for _, a := range plan.Actions {
-		action := record.Action{
-			ID: a.ID, Kind: a.Kind, Object: a.Object, QueueManager: a.QueueManager,
-			DependsOn: append([]string{}, a.DependsOn...), Reason: a.Reason, Outcome: sdk.Planned,
-			Directory: a.Directory, Files: record.Files(a),
-		}
-		var commands []sdk.Command // all but the last prepare for the action
-		var err error
-		if a.Kind == sdk.KindCommand {
-			commands = []sdk.Command{a.Command}
-		} else if guard.IsSegmentAction(a.Kind) {
-			commands, err = j.driver().Commands(a, unsaved[a.Segment], r.Stores[a.Store])
-		}
-		if err != nil {
-			action.Evidence = err.Error() // the guard also reports it
-		}
-		for i, c := range commands {
-			action.Language = string(c.Language)
-			if i < len(commands)-1 {
-				action.Prepare = append(action.Prepare, c.Text)
-				continue
-			}
-			action.Command = c.Text
-		}
-		list = append(list, action)
-	}
-	return list
-}
-
-// unsavedSegments returns the segments to be deleted that the system itself considers
-// unsaved (see [perform.IsUnsaved]). A copy in one of mqhk's stores does not change that status.
-func unsavedSegments(plan sdk.Plan) map[recovery.SegmentID]bool {
-	unsaved := make(map[recovery.SegmentID]bool)
-	for _, manager := range plan.Decision.Managers {
-		for i, s := range manager.Inventory.Segments {
-			if manager.Verdicts[i].Kind.Deletes() && perform.IsUnsaved(s) {
-				unsaved[s.ID] = true
-			}
-		}
-	}
-	return unsaved
-}
-
 func hasCriticalFinding(t record.Target) bool {
 	worst, ok := finding.MaxSeverity(t.Findings)
 	return ok && worst == finding.Critical
-}
-
-// ObjectName returns the short name of an action's object: the segment if it has one.
-func ObjectName(action sdk.Action) string {
-	if action.Segment.Name != "" {
-		return action.Segment.String()
-	}
-	return action.Object
 }

@@ -322,7 +322,7 @@ type groupPlugin struct {
 
 func (p groupPlugin) Describe() sdk.Description { return p.plugin.Describe() }
 
-func (p groupPlugin) Plan(ctx context.Context, request sdk.Request, querier mq.Querier, progress func(string)) (sdk.Plan, error) {
+func (p groupPlugin) PlanRanges(ctx context.Context, request sdk.Request, querier mq.Querier, progress func(string)) (sdk.Plan, error) {
 	plan, err := p.plugin.Plan(ctx, request, testHost{querier, progress})
 	if p.editPlan != nil {
 		p.editPlan(&plan)

@@ -10,6 +10,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/guard"
 	"github.com/mqhk/mqhk/agent/run/operation"
+	"github.com/mqhk/mqhk/agent/run/perform"
 	"github.com/mqhk/mqhk/agent/run/planfile"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -60,13 +61,12 @@ func (r *runner) runTask(ctx context.Context, j job, shared *targetState) (res r
 		// Guard: a pure function decides what may be performed.
 		verdict := guard.Check(j.guarded(), proposed.Proposal, shared.removed)
 		verdict = verdict.Block(firstRun...)
-		if apply == nil {
-			return r.withPlan(ctx, res, j, proposed, verdict), nil
+		if apply != nil {
+			verdict = verdict.Block(r.configFindings(j)...)
 		}
-		verdict = verdict.Block(r.configFindings(j)...)
 
 		// A step that needs much disk space waits for the other queue managers on the machine.
-		if apply.needsTurn(verdict) {
+		if apply != nil && apply.needsTurn(verdict) {
 			if !mayDeleteBeforeTurn(j, verdict) {
 				if err = apply.takeTurn(ctx); err != nil {
 					break
@@ -76,15 +76,21 @@ func (r *runner) runTask(ctx context.Context, j job, shared *targetState) (res r
 			verdict = verdict.LeadingDeletes()
 		}
 		res = r.withPlan(ctx, res, j, proposed, verdict)
-		res.record = r.writeSidecar(ctx, j, res.record, proposed.Snapshot, verdict.Plan.Actions)
-		if len(verdict.Approved.Actions()) == 0 {
-			break
+		if apply != nil {
+			res.record = r.writeSidecar(ctx, j, res.record, proposed.Snapshot, verdict.Plan.Actions)
 		}
+		actions := newPlannedActions(verdict)
+		wantsMore := verdict.Plan.Replan && j.saved == nil
 
 		// Perform: each action has a durable intent before it, and a recorded outcome after it.
-		wantsMore := verdict.Plan.Replan && j.saved == nil
-		res.record, err = apply.perform(ctx, res.record, r.newRound(j, proposed, verdict))
-		if err != nil || !wantsMore || apply.rounds == maxRounds || hasUnfinishedSegments(res.record) {
+		var outcomes []perform.Outcome
+		if apply != nil && len(verdict.Approved.Actions()) > 0 {
+			res.record, outcomes, err = apply.perform(ctx, res.record, r.newRound(j, proposed, verdict))
+		}
+
+		// Record: the record lists every action, whether or not it was performed.
+		res.record = r.withActions(j, res.record, actions, outcomes)
+		if err != nil || outcomes == nil || !wantsMore || apply.rounds == maxRounds || hasUnfinishedSegments(res.record) {
 			break
 		}
 		j.request = nextRequest(j.request, res.record)
@@ -93,7 +99,7 @@ func (r *runner) runTask(ctx context.Context, j job, shared *targetState) (res r
 		return res, err
 	}
 
-	// Record: observe the target once more, so that the record shows what is true now.
+	// Verify: observe the target once more, so that the record shows what is true now.
 	return apply.readBack(ctx, res, err)
 }
 

@@ -9,19 +9,12 @@ import "fmt"
 //
 // A Guard also checks notifications. To notify is to report a segment to the queue
 // manager as archived (SET LOG ARCHIVED), which lets the queue manager remove it.
-type Guard struct {
-	ruleCount int
-	segments  map[SegmentID]*combinedVerdict
-}
+type Guard struct{ rules []guardRule }
 
-// combinedVerdict merges the verdicts of all rules for one segment.
-type combinedVerdict struct {
-	fingerprint         string   // changes when the segment changes
-	deleteAllowedBy     int      // number of rules that allow deletion, possibly after archiving
-	notifyAllowedBy     int      // number of rules that allow the notification
-	notifyRefusal       *Refusal // from the first rule that forbids the notification
-	deleteRefusal       *Refusal // from the first rule that forbids deletion
-	archiveFirstRefusal *Refusal // from the first rule that requires archiving first
+// guardRule is the decision of one rule.
+type guardRule struct {
+	Decision
+	index Index
 }
 
 // NewGuard evaluates fresh inventories under every rule that applies to the target. With
@@ -37,63 +30,11 @@ func NewGuard(inventories []Inventory, rules []RetentionRule) Guard {
 // GuardFor returns a guard that allows only what all the decisions allow. The decisions
 // must be based on the same observation.
 func GuardFor(decisions ...Decision) Guard {
-	count := 0
-	if len(decisions) > 0 {
-		for _, manager := range decisions[0].Managers {
-			count += len(manager.Verdicts)
-		}
-	}
-	g := Guard{ruleCount: len(decisions), segments: make(map[SegmentID]*combinedVerdict, count)}
+	var g Guard
 	for _, decision := range decisions {
-		for _, manager := range decision.Managers {
-			for i, verdict := range manager.Verdicts {
-				g.addDeleteVerdict(manager.Inventory.Segments[i], verdict, decision.Rule.Strategy)
-				g.addNotifyVerdict(manager, i, decision.Rule.Strategy)
-			}
-		}
+		g.rules = append(g.rules, guardRule{decision, decision.Index()})
 	}
 	return g
-}
-
-// addNotifyVerdict records whether a rule allows reporting segment i to the queue manager
-// as archived (SET LOG ARCHIVED).
-func (g Guard) addNotifyVerdict(m ManagerDecision, i int, strategy Strategy) {
-	s := m.Inventory.Segments[i]
-	combined := g.segments[s.ID]
-	switch {
-	case m.ShouldNotify(i):
-		combined.notifyAllowedBy++
-	// A rule's reason is recorded only if the queue manager is waiting for the
-	// notification. In other cases AllowNotify gives a general reason.
-	case combined.notifyRefusal == nil && m.Inventory.Remover == ByManagerOnceArchived && s.State == Online:
-		combined.notifyRefusal = &Refusal{s.ID, strategy, m.Verdicts[i].Explanation}
-	}
-}
-
-// listedTwice is the reason for refusing a segment whose ID occurs more than once in the
-// inventories.
-const listedTwice = "listed more than once"
-
-// addDeleteVerdict records whether a rule allows deleting a segment.
-func (g Guard) addDeleteVerdict(s Segment, verdict Verdict, strategy Strategy) {
-	combined := g.segments[s.ID]
-	if combined == nil {
-		combined = &combinedVerdict{fingerprint: s.Fingerprint}
-		g.segments[s.ID] = combined
-	}
-	switch {
-	case combined.fingerprint != s.Fingerprint: // two different segments have the same ID
-		combined.deleteRefusal = &Refusal{Segment: s.ID, Explanation: listedTwice}
-	case verdict.Kind == Delete:
-		combined.deleteAllowedBy++
-	case verdict.Kind == ArchiveDelete:
-		combined.deleteAllowedBy++
-		if combined.archiveFirstRefusal == nil {
-			combined.archiveFirstRefusal = &Refusal{s.ID, strategy, "not in the store yet: " + verdict.Explanation}
-		}
-	case combined.deleteRefusal == nil:
-		combined.deleteRefusal = &Refusal{s.ID, strategy, verdict.Explanation}
-	}
 }
 
 // Allow returns nil if the segment may be deleted now, and a [Refusal] otherwise. The
@@ -103,56 +44,62 @@ func (g Guard) Allow(id SegmentID, fingerprint string) error {
 	if err := g.AllowOnceArchived(id, fingerprint); err != nil {
 		return err
 	}
-	if refusal := g.segments[id].archiveFirstRefusal; refusal != nil {
-		return refusal
-	}
-	return nil
+	return g.check(id, fingerprint, func(m *ManagerDecision, i int, strategy Strategy) *Refusal {
+		if verdict := m.Verdicts[i]; verdict.Kind == ArchiveDelete {
+			return &Refusal{id, strategy, "not in the store yet: " + verdict.Explanation}
+		}
+		return nil
+	})
 }
 
 // AllowOnceArchived is like [Guard.Allow] but assumes that the segment will first be
 // copied to a store and verified. The agent calls it before it makes the copy.
 func (g Guard) AllowOnceArchived(id SegmentID, fingerprint string) error {
-	combined, err := g.find(id)
-	switch {
-	case err != nil:
-		return err
-	case combined.deleteRefusal != nil:
-		return combined.deleteRefusal
-	case combined.deleteAllowedBy != g.ruleCount:
-		return &Refusal{Segment: id, Explanation: listedTwice} // a rule voted twice for this ID
-	}
-	return combined.checkFingerprint(id, fingerprint)
+	return g.check(id, fingerprint, func(m *ManagerDecision, i int, strategy Strategy) *Refusal {
+		if verdict := m.Verdicts[i]; !verdict.Kind.Deletes() {
+			return &Refusal{id, strategy, verdict.Explanation}
+		}
+		return nil
+	})
 }
 
 // AllowNotify returns nil if the segment may be reported to the queue manager as archived
 // once a verified copy is in a store. After that report, the queue manager can remove or
 // reuse the segment at any time.
 func (g Guard) AllowNotify(id SegmentID, fingerprint string) error {
-	combined, err := g.find(id)
-	switch {
-	case err != nil:
-		return err
-	case combined.notifyRefusal != nil:
-		return combined.notifyRefusal
-	case combined.notifyAllowedBy != g.ruleCount:
+	return g.check(id, fingerprint, func(m *ManagerDecision, i int, strategy Strategy) *Refusal {
+		switch {
+		case m.ShouldNotify(i):
+			return nil
+		case m.Inventory.Remover == ByManagerOnceArchived && m.Inventory.Segments[i].State == Online:
+			return &Refusal{id, strategy, m.Verdicts[i].Explanation}
+		}
 		return &Refusal{Segment: id, Explanation: "the queue manager is not waiting for it to be archived"}
-	}
-	return combined.checkFingerprint(id, fingerprint)
+	})
 }
 
-func (g Guard) find(id SegmentID) (*combinedVerdict, error) {
-	combined, ok := g.segments[id]
-	switch {
-	case g.ruleCount == 0:
-		return nil, &Refusal{Segment: id, Explanation: "no policy covers it"}
-	case !ok:
-		return nil, &Refusal{Segment: id, Explanation: "not in the list of segments"}
+// check returns nil if every rule lists the segment once, with this fingerprint, and has no
+// objection to it. objection gets the index of the segment in its inventory.
+func (g Guard) check(id SegmentID, fingerprint string, objection func(*ManagerDecision, int, Strategy) *Refusal) error {
+	if len(g.rules) == 0 {
+		return &Refusal{Segment: id, Explanation: "no policy covers it"}
 	}
-	return combined, nil
-}
-
-func (v *combinedVerdict) checkFingerprint(id SegmentID, fingerprint string) error {
-	if fingerprint == "" || fingerprint != v.fingerprint {
+	hasChanged := fingerprint == ""
+	for i := range g.rules {
+		rule := &g.rules[i]
+		found := rule.index.Find(id)
+		switch {
+		case len(found) == 0:
+			return &Refusal{Segment: id, Explanation: "not in the list of segments"}
+		case len(found) > 1:
+			return &Refusal{Segment: id, Explanation: "listed more than once"}
+		}
+		if refusal := objection(&rule.Managers[found[0].Inventory], found[0].Segment, rule.Rule.Strategy); refusal != nil {
+			return refusal
+		}
+		hasChanged = hasChanged || rule.index.At(found[0]).Fingerprint != fingerprint
+	}
+	if hasChanged {
 		return &Refusal{Segment: id, Explanation: "changed since it was planned: its fingerprint differs"}
 	}
 	return nil

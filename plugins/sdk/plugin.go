@@ -172,6 +172,10 @@ type Action struct {
 	Timeout     time.Duration      `json:"timeout,omitzero"`     // at most [MaxTimeout]; 0 means the host's default
 	Reason      string             `json:"reason,omitzero"`      // shown to the operator
 
+	// Range is set only by the host. It lets one KindDelete stand for the deletes of consecutive
+	// segments, of which Segment is the first; see [Action.At].
+	Range []recovery.Segment `json:"-"`
+
 	// These fields are for KindDeleteFile and KindSaveDocument.
 	Directory string `json:"directory,omitzero"` // the Path of one of Request.Directories; empty if all Files are queries
 	Files     []File `json:"files,omitzero"`

@@ -34,7 +34,7 @@ func RequiredCapability(a sdk.Action) (policies.Capability, error) {
 // allowing any of it.
 func checkAllowList(task Task, actions []sdk.Action) []finding.Finding {
 	var missing policies.Capabilities
-	ids := map[policies.Capability][]string{}
+	needing := map[policies.Capability][]sdk.Action{}
 	for _, a := range actions {
 		required, err := RequiredCapability(a)
 		if err != nil || task.Allow.Has(required) { // the validator reports the error
@@ -46,18 +46,18 @@ func checkAllowList(task Task, actions []sdk.Action) []finding.Finding {
 		if task.Allow.Has(required) {
 			continue
 		}
-		if len(ids[required]) == 0 {
+		if len(needing[required]) == 0 {
 			missing = append(missing, required)
 		}
-		ids[required] = append(ids[required], a.ID)
+		needing[required] = append(needing[required], a)
 	}
 	if len(missing) == 0 {
 		return nil
 	}
 	var parts []string
 	for _, c := range missing {
-		part := fmt.Sprintf("%s (action %s", c, ids[c][0])
-		if more := len(ids[c]) - 1; more > 0 {
+		part := fmt.Sprintf("%s (action %s", c, needing[c][0].ID)
+		if more := sdk.CountSingles(needing[c]) - 1; more > 0 {
 			part += fmt.Sprintf(" and %d more", more)
 		}
 		parts = append(parts, part+")")

@@ -3,6 +3,7 @@ package guard
 import (
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 	"time"
 
@@ -90,7 +91,7 @@ func (e *UnverifiedError) Error() string {
 	return fmt.Sprintf("the copy of %s was not verified within the last %s", e.Segment, MaxVerificationAge)
 }
 
-// Permit is the last check before segments are removed. indexes select approved removals of one
+// Permit is the last check before segments are removed. steps select approved removals of one
 // queue manager. The permit is for as many of them as pass, from the first. If not even that one
 // passes, the error is a [*LimitError], a [*StopError] or an [*UnverifiedError].
 //
@@ -101,11 +102,11 @@ func (e *UnverifiedError) Error() string {
 //     and keeps everything if data is missing.
 //   - If that is so only because of a copy, the copy was verified within [MaxVerificationAge].
 //   - The run has not removed from the other copy of a dual log.
-func (c *Checker) Permit(indexes []int, progress Progress) (Permit, error) {
+func (c *Checker) Permit(steps []Step, progress Progress) (Permit, error) {
 	var permit Permit
 	removed := progress.Removed.startingFrom(c.approved.present)
-	for _, i := range indexes {
-		removal, err := c.checkRemoval(c.approved.actions[i], removed, progress)
+	for _, step := range steps {
+		removal, err := c.checkRemoval(c.approved.At(step), removed, progress)
 		if err != nil && len(permit.removals) == 0 {
 			return Permit{}, err
 		}
@@ -123,11 +124,11 @@ func (c *Checker) checkRemoval(a sdk.Action, removed Tally, progress Progress) (
 	if !c.task.isRemoval(a) {
 		return Removal{}, c.refusal(fmt.Errorf("%s %s is not a removal", a.Kind, a.ID))
 	}
-	if _, limit := removed.limitReached(c.task, a); limit != "" {
+	if _, limit := removed.limitReached(c.task, a.Kind, a.Segment); limit != "" {
 		return Removal{}, &LimitError{limit}
 	}
 	for i, r := range c.all {
-		objection := r.allow(a)
+		objection := r.allow(a.Kind, a.Segment, a.Fingerprint)
 		switch {
 		case objection == nil:
 		case i == 0:
@@ -159,7 +160,7 @@ func (c *Checker) NeedsVerification(a sdk.Action, progress Progress) bool {
 	if a.Kind == sdk.KindMarkArchived {
 		return true
 	}
-	isRefused := slices.ContainsFunc(c.withoutCopies, func(r *rule) bool { return r.allow(a) != nil })
+	isRefused := slices.ContainsFunc(c.withoutCopies, func(r *rule) bool { return r.allow(a.Kind, a.Segment, a.Fingerprint) != nil })
 	return isRefused && c.snapshot.HasCopy(a.Segment) // without a copy, it is refused anyway
 }
 
@@ -185,14 +186,16 @@ func (c *Checker) checkPlan(actions []sdk.Action) *StopError {
 			}
 			continue
 		}
-		removals++
-		err := c.allowPlanned(a, isCopied[a.Segment])
-		if err == nil {
-			continue
-		}
-		refused++
-		if firstErr == nil {
-			firstErr = c.withPolicyName(err)
+		for id, fingerprint := range a.Segments() {
+			removals++
+			err := c.allowPlanned(a.Kind, id, fingerprint, isCopied[id])
+			if err == nil {
+				continue
+			}
+			refused++
+			if firstErr == nil {
+				firstErr = c.withPolicyName(err)
+			}
 		}
 	}
 	if refused > 0 {
@@ -206,18 +209,36 @@ func (c *Checker) checkPlan(actions []sdk.Action) *StopError {
 }
 
 // allowPlanned checks one removal. isCopied is set if an earlier action archives its segment.
-func (c *Checker) allowPlanned(a sdk.Action, isCopied bool) error {
-	if a.Kind == sdk.KindDelete && isCopied {
-		return c.own.guard(a.Kind).AllowOnceArchived(a.Segment, a.Fingerprint)
+func (c *Checker) allowPlanned(kind sdk.Kind, id recovery.SegmentID, fingerprint string, isCopied bool) error {
+	if kind == sdk.KindDelete && isCopied {
+		return c.own.guard(kind).AllowOnceArchived(id, fingerprint)
 	}
-	if err := c.own.allow(a); err != nil {
+	if err := c.own.allow(kind, id, fingerprint); err != nil {
 		return err
 	}
-	if a.Kind == sdk.KindMarkArchived && !isCopied && !c.snapshot.HasCopy(a.Segment) {
-		return &recovery.Refusal{Segment: a.Segment, Explanation: "no store has an intact copy of it"}
+	if kind == sdk.KindMarkArchived && !isCopied && !c.snapshot.HasCopy(id) {
+		return &recovery.Refusal{Segment: id, Explanation: "no store has an intact copy of it"}
 	}
 	return nil
 }
+
+// segmentsOf yields the segments of the selected actions, in their order.
+func segmentsOf(actions []sdk.Action, isSelected func(sdk.Action) bool) iter.Seq[recovery.SegmentID] {
+	return func(yield func(recovery.SegmentID) bool) {
+		for _, a := range actions {
+			if !isSelected(a) {
+				continue
+			}
+			for id := range a.Segments() {
+				if !yield(id) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func isDelete(a sdk.Action) bool { return a.Kind == sdk.KindDelete }
 
 // checkOrder objects to a plan that does not delete oldest first and without gaps, in the logs
 // that require it.
@@ -230,14 +251,14 @@ func (c *Checker) checkOrder(actions []sdk.Action) *StopError {
 			continue
 		}
 		remaining := inv.Segments
-		for _, a := range actions {
-			if a.Kind != sdk.KindDelete || a.Segment.QueueManager != inv.QueueManager {
+		for id := range segmentsOf(actions, isDelete) {
+			if id.QueueManager != inv.QueueManager {
 				continue
 			}
 			oldest := slices.IndexFunc(remaining, holdsData)
-			if oldest < 0 || remaining[oldest].ID != a.Segment {
+			if oldest < 0 || remaining[oldest].ID != id {
 				return Stopf(c.task.Target, finding.GuardRefused,
-					"the plan deletes %s before an older segment; segments must be deleted oldest first, without gaps", a.Segment)
+					"the plan deletes %s before an older segment; segments must be deleted oldest first, without gaps", id)
 			}
 			remaining = remaining[oldest+1:]
 		}
@@ -250,17 +271,14 @@ func (c *Checker) checkOrder(actions []sdk.Action) *StopError {
 func (c *Checker) checkDualLog(actions []sdk.Action) *StopError {
 	var first recovery.SegmentID
 	var firstCopy int
-	for _, a := range actions {
-		if !c.task.isRemoval(a) {
-			continue
-		}
-		switch logCopy := c.snapshot.Info(a.Segment).LogCopy; {
+	for id := range segmentsOf(actions, c.task.isRemoval) {
+		switch logCopy := c.snapshot.Info(id).LogCopy; {
 		case logCopy == 0: // the log has one copy
 		case firstCopy == 0:
-			first, firstCopy = a.Segment, logCopy
+			first, firstCopy = id, logCopy
 		case logCopy != firstCopy:
 			return Stopf(c.task.Target, finding.GuardRefused, "the plan removes %s of log copy %d and %s of log copy %d; a run may remove only one copy",
-				first, firstCopy, a.Segment, logCopy)
+				first, firstCopy, id, logCopy)
 		}
 	}
 	return nil
@@ -293,11 +311,11 @@ func (c *Checker) withPolicyName(err error) error {
 type rule struct {
 	Constraint
 	observed platform.Snapshot
-	guards   map[platform.Retention]recovery.Guard
+	guards   map[bool]recovery.Guard // by whether they decide on migration
 }
 
 func newRule(c Constraint, observed platform.Snapshot) *rule {
-	return &rule{Constraint: c, observed: observed, guards: map[platform.Retention]recovery.Guard{}}
+	return &rule{Constraint: c, observed: observed, guards: map[bool]recovery.Guard{}}
 }
 
 func (r *rule) withoutCopies() *rule {
@@ -316,18 +334,18 @@ func (r *rule) withoutCopies() *rule {
 func (r *rule) guard(kind sdk.Kind) recovery.Guard {
 	retention := r.Retention()
 	retention.Migrate = kind == sdk.KindArchive
-	guard, ok := r.guards[retention]
+	guard, ok := r.guards[retention.Migrate]
 	if !ok {
 		guard = recovery.GuardFor(r.observed.Decide(retention))
-		r.guards[retention] = guard
+		r.guards[retention.Migrate] = guard
 	}
 	return guard
 }
 
 // allow returns nil if the rule permits a removal, and otherwise a [*recovery.Refusal].
-func (r *rule) allow(a sdk.Action) error {
-	if a.Kind == sdk.KindMarkArchived {
-		return r.guard(a.Kind).AllowNotify(a.Segment, a.Fingerprint)
+func (r *rule) allow(kind sdk.Kind, id recovery.SegmentID, fingerprint string) error {
+	if kind == sdk.KindMarkArchived {
+		return r.guard(kind).AllowNotify(id, fingerprint)
 	}
-	return r.guard(a.Kind).Allow(a.Segment, a.Fingerprint)
+	return r.guard(kind).Allow(id, fingerprint)
 }

@@ -112,8 +112,18 @@ type Approved struct {
 	present  map[string]int
 }
 
-// Actions returns the actions in the order of the plan. The caller must not change them.
+// Actions returns the actions in the order of the plan. A delete may stand for a range of
+// segments. The caller must not change them.
 func (a Approved) Actions() []sdk.Action { return a.actions }
+
+// Step names a single approved action.
+type Step struct {
+	Action int // index in [Approved.Actions]
+	Offset int // in the range of that action
+}
+
+// At returns the action of a step.
+func (a Approved) At(step Step) sdk.Action { return a.actions[step.Action].At(step.Offset) }
 
 // Baseline identifies the log on which the actions were checked.
 func (a Approved) Baseline() snapshot.Baseline { return a.baseline }
@@ -121,7 +131,7 @@ func (a Approved) Baseline() snapshot.Baseline { return a.baseline }
 // LeadingDeletes returns the deletes that precede all other actions. They wait for nothing, and
 // need no space.
 func (a Approved) LeadingDeletes() Approved {
-	if i := slices.IndexFunc(a.actions, func(action sdk.Action) bool { return action.Kind != sdk.KindDelete }); i >= 0 {
+	if i := slices.IndexFunc(a.actions, func(action sdk.Action) bool { return !isDelete(action) }); i >= 0 {
 		a.actions = a.actions[:i]
 	}
 	return a

@@ -2,6 +2,8 @@ package guard
 
 import (
 	"errors"
+	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -15,6 +17,7 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/logtest"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
+	"pgregory.net/rapid"
 )
 
 // baseJournal has receivers 1 to 9. Media recovery needs those from 3, and a restart those from 6.
@@ -53,13 +56,13 @@ func deleteOldest(inv recovery.Inventory, count int) Proposal {
 
 // approve returns the deletes of the oldest segments as if the check of the plan had missed
 // every objection, so that only the last check is left.
-func approve(task Task, inv recovery.Inventory, count int) (Approved, []int) {
+func approve(task Task, inv recovery.Inventory, count int) (Approved, []Step) {
 	p := deleteOldest(inv, count)
-	indexes := make([]int, count)
-	for i := range indexes {
-		indexes[i] = i
+	steps := make([]Step, count)
+	for i := range steps {
+		steps[i].Action = i
 	}
-	return Approved{task: task, actions: p.Plan.Actions, present: countPresent(p.Snapshot)}, indexes
+	return Approved{task: task, actions: p.Plan.Actions, present: countPresent(p.Snapshot)}, steps
 }
 
 func TestNoRemovalWithoutSnapshot(t *testing.T) {
@@ -88,9 +91,9 @@ func TestBlockWithdrawsApproval(t *testing.T) {
 func TestPermitRequiresVerifiedCopy(t *testing.T) {
 	inv := baseJournal.Inventory()
 	task := testTask(Constraint{Policy: "fast-startup", Rule: recovery.RetentionRule{Strategy: recovery.FastStartup, Unsaved: recovery.DeleteUnsaved}})
-	approved, indexes := approve(task, inv, baseJournal.Media)
+	approved, steps := approve(task, inv, baseJournal.Media)
 	needed := inv.Segments[baseJournal.Media-1].ID
-	last := indexes[len(indexes)-1:]
+	last := steps[len(steps)-1:]
 	now := time.Now()
 	verified := func(age time.Duration) Progress {
 		return Progress{VerifiedAt: map[recovery.SegmentID]time.Time{needed: now.Add(-age)}, Now: now}
@@ -105,11 +108,11 @@ func TestPermitRequiresVerifiedCopy(t *testing.T) {
 		if _, err := checker.Permit(last, progress); !errors.As(err, new(*UnverifiedError)) {
 			t.Errorf("verified %s: %v", name, err)
 		}
-		if permit, _ := checker.Permit(indexes, progress); len(permit.Removals()) != len(indexes)-1 {
+		if permit, _ := checker.Permit(steps, progress); len(permit.Removals()) != len(steps)-1 {
 			t.Errorf("verified %s: the permit has %d removals, want those that need no copy", name, len(permit.Removals()))
 		}
 	}
-	if permit, err := checker.Permit(indexes, verified(MaxVerificationAge-time.Second)); len(permit.Removals()) != len(indexes) {
+	if permit, err := checker.Permit(steps, verified(MaxVerificationAge-time.Second)); len(permit.Removals()) != len(steps) {
 		t.Errorf("with a verified copy: %d removals, %v", len(permit.Removals()), err)
 	}
 
@@ -129,11 +132,11 @@ func TestPermitStaysWithinLimits(t *testing.T) {
 		limited.Rule.MaxDeletes = test.maxDeletes
 		limited.Rule.MaxPercent = test.maxPercent
 		log := logtest.Journal{From: 1, To: test.segments, Restart: test.segments, Media: test.segments}
-		approved, indexes := approve(testTask(lax, limited, lax), log.Inventory(), test.segments-1)
+		approved, steps := approve(testTask(lax, limited, lax), log.Inventory(), test.segments-1)
 		var removed Tally
 		removed.Start(approved)
-		for n := 0; n <= test.want && n < len(indexes); n++ {
-			permit, err := approved.On(snapshotOf(log.Inventory())).Permit(indexes[n:], Progress{Removed: removed})
+		for n := 0; n <= test.want && n < len(steps); n++ {
+			permit, err := approved.On(snapshotOf(log.Inventory())).Permit(steps[n:], Progress{Removed: removed})
 			if got := len(permit.Removals()); got != test.want-n {
 				t.Fatalf("%+v: after %d deletes, %d more are permitted: %v", test, n, got, err)
 			}
@@ -161,8 +164,8 @@ func TestAnyPolicyKeepsSegments(t *testing.T) {
 		if verdict := Check(task, deleteOldest(inv, 2), Tally{}); len(verdict.Approved.Actions()) != 1 || len(verdict.Deferred) != 1 {
 			t.Errorf("%+v: got %+v", strict.Rule, verdict)
 		}
-		approved, indexes := approve(task, inv, 2)
-		if permit, _ := approved.On(snapshotOf(inv)).Permit(indexes, Progress{}); len(permit.Removals()) != 1 {
+		approved, steps := approve(task, inv, 2)
+		if permit, _ := approved.On(snapshotOf(inv)).Permit(steps, Progress{}); len(permit.Removals()) != 1 {
 			t.Errorf("%+v: the permit has %d removals", strict.Rule, len(permit.Removals()))
 		}
 	}
@@ -174,8 +177,8 @@ func TestLateObjectionOfOtherPolicy(t *testing.T) {
 	inv := baseJournal.Inventory()
 	nightly := Constraint{Policy: "nightly", Rule: recovery.RetentionRule{Strategy: recovery.Conservative, KeepNewest: 1000}}
 	for code, task := range map[finding.Code]Task{finding.RunStopped: testTask(lax, nightly), finding.GuardRefused: testTask(nightly, lax)} {
-		approved, indexes := approve(task, inv, 1)
-		_, err := approved.On(snapshotOf(inv)).Permit(indexes, Progress{})
+		approved, steps := approve(task, inv, 1)
+		_, err := approved.On(snapshotOf(inv)).Permit(steps, Progress{})
 		if stop, ok := errors.AsType[*StopError](err); !ok || stop.Code != code || !strings.Contains(stop.Message, "policy nightly") {
 			t.Errorf("got %v, want %s", err, code)
 		}
@@ -185,7 +188,7 @@ func TestLateObjectionOfOtherPolicy(t *testing.T) {
 // Even if the removal from one copy of a dual log has no known outcome, the other copy stays.
 func TestPermitKeepsOtherLogCopy(t *testing.T) {
 	inv := baseJournal.Inventory()
-	approved, indexes := approve(testTask(), inv, 2)
+	approved, steps := approve(testTask(), inv, 2)
 	snap := snapshotOf(inv)
 	snap.Info = func(id recovery.SegmentID) platform.SegmentInfo {
 		if id == inv.Segments[0].ID {
@@ -194,13 +197,13 @@ func TestPermitKeepsOtherLogCopy(t *testing.T) {
 		return platform.SegmentInfo{LogCopy: 2}
 	}
 	checker := approved.On(snap)
-	permit, err := checker.Permit(indexes, Progress{})
+	permit, err := checker.Permit(steps, Progress{})
 	if len(permit.Removals()) != 1 {
 		t.Fatalf("%d removals, %v", len(permit.Removals()), err)
 	}
 	var removed Tally
 	removed.Attempt(permit.Removals()[0])
-	if _, err := checker.Permit(indexes[1:], Progress{Removed: removed}); !errors.As(err, new(*LimitError)) {
+	if _, err := checker.Permit(steps[1:], Progress{Removed: removed}); !errors.As(err, new(*LimitError)) {
 		t.Errorf("got %v", err)
 	}
 }
@@ -226,4 +229,41 @@ func TestAmbiguousNameIsNotEligible(t *testing.T) {
 		}
 		inv.Segments[7].ID.Library, inv.Segments[7].ID.Name = "OTHER", name
 	}
+}
+
+// A range is checked as its single deletes are, wherever the fault is in it.
+func TestRangeIsCheckedLikeSingleDeletes(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		log := logtest.Journal{From: 1, To: 9, Restart: 8, Media: rapid.IntRange(1, 8).Draw(t, "media")}
+		inv := log.Inventory()
+		plan := logtest.DeletePlan(log.Inventory())
+		segments := slices.Clone(inv.Segments[:rapid.IntRange(1, 9).Draw(t, "count")])
+		at := rapid.IntRange(0, len(segments)-1).Draw(t, "at")
+		other := Constraint{Policy: "other", Rule: lax.Rule}
+		switch rapid.IntRange(0, 6).Draw(t, "fault") {
+		case 1:
+			segments[at].Fingerprint += " and again"
+		case 2:
+			segments[at] = segments[0]
+		case 3:
+			segments[at].ID.QueueManager = "STOCK"
+		case 4:
+			plan.Decision.Managers[0].Verdicts[at].Kind = recovery.Keep
+		case 5:
+			other.Rule.MaxDeletes = at + 1
+		case 6:
+			other.Rule.Margin = at
+		}
+		first := segments[0]
+		ranged := []sdk.Action{{ID: "delete-1", Kind: sdk.KindDelete, Segment: first.ID, Fingerprint: first.Fingerprint, Range: segments}}
+		check := func(actions []sdk.Action) Verdict {
+			plan.Actions = actions
+			return Check(testTask(lax, other), Proposal{Plan: plan, Snapshot: snapshotOf(inv)}, Tally{})
+		}
+		got, want := check(ranged), check(sdk.Expand(ranged))
+		if !reflect.DeepEqual(got.Refusals, want.Refusals) || !reflect.DeepEqual(got.Deferred, want.Deferred) ||
+			!reflect.DeepEqual(sdk.Expand(got.Approved.Actions()), want.Approved.Actions()) {
+			t.Fatalf("got %+v, want %+v", got, want)
+		}
+	})
 }

@@ -52,23 +52,23 @@ func (t Tally) startingFrom(present map[string]int) Tally {
 
 func countPresent(snap snapshot.Snapshot) map[string]int {
 	present := map[string]int{}
-	for id := range snap.Present {
-		present[id.QueueManager]++
+	for s := range snap.Present() {
+		present[s.ID.QueueManager]++
 	}
 	return present
 }
 
 // limitReached describes the limit that prevents one more removal, and names its policy. It
 // returns empty strings if there is none.
-func (t Tally) limitReached(task Task, a sdk.Action) (policy, limit string) {
-	removed := t.removed[a.Segment.QueueManager]
-	present := t.present[a.Segment.QueueManager]
+func (t Tally) limitReached(task Task, kind sdk.Kind, id recovery.SegmentID) (policy, limit string) {
+	removed := t.removed[id.QueueManager]
+	present := t.present[id.QueueManager]
 	on := task.Target.Platform
 	for _, c := range task.Constraints {
 		if most := c.Rule.MaxDeletes; most > 0 && removed >= most {
 			return c.Policy, fmt.Sprintf("policy %s allows deleting at most %s per run", c.Policy, on.CountSegments(most))
 		}
-		if percent := c.Rule.MaxPercent; percent > 0 && a.Kind != sdk.KindMarkArchived && (removed+1)*100 > percent*present {
+		if percent := c.Rule.MaxPercent; percent > 0 && kind != sdk.KindMarkArchived && (removed+1)*100 > percent*present {
 			return c.Policy, fmt.Sprintf("policy %s allows deleting at most %d percent of the %ss per run", c.Policy, percent, on.SegmentNoun())
 		}
 	}
@@ -106,11 +106,11 @@ func findDeferrals(task Task, proposal Proposal, removed Tally) []deferral {
 	}
 	check := func(a sdk.Action) (deferral, bool) {
 		for _, other := range others {
-			if refusal, ok := errors.AsType[*recovery.Refusal](other.allow(a)); ok {
+			if refusal, ok := errors.AsType[*recovery.Refusal](other.allow(a.Kind, a.Segment, a.Fingerprint)); ok {
 				return deferral{a.Segment, finding.OtherPolicyKeeps, other.Policy, fmt.Sprintf("kept by policy %s: %s", other.Policy, refusal.Explanation)}, true
 			}
 		}
-		if policy, limit := removed.limitReached(task, a); limit != "" {
+		if policy, limit := removed.limitReached(task, a.Kind, a.Segment); limit != "" {
 			return deferral{a.Segment, finding.LimitReached, policy, limit}, true
 		}
 		why := removed.otherLogCopy(snap.Info(a.Segment).LogCopy)
@@ -119,7 +119,7 @@ func findDeferrals(task Task, proposal Proposal, removed Tally) []deferral {
 
 	isOrdered := slices.ContainsFunc(snap.Inventories, func(inv recovery.Inventory) bool { return inv.Ordered })
 	var deferrals []deferral
-	for _, a := range plannedRemovals(task, proposal) {
+	for a := range sdk.Singles(plannedRemovals(task, proposal)) {
 		d, isDeferred := check(a)
 		switch {
 		case isDeferred:
@@ -140,15 +140,17 @@ func findDeferrals(task Task, proposal Proposal, removed Tally) []deferral {
 // deferred when the plan was saved.
 func plannedRemovals(task Task, proposal Proposal) []sdk.Action {
 	var removals []sdk.Action
-	isListed := map[recovery.SegmentID]bool{}
 	for _, a := range proposal.Plan.Actions {
 		if task.isRemoval(a) {
 			removals = append(removals, a)
-			isListed[a.Segment] = true
 		}
 	}
 	if !proposal.IsSaved {
 		return removals
+	}
+	isListed := map[recovery.SegmentID]bool{}
+	for id := range segmentsOf(removals, task.isRemoval) {
+		isListed[id] = true
 	}
 	for _, m := range proposal.Plan.Decision.Managers {
 		for i, s := range m.Inventory.Segments {
@@ -187,6 +189,7 @@ func withoutDeferred(task Task, plan sdk.Plan, deferrals []deferral) sdk.Plan {
 	if len(deferrals) == 0 {
 		return plan
 	}
+	plan.Actions = sdk.Expand(plan.Actions)
 	bySegment := make(map[recovery.SegmentID]deferral, len(deferrals))
 	for _, d := range deferrals {
 		bySegment[d.segment] = d

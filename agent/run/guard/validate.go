@@ -24,7 +24,7 @@ func Validate(task Task, proposal Proposal) []finding.Finding {
 		faults = append(faults, fmt.Sprintf("plugin %s: %s", task.Plugin, q))
 	}
 	v := validator{task: task, directories: proposal.Directories, earlier: map[string]bool{}, deleted: map[recovery.SegmentID]bool{}}
-	for _, a := range proposal.Plan.Actions {
+	for a := range sdk.Singles(proposal.Plan.Actions) {
 		if why := v.validate(a); why != "" {
 			faults = append(faults, fmt.Sprintf("%s %s: %s", a.Kind, a.ID, why))
 		}
@@ -202,7 +202,7 @@ func checkObjectPaths(task Task, proposal Proposal) []finding.Finding {
 	if directory == "" {
 		return nil
 	}
-	for _, a := range proposal.Plan.Actions {
+	for _, a := range proposal.Plan.Actions { // the objects of a range have the directory of the first
 		if IsSegmentAction(a.Kind) && a.Object != mq.JoinPath(directory, a.Segment.Name) {
 			return []finding.Finding{task.fault("%s %s: its object is %s, but its segment is %s in %s", a.Kind, a.ID, a.Object, a.Segment, directory)}
 		}
@@ -213,17 +213,20 @@ func checkObjectPaths(task Task, proposal Proposal) []finding.Finding {
 // checkVerdicts objects to a plan that deletes a segment which its own verdict retains. The
 // report would otherwise contradict the actions.
 func checkVerdicts(task Task, plan sdk.Plan) []finding.Finding {
-	deletable := make(map[recovery.SegmentID]bool)
-	for _, m := range plan.Decision.Managers {
-		for i, v := range m.Verdicts {
-			if v.Kind.Deletes() {
-				deletable[m.Inventory.Segments[i].ID] = true
-			}
-		}
+	index := plan.Decision.Index()
+	deletes := func(l recovery.Location) bool {
+		return plan.Decision.Managers[l.Inventory].Verdicts[l.Segment].Kind.Deletes()
 	}
 	for _, a := range plan.Actions {
-		if a.Kind == sdk.KindDelete && !deletable[a.Segment] {
-			return []finding.Finding{task.fault("delete %s: the plan's own verdict retains %s", a.ID, a.Segment)}
+		if a.Kind != sdk.KindDelete {
+			continue
+		}
+		offset := 0
+		for id := range a.Segments() {
+			if !slices.ContainsFunc(index.Find(id), deletes) {
+				return []finding.Finding{task.fault("delete %s: the plan's own verdict retains %s", a.At(offset).ID, id)}
+			}
+			offset++
 		}
 	}
 	return nil

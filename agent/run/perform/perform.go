@@ -96,8 +96,8 @@ type Round struct {
 }
 
 // Perform has the guard check the actions again on a new snapshot, and performs them in the order
-// of their dependencies. It returns a result for each, also with an error.
-func (p *Performer) Perform(ctx context.Context, round Round) ([]Result, error) {
+// of their dependencies. It returns the outcome of each, also with an error.
+func (p *Performer) Perform(ctx context.Context, round Round) ([]Outcome, error) {
 	log := p.observer.follow(round.Approved)
 	s := newSchedule(p.target, round.Approved.Actions())
 	err := p.prepare(ctx, round, log)
@@ -105,10 +105,10 @@ func (p *Performer) Perform(ctx context.Context, round Round) ([]Result, error) 
 		err = p.performAll(ctx, round, log, s)
 	}
 	if err != nil {
-		s.skipPending(notAttempted(err))
+		s.skipAll(notAttempted(err))
 	}
-	s.skipPending(notAttempted("its dependencies did not run"))
-	return s.results, err
+	s.skipAll(notAttempted("its dependencies did not run"))
+	return s.outcomes, err
 }
 
 func (p *Performer) prepare(ctx context.Context, round Round, log *observedLog) error {
@@ -143,15 +143,15 @@ func (p *Performer) performAll(ctx context.Context, round Round, log *observedLo
 	defer stopLogging()
 	for i, action := range s.actions {
 		if round.NoStore && action.Kind == sdk.KindArchive {
-			s.set(i, resultf(sdk.Skipped, "no usable store")) // the plan's findings give the reason
+			s.skip(i, resultf(sdk.Skipped, "no usable store")) // the plan's findings give the reason
 		}
 	}
 
 	if err := p.performDeletes(ctx, log, s, len(round.Approved.LeadingDeletes().Actions())); err != nil {
 		return err
 	}
-	for before := -1; s.finished > before; {
-		before = s.finished
+	for before := -1; s.total > before; {
+		before = s.total
 		if err := p.performReady(ctx, round, log, s, isEarly); err != nil {
 			return err
 		}
@@ -182,16 +182,16 @@ func (p *Performer) performDeletes(ctx context.Context, log *observedLog, s *sch
 		}
 		results, err := p.segments.delete(ctx, log, batch)
 		for n, result := range results {
-			s.set(batch[n], result)
+			s.add(batch[n].Action, result)
 		}
 		if err != nil {
 			return err
 		}
-		next = batch[len(results)-1] + 1
+		next = batch[len(results)-1].Action
 	}
 	for i, action := range s.actions[:end] {
-		if action.Kind == sdk.KindDelete && s.isPending(i) {
-			s.set(i, notAttempted(p.segments.stopReason))
+		if action.Kind == sdk.KindDelete {
+			s.skip(i, notAttempted(p.segments.stopReason))
 		}
 	}
 	return nil
@@ -216,7 +216,7 @@ func (p *Performer) performReady(ctx context.Context, round Round, log *observed
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		indexes := []int{i}
+		steps := []guard.Step{{Action: i}}
 		var results []Result
 		var err error
 		switch action.Kind {
@@ -229,18 +229,18 @@ func (p *Performer) performReady(ctx context.Context, round Round, log *observed
 		case sdk.KindDeleteFile:
 			results, err = p.files.delete(ctx, action)
 		case sdk.KindMarkArchived:
-			results, err = p.segments.markArchived(ctx, log, i)
+			results, err = p.segments.markArchived(ctx, log, steps[0])
 		case sdk.KindArchive:
 			if next, ok := s.nextReadyArchive(i); ok {
-				indexes = append(indexes, next)
+				steps = append(steps, guard.Step{Action: next})
 			}
-			results, err = p.segments.archive(ctx, log, indexes, meter)
+			results, err = p.segments.archive(ctx, log, steps, meter)
 		}
 		if action.Kind != sdk.KindAlert {
 			log.noteChange()
 		}
 		for n, result := range results {
-			s.set(indexes[n], result)
+			s.add(steps[n].Action, result)
 		}
 		if err != nil {
 			return err

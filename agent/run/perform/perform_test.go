@@ -195,13 +195,41 @@ func TestReadBackIgnoresReusedName(t *testing.T) {
 func TestEachDependencyCounts(t *testing.T) {
 	actions := []sdk.Action{{ID: "a"}, {ID: "b"}, {ID: "c"}, {ID: "d", DependsOn: []string{"a", "b", "c"}}, {ID: "e", DependsOn: []string{"withheld"}}}
 	s := newSchedule(newFixture().target, actions)
-	s.set(0, resultf(sdk.Done, "done"))
-	s.set(2, resultf(sdk.Done, "done"))
+	s.add(0, resultf(sdk.Done, "done"))
+	s.add(2, resultf(sdk.Done, "done"))
 	if s.isReady(3) || !s.isReady(3, 1) || s.isReady(4) {
 		t.Error("an action is ready only if all its dependencies have succeeded, or are assumed to")
 	}
-	s.set(1, resultf(sdk.Unknown, "timeout"))
-	if s.isReady(3, 1) || s.results[3].State != sdk.Skipped {
-		t.Errorf("after a failure: %+v", s.results[3])
+	s.add(1, resultf(sdk.Unknown, "timeout"))
+	if s.isReady(3, 1) || s.state(3) != sdk.Skipped {
+		t.Errorf("after a failure: %+v", s.outcomes[3])
+	}
+}
+
+// A range is deleted in batches, and its results are kept as ranges too. What depends on one of its
+// deletes waits for all.
+func TestScheduleOfRange(t *testing.T) {
+	const count = maxDeletes + 10
+	actions := []sdk.Action{
+		{ID: "delete-1", Kind: sdk.KindDelete, Range: make([]recovery.Segment, count)},
+		{ID: "images", Kind: sdk.KindCommand, DependsOn: []string{"delete-7"}},
+	}
+	s := newSchedule(newFixture().target, actions)
+	for _, step := range s.readyDeletes(0, 2) {
+		s.add(step.Action, resultf(sdk.Done, "done"))
+	}
+	rest := s.readyDeletes(0, 2)
+	if len(rest) != 10 || rest[0].Offset != maxDeletes || s.isReady(1) || !s.isPending(1) {
+		t.Fatalf("the second batch is %v, and the command has the outcome %v", rest, s.outcomes[1])
+	}
+	s.add(0, resultf(sdk.Failed, "refused"))
+	s.skip(0, notAttempted("stopped"))
+	if s.isReady(1) || s.state(1) != sdk.Skipped || len(s.outcomes[0]) != 3 {
+		t.Errorf("outcomes %v", s.outcomes)
+	}
+	for offset, want := range map[int]sdk.State{0: sdk.Done, maxDeletes - 1: sdk.Done, maxDeletes: sdk.Failed, count - 1: sdk.Skipped, count: ""} {
+		if got, _ := s.outcomes[0].At(offset); got.State != want {
+			t.Errorf("delete %d is %q, want %q", offset, got.State, want)
+		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/run/guard"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -13,25 +14,74 @@ import (
 // a time reduces the load on the log's disk, at the cost of more open intents after a crash.
 const maxDeletes = 4 * ledger.MaxBatch
 
-// schedule holds the results of one round, and knows which actions are ready. An action is ready
-// if it has no result yet and all its dependencies have succeeded. Actions are named by index.
+// Outcome has the results of one approved action, in their order. There are several only if it is
+// a range of deletes that did not all end alike.
+type Outcome []Repeated
+
+// Repeated is the result of Count consecutive single actions.
+type Repeated struct {
+	Result
+	Count int
+}
+
+// At returns the result of the single action at an offset, if it has one.
+func (o Outcome) At(offset int) (Result, bool) {
+	for _, r := range o {
+		if offset < r.Count {
+			return r.Result, true
+		}
+		offset -= r.Count
+	}
+	return Result{}, false
+}
+
+// schedule holds the outcomes of one round, and knows which actions are ready. An action is ready
+// if it has not ended and all its dependencies have succeeded. To depend on a delete in a range is
+// to depend on the whole range. Actions are named by their index.
 type schedule struct {
 	target   *target
 	actions  []sdk.Action
-	indexOf  map[string]int // by action ID
-	results  []Result
-	finished int // the number of results
+	indexOf  map[string]int // by the IDs on which actions depend
+	outcomes []Outcome
+	ended    []int // how many single actions of each have a result
+	total    int   // the sum of ended
 }
 
 func newSchedule(t *target, actions []sdk.Action) *schedule {
-	s := &schedule{target: t, actions: actions, indexOf: make(map[string]int, len(actions)), results: make([]Result, len(actions))}
-	for i, action := range actions {
-		s.indexOf[action.ID] = i
+	s := &schedule{target: t, actions: actions, indexOf: map[string]int{}}
+	s.outcomes = make([]Outcome, len(actions))
+	s.ended = make([]int, len(actions))
+	isDependency := map[string]bool{}
+	for _, action := range actions {
+		for _, id := range action.DependsOn {
+			isDependency[id] = true
+		}
+	}
+	for i := range actions {
+		for single := range sdk.Singles(actions[i : i+1]) {
+			if isDependency[single.ID] {
+				s.indexOf[single.ID] = i
+			}
+		}
 	}
 	return s
 }
 
-func (s *schedule) isPending(i int) bool { return s.results[i].State == "" }
+func (s *schedule) isPending(i int) bool { return s.ended[i] < s.actions[i].Count() }
+
+// state returns the first state of an action that is not Done, or else Done. It returns "" if the
+// action has not ended.
+func (s *schedule) state(i int) sdk.State {
+	if s.isPending(i) {
+		return ""
+	}
+	for _, r := range s.outcomes[i] {
+		if r.State != sdk.Done {
+			return r.State
+		}
+	}
+	return sdk.Done
+}
 
 // isReady reports whether an action is ready, given that those in the sorted list assumed will
 // succeed. If a dependency has ended without success, it skips the action.
@@ -44,7 +94,7 @@ func (s *schedule) isReady(i int, assumed ...int) bool {
 		dependency, isApproved := s.indexOf[id]
 		state := sdk.Planned // it is withheld
 		if isApproved {
-			state = s.results[dependency].State
+			state = s.state(dependency)
 		}
 		switch state {
 		case sdk.Done:
@@ -52,7 +102,7 @@ func (s *schedule) isReady(i int, assumed ...int) bool {
 			_, isAssumed := slices.BinarySearch(assumed, dependency)
 			ready = ready && isAssumed
 		default:
-			s.set(i, resultf(sdk.Skipped, "it depends on %s, whose outcome is %s", id, state))
+			s.skip(i, resultf(sdk.Skipped, "it depends on %s, whose outcome is %s", id, state))
 			return false
 		}
 	}
@@ -61,19 +111,24 @@ func (s *schedule) isReady(i int, assumed ...int) bool {
 
 // readyDeletes returns the next batch of deletes between two indexes. They are of one queue
 // manager, and each is ready once those before it have succeeded.
-func (s *schedule) readyDeletes(from, end int) []int {
-	var batch []int
+func (s *schedule) readyDeletes(from, end int) []guard.Step {
+	var batch []guard.Step
+	var assumed []int
 	for i := from; i < end && len(batch) < maxDeletes; i++ {
 		action := &s.actions[i]
 		if action.Kind != sdk.KindDelete || !s.isPending(i) {
 			continue
 		}
-		if len(batch) > 0 && action.QueueManager != s.actions[batch[0]].QueueManager {
+		if len(batch) > 0 && action.QueueManager != s.actions[batch[0].Action].QueueManager {
 			break
 		}
-		if s.isReady(i, batch...) {
-			batch = append(batch, i)
+		if !s.isReady(i, assumed...) {
+			continue
 		}
+		for offset := s.ended[i]; offset < action.Count() && len(batch) < maxDeletes; offset++ {
+			batch = append(batch, guard.Step{Action: i, Offset: offset})
+		}
+		assumed = append(assumed, i)
 	}
 	return batch
 }
@@ -88,18 +143,29 @@ func (s *schedule) nextReadyArchive(i int) (int, bool) {
 	return 0, false
 }
 
-func (s *schedule) set(i int, result Result) {
-	result.Action = s.actions[i].ID
-	s.results[i] = result
-	s.finished++
-	s.target.logResult(s.actions[i], result.Result)
+// add adds the result of the next single action of action i.
+func (s *schedule) add(i int, result Result) {
+	s.target.logResult(&s.actions[i], s.ended[i], result.Result)
+	s.ended[i]++
+	s.total++
+	outcome := s.outcomes[i]
+	if n := len(outcome); n > 0 && outcome[n-1].Result.Result == result.Result {
+		outcome[n-1].Count++
+		return
+	}
+	s.outcomes[i] = append(outcome, Repeated{Result: result, Count: 1})
 }
 
-func (s *schedule) skipPending(result Result) {
+// skip gives a result to all of action i that has none.
+func (s *schedule) skip(i int, result Result) {
+	for s.isPending(i) {
+		s.add(i, result)
+	}
+}
+
+func (s *schedule) skipAll(result Result) {
 	for i := range s.actions {
-		if s.isPending(i) {
-			s.set(i, result)
-		}
+		s.skip(i, result)
 	}
 }
 
@@ -107,7 +173,7 @@ func (s *schedule) skipPending(result Result) {
 // A plan may have thousands of actions, and the record has all their results.
 //
 //nolint:contextcheck,nolintlint // the log handlers do not use the context
-func (t *target) logResult(action sdk.Action, result sdk.Result) {
+func (t *target) logResult(action *sdk.Action, offset int, result sdk.Result) {
 	level := slog.LevelDebug
 	problem := [2]string{string(action.Kind), string(result.State)}
 	if result.State != sdk.Done && !slices.Contains(t.logged, problem) {
@@ -116,7 +182,8 @@ func (t *target) logResult(action sdk.Action, result sdk.Result) {
 	}
 	ctx := context.Background()
 	if t.Env.Log.Enabled(ctx, level) { // the attributes are costly in a large plan
+		single := action.At(offset)
 		t.Env.Log.Log(ctx, level, "action", "target", t.name(), "policy", t.Task.Policy,
-			"action", action.ID, "object", action.Object, "outcome", result.State, "evidence", result.Evidence)
+			"action", single.ID, "object", single.Object, "outcome", result.State, "evidence", result.Evidence)
 	}
 }

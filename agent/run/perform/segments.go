@@ -24,8 +24,7 @@ import (
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// segments deletes, archives, migrates and marks segments. Its methods name actions by their
-// index among the approved ones.
+// segments deletes, archives, migrates and marks segments.
 type segments struct {
 	*target
 	verifiedAt map[recovery.SegmentID]time.Time // see [guard.Progress]
@@ -48,7 +47,7 @@ func newSegments(t *target) *segments {
 //
 // The copies that the deletes rely on are read back first. The intent is then made durable, the
 // segments are deleted, and the target's disk is synced before the outcomes are recorded.
-func (s *segments) delete(ctx context.Context, log *observedLog, batch []int) ([]Result, error) {
+func (s *segments) delete(ctx context.Context, log *observedLog, batch []guard.Step) ([]Result, error) {
 	checker, err := log.current(ctx)
 	if err != nil {
 		return nil, err
@@ -104,7 +103,7 @@ func segmentDetails(snap snapshot.Snapshot, actions []sdk.Action) []ledger.Segme
 
 // deleteInOrder returns a result for each delete of a batch. It stops at the first that does not
 // succeed.
-func (s *segments) deleteInOrder(ctx context.Context, log *observedLog, batch []int) ([]Result, error) {
+func (s *segments) deleteInOrder(ctx context.Context, log *observedLog, batch []guard.Step) ([]Result, error) {
 	perCall := 1
 	if connect.BatchRemoverOf(s.writer) != nil {
 		perCall = ledger.MaxBatch
@@ -115,10 +114,10 @@ func (s *segments) deleteInOrder(ctx context.Context, log *observedLog, batch []
 		next := batch[len(results):min(len(results)+perCall, len(batch))]
 		var attempted []Result
 		attempted, err = s.withPermit(ctx, log.current, next, func(permit guard.Permit) []Result {
-			return s.remove(ctx, log, permit, log.action(next[0]).Timeout)
+			return s.remove(ctx, log, permit, log.approved.At(next[0]).Timeout)
 		})
 		if n := slices.IndexFunc(attempted, func(r Result) bool { return r.State != sdk.Done }); n >= 0 {
-			s.stopReason = log.action(next[n]).Object + ", which precedes it, was not deleted"
+			s.stopReason = log.approved.At(next[n]).Object + ", which precedes it, was not deleted"
 		}
 		results = append(results, attempted...)
 	}
@@ -135,8 +134,8 @@ func (s *segments) deleteInOrder(ctx context.Context, log *observedLog, batch []
 // withPermit calls remove with the guard's permit for the first of some removals, or more of
 // them, and returns its results. Without a permit, it returns why the first was not attempted.
 // checker says how new the snapshot must be.
-func (s *segments) withPermit(ctx context.Context, checker checkerSource, indexes []int, remove func(guard.Permit) []Result) ([]Result, error) {
-	permit, err := s.permit(ctx, checker, indexes)
+func (s *segments) withPermit(ctx context.Context, checker checkerSource, steps []guard.Step, remove func(guard.Permit) []Result) ([]Result, error) {
+	permit, err := s.permit(ctx, checker, steps)
 	if limit, ok := errors.AsType[*guard.LimitError](err); ok {
 		return []Result{resultf(sdk.Skipped, "%s", limit.Reason)}, nil
 	}
@@ -154,7 +153,7 @@ func (s *segments) withPermit(ctx context.Context, checker checkerSource, indexe
 type checkerSource func(context.Context) (*guard.Checker, error)
 
 // permit asks the guard. If that wants a copy verified first, it reads the copy and asks again.
-func (s *segments) permit(ctx context.Context, source checkerSource, indexes []int) (guard.Permit, error) {
+func (s *segments) permit(ctx context.Context, source checkerSource, steps []guard.Step) (guard.Permit, error) {
 	for isFirst := true; ; isFirst = false {
 		if ctx.Err() != nil {
 			return guard.Permit{}, context.Cause(ctx)
@@ -163,7 +162,7 @@ func (s *segments) permit(ctx context.Context, source checkerSource, indexes []i
 		if err != nil {
 			return guard.Permit{}, err
 		}
-		permit, err := checker.Permit(indexes, s.progress())
+		permit, err := checker.Permit(steps, s.progress())
 		unverified, isUnverified := errors.AsType[*guard.UnverifiedError](err)
 		if !isUnverified || !isFirst {
 			return permit, err
@@ -309,9 +308,9 @@ func copyContext(ctx context.Context, timeout time.Duration) (context.Context, c
 // archive performs the first of some ready archive actions, or all of them, and returns their
 // results. Files are copied at the same time: the second keeps the store's compression workers
 // busy while the first waits for the disk. Other segments are saved by commands in a single job.
-func (s *segments) archive(ctx context.Context, log *observedLog, indexes []int, meter *progress.Meter) ([]Result, error) {
+func (s *segments) archive(ctx context.Context, log *observedLog, steps []guard.Step, meter *progress.Meter) ([]Result, error) {
 	if s.Task.Driver.Traits().Migrates {
-		return s.migrate(ctx, log, indexes[0], meter)
+		return s.migrate(ctx, log, steps[0], meter)
 	}
 	checker, err := log.latest(ctx)
 	if err != nil {
@@ -319,9 +318,9 @@ func (s *segments) archive(ctx context.Context, log *observedLog, indexes []int,
 	}
 	snap := checker.Snapshot()
 	if snap.Directory == "" {
-		indexes = indexes[:1]
+		steps = steps[:1]
 	}
-	actions := log.actions(indexes)
+	actions := log.actions(steps)
 	results, err := s.perform(ctx, change{
 		actions: actions,
 		act: func(ctx context.Context) ([]Result, error) {
@@ -417,13 +416,13 @@ func (s *segments) copyToStore(ctx context.Context, snap snapshot.Snapshot, acti
 
 // migrate has the system's storage manager move a segment off disk. That does not change whether
 // another may be migrated, so a recent snapshot is enough.
-func (s *segments) migrate(ctx context.Context, log *observedLog, index int, meter *progress.Meter) ([]Result, error) {
-	action := log.action(index)
+func (s *segments) migrate(ctx context.Context, log *observedLog, step guard.Step, meter *progress.Meter) ([]Result, error) {
+	action := log.approved.At(step)
 	defer meter.Add(log.segmentBytes(action.Segment))
 	return s.perform(ctx, change{
 		actions: []sdk.Action{action},
 		act: func(ctx context.Context) ([]Result, error) {
-			return s.withPermit(ctx, log.recent, []int{index}, func(permit guard.Permit) []Result {
+			return s.withPermit(ctx, log.recent, []guard.Step{step}, func(permit guard.Permit) []Result {
 				callCtx, cancel := actionContext(ctx, cmp.Or(action.Timeout, archiveTimeout))
 				defer cancel()
 				id := permit.Removals()[0].ID
@@ -444,8 +443,8 @@ func (s *segments) removalResult(id recovery.SegmentID, state sdk.State, evidenc
 
 // markArchived tells the queue manager that a segment is archived (SET LOG). The queue manager may
 // then delete or reuse it at once.
-func (s *segments) markArchived(ctx context.Context, log *observedLog, index int) ([]Result, error) {
-	action := log.action(index)
+func (s *segments) markArchived(ctx context.Context, log *observedLog, step guard.Step) ([]Result, error) {
+	action := log.approved.At(step)
 	alreadyMarked := resultf(sdk.Done, "checked again: the queue manager no longer waits for it to be archived")
 	return s.performOne(ctx, action, func(ctx context.Context) (Result, error) {
 		checker, err := log.recent(ctx)
@@ -455,7 +454,7 @@ func (s *segments) markArchived(ctx context.Context, log *observedLog, index int
 		if isMarkedArchived(checker.Snapshot(), action.Segment) {
 			return alreadyMarked, nil
 		}
-		results, err := s.withPermit(ctx, log.recent, []int{index}, func(permit guard.Permit) []Result {
+		results, err := s.withPermit(ctx, log.recent, []guard.Step{step}, func(permit guard.Permit) []Result {
 			callCtx, cancel := s.removalContext(ctx, action.Timeout)
 			defer cancel()
 			id := permit.Removals()[0].ID

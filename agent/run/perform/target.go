@@ -88,8 +88,9 @@ func (t *target) perform(ctx context.Context, c change) ([]Result, error) {
 		Journal: operation.IntentJournal{Ledger: t.Env.Ledger, Lease: t.Lock.Lease, Actions: c.actions, Segments: c.segments},
 		Act: func(ctx context.Context) (outcomes []sdk.Result, err error) {
 			results, err = c.act(ctx)
-			for _, result := range results {
-				outcomes = append(outcomes, result.Result)
+			outcomes = make([]sdk.Result, len(results))
+			for i, result := range results {
+				outcomes[i] = result.Result
 			}
 			return outcomes, err
 		},
@@ -182,13 +183,10 @@ type observedLog struct {
 	hasChanged bool // since then, other than by a confirmed delete
 }
 
-// action returns the approved action with an index.
-func (l *observedLog) action(index int) sdk.Action { return l.approved.Actions()[index] }
-
-func (l *observedLog) actions(indexes []int) []sdk.Action {
-	actions := make([]sdk.Action, len(indexes))
-	for n, index := range indexes {
-		actions[n] = l.action(index)
+func (l *observedLog) actions(steps []guard.Step) []sdk.Action {
+	actions := make([]sdk.Action, len(steps))
+	for n, step := range steps {
+		actions[n] = l.approved.At(step)
 	}
 	return actions
 }

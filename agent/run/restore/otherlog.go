@@ -67,7 +67,7 @@ func (r *restorer) checkContinues(snap snapshot.Snapshot, wanted []storedSegment
 		return nil
 	}
 	for _, seg := range wanted {
-		if _, exists := snap.Present[seg.id()]; !exists && !hasNewerExtent(snap, seg.id().Name) {
+		if _, exists := snap.Segment(seg.id()); !exists && !hasNewerExtent(snap, seg.id().Name) {
 			return fmt.Errorf("restoring on %s: the content of %s differs from the archived copy, so %s would not continue the log; %w; "+
 				"to repair damage or to roll forward, move each extent that differs out of %s, keep it, and restore it too",
 				r.Target, strings.Join(differing, " and "), seg.id().Name, ErrReverted, snap.Directory)
@@ -79,8 +79,8 @@ func (r *restorer) checkContinues(snap snapshot.Snapshot, wanted []storedSegment
 // hasNewerExtent reports whether an extent after the named one is on disk.
 func hasNewerExtent(snap snapshot.Snapshot, name string) bool {
 	_, number, _ := mq.ParseExtent(name)
-	for id := range snap.Present {
-		if _, other, err := mq.ParseExtent(id.Name); err == nil && mq.ExtentDistance(number, other) > 0 {
+	for s := range snap.Present() {
+		if _, other, err := mq.ParseExtent(s.ID.Name); err == nil && mq.ExtentDistance(number, other) > 0 {
 			return true
 		}
 	}

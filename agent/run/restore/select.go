@@ -399,8 +399,8 @@ func rangeGaps(stored []storedSegment, snap snapshot.Snapshot, arguments []strin
 	// numbers of its journal entries. An extent covers one number: 5 for S0000005.LOG.
 	// There is no gap if each segment begins one after the end of the previous one.
 	lastByFirst := make(map[string]uint64) // for the segments on the system; the keys are decimal
-	for id := range snap.Present {
-		segment := snap.Info(id)
+	for s := range snap.Present() {
+		segment := snap.Info(s.ID)
 		lastByFirst[segment.Metadata.First], _ = strconv.ParseUint(segment.Metadata.Last, 10, 64)
 	}
 	var gaps []Result

@@ -63,6 +63,13 @@ func (c *Client) Check(ctx context.Context, request sdk.Request) ([]sdk.Diagnost
 
 // Plan asks the plugin to plan for one target.
 func (c *Client) Plan(ctx context.Context, request sdk.Request, querier mq.Querier, progress func(string)) (sdk.Plan, error) {
+	plan, err := c.PlanRanges(ctx, request, querier, progress)
+	plan.Actions = sdk.Expand(plan.Actions)
+	return plan, err
+}
+
+// PlanRanges is like Plan, but its deletes may have a Range.
+func (c *Client) PlanRanges(ctx context.Context, request sdk.Request, querier mq.Querier, progress func(string)) (sdk.Plan, error) {
 	start := &Message{Method: "Plan", Request: encodeRequest(request), AcceptsRanges: true}
 	reply, err := c.call(ctx, start, callbacks{querier: querier, progress: progress})
 	if err != nil {
@@ -72,7 +79,7 @@ func (c *Client) Plan(ctx context.Context, request sdk.Request, querier mq.Queri
 		return sdk.Plan{}, errors.New("the plugin returned no plan")
 	}
 	if reply.Ranges != nil {
-		if err := reply.Ranges.Expand(reply.Plan); err != nil {
+		if err := reply.Ranges.AddTo(reply.Plan); err != nil {
 			return sdk.Plan{}, fmt.Errorf("the ranges of the plan are invalid: %w", err)
 		}
 	}

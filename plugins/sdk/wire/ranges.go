@@ -52,24 +52,35 @@ type DeleteRange struct {
 	Count   int    `json:"count"`
 	Prefix  string `json:"prefix,omitzero"` // an action's object is Prefix and the name of its segment
 	Reason  string `json:"reason,omitzero"`
-	Ordered bool   `json:"ordered,omitzero"` // each action depends on the plan's previous action
+	Ordered bool   `json:"ordered,omitzero"` // each action depends on the plan's previous action; the range must not be the first
 }
 
-// action returns the delete of segment that follows the earlier actions of a plan.
-func (r DeleteRange) action(earlier []sdk.Action, segment recovery.Segment) sdk.Action {
+// action returns the range as one action. previous is the ID of the action before it, or "".
+func (r DeleteRange) action(previous string, segments []recovery.Segment) sdk.Action {
+	first := segments[r.Segment]
 	action := sdk.Action{
-		ID:           "delete-" + strconv.Itoa(len(earlier)+1),
-		QueueManager: segment.ID.QueueManager,
+		ID:           "delete-" + strconv.Itoa(r.Action+1),
+		QueueManager: first.ID.QueueManager,
 		Kind:         sdk.KindDelete,
-		Object:       r.Prefix + segment.ID.Name,
-		Segment:      segment.ID,
-		Fingerprint:  segment.Fingerprint,
+		Object:       r.Prefix + first.ID.Name,
+		Segment:      first.ID,
+		Fingerprint:  first.Fingerprint,
 		Reason:       r.Reason,
+		Range:        segments[r.Segment:][:r.Count],
 	}
-	if r.Ordered && len(earlier) > 0 {
-		action.DependsOn = []string{earlier[len(earlier)-1].ID}
+	if r.Ordered {
+		action.DependsOn = []string{previous}
 	}
 	return action
+}
+
+// lastID returns the ID of the last single action of a list, or "".
+func lastID(actions []sdk.Action) string {
+	if len(actions) == 0 {
+		return ""
+	}
+	last := actions[len(actions)-1]
+	return last.At(last.Count() - 1).ID
 }
 
 // ToRanges splits a plan into ranges and the rest. It does not change plan.
@@ -174,26 +185,27 @@ func deleteRanges(actions []sdk.Action, managers []recovery.ManagerDecision) (ot
 
 // matching returns the largest Count with which r expands to the plan's own actions.
 func (r DeleteRange) matching(actions []sdk.Action, segments []recovery.Segment) int {
-	var expanded sdk.Action
-	limit := min(len(actions)-r.Action, len(segments)-r.Segment)
-	for n := range limit {
-		expanded = r.action(actions[:r.Action+n], segments[r.Segment+n])
-		if !reflect.DeepEqual(&expanded, &actions[r.Action+n]) {
+	r.Count = min(len(actions)-r.Action, len(segments)-r.Segment)
+	longest := r.action(lastID(actions[:r.Action]), segments)
+	var single sdk.Action
+	for n := range r.Count {
+		single = longest.At(n)
+		if !reflect.DeepEqual(&single, &actions[r.Action+n]) {
 			return n
 		}
 	}
-	return limit
+	return r.Count
 }
 
-// Expand is the inverse of [ToRanges]: it adds the ranges to plan. It refuses ranges that
-// stand for more than a message could hold without them, before it allocates anything.
-func (r *Ranges) Expand(plan *sdk.Plan) error {
+// AddTo is the inverse of [ToRanges], except that each range of deletes stays one action; see
+// [sdk.Expand]. It refuses ranges that stand for more than a message could hold without them,
+// before it allocates anything.
+func (r *Ranges) AddTo(plan *sdk.Plan) error {
 	managers := plan.Decision.Managers
 	if len(r.Logs) != len(managers) {
 		return fmt.Errorf("there are %d logs for %d queue managers", len(r.Logs), len(managers))
 	}
-	actionCount, err := r.check(len(plan.Actions))
-	if err != nil {
+	if err := r.check(len(plan.Actions)); err != nil {
 		return err
 	}
 	for i, log := range r.Logs {
@@ -204,14 +216,14 @@ func (r *Ranges) Expand(plan *sdk.Plan) error {
 		return nil
 	}
 	others := plan.Actions
-	actions := make([]sdk.Action, 0, actionCount)
+	var actions []sdk.Action
+	position := 0 // among the single actions
 	for _, deletes := range r.Deletes {
-		before := deletes.Action - len(actions)
+		before := deletes.Action - position
 		actions = append(actions, others[:before]...)
 		others = others[before:]
-		for _, segment := range managers[deletes.Log].Inventory.Segments[deletes.Segment:][:deletes.Count] {
-			actions = append(actions, deletes.action(actions, segment))
-		}
+		actions = append(actions, deletes.action(lastID(actions), managers[deletes.Log].Inventory.Segments))
+		position = deletes.Action + deletes.Count
 	}
 	actions = append(actions, others...)
 	plan.Actions = actions
@@ -223,15 +235,15 @@ const maxSegments = maxObjects / 3
 
 var errTooLarge = fmt.Errorf("they stand for more than %d segments or %d MiB", maxSegments, MaxMessageSize>>20)
 
-// check returns the number of actions after expansion. otherActions is the number before.
-func (r *Ranges) check(otherActions int) (int, error) {
+// check checks the ranges of a plan that has otherActions beside them.
+func (r *Ranges) check(otherActions int) error {
 	var total int
 	var text int64 // bytes of the strings that are repeated; reports and the ledger spell them out
 	counts := make([]int, len(r.Logs))
 	for i, log := range r.Logs {
 		count, repeated, err := log.check()
 		if err != nil {
-			return 0, err
+			return err
 		}
 		counts[i] = count
 		total += count
@@ -247,20 +259,22 @@ func (r *Ranges) check(otherActions int) (int, error) {
 		}
 		switch {
 		case d.Log < previous.Log || d.Log >= len(counts):
-			return 0, fmt.Errorf("log %d is out of order or does not exist", d.Log)
+			return fmt.Errorf("log %d is out of order or does not exist", d.Log)
 		case d.Segment < firstSegment || d.Count < 1 || d.Count > counts[d.Log]-d.Segment:
-			return 0, fmt.Errorf("the %d segments from %d on are out of order or do not exist", d.Count, d.Segment)
+			return fmt.Errorf("the %d segments from %d on are out of order or do not exist", d.Count, d.Segment)
+		case d.Action == 0 && d.Ordered:
+			return errors.New("the first action cannot depend on an earlier one")
 		case d.Action < previous.Action+previous.Count || d.Action > actions:
-			return 0, fmt.Errorf("action %d is out of order or does not exist", d.Action)
+			return fmt.Errorf("action %d is out of order or does not exist", d.Action)
 		}
 		actions += d.Count
 		text += int64(d.Count) * int64(len(d.Prefix)+len(d.Reason))
 		previous = d
 	}
 	if total > maxSegments || text > MaxMessageSize {
-		return 0, errTooLarge
+		return errTooLarge
 	}
-	return actions, nil
+	return nil
 }
 
 // check returns the number of segments, and the bytes of text that they repeat.

@@ -99,9 +99,10 @@ func TestRangesKeepThePlan(t *testing.T) {
 		if err := json.Unmarshal(line, &got); err != nil {
 			t.Fatal(err)
 		}
-		if err := got.Ranges.Expand(got.Plan); err != nil {
+		if err := got.Ranges.AddTo(got.Plan); err != nil {
 			t.Fatal(err)
 		}
+		got.Plan.Actions = sdk.Expand(got.Plan.Actions)
 		if diff := cmp.Diff(plan, *got.Plan, cmpopts.EquateEmpty()); diff != "" {
 			t.Fatal(diff)
 		}
@@ -148,7 +149,7 @@ func TestHostileRangesAreRefused(t *testing.T) {
 	for name, spoil := range tests {
 		plan, ranges := wire.ToRanges(regularPlan(1000)) // the first delete depends on none, so it has a range of its own
 		spoil(ranges)
-		if ranges.Expand(plan) == nil {
+		if ranges.AddTo(plan) == nil {
 			t.Errorf("%s: accepted", name)
 		}
 	}

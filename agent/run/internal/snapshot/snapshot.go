@@ -5,6 +5,7 @@ package snapshot
 import (
 	"context"
 	"fmt"
+	"iter"
 	"slices"
 
 	"github.com/mqhk/mqhk/agent/platform"
@@ -20,10 +21,11 @@ import (
 // inventory (the list of a log's segments and of what recovery needs) per queue manager.
 type Snapshot struct {
 	platform.Snapshot
-	Present         map[recovery.SegmentID]*recovery.Segment // the segments on the system
-	Identity        platform.LogIdentity                     // tells whether two snapshots show the same log
-	StablePositions bool                                     // whether log positions from different snapshots can be compared, as on z/OS
-	StartTime       string                                   // start time of the queue manager; empty if unknown or not queried
+	Identity        platform.LogIdentity // tells whether two snapshots show the same log
+	StablePositions bool                 // whether log positions from different snapshots can be compared, as on z/OS
+	StartTime       string               // start time of the queue manager; empty if unknown or not queried
+
+	index recovery.Index
 }
 
 // Take observes a target through its platform driver and returns the snapshot.
@@ -41,15 +43,28 @@ func Take(ctx context.Context, querier mq.Querier, target mq.Target, retention p
 
 // New returns a Snapshot that indexes a driver's observation by segment.
 func New(observed platform.Snapshot) Snapshot {
-	snap := Snapshot{Snapshot: observed, Present: make(map[recovery.SegmentID]*recovery.Segment)}
-	for _, inv := range observed.Inventories {
-		for i, s := range inv.Segments {
-			if _, duplicate := snap.Present[s.ID]; s.State != recovery.Absent && !duplicate {
-				snap.Present[s.ID] = &inv.Segments[i]
+	return Snapshot{Snapshot: observed, index: recovery.NewIndex(observed.Inventories)}
+}
+
+// Present yields the segments that are on the system.
+func (snap Snapshot) Present() iter.Seq[*recovery.Segment] {
+	return func(yield func(*recovery.Segment) bool) {
+		for _, inv := range snap.Inventories {
+			for i := range inv.Segments {
+				if s := &inv.Segments[i]; s.State != recovery.Absent && !yield(s) {
+					return
+				}
 			}
 		}
 	}
-	return snap
+}
+
+// HasSegments reports whether any segment is on the system.
+func (snap Snapshot) HasSegments() bool {
+	for range snap.Present() {
+		return true
+	}
+	return false
 }
 
 // ReadStartTime records the queue manager's start time, so that [Discontinuity] can
@@ -84,8 +99,10 @@ func (snap Snapshot) IsStandby() bool {
 
 // Segment returns a segment that is on the system.
 func (snap Snapshot) Segment(id recovery.SegmentID) (recovery.Segment, bool) {
-	if s, ok := snap.Present[id]; ok {
-		return *s, true
+	for _, location := range snap.index.Find(id) {
+		if s := snap.index.At(location); s.State != recovery.Absent {
+			return *s, true
+		}
 	}
 	return recovery.Segment{}, false
 }
@@ -135,13 +152,9 @@ func (snap Snapshot) VerifiedCopy(id recovery.SegmentID) (recovery.Copy, bool) {
 
 // Totals returns the number and size of the segments on the system.
 func (snap Snapshot) Totals() (count int, bytes int64) {
-	for _, inv := range snap.Inventories {
-		for _, s := range inv.Segments {
-			if s.State != recovery.Absent {
-				count++
-				bytes += s.Bytes
-			}
-		}
+	for s := range snap.Present() {
+		count++
+		bytes += s.Bytes
 	}
 	return count, bytes
 }
@@ -206,7 +219,7 @@ func Discontinuity(earlier Baseline, later Snapshot) string {
 	if later.ResolveErr != nil {
 		return fmt.Sprintf("cannot resolve %s: %v", later.Directory, later.ResolveErr)
 	}
-	if earlier.realDirectory != later.RealDirectory && len(later.Present) > 0 {
+	if earlier.realDirectory != later.RealDirectory && later.HasSegments() {
 		return fmt.Sprintf("the log directory %s now leads to another directory", later.Directory)
 	}
 	return ""
@@ -332,7 +345,7 @@ func (snap Snapshot) CheckRoom(space observe.PoolSpace, sizes []int64) (warning 
 	}
 
 	segmentSize := slices.Max(sizes)
-	for _, s := range snap.Present {
+	for s := range snap.Present() {
 		segmentSize = max(segmentSize, s.Bytes)
 	}
 	reserve := max(space.Size/10, int64(snap.MinReserve)*segmentSize)

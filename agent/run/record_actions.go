@@ -1,0 +1,129 @@
+package run
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/guard"
+	"github.com/mqhk/mqhk/agent/run/perform"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// plannedActions are the actions of a round, which are recorded when it has ended. Until then,
+// consecutive deletes stay ranges.
+type plannedActions struct {
+	actions  []sdk.Action
+	unsaved  map[recovery.SegmentID]bool // of the deletes that are no ranges; see [perform.IsUnsaved]
+	refusals []finding.Finding           // see [guard.Verdict]
+	missing  policies.Capabilities       // likewise
+}
+
+func newPlannedActions(verdict guard.Verdict) plannedActions {
+	plan := verdict.Plan
+	planned := plannedActions{actions: plan.Actions, unsaved: map[recovery.SegmentID]bool{}, refusals: verdict.Refusals, missing: verdict.Missing}
+	index := plan.Decision.Index()
+	for _, a := range plan.Actions {
+		for _, location := range index.Find(a.Segment) {
+			planned.unsaved[a.Segment] = a.Kind == sdk.KindDelete && perform.IsUnsaved(*index.At(location))
+		}
+	}
+	return planned
+}
+
+// withActions returns rec with a record of each single action of a round. outcomes are those of
+// the approved actions, or nil if none was performed.
+func (r *runner) withActions(j job, rec record.Target, planned plannedActions, outcomes []perform.Outcome) record.Target {
+	rec.Actions = slices.Grow(rec.Actions, sdk.CountSingles(planned.actions))
+	for _, a := range planned.actions {
+		optIn, hasOptIn := j.guarded().OptIn(a.Kind)
+		isWithheld := hasOptIn && planned.missing.Has(optIn)
+		var outcome perform.Outcome
+		if !isWithheld && len(outcomes) > 0 {
+			outcome, outcomes = outcomes[0], outcomes[1:]
+		}
+		for offset := range a.Count() {
+			isUnsaved := planned.unsaved[a.Segment]
+			if len(a.Range) > 0 {
+				isUnsaved = perform.IsUnsaved(a.Range[offset])
+			}
+			action := r.actionRecord(j, a.At(offset), isUnsaved)
+			result, wasPerformed := outcome.At(offset)
+			switch {
+			case wasPerformed:
+				action = withResult(action, result)
+				rec.Findings = append(rec.Findings, actionWarnings(rec.Name, action, result)...)
+			case len(planned.refusals) > 0:
+				action.Outcome = sdk.Skipped
+				action.Evidence = planned.refusals[0].Message
+			case isWithheld && r.isApply():
+				action.Evidence = fmt.Sprintf("not run: the task does not allow %q", optIn.Kind)
+			}
+			rec.Actions = append(rec.Actions, action)
+		}
+	}
+	return rec
+}
+
+// actionRecord returns the record of a planned action, with its commands.
+func (r *runner) actionRecord(j job, a sdk.Action, isUnsaved bool) record.Action {
+	action := record.Action{
+		ID: a.ID, Kind: a.Kind, Object: a.Object, QueueManager: a.QueueManager,
+		DependsOn: a.DependsOn, Reason: a.Reason, Outcome: sdk.Planned,
+		Directory: a.Directory, Files: record.Files(a),
+	}
+	if action.DependsOn == nil {
+		action.DependsOn = []string{}
+	}
+	var commands []sdk.Command // all but the last prepare for the action
+	var err error
+	if a.Kind == sdk.KindCommand {
+		commands = []sdk.Command{a.Command}
+	} else if guard.IsSegmentAction(a.Kind) {
+		commands, err = j.driver().Commands(a, isUnsaved, r.Stores[a.Store])
+	}
+	if err != nil {
+		action.Evidence = err.Error() // the guard also reports it
+	}
+	for i, c := range commands {
+		action.Language = string(c.Language)
+		if i < len(commands)-1 {
+			action.Prepare = append(action.Prepare, c.Text)
+			continue
+		}
+		action.Command = c.Text
+	}
+	return action
+}
+
+func withResult(action record.Action, result perform.Result) record.Action {
+	action.Outcome = result.State
+	action.Evidence = result.Evidence
+	action.ExitCode = result.ExitCode
+	for i, file := range action.Files {
+		if err := result.SkippedFiles[file.Name]; err != nil {
+			action.Files[i].Skipped = err.Error()
+		}
+	}
+	return action
+}
+
+func actionWarnings(target string, action record.Action, result perform.Result) []finding.Finding {
+	var findings []finding.Finding
+	for _, err := range result.Warnings {
+		f := finding.ForTarget(target, finding.ActionFailed, "%s %s: %v", action.Kind, action.Object, err)
+		findings = append(findings, f.About(action.Object).WithSeverity(finding.Warning))
+	}
+	return findings
+}
+
+// ObjectName returns the short name of an action's object: the segment if it has one.
+func ObjectName(action sdk.Action) string {
+	if action.Segment.Name != "" {
+		return action.Segment.String()
+	}
+	return action.Object
+}
