@@ -54,22 +54,44 @@ func intentSeq(id int64) int64 { return id / MaxBatch }
 // manager or a single other action. It returns ErrLeaseLost if the lease is no longer
 // valid. For deletes, segments describes the segment of each action; see [Ledger.Deletions].
 func (l *Ledger) RecordIntent(ctx context.Context, lease *Lease, actions []sdk.Action, segments ...SegmentDetails) error {
+	return l.RecordIntents(ctx, lease, []Intent{{actions, segments}})
+}
+
+// Intent holds the arguments of [Ledger.RecordIntent].
+type Intent struct {
+	Actions  []sdk.Action
+	Segments []SegmentDetails
+}
+
+// RecordIntents is like [Ledger.RecordIntent] for several intents. It records all or none.
+func (l *Ledger) RecordIntents(ctx context.Context, lease *Lease, intents []Intent) error {
 	run := lease.run
-	op := fmt.Sprintf("recording the intent of %s, %d actions", run, len(actions))
-	if err := checkBatch(actions); err != nil {
-		return fmt.Errorf("%s: %w", op, err)
+	count := 0
+	for _, intent := range intents {
+		count += len(intent.Actions)
 	}
-	body := intentBody{Epoch: lease.epoch, Task: run.Policy, Actions: actions, Segments: segments}
+	op := fmt.Sprintf("recording the intent of %s, %d actions", run, count)
+	for _, intent := range intents {
+		if err := checkBatch(intent.Actions); err != nil {
+			return fmt.Errorf("%s: %w", op, err)
+		}
+	}
 	return l.update(ctx, op, func(w *writeTx) error {
 		if err := lease.checkOwnership(w.ctx, w.tx, rejectExpired); err != nil {
 			return err
 		}
-		w.tip.OpenIntents += int64(len(actions))
-		seq, err := w.appendJSON(row{Kind: kindIntent, Target: run.Target, Task: run.Task, Run: run.Run}, body)
-		if err != nil {
-			return err
+		for _, intent := range intents {
+			w.tip.OpenIntents += int64(len(intent.Actions))
+			body := intentBody{Epoch: lease.epoch, Task: run.Policy, Actions: intent.Actions, Segments: intent.Segments}
+			seq, err := w.appendJSON(row{Kind: kindIntent, Target: run.Target, Task: run.Task, Run: run.Run}, body)
+			if err != nil {
+				return err
+			}
+			if err := w.indexIntent(lease, seq, intent.Actions); err != nil {
+				return err
+			}
 		}
-		return w.indexIntent(lease, seq, actions)
+		return nil
 	})
 }
 

@@ -168,9 +168,13 @@ func actionFindings(t record.Target) []finding.Finding {
 	}
 	isExplained := t.Error != "" || finding.Has(t.Findings, finding.FirstRun) ||
 		slices.ContainsFunc(t.Findings, func(f finding.Finding) bool { return f.BlocksDeletion })
-	unsuccessful := slices.DeleteFunc(slices.Clone(t.Actions), func(a record.Action) bool {
-		return a.Outcome == sdk.Done || t.Withheld(a) || isExplained && notStarted(a)
-	})
+	var unsuccessful []record.Action
+	for _, a := range t.Actions {
+		if a.Outcome == sdk.Done || t.Withheld(a) || isExplained && notStarted(a) {
+			continue
+		}
+		unsuccessful = append(unsuccessful, a)
+	}
 	var findings []finding.Finding
 	type likeness struct {
 		kind                              sdk.Kind

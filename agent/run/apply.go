@@ -109,12 +109,12 @@ func (r *runner) confirm(ctx context.Context, j job, action sdk.Action) (result 
 	return result, err
 }
 
-func (r *runner) newRound(j job, proposed proposal, verdict guard.Verdict) perform.Round {
-	return perform.Round{Approved: verdict.Approved, Responses: proposed.responses, NoStore: r.lacksStore(j, verdict.Plan)}
+func (r *runner) newRound(j job, proposed proposal, checked guard.Result) perform.Round {
+	return perform.Round{Approved: checked.Approved, Responses: proposed.responses, NoStore: r.lacksStore(j, checked.Plan)}
 }
 
 // perform performs one round. It returns rec with the findings of its last checks.
-func (t *lockedTask) perform(ctx context.Context, rec record.Target, round perform.Round) (record.Target, []perform.Outcome, error) {
+func (t *lockedTask) perform(ctx context.Context, rec record.Target, round perform.Round) (record.Target, perform.Outcomes, error) {
 	r, j := t.runner, t.job
 	t.rounds++
 	t.shared.forgetResponses() // the target is about to change
@@ -233,8 +233,8 @@ func (t *lockedTask) reassess(ctx context.Context, j job, rec record.Target) rec
 		r.Log.Warn("cannot observe the result of the actions", "target", j.target.Name, "task", j.name(), "err", err)
 		return rec
 	}
-	verdict := guard.Check(j.guarded(), proposed.Proposal, t.shared.removed)
-	return withResolvedFindings(rec, r.roundRecord(ctx, j, proposed, verdict))
+	checked := guard.Check(j.guarded(), proposed.Proposal, t.shared.removed)
+	return withResolvedFindings(rec, r.roundRecord(ctx, j, proposed, checked))
 }
 
 // withResolvedFindings returns rec with the objects and findings of a later plan. An earlier

@@ -195,6 +195,7 @@ func (r *runner) verifyNeededCopies(ctx context.Context, results []result, now t
 	if last.copies == nil {
 		return nil
 	}
+	mayCompare := !finding.Has(last.record.Findings, finding.FirstRun) // a dry run opens no writer
 	comparison := extentComparison{runner: r, job: last.job}
 	defer comparison.close()
 	findings := r.readCopies(ctx, last.job.target, dueForVerification(last.copies.entries, now), func(entry store.Entry) error {
@@ -202,7 +203,7 @@ func (r *runner) verifyNeededCopies(ctx context.Context, results []result, now t
 			return err
 		}
 		verified := now
-		if last.copies.extents.hasOriginal(entry.Copy) && !comparison.matches(ctx, entry.Copy) {
+		if mayCompare && last.copies.extents.hasOriginal(entry.Copy) && !comparison.matches(ctx, entry.Copy) {
 			verified = time.Time{} // the copy stays due, so that every apply repeats the finding
 		}
 		return r.setVerified(ctx, entry.Copy, verified)

@@ -108,14 +108,14 @@ func (r *runner) simulatedTimes(ctx context.Context) map[string]string {
 }
 
 // storesOf returns the stores that have the copies or backups on which a job's result relies.
-func (r *runner) storesOf(j job, snap snapshot.Snapshot, verdict guard.Verdict) []record.Store {
+func (r *runner) storesOf(j job, snap snapshot.Snapshot, checked guard.Result) []record.Store {
 	isUsed := map[string]bool{}
 	for _, inv := range snap.Inventories {
 		for _, c := range inv.Copies {
 			isUsed[c.Store] = true
 		}
 	}
-	archives := r.isApply() && slices.ContainsFunc(verdict.Approved.Actions(), isArchive)
+	archives := r.isApply() && slices.ContainsFunc(checked.Approved.Actions(), isArchive)
 	if j.task.BacksUp() || archives {
 		isUsed[j.task.Store] = true
 	}

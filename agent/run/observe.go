@@ -31,6 +31,7 @@ func (r *runner) observeLog(ctx context.Context, j job, p proposal, cache *query
 	}
 	p.copyFindings = r.checkCopies(ctx, j, snap)
 	p.observed = cmp.Or(p.observed, observedTime(snap.Inventories...)) // without it, the run does not count as the first
+	p.inventories = snap.Inventories
 	p.isWindows = mq.IsWindowsPath(snap.Directory)
 	if r.isApply() { // it reveals a restart between planning and the first delete
 		snap.ReadStartTime(ctx, view, j.target)

@@ -15,6 +15,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -26,6 +27,7 @@ type proposal struct {
 	observed   string                   // when the target was observed; empty if unknown
 	responses  map[mq.Query]mq.Response // the content of the plan's documents
 
+	inventories  []recovery.Inventory // as observed, even if the guard must not use them
 	isWindows    bool
 	copyFindings []finding.Finding
 	copies       *neededCopies

@@ -176,7 +176,7 @@ func TestGroupRecoverabilityIsTheWorst(t *testing.T) {
 		if got := rec.Recovery.Readiness.MediaRecovery.State; got != test.want.String() {
 			t.Errorf("case %d: media recovery is %q, want %q", i, got, test.want)
 		}
-		reportBlocked(&rec, []finding.Finding{finding.New(finding.FirstRun, "first run")}, snapshotOf(test.members...))
+		reportBlocked(&rec, []finding.Finding{finding.New(finding.FirstRun, "first run")}, test.members)
 		if got := rec.Recovery.Readiness.MediaRecovery.State; got != test.want.String() {
 			t.Errorf("case %d, blocked: media recovery is %q, want %q", i, got, test.want)
 		}

@@ -48,15 +48,15 @@ func PlanToSave(ctx context.Context, opts Options) (record.Record, planfile.Plan
 }
 
 // savedTask returns a job's part of a saved plan, or nil if it has nothing to perform.
-func savedTask(j job, plugin record.Plugin, verdict guard.Verdict, rec record.Target) *planfile.Task {
-	if verdict.IsBlocked() || len(verdict.Plan.Actions) == 0 {
+func savedTask(j job, plugin record.Plugin, checked guard.Result, rec record.Target) *planfile.Task {
+	if checked.IsBlocked() || len(checked.Plan.Actions) == 0 {
 		return nil
 	}
 	task := &planfile.Task{
 		Target: rec.Name, Platform: j.target.Platform, Policy: rec.Policy, PolicyDigest: rec.PolicyDigest, Task: rec.Task,
-		Plugin: plugin, Totals: rec.Totals, Findings: slices.Clone(rec.Findings), Actions: sdk.Expand(verdict.Plan.Actions),
+		Plugin: plugin, Totals: rec.Totals, Findings: slices.Clone(rec.Findings), Actions: sdk.Expand(checked.Plan.Actions),
 	}
-	for _, manager := range verdict.Plan.Decision.Managers {
+	for _, manager := range checked.Plan.Decision.Managers {
 		task.Logs = append(task.Logs, planfile.NewLog(manager.Inventory))
 	}
 	return task

@@ -10,7 +10,6 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/guard"
-	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -94,8 +93,8 @@ func (r *runner) newTargetRecord(j job) record.Target {
 }
 
 // withPlan returns res with the plan of one more round.
-func (r *runner) withPlan(ctx context.Context, res result, j job, p proposal, verdict guard.Verdict) result {
-	rec := r.roundRecord(ctx, j, p, verdict)
+func (r *runner) withPlan(ctx context.Context, res result, j job, p proposal, checked guard.Result) result {
+	rec := r.roundRecord(ctx, j, p, checked)
 	if res.isPlanned {
 		rec = mergeRounds(res.record, rec)
 	} else {
@@ -104,8 +103,8 @@ func (r *runner) withPlan(ctx context.Context, res result, j job, p proposal, ve
 	res.job = j
 	res.record = rec
 	res.isPlanned = true
-	res.isBlocked = verdict.IsBlocked()
-	res.lacksRoom = lackingRoom(j, verdict)
+	res.isBlocked = checked.IsBlocked()
+	res.lacksRoom = lackingRoom(j, checked)
 	if p.copies != nil {
 		res.copies = p.copies
 	}
@@ -113,40 +112,40 @@ func (r *runner) withPlan(ctx context.Context, res result, j job, p proposal, ve
 		res.images = &space.Images
 	}
 	if r.isSaving {
-		res.saved = savedTask(j, p.plugin, verdict, rec)
+		res.saved = savedTask(j, p.plugin, checked, rec)
 	}
 	return res
 }
 
 // roundRecord returns the record of one plan, without its actions; see withActions.
-func (r *runner) roundRecord(ctx context.Context, j job, p proposal, verdict guard.Verdict) record.Target {
-	rec := r.planRecord(j, verdict.Plan, p.unanswered)
+func (r *runner) roundRecord(ctx context.Context, j job, p proposal, checked guard.Result) record.Target {
+	rec := r.planRecord(j, checked.Plan, p.unanswered)
 	rec.Observed = cmp.Or(rec.Observed, p.observed)
 	rec.Windows = p.isWindows
 	rec.Findings = slices.Insert(rec.Findings, 0, p.copyFindings...)
-	rec.Findings = append(rec.Findings, verdict.Deferred...)
-	if verdict.IsBlocked() {
-		reportBlocked(&rec, verdict.Refusals, p.Snapshot)
+	rec.Findings = append(rec.Findings, checked.Deferred...)
+	if checked.IsBlocked() {
+		reportBlocked(&rec, checked.Refusals, p.inventories)
 	}
 	if !j.guarded().IsOnlyForFiles() {
-		r.reportFreeSpace(ctx, j, &rec, checkedPlan{verdict.Plan, p.Snapshot, verdict.IsBlocked()})
+		r.reportFreeSpace(ctx, j, &rec, checkedPlan{checked.Plan, p.Snapshot, checked.IsBlocked()})
 	}
 	if r.isRecorded {
-		rec.Stores = r.storesOf(j, p.Snapshot, verdict)
+		rec.Stores = r.storesOf(j, p.Snapshot, checked)
 	}
 	if !rec.NoLog {
-		actions := verdict.Approved.Actions()
+		actions := checked.Approved.Actions()
 		if rec.Totals.Waiting > 0 {
 			actions = nil
 		}
 		reportRoom(&rec, &rec.Recovery.Readiness, p.Snapshot, actions, func() (observe.PoolSpace, error) { return p.space, p.spaceErr })
 	}
-	r.reportWithheld(j, &rec, verdict)
+	r.reportWithheld(j, &rec, checked)
 	return rec
 }
 
 // reportBlocked changes the verdicts and findings of a plan to show that nothing is done.
-func reportBlocked(rec *record.Target, reasons []finding.Finding, snap snapshot.Snapshot) {
+func reportBlocked(rec *record.Target, reasons []finding.Finding, inventories []recovery.Inventory) {
 	rec.Findings = slices.Concat(reasons, rec.Findings)
 	first := reasons[0]
 	explanation := recovery.BlockedPrefix + first.Message
@@ -162,19 +161,19 @@ func reportBlocked(rec *record.Target, reasons []finding.Finding, snap snapshot.
 		}
 		countSegment(&rec.Totals, recovery.Segment{State: recovery.ParseState(s.State), Bytes: s.Bytes}, recovery.Verdict{Kind: kind})
 	}
-	if len(snap.Inventories) > 0 {
-		rec.Recovery.Readiness = worstReadiness(currentRecoverability(snap.Inventories))
+	if len(inventories) > 0 {
+		rec.Recovery.Readiness = worstReadiness(currentRecoverability(inventories))
 	}
 }
 
 // reportWithheld reports the actions for which the task lacks an opt-in. They stay planned.
-func (r *runner) reportWithheld(j job, rec *record.Target, verdict guard.Verdict) {
-	if len(verdict.Withheld) == 0 {
+func (r *runner) reportWithheld(j job, rec *record.Target, checked guard.Result) {
+	if len(checked.Withheld) == 0 {
 		return
 	}
 	task := j.guarded()
-	count := j.target.Platform.CountSegments(sdk.CountSingles(verdict.Withheld))
-	line := task.AllowLine(verdict.Missing)
+	count := j.target.Platform.CountSegments(sdk.CountSingles(checked.Withheld))
+	line := task.AllowLine(checked.Missing)
 	if !r.isApply() {
 		rec.Findings = append(rec.Findings, finding.ForTarget(j.target.Name, finding.OptInRequired,
 			"an apply skips the statements for %s unless task %s has this line: %s", count, j.name(), line))

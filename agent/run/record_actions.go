@@ -18,40 +18,36 @@ import (
 type plannedActions struct {
 	actions  []sdk.Action
 	unsaved  map[recovery.SegmentID]bool // of the deletes that are no ranges; see [perform.IsUnsaved]
-	refusals []finding.Finding           // see [guard.Verdict]
+	refusals []finding.Finding           // see [guard.Result]
 	missing  policies.Capabilities       // likewise
 }
 
-func newPlannedActions(verdict guard.Verdict) plannedActions {
-	plan := verdict.Plan
-	planned := plannedActions{actions: plan.Actions, unsaved: map[recovery.SegmentID]bool{}, refusals: verdict.Refusals, missing: verdict.Missing}
+func newPlannedActions(checked guard.Result) plannedActions {
+	plan := checked.Plan
+	planned := plannedActions{actions: plan.Actions, unsaved: map[recovery.SegmentID]bool{}, refusals: checked.Refusals, missing: checked.Missing}
 	index := plan.Decision.Index()
 	for _, a := range plan.Actions {
-		for _, location := range index.Find(a.Segment) {
-			planned.unsaved[a.Segment] = a.Kind == sdk.KindDelete && perform.IsUnsaved(*index.At(location))
+		if found := index.Find(a.Segment); a.Kind == sdk.KindDelete && len(found) > 0 {
+			planned.unsaved[a.Segment] = perform.IsUnsaved(*index.At(found[0]))
 		}
 	}
 	return planned
 }
 
-// withActions returns rec with a record of each single action of a round. outcomes are those of
-// the approved actions, or nil if none was performed.
-func (r *runner) withActions(j job, rec record.Target, planned plannedActions, outcomes []perform.Outcome) record.Target {
+// withActions returns rec with a record of each single action of a round. outcomes has those
+// that were performed.
+func (r *runner) withActions(j job, rec record.Target, planned plannedActions, outcomes perform.Outcomes) record.Target {
 	rec.Actions = slices.Grow(rec.Actions, sdk.CountSingles(planned.actions))
 	for _, a := range planned.actions {
 		optIn, hasOptIn := j.guarded().OptIn(a.Kind)
 		isWithheld := hasOptIn && planned.missing.Has(optIn)
-		var outcome perform.Outcome
-		if !isWithheld && len(outcomes) > 0 {
-			outcome, outcomes = outcomes[0], outcomes[1:]
-		}
 		for offset := range a.Count() {
 			isUnsaved := planned.unsaved[a.Segment]
 			if len(a.Range) > 0 {
 				isUnsaved = perform.IsUnsaved(a.Range[offset])
 			}
 			action := r.actionRecord(j, a.At(offset), isUnsaved)
-			result, wasPerformed := outcome.At(offset)
+			result, wasPerformed := outcomes[a.ID].At(offset)
 			switch {
 			case wasPerformed:
 				action = withResult(action, result)

@@ -262,11 +262,11 @@ func TestSavedPlanOfSeveralTargetsAndMembers(t *testing.T) {
 		j := testJob()
 		j.target.Name = name
 		jobs = append(jobs, j)
-		verdict := guard.Verdict{Plan: sdk.Plan{Actions: make([]sdk.Action, 1), Decision: recovery.Decision{Managers: make([]recovery.ManagerDecision, 2)}}}
+		checked := guard.Result{Plan: sdk.Plan{Actions: make([]sdk.Action, 1), Decision: recovery.Decision{Managers: make([]recovery.ManagerDecision, 2)}}}
 		if name == "A" {
-			verdict = verdict.Block(finding.Finding{})
+			checked = checked.Block(finding.Finding{})
 		}
-		if task := savedTask(j, record.Plugin{}, verdict, record.Target{Name: name, Policy: j.policy.Name, Task: j.task.Name}); task != nil {
+		if task := savedTask(j, record.Plugin{}, checked, record.Target{Name: name, Policy: j.policy.Name, Task: j.task.Name}); task != nil {
 			saved.Tasks = append(saved.Tasks, *task)
 		}
 	}
@@ -377,7 +377,7 @@ func TestEachStepOfSavedPlanMustFit(t *testing.T) {
 func TestEachUsedStoreIsRecorded(t *testing.T) {
 	r := runner{Options: Options{StoreAccess: []record.Store{{Name: "a"}, {Name: "b"}, {Name: "c"}}}}
 	snap := snapshotOf(recovery.Inventory{}, recovery.Inventory{Copies: []recovery.Copy{{Store: "b"}, {Store: "c"}}})
-	if got := r.storesOf(testJob(), snap, guard.Verdict{}); len(got) != 2 {
+	if got := r.storesOf(testJob(), snap, guard.Result{}); len(got) != 2 {
 		t.Errorf("got %v", got)
 	}
 }

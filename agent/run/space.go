@@ -94,9 +94,9 @@ const negligibleShare = 0.01
 
 // needsTurn reports whether a plan wants so much space that it depends on what other queue
 // managers do meanwhile.
-func (t *lockedTask) needsTurn(verdict guard.Verdict) bool {
-	plan := verdict.Plan.Space
-	if t.turn != nil || verdict.IsBlocked() || plan == nil || plan.Disk.Size == 0 {
+func (t *lockedTask) needsTurn(checked guard.Result) bool {
+	plan := checked.Plan.Space
+	if t.turn != nil || checked.IsBlocked() || plan == nil || plan.Disk.Size == 0 {
 		return false
 	}
 	free := plan.Disk.Free
@@ -111,8 +111,8 @@ func (t *lockedTask) needsTurn(verdict guard.Verdict) bool {
 
 // mayDeleteBeforeTurn reports whether a first plan begins with deletes. They need no space, so
 // they do not wait for a turn.
-func mayDeleteBeforeTurn(j job, verdict guard.Verdict) bool {
-	return j.request.Round == 1 && j.saved == nil && len(verdict.Approved.LeadingDeletes().Actions()) > 0
+func mayDeleteBeforeTurn(j job, checked guard.Result) bool {
+	return j.request.Round == 1 && j.saved == nil && len(checked.Approved.LeadingDeletes().Actions()) > 0
 }
 
 // takeTurn waits until no other job uses much space on the target's machine. No query shows
@@ -134,11 +134,11 @@ func (t *lockedTask) takeTurn(ctx context.Context) error {
 }
 
 // lackingRoom returns the bytes that the first step of a plan that does not fit would write, or 0.
-func lackingRoom(j job, verdict guard.Verdict) int64 {
-	if verdict.Plan.Space == nil || verdict.IsBlocked() || j.saved != nil {
+func lackingRoom(j job, checked guard.Result) int64 {
+	if checked.Plan.Space == nil || checked.IsBlocked() || j.saved != nil {
 		return 0
 	}
-	steps := verdict.Plan.Space.Decision
+	steps := checked.Plan.Space.Decision
 	for _, step := range []space.Step{steps.ArchiveRest, steps.Images} {
 		if step.Verdict == space.NoRoom {
 			return max(step.Writes, 1)

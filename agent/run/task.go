@@ -59,38 +59,42 @@ func (r *runner) runTask(ctx context.Context, j job, shared *targetState) (res r
 		}
 
 		// Guard: a pure function decides what may be performed.
-		verdict := guard.Check(j.guarded(), proposed.Proposal, shared.removed)
-		verdict = verdict.Block(firstRun...)
+		checked := guard.Check(j.guarded(), proposed.Proposal, shared.removed)
+		checked = checked.Block(firstRun...)
 		if apply != nil {
-			verdict = verdict.Block(r.configFindings(j)...)
+			checked = checked.Block(r.configFindings(j)...)
 		}
 
 		// A step that needs much disk space waits for the other queue managers on the machine.
-		if apply != nil && apply.needsTurn(verdict) {
-			if !mayDeleteBeforeTurn(j, verdict) {
+		if apply != nil && apply.needsTurn(checked) {
+			if !mayDeleteBeforeTurn(j, checked) {
 				if err = apply.takeTurn(ctx); err != nil {
 					break
 				}
 				continue // they may have used or freed space
 			}
-			verdict = verdict.LeadingDeletes()
+			checked = checked.LeadingDeletes()
 		}
-		res = r.withPlan(ctx, res, j, proposed, verdict)
+		res = r.withPlan(ctx, res, j, proposed, checked)
 		if apply != nil {
-			res.record = r.writeSidecar(ctx, j, res.record, proposed.Snapshot, verdict.Plan.Actions)
+			res.record = r.writeSidecar(ctx, j, res.record, proposed.Snapshot, checked.Plan.Actions)
 		}
-		actions := newPlannedActions(verdict)
-		wantsMore := verdict.Plan.Replan && j.saved == nil
+		actions := newPlannedActions(checked)
+		wantsMore := checked.Plan.Replan && j.saved == nil
 
 		// Perform: each action has a durable intent before it, and a recorded outcome after it.
-		var outcomes []perform.Outcome
-		if apply != nil && len(verdict.Approved.Actions()) > 0 {
-			res.record, outcomes, err = apply.perform(ctx, res.record, r.newRound(j, proposed, verdict))
+		var outcomes perform.Outcomes
+		performs := apply != nil && len(checked.Approved.Actions()) > 0
+		if performs {
+			res.record, outcomes, err = apply.perform(ctx, res.record, r.newRound(j, proposed, checked))
 		}
 
 		// Record: the record lists every action, whether or not it was performed.
 		res.record = r.withActions(j, res.record, actions, outcomes)
-		if err != nil || outcomes == nil || !wantsMore || apply.rounds == maxRounds || hasUnfinishedSegments(res.record) {
+		if err != nil || !performs {
+			break
+		}
+		if !wantsMore || apply.rounds == maxRounds || hasUnfinishedSegments(res.record) {
 			break
 		}
 		j.request = nextRequest(j.request, res.record)
@@ -99,7 +103,7 @@ func (r *runner) runTask(ctx context.Context, j job, shared *targetState) (res r
 		return res, err
 	}
 
-	// Verify: observe the target once more, so that the record shows what is true now.
+	// Read back: observe the target once more, so that the record shows what is true now.
 	return apply.readBack(ctx, res, err)
 }
 

@@ -41,26 +41,32 @@ func GuardFor(decisions ...Decision) Guard {
 // fingerprint is the one recorded in the plan; a segment that has changed since is
 // refused.
 func (g Guard) Allow(id SegmentID, fingerprint string) error {
-	if err := g.AllowOnceArchived(id, fingerprint); err != nil {
-		return err
-	}
-	return g.check(id, fingerprint, func(m *ManagerDecision, i int, strategy Strategy) *Refusal {
-		if verdict := m.Verdicts[i]; verdict.Kind == ArchiveDelete {
-			return &Refusal{id, strategy, "not in the store yet: " + verdict.Explanation}
+	var notInStore *Refusal // any other reason is the better one
+	err := g.check(id, fingerprint, func(m *ManagerDecision, i int, strategy Strategy) *Refusal {
+		verdict := &m.Verdicts[i]
+		if verdict.Kind == ArchiveDelete && notInStore == nil {
+			notInStore = &Refusal{id, strategy, "not in the store yet: " + verdict.Explanation}
 		}
-		return nil
+		return keeps(m, i, strategy)
 	})
+	if err == nil && notInStore != nil {
+		return notInStore
+	}
+	return err
 }
 
 // AllowOnceArchived is like [Guard.Allow] but assumes that the segment will first be
 // copied to a store and verified. The agent calls it before it makes the copy.
 func (g Guard) AllowOnceArchived(id SegmentID, fingerprint string) error {
-	return g.check(id, fingerprint, func(m *ManagerDecision, i int, strategy Strategy) *Refusal {
-		if verdict := m.Verdicts[i]; !verdict.Kind.Deletes() {
-			return &Refusal{id, strategy, verdict.Explanation}
-		}
-		return nil
-	})
+	return g.check(id, fingerprint, keeps)
+}
+
+// keeps returns a refusal unless the verdict on segment i is to delete it.
+func keeps(m *ManagerDecision, i int, strategy Strategy) *Refusal {
+	if verdict := &m.Verdicts[i]; !verdict.Kind.Deletes() {
+		return &Refusal{m.Inventory.Segments[i].ID, strategy, verdict.Explanation}
+	}
+	return nil
 }
 
 // AllowNotify returns nil if the segment may be reported to the queue manager as archived

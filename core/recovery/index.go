@@ -1,7 +1,9 @@
 package recovery
 
 import (
+	"cmp"
 	"slices"
+	"sort"
 	"strings"
 )
 
@@ -24,7 +26,9 @@ func NewIndex(inventories []Inventory) Index {
 			x.sorted = append(x.sorted, Location{i, s})
 		}
 	}
-	slices.SortStableFunc(x.sorted, func(a, b Location) int { return compareIDs(&x.At(a).ID, &x.At(b).ID) })
+	slices.SortFunc(x.sorted, func(a, b Location) int {
+		return cmp.Or(compareIDs(&x.At(a).ID, &x.At(b).ID), a.Inventory-b.Inventory, a.Segment-b.Segment)
+	})
 	return x
 }
 
@@ -43,20 +47,20 @@ func (x Index) At(l Location) *Segment { return &x.inventories[l.Inventory].Segm
 // Find returns the locations of the segments with an ID, in the order of the inventories. There is
 // more than one only if the data is contradictory. The caller must not change the result.
 func (x Index) Find(id SegmentID) []Location {
-	from, _ := slices.BinarySearchFunc(x.sorted, id, func(l Location, id SegmentID) int { return compareIDs(&x.At(l).ID, &id) })
+	from := sort.Search(len(x.sorted), func(i int) bool { return compareIDs(&x.At(x.sorted[i]).ID, &id) >= 0 })
 	to := from
-	for to < len(x.sorted) && x.At(x.sorted[to]).ID == id {
+	if from < len(x.sorted) && x.At(x.sorted[from]).ID == id {
 		to++
+	}
+	if to < len(x.sorted) && x.At(x.sorted[to]).ID == id { // a plugin can list one ID very often
+		to = sort.Search(len(x.sorted), func(i int) bool { return compareIDs(&x.At(x.sorted[i]).ID, &id) > 0 })
 	}
 	return x.sorted[from:to]
 }
 
 func compareIDs(a, b *SegmentID) int {
-	if a.QueueManager != b.QueueManager {
-		return strings.Compare(a.QueueManager, b.QueueManager)
+	if order := strings.Compare(a.Name, b.Name); order != 0 {
+		return order
 	}
-	if a.Library != b.Library {
-		return strings.Compare(a.Library, b.Library)
-	}
-	return strings.Compare(a.Name, b.Name)
+	return cmp.Or(strings.Compare(a.Library, b.Library), strings.Compare(a.QueueManager, b.QueueManager))
 }

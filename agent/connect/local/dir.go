@@ -23,12 +23,25 @@ import (
 type logDir struct {
 	root    *os.Root
 	path    string
-	ext4    *os.File       // the directory, if freeing is used; otherwise nil
-	freeing errgroup.Group // closes unlinked files
+	ext4    *os.File // the directory, if freeing is used; otherwise nil
+	freeing freeingQueue
 }
 
-// maxFreeing limits the load that deleting puts on the disk of the log.
-const maxFreeing = 4
+// freeingQueue closes unlinked files in the background, which frees their blocks. The zero value
+// is ready to use. It is not safe for concurrent use.
+type freeingQueue struct {
+	closers chan func() error // nil if no worker runs
+	workers errgroup.Group
+}
+
+// Wait returns when all files are closed.
+func (q *freeingQueue) Wait() error {
+	if q.closers != nil {
+		close(q.closers)
+		q.closers = nil
+	}
+	return q.workers.Wait()
+}
 
 // OpenDir opens a directory. The path may be relative and may contain symbolic links.
 func (FS) OpenDir(_ context.Context, path string) (connect.Dir, error) {
@@ -40,9 +53,7 @@ func (FS) OpenDir(_ context.Context, path string) (connect.Dir, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &logDir{root: root, path: absolute, ext4: openIfFreeingIsSlow(root)}
-	d.freeing.SetLimit(maxFreeing)
-	return d, nil
+	return &logDir{root: root, path: absolute, ext4: openIfFreeingIsSlow(root)}, nil
 }
 
 func (d *logDir) Close() error {
@@ -84,7 +95,7 @@ func (d *logDir) Verify(_ context.Context, marker string) error {
 }
 
 // maxBatchTime is how long Remove goes on deleting before its caller can repeat its checks.
-const maxBatchTime = 20 * time.Millisecond
+const maxBatchTime = 100 * time.Millisecond
 
 // Remove implements [connect.Dir].
 func (d *logDir) Remove(ctx context.Context, files ...connect.Removal) (int, error) {

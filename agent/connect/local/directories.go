@@ -14,6 +14,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect/directfs"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/internal/fsys"
+	"golang.org/x/sync/errgroup"
 )
 
 // Directories implements [connect.FileSystem].
@@ -58,18 +59,40 @@ func (d directory) Entries(ctx context.Context) ([]connect.DirEntry, error) {
 		return nil, err
 	}
 	slices.Sort(names) // extents are then read in the order in which they were created
-	owners, entries := ownerCache{}, make([]connect.DirEntry, 0, len(names))
-	for _, name := range names {
-		info, err := lstat(d.Root, name)
-		if errors.Is(err, fs.ErrNotExist) {
-			continue
+	return mapInParallel(names, func(names []string) ([]connect.DirEntry, error) {
+		owners := ownerCache{}
+		entries := make([]connect.DirEntry, 0, len(names))
+		for _, name := range names {
+			info, err := lstat(d.Root, name)
+			if errors.Is(err, fs.ErrNotExist) {
+				continue
+			}
+			if err := cmp.Or(err, ctx.Err()); err != nil {
+				return nil, err
+			}
+			entries = append(entries, connect.NewDirEntry(info, owners.lookup(info)))
 		}
-		if err := cmp.Or(err, ctx.Err()); err != nil {
-			return nil, err
-		}
-		entries = append(entries, connect.NewDirEntry(info, owners.lookup(info)))
+		return entries, nil
+	})
+}
+
+// mapInParallel calls read with each part of a list of files, and joins the results in order. A
+// long list has several parts, which are read at the same time.
+func mapInParallel[T any](names []string, read func([]string) ([]T, error)) ([]T, error) {
+	const maxParts, minPart = 4, 1000
+	parts := slices.Collect(slices.Chunk(names, max(minPart, len(names)/maxParts+1)))
+	results := make([][]T, len(parts))
+	var group errgroup.Group
+	for i, part := range parts {
+		group.Go(func() (err error) {
+			results[i], err = read(part)
+			return err
+		})
 	}
-	return entries, nil
+	if err := group.Wait(); err != nil {
+		return nil, err
+	}
+	return slices.Concat(results...), nil
 }
 
 func (d directory) Lstat(name string) (fs.FileInfo, uint64, error) {

@@ -51,8 +51,31 @@ func (d *logDir) unlink(name string) error {
 	if d.ext4 != nil {
 		fd, err := unix.Openat(int(d.ext4.Fd()), name, unix.O_PATH|unix.O_NOFOLLOW|unix.O_CLOEXEC, 0)
 		if err == nil {
-			defer d.freeing.Go(func() error { return unix.Close(fd) })
+			defer d.freeing.add(func() error { return unix.Close(fd) })
 		}
 	}
 	return d.root.Remove(name)
+}
+
+const (
+	// maxFreeing limits the load that deleting puts on the disk of the log.
+	maxFreeing = 8
+	// maxQueued lets a worker go on without waiting for the next unlink.
+	maxQueued = 64
+)
+
+func (q *freeingQueue) add(closeFile func() error) {
+	if q.closers == nil {
+		closers := make(chan func() error, maxQueued)
+		for range maxFreeing {
+			q.workers.Go(func() (err error) {
+				for closeFile := range closers {
+					err = errors.Join(err, closeFile())
+				}
+				return err
+			})
+		}
+		q.closers = closers
+	}
+	q.closers <- closeFile
 }

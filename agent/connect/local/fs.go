@@ -116,20 +116,22 @@ func listZeroed(ctx context.Context, path string, isBusy func(string) bool) ([]b
 		}
 	}
 	slices.Sort(names)
-	var out []byte
-	start := make([]byte, mq.ZeroedBytes)
-	for _, name := range names {
-		if err := ctx.Err(); err != nil {
-			return nil, err
+	return mapInParallel(names, func(names []string) ([]byte, error) {
+		var out []byte
+		start := make([]byte, mq.ZeroedBytes)
+		for _, name := range names {
+			if err := ctx.Err(); err != nil {
+				return nil, err
+			}
+			if runtime.GOOS == "windows" && isBusy(name) {
+				continue
+			}
+			if n, err := readStart(dir, name, start); err == nil && connect.IsZeroed(start[:n]) {
+				out = append(out, name+"\n"...)
+			}
 		}
-		if runtime.GOOS == "windows" && isBusy(name) {
-			continue
-		}
-		if n, err := readStart(dir, name, start); err == nil && connect.IsZeroed(start[:n]) {
-			out = append(out, name+"\n"...)
-		}
-	}
-	return out, nil
+		return out, nil
+	})
 }
 
 // Space implements [connect.FileSystem].

@@ -28,7 +28,7 @@ type Checker struct {
 	// all has a rule for each constraint, without its limits: a later snapshot can show more
 	// eligible segments than were planned, and only the removals of this run count.
 	all []*rule
-	// withoutCopies is like all, but as if the stores were empty.
+	// withoutCopies is like all, but as if the stores were empty. It is nil if they are.
 	withoutCopies []*rule
 }
 
@@ -42,6 +42,7 @@ func (a Approved) On(snap snapshot.Snapshot) *Checker {
 
 func newChecker(task Task, snap snapshot.Snapshot) *Checker {
 	c := &Checker{task: task, snapshot: snap, own: newRule(task.Constraints[0], snap.Snapshot)}
+	hasCopies := slices.ContainsFunc(snap.Inventories, func(inv recovery.Inventory) bool { return len(inv.Copies) > 0 })
 	for _, constraint := range task.Constraints {
 		constraint.Rule.MaxDeletes = 0
 		constraint.Rule.MaxPercent = 0
@@ -50,7 +51,9 @@ func newChecker(task Task, snap snapshot.Snapshot) *Checker {
 			r = newRule(constraint, snap.Snapshot)
 		}
 		c.all = append(c.all, r)
-		c.withoutCopies = append(c.withoutCopies, r.withoutCopies())
+		if hasCopies {
+			c.withoutCopies = append(c.withoutCopies, r.withoutCopies())
+		}
 	}
 	return c
 }
@@ -103,7 +106,7 @@ func (e *UnverifiedError) Error() string {
 //   - If that is so only because of a copy, the copy was verified within [MaxVerificationAge].
 //   - The run has not removed from the other copy of a dual log.
 func (c *Checker) Permit(steps []Step, progress Progress) (Permit, error) {
-	var permit Permit
+	permit := Permit{removals: make([]Removal, 0, len(steps))}
 	removed := progress.Removed.startingFrom(c.approved.present)
 	for _, step := range steps {
 		removal, err := c.checkRemoval(c.approved.At(step), removed, progress)
@@ -319,9 +322,6 @@ func newRule(c Constraint, observed platform.Snapshot) *rule {
 }
 
 func (r *rule) withoutCopies() *rule {
-	if !slices.ContainsFunc(r.observed.Inventories, func(inv recovery.Inventory) bool { return len(inv.Copies) > 0 }) {
-		return r
-	}
 	observed := r.observed
 	observed.Inventories = slices.Clone(observed.Inventories)
 	for i := range observed.Inventories {

@@ -9,8 +9,8 @@
 //  2. [Checker.Recheck] checks it on a new snapshot, before the first action.
 //  3. [Checker.Permit] checks each removal on a recent snapshot, and returns a [Permit].
 //
-// No other package can fill an Approved or a Permit, and package perform acts on nothing else.
-// The retention rule itself is [recovery.Decide].
+// No other package can fill an Approved or a Permit. Package perform accepts only an Approved, and
+// removes only the segments of a Permit. The retention rule itself is [recovery.Decide].
 package guard
 
 import (
@@ -69,8 +69,8 @@ type Proposal struct {
 	Doubts []finding.Finding
 }
 
-// Verdict is the result of [Check].
-type Verdict struct {
+// Result is the result of [Check].
+type Result struct {
 	// Refusals say why no action may be performed. If there are any, Approved is empty.
 	Refusals []finding.Finding
 	// Plan is the proposed plan without the removals that must wait, and Deferred reports those.
@@ -85,23 +85,23 @@ type Verdict struct {
 }
 
 // IsBlocked reports whether no action of the plan may be performed.
-func (v Verdict) IsBlocked() bool { return len(v.Refusals) > 0 }
+func (r Result) IsBlocked() bool { return len(r.Refusals) > 0 }
 
-// Block returns the verdict with further reasons to perform no action. They come first.
-func (v Verdict) Block(reasons ...finding.Finding) Verdict {
+// Block returns the result with further reasons to perform no action. They come first.
+func (r Result) Block(reasons ...finding.Finding) Result {
 	if len(reasons) == 0 {
-		return v
+		return r
 	}
-	return Verdict{Refusals: slices.Concat(reasons, v.Refusals), Plan: v.Plan, Deferred: v.Deferred}
+	return Result{Refusals: slices.Concat(reasons, r.Refusals), Plan: r.Plan, Deferred: r.Deferred}
 }
 
-// LeadingDeletes returns the verdict for only [Approved.LeadingDeletes]. Its plan asks for another
+// LeadingDeletes returns the result for only [Approved.LeadingDeletes]. Its plan asks for another
 // round, which has the other actions.
-func (v Verdict) LeadingDeletes() Verdict {
-	approved := v.Approved.LeadingDeletes()
-	v.Plan.Actions = approved.actions
-	v.Plan.Replan = true
-	return Verdict{Plan: v.Plan, Deferred: v.Deferred, Approved: approved}
+func (r Result) LeadingDeletes() Result {
+	approved := r.Approved.LeadingDeletes()
+	r.Plan.Actions = approved.actions
+	r.Plan.Replan = true
+	return Result{Plan: r.Plan, Deferred: r.Deferred, Approved: approved}
 }
 
 // Approved is a list of actions that have passed [Check]. The zero value has none.
@@ -140,15 +140,15 @@ func (a Approved) LeadingDeletes() Approved {
 // Check decides which actions of a plan may be performed. One faulty action blocks the whole
 // plan. What another task keeps, or what exceeds a limit together with the removals that the run
 // has already made, is no fault: it is taken out of the plan.
-func Check(task Task, proposal Proposal, removed Tally) Verdict {
+func Check(task Task, proposal Proposal, removed Tally) Result {
 	if refusals := refusalsOf(task, proposal); len(refusals) > 0 {
-		return Verdict{Refusals: refusals, Plan: proposal.Plan}
+		return Result{Refusals: refusals, Plan: proposal.Plan}
 	}
 	present := countPresent(proposal.Snapshot)
 	deferrals := findDeferrals(task, proposal, removed.startingFrom(present))
 	plan := withoutDeferred(task, proposal.Plan, deferrals)
 	permitted, withheld, missing := splitByOptIn(task, plan.Actions)
-	return Verdict{
+	return Result{
 		Plan:     plan,
 		Deferred: deferralFindings(task, deferrals),
 		Withheld: withheld,

@@ -67,21 +67,21 @@ func approve(task Task, inv recovery.Inventory, count int) (Approved, []Step) {
 
 func TestNoRemovalWithoutSnapshot(t *testing.T) {
 	p := deleteOldest(baseJournal.Inventory(), 1)
-	if verdict := Check(testTask(), p, Tally{}); len(verdict.Approved.Actions()) != 1 {
-		t.Fatal(verdict.Refusals)
+	if checked := Check(testTask(), p, Tally{}); len(checked.Approved.Actions()) != 1 {
+		t.Fatal(checked.Refusals)
 	}
 	p.Snapshot = snapshot.Snapshot{}
-	if verdict := Check(testTask(), p, Tally{}); !verdict.IsBlocked() || len(verdict.Approved.Actions()) > 0 {
-		t.Errorf("got %+v", verdict)
+	if checked := Check(testTask(), p, Tally{}); !checked.IsBlocked() || len(checked.Approved.Actions()) > 0 {
+		t.Errorf("got %+v", checked)
 	}
 }
 
 func TestBlockWithdrawsApproval(t *testing.T) {
-	verdict := Check(testTask(), deleteOldest(baseJournal.Inventory(), 1), Tally{})
-	if verdict.Block().IsBlocked() {
+	checked := Check(testTask(), deleteOldest(baseJournal.Inventory(), 1), Tally{})
+	if checked.Block().IsBlocked() {
 		t.Error("it is blocked without a reason")
 	}
-	if blocked := verdict.Block(finding.Finding{}); !blocked.IsBlocked() || len(blocked.Approved.Actions()) > 0 {
+	if blocked := checked.Block(finding.Finding{}); !blocked.IsBlocked() || len(blocked.Approved.Actions()) > 0 {
 		t.Errorf("got %+v", blocked)
 	}
 }
@@ -161,8 +161,8 @@ func TestAnyPolicyKeepsSegments(t *testing.T) {
 	limit.Rule.MaxDeletes = 1
 	for _, strict := range []Constraint{margin, limit} {
 		task := testTask(lax, lax, strict, lax)
-		if verdict := Check(task, deleteOldest(inv, 2), Tally{}); len(verdict.Approved.Actions()) != 1 || len(verdict.Deferred) != 1 {
-			t.Errorf("%+v: got %+v", strict.Rule, verdict)
+		if checked := Check(task, deleteOldest(inv, 2), Tally{}); len(checked.Approved.Actions()) != 1 || len(checked.Deferred) != 1 {
+			t.Errorf("%+v: got %+v", strict.Rule, checked)
 		}
 		approved, steps := approve(task, inv, 2)
 		if permit, _ := approved.On(snapshotOf(inv)).Permit(steps, Progress{}); len(permit.Removals()) != 1 {
@@ -256,7 +256,7 @@ func TestRangeIsCheckedLikeSingleDeletes(t *testing.T) {
 		}
 		first := segments[0]
 		ranged := []sdk.Action{{ID: "delete-1", Kind: sdk.KindDelete, Segment: first.ID, Fingerprint: first.Fingerprint, Range: segments}}
-		check := func(actions []sdk.Action) Verdict {
+		check := func(actions []sdk.Action) Result {
 			plan.Actions = actions
 			return Check(testTask(lax, other), Proposal{Plan: plan, Snapshot: snapshotOf(inv)}, Tally{})
 		}

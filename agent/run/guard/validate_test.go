@@ -142,8 +142,8 @@ func TestNothingIsApprovedBesideDisallowedAction(t *testing.T) {
 	task.Allow = policies.Commands("CHGJRN")
 	allowed := command("CHGJRN JRN(A/B) JRNRCV(*GEN)")
 	allowed.ID = "allowed"
-	if verdict := Check(task, Proposal{Plan: sdk.Plan{Actions: []sdk.Action{allowed}}}, Tally{}); verdict.IsBlocked() {
-		t.Fatal(verdict.Refusals)
+	if checked := Check(task, Proposal{Plan: sdk.Plan{Actions: []sdk.Action{allowed}}}, Tally{}); checked.IsBlocked() {
+		t.Fatal(checked.Refusals)
 	}
 	segment := logtest.ReceiverID(1)
 	for _, a := range []sdk.Action{
@@ -158,9 +158,9 @@ func TestNothingIsApprovedBesideDisallowedAction(t *testing.T) {
 		command("DLTJRNRCV A/C"),
 	} {
 		a.ID = "x"
-		verdict := Check(task, Proposal{Plan: sdk.Plan{Actions: []sdk.Action{allowed, a}}}, Tally{})
-		if len(verdict.Approved.Actions()) > 0 || !finding.Has(verdict.Refusals, finding.ActionRefused) {
-			t.Errorf("%s %s: refusals %v", a.Kind, a.Command.Text, verdict.Refusals)
+		checked := Check(task, Proposal{Plan: sdk.Plan{Actions: []sdk.Action{allowed, a}}}, Tally{})
+		if len(checked.Approved.Actions()) > 0 || !finding.Has(checked.Refusals, finding.ActionRefused) {
+			t.Errorf("%s %s: refusals %v", a.Kind, a.Command.Text, checked.Refusals)
 		}
 	}
 }

@@ -10,14 +10,15 @@ import (
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// Change is a group of actions that change a target or a store. An apply, a restore and a
-// prune make all their changes through [Change.Perform].
+// Change is a group of actions that change a target or a store. An apply, a restore and a prune
+// perform all their actions through [Change.Perform]. Only their housekeeping does not need it:
+// writing the sidecar file, removing a mark, and discarding a temporary file.
 type Change struct {
 	Journal Journal
 	// Act performs the actions. It returns a result for each, in their order, even with an error.
 	Act func(context.Context) ([]sdk.Result, error)
-	// Verify makes sure that the results will hold after a power failure. It is nil if Act
-	// has done that.
+	// Verify makes sure that the results will hold after a power failure, as by syncing a
+	// directory. It is nil if Act has done that.
 	Verify func(context.Context) error
 }
 
@@ -62,32 +63,22 @@ type IntentJournal struct {
 	Segments []ledger.SegmentDetails
 }
 
-// RecordIntent implements [Journal]. If it fails, it closes the intents that it has written.
+// RecordIntent implements [Journal].
 func (j IntentJournal) RecordIntent(ctx context.Context) error {
 	perIntent := 1
 	if len(j.Segments) > 0 {
 		perIntent = ledger.MaxBatch
 	}
+	var intents []ledger.Intent
 	for from := 0; from < len(j.Actions); from += perIntent {
 		to := min(from+perIntent, len(j.Actions))
-		var segments []ledger.SegmentDetails
+		intent := ledger.Intent{Actions: j.Actions[from:to]}
 		if len(j.Segments) > 0 {
-			segments = j.Segments[from:to]
+			intent.Segments = j.Segments[from:to]
 		}
-		err := j.Ledger.RecordIntent(ctx, j.Lease.Lease, j.Actions[from:to], segments...)
-		if err != nil {
-			return errors.Join(err, j.abandon(ctx, j.Actions[:from], err))
-		}
+		intents = append(intents, intent)
 	}
-	return nil
-}
-
-func (j IntentJournal) abandon(ctx context.Context, actions []sdk.Action, cause error) error {
-	results := make([]sdk.Result, len(actions))
-	for i, action := range actions {
-		results[i] = sdk.Result{Action: action.ID, State: sdk.Skipped, Evidence: "not attempted: " + cause.Error()}
-	}
-	return j.Ledger.RecordOutcomes(context.WithoutCancel(ctx), j.Lease.Lease, results)
+	return j.Ledger.RecordIntents(ctx, j.Lease.Lease, intents)
 }
 
 // RecordOutcomes implements [Journal].

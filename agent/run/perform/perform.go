@@ -97,24 +97,32 @@ type Round struct {
 
 // Perform has the guard check the actions again on a new snapshot, and performs them in the order
 // of their dependencies. It returns the outcome of each, also with an error.
-func (p *Performer) Perform(ctx context.Context, round Round) ([]Outcome, error) {
-	log := p.observer.follow(round.Approved)
+func (p *Performer) Perform(ctx context.Context, round Round) (Outcomes, error) {
 	s := newSchedule(p.target, round.Approved.Actions())
-	err := p.prepare(ctx, round, log)
-	if err == nil {
-		err = p.performAll(ctx, round, log, s)
-	}
+	err := p.performRound(ctx, round, s)
 	if err != nil {
 		s.skipAll(notAttempted(err))
 	}
 	s.skipAll(notAttempted("its dependencies did not run"))
-	return s.outcomes, err
+	outcomes := make(Outcomes, len(s.actions))
+	for i, action := range s.actions {
+		outcomes[action.ID] = s.outcomes[i]
+	}
+	return outcomes, err
 }
 
-func (p *Performer) prepare(ctx context.Context, round Round, log *observedLog) error {
+func (p *Performer) performRound(ctx context.Context, round Round, s *schedule) error {
 	if err := p.target.openWriter(ctx); err != nil {
 		return err
 	}
+	log := p.observer.follow(round.Approved)
+	if err := p.recheck(ctx, round, log); err != nil {
+		return err
+	}
+	return p.performAll(ctx, round, log, s)
+}
+
+func (p *Performer) recheck(ctx context.Context, round Round, log *observedLog) error {
 	p.target.Removed.Start(round.Approved)
 	if !p.target.Task.NeedsSnapshot(round.Approved.Actions()...) {
 		return round.Ready(ctx, snapshot.Snapshot{}, p.target.writer)

@@ -95,7 +95,7 @@ func TestFailedSnapshotStopsRound(t *testing.T) {
 		}
 		change(f)
 		nextRound := f.observer.follow(guard.Check(f.target.Task, guard.Proposal{Snapshot: f.log}, guard.Tally{}).Approved)
-		for i, source := range []checkerSource{f.round.refresh, f.round.latest, f.round.recent, nextRound.current} {
+		for i, source := range []checkerSource{f.round.refresh, f.round.cached, f.round.recent, nextRound.current} {
 			checker, err := source(t.Context())
 			if stop, ok := errors.AsType[*guard.StopError](err); checker != nil || !ok || stop.Code != finding.RunStopped || !strings.Contains(stop.Message, want) {
 				t.Errorf("call %d: got %v, want a stop because %s", i+1, err, want)
@@ -201,33 +201,34 @@ func TestEachDependencyCounts(t *testing.T) {
 		t.Error("an action is ready only if all its dependencies have succeeded, or are assumed to")
 	}
 	s.add(1, resultf(sdk.Unknown, "timeout"))
-	if s.isReady(3, 1) || s.state(3) != sdk.Skipped {
+	if s.isReady(3, 1) || s.state(guard.Step{Action: 3}) != sdk.Skipped {
 		t.Errorf("after a failure: %+v", s.outcomes[3])
 	}
 }
 
-// A range is deleted in batches, and its results are kept as ranges too. What depends on one of its
-// deletes waits for all.
+// A range is deleted in batches, and its results are kept as ranges too. An action can depend on any
+// of its deletes.
 func TestScheduleOfRange(t *testing.T) {
-	const count = maxDeletes + 10
+	const count = deletesPerSync + 10
 	actions := []sdk.Action{
 		{ID: "delete-1", Kind: sdk.KindDelete, Range: make([]recovery.Segment, count)},
-		{ID: "images", Kind: sdk.KindCommand, DependsOn: []string{"delete-7"}},
+		{ID: "images", Kind: sdk.KindCommand, DependsOn: []string{"delete-1030"}},
+		{ID: "early", Kind: sdk.KindCommand, DependsOn: []string{"delete-1024"}},
 	}
 	s := newSchedule(newFixture().target, actions)
 	for _, step := range s.readyDeletes(0, 2) {
 		s.add(step.Action, resultf(sdk.Done, "done"))
 	}
 	rest := s.readyDeletes(0, 2)
-	if len(rest) != 10 || rest[0].Offset != maxDeletes || s.isReady(1) || !s.isPending(1) {
+	if len(rest) != 10 || rest[0].Offset != deletesPerSync || s.isReady(1) || !s.isPending(1) {
 		t.Fatalf("the second batch is %v, and the command has the outcome %v", rest, s.outcomes[1])
 	}
 	s.add(0, resultf(sdk.Failed, "refused"))
 	s.skip(0, notAttempted("stopped"))
-	if s.isReady(1) || s.state(1) != sdk.Skipped || len(s.outcomes[0]) != 3 {
+	if s.isReady(1) || s.isPending(1) || !s.isReady(2) || len(s.outcomes[0]) != 3 {
 		t.Errorf("outcomes %v", s.outcomes)
 	}
-	for offset, want := range map[int]sdk.State{0: sdk.Done, maxDeletes - 1: sdk.Done, maxDeletes: sdk.Failed, count - 1: sdk.Skipped, count: ""} {
+	for offset, want := range map[int]sdk.State{0: sdk.Done, deletesPerSync - 1: sdk.Done, deletesPerSync: sdk.Failed, count - 1: sdk.Skipped, count: ""} {
 		if got, _ := s.outcomes[0].At(offset); got.State != want {
 			t.Errorf("delete %d is %q, want %q", offset, got.State, want)
 		}

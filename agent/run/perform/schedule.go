@@ -10,9 +10,12 @@ import (
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// maxDeletes is the number of deletes that are made durable together. Syncing several intents at
+// deletesPerSync is the number of deletes that are made durable together. Syncing several intents at
 // a time reduces the load on the log's disk, at the cost of more open intents after a crash.
-const maxDeletes = 4 * ledger.MaxBatch
+const deletesPerSync = 4 * ledger.MaxBatch
+
+// Outcomes has the outcome of each approved action, by its ID.
+type Outcomes map[string]Outcome
 
 // Outcome has the results of one approved action, in their order. There are several only if it is
 // a range of deletes that did not all end alike.
@@ -36,19 +39,18 @@ func (o Outcome) At(offset int) (Result, bool) {
 }
 
 // schedule holds the outcomes of one round, and knows which actions are ready. An action is ready
-// if it has not ended and all its dependencies have succeeded. To depend on a delete in a range is
-// to depend on the whole range. Actions are named by their index.
+// if it has not ended and all its dependencies have succeeded. Actions are named by their index.
 type schedule struct {
 	target   *target
 	actions  []sdk.Action
-	indexOf  map[string]int // by the IDs on which actions depend
+	stepOf   map[string]guard.Step // by the IDs on which actions depend
 	outcomes []Outcome
 	ended    []int // how many single actions of each have a result
 	total    int   // the sum of ended
 }
 
 func newSchedule(t *target, actions []sdk.Action) *schedule {
-	s := &schedule{target: t, actions: actions, indexOf: map[string]int{}}
+	s := &schedule{target: t, actions: actions, stepOf: map[string]guard.Step{}}
 	s.outcomes = make([]Outcome, len(actions))
 	s.ended = make([]int, len(actions))
 	isDependency := map[string]bool{}
@@ -57,10 +59,10 @@ func newSchedule(t *target, actions []sdk.Action) *schedule {
 			isDependency[id] = true
 		}
 	}
-	for i := range actions {
-		for single := range sdk.Singles(actions[i : i+1]) {
-			if isDependency[single.ID] {
-				s.indexOf[single.ID] = i
+	for i, action := range actions {
+		for offset := range action.Count() {
+			if id := action.At(offset).ID; isDependency[id] {
+				s.stepOf[id] = guard.Step{Action: i, Offset: offset}
 			}
 		}
 	}
@@ -69,18 +71,10 @@ func newSchedule(t *target, actions []sdk.Action) *schedule {
 
 func (s *schedule) isPending(i int) bool { return s.ended[i] < s.actions[i].Count() }
 
-// state returns the first state of an action that is not Done, or else Done. It returns "" if the
-// action has not ended.
-func (s *schedule) state(i int) sdk.State {
-	if s.isPending(i) {
-		return ""
-	}
-	for _, r := range s.outcomes[i] {
-		if r.State != sdk.Done {
-			return r.State
-		}
-	}
-	return sdk.Done
+// state returns the state of a single action, or "" if it has not ended.
+func (s *schedule) state(step guard.Step) sdk.State {
+	result, _ := s.outcomes[step.Action].At(step.Offset)
+	return result.State
 }
 
 // isReady reports whether an action is ready, given that those in the sorted list assumed will
@@ -91,7 +85,7 @@ func (s *schedule) isReady(i int, assumed ...int) bool {
 	}
 	ready := true
 	for _, id := range s.actions[i].DependsOn {
-		dependency, isApproved := s.indexOf[id]
+		dependency, isApproved := s.stepOf[id]
 		state := sdk.Planned // it is withheld
 		if isApproved {
 			state = s.state(dependency)
@@ -99,7 +93,7 @@ func (s *schedule) isReady(i int, assumed ...int) bool {
 		switch state {
 		case sdk.Done:
 		case "":
-			_, isAssumed := slices.BinarySearch(assumed, dependency)
+			_, isAssumed := slices.BinarySearch(assumed, dependency.Action)
 			ready = ready && isAssumed
 		default:
 			s.skip(i, resultf(sdk.Skipped, "it depends on %s, whose outcome is %s", id, state))
@@ -114,7 +108,7 @@ func (s *schedule) isReady(i int, assumed ...int) bool {
 func (s *schedule) readyDeletes(from, end int) []guard.Step {
 	var batch []guard.Step
 	var assumed []int
-	for i := from; i < end && len(batch) < maxDeletes; i++ {
+	for i := from; i < end && len(batch) < deletesPerSync; i++ {
 		action := &s.actions[i]
 		if action.Kind != sdk.KindDelete || !s.isPending(i) {
 			continue
@@ -125,7 +119,7 @@ func (s *schedule) readyDeletes(from, end int) []guard.Step {
 		if !s.isReady(i, assumed...) {
 			continue
 		}
-		for offset := s.ended[i]; offset < action.Count() && len(batch) < maxDeletes; offset++ {
+		for offset := s.ended[i]; offset < action.Count() && len(batch) < deletesPerSync; offset++ {
 			batch = append(batch, guard.Step{Action: i, Offset: offset})
 		}
 		assumed = append(assumed, i)

@@ -65,8 +65,9 @@ func (s *segments) delete(ctx context.Context, log *observedLog, batch []guard.S
 	})
 }
 
-// verifyCopies reads back the copies that some deletes rely on, and returns the deletes. If that
-// takes long, it leaves out the rest, so that the guard still trusts the first copies afterwards.
+// verifyCopies reads back the copies that some deletes rely on, and returns the deletes up to the
+// first bad copy, which fails the next batch. It also stops after a while, so that the guard still
+// trusts the first copies afterwards.
 func (s *segments) verifyCopies(ctx context.Context, checker *guard.Checker, actions []sdk.Action) ([]sdk.Action, error) {
 	start := s.Env.Now()
 	for n, action := range actions {
@@ -76,7 +77,11 @@ func (s *segments) verifyCopies(ctx context.Context, checker *guard.Checker, act
 		if n > 0 && s.Env.Now().Sub(start) >= guard.MaxVerificationAge/2 {
 			return actions[:n], nil
 		}
-		if err := s.verifyCopy(ctx, checker.Snapshot(), action.Segment); err != nil {
+		err := s.verifyCopy(ctx, checker.Snapshot(), action.Segment)
+		if err != nil && n > 0 && ctx.Err() == nil {
+			return actions[:n], nil
+		}
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -138,6 +143,9 @@ func (s *segments) withPermit(ctx context.Context, checker checkerSource, steps 
 	permit, err := s.permit(ctx, checker, steps)
 	if limit, ok := errors.AsType[*guard.LimitError](err); ok {
 		return []Result{resultf(sdk.Skipped, "%s", limit.Reason)}, nil
+	}
+	if err == nil {
+		err = s.checkConfig() // a new policy may keep more
 	}
 	if err == nil {
 		err = s.checkLease(ctx)
@@ -312,7 +320,7 @@ func (s *segments) archive(ctx context.Context, log *observedLog, steps []guard.
 	if s.Task.Driver.Traits().Migrates {
 		return s.migrate(ctx, log, steps[0], meter)
 	}
-	checker, err := log.latest(ctx)
+	checker, err := log.cached(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package perform
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -72,10 +73,8 @@ type change struct {
 // perform makes a change, unless the configuration has changed, the target cannot be reached, a
 // stop was requested or the lease is lost. It returns no results if nothing was attempted.
 func (t *target) perform(ctx context.Context, c change) ([]Result, error) {
-	if t.CheckConfig != nil {
-		if err := t.CheckConfig(); err != nil {
-			return nil, guard.Stopf(t.Task.Target, finding.RunStopped, "%v", err)
-		}
+	if err := t.checkConfig(); err != nil {
+		return nil, err
 	}
 	if err := t.failures.check(); err != nil {
 		return nil, err
@@ -84,22 +83,36 @@ func (t *target) perform(ctx context.Context, c change) ([]Result, error) {
 		return nil, request
 	}
 	var results []Result
+	var actErr error
 	_, err := operation.Change{
 		Journal: operation.IntentJournal{Ledger: t.Env.Ledger, Lease: t.Lock.Lease, Actions: c.actions, Segments: c.segments},
-		Act: func(ctx context.Context) (outcomes []sdk.Result, err error) {
-			results, err = c.act(ctx)
-			outcomes = make([]sdk.Result, len(results))
+		Act: func(ctx context.Context) ([]sdk.Result, error) {
+			results, actErr = c.act(ctx)
+			outcomes := make([]sdk.Result, len(results))
 			for i, result := range results {
 				outcomes[i] = result.Result
 			}
-			return outcomes, err
+			return outcomes, nil
 		},
 		Verify: c.verify,
 	}.Perform(ctx)
-	if len(results) == 0 {
+	switch {
+	case len(results) == 0:
 		return nil, t.stopIfLeaseLost(err)
+	case err == nil || errors.Is(err, ledger.ErrLeaseLost):
+		return results, cmp.Or(actErr, err)
 	}
-	return results, err
+	return results, err // the intents stay open, which matters more than why the actions stopped
+}
+
+func (t *target) checkConfig() error {
+	if t.CheckConfig == nil {
+		return nil
+	}
+	if err := t.CheckConfig(); err != nil {
+		return guard.Stopf(t.Task.Target, finding.RunStopped, "%v", err)
+	}
+	return nil
 }
 
 // performOne is like perform, for one action.
@@ -155,8 +168,8 @@ func (o *observer) follow(approved guard.Approved) *observedLog {
 	return &observedLog{observer: o, approved: approved}
 }
 
-// observe returns a new snapshot. It fails unless that continues the log of the one before, for
-// example after a restart of the queue manager.
+// observe returns a new snapshot. It fails if that does not continue the log of the one before, as
+// after a restart of the queue manager.
 func (o *observer) observe(ctx context.Context) (snapshot.Snapshot, error) {
 	target := o.target.Task.Target
 	snap, err := o.target.snapshot(ctx)
@@ -209,11 +222,11 @@ func (l *observedLog) recent(ctx context.Context) (*guard.Checker, error) {
 	if age >= MaxSnapshotAge || age < 0 { // the clock may have been set back
 		return l.refresh(ctx)
 	}
-	return l.latest(ctx)
+	return l.cached(ctx)
 }
 
-// latest returns a checker whose snapshot may be of any age. It must not decide on a removal.
-func (l *observedLog) latest(ctx context.Context) (*guard.Checker, error) {
+// cached returns a checker whose snapshot may be of any age. It must not decide on a removal.
+func (l *observedLog) cached(ctx context.Context) (*guard.Checker, error) {
 	if l.checker == nil {
 		return l.refresh(ctx)
 	}

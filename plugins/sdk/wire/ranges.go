@@ -199,7 +199,7 @@ func (r DeleteRange) matching(actions []sdk.Action, segments []recovery.Segment)
 
 // AddTo is the inverse of [ToRanges], except that each range of deletes stays one action; see
 // [sdk.Expand]. It refuses ranges that stand for more than a message could hold without them,
-// before it allocates anything.
+// before it expands them.
 func (r *Ranges) AddTo(plan *sdk.Plan) error {
 	managers := plan.Decision.Managers
 	if len(r.Logs) != len(managers) {

@@ -16,7 +16,7 @@ const (
 	defaultGCPercent = 100
 
 	// memoryGoal leaves room within 300 MB for the program itself and for SQLite.
-	memoryGoal = 228 << 20
+	memoryGoal = 112 << 20
 
 	// minGCPercent is the lowest GOGC that tuneGCForTranscript sets.
 	minGCPercent = 10
