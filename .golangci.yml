@@ -66,6 +66,15 @@ linters:
             - $gostd
             - github.com/mqhk/mqhk/core/finding
             - github.com/mqhk/mqhk/internal/humanize
+        guard:
+          files: ["${config-path}/agent/run/guard/**", "!$test"]
+          deny:
+            - {pkg: context, desc: the guard is pure}
+            - {pkg: os, desc: the guard is pure}
+            - {pkg: github.com/mqhk/mqhk/agent/connect, desc: the guard is pure}
+            - {pkg: github.com/mqhk/mqhk/agent/ledger, desc: the guard is pure}
+            - {pkg: github.com/mqhk/mqhk/agent/store, desc: the guard is pure}
+            - {pkg: github.com/mqhk/mqhk/agent/run/operation, desc: the guard is pure}
         runbook:
           files: ["${config-path}/core/runbook/**", "!$test"]
           list-mode: strict
@@ -216,6 +225,8 @@ linters:
       forbid:
         - pattern: ^mq\.(IBMi|Multiplatforms|ZOS)$
           msg: name no platform here; let platform.Driver supply the behaviour
+        - pattern: ^connect\.(BatchRemoverOf|Writer\.(Remove|Migrate|MarkArchived))$
+          msg: only the performer for segments removes them, with a guard.Permit
     funlen:
       lines: 80
       statements: 60
@@ -299,6 +310,9 @@ linters:
         linters: [forbidigo]
       - path: _test\.go
         linters: [forbidigo]
+      - path: ^agent/run/perform/segments\.go$
+        linters: [forbidigo]
+        text: guard\.Permit
       - path: core/sim/zos/db2_messages\.go # a simulated put or get cannot be canceled
         linters: [noctx, contextcheck]
 

@@ -24,8 +24,7 @@ func (r *runner) observeLog(ctx context.Context, j job, p proposal, cache *query
 	if !j.guarded().NeedsSnapshot(p.Plan.Actions...) {
 		return p, nil
 	}
-	view := cache.View()
-	snap, err := snapshot.Take(ctx, view, j.target, j.retention())
+	snap, err := snapshot.Take(ctx, cache.View(), j.target, j.retention())
 	if err != nil {
 		return proposal{}, err
 	}
@@ -34,7 +33,7 @@ func (r *runner) observeLog(ctx context.Context, j job, p proposal, cache *query
 	p.inventories = snap.Inventories
 	p.isWindows = mq.IsWindowsPath(snap.Directory)
 	if r.isApply() { // it reveals a restart between planning and the first delete
-		snap.ReadStartTime(ctx, view, j.target)
+		snap.ReadStartTime(ctx, cache.Latest(), j.target)
 	}
 
 	misplaced, err := r.checkLocation(ctx, j.target, snap)

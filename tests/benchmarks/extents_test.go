@@ -53,7 +53,7 @@ func createExtents(b *testing.B, dir string, count int) {
 // Each runmqsc process is a connection to the queue manager. Their number does not depend on
 // the number of extents, which here fill more than one intent.
 func TestRunmqscProcessesOfOneApply(t *testing.T) {
-	const want = 21
+	const want = 18
 	host, err := fakemq.New(t.TempDir())
 	if err != nil {
 		t.Fatal(err)

@@ -119,9 +119,9 @@ func (e Env) Observe(ctx context.Context, target mq.Target, do func(*querycache.
 // Snapshot observes the target's log over a new connection.
 func (e Env) Snapshot(ctx context.Context, target mq.Target, retention platform.Retention) (snap snapshot.Snapshot, err error) {
 	err = e.Observe(ctx, target, func(cache *querycache.Cache) (err error) {
-		view := cache.View()
-		if snap, err = snapshot.Take(ctx, view, target, retention); err == nil {
-			snap.ReadStartTime(ctx, view, target)
+		snap, err = snapshot.Take(ctx, cache.View(), target, retention)
+		if err == nil {
+			snap.ReadStartTime(ctx, cache.Latest(), target)
 		}
 		return err
 	})

@@ -66,6 +66,23 @@ func (c *Cache) View() *View {
 	return &View{cache: c, lock: semaphore.NewWeighted(1), replayed: make(map[*entry]int)}
 }
 
+// Latest returns a querier that repeats the newest cached response to a query. It asks the target
+// only if there is none.
+func (c *Cache) Latest() mq.Querier { return latestQuerier{c} }
+
+type latestQuerier struct{ cache *Cache }
+
+func (l latestQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+	view := l.cache.View()
+	e := l.cache.entryFor(q)
+	if err := e.lock.Acquire(ctx, 1); err != nil {
+		return mq.Response{}, err
+	}
+	view.replayed[e] = max(len(e.responses)-1, 0)
+	e.lock.Release(1)
+	return view.Query(ctx, q)
+}
+
 // View is one reader's position in a [Cache]. It rejects any query that is not read-only.
 type View struct {
 	cache      *Cache
