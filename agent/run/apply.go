@@ -16,6 +16,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/run/perform"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -169,7 +170,7 @@ func (t *lockedTask) readBackLog(ctx context.Context, res result) (result, error
 	if res.copies != nil {
 		res.copies.extents = newExtentsOnDisk(snap)
 	}
-	res.record = withReadBack(res.record, found)
+	res.record = withReadBack(j.target, res.record, found)
 	reportRoom(&res.record, &res.record.ReadBack.Readiness, snap, nil, func() (observe.PoolSpace, error) {
 		return r.Env().LogSpace(ctx, j.target)
 	})
@@ -177,13 +178,21 @@ func (t *lockedTask) readBackLog(ctx context.Context, res result) (result, error
 }
 
 // withReadBack returns rec with what the last snapshot shows.
-func withReadBack(rec record.Target, found *perform.ReadBack) record.Target {
+func withReadBack(target mq.Target, rec record.Target, found *perform.ReadBack) record.Target {
 	snap := found.Snapshot
 	readBack := &record.ReadBack{Observed: observedTime(snap.Inventories...), Deleted: found.Deleted, BytesFreed: found.BytesFreed}
 	readBack.Segments, readBack.Bytes = snap.Totals()
 	rec.ReadBack = readBack
 	for _, id := range found.StillListed {
 		rec.Findings = slices.Insert(rec.Findings, 0, finding.ForTarget(rec.Name, finding.RunStopped, "%s was deleted but is still listed", id))
+	}
+	// A segment that an incomplete list lacks may not be gone.
+	for _, inv := range snap.Inventories {
+		for _, f := range inv.Findings {
+			if f.BlocksDeletion && f.Severity == finding.Critical && !finding.Has(rec.Findings, f.Code) {
+				rec.Findings = slices.Insert(rec.Findings, 0, f.Relabel(target))
+			}
+		}
 	}
 
 	perManager := currentRecoverability(snap.Inventories)

@@ -2,8 +2,11 @@ package run
 
 import (
 	"context"
+	"errors"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/record"
@@ -118,5 +121,54 @@ func TestReadBackFindsUndeletedSegment(t *testing.T) {
 	}
 	if target.ReadBack.Deleted != len(target.Actions)-1 || target.ReadBack.Segments != 2 {
 		t.Errorf("%d actions: %+v", len(target.Actions), *target.ReadBack)
+	}
+}
+
+// If the log cannot be listed after the deletes, nothing shows that the run has left it intact.
+func TestIncompleteReadBackIsNoSuccess(t *testing.T) {
+	fixture := newDeletableFixture(t)
+	var isSynced atomic.Bool
+	fixture.wrapDialer = func(d connect.Dialer) connect.Dialer {
+		faulty := newFaultyDialer(d)
+		faulty.beforeQuery = func(_ int, q mq.Query) error {
+			if isSynced.Load() && q.Language == mq.SQL && strings.Contains(q.Text, "RECEIVER") {
+				return &mq.TimeoutError{Query: q, After: time.Minute}
+			}
+			return nil
+		}
+		return faulty
+	}
+	fixture.spyOnWriter().sync = func(next func() error) error {
+		isSynced.Store(true)
+		return next()
+	}
+	rec := fixture.run(connect.Apply, "unsaved")
+	if !isSynced.Load() || rec.Run.Outcome == Done {
+		t.Errorf("outcome %s: %s", rec.Run.Outcome, allMessages(rec.Targets[0]))
+	}
+}
+
+// A stop must not hide that the deletes before it are not durable.
+func TestFailedSyncIsReportedBesideStop(t *testing.T) {
+	fixture := newDeletableFixture(t)
+	spy := fixture.spyOnWriter()
+	var hasChanged atomic.Bool
+	spy.remove = func(context.Context, recovery.SegmentID, bool) { hasChanged.Store(true) }
+	spy.sync = func(func() error) error { return errors.New("the disk failed") }
+	opts := fixture.options(connect.Apply, "unsaved")
+	opts.CheckConfig = func() error {
+		if hasChanged.Load() {
+			return errors.New("the configuration has changed")
+		}
+		return nil
+	}
+	before := len(fixture.receivers())
+	rec, err := Run(t.Context(), opts)
+	fixture.must(err)
+	if deleted := before - len(fixture.receivers()); deleted != 1 {
+		t.Errorf("%d receivers were deleted, want the one before the configuration changed", deleted)
+	}
+	if got := rec.Targets[0].Error; !strings.Contains(got, "the disk failed") || fixture.countOpenIntents() == 0 {
+		t.Errorf("error %q with %d open intents", got, fixture.countOpenIntents())
 	}
 }

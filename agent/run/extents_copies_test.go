@@ -46,11 +46,8 @@ func TestCopiesOfRevertedLogAreRejected(t *testing.T) {
 			newContent := bytes.Repeat([]byte("reverted "), 1000)[:8192]
 			fixture.must(os.WriteFile(fixture.extentPath(105), newContent, 0o660))
 			target := fixture.apply("fast-startup")
-			firstRetained := 100
-			if management == "Archive" { // extents 100 to 104 were marked, and the queue manager removed them
-				firstRetained = 105
-			}
-			fixture.checkRetained(target, firstRetained, "differs from the archived copy")
+			fixture.checkRetained(target, 105, "differs from the archived copy")
+			fixture.checkExtents(105, 120) // the older ones match their copies
 			if !hasFinding(target, finding.SegmentDamaged) {
 				t.Errorf("findings %v, want ExtentDamaged", target.Findings)
 			}

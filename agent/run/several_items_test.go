@@ -393,7 +393,7 @@ func TestReadBackOfEachMember(t *testing.T) {
 		snap, err := newRunner(g.options(connect.Apply, "backup")).takeSnapshot(t.Context(), job{target: g.target})
 		g.must(err)
 		rec := record.Target{Recovery: record.Recovery{Guarantee: record.Guarantee{MediaRecovery: "immediate"}}}
-		rec = withReadBack(rec, &perform.ReadBack{Snapshot: snap})
+		rec = withReadBack(g.target, rec, &perform.ReadBack{Snapshot: snap})
 		if !hasFinding(rec, finding.GuaranteeViolated) {
 			t.Errorf("%s has lost its logs: %+v", member, rec.ReadBack)
 		}

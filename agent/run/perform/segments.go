@@ -65,9 +65,11 @@ func (s *segments) delete(ctx context.Context, log *observedLog, batch []guard.S
 	})
 }
 
-// verifyCopies reads back the copies that some deletes rely on, and returns the deletes up to the
-// first bad copy, which fails the next batch. It also stops after a while, so that the guard still
-// trusts the first copies afterwards.
+// verifyCopies reads back the copies that some deletes rely on, and returns the deletes. It leaves
+// out the rest after a while, so that the guard still trusts the first copies afterwards.
+//
+// A damaged copy prevents all the deletes, because the next run replaces it. A damaged segment
+// stays until an operator acts, so it only ends the list, and fails the next batch.
 func (s *segments) verifyCopies(ctx context.Context, checker *guard.Checker, actions []sdk.Action) ([]sdk.Action, error) {
 	start := s.Env.Now()
 	for n, action := range actions {
@@ -78,7 +80,7 @@ func (s *segments) verifyCopies(ctx context.Context, checker *guard.Checker, act
 			return actions[:n], nil
 		}
 		err := s.verifyCopy(ctx, checker.Snapshot(), action.Segment)
-		if err != nil && n > 0 && ctx.Err() == nil {
+		if stop, ok := errors.AsType[*guard.StopError](err); ok && stop.Code == finding.SegmentDamaged && n > 0 {
 			return actions[:n], nil
 		}
 		if err != nil {

@@ -18,7 +18,6 @@ import (
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/repeat"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
@@ -192,7 +191,7 @@ func writeStatusFindings(out *cliutil.Text, findings []fleet.Finding, verbose bo
 	slices.SortStableFunc(findings, func(a, b fleet.Finding) int { return monitor.CompareFindings(a.Finding, b.Finding) })
 	for _, related := range repeat.Group(findings, func(f fleet.Finding) string { return f.Severity.String() + f.Remedy }) {
 		out.Printf("\n")
-		for _, similar := range repeat.Group(related, similarityKey) {
+		for _, similar := range groupSimilar(related, verbose) {
 			f := similar[0]
 			text := strings.TrimSpace(fmt.Sprint(f.Code, " ", f.Target, " ", f.Tasks())) + ": " + f.Text(f.Target)
 			if len(similar) > 1 {
@@ -212,20 +211,19 @@ func writeStatusFindings(out *cliutil.Text, findings []fleet.Finding, verbose bo
 	}
 }
 
-// similarityKey is equal for the findings that a task reports once for each of many segments.
-func similarityKey(f fleet.Finding) [4]string {
-	detail := f.Message
-	switch f.Code {
-	case finding.NotSaved, finding.LogGap, finding.DuplicateSegmentName:
-		detail = ""
-	case finding.CopyDamaged:
-		detail = f.Object // the store
-	case finding.LogNotIdentified:
-		if _, _, err := mq.ParseExtent(f.Object); err == nil {
-			detail = ""
+// groupSimilar returns the findings of each line. Those of one task and code share a line only if
+// there are many, as when each is about a segment.
+func groupSimilar(findings []fleet.Finding, verbose bool) [][]fleet.Finding {
+	const maxLines = 5
+	var lines [][]fleet.Finding
+	for _, similar := range repeat.Group(findings, func(f fleet.Finding) [3]string { return [3]string{f.Target, f.Task, string(f.Code)} }) {
+		if len(similar) > maxLines && !verbose {
+			lines = append(lines, similar)
+			continue
 		}
+		lines = append(lines, repeat.Group(similar, func(f fleet.Finding) string { return f.Message })...)
 	}
-	return [4]string{f.Target, f.Task, string(f.Code), detail}
+	return lines
 }
 
 func writeEffects(out *cliutil.Text, cause fleet.Finding, verbose bool) {

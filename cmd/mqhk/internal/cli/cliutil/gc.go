@@ -15,8 +15,9 @@ import (
 const (
 	defaultGCPercent = 100
 
-	// memoryGoal leaves room within 300 MB for the program itself and for SQLite.
-	memoryGoal = 112 << 20
+	// memoryGoal is about what an apply of 100,000 extents needs at its peak. A lower goal
+	// saves no memory then, and makes the collector run all the time.
+	memoryGoal = 144 << 20
 
 	// minGCPercent is the lowest GOGC that tuneGCForTranscript sets.
 	minGCPercent = 10
