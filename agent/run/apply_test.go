@@ -9,6 +9,8 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/internal/querycache"
+	"github.com/mqhk/mqhk/agent/run/perform"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins/journal"
@@ -211,5 +213,19 @@ func TestLaterRoundKeepsAlarms(t *testing.T) {
 		if !hasFinding(mergeRounds(record.Target{Findings: []finding.Finding{{Code: finding.ChainLong}, {}, {Code: code}, {}}}, record.Target{}), code) {
 			t.Errorf("%s is lost in the next round", code)
 		}
+	}
+}
+
+// While a job waits for its turn, the others use or free space.
+func TestJobObservesAgainAfterItsTurn(t *testing.T) {
+	r := newRunner(newOneExtentFixture(t, "", false).options(connect.Apply, "saved"))
+	shared := &targetState{responses: querycache.New(nil)}
+	task := &lockedTask{runner: r, job: r.jobs()[0], shared: shared, performer: perform.New(perform.Config{})}
+	if err := task.takeTurn(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	r.Env().ReleaseLease(t.Context(), task.turn, Done)
+	if shared.responses != nil {
+		t.Error("the next plan would use the earlier responses")
 	}
 }

@@ -219,3 +219,20 @@ func TestExtentsArchivedBeforeDeletion(t *testing.T) {
 		}
 	}
 }
+
+// The first task records the reverted log, so the snapshot of the second no longer shows it.
+func TestRevertedLogStopsAllTasksOfRun(t *testing.T) {
+	fixture := newExtentFixture(t, managerWithOlderMediaPoint())
+	fixture.run(connect.Plan, "conservative")
+	fixture.changeManager(func(m *fakemq.Manager) { m.Restart, m.Media = 106, 105 })
+	second := fixture.options(connect.Apply, "unsaved").Policies
+	opts := fixture.options(connect.Apply, "conservative")
+	opts.Policies = append(opts.Policies, second...)
+	rec, err := Run(t.Context(), opts)
+	fixture.must(err)
+	fixture.checkExtents(100, 120)
+	if !hasFinding(rec.Targets[1], finding.RecoveryPointWentBack) {
+		t.Errorf("the second task has the findings %v", rec.Targets[1].Findings)
+	}
+	fixture.checkActions(fixture.apply("conservative"), forExtents(100, 104, "delete N done"))
+}

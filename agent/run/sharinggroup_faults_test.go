@@ -4,9 +4,12 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/run/perform"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins/cfbackup"
@@ -110,3 +113,25 @@ func TestMissingDataResolvesNothing(t *testing.T) {
 type unconfirmedPlugin struct{ groupPlugin }
 
 func (unconfirmedPlugin) Confirms() bool { return false }
+
+// A migration can take long, so the next is checked on a new snapshot.
+func TestMigrationNeedsRecentSnapshot(t *testing.T) {
+	t.Parallel()
+	fixture := newGroupFixture(t, 0)
+	var offset atomic.Int64
+	submitted := 0
+	fixture.system = &faultySystem{}
+	fixture.system.submit = func() error {
+		submitted++
+		offset.Add(int64(perform.MaxSnapshotAge))
+		fixture.system.unreachable = mq.IDCAMS
+		return nil
+	}
+	opts := fixture.options(connect.Apply, "migrate")
+	opts.Now = func() time.Time { return time.Now().Add(time.Duration(offset.Load())) }
+	rec, err := Run(t.Context(), opts)
+	fixture.must(err)
+	if planned := len(rec.Targets[0].Actions); submitted != 1 || planned < 2 {
+		t.Errorf("%d of %d migrations were submitted, although the catalog could not be read after the first", submitted, planned)
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"runtime"
 	"slices"
 	"syscall"
@@ -129,4 +130,14 @@ func TestRestoreCopiesOwnerAndMode(t *testing.T) {
 			t.Errorf("got %+v, want %+v", got, want)
 		}
 	})
+}
+
+func TestRestoreReplacesFileOfInterruptedRestore(t *testing.T) {
+	fx := newFixture(t, defaultManager())
+	must(t, os.Rename(fx.path(105), filepath.Join(fx.logDir, connect.TempName("S0000105.LOG"))))
+	content := bytes.Repeat([]byte("x"), 65536)
+	must(t, fx.openDir().Restore(t.Context(), "S0000105.LOG", "S0000104.LOG", 65536, bytes.NewReader(content)))
+	if got, err := os.ReadFile(fx.path(105)); !bytes.Equal(got, content) {
+		t.Errorf("the extent has other content: %v", err)
+	}
 }

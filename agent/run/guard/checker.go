@@ -114,7 +114,7 @@ func (c *Checker) Permit(steps []Step, progress Progress) (Permit, error) {
 			return Permit{}, err
 		}
 		if err != nil {
-			break
+			return permit, nil //nolint:nilerr // the next call begins with this step, and returns its error
 		}
 		permit.removals = append(permit.removals, removal)
 		removed.Attempt(removal)

@@ -267,3 +267,33 @@ func TestRangeIsCheckedLikeSingleDeletes(t *testing.T) {
 		}
 	})
 }
+
+// The task's own rule deletes without a copy, but another policy lets the segment go only because
+// it has one.
+func TestCopyForOtherPolicyIsVerified(t *testing.T) {
+	inv := baseJournal.Inventory()
+	inv.Segments[0].State = recovery.Online
+	inv.Copies = []recovery.Copy{{Segment: inv.Segments[0].ID, Store: "vault", Verified: true}}
+	saving := Constraint{Policy: "saving", Rule: recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.SaveUnsaved}}
+	for needsCopy, task := range map[bool]Task{false: testTask(lax), true: testTask(lax, saving, lax)} {
+		approved, steps := approve(task, inv, 1)
+		_, err := approved.On(snapshotOf(inv)).Permit(steps, Progress{})
+		if errors.As(err, new(*UnverifiedError)) != needsCopy || !needsCopy && err != nil {
+			t.Errorf("with %d constraints: %v", len(task.Constraints), err)
+		}
+	}
+}
+
+func TestDoubtBlocksAnyPlan(t *testing.T) {
+	inv := baseJournal.Inventory()
+	for _, isSaved := range []bool{false, true} {
+		p := Proposal{Plan: logtest.DeletePlan(inv), Snapshot: snapshotOf(inv), IsSaved: isSaved}
+		if checked := Check(testTask(), p, Tally{}); len(checked.Approved.Actions()) == 0 {
+			t.Fatal(checked.Refusals)
+		}
+		p.Doubts = []finding.Finding{finding.New(finding.LedgerBroken, "a row is missing")}
+		if checked := Check(testTask(), p, Tally{}); len(checked.Approved.Actions()) > 0 || !finding.Has(checked.Refusals, finding.LedgerBroken) {
+			t.Errorf("saved %t: got %+v", isSaved, checked)
+		}
+	}
+}

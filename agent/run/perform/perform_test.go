@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/platform/drivers"
@@ -232,5 +233,27 @@ func TestScheduleOfRange(t *testing.T) {
 		if got, _ := s.outcomes[0].At(offset); got.State != want {
 			t.Errorf("delete %d is %q, want %q", offset, got.State, want)
 		}
+	}
+}
+
+// fakeWriter notes what it is asked to discard.
+type fakeWriter struct {
+	connect.Writer
+	discarded []recovery.SegmentID
+}
+
+func (w *fakeWriter) Discard(_ context.Context, id recovery.SegmentID, _ connect.Store) error {
+	w.discarded = append(w.discarded, id)
+	return nil
+}
+
+func TestQueuedJobIsCanceledAmongOtherIntents(t *testing.T) {
+	f := newFixture()
+	writer := new(fakeWriter)
+	f.target.writer = writer
+	f.target.Task.Driver = drivers.For(mq.Target{Platform: mq.ZOS})
+	open := []sdk.Action{{Kind: sdk.KindCommand}, {Kind: sdk.KindDelete, Segment: logtest.ReceiverID(1)}, {Kind: sdk.KindCommand}}
+	if err := f.segments.cancelQueuedJobs(t.Context(), open); err != nil || len(writer.discarded) != 1 {
+		t.Errorf("discarded %v, %v", writer.discarded, err)
 	}
 }
