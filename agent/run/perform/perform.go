@@ -188,14 +188,10 @@ func (p *Performer) performDeletes(ctx context.Context, log *observedLog, s *sch
 		if len(batch) == 0 {
 			return nil
 		}
-		results, err := p.segments.delete(ctx, log, batch)
-		for n, result := range results {
-			s.add(batch[n].Action, result)
-		}
-		if err != nil {
+		if err := p.segments.delete(ctx, log, batch, s.add); err != nil {
 			return err
 		}
-		next = batch[len(results)-1].Action
+		next = batch[0].Action
 	}
 	for i, action := range s.actions[:end] {
 		if action.Kind == sdk.KindDelete {

@@ -42,27 +42,28 @@ func newSegments(t *target) *segments {
 	return &segments{target: t, verifiedAt: map[recovery.SegmentID]time.Time{}}
 }
 
-// delete deletes the segments of a batch, or of its first part. It returns their results, of
-// which there is at least one unless there is an error.
+// delete deletes the segments of a batch, or of its first part. It reports each result as soon as
+// it is known, with the index of its action. There is at least one unless there is an error.
 //
 // The copies that the deletes rely on are read back first. The intent is then made durable, the
 // segments are deleted, and the target's disk is synced before the outcomes are recorded.
-func (s *segments) delete(ctx context.Context, log *observedLog, batch []guard.Step) ([]Result, error) {
+func (s *segments) delete(ctx context.Context, log *observedLog, batch []guard.Step, report func(int, Result)) error {
 	checker, err := log.current(ctx)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	actions, err := s.verifyCopies(ctx, checker, log.actions(batch))
 	if err != nil {
-		return nil, err
+		return err
 	}
 	batch = batch[:len(actions)]
-	return s.perform(ctx, change{
+	_, err = s.perform(ctx, change{
 		actions:  actions,
 		segments: segmentDetails(checker.Snapshot(), actions),
-		act:      func(ctx context.Context) ([]Result, error) { return s.deleteInOrder(ctx, log, batch) },
+		act:      func(ctx context.Context) ([]Result, error) { return s.deleteInOrder(ctx, log, batch, report) },
 		verify:   s.writer.Sync,
 	})
+	return err
 }
 
 // verifyCopies reads back the copies that some deletes rely on, and returns the deletes. It leaves
@@ -110,12 +111,16 @@ func segmentDetails(snap snapshot.Snapshot, actions []sdk.Action) []ledger.Segme
 
 // deleteInOrder returns a result for each delete of a batch. It stops at the first that does not
 // succeed.
-func (s *segments) deleteInOrder(ctx context.Context, log *observedLog, batch []guard.Step) ([]Result, error) {
+func (s *segments) deleteInOrder(ctx context.Context, log *observedLog, batch []guard.Step, report func(int, Result)) ([]Result, error) {
 	perCall := 1
 	if connect.BatchRemoverOf(s.writer) != nil {
 		perCall = ledger.MaxBatch
 	}
 	results := make([]Result, 0, len(batch))
+	add := func(result Result) {
+		report(batch[len(results)].Action, result)
+		results = append(results, result)
+	}
 	var err error
 	for len(results) < len(batch) && s.stopReason == "" {
 		next := batch[len(results):min(len(results)+perCall, len(batch))]
@@ -126,14 +131,16 @@ func (s *segments) deleteInOrder(ctx context.Context, log *observedLog, batch []
 		if n := slices.IndexFunc(attempted, func(r Result) bool { return r.State != sdk.Done }); n >= 0 {
 			s.stopReason = log.approved.At(next[n]).Object + ", which precedes it, was not deleted"
 		}
-		results = append(results, attempted...)
+		for _, result := range attempted {
+			add(result)
+		}
 	}
 	skipped := notAttempted(s.stopReason)
 	if err != nil {
 		skipped = notAttempted(err)
 	}
 	for len(results) < len(batch) {
-		results = append(results, skipped)
+		add(skipped)
 	}
 	return results, err
 }
