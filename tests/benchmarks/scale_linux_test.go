@@ -2,6 +2,7 @@ package benchmarks
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -28,6 +29,8 @@ import (
 // the largest process and of all processes. docs/performance.md has the commands.
 
 var benchPercent = flag.Int("percent", 100, "size of the delete, store and restore benchmarks, in percent")
+
+var earlierBinary = flag.String("earlier", "", "the mqhk program with which BenchmarkAgainstEarlierVersion compares (default: this version)")
 
 // benchSite is a host with the queue manager QM1, on which mqhk runs as a process.
 type benchSite struct {
@@ -166,16 +169,7 @@ func BenchmarkDeleteThreeHundred(b *testing.B) {
 // BenchmarkRestoreGiB compares a whole restore of 64 extents with zstd -d, sha256sum and sync.
 func BenchmarkRestoreGiB(b *testing.B) {
 	s, count, vault := newBenchSite(b), testrun.Size(1, max(1, 64**benchPercent/100)), filepath.Join(b.TempDir(), "vault")
-	s.create(fakemq.Manager{Bytes: extentBytes, Current: count, Restart: count}, directoryStore(vault))
-	rng := rand.New(rand.NewPCG(1, 2))
-	var content []byte
-	for len(content) < extentBytes+count {
-		content = fmt.Appendf(content, "<order id=\"%016x\"><account>%d</account><amount>%d</amount></order>", rng.Uint64(), rng.IntN(1e6), rng.IntN(1e4))
-	}
-	for n := range count {
-		s.must(os.WriteFile(filepath.Join(s.ActiveDir(), mq.ExtentName(n)), content[n:n+extentBytes], 0o660))
-	}
-	s.mqhk("run --policy unlimited")
+	s.createForArchiving(count, vault)
 	s.mqhk("run --policy unlimited --apply")
 	s.measure(func() map[string]float64 {
 		s.requireExtents(1)
@@ -188,6 +182,45 @@ func BenchmarkRestoreGiB(b *testing.B) {
 			s.must(os.Remove(filepath.Join(s.ActiveDir(), mq.ExtentName(n))))
 		}
 		return compareTimes(restore, script)
+	})
+}
+
+// createForArchiving starts again with a log of which an apply archives and deletes count extents.
+func (s *benchSite) createForArchiving(count int, vault string) {
+	s.create(fakemq.Manager{Bytes: extentBytes, Current: count, Restart: count}, directoryStore(vault))
+	rng := rand.New(rand.NewPCG(1, 2))
+	var content []byte
+	for len(content) < extentBytes+count {
+		content = fmt.Appendf(content, "<order id=\"%016x\"><account>%d</account><amount>%d</amount></order>", rng.Uint64(), rng.IntN(1e6), rng.IntN(1e4))
+	}
+	for n := range count {
+		s.must(os.WriteFile(filepath.Join(s.ActiveDir(), mq.ExtentName(n)), content[n:n+extentBytes], 0o660))
+	}
+	s.mqhk("run --policy unlimited")
+}
+
+// BenchmarkAgainstEarlierVersion compares a whole apply that archives 32 extents, and their restore,
+// with those of the program that -earlier names. The two take turns.
+func BenchmarkAgainstEarlierVersion(b *testing.B) {
+	s, count := newBenchSite(b), testrun.Size(1, max(1, 32**benchPercent/100))
+	current := s.binary
+	archiveAndRestore := func(binary string) (archive, restore measurement) {
+		s.binary = binary
+		s.createForArchiving(count, filepath.Join(b.TempDir(), "vault"))
+		s.run("sync", "-f", ".")
+		archive = s.mqhk("run --policy unlimited --apply")
+		s.requireExtents(1)
+		restore = s.mqhk("archive restore QM1 --needed")
+		s.requireExtents(count + 1)
+		return archive, restore
+	}
+	s.measure(func() map[string]float64 {
+		earlierArchive, earlierRestore := archiveAndRestore(cmp.Or(*earlierBinary, current))
+		archive, restore := archiveAndRestore(current)
+		return map[string]float64{
+			"archive-ratio": archive.wall / earlierArchive.wall, "archive-s": archive.wall,
+			"restore-ratio": restore.wall / earlierRestore.wall, "restore-s": restore.wall,
+		}
 	})
 }
 
