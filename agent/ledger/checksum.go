@@ -193,15 +193,11 @@ func (l *Ledger) checksumsFromOutcomes(ctx context.Context, queueManager string)
 // queue manager has the given name.
 func (l *Ledger) forEachArchived(ctx context.Context, queueManager string, visit func(target string, o outcome)) error {
 	return forEachRow(ctx, l.db, func(rows *sql.Rows) error {
-		r, err := scanRow(rows)
+		r, outcomes, err := scanOutcomes(rows)
 		if err != nil {
 			return err
 		}
-		var body outcomeBody
-		if err := json.Unmarshal(r.Body, &body); err != nil {
-			return fmt.Errorf("audit log row %d: %w", r.Seq, err)
-		}
-		for _, o := range body.Outcomes {
+		for _, o := range outcomes {
 			if o.State == sdk.Done && o.Store != "" {
 				visit(r.Target, o)
 			}

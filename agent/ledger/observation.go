@@ -2,7 +2,6 @@ package ledger
 
 import (
 	"context"
-	"database/sql"
 	"fmt"
 	"slices"
 	"time"
@@ -13,21 +12,20 @@ import (
 
 // Observation holds the parts of a target's observed state that later runs need.
 type Observation struct {
-	Target   string
-	At       time.Time         // by the target's clock
-	Segments []ObservedSegment // all segments on the system; nil if unknown
-	Points   []ObservedPoint
-	Lineage  string // identifies the log; see [Sidecar]
+	Target     string
+	At         time.Time          // by the target's clock
+	Segments   []recovery.Segment // of one queue manager; nil if unknown
+	NeededFrom recovery.Position  // the start of the oldest required range
+	Points     []ObservedPoint
+	Lineage    string // identifies the log; see [Sidecar]
 	// Reverted is set if the log has gone back to an older state. The times since which
 	// segments have been unneeded are then forgotten.
 	Reverted bool
 }
 
-// ObservedSegment is a segment on the system.
-type ObservedSegment struct {
-	ID     recovery.SegmentID
-	Opened string // time of its first entry, to distinguish reused names
-	Needed bool   // a recovery needs the segment
+// isUnneeded reports whether a segment is on the system, and no recovery or hold needs it.
+func (o Observation) isUnneeded(s recovery.Segment) bool {
+	return s.State != recovery.Absent && s.To < o.NeededFrom
 }
 
 // ObservedPoint is a recovery point: the place in the log at which a restart or a media
@@ -50,15 +48,13 @@ func NewObservation(inv recovery.Inventory) Observation {
 	if len(inv.Required) == 0 || slices.ContainsFunc(inv.Findings, func(f finding.Finding) bool { return f.BlocksDeletion }) {
 		return obs
 	}
-	oldest := inv.Required[0].From
+	obs.NeededFrom = inv.Required[0].From
 	for _, required := range inv.Required {
-		oldest = min(oldest, required.From)
+		obs.NeededFrom = min(obs.NeededFrom, required.From)
 	}
-	obs.Segments = make([]ObservedSegment, 0, len(inv.Segments))
-	for _, segment := range inv.Segments {
-		if segment.State != recovery.Absent {
-			obs.Segments = append(obs.Segments, ObservedSegment{segment.ID, segment.Opened, segment.To >= oldest})
-		}
+	obs.Segments = inv.Segments
+	if obs.Segments == nil {
+		obs.Segments = []recovery.Segment{}
 	}
 	return obs
 }
@@ -78,7 +74,7 @@ func (l *Ledger) RecordObservation(ctx context.Context, obs Observation) error {
 		return fmt.Errorf("%s: the observation time is missing", op)
 	}
 	if obs.Reverted {
-		obs.Segments = []ObservedSegment{}
+		obs.Segments = []recovery.Segment{}
 	}
 	return l.update(ctx, op, func(w *writeTx) error {
 		if obs.Reverted { // the new points must sort last, although the target's clock may have gone back too
@@ -100,59 +96,6 @@ func (l *Ledger) RecordObservation(ctx context.Context, obs Observation) error {
 		}
 		return nil
 	})
-}
-
-// recordUnneeded replaces the target's rows in the table unneeded_segment, which lists the
-// segments that no recovery requires. It preserves the time at which each segment was
-// first listed.
-func (w *writeTx) recordUnneeded(obs Observation) error {
-	type name struct{ library, segment string }
-	type state struct {
-		opened   string
-		at       int64
-		isStored bool
-	}
-	unneeded := make(map[name]state, len(obs.Segments))
-	for _, s := range obs.Segments { // of two segments with one name, the later counts
-		if !s.Needed {
-			unneeded[name{s.ID.Library, s.ID.Name}] = state{opened: s.Opened, at: toNanos(obs.At)}
-		}
-	}
-	const deleteAll = "DELETE FROM unneeded_segment WHERE target = ?"
-	if len(unneeded) == 0 {
-		_, err := w.exec(deleteAll, obs.Target) // there is no time to preserve
-		return err
-	}
-	hasOutdatedRows := false
-	var key name
-	stored := state{isStored: true}
-	err := forEachRow(w.ctx, w.tx, func(rows *sql.Rows) error {
-		if err := rows.Scan(&key.library, &key.segment, &stored.opened, &stored.at); err != nil {
-			return err
-		}
-		if current, ok := unneeded[key]; ok && current.opened == stored.opened {
-			unneeded[key] = stored
-		} else {
-			hasOutdatedRows = true
-		}
-		return nil
-	}, "SELECT library, segment, opened, at FROM unneeded_segment WHERE target = ?", obs.Target)
-	if err != nil {
-		return err
-	}
-	if hasOutdatedRows {
-		if _, err := w.exec(deleteAll, obs.Target); err != nil {
-			return err
-		}
-	}
-	var added [][]any
-	for _, s := range obs.Segments { // in this order, because the table's key has about the same
-		key := name{s.ID.Library, s.ID.Name}
-		if current, ok := unneeded[key]; ok && (hasOutdatedRows || !current.isStored) {
-			added = append(added, []any{obs.Target, key.library, key.segment, current.opened, current.at})
-		}
-	}
-	return w.insertAll("INSERT INTO unneeded_segment (target, library, segment, opened, at) VALUES %s ON CONFLICT DO NOTHING", added)
 }
 
 // recordPoint adds a recovery point to the table recovery_point, unless the latest row of its kind

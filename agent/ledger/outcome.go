@@ -38,6 +38,19 @@ type outcome struct {
 	SHA256   string    `json:"sha256,omitempty"` // of that copy; not recorded by 0.1.0
 }
 
+// scanOutcomes reads an audit log row that records outcomes.
+func scanOutcomes(rows *sql.Rows) (row, []outcome, error) {
+	r, err := scanRow(rows)
+	if err != nil {
+		return row{}, nil, err
+	}
+	var body outcomeBody
+	if err := json.Unmarshal(r.Body, &body); err != nil {
+		return row{}, nil, fmt.Errorf("audit log row %d: %w", r.Seq, err)
+	}
+	return r, body.Outcomes, nil
+}
+
 // isFinal reports whether state is a final outcome, which closes an intent. Retry is
 // final, because the action is known not to have been performed.
 func isFinal(state sdk.State) bool {
@@ -70,7 +83,7 @@ func (l *Ledger) RecordOutcomes(ctx context.Context, lease *Lease, results []sdk
 		return nil
 	}
 	return l.writeOutcomes(ctx, lease, len(results), func(w *writeTx) ([]outcome, error) {
-		ids, err := w.openIntentIDs(lease, results)
+		ids, err := w.openIntentIDs(lease)
 		if err != nil {
 			return nil, err
 		}
@@ -87,33 +100,17 @@ func (l *Ledger) RecordOutcomes(ctx context.Context, lease *Lease, results []sdk
 	})
 }
 
-// openIntentIDs maps the actions in results to the IDs of the lease's open intents.
-func (w *writeTx) openIntentIDs(lease *Lease, results []sdk.Result) (map[string]int64, error) {
-	names := make([]string, len(results))
-	for i, r := range results {
-		names[i] = r.Action
-	}
-	actionsJSON, err := json.Marshal(names)
-	if err != nil {
-		return nil, err
-	}
-	rows, err := w.tx.QueryContext(w.ctx, `SELECT action, id FROM open_intent
-		WHERE target = ? AND task = ? AND epoch = ? AND action IN (SELECT value FROM `+w.ledger.arrayElements()+`)`,
-		lease.run.Target, lease.run.Task, lease.epoch, string(actionsJSON))
-	if err != nil {
-		return nil, err
-	}
-	defer rows.Close()
-	ids := make(map[string]int64, len(results))
-	for rows.Next() {
-		var action string
-		var id int64
-		if err := rows.Scan(&action, &id); err != nil {
-			return nil, err
-		}
+// openIntentIDs returns the IDs of the lease's open intents, by the ID of their action.
+func (w *writeTx) openIntentIDs(lease *Lease) (map[string]int64, error) {
+	ids := map[string]int64{}
+	var action string
+	var id int64
+	err := forEachRow(w.ctx, w.tx, func(rows *sql.Rows) error {
+		err := rows.Scan(&action, &id)
 		ids[action] = id
-	}
-	return ids, rows.Err()
+		return err
+	}, "SELECT action, id FROM open_intent WHERE target = ? AND task = ? AND epoch = ?", lease.run.Target, lease.run.Task, lease.epoch)
+	return ids, err
 }
 
 // Reconciliation is the observed outcome of an intent that an earlier lease left open.
@@ -192,7 +189,7 @@ func (l *Ledger) writeOutcomes(ctx context.Context, lease *Lease, count int, res
 // indexOutcomes updates the table open_intent: it removes the intents with a final
 // outcome and sets the state of the others.
 func (w *writeTx) indexOutcomes(outcomes []outcome) error {
-	closed := []int64{}
+	var closed []idRange
 	for _, o := range outcomes {
 		if err := checkState(o); err != nil {
 			return err
@@ -201,20 +198,32 @@ func (w *writeTx) indexOutcomes(outcomes []outcome) error {
 			return err
 		}
 		if isFinal(o.State) {
-			closed = append(closed, o.Intent)
+			closed = appendID(closed, o.Intent)
 			continue
 		}
 		if _, err := w.exec("UPDATE open_intent SET state = ? WHERE id = ?", string(o.State), o.Intent); err != nil {
 			return err
 		}
 	}
-	closedJSON, err := json.Marshal(closed)
-	if err != nil {
-		return err
+	for _, ids := range closed {
+		count, err := w.exec("DELETE FROM open_intent WHERE id BETWEEN ? AND ?", ids.first, ids.last)
+		if err != nil {
+			return err
+		}
+		w.tip.OpenIntents -= count
 	}
-	count, err := w.exec("DELETE FROM open_intent WHERE id IN (SELECT CAST(value AS BIGINT) FROM "+w.ledger.arrayElements()+")", string(closedJSON))
-	w.tip.OpenIntents -= count
-	return err
+	return nil
+}
+
+// idRange is a range of intent IDs. Those of a batch of deletes are consecutive.
+type idRange struct{ first, last int64 }
+
+func appendID(ranges []idRange, id int64) []idRange {
+	if n := len(ranges); n > 0 && ranges[n-1].last == id-1 {
+		ranges[n-1].last = id
+		return ranges
+	}
+	return append(ranges, idRange{id, id})
 }
 
 // recordStore remembers the store that an action wrote to, if any, beyond the expiry of its run.

@@ -4,11 +4,11 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 	"strconv"
 
-	"github.com/mqhk/mqhk/agent/ledger/sqlite"
 	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/mq"
@@ -92,12 +92,12 @@ func (l *Ledger) notesForPlans(ctx context.Context, target string) ([]Note, erro
 // in the sidecar file, and then the ledger's observations. The ledger may be nil. If it fails,
 // the response still has those of the file.
 func (l *Ledger) HistoryResponse(ctx context.Context, q mq.Query, sidecar Sidecar) (mq.Response, error) {
-	var recorded []agentstate.Observation
+	var recorded recordedHistory
 	var err error
 	if l != nil {
 		recorded, err = l.history(ctx, q)
 	}
-	history := slices.Insert(recorded, 0, sidecar.history()...)
+	history := concat(slices.Values(sidecar.history()), unneededHistory(recorded.unneeded), slices.Values(recorded.others))
 	return mq.Response{Body: agentstate.EncodeHistory(history)}, err
 }
 
@@ -112,30 +112,47 @@ func (s Sidecar) history() []agentstate.Observation {
 	return history
 }
 
+func concat[T any](sequences ...iter.Seq[T]) iter.Seq[T] {
+	return func(yield func(T) bool) {
+		for _, sequence := range sequences {
+			for item := range sequence {
+				if !yield(item) {
+					return
+				}
+			}
+		}
+	}
+}
+
+type recordedHistory struct {
+	unneeded []unneededGroup
+	others   []agentstate.Observation
+}
+
 // history returns all observations, or only the samples that q selects.
-func (l *Ledger) history(ctx context.Context, q mq.Query) ([]agentstate.Observation, error) {
-	var history []agentstate.Observation
+func (l *Ledger) history(ctx context.Context, q mq.Query) (recordedHistory, error) {
+	var history recordedHistory
 	var err error
 	switch selections := q.Selections(); {
 	case q.Language == mq.History && classify.Fold(q.Text) == classify.Fold(agentstate.SegmentsQuery):
 		history, err = l.wholeHistory(ctx, q.QueueManager)
 	case len(selections) > 0:
-		history, err = l.selectedSamples(ctx, q.QueueManager, selections)
+		history.others, err = l.selectedSamples(ctx, q.QueueManager, selections)
 	default:
-		return nil, &mq.NoResponseError{Query: q}
+		return recordedHistory{}, &mq.NoResponseError{Query: q}
 	}
 	if err != nil {
-		return nil, fmt.Errorf("answering %s: %w", q, err)
+		return recordedHistory{}, fmt.Errorf("answering %s: %w", q, err)
 	}
 	return history, nil
 }
 
 // wholeHistory returns the segments that runs found to be no longer needed, the latest
 // maxPositions positions of each recovery point, oldest first, and the samples.
-func (l *Ledger) wholeHistory(ctx context.Context, target string) ([]agentstate.Observation, error) {
-	unneeded, err := l.unneededSegments(ctx, target)
+func (l *Ledger) wholeHistory(ctx context.Context, target string) (recordedHistory, error) {
+	unneeded, err := readUnneeded(ctx, l.db, target)
 	if err != nil {
-		return nil, err
+		return recordedHistory{}, err
 	}
 	scan := func(rows *sql.Rows) (agentstate.Observation, error) {
 		var o agentstate.Observation
@@ -146,27 +163,8 @@ func (l *Ledger) wholeHistory(ctx context.Context, target string) ([]agentstate.
 	}
 	points, err := queryAll(ctx, l.db, scan, "SELECT at, kind, library, segment, position, lineage FROM recovery_point WHERE target = ? ORDER BY at, id", target)
 	if err != nil {
-		return nil, err
+		return recordedHistory{}, err
 	}
 	samples, err := l.querySamples(ctx, allSamplesQuery, target)
-	return append(unneeded, append(points, samples...)...), err
-}
-
-// unneededSegments reads as little as it can, and in the order of the table's key, because a
-// long log has a row for each segment.
-func (l *Ledger) unneededSegments(ctx context.Context, target string) ([]agentstate.Observation, error) {
-	var count int
-	if err := l.db.QueryRowContext(ctx, "SELECT count(*) FROM unneeded_segment WHERE target = ?", target).Scan(&count); err != nil {
-		return nil, sqlite.Classify(err)
-	}
-	list := slices.Grow([]agentstate.Observation(nil), count)
-	var at int64
-	o := agentstate.Observation{Kind: "unneeded"}
-	err := forEachRow(ctx, l.db, func(rows *sql.Rows) error {
-		err := rows.Scan(&at, &o.Library, &o.Segment)
-		o.At = fromNanos(at)
-		list = append(list, o)
-		return err
-	}, "SELECT at, library, segment FROM unneeded_segment WHERE target = ? ORDER BY library, segment", target)
-	return list, err
+	return recordedHistory{unneeded, append(points, samples...)}, err
 }

@@ -56,29 +56,29 @@ func unneededSegments(t *testing.T, l *Ledger) string {
 // same name (one with a different open time).
 func TestUnneededSince(t *testing.T) {
 	l := mustOpen(t, stateDir(t), Options{})
-	observeDay := func(day int, segments ...ObservedSegment) {
+	observeDay := func(day int, segments ...recovery.Segment) {
 		t.Helper()
-		must(t, l.RecordObservation(context.Background(), Observation{Target: "ORDERS", At: firstNight.AddDate(0, 0, day-1), Segments: segments}))
+		must(t, l.RecordObservation(context.Background(), Observation{Target: "ORDERS", At: firstNight.AddDate(0, 0, day-1), Segments: segments, NeededFrom: 2}))
 	}
-	const needed, unneeded = true, false
-	segmentA := func(opened string, isNeeded bool) ObservedSegment {
-		return ObservedSegment{ID: segmentID("A"), Opened: opened, Needed: isNeeded}
+	const unneeded, needed = 1, 2 // positions
+	segmentA := func(opened string, end recovery.Position) recovery.Segment {
+		return recovery.Segment{ID: segmentID("A"), Opened: opened, To: end}
 	}
-	segmentB := ObservedSegment{ID: segmentID("B"), Opened: "1", Needed: unneeded}
+	segmentB := recovery.Segment{ID: segmentID("B"), Opened: "1", To: unneeded}
 	for _, step := range []struct {
 		day      int
-		segments []ObservedSegment
+		segments []recovery.Segment
 		want     string
 	}{
-		{1, []ObservedSegment{segmentA("1", needed)}, ""},
-		{2, []ObservedSegment{segmentA("1", unneeded), segmentB}, "A@02 B@02"},
-		{3, []ObservedSegment{segmentA("1", unneeded), segmentB}, "A@02 B@02"},
+		{1, []recovery.Segment{segmentA("1", needed)}, ""},
+		{2, []recovery.Segment{segmentA("1", unneeded), segmentB}, "A@02 B@02"},
+		{3, []recovery.Segment{segmentA("1", unneeded), segmentB}, "A@02 B@02"},
 		{4, nil, "A@02 B@02"}, // nil: the segments could not be observed
-		{5, []ObservedSegment{segmentA("1", needed), segmentB}, "B@02"},
-		{6, []ObservedSegment{segmentA("1", unneeded), segmentB}, "A@06 B@02"},
-		{7, []ObservedSegment{segmentA("7", unneeded), segmentB}, "A@07 B@02"}, // another segment named A
-		{8, []ObservedSegment{segmentA("7", unneeded)}, "A@07"},
-		{9, []ObservedSegment{}, ""},
+		{5, []recovery.Segment{segmentA("1", needed), segmentB}, "B@02"},
+		{6, []recovery.Segment{segmentA("1", unneeded), segmentB}, "A@06 B@02"},
+		{7, []recovery.Segment{segmentA("7", unneeded), segmentB}, "A@07 B@02"}, // another segment named A
+		{8, []recovery.Segment{segmentA("7", unneeded)}, "A@07"},
+		{9, []recovery.Segment{}, ""},
 	} {
 		observeDay(step.day, step.segments...)
 		if step.segments == nil {
@@ -126,13 +126,13 @@ func TestNewObservation(t *testing.T) {
 		Required: []recovery.RequiredRange{{Kind: recovery.Restart, From: 3, Name: "B", Entry: "e"}, {Kind: recovery.Hold, From: 3, Name: "B"}},
 	}
 	obs := NewObservation(inv)
-	if len(obs.Segments) != 2 || obs.Segments[0].Needed || obs.Segments[0].Opened != "x" || !obs.Segments[1].Needed ||
+	if obs.isUnneeded(obs.Segments[0]) || !obs.isUnneeded(obs.Segments[1]) || obs.isUnneeded(obs.Segments[2]) ||
 		len(obs.Points) != 1 || obs.Points[0] != (ObservedPoint{recovery.Restart, "", "B", "e"}) {
 		t.Errorf("observation: %+v", obs)
 	}
 	inv.Segments[1].From = 1
 	inv.Required[1].From = 2
-	if obs := NewObservation(inv); !obs.Segments[0].Needed {
+	if obs := NewObservation(inv); obs.isUnneeded(obs.Segments[1]) {
 		t.Errorf("with a hold on the end of A: %+v", obs)
 	}
 	inv.Findings = []finding.Finding{{Severity: finding.Critical, BlocksDeletion: true}}

@@ -194,7 +194,7 @@ func TestObservations(t *testing.T) {
 		})
 	}
 	obs := Observation{
-		Target: "QM2", At: firstNight, Segments: []ObservedSegment{{ID: segmentID("A")}, {ID: segmentID("B")}},
+		Target: "QM2", At: firstNight, NeededFrom: 1, Segments: []recovery.Segment{{ID: segmentID("A")}, {ID: segmentID("B")}},
 		Points: []ObservedPoint{{Kind: recovery.Media, Segment: "C"}, {Kind: recovery.Restart, Segment: "C"}, {Kind: recovery.UnitOfWork}},
 	}
 	add(obs)

@@ -14,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/mqhk/mqhk/agent/ledger/sqlite"
+	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/testutil/pgtest"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
@@ -293,7 +294,7 @@ func testHeartbeatRecordsHead(t *testing.T, url string) {
 // Text that PostgreSQL cannot store, such as a file name, does not fail a run.
 func testInvalidText(t *testing.T, url string) {
 	l := openHost(t, url)
-	obs := Observation{Target: "ORDERS", At: time.Now(), Segments: []ObservedSegment{{Opened: "a\x00b\xff"}}}
+	obs := Observation{Target: "ORDERS", At: time.Now(), NeededFrom: 1, Segments: []recovery.Segment{{Opened: "a\x00b\xff"}}}
 	must(t, l.RecordObservation(t.Context(), obs))
 	if found, err := l.MayHaveRun(t.Context(), "\x00\xff'?", time.Now()); found || err != nil {
 		t.Errorf("HasRun returned %v, %v", found, err)

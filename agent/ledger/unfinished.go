@@ -67,15 +67,11 @@ func (l *Ledger) addIntendedActions(ctx context.Context, run string, t *record.T
 	}
 	errAllFinal := errors.New("all outcomes are final") // ends the scan, which could cover years
 	err = forEachRow(ctx, l.db, func(rows *sql.Rows) error {
-		r, err := scanRow(rows)
+		_, outcomes, err := scanOutcomes(rows)
 		if err != nil {
 			return err
 		}
-		var body outcomeBody
-		if err := json.Unmarshal(r.Body, &body); err != nil {
-			return fmt.Errorf("audit log row %d: %w", r.Seq, err)
-		}
-		for _, o := range body.Outcomes {
+		for _, o := range outcomes {
 			if i, ok := open[o.Intent]; ok {
 				t.Actions[i].Outcome, t.Actions[i].Evidence = o.State, o.Evidence
 			}

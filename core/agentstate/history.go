@@ -3,7 +3,6 @@ package agentstate
 import (
 	"fmt"
 	"iter"
-	"slices"
 	"strings"
 	"time"
 )
@@ -11,6 +10,10 @@ import (
 // LineageKind is the kind of the [Observation] that has only the lineage stored beside the log.
 // A lineage identifies a Multiplatforms log by its QMID and its timelines.
 const LineageKind = "lineage"
+
+// UnneededKind is the kind of the [Observation] with which a run first saw that no recovery needs a
+// segment.
+const UnneededKind = "unneeded"
 
 // Observation is what an earlier run saw. Kind says that the segment was "unneeded", or that
 // it held the "restart" or "media" recovery point. Any other kind is a sample: Library and
@@ -27,9 +30,12 @@ type Observation struct {
 var historyColumns = []string{"AT", "KIND", "LIBRARY", "SEGMENT", "POSITION", "LINEAGE"}
 
 // EncodeHistory returns the response to a HISTORY query.
-func EncodeHistory(history []Observation) []byte {
-	return encodeTable(historyColumns, slices.Values(history), func(o Observation) []string {
-		return []string{encodeTime(o.At), o.Kind, o.Library, o.Segment, o.Position, o.Lineage}
+func EncodeHistory(history iter.Seq[Observation]) []byte {
+	var times timeCache
+	var cells []string
+	return encodeTable(historyColumns, history, func(o Observation) []string {
+		cells = append(cells[:0], times.encode(o.At), o.Kind, o.Library, o.Segment, o.Position, o.Lineage)
+		return cells
 	})
 }
 
@@ -63,6 +69,13 @@ func DecodeHistory(body []byte) iter.Seq2[Observation, error] {
 type timeCache struct {
 	text string
 	time time.Time
+}
+
+func (c *timeCache) encode(t time.Time) string {
+	if t != c.time { // unlike Equal, this also compares the zones
+		*c = timeCache{encodeTime(t), t}
+	}
+	return c.text
 }
 
 func (c *timeCache) decode(text string) (time.Time, error) {

@@ -40,7 +40,7 @@ func encodeTable[T any](columns []string, rows iter.Seq[T], cells func(T) []stri
 		_ = w.Write(cells(row))
 	}
 	w.Flush()
-	return body.Bytes()
+	return bytes.Clone(body.Bytes()) // a response is cached, and the buffer may be twice as large
 }
 
 func decodeTable(body []byte, required ...string) (*mq.Table, error) {

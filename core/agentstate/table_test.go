@@ -21,7 +21,8 @@ func TestTablesOfFirstRelease(t *testing.T) {
 		EncodeNotes, DecodeNotes)
 	checkTable(t, "AT,KIND,LIBRARY,SEGMENT,POSITION,LINEAGE\n,lineage,,,,a\n2026-05-28T02:00:00.0000005Z,media,LIB,AMQA000001,12,b\n",
 		[]Observation{{Kind: LineageKind, Lineage: "a"}, {At: at, Kind: "media", Library: "LIB", Segment: "AMQA000001", Position: "12", Lineage: "b"}},
-		EncodeHistory, func(_ string, body []byte) (history []Observation, problems []error) {
+		func(history []Observation) []byte { return EncodeHistory(slices.Values(history)) },
+		func(_ string, body []byte) (history []Observation, problems []error) {
 			for o, problem := range DecodeHistory(body) {
 				history = append(history, o)
 				if problem != nil {

@@ -31,7 +31,7 @@ type Observer struct {
 	// operators' holds, which block deletion
 	Holds []agentstate.Hold
 	// what earlier runs recorded about the target
-	History    []agentstate.Observation
+	Unneeded   []UnneededSegments
 	Lineage    string         // see [agentstate.LineageKind]; empty if unknown
 	PastPoints []PastPoint    // recovery points that earlier runs observed, oldest first
 	Failures   []QueryFailure // optional queries that failed

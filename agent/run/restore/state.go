@@ -71,7 +71,7 @@ func (r *restorer) manifestHistory(ctx context.Context, snap snapshot.Snapshot) 
 	for _, point := range newest.RecoveryPoints {
 		history = append(history, agentstate.Observation{At: newest.Created, Kind: point.Kind, Segment: point.Segment, Lineage: snap.Lineage})
 	}
-	return agentstate.EncodeHistory(history)
+	return agentstate.EncodeHistory(slices.Values(history))
 }
 
 // restoreQuerier wraps a querier so that it tolerates a damaged store or ledger. If some

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -258,24 +257,22 @@ func (jr *journalReader) addEmptyReceivers() {
 // rows from before a receiver was attached refer to an earlier receiver with the same
 // name.
 func (jr *journalReader) setUnneededSince() {
-	first := make(map[[2]string]agentstate.Observation)
-	for _, h := range jr.History {
-		key := [2]string{h.Library, h.Segment}
-		if other, ok := first[key]; h.Kind == "unneeded" && jr.isAfterAttach(h) && (!ok || h.At.Before(other.At)) {
-			first[key] = h
+	first := make(map[recovery.SegmentID]time.Time)
+	for _, unneeded := range jr.Unneeded {
+		for _, name := range unneeded.Names {
+			id := recovery.SegmentID{QueueManager: jr.Target.Name, Library: unneeded.Library, Name: name}
+			if other, ok := first[id]; jr.isAfterAttach(id, unneeded.At) && (!ok || unneeded.At.Before(other)) {
+				first[id] = unneeded.At
+			}
 		}
 	}
 	segments := jr.state.Inventory.Segments
 	for i := range segments {
-		if h, ok := first[[2]string{segments[i].ID.Library, segments[i].ID.Name}]; ok {
-			segments[i].UnneededSince = h.At
-		}
+		segments[i].UnneededSince = first[segments[i].ID]
 	}
 }
 
-// isAfterAttach reports whether a history row was recorded after the listed receiver of
-// that name was attached.
-func (jr *journalReader) isAfterAttach(h agentstate.Observation) bool {
-	id := recovery.SegmentID{QueueManager: jr.Target.Name, Library: h.Library, Name: h.Segment}
-	return jr.WallTime(h.At).After(jr.listed[id].Attach.Time)
+// isAfterAttach reports whether a time is after the listed receiver was attached.
+func (jr *journalReader) isAfterAttach(id recovery.SegmentID, at time.Time) bool {
+	return jr.WallTime(at).After(jr.listed[id].Attach.Time)
 }

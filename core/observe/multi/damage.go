@@ -39,11 +39,11 @@ func (r *logReader) findZeroed(extents []extentAtOffset, states extentStates, ol
 		switch {
 		case extent.offset < oldestNeeded && !isAwaited:
 		case r.hasCopy(extent.offset):
-			restorable = append(restorable, extent.Extent)
+			restorable = append(restorable, *extent.Extent)
 		case extent.offset < oldestNeeded:
-			unarchivable = append(unarchivable, extent.Extent)
+			unarchivable = append(unarchivable, *extent.Extent)
 		default:
-			lost = append(lost, extent.Extent)
+			lost = append(lost, *extent.Extent)
 		}
 	}
 	r.reportZeroed(restorable, restoreAdvice)
@@ -65,7 +65,7 @@ func (r *logReader) reportWrongSizes(extents []extentAtOffset, states extentStat
 	for _, extent := range extents {
 		isNeeded := extent.offset >= oldestNeeded && r.isCompleted(extent.offset)
 		if isNeeded && states.stateOf(extent) == recovery.Partial && r.hasCopy(extent.offset) {
-			damaged = append(damaged, extent.Extent)
+			damaged = append(damaged, *extent.Extent)
 		}
 	}
 	if len(damaged) > 0 {

@@ -93,7 +93,7 @@ func (r *logReader) checkOwners(states extentStates, extents []extentAtOffset) {
 	var otherOwner []Extent
 	for _, extent := range extents {
 		if states.hasOtherOwner(extent) {
-			otherOwner = append(otherOwner, extent.Extent)
+			otherOwner = append(otherOwner, *extent.Extent)
 		}
 	}
 	if len(otherOwner) > 0 {

@@ -45,9 +45,9 @@ func (r *logReader) excludeForeign(extents []extentAtOffset, states extentStates
 		case extent.offset >= oldestNeeded || extent.offset < -maxOffsetBehind: // needed, or too far away to order, which checkOrder reports
 			continue
 		case len(tooOld) > 0 || oldestAccepted-extent.offset > maxGap:
-			tooOld = append(tooOld, extent.Extent)
+			tooOld = append(tooOld, *extent.Extent)
 		case extent.Bytes != states.current.Bytes:
-			wrongSize = append(wrongSize, extent.Extent)
+			wrongSize = append(wrongSize, *extent.Extent)
 		default:
 			oldestAccepted = extent.offset
 			continue

@@ -27,7 +27,7 @@ import (
 // and operators' notes require.
 func (r *logReader) buildInventory() {
 	r.findOrigin()
-	extents := r.sortedExtents()
+	extents := r.sortExtents()
 	r.detectRevert(extents)
 	r.selectCopies()
 	r.addPointRanges()
@@ -52,15 +52,15 @@ func (r *logReader) buildInventory() {
 	for _, required := range r.required {
 		inv.Required = append(inv.Required, required.RequiredRange)
 	}
-	r.facts.Extents = make([]Extent, len(extents))
-	for i, extent := range extents {
-		r.facts.Extents[i] = extent.Extent
-	}
 	r.checkOrder(extents, firstPreformatted)
 	r.checkNeededAreRegular(oldest, newest)
 	r.reportUnusableCopies(oldest, newest)
 	r.AddHolds()
 	r.setUnneededSince()
+	r.facts.Extents = r.listed
+	if len(extents) < len(r.listed) {
+		r.facts.Extents = slices.DeleteFunc(slices.Clone(r.listed), func(e Extent) bool { return !r.isListed(e.Number) })
+	}
 }
 
 // requiredBounds returns the offsets of the oldest and newest extent that recovery needs.
@@ -84,7 +84,7 @@ func (r *logReader) requiredBounds() (oldest, newest int) {
 // buildSegments returns the segments up to the current extent. Missing extents are
 // included if they are required or lie between existing ones.
 func (r *logReader) buildSegments(extents []extentAtOffset, states extentStates, oldest, newest int) []recovery.Segment {
-	segments := make([]recovery.Segment, 0, len(extents)+len(r.stored)+2)
+	segments := make([]recovery.Segment, 0, len(r.listed)+len(r.stored)+2)
 	// expected is the offset that the next extent has unless there is a gap before it.
 	expected := oldest
 	if len(extents) > 0 {
@@ -168,12 +168,12 @@ func (r *logReader) checkOrder(extents []extentAtOffset, firstPreformatted int) 
 	var misplaced []Extent
 	for _, extent := range extents[:firstPreformatted] {
 		if extent.offset < -maxOffsetBehind {
-			misplaced = append(misplaced, extent.Extent)
+			misplaced = append(misplaced, *extent.Extent)
 		}
 	}
 	for i, extent := range extents[firstPreformatted:] {
 		if extent.offset != i+1 {
-			misplaced = append(misplaced, extent.Extent)
+			misplaced = append(misplaced, *extent.Extent)
 		}
 	}
 	if len(misplaced) > 0 {
@@ -204,13 +204,15 @@ func (r *logReader) reportGaps() {
 // modified later, because then the name was reused or the extent was needed again.
 func (r *logReader) setUnneededSince() {
 	firstUnneeded := make([]time.Time, len(r.listed))
-	for _, event := range r.History {
-		i, ok := r.listedIndex(event.Segment)
-		if !ok || event.Kind != "unneeded" || r.predatesLog(event.At) {
+	for _, unneeded := range r.Unneeded {
+		if r.predatesLog(unneeded.At) {
 			continue
 		}
-		if firstUnneeded[i].IsZero() || event.At.Before(firstUnneeded[i]) {
-			firstUnneeded[i] = event.At
+		for _, name := range unneeded.Names {
+			i, ok := r.listedIndex(name)
+			if ok && (firstUnneeded[i].IsZero() || unneeded.At.Before(firstUnneeded[i])) {
+				firstUnneeded[i] = unneeded.At
+			}
 		}
 	}
 	segments := r.Inventory.Segments

@@ -38,8 +38,8 @@ type extentRange struct{ from, to int }
 
 // extentAtOffset is an extent on disk and its offset.
 type extentAtOffset struct {
-	offset int
-	Extent
+	offset  int
+	*Extent // in logReader.listed
 }
 
 // findOrigin sets r.origin, the number of the extent at offset 0. It uses the first of
@@ -96,13 +96,14 @@ func (r *logReader) beforeWidestGap() int {
 	return newest
 }
 
-// sortedExtents returns the extents on disk, sorted by offset. Modification times do not
+// sortExtents sorts the extents on disk by offset, and returns them. Modification times do not
 // reliably reflect log order.
-func (r *logReader) sortedExtents() []extentAtOffset {
+func (r *logReader) sortExtents() []extentAtOffset {
+	slices.SortFunc(r.listed, func(a, b Extent) int { return cmp.Compare(r.offsetOf(a.Number), r.offsetOf(b.Number)) })
 	extents := make([]extentAtOffset, len(r.listed))
 	for i, e := range r.listed {
-		extents[i] = extentAtOffset{r.offsetOf(e.Number), e}
+		r.indexByNumber[e.Number] = i
+		extents[i] = extentAtOffset{r.offsetOf(e.Number), &r.listed[i]}
 	}
-	slices.SortFunc(extents, func(a, b extentAtOffset) int { return cmp.Compare(a.offset, b.offset) })
 	return extents
 }

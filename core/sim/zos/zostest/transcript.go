@@ -208,7 +208,7 @@ func (w *writer) writeAgentState() {
 	}
 	if len(history) > 0 {
 		w.writeBlock("HISTORY", w.group.Name, agentstate.SegmentsQuery, nil)
-		w.out.Write(agentstate.EncodeHistory(history))
+		w.out.Write(agentstate.EncodeHistory(slices.Values(history)))
 	}
 	for _, notes := range repeat.Group(w.group.Notes, func(n agentstate.Note) string { return n.On }) {
 		w.writeBlock("NOTE", notes[0].On, agentstate.NotesQuery, nil)
