@@ -117,18 +117,22 @@ func segmentResults(plan record.Target, isDryRun bool) (segments []record.Segmen
 	if isDryRun {
 		return segments, "verdict"
 	}
-	type key struct {
-		kind             sdk.Kind
-		manager, segment string
+	type group struct {
+		kind    sdk.Kind
+		manager string
 	}
-	outcomes := make(map[key]sdk.State, len(plan.Actions))
+	outcomes := map[group]map[string]sdk.State{} // by the name of the segment
 	for _, a := range plan.Actions {
+		g := group{a.Kind, a.QueueManager}
+		if outcomes[g] == nil {
+			outcomes[g] = map[string]sdk.State{}
+		}
 		_, name := mq.SplitPath(a.Object)
-		outcomes[key{a.Kind, a.QueueManager, name}] = a.Outcome
+		outcomes[g][name] = a.Outcome
 	}
 	for i, s := range segments {
-		deletion := outcomes[key{sdk.KindDelete, s.QueueManager, s.Name}]
-		switch archived := outcomes[key{sdk.KindArchive, s.QueueManager, s.Name}] == sdk.Done; {
+		deletion := outcomes[group{sdk.KindDelete, s.QueueManager}][s.Name]
+		switch archived := outcomes[group{sdk.KindArchive, s.QueueManager}][s.Name] == sdk.Done; {
 		case deletion == sdk.Unknown || deletion == sdk.Pending:
 			segments[i].Verdict = resultUnknown
 		case archived && deletion == sdk.Done:

@@ -151,9 +151,6 @@ func (t *lockedTask) readBack(ctx context.Context, res result, roundsErr error) 
 		res.lacksRoom = 0 // it is not tried again
 		return res, roundsErr
 	}
-	if err == nil && !res.isBlocked {
-		res.record = t.reassess(ctx, res.job, res.record)
-	}
 	return res, err
 }
 

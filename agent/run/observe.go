@@ -14,6 +14,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -28,6 +29,7 @@ func (r *runner) observeLog(ctx context.Context, j job, p proposal, cache *query
 	if err != nil {
 		return proposal{}, err
 	}
+	p.Plan.Decision = withSharedSegments(p.Plan.Decision, snap.Inventories)
 	p.copyFindings = r.checkCopies(ctx, j, snap)
 	p.observed = cmp.Or(p.observed, observedTime(snap.Inventories...)) // without it, the run does not count as the first
 	p.inventories = snap.Inventories
@@ -64,6 +66,18 @@ func (r *runner) observeLog(ctx context.Context, j job, p proposal, cache *query
 		p.space, p.spaceErr = driver.LogSpace(ctx, cache.View(), j.target)
 	}
 	return p, nil
+}
+
+// withSharedSegments returns an equal decision that uses the agent's own lists of segments where it
+// can. Most plugins list the same segments, and a long log is then in memory only once.
+func withSharedSegments(decision recovery.Decision, own []recovery.Inventory) recovery.Decision {
+	decision.Managers = slices.Clone(decision.Managers)
+	for i := range min(len(decision.Managers), len(own)) {
+		if planned := &decision.Managers[i].Inventory; slices.Equal(planned.Segments, own[i].Segments) {
+			planned.Segments = own[i].Segments
+		}
+	}
+	return decision
 }
 
 // checkLocation is [operation.Env.CheckLocation]. A recorded run remembers the location first,

@@ -13,48 +13,59 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// plannedActions are the actions of a round, which are recorded when it has ended. Until then,
+// roundActions are the actions of a round, which are recorded when the task has ended. Until then,
 // consecutive deletes stay ranges.
-type plannedActions struct {
+type roundActions struct {
 	actions  []sdk.Action
 	unsaved  map[recovery.SegmentID]bool // of the deletes that are no ranges; see [perform.IsUnsaved]
 	refusals []finding.Finding           // see [guard.Result]
 	missing  policies.Capabilities       // likewise
+	outcomes perform.Outcomes            // of the actions that were performed
 }
 
-func newPlannedActions(checked guard.Result) plannedActions {
+func newRoundActions(checked guard.Result) roundActions {
 	plan := checked.Plan
-	planned := plannedActions{actions: plan.Actions, unsaved: map[recovery.SegmentID]bool{}, refusals: checked.Refusals, missing: checked.Missing}
+	round := roundActions{actions: plan.Actions, unsaved: map[recovery.SegmentID]bool{}, refusals: checked.Refusals, missing: checked.Missing}
 	index := plan.Decision.Index()
 	for _, a := range plan.Actions {
 		if found := index.Find(a.Segment); a.Kind == sdk.KindDelete && len(found) > 0 {
-			planned.unsaved[a.Segment] = perform.IsUnsaved(*index.At(found[0]))
+			round.unsaved[a.Segment] = perform.IsUnsaved(index.At(found[0]).State)
 		}
 	}
-	return planned
+	return round
 }
 
-// withActions returns rec with a record of each single action of a round. outcomes has those
-// that were performed.
-func (r *runner) withActions(j job, rec record.Target, planned plannedActions, outcomes perform.Outcomes) record.Target {
-	rec.Actions = slices.Grow(rec.Actions, sdk.CountSingles(planned.actions))
-	for _, a := range planned.actions {
+// withActions returns rec with a record of each single action.
+func (r *runner) withActions(j job, rec record.Target, rounds []roundActions) record.Target {
+	count := 0
+	for _, round := range rounds {
+		count += sdk.CountSingles(round.actions)
+	}
+	rec.Actions = slices.Grow(rec.Actions, count)
+	for _, round := range rounds {
+		rec = r.withRoundActions(j, rec, round)
+	}
+	return rec
+}
+
+func (r *runner) withRoundActions(j job, rec record.Target, round roundActions) record.Target {
+	for _, a := range round.actions {
 		optIn, hasOptIn := j.guarded().OptIn(a.Kind)
-		isWithheld := hasOptIn && planned.missing.Has(optIn)
+		isWithheld := hasOptIn && round.missing.Has(optIn)
 		for offset := range a.Count() {
-			isUnsaved := planned.unsaved[a.Segment]
+			isUnsaved := round.unsaved[a.Segment]
 			if len(a.Range) > 0 {
-				isUnsaved = perform.IsUnsaved(a.Range[offset])
+				isUnsaved = perform.IsUnsaved(a.Range[offset].State)
 			}
 			action := r.actionRecord(j, a.At(offset), isUnsaved)
-			result, wasPerformed := outcomes[a.ID].At(offset)
+			result, wasPerformed := round.outcomes[a.ID].At(offset)
 			switch {
 			case wasPerformed:
 				action = withResult(action, result)
 				rec.Findings = append(rec.Findings, actionWarnings(rec.Name, action, result)...)
-			case len(planned.refusals) > 0:
+			case len(round.refusals) > 0:
 				action.Outcome = sdk.Skipped
-				action.Evidence = planned.refusals[0].Message
+				action.Evidence = round.refusals[0].Message
 			case isWithheld && r.isApply():
 				action.Evidence = fmt.Sprintf("not run: the task does not allow %q", optIn.Kind)
 			}

@@ -10,7 +10,6 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/guard"
 	"github.com/mqhk/mqhk/agent/run/operation"
-	"github.com/mqhk/mqhk/agent/run/perform"
 	"github.com/mqhk/mqhk/agent/run/planfile"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -49,6 +48,7 @@ func (r *runner) runTask(ctx context.Context, j job, shared *targetState) (res r
 		}
 	}
 
+	var rounds []roundActions
 	for {
 		// Observe and plan: the plugin queries the target through the agent, which makes its own
 		// snapshot of the same responses.
@@ -79,32 +79,37 @@ func (r *runner) runTask(ctx context.Context, j job, shared *targetState) (res r
 		if apply != nil {
 			res.record = r.writeSidecar(ctx, j, res.record, proposed.Snapshot, checked.Plan.Actions)
 		}
-		actions := newPlannedActions(checked)
+		round := newRoundActions(checked)
 		wantsMore := checked.Plan.Replan && j.saved == nil
 
 		// Perform: each action has a durable intent before it, and a recorded outcome after it.
-		var outcomes perform.Outcomes
 		performs := apply != nil && len(checked.Approved.Actions()) > 0
 		if performs {
-			res.record, outcomes, err = apply.perform(ctx, res.record, r.newRound(j, proposed, checked))
+			res.record, round.outcomes, err = apply.perform(ctx, res.record, r.newRound(j, proposed, checked))
 		}
+		rounds = append(rounds, round)
 
-		// Record: the record lists every action, whether or not it was performed.
-		res.record = r.withActions(j, res.record, actions, outcomes)
-		if err != nil || !performs {
+		if err != nil || !performs || !wantsMore || apply.rounds == maxRounds {
 			break
 		}
-		if !wantsMore || apply.rounds == maxRounds || hasUnfinishedSegments(res.record) {
+		soFar := r.withActions(j, record.Target{}, rounds)
+		if hasUnfinishedSegments(soFar) {
 			break
 		}
-		j.request = nextRequest(j.request, res.record)
-	}
-	if apply == nil {
-		return res, err
+		j.request = nextRequest(j.request, soFar)
 	}
 
 	// Read back: observe the target once more, so that the record shows what is true now.
-	return apply.readBack(ctx, res, err)
+	if apply != nil {
+		res, err = apply.readBack(ctx, res, err)
+	}
+
+	// Record: the record lists every action, whether or not it was performed.
+	res.record = r.withActions(j, res.record, rounds)
+	if apply != nil && err == nil && !res.isBlocked {
+		res.record = apply.reassess(ctx, res.job, res.record)
+	}
+	return res, err
 }
 
 // result is what a job has found and done.

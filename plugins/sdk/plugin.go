@@ -174,7 +174,7 @@ type Action struct {
 
 	// Range is set only by the host. It lets one KindDelete stand for the deletes of consecutive
 	// segments, of which Segment is the first; see [Action.At].
-	Range []recovery.Segment `json:"-"`
+	Range []RangeMember `json:"-"`
 
 	// These fields are for KindDeleteFile and KindSaveDocument.
 	Directory string `json:"directory,omitzero"` // the Path of one of Request.Directories; empty if all Files are queries

@@ -9,6 +9,14 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
+// RangeMember is one of the segments in [Action.Range]. It has the queue manager and the library
+// of [Action.Segment].
+type RangeMember struct {
+	Name        string
+	Fingerprint string
+	State       recovery.State
+}
+
 // Count returns the number of single actions for which a stands. It is 1 unless a has a Range.
 func (a Action) Count() int { return max(len(a.Range), 1) }
 
@@ -16,7 +24,7 @@ func (a Action) Count() int { return max(len(a.Range), 1) }
 // without its Range. Each later one deletes the next segment, with the next number at the end of
 // its ID. If the first has dependencies, each later one depends on the one before it.
 func (a Action) At(n int) Action {
-	segments := a.Range
+	members := a.Range
 	a.Range = nil
 	if n == 0 {
 		return a
@@ -27,11 +35,10 @@ func (a Action) At(n int) Action {
 	if len(a.DependsOn) > 0 {
 		a.DependsOn = []string{prefix + strconv.Itoa(first+n-1)}
 	}
-	segment := &segments[n]
-	a.Object = strings.TrimSuffix(a.Object, a.Segment.Name) + segment.ID.Name
-	a.QueueManager = segment.ID.QueueManager
-	a.Segment = segment.ID
-	a.Fingerprint = segment.Fingerprint
+	member := members[n]
+	a.Object = strings.TrimSuffix(a.Object, a.Segment.Name) + member.Name
+	a.Segment.Name = member.Name
+	a.Fingerprint = member.Fingerprint
 	return a
 }
 
@@ -41,8 +48,10 @@ func (a Action) Segments() iter.Seq2[recovery.SegmentID, string] {
 		if !yield(a.Segment, a.Fingerprint) {
 			return
 		}
+		id := a.Segment
 		for i := 1; i < len(a.Range); i++ {
-			if !yield(a.Range[i].ID, a.Range[i].Fingerprint) {
+			id.Name = a.Range[i].Name
+			if !yield(id, a.Range[i].Fingerprint) {
 				return
 			}
 		}

@@ -170,7 +170,8 @@ func (c *Checker) NeedsVerification(a sdk.Action, progress Progress) bool {
 // Recheck repeats the check of the whole plan against the task's own constraint. Its error is a
 // [*StopError].
 func (c *Checker) Recheck() error {
-	if stop := c.checkPlan(c.approved.actions); stop != nil {
+	once := newChecker(c.task, c.snapshot) // c need not keep its verdicts
+	if stop := once.checkPlan(c.approved.actions); stop != nil {
 		return stop
 	}
 	return nil

@@ -246,7 +246,7 @@ func TestRangeIsCheckedLikeSingleDeletes(t *testing.T) {
 		case 2:
 			segments[at] = segments[0]
 		case 3:
-			segments[at].ID.QueueManager = "STOCK"
+			segments[0].ID.QueueManager = "STOCK"
 		case 4:
 			plan.Decision.Managers[0].Verdicts[at].Kind = recovery.Keep
 		case 5:
@@ -255,7 +255,10 @@ func TestRangeIsCheckedLikeSingleDeletes(t *testing.T) {
 			other.Rule.Margin = at
 		}
 		first := segments[0]
-		ranged := []sdk.Action{{ID: "delete-1", Kind: sdk.KindDelete, Segment: first.ID, Fingerprint: first.Fingerprint, Range: segments}}
+		ranged := []sdk.Action{{ID: "delete-1", Kind: sdk.KindDelete, Segment: first.ID, Fingerprint: first.Fingerprint}}
+		for _, s := range segments {
+			ranged[0].Range = append(ranged[0].Range, sdk.RangeMember{Name: s.ID.Name, Fingerprint: s.Fingerprint})
+		}
 		check := func(actions []sdk.Action) Result {
 			plan.Actions = actions
 			return Check(testTask(lax, other), Proposal{Plan: plan, Snapshot: snapshotOf(inv)}, Tally{})

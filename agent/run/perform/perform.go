@@ -107,6 +107,9 @@ func (p *Performer) Perform(ctx context.Context, round Round) (Outcomes, error) 
 	outcomes := make(Outcomes, len(s.actions))
 	for i, action := range s.actions {
 		outcomes[action.ID] = s.outcomes[i]
+		if action.Kind == sdk.KindDelete {
+			p.segments.deleted = append(p.segments.deleted, s.outcomes[i].done(action)...)
+		}
 	}
 	return outcomes, err
 }
@@ -340,15 +343,17 @@ func (p *Performer) ReadBack(ctx context.Context) (*ReadBack, error) {
 	if err != nil {
 		return nil, err
 	}
-	result := &ReadBack{Snapshot: snap}
-	for _, deleted := range p.segments.deleted {
-		// With another fingerprint, the listed segment is a new one of the same name.
-		if listed, ok := snap.Segment(deleted.id); ok && listed.Fingerprint == deleted.fingerprint {
-			result.StillListed = append(result.StillListed, deleted.id)
-			continue
+	result := &ReadBack{Snapshot: snap, BytesFreed: p.segments.bytesDeleted}
+	for _, action := range p.segments.deleted {
+		for id, fingerprint := range action.Segments() {
+			// With another fingerprint, the listed segment is a new one of the same name.
+			if listed, ok := snap.Segment(id); ok && listed.Fingerprint == fingerprint {
+				result.StillListed = append(result.StillListed, id)
+				result.BytesFreed -= listed.Bytes
+				continue
+			}
+			result.Deleted++
 		}
-		result.Deleted++
-		result.BytesFreed += deleted.bytes
 	}
 	return result, nil
 }

@@ -185,9 +185,10 @@ func TestReadBackIgnoresReusedName(t *testing.T) {
 	f := newFixture()
 	first := f.log.Inventories[0].Segments[0]
 	for fingerprint, want := range map[string]int{first.Fingerprint: 0, first.Fingerprint + " and again": 1} {
-		f.segments.deleted = []deletedSegment{{id: first.ID, bytes: 100, fingerprint: fingerprint}}
+		f.segments.deleted = []sdk.Action{{Segment: first.ID, Fingerprint: fingerprint}}
+		f.segments.bytesDeleted = first.Bytes
 		got, err := f.ReadBack(t.Context())
-		if err != nil || got.Deleted != want || got.BytesFreed != int64(want)*100 || len(got.StillListed) != 1-want {
+		if err != nil || got.Deleted != want || got.BytesFreed != int64(want)*first.Bytes || len(got.StillListed) != 1-want {
 			t.Errorf("fingerprint %q: got %+v, %v", fingerprint, got, err)
 		}
 	}
@@ -212,7 +213,7 @@ func TestEachDependencyCounts(t *testing.T) {
 func TestScheduleOfRange(t *testing.T) {
 	const count = deletesPerSync + 10
 	actions := []sdk.Action{
-		{ID: "delete-1", Kind: sdk.KindDelete, Range: make([]recovery.Segment, count)},
+		{ID: "delete-1", Kind: sdk.KindDelete, Range: make([]sdk.RangeMember, count)},
 		{ID: "images", Kind: sdk.KindCommand, DependsOn: []string{"delete-1030"}},
 		{ID: "early", Kind: sdk.KindCommand, DependsOn: []string{"delete-1024"}},
 	}
@@ -233,6 +234,23 @@ func TestScheduleOfRange(t *testing.T) {
 		if got, _ := s.outcomes[0].At(offset); got.State != want {
 			t.Errorf("delete %d is %q, want %q", offset, got.State, want)
 		}
+	}
+}
+
+// The read-back looks for exactly the segments of a range that were deleted.
+func TestDonePartsOfRange(t *testing.T) {
+	action := sdk.Action{ID: "delete-1", Segment: recovery.SegmentID{Name: "a"}, Fingerprint: "A"}
+	for _, name := range strings.Fields("a b c d e f") {
+		action.Range = append(action.Range, sdk.RangeMember{Name: name, Fingerprint: strings.ToUpper(name)})
+	}
+	done := resultf(sdk.Done, "done")
+	outcome := Outcome{{done, 1}, {resultf(sdk.Unknown, "timeout"), 2}, {done, 2}, {notAttempted("stopped"), 1}}
+	var got []string
+	for part := range sdk.Singles(outcome.done(action)) {
+		got = append(got, part.Segment.Name+part.Fingerprint)
+	}
+	if want := "aA dD eE"; strings.Join(got, " ") != want {
+		t.Errorf("got %v, want %s", got, want)
 	}
 }
 

@@ -38,6 +38,23 @@ func (o Outcome) At(offset int) (Result, bool) {
 	return Result{}, false
 }
 
+// done returns the parts of the outcome's action that are done.
+func (o Outcome) done(action sdk.Action) []sdk.Action {
+	var parts []sdk.Action
+	offset := 0
+	for _, r := range o {
+		if r.State == sdk.Done {
+			part := action.At(offset)
+			if r.Count > 1 {
+				part.Range = action.Range[offset:][:r.Count]
+			}
+			parts = append(parts, part)
+		}
+		offset += r.Count
+	}
+	return parts
+}
+
 // schedule holds the outcomes of one round, and knows which actions are ready. An action is ready
 // if it has not ended and all its dependencies have succeeded. Actions are named by their index.
 type schedule struct {

@@ -27,15 +27,10 @@ import (
 // segments deletes, archives, migrates and marks segments.
 type segments struct {
 	*target
-	verifiedAt map[recovery.SegmentID]time.Time // see [guard.Progress]
-	deleted    []deletedSegment
-	stopReason string // why the task deletes nothing more; empty if it continues
-}
-
-type deletedSegment struct {
-	id          recovery.SegmentID
-	fingerprint string
-	bytes       int64
+	verifiedAt   map[recovery.SegmentID]time.Time // see [guard.Progress]
+	deleted      []sdk.Action                     // the deletes of all rounds that are done
+	bytesDeleted int64
+	stopReason   string // why the task deletes nothing more; empty if it continues
 }
 
 func newSegments(t *target) *segments {
@@ -205,7 +200,7 @@ func (s *segments) remove(ctx context.Context, log *observedLog, permit guard.Pe
 	permitted := permit.Removals()
 	removals := make([]connect.Removal, len(permitted))
 	for i, r := range permitted {
-		removals[i] = connect.Removal{Segment: r.ID, Fingerprint: r.Fingerprint, Unsaved: IsUnsaved(r.Segment), Migrated: r.Migrated}
+		removals[i] = connect.Removal{Segment: r.ID, Fingerprint: r.Fingerprint, Unsaved: IsUnsaved(r.State), Migrated: r.Migrated}
 	}
 	callCtx, cancel := s.removalContext(ctx, timeout)
 	defer cancel()
@@ -264,15 +259,15 @@ func (s *segments) observeOutcomes(ctx context.Context, log *observedLog, remova
 // confirmDeleted counts a segment as deleted, and returns the result of its action.
 func (s *segments) confirmDeleted(r guard.Removal, evidence string) Result {
 	s.Removed.Count(r.ID)
-	s.deleted = append(s.deleted, deletedSegment{r.ID, r.Fingerprint, r.Bytes})
+	s.bytesDeleted += r.Bytes
 	return Result{Result: sdk.Result{State: sdk.Done, Evidence: cmp.Or(evidence, "confirmed by the system")}}
 }
 
 // IsUnsaved reports whether the system has no record that a segment was saved, that is, backed
 // up. A copy in one of mqhk's stores does not count. IBM i asks for confirmation (CPA7025) before
 // it deletes an unsaved receiver.
-func IsUnsaved(s recovery.Segment) bool {
-	return s.State != recovery.Saved && s.State != recovery.Freed
+func IsUnsaved(state recovery.State) bool {
+	return state != recovery.Saved && state != recovery.Freed
 }
 
 // verifyCopy reads the copy of a segment and, if the segment is a file, compares the two. The copy

@@ -114,10 +114,13 @@ func newGRPCServer(handler grpc.StreamHandler, options ...grpc.ServerOption) *gr
 // releaseMemory returns a large heap to the operating system. A run starts several plugins,
 // and most of them are idle at any time.
 func releaseMemory() {
-	const maxIdleHeap = 32 << 20
+	const maxIdleHeap = 16 << 20
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
 	if m.HeapSys-m.HeapReleased > maxIdleHeap {
-		go debug.FreeOSMemory()
+		go func() {
+			runtime.GC() // the buffers in a sync.Pool survive one collection
+			debug.FreeOSMemory()
+		}()
 	}
 }

@@ -43,8 +43,8 @@ type VerdictRange struct {
 	Count int `json:"count"`
 }
 
-// DeleteRange stands for Count consecutive actions that delete consecutive segments. The ID of
-// each is "delete-N", where N is its position in the expanded plan, counted from 1.
+// DeleteRange stands for Count consecutive actions that delete consecutive segments of one library.
+// The ID of each is "delete-N", where N is its position in the expanded plan, counted from 1.
 type DeleteRange struct {
 	Action  int    `json:"action"`  // index of the first action in the expanded plan
 	Log     int    `json:"log"`     // index in Ranges.Logs
@@ -55,23 +55,39 @@ type DeleteRange struct {
 	Ordered bool   `json:"ordered,omitzero"` // each action depends on the plan's previous action; the range must not be the first
 }
 
-// action returns the range as one action. previous is the ID of the action before it, or "".
-func (r DeleteRange) action(previous string, segments []recovery.Segment) sdk.Action {
-	first := segments[r.Segment]
+// single returns the action with index n in the range. previous is the ID of the action before it.
+func (r DeleteRange) single(n int, previous string, segments []recovery.Segment) sdk.Action {
+	segment := &segments[r.Segment+n]
 	action := sdk.Action{
-		ID:           "delete-" + strconv.Itoa(r.Action+1),
-		QueueManager: first.ID.QueueManager,
+		ID:           "delete-" + strconv.Itoa(r.Action+n+1),
+		QueueManager: segment.ID.QueueManager,
 		Kind:         sdk.KindDelete,
-		Object:       r.Prefix + first.ID.Name,
-		Segment:      first.ID,
-		Fingerprint:  first.Fingerprint,
+		Object:       r.Prefix + segment.ID.Name,
+		Segment:      segment.ID,
+		Fingerprint:  segment.Fingerprint,
 		Reason:       r.Reason,
-		Range:        segments[r.Segment:][:r.Count],
 	}
 	if r.Ordered {
 		action.DependsOn = []string{previous}
 	}
 	return action
+}
+
+// action returns the range as one action. previous is the ID of the action before it, or "".
+func (r DeleteRange) action(previous string, segments []recovery.Segment) (sdk.Action, error) {
+	action := r.single(0, previous, segments)
+	action.Range = make([]sdk.RangeMember, r.Count)
+	for n, s := range segments[r.Segment:][:r.Count] {
+		if !isSameLibrary(s.ID, action.Segment) {
+			return sdk.Action{}, fmt.Errorf("the deletes from action %d on are not of one library", r.Action)
+		}
+		action.Range[n] = sdk.RangeMember{Name: s.ID.Name, Fingerprint: s.Fingerprint, State: s.State}
+	}
+	return action, nil
+}
+
+func isSameLibrary(a, b recovery.SegmentID) bool {
+	return a.QueueManager == b.QueueManager && a.Library == b.Library
 }
 
 // lastID returns the ID of the last single action of a list, or "".
@@ -185,16 +201,16 @@ func deleteRanges(actions []sdk.Action, managers []recovery.ManagerDecision) (ot
 
 // matching returns the largest Count with which r expands to the plan's own actions.
 func (r DeleteRange) matching(actions []sdk.Action, segments []recovery.Segment) int {
-	r.Count = min(len(actions)-r.Action, len(segments)-r.Segment)
-	longest := r.action(lastID(actions[:r.Action]), segments)
+	longest := min(len(actions)-r.Action, len(segments)-r.Segment)
 	var single sdk.Action
-	for n := range r.Count {
-		single = longest.At(n)
-		if !reflect.DeepEqual(&single, &actions[r.Action+n]) {
+	for n := range longest {
+		i := r.Action + n
+		single = r.single(n, lastID(actions[:i]), segments)
+		if !isSameLibrary(single.Segment, segments[r.Segment].ID) || !reflect.DeepEqual(&single, &actions[i]) {
 			return n
 		}
 	}
-	return r.Count
+	return longest
 }
 
 // AddTo is the inverse of [ToRanges], except that each range of deletes stays one action; see
@@ -222,7 +238,11 @@ func (r *Ranges) AddTo(plan *sdk.Plan) error {
 		before := deletes.Action - position
 		actions = append(actions, others[:before]...)
 		others = others[before:]
-		actions = append(actions, deletes.action(lastID(actions), managers[deletes.Log].Inventory.Segments))
+		action, err := deletes.action(lastID(actions), managers[deletes.Log].Inventory.Segments)
+		if err != nil {
+			return err
+		}
+		actions = append(actions, action)
 		position = deletes.Action + deletes.Count
 	}
 	actions = append(actions, others...)

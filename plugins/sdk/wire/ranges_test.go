@@ -140,6 +140,12 @@ func TestHostileRangesAreRefused(t *testing.T) {
 		"long prefix":           func(r *wire.Ranges) { r.Deletes[1].Prefix = long },
 		"long explanation":      func(r *wire.Ranges) { r.Logs[0].Verdicts[0].Explanation = long },
 		"long library":          func(r *wire.Ranges) { r.Logs[0].Segments[0].Common.ID.Library = long },
+		"two libraries": func(r *wire.Ranges) {
+			other := r.Logs[0].Segments[0]
+			other.Common.ID.Library = "OTHER"
+			r.Logs[0].Segments = append(r.Logs[0].Segments, other)
+			r.Deletes[1].Count++
+		},
 		"too many segments": func(r *wire.Ranges) {
 			for range 2000 {
 				r.Logs[0].Segments = append(r.Logs[0].Segments, r.Logs[0].Segments[0])
