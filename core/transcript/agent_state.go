@@ -42,6 +42,31 @@ func storedQuery(q mq.Query) mq.Query {
 	return q
 }
 
+// selectSamples returns the rows of a HISTORY block that the selections can refer to. The
+// whole block of a large group has many megabytes, which a plugin would have to hold. An
+// invalid block is returned unchanged, so that the reader reports the right line.
+func selectSamples(body []byte, selections []mq.Selection) []byte {
+	wanted := map[mq.Selection]bool{}
+	for _, s := range selections {
+		if s.Selector != mq.SelectSeries {
+			s = mq.Selection{Kind: s.Kind, Selector: mq.SelectAll}
+		}
+		wanted[s] = true
+	}
+	var samples []agentstate.Observation
+	for o, problem := range agentstate.DecodeHistory(body) {
+		if problem != nil {
+			return body
+		}
+		kind := mq.Selection{Kind: o.Kind, Selector: mq.SelectAll}
+		series := mq.Selection{Kind: o.Kind, Selector: mq.SelectSeries, Library: strings.ToUpper(o.Library), Segment: strings.ToUpper(o.Segment)}
+		if wanted[kind] || wanted[series] {
+			samples = append(samples, o)
+		}
+	}
+	return agentstate.EncodeHistory(samples)
+}
+
 // widenStoreQuery turns a query for some manifests into the query for all, which is the only
 // one that a transcript stores.
 func widenStoreQuery(q mq.Query) mq.Query {

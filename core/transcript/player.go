@@ -80,8 +80,8 @@ func (b *block) generalKey() (queryKey, bool) {
 //   - for a LISTCAT ENTRIES query, all LISTCAT ENTRIES blocks combined.
 //
 // A repeated query gets the next matching block each time, and then the last block again.
-// A query for some HISTORY samples gets the whole HISTORY block. Queue manager names are
-// case-sensitive, as in MQ.
+// A query for some HISTORY samples gets at least those; see [selectSamples]. Queue manager
+// names are case-sensitive, as in MQ.
 //
 // Response.At is the time of the last preceding CLOCK line for the queue manager. If
 // there is none, it is the time of the last CLOCK line without a name, or zero.
@@ -107,7 +107,11 @@ func (p *Player) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	case found.block.failed:
 		return mq.Response{}, &mq.QueryError{Query: q, Body: found.block.body}
 	}
-	return mq.Response{Body: found.block.body, At: found.at}, nil
+	body := found.block.body
+	if selections := q.Selections(); len(selections) > 0 {
+		body = selectSamples(body, selections)
+	}
+	return mq.Response{Body: body, At: found.at}, nil
 }
 
 // checkDisplay rejects a query that is not a display or cannot be parsed.

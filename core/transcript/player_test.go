@@ -180,3 +180,29 @@ func TestPlayerIsSafeForConcurrentUse(t *testing.T) {
 		t.Errorf("response counts = %v, want the first response once and the second 19 times", seen)
 	}
 }
+
+// A query for samples gets the selected series, and all series of a kind for any other selector.
+func TestPlayerSelectsSamples(t *testing.T) {
+	const (
+		header  = "AT,KIND,LIBRARY,SEGMENT,POSITION,LINEAGE\n"
+		first   = "2026-05-28T02:00:00+02:00,smds-used,app1,qma1,23,\n"
+		second  = "2026-05-28T02:00:00+02:00,smds-used,APP1,QMA2,32,\n"
+		extents = "2026-05-28T02:00:00+02:00,smds-extents,APP1,QMA2,4,\n"
+		valid   = header + first + second + extents
+		invalid = valid + "yesterday,smds-used,APP1,QMA3,40,\n"
+	)
+	for _, test := range []struct{ block, query, want string }{
+		{valid, "segments", valid},
+		{valid, "samples smds-used:all", header + first + second},
+		{valid, "samples smds-used:of:APP1/QMA1 smds-extents:before:2026-05-29T00:00:00Z", header + first + extents},
+		{invalid, "samples smds-extents:all", invalid},
+	} {
+		transcript, err := parseText(">>> QSG QSG1 zos\n>>> HISTORY QSG1\n"+test.block, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := mustQuery(t, transcript.Player(), mq.History, "QSG1", test.query); got != test.want {
+			t.Errorf("%s: got %q, want %q", test.query, got, test.want)
+		}
+	}
+}

@@ -43,7 +43,7 @@ func loadHistory(ctx context.Context, querier mq.Querier, g *zos.Group, dataSets
 	for _, d := range fullest {
 		selections = append(selections, mq.Selection{Kind: zos.UsedBlocks, Selector: mq.SelectSeries, Library: d.Structure, Segment: d.Owner})
 	}
-	// A transcript ignores the selections and returns all samples.
+	// A transcript may return other samples too.
 	for s := range g.ReadSamples(ctx, querier, selections...) {
 		if k := (key{s.Kind, s.Structure, s.Owner}); s.Value.Known && s.At.Before(g.Observed) && g.Observed.Sub(s.At) <= maxSpan {
 			series[k] = append(series[k], point{s.At, float64(s.Value.Value)})

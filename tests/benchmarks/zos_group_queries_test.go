@@ -108,7 +108,7 @@ func moveToLedger(tb testing.TB, g *zos.Group, state string) {
 type historyCounter struct {
 	mq.Querier
 	history            mq.Querier
-	returnsFullHistory bool // replace every history query with one for the full history, which is what a transcript returns
+	returnsFullHistory bool // replace every history query with one for the full history
 	rows               int
 }
 

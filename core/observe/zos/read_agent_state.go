@@ -65,8 +65,7 @@ const (
 
 // ReadSamples returns the history samples that match the selections, in no particular
 // order. Each loop over the result runs the query again. A querier that replays a
-// transcript ignores the selections and returns all samples. Problems are added to
-// g.Findings.
+// transcript may return other samples too. Problems are added to g.Findings.
 func (g *Group) ReadSamples(ctx context.Context, querier mq.Querier, selections ...mq.Selection) iter.Seq[Sample] {
 	return func(yield func(Sample) bool) {
 		if len(selections) == 0 {
