@@ -142,7 +142,7 @@ func TestHeadroom(t *testing.T) {
 		c := &idcams.Cluster{Extents: idcams.Number{Known: true}}
 		for _, n := range test.onVolumes {
 			c.Extents.Value += n
-			c.Volumes = append(c.Volumes, idcams.Volume{Extents: idcams.Number{Value: n, Known: n > 0}})
+			c.Volumes = append(c.Volumes, idcams.ClusterVolume{Extents: idcams.Number{Value: n, Known: n > 0}})
 		}
 		if got := headroomOf(c, test.constraintRemoved, test.volumes); got.left != test.wantLeft || got.maxBytes != 4<<30 {
 			t.Errorf("%+v: headroom %+v", test, got)

@@ -44,7 +44,7 @@ func TestImplausibleNumbers(t *testing.T) {
 			Catalog: &idcams.Cluster{
 				Extents: catalogNumber("extents"), Primary: catalogNumber("primary"), Secondary: catalogNumber("secondary"), Allocated: catalogNumber("allocated"),
 				SpaceType: rapid.SampledFrom([]string{"CYLINDER", "TRACK", "MEGABYTE", "KILOBYTE", "RECORD", ""}).Draw(t, "unit"),
-				Volumes:   []idcams.Volume{{Extents: catalogNumber("on the first")}, {Extents: catalogNumber("on the second")}},
+				Volumes:   []idcams.ClusterVolume{{Extents: catalogNumber("on the first")}, {Extents: catalogNumber("on the second")}},
 			},
 		}
 		g := &zos.Group{

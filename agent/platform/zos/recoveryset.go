@@ -16,14 +16,9 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/observe/zos/logmap"
 	"github.com/mqhk/mqhk/core/runbook"
-	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 var _ platform.RecoverySetReader = Driver{}
-
-// archiveSuffix matches the last qualifier of an archive log. The BSDS that is archived
-// with it has the same name with B for A.
-var archiveSuffix = lazyregexp.New(`\.A([0-9]{7})$`)
 
 // RecoverySet implements [platform.RecoverySetReader]. The set consists of the newest
 // archive logs and the backups that were last noted as shipped. Without such a note, it has
@@ -31,7 +26,7 @@ var archiveSuffix = lazyregexp.New(`\.A([0-9]{7})$`)
 func (Driver) RecoverySet(ctx context.Context, querier mq.Querier, target mq.Target, method runbook.Method, history platform.RecoveryHistory) (platform.RecoverySet, error) {
 	wanted := zos.Structures | zos.Backups | zos.Catalog | zos.Systems
 	if method == runbook.Logs {
-		wanted |= zos.Archives | zos.Usage | zos.PageSets | zos.BSDS | zos.ArchiveCatalog | zos.Notes
+		wanted |= zos.Archives | zos.Usage | zos.PageSets | zos.BSDS | zos.ArchiveCatalog | zos.BSDSCopies | zos.Notes
 	}
 	group, err := zos.Read(ctx, querier, target, wanted)
 	if err != nil {
@@ -113,7 +108,7 @@ func missingDataSets(m *logmap.Map) (names []string) {
 		if m.ArchiveLogState(&log) == logmap.Missing {
 			names = append(names, log.DataSet)
 		}
-		archivedBSDS := archiveSuffix.ReplaceAllString(log.DataSet, ".B$1")
+		archivedBSDS := zos.BSDSCopyName(log.DataSet)
 		listed := slices.ContainsFunc(m.Member.Searched, func(prefix string) bool { return strings.HasPrefix(archivedBSDS, prefix+".") })
 		if listed && log.Catalogued != bsds.No && m.Entry(archivedBSDS) == nil {
 			names = append(names, archivedBSDS)

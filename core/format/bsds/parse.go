@@ -363,9 +363,10 @@ func setHighestWritten(report *Report, match []string) error {
 }
 
 // setName keeps the first name, ignoring placeholders such as "NO NAME" and "........".
+// It copies the name, so that the report does not keep the input in memory.
 func setName(dst *string, text string) error {
 	if *dst == "" && text != "NO NAME" && strings.Trim(text, ". ") != "" {
-		*dst = strings.TrimSpace(text)
+		*dst = strings.Clone(strings.TrimSpace(text))
 	}
 	return nil
 }

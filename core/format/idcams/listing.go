@@ -63,7 +63,7 @@ type Cluster struct {
 	CISize    Number
 	Allocated Number // HI-A-RBA: allocated bytes
 	Used      Number // HI-U-RBA: bytes up to the highest one in use
-	Volumes   []Volume
+	Volumes   []ClusterVolume
 
 	// Extended is the EXTENDED attribute: the data set has the format that
 	// ConstraintRemoval and Addressable require. Addressable is EXT-ADDR: the data set
@@ -88,13 +88,18 @@ func (c Classes) Managed() bool { return c.Storage != "" }
 
 // Volume is a volume of a data set.
 type Volume struct {
-	Serial  string
-	Device  string // DEVTYPE, eight hexadecimal digits
+	Serial   string
+	Device   string // DEVTYPE, eight hexadecimal digits
+	Sequence Number // FSEQN: the file's number on a tape
+}
+
+// ClusterVolume is a volume of a cluster, with the space that the cluster has on it.
+type ClusterVolume struct {
+	Volume
 	Flag    string // VOLFLAG: PRIME, CANDIDATE, OVERFLOW, ...
 	Extents Number // on this volume (EXTENT-NUMBER)
 	// Allocated and Used are the volume's own HI-A-RBA and HI-U-RBA.
 	Allocated, Used Number
-	Sequence        Number // FSEQN: the file's number on a tape
 }
 
 // Number is an optional number. The zero value is unknown.

@@ -44,10 +44,9 @@ type parser struct {
 	lineNumber int  // from 1
 	complete   bool // a completion message followed the last entry
 
-	nonVSAM  *NonVSAM  // current entry, if it is non-VSAM
-	cluster  *Cluster  // current entry, if it is a VSAM cluster
-	volumes  *[]Volume // volumes of the current entry
-	inVolume bool      // fields belong to the last element of volumes
+	nonVSAM  *NonVSAM // current entry, if it is non-VSAM
+	cluster  *Cluster // current entry, if it is a VSAM cluster
+	inVolume bool     // fields belong to the last volume of the current entry
 
 	pendingField string // field whose value is expected on the next line
 	pendingLine  int    // line number of pendingField
@@ -157,7 +156,7 @@ func (p *parser) addMessage(id, text string) error {
 }
 
 func (p *parser) endEntry() error {
-	p.nonVSAM, p.cluster, p.volumes, p.inVolume = nil, nil, nil, false
+	p.nonVSAM, p.cluster, p.inVolume = nil, nil, false
 	if p.pendingField != "" {
 		return p.missingValueError()
 	}
@@ -194,14 +193,11 @@ func (p *parser) startEntry(kind, name string) error {
 	case kind == "NONVSAM":
 		p.listing.NonVSAM = append(p.listing.NonVSAM, NonVSAM{Name: name, Line: p.lineNumber})
 		p.nonVSAM = &p.listing.NonVSAM[len(p.listing.NonVSAM)-1]
-		p.volumes = &p.nonVSAM.Volumes
 	case isComponent:
 		p.cluster, cluster.Data = cluster, name
-		p.volumes = &cluster.Volumes
 	case kind == "CLUSTER", kind == "DATA":
 		p.clusters = append(p.clusters, Cluster{Line: p.lineNumber})
 		p.cluster = &p.clusters[len(p.clusters)-1]
-		p.volumes = &p.cluster.Volumes
 		if kind == "DATA" {
 			p.cluster.Data = name
 		} else {
@@ -246,8 +242,8 @@ var fieldSpecs = map[string]fieldSpec{
 
 	"VOLSER":        {set: func(r *parser, value string) { r.startVolume(r.intern(value)) }},
 	"DEVTYPE":       {set: func(r *parser, value string) { r.currentVolume().Device = r.intern(hexDigits(value)) }},
-	"VOLFLAG":       {set: func(r *parser, value string) { r.currentVolume().Flag = r.intern(value) }},
-	"EXTENT-NUMBER": {numeric: true, set: func(r *parser, value string) { r.currentVolume().Extents = parseNumber(value) }},
+	"VOLFLAG":       {set: func(r *parser, value string) { r.currentClusterVolume().Flag = r.intern(value) }},
+	"EXTENT-NUMBER": {numeric: true, set: func(r *parser, value string) { r.currentClusterVolume().Extents = parseNumber(value) }},
 	"FSEQN":         {numeric: true, set: func(r *parser, value string) { r.currentVolume().Sequence = parseNumber(value) }},
 }
 
@@ -399,23 +395,36 @@ func (p *parser) currentCluster() *Cluster {
 }
 
 func (p *parser) startVolume(serial string) {
-	*p.volumes = append(*p.volumes, Volume{Serial: serial})
+	volume := Volume{Serial: serial}
+	if p.nonVSAM != nil {
+		p.nonVSAM.Volumes = append(p.nonVSAM.Volumes, volume)
+	} else {
+		p.cluster.Volumes = append(p.cluster.Volumes, ClusterVolume{Volume: volume})
+	}
 	p.inVolume = true
 }
 
 // currentVolume returns the current volume, or a throwaway value if there is none.
 func (p *parser) currentVolume() *Volume {
-	if !p.inVolume || len(*p.volumes) == 0 {
-		return &Volume{}
+	if p.inVolume && p.nonVSAM != nil {
+		return &p.nonVSAM.Volumes[len(p.nonVSAM.Volumes)-1]
 	}
-	return &(*p.volumes)[len(*p.volumes)-1]
+	return &p.currentClusterVolume().Volume
+}
+
+// currentClusterVolume is like currentVolume, for the volumes of a cluster only.
+func (p *parser) currentClusterVolume() *ClusterVolume {
+	if !p.inVolume || p.cluster == nil {
+		return &ClusterVolume{}
+	}
+	return &p.cluster.Volumes[len(p.cluster.Volumes)-1]
 }
 
 // allocatedBytes returns where to store the field HI-A-RBA (bytes allocated): in the
 // current volume if there is one, otherwise in the cluster.
 func (p *parser) allocatedBytes() *Number {
 	if p.inVolume {
-		return &p.currentVolume().Allocated
+		return &p.currentClusterVolume().Allocated
 	}
 	return &p.currentCluster().Allocated
 }
@@ -423,7 +432,7 @@ func (p *parser) allocatedBytes() *Number {
 // usedBytes is like allocatedBytes, but for HI-U-RBA (bytes used).
 func (p *parser) usedBytes() *Number {
 	if p.inVolume {
-		return &p.currentVolume().Used
+		return &p.currentClusterVolume().Used
 	}
 	return &p.currentCluster().Used
 }

@@ -102,6 +102,7 @@ const (
 	Holds                                // the agent's holds on the group and on each member
 	History                              // the agent's samples of the group from earlier runs
 	Applications                         // for planning backups: DISPLAY CONN of the backup member, and estimates for a BSDS that cannot be read
+	BSDSCopies                           // with ArchiveCatalog: also the entry of the BSDS copy that MQ writes with each archive log
 
 	Everything DataKinds = 1<<iota - 1
 

@@ -32,7 +32,7 @@ func Read(ctx context.Context, querier mq.Querier, target mq.Target, wanted Data
 	if !target.Group {
 		readMembers = r.readStandalone
 		// the other kinds are not read outside a group
-		wanted &= Logs | Archives | Usage | BSDS | ArchiveCatalog | Messages | Notes | Holds | History | PageSets
+		wanted &= Logs | Archives | Usage | BSDS | ArchiveCatalog | BSDSCopies | Messages | Notes | Holds | History | PageSets
 	}
 	steps := []struct {
 		kinds DataKinds // the step runs if any of these kinds is wanted
@@ -53,7 +53,7 @@ func Read(ctx context.Context, querier mq.Querier, target mq.Target, wanted Data
 		{PageSets, r.readPageSets},
 		{BSDS, r.readBSDS},
 		{Catalog, r.readCatalog},
-		{ArchiveCatalog, r.readArchiveCatalog},
+		{ArchiveCatalog, func() { r.readArchiveCatalog(wanted) }},
 		{Repository, r.readRepository},
 		{Allocations, r.readAllocations},
 		{Messages, r.readMessages},

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/format/idcams"
 	"github.com/mqhk/mqhk/core/mq"
 )
@@ -150,7 +151,7 @@ func (r *reader) listDataSets(queueManager string, names []string, byName map[st
 // readArchiveCatalog reads the catalog entries of every member's archive data sets. It
 // lists everything under the member's current archive prefixes, and then looks up the
 // remaining data sets of its BSDS by name.
-func (r *reader) readArchiveCatalog() {
+func (r *reader) readArchiveCatalog(wanted DataKinds) {
 	var unanswered []mq.Query
 	var lastErr error
 	for _, name := range r.memberNames() {
@@ -182,8 +183,46 @@ func (r *reader) readArchiveCatalog() {
 			r.checkListingComplete(name, text, listing)
 			m.addArchives(listing, known)
 		}
+		if m.BSDS != nil && !wanted.Has(BSDSCopies) {
+			m.Archives.NonVSAM = withoutBSDSCopies(m.Archives.NonVSAM, m.BSDS)
+		}
 	}
 	r.reportUnanswered(finding.NotChecked, "catalog entries of archive data sets", unanswered, lastErr)
+}
+
+// withoutBSDSCopies returns the entries except the BSDS copies (PREFIX.Bnnnnnnn) of the catalogued
+// archive logs (PREFIX.Annnnnnn) in report. They are half of the catalog, and no plan needs them.
+func withoutBSDSCopies(entries []idcams.NonVSAM, report *bsds.Report) []idcams.NonVSAM {
+	isLog := map[string]bool{}
+	for _, logs := range report.Archive {
+		for i := range logs {
+			isLog[strings.ToUpper(logs[i].DataSet)] = true
+		}
+	}
+	isCopy := map[string]bool{}
+	for _, entry := range entries {
+		if isLog[entry.Name] {
+			isCopy[BSDSCopyName(entry.Name)] = true
+		}
+	}
+	kept := make([]idcams.NonVSAM, 0, len(isCopy))
+	for _, entry := range entries {
+		if isLog[entry.Name] || !isCopy[entry.Name] {
+			kept = append(kept, entry)
+		}
+	}
+	return kept
+}
+
+// BSDSCopyName returns the name of the BSDS copy that MQ writes with an archive log: the last
+// qualifier starts with B instead of A. A name of another form is returned unchanged.
+func BSDSCopyName(archiveLog string) string {
+	start := max(len(archiveLog)-len(".A0000001"), 0)
+	number, ok := strings.CutPrefix(archiveLog[start:], ".A")
+	if !ok || len(number) != len("0000001") || strings.Trim(number, "0123456789") != "" {
+		return archiveLog
+	}
+	return archiveLog[:start] + ".B" + number
 }
 
 // checkListingComplete reports whether a listing is complete, and adds a finding if not.

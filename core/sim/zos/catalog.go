@@ -112,7 +112,8 @@ func (s *smds) catalogEntry() idcams.Cluster {
 	// s.Extents has the number of extents (here: separately allocated disk areas) on each
 	// volume. A volume that has none yet is a "candidate" without a serial number.
 	for i, extents := range s.Extents {
-		v := idcams.Volume{Serial: fmt.Sprintf("MQS%03d", i+1), Device: device3390, Flag: "PRIME", Extents: catalogNumber(int64(extents)), Allocated: size, Used: size}
+		volume := idcams.Volume{Serial: fmt.Sprintf("MQS%03d", i+1), Device: device3390}
+		v := idcams.ClusterVolume{Volume: volume, Flag: "PRIME", Extents: catalogNumber(int64(extents)), Allocated: size, Used: size}
 		if extents == 0 {
 			v.Serial, v.Flag, v.Allocated, v.Used = "*", "CANDIDATE", catalogNumber(0), catalogNumber(0)
 		}

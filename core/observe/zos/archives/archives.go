@@ -73,7 +73,7 @@ type Log struct {
 // can also stand for the active logs or for a gap in the log. Then only Log is set, and a
 // gap has no data set name.
 type DataSet struct {
-	bsds.Log
+	*bsds.Log                 // may be shared with the BSDS, and must not be changed
 	Copy      int             // 1 or 2; 0 for the active logs or a gap
 	OtherCopy int             // index of a readable other copy of the same range, or -1
 	Entry     *idcams.NonVSAM // nil if not catalogued or not looked up

@@ -86,7 +86,7 @@ func (l *memberLog) buildSegments() {
 		}
 		next = max(next, nextPosition(archive.to))
 		if archive.state == logmap.Missing && archive.log.Catalogued != bsds.No {
-			l.uncatalogued = append(l.uncatalogued, archive.log)
+			l.uncatalogued = append(l.uncatalogued, *archive.log)
 		}
 		if archive.state == logmap.Readable || hasReadableCopy(sorted, i) || !readable.covers(archive.from, archive.to) {
 			l.addArchive(archive)
@@ -127,7 +127,7 @@ func nextPosition(p recovery.Position) recovery.Position {
 // addGaps adds absent segments for the parts of [from, to] that no active log covers.
 func (l *memberLog) addGaps(active spans, from, to recovery.Position) {
 	for _, gap := range active.missing(from, to) {
-		log := bsds.Log{Start: l.rba(gap.from), End: l.rba(gap.to)}
+		log := &bsds.Log{Start: l.rba(gap.from), End: l.rba(gap.to)}
 		l.segments = append(l.segments, recovery.Segment{
 			ID: recovery.SegmentID{QueueManager: l.member.Name, Name: "RBA " + log.Start.String() + " to " + log.End.String()}, From: gap.from, To: gap.to, State: recovery.Absent,
 		})
@@ -160,7 +160,7 @@ func (l *memberLog) addActiveLogs(actives []*bsds.Log, readable spans, next reco
 		l.segments = append(l.segments, recovery.Segment{
 			ID: l.segmentID(newest.DataSet), From: next, To: end, State: recovery.Current, Opened: formatStartTime(newest), Bytes: l.bytesWritten(next, end),
 		})
-		l.dataSets = append(l.dataSets, DataSet{Log: *newest, OtherCopy: noOtherCopy})
+		l.dataSets = append(l.dataSets, DataSet{Log: newest, OtherCopy: noOtherCopy})
 	}
 }
 
@@ -222,7 +222,7 @@ func rangeSize(from, to recovery.Position) int64 { return int64(min(to-from, 1<<
 // archiveLog is an archive data set in the BSDS. A data set can span several volumes
 // (tapes or disks), and the BSDS has an entry for each; archiveLog combines them.
 type archiveLog struct {
-	log          bsds.Log
+	log          *bsds.Log
 	copy         int // 1 or 2
 	from, to     recovery.Position
 	state        logmap.State
@@ -249,7 +249,7 @@ func (l *memberLog) archiveLogs() []archiveLog {
 			}
 			indexByName[name] = len(archives)
 			archive := archiveLog{
-				log: *log, copy: copyIndex + 1, from: position(log.Start), to: position(log.End), state: l.logMap.ArchiveLogState(log), catalogEntry: l.logMap.Entry(log.DataSet),
+				log: log, copy: copyIndex + 1, from: position(log.Start), to: position(log.End), state: l.logMap.ArchiveLogState(log), catalogEntry: l.logMap.Entry(log.DataSet),
 			}
 			if logmap.IsRecreated(archive.catalogEntry, log) {
 				l.addFinding(finding.NotChecked, "the catalog shows that %s was created on %s, after the log that "+
@@ -287,21 +287,23 @@ func (l *memberLog) addVolume(archive *archiveLog, log *bsds.Log, copyNum int) {
 	if archive.copy != copyNum || from > nextPosition(archive.to) || nextPosition(to) < archive.from {
 		l.addFinding(finding.ResponseInvalid, "%s appears twice in the BSDS with ranges that cannot belong to one data set", log.DataSet)
 	}
+	merged := *archive.log // the BSDS keeps its own entry
 	if from < archive.from {
-		archive.from, archive.log.Start, archive.log.StartLRSN, archive.log.StartTime = from, log.Start, log.StartLRSN, log.StartTime
+		archive.from, merged.Start, merged.StartLRSN, merged.StartTime = from, log.Start, log.StartLRSN, log.StartTime
 	}
 	if to > archive.to {
-		archive.to, archive.log.End, archive.log.EndLRSN, archive.log.EndTime = to, log.End, log.EndLRSN, log.EndTime
+		archive.to, merged.End, merged.EndLRSN, merged.EndTime = to, log.End, log.EndLRSN, log.EndTime
 	}
-	if log.Volume != "" && !strings.Contains(archive.log.Volume, log.Volume) {
-		archive.log.Volume = strings.TrimPrefix(archive.log.Volume+","+log.Volume, ",")
+	if log.Volume != "" && !strings.Contains(merged.Volume, log.Volume) {
+		merged.Volume = strings.TrimPrefix(merged.Volume+","+log.Volume, ",")
 	}
+	archive.log = &merged
 }
 
 // addArchive adds a segment for an archive data set. An archive log is itself the saved
 // copy of an active log, so it needs no further copy before deletion.
 func (l *memberLog) addArchive(archive *archiveLog) {
-	s := recovery.Segment{ID: l.segmentID(archive.log.DataSet), From: archive.from, To: archive.to, Opened: formatStartTime(&archive.log), Fingerprint: archive.fingerprint()}
+	s := recovery.Segment{ID: l.segmentID(archive.log.DataSet), From: archive.from, To: archive.to, Opened: formatStartTime(archive.log), Fingerprint: archive.fingerprint()}
 	dataSet := DataSet{Log: archive.log, Copy: archive.copy, OtherCopy: noOtherCopy, Entry: archive.catalogEntry}
 	switch archive.state {
 	case logmap.Readable:

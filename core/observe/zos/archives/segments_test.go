@@ -220,6 +220,9 @@ func TestVolumes(t *testing.T) {
 		dataSet.StartLRSN != lrsnAt(3*rangeTime) || dataSet.OtherCopy != 7 {
 		t.Errorf("data set = %+v, want all of range 3 on both volumes", dataSet)
 	}
+	if first := m.BSDS.Archive[0][3]; first.Volume != "MQA001" || first.End == dataSet.End {
+		t.Errorf("the BSDS entry of the first volume has changed to %+v", first)
+	}
 	m.BSDS.Archive[0][4].Start = rba(secondHalf.Start.Value() + 1) // a byte is missing between the two volumes
 	checkRetention(t, g, archives.Rules{}, "QMA1 -, QMBK 5", "response-invalid")
 }

@@ -177,7 +177,7 @@ func newRequiredLog(expires [2]idcams.Expiration, required ...recovery.RequiredR
 	for logCopy, e := range expires {
 		// Copy counts from 1, while OtherCopy is an index in log.DataSets.
 		d := archives.DataSet{Copy: logCopy + 1, OtherCopy: 1 - logCopy, Entry: &idcams.NonVSAM{Expiration: e}, Expires: e, Needed: true}
-		d.DataSet = dataSetName(logCopy+1, 1)
+		d.Log = &bsds.Log{DataSet: dataSetName(logCopy+1, 1)}
 		log.DataSets = append(log.DataSets, d)
 		log.Inventory.Segments = append(log.Inventory.Segments, recovery.Segment{ID: recovery.SegmentID{QueueManager: "QMA1", Name: d.DataSet}, From: 100, To: 199, State: recovery.Saved})
 	}
