@@ -58,6 +58,8 @@ var (
 	textLimits    = limits{bytes: MaxOutput / 2, items: 1_500_000}
 	// statusLimits fit in the smallest size class, so that a watch does not wait for memory.
 	statusLimits = limits{bytes: 256 << 10, items: 10_000}
+	// batchLimits are small, because a response counts in the [Budget] only once it is asked for.
+	batchLimits = limits{bytes: 2 << 20, items: 200_000}
 )
 
 func queryLimits(q mq.Query) limits {
@@ -83,6 +85,18 @@ type limitsKey struct{}
 // ExpectResponse returns a context with the limits for the response to q.
 func ExpectResponse(ctx context.Context, q mq.Query) context.Context {
 	return context.WithValue(ctx, limitsKey{}, queryLimits(q))
+}
+
+// ExpectBatchOutput returns a context for a command that responds to several queries. The
+// caller must check each response with [CheckResponse].
+func ExpectBatchOutput(ctx context.Context) context.Context {
+	return context.WithValue(ctx, limitsKey{}, batchLimits)
+}
+
+// CheckResponse returns an error if body exceeds the limits for the response to q.
+func CheckResponse(q mq.Query, body []byte) error {
+	m := meter{limits: queryLimits(q)}
+	return m.add(body)
 }
 
 // ExpectList returns a context for a command that prints a line for each object or file, and

@@ -167,6 +167,7 @@ func (t *lockedTask) readBackLog(ctx context.Context, res result) (result, error
 	if res.copies != nil {
 		res.copies.extents = newExtentsOnDisk(snap)
 	}
+	t.shared.logDirectory = snap.Directory
 	res.record = withReadBack(j.target, res.record, found)
 	reportRoom(&res.record, &res.record.ReadBack.Readiness, snap, nil, func() (observe.PoolSpace, error) {
 		return r.Env().LogSpace(ctx, j.target)

@@ -38,6 +38,7 @@ type proposal struct {
 // propose observes the target and makes a plan, from the saved plan if there is one. It changes
 // nothing on the target.
 func (r *runner) propose(ctx context.Context, j job, shared *targetState) (p proposal, err error) {
+	ctx = j.expectQueries(ctx)
 	err = shared.observe(ctx, r.Env(), j.target, func(cache *querycache.Cache) (err error) {
 		p, err = r.planJob(ctx, j, cache)
 		if err != nil {

@@ -29,7 +29,7 @@ func (r *runner) recordLogSpace(ctx context.Context, results []result, cache *qu
 	if cache != nil {
 		space, err = driver.LogSpace(ctx, cache.View(), j.target)
 	} else {
-		space, err = r.Env().LogSpace(ctx, j.target)
+		space, err = r.logSpaceAfterApply(ctx, results[0])
 	}
 	if err != nil || space.Size == 0 {
 		return

@@ -7,11 +7,14 @@ import (
 	"slices"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/guard"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/queries"
 	"github.com/mqhk/mqhk/core/space"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
@@ -20,6 +23,26 @@ import (
 func (j job) hasLogDisk() bool {
 	_, ok := j.driver().(platform.SpaceReader)
 	return ok && j.task.UsesStrategy()
+}
+
+// expectQueries returns the context for the queries of the job's plan.
+func (j job) expectQueries(ctx context.Context) context.Context {
+	if !j.hasLogDisk() {
+		return ctx
+	}
+	return connect.ExpectBatches(ctx, queries.PlanBatches)
+}
+
+// logSpaceAfterApply measures the log's disk. If a read-back has shown where the log is, the
+// queue manager is not asked again.
+func (r *runner) logSpaceAfterApply(ctx context.Context, res result) (observe.PoolSpace, error) {
+	target := res.job.target
+	if directory := res.shared.logDirectory; directory != "" {
+		if disk, err := r.Env().PathSpace(ctx, target, directory); err == nil {
+			return disk, nil
+		}
+	}
+	return r.Env().LogSpace(ctx, target)
 }
 
 // describeStorage returns what a plugin needs to know for [space.Decide].

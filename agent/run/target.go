@@ -209,6 +209,8 @@ type targetState struct {
 	copies    []store.Entry     // in the stores when the apply began
 	removed   guard.Tally
 
+	logDirectory string // as the last read-back found it; empty if unknown
+
 	isReverted   bool // a job has found the log reverted to an older state
 	leaseExpired bool // a job's lease on the target has expired
 }

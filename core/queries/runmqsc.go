@@ -26,6 +26,17 @@ var (
 	DeadLetters = add(row{text: "DISPLAY QMGR DEADQ"})
 )
 
+// Batches lists the queries that follow [Status] when the log of a Multiplatforms queue manager
+// is observed. The status is read before and after the log directory is listed. Each runmqsc
+// process is a connection to the queue manager, so these queries share the one of the status.
+type Batches struct{ BeforeListing, AfterListing []string }
+
+// The batches of the agent's own observation, and of a plan, which also estimates media images.
+var (
+	SnapshotBatches = Batches{BeforeListing: []string{QMID}, AfterListing: []string{QueueImages}}
+	PlanBatches     = Batches{BeforeListing: []string{QMID}, AfterListing: []string{QueueImages, QueueStatus}}
+)
+
 type row struct {
 	text         string
 	collectOn    []mq.Platform // the collectors that record it

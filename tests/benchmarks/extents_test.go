@@ -51,9 +51,10 @@ func createExtents(b *testing.B, dir string, count int) {
 }
 
 // Each runmqsc process is a connection to the queue manager. Their number does not depend on
-// the number of extents, which here fill more than one intent.
+// the number of extents, which here fill more than one intent. The plan, the recheck and the
+// read-back need two each, and the watches before and after the apply one each.
 func TestRunmqscProcessesOfOneApply(t *testing.T) {
-	const want = 18
+	const want = 8
 	host, err := fakemq.New(t.TempDir())
 	if err != nil {
 		t.Fatal(err)

@@ -83,7 +83,7 @@ func testMultiplatformsOverSSH(t *testing.T, kind string) {
 	if diff := cmp.Diff(unchanged, harness.SnapshotDir(t, filepath.Join(data, "log"))); diff != "" {
 		t.Errorf("the dry run changed the log: %s", diff)
 	}
-	if input, _ := os.ReadFile(runmqsc + ".log"); !regexp.MustCompile(`^(DISPLAY .*\nend\n)+$`).Match(input) {
+	if input, _ := os.ReadFile(runmqsc + ".log"); !regexp.MustCompile(`^((DISPLAY .*\n)+end\n)+$`).Match(input) {
 		t.Errorf("a dry run sent this MQSC:\n%s", input)
 	}
 	// In a command line, the program follows the time limit. A script is known by its main command.

@@ -10,11 +10,13 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/observe/multi"
+	"github.com/mqhk/mqhk/core/queries"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -44,6 +46,7 @@ func (Driver) Condition(ctx context.Context, querier mq.Querier, target mq.Targe
 
 // Observe reads the queue manager's status and log directory.
 func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target, _ platform.Retention) (platform.Snapshot, error) {
+	ctx = connect.ExpectBatches(ctx, queries.SnapshotBatches)
 	state, err := multi.ReadExtents(ctx, querier, target.Unlabelled())
 	if err != nil {
 		return platform.Snapshot{}, err

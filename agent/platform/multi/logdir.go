@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/core/format/mqini"
@@ -25,6 +26,10 @@ import (
 // errSelfManaged means that mqhk must not change the log's extents.
 var errSelfManaged = errors.New("the queue manager manages its extents itself")
 
+// maxStatusAge is how long a status that has been read serves to locate the log. The snapshot
+// on which the guard permits a delete may be as old.
+const maxStatusAge = time.Minute
+
 // logDir is the open log directory of one queue manager. The writer locates it
 // independently of the plan.
 type logDir struct {
@@ -41,7 +46,9 @@ func (s *session) openLogDir(ctx context.Context, queueManager string) (*logDir,
 	if err != nil {
 		return nil, fmt.Errorf("cannot locate the log of queue manager %s: %w", queueManager, err)
 	}
-	_, _ = s.refreshStatus(ctx, queueManager) // on failure, qm.ini is used
+	if time.Since(s.latestStatus(queueManager).received) > maxStatusAge {
+		_, _ = s.refreshStatus(ctx, queueManager) // on failure, qm.ini is used
+	}
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/core/classify"
@@ -77,6 +78,7 @@ type session struct {
 	host    connect.Host
 	isLocal bool
 	cache   *hostCache // shared by all sessions of a dialer
+	batch   batchState
 }
 
 // Close closes the host.
@@ -108,6 +110,8 @@ type logStatus struct {
 	current    string // CURRLOG: the extent being written
 	restart    string // RECLOG: the oldest extent that a restart needs
 	hasArchLog bool   // ARCHLOG, the oldest extent waiting to be archived, was reported
+
+	received time.Time // by the clock of this machine
 }
 
 // isBusy reports whether the queue manager is writing an extent, or is about to. On Windows,
@@ -133,6 +137,7 @@ func (s *session) cacheStatus(queueManager string, parsed mqsc.Response) {
 			current: attribute("CURRLOG"), restart: attribute("RECLOG"),
 		}
 		_, status.hasArchLog = object.Get("ARCHLOG")
+		status.received = time.Now()
 		s.cache.mu.Lock()
 		s.cache.statuses[queueManager] = status
 		s.cache.mu.Unlock()
@@ -181,6 +186,9 @@ func (r reader) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 		return mq.Response{}, &mq.RefusedError{Query: q, Reason: fmt.Sprintf("%q is not a valid queue manager name", q.QueueManager)}
 	case ctx.Err() != nil:
 		return mq.Response{}, ctx.Err()
+	}
+	if response, ok := r.queryInBatch(ctx, q); ok {
+		return response, nil
 	}
 	queryCtx, cancel := context.WithTimeout(ctx, r.timeout(q))
 	defer cancel()

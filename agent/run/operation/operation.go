@@ -141,6 +141,19 @@ func (e Env) LogSpace(ctx context.Context, target mq.Target) (space observe.Pool
 	return space, err
 }
 
+// PathSpace returns the size and free space of the file system that contains a path on a target.
+func (e Env) PathSpace(ctx context.Context, target mq.Target, path string) (space observe.PoolSpace, err error) {
+	err = e.Observe(ctx, target, func(cache *querycache.Cache) error {
+		response, err := cache.View().Query(ctx, mq.Query{Language: mq.Space, QueueManager: target.ManagerName(), Text: path})
+		if err != nil {
+			return err
+		}
+		space, err = observe.ParseSpace(response.Body)
+		return err
+	})
+	return space, err
+}
+
 // ManualPolicy is the policy name in the record of a command such as restore.
 const ManualPolicy = "(manual)"
 
