@@ -105,6 +105,12 @@ type BatchRemover interface {
 	RemoveBatch(context.Context, []Removal) (deleted int, state sdk.State, err error)
 }
 
+// BackgroundFreer is implemented by a [Writer] or a [Dir] that frees the space of deleted segments
+// in the background. Use [WaitUntilFreed].
+type BackgroundFreer interface {
+	WaitUntilFreed(context.Context) error
+}
+
 // Removal identifies a segment to delete.
 type Removal struct {
 	Segment recovery.SegmentID

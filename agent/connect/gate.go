@@ -139,6 +139,17 @@ func BatchRemoverOf(w Writer) BatchRemover {
 	return nil
 }
 
+// WaitUntilFreed returns when the space of the segments that w has deleted is free. w is a result
+// of [Gate.Writer].
+func WaitUntilFreed(ctx context.Context, w Writer) error {
+	if scoped, ok := w.(*scopedWriter); ok {
+		if freer, ok := scoped.Writer.(BackgroundFreer); ok {
+			return freer.WaitUntilFreed(ctx)
+		}
+	}
+	return nil
+}
+
 // scopedRemover restricts a BatchRemover to the target of its writer.
 type scopedRemover struct {
 	writer  *scopedWriter

@@ -64,7 +64,7 @@ func selectSamples(body []byte, selections []mq.Selection) []byte {
 			samples = append(samples, o)
 		}
 	}
-	return agentstate.EncodeHistory(samples)
+	return agentstate.EncodeHistory(slices.Values(samples))
 }
 
 // widenStoreQuery turns a query for some manifests into the query for all, which is the only

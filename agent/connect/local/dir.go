@@ -134,15 +134,15 @@ func (d *logDir) remove(name, fingerprint string) error {
 	return d.unlink(name)
 }
 
+// WaitUntilFreed implements [connect.BackgroundFreer].
+func (d *logDir) WaitUntilFreed(context.Context) error { return d.freeing.Wait() }
+
 // Sync syncs the directory where the operating system allows it. AIX syncs only
 // descriptors that are open for writing, which a directory never is, so its error is
 // ignored.
 func (d *logDir) Sync(context.Context) (err error) {
 	if runtime.GOOS == "windows" {
 		return fsys.Dir(d.root.Name()).SyncDir(".")
-	}
-	if err := d.freeing.Wait(); err != nil {
-		return err
 	}
 	dir, err := d.root.Open(".")
 	if err != nil {

@@ -60,13 +60,23 @@ func (d *logDir) unlink(name string) error {
 const (
 	// maxFreeing limits the load that deleting puts on the disk of the log.
 	maxFreeing = 8
-	// maxQueued lets a worker go on without waiting for the next unlink.
-	maxQueued = 64
+	// maxQueued keeps the workers busy while the ledger records a batch. Each file in the
+	// queue has a descriptor, so a process with a low limit on those queues fewer.
+	maxQueued = 512
 )
+
+func queueLength() int {
+	const share = 32 // a run deletes in up to eight directories at a time
+	var limit unix.Rlimit
+	if unix.Getrlimit(unix.RLIMIT_NOFILE, &limit) != nil {
+		return 0
+	}
+	return int(min(limit.Cur/share, maxQueued))
+}
 
 func (q *freeingQueue) add(closeFile func() error) {
 	if q.closers == nil {
-		closers := make(chan func() error, maxQueued)
+		closers := make(chan func() error, queueLength())
 		for range maxFreeing {
 			q.workers.Go(func() (err error) {
 				for closeFile := range closers {

@@ -346,6 +346,24 @@ func (w *writer) Sync(ctx context.Context) error {
 	return nil
 }
 
+// WaitUntilFreed implements [connect.BackgroundFreer].
+func (w *writer) WaitUntilFreed(ctx context.Context) error {
+	if err := w.lock(ctx); err != nil {
+		return err
+	}
+	defer w.unlock()
+	for _, dir := range w.logDirs {
+		freer, ok := dir.Dir.(connect.BackgroundFreer)
+		if !ok {
+			continue
+		}
+		if err := freer.WaitUntilFreed(ctx); err != nil {
+			return fmt.Errorf("freeing the deleted extents of %s: %w", dir.path, err)
+		}
+	}
+	return nil
+}
+
 // inLogDir calls do with exclusive use of the writer, for the log directory and the latest
 // status of a queue manager. An error gets the prefix doing.
 func (w *writer) inLogDir(ctx context.Context, queueManager, doing string, do func(*logDir, logStatus) error) error {

@@ -184,7 +184,12 @@ func isNotDelete(kind sdk.Kind) bool { return kind != sdk.KindDelete }
 
 // performDeletes performs the ready deletes among the first end actions. After the first that
 // does not succeed, the task deletes nothing more, whatever the plan's dependencies are.
-func (p *Performer) performDeletes(ctx context.Context, log *observedLog, s *schedule, end int) error {
+func (p *Performer) performDeletes(ctx context.Context, log *observedLog, s *schedule, end int) (err error) {
+	defer func() { // what follows may need the space, or measure it
+		if freeErr := connect.WaitUntilFreed(context.WithoutCancel(ctx), p.target.writer); err == nil {
+			err = freeErr
+		}
+	}()
 	next := 0
 	for p.segments.stopReason == "" {
 		batch := s.readyDeletes(next, end)

@@ -17,7 +17,7 @@ const (
 
 	// memoryGoal is about what an apply of 100,000 extents needs at its peak. A lower goal
 	// saves no memory then, and makes the collector run all the time.
-	memoryGoal = 100 << 20
+	memoryGoal = 96 << 20
 
 	// minGCPercent is the lowest GOGC that tuneGCForTranscript sets.
 	minGCPercent = 10
@@ -39,7 +39,7 @@ func LimitMemory() {
 	}
 	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 	metrics.Read(live)
-	debug.SetMemoryLimit(max(memoryGoal, int64(live[0].Value.Uint64())*5/4))
+	debug.SetMemoryLimit(max(memoryGoal, int64(live[0].Value.Uint64())*6/5))
 	runtime.AddCleanup(new(*int), func(struct{}) { LimitMemory() }, struct{}{})
 }
 
