@@ -66,7 +66,7 @@ func TempName(name string) string { return ".mqhk-restore-" + name }
 // FileFingerprint returns a text that identifies a version of a file. Package
 // core/observe/multi uses the same format for the fingerprints of extents.
 func FileFingerprint(size int64, modified time.Time) string {
-	return fmt.Sprintf("bytes=%d modified=%s", size, modified.UTC().Format(time.RFC3339Nano))
+	return "bytes=" + strconv.FormatInt(size, 10) + " modified=" + modified.UTC().Format(time.RFC3339Nano)
 }
 
 // DirEntry is one entry of a directory listing.

@@ -40,6 +40,7 @@ func (hostileArchivePlugin) Describe() sdk.Description {
 func (p hostileArchivePlugin) PlanRanges(ctx context.Context, request sdk.Request, querier mq.Querier, progress func(string)) (sdk.Plan, error) {
 	plan, err := p.archiveAdapter.PlanRanges(ctx, request, querier, progress)
 	if err == nil {
+		plan.Actions = sdk.Expand(plan.Actions)
 		p.corrupt(&plan, querier)
 	}
 	return plan, err

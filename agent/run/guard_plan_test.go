@@ -37,6 +37,7 @@ func (p hostilePlugin) Describe() sdk.Description {
 func (p hostilePlugin) PlanRanges(ctx context.Context, request sdk.Request, querier mq.Querier, progress func(string)) (sdk.Plan, error) {
 	plan, err := p.journalAdapter.PlanRanges(ctx, request, querier, progress)
 	if err == nil {
+		plan.Actions = sdk.Expand(plan.Actions)
 		p.corrupt(ctx, &plan, querier)
 	}
 	return plan, err

@@ -73,6 +73,7 @@ func (p subprocessPlugin) Plan(ctx context.Context, request sdk.Request, host sd
 	if p.actsAsJournal {
 		plan, err := journal.Plugin{Version: "1"}.Plan(ctx, request, host)
 		if i := slices.IndexFunc(allBadPlans(), func(bad badPlan) bool { return badPlanPrefix+bad.name == p.behaviour }); err == nil && i >= 0 {
+			plan.Actions = sdk.Expand(plan.Actions)
 			allBadPlans()[i].corrupt(ctx, &plan, host)
 		}
 		return plan, err

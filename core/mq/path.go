@@ -5,16 +5,19 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/core/format/mqini"
-	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // This file handles paths of the queue manager's host. That host may run Windows while mqhk
 // does not, or the reverse, so package filepath cannot be used.
 
-var windowsPathPrefix = lazyregexp.New(`^([A-Za-z]:|\\\\)`)
-
 // IsWindowsPath reports whether a path starts with a drive letter or a UNC prefix.
-func IsWindowsPath(text string) bool { return windowsPathPrefix.MatchString(text) }
+func IsWindowsPath(text string) bool {
+	if len(text) < 2 {
+		return false
+	}
+	isLetter := 'A' <= text[0] && text[0] <= 'Z' || 'a' <= text[0] && text[0] <= 'z'
+	return isLetter && text[1] == ':' || strings.HasPrefix(text, `\\`)
+}
 
 // CleanPath removes repeated and trailing separators. For a Windows path it removes only
 // trailing ones.
@@ -22,7 +25,7 @@ func CleanPath(text string) string {
 	switch {
 	case text == "":
 		return ""
-	case windowsPathPrefix.MatchString(text):
+	case IsWindowsPath(text):
 		return strings.TrimRight(text, `\/`)
 	}
 	return path.Clean(text)
@@ -35,7 +38,7 @@ func SameLogPath(a, b string) bool { return mqini.SameLog(CleanPath(a), CleanPat
 // JoinPath appends name to dir, using the separator of dir's platform.
 func JoinPath(dir, name string) string {
 	separator := "/"
-	if windowsPathPrefix.MatchString(dir) {
+	if IsWindowsPath(dir) {
 		separator = `\`
 	}
 	return strings.TrimRight(dir, separator) + separator + name
@@ -44,7 +47,7 @@ func JoinPath(dir, name string) string {
 // SplitPath splits a path into its parent directory and last element.
 func SplitPath(text string) (parent, name string) {
 	separators := "/"
-	if windowsPathPrefix.MatchString(text) {
+	if IsWindowsPath(text) {
 		separators = `\/`
 	}
 	i := strings.LastIndexAny(text, separators)

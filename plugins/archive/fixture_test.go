@@ -31,7 +31,7 @@ func planTranscript(t *testing.T, tr *transcript.Transcript, request sdk.Request
 	if err != nil {
 		t.Fatal(err)
 	}
-	return plan
+	return plantest.Expand(plan)
 }
 
 func openTestdata(t *testing.T, file string) *transcript.Transcript {

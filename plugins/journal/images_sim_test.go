@@ -85,7 +85,7 @@ func (fx *fixture) plan(round int) sdk.Plan {
 	fx.must(err)
 	plan, err := Plugin{}.Plan(fx.ctx, sdk.Request{Round: round, PreviousResults: resultsBefore(round), Target: fx.sim.Targets()[0], Retention: fx.rule, Config: config}, plantest.NewHost(fx))
 	fx.must(err)
-	return plan
+	return plantest.Expand(plan)
 }
 
 func (fx *fixture) runCL(text string) {

@@ -56,7 +56,7 @@ func planWithImages(t *testing.T, text string, round int, settings map[string]an
 	if err != nil {
 		t.Fatal(err)
 	}
-	return plan
+	return plantest.Expand(plan)
 }
 
 // resultsBefore returns the results that a run which records images has before a round.

@@ -69,7 +69,7 @@ func planText(t *testing.T, text string, rule recovery.RetentionRule, settings m
 	if err != nil {
 		t.Fatal(err)
 	}
-	return plan
+	return plantest.Expand(plan)
 }
 
 // A receiver is deleted only after it is archived and the previous receiver is deleted.

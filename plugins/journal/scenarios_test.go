@@ -32,7 +32,7 @@ func planFile(t *testing.T, file string, rule recovery.RetentionRule) sdk.Plan {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return plan
+	return plantest.Expand(plan)
 }
 
 // Each transcript in testdata describes its scenario in its comments. vector_*.mqt is the

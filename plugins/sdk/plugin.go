@@ -172,8 +172,8 @@ type Action struct {
 	Timeout     time.Duration      `json:"timeout,omitzero"`     // at most [MaxTimeout]; 0 means the host's default
 	Reason      string             `json:"reason,omitzero"`      // shown to the operator
 
-	// Range is set only by the host. It lets one KindDelete stand for the deletes of consecutive
-	// segments, of which Segment is the first; see [Action.At].
+	// Range is optional. It lets one KindDelete stand for the deletes of consecutive segments, of
+	// which Segment is the first; see [RangeOf] and [Action.At]. That is faster for a long log.
 	Range []RangeMember `json:"-"`
 
 	// These fields are for KindDeleteFile and KindSaveDocument.

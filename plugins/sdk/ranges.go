@@ -17,6 +17,15 @@ type RangeMember struct {
 	State       recovery.State
 }
 
+// RangeOf returns the [Action.Range] for consecutive segments of one library.
+func RangeOf(segments []recovery.Segment) []RangeMember {
+	members := make([]RangeMember, len(segments))
+	for i, s := range segments {
+		members[i] = RangeMember{Name: s.ID.Name, Fingerprint: s.Fingerprint, State: s.State}
+	}
+	return members
+}
+
 // Count returns the number of single actions for which a stands. It is 1 unless a has a Range.
 func (a Action) Count() int { return max(len(a.Range), 1) }
 

@@ -23,7 +23,13 @@ func Validate(task Task, proposal Proposal) []finding.Finding {
 	for _, q := range proposal.RefusedQueries {
 		faults = append(faults, fmt.Sprintf("plugin %s: %s", task.Plugin, q))
 	}
-	v := validator{task: task, directories: proposal.Directories, earlier: map[string]bool{}, deleted: map[recovery.SegmentID]bool{}}
+	count := sdk.CountSingles(proposal.Plan.Actions)
+	v := validator{
+		task:        task,
+		directories: proposal.Directories,
+		earlier:     make(map[string]bool, count),
+		deleted:     make(map[recovery.SegmentID]bool, count),
+	}
 	for a := range sdk.Singles(proposal.Plan.Actions) {
 		if why := v.validate(a); why != "" {
 			faults = append(faults, fmt.Sprintf("%s %s: %s", a.Kind, a.ID, why))

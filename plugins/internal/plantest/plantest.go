@@ -57,6 +57,12 @@ func Parse(tb testing.TB, text string) *transcript.Transcript {
 	return tr
 }
 
+// Expand returns the plan with an action for each delete.
+func Expand(plan sdk.Plan) sdk.Plan {
+	plan.Actions = sdk.Expand(plan.Actions)
+	return plan
+}
+
 // Findings returns all findings of a plan, those of its decision first.
 func Findings(plan sdk.Plan) []finding.Finding {
 	return slices.Concat(plan.Decision.Findings, plan.Findings)

@@ -124,7 +124,7 @@ func prerequisiteDelete(plan *sdk.Plan, images space.Images) []string {
 	if slices.ContainsFunc(images.Removals, func(r space.Removal) bool { return r.NeedsCopy }) {
 		deletes += plan.Space.Decision.Archive.Segments
 	}
-	for _, action := range plan.Actions {
+	for action := range sdk.Singles(plan.Actions) {
 		if action.Kind != sdk.KindDelete {
 			continue
 		}

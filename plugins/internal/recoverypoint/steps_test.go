@@ -81,7 +81,7 @@ func planLog(t *testing.T, changes ...func(*logState)) (sdk.Plan, bool) {
 // summarize returns the first letter of each action, and what else a run depends on.
 func summarize(plan sdk.Plan, explainsLag bool) string {
 	var actions []byte
-	for _, a := range plan.Actions {
+	for a := range sdk.Singles(plan.Actions) {
 		actions = append(actions, a.Kind[0])
 	}
 	words := []string{string(actions)}

@@ -75,7 +75,7 @@ func plan(t *testing.T, p sdk.Plugin, responses *transcript.Transcript, settings
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, a := range result.Actions {
+	for a := range sdk.Singles(result.Actions) {
 		if a.Kind == sdk.KindCommand {
 			r.commands = append(r.commands, a.Command.Text)
 		} else {

@@ -69,6 +69,7 @@ func (s server) call(ctx context.Context, start *wire.Message, h *host) (reply *
 	case start.Method == "Plan":
 		plan, err := s.plugin.Plan(ctx, request, h)
 		if err != nil || !start.AcceptsRanges {
+			plan.Actions = sdk.Expand(plan.Actions)
 			return &wire.Message{Plan: &plan}, err
 		}
 		rest, ranges := wire.ToRanges(plan)

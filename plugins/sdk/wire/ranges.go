@@ -55,39 +55,30 @@ type DeleteRange struct {
 	Ordered bool   `json:"ordered,omitzero"` // each action depends on the plan's previous action; the range must not be the first
 }
 
-// single returns the action with index n in the range. previous is the ID of the action before it.
-func (r DeleteRange) single(n int, previous string, segments []recovery.Segment) sdk.Action {
-	segment := &segments[r.Segment+n]
+// action returns the range as one action. previous is the ID of the action before it, or "".
+func (r DeleteRange) action(previous string, log []recovery.Segment) (sdk.Action, error) {
+	segments := log[r.Segment:][:r.Count]
+	first := segments[0]
+	isElsewhere := func(s recovery.Segment) bool {
+		return s.ID.QueueManager != first.ID.QueueManager || s.ID.Library != first.ID.Library
+	}
+	if slices.ContainsFunc(segments, isElsewhere) {
+		return sdk.Action{}, fmt.Errorf("the deletes from action %d on are not of one library", r.Action)
+	}
 	action := sdk.Action{
-		ID:           "delete-" + strconv.Itoa(r.Action+n+1),
-		QueueManager: segment.ID.QueueManager,
+		ID:           "delete-" + strconv.Itoa(r.Action+1),
+		QueueManager: first.ID.QueueManager,
 		Kind:         sdk.KindDelete,
-		Object:       r.Prefix + segment.ID.Name,
-		Segment:      segment.ID,
-		Fingerprint:  segment.Fingerprint,
+		Object:       r.Prefix + first.ID.Name,
+		Segment:      first.ID,
+		Fingerprint:  first.Fingerprint,
 		Reason:       r.Reason,
+		Range:        sdk.RangeOf(segments),
 	}
 	if r.Ordered {
 		action.DependsOn = []string{previous}
 	}
-	return action
-}
-
-// action returns the range as one action. previous is the ID of the action before it, or "".
-func (r DeleteRange) action(previous string, segments []recovery.Segment) (sdk.Action, error) {
-	action := r.single(0, previous, segments)
-	action.Range = make([]sdk.RangeMember, r.Count)
-	for n, s := range segments[r.Segment:][:r.Count] {
-		if !isSameLibrary(s.ID, action.Segment) {
-			return sdk.Action{}, fmt.Errorf("the deletes from action %d on are not of one library", r.Action)
-		}
-		action.Range[n] = sdk.RangeMember{Name: s.ID.Name, Fingerprint: s.Fingerprint, State: s.State}
-	}
 	return action, nil
-}
-
-func isSameLibrary(a, b recovery.SegmentID) bool {
-	return a.QueueManager == b.QueueManager && a.Library == b.Library
 }
 
 // lastID returns the ID of the last single action of a list, or "".
@@ -166,9 +157,10 @@ func verdictRanges(verdicts []recovery.Verdict) []VerdictRange {
 	return ranges
 }
 
-// deleteRanges returns the ranges that expand to exactly the given deletes, and all other actions.
+// deleteRanges returns the ranges that stand for exactly the given deletes, and all other actions.
+// A range that has no such form is expanded.
 func deleteRanges(actions []sdk.Action, managers []recovery.ManagerDecision) (others []sdk.Action, ranges []DeleteRange) {
-	// Plans delete in the order of the logs, so the search for a segment goes on from the last.
+	// The ranges must be in the order of the logs, so the search for a segment goes on from the last.
 	log, segment := 0, 0
 	find := func(id recovery.SegmentID) bool {
 		for ; log < len(managers); log, segment = log+1, 0 {
@@ -180,37 +172,31 @@ func deleteRanges(actions []sdk.Action, managers []recovery.ManagerDecision) (ot
 		}
 		return false
 	}
-	for i := 0; i < len(actions); {
-		first := actions[i]
-		r := DeleteRange{Action: i, Prefix: strings.TrimSuffix(first.Object, first.Segment.Name), Reason: first.Reason, Ordered: len(first.DependsOn) > 0}
-		if first.Kind == sdk.KindDelete && find(first.Segment) {
-			r.Log, r.Segment = log, segment
-			r.Count = r.matching(actions, managers[log].Inventory.Segments)
+	position := 0 // among the single actions
+	for i, a := range actions {
+		r := DeleteRange{Action: position, Count: len(a.Range), Prefix: strings.TrimSuffix(a.Object, a.Segment.Name), Reason: a.Reason, Ordered: len(a.DependsOn) > 0}
+		position += a.Count()
+		if r.Count > 0 && find(a.Segment) {
+			r.Log = log
+			r.Segment = segment
+			if r.standsFor(a, lastID(actions[:i]), managers[log].Inventory.Segments) {
+				ranges = append(ranges, r)
+				segment += r.Count
+				continue
+			}
 		}
-		if r.Count == 0 {
-			others = append(others, first)
-			i++
-			continue
-		}
-		ranges = append(ranges, r)
-		i += r.Count
-		segment += r.Count
+		others = slices.AppendSeq(others, sdk.Singles(actions[i:i+1]))
 	}
 	return others, ranges
 }
 
-// matching returns the largest Count with which r expands to the plan's own actions.
-func (r DeleteRange) matching(actions []sdk.Action, segments []recovery.Segment) int {
-	longest := min(len(actions)-r.Action, len(segments)-r.Segment)
-	var single sdk.Action
-	for n := range longest {
-		i := r.Action + n
-		single = r.single(n, lastID(actions[:i]), segments)
-		if !isSameLibrary(single.Segment, segments[r.Segment].ID) || !reflect.DeepEqual(&single, &actions[i]) {
-			return n
-		}
+// standsFor reports whether the host will turn r into the action a.
+func (r DeleteRange) standsFor(a sdk.Action, previous string, log []recovery.Segment) bool {
+	if r.Count > len(log)-r.Segment {
+		return false
 	}
-	return longest
+	decoded, err := r.action(previous, log)
+	return err == nil && reflect.DeepEqual(decoded, a)
 }
 
 // AddTo is the inverse of [ToRanges], except that each range of deletes stays one action; see

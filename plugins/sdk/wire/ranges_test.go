@@ -76,6 +76,8 @@ func drawPlan(t *rapid.T) sdk.Plan {
 			a.DependsOn = []string{"delete-1"}
 		case 17:
 			a.Items = []string{sdk.ItemMigrated}
+		case 19:
+			a.Range = append(a.Range, sdk.RangeMember{Name: "other"})
 		case 18:
 			*a, plan.Actions[0] = plan.Actions[0], *a
 		}
@@ -103,6 +105,7 @@ func TestRangesKeepThePlan(t *testing.T) {
 			t.Fatal(err)
 		}
 		got.Plan.Actions = sdk.Expand(got.Plan.Actions)
+		plan.Actions = sdk.Expand(plan.Actions)
 		if diff := cmp.Diff(plan, *got.Plan, cmpopts.EquateEmpty()); diff != "" {
 			t.Fatal(diff)
 		}
@@ -111,7 +114,11 @@ func TestRangesKeepThePlan(t *testing.T) {
 
 func regularPlan(count int) sdk.Plan {
 	var plan sdk.Plan
-	addLog(&plan, "QM1", count, func(*recovery.Segment, *recovery.Verdict) {})
+	addLog(&plan, "QM1", count, func(s *recovery.Segment, v *recovery.Verdict) {
+		if s.Bytes < 3 { // a range of its own, after the first delete
+			v.Explanation = "another reason"
+		}
+	})
 	return plan
 }
 
@@ -132,13 +139,13 @@ func TestHostileRangesAreRefused(t *testing.T) {
 		"huge delete":           func(r *wire.Ranges) { r.Deletes[1].Count = math.MaxInt },
 		"negative delete":       func(r *wire.Ranges) { r.Deletes[1].Count = -1 },
 		"negative segment":      func(r *wire.Ranges) { r.Deletes[0].Segment = -1 },
-		"segment twice":         func(r *wire.Ranges) { r.Deletes[1].Segment = 0 },
+		"segment twice":         func(r *wire.Ranges) { r.Deletes[1].Segment = 2 },
 		"negative log":          func(r *wire.Ranges) { r.Deletes[0].Log = -1 },
 		"unknown log":           func(r *wire.Ranges) { r.Deletes[1].Log = 1 },
-		"action twice":          func(r *wire.Ranges) { r.Deletes[1].Action = 0 },
+		"action twice":          func(r *wire.Ranges) { r.Deletes[1].Action = 2 },
 		"action after a gap":    func(r *wire.Ranges) { r.Deletes[1].Action++ },
 		"long prefix":           func(r *wire.Ranges) { r.Deletes[1].Prefix = long },
-		"long explanation":      func(r *wire.Ranges) { r.Logs[0].Verdicts[0].Explanation = long },
+		"long explanation":      func(r *wire.Ranges) { r.Logs[0].Verdicts[1].Explanation = long },
 		"long library":          func(r *wire.Ranges) { r.Logs[0].Segments[0].Common.ID.Library = long },
 		"two libraries": func(r *wire.Ranges) {
 			other := r.Logs[0].Segments[0]
@@ -153,7 +160,7 @@ func TestHostileRangesAreRefused(t *testing.T) {
 		},
 	}
 	for name, spoil := range tests {
-		plan, ranges := wire.ToRanges(regularPlan(1000)) // the first delete depends on none, so it has a range of its own
+		plan, ranges := wire.ToRanges(regularPlan(1000))
 		spoil(ranges)
 		if ranges.AddTo(plan) == nil {
 			t.Errorf("%s: accepted", name)

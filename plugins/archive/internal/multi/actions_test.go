@@ -27,7 +27,9 @@ import (
 
 // plannedActions formats p's actions. "delete-2 101 after delete-1" is the action with ID
 // delete-2, on extent 101, which waits for delete-1.
-func plannedActions(p planner) string { return plantest.Actions(sdk.Plan{Actions: p.actions()}) }
+func plannedActions(p planner) string {
+	return plantest.Actions(sdk.Plan{Actions: sdk.Expand(p.actions())})
+}
 
 // Indexes of two policies in plantest.Bundled.
 const conservativeIndex, fastStartupIndex = 0, 1
@@ -172,7 +174,7 @@ func TestActionsMatchVerdicts(t *testing.T) {
 		}
 		earlierByID := make(map[string]sdk.Action)
 		var lastDelete sdk.Action
-		for _, a := range p.actions() {
+		for a := range sdk.Singles(p.actions()) {
 			if earlierByID[a.ID].ID != "" {
 				t.Fatalf("duplicate action %s", a.ID)
 			}
