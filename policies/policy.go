@@ -252,6 +252,26 @@ func (p Policy) AllTasks() []Task {
 	return all
 }
 
+// Objection returns why p keeps an agent from applying a task of another policy on a target now,
+// or "". A change freeze is meant for the target, and the copies in a store are shared, so
+// neither may depend on which policy runs. prune is nil for a task of a plugin.
+func (p Policy) Objection(plugin string, prune *StoreTask, target mq.Target, now time.Time) string {
+	if prune != nil && p.KeepsCopies(target, prune.Store) {
+		return "policy " + p.Name + " keeps all copies"
+	}
+	for _, task := range p.Tasks {
+		settings := p.ScheduleOf(task)
+		isSameWork := task.Plugin == plugin || prune != nil && task.UsesStrategy()
+		if !task.Matches(target) || !isSameWork || settings == nil || settings.Mode != Apply {
+			continue
+		}
+		if window, inBlackout := settings.BlackoutAt(now); inBlackout {
+			return fmt.Sprintf("policy %s has the blackout %s", p.Name, window)
+		}
+	}
+	return ""
+}
+
 // KeepsCopies reports whether p archives a target's segments in mode apply and never prunes
 // the copies. An empty store stands for any.
 func (p Policy) KeepsCopies(target mq.Target, store string) bool {

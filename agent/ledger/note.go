@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -176,4 +177,18 @@ func (l *Ledger) readNotes(ctx context.Context, target, condition string) ([]Not
 		return nil, fmt.Errorf("reading the notes of %s: %w", target, err)
 	}
 	return notes, nil
+}
+
+// NotesToEnd selects the note with the given ID from a list of active notes and, with older, the
+// older notes of its kind and target. It changes the list, and returns nil if the note is not in it.
+func NotesToEnd(notes []Note, id int64, older bool) []Note {
+	i := slices.IndexFunc(notes, func(n Note) bool { return n.ID == id })
+	if i < 0 {
+		return nil
+	}
+	last := notes[i]
+	return slices.DeleteFunc(notes[:i+1], func(n Note) bool {
+		// After imports from several hosts, a newer note can have a lower ID.
+		return n.ID != id && (!older || n.Target != last.Target || n.Kind != last.Kind || n.At.After(last.At))
+	})
 }

@@ -1,6 +1,9 @@
 package platform
 
-import "github.com/mqhk/mqhk/plugins/sdk"
+import (
+	"github.com/mqhk/mqhk/core/queries"
+	"github.com/mqhk/mqhk/plugins/sdk"
+)
 
 // Traits are the constant properties of a platform that change how a run handles its targets.
 // The agent asks for a property, and never for the name of a platform.
@@ -32,4 +35,6 @@ type Traits struct {
 	HasFiles bool
 	// ShippedLogsAreKept is set if a note of log that was shipped to another site keeps log here.
 	ShippedLogsAreKept bool
+	// PlanBatches lists the queries of a plan that the connection sends together, if any.
+	PlanBatches queries.Batches
 }

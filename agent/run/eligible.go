@@ -2,6 +2,8 @@ package run
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/platform"
@@ -25,9 +27,10 @@ type Eligibility struct {
 // retention rule of one task, and all of them must permit the deletion. It calls no
 // plugin.
 //
-// Missing or contradictory data makes the segment ineligible, with a reason. An error is
-// returned only if the connection or the ledger fails, or the context ends.
-func Eligible(ctx context.Context, env operation.Env, target mq.Target, constraints []Constraint, segment string) (Eligibility, error) {
+// Missing or contradictory data, a damaged ledger and responses that are older than a positive
+// maxAge make the segment ineligible, with a reason. An error is returned
+// only if the connection or the ledger fails, or the context ends.
+func Eligible(ctx context.Context, env operation.Env, target mq.Target, constraints []Constraint, segment string, maxAge time.Duration) (Eligibility, error) {
 	result := Eligibility{Target: target.Name, Segment: segment}
 	reader, err := env.Gate.Reader(ctx, target)
 	if err != nil {
@@ -50,5 +53,37 @@ func Eligible(ctx context.Context, env operation.Env, target mq.Target, constrai
 		return result, nil
 	}
 	result.Eligible, result.Reason = guard.IsEligible(snap, constraints, segment)
+	if !result.Eligible {
+		return result, nil
+	}
+
+	var doubt error
+	if env.Ledger != nil {
+		doubt = env.Ledger.VerifyIncrementally(ctx) // a damaged ledger may have lost a hold
+	}
+	if doubt == nil && maxAge > 0 {
+		doubt = checkAge(result.Observed, maxAge)
+	}
+	if doubt != nil {
+		result.Eligible = false
+		result.Reason = doubt.Error()
+	}
 	return result, nil
+}
+
+// maxClockSkew is how far a target's clock may be ahead of this machine's.
+const maxClockSkew = time.Minute
+
+// checkAge returns an error if the time of an observation is unknown, too old or in
+// the future.
+func checkAge(observed time.Time, maxAge time.Duration) error {
+	switch age := time.Since(observed); {
+	case observed.IsZero():
+		return errors.New("the time of the responses is unknown")
+	case age > maxAge:
+		return fmt.Errorf("the responses are too old: from %s", observed.Format(time.RFC3339))
+	case age < -maxClockSkew:
+		return fmt.Errorf("the responses are dated in the future: %s", observed.Format(time.RFC3339))
+	}
+	return nil
 }

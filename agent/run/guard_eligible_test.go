@@ -39,7 +39,7 @@ func TestEligible(t *testing.T) {
 	target := recorded.Targets()[0]
 	for _, test := range tests {
 		gate := connect.NewGate(connect.Plan, map[string]connect.Dialer{target.Name: replay.Dial(recorded)})
-		result, err := Eligible(t.Context(), Options{Gate: gate}.Env(), target, test.constraints, test.segment)
+		result, err := Eligible(t.Context(), Options{Gate: gate}.Env(), target, test.constraints, test.segment, 0)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -18,7 +18,7 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// Options configures a run.
+// Options is all that a run gets from the configuration and from its caller.
 type Options struct {
 	ID       string // identifies the run in the ledger and in reports
 	Host     string // the name of the host on which mqhk runs

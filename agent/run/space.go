@@ -14,7 +14,6 @@ import (
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/observe"
-	"github.com/mqhk/mqhk/core/queries"
 	"github.com/mqhk/mqhk/core/space"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
@@ -30,7 +29,7 @@ func (j job) expectQueries(ctx context.Context) context.Context {
 	if !j.hasLogDisk() {
 		return ctx
 	}
-	return connect.ExpectBatches(ctx, queries.PlanBatches)
+	return connect.ExpectBatches(ctx, j.driver().Traits().PlanBatches)
 }
 
 // logSpaceAfterApply measures the log's disk. If a read-back has shown where the log is, the

@@ -92,11 +92,11 @@ func (r *runner) runTask(ctx context.Context, j job, shared *targetState) (res r
 		if err != nil || !performs || !wantsMore || apply.rounds == maxRounds {
 			break
 		}
-		soFar := r.withActions(j, record.Target{}, rounds)
-		if hasUnfinishedSegments(soFar) {
+		request, ok := r.nextRound(j, rounds)
+		if !ok {
 			break
 		}
-		j.request = nextRequest(j.request, soFar)
+		j.request = request
 	}
 
 	// Read back: observe the target once more, so that the record shows what is true now.
@@ -106,7 +106,7 @@ func (r *runner) runTask(ctx context.Context, j job, shared *targetState) (res r
 
 	// Record: the record lists every action, whether or not it was performed.
 	res.record = r.withActions(j, res.record, rounds)
-	if apply != nil && err == nil && !res.isBlocked {
+	if apply != nil && err == nil && !res.isBlocked { // commands may have resolved its findings
 		res.record = apply.reassess(ctx, res.job, res.record)
 	}
 	return res, err
@@ -212,10 +212,15 @@ func (r *runner) configFindings(j job) []finding.Finding {
 	return nil
 }
 
-// hasUnfinishedSegments reports whether an action on a segment did not succeed. The next round
-// would repeat it.
-func hasUnfinishedSegments(rec record.Target) bool {
-	return slices.ContainsFunc(rec.Actions, func(a record.Action) bool { return guard.IsSegmentAction(a.Kind) && a.Outcome != sdk.Done })
+// nextRound returns the plugin's request after some rounds. It returns false if an action on a
+// segment did not succeed, because the next round would repeat it.
+func (r *runner) nextRound(j job, rounds []roundActions) (sdk.Request, bool) {
+	rec := r.withActions(j, record.Target{}, rounds)
+	isUnfinished := func(a record.Action) bool { return guard.IsSegmentAction(a.Kind) && a.Outcome != sdk.Done }
+	if slices.ContainsFunc(rec.Actions, isUnfinished) {
+		return sdk.Request{}, false
+	}
+	return nextRequest(j.request, rec), true
 }
 
 // nextRequest returns the plugin's request for the round after those in rec.

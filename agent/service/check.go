@@ -31,7 +31,7 @@ type CheckReport struct {
 	Host    []platform.CheckResult `json:"host"` // this machine's state directory and stores
 }
 
-// TargetCheck holds the checks of one target.
+// TargetCheck is what "mqhk check" reports of one target.
 type TargetCheck struct {
 	Name         string                 `json:"name"`
 	Unresponsive bool                   `json:"unresponsive,omitempty"` // no check got a response

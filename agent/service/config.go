@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -231,26 +230,11 @@ func retentionConstraints(list []policies.Policy) func(mq.Target) []run.Constrai
 	}
 }
 
-// Objection returns why another policy keeps an agent from applying a task on a target now, or
-// "". A change freeze is meant for the target, and the copies in a store are shared, so
-// neither may depend on which policy runs. prune is nil for a task of a plugin.
+// Objection returns the first [policies.Policy.Objection] of the other policies, or "".
 func (s *Session) Objection(policy, plugin string, prune *policies.StoreTask, target mq.Target, now time.Time) string {
 	for _, other := range s.knownPolicies() {
-		if other.Name == policy {
-			continue
-		}
-		if prune != nil && other.KeepsCopies(target, prune.Store) {
-			return "policy " + other.Name + " keeps all copies"
-		}
-		for _, task := range tasksOn(target, other) {
-			settings := other.ScheduleOf(task)
-			isSameWork := task.Plugin == plugin || prune != nil && task.UsesStrategy()
-			if !isSameWork || settings == nil || settings.Mode != policies.Apply {
-				continue
-			}
-			if window, inBlackout := settings.BlackoutAt(now); inBlackout {
-				return fmt.Sprintf("policy %s has the blackout %s", other.Name, window)
-			}
+		if why := other.Objection(plugin, prune, target, now); why != "" && other.Name != policy {
+			return why
 		}
 	}
 	return ""

@@ -29,7 +29,7 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// The kinds of connection.
+// The labels of a connection block.
 const (
 	transcriptKind = "transcript"
 	simKind        = "sim"

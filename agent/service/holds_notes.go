@@ -16,9 +16,7 @@ import (
 	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/store"
-	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/policies"
@@ -291,7 +289,7 @@ func (s *Service) EndNote(ctx context.Context, source Source, target string, id 
 	r := Receipt{Ledger: sess.LedgerLocation()}
 	err = sess.updateLedger(ctx, func(l *ledger.Ledger) error {
 		notes, err := sess.readNotes(ctx, l)
-		if r.Notes = notesToEnd(notes, id, older); len(r.Notes) == 0 {
+		if r.Notes = ledger.NotesToEnd(notes, id, older); len(r.Notes) == 0 {
 			return cmp.Or(err, fmt.Errorf("in the ledger in %s: ending note %d of %s: %w", r.Ledger, id, target, ledger.ErrNoNote))
 		}
 		for _, n := range r.Notes { // oldest first, so that the newer ones remain after an interruption
@@ -305,18 +303,6 @@ func (s *Service) EndNote(ctx context.Context, source Source, target string, id 
 		return nil
 	})
 	return r, err
-}
-
-func notesToEnd(notes []ledger.Note, id int64, older bool) []ledger.Note {
-	i := slices.IndexFunc(notes, func(n ledger.Note) bool { return n.ID == id })
-	if i < 0 {
-		return nil
-	}
-	last := notes[i]
-	return slices.DeleteFunc(notes[:i+1], func(n ledger.Note) bool {
-		// After imports from several hosts, a newer note can have a lower ID.
-		return n.ID != id && (!older || n.Target != last.Target || n.Kind != last.Kind || n.At.After(last.At))
-	})
 }
 
 // share writes the ledger's holds and notes to the file beside the target's log, where
@@ -365,7 +351,9 @@ func (s *Session) confirm(ctx context.Context, headErr error) Receipt {
 // checkLog warns, with advice, if the optional segment of a hold or note does not exist. With
 // retainsLog it also checks that the queue manager will not remove the segments itself.
 func (s *Session) checkLog(ctx context.Context, r *Receipt, segment, advice string, retainsLog bool) {
-	if segment == "" && (!retainsLog || s.target.Platform != mq.Multiplatforms) {
+	checker, canCheck := drivers.For(s.target).(platform.ProtectionChecker)
+	checksProtection := retainsLog && canCheck
+	if segment == "" && !checksProtection {
 		return
 	}
 	name := s.target.Name
@@ -381,60 +369,31 @@ func (s *Session) checkLog(ctx context.Context, r *Receipt, segment, advice stri
 	case !hasSegment(inventory, segment):
 		r.warnf("%s is not listed by %s: %s", segment, name, advice)
 	}
-	if !retainsLog || err != nil {
-		return
-	}
-	switch inventory.Remover {
-	case recovery.ByManagerOnceArchived:
-		r.warnf("%s removes extents itself once they are marked as archived (LogManagement=Archive) and ignores holds and notes: "+
-			"the required extents survive only in a store, which its archive task must name", name)
-	case recovery.ByManager:
-		const removes = "removes extents itself (LogManagement=Automatic, or a REPLICATED log) and ignores holds and notes"
-		if finding.Has(inventory.Findings, finding.LogNotIdentified) {
-			r.Unprotected = fmt.Sprintf("it is unknown whether %s %s; see mqhk plan --target %[1]s", name, removes)
-		} else if err := s.checkCopiedInTime(ctx, inventory, snapshot.Directory); err != nil {
-			r.Unprotected = fmt.Sprintf("%s %s, and %v", name, removes, err)
-		} else {
-			r.warnf("%s %s: only their copies survive, so run mqhk run --apply --target %[1]s before you stop it or record media images", name, removes)
-			r.warnf("mqhk records no media images meanwhile, so the log of %s only grows; for notes that overlap, set LogManagement=Archive in qm.ini", name)
-		}
+	if checksProtection && err == nil {
+		protection := checker.CheckProtection(ctx, protectionSource{s, snapshot.Directory}, s.target, inventory)
+		r.Warnings = append(r.Warnings, protection.Warnings...)
+		r.Unprotected = protection.Unprotected
 	}
 }
 
-// checkCopiedInTime returns an error unless an apply will copy the extents of the session's
-// target before its queue manager removes them from directory.
-func (s *Session) checkCopiedInTime(ctx context.Context, inventory recovery.Inventory, directory string) error {
+// protectionSource implements [platform.ProtectionSource].
+type protectionSource struct {
+	*Session
+	logDirectory string
+}
+
+func (s protectionSource) CopyingRule() (recovery.RetentionRule, error) {
 	task, ok := s.copyingTask()
 	if !ok {
-		return errors.New(`no task copies them to a store; give its archive task a store and mode = "apply", and set LogManagement=Archive in qm.ini`)
+		return recovery.RetentionRule{}, platform.ErrNoCopyingTask
 	}
 	if local, ok := s.state.Stores[task.Store].(store.Local); ok {
-		logPath := s.gate(connect.Plan, s.state).LocalLogPath(s.target, directory)
+		logPath := s.gate(connect.Plan, s.state).LocalLogPath(s.target, s.logDirectory)
 		if err := local.CheckLog(logPath); err != nil {
-			return fmt.Errorf("store %s is unusable: %w", task.Store, err)
+			return recovery.RetentionRule{}, fmt.Errorf("store %s is unusable: %w", task.Store, err)
 		}
 	}
-
-	var images *observe.ImageSchedule
-	err := s.Query(ctx, func(ctx context.Context, querier mq.Querier) error {
-		images = observe.ReadImageSchedule(ctx, querier, s.target.ManagerName())
-		return nil
-	})
-	if err != nil || images == nil {
-		return errors.New("its IMGSCHED cannot be read; add the note while it is running")
-	}
-	// An image can release an extent just after it was completed, so no schedule is frequent enough.
-	if *images != (observe.ImageSchedule{}) {
-		return errors.New("with IMGSCHED(AUTO) it can remove them before the next run copies them; set LogManagement=Archive in qm.ini")
-	}
-
-	decision := recovery.Decide([]recovery.Inventory{inventory}, task.RetentionRule())
-	for _, f := range slices.Concat(inventory.Findings, decision.Findings) {
-		if f.BlocksDeletion {
-			return fmt.Errorf("%s prevents copies; see mqhk plan --target %s", f.Code, s.target.Name)
-		}
-	}
-	return nil
+	return task.RetentionRule(), nil
 }
 
 // copyingTask returns a task in mode apply that can copy the log of the session's target.

@@ -29,7 +29,7 @@ func TestParseUntil(t *testing.T) {
 // The notes of two hosts, imported one after the other, are not in the order of their times.
 func TestOlderNotesExcludesLaterTimes(t *testing.T) {
 	notes := []ledger.Note{{ID: 1, At: time.Unix(1, 0)}, {ID: 2, At: time.Unix(3, 0)}, {ID: 3, Target: "QMA2"}, {ID: 4, At: time.Unix(2, 0)}}
-	if got := notesToEnd(notes, 4, true); len(got) != 2 || got[0].ID != 1 || got[1].ID != 4 {
+	if got := ledger.NotesToEnd(notes, 4, true); len(got) != 2 || got[0].ID != 1 || got[1].ID != 4 {
 		t.Errorf("got %v, want notes 1 and 4", got)
 	}
 }

@@ -131,7 +131,7 @@ func (s *Service) checkThirdPartyTasks(ctx context.Context, plugins *registry.Re
 // pluginStarter starts the plugins of a run, both built-in and third-party.
 type pluginStarter struct{ *Session }
 
-// Start starts the named plugin.
+// Start implements [run.Plugins].
 func (s pluginStarter) Start(ctx context.Context, name string) (run.Plugin, error) {
 	plugins := s.registryFor(s.Config)
 	if builtin := s.Builtins[name]; builtin.InMemory {

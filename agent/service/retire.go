@@ -12,8 +12,6 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/connect/sim"
 	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/agent/platform/drivers"
-	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/prune"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
@@ -127,9 +125,6 @@ func (s *Session) findRetiree(ctx context.Context, name string) (retiree, error)
 	return found, ClassifyLedgerError(err)
 }
 
-// errExists is wrapped by the error of askIfDeleted if the queue manager has not been deleted.
-var errExists = errors.New("it needs its copies")
-
 // askIfDeleted returns an error if the queue manager still exists. A stopped one needs its
 // copies as much as a running one. If the target cannot be asked, the result says why.
 func (s *Session) askIfDeleted(ctx context.Context, r retiree) (unconfirmed string, _ error) {
@@ -146,19 +141,10 @@ func (s *Session) askIfDeleted(ctx context.Context, r retiree) (unconfirmed stri
 		return "", err
 	}
 	err = probe.Query(ctx, func(ctx context.Context, querier mq.Querier) error {
-		c, err := drivers.For(r.Target).Condition(ctx, querier, r.Target, 0)
-		switch {
-		case err != nil:
-			return err
-		case record.IsRunning(c.Findings):
-			return fmt.Errorf("%s still answers, so %w", r.Name, errExists)
-		case !c.Deleted:
-			return fmt.Errorf("%s is stopped but still exists, so %w", r.Name, errExists)
-		}
-		return nil
+		return prune.CheckDeleted(ctx, querier, r.Target)
 	})
 	switch {
-	case errors.Is(err, errExists):
+	case errors.Is(err, prune.ErrExists):
 		return "", failedError(fmt.Errorf("%w; delete the queue manager first or, if it lives on, "+
 			"remove it from the configuration at %s and retire it with --keep-copies", err, r.configuredAt))
 	case err != nil:
@@ -221,7 +207,7 @@ func (s *Session) pruneRetiree(ctx context.Context, name string, mode connect.Mo
 		return nil, err
 	}
 	unconfirmed, err := s.askIfDeleted(ctx, r)
-	if errors.Is(err, errExists) { // it is back, and its next watch ends the retirement
+	if errors.Is(err, prune.ErrExists) { // it is back, and its next watch ends the retirement
 		return nil, errNotRetired
 	} else if err != nil {
 		return nil, err
@@ -247,9 +233,7 @@ func (s *Session) pruneAllRetired(ctx context.Context, scheduled prune.Options) 
 	scheduled.Policy = scheduled.Record.Targets[0].Policy
 	for _, name := range slices.Sorted(maps.Keys(watches)) {
 		watch := watches[name]
-		isDue := !watch.Retired.NextPrune.IsZero() && !timeOf(watch.Estate).Before(watch.Retired.NextPrune)
-		isOwn := !l.IsShared() || watch.Retired.Host == scheduled.Host // another host may have other stores
-		if !isDue || !isOwn {
+		if !prune.IsRetiredPruneDue(scheduled.Env, watch, timeOf(watch.Estate)) {
 			continue
 		}
 		_, err := s.pruneRetiree(ctx, name, connect.Apply, scheduled)

@@ -185,32 +185,13 @@ func (s *Service) Eligible(ctx context.Context, selection Selection, segment str
 	if len(constraints) > 0 {
 		constraints = append(constraints, retentionConstraints(sess.knownPolicies())(target)...)
 	}
-	result, err := run.Eligible(ctx, sess.RunOptions(connect.Plan).Env(), target, constraints, segment)
-	if result.Eligible && objection == nil && sess.state.Ledger != nil {
-		objection = sess.state.Ledger.VerifyIncrementally(ctx) // a damaged ledger may have lost a hold
+	if sess.EstateDir(target) != "" { // an estate has its own clock
+		maxAge = 0
 	}
-	if result.Eligible && objection == nil && maxAge > 0 && sess.EstateDir(target) == "" { // an estate has its own clock
-		objection = checkAge(result.Observed, maxAge)
-	}
+	result, err := run.Eligible(ctx, sess.RunOptions(connect.Plan).Env(), target, constraints, segment, maxAge)
 	if objection != nil {
-		result.Eligible, result.Reason = false, objection.Error()
+		result.Eligible = false
+		result.Reason = objection.Error()
 	}
 	return result, failedError(err)
-}
-
-// maxClockSkew is how far a target's clock may be ahead of this machine's.
-const maxClockSkew = time.Minute
-
-// checkAge returns an error if the time of an observation is unknown, too old or in
-// the future.
-func checkAge(observed time.Time, maxAge time.Duration) error {
-	switch age := time.Since(observed); {
-	case observed.IsZero():
-		return errors.New("the time of the responses is unknown")
-	case age > maxAge:
-		return fmt.Errorf("the responses are too old: from %s", observed.Format(time.RFC3339))
-	case age < -maxClockSkew:
-		return fmt.Errorf("the responses are dated in the future: %s", observed.Format(time.RFC3339))
-	}
-	return nil
 }

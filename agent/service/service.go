@@ -1,11 +1,11 @@
-// Package service implements the operations of mqhk, independently of any user
-// interface: planning and running tasks, holds and notes, status and history, and
-// the maintenance of stores. Its methods return data and never print.
+// Package service wires the operations of mqhk together, independently of any user interface. It
+// reads the configuration, opens the connections, the stores and the ledger that an operation needs,
+// and passes them to the package that decides. Its methods return data and never print.
 //
-// Each operation reads the configuration again and closes everything it opened
-// before it returns. Every plan, run, prune and restore gets its options from
-// [Session.RunOptions], which adds the retention constraints of all scheduled tasks,
-// so a caller cannot omit them.
+// A method of [Service] reads the configuration again and closes what it opened, unless it returns
+// something that the caller must close. Every plan, run, prune and restore gets its options from
+// [Session.RunOptions], which adds the retention constraints of all tasks in mode apply, scheduled
+// or not, so a caller cannot omit them.
 //
 // Failures are returned as an [*Error], whose kind says how to report them.
 package service
@@ -117,7 +117,7 @@ func userName() string {
 // ErrorKind classifies an [Error].
 type ErrorKind int
 
-// The kinds of error.
+// The command line maps each kind to an exit code.
 const (
 	Failed       ErrorKind = iota + 1 // the operation failed
 	Invalid                           // the request or the configuration is invalid

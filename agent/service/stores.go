@@ -20,7 +20,7 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// The kinds of store.
+// The values of "kind" in a store block.
 const (
 	directoryKind = "directory"
 	commandKind   = "command" // the user's own commands archive and restore segments

@@ -15,13 +15,13 @@ import (
 var (
 	Status      = add(row{text: "DISPLAY QMSTATUS ALL", collectOn: both})
 	LogStatus   = add(row{text: "DISPLAY QMSTATUS LOG"}) // if Status gets no response
-	QMID        = add(row{text: "DISPLAY QMGR QMID", collectOn: multiplatforms})
+	QMID        = add(row{text: "DISPLAY QMGR QMID", collectOn: multiplatforms, batch: beforeListing})
 	Images      = add(row{text: "DISPLAY QMGR IMGSCHED IMGINTVL IMGLOGLN"})
 	Connections = add(row{text: "DISPLAY CONN(*) ALL", collectOn: both, isOccasional: true})
 	MediaLogs   = add(row{text: "DISPLAY QSTATUS(*) TYPE(QUEUE) MEDIALOG CURDEPTH", collectOn: ibmi, isOccasional: true})
-	QueueStatus = add(row{text: "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL", collectOn: both, isOccasional: true})               // omits damaged queues
-	QueueNames  = add(row{text: "DISPLAY QLOCAL(*)"})                                                                     // includes them
-	QueueImages = add(row{text: "DISPLAY QLOCAL(*) MAXMSGL IMGRCOVQ USAGE", collectOn: multiplatforms, isOptional: true}) // from IBM MQ 9.0.2
+	QueueStatus = add(row{text: "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL", collectOn: both, isOccasional: true, batch: afterListingInPlan})         // omits damaged queues
+	QueueNames  = add(row{text: "DISPLAY QLOCAL(*)"})                                                                                          // includes them
+	QueueImages = add(row{text: "DISPLAY QLOCAL(*) MAXMSGL IMGRCOVQ USAGE", collectOn: multiplatforms, isOptional: true, batch: afterListing}) // from IBM MQ 9.0.2
 	QueueLimits = add(row{text: "DISPLAY QLOCAL(*) MAXMSGL", collectOn: ibmi, isOptional: true})
 	DeadLetters = add(row{text: "DISPLAY QMGR DEADQ"})
 )
@@ -31,17 +31,42 @@ var (
 // process is a connection to the queue manager, so these queries share the one of the status.
 type Batches struct{ BeforeListing, AfterListing []string }
 
-// The batches of the agent's own observation, and of a plan, which also estimates media images.
-var (
-	SnapshotBatches = Batches{BeforeListing: []string{QMID}, AfterListing: []string{QueueImages}}
-	PlanBatches     = Batches{BeforeListing: []string{QMID}, AfterListing: []string{QueueImages, QueueStatus}}
+type batch int
+
+const (
+	beforeListing batch = iota + 1
+	afterListing
+	afterListingInPlan
 )
+
+// SnapshotBatches returns the batches of the agent's own observation.
+func SnapshotBatches() Batches {
+	return Batches{BeforeListing: textsOf(beforeListing), AfterListing: textsOf(afterListing)}
+}
+
+// PlanBatches returns the batches of a plan, which also estimates media images.
+func PlanBatches() Batches {
+	batches := SnapshotBatches()
+	batches.AfterListing = append(batches.AfterListing, textsOf(afterListingInPlan)...)
+	return batches
+}
+
+func textsOf(b batch) []string {
+	var texts []string
+	for _, r := range rows {
+		if r.batch == b {
+			texts = append(texts, r.text)
+		}
+	}
+	return texts
+}
 
 type row struct {
 	text         string
 	collectOn    []mq.Platform // the collectors that record it
 	isOccasional bool          // only some plans send it, so the self-test sends it itself
 	isOptional   bool          // a transcript is complete without it, as one of an earlier version must be
+	batch        batch         // see [Batches]
 }
 
 var (

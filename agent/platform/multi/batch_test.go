@@ -73,7 +73,7 @@ func TestBatchesAreFresh(t *testing.T) {
 	const listing = "listing"
 	host := &scriptHost{}
 	r := host.reader()
-	ctx := connect.ExpectBatches(t.Context(), queries.PlanBatches)
+	ctx := connect.ExpectBatches(t.Context(), queries.PlanBatches())
 	for i, step := range []struct {
 		text    string
 		process int

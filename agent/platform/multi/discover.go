@@ -110,13 +110,13 @@ func (s *session) describe(ctx context.Context, name string, listing mqsc.Object
 		found.Problem = "invalid queue manager name"
 		return found
 	}
-	installation := *s
+	installation := &session{host: s.host, isLocal: s.isLocal, cache: s.cache}
 	installation.host.Bin = found.Bin
 	response, statusErr := installation.refreshStatus(ctx, name)
 	if errors.Is(statusErr, connect.ErrNotSent) {
 		// The given directory or PATH may hold wrappers for an installation that is not visible here.
 		if fallback, err := s.refreshStatus(ctx, name); !errors.Is(err, connect.ErrNotSent) {
-			installation, found.Bin, response, statusErr = *s, s.host.Bin, fallback, err
+			installation, found.Bin, response, statusErr = s, s.host.Bin, fallback, err
 		}
 	}
 	settings, settingsErr := installation.readLogSettings(ctx, name)

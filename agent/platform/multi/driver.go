@@ -23,9 +23,11 @@ import (
 // Driver implements [platform.Driver].
 type Driver struct{}
 
+var planBatches = queries.PlanBatches()
+
 // Traits implements [platform.Driver].
 func (Driver) Traits() platform.Traits {
-	return platform.Traits{MarksArchived: true, HasFiles: true}
+	return platform.Traits{MarksArchived: true, HasFiles: true, PlanBatches: planBatches}
 }
 
 // LogSpace implements [platform.SpaceReader].
@@ -46,7 +48,7 @@ func (Driver) Condition(ctx context.Context, querier mq.Querier, target mq.Targe
 
 // Observe reads the queue manager's status and log directory.
 func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target, _ platform.Retention) (platform.Snapshot, error) {
-	ctx = connect.ExpectBatches(ctx, queries.SnapshotBatches)
+	ctx = connect.ExpectBatches(ctx, queries.SnapshotBatches())
 	state, err := multi.ReadExtents(ctx, querier, target.Unlabelled())
 	if err != nil {
 		return platform.Snapshot{}, err

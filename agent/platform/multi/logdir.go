@@ -30,8 +30,8 @@ var errSelfManaged = errors.New("the queue manager manages its extents itself")
 // on which the guard permits a delete may be as old.
 const maxStatusAge = time.Minute
 
-// logDir is the open log directory of one queue manager. The writer locates it
-// independently of the plan.
+// logDir is the open log directory of one queue manager. The writer locates it from the
+// status and qm.ini, and takes no path from the plan.
 type logDir struct {
 	connect.Dir
 	path     string

@@ -105,6 +105,10 @@ func (e *UnverifiedError) Error() string {
 //     and keeps everything if data is missing.
 //   - If that is so only because of a copy, the copy was verified within [MaxVerificationAge].
 //   - The run has not removed from the other copy of a dual log.
+//
+// The caller checks what is not in a snapshot: that the snapshot is recent and continues the log of
+// the plan in the same directory, that the configuration is unchanged, that the intent is durable,
+// and that the run still has the lease. [Checker.Recheck] has checked the order of the deletes.
 func (c *Checker) Permit(steps []Step, progress Progress) (Permit, error) {
 	permit := Permit{removals: make([]Removal, 0, len(steps))}
 	removed := progress.Removed.startingFrom(c.approved.present)
@@ -170,7 +174,7 @@ func (c *Checker) NeedsVerification(a sdk.Action, progress Progress) bool {
 // Recheck repeats the check of the whole plan against the task's own constraint. Its error is a
 // [*StopError].
 func (c *Checker) Recheck() error {
-	once := newChecker(c.task, c.snapshot) // c need not keep its verdicts
+	once := newChecker(c.task, c.snapshot) // its verdicts would take memory for as long as c is used
 	if stop := once.checkPlan(c.approved.actions); stop != nil {
 		return stop
 	}

@@ -150,7 +150,7 @@ func (e Env) compare(ctx context.Context, writer connect.Writer, c recovery.Copy
 // [Env.CompareWithCopy] can read.
 func IsComparable(snap snapshot.Snapshot, id recovery.SegmentID) bool {
 	s, exists := snap.Segment(id)
-	return snap.Directory != "" && exists && (s.State == recovery.Online || s.State == recovery.Saved)
+	return snap.SegmentsAreFiles() && exists && (s.State == recovery.Online || s.State == recovery.Saved)
 }
 
 // CopyTimeout is the default timeout for reading or writing one stored copy.
@@ -202,7 +202,7 @@ func (e Env) startDiffers(ctx context.Context, writer connect.Writer, c recovery
 
 // differingExtents compares newest first, and stops at the first extent that matches.
 func (e Env) differingExtents(ctx context.Context, writer connect.Writer, snap snapshot.Snapshot) []string {
-	if snap.Directory == "" { // segments are not files
+	if !snap.SegmentsAreFiles() {
 		return nil
 	}
 	var names []string

@@ -283,7 +283,7 @@ func (s *segments) verifyCopy(ctx context.Context, snap snapshot.Snapshot, id re
 	copyCtx, cancel := copyContext(ctx, archiveTimeout)
 	defer cancel()
 	err := backend.Verify(copyCtx, stored)
-	if err == nil && snap.Directory != "" {
+	if err == nil && snap.SegmentsAreFiles() {
 		err = s.Env.CompareWithCopy(copyCtx, s.writer, stored)
 	}
 	if err == nil {
@@ -329,7 +329,7 @@ func (s *segments) archive(ctx context.Context, log *observedLog, steps []guard.
 		return nil, err
 	}
 	snap := checker.Snapshot()
-	if snap.Directory == "" {
+	if !snap.SegmentsAreFiles() {
 		steps = steps[:1]
 	}
 	actions := log.actions(steps)

@@ -151,7 +151,7 @@ func (t *target) takeSnapshot(ctx context.Context) (snapshot.Snapshot, error) {
 	return t.Env.Snapshot(ctx, t.Task.Target, t.Task.Constraints[0].Retention())
 }
 
-// MaxSnapshotAge is how old the guard's snapshot may be when a segment is removed.
+// MaxSnapshotAge is how long after the end of an observation its snapshot may permit a removal.
 const MaxSnapshotAge = time.Minute
 
 // observer makes sure that all snapshots of a task show the same log, also between its rounds.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/store"
@@ -26,6 +27,33 @@ const (
 	RetireTask   = "retire"
 	UnretireTask = "unretire"
 )
+
+// ErrExists is wrapped by the error of [CheckDeleted] if the queue manager has not been deleted.
+var ErrExists = errors.New("it needs its copies")
+
+// CheckDeleted returns nil if the target's host confirms that the queue manager was deleted. A
+// stopped one needs its copies as much as a running one.
+func CheckDeleted(ctx context.Context, querier mq.Querier, target mq.Target) error {
+	condition, err := drivers.For(target).Condition(ctx, querier, target, 0)
+	switch {
+	case err != nil:
+		return err
+	case record.IsRunning(condition.Findings):
+		return fmt.Errorf("%s still answers, so %w", target.Name, ErrExists)
+	case !condition.Deleted:
+		return fmt.Errorf("%s is stopped but still exists, so %w", target.Name, ErrExists)
+	}
+	return nil
+}
+
+// IsRetiredPruneDue reports whether a scheduled prune on this host should call [RunRetired] for a
+// retired target, whose clock shows now.
+func IsRetiredPruneDue(env operation.Env, watch record.Watch, now time.Time) bool {
+	if env.Ledger.IsShared() && watch.Retired.Host != env.Host { // another host may have other stores
+		return false
+	}
+	return !watch.Retired.NextPrune.IsZero() && !now.Before(watch.Retired.NextPrune)
+}
 
 // ErrStillNeeded means that the copies of a target must not be given up.
 var ErrStillNeeded = errors.New("its copies may still be needed")

@@ -90,7 +90,7 @@ func hasNewerExtent(snap snapshot.Snapshot, name string) bool {
 // unknownLogError returns an error that lists the logs in the stores, if it is not known
 // which log the target has. stored holds the extents of all logs, oldest first.
 func (r *restorer) unknownLogError(stored []storedSegment, snap snapshot.Snapshot) error {
-	if snap.Directory == "" || snap.Lineage != "" || len(stored) == 0 {
+	if !snap.SegmentsAreFiles() || snap.Lineage != "" || len(stored) == 0 {
 		return nil
 	}
 	var logs [][]recovery.Copy
@@ -142,7 +142,7 @@ func (seg storedSegment) selectedByChecksum(arguments []string, rangeStarts map[
 // the current log. restorableExtents fails if an argument includes an extent for which no
 // such copies exist, or for which they differ in content.
 func restorableExtents(all []storedSegment, snap snapshot.Snapshot, arguments []string) ([]storedSegment, error) {
-	if snap.Directory == "" { // the segments are not extents, which are files in a log directory
+	if !snap.SegmentsAreFiles() {
 		return slices.DeleteFunc(slices.Clone(all), func(seg storedSegment) bool { return !snap.IsOfLog(seg.copies[0]) }), nil
 	}
 	rangeStarts := make(map[string]recovery.Copy) // by argument FIRST@CHECKSUM..LAST

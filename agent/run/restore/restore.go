@@ -267,7 +267,7 @@ const (
 // visibleDefects describes the extents in the log directory that no recovery can read, as far
 // as that is known without comparing them with a copy.
 func visibleDefects(snap snapshot.Snapshot) map[recovery.SegmentID]string {
-	if snap.Directory == "" {
+	if !snap.SegmentsAreFiles() {
 		return nil
 	}
 	defects := map[recovery.SegmentID]string{}
@@ -317,7 +317,7 @@ func (r *restorer) plannedResult(snap snapshot.Snapshot, seg storedSegment) Resu
 	for _, c := range commands {
 		result.Statements = append(result.Statements, c.Text)
 	}
-	if snap.Directory != "" { // the segments are extents, which are files in a log directory
+	if snap.SegmentsAreFiles() {
 		result.Path = mq.JoinPath(snap.Directory, seg.id().Name)
 	}
 	return result
@@ -354,7 +354,7 @@ func (r *restorer) restoreAll(ctx context.Context) (results []Result, err error)
 	for _, seg := range wanted {
 		result := r.plannedResult(snap, seg)
 		// An extent that is already in the log directory is compared with its copy.
-		if result.State == sdk.Skipped && snap.Directory != "" {
+		if result.State == sdk.Skipped && snap.SegmentsAreFiles() {
 			r.compareExtent(ctx, writer, &result)
 		}
 		results = append(results, result)
@@ -453,7 +453,7 @@ func (r *restorer) compareExtent(ctx context.Context, writer connect.Writer, res
 // damagedOnSystem returns the needed extents that are in the log directory but
 // differ from their copies.
 func (r *restorer) damagedOnSystem(ctx context.Context, writer connect.Writer, snap snapshot.Snapshot) []Result {
-	if !r.Needed || snap.Directory == "" {
+	if !r.Needed || !snap.SegmentsAreFiles() {
 		return nil
 	}
 	var results []Result

@@ -59,6 +59,10 @@ func (snap Snapshot) Present() iter.Seq[*recovery.Segment] {
 	}
 }
 
+// SegmentsAreFiles reports whether the segments are files in snap.Directory, which can be read and
+// compared with their copies. Other segments are saved and restored by commands.
+func (snap Snapshot) SegmentsAreFiles() bool { return snap.Directory != "" }
+
 // HasSegments reports whether any segment is on the system.
 func (snap Snapshot) HasSegments() bool {
 	for range snap.Present() {
@@ -122,7 +126,7 @@ func (snap Snapshot) NotDeletedReason(id recovery.SegmentID, fingerprint string)
 	switch {
 	case ok && (snap.StablePositions || current.Fingerprint == fingerprint):
 		return "it still exists"
-	case snap.Directory == "": // segments are not files
+	case !snap.SegmentsAreFiles():
 		return ""
 	case ok:
 		return "it exists with a different fingerprint: " + current.Fingerprint
@@ -167,7 +171,7 @@ type Baseline struct {
 	startTime     string
 }
 
-// Baseline returns the baseline of the snapshot.
+// Baseline returns what a later snapshot is compared with.
 func (snap Snapshot) Baseline() Baseline {
 	baseline := Baseline{realDirectory: snap.RealDirectory, startTime: snap.StartTime}
 	for _, inv := range snap.Inventories {
@@ -325,7 +329,7 @@ func (snap Snapshot) CheckRoom(space observe.PoolSpace, sizes []int64) (warning 
 	if space.Unlimited || len(sizes) == 0 {
 		return "", nil
 	}
-	usesSaveFiles := snap.Directory == ""
+	usesSaveFiles := !snap.SegmentsAreFiles()
 	storage, files := "log file system", "the copies"
 	if usesSaveFiles {
 		storage, files = "ASP", "the copies and one save file"
