@@ -67,6 +67,8 @@ type Images struct {
 
 	// IsDelayed is set if later runs free the old log by themselves, as with min_age.
 	IsDelayed bool
+	// FreesSoon is set if the run of the next day at the latest does that.
+	FreesSoon bool
 	// IsPinned is set if an open unit of work is at least as old as the last images.
 	IsPinned bool
 	// IsNoted is set if the old log is kept for a noted backup, and HasNewNote if no images
@@ -233,7 +235,7 @@ func decideImages(disk Disk, images Images, removed int) Step {
 	switch {
 	case images.KeptBy == "": // they take the space only until the next deletes
 		reserve = disk.standingReserve()
-	case images.IsDelayed: // applications must last until the room comes
+	case images.FreesSoon: // applications must last until the room comes
 		reserve = disk.reserveForGrowth()
 	}
 	if disk.Size > 0 && !makesRoom && images.Bytes > disk.Free-reserve {

@@ -29,7 +29,7 @@ func TestImageVerdicts(t *testing.T) {
 	newLog := func(bytes int64) func(*Input) { return func(in *Input) { in.Images.NewLog = bytes } }
 	activeLog := func(log ActiveLog) func(*Input) { return func(in *Input) { in.Images.ActiveLog = &log } }
 	notDue := func(in *Input) { in.Images.IsDue = false }
-	delayed := func(in *Input) { in.Images.IsDelayed = true }
+	delayed := func(in *Input) { in.Images.FreesSoon = true }
 	failed := func(in *Input) { in.Images.HasFailed = true }
 	overdue := func(in *Input) { in.Images.IsOverdue = true }
 	newNote := func(in *Input) { in.Images.HasNewNote = true }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/observe"
@@ -156,6 +157,17 @@ func (p Planner) withoutLimits() Planner {
 	rule.MinAge = 0
 	rule.MaxDeletes = 0
 	rule.MaxPercent = 0
+	return p
+}
+
+// withLimitsOfTwoRuns returns p with the rule that deletes what this run and that of the next day
+// delete together.
+func (p Planner) withLimitsOfTwoRuns() Planner {
+	rule := &p.Request.Retention
+	if rule.MinAge <= 24*time.Hour {
+		rule.MinAge = 0
+	}
+	rule.MaxDeletes *= 2
 	return p
 }
 
@@ -345,6 +357,7 @@ func (p Planner) describeImages(lag mediaLag, unit observe.Pin, history sdk.Imag
 		images.NewLog = mediaLogSize(inventory) - history.FailedLog
 		images.IsOverdue = false
 		images.IsDelayed = true // the cause may have been corrected
+		images.FreesSoon = true
 		return images
 	}
 
@@ -359,6 +372,8 @@ func (p Planner) describeImages(lag mediaLag, unit observe.Pin, history sdk.Imag
 	images.KeptBy = fmt.Sprintf("%s (%s)", firstKept.ID, keeps.Explanation)
 	relaxed, _ := p.withoutLimits().removalsAfterImages(after, superfluous)
 	images.IsDelayed = len(relaxed) >= len(superfluous) && !finding.Has(p.Decision.Findings, finding.LimitReached)
+	byTomorrow, _ := p.withLimitsOfTwoRuns().removalsAfterImages(after, superfluous)
+	images.FreesSoon = images.IsDelayed && len(byTomorrow) >= len(superfluous)
 	for _, required := range inventory.Required {
 		if required.Kind != recovery.DataBackup || p.Request.Storage.CanArchive {
 			continue
