@@ -224,16 +224,23 @@ func guaranteeViolation(guarantee record.Guarantee, found record.Readiness) stri
 	return ""
 }
 
-// reassess is the read-back of a task that has not observed the log. If its plan had a critical
-// finding, such as a structure without a backup, and all its commands have succeeded, it plans
-// again, so that the record shows whether the finding remains. It ignores the new actions.
+// reassess plans again after commands that no later round has followed, so that the findings show
+// their effect. It ignores the new actions. There are two such cases:
+//   - A task that has not observed the log had a critical finding, such as a structure without a
+//     backup, and all its commands have succeeded. The finding may be resolved.
+//   - A saved plan has only one round. Its media images may have filled the disk.
 func (t *lockedTask) reassess(ctx context.Context, j job, rec record.Target) record.Target {
 	r := t.runner
-	notDone := func(action record.Action) bool { return action.Outcome != sdk.Done }
-	if !j.traits().ReadsLogOnDemand || !rec.NoLog || !hasCriticalFinding(rec) || j.saved != nil ||
-		len(rec.Actions) == 0 || slices.ContainsFunc(rec.Actions, notDone) {
+	isDone := func(a record.Action) bool { return a.Outcome == sdk.Done }
+	notDone := func(a record.Action) bool { return !isDone(a) }
+	wasSent := func(a record.Action) bool { return a.Kind == sdk.KindCommand && isDone(a) }
+	mayBeResolved := j.traits().ReadsLogOnDemand && rec.NoLog && hasCriticalFinding(rec) &&
+		len(rec.Actions) > 0 && !slices.ContainsFunc(rec.Actions, notDone)
+	mayBeWorse := j.saved != nil && j.hasLogDisk() && slices.ContainsFunc(rec.Actions, wasSent)
+	if !mayBeResolved && !mayBeWorse {
 		return rec
 	}
+	j.saved = nil
 	j.request = nextRequest(j.request, rec)
 	proposed, err := r.propose(ctx, j, t.shared)
 	if err != nil {
@@ -241,7 +248,12 @@ func (t *lockedTask) reassess(ctx context.Context, j job, rec record.Target) rec
 		return rec
 	}
 	checked := guard.Check(j.guarded(), proposed.Proposal, t.shared.removed)
-	return withResolvedFindings(rec, r.roundRecord(ctx, j, proposed, checked))
+	later := r.roundRecord(ctx, j, proposed, checked)
+	if mayBeResolved {
+		return withResolvedFindings(rec, later)
+	}
+	rec.Findings = mergeRounds(rec, later).Findings
+	return rec
 }
 
 // withResolvedFindings returns rec with the objects and findings of a later plan. An earlier

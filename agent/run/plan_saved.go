@@ -124,8 +124,8 @@ func (r *runner) consumeSavedPlan(ctx context.Context) error {
 	return r.savedPlan.err
 }
 
-// planFromSaved uses the saved actions instead of calling the plugin, if they are still
-// valid.
+// planFromSaved returns a new plan of the plugin with the saved actions in place of its own, if
+// they are still valid. The findings are thus those of the present, as in any other run.
 func (r *runner) planFromSaved(ctx context.Context, j job, files fileScope, cache *querycache.Cache) (proposal, error) {
 	plugin, err := r.plugin(j.task.Plugin)
 	if err != nil {
@@ -150,20 +150,24 @@ func (r *runner) planFromSaved(ctx context.Context, j job, files fileScope, cach
 		return proposal{}, err
 	}
 
-	plan := sdk.Plan{Actions: slices.Clone(j.saved.Actions)}
-	coversLog := task.NeedsSnapshot(plan.Actions...)
-	if coversLog {
-		plan.Decision = snap.Decide(j.retention())
+	p, err := r.planWithPlugin(ctx, j, files, cache)
+	if err != nil {
+		return proposal{}, err
 	}
-	if !coversLog || task.UsesFiles() || j.hasLogDisk() && slices.ContainsFunc(plan.Actions, mayNeedSpace) {
-		if err := r.compareWithFreshPlan(ctx, j, files, &plan, cache); err != nil {
-			return proposal{}, err
-		}
+	fresh := p.Plan.Actions
+	p.IsSaved = true
+	p.Plan.Actions = slices.Clone(j.saved.Actions)
+	p.Plan.Decision = recovery.Decision{}
+	if task.NeedsSnapshot(p.Plan.Actions...) {
+		p.Plan.Decision = snap.Decide(j.retention())
+	}
+	if err := compareWithFreshPlan(j, files, &p.Plan, fresh); err != nil {
+		return proposal{}, err
 	}
 	if j.traits().Migrates {
-		alignVerdictsWithActions(plan)
+		alignVerdictsWithActions(p.Plan)
 	}
-	return proposal{Proposal: guard.Proposal{Plan: plan, IsSaved: true}, plugin: current.Plugin}, nil
+	return p, nil
 }
 
 // compareWithFreshPlan replaces the Items of each saved command with those from a fresh
@@ -173,26 +177,13 @@ func (r *runner) planFromSaved(ctx context.Context, j job, files fileScope, cach
 // its result. The saved plan is refused if the plugin no longer plans one of its
 // commands, or a document made of responses, which may be incomplete by now. Likewise if its
 // copies no longer fit.
-func (r *runner) compareWithFreshPlan(ctx context.Context, j job, files fileScope, saved *sdk.Plan, cache *querycache.Cache) error {
-	var fresh sdk.Plan
-	_, err := r.callPlugin(ctx, j, func(p Plugin) (err error) {
-		fresh, err = r.callPlan(ctx, p, j.target, j.request, cache.View())
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	if j.guarded().IsOnlyForFiles() { // otherwise this run would resolve the plugin's warnings
-		saved.Findings, saved.Objects = fresh.Findings, fresh.Objects
-		saved.Gauges = fresh.Gauges
-	}
-	saved.Space = fresh.Space
+func compareWithFreshPlan(j job, files fileScope, saved *sdk.Plan, fresh []sdk.Action) error {
 	if why := noLongerFits(*saved); why != "" {
 		return j.saved.Reject(planfile.CommandOutdated, "%s; make a new plan", why)
 	}
 	for i, a := range saved.Actions {
 		isSameDocument := func(f sdk.Action) bool { return f.Kind == a.Kind && f.Object == a.Object }
-		if slices.ContainsFunc(a.Files, guard.IsResponse) && !slices.ContainsFunc(fresh.Actions, isSameDocument) {
+		if slices.ContainsFunc(a.Files, guard.IsResponse) && !slices.ContainsFunc(fresh, isSameDocument) {
 			return j.saved.Reject(planfile.CommandOutdated, "the plugin no longer plans to save %s; make a new plan", a.Object)
 		}
 		if a.Directory != "" && a.Fingerprint != files.inodes[a.Directory] {
@@ -201,11 +192,11 @@ func (r *runner) compareWithFreshPlan(ctx context.Context, j job, files fileScop
 		if a.Kind != sdk.KindCommand {
 			continue
 		}
-		freshIndex := slices.IndexFunc(fresh.Actions, func(f sdk.Action) bool { return f.Command == a.Command })
+		freshIndex := slices.IndexFunc(fresh, func(f sdk.Action) bool { return f.Command == a.Command })
 		if freshIndex < 0 {
 			return j.saved.Reject(planfile.CommandOutdated, "the plugin no longer plans %s; make a new plan", a.Command.Text)
 		}
-		saved.Actions[i].Items = fresh.Actions[freshIndex].Items
+		saved.Actions[i].Items = fresh[freshIndex].Items
 	}
 	return nil
 }

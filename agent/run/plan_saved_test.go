@@ -175,8 +175,8 @@ func TestSavedPlanHasOneRound(t *testing.T) {
 	*plugin.requests = nil
 	rec, err := fixture.runSaved(connect.Apply, "unsaved", saved)
 	fixture.must(err)
-	// The one request checks that the command still fits.
-	if rec.Run.Outcome != Done || len(*plugin.requests) != 1 || len(rec.Targets[0].Actions) != len(saved.Tasks[0].Actions) {
+	// One request checks that the command still fits, and one shows its effect.
+	if rec.Run.Outcome != Done || len(*plugin.requests) != 2 || len(rec.Targets[0].Actions) != len(saved.Tasks[0].Actions) {
 		t.Errorf("%s, planned %d times, %d actions of %d", rec.Run.Outcome, len(*plugin.requests), len(rec.Targets[0].Actions), len(saved.Tasks[0].Actions))
 	}
 }

@@ -85,8 +85,6 @@ func growthUntilNextRun(watch record.Watch) int64 {
 	return watch.Growth.Within(wait)
 }
 
-func mayNeedSpace(a sdk.Action) bool { return a.Kind == sdk.KindCommand || a.Kind == sdk.KindArchive }
-
 // noLongerFits says why the disk lacks room for a saved plan, or returns "". saved.Space is that
 // of a fresh plan.
 func noLongerFits(saved sdk.Plan) string {
