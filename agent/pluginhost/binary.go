@@ -64,7 +64,7 @@ var SelfHash = sync.OnceValues(func() (string, error) {
 // is not copied, because the system prevents writes to a running program.
 func openSource(source Source) (binary, error) {
 	if source.Path == "" {
-		go func() { _, _ = SelfHash() }() // Start needs the result later
+		go func() { _, _ = SelfHash() }() // [Process.SHA256] needs the result later
 		return ownBinary()
 	}
 	path, err := filepath.Abs(source.Path)

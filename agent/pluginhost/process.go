@@ -86,9 +86,7 @@ func Start(ctx context.Context, source Source, settings Settings) (*Process, err
 	defer cancel()
 	p := newProcess(ctx, source.Name, settings)
 	err := p.launch(ctx, source)
-	if err = cmp.Or(context.Cause(ctx), err); err == nil && source.Path == "" {
-		p.sha256, err = SelfHash()
-	}
+	err = cmp.Or(context.Cause(ctx), err)
 	if err != nil {
 		err = errors.Join(err, p.Stop())
 		return nil, &StartError{Plugin: source.Name, Err: err, Exit: p.child.exitStatus(), Stderr: p.log.tail()}
@@ -196,8 +194,15 @@ func removeOldSocketDirs(base string) {
 	}
 }
 
-// SHA256 returns the hash of the plugin's executable in lower-case hex.
-func (p *Process) SHA256() string { return p.sha256 }
+// SHA256 returns the hash of the plugin's executable in lower-case hex. For a built-in plugin it
+// waits for [SelfHash], which takes longer than a small plan, and returns "" if that fails.
+func (p *Process) SHA256() string {
+	if p.sha256 != "" {
+		return p.sha256
+	}
+	sum, _ := SelfHash() // the hash only identifies the program in records
+	return sum
+}
 
 // Stop asks the plugin to exit, and kills its process group after at most two seconds.
 // Running calls return ErrStopped. Stop may be called more than once.

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/guard"
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/agent/run/operation"
@@ -22,7 +21,7 @@ import (
 // proposal is a job's plan, with all that the agent has observed to check and record it.
 type proposal struct {
 	guard.Proposal
-	plugin     record.Plugin
+	plugin     Plugin
 	unanswered []string                 // the plugin's queries to which the target gave no response
 	observed   string                   // when the target was observed; empty if unknown
 	responses  map[mq.Query]mq.Response // the content of the plan's documents
@@ -115,7 +114,7 @@ func (r *runner) planWithPlugin(ctx context.Context, j job, files fileScope, cac
 	r.retainUncopied(j, &plan)
 	p := proposal{
 		Proposal: guard.Proposal{Plan: plan, RefusedQueries: view.Refusals()},
-		plugin:   pluginRecord(j.task.Plugin, plugin),
+		plugin:   plugin,
 	}
 	if !j.guarded().IsOnlyForFiles() { // otherwise they are files that do not exist, which the plugin reports if they matter
 		p.unanswered = view.Unanswered()

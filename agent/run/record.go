@@ -112,7 +112,7 @@ func (r *runner) withPlan(ctx context.Context, res result, j job, p proposal, ch
 		res.images = &space.Images
 	}
 	if r.isSaving {
-		res.saved = savedTask(j, p.plugin, checked, rec)
+		res.saved = savedTask(j, pluginRecord(j.task.Plugin, p.plugin), checked, rec)
 	}
 	return res
 }
