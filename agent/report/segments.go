@@ -113,10 +113,19 @@ func verdictCell(verdict string) cell {
 // segmentResults returns a copy of the plan's segments, and the heading for their verdicts.
 // After an apply, each verdict that called for an action is replaced with what was done.
 func segmentResults(plan record.Target, isDryRun bool) (segments []record.Segment, heading string) {
-	segments = slices.Clone(plan.Segments)
 	if isDryRun {
-		return segments, "verdict"
+		return slices.Clone(plan.Segments), "verdict"
 	}
+	results := resultsOf(plan)
+	segments = slices.Clone(plan.Segments)
+	for i := range segments {
+		segments[i].Verdict = cmp.Or(results[i], segments[i].Verdict)
+	}
+	return segments, "result"
+}
+
+// resultsOf returns what was done with each segment, or "" if its verdict called for no action.
+func resultsOf(plan record.Target) []string {
 	type group struct {
 		kind    sdk.Kind
 		manager string
@@ -130,22 +139,23 @@ func segmentResults(plan record.Target, isDryRun bool) (segments []record.Segmen
 		_, name := mq.SplitPath(a.Object)
 		outcomes[g][name] = a.Outcome
 	}
-	for i, s := range segments {
+	results := make([]string, len(plan.Segments))
+	for i, s := range plan.Segments {
 		deletion := outcomes[group{sdk.KindDelete, s.QueueManager}][s.Name]
 		switch archived := outcomes[group{sdk.KindArchive, s.QueueManager}][s.Name] == sdk.Done; {
 		case deletion == sdk.Unknown || deletion == sdk.Pending:
-			segments[i].Verdict = resultUnknown
+			results[i] = resultUnknown
 		case archived && deletion == sdk.Done:
-			segments[i].Verdict = "archived, deleted"
+			results[i] = "archived, deleted"
 		case deletion == sdk.Done:
-			segments[i].Verdict = "deleted"
+			results[i] = "deleted"
 		case archived:
-			segments[i].Verdict = "archived"
+			results[i] = "archived"
 		case recovery.ParseVerdictKind(s.Verdict).Deletes():
-			segments[i].Verdict = notDeleted
+			results[i] = notDeleted
 		}
 	}
-	return segments, "result"
+	return results
 }
 
 // isBlocked reports whether a finding of the plan prevents the deletion of s. The reason

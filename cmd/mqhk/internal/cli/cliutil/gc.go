@@ -17,7 +17,7 @@ const (
 
 	// memoryGoal is about what an apply of 100,000 extents needs at its peak. A lower goal
 	// saves no memory then, and makes the collector run all the time.
-	memoryGoal = 96 << 20
+	memoryGoal = 92 << 20
 
 	// minGCPercent is the lowest GOGC that tuneGCForTranscript sets.
 	minGCPercent = 10
