@@ -49,15 +49,19 @@ func BenchmarkNight90(b *testing.B) {
 			}
 			s.checkDiskUse()
 			s.checkRecoveries()
+			load := func(dir string) {
+				replaceDir(b, s.dir, dir)
+				s.mqhk("target", "accept", "PAYMENTS") // the copy of its log directory has another inode
+			}
 			var elapsed [2]time.Duration
 			for _, dir := range saved { // up to the next nightly run
-				replaceDir(b, s.dir, dir)
+				load(dir)
 				s.advance(testrun.Size("1h", "21h40m"))
 				replaceDir(b, dir, s.dir)
 			}
 			for b.Loop() {
 				for i, dir := range saved {
-					replaceDir(b, s.dir, dir)
+					load(dir)
 					elapsed[i] += harness.Timed(func() { s.mqhk("run", "--apply") })
 				}
 			}
