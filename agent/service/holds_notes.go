@@ -351,8 +351,11 @@ func (s *Session) confirm(ctx context.Context, headErr error) Receipt {
 // checkLog warns, with advice, if the optional segment of a hold or note does not exist. With
 // retainsLog it also checks that the queue manager will not remove the segments itself.
 func (s *Session) checkLog(ctx context.Context, r *Receipt, segment, advice string, retainsLog bool) {
-	checker, canCheck := drivers.For(s.target).(platform.ProtectionChecker)
-	checksProtection := retainsLog && canCheck
+	var checker platform.ProtectionChecker
+	if retainsLog && s.target.Platform != "" { // it is empty if only the ledger knows the target
+		checker, _ = drivers.For(s.target).(platform.ProtectionChecker)
+	}
+	checksProtection := checker != nil
 	if segment == "" && !checksProtection {
 		return
 	}
