@@ -184,7 +184,11 @@ func TestThreeAgents(t *testing.T) {
 			s.server.Crash(t)
 			tookOver := s.pending(target) != before // on a very slow machine
 			a.resume()
-			if after := s.pending(target); after != before && !tookOver || before == 0 {
+			manager, err := s.hosts[target].Manager(target)
+			must(t, err)
+			// Extents are marked one by one, but deleted in one batch, which ends before the pause.
+			pausedTooLate := before == 0 && manager.Management == "Archive"
+			if after := s.pending(target); after != before && !tookOver || pausedTooLate {
 				t.Errorf("%s had %d extents to remove, and %d after a run without the database", target, before, after)
 			}
 			s.server.Resume(t)
