@@ -22,6 +22,7 @@ const (
 	hangTimeout     = 3 * time.Minute
 	extentsPerRound = 3
 	task            = "minutely/extents"
+	markingTargets  = "*[13579]" // see newSite
 )
 
 const siteConfig = `
@@ -176,7 +177,8 @@ func TestThreeAgents(t *testing.T) {
 		s.writeLogs()
 		switch round {
 		case rounds / 2: // the crash also hits the runs of b and c, wherever they are
-			target := a.pauseIn(round)
+			// Extents are marked one by one, but a batch of deletes would end before the pause.
+			target := a.pauseIn(round, markingTargets)
 			before := s.pending(target)
 			b.send(round)
 			c.send(round)
@@ -184,18 +186,14 @@ func TestThreeAgents(t *testing.T) {
 			s.server.Crash(t)
 			tookOver := s.pending(target) != before // on a very slow machine
 			a.resume()
-			manager, err := s.hosts[target].Manager(target)
-			must(t, err)
-			// Extents are marked one by one, but deleted in one batch, which ends before the pause.
-			pausedTooLate := before == 0 && manager.Management == "Archive"
-			if after := s.pending(target); after != before && !tookOver || pausedTooLate {
+			if after := s.pending(target); before == 0 || after != before && !tookOver {
 				t.Errorf("%s had %d extents to remove, and %d after a run without the database", target, before, after)
 			}
 			s.server.Resume(t)
 		case rounds - 2:
-			a.pauseIn(round)
+			a.pauseIn(round, "*")
 			a.signal(syscall.SIGSTOP)
-			b.pauseIn(round)
+			b.pauseIn(round, "*")
 			b.signal(syscall.SIGKILL)
 			agents = []*agentProcess{a, c}
 			s.finishRound(round, c)

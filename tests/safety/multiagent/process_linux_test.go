@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"os"
 	"os/exec"
+	"path"
 	"strconv"
 	"strings"
 	"sync"
@@ -32,9 +33,9 @@ import (
 // This file runs an agent in a child process. It is the real daemon, with a short lease and
 // a clock that the test sets. The process reads commands from its standard input:
 //
-//	N         set the clock to round N
-//	pause     run the next run alone, and stop it after its first destructive action
-//	continue  let that run go on
+//	N              set the clock to round N
+//	pause PATTERN  let runs take turns, and stop at the first destructive action on such a target
+//	continue       let that run go on
 //
 // It prints "ready", "paused TARGET" and, when the paused run has returned, "ended".
 
@@ -71,7 +72,8 @@ func serveAgent(config, state string) error {
 				switch round, err := strconv.Atoi(input.Text()); {
 				case err == nil:
 					clock.set(roundTime(round))
-				case input.Text() == "pause":
+				case strings.HasPrefix(input.Text(), "pause "):
+					p.pattern.Store(strings.TrimPrefix(input.Text(), "pause "))
 					p.armed.Store(true)
 				default:
 					p.resume <- struct{}{}
@@ -125,6 +127,7 @@ func (c *steppedClock) After(d time.Duration) <-chan time.Time {
 type pauser struct {
 	slog.Handler
 	armed, alone atomic.Bool
+	pattern      atomic.Value // of the targets to pause on; see [path.Match]
 	runs         sync.RWMutex
 	resume       chan struct{}
 }
@@ -149,6 +152,11 @@ func (p *pauser) wrap(run daemon.Runner) daemon.Runner {
 	}
 }
 
+func (p *pauser) matches(target string) bool {
+	matches, _ := path.Match(p.pattern.Load().(string), target)
+	return matches
+}
+
 func (*pauser) Enabled(context.Context, slog.Level) bool { return true }
 
 func (p *pauser) Handle(ctx context.Context, r slog.Record) error {
@@ -157,7 +165,7 @@ func (p *pauser) Handle(ctx context.Context, r slog.Record) error {
 		attrs[attr.Key] = attr.Value.String()
 	}
 	isDestructive := r.Message == "action" && attrs["outcome"] == "done" && !strings.HasPrefix(attrs["evidence"], "in store")
-	if isDestructive && p.alone.Load() && p.armed.CompareAndSwap(true, false) {
+	if isDestructive && p.alone.Load() && p.matches(attrs["target"]) && p.armed.CompareAndSwap(true, false) {
 		fmt.Println("paused", attrs["target"])
 		<-p.resume // no deadline: this is the agent, which the test resumes or kills
 	}
@@ -229,10 +237,11 @@ func (a *agentProcess) expect(word string) string {
 	}
 }
 
-// pauseIn starts a round on this agent and returns the target of the run that has paused.
-func (a *agentProcess) pauseIn(round int) (target string) {
+// pauseIn starts a round on this agent, and returns the target of the run that has paused, which
+// matches pattern.
+func (a *agentProcess) pauseIn(round int, pattern string) (target string) {
 	a.t.Helper()
-	a.send("pause")
+	a.send("pause " + pattern)
 	a.send(round)
 	return a.expect("paused")
 }
