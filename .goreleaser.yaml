@@ -25,7 +25,7 @@ builds:
   - <<: *build
     id: aix
     targets: [aix_ppc64]
-    tags: [sqlite3_dotlk] # see docs/decisions/0009-ledger.md
+    tags: [sqlite3_dotlk] # see docs/development/decisions/0009-ledger.md
     # With -s, Go cannot read the list of modules in an AIX binary, which the SBOM needs.
     ldflags: ["-w -X main.release={{ .Version }}"]
     skip: *amd64-only

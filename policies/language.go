@@ -140,7 +140,7 @@ var language = []BlockType{{
 		taskModeField, enabledField,
 		{Name: "strategy", Kind: schema.String,
 			OneOf: []string{recovery.Conservative.String(), recovery.FastStartup.String(), recovery.Aggressive.String()},
-			Doc:   "Which recoveries must work without a restore; see docs/policies.md. Required for tasks that may delete or archive segments."},
+			Doc:   "Which recoveries must work without a restore; see docs/guides/policies.md. Required for tasks that may delete or archive segments."},
 		{Name: "store", Kind: schema.String, Doc: "Name of the store for archived segments and saved documents."},
 		{Name: "directories", Kind: schema.Strings,
 			Doc: "Directories on the target in which the plugin may delete and save files, in addition to MQ's errors and trace directories. " +
@@ -212,7 +212,7 @@ var language = []BlockType{{
 	},
 }, {
 	Name: "notify", Labels: `"NAME"`,
-	Doc: "A notify block is a channel to which `mqhk agent` sends notifications; see [Notifications](../notifications.md).",
+	Doc: "A notify block is a channel to which `mqhk agent` sends notifications; see [Notifications](../guides/notifications.md).",
 	Fields: []schema.Field{
 		{Name: "kind", Kind: schema.String, Required: true, OneOf: []string{Webhook, Email, Command}, Doc: "Kind of channel."},
 		{Name: "on", Kind: schema.Strings, OneOf: eventNames, Doc: "Events to send: `critical`, `warning`, `resolved`, `summary` and `configuration` (default `critical` and `resolved`)."},
@@ -240,7 +240,7 @@ var language = []BlockType{{
 }, {
 	Name: "ledger",
 	Doc: "With `url`, the ledger is in a PostgreSQL database, which agents on several hosts can share. " +
-		"Without it, the ledger is an SQLite file in the state directory. See [Run several agents](../postgresql.md).",
+		"Without it, the ledger is an SQLite file in the state directory. See [Run several agents](../guides/postgresql.md).",
 	Fields: []schema.Field{
 		{Name: "url", Kind: schema.String, Secret: true,
 			Doc: "`postgres://USER:PASSWORD@HOST:PORT/DATABASE`, from `env()` or `file()`. After a change, restart the agent."},

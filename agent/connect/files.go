@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// FileSystem accesses the files of a [Host]. docs/transcript.md specifies the format of
+// FileSystem accesses the files of a [Host]. docs/reference/transcript.md specifies the format of
 // the responses.
 type FileSystem interface {
 	// ReadFile returns the content of a regular file of at most [MaxOutput] bytes.

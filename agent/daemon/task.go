@@ -16,7 +16,7 @@ import (
 
 // Errors returned by [Tasks] if the agent would have nothing to run.
 var (
-	ErrNoSchedule = errors.New("no task has a schedule: add a schedule block to a policy or task (see docs/policies.md)")
+	ErrNoSchedule = errors.New("no task has a schedule: add a schedule block to a policy or task (see docs/guides/policies.md)")
 	ErrNoTarget   = errors.New("no scheduled task matches a target")
 )
 

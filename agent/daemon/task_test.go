@@ -88,7 +88,7 @@ func TestTasksErrors(t *testing.T) {
 		want     error
 		text     string
 	}{
-		"no task has a schedule":     {found[:1], []mq.Target{orders}, ErrNoSchedule, "docs/policies.md"},
+		"no task has a schedule":     {found[:1], []mq.Target{orders}, ErrNoSchedule, "docs/guides/policies.md"},
 		"no policy":                  {nil, []mq.Target{orders}, ErrNoSchedule, ""},
 		"no target":                  {found, nil, ErrNoTarget, ""},
 		"no task matches the target": {found, []mq.Target{{Name: "QM1", Platform: mq.Multiplatforms}}, ErrNoTarget, ""},

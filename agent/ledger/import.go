@@ -13,7 +13,7 @@ import (
 // This file handles the move from SQLite to PostgreSQL. The SQLite ledger is never changed.
 // The shared ledger can be used once it has a copy of every active hold and note.
 
-const moveAdvice = `see "Move from SQLite" in docs/postgresql.md`
+const moveAdvice = `see "Move from SQLite" in docs/guides/postgresql.md`
 
 // Import copies the active holds and notes of the SQLite ledger in dir to the database at
 // options.URL, and returns how many were new. They keep their times and log positions.

@@ -14,7 +14,7 @@ import (
 )
 
 // This file holds what is specific to a shared ledger, which is a PostgreSQL database that
-// processes on several hosts use. See docs/decisions/0017-postgresql.md.
+// processes on several hosts use. See docs/development/decisions/0017-postgresql.md.
 
 // sharedHeadFileName is the name of a host's head file for a shared ledger.
 const sharedHeadFileName = "postgresql.head"

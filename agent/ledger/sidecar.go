@@ -17,7 +17,7 @@ import (
 
 // Sidecar is the content of the file that mqhk keeps beside a queue manager's log. The
 // file fails over with the log and outlives the ledger, so it tells every ledger what the
-// others know. See docs/decisions/0018-sidecar.md.
+// others know. See docs/development/decisions/0018-sidecar.md.
 //
 // Holds and notes are merged by their keys. An entry is active if any side has it and no
 // side has ended it, so the order of merges does not matter.

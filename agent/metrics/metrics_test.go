@@ -38,7 +38,7 @@ const (
 	rulesTestFile = "../../deploy/prometheus/alerts_test.yml"
 	dashboardFile = "../../deploy/grafana/dashboard.json"
 	ledgerDown    = `mqhk_findings{code="ledger-broken",severity="critical",target="",task=""} 1`
-	manualPage    = "../../docs/monitoring.md"
+	manualPage    = "../../docs/guides/monitoring.md"
 )
 
 func TestMain(m *testing.M) {

@@ -118,7 +118,7 @@ func changeEvents(rec record.Record, config policies.Channel) []Event {
 		}
 		e.Finding = excerptFinding(fleet.Finding{Target: t.Name, Task: schedule.Name(t.Policy, t.Task), Run: rec.Run.ID, Finding: finding.Finding{
 			Code: "changed", Severity: finding.Info, Message: summary + ": " + strings.Join(names, ", "),
-			Remedy: "If this was not intended, run `mqhk configuration diff " + t.Name + "` and see docs/configbackup.md#put-an-object-back.",
+			Remedy: "If this was not intended, run `mqhk configuration diff " + t.Name + "` and see docs/guides/configbackup.md#put-an-object-back.",
 		}})
 		events = append(events, e)
 	}

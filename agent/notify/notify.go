@@ -1,5 +1,5 @@
 // Package notify sends the findings and the daily summary of an agent to the
-// channels in its configuration. See docs/notifications.md.
+// channels in its configuration. See docs/guides/notifications.md.
 //
 // Each channel has a goroutine that compares the current [fleet.Status] with the findings
 // that the ledger lists as sent, sends the difference as one message, and then updates the

@@ -132,7 +132,7 @@ func (s *Service) loadConfigWith(checks policies.Checks, paths ...string) (*poli
 	for _, block := range config.Stores {
 		if hasOnlyRecoveryKey(block) {
 			s.Log.Warn(`the store's key is also in "encryption_recipients", so it counts as a recovery key, and a restore without the ledger accepts unauthenticated copies; `+
-				"see docs/stores.md#if-a-key-is-missing", "store", block.Name)
+				"see docs/guides/stores.md#if-a-key-is-missing", "store", block.Name)
 		}
 	}
 	return config, nil

@@ -51,7 +51,7 @@ func storeSchemas() map[string]schema.Schema {
 		Doc: "Time between the prune that marks a copy and the prune that may delete it. With `0s`, a prune deletes at once, " +
 			"even a copy that another host needs."}
 	return map[string]schema.Schema{
-		s3Kind: {Doc: "Copies in a bucket of Amazon S3 or a compatible server; see docs/stores.md.", Fields: []schema.Field{
+		s3Kind: {Doc: "Copies in a bucket of Amazon S3 or a compatible server; see docs/guides/stores.md.", Fields: []schema.Field{
 			{Name: "endpoint", Kind: schema.String, Required: true, Doc: "URL of the server, such as `https://s3.eu-west-1.amazonaws.com`."},
 			{Name: "bucket", Kind: schema.String, Required: true, Doc: "Name of the bucket, which must exist."},
 			{Name: "prefix", Kind: schema.String, Doc: "Directory of the store in the bucket (default the whole bucket)."},

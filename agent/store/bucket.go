@@ -63,7 +63,7 @@ const (
 // A bucket has no lock. The target's lease in the ledger keeps archive, prune and restore
 // apart. Writers without a common lease, such as "archive verify", are still safe: each
 // upload has a key of its own, and a manifest is written only if it has not changed since
-// the writer began. See docs/decisions/0010-stores.md.
+// the writer began. See docs/development/decisions/0010-stores.md.
 type bucketStorage struct {
 	bucket Bucket
 	locks  *lockManager // excludes only the goroutines of this process

@@ -152,20 +152,20 @@ func TestEncryptedDamageIsDetected(t *testing.T) {
 	}
 }
 
-// The commands in docs/stores.md restore a copy with the recovery key alone.
+// The commands in docs/guides/stores.md restore a copy with the recovery key alone.
 func TestRestoreWithoutMqhk(t *testing.T) { RunRestoreWithoutMqhk(t, func(*testing.T, *Config) {}) }
 
-// RunRestoreWithoutMqhk runs the commands in docs/stores.md on a store that option
+// RunRestoreWithoutMqhk runs the commands in docs/guides/stores.md on a store that option
 // configures; see RunConformance.
 func RunRestoreWithoutMqhk(t *testing.T, option func(*testing.T, *Config)) {
 	t.Helper()
 	for _, name := range []string{"sh", "age", "age-keygen", "zstd", "sha256sum"} {
 		program.Require(t, name)
 	}
-	page := strings.ReplaceAll(string(readFile(t, "../../docs/stores.md")), "\r\n", "\n")
+	page := strings.ReplaceAll(string(readFile(t, "../../docs/guides/stores.md")), "\r\n", "\n")
 	blocks := regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(page, -1)
 	if len(blocks) != 2 {
-		t.Fatalf("docs/stores.md has %d sh blocks, want one that creates keys and one that restores", len(blocks))
+		t.Fatalf("docs/guides/stores.md has %d sh blocks, want one that creates keys and one that restores", len(blocks))
 	}
 	dir := t.TempDir()
 	run := func(script string) (string, error) {

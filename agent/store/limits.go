@@ -32,7 +32,7 @@ const (
 	maxMarkers = 32
 )
 
-const removeForeignAdvice = "move out what mqhk did not write or no recovery needs; see docs/stores.md#limits"
+const removeForeignAdvice = "move out what mqhk did not write or no recovery needs; see docs/guides/stores.md#limits"
 
 var (
 	// ErrTooManyFiles reports that a directory of a store cannot be listed in bounded memory.

@@ -75,12 +75,12 @@ func (r *Repository) needsAdoption(m checkedManifest) bool {
 	return r.keys != nil && m.mac == macAbsent
 }
 
-const alteredAdvice = "see docs/stores.md#if-a-copy-was-altered"
+const alteredAdvice = "see docs/guides/stores.md#if-a-copy-was-altered"
 
 // AdoptionAdvice says what to do about the unauthenticated copies in a store.
 func AdoptionAdvice(store string) string {
 	return fmt.Sprintf("after an upgrade from 0.1.0 or a change of keys, run `mqhk archive adopt --store %s --apply`; "+
-		"otherwise suspect a forgery, and see docs/stores.md#adopt-copies", store)
+		"otherwise suspect a forgery, and see docs/guides/stores.md#adopt-copies", store)
 }
 
 // compareWithLedger sets the field ledger of manifests of one queue manager.

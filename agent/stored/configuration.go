@@ -182,7 +182,7 @@ func (h *ConfigurationHistory) find(selector VersionSelector) (int, error) {
 	case len(h.Versions) == 0 && len(h.OtherQMIDs) > 0:
 		return 0, requestErrorf("no saved configuration is known to be of this %s; choose a queue manager with --qmid: %.500s", h.Target, strings.Join(h.OtherQMIDs, ", "))
 	case len(h.Versions) == 0:
-		return 0, requestErrorf("no configuration of %s has been saved; see docs/configbackup.md", h.Target)
+		return 0, requestErrorf("no configuration of %s has been saved; see docs/guides/configbackup.md", h.Target)
 	}
 	var found []int
 	for i, v := range h.Versions {

@@ -1,5 +1,5 @@
 // Package web is the agent's HTTP server. It serves health checks, metrics, a read-only
-// dashboard, and the dashboard's data as JSON. See docs/dashboard.md.
+// dashboard, and the dashboard's data as JSON. See docs/guides/dashboard.md.
 package web
 
 import (
@@ -46,7 +46,7 @@ func Listen(options Options, logger *slog.Logger) (*Server, error) {
 	if options.ConfigFile != "" {
 		var err error
 		if s.security, err = validateConfig(options.ConfigFile); err != nil {
-			return nil, fmt.Errorf("--web-config %s: %s; see docs/dashboard.md", options.ConfigFile, sanitize(err.Error()))
+			return nil, fmt.Errorf("--web-config %s: %s; see docs/guides/dashboard.md", options.ConfigFile, sanitize(err.Error()))
 		}
 	}
 	// A name is resolved only once, so the address that is checked is the one that is opened.
@@ -55,7 +55,7 @@ func Listen(options Options, logger *slog.Logger) (*Server, error) {
 		return nil, fmt.Errorf("--listen %s: %w; use HOST:PORT, such as 127.0.0.1:9464", options.Address, err)
 	}
 	if missing := s.security.missing(); missing != "" && !address.IP.IsLoopback() {
-		return nil, fmt.Errorf("--listen %s: other hosts can reach this address; configure %s with --web-config (see docs/dashboard.md), or listen on 127.0.0.1",
+		return nil, fmt.Errorf("--listen %s: other hosts can reach this address; configure %s with --web-config (see docs/guides/dashboard.md), or listen on 127.0.0.1",
 			options.Address, missing)
 	}
 	if s.listener, err = net.ListenTCP("tcp", address); err != nil {

@@ -3,7 +3,7 @@
 //
 // Observers and plugins query this state like the target, so that it can also come from a
 // transcript. Each response is a CSV table, which only this package writes and reads.
-// Transcripts and plugin binaries depend on the columns; see docs/transcript.md.
+// Transcripts and plugin binaries depend on the columns; see docs/reference/transcript.md.
 //
 // A decoder returns the rows that it can read, and a problem for each other row or for the
 // whole table. An empty response has no rows.

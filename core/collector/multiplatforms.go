@@ -103,7 +103,7 @@ func mqscScript(o Options) string {
 	line("* mqhk collector for Multiplatforms: queries for queue manager %s.", o.QueueManager)
 	line("* All are DISPLAY commands. Run:  runmqsc %s < FILE", o.QueueManager)
 	line("* In the transcript, put each response below its header, which is the")
-	line("* comment above the command without its asterisk (docs/transcript.md).")
+	line("* comment above the command without its asterisk (docs/reference/transcript.md).")
 	// The status is repeated, to detect whether RECLOG and MEDIALOG have changed meanwhile.
 	for _, text := range append(queries.Collected(mq.Multiplatforms), queries.Status) {
 		line("*\n* >>> MQSC %s: %s\n%s", o.QueueManager, text, text)

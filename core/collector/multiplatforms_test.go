@@ -426,9 +426,9 @@ func TestShellScriptReportsFailures(t *testing.T) {
 	}
 }
 
-// The script's instructions match docs/transcript.md.
+// The script's instructions match docs/reference/transcript.md.
 func TestShellScriptMatchesDocs(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "transcript.md"))
+	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "reference", "transcript.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -438,7 +438,7 @@ func TestShellScriptMatchesDocs(t *testing.T) {
 	}
 	for _, line := range []string{". /opt/mqm/bin/setmqenv -m QM1", "sh qm1.sh"} {
 		if !strings.Contains(string(page), "\n"+line+"\n") || !strings.Contains(script, "#     "+line) {
-			t.Errorf("%q must be in both docs/transcript.md and the script's instructions", line)
+			t.Errorf("%q must be in both docs/reference/transcript.md and the script's instructions", line)
 		}
 	}
 }

@@ -107,7 +107,7 @@ const ActiveLog = "active log"
 func DataDiskFilling(target string, percent int) Finding {
 	return ForTarget(target, DiskFilling, "the file system with the queue files is %d%% full (QMFSUSE, DATFSUSE or df)", percent).
 		About(DataDisk).WithUsage(float64(percent)).
-		WithRemedy("Enlarge it, drain deep queues (CURFSIZE in DISPLAY QSTATUS), or remove old FDC and trace files. Deleting extents does not help. See docs/diagnostics.md#queues.")
+		WithRemedy("Enlarge it, drain deep queues (CURFSIZE in DISPLAY QSTATUS), or remove old FDC and trace files. Deleting extents does not help. See docs/guides/diagnostics.md#queues.")
 }
 
 // Measurement is a measured value. Its zero value means that nothing was measured.

@@ -125,35 +125,35 @@ func pageFor(code Code, platform mq.Platform) string {
 	case DiskFilling, LogFull, SpaceGoalNotMet:
 		page = byPlatform{"disk-full.md#ibm-i", "disk-full.md", "disk-full.md#the-active-logs-are-full"}
 	case MediaPointNotMoving, ImagesNotRecorded, NoRoomToRestore:
-		page = byPlatform{"ibmi.md#record-media-images", "multiplatforms.md#record-media-images", ""}
+		page = byPlatform{"platforms/ibmi.md#record-media-images", "platforms/multiplatforms.md#record-media-images", ""}
 	case RecoveryPointMissing, RecoveryPointInvalid:
-		page = byPlatform{"ibmi.md#check-the-recovery-points-by-hand", "multiplatforms.md#make-a-plan-and-check-it-by-hand", ""}
+		page = byPlatform{"platforms/ibmi.md#check-the-recovery-points-by-hand", "platforms/multiplatforms.md#make-a-plan-and-check-it-by-hand", ""}
 	case NotSaved:
-		page = byPlatform{"ibmi.md#save-the-receivers", "multiplatforms.md#archive-to-a-store", ""}
+		page = byPlatform{"platforms/ibmi.md#save-the-receivers", "platforms/multiplatforms.md#archive-to-a-store", ""}
 	case StoreUnusable, StoreUnreadable, StoreSameFilesystem:
-		page = everywhere("policies.md#stores")
+		page = everywhere("guides/policies.md#stores")
 	case CopyDamaged:
-		page = everywhere("operating.md#verify-and-prune-the-stores")
+		page = everywhere("guides/operating.md#verify-and-prune-the-stores")
 	case CopyIgnored, CopyMarked:
-		page = everywhere("operating.md#clones-and-replicas")
+		page = everywhere("guides/operating.md#clones-and-replicas")
 	case LedgerBroken:
-		page = everywhere("operating.md#recovering-the-ledger")
+		page = everywhere("guides/operating.md#recovering-the-ledger")
 	case RunOverdue, NoEvidence:
-		page = everywhere("monitoring.md#health")
+		page = everywhere("guides/monitoring.md#health")
 	case NewProbe, FDCBurst:
-		page = everywhere("diagnostics.md#warnings")
+		page = everywhere("guides/diagnostics.md#warnings")
 	case BackupIncomplete:
-		page = everywhere("configbackup.md")
+		page = everywhere("guides/configbackup.md")
 	case MemberMismatch:
-		page.zos = "zos.md#configure-the-group"
+		page.zos = "platforms/zos.md#configure-the-group"
 	case DataSetFull, ExpansionFailed:
 		page.zos = "disk-full.md#a-shared-message-data-set-is-full"
 	case DataSetCapacityLow, DataSetExpanded, DataSetUnavailable, BuffersMisconfigured:
-		page.zos = "zos.md#monitor-shared-message-data-sets"
+		page.zos = "platforms/zos.md#monitor-shared-message-data-sets"
 	case RecoverWouldFail, RecoverabilityUnknown, BackupLate, BackupFailed, BackupBlocked, BackupMayNotFit, NoBackupMember, FallbackMemberUsed:
-		page.zos = "zos.md#back-up-cf-structures"
+		page.zos = "platforms/zos.md#back-up-cf-structures"
 	case RecoverySetIncomplete:
-		page.zos = "alternative-site.md"
+		page.zos = "platforms/alternative-site.md"
 	}
 	return page.get(platform)
 }

@@ -4,7 +4,7 @@
 // A transcript consists of directives and blocks. Each starts with a header line, which
 // begins with ">>>". A directive declares a target, a time or a time zone. A block is a
 // query, given in the header, and its response, which is called the body. The format is
-// documented in docs/transcript.md.
+// documented in docs/reference/transcript.md.
 //
 // [Transcript.Player] answers queries from the file, so a plan can be made without access
 // to the system. [Recorder] captures a transcript while planning against a real system,

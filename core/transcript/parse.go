@@ -82,7 +82,7 @@ func readAll(r io.Reader, expectedSize int64) ([]byte, error) {
 // parser collects entries line by line. An entry starts with a header line and is either
 // a directive or a block. A directive is a header alone; for example, it declares a queue
 // manager. A block is a query, such as ">>> MQSC QM1: DISPLAY QMSTATUS", followed by its
-// response (the body). See docs/transcript.md.
+// response (the body). See docs/reference/transcript.md.
 type parser struct {
 	file         string
 	attach       func(name string) ([]byte, error)

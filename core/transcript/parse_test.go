@@ -38,7 +38,7 @@ func mustQuery(t *testing.T, p *Player, language mq.Language, manager, text stri
 	return string(got.Body)
 }
 
-// TestGrammar checks each rule of the format in docs/transcript.md. In every case, want
+// TestGrammar checks each rule of the format in docs/reference/transcript.md. In every case, want
 // is the body (the response) of the query for the file /etc/x.
 func TestGrammar(t *testing.T) {
 	const header = ">>> FILE QM1: /etc/x\n"

@@ -11,7 +11,7 @@ import (
 
 // Transcript is a parsed transcript file: queries with their recorded responses, and
 // directives, which are lines such as ">>> CLOCK ..." that describe the systems. See
-// docs/transcript.md. It is immutable and safe for concurrent use.
+// docs/reference/transcript.md. It is immutable and safe for concurrent use.
 type Transcript struct {
 	entries  []entry
 	warnings []string

@@ -54,7 +54,7 @@ func writeEntry(out *bytes.Buffer, e entry) error {
 	return nil
 }
 
-// headerLine formats an entry's header without the prefix ">>>". docs/transcript.md
+// headerLine formats an entry's header without the prefix ">>>". docs/reference/transcript.md
 // describes the forms.
 func headerLine(e entry) string {
 	switch e := e.(type) {

@@ -1,4 +1,4 @@
-# Alert rules for mqhk; see docs/monitoring.md. They work for /metrics and for
+# Alert rules for mqhk; see docs/guides/monitoring.md. They work for /metrics and for
 # --metrics-file, and only MqhkScrapeFailed depends on a job name.
 #
 # The rules keep the instance label, because queue managers on different hosts may have

@@ -185,7 +185,7 @@ func (g simGroup) removeArchives(r *rand.Rand) {
 
 // After random activity and the loss of some archive logs, the plugin's verdict on
 // whether a structure can be recovered must match the result of RECOVER CFSTRUCT in the
-// simulator. The figures in docs/performance.md come from this test.
+// simulator. The figures in docs/development/performance.md come from this test.
 func TestVerdictMatchesSimulatedRecover(t *testing.T) {
 	testrun.Integration(t)
 	type outcome struct {

@@ -29,7 +29,7 @@ var (
 const (
 	traceIdle = 15 * time.Minute // a trace that wrote nothing for this long has ended
 
-	accessRemedy = "Check the connection, and that its user can read the directory and its files. If there are too many to list, see docs/diagnostics.md#skipped-files."
+	accessRemedy = "Check the connection, and that its user can read the directory and its files. If there are too many to list, see docs/guides/diagnostics.md#skipped-files."
 )
 
 type file struct {

@@ -128,7 +128,7 @@ func (h *simHost) runBacklog(r *rand.Rand, perDay, days int) (warnedAfter, fullA
 var smallDataSet = simzos.SMDSSpec{BlockSize: 64 << 10, Primary: 10 << 20, Secondary: 192 << 10, Volumes: 1}
 
 // The plugin must warn at least a day before a growing backlog fills the data set and
-// puts fail with reason 2192. The figures in docs/performance.md come from this test.
+// puts fail with reason 2192. The figures in docs/development/performance.md come from this test.
 func TestWarningPrecedesFullDataSet(t *testing.T) {
 	testrun.Integration(t)
 	for _, perDay := range testrun.Pick([]int{30}, []int{10, 20, 30, 40}) {

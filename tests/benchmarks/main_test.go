@@ -1,4 +1,4 @@
-// Package benchmarks measures the figures in docs/performance.md. Its tests count queries
+// Package benchmarks measures the figures in docs/development/performance.md. Its tests count queries
 // and commands instead of measuring time.
 package benchmarks
 

@@ -26,7 +26,7 @@ import (
 )
 
 // These benchmarks report the median of the ratios of their rounds, and the peak memory of
-// the largest process and of all processes. docs/performance.md has the commands.
+// the largest process and of all processes. docs/development/performance.md has the commands.
 
 var benchPercent = flag.Int("percent", 100, "size of the delete, store and restore benchmarks, in percent")
 

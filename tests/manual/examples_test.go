@@ -33,7 +33,7 @@ const (
 	exampleEnd   = "```\n<!-- end of example -->"
 )
 
-// docs/report.md shows the plan for an example transcript, and the README shows it up to
+// docs/guides/report.md shows the plan for an example transcript, and the README shows it up to
 // the end of its first problem.
 func TestDocsExample(t *testing.T) {
 	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
@@ -44,7 +44,7 @@ func TestDocsExample(t *testing.T) {
 		t.Fatalf("exit status %d: %s", code, &stderr)
 	}
 	report := strings.ReplaceAll(out.String(), transcript, "examples/qm1.mqt")
-	checkExample(t, "report.md", report)
+	checkExample(t, "guides/report.md", report)
 	checkExample(t, "../README.md", regexp.MustCompile(`(?s)^.*?\n\* [^\n]*\n(  [^\n]*\n)*`).FindString(report))
 }
 
@@ -77,7 +77,7 @@ func checkExample(t *testing.T, name, want string) {
 func readDocs(t *testing.T) map[string]string {
 	t.Helper()
 	pages := map[string]string{}
-	for _, pattern := range []string{"docs/*.md", "docs/reference/*.md", "README.md", "examples/README.md"} {
+	for _, pattern := range []string{"docs/*.md", "docs/guides/*.md", "docs/platforms/*.md", "docs/reference/*.md", "docs/development/*.md", "README.md", "examples/README.md"} {
 		names, err := fs.Glob(repository, pattern)
 		if err != nil {
 			t.Fatal(err)
@@ -230,13 +230,13 @@ func checkConfigurationExample(t *testing.T, checks policies.Checks, example str
 // its ">>> QMGR" line.
 var transcriptBlock = lazyregexp.New("(?ms)^```\n([^`]*^>>> QMGR .*?)^```$")
 
-// A plan on each example in docs/transcript.md has no critical finding, and deletes the
+// A plan on each example in docs/reference/transcript.md has no critical finding, and deletes the
 // segments that the page says it does.
 func TestDocumentedTranscriptsAreValid(t *testing.T) {
 	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
 	t.Setenv("XDG_STATE_HOME", t.TempDir())
 	wantDeleted := [][]string{{"AMQA000007"}, {"S0000100.LOG", "S0000101.LOG"}}
-	examples := transcriptBlock.FindAllStringSubmatch(readDocs(t)["docs/transcript.md"], -1)
+	examples := transcriptBlock.FindAllStringSubmatch(readDocs(t)["docs/reference/transcript.md"], -1)
 	if len(examples) != len(wantDeleted) {
 		t.Fatalf("the page has %d transcripts, want %d", len(examples), len(wantDeleted))
 	}

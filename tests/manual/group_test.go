@@ -19,7 +19,7 @@ import (
 	"github.com/mqhk/mqhk/tests/internal/harness"
 )
 
-// These tests run the commands of docs/zos.md; see pageRunner in
+// These tests run the commands of docs/platforms/zos.md; see pageRunner in
 // page_test.go. On z/OS, "mqhk collector" generates a batch job (written in JCL)
 // that queries a queue-sharing group. The job writes a transcript: a file of queries and
 // responses from which mqhk plans.
@@ -41,11 +41,11 @@ func newFakeZOS(t *testing.T) (*jobtest.System, []byte) {
 	return &jobtest.System{Group: g, Querier: parsed.Player(), Now: g.Observed}, reference
 }
 
-// The commands of docs/zos.md run with a fake z/OS system that executes the jobs. The
+// The commands of docs/platforms/zos.md run with a fake z/OS system that executes the jobs. The
 // plan on the jobs' output must equal the plan on the reference transcript.
 func TestZOSPage(t *testing.T) {
 	testrun.Integration(t)
-	runner := newPageRunner(t, "zos.md")
+	runner := newPageRunner(t, "platforms/zos.md")
 	system, reference := newFakeZOS(t)
 	// submit returns a hook that runs the job in jobFile on the fake system and copies
 	// its output from remotePath to localFile.

@@ -12,7 +12,7 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// These tests run the commands of docs/ibmi.md and docs/eligible.md; see pageRunner in
+// These tests run the commands of docs/platforms/ibmi.md and docs/guides/eligible.md; see pageRunner in
 // page_test.go.
 
 // writeOrders writes the example transcript of ORDERS to name in the runner's directory,
@@ -36,7 +36,7 @@ func (r *pageRunner) writeOrders(name string) string {
 // The example transcript stands in for the output of the collector script.
 func TestIBMiPage(t *testing.T) {
 	testrun.Integration(t)
-	runner := newPageRunner(t, "ibmi.md")
+	runner := newPageRunner(t, "platforms/ibmi.md")
 	runner.writeOrders("orders.mqt")
 	runner.runAll(5 /* minCommands */)
 	script, err := os.ReadFile(filepath.Join(runner.dir, "delete.cl"))
@@ -49,7 +49,7 @@ func TestIBMiPage(t *testing.T) {
 
 func TestEligiblePage(t *testing.T) {
 	testrun.Integration(t)
-	runner := newPageRunner(t, "eligible.md")
+	runner := newPageRunner(t, "guides/eligible.md")
 	runner.writeOrders(filepath.Join("examples", "orders.mqt"))
 	runner.runAll(3 /* minCommands */)
 }
@@ -61,7 +61,7 @@ func TestExitProgramForcedCommand(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("the script needs bash and GNU coreutils")
 	}
-	runner := newPageRunner(t, "eligible.md")
+	runner := newPageRunner(t, "guides/eligible.md")
 	old := runner.writeOrders("old.mqt")
 	clock := regexp.MustCompile(`(?m)^>>> CLOCK .*$`)
 	current := clock.ReplaceAllString(old, ">>> CLOCK "+time.Now().UTC().Format(time.RFC3339))

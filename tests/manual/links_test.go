@@ -136,7 +136,7 @@ func TestDocumentedPagesExist(t *testing.T) {
 	}
 }
 
-// Every script and test that docs/coverage.md names exists.
+// Every script and test that docs/development/coverage.md names exists.
 func TestDocumentedCoverageNamesTests(t *testing.T) {
 	existing := map[string]bool{}
 	for _, name := range repositoryFiles(t, ".txtar") {
@@ -148,10 +148,10 @@ func TestDocumentedCoverageNamesTests(t *testing.T) {
 			existing[path.Dir(name)+"."+match[1]] = true
 		}
 	}
-	mentions := regexp.MustCompile(`[\w/]+\.(?:txtar|Test\w+)`).FindAllString(readRepositoryFile(t, "docs/coverage.md"), -1)
+	mentions := regexp.MustCompile(`[\w/]+\.(?:txtar|Test\w+)`).FindAllString(readRepositoryFile(t, "docs/development/coverage.md"), -1)
 	for _, mention := range mentions {
 		if !existing[mention] {
-			t.Errorf("docs/coverage.md names %s, which does not exist", mention)
+			t.Errorf("docs/development/coverage.md names %s, which does not exist", mention)
 		}
 	}
 	if len(mentions) < 40 {

@@ -13,7 +13,7 @@ import (
 	"github.com/mqhk/mqhk/tests/internal/harness"
 )
 
-// These tests run the commands of docs/multiplatforms.md, docs/disk-full.md and
+// These tests run the commands of docs/platforms/multiplatforms.md, docs/disk-full.md and
 // docs/will-not-start.md; see pageRunner.
 
 // stepBlock matches an HCL code block whose first line names its file, or a code block of
@@ -65,7 +65,7 @@ func (r *pageRunner) writeStepFile(name, content string) {
 // checks which extents exist.
 func TestMultiplatformsPage(t *testing.T) {
 	testrun.Integration(t)
-	runner := newPageRunner(t, "multiplatforms.md")
+	runner := newPageRunner(t, "platforms/multiplatforms.md")
 	host := runner.useFakeHost()
 	// First to Current are the numbers of the existing extents. Restart and Media are the
 	// oldest extents that a restart and media recovery need.

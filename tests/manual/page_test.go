@@ -28,7 +28,7 @@ var (
 
 func TestSimulatorPage(t *testing.T) {
 	const minCommands = 50
-	newPageRunner(t, "simulator.md").runAll(minCommands)
+	newPageRunner(t, "guides/simulator.md").runAll(minCommands)
 }
 
 // pageRunner runs the commands of a documentation page in an empty directory. Its test must

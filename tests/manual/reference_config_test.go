@@ -67,7 +67,7 @@ func TestReferenceConfiguration(t *testing.T) {
 	// These blocks have further arguments, which depend on a kind or a plugin.
 	variants := map[string]map[string]schema.Schema{"config": checks.Plugins, "connection": checks.Connections, "store": checks.Stores}
 	var contents, body strings.Builder
-	contents.WriteString("This page lists every block and argument. [Policies and configuration](../policies.md) is the introduction.\n\n- [Values](#values)\n")
+	contents.WriteString("This page lists every block and argument. [Policies and configuration](../guides/policies.md) is the introduction.\n\n- [Values](#values)\n")
 	for _, block := range policies.Language() {
 		header := strings.TrimSpace(block.Name+" "+block.Labels) + " { ... }"
 		place := "at the top level"

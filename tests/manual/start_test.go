@@ -12,8 +12,8 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// These tests run the commands of docs/tutorial.md, docs/going-live.md and
-// docs/operating.md; see pageRunner.
+// These tests run the commands of docs/tutorial.md, docs/guides/going-live.md and
+// docs/guides/operating.md; see pageRunner.
 
 // Besides running the tutorial, the test checks what its text says about the output.
 func TestTutorialPage(t *testing.T) {
@@ -80,7 +80,7 @@ var (
 
 func TestGoingLivePage(t *testing.T) {
 	testrun.Integration(t)
-	runner, host := newSiteRunner(t, "going-live.md")
+	runner, host := newSiteRunner(t, "guides/going-live.md")
 	runner.page = crontabBlock.ReplaceAllString(runner.page, "```sh\n$1")
 	const monitor = "mqhk status --max-age 26h --fail-on warning"
 	checkOldest := func(want string) { runner.match("ls '"+host.Root+"/log/QM1/active'", "^"+want) }
@@ -129,7 +129,7 @@ func TestGoingLivePage(t *testing.T) {
 // damaged before the steps that recover it.
 func TestOperatingPage(t *testing.T) {
 	testrun.Integration(t)
-	runner, host := newSiteRunner(t, "operating.md")
+	runner, host := newSiteRunner(t, "guides/operating.md")
 	runner.run("mqhk init")
 	runner.writeStepFile("etc/mqhk/policy.hcl", strings.Replace(emergencyConfig, "conservative", "fast-startup", 1))
 	runner.run("mqhk run")

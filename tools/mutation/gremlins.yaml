@@ -1,4 +1,4 @@
-# Mutation testing of pure functions; docs/mutation.md has the command. They are
+# Mutation testing of pure functions; docs/development/mutation.md has the command. They are
 # small and decide what is deleted or reported, so every mutant type is enabled.
 unleash:
   workers: 2

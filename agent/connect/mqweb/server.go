@@ -2,7 +2,7 @@
 // of IBM MQ for z/OS, which the mqweb server provides.
 //
 // It uses only the plain text form of a command (runCommand), because the JSON form does
-// not support DISPLAY GROUP, LOG or USAGE. See docs/mqweb.md.
+// not support DISPLAY GROUP, LOG or USAGE. See docs/platforms/mqweb.md.
 package mqweb
 
 import (

@@ -31,7 +31,7 @@ func (e Endpoint) withCertificates(keys []ssh.Signer) (signers []ssh.Signer, adv
 		if err == nil {
 			signers = append(signers, certified)
 		} else if !errors.Is(err, fs.ErrNotExist) {
-			return signers, fmt.Sprintf("the certificate %s cannot be used: %v; replace it; see docs/ssh.md", source, err)
+			return signers, fmt.Sprintf("the certificate %s cannot be used: %v; replace it; see docs/platforms/ssh.md", source, err)
 		}
 	}
 	// sshd allows only a few attempts, and ssh-agent may have many expired certificates.
@@ -52,9 +52,9 @@ func (e Endpoint) withCertificates(keys []ssh.Signer) (signers []ssh.Signer, adv
 			continue
 		}
 		if err := checkValidity(cert); err != nil {
-			return signers, fmt.Sprintf("the certificate %s %v; see docs/ssh.md", source, err)
+			return signers, fmt.Sprintf("the certificate %s %v; see docs/platforms/ssh.md", source, err)
 		}
-		return signers, fmt.Sprintf(`the certificate %s has the principals %q; check "user", and TrustedUserCAKeys and RevokedKeys in sshd_config; see docs/ssh.md`, source, cert.ValidPrincipals)
+		return signers, fmt.Sprintf(`the certificate %s has the principals %q; check "user", and TrustedUserCAKeys and RevokedKeys in sshd_config; see docs/platforms/ssh.md`, source, cert.ValidPrincipals)
 	}
 	return signers, `check "user" and "key_file", and add the public key to the user's authorized_keys`
 }

@@ -134,13 +134,13 @@ func (h *knownHost) verify(key ssh.PublicKey) error {
 		return nil
 	case isCertificate:
 		if err := h.verifyCertificate(cert); err != nil {
-			return fmt.Errorf("has a certificate that %w; see docs/ssh.md", err)
+			return fmt.Errorf("has a certificate that %w; see docs/platforms/ssh.md", err)
 		}
 		return nil
 	case len(h.keys) > 0:
 		return fmt.Errorf("has changed and does not match %s:%d; replace that line only if the host's administrator confirms the new key", h.file, h.keys[0].Line)
 	case len(h.authorities) > 0:
-		return fmt.Errorf("has no certificate and is not in %s; set HostCertificate in the host's sshd_config; see docs/ssh.md", h.file)
+		return fmt.Errorf("has no certificate and is not in %s; set HostCertificate in the host's sshd_config; see docs/platforms/ssh.md", h.file)
 	}
 	return fmt.Errorf("is not in %s; verify the fingerprint, then add the key with ssh-keyscan", h.file)
 }

@@ -151,7 +151,7 @@ func schemaVersion(ctx context.Context, db *sql.DB) (version int, err error) {
 	err = db.QueryRowContext(ctx, "SELECT current_schema() IS NOT NULL, to_regclass(?) IS NOT NULL", versionTable).Scan(&hasSchema, &hasTable)
 	switch {
 	case err == nil && !hasSchema:
-		return 0, errors.New(`the user of "url" in the ledger block needs a schema, but can use none in its search_path; see docs/postgresql.md`)
+		return 0, errors.New(`the user of "url" in the ledger block needs a schema, but can use none in its search_path; see docs/guides/postgresql.md`)
 	case err != nil || !hasTable:
 		return 0, err
 	}

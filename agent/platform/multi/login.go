@@ -18,8 +18,8 @@ import (
 const rejectionTime = 30 * time.Minute
 
 const (
-	adviceWithoutLogin = `If CHCKLOCL is REQUIRED or REQDADM, set "mq_user" and "mq_password"; see docs/multiplatforms.md`
-	adviceWithLogin    = `Check "mq_user", "mq_password" and that user's authority; see docs/multiplatforms.md`
+	adviceWithoutLogin = `If CHCKLOCL is REQUIRED or REQDADM, set "mq_user" and "mq_password"; see docs/platforms/multiplatforms.md`
+	adviceWithLogin    = `Check "mq_user", "mq_password" and that user's authority; see docs/platforms/multiplatforms.md`
 )
 
 var (

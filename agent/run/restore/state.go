@@ -58,7 +58,7 @@ func (r *restorer) hasRecoveryPoints(snap snapshot.Snapshot) bool {
 }
 
 // manifestHistory returns the recovery points in the newest manifest of this log, formatted
-// as the response to a HISTORY query (see docs/transcript.md). The ledger normally
+// as the response to a HISTORY query (see docs/reference/transcript.md). The ledger normally
 // answers that query.
 func (r *restorer) manifestHistory(ctx context.Context, snap snapshot.Snapshot) []byte {
 	var newest store.Manifest

@@ -44,7 +44,7 @@
 -- Step 3: review the file, then mail or copy it as UTF-8
 --   It contains no message data. It contains names of libraries and
 --   journals and, after step 2, of queues, applications and users,
---   which mqhk can anonymise (docs/transcript.md).
+--   which mqhk can anonymise (docs/reference/transcript.md).
 --
 -- Requirements
 --   IBM i 7.5 or later, 7.4 with PTF group SF99704 level 20, or 7.3

@@ -19,7 +19,7 @@
 #
 # Step 2: review the file, then mail or copy it as UTF-8
 #   It contains no message data. It contains names of queues, applications,
-#   users and hosts, which mqhk can anonymise (docs/transcript.md).
+#   users and hosts, which mqhk can anonymise (docs/reference/transcript.md).
 #
 # Required authority
 #   runmqsc       connect, inquire and display on the queue manager and

@@ -30,7 +30,7 @@
 //*
 //* Transfer the file in text mode: it is EBCDIC (IBM-1047), and mqhk
 //* reads UTF-8. It contains no message data. It contains names, which
-//* mqhk can anonymise (docs/transcript.md).
+//* mqhk can anonymise (docs/reference/transcript.md).
 //*
 //* Not collected
 //*   D XCF,STR: no standard program prints a console display. Plans do

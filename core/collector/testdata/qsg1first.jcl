@@ -30,13 +30,13 @@
 //*
 //* Transfer the file in text mode: it is EBCDIC (IBM-1047), and mqhk
 //* reads UTF-8. It contains no message data. It contains names, which
-//* mqhk can anonymise (docs/transcript.md).
+//* mqhk can anonymise (docs/reference/transcript.md).
 //*
 //* Not collected
 //*   D XCF,STR: no standard program prints a console display. Plans do
 //*     not require it.
 //*   the Db2 table CSQ.ADMIN_B_STRBACKUP: without it a plan cannot
-//*     confirm that RECOVER CFSTRUCT would work. See docs/zos.md.
+//*     confirm that RECOVER CFSTRUCT would work. See docs/platforms/zos.md.
 //*   data that requires member, structure and data set names: mqhk
 //*     collector zos --transcript generates a second job from this
 //*     job's output.

@@ -16,5 +16,5 @@
 // The formats of the first line of each entry, the table headings and message CSQJ401E
 // are taken from IBM's SupportPac MS15, which parses this report. The rest is inferred
 // from the manuals and from DSNJU004, the equivalent utility of Db2; see
-// docs/evidence.md. [Report.String] returns a report that [Parse] reads back.
+// docs/development/evidence.md. [Report.String] returns a report that [Parse] reads back.
 package bsds

@@ -192,7 +192,7 @@ var lifecycleEvents = []Meaning{Created, Starting, Started, Ended}
 // message mark, or nil. After such an event, mark may be out of date.
 //
 // During a start, MQ replays the log, then reports its recovery points, and only then
-// writes "started", AMQ8003 (docs/evidence.md). That AMQ8003 would make the fresh points
+// writes "started", AMQ8003 (docs/development/evidence.md). That AMQ8003 would make the fresh points
 // look out of date. If the replay messages were logged, they therefore count as the
 // start, and AMQ8003 is ignored.
 func (c *collector) laterLifecycleEvent(mark candidate) *FileRecord {

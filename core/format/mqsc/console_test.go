@@ -10,7 +10,7 @@ import (
 )
 
 // These tests parse responses as they appear on a z/OS console or in a log, where each
-// line has a prefix. The layouts are those of published output (docs/evidence.md), except
+// line has a prefix. The layouts are those of published output (docs/development/evidence.md), except
 // for those in TestLogsListAcrossLines. Names and values are invented.
 
 // singleReply parses text and returns its only reply.

@@ -308,7 +308,7 @@ func TestLoggingFailuresAreReported(t *testing.T) {
 // MQ logs the recovery points while it starts, before the "started" message. They are
 // usable only if they follow the message (AMQ7233I) with which that same start reports
 // that it has replayed the log. The case "after replay" has the message order of a real
-// start (docs/evidence.md).
+// start (docs/development/evidence.md).
 func TestRecoveryPointsLoggedDuringStartup(t *testing.T) {
 	replay := errorLogText("2026-05-27T22:00:00.000Z AMQ7233I: 0 out of 0 in-flight transactions resolved for queue manager 'QM1'.")
 	started := errorLogText(strings.Replace(startedRecord, "T10:00:00", "T22:00:01", 1))

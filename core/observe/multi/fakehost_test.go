@@ -14,7 +14,7 @@ import (
 )
 
 // These are the queries whose responses the tests modify, written as transcript headers
-// (docs/transcript.md).
+// (docs/reference/transcript.md).
 const (
 	qmstatus     = "MQSC QM1: DISPLAY QMSTATUS ALL"
 	qmid         = "MQSC QM1: DISPLAY QMGR QMID"

@@ -98,7 +98,7 @@ func (r *logReader) isUnsupported(body []byte) bool {
 }
 
 // notAuthorizedPattern matches the authorization errors of the queue manager and of
-// runmqsc. Not all of these IDs are confirmed by real output; see docs/evidence.md.
+// runmqsc. Not all of these IDs are confirmed by real output; see docs/development/evidence.md.
 var notAuthorizedPattern = lazyregexp.New(`^AMQ(?:8135|8134|7077)`)
 
 // isNotAuthorized reports whether the first message is an authorization error from this

@@ -14,7 +14,7 @@ import (
 )
 
 // texts maps a message ID to its text. &1, &2 and so on stand for values. Most texts were
-// written for the simulator; docs/evidence.md says which messages a source confirms. IDs
+// written for the simulator; docs/development/evidence.md says which messages a source confirms. IDs
 // that start with SIM exist only here.
 var texts = map[string]string{
 	"AMQ7048": "The queue manager name is missing or not valid: &1.",

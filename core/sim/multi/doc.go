@@ -49,5 +49,5 @@
 //   - Only extents are refused by a full disk. A start checks file modes, but not owners.
 //   - qm.ini cannot exclude or suppress messages.
 //
-// docs/simulator.md shows how to use the simulator.
+// docs/guides/simulator.md shows how to use the simulator.
 package multi

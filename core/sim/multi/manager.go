@@ -293,7 +293,7 @@ func (m *Manager) start() ([]message, error) {
 		m.log(objectMessage("AMQ7472", ref), objectMessage("AMQ7081", ref))
 	}
 	err = m.reportDamage(m.damaged()...)
-	// MQ reports the recovery points before the start; see docs/evidence.md.
+	// MQ reports the recovery points before the start; see docs/development/evidence.md.
 	m.publish(e.Status().RecoveryPoints)
 	started := msg("AMQ8003", m.name, h.release.String())
 	m.log(started)

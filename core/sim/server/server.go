@@ -1,5 +1,5 @@
 // Package server serves an estate (a directory of simulated systems) over HTTPS, as the
-// administrative REST API of IBM MQ (mqweb) and as z/OSMF. docs/evidence.md lists the
+// administrative REST API of IBM MQ (mqweb) and as z/OSMF. docs/development/evidence.md lists the
 // sources of the formats.
 //
 // The estate is open only during a request, so other commands can use it in between.

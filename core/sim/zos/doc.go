@@ -79,5 +79,5 @@
 //   - SYSLOG holds each member's last 500 messages of 48 hours, and is lost in a
 //     power failure.
 //
-// docs/simulator.md shows how to use the simulator.
+// docs/guides/simulator.md shows how to use the simulator.
 package zos

@@ -1,5 +1,5 @@
 // Package hosttools imitates the shell and tools of hosts that have no GNU coreutils.
-// docs/evidence.md lists the sources for AIX.
+// docs/development/evidence.md lists the sources for AIX.
 package hosttools
 
 import (

@@ -1,5 +1,5 @@
 # Every command of a fake installation of IBM MQ. It refuses what MQ refuses, and passes the rest
-# to the simulator's command in real/. docs/evidence.md has the sources.
+# to the simulator's command in real/. docs/development/evidence.md has the sources.
 #
 # $installation and $version describe the installation, and $qm is the last argument. Files:
 #

@@ -153,7 +153,7 @@ func (s *site) recover(queueDamaged bool) {
 	restore := func(recovery string) {
 		r := s.mqhk(s.active, "archive", "restore", "QM1", "--for", recovery)
 		// After a revert, the other host may have saved a receiver again, and this host's ledger
-		// cannot tell that from a forgery. See docs/stores.md#if-a-copy-was-altered.
+		// cannot tell that from a forgery. See docs/guides/stores.md#if-a-copy-was-altered.
 		maybeSavedAgain := s.platform.name == "ibmi" && slices.Contains(s.sequence, "revert")
 		if !r.ok() && maybeSavedAgain && strings.Contains(r.stderr, "the ledger has another checksum") {
 			r = s.mqhk(s.standby, "archive", "restore", "QM1", "--for", recovery)

@@ -208,7 +208,7 @@ func (o *operator) setStrict(variant string) {
 	o.writeConfiguration()
 }
 
-// rotateKey follows docs/stores.md.
+// rotateKey follows docs/guides/stores.md.
 func (o *operator) rotateKey(string) {
 	o.keys = append([]string{newKey()}, o.keys...)
 	o.writeConfiguration()

@@ -167,7 +167,7 @@ func (s *site) segments() []int {
 
 func (s *site) segmentName(n int) string { return fmt.Sprintf(s.segmentFormat, n) }
 
-// copies returns the content files in the store, as docs/stores.md describes them.
+// copies returns the content files in the store, as docs/guides/stores.md describes them.
 func (s *site) copies() []string {
 	files, err := filepath.Glob(s.path("vault/*/*.zst"))
 	s.check(err)

@@ -49,7 +49,7 @@ const (
 	warningStep = 30 * time.Minute
 )
 
-// Each of these is a random site that has found a fault; see docs/mutation.md.
+// Each of these is a random site that has found a fault; see docs/development/mutation.md.
 func TestSpaceOfKnownSites(t *testing.T) {
 	for name, c := range map[string]spaceCase{
 		"small ASP":               {platform: "ibmi", workloads: []string{"office"}, policy: "conservative", days: 2, size: enoughSize, seed: 22},

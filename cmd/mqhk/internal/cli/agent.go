@@ -44,7 +44,7 @@ the errors are corrected.
 
 SIGTERM or SIGINT stops the agent: running tasks finish their current
 action and are recorded, and the exit status is 0. After one minute, or on a
-second signal, the agent exits immediately. See docs/going-live.md.
+second signal, the agent exits immediately. See docs/guides/going-live.md.
 
 On Windows, the agent can run as a service. See docs/installing.md.`,
 		Example: `  mqhk agent --config /etc/mqhk --state /var/lib/mqhk --log-format json`,

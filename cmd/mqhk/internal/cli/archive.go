@@ -342,7 +342,7 @@ func writePruneDecisions(out *cliutil.Text, rows []prune.Decision, applied, verb
 	}
 	out.Printf(format, humanize.Count(len(rows)-marked-deleted, "copy"), marked, deleted, size)
 	for _, name := range slices.Sorted(maps.Keys(versioning)) {
-		out.Printf("store %s: %s; see docs/stores.md#protect-against-ransomware\n", name, versioning[name].Effect())
+		out.Printf("store %s: %s; see docs/guides/stores.md#protect-against-ransomware\n", name, versioning[name].Effect())
 	}
 }
 

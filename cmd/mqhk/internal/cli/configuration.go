@@ -100,7 +100,7 @@ func writeVersions(out *cliutil.Text, history *service.ConfigurationHistory) {
 	if len(history.Versions) > 0 {
 		out.Table(&table)
 	} else {
-		out.Printf("no saved configuration of %s was found; only Multiplatforms targets have one, see docs/configbackup.md\n", history.Target)
+		out.Printf("no saved configuration of %s was found; only Multiplatforms targets have one, see docs/guides/configbackup.md\n", history.Target)
 	}
 	for _, qmid := range history.OtherQMIDs {
 		out.Printf("Not listed, because they may be of another %s: the versions with --qmid %s\n", history.Target, report.Printable(qmid))

@@ -29,7 +29,7 @@ configuration's policies that have a task for the target. If it defines no
 policy, --policy is required.
 
 This command is meant for a delete journal receiver exit program, and for
-scripts that delete log extents themselves. See docs/eligible.md.`,
+scripts that delete log extents themselves. See docs/guides/eligible.md.`,
 		Example: `  mqhk eligible ORDERS QMORDERS/AMQA000031
   mqhk eligible QM1 S0000100.LOG`,
 		Args: cobra.ExactArgs(2),

@@ -25,7 +25,7 @@ func (a *app) notifyCommand() *cobra.Command {
 		Short: "Send a test message to one notification channel, or to all",
 		Long: `Send a test message to the channel of each notify block, or only to NAME. A
 message that fails is not retried. If the message is delivered, "mqhk status" no
-longer shows the channel's earlier failure. See docs/notifications.md.`,
+longer shows the channel's earlier failure. See docs/guides/notifications.md.`,
 		Example: `  mqhk notify test
   mqhk notify test chat`,
 		Args: cobra.MaximumNArgs(1),
@@ -42,7 +42,7 @@ func (a *app) testChannels(ctx context.Context, names []string) error {
 	channels := slices.DeleteFunc(slices.Clone(config.Channels), func(c policies.Channel) bool { return len(names) > 0 && c.Name != names[0] })
 	switch {
 	case len(config.Channels) == 0:
-		return cliutil.Usagef("the configuration has no notify block; see docs/notifications.md")
+		return cliutil.Usagef("the configuration has no notify block; see docs/guides/notifications.md")
 	case len(channels) == 0:
 		return cliutil.Usagef("the configuration has no notify block %q; omit the name to test all channels", names[0])
 	}

@@ -44,7 +44,7 @@ A saved plan is refused if it was edited, already applied or is older than a day
 or if its policy, plugin, queue manager or segments have changed. Use the same
 --config and --state as for "mqhk plan".
 
-A signal stops the run after the current action. See docs/going-live.md.`,
+A signal stops the run after the current action. See docs/guides/going-live.md.`,
 		Example: `  mqhk run
   mqhk run --apply
   mqhk run --policy conservative --target ORDERS --apply

@@ -43,7 +43,7 @@ configuration are read; no system is queried. Times are in UTC.
 
 A target is ok only with fresh evidence that it is watched, running, has room, is
 recoverable and is backed up. A run counts for --max-age, or else for 26 hours or
-until the next scheduled one. See docs/monitoring.md.
+until the next scheduled one. See docs/guides/monitoring.md.
 
 Once an agent has run a task, the task is overdue if it falls behind its schedule.
 If cron starts the runs, use --max-age. In mode "apply", only applies count.

@@ -232,4 +232,4 @@ func (b *builder) holdAllForNote(n agentstate.Note, detail string) {
 }
 
 const noteBackupRemedy = "Make the job that copies the page sets run mqhk note pageset-backup first. " +
-	"For an existing copy, give the restart RBA that DISPLAY USAGE showed when it was taken. See docs/zos.md#record-page-set-backups."
+	"For an existing copy, give the restart RBA that DISPLAY USAGE showed when it was taken. See docs/platforms/zos.md#record-page-set-backups."

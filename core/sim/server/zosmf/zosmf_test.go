@@ -25,7 +25,7 @@ import (
 )
 
 // The JSON documents are those of the "z/OSMF Programming Guide" and of the real responses
-// in github.com/zowe/jobs. docs/evidence.md has the sources of the spool files.
+// in github.com/zowe/jobs. docs/development/evidence.md has the sources of the spool files.
 
 type fixture struct {
 	*Handler

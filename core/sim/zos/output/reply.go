@@ -2,7 +2,7 @@
 // DISPLAY commands, command server framing, LISTCAT, the backup table and SYSLOG.
 //
 // The input uses the types of core/observe/zos, so reading the output with [zos.Read]
-// returns the same data. docs/evidence.md says which layouts were compared with real
+// returns the same data. docs/development/evidence.md says which layouts were compared with real
 // output.
 package output
 

@@ -32,7 +32,7 @@ const (
 func Layouts() []Layout { return []Layout{CommandServer, Console, HardCopy, ByMember} }
 
 // Transcript formats a queue-sharing group as a transcript (recorded queries and their
-// responses; see docs/transcript.md) that [zos.Read] can read back. It omits the commands
+// responses; see docs/reference/transcript.md) that [zos.Read] can read back. It omits the commands
 // DISPLAY CONN and D XCF.
 func Transcript(g zos.Group, layout Layout) []byte {
 	w := writer{group: &g, layout: layout}

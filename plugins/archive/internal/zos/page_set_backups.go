@@ -49,7 +49,7 @@ func (p *planner) latePageSetFindings() []finding.Finding {
 	return []finding.Finding{p.newFinding(finding.BackupLate, "the last page set backup was noted for %s; all log since then is kept", strings.Join(late, ", ")).
 		About("page sets").WithMeasurement(oldest.Seconds(), finding.Seconds).
 		WithRemedy("Check that the job that copies the page sets still runs, and that it runs mqhk note pageset-backup %s first. "+
-			"If your backups are less frequent, set %s. See docs/zos.md#record-page-set-backups.", p.group.Name, pageSetIntervalSetting)}
+			"If your backups are less frequent, set %s. See docs/platforms/zos.md#record-page-set-backups.", p.group.Name, pageSetIntervalSetting)}
 }
 
 // pageSetBackupTimes returns when a member's page set backups were noted, newest first. It

@@ -33,7 +33,7 @@ A value that starts with MEMBER= applies to that queue manager, and any other to
 all. In a name, * stands for the queue manager's name.
 
 --format is text, html or json. The exit code is 3 if the recovery set is
-unusable. See docs/alternative-site.md.`
+unusable. See docs/platforms/alternative-site.md.`
 
 // runbookOptions holds the flags of "mqhk recover runbook".
 type runbookOptions struct {

@@ -1,5 +1,5 @@
 // Package rehearse implements "mqhk rehearse", which compares policies by running each on a
-// temporary simulated system with the same workload and failures. See docs/rehearse.md.
+// temporary simulated system with the same workload and failures. See docs/guides/rehearse.md.
 package rehearse
 
 import (
@@ -56,7 +56,7 @@ recommend one.
 
 Your targets, stores, ledger and notification channels are not used, except that
 --like reads from a target. --format html adds charts. The exit status is 3 if a
-run or a recovery failed or a message was lost. See docs/rehearse.md.`,
+run or a recovery failed or a message was lost. See docs/guides/rehearse.md.`,
 		Example: `  mqhk rehearse --nights 90
   mqhk rehearse --platform ibmi --policy conservative --policy nightly
   mqhk rehearse --like QM1 --format html > rehearsal.html`,

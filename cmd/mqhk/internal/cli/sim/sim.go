@@ -29,7 +29,7 @@ func NewCommand(a *cliutil.App) *cobra.Command {
 	cmd := cliutil.Group("sim", "Create and operate simulated queue managers")
 	cmd.Long = `Sim operates on an estate: a directory of simulated queue managers with its own
 clock. Their journals and logs are real files, so a recovery fails if a required
-one is missing. Only these commands advance the clock. See docs/simulator.md.`
+one is missing. Only these commands advance the clock. See docs/guides/simulator.md.`
 	cmd.PersistentFlags().StringVar(&s.dir, "estate", "estate", "`DIR` of the estate")
 	cmd.AddCommand(s.initCommand(), s.statusCommand(), s.advanceCommand(), s.workloadCommand(), s.faultCommand(), s.clCommand(),
 		s.mqscCommand(), s.controlCommand(), s.paseCommand(), s.generateScriptsCommand(), s.serveCommand())

@@ -176,7 +176,7 @@ func (a *app) db2Command() *cobra.Command {
 		Use:   "db2 GROUP",
 		Short: "List the message segments that a queue-sharing group has offloaded to Db2",
 		Long: `Db2 lists the rows of CSQ.ADMIN_B_MESSAGES, one for each segment of a message.
-The fault delete-db2-row deletes one. See docs/queue-sharing.md.`,
+The fault delete-db2-row deletes one. See docs/guides/queue-sharing.md.`,
 		Example: `  mqhk sim db2 QSG1`,
 		Args:    cobra.ExactArgs(1),
 		RunE: a.viewGroup(func(group *simzos.Group) error {
