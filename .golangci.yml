@@ -67,7 +67,7 @@ linters:
             - github.com/mqhk/mqhk/core/finding
             - github.com/mqhk/mqhk/internal/humanize
         guard:
-          files: ["${config-path}/agent/run/guard/**", "!$test"]
+          files: ["${config-path}/agent/run/internal/guard/**", "!$test"]
           deny:
             - {pkg: context, desc: the guard is pure}
             - {pkg: os, desc: the guard is pure}
@@ -131,9 +131,9 @@ linters:
         platforms:
           files: ["${config-path}/agent/**", "${config-path}/cmd/mqhk/internal/cli/*.go", "!${config-path}/agent/platform/**", "!**/fixture/**", "!$test"]
           deny:
-            - {pkg: github.com/mqhk/mqhk/agent/platform/ibmi, desc: use platform.Driver}
-            - {pkg: github.com/mqhk/mqhk/agent/platform/multi, desc: use platform.Driver}
-            - {pkg: github.com/mqhk/mqhk/agent/platform/zos, desc: use platform.Driver}
+            - {pkg: github.com/mqhk/mqhk/agent/platform/ibmidriver, desc: use platform.Driver}
+            - {pkg: github.com/mqhk/mqhk/agent/platform/multidriver, desc: use platform.Driver}
+            - {pkg: github.com/mqhk/mqhk/agent/platform/zosdriver, desc: use platform.Driver}
             - {pkg: github.com/mqhk/mqhk/core/observe/ibmi, desc: use platform.Driver}
             - {pkg: github.com/mqhk/mqhk/core/observe/multi, desc: use platform.Driver}
             - {pkg: github.com/mqhk/mqhk/core/observe/zos, desc: use platform.Driver}
@@ -145,9 +145,9 @@ linters:
           deny:
             - {pkg: github.com/mqhk/mqhk/plugins, desc: the agent knows plugins only through the SDK}
         simulator:
-          files: ["$all", "!$test", "!${config-path}/core/sim/**", "!${config-path}/agent/connect/sim/**", "!${config-path}/cmd/mqhk/internal/**", "!${config-path}/tests/**", "!${config-path}/internal/**"]
+          files: ["$all", "!$test", "!${config-path}/core/sim/**", "!${config-path}/agent/connect/simconn/**", "!${config-path}/cmd/mqhk/internal/**", "!${config-path}/tests/**", "!${config-path}/internal/**"]
           deny:
-            - {pkg: github.com/mqhk/mqhk/core/sim, desc: reach the simulator through agent/connect/sim}
+            - {pkg: github.com/mqhk/mqhk/core/sim, desc: reach the simulator through agent/connect/simconn}
         grpc:
           files: ["$all", "!${config-path}/plugins/sdk/serve/**", "!${config-path}/plugins/sdk/wire/**", "!${config-path}/agent/pluginhost/**"]
           deny:
@@ -164,7 +164,7 @@ linters:
           deny:
             - {pkg: github.com/prometheus/exporter-toolkit, desc: only for agent/web}
         ssh:
-          files: ["$all", "!$test", "!${config-path}/agent/connect/**", "!${config-path}/core/sim/pase/**", "!${config-path}/internal/testutil/**"]
+          files: ["$all", "!$test", "!${config-path}/agent/connect/**", "!${config-path}/core/sim/pasesim/**", "!${config-path}/internal/testutil/**"]
           deny:
             - {pkg: golang.org/x/crypto/ssh, desc: only for the transports in agent/connect}
             - {pkg: github.com/pkg/sftp, desc: only for the transports in agent/connect}
@@ -186,13 +186,13 @@ linters:
             - {pkg: modernc.org/sqlite, desc: use internal/sqlitedriver}
             - {pkg: github.com/ncruces/go-sqlite3, desc: use internal/sqlitedriver}
         sqlite-users:
-          files: ["$all", "!$test", "!${config-path}/agent/ledger/**", "!${config-path}/core/sim/zos/*.go"]
+          files: ["$all", "!$test", "!${config-path}/agent/ledger/**", "!${config-path}/core/sim/zossim/*.go"]
           deny:
             - {pkg: github.com/mqhk/mqhk/internal/sqlitedriver, desc: only for the ledger and the simulated Db2; plugins must not link SQLite}
         postgresql:
-          files: ["$all", "!${config-path}/agent/ledger/postgres/**", "!${config-path}/internal/testutil/pgtest/**"]
+          files: ["$all", "!${config-path}/agent/ledger/internal/postgres/**", "!${config-path}/internal/testutil/pgtest/**"]
           deny:
-            - {pkg: github.com/jackc/pgx, desc: only for agent/ledger/postgres}
+            - {pkg: github.com/jackc/pgx, desc: only for agent/ledger/internal/postgres}
         stores:
           files: ["$all", "!$test", "!${config-path}/agent/store/**", "!${config-path}/tests/**", "!${config-path}/internal/testutil/**"]
           deny:
@@ -310,10 +310,10 @@ linters:
         linters: [forbidigo]
       - path: _test\.go
         linters: [forbidigo]
-      - path: ^agent/run/perform/segments\.go$
+      - path: ^agent/run/internal/perform/segments\.go$
         linters: [forbidigo]
         text: guard\.Permit
-      - path: core/sim/zos/db2_messages\.go # a simulated put or get cannot be canceled
+      - path: core/sim/zossim/db2_messages\.go # a simulated put or get cannot be canceled
         linters: [noctx, contextcheck]
 
 issues:

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/connect/replay"
 	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/transcript"
@@ -41,7 +40,7 @@ func TestMergeAgentState(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			reader, err := connect.MergeAgentState(replay.Dial(parsed), fixedState{test.agentHolds}).Reader(t.Context())
+			reader, err := connect.MergeAgentState(connect.Replay(parsed), fixedState{test.agentHolds}).Reader(t.Context())
 			if err != nil {
 				t.Fatal(err)
 			}

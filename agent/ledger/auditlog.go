@@ -12,7 +12,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/ledger/sqlite"
+	"github.com/mqhk/mqhk/agent/ledger/internal/sqlite"
 )
 
 // This file implements the audit log, an append-only table in which each row carries a

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/ledger/sqlite"
+	"github.com/mqhk/mqhk/agent/ledger/internal/sqlite"
 	"github.com/mqhk/mqhk/internal/sqlitedriver"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/mqhk/mqhk/agent/ledger/sqlite"
+	"github.com/mqhk/mqhk/agent/ledger/internal/sqlite"
 )
 
 // This file handles the move from SQLite to PostgreSQL. The SQLite ledger is never changed.

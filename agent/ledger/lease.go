@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/ledger/sqlite"
+	"github.com/mqhk/mqhk/agent/ledger/internal/sqlite"
 )
 
 // ErrLeaseLost reports that a lease has expired, been released or been taken over. The

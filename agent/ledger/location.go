@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/ledger/sqlite"
+	"github.com/mqhk/mqhk/agent/ledger/internal/sqlite"
 )
 
 // LogLocation says where the extents of a Multiplatforms log really are.

@@ -8,7 +8,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/ledger/sqlite"
+	"github.com/mqhk/mqhk/agent/ledger/internal/sqlite"
 )
 
 // ErrAlreadyRun reports that a scheduled run with the same key has completed.

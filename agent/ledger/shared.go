@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/ledger/postgres"
-	"github.com/mqhk/mqhk/agent/ledger/sqlite"
+	"github.com/mqhk/mqhk/agent/ledger/internal/postgres"
+	"github.com/mqhk/mqhk/agent/ledger/internal/sqlite"
 )
 
 // This file holds what is specific to a shared ledger, which is a PostgreSQL database that

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/internal/jsonlimit"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/internal/jsonlimit"
 	"github.com/mqhk/mqhk/internal/shell"
 )
 

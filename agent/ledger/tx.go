@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/ledger/sqlite"
+	"github.com/mqhk/mqhk/agent/ledger/internal/sqlite"
 )
 
 // writeTx is a write transaction.

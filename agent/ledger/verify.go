@@ -11,7 +11,7 @@ import (
 	"hash/maphash"
 	"maps"
 
-	"github.com/mqhk/mqhk/agent/ledger/sqlite"
+	"github.com/mqhk/mqhk/agent/ledger/internal/sqlite"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"maps"
 
-	"github.com/mqhk/mqhk/agent/ledger/sqlite"
+	"github.com/mqhk/mqhk/agent/ledger/internal/sqlite"
 	"github.com/mqhk/mqhk/agent/record"
 )
 

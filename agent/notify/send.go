@@ -19,8 +19,8 @@ import (
 	"github.com/wneessen/go-mail"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/internal/tlsconfig"
 	"github.com/mqhk/mqhk/internal/procgroup"
-	"github.com/mqhk/mqhk/internal/tlsconfig"
 	"github.com/mqhk/mqhk/policies"
 )
 

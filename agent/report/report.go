@@ -13,7 +13,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report/internal/plaintext"
-	"github.com/mqhk/mqhk/agent/report/script"
+	"github.com/mqhk/mqhk/agent/report/internal/script"
 	"github.com/mqhk/mqhk/core/mq"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/connect/local"
 	"github.com/mqhk/mqhk/agent/connect/shellfs"
-	"github.com/mqhk/mqhk/agent/platform/multi"
+	"github.com/mqhk/mqhk/agent/platform/multidriver"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
@@ -60,7 +60,7 @@ func (s *extentFixture) applyInBatches(ctx context.Context, onDelete func(runDel
 	testrun.Linux(s.t)
 	s.run(connect.Plan, "conservative")
 	opts := s.options(connect.Apply, "conservative")
-	dialer := multi.Dial(shellHost{fakeCommands{s.host}, shellfs.New(interceptingShell{local.New(local.Settings{}), onDelete})})
+	dialer := multidriver.Dial(shellHost{fakeCommands{s.host}, shellfs.New(interceptingShell{local.New(local.Settings{}), onDelete})})
 	opts.Gate = connect.NewGate(connect.Apply, map[string]connect.Dialer{s.target.Name: connect.WithAgentState(dialer, AgentState{Ledger: s.ledger, Stores: nil})})
 	rec, err := Run(ctx, opts)
 	if ctx.Err() == nil {

@@ -20,7 +20,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect/local"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/platform"
-	"github.com/mqhk/mqhk/agent/platform/multi"
+	"github.com/mqhk/mqhk/agent/platform/multidriver"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/agent/store"
@@ -153,10 +153,10 @@ func (s *extentFixture) openLedger() {
 func (s *extentFixture) options(mode connect.Mode, policy string) Options {
 	s.t.Helper()
 	opts := s.journalFixture.options(mode, policy)
-	dialer := multi.Dial(local.New(local.Settings{Bin: s.host.Bin, DataRoot: s.host.Root, Timeout: time.Minute}))
+	dialer := multidriver.Dial(local.New(local.Settings{Bin: s.host.Bin, DataRoot: s.host.Root, Timeout: time.Minute}))
 	// Starting the fake MQ commands as processes is slow, so only the nightly tests do it.
 	if !testrun.Nightly() {
-		dialer = multi.Dial(fakeCommands{s.host})
+		dialer = multidriver.Dial(fakeCommands{s.host})
 	}
 	if s.wrapDialer != nil {
 		dialer = s.wrapDialer(dialer)

@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	simconn "github.com/mqhk/mqhk/agent/connect/sim"
+	"github.com/mqhk/mqhk/agent/connect/simconn"
 	"github.com/mqhk/mqhk/agent/ledger"
-	ibmidriver "github.com/mqhk/mqhk/agent/platform/ibmi"
+	"github.com/mqhk/mqhk/agent/platform/ibmidriver"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/run/restore"
@@ -26,7 +26,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/ibmi"
 	"github.com/mqhk/mqhk/core/sim"
-	simibmi "github.com/mqhk/mqhk/core/sim/ibmi"
+	"github.com/mqhk/mqhk/core/sim/ibmisim"
 	"github.com/mqhk/mqhk/core/sim/workload"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/journal"
@@ -110,7 +110,7 @@ func newJournalFixture(t *testing.T, hours int) *journalFixture {
 		start := time.Date(2026, 6, 1, 6, 0, 0, 0, time.UTC)
 		e, err := sim.Create(t.Context(), fixture.dir, sim.Settings{Zone: "Europe/Berlin", Start: start, NoSync: true})
 		fixture.must(err)
-		fixture.must(e.Add(t.Context(), sim.IBMi{Spec: simibmi.Spec{Name: "ORDERS", Threshold: 64}}))
+		fixture.must(e.Add(t.Context(), sim.IBMi{Spec: ibmisim.Spec{Name: "ORDERS", Threshold: 64}}))
 		profile, err := workload.BundledProfile("office")
 		fixture.must(err)
 		profile.Messages.Persistent, profile.Messages.NonPersistent = 200, 10
@@ -444,7 +444,7 @@ func (s *journalFixture) leaveCrashedRun(actions ...sdk.Action) {
 }
 
 // ibmiManager returns an IBM i queue manager that is known to exist.
-func ibmiManager(e *sim.Estate, name string) *simibmi.Manager {
+func ibmiManager(e *sim.Estate, name string) *ibmisim.Manager {
 	m, _ := e.IBMiManager(name)
 	return m
 }

@@ -19,7 +19,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/connect/replay"
 	"github.com/mqhk/mqhk/agent/pluginhost"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
@@ -162,7 +161,7 @@ func transcriptOptions(t *testing.T, policyText string, starter fakeStarter) Opt
 	return Options{
 		Constraints: noConstraints,
 		ID:          "r1", Policies: selected, Targets: recorded.Targets(), Plugins: starter,
-		Gate: connect.NewGate(connect.Plan, map[string]connect.Dialer{"QM1": replay.Dial(recorded)}),
+		Gate: connect.NewGate(connect.Plan, map[string]connect.Dialer{"QM1": connect.Replay(recorded)}),
 		Log:  slog.New(slog.DiscardHandler),
 		Now:  func() time.Time { return time.Unix(0, 0).UTC() },
 	}

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/connect/replay"
 	"github.com/mqhk/mqhk/agent/pluginhost"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
@@ -269,7 +268,7 @@ func TestPluginStartsOnceForAllTargets(t *testing.T) {
 	recorded := transcriptWithTargets(t, n)
 	dialers := map[string]connect.Dialer{}
 	for _, target := range recorded.Targets() {
-		dialers[target.Name] = replay.Dial(recorded)
+		dialers[target.Name] = connect.Replay(recorded)
 	}
 	opts := transcriptOptions(t, onePolicy, newFakeStarter())
 	starter := newProcessStarter("plans nothing")

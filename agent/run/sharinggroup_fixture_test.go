@@ -14,14 +14,14 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	simconn "github.com/mqhk/mqhk/agent/connect/sim"
+	"github.com/mqhk/mqhk/agent/connect/simconn"
 	"github.com/mqhk/mqhk/agent/ledger"
-	zosdriver "github.com/mqhk/mqhk/agent/platform/zos"
+	"github.com/mqhk/mqhk/agent/platform/zosdriver"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/sim"
-	simzos "github.com/mqhk/mqhk/core/sim/zos"
+	"github.com/mqhk/mqhk/core/sim/zossim"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/archive"
 	"github.com/mqhk/mqhk/plugins/cfbackup"
@@ -128,7 +128,7 @@ func newGroupFixture(t *testing.T, retentionDays int) *groupFixture {
 		fixture.must(os.Mkdir(root, 0o700))
 		e, err := sim.Create(t.Context(), fixture.dir, sim.Settings{Zone: "UTC", Start: time.Date(2026, 6, 1, 6, 0, 0, 0, time.UTC), NoSync: true})
 		fixture.must(err)
-		fixture.must(e.Add(t.Context(), sim.ZOS{Spec: simzos.Spec{Name: "QSG1", Members: []string{"QM01"}, BackupMember: "QMBK", ActiveLogs: 3, LogSize: 256 << 10, Retention: retentionDays}}))
+		fixture.must(e.Add(t.Context(), sim.ZOS{Spec: zossim.Spec{Name: "QSG1", Members: []string{"QM01"}, BackupMember: "QMBK", ActiveLogs: 3, LogSize: 256 << 10, Retention: retentionDays}}))
 		fixture.must(e.Close(t.Context()))
 		fixture.switchLogs(5)
 		fixture.runMQSC("BACKUP CFSTRUCT(*) CMDSCOPE(QMBK)")

@@ -15,13 +15,12 @@ import (
 	"github.com/mqhk/mqhk/agent/connect/local"
 	"github.com/mqhk/mqhk/agent/connect/mqweb"
 	"github.com/mqhk/mqhk/agent/connect/pase"
-	"github.com/mqhk/mqhk/agent/connect/replay"
-	"github.com/mqhk/mqhk/agent/connect/rest"
-	"github.com/mqhk/mqhk/agent/connect/sim"
+	"github.com/mqhk/mqhk/agent/connect/simconn"
 	"github.com/mqhk/mqhk/agent/connect/ssh"
 	"github.com/mqhk/mqhk/agent/connect/zosmf"
+	"github.com/mqhk/mqhk/agent/internal/drivers"
+	"github.com/mqhk/mqhk/agent/internal/rest"
 	"github.com/mqhk/mqhk/agent/platform"
-	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/core/collector"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/transcript"
@@ -135,7 +134,7 @@ type connection struct {
 
 // transports holds the state that the connections of one loaded configuration share.
 type transports struct {
-	estates *sim.Estates
+	estates *simconn.Estates
 	logins  rest.Logins
 	ssh     ssh.Pool
 }
@@ -277,7 +276,7 @@ func (s *Service) transcriptConnection(target mq.Target, settings connectionSett
 	conn := replayConnection(target, recorded)
 	if maxAge := settings.Duration("max_age"); maxAge > 0 {
 		recordedAt, _ := recorded.Clock(target.ManagerName())
-		conn.dialer = replay.WithMaxAge(conn.dialer, recordedAt, maxAge)
+		conn.dialer = connect.WithMaxAge(conn.dialer, recordedAt, maxAge)
 	}
 	return conn, nil
 }
@@ -289,12 +288,12 @@ func (s *Service) transcriptConnection(target mq.Target, settings connectionSett
 // transcript contains responses to them.
 func replayConnection(target mq.Target, recorded *transcript.Transcript) connection {
 	usesLocalState := target.Platform == mq.ZOS && !recorded.HasAgentState()
-	return connection{dialer: replay.Dial(recorded), isTranscript: true, hasAgentState: !usesLocalState}
+	return connection{dialer: connect.Replay(recorded), isTranscript: true, hasAgentState: !usesLocalState}
 }
 
 // estateConnection returns the connection to a target in the estate in dir. user is
 // an IBM i user profile, or empty for the default.
-func estateConnection(estates *sim.Estates, target mq.Target, dir, user string) (connection, error) {
+func estateConnection(estates *simconn.Estates, target mq.Target, dir, user string) (connection, error) {
 	if user != "" && target.Platform != mq.IBMi {
 		return connection{}, fmt.Errorf("%s: user applies only to IBM i; other platforms use the user who runs mqhk", target)
 	}

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/connect/sim"
+	"github.com/mqhk/mqhk/agent/connect/simconn"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/monitor/fleet"
@@ -100,7 +100,7 @@ func (s *Session) simulatedClocks() map[string]time.Time {
 			continue
 		}
 		if _, ok := byEstate[conn.estateDir]; !ok {
-			byEstate[conn.estateDir], _ = sim.ReadTime(conn.estateDir) // the watch reports a damaged estate
+			byEstate[conn.estateDir], _ = simconn.ReadTime(conn.estateDir) // the watch reports a damaged estate
 		}
 		if now := byEstate[conn.estateDir]; !now.IsZero() {
 			byTarget[name] = now

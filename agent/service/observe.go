@@ -12,10 +12,9 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/connect/replay"
+	"github.com/mqhk/mqhk/agent/internal/drivers"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/platform"
-	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/core/agentstate"
@@ -62,11 +61,11 @@ func (s *Service) RecordTranscript(ctx context.Context, selection Selection, ano
 // record plans the session's target, after sending the queries in first. If the target was
 // reached, there is a transcript even with an error.
 func (s *Session) record(ctx context.Context, first ...mq.Query) (*transcript.Transcript, []record.Target, error) {
-	var recorder *replay.Recording
+	var recorder *connect.Recording
 	s.WrapDialer = func(dialer connect.Dialer) connect.Dialer {
 		// The transcript must include the notes even on a platform whose plans never query them.
 		notes := mq.Query{Language: mq.Note, QueueManager: s.target.ManagerName(), Text: agentstate.NotesQuery}
-		recorder = replay.Record(dialer, s.target.Unlabelled(), append(first, notes)...)
+		recorder = connect.Record(dialer, s.target.Unlabelled(), append(first, notes)...)
 		return recorder
 	}
 	s.targets.list[0].IsTranscript = true

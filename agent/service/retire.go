@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/connect/sim"
+	"github.com/mqhk/mqhk/agent/connect/simconn"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/run/prune"
 	"github.com/mqhk/mqhk/core/finding"
@@ -165,7 +165,7 @@ func (s *Session) retireOptions(r retiree, mode connect.Mode) prune.Options {
 // timeOf returns the time of an estate or, if there is none, of this machine.
 func timeOf(estate string) time.Time {
 	if estate != "" {
-		if now, err := sim.ReadTime(estate); err == nil {
+		if now, err := simconn.ReadTime(estate); err == nil {
 			return now
 		}
 	}

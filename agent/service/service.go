@@ -21,7 +21,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/connect/sim"
+	"github.com/mqhk/mqhk/agent/connect/simconn"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/pluginhost/registry"
 	"github.com/mqhk/mqhk/agent/run"
@@ -51,7 +51,7 @@ type Service struct {
 
 	// Estates lets the connections to simulated targets share the estates that the caller
 	// holds open. It may be nil.
-	Estates *sim.Estates
+	Estates *simconn.Estates
 
 	// Host, if set, replaces the transport of every connection "local".
 	Host connect.HostTransport
@@ -187,7 +187,7 @@ func classifyStoredError(err error) error {
 
 // classifyEstateError gives an error from the simulator its [ErrorKind].
 func classifyEstateError(err error) error {
-	if sim.IsUsageError(err) {
+	if simconn.IsUsageError(err) {
 		return InvalidError(err)
 	}
 	return failedError(err)

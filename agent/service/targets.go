@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/connect/sim"
+	"github.com/mqhk/mqhk/agent/connect/simconn"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/transcript"
@@ -128,7 +128,7 @@ func (s *Service) transcriptTargets(config *policies.Configuration, file string,
 }
 
 func estateTargets(ctx context.Context, config *policies.Configuration, dir string) ([]mq.Target, connector, error) {
-	all, err := sim.Targets(ctx, dir)
+	all, err := simconn.Targets(ctx, dir)
 	if err == nil && len(all) == 0 {
 		err = InvalidErrorf("the estate in %s has no queue manager: mqhk sim init adds one", dir)
 	}
@@ -139,7 +139,7 @@ func estateTargets(ctx context.Context, config *policies.Configuration, dir stri
 			}
 		}
 	}
-	estates := sim.NewEstates() // shared, so that the estate is opened once
+	estates := simconn.NewEstates() // shared, so that the estate is opened once
 	return all, func(t mq.Target) (connection, error) { return estateConnection(estates, t, dir, "") }, classifyEstateError(err)
 }
 
@@ -155,7 +155,7 @@ func (s *Service) configuredTargets(config *policies.Configuration, flags openFl
 		return nil, nil, errors.New("there are no targets: run mqhk init (or mqhk init --simulator), " +
 			"or name a transcript with --transcript or a simulated estate with --estate")
 	}
-	shared := &transports{estates: cmp.Or(s.Estates, sim.NewEstates())}
+	shared := &transports{estates: cmp.Or(s.Estates, simconn.NewEstates())}
 	simulatorState, hasSimulatorState := s.SimulatorStateDir()
 	return all, func(target mq.Target) (connection, error) {
 		t := byName[target.Name]

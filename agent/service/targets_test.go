@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/connect/replay"
 )
 
 // An agent reads a transcript for each run. If the file has gone, the connection fails.
@@ -41,7 +40,7 @@ func TestTranscriptIsReopened(t *testing.T) {
 	}
 	checkConnection(nil)
 	write("orders.mqt", ">>> QMGR ORDERS ibmi\n")
-	checkConnection(replay.ErrStale)
+	checkConnection(connect.ErrStaleTranscript)
 	if err := os.Remove(filepath.Join(dir, "orders.mqt")); err != nil {
 		t.Fatal(err)
 	}

@@ -12,9 +12,9 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/mqhk/mqhk/agent/internal/jsonlimit"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/internal/jsonlimit"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/sim/ffst"
-	"github.com/mqhk/mqhk/core/sim/multi"
+	"github.com/mqhk/mqhk/core/sim/multisim"
 )
 
 // diagnosticFaults lists the faults that IBM i and Multiplatforms have for FDC and trace files.
@@ -124,7 +124,7 @@ func (e *Estate) writeDiagnostic(s *system, name string, flag int, text string, 
 	if err := e.disk.MkdirAll(path.Join(systemsDir, s.name, path.Dir(name))); err != nil {
 		return err
 	}
-	f, err := os.OpenFile(filepath.Join(e.systemDir(s.name), name), os.O_WRONLY|os.O_CREATE|flag, multi.Modes.File)
+	f, err := os.OpenFile(filepath.Join(e.systemDir(s.name), name), os.O_WRONLY|os.O_CREATE|flag, multisim.Modes.File)
 	if err != nil {
 		return err
 	}

@@ -13,7 +13,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/core/sim/ibmi"
+	"github.com/mqhk/mqhk/core/sim/ibmisim"
 	"github.com/mqhk/mqhk/internal/fsys"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
@@ -38,7 +38,7 @@ func TestAdvanceIsIndependentOfStepCount(t *testing.T) {
 	}
 	var outputs [2]map[string]string
 	for i, steps := range []int{1, 24} {
-		dir := newIBMiEstate(t, ibmi.Spec{}, "2026-03-10 06:00:00")
+		dir := newIBMiEstate(t, ibmisim.Spec{}, "2026-03-10 06:00:00")
 		withEstate(t, dir, func(e *sim.Estate) {
 			if err := e.SetWorkload("ORDERS", officeProfile(t), 11); err != nil {
 				t.Fatal(err)
@@ -70,7 +70,7 @@ func TestAdvanceIsIndependentOfStepCount(t *testing.T) {
 
 // Readers share the estate, exclude writers and cannot change anything.
 func TestOpenReadOnly(t *testing.T) {
-	dir := newIBMiEstate(t, ibmi.Spec{}, "2026-03-10 06:00:00")
+	dir := newIBMiEstate(t, ibmisim.Spec{}, "2026-03-10 06:00:00")
 	first, err := sim.OpenReadOnly(t.Context(), dir)
 	if err != nil {
 		t.Fatal(err)
@@ -106,7 +106,7 @@ func TestOpenReadOnly(t *testing.T) {
 // When daylight saving time ends on 25 October, the hour from 02:00 to 03:00 repeats. A
 // receiver can then have an earlier local attach time than its predecessor.
 func TestDaylightSavingTimeEnds(t *testing.T) {
-	dir := newIBMiEstate(t, ibmi.Spec{}, "2026-10-25 01:29:50")
+	dir := newIBMiEstate(t, ibmisim.Spec{}, "2026-10-25 01:29:50")
 	withEstate(t, dir, func(e *sim.Estate) {
 		// Each CHGJRN attaches a new receiver and takes two simulated seconds. The extra
 		// eight seconds make the first attach happen at exactly 02:20:00. The second is
@@ -123,7 +123,7 @@ func TestDaylightSavingTimeEnds(t *testing.T) {
 		fixture.expectResponse(mq.SQL, "QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_RECEIVER_NAME='AMQA000002'", "2026-10-25-02.10.02.000000")
 		fixture.expectResponse(mq.SQL, "QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_RECEIVER_NAME='AMQA000003'", "2026-10-25-03.00.04.000000")
 	})
-	dir = newIBMiEstate(t, ibmi.Spec{}, "2026-10-25 01:30:00")
+	dir = newIBMiEstate(t, ibmisim.Spec{}, "2026-10-25 01:30:00")
 	withEstate(t, dir, func(e *sim.Estate) {
 		advance(t, e, time.Hour)
 		if got := e.Now().Format("15:04 MST"); got != "02:30 CEST" {
@@ -140,7 +140,7 @@ func TestDaylightSavingTimeEnds(t *testing.T) {
 // the estate is opened again, the clock is not earlier than any written data, and the
 // queue manager has crashed and can be restarted.
 func TestPowerFailureOnIBMi(t *testing.T) {
-	dir := newIBMiEstate(t, ibmi.Spec{}, "2026-03-10 06:00:00")
+	dir := newIBMiEstate(t, ibmisim.Spec{}, "2026-03-10 06:00:00")
 	withEstate(t, dir, func(e *sim.Estate) {
 		if err := e.SetWorkload("ORDERS", officeProfile(t), 3); err != nil {
 			t.Fatal(err)
@@ -171,7 +171,7 @@ func TestPowerFailureOnIBMi(t *testing.T) {
 		if !e.Now().Equal(saved.Until) { // data may have been written up to that time
 			t.Errorf("clock = %s, want the end of the step, %s", e.Now(), saved.Until)
 		}
-		if got := e.Status().QueueManagers[0].State; got != ibmi.Crashed {
+		if got := e.Status().QueueManagers[0].State; got != ibmisim.Crashed {
 			t.Errorf("state after the power failure = %s, want crashed", got)
 		}
 		if _, err := e.CL(t.Context(), "ORDERS", e.NewJob(), "STRMQM MQMNAME(ORDERS)"); err != nil {
@@ -210,9 +210,9 @@ func TestDirectoryWithoutValidEstate(t *testing.T) {
 // memory file. Opening the estate resumes them. If that file is corrupt, the queue
 // manager is marked as crashed; the others keep running.
 func TestFailedResumeCrashesOneManager(t *testing.T) {
-	dir := newIBMiEstate(t, ibmi.Spec{}, "2026-03-10 06:00:00")
+	dir := newIBMiEstate(t, ibmisim.Spec{}, "2026-03-10 06:00:00")
 	withEstate(t, dir, func(e *sim.Estate) {
-		if err := e.Add(t.Context(), sim.IBMi{Spec: ibmi.Spec{Name: "PAY"}}); err != nil {
+		if err := e.Add(t.Context(), sim.IBMi{Spec: ibmisim.Spec{Name: "PAY"}}); err != nil {
 			t.Fatal(err)
 		}
 	})
@@ -224,7 +224,7 @@ func TestFailedResumeCrashesOneManager(t *testing.T) {
 			t.Errorf("problems = %v, want one about ORDERS", e.Problems())
 		}
 		states := e.Status().QueueManagers
-		if states[0].State != ibmi.Crashed || states[1].State != ibmi.Running {
+		if states[0].State != ibmisim.Crashed || states[1].State != ibmisim.Running {
 			t.Errorf("states = %s and %s, want crashed and running", states[0].State, states[1].State)
 		}
 		if _, err := e.CL(t.Context(), "ORDERS", e.NewJob(), "STRMQM MQMNAME(ORDERS)"); err != nil {
@@ -234,11 +234,11 @@ func TestFailedResumeCrashesOneManager(t *testing.T) {
 }
 
 func TestFailedAddLeavesNothingBehind(t *testing.T) {
-	dir := newIBMiEstate(t, ibmi.Spec{}, "2026-03-10 06:00:00")
+	dir := newIBMiEstate(t, ibmisim.Spec{}, "2026-03-10 06:00:00")
 	withEstate(t, dir, func(e *sim.Estate) {
 		// Each spec is rejected: for a duplicate name, an invalid name, a threshold that
 		// is too small and an invalid first receiver.
-		for _, spec := range []ibmi.Spec{{Name: "ORDERS"}, {Name: "not a name"}, {Name: "PAY", Threshold: 1}, {Name: "PAY", FirstReceiver: "AMQB000000"}} {
+		for _, spec := range []ibmisim.Spec{{Name: "ORDERS"}, {Name: "not a name"}, {Name: "PAY", Threshold: 1}, {Name: "PAY", FirstReceiver: "AMQB000000"}} {
 			if err := e.Add(t.Context(), sim.IBMi{Spec: spec}); err == nil {
 				t.Errorf("Add(%+v) succeeded", spec)
 			}
@@ -247,14 +247,14 @@ func TestFailedAddLeavesNothingBehind(t *testing.T) {
 		if err != nil || len(names) != 1 {
 			t.Errorf("system directories %v, error %v; want only the first system", names, err)
 		}
-		if err := e.Add(t.Context(), sim.IBMi{Spec: ibmi.Spec{Name: "PAY"}}); err != nil {
+		if err := e.Add(t.Context(), sim.IBMi{Spec: ibmisim.Spec{Name: "PAY"}}); err != nil {
 			t.Error(err)
 		}
 	})
 }
 
 func TestOpenRejectsInvalidState(t *testing.T) {
-	dir := newIBMiEstate(t, ibmi.Spec{}, "2026-03-10 06:00:00")
+	dir := newIBMiEstate(t, ibmisim.Spec{}, "2026-03-10 06:00:00")
 	d := fsys.Dir(dir)
 	valid, err := fsys.ReadAll(d, "estate.json")
 	if err != nil {
@@ -292,7 +292,7 @@ func TestOpenRejectsInvalidState(t *testing.T) {
 // of an IBM i system. The simulator must never remove that limit from its saved state,
 // even temporarily to write its own files, because the process can be killed at any time.
 func TestASPLimitSurvivesCrash(t *testing.T) {
-	dir := newIBMiEstate(t, ibmi.Spec{}, "2026-03-10 06:00:00")
+	dir := newIBMiEstate(t, ibmisim.Spec{}, "2026-03-10 06:00:00")
 	withEstate(t, dir, func(e *sim.Estate) {
 		if _, err := e.InjectFault(t.Context(), "ORDERS", "asp", "4096"); err != nil {
 			t.Fatal(err)

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/core/sim/ibmi"
+	"github.com/mqhk/mqhk/core/sim/ibmisim"
 	"github.com/mqhk/mqhk/core/sim/workload"
 )
 
@@ -16,7 +16,7 @@ import (
 // newIBMiEstate creates an estate (a directory of simulated systems) with one IBM i queue
 // manager, named ORDERS by default. It closes the estate and returns its directory. start
 // is the time at which the simulated clock starts, in the zone Europe/Berlin.
-func newIBMiEstate(t *testing.T, spec ibmi.Spec, start string) string {
+func newIBMiEstate(t *testing.T, spec ibmisim.Spec, start string) string {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "estate")
 	zone, err := time.LoadLocation("Europe/Berlin")
@@ -100,7 +100,7 @@ func must(tb testing.TB, err error) {
 }
 
 // ibmiManager returns an IBM i queue manager that is known to exist.
-func ibmiManager(e *sim.Estate, name string) *ibmi.Manager {
+func ibmiManager(e *sim.Estate, name string) *ibmisim.Manager {
 	m, _ := e.IBMiManager(name)
 	return m
 }

@@ -10,11 +10,11 @@ import (
 	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/sim/multi"
+	"github.com/mqhk/mqhk/core/sim/multisim"
 )
 
 // CommandResult is the output and exit code of a command.
-type CommandResult = multi.Result
+type CommandResult = multisim.Result
 
 // Host is a simulated system that can run control commands: a Multiplatforms system. Its
 // methods are not safe for concurrent use unless stated otherwise.

@@ -13,7 +13,7 @@ import (
 	"github.com/mqhk/mqhk/core/observe/ibmi"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/sim"
-	simibmi "github.com/mqhk/mqhk/core/sim/ibmi"
+	"github.com/mqhk/mqhk/core/sim/ibmisim"
 	"github.com/mqhk/mqhk/core/sim/workload"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
@@ -43,7 +43,7 @@ func TestHousekeepingPreservesRecovery(t *testing.T) {
 		// After AMQA099995, receiver names soon wrap around.
 		start := rapid.SampledFrom([]string{"2026-03-27 06:00:00", "2026-10-23 06:00:00", "2026-06-01 21:00:00"}).Draw(rt, "start")
 		firstReceiver := rapid.SampledFrom([]string{"", "AMQA099995"}).Draw(rt, "first receiver")
-		dir := newIBMiEstate(t, simibmi.Spec{Threshold: 256, FirstReceiver: firstReceiver}, start)
+		dir := newIBMiEstate(t, ibmisim.Spec{Threshold: 256, FirstReceiver: firstReceiver}, start)
 		e, err := sim.Open(t.Context(), dir)
 		if err != nil {
 			rt.Fatal(err)

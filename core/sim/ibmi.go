@@ -11,14 +11,14 @@ import (
 	"github.com/mqhk/mqhk/core/format/cl"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim/engine"
-	"github.com/mqhk/mqhk/core/sim/ibmi"
+	"github.com/mqhk/mqhk/core/sim/ibmisim"
 	"github.com/mqhk/mqhk/core/sim/workload"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // IBMi describes an IBM i queue manager to add to an estate.
 type IBMi struct {
-	ibmi.Spec
+	ibmisim.Spec
 	// System names an existing or new system. If empty, a new system with a generated
 	// name is created.
 	System string
@@ -32,7 +32,7 @@ func (i IBMi) platform() mq.Platform { return mq.IBMi }
 
 func (i IBMi) createSystem(e *Estate, name string) (*system, error) {
 	opts, c := e.ibmiOptions(systemState{Name: name})
-	created, err := ibmi.Create(opts, i.Capacity)
+	created, err := ibmisim.Create(opts, i.Capacity)
 	return &system{name: name, clock: c, backend: ibmiBackend{created}}, err
 }
 
@@ -45,24 +45,24 @@ func (i IBMi) create(_ context.Context, s *system, _ bool) (start func(context.C
 	return func(context.Context) error { _, err := m.Start(); return err }, err
 }
 
-func (e *Estate) ibmiOptions(saved systemState) (ibmi.Options, *clock) {
+func (e *Estate) ibmiOptions(saved systemState) (ibmisim.Options, *clock) {
 	c, disk := e.newClock(saved), fsys.Sub(e.disk, path.Join(systemsDir, saved.Name))
 	if e.state.NoSync {
 		disk = fsys.NoSync(disk)
 	}
-	return ibmi.Options{Name: saved.Name, Dir: e.systemDir(saved.Name), Disk: disk, Now: c.Now}, c
+	return ibmisim.Options{Name: saved.Name, Dir: e.systemDir(saved.Name), Disk: disk, Now: c.Now}, c
 }
 
 func openIBMi(e *Estate, saved systemState) (*system, error) {
 	opts, c := e.ibmiOptions(saved)
-	opened, err := ibmi.Open(opts)
+	opened, err := ibmisim.Open(opts)
 	return &system{name: saved.Name, clock: c, backend: ibmiBackend{opened}}, err
 }
 
 // IBMiSystem returns the named IBM i system or, if name is empty, the only one. It returns
 // nil if there is no such system.
-func (e *Estate) IBMiSystem(name string) *ibmi.System {
-	var found []*ibmi.System
+func (e *Estate) IBMiSystem(name string) *ibmisim.System {
+	var found []*ibmisim.System
 	for _, s := range e.systems {
 		if b, ok := s.backend.(ibmiBackend); ok && (name == "" || s.name == name) {
 			found = append(found, b.System)
@@ -75,7 +75,7 @@ func (e *Estate) IBMiSystem(name string) *ibmi.System {
 }
 
 // IBMiManager returns the named IBM i queue manager.
-func (e *Estate) IBMiManager(name string) (*ibmi.Manager, error) {
+func (e *Estate) IBMiManager(name string) (*ibmisim.Manager, error) {
 	_, found, err := e.find(name)
 	m, ok := found.(ibmiManager)
 	if err == nil && !ok {
@@ -85,7 +85,7 @@ func (e *Estate) IBMiManager(name string) (*ibmi.Manager, error) {
 }
 
 // ibmiBackend implements [backend] for IBM i.
-type ibmiBackend struct{ *ibmi.System }
+type ibmiBackend struct{ *ibmisim.System }
 
 func (b ibmiBackend) managers() []manager {
 	var all []manager
@@ -104,16 +104,16 @@ func (b ibmiBackend) query(ctx context.Context, user string, q mq.Query) (mq.Res
 	if err := ctx.Err(); err != nil {
 		return mq.Response{}, fmt.Errorf("running query %s: %w", q, err)
 	}
-	return b.Query(cmp.Or(user, ibmi.DefaultUser), q)
+	return b.Query(cmp.Or(user, ibmisim.DefaultUser), q)
 }
 
 // ibmiManager implements [manager] for IBM i.
-type ibmiManager struct{ *ibmi.Manager }
+type ibmiManager struct{ *ibmisim.Manager }
 
 func (m ibmiManager) Name() string                       { return m.Spec.Name }
 func (m ibmiManager) Resume(context.Context) error       { return m.Manager.Resume() }
 func (m ibmiManager) Crash(context.Context) error        { return m.Manager.Crash() }
-func (m ibmiManager) state() (name string, running bool) { return m.State, m.State == ibmi.Running }
+func (m ibmiManager) state() (name string, running bool) { return m.State, m.State == ibmisim.Running }
 
 func (m ibmiManager) countNonPersistent() (n int) {
 	for _, q := range m.Queues() {
@@ -135,13 +135,13 @@ func (m ibmiManager) connect(now func() time.Time) workload.QueueManager {
 func (m ibmiManager) fillStatus(st *ManagerStatus) {
 	local := func(t time.Time) time.Time { return t.In(m.Now().Location()).Truncate(time.Millisecond) }
 	st.JournalStatus = &JournalStatus{
-		Journal: m.Library + "/" + ibmi.Journal, Attached: m.Attached().Name, Receivers: len(m.Receivers),
+		Journal: m.Library + "/" + ibmisim.Journal, Attached: m.Attached().Name, Receivers: len(m.Receivers),
 		Startup: RecoveryPoint{m.Startup.Receiver, local(m.Startup.Time)},
 		Media:   RecoveryPoint{m.Media.Receiver, local(m.Media.Time)},
 	}
 	for _, r := range m.Receivers {
 		st.Bytes += r.Size
-		if r.Status == ibmi.Online {
+		if r.Status == ibmisim.Online {
 			st.Unsaved++
 		}
 	}
@@ -165,20 +165,20 @@ func (m ibmiManager) fillStatus(st *ManagerStatus) {
 
 // NewJob starts a batch job for the user QMQM. Settings made with CHGJOB apply to later
 // commands in the same job.
-func (e *Estate) NewJob() *ibmi.Job { return e.NewJobAs("") }
+func (e *Estate) NewJob() *ibmisim.Job { return e.NewJobAs("") }
 
 // NewJobAs starts a batch job for a user profile, or for QMQM if user is empty. If the
 // profile does not exist, every command fails with CPF2204.
-func (e *Estate) NewJobAs(user string) *ibmi.Job {
+func (e *Estate) NewJobAs(user string) *ibmisim.Job {
 	e.state.Jobs++
-	user = cmp.Or(user, ibmi.DefaultUser)
-	return &ibmi.Job{Name: fmt.Sprintf("%06d/%s/MQHKSIM", e.state.Jobs%1_000_000, user), User: user}
+	user = cmp.Or(user, ibmisim.DefaultUser)
+	return &ibmisim.Job{Name: fmt.Sprintf("%06d/%s/MQHKSIM", e.state.Jobs%1_000_000, user), User: user}
 }
 
-// CL runs a command on the system of a queue manager; see [ibmi.System.Run]. A command takes
+// CL runs a command on the system of a queue manager; see [ibmisim.System.Run]. A command takes
 // two seconds of simulated time. DLTJRNRCV takes none, so that thousands of receivers can be
 // deleted without saving the clock each time.
-func (e *Estate) CL(ctx context.Context, queueManager string, job *ibmi.Job, text string) (string, error) {
+func (e *Estate) CL(ctx context.Context, queueManager string, job *ibmisim.Job, text string) (string, error) {
 	m, err := e.IBMiManager(queueManager)
 	if err := cmp.Or(err, ctx.Err()); err != nil {
 		return "", err

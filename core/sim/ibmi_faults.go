@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/sim/ibmi"
+	"github.com/mqhk/mqhk/core/sim/ibmisim"
 )
 
 // ibmiFaults lists the faults of IBM i. Each entry is a [FaultKind]: name, arguments,
@@ -39,7 +39,7 @@ func ibmiFaults() []FaultKind {
 
 // onIBMi adapts a function that injects a fault and describes it. It saves the state that
 // the function has changed.
-func onIBMi(inject func(m *ibmi.Manager, args []string) (string, error)) faultFunc {
+func onIBMi(inject func(m *ibmisim.Manager, args []string) (string, error)) faultFunc {
 	return func(_ context.Context, target *faultTarget, args []string) (string, error) {
 		m, err := target.estate.IBMiManager(target.manager.Name())
 		if err != nil {
@@ -55,8 +55,8 @@ func onIBMi(inject func(m *ibmi.Manager, args []string) (string, error)) faultFu
 
 // onReceiver is like onIBMi for a fault whose first argument names a receiver. The function
 // gets the other arguments, and the receiver's name replaces %s in its description.
-func onReceiver(inject func(m *ibmi.Manager, r *ibmi.Receiver, args []string) (string, error)) faultFunc {
-	return onIBMi(func(m *ibmi.Manager, args []string) (string, error) {
+func onReceiver(inject func(m *ibmisim.Manager, r *ibmisim.Receiver, args []string) (string, error)) faultFunc {
+	return onIBMi(func(m *ibmisim.Manager, args []string) (string, error) {
 		r, err := m.Receiver(strings.TrimPrefix(strings.ToUpper(args[0]), m.Library+"/"))
 		if err != nil {
 			return "", err
@@ -66,24 +66,24 @@ func onReceiver(inject func(m *ibmi.Manager, r *ibmi.Receiver, args []string) (s
 	})
 }
 
-func restartSystem(m *ibmi.Manager, _ []string) (string, error) {
+func restartSystem(m *ibmisim.Manager, _ []string) (string, error) {
 	return "system " + m.System().Name + " was restarted", m.System().IPL()
 }
 
-func damageIBMiObject(m *ibmi.Manager, args []string) (string, error) {
+func damageIBMiObject(m *ibmisim.Manager, args []string) (string, error) {
 	return args[0] + " is damaged", m.Damage(args[0])
 }
 
 // stoppedDataDir returns the real path of the queue manager's IFS directory. It fails if
 // the queue manager is running, because its files would then change.
-func stoppedDataDir(m *ibmi.Manager) (string, error) {
-	if m.State == ibmi.Running {
+func stoppedDataDir(m *ibmisim.Manager) (string, error) {
+	if m.State == ibmisim.Running {
 		return "", fmt.Errorf("%s is running: end it first (ENDMQM)", m.Name)
 	}
 	return filepath.Join(m.System().Dir, m.DataDir()), nil
 }
 
-func backUpIFS(m *ibmi.Manager, args []string) (string, error) {
+func backUpIFS(m *ibmisim.Manager, args []string) (string, error) {
 	dir, err := stoppedDataDir(m)
 	if err != nil {
 		return "", err
@@ -91,7 +91,7 @@ func backUpIFS(m *ibmi.Manager, args []string) (string, error) {
 	return fmt.Sprintf("data of %s is copied to %s", m.Name, args[0]), copyTree(dir, filepath.Join(args[0], "data"))
 }
 
-func restoreIFS(m *ibmi.Manager, args []string) (string, error) {
+func restoreIFS(m *ibmisim.Manager, args []string) (string, error) {
 	if args[1] != "data" {
 		return "", fmt.Errorf("%w: only data can be restored, not %q; restore receivers with RSTOBJ", ErrUsage, args[1])
 	}
@@ -102,11 +102,11 @@ func restoreIFS(m *ibmi.Manager, args []string) (string, error) {
 	return fmt.Sprintf("data of %s restored from %s", m.Name, args[0]), replaceTree(filepath.Join(args[0], "data"), dir)
 }
 
-func loseReceiver(m *ibmi.Manager, r *ibmi.Receiver, _ []string) (string, error) {
+func loseReceiver(m *ibmisim.Manager, r *ibmisim.Receiver, _ []string) (string, error) {
 	return "%s is deleted", m.RemoveReceiver(r)
 }
 
-func flipReceiverByte(m *ibmi.Manager, r *ibmi.Receiver, args []string) (string, error) {
+func flipReceiverByte(m *ibmisim.Manager, r *ibmisim.Receiver, args []string) (string, error) {
 	offset, err := parseCount("OFFSET", args[0])
 	if err != nil {
 		return "", err
@@ -117,7 +117,7 @@ func flipReceiverByte(m *ibmi.Manager, r *ibmi.Receiver, args []string) (string,
 	return "byte " + args[0] + " of %s is corrupted", flipByte(m.System().Disk, m.FileOf(r), offset)
 }
 
-func damageReceiver(m *ibmi.Manager, r *ibmi.Receiver, _ []string) (string, error) {
+func damageReceiver(m *ibmisim.Manager, r *ibmisim.Receiver, _ []string) (string, error) {
 	return "%s is damaged", m.DamageReceiver(r)
 }
 
@@ -129,19 +129,19 @@ func lockHolder(args []string) string {
 	return "000000/QSECOFR/CDCREADER"
 }
 
-func lockReceiver(_ *ibmi.Manager, r *ibmi.Receiver, args []string) (string, error) {
+func lockReceiver(_ *ibmisim.Manager, r *ibmisim.Receiver, args []string) (string, error) {
 	if !slices.Contains(r.LockedBy, lockHolder(args)) {
 		r.LockedBy = append(r.LockedBy, lockHolder(args))
 	}
 	return lockHolder(args) + " holds a lock on %s", nil
 }
 
-func unlockReceiver(_ *ibmi.Manager, r *ibmi.Receiver, args []string) (string, error) {
+func unlockReceiver(_ *ibmisim.Manager, r *ibmisim.Receiver, args []string) (string, error) {
 	r.LockedBy = slices.DeleteFunc(r.LockedBy, func(job string) bool { return job == lockHolder(args) })
 	return lockHolder(args) + " holds no lock on %s", nil
 }
 
-func setRemoteJournals(m *ibmi.Manager, args []string) (string, error) {
+func setRemoteJournals(m *ibmisim.Manager, args []string) (string, error) {
 	state := strings.ToLower(args[0])
 	behind, err := parseCount("ENTRIES", append(args, "0")[1])
 	switch {
@@ -150,7 +150,7 @@ func setRemoteJournals(m *ibmi.Manager, args []string) (string, error) {
 	case state != "active" && state != "inactive":
 		return "", fmt.Errorf("%w: STATE %q is neither active nor inactive", ErrUsage, args[0])
 	case len(m.Remotes) == 0:
-		return "", fmt.Errorf("%s/%s has no remote journal; add one with ADDMQMJRN", m.Library, ibmi.Journal)
+		return "", fmt.Errorf("%s/%s has no remote journal; add one with ADDMQMJRN", m.Library, ibmisim.Journal)
 	}
 	for _, r := range m.Remotes {
 		m.SetRemote(r, state == "active", behind)
@@ -158,33 +158,33 @@ func setRemoteJournals(m *ibmi.Manager, args []string) (string, error) {
 	return fmt.Sprintf("%d remote journals are %s, %d entries behind", len(m.Remotes), state, behind), nil
 }
 
-func setExitVeto(m *ibmi.Manager, args []string) (string, error) {
+func setExitVeto(m *ibmisim.Manager, args []string) (string, error) {
 	if args[0] != "on" && args[0] != "off" {
 		return "", fmt.Errorf("%w: %q is neither on nor off", ErrUsage, args[0])
 	}
 	s := m.System()
-	s.Exits = slices.DeleteFunc(s.Exits, func(program string) bool { return program == ibmi.VetoProgram })
+	s.Exits = slices.DeleteFunc(s.Exits, func(program string) bool { return program == ibmisim.VetoProgram })
 	if args[0] == "off" {
-		return ibmi.VetoProgram + " is no longer called", nil
+		return ibmisim.VetoProgram + " is no longer called", nil
 	}
-	s.Exits = append(s.Exits, ibmi.VetoProgram)
-	return ibmi.VetoProgram + " rejects every deletion", nil
+	s.Exits = append(s.Exits, ibmisim.VetoProgram)
+	return ibmisim.VetoProgram + " rejects every deletion", nil
 }
 
-func takeNextReceiverName(m *ibmi.Manager, _ []string) (string, error) {
+func takeNextReceiverName(m *ibmisim.Manager, _ []string) (string, error) {
 	r, err := m.TakeNextName()
 	return m.Library + "/" + r.Name + " already exists", err
 }
 
-func setSequence(m *ibmi.Manager, args []string) (string, error) {
+func setSequence(m *ibmisim.Manager, args []string) (string, error) {
 	n, err := parseCount("NUMBER", args[0])
 	if err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("the next entry of %s/%s has the number %d", m.Library, ibmi.Journal, n), m.SetSequence(n)
+	return fmt.Sprintf("the next entry of %s/%s has the number %d", m.Library, ibmisim.Journal, n), m.SetSequence(n)
 }
 
-func limitASP(m *ibmi.Manager, args []string) (string, error) {
+func limitASP(m *ibmisim.Manager, args []string) (string, error) {
 	s := m.System()
 	if args[0] == "none" {
 		s.SetCapacity(0)

@@ -10,7 +10,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/engine"
-	"github.com/mqhk/mqhk/core/sim/ibmi"
+	"github.com/mqhk/mqhk/core/sim/ibmisim"
 )
 
 // These tests refer to the following IBM i messages: AMQ7432 (journal entry not found for
@@ -37,8 +37,8 @@ type ibmiFixture struct {
 func (f *ibmiFixture) expectCL(messageID, command string) {
 	f.Helper()
 	_, err := f.estate.CL(f.Context(), "ORDERS", f.estate.NewJob(), command)
-	var escape *ibmi.Error
-	var inquiry *ibmi.WaitError
+	var escape *ibmisim.Error
+	var inquiry *ibmisim.WaitError
 	switch {
 	case messageID == "" && err != nil:
 		f.Errorf("%s: %v", command, err)
@@ -75,7 +75,7 @@ func (f *ibmiFixture) put(size int) error {
 func TestIBMiFaults(t *testing.T) {
 	cases := map[string][]ibmiFaultCase{
 		"crash": {{nil, func(f *ibmiFixture) {
-			if got := f.estate.Status().QueueManagers[0]; got.State != ibmi.Crashed || got.Work != nil {
+			if got := f.estate.Status().QueueManagers[0]; got.State != ibmisim.Crashed || got.Work != nil {
 				f.Errorf("status after the crash: %+v", got)
 			}
 			f.expectCL("", startManager)
@@ -84,7 +84,7 @@ func TestIBMiFaults(t *testing.T) {
 		"trace":           {{[]string{"on"}, func(f *ibmiFixture) { wantRunningTrace(f.T, f.estate) }}},
 		"old-diagnostics": {{nil, func(f *ibmiFixture) { wantFiles(f.T, f.estate, "trace", 3, 30) }}},
 		"ipl": {{nil, func(f *ibmiFixture) {
-			if got := f.estate.Status().QueueManagers[0]; got.State != ibmi.Crashed || got.Attached != "AMQA000002" {
+			if got := f.estate.Status().QueueManagers[0]; got.State != ibmisim.Crashed || got.Attached != "AMQA000002" {
 				f.Errorf("status after the IPL: %+v", got)
 			}
 			f.expectCL("", startManager)
@@ -161,7 +161,7 @@ func TestIBMiFaults(t *testing.T) {
 		// 2147483136 is the journal's maximum sequence number.
 		"sequence": {{[]string{"2147483136"}, func(f *ibmiFixture) {
 			_ = f.put(1) // the last number may still be free
-			var escape *ibmi.Error
+			var escape *ibmisim.Error
 			if err := f.put(1); !errors.As(err, &escape) || escape.ID != "CPA7090" {
 				f.Errorf("put after the last sequence number: %v, want CPA7090", err)
 			}
@@ -169,7 +169,7 @@ func TestIBMiFaults(t *testing.T) {
 		// "asp" limits the size of the auxiliary storage pool, IBM i's disk space.
 		"asp": {
 			{[]string{"128"}, func(f *ibmiFixture) {
-				var escape *ibmi.Error
+				var escape *ibmisim.Error
 				if err := f.put(1 << 20); !errors.As(err, &escape) || escape.ID != "CPA7090" {
 					f.Errorf("put to a full disk: %v, want CPA7090", err)
 				}
@@ -215,7 +215,7 @@ func TestIBMiFaults(t *testing.T) {
 		}
 		for _, c := range cases[kind.Name] {
 			t.Run(kind.Name, func(t *testing.T) {
-				dir := newIBMiEstate(t, ibmi.Spec{}, "2026-03-10 06:00:00")
+				dir := newIBMiEstate(t, ibmisim.Spec{}, "2026-03-10 06:00:00")
 				withEstate(t, dir, func(e *sim.Estate) {
 					prepareFault(t, e, kind.Name)
 					result, err := e.InjectFault(t.Context(), "ORDERS", kind.Name, c.args...)
@@ -234,7 +234,7 @@ func TestIBMiFaults(t *testing.T) {
 
 // InjectFault rejects an unknown fault and an unknown queue manager.
 func TestUnknownFaultOrManager(t *testing.T) {
-	dir := newIBMiEstate(t, ibmi.Spec{}, "2026-03-10 06:00:00")
+	dir := newIBMiEstate(t, ibmisim.Spec{}, "2026-03-10 06:00:00")
 	withEstate(t, dir, func(e *sim.Estate) {
 		if _, err := e.InjectFault(t.Context(), "ORDERS", "meteor"); !errors.Is(err, sim.ErrUsage) || !strings.Contains(err.Error(), "crash") {
 			t.Errorf("unknown fault: %v, want ErrUsage and the list of faults", err)

@@ -8,7 +8,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/core/sim/ibmi"
+	"github.com/mqhk/mqhk/core/sim/ibmisim"
 )
 
 // The optional parameters of IBM i (CL) commands have their documented effect.
@@ -61,7 +61,7 @@ func TestCLParametersTakeEffect(t *testing.T) {
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			dir := newIBMiEstate(t, ibmi.Spec{}, "2026-03-10 06:00:00")
+			dir := newIBMiEstate(t, ibmisim.Spec{}, "2026-03-10 06:00:00")
 			withEstate(t, dir, func(e *sim.Estate) {
 				prepareFault(t, e, "")
 				f := &ibmiFixture{t, e}
@@ -83,7 +83,7 @@ func TestCLParametersTakeEffect(t *testing.T) {
 // While journaling is stopped, the workload must not accumulate open units of work, and
 // it must continue once journaling resumes.
 func TestWorkloadWhileJournalingIsStopped(t *testing.T) {
-	dir := newIBMiEstate(t, ibmi.Spec{}, "2026-03-10 08:00:00")
+	dir := newIBMiEstate(t, ibmisim.Spec{}, "2026-03-10 08:00:00")
 	withEstate(t, dir, func(e *sim.Estate) {
 		if err := e.SetWorkload("ORDERS", officeProfile(t), 4); err != nil {
 			t.Fatal(err)
@@ -115,7 +115,7 @@ func TestWorkloadWhileJournalingIsStopped(t *testing.T) {
 // A user profile's authority applies to commands and queries and survives reopening the
 // estate. The default user is QMQM.
 func TestUserAuthority(t *testing.T) {
-	dir := newIBMiEstate(t, ibmi.Spec{}, "2026-03-10 06:00:00")
+	dir := newIBMiEstate(t, ibmisim.Spec{}, "2026-03-10 06:00:00")
 	list := mq.Query{Language: mq.SQL, QueueManager: "ORDERS", Text: "QSYS2.JOURNAL_RECEIVER_INFO"}
 	countVisible := func(e *sim.Estate, user string) int {
 		t.Helper()
@@ -130,7 +130,7 @@ func TestUserAuthority(t *testing.T) {
 		return err
 	}
 	withEstate(t, dir, func(e *sim.Estate) {
-		var escape *ibmi.Error
+		var escape *ibmisim.Error
 		if err := runAs(e, "MQHK", "CHKOBJ OBJ(QGPL) OBJTYPE(*LIB)"); !errors.As(err, &escape) || escape.ID != "CPF2204" {
 			t.Errorf("unknown user: %v, want CPF2204", err)
 		}

@@ -8,20 +8,20 @@ import (
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim/engine"
-	"github.com/mqhk/mqhk/core/sim/mqsc"
-	"github.com/mqhk/mqhk/core/sim/multi"
+	"github.com/mqhk/mqhk/core/sim/internal/mqscsim"
+	"github.com/mqhk/mqhk/core/sim/multisim"
 	"github.com/mqhk/mqhk/core/sim/workload"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // Multi describes an IBM MQ for Multiplatforms queue manager to add to an estate.
 type Multi struct {
-	multi.Spec
+	multisim.Spec
 	// System names an existing or new system. If empty, a new system with a generated
 	// name is created.
 	System string
 	// Settings configure a new system. Its host name comes from System.
-	Settings multi.Settings
+	Settings multisim.Settings
 }
 
 func (m Multi) managerName() string   { return m.Name }
@@ -30,7 +30,7 @@ func (m Multi) platform() mq.Platform { return mq.Multiplatforms }
 
 func (m Multi) createSystem(e *Estate, name string) (*system, error) {
 	m.Settings.Name = strings.ToLower(name)
-	return e.multiSystem(systemState{Name: name}, func(opts multi.Options) (*multi.Host, error) { return multi.Create(opts, m.Settings) })
+	return e.multiSystem(systemState{Name: name}, func(opts multisim.Options) (*multisim.Host, error) { return multisim.Create(opts, m.Settings) })
 }
 
 func (m Multi) create(_ context.Context, s *system, _ bool) (func(context.Context) error, error) {
@@ -40,28 +40,28 @@ func (m Multi) create(_ context.Context, s *system, _ bool) (func(context.Contex
 }
 
 func openMulti(e *Estate, saved systemState) (*system, error) {
-	return e.multiSystem(saved, multi.Open)
+	return e.multiSystem(saved, multisim.Open)
 }
 
-func (e *Estate) multiSystem(saved systemState, open func(multi.Options) (*multi.Host, error)) (*system, error) {
+func (e *Estate) multiSystem(saved systemState, open func(multisim.Options) (*multisim.Host, error)) (*system, error) {
 	root, err := filepath.Abs(e.systemDir(saved.Name)) // MQ's configuration files hold absolute paths
 	if err != nil {
 		return nil, err
 	}
-	disk, c := fsys.DirWithModes(root, multi.Modes), e.newClock(saved)
+	disk, c := fsys.DirWithModes(root, multisim.Modes), e.newClock(saved)
 	if e.readOnly {
 		disk = fsys.ReadOnly(disk)
 	}
 	if e.state.NoSync {
 		disk = fsys.NoSync(disk)
 	}
-	host, err := open(multi.Options{Disk: disk, Root: filepath.ToSlash(root), Now: c.Now, NameInUse: e.usedOnOtherSystem(saved.Name)})
+	host, err := open(multisim.Options{Disk: disk, Root: filepath.ToSlash(root), Now: c.Now, NameInUse: e.usedOnOtherSystem(saved.Name)})
 	return &system{name: saved.Name, clock: c, backend: multiBackend{host, disk}}, err
 }
 
 // multiBackend implements [backend] for Multiplatforms.
 type multiBackend struct {
-	*multi.Host
+	*multisim.Host
 	disk fsys.FS
 }
 
@@ -84,7 +84,7 @@ func (b multiBackend) query(_ context.Context, _ string, q mq.Query) (mq.Respons
 
 // multiManager implements [manager] for Multiplatforms.
 type multiManager struct {
-	*multi.Manager
+	*multisim.Manager
 	host multiBackend
 }
 
@@ -107,7 +107,7 @@ func (m multiManager) countNonPersistent() (n int) {
 
 func (m multiManager) connect(now func() time.Time) workload.QueueManager {
 	return connection{m.Engine(), now, func(queue string) error {
-		return m.Engine().Define(engine.Ref{Kind: engine.Queue, Name: queue}, mqsc.Unlimited())
+		return m.Engine().Define(engine.Ref{Kind: engine.Queue, Name: queue}, mqscsim.Unlimited())
 	}}
 }
 
@@ -134,7 +134,7 @@ func (m multiManager) fillStatus(st *ManagerStatus) {
 }
 
 // MultiManager returns the named Multiplatforms queue manager, or nil.
-func (e *Estate) MultiManager(name string) *multi.Manager {
+func (e *Estate) MultiManager(name string) *multisim.Manager {
 	_, found, _ := e.find(name)
 	m, _ := found.(multiManager)
 	return m.Manager

@@ -17,18 +17,18 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/engine"
-	"github.com/mqhk/mqhk/core/sim/ibmi"
-	"github.com/mqhk/mqhk/core/sim/multi"
+	"github.com/mqhk/mqhk/core/sim/ibmisim"
+	"github.com/mqhk/mqhk/core/sim/multisim"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // linearLog configures a linear log with small extents, so that a simulated day fills
 // many of them.
-var linearLog = multi.LogSettings{Type: mqini.Linear, Primary: 10, Secondary: 10, FilePages: 64}
+var linearLog = multisim.LogSettings{Type: mqini.Linear, Primary: 10, Secondary: 10, FilePages: 64}
 
 // newMultiEstate creates an estate in the Berlin time zone with the Multiplatforms queue
 // manager QM1. It closes the estate and returns its directory; withEstate opens it again.
-func newMultiEstate(tb testing.TB, log multi.LogSettings) string {
+func newMultiEstate(tb testing.TB, log multisim.LogSettings) string {
 	tb.Helper()
 	dir := filepath.Join(tb.TempDir(), "estate")
 	zone, err := time.LoadLocation("Europe/Berlin")
@@ -39,7 +39,7 @@ func newMultiEstate(tb testing.TB, log multi.LogSettings) string {
 	if err != nil {
 		tb.Fatal(err)
 	}
-	if err := e.Add(tb.Context(), sim.Multi{Spec: multi.Spec{Name: "QM1", Log: log}}); err != nil {
+	if err := e.Add(tb.Context(), sim.Multi{Spec: multisim.Spec{Name: "QM1", Log: log}}); err != nil {
 		tb.Fatal(err)
 	}
 	if err := e.Close(tb.Context()); err != nil {
@@ -257,15 +257,15 @@ func TestPowerFailureOnMultiplatforms(t *testing.T) {
 // An estate can mix platforms, but a system has only one, and queue manager names are
 // unique across all of them.
 func TestTwoPlatformsInOneEstate(t *testing.T) {
-	dir := newIBMiEstate(t, ibmi.Spec{}, "2026-03-10 06:00:00")
+	dir := newIBMiEstate(t, ibmisim.Spec{}, "2026-03-10 06:00:00")
 	withEstate(t, dir, func(e *sim.Estate) {
-		for _, spec := range []sim.Multi{{Spec: multi.Spec{Name: "QM1", Log: linearLog}}, {Spec: multi.Spec{Name: "QM2", Log: linearLog}, System: "SYS2"}} {
+		for _, spec := range []sim.Multi{{Spec: multisim.Spec{Name: "QM1", Log: linearLog}}, {Spec: multisim.Spec{Name: "QM2", Log: linearLog}, System: "SYS2"}} {
 			if err := e.Add(t.Context(), spec); err != nil {
 				t.Fatal(err)
 			}
 		}
 		// Invalid: ORDERS exists on IBM i, SYS1 is an IBM i system, and the last name has blanks.
-		for _, spec := range []sim.Multi{{Spec: multi.Spec{Name: "ORDERS", Log: linearLog}}, {Spec: multi.Spec{Name: "QM3", Log: linearLog}, System: "SYS1"}, {Spec: multi.Spec{Name: "not a name", Log: linearLog}}} {
+		for _, spec := range []sim.Multi{{Spec: multisim.Spec{Name: "ORDERS", Log: linearLog}}, {Spec: multisim.Spec{Name: "QM3", Log: linearLog}, System: "SYS1"}, {Spec: multisim.Spec{Name: "not a name", Log: linearLog}}} {
 			if err := e.Add(t.Context(), spec); err == nil {
 				t.Errorf("%s was created on %q", spec.Name, spec.System)
 			}
@@ -331,7 +331,7 @@ func newTwoHostEstate(t *testing.T) string {
 	dir := newMultiEstate(t, linearLog)
 	withEstate(t, dir, func(e *sim.Estate) {
 		for name, system := range map[string]string{"QM2": "SYS1", "QM3": "SYS2"} {
-			if err := e.Add(t.Context(), sim.Multi{Spec: multi.Spec{Name: name, Log: linearLog}, System: system}); err != nil {
+			if err := e.Add(t.Context(), sim.Multi{Spec: multisim.Spec{Name: name, Log: linearLog}, System: system}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -373,7 +373,7 @@ func TestUnreadableManagerStaysListed(t *testing.T) {
 	if problems := e.Problems(); len(problems) != 1 || !errors.Is(problems[0], sim.ErrUnreadable) || !strings.Contains(problems[0].Error(), "QM2") {
 		t.Errorf("problems: %v", problems)
 	}
-	if err := e.Add(t.Context(), sim.Multi{Spec: multi.Spec{Name: "QM2", Log: linearLog}}); err == nil {
+	if err := e.Add(t.Context(), sim.Multi{Spec: multisim.Spec{Name: "QM2", Log: linearLog}}); err == nil {
 		t.Error("a second QM2 was created")
 	}
 	if _, err := e.InjectFault(t.Context(), "QM2", "crash"); !errors.Is(err, sim.ErrUnreadable) {

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/sim/ibmi"
+	"github.com/mqhk/mqhk/core/sim/ibmisim"
 	"github.com/mqhk/mqhk/core/sim/workload"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
@@ -97,7 +97,7 @@ func loadZone(name string) (*time.Location, error) {
 
 // checkSystemName validates a system name, which is also a directory name. IBM i's rules
 // apply to all platforms because they are the strictest.
-func checkSystemName(name string) error { return ibmi.CheckSystemName(name) }
+func checkSystemName(name string) error { return ibmisim.CheckSystemName(name) }
 
 // validate checks a state that may have been edited by hand.
 func (s *state) validate() error {

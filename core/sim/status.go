@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/sim/multi"
-	"github.com/mqhk/mqhk/core/sim/zos"
+	"github.com/mqhk/mqhk/core/sim/multisim"
+	"github.com/mqhk/mqhk/core/sim/zossim"
 )
 
 // Status describes an estate for display.
@@ -29,9 +29,9 @@ type ManagerStatus struct {
 	Problem string `json:"problem,omitempty"`
 	*JournalStatus
 	// Log is set on Multiplatforms.
-	Log *multi.LogStatus `json:"log,omitempty"`
+	Log *multisim.LogStatus `json:"log,omitempty"`
 	// ZOS describes a queue-sharing group or a z/OS queue manager.
-	ZOS *zos.Status `json:"zos,omitempty"`
+	ZOS *zossim.Status `json:"zos,omitempty"`
 	// Bytes is the size of the log.
 	Bytes int64 `json:"bytes"`
 	// Free is the system's free disk space in bytes, or nil if it is unlimited.

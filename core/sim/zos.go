@@ -13,7 +13,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/workload"
-	"github.com/mqhk/mqhk/core/sim/zos"
+	"github.com/mqhk/mqhk/core/sim/zossim"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
@@ -21,7 +21,7 @@ import (
 // counts as one system is on z/OS a whole sysplex (a cluster of z/OS systems). It has
 // three layers. From the inside out:
 //
-//   - [zos.Group] is a queue-sharing group with its member queue managers, or a
+//   - [zossim.Group] is a queue-sharing group with its member queue managers, or a
 //     stand-alone queue manager.
 //   - [zosBackend] adapts it to [backend], the interface of all platforms.
 //   - [system] adds the name and the clock that a system has on any platform.
@@ -29,18 +29,18 @@ import (
 // ZOS is a queue-sharing group or stand-alone z/OS queue manager to add to an
 // estate. Each has a system of its own.
 type ZOS struct {
-	zos.Spec
+	zossim.Spec
 	// System names the new system. If empty, a name is chosen.
 	System string
 
 	shipped fsys.FS // not nil for an alternative site; see [Estate.AddSite]
 }
 
-// AddSite adds an alternative site that is created from the files that [zos.Group.Ship]
-// wrote to shipped, and returns its group; see [zos.CreateSite]. Both sites use the same
+// AddSite adds an alternative site that is created from the files that [zossim.Group.Ship]
+// wrote to shipped, and returns its group; see [zossim.CreateSite]. Both sites use the same
 // names, so they need separate estates.
-func (e *Estate) AddSite(ctx context.Context, shipped fsys.FS) (*zos.Group, error) {
-	shipment, err := zos.ReadShipment(shipped)
+func (e *Estate) AddSite(ctx context.Context, shipped fsys.FS) (*zossim.Group, error) {
+	shipment, err := zossim.ReadShipment(shipped)
 	if err == nil {
 		err = e.Add(ctx, ZOS{Spec: shipment.Spec, shipped: shipped})
 	}
@@ -71,32 +71,32 @@ func (z ZOS) createSystem(e *Estate, name string) (*system, error) {
 }
 
 // create creates the group on s. The returned start function does nothing, because
-// [zos.Create] has already started the members.
+// [zossim.Create] has already started the members.
 func (z ZOS) create(_ context.Context, s *system, _ bool) (start func(context.Context) error, err error) {
 	b, ok := s.backend.(*zosBackend)
 	if !ok || b.group != nil {
 		return nil, fmt.Errorf("%w: system %s is in use; a z/OS group or queue manager needs its own", ErrUsage, s.name)
 	}
 	if z.shipped != nil {
-		b.group, err = zos.CreateSite(b.opts, z.shipped)
+		b.group, err = zossim.CreateSite(b.opts, z.shipped)
 	} else {
-		b.group, err = zos.Create(b.opts, z.Spec)
+		b.group, err = zossim.Create(b.opts, z.Spec)
 	}
 	return func(context.Context) error { return nil }, err
 }
 
-func (e *Estate) zosOptions(saved systemState) (zos.Options, *clock) {
+func (e *Estate) zosOptions(saved systemState) (zossim.Options, *clock) {
 	c := e.newClock(saved)
 	disk := fsys.Sub(e.disk, systemsDir+"/"+saved.Name)
 	if e.state.NoSync {
 		disk = fsys.NoSync(disk)
 	}
-	return zos.Options{Disk: disk, Now: c.Now, NameInUse: e.usedOnOtherSystem(saved.Name)}, c
+	return zossim.Options{Disk: disk, Now: c.Now, NameInUse: e.usedOnOtherSystem(saved.Name)}, c
 }
 
 func openZOS(e *Estate, saved systemState) (*system, error) {
 	opts, c := e.zosOptions(saved)
-	group, err := zos.Open(opts)
+	group, err := zossim.Open(opts)
 	if err != nil {
 		return nil, err
 	}
@@ -105,8 +105,8 @@ func openZOS(e *Estate, saved systemState) (*system, error) {
 
 // zosBackend implements [backend] for z/OS.
 type zosBackend struct {
-	opts  zos.Options // for creating the group
-	group *zos.Group  // nil until [ZOS.create] has run
+	opts  zossim.Options // for creating the group
+	group *zossim.Group  // nil until [ZOS.create] has run
 }
 
 // managers returns the group and then its members. Both accept commands, faults
@@ -132,7 +132,7 @@ func (b *zosBackend) query(ctx context.Context, _ string, q mq.Query) (mq.Respon
 
 // zosManager implements [manager] for a group or one of its members.
 type zosManager struct {
-	group *zos.Group
+	group *zossim.Group
 	name  string // of the group itself or of a member
 }
 
@@ -176,7 +176,7 @@ func (m zosManager) fillStatus(st *ManagerStatus) {
 
 // Group returns the z/OS group or stand-alone queue manager with the given name, or the
 // group that has a member with that name. It returns nil if there is none.
-func (e *Estate) Group(name string) *zos.Group {
+func (e *Estate) Group(name string) *zossim.Group {
 	if s, _, err := e.find(name); err == nil {
 		if b, ok := s.backend.(*zosBackend); ok {
 			return b.group
@@ -186,14 +186,14 @@ func (e *Estate) Group(name string) *zos.Group {
 }
 
 // BackupRunning reports whether a structure backup needs more simulated time; see
-// [zos.Group.BackupRunning].
+// [zossim.Group.BackupRunning].
 func (e *Estate) BackupRunning() bool {
-	return slices.ContainsFunc(e.Groups(), (*zos.Group).BackupRunning)
+	return slices.ContainsFunc(e.Groups(), (*zossim.Group).BackupRunning)
 }
 
 // Groups returns all z/OS groups and stand-alone queue managers.
-func (e *Estate) Groups() []*zos.Group {
-	var all []*zos.Group
+func (e *Estate) Groups() []*zossim.Group {
+	var all []*zossim.Group
 	for _, s := range e.systems {
 		if b, ok := s.backend.(*zosBackend); ok {
 			all = append(all, b.group)
@@ -202,7 +202,7 @@ func (e *Estate) Groups() []*zos.Group {
 	return all
 }
 
-// Submit sends the command q to the group that q names; see [zos.Group.Submit]. It takes
+// Submit sends the command q to the group that q names; see [zossim.Group.Submit]. It takes
 // two seconds of simulated time.
 func (e *Estate) Submit(ctx context.Context, q mq.Query) (mq.Response, error) {
 	group := e.Group(q.QueueManager)
@@ -218,7 +218,7 @@ func (e *Estate) Submit(ctx context.Context, q mq.Query) (mq.Response, error) {
 
 // RunApplication calls run with a connection to the named z/OS queue manager, or to one
 // active member of the named group. It takes two seconds of simulated time.
-func (e *Estate) RunApplication(ctx context.Context, name string, run func(member string, c zos.Connection) error) error {
+func (e *Estate) RunApplication(ctx context.Context, name string, run func(member string, c zossim.Connection) error) error {
 	group := e.Group(name)
 	if group == nil {
 		return fmt.Errorf("%w on z/OS: %q", ErrNoManager, name)

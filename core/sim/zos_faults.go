@@ -8,7 +8,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/workload"
-	"github.com/mqhk/mqhk/core/sim/zos"
+	"github.com/mqhk/mqhk/core/sim/zossim"
 )
 
 // zosFaults lists the faults of z/OS. Each entry is a [FaultKind]: name, arguments,
@@ -22,43 +22,43 @@ func zosFaults() []FaultKind {
 	return []FaultKind{
 		{"crash", nil, "the member, or every member, ends abnormally; START QMGR restarts it", crashManager},
 		{"fail-structure", structure, "the structure loses its content (CSQE035E, reason 2373); CSQ_ADMIN is rebuilt",
-			onZOS("Structure %s has failed", (*zos.Group).FailStructure)},
+			onZOS("Structure %s has failed", (*zossim.Group).FailStructure)},
 		{"lose-connectivity", structure, "the member loses its link to the structure and ends, unless CFCONLOS is TOLERATE", setConnectivity(false)},
 		{"restore-connectivity", structure, "the link works again", setConnectivity(true)},
 		{"stop-offload", nil, "log offload hangs, so the active logs fill up (CSQJ110E, CSQJ111A)",
-			onZOS("Log offload on %s is stopped", func(g *zos.Group, name string) error { return g.SetOffload(name, false) })},
+			onZOS("Log offload on %s is stopped", func(g *zossim.Group, name string) error { return g.SetOffload(name, false) })},
 		{"start-offload", nil, "log offload continues",
-			onZOS("Log offload on %s is running", func(g *zos.Group, name string) error { return g.SetOffload(name, true) })},
+			onZOS("Log offload on %s is running", func(g *zossim.Group, name string) error { return g.SetOffload(name, true) })},
 		{"offline-page-set", nil, "a page set without queues goes offline, and needs the log from now on (CSQI005I)",
-			onZOS("A page set of %s is offline", func(g *zos.Group, name string) error { return g.SetPageSetOnline(name, false) })},
+			onZOS("A page set of %s is offline", func(g *zossim.Group, name string) error { return g.SetPageSetOnline(name, false) })},
 		{"online-page-set", nil, "that page set is online again, unless some of that log is missing",
-			onZOS("The page sets of %s are online", func(g *zos.Group, name string) error { return g.SetPageSetOnline(name, true) })},
+			onZOS("The page sets of %s are online", func(g *zossim.Group, name string) error { return g.SetPageSetOnline(name, true) })},
 		{"stop-db2", nil, "Db2 is unavailable, so BACKUP and RECOVER CFSTRUCT fail (00C50006)",
-			onZOS("Db2 is unavailable to %s", func(g *zos.Group, name string) error { return g.SetDB2(name, false) })},
+			onZOS("Db2 is unavailable to %s", func(g *zossim.Group, name string) error { return g.SetDB2(name, false) })},
 		{"start-db2", nil, "Db2 is available again",
-			onZOS("Db2 is available to %s", func(g *zos.Group, name string) error { return g.SetDB2(name, true) })},
+			onZOS("Db2 is available to %s", func(g *zossim.Group, name string) error { return g.SetDB2(name, true) })},
 		{"delete-db2-row", []string{"MROWID"}, "Db2 loses a segment of a large message; a get then fails the structure (reason 2373)",
-			onZOS("Row %s is deleted from CSQ.ADMIN_B_MESSAGES", (*zos.Group).DeleteDB2Row)},
+			onZOS("Row %s is deleted from CSQ.ADMIN_B_MESSAGES", (*zossim.Group).DeleteDB2Row)},
 		{"delete-queue-row", []string{"QUEUE"}, "Db2 loses the definition of a shared queue; CSQ5PQSG VERIFY QSG reports it (CSQU578E)",
-			onZOS("The definition of %s is deleted from CSQ.OBJ_B_QUEUE", (*zos.Group).DeleteQueueRow)},
+			onZOS("The definition of %s is deleted from CSQ.OBJ_B_QUEUE", (*zossim.Group).DeleteQueueRow)},
 		{"hang-backups", nil, "backups are accepted but do not finish until the member is restarted",
-			onZOS("Backups on %s hang until it is restarted", (*zos.Group).HangBackups)},
+			onZOS("Backups on %s hang until it is restarted", (*zossim.Group).HangBackups)},
 		{"fill-volumes", structure, "the structure's shared message data sets cannot expand (CSQE218E)",
-			onZOS("The SMDS volumes of %s are full", (*zos.Group).FillVolumes)},
+			onZOS("The SMDS volumes of %s are full", (*zossim.Group).FillVolumes)},
 		{"add-volume", structure, "each of these data sets gets another volume with free space",
-			onZOS("Each SMDS of %s has another volume", (*zos.Group).AddVolume)},
+			onZOS("Each SMDS of %s has another volume", (*zossim.Group).AddVolume)},
 		{"copy-page-sets", nil, "takes a fuzzy backup of each page set, as <page set>.COPY",
-			onZOS("The page sets of %s are copied", (*zos.Group).CopyPageSets)},
+			onZOS("The page sets of %s are copied", (*zossim.Group).CopyPageSets)},
 		{"copy-db2", nil, "copies the group's Db2 tables, including CSQ.ADMIN_B_STRBACKUP",
-			onZOS("The Db2 tables of %s are copied", func(g *zos.Group, _ string) error { return g.CopyDB2() })},
+			onZOS("The Db2 tables of %s are copied", func(g *zossim.Group, _ string) error { return g.CopyDB2() })},
 		{"slow-volumes", structure, "I/O to these data sets takes ten times as long; see mqhk sim smf",
-			onZOS("The SMDS volumes of %s are slow", func(g *zos.Group, name string) error { return g.SetVolumesSlow(name, true) })},
+			onZOS("The SMDS volumes of %s are slow", func(g *zossim.Group, name string) error { return g.SetVolumesSlow(name, true) })},
 		{"fast-volumes", structure, "I/O to these data sets has its normal speed again",
-			onZOS("The SMDS volumes of %s have their normal speed", func(g *zos.Group, name string) error { return g.SetVolumesSlow(name, false) })},
+			onZOS("The SMDS volumes of %s have their normal speed", func(g *zossim.Group, name string) error { return g.SetVolumesSlow(name, false) })},
 		{"restore-db2", nil, "at an alternative site, restores Db2 from that copy",
-			onZOS("The Db2 tables of %s are restored", func(g *zos.Group, _ string) error { return g.RestoreDB2() })},
+			onZOS("The Db2 tables of %s are restored", func(g *zossim.Group, _ string) error { return g.RestoreDB2() })},
 		{"restore-strbackup", nil, "then restores the table CSQ.ADMIN_B_STRBACKUP",
-			onZOS("The structure backups of %s are known again", func(g *zos.Group, _ string) error { return g.RestoreBackupTable() })},
+			onZOS("The structure backups of %s are known again", func(g *zossim.Group, _ string) error { return g.RestoreBackupTable() })},
 		{"spike", []string{"QUEUE", "COUNT", "KB"}, "an application puts persistent messages all at once, until reason 2192", putSpike},
 		{"drain", []string{"QUEUE"}, "an application gets all messages", drainQueue},
 		{"open-unit", []string{"QUEUE", "[prepared]"}, "an application puts a message and leaves its unit of work open or in doubt", openUnit},
@@ -69,7 +69,7 @@ func zosFaults() []FaultKind {
 // onZOS returns a fault that calls inject with the fault's first argument or, if there is
 // none, with the name of the member or group. resultFormat describes the effect; its %s
 // is that same name.
-func onZOS(resultFormat string, inject func(g *zos.Group, name string) error) faultFunc {
+func onZOS(resultFormat string, inject func(g *zossim.Group, name string) error) faultFunc {
 	return func(_ context.Context, target *faultTarget, args []string) (string, error) {
 		name := target.manager.Name()
 		group := target.estate.Group(name)
@@ -77,7 +77,7 @@ func onZOS(resultFormat string, inject func(g *zos.Group, name string) error) fa
 			name = args[0]
 		}
 		err := inject(group, name)
-		if errors.Is(err, zos.ErrInvalid) {
+		if errors.Is(err, zossim.ErrInvalid) {
 			err = fmt.Errorf("%w: %w", ErrUsage, err)
 		}
 		return fmt.Sprintf(resultFormat, name), err
@@ -91,7 +91,7 @@ func setConnectivity(connected bool) faultFunc {
 		if connected {
 			format = " has connectivity to %s"
 		}
-		result, err := onZOS(name+format, func(g *zos.Group, structure string) error { return g.SetConnectivity(name, structure, connected) })(ctx, target, args)
+		result, err := onZOS(name+format, func(g *zossim.Group, structure string) error { return g.SetConnectivity(name, structure, connected) })(ctx, target, args)
 		state, _ := target.manager.state()
 		return result + " and is " + state, err
 	}
@@ -112,10 +112,10 @@ func putSpike(ctx context.Context, target *faultTarget, args []string) (string, 
 	msg := engine.Message{Persistent: true, Body: make([]byte, kb<<10)}
 	copy(msg.Body, workload.Marker)
 	qm := target.manager.connect(target.system.clock.Now)
-	n, err := repeatInUnit(ctx, qm, count, zos.ErrMediumFull, func(u workload.Unit) error { return u.Put(ctx, args[0], msg) })
+	n, err := repeatInUnit(ctx, qm, count, zossim.ErrMediumFull, func(u workload.Unit) error { return u.Put(ctx, args[0], msg) })
 	result := fmt.Sprintf("Put %d of %d messages to %s", n, count, args[0])
 	if n < count {
-		result += "; the next put failed with " + zos.ErrMediumFull.Error()
+		result += "; the next put failed with " + zossim.ErrMediumFull.Error()
 	}
 	return result, err
 }

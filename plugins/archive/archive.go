@@ -11,8 +11,8 @@ import (
 	"slices"
 
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/plugins/archive/internal/multi"
-	"github.com/mqhk/mqhk/plugins/archive/internal/zos"
+	"github.com/mqhk/mqhk/plugins/archive/internal/archivelogs"
+	"github.com/mqhk/mqhk/plugins/archive/internal/extents"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
@@ -43,7 +43,7 @@ func (p Plugin) Describe() sdk.Description {
 		Actions: []sdk.Kind{sdk.KindCommand, sdk.KindArchive, sdk.KindMarkArchived, sdk.KindDelete},
 		Schema: schema.Schema{
 			Doc:    "Thresholds for findings, and recording of media images; these do not change which extents are retained. Settings marked z/OS apply only to z/OS, all others only to Multiplatforms.",
-			Fields: slices.Concat(multi.Fields(), zos.Fields()),
+			Fields: slices.Concat(extents.Fields(), archivelogs.Fields()),
 		},
 	}
 }
@@ -52,14 +52,14 @@ func (p Plugin) Describe() sdk.Description {
 // delete.
 func (p Plugin) Plan(ctx context.Context, request sdk.Request, host sdk.Host) (sdk.Plan, error) {
 	if request.Target.Platform == mq.ZOS {
-		return zos.Plan(ctx, request, host)
+		return archivelogs.Plan(ctx, request, host)
 	}
-	return multi.Plan(ctx, request, host)
+	return extents.Plan(ctx, request, host)
 }
 
 // Confirm reports whether the media images planned by [Plugin.Plan] have been recorded.
 // Recording them is the plugin's only command action; Confirm returns an error for any
 // other action.
 func (p Plugin) Confirm(ctx context.Context, action sdk.Action, host sdk.Host) (sdk.Result, error) {
-	return multi.Confirm(ctx, action, host)
+	return extents.Confirm(ctx, action, host)
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/workload"
-	simzos "github.com/mqhk/mqhk/core/sim/zos"
+	"github.com/mqhk/mqhk/core/sim/zossim"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -28,7 +28,7 @@ type simGroup struct {
 	dir string
 }
 
-func newSimGroup(t *testing.T, spec simzos.Spec) simGroup {
+func newSimGroup(t *testing.T, spec zossim.Spec) simGroup {
 	t.Helper()
 	g := simGroup{t: t, dir: t.TempDir()}
 	var err error
@@ -103,7 +103,7 @@ func (g simGroup) apply(plan sdk.Plan) {
 // Backups must resume once its queue is drained, although its last backup was too large.
 // The queue BACKLOG is in the structure APP1.
 func TestBackupsResumeAfterBacklog(t *testing.T) {
-	g := newSimGroup(t, simzos.Spec{LogSize: 1 << 20})
+	g := newSimGroup(t, zossim.Spec{LogSize: 1 << 20})
 	g.must(g.Group("QSG1").Connect("QSG1").Define(t.Context(), "BACKLOG"))
 	g.apply(g.plan(nil))
 	// Put 60 messages of 128 KB on the queue.
@@ -198,7 +198,7 @@ func TestVerdictMatchesSimulatedRecover(t *testing.T) {
 		t.Run(fmt.Sprint(history), func(t *testing.T) {
 			r := testrun.Rand(history)
 			// The log data sets have 32, 64 or 128 KiB.
-			g := newSimGroup(t, simzos.Spec{LogSize: 32 << 10 << r.IntN(3), ActiveLogs: 3 + r.IntN(2), MaxArchives: []int{10, 500, 500}[r.IntN(3)]})
+			g := newSimGroup(t, zossim.Spec{LogSize: 32 << 10 << r.IntN(3), ActiveLogs: 3 + r.IntN(2), MaxArchives: []int{10, 500, 500}[r.IntN(3)]})
 			g.runRandomHistory(r)
 			g.removeArchives(r)
 			plan := g.plan(nil)

@@ -15,7 +15,7 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/engine"
-	simzos "github.com/mqhk/mqhk/core/sim/zos"
+	"github.com/mqhk/mqhk/core/sim/zossim"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/plugins/sdk/schema"
@@ -36,14 +36,14 @@ type usedSample struct {
 	blocks string
 }
 
-func newSimHost(t *testing.T, smds simzos.SMDSSpec) *simHost {
+func newSimHost(t *testing.T, smds zossim.SMDSSpec) *simHost {
 	t.Helper()
 	h := &simHost{t: t}
 	var err error
 	h.Estate, err = sim.Create(t.Context(), t.TempDir(), sim.Settings{Zone: "UTC", Start: time.Date(2026, time.January, 5, 0, 0, 0, 0, time.UTC), NoSync: true})
 	h.must(err)
 	t.Cleanup(h.Abandon)
-	h.must(h.Add(t.Context(), sim.ZOS{Spec: simzos.Spec{Name: "QSG1", Members: []string{"QM01"}, SMDS: smds}}))
+	h.must(h.Add(t.Context(), sim.ZOS{Spec: zossim.Spec{Name: "QSG1", Members: []string{"QM01"}, SMDS: smds}}))
 	h.must(h.Group("QSG1").Connect("QSG1").Define(t.Context(), "BACKLOG"))
 	return h
 }
@@ -110,7 +110,7 @@ func (h *simHost) runBacklog(r *rand.Rand, perDay, days int) (warnedAfter, fullA
 		}
 		for ; depth < want; depth++ {
 			err := app.Put(ctx, "BACKLOG", message)
-			if errors.Is(err, simzos.ErrMediumFull) {
+			if errors.Is(err, zossim.ErrMediumFull) {
 				return warnedAfter, elapsed
 			}
 			h.must(err)
@@ -125,7 +125,7 @@ func (h *simHost) runBacklog(r *rand.Rand, perDay, days int) (warnedAfter, fullA
 // smallDataSet initially holds 160 blocks. Each expansion adds one extent (a contiguous
 // area of disk) of 3 blocks. The data set reaches the limit of 123 extents on its single
 // volume at about 520 blocks.
-var smallDataSet = simzos.SMDSSpec{BlockSize: 64 << 10, Primary: 10 << 20, Secondary: 192 << 10, Volumes: 1}
+var smallDataSet = zossim.SMDSSpec{BlockSize: 64 << 10, Primary: 10 << 20, Secondary: 192 << 10, Volumes: 1}
 
 // The plugin must warn at least a day before a growing backlog fills the data set and
 // puts fail with reason 2192. The figures in docs/development/performance.md come from this test.
@@ -157,7 +157,7 @@ func TestNoWarningWithoutGrowth(t *testing.T) {
 // A data set that is full and cannot expand is critical. Once a volume is added,
 // expansion is enabled and the queue is drained, only a warning remains.
 func TestRepairedDataSetIsNotCritical(t *testing.T) {
-	h := newSimHost(t, simzos.SMDSSpec{BlockSize: 64 << 10, Primary: 2 << 20})
+	h := newSimHost(t, zossim.SMDSSpec{BlockSize: 64 << 10, Primary: 2 << 20})
 	config, err := schema.New(Plugin{}.Describe().Schema, nil)
 	h.must(err)
 	// severityAfter injects a simulator fault, given as its name and arguments, and

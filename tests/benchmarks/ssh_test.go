@@ -15,7 +15,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/connect/ssh"
-	"github.com/mqhk/mqhk/agent/platform/multi"
+	"github.com/mqhk/mqhk/agent/platform/multidriver"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
@@ -190,7 +190,7 @@ func BenchmarkFetchOverSSH(b *testing.B) {
 		ours, theirs := b.TempDir(), b.TempDir()
 		fetch := harness.Timed(func() {
 			client := new(ssh.Pool).Client(ssh.Settings{Endpoint: h.endpoint})
-			writer, err := multi.Dial(client.Host(ssh.HostSettings{Bin: h.host.Bin, DataRoot: h.host.Root})).Writer(b.Context())
+			writer, err := multidriver.Dial(client.Host(ssh.HostSettings{Bin: h.host.Bin, DataRoot: h.host.Root})).Writer(b.Context())
 			h.must(err)
 			for n := range count {
 				content, err := writer.Save(b.Context(), recovery.SegmentID{QueueManager: "QM1", Name: mq.ExtentName(n)}, connect.Store{})

@@ -17,7 +17,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/format/idcams"
 	"github.com/mqhk/mqhk/core/observe/zos"
-	"github.com/mqhk/mqhk/core/sim/zos/zostest"
+	"github.com/mqhk/mqhk/core/sim/zossim/zostest"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 

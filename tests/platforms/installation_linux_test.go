@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/cmd/mqhk/mqhktest"
-	"github.com/mqhk/mqhk/core/sim/multi"
+	"github.com/mqhk/mqhk/core/sim/multisim"
 	"github.com/mqhk/mqhk/internal/testutil/sshtest"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/tests/internal/harness"
@@ -155,7 +155,7 @@ func (h *installedHost) install(version string) {
 	}
 	head := fmt.Sprintf("installation='%s' version=%s only='*[%s]'\n", root, version, only)
 	h.replace("../../opt/mqm"+version+"/command", head+h.read("testdata/installation.sh"))
-	for _, name := range multi.Commands() {
+	for _, name := range multisim.Commands() {
 		dir := "/bin/"
 		if strings.HasPrefix(name, "amqs") {
 			dir = "/samp/bin/"
@@ -166,7 +166,7 @@ func (h *installedHost) install(version string) {
 
 // link creates an installation's links in /usr/bin.
 func (h *installedHost) link(version string) {
-	for _, name := range multi.Commands() {
+	for _, name := range multisim.Commands() {
 		if name == "dspmqver" || h.primary && !strings.HasPrefix(name, "amqs") {
 			h.check(os.RemoveAll(h.bin + "/" + name))
 			h.check(os.Symlink(h.instPath(version)+"/bin/"+name, h.bin+"/"+name))

@@ -11,7 +11,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/stored"
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/core/sim/ibmi"
+	"github.com/mqhk/mqhk/core/sim/ibmisim"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/tests/internal/harness"
 )
@@ -161,9 +161,9 @@ func (ct *crashTest) killPhase(p *harness.Process) string {
 // still exists.
 func (ct *crashTest) restartAndCheck() {
 	ct.T.Helper()
-	if state := ct.managerState(); state == ibmi.Crashed {
+	if state := ct.managerState(); state == ibmisim.Crashed {
 		ct.startManager()
-	} else if state != ibmi.Running {
+	} else if state != ibmisim.Running {
 		ct.T.Fatalf("the queue manager is %s", state)
 	}
 	ct.WithEstate(func(e *sim.Estate) { ct.checkMessages(e) })

@@ -144,7 +144,7 @@ func TestGroupPlanIsReadOnlyAndEqualsTranscriptPlan(t *testing.T) {
 }
 
 // Killing the simulator process of a queue-sharing group loses no persistent message.
-// Package core/sim/zos/zostest covers this in more detail with simulated kills at every
+// Package core/sim/zossim/zostest covers this in more detail with simulated kills at every
 // kind of disk operation; this test kills a real process.
 func TestKilledGroupLosesNoMessage(t *testing.T) {
 	testrun.Integration(t)

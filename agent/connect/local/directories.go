@@ -11,7 +11,7 @@ import (
 	"slices"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/connect/directfs"
+	"github.com/mqhk/mqhk/agent/connect/internal/directfs"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/internal/fsys"
 	"golang.org/x/sync/errgroup"

@@ -10,18 +10,18 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/mqhk/mqhk/agent/connect/rest"
+	"github.com/mqhk/mqhk/agent/internal/rest"
 	"github.com/mqhk/mqhk/agent/platform"
-	zosdriver "github.com/mqhk/mqhk/agent/platform/zos"
+	"github.com/mqhk/mqhk/agent/platform/zosdriver"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/core/sim/multi"
+	"github.com/mqhk/mqhk/core/sim/multisim"
 	"github.com/mqhk/mqhk/core/sim/server"
-	simzos "github.com/mqhk/mqhk/core/sim/zos"
+	"github.com/mqhk/mqhk/core/sim/zossim"
 	"github.com/mqhk/mqhk/internal/testutil/servetest"
 	"github.com/mqhk/mqhk/plugins/cfbackup"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -136,8 +136,8 @@ func TestCheckFailsOnlyIfATaskDeletes(t *testing.T) {
 
 func TestOtherTargets(t *testing.T) {
 	_, server := startSimulator(t,
-		sim.ZOS{Spec: simzos.Spec{Name: "QSG1", Members: []string{"QM01", "QM02"}}}, sim.ZOS{Spec: simzos.Spec{Name: "SOLO"}},
-		sim.Multi{Spec: multi.Spec{Name: "PAY.1"}})
+		sim.ZOS{Spec: zossim.Spec{Name: "QSG1", Members: []string{"QM01", "QM02"}}}, sim.ZOS{Spec: zossim.Spec{Name: "SOLO"}},
+		sim.Multi{Spec: multisim.Spec{Name: "PAY.1"}})
 	list, err := server.ListQueueManagers(t.Context())
 	if err != nil {
 		t.Fatal(err)

@@ -11,7 +11,7 @@ import (
 	"github.com/pkg/sftp"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/connect/directfs"
+	"github.com/mqhk/mqhk/agent/connect/internal/directfs"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 )

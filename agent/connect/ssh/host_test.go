@@ -15,7 +15,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/connect/shellfs"
 	"github.com/mqhk/mqhk/agent/connect/ssh"
-	"github.com/mqhk/mqhk/agent/platform/multi"
+	"github.com/mqhk/mqhk/agent/platform/multidriver"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/testutil/hosttools"
 	"github.com/mqhk/mqhk/internal/testutil/netproxy"
@@ -174,7 +174,7 @@ func TestAbandonedCommandIsNotReportedAsEnded(t *testing.T) {
 	started := filepath.Join(bin, "started")
 	must(t, os.WriteFile(filepath.Join(bin, "rcdmqimg"), []byte("#!/bin/sh\nset -- '"+bin+"'; touch \"$1/started\"; "+untilTestEnds), 0o700))
 	server := sshtest.Start(t, sshtest.Options{Path: bin})
-	writer, err := multi.Dial(newClient(server.Endpoint).Host(ssh.HostSettings{})).Writer(t.Context())
+	writer, err := multidriver.Dial(newClient(server.Endpoint).Host(ssh.HostSettings{})).Writer(t.Context())
 	must(t, err)
 	defer writer.Close()
 	ctx, cancel := context.WithCancel(t.Context())

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/connect/rest"
+	"github.com/mqhk/mqhk/agent/internal/rest"
 	"github.com/mqhk/mqhk/core/mq"
 )
 

@@ -19,11 +19,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/internal/jsonlimit"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/acl"
-	"github.com/mqhk/mqhk/internal/jsonlimit"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 

@@ -21,8 +21,8 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 
+	"github.com/mqhk/mqhk/agent/internal/tlsconfig"
 	"github.com/mqhk/mqhk/agent/store"
-	"github.com/mqhk/mqhk/internal/tlsconfig"
 )
 
 // Config says how to reach a bucket. Errors refer to its fields by their names in a store

@@ -14,7 +14,7 @@ import (
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/demo"
-	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/sim"
+	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/simcmd"
 )
 
 var build = cliutil.Build{Builtins: builtintest.Plugins(cliutil.Version(""))}
@@ -46,19 +46,19 @@ func NewApp() *cliutil.App { return cliutil.NewApp(build, io.Discard, io.Discard
 // The simulations of "mqhk sim advance --agent" and "mqhk demo".
 type (
 	// AgentSimulation runs the agent on the simulator's clock.
-	AgentSimulation = sim.AgentSimulation
+	AgentSimulation = simcmd.AgentSimulation
 	// ExternalJob is work outside mqhk during an [AgentSimulation].
-	ExternalJob = sim.ExternalJob
+	ExternalJob = simcmd.ExternalJob
 	// Failure breaks a simulated system and recovers it.
-	Failure = sim.Failure
+	Failure = simcmd.Failure
 )
 
 // The functions that belong to the simulations.
 var (
-	Crash         = sim.Crash
-	Damage        = sim.Damage
-	FailStructure = sim.FailStructure
-	Differences   = sim.Differences
-	UpdateEstate  = sim.Update
+	Crash         = simcmd.Crash
+	Damage        = simcmd.Damage
+	FailStructure = simcmd.FailStructure
+	Differences   = simcmd.Differences
+	UpdateEstate  = simcmd.Update
 	CheckRun      = demo.CheckRun
 )

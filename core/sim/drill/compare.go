@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/mqhk/mqhk/core/runbook"
-	"github.com/mqhk/mqhk/core/sim/zos"
+	"github.com/mqhk/mqhk/core/sim/zossim"
 	"github.com/mqhk/mqhk/internal/humanize"
 )
 
@@ -32,7 +32,7 @@ type Queue struct {
 
 // primaryState holds the messages of the primary site at the time of its loss.
 type primaryState struct {
-	messages map[uint64]zos.Message
+	messages map[uint64]zossim.Message
 	// putLater and gotLater hold the messages whose put or get was committed after the
 	// recovery point.
 	putLater, gotLater map[uint64]bool
@@ -47,7 +47,7 @@ func (d *drill) readPrimary() (p primaryState, err error) {
 	if err != nil {
 		return p, err
 	}
-	p.messages = map[uint64]zos.Message{}
+	p.messages = map[uint64]zossim.Message{}
 	for _, m := range messages {
 		p.messages[m.ID] = m
 	}
@@ -104,7 +104,7 @@ func (d *drill) compare() error {
 }
 
 // queue returns the counts for the queue of m. It keeps r.Queues sorted.
-func (r *Report) queue(m zos.Message) *Queue {
+func (r *Report) queue(m zossim.Message) *Queue {
 	key := Queue{Name: m.Queue, Member: m.Member}
 	i, found := slices.BinarySearchFunc(r.Queues, key, func(a, b Queue) int { return cmp.Or(cmp.Compare(a.Member, b.Member), cmp.Compare(a.Name, b.Name)) })
 	if !found {

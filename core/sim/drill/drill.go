@@ -19,7 +19,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/runbook"
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/core/sim/zos"
+	"github.com/mqhk/mqhk/core/sim/zossim"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
@@ -57,7 +57,7 @@ type Report struct {
 type drill struct {
 	Options
 	report   Report
-	shipment zos.Shipment
+	shipment zossim.Shipment
 	// The estates are nil until they are opened.
 	primary, site *sim.Estate
 }
@@ -157,7 +157,7 @@ func (d *drill) shipAndRunWorkload(ctx context.Context) (err error) {
 
 // readSet checks that the recovery set fits the options.
 func (d *drill) readSet() (err error) {
-	d.shipment, err = zos.ReadShipment(fsys.Dir(d.Set))
+	d.shipment, err = zossim.ReadShipment(fsys.Dir(d.Set))
 	method := runbook.Method(d.shipment.Method)
 	switch {
 	case err != nil:
@@ -181,7 +181,7 @@ func (d *drill) createSite(ctx context.Context, dir string) (*sim.Estate, error)
 	}
 	g, err := e.AddSite(ctx, fsys.ReadOnly(fsys.Dir(d.Set)))
 	if err == nil && g.Spec.IsGroup() {
-		var db2 zos.DB2Copy
+		var db2 zossim.DB2Copy
 		var names []string
 		db2, err = g.DB2Copy()
 		for _, s := range db2.Structures {

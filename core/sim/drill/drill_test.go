@@ -14,7 +14,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/runbook"
 	"github.com/mqhk/mqhk/core/sim/engine"
-	"github.com/mqhk/mqhk/core/sim/zos"
+	"github.com/mqhk/mqhk/core/sim/zossim"
 	"github.com/mqhk/mqhk/internal/fsys"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
@@ -132,7 +132,7 @@ func TestWrongRecoveryPoint(t *testing.T) {
 	h.advance(time.Second)
 	h.command("QM01", "ARCHIVE LOG")
 	h.command("QM02", "ARCHIVE LOG")
-	h.check(h.group.Ship(fsys.Dir(h.set), zos.ShipLogs))
+	h.check(h.group.Ship(fsys.Dir(h.set), zossim.ShipLogs))
 	const twoSeconds = 125000 // in units of 16 µs
 	for _, c := range []struct {
 		members []string

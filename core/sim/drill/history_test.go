@@ -16,7 +16,7 @@ import (
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/workload"
-	"github.com/mqhk/mqhk/core/sim/zos"
+	"github.com/mqhk/mqhk/core/sim/zossim"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
@@ -28,7 +28,7 @@ type history struct {
 	t      *testing.T
 	rand   *rand.Rand
 	estate *sim.Estate
-	group  *zos.Group
+	group  *zossim.Group
 	set    string
 
 	members, busy []string // all members, and those that run applications
@@ -54,9 +54,9 @@ type unit struct {
 func newHistory(t *testing.T, r *rand.Rand, members int) *history {
 	t.Helper()
 	h := &history{t: t, rand: r, set: filepath.Join(t.TempDir(), "set"), bodies: map[string][]byte{}, archives: map[string]int{}, archived: map[string]int{}}
-	spec := zos.Spec{
+	spec := zossim.Spec{
 		Name: "MQ1", LogSize: 64 << 10 << r.IntN(3), ActiveLogs: 2 + r.IntN(3), MaxArchives: 1000,
-		SMDS: zos.SMDSSpec{BlockSize: 16 << 10, Primary: 1 << 20},
+		SMDS: zossim.SMDSSpec{BlockSize: 16 << 10, Primary: 1 << 20},
 	}
 	for i := range members {
 		spec.Members = append(spec.Members, fmt.Sprint("QM0", i+1))
@@ -185,7 +185,7 @@ func (h *history) putOrGet(u *unit) {
 	}
 	h.bodies[name] = bytes.Repeat([]byte(name+" "), 1+size/len(name))
 	persistent := h.rand.IntN(5) > 0 && queue != "NOT.RECOVERABLE"
-	if h.check(u.handle.Put(h.t.Context(), queue, engine.Message{Persistent: persistent, Body: h.bodies[name]}), zos.ErrMediumFull) && persistent {
+	if h.check(u.handle.Put(h.t.Context(), queue, engine.Message{Persistent: persistent, Body: h.bodies[name]}), zossim.ErrMediumFull) && persistent {
 		u.puts = append(u.puts, name)
 	}
 }
@@ -222,7 +222,7 @@ func (h *history) ship(method runbook.Method) {
 		defer onAll("RESUME QMGR LOG")
 	case runbook.Mirror:
 	}
-	h.check(h.group.Ship(fsys.Dir(h.set), zos.Method(method)))
+	h.check(h.group.Ship(fsys.Dir(h.set), zossim.Method(method)))
 }
 
 // recover runs a drill with the shipped set. edit may change the runbook.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/runbook"
-	"github.com/mqhk/mqhk/core/sim/zos"
+	"github.com/mqhk/mqhk/core/sim/zossim"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
@@ -58,7 +58,7 @@ func (d *drill) buildRunbook(ctx context.Context) (runbook.Runbook, error) {
 	return book, err
 }
 
-func describeStructure(s zos.CopiedStructure, zone *time.Location) runbook.Structure {
+func describeStructure(s zossim.CopiedStructure, zone *time.Location) runbook.Structure {
 	described := runbook.Structure{Name: s.Name, Recoverable: s.Recoverable, NeverBackedUp: s.Backup == nil, DSGroup: s.DSGroup}
 	if row := s.Backup; row != nil {
 		start, _ := bsds.NewLRSN(s.RecoveryLRSN, bsds.Width6) // the simulator's LRSNs have six bytes
@@ -70,7 +70,7 @@ func describeStructure(s zos.CopiedStructure, zone *time.Location) runbook.Struc
 
 // describeMember prints the member's newest archived BSDS, and adds what the catalog and
 // the page set copies show.
-func (d *drill) describeMember(ctx context.Context, g *zos.Group, m *runbook.Member) error {
+func (d *drill) describeMember(ctx context.Context, g *zossim.Group, m *runbook.Member) error {
 	names, err := g.DataSets()
 	if err != nil {
 		return err

@@ -8,11 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/core/format/csq5pqsg"
 	"github.com/mqhk/mqhk/core/runbook"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/jes"
-	"github.com/mqhk/mqhk/core/sim/zos"
+	"github.com/mqhk/mqhk/core/sim/zossim"
 )
 
 // Status is the outcome of a step.
@@ -39,7 +38,7 @@ type StepResult struct {
 // operator runs the steps of a runbook at one site.
 type operator struct {
 	estate *sim.Estate
-	group  *zos.Group
+	group  *zossim.Group
 	// manual holds, by step ID, the actions that follow a step's commands.
 	manual map[string]func() error
 }
@@ -105,7 +104,7 @@ func (o operator) runJob(ctx context.Context, job *runbook.Job, r *StepResult) e
 	}
 	r.Result, r.Output = outcome.Result, outcome.Output()
 	if strings.Contains(job.JCL, "PGM=CSQ5PQSG") {
-		if class, reason := csq5pqsg.Classify(r.Output); class == csq5pqsg.Failure {
+		if class, reason := classifyCSQ5PQSG(r.Output); class == utilityFailed {
 			return fmt.Errorf("job %s: %s", job.Name, reason)
 		}
 	}

@@ -11,11 +11,11 @@ import (
 
 	"github.com/mqhk/mqhk/core/runbook"
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/core/sim/zos"
+	"github.com/mqhk/mqhk/core/sim/zossim"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-func findGroup(e *sim.Estate, target string) (*zos.Group, error) {
+func findGroup(e *sim.Estate, target string) (*zossim.Group, error) {
 	switch g := e.Group(target); {
 	case g == nil:
 		return nil, fmt.Errorf("%w: %s is not a z/OS queue manager or queue-sharing group of the estate; mqhk sim status lists them", sim.ErrUsage, target)
@@ -27,14 +27,14 @@ func findGroup(e *sim.Estate, target string) (*zos.Group, error) {
 }
 
 // newInput returns the runbook's input without the members' data sets.
-func newInput(spec zos.Spec, method runbook.Method) runbook.Input {
+func newInput(spec zossim.Spec, method runbook.Method) runbook.Input {
 	in := runbook.Input{Method: method, BackupMember: spec.BackupMember}
 	for _, name := range spec.QueueManagers() {
 		in.Members = append(in.Members, runbook.Member{Name: name})
 	}
 	if spec.IsGroup() {
 		in.Group, in.GroupMembers = spec.Name, spec.QueueManagers()
-		in.DB2Group, in.DB2Subsystem = zos.DB2DataSharingGroup, zos.DB2Subsystem
+		in.DB2Group, in.DB2Subsystem = zossim.DB2DataSharingGroup, zossim.DB2Subsystem
 	}
 	return in
 }
@@ -55,7 +55,7 @@ func Ship(ctx context.Context, e *sim.Estate, target string, method runbook.Meth
 		if err := errors.Join(os.MkdirAll(dir, 0o700), g.Connect(target).Force(ctx)); err != nil {
 			return err
 		}
-		return g.Ship(fsys.NoSync(fsys.Dir(dir)), zos.Method(method))
+		return g.Ship(fsys.NoSync(fsys.Dir(dir)), zossim.Method(method))
 	}
 	o := operator{estate: e, group: g, manual: map[string]func() error{
 		"copy-page-sets": func() error { return g.CopyPageSets(target) },

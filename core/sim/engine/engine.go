@@ -33,7 +33,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/mqhk/mqhk/core/sim/wal"
+	"github.com/mqhk/mqhk/core/internal/wal"
 	"github.com/mqhk/mqhk/core/sizing"
 	"github.com/mqhk/mqhk/internal/fsys"
 )

@@ -9,7 +9,7 @@ import (
 	"io/fs"
 	"path"
 
-	"github.com/mqhk/mqhk/core/sim/wal"
+	"github.com/mqhk/mqhk/core/internal/wal"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 

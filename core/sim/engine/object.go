@@ -8,7 +8,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/mqhk/mqhk/core/sim/wal"
+	"github.com/mqhk/mqhk/core/internal/wal"
 )
 
 // Kind is an object type, such as "queue" or "channel".

@@ -7,7 +7,7 @@ import (
 	"iter"
 	"time"
 
-	"github.com/mqhk/mqhk/core/sim/wal"
+	"github.com/mqhk/mqhk/core/internal/wal"
 )
 
 // RecordKind is the type of a log record.

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/mqhk/mqhk/core/sim/wal"
+	"github.com/mqhk/mqhk/core/internal/wal"
 )
 
 // Checkpoint writes the changed objects to their files and moves the recovery points. If it

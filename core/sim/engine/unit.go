@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/mqhk/mqhk/core/sim/wal"
+	"github.com/mqhk/mqhk/core/internal/wal"
 )
 
 // UnitInfo describes a unit of work.

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/core/sim/zos"
+	"github.com/mqhk/mqhk/core/sim/zossim"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
@@ -33,7 +33,7 @@ const (
 
 // withDataSet calls do with the group that has a data set. If none has it, the group is the
 // one that the name refers to, as in MQ.QM01.BSDS01.
-func (x *execution) withDataSet(ctx context.Context, write bool, name string, do func(g *zos.Group, exists bool) error) error {
+func (x *execution) withDataSet(ctx context.Context, write bool, name string, do func(g *zossim.Group, exists bool) error) error {
 	return x.use(ctx, write, func(e *sim.Estate) error {
 		for _, g := range e.Groups() {
 			if names, err := g.DataSets(); err != nil {
@@ -57,7 +57,7 @@ func (x *execution) allocate(ctx context.Context, s Step) error {
 		if name == "" {
 			continue
 		}
-		err := x.withDataSet(ctx, false, name, func(_ *zos.Group, exists bool) error {
+		err := x.withDataSet(ctx, false, name, func(_ *zossim.Group, exists bool) error {
 			if !exists {
 				return fmt.Errorf("%s - DATA SET %s %w", dd.Name, name, errAllocation)
 			}
@@ -75,10 +75,10 @@ func (x *execution) defineCluster(ctx context.Context, text string) ([]string, i
 	if match == nil || strings.Count(text, "(") != strings.Count(text, ")") || !spacePattern.MatchString(text) {
 		return []string{bypassed}, codeRejected, nil
 	}
-	switch err := x.withDataSet(ctx, true, match[1], func(g *zos.Group, _ bool) error { return g.DefineDataSet(match[1]) }); {
-	case errors.Is(err, zos.ErrInvalid):
+	switch err := x.withDataSet(ctx, true, match[1], func(g *zossim.Group, _ bool) error { return g.DefineDataSet(match[1]) }); {
+	case errors.Is(err, zossim.ErrInvalid):
 		return []string{"IDC3203I ITEM '" + match[1] + "' DOES NOT ADHERE TO RESTRICTIONS", bypassed}, codeRejected, nil
-	case errors.Is(err, fs.ErrExist), errors.Is(err, zos.ErrInUse):
+	case errors.Is(err, fs.ErrExist), errors.Is(err, zossim.ErrInUse):
 		return []string{"IDC3013I DUPLICATE DATA SET NAME", "IDC3009I ** VSAM CATALOG RETURN CODE IS 8 - REASON CODE IS IGG0CLEH-38", terminated}, codeRejected, nil
 	default:
 		return []string{"IDC0508I DATA ALLOCATION STATUS FOR VOLUME MQV001 IS 0"}, 0, err
@@ -98,8 +98,8 @@ func (x *execution) repro(ctx context.Context, s Step, text string) ([]string, i
 		}
 		names = append(names, name)
 	}
-	err := x.withDataSet(ctx, true, names[1], func(g *zos.Group, _ bool) error { return g.CopyDataSet(names[0], names[1]) })
-	if errors.Is(err, zos.ErrInvalid) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, zos.ErrInUse) {
+	err := x.withDataSet(ctx, true, names[1], func(g *zossim.Group, _ bool) error { return g.CopyDataSet(names[0], names[1]) })
+	if errors.Is(err, zossim.ErrInvalid) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, zossim.ErrInUse) {
 		return []string{"IDC3300I  ERROR OPENING " + err.Error(), terminated}, codeRejected, nil
 	}
 	return nil, 0, err
@@ -107,10 +107,10 @@ func (x *execution) repro(ctx context.Context, s Step, text string) ([]string, i
 
 func (x *execution) deleteCluster(ctx context.Context, name string) ([]string, int, error) {
 	notDeleted := "IDC0551I ** ENTRY " + name + " NOT DELETED"
-	switch err := x.withDataSet(ctx, true, name, func(g *zos.Group, _ bool) error { return g.DeleteDataSet(name) }); {
-	case errors.Is(err, zos.ErrInUse):
+	switch err := x.withDataSet(ctx, true, name, func(g *zossim.Group, _ bool) error { return g.DeleteDataSet(name) }); {
+	case errors.Is(err, zossim.ErrInUse):
 		return []string{"IKJ56225I DATA SET " + name + " ALREADY IN USE, TRY LATER", notDeleted}, 8, nil
-	case errors.Is(err, fs.ErrNotExist), errors.Is(err, zos.ErrInvalid):
+	case errors.Is(err, fs.ErrNotExist), errors.Is(err, zossim.ErrInvalid):
 		return []string{"IDC3012I ENTRY " + name + " NOT FOUND", "IDC3009I ** VSAM CATALOG RETURN CODE IS 8 - REASON CODE IS IGG0CLEG-42", notDeleted}, 8, nil
 	default:
 		return []string{"IDC0550I ENTRY (C) " + name + " DELETED"}, 0, err

@@ -7,14 +7,14 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/core/sim/zos"
+	"github.com/mqhk/mqhk/core/sim/zossim"
 )
 
 // This file runs the utilities of IBM MQ.
 
 // findGroup returns the group that has the first of the names as its own name or that of a
 // member. If there is none, it returns any group.
-func findGroup(e *sim.Estate, names []string) (*zos.Group, error) {
+func findGroup(e *sim.Estate, names []string) (*zossim.Group, error) {
 	for _, name := range names {
 		if g := e.Group(name); g != nil {
 			return g, nil
@@ -48,7 +48,7 @@ func (x *execution) changeLogInventory(ctx context.Context, s Step) (report []st
 		names = append(names, second)
 	}
 	input, _ := s.DD("SYSIN")
-	err = x.withDataSet(ctx, true, names[0], func(g *zos.Group, _ bool) (err error) {
+	err = x.withDataSet(ctx, true, names[0], func(g *zossim.Group, _ bool) (err error) {
 		report, code, err = g.RunCSQJU003(names, strings.Join(input.Records, "\n"))
 		return err
 	})
@@ -60,7 +60,7 @@ func (x *execution) changeLogInventory(ctx context.Context, s Step) (report []st
 
 // printLogMap runs CSQJU004, which prints a BSDS.
 func (x *execution) printLogMap(ctx context.Context, name string) (report []string, code int, err error) {
-	err = x.withDataSet(ctx, false, name, func(g *zos.Group, _ bool) error {
+	err = x.withDataSet(ctx, false, name, func(g *zossim.Group, _ bool) error {
 		var failure error
 		if report, failure = g.PrintBSDS(name); failure != nil {
 			report, code = []string{"1CSQJ201I CSQJU004 UTILITY PROCESSING WAS UNSUCCESSFUL: " + failure.Error()}, 8

@@ -13,7 +13,7 @@ import (
 	"github.com/mqhk/mqhk/core/format/idcams"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/core/sim/zos/output"
+	"github.com/mqhk/mqhk/core/sim/internal/zosoutput"
 )
 
 // SystemName is the name of the z/OS system that runs all jobs.
@@ -243,7 +243,7 @@ func (x *execution) idcamsCommand(ctx context.Context, s Step, text string) (lin
 			}
 			return err
 		})
-		if lines, code = output.ListEntries(catalog, text); code < codeRejected {
+		if lines, code = zosoutput.ListEntries(catalog, text); code < codeRejected {
 			lines = summarize(lines)
 		}
 		return lines, code, err

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/core/sim/server/requestlog"
+	"github.com/mqhk/mqhk/core/sim/server/internal/requestlog"
 )
 
 const (

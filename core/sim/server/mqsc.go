@@ -13,7 +13,7 @@ import (
 	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/core/sim/server/requestlog"
+	"github.com/mqhk/mqhk/core/sim/server/internal/requestlog"
 )
 
 // commandResponse is one element of a reply: an object or a message on Multiplatforms, a

@@ -19,8 +19,8 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/core/sim/server/requestlog"
-	"github.com/mqhk/mqhk/core/sim/server/zosmf"
+	"github.com/mqhk/mqhk/core/sim/server/internal/requestlog"
+	"github.com/mqhk/mqhk/core/sim/server/internal/zosmfsim"
 )
 
 const (
@@ -51,7 +51,7 @@ type Server struct {
 	opts     Options
 	listener net.Listener
 	sessions sessions
-	zosmf    *zosmf.Handler
+	zosmf    *zosmfsim.Handler
 	// estateLock orders the requests, which would otherwise poll for the estate's file lock.
 	estateLock    sync.RWMutex
 	stopped       bool // guarded by estateLock
@@ -91,7 +91,7 @@ func Listen(ctx context.Context, opts Options) (*Server, error) {
 
 // Serve handles requests until ctx ends. It returns when no command is running.
 func (s *Server) Serve(ctx context.Context) error {
-	s.zosmf = zosmf.New(s.withEstate, s.opts.User)
+	s.zosmf = zosmfsim.New(s.withEstate, s.opts.User)
 	server := &http.Server{
 		Handler:     s.logRequests(s.routes()),
 		ReadTimeout: readTimeout,

@@ -24,10 +24,10 @@ import (
 	"github.com/mqhk/mqhk/agent/connect/local"
 	"github.com/mqhk/mqhk/agent/connect/pase"
 	"github.com/mqhk/mqhk/agent/connect/shellfs"
-	"github.com/mqhk/mqhk/agent/connect/sim"
+	"github.com/mqhk/mqhk/agent/connect/simconn"
 	"github.com/mqhk/mqhk/agent/connect/ssh"
-	"github.com/mqhk/mqhk/agent/platform/ibmi"
-	"github.com/mqhk/mqhk/agent/platform/multi"
+	"github.com/mqhk/mqhk/agent/platform/ibmidriver"
+	"github.com/mqhk/mqhk/agent/platform/multidriver"
 	"github.com/mqhk/mqhk/core/format/fdc"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
@@ -68,19 +68,19 @@ func dialFiles(t *testing.T, kind string) (dialer connect.Dialer, dataDir string
 	s := &system{dir: t.TempDir()}
 	platform, variant, _ := strings.Cut(kind, " ")
 	mqhk(t, "sim", "init", "QM1", "--platform", platform, "--no-sync", "--estate", s.path("estate"))
-	simulator, ifs := sim.NewEstates().Transport(s.path("estate"), "QM1"), s.path("estate/systems/SYS1/QIBM/UserData/mqm")
+	simulator, ifs := simconn.NewEstates().Transport(s.path("estate"), "QM1"), s.path("estate/systems/SYS1/QIBM/UserData/mqm")
 	client := func(o sshtest.Options) *ssh.Client {
 		return new(ssh.Pool).Client(ssh.Settings{Endpoint: sshtest.Start(t, o).Endpoint})
 	}
 	var transport connect.HostTransport = simulator
 	switch {
 	case kind == "ibmi sim":
-		return ibmi.Dial(simulator), ifs
+		return ibmidriver.Dial(simulator), ifs
 	case kind == "ibmi sftp":
 		bin := s.writeCommands(t)
-		return ibmi.Dial(pase.New(client(sshtest.Options{Path: bin, SFTP: bin + "/sftp-server"}), 0)), ifs
+		return ibmidriver.Dial(pase.New(client(sshtest.Options{Path: bin, SFTP: bin + "/sftp-server"}), 0)), ifs
 	case kind == "ibmi openssh-sftp":
-		return ibmi.Dial(pase.New(client(sshtest.Options{Path: s.writeCommands(t)}), 0)), ifs
+		return ibmidriver.Dial(pase.New(client(sshtest.Options{Path: s.writeCommands(t)}), 0)), ifs
 	case variant == "local":
 		transport = local.New(local.Settings{DataRoot: s.dataDir()})
 	case variant == "ssh":
@@ -90,7 +90,7 @@ func dialFiles(t *testing.T, kind string) (dialer connect.Dialer, dataDir string
 	case variant != "sim":
 		transport = local.New(local.Settings{DataRoot: s.dataDir(), Prefix: []string{"env", "PATH=" + minimalPath(t, variant)}})
 	}
-	return multi.Dial(transport), s.dataDir()
+	return multidriver.Dial(transport), s.dataDir()
 }
 
 func TestFileContract(t *testing.T) {
@@ -395,7 +395,7 @@ func (h fileHost) testManyFiles() {
 func fakeRemoveHost(t *testing.T, script string) (h fileHost, files []sdk.File) {
 	bin := t.TempDir()
 	must(t, os.WriteFile(bin+"/rm", []byte("#!/bin/sh\n"+script), 0o700))
-	dialer := multi.Dial(local.New(local.Settings{Prefix: []string{"env", "PATH=" + bin + ":" + os.Getenv("PATH")}}))
+	dialer := multidriver.Dial(local.New(local.Settings{Prefix: []string{"env", "PATH=" + bin + ":" + os.Getenv("PATH")}}))
 	reader, readerErr := dialer.Reader(t.Context())
 	writer, err := dialer.Writer(t.Context())
 	must(t, errors.Join(readerErr, err))

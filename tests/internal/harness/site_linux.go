@@ -20,7 +20,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/core/sim/ibmi"
+	"github.com/mqhk/mqhk/core/sim/ibmisim"
 	"github.com/mqhk/mqhk/core/sim/workload"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
@@ -122,7 +122,7 @@ func (s *Site) Populate(hours int) {
 	start := time.Date(2026, 6, 1, 6, 0, 0, 0, time.UTC)
 	e, err := sim.Create(t.Context(), s.Path("estate"), sim.Settings{Zone: "Europe/Berlin", Start: start})
 	s.Must(err)
-	s.Must(e.Add(t.Context(), sim.IBMi{Spec: ibmi.Spec{Name: "ORDERS", Threshold: 64}}))
+	s.Must(e.Add(t.Context(), sim.IBMi{Spec: ibmisim.Spec{Name: "ORDERS", Threshold: 64}}))
 	profile, err := workload.BundledProfile("office")
 	s.Must(err)
 	profile.Messages.Persistent, profile.Messages.NonPersistent = 2000, 100
@@ -347,7 +347,7 @@ func (s *Site) Expect(wantStatus int, wantText string, args ...string) string {
 }
 
 // IBMiManager returns an IBM i queue manager that is known to exist.
-func IBMiManager(e *sim.Estate, name string) *ibmi.Manager {
+func IBMiManager(e *sim.Estate, name string) *ibmisim.Manager {
 	m, _ := e.IBMiManager(name)
 	return m
 }

@@ -12,7 +12,7 @@ import (
 	"strconv"
 	"time"
 
-	observezos "github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/engine"
 )
@@ -129,7 +129,7 @@ func (z mainframe) read(o *operator, t *target, _ *sim.Estate, status sim.Manage
 	}
 	backups := z.backups(o)
 	for _, m := range status.ZOS.Members {
-		state.running = state.running && m.State == observezos.MemberActive
+		state.running = state.running && m.State == zos.MemberActive
 		var pageSets []int
 		for _, b := range backups[m.Name] {
 			pageSets = append(pageSets, b.NextArchive)

@@ -19,12 +19,12 @@ import (
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/capacity"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/demo"
-	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/plugin"
-	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/recovery"
+	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/plugincmd"
+	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/recovercmd"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/rehearse"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/selftest"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/setup"
-	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/sim"
+	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/simcmd"
 )
 
 // Execute runs one command line and returns the exit code.
@@ -164,9 +164,9 @@ func (a *app) addCommands(root *cobra.Command) {
 		selftest.NewCommand(a.App), rehearse.NewCommand(a.App))
 	addGroup("run", "Plan and run:", a.planCommand(), a.runCommand(), a.agentCommand())
 	addGroup("monitor", "Monitor:", a.statusCommand(), a.historyCommand(), a.configurationCommand(), capacity.NewStatsCommand(a.App), a.nextCommand(), a.notifyCommand())
-	addGroup("protect", "Protect and restore logs:", a.holdCommand(), a.noteCommand(), a.archiveCommand(), a.eligibleCommand(), recovery.NewCommand(a.App))
-	addGroup("configure", "Configure:", a.targetCommand(), a.policyCommand(), a.collectorCommand(), a.sizeCommand(), plugin.NewCommand(a.App))
-	addGroup("other", "Other commands:", sim.NewCommand(a.App), a.versionCommand(), plugin.NewServeCommand(a.App))
+	addGroup("protect", "Protect and restore logs:", a.holdCommand(), a.noteCommand(), a.archiveCommand(), a.eligibleCommand(), recovercmd.NewCommand(a.App))
+	addGroup("configure", "Configure:", a.targetCommand(), a.policyCommand(), a.collectorCommand(), a.sizeCommand(), plugincmd.NewCommand(a.App))
+	addGroup("other", "Other commands:", simcmd.NewCommand(a.App), a.versionCommand(), plugincmd.NewServeCommand(a.App))
 	root.SetHelpCommandGroupID("other")
 	root.SetCompletionCommandGroupID("other")
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/mqhk/mqhk/core/format/idcams"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
-	"github.com/mqhk/mqhk/core/sim/zos/zostest"
+	"github.com/mqhk/mqhk/core/sim/zossim/zostest"
 	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // fixes the random seed of property tests
 )
 

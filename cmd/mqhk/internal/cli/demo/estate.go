@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
-	simcli "github.com/mqhk/mqhk/cmd/mqhk/internal/cli/sim"
+	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/simcmd"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/workload"
-	simzos "github.com/mqhk/mqhk/core/sim/zos"
+	"github.com/mqhk/mqhk/core/sim/zossim"
 )
 
 // The simulated systems.
@@ -19,7 +19,7 @@ const (
 	linuxManager     = "PAYMENTS"
 	demoGroup        = "QSG1"
 	demoBackupMember = "QMBK"
-	demoStructure    = simzos.DefaultStructure
+	demoStructure    = zossim.DefaultStructure
 	demoZone         = "Europe/Berlin"
 	workloadSeed     = 1
 )
@@ -47,7 +47,7 @@ func CreateEstate(ctx context.Context, shared *cliutil.App, execute ExecuteFunc,
 		s.simArgs("cl", ibmiManager, "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)",
 			"RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS) DSPJRNDTA(*YES)"),
 		s.simArgs("control", "--", "rcdmqimg", "-m", linuxManager, "-t", "all", "*"),
-		[]string{"note", "pageset-backup", demoGroup, simcli.BackupJobNote, "--estate", estate, "--config", config},
+		[]string{"note", "pageset-backup", demoGroup, simcmd.BackupJobNote, "--estate", estate, "--config", config},
 		s.simArgs("advance", "4h"),
 		s.simArgs("mqsc", demoBackupMember, "BACKUP CFSTRUCT(*)"),
 		s.simArgs("advance", "10m"),
@@ -56,7 +56,7 @@ func CreateEstate(ctx context.Context, shared *cliutil.App, execute ExecuteFunc,
 		return nil, err
 	}
 	var targets []mq.Target
-	err = simcli.Update(ctx, s.App, s.estate, func(e *sim.Estate) error {
+	err = simcmd.Update(ctx, s.App, s.estate, func(e *sim.Estate) error {
 		targets = e.Targets()
 		return nil
 	})
@@ -85,7 +85,7 @@ func (s *session) createEstate(ctx context.Context, zone string, backlog time.Du
 	profile.Messages = workload.Messages{Persistent: 1200, NonPersistent: 100}
 	profile.Queues[0].MinDepth = 500
 	profile.Long = workload.LongUnits{} // no long-running units of work
-	return simcli.Update(ctx, s.App, s.estate, func(e *sim.Estate) error {
+	return simcmd.Update(ctx, s.App, s.estate, func(e *sim.Estate) error {
 		for i, name := range []string{ibmiManager, linuxManager} {
 			if err := e.SetWorkload(name, profile, workloadSeed+uint64(i)); err != nil {
 				return err

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	simcli "github.com/mqhk/mqhk/cmd/mqhk/internal/cli/sim"
+	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/simcmd"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/internal/humanize"
@@ -17,7 +17,7 @@ const damagedQueue = "ARCHIVE"
 // drill is a failure of one system and the description of its recovery.
 type drill struct {
 	target, title string
-	failure       simcli.Failure
+	failure       simcmd.Failure
 	needsRestore  string // the IBM message ID with which the first attempt must fail, if any
 	steps         []string
 }
@@ -25,11 +25,11 @@ type drill struct {
 // drills returns one drill per system.
 func drills() []drill {
 	return []drill{
-		{ibmiManager, "(IBM i): queue " + damagedQueue + " is damaged", simcli.Damage(mq.IBMi, ibmiManager, damagedQueue), "",
+		{ibmiManager, "(IBM i): queue " + damagedQueue + " is damaged", simcmd.Damage(mq.IBMi, ibmiManager, damagedQueue), "",
 			[]string{"RCRMQMOBJ re-creates it from the receivers that were kept"}},
-		{linuxManager, "(Linux): queue " + damagedQueue + " is damaged", simcli.Damage(mq.Multiplatforms, linuxManager, damagedQueue), "AMQ6767",
+		{linuxManager, "(Linux): queue " + damagedQueue + " is damaged", simcmd.Damage(mq.Multiplatforms, linuxManager, damagedQueue), "AMQ6767",
 			[]string{"rcrmqobj fails with AMQ6767: the policy moved older extents to the store", "mqhk archive restore brings them back", "rcrmqobj re-creates the queue"}},
-		{demoGroup, "(z/OS): structure " + demoStructure + " fails and loses its shared queues", simcli.FailStructure(demoGroup, demoBackupMember, demoStructure), "",
+		{demoGroup, "(z/OS): structure " + demoStructure + " fails and loses its shared queues", simcmd.FailStructure(demoGroup, demoBackupMember, demoStructure), "",
 			[]string{"RECOVER CFSTRUCT rebuilds it from the last backup and the logs of all members"}},
 	}
 }
@@ -64,15 +64,15 @@ func (s *session) runDrill(ctx context.Context, d drill) error {
 	case !strings.Contains(fmt.Sprint(result.FirstErr), d.needsRestore):
 		return fmt.Errorf("the first attempt did not fail with %s", d.needsRestore)
 	}
-	var after simcli.Snapshot
-	err = simcli.Update(ctx, s.App, s.estate, func(e *sim.Estate) (err error) {
-		after, err = simcli.TakeSnapshot(e, d.target)
+	var after simcmd.Snapshot
+	err = simcmd.Update(ctx, s.App, s.estate, func(e *sim.Estate) (err error) {
+		after, err = simcmd.TakeSnapshot(e, d.target)
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	if diffs := simcli.Differences(result.Before, after); len(diffs) > 0 {
+	if diffs := simcmd.Differences(result.Before, after); len(diffs) > 0 {
 		return fmt.Errorf("the messages differ after the recovery:\n  %s", strings.Join(diffs, "\n  "))
 	}
 	return s.Print(fmt.Sprintf("    %s\n    Verified: all %s persistent messages are back, with the same order and content\n",

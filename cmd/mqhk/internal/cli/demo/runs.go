@@ -12,7 +12,7 @@ import (
 	"github.com/mqhk/mqhk/agent/history"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report"
-	simcli "github.com/mqhk/mqhk/cmd/mqhk/internal/cli/sim"
+	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/simcmd"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/humanize"
@@ -38,10 +38,10 @@ func (s *session) runAgent(ctx context.Context) error {
 	if err := s.Print(heading(title) + formatRunLine("Time", "Target", "Plugin", "Result")); err != nil {
 		return err
 	}
-	simulation := simcli.AgentSimulation{App: s.silentApp(), Estate: s.estate, Until: localTime(nights, 10, zone), OnRun: s.printRun}
+	simulation := simcmd.AgentSimulation{App: s.silentApp(), Estate: s.estate, Until: localTime(nights, 10, zone), OnRun: s.printRun}
 	for day := range nights {
 		at := localTime(day, 23, zone)
-		simulation.Jobs = append(simulation.Jobs, simcli.ExternalJob{At: at, Run: func(ctx context.Context) error {
+		simulation.Jobs = append(simulation.Jobs, simcmd.ExternalJob{At: at, Run: func(ctx context.Context) error {
 			if err := s.run(ctx, []string{"note", "pageset-backup", demoGroup, "--config", s.path(configDir), "--state", s.path(stateDir)}); err != nil {
 				return err
 			}
@@ -49,7 +49,7 @@ func (s *session) runAgent(ctx context.Context) error {
 		}})
 	}
 	changed := localTime(nights-1, 15, zone)
-	simulation.Jobs = slices.Insert(simulation.Jobs, nights-1, simcli.ExternalJob{At: changed, Run: func(ctx context.Context) error {
+	simulation.Jobs = slices.Insert(simulation.Jobs, nights-1, simcmd.ExternalJob{At: changed, Run: func(ctx context.Context) error {
 		if err := s.run(ctx, s.simArgs("mqsc", linuxManager, "ALTER QLOCAL(ARCHIVE) MAXDEPTH(90000)")); err != nil {
 			return err
 		}

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	simcli "github.com/mqhk/mqhk/cmd/mqhk/internal/cli/sim"
+	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/simcmd"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
@@ -68,7 +68,7 @@ func timeAdvance(b *testing.B, s site, platform string, nights int) float64 {
 		err = errors.Join(plan.createEstate(ctx, e), e.Close(ctx))
 	}
 	if err == nil {
-		_, err = s.execute(ctx, simcli.NewCommand, "text", "--estate", dir, "advance", (time.Duration(nights) * day).String())
+		_, err = s.execute(ctx, simcmd.NewCommand, "text", "--estate", dir, "advance", (time.Duration(nights) * day).String())
 	}
 	if err != nil {
 		b.Fatal(err)

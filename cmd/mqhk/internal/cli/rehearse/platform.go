@@ -8,12 +8,12 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	agentplatform "github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/service"
-	simcli "github.com/mqhk/mqhk/cmd/mqhk/internal/cli/sim"
+	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/simcmd"
 	"github.com/mqhk/mqhk/core/format/mqini"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/core/sim/multi"
-	simzos "github.com/mqhk/mqhk/core/sim/zos"
+	"github.com/mqhk/mqhk/core/sim/multisim"
+	"github.com/mqhk/mqhk/core/sim/zossim"
 )
 
 // The simulated target, its members on z/OS, and two queues of the workload.
@@ -36,7 +36,7 @@ type model struct {
 	block          string  // the start of the target's block in the configuration
 	// logFiles matches the paths of the files in the estate that count as disk use.
 	logFiles *regexp.Regexp
-	failures []simcli.Failure
+	failures []simcmd.Failure
 	create   func(ctx context.Context, e *sim.Estate, segmentBytes int64) error
 	// job is the site's own work that moves the recovery points. It runs at 01:00.
 	job       func(context.Context, *trial) error
@@ -49,14 +49,14 @@ var models = map[mq.Platform]model{
 		title: "queue manager on IBM i", segmentBytes: 2 << 20, segmentsPerDay: 2, logPerMessage: 400, backlogDays: 0.1,
 		block:    fmt.Sprintf("queue_manager %q {\nplatform = %q", targetName, mq.IBMi),
 		logFiles: regexp.MustCompile(`\.JRNRCV$`),
-		failures: []simcli.Failure{simcli.Damage(mq.IBMi, targetName, deepQueue), simcli.Crash(mq.IBMi, targetName, "")},
+		failures: []simcmd.Failure{simcmd.Damage(mq.IBMi, targetName, deepQueue), simcmd.Crash(mq.IBMi, targetName, "")},
 		create:   createIBMi, job: backUpIBMi, jobNights: 7, jobText: "A weekly job outside mqhk records media images and saves the receivers.",
 	},
 	mq.Multiplatforms: {
 		title: "queue manager on Linux", segmentBytes: 2 << 20, segmentsPerDay: 2, logPerMessage: 1700, backlogDays: 0.1,
 		block:    fmt.Sprintf("queue_manager %q {\nplatform = %q", targetName, mq.Multiplatforms),
 		logFiles: regexp.MustCompile(`/[SR]\d{7}\.LOG$`),
-		failures: []simcli.Failure{simcli.Damage(mq.Multiplatforms, targetName, deepQueue), simcli.Crash(mq.Multiplatforms, targetName, "")},
+		failures: []simcmd.Failure{simcmd.Damage(mq.Multiplatforms, targetName, deepQueue), simcmd.Crash(mq.Multiplatforms, targetName, "")},
 		create:   createLinux, job: recordImages, jobNights: 7, jobText: "A weekly job outside mqhk records media images.",
 	},
 	mq.ZOS: {
@@ -64,7 +64,7 @@ var models = map[mq.Platform]model{
 		block: fmt.Sprintf("sharing_group %q {\nmembers = [%q, %q, %q]\nbackup_queue_manager = %[4]q", targetName, member1, member2, backupMember),
 		// The active logs are left out: their size is fixed.
 		logFiles: regexp.MustCompile(`/dasd/MQ\.\w+\.ARC[12]\.`),
-		failures: []simcli.Failure{simcli.FailStructure(targetName, backupMember, simzos.DefaultStructure), simcli.Crash(mq.ZOS, targetName, member1)},
+		failures: []simcmd.Failure{simcmd.FailStructure(targetName, backupMember, zossim.DefaultStructure), simcmd.Crash(mq.ZOS, targetName, member1)},
 		create:   createGroup, job: notePageSetBackup, jobNights: 1, jobText: "A nightly job outside mqhk notes a page set backup and ends the earlier notes.",
 	},
 }
@@ -103,22 +103,22 @@ func runCL(ctx context.Context, e *sim.Estate, commands ...string) error {
 func createLinux(ctx context.Context, e *sim.Estate, segmentBytes int64) error {
 	var spec sim.Multi
 	// The secondary extents leave room for units of work that stay open for over a day.
-	spec.Name, spec.Log = targetName, multi.LogSettings{Type: mqini.Linear, FilePages: int(segmentBytes >> 12), Primary: 3, Secondary: 200}
+	spec.Name, spec.Log = targetName, multisim.LogSettings{Type: mqini.Linear, FilePages: int(segmentBytes >> 12), Primary: 3, Secondary: 200}
 	return e.Add(ctx, spec)
 }
 
 func recordImages(ctx context.Context, t *trial) error {
 	return t.update(ctx, func(e *sim.Estate) error {
-		return simcli.CheckCommand(e.Control(ctx, targetName, []string{"rcdmqimg", "-m", targetName, "-t", "all", "*"}, nil))
+		return simcmd.CheckCommand(e.Control(ctx, targetName, []string{"rcdmqimg", "-m", targetName, "-t", "all", "*"}, nil))
 	})
 }
 
 func createGroup(ctx context.Context, e *sim.Estate, segmentBytes int64) error {
-	spec := simzos.Spec{Name: targetName, Members: []string{member1, member2}, BackupMember: backupMember, LogSize: segmentBytes, MaxArchives: 1000}
+	spec := zossim.Spec{Name: targetName, Members: []string{member1, member2}, BackupMember: backupMember, LogSize: segmentBytes, MaxArchives: 1000}
 	if err := e.Add(ctx, sim.ZOS{Spec: spec}); err != nil {
 		return err
 	}
-	return simcli.CheckCommand(e.Console(ctx, backupMember, []byte("BACKUP CFSTRUCT(*)")))
+	return simcmd.CheckCommand(e.Console(ctx, backupMember, []byte("BACKUP CFSTRUCT(*)")))
 }
 
 func notePageSetBackup(ctx context.Context, t *trial) error {

@@ -21,8 +21,8 @@ import (
 
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
-	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/plugin"
-	simcli "github.com/mqhk/mqhk/cmd/mqhk/internal/cli/sim"
+	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/plugincmd"
+	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/simcmd"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/testutil/browser"
@@ -182,7 +182,7 @@ policy "careless" {
 	if _, err := s.execute(t.Context(), NewCommand, "text", args...); cliutil.ExitCode(err) != cliutil.ExitUsage {
 		t.Errorf("a plugin that is not in the lock file: %v", err)
 	}
-	if _, err := s.execute(t.Context(), plugin.NewCommand, "text", "lock", "rmlog"); err != nil {
+	if _, err := s.execute(t.Context(), plugincmd.NewCommand, "text", "lock", "rmlog"); err != nil {
 		t.Fatal(err)
 	}
 
@@ -343,7 +343,7 @@ func TestLikeUsesImageSettings(t *testing.T) {
 }
 `)
 	simulate := func(args ...string) {
-		if out, err := s.execute(t.Context(), simcli.NewCommand, "text", append(args, "--estate", filepath.Join(s.config, "estate"))...); err != nil {
+		if out, err := s.execute(t.Context(), simcmd.NewCommand, "text", append(args, "--estate", filepath.Join(s.config, "estate"))...); err != nil {
 			t.Fatalf("%v: %v\n%s", args, err, out)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
-	simcli "github.com/mqhk/mqhk/cmd/mqhk/internal/cli/sim"
+	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/simcmd"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/sim"
@@ -111,7 +111,7 @@ func (s *scenario) createEstate(ctx context.Context, e *sim.Estate) error {
 	}
 	if interval := s.imageInterval(); interval > 0 {
 		alter := fmt.Appendf(nil, "ALTER QMGR IMGSCHED(AUTO) IMGINTVL(%.0f)\n", interval.Minutes())
-		if err := simcli.CheckCommand(e.Control(ctx, targetName, []string{"runmqsc", targetName}, alter)); err != nil {
+		if err := simcmd.CheckCommand(e.Control(ctx, targetName, []string{"runmqsc", targetName}, alter)); err != nil {
 			return err
 		}
 	}
@@ -128,7 +128,7 @@ func (s *scenario) createEstate(ctx context.Context, e *sim.Estate) error {
 
 // scheduledFailure is a failure and its time.
 type scheduledFailure struct {
-	simcli.Failure
+	simcmd.Failure
 	night int
 	at    time.Time
 }

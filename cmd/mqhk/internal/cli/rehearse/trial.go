@@ -17,7 +17,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
-	simcli "github.com/mqhk/mqhk/cmd/mqhk/internal/cli/sim"
+	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/simcmd"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
@@ -43,7 +43,7 @@ var errRecoveryFailed = errors.New("a recovery failed")
 func (t *trial) estateDir() string { return filepath.Join(t.dir, "estate") }
 
 func (t *trial) update(ctx context.Context, update func(*sim.Estate) error) error {
-	return simcli.Update(ctx, t.app, t.estateDir(), update)
+	return simcmd.Update(ctx, t.app, t.estateDir(), update)
 }
 
 func (t *trial) run(ctx context.Context) error {
@@ -51,7 +51,7 @@ func (t *trial) run(ctx context.Context) error {
 	if err := t.create(ctx); err != nil {
 		return err
 	}
-	simulation := simcli.AgentSimulation{App: t.app, Estate: t.estateDir(), Until: startTime.Add(time.Duration(t.Nights) * day), Jobs: t.jobs(), OnRun: t.onRun}
+	simulation := simcmd.AgentSimulation{App: t.app, Estate: t.estateDir(), Until: startTime.Add(time.Duration(t.Nights) * day), Jobs: t.jobs(), OnRun: t.onRun}
 	simulation.SkipWatches = true // the simulated disk is unlimited
 	if err := simulation.Run(ctx); err != nil && !errors.Is(err, errRecoveryFailed) {
 		return err
@@ -80,15 +80,15 @@ func (t *trial) create(ctx context.Context) error {
 }
 
 // jobs returns the site's own jobs, the measurements and the failures.
-func (t *trial) jobs() []simcli.ExternalJob {
-	var jobs []simcli.ExternalJob
+func (t *trial) jobs() []simcmd.ExternalJob {
+	var jobs []simcmd.ExternalJob
 	t.disk = []int64{0}
 	for n := range t.Nights {
 		begin := startTime.Add(time.Duration(n) * day)
 		if model := models[t.Platform]; n%model.jobNights == 0 {
-			jobs = append(jobs, simcli.ExternalJob{At: begin.Add(19 * time.Hour), Run: func(ctx context.Context) error { return model.job(ctx, t) }})
+			jobs = append(jobs, simcmd.ExternalJob{At: begin.Add(19 * time.Hour), Run: func(ctx context.Context) error { return model.job(ctx, t) }})
 		}
-		jobs = append(jobs, simcli.ExternalJob{At: begin.Add(day), KeepOpen: true, Run: func(context.Context) error {
+		jobs = append(jobs, simcmd.ExternalJob{At: begin.Add(day), KeepOpen: true, Run: func(context.Context) error {
 			t.meter.Add(int64(day))
 			err := t.measureDisk(0)
 			if n+1 < t.Nights {
@@ -98,12 +98,12 @@ func (t *trial) jobs() []simcli.ExternalJob {
 		}})
 	}
 	for _, f := range t.failures() {
-		jobs = append(jobs, simcli.ExternalJob{At: f.at, Run: func(ctx context.Context) error { return t.injectFailure(ctx, f) }})
-		if f.Name == simcli.CrashName {
-			jobs = append(jobs, simcli.ExternalJob{At: f.at.Add(-day), Run: t.openUnit})
+		jobs = append(jobs, simcmd.ExternalJob{At: f.at, Run: func(ctx context.Context) error { return t.injectFailure(ctx, f) }})
+		if f.Name == simcmd.CrashName {
+			jobs = append(jobs, simcmd.ExternalJob{At: f.at.Add(-day), Run: t.openUnit})
 		}
 	}
-	slices.SortStableFunc(jobs, func(a, b simcli.ExternalJob) int { return a.At.Compare(b.At) })
+	slices.SortStableFunc(jobs, func(a, b simcmd.ExternalJob) int { return a.At.Compare(b.At) })
 	return jobs
 }
 
@@ -151,7 +151,7 @@ func (t *trial) sizeOf(pattern *regexp.Regexp) (size int64, err error) {
 func (t *trial) onRun(_ daemon.ScheduledRun, rec record.Record) error {
 	r := t.result
 	r.Runs++
-	if failure := simcli.RunFailure(rec); failure != "" {
+	if failure := simcmd.RunFailure(rec); failure != "" {
 		r.FailedRuns++
 		r.RunError = cmp.Or(r.RunError, failure)
 	}
@@ -179,7 +179,7 @@ func (t *trial) injectFailure(ctx context.Context, f scheduledFailure) error {
 	r := t.result
 	recovery := recoveryResult{Night: f.night, Failure: f.Name, LogReadBytes: outcome.LogRead, SegmentsRestored: outcome.Restored}
 	// The workload's count still includes the messages that were lost earlier.
-	recovery.MessagesLost = max(simcli.Lost(outcome.Before, outcome.After)-r.MessagesLost, 0)
+	recovery.MessagesLost = max(simcmd.Lost(outcome.Before, outcome.After)-r.MessagesLost, 0)
 	r.LogReadBytes, r.SegmentsRestored, r.MessagesLost = r.LogReadBytes+recovery.LogReadBytes, r.SegmentsRestored+recovery.SegmentsRestored, r.MessagesLost+recovery.MessagesLost
 	if outcome.Restored > 0 {
 		r.Restores++
@@ -216,8 +216,8 @@ func (t *trial) finish(ctx context.Context) error {
 		} else if qmgr := e.Engine(targetName); qmgr != nil {
 			r.LogWrittenBytes = int64(qmgr.Status().End.LSN)
 		}
-		final, err := simcli.TakeSnapshot(e, targetName)
-		r.MessagesLost = max(r.MessagesLost, simcli.Lost(final, final))
+		final, err := simcmd.TakeSnapshot(e, targetName)
+		r.MessagesLost = max(r.MessagesLost, simcmd.Lost(final, final))
 		return err
 	})
 }

@@ -12,7 +12,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/platform"
-	"github.com/mqhk/mqhk/agent/platform/multi"
+	"github.com/mqhk/mqhk/agent/platform/multidriver"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 )
@@ -131,7 +131,7 @@ func exitCode(err error) int {
 func (h *host) findInstallation(ctx context.Context, where string) error {
 	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
-	found, err := multi.FindInstallation(ctx, h.session)
+	found, err := multidriver.FindInstallation(ctx, h.session)
 	if errors.Is(err, platform.ErrNotInstalled) {
 		return fmt.Errorf("IBM MQ is not installed %s (dspmqver cannot be started); use --bin DIR, ssh://USER@HOST, --container NAME or --simulator", where)
 	}

@@ -19,13 +19,13 @@ import (
 	"golang.org/x/term"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	simconnect "github.com/mqhk/mqhk/agent/connect/sim"
+	"github.com/mqhk/mqhk/agent/connect/simconn"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/setup"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/core/sim/multi"
+	"github.com/mqhk/mqhk/core/sim/multisim"
 )
 
 // options select the installation to test.
@@ -146,9 +146,9 @@ func simulatedHost(ctx context.Context, dir, misreport string) (connect.HostTran
 	if err != nil {
 		return nil, err
 	}
-	spec := multi.Spec{Name: "QM1", Log: multi.LogSettings{FilePages: 64}}
-	err = estate.Add(ctx, sim.Multi{Spec: spec, Settings: multi.Settings{Misreport: misreport}})
-	return simconnect.NewEstates().Transport(dir, spec.Name), errors.Join(err, estate.Close(ctx))
+	spec := multisim.Spec{Name: "QM1", Log: multisim.LogSettings{FilePages: 64}}
+	err = estate.Add(ctx, sim.Multi{Spec: spec, Settings: multisim.Settings{Misreport: misreport}})
+	return simconn.NewEstates().Transport(dir, spec.Name), errors.Join(err, estate.Close(ctx))
 }
 
 // containerPrefix returns the command that runs a program in a container.

@@ -1,0 +1,101 @@
+package simconn
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/user"
+	"strconv"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/connect/local"
+	"github.com/mqhk/mqhk/core/sim"
+)
+
+// IsLocal returns true: the files of a simulated host are files of this machine.
+func (Transport) IsLocal() bool { return true }
+
+// OpenHost opens the host of the transport's queue manager. Outside apply mode it
+// runs display commands only.
+func (t Transport) OpenHost(ctx context.Context, mode connect.Mode) (connect.Host, error) {
+	open, run := t.shared.openRead, sim.Host.Display
+	if mode == connect.Apply {
+		open, run = t.shared.openWrite, sim.Host.Run
+	}
+	s, err := open(ctx)
+	if err != nil {
+		return connect.Host{}, err
+	}
+	simHost, err := s.estate.HostOf(t.target)
+	if err != nil {
+		return connect.Host{}, errors.Join(err, s.Close()) //nolint:contextcheck // Close must release the estate after cancellation too
+	}
+	return connect.Host{
+		Exec:     executor{s, simHost, run},
+		Files:    quotaFS{quota: simHost.DiskSpace},
+		DataRoot: simHost.DataRoot(),
+		Now:      simHost.Now,
+		Close:    s.Close,
+	}, nil
+}
+
+// executor runs the MQ control commands, such as dspmq and runmqsc, of one simulated
+// host.
+type executor struct {
+	*session
+	simHost sim.Host
+	// [sim.Host.Run], or [sim.Host.Display] if the host is read-only
+	run func(simHost sim.Host, ctx context.Context, argv []string, input []byte) (sim.CommandResult, error)
+}
+
+func (e executor) Run(ctx context.Context, argv []string, stdin io.Reader) (connect.ExecResult, error) {
+	var input []byte
+	if stdin != nil {
+		var err error
+		if input, err = io.ReadAll(stdin); err != nil {
+			return connect.ExecResult{}, fmt.Errorf("%w: %w", connect.ErrNotSent, err)
+		}
+	}
+	if err := e.lock(ctx); err != nil {
+		return connect.ExecResult{}, err
+	}
+	defer e.unlock()
+	if len(argv) == 1 && argv[0] == "id" {
+		return connect.ExecResult{Stdout: []byte(idOutput())}, nil
+	}
+	result, err := e.run(e.simHost, ctx, argv, input)
+	switch {
+	case errors.Is(err, sim.ErrUsage):
+		return connect.ExecResult{}, fmt.Errorf("%w: %w", connect.ErrNotSent, err)
+	case err == nil && len(result.Stdout) > connect.MaxOutput:
+		err = connect.ErrOutputTooLong
+	}
+	return connect.ExecResult{Stdout: result.Stdout, Stderr: result.Stderr[:min(len(result.Stderr), connect.MaxStderr)], ExitCode: result.ExitCode}, err
+}
+
+// idOutput imitates the output of id(1). The user of this process owns the files of a
+// simulated host and counts as a member of mqm, the group of MQ administrators.
+func idOutput() string {
+	uid, gid := max(os.Getuid(), 0), max(os.Getgid(), 0) // -1 on Windows
+	name := strconv.Itoa(uid)
+	if u, err := user.Current(); err == nil {
+		name = u.Username
+	}
+	return fmt.Sprintf("uid=%d(%s) gid=%d groups=%d,1414(mqm)\n", uid, name, gid, gid)
+}
+
+// quotaFS is the local file system. It reports the simulated host's disk size and
+// free space if the host has a quota.
+type quotaFS struct {
+	local.FS
+	quota func() (size, free int64, isLimited bool)
+}
+
+func (f quotaFS) Space(ctx context.Context, path string) ([]byte, error) {
+	if size, free, isLimited := f.quota(); isLimited {
+		return connect.FormatSpace(uint64(size), uint64(free)), nil
+	}
+	return f.FS.Space(ctx, path)
+}

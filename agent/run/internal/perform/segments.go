@@ -1,0 +1,559 @@
+package perform
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/run/internal/guard"
+	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
+	"github.com/mqhk/mqhk/agent/run/operation"
+	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/progress"
+	"github.com/mqhk/mqhk/plugins/sdk"
+)
+
+// segments deletes, archives, migrates and marks segments.
+type segments struct {
+	*target
+	verifiedAt   map[recovery.SegmentID]time.Time // see [guard.Progress]
+	deleted      []sdk.Action                     // the deletes of all rounds that are done
+	bytesDeleted int64
+	stopReason   string // why the task deletes nothing more; empty if it continues
+}
+
+func newSegments(t *target) *segments {
+	return &segments{target: t, verifiedAt: map[recovery.SegmentID]time.Time{}}
+}
+
+// delete deletes the segments of a batch, or of its first part. It reports each result as soon as
+// it is known, with the index of its action. There is at least one unless there is an error.
+//
+// The copies that the deletes rely on are read back first. The intent is then made durable, the
+// segments are deleted, and the target's disk is synced before the outcomes are recorded.
+func (s *segments) delete(ctx context.Context, log *observedLog, batch []guard.Step, report func(int, Result)) error {
+	checker, err := log.current(ctx)
+	if err != nil {
+		return err
+	}
+	actions, err := s.verifyCopies(ctx, checker, log.actions(batch))
+	if err != nil {
+		return err
+	}
+	batch = batch[:len(actions)]
+	_, err = s.perform(ctx, change{
+		actions:  actions,
+		segments: segmentDetails(checker.Snapshot(), actions),
+		act:      func(ctx context.Context) ([]Result, error) { return s.deleteInOrder(ctx, log, batch, report) },
+		verify:   s.writer.Sync,
+	})
+	return err
+}
+
+// verifyCopies reads back the copies that some deletes rely on, and returns the deletes. It leaves
+// out the rest after a while, so that the guard still trusts the first copies afterwards.
+//
+// A damaged copy prevents all the deletes, because the next run replaces it. A damaged segment
+// stays until an operator acts, so it only ends the list, and fails the next batch.
+func (s *segments) verifyCopies(ctx context.Context, checker *guard.Checker, actions []sdk.Action) ([]sdk.Action, error) {
+	start := s.Env.Now()
+	for n, action := range actions {
+		if !checker.NeedsVerification(action, s.progress()) {
+			continue
+		}
+		if n > 0 && s.Env.Now().Sub(start) >= guard.MaxVerificationAge/2 {
+			return actions[:n], nil
+		}
+		err := s.verifyCopy(ctx, checker.Snapshot(), action.Segment)
+		if stop, ok := errors.AsType[*guard.StopError](err); ok && stop.Code == finding.SegmentDamaged && n > 0 {
+			return actions[:n], nil
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return actions, nil
+}
+
+// segmentDetails returns what an audit needs to know of the segments that are deleted.
+func segmentDetails(snap snapshot.Snapshot, actions []sdk.Action) []ledger.SegmentDetails {
+	stores := map[recovery.SegmentID]string{}
+	for _, inv := range snap.Inventories {
+		for _, c := range inv.Copies {
+			if c.Verified {
+				stores[c.Segment] = c.Store
+			}
+		}
+	}
+	details := make([]ledger.SegmentDetails, len(actions))
+	for i, action := range actions {
+		segment, _ := snap.Segment(action.Segment)
+		details[i] = ledger.SegmentDetails{Bytes: segment.Bytes, Store: stores[action.Segment]}
+	}
+	return details
+}
+
+// deleteInOrder returns a result for each delete of a batch. It stops at the first that does not
+// succeed.
+func (s *segments) deleteInOrder(ctx context.Context, log *observedLog, batch []guard.Step, report func(int, Result)) ([]Result, error) {
+	perCall := 1
+	if connect.BatchRemoverOf(s.writer) != nil {
+		perCall = ledger.MaxBatch
+	}
+	results := make([]Result, 0, len(batch))
+	add := func(result Result) {
+		report(batch[len(results)].Action, result)
+		results = append(results, result)
+	}
+	var err error
+	for len(results) < len(batch) && s.stopReason == "" {
+		next := batch[len(results):min(len(results)+perCall, len(batch))]
+		var attempted []Result
+		attempted, err = s.withPermit(ctx, log.current, next, func(permit guard.Permit) []Result {
+			return s.remove(ctx, log, permit, log.approved.At(next[0]).Timeout)
+		})
+		if n := slices.IndexFunc(attempted, func(r Result) bool { return r.State != sdk.Done }); n >= 0 {
+			s.stopReason = log.approved.At(next[n]).Object + ", which precedes it, was not deleted"
+		}
+		for _, result := range attempted {
+			add(result)
+		}
+	}
+	skipped := notAttempted(s.stopReason)
+	if err != nil {
+		skipped = notAttempted(err)
+	}
+	for len(results) < len(batch) {
+		add(skipped)
+	}
+	return results, err
+}
+
+// withPermit calls remove with the guard's permit for the first of some removals, or more of
+// them, and returns its results. Without a permit, it returns why the first was not attempted.
+// checker says how new the snapshot must be.
+func (s *segments) withPermit(ctx context.Context, checker checkerSource, steps []guard.Step, remove func(guard.Permit) []Result) ([]Result, error) {
+	permit, err := s.permit(ctx, checker, steps)
+	if limit, ok := errors.AsType[*guard.LimitError](err); ok {
+		return []Result{resultf(sdk.Skipped, "%s", limit.Reason)}, nil
+	}
+	if err == nil {
+		err = s.checkConfig() // a new policy may keep more
+	}
+	if err == nil {
+		err = s.checkLease(ctx)
+	}
+	if err != nil {
+		return []Result{notAttempted(err)}, err
+	}
+	s.Removed.Attempt(permit.Removals()[0])
+	return remove(permit), nil
+}
+
+// checkerSource is a method of [observedLog].
+type checkerSource func(context.Context) (*guard.Checker, error)
+
+// permit asks the guard. If that wants a copy verified first, it reads the copy and asks again.
+func (s *segments) permit(ctx context.Context, source checkerSource, steps []guard.Step) (guard.Permit, error) {
+	for isFirst := true; ; isFirst = false {
+		if ctx.Err() != nil {
+			return guard.Permit{}, context.Cause(ctx)
+		}
+		checker, err := source(ctx)
+		if err != nil {
+			return guard.Permit{}, err
+		}
+		permit, err := checker.Permit(steps, s.progress())
+		unverified, isUnverified := errors.AsType[*guard.UnverifiedError](err)
+		if !isUnverified || !isFirst {
+			return permit, err
+		}
+		if err := s.verifyCopy(ctx, checker.Snapshot(), unverified.Segment); err != nil {
+			return guard.Permit{}, err
+		}
+	}
+}
+
+func (s *segments) progress() guard.Progress {
+	return guard.Progress{Removed: *s.Removed, VerifiedAt: s.verifiedAt, Now: s.Env.Now()}
+}
+
+// removalContext returns the context of a removal, which must end before the lease expires.
+func (s *segments) removalContext(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
+	return actionContext(ctx, min(s.Lock.Remaining(), cmp.Or(timeout, deleteTimeout)))
+}
+
+// remove deletes permitted segments in one call of the writer. It returns the results of those
+// that may have been attempted, which include the first.
+func (s *segments) remove(ctx context.Context, log *observedLog, permit guard.Permit, timeout time.Duration) []Result {
+	permitted := permit.Removals()
+	removals := make([]connect.Removal, len(permitted))
+	for i, r := range permitted {
+		removals[i] = connect.Removal{Segment: r.ID, Fingerprint: r.Fingerprint, Unsaved: IsUnsaved(r.State), Migrated: r.Migrated}
+	}
+	callCtx, cancel := s.removalContext(ctx, timeout)
+	defer cancel()
+
+	remover := connect.BatchRemoverOf(s.writer)
+	if remover == nil {
+		response, state, err := s.writer.Remove(callCtx, removals[0])
+		evidence := formatEvidence(response, err)
+		if state == sdk.Done {
+			return []Result{s.confirmDeleted(permitted[0], evidence)}
+		}
+		timedOut, isTimeout := errors.AsType[*connect.TimeoutError](err)
+		mayBeRunning := isTimeout && !timedOut.JobEnded || errors.Is(err, connect.ErrStillRunning)
+		return s.observeOutcomes(ctx, log, permitted[:1], evidence, mayBeRunning)
+	}
+
+	deleted, state, err := remover.RemoveBatch(callCtx, removals)
+	results := make([]Result, 0, deleted)
+	for _, r := range permitted[:deleted] {
+		results = append(results, s.confirmDeleted(r, ""))
+	}
+	if state == sdk.Done {
+		return results
+	}
+	unconfirmed := permitted[deleted:]
+	if state == sdk.Failed { // the others were not attempted
+		unconfirmed = unconfirmed[:1]
+	}
+	return append(results, s.observeOutcomes(ctx, log, unconfirmed, formatEvidence(mq.Response{}, err), state != sdk.Failed)...)
+}
+
+// observeOutcomes takes a new snapshot to find the results of deletes that the system did not
+// confirm, because neither an error message nor a timeout proves that a delete has failed.
+func (s *segments) observeOutcomes(ctx context.Context, log *observedLog, removals []guard.Removal, evidence string, mayBeRunning bool) []Result {
+	log.noteChange()
+	snap, err := s.snapshot(context.WithoutCancel(ctx))
+	results := make([]Result, len(removals))
+	for i, r := range removals {
+		why := snap.NotDeletedReason(r.ID, r.Fingerprint)
+		switch {
+		case err != nil:
+			results[i] = resultf(sdk.Unknown, "%s; checking the result failed: %v", evidence, err)
+		case snap.IncompleteReason() != "":
+			results[i] = resultf(sdk.Unknown, "%s; the list of segments is incomplete: %s", evidence, snap.IncompleteReason())
+		case why == "":
+			results[i] = s.confirmDeleted(r, evidence+"; checked again: it is gone")
+		case mayBeRunning:
+			results[i] = resultf(sdk.Unknown, "%s; checked again: %s, and its job may still be running", evidence, why)
+		default:
+			results[i] = resultf(sdk.Failed, "%s; checked again: %s", evidence, why)
+		}
+	}
+	return results
+}
+
+// confirmDeleted counts a segment as deleted, and returns the result of its action.
+func (s *segments) confirmDeleted(r guard.Removal, evidence string) Result {
+	s.Removed.Count(r.ID)
+	s.bytesDeleted += r.Bytes
+	return Result{Result: sdk.Result{State: sdk.Done, Evidence: cmp.Or(evidence, "confirmed by the system")}}
+}
+
+// IsUnsaved reports whether the system has no record that a segment was saved, that is, backed
+// up. A copy in one of mqhk's stores does not count. IBM i asks for confirmation (CPA7025) before
+// it deletes an unsaved receiver.
+func IsUnsaved(state recovery.State) bool {
+	return state != recovery.Saved && state != recovery.Freed
+}
+
+// verifyCopy reads the copy of a segment and, if the segment is a file, compares the two. The copy
+// may have been damaged since it was made, or belong to an earlier log with the same names. The
+// store flags a damaged copy, so that later snapshots ignore it.
+func (s *segments) verifyCopy(ctx context.Context, snap snapshot.Snapshot, id recovery.SegmentID) error {
+	target := s.Task.Target
+	stored, hasCopy := snap.VerifiedCopy(id)
+	backend, hasStore := s.Env.Backends[stored.Store]
+	if !hasCopy || !hasStore {
+		return guard.Stopf(target, finding.CopyDamaged, "no store has an intact copy of %s", id)
+	}
+	copyCtx, cancel := copyContext(ctx, archiveTimeout)
+	defer cancel()
+	err := backend.Verify(copyCtx, stored)
+	if err == nil && snap.SegmentsAreFiles() {
+		err = s.Env.CompareWithCopy(copyCtx, s.writer, stored)
+	}
+	if err == nil {
+		err = s.Env.Unmark(copyCtx, stored)
+	}
+	switch {
+	case errors.Is(err, operation.ErrContentDiffers):
+		return &guard.StopError{Finding: operation.DamageFinding(target, id.Name)}
+	case err != nil && operation.StopRequested(ctx) == nil:
+		f := finding.ForTarget(target.Name, finding.CopyDamaged, "%s requires an intact copy: %v", id, err)
+		return &guard.StopError{Finding: f.About(stored.Store)}
+	case ctx.Err() != nil:
+		return context.Cause(ctx)
+	}
+	s.verifiedAt[id] = s.Env.Now()
+	return nil
+}
+
+// copyContext returns the context for writing or reading a copy. An interrupt lets that finish. A
+// request to stop abandons it, which changes nothing on the target.
+func copyContext(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
+	copyCtx, cancel := actionContext(ctx, timeout)
+	unregister := context.AfterFunc(ctx, func() {
+		if operation.StopRequested(ctx) != nil {
+			cancel()
+		}
+	})
+	return copyCtx, func() {
+		unregister()
+		cancel()
+	}
+}
+
+// archive performs the first of some ready archive actions, or all of them, and returns their
+// results. Files are copied at the same time: the second keeps the store's compression workers
+// busy while the first waits for the disk. Other segments are saved by commands in a single job.
+func (s *segments) archive(ctx context.Context, log *observedLog, steps []guard.Step, meter *progress.Meter) ([]Result, error) {
+	if s.Task.Driver.Traits().Migrates {
+		return s.migrate(ctx, log, steps[0], meter)
+	}
+	checker, err := log.cached(ctx)
+	if err != nil {
+		return nil, err
+	}
+	snap := checker.Snapshot()
+	if !snap.SegmentsAreFiles() {
+		steps = steps[:1]
+	}
+	actions := log.actions(steps)
+	results, err := s.perform(ctx, change{
+		actions: actions,
+		act: func(ctx context.Context) ([]Result, error) {
+			results := make([]Result, len(actions))
+			var wg sync.WaitGroup
+			for i, action := range actions {
+				wg.Go(func() { results[i] = s.archiveOne(ctx, snap, action, meter) })
+			}
+			wg.Wait()
+			return results, nil
+		},
+	})
+	for i, result := range results {
+		if result.State == sdk.Done {
+			s.verifiedAt[actions[i].Segment] = s.Env.Now()
+		}
+	}
+	return results, err
+}
+
+func (s *segments) archiveOne(ctx context.Context, snap snapshot.Snapshot, action sdk.Action, meter *progress.Meter) Result {
+	stored, err := s.copyToStore(ctx, snap, action, meter)
+	if request := operation.StopRequested(ctx); err != nil && request != nil {
+		return resultf(sdk.Skipped, "not copied: %v", request)
+	}
+	if err != nil {
+		return failure(err)
+	}
+	result := resultf(sdk.Done, "in store %s, %d bytes, SHA-256 %s", stored.Store, stored.Bytes, stored.SHA256)
+	result.Store = action.Store
+	result.SHA256 = stored.SHA256
+	return result
+}
+
+// copyToStore copies a segment to the task's store. It succeeds once the copy is durable, has
+// been read back and has a manifest.
+func (s *segments) copyToStore(ctx context.Context, snap snapshot.Snapshot, action sdk.Action, meter *progress.Meter) (stored recovery.Copy, err error) {
+	segment, exists := snap.Segment(action.Segment)
+	item := meter.Item(segment.Bytes)
+	defer item.Finish()
+	backend, ok := s.Env.Backends[action.Store]
+	if !ok {
+		return stored, fmt.Errorf("store %q is not configured", action.Store)
+	}
+	if err := s.Env.CheckMounted(ctx, action.Store, s.Task.Target); err != nil {
+		return stored, err
+	}
+	if !exists || segment.Fingerprint != action.Fingerprint {
+		return stored, fmt.Errorf("%s is not the segment that was planned", action.Segment)
+	}
+	if err := s.Lock.Check(ctx); err != nil {
+		return stored, fmt.Errorf("not saved: %w", err)
+	}
+
+	timeout := cmp.Or(action.Timeout, archiveTimeout)
+	saveCtx, cancel := actionContext(ctx, timeout)
+	defer cancel()
+	content, err := s.writer.Save(saveCtx, action.Segment, s.Env.Stores[action.Store])
+	s.failures.record(err)
+	if err != nil {
+		return stored, err
+	}
+	defer func() { err = errors.Join(err, content.Close()) }()
+	if content.Fingerprint != "" && content.Fingerprint != action.Fingerprint {
+		return stored, fmt.Errorf("%s is not the segment that was planned: its fingerprint is now %s", action.Segment, content.Fingerprint)
+	}
+	// The plan may be old, or its check for zeros may have failed.
+	buffered := bufio.NewReader(content)
+	head, err := buffered.Peek(mq.ZeroedBytes)
+	if err != nil && !errors.Is(err, io.EOF) {
+		return stored, fmt.Errorf("reading %s: %w", action.Segment, err)
+	}
+	if !content.SaveFile && connect.IsZeroed(head) {
+		return stored, fmt.Errorf("%s begins with only zeros, so it is not archived", action.Segment)
+	}
+
+	metadata := snap.Info(action.Segment).Metadata
+	metadata.Run = s.Env.ID
+	metadata.Time = s.Started
+	metadata.Bytes = content.Bytes
+	metadata.Origin = content.Origin
+	metadata.LogPath = content.LocalPath
+	for _, inv := range snap.Inventories {
+		metadata.RecoveryPoints = append(metadata.RecoveryPoints, store.RecoveryPoints(inv.Required)...)
+	}
+	if content.SaveFile {
+		metadata.Form = store.SaveFile
+	}
+	copyCtx, cancelCopy := copyContext(ctx, timeout)
+	defer cancelCopy()
+	return backend.Put(copyCtx, segment, metadata, item.Reader(buffered))
+}
+
+// migrate has the system's storage manager move a segment off disk. That does not change whether
+// another may be migrated, so a recent snapshot is enough.
+func (s *segments) migrate(ctx context.Context, log *observedLog, step guard.Step, meter *progress.Meter) ([]Result, error) {
+	action := log.approved.At(step)
+	defer meter.Add(log.segmentBytes(action.Segment))
+	return s.perform(ctx, change{
+		actions: []sdk.Action{action},
+		act: func(ctx context.Context) ([]Result, error) {
+			return s.withPermit(ctx, log.recent, []guard.Step{step}, func(permit guard.Permit) []Result {
+				callCtx, cancel := actionContext(ctx, cmp.Or(action.Timeout, archiveTimeout))
+				defer cancel()
+				id := permit.Removals()[0].ID
+				response, state, err := s.writer.Migrate(callCtx, id)
+				return s.removalResult(id, state, formatEvidence(response, err), err)
+			})
+		},
+	})
+}
+
+func (s *segments) removalResult(id recovery.SegmentID, state sdk.State, evidence string, err error) []Result {
+	s.failures.record(err)
+	if state == sdk.Done {
+		s.Removed.Count(id)
+	}
+	return []Result{resultf(state, "%s", evidence)}
+}
+
+// markArchived tells the queue manager that a segment is archived (SET LOG). The queue manager may
+// then delete or reuse it at once.
+func (s *segments) markArchived(ctx context.Context, log *observedLog, step guard.Step) ([]Result, error) {
+	action := log.approved.At(step)
+	alreadyMarked := resultf(sdk.Done, "checked again: the queue manager no longer waits for it to be archived")
+	return s.performOne(ctx, action, func(ctx context.Context) (Result, error) {
+		checker, err := log.recent(ctx)
+		if err != nil {
+			return notAttempted(err), err
+		}
+		if isMarkedArchived(checker.Snapshot(), action.Segment) {
+			return alreadyMarked, nil
+		}
+		results, err := s.withPermit(ctx, log.recent, []guard.Step{step}, func(permit guard.Permit) []Result {
+			callCtx, cancel := s.removalContext(ctx, action.Timeout)
+			defer cancel()
+			id := permit.Removals()[0].ID
+			response, state, err := s.writer.MarkArchived(callCtx, id)
+			return s.removalResult(id, state, cmp.Or(formatEvidence(response, err), "accepted by the queue manager"), err)
+		})
+		if results[0].State == sdk.Done {
+			return results[0], nil
+		}
+		// A bad copy or a refusal matters only if the queue manager still waits for the segment.
+		if checker, err := log.refresh(ctx); err == nil && isMarkedArchived(checker.Snapshot(), action.Segment) {
+			return alreadyMarked, nil
+		}
+		return results[0], err
+	})
+}
+
+// isMarkedArchived reports whether a snapshot shows that the queue manager no longer waits for a
+// segment to be archived. One that is gone counts as marked, unless the snapshot is incomplete or
+// has left out the file as not being the queue manager's.
+//
+// The queue manager's status (ARCHLOG) names only the oldest waiting extent. If a run marked
+// extent 7 and crashed before it marked extent 6, both therefore appear to be waiting until
+// extent 6 is marked.
+func isMarkedArchived(snap snapshot.Snapshot, id recovery.SegmentID) bool {
+	if snap.IncompleteReason() != "" || snap.Foreign[id.Name] {
+		return false
+	}
+	segment, exists := snap.Segment(id)
+	return !exists || segment.State == recovery.Saved // with LogManagement=Archive, Saved means marked
+}
+
+// cancelQueuedJobs cancels the jobs that an earlier run may have left for these actions. They must
+// not start after the next snapshot, because their segments may be needed by then.
+func (s *segments) cancelQueuedJobs(ctx context.Context, actions []sdk.Action) error {
+	i := slices.IndexFunc(actions, func(a sdk.Action) bool { return guard.IsSegmentAction(a.Kind) })
+	if i < 0 || !s.Task.Driver.Traits().QueuesJobs {
+		return nil
+	}
+	return s.discard(ctx, actions[i])
+}
+
+// discard removes the temporary file or the queued job of an interrupted action.
+func (s *segments) discard(ctx context.Context, action sdk.Action) error {
+	if err := s.openWriter(ctx); err != nil {
+		return err
+	}
+	return s.writer.Discard(ctx, action.Segment, s.Env.Stores[action.Store])
+}
+
+// reconcile returns the outcome of an action that an earlier run left open. cancelErr is the
+// error of cancelQueuedJobs.
+func (s *segments) reconcile(ctx context.Context, action sdk.Action, snap snapshot.Snapshot, cancelErr error) Result {
+	if action.Kind == sdk.KindArchive && !s.Task.Driver.Traits().Migrates {
+		result := resultf(sdk.Failed, "checked later: the store has no copy")
+		if snap.HasCopy(action.Segment) {
+			result = resultf(sdk.Done, "checked later: the store has a verified copy")
+		}
+		if err := s.discard(ctx, action); err != nil {
+			result.Evidence += fmt.Sprintf("; its temporary file could not be deleted: %v", err)
+		}
+		return result
+	}
+	result := RemovalOutcome(action, snap)
+	if result.State != sdk.Done && cancelErr != nil { // its job may still start
+		return resultf(sdk.Unknown, "%s", oneLine(cancelErr))
+	}
+	return result
+}
+
+// RemovalOutcome returns what a snapshot shows of an earlier removal.
+func RemovalOutcome(action sdk.Action, snap snapshot.Snapshot) Result {
+	segment, exists := snap.Segment(action.Segment)
+	why := snap.NotDeletedReason(action.Segment, action.Fingerprint)
+	switch {
+	case action.Kind == sdk.KindArchive && snap.Info(action.Segment).Migrated:
+		return resultf(sdk.Done, "the catalog shows it as migrated")
+	case snap.IncompleteReason() != "":
+		return resultf(sdk.Unknown, "the list of segments is incomplete: %s", snap.IncompleteReason())
+	case action.Kind == sdk.KindArchive:
+		return resultf(sdk.Failed, "the catalog does not show it as migrated")
+	case action.Kind == sdk.KindDelete && why == "":
+		return resultf(sdk.Done, "checked later: it is gone")
+	case action.Kind == sdk.KindDelete:
+		return resultf(sdk.Failed, "checked later: %s", why)
+	case !exists || segment.State == recovery.Saved:
+		return resultf(sdk.Done, "checked later: the queue manager no longer waits for it to be archived")
+	}
+	return resultf(sdk.Failed, "checked later: the queue manager still waits for it to be archived")
+}

@@ -1,0 +1,30 @@
+package ibmisim
+
+import (
+	"strconv"
+
+	"github.com/mqhk/mqhk/core/sim/internal/mqscsim"
+)
+
+// display runs an MQSC DISPLAY command.
+func (m *Manager) display(text string) ([]byte, error) {
+	if m.Engine() == nil {
+		return nil, escape("AMQ8146", m.Name)
+	}
+	session := &mqscsim.Manager{
+		Name: m.Name, QMID: m.Name + m.system.format(m.Created, "_2006-01-02_15.04.05"), IBMi: true, CommandLevel: 930,
+		Now: m.Now(), Engine: m.engine, SegmentName: m.receiverName, Status: m.status,
+	}
+	return []byte(session.Query(text)), nil
+}
+
+// status returns the attributes of DISPLAY QMSTATUS. RECLOG and MEDIALOG are the published
+// recovery points.
+func (m *Manager) status() mqscsim.Object {
+	started := m.Started.In(m.Now().Location())
+	return mqscsim.Object{
+		"QMNAME", m.Name, "STATUS", m.State, "CONNS", strconv.Itoa(len(m.engine.Units())),
+		"CURRLOG", m.Attached().Name, "LOGPATH", "", "MEDIALOG", m.Media.Receiver, "RECLOG", m.Startup.Receiver,
+		"STARTDA", mqscsim.Date(started), "STARTTI", mqscsim.Time(started),
+	}
+}

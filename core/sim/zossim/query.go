@@ -1,0 +1,148 @@
+package zossim
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/core/classify"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/core/sim/engine"
+	"github.com/mqhk/mqhk/core/sim/internal/zosoutput"
+)
+
+// Target returns the group or stand-alone queue manager as a target of tasks.
+func (g *Group) Target() mq.Target {
+	t := mq.Target{Name: g.Spec.Name, Platform: mq.ZOS, Zone: g.now().Location().String()}
+	if g.Spec.IsGroup() {
+		t.Group, t.Members, t.Backup = true, g.Spec.QueueManagers(), g.Spec.BackupMember
+	}
+	return t
+}
+
+// Query implements [mq.Querier]. It changes nothing. It supports:
+//
+//   - MQSC DISPLAY commands
+//   - LISTCAT, which lists the catalog of data sets
+//   - CSQJU004, the utility that prints a member's bootstrap data set (BSDS)
+//   - SYSLOG, a member's messages in the system log
+//   - CSQ.ADMIN_B_STRBACKUP, the Db2 table of structure backups
+//
+// An inactive member does not respond to MQSC, but its BSDS and SYSLOG can be read.
+func (g *Group) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+	if err := ctx.Err(); err != nil {
+		return mq.Response{}, err
+	}
+	if q.Language != mq.MQSC {
+		return g.newResponse(g.queryUtility(q))
+	}
+	if cmd, err := classify.ParseMQSC(q.Text); err != nil || cmd.Verb != "DISPLAY" {
+		return mq.Response{}, &mq.RefusedError{Query: q, Reason: "it is not a DISPLAY command"}
+	}
+	result, err := g.sendToCommandServer(q.QueueManager, q.Text)
+	if errors.Is(err, engine.ErrStopped) {
+		err = &mq.NoResponseError{Query: q}
+	}
+	return g.newResponse(result.Lines, err)
+}
+
+// queryUtility runs a query that is not an MQSC command.
+func (g *Group) queryUtility(q mq.Query) ([]string, error) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	m, text := g.member(q.QueueManager), normalize(q.Text)
+	switch {
+	case q.Language == mq.IDCAMS && strings.HasPrefix(text, "LISTC"):
+		catalog, err := g.catalog()
+		return zosoutput.Listcat(catalog, q.Text, g.now()), err
+	case q.Language == mq.Job && text == "CSQJU004" && m != nil:
+		if m.log.bsdsErr != nil {
+			return nil, &mq.QueryError{Query: q, Body: []byte("CSQJ201I CSQJU004 UTILITY PROCESSING WAS UNSUCCESSFUL: " + m.log.bsdsErr.Error())}
+		}
+		return []string{strings.TrimSuffix(m.log.logMap().String(), "\n")}, nil
+	case q.Language == mq.Syslog && m != nil:
+		events := make([]zos.Event, len(m.Syslog))
+		for i, msg := range m.Syslog {
+			events[i] = zos.Event{At: g.wallClock(msg.At), ID: msg.ID, Text: msg.Text}
+		}
+		return zosoutput.Syslog(events), nil
+	case q.Language == mq.DB2 && text == zos.BackupTable && g.Spec.IsGroup():
+		return g.backupTable(q)
+	}
+	return nil, &mq.NoResponseError{Query: q}
+}
+
+// BSDSOwner returns the member that has a bootstrap data set with the given name, or "".
+func (g *Group) BSDSOwner(dataSet string) string {
+	for _, m := range g.Members {
+		if dataSet == m.bsdsName(1) || dataSet == m.bsdsName(2) {
+			return m.Name
+		}
+	}
+	return ""
+}
+
+// EachMessage calls visit for each member's messages in the system log. visit must not
+// call the group.
+func (g *Group) EachMessage(visit func(member string, at time.Time, text string)) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, m := range g.Members {
+		for _, msg := range m.Syslog {
+			visit(m.Name, msg.At, msg.ID+" "+msg.Text)
+		}
+	}
+}
+
+func (g *Group) backupTable(q mq.Query) ([]string, error) {
+	if !g.db2Running() {
+		return nil, &mq.QueryError{Query: q, Body: []byte("DSNE110E DB2P NOT VALID SUBSYSTEM ID, COMMAND TERMINATED")}
+	}
+	var rows []zos.BackupRow
+	for _, s := range g.sortedStructures() {
+		if row := g.backupRow(s); row != nil {
+			rows = append(rows, *row)
+		}
+	}
+	return zosoutput.BackupTable(g.Spec.Name, rows), nil
+}
+
+// backupRow returns the structure's row in CSQ.ADMIN_B_STRBACKUP, or nil without a backup.
+func (g *Group) backupRow(s *structure) *zos.BackupRow {
+	b := s.Backup
+	if b == nil {
+		return nil
+	}
+	return &zos.BackupRow{Structure: s.Name, QueueManager: b.Member, Start: rbaOf(b.Start), End: rbaOf(b.End), At: g.wallClock(b.Ended)}
+}
+
+// Submit runs a command that changes something: an MQSC command, an IDCAMS DELETE of a
+// data set, or a TSO HMIGRATE, which moves a data set to cheaper storage. As on z/OS, a
+// rejected command is reported in the response, not as an error. The error wraps
+// [engine.ErrStopped] if no member could receive the command.
+func (g *Group) Submit(q mq.Query) (mq.Response, error) {
+	if q.Language == mq.MQSC {
+		result, err := g.sendToCommandServer(q.QueueManager, q.Text)
+		return g.newResponse(result.Lines, err)
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	switch {
+	case !g.resumed:
+		return mq.Response{}, ErrSuspended
+	case q.Language == mq.IDCAMS:
+		return g.newResponse(g.deleteDataSet(normalize(q.Text)))
+	case q.Language == mq.TSO:
+		return g.newResponse(g.migrateDataSet(normalize(q.Text)))
+	}
+	return mq.Response{}, &mq.NoResponseError{Query: q}
+}
+
+func (g *Group) newResponse(lines []string, err error) (mq.Response, error) {
+	if err != nil {
+		return mq.Response{}, err
+	}
+	return mq.Response{Body: []byte(strings.Join(lines, "\n") + "\n"), At: g.now()}, nil
+}

@@ -1,0 +1,480 @@
+package archivelogs
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/core/agentstate"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/core/format/idcams"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/core/observe/zos/archives"
+	"github.com/mqhk/mqhk/core/observe/zos/logmap"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/core/sim/zossim/zostest"
+	"github.com/mqhk/mqhk/plugins/internal/plantest"
+	"github.com/mqhk/mqhk/plugins/sdk"
+)
+
+// If any data about the queue-sharing group is missing or shows a problem, deletion is
+// blocked on all members, and a critical finding names the cause. The cases about backups
+// and status change one recoverable coupling facility structure. See fixture_test.go for
+// healthyGroup and the other helpers. dataSetName(c, n) is the name of copy c (1 or 2) of
+// the first member's archive log number n.
+//
+// "keep" is the verdict that a report shows when no data set is eligible.
+func TestDeletionBlocked(t *testing.T) {
+	recoverableStructure := func(g *zos.Group) *zos.Structure {
+		for i := range g.Structures {
+			if isRecoverable, _ := g.Structures[i].Recoverable(); isRecoverable {
+				return &g.Structures[i]
+			}
+		}
+		t.Fatal("no recoverable structure")
+		return nil
+	}
+	setBackupStatus := func(status zos.Status) func(*zos.Group) {
+		return func(g *zos.Group) { recoverableStructure(g).Backup.Status = status }
+	}
+	setStatus := func(status zos.Status) func(*zos.Group) {
+		return func(g *zos.Group) { recoverableStructure(g).Status = status }
+	}
+	for name, c := range map[string]struct {
+		change func(g *zos.Group)
+		code   finding.Code
+	}{
+		"a structure was never backed up":            {setBackupStatus(zos.None), finding.BackupUnusable},
+		"a structure backup failed":                  {setBackupStatus(zos.Failed), finding.BackupUnusable},
+		"a structure is being backed up":             {setBackupStatus(zos.InBackup), finding.BackupUnusable},
+		"a structure is being recovered":             {setBackupStatus(zos.InRecover), finding.BackupUnusable},
+		"backup status unknown":                      {setBackupStatus(zos.Unknown), finding.BackupUnusable},
+		"backup status missing":                      {setBackupStatus(""), finding.BackupUnusable},
+		"the structure failed":                       {setStatus(zos.Failed), finding.StructureFailed},
+		"structure status is INBACKUP":               {setStatus(zos.InBackup), finding.BackupUnusable},
+		"structure status missing":                   {setStatus(""), finding.BackupUnusable},
+		"recoverability not known":                   {func(g *zos.Group) { recoverableStructure(g).Defined.Recover = zos.FlagUnknown }, finding.BackupUnusable},
+		"a bootstrap data set (BSDS) was not read":   {func(g *zos.Group) { g.Members[1].BSDS = nil }, finding.ListIncomplete},
+		"no page set backup recorded for one member": {func(g *zos.Group) { g.Notes = g.Notes[1:] }, finding.BackupUnusable},
+		"no page set backup recorded":                {func(g *zos.Group) { g.Notes = nil }, finding.BackupUnusable},
+		"no DISPLAY USAGE data for one member":       {func(g *zos.Group) { g.Members[2].Usage = zos.LogUsage{} }, finding.RecoveryPointMissing},
+		"a response is unreadable": {func(g *zos.Group) {
+			g.Findings = append(g.Findings, finding.ForTarget("QSG1", finding.ResponseInvalid, "unreadable response"))
+		}, finding.ResponseInvalid},
+		"both copies of needed archive logs are missing from the catalog": {func(g *zos.Group) {
+			uncatalogue(g, map[string]bool{dataSetName(1, 24): true, dataSetName(2, 24): true, dataSetName(1, 20): true, dataSetName(2, 20): true})
+		}, finding.SegmentAtRisk},
+	} {
+		t.Run(name, func(t *testing.T) {
+			for _, strategy := range []recovery.Strategy{recovery.Conservative, recovery.FastStartup, recovery.Aggressive, recovery.NoStrategy} {
+				g := healthyGroup(t)
+				c.change(g)
+				plan := planGroup(t, g, newGroupRequest(t, strategy, nil))
+				severity := "critical"
+				if strings.Contains(plantest.Text(plan, c.code), "STATUS(INBACKUP)") { // it ends without help
+					severity = "warning"
+				}
+				if len(plan.Actions) > 0 || plantest.Severity(plan, c.code) != severity || plan.Objects[0].Verdict != "keep" {
+					t.Errorf("%s: %d actions, %s is %q\n%v", strategy, len(plan.Actions), c.code, plantest.Severity(plan, c.code), plan.Findings)
+				}
+				for i, f := range plan.Findings {
+					if slices.Contains(plan.Findings[:i], f) {
+						t.Errorf("duplicate finding: %s", f.Message)
+					}
+				}
+				for _, m := range plan.Decision.Managers {
+					for i, v := range m.Verdicts {
+						if v.Kind.Deletes() || v.Kind == recovery.Archive {
+							t.Errorf("%s: %s %s", strategy, m.Inventory.Segments[i].ID, v.Kind)
+						}
+					}
+				}
+			}
+		})
+	}
+}
+
+// The setting "generations" is the number of page set backups for which the log is kept.
+// The conservative and fast-startup strategies keep it for one spare backup more.
+// Aggressive does not, so it deletes more.
+func TestSparePageSetBackup(t *testing.T) {
+	generations := map[string]any{generationsSetting: int64(1)}
+	g := healthyGroup(t)
+	zostest.NotePageSets(g, 2) // adds a newer page set backup of each member
+	countActions := func(s recovery.Strategy) int {
+		return len(planGroup(t, g, newGroupRequest(t, s, generations)).Actions)
+	}
+	if conservative, aggressive, fastStartup := countActions(recovery.Conservative), countActions(recovery.Aggressive), countActions(recovery.FastStartup); conservative >= aggressive || fastStartup != conservative {
+		t.Errorf("got %d actions for conservative, %d for fast-startup and %d for "+
+			"aggressive; want the first two equal and less than the third", conservative, fastStartup, aggressive)
+	}
+	if withoutLimit := len(planGroup(t, g, newGroupRequest(t, recovery.Aggressive, nil)).Actions); withoutLimit != countActions(recovery.Conservative) {
+		t.Errorf("aggressive without a generations limit: got %d actions, want as many as conservative", withoutLimit)
+	}
+}
+
+// The severity of the finding about data sets missing from the catalog depends on whether
+// recovery needs them. It is critical only if both copies of a needed archive log are
+// missing. In healthyGroup, archive log 2 is not needed, 19 is needed, and the records of
+// 24 are still in an active log.
+func TestUncataloguedDataSets(t *testing.T) {
+	for name, c := range map[string]struct {
+		missing  []string
+		severity string
+	}{
+		"none":                   {nil, ""},
+		"one copy, unneeded":     {[]string{dataSetName(1, 2)}, "info"},
+		"both copies, unneeded":  {[]string{dataSetName(1, 2), dataSetName(2, 2)}, "info"},
+		"one copy, needed":       {[]string{dataSetName(2, 19)}, "warning"},
+		"both copies, needed":    {[]string{dataSetName(1, 19), dataSetName(2, 19)}, "critical"},
+		"still in an active log": {[]string{dataSetName(1, 24), dataSetName(2, 24)}, "warning"},
+	} {
+		g := healthyGroup(t)
+		missing := map[string]bool{}
+		for _, n := range c.missing {
+			missing[n] = true
+		}
+		uncatalogue(g, missing)
+		plan := planGroup(t, g, newGroupRequest(t, recovery.Conservative, nil))
+		if got := plantest.Severity(plan, finding.SegmentAtRisk); got != c.severity {
+			t.Errorf("%s: %q, want %q: %s", name, got, c.severity, plantest.Text(plan, finding.SegmentAtRisk))
+		}
+		for _, f := range plan.Findings {
+			// mqhk's own deletions leave such entries.
+			if f.Code == finding.SegmentAtRisk && strings.HasPrefix(f.Remedy, "No action needed") != (c.severity == "info") {
+				t.Errorf("%s: the remedy is %q", name, f.Remedy)
+			}
+		}
+	}
+}
+
+// A catalogued data set that is in no BSDS is reported and never deleted.
+func TestDataSetNotInBSDS(t *testing.T) {
+	g := healthyGroup(t)
+	stray := *catalogEntry(t, g, 1, 1)
+	stray.Name = "MQ.QMA1.ARC1.A0009999"
+	g.Members[0].Archives.NonVSAM = append(g.Members[0].Archives.NonVSAM, stray)
+	plan := planGroup(t, g, newGroupRequest(t, recovery.Conservative, nil))
+	if plantest.Severity(plan, finding.ForeignFiles) != "info" || !strings.Contains(plantest.Text(plan, finding.ForeignFiles), "QMA1: "+stray.Name+" is catalogued under its archive prefixes") {
+		t.Errorf("findings: %v", plan.Findings)
+	}
+	for _, a := range plan.Actions {
+		if a.Segment.Name == stray.Name {
+			t.Errorf("action on a data set that is in no BSDS: %+v", a)
+		}
+	}
+}
+
+// newRequiredLog returns a member's log that consists of one archive log, which covers
+// positions 100 to 199 and is needed for recovery. expires holds the expiration dates of
+// its two copies, and required the log ranges that recoveries need.
+func newRequiredLog(expires [2]idcams.Expiration, required ...recovery.RequiredRange) archives.Log {
+	log := archives.Log{Member: "QMA1", Inventory: recovery.Inventory{QueueManager: "QMA1", Required: required}}
+	for logCopy, e := range expires {
+		// Copy counts from 1, while OtherCopy is an index in log.DataSets.
+		d := archives.DataSet{Copy: logCopy + 1, OtherCopy: 1 - logCopy, Entry: &idcams.NonVSAM{Expiration: e}, Expires: e, Needed: true}
+		d.Log = &bsds.Log{DataSet: dataSetName(logCopy+1, 1)}
+		log.DataSets = append(log.DataSets, d)
+		log.Inventory.Segments = append(log.Inventory.Segments, recovery.Segment{ID: recovery.SegmentID{QueueManager: "QMA1", Name: d.DataSet}, From: 100, To: 199, State: recovery.Saved})
+	}
+	return log
+}
+
+// An archive log is reported if it expires while recovery still needs it. The later
+// expiration date of its two copies counts. The current time is 02:00 on 28 May; page
+// sets are backed up daily and structures hourly.
+//
+// The generations setting determines how long the log for a page set backup is needed.
+// With 1, it is needed until two newer backups exist, because the conservative strategy
+// keeps a spare one. With 0, it is needed for an unknown time, and expirations within the
+// next 7 days are reported.
+func TestEarlyExpiration(t *testing.T) {
+	// pageSetBackup returns the log range needed by a page set backup. An operator
+	// records each such backup in a note; noteID identifies the note.
+	pageSetBackup := func(noteID string) recovery.RequiredRange {
+		return recovery.RequiredRange{Kind: recovery.PageSet, From: 100, Origin: recovery.OriginNote, Source: "note " + noteID}
+	}
+	structure := recovery.RequiredRange{Kind: recovery.Structure, From: 100, Source: "CFSTATUS(APPL1) TYPE(BACKUP)"}
+	restart := recovery.RequiredRange{Kind: recovery.Restart, From: 100, Source: "CSQI024I"}
+	newerBackup := recovery.RequiredRange{Kind: recovery.PageSet, From: 150, Origin: recovery.OriginNote, Source: "note 8"}
+	inDays := func(days int) idcams.Expiration {
+		return idcams.Expiration{Known: true, Day: time.Date(2026, time.May, 28+days, 0, 0, 0, 0, time.UTC)}
+	}
+	never, none, unknown := idcams.Expiration{Known: true, Never: true}, idcams.Expiration{Known: true}, idcams.Expiration{}
+	for name, c := range map[string]struct {
+		// expiration dates of copies 1 and 2
+		expires     [2]idcams.Expiration
+		required    []recovery.RequiredRange
+		generations int64
+		severity    string // of the expected finding; empty if none is expected
+		text        string // part of the finding's text
+	}{
+		"one copy never expires":                  {[2]idcams.Expiration{never, inDays(-1)}, []recovery.RequiredRange{pageSetBackup("7")}, 1, "", ""},
+		"one copy has no expiration date":         {[2]idcams.Expiration{inDays(-1), none}, []recovery.RequiredRange{pageSetBackup("7")}, 1, "", ""},
+		"one copy's date is unknown":              {[2]idcams.Expiration{inDays(-1), unknown}, []recovery.RequiredRange{pageSetBackup("7")}, 1, "", ""},
+		"both copies have expired":                {[2]idcams.Expiration{inDays(-9), inDays(-8)}, []recovery.RequiredRange{pageSetBackup("7")}, 1, "critical", "expires on 2026-05-20;"},
+		"expires today, needed by a structure":    {[2]idcams.Expiration{inDays(0), inDays(0)}, []recovery.RequiredRange{structure}, 1, "critical", "until the next structure backup, about 2026-05-28 03:00"},
+		"expires tomorrow, needed by a structure": {[2]idcams.Expiration{inDays(1), inDays(1)}, []recovery.RequiredRange{structure}, 1, "", ""},
+		"expires before the next page set backup": {[2]idcams.Expiration{inDays(1), inDays(1)}, []recovery.RequiredRange{pageSetBackup("7")}, 1, "critical", "until 2 more page set backups are noted, about 2026-05-30 02:00"},
+		"expires before the backup after next":    {[2]idcams.Expiration{inDays(2), inDays(1)}, []recovery.RequiredRange{pageSetBackup("7")}, 1, "warning", "expires on 2026-05-30;"},
+		"expires after the backup after next":     {[2]idcams.Expiration{inDays(3), inDays(1)}, []recovery.RequiredRange{pageSetBackup("7")}, 1, "", ""},
+		"one newer backup exists":                 {[2]idcams.Expiration{inDays(2), inDays(2)}, []recovery.RequiredRange{pageSetBackup("7"), newerBackup}, 1, "warning", "note 8"},
+		"the range that is needed longer counts":  {[2]idcams.Expiration{inDays(1), inDays(1)}, []recovery.RequiredRange{structure, pageSetBackup("7")}, 1, "critical", "page set backup (note 7)"},
+		"needed indefinitely, expires in 7 days":  {[2]idcams.Expiration{inDays(7), inDays(7)}, []recovery.RequiredRange{pageSetBackup("7")}, 0, "warning", "for an unknown time"},
+		"needed indefinitely, expires in 8 days":  {[2]idcams.Expiration{inDays(8), inDays(8)}, []recovery.RequiredRange{pageSetBackup("7")}, 0, "", ""},
+		"needed by a structure and a restart":     {[2]idcams.Expiration{inDays(1), inDays(1)}, []recovery.RequiredRange{structure, restart}, 1, "critical", "restart"},
+		"the longer need comes first":             {[2]idcams.Expiration{inDays(1), inDays(1)}, []recovery.RequiredRange{pageSetBackup("7"), structure}, 1, "critical", "note 7"},
+		"needed by a restart":                     {[2]idcams.Expiration{inDays(1), inDays(1)}, []recovery.RequiredRange{restart, structure}, 1, "critical", "restart (CSQI024I) for an unknown time"},
+	} {
+		p := newPlanner(&zos.Group{Name: "QSG1", Now: mq.LocalTimestamp(zostest.Now), Observed: zostest.Now}, archives.Facts{},
+			newGroupRequest(t, recovery.Conservative, map[string]any{generationsSetting: c.generations}))
+		log := newRequiredLog(c.expires, c.required...)
+		found := p.expirationFindings(&log, p.estimateRangeEnds(&log))
+		plan := sdk.Plan{Findings: found}
+		if got := plantest.Severity(plan, finding.SegmentAtRisk); got != c.severity || !strings.Contains(plantest.Text(plan, finding.SegmentAtRisk), c.text) {
+			t.Errorf("%s: %q, want %q: %v", name, got, c.severity, found)
+		}
+	}
+}
+
+// A member's bootstrap data set (BSDS) lists at most MAXARCH archive logs and then
+// overwrites the oldest entry. A finding must name each member whose entries would be
+// overwritten while its oldest backup still needs those archive logs. Each case changes
+// the member that writes the fewest archive logs.
+func TestBSDSLifetimeTooShort(t *testing.T) {
+	quietest := func(g *zos.Group) *zos.Member {
+		quiet := &g.Members[0]
+		for i := range g.Members {
+			if logmap.ArchiveRateOf(&g.Members[i], g.Observed, day).PerHour < logmap.ArchiveRateOf(quiet, g.Observed, day).PerHour {
+				quiet = &g.Members[i]
+			}
+		}
+		return quiet
+	}
+	for name, c := range map[string]struct {
+		change func(m *zos.Member, g *zos.Group)
+		// The setting log_switches_per_day. A switch is an ARCHIVE LOG command, which
+		// creates an archive log even on an idle member.
+		switchesPerDay int64
+		severity       string
+	}{
+		"MAXARCH(1000)":              {func(*zos.Member, *zos.Group) {}, 1, ""},
+		"MAXARCH(10)":                {func(m *zos.Member, _ *zos.Group) { m.Log.Parameters["MAXARCH"] = "10" }, 1, "warning"},
+		"MAXARCH(10), many switches": {func(m *zos.Member, _ *zos.Group) { m.Log.Parameters["MAXARCH"] = "10" }, 48, "critical"},
+		"MAXARCH(10), an old backup": {func(m *zos.Member, g *zos.Group) {
+			m.Log.Parameters["MAXARCH"] = "10"
+			noteOldBackup(g, m.Name, 2*day)
+		}, 1, "critical"},
+		"MAXARCH above the BSDS capacity": {func(m *zos.Member, g *zos.Group) {
+			m.Log.Parameters["MAXARCH"] = "5000"
+			noteOldBackup(g, m.Name, 60*day)
+		}, 1, "critical"},
+		"idle member, one switch a day": {func(m *zos.Member, g *zos.Group) {
+			m.Log.Parameters["MAXARCH"] = "10"
+			makeIdle(m)
+			noteOldBackup(g, m.Name, 6*day)
+		}, 1, "warning"},
+		"idle member, two switches a day": {func(m *zos.Member, g *zos.Group) {
+			m.Log.Parameters["MAXARCH"] = "10"
+			makeIdle(m)
+			noteOldBackup(g, m.Name, 6*day)
+		}, 2, "critical"},
+		"idle member, no switches": {func(m *zos.Member, g *zos.Group) {
+			m.Log.Parameters["MAXARCH"] = "10"
+			makeIdle(m)
+			noteOldBackup(g, m.Name, 6*day)
+		}, 0, ""},
+	} {
+		g := healthyGroup(t)
+		quiet := quietest(g)
+		c.change(quiet, g)
+		p := newPlanner(g, archives.Facts{}, newGroupRequest(t, recovery.Conservative, map[string]any{switchesPerDaySetting: c.switchesPerDay}))
+		var plan sdk.Plan
+		for _, m := range g.Members {
+			plan.Findings = append(plan.Findings, p.bsdsLifetimeFindings(m.Name, p.estimateBSDSLifetime(m.Name))...)
+		}
+		got, text := plantest.Severity(plan, finding.SegmentAtRisk), plantest.Text(plan, finding.SegmentAtRisk)
+		// If a finding is expected, there must be exactly one, and it must name the
+		// changed member.
+		if got != c.severity || strings.Count(text, "the BSDS holds") != min(len(got), 1) || got != "" && !strings.Contains(text, "QSG1: "+quiet.Name+": the BSDS holds ") {
+			t.Errorf("%s: %q, want %q: %s", name, got, c.severity, text)
+		}
+	}
+	g := healthyGroup(t)
+	delete(g.Members[0].Log.Parameters, "MAXARCH")
+	plan := planGroup(t, g, newGroupRequest(t, recovery.Conservative, nil))
+	if text := plantest.Text(plan, finding.NotChecked); !strings.Contains(text, "QMA1: cannot estimate how long") || !strings.Contains(text, "MAXARCH") {
+		t.Errorf("without MAXARCH: %v", plan.Findings)
+	}
+}
+
+// A burst counts as the entries that it used. A BSDS that will soon overwrite a needed entry
+// is critical, however little time it covers.
+func TestBSDSRoom(t *testing.T) {
+	type phase struct {
+		logs int
+		each time.Duration // to fill one log
+	}
+	quiet := phase{4, 10 * day}
+	for name, c := range map[string]struct {
+		phases    []phase // oldest first; the last ends now
+		backupAge time.Duration
+		want      string
+	}{
+		"three logs in ten minutes":          {[]phase{quiet, {1, 5 * day}, {2, 5 * time.Minute}}, 5 * day, ""},
+		"a batch job, monthly backups":       {[]phase{quiet, {60, time.Minute}}, 30 * day, ""},
+		"a young member's first three logs":  {[]phase{{3, 3 * time.Minute}}, 10 * time.Minute, ""},
+		"a young member at a moderate rate":  {[]phase{{60, 10 * time.Minute}}, 10 * time.Hour, ""},
+		"a young and busy member":            {[]phase{{60, time.Minute}}, time.Hour, "critical"},
+		"a full BSDS that covers 17 hours":   {[]phase{{500, 2 * time.Minute}}, time.Hour, "critical"},
+		"a quiet member that became busy":    {[]phase{quiet, {260, time.Minute}}, 5 * day, "critical"},
+		"half of the entries are needed":     {[]phase{{500, time.Hour}}, 11 * day, "warning"},
+		"less than a day's entries are left": {[]phase{{500, time.Hour}}, 20 * day, "critical"},
+		"a needed entry was overwritten":     {[]phase{{500, time.Hour}}, 30 * day, "critical"},
+		"a full BSDS with a recent backup":   {[]phase{{500, time.Hour}}, 2 * day, ""},
+	} {
+		report := &bsds.Report{}
+		log := archives.Log{Member: "QMA1"}
+		at := zostest.Now
+		for _, phase := range c.phases {
+			at = at.Add(-time.Duration(phase.logs) * phase.each)
+		}
+		for _, phase := range c.phases {
+			for range phase.logs {
+				start, _ := bsds.NewRBA(uint64(len(report.Archive[0])+1)*0x1000, bsds.Width6)
+				end, _ := start.Add(0xFFF)
+				report.Archive[0] = append(report.Archive[0], bsds.Log{Start: start, End: end, StartTime: at, EndTime: at.Add(phase.each)})
+				at = at.Add(phase.each)
+				if log.NeededFrom == 0 && zostest.Now.Sub(at) < c.backupAge {
+					log.NeededFrom = recovery.Position(start.Value())
+				}
+			}
+		}
+		member := zos.Member{Name: "QMA1", Status: zos.MemberActive, BSDS: report}
+		member.Log.Parameters = zos.Parameters{"MAXARCH": "500"}
+		g := &zos.Group{Name: "QSG1", Observed: zostest.Now, Members: []zos.Member{member}}
+		noteOldBackup(g, "QMA1", c.backupAge)
+		p := newPlanner(g, archives.Facts{}, newGroupRequest(t, recovery.Conservative, nil))
+		found := p.bsdsFindings(&log, p.estimateBSDSLifetime("QMA1"))
+		if name == "a needed entry was overwritten" && !found[0].BlocksDeletion {
+			t.Errorf("%s: deletion is not blocked", name)
+		}
+		if got := plantest.Severity(sdk.Plan{Findings: found}, finding.SegmentAtRisk); got != c.want || len(found) > 1 {
+			t.Errorf("%s: %q, want %q: %v", name, got, c.want, found)
+		}
+	}
+}
+
+// A busy member's BSDS has room if the next page set backup releases entries in time.
+func TestOldestBackupEnds(t *testing.T) {
+	g := &zos.Group{Observed: zostest.Now}
+	noteOldBackup(g, "QMA1", 20*time.Hour)
+	for _, c := range []struct {
+		generations int64
+		interval    time.Duration
+		ends        bool
+	}{{1, day, true}, {0, day, false}, {2, day, false}, {1, 12 * time.Hour, false}} {
+		settings := map[string]any{generationsSetting: c.generations, pageSetIntervalSetting: c.interval}
+		p := newPlanner(g, archives.Facts{}, newGroupRequest(t, recovery.Aggressive, settings))
+		if got := p.untilOldestBackupEnds("QMA1"); (got < day) != c.ends {
+			t.Errorf("%+v: the backup ends in %s", c, got)
+		}
+	}
+}
+
+func TestLatePageSetBackups(t *testing.T) {
+	for name, c := range map[string]struct {
+		daysAgo  []float64
+		interval time.Duration
+		status   zos.MemberStatus
+		late     bool
+	}{
+		"daily, after a weekend":      {daysAgo: []float64{3, 4, 5}},
+		"daily, stopped":              {daysAgo: []float64{5, 6, 7}, late: true},
+		"four a day, stopped":         {daysAgo: []float64{5, 5.25, 5.5, 5.75}, late: true},
+		"daily, stopped again":        {daysAgo: []float64{5, 6, 7, 40, 41}, late: true},
+		"weekly":                      {daysAgo: []float64{8, 15}},
+		"weekly, with an extra one":   {daysAgo: []float64{6, 7, 14, 21}},
+		"weekly, stopped":             {daysAgo: []float64{15, 22, 29}, late: true},
+		"first week":                  {daysAgo: []float64{7}},
+		"first week, with a rerun":    {daysAgo: []float64{7, 7.1}},
+		"only one, long ago":          {daysAgo: []float64{9}, late: true},
+		"monthly":                     {daysAgo: []float64{31, 62}},
+		"90 days, whatever the notes": {daysAgo: []float64{90, 200, 310}, late: true},
+		"a note from the future":      {daysAgo: []float64{-30, 90}, late: true},
+		"set to a day":                {daysAgo: []float64{2.1}, interval: day, late: true},
+		"set to a month":              {daysAgo: []float64{40, 41}, interval: 30 * day},
+		"a stopped member":            {daysAgo: []float64{90}, status: zos.MemberInactive},
+		"no note":                     {},
+	} {
+		g := &zos.Group{Name: "QSG1", Observed: zostest.Now}
+		// These must hide nothing.
+		g.Members = []zos.Member{{Name: "DOWN", Status: zos.MemberFailed}, {Name: "GOOD"}}
+		noteOldBackup(g, "GOOD", 0)
+		for i := range 2 {
+			member := "QMA" + strconv.Itoa(i+1)
+			g.Members = append(g.Members, zos.Member{Name: member, Status: c.status})
+			g.Notes = append(g.Notes, agentstate.Note{On: member, Kind: agentstate.Shipped, At: g.Observed})
+			for _, days := range c.daysAgo {
+				noteOldBackup(g, member, time.Duration(days*float64(day)))
+			}
+		}
+		settings := map[string]any{}
+		if c.interval > 0 {
+			settings[pageSetIntervalSetting] = c.interval
+		}
+		found := newPlanner(g, archives.Facts{}, newGroupRequest(t, recovery.Conservative, settings)).latePageSetFindings()
+		if len(found) > 1 || (len(found) == 1) != c.late {
+			t.Errorf("%s: %v, want late = %t", name, found, c.late)
+		}
+	}
+}
+
+// noteOldBackup records that member's page sets were backed up the given time ago.
+func noteOldBackup(g *zos.Group, member string, ago time.Duration) {
+	g.Notes = append(g.Notes, agentstate.Note{On: member, ID: "99", Kind: agentstate.PageSetBackup, At: g.Observed.Add(-ago)})
+}
+
+// makeIdle moves a member's archive logs a week into the past.
+func makeIdle(m *zos.Member) {
+	for logCopy := range m.BSDS.Archive {
+		for i := range m.BSDS.Archive[logCopy] {
+			log := &m.BSDS.Archive[logCopy][i]
+			log.StartTime, log.EndTime = log.StartTime.Add(-7*day), log.EndTime.Add(-7*day)
+		}
+	}
+}
+
+// Each check must reach the plan, also for the last member.
+func TestRisksOfLastMember(t *testing.T) {
+	for want, change := range map[string]func(*zos.Group, *zos.Member){
+		"a unit of work needs the archive logs": func(_ *zos.Group, m *zos.Member) {
+			m.Usage.Unit = zos.OldestRBA{From: m.BSDS.Archive[0][5].Start, Printed: true}
+		},
+		"may expire too early": func(g *zos.Group, m *zos.Member) {
+			for i, entry := range m.Archives.NonVSAM {
+				if strings.HasSuffix(entry.Name, "A0000019") {
+					m.Archives.NonVSAM[i].Expiration.Day = g.Now.Truncate(day)
+				}
+			}
+		},
+		"backup of CSQSYSAPPL": func(g *zos.Group, m *zos.Member) {
+			m.Log.Parameters["MAXARCH"] = "100"
+			g.Structures[2].Backup.EndedAt.Time = g.Now.Add(-9 * day)
+		},
+		"full and not offloaded": func(_ *zos.Group, m *zos.Member) { m.Log.ToOffload = m.Log.Total },
+	} {
+		g := healthyGroup(t)
+		change(g, &g.Members[2])
+		findings := planGroup(t, g, newGroupRequest(t, recovery.Conservative, nil)).Findings
+		if !slices.ContainsFunc(findings, func(f finding.Finding) bool {
+			return f.Object == "QMBK" && f.Severity > finding.Info && strings.Contains(f.Message, want)
+		}) {
+			t.Errorf("no %q in %v", want, findings)
+		}
+	}
+}

@@ -1,0 +1,122 @@
+package archivelogs
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/core/agentstate"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
+)
+
+// Limits for the age of the newest page set backup, if page_set_interval is not set.
+const (
+	minAgeLimit     = 4 * day  // daily backups may pause for a weekend
+	initialAgeLimit = 8 * day  // a site with only one note may back up weekly
+	maxAgeLimit     = 45 * day // allows monthly backups
+)
+
+// pageSetInterval returns the interval between page set backups that forecasts assume.
+func (p *planner) pageSetInterval() time.Duration {
+	return cmp.Or(p.request.Config.Duration(pageSetIntervalSetting), day)
+}
+
+// latePageSetFindings reports the members whose newest page set backup is too old. They
+// share one finding, because one job usually backs up all of them.
+func (p *planner) latePageSetFindings() []finding.Finding {
+	var late []string
+	var oldest time.Duration
+	for _, m := range p.group.Members {
+		backups := p.pageSetBackupTimes(m.Name)
+		// A stopped member gets no new note. Package archives reports a member without notes.
+		if m.Status.Down() || len(backups) == 0 {
+			continue
+		}
+		age := p.group.Observed.Sub(backups[0])
+		limit := p.pageSetAgeLimit(backups)
+		if age > limit {
+			late = append(late, fmt.Sprintf("%s %s ago (limit: %s)", m.Name, recoverypoint.FormatAge(age), recoverypoint.FormatAge(limit)))
+			oldest = max(oldest, age)
+		}
+	}
+	if len(late) == 0 {
+		return nil
+	}
+	return []finding.Finding{p.newFinding(finding.BackupLate, "the last page set backup was noted for %s; all log since then is kept", strings.Join(late, ", ")).
+		About("page sets").WithMeasurement(oldest.Seconds(), finding.Seconds).
+		WithRemedy("Check that the job that copies the page sets still runs, and that it runs mqhk note pageset-backup %s first. "+
+			"If your backups are less frequent, set %s. See docs/platforms/zos.md#record-page-set-backups.", p.group.Name, pageSetIntervalSetting)}
+}
+
+// pageSetBackupTimes returns when a member's page set backups were noted, newest first. It
+// includes a note that has ended, because that too shows how often the site backs up. It
+// returns nil if the current time is unknown.
+func (p *planner) pageSetBackupTimes(member string) []time.Time {
+	if p.group.Observed.IsZero() {
+		return nil
+	}
+	var times []time.Time
+	for _, n := range p.group.Notes {
+		isBackup := n.Kind == agentstate.PageSetBackup || n.Kind == agentstate.EndedPageSetBackup
+		if n.On == member && isBackup && !p.group.IsFutureNote(n) {
+			times = append(times, n.At)
+		}
+	}
+	slices.SortFunc(times, func(a, b time.Time) int { return b.Compare(a) })
+	return times
+}
+
+// pageSetAgeLimit returns the age up to which the newest of the backups counts as recent.
+func (p *planner) pageSetAgeLimit(backups []time.Time) time.Duration {
+	if interval := p.request.Config.Duration(pageSetIntervalSetting); interval > 0 {
+		return 2 * interval
+	}
+	interval, ok := usualInterval(backups)
+	if !ok {
+		return initialAgeLimit
+	}
+	return min(max(2*interval, minAgeLimit), maxAgeLimit)
+}
+
+// usualInterval returns the median of the latest intervals between backups, which are
+// sorted newest first. One outage or one extra backup does not change it.
+func usualInterval(backups []time.Time) (time.Duration, bool) {
+	const (
+		maxIntervals = 5
+		minInterval  = 12 * time.Hour // an earlier repeat is usually a rerun of the job
+	)
+	var intervals []time.Duration
+	next := backups[0]
+	for _, at := range backups[1:] {
+		if interval := next.Sub(at); interval >= minInterval && len(intervals) < maxIntervals {
+			intervals = append(intervals, interval)
+			next = at
+		}
+	}
+	if len(intervals) == 0 {
+		return 0, false
+	}
+	slices.Sort(intervals)
+	return intervals[len(intervals)/2], true
+}
+
+// untilOldestBackupEnds returns the time until the next page set backup of a member is due
+// and, because of page_set_generations, replaces the oldest. If that is not to be expected,
+// it returns the longest duration.
+func (p *planner) untilOldestBackupEnds(member string) time.Duration {
+	maxBackups := backupRules(p.request).MaxBackups()
+	_, noted := p.group.PageSetNotes(member, maxBackups)
+	backups := p.pageSetBackupTimes(member)
+	if maxBackups == 0 || noted < maxBackups || len(backups) == 0 {
+		return math.MaxInt64
+	}
+	due := backups[0].Add(p.pageSetInterval())
+	if !due.After(p.group.Observed) {
+		return math.MaxInt64
+	}
+	return due.Sub(p.group.Observed)
+}

@@ -1,0 +1,167 @@
+package archivelogs
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/core/observe/zos/archives"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
+)
+
+// Plan plans the deletion or migration of the archive logs of a queue-sharing group. A
+// stand-alone queue manager is treated as a group with one member and no structures.
+func Plan(ctx context.Context, request sdk.Request, host sdk.Host) (sdk.Plan, error) {
+	host.Progress("reading the logs of " + request.Target.Name)
+	group, err := zos.Read(ctx, host, request.Target, archives.RequiredData|zos.FailureData)
+	if err != nil {
+		return sdk.Plan{}, err
+	}
+	facts := archives.Build(&group, backupRules(request))
+	host.Log().Debug("group read", "members", len(group.Members), "logs", len(facts.Logs), "frozen", len(facts.Blocking), "open", len(group.Findings))
+	plan := buildPlan(&group, facts, request)
+	host.Progress("planned")
+	return plan, ctx.Err()
+}
+
+// backupRules returns the rules that select the page set backups to retain.
+func backupRules(request sdk.Request) archives.Rules {
+	return archives.RulesFor(request.Retention.Strategy, int(request.Config.Int(generationsSetting)))
+}
+
+// buildPlan computes the plan from the observed data, without further queries.
+func buildPlan(group *zos.Group, facts archives.Facts, request sdk.Request) sdk.Plan {
+	p := newPlanner(group, facts, request)
+	p.collectFindings()
+	p.decide()
+	return sdk.Plan{
+		Decision: p.decision,
+		Objects:  p.objects(),
+		Actions:  p.actions(),
+		Findings: append(slices.Clone(p.findings), p.keptFindings()...),
+		Charts:   p.charts(),
+	}
+}
+
+// planner holds the observed group and the decisions made for one plan. Each member has
+// one log. The slices facts.Logs, rangeEnds, bsdsLifetimes and decision.Managers all have
+// one element per member, in the same order.
+type planner struct {
+	group   *zos.Group
+	facts   archives.Facts
+	request sdk.Request
+
+	findings      []finding.Finding // findings that are raised before the decision
+	rangeEnds     []rangeEnds       // when each part of the log that a recovery needs is expected to stop being needed
+	bsdsLifetimes []bsdsLifetime    // how long the bootstrap data set (BSDS) keeps an archive log entry
+	decision      recovery.Decision // the verdict for every data set
+	logCopy       int               // which of the two log copies (1 or 2) this run prunes; 0 if none
+}
+
+func newPlanner(group *zos.Group, facts archives.Facts, request sdk.Request) *planner {
+	return &planner{group: group, facts: facts, request: request}
+}
+
+// collectFindings gathers the findings that precede the decision, and fills p.rangeEnds
+// and p.bsdsLifetimes. A critical finding blocks all deletion.
+func (p *planner) collectFindings() {
+	addNew := func(findings []finding.Finding) {
+		for _, f := range findings { // group-wide findings are repeated in every log
+			if !slices.Contains(p.findings, f) {
+				p.findings = append(p.findings, f)
+			}
+		}
+	}
+	addNew(p.group.Findings)
+	addNew(p.group.Failures())
+	addNew(p.facts.Blocking)
+	for i := range p.facts.Logs {
+		log := &p.facts.Logs[i]
+		p.rangeEnds = append(p.rangeEnds, p.estimateRangeEnds(log))
+		p.bsdsLifetimes = append(p.bsdsLifetimes, p.estimateBSDSLifetime(log.Member))
+		addNew(log.Inventory.Findings)
+		p.findings = append(p.findings, p.unitOfWorkFindings(log.Member)...)
+		p.findings = append(p.findings, p.catalogFindings(log)...)
+		p.findings = append(p.findings, p.expirationFindings(log, p.rangeEnds[i])...)
+		p.findings = append(p.findings, p.bsdsFindings(log, p.bsdsLifetimes[i])...)
+	}
+	p.findings = append(p.findings, p.latePageSetFindings()...)
+	if p.request.Retention.MinAge > 0 {
+		p.findings = append(p.findings, p.newFinding(finding.NotChecked,
+			"min_age = %s blocks all deletion: on z/OS, mqhk does not record when an archive log stopped being needed", p.request.Retention.MinAge))
+	}
+}
+
+// unitOfWorkFindings reports a unit of work that is older than all active logs.
+func (p *planner) unitOfWorkFindings(member string) []finding.Finding {
+	m, ok := p.group.Member(member)
+	if !ok || m.BSDS == nil || !m.Usage.Unit.From.Known() || m.Usage.Unit.From.Zero() {
+		return nil
+	}
+	unit := m.Usage.Unit
+	for _, active := range m.BSDS.Active[0] {
+		if !unit.From.Before(active.Start) {
+			return nil
+		}
+	}
+	return []finding.Finding{p.newFinding(finding.RestartPointNotMoving, "%s: a unit of work needs the archive logs from RBA %s", m.Name, unit.From).About(m.Name).
+		WithRemedy("Find it with `DISPLAY CONN(*) UOWLOGDA UOWLOGTI` or `DISPLAY THREAD(*) TYPE(INDOUBT)` on that member, and end or resolve it.")}
+}
+
+func (p *planner) newFinding(code finding.Code, format string, args ...any) finding.Finding {
+	return finding.ForTarget(p.group.Name, code, format, args...)
+}
+
+// findingWithSeverity is like newFinding but overrides the code's default severity. Its
+// critical findings mean that needed logs are being lost, so they also block deletion.
+func (p *planner) findingWithSeverity(severity finding.Severity, code finding.Code, format string, args ...any) finding.Finding {
+	f := p.newFinding(code, "%s", fmt.Sprintf(format, args...))
+	if severity == finding.Critical {
+		return f.Blocking()
+	}
+	return f.WithSeverity(severity)
+}
+
+// migrates reports whether unneeded data sets are moved to secondary storage by DFSMShsm,
+// the z/OS storage manager, instead of being deleted.
+func (p *planner) migrates() bool {
+	return archives.OperationFor(p.request.Retention.Strategy) == archives.Migrate
+}
+
+// Names of the task settings.
+const (
+	generationsSetting       = archives.GenerationsSetting
+	pageSetIntervalSetting   = "page_set_interval"
+	structureIntervalSetting = "structure_interval"
+	deleteCopySetting        = "delete_copy"
+	switchesPerDaySetting    = "log_switches_per_day"
+)
+
+const day = 24 * time.Hour
+
+// Fields returns the task settings that apply to z/OS.
+func Fields() []schema.Field {
+	return []schema.Field{
+		{Name: generationsSetting, Kind: schema.Int, Default: int64(0), Min: 0, Max: 1000,
+			Doc: "z/OS: number of page set backups that the site retains per member; 0 retains every backup " +
+				"whose note has not ended. All strategies except aggressive keep the log for one more."},
+		{Name: pageSetIntervalSetting, Kind: schema.Duration, Default: time.Duration(0), Min: 0, Max: int64(366 * day),
+			Doc: "z/OS: interval between page set backups. A newest backup older than twice the interval is a warning. " +
+				"With 0, that age follows from the notes, and the estimate of how long archive logs are needed assumes a day."},
+		{Name: structureIntervalSetting, Kind: schema.Duration, Default: time.Hour, Min: int64(time.Minute), Max: int64(day),
+			Doc: "z/OS: interval between structure backups (the interval of " +
+				"cfbackup). Used to estimate how long archive logs are needed."},
+		{Name: deleteCopySetting, Kind: schema.Int, Default: int64(0), Min: 0, Max: bsds.Copies,
+			Doc: "z/OS: the archive log copy (1 or 2) to prune. 0 selects the copy with more " +
+				"eligible data sets, or copy 2 in a tie. A run never prunes both."},
+		{Name: switchesPerDaySetting, Kind: schema.Int, Default: int64(1), Min: 0, Max: 24 * 60,
+			Doc: "z/OS: number of ARCHIVE LOG commands that the site's jobs issue per member and day, " +
+				"including those for cfbackup recovery sets. Added to the observed archive rate."},
+	}
+}
