@@ -103,7 +103,9 @@ var dayNames = []string{"sun", "mon", "tue", "wed", "thu", "fri", "sat"}
 func (r *reader) readBlackout(b *block) (Blackout, bool) {
 	const hint = `write from and to as times of day ("22:00"), as dates ("2026-12-20"), or as both ("2026-12-20 18:00")`
 	first := len(*r.diags)
-	days, from, to := r.readDays(b), b.text("from"), b.text("to")
+	days := r.readDays(b)
+	from := b.text("from")
+	to := b.text("to")
 	switch {
 	case len(*r.diags) > first, b.has("from") != b.valid("from"), b.has("to") != b.valid("to"):
 		return Blackout{}, false

@@ -32,7 +32,8 @@ func (r *reader) open(raw *hclsyntax.Block) *block {
 	b := &block{BlockType: declaredBlock(raw.Type), labels: raw.Labels, args: map[string]setting{}}
 	header := raw.TypeRange
 	for _, label := range raw.LabelRanges {
-		b.labelsAt, header.End = append(b.labelsAt, r.source.pos(label)), label.End
+		b.labelsAt = append(b.labelsAt, r.source.pos(label))
+		header.End = label.End
 	}
 	b.at = r.source.pos(header)
 	if len(b.labels) != len(strings.Fields(b.Labels)) {

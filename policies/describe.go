@@ -81,9 +81,11 @@ func (t Task) describe() (sentences []string) {
 	if t.Allow.Has(Capability{Kind: AllowCommand}) {
 		say("Its plugin may plan ANY CHANGE COMMAND.")
 	}
-	verb, kind := "delete", AllowDeleteArchiveLogs
+	verb := "delete"
+	kind := AllowDeleteArchiveLogs
 	if t.Strategy == recovery.FastStartup {
-		verb, kind = "migrate", AllowMigrateArchiveLogs
+		verb = "migrate"
+		kind = AllowMigrateArchiveLogs
 	}
 	if t.Allow.Has(Capability{Kind: kind}) {
 		say("An apply run %sS the z/OS archive logs that no recovery needs.", strings.ToUpper(verb))

@@ -121,9 +121,11 @@ func (d Diagnostic) render(colour bool) string {
 		return code + text + reset
 	}
 	var b strings.Builder
-	severity, code := "error", red
+	severity := "error"
+	code := red
 	if d.Warning {
-		severity, code = "warning", yellow
+		severity = "warning"
+		code = yellow
 	}
 	fmt.Fprintf(&b, "%s %s\n", paint(code, severity+":"), paint(bold, printable(d.Summary)))
 	fmt.Fprintf(&b, "  %s\n", Position{File: printable(d.File), Line: d.Line, Column: d.Column})

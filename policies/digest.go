@@ -25,7 +25,8 @@ func (p Policy) properties(t Task) properties {
 	all.addFields("", t)
 	all.addFields("limits ", t.Limits)
 	if t.Plugin != "" {
-		all["plugin"], all["allow"] = strconv.Quote(t.Plugin), quoteAll(t.Allow.With().Strings())
+		all["plugin"] = strconv.Quote(t.Plugin)
+		all["allow"] = quoteAll(t.Allow.With().Strings())
 	}
 	if !t.UsesStrategy() {
 		delete(all, "unsaved")

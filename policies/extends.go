@@ -32,7 +32,8 @@ func (r *reader) extend(b *block) *block {
 			task.args["store"] = b.args["store"]
 		}
 		if targets := b.args["targets"]; b.valid("targets") {
-			targets.converted, targets.inherited = narrowTargets(task.list("targets"), b.list("targets")), true
+			targets.converted = narrowTargets(task.list("targets"), b.list("targets"))
+			targets.inherited = true
 			task.args["targets"] = targets
 		}
 	}
@@ -63,7 +64,9 @@ func (b *block) inherit(at Position) *block {
 	c := &block{BlockType: b.BlockType, labels: b.labels, at: at, args: map[string]setting{}, inherited: true}
 	c.labelsAt = slices.Repeat([]Position{at}, len(b.labels))
 	for name, s := range b.args {
-		s.namePos, s.value.at, s.inherited = at, at, true
+		s.namePos = at
+		s.value.at = at
+		s.inherited = true
 		c.args[name] = s
 	}
 	for _, inner := range b.blocks {
@@ -75,7 +78,10 @@ func (b *block) inherit(at Position) *block {
 // override replaces arguments of b with those of other. A nested block of other overrides
 // the inherited one with the same header, or else is added.
 func (b *block) override(other *block) {
-	b.labels, b.labelsAt, b.at, b.inherited = other.labels, other.labelsAt, other.at, false
+	b.labels = other.labels
+	b.labelsAt = other.labelsAt
+	b.at = other.at
+	b.inherited = false
 	maps.Copy(b.args, other.args)
 	for _, inner := range other.blocks {
 		same, found := findFirst(b.blocks, func(c *block) bool {

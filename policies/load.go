@@ -207,7 +207,9 @@ func (r *reader) readFile(s *source) bool {
 	for _, raw := range r.knownBlocks(BlockType{Name: "a file", contains: sortedKeys(readers, nil)}, body) {
 		// A block is valid if reading it adds no error. Remember where its diagnostics,
 		// targets and stores will start.
-		firstDiagnostic, firstTarget, firstStore := len(*r.diags), len(r.config.Targets), len(r.config.Stores)
+		firstDiagnostic := len(*r.diags)
+		firstTarget := len(r.config.Targets)
+		firstStore := len(r.config.Stores)
 		if b := r.open(raw); b != nil {
 			r.require(b)
 			readers[raw.Type](b)

@@ -73,7 +73,9 @@ func parseQuantity(kind, text string, units []unit) (total int64, _ error) {
 		case err != nil || n > (math.MaxInt64-total)/units[i].factor:
 			return fail(errors.New("too large"))
 		}
-		total, units, rest = total+n*units[i].factor, units[i+1:], match[3]
+		total += n * units[i].factor
+		units = units[i+1:]
+		rest = match[3]
 	}
 	return total, nil
 }

@@ -138,7 +138,8 @@ func (r *reader) readStoreTask(b *block, p *Policy) {
 		r.diags.add(t.At, fmt.Sprintf("unknown operation %q", t.Operation), "%s", suggest(b.labels[0], known))
 	}
 	s := cmp.Or(r.readSchedule(b, *p), p.Schedule)
-	own, hasTargets := b.single("schedule"), slices.ContainsFunc(p.Tasks, func(other Task) bool {
+	own := b.single("schedule")
+	hasTargets := slices.ContainsFunc(p.Tasks, func(other Task) bool {
 		return !other.isZOSOnly() && (!b.inherited || !other.IsForFiles())
 	})
 	switch {
@@ -182,7 +183,8 @@ const noTimezoneHint = `using UTC; set timezone = "Area/City" or "UTC"`
 // nil if there is none, or if a task uses that of p unchanged. The result includes the
 // blackout windows of p, so that a change freeze covers every task.
 func (r *reader) readSchedule(parent *block, p Policy) *Schedule {
-	b, mode := parent.single("schedule"), modeOf(parent, p.mode)
+	b := parent.single("schedule")
+	mode := modeOf(parent, p.mode)
 	if b == nil && (p.Schedule == nil || mode == p.mode) {
 		return nil
 	}
@@ -196,13 +198,16 @@ func (r *reader) readSchedule(parent *block, p Policy) *Schedule {
 		b.decode(s)
 	} else {
 		*s = *p.Schedule
-		s.At, s.Blackouts = b.at, slices.Clone(s.Blackouts)
+		s.At = b.at
+		s.Blackouts = slices.Clone(s.Blackouts)
 		if b.has("cron") { // these suit only the policy's frequency
-			s.Jitter, s.Trigger = 0, nil
+			s.Jitter = 0
+			s.Trigger = nil
 		}
 		b.decodePresent(s)
 	}
-	s.Mode, s.Cron = mode, strings.Join(strings.Fields(s.Cron), " ")
+	s.Mode = mode
+	s.Cron = strings.Join(strings.Fields(s.Cron), " ")
 	if p.Schedule == nil && !b.has("timezone") {
 		r.diags.warn(b.at, "no timezone", noTimezoneHint)
 	}

@@ -101,10 +101,14 @@ func (r *reader) checkLabels() {
 
 func (r *reader) readManager(b *block) {
 	t := Target{At: b.labelsAt[0]}
-	t.Name, t.Platform, t.Library = b.labels[0], mq.Platform(b.text("platform")), b.text("library")
-	name, at := t.Name, t.At
+	t.Name = b.labels[0]
+	t.Platform = mq.Platform(b.text("platform"))
+	t.Library = b.text("library")
+	name := t.Name
+	at := t.At
 	if b.valid("name") {
-		name, at = b.text("name"), b.pos("name")
+		name = b.text("name")
+		at = b.pos("name")
 	}
 	switch {
 	case name == t.Name:
@@ -134,8 +138,11 @@ func (r *reader) readManager(b *block) {
 
 func (r *reader) readGroup(b *block) {
 	t := Target{At: b.labelsAt[0]}
-	t.Name, t.Platform, t.Group = b.labels[0], mq.ZOS, true
-	t.Members, t.Backup = b.list("members"), b.text("backup_queue_manager")
+	t.Name = b.labels[0]
+	t.Platform = mq.ZOS
+	t.Group = true
+	t.Members = b.list("members")
+	t.Backup = b.text("backup_queue_manager")
 	if !zosName.MatchString(t.Name) {
 		r.diags.add(t.At, "invalid sharing group name", "%q: a group name must have 1 to 4 characters A-Z, 0-9, $, #, @ and not begin with a digit", t.Name)
 	}

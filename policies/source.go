@@ -122,12 +122,14 @@ func (p Position) line() (line, before, marked string) {
 		end = p.from + i
 	}
 	line = string(text[start:end])
-	before, marked = string(text[start:p.from]), string(text[p.from:min(p.to, end)])
+	before = string(text[start:p.from])
+	marked = string(text[p.from:min(p.to, end)])
 	if match := secretLike.FindStringSubmatch(line); match != nil {
 		shown := match[1] + match[2]
 		line = shown + hidden
 		if len(before) >= len(shown) {
-			before, marked = shown, hidden
+			before = shown
+			marked = hidden
 		} else if len(before)+len(marked) > len(shown) {
 			marked = line[len(before):]
 		}
@@ -181,7 +183,8 @@ func parse(s *source) (body *hclsyntax.Body, diags Diagnostics) {
 // cannot recover from that. The parser recurses on brackets, operators and template
 // directives.
 func checkNesting(s *source, tokens hclsyntax.Tokens) (diags Diagnostics) {
-	depth, operators := 0, 0
+	depth := 0
+	operators := 0
 	for _, token := range tokens {
 		switch token.Type {
 		case hclsyntax.TokenOBrace, hclsyntax.TokenOBrack, hclsyntax.TokenOParen, hclsyntax.TokenTemplateInterp:

@@ -27,10 +27,12 @@ func closestWord(word string, known []string) (string, bool) {
 	if len(word) > 100 {
 		return "", false
 	}
-	best, fewestEdits := "", max(1, len(word)/3)+1
+	best := ""
+	fewestEdits := max(1, len(word)/3) + 1
 	for _, candidate := range known {
 		if n := editDistance(strings.ToLower(word), strings.ToLower(candidate)); n < fewestEdits {
-			best, fewestEdits = candidate, n
+			best = candidate
+			fewestEdits = n
 		}
 	}
 	return best, best != ""
@@ -40,7 +42,9 @@ func closestWord(word string, known []string) (string, bool) {
 // characters, a common typo, counts as one edit.
 func editDistance(a, b string) int {
 	x, y := []rune(a), []rune(b)
-	secondLastRow, lastRow, row := make([]int, len(y)+1), make([]int, len(y)+1), make([]int, len(y)+1)
+	secondLastRow := make([]int, len(y)+1)
+	lastRow := make([]int, len(y)+1)
+	row := make([]int, len(y)+1)
 	for j := range lastRow {
 		lastRow[j] = j
 	}

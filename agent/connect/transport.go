@@ -166,7 +166,8 @@ func NewExitError(result ExecResult) *ExitError {
 	for line := range strings.Lines(string(e.Output)) {
 		line = strings.TrimSpace(line)
 		if id := leadingMessageID.FindString(line); id != "" {
-			e.MessageID, e.Message = id, line
+			e.MessageID = id
+			e.Message = line
 			return e
 		}
 		// 5724- begins the product number in the copyright notice.

@@ -216,8 +216,10 @@ func (d *Daemon) runTask(ctx context.Context, scheduled ScheduledRun) (record.Re
 	}
 	options := sess.RunOptions(task.Mode())
 	options.CheckConfig = func() error { return loaded.checkDeletions(task) }
-	options.Batch, options.WillRetry = scheduled.Batch, scheduled.WillRetry
-	options.Key, options.Trigger = scheduled.Key, scheduled.Trigger
+	options.Batch = scheduled.Batch
+	options.WillRetry = scheduled.WillRetry
+	options.Key = scheduled.Key
+	options.Trigger = scheduled.Trigger
 	options.Late = scheduled.Late > 0
 	options.Lease = d.LeaseTTL
 	options.WatchInterval = scheduled.WatchInterval

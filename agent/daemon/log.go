@@ -35,20 +35,29 @@ func (r *result) failure() string {
 
 // logResult logs the result of a run, followed by its critical findings.
 func (s *Scheduler) logResult(ctx context.Context, r ScheduledRun, res *result) {
-	level, message, outcome := slog.LevelInfo, "run completed", res.rec.Run.Outcome
+	level := slog.LevelInfo
+	message := "run completed"
+	outcome := res.rec.Run.Outcome
 	switch {
 	case errors.Is(res.err, ErrUnscheduled):
-		message, outcome = "run cancelled by a configuration change", run.Skipped
+		message = "run cancelled by a configuration change"
+		outcome = run.Skipped
 	case errors.Is(res.err, errBlackout):
-		message, outcome = "run skipped: blackout window", run.Skipped
+		message = "run skipped: blackout window"
+		outcome = run.Skipped
 	case res.err != nil && ctx.Err() != nil:
-		level, message, outcome = slog.LevelWarn, "run stopped", run.Interrupted
+		level = slog.LevelWarn
+		message = "run stopped"
+		outcome = run.Interrupted
 	case res.err != nil || outcome == run.Failed:
-		level, message, outcome = slog.LevelError, "run failed", run.Failed
+		level = slog.LevelError
+		message = "run failed"
+		outcome = run.Failed
 	case outcome == run.Skipped:
 		message = "run skipped: claimed by another run"
 	case outcome == run.Partial:
-		level, message = slog.LevelWarn, "run partially completed"
+		level = slog.LevelWarn
+		message = "run partially completed"
 	}
 	attrs := []any{"mode", r.Task.Settings.Mode, "dur", res.elapsed.Round(time.Millisecond), "outcome", outcome}
 	if t := res.rec.Targets; len(t) > 0 && t[0].ReadBack != nil {
@@ -80,7 +89,8 @@ func (s *Scheduler) logResult(ctx context.Context, r ScheduledRun, res *result) 
 // logSchedules logs the mode and next start of each task, so that a wrong time zone or
 // mode is noticed before the first run. It then logs message with the totals.
 func (s *Scheduler) logSchedules(ctx context.Context, message string, tasks []Task) {
-	scheduled, applying := 0, 0
+	scheduled := 0
+	applying := 0
 	for _, t := range tasks {
 		log := s.Log.With(t.logAttrs()...)
 		if len(t.Targets) == 0 {
@@ -98,7 +108,8 @@ func (s *Scheduler) logSchedules(ctx context.Context, message string, tasks []Ta
 		}
 		level := slog.LevelInfo
 		if warning := t.Schedule.Warnings(s.Clock.Now()); warning != "" {
-			level, attrs = slog.LevelWarn, append(attrs, "warning", warning, "at", t.Settings.At.String())
+			level = slog.LevelWarn
+			attrs = append(attrs, "warning", warning, "at", t.Settings.At.String())
 		}
 		if t.trigger() != nil && slices.ContainsFunc(t.Targets, hasLogSpace) {
 			attrs = append(attrs, "trigger", t.trigger().String())

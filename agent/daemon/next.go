@@ -73,8 +73,10 @@ func newTaskSchedule(policy policies.Policy, task policies.Task, from time.Time,
 		return result
 	}
 	entry, _ := schedule.NewEntry(policy, task) // validated with the configuration
-	result.Cron, result.Timezone = block.Cron, block.Timezone
-	result.Mode, result.Warning = string(block.Mode), entry.Schedule.Warning()
+	result.Cron = block.Cron
+	result.Timezone = block.Timezone
+	result.Mode = string(block.Mode)
+	result.Warning = entry.Schedule.Warning()
 	if block.Jitter > 0 {
 		result.Jitter = block.Jitter.String()
 	}

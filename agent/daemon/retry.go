@@ -99,7 +99,8 @@ func (s *Scheduler) isUnfinished(ctx context.Context, r ScheduledRun, res *resul
 // attemptWithRetries attempts a run, and again while its target cannot be reached or its
 // plugin does not start. It returns the last result, or nil if there is none.
 func (s *Scheduler) attemptWithRetries(ctx context.Context, r ScheduledRun) (res *result) {
-	settings, state := r.Task.Settings, s.state(r.Target.Name, r.Task.Name)
+	settings := r.Task.Settings
+	state := s.state(r.Target.Name, r.Task.Name)
 	defer state.retrying.Store(false)
 	var start time.Time // of the first attempt; waiting for it does not count towards the timeout
 	mayRetryAfter := func(delay time.Duration) bool {

@@ -212,7 +212,8 @@ func (s *Scheduler) task(name string) *Task {
 // Fire runs a task on each of its targets, or watches the targets of a list.
 func (s *Scheduler) Fire(ctx context.Context, due schedule.Due) {
 	s.mu.Lock()
-	task, list := s.tasks[due.Entry], s.watches[due.Entry]
+	task := s.tasks[due.Entry]
+	list := s.watches[due.Entry]
 	s.mu.Unlock()
 	scheduled := ScheduledRun{Task: task, Key: due.Occurrence.Key, At: due.Occurrence.At, Batch: new(run.Batch)}
 	if list != nil {

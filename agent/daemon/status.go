@@ -100,10 +100,14 @@ func (d *Daemon) recordFailure(ctx context.Context, scheduled ScheduledRun, star
 	env := operation.Env{ID: service.NewRunID(started), Host: host, Now: func() time.Time { return started }}
 	rec := env.NewRecord(scheduled.Target, string(task.Settings.Mode))
 	rec.DryRun = task.Mode() != connect.Apply
-	rec.Run.Key, rec.Run.Outcome, rec.Run.Finished = scheduled.Key, run.Failed, time.Now().Format(time.RFC3339)
+	rec.Run.Key = scheduled.Key
+	rec.Run.Outcome = run.Failed
+	rec.Run.Finished = time.Now().Format(time.RFC3339)
 	result := &rec.Targets[0]
-	result.Policy, result.Task = task.Policy.Name, strings.TrimPrefix(task.Name, task.Policy.Name+"/")
-	result.Error, result.Failure = cause.Error(), run.FailedOther
+	result.Policy = task.Policy.Name
+	result.Task = strings.TrimPrefix(task.Name, task.Policy.Name+"/")
+	result.Error = cause.Error()
+	result.Failure = run.FailedOther
 
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordTimeout)
 	defer cancel()

@@ -36,8 +36,11 @@ type storeRun struct {
 func runStoreTask(ctx context.Context, s *service.Session, task Task, options run.Options) (record.Record, error) {
 	r := storeRun{Session: s, env: options.Env(), task: task, target: task.Targets[0]}
 	r.rec = r.env.NewRecord(r.target, string(task.StoreTask.Operation))
-	r.rec.DryRun, r.rec.Run.Key, r.rec.Run.Late = task.Mode() != connect.Apply, options.Key, options.Late
-	r.rec.Targets[0].Policy, r.rec.Targets[0].Task = task.Policy.Name, task.StoreTask.Name()
+	r.rec.DryRun = task.Mode() != connect.Apply
+	r.rec.Run.Key = options.Key
+	r.rec.Run.Late = options.Late
+	r.rec.Targets[0].Policy = task.Policy.Name
+	r.rec.Targets[0].Task = task.StoreTask.Name()
 
 	outages := r.env.Ledger.Outages()
 	lease, err := r.env.AcquireLease(ctx, ledger.ScheduledRun{Target: r.target.Name, Task: task.Name, Policy: task.Policy.Name, Key: options.Key})
@@ -79,7 +82,8 @@ func (r *storeRun) notClaimed(err error) (record.Record, error) {
 	if !ok {
 		return r.rec, fmt.Errorf("%w: %w", run.ErrNotRecorded, err)
 	}
-	r.rec.Run.Outcome, r.rec.Run.Skipped = run.Skipped, []record.Skipped{skipped}
+	r.rec.Run.Outcome = run.Skipped
+	r.rec.Run.Skipped = []record.Skipped{skipped}
 	return r.rec, nil
 }
 
@@ -92,14 +96,21 @@ func (r *storeRun) record(ctx context.Context, failure error) error {
 		outcome = run.Planned
 	case failure == nil:
 	case ctx.Err() != nil:
-		outcome, result.Error, result.Failure = run.Interrupted, context.Cause(ctx).Error(), run.FailedInterrupted
+		outcome = run.Interrupted
+		result.Error = context.Cause(ctx).Error()
+		result.Failure = run.FailedInterrupted
 	case errors.As(failure, new(*operation.ConnectionError)):
-		outcome, result.Error, result.Failure = run.Failed, failure.Error(), run.FailedConnection
+		outcome = run.Failed
+		result.Error = failure.Error()
+		result.Failure = run.FailedConnection
 	default:
-		outcome, result.Error, result.Failure = run.Failed, failure.Error(), run.FailedOther
+		outcome = run.Failed
+		result.Error = failure.Error()
+		result.Failure = run.FailedOther
 	}
 	err := r.env.Ledger.BeginRun(context.WithoutCancel(ctx), r.rec)
-	r.rec.Run.Outcome, r.rec.Run.Finished = outcome, r.env.Now().Format(time.RFC3339)
+	r.rec.Run.Outcome = outcome
+	r.rec.Run.Finished = r.env.Now().Format(time.RFC3339)
 	if err != nil {
 		return fmt.Errorf("%w: %w", run.ErrNotRecorded, err)
 	}

@@ -159,7 +159,8 @@ func triggerUsage(watch record.Watch, task *Task) int {
 // runIfTriggered runs a task on a target whose disk is too full, unless it is running there already.
 func (s *Scheduler) runIfTriggered(ctx context.Context, r ScheduledRun, watch record.Watch) {
 	used := triggerUsage(watch, r.Task)
-	trigger, state := r.Task.trigger(), s.state(r.Target.Name, r.Task.Name)
+	trigger := r.Task.trigger()
+	state := s.state(r.Target.Name, r.Task.Name)
 	if !state.lock.TryAcquire(1) {
 		return
 	}
@@ -195,7 +196,8 @@ func (s *Scheduler) runIfTriggered(ctx context.Context, r ScheduledRun, watch re
 func (s *Scheduler) triggerReason(ctx context.Context, check ScheduledRun, watch record.Watch) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	t, trigger := check.Task, check.Task.trigger()
+	t := check.Task
+	trigger := check.Task.trigger()
 	isRecent := func(row ledger.ScheduledRunStatus) bool {
 		return check.At.Sub(t.Schedule.KeyTime(row.Key)).Abs() < trigger.MinInterval // the ledger's clock may not be the agent's
 	}

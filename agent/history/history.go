@@ -37,7 +37,8 @@ func Runs(ctx context.Context, l *ledger.Ledger, filter ledger.Filter) ([]Run, e
 		}
 		s := Run{Summary: r, Policies: []string{}, Tasks: []string{}, Targets: []string{}, Scheduled: rec.Run.Key != "", Trigger: rec.Run.Trigger}
 		for k, t := range r.Targets {
-			s.Policies, s.Targets = appendNew(s.Policies, t.Policy), appendNew(s.Targets, t.Target)
+			s.Policies = appendNew(s.Policies, t.Policy)
+			s.Targets = appendNew(s.Targets, t.Target)
 			if t.Task != "" {
 				s.Tasks = appendNew(s.Tasks, t.Policy+"/"+t.Task)
 			}

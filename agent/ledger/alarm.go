@@ -35,7 +35,10 @@ const (
 )
 
 func activeAlarms(ctx context.Context, q querier) ([]Alarm, error) {
-	return readBodies(ctx, q, "", activeAlarmSQL, func(a *Alarm, r row) { a.ID, a.At = r.Seq, r.timestamp() })
+	return readBodies(ctx, q, "", activeAlarmSQL, func(a *Alarm, r row) {
+		a.ID = r.Seq
+		a.At = r.timestamp()
+	})
 }
 
 // ReplaceAlarms updates the alarms after an archive command has run, in one transaction.

@@ -97,7 +97,8 @@ func (t chainTip) add(r row) chainTip {
 	case kindCreated, kindHold, kindNote, kindLift:
 		t.HoldsSum = r.digest(t.HoldsSum)
 	}
-	t.Seq, t.OpenIntents = r.Seq, r.OpenIntents
+	t.Seq = r.Seq
+	t.OpenIntents = r.OpenIntents
 	t.Sum = r.digest(binary.BigEndian.AppendUint64(slices.Concat(t.Sum, t.HoldsSum), uint64(r.OpenIntents)))
 	return t
 }
@@ -119,7 +120,8 @@ func readTipAt(ctx context.Context, q querier, seq int64) (chainTip, error) {
 
 // appendRow appends a row to the audit log and returns its sequence number.
 func (w *writeTx) appendRow(r row) (int64, error) {
-	r.Seq, r.OpenIntents = w.tip.Seq+1, w.tip.OpenIntents
+	r.Seq = w.tip.Seq + 1
+	r.OpenIntents = w.tip.OpenIntents
 	r.At = w.now.UTC().Format(time.RFC3339Nano)
 	if r.Body == nil {
 		r.Body = []byte{}

@@ -180,7 +180,8 @@ func (l *Ledger) checksumsFromOutcomes(ctx context.Context, queueManager string)
 		}
 		action := intent.Actions[0]
 		c.Incarnation = lineage
-		c.Library, c.Segment = action.Segment.Library, action.Segment.Name
+		c.Library = action.Segment.Library
+		c.Segment = action.Segment.Name
 		if times, isReceiver := strings.CutPrefix(action.Fingerprint, "attached "); isReceiver {
 			c.Opened, c.Closed, _ = strings.Cut(times, " detached ")
 		}

@@ -324,7 +324,8 @@ func deletedSegment(d Deletion, a *intendedAction, sizes map[recovery.SegmentID]
 	d.Object = a.Segment.String()
 	d.Bytes = knownSize(cmp.Or(a.details.Bytes, sizes[a.Segment]))
 	if a.details.Store != "" {
-		d.CopyStore, d.CopyName = a.details.Store, a.Segment.String()
+		d.CopyStore = a.details.Store
+		d.CopyName = a.Segment.String()
 	}
 	return []Deletion{d}
 }
@@ -341,7 +342,8 @@ func deletedFiles(d Deletion, a *intendedAction, task record.Target) []Deletion 
 		d.Outcome = sdk.Unknown
 	}
 	d.Kind = DeletedFile
-	d.CopyStore, d.CopyName = a.saved.Store, a.saved.Version
+	d.CopyStore = a.saved.Store
+	d.CopyName = a.saved.Version
 	var list []Deletion
 	for _, f := range files {
 		if f.Skipped == "" {
@@ -376,7 +378,8 @@ func prunedCopies(common Deletion, task record.Target) []Deletion {
 			continue
 		}
 		d.Kind = DeletedCopy
-		d.Store, d.Object = a.Store, a.Object
+		d.Store = a.Store
+		d.Object = a.Object
 		d.Bytes = knownSize(a.Bytes)
 		d.Reason = a.Reason
 		list = append(list, d)

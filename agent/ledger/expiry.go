@@ -38,7 +38,8 @@ const expirySQL = "kind = '" + kindExpiry + "' AND target = ''"
 
 func scanExpiry(rows *sql.Rows) (e expiry, err error) {
 	r, err := scanRow(rows)
-	e.seq, e.At = r.Seq, r.timestamp()
+	e.seq = r.Seq
+	e.At = r.timestamp()
 	if err == nil && r.Kind == kindExpiry && json.Unmarshal(r.Body, &e) != nil {
 		err = &IntegrityError{Row: r.Seq, Detail: "it is not a valid expiry"}
 	}
@@ -93,12 +94,14 @@ func (l *Ledger) planExpiry(ctx context.Context, now time.Time) (next expiry, ex
 		return next, nil, err
 	}
 	next = last
-	next.At, next.Age = now.UTC(), last.Age+min(max(now.Sub(last.At), 0), maxAgeStep)
+	next.At = now.UTC()
+	next.Age = last.Age + min(max(now.Sub(last.At), 0), maxAgeStep)
 	days, err := queryAll(ctx, tx, scanExpiry, "SELECT "+rowColumns+" FROM audit_log WHERE "+expirySQL+" AND seq > ? ORDER BY seq LIMIT ?", last.Through, maxExpiredDays)
 	for _, day := range days {
 		if next.Age-day.Age >= l.retention {
 			// The day is in the future if the clock was wrong then.
-			next.Through, next.Before = day.seq, slices.MinFunc([]time.Time{day.At, next.At.Add(-l.retention)}, time.Time.Compare)
+			next.Through = day.seq
+			next.Before = slices.MinFunc([]time.Time{day.At, next.At.Add(-l.retention)}, time.Time.Compare)
 		}
 	}
 	if err != nil || next.Through == last.Through {

@@ -74,7 +74,8 @@ func (l *Ledger) Agents(ctx context.Context) ([]Agent, error) {
 		var a Agent
 		var started, seen int64
 		err := rows.Scan(&a.ID, &a.Host, &a.PID, &a.Version, &a.State, &started, &seen, &a.ConfigError)
-		a.Started, a.LastSeen = fromNanos(started), fromNanos(seen)
+		a.Started = fromNanos(started)
+		a.LastSeen = fromNanos(seen)
 		age := max(now.Sub(a.LastSeen), 0)
 		a.AgeSeconds = int64(age / time.Second)
 		if a.State == AgentRunning && age > heartbeatTimeout {

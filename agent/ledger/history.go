@@ -50,7 +50,8 @@ func (f Filter) whereClause() (string, []any) {
 	var args []any
 	addIf := func(isSet bool, condition string, values ...any) {
 		if isSet {
-			conditions, args = append(conditions, condition), append(args, values...)
+			conditions = append(conditions, condition)
+			args = append(args, values...)
 		}
 	}
 	addIf(f.Target != "", "t.target = ?", f.Target)

@@ -52,8 +52,11 @@ func (l *Ledger) AddHold(ctx context.Context, h Hold) (Hold, error) {
 	if h.Since.IsZero() {
 		h.Since = l.clock()
 	}
-	h.Since, h.Until, h.TargetTime = normalizeTime(h.Since), normalizeTime(h.Until), normalizeTime(h.TargetTime)
-	h.Key, h.Reason = newKey(), strings.TrimSpace(h.Reason)
+	h.Since = normalizeTime(h.Since)
+	h.Until = normalizeTime(h.Until)
+	h.TargetTime = normalizeTime(h.TargetTime)
+	h.Key = newKey()
+	h.Reason = strings.TrimSpace(h.Reason)
 	h.Library, h.Segment = splitSegmentName(h.Library, h.Segment)
 	if err := validateField("target", h.Target, requiredField); err != nil {
 		return Hold{}, fmt.Errorf("%s: %w", op, InputError{err})
@@ -176,5 +179,8 @@ func (l *Ledger) Holds(ctx context.Context, target string) ([]Hold, error) {
 }
 
 func activeHolds(ctx context.Context, q querier, target string) ([]Hold, error) {
-	return readBodies(ctx, q, target, activeHoldSQL, func(h *Hold, r row) { h.ID, h.Target = r.Seq, r.Target })
+	return readBodies(ctx, q, target, activeHoldSQL, func(h *Hold, r row) {
+		h.ID = r.Seq
+		h.Target = r.Target
+	})
 }

@@ -107,7 +107,8 @@ func (w *writeTx) indexIntent(lease *Lease, seq int64, actions []sdk.Action) err
 	if err != nil {
 		return err
 	}
-	run, firstID := lease.run, intentID(seq, 0)
+	run := lease.run
+	firstID := intentID(seq, 0)
 	// SQLite needs "WHERE true" to parse an ON CONFLICT clause after a SELECT.
 	added, err := w.exec(`INSERT INTO open_intent (id, target, task, epoch, action, state)
 		SELECT ? + key, ?, ?, ?, value, '' FROM `+w.ledger.arrayElements()+` WHERE true
@@ -207,7 +208,9 @@ func (l *Ledger) openIntents(ctx context.Context, target string) ([]OpenIntent, 
 		if index >= len(intent.Actions) || intent.Actions[index].ID != open.Action.ID {
 			return nil, &IntegrityError{Row: loadedSeq, Detail: "it does not contain action " + open.Action.ID + ", which is indexed as open"}
 		}
-		open.Run, open.At, open.Action = logRow.Run, logRow.timestamp(), intent.Actions[index]
+		open.Run = logRow.Run
+		open.At = logRow.timestamp()
+		open.Action = intent.Actions[index]
 	}
 	return list, nil
 }

@@ -184,7 +184,8 @@ func openReadOnly(ctx context.Context, dir string, options Options) (*Ledger, er
 		return nil, err
 	}
 	l := newLedger(db.DB, filepath.Clean(dir), options)
-	l.readOnly, l.diskFull = true, db.DiskFull
+	l.readOnly = true
+	l.diskFull = db.DiskFull
 	return l, nil
 }
 

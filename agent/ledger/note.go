@@ -72,9 +72,11 @@ func (l *Ledger) AddNote(ctx context.Context, n Note) (Note, error) {
 	if n.At.IsZero() {
 		n.At = l.clock()
 	}
-	n.Key, n.At = newKey(), normalizeTime(n.At)
+	n.Key = newKey()
+	n.At = normalizeTime(n.At)
 	n.Library, n.Segment = splitSegmentName(n.Library, n.Segment)
-	n.Position, n.Text = strings.TrimSpace(n.Position), strings.TrimSpace(n.Text)
+	n.Position = strings.TrimSpace(n.Position)
+	n.Text = strings.TrimSpace(n.Text)
 	if err := validateField("target", n.Target, requiredField); err != nil {
 		return Note{}, fmt.Errorf("%s: %w", op, InputError{err})
 	}
@@ -169,7 +171,10 @@ func activeNotes(ctx context.Context, q querier, target string) ([]Note, error) 
 	return readBodies(ctx, q, target, activeNoteSQL, copyNoteColumns)
 }
 
-func copyNoteColumns(n *Note, r row) { n.ID, n.Target = r.Seq, r.Target }
+func copyNoteColumns(n *Note, r row) {
+	n.ID = r.Seq
+	n.Target = r.Target
+}
 
 func (l *Ledger) readNotes(ctx context.Context, target, condition string) ([]Note, error) {
 	notes, err := readBodies(ctx, l.db, target, condition, copyNoteColumns)

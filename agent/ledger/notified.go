@@ -24,7 +24,8 @@ func (l *Ledger) Notified(ctx context.Context, channel string) ([]Notified, erro
 		var n Notified
 		var since, at int64
 		err := rows.Scan(&n.Target, &n.Task, &n.Code, &n.Object, &since, &at, &n.Event)
-		n.Since, n.At = fromNanos(since), fromNanos(at)
+		n.Since = fromNanos(since)
+		n.At = fromNanos(at)
 		return n, err
 	}
 	list, err := queryAll(ctx, l.db, scan, "SELECT target, task, code, object, since, at, event FROM notified WHERE channel = ?", channel)

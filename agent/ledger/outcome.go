@@ -259,9 +259,11 @@ func (l *Ledger) ArchivedTargets(ctx context.Context, store, label string) ([]mq
 		err = rows.Scan(&t.Name, &t.Manager)
 		return t, err
 	}
-	query, args := "SELECT target, queue_manager FROM used_store WHERE store = ?", []any{store}
+	query := "SELECT target, queue_manager FROM used_store WHERE store = ?"
+	args := []any{store}
 	if label != "" {
-		query, args = query+" AND target = ?", append(args, label)
+		query += " AND target = ?"
+		args = append(args, label)
 	}
 	return queryAll(ctx, l.db, scan, query+" ORDER BY target", args...)
 }

@@ -36,7 +36,10 @@ type runRow struct {
 // unfinished returns a copy of r as it is stored when the run begins, without a finish
 // time or outcome.
 func (r runRow) unfinished(beginSeq int64) runRow {
-	r.beginSeq, r.finishSeq, r.finished, r.outcome = beginSeq, 0, 0, Unfinished
+	r.beginSeq = beginSeq
+	r.finishSeq = 0
+	r.finished = 0
+	r.outcome = Unfinished
 	return r
 }
 

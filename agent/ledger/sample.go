@@ -208,12 +208,14 @@ func (l *Ledger) selectedSamples(ctx context.Context, target string, selections 
 		}
 		seen[s.String()] = true
 		const metric = "target = ?1 AND kind = ?2"
-		query, args := "", []any{target, s.Kind}
+		query := ""
+		args := []any{target, s.Kind}
 		switch s.Selector {
 		case mq.SelectAll:
 			query = listQuery(metric)
 		case mq.SelectSeries:
-			query, args = listQuery(metric+" AND library = ?3 AND segment = ?4"), append(args, s.Library, s.Segment)
+			query = listQuery(metric + " AND library = ?3 AND segment = ?4")
+			args = append(args, s.Library, s.Segment)
 		case mq.SelectLargest:
 			query = l.perSeriesQuery("value", metric)
 		case mq.SelectBefore:

@@ -116,7 +116,9 @@ func (w *writeTx) acquireLease(lease *Lease) error {
 	if err != nil {
 		return err
 	}
-	lease.epoch, lease.until, lease.TakenFrom = epoch+1, w.now.Add(run.TTL), holder
+	lease.epoch = epoch + 1
+	lease.until = w.now.Add(run.TTL)
+	lease.TakenFrom = holder
 	_, err = w.exec(`INSERT INTO lease (target, task, epoch, holder, until) VALUES (?, ?, ?, ?, ?)
 		ON CONFLICT (target, task) DO UPDATE SET epoch = excluded.epoch, holder = excluded.holder, until = excluded.until`,
 		run.Target, run.Task, lease.epoch, run.Holder, toNanos(w.leaseNow.Add(run.TTL)))

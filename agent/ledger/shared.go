@@ -66,7 +66,9 @@ func connectShared(ctx context.Context, dir string, options Options, readOnly bo
 		return nil, err
 	}
 	l := newLedger(db.DB, dir, options)
-	l.readOnly, l.version, l.outages = readOnly, db.Version, db.Outages
+	l.readOnly = readOnly
+	l.version = db.Version
+	l.outages = db.Outages
 	return l, nil
 }
 

@@ -166,10 +166,12 @@ func (n Note) site() string {
 // clearLocalFields clears the IDs and labels, which differ between ledgers.
 func (s *Sidecar) clearLocalFields() {
 	for i := range s.Holds {
-		s.Holds[i].ID, s.Holds[i].Target = 0, ""
+		s.Holds[i].ID = 0
+		s.Holds[i].Target = ""
 	}
 	for i := range s.Notes {
-		s.Notes[i].ID, s.Notes[i].Target = 0, ""
+		s.Notes[i].ID = 0
+		s.Notes[i].Target = ""
 	}
 }
 
@@ -180,6 +182,8 @@ func (s *Sidecar) Observe(obs Observation) {
 		points[p.Kind.String()] = p.Segment
 	}
 	if obs.Lineage != "" && (obs.Lineage != s.Lineage || len(points) > 0 && !maps.Equal(points, s.Points)) {
-		s.Lineage, s.Points, s.PointsAt = obs.Lineage, points, normalizeTime(obs.At)
+		s.Lineage = obs.Lineage
+		s.Points = points
+		s.PointsAt = normalizeTime(obs.At)
 	}
 }

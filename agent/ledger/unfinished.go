@@ -27,7 +27,8 @@ func (l *Ledger) RunSoFar(ctx context.Context, id string) (record.Record, error)
 		// A restore or prune lists its actions in the record with which it begins.
 		for k := range t.Actions {
 			if a := &t.Actions[k]; a.Outcome == sdk.Planned {
-				a.Outcome, a.Evidence = sdk.Unknown, noResult
+				a.Outcome = sdk.Unknown
+				a.Evidence = noResult
 			}
 		}
 		if err := l.addIntendedActions(ctx, id, t); err != nil {
@@ -73,7 +74,8 @@ func (l *Ledger) addIntendedActions(ctx context.Context, run string, t *record.T
 		}
 		for _, o := range outcomes {
 			if i, ok := open[o.Intent]; ok {
-				t.Actions[i].Outcome, t.Actions[i].Evidence = o.State, o.Evidence
+				t.Actions[i].Outcome = o.State
+				t.Actions[i].Evidence = o.Evidence
 			}
 			if isFinal(o.State) {
 				delete(open, o.Intent)

@@ -58,7 +58,8 @@ func isEmptyCell(text string) bool { return text == "-" || strings.EqualFold(tex
 
 // splitSegmentName splits a segment of the form LIBRARY/SEGMENT if library is empty.
 func splitSegmentName(library, segment string) (string, string) {
-	library, segment = strings.TrimSpace(library), strings.TrimSpace(segment)
+	library = strings.TrimSpace(library)
+	segment = strings.TrimSpace(segment)
 	if before, after, ok := strings.Cut(segment, "/"); ok && library == "" {
 		return before, after
 	}

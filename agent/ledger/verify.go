@@ -252,7 +252,9 @@ func (b *indexBuilder) add(r row) error {
 		if r.Kind == kindBegin {
 			run = run.unfinished(r.Seq)
 		} else {
-			run.beginSeq, run.finishSeq = r.RefSeq, r.Seq // a finish row refers to its begin row
+			// A finish row refers to its begin row.
+			run.beginSeq = r.RefSeq
+			run.finishSeq = r.Seq
 		}
 		sum := maphash.Comparable(b.seed, run)
 		for position, target := range targets {

@@ -84,7 +84,8 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	out.gauge(buildInfo, 1, c.Version(), runtime.Version())
 	out.gauge(collected, unixSeconds(now))
 	out.findings(status.Findings)
-	states, runs := map[monitor.State]float64{}, map[[2]string]int64{}
+	states := map[monitor.State]float64{}
+	runs := map[[2]string]int64{}
 	for _, target := range status.Targets {
 		if target.OtherHost {
 			continue

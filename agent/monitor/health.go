@@ -148,7 +148,8 @@ func unmetGuarantee(r record.Recovery) []finding.Finding {
 		{"media recovery", r.Guarantee.MediaRecovery, r.Readiness.MediaRecovery.State},
 		{"restart with a damaged startup object", r.Guarantee.StartupDamage, r.Readiness.StartupDamage.State},
 	} {
-		guaranteed, expected := recovery.ParseReadiness(kind.guaranteed), recovery.ParseReadiness(kind.expected)
+		guaranteed := recovery.ParseReadiness(kind.guaranteed)
+		expected := recovery.ParseReadiness(kind.expected)
 		switch {
 		case guaranteed == recovery.ReadinessUnknown || expected == recovery.ReadinessUnknown || expected <= guaranteed:
 		case expected == recovery.RestoreFirst:
@@ -188,13 +189,19 @@ func actionFindings(t record.Target) []finding.Finding {
 		case a.Kind == sdk.KindCommand: // each structure is a problem of its own
 			key.object = a.Object
 		default:
-			key.manager, key.store, key.directory = a.QueueManager, a.Store, a.Directory
+			key.manager = a.QueueManager
+			key.store = a.Store
+			key.directory = a.Directory
 		}
 		return key
 	}) {
-		first, severity, result, separator := actions[0], finding.Critical, "with unknown outcome", ":"
+		first := actions[0]
+		severity := finding.Critical
+		result := "with unknown outcome"
+		separator := ":"
 		if notStarted(first) {
-			severity, result = finding.Warning, "skipped"
+			severity = finding.Warning
+			result = "skipped"
 		} else if first.Outcome == sdk.Failed {
 			result = "failed"
 		}

@@ -144,7 +144,8 @@ func Assess(e Evidence, reported []finding.Finding) Assessment {
 		verdict := Verdict{Promise: promise.name, State: Kept, Observed: p.at, Reason: p.gap}
 		switch {
 		case slices.ContainsFunc(known, func(f finding.Finding) bool { return slices.Contains(promise.brokenBy, f.Code) }):
-			verdict.State, verdict.Reason = Broken, ""
+			verdict.State = Broken
+			verdict.Reason = ""
 		case p.gap != "":
 			verdict.State = Unproved
 			gaps[promise.name] = p

@@ -47,7 +47,8 @@ type channel struct {
 
 // run sends messages until stopping is closed, and then makes one last attempt.
 func (c *channel) run(ctx context.Context, stopping <-chan struct{}) {
-	wait, failures := checkInterval, 0
+	wait := checkInterval
+	failures := 0
 	for isLast := false; !isLast; {
 		select {
 		case <-stopping:
@@ -63,13 +64,15 @@ func (c *channel) run(ctx context.Context, stopping <-chan struct{}) {
 		}
 		switch hasSent, err := c.check(ctx, configs[i], isLast); {
 		case err != nil:
-			wait, failures = min(firstRetry<<min(failures, 10), maxRetry), failures+1
+			wait = min(firstRetry<<min(failures, 10), maxRetry)
+			failures++
 			c.log.Error("notification not delivered", "attempts", failures, "err", err)
 			if failures >= alarmAfter || isLast {
 				c.setAlarm(ctx, err)
 			}
 		case hasSent:
-			wait, failures = configs[i].GroupInterval, 0
+			wait = configs[i].GroupInterval
+			failures = 0
 		}
 	}
 }
@@ -160,7 +163,8 @@ func (c *channel) compare(config policies.Channel, status fleet.Status, isStoppi
 	// An agent reports only on its own targets and schedules, because others that share the
 	// ledger may know more about the rest. A task that did not complete resolves nothing.
 	// Nor does stopping resolve the agent's own problems, such as an invalid configuration.
-	findings, complete := slices.Clone(status.Findings), map[[2]string]bool{{}: !isStopping}
+	findings := slices.Clone(status.Findings)
+	complete := map[[2]string]bool{{}: !isStopping}
 	for _, t := range status.Targets {
 		if t.OtherHost {
 			continue
@@ -173,9 +177,11 @@ func (c *channel) compare(config policies.Channel, status fleet.Status, isStoppi
 			}
 		}
 	}
-	lowest, ended := finding.Critical, " is no longer critical."
+	lowest := finding.Critical
+	ended := " is no longer critical."
 	if slices.Contains(config.On, policies.OnWarning) {
-		lowest, ended = finding.Warning, " is no longer reported."
+		lowest = finding.Warning
+		ended = " is no longer reported."
 	}
 	// A finding that was sent has not ended if it is now listed under a cause. Those that this
 	// channel does not send are left out before grouping, so that they hide nothing.

@@ -179,7 +179,8 @@ func heading(group []Event) string {
 
 // paragraph describes events with the same type, task and code.
 func paragraph(group []Event, config policies.Channel) string {
-	first, lines := group[0], []string{heading(group)}
+	first := group[0]
+	lines := []string{heading(group)}
 	for _, e := range group[:min(len(group), maxMessages)] {
 		if e.Target != "" && first.Target != group[len(group)-1].Target {
 			e.Message = e.Target + ": " + e.Message

@@ -185,7 +185,9 @@ func emailError(err error) error {
 func sendCommand(ctx context.Context, config policies.Channel, body []byte) error {
 	stderr := connect.LimitedBuffer{Limit: maxExcerpt / 2}
 	cmd := exec.CommandContext(ctx, config.Command[0], config.Command[1:]...)
-	cmd.Stdin, cmd.Stderr, cmd.Env = bytes.NewReader(append(body, '\n')), &stderr, procgroup.Environ(config.Env)
+	cmd.Stdin = bytes.NewReader(append(body, '\n'))
+	cmd.Stderr = &stderr
+	cmd.Env = procgroup.Environ(config.Env)
 	cmd.WaitDelay = time.Second // for a child process that keeps a pipe open
 	procgroup.KillOnCancel(cmd)
 	err := cmd.Run()

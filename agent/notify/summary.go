@@ -54,9 +54,11 @@ func (c *channel) sendSummary(ctx context.Context, config policies.Channel, stat
 func newSummary(ctx context.Context, l *ledger.Ledger, config policies.Channel, status fleet.Status, s Summary) Message {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
-	findings, selected := slices.Clone(status.Findings), map[string]bool{}
+	findings := slices.Clone(status.Findings)
+	selected := map[string]bool{}
 	for _, t := range status.Targets {
-		findings, selected[t.Name] = append(findings, t.Findings...), true
+		findings = append(findings, t.Findings...)
+		selected[t.Name] = true
 		if t.State == monitor.Unknown {
 			findings = append(findings, fleet.Finding{Target: t.Name, Finding: finding.New(finding.RunOverdue, "no task has run yet").WithSeverity(finding.Warning).CompleteRemedy(mq.Target{})})
 		}

@@ -160,7 +160,8 @@ func Check(ctx context.Context, driver Driver, target mq.Target, querier mq.Quer
 	for i, r := range results {
 		// Control characters in a name from the target could hide part of a command.
 		if slices.ContainsFunc(r.Grant, func(text string) bool { return text == "" || !shell.Printable(text) }) {
-			results[i].Grant, results[i].Detail = nil, r.Detail+"; the command that grants it is not printed because a name contains unprintable characters"
+			results[i].Grant = nil
+			results[i].Detail = r.Detail + "; the command that grants it is not printed because a name contains unprintable characters"
 		}
 	}
 	return results, nil

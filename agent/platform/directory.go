@@ -34,7 +34,8 @@ func CheckDirectory(label, path string, uses ...Use) CheckResult {
 			}
 		}
 	case err != nil:
-		check.Verdict, check.Detail = Unknown, err.Error()
+		check.Verdict = Unknown
+		check.Detail = err.Error()
 	case !info.IsDir():
 		check.Detail = "not a directory"
 	case runtime.GOOS != "windows" && info.Mode().Perm()&0o077 != 0:
@@ -46,7 +47,8 @@ func CheckDirectory(label, path string, uses ...Use) CheckResult {
 		} else if check.Verdict = checkWritable(path); check.Verdict == No {
 			check.Detail = "not writable"
 		} else if entry := findUnwritable(path); entry != "" {
-			check.Verdict, check.Detail = No, entry+" is not writable; give it the owner of the directory"
+			check.Verdict = No
+			check.Detail = entry + " is not writable; give it the owner of the directory"
 		}
 	}
 	return check

@@ -41,12 +41,15 @@ func (s Snapshot) LogRate() LogRate {
 		var sizes []int64
 		for i := 0; i+1 < len(segments) && segments[i].State != recovery.Current; i++ {
 			if from, to := start(i), start(i+1); segments[i].Bytes > 0 && !from.IsZero() && !to.Before(from) {
-				bytes, period, sizes = bytes+segments[i].Bytes, period+to.Sub(from), append(sizes, segments[i].Bytes)
+				bytes += segments[i].Bytes
+				period += to.Sub(from)
+				sizes = append(sizes, segments[i].Bytes)
 			}
 		}
 		if period >= minRatePeriod {
 			r.BytesPerDay += int64(float64(bytes) * 24 / period.Hours())
-			r.Period, allSizes = max(r.Period, period), append(allSizes, sizes...)
+			r.Period = max(r.Period, period)
+			allSizes = append(allSizes, sizes...)
 		}
 	}
 	if slices.Sort(allSizes); len(allSizes) > 0 {

@@ -86,6 +86,7 @@ func (b binary) bind(cmd *exec.Cmd) error {
 		}
 		return b.verifyPath()
 	}
-	cmd.ExtraFiles, cmd.Path = []*os.File{b.file}, descriptorPath(3)
+	cmd.ExtraFiles = []*os.File{b.file}
+	cmd.Path = descriptorPath(3)
 	return nil
 }

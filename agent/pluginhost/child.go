@@ -44,7 +44,9 @@ func (c *child) Start(context.Context) error {
 		_ = writer.Close()
 	}}
 	stderr := &lineWriter{emit: c.log.add}
-	c.handshake, c.cmd.Stdout, c.cmd.Stderr = reader, stdout, stderr
+	c.handshake = reader
+	c.cmd.Stdout = stdout
+	c.cmd.Stderr = stderr
 	// cmd holds this pipe open, so the plugin reads EOF when the host dies.
 	if _, err := c.cmd.StdinPipe(); err != nil {
 		return err

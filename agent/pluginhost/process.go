@@ -147,7 +147,8 @@ func (p *Process) launch(ctx context.Context, source Source) error {
 		Logger:          hclog.New(&hclog.LoggerOptions{Level: hclog.Off, Output: io.Discard}),
 		GRPCDialOptions: []grpc.DialOption{grpc.WithIdleTimeout(0)}, // it could not connect again
 	})
-	p.child, p.stop = c, sync.OnceValue(func() error { return c.stop(client.Kill) })
+	p.child = c
+	p.stop = sync.OnceValue(func() error { return c.stop(client.Kill) })
 	protocol, err := client.Client()
 	if err != nil {
 		return err

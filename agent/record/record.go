@@ -290,7 +290,8 @@ func (t Target) CountFiles(kind sdk.Kind, outcome sdk.State) (count int, bytes i
 	for _, a := range t.Actions {
 		for _, f := range a.Files {
 			if a.Kind == kind && a.Outcome == outcome && f.Skipped == "" && !f.Modified.IsZero() {
-				count, bytes = count+1, bytes+f.Bytes
+				count++
+				bytes += f.Bytes
 			}
 		}
 	}

@@ -104,7 +104,8 @@ func (g Growth) Add(at time.Time, space LogSpace, afterApply bool) Growth {
 	}
 	g.Gap = max(g.Gap, at.Sub(g.Last))
 	g.Rise = max(g.Rise, used-g.LastUsed)
-	g.Last, g.LastUsed = at, used
+	g.Last = at
+	g.LastUsed = used
 	if elapsed < growthPeriod {
 		return g
 	}

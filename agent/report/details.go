@@ -142,7 +142,8 @@ func effectTable(g summary.Group) table {
 	}
 	for _, plan := range g.Plans {
 		t.Header, t.flexible = append(t.Header, g.Label(plan)), append(t.flexible, len(t.Header))
-		n, guarantee := plan.Totals, plan.Recovery.Guarantee
+		n := plan.Totals
+		guarantee := plan.Recovery.Guarantee
 		column := row(fmt.Sprintf("%d, freeing %s", n.Delete-n.Waiting, humanize.Bytes(n.BytesFreed-n.BytesWaiting)), strconv.Itoa(n.Waiting),
 			strconv.Itoa(n.Archive), strconv.Itoa(n.Defer), strconv.Itoa(n.Keep), humanize.Bytes(n.BytesKept+n.BytesWaiting))
 		for i, guaranteed := range []string{guarantee.Restart, guarantee.MediaRecovery, guarantee.StartupDamage} {

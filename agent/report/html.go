@@ -147,7 +147,8 @@ func renderHTML(o overview, options Options, maxSize int) (string, error) {
 			}
 		}
 		if room -= len(section); room >= 0 {
-			page.Sections, page.Omitted = append(page.Sections, section), page.Omitted-1
+			page.Sections = append(page.Sections, section)
+			page.Omitted--
 			continue
 		}
 		delete(page.Anchors, t.name)
@@ -231,7 +232,8 @@ func (o overview) keyFigures() []keyFigure {
 				n++
 			}
 		}
-		state.Note, recovery.Value = o.describeStates(), humanize.Comma(n)+" of "+humanize.Comma(len(o.targets))
+		state.Note = o.describeStates()
+		recovery.Value = humanize.Comma(n) + " of " + humanize.Comma(len(o.targets))
 	}
 	if o.hasAlternatives { // they cannot be added up
 		recovery.Note = "under the weakest policy"
@@ -241,7 +243,8 @@ func (o overview) keyFigures() []keyFigure {
 	if o.DryRun {
 		labels = []string{"To delete", "To archive", "Space to free"}
 	}
-	total, noun := o.total(), humanize.Plural(commonNoun(o.Targets))
+	total := o.total()
+	noun := humanize.Plural(commonNoun(o.Targets))
 	deletedNote := noun
 	if total.files > 0 {
 		deletedNote += ", and " + humanize.Count(total.files, "other file")
@@ -300,7 +303,8 @@ const maxSegmentCommands = 12
 // addCommands lists the commands of a plan in order. It includes the actions that have none,
 // so that a delete never appears without the copy that precedes it.
 func addCommands(d *document, plan record.Target, policy string) {
-	t, forSegments := table{Header: []string{"outcome", "on", "command"}}, 0
+	t := table{Header: []string{"outcome", "on", "command"}}
+	forSegments := 0
 	for _, a := range plan.Actions {
 		if isSegmentAction(a) {
 			if forSegments++; forSegments > maxSegmentCommands {

@@ -102,7 +102,8 @@ func normalizeTarget(target *record.Target) {
 	}
 	if target.Reclaim != nil {
 		reclaim := *target.Reclaim
-		reclaim.Steps, reclaim.Retained = cloneNonNil(reclaim.Steps), cloneNonNil(reclaim.Retained)
+		reclaim.Steps = cloneNonNil(reclaim.Steps)
+		reclaim.Retained = cloneNonNil(reclaim.Retained)
 		target.Reclaim = &reclaim
 	}
 	target.Charts = cloneNonNil(target.Charts)

@@ -37,7 +37,8 @@ func renderMarkdown(d document) string {
 
 // markdownCode returns a code block. Its fence is longer than any run of backquotes in it.
 func markdownCode(lines []string) []string {
-	text, fence := EscapeLines(strings.Join(lines, "\n")), "```"
+	text := EscapeLines(strings.Join(lines, "\n"))
+	fence := "```"
 	for strings.Contains(text, fence) {
 		fence += "`"
 	}
@@ -45,7 +46,9 @@ func markdownCode(lines []string) []string {
 }
 
 func markdownTable(t table) []string {
-	header, rule := make([]cell, len(t.Rows[0])), "|" // Markdown requires a header
+	// Markdown requires a header.
+	header := make([]cell, len(t.Rows[0]))
+	rule := "|"
 	copy(header, row(t.Header...))
 	for i := range header {
 		if t.Numeric[i] {

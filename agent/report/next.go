@@ -24,7 +24,8 @@ type Invocation struct {
 // addNextCommands suggests how to investigate the worst problem and, after a dry run, how
 // to carry out the plan.
 func addNextCommands(d *document, o overview, options Options) {
-	rec, inv := o.Record, options.Invocation
+	rec := o.Record
+	inv := options.Invocation
 	if inv.Command == "" || len(o.targets) == 0 || isOperation(rec.Run) || applyFreesNothing(rec) {
 		return
 	}

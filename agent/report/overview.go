@@ -46,7 +46,8 @@ func newOverview(rec record.Record, invocation Invocation) overview {
 		t.rows = []result{t.result}
 		// The tasks of an apply run one after the other, so they are never alternatives.
 		if groups := summary.GroupTargets(plans); rec.DryRun && slices.ContainsFunc(groups, summary.Group.HasAlternatives) {
-			o.hasAlternatives, t.rows = true, nil
+			o.hasAlternatives = true
+			t.rows = nil
 			label := func(p record.Target) string {
 				return groups[slices.IndexFunc(groups, func(g summary.Group) bool { return g.Plans[0].Plugin == p.Plugin })].Label(p)
 			}
@@ -243,12 +244,16 @@ func countChanges(plan record.Target, isDryRun bool) changes {
 	c.files, c.fileBytes = plan.CountFiles(sdk.KindDeleteFile, counted)
 	switch t := plan.Totals; {
 	case isDryRun && plan.Error == "":
-		c.deleted, c.archived, c.freed, c.waiting = t.Delete-t.Waiting, t.Archive, t.BytesFreed-t.BytesWaiting, t.Waiting
+		c.deleted = t.Delete - t.Waiting
+		c.archived = t.Archive
+		c.freed = t.BytesFreed - t.BytesWaiting
+		c.waiting = t.Waiting
 		if lacksStore(plan) {
 			c.archived = 0
 		}
 	case plan.ReadBack != nil:
-		c.deleted, c.freed = plan.ReadBack.Deleted, plan.ReadBack.BytesFreed
+		c.deleted = plan.ReadBack.Deleted
+		c.freed = plan.ReadBack.BytesFreed
 	}
 	return c
 }

@@ -48,7 +48,8 @@ func (r Runbook) facts() []keyFigure {
 		loss.Note = "the recovery point has no time"
 	case r.DataLoss.TotalSeconds != nil:
 		until := r.RecoveryPoint.At.Add(time.Duration(*r.DataLoss.TotalSeconds * float64(time.Second))).Round(time.Millisecond)
-		loss.Value, loss.Note = formatSeconds(*r.DataLoss.TotalSeconds), "if the primary site is lost at "+formatUTC(until)
+		loss.Value = formatSeconds(*r.DataLoss.TotalSeconds)
+		loss.Note = "if the primary site is lost at " + formatUTC(until)
 	case r.Group != "":
 		loss.Value = "at least " + formatSeconds(r.DataLoss.DiscardedSeconds)
 	}

@@ -48,7 +48,8 @@ var timestampQualifiers = lazyregexp.New(`\.[DE]\d{5,7}\.T\d{7}\.`)
 // shortName is like name, but shortens data set names: it masks their date and time, and
 // does not repeat their leading qualifiers.
 func (r segmentRange) shortName() string {
-	first, last := timestampQualifiers.ReplaceAllString(r[0].Name, ".**."), timestampQualifiers.ReplaceAllString(r[len(r)-1].Name, ".**.")
+	first := timestampQualifiers.ReplaceAllString(r[0].Name, ".**.")
+	last := timestampQualifiers.ReplaceAllString(r[len(r)-1].Name, ".**.")
 	shared := 0
 	for i := 0; first != last && i < min(len(first), len(last)) && first[i] == last[i]; i++ {
 		if first[i] == '.' {
@@ -210,7 +211,8 @@ func addSegments(d *document, plan record.Target, isDryRun bool) {
 	for _, log := range repeat.Split(segments, func(a, b record.Segment) bool { return a.QueueManager == b.QueueManager && a.Library == b.Library }) {
 		t := table{Header: []string{noun, "count", "size", "state", heading, "reason"}, Numeric: numeric(1, 2)}
 		for _, alike := range contiguousRanges(log) {
-			r, states := segmentRange(alike), repeat.Distinct(alike, func(s record.Segment) string { return s.State })
+			r := segmentRange(alike)
+			states := repeat.Distinct(alike, func(s record.Segment) string { return s.State })
 			t.Rows = append(t.Rows, append(row(r.name(), r.count(), r.size(), strings.Join(states, ", ")), verdictCell(r[0].Verdict), plain(joinTexts(": ", r[0].Reason, r[0].Explanation))))
 		}
 		title := joinTexts(" in library ", capitalize(humanize.Plural(noun))+" of "+log[0].QueueManager, log[0].Library)
@@ -231,7 +233,8 @@ func verdictComparison(g summary.Group) table {
 	id := func(s record.Segment) [3]string { return [3]string{s.QueueManager, s.Library, s.Name} }
 	verdicts := map[[3]string][]cell{}
 	for i, plan := range g.Plans {
-		t.Header, t.flexible = append(t.Header, g.Label(plan)), append(t.flexible, i+2)
+		t.Header = append(t.Header, g.Label(plan))
+		t.flexible = append(t.flexible, i+2)
 		for _, s := range plan.Segments {
 			c := verdictCell(s.Verdict)
 			if isBlocked(plan, s) {

@@ -120,10 +120,21 @@ func (o overview) total() (total changes) {
 
 // describeTotal describes what a run would change, or changed.
 func (o overview) describeTotal() string {
-	c, noun := o.total(), commonNoun(o.Targets)
-	prefix, archive, remove, run, save, nothing := "", "archived", "deleted", "ran", "saved", "no changes completed"
+	c := o.total()
+	noun := commonNoun(o.Targets)
+	prefix := ""
+	archive := "archived"
+	remove := "deleted"
+	run := "ran"
+	save := "saved"
+	nothing := "no changes completed"
 	if o.DryRun {
-		prefix, archive, remove, run, save, nothing = "would ", "archive", "delete", "run", "save", "nothing would change"
+		prefix = "would "
+		archive = "archive"
+		remove = "delete"
+		run = "run"
+		save = "save"
+		nothing = "nothing would change"
 	}
 	var parts []string
 	if c.other > 0 {

@@ -83,7 +83,8 @@ func pointSummary(plan record.Target) table {
 		kinds := repeat.Distinct(together, func(p summary.NamedPoint) string { return p.Name })
 		cells := []cell{plain(strings.Join(kinds, ", ")), styled(toneWarning, "unknown"), plain("")}
 		if first := together[0]; first.Point != nil {
-			cells[1], cells[2] = plain(location(first)), plain(first.Point.Source)
+			cells[1] = plain(location(first))
+			cells[2] = plain(first.Point.Source)
 		}
 		t.Rows = append(t.Rows, cells)
 	}
@@ -104,7 +105,8 @@ func memberPointSummary(plan record.Target) table {
 	t := table{Header: []string{"recovery points"}}
 	kinds := repeat.Group(plan.Recovery.Points, func(p record.Point) string { return p.Kind })
 	for i, points := range kinds {
-		t.Header, t.flexible = append(t.Header, points[0].Kind), append(t.flexible, i+1)
+		t.Header = append(t.Header, points[0].Kind)
+		t.flexible = append(t.flexible, i+1)
 	}
 	for _, segments := range repeat.Group(plan.Segments, func(s record.Segment) string { return s.QueueManager }) {
 		member := segments[0].QueueManager
@@ -132,7 +134,8 @@ func objectSummary(objects []record.Object) table {
 	for i, o := range objects {
 		switch {
 		case o.Kind == sdk.ObjectStructure && o.Verdict == string(sdk.Recoverable):
-			objects[i].Verdict, objects[i].Reason = "recoverable", ""
+			objects[i].Verdict = "recoverable"
+			objects[i].Reason = ""
 		case o.Kind == sdk.ObjectStructure && o.Attributes[sdk.AttributeRecover] == "NO":
 			objects[i].Reason = "RECOVER(NO), so messages are lost in a failure"
 		}
@@ -146,7 +149,8 @@ func objectSummary(objects []record.Object) table {
 		for _, object := range alike {
 			names = append(names, describeObject(object))
 		}
-		kind, details := first.Kind, abbreviateList(names)
+		kind := first.Kind
+		details := abbreviateList(names)
 		if len(alike) > 1 {
 			kind = humanize.Count(len(alike), kind)
 		}

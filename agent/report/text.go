@@ -122,7 +122,8 @@ func (p *textPrinter) printTable(t table) {
 		}
 	}
 	limits := p.columnLimits(t, rows)
-	widths, total := make([]int, len(limits)), len(p.prefix)-len(gutter)
+	widths := make([]int, len(limits))
+	total := len(p.prefix) - len(gutter)
 	for i, limit := range limits {
 		for _, cells := range rows {
 			for _, line := range wrap(cells[i].Text, limit) {
@@ -142,7 +143,8 @@ func (p *textPrinter) printTable(t table) {
 
 // printRow writes a row on as many lines as its cells need when wrapped to limits.
 func (p *textPrinter) printRow(cells []cell, limits, widths []int, numeric map[int]bool) {
-	columns, height := make([][]string, len(cells)), 0
+	columns := make([][]string, len(cells))
+	height := 0
 	for i, c := range cells {
 		columns[i] = wrap(c.Text, limits[i])
 		height = max(height, len(columns[i]))
@@ -181,7 +183,8 @@ func (p *textPrinter) printRowsAsLists(t table) {
 // its widest cell, and the flexible columns share the remaining width. If that is too
 // narrow for their words, the fixed columns are narrowed and wrapped too.
 func (p *textPrinter) columnLimits(t table, rows [][]cell) []int {
-	limits, longestWords := make([]int, len(rows[0])), make([]int, len(rows[0]))
+	limits := make([]int, len(rows[0]))
+	longestWords := make([]int, len(rows[0]))
 	for _, cells := range rows {
 		for i, c := range cells {
 			limits[i] = max(limits[i], len(c.Text))
@@ -197,10 +200,12 @@ func (p *textPrinter) columnLimits(t table, rows [][]cell) []int {
 	if len(flexible) == 0 {
 		flexible = []int{len(limits) - 1}
 	}
-	remaining, minWidth := p.width-len(p.prefix)-len(gutter)*(len(limits)-1), minFlexibleWidth
+	remaining := p.width - len(p.prefix) - len(gutter)*(len(limits)-1)
+	minWidth := minFlexibleWidth
 	for i := range limits {
 		if limits[i] = min(limits[i], maxFixedWidth); slices.Contains(flexible, i) {
-			minWidth, limits[i] = max(minWidth, min(longestWords[i], 2*minFlexibleWidth)), 0
+			minWidth = max(minWidth, min(longestWords[i], 2*minFlexibleWidth))
+			limits[i] = 0
 		}
 		remaining -= limits[i]
 	}

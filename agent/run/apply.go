@@ -116,7 +116,8 @@ func (r *runner) newRound(j job, proposed proposal, checked guard.Result) perfor
 
 // perform performs one round. It returns rec with the findings of its last checks.
 func (t *lockedTask) perform(ctx context.Context, rec record.Target, round perform.Round) (record.Target, perform.Outcomes, error) {
-	r, j := t.runner, t.job
+	r := t.runner
+	j := t.job
 	t.rounds++
 	t.shared.forgetResponses() // the target is about to change
 	round.Ready = func(ctx context.Context, snap snapshot.Snapshot, writer connect.Writer) error {
@@ -155,7 +156,8 @@ func (t *lockedTask) readBack(ctx context.Context, res result, roundsErr error) 
 }
 
 func (t *lockedTask) readBackLog(ctx context.Context, res result) (result, error) {
-	r, j := t.runner, t.job
+	r := t.runner
+	j := t.job
 	found, err := t.performer.ReadBack(ctx)
 	if err != nil || found == nil {
 		return res, err
@@ -216,7 +218,8 @@ func guaranteeViolation(guarantee record.Guarantee, found record.Readiness) stri
 		{"restart", guarantee.Restart, found.Restart}, {"media recovery", guarantee.MediaRecovery, found.MediaRecovery},
 		{"restart with a damaged startup object", guarantee.StartupDamage, found.StartupDamage},
 	} {
-		guaranteed, actual := recovery.ParseReadiness(kind.guaranteed), recovery.ParseReadiness(kind.found.State)
+		guaranteed := recovery.ParseReadiness(kind.guaranteed)
+		actual := recovery.ParseReadiness(kind.found.State)
 		if guaranteed != recovery.ReadinessUnknown && actual > guaranteed {
 			return fmt.Sprintf("%s: the policy guarantees %q, but it is now %q", kind.name, guaranteed, actual)
 		}

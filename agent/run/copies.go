@@ -89,7 +89,8 @@ func (r *runner) checkMarks(ctx context.Context, j job, snap snapshot.Snapshot, 
 	} else if err := r.Env().UnmarkAll(ctx, marked); err != nil {
 		f.Message += "; correct this before " + deadline + ": " + err.Error()
 	} else {
-		f.Severity, f.Message = f.Severity-1, f.Message+"; this run removed the marks"
+		f.Severity--
+		f.Message += "; this run removed the marks"
 	}
 	return []finding.Finding{f}
 }
@@ -333,7 +334,9 @@ func (r *runner) withFailedVerification(ctx context.Context, j job, rec record.T
 		s := &rec.Segments[i]
 		id := recovery.SegmentID{QueueManager: s.QueueManager, Library: s.Library, Name: s.Name}
 		if err == nil && s.Verdict == recovery.Archived.String() && !snap.HasCopy(id) {
-			s.Verdict, s.Reason, s.Explanation = recovery.Lost.String(), string(finding.CopyDamaged), "needed, but its copy failed verification"
+			s.Verdict = recovery.Lost.String()
+			s.Reason = string(finding.CopyDamaged)
+			s.Explanation = "needed, but its copy failed verification"
 			rec.Totals.Archived--
 			rec.Totals.Lost++
 		}

@@ -20,7 +20,8 @@ import (
 // and returns rec with a finding for a damaged one. If the log has diverged from the copies, it
 // starts a new timeline and stops the run; the next run archives the extents again.
 func (t *lockedTask) checkLogContent(ctx context.Context, rec record.Target, snap snapshot.Snapshot, writer connect.Writer) (record.Target, error) {
-	r, j := t.runner, t.job
+	r := t.runner
+	j := t.job
 	difference := r.Env().CompareLog(ctx, writer, j.target, snap)
 	differing := difference.Extents
 	switch {

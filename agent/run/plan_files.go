@@ -131,7 +131,8 @@ func (r *runner) honourOtherTasks(ctx context.Context, j job, plan *sdk.Plan, ca
 		if !t.IsBinding || !slices.ContainsFunc(plan.Actions, isFileDelete) {
 			continue
 		}
-		other, request := *plan, j.request
+		other := *plan
+		request := j.request
 		_, err := r.callPlugin(ctx, j, func(p Plugin) (err error) {
 			request.Config, err = policies.DecodeConfig(t.Config, p.Describe().Schema)
 			if err == nil && !reflect.DeepEqual(request.Config, j.request.Config) {
@@ -246,7 +247,8 @@ func deletedPaths(plan sdk.Plan) map[string]bool {
 // the plan. They are not saved either, because every run would repeat that. An action without
 // files is removed, with those that depend on it.
 func restrictFileDeletes(plan *sdk.Plan, permitted map[string]bool) int {
-	kept, dropped := deletedPaths(*plan), map[string]bool{}
+	kept := deletedPaths(*plan)
+	dropped := map[string]bool{}
 	for path := range permitted {
 		delete(kept, path)
 	}

@@ -140,7 +140,8 @@ func retainSegments(manager *recovery.ManagerDecision, retained map[recovery.Seg
 	var firstRetained recovery.SegmentID
 	manager.Verdicts = slices.Clone(manager.Verdicts)
 	for i := range manager.Verdicts {
-		v, id := &manager.Verdicts[i], manager.Inventory.Segments[i].ID
+		v := &manager.Verdicts[i]
+		id := manager.Inventory.Segments[i].ID
 		if !v.Kind.Deletes() {
 			continue
 		}

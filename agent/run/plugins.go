@@ -63,7 +63,8 @@ func (b *Batch) process(ctx context.Context, starter Plugins, name string) *proc
 	p := b.current[name]
 	if p == nil {
 		p = new(process)
-		b.current[name], b.started = p, append(b.started, p)
+		b.current[name] = p
+		b.started = append(b.started, p)
 	}
 	b.mu.Unlock()
 	p.start.Do(func() {

@@ -242,12 +242,14 @@ func addManagerToRecord(rec *record.Target, manager recovery.ManagerDecision) {
 		})
 		countSegment(&rec.Totals, s, v)
 	}
-	oldest, from := map[recovery.RangeKind]*record.Point{}, map[recovery.RangeKind]recovery.Position{}
+	oldest := map[recovery.RangeKind]*record.Point{}
+	from := map[recovery.RangeKind]recovery.Position{}
 	for _, r := range inv.Required {
 		point := record.Point{Kind: r.Kind.String(), QueueManager: inv.QueueManager, Segment: r.Name, Position: r.Entry, Source: r.Source}
 		rec.Recovery.Points = append(rec.Recovery.Points, point)
 		if oldest[r.Kind] == nil || r.From < from[r.Kind] {
-			oldest[r.Kind], from[r.Kind] = &point, r.From
+			oldest[r.Kind] = &point
+			from[r.Kind] = r.From
 		}
 	}
 	rec.Recovery.Restart = cmp.Or(rec.Recovery.Restart, oldest[recovery.Restart])

@@ -46,7 +46,8 @@ func (r *runner) recordLogSpace(ctx context.Context, results []result, cache *qu
 // ASP.
 func updateSpaceFindings(t *record.Target, j job) {
 	used := t.LogSpace.UsedPercent()
-	percent, free := t.LogSpace.RoundedPercent(), humanize.Bytes(t.LogSpace.FreeBytes)
+	percent := t.LogSpace.RoundedPercent()
+	free := humanize.Bytes(t.LogSpace.FreeBytes)
 	limit := float64(j.request.Config.Int(sdk.SettingDiskWarningPercent))
 	if j.traits().LogInPool && limit > 0 && used >= limit {
 		t.Findings = append(t.Findings, finding.ForTarget(t.Name, finding.DiskFilling, "the ASP of the journal receivers is %.0f%% full, %s free", percent, free).

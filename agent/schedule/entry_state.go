@@ -115,7 +115,8 @@ func (state *entryState) takeDue(now time.Time) (due []Due, truncated bool) {
 				break
 			}
 			if d.Start.Before(state.released) {
-				d.Start, d.Postponed = state.released, true
+				d.Start = state.released
+				d.Postponed = true
 			}
 			due = append(due, d)
 		}

@@ -74,7 +74,9 @@ var maxDaysInMonth = [13]int{0, 31, 29, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31}
 // checkDateExists rejects dates such as 30 February. If a day of week is also given,
 // either field may match, so the schedule always has occurrences.
 func checkDateExists(sets [len(fields)]valueSet) error {
-	days, months, weekdays := sets[dayOfMonth], sets[month], sets[dayOfWeek]
+	days := sets[dayOfMonth]
+	months := sets[month]
+	weekdays := sets[dayOfWeek]
 	if days.star || !weekdays.star {
 		return nil
 	}

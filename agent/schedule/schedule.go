@@ -151,7 +151,8 @@ func (s Schedule) newestBetween(from, to time.Time, limit int) (kept []Occurrenc
 			return kept, more
 		}
 		if len(kept) == limit {
-			kept, more = append(kept[:0], kept[1:]...), true
+			kept = append(kept[:0], kept[1:]...)
+			more = true
 		}
 		kept = append(kept, occurrence)
 		from = occurrence.At

@@ -121,7 +121,8 @@ func (s Schedule) clockChanges(from time.Time) []time.Time {
 		if end.IsZero() || end.After(from.Add(dstLookahead)) {
 			return list
 		}
-		list, at = append(list, end), end
+		list = append(list, end)
+		at = end
 	}
 }
 

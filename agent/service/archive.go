@@ -148,9 +148,11 @@ func (s *Service) Prune(ctx context.Context, source Source, target, storeName st
 	if err != nil {
 		return nil, err
 	}
-	mode, open := connect.Plan, s.openLedgerReadOnly
+	mode := connect.Plan
+	open := s.openLedgerReadOnly
 	if apply {
-		mode, open = connect.Apply, s.OpenLedger
+		mode = connect.Apply
+		open = s.OpenLedger
 	}
 	if sess.state.Ledger, err = open(ctx); err != nil {
 		return nil, err
@@ -258,7 +260,9 @@ func (s *Service) Restore(ctx context.Context, r RestoreRequest) ([]restore.Resu
 		sess.state.Ledger, _ = s.openLedgerReadOnly(ctx) // the restore warns with the first error
 	}
 	sess.acceptUnauthenticated(ctx, sess.target.Name, r.Unauthenticated)
-	options.Env, options.Target, options.OmittedStore = sess.RunOptions(mode).Env(), sess.target, sess.Config.OmittedStore
+	options.Env = sess.RunOptions(mode).Env()
+	options.Target = sess.target
+	options.OmittedStore = sess.Config.OmittedStore
 	results, err := restore.Run(ctx, options)
 	if errors.Is(err, restore.ErrNoCopy) || errors.Is(err, restore.ErrNoRange) {
 		return results, InvalidError(err)

@@ -106,7 +106,8 @@ func (s *Session) requirements(target mq.Target) (needs platform.Needs, storeNam
 			needs.Uses = append(needs.Uses, platform.ForDelete)
 		}
 		if task.Allow.Has(policies.Actions(policies.AllowDeleteFile)[0]) {
-			needs.Uses, needs.Directories = append(needs.Uses, platform.ForFiles), append(needs.Directories, task.Directories...)
+			needs.Uses = append(needs.Uses, platform.ForFiles)
+			needs.Directories = append(needs.Directories, task.Directories...)
 			needs.SavesFiles = needs.SavesFiles || task.Store != "" && s.storeInfos[task.Store].Kind != externalKind
 		}
 		if task.Allow.Has(policies.Commands("BACKUP CFSTRUCT")[0]) {
@@ -233,15 +234,18 @@ func probeQuery(kind string, target mq.Target) mq.Query {
 	q := mq.Query{Language: mq.MQSC, QueueManager: target.ManagerName()}
 	switch {
 	case kind == zosmfKind: // the job succeeds even if the data set does not exist
-		q.Language, q.Text = mq.IDCAMS, "LISTCAT ENTRIES('SYS1.PARMLIB')"
+		q.Language = mq.IDCAMS
+		q.Text = "LISTCAT ENTRIES('SYS1.PARMLIB')"
 	case target.Group:
 		q.Text = "DISPLAY GROUP"
 	case target.Platform == mq.ZOS:
 		q.Text = "DISPLAY SYSTEM"
 	case target.Platform == mq.IBMi:
-		q.Language, q.Text = mq.Space, "*SYSTEM"
+		q.Language = mq.Space
+		q.Text = "*SYSTEM"
 	default:
-		q.Language, q.Text = mq.CTL, "id"
+		q.Language = mq.CTL
+		q.Text = "id"
 	}
 	return q
 }
@@ -284,11 +288,14 @@ func checkResult(description string, err error, uses ...platform.Use) platform.C
 // checkStoreAccess checks that a store can be reached, has the copies that the ledger records
 // and their keys, and shares no file system with the logs that are archived to it.
 func (s *Session) checkStoreAccess(ctx context.Context, block policies.Store, logDirs []string) (checks []platform.CheckResult) {
-	backend, label, location := s.state.Stores[block.Name], "store "+block.Name, block.Path
+	backend := s.state.Stores[block.Name]
+	label := "store " + block.Name
+	location := block.Path
 	var err error
 	remote, isRemote := backend.(store.Remote)
 	if isRemote {
-		location, err = remote.Location(), remote.Ping(ctx)
+		location = remote.Location()
+		err = remote.Ping(ctx)
 	}
 	for _, t := range s.targets.list {
 		if err != nil {

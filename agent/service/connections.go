@@ -419,7 +419,9 @@ func discoverMQWeb(ctx context.Context, settings connectionSettings) (found []pl
 		manager := platform.QueueManager{Name: m.Name, Status: m.State, Platform: m.Platform, Problem: m.Problem}
 		switch {
 		case m.Group != "":
-			manager.Name, manager.Status, manager.Members = m.Group, "", m.Members
+			manager.Name = m.Group
+			manager.Status = ""
+			manager.Members = m.Members
 			if len(m.Members) == 0 { // DISPLAY GROUP failed
 				manager.Members = []string{m.Name}
 			}

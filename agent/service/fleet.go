@@ -94,7 +94,8 @@ func (s *Session) diskWarningPercent(task policies.Task) int {
 
 // simulatedClocks implements [fleet.Config.Clocks]. It does not wait for a run that has an estate open.
 func (s *Session) simulatedClocks() map[string]time.Time {
-	byEstate, byTarget := map[string]time.Time{}, map[string]time.Time{}
+	byEstate := map[string]time.Time{}
+	byTarget := map[string]time.Time{}
 	for name, conn := range s.targets.connections {
 		if conn.estateDir == "" {
 			continue

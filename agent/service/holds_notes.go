@@ -40,7 +40,8 @@ type Hold struct {
 }
 
 func newHold(h ledger.Hold, now time.Time) Hold {
-	h.Since, h.Until = h.Since.In(now.Location()), h.Until.In(now.Location())
+	h.Since = h.Since.In(now.Location())
+	h.Until = h.Until.In(now.Location())
 	return Hold{h, !h.Expired(now)}
 }
 
@@ -53,11 +54,14 @@ func (s *Service) AddHold(ctx context.Context, source Source, h ledger.Hold, unt
 			return Receipt{}, err
 		}
 		s.Log.Warn("cannot resolve the target; using its name from the ledger", "target", sess.target.Name, "err", err)
-		now, h.Segment = time.Now(), strings.ToUpper(strings.TrimSpace(h.Segment))
+		now = time.Now()
+		h.Segment = strings.ToUpper(strings.TrimSpace(h.Segment))
 	} else if h.Segment, err = platform.ParseOptionalSegment(drivers.For(sess.target), h.Segment); err != nil {
 		return Receipt{}, InvalidErrorf("--segment of a hold on %s: %v", sess.target, err)
 	}
-	h.Target, h.Since, h.By = sess.target.Name, now, CurrentUser()
+	h.Target = sess.target.Name
+	h.Since = now
+	h.By = CurrentUser()
 	if h.Until, err = parseUntil(until, now); err != nil {
 		return Receipt{}, err
 	}
@@ -189,14 +193,17 @@ func (s *Service) AddNote(ctx context.Context, source Source, note platform.Note
 		return Receipt{}, err
 	}
 	defer sess.close()
-	note.QueueManager, note.At, note.FromTranscript = sess.target.Name, now, source.Transcript != ""
+	note.QueueManager = sess.target.Name
+	note.At = now
+	note.FromTranscript = source.Transcript != ""
 	resolved, err := drivers.For(sess.target).ResolveNote(ctx, noteSource{sess}, sess.target, note)
 	if errors.As(err, new(*platform.InvalidNoteError)) {
 		return Receipt{}, InvalidError(err)
 	} else if err != nil {
 		return Receipt{}, ClassifyLedgerError(err)
 	}
-	kind, added := ledger.NoteKind(note.Kind), make([]ledger.Note, len(resolved.Notes))
+	kind := ledger.NoteKind(note.Kind)
+	added := make([]ledger.Note, len(resolved.Notes))
 	for i, n := range resolved.Notes {
 		added[i], err = sess.state.Ledger.AddNote(ctx, ledger.Note{
 			Target: n.QueueManager, At: n.At, Kind: kind, Segment: n.Segment, Position: n.Position, Text: n.Text, By: CurrentUser(),

@@ -116,7 +116,8 @@ func (s *Session) findRetiree(ctx context.Context, name string) (retiree, error)
 	}
 	found := retiree{estate: watch.Estate}
 	if t, ok := s.Config.Target(name); ok && t.Connection != nil {
-		found.Target, found.configuredAt = t.Target, fmt.Sprint(t.At)
+		found.Target = t.Target
+		found.configuredAt = fmt.Sprint(t.At)
 		return found, nil
 	}
 	found.Target = mq.Target{Name: name, Platform: watch.Platform}

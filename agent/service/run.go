@@ -100,7 +100,8 @@ func (s *Service) Run(ctx context.Context, request RunRequest) (record.Record, e
 	}
 	sess.WarnUnmatchedTargets()
 	options := sess.RunOptions(mode)
-	options.SavedPlan, options.Lease = savedPlan, request.Lease
+	options.SavedPlan = savedPlan
+	options.Lease = request.Lease
 
 	timeout := longestTimeout(sess.Policies)
 	runCtx, cancel := context.WithTimeout(ctx, timeout)

@@ -98,7 +98,8 @@ func (s *Service) open(ctx context.Context, selection Selection, flags openFlags
 		return sess.CheckStoreSecrets()
 	}
 	if flags&emergency != 0 {
-		sess.Config, sess.checkConfig = s.LoadEmergencyConfig(), nil
+		sess.Config = s.LoadEmergencyConfig()
+		sess.checkConfig = nil
 	} else {
 		checks := s.Checks()
 		checks.ChannelSecrets = flags&forAgent != 0
@@ -181,7 +182,8 @@ func (s *Session) gate(mode connect.Mode, state run.AgentState) connect.Gate {
 				conn.dialer = failingDialer{err}
 			}
 		}
-		state.Clock, state.Label = conn.clock, ""
+		state.Clock = conn.clock
+		state.Label = ""
 		if target.Manager != "" {
 			state.Label = target.Name
 		}
@@ -263,7 +265,8 @@ func (s *Session) RunOptions(mode connect.Mode) run.Options {
 		CheckConfig:    s.checkConfig,
 	}
 	if s.Now != nil {
-		options.Now, options.After = s.Now, s.After
+		options.Now = s.Now
+		options.After = s.After
 	}
 	for _, t := range s.targets.all {
 		if !s.IsTranscript(t) {
@@ -348,6 +351,8 @@ func (s *Session) IsTranscript(t mq.Target) bool { return s.targets.connections[
 func (s *Session) Only(target mq.Target, selected ...policies.Policy) *Session {
 	only := *s
 	only.whole = cmp.Or(s.whole, s)
-	only.Policies, only.target, only.targets.list = selected, target, []mq.Target{target}
+	only.Policies = selected
+	only.target = target
+	only.targets.list = []mq.Target{target}
 	return &only
 }

@@ -81,7 +81,8 @@ func storeSchemas() map[string]schema.Schema {
 // newStores returns the stores by name, and what the platform drivers need to know about
 // them. It does not create or open any files.
 func newStores(checksums store.Ledger, blocks ...policies.Store) (map[string]store.Store, map[string]connect.Store, error) {
-	stores, infos := make(map[string]store.Store), make(map[string]connect.Store)
+	stores := make(map[string]store.Store)
+	infos := make(map[string]connect.Store)
 	for _, block := range blocks {
 		settings, err := policies.DecodeConfig(block.Settings, storeSchemas()[block.Kind])
 		if err != nil {
@@ -101,7 +102,9 @@ func newStore(block policies.Store, settings schema.Value, checksums store.Ledge
 	if err != nil {
 		return nil, err
 	}
-	rate, compress, grace := settings.Int("rate"), settings.Bool("compress"), settings.Duration("grace_period")
+	rate := settings.Int("rate")
+	compress := settings.Bool("compress")
+	grace := settings.Duration("grace_period")
 	switch block.Kind {
 	case externalKind:
 		return store.NewExternal(block.Name), nil

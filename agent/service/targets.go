@@ -118,8 +118,11 @@ func (s *Service) transcriptTargets(config *policies.Configuration, file string,
 				return nil, nil, fmt.Errorf("transcript %s may be from any of %s, whose queue managers are all called %s; select one with --target",
 					file, mq.JoinTargets(candidates), t.ManagerName())
 			}
-			t.Name, t.Manager, t.HACluster = configured.Name, configured.Manager, configured.HACluster
-			t.Library, t.Zone = cmp.Or(t.Library, configured.Library), cmp.Or(t.Zone, configured.Zone)
+			t.Name = configured.Name
+			t.Manager = configured.Manager
+			t.HACluster = configured.HACluster
+			t.Library = cmp.Or(t.Library, configured.Library)
+			t.Zone = cmp.Or(t.Zone, configured.Zone)
 			// The backup member is the site's choice, which may have changed since the recording.
 			t.Backup = cmp.Or(configured.Backup, t.Backup)
 		}
@@ -135,7 +138,8 @@ func estateTargets(ctx context.Context, config *policies.Configuration, dir stri
 	for i, t := range all {
 		for _, configured := range config.Targets { // its holds are recorded under the configured label
 			if configured.Manager == t.ManagerName() && configured.Connection.IsEstate(dir) {
-				all[i].Name, all[i].Manager = configured.Name, configured.Manager
+				all[i].Name = configured.Name
+				all[i].Manager = configured.Manager
 			}
 		}
 	}
@@ -148,7 +152,8 @@ func (s *Service) configuredTargets(config *policies.Configuration, flags openFl
 	byName := make(map[string]policies.Target)
 	for _, t := range config.Targets {
 		if t.Connection != nil { // otherwise it is a group whose members have their own connections
-			all, byName[t.Name] = append(all, t.Target), t
+			all = append(all, t.Target)
+			byName[t.Name] = t
 		}
 	}
 	if len(all) == 0 {
@@ -169,11 +174,13 @@ func (s *Service) configuredTargets(config *policies.Configuration, flags openFl
 		conn.remoteHost = t.Connection.RemoteHost()
 		if t.Connection.Kind == sshKind || t.Connection.Kind == mqwebKind {
 			if conn.remote = t.Connections(); err != nil && flags&deferRemoteErrors != 0 {
-				conn.dialer, err = failingDialer{err}, nil
+				conn.dialer = failingDialer{err}
+				err = nil
 			}
 		}
 		if conn.isTranscript && flags&forAgent != 0 {
-			conn.dialer, conn.reopen = nil, func() (connection, error) { return s.newConnection(t, shared) }
+			conn.dialer = nil
+			conn.reopen = func() (connection, error) { return s.newConnection(t, shared) }
 		}
 		return conn, err
 	}, nil
@@ -220,7 +227,8 @@ func (s *Session) hostOf(ctx context.Context, target mq.Target) (host run.Shared
 
 // groupByHost returns, for the name of each target, all whose connections have the same address.
 func groupByHost(config *policies.Configuration, all []mq.Target) map[string][]mq.Target {
-	addresses, groups := map[string]string{}, map[string][]mq.Target{}
+	addresses := map[string]string{}
+	groups := map[string][]mq.Target{}
 	for _, t := range config.Targets {
 		if t.Connection != nil {
 			addresses[t.Name] = t.Connection.Address()

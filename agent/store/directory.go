@@ -157,7 +157,8 @@ func (d *directory) removeLeftovers(ctx context.Context, dir, stem string) error
 	}
 	manifestPath := dir + "/" + stem + manifestSuffix
 	m, _, err := loadManifest(ctx, d, manifestPath, nil)
-	intact, absent := err == nil, errors.Is(err, fs.ErrNotExist)
+	intact := err == nil
+	absent := errors.Is(err, fs.ErrNotExist)
 	for _, name := range names {
 		if name = dir + "/" + name; !strings.HasPrefix(name, dir+"/"+stem+".") {
 			continue

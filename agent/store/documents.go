@@ -60,7 +60,8 @@ type Documents struct{ view Repository }
 // Documents implements [Catalog].
 func (r *Repository) Documents() *Documents {
 	view := *r
-	view.hasDocuments, view.from = true, ""
+	view.hasDocuments = true
+	view.from = ""
 	view.gracePeriod = max(r.gracePeriod, DefaultGracePeriod) // the only protection from a wrong clock
 	return &Documents{view}
 }
@@ -280,7 +281,8 @@ func (d *Documents) Expire(ctx context.Context, saved Manifest, keep sdk.Keep) (
 	needsAdoption := slices.ContainsFunc(earlier, isUnauthenticated)
 	earlier = slices.DeleteFunc(earlier, isUnauthenticated)
 	surplus, err := d.countSurplus(ctx, earlier, keep.Versions)
-	now, isOld := saved.Created, keep.For > 0
+	now := saved.Created
+	isOld := keep.For > 0
 	for i, e := range earlier {
 		// A version is not older than the one before it, whatever the clock said.
 		isOld = isOld && now.Sub(e.Manifest.Created) > keep.For

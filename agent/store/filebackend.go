@@ -27,7 +27,8 @@ type fileBackend struct {
 // Write implements [Backend]. It sets the encoding, recipients, sizes and digest in m.
 func (b fileBackend) Write(ctx context.Context, m *Manifest, opts WriteOptions, src io.Reader) error {
 	if b.compress {
-		m.Encoding, m.FrameBytes = Zstd, b.frameSize
+		m.Encoding = Zstd
+		m.FrameBytes = b.frameSize
 	}
 	m.Recipients = b.keys.recipientNames()
 	write := func(file io.Writer) error {
@@ -123,7 +124,8 @@ func encode(ctx context.Context, dst io.Writer, m *Manifest, lowPriority bool, s
 func copyAndHash(dst io.Writer, m *Manifest, src io.Reader) error {
 	sum := &countingHash{hash: sha256.New()}
 	_, err := io.CopyBuffer(onlyWriter{dst}, onlyReader{io.TeeReader(src, sum)}, make([]byte, blockSize))
-	m.Bytes, m.SHA256 = sum.bytes, sum.digest()
+	m.Bytes = sum.bytes
+	m.SHA256 = sum.digest()
 	return err
 }
 

@@ -43,7 +43,9 @@ type frameWriter struct {
 func writeFrames(ctx context.Context, dst io.Writer, m *Manifest, lowPriority bool, src io.Reader) error {
 	w := &frameWriter{dst: dst, sum: countingHash{hash: sha256.New()}}
 	err := w.writeAll(ctx, m.FrameBytes, lowPriority, src)
-	m.Bytes, m.SHA256, m.StoredCRC32C = w.sum.bytes, w.sum.digest(), w.crc.String()
+	m.Bytes = w.sum.bytes
+	m.SHA256 = w.sum.digest()
+	m.StoredCRC32C = w.crc.String()
 	return err
 }
 
@@ -173,7 +175,8 @@ func (f *frameFile) readFrame(compressed []byte) ([]byte, error) {
 	}
 	compressed = compressed[:size]
 	f.crc.add(compressed)
-	f.next, f.off = f.next+1, f.off+int64(size)
+	f.next++
+	f.off += int64(size)
 	return compressed, nil
 }
 

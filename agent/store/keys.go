@@ -46,9 +46,11 @@ func ParseKeys(identity string, recipients []string) (*Keys, error) {
 		var secret, public string
 		switch identity := identity.(type) {
 		case *age.X25519Identity:
-			secret, public = identity.String(), identity.Recipient().String()
+			secret = identity.String()
+			public = identity.Recipient().String()
 		case *age.HybridIdentity:
-			secret, public = identity.String(), identity.Recipient().String()
+			secret = identity.String()
+			public = identity.Recipient().String()
 		default:
 			return nil, fmt.Errorf(`"encryption_identity" has a key of the unsupported type %T; create a key with age-keygen`, identity)
 		}
@@ -66,7 +68,8 @@ func ParseKeys(identity string, recipients []string) (*Keys, error) {
 			return nil, fmt.Errorf(`element %d of "encryption_recipients" is not an age public key (age1...); print one with age-keygen -y`, i)
 		}
 		if !slices.Contains(k.names, name) {
-			k.recipients, k.names = append(k.recipients, parsed[0]), append(k.names, name)
+			k.recipients = append(k.recipients, parsed[0])
+			k.names = append(k.names, name)
 		}
 	}
 	if _, err := age.Encrypt(io.Discard, k.recipients...); err != nil {

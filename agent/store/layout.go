@@ -73,7 +73,8 @@ func newIdentity(id recovery.SegmentID, opened, closed, first, last, incarnation
 	closedAt, _ := mq.ParseTimestamp(closed)
 	segmentIdentity := identity{segment: id, opened: openedAt.WholeSeconds(), closed: closedAt.WholeSeconds(), incarnation: incarnation}
 	if openedAt.IsZero() {
-		segmentIdentity.first, segmentIdentity.last = first, last
+		segmentIdentity.first = first
+		segmentIdentity.last = last
 	}
 	return segmentIdentity
 }

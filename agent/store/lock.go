@@ -40,7 +40,8 @@ func fileLock(root string) lockFunc {
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, fmt.Errorf("locking %s: %w", path, err)
 		}
-		waitCtx, cancel := ctx, context.CancelFunc(func() {})
+		waitCtx := ctx
+		cancel := context.CancelFunc(func() {})
 		if _, hasDeadline := ctx.Deadline(); !hasDeadline {
 			waitCtx, cancel = context.WithTimeout(ctx, lockTimeout)
 		}
@@ -113,9 +114,11 @@ func (m *lockManager) acquire(ctx context.Context, dir, name string, prepare fun
 func (m *lockManager) join(ctx context.Context, dir string, prepare func() error) (*dirLock, error) {
 	for {
 		m.mu.Lock()
-		lock, isFirstUser := m.held[dir], false
+		lock := m.held[dir]
+		isFirstUser := false
 		if lock == nil {
-			lock, isFirstUser = &dirLock{ready: make(chan struct{}), released: make(chan struct{}), lockedSegments: map[string]chan struct{}{}}, true
+			lock = &dirLock{ready: make(chan struct{}), released: make(chan struct{}), lockedSegments: map[string]chan struct{}{}}
+			isFirstUser = true
 			m.held[dir] = lock
 			lock.joinDeadline = time.Now().Add(m.shareTime)
 		}
@@ -160,7 +163,8 @@ func (m *lockManager) lockDir(ctx context.Context, dir string, lock *dirLock, pr
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	lock.release, lock.failed = release, err != nil
+	lock.release = release
+	lock.failed = err != nil
 	if lock.failed {
 		delete(m.held, dir)
 		close(lock.released)

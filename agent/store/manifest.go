@@ -97,9 +97,12 @@ func (m Manifest) encrypted() bool { return len(m.Recipients) > 0 }
 
 // withContentOf returns m with the fields that describe the content file of other.
 func (m Manifest) withContentOf(other Manifest) Manifest {
-	m.Bytes, m.SHA256 = other.Bytes, other.SHA256
-	m.StoredBytes, m.StoredCRC32C = other.StoredBytes, other.StoredCRC32C
-	m.Encoding, m.FrameBytes = other.Encoding, other.FrameBytes
+	m.Bytes = other.Bytes
+	m.SHA256 = other.SHA256
+	m.StoredBytes = other.StoredBytes
+	m.StoredCRC32C = other.StoredCRC32C
+	m.Encoding = other.Encoding
+	m.FrameBytes = other.FrameBytes
 	m.Form = other.Form
 	m.ContentID = other.ContentID
 	m.Recipients = other.Recipients
@@ -206,7 +209,8 @@ func (m Manifest) encode(keys *Keys) ([]byte, error) {
 	file := envelope{Schema: Schema, Manifest: raw, SHA256: digestOf(raw)}
 	if keys != nil {
 		key := keys.macKeyFor(m)
-		file.HMACKeyID, file.HMAC = key.id, key.sum(raw)
+		file.HMACKeyID = key.id
+		file.HMAC = key.sum(raw)
 	}
 	text, err := json.MarshalIndent(file, "", "  ")
 	if err != nil {

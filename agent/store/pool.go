@@ -156,7 +156,10 @@ func (p *pool) acquire(ctx context.Context) (*frame, error) {
 	if f == nil {
 		f = &frame{buffer: make([]byte, 0, frameBytes), compressed: make([]byte, 0, maxCompressedFrame)}
 	}
-	f.plain, f.compressed, f.err, f.done = f.buffer[:0], f.compressed[:0], nil, make(chan struct{})
+	f.plain = f.buffer[:0]
+	f.compressed = f.compressed[:0]
+	f.err = nil
+	f.done = make(chan struct{})
 	return f, nil
 }
 
@@ -233,7 +236,8 @@ func (p *pool) leave() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.users--; p.users == 0 {
-		p.idle, p.free = weak.Make(p.free), nil
+		p.idle = weak.Make(p.free)
+		p.free = nil
 	}
 }
 

@@ -113,7 +113,8 @@ func newRepository(config Config, storage storage) *Repository {
 	frameSize := int64(frameBytes)
 	if config.Bucket != nil {
 		// A slow upload must not hold the buffers and slots that directory stores share.
-		frameSize, r.writeSlots = 0, uploadSlots
+		frameSize = 0
+		r.writeSlots = uploadSlots
 	}
 	if r.backend == nil {
 		r.backend = fileBackend{storage: storage, compress: config.Compress, frameSize: frameSize, keys: config.Keys}
@@ -568,7 +569,8 @@ func (r *Repository) reuse(ctx context.Context, segment lockedSegment, existing 
 		return m, r.commit(ctx, segment, m)
 	}
 	if existing.Damage != nil || !existing.Marked.IsZero() {
-		existing.Damage, existing.Marked = nil, time.Time{}
+		existing.Damage = nil
+		existing.Marked = time.Time{}
 		if err := r.rewrite(ctx, segment, existing); err != nil {
 			return existing.Manifest, err
 		}

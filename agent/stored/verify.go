@@ -79,12 +79,14 @@ func (l *CopyList) verify(ctx context.Context, copies []Copy, meter *progress.Me
 		case ctx.Err() != nil:
 			return nil
 		case err == nil:
-			c.Problem, c.Damage = "", nil
+			c.Problem = ""
+			c.Damage = nil
 		case errors.Is(err, store.ErrNotFound) && c.catalog.CheckExists(ctx, c.QueueManager) == nil:
 			continue // pruned or replaced since it was listed
 		default:
 			damaged := errors.Is(err, store.ErrDamaged) || errors.Is(err, store.ErrBadManifest) || errors.Is(err, store.ErrUntrusted)
-			l.Damaged, l.Incomplete = l.Damaged || damaged, l.Incomplete || !damaged
+			l.Damaged = l.Damaged || damaged
+			l.Incomplete = l.Incomplete || !damaged
 			c.Problem = err.Error()
 			l.addAlarm(c.Store, c.target, err)
 		}
@@ -157,7 +159,8 @@ func neededCopies(ctx context.Context, l *ledger.Ledger, target string) (map[str
 	if err != nil {
 		return nil, err
 	}
-	needed, pruned := make(map[string]bool), make(map[string]bool)
+	needed := make(map[string]bool)
+	pruned := make(map[string]bool)
 	hasSegments := func(t ledger.TargetSummary) bool { return t.Target == target && t.Totals.Segments > 0 }
 	for _, summary := range runs {
 		isPrune := summary.Mode == prune.Task && !summary.DryRun

@@ -72,7 +72,8 @@ func summarize(t *fleet.Target) targetSummary {
 	tasks := slices.DeleteFunc(slices.Clone(t.Tasks), func(task fleet.Task) bool { return task.LastRun == nil })
 	slices.SortStableFunc(tasks, func(a, b fleet.Task) int { return a.LastRun.Finished.Compare(b.LastRun.Finished) })
 	for _, task := range tasks {
-		s.LastRun, s.LogBytes = task.LastRun.Finished, cmp.Or(task.Measurements.LogBytes, s.LogBytes)
+		s.LastRun = task.LastRun.Finished
+		s.LogBytes = cmp.Or(task.Measurements.LogBytes, s.LogBytes)
 	}
 	return s
 }
@@ -101,7 +102,8 @@ type fleetData struct {
 }
 
 func (h *handler) fleet(r *http.Request) (data fleetData, err error) {
-	name, state := strings.ToUpper(r.FormValue("q")), monitor.State(r.FormValue("state"))
+	name := strings.ToUpper(r.FormValue("q"))
+	state := monitor.State(r.FormValue("state"))
 	if state != "" && !slices.Contains(monitor.States, state) {
 		return data, errorf(http.StatusBadRequest, `the parameter "state" must be one of %v`, monitor.States)
 	}
@@ -121,7 +123,8 @@ func (h *handler) fleet(r *http.Request) (data fleetData, err error) {
 			page = append(page, summarize(t))
 		}
 	}
-	data.Total, data.Targets = len(data.Status.Targets), page
+	data.Total = len(data.Status.Targets)
+	data.Targets = page
 	// Only the targets on this page cost queries. The page is useful without their results.
 	for i := 0; i < len(page) && data.Err == nil; i++ {
 		if err := h.complete(r.Context(), &page[i]); err != nil {
@@ -153,7 +156,8 @@ type targetData struct {
 }
 
 func (h *handler) target(r *http.Request) (data targetData, err error) {
-	name, status := r.PathValue("name"), h.status(r)
+	name := r.PathValue("name")
+	status := h.status(r)
 	i := slices.IndexFunc(status.Targets, func(t *fleet.Target) bool { return t.Name == name })
 	if i < 0 || status.Err != nil {
 		return data, cmp.Or[error](status.Err, errorf(http.StatusNotFound, "target %q is not in this agent's configuration", name))

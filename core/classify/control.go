@@ -125,11 +125,13 @@ func checkIDArgs(args []string) error {
 // type and, for most types, a name. An example is "rcdmqimg -m QM1 -t all *". -m is
 // required so that the default queue manager is never used.
 func checkImageArgs(args []string) error {
-	rest, hasManager := args[1:], false
+	rest := args[1:]
+	hasManager := false
 	for len(rest) > 0 && rest[0] != "-t" {
 		switch flag := rest[0]; {
 		case flag == "-m" && !hasManager && len(rest) > 1 && queueManagerName.MatchString(rest[1]):
-			hasManager, rest = true, rest[2:]
+			hasManager = true
+			rest = rest[2:]
 		case flag == "-z", flag == "-l":
 			rest = rest[1:]
 		default:

@@ -73,7 +73,8 @@ func SelectService(query string, omit []string) (Select, error) {
 	case name == "MESSAGE_QUEUE_INFO" && (library == "" || queue == ""):
 		return Select{}, errors.New("the query must name MESSAGE_QUEUE_LIBRARY and MESSAGE_QUEUE_NAME")
 	case name == "MESSAGE_QUEUE_INFO":
-		s.From, s.Order = queueFunction(library, queue).newest(cmp.Or(filter, recoveryFilter)), "MESSAGE_TIMESTAMP"
+		s.From = queueFunction(library, queue).newest(cmp.Or(filter, recoveryFilter))
+		s.Order = "MESSAGE_TIMESTAMP"
 	case name == "LIBRARY_INFO" && (library == "" || filter != ""):
 		return Select{}, errors.New("the query must name LIBRARY_NAME, and nothing else")
 	case name == "LIBRARY_INFO":
@@ -82,7 +83,8 @@ func SelectService(query string, omit []string) (Select, error) {
 		s.From += " WHERE " + filter
 	}
 	columns := withoutColumns(service.columns, strings.Join(omit, " "))
-	s.Columns, s.Row = columnNames(columns), rowExpression(columns)
+	s.Columns = columnNames(columns)
+	s.Row = rowExpression(columns)
 	return s, nil
 }
 

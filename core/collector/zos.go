@@ -261,7 +261,8 @@ func wrapSentences(sentences []string, width int) []string {
 			case i == 0:
 				line = word
 			case len(line)+1+len(word) > width:
-				lines, line = append(lines, line), "  "+word
+				lines = append(lines, line)
+				line = "  " + word
 			default:
 				line += " " + word
 			}

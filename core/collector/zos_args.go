@@ -55,7 +55,8 @@ func (o *Options) SetGroup(ctx context.Context, args GroupArgs) (warnings []stri
 		}
 		warnings = append(warnings, problem.Message)
 	}
-	o.Group.Name, o.Zone = observed.Name, cmp.Or(o.Zone, target.Zone)
+	o.Group.Name = observed.Name
+	o.Zone = cmp.Or(o.Zone, target.Zone)
 	for _, member := range observed.Members {
 		o.Group.Members = append(o.Group.Members, member.Name)
 	}

@@ -93,7 +93,9 @@ func (o Options) forZOS() (Options, error) {
 	if g.Libraries == "" {
 		g.Libraries = DefaultLibraries
 	}
-	g.Members, g.Structures, g.DataSets = sortedUnique(g.Members), sortedUnique(g.Structures), sortedUnique(g.DataSets)
+	g.Members = sortedUnique(g.Members)
+	g.Structures = sortedUnique(g.Structures)
+	g.DataSets = sortedUnique(g.DataSets)
 	o.Group = g
 	return o, g.validate()
 }
@@ -163,7 +165,8 @@ func (g Group) validateMemberKeys() error {
 // each member's name in turn: MQP.*.ARC gives MQP.QMA1.ARC for member QMA1. A member that
 // has a MEMBER=NAME argument gets no names from arguments with an asterisk.
 func ByMember(members, args []string) (map[string][]string, error) {
-	explicit, generic := map[string][]string{}, map[string][]string{}
+	explicit := map[string][]string{}
+	generic := map[string][]string{}
 	for _, text := range args {
 		member, name, isExplicit := strings.Cut(text, "=")
 		switch {

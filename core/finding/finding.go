@@ -172,7 +172,8 @@ func (f Finding) WithSeverity(severity Severity) Finding {
 
 // NonBlocking returns f as a warning that does not block deletion.
 func (f Finding) NonBlocking() Finding {
-	f.Severity, f.BlocksDeletion = Warning, false
+	f.Severity = Warning
+	f.BlocksDeletion = false
 	return f
 }
 
@@ -183,7 +184,8 @@ func Has(findings []Finding, code Code) bool {
 
 // Blocking returns f as a critical finding that blocks deletion.
 func (f Finding) Blocking() Finding {
-	f.Severity, f.BlocksDeletion = Critical, true
+	f.Severity = Critical
+	f.BlocksDeletion = true
 	return f
 }
 

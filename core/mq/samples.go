@@ -81,7 +81,8 @@ func (q Query) Selections() []Selection {
 func parseSelection(word string) (s Selection, ok bool) {
 	kind, rest, _ := strings.Cut(word, ":")
 	selector, argument, hasArgument := strings.Cut(rest, ":")
-	s.Kind, s.Selector = strings.ToLower(kind), Selector(strings.ToLower(selector))
+	s.Kind = strings.ToLower(kind)
+	s.Selector = Selector(strings.ToLower(selector))
 	switch s.Selector {
 	case SelectAll, SelectLargest:
 		ok = !hasArgument

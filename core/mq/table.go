@@ -47,7 +47,8 @@ func (t *Table) Cells(columns ...string) iter.Seq2[int, []string] {
 		}
 	}
 	return func(yield func(int, []string) bool) {
-		all, cells := make([]string, 0, len(t.columns)), make([]string, len(columns))
+		all := make([]string, 0, len(t.columns))
+		cells := make([]string, len(columns))
 		for i, row := range t.rows {
 			all = t.splitRow(i, all[:0])
 			for k, column := range indexes {
@@ -232,7 +233,8 @@ func (t *Table) indexRows(text []byte, from, line int) bool {
 		}
 		from += end + 1
 	}
-	t.text, t.rows = text, rows
+	t.text = text
+	t.rows = rows
 	return true
 }
 
@@ -278,7 +280,8 @@ func (t *Table) splitRow(row int, buf []string) []string {
 	if t.quoted != nil {
 		return t.quoted[row]
 	}
-	rest, more := string(rowAt(t.text, t.rows[row].offset)), true
+	rest := string(rowAt(t.text, t.rows[row].offset))
+	more := true
 	for more {
 		var cell string
 		cell, rest, more = strings.Cut(rest, ",")

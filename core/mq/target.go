@@ -59,7 +59,8 @@ func (t Target) ManagerName() string { return cmp.Or(t.Manager, t.Name) }
 
 // Unlabelled returns the target under its name in IBM MQ.
 func (t Target) Unlabelled() Target {
-	t.Name, t.Manager = t.ManagerName(), ""
+	t.Name = t.ManagerName()
+	t.Manager = ""
 	return t
 }
 

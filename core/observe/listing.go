@@ -62,7 +62,8 @@ func parseListingLine(line string) (ListedFile, error) {
 		if count == len(fields) {
 			return f, fmt.Errorf("unexpected %q after the mode; quote names that contain blanks", rest)
 		}
-		fields[count], rest = field, after
+		fields[count] = field
+		rest = after
 		count++
 	}
 	for i := 2; i < len(fields); i++ { // mtime, owner and mode may be unknown
@@ -70,7 +71,9 @@ func parseListingLine(line string) (ListedFile, error) {
 			fields[i] = ""
 		}
 	}
-	f.Name, f.Owner, f.Mode = fields[0], fields[3], fields[4]
+	f.Name = fields[0]
+	f.Owner = fields[3]
+	f.Mode = fields[4]
 	size, err := strconv.ParseUint(fields[1], 10, 62) // 62 bits fit in an int64
 	switch {
 	case count < 2:

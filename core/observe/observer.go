@@ -181,7 +181,8 @@ func (o *Observer) FailureReasons(queries ...string) string {
 		if !slices.Contains(queries, failure.Text) || reason != "" && slices.Contains(seenReasons, reason) {
 			continue
 		}
-		seenReasons, messages = append(seenReasons, reason), append(messages, cmp.Or(failure.Reason, "no response to "+failure.Text))
+		seenReasons = append(seenReasons, reason)
+		messages = append(messages, cmp.Or(failure.Reason, "no response to "+failure.Text))
 	}
 	return strings.Join(messages, "; ")
 }

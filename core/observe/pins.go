@@ -66,9 +66,11 @@ func isSegmentName(t mq.Target, name string) bool {
 
 // queuePin returns the pin of a queue whose last media image is in segment.
 func queuePin(queue mqsc.Object, segment string) Pin {
-	description, depth := "queue "+Attribute(queue, "QUEUE"), -1
+	description := "queue " + Attribute(queue, "QUEUE")
+	depth := -1
 	if number, err := strconv.Atoi(Attribute(queue, "CURDEPTH")); err == nil && number >= 0 {
-		description, depth = fmt.Sprintf("%s (depth %d)", description, number), number
+		description = fmt.Sprintf("%s (depth %d)", description, number)
+		depth = number
 	}
 	return Pin{Kind: recovery.Media, Segment: segment, Description: description, Depth: depth}
 }

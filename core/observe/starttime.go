@@ -36,7 +36,8 @@ func EarliestInstant(localTime mq.Timestamp, target mq.Target, now time.Time) (t
 	}
 	var margin time.Duration
 	if target.Zone == "" {
-		zone, margin = now.Location(), time.Hour
+		zone = now.Location()
+		margin = time.Hour
 	}
 	earliest, _ := localTime.Bounds(zone)
 	earliest = earliest.Add(-margin)
@@ -77,7 +78,8 @@ func parseStartTime(body []byte, name string) mq.Timestamp {
 		if qmName, ok := o.Get("QMNAME"); ok && qmName != name {
 			continue
 		}
-		date, clock := Attribute(o, "STARTDA"), Attribute(o, "STARTTI")
+		date := Attribute(o, "STARTDA")
+		clock := Attribute(o, "STARTTI")
 		localTime, err := mq.ParseTimestamp(date + " " + clock)
 		if err != nil || !strings.EqualFold(Attribute(o, "STATUS"), "RUNNING") || date == "" || clock == "" || !found.IsZero() {
 			return mq.Timestamp{}

@@ -40,9 +40,11 @@ func (d *decider) adjustForManagedLog() {
 	delayVerdict := d.notificationDelayCheck()
 	for i := range d.Segments {
 		for len(externalSpans) > 0 && externalSpans[0].from <= i {
-			externalVerdict, externalSpans = &externalSpans[0].verdict, externalSpans[1:]
+			externalVerdict = &externalSpans[0].verdict
+			externalSpans = externalSpans[1:]
 		}
-		s, v := &d.Segments[i], &d.verdicts[i]
+		s := &d.Segments[i]
+		v := &d.verdicts[i]
 		// Replace the verdicts that assume that mqhk deletes: deletions, and deletions
 		// held back because the segment is not saved or is behind an older segment that
 		// is kept.
@@ -117,7 +119,8 @@ const reasonNotArchived = "not-archived"
 // replays and the rule's Margin, KeepNewest and MinAge therefore delay it. A data backup
 // does not delay it, because a copy in a store is enough for the backup.
 func (d *decider) notificationDelayCheck() func(i int) (Verdict, bool) {
-	marginStart, newestStart := len(d.Segments), d.indexBefore(len(d.Segments), d.rule.KeepNewest)
+	marginStart := len(d.Segments)
+	newestStart := d.indexBefore(len(d.Segments), d.rule.KeepNewest)
 	if d.rule.Margin > 0 {
 		marginStart = d.indexBefore(max(d.firstKept, 0), d.rule.Margin)
 	}
@@ -147,7 +150,8 @@ func (d *decider) oldestRange(kind RangeKind) (RequiredRange, int) {
 	from := len(d.Segments)
 	for _, required := range d.Required {
 		if start := max(d.segmentIndex(required.From), 0); required.Kind == kind && start < from {
-			oldest, from = required, start
+			oldest = required
+			from = start
 		}
 	}
 	return oldest, from

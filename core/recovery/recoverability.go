@@ -9,7 +9,8 @@ package recovery
 // been carried out. If only the older of the restart and media recovery points is known
 // (see [Published]), both recoveries are assumed to start there.
 func (d *decider) recoverability() Recoverability {
-	restart, media := d.recoveryStart(Restart), d.recoveryStart(Media)
+	restart := d.recoveryStart(Restart)
+	media := d.recoveryStart(Media)
 	older := min(restart, media)
 	return Recoverability{
 		Restart: d.recoveryFrom(restart),
@@ -76,7 +77,9 @@ func (d *decider) recoveryFrom(from int) Recovery {
 		return r
 	}
 	if from < 0 {
-		r.Missing, r.Total = 1, 1 // at least one unknown older segment
+		// At least one unknown older segment.
+		r.Missing = 1
+		r.Total = 1
 	}
 	unchecked := false
 	for i := max(from, 0); i < len(d.Segments); i++ {
@@ -132,14 +135,20 @@ func (d *decider) countSegment(i int, r *Recovery) {
 // Guarantee returns the readiness that the strategy guarantees for each recovery. Only
 // the Readiness fields are set.
 func (s Strategy) Guarantee() Recoverability {
-	restart, media, startup := Immediate, Immediate, Immediate // NoStrategy keeps everything
+	// NoStrategy keeps everything.
+	restart := Immediate
+	media := Immediate
+	startup := Immediate
 	switch s {
 	case FastStartup:
 		// Startup recovers a damaged object from its media image, which may be older than
 		// the restart point.
-		media, startup = RestoreFirst, RestoreFirst
+		media = RestoreFirst
+		startup = RestoreFirst
 	case Aggressive:
-		restart, media, startup = RestoreFirst, RestoreFirst, RestoreFirst
+		restart = RestoreFirst
+		media = RestoreFirst
+		startup = RestoreFirst
 	}
 	return Recoverability{
 		Restart:       Recovery{Readiness: restart},

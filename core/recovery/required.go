@@ -173,7 +173,8 @@ type segmentSummary struct {
 
 func (s *segmentSummary) add(segment Segment) {
 	if s.count == 0 {
-		s.first, s.state = segment.ID, segment.State
+		s.first = segment.ID
+		s.state = segment.State
 	}
 	s.last = segment.ID
 	s.count++

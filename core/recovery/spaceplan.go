@@ -147,7 +147,10 @@ func relaxations(rule RetentionRule, weakest Strategy, options SpaceOptions) []r
 	}
 	hasImages := options.AfterImages != nil
 	relax(CostImages, hasImages && !options.ImagesNeedLimitsLifted, func(*RetentionRule) {})
-	relax(CostLimits, rule.MaxDeletes > 0 || rule.MaxPercent > 0, func(p *RetentionRule) { p.MaxDeletes, p.MaxPercent = 0, 0 })
+	relax(CostLimits, rule.MaxDeletes > 0 || rule.MaxPercent > 0, func(p *RetentionRule) {
+		p.MaxDeletes = 0
+		p.MaxPercent = 0
+	})
 	relax(CostMinAge, rule.MinAge > 0, func(p *RetentionRule) { p.MinAge = 0 })
 	relax(CostImages, hasImages && options.ImagesNeedLimitsLifted, func(*RetentionRule) {})
 	relax(CostKeepNewest, rule.KeepNewest > 0, func(p *RetentionRule) { p.KeepNewest = 0 })
@@ -285,7 +288,8 @@ func (p *spacePlanner) collectRetained() {
 			v := d.verdicts[i]
 			k := key{manager: d.QueueManager, reason: v.Reason, needed: i >= d.firstNeeded}
 			if v.Reason == string(finding.OnHold) {
-				k.hold, k.needed = v.Explanation, false
+				k.hold = v.Explanation
+				k.needed = false
 			}
 			index, ok := groups[k]
 			if !ok {

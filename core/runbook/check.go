@@ -47,7 +47,8 @@ func (b *builder) checkMembers() {
 		} else {
 			b.checkName(m.Name, "command prefix", m.Prefix, prefixRule)
 		}
-		b.members, b.book.Members = append(b.members, m), append(b.book.Members, m.Name)
+		b.members = append(b.members, m)
+		b.book.Members = append(b.book.Members, m.Name)
 	}
 	if len(b.members) == 0 || b.Group == "" && len(b.members) > 1 {
 		b.refuse("", "specify one queue manager, or a group and all its members", "%d queue managers are given", len(b.members))
@@ -97,7 +98,8 @@ func (b *builder) findPoint() {
 	if len(members) == 0 {
 		return
 	}
-	first, point := members[0], &b.book.RecoveryPoint
+	first := members[0]
+	point := &b.book.RecoveryPoint
 	var latest time.Time
 	for _, m := range members {
 		end, ok := m.last.EndLRSN.Time()
@@ -121,7 +123,8 @@ func (b *builder) findPoint() {
 	} else if point.EndRBA, err = first.last.End.Add(1); err != nil {
 		b.refusePrint(first, first.last.Line, "recover to an older archive log, then convert a version 1 BSDS with CSQJUCNV", "ENDRBA would be %s plus 1, which does not fit the BSDS", first.last.End)
 	}
-	b.book.Window.To, b.book.DataLoss = point.At, &Loss{}
+	b.book.Window.To = point.At
+	b.book.DataLoss = &Loss{}
 	if point.At.IsZero() {
 		b.unchecked("The print has no time for the end of the log, so the data-loss window is unknown.")
 		return
@@ -185,7 +188,8 @@ func (b *builder) addEvent(events *[]Event, name string, at time.Time) {
 // checkEnd checks that a backup in the log of m ended before the recovery point. It uses
 // the most exact of the known positions.
 func (b *builder) checkEnd(m *member, what string, backup Backup, fix string) {
-	point, rba := b.book.RecoveryPoint, cmp.Or(backup.End, backup.Start)
+	point := b.book.RecoveryPoint
+	rba := cmp.Or(backup.End, backup.Start)
 	var log bsds.Log
 	if entries := m.listed.Containing(m.sameWidth(rba)); len(entries) > 0 {
 		log = entries[0].Log
@@ -293,7 +297,8 @@ func (b *builder) checkStructures() {
 }
 
 func (b *builder) checkStructureBackup(s Structure) {
-	what, owner := "the backup of structure "+s.Name, b.member(s.Backup.Member)
+	what := "the backup of structure " + s.Name
+	owner := b.member(s.Backup.Member)
 	if owner == nil || !s.Backup.Start.Known() {
 		b.unchecked("Structure %s needs a backup from before the recovery point, and the logs of all members since then.", s.Name)
 	}

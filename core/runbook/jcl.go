@@ -66,7 +66,8 @@ func (b *builder) checkSettings() {
 	if b.Site.DB2Library == "" && b.DB2Group != "" {
 		b.unchecked("The Db2 library is assumed to be DSN.SDSNLOAD.")
 	}
-	b.Site.Library, b.Site.DB2Library = cmp.Or(b.Site.Library, "MQM"), cmp.Or(b.Site.DB2Library, "DSN")
+	b.Site.Library = cmp.Or(b.Site.Library, "MQM")
+	b.Site.DB2Library = cmp.Or(b.Site.DB2Library, "DSN")
 	b.Site.JobCard = cmp.Or(b.Site.JobCard, "(ACCOUNT),'MQHK',CLASS=A,MSGCLASS=X")
 	b.checkDataSet("", "IBM MQ library", b.Site.Library+".SCSQAUTH")
 	b.checkDataSet("", "Db2 library", b.Site.DB2Library+".SDSNLOAD")
@@ -89,10 +90,12 @@ func (b *builder) checkSettings() {
 // wrap joins parameters with commas. It continues a statement after a comma, as both JCL
 // and CSQJU003 require (IBM topic "Invoking the CSQJU003 utility on z/OS").
 func wrap(start, continuation string, parameters ...string) string {
-	text, line := "", start+parameters[0]
+	text := ""
+	line := start + parameters[0]
 	for _, p := range parameters[1:] {
 		if len(line)+len(p)+len(",,") > maxColumn {
-			text, line = text+line+",\n", continuation+p
+			text += line + ",\n"
+			line = continuation + p
 		} else {
 			line += "," + p
 		}

@@ -72,7 +72,8 @@ func (b *builder) readPrint(m *member) {
 			return
 		}
 	}
-	m.last, m.from = last, last.Start
+	m.last = last
+	m.from = last.Start
 	b.findArchivedBSDS(m)
 }
 
@@ -85,7 +86,9 @@ func joinVolumes(logs []bsds.Log) []bsds.Log {
 	var joined []bsds.Log
 	for _, log := range slices.SortedStableFunc(slices.Values(logs), byStart) {
 		if n := len(joined) - 1; n >= 0 && joined[n].DataSet == log.DataSet {
-			joined[n].End, joined[n].EndLRSN, joined[n].EndTime = log.End, log.EndLRSN, log.EndTime
+			joined[n].End = log.End
+			joined[n].EndLRSN = log.EndLRSN
+			joined[n].EndTime = log.EndTime
 		} else {
 			joined = append(joined, log)
 		}
@@ -159,7 +162,9 @@ func (b *builder) nameNewest(m *member, active bsds.Log) bool {
 			given = m.NewestArchive[c]
 		}
 		log := active
-		log.DataSet, log.Volume, log.Unit = given.DataSet, given.Volume, cmp.Or(given.Unit, previous.Unit)
+		log.DataSet = given.DataSet
+		log.Volume = given.Volume
+		log.Unit = cmp.Or(given.Unit, previous.Unit)
 		if log.Catalogued = previous.Catalogued; len(logs) == 0 || log.Catalogued == bsds.Yes {
 			log.Catalogued = bsds.Yes
 			log.Volume = cmp.Or(log.Volume, previous.Volume) // required, but the catalog takes precedence
@@ -206,7 +211,8 @@ func nextNumber(previous, active bsds.Log) string {
 
 // deriveName returns the name of the archive log after previous, or "" if it is not certain.
 func (m *member) deriveName(c int, previous bsds.Log, number string) string {
-	before, printed := archiveName.FindStringSubmatch(previous.DataSet), archiveName.FindStringSubmatch(m.Print.DataSet)
+	before := archiveName.FindStringSubmatch(previous.DataSet)
+	printed := archiveName.FindStringSubmatch(m.Print.DataSet)
 	switch {
 	case len(printed) > 0 && printed[3] == "B" && (len(before) == 0 && c == 0 || len(before) > 0 && before[1] == printed[1]):
 		return printed[1] + printed[2] + ".A" + printed[4]

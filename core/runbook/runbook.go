@@ -188,7 +188,8 @@ func (b *builder) refuse(member, fix, format string, args ...any) {
 func (b *builder) refusePrint(m *member, line int, fix, format string, args ...any) *Problem {
 	b.refuse(m.Name, fix, format, args...)
 	p := &b.problems[len(b.problems)-1]
-	p.Source, p.Line = m.Source, line
+	p.Source = m.Source
+	p.Line = line
 	return p
 }
 

@@ -231,7 +231,8 @@ func (b *builder) addStart(m *member) {
 			rba = "rba"
 			step.Text += " Start every member in this way before you restart any member a second time: a member that rebuilds the administration structure checks that its peers have the same restart LRSN."
 		}
-		step.Commands, step.Destructive = append(step.Commands, "R nn,Y"), true
+		step.Commands = append(step.Commands, "R nn,Y")
+		step.Destructive = true
 		step.Expect = []string{"CSQJ245D " + m.Prefix + " RESTART CONTROL INDICATES TRUNCATION AT RBA " + rba + ". REPLY Y TO CONTINUE, N TO CANCEL"}
 	}
 	if b.Group != "" && m == b.members[0] {

@@ -151,7 +151,8 @@ func openUnit(ctx context.Context, target *faultTarget, args []string) (string, 
 	err = u.Put(ctx, args[0], engine.Message{Persistent: true, Body: []byte(workload.Marker + "by hand")})
 	state := "open"
 	if err == nil && prepared {
-		state, err = "in doubt", u.Prepare(ctx, fmt.Appendf(nil, "by hand %d", u.Number()))
+		state = "in doubt"
+		err = u.Prepare(ctx, fmt.Appendf(nil, "by hand %d", u.Number()))
 	}
 	if err != nil {
 		return "", errors.Join(err, u.Backout(ctx))

@@ -29,7 +29,8 @@ type Host struct {
 func (e *Estate) HostOf(queueManager string) (Host, error) {
 	s, _, err := e.find(queueManager)
 	if unreadable, ok := e.findUnreadable(queueManager); ok {
-		s, err = unreadable.system, nil
+		s = unreadable.system
+		err = nil
 	}
 	if err != nil {
 		return Host{}, err
@@ -48,7 +49,8 @@ func (e *Estate) HostByName(name string) (Host, error) {
 	var names []string
 	for _, s := range e.systems {
 		if runner, ok := s.backend.(multiBackend); ok && (name == "" || s.name == name) {
-			found, names = append(found, Host{e, s, runner}), append(names, s.name)
+			found = append(found, Host{e, s, runner})
+			names = append(names, s.name)
 		}
 	}
 	switch {

@@ -46,7 +46,8 @@ func (i IBMi) create(_ context.Context, s *system, _ bool) (start func(context.C
 }
 
 func (e *Estate) ibmiOptions(saved systemState) (ibmisim.Options, *clock) {
-	c, disk := e.newClock(saved), fsys.Sub(e.disk, path.Join(systemsDir, saved.Name))
+	c := e.newClock(saved)
+	disk := fsys.Sub(e.disk, path.Join(systemsDir, saved.Name))
 	if e.state.NoSync {
 		disk = fsys.NoSync(disk)
 	}

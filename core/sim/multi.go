@@ -48,7 +48,8 @@ func (e *Estate) multiSystem(saved systemState, open func(multisim.Options) (*mu
 	if err != nil {
 		return nil, err
 	}
-	disk, c := fsys.DirWithModes(root, multisim.Modes), e.newClock(saved)
+	disk := fsys.DirWithModes(root, multisim.Modes)
+	c := e.newClock(saved)
 	if e.readOnly {
 		disk = fsys.ReadOnly(disk)
 	}
@@ -113,7 +114,8 @@ func (m multiManager) connect(now func() time.Time) workload.QueueManager {
 
 func (m multiManager) fillStatus(st *ManagerStatus) {
 	log := m.LogStatus()
-	st.Log, st.Bytes = &log, log.Bytes
+	st.Log = &log
+	st.Bytes = log.Bytes
 	if _, free, limited := m.host.DiskSpace(); limited {
 		st.Free = &free
 	}

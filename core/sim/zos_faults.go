@@ -87,7 +87,8 @@ func onZOS(resultFormat string, inject func(g *zossim.Group, name string) error)
 // setConnectivity returns a fault that cuts or restores the link to the structure args[0].
 func setConnectivity(connected bool) faultFunc {
 	return func(ctx context.Context, target *faultTarget, args []string) (string, error) {
-		name, format := target.manager.Name(), " has lost connectivity to %s"
+		name := target.manager.Name()
+		format := " has lost connectivity to %s"
 		if connected {
 			format = " has connectivity to %s"
 		}

@@ -126,7 +126,8 @@ const (
 
 // computeRates calculates the average and peak log bytes per second.
 func (c *calculation) computeRates() {
-	load, overhead := c.load, c.overhead
+	load := c.load
+	overhead := c.overhead
 	put := overhead.PutBytes(load.MessageLength)
 	if load.MessageLength > overhead.MaxSegmentLength {
 		c.addStep("a put", "put + length + segments x segment", ruleTable, formatBytes(put),
@@ -163,7 +164,8 @@ func (c *calculation) computeRates() {
 // read, and the required size of the active log.
 func (c *calculation) computeSpan() {
 	load := c.load
-	longestUnit, interval := load.LongestUnitOfWork.Seconds(), load.CheckpointInterval.Seconds()
+	longestUnit := load.LongestUnitOfWork.Seconds()
+	interval := load.CheckpointInterval.Seconds()
 	checkpointBytes := c.overhead.CheckpointBytes(load.ConcurrentUnits)
 	// Allow one second for the checkpoint to complete.
 	span := c.bytesWritten("restart span", "(N + checkpoint interval + 1) x B + a checkpoint", ruleRestart,
@@ -173,7 +175,8 @@ func (c *calculation) computeSpan() {
 		rule = ruleImages
 	}
 	active := c.bytesWritten("active log", "2 x (N + 1) x B", rule, 2*(longestUnit+1), 0, "2 x (%g + 1) x %d", longestUnit, c.size.PeakRate)
-	c.size.RestartSpan, c.size.ActiveLogBytes = roundUp(span), roundUp(max(span, active))
+	c.size.RestartSpan = roundUp(span)
+	c.size.ActiveLogBytes = roundUp(max(span, active))
 }
 
 // bytesWritten returns the log bytes written in the given number of seconds at the peak
@@ -184,7 +187,9 @@ func (c *calculation) bytesWritten(name, formula, rule string, seconds float64, 
 	if c.imageBytes > 0 {
 		images := 1 + math.Floor(seconds/c.load.ImageInterval.Seconds())
 		bytes += images * float64(c.imageBytes)
-		formula, numbersFormat, args = formula+" + images in that time x image", numbersFormat+" + %.0f x %d", append(args, images, c.imageBytes)
+		formula += " + images in that time x image"
+		numbersFormat += " + %.0f x %d"
+		args = append(args, images, c.imageBytes)
 	}
 	c.addStep(name, formula, rule, formatFloatBytes(bytes), numbersFormat, args...)
 	return bytes
@@ -205,7 +210,9 @@ func (c *calculation) chooseFiles() error {
 			primary, secondary := c.fileCounts(usable)
 			fits := limits.Check(c.load.Linear, primary, secondary, pages) == nil
 			if fits && primary <= preferredMaxPrimary || pages == limits.MaxPages && fits {
-				c.size.FilePages, c.size.Primary, c.size.Secondary = pages, primary, secondary
+				c.size.FilePages = pages
+				c.size.Primary = primary
+				c.size.Secondary = secondary
 				c.addFileSteps(pages, usable)
 				return nil
 			}
@@ -219,7 +226,8 @@ func (c *calculation) chooseFiles() error {
 
 // addFileSteps records how the chosen file size and file counts were calculated.
 func (c *calculation) addFileSteps(pages int, usable int64) {
-	s, limits := &c.size, c.load.LogLimits
+	s := &c.size
+	limits := c.load.LogLimits
 	c.addStep("LogFilePages", fmt.Sprintf("the smallest size, from the default up, that needs at most %d primary files", preferredMaxPrimary), ruleLargeFiles,
 		fmt.Sprint(pages), "%s each, of which up to %s at the end may be unused", formatBytes(int64(pages)*PageSize), formatBytes(int64(pages)*PageSize-usable))
 	c.addStep("LogPrimaryFiles", "restart span / file + 1, at least the default", ruleRestart, fmt.Sprint(s.Primary),

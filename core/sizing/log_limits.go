@@ -38,17 +38,28 @@ func LogLimitsOf(release string, windows bool) LogLimits {
 	}
 	switch {
 	case majorVersion(release) < 7:
-		l.MaxPrimary, l.MaxSecondary, l.MaxSum = 62, 61, 63
-		l.MaxPages, l.DefaultPages = 16384, 1024
+		l.MaxPrimary = 62
+		l.MaxSecondary = 61
+		l.MaxSum = 63
+		l.MaxPages = 16384
+		l.DefaultPages = 1024
 		if windows {
 			l.DefaultPages = 256
 		}
 	case windows:
-		l.MaxPrimary, l.MaxSecondary, l.MaxSum, l.SumAppliesToLinear = 254, 253, 255, true
-		l.MaxPages, l.DefaultPages = 65535, 4096
+		l.MaxPrimary = 254
+		l.MaxSecondary = 253
+		l.MaxSum = 255
+		l.SumAppliesToLinear = true
+		l.MaxPages = 65535
+		l.DefaultPages = 4096
 	default:
-		l.MaxPrimary, l.MaxSecondary, l.MaxSum, l.SumAppliesToLinear = 510, 509, 511, true
-		l.MaxPages, l.DefaultPages = 65535, 4096
+		l.MaxPrimary = 510
+		l.MaxSecondary = 509
+		l.MaxSum = 511
+		l.SumAppliesToLinear = true
+		l.MaxPages = 65535
+		l.DefaultPages = 4096
 	}
 	return l
 }

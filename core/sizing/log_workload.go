@@ -67,7 +67,10 @@ func (l Workload) withDefaults() (Workload, error) {
 		l.CheckpointInterval = min(CheckpointTime, seconds(CheckpointOperations/((l.Puts+l.Gets)*l.PeakFactor)))
 	}
 	if !l.Linear {
-		l.QueueDepth, l.ImageInterval, l.ExtentRetention = 0, 0, 0 // a circular log has no images
+		// A circular log has no images.
+		l.QueueDepth = 0
+		l.ImageInterval = 0
+		l.ExtentRetention = 0
 	}
 	return l, nil
 }

@@ -215,7 +215,8 @@ func decideImages(disk Disk, images Images, removed int) Step {
 
 	isTight := disk.IsTight(images.Bytes)
 	makesRoom := images.makeRoom(step.Frees)
-	writes, free := humanize.BytesUp(images.Bytes), humanize.Bytes(disk.Free)
+	writes := humanize.BytesUp(images.Bytes)
+	free := humanize.Bytes(disk.Free)
 	logObjection := images.activeLogObjection((isTight || images.IsOverdue) && !images.HasFailed)
 	gain := images.DescribeGain(step.Frees)
 	switch {

@@ -107,7 +107,8 @@ func mergeRows(table, newRows []byte) []byte {
 		if len(table) > 0 && table[len(table)-1] != '\n' {
 			table = append(table, '\n')
 		}
-		known[line], table = true, append(table, line+"\n"...)
+		known[line] = true
+		table = append(table, line+"\n"...)
 	}
 	return table
 }

@@ -34,7 +34,8 @@ func (f *nameFinder) add(name string, isFragment bool) {
 	if !strings.ContainsFunc(name, unicode.IsLetter) {
 		return
 	}
-	node, length := f, 0
+	node := f
+	length := 0
 	for _, r := range name {
 		if node.next == nil {
 			node.next = map[rune]*nameFinder{}
@@ -42,7 +43,8 @@ func (f *nameFinder) add(name string, isFragment bool) {
 		if node.next[r] == nil {
 			node.next[r] = &nameFinder{}
 		}
-		node, length = node.next[r], length+1
+		node = node.next[r]
+		length++
 	}
 	mode := matchWord
 	if length >= minEmbeddedLength && !isFragment {
@@ -70,7 +72,8 @@ const (
 // fields with no blanks between them: "AMQA000037AB" is the receiver AMQA000037 followed
 // by the word AB.
 func (f *nameFinder) split(text string) []span {
-	runes, upper := []rune(text), []rune(strings.ToUpper(text))
+	runes := []rune(text)
+	upper := []rune(strings.ToUpper(text))
 	var out []span
 	emitted := 0    // end of the text that is already in out
 	segmentEnd := 0 // end of the latest segment name, or the start of the text
@@ -81,9 +84,11 @@ func (f *nameFinder) split(text string) []span {
 	}
 	for i := 0; i < len(upper); {
 		atWordStart := i == segmentEnd || !isWordRune(upper[i-1])
-		length, kind := f.longestMatch(upper, i, atWordStart), knownName
+		length := f.longestMatch(upper, i, atWordStart)
+		kind := knownName
 		if segmentLen := segmentNameLength(upper[i:]); atWordStart && segmentLen >= length && segmentLen > 0 {
-			length, kind = segmentLen, segmentSpan
+			length = segmentLen
+			kind = segmentSpan
 			segmentEnd = i + segmentLen
 		}
 		if length == 0 {
@@ -101,7 +106,8 @@ func (f *nameFinder) split(text string) []span {
 
 // longestMatch returns the length of the longest name at text[from:], or 0.
 func (f *nameFinder) longestMatch(text []rune, from int, atWordStart bool) int {
-	found, node := 0, f
+	found := 0
+	node := f
 	for i := from; i < len(text); i++ {
 		if node = node.next[text[i]]; node == nil {
 			break

@@ -35,9 +35,11 @@ func (s *anonymiser) rewriteUserSpace(body []byte) ([]byte, error) {
 		return nil, errors.New("shorter than the 37 characters of AMQJRNINF, so the library in it cannot be found")
 	}
 	out := bytes.Clone(body)
-	decode, encode := func(b byte) byte { return b }, func(b byte) byte { return b }
+	decode := func(b byte) byte { return b }
+	encode := func(b byte) byte { return b }
 	if isEBCDIC(body[timeOffset:userSpaceSize]) || isEBCDIC(body[:libraryOffset]) {
-		decode, encode = fromEBCDIC, toEBCDIC
+		decode = fromEBCDIC
+		encode = toEBCDIC
 	}
 	for _, field := range []struct {
 		from, to int

@@ -246,7 +246,8 @@ func (l *pseudonymTable) isFree(name, pseudonym string, avoidWords bool) bool {
 }
 
 func (l *pseudonymTable) assign(name, pseudonym string) {
-	l.pseudonyms[name], l.assigned[pseudonym] = pseudonym, true
+	l.pseudonyms[name] = pseudonym
+	l.assigned[pseudonym] = true
 }
 
 // journalNamePart is kept in the pseudonym of a name that contains it, because plans use
@@ -288,7 +289,8 @@ func (l *pseudonymTable) pseudonym(name string) (string, bool) {
 	if upper == "" || l.isExempt(folded) {
 		return name, false
 	}
-	out, original := []rune(upper), []rune(name)
+	out := []rune(upper)
+	original := []rune(name)
 	for i := range out {
 		if i < len(original) && unicode.IsLower(original[i]) {
 			out[i] = unicode.ToLower(out[i])

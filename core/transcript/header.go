@@ -86,17 +86,21 @@ func parseBlockHeader(b *block, rest string) (header, error) {
 	h := header{entry: b}
 	rest = strings.TrimSpace(rest)
 	if match := headerBase64.FindStringIndex(rest); match != nil {
-		h.isBase64, rest = true, strings.TrimSpace(rest[:match[0]])
+		h.isBase64 = true
+		rest = strings.TrimSpace(rest[:match[0]])
 	}
 	if match := headerAttachment.FindStringSubmatch(rest); match != nil {
-		suffix, name := match[0], match[2]
-		h.attachment, rest = name, strings.TrimSpace(strings.TrimSuffix(rest, suffix))
+		suffix := match[0]
+		name := match[2]
+		h.attachment = name
+		rest = strings.TrimSpace(strings.TrimSuffix(rest, suffix))
 		if err := checkAttachmentName(h.attachment); err != nil {
 			return header{}, err
 		}
 	}
 	manager, text, _ := strings.Cut(rest, ":")
-	b.manager, b.text = strings.TrimSpace(manager), strings.TrimSpace(text)
+	b.manager = strings.TrimSpace(manager)
+	b.text = strings.TrimSpace(text)
 	if err := checkManagerName(b.manager); err != nil {
 		return header{}, err
 	}

@@ -138,9 +138,11 @@ func (p *parser) parseHeaderLine(line int, text string) error {
 	if err != nil {
 		return p.errorAt(line, "header", err)
 	}
-	p.entries, p.headerLines = append(p.entries, h.entry), append(p.headerLines, line)
+	p.entries = append(p.entries, h.entry)
+	p.headerLines = append(p.headerLines, line)
 	if _, ok := h.entry.(*block); ok {
-		p.current, p.seenBlock = &h, true
+		p.current = &h
+		p.seenBlock = true
 	}
 	return nil
 }
@@ -170,7 +172,8 @@ func (p *parser) finishBlock(atEOF bool) error {
 	}
 	line := p.headerLines[len(p.headerLines)-1]
 	body := slices.Clip(p.body)
-	p.current, p.body = nil, nil
+	p.current = nil
+	p.body = nil
 	if h.attachment != "" {
 		var err error
 		if body, err = p.readAttached(h.attachment); err != nil {
@@ -206,7 +209,8 @@ func (p *parser) readAttached(name string) ([]byte, error) {
 // use. It also checks that no block of agent state, such as holds or notes, would be
 // ignored (see [checkAgentBlocks]).
 func (p *parser) checkDeclarations() error {
-	names, groups := map[string]bool{}, map[string]bool{}
+	names := map[string]bool{}
+	groups := map[string]bool{}
 	members := map[member]bool{}
 	hasBackup := map[string]bool{} // by group
 	// Each rule returns the problem with an entry, or "". A rule is applied to all
@@ -219,7 +223,8 @@ func (p *parser) checkDeclarations() error {
 				return d.name + " is declared twice"
 			}
 			if ok {
-				names[d.name], groups[d.name] = true, d.group
+				names[d.name] = true
+				groups[d.name] = d.group
 			}
 			return ""
 		},
@@ -238,7 +243,8 @@ func (p *parser) checkDeclarations() error {
 				return fmt.Sprintf("%s has two backup members; mark only one MEMBER line with backup", m.group)
 			}
 			hasBackup[m.group] = hasBackup[m.group] || m.backup
-			members[key], names[m.manager] = true, true
+			members[key] = true
+			names[m.manager] = true
 			return ""
 		},
 		func(e entry) string {

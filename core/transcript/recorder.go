@@ -93,20 +93,24 @@ func newEvent(q mq.Query, got mq.Response, err error) (event, bool) {
 	)
 	switch {
 	case err == nil:
-		e.body, e.at = bytes.Clone(got.Body), got.At
+		e.body = bytes.Clone(got.Body)
+		e.at = got.At
 		if q.Language == mq.File && strings.HasSuffix(q.Text, ".ini") {
 			e.body = []byte(iniSecret.ReplaceAllString(string(e.body), "${1}(removed)"))
 		}
 	case errors.As(err, &notAnswered) && notAnswered.Needs != "":
-		e.failed, e.body = true, []byte(needsPrefix+notAnswered.Needs+"\n")
+		e.failed = true
+		e.body = []byte(needsPrefix + notAnswered.Needs + "\n")
 	case errors.As(err, &notAnswered), errors.As(err, &refused):
 		e.unanswered = true
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
 		return event{}, false
 	case errors.As(err, &failed):
-		e.failed, e.body = true, bytes.Clone(failed.Body)
+		e.failed = true
+		e.body = bytes.Clone(failed.Body)
 	default: // timed out, connection lost
-		e.failed, e.body = true, []byte(err.Error()+"\n")
+		e.failed = true
+		e.body = []byte(err.Error() + "\n")
 	}
 	return e, true
 }
@@ -155,7 +159,8 @@ func (r *Recorder) Transcript() *Transcript {
 			if !answerable.matches(e.block) {
 				continue
 			}
-			e.failed, e.body = true, []byte("not answered\n")
+			e.failed = true
+			e.body = []byte("not answered\n")
 		}
 		if at := withFixedZone(e.at); !e.at.IsZero() && !sameClock(at, latest[e.manager]) {
 			latest[e.manager] = at

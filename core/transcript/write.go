@@ -38,7 +38,8 @@ func (table *Transcript) WriteTo(w io.Writer) (int64, error) {
 // writeEntry writes a header line, such as ">>> QMGR QM1 multiplatforms". If the entry is
 // a block, that is, a query with its response, the response follows as the body.
 func writeEntry(out *bytes.Buffer, e entry) error {
-	line, body := headerLine(e), []byte(nil)
+	line := headerLine(e)
+	body := []byte(nil)
 	if b, ok := e.(*block); ok {
 		body = escapeBody(b.body)
 		if !isPlainText(b.body) {

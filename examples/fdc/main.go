@@ -54,9 +54,12 @@ func (plugin) Plan(ctx context.Context, request sdk.Request, host sdk.Host) (pla
 			}
 			if request.Store != "" {
 				save := remove
-				save.ID, save.Kind = fmt.Sprint("save-", len(plan.Actions)), sdk.KindSaveDocument
-				save.Object, save.Keep.Versions = "fdc", 100
-				plan.Actions, remove.DependsOn = append(plan.Actions, save), []string{save.ID}
+				save.ID = fmt.Sprint("save-", len(plan.Actions))
+				save.Kind = sdk.KindSaveDocument
+				save.Object = "fdc"
+				save.Keep.Versions = 100
+				plan.Actions = append(plan.Actions, save)
+				remove.DependsOn = []string{save.ID}
 			}
 			plan.Actions = append(plan.Actions, remove)
 		}

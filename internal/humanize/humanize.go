@@ -18,9 +18,11 @@ func Bytes(n int64) string {
 	if n < 1<<10 {
 		return strconv.FormatInt(n, 10) + " B"
 	}
-	units, base := []string{"KiB", "MiB", "GiB", "TiB"}, int64(1<<10)
+	units := []string{"KiB", "MiB", "GiB", "TiB"}
+	base := int64(1 << 10)
 	for len(units) > 1 && n/base >= 1<<10 {
-		units, base = units[1:], base<<10
+		units = units[1:]
+		base <<= 10
 	}
 	return fmt.Sprintf("%d.%d %s", n/base, n%base*10/base, units[0])
 }
@@ -30,9 +32,11 @@ func BytesUp(n int64) string {
 	if n < 1<<10 {
 		return Bytes(n)
 	}
-	units, base := []string{"KiB", "MiB", "GiB", "TiB"}, int64(1<<10)
+	units := []string{"KiB", "MiB", "GiB", "TiB"}
+	base := int64(1 << 10)
 	for len(units) > 1 && n/base >= 1<<10 {
-		units, base = units[1:], base<<10
+		units = units[1:]
+		base <<= 10
 	}
 	tenths := n/base*10 + (n%base*10+base-1)/base // the remainder is scaled separately to avoid an overflow
 	return fmt.Sprintf("%d.%d %s", tenths/10, tenths%10, units[0])

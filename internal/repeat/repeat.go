@@ -16,7 +16,8 @@ func Group[T any, K comparable](items []T, key func(T) K) [][]T {
 		k := key(item)
 		i, ok := index[k]
 		if !ok {
-			i, index[k] = len(groups), len(groups)
+			i = len(groups)
+			index[k] = len(groups)
 			groups = append(groups, nil)
 		}
 		groups[i] = append(groups[i], item)
@@ -40,7 +41,8 @@ func Split[T any](items []T, continues func(previous, item T) bool) [][]T {
 	start := 0
 	for i := range items {
 		if end := i + 1; end == len(items) || !continues(items[i], items[end]) {
-			ranges, start = append(ranges, items[start:end:end]), end
+			ranges = append(ranges, items[start:end:end])
+			start = end
 		}
 	}
 	return ranges

@@ -27,7 +27,8 @@ func (w *Warnings) Add(message string, cause any, err error, attrs ...any) {
 func (w *Warnings) Log(ctx context.Context, log *slog.Logger) {
 	for _, group := range Group(w.list, func(w warning) [2]any { return [2]any{w.message, w.cause} }) {
 		for i, item := range group {
-			level, itemLog := slog.LevelDebug, log.With(item.attrs...).With("err", item.err)
+			level := slog.LevelDebug
+			itemLog := log.With(item.attrs...).With("err", item.err)
 			if i == 0 {
 				level = slog.LevelWarn
 			}

@@ -86,9 +86,11 @@ func (Plugin) Confirm(ctx context.Context, action sdk.Action, host sdk.Host) (sd
 	if err != nil {
 		return sdk.Result{}, fmt.Errorf("confirming %s: %w", action.ID, err)
 	}
-	requiredData, check := zos.Structures|zos.Backups|zos.Messages, base.checkBackup
+	requiredData := zos.Structures | zos.Backups | zos.Messages
+	check := base.checkBackup
 	if verb == "ARCHIVE LOG" {
-		requiredData, check = zos.Logs, base.checkArchiveLog
+		requiredData = zos.Logs
+		check = base.checkArchiveLog
 	}
 	group, err := zos.Read(ctx, host, base.target, requiredData)
 	if err != nil {

@@ -25,7 +25,8 @@ func (pl *planner) findCandidates() {
 		}
 		c := candidate{name: name, problem: "DISPLAY GROUP does not list it"}
 		if m, ok := pl.group.Member(name); ok {
-			c.problem, c.free = whyNoBackups(m), freeLogSpace(m).Value
+			c.problem = whyNoBackups(m)
+			c.free = freeLogSpace(m).Value
 		}
 		pl.members = append(pl.members, c)
 	}
@@ -82,7 +83,8 @@ func freeLogs(m *zos.Member) int64 {
 // archived, less half a log as a reserve.
 func freeLogSpace(m *zos.Member) zos.Number {
 	const maxLogs = 1000
-	log, size := m.Log, activeLogSize(m)
+	log := m.Log
+	size := activeLogSize(m)
 	if !log.Known || !log.ToOffload.Known || len(log.Copies) == 0 || size == 0 || log.Total.Value < 1 || log.Total.Value > maxLogs {
 		return zos.Number{}
 	}

@@ -51,7 +51,8 @@ func (r *readiness) add(a answer, format string, args ...any) {
 	}
 	at := len(r.reasons)
 	if a < r.answer {
-		r.answer, at = a, 0
+		r.answer = a
+		at = 0
 	}
 	r.reasons = slices.Insert(r.reasons, at, fmt.Sprintf(format, args...))
 }
@@ -193,7 +194,8 @@ func (pl *planner) checkLogs(r *readiness, s zos.Structure) {
 		r.add(unknown, "the BSDS of %s has no LRSN for %s, where the backup starts", b.QueueManager, b.Start)
 		return
 	}
-	r.logBytes, r.archives = zos.KnownNumber(0), map[string][]bsds.Entry{}
+	r.logBytes = zos.KnownNumber(0)
+	r.archives = map[string][]bsds.Entry{}
 	for _, name := range pl.requiredMembers(s) {
 		log := pl.logs.Members[name]
 		if log == nil {

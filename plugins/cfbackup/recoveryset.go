@@ -67,7 +67,8 @@ func (pl *planner) checkShippedSet() (readiness, bool) {
 		r.add(unknown, "the notes do not give the LRSN from which logs are needed (lrsn=)")
 	}
 	for _, m := range pl.group.Members {
-		note, log := shipped[m.Name], pl.logs.Members[m.Name]
+		note := shipped[m.Name]
+		log := pl.logs.Members[m.Name]
 		if !slices.ContainsFunc(pl.group.Notes, func(n agentstate.Note) bool {
 			return n.Kind == agentstate.PageSetBackup && n.On == m.Name && !n.At.After(note.At)
 		}) {

@@ -56,7 +56,8 @@ func (pl *planner) groupReadiness() (answer, string) {
 	var names []string
 	for _, s := range pl.group.Structures {
 		if r, ok := pl.readiness[s.Name]; ok && r.answer != yes {
-			worst, names = min(worst, r.answer), append(names, s.Name)
+			worst = min(worst, r.answer)
+			names = append(names, s.Name)
 		}
 	}
 	switch {
@@ -72,7 +73,8 @@ func (pl *planner) groupReadiness() (answer, string) {
 
 // structureObject returns an object whose verdict says whether a recovery would succeed now.
 func (pl *planner) structureObject(plan structurePlan) sdk.Object {
-	s, attrs := plan.Structure, recoverypoint.Attributes{}
+	s := plan.Structure
+	attrs := recoverypoint.Attributes{}
 	attrs.AddNumber("cflevel", s.Defined.Level.Value, s.Defined.Level.Known)
 	attrs.Add(sdk.AttributeRecover, s.Defined.Recover.String())
 	attrs.Add("recauto", s.Defined.Recauto.String())

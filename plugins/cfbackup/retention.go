@@ -60,11 +60,13 @@ func (pl *planner) checkBSDSCapacity(m *zos.Member) (finding.Finding, bool) {
 			bytes += float64(plan.size.Value)
 		}
 	}
-	rate, logSize := logmap.ArchiveRateOf(m, pl.group.Observed, day), activeLogSize(m)
+	rate := logmap.ArchiveRateOf(m, pl.group.Observed, day)
+	logSize := activeLogSize(m)
 	if bytes == 0 || logSize <= 0 || rate.Capacity.Value <= 0 {
 		return finding.Finding{}, false
 	}
-	interval, span := pl.config.Duration("interval"), pl.pageSetLogSpan(m.Name)
+	interval := pl.config.Duration("interval")
+	span := pl.pageSetLogSpan(m.Name)
 	entries := math.Ceil(bytes / float64(logSize) * span.Hours() / interval.Hours())
 	excess := entries / float64(rate.Capacity.Value)
 	if excess <= 1 {
@@ -88,10 +90,12 @@ func (pl *planner) checkBSDSCapacity(m *zos.Member) (finding.Finding, bool) {
 // Backups are assumed to be daily at most. The archive plugin checks older generations.
 func (pl *planner) pageSetLogSpan(member string) time.Duration {
 	const generations = 2
-	period, next := day, pl.group.Observed
+	period := day
+	next := pl.group.Observed
 	notes, _ := pl.group.PageSetNotes(member, generations)
 	for _, n := range notes {
-		period, next = max(period, next.Sub(n.At)), n.At
+		period = max(period, next.Sub(n.At))
+		next = n.At
 	}
 	return generations * period
 }
@@ -102,7 +106,8 @@ func (pl *planner) pageSetLogSpan(member string) time.Duration {
 func archiveLifetime(m zos.Member, now time.Time) (lifetime time.Duration, limit string) {
 	if days := m.ArchiveRetention(); days.Known && (days.Value > 0 || days.Value == 0 && !cataloguedOnDisk(m)) {
 		const maxDays = 36500 // a time.Duration can hold this
-		lifetime, limit = time.Duration(min(days.Value, maxDays))*day, fmt.Sprintf("ARCRETN(%d)", days.Value)
+		lifetime = time.Duration(min(days.Value, maxDays)) * day
+		limit = fmt.Sprintf("ARCRETN(%d)", days.Value)
 	}
 	rate := logmap.ArchiveRateOf(&m, now, day)
 	if d, ok := rate.Lifetime(); ok && (limit == "" || d < lifetime) {

@@ -70,15 +70,18 @@ func (pl *planner) urgency(plan structurePlan) time.Duration {
 // it fits only without the other backups of this run, it is postponed.
 func (pl *planner) assignMember(plan *structurePlan, used map[string]int64) {
 	if !plan.size.Known {
-		plan.decision, plan.reason = blocked, "the size of its backup is unknown, so it might fill the active logs"
+		plan.decision = blocked
+		plan.reason = "the size of its backup is unknown, so it might fill the active logs"
 		return
 	}
-	size, reason := humanize.BytesUp(plan.size.Value), "no member can back it up"
+	size := humanize.BytesUp(plan.size.Value)
+	reason := "no member can back it up"
 	for _, m := range pl.members {
 		switch unreadable := pl.whyUnreadable(plan.Structure, m.name); {
 		case m.problem != "":
 		case hasLostConnection(plan.Structure, m.name) || hasLostConnection(pl.group.Admin, m.name):
-			reason, plan.remedy = m.name+" has lost connectivity to the coupling facility", connectivityRemedy
+			reason = m.name + " has lost connectivity to the coupling facility"
+			plan.remedy = connectivityRemedy
 		case unreadable != "":
 			reason = unreadable
 			plan.remedy = fmt.Sprintf("Make the data set available, then issue START SMDSCONN(*) CFSTRUCT(%s) CMDSCOPE(%s).", plan.Name, m.name)
@@ -86,7 +89,8 @@ func (pl *planner) assignMember(plan *structurePlan, used map[string]int64) {
 			reason = fmt.Sprintf("its backup of about %s exceeds the %s of free active log space on %s", size, humanize.Bytes(m.free), m.name)
 			plan.remedy = "Drain its queues, add active logs (DEFINE LOG), or set exceed_active_logs."
 		case used[m.name] > 0 && used[m.name]+plan.size.Value > m.free:
-			plan.decision, plan.reason = postponed, fmt.Sprintf("its backup of about %s does not fit with the others of this run", size)
+			plan.decision = postponed
+			plan.reason = fmt.Sprintf("its backup of about %s does not fit with the others of this run", size)
 			return
 		default:
 			plan.member = m
@@ -94,7 +98,8 @@ func (pl *planner) assignMember(plan *structurePlan, used map[string]int64) {
 			return
 		}
 	}
-	plan.decision, plan.reason = blocked, reason
+	plan.decision = blocked
+	plan.reason = reason
 }
 
 // checkState returns backUp if the structure's state allows a backup.

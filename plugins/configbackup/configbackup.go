@@ -95,7 +95,8 @@ func (b *backup) planSave(ctx context.Context, request sdk.Request) {
 		reason = humanize.Count(len(changes), "object") + " changed"
 		summary := reason + " since the last backup"
 		if len(changes) > maxChanges {
-			changes, summary = changes[:maxChanges], fmt.Sprintf("%s; %d are listed", summary, maxChanges)
+			changes = changes[:maxChanges]
+			summary = fmt.Sprintf("%s; %d are listed", summary, maxChanges)
 		}
 		b.summarize("changed", summary)
 		for _, c := range changes {
@@ -154,7 +155,8 @@ func (b *backup) read(ctx context.Context, file string, language mq.Language, te
 	if language == mq.File && errors.As(err, new(*mq.NoResponseError)) {
 		return fmt.Errorf("%s was not found", file)
 	}
-	b.files, b.content[file] = append(b.files, sdk.File{Name: file, Query: query}), response.Body
+	b.files = append(b.files, sdk.File{Name: file, Query: query})
+	b.content[file] = response.Body
 	return err
 }
 

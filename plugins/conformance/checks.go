@@ -147,7 +147,8 @@ func (s suite) checkFailedQueries(ctx context.Context, request sdk.Request) erro
 	const maxPlans = 100
 	for n := 1; n <= maxPlans; n++ {
 		q := s.newQuerier()
-		q.failAt, q.failure = n, notAuthorized
+		q.failAt = n
+		q.failure = notAuthorized
 		if _, err := s.plugin.Plan(ctx, request, q, nil); isDefect(err) {
 			return fmt.Errorf("if %q fails: %w", q.failure.Query.Text, err)
 		}

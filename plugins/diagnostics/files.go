@@ -109,7 +109,8 @@ func (p *planner) planDirectory(ctx context.Context, dir string) error {
 	if err != nil {
 		return err
 	}
-	fdcAge, traceAge := p.Config.Duration("fdc_age"), p.Config.Duration("trace_age")
+	fdcAge := p.Config.Duration("fdc_age")
+	traceAge := p.Config.Duration("trace_age")
 	oldFDCs := d.olderThan(fdcAge, p.checkFDCs(ctx, d))
 	expired := slices.Concat(oldFDCs, d.olderThan(fdcAge, d.dumpsWithoutFDC(oldFDCs)), d.olderThan(traceAge, d.traces))
 	selected := p.selectForRun(d, expired)

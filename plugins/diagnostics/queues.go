@@ -49,21 +49,26 @@ func (p *planner) checkQueues(ctx context.Context) error {
 		isFull := maxDepths[q.Name] > 0 && q.Depth >= maxDepths[q.Name]
 		switch {
 		case q.Depth > 0 && len(manager) > 0 && q.Name == observe.Attribute(manager[0], "DEADQ"):
-			verdict, subject = "dead letters", "the dead-letter queue"
+			verdict = "dead letters"
+			subject = "the dead-letter queue"
 			remedy = "Correct the cause that the dead-letter headers give, then run the dead-letter queue handler (runmqdlq, or STRMQMDLQ on IBM i)."
 		case isFull && strings.HasSuffix(q.Name, ".EVENT"):
-			verdict, subject = "full", "the full event queue"
+			verdict = "full"
+			subject = "the full event queue"
 			remedy = "New events are lost. Have a monitor read the queue, or turn these events off with ALTER QMGR, or empty the queue and set CAPEXPRY."
 		case isFull:
-			verdict, subject = "full", "the full queue"
+			verdict = "full"
+			subject = "the full queue"
 			remedy = "New records are lost. Have a monitor read the queue, or turn off the unused records (such as STATMQI, STATQ, ACCTMQI, ACCTQ or ACTVTRC)."
 		case i >= maxLargeQueues || !isLarge(q):
 			continue
 		case q.Depth == 0:
-			verdict, subject = "large", "the queue"
+			verdict = "large"
+			subject = "the queue"
 			remedy = "MQ shrinks the file of an empty queue later. Set MAXFSIZE to limit its growth."
 		default:
-			verdict, subject = "large", "the queue"
+			verdict = "large"
+			subject = "the queue"
 			remedy = "Check the application or channel that reads the queue. Limit it with MAXDEPTH, CAPEXPRY or, from MQ 9.1.5, MAXFSIZE."
 		}
 		object := queueObject(q, verdict)

@@ -118,7 +118,8 @@ func newBaseline(state ibmi.JournalState, target mq.Target) journalBaseline {
 	b := journalBaseline{journal: recovery.SegmentID{Library: state.Journal.Library, Name: state.Journal.Name}, zone: target.Zone}
 	for _, s := range state.Inventory.Segments {
 		if s.State == recovery.Current {
-			b.receiver, b.attachedAt = s.ID, s.Opened
+			b.receiver = s.ID
+			b.attachedAt = s.Opened
 		}
 	}
 	return b

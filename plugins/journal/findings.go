@@ -20,7 +20,8 @@ import (
 // journalFindings returns findings about the journal's configuration and health.
 func journalFindings(state ibmi.JournalState, request sdk.Request) []finding.Finding {
 	var found []finding.Finding
-	name, journal := request.Target.Name, state.Journal.Library+"/"+state.Journal.Name
+	name := request.Target.Name
+	journal := state.Journal.Library + "/" + state.Journal.Name
 	if state.Journal.SystemDeletes {
 		found = append(found, finding.ForTarget(name, finding.OthersMayDelete, "%s has DLTRCV(*YES): the system deletes receivers that MQ may need", journal).About(journal).Blocking())
 	}

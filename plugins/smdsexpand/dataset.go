@@ -58,7 +58,8 @@ func newDataSets(g *zos.Group, config schema.Value) []*dataSet {
 	byKey := map[string]*dataSet{}
 	for _, observed := range g.DataSets {
 		d := newDataSet(g, observed, config)
-		list, byKey[d.key()] = append(list, d), d
+		list = append(list, d)
+		byKey[d.key()] = d
 	}
 	for _, e := range g.Events {
 		d := byKey[e.Structure+"/"+e.Owner]

@@ -81,14 +81,16 @@ func (d *dataSet) withExtentsLeft(f finding.Finding) finding.Finding {
 
 // checkSpace reports the most urgent lack of space, now or according to the forecast.
 func (d *dataSet) checkSpace() {
-	percent, obstacle := d.percentUsed, d.whyCannotExpand()
+	percent := d.percentUsed
+	obstacle := d.whyCannotExpand()
 	addUsage := func(f finding.Finding) {
 		if percent.Known {
 			f = f.WithMeasurement(float64(percent.Value), finding.Percent)
 		}
 		d.add(f)
 	}
-	forecast, largest := d.bytes(d.forecastBlocks()), d.guaranteedSize()
+	forecast := d.bytes(d.forecastBlocks())
+	largest := d.guaranteedSize()
 	needed := sizing.SizeToHold(forecast.Value)
 	mustGrow := forecast.Known && d.size.Known && needed > d.size.Value
 

@@ -45,7 +45,8 @@ func headroomOf(c *idcams.Cluster, constraintRemoved bool, volumes int64) headro
 	var used, onLast int64
 	for _, v := range c.Volumes {
 		if v.Extents.Value > 0 {
-			used, onLast = used+1, v.Extents.Value
+			used++
+			onLast = v.Extents.Value
 		}
 	}
 	if used == 0 && h.extents > 0 { // no counts by volume: assume that all but the last are full

@@ -76,12 +76,14 @@ func structureObject(s zos.Structure) sdk.Object {
 	attrs.AddNumber("size_used", s.SizeUsed.Value, s.SizeUsed.Known)
 	attrs.AddNumber("entries_used", s.EntriesUsed.Value, s.EntriesUsed.Known)
 	object := sdk.Object{Kind: sdk.ObjectStructure, Name: s.Name, Attributes: attrs, Verdict: "offloads large messages"}
-	percent, smallest := s.SizeUsed.Value, int64(disabledSize)
+	percent := s.SizeUsed.Value
+	smallest := int64(disabledSize)
 	if s.EntriesMax.Value > 0 {
 		percent = max(percent, s.EntriesUsed.Value*100/s.EntriesMax.Value)
 	}
 	for i, rule := range s.Defined.Rules {
-		size, threshold := rule.Size, rule.Threshold
+		size := rule.Size
+		threshold := rule.Threshold
 		if s.Defined.Offload != "DB2" && size.Known && threshold.Known && size.Value < smallest && threshold.Value <= min(percent, disabledThreshold-1) {
 			smallest = size.Value
 			object.Verdict = "offload rule active"

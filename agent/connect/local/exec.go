@@ -31,7 +31,9 @@ func (t *Transport) Run(ctx context.Context, argv []string, stdin io.Reader) (co
 	}
 	stdout := connect.NewOutput(ctx, cancel)
 	stderr := connect.NewStderr(ctx, cancel)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = stdin, stdout, stderr
+	cmd.Stdin = stdin
+	cmd.Stdout = stdout
+	cmd.Stderr = stderr
 	err = cmd.Run()
 	result := connect.ExecResult{Stdout: stdout.Bytes(), Stderr: stderr.Bytes(), ExitCode: cmd.ProcessState.ExitCode()}
 	// The processes that strmqm leaves are the queue manager.

@@ -40,7 +40,9 @@ func (s Server) ListQueueManagers(ctx context.Context) ([]QueueManager, error) {
 			}
 			for j := range list {
 				if slices.Contains(m.Members, list[j].Name) {
-					list[j].Platform, list[j].Group, list[j].Members = mq.ZOS, m.Group, m.Members
+					list[j].Platform = mq.ZOS
+					list[j].Group = m.Group
+					list[j].Members = m.Members
 				}
 			}
 		}

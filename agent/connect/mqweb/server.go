@@ -160,11 +160,15 @@ func (c *session) statusError(request string, response rest.Response) error {
 			ReasonCode int
 		}
 	}
-	id, text, reason := fmt.Sprintf("HTTP %d", response.Status), http.StatusText(response.Status), 0
+	id := fmt.Sprintf("HTTP %d", response.Status)
+	text := http.StatusText(response.Status)
+	reason := 0
 	if json.Unmarshal(response.Body, &body) == nil && len(body.Error) > 0 {
-		text, reason = strings.TrimSuffix(strings.Join(strings.Fields(mq.Shorten(body.Error[0].Message)), " "), "."), body.Error[0].ReasonCode
+		text = strings.TrimSuffix(strings.Join(strings.Fields(mq.Shorten(body.Error[0].Message)), " "), ".")
+		reason = body.Error[0].ReasonCode
 		if first, remainder, ok := strings.Cut(text, ": "); ok && strings.HasPrefix(first, "MQWB") {
-			id, text = first, remainder
+			id = first
+			text = remainder
 		}
 	}
 	const mqrcNotAuthorized = 2035

@@ -80,7 +80,8 @@ func (s *session) runCL(ctx context.Context, c sdk.Command) (mq.Response, error)
 	// not end the job, and would make it impossible to find.
 	sessionCtx, closeSession := context.WithCancel(context.WithoutCancel(ctx))
 	defer closeSession()
-	started, stop := time.Now(), context.AfterFunc(ctx, closeSession)
+	started := time.Now()
+	stop := context.AfterFunc(ctx, closeSession)
 	stdout, err := s.shell.Start(sessionCtx, []string{"sh", "-c", commandScript, "sh", c.Text})
 	stop()
 	if err != nil {

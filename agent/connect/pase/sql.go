@@ -91,7 +91,9 @@ func parseTables(output string) ([][]string, error) {
 		case len(count) > 1 && count[1] != strconv.Itoa(len(rows)):
 			return nil, fmt.Errorf("%w: it has %d of %s lines", errIncomplete, len(rows), count[1])
 		case count != nil:
-			tables, rows, inTable = append(tables, rows), nil, false
+			tables = append(tables, rows)
+			rows = nil
+			inTable = false
 		case !inTable:
 			inTable = underline.MatchString(line)
 		case line != "":
@@ -145,7 +147,8 @@ func encodedStatement(s collector.Select) string {
 func decodeRows(lines []string) ([]byte, error) {
 	var body []byte
 	var digits string
-	done, total := 0, 0
+	done := 0
+	total := 0
 	for _, line := range lines {
 		var number, length, offset int
 		var part string
@@ -167,7 +170,9 @@ func decodeRows(lines []string) ([]byte, error) {
 		if err != nil {
 			return nil, fmt.Errorf("row %d from the db2 utility: %w", number, err)
 		}
-		body, digits, done = append(append(body, row...), '\n'), "", number
+		body = append(append(body, row...), '\n')
+		digits = ""
+		done = number
 	}
 	if done != total {
 		return nil, fmt.Errorf("%w: it has %d of %d rows", errIncomplete, done, total)

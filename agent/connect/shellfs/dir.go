@@ -218,10 +218,12 @@ func (r *holdbackReader) Read(b []byte) (int, error) {
 		chunk := make([]byte, 32<<10)
 		n, err := r.source.Read(chunk)
 		if n > 0 {
-			r.ready, r.withheld = r.withheld, chunk[:n]
+			r.ready = r.withheld
+			r.withheld = chunk[:n]
 		}
 		if r.err = err; errors.Is(err, io.EOF) {
-			r.ready, r.withheld = append(r.ready, r.withheld...), nil
+			r.ready = append(r.ready, r.withheld...)
+			r.withheld = nil
 		}
 	}
 	n := copy(b, r.ready)

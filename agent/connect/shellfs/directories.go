@@ -154,7 +154,9 @@ func (f fileSystem) Heads(ctx context.Context, path, after string, yield func(st
 			return err
 		}
 	}
-	parts, label, isComplete := bufio.NewScanner(io.LimitReader(output, maxHeadsBytes)), []byte("\n==> "+here), false
+	parts := bufio.NewScanner(io.LimitReader(output, maxHeadsBytes))
+	label := []byte("\n==> " + here)
+	isComplete := false
 	parts.Split(func(data []byte, atEOF bool) (int, []byte, error) {
 		if end := bytes.Index(data, label); end >= 0 {
 			return end + len(label), data[:end], nil
@@ -241,7 +243,8 @@ func nextBatches(files []sdk.File, limit int) (batches [][]sdk.File, words []str
 		if limit -= len(pair[0]) + len(pair[1]); limit < 0 && len(batches) > 0 {
 			break
 		}
-		batches, words = append(batches, batch), append(words, pair...)
+		batches = append(batches, batch)
+		words = append(words, pair...)
 	}
 	return batches, words
 }
@@ -292,7 +295,8 @@ func (f fileSystem) ReadFiles(ctx context.Context, dir observe.DirectoryID, file
 	if err := connect.CheckFileNames(files); err != nil {
 		return nil, err
 	}
-	skipped, marker := connect.FileErrors{}, rand.Text()
+	skipped := connect.FileErrors{}
+	marker := rand.Text()
 	for len(files) > 0 {
 		batches, words := nextBatches(files, 112<<10) // sshd passes a command as one argument, of at most 128 KiB
 		stream, err := f.shell.Start(ctx, append([]string{"sh", "-c", readFilesScript, "sh", dir.Path, dir.Inode, marker}, words...))

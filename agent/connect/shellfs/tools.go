@@ -137,7 +137,9 @@ func cutEntry(text string) (e connect.DirEntry, rest string, err error) {
 	}
 	uid, gid, _ := strings.Cut(fields[5], ":")
 	user, group, _ := strings.Cut(fields[6], ":")
-	e.Size, e.Mode, e.Owner = size, fields[4][:len("-rwxrwxrwx")], nameOrID(user, uid)+":"+nameOrID(group, gid)
+	e.Size = size
+	e.Mode = fields[4][:len("-rwxrwxrwx")]
+	e.Owner = nameOrID(user, uid) + ":" + nameOrID(group, gid)
 	return e, rest, nil
 }
 

@@ -20,9 +20,11 @@ func (Transport) IsLocal() bool { return true }
 // OpenHost opens the host of the transport's queue manager. Outside apply mode it
 // runs display commands only.
 func (t Transport) OpenHost(ctx context.Context, mode connect.Mode) (connect.Host, error) {
-	open, run := t.shared.openRead, sim.Host.Display
+	open := t.shared.openRead
+	run := sim.Host.Display
 	if mode == connect.Apply {
-		open, run = t.shared.openWrite, sim.Host.Run
+		open = t.shared.openWrite
+		run = sim.Host.Run
 	}
 	s, err := open(ctx)
 	if err != nil {

@@ -189,7 +189,8 @@ func (f readerFunc) Read(b []byte) (int, error) { return f(b) }
 func (c *Client) execute(s *session, line string, w io.Writer, messages *connect.LimitedBuffer) (connect.ExecResult, error) {
 	stdout := &afterMarker{w: w, discarded: connect.LimitedBuffer{Stop: messages.Stop}}
 	stderr := &afterMarker{w: messages, discarded: connect.LimitedBuffer{Stop: messages.Stop}}
-	s.Stdout, s.Stderr = stdout, stderr
+	s.Stdout = stdout
+	s.Stderr = stderr
 	lost := fmt.Errorf("the SSH session to %s ended before the command's result arrived; %w", c.settings.Host, connect.ErrStillRunning)
 	if c.hasEndMarker && len(s.conn.spare) == 0 {
 		go s.conn.confirm() // opens the next command's session meanwhile

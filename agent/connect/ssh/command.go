@@ -22,11 +22,13 @@ var quoteEscapes = strings.NewReplacer(`'`, `'\''`, `!`, `'\!'`, `\`, `'\\'`)
 
 // commandLine returns the line that makes a login shell (sh, ksh, bash or csh) run argv.
 func commandLine(sudoUser string, argv []string) (string, error) {
-	script, args := `exec "$@"`, argv
+	script := `exec "$@"`
+	args := argv
 	if strings.Contains(strings.Join(argv, ""), "\n") {
 		// sh and csh have no common way to quote a newline. Each line is therefore passed
 		// as an argument, and sh joins them with the last character of its default IFS.
-		script, args = "n=${IFS#??} && exec", nil
+		script = "n=${IFS#??} && exec"
+		args = nil
 		for _, arg := range argv {
 			var parameters []string
 			for line := range strings.SplitSeq(arg, "\n") {

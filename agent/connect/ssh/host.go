@@ -140,7 +140,8 @@ func (h host) query(ctx context.Context, argv []string, stdin io.Reader) (result
 			return result, connect.NotSent(err)
 		}
 	}
-	end, client := rand.Text(), *h.Client
+	end := rand.Text()
+	client := *h.Client
 	client.hasEndMarker = true
 	client.wrap = func(ctx context.Context, argv []string) []string {
 		return append([]string{"sh", "-c", queryScript, "sh", string(input), end}, h.wrap(ctx, argv)...)

@@ -83,10 +83,13 @@ func (s Settings) buildJob(name string, language mq.Language, member, text strin
 	input := " " + strings.ReplaceAll(text, "\n", "\n ")
 	switch {
 	case language == mq.IDCAMS && (listcatPattern.MatchString(text) || namesDataSet(deletePattern, text)):
-		j.end, j.modifies = idcamsEnd, deletePattern.MatchString(text)
+		j.end = idcamsEnd
+		j.modifies = deletePattern.MatchString(text)
 		step = []string{"//RUN      EXEC PGM=IDCAMS", "//SYSPRINT DD SYSOUT=*", "//SYSIN    DD *", input, "/*"}
 	case language == mq.TSO && namesDataSet(migratePattern, text):
-		j.output, j.end, j.modifies = "SYSTSPRT", migrateEnd, true
+		j.output = "SYSTSPRT"
+		j.end = migrateEnd
+		j.modifies = true
 		step = []string{"//RUN      EXEC PGM=IKJEFT1A", "//SYSTSPRT DD SYSOUT=*", "//SYSTSIN  DD *", input, "/*"}
 	case language == mq.Job && text == printLogMap:
 		bsds, system, err := s.memberSettings(member)

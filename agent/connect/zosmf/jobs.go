@@ -75,7 +75,8 @@ func (t *Transport) run(ctx context.Context, j job) (mq.Response, error) {
 	case errors.As(err, &failure) && failure.status < http.StatusInternalServerError:
 		return mq.Response{}, &connect.MessageError{Request: j.text, ID: fmt.Sprint("HTTP ", failure.status), Text: "z/OSMF rejected the job: " + failure.text}
 	case err != nil || status.Name == "" || status.ID == "":
-		status, err = jobStatus{Name: j.name}, fmt.Errorf("it may have been submitted: %w", cmp.Or(err, errors.New("the response has no job ID")))
+		status = jobStatus{Name: j.name}
+		err = fmt.Errorf("it may have been submitted: %w", cmp.Or(err, errors.New("the response has no job ID")))
 	default:
 		status, err = t.wait(ctx, status)
 	}
@@ -129,9 +130,11 @@ func (t *Transport) sleep(ctx context.Context, attempt int) error {
 // user's jobs.
 func (t *Transport) refresh(ctx context.Context, status *jobStatus) error {
 	found := make([]jobStatus, 1)
-	path, result := status.path(), any(&found[0])
+	path := status.path()
+	result := any(&found[0])
 	if status.ID == "" {
-		path, result = jobsPath+"?prefix="+url.QueryEscape(status.Name), &found
+		path = jobsPath + "?prefix=" + url.QueryEscape(status.Name)
+		result = &found
 	}
 	if _, err := t.call(ctx, http.MethodGet, path, "", jobsAuthority, result); err != nil {
 		return err

@@ -104,7 +104,8 @@ type pause struct {
 
 func (p *pause) do(query func() (mq.Response, error)) (mq.Response, error) {
 	p.mu.Lock()
-	until, err := p.until, p.err
+	until := p.until
+	err := p.err
 	p.mu.Unlock()
 	if time.Now().Before(until) {
 		return mq.Response{}, err
@@ -113,7 +114,8 @@ func (p *pause) do(query func() (mq.Response, error)) (mq.Response, error) {
 	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, errNotStarted) || errors.Is(err, errLogTooLong) {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		p.until, p.err = time.Now().Add(time.Minute), err
+		p.until = time.Now().Add(time.Minute)
+		p.err = err
 	}
 	return response, err
 }

@@ -65,7 +65,8 @@ func New(s Settings, logins *Logins) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.URL, s.Timeout = strings.TrimRight(s.URL, "/"), cmp.Or(s.Timeout, connect.DefaultTimeout)
+	s.URL = strings.TrimRight(s.URL, "/")
+	s.Timeout = cmp.Or(s.Timeout, connect.DefaultTimeout)
 	return &Client{
 		settings: s,
 		transport: &http.Transport{

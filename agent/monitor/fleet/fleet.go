@@ -82,7 +82,8 @@ func New(l *ledger.Ledger, config Config) *Fleet {
 func (f *Fleet) Configure(config Config) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.config, f.evaluated = config, time.Time{}
+	f.config = config
+	f.evaluated = time.Time{}
 }
 
 // Status reads the runs that finished since the last call, and returns the health. If the
@@ -106,7 +107,9 @@ func (f *Fleet) Status(ctx context.Context) Status {
 			}
 			f.targets = f.evaluate(f.evaluated)
 		}
-		s.Targets, s.Time, s.watches = f.targets, f.evaluated, f.watches
+		s.Targets = f.targets
+		s.Time = f.evaluated
+		s.watches = f.watches
 	}
 	if s.Err != nil {
 		s.Add(LedgerFinding(fmt.Errorf("the ledger cannot be read: %w", s.Err)))
@@ -158,7 +161,10 @@ func (f *Fleet) read(ctx context.Context, s *Status) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.watches = watches
-	f.loaded, f.evaluated, f.alarms, f.leases = true, time.Time{}, alarms, map[[2]string]ledger.ExpiredLease{}
+	f.loaded = true
+	f.evaluated = time.Time{}
+	f.alarms = alarms
+	f.leases = map[[2]string]ledger.ExpiredLease{}
 	for _, lease := range leases {
 		f.leases[[2]string{lease.Target, strings.TrimSuffix(lease.Task, run.TriggeredName(""))}] = lease
 	}
@@ -194,7 +200,9 @@ func (f *Fleet) reset(ctx context.Context) ([]int64, error) {
 		return nil, err
 	}
 	f.mu.Lock()
-	f.seq, f.pending, f.loaded = 0, nil, false
+	f.seq = 0
+	f.pending = nil
+	f.loaded = false
 	clear(f.histories)
 	for _, r := range scheduled {
 		f.history(r.Target, r.Task).scheduled = r.At
@@ -210,7 +218,8 @@ func (f *Fleet) add(rec record.Record) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, t := range rec.Targets {
-		h, r := f.history(t.Name, schedule.Name(t.Policy, t.Task)), newRun(rec, t)
+		h := f.history(t.Name, schedule.Name(t.Policy, t.Task))
+		r := newRun(rec, t)
 		if f.loaded {
 			if i := slices.Index(Outcomes[:], r.Outcome); i >= 0 {
 				h.counters.Runs[i]++

@@ -252,14 +252,16 @@ func (h *history) lostPolicy(name string) (finding.Finding, bool) {
 // missingRuns returns findings for runs that have left no result. lease may be the zero value.
 // targetNow is the time by the clock of the target's evidence.
 func (h *history) missingRuns(task expectedTask, lease ledger.ExpiredLease, now, targetNow time.Time) (findings []finding.Finding) {
-	mode, last := task.mode, cmp.Or(h.last, &Run{})
+	mode := task.mode
+	last := cmp.Or(h.last, &Run{})
 	if lease.Until.Truncate(time.Second).After(last.Finished) { // runs are recorded in whole seconds
 		findings = append(findings, finding.New(finding.TaskFailed,
 			"a run (%s) did not finish: the process was killed, hangs or cannot write to the ledger", lease.Holder).About(task.entry.Name))
 	}
 	noun := "run"
 	if mode == policies.Apply { // a manual dry run does not do the schedule's work
-		noun, last = "apply", cmp.Or(h.lastApply, &Run{})
+		noun = "apply"
+		last = cmp.Or(h.lastApply, &Run{})
 	}
 	// A schedule counts once an agent has followed it, because cron may start the runs instead.
 	var deadline time.Time

@@ -88,7 +88,8 @@ func (s *Status) Add(findings ...finding.Finding) {
 
 // evaluate returns the health of all targets, worst first.
 func (f *Fleet) evaluate(now time.Time) []*Target {
-	tasks, targets := f.config.tasks(), []*Target{}
+	tasks := f.config.tasks()
+	targets := []*Target{}
 	for i, target := range slices.Concat(f.config.Targets, f.config.OtherHostTargets) {
 		matching := slices.DeleteFunc(slices.Clone(tasks), func(task expectedTask) bool { return !task.Matches(target) })
 		if len(matching) == 0 && f.config.Selected { // another policy may manage it
@@ -209,7 +210,8 @@ func (t *Target) assess(target mq.Target, evidence monitor.Evidence) {
 	t.State = stateOf(findings, true)
 	t.Promises = assessment.Verdicts
 	t.Recoverability = assessment.Recoverability
-	t.Observed, t.Now = evidence.Watch.At, evidence.Now
+	t.Observed = evidence.Watch.At
+	t.Now = evidence.Now
 	if evidence.Configured {
 		t.LogSpace = evidence.Watch.Space
 	}

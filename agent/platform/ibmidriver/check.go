@@ -39,7 +39,8 @@ func (Driver) Preflight(ctx context.Context, querier mq.Querier, target mq.Targe
 	if err != nil {
 		return nil // the context has ended
 	}
-	c, list := &checker{ctx: ctx, name: target.Name, querier: querier, state: state}, platform.Checklist{Needs: needs}
+	c := &checker{ctx: ctx, name: target.Name, querier: querier, state: state}
+	list := platform.Checklist{Needs: needs}
 	output, err := c.query(mq.CL, "DSPUSRPRF USRPRF(*CURRENT) TYPE(*BASIC) OUTPUT(*PRINT)")
 	c.user = parseProfile(string(output))
 	joinAdmins := c.user.joinAdminsCommand()
@@ -111,7 +112,8 @@ var (
 
 func parseProfile(output string) profile {
 	p := profile{name: userPlaceholder, hasNoGroup: noGroup.MatchString(output)}
-	p.allObjects, p.saveSystem = strings.Contains(output, "*ALLOBJ"), strings.Contains(output, "*SAVSYS")
+	p.allObjects = strings.Contains(output, "*ALLOBJ")
+	p.saveSystem = strings.Contains(output, "*SAVSYS")
 	if match := profileName.FindStringSubmatch(output); len(match) > 1 && cl.CheckName(match[1]) == nil {
 		p.name = match[1]
 	}
@@ -164,14 +166,17 @@ func (c *checker) requirements(target mq.Target, needs platform.Needs) (list []r
 		}
 		i := slices.IndexFunc(list, func(r requirement) bool { return r.object == o })
 		if i < 0 {
-			i, list = len(list), append(list, requirement{description: description, object: o})
+			i = len(list)
+			list = append(list, requirement{description: description, object: o})
 		}
 		list[i].authorities = unionAuthorities(list[i].authorities, strings.Fields(authorities))
 		list[i].uses = platform.Needs{Uses: append(uses, list[i].uses...)}.Filter(platform.SegmentUses()...)
 	}
 	observed := c.state.Journal
-	library, name := cmp.Or(observed.Library, c.state.Library, target.Library, "QM"+target.Name), cmp.Or(observed.Name, "AMQAJRN")
-	journal, receivers := object{library, name, "*JRN"}, object{library, strings.TrimSuffix(name, "JRN") + "*", "*JRNRCV"}
+	library := cmp.Or(observed.Library, c.state.Library, target.Library, "QM"+target.Name)
+	name := cmp.Or(observed.Name, "AMQAJRN")
+	journal := object{library, name, "*JRN"}
+	receivers := object{library, strings.TrimSuffix(name, "JRN") + "*", "*JRNRCV"}
 
 	need("queue manager library", object{"QSYS", library, "*LIB"}, "*EXECUTE", platform.SegmentUses()...)
 	need("journal", journal, "*OBJOPR *READ", platform.ForPlan)

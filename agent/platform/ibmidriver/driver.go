@@ -190,7 +190,8 @@ func Discover(ctx context.Context, t connect.CLTransport) (found []platform.Queu
 		manager.Name, _ = stanza.Get("Name")
 		manager.Library, _ = stanza.Get("Library")
 		if err := cl.CheckName(manager.Library); err != nil {
-			manager.Library, manager.Problem = "", "the Library in mqs.ini is an "+err.Error()
+			manager.Library = ""
+			manager.Problem = "the Library in mqs.ini is an " + err.Error()
 		}
 		found = append(found, manager)
 	}

@@ -54,7 +54,8 @@ func (Driver) Preflight(ctx context.Context, querier mq.Querier, target mq.Targe
 		c.acls = localACLs
 	}
 
-	list, dir := platform.Checklist{Needs: needs}, c.Log.Directory
+	list := platform.Checklist{Needs: needs}
+	dir := c.Log.Directory
 	if c.Inventory.IsStandby() {
 		list.Add("standby; check again when this host has the active instance", platform.Yes.Result(""), platform.ForPlan)
 		return list.Results
@@ -75,7 +76,8 @@ func (Driver) Preflight(ctx context.Context, querier mq.Querier, target mq.Targe
 	if c.Log.Type == multi.Circular {
 		return list.Results
 	}
-	queues, space := c.checkQuery(mq.MQSC, queries.QueueStatus), c.checkQuery(mq.Space, dir)
+	queues := c.checkQuery(mq.MQSC, queries.QueueStatus)
+	space := c.checkQuery(mq.Space, dir)
 	list.Add("units of work that hold the restart point", c.checkQuery(mq.MQSC, queries.Connections).AsOptional(), platform.ForPlan)
 	list.Add("queues that hold the media recovery point", queues.AsOptional(), platform.ForPlan)
 	list.Add("queue depths", queues, platform.ForImages)
@@ -277,7 +279,8 @@ var idPattern = lazyregexp.New(`(?:\b[ug]id=|groups=|, ?)([0-9]+)(?:\(([^()]*)\)
 func parseIdentity(output string) (user identity) {
 	for i, match := range idPattern.FindAllStringSubmatch(output, -1) {
 		if id, name := match[1], cmp.Or(match[2], match[1]); i == 0 {
-			user.uid, user.name = id, name
+			user.uid = id
+			user.name = name
 		} else {
 			user.groups = append(user.groups, id, name)
 		}

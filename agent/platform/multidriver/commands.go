@@ -112,7 +112,8 @@ func checkControlScope(queueManager, text string) error {
 	if err != nil {
 		return err
 	}
-	targetOptions, hasOtherOption := 0, false
+	targetOptions := 0
+	hasOtherOption := false
 	for i, arg := range args {
 		switch {
 		case !strings.HasPrefix(arg, "-m"):

@@ -116,7 +116,10 @@ func (s *session) describe(ctx context.Context, name string, listing mqsc.Object
 	if errors.Is(statusErr, connect.ErrNotSent) {
 		// The given directory or PATH may hold wrappers for an installation that is not visible here.
 		if fallback, err := s.refreshStatus(ctx, name); !errors.Is(err, connect.ErrNotSent) {
-			installation, found.Bin, response, statusErr = s, s.host.Bin, fallback, err
+			installation = s
+			found.Bin = s.host.Bin
+			response = fallback
+			statusErr = err
 		}
 	}
 	settings, settingsErr := installation.readLogSettings(ctx, name)

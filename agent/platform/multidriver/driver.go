@@ -69,7 +69,8 @@ func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target,
 		snapshot.RealDirectory, snapshot.ResolveErr = resolveDirectory(ctx, querier, target, snapshot.Directory)
 	}
 	// A running queue manager may allocate its secondary extents at any time.
-	snapshot.MinReserve, snapshot.MaxReserve = 2, 2
+	snapshot.MinReserve = 2
+	snapshot.MaxReserve = 2
 	if state.Log.Host != multi.HostEnded {
 		snapshot.MinReserve += state.Log.Secondary
 		snapshot.MaxReserve = max(snapshot.MinReserve, state.Log.Primary+state.Log.Secondary)
@@ -203,7 +204,8 @@ func (d Driver) ResolveNote(ctx context.Context, source platform.NoteSource, tar
 // appear to require less log than it does.
 func backupStart(inventory recovery.Inventory) (extent, position string, err error) {
 	const unknown = "the restart and media recovery points are not both known"
-	restart, media := oldestRequiredExtent(inventory, recovery.Restart), oldestRequiredExtent(inventory, recovery.Media)
+	restart := oldestRequiredExtent(inventory, recovery.Restart)
+	media := oldestRequiredExtent(inventory, recovery.Media)
 	if restart == "" || media == "" {
 		reasons := []string{unknown}
 		for _, f := range inventory.Findings {

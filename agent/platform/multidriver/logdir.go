@@ -155,7 +155,8 @@ func parseDataDir(body []byte, queueManager string) (string, error) {
 // which is the default, and the only mode before MQ 9.0.2. In other modes only the queue
 // manager may delete extents.
 func (dir *logDir) requireManual(status logStatus) error {
-	kind, management := dir.settings.Type, dir.settings.Management
+	kind := dir.settings.Type
+	management := dir.settings.Management
 	switch {
 	case status.logType != "" && status.logType != string(mqini.Linear):
 		return fmt.Errorf("%w: LOGTYPE(%s)", errSelfManaged, status.logType)

@@ -453,14 +453,16 @@ func (*writer) nearestExtent(ctx context.Context, dir *logDir, number int) (stri
 	if err != nil {
 		return "", err
 	}
-	nearest, nearestDistance := "", 0
+	nearest := ""
+	nearestDistance := 0
 	for _, name := range names {
 		kind, otherNumber, err := mq.ParseExtent(name)
 		if err != nil || kind != mq.LogExtent || otherNumber == number {
 			continue
 		}
 		if d := max(mq.ExtentDistance(number, otherNumber), mq.ExtentDistance(otherNumber, number)); nearest == "" || d < nearestDistance {
-			nearest, nearestDistance = name, d
+			nearest = name
+			nearestDistance = d
 		}
 	}
 	if nearest == "" {

@@ -72,15 +72,20 @@ func (Driver) Preflight(ctx context.Context, querier mq.Querier, target mq.Targe
 			return slices.Contains(earlierProblems, f) || f.Code == finding.MemberMismatch // see checkMembers
 		})
 		result := queries.evaluate(problems)
-		result.Description, result.Uses, result.Optional = check.description, uses, check.optional
+		result.Description = check.description
+		result.Uses = uses
+		result.Optional = check.optional
 		switch queries.neededConnection() {
 		case mq.NeedsTranscript:
 			continue // no setting or authority would change the result
 		case mq.NeedsZOSMF:
-			result.Verdict, result.Detail, result.Optional = platform.Unknown, `needs z/OSMF; add connection "zosmf"`, true
+			result.Verdict = platform.Unknown
+			result.Detail = `needs z/OSMF; add connection "zosmf"`
+			result.Optional = true
 			// Only a task that deletes archive logs cannot work without the data.
 			if slices.Contains(uses, platform.ForDelete) && len(needs.Uses) > 0 {
-				result.Verdict, result.Optional = platform.No, false
+				result.Verdict = platform.No
+				result.Optional = false
 			}
 		}
 		results = append(results, result)
@@ -96,7 +101,8 @@ func checkMembers(group *zos.Group, target mq.Target, needs platform.Needs) []pl
 	configured := platform.CheckResult{Description: "every member is configured", Uses: needs.Filter(forAll...), Verdict: platform.Yes, MQSC: true}
 	for _, f := range group.Findings {
 		if f.Code == finding.MemberMismatch {
-			configured.Verdict, configured.Detail = platform.No, f.Message
+			configured.Verdict = platform.No
+			configured.Detail = f.Message
 		}
 	}
 	if !needs.Includes(platform.ForBackup) {
@@ -160,7 +166,8 @@ func (l *cachingQuerier) neededConnection() string {
 // verdict is unknown.
 func (l *cachingQuerier) evaluate(problems []finding.Finding) platform.CheckResult {
 	result := platform.CheckResult{Verdict: platform.Yes}
-	anyFailed, anyRejected := false, false
+	anyFailed := false
+	anyRejected := false
 	for _, q := range l.sent {
 		result.MQSC = result.MQSC || q.Language == mq.MQSC
 		err := l.cache[q].err
@@ -169,11 +176,14 @@ func (l *cachingQuerier) evaluate(problems []finding.Finding) platform.CheckResu
 	}
 	switch {
 	case len(problems) > 0 && (anyRejected || !anyFailed):
-		result.Verdict, result.Detail = platform.No, problems[0].Message
+		result.Verdict = platform.No
+		result.Detail = problems[0].Message
 	case len(problems) > 0:
-		result.Verdict, result.Detail = platform.Unknown, problems[0].Message
+		result.Verdict = platform.Unknown
+		result.Detail = problems[0].Message
 	case len(l.sent) == 0 || !l.anySucceeded:
-		result.Verdict, result.Detail = platform.Unknown, "not tested: an earlier query failed"
+		result.Verdict = platform.Unknown
+		result.Detail = "not tested: an earlier query failed"
 	}
 	return result
 }

@@ -44,7 +44,8 @@ func (d Driver) ResolveNote(ctx context.Context, source platform.NoteSource, tar
 	}
 	if hasExplicitPosition {
 		note := request.Note
-		note.QueueManager, note.Text = request.Member, noteText(target, request.Text, "")
+		note.QueueManager = request.Member
+		note.Text = noteText(target, request.Text, "")
 		var err error
 		note.Position, err = parsePosition(note.Position)
 		return platform.NoteSet{Notes: []platform.Note{note}, PerMember: true}, err
@@ -264,7 +265,8 @@ func (p *memberPosition) rewindToPageSetBackup(ctx context.Context, source platf
 			return fmt.Errorf("no note recorded for %s: %s of %s has no RBA, so the log that its page set copies require is unknown", groupName, backup, p.member)
 		}
 		if current, _ := bsds.ParseRBA(p.rba); backupRBA.Wide().Before(current.Wide()) { // p.rba is always valid
-			p.rba, p.candidates = backupRBA.String(), p.candidates+" copied="+backupRBA.String()
+			p.rba = backupRBA.String()
+			p.candidates += " copied=" + backupRBA.String()
 		}
 		if lrsn, err := backup.LRSN(); err == nil && lrsn.Before(p.lrsn) {
 			p.lrsn = lrsn

@@ -33,7 +33,8 @@ func (Driver) RecoverySet(ctx context.Context, querier mq.Querier, target mq.Tar
 		return platform.RecoverySet{}, err
 	}
 	b := &setBuilder{group: &group, history: history, maps: logmap.NewGroup(&group).Members}
-	b.Method, b.Disaster = method, group.Observed
+	b.Method = method
+	b.Disaster = group.Observed
 	if target.Group {
 		b.Group = group.Name
 	}
@@ -52,12 +53,15 @@ func (Driver) RecoverySet(ctx context.Context, querier mq.Querier, target mq.Tar
 }
 
 func missingPrintError(group *zos.Group, m *zos.Member) error {
-	reason, fix := cmp.Or(m.LogsError, "there is no CSQJU004 output"), "for a transcript, generate the collector job with --bsds"
+	reason := cmp.Or(m.LogsError, "there is no CSQJU004 output")
+	fix := "for a transcript, generate the collector job with --bsds"
 	switch {
 	case !group.CanQuery(mq.Job):
-		reason, fix = "the connection cannot run CSQJU004", `add connection "zosmf" to the target`
+		reason = "the connection cannot run CSQJU004"
+		fix = `add connection "zosmf" to the target`
 	case m.BSDSError != "":
-		reason, fix = m.BSDSError, "collect the output again"
+		reason = m.BSDSError
+		fix = "collect the output again"
 	case m.LogsError != "":
 		fix = "correct the cause"
 	}
@@ -87,10 +91,13 @@ func (b *setBuilder) addMember(ctx context.Context, m *zos.Member) {
 		b.GroupMembers = append(b.GroupMembers, m.Name)
 	}
 	if name := m.System["DSGNAME"]; name != "" && b.Group != "" && b.DB2Group == "" {
-		b.DB2Group, b.DB2Subsystem = name, cmp.Or(m.System["DB2NAME"], m.DB2)
+		b.DB2Group = name
+		b.DB2Subsystem = cmp.Or(m.System["DB2NAME"], m.DB2)
 	}
 	if m.BSDS != nil {
-		member.Print, member.Source, member.Missing = *m.BSDS, "CSQJU004 of "+m.Name, missingDataSets(b.maps[m.Name])
+		member.Print = *m.BSDS
+		member.Source = "CSQJU004 of " + m.Name
+		member.Missing = missingDataSets(b.maps[m.Name])
 		member.PageSetBackup = b.pageSetBackup(ctx, m.Name)
 		// No command shows the names. IBM's samples give page sets the qualifiers of the BSDS.
 		if stem, _, ok := strings.Cut(m.BSDS.DataSet, ".BSDS"); ok {
@@ -181,7 +188,8 @@ func (b *setBuilder) addStructures(ctx context.Context) {
 		case b.shipped.At.IsZero() || !at.After(b.shipped.At):
 			structure.Backup = runbook.Backup{Member: s.Backup.QueueManager, Start: s.Backup.Start, End: s.Backup.End, StartLRSN: oldest, At: at}
 		default:
-			structure.Backup, superseded = b.shippedBackup(s.Backup.QueueManager), append(superseded, s.Name)
+			structure.Backup = b.shippedBackup(s.Backup.QueueManager)
+			superseded = append(superseded, s.Name)
 		}
 		b.Structures = append(b.Structures, structure)
 	}

@@ -41,7 +41,9 @@ func (r *Registry) List() ([]Entry, error) {
 	for _, name := range slices.Compact(names) {
 		e := r.inspect(name, lock, pluginhost.Hash)
 		if lockErr != nil && e.State == NotLocked {
-			e.State, e.Reason, e.Fix = Broken, policies.LockName+" has errors, so no third-party plugin is allowed", ""
+			e.State = Broken
+			e.Reason = policies.LockName + " has errors, so no third-party plugin is allowed"
+			e.Fix = ""
 		}
 		list = append(list, e)
 	}
@@ -97,11 +99,14 @@ func (r *Registry) inspect(name string, lock policies.Lock, hash func(path strin
 	e := Entry{Name: name, Path: filepath.Join(r.Settings.Directory, FileName(name))}
 	switch problem := sdk.CheckName(name); {
 	case r.isBuiltin(name):
-		e.State, e.Reason = ShadowsBuiltIn, "the name is reserved for a built-in plugin"
+		e.State = ShadowsBuiltIn
+		e.Reason = "the name is reserved for a built-in plugin"
 	case problem != "":
-		e.State, e.Reason = Broken, problem
+		e.State = Broken
+		e.Reason = problem
 	case r.Settings.Directory == "":
-		e.State, e.Reason = Missing, `no plugin directory is configured; add plugins { directory = "..." }`
+		e.State = Missing
+		e.Reason = `no plugin directory is configured; add plugins { directory = "..." }`
 	default:
 		e.State, e.Reason = checkFile(e.Path)
 	}
@@ -113,19 +118,25 @@ func (r *Registry) inspect(name string, lock policies.Lock, hash func(path strin
 	locked, _ := lock.Find(name)
 	switch want := locked.SHA256[Platform()]; {
 	case err != nil:
-		e.State, e.Reason = Broken, err.Error()
+		e.State = Broken
+		e.Reason = err.Error()
 	case r.Config == "":
-		e.State, e.Reason = NotLocked, "there is no configuration directory and therefore no "+policies.LockName
+		e.State = NotLocked
+		e.Reason = "there is no configuration directory and therefore no " + policies.LockName
 	case want == "":
-		e.State, e.Fix = NotLocked, r.commandLine("plugin", "lock", name)
+		e.State = NotLocked
+		e.Fix = r.commandLine("plugin", "lock", name)
 		e.Reason = fmt.Sprintf("the plugin is not in %s for %s", lock.File, Platform())
 	case want != e.SHA256:
-		e.State, e.Fix = Mismatch, r.commandLine("plugin", "lock", "--replace", name)
+		e.State = Mismatch
+		e.Fix = r.commandLine("plugin", "lock", "--replace", name)
 		e.Reason = (&pluginhost.HashError{Path: e.Path, Got: e.SHA256, Want: want}).Error()
 	case locked.Protocol != wire.Version:
-		e.State, e.Reason = Broken, fmt.Sprintf("the plugin uses protocol %d, but mqhk uses protocol %d", locked.Protocol, wire.Version)
+		e.State = Broken
+		e.Reason = fmt.Sprintf("the plugin uses protocol %d, but mqhk uses protocol %d", locked.Protocol, wire.Version)
 	default:
-		e.State, e.Version = Locked, locked.Version
+		e.State = Locked
+		e.Version = locked.Version
 	}
 	return e
 }

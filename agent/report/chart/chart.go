@@ -49,10 +49,12 @@ func (a timeAxis) label(t time.Time) string {
 func (a timeAxis) ticks() (ticks []Tick) {
 	const day = 24 * time.Hour
 	span := a.to.Sub(a.from)
-	step, layout := (span/5).Truncate(day)+day, "Jan 2"
+	step := (span / 5).Truncate(day) + day
+	layout := "Jan 2"
 	for _, minutes := range []int{1, 2, 5, 10, 15, 30, 60, 120, 180, 360, 720} {
 		if round := time.Duration(minutes) * time.Minute; span/5 < round {
-			step, layout = round, "15:04"
+			step = round
+			layout = "15:04"
 			break
 		}
 	}

@@ -52,9 +52,15 @@ func SeriesGraph(ch sdk.Chart) (Graph, bool) {
 			g.NowX, g.NowY = axis.position(v.At), y(v.Value)
 			g.Notes = []string{fmt.Sprintf("Last measured: %s at %s.", strings.TrimSpace(formatValue(v.Value)+" "+ch.Unit), axis.label(v.At))}
 			// The forecast and its band start at the last measurement.
-			forecast, upper, lower, v.Low, v.High = nil, nil, nil, v.Value, v.Value
+			forecast = nil
+			upper = nil
+			lower = nil
+			v.Low = v.Value
+			v.High = v.Value
 		}
-		forecast, upper, lower = append(forecast, point(v, v.Value)), append(upper, point(v, v.High)), append(lower, point(v, v.Low))
+		forecast = append(forecast, point(v, v.Value))
+		upper = append(upper, point(v, v.High))
+		lower = append(lower, point(v, v.Low))
 	}
 	g.Measured = strings.Join(measured, " ")
 	if last.Forecast {

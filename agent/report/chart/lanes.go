@@ -152,7 +152,10 @@ func Window(ch sdk.Chart) Lanes {
 	hasTimes := !axis.from.IsZero() && axis.to.After(axis.from)
 	if hasTimes {
 		axis.from = axis.from.In(axis.to.Location()) // To is usually the target's clock
-		l.First, l.Last, l.Ticks, l.Notes = axis.label(axis.from), axis.label(axis.to), axis.ticks(), nil
+		l.First = axis.label(axis.from)
+		l.Last = axis.label(axis.to)
+		l.Ticks = axis.ticks()
+		l.Notes = nil
 	}
 	byOrder := func(a, b sdk.ChartSpan) int {
 		return slices.Index(spanOrder, a.State) - slices.Index(spanOrder, b.State)
@@ -196,7 +199,8 @@ func RecoveryWindow(w runbook.Window) Lanes {
 		return PercentOf(float64(i+1), float64(len(times))+0.2)
 	}
 	l := Lanes{Title: "Logs and backups", Notes: []string{"Time runs from left to right, not to scale."}}
-	point, opens := position(w.To), Percent(0)
+	point := position(w.To)
+	opens := Percent(0)
 	for _, t := range w.Timelines {
 		lane := Lane{Name: t.Member, Note: "end of log " + t.End.UTC().Format(time.DateTime)}
 		l.addBar(&lane, 0, point, spanStyles[sdk.SpanArchive], "")

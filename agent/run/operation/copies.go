@@ -196,7 +196,8 @@ func (e Env) startDiffers(ctx context.Context, writer connect.Writer, c recovery
 		start, _ := io.ReadAll(io.LimitReader(content, startBytes))
 		return start
 	}
-	onDisk, stored := readStart(writer.Save(ctx, c.Segment, e.Stores[c.Store])), readStart(e.Backends[c.Store].Open(ctx, c))
+	onDisk := readStart(writer.Save(ctx, c.Segment, e.Stores[c.Store]))
+	stored := readStart(e.Backends[c.Store].Open(ctx, c))
 	return len(onDisk) == len(stored) && !bytes.Equal(onDisk, stored)
 }
 

@@ -38,7 +38,9 @@ type Lease struct {
 // AcquireLease takes the lease for the target and task in claim, and renews it until
 // [Env.ReleaseLease] is called.
 func (e Env) AcquireLease(ctx context.Context, claim ledger.ScheduledRun) (*Lease, error) {
-	claim.Run, claim.Holder, claim.TTL = e.ID, e.Owner(), cmp.Or(e.LeaseDuration, DefaultLeaseDuration)
+	claim.Run = e.ID
+	claim.Holder = e.Owner()
+	claim.TTL = cmp.Or(e.LeaseDuration, DefaultLeaseDuration)
 	claimed, err := e.Ledger.Claim(ctx, claim)
 	if err != nil {
 		return nil, err
@@ -291,7 +293,8 @@ func (w *Watch) readEntries(ctx context.Context) (holds []ledger.Hold, notes []l
 		if err := errors.Join(holdsErr, notesErr); err != nil {
 			return nil, nil, err
 		}
-		holds, notes = append(holds, ownHolds...), append(notes, ownNotes...)
+		holds = append(holds, ownHolds...)
+		notes = append(notes, ownNotes...)
 	}
 	return holds, slices.DeleteFunc(notes, func(n ledger.Note) bool {
 		return n.Kind == ledger.Saved || n.Kind == ledger.Shipped && !drivers.TraitsOf(w.target.Platform).ShippedLogsAreKept

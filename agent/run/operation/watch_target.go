@@ -51,7 +51,8 @@ func (e Env) WatchTarget(ctx context.Context, request WatchRequest) (record.Watc
 	// Read it only now, so that a slow target does not undo what others have recorded meanwhile.
 	previous, ledgerErr := e.Ledger.Watch(ctx, target.Name)
 	watch := previous
-	watch.Target, watch.Platform = target.Name, target.Platform
+	watch.Target = target.Name
+	watch.Platform = target.Platform
 	if request.Managed || !previous.Managed { // a trial with --estate says nothing about the configured target
 		watch.Manager = target.Manager
 		watch.Estate = e.absoluteEstate(target)
@@ -130,11 +131,13 @@ func withCondition(watch record.Watch, c observe.Condition, now time.Time, after
 	if watch.Since.IsZero() {
 		watch.Since = now
 	}
-	watch.Failures, watch.Error = 0, ""
+	watch.Failures = 0
+	watch.Error = ""
 	watch.At = now
 	watch.Standby = c.Standby
 	watch.DataDiskPercent = c.DataDiskPercent
-	watch.Checked, watch.Findings = c.Checked, finding.Limit(c.Findings)
+	watch.Checked = c.Checked
+	watch.Findings = finding.Limit(c.Findings)
 	if c.SpaceErr != nil { // the last known space stays, because a full disk may be the cause
 		watch.SpaceError = excerpt(c.SpaceErr)
 		return watch
@@ -142,8 +145,10 @@ func withCondition(watch record.Watch, c observe.Condition, now time.Time, after
 	if c.Disk != watch.Disk {
 		watch.Growth = record.Growth{}
 	}
-	watch.Disk, watch.ASP = c.Disk, c.ASP
-	watch.Space, watch.SpaceError = nil, ""
+	watch.Disk = c.Disk
+	watch.ASP = c.ASP
+	watch.Space = nil
+	watch.SpaceError = ""
 	if c.Space.Size > 0 {
 		watch.Space = &record.LogSpace{Bytes: c.Space.Size, FreeBytes: c.Space.Free}
 		watch.Growth = watch.Growth.Add(now, *watch.Space, afterApply)

@@ -208,7 +208,8 @@ func (p *Options) decide(ctx context.Context, now time.Time) ([]Decision, error)
 			}
 			d := decideCopy(backend, entry, snap.NeedOf(entry.Copy), now)
 			if wasUnmarked[entry.Copy] {
-				d.Step, d.Done = Unmark, true
+				d.Step = Unmark
+				d.Done = true
 			}
 			if d.Step == Delete {
 				d.Versioning = versioning()
@@ -240,7 +241,8 @@ func decideCopy(backend store.Pruner, entry store.Entry, need snapshot.Need, now
 	case isMarked:
 		d.Step = Wait
 	default:
-		d.Step, d.DeleteAfter = Mark, entry.Manifest.MarkTime(now).Add(backend.GracePeriod())
+		d.Step = Mark
+		d.DeleteAfter = entry.Manifest.MarkTime(now).Add(backend.GracePeriod())
 	}
 	return d
 }
@@ -294,7 +296,9 @@ func perform(ctx context.Context, lease *operation.Lease, decisions []Decision, 
 			err = d.store.Mark(ctx, d.Copy, now)
 		}
 		d.err = err
-		d.Done, stopped[d.Copy.Store], errs = err == nil, err != nil, append(errs, unlessStopped(ctx, err))
+		d.Done = err == nil
+		stopped[d.Copy.Store] = err != nil
+		errs = append(errs, unlessStopped(ctx, err))
 	}
 	return errors.Join(errs...)
 }

@@ -101,7 +101,8 @@ func (r *restorer) unknownLogError(stored []storedSegment, snap snapshot.Snapsho
 			return same
 		})
 		if i < 0 {
-			i, logs = len(logs), append(logs, nil)
+			i = len(logs)
+			logs = append(logs, nil)
 		}
 		logs[i] = append(logs[i], c)
 	}

@@ -300,19 +300,23 @@ func defectAdvice(id recovery.SegmentID, restorable []storedSegment, searchErr e
 func (r *restorer) plannedResult(snap snapshot.Snapshot, seg storedSegment) Result {
 	result := Result{Segment: seg.id(), Copy: seg.copies[0], State: sdk.Planned}
 	if s, exists := snap.Segment(seg.id()); exists && s.State.Readable() {
-		result.State, result.Evidence = sdk.Skipped, "already on the system, "+s.State.String()
+		result.State = sdk.Skipped
+		result.Evidence = "already on the system, " + s.State.String()
 		if info := snap.Info(seg.id()); info.CopiedBy == nil || !info.CopiedBy(result.Copy) {
-			result.State, result.Evidence = sdk.Failed, "a different segment with this name is on the system"
+			result.State = sdk.Failed
+			result.Evidence = "a different segment with this name is on the system"
 		}
 		return result
 	}
 	if s, _ := snap.Segment(seg.id()); s.State == recovery.Zeroed {
-		result.State, result.Evidence = sdk.Failed, zeroedDefect+"; "+moveOutAdvice
+		result.State = sdk.Failed
+		result.Evidence = zeroedDefect + "; " + moveOutAdvice
 		return result
 	}
 	commands, err := drivers.For(r.Target).RestoreCommands(seg.id(), r.Stores[result.Copy.Store])
 	if err != nil {
-		result.State, result.Evidence = sdk.Failed, err.Error()
+		result.State = sdk.Failed
+		result.Evidence = err.Error()
 	}
 	for _, c := range commands {
 		result.Statements = append(result.Statements, c.Text)
@@ -508,9 +512,11 @@ func (r *restorer) restoreInOrder(ctx context.Context, writer connect.Writer, wa
 		switch {
 		case result.State != sdk.Planned:
 		case stopReason != "":
-			result.State, result.Evidence = sdk.Skipped, stopReason
+			result.State = sdk.Skipped
+			result.Evidence = stopReason
 		case ctx.Err() != nil:
-			result.State, result.Evidence = sdk.Skipped, "not attempted"
+			result.State = sdk.Skipped
+			result.Evidence = "not attempted"
 			return context.Cause(ctx)
 		default:
 			r.prefetch(ctx, results[i:])

@@ -133,7 +133,8 @@ func sortStored(all []storedSegment, snap snapshot.Snapshot) []storedSegment {
 		switch {
 		case seg.position > 0:
 			for len(unplaced) > 0 && unplaced[0].precedes(seg) {
-				sorted, unplaced = append(sorted, unplaced[0]), unplaced[1:]
+				sorted = append(sorted, unplaced[0])
+				unplaced = unplaced[1:]
 			}
 			sorted = append(sorted, seg)
 		case snap.IsOfLog(seg.copies[0]) && !placedNames[seg.id()]:
@@ -208,7 +209,8 @@ func selectByName(all []storedSegment, arguments []string) ([]storedSegment, err
 // operator appends the time at which it was attached or detached, as in
 // NAME@2026-05-27T13:59:00. For NAME@CHECKSUM, see otherlog.go.
 func findByName(all []storedSegment, segment string) (int, error) {
-	name, matchesTime := segment, func(storedSegment) bool { return true }
+	name := segment
+	matchesTime := func(storedSegment) bool { return true }
 	if separator := strings.LastIndexByte(segment, '@'); separator >= 0 {
 		// A name may contain @, so the suffix counts only if it is a time.
 		if stamp, err := mq.ParseTimestamp(segment[separator+1:]); err == nil && !stamp.IsZero() {
@@ -349,7 +351,8 @@ func appendMissing(list []missingRange, s recovery.Segment) []missingRange {
 		newer := &list[n-1]
 		_, newerNumber, err := mq.ParseExtent(newer.first.Name)
 		if err == nil && newer.first.QueueManager == s.ID.QueueManager && mq.ExtentDistance(number, newerNumber) == added.count {
-			newer.first, newer.count = added.first, newer.count+added.count
+			newer.first = added.first
+			newer.count += added.count
 			return list
 		}
 	}
@@ -360,7 +363,8 @@ func appendMissing(list []missingRange, s recovery.Segment) []missingRange {
 func (m missingRange) result() Result {
 	result := Result{Segment: m.first, State: sdk.Failed, Evidence: "required, but neither on the system nor in a store"}
 	if m.count > 1 {
-		result.Last, result.Evidence = m.last, fmt.Sprintf("%d extents are required, but neither on the system nor in a store", m.count)
+		result.Last = m.last
+		result.Evidence = fmt.Sprintf("%d extents are required, but neither on the system nor in a store", m.count)
 	}
 	return result
 }

@@ -171,7 +171,9 @@ func (r *restorer) newRecord(wanted []storedSegment, results []Result) record.Re
 		}
 		// On IBM i the statements create a save file, restore from it, and delete it.
 		if len(result.Statements) > 1 {
-			action.Language, action.Prepare, action.Command = "CL", result.Statements[:1], result.Statements[1]
+			action.Language = "CL"
+			action.Prepare = result.Statements[:1]
+			action.Command = result.Statements[1]
 		}
 		t.Actions = append(t.Actions, action)
 	}
@@ -214,7 +216,8 @@ func (r *restorer) cleanUpRun(ctx context.Context, writer connect.Writer, rec re
 		for _, o := range t.Objects {
 			library, name, qualified := strings.Cut(o.Name, "/")
 			if !qualified {
-				library, name = "", o.Name
+				library = ""
+				name = o.Name
 			}
 			settings, configured := r.Stores[o.Owner]
 			if o.Kind != copyObjectKind || !configured {
@@ -227,10 +230,12 @@ func (r *restorer) cleanUpRun(ctx context.Context, writer connect.Writer, rec re
 		}
 		for k := range t.Actions {
 			if a := &t.Actions[k]; a.Outcome == sdk.Planned {
-				a.Outcome, a.Evidence = sdk.Unknown, "the restore was interrupted; check the list of segments to see whether it exists"
+				a.Outcome = sdk.Unknown
+				a.Evidence = "the restore was interrupted; check the list of segments to see whether it exists"
 			}
 		}
 	}
-	rec.Run.Outcome, rec.Run.Finished = operation.Interrupted, r.Now().Format(time.RFC3339)
+	rec.Run.Outcome = operation.Interrupted
+	rec.Run.Finished = r.Now().Format(time.RFC3339)
 	return r.Ledger.FinishRun(context.WithoutCancel(ctx), rec)
 }

@@ -151,6 +151,7 @@ func (r *hashingReader) Read(b []byte) (int, error) {
 func (r *hashingReader) finish(m *store.Manifest) (complete bool, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	m.Bytes, m.SHA256 = r.size, hex.EncodeToString(r.hash.Sum(nil))
+	m.Bytes = r.size
+	m.SHA256 = hex.EncodeToString(r.hash.Sum(nil))
 	return r.sawEOF, r.err
 }

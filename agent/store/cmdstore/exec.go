@@ -97,7 +97,9 @@ func (b backend) run(ctx context.Context, name string, args []string, m store.Ma
 		return err
 	}
 	output := &prefixBuffer{}
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = input, output, output
+	cmd.Stdin = input
+	cmd.Stdout = output
+	cmd.Stderr = output
 	return b.wrapError(cmdCtx, name, cmd.Run(), output)
 }
 

@@ -105,7 +105,8 @@ func (b *bucket) put(ctx context.Context, fullKey string, data []byte, opts mini
 
 // checksums returns the checksums with which the server validates a request body.
 func checksums(data []byte) (md5Base64, sha256Hex string) {
-	md5Sum, sha256Sum := md5.Sum(data), sha256.Sum256(data)
+	md5Sum := md5.Sum(data)
+	sha256Sum := sha256.Sum256(data)
 	return base64.StdEncoding.EncodeToString(md5Sum[:]), hex.EncodeToString(sha256Sum[:])
 }
 
@@ -169,7 +170,8 @@ func (u *upload) Write(p []byte) (int, error) {
 			}
 		}
 		n := min(len(rest), cap(u.part)-len(u.part))
-		u.part, rest = append(u.part, rest[:n]...), rest[n:]
+		u.part = append(u.part, rest[:n]...)
+		rest = rest[n:]
 	}
 	return len(p), nil
 }
@@ -188,7 +190,8 @@ func (u *upload) sendPart() (err error) {
 	if err != nil {
 		return err
 	}
-	u.sent, u.part = append(u.sent, minio.CompletePart{PartNumber: number, ETag: part.ETag}), u.part[:0]
+	u.sent = append(u.sent, minio.CompletePart{PartNumber: number, ETag: part.ETag})
+	u.part = u.part[:0]
 	return nil
 }
 
@@ -235,7 +238,8 @@ func (b *bucket) explain(ctx context.Context, err error) error {
 	if errors.As(err, new(*tls.CertificateVerificationError)) {
 		advice = `check "endpoint" and "ca_file"`
 	} else if netErr, ok := errors.AsType[net.Error](err); ok && netErr.Timeout() {
-		cause, advice = fmt.Sprintf("no progress for %s", b.config.Timeout), `check "endpoint" and "timeout"`
+		cause = fmt.Sprintf("no progress for %s", b.config.Timeout)
+		advice = `check "endpoint" and "timeout"`
 	}
 	return fmt.Errorf("request to %s failed: %.200s; %s in the store block", b.config.Endpoint, cause, advice)
 }

@@ -76,7 +76,8 @@ func (b *progressBody) Read(p []byte) (int, error) {
 	b.waited += time.Since(start)
 	b.bytes += n
 	if b.bytes >= minProgress {
-		b.waited, b.bytes = 0, 0
+		b.waited = 0
+		b.bytes = 0
 	}
 	return n, err
 }

@@ -105,13 +105,15 @@ func (r *Report) Find(rba RBA) Location {
 	case len(entries) > 0:
 		return InActive
 	}
-	hasOlderLog, hasNewerLog := false, false
+	hasOlderLog := false
+	hasNewerLog := false
 	for ref := range r.entryRefs {
 		order, ok := ref.log.Start.Compare(rba)
 		if !ok {
 			return UnknownLocation
 		}
-		hasOlderLog, hasNewerLog = hasOlderLog || order < 0, hasNewerLog || order > 0
+		hasOlderLog = hasOlderLog || order < 0
+		hasNewerLog = hasNewerLog || order > 0
 	}
 	switch {
 	case hasOlderLog && hasNewerLog:
@@ -210,7 +212,8 @@ func (r *Report) Cover(from, to RBA) (Coverage, bool) {
 func gaps(span Range, overlapping []entryRef) []Range {
 	slices.SortStableFunc(overlapping, func(a, b entryRef) int { return cmp.Compare(a.log.Start.value, b.log.Start.value) })
 	var gaps []Range
-	firstUncovered, end := span.From, span.To
+	firstUncovered := span.From
+	end := span.To
 	for _, ref := range overlapping {
 		if firstUncovered.Before(ref.log.Start) {
 			before, _ := ref.log.Start.Sub(1) // cannot underflow: Start is above next

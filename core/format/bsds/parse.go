@@ -192,7 +192,8 @@ func (p *parser) parseLine(text string) error {
 // openTable starts a log table, or resumes it on a continuation page.
 func (p *parser) openTable(heading string, archived, isCopy2 bool) error {
 	if p.table == heading && (p.section == sectionLogs || p.proseLine > 0) {
-		p.section, p.proseLine = sectionLogs, 0
+		p.section = sectionLogs
+		p.proseLine = 0
 		return nil
 	}
 	if p.seenTables[heading] {
@@ -201,8 +202,12 @@ func (p *parser) openTable(heading string, archived, isCopy2 bool) error {
 	if err := p.startSection(sectionLogs); err != nil {
 		return err
 	}
-	p.table, p.seenTables[heading] = heading, true
-	p.mayHaveLRSNs, p.sawShifted, p.sawLRSNs, p.tablesEnded = true, false, false, false
+	p.table = heading
+	p.seenTables[heading] = true
+	p.mayHaveLRSNs = true
+	p.sawShifted = false
+	p.sawLRSNs = false
+	p.tablesEnded = false
 	copies := &p.report.Active
 	if archived {
 		copies = &p.report.Archive
@@ -219,7 +224,8 @@ func (p *parser) startSection(to section) error {
 	if err := p.flushEntry(); err != nil {
 		return err
 	}
-	p.section, p.proseLine = to, 0
+	p.section = to
+	p.proseLine = 0
 	return nil
 }
 
@@ -268,7 +274,8 @@ func (p *parser) finish() error {
 // checkWidths rejects RBAs of different widths (6 and 8 bytes), and likewise LRSNs,
 // because they cannot come from one BSDS.
 func (p *parser) checkWidths() error {
-	rbaWidth, lrsnWidth := p.report.HighestWritten.width, Width(0)
+	rbaWidth := p.report.HighestWritten.width
+	lrsnWidth := Width(0)
 	for ref := range p.report.entryRefs {
 		log := ref.log
 		for _, width := range []Width{log.Start.width, log.End.width} {
@@ -400,7 +407,8 @@ func setTimestamp(dst *time.Time, date, clock string) error {
 // parseTimestamp parses a date (2026-01-28 or 2026.028) and a time (10:16:57.81 or
 // 10:16).
 func parseTimestamp(date, clock string) (time.Time, bool) {
-	dateLayout, clockLayout := time.DateOnly, time.TimeOnly
+	dateLayout := time.DateOnly
+	clockLayout := time.TimeOnly
 	if strings.Contains(date, ".") {
 		dateLayout = "2006.002"
 	}

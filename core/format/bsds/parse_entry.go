@@ -95,7 +95,8 @@ func (p *parser) parseLogLine(text string) error {
 		if err := p.flushEntry(); err != nil {
 			return err
 		}
-		p.ensureEntry().log.Status, text = New, rest
+		p.ensureEntry().log.Status = New
+		text = rest
 	}
 	if hasEquals && (strings.Contains(text, " =") || strings.Contains(text, "= ")) {
 		text = spacedEquals.ReplaceAllString(text, "=")
@@ -132,7 +133,8 @@ func (p *parser) parseWords(words []string, lineHasName bool) error {
 		name, value, found := strings.Cut(word, "=")
 		switch {
 		case found:
-			label, word = name, value
+			label = name
+			word = value
 		case bareLabels[word]:
 			label = word
 			continue
@@ -301,8 +303,10 @@ func (p *parser) parseName(value string) error {
 		p.entry = next
 	}
 	e := p.ensureEntry()
-	e.log.DataSet, e.hasName = strings.Clone(value), true
-	e.addressesBeforeName, e.nameLine = e.addressCount, p.lineNumber
+	e.log.DataSet = strings.Clone(value)
+	e.hasName = true
+	e.addressesBeforeName = e.addressCount
+	e.nameLine = p.lineNumber
 	return nil
 }
 
@@ -312,7 +316,8 @@ func (e *pendingEntry) saveStateBeforeLRSNs() {
 	if e.pendingDate != "" {
 		e.setCreated("00:00")
 	}
-	e.beforeLRSNs.created, e.beforeLRSNs.timeCount = e.log.Created, len(e.times)
+	e.beforeLRSNs.created = e.log.Created
+	e.beforeLRSNs.timeCount = len(e.times)
 	e.log.Created = time.Time{}
 }
 
@@ -336,11 +341,16 @@ func (e *pendingEntry) split(line int) *pendingEntry {
 		return next
 	}
 	next.shifted = true
-	next.addresses[startRBAIndex], next.addresses[endRBAIndex] = e.addresses[startLRSNIndex], e.addresses[endLRSNIndex]
-	e.addresses[startLRSNIndex], e.addresses[endLRSNIndex] = "", ""
-	next.addressCount, e.addressCount = rbasOnly, rbasOnly
-	next.pendingDate, e.pendingDate = e.pendingDate, ""
-	next.log.Created, e.log.Created = e.log.Created, time.Time{}
+	next.addresses[startRBAIndex] = e.addresses[startLRSNIndex]
+	next.addresses[endRBAIndex] = e.addresses[endLRSNIndex]
+	e.addresses[startLRSNIndex] = ""
+	e.addresses[endLRSNIndex] = ""
+	next.addressCount = rbasOnly
+	e.addressCount = rbasOnly
+	next.pendingDate = e.pendingDate
+	e.pendingDate = ""
+	next.log.Created = e.log.Created
+	e.log.Created = time.Time{}
 	e.times, next.times = e.times[:e.beforeLRSNs.timeCount], e.times[e.beforeLRSNs.timeCount:]
 	return next
 }
@@ -440,7 +450,8 @@ func (e *pendingEntry) finish() string {
 			*dst, _ = parseAddress("", e.addresses[i]) // already checked by isAddress
 		}
 	}
-	log.StartLRSN, log.EndLRSN = log.StartLRSN.unpadded(), log.EndLRSN.unpadded()
+	log.StartLRSN = log.StartLRSN.unpadded()
+	log.EndLRSN = log.EndLRSN.unpadded()
 	if log.StartLRSN.width == Width6 && (log.EndLRSN.Zero() || log.EndLRSN.IsOpenEnd()) {
 		log.EndLRSN.address = address{log.EndLRSN.value & Width6.maxValue(), Width6}
 	}

@@ -135,13 +135,15 @@ func (v Value) Qualified() (Qualified, bool) {
 // splitQualified splits at slashes that are not within double quotes.
 func splitQualified(text string) []string {
 	var parts []string
-	start, quoted := 0, false
+	start := 0
+	quoted := false
 	for i, c := range text {
 		switch {
 		case c == '"':
 			quoted = !quoted
 		case c == '/' && !quoted:
-			parts, start = append(parts, text[start:i]), i+1
+			parts = append(parts, text[start:i])
+			start = i + 1
 		}
 	}
 	return append(parts, text[start:])

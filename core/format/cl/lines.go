@@ -62,13 +62,15 @@ func (j *lineJoiner) addLine(line []rune, lineNumber int) error {
 		start++
 	}
 	body, sign := cutContinuation(line)
-	j.skipIndent, j.continued = sign == '+', sign != 0
+	j.skipIndent = sign == '+'
+	j.continued = sign != 0
 	commentStart := j.scan(body, min(start, len(body)), lineNumber)
 	// A continuation sign also counts if only comments follow it, as in "CMD + /* why
 	// */". scan has already added that sign to the text, so remove it again.
 	if sign == 0 {
 		if signIndex, found := signBeforeComment(body, commentStart); found && !j.inQuotes && !j.inComment {
-			j.skipIndent, j.continued = body[signIndex] == '+', true
+			j.skipIndent = body[signIndex] == '+'
+			j.continued = true
 			j.truncate(position{lineNumber, signIndex + 1})
 		}
 	}
@@ -125,11 +127,13 @@ func signBeforeComment(line []rune, commentStart int) (int, bool) {
 func (j *lineJoiner) truncate(from position) {
 	for n := len(j.current.positions); n > 0; n-- {
 		if at := j.current.positions[n-1]; at.line != from.line || at.column < from.column {
-			j.current.text, j.current.positions = j.current.text[:n], j.current.positions[:n]
+			j.current.text = j.current.text[:n]
+			j.current.positions = j.current.positions[:n]
 			return
 		}
 	}
-	j.current.text, j.current.positions = nil, nil
+	j.current.text = nil
+	j.current.positions = nil
 }
 
 // scan appends the characters of line from index start on, replacing each comment by a
@@ -141,10 +145,13 @@ func (j *lineJoiner) scan(line []rune, start, lineNumber int) (commentStart int)
 		switch {
 		case j.inComment:
 			closesComment := j.afterStar && line[i] == '/'
-			j.inComment, j.afterStar = !closesComment, line[i] == '*'
+			j.inComment = !closesComment
+			j.afterStar = line[i] == '*'
 			continue
 		case !j.inQuotes && j.opensComment(line, i):
-			j.inComment, j.afterStar, j.openedAt = true, false, here
+			j.inComment = true
+			j.afterStar = false
+			j.openedAt = here
 			j.appendChar(' ', here)
 			if commentStart < 0 {
 				commentStart = i
@@ -152,7 +159,8 @@ func (j *lineJoiner) scan(line []rune, start, lineNumber int) (commentStart int)
 			i++ // skip the asterisk
 			continue
 		case line[i] == '\'':
-			j.inQuotes, j.openedAt = !j.inQuotes, here
+			j.inQuotes = !j.inQuotes
+			j.openedAt = here
 		}
 		if j.inQuotes || !isBlank(line[i]) {
 			commentStart = -1

@@ -192,9 +192,12 @@ func (c *collector) buildMarks() Marks {
 		marks.Unfinished = marks.Unfinished || unfinished
 		marks.Complete = marks.Complete && !ser.mayHaveDiscarded()
 	}
-	marks.Restart, marks.Media = c.newestMark(RestartPoint), c.newestMark(MediaPoint)
+	marks.Restart = c.newestMark(RestartPoint)
+	marks.Media = c.newestMark(MediaPoint)
 	marks.Newest = c.newest(Other) // of any kind; see addRecord
-	marks.Created, marks.Started, marks.Ended = c.newest(Created), c.newest(Started), c.newest(Ended)
+	marks.Created = c.newest(Created)
+	marks.Started = c.newest(Started)
+	marks.Ended = c.newest(Ended)
 	if record := c.newest(LogStatistics); record != nil {
 		if counts, found := record.statistics(); found {
 			marks.Statistics = &Statistics{Created: counts[0], Reused: counts[1], Deleted: counts[2], Source: *record}

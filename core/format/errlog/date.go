@@ -113,7 +113,9 @@ func splitDate(text string) (numbers [6]string, separators [7]string, found bool
 		if start == end {
 			return numbers, separators, false
 		}
-		separators[i], numbers[i], text = text[:start], text[start:end], text[end:]
+		separators[i] = text[:start]
+		numbers[i] = text[start:end]
+		text = text[end:]
 	}
 	separators[6] = text
 	return numbers, separators, strings.IndexFunc(text, func(c rune) bool { return c >= '0' && c <= '9' }) < 0

@@ -211,10 +211,14 @@ func (r *Record) setFields(f *objectFields) objectState {
 	}
 	r.setTime(f.values[fieldTime])
 	r.Text = f.values[fieldMessage]
-	r.QueueManager, r.Host = f.values[fieldManager], f.values[fieldHost]
-	r.Process, r.Program = f.values[fieldProcess], f.values[fieldProgram]
-	r.Version, r.Module = f.values[fieldVersion], f.values[fieldModule]
-	r.Arith, r.Comment = f.inserts.Arith, f.inserts.Comment
+	r.QueueManager = f.values[fieldManager]
+	r.Host = f.values[fieldHost]
+	r.Process = f.values[fieldProcess]
+	r.Program = f.values[fieldProgram]
+	r.Version = f.values[fieldVersion]
+	r.Module = f.values[fieldModule]
+	r.Arith = f.inserts.Arith
+	r.Comment = f.inserts.Comment
 	var fromText Record // receives the ID with which the message text starts, if any
 	textHasOtherID := fromText.setID(r.Text) > 0 && fromText.ID != r.ID
 	if f.conflict || textHasOtherID {

@@ -83,7 +83,8 @@ func (l *lineReader) cut(n int, hasLineEnding bool) line {
 	text := l.buf[l.start : l.start+n]
 	if l.hasZeros {
 		if zero := bytes.IndexByte(text, 0); zero >= 0 {
-			text, hasLineEnding = text[:zero], false
+			text = text[:zero]
+			hasLineEnding = false
 		}
 	}
 	found := line{text: text, number: l.number, offset: l.offset, hasLineEnding: hasLineEnding}

@@ -97,7 +97,8 @@ func (r *Record) setID(text string) int {
 	}
 	r.ID = text[:n]
 	if c := text[n-1]; c >= 'A' && c <= 'Z' {
-		r.ID, r.Severity = text[:n-1], Severity(c)
+		r.ID = text[:n-1]
+		r.Severity = Severity(c)
 	}
 	return n
 }
@@ -159,7 +160,8 @@ func (r *Record) setTime(stamp string) {
 			return
 		}
 	}
-	r.Time, r.Clock = at.UTC(), UTC
+	r.Time = at.UTC()
+	r.Clock = UTC
 }
 
 // parseMQTimestamp is a fast path for the format that MQ writes,

@@ -184,7 +184,8 @@ func (s *scanner) dropPending(kind DamageKind) {
 		return
 	}
 	s.report(&Damage{Kind: kind, ID: s.pending.id(), Line: s.pending.line, Offset: s.pending.offset})
-	s.pending, s.damageReported = nil, false
+	s.pending = nil
+	s.damageReported = false
 }
 
 func (s *scanner) reportAt(kind DamageKind, l line, at int) {
@@ -196,7 +197,8 @@ func (s *scanner) report(d *Damage) {
 }
 
 func (s *scanner) emit(r Record) {
-	s.layout, s.damageReported = r.Layout, false
+	s.layout = r.Layout
+	s.damageReported = false
 	s.done = s.done || !s.yield(r, nil)
 }
 

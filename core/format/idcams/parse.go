@@ -149,14 +149,17 @@ func (p *parser) addMessage(id, text string) error {
 			return &Error{p.lineNumber, id + " has no condition code"}
 		}
 		code, _ := strconv.Atoi(match[1]) // the pattern allows only a few digits
-		p.listing.Code, p.listing.HasCode = max(p.listing.Code, code), true
+		p.listing.Code = max(p.listing.Code, code)
+		p.listing.HasCode = true
 		p.complete = true
 	}
 	return nil
 }
 
 func (p *parser) endEntry() error {
-	p.nonVSAM, p.cluster, p.inVolume = nil, nil, false
+	p.nonVSAM = nil
+	p.cluster = nil
+	p.inVolume = false
 	if p.pendingField != "" {
 		return p.missingValueError()
 	}
@@ -194,7 +197,8 @@ func (p *parser) startEntry(kind, name string) error {
 		p.listing.NonVSAM = append(p.listing.NonVSAM, NonVSAM{Name: name, Line: p.lineNumber})
 		p.nonVSAM = &p.listing.NonVSAM[len(p.listing.NonVSAM)-1]
 	case isComponent:
-		p.cluster, cluster.Data = cluster, name
+		p.cluster = cluster
+		cluster.Data = name
 	case kind == "CLUSTER", kind == "DATA":
 		p.clusters = append(p.clusters, Cluster{Line: p.lineNumber})
 		p.cluster = &p.clusters[len(p.clusters)-1]
@@ -292,7 +296,8 @@ func (p *parser) parseField(text, word string, endsLine bool) error {
 		p.parseAttribute(word)
 		return nil
 	case value == "" && endsLine:
-		p.pendingField, p.pendingLine = name, p.lineNumber
+		p.pendingField = name
+		p.pendingLine = p.lineNumber
 		return nil
 	case value == "" || value == "(NULL)":
 		return nil
@@ -324,12 +329,15 @@ func (p *parser) parseAttribute(word string) {
 		return
 	}
 	if regions, systems, ok := parseShareOptions(word); ok {
-		c.ShareRegions, c.ShareSystems = regions, systems
+		c.ShareRegions = regions
+		c.ShareSystems = systems
 		return
 	}
 	switch word {
 	case "ATTRIBUTES":
-		c.Linear, c.Extended, c.Addressable = No, No, No
+		c.Linear = No
+		c.Extended = No
+		c.Addressable = No
 	case "LINEAR":
 		c.Linear = Yes
 	case "EXTENDED":

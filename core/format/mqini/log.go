@@ -80,7 +80,8 @@ func Log(f File) LogSettings {
 		Path:           readSetting(s, "LogPath", nonEmpty),
 		WriteIntegrity: readSetting(s, "LogWriteIntegrity", oneOf(SingleWrite, DoubleWrite, TripleWrite)),
 	}
-	primary, secondary := settings.PrimaryFiles, settings.SecondaryFiles
+	primary := settings.PrimaryFiles
+	secondary := settings.SecondaryFiles
 	if sum := primary.Value + secondary.Value; primary.Known() && secondary.Known() && sum > maxFiles {
 		s.addProblem(secondary.Line, "LogPrimaryFiles and LogSecondaryFiles total %d; the maximum is %d", sum, maxFiles)
 	}

@@ -33,7 +33,9 @@ func Managers(f File) []Manager {
 	for _, stanza := range f.All("QueueManager") {
 		s := &stanzaSet{stanzas: []Stanza{stanza}, problems: f.problemsIn(stanza)}
 		readText := func(name string) Setting[string] { return readSetting(s, name, nonEmpty) }
-		prefix, directory, data := readText("Prefix"), readText("Directory"), readText("DataPath")
+		prefix := readText("Prefix")
+		directory := readText("Directory")
+		data := readText("DataPath")
 		manager := Manager{
 			Name: readText("Name").Value, Prefix: prefix.Value, Directory: directory.Value,
 			DataPath: data.Value, InstallationName: readText("InstallationName").Value, Line: stanza.Line,

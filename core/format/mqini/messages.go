@@ -45,7 +45,9 @@ var messageNumber = lazyregexp.New(`^(?:AMQ)?([0-9]{4})[A-Z]?$`)
 func MessageServices(f File) []MessageService {
 	s := findStanzas(f, "QMErrorLog")
 	errorLog := readService(s, "ErrorLogSize")
-	errorLog.Stanza, errorLog.Kind, errorLog.Problems = "QMErrorLog", "FILE", s.problems
+	errorLog.Stanza = "QMErrorLog"
+	errorLog.Kind = "FILE"
+	errorLog.Problems = s.problems
 	services := []MessageService{errorLog}
 	for _, stanza := range f.All("DiagnosticMessages") {
 		s := &stanzaSet{stanzas: []Stanza{stanza}, problems: f.problemsIn(stanza)}
@@ -62,10 +64,14 @@ func MessageServices(f File) []MessageService {
 func (m *MessageService) readDiagnosticAttributes(s *stanzaSet) {
 	m.Name = readSetting(s, "Name", nonEmpty).Value
 	m.Severities = splitList(strings.ToUpper(readSetting(s, "Severities", nonEmpty).Value))
-	kind, format := readSetting(s, "Service", nonEmpty), readSetting(s, "Format", oneOf("json", "text"))
-	path, prefix := readSetting(s, "FilePath", nonEmpty), readSetting(s, "FilePrefix", nonEmpty)
-	m.Kind, m.JSON = strings.ToUpper(kind.Value), format.Value == "json"
-	m.FilePath, m.FilePrefix = path.Value, prefix.Value
+	kind := readSetting(s, "Service", nonEmpty)
+	format := readSetting(s, "Format", oneOf("json", "text"))
+	path := readSetting(s, "FilePath", nonEmpty)
+	prefix := readSetting(s, "FilePrefix", nonEmpty)
+	m.Kind = strings.ToUpper(kind.Value)
+	m.JSON = format.Value == "json"
+	m.FilePath = path.Value
+	m.FilePrefix = prefix.Value
 	m.isDestinationUnclear = kind.State != Known || format.State == Unclear || path.State == Unclear || prefix.State == Unclear
 }
 
@@ -179,7 +185,8 @@ func (m MessageService) Files(qmData, mqData string) ([]string, bool) {
 	if strings.Contains(dir, "+MQ_") {
 		return nil, false
 	}
-	prefix, extension := m.FilePrefix, "LOG"
+	prefix := m.FilePrefix
+	extension := "LOG"
 	if prefix == "" {
 		prefix = "AMQERR"
 	}

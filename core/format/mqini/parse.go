@@ -182,7 +182,8 @@ func splitWords(text string) (words []string, closed bool) {
 		case quote == 0 && unicode.IsSpace(c):
 			endWord()
 		case quote == 0 && (c == '"' || c == '\''):
-			quote, inWord = c, true
+			quote = c
+			inWord = true
 		case c == quote:
 			quote = 0
 		default:

@@ -65,7 +65,8 @@ func readSetting[T comparable](s *stanzaSet, name string, parse func(string) (T,
 				s.addProblem(attribute.Line, "%s=%s: %v", attribute.Name, attribute.Value, err)
 				found.State = Unclear
 			case found.State == NotGiven:
-				found.Value, found.State = value, Known
+				found.Value = value
+				found.State = Known
 			case found.State == Known && found.Value != value:
 				s.addProblem(attribute.Line, "%s=%s differs from line %d", attribute.Name, attribute.Value, found.Line)
 				found.State = Unclear

@@ -55,7 +55,8 @@ func scanAttributeList(text string, buf []Attribute) attributeList {
 			i++
 		}
 		if i == len(text) || isNextMessage(text[i:]) {
-			list.rest, list.state = text[i:], listComplete
+			list.rest = text[i:]
+			list.state = listComplete
 			return list
 		}
 		name := attributeName(text[i:])
@@ -76,7 +77,8 @@ func scanAttributeList(text string, buf []Attribute) attributeList {
 		case !ok:
 			return attributeList{}
 		case end == 0:
-			list.state, list.unterminatedAt = listUnterminated, i
+			list.state = listUnterminated
+			list.unterminatedAt = i
 			return list
 		}
 		list.attributes = append(list.attributes, Attribute{Name: name, Value: value})

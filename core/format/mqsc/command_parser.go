@@ -158,7 +158,8 @@ func (p *commandParser) parseValues() ([]string, error) {
 		if err != nil {
 			return nil, err
 		}
-		values, separated = append(values, value), false
+		values = append(values, value)
+		separated = false
 	}
 }
 
@@ -352,7 +353,8 @@ func (j *lineJoiner) finish() {
 	if j.current.err != nil || strings.Trim(string(j.current.text), " \t") != "" {
 		j.completed = append(j.completed, j.current)
 	}
-	j.current, j.inQuotes = logicalLine{}, false
+	j.current = logicalLine{}
+	j.inQuotes = false
 }
 
 func isBlankRune(c rune) bool { return c == ' ' || c == '\t' }

@@ -98,7 +98,8 @@ type consoleReader struct {
 func (c *consoleReader) next(line *ConsoleLine) bool {
 	for !c.ended {
 		text, rest, more := strings.Cut(c.rest, "\n")
-		c.rest, c.ended = rest, !more
+		c.rest = rest
+		c.ended = !more
 		c.line++
 		for text != "" && (isBlank(text[len(text)-1]) || text[len(text)-1] == '\r') {
 			text = text[:len(text)-1]
@@ -135,7 +136,8 @@ func (c *consoleReader) stripJobLogMargin(line *ConsoleLine) {
 	const margin = 13 // number of blanks after the connect ID
 	parts := jobLogContinuation.FindStringSubmatch(line.Text)
 	if len(parts) > 2 && (len(parts[2]) == margin || strings.HasSuffix(c.lastStampedText, " "+parts[1])) {
-		line.Connect, line.Text = parts[1], parts[3]
+		line.Connect = parts[1]
+		line.Text = parts[3]
 	}
 }
 

@@ -104,7 +104,8 @@ func stripUtilityOutput(body []byte) ([]byte, Utility) {
 	for i, line := range lines {
 		overprinted := false
 		if hasControlChars && line != "" {
-			overprinted, line = line[0] == '+', line[1:]
+			overprinted = line[0] == '+'
+			line = line[1:]
 		}
 		lines[i] = f.filterLine(strings.TrimRight(line, " \r"), overprinted)
 	}

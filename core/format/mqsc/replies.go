@@ -176,12 +176,14 @@ func (s *replySplitter) handleMessage(id, text, prefix string) {
 			s.result.Unresponsive = append(s.result.Unresponsive, name)
 		}
 	case "CSQ9023": // abnormal completion
-		s.result.Failed, s.failed = true, true
+		s.result.Failed = true
+		s.failed = true
 	}
 }
 
 func (s *replySplitter) appendLine(line string, number int) {
-	s.lines, s.lineNumbers = append(s.lines, line), append(s.lineNumbers, number)
+	s.lines = append(s.lines, line)
+	s.lineNumbers = append(s.lineNumbers, number)
 }
 
 // startSet records the codes in CSQN205I.
@@ -211,7 +213,8 @@ func (s *replySplitter) switchTo(manager, prefix string) {
 	if err := s.finishReply(); err != nil && s.err == nil {
 		s.err = err
 	}
-	s.manager, s.prefix = manager, prefix
+	s.manager = manager
+	s.prefix = prefix
 }
 
 // finishReply parses the collected lines as one reply. It returns the first parse error
@@ -226,7 +229,8 @@ func (s *replySplitter) finishReply() error {
 	}
 	s.addReply(Reply{Response: response, QueueManager: s.manager, Prefix: s.prefix, Failed: s.failed})
 	s.failed = s.setFailed
-	s.lines, s.lineNumbers = s.lines[:0], s.lineNumbers[:0]
+	s.lines = s.lines[:0]
+	s.lineNumbers = s.lineNumbers[:0]
 	if s.err == nil {
 		s.err = err
 	}

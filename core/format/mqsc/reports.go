@@ -67,7 +67,8 @@ func (m Message) Settings() []Setting {
 		setting := Setting{Name: line[parts[2]:parts[3]], Initial: line[parts[4]:parts[5]]}
 		switch {
 		case parts[6] >= 0:
-			setting.Set, setting.Changed = line[parts[6]:parts[7]], true
+			setting.Set = line[parts[6]:parts[7]]
+			setting.Changed = true
 		case setColumn >= 0 && parts[4] >= setColumn:
 			setting.Initial, setting.Set, setting.Changed = "", setting.Initial, true
 		}
@@ -117,7 +118,8 @@ func (m Message) LogStatus() LogStatus {
 	var s LogStatus
 	for _, line := range m.Lines {
 		if parts := restartedAt.FindStringSubmatch(line); parts != nil {
-			s.Restarted, s.RestartRBA = parts[1], parts[2]
+			s.Restarted = parts[1]
+			s.RestartRBA = parts[2]
 		} else if parts := usingRBA.FindStringSubmatch(line); parts != nil && s.Restarted != "" && s.RestartRBA == "" {
 			s.RestartRBA = parts[1] // the line was wrapped
 		}
@@ -128,7 +130,8 @@ func (m Message) LogStatus() LogStatus {
 			s.Offload = strings.ToUpper(parts[1])
 		}
 		if parts := fullLogs.FindStringSubmatch(line); parts != nil {
-			s.ToOffload, s.Total = parts[1], parts[2]
+			s.ToOffload = parts[1]
+			s.Total = parts[2]
 		}
 		s.Suspended = s.Suspended || logsSuspended.MatchString(line)
 		// The table of copies precedes the "Restarted at" line.
@@ -217,7 +220,8 @@ func (m Message) DataSetRows() ([]DataSetRow, error) {
 		rest := line // the part of the line after a known label
 		for _, row := range oldestRows {
 			if match := row.pattern.FindStringIndex(line); match != nil {
-				rows, rest = append(rows, DataSetRow{Kind: row.kind}), line[match[1]:]
+				rows = append(rows, DataSetRow{Kind: row.kind})
+				rest = line[match[1]:]
 			}
 		}
 		match := logPosition.FindStringIndex(rest)
@@ -272,7 +276,8 @@ func (m Message) PageSetRows() []PageSetRow {
 		}
 		row := &rows[len(rows)-1] // a row may be wrapped
 		if offlineWord.MatchString(line) {
-			row.IsOnline, row.IsOffline = false, true
+			row.IsOnline = false
+			row.IsOffline = true
 		}
 		if rba := anyRBA.FindStringSubmatch(line); rba != nil {
 			row.RecoveryRBA = rba[1]

@@ -89,7 +89,9 @@ func (p *responseParser) parseLine(text string) error {
 	case trimBlanks(text) == "":
 		return nil
 	case isEcho(text):
-		p.messageID, p.inObject, p.textOnly = "", false, false
+		p.messageID = ""
+		p.inObject = false
+		p.textOnly = false
 		return nil
 	}
 	for text != "" {
@@ -124,7 +126,8 @@ func (p *responseParser) parsePart(text string) (string, error) {
 
 // startMessage starts a message. Attributes may follow its text on the same line.
 func (p *responseParser) startMessage(id, text string) (string, error) {
-	p.messageID, p.inObject = id, false
+	p.messageID = id
+	p.inObject = false
 	p.textOnly = repeatsCommand(id) || !showsObject(id)
 	p.response.Messages = append(p.response.Messages, Message{ID: id})
 	message := &p.response.Messages[len(p.response.Messages)-1]
@@ -166,7 +169,8 @@ func (p *responseParser) parseAttributeList(text string) (attributeList, error) 
 	// A value is still open at the end of the line. Join the following lines until it
 	// closes. If it never does, the value may instead contain an unbalanced parenthesis,
 	// so try the first line by column position.
-	firstLine, joinedLines := text, 0
+	firstLine := text
+	joinedLines := 0
 	for list.state == listUnterminated {
 		next := p.pos + joinedLines + 1
 		if next == len(p.lines) || joinedLines == maxWrappedLines || cannotContinueValue(p.lines[next]) {

@@ -107,7 +107,8 @@ func isSystemMessage(line string) bool {
 	if text != "" && (text[0] == '*' || text[0] == '@') {
 		text = text[1:]
 	}
-	leadingLetters, severityAt := 0, -1
+	leadingLetters := 0
+	severityAt := -1
 	for leadingLetters < len(text) && isUpper(text[leadingLetters]) {
 		leadingLetters++
 	}

@@ -94,7 +94,9 @@ func (m Message) ReadTable() (Table, bool) {
 func splitTable(lines []string) (headings, rows []string, ruler *string) {
 	lines = slices.DeleteFunc(slices.Clone(lines), frameLine.MatchString)
 	if at := slices.IndexFunc(lines, func(line string) bool { return dashes.MatchString(line) }); at >= 0 {
-		headings, ruler, lines = lines[:at], &lines[at], lines[at+1:]
+		headings = lines[:at]
+		ruler = &lines[at]
+		lines = lines[at+1:]
 	}
 	for _, line := range lines {
 		line = rowMarker.ReplaceAllString(line, "$1 $2")
@@ -146,7 +148,8 @@ func columnsFromRows(rows []string) []tableColumn {
 		case len(spans) < maxCells:
 			continue
 		case len(spans) > maxCells:
-			maxCells, columns = len(spans), make([]tableColumn, len(spans))
+			maxCells = len(spans)
+			columns = make([]tableColumn, len(spans))
 			for i, span := range spans {
 				columns[i] = tableColumn{start: span[0], end: span[1]}
 			}
@@ -173,9 +176,11 @@ func (t *Table) addHeading(line string) (aligned bool) {
 			column = next
 		}
 		if column < 0 {
-			column, aligned = t.nearestColumn(spans[i][0], spans[i][1]), false
+			column = t.nearestColumn(spans[i][0], spans[i][1])
+			aligned = false
 		}
-		columnOfWord[i], next = column, column
+		columnOfWord[i] = column
+		next = column
 	}
 	for i, span := range spans {
 		if word := strings.ToUpper(line[span[0]:span[1]]); strings.Trim(word, "-.") != "" {
@@ -224,10 +229,12 @@ func (t *Table) applyDocumentedLayout(id string, headings []string) bool {
 
 // overlappingColumn returns the column that overlaps a span most, or -1.
 func (t *Table) overlappingColumn(start, end int) int {
-	found, maxOverlap := -1, 0
+	found := -1
+	maxOverlap := 0
 	for i, column := range t.columns {
 		if overlap := min(end, column.end) - max(start, column.start); overlap > maxOverlap {
-			found, maxOverlap = i, overlap
+			found = i
+			maxOverlap = overlap
 		}
 	}
 	return found
@@ -235,11 +242,13 @@ func (t *Table) overlappingColumn(start, end int) int {
 
 // nearestColumn returns the column whose edge is closest to that of a span.
 func (t *Table) nearestColumn(start, end int) int {
-	found, minGap := 0, 1<<30
+	found := 0
+	minGap := 1 << 30
 	for i, column := range t.columns {
 		gap := min(abs(column.start-start), abs(column.end-end))
 		if gap < minGap {
-			found, minGap = i, gap
+			found = i
+			minGap = gap
 		}
 	}
 	return found
@@ -268,7 +277,8 @@ func (t *Table) splitRow(row string) ([]string, bool) {
 		if column <= last {
 			return nil, false
 		}
-		cells[column], last = row[span[0]:span[1]], column
+		cells[column] = row[span[0]:span[1]]
+		last = column
 	}
 	return cells, true
 }

@@ -128,7 +128,8 @@ func readTrailer(queueManager string, output []byte) (map[string]string, error) 
 			fields[match[1]] = match[2]
 		}
 	}
-	issued, completed := fields["Number of Inquiry commands issued"], fields["Number of Inquiry commands completed"]
+	issued := fields["Number of Inquiry commands issued"]
+	completed := fields["Number of Inquiry commands completed"]
 	switch {
 	case issued == "" || completed == "":
 		return nil, errors.New("the output ends before its final counts")
@@ -175,7 +176,8 @@ func (c Configuration) addDump(queueManager string, dump []byte) (map[string]int
 		if !ok {
 			return nil, fmt.Errorf("the text from line %d is not a complete definition", line)
 		}
-		kind, name := command.Object(), strings.Clone(command.Name())
+		kind := command.Object()
+		name := strings.Clone(command.Name())
 		found[kind]++
 		switch {
 		case kind == "": // the header
@@ -208,13 +210,16 @@ func (c Configuration) addDump(queueManager string, dump []byte) (map[string]int
 // a large dump at once would take hundreds of megabytes.
 func splitDump(dump []byte) iter.Seq2[int, []byte] {
 	return func(yield func(int, []byte) bool) {
-		number, start, end := 1, 0, 0
+		number := 1
+		start := 0
+		end := 0
 		for line := range bytes.Lines(dump) {
 			if definitionStart.Match(line) {
 				if !yield(number, dump[start:end]) {
 					return
 				}
-				number, start = number+bytes.Count(dump[start:end], []byte("\n")), end
+				number += bytes.Count(dump[start:end], []byte("\n"))
+				start = end
 			}
 			end += len(line)
 		}

@@ -131,7 +131,8 @@ func (l *Log) Append(data []byte, size int64) (Position, error) {
 		if err := w.Append(Fragment{Data: data[:n], First: first}, room); err != nil {
 			return Position{}, err
 		}
-		data, size = data[n:], size-room
+		data = data[n:]
+		size -= room
 	}
 }
 
@@ -225,7 +226,8 @@ func (s *scan) readSegment(name string) (more bool, _ error) {
 			s.record = Record{Position: s.at, Data: s.record.Data[:0]}
 		}
 		s.at.LSN = r.Position
-		s.record.End, s.record.Data = r.Position, append(s.record.Data, fragment.Data...)
+		s.record.End = r.Position
+		s.record.Data = append(s.record.Data, fragment.Data...)
 		if fragment.Last && s.record.LSN != 0 && !s.yield(s.record, nil) {
 			return false, nil
 		}

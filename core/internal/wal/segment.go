@@ -197,7 +197,8 @@ func (w *Writer) Force() error {
 	}
 	if w.err = w.file.Sync(); w.err == nil {
 		_, err := w.file.WriteAt(w.encode(), 0)
-		w.err, w.forced = errors.Join(err, w.file.Sync()), w.Header
+		w.err = errors.Join(err, w.file.Sync())
+		w.forced = w.Header
 	}
 	return w.err
 }
@@ -250,7 +251,8 @@ func (r *Reader) Next() (Fragment, error) {
 	if err != nil {
 		return Fragment{}, r.damaged()
 	}
-	size, length := int(binary.LittleEndian.Uint32(head[4:])), int(binary.LittleEndian.Uint32(head[8:]))
+	size := int(binary.LittleEndian.Uint32(head[4:]))
+	length := int(binary.LittleEndian.Uint32(head[8:]))
 	if size < Overhead+length || LSN(size) > r.End-r.Position {
 		return Fragment{}, r.damaged()
 	}

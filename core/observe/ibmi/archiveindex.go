@@ -83,7 +83,8 @@ func newArchiveIndex(copies []recovery.Copy, include func(recovery.SegmentID) bo
 			index.all = append(index.all, archived)
 		}
 		if c.Verified && !archived.verified {
-			archived.copy, archived.verified = c, true
+			archived.copy = c
+			archived.verified = true
 		}
 	}
 	slices.SortStableFunc(index.all, func(a, b *archivedReceiver) int {
@@ -213,9 +214,11 @@ type boundaryMatch struct {
 // sequence number; the time alone is not enough.
 func (i *archiveIndex) best(edge boundary, candidates []*archivedReceiver, direction int, compare func(*archivedReceiver) boundaryMatch) *archivedReceiver {
 	var found *archivedReceiver
-	bestScore, tied := -1, false
+	bestScore := -1
+	tied := false
 	for _, candidate := range candidates {
-		id, match := candidate.key.Segment, compare(candidate)
+		id := candidate.key.Segment
+		match := compare(candidate)
 		if candidate == found || match.sequenceConflicts || i.excludedNames[id] || id == edge.id || edge.link.Name != "" && edge.link != id {
 			continue
 		}

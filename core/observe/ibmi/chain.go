@@ -131,7 +131,8 @@ func successors(receivers []Receiver) ([]int, error) {
 	indexOf := make(map[recovery.SegmentID]int, len(receivers))
 	next := make([]int, len(receivers))
 	for i, r := range receivers {
-		indexOf[r.ID], next[i] = i, -1
+		indexOf[r.ID] = i
+		next[i] = -1
 	}
 	for i, r := range receivers {
 		to, ok := indexOf[r.Next]

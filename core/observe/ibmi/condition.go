@@ -39,7 +39,8 @@ func ReadCondition(ctx context.Context, querier mq.Querier, target mq.Target, as
 	}
 	c.Findings = finding.Select(jr.Inventory.Findings, c.Checked)
 
-	c.Disk, c.ASP = "ASP", asp
+	c.Disk = "ASP"
+	c.ASP = asp
 	if asp == 0 {
 		c.ASP, c.SpaceErr = findASP(ctx, querier, target)
 	}

@@ -216,7 +216,9 @@ func iniLibrary(body []byte, queueManager string) (string, error) {
 			if stanza == "QueueManager:" && name == queueManager {
 				found = append(found, library)
 			}
-			stanza, name, library = line, "", ""
+			stanza = line
+			name = ""
+			library = ""
 		case strings.TrimSpace(key) == "Name":
 			name = strings.TrimSpace(value)
 		case strings.TrimSpace(key) == "Library":

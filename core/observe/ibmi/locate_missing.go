@@ -110,7 +110,8 @@ func (jr *journalReader) reportNotListed(r missingReceiver) {
 	if finding.Has(jr.Inventory.Findings, finding.StoreUnreadable) {
 		return // the store may have it
 	}
-	sources, verb := make([]string, len(r.points)), "name"
+	sources := make([]string, len(r.points))
+	verb := "name"
 	for n, i := range r.points {
 		sources[n] = jr.points[i].source
 	}
@@ -157,7 +158,8 @@ func (jr *journalReader) sameKind(a, b missingReceiver) bool {
 //   - The receiver that IBM i names as the predecessor of the oldest one on the system
 //     comes last.
 func (jr *journalReader) orderMissing(named, unnamed []missingReceiver) []missingReceiver {
-	timed, untimed := unnamed, []missingReceiver(nil)
+	timed := unnamed
+	untimed := []missingReceiver(nil)
 	for _, r := range named {
 		if r.firstEntry.IsZero() {
 			untimed = append(untimed, r)

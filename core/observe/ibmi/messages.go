@@ -193,7 +193,8 @@ func (p *recoveryPoint) setName(name, text string) error {
 	case name == deletedName:
 		p.deleted = true
 	case known == "":
-		p.name, p.library = name, libraryAfter(text, name)
+		p.name = name
+		p.library = libraryAfter(text, name)
 	}
 	return nil
 }

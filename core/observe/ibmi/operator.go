@@ -61,7 +61,9 @@ func (jr *journalReader) readOperatorMessages() {
 func (jr *journalReader) recordNameClash(messages []message, attachedAt mq.Timestamp, queue recovery.SegmentID) {
 	for _, m := range messages {
 		if m.id == attachFailedMessage && !attachedAt.IsZero() && m.sent.After(attachedAt.Time) && jr.mentionsJournal(m) {
-			jr.state.Messages.Clash, jr.state.Messages.ClashText, jr.state.Messages.ClashQueue = m.sent, m.row.Text("MESSAGE_TEXT"), queue.String()
+			jr.state.Messages.Clash = m.sent
+			jr.state.Messages.ClashText = m.row.Text("MESSAGE_TEXT")
+			jr.state.Messages.ClashQueue = queue.String()
 		}
 	}
 }

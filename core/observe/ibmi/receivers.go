@@ -65,7 +65,8 @@ func readReceivers(t *mq.Table, queueManager, library, journal string) ([]Receiv
 }
 
 func readReceiver(row mq.Row, queueManager string) (Receiver, error) {
-	library, name := row.Text("JOURNAL_RECEIVER_LIBRARY"), row.Text("JOURNAL_RECEIVER_NAME")
+	library := row.Text("JOURNAL_RECEIVER_LIBRARY")
+	name := row.Text("JOURNAL_RECEIVER_NAME")
 	if !isObjectName(library) || !isObjectName(name) {
 		return Receiver{}, fmt.Errorf("invalid receiver name %q in library %q", name, library)
 	}
@@ -189,7 +190,8 @@ func (jr *journalReader) listReceivers() bool {
 				About(r.ID.Name).WithRemedy("Save it again now that it is detached, and exclude the attached receiver from the save job."))
 		}
 	}
-	jr.state.Receivers, jr.state.Breaks = jr.chain.receivers, jr.chain.breaks
+	jr.state.Receivers = jr.chain.receivers
+	jr.state.Breaks = jr.chain.breaks
 	jr.listed = make(map[recovery.SegmentID]Receiver, len(receivers))
 	for _, r := range receivers {
 		jr.listed[r.ID] = r

@@ -45,9 +45,11 @@ func (jr *journalReader) buildInventory() {
 	inv := &jr.state.Inventory
 	pointSlots, timeline := jr.locatePoints(timeline)
 	noted, noteHolds := jr.noteRanges(timeline)
-	oldestNeeded, neededSlots := oldestIndex(pointSlots), slices.Clone(pointSlots)
+	oldestNeeded := oldestIndex(pointSlots)
+	neededSlots := slices.Clone(pointSlots)
 	for _, required := range noted {
-		oldestNeeded, neededSlots = min(oldestNeeded, int(required.From)-1), append(neededSlots, int(required.From)-1)
+		oldestNeeded = min(oldestNeeded, int(required.From)-1)
+		neededSlots = append(neededSlots, int(required.From)-1)
 	}
 	inv.Copies = jr.usableCopies(timeline, oldestNeeded)
 	dropped := 0
@@ -56,7 +58,8 @@ func (jr *journalReader) buildInventory() {
 	}
 	jr.placeCopies(timeline, dropped)
 	for i, s := range timeline[dropped:] {
-		s.segment.From, s.segment.To = recovery.Position(i+1), recovery.Position(i+1)
+		s.segment.From = recovery.Position(i + 1)
+		s.segment.To = recovery.Position(i + 1)
 		inv.Segments = append(inv.Segments, s.segment)
 	}
 	for i, point := range jr.points {
@@ -99,7 +102,8 @@ func (jr *journalReader) presentSlots() []slot {
 			}
 		}
 		if r.State == recovery.Current {
-			end, setBack = mq.Timestamp{}, false
+			end = mq.Timestamp{}
+			setBack = false
 		}
 		timeline[i] = slot{
 			lifetime: lifetime{start: r.Attach, end: end, setBack: setBack},

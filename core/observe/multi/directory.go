@@ -40,7 +40,8 @@ var otherProducts = []struct {
 // manager. It sends LOGDIR queries, which return directory listings.
 func (r *logReader) readDirectory() {
 	path, reported := r.logDirectory()
-	r.facts.Log.Directory, r.identity.directory = path, mqini.LogDir(path)
+	r.facts.Log.Directory = path
+	r.identity.directory = mqini.LogDir(path)
 	files, ok := r.listDirectory(path)
 	if !ok {
 		return
@@ -49,7 +50,8 @@ func (r *logReader) readDirectory() {
 		// Extents are in the subdirectory "active", which some MQ versions may omit from
 		// LOGPATH.
 		if inner, answered := r.listDirectory(mq.JoinPath(path, "active")); answered {
-			path, files = mq.JoinPath(path, "active"), inner
+			path = mq.JoinPath(path, "active")
+			files = inner
 		}
 	}
 	r.facts.Log.Directory = path
@@ -60,7 +62,8 @@ func (r *logReader) readDirectory() {
 // logDirectory returns the extent directory. If neither DISPLAY QMSTATUS nor qm.ini
 // reports it, path is the default location and reported is false.
 func (r *logReader) logDirectory() (path string, reported bool) {
-	fromStatus, fromIni := mq.CleanPath(r.status.logPath()), mq.CleanPath(r.settings.Path.Value)
+	fromStatus := mq.CleanPath(r.status.logPath())
+	fromIni := mq.CleanPath(r.settings.Path.Value)
 	switch {
 	case fromStatus != "" && fromIni != "" && !mq.SameLogPath(fromStatus, fromIni):
 		r.AddFinding(finding.LogNotIdentified, "DISPLAY QMSTATUS reports LOGPATH(%s), but qm.ini has LogPath=%s", fromStatus, fromIni)
@@ -105,7 +108,8 @@ func (l Log) parseExtentName(name string) (mq.ExtentKind, int, bool) {
 // named like an extent is foreign.
 func (r *logReader) classifyFiles(files []observe.ListedFile) {
 	windows := mq.IsWindowsPath(r.facts.Log.Directory)
-	r.indexByNumber, r.listed = make(map[int]int, len(files)), make([]Extent, 0, len(files))
+	r.indexByNumber = make(map[int]int, len(files))
+	r.listed = make([]Extent, 0, len(files))
 	var owner, mode string // copies, so that the extents do not keep the whole listing in memory
 	for _, f := range files {
 		if f.Owner != owner || f.Mode != mode {
@@ -192,7 +196,8 @@ func (r *logReader) verifyControlFile(hasControlFile, pathReported bool) {
 	}
 	for _, f := range files {
 		if f.Name == name {
-			r.facts.Log.Owner, r.facts.Log.Mode = f.Owner, f.Mode
+			r.facts.Log.Owner = f.Owner
+			r.facts.Log.Mode = f.Mode
 		}
 	}
 }

@@ -42,7 +42,8 @@ func (r *logReader) readLoggedPoints() {
 		r.Report(r.withLoginRemedy(f))
 		return
 	}
-	r.restart, r.media = loggedPoint(r.loggedMarks.Restart), loggedPoint(r.loggedMarks.Media)
+	r.restart = loggedPoint(r.loggedMarks.Restart)
+	r.media = loggedPoint(r.loggedMarks.Media)
 	f := finding.New(finding.RecoveryPointUncertain, "DISPLAY QMSTATUS does not report the recovery points (%s); using %s and %s", r.noPointsReason(), r.restart.source, r.media.source).
 		WithSeverity(finding.Warning).WithRemedy("Allow DISPLAY QMSTATUS, which reports the current recovery points.")
 	r.Report(r.withLoginRemedy(f))

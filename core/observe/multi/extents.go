@@ -128,7 +128,8 @@ func (e Extent) Fingerprint() string {
 func ReadExtents(ctx context.Context, querier mq.Querier, target mq.Target) (ExtentFacts, error) {
 	reader := &logReader{Observer: observe.NewObserver(ctx, querier, target)}
 	reader.facts.Inventory = recovery.Inventory{QueueManager: target.Name, SegmentKind: recovery.Extents, Ordered: true, WeakestStrategy: recovery.FastStartup}
-	reader.facts.Log.InUse, reader.facts.Log.Utilised = -1, -1
+	reader.facts.Log.InUse = -1
+	reader.facts.Log.Utilised = -1
 	reader.Inventory = &reader.facts.Inventory
 	reader.SetZone()
 	reader.status = reader.readStatus(statusQuery, logStatusQuery)
@@ -247,11 +248,13 @@ func (r *logReader) readFileSystem() error {
 	log := &r.facts.Log
 	space, err := ReadPathSpace(r.Context, r.Querier, r.Target, log.Directory)
 	if err == nil {
-		log.Size, log.Free = space.Size, space.Free
+		log.Size = space.Size
+		log.Free = space.Free
 		return nil
 	}
 	if space, ok := r.status.logSpace(); ok {
-		log.Size, log.Free = space.Size, space.Free
+		log.Size = space.Size
+		log.Free = space.Free
 		return nil
 	}
 	total, used := r.status.fileSystem("LOG")

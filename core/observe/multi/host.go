@@ -84,8 +84,10 @@ func (r *logReader) checkRunning() {
 	default:
 		reason = "neither DISPLAY QMSTATUS nor dspmq reports it as running" + colonSuffix(r.FailureReasons(statusQuery, logStatusQuery, r.dspmqCommand()))
 	}
-	r.isRunning, r.dspmqState = reason == "", dspmqState
-	r.facts.Log.Host, r.facts.Log.NotRunningReason = r.hostState(dspmqState, isSecondary), reason
+	r.isRunning = reason == ""
+	r.dspmqState = dspmqState
+	r.facts.Log.Host = r.hostState(dspmqState, isSecondary)
+	r.facts.Log.NotRunningReason = reason
 	if r.isRunning {
 		return
 	}

@@ -210,7 +210,8 @@ func (r *logReader) resolveLineage() {
 	switch lineage := r.knownLineage(); {
 	case lineage != "":
 		found := parseIdentity(lineage)
-		r.identity.qmid, r.identity.timelines = found.qmid, found.timelines
+		r.identity.qmid = found.qmid
+		r.identity.timelines = found.timelines
 	case !r.isRunning:
 		r.identity.qmid = cmp.Or(r.identity.qmid, unknown)
 	default:

@@ -169,7 +169,8 @@ func (r *logReader) readOldestUnarchived() {
 // readUsage reads the log's size and usage. All attributes are optional.
 func (r *logReader) readUsage() {
 	log := &r.facts.Log
-	log.Primary, log.Secondary = int(r.settings.PrimaryFiles.Value), int(r.settings.SecondaryFiles.Value)
+	log.Primary = int(r.settings.PrimaryFiles.Value)
+	log.Secondary = int(r.settings.SecondaryFiles.Value)
 	for name, field := range map[string]*int{"LOGPRIM": &log.Primary, "LOGSEC": &log.Secondary, "LOGINUSE": &log.InUse, "LOGUTIL": &log.Utilised} {
 		value, _ := r.status.attribute(name)
 		if number, err := strconv.Atoi(value); err == nil && number >= 0 {
@@ -206,10 +207,12 @@ func (r *logReader) checkPrimaryFiles() {
 		r.notChecked("whether all primary log files exist (LOGDIR %s, LOGPRIM or LogPrimaryFiles)", log.Directory)
 		return
 	}
-	present, highestNumber := make(map[int]bool), 1 // a log has at least two primary files, numbered 0 and 1
+	present := make(map[int]bool)
+	highestNumber := 1 // a log has at least two primary files, numbered 0 and 1
 	for _, f := range files {
 		if kind, number, isExtent := log.parseExtentName(f.Name); isExtent && kind == mq.LogExtent {
-			present[number], highestNumber = f.Bytes > 0, max(highestNumber, number)
+			present[number] = f.Bytes > 0
+			highestNumber = max(highestNumber, number)
 		}
 	}
 	// A higher number of primary files takes effect gradually, so only a gap proves a loss.

@@ -55,12 +55,14 @@ type extentAtOffset struct {
 func (r *logReader) findOrigin() {
 	switch {
 	case r.current.known:
-		r.origin, r.isCurrentKnown = r.current.number, true
+		r.origin = r.current.number
+		r.isCurrentKnown = true
 		if _, exists := r.indexByNumber[r.origin]; !exists && r.facts.Log.Directory != "" && r.indexByNumber != nil {
 			r.AddFinding(finding.LogNotIdentified, "the current extent %s (CURRLOG) is not a file in %s", r.current.name(), r.facts.Log.Directory)
 		}
 	case r.restart.known:
-		r.origin, r.isCurrentKnown = r.restart.number, true
+		r.origin = r.restart.number
+		r.isCurrentKnown = true
 		for next := mq.WrapExtentNumber(r.origin + 1); r.isListed(next); next = mq.WrapExtentNumber(r.origin + 1) {
 			r.origin = next
 		}
@@ -87,10 +89,12 @@ func (r *logReader) beforeWidestGap() int {
 	slices.Sort(numbers)
 	last := len(numbers) - 1
 	// Start with the gap that wraps around from the highest number to the lowest.
-	newest, widest := numbers[last], numbers[0]+mq.ExtentNumberCount-numbers[last]
+	newest := numbers[last]
+	widest := numbers[0] + mq.ExtentNumberCount - numbers[last]
 	for i := range last {
 		if gap := numbers[i+1] - numbers[i]; gap > widest {
-			newest, widest = numbers[i], gap
+			newest = numbers[i]
+			widest = gap
 		}
 	}
 	return newest

@@ -49,7 +49,9 @@ func (r *logReader) readPoints() {
 	r.rejectIfAhead("RECLOG", &r.restart)
 	r.rejectIfAhead("MEDIALOG", &r.media)
 	log := &r.facts.Log
-	log.Current, log.Restart, log.Media = r.current.name(), r.restart.name(), r.media.name()
+	log.Current = r.current.name()
+	log.Restart = r.restart.name()
+	log.Media = r.media.name()
 }
 
 // statusPoint parses one attribute of the first DISPLAY QMSTATUS.

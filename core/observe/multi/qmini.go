@@ -38,7 +38,8 @@ func (r *logReader) readSettings() {
 		if s.problem != "" {
 			return
 		}
-		s.dataDir, guessed = dataRoot+mqini.MangledName(r.Target.Name), true
+		s.dataDir = dataRoot + mqini.MangledName(r.Target.Name)
+		guessed = true
 	}
 	path := mq.JoinPath(s.dataDir, "qm.ini")
 	s.path = path
@@ -104,7 +105,8 @@ func (r *logReader) verifyGuessedIni(path string) {
 		r.notChecked("whether %s belongs to this queue manager: it is the default path, "+
 			"and no source confirms it (%s, LOGPATH of DISPLAY QMSTATUS)", path, mqsIniFile)
 	case !mq.SameLogPath(fromStatus, fromIni):
-		r.settings.LogSettings, r.settings.isRead = mqini.LogSettings{}, false
+		r.settings.LogSettings = mqini.LogSettings{}
+		r.settings.isRead = false
 		r.settings.problem = path + " belongs to another queue manager: LogPath=" + fromIni + ", but LOGPATH(" + fromStatus + ")"
 	}
 }

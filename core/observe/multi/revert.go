@@ -31,9 +31,11 @@ func (r *logReader) detectRevert(extents []extentAtOffset) {
 	}
 	forked := r.identity.fork(timeline{r.Observed.UTC().Format(timelineLayout), mq.WrapExtentNumber(r.origin + oldest)})
 	if r.reportPointsMovedBack() || r.reportRevertShownByCopies(oldest) {
-		r.facts.Reverted, r.identity = true, forked
+		r.facts.Reverted = true
+		r.identity = forked
 	}
-	r.facts.Lineage, r.facts.Forked = r.identity.lineage(), forked.lineage()
+	r.facts.Lineage = r.identity.lineage()
+	r.facts.Forked = forked.lineage()
 }
 
 // reportPointsMovedBack reports whether a recovery point is older than in an earlier run,
@@ -75,7 +77,9 @@ func (r *logReader) furthestSeen(kind recovery.RangeKind) (furthest observe.Past
 			continue
 		}
 		if pastOffset := r.offsetOf(number); !ok || pastOffset >= offset {
-			furthest, offset, ok = past, pastOffset, true
+			furthest = past
+			offset = pastOffset
+			ok = true
 		}
 	}
 	return furthest, offset, ok

@@ -166,8 +166,12 @@ var stableAttributes = []string{"STARTDA", "STARTTI", "LOGSTRDA", "LOGSTRTI", "L
 // deletion.
 func (r *logReader) recheckPoints() {
 	// The times of the observation remain those of the first reading.
-	observed, now := r.Observed, r.Now
-	defer func() { r.Observed, r.Now = observed, now }()
+	observed := r.Observed
+	now := r.Now
+	defer func() {
+		r.Observed = observed
+		r.Now = now
+	}()
 	if r.restart.fromErrorLog {
 		r.recheckErrorLog()
 	}
@@ -180,7 +184,8 @@ func (r *logReader) recheckPoints() {
 // the one before it, and adds findings for the differences.
 func (r *logReader) compareStatus(second status) {
 	if second.kind != statusOK {
-		r.facts.Log.Host, r.facts.Log.NotRunningReason = HostUnknown, r.status.query+" did not respond after the directory listing"
+		r.facts.Log.Host = HostUnknown
+		r.facts.Log.NotRunningReason = r.status.query + " did not respond after the directory listing"
 		if second.kind != statusInvalid && second.kind != statusFailed {
 			r.AddFinding(finding.ResponseInvalid, "%s responded before the directory listing but not after it: %s", r.status.query, cmp.Or(second.message, r.FailureReasons(r.status.query)))
 		}
@@ -188,7 +193,8 @@ func (r *logReader) compareStatus(second status) {
 	}
 	if value, reported := second.attribute("STATUS"); reported && !isRunning(value) && r.isRunning {
 		reason := fmt.Sprintf("%s reports STATUS(%s) after the directory listing", second.query, value)
-		r.facts.Log.Host, r.facts.Log.NotRunningReason = HostUnknown, reason
+		r.facts.Log.Host = HostUnknown
+		r.facts.Log.NotRunningReason = reason
 		r.AddFinding(finding.QueueManagerNotRunning, "%s", reason)
 	}
 	for _, name := range stableAttributes {

@@ -131,7 +131,8 @@ const offloadWarningPercent, offloadCriticalPercent = 25, 80
 func (g *Group) fullLogFindings() []finding.Finding {
 	var findings []finding.Finding
 	for _, m := range g.Members {
-		waiting, total := m.Log.ToOffload.Value, m.Log.Total.Value
+		waiting := m.Log.ToOffload.Value
+		total := m.Log.Total.Value
 		// Each copy of the log has one data set that is being written, which DISPLAY LOG
 		// may leave out of the waiting count. With 8 logs in 2 copies, 6 waiting logs
 		// therefore already mean that none is free.

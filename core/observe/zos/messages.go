@@ -147,7 +147,8 @@ func (r *reader) parseEvents(body []byte, logOwner string) []Event {
 	datePrefix := ""                     // from the last date line of a job log, with a trailing blank
 	for _, line := range mqsc.ConsoleLines(body) {
 		if match := jobLogDatePattern.FindStringSubmatch(line.Text); match != nil {
-			datePrefix, current = "", -1
+			datePrefix = ""
+			current = -1
 			if date, err := time.Parse("2 Jan 2006", match[1]); err == nil {
 				datePrefix = date.Format(time.DateOnly) + " "
 			}
@@ -159,7 +160,8 @@ func (r *reader) parseEvents(body []byte, logOwner string) []Event {
 		if first, ok := firstLines[line.Connect]; ok && line.Line-first.line <= maxContinuationDistance {
 			current = first.event
 		}
-		text, connectMatch := line.Text, connectIDPattern.FindStringSubmatch(line.Text)
+		text := line.Text
+		connectMatch := connectIDPattern.FindStringSubmatch(line.Text)
 		// After two blanks, the number is certainly a connect ID and is removed. After
 		// one blank it could be part of the text, so it is removed only when a
 		// continuation line repeats it.
@@ -215,7 +217,8 @@ func (r *reader) parseEventText(e *Event) {
 	for _, match := range findAll("(", nameParenValue, -1) {
 		e.Values[match[1]] = strings.TrimSpace(match[2])
 	}
-	e.Structure, e.Owner = e.Values["CFSTRUCT"], e.Values["SMDS"]
+	e.Structure = e.Values["CFSTRUCT"]
+	e.Owner = e.Values["SMDS"]
 	if e.Owner == "" {
 		e.Owner = e.Values["SMDSCONN"]
 	}

@@ -60,7 +60,8 @@ func parseLRSN(text string) bsds.LRSN {
 
 // parseDateTime parses a date and a time in MQ's format: "2005-06-01" and "15.56.15".
 func parseDateTime(date, timeOfDay string) mq.Timestamp {
-	date, timeOfDay = strings.TrimSpace(date), strings.TrimSpace(timeOfDay)
+	date = strings.TrimSpace(date)
+	timeOfDay = strings.TrimSpace(timeOfDay)
 	if date == "" || timeOfDay == "" {
 		return mq.Timestamp{}
 	}

@@ -43,7 +43,8 @@ func (r *reader) readApplications() {
 	if _, truncated := response.Message("CSQM298"); !ok || truncated { // CSQM298I: console output limit exceeded
 		return
 	}
-	m.Applications, m.HasApplications = countApplications(response.Response), true
+	m.Applications = countApplications(response.Response)
+	m.HasApplications = true
 }
 
 // countApplications groups the application connections. Channel initiator connections

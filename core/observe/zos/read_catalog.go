@@ -129,7 +129,8 @@ func (r *reader) listDataSets(queueManager string, names []string, byName map[st
 		text := listcatEntriesCommand(batch)
 		listing, err := r.listCatalog(queueManager, text)
 		if err != nil {
-			lastErr, unanswered = err, appendUnanswered(unanswered, queueManager, text, err)
+			lastErr = err
+			unanswered = appendUnanswered(unanswered, queueManager, text, err)
 			continue
 		}
 		for i, cluster := range listing.Clusters {
@@ -164,7 +165,8 @@ func (r *reader) readArchiveCatalog(wanted DataKinds) {
 			text := listcatLevelCommand(prefix)
 			listing, err := r.listCatalog(name, text)
 			if err != nil {
-				lastErr, unanswered = err, appendUnanswered(unanswered, name, text, err)
+				lastErr = err
+				unanswered = appendUnanswered(unanswered, name, text, err)
 				continue
 			}
 			if r.checkListingComplete(name, text, listing) {
@@ -176,8 +178,10 @@ func (r *reader) readArchiveCatalog(wanted DataKinds) {
 			text := listcatEntriesCommand(batch)
 			listing, err := r.listCatalog(name, text)
 			if err != nil {
-				m.HasArchives, m.LogsError = false, failureText(err)
-				lastErr, unanswered = err, appendUnanswered(unanswered, name, text, err)
+				m.HasArchives = false
+				m.LogsError = failureText(err)
+				lastErr = err
+				unanswered = appendUnanswered(unanswered, name, text, err)
 				continue
 			}
 			r.checkListingComplete(name, text, listing)

@@ -24,7 +24,8 @@ func (r *reader) ensureDataSet(structure, owner string) *DataSet {
 		return nil
 	}
 	if r.dataSets[key] == nil {
-		key.structure, key.owner = r.intern(key.structure), r.intern(key.owner)
+		key.structure = r.intern(key.structure)
+		key.owner = r.intern(key.owner)
 		r.dataSets[key] = &DataSet{Structure: key.structure, Owner: key.owner}
 	}
 	return r.dataSets[key]
@@ -48,7 +49,8 @@ func (r *reader) offloadingStructures() []string {
 func (r *reader) readDataSets() {
 	for _, o := range r.queryCFStatus(queries.DataSetStates, "SMDS") {
 		if d := r.ensureDataSet(attrText(o, "CFSTATUS"), attrText(o, "SMDS")); d != nil {
-			d.Status, d.Access = parseStatus(attrText(o, "STATUS")), strings.ToUpper(attrText(o, "ACCESS"))
+			d.Status = parseStatus(attrText(o, "STATUS"))
+			d.Access = strings.ToUpper(attrText(o, "ACCESS"))
 		}
 	}
 	for _, name := range r.offloadingStructures() {
@@ -61,7 +63,8 @@ func (r *reader) readDataSets() {
 				continue
 			}
 			if d := r.ensureDataSet(name, attrText(o, "SMDS")); d != nil {
-				d.DSBufs, d.DSExpand = attrNumber(o, "DSBUFS"), parseFlag(attrText(o, "DSEXPAND"))
+				d.DSBufs = attrNumber(o, "DSBUFS")
+				d.DSExpand = parseFlag(attrText(o, "DSEXPAND"))
 			}
 		}
 	}

@@ -26,9 +26,11 @@ func (r *reader) readLogs() {
 		}
 		status := message.LogStatus()
 		log.Known = true
-		log.ToOffload, log.Total = parseNumber(status.ToOffload), parseNumber(status.Total)
+		log.ToOffload = parseNumber(status.ToOffload)
+		log.Total = parseNumber(status.Total)
 		log.Offload = status.Offload
-		log.Latest, log.StartedRBA = parsePosition(status.LatestRBA), parsePosition(status.RestartRBA)
+		log.Latest = parsePosition(status.LatestRBA)
+		log.StartedRBA = parsePosition(status.RestartRBA)
 		const dateLen = len("2026-01-10")
 		if len(status.Restarted) == len("2026-01-10 09:58:41") {
 			log.StartedAt = parseDateTime(status.Restarted[:dateLen], status.Restarted[dateLen+1:])
@@ -87,7 +89,8 @@ func (r *reader) readBSDS() {
 	for _, name := range r.memberNames() {
 		body, err := r.query(mq.Job, name, printLogMapUtility)
 		if err != nil {
-			lastErr, r.members[name].LogsError = err, failureText(err)
+			lastErr = err
+			r.members[name].LogsError = failureText(err)
 			missing = append(missing, mq.Query{Language: mq.Job, QueueManager: name, Text: printLogMapUtility})
 			continue
 		}

@@ -33,13 +33,15 @@ func (r *reader) readMembers() {
 // structure could need logs that the queue manager's own restart does not need.
 func (r *reader) readStandalone() {
 	m := &Member{Name: r.target.Name, Status: MemberUnknown}
-	r.group.Standalone, r.members[m.Name] = true, m
+	r.group.Standalone = true
+	r.members[m.Name] = m
 	r.indexPrefixes()
 	response, ok := r.queryAny(queries.Membership)
 	if !ok {
 		return
 	}
-	m.Status, m.System = MemberActive, parseParameters(response)
+	m.Status = MemberActive
+	m.System = parseParameters(response)
 	if report, ok := response.Message("CSQJ322"); !ok || !report.Ended() {
 		r.addFinding(finding.ResponseInvalid, "DISPLAY SYSTEM: report CSQJ322I is missing or incomplete")
 	}

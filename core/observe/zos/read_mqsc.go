@@ -221,7 +221,8 @@ func (r *reader) assignReplies(byMember map[string]mqsc.Reply, replies *mqsc.ZOS
 		if !ok {
 			// Clip the slices so that appending to them does not modify the cached
 			// response.
-			reply.Objects, reply.Messages = slices.Clip(reply.Objects), slices.Clip(reply.Messages)
+			reply.Objects = slices.Clip(reply.Objects)
+			reply.Messages = slices.Clip(reply.Messages)
 			byMember[name] = reply
 			continue
 		}

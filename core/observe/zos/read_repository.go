@@ -37,7 +37,8 @@ func (r *reader) readRepository() {
 	if err != nil {
 		r.addFinding(finding.ResponseInvalid, "DB2 %s: %s: %v", r.target.Name, BackupTable, err)
 	}
-	r.group.Repository, r.group.HasRepository = rows, err == nil
+	r.group.Repository = rows
+	r.group.HasRepository = err == nil
 	r.checkRepositoryStructures(rows)
 }
 

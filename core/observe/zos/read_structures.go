@@ -108,8 +108,10 @@ func (r *reader) readSummary() {
 		}
 		s.Status = parseStatus(attrText(o, "STATUS"))
 		s.Type = strings.ToUpper(attrText(o, "CFTYPE"))
-		s.SizeMaxKB, s.SizeUsed = attrNumber(o, "SIZEMAX"), attrNumber(o, "SIZEUSED")
-		s.EntriesMax, s.EntriesUsed = attrNumber(o, "ENTSMAX"), attrNumber(o, "ENTSUSED")
+		s.SizeMaxKB = attrNumber(o, "SIZEMAX")
+		s.SizeUsed = attrNumber(o, "SIZEUSED")
+		s.EntriesMax = attrNumber(o, "ENTSMAX")
+		s.EntriesUsed = attrNumber(o, "ENTSUSED")
 		s.OffloadUse = strings.ToUpper(attrText(o, "OFFLDUSE"))
 		s.FailedAt = failedAt(o)
 	}
@@ -157,7 +159,8 @@ func (r *reader) readBackups() {
 // readConnections reads CFSTATUS TYPE(CONNECT), one row for each queue manager.
 func (r *reader) readConnections() {
 	for _, o := range r.queryCFStatus(queries.StructureConnections, "CONNECT") {
-		s, name := r.ensureStructure(attrText(o, "CFSTATUS")), attrText(o, "QMNAME")
+		s := r.ensureStructure(attrText(o, "CFSTATUS"))
+		name := attrText(o, "QMNAME")
 		if s == nil || name == "" {
 			continue
 		}

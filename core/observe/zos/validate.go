@@ -33,7 +33,8 @@ func mustBeComplete(query string) bool {
 // complete. A response may cover several members or queries, so the announced counts are
 // summed by object type.
 func incompleteReason(replies *mqsc.ZOSResponse) string {
-	announced, shown := map[string]int{}, map[string]int{}
+	announced := map[string]int{}
+	shown := map[string]int{}
 	for _, reply := range replies.Replies {
 		for _, message := range reply.Messages {
 			switch {

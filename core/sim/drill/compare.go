@@ -67,9 +67,11 @@ func (d *drill) compare() error {
 	}
 	primary, err := d.readPrimary()
 	if err != nil {
-		d.report.NotCompared, primary.messages = err.Error(), nil
+		d.report.NotCompared = err.Error()
+		primary.messages = nil
 	}
-	units, wrong := map[uint64]bool{}, 0
+	units := map[uint64]bool{}
+	wrong := 0
 	for _, m := range recovered {
 		original, remains := primary.messages[m.ID]
 		delete(primary.messages, m.ID)

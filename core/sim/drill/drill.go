@@ -167,7 +167,8 @@ func (d *drill) readSet() (err error) {
 	case d.Method != "" && d.Method != method:
 		return fmt.Errorf("%w: the recovery set in %s is for the method %s; leave out the method", sim.ErrUsage, d.Set, method)
 	}
-	d.report.Method, d.report.PrimaryLostAt = method, d.primary.Now()
+	d.report.Method = method
+	d.report.PrimaryLostAt = d.primary.Now()
 	return nil
 }
 

@@ -48,7 +48,8 @@ func (o operator) run(ctx context.Context, steps []runbook.Step) (results []Step
 	for _, step := range steps {
 		r := StepResult{ID: step.ID, Member: step.Member, Primary: step.Primary, Title: step.Title, Status: Done}
 		if step.Job == nil && step.Commands == nil && o.manual[step.ID] == nil {
-			r.Status, r.Result = Skipped, "manual"
+			r.Status = Skipped
+			r.Result = "manual"
 		} else if err := o.runStep(ctx, step, &r); err != nil {
 			r.Status = Failed
 			return append(results, r), fmt.Errorf("step %q failed: %w", step.Title, err)
@@ -102,7 +103,8 @@ func (o operator) runJob(ctx context.Context, job *runbook.Job, r *StepResult) e
 	if err != nil {
 		return fmt.Errorf("job %s: %w", job.Name, err)
 	}
-	r.Result, r.Output = outcome.Result, outcome.Output()
+	r.Result = outcome.Result
+	r.Output = outcome.Output()
 	if strings.Contains(job.JCL, "PGM=CSQ5PQSG") {
 		if class, reason := classifyCSQ5PQSG(r.Output); class == utilityFailed {
 			return fmt.Errorf("job %s: %s", job.Name, reason)

@@ -33,8 +33,10 @@ func newInput(spec zossim.Spec, method runbook.Method) runbook.Input {
 		in.Members = append(in.Members, runbook.Member{Name: name})
 	}
 	if spec.IsGroup() {
-		in.Group, in.GroupMembers = spec.Name, spec.QueueManagers()
-		in.DB2Group, in.DB2Subsystem = zossim.DB2DataSharingGroup, zossim.DB2Subsystem
+		in.Group = spec.Name
+		in.GroupMembers = spec.QueueManagers()
+		in.DB2Group = zossim.DB2DataSharingGroup
+		in.DB2Subsystem = zossim.DB2Subsystem
 	}
 	return in
 }

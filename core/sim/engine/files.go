@@ -44,7 +44,8 @@ func boolNumber(b bool) uint64 {
 // decode replaces the content of an object with what encode wrote, and links the
 // uncommitted messages to their units of work. The bodies are parts of the input.
 func (e *Engine) decode(o *Object, d *decoder) error {
-	o.Attributes, o.queue = nil, &queue{}
+	o.Attributes = nil
+	o.queue = &queue{}
 	err := json.Unmarshal(d.bytes(), &o.Attributes)
 	unit := func() *Unit {
 		if id := d.number(); id != 0 {
@@ -54,7 +55,8 @@ func (e *Engine) decode(o *Object, d *decoder) error {
 	}
 	for sequence := d.number(); sequence != 0; sequence = d.number() {
 		content := Message{Sequence: sequence, Persistent: d.number() == 1, PutTime: d.time()}
-		putBy, gotBy := unit(), unit()
+		putBy := unit()
+		gotBy := unit()
 		content.Body = d.bytes()
 		if m := o.put(content, putBy); gotBy != nil {
 			o.get(m, gotBy)
@@ -105,7 +107,8 @@ func (e *Engine) readSnapshot(name string) (*decoder, error) {
 	if err := json.Unmarshal(d.bytes(), &s); err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
-	e.status, e.deleted = s.Status, s.Deleted
+	e.status = s.Status
+	e.deleted = s.Deleted
 	for _, o := range s.Objects {
 		o.queue = &queue{}
 		e.objects[o.Ref] = o
@@ -125,7 +128,10 @@ func (e *Engine) saveObject(o *Object, at wal.LSN) error {
 	if err != nil {
 		return fmt.Errorf("saving %s: %w", o.Ref, err)
 	}
-	o.Saved, o.FileBytes, o.Checksum, o.changed = at, int64(len(content)+crc32.Size), sum, false
+	o.Saved = at
+	o.FileBytes = int64(len(content) + crc32.Size)
+	o.Checksum = sum
+	o.changed = false
 	return nil
 }
 
@@ -144,7 +150,10 @@ func (e *Engine) loadObject(o *Object) error {
 	if string(d.bytes()) != e.fileOwner(o) || saved < o.Saved {
 		return ErrDamaged
 	}
-	o.Damaged, o.Saved, o.FileBytes, o.Checksum = false, saved, size, sum
+	o.Damaged = false
+	o.Saved = saved
+	o.FileBytes = size
+	o.Checksum = sum
 	return e.decode(o, d)
 }
 

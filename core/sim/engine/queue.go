@@ -146,7 +146,8 @@ func (e *Engine) Put(u *Unit, queue string, m Message) error {
 	if m.Persistent {
 		return e.writeChange(u, &Record{Kind: Put, Ref: o.Ref, Sequence: m.Sequence, Body: m.Body})
 	}
-	m.PutTime, m.Body = e.opts.Platform.Now().UTC(), bytes.Clone(m.Body)
+	m.PutTime = e.opts.Platform.Now().UTC()
+	m.Body = bytes.Clone(m.Body)
 	e.status.LastSequence++
 	o.put(m, u)
 	u.use(queue)

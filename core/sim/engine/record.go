@@ -55,8 +55,10 @@ func Records(opts Options, id wal.ID, from wal.Position) iter.Seq2[*Record, erro
 			if err == nil {
 				d := decoder{rest: stored.Data}
 				r = Record{Kind: RecordKind(d.number()), Point: Point{stored.Position, d.time()}, End: stored.End}
-				r.Unit, r.Sequence = d.number(), d.number()
-				r.Ref, r.Body = Ref{Kind(d.bytes()), string(d.bytes())}, d.bytes()
+				r.Unit = d.number()
+				r.Sequence = d.number()
+				r.Ref = Ref{Kind(d.bytes()), string(d.bytes())}
+				r.Body = d.bytes()
 				err = d.err
 			}
 			if !yield(&r, err) || err != nil {
@@ -101,9 +103,12 @@ func (e *Engine) track(r *Record) *Unit {
 	u.Last = r.LSN
 	switch r.Kind {
 	case Begin:
-		u.First, u.Started, u.Application = r.Point, r.Time, string(r.Body)
+		u.First = r.Point
+		u.Started = r.Time
+		u.Application = string(r.Body)
 	case Prepare:
-		u.Prepared, u.XID = true, string(r.Body)
+		u.Prepared = true
+		u.XID = string(r.Body)
 	case Commit, Backout:
 		u.end(r.Kind == Commit)
 	default:
@@ -135,7 +140,8 @@ var errMalformed = errors.New("malformed data")
 func (d *decoder) number() uint64 {
 	n, size := binary.Uvarint(d.rest)
 	if size <= 0 {
-		d.rest, d.err = nil, errMalformed
+		d.rest = nil
+		d.err = errMalformed
 		return 0
 	}
 	d.rest = d.rest[size:]

@@ -26,7 +26,8 @@ func (e *Engine) Checkpoint() error {
 	}
 
 	s := snapshot{Status: e.Status(), Objects: e.Objects()}
-	s.Status.RecoveryPoints, s.Status.Operations = RecoveryPoints{Checkpoint: r.Point, Restart: r.Point, Media: r.Point}, 0
+	s.Status.RecoveryPoints = RecoveryPoints{Checkpoint: r.Point, Restart: r.Point, Media: r.Point}
+	s.Status.Operations = 0
 	for _, u := range active {
 		s.Status.Restart = s.Status.Restart.older(u.First)
 	}
@@ -107,7 +108,10 @@ func (e *Engine) Damage(ref Ref) error {
 	return err
 }
 
-func (o *Object) markDamaged() { o.Damaged, o.queue = true, &queue{} }
+func (o *Object) markDamaged() {
+	o.Damaged = true
+	o.queue = &queue{}
+}
 
 // RecoveryError reports that a restart or media recovery failed. Nothing was changed, so
 // it can be repeated once the log is restored.
@@ -133,7 +137,8 @@ func (e *RecoveryError) Unwrap() error { return e.Err }
 // contains the records at from and at required, which it may not if an older copy of a
 // segment was restored.
 func (e *Engine) replay(from, required Point, visit func(*Record) error) error {
-	found, last := false, from.Position
+	found := false
+	last := from.Position
 	for r, err := range Records(e.opts, e.status.LogID, from.Position) {
 		if err != nil {
 			return err
@@ -144,7 +149,8 @@ func (e *Engine) replay(from, required Point, visit func(*Record) error) error {
 		if err := visit(r); err != nil {
 			return err
 		}
-		found, last = found || r.LSN == required.LSN && r.Time.Equal(required.Time), r.Position
+		found = found || r.LSN == required.LSN && r.Time.Equal(required.Time)
+		last = r.Position
 		e.status.RecoveryBytes += int64(r.End - r.LSN)
 	}
 	if !found {
@@ -193,7 +199,8 @@ func (e *Engine) recover(o *Object) error {
 	if err != nil {
 		return &RecoveryError{Object: o.Ref, From: o.Image, Err: err}
 	}
-	o.Damaged, o.changed = false, true
+	o.Damaged = false
+	o.changed = true
 	return nil
 }
 
@@ -266,7 +273,8 @@ func (e *Engine) redo() (Restart, error) {
 	report := Restart{From: e.status.Restart}
 	err := e.replay(e.status.Restart, e.status.Checkpoint, func(r *Record) error {
 		report.Records++
-		e.status.Last, e.status.End = r.Point, wal.Position{Segment: r.Segment, LSN: r.End}
+		e.status.Last = r.Point
+		e.status.End = wal.Position{Segment: r.Segment, LSN: r.End}
 		if r.LSN < e.status.Checkpoint.LSN {
 			e.track(r) // the files have the change, but the unit of work may still be active
 		} else if e.apply(r) != nil {

@@ -43,7 +43,8 @@ type change struct {
 // Begin starts a unit of work. It is logged with its first persistent change.
 func (e *Engine) Begin(application string) *Unit {
 	u := e.unit(e.status.LastUnit + 1)
-	u.Application, u.Started = application, e.opts.Platform.Now().UTC()
+	u.Application = application
+	u.Started = e.opts.Platform.Now().UTC()
 	return u
 }
 
@@ -52,7 +53,8 @@ func (e *Engine) unit(id uint64) *Unit {
 	u := e.units[id]
 	if u == nil {
 		u = &Unit{UnitInfo: UnitInfo{ID: id}, engine: e}
-		e.units[id], e.status.LastUnit = u, max(e.status.LastUnit, id)
+		e.units[id] = u
+		e.status.LastUnit = max(e.status.LastUnit, id)
 	}
 	return u
 }

@@ -39,7 +39,8 @@ func (r Record) String() string {
 		line := fmt.Sprintf("%-17s :-", field[0])
 		for word := range strings.FieldsSeq(field[1]) {
 			if len(line)+1+len(word) > width {
-				lines, line = append(lines, line), " "
+				lines = append(lines, line)
+				line = " "
 			}
 			line += " " + word
 		}

@@ -104,8 +104,10 @@ func (m *Manager) inquire(d deletion, r *Receiver, id string) error {
 	case d.Job.DefaultReply:
 		return escape("CPF7024", r.Name, m.Library, id)
 	}
-	s, inquiry := m.system, journalMessage(id, r.Name, m.Library)
-	inquiry.Job, inquiry.User = d.Job.Name, d.Job.User
+	s := m.system
+	inquiry := journalMessage(id, r.Name, m.Library)
+	inquiry.Job = d.Job.Name
+	inquiry.User = d.Job.User
 	if err := s.send(operatorQueue, inquiry); err != nil {
 		return err
 	}
@@ -114,7 +116,9 @@ func (m *Manager) inquire(d deletion, r *Receiver, id string) error {
 		return err
 	}
 	w := &WaitError{d, id, messages[len(messages)-1].Key}
-	r.LockedBy, s.Waiting, s.changed = []string{d.Job.Name}, append(s.Waiting, w), true
+	r.LockedBy = []string{d.Job.Name}
+	s.Waiting = append(s.Waiting, w)
+	s.changed = true
 	return w
 }
 
@@ -135,7 +139,8 @@ func sendReply(c *call) error {
 			inquiry = m
 		}
 	}
-	reply, valid := strings.ToUpper(c.arg("RPY")), ifElse(inquiry.ID == "CPA7090", "C, R", "I, C")
+	reply := strings.ToUpper(c.arg("RPY"))
+	valid := ifElse(inquiry.ID == "CPA7090", "C, R", "I, C")
 	switch {
 	case inquiry.Key == 0:
 		return escape("CPF2557", operatorQueue)
@@ -179,7 +184,8 @@ func (s *System) endJobs(match func(job string) bool) error {
 
 // release takes the matching jobs out of their wait and releases their locks.
 func (s *System) release(match func(job string) bool) {
-	s.Waiting, s.changed = slices.DeleteFunc(s.Waiting, func(w *WaitError) bool { return match(w.Job.Name) }), true
+	s.Waiting = slices.DeleteFunc(s.Waiting, func(w *WaitError) bool { return match(w.Job.Name) })
+	s.changed = true
 	for _, m := range s.Managers {
 		for _, r := range m.allReceivers() {
 			r.LockedBy = slices.DeleteFunc(r.LockedBy, match)
@@ -215,7 +221,8 @@ func (m *Manager) isRedundant(r *Receiver) bool {
 // addExit implements ADDEXITPGM. Programs are numbered in the order in which they are added.
 func addExit(c *call) error {
 	if !slices.Contains(c.Exits, c.arg("PGM")) {
-		c.Exits, c.changed = append(c.Exits, c.arg("PGM")), true
+		c.Exits = append(c.Exits, c.arg("PGM"))
+		c.changed = true
 	}
 	c.tell("CPC3CD1", c.arg("PGM"))
 	return nil
@@ -227,7 +234,8 @@ func removeExit(c *call) error {
 		return escape("CPF3CDB", n)
 	}
 	c.tell("CPC3CD2", c.Exits[n-1])
-	c.Exits, c.changed = slices.Delete(c.Exits, n-1, n), true
+	c.Exits = slices.Delete(c.Exits, n-1, n)
+	c.changed = true
 	return nil
 }
 

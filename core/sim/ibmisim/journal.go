@@ -120,7 +120,8 @@ func addRemote(c *call) error {
 	letter := min('B'+rune(len(m.Remotes)), 'Z')
 	r := &Remote{Name: "AMQ" + string(letter) + "JRN", Database: c.arg("RMTJRNRDB"), Delivery: c.arg("RMTJRNDLV")}
 	m.SetRemote(r, c.has("RMTJRNSTS", "*ACTIVE"), 0)
-	m.Remotes, c.changed = append(m.Remotes, r), true
+	m.Remotes = append(m.Remotes, r)
+	c.changed = true
 	c.tell("SIM0003", m.Library+"/"+r.Name, r.Database)
 	return nil
 }
@@ -146,7 +147,8 @@ func (m *Manager) Attached() *Receiver {
 const allocationStep = 64 << 10
 
 func (r *Receiver) update(h wal.Header) {
-	r.Entries, r.Size = h.Records, wal.HeaderSize+(h.Used()/allocationStep+1)*allocationStep
+	r.Entries = h.Records
+	r.Size = wal.HeaderSize + (h.Used()/allocationStep+1)*allocationStep
 }
 
 // allocate extends the file of the attached receiver to its size.
@@ -273,9 +275,13 @@ func (m *Manager) change(reset bool) error {
 
 // attach records that the log has left the segment with the given header.
 func (m *Manager) attach(last wal.Header, reset bool) *Receiver {
-	name, old, now := m.nextName(), m.Attached(), m.system.second()
+	name := m.nextName()
+	old := m.Attached()
+	now := m.system.second()
 	old.update(last)
-	old.Status, old.Detach, old.Next = Online, now, name
+	old.Status = Online
+	old.Detach = now
+	old.Next = name
 	r := &Receiver{
 		Name: name, Segment: old.Segment + 1, Status: Attached, Attach: now, Previous: old.Name,
 		First: old.First + old.Entries, Before: old.Before + old.Entries,
@@ -284,7 +290,8 @@ func (m *Manager) attach(last wal.Header, reset bool) *Receiver {
 	if reset {
 		r.First = 1
 	}
-	m.Receivers, m.ChangeRefused = append(m.Receivers, r), false
+	m.Receivers = append(m.Receivers, r)
+	m.ChangeRefused = false
 	return r
 }
 
@@ -402,14 +409,17 @@ func (m *Manager) unlink(r *Receiver) {
 func (m *Manager) addRestored(r, existing *Receiver) {
 	m.system.changed = true
 	if existing != nil && existing.Status == Freed && r.Status == Saved {
-		existing.Status, existing.Size = Saved, r.Size
+		existing.Status = Saved
+		existing.Size = r.Size
 		return
 	}
 	if existing != nil {
 		m.unlink(existing)
 		m.forget(existing)
 	}
-	r.Previous, r.Unassociated, r.LockedBy = "", true, nil
+	r.Previous = ""
+	r.Unassociated = true
+	r.LockedBy = nil
 	if i, isTaken := m.find(r.Segment); isTaken || i == len(m.Receivers) {
 		m.Unlisted = append(m.Unlisted, r) // it is from another copy of the system
 	} else {
@@ -429,9 +439,12 @@ func (m *Manager) associate(i int) bool {
 	if next.Unassociated || next.Segment != r.Segment+1 || !next.Attach.Equal(r.Detach) {
 		return false
 	}
-	r.Unassociated, r.Next, next.Previous = false, next.Name, r.Name
+	r.Unassociated = false
+	r.Next = next.Name
+	next.Previous = r.Name
 	if before := m.Receivers[max(i-1, 0)]; !before.Unassociated && before.Segment+1 == r.Segment {
-		before.Next, r.Previous = r.Name, before.Name
+		before.Next = r.Name
+		r.Previous = before.Name
 	}
 	return true
 }
@@ -473,11 +486,14 @@ func changeJournal(c *call) error {
 		changes = append(changes, "receiver "+m.Library+"/"+m.Attached().Name+" is attached")
 	}
 	if userManaged != m.UserManaged {
-		m.UserManaged, m.ChangeRefused, c.changed = userManaged, false, true
+		m.UserManaged = userManaged
+		m.ChangeRefused = false
+		c.changed = true
 		changes = append(changes, "MNGRCV("+c.arg("MNGRCV")+")")
 	}
 	if deletes != m.DeleteReceivers {
-		m.DeleteReceivers, c.changed = deletes, true
+		m.DeleteReceivers = deletes
+		c.changed = true
 		changes = append(changes, "DLTRCV("+c.arg("DLTRCV")+")")
 	}
 	c.tell(ifElse(len(changes) == 0, "SIM0015", "CPC7013"), m.journalObject(), strings.Join(changes, ", "))
@@ -492,7 +508,8 @@ func associateReceivers(c *call) error {
 	joined := 0
 	for i := range slices.Backward(m.Receivers) {
 		if m.associate(i) {
-			joined, c.changed = joined+1, true
+			joined++
+			c.changed = true
 		}
 	}
 	c.tell("SIM0016", humanize.Count(joined, "receiver"), m.journalObject())
@@ -520,10 +537,12 @@ func showJournal(c *call) error {
 	c.printf("                              Attach     Save                    Size\n")
 	c.printf("Number   Receiver    Library    Date       Date        Status       (K)\n")
 	date := func(t time.Time) string { return cmp.Or(c.format(t, "01/02/06"), "00/00/00") }
-	chain, place := 0, m.Receivers[0].Segment
+	chain := 0
+	place := m.Receivers[0].Segment
 	for i, r := range m.Receivers {
 		if place++; i > 0 && !isLinked(m.Receivers[i-1], r) {
-			chain, place = chain+1, 1
+			chain++
+			place = 1
 		}
 		c.printf("%02d%03d    %-10s  %-10s %s   %s    %-8s %8d\n", chain, place, r.Name, m.Library, date(r.Attach), date(r.Save), r.Status, r.kilobytes())
 	}

@@ -73,7 +73,8 @@ var systemQueues = []string{
 
 // complete validates a specification and fills in its defaults.
 func (s *System) complete(spec *Spec) error {
-	spec.Threshold, spec.FirstReceiver = cmp.Or(spec.Threshold, 100_000), cmp.Or(spec.FirstReceiver, "AMQA000000")
+	spec.Threshold = cmp.Or(spec.Threshold, 100_000)
+	spec.FirstReceiver = cmp.Or(spec.FirstReceiver, "AMQA000000")
 	if spec.Library == "" {
 		base := fmt.Sprintf("QM%.8s", strings.NewReplacer("/", "_", "%", "_").Replace(strings.ToUpper(spec.Name)))
 		spec.Library = base
@@ -235,7 +236,9 @@ func (m *Manager) stop(state string) {
 	if m.engine != nil {
 		m.engine.Crash()
 	}
-	m.engine, m.State, m.system.changed = nil, state, true
+	m.engine = nil
+	m.State = state
+	m.system.changed = true
 	m.readAttached()
 }
 

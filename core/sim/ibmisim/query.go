@@ -118,7 +118,8 @@ func (s *System) queryService(user, text string) ([]byte, error) {
 	}
 	schema, view, isQualified := strings.Cut(name, ".")
 	if !isQualified {
-		schema, view = "QSYS2", name
+		schema = "QSYS2"
+		view = name
 	}
 	service, ok := services[view]
 	if !ok || schema != "QSYS2" {

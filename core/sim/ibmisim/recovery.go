@@ -51,7 +51,8 @@ func (m *Manager) publish() error {
 	if err := m.engine.Force(); err != nil {
 		return err
 	}
-	startup, media := m.engine.Status().Restart, m.engine.MediaPoint()
+	startup := m.engine.Status().Restart
+	media := m.engine.MediaPoint()
 	m.Startup, m.Media = Point{startup, m.receiverName(startup.Segment)}, Point{media, m.receiverName(media.Segment)}
 	m.PublishDue = false
 	oldest := m.oldestPoint()
@@ -83,7 +84,8 @@ func objectMessage(id string, ref engine.Ref) message {
 // send sends a message from MQ's checkpoint program: an inquiry to the operator, and
 // anything else to QMQMMSG.
 func (m *Manager) send(msg message) error {
-	msg.User, msg.Program = DefaultUser, "AMQALMPX"
+	msg.User = DefaultUser
+	msg.Program = "AMQALMPX"
 	msg.Job = m.jobName(msg.User, msg.Program, 0)
 	if msg.kind() == "INQUIRY" {
 		return m.system.send(operatorQueue, msg)
@@ -203,7 +205,8 @@ func (c *call) selectedObjects() (*Manager, []*engine.Object, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	name, kind := c.arg("OBJ"), ifElse(c.has("OBJTYPE", "*Q"), "*LCLQ", c.arg("OBJTYPE"))
+	name := c.arg("OBJ")
+	kind := ifElse(c.has("OBJTYPE", "*Q"), "*LCLQ", c.arg("OBJTYPE"))
 	var selected []*engine.Object
 	for _, o := range m.engine.Objects() {
 		if matches(name, o.Name) && matches(kind, typeOf(o.Ref)) {
@@ -232,7 +235,8 @@ func recordImages(c *call) error {
 		}
 	}
 	if c.has("DSPJRNDTA", "*YES") && c.has("OBJ", "*ALL") && c.has("OBJTYPE", "*ALL") {
-		m.PublishDue, c.changed = true, true
+		m.PublishDue = true
+		c.changed = true
 		err = m.checkpoint()
 	}
 	if err := cmp.Or(err, m.engine.Force()); err != nil {
@@ -307,7 +311,8 @@ func (m *Manager) explain(err error) error {
 	if failed.Object != (engine.Ref{}) {
 		purpose = "re-creating object " + failed.Object.Name + ", type " + typeOf(failed.Object)
 	}
-	detail, when := "no receiver on the system contains it", failed.From.Time
+	detail := "no receiver on the system contains it"
+	when := failed.From.Time
 	if r, problem := m.diagnose(unreadable); r != nil {
 		detail = "receiver " + r.Name + " in library " + m.Library + " " + problem
 		since := r.Attach

@@ -130,7 +130,8 @@ func deleteSaveFile(c *call) error {
 // saveReceivers implements SAVOBJ. The attached receiver stays attached, and its copy is
 // partial.
 func saveReceivers(c *call) error {
-	file, library := c.object("SAVF", "FILE"), c.arg("LIB")
+	file := c.object("SAVF", "FILE")
+	library := c.arg("LIB")
 	err := cmp.Or(c.access(c.job.User, file, autUse|autAdd), c.authorize(c.job.User, object{library, c.arg("OBJ"), "JRNRCV"}, autExist))
 	m := c.managerIn(library)
 	switch {
@@ -163,16 +164,19 @@ func saveReceivers(c *call) error {
 		isComplete := r.Status == Online || r.Status == Saved
 		free := isComplete && c.has("STG", "*FREE")
 		if free && len(r.LockedBy) > 0 {
-			skipped, free = append(skipped, r.Name), false
+			skipped = append(skipped, r.Name)
+			free = false
 		}
 		if free || c.has("UPDHST", "*YES") {
-			r.Save, c.changed = c.second(), true
+			r.Save = c.second()
+			c.changed = true
 			if isComplete {
 				r.Status = Saved
 			}
 		}
 		if free {
-			r.Status, r.Size = Freed, 0
+			r.Status = Freed
+			r.Size = 0
 			if err := c.WriteFile(m.FileOf(r), nil); err != nil {
 				return err
 			}
@@ -224,7 +228,9 @@ func summarize(names []string) string {
 // restoreReceivers implements RSTOBJ. It restores newest first, so that each receiver can
 // join the chain of its successor.
 func restoreReceivers(c *call) error {
-	file, library, user := c.object("SAVF", "FILE"), c.arg("SAVLIB"), c.job.User
+	file := c.object("SAVF", "FILE")
+	library := c.arg("SAVLIB")
+	user := c.job.User
 	owner := object{"QSYS", DefaultUser, "USRPRF"}
 	if err := cmp.Or(c.access(user, file, autUse), c.access(user, libraryObject(library), autRead|autAdd|autExecute), c.authorize(user, owner, autAdd)); err != nil {
 		return err
@@ -249,7 +255,8 @@ func restoreReceivers(c *call) error {
 	}
 	var skipped []string
 	for _, r := range slices.Backward(selected) {
-		r.Save, r.Status = index.Time, Status(ifElse(r.Status == Attached || r.Status == Partial, string(Partial), string(Saved)))
+		r.Save = index.Time
+		r.Status = Status(ifElse(r.Status == Attached || r.Status == Partial, string(Partial), string(Saved)))
 		existing, _ := m.Receiver(r.Name)
 		if existing != nil && !r.canReplace(existing) {
 			skipped = append(skipped, r.Name)

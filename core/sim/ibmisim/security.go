@@ -192,7 +192,8 @@ func checkObject(c *call) error {
 
 // setProfile implements CRTUSRPRF and CHGUSRPRF.
 func setProfile(c *call) error {
-	user, isNew := c.arg("USRPRF"), c.name == "CRTUSRPRF"
+	user := c.arg("USRPRF")
+	isNew := c.name == "CRTUSRPRF"
 	switch err := c.checkUser(user); {
 	case isNew && err == nil:
 		return escape("CPF2214", user)
@@ -203,7 +204,8 @@ func setProfile(c *call) error {
 	if group == "*SAME" {
 		group = cmp.Or(c.Groups[user], "*NONE")
 	}
-	c.Groups[user], c.changed = group, true
+	c.Groups[user] = group
+	c.changed = true
 	c.tell(ifElse(isNew, "CPC2204", "CPC2205"), user)
 	return nil
 }

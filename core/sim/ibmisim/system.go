@@ -223,7 +223,8 @@ func (s *System) messageQueues() []object {
 }
 
 func (s *System) addLibrary(name string) error {
-	s.Libraries, s.changed = append(s.Libraries, name), true
+	s.Libraries = append(s.Libraries, name)
+	s.changed = true
 	return s.Disk.MkdirAll(libraryDir(name))
 }
 

@@ -49,7 +49,8 @@ type command struct {
 // that it is rejected.
 func readCommands(records []string, firstColumn int) []command {
 	var all []command
-	separator, continued := "", false
+	separator := ""
+	continued := false
 	for _, record := range records {
 		if !continued {
 			all = append(all, command{})
@@ -57,11 +58,14 @@ func readCommands(records []string, firstColumn int) []command {
 		c := &all[len(all)-1]
 		text := commentPattern.ReplaceAllString(record[min(len(record), firstColumn-1):min(len(record), 72)], " ")
 		text = strings.Join(strings.Fields(text), " ")
-		c.text, c.records = strings.TrimSpace(c.text+separator+text), append(c.records, record)
-		separator, continued = "", strings.HasSuffix(text, "-") || strings.HasSuffix(text, "+")
+		c.text = strings.TrimSpace(c.text + separator + text)
+		c.records = append(c.records, record)
+		separator = ""
+		continued = strings.HasSuffix(text, "-") || strings.HasSuffix(text, "+")
 		if continued {
 			if c.text = c.text[:len(c.text)-1]; strings.HasSuffix(text, "-") {
-				c.text, separator = strings.TrimSpace(c.text), " "
+				c.text = strings.TrimSpace(c.text)
+				separator = " "
 			}
 		}
 	}
@@ -97,7 +101,8 @@ func IDCAMS(input []string, now time.Time, run func(command string) (lines []str
 			codes["MAXCC"] = max(codes["MAXCC"], codes[set[1]])
 			report = append(report, " ")
 		case modalPattern.MatchString(text):
-			report, codes["MAXCC"] = append(report, "0IDC3207I REMAINDER OF COMMAND INPUT STREAM IGNORED"), codeSevere
+			report = append(report, "0IDC3207I REMAINDER OF COMMAND INPUT STREAM IGNORED")
+			codes["MAXCC"] = codeSevere
 		default:
 			var lines []string
 			if lines, codes["LASTCC"], err = run(text); err != nil {

@@ -114,7 +114,8 @@ var (
 // parseStatements splits JCL into statements.
 func parseStatements(text string) ([]statement, error) {
 	var all []statement
-	inData, continued := false, false
+	inData := false
+	continued := false
 	for i, record := range strings.Split(strings.TrimSuffix(text, "\n"), "\n") {
 		row := strings.TrimRight(record[:min(len(record), lastColumn+1)], " ") // columns 73 to 80 hold a sequence number
 		inData = inData && !strings.HasPrefix(row, "//") && !strings.HasPrefix(row, "/*")
@@ -193,7 +194,8 @@ func (r *jobBuilder) add(stmt statement) (err error) {
 		r.job.Params, err = r.parseParams(stmt.text, true)
 		return err
 	case stmt.kind == "PROC":
-		r.currentProc, r.procs[stmt.name] = stmt.name, []statement{stmt}
+		r.currentProc = stmt.name
+		r.procs[stmt.name] = []statement{stmt}
 	case stmt.kind == "PEND":
 		r.currentProc = ""
 	case r.currentProc != "":

@@ -63,7 +63,8 @@ func (x *execution) printLogMap(ctx context.Context, name string) (report []stri
 	err = x.withDataSet(ctx, false, name, func(g *zossim.Group, _ bool) error {
 		var failure error
 		if report, failure = g.PrintBSDS(name); failure != nil {
-			report, code = []string{"1CSQJ201I CSQJU004 UTILITY PROCESSING WAS UNSUCCESSFUL: " + failure.Error()}, 8
+			report = []string{"1CSQJ201I CSQJU004 UTILITY PROCESSING WAS UNSUCCESSFUL: " + failure.Error()}
+			code = 8
 		}
 		return nil
 	})

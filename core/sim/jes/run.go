@@ -238,7 +238,8 @@ func (x *execution) idcamsCommand(ctx context.Context, s Step, text string) (lin
 		err = x.use(ctx, false, func(e *sim.Estate) (err error) {
 			for _, g := range e.Groups() {
 				part, listErr := g.Catalog()
-				catalog.Clusters, catalog.NonVSAM = append(catalog.Clusters, part.Clusters...), append(catalog.NonVSAM, part.NonVSAM...)
+				catalog.Clusters = append(catalog.Clusters, part.Clusters...)
+				catalog.NonVSAM = append(catalog.NonVSAM, part.NonVSAM...)
 				err = errors.Join(err, listErr)
 			}
 			return err

@@ -56,7 +56,8 @@ func (h *Host) withDefaults(s LogSettings, ini mqini.File) LogSettings {
 	s.Secondary = cmp.Or(s.Secondary, number("LogSecondaryFiles"), limits.DefaultSecondary)
 	s.FilePages = cmp.Or(s.FilePages, number("LogFilePages"), limits.DefaultPages)
 	if s.Management = cmp.Or(s.Management, mqini.Manual); s.Type == mqini.Circular {
-		s.Management, s.First = "", 0
+		s.Management = ""
+		s.First = 0
 	}
 	return s
 }
@@ -96,7 +97,8 @@ func (m *Manager) stanza() string {
 
 // initialQMIni returns qm.ini as crtmqm writes it.
 func (m *Manager) initialQMIni(jsonLog bool) string {
-	s, optional := m.settings, [2]string{}
+	s := m.settings
+	optional := [2]string{}
 	if s.Type == mqini.Linear && m.host.release.since(902) {
 		optional[0] = fmt.Sprintf("   LogManagement=%s\n", s.Management)
 	}

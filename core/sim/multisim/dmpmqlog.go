@@ -109,7 +109,8 @@ func (d *dump) firstExtent(base wal.Header) (first wal.Header, err error) {
 }
 
 func (d *dump) printLog() error {
-	m, head := &d.log, d.log.control.Restart
+	m := &d.log
+	head := d.log.control.Restart
 	base, err := d.header(head.Segment)
 	if err != nil {
 		return d.failBecause(exitLogNotAvailable, msg("AMQ7017"), err)
@@ -123,7 +124,8 @@ func (d *dump) printLog() error {
 	}
 	// Every record of an XA unit shows the XID, which is not logged until the prepare.
 	records := engine.Records(m.options(), m.control.LogID, wal.Position{Segment: first.Number, LSN: first.Start})
-	next, found := first.Start, false
+	next := first.Start
+	found := false
 	for r, err := range records {
 		if err != nil {
 			return d.failBecause(exitLogNotAvailable, msg("AMQ7017"), err)
@@ -134,12 +136,14 @@ func (d *dump) printLog() error {
 		for _, u := range activeUnits(r) {
 			d.xids[u.ID] = cmp.Or(d.xids[u.ID], u.XID)
 		}
-		next, found = r.End, found || r.LSN <= d.from && d.from <= r.End && d.from%wal.Align == 0
+		next = r.End
+		found = found || r.LSN <= d.from && d.from <= r.End && d.from%wal.Align == 0
 	}
 	if d.has("s") && !found {
 		return usagef("no record starts at %s", formatLSN(d.from))
 	}
-	flag, extent := "0\n  -> CIRCULAR", platform{m}.SegmentFile(head.Segment)
+	flag := "0\n  -> CIRCULAR"
+	extent := platform{m}.SegmentFile(head.Segment)
 	if m.linear() {
 		flag = "1\n  -> LOG RETAIN"
 	}
@@ -161,7 +165,8 @@ func fields(pairs ...any) string {
 	const dots = " . . . . . . . . : "
 	var b strings.Builder
 	for i := 0; i < len(pairs); i += 2 {
-		label, value := fmt.Sprint(pairs[i], " "), pairs[i+1]
+		label := fmt.Sprint(pairs[i], " ")
+		value := pairs[i+1]
 		if lsn, ok := value.(wal.LSN); ok {
 			value = formatLSN(lsn)
 		}
@@ -192,11 +197,13 @@ func (d *dump) printRecord(r *engine.Record) {
 		entries[i].size = (entries[i].size/wal.Align + 2) * wal.Align
 		entries[0].size -= entries[i].size
 	}
-	queue, qid := "NULL", "{NULL_QID}"
+	queue := "NULL"
+	qid := "{NULL_QID}"
 	if r.Ref.Kind == engine.Queue {
 		hash := fnv.New32a()
 		hash.Write([]byte(r.Ref.Name))
-		queue, qid = r.Ref.Name, fmt.Sprintf("{Hash %d, Counter: 0}", hash.Sum32())
+		queue = r.Ref.Name
+		qid = fmt.Sprintf("{Hash %d, Counter: 0}", hash.Sum32())
 	}
 	lsn := r.LSN
 	for _, e := range entries {

@@ -112,7 +112,8 @@ const (
 // textRecord returns a record of AMQERR01.LOG in the layout of the release, for the locale
 // en_US. manager is empty in the system-wide log.
 func (m *Manager) textRecord(entry message, manager string) string {
-	h, now := m.host, m.host.now()
+	h := m.host
+	now := m.host.now()
 	program, pid, line := m.origin(entry.id)
 	var header []string
 	if h.release.since(710) {
@@ -170,7 +171,8 @@ func wrap(text string) string {
 
 // jsonRecord returns a line of AMQERR01.json, with the fields in IBM's order.
 func (m *Manager) jsonRecord(entry message) string {
-	h, now := m.host, m.host.now()
+	h := m.host
+	now := m.host.now()
 	program, pid, line := m.origin(entry.id)
 	severity := catalog[entry.id].severity
 	id := entry.id + string(rune(severity))
@@ -215,7 +217,8 @@ var (
 // capture) file of the process.
 func (m *Manager) logFailure(p ffst.Probe, entry message) {
 	m.log(entry)
-	h, dir := m.host, dataRoot+"/errors/"
+	h := m.host
+	dir := dataRoot + "/errors/"
 	name := fmt.Sprintf("%sAMQ%05d.0.FDC", dir, m.pid())
 	earlier, _ := fsys.ReadAll(h.disk, name) // the first report creates the file
 	record := ffst.Record{

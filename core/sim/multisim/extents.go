@@ -87,8 +87,10 @@ func (m *Manager) reusable() []int {
 
 // createLog creates the control file and the primary extents.
 func (m *Manager) createLog() error {
-	s, h := m.settings, m.host
-	m.control, m.ring = controlFile{LogID: m.state.LogID, Type: s.Type, FilePages: s.FilePages, First: s.First}, map[int]uint64{}
+	s := m.settings
+	h := m.host
+	m.control = controlFile{LogID: m.state.LogID, Type: s.Type, FilePages: s.FilePages, First: s.First}
+	m.ring = map[int]uint64{}
 	size := m.fileBytes()
 	if err := cmp.Or(h.quota.Take(int64(s.Primary)*size), h.makeDirs(m.logDir, "active")); err != nil {
 		return err
@@ -118,7 +120,10 @@ func (m *Manager) openLog() error {
 	if control.LogID != m.state.LogID {
 		return fmt.Errorf("%w: %s/amqhlctl.lfh belongs to another log", errControlFile, m.host.abs(m.logDir))
 	}
-	m.control, m.settings.Type, m.settings.FilePages, m.ring = control, control.Type, control.FilePages, map[int]uint64{}
+	m.control = control
+	m.settings.Type = control.Type
+	m.settings.FilePages = control.FilePages
+	m.ring = map[int]uint64{}
 	if m.linear() {
 		return nil
 	}
@@ -147,7 +152,8 @@ func (p platform) NextSegment(segment uint64) (name string, size int64, err erro
 	if !p.linear() {
 		p.ring[p.nextRingFile(segment)] = segment
 	}
-	name, run := p.SegmentFile(segment), &p.state.Run
+	name = p.SegmentFile(segment)
+	run := &p.state.Run
 	if h, err := wal.ReadHeader(p.host.disk, name); p.linear() && err == nil && h.Used() > 0 {
 		return "", 0, fmt.Errorf("the next extent %s already holds records; move it away", p.host.abs(name))
 	}
@@ -231,7 +237,8 @@ func (p platform) Checkpointed(points engine.RecoveryPoints) {
 // release saves the control file and removes the extents that no recovery needs, as far as
 // the log management allows.
 func (m *Manager) release(points engine.RecoveryPoints) error {
-	c, management := &m.control, m.settings.Management
+	c := &m.control
+	management := m.settings.Management
 	defer m.host.quota.Recount()
 	if !m.linear() {
 		if err := m.saveControl(); err != nil {
@@ -305,5 +312,7 @@ func (m *Manager) publish(points engine.RecoveryPoints) {
 	if m.settings.Management != mqini.Manual {
 		m.log(msg("AMQ7490", fmt.Sprint(run.Deleted)).with(run.Created, run.Reused))
 	}
-	run.Created, run.Reused, run.Deleted = 0, 0, 0
+	run.Created = 0
+	run.Reused = 0
+	run.Deleted = 0
 }

@@ -153,7 +153,9 @@ func dspmq(c *call) error {
 		if c.has("m") && m.name != c.flags["m"] || c.has("a") && !m.Running() {
 			continue
 		}
-		status, isDefault, standby := m.state.State, "no", "Not applicable"
+		status := m.state.State
+		isDefault := "no"
+		standby := "Not applicable"
 		if m.unreadable != nil {
 			status = "Status not available"
 		}

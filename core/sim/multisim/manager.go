@@ -274,12 +274,16 @@ func (m *Manager) start() ([]message, error) {
 		return nil, m.startFailure(err)
 	}
 	m.engine = e
-	m.state.State, m.state.Started, m.state.ReplayedFrom = running, h.now(), restart.From
+	m.state.State = running
+	m.state.Started = h.now()
+	m.state.ReplayedFrom = restart.From
 	if err := cmp.Or(e.Note(noteStarted, ""), e.Force(), m.saveState()); err != nil {
 		return nil, errors.Join(err, m.Crash())
 	}
 
-	from, unfinished, changes := restart.From, slices.Concat(restart.BackedOut, restart.InDoubt), 0
+	from := restart.From
+	unfinished := slices.Concat(restart.BackedOut, restart.InDoubt)
+	changes := 0
 	for _, u := range unfinished {
 		changes += u.Changes
 	}
@@ -395,7 +399,8 @@ func (m *Manager) Crash() error {
 
 func (m *Manager) stop(how string) error {
 	m.engine.Crash()
-	m.engine, m.state.State = nil, how
+	m.engine = nil
+	m.state.State = how
 	return m.saveState()
 }
 

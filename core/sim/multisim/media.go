@@ -78,7 +78,9 @@ func (m *Manager) recordDueImages() error {
 	}
 	minutes, _ := strconv.Atoi(mqscsim.Value(manager, "IMGINTVL")) // 0 if OFF
 	megabytes, _ := strconv.Atoi(mqscsim.Value(manager, "IMGLOGLN"))
-	now, end, recorded := m.host.now(), m.engine.Status().End.LSN, false
+	now := m.host.now()
+	end := m.engine.Status().End.LSN
+	recorded := false
 	for _, o := range m.engine.Objects() {
 		due := minutes > 0 && now.Sub(o.Image.Time) >= time.Duration(minutes)*time.Minute ||
 			megabytes > 0 && end-o.Image.LSN >= wal.LSN(megabytes)<<20

@@ -21,7 +21,8 @@ func msg(id string, comments ...string) message {
 
 // with sets the arithmetic inserts.
 func (m message) with(a1, a2 any) message {
-	m.a1, m.a2 = fmt.Sprint(a1), fmt.Sprint(a2)
+	m.a1 = fmt.Sprint(a1)
+	m.a2 = fmt.Sprint(a2)
 	return m
 }
 

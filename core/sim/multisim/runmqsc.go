@@ -111,9 +111,12 @@ func (m *Manager) reset(_ *mqscsim.Manager, c *mqscsim.Call) error {
 // queue manager at once releases those that no recovery needs.
 func (m *Manager) markArchived(c *mqscsim.Call, older bool) error {
 	c.RequireNoName()
-	h, name, status := m.host, c.Required("ARCHIVED"), m.engine.Status()
+	h := m.host
+	name := c.Required("ARCHIVED")
+	status := m.engine.Status()
 	kind, number, err := mq.ParseExtent(name)
-	segment, current := m.segmentOf(number, status.End.Segment), int64(status.End.Segment)
+	segment := m.segmentOf(number, status.End.Segment)
+	current := int64(status.End.Segment)
 	switch {
 	case c.Err != nil:
 		return c.Err
@@ -172,7 +175,9 @@ func (m *Manager) LogStatus() LogStatus {
 	s.Bytes = int64(s.Extents+s.Reusable) * m.fileBytes()
 	if m.Running() {
 		status := m.engine.Status()
-		s.Current, s.Restart, s.Media = m.extentName(status.End.Segment), m.extentName(status.Restart.Segment), m.extentName(status.Media.Segment)
+		s.Current = m.extentName(status.End.Segment)
+		s.Restart = m.extentName(status.Restart.Segment)
+		s.Media = m.extentName(status.Media.Segment)
 	}
 	return s
 }
@@ -191,7 +196,10 @@ func (m *Manager) SetStatus(attribute, value string) error {
 
 // status returns the attributes of DISPLAY QMSTATUS in the order of MQ 9.4.2.
 func (m *Manager) status(connections int) mqscsim.Object {
-	h, s, log, run := m.host, m.engine.Status(), m.LogStatus(), m.state.Run
+	h := m.host
+	s := m.engine.Status()
+	log := m.LogStatus()
+	run := m.state.Run
 	size := func(extents uint64) string { return megabytes(int64(extents) * m.extentBytes()) }
 	switch h.state.Misreport {
 	case "RECLOG":
@@ -201,7 +209,8 @@ func (m *Manager) status(connections int) mqscsim.Object {
 	}
 	var archiveLog, archiveSize, mediaSize, restartSize string
 	if m.linear() {
-		mediaSize, restartSize = size(s.End.Segment-s.Media.Segment+1), size(s.End.Segment-s.Restart.Segment+1)
+		mediaSize = size(s.End.Segment - s.Media.Segment + 1)
+		restartSize = size(s.End.Segment - s.Restart.Segment + 1)
 	}
 	if m.settings.Management == mqini.Archive {
 		var unneeded uint64
@@ -218,12 +227,19 @@ func (m *Manager) status(connections int) mqscsim.Object {
 	utilization := 100 * int(s.End.Segment-s.Restart.Segment+1) / m.settings.Primary
 
 	// The word SHARED is derived from IBM's constant MQFS_SHARED, and is unconfirmed.
-	diskSize, diskUsed, logDiskSize, logDiskUsed := "0", "0", "SHARED", "SHARED"
+	diskSize := "0"
+	diskUsed := "0"
+	logDiskSize := "SHARED"
+	logDiskUsed := "SHARED"
 	if total, free, limited := h.DiskSpace(); limited {
-		diskSize, diskUsed = megabytes(total), fmt.Sprint(100*(total-free)/total)
-		logDiskSize, logDiskUsed = diskSize, diskUsed
+		diskSize = megabytes(total)
+		diskUsed = fmt.Sprint(100 * (total - free) / total)
+		logDiskSize = diskSize
+		logDiskUsed = diskUsed
 	}
-	started, replayed, number := m.local(m.state.Started), m.local(m.state.ReplayedFrom.Time), strconv.Itoa
+	started := m.local(m.state.Started)
+	replayed := m.local(m.state.ReplayedFrom.Time)
+	number := strconv.Itoa
 	return mqscsim.Object{
 		"QMNAME", m.name, "TYPE", "QMGR", "STATUS", "RUNNING", "ARCHLOG", archiveLog, "ARCHSZ", archiveSize,
 		"AUTOCLUS", "NONE", "CHINIT", "RUNNING", "CHKPTCNT", number(run.Checkpoints), "CHKPTOPS", fmt.Sprint(s.Operations),

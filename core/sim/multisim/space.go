@@ -121,14 +121,16 @@ func (m *Manager) makeRoom(size int64, rollBack bool) error {
 	}
 	run := &m.state.Run
 	for {
-		logFull, diskFull := m.active()+size > m.capacity(), !m.diskHasRoom(size)
+		logFull := m.active()+size > m.capacity()
+		diskFull := !m.diskHasRoom(size)
 		var err error
 		switch {
 		case !logFull && !diskFull:
 			if run.Full {
 				m.log(msg("AMQ7464", m.name))
 			}
-			run.Full, run.Refused = false, false
+			run.Full = false
+			run.Refused = false
 			return nil
 		case m.checkpointFrees():
 			err = m.engine.Checkpoint()
@@ -138,7 +140,8 @@ func (m *Manager) makeRoom(size int64, rollBack bool) error {
 			if !run.Refused {
 				m.log(msg("AMQ6708", m.host.abs(m.logDir)+"/active/", m.name))
 			}
-			run.Refused, err = true, fmt.Errorf("AMQ6708, reason 2102: the log file system is full: %w", syscall.ENOSPC)
+			run.Refused = true
+			err = fmt.Errorf("AMQ6708, reason 2102: the log file system is full: %w", syscall.ENOSPC)
 		}
 		if err != nil {
 			return err
@@ -148,7 +151,8 @@ func (m *Manager) makeRoom(size int64, rollBack bool) error {
 
 // diskHasRoom reports whether the extents for size more bytes exist or can be created.
 func (m *Manager) diskHasRoom(size int64) bool {
-	disk, current := &m.host.quota, m.engine.Log().Current()
+	disk := &m.host.quota
+	current := m.engine.Log().Current()
 	if disk.Size == 0 {
 		return true
 	}
@@ -175,7 +179,8 @@ const longRunningAge = time.Minute
 // rollBackOldest reports a full log and, if allowed, rolls back the oldest unit of work. It
 // fails if that unit is in doubt, because rolling back another would free nothing.
 func (m *Manager) rollBackOldest(allowed bool) error {
-	u, run := m.oldestUnit(), &m.state.Run
+	u := m.oldestUnit()
+	run := &m.state.Run
 	if !run.Full {
 		cause := "AMQ7466"
 		if u != nil && m.host.now().Sub(u.First.Time) >= longRunningAge {
@@ -203,7 +208,8 @@ func (m *Manager) logDiskUsage() {
 	if !limited {
 		return
 	}
-	percent, last := 100*float64(size-free)/float64(size), &m.state.Run.DiskUsed
+	percent := 100 * float64(size-free) / float64(size)
+	last := &m.state.Run.DiskUsed
 	if change := int64(percent) - *last; max(change, -change) >= 5 {
 		*last = int64(percent)
 		for _, dir := range []string{m.dataDir, m.logDir} {

@@ -19,9 +19,11 @@ func dspmqtrn(c *call) error {
 		if u.First.LSN == 0 || !c.has("a") && !(u.Prepared && external) {
 			continue
 		}
-		status, xid := "ACTIVE", ""
+		status := "ACTIVE"
+		xid := ""
 		if u.Prepared {
-			status, xid = "PREPARED", fmt.Sprintf("\n   XID(%X)", u.XID)
+			status = "PREPARED"
+			xid = fmt.Sprintf("\n   XID(%X)", u.XID)
 		}
 		c.printf("%s\n   Status(%s) ApplTag(%s)", c.format(msg("AMQ7056").with(0, u.ID)), status, u.Application)
 		c.printf("   Started(%s) UOWLog(%s)%s", m.local(u.First.Time).Format("2006-01-02 15.04.05"), m.extentName(u.First.Segment), xid)

@@ -42,7 +42,8 @@ func (p Process) db2(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	output, open := "DB2>\n", sim.OpenReadOnly
+	output := "DB2>\n"
+	open := sim.OpenReadOnly
 	if strings.Contains(string(input), associateFunction) {
 		open = sim.Open
 	}
@@ -76,7 +77,8 @@ func asSQLError(err error) *sqlError {
 	case errors.As(err, &query):
 		id, text, _ = strings.Cut(mq.FirstLine(query.Body), ": ")
 	case errors.As(err, &escape):
-		id, text = escape.ID, escape.Text
+		id = escape.ID
+		text = escape.Text
 	default:
 		return nil
 	}

@@ -42,7 +42,8 @@ func (d *Disk) Take(n int64) error {
 		return nil
 	}
 	if !d.counted {
-		d.used, d.counted = d.Used(), true
+		d.used = d.Used()
+		d.counted = true
 	}
 	if d.used+n > d.Size {
 		return &fs.PathError{Op: "write", Path: d.Dir, Err: syscall.ENOSPC}

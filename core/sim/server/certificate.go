@@ -23,7 +23,8 @@ import (
 // loopback interface, and the file of the CA that signed it. Only the CA is kept in the
 // estate, so clients need no new file when the listen address changes.
 func issueCertificate(estate, host string) (_ tls.Certificate, caFile string, _ error) {
-	caFile, keyFile := filepath.Join(estate, "server-ca.pem"), filepath.Join(estate, "server-ca.key")
+	caFile = filepath.Join(estate, "server-ca.pem")
+	keyFile := filepath.Join(estate, "server-ca.key")
 	ca, err := tls.LoadX509KeyPair(caFile, keyFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		ca, err = createCA(caFile, keyFile)

@@ -59,7 +59,8 @@ func (s *Server) runMQSC(w http.ResponseWriter, r *http.Request) (any, error) {
 	}
 	body := object{"commandResponse": responses, "overallCompletionCode": 0, "overallReasonCode": 0}
 	if slices.ContainsFunc(responses, func(c commandResponse) bool { return c.CompletionCode != 0 }) {
-		body["overallCompletionCode"], body["overallReasonCode"] = completionFailed, reasonCommandFailed
+		body["overallCompletionCode"] = completionFailed
+		body["overallReasonCode"] = reasonCommandFailed
 	}
 	return body, err
 }
@@ -75,7 +76,8 @@ func runOnZOS(ctx context.Context, e *sim.Estate, m sim.QueueManager, text strin
 		if strings.HasPrefix(line, "CSQN205I") || responses == nil {
 			var set commandResponse
 			if !strings.Contains(line, "RETURN=00000000") {
-				set.CompletionCode, set.ReasonCode = completionFailed, reasonCommandFailed
+				set.CompletionCode = completionFailed
+				set.ReasonCode = reasonCommandFailed
 			}
 			responses = append(responses, set)
 		}
@@ -104,7 +106,8 @@ func oneLinePerObject(set []string) []string {
 		switch words := strings.Fields(line); {
 		case strings.HasPrefix(line, "CSQM293I"):
 		case strings.HasPrefix(line, "CSQM201I"): // CSQM201I +QM01 CSQMDRTC  DISPLAY QUEUE DETAILS
-			messages, inObject = append(messages, objectMessages[words[4]]+" "+words[1]), true
+			messages = append(messages, objectMessages[words[4]]+" "+words[1])
+			inObject = true
 		case !inObject:
 			messages = append(messages, strings.Replace(line, " CSQMDRTC ", " CSQMDRTS ", 1))
 		case words[0] == "END":

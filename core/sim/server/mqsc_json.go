@@ -93,7 +93,8 @@ func toParam(keyword string, value any) mqsc.Param {
 func toJSONResponses(responses []commandResponse) ([]commandResponse, error) {
 	var objects, messages, failures []commandResponse
 	for _, response := range responses {
-		response.Message, response.Text = response.Text, nil
+		response.Message = response.Text
+		response.Text = nil
 		if response.CompletionCode != 0 {
 			failures = append(failures, response)
 			continue

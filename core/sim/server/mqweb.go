@@ -42,7 +42,8 @@ func newError(status int, id, text, action string) *restError {
 func (e *restError) Error() string { return e.Message }
 
 func (e *restError) withReason(code int) *restError {
-	e.CompletionCode, e.ReasonCode = completionFailed, code
+	e.CompletionCode = completionFailed
+	e.ReasonCode = code
 	return e
 }
 
@@ -60,7 +61,8 @@ func (h handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		failure := newError(http.StatusInternalServerError, "MQWB0000E", "An unexpected exception '"+err.Error()+"' occurred.", "Check the estate with mqhk sim status.")
 		errors.As(err, &failure)
-		status, body = failure.status, object{"error": []*restError{failure}}
+		status = failure.status
+		body = object{"error": []*restError{failure}}
 	}
 	if body == nil {
 		w.WriteHeader(http.StatusNoContent)

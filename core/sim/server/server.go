@@ -144,9 +144,11 @@ func (s *Server) routes() http.Handler {
 // estate is read-only. The context only limits the wait for the estate: do must not use
 // the context of the request for a change, because the client may disconnect.
 func (s *Server) withEstate(ctx context.Context, write bool, do func(*sim.Estate) error) (err error) {
-	open, lock := sim.OpenReadOnly, s.estateLock.RLocker()
+	open := sim.OpenReadOnly
+	lock := s.estateLock.RLocker()
 	if write {
-		open, lock = sim.Open, &s.estateLock
+		open = sim.Open
+		lock = &s.estateLock
 		requestlog.FromContext(ctx).Changes = true
 	}
 	lock.Lock()

@@ -269,7 +269,8 @@ func (r *runner) continueLong(ctx context.Context, u Unit, st step) {
 	case st.InDoubt == 0:
 		r.endLong(ctx, u, st)
 	case r.succeeded("prepare", r.name(st.Queue), u.Prepare(ctx, fmt.Appendf(nil, "mqhk-sim-xid-%d", st.Unit))):
-		st.Kind, st.At = endPrepared, r.now.add(st.InDoubt)
+		st.Kind = endPrepared
+		st.At = r.now.add(st.InDoubt)
 		r.schedule(st)
 	default:
 		r.retry(st)

@@ -128,7 +128,9 @@ func (p Profile) Validate() error {
 
 // pickQueue returns the index of a random queue, weighted by share.
 func (p *Profile) pickQueue(rng *rand.Rand) int {
-	x, total, sum := rng.Float64(), 0.0, 0.0
+	x := rng.Float64()
+	total := 0.0
+	sum := 0.0
 	for _, q := range p.Queues {
 		total += q.Share
 	}

@@ -98,10 +98,12 @@ func (r *runner) nextEvent() (event int, at timestamp) {
 	if !r.Initialized {
 		return eventInitialize, r.now
 	}
-	event, at = eventMinuteEnd, r.MinuteEnd
+	event = eventMinuteEnd
+	at = r.MinuteEnd
 	consider := func(candidate int, t timestamp) {
 		if t != 0 && t < at {
-			event, at = candidate, t
+			event = candidate
+			at = t
 		}
 	}
 	consider(eventBurstEnd, r.BurstEnd)
@@ -158,7 +160,8 @@ func (r *runner) run(cancelable context.Context, end timestamp, setClock func(ti
 			r.BurstEnd = 0
 			r.drawArrivals()
 		case eventMinuteEnd:
-			r.MinuteEnd, r.Weight = (r.now/minute+1)*minute, r.Profile.weightAt(r.now.in(r.zone))
+			r.MinuteEnd = (r.now/minute + 1) * minute
+			r.Weight = r.Profile.weightAt(r.now.in(r.zone))
 			r.drawArrivals()
 		}
 	}

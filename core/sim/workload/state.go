@@ -107,7 +107,8 @@ func (ts timestamp) add(d time.Duration) timestamp { return ts + timestamp(d/tim
 
 // New returns a workload that starts at from. The profile must be valid.
 func New(p Profile, seed uint64, from time.Time) *State {
-	p.Hours, p.Queues = slices.Clone(p.Hours), slices.Clone(p.Queues)
+	p.Hours = slices.Clone(p.Hours)
+	p.Queues = slices.Clone(p.Queues)
 	// PCG needs two seed values. The second is constant ("mqhk" in ASCII), so that one
 	// number identifies a workload.
 	random, _ := rand.NewPCG(seed, 0x6d71686b).MarshalBinary() // cannot fail
@@ -128,7 +129,9 @@ func (s *State) Counts() (generated uint64, queued int) { return s.saved.Message
 // time in the past has no effect.
 func (s *State) Pause(until time.Time) {
 	if end := timestamp(until.UnixMicro()); end > s.saved.Until {
-		s.saved.Until, s.saved.MinuteEnd, s.saved.Arrivals = end, end, [numStreams]timestamp{}
+		s.saved.Until = end
+		s.saved.MinuteEnd = end
+		s.saved.Arrivals = [numStreams]timestamp{}
 	}
 }
 

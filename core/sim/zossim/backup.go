@@ -78,7 +78,8 @@ func (g *Group) BackupRunning() bool {
 // continueBackup completes the backup in progress (s.Task) if its end time has been
 // reached. The backup hangs while the member's log is full.
 func (s *structure) continueBackup() error {
-	g, running := s.group, s.Task
+	g := s.group
+	running := s.Task
 	if running == nil || g.now().Before(running.Ended) {
 		return nil
 	}
@@ -100,7 +101,8 @@ func (s *structure) continueBackup() error {
 		return err
 	}
 	running.Ended = g.now()
-	s.Backup, s.Task = running, nil
+	s.Backup = running
+	s.Task = nil
 	m.issue("CSQE121I", "CSQELBK1 Backup of structure %s completed at RBA=%016X, size %d MB", s.Name, running.End, running.Bytes>>20)
 	return g.save()
 }

@@ -138,8 +138,10 @@ func (g *Group) readBSDS(dataSet string) (*memberLog, error) {
 func (l *memberLog) loadBSDS() {
 	for c := 1; c <= bsds.Copies; c++ {
 		if read, err := l.group.readBSDS(l.bsdsName(c)); err == nil && read.member == l.member {
-			l.bsds, l.bsdsErr = read.bsds, nil
-			l.EndRBA, l.DurableRBA = max(l.EndRBA, l.bsds.HighestRBA), max(l.DurableRBA, l.bsds.HighestRBA)
+			l.bsds = read.bsds
+			l.bsdsErr = nil
+			l.EndRBA = max(l.EndRBA, l.bsds.HighestRBA)
+			l.DurableRBA = max(l.DurableRBA, l.bsds.HighestRBA)
 			return
 		}
 	}
@@ -147,7 +149,8 @@ func (l *memberLog) loadBSDS() {
 }
 
 func (l *memberLog) saveBSDS() error {
-	l.bsds.Member, l.bsds.LRSN = l.Name, l.group.LRSN
+	l.bsds.Member = l.Name
+	l.bsds.LRSN = l.group.LRSN
 	content, err := json.Marshal(&l.bsds)
 	for c := 1; c <= bsds.Copies && err == nil; c++ {
 		err = fsys.Replace(l.group.disk, dataSetPath(l.bsdsName(c)), content)
@@ -178,7 +181,8 @@ func (l *memberLog) ranges() []locatedRange {
 	for _, a := range l.bsds.Archives {
 		i := slices.IndexFunc(all[:activeCount], func(r locatedRange) bool { return r.Start == a.Start })
 		if i < 0 {
-			i, all = len(all), append(all, locatedRange{logRange: a.logRange})
+			i = len(all)
+			all = append(all, locatedRange{logRange: a.logRange})
 		}
 		all[i].dataSets = append(all[i].dataSets, l.archiveNames(a).listed()...)
 	}
@@ -237,7 +241,8 @@ func (l *memberLog) logMap() bsds.Report {
 		HighestWritten: rbaOf(l.EndRBA), WrittenAt: lrsnTime(max(l.LastLRSN, l.bsds.LRSN)), HighestOffloaded: rbaOf(0),
 	}
 	if g.Spec.IsGroup() {
-		report.Group, report.Number = g.Spec.Name, l.number()
+		report.Group = g.Spec.Name
+		report.Number = l.number()
 	}
 	for c := range bsds.Copies {
 		for _, a := range l.bsds.Active {
@@ -245,7 +250,8 @@ func (l *memberLog) logMap() bsds.Report {
 				continue
 			}
 			entry := l.logMapEntry(a.Names[c], a.logRange)
-			entry.Created, entry.Status = g.wallClock(g.Created).Time, bsds.NotReusable
+			entry.Created = g.wallClock(g.Created).Time
+			entry.Status = bsds.NotReusable
 			// The log was switched before it was full.
 			entry.Truncated = a.End != 0 && a.End-a.Start < uint64(g.Spec.LogSize)
 			switch {
@@ -262,7 +268,9 @@ func (l *memberLog) logMap() bsds.Report {
 				continue
 			}
 			entry.Created = g.wallClock(lrsnTime(cmp.Or(a.EndLRSN, l.bsds.Utility))).Time
-			entry.Volume, entry.Unit, entry.Catalogued = archiveVolume, archiveUnit, bsds.Yes
+			entry.Volume = archiveVolume
+			entry.Unit = archiveUnit
+			entry.Catalogued = bsds.Yes
 			report.Archive[c] = append(report.Archive[c], entry)
 			report.HighestOffloaded = entry.End
 		}

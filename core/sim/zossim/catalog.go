@@ -115,7 +115,10 @@ func (s *smds) catalogEntry() idcams.Cluster {
 		volume := idcams.Volume{Serial: fmt.Sprintf("MQS%03d", i+1), Device: device3390}
 		v := idcams.ClusterVolume{Volume: volume, Flag: "PRIME", Extents: catalogNumber(int64(extents)), Allocated: size, Used: size}
 		if extents == 0 {
-			v.Serial, v.Flag, v.Allocated, v.Used = "*", "CANDIDATE", catalogNumber(0), catalogNumber(0)
+			v.Serial = "*"
+			v.Flag = "CANDIDATE"
+			v.Allocated = catalogNumber(0)
+			v.Used = catalogNumber(0)
 		}
 		c.Volumes = append(c.Volumes, v)
 	}
@@ -137,7 +140,8 @@ func (g *Group) deleteDataSet(statement string) ([]string, error) {
 	if match == nil {
 		return jobOutput(12, "IDC3202I ABOVE TEXT BYPASSED UNTIL NEXT COMMAND. CONDITION CODE IS 12"), nil
 	}
-	name, purge := match[1], match[2] == "PURGE"
+	name := match[1]
+	purge := match[2] == "PURGE"
 	notDeleted := "IDC0551I ** ENTRY " + name + " NOT DELETED"
 	entry, _ := g.archiveEntry(name)
 	dir := g.locateArchive(name)

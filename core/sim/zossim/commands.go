@@ -71,7 +71,8 @@ func (m *member) stopQueueManager(c *mqscsim.Call) error {
 }
 
 func (m *member) defineLocalQueue(c *mqscsim.Call) error {
-	name, shared := c.Value("QLOCAL"), c.Choice("QSGDISP", "QMGR", "QMGR", "SHARED") == "SHARED"
+	name := c.Value("QLOCAL")
+	shared := c.Choice("QSGDISP", "QMGR", "QMGR", "SHARED") == "SHARED"
 	if !queueName.MatchString(name) {
 		c.Fail(mqscsim.BadValue("QLOCAL", name))
 	}
@@ -114,7 +115,8 @@ func structureNotFound(name string) *mqscsim.Error {
 }
 
 func (m *member) defineStructure(c *mqscsim.Call) error {
-	g, name := m.group, c.Value("CFSTRUCT")
+	g := m.group
+	name := c.Value("CFSTRUCT")
 	switch {
 	case !structureName.MatchString(name):
 		c.Fail(mqscsim.BadValue("CFSTRUCT", name))
@@ -170,10 +172,12 @@ func (m *member) applyAttributes(c *mqscsim.Call, name string, d Definition) Def
 		}
 		return d
 	}
-	d.RecAuto, d.DSExpand = c.Flag("RECAUTO", d.RecAuto), c.Flag("DSEXPAND", d.DSExpand)
+	d.RecAuto = c.Flag("RECAUTO", d.RecAuto)
+	d.DSExpand = c.Flag("DSEXPAND", d.DSExpand)
 	d.ConLoss = c.Choice("CFCONLOS", d.ConLoss, "ASQMGR", "TERMINATE", "TOLERATE")
 	if offload := c.Choice("OFFLOAD", d.Offload, "SMDS", "DB2"); offload != d.Offload {
-		d.Offload, d.Rules = offload, defaultRules(offload)
+		d.Offload = offload
+		d.Rules = defaultRules(offload)
 	}
 	// Offload rule n moves messages larger than OFFLDnSZ out of the structure once it is
 	// OFFLDnTH percent full.
@@ -182,7 +186,8 @@ func (m *member) applyAttributes(c *mqscsim.Call, name string, d Definition) Def
 		rule.Size = c.Size(fmt.Sprintf("OFFLD%dSZ", i+1), rule.Size, func(n int64) bool { return n <= 64<<10 })
 		rule.Threshold = int64(c.Number(fmt.Sprintf("OFFLD%dTH", i+1), int(rule.Threshold), 0, 100))
 	}
-	d.DSBlock, d.DSBufs = c.Size("DSBLOCK", d.DSBlock, sizing.ValidBlockSize), c.Number("DSBUFS", d.DSBufs, 1, 9999)
+	d.DSBlock = c.Size("DSBLOCK", d.DSBlock, sizing.ValidBlockSize)
+	d.DSBufs = c.Number("DSBUFS", d.DSBufs, 1, 9999)
 	switch d.DSGroup = cmp.Or(c.Value("DSGROUP"), d.DSGroup); {
 	case d.DSGroup == "" && d.Offload == "SMDS":
 		c.Fail(mqscsim.Errorf("CSQM132I", "OFFLOAD(SMDS) REQUIRES DSGROUP"))
@@ -327,7 +332,8 @@ func (m *member) resetStructure(c *mqscsim.Call) error {
 // CFSTRUCT(APP1) selects the one that member QM01 owns in structure APP1, and SMDS(*)
 // those of all members; SMDSCONN works likewise. It sets c.Err if there are none.
 func (m *member) dataSets(c *mqscsim.Call) []*smds {
-	s, owner := m.namedStructure(c), c.Value(c.Object())
+	s := m.namedStructure(c)
+	owner := c.Value(c.Object())
 	if c.Err != nil {
 		return nil
 	}
@@ -342,7 +348,8 @@ func (m *member) dataSets(c *mqscsim.Call) []*smds {
 // applies; it is stored as 0 for DSBUFS and as "" for DSEXPAND.
 func (m *member) alterSMDS(c *mqscsim.Call) error {
 	selected := m.dataSets(c)
-	expand, buffers := c.Choice("DSEXPAND", "", "YES", "NO", "DEFAULT"), 0
+	expand := c.Choice("DSEXPAND", "", "YES", "NO", "DEFAULT")
+	buffers := 0
 	if c.Value("DSBUFS") != "DEFAULT" {
 		buffers = c.Number("DSBUFS", 0, 1, 9999)
 	}
@@ -351,7 +358,8 @@ func (m *member) alterSMDS(c *mqscsim.Call) error {
 	}
 	for _, d := range selected {
 		if c.Has("DSBUFS") {
-			d.DSBufs, d.Buffers = buffers, bufferPool{}
+			d.DSBufs = buffers
+			d.Buffers = bufferPool{}
 			d.report("CSQE243I", "%s now has DSBUFS(%s)", d.id(), c.Value("DSBUFS"))
 		}
 		if expand == "" {
@@ -368,7 +376,8 @@ func (m *member) alterSMDS(c *mqscsim.Call) error {
 
 func (m *member) resetSMDS(c *mqscsim.Call) error {
 	selected := m.dataSets(c)
-	access, status := c.Choice("ACCESS", "", "ENABLED", "DISABLED"), c.Choice("STATUS", "", "FAILED", "RECOVERED")
+	access := c.Choice("ACCESS", "", "ENABLED", "DISABLED")
+	status := c.Choice("STATUS", "", "FAILED", "RECOVERED")
 	switch {
 	case c.Err != nil:
 		return c.Err
@@ -399,7 +408,8 @@ func (m *member) resetSMDS(c *mqscsim.Call) error {
 
 // setSMDSConnection runs START SMDSCONN and STOP SMDSCONN.
 func (m *member) setSMDSConnection(c *mqscsim.Call) error {
-	stop, availability := c.Verb == "STOP", "NORMAL"
+	stop := c.Verb == "STOP"
+	availability := "NORMAL"
 	if stop {
 		availability = "STOPPED"
 	}

@@ -108,8 +108,10 @@ func (m *member) restartConditionally(confirmed bool) error {
 	// repeated, also with another restart control record.
 	return m.restart(func() error {
 		record := l.bsds.lastRestart()
-		record.Active, record.Completed = false, true
-		m.EndRBA, m.DurableRBA = end, end
+		record.Active = false
+		record.Completed = true
+		m.EndRBA = end
+		m.DurableRBA = end
 		return l.startActiveLog(next)
 	})
 }
@@ -181,12 +183,14 @@ func (l *memberLog) truncated() (_ *memberLog, end uint64, _ error) {
 	end = (cut + pageSize - 1) / pageSize * pageSize
 	shorten := func(r *logRange) {
 		if r.End == 0 || r.End > cut {
-			r.End, r.Cut = end, min(cut, cmp.Or(r.Cut, cut))
+			r.End = end
+			r.Cut = min(cut, cmp.Or(r.Cut, cut))
 			r.EndLRSN = cmp.Or(l.bsds.lastRestart().EndLRSN, r.EndLRSN, l.group.LRSN)
 		}
 	}
 	b := l.bsds
-	b.Restarts, b.Active = slices.Clone(b.Restarts), slices.Clone(b.Active)
+	b.Restarts = slices.Clone(b.Restarts)
+	b.Active = slices.Clone(b.Active)
 	b.Checkpoints = slices.DeleteFunc(slices.Clone(b.Checkpoints), func(c checkpoint) bool { return c.End >= cut })
 	b.Archives = slices.DeleteFunc(slices.Clone(b.Archives), func(a archiveLog) bool { return a.Start >= cut })
 	for i := range b.Archives {
@@ -204,7 +208,8 @@ func (l *memberLog) truncated() (_ *memberLog, end uint64, _ error) {
 
 // findCut returns the first RBA that the active restart control record discards.
 func (l *memberLog) findCut() (uint64, error) {
-	control, ranges := l.bsds.lastRestart(), l.ranges()
+	control := l.bsds.lastRestart()
+	ranges := l.ranges()
 	i := len(ranges) - 1
 	switch {
 	case control.EndLRSN != 0:
@@ -279,7 +284,8 @@ func (g *Group) reply(operands string) error {
 	if i < 0 {
 		return g.rejectCommand("IEE707I %02d NOT OUTSTANDING", id)
 	}
-	m, answer := g.Members[i], match[2]
+	m := g.Members[i]
+	answer := match[2]
 	g.print("IEE600I REPLY TO %02d IS;%s", id, answer)
 	m.AwaitsReply = false
 	if answer == "N" {

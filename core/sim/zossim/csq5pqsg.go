@@ -67,9 +67,11 @@ func (u *qsgUtility) refuse(format string, args ...any) error {
 }
 
 func (u *qsgUtility) run(parm []string) error {
-	name, args := parm[0], parm[1:]
+	name := parm[0]
+	args := parm[1:]
 	if strings.HasSuffix(name, " QMGR") && len(args) > 0 {
-		u.qmgr, args = args[0], args[1:]
+		u.qmgr = args[0]
+		args = args[1:]
 	}
 	switch {
 	case qsgFunctions[name] == nil:
@@ -154,7 +156,8 @@ func (u *qsgUtility) addMember() error {
 		u.print("CSQU566I Unable to get attributes for admin structure, CF not found or not allocated")
 	}
 	if m != nil {
-		m.NoXCFEntry, u.code = false, qsgWarning
+		m.NoXCFEntry = false
+		u.code = qsgWarning
 		u.print("CSQU546E Unable to add QMGR %s entry, already exists in DB2 table CSQ.ADMIN_B_QMGR", u.qmgr)
 		return nil
 	}
@@ -233,7 +236,8 @@ func (m *member) neededToRecover(s *structure) bool {
 	}
 	// A commit record does not name a structure, so it counts unless all of its messages
 	// are known to be elsewhere.
-	needed, elsewhere := false, map[uint64]bool{}
+	needed := false
+	elsewhere := map[uint64]bool{}
 	err = mergeLogs([]*logReader{{log: m.log, ranges: ranges, rba: ranges[0].Start}}, func(_ *member, r *record) {
 		if r.kind == putRecord && r.structure != s.Name {
 			elsewhere[r.lrsn] = true

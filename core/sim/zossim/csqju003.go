@@ -59,7 +59,8 @@ func (g *Group) RunCSQJU003(bsdsNames []string, statements string) (lines []stri
 		case s.err == nil && s.run(l):
 			lines = append(lines, "CSQJ225I "+s.operation+" OPERATION SUCCESSFULLY COMPLETED")
 		default:
-			lines, returnCode = append(lines, s.err.Error()), utilityFailed
+			lines = append(lines, s.err.Error())
+			returnCode = utilityFailed
 		}
 	}
 	g.LRSN = max(g.LRSN, l.bsds.LRSN)
@@ -125,14 +126,16 @@ func parseStatements(sysin string) []*statement {
 			continue
 		}
 		if s.operation == "" {
-			s.operation, fields = fields[0], append(fields[1:], "")
+			s.operation = fields[0]
+			fields = append(fields[1:], "")
 		}
 		list, continued := strings.CutSuffix(fields[0], ",")
 		for parameter := range strings.SplitSeq(list, ",") {
 			s.add(parameter)
 		}
 		if !continued {
-			all, s = append(all, s), &statement{parameters: map[string]string{}}
+			all = append(all, s)
+			s = &statement{parameters: map[string]string{}}
 		}
 	}
 	s.fail("CSQJ211E", "UNEXPECTED END OF DATA ON SYSIN DATA SET") // not shown if s has only comments
@@ -257,7 +260,9 @@ func (l *memberLog) deleteLog(s *statement) error {
 
 // newLog runs NEWLOG, which adds one copy of an active or archive log to the BSDS.
 func (l *memberLog) newLog(s *statement) error {
-	name, archived, hasRange := s.parameters["DSNAME"], s.count("COPY1VOL", "COPY2VOL") > 0, s.count("STARTRBA", "ENDRBA") > 0
+	name := s.parameters["DSNAME"]
+	archived := s.count("COPY1VOL", "COPY2VOL") > 0
+	hasRange := s.count("STARTRBA", "ENDRBA") > 0
 	s.require(name != "" && s.count("COPY1", "COPY2", "COPY1VOL", "COPY2VOL") == 1, "specify DSNAME and one of COPY1, COPY2, COPY1VOL and COPY2VOL")
 	s.require(s.count("STARTRBA", "ENDRBA") != 1 && s.count("STRTLRSN", "ENDLRSN") != 1 && s.count("STARTIME", "ENDTIME") != 1, "specify both ends of a range")
 	s.require(!archived || hasRange && s.count("UNIT") == 1, "an archive log needs STARTRBA, ENDRBA and UNIT")
@@ -287,7 +292,8 @@ func (l *memberLog) newLog(s *statement) error {
 	case len(b.Active) == maxActiveLogs:
 		return mqscsim.Errorf("CSQJ216E", "BSDS ACTIVE LOG DATA SET RECORD IS FULL, DDNAME=SYSUT1")
 	default:
-		i, b.Active = len(b.Active), append(b.Active, activeLog{})
+		i = len(b.Active)
+		b.Active = append(b.Active, activeLog{})
 	}
 	b.Active[i].Names[c] = name
 	return nil

@@ -77,7 +77,8 @@ func copyDataSet(from fsys.FS, source string, to fsys.FS, target string) error {
 	if err != nil {
 		return err
 	}
-	written, zeros := content, make([]byte, pageSize)
+	written := content
+	zeros := make([]byte, pageSize)
 	for bytes.HasSuffix(written, zeros) {
 		written = written[:len(written)-pageSize]
 	}
@@ -169,7 +170,8 @@ func (g *Group) PrintBSDS(dataSet string) ([]string, error) {
 	}
 	report := l.logMap()
 	if report.DataSet = dataSet; g.BSDSOwner(dataSet) == "" || !l.active() {
-		report.HighestWritten, report.WrittenAt = rbaOf(l.bsds.HighestRBA), lrsnTime(l.bsds.LRSN)
+		report.HighestWritten = rbaOf(l.bsds.HighestRBA)
+		report.WrittenAt = lrsnTime(l.bsds.LRSN)
 	}
 	return strings.Split(strings.TrimSuffix(report.String(), "\n"), "\n"), nil
 }

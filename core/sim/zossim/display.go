@@ -71,13 +71,16 @@ func (m *member) displayQueues(c *mqscsim.Call) error {
 	for _, s := range m.group.sortedStructures() {
 		queues = append(queues, slices.DeleteFunc(sortedValues(s.Queues), func(q *queue) bool { return !q.definedInDB2() })...)
 	}
-	nameAttribute, typeValue := "QUEUE", "QLOCAL"
+	nameAttribute := "QUEUE"
+	typeValue := "QLOCAL"
 	if c.Object() == "QSTATUS" {
-		nameAttribute, typeValue = "QSTATUS", "QUEUE"
+		nameAttribute = "QSTATUS"
+		typeValue = "QUEUE"
 	}
 	var objects []mqscsim.Object
 	for _, q := range queues {
-		disposition, depth := "QMGR", strconv.Itoa(q.depth())
+		disposition := "QMGR"
+		depth := strconv.Itoa(q.depth())
 		if q.structure != nil {
 			disposition = "SHARED"
 			if q.structure.failed() {
@@ -102,7 +105,8 @@ func (g *Group) snapshot() *zos.Group {
 		return snapshot
 	}
 	snapshot.Name = g.Spec.Name
-	entries, used := adminEntriesPerMember*len(g.Members), len(g.Members)+len(g.Units)
+	entries := adminEntriesPerMember * len(g.Members)
+	used := len(g.Members) + len(g.Units)
 	snapshot.Admin = zos.Structure{
 		Name: zos.AdminStructure, Type: "ADMIN", Status: zos.Active, OffloadUse: "NONE", Connections: g.connections(zos.AdminStructure, false /* failed */),
 		SizeMaxKB: numberOf(adminBaseKB + adminKBPerMember*len(g.Members)), SizeUsed: numberOf(min(100, used*100/entries)), EntriesMax: numberOf(entries), EntriesUsed: numberOf(used),
@@ -136,7 +140,9 @@ func (m *member) snapshot() zos.Member {
 	}
 	observed.System = zos.Parameters{"LOGLOAD": strconv.Itoa(logLoad), "STATIME": strconv.Itoa(int(statisticsInterval.Minutes()))}
 	if g.Spec.IsGroup() {
-		observed.System["QSGNAME"], observed.System["DSGNAME"], observed.System["DB2NAME"] = g.Spec.Name, DB2DataSharingGroup, DB2Subsystem
+		observed.System["QSGNAME"] = g.Spec.Name
+		observed.System["DSGNAME"] = DB2DataSharingGroup
+		observed.System["DB2NAME"] = DB2Subsystem
 	}
 	const pageSetPages = 25600 // nominal: a simulated page set never fills
 	observed.PageSets = []zos.PageSet{{ID: 0, Pages: numberOf(pageSetPages)}}
@@ -242,16 +248,24 @@ func (s *structure) snapshot() zos.Structure {
 	case largeMessageCFLevel:
 		d.Offload = "DB2"
 	case maxCFLevel:
-		d.Conlos, d.Offload, d.DSGroup = s.ConLoss, s.Offload, s.DSGroup
-		d.DSBlock, d.DSBufs, d.DSExpand = zos.KnownNumber(s.DSBlock), numberOf(s.DSBufs), flagOf(s.DSExpand)
+		d.Conlos = s.ConLoss
+		d.Offload = s.Offload
+		d.DSGroup = s.DSGroup
+		d.DSBlock = zos.KnownNumber(s.DSBlock)
+		d.DSBufs = numberOf(s.DSBufs)
+		d.DSExpand = flagOf(s.DSExpand)
 		for i, rule := range s.Rules {
 			d.Rules[i] = zos.OffloadRule{Size: zos.KnownNumber(rule.Size), Threshold: zos.KnownNumber(rule.Threshold)}
 		}
 	}
 	observed.Backup = zos.Backup{Known: s.Recover, Status: observed.Status, FailedAt: observed.FailedAt, SizeMB: numberOf(0), Start: rbaOf(0), End: rbaOf(0)}
 	if b := s.Backup; b != nil {
-		observed.Backup.QueueManager, observed.Backup.EndedAt, observed.Backup.SizeMB = b.Member, g.wallClock(b.Ended), zos.KnownNumber(b.Bytes>>20)
-		observed.Backup.Start, observed.Backup.End, observed.Backup.Logs = rbaOf(b.Start), rbaOf(b.End), g.Spec.QueueManagers()
+		observed.Backup.QueueManager = b.Member
+		observed.Backup.EndedAt = g.wallClock(b.Ended)
+		observed.Backup.SizeMB = zos.KnownNumber(b.Bytes >> 20)
+		observed.Backup.Start = rbaOf(b.Start)
+		observed.Backup.End = rbaOf(b.End)
+		observed.Backup.Logs = g.Spec.QueueManagers()
 	} else if observed.Status == zos.Active {
 		observed.Backup.Status = zos.None
 	}
@@ -274,10 +288,12 @@ func (s *structure) offloadUse() string {
 }
 
 func (s *smds) snapshot() zos.DataSet {
-	pool, buffers := &s.Buffers, s.bufferCount()
+	pool := &s.Buffers
+	buffers := s.bufferCount()
 	// Saved buffers still hold data from an earlier request. lowestFree is the fewest
 	// buffers that were ever free.
-	saved, lowestFree := min(len(pool.Saved), buffers), buffers
+	saved := min(len(pool.Saved), buffers)
+	lowestFree := buffers
 	if pool.Requests > 0 {
 		lowestFree = pool.LowestFree
 	}
@@ -298,7 +314,8 @@ func (s *smds) snapshot() zos.DataSet {
 		observed.DSExpand = flagOf(s.DSExpand == "YES")
 	}
 	if s.failed() {
-		observed.Status, observed.Access = zos.Failed, "SUSPENDED"
+		observed.Status = zos.Failed
+		observed.Access = "SUSPENDED"
 	}
 	if s.Disabled {
 		observed.Access = "DISABLED"
@@ -319,12 +336,15 @@ func (s *smds) connection(m *member) zos.DataSetConnection {
 	case s.Disabled:
 		c.Status = "NOTENABLED"
 	case s.failed():
-		c.Status, c.Available = "DATAFAIL", "ERROR"
+		c.Status = "DATAFAIL"
+		c.Available = "ERROR"
 	case s.structure.failed(): // the connection stays closed
 	case m.Name == s.Owner:
-		c.OpenMode, c.Status = "UPDATE", "OPEN"
+		c.OpenMode = "UPDATE"
+		c.Status = "OPEN"
 	default:
-		c.OpenMode, c.Status = "READONLY", "OPEN"
+		c.OpenMode = "READONLY"
+		c.Status = "OPEN"
 	}
 	if m.Name == s.Owner && s.ExpansionError != "" {
 		c.Expansion = s.ExpansionError

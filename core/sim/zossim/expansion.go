@@ -121,7 +121,8 @@ func (s *smds) tick() error {
 	}
 	if s.percentUsed() < expansionPercent {
 		// Below the threshold again: allow new "almost full" and "full" warnings.
-		s.WarnedAlmost, s.WarnedFull = false, false
+		s.WarnedAlmost = false
+		s.WarnedFull = false
 	}
 	s.startExpansion()
 	return nil
@@ -129,7 +130,8 @@ func (s *smds) tick() error {
 
 // expand adds an extent and enlarges the file. As in IBM MQ, a failure sets DSEXPAND(NO).
 func (s *smds) expand() error {
-	g, before := s.structure.group, s.Tracks
+	g := s.structure.group
+	before := s.Tracks
 	if !s.availableTo(s.owner()) || !s.expansionEnabled() {
 		return nil
 	}

@@ -92,7 +92,8 @@ func Create(opts Options, spec Spec) (*Group, error) {
 		return nil, err
 	}
 	g := &Group{disk: opts.Disk, now: opts.Now, nameInUse: opts.NameInUse, resumed: true}
-	g.Spec, g.Created = spec.withDefaults(), opts.Now()
+	g.Spec = spec.withDefaults()
+	g.Created = opts.Now()
 	for _, name := range spec.QueueManagers() {
 		g.Members = append(g.Members, &member{Name: name})
 	}
@@ -104,8 +105,10 @@ func Create(opts Options, spec Spec) (*Group, error) {
 	}
 	if spec.IsGroup() {
 		app := newDefinition(maxCFLevel)
-		app.Recover, app.RecAuto = true, false
-		app.DSGroup, app.DSBlock = "MQ.*."+DefaultStructure+".SMDS", g.Spec.SMDS.BlockSize
+		app.Recover = true
+		app.RecAuto = false
+		app.DSGroup = "MQ.*." + DefaultStructure + ".SMDS"
+		app.DSBlock = g.Spec.SMDS.BlockSize
 		system := Definition{Recover: true, RecAuto: true}
 		system.raiseToLevel5("DB2")
 		if err := errors.Join(g.defineStructure(DefaultStructure, app), g.defineStructure(zos.SystemStructure, system)); err != nil {
@@ -136,7 +139,8 @@ func Open(opts Options) (*Group, error) {
 	}
 	if g.powerFailed {
 		for _, m := range g.Members {
-			m.Status, m.UnitsUnknown = zos.MemberFailed, true
+			m.Status = zos.MemberFailed
+			m.UnitsUnknown = true
 		}
 		for _, s := range g.Structures {
 			if s.Recover {
@@ -162,9 +166,11 @@ func (g *Group) restorePointers() {
 		m.Queues = g.restoreQueuePointers(m.Queues, nil)
 	}
 	for i, s := range g.sortedStructures() {
-		s.group, s.Number = g, cmp.Or(s.Number, i+1)
+		s.group = g
+		s.Number = cmp.Or(s.Number, i+1)
 		for _, d := range s.DataSets {
-			d.structure, d.refCounts = s, make([]int32, d.Tracks*trackSize/s.DSBlock)
+			d.structure = s
+			d.refCounts = make([]int32, d.Tracks*trackSize/s.DSBlock)
 		}
 		s.Queues = g.restoreQueuePointers(s.Queues, s)
 	}

@@ -88,7 +88,8 @@ func (l *memberLog) create() error {
 // is formatted before the BSDS refers to it, so a crash in between leaves the previous
 // data set current.
 func (l *memberLog) startActiveLog(index int) error {
-	d, name := dualDisk{l.group.disk, l.activeName(2, index)}, dataSetPath(l.activeName(1, index))
+	d := dualDisk{l.group.disk, l.activeName(2, index)}
+	name := dataSetPath(l.activeName(1, index))
 	if err := d.Remove(name); err != nil {
 		return err
 	}
@@ -97,7 +98,8 @@ func (l *memberLog) startActiveLog(index int) error {
 		return err
 	}
 	l.writer = w
-	l.bsds.Current, l.bsds.HighestRBA = index, l.EndRBA
+	l.bsds.Current = index
+	l.bsds.HighestRBA = l.EndRBA
 	*l.current() = activeLog{logRange: logRange{Start: l.EndRBA, StartLRSN: l.group.nextLRSN()}, Names: l.current().Names}
 	for c := 1; c <= bsds.Copies; c++ {
 		l.issue("CSQJ001I", "CURRENT COPY %d ACTIVE LOG DATA SET IS DSNAME=%s, STARTRBA=%016X ENDRBA=%016X",
@@ -118,7 +120,8 @@ func (l *memberLog) open() error {
 	if !l.current().open() {
 		return notInLog(l.bsds.HighestRBA)
 	}
-	longer, other := l.activeName(1, l.bsds.Current), l.activeName(2, l.bsds.Current)
+	longer := l.activeName(1, l.bsds.Current)
+	other := l.activeName(2, l.bsds.Current)
 	end, err := l.findEnd(longer)
 	switch otherEnd, otherErr := l.findEnd(other); {
 	case err != nil && otherErr != nil:
@@ -213,7 +216,8 @@ func (l *memberLog) append(r *record) error {
 	if err := l.ensureSpace(fragmentSize); err != nil {
 		return err
 	}
-	r.lrsn, r.rba = l.group.nextLRSN(), l.EndRBA
+	r.lrsn = l.group.nextLRSN()
+	r.rba = l.EndRBA
 	l.encoded = r.encode(l.encoded[:0])
 	for rest := l.encoded; len(rest) > 0; {
 		n := min(len(rest), fragmentSize)
@@ -223,7 +227,8 @@ func (l *memberLog) append(r *record) error {
 		if err := l.writer.Append(wal.Fragment{Data: rest[:n], First: len(rest) == len(l.encoded), Last: n == len(rest)}, 0); err != nil {
 			return err
 		}
-		l.EndRBA, rest = uint64(l.writer.End), rest[n:]
+		l.EndRBA = uint64(l.writer.End)
+		rest = rest[n:]
 	}
 	l.LastLRSN = l.group.LRSN // above r.lrsn if the record continues in another data set
 	l.Records++
@@ -302,7 +307,8 @@ func (l *memberLog) switchLog(size int64) error {
 	}
 	l.DurableRBA = l.EndRBA
 	full := l.current()
-	full.End, full.EndLRSN = l.EndRBA, l.group.nextLRSN()
+	full.End = l.EndRBA
+	full.EndLRSN = l.group.nextLRSN()
 	l.issue("CSQJ002I", "END OF ACTIVE LOG DATA SET DSNAME=%s, STARTRBA=%016X ENDRBA=%016X", l.activeName(1, l.bsds.Current), full.Start, full.End-1)
 	if err := l.startActiveLog(l.nextIndex()); err != nil {
 		return err
@@ -354,7 +360,8 @@ func (l *memberLog) archive(from *activeLog, content []byte) error {
 	from.Offloaded = true
 	l.bsds.Offloads = a.Number
 	l.bsds.Archives = lastN(append(l.bsds.Archives, a), l.group.Spec.MaxArchives)
-	l.LogFull, l.WarnedPercent = false, 0
+	l.LogFull = false
+	l.WarnedPercent = 0
 
 	text := fmt.Sprintf("FULL ARCHIVE LOG VOLUME DSNAME=%s, STARTRBA=%016X ENDRBA=%016X", l.archiveName(1, a, 'A'), a.Start, a.End-1)
 	where := fmt.Sprintf("UNIT=%s, COPY1VOL=%s, VOLSPAN=NO CATLG=YES", archiveUnit, archiveVolume)

@@ -63,7 +63,9 @@ func (r *logReader) next() error {
 			return err
 		}
 		if fragment.First {
-			inRecord, r.spanned, r.record.rba = true, r.spanned[:0], rba
+			inRecord = true
+			r.spanned = r.spanned[:0]
+			r.record.rba = rba
 		}
 		switch {
 		case !inRecord: // skip padding, and the rest of a record that began before the start position
@@ -105,7 +107,9 @@ func (r *logReader) nextFragment() (wal.Fragment, uint64, error) {
 		case !errors.Is(err, io.EOF):
 			r.failures = append(r.failures, dataSet+" damaged")
 		default: // io.EOF: this range is complete
-			r.rba, r.ranges, r.failures = max(r.rba, current.End), r.ranges[1:], nil
+			r.rba = max(r.rba, current.End)
+			r.ranges = r.ranges[1:]
+			r.failures = nil
 		}
 		r.close()
 	}

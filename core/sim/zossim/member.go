@@ -133,7 +133,9 @@ func (m *member) createLog() error {
 }
 
 func (m *member) activate() error {
-	m.Status, m.StartedAt, m.StartedRBA = zos.MemberActive, m.group.now(), m.RestartRBA
+	m.Status = zos.MemberActive
+	m.StartedAt = m.group.now()
+	m.StartedRBA = m.RestartRBA
 	m.issue("CSQY022I", "QUEUE MANAGER INITIALIZATION COMPLETE")
 	m.connectStructures()
 	m.rebuildPeers()
@@ -146,7 +148,8 @@ func (m *member) activate() error {
 func (m *member) oldestUnitRBA() (rba uint64, found bool) {
 	for _, u := range m.units() {
 		if u.Logged && (!found || u.FirstRBA < rba) {
-			rba, found = u.FirstRBA, true
+			rba = u.FirstRBA
+			found = true
 		}
 	}
 	return rba, found
@@ -175,7 +178,9 @@ func (m *member) checkpoint() error {
 	if err := writeGob(m.group.disk, dataSetPath(m.pageSetName()), &pages); err != nil {
 		return fmt.Errorf("checkpoint of %s: %w", m.Name, err)
 	}
-	m.RestartRBA, m.Records, m.CheckpointDue = pages.RestartRBA, 0, false
+	m.RestartRBA = pages.RestartRBA
+	m.Records = 0
+	m.CheckpointDue = false
 	bsds := &m.log.bsds
 	bsds.HighestRBA = m.EndRBA
 	bsds.Checkpoints = lastN(append(bsds.Checkpoints, checkpoint{begin.rba, m.EndRBA - 1, begin.lrsn, m.RestartRBA}), maxCheckpoints)
@@ -226,7 +231,8 @@ func (m *member) restart(resumeLogging func() error) error {
 	if err := replayed.install(m.group, func(string) map[string]*queue { return m.Queues }); err != nil {
 		return err
 	}
-	m.RestartRBA, m.UnitsUnknown = pages.RestartRBA, false
+	m.RestartRBA = pages.RestartRBA
+	m.UnitsUnknown = false
 	m.issue("CSQR002I", "RESTART COMPLETED")
 	return errors.Join(m.log.offload(), m.activate())
 }
@@ -289,7 +295,8 @@ func (m *member) crash() { m.abend("00E50702") }
 // abend is like crash, with the reason code that message CSQV086E shows.
 func (m *member) abend(reason string) {
 	g := m.group
-	readable, unforced := m.log.recoverTail(), m.unforced
+	readable := m.log.recoverTail()
+	unforced := m.unforced
 	m.unforced = nil
 	if !readable && len(unforced) > 0 {
 		// The outcome of the unforced commits is recorded only in the unreadable log.
@@ -318,7 +325,9 @@ func (m *member) abend(reason string) {
 // disconnect sets the status of a member that has ended and drops what the member held in
 // memory: private messages, its running backups, and its data set buffers.
 func (m *member) disconnect(status zos.MemberStatus) {
-	m.Status, m.BackupsHang, m.LogSuspended = status, false, false
+	m.Status = status
+	m.BackupsHang = false
+	m.LogSuspended = false
 	m.DB2Suspended = false
 	m.group.discard(m.Queues)
 	for _, s := range m.group.Structures {
@@ -326,7 +335,8 @@ func (m *member) disconnect(status zos.MemberStatus) {
 			s.Task = nil
 		}
 		if d := s.dataSet(m.Name); d != nil {
-			d.Buffers, d.ExpansionDue = bufferPool{}, time.Time{}
+			d.Buffers = bufferPool{}
+			d.ExpansionDue = time.Time{}
 		}
 	}
 }

@@ -80,7 +80,8 @@ func (g *Group) CommittedAfter(lrsn, rba uint64) (puts, gets map[uint64]bool, er
 		}
 		readers = append(readers, &logReader{log: m.log, ranges: ranges, rba: ranges[0].Start})
 	}
-	puts, gets = map[uint64]bool{}, map[uint64]bool{}
+	puts = map[uint64]bool{}
+	gets = map[uint64]bool{}
 	return puts, gets, mergeLogs(readers, func(_ *member, rec *record) {
 		if rec.kind != commitRecord || rec.lrsn <= lrsn || rec.rba < rba {
 			return

@@ -93,11 +93,13 @@ func (g *Group) mqsc(name, text string, console bool) (Result, error) {
 		return Result{}, ErrSuspended // the group is not open for changes; see Resume
 	}
 	// While the command runs, g.console collects the console messages that it causes.
-	g.console, g.recoveryFailed = []string{}, false
+	g.console = []string{}
+	g.recoveryFailed = false
 	defer func() { g.console = nil }()
 	result, err := m.route(cmd, console)
 	if console {
-		result.Lines, result.OK = append(result.Lines, g.console...), result.OK && !g.recoveryFailed
+		result.Lines = append(result.Lines, g.console...)
+		result.OK = result.OK && !g.recoveryFailed
 	}
 	return result, errors.Join(err, g.save())
 }
@@ -125,7 +127,8 @@ func (m *member) route(cmd mqsc.Command, console bool) (Result, error) {
 		if err != nil {
 			return Result{}, err
 		}
-		replies, result.OK = append(replies, reply), result.OK && reply.OK
+		replies = append(replies, reply)
+		result.OK = result.OK && reply.OK
 	}
 	if scope == "" {
 		result.Lines = zosoutput.Direct(replies[0], console)
@@ -164,7 +167,8 @@ func (m *member) commandScope(cmd *mqsc.Command) (scope string, targets []*membe
 
 // execute runs a command that is not a DISPLAY.
 func (m *member) execute(cmd mqsc.Command) (zosoutput.Reply, error) {
-	table, c := commands, &mqscsim.Call{Command: cmd}
+	table := commands
+	c := &mqscsim.Call{Command: cmd}
 	if _, known := facilityCommands[c.Key()]; known && c.Has("FACILITY") {
 		table = facilityCommands
 	}

@@ -17,7 +17,9 @@ import (
 func (g *Group) Target() mq.Target {
 	t := mq.Target{Name: g.Spec.Name, Platform: mq.ZOS, Zone: g.now().Location().String()}
 	if g.Spec.IsGroup() {
-		t.Group, t.Members, t.Backup = true, g.Spec.QueueManagers(), g.Spec.BackupMember
+		t.Group = true
+		t.Members = g.Spec.QueueManagers()
+		t.Backup = g.Spec.BackupMember
 	}
 	return t
 }
@@ -52,7 +54,8 @@ func (g *Group) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 func (g *Group) queryUtility(q mq.Query) ([]string, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	m, text := g.member(q.QueueManager), normalize(q.Text)
+	m := g.member(q.QueueManager)
+	text := normalize(q.Text)
 	switch {
 	case q.Language == mq.IDCAMS && strings.HasPrefix(text, "LISTC"):
 		catalog, err := g.catalog()

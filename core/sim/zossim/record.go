@@ -74,7 +74,9 @@ func (r *record) decode(b []byte) error {
 	if len(b) < 2 {
 		return errMalformedRecord
 	}
-	r.kind, r.offload, b = recordKind(b[0]), offload(b[1]), b[2:]
+	r.kind = recordKind(b[0])
+	r.offload = offload(b[1])
+	b = b[2:]
 	ok := true
 	readNumber := func() uint64 {
 		n, size := binary.Uvarint(b)

@@ -49,7 +49,8 @@ func (r *replay) apply(rec *record) {
 	case commitRecord, backoutRecord:
 		committed := rec.kind == commitRecord
 		for _, c := range rec.changes {
-			isCommittedGet, isBackedOutPut := c.Get && committed, !c.Get && !committed
+			isCommittedGet := c.Get && committed
+			isBackedOutPut := !c.Get && !committed
 			if isCommittedGet || isBackedOutPut {
 				delete(r.messages, c.Message)
 			} else if msg, ok := r.messages[c.Message]; ok && committed {
@@ -162,7 +163,9 @@ func (m *member) recoverStructures(structures []*structure, purge bool) error {
 	}
 	for _, s := range structures {
 		if purge {
-			s.Since, s.Backup = g.nextLRSN(), nil // later recoveries ignore all older records
+			// Later recoveries ignore all older records.
+			s.Since = g.nextLRSN()
+			s.Backup = nil
 		}
 		s.FailedAt = time.Time{}
 		m.issue("CSQE131I", "CSQERCF2 Recovery of structure %s completed", s.Name)

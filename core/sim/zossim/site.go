@@ -263,7 +263,8 @@ func (g *Group) RestoreDB2() error {
 		g.Structures = tables.Structures
 		g.restorePointers()
 		for _, m := range g.Members {
-			m.DB2Down, m.UnitsUnknown = false, true
+			m.DB2Down = false
+			m.UnitsUnknown = true
 			m.log.loadBSDS()
 		}
 		g.deallocateStructures()
@@ -272,7 +273,8 @@ func (g *Group) RestoreDB2() error {
 				return err
 			}
 			if !tables.Coordinated {
-				s.Since, s.Backup = 0, nil
+				s.Since = 0
+				s.Backup = nil
 			}
 			if s.Recover {
 				s.FailedAt = g.now()
@@ -315,7 +317,8 @@ func (g *Group) RestoreBackupTable() error {
 			if s == nil {
 				return fmt.Errorf("%w: Db2 has no structure %s; restore Db2 first", ErrInvalid, copied.Name)
 			}
-			s.Since, s.Backup = copied.Since, copied.Backup
+			s.Since = copied.Since
+			s.Backup = copied.Backup
 		}
 		g.retryAutoRecovery()
 		return err

@@ -97,7 +97,9 @@ func (s *smds) format() error {
 		return err
 	}
 	g := s.structure.group
-	s.Stamp, s.FailedAt, s.Unformatted = g.nextLRSN(), time.Time{}, false
+	s.Stamp = g.nextLRSN()
+	s.FailedAt = time.Time{}
+	s.Unformatted = false
 	return errors.Join(allocateDataSet(g.disk, s.name(), s.header(), s.Tracks*trackSize), g.disk.SyncDir(dasdDir))
 }
 
@@ -121,7 +123,8 @@ func (s *smds) close() error {
 		err = errors.Join(err, s.file.Sync())
 	}
 	err = errors.Join(err, s.file.Close())
-	s.file, s.dirty = nil, false
+	s.file = nil
+	s.dirty = false
 	return err
 }
 
@@ -205,10 +208,12 @@ func (s *smds) write(q *queue, msg *message, body []byte) error {
 			return err
 		}
 		s.countWrite(c.Block, n)
-		loc.Blocks, body = append(loc.Blocks, c.Block), body[n:]
+		loc.Blocks = append(loc.Blocks, c.Block)
+		body = body[n:]
 		c.Offset += (n + pageSize - 1) / pageSize * pageSize // round up to a whole page
 	}
-	msg.Location, s.firstFreeBlock = loc, free
+	msg.Location = loc
+	s.firstFreeBlock = free
 	if s.Cursors == nil {
 		s.Cursors = map[string]cursor{}
 	}
@@ -225,12 +230,15 @@ func (s *smds) read(reader *member, msg *message) ([]byte, error) {
 		return nil, ErrSMDSUnavailable
 	}
 	body := make([]byte, msg.Length)
-	rest, offset := body, msg.Location.Offset
+	rest := body
+	offset := msg.Location.Offset
 	err := s.open()
 	for i := 0; err == nil && i < len(msg.Location.Blocks); i++ {
-		block, n := msg.Location.Blocks[i], min(len(rest), s.blockSize()-offset)
+		block := msg.Location.Blocks[i]
+		n := min(len(rest), s.blockSize()-offset)
 		_, err = s.file.ReadAt(rest[:n], int64(block)*s.structure.DSBlock+int64(offset))
-		rest, offset = rest[n:], 0
+		rest = rest[n:]
+		offset = 0
 		s.countRead(reader, block, n)
 	}
 	if err != nil || crc32.ChecksumIEEE(body) != msg.Location.CRC {

@@ -45,7 +45,8 @@ type bufferPool struct {
 // countRequest counts a read or write of one block in the buffer statistics. It
 // reports whether the request needs I/O.
 func (p *bufferPool) countRequest(d *smds, block int, isRead bool) bool {
-	now, total := d.structure.group.now(), d.bufferCount()
+	now := d.structure.group.now()
+	total := d.bufferCount()
 	p.expire(now)
 	cached := slices.Contains(p.Saved, block)
 	if !cached {
@@ -59,7 +60,8 @@ func (p *bufferPool) countRequest(d *smds, block int, isRead bool) bool {
 		return false
 	}
 	if now.After(p.BusyUntil) {
-		p.Busy, p.BusyUntil = 0, now.Add(ioTime)
+		p.Busy = 0
+		p.BusyUntil = now.Add(ioTime)
 	}
 	p.Busy++
 	if p.Requests++; p.Requests == 1 || total-p.Busy < p.LowestFree {

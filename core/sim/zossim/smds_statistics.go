@@ -40,7 +40,8 @@ func (g *Group) SMDSStatistics() []qesd.Record {
 // currentRecord returns the record in which the owner counts. A new one starts on each
 // day with I/O, and when DSBUFS changes.
 func (s *smds) currentRecord() *qesd.Record {
-	now, buffers := s.structure.group.now(), int64(s.bufferCount())
+	now := s.structure.group.now()
+	buffers := int64(s.bufferCount())
 	date := now.Format(time.DateOnly)
 	if n := len(s.Statistics); n == 0 || s.Statistics[n-1].Date != date || s.Statistics[n-1].Buffers != buffers {
 		s.Statistics = lastN(append(s.Statistics, qesd.Record{
@@ -93,7 +94,8 @@ func (s *smds) countIO(io *qesd.IO, length int) time.Duration {
 
 // countOwnerIO counts an I/O of the owner, which has just requested a buffer for it.
 func (s *smds) countOwnerIO(r *qesd.Record, io *qesd.IO, length int) {
-	duration, busy := s.countIO(io, length), int64(s.Buffers.Busy)
+	duration := s.countIO(io, length)
+	busy := int64(s.Buffers.Busy)
 	r.MaxUsed = max(r.MaxUsed, min(busy, r.Buffers))
 	if waiting := busy - r.Buffers; waiting > 0 {
 		r.NoBuffer++

@@ -75,7 +75,8 @@ func (g *Group) Status() Status {
 	for _, s := range g.sortedStructures() {
 		ss := StructureStatus{Name: s.Name, State: s.status(), PercentUsed: s.percentUsed(), QueueStatus: countMessages(s.Queues), SCM: s.scmStatus()}
 		if s.Backup != nil {
-			ss.BackupMember, ss.BackupTime = s.Backup.Member, s.Backup.Ended.In(zone)
+			ss.BackupMember = s.Backup.Member
+			ss.BackupTime = s.Backup.Ended.In(zone)
 		}
 		for _, d := range s.DataSets {
 			ss.DataSets = append(ss.DataSets, SMDSStatus{Name: d.name(), Bytes: d.Tracks * trackSize, Extents: d.extentCount(), PercentUsed: d.percentUsed(), Failed: d.failed()})

@@ -73,8 +73,13 @@ func newDefinition(level int) Definition {
 
 // raiseToLevel5 sets CFLEVEL(5) and the defaults of the attributes that this level adds.
 func (d *Definition) raiseToLevel5(offload string) {
-	d.Level, d.ConLoss, d.Offload, d.Rules = maxCFLevel, "ASQMGR", offload, defaultRules(offload)
-	d.DSBlock, d.DSBufs, d.DSExpand = defaultBlockSize, 100, true
+	d.Level = maxCFLevel
+	d.ConLoss = "ASQMGR"
+	d.Offload = offload
+	d.Rules = defaultRules(offload)
+	d.DSBlock = defaultBlockSize
+	d.DSBufs = 100
+	d.DSExpand = true
 }
 
 // dataSetName returns the name of the SMDS that the given member owns.
@@ -119,7 +124,8 @@ func (g *Group) defineStructure(name string, d Definition) error {
 // message data sets itself; on z/OS an administrator defines them first.
 func (s *structure) alter(d Definition) error {
 	if d.Recover != s.Recover {
-		s.Since, s.Backup = s.group.nextLRSN(), nil
+		s.Since = s.group.nextLRSN()
+		s.Backup = nil
 	}
 	s.Definition = d
 	return s.allocateDataSets()
@@ -238,7 +244,8 @@ func (s *structure) chooseOffload(m *member, q *queue, msg *message) error {
 	if err := s.dataSet(m.Name).checkSpace(q, msg.Length); err != nil {
 		return err
 	}
-	msg.Offload, msg.Owner = offloadSMDS, m.Name
+	msg.Offload = offloadSMDS
+	msg.Owner = m.Name
 	return nil
 }
 
@@ -272,7 +279,8 @@ func (s *structure) fail() error {
 		}
 	}
 	if s.Recover {
-		s.FailedAt, s.AutoRecovered = g.now(), false
+		s.FailedAt = g.now()
+		s.AutoRecovered = false
 		return nil
 	}
 	return s.formatDataSets() // a nonrecoverable structure is reallocated empty

@@ -86,7 +86,8 @@ func (m *member) logFor(u *unit, r *record) error {
 		return err
 	}
 	if !u.Logged {
-		u.Logged, u.FirstRBA = true, r.rba
+		u.Logged = true
+		u.FirstRBA = r.rba
 	}
 	return nil
 }

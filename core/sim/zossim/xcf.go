@@ -263,7 +263,10 @@ func (g *Group) forceStructure(request, name string) error {
 	} else if name == zos.AdminStructure {
 		err = g.failAdminStructure()
 	}
-	g.updateAllocation(name, func(a *allocation) { a.Deleted, a.Old = true, false })
+	g.updateAllocation(name, func(a *allocation) {
+		a.Deleted = true
+		a.Old = false
+	})
 	g.print("%s WAS COMPLETED: STRUCTURE WAS DELETED", request)
 	return err
 }

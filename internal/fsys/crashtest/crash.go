@@ -148,7 +148,8 @@ func (d *Disk) restart(kept func(dirOp) bool) {
 	d.ops = nil
 	d.names = maps.Clone(d.durable)
 	for _, n := range d.names {
-		n.current, n.changes = bytes.Clone(n.durable), nil
+		n.current = bytes.Clone(n.durable)
+		n.changes = nil
 	}
 	d.generation++
 }
@@ -169,6 +170,7 @@ func (d *Disk) Put(name string, contents []byte) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	n := &node{current: bytes.Clone(contents), durable: bytes.Clone(contents)}
-	d.names[name], d.durable[name] = n, n
+	d.names[name] = n
+	d.durable[name] = n
 	d.ops = slices.DeleteFunc(d.ops, func(op dirOp) bool { return op.from == name || op.to == name })
 }

@@ -181,7 +181,8 @@ func rcdmqimg(c *call) int {
 			return m.ImageCode
 		}
 		fmt.Fprintln(c.stdout, "Media image for object A, type qlocal recorded.")
-		m.Media, m.Restart = m.Current, m.Current
+		m.Media = m.Current
+		m.Restart = m.Current
 		if err := m.reuseExtents(); err != nil {
 			fmt.Fprintln(c.stderr, err)
 			return 71 // unexpected error
@@ -197,9 +198,11 @@ func dmpmqcfg(c *call) int {
 			fmt.Fprintln(c.stderr, "AMQ8146E: IBM MQ queue manager not available.")
 			return 20
 		}
-		mark, body := "*", "ALTER QMGR FORCE\nDEFINE QLOCAL('A') REPLACE\nSET AUTHREC PROFILE('A') GROUP('mqm') OBJTYPE(QUEUE) AUTHADD(GET)"
+		mark := "*"
+		body := "ALTER QMGR FORCE\nDEFINE QLOCAL('A') REPLACE\nSET AUTHREC PROFILE('A') GROUP('mqm') OBJTYPE(QUEUE) AUTHADD(GET)"
 		if slices.Contains(c.args, "setmqaut") {
-			mark, body = "#", "setmqaut -m "+m.Name+" -n A -t queue -g mqm +get"
+			mark = "#"
+			body = "setmqaut -m " + m.Name + " -n A -t queue -g mqm +get"
 		}
 		fmt.Fprintf(c.stdout, "%s Queue manager name: %s \n%s\n", mark, m.Name, body)
 		fmt.Fprintf(c.stdout, "%s Number of Inquiry commands issued: 3 \n%[1]s Number of Inquiry commands completed: 3 \n", mark)

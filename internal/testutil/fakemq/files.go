@@ -17,9 +17,11 @@ import (
 func (h *Host) Create(m Manager) (Manager, error) {
 	dirName := mqini.MangledName(m.Name)
 	m.ID = cmp.Or(m.ID, m.Name+"_2026-05-01_08.00.00")
-	m.LogType, m.Management = cmp.Or(m.LogType, "LINEAR"), cmp.Or(m.Management, "Manual")
+	m.LogType = cmp.Or(m.LogType, "LINEAR")
+	m.Management = cmp.Or(m.Management, "Manual")
 	m.Bytes = cmp.Or(m.Bytes, 65536)
-	m.Data, m.Log = filepath.Join(h.Root, "qmgrs", dirName), filepath.Join(h.Root, "log", dirName)
+	m.Data = filepath.Join(h.Root, "qmgrs", dirName)
+	m.Log = filepath.Join(h.Root, "log", dirName)
 	for _, dir := range []string{filepath.Join(m.Data, "errors"), m.ActiveDir()} {
 		if err := os.MkdirAll(dir, 0o770); err != nil {
 			return m, err

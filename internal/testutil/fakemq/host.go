@@ -112,7 +112,9 @@ func New(root string) (*Host, error) {
 		}
 	}
 	err = updateState(h.Bin, func(s *state) error {
-		s.Root, s.Managers, s.Behaviours = h.Root, map[string]*Manager{}, map[string]Behaviour{}
+		s.Root = h.Root
+		s.Managers = map[string]*Manager{}
+		s.Behaviours = map[string]Behaviour{}
 		return s.writeMQSIni()
 	})
 	return h, err

@@ -50,7 +50,8 @@ func (m *Manager) message(id, text string) string {
 // runScript runs the MQSC commands read from in, and returns the exit code.
 func (m *Manager) runScript(in io.Reader, out io.Writer) int {
 	fmt.Fprintf(out, "Starting MQSC for queue manager %s.\n\n\n", m.Name)
-	commandsRead, failed := 0, 0
+	commandsRead := 0
+	failed := 0
 	for lines := bufio.NewScanner(in); lines.Scan(); {
 		text := lines.Text()
 		commandsRead++
@@ -63,9 +64,11 @@ func (m *Manager) runScript(in io.Reader, out io.Writer) int {
 			failed++
 		}
 	}
-	count, noun := fmt.Sprint(commandsRead), "commands"
+	count := fmt.Sprint(commandsRead)
+	noun := "commands"
 	if commandsRead == 1 {
-		count, noun = "One", "command"
+		count = "One"
+		noun = "command"
 	}
 	fmt.Fprintf(out, "%s MQSC %s read.\nNo commands have a syntax error.\n", count, noun)
 	if failed > 0 {

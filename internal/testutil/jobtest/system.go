@@ -153,7 +153,8 @@ func (r *jobRun) runStep(s jes.Step) error {
 // and creates it if requested. The values of PATHOPTS correspond to the flags of open(2):
 // OWRONLY is O_WRONLY, and so on.
 func (r *jobRun) open(output jes.DD) error {
-	path, options := output.Params["PATH"], strings.Split(strings.Trim(output.Params["PATHOPTS"], "()"), ",")
+	path := output.Params["PATH"]
+	options := strings.Split(strings.Trim(output.Params["PATHOPTS"], "()"), ",")
 	_, exists := r.Files[path]
 	switch {
 	case !strings.HasPrefix(path, "/"):

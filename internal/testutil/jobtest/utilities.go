@@ -76,13 +76,15 @@ func (r *jobRun) csqutil(s jes.Step) ([]string, int, error) {
 		return paginate(heading, lines), 12, nil
 	}
 	lines = append(lines, " CSQU121I  Connected to queue manager "+r.Group.Members[0].Name, " CSQU055I  Target queue manager is "+r.Group.Members[0].Name)
-	code, failed := 0, 0 // a step has one command, so failed is 0 or 1
+	code := 0
+	failed := 0 // a step has one command, so failed is 0 or 1
 	for _, command := range commands.Records {
 		lines = append(lines, command)
 		response, err := r.Querier.Query(r.ctx, mq.Query{Language: mq.MQSC, QueueManager: r.Group.Name, Text: command})
 		switch {
 		case r.Failures[r.header] == Refused || errors.As(err, new(*mq.NoResponseError)):
-			code, failed = 8, 1
+			code = 8
+			failed = 1
 			lines = append(lines, "CSQN205I   COUNT=       3, RETURN=00000020, REASON=FFFFFFFF", "CSQ9016E "+r.Group.Members[0].Prefix+" ' DISPLAY' command request not authorized",
 				"CSQ9023E "+r.Group.Members[0].Prefix+" CSQ9SCND ' DISPLAY' ABNORMAL COMPLETION")
 		case err != nil:
@@ -152,11 +154,13 @@ func (r *jobRun) listcat(command string) ([]string, int, error) {
 	code := 0
 	for _, name := range requestedNames {
 		if !slices.Contains(found, name) {
-			lines, code = append(lines, "IDC3012I ENTRY "+name+" NOT FOUND", "IDC1566I ** "+name+" NOT LISTED"), 4
+			lines = append(lines, "IDC3012I ENTRY "+name+" NOT FOUND", "IDC1566I ** "+name+" NOT LISTED")
+			code = 4
 		}
 	}
 	if len(found) == 0 && requestedNames == nil {
-		lines, code = append(lines, "IDC3012I ENTRY "+command+" NOT FOUND"), 4
+		lines = append(lines, "IDC3012I ENTRY "+command+" NOT FOUND")
+		code = 4
 	}
 	return append(lines, "         THE NUMBER OF ENTRIES PROCESSED WAS:"), code, nil
 }

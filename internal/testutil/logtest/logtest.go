@@ -38,9 +38,12 @@ func (j Journal) Inventory() recovery.Inventory {
 		s := recovery.Segment{ID: ReceiverID(n), From: p, To: p, Bytes: 100, State: recovery.Saved, Fingerprint: fmt.Sprintf("attached %d detached %d", n, n+1)}
 		switch {
 		case n < j.From:
-			s.State, s.Bytes, s.Fingerprint = recovery.Absent, 0, ""
+			s.State = recovery.Absent
+			s.Bytes = 0
+			s.Fingerprint = ""
 		case n == j.To:
-			s.State, s.Fingerprint = recovery.Current, fmt.Sprintf("attached %d detached ", n)
+			s.State = recovery.Current
+			s.Fingerprint = fmt.Sprintf("attached %d detached ", n)
 		}
 		inv.Segments = append(inv.Segments, s)
 	}

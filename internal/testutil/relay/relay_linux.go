@@ -39,14 +39,17 @@ func (r *Relay) start(ctx context.Context) (err error) {
 // serve runs one command. Without an answer, the program reports an error.
 func (r *Relay) serve(conn *net.UnixConn) {
 	defer conn.Close()
-	argv, control := make([]byte, 64<<10), make([]byte, syscall.CmsgSpace(3*4))
+	argv := make([]byte, 64<<10)
+	control := make([]byte, syscall.CmsgSpace(3*4))
 	n, controlSize, flags, _, err := conn.ReadMsgUnix(argv, control)
 	if err != nil || n == 0 || flags&syscall.MSG_TRUNC != 0 {
 		return
 	}
 	messages, _ := syscall.ParseSocketControlMessage(control[:controlSize])
 	fds, _ := syscall.ParseUnixRights(&messages[0])
-	stdin, stdout, stderr := os.NewFile(uintptr(fds[0]), "stdin"), os.NewFile(uintptr(fds[1]), "stdout"), os.NewFile(uintptr(fds[2]), "stderr")
+	stdin := os.NewFile(uintptr(fds[0]), "stdin")
+	stdout := os.NewFile(uintptr(fds[1]), "stdout")
+	stderr := os.NewFile(uintptr(fds[2]), "stderr")
 	status := r.Run(strings.Split(string(argv[:n]), "\x00")[1:], stdin, stdout, stderr)
 	if errors.Join(stdin.Close(), stdout.Close(), stderr.Close()) == nil {
 		_, _ = conn.Write([]byte{byte(status)}) // fails if the program was killed

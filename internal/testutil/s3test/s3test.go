@@ -56,7 +56,8 @@ func Start(tb testing.TB) *Server {
 	}
 	tb.Cleanup(func() { _ = os.RemoveAll(root) })
 	s := &Server{Dir: filepath.Join(root, "data", Bucket)}
-	socket, metadata := filepath.Join(root, "socket"), filepath.Join(root, "metadata")
+	socket := filepath.Join(root, "socket")
+	metadata := filepath.Join(root, "metadata")
 	versions := filepath.Join(root, "versions")
 	for _, dir := range []string{s.Dir, metadata, versions} {
 		if err := os.MkdirAll(dir, 0o700); err != nil {
@@ -66,7 +67,8 @@ func Start(tb testing.TB) *Server {
 	var output bytes.Buffer
 	cmd := exec.CommandContext(tb.Context(), binary, "--quiet", "--keep-alive", "--port", socket, "--access", AccessKey, "--secret", SecretKey,
 		"posix", "--sidecar", metadata, "--versioning-dir", versions, filepath.Dir(s.Dir))
-	cmd.Stdout, cmd.Stderr = &output, &output
+	cmd.Stdout = &output
+	cmd.Stderr = &output
 	if err := cmd.Start(); err != nil {
 		tb.Fatal(err)
 	}
@@ -93,7 +95,8 @@ func Start(tb testing.TB) *Server {
 func (s *Server) SetFault(fault Fault) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.fault, s.down = fault, false
+	s.fault = fault
+	s.down = false
 }
 
 // TakeRequests returns the method and URL of each request since the previous call.
@@ -138,7 +141,8 @@ func (s *Server) startProxy(tb testing.TB, socket string) {
 				case <-done:
 				case <-ctx.Done():
 				}
-				_, _ = client.Close(), server.Close()
+				_ = client.Close()
+				_ = server.Close()
 			})
 		}
 	})
@@ -180,7 +184,9 @@ func (c *connection) count(data []byte, fromClient bool) (broken, stall bool) {
 		c.received += len(data)
 	} else {
 		if match := requestLine.FindSubmatch(data); match != nil {
-			c.requests, c.sent, c.received = append(c.requests, string(match[1])), 0, 0
+			c.requests = append(c.requests, string(match[1]))
+			c.sent = 0
+			c.received = 0
 		}
 		c.sent += len(data)
 	}

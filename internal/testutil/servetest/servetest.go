@@ -82,7 +82,8 @@ func Start(tb testing.TB, estate string, configure ...func(*server.Options)) *Se
 	}
 	listening, err := server.Listen(tb.Context(), opts)
 	check(tb, err)
-	s.URL, s.CAFile = listening.URL, listening.CAFile
+	s.URL = listening.URL
+	s.CAFile = listening.CAFile
 	// Unlike tb.Context, ctx is still valid while the test's later cleanups close their clients.
 	ctx, stop := context.WithCancel(context.WithoutCancel(tb.Context()))
 	done := make(chan error, 1)

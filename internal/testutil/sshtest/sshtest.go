@@ -129,7 +129,8 @@ func (s *Server) serve(sshd string, conn *net.TCPConn) {
 	}
 	defer socket.Close()
 	cmd := exec.CommandContext(s.tb.Context(), sshd, "-i", "-f", s.path("sshd_config"), "-E", s.path("log"))
-	cmd.Stdin, cmd.Stdout = socket, socket
+	cmd.Stdin = socket
+	cmd.Stdout = socket
 	// sshd and its children exit at the end of their input.
 	cmd.Cancel = func() error { _ = conn.CloseWrite(); return conn.CloseRead() }
 	_ = cmd.Run() // sshd has a nonzero exit code whenever the client disconnects

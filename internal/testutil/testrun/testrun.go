@@ -133,7 +133,8 @@ func Checks(t *testing.T, normal, nightly int) {
 // setDefault sets a flag unless the flag was given on the command line. It returns the
 // previous value.
 func setDefault(name, value string) string {
-	f, given := flag.Lookup(name), false
+	f := flag.Lookup(name)
+	given := false
 	old := f.Value.String()
 	flag.Visit(func(other *flag.Flag) { given = given || other == f })
 	if !given {

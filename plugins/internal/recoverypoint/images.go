@@ -253,7 +253,8 @@ func (p Planner) operatorObstacle(lag mediaLag) string {
 func (p Planner) mediaLag() mediaLag {
 	config := p.Request.Config
 	point, behind, _ := Oldest(p.inventory(), recovery.Media)
-	age, maxAge := p.Age(point), config.Duration("lag_warning_age")
+	age := p.Age(point)
+	maxAge := config.Duration("lag_warning_age")
 	isStalled := behind > 0 && age > maxAge
 	newSegments := min(behind, p.NewSegments(point))
 	return mediaLag{

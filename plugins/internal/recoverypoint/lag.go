@@ -32,13 +32,15 @@ func hasRecords(s recovery.Segment) bool {
 func Oldest(inventory recovery.Inventory, kind recovery.RangeKind) (required recovery.RequiredRange, behind int, known bool) {
 	for _, candidate := range inventory.Required {
 		if candidate.Kind == kind && (!known || candidate.From < required.From) {
-			required, known = candidate, true
+			required = candidate
+			known = true
 		}
 	}
 	if !known && kind == recovery.Media {
 		for _, candidate := range inventory.Required {
 			if candidate.Kind == recovery.Published {
-				required, known = candidate, true
+				required = candidate
+				known = true
 			}
 		}
 	}
@@ -113,9 +115,11 @@ func PinFindings(target, pointName string, kind recovery.RangeKind, required rec
 	if len(matching) == 0 {
 		return nil
 	}
-	remedy, names := "End or resolve the units of work. Media images do not move this point.", listPins(matching, "more unit", " of work")
+	remedy := "End or resolve the units of work. Media images do not move this point."
+	names := listPins(matching, "more unit", " of work")
 	if kind == recovery.Media {
-		remedy, names = "Record images of the queues. A deep queue is written to the log in full.", listQueues(matching)
+		remedy = "Record images of the queues. A deep queue is written to the log in full."
+		names = listQueues(matching)
 	}
 	return []finding.Finding{finding.New(finding.RecoveryPointPinned, "%s: the %s is held at %s by %s", target, pointName, required.Name, strings.Join(names, ", ")).
 		About(pointName).

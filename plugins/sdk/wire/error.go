@@ -41,13 +41,21 @@ func NewError(err error) *Error {
 	)
 	switch {
 	case errors.As(err, &noResponse):
-		e.Kind, e.Query, e.Needs = NoResponse, noResponse.Query, noResponse.Needs
+		e.Kind = NoResponse
+		e.Query = noResponse.Query
+		e.Needs = noResponse.Needs
 	case errors.As(err, &refused):
-		e.Kind, e.Query, e.Reason = Refused, refused.Query, refused.Reason
+		e.Kind = Refused
+		e.Query = refused.Query
+		e.Reason = refused.Reason
 	case errors.As(err, &failed):
-		e.Kind, e.Query, e.Body = Failed, failed.Query, failed.Body
+		e.Kind = Failed
+		e.Query = failed.Query
+		e.Body = failed.Body
 	case errors.As(err, &timeout):
-		e.Kind, e.Query, e.After = Timeout, timeout.Query, timeout.After
+		e.Kind = Timeout
+		e.Query = timeout.Query
+		e.After = timeout.After
 	case errors.Is(err, context.Canceled):
 		e.Kind = Canceled
 	case errors.Is(err, context.DeadlineExceeded):

@@ -96,7 +96,8 @@ func StartAgentsWithFlags(t *testing.T, home string, n int, flags ...string) []*
 	var agents []*agentProcess
 	for range n {
 		cmd := exec.Command(os.Args[0], append([]string{"agent", "--log-format", "json"}, flags...)...)
-		cmd.Dir, cmd.Stderr = home, w
+		cmd.Dir = home
+		cmd.Stderr = w
 		cmd.Env = append(os.Environ(), EnvRunAsMqhk+"=1", "TMPDIR="+filepath.Join(home, "tmp"))
 		testrun.Start(t, cmd)
 		agents = append(agents, &agentProcess{cmd, log})

@@ -183,7 +183,8 @@ func WithoutImages(bundled string) string {
 
 // RecordScheduledRun records that an agent has completed a run.
 func RecordScheduledRun(ctx context.Context, l *ledger.Ledger, r ledger.ScheduledRun) error {
-	r.Holder, r.TTL = "test", time.Minute
+	r.Holder = "test"
+	r.TTL = time.Minute
 	lease, err := l.Claim(ctx, r)
 	if err != nil {
 		return err

@@ -32,8 +32,10 @@ func cmdForge(ts *testscript.TestScript, _ bool, args []string) {
 	ts.Check(tar.NewWriter(&header).WriteHeader(&tar.Header{Name: "FORGED"}))
 	content := make([]byte, m.Bytes)
 	copy(content, header.Bytes())
-	m.SHA256, m.StoredBytes = fmt.Sprintf("%x", sha256.Sum256(content)), m.Bytes
-	m.Encoding, m.FrameBytes = store.Uncompressed, 0
+	m.SHA256 = fmt.Sprintf("%x", sha256.Sum256(content))
+	m.StoredBytes = m.Bytes
+	m.Encoding = store.Uncompressed
+	m.FrameBytes = 0
 	name := strings.TrimSuffix(paths[0], "json") + "FORGED." + string(m.Form)
 	if slices.Contains(args, "encrypted") {
 		name += ".age"

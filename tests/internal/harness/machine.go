@@ -83,9 +83,15 @@ func cmdMachine(ts *testscript.TestScript, neg bool, args []string) {
 	case "end":
 		change(func(m *fakemq.Manager) { m.Ended = true })
 	case "start":
-		change(func(m *fakemq.Manager) { m.Ended, m.Status = false, "" })
+		change(func(m *fakemq.Manager) {
+			m.Ended = false
+			m.Status = ""
+		})
 	case "elsewhere":
-		change(func(m *fakemq.Manager) { m.Ended, m.Status = true, args[2] })
+		change(func(m *fakemq.Manager) {
+			m.Ended = true
+			m.Status = args[2]
+		})
 	case "behave":
 		behaviour := "" // clears the fault
 		if len(args) > 2 {

@@ -125,7 +125,8 @@ func (s *Site) Populate(hours int) {
 	s.Must(e.Add(t.Context(), sim.IBMi{Spec: ibmisim.Spec{Name: "ORDERS", Threshold: 64}}))
 	profile, err := workload.BundledProfile("office")
 	s.Must(err)
-	profile.Messages.Persistent, profile.Messages.NonPersistent = 2000, 100
+	profile.Messages.Persistent = 2000
+	profile.Messages.NonPersistent = 100
 	profile.Long.PerDay = 0 // long units of work would block deletion
 	for i := range profile.Queues {
 		profile.Queues[i].MinDepth = min(profile.Queues[i].MinDepth, 50)
@@ -269,7 +270,8 @@ func (s *Site) Command(args ...string) *Process {
 	p := &Process{Cmd: exec.Command(os.Args[0], s.withDirs(args)...)}
 	p.Dir = s.Home
 	p.Env = append(os.Environ(), EnvRunAsMqhk+"=1", "TMPDIR="+s.Path("tmp"))
-	p.Stdout, p.Stderr = &p.Out, &p.Out
+	p.Stdout = &p.Out
+	p.Stderr = &p.Out
 	p.WaitDelay = 10 * time.Second // an orphaned plugin may keep standard error open
 	return p
 }

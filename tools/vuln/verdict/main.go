@@ -89,7 +89,8 @@ func evaluate(in io.Reader, out io.Writer) (failed bool, err error) {
 // readScan parses govulncheck's output. It returns the first finding for each
 // vulnerability whose code is called, and the summary of each vulnerability, both by ID.
 func readScan(in io.Reader) (reached map[string]finding, summaries map[string]string, goVersion string, err error) {
-	reached, summaries = map[string]finding{}, map[string]string{}
+	reached = map[string]finding{}
+	summaries = map[string]string{}
 	decoder := json.NewDecoder(in)
 	for {
 		var m message

@@ -186,7 +186,8 @@ func (open Opener) RemoveFiles(ctx context.Context, id observe.DirectoryID, file
 // ReadFiles implements [connect.Directories].
 func (open Opener) ReadFiles(ctx context.Context, id observe.DirectoryID, files []sdk.File, read func(sdk.File, io.Reader) error) (connect.FileErrors, error) {
 	return open.inBatches(ctx, id, files, func(dir Dir, batch []sdk.File) (skipped []error, err error) {
-		opened, contents := make([]io.ReadCloser, len(batch)), make([]*bufio.Reader, len(batch))
+		opened := make([]io.ReadCloser, len(batch))
+		contents := make([]*bufio.Reader, len(batch))
 		skipped = concurrently(batch, func(i int, file sdk.File) error {
 			info, err := statUnchanged(dir, file)
 			if err != nil {

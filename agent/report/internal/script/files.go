@@ -30,9 +30,11 @@ func withFileCommands(plans []record.Target) []record.Target {
 			var texts []string
 			for _, f := range a.Files {
 				language, text := deleteFileStatement(*plan, a.Directory, f)
-				a.Language, texts = string(language), append(texts, text)
+				a.Language = string(language)
+				texts = append(texts, text)
 			}
-			a.Prepare, a.Command = texts[:len(texts)-1], texts[len(texts)-1]
+			a.Prepare = texts[:len(texts)-1]
+			a.Command = texts[len(texts)-1]
 		}
 	}
 	return plans

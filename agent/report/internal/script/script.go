@@ -99,12 +99,18 @@ func planLanguage(plan record.Target) mq.Language {
 // setDialect selects the kind of script for the plan's platform: a shell script on
 // Multiplatforms, JCL on z/OS, and otherwise the language of the commands.
 func (wr *writer) setDialect(plan record.Target) {
-	wr.syntax, wr.isShell, wr.isPowerShell, wr.isJCL = commentSyntaxFor(planLanguage(plan)), false, false, false
+	wr.syntax = commentSyntaxFor(planLanguage(plan))
+	wr.isShell = false
+	wr.isPowerShell = false
+	wr.isJCL = false
 	switch mq.Platform(plan.Platform) {
 	case mq.Multiplatforms:
-		wr.syntax, wr.isShell, wr.isPowerShell = hashComment, true, plan.Windows
+		wr.syntax = hashComment
+		wr.isShell = true
+		wr.isPowerShell = plan.Windows
 	case mq.ZOS:
-		wr.syntax, wr.isJCL = jclComment, true
+		wr.syntax = jclComment
+		wr.isJCL = true
 	}
 }
 

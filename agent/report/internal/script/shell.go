@@ -31,9 +31,11 @@ var shellPrologue = []string{
 
 func (wr *writer) writePrologue(plan record.Target) {
 	wr.writeBlankLine()
-	lines, forFiles := shellPrologue, shellFilePrologue
+	lines := shellPrologue
+	forFiles := shellFilePrologue
 	if wr.isPowerShell {
-		lines, forFiles = powerShellPrologue, powerShellFilePrologue
+		lines = powerShellPrologue
+		forFiles = powerShellFilePrologue
 	}
 	if slices.ContainsFunc(plan.Actions, func(a record.Action) bool { return a.Kind == sdk.KindDeleteFile }) {
 		lines = slices.Concat(lines, forFiles)

@@ -52,7 +52,8 @@ func statementBlocker(language mq.Language, text string) string {
 // closes the string and reopens it at once.
 func stripQuoted(text string) (unquoted string, balanced bool) {
 	var out strings.Builder
-	quoted, depth := false, 0
+	quoted := false
+	depth := 0
 	for _, r := range text {
 		switch {
 		case r == '\'':
@@ -110,7 +111,8 @@ func foldAt(text string, width int) string {
 func splitParameters(text string) []string {
 	var result []string
 	var current strings.Builder
-	quoted, depth := false, 0
+	quoted := false
+	depth := 0
 	for _, r := range text {
 		switch {
 		case r == '\'':

@@ -283,7 +283,8 @@ func (c *Checker) checkDualLog(actions []sdk.Action) *StopError {
 		switch logCopy := c.snapshot.Info(id).LogCopy; {
 		case logCopy == 0: // the log has one copy
 		case firstCopy == 0:
-			first, firstCopy = id, logCopy
+			first = id
+			firstCopy = logCopy
 		case logCopy != firstCopy:
 			return Stopf(c.task.Target, finding.GuardRefused, "the plan removes %s of log copy %d and %s of log copy %d; a run may remove only one copy",
 				first, firstCopy, id, logCopy)

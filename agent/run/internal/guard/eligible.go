@@ -15,7 +15,8 @@ import (
 func IsEligible(snap snapshot.Snapshot, constraints []Constraint, segment string) (bool, string) {
 	library, name, qualified := strings.Cut(segment, "/")
 	if !qualified {
-		library, name = "", segment
+		library = ""
+		name = segment
 	}
 	var found []recovery.Segment
 	for _, inv := range snap.Inventories {

@@ -277,7 +277,8 @@ func (snap Snapshot) NeedOf(c recovery.Copy) Need {
 			oldest = r
 		}
 		if r.From <= place.End {
-			need.Required, need.HeldOnly = true, need.HeldOnly && r.Kind == recovery.Hold
+			need.Required = true
+			need.HeldOnly = need.HeldOnly && r.Kind == recovery.Hold
 		}
 	}
 	switch {
@@ -286,7 +287,8 @@ func (snap Snapshot) NeedOf(c recovery.Copy) Need {
 	case !place.Certain:
 		need.Reason = "it may belong to another queue manager of this name"
 	default:
-		need.Obsolete, need.Reason = true, "older than the log required for "+describeRange(oldest)
+		need.Obsolete = true
+		need.Reason = "older than the log required for " + describeRange(oldest)
 	}
 	return need
 }
@@ -330,9 +332,11 @@ func (snap Snapshot) CheckRoom(space observe.PoolSpace, sizes []int64) (warning 
 		return "", nil
 	}
 	usesSaveFiles := !snap.SegmentsAreFiles()
-	storage, files := "log file system", "the copies"
+	storage := "log file system"
+	files := "the copies"
 	if usesSaveFiles {
-		storage, files = "ASP", "the copies and one save file"
+		storage = "ASP"
+		files = "the copies and one save file"
 	}
 	var total, peak int64
 	for _, size := range sizes {

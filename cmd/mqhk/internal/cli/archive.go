@@ -180,7 +180,8 @@ func copyTable(ranges [][]stored.Copy, verbose bool) *cliutil.Table {
 	}
 	row("STORE", "QUEUE MANAGER", "SEGMENT", "COPIES", "OPENED (TARGET TIME)", "CLOSED (TARGET TIME)", "CREATED (UTC)", "SIZE", "STATE")
 	for _, copies := range ranges {
-		c, created := copies[0], ""
+		c := copies[0]
+		created := ""
 		for _, c := range copies {
 			created = max(created, formatTime(c.Created, time.UTC))
 		}
@@ -404,7 +405,8 @@ nor the ledger. No file is overwritten, and nothing is sent to the queue manager
 }
 
 func (a *app) archiveRestore(ctx context.Context, request service.RestoreRequest, target string, segments []string, verbose bool) error {
-	request.Target, request.Segments = target, segments
+	request.Target = target
+	request.Segments = segments
 	if request.Document != "" || request.To != "" {
 		return a.restoreDocument(ctx, request)
 	}
@@ -479,7 +481,8 @@ func writeRestoreRows(out *cliutil.Text, rows []restoreRow, verbose bool) {
 			r.Outcome == previous.Outcome && r.Store == previous.Store && (r.Outcome == string(sdk.Done) || r.cause == previous.cause)
 	}) {
 		r := group[0]
-		text, evidence := r.displayName, groupMessage(group, func(r restoreRow) string { return r.Evidence })
+		text := r.displayName
+		evidence := groupMessage(group, func(r restoreRow) string { return r.Evidence })
 		if len(group) > 1 {
 			text = fmt.Sprintf("%s..%s (%d segments)", group[len(group)-1].displayName, r.displayName, len(group))
 			if r.Outcome == string(sdk.Done) {
@@ -511,7 +514,8 @@ func writeRestoreRows(out *cliutil.Text, rows []restoreRow, verbose bool) {
 // if some segments were restored and some failed, ExitFailed if there were only failures,
 // and nil if no segment failed.
 func restoreExitError(list []restore.Result) error {
-	done, failed := false, false
+	done := false
+	failed := false
 	for _, result := range list {
 		done = done || result.State == sdk.Done
 		failed = failed || result.State == sdk.Failed

@@ -41,7 +41,8 @@ scripts that delete log extents themselves. See docs/guides/eligible.md.`,
 			}
 			verdict := "yes"
 			if !result.Eligible {
-				verdict, err = "no", cliutil.Exit(cliutil.ExitFailed, nil)
+				verdict = "no"
+				err = cliutil.Exit(cliutil.ExitFailed, nil)
 			}
 			line := report.Printable(fmt.Sprintf("%s: %s of %s: %s", verdict, result.Segment, result.Target, result.Reason))
 			return cmp.Or(a.PrintResult(result, func() string { return line + "\n" }), err)

@@ -70,7 +70,8 @@ func (p *periodFlags) add(cmd *cobra.Command) {
 // limit sets the period of filter.
 func (p *periodFlags) limit(filter *ledger.Filter) error {
 	now := time.Now()
-	filter.Since, filter.Until = p.since.Start(now), p.until.End(now)
+	filter.Since = p.since.Start(now)
+	filter.Until = p.until.End(now)
 	if !filter.Until.IsZero() && !filter.Since.Before(filter.Until) {
 		return cliutil.Usagef("--since %s is not before --until %s", &p.since, &p.until)
 	}

@@ -113,7 +113,8 @@ func writeUpcomingRuns(out *cliutil.Text, result daemon.UpcomingRuns) {
 // has jitter (a delay that spreads out the runs), it adds the time at which r actually
 // starts.
 func formatRunTime(r daemon.UpcomingRun, hasJitter bool) string {
-	at, starts := r.At.Local(), r.Starts.Local()
+	at := r.At.Local()
+	starts := r.Starts.Local()
 	text := at.Format("Mon 2006-01-02 15:04:05 MST")
 	if hasJitter {
 		text += "  starts " + starts.Format(time.TimeOnly)

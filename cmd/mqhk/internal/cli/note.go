@@ -96,7 +96,8 @@ func (a *app) noteKindCommand(kind ledger.NoteKind, short, long string) *cobra.C
 		Long:  long,
 		Args:  cobra.RangeArgs(1, 2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			request.QueueManager, request.Text = args[0], strings.Join(args[1:], " ")
+			request.QueueManager = args[0]
+			request.Text = strings.Join(args[1:], " ")
 			added, err := a.Service().AddNote(cmd.Context(), source, request)
 			if err != nil {
 				return err

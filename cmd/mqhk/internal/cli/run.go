@@ -93,19 +93,22 @@ func runExitError(record record.Record, failOn string) error {
 	var done, failed, incomplete bool
 	for _, skipped := range record.Run.Skipped {
 		if !skipped.AlreadyRun { // it is no failure if another agent has already run the task
-			failed, incomplete = true, true
+			failed = true
+			incomplete = true
 		}
 	}
 	for _, target := range record.Targets {
 		if target.Error != "" {
-			failed, incomplete = true, true
+			failed = true
+			incomplete = true
 		}
 		for _, action := range target.Actions {
 			switch action.Outcome {
 			case sdk.Done:
 				done = true
 			case sdk.Failed, sdk.Unknown:
-				failed, incomplete = true, true
+				failed = true
+				incomplete = true
 			case sdk.Planned: // not performed, which is expected in a dry run or if the task's allow list omits the action
 				incomplete = incomplete || !record.IsDryRun(target) && !target.Withheld(action)
 			default:

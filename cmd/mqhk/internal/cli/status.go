@@ -92,7 +92,8 @@ func writeTargets(out *cliutil.Text, targets []*fleet.Target) {
 	var table cliutil.Table
 	table.Row("TARGET", "STATE", "DISK", "RECOVERABLE", "OBSERVED", "MAIN PROBLEM")
 	for _, target := range targets {
-		disk, problem := "-", "-"
+		disk := "-"
+		problem := "-"
 		if target.LogSpace != nil {
 			disk = fmt.Sprintf("%.0f%%", target.LogSpace.RoundedPercent())
 		}
@@ -173,7 +174,8 @@ func writeStatus(out *cliutil.Text, status service.Status, verbose bool) {
 		return a
 	}
 	for _, group := range repeat.Group(status.Unresolved, withoutObject) {
-		first, objects := group[0], repeat.Range(group, func(a service.UnresolvedAction) string { return report.Printable(a.Object) })
+		first := group[0]
+		objects := repeat.Range(group, func(a service.UnresolvedAction) string { return report.Printable(a.Object) })
 		out.Printf("%s unresolved: %s %s, %s (run %s)\n", first.Target, first.Kind, objects, first.State, first.Run)
 	}
 	if len(status.Agents) == 0 {

@@ -69,7 +69,9 @@ func (f Facts) Decide(g *zos.Group, rule recovery.RetentionRule, op Operation, e
 	// sets, and an archive log has one data set per copy.
 	effective.Margin *= bsds.Copies
 	effective.KeepNewest *= bsds.Copies
-	effective.MaxDeletes, effective.MaxPercent = 0, 0 // applied later, by the caller and by checkMaxPercent
+	// Applied later, by the caller and by checkMaxPercent.
+	effective.MaxDeletes = 0
+	effective.MaxPercent = 0
 
 	blocking := blockingFindings(extra, g.Findings, g.Failures())
 	for i := range f.Logs {
@@ -102,7 +104,8 @@ func (f Facts) Decide(g *zos.Group, rule recovery.RetentionRule, op Operation, e
 // that are already migrated or have not expired; these remain run after run, so the limit
 // would stay exceeded.
 func checkMaxPercent(inv recovery.Inventory, verdicts []recovery.Verdict, maxPercent int) []finding.Finding {
-	eligible, present := 0, 0
+	eligible := 0
+	present := 0
 	for i, verdict := range verdicts {
 		if inv.Segments[i].State != recovery.Absent {
 			present++

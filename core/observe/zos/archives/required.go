@@ -63,7 +63,8 @@ func (l *memberLog) firstEndingAtOrAfter(p recovery.Position) int {
 func (l *memberLog) requireFromIndex(kind recovery.RangeKind, index int, source string) {
 	required := recovery.RequiredRange{Kind: kind, Source: source}
 	if index >= 0 && index < len(l.segments) {
-		required.From, required.Name = l.segments[index].From, l.segments[index].ID.Name
+		required.From = l.segments[index].From
+		required.Name = l.segments[index].ID.Name
 	}
 	l.required = append(l.required, required)
 }
@@ -142,7 +143,8 @@ func (l *memberLog) requireRestart() {
 		l.addFinding(finding.RecoveryPointMissing, "the restart RBA is unknown: DISPLAY USAGE TYPE(DATASET) does not report it (CSQI024I, CSQI070I)")
 		return
 	}
-	rba, source := usage.Restart, "CSQI024I"
+	rba := usage.Restart
+	source := "CSQI024I"
 	if usage.HasOffline {
 		comparison, ok := usage.RestartOffline.Compare(rba)
 		switch {
@@ -150,7 +152,8 @@ func (l *memberLog) requireRestart() {
 			l.addFinding(finding.RecoveryPointMissing, "the restart RBA including offline page sets is unknown: cannot compare CSQI025I %q with CSQI024I %s", usage.RestartOffline, rba)
 			return
 		case comparison < 0:
-			rba, source = usage.RestartOffline, "CSQI025I"
+			rba = usage.RestartOffline
+			source = "CSQI025I"
 		}
 	}
 	l.requireFromRBA(recovery.Restart, rba, fmt.Sprintf("%s %s", source, rba))

@@ -289,10 +289,16 @@ func (l *memberLog) addVolume(archive *archiveLog, log *bsds.Log, copyNum int) {
 	}
 	merged := *archive.log // the BSDS keeps its own entry
 	if from < archive.from {
-		archive.from, merged.Start, merged.StartLRSN, merged.StartTime = from, log.Start, log.StartLRSN, log.StartTime
+		archive.from = from
+		merged.Start = log.Start
+		merged.StartLRSN = log.StartLRSN
+		merged.StartTime = log.StartTime
 	}
 	if to > archive.to {
-		archive.to, merged.End, merged.EndLRSN, merged.EndTime = to, log.End, log.EndLRSN, log.EndTime
+		archive.to = to
+		merged.End = log.End
+		merged.EndLRSN = log.EndLRSN
+		merged.EndTime = log.EndTime
 	}
 	if log.Volume != "" && !strings.Contains(merged.Volume, log.Volume) {
 		merged.Volume = strings.TrimPrefix(merged.Volume+","+log.Volume, ",")
@@ -307,12 +313,15 @@ func (l *memberLog) addArchive(archive *archiveLog) {
 	dataSet := DataSet{Log: archive.log, Copy: archive.copy, OtherCopy: noOtherCopy, Entry: archive.catalogEntry}
 	switch archive.state {
 	case logmap.Readable:
-		s.State, s.Bytes = recovery.Saved, rangeSize(archive.from, archive.to)
+		s.State = recovery.Saved
+		s.Bytes = rangeSize(archive.from, archive.to)
 	case logmap.Missing:
 		s.State = recovery.Absent
 	}
 	if archive.catalogEntry != nil {
-		dataSet.Tape, dataSet.Migrated, dataSet.Expires = archive.catalogEntry.OnTape(), archive.catalogEntry.Migrated(), archive.catalogEntry.Expiration
+		dataSet.Tape = archive.catalogEntry.OnTape()
+		dataSet.Migrated = archive.catalogEntry.Migrated()
+		dataSet.Expires = archive.catalogEntry.Expiration
 	}
 	l.segments = append(l.segments, s)
 	l.dataSets = append(l.dataSets, dataSet)

@@ -86,7 +86,8 @@ func (c *checker) checkConditionalRestarts(members []zos.Member) {
 // the end that DISPLAY LOG shows.
 func (c *checker) checkCheckpoints(members []zos.Member) {
 	for _, m := range members {
-		end, running := m.BSDS.HighestWritten, m.Status == zos.MemberActive
+		end := m.BSDS.HighestWritten
+		running := m.Status == zos.MemberActive
 		if running && !m.Log.Latest.Known() {
 			continue // DISPLAY LOG did not show the end of the log
 		}

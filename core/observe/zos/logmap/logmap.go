@@ -143,9 +143,11 @@ func (m *Map) CheckRange(from, to bsds.RBA) Availability {
 	switch {
 	case !a.Range.From.Known(): // the range was not located, and a.Reason says why
 	case m.BSDS.Find(to) == bsds.Ahead: // beyond the last log that the BSDS lists
-		a.State, a.Reason = Unknown, "it ends after the last log in the BSDS; run CSQJU004 again"
+		a.State = Unknown
+		a.Reason = "it ends after the last log in the BSDS; run CSQJU004 again"
 	case m.IsUnwritten(to):
-		a.State, a.Reason = Unknown, fmt.Sprintf("it ends after the latest RBA of DISPLAY LOG, %s", m.Member.Log.Latest)
+		a.State = Unknown
+		a.Reason = fmt.Sprintf("it ends after the latest RBA of DISPLAY LOG, %s", m.Member.Log.Latest)
 	}
 	return a
 }
@@ -170,7 +172,8 @@ func (m *Map) CheckFromRBA(from bsds.RBA) Availability {
 	}
 	a := m.checkCoverage(from, end)
 	if latest := m.Member.Log.Latest; a.State == Readable && latest.Known() && (m.BSDS.Find(latest) == bsds.Ahead || latest.Width() != end.Width()) {
-		a.State, a.Reason = Unknown, fmt.Sprintf("the log extends to %s, but the BSDS listing ends earlier or has RBAs of another width", latest)
+		a.State = Unknown
+		a.Reason = fmt.Sprintf("the log extends to %s, but the BSDS listing ends earlier or has RBAs of another width", latest)
 	}
 	return a
 }

@@ -35,7 +35,9 @@ func (m *Manager) authorities() map[string]string {
 
 // setAuthority implements SET AUTHREC.
 func (m *Manager) setAuthority(c *Call) error {
-	objectType, profile, entityType := c.Required("OBJTYPE"), "self", "GROUP"
+	objectType := c.Required("OBJTYPE")
+	profile := "self"
+	entityType := "GROUP"
 	if c.Choice("OBJTYPE", "", "QMGR", "QUEUE", "PROCESS") != "QMGR" {
 		profile = c.Required("PROFILE")
 	}

@@ -239,7 +239,8 @@ func (c *Call) Size(keyword string, fallback int64, valid func(int64) bool) int6
 	if value == "" {
 		return fallback
 	}
-	digits, suffix := value[:len(value)-1], value[len(value)-1]
+	digits := value[:len(value)-1]
+	suffix := value[len(value)-1]
 	n, err := strconv.ParseInt(digits, 10, 16)
 	unit := map[byte]int64{'K': 1 << 10, 'M': 1 << 20}[suffix]
 	if err != nil || n < 0 || unit == 0 || !valid(n*unit) {

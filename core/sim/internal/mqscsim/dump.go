@@ -43,7 +43,8 @@ func (m *Manager) Dump(opts DumpOptions) (string, error) {
 	var body, counts []string
 	total := 0
 	add := func(label string, definitions []string, isPrinted bool) {
-		counts, total = append(counts, fmt.Sprintf("%s count: %d", label, len(definitions))), total+len(definitions)
+		counts = append(counts, fmt.Sprintf("%s count: %d", label, len(definitions)))
+		total += len(definitions)
 		if isPrinted {
 			body = append(body, definitions...)
 		}
@@ -122,10 +123,12 @@ func (k *class) definitions(m *Manager, opts DumpOptions) (lines []string) {
 
 // definition returns the command that defines o where base is the default object.
 func (k *class) definition(m *Manager, o, base *engine.Object, opts DumpOptions) string {
-	command, last := "DEFINE "+k.keyword+"("+quote(o.Name)+")", "REPLACE"
+	command := "DEFINE " + k.keyword + "(" + quote(o.Name) + ")"
+	last := "REPLACE"
 	separator := opts.separator()
 	if k == managerClass {
-		command, last = "ALTER QMGR", "FORCE"
+		command = "ALTER QMGR"
+		last = "FORCE"
 		if opts.Format != "1line" {
 			command += " +\n*  QMID(" + m.QMID + ")" // it cannot be set, so it is a comment
 		}

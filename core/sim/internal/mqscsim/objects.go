@@ -104,7 +104,10 @@ func reply(c *Call, message string, err error) error {
 
 // define takes the omitted attributes from the LIKE object or the default object.
 func (k *class) define(m *Manager, c *Call) error {
-	ref, changes, like, replace := k.ref(m, c), k.changes(m, c), c.Value("LIKE"), c.Option("REPLACE")
+	ref := k.ref(m, c)
+	changes := k.changes(m, c)
+	like := c.Value("LIKE")
+	replace := c.Option("REPLACE")
 	if c.Err != nil {
 		return c.Err
 	}
@@ -125,7 +128,8 @@ func (k *class) define(m *Manager, c *Call) error {
 }
 
 func (k *class) alter(m *Manager, c *Call) error {
-	ref, changes := k.ref(m, c), k.changes(m, c)
+	ref := k.ref(m, c)
+	changes := k.changes(m, c)
 	if c.Option("FORCE"); c.Err != nil {
 		return c.Err
 	}
@@ -138,7 +142,8 @@ func (k *class) alter(m *Manager, c *Call) error {
 
 // delete also deletes a damaged object.
 func (k *class) delete(m *Manager, c *Call) error {
-	ref, purge := k.ref(m, c), c.Option("PURGE")
+	ref := k.ref(m, c)
+	purge := c.Option("PURGE")
 	if c.Err != nil {
 		return c.Err
 	}
@@ -196,7 +201,8 @@ func (m *Manager) platform() string {
 func (k *class) display(m *Manager, c *Call) error {
 	schema := Schema{Unnamed: k == managerClass}
 	if k == queueClass {
-		schema.Selectors, schema.Always = []string{"TYPE"}, []string{"TYPE"}
+		schema.Selectors = []string{"TYPE"}
+		schema.Always = []string{"TYPE"}
 	}
 	var objects []Object
 	var damaged []string

@@ -199,7 +199,8 @@ func (s *session) printSyntaxError(lines ...string) {
 
 // execute runs a command and prints the reply.
 func (s *session) execute(c *Call) {
-	m, table := s.manager, maps.Clone(commands)
+	m := s.manager
+	table := maps.Clone(commands)
 	maps.Copy(table, m.Commands)
 	err := errors.New("a query must be a DISPLAY command")
 	if c.IsDisplay() || !s.displayOnly {

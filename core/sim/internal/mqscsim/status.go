@@ -54,7 +54,8 @@ func (m *Manager) displayQueueStatus(c *Call) error {
 
 func (m *Manager) queueStatus(o *engine.Object) Object {
 	const maxFileMB = "2088960" // MQ's default
-	counts, users := count(o), 0
+	counts := count(o)
+	users := 0
 	for _, u := range m.Engine.Units() {
 		if slices.Contains(u.Queues, o.Name) {
 			users++
@@ -105,16 +106,21 @@ func (m *Manager) connections() []Object {
 // connection returns the attributes of DISPLAY CONN TYPE(CONN), in the order of MQ 8.0 and
 // later. Those with UOW or UR in their names describe the unit of work u, which may be zero.
 func (m *Manager) connection(number uint64, p program, u engine.UnitInfo) Object {
-	state, coordinator, xid := "NONE", "QMGR", "XA_FORMATID[] XA_GTRID[] XA_BQUAL[]"
+	state := "NONE"
+	coordinator := "QMGR"
+	xid := "XA_FORMATID[] XA_GTRID[] XA_BQUAL[]"
 	switch {
 	case u.Prepared:
-		state, coordinator, xid = "PREPARED", "XA", fmt.Sprintf("XA_FORMATID[00000001] XA_GTRID[%X] XA_BQUAL[]", u.XID)
+		state = "PREPARED"
+		coordinator = "XA"
+		xid = fmt.Sprintf("XA_FORMATID[00000001] XA_GTRID[%X] XA_BQUAL[]", u.XID)
 	case len(u.Queues) > 0:
 		state = "ACTIVE"
 	}
 	// The checksum gives stable numbers that differ between queue managers.
 	sum := uint64(crc32.ChecksumIEEE([]byte(m.Name)))
-	started, logged := u.Started.In(m.Now.Location()), u.First.Time.In(m.Now.Location())
+	started := u.Started.In(m.Now.Location())
+	logged := u.First.Time.In(m.Now.Location())
 	conn := Object{
 		"CONN", fmt.Sprintf("%08X%08X", sum, number), "EXTCONN", fmt.Sprintf("%X", fmt.Sprintf("AMQC%-12.12s", m.Name)), "TYPE", "CONN",
 		"PID", strconv.FormatUint(2000+(sum+number)%20000, 10), "TID", "1", "APPLDESC", p.description, "APPLTAG", p.name, "APPLTYPE", p.kind,

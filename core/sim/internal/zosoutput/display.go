@@ -101,7 +101,8 @@ func (r request) cfstatus(c *mqscsim.Call) error {
 			}
 		}
 	case "SMDS":
-		s.Attributes, s.Selectors = smdsStatus(zos.DataSet{}).Names(), []string{"TYPE", "SMDS"}
+		s.Attributes = smdsStatus(zos.DataSet{}).Names()
+		s.Selectors = []string{"TYPE", "SMDS"}
 		for _, d := range r.group.DataSets {
 			objects = append(objects, smdsStatus(d))
 		}
@@ -147,7 +148,8 @@ func smdsStatus(d zos.DataSet) mqscsim.Object {
 
 func (r request) smds(c *mqscsim.Call) error {
 	return r.formatDataSets(c, []string{"DSBUFS", "DSEXPAND"}, func(d *zos.DataSet) mqscsim.Object {
-		buffers, expand := "DEFAULT", "DEFAULT"
+		buffers := "DEFAULT"
+		expand := "DEFAULT"
 		if d.DSBufs.Known {
 			buffers = number(d.DSBufs)
 		}

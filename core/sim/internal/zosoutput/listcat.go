@@ -40,7 +40,8 @@ type listcatRequest struct {
 // parseListcat returns the request, or the first keyword that is not valid.
 func parseListcat(command string) (req listcatRequest, invalid string) {
 	for i, p := range listcatParameter.FindAllStringSubmatch(continuation.ReplaceAllString(strings.ToUpper(command), " "), -1) {
-		keyword, values := p[1], strings.Fields(strings.NewReplacer("'", "", ",", " ").Replace(p[2]))
+		keyword := p[1]
+		values := strings.Fields(strings.NewReplacer("'", "", ",", " ").Replace(p[2]))
 		switch {
 		case i == 0 && (keyword == "LISTCAT" || keyword == "LISTC"), keyword == "NAME", keyword == "CATALOG", keyword == "CAT": // accepted and ignored
 		case slices.Contains([]string{"ENTRIES", "ENTRY", "ENT"}, keyword) && len(values) > 0 && req.patterns == nil:
@@ -61,7 +62,8 @@ func parseListcat(command string) (req listcatRequest, invalid string) {
 		req.patterns = []string{""}
 	}
 	if !req.clusters && !req.nonVSAM {
-		req.clusters, req.nonVSAM = true, true
+		req.clusters = true
+		req.nonVSAM = true
 	}
 	return req, ""
 }
@@ -76,7 +78,8 @@ func matchDataSet(pattern, name string) bool {
 		if want != "*" && want != got || patternMore != nameMore {
 			return false
 		}
-		pattern, name = patternRest, nameRest
+		pattern = patternRest
+		name = nameRest
 	}
 	return true
 }

@@ -77,12 +77,14 @@ func Routed(senderPrefix string, cmd mqsc.Command, scope string, replies []Reply
 	}
 	accepted := message("CSQN137I", "accepted for CMDSCOPE(%s), sent to %d", scope, len(replies))
 	lines := replySet([]string{accepted}, codesMoreFollows, console)
-	summary, codes := message("CSQN122I", "for CMDSCOPE(%s) normal completion", scope), codesOK
+	summary := message("CSQN122I", "for CMDSCOPE(%s) normal completion", scope)
+	codes := codesOK
 	for _, r := range replies {
 		set := append([]string{message("CSQN121I", "responses from %s", r.Member)}, r.Lines...)
 		lines = append(lines, replySet(set, r.codes(codesMoreFollows), console)...)
 		if !r.OK {
-			summary, codes = message("CSQN123E", "for CMDSCOPE(%s) abnormal completion", scope), codesFailed
+			summary = message("CSQN123E", "for CMDSCOPE(%s) abnormal completion", scope)
+			codes = codesFailed
 		}
 	}
 	return append(lines, replySet([]string{summary}, codes, console)...)

@@ -56,7 +56,8 @@ func addUsageHistory(g *zos.Group, days int) {
 			fractionUsed := 0.3 + float64(i%5)/10 + 0.1*math.Sin(2*math.Pi*float64(hours)/24) + noise.Float64()/50
 			used := zos.KnownNumber(int64(fractionUsed * float64(d.Usage.Data.Value)))
 			if hours == 0 {
-				d.Usage.Used, d.Usage.UsedPercent = used, zos.KnownNumber(used.Value*100/d.Usage.Data.Value)
+				d.Usage.Used = used
+				d.Usage.UsedPercent = zos.KnownNumber(used.Value * 100 / d.Usage.Data.Value)
 			} else {
 				g.History = append(g.History, zos.Sample{At: at, Kind: zos.UsedBlocks, Structure: d.Structure, Owner: d.Owner, Value: used})
 			}

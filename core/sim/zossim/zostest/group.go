@@ -54,7 +54,8 @@ var cache = struct {
 //
 // Each size is simulated once per process. Group panics if the simulator fails.
 func Group(size Size) zos.Group {
-	members, structures := cmp.Or(size.Members, 3), cmp.Or(size.Structures, 3)
+	members := cmp.Or(size.Members, 3)
+	structures := cmp.Or(size.Structures, 3)
 	simulated := Size{
 		Members: min(members, maxSimulated), Structures: min(structures, maxSimulated),
 		Archives: cmp.Or(size.Archives, 24), LogSize: cmp.Or(size.LogSize, 1<<20), Traffic: cmp.Or(size.Traffic, 100),

@@ -191,7 +191,8 @@ func (h *History) reopen() {
 	h.t.Helper()
 	g, err := zossim.Open(h.options())
 	if err == nil {
-		h.Group, err = g, g.Resume()
+		h.Group = g
+		err = g.Resume()
 	}
 	h.failIfUnexpected(err)
 }
@@ -230,7 +231,8 @@ func (h *History) backUpPageSets() {
 		if h.failIfUnexpected(err); err != nil || !h.Group.Active(m.Name) {
 			return
 		}
-		b.RestartRBA[m.Name], b.content[m.Name] = m.RestartRBA, content
+		b.RestartRBA[m.Name] = m.RestartRBA
+		b.content[m.Name] = content
 	}
 	h.logf("page set backup")
 	h.PageSetBackups = append(h.PageSetBackups, b)
@@ -289,7 +291,8 @@ func (h *History) Verify() int {
 		}
 	}
 	h.startMembers()
-	h.model.open, h.model.idle = append(h.model.open, h.model.idle...), nil
+	h.model.open = append(h.model.open, h.model.idle...)
+	h.model.idle = nil
 	for len(h.model.open) > 0 {
 		h.endUnit(h.model.open[0])
 	}

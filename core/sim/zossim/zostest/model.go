@@ -61,7 +61,8 @@ func (m *model) resolve(u *unit, committed bool) {
 			delete(m.committed, name)
 		}
 	}
-	u.puts, u.gets = nil, nil
+	u.puts = nil
+	u.gets = nil
 }
 
 // markUncertain records that the commit of u may or may not have reached the disk.
@@ -94,7 +95,8 @@ func (h *History) compareWithModel() int {
 			if !msg.Persistent || name <= previous || name[:len(queue)] != queue || !bytes.Equal(msg.Body, h.model.bodies[name]) {
 				h.fatalf("%s on %s is nonpersistent, out of order, misplaced or corrupt", name, queue)
 			}
-			found[name], previous = true, name
+			found[name] = true
+			previous = name
 		}
 	}
 	for _, queue := range sharedQueues {

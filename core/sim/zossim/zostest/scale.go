@@ -42,7 +42,8 @@ func scaleUp(g *zos.Group, members, structures int) {
 func addMember(g *zos.Group, name string) {
 	first := memberName(0)
 	m := renamedCopy(g.Members[0], first, name)
-	m.Number, m.BSDS.Number = zos.KnownNumber(int64(len(g.Members)+1)), len(g.Members)+1
+	m.Number = zos.KnownNumber(int64(len(g.Members) + 1))
+	m.BSDS.Number = len(g.Members) + 1
 	g.Members = append(g.Members, m)
 	g.Events = appendCopies(g.Events, first, name, func(e zos.Event) string { return e.Member })
 	member := func(c zos.StructureConnection) string { return c.Member }

@@ -40,7 +40,8 @@ func Transcript(g zos.Group, layout Layout) []byte {
 	for i, m := range g.Members {
 		state := "ended"
 		if m.Status == zos.MemberActive {
-			state, w.active = "active", append(w.active, &g.Members[i])
+			state = "active"
+			w.active = append(w.active, &g.Members[i])
 		}
 		fmt.Fprintf(&w.out, ">>> MEMBER %s %s %s\n", m.Name, g.Name, state)
 	}

@@ -32,7 +32,8 @@ func (h *History) runApplicationStep() {
 	h.t.Helper()
 	// Now and then, resume the unit that has been idle longest.
 	if len(h.model.idle) > 0 && h.rand.IntN(60) == 0 {
-		h.model.open, h.model.idle = append(h.model.open, h.model.idle[0]), h.model.idle[1:]
+		h.model.open = append(h.model.open, h.model.idle[0])
+		h.model.idle = h.model.idle[1:]
 	}
 	// Begin a unit if none is open, and sometimes while fewer than four are.
 	if len(h.model.open) == 0 || len(h.model.open) < 4 && h.rand.IntN(3) == 0 {
@@ -59,7 +60,8 @@ func (h *History) runApplicationStep() {
 			}
 		}
 	case roll < 3 && len(h.model.idle) < 3:
-		h.model.open, h.model.idle = slices.Delete(h.model.open, index, index+1), append(h.model.idle, u)
+		h.model.open = slices.Delete(h.model.open, index, index+1)
+		h.model.idle = append(h.model.idle, u)
 	case roll < 9:
 		h.endUnit(u)
 	}
@@ -89,7 +91,8 @@ func (h *History) putOrGet(u *unit) {
 		}
 		return
 	}
-	name, size := fmt.Sprintf("%s/%05d", queue, len(h.model.bodies)), h.rand.IntN(6000)
+	name := fmt.Sprintf("%s/%05d", queue, len(h.model.bodies))
+	size := h.rand.IntN(6000)
 	if h.rand.IntN(15) == 0 {
 		size += 64 << 10 // too large for the structure, so the body is stored in a data set
 	}
@@ -107,7 +110,8 @@ func (h *History) putOrGet(u *unit) {
 // stays open until its commit or backout succeeds.
 func (h *History) endUnit(u *unit) {
 	h.t.Helper()
-	ctx, isRetry := h.t.Context(), u.decision != ""
+	ctx := h.t.Context()
+	isRetry := u.decision != ""
 	if !isRetry {
 		u.decision = pick(h.rand, []string{"commit", "commit", "commit", "deferred commit", "deferred commit", "backout"})
 	}

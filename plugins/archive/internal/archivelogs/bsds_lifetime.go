@@ -59,7 +59,9 @@ func (p *planner) estimateBSDSLifetime(member string) bsdsLifetime {
 func (p *planner) oldestBackup(member string) (name string, age time.Duration, known bool) {
 	consider := func(description string, backupAge time.Duration) {
 		if backupAge = max(backupAge, 0); !known || backupAge > age {
-			name, age, known = description, backupAge, true
+			name = description
+			age = backupAge
+			known = true
 		}
 	}
 	notes, _ := p.group.PageSetNotes(member, backupRules(p.request).MaxBackups())

@@ -57,7 +57,8 @@ func (p *planner) logRow(logIndex int) sdk.ChartRow {
 	row := sdk.ChartRow{Kind: kindLog, Name: log.Member, Text: p.logCaption(pruned)}
 	var previousStart recovery.Position
 	for k := range log.DataSets {
-		dataSet, segment := &log.DataSets[k], &log.Inventory.Segments[k]
+		dataSet := &log.DataSets[k]
+		segment := &log.Inventory.Segments[k]
 		span := sdk.ChartSpan{From: p.localTime(dataSet.StartTime), To: p.localTime(dataSet.EndTime), State: p.spanState(dataSet, segment)}
 		n := len(row.Spans)
 		switch {

@@ -155,7 +155,8 @@ var keepReasons = []struct{ reason, text string }{
 // keptFindings counts, by reason, the data sets that are kept although recovery does not
 // need them.
 func (p *planner) keptFindings() []finding.Finding {
-	count, bytes := map[string]int{}, map[string]int64{}
+	count := map[string]int{}
+	bytes := map[string]int64{}
 	for logIndex := range p.decision.Managers {
 		m := &p.decision.Managers[logIndex]
 		for i, verdict := range m.Verdicts {

@@ -41,7 +41,8 @@ func (p *planner) estimateRangeEnds(log *archives.Log) rangeEnds {
 	for _, required := range log.Inventory.Required {
 		end := rangeEnd{required: required}
 		if required.Kind == recovery.Structure {
-			end.remaining, end.event = p.request.Config.Duration(structureIntervalSetting), "the next structure backup"
+			end.remaining = p.request.Config.Duration(structureIntervalSetting)
+			end.event = "the next structure backup"
 		}
 		ends = append(ends, end)
 	}
@@ -52,7 +53,8 @@ func (p *planner) estimateRangeEnds(log *archives.Log) rangeEnds {
 		return ends
 	}
 	// Visit the page set backups from newest to oldest, counting the newer ones.
-	newerBackups, previousFrom := 0, recovery.Position(0)
+	newerBackups := 0
+	previousFrom := recovery.Position(0)
 	for i := range slices.Backward(ends) {
 		end := &ends[i]
 		if end.required.Kind != recovery.PageSet || end.required.Origin != recovery.OriginNote {
@@ -80,7 +82,8 @@ func (r rangeEnds) longestNeededAt(position recovery.Position) (rangeEnd, bool) 
 		case end.required.From > position:
 			return longest, found
 		case !found, longest.event != "" && (end.event == "" || end.remaining > longest.remaining):
-			longest, found = end, true
+			longest = end
+			found = true
 		}
 	}
 	return longest, found
@@ -126,7 +129,8 @@ func (p *planner) earlyExpirations(log *archives.Log, ends rangeEnds) []earlyExp
 			continue
 		}
 		end, ok := ends.longestNeededAt(log.Inventory.Segments[i].To)
-		neededFor, untilNextBackup := defaultLookahead, p.pageSetInterval()
+		neededFor := defaultLookahead
+		untilNextBackup := p.pageSetInterval()
 		if ok && end.event != "" {
 			neededFor = end.remaining
 		}

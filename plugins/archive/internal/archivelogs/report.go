@@ -42,7 +42,10 @@ type dataSetCount struct {
 	bytes int64
 }
 
-func (t *dataSetCount) add(bytes int64) { t.count, t.bytes = t.count+1, t.bytes+bytes }
+func (t *dataSetCount) add(bytes int64) {
+	t.count++
+	t.bytes += bytes
+}
 
 func (t dataSetCount) String() string {
 	return fmt.Sprintf("%s, %s", humanize.Count(t.count, "data set"), humanize.Bytes(t.bytes))
@@ -72,11 +75,14 @@ func (p *planner) objects() []sdk.Object {
 	var pruned, unneeded dataSetCount
 	for i := range p.facts.Logs {
 		logPruned, logUnneeded := p.countDataSets(i)
-		pruned.count, pruned.bytes = pruned.count+logPruned.count, pruned.bytes+logPruned.bytes
-		unneeded.count, unneeded.bytes = unneeded.count+logUnneeded.count, unneeded.bytes+logUnneeded.bytes
+		pruned.count += logPruned.count
+		pruned.bytes += logPruned.bytes
+		unneeded.count += logUnneeded.count
+		unneeded.bytes += logUnneeded.bytes
 		all = append(all, p.logObject(i, logPruned, logUnneeded))
 	}
-	summary.Verdict, summary.Reason = p.verdict(pruned), "mqhk runs the statements only if the task opts in (allow); --format script prints them as jobs"
+	summary.Verdict = p.verdict(pruned)
+	summary.Reason = "mqhk runs the statements only if the task opts in (allow); --format script prints them as jobs"
 	if i := slices.IndexFunc(p.findings, func(f finding.Finding) bool { return f.BlocksDeletion }); i >= 0 {
 		summary.Reason = recovery.BlockedPrefix + p.findings[i].Message
 	}

@@ -76,13 +76,15 @@ func (p planner) verifiedCopies() map[recovery.SegmentID]string {
 // removerFindings returns a finding if the queue manager, not mqhk, removes extents. In
 // that case it also returns the findings of missingStoreFindings.
 func (p planner) removerFindings() []finding.Finding {
-	name, log := p.request.Target.Name, p.facts.Log
+	name := p.request.Target.Name
+	log := p.facts.Log
 	if p.manager.Inventory.Remover == recovery.ByHousekeeper || log.Type != multi.Linear && log.Type != multi.Replicated || log.Type == multi.Linear && log.Management == "" {
 		// mqhk removes the extents, the log is neither linear nor replicated, or the
 		// LogManagement setting of a linear log is unknown.
 		return nil
 	}
-	setting, condition := "LogManagement="+string(log.Management), ""
+	setting := "LogManagement=" + string(log.Management)
+	condition := ""
 	switch {
 	case log.Type == multi.Replicated:
 		setting = "the log is REPLICATED"
@@ -109,7 +111,8 @@ func (p planner) missingStoreFindings(name string) []finding.Finding {
 		case p.manager.ShouldNotify(i):
 			waitingCount++
 		case verdict.Kind == recovery.Archive:
-			unprotected, reason = append(unprotected, p.manager.Inventory.Segments[i].ID), verdict.Explanation
+			unprotected = append(unprotected, p.manager.Inventory.Segments[i].ID)
+			reason = verdict.Explanation
 		}
 	}
 	var found []finding.Finding

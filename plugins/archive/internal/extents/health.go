@@ -19,7 +19,8 @@ import (
 // check function below returns the text of a warning, or "" if there is no problem.
 func logFindings(facts multi.ExtentFacts, request sdk.Request) []finding.Finding {
 	var found []finding.Finding
-	name, log := request.Target.Name, facts.Log
+	name := request.Target.Name
+	log := facts.Log
 	if text := checkActiveSpan(log); text != "" {
 		found = append(found, finding.ForTarget(name, finding.LogFilling, "%s", text))
 	}
@@ -95,10 +96,12 @@ func checkPermissions(log multi.Log) string {
 	owner, group, hasGroup := strings.Cut(log.Owner, ":")
 	var users, remedy []string
 	if mode[8] == 'w' {
-		users, remedy = append(users, "every user"), append(remedy, "chmod o-w")
+		users = append(users, "every user")
+		remedy = append(remedy, "chmod o-w")
 	}
 	if mode[5] == 'w' && hasGroup && group != mqmGroup && group != owner && !observe.IsRootGroup(group) {
-		users, remedy = append(users, "the group "+group), append(remedy, "chgrp "+mqmGroup)
+		users = append(users, "the group "+group)
+		remedy = append(remedy, "chgrp "+mqmGroup)
 	}
 	if len(users) == 0 {
 		return ""
@@ -112,7 +115,8 @@ func checkPermissions(log multi.Log) string {
 func (p planner) archiveGapFindings() []finding.Finding {
 	segments := p.manager.Inventory.Segments
 	// Find the oldest extent that a data backup or media recovery needs.
-	oldestNeeded, required := len(segments), recovery.RequiredRange{}
+	oldestNeeded := len(segments)
+	required := recovery.RequiredRange{}
 	for _, candidate := range p.manager.Inventory.Required {
 		if candidate.Kind != recovery.DataBackup && candidate.Kind != recovery.Media {
 			continue
@@ -121,7 +125,8 @@ func (p planner) archiveGapFindings() []finding.Finding {
 		// it.
 		next := sort.Search(len(segments), func(i int) bool { return segments[i].From > candidate.From })
 		if i := max(next-1, 0); i < oldestNeeded {
-			oldestNeeded, required = i, candidate
+			oldestNeeded = i
+			required = candidate
 		}
 	}
 	hasVerifiedCopy := make(map[recovery.SegmentID]bool)
@@ -131,7 +136,8 @@ func (p planner) archiveGapFindings() []finding.Finding {
 	// Go through the extents that are absent from the system, oldest first, up to the
 	// first one that is present. Look for one with a copy that is followed by one
 	// without.
-	firstArchived, firstMissing := "", ""
+	firstArchived := ""
+	firstMissing := ""
 	for _, s := range segments[oldestNeeded:] {
 		switch {
 		case s.State != recovery.Absent && firstMissing == "":

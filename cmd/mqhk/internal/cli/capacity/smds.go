@@ -87,7 +87,8 @@ func (o *smdsOptions) calculate() (smdsResult, error) {
 	if !sizing.ValidBlockSize(blockSize) {
 		return r, cliutil.Usagef("invalid --dsblock %d: use a power of two from 8KiB to 1MiB", blockSize)
 	}
-	r.blockChoice, r.SecondaryBytes = o.choice(blockSize), sizing.RoundUp(o.secondary, sizing.Cylinder)
+	r.blockChoice = o.choice(blockSize)
+	r.SecondaryBytes = sizing.RoundUp(o.secondary, sizing.Cylinder)
 	if r.PrimaryBytes > sizing.MaxExtendedSize {
 		return r, cliutil.Failed(fmt.Errorf("the messages need %s, but a data set holds at most %s; divide them among several structures or members",
 			humanize.Bytes(r.PrimaryBytes), humanize.Bytes(sizing.MaxExtendedSize)))
@@ -103,7 +104,8 @@ func (o *smdsOptions) calculate() (smdsResult, error) {
 }
 
 func (o *smdsOptions) choice(blockSize int64) blockChoice {
-	used, perMessage := sizing.UsedBlocks(o.messages, o.length, o.queues, blockSize), sizing.DivideUp(sizing.StoredSize(o.length), blockSize)
+	used := sizing.UsedBlocks(o.messages, o.length, o.queues, blockSize)
+	perMessage := sizing.DivideUp(sizing.StoredSize(o.length), blockSize)
 	return blockChoice{
 		BlockBytes: blockSize, BlocksPerMessage: perMessage, UsedBytes: used * blockSize, UnsharedBytes: o.messages * perMessage * blockSize,
 		PrimaryBytes: sizing.PrimarySize(used, blockSize), BufferBytes: o.buffers * blockSize,

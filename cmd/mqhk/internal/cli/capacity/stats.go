@@ -103,7 +103,8 @@ func readRecords(files []string) ([]qesd.Record, error) {
 		}
 		for _, r := range records {
 			if !seen[r] {
-				seen[r], all = true, append(all, r)
+				seen[r] = true
+				all = append(all, r)
 			}
 		}
 	}
@@ -124,13 +125,17 @@ func (t *total) add(r qesd.Record) {
 	for sum, io := range map[*qesd.IO]qesd.IO{&t.Writes: r.Writes, &t.Reads: r.Reads, &t.OtherReads: r.OtherReads} {
 		*sum = qesd.IO{Requests: sum.Requests + io.Requests, Pages: sum.Pages + io.Pages, Time: sum.Time + io.Time, Wait: sum.Wait + io.Wait}
 	}
-	t.Buffers, t.BufferSize = cmp.Or(r.Buffers, t.Buffers), cmp.Or(r.BufferSize, t.BufferSize) // 0 while the data set is closed
+	// Both are 0 while the data set is closed.
+	t.Buffers = cmp.Or(r.Buffers, t.Buffers)
+	t.BufferSize = cmp.Or(r.BufferSize, t.BufferSize)
 	t.BufferRequests += r.BufferRequests
 	t.ReadsSaved += r.ReadsSaved
 	t.NoBuffer += r.NoBuffer
 	t.FreeWaits += r.FreeWaits
 	t.BusyWaits += r.BusyWaits
-	t.MaxUsed, t.MaxFreeWaiters, t.MaxBusyWaiters = max(t.MaxUsed, r.MaxUsed), max(t.MaxFreeWaiters, r.MaxFreeWaiters), max(t.MaxBusyWaiters, r.MaxBusyWaiters)
+	t.MaxUsed = max(t.MaxUsed, r.MaxUsed)
+	t.MaxFreeWaiters = max(t.MaxFreeWaiters, r.MaxFreeWaiters)
+	t.MaxBusyWaiters = max(t.MaxBusyWaiters, r.MaxBusyWaiters)
 	if r.FreeWaits > 0 {
 		t.buffersNeeded = max(t.buffersNeeded, r.Buffers+max(1, r.MaxFreeWaiters))
 	}

@@ -153,9 +153,11 @@ func (o *structureOptions) calculateApplication() (*applicationSize, error) {
 	case o.level == 3:
 		return nil, cliutil.Usagef("--cflevel 3 does not support messages over 63 KB; use 4 or 5")
 	case o.level == 4:
-		s.ElementsPerMessage, s.Offload = sizing.Elements(sizing.Level4OffloadedSize), "db2"
+		s.ElementsPerMessage = sizing.Elements(sizing.Level4OffloadedSize)
+		s.Offload = "db2"
 	default:
-		s.ElementsPerMessage, s.Offload = sizing.OffloadedElements, cmp.Or(o.offload, "smds")
+		s.ElementsPerMessage = sizing.OffloadedElements
+		s.Offload = cmp.Or(o.offload, "smds")
 	}
 	if s.Offload == "db2" {
 		s.DB2SegmentsPerMessage = sizing.DB2Segments(o.length)
@@ -168,7 +170,8 @@ func (o *structureOptions) calculateApplication() (*applicationSize, error) {
 
 // cfrmStatement defines a structure that can grow to twice its initial size.
 func (o *structureOptions) cfrmStatement(name string, bytes int64) string {
-	prefix, mb := o.group+strings.Repeat("@", 4-len(o.group)), sizing.DivideUp(bytes, 1<<20)
+	prefix := o.group + strings.Repeat("@", 4-len(o.group))
+	mb := sizing.DivideUp(bytes, 1<<20)
 	return fmt.Sprintf("  STRUCTURE NAME(%s%s)\n    INITSIZE(%dM) SIZE(%dM)\n    ALLOWAUTOALT(YES) FULLTHRESHOLD(85)\n    PREFLIST(CF01,CF02)\n", prefix, name, mb, 2*mb)
 }
 

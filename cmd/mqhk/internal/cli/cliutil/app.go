@@ -177,7 +177,8 @@ func (a *App) PrintJSON(value any) error {
 // properties of the terminal and the global flags to options.
 func (a *App) WriteReport(result record.Record, options report.Options) error {
 	setGCPercent(defaultGCPercent) // undo the tuning in gc.go: the plugins have exited, so memory is no longer scarce
-	options.Colour, options.Width = UseColor(a.Stdout), min(terminalWidth(a.Stdout), 160)
+	options.Colour = UseColor(a.Stdout)
+	options.Width = min(terminalWidth(a.Stdout), 160)
 	if a.ConfigPath != "" {
 		options.Invocation.Global = append(options.Invocation.Global, "--config", a.ConfigPath)
 	}

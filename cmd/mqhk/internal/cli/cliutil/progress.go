@@ -98,7 +98,9 @@ func (p *progressBars) stop() {
 	if len(p.log) > 0 {
 		_, _ = p.out.Write(p.log) // slog ignores write errors too
 	}
-	p.stopping, p.meters, p.log = nil, nil, nil
+	p.stopping = nil
+	p.meters = nil
+	p.log = nil
 }
 
 // draw updates the terminal until stopping is closed.
@@ -108,8 +110,10 @@ func (p *progressBars) draw(stopping <-chan struct{}) {
 	display := barDisplay{out: p.out, bars: make(map[*progress.Meter]*mpb.Bar)}
 	for last := false; ; {
 		p.mu.Lock()
-		meters, log := p.meters, p.log
-		p.meters, p.log = nil, nil
+		meters := p.meters
+		log := p.log
+		p.meters = nil
+		p.log = nil
 		p.mu.Unlock()
 		for _, m := range meters {
 			display.add(m)
@@ -194,7 +198,8 @@ func formatProgress(m *progress.Meter, done int64, elapsed time.Duration) string
 	if m.Unit == progress.Nanoseconds {
 		format = func(n int64) string { return fmt.Sprintf("%.1fh", time.Duration(n).Hours()) }
 	}
-	rate, eta := "-", "-"
+	rate := "-"
+	eta := "-"
 	if done > 0 && elapsed >= refreshInterval {
 		perSecond := float64(done) / elapsed.Seconds()
 		rate = format(int64(perSecond)) + "/s"

@@ -184,7 +184,8 @@ func (s *session) simArgs(args ...string) []string {
 // silentApp returns an App for the demo's configuration that logs nothing.
 func (s *session) silentApp() *cliutil.App {
 	app := cliutil.NewApp(s.Build, s.Stdout, s.Stderr)
-	app.ConfigPath, app.StateDir = s.path(configDir), s.path(stateDir)
+	app.ConfigPath = s.path(configDir)
+	app.StateDir = s.path(stateDir)
 	return app
 }
 

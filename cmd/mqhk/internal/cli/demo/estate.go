@@ -105,8 +105,10 @@ func startGroupWorkload(e *sim.Estate, backlog time.Duration) error {
 	profile.Messages.Persistent = 100 // per day
 	// Send three quarters of the messages to the first queue. Those on the second queue
 	// form the backlog.
-	profile.Queues[0].Share, profile.Queues[1].Share = 3, 1
+	profile.Queues[0].Share = 3
+	profile.Queues[1].Share = 1
 	profile.Queues[1].MeanWait = workload.Duration(backlog)
-	profile.Sizes.Max, profile.UnitSize.Max = 90_000, 1 // bytes per message; messages per unit of work
+	profile.Sizes.Max = 90_000 // bytes per message
+	profile.UnitSize.Max = 1   // messages per unit of work
 	return e.SetWorkload(demoGroup, profile, workloadSeed)
 }

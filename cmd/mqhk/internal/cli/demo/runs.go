@@ -156,7 +156,8 @@ func describeBackups(t record.Target) string {
 	var structures, members []string
 	for _, a := range t.Actions {
 		if strings.HasPrefix(a.Command, "BACKUP CFSTRUCT") {
-			structures, members = append(structures, a.Object), append(members, a.QueueManager)
+			structures = append(structures, a.Object)
+			members = append(members, a.QueueManager)
 		}
 	}
 	if len(structures) == 0 {
@@ -169,7 +170,8 @@ func describeBackups(t record.Target) string {
 // describeDataSets summarizes a run of the smdsexpand plugin in one line. It describes
 // the fullest SMDS or, if the run changed any, the fullest of the changed ones.
 func describeDataSets(t record.Target) string {
-	text, highestPercent := "no shared message data sets", -1
+	text := "no shared message data sets"
+	highestPercent := -1
 	hasCommands := slices.ContainsFunc(t.Actions, func(a record.Action) bool { return a.Kind == sdk.KindCommand })
 	for _, o := range t.Objects {
 		usedPercent, err := strconv.Atoi(o.Attributes["used_percent"])
@@ -181,7 +183,8 @@ func describeDataSets(t record.Target) string {
 		if err != nil || usedPercent <= highestPercent || hasCommands && actionIndex < 0 {
 			continue
 		}
-		highestPercent, text = usedPercent, fmt.Sprintf("SMDS of %s is %d%% full", o.Owner, usedPercent)
+		highestPercent = usedPercent
+		text = fmt.Sprintf("SMDS of %s is %d%% full", o.Owner, usedPercent)
 		if extents, _ := strconv.Atoi(o.Attributes["extents"]); extents > 1 {
 			text += fmt.Sprintf(" and has grown to %d extents", extents)
 		}

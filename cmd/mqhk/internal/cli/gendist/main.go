@@ -35,7 +35,8 @@ func main() {
 }
 
 func generate(version, dir string) error {
-	man, completions := filepath.Join(dir, "man1"), filepath.Join(dir, "completions")
+	man := filepath.Join(dir, "man1")
+	completions := filepath.Join(dir, "completions")
 	// Remove the pages of an earlier run, which may include commands that no longer exist.
 	if err := errors.Join(os.RemoveAll(man), os.MkdirAll(man, 0o755), os.MkdirAll(completions, 0o755)); err != nil {
 		return err

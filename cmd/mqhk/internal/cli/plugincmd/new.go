@@ -100,7 +100,8 @@ func (s *scaffold) validateAndSetDefaults(builtins []string) error {
 	if slices.Contains(builtins, s.Name) {
 		return cliutil.Usagef("%s is the name of a built-in plugin; choose another name", s.Name)
 	}
-	s.dir, s.Module = "mqhk-plugin-"+s.Name, "example.com/mqhk-plugin-"+s.Name
+	s.dir = "mqhk-plugin-" + s.Name
+	s.Module = "example.com/mqhk-plugin-" + s.Name
 	if s.Checkout == "" {
 		s.Checkout = buildCheckout()
 		return nil

@@ -85,7 +85,8 @@ func (a *app) pluginList() error {
 func writeList(out *cliutil.Text, list []registry.Entry) {
 	var table cliutil.Table
 	for _, p := range list {
-		name, path := p.Name, p.Path
+		name := p.Name
+		path := p.Path
 		// Names and paths of third-party files are untrusted, so quote unusual ones.
 		if sdk.CheckName(name) != "" {
 			name = strconv.QuoteToASCII(name)

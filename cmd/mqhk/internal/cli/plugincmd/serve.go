@@ -36,7 +36,8 @@ func NewServeCommand(a *cliutil.App) *cobra.Command {
 			entry, ok := a.Builtins[args[0]]
 			plugin := entry.Plugin
 			if args[0] == noopName {
-				plugin, ok = noopPlugin{cliutil.Version(a.Release)}, true
+				plugin = noopPlugin{cliutil.Version(a.Release)}
+				ok = true
 			}
 			if !ok {
 				return cliutil.Usagef("unknown built-in plugin %q", args[0])

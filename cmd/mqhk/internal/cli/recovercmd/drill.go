@@ -44,14 +44,17 @@ The exit status is 1 if a step fails or the wrong messages are recovered.`,
 			if estate == "" {
 				return cliutil.Usagef("%s is not simulated, and a drill never runs destructive steps on a real system; print them with mqhk recover runbook, or practise with mqhk init --simulator", target.Name)
 			}
-			opts.Estate, opts.Target, opts.Method = estate, target.Name, runbook.Method(method)
+			opts.Estate = estate
+			opts.Target = target.Name
+			opts.Method = runbook.Method(method)
 			report, err := drill.Run(cmd.Context(), opts)
 			if errors.Is(err, sim.ErrUsage) {
 				return cliutil.Usage(err)
 			}
 			result := drillResult{Report: report}
 			if err != nil {
-				result.Error, err = err.Error(), cliutil.Failed(err)
+				result.Error = err.Error()
+				err = cliutil.Failed(err)
 			}
 			return cmp.Or(a.PrintText(result, func(out *cliutil.Text) { result.write(out, opts.Keep) }), err)
 		},

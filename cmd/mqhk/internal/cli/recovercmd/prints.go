@@ -55,7 +55,8 @@ func (o *runbookOptions) readPrints(target string) (set platform.RecoverySet, er
 			if err != nil {
 				problem := runbook.Problem{Member: name, Source: file, Reason: err.Error(), Fix: "run CSQJU004 again, and transfer its complete output in text mode"}
 				if parseErr, ok := errors.AsType[*bsds.Error](err); ok {
-					problem.Line, problem.Reason = parseErr.Line, parseErr.Text
+					problem.Line = parseErr.Line
+					problem.Reason = parseErr.Text
 				}
 				problems = append(problems, problem)
 			}

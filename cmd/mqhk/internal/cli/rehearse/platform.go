@@ -77,7 +77,8 @@ const storeLibrary = "MQVAULT"
 
 func createIBMi(ctx context.Context, e *sim.Estate, segmentBytes int64) error {
 	var spec sim.IBMi
-	spec.Name, spec.Threshold = targetName, segmentBytes>>10
+	spec.Name = targetName
+	spec.Threshold = segmentBytes >> 10
 	if err := e.Add(ctx, spec); err != nil {
 		return err
 	}
@@ -103,7 +104,8 @@ func runCL(ctx context.Context, e *sim.Estate, commands ...string) error {
 func createLinux(ctx context.Context, e *sim.Estate, segmentBytes int64) error {
 	var spec sim.Multi
 	// The secondary extents leave room for units of work that stay open for over a day.
-	spec.Name, spec.Log = targetName, multisim.LogSettings{Type: mqini.Linear, FilePages: int(segmentBytes >> 12), Primary: 3, Secondary: 200}
+	spec.Name = targetName
+	spec.Log = multisim.LogSettings{Type: mqini.Linear, FilePages: int(segmentBytes >> 12), Primary: 3, Secondary: 200}
 	return e.Add(ctx, spec)
 }
 
@@ -128,7 +130,8 @@ func notePageSetBackup(ctx context.Context, t *trial) error {
 		return err
 	}
 	var backup agentplatform.NoteRequest
-	backup.QueueManager, backup.Kind = targetName, string(ledger.PageSetBackup)
+	backup.QueueManager = targetName
+	backup.Kind = string(ledger.PageSetBackup)
 	if _, err := svc.AddNote(ctx, service.Source{}, backup); err != nil {
 		return err
 	}

@@ -67,11 +67,14 @@ func adaptPolicy(p policies.Policy, tasks []policies.Task) policies.Policy {
 			schedule = *own
 		}
 		// The simulated disk is unlimited, so a trigger would never fire.
-		schedule.Mode, schedule.Trigger = policies.Apply, nil
-		tasks[i].Schedule, tasks[i].Targets = &schedule, []string{"*/" + targetName}
+		schedule.Mode = policies.Apply
+		schedule.Trigger = nil
+		tasks[i].Schedule = &schedule
+		tasks[i].Targets = []string{"*/" + targetName}
 		tasks[i].Exclude = nil
 	}
-	p.Tasks, p.StoreTasks = tasks, slices.Clone(p.StoreTasks)
+	p.Tasks = tasks
+	p.StoreTasks = slices.Clone(p.StoreTasks)
 	for i, t := range p.StoreTasks {
 		if t.Operation == policies.PruneStore {
 			p.StoreTasks[i].Schedule.Mode = policies.Apply

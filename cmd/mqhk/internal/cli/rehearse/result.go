@@ -75,7 +75,8 @@ func (r *result) Title() string {
 
 // Setup describes the workload, the failures and the scale.
 func (r *result) Setup() []string {
-	model, noun := models[r.Platform], r.Platform.SegmentNoun()
+	model := models[r.Platform]
+	noun := r.Platform.SegmentNoun()
 	lines := []string{
 		fmt.Sprintf("The workload writes about %s of log per day, in %ss of %s.", humanize.Bytes(r.LogBytesPerDay), noun, humanize.Bytes(r.SegmentBytes)),
 		model.jobText,
@@ -153,13 +154,15 @@ func (r *result) recommend() recommendation {
 	if len(ranked) == 0 {
 		return recommendation{Reason: "Every policy had a failed run, a failed recovery or lost messages."}
 	}
-	best, reason := ranked[0], "No other policy halves the peak disk use without more critical findings or longer recoveries."
+	best := ranked[0]
+	reason := "No other policy halves the peak disk use without more critical findings or longer recoveries."
 	if len(ranked) == 1 {
 		reason = "It is the only policy that was rehearsed and passed."
 	}
 	for _, p := range ranked[1:] {
 		if 2*p.PeakDiskBytes < best.PeakDiskBytes && len(p.Findings) == len(best.Findings) && p.LogReadBytes <= best.LogReadBytes*5/4 {
-			best, reason = p, fmt.Sprintf("At its peak it uses %s disk than %s.", relative(p.PeakDiskBytes, ranked[0].PeakDiskBytes), ranked[0].Policy)
+			best = p
+			reason = fmt.Sprintf("At its peak it uses %s disk than %s.", relative(p.PeakDiskBytes, ranked[0].PeakDiskBytes), ranked[0].Policy)
 		}
 	}
 	if best.SegmentsDeleted == 0 {

@@ -65,7 +65,8 @@ func newScenario(ctx context.Context, user *service.Service, opts options) (*sce
 	if !ok {
 		return nil, cliutil.Usagef("invalid --platform %q: use ibmi, multiplatforms or zos", opts.platform)
 	}
-	s.SegmentBytes, s.LogBytesPerDay = model.segmentBytes, model.segmentBytes*model.segmentsPerDay
+	s.SegmentBytes = model.segmentBytes
+	s.LogBytesPerDay = model.segmentBytes * model.segmentsPerDay
 	return s, nil
 }
 
@@ -120,7 +121,9 @@ func (s *scenario) createEstate(ctx context.Context, e *sim.Estate) error {
 		return err
 	}
 	messages := float64(s.LogBytesPerDay) / model.logPerMessage
-	profile.Messages, profile.Weekend, profile.CatchUp = workload.Messages{Persistent: messages}, 1, true
+	profile.Messages = workload.Messages{Persistent: messages}
+	profile.Weekend = 1
+	profile.CatchUp = true
 	profile.Sizes = workload.Distribution{Min: 60, Typical: 200, Max: 2000}
 	profile.Queues[0].MinDepth = 1 + int(messages*model.backlogDays)
 	return e.SetWorkload(targetName, profile, s.Seed)

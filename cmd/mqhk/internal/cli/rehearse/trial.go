@@ -75,7 +75,8 @@ func (t *trial) create(ctx context.Context) error {
 			return err
 		}
 	}
-	t.app.ConfigPath, t.app.StateDir = filepath.Join(t.dir, "site.hcl"), filepath.Join(t.dir, "state")
+	t.app.ConfigPath = filepath.Join(t.dir, "site.hcl")
+	t.app.StateDir = filepath.Join(t.dir, "state")
 	return os.WriteFile(t.app.ConfigPath, []byte(config), 0o600)
 }
 
@@ -180,12 +181,15 @@ func (t *trial) injectFailure(ctx context.Context, f scheduledFailure) error {
 	recovery := recoveryResult{Night: f.night, Failure: f.Name, LogReadBytes: outcome.LogRead, SegmentsRestored: outcome.Restored}
 	// The workload's count still includes the messages that were lost earlier.
 	recovery.MessagesLost = max(simcmd.Lost(outcome.Before, outcome.After)-r.MessagesLost, 0)
-	r.LogReadBytes, r.SegmentsRestored, r.MessagesLost = r.LogReadBytes+recovery.LogReadBytes, r.SegmentsRestored+recovery.SegmentsRestored, r.MessagesLost+recovery.MessagesLost
+	r.LogReadBytes += recovery.LogReadBytes
+	r.SegmentsRestored += recovery.SegmentsRestored
+	r.MessagesLost += recovery.MessagesLost
 	if outcome.Restored > 0 {
 		r.Restores++
 	}
 	if outcome.Err != nil {
-		recovery.Error, r.Stopped = outcome.Err.Error(), true
+		recovery.Error = outcome.Err.Error()
+		r.Stopped = true
 		err = errRecoveryFailed
 	}
 	r.Recoveries = append(r.Recoveries, recovery)
@@ -196,7 +200,9 @@ func (t *trial) injectFailure(ctx context.Context, f scheduledFailure) error {
 func (t *trial) finish(ctx context.Context) error {
 	r := t.result
 	sorted := slices.Sorted(slices.Values(t.disk))
-	r.DiskBytes, r.PeakDiskBytes, r.TypicalDiskBytes = t.disk, slices.Max(sorted), sorted[len(sorted)/2]
+	r.DiskBytes = t.disk
+	r.PeakDiskBytes = slices.Max(sorted)
+	r.TypicalDiskBytes = sorted[len(sorted)/2]
 	list, err := t.app.Service().ListCopies(ctx, service.CopyFilter{})
 	if err != nil {
 		return err

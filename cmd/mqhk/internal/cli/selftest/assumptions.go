@@ -38,7 +38,8 @@ func (t *test) readCompleted(ctx context.Context) (map[string]string, error) {
 	if err := cmp.Or(err, listErr); err != nil {
 		return nil, err
 	}
-	versions, first := map[string]string{}, files[0]
+	versions := map[string]string{}
+	first := files[0]
 	for _, f := range files {
 		if f.Name >= p.current {
 			break

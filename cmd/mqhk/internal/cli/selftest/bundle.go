@@ -28,14 +28,16 @@ type bundle struct {
 }
 
 func (b *bundle) addTranscript(file string, t *transcript.Transcript) {
-	b.transcriptFiles, b.transcripts = append(b.transcriptFiles, file), append(b.transcripts, t)
+	b.transcriptFiles = append(b.transcriptFiles, file)
+	b.transcripts = append(b.transcripts, t)
 }
 
 // addText adds a file of free text, such as a log of commands and replies. A line that
 // starts with # or ; counts as a comment in an ini file, and is masked unless dmpmqcfg
 // wrote it.
 func (b *bundle) addText(file, text string) {
-	b.textFiles, b.texts = append(b.textFiles, file), append(b.texts, &text)
+	b.textFiles = append(b.textFiles, file)
+	b.texts = append(b.texts, &text)
 }
 
 // hide adds names that cannot be recognised in a sentence, such as those of a remote host,
@@ -44,8 +46,10 @@ func (b *bundle) hide(names ...string) { b.names = append(b.names, names...) }
 
 // write anonymises the files and results, and creates the file r.Bundle.
 func (b *bundle) write(r results) error {
-	path, texts := r.Bundle, slices.Clone(b.texts)
-	r.Bundle, r.Checks = "", slices.Clone(r.Checks)
+	path := r.Bundle
+	texts := slices.Clone(b.texts)
+	r.Bundle = ""
+	r.Checks = slices.Clone(r.Checks)
 	for i := range r.Checks {
 		texts = append(texts, &r.Checks[i].Name, &r.Checks[i].Detail)
 	}

@@ -41,7 +41,8 @@ issue. The exit status is 1 if a check failed.`,
 	hostFlags := setup.AddHostFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		o.address = strings.Join(args, "")
-		isTarget, isSet := len(args) > 0 && !strings.Contains(o.address, "://"), cmd.Flags().Changed
+		isTarget := len(args) > 0 && !strings.Contains(o.address, "://")
+		isSet := cmd.Flags().Changed
 		switch {
 		case len(args) > 0 && (o.simulator || isSet("container")), o.simulator && isSet("container"):
 			return cliutil.Usagef("specify only one of an address, a target, --container and --simulator")

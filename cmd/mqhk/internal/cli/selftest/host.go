@@ -43,7 +43,8 @@ type host struct {
 func (h *host) OpenHost(ctx context.Context, mode connect.Mode) (connect.Host, error) {
 	session, err := h.HostTransport.OpenHost(ctx, mode)
 	session.Exec = loggingExecutor{session.Exec, h}
-	session.Bin, session.DataRoot = cmp.Or(session.Bin, h.bin), cmp.Or(session.DataRoot, h.dataRoot)
+	session.Bin = cmp.Or(session.Bin, h.bin)
+	session.DataRoot = cmp.Or(session.DataRoot, h.dataRoot)
 	return session, err
 }
 

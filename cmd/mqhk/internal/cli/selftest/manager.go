@@ -243,7 +243,8 @@ func (m *manager) removeQueueFile(ctx context.Context, dataDir string) error {
 			dir = mq.JoinPath(dir, name)
 			continue
 		}
-		dirs, file := m.session.Files.Directories(), files[i]
+		dirs := m.session.Files.Directories()
+		file := files[i]
 		id, err := dirs.Identify(ctx, dir)
 		if err != nil {
 			return err

@@ -100,7 +100,8 @@ func (r *report) finish() error {
 	summary := fmt.Sprintf("\n%d ok, %d failed, %d skipped\n", count[passed], count[failed], count[skipped])
 	err := r.write(r.results)
 	if err != nil {
-		r.results.Bundle, err = "", fmt.Errorf("writing the bundle: %w", err)
+		r.results.Bundle = ""
+		err = fmt.Errorf("writing the bundle: %w", err)
 	} else {
 		summary += fmt.Sprintf("The anonymised results are in %s. Read them, then attach the file to an issue.\n", r.results.Bundle)
 	}

@@ -56,7 +56,8 @@ func testTarget(ctx context.Context, r *report, name string) error {
 
 // checkPlans reports the replies that have the right format, but not the expected content.
 func checkPlans(r *report, survey service.Survey) {
-	seen, err := map[string]bool{}, survey.PlanErr
+	seen := map[string]bool{}
+	err := survey.PlanErr
 	for _, plan := range survey.Plans {
 		for _, f := range plan.Findings {
 			switch {

@@ -165,11 +165,15 @@ func (a *app) discover(ctx context.Context, block *policies.Connection, config *
 		}
 		switch same, namesake := slices.IndexFunc(config.Targets, isSame), slices.IndexFunc(config.Targets, hasName); {
 		case same >= 0:
-			t.Enabled, t.Configured, t.Problem = false, true, "already configured at "+config.Targets[same].At.String()
+			t.Enabled = false
+			t.Configured = true
+			t.Problem = "already configured at " + config.Targets[same].At.String()
 		case !t.hasValidNames():
-			t.Enabled, t.Problem = false, "a configuration cannot contain this name; use mqhk collector and plan from its transcript"
+			t.Enabled = false
+			t.Problem = "a configuration cannot contain this name; use mqhk collector and plan from its transcript"
 		case namesake >= 0: // it may be the same queue manager at another address
-			t.Enabled, t.Label = false, unusedLabel(t.Name, config.Targets)
+			t.Enabled = false
+			t.Label = unusedLabel(t.Name, config.Targets)
 			t.Problem = "the target at " + config.Targets[namesake].At.String() + " has this name; include it only if it is a different queue manager"
 		}
 		t.HCL = a.block(t, block, host)

@@ -187,7 +187,8 @@ func (a *app) configureSimulator(ctx context.Context, r *result, created *create
 	if _, err := os.Lstat(a.estate); err == nil {
 		return cliutil.Usagef("%s already exists; remove it, or name a new directory with --estate", a.estate)
 	}
-	r.Estate, r.State = a.estate, filepath.Join(a.ConfigDir(), service.SimulatorStateDirName)
+	r.Estate = a.estate
+	r.State = filepath.Join(a.ConfigDir(), service.SimulatorStateDirName)
 	for _, dir := range []string{r.Estate, r.State} { // the estate first, because it may contain the configuration
 		if err := created.mkdirTree(dir); err != nil {
 			return err
@@ -200,7 +201,8 @@ func (a *app) configureSimulator(ctx context.Context, r *result, created *create
 	for _, t := range targets {
 		manager := platform.QueueManager{Name: t.Name, Platform: t.Platform, Members: t.Members, BackupQueueManager: t.Backup}
 		if t.Platform == mq.Multiplatforms {
-			manager.LogType, manager.LogManagement = "linear", "manual"
+			manager.LogType = "linear"
+			manager.LogManagement = "manual"
 		}
 		r.Targets = append(r.Targets, target{QueueManager: manager, Enabled: true})
 	}
@@ -244,7 +246,8 @@ func (r result) writeText(out *cliutil.Text) {
 		targets = append(targets, t.columns())
 	}
 	writeColumns(out, targets)
-	site, policy := r.Files[0], r.Files[1]
+	site := r.Files[0]
+	policy := r.Files[1]
 	out.Printf("\nWrote:\n")
 	writeColumns(out, [][]string{
 		{site, "the targets"},

@@ -74,7 +74,8 @@ func (a *app) simulateAgent(ctx context.Context, start time.Time, duration time.
 	defer stop()
 	// The agent would log several lines for each simulated hour. The result summarizes them.
 	silent := cliutil.NewApp(a.Build, a.Stdout, a.Stderr)
-	silent.ConfigPath, silent.StateDir = a.ConfigPath, a.StateDir
+	silent.ConfigPath = a.ConfigPath
+	silent.StateDir = a.StateDir
 	result := agentResult{Tasks: []taskTotals{}}
 	simulation := AgentSimulation{App: silent, Estate: a.dir, Until: start.Add(duration)}
 	simulation.OnRun = func(scheduled daemon.ScheduledRun, rec record.Record) error {
@@ -105,7 +106,8 @@ func (r *agentResult) add(task *daemon.Task, rec record.Record) {
 		i = len(r.Tasks)
 		r.Tasks = append(r.Tasks, taskTotals{Task: name, Mode: string(task.Settings.Mode), Findings: []string{}})
 	}
-	totals, summary := &r.Tasks[i], history.CountActions(rec)
+	totals := &r.Tasks[i]
+	summary := history.CountActions(rec)
 	if rec.Run.Outcome == operation.Skipped {
 		totals.Skipped++
 		return

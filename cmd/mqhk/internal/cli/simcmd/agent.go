@@ -128,7 +128,8 @@ func (s *AgentSimulation) sleep(ctx context.Context, d time.Duration) error {
 	wake := s.now.Add(d)
 	for len(s.Jobs) > 0 && !s.Jobs[0].At.After(wake) {
 		job := s.Jobs[0]
-		s.Jobs, s.now = s.Jobs[1:], job.At
+		s.Jobs = s.Jobs[1:]
+		s.now = job.At
 		err := s.syncClocks(ctx)
 		if !job.KeepOpen {
 			err = errors.Join(err, s.closeEstate())

@@ -42,7 +42,8 @@ func (s *AgentSimulation) addBackupJobs(e *sim.Estate) {
 
 // backUpPageSets notes and takes a backup, and discards the generations that it replaces.
 func (s *AgentSimulation) backUpPageSets(ctx context.Context, spec zossim.Spec) error {
-	svc, source := s.App.Service(), service.Source{Estate: s.Estate}
+	svc := s.App.Service()
+	source := service.Source{Estate: s.Estate}
 	note := platform.Note{QueueManager: spec.Name, Kind: agentstate.PageSetBackup, Text: BackupJobNote}
 	if _, err := svc.AddNote(ctx, source, platform.NoteRequest{Note: note}); err != nil {
 		return err

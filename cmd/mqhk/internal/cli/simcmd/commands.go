@@ -61,7 +61,8 @@ BACKUP CFSTRUCT only starts a backup; "mqhk sim advance 1m" lets it finish.`,
   mqhk sim mqsc QM01 'DISPLAY CFSTATUS(APP1) TYPE(BACKUP)'`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			argv, script := []string{"runmqsc", args[0]}, []byte(strings.Join(args[1:], "\n")+"\n")
+			argv := []string{"runmqsc", args[0]}
+			script := []byte(strings.Join(args[1:], "\n") + "\n")
 			if len(args) == 1 {
 				if script, err = readInput(cmd, "-"); err != nil {
 					return err
@@ -324,7 +325,8 @@ func (a *app) writeScripts(dir, program string, names []string, subcommand ...st
 		}
 		script := "#!/bin/sh\nexec " + line + " \"$@\"\n"
 		if runtime.GOOS == "windows" {
-			name, script = name+".cmd", `@"`+strings.ReplaceAll(strings.Join(argv, `" "`), "%", "%%")+"\" %*\r\n"
+			name += ".cmd"
+			script = `@"` + strings.ReplaceAll(strings.Join(argv, `" "`), "%", "%%") + "\" %*\r\n"
 		}
 		err := writeScript(filepath.Join(dir, name), script)
 		if errors.Is(err, fs.ErrExist) {

@@ -37,7 +37,9 @@ func Crash(platform mq.Platform, target, member string) Failure {
 	case mq.Multiplatforms:
 		f.recover = controlCommand(target, "strmqm", target)
 	case mq.ZOS:
-		f.fault[0], f.recover, f.restoreFor = member, consoleCommand(member, "START QMGR"), ""
+		f.fault[0] = member
+		f.recover = consoleCommand(member, "START QMGR")
+		f.restoreFor = ""
 	}
 	return f
 }

@@ -78,7 +78,8 @@ With --platform zos and --members, the name is that of a queue-sharing group.`,
 		set := pflag.NewFlagSet("", pflag.ContinueOnError)
 		options.register(set)
 		set.VisitAll(func(f *pflag.Flag) {
-			platformOf[f.Name], f.Usage = string(platform), string(platform)+": "+f.Usage
+			platformOf[f.Name] = string(platform)
+			f.Usage = string(platform) + ": " + f.Usage
 			flags.AddFlag(f)
 		})
 	}
@@ -162,7 +163,8 @@ func (f *ibmiFlags) register(flags *pflag.FlagSet) {
 }
 
 func (f *ibmiFlags) spec(name, system string) (sim.Spec, error) {
-	f.Name, f.System = name, system
+	f.Name = name
+	f.System = system
 	size, err := policies.ParseSize(f.threshold)
 	if err != nil {
 		return nil, cliutil.Usagef("--threshold: %v", err)
@@ -199,7 +201,8 @@ func (f *multiFlags) register(flags *pflag.FlagSet) {
 }
 
 func (f *multiFlags) spec(name, system string) (sim.Spec, error) {
-	f.Name, f.System = name, system
+	f.Name = name
+	f.System = system
 	kinds := map[string]mqini.LogType{"linear": mqini.Linear, "circular": mqini.Circular}
 	managements := map[string]mqini.LogManagement{"": "", "manual": mqini.Manual, "automatic": mqini.Automatic, "archive": mqini.Archive}
 	var ok bool
@@ -251,7 +254,8 @@ func (z *zosFlags) register(flags *pflag.FlagSet) {
 }
 
 func (z *zosFlags) spec(name, system string) (sim.Spec, error) {
-	z.Name, z.System = name, system
+	z.Name = name
+	z.System = system
 	if err := z.Validate(); err != nil {
 		return nil, cliutil.Usage(err)
 	}

@@ -122,7 +122,8 @@ func (a *app) transfer(ctx context.Context, args []string, count int, format str
 				if err := errors.Join(err, ctx.Err()); err != nil {
 					return err
 				}
-				result.Queue, result.Bytes = queue, result.Bytes+bytes
+				result.Queue = queue
+				result.Bytes += bytes
 			}
 			return nil
 		})

@@ -46,7 +46,8 @@ minute by minute until the backup is due to end.`,
 			}
 			a.SetStopsBySignal()
 			a.ExtendGrace(time.Minute) // a running command must end before the process does
-			opts.Estate, opts.Log = a.dir, a.Log
+			opts.Estate = a.dir
+			opts.Log = a.Log
 			s, err := server.Listen(cmd.Context(), opts)
 			if errors.As(err, new(*net.OpError)) {
 				return cliutil.Usagef("--listen: %w; specify a free HOST:PORT of this machine", err)

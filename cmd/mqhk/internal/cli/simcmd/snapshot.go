@@ -61,7 +61,8 @@ func TakeSnapshot(e *sim.Estate, target string) (snap Snapshot, err error) {
 	}
 	snap.queues = map[string][]message{}
 	_, snap.Queued = work.Counts()
-	group, qmgr := e.Group(target), e.Engine(target)
+	group := e.Group(target)
+	qmgr := e.Engine(target)
 	if group == nil && qmgr == nil {
 		return snap, fmt.Errorf("queue manager %s is not running", target)
 	}

@@ -117,7 +117,8 @@ func addQueues(t *cliutil.Table, work *sim.WorkStatus) {
 		t.Row("queues", "unknown: the queue manager is not running")
 		return
 	}
-	damaged, oldest := "", ""
+	damaged := ""
+	oldest := ""
 	if work.Damaged > 0 {
 		damaged = fmt.Sprintf(", %d damaged", work.Damaged)
 	}

@@ -48,7 +48,9 @@ func (j *job) url(r *http.Request) string {
 
 // document returns the fields that identify the job, added to fields.
 func (j *job) document(fields object) object {
-	fields["jobname"], fields["jobid"], fields["job-correlator"] = j.Name, j.ID, j.correlator()
+	fields["jobname"] = j.Name
+	fields["jobid"] = j.ID
+	fields["job-correlator"] = j.correlator()
 	return fields
 }
 
@@ -122,7 +124,9 @@ func (h *Handler) submit(w http.ResponseWriter, r *http.Request) {
 	h.startNext() //nolint:contextcheck // a job outlives its request
 	h.mu.Unlock()
 	entry := requestlog.FromContext(r.Context())
-	entry.Job, entry.Commands, entry.Changes = j.Name+"("+j.ID+")", commands, !readOnly
+	entry.Job = j.Name + "(" + j.ID + ")"
+	entry.Commands = commands
+	entry.Changes = !readOnly
 	w.Header().Set("Location", j.url(r))
 	reply(w, http.StatusCreated, document)
 }
@@ -135,13 +139,18 @@ func (h *Handler) startNext() {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	j := h.jobs[i]
-	j.status, h.cancel = "ACTIVE", cancel
+	j.status = "ACTIVE"
+	h.cancel = cancel
 	h.running.Go(func() {
 		defer cancel()
 		result, files := j.Run(ctx, h.withEstate)
 		h.mu.Lock()
 		defer h.mu.Unlock()
-		j.status, j.result, j.files, j.Steps, h.cancel = "OUTPUT", result, files, nil, nil
+		j.status = "OUTPUT"
+		j.result = result
+		j.files = files
+		j.Steps = nil
+		h.cancel = nil
 		h.purgeOldest()
 		h.startNext() //nolint:contextcheck // each job has its own context
 	})
@@ -160,7 +169,8 @@ func (h *Handler) purgeOldest() {
 }
 
 func (h *Handler) listJobs(w http.ResponseWriter, r *http.Request) {
-	query, list := r.URL.Query(), []object{}
+	query := r.URL.Query()
+	list := []object{}
 	matches := func(parameter, value string) bool {
 		ok, _ := path.Match(strings.ToUpper(cmp.Or(query.Get(parameter), "*")), value)
 		return ok
@@ -224,7 +234,9 @@ func (h *Handler) updateJob(reference, request string) *job {
 	case j.status == "ACTIVE":
 		h.cancel()
 	case j.status == "INPUT":
-		j.status, j.result, j.Steps = "OUTPUT", "CANCELED", nil
+		j.status = "OUTPUT"
+		j.result = "CANCELED"
+		j.Steps = nil
 		defer h.purgeOldest()
 	}
 	if request == "purge" {
@@ -255,10 +267,12 @@ func (j *job) listFiles(w http.ResponseWriter, r *http.Request) {
 
 // sendRecords sends a whole spool file.
 func (j *job) sendRecords(w http.ResponseWriter, id string) {
-	text, found := j.JCL, id == "JCL"
+	text := j.JCL
+	found := id == "JCL"
 	for i, f := range j.files {
 		if id == strconv.Itoa(fileID(i)) {
-			text, found = f.Text, true
+			text = f.Text
+			found = true
 		}
 	}
 	if !found {
