@@ -4,6 +4,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -44,6 +46,11 @@ func TestPluginsPage(t *testing.T) {
 	const minCommands = 15 // finding fewer would mean that the page was not parsed correctly
 	runner.runAll(minCommands)
 
+	checkOnlyUsedModules(t, runner.dir)
+	if output := runner.run("mqhk plugin check bin/mqhk-plugin-depths --transcript testdata/queues.mqt"); strings.Contains(output, "queues checked") {
+		t.Errorf("plugin check shows the plugin's log:\n%s", output)
+	}
+
 	example := goBlock.FindStringSubmatch(runner.page)
 	if example == nil {
 		t.Fatal("the page has no Go example")
@@ -57,6 +64,30 @@ func TestPluginsPage(t *testing.T) {
 		cmd.Dir = runner.dir
 		if out, err := cmd.CombinedOutput(); err != nil || len(out) > 0 {
 			t.Errorf("%s: %v\n%s", name, err, out)
+		}
+	}
+}
+
+// checkOnlyUsedModules fails if the go.mod or go.sum in dir names a module that the plugin does not import.
+func checkOnlyUsedModules(t *testing.T, dir string) {
+	t.Helper()
+	cmd := exec.Command("go", "list", "-deps", "-test", "-f", "{{with .Module}}{{.Path}}{{end}}", ".")
+	cmd.Dir = dir
+	output, err := cmd.Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	used := strings.Fields(string(output))
+	requirement := regexp.MustCompile(`(?m)^\s*(\S+) v\d`)
+	for _, name := range []string{"go.mod", "go.sum"} {
+		text, err := os.ReadFile(filepath.Join(dir, name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, match := range requirement.FindAllStringSubmatch(string(text), -1) {
+			if !slices.Contains(used, match[1]) {
+				t.Errorf("the new plugin's %s has the module %s, which it does not use", name, match[1])
+			}
 		}
 	}
 }

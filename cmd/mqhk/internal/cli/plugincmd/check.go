@@ -2,6 +2,7 @@ package plugincmd
 
 import (
 	"context"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -35,7 +36,8 @@ func (a *app) pluginCheckCommand() *cobra.Command {
 BINARY is the path of a plugin or the name of a built-in one. It is executed even
 if it is not locked, so check only plugins that you trust. Queries are answered
 from the transcript, never by a real system; without one, some checks are skipped.
-To see whether mqhk accepts the planned actions, use mqhk plan.`,
+To see whether mqhk accepts the planned actions, use mqhk plan. To see the
+plugin's log, add --log-level debug.`,
 		Example: `  mqhk plugin check bin/mqhk-plugin-depths --transcript testdata/queues.mqt
   mqhk plugin check journal --transcript examples/orders.mqt`,
 		Args: cobra.ExactArgs(1),
@@ -58,23 +60,31 @@ type checkResult struct {
 
 func (a *app) pluginCheck(ctx context.Context, binary string, opts checkOptions) error {
 	var options conformance.Options
-	var err error
 	if opts.transcript != "" {
-		if options.Transcript, err = transcript.Open(opts.transcript); err != nil {
+		recorded, err := transcript.Open(opts.transcript)
+		if err != nil {
 			return cliutil.Usage(err)
 		}
+		options.Transcript = recorded
 	}
 	source := pluginhost.Source{Path: binary}
 	if _, ok := a.Builtins[binary]; ok {
 		source = pluginhost.SelfExec(binary)
 	}
-	process, err := pluginhost.Start(ctx, source, pluginhost.Settings{CallTimeout: time.Minute, Log: a.Log.Handler()})
+	// The checks plan dozens of times, and make queries fail on purpose. The plugin's log would
+	// repeat itself and describe those failures, so it is shown only on request.
+	settings := pluginhost.Settings{CallTimeout: time.Minute}
+	if a.Log.Enabled(ctx, slog.LevelDebug) {
+		settings.Log = a.Log.Handler()
+	}
+	process, err := pluginhost.Start(ctx, source, settings)
 	if err != nil {
 		return cliutil.Exit(cliutil.ExitPlugin, err)
 	}
 	defer func() { _ = process.Stop() }()
 	description := process.Describe()
-	if options.Settings, err = loadSettings(opts.settings, description); err != nil {
+	options.Settings, err = loadSettings(opts.settings, description)
+	if err != nil {
 		return cliutil.Usage(err)
 	}
 	checks := conformance.Run(ctx, process, options)

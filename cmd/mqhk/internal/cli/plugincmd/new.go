@@ -44,6 +44,26 @@ var templatePaths = map[string]string{
 // sdkModule is the module that holds the plugin SDK.
 const sdkModule = "github.com/mqhk/mqhk"
 
+// sdkRequirements are the modules that the SDK's packages import. The other requirements of
+// sdkModule serve the agent and its tests, and a plugin does not need them.
+var sdkRequirements = []string{
+	"github.com/dustin/go-humanize",
+	"github.com/fatih/color",
+	"github.com/golang/protobuf",
+	"github.com/hashicorp/go-hclog",
+	"github.com/hashicorp/go-plugin",
+	"github.com/hashicorp/yamux",
+	"github.com/mattn/go-colorable",
+	"github.com/mattn/go-isatty",
+	"github.com/oklog/run",
+	"golang.org/x/net",
+	"golang.org/x/sys",
+	"golang.org/x/text",
+	"google.golang.org/genproto/googleapis/rpc",
+	"google.golang.org/grpc",
+	"google.golang.org/protobuf",
+}
+
 // scaffold describes the plugin module that "mqhk plugin new" generates. The templates
 // use its exported fields.
 type scaffold struct {
@@ -216,8 +236,8 @@ func buildCheckout() string {
 	return root
 }
 
-// addModFiles adds go.mod to files. With a checkout, it copies the checkout's requirements
-// and go.sum, so that the plugin builds from the modules that are already downloaded.
+// addModFiles adds go.mod to files. With a checkout, it copies the versions and checksums of
+// the SDK's requirements, so that the plugin builds from the modules that are already downloaded.
 func (s *scaffold) addModFiles(files map[string][]byte) error {
 	if s.Checkout == "" {
 		version := "latest" // "go mod tidy" resolves it
@@ -227,20 +247,41 @@ func (s *scaffold) addModFiles(files map[string][]byte) error {
 		files["go.mod"] = fmt.Appendf(nil, "module %s\n\ngo 1.26\n\nrequire %s %s\n", s.Module, sdkModule, version)
 		return nil
 	}
-	text, modErr := os.ReadFile(filepath.Join(s.Checkout, "go.mod"))
-	sum, sumErr := os.ReadFile(filepath.Join(s.Checkout, "go.sum"))
-	checkout, parseErr := modfile.Parse("go.mod", text, nil)
-	if err := errors.Join(modErr, sumErr, parseErr); err != nil {
+	checkout, sums, err := readModFiles(s.Checkout)
+	if err != nil {
 		return cliutil.Usagef("%s is not a checkout of mqhk: %v", s.Checkout, err)
-	}
-	if checkout.Go == nil || modfile.ModulePath(text) != sdkModule {
-		return cliutil.Usagef("%s is not a checkout of mqhk: its go.mod is for another module", s.Checkout)
 	}
 	mod := fmt.Appendf(nil, "module %s\n\ngo %s\n\nrequire %s v0.0.0\n\nrequire (\n", s.Module, checkout.Go.Version, sdkModule)
 	for _, r := range checkout.Require {
-		mod = fmt.Appendf(mod, "\t%s %s // indirect\n", r.Mod.Path, r.Mod.Version)
+		if slices.Contains(sdkRequirements, r.Mod.Path) {
+			mod = fmt.Appendf(mod, "\t%s %s // indirect\n", r.Mod.Path, r.Mod.Version)
+		}
 	}
 	files["go.mod"] = fmt.Appendf(mod, ")\n\nreplace %s => %s\n", sdkModule, modfile.AutoQuote(s.Checkout))
+	var sum []byte
+	for line := range strings.Lines(sums) {
+		path, _, _ := strings.Cut(line, " ")
+		if slices.Contains(sdkRequirements, path) {
+			sum = append(sum, line...)
+		}
+	}
 	files["go.sum"] = sum
 	return nil
+}
+
+// readModFiles returns the go.mod and go.sum of a checkout of mqhk.
+func readModFiles(dir string) (*modfile.File, string, error) {
+	text, err := os.ReadFile(filepath.Join(dir, "go.mod"))
+	if err != nil {
+		return nil, "", err
+	}
+	mod, err := modfile.Parse("go.mod", text, nil)
+	if err != nil {
+		return nil, "", err
+	}
+	if mod.Go == nil || modfile.ModulePath(text) != sdkModule {
+		return nil, "", errors.New("its go.mod is for another module")
+	}
+	sums, err := os.ReadFile(filepath.Join(dir, "go.sum"))
+	return mod, string(sums), err
 }
