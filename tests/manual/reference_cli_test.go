@@ -73,12 +73,13 @@ func TestReferenceCLI(t *testing.T) {
 	checkReferencePage(t, "cli.md", "Command reference", "the help texts in cmd/mqhk/internal/cli", page.String())
 }
 
-// documentedSubcommands returns the visible subcommands of cmd. It omits those of "mqhk
-// completion", whose long texts come from cobra.
+// documentedSubcommands returns the subcommands of cmd that are visible or marked as documented.
+// It omits those of "mqhk completion", whose long texts come from cobra.
 func documentedSubcommands(cmd *cobra.Command) []*cobra.Command {
 	var commands []*cobra.Command
 	for _, sub := range cmd.Commands() {
-		if sub.IsAvailableCommand() && cmd.Name() != "completion" {
+		_, isDocumented := sub.Annotations["documented"]
+		if (sub.IsAvailableCommand() || isDocumented) && cmd.Name() != "completion" {
 			commands = append(commands, sub)
 		}
 	}

@@ -160,13 +160,13 @@ func (a *app) addCommands(root *cobra.Command) {
 		}
 		root.AddCommand(commands...)
 	}
-	addGroup("start", "Get started:", setup.NewCommand(a.App, a.executeNested), demo.NewCommand(a.App, a.executeNested),
-		selftest.NewCommand(a.App), rehearse.NewCommand(a.App))
-	addGroup("run", "Plan and run:", a.planCommand(), a.runCommand(), a.agentCommand())
-	addGroup("monitor", "Monitor:", a.statusCommand(), a.historyCommand(), a.configurationCommand(), capacity.NewStatsCommand(a.App), a.nextCommand(), a.notifyCommand())
+	addGroup("main", "Main commands:", demo.NewCommand(a.App, a.executeNested), setup.NewCommand(a.App, a.executeNested),
+		a.planCommand(), a.runCommand(), a.statusCommand(), a.agentCommand())
 	addGroup("protect", "Protect and restore logs:", a.holdCommand(), a.noteCommand(), a.archiveCommand(), a.eligibleCommand(), recovercmd.NewCommand(a.App))
+	addGroup("monitor", "Monitor:", a.historyCommand(), a.configurationCommand(), capacity.NewStatsCommand(a.App), a.nextCommand(), a.notifyCommand())
 	addGroup("configure", "Configure:", a.targetCommand(), a.policyCommand(), a.collectorCommand(), a.sizeCommand(), plugincmd.NewCommand(a.App))
-	addGroup("other", "Other commands:", simcmd.NewCommand(a.App), a.versionCommand(), plugincmd.NewServeCommand(a.App))
+	addGroup("test", "Test before you rely on it:", selftest.NewCommand(a.App), rehearse.NewCommand(a.App), simcmd.NewCommand(a.App))
+	addGroup("other", "Other commands:", a.versionCommand(), plugincmd.NewServeCommand(a.App))
 	root.SetHelpCommandGroupID("other")
 	root.SetCompletionCommandGroupID("other")
 }

@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -32,9 +33,16 @@ clock. Their journals and logs are real files, so a recovery fails if a required
 one is missing. Only these commands advance the clock. See docs/guides/simulator.md.`
 	cmd.PersistentFlags().StringVar(&s.dir, "estate", "estate", "`DIR` of the estate")
 	cmd.AddCommand(s.initCommand(), s.statusCommand(), s.advanceCommand(), s.workloadCommand(), s.faultCommand(), s.clCommand(),
-		s.mqscCommand(), s.controlCommand(), s.paseCommand(), s.generateScriptsCommand(), s.serveCommand())
-	cmd.AddCommand(s.submitCommand(), s.consoleCommand(), s.shipCommand(), s.putCommand(), s.getCommand(), s.messagesCommand(),
-		s.smfCommand(), s.db2Command())
+		s.mqscCommand(), s.controlCommand(), s.messagesCommand(), s.paseCommand(), s.generateScriptsCommand(), s.serveCommand())
+	zosCommands := []*cobra.Command{s.submitCommand(), s.consoleCommand(), s.shipCommand(), s.putCommand(), s.getCommand(), s.smfCommand(), s.db2Command()}
+	var names []string
+	for _, zosCommand := range zosCommands {
+		zosCommand.Hidden = true
+		zosCommand.Annotations = map[string]string{"documented": ""} // in docs/reference/cli.md
+		names = append(names, zosCommand.Name())
+	}
+	cmd.AddCommand(zosCommands...)
+	cmd.Long += "\n\nThese commands for z/OS are not listed below, but have their own help:\n" + strings.Join(names, ", ") + "."
 	return cmd
 }
 
