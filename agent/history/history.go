@@ -4,6 +4,7 @@ package history
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
@@ -24,6 +25,10 @@ type Run struct {
 	User      string        `json:"user,omitempty"`
 	Trigger   string        `json:"trigger,omitempty"` // why the run started ahead of its schedule
 	Done      *ActionCounts `json:"done,omitempty"`    // what was performed; set for a finished apply
+	// Simulated is set if all targets are simulated. SimulatedAt is then the end of the run by
+	// their clock, or zero if the run did not read it.
+	Simulated   bool      `json:"-"`
+	SimulatedAt time.Time `json:"-"`
 }
 
 // Runs returns the runs in l that match filter, newest first.
@@ -49,6 +54,11 @@ func Runs(ctx context.Context, l *ledger.Ledger, filter ledger.Filter) ([]Run, e
 		counts := CountActions(rec)
 		s.Counts = counts
 		s.User = rec.Run.User
+		isReal := func(target string) bool { return !slices.Contains(rec.Run.Simulated, target) }
+		if len(s.Targets) > 0 && !slices.ContainsFunc(s.Targets, isReal) {
+			s.Simulated = true
+			s.SimulatedAt, _ = time.Parse(time.RFC3339, rec.Run.SimulatedTimes[s.Targets[0]])
+		}
 		if !r.DryRun && !r.Finished.IsZero() && r.Mode != RestoreMode {
 			s.Done = &counts
 		}

@@ -1,7 +1,6 @@
 package web
 
 import (
-	"cmp"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -73,12 +72,14 @@ func readSecurity(file string) (security, error) {
 		}
 	}
 	if len(s.users) > 0 || c.TLSKey != "" {
-		err = acl.CheckPrivate(file)
+		if err := acl.CheckPrivate(file); err != nil {
+			return s, err
+		}
 	}
 	if c.TLSKeyPath != "" {
-		err = cmp.Or(err, acl.CheckPrivate(c.TLSKeyPath))
+		return s, acl.CheckPrivate(c.TLSKeyPath)
 	}
-	return s, err
+	return s, nil
 }
 
 // validateConfig is like readSecurity, but also checks the hashes and certificates.

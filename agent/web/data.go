@@ -54,10 +54,11 @@ func (h *handler) status(r *http.Request) fleet.Status {
 // targetSummary is a row of the fleet page, and the top of the target's page.
 type targetSummary struct {
 	*fleet.Target
-	LastRun  time.Time      `json:"last_run,omitzero"`
-	LogBytes int64          `json:"log_bytes"`
-	Disk     *disk          `json:"disk,omitempty"`
-	Holds    []service.Hold `json:"holds"` // only active ones; nil if they could not be read
+	LastRun          time.Time      `json:"last_run,omitzero"`
+	SimulatedLastRun time.Time      `json:"-"`
+	LogBytes         int64          `json:"log_bytes"`
+	Disk             *disk          `json:"disk,omitempty"`
+	Holds            []service.Hold `json:"holds"` // only active ones; nil if they could not be read
 }
 
 // HoldsKnown reports whether the holds could be read.
@@ -73,14 +74,19 @@ func summarize(t *fleet.Target) targetSummary {
 	slices.SortStableFunc(tasks, func(a, b fleet.Task) int { return a.LastRun.Finished.Compare(b.LastRun.Finished) })
 	for _, task := range tasks {
 		s.LastRun = task.LastRun.Finished
-		s.LogBytes = cmp.Or(task.Measurements.LogBytes, s.LogBytes)
+		s.SimulatedLastRun = task.LastRun.SimulatedAt
+		if task.Measurements.LogBytes != 0 {
+			s.LogBytes = task.Measurements.LogBytes
+		}
 	}
 	return s
 }
 
 // complete reads the rest of a summary from the ledger.
-func (h *handler) complete(ctx context.Context, s *targetSummary) (err error) {
-	if s.Holds, err = h.daemon.ActiveHolds(ctx, s.Name); err != nil || s.Disk == nil {
+func (h *handler) complete(ctx context.Context, s *targetSummary) error {
+	holds, err := h.daemon.ActiveHolds(ctx, s.Name)
+	s.Holds = holds
+	if err != nil || s.Disk == nil {
 		return err
 	}
 	used, err := h.daemon.Ledger().Trends(ctx, s.Name, ledger.DiskUsed)
@@ -91,14 +97,15 @@ func (h *handler) complete(ctx context.Context, s *targetSummary) (err error) {
 // fleetData is the status with one page of its targets.
 type fleetData struct {
 	fleet.Status
-	Targets  []targetSummary       `json:"targets"`
-	Total    int                   `json:"total"`   // number of targets, whatever the query
-	Counts   map[monitor.State]int `json:"counts"`  // likewise, by state
-	Matched  int                   `json:"matched"` // number of targets that match the query
-	Offset   int                   `json:"offset"`
-	Previous string                `json:"previous,omitempty"` // URLs of the adjacent pages
-	Next     string                `json:"next,omitempty"`
-	Query    url.Values            `json:"-"`
+	Targets   []targetSummary       `json:"targets"`
+	Total     int                   `json:"total"`   // number of targets, whatever the query
+	Counts    map[monitor.State]int `json:"counts"`  // likewise, by state
+	Simulated int                   `json:"-"`       // likewise, those that are simulated
+	Matched   int                   `json:"matched"` // number of targets that match the query
+	Offset    int                   `json:"offset"`
+	Previous  string                `json:"previous,omitempty"` // URLs of the adjacent pages
+	Next      string                `json:"next,omitempty"`
+	Query     url.Values            `json:"-"`
 }
 
 func (h *handler) fleet(r *http.Request) (data fleetData, err error) {
@@ -107,19 +114,26 @@ func (h *handler) fleet(r *http.Request) (data fleetData, err error) {
 	if state != "" && !slices.Contains(monitor.States, state) {
 		return data, errorf(http.StatusBadRequest, `the parameter "state" must be one of %v`, monitor.States)
 	}
-	limit, limitErr := intParameter(r, "limit", defaultLimit, 1, maxLimit)
+	limit, err := intParameter(r, "limit", defaultLimit, 1, maxLimit)
+	if err != nil {
+		return data, err
+	}
 	offset, err := intParameter(r, "offset", 0, 0, math.MaxInt32)
-	if err := cmp.Or(limitErr, err); err != nil {
+	if err != nil {
 		return data, err
 	}
 	data = fleetData{Status: h.status(r), Counts: map[monitor.State]int{}, Offset: offset, Query: r.Form}
 	page := []targetSummary{}
 	for _, t := range data.Status.Targets {
 		data.Counts[t.State]++
+		if t.Simulated {
+			data.Simulated++
+		}
 		if state != "" && t.State != state || !strings.Contains(strings.ToUpper(t.Name), name) {
 			continue
 		}
-		if data.Matched++; data.Matched > offset && len(page) < limit {
+		data.Matched++
+		if data.Matched > offset && len(page) < limit {
 			page = append(page, summarize(t))
 		}
 	}
@@ -158,9 +172,12 @@ type targetData struct {
 func (h *handler) target(r *http.Request) (data targetData, err error) {
 	name := r.PathValue("name")
 	status := h.status(r)
+	if status.Err != nil {
+		return data, status.Err
+	}
 	i := slices.IndexFunc(status.Targets, func(t *fleet.Target) bool { return t.Name == name })
-	if i < 0 || status.Err != nil {
-		return data, cmp.Or[error](status.Err, errorf(http.StatusNotFound, "target %q is not in this agent's configuration", name))
+	if i < 0 {
+		return data, errorf(http.StatusNotFound, "target %q is not in this agent's configuration", name)
 	}
 	data = targetData{targetSummary: summarize(status.Targets[i]), Runs: []*fleet.Run{}, NextRuns: map[string]time.Time{}, Notices: status.Findings}
 	for _, task := range data.Tasks {

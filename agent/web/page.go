@@ -35,6 +35,8 @@ var templates = sync.OnceValue(func() *template.Template {
 		"status":     newBadge,
 		"states":     func() []monitor.State { return monitor.States },
 		"time":       formatTime,
+		"agentTime":  formatAgentTime,
+		"runTime":    formatRunTime,
 		"duration":   formatDuration,
 		"bytes":      humanize.Bytes,
 		"comma":      humanize.Comma[int],
@@ -102,6 +104,23 @@ func formatTime(t time.Time) string {
 		return "never"
 	}
 	return t.UTC().Format("2006-01-02 15:04")
+}
+
+// formatAgentTime formats a time of the agent's clock. The simulator has a clock of its own, and
+// the dates of two clocks cannot be compared, so beside simulated targets the result is an age.
+func formatAgentTime(simulated bool, t time.Time) string {
+	if simulated && !t.IsZero() {
+		return humanize.Relative(t, time.Now())
+	}
+	return formatTime(t)
+}
+
+// formatRunTime formats the time of a run, by the simulator's clock if the run has recorded it.
+func formatRunTime(simulated bool, t, simulatedAt time.Time) string {
+	if simulated && !simulatedAt.IsZero() {
+		return formatTime(simulatedAt)
+	}
+	return formatAgentTime(simulated, t)
 }
 
 // formatDuration returns the duration of a run, whose times are recorded in whole seconds.

@@ -30,10 +30,11 @@ type restoreData struct {
 }
 
 type recoveryPoints struct {
-	Run     string         `json:"run"` // that observed them
-	Started time.Time      `json:"started"`
-	Points  []record.Point `json:"points"`
-	Omitted int            `json:"omitted,omitempty"`
+	Run         string         `json:"run"` // that observed them
+	Started     time.Time      `json:"started"`
+	SimulatedAt time.Time      `json:"-"`
+	Points      []record.Point `json:"points"`
+	Omitted     int            `json:"omitted,omitempty"`
 }
 
 // HasCopies reports whether a store has copies of the log.
@@ -51,7 +52,7 @@ func (h *handler) restorable(ctx context.Context, target *fleet.Target, runs []*
 	var data restoreData
 	for _, r := range runs {
 		if shown := min(len(r.Points), maxPoints); shown > 0 {
-			data.RecoveryPoints = &recoveryPoints{Run: r.ID, Started: r.Started, Points: r.Points[:shown], Omitted: len(r.Points) - shown}
+			data.RecoveryPoints = &recoveryPoints{Run: r.ID, Started: r.Started, SimulatedAt: r.SimulatedAt, Points: r.Points[:shown], Omitted: len(r.Points) - shown}
 			break
 		}
 	}

@@ -3,7 +3,6 @@
 package web
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"log"
@@ -58,8 +57,11 @@ func Listen(options Options, logger *slog.Logger) (*Server, error) {
 		return nil, fmt.Errorf("--listen %s: other hosts can reach this address; configure %s with --web-config (see docs/guides/dashboard.md), or listen on 127.0.0.1",
 			options.Address, missing)
 	}
-	if s.listener, err = net.ListenTCP("tcp", address); err != nil {
-		err = cmp.Or(errors.Unwrap(err), err) // without the address, which the message already has
+	s.listener, err = net.ListenTCP("tcp", address)
+	if err != nil {
+		if cause := errors.Unwrap(err); cause != nil {
+			err = cause // without the address, which the message already has
+		}
 		return nil, fmt.Errorf("--listen %s: %w; choose another address or port", options.Address, err)
 	}
 	return s, nil

@@ -83,7 +83,9 @@ func daysUntilFull(samples []ledger.Sample, space record.LogSpace) *int {
 			first = s
 		}
 	}
-	switch period, growth := last.At.Sub(first.At), last.Value-first.Value; {
+	period := last.At.Sub(first.At)
+	growth := last.Value - first.Value
+	switch {
 	case free <= last.Value/100: // a full disk has stopped growing
 		return new(0)
 	case period < minGrowthPeriod:

@@ -4,6 +4,7 @@ package humanize
 import (
 	"fmt"
 	"strconv"
+	"time"
 
 	"github.com/dustin/go-humanize"
 	"github.com/dustin/go-humanize/english"
@@ -52,6 +53,9 @@ func Count[N ~int | ~int64](n N, noun string) string {
 	}
 	return fmt.Sprintf("%d %s", n, noun)
 }
+
+// Relative describes t as seen from now, as in "3 minutes ago" or "16 hours from now".
+func Relative(t, now time.Time) string { return humanize.RelTime(t, now, "ago", "from now") }
 
 // Plural returns the regular English plural of a noun or noun phrase.
 func Plural(noun string) string { return english.PluralWord(2, noun, "") }

@@ -11,6 +11,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -124,6 +126,25 @@ func TestAgentWithBrowser(t *testing.T) {
 			response.Body.Close()
 			if response.StatusCode != http.StatusOK || !strings.Contains(string(body), want) {
 				t.Errorf("%s: want %q, got %s:\n%s", path, want, response.Status, body)
+			}
+		}
+	})
+
+	// The simulator's clock starts in the past, so a date of today would be from a second clock.
+	t.Run("simulated", func(t *testing.T) {
+		for _, path := range []string{"/", "/runs", "/targets/ORDERS", "/targets/PAYMENTS", "/targets/QSG1"} {
+			response, err := http.Get(base + path)
+			if err != nil {
+				t.Fatal(err)
+			}
+			body, _ := io.ReadAll(response.Body)
+			response.Body.Close()
+			if !strings.Contains(string(body), "simulated") {
+				t.Errorf("%s does not say that targets are simulated", path)
+			}
+			dates := regexp.MustCompile(`\d{4}-\d\d-\d\d \d\d:\d\d`).FindAllString(string(body), -1)
+			if len(dates) == 0 || slices.Max(dates) > "2026-02" {
+				t.Errorf("%s has the dates %q, want only those of the simulator", path, dates)
 			}
 		}
 	})

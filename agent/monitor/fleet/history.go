@@ -25,6 +25,7 @@ type Run struct {
 	Outcome      string          `json:"outcome"`
 	Started      time.Time       `json:"started"`
 	Finished     time.Time       `json:"finished"`
+	SimulatedAt  time.Time       `json:"-"`           // Finished by the clock of a simulated target; zero if the run did not read that clock
 	BytesFreed   int64           `json:"bytes_freed"` // confirmed after an apply
 	Measurements Measurements    `json:"measurements,omitzero"`
 	Findings     []Finding       `json:"-"` // critical ones, then warnings
@@ -61,6 +62,7 @@ func newRun(rec record.Record, t record.Target) *Run {
 	// The ledger has validated both times.
 	r.Started, _ = time.Parse(time.RFC3339, rec.Run.Started)
 	r.Finished, _ = time.Parse(time.RFC3339, rec.Run.Finished)
+	r.SimulatedAt, _ = time.Parse(time.RFC3339, rec.Run.SimulatedTimes[t.Name])
 	r.evidenceAt = evidenceTime(rec.Run, t, r.Finished)
 	r.wasInModeApply = t.Mode == string(policies.Apply)
 	r.failed = t.Error != ""

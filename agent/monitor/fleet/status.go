@@ -41,6 +41,7 @@ type Target struct {
 	Name           string                 `json:"name"`
 	Platform       mq.Platform            `json:"platform"`
 	OtherHost      bool                   `json:"other_host,omitempty"` // an agent on another host runs its tasks
+	Simulated      bool                   `json:"simulated,omitempty"`
 	State          monitor.State          `json:"state"`
 	Findings       []Finding              `json:"findings"` // one for each cause: critical ones, then warnings
 	Promises       []monitor.Verdict      `json:"promises"`
@@ -59,6 +60,8 @@ type Task struct {
 	State       monitor.State `json:"state"`
 	LastRun     *Run          `json:"last_run,omitempty"`    // scheduled or manual
 	LastSuccess time.Time     `json:"last_success,omitzero"` // in mode apply, dry runs do not count
+	// SimulatedSuccess is LastSuccess by the clock of a simulated target; see [Run.SimulatedAt].
+	SimulatedSuccess time.Time `json:"-"`
 	// Measurements are from the last run that could observe the target, so that an outage
 	// does not resolve the alerts on them.
 	Measurements Measurements `json:"measurements,omitzero"`
@@ -100,7 +103,7 @@ func (f *Fleet) evaluate(now time.Time) []*Target {
 		targets = append(targets, t)
 	}
 	for _, watch := range f.missingTargets() {
-		t := &Target{Name: watch.Target, Platform: watch.Platform, Tasks: []Task{}}
+		t := &Target{Name: watch.Target, Platform: watch.Platform, Simulated: watch.Estate != "", Tasks: []Task{}}
 		t.assess(mq.Target{Name: t.Name, Platform: t.Platform}, monitor.Evidence{Now: now, Watch: watch})
 		targets = append(targets, t)
 	}
@@ -135,8 +138,14 @@ func (f *Fleet) missingTargets() []record.Watch {
 // alarms. tasks are those that match it.
 func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, now time.Time) *Target {
 	t := &Target{Name: target.Name, Platform: target.Platform, Tasks: []Task{}}
+	_, t.Simulated = f.clocks[target.Name]
 	add := func(name string, mode policies.Mode, h *history, findings []Finding) {
-		t.Tasks = append(t.Tasks, Task{name, mode, stateOf(findings, h.last != nil), h.last, h.lastSuccess(mode).Finished, h.measurements, h.counters})
+		success := h.lastSuccess(mode)
+		t.Tasks = append(t.Tasks, Task{
+			Name: name, Mode: mode, State: stateOf(findings, h.last != nil),
+			LastRun: h.last, LastSuccess: success.Finished, SimulatedSuccess: success.SimulatedAt,
+			Measurements: h.measurements, Counters: h.counters,
+		})
 		t.Findings = append(t.Findings, findings...)
 	}
 	evidence := f.evidence(target, tasks, now)
