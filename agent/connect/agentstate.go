@@ -9,11 +9,9 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// Agent state is data that the agent keeps itself and that a target does not know: the
-// copies in stores, holds, notes and earlier runs. Plugins request it with the same kind
-// of query as they send to a target. The dialers in this file route those queries.
-
-// AgentState answers the queries about agent state.
+// AgentState answers the queries about data that the agent keeps itself and that a target
+// does not know: the copies in stores, holds, notes and earlier runs. Plugins request it
+// with the same kind of query as they send to a target.
 type AgentState interface {
 	// With returns a querier that also uses the sidecar file, which it reads from target.
 	With(target mq.Querier) mq.Querier

@@ -2,7 +2,6 @@ package connect
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -129,7 +128,10 @@ type meter struct {
 
 func newMeter(ctx context.Context) meter {
 	chosen, _ := ctx.Value(limitsKey{}).(limits)
-	return meter{limits: cmp.Or(chosen, commandLimits), reservation: reservationOf(ctx)}
+	if chosen == (limits{}) {
+		chosen = commandLimits
+	}
+	return meter{limits: chosen, reservation: reservationOf(ctx)}
 }
 
 func (m *meter) cost() int { return m.bytes + m.items*itemCost }

@@ -85,9 +85,11 @@ func withDaemon(ctx context.Context, s *service.Service, selection service.Selec
 	if err := check(loaded.Session); err != nil {
 		return err
 	}
-	if d.ledger, err = s.OpenLedger(ctx); err != nil {
+	l, err := s.OpenLedger(ctx)
+	if err != nil {
 		return err
 	}
+	d.ledger = l
 	defer s.CloseLedger(d.ledger)
 	loaded.AttachLedger(d.ledger)
 	d.loaded.Store(loaded)

@@ -89,8 +89,7 @@ func (s *Scheduler) logResult(ctx context.Context, r ScheduledRun, res *result) 
 // logSchedules logs the mode and next start of each task, so that a wrong time zone or
 // mode is noticed before the first run. It then logs message with the totals.
 func (s *Scheduler) logSchedules(ctx context.Context, message string, tasks []Task) {
-	scheduled := 0
-	applying := 0
+	var scheduled, applying int
 	for _, t := range tasks {
 		log := s.Log.With(t.logAttrs()...)
 		if len(t.Targets) == 0 {

@@ -111,7 +111,8 @@ func (d *Daemon) refreshConfig(ctx context.Context) time.Duration {
 				return d.checkCost
 			case <-time.After(settleTime):
 			}
-			previous, current = current, d.readFingerprint()
+			previous = current
+			current = d.readFingerprint()
 		}
 		d.fingerprint = current
 		d.reload(ctx, true)

@@ -1,7 +1,6 @@
 package daemon
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -108,7 +107,8 @@ func (s *Scheduler) attemptWithRetries(ctx context.Context, r ScheduledRun) (res
 		next, hasNext := r.Task.Schedule.Next(start)
 		return !s.Clock.Simulated && at.Sub(start) < settings.Timeout && (!hasNext || at.Before(next.At))
 	}
-	for retry, delay := 1, firstRetryDelay; ; retry, delay = retry+1, min(2*delay, maxRetryDelay) {
+	delay := firstRetryDelay
+	for retry := 1; ; retry++ {
 		r.WillRetry = false
 		s.withSlot(ctx, r, func() {
 			if err := checkBlackout(s.task(r.Task.entryName()).Settings, s.Clock.Now()); err != nil {
@@ -118,7 +118,9 @@ func (s *Scheduler) attemptWithRetries(ctx context.Context, r ScheduledRun) (res
 			if res != nil && !mayRetryAfter(0) {
 				return
 			}
-			start = cmp.Or(start, s.Clock.Now())
+			if start.IsZero() {
+				start = s.Clock.Now()
+			}
 			r.WillRetry = retry <= settings.Retries && mayRetryAfter(delay)
 			res = s.attempt(ctx, r, start.Add(settings.Timeout))
 		})
@@ -130,6 +132,7 @@ func (s *Scheduler) attemptWithRetries(ctx context.Context, r ScheduledRun) (res
 		if !s.sleep(ctx, delay) {
 			return res
 		}
+		delay = min(2*delay, maxRetryDelay)
 	}
 }
 

@@ -140,12 +140,14 @@ func newScheduler(l Ledger, runner Runner, log *slog.Logger) *Scheduler {
 }
 
 // serve runs the tasks and watches the targets until ctx is cancelled; see [Daemon.Serve].
-func (s *Scheduler) serve(ctx context.Context, tasks []Task, watched []mq.Target) (err error) {
+func (s *Scheduler) serve(ctx context.Context, tasks []Task, watched []mq.Target) error {
 	tasks = slices.Clone(tasks)
 	for i, t := range tasks {
-		if tasks[i].Last, err = t.loadHistory(ctx, s.Ledger, s.Clock.Now()); err != nil {
+		last, err := t.loadHistory(ctx, s.Ledger, s.Clock.Now())
+		if err != nil {
 			return err
 		}
+		tasks[i].Last = last
 	}
 	s.logSchedules(ctx, "agent started", tasks)
 	done := make(chan struct{})
@@ -269,7 +271,9 @@ func (s *Scheduler) forEachTarget(ctx context.Context, scheduled ScheduledRun, t
 
 // OnSkip logs the runs that were due while the agent was not running.
 func (s *Scheduler) OnSkip(skipped schedule.Skipped) {
-	if t, runs := s.task(skipped.Entry), skipped.Occurrences; t != nil && t.replaces == nil {
+	t := s.task(skipped.Entry)
+	if t != nil && t.replaces == nil {
+		runs := skipped.Occurrences
 		s.Log.Warn("scheduled runs missed", append(t.logAttrs(), "runs", len(runs), "truncated", skipped.Truncated, "first", runs[0].Key, "last", runs[len(runs)-1].Key)...)
 	}
 }

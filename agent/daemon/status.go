@@ -1,7 +1,6 @@
 package daemon
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -54,7 +53,9 @@ func (d *Daemon) beat(ctx context.Context, state string) {
 	h := &d.heartbeat
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.id = cmp.Or(h.id, rand.Text())
+	if h.id == "" {
+		h.id = rand.Text()
+	}
 	self := ledger.Agent{ID: h.id, PID: os.Getpid(), Version: d.service.Version, State: state}
 	self.Host, _ = os.Hostname() // only for display
 	if err := d.ConfigError(); err != nil {
@@ -62,10 +63,14 @@ func (d *Daemon) beat(ctx context.Context, state string) {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordTimeout)
 	defer cancel()
-	if err := d.ledger.Heartbeat(ctx, self); err == nil {
+	err := d.ledger.Heartbeat(ctx, self)
+	if err == nil {
 		h.failures = 0
 		h.outage.Store(nil)
-	} else if h.failures++; h.failures == outageBeats {
+		return
+	}
+	h.failures++
+	if h.failures == outageBeats {
 		h.outage.Store(&err)
 		d.Log.Error("cannot write to the ledger", "err", err)
 	}

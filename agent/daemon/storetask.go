@@ -1,7 +1,6 @@
 package daemon
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -72,7 +71,10 @@ func runStoreTask(ctx context.Context, s *service.Session, task Task, options ru
 	if ctx.Err() == nil && !lostLedger && (!options.WillRetry || !run.Retryable(r.rec, nil)) {
 		outcome = r.rec.Run.Outcome
 	}
-	return r.rec, cmp.Or(ctx.Err(), failure)
+	if err := ctx.Err(); err != nil {
+		return r.rec, err
+	}
+	return r.rec, failure
 }
 
 // notClaimed returns the result of a run that could not get a lease.

@@ -197,7 +197,7 @@ func (s *Scheduler) triggerReason(ctx context.Context, check ScheduledRun, watch
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	t := check.Task
-	trigger := check.Task.trigger()
+	trigger := t.trigger()
 	isRecent := func(row ledger.ScheduledRunStatus) bool {
 		return check.At.Sub(t.Schedule.KeyTime(row.Key)).Abs() < trigger.MinInterval // the ledger's clock may not be the agent's
 	}

@@ -15,13 +15,6 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger/internal/sqlite"
 )
 
-// This file implements the audit log, an append-only table in which each row carries a
-// hash of itself and of the previous row. Each row has a kind, and a body whose format
-// depends on the kind.
-//
-// The last row is called the tip. The head file, which is outside the database, also
-// records the end of the log, so that rows removed from the end are noticed; see head.go.
-
 // Kinds of audit log rows. The values are stored and hashed, so they must not change.
 const (
 	kindCreated     = "created"      // first row; its random body makes the hash chain unique
@@ -85,7 +78,7 @@ func (r row) digest(previous []byte) []byte {
 	return hash.Sum(nil)
 }
 
-// chainTip identifies the last row of the audit log.
+// chainTip identifies the tip, which is the last row of the audit log.
 type chainTip struct {
 	Seq, OpenIntents int64
 	HoldsSum, Sum    []byte

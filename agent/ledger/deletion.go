@@ -218,7 +218,9 @@ func (t *auditTrail) addIntent(r row) error {
 				a.details = intent.Segments[i]
 			}
 			// The intent may not know a copy that its run has only just made.
-			a.details.Store = cmp.Or(a.details.Store, t.archived[segmentKey{a.target, a.Segment, a.Fingerprint}])
+			if a.details.Store == "" {
+				a.details.Store = t.archived[segmentKey{a.target, a.Segment, a.Fingerprint}]
+			}
 		case sdk.KindDeleteFile:
 			for _, save := range t.saves[savesKey] {
 				if save.task == a.task && slices.Contains(a.DependsOn, save.ID) {

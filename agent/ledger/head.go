@@ -158,10 +158,13 @@ func (l *Ledger) checkHead(ctx context.Context, q querier, tip chainTip, recorde
 		return err
 	}
 	// Later rows may have been forged, so their HoldsSum must be a continuation of the head's.
-	if found.HoldsSum = tip.HoldsSum; tip.head().holdsSum != recorded.holdsSum {
-		if found.HoldsSum, err = readHoldsSum(ctx, q, recorded.Rows); err != nil {
+	found.HoldsSum = tip.HoldsSum
+	if tip.head().holdsSum != recorded.holdsSum {
+		sum, err := readHoldsSum(ctx, q, recorded.Rows)
+		if err != nil {
 			return err
 		}
+		found.HoldsSum = sum
 	}
 	if l.shared && found.Seq < recorded.Rows && found.head().holdsSum == recorded.holdsSum {
 		if last, err := lastExpiry(ctx, q); err != nil || recorded.Rows < last.Through {

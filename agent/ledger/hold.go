@@ -64,11 +64,12 @@ func (l *Ledger) AddHold(ctx context.Context, h Hold) (Hold, error) {
 	if err := h.validate(); err != nil {
 		return Hold{}, fmt.Errorf("%s: %w", op, InputError{err})
 	}
-	var err error
 	// A non-zero ID means that the hold was recorded, even if there is an error.
-	if h.ID, err = l.appendAndUpdateHead(ctx, op, row{Kind: kindHold, Target: h.Target}, h); h.ID == 0 {
+	id, err := l.appendAndUpdateHead(ctx, op, row{Kind: kindHold, Target: h.Target}, h)
+	if id == 0 {
 		return Hold{}, err
 	}
+	h.ID = id
 	return h, err
 }
 
@@ -135,7 +136,8 @@ func (l *Ledger) LiftHoldsAfterStart(ctx context.Context, target string, started
 		for _, h := range holds {
 			// If the target's clock was set back, the start before the hold looks later.
 			sameStart := h.StartID != "" && h.StartID == startID
-			if !h.UntilStart || sameStart || !cmp.Or(h.TargetTime, h.Since).Before(started) {
+			since := cmp.Or(h.TargetTime, h.Since)
+			if !h.UntilStart || sameStart || !since.Before(started) {
 				continue
 			}
 			if err := w.lift(target, h.ID, liftBody{By: by, Started: normalizeTime(started)}); err != nil {

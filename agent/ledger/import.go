@@ -10,14 +10,14 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger/internal/sqlite"
 )
 
-// This file handles the move from SQLite to PostgreSQL. The SQLite ledger is never changed.
-// The shared ledger can be used once it has a copy of every active hold and note.
-
 const moveAdvice = `see "Move from SQLite" in docs/guides/postgresql.md`
 
 // Import copies the active holds and notes of the SQLite ledger in dir to the database at
 // options.URL, and returns how many were new. They keep their times and log positions.
 // Ended notes are copied too, because they can retain log; see [Ledger.noteLines].
+//
+// The SQLite ledger is never changed. The shared ledger can be used once it has a copy of
+// every active hold and note.
 func Import(ctx context.Context, dir string, options Options) (imported int, err error) {
 	entries, err := readLocalEntries(ctx, dir, true /* forImport */)
 	if err != nil {
@@ -31,12 +31,13 @@ func Import(ctx context.Context, dir string, options Options) (imported int, err
 	if err := l.initializeShared(ctx); err != nil {
 		return 0, err
 	}
-	err = l.update(ctx, "importing holds and notes", func(w *writeTx) (err error) {
-		if entries, err = missingEntries(ctx, w.tx, entries); err != nil {
+	err = l.update(ctx, "importing holds and notes", func(w *writeTx) error {
+		missing, err := missingEntries(ctx, w.tx, entries)
+		if err != nil {
 			return err
 		}
 		newSeq := map[int64]int64{} // by sequence number in SQLite
-		for _, r := range entries {
+		for _, r := range missing {
 			switch {
 			case r.Kind != kindLift:
 				imported++
@@ -45,9 +46,11 @@ func Import(ctx context.Context, dir string, options Options) (imported int, err
 			default:
 				continue
 			}
-			if newSeq[r.Seq], err = w.appendRow(row{Kind: r.Kind, Target: r.Target, RefSeq: newSeq[r.RefSeq], Body: r.Body}); err != nil {
+			seq, err := w.appendRow(row{Kind: r.Kind, Target: r.Target, RefSeq: newSeq[r.RefSeq], Body: r.Body})
+			if err != nil {
 				return err
 			}
+			newSeq[r.Seq] = seq
 		}
 		return nil
 	})

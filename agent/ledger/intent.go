@@ -153,7 +153,8 @@ func checkBatch(actions []sdk.Action) error {
 	return nil
 }
 
-// OpenIntent is an action with a recorded intent but no final outcome.
+// OpenIntent is an action with a recorded intent but no final outcome. The table
+// open_intent is an index of them.
 type OpenIntent struct {
 	ID        int64
 	Target    string
@@ -199,7 +200,8 @@ func (l *Ledger) openIntents(ctx context.Context, target string) ([]OpenIntent, 
 	for i := range list {
 		open := &list[i]
 		if seq := intentSeq(open.ID); seq != loadedSeq {
-			if logRow, intent, err = readIntent(ctx, l.db, seq); err != nil {
+			logRow, intent, err = readIntent(ctx, l.db, seq)
+			if err != nil {
 				return nil, err
 			}
 			loadedSeq = seq

@@ -12,8 +12,8 @@ import (
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// Only one process at a time holds the lease on a task and target. In the tests of this
-// file, a and b stand for two processes that share a ledger. scheduledRun("02:00") is the
+// Only one process at a time holds the lease on a task and target. In the tests of leases,
+// a and b stand for two processes that share a ledger. scheduledRun("02:00") is the
 // run that is due at that time, with a one-minute lease (see helpers_test.go).
 func TestLeaseIsExclusive(t *testing.T) {
 	ctx := context.Background()

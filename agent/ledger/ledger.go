@@ -8,10 +8,12 @@
 //
 // The database is an SQLite file or, with Options.URL, a PostgreSQL database that several
 // hosts share. The SQL in this package must run on both; shared.go has the differences.
+// See docs/development/decisions/0017-postgresql.md.
 //
 // Before a run changes a target, it claims a [Lease] and records an intent, which lists
 // the actions that it is about to perform. After a crash, the intents without an outcome
-// show which actions the next run must check on the target.
+// show which actions the next run must check on the target. To reconcile is to record the
+// outcome of such an intent.
 package ledger
 
 import (
@@ -141,9 +143,11 @@ func open(ctx context.Context, dir string, options Options) (*Ledger, error) {
 	}
 	l := newLedger(db, filepath.Clean(dir), options)
 	l.path = filepath.Join(dir, FileName)
-	if l.file, err = os.Stat(l.path); err != nil {
+	info, err := os.Stat(l.path)
+	if err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
+	l.file = info
 	if err := l.head.initialize(ctx, l); err != nil {
 		return nil, errors.Join(err, l.Close())
 	}

@@ -83,10 +83,11 @@ func (l *Ledger) AddNote(ctx context.Context, n Note) (Note, error) {
 	if err := n.validate(); err != nil {
 		return Note{}, fmt.Errorf("%s: %w", op, InputError{err})
 	}
-	var err error
-	if n.ID, err = l.appendAndUpdateHead(ctx, op, row{Kind: kindNote, Target: n.Target}, n); n.ID == 0 {
+	id, err := l.appendAndUpdateHead(ctx, op, row{Kind: kindNote, Target: n.Target}, n)
+	if id == 0 {
 		return Note{}, err
 	}
+	n.ID = id
 	return n, err
 }
 

@@ -13,14 +13,6 @@ import (
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// This file records the outcomes of actions. Before an action is performed, an intent is
-// written to the audit log (see intent.go). The intent is open until the action has a
-// final outcome. To reconcile is to record the outcome of an intent that an earlier run
-// left open, for example because it crashed.
-//
-// A [Lease] is a run's time-limited lock on a target and task; its sequence number is
-// called its epoch. The table open_intent is an index of the open intents.
-
 // outcomeBody is the body of the audit log row that records outcomes.
 type outcomeBody struct {
 	Epoch    int64     `json:"epoch"` // epoch of the lease that recorded the outcomes

@@ -104,9 +104,11 @@ func (l *Ledger) FinishRun(ctx context.Context, rec record.Record) error {
 			return ErrRunFinished
 		}
 		run.beginSeq = existing.beginSeq
-		if run.finishSeq, err = w.appendRow(row{Kind: kindFinish, Run: id, RefSeq: existing.beginSeq, Body: body}); err != nil {
+		seq, err := w.appendRow(row{Kind: kindFinish, Run: id, RefSeq: existing.beginSeq, Body: body})
+		if err != nil {
 			return err
 		}
+		run.finishSeq = seq
 		if err := w.recordSamples(rec); err != nil {
 			return err
 		}

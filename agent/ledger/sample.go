@@ -208,7 +208,7 @@ func (l *Ledger) selectedSamples(ctx context.Context, target string, selections 
 		}
 		seen[s.String()] = true
 		const metric = "target = ?1 AND kind = ?2"
-		query := ""
+		var query string
 		args := []any{target, s.Kind}
 		switch s.Selector {
 		case mq.SelectAll:

@@ -64,7 +64,8 @@ func (l *Ledger) ConsumePlan(ctx context.Context, id, by string) ([]byte, error)
 		if len(uses) > 0 {
 			return consumedError(uses[0])
 		}
-		if plan, err = decompress(saved.Body); err != nil {
+		plan, err = decompress(saved.Body)
+		if err != nil {
 			return err
 		}
 		_, err = w.appendJSON(row{Kind: kindConsumePlan, Run: id, RefSeq: saved.Seq}, consumeBody{by})

@@ -13,9 +13,6 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger/internal/sqlite"
 )
 
-// This file holds what is specific to a shared ledger, which is a PostgreSQL database that
-// processes on several hosts use. See docs/development/decisions/0017-postgresql.md.
-
 // sharedHeadFileName is the name of a host's head file for a shared ledger.
 const sharedHeadFileName = "postgresql.head"
 
@@ -46,7 +43,8 @@ func openShared(ctx context.Context, dir string, options Options, readOnly bool)
 	if err != nil {
 		return nil, err
 	}
-	if err = l.checkImported(ctx, dir); err == nil {
+	err = l.checkImported(ctx, dir)
+	if err == nil {
 		err = l.initializeShared(ctx)
 	}
 	if err != nil {
@@ -72,10 +70,12 @@ func connectShared(ctx context.Context, dir string, options Options, readOnly bo
 	return l, nil
 }
 
-func (l *Ledger) initializeShared(ctx context.Context) (err error) {
+func (l *Ledger) initializeShared(ctx context.Context) error {
 	var tip chainTip
 	if l.version > 0 {
-		if tip, err = readTip(ctx, l.db); err != nil {
+		var err error
+		tip, err = readTip(ctx, l.db)
+		if err != nil {
 			return err
 		}
 	}

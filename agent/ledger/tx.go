@@ -55,13 +55,15 @@ func (l *Ledger) runTx(ctx context.Context, fn func(*writeTx) error) error {
 		return err
 	}
 	defer rollback(tx)
-	w := &writeTx{ledger: l, ctx: ctx, tx: tx, now: now}
-	if w.leaseNow, err = l.leaseTime(ctx, tx, now); err != nil {
+	leaseNow, err := l.leaseTime(ctx, tx, now)
+	if err != nil {
 		return err
 	}
-	if w.tip, err = readTip(ctx, tx); err != nil {
+	tip, err := readTip(ctx, tx)
+	if err != nil {
 		return err
 	}
+	w := &writeTx{ledger: l, ctx: ctx, tx: tx, now: now, leaseNow: leaseNow, tip: tip}
 	if err := fn(w); err != nil {
 		return err
 	}

@@ -2,7 +2,6 @@ package ledger
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"database/sql"
 	"encoding/json"
@@ -112,10 +111,15 @@ func (l *Ledger) verify(ctx context.Context, options verifyOptions) (Head, error
 	if options.all {
 		err = indexes.compare(ctx, tx)
 	}
-	if err := cmp.Or(err, checkTip(ctx, tx, tip)); err != nil {
-		return fail(cmp.Or(headErr, err), replaceAdvice) // report the head error first: it names the missing rows
+	if err == nil {
+		err = checkTip(ctx, tx, tip)
 	}
-	if headErr != nil {
+	switch {
+	case err != nil && headErr != nil: // report the head error first: it names the missing rows
+		return fail(headErr, replaceAdvice)
+	case err != nil:
+		return fail(err, replaceAdvice)
+	case headErr != nil:
 		return fail(headErr, acceptAdvice)
 	}
 	return tip.head(), nil
@@ -124,13 +128,20 @@ func (l *Ledger) verify(ctx context.Context, options verifyOptions) (Head, error
 // checkRows verifies two ranges of the audit log, or all rows, which it then adds to indexes.
 func (l *Ledger) checkRows(ctx context.Context, tx *sql.Tx, all bool, indexes *indexBuilder) (chainTip, error) {
 	if all && !l.shared { // PostgreSQL has no such check without an extension
-		if corruption, err := sqlite.CheckIntegrity(ctx, tx); err != nil || corruption != "" {
-			return chainTip{}, cmp.Or[error](err, &IntegrityError{Detail: "the database file is corrupt: " + corruption})
+		corruption, err := sqlite.CheckIntegrity(ctx, tx)
+		if err != nil {
+			return chainTip{}, err
+		}
+		if corruption != "" {
+			return chainTip{}, &IntegrityError{Detail: "the database file is corrupt: " + corruption}
 		}
 	}
-	tip, tipErr := readTip(ctx, tx)
+	tip, err := readTip(ctx, tx)
+	if err != nil {
+		return tip, err
+	}
 	last, err := lastExpiry(ctx, tx)
-	if err := cmp.Or(tipErr, err); err != nil {
+	if err != nil {
 		return tip, err
 	}
 	end := max(tip.Seq, last.Through+1) // a valid chain is never empty
@@ -151,7 +162,11 @@ func (l *Ledger) checkRows(ctx context.Context, tx *sql.Tx, all bool, indexes *i
 		from = last.Through
 	}
 	ignore := func(row) error { return nil }
-	if err := cmp.Or(walkChain(ctx, tx, from, min(from+rangeRows, latest), ignore), walkChain(ctx, tx, latest, end, ignore)); err != nil {
+	err = walkChain(ctx, tx, from, min(from+rangeRows, latest), ignore)
+	if err == nil {
+		err = walkChain(ctx, tx, latest, end, ignore)
+	}
+	if err != nil {
 		if damage, ok := errors.AsType[*IntegrityError](err); ok { // later runs must find the row too
 			l.verified.Store(new(damage.Row - 1))
 		}
@@ -206,7 +221,8 @@ func walkChain(ctx context.Context, q querier, after, upTo int64, visit func(row
 		case r.Seq != tip.Seq+1:
 			return &IntegrityError{Row: tip.Seq + 1, Detail: "the row is missing"}
 		}
-		if tip = tip.add(r); !bytes.Equal(r.Sum, tip.Sum) || !bytes.Equal(r.HoldsSum, tip.HoldsSum) {
+		tip = tip.add(r)
+		if !bytes.Equal(r.Sum, tip.Sum) || !bytes.Equal(r.HoldsSum, tip.HoldsSum) {
 			return &IntegrityError{Row: r.Seq, Detail: fmt.Sprintf("the %s row of %s does not match its hash", r.Kind, r.At)}
 		}
 		return visit(r)

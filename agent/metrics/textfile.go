@@ -1,7 +1,6 @@
 package metrics
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -26,13 +25,16 @@ func StartFile(source Source, path string, log *slog.Logger) (stop func(), err e
 	}
 	registry := newRegistry(source)
 	if err := prometheus.WriteToTextfile(path, registry); err != nil {
-		err = cmp.Or(errors.Unwrap(err), err) // the outer error names a temporary file
+		if cause := errors.Unwrap(err); cause != nil { // the outer error names a temporary file
+			err = cause
+		}
 		return nil, fmt.Errorf("cannot write the file: %w; name a file in an existing directory that the agent's user may write to", err)
 	}
 	done := make(chan struct{})
 	var loop sync.WaitGroup
 	loop.Go(func() {
-		for failing, stopped := false, false; !stopped; {
+		failing := false
+		for stopped := false; !stopped; {
 			select {
 			case <-done:
 				stopped = true

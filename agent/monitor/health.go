@@ -137,7 +137,8 @@ func failureLabel(t record.Target) string {
 		"interrupted":    "not started",
 		"plan-rejected":  "saved plan rejected",
 	}
-	return cmp.Or(labels[cmp.Or(t.Failure, "plugin")], "aborted")
+	failure := cmp.Or(t.Failure, "plugin")
+	return cmp.Or(labels[failure], "aborted")
 }
 
 // unmetGuarantee returns a finding for the first kind of recovery that the plan leaves less
@@ -198,17 +199,18 @@ func actionFindings(t record.Target) []finding.Finding {
 		first := actions[0]
 		severity := finding.Critical
 		result := "with unknown outcome"
-		separator := ":"
 		if notStarted(first) {
 			severity = finding.Warning
 			result = "skipped"
 		} else if first.Outcome == sdk.Failed {
 			result = "failed"
 		}
+		separator := ":"
 		if len(actions) > 1 {
 			separator = ", starting with"
 		}
-		message := fmt.Sprintf("%s %s%s %s: %s", humanize.Count(len(actions), string(first.Kind)+" action"), result, separator, cmp.Or(first.Object, first.Command), first.Evidence)
+		count := humanize.Count(len(actions), string(first.Kind)+" action")
+		message := fmt.Sprintf("%s %s%s %s: %s", count, result, separator, cmp.Or(first.Object, first.Command), first.Evidence)
 		f := finding.New(finding.ActionFailed, "%s", strings.TrimSuffix(message, ": ")).About(first.Object).WithSeverity(severity)
 		if first.Kind == sdk.KindCommand && first.Outcome == sdk.Unknown {
 			f.Remedy = "Do not repeat the command, which may still be running. `mqhk plan --target {target}` shows the present state, and what to do if it hangs."

@@ -1,7 +1,6 @@
 package monitor
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -43,9 +42,16 @@ func (r *Recoverability) UnmarshalText(text []byte) error {
 
 // ScenarioRecoverability returns the recoverability for one kind of recovery.
 func ScenarioRecoverability(s record.Scenario) Recoverability {
-	return cmp.Or(map[recovery.Readiness]Recoverability{
-		recovery.Immediate: Recoverable, recovery.RestoreFirst: RecoverableAfterRestore, recovery.Impossible: NotRecoverable,
-	}[recovery.ParseReadiness(s.State)], RecoverabilityUnknown)
+	switch recovery.ParseReadiness(s.State) {
+	case recovery.Immediate:
+		return Recoverable
+	case recovery.RestoreFirst:
+		return RecoverableAfterRestore
+	case recovery.Impossible:
+		return NotRecoverable
+	default:
+		return RecoverabilityUnknown
+	}
 }
 
 // TaskRecoverability returns the worse of what the task's plugin declares and what its log allows.

@@ -141,7 +141,8 @@ func (c *channel) check(ctx context.Context, config policies.Channel, isLast boo
 	defer cancel()
 	status := c.daemon.Status(readCtx)
 	isFirstError := status.Err != nil && !c.unreadable
-	if c.unreadable = status.Err != nil; isFirstError {
+	c.unreadable = status.Err != nil
+	if isFirstError {
 		return false, nil // the database may just be restarting
 	}
 	status.Targets = slices.DeleteFunc(slices.Clone(status.Targets), func(t *fleet.Target) bool {

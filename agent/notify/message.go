@@ -151,7 +151,10 @@ func countEvents(events []Event) string {
 			parts = append(parts, humanize.Comma(n)+" "+string(t))
 		}
 	}
-	return cmp.Or(strings.Join(parts, ", "), "no problems")
+	if len(parts) == 0 {
+		return "no problems"
+	}
+	return strings.Join(parts, ", ")
 }
 
 // listTargets names up to limit targets of the events, and counts the others.

@@ -197,5 +197,6 @@ func sendCommand(ctx context.Context, config policies.Channel, body []byte) erro
 	case errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission):
 		return fmt.Errorf(`%w; correct "command"`, err)
 	}
-	return fmt.Errorf(`%s: %w: %s; check "command"`, config.Command[0], err, cmp.Or(strings.TrimSpace(string(stderr.Bytes())), "no error output"))
+	output := strings.TrimSpace(string(stderr.Bytes()))
+	return fmt.Errorf(`%s: %w: %s; check "command"`, config.Command[0], err, cmp.Or(output, "no error output"))
 }

@@ -101,7 +101,8 @@ func (s *Summary) addRuns(ctx context.Context, l *ledger.Ledger, filter ledger.F
 				continue
 			}
 			if rec.Run.ID == "" {
-				if rec, err = l.Run(ctx, r.ID); err != nil {
+				rec, err = l.Run(ctx, r.ID)
+				if err != nil {
 					return err
 				}
 			}

@@ -89,7 +89,9 @@ type Checklist struct {
 
 // Add appends the result of a check, unless the target is checked for none of the uses.
 func (l *Checklist) Add(description string, result CheckResult, uses ...Use) {
-	if result.Description, result.Uses = description, l.Filter(uses...); len(result.Uses) > 0 {
+	result.Description = description
+	result.Uses = l.Filter(uses...)
+	if len(result.Uses) > 0 {
 		l.Results = append(l.Results, result)
 	}
 }

@@ -44,7 +44,10 @@ func CheckDirectory(label, path string, uses ...Use) CheckResult {
 	default:
 		if err := acl.CheckPrivate(path); err != nil {
 			check.Detail = err.Error()
-		} else if check.Verdict = checkWritable(path); check.Verdict == No {
+			break
+		}
+		check.Verdict = checkWritable(path)
+		if check.Verdict == No {
 			check.Detail = "not writable"
 		} else if entry := findUnwritable(path); entry != "" {
 			check.Verdict = No

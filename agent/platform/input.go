@@ -118,18 +118,20 @@ func (r NoteRequest) SingleNote(parser InputParser, target mq.Target) (Note, err
 	if r.FromTranscript || r.Member != "" {
 		return Note{}, InvalidNotef("%s: --transcript and --member are for a sharing group", target)
 	}
-	note := r.Note
-	var err error
-	if note.Segment, err = ParseOptionalSegment(parser, note.Segment); err != nil {
+	segment, err := ParseOptionalSegment(parser, r.Note.Segment)
+	if err != nil {
 		return Note{}, InvalidNotef("%s note for %s: %v", r.Kind, target, err)
 	}
+	note := r.Note
+	note.Segment = segment
 	return note, nil
 }
 
 // ParseOptionalSegment is like [InputParser.ParseSegment], but ignores surrounding
 // spaces and accepts an empty name.
 func ParseOptionalSegment(parser InputParser, name string) (string, error) {
-	if name = strings.TrimSpace(name); name == "" {
+	name = strings.TrimSpace(name)
+	if name == "" {
 		return "", nil
 	}
 	return parser.ParseSegment(name)

@@ -40,7 +40,8 @@ func (s Snapshot) LogRate() LogRate {
 		var period time.Duration
 		var sizes []int64
 		for i := 0; i+1 < len(segments) && segments[i].State != recovery.Current; i++ {
-			if from, to := start(i), start(i+1); segments[i].Bytes > 0 && !from.IsZero() && !to.Before(from) {
+			from, to := start(i), start(i+1)
+			if segments[i].Bytes > 0 && !from.IsZero() && !to.Before(from) {
 				bytes += segments[i].Bytes
 				period += to.Sub(from)
 				sizes = append(sizes, segments[i].Bytes)
@@ -52,7 +53,8 @@ func (s Snapshot) LogRate() LogRate {
 			allSizes = append(allSizes, sizes...)
 		}
 	}
-	if slices.Sort(allSizes); len(allSizes) > 0 {
+	if len(allSizes) > 0 {
+		slices.Sort(allSizes)
 		r.SegmentBytes = allSizes[len(allSizes)/2]
 	}
 	return r

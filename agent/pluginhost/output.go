@@ -84,7 +84,8 @@ func (o *outputLog) remember(line string) {
 	if strings.HasPrefix(line, "panic: ") || strings.HasPrefix(line, "fatal error: ") {
 		o.panicLine = line
 	}
-	if o.lastLines = append(o.lastLines, line); len(o.lastLines) > tailLines {
+	o.lastLines = append(o.lastLines, line)
+	if len(o.lastLines) > tailLines {
 		o.lastLines = o.lastLines[1:]
 	}
 }

@@ -86,26 +86,33 @@ func Start(ctx context.Context, source Source, settings Settings) (*Process, err
 	defer cancel()
 	p := newProcess(ctx, source.Name, settings)
 	err := p.launch(ctx, source)
-	err = cmp.Or(context.Cause(ctx), err)
+	if cause := context.Cause(ctx); cause != nil {
+		err = cause
+	}
 	if err != nil {
 		err = errors.Join(err, p.Stop())
 		return nil, &StartError{Plugin: source.Name, Err: err, Exit: p.child.exitStatus(), Stderr: p.log.tail()}
 	}
-	p.name = cmp.Or(p.name, sanitize(p.Describe().Name))
+	if p.name == "" {
+		p.name = sanitize(p.Describe().Name)
+	}
 	return p, nil
 }
 
 // StartInMemory is like [Start] for a built-in plugin, but serves it in this process, which
 // saves tests about 60 ms of CPU time.
-func StartInMemory(ctx context.Context, plugin sdk.Plugin, settings Settings) (p *Process, err error) {
-	p = newProcess(ctx, plugin.Describe().Name, settings)
-	if p.sha256, err = SelfHash(); err != nil {
+func StartInMemory(ctx context.Context, plugin sdk.Plugin, settings Settings) (*Process, error) {
+	p := newProcess(ctx, plugin.Describe().Name, settings)
+	hash, err := SelfHash()
+	if err != nil {
 		return nil, err
 	}
-	var stop func()
-	if p.Client, stop, err = serve.InMemory(ctx, plugin, &lineWriter{emit: p.log.add}); err != nil {
+	p.sha256 = hash
+	client, stop, err := serve.InMemory(ctx, plugin, &lineWriter{emit: p.log.add})
+	if err != nil {
 		return nil, err
 	}
+	p.Client = client
 	p.stop = func() error {
 		stop()
 		return nil
@@ -153,9 +160,11 @@ func (p *Process) launch(ctx context.Context, source Source) error {
 	if err != nil {
 		return err
 	}
-	if p.Client, err = wire.NewClient(ctx, protocol.(*goplugin.GRPCClient).Conn); err != nil {
+	wireClient, err := wire.NewClient(ctx, protocol.(*goplugin.GRPCClient).Conn)
+	if err != nil {
 		return err
 	}
+	p.Client = wireClient
 	if name := p.Describe().Name; source.Name != "" && name != source.Name {
 		return fmt.Errorf("the plugin reports its name as %.100q", name)
 	}

@@ -84,10 +84,11 @@ func (s AgentState) Query(ctx context.Context, q mq.Query) (mq.Response, error) 
 		}
 		return s.holdsResponse(ctx, sidecar.Holds)
 	case q.Language == mq.Note && len(sidecar.Notes)+len(sidecar.Ended) > 0:
-		if sidecar, err = s.Ledger.Merge(ctx, target.Name, sidecar); err != nil {
+		merged, err := s.Ledger.Merge(ctx, target.Name, sidecar)
+		if err != nil {
 			return mq.Response{}, err
 		}
-		return ledger.NotesResponse(sidecar.Notes), nil
+		return ledger.NotesResponse(merged.Notes), nil
 	}
 
 	q.QueueManager = target.Name
@@ -119,7 +120,8 @@ func (s AgentState) holdsResponse(ctx context.Context, holds []ledger.Hold) (mq.
 	now := time.Now()
 	if s.Clock != nil && len(holds) > 0 {
 		var err error
-		if now, err = s.Clock(ctx); err != nil {
+		now, err = s.Clock(ctx)
+		if err != nil {
 			return mq.Response{}, err
 		}
 	}

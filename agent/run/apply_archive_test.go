@@ -21,10 +21,6 @@ import (
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// This file tests archiving journal receivers to a store, and the checks of their copies
-// before deletion. The tests use the IBM i fixture; see journal_fixture_test.go for it
-// and for the policies that they run by name, such as "unsaved".
-
 // spyStore wraps a store and records the metadata and size of each copy that is put into
 // it. If discards is set, Put reports success without storing anything.
 type spyStore struct {

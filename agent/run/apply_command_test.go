@@ -16,16 +16,6 @@ import (
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// This file tests command actions, which the agent sends.
-// After a command is sent, the plugin confirms it by reporting
-// whether it had its effect.
-//
-// The tests use the IBM i fixture; see journal_fixture_test.go for it and for the
-// policies that they run by name, such as "unsaved". Most send the command
-// changeReceiver, which attaches a new journal receiver, so the number of new receivers
-// shows how often it was sent. A string such as "done skipped" lists the outcomes of the
-// actions in plan order.
-
 // commandPlugin extends the journal plugin's plan with two actions at the start: a
 // command (ID "do") and an alert that depends on it (ID "tell").
 type commandPlugin struct {
@@ -91,6 +81,9 @@ func (s *journalFixture) fakeWaits() *[]time.Duration {
 
 // The plugin's confirmation decides the outcome of a command. Actions that depend on the
 // command run only if it is confirmed as done. Independent actions run regardless.
+//
+// Most tests of commands send changeReceiver, which attaches a new journal receiver, so
+// the number of new receivers shows how often it was sent.
 func TestCommandOutcomeFollowsConfirmation(t *testing.T) {
 	result := func(state sdk.State) (sdk.Result, error) {
 		return sdk.Result{State: state, PollAfter: 5 * time.Second, Evidence: "it is " + string(state)}, nil

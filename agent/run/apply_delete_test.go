@@ -19,16 +19,6 @@ import (
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// This file tests the order, batching and verification of deletes. The tests use the IBM
-// i fixture; see journal_fixture_test.go for it and for the policies that they run by
-// name, such as "unsaved". A string such as "done failed skipped" lists the outcomes of
-// the actions in plan order. See dialers_fixture_test.go for the injection of faults: a
-// hook there gets the number n of the call, from 1, and a function next that performs the
-// real operation.
-//
-// Before a delete, the agent records an intent in the ledger. The intent is "open" until
-// the delete's outcome is recorded.
-
 // Whatever dependencies a plan declares, segments are deleted oldest first and without
 // gaps, and no delete follows a failed one.
 func TestDeleteOrderIsEnforced(t *testing.T) {

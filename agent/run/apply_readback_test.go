@@ -16,11 +16,6 @@ import (
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// This file tests the read-back: the snapshot after an apply, which checks that the
-// deleted segments are gone and that recovery is still as ready as the policy guarantees.
-// The tests use the IBM i fixture; see journal_fixture_test.go for it and for the
-// policies that they run by name, such as "unsaved".
-
 // Readiness says whether a kind of recovery can start immediately ("immediate"), needs
 // archived segments to be restored first, or is impossible. For each kind of recovery,
 // the readiness found after a run is compared with the one that the policy guarantees. A

@@ -23,14 +23,6 @@ import (
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// This file tests reconciliation. An intent announces an action in the ledger, and is
-// open until the action's outcome is known. After a crash, the next run observes the
-// target to find that outcome. The evidence of an outcome is the text that explains it.
-//
-// forExtents(105, 111, "delete N done") stands for one such action on each extent from
-// 105 to 111. The fixtures and their policies are in journal_fixture_test.go (IBM i),
-// extents_fixture_test.go (Multiplatforms) and sharinggroup_fixture_test.go (z/OS).
-
 // After a crash, a delete can have an intent in the ledger but no result. Its outcome
 // then comes from the current list of segments, provided that the list is complete. A
 // receiver also counts as deleted if its name now belongs to a receiver with another

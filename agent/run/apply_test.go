@@ -17,12 +17,6 @@ import (
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// This file tests whole applies, including those with several rounds (a round is one plan
-// and its actions). The tests use the IBM i fixture; see journal_fixture_test.go for it
-// and for the policies that they run by name. The policy "unsaved" deletes receivers
-// without saving them first. A target's ReadBack holds what the agent observed after the
-// actions, such as the number of receivers that are really gone.
-
 // alertOnlyPlugin plans one alert and ignores the log.
 type alertOnlyPlugin struct{ journalAdapter }
 

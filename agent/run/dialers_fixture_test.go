@@ -10,11 +10,6 @@ import (
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// This file holds three wrappers for a connect.Dialer, which opens the readers and
-// writers of a target. faultyDialer injects faults, spyDialer records what a run changes,
-// and hookDialer calls the test around each change. Tests install a wrapper with
-// journalFixture.wrapDialer.
-
 // faultyDialer injects faults into queries and deletes. Each of its functions is
 // optional.
 type faultyDialer struct {

@@ -1,7 +1,6 @@
 package run
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -37,7 +36,10 @@ func noTargetError(targets []mq.Target) error {
 	if len(targets) > maxNames {
 		names = append(names, fmt.Sprintf("%d more", len(targets)-maxNames))
 	}
-	return fmt.Errorf("%w: %s", ErrNoTarget, cmp.Or(strings.Join(names, "; "), "there is none"))
+	if len(names) == 0 {
+		return fmt.Errorf("%w: there is none", ErrNoTarget)
+	}
+	return fmt.Errorf("%w: %s", ErrNoTarget, strings.Join(names, "; "))
 }
 
 // ErrNoConstraints means that the caller did not supply the retention constraints

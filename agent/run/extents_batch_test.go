@@ -18,9 +18,6 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// This file tests deletes through a connect.BatchRemover. In the log of
-// managerWithOlderMediaPoint, extents 100 to 107 are eligible for deletion.
-
 // runDelete runs the delete command for at most its first n files.
 type runDelete func(n int) (connect.ExecResult, error)
 

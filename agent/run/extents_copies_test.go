@@ -16,23 +16,6 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 )
 
-// This file tests when a stored copy counts as the copy of a Multiplatforms extent. It
-// must not count if it is damaged, or if it belongs to an earlier log with the same
-// extent names. The helpers are in extents_fixture_test.go:
-//
-//   - The queue manager has extents 100 to 120. Its media recovery point is in 108 and
-//     its restart point in 115. newArchivedExtentFixture also stores copies of 100 to
-//     114.
-//   - "fast-startup" and "saved" are names of policies. The first archives and deletes
-//     the extents before the restart point.
-//   - forExtents(100, 101, "delete N done") is "delete 100 done, delete 101 done".
-//   - checkRetained(result, 105, text) checks that the run did not fully succeed, that it
-//     reported text, and that the extents from 105 on still exist.
-//   - checkExtents(115, 120) checks that exactly these extents exist.
-//
-// A recovery point is the oldest extent (log file) that a recovery reads. There is one for
-// a restart (the field Restart) and one for the media recovery of damaged objects (Media).
-
 // A queue manager that was reverted to an older state reuses extent names. Here extent
 // 105 has new content, so the existing copy must not count as its copy. With
 // LogManagement=Manual, mqhk must not delete the extent. With LogManagement=Archive, it

@@ -16,18 +16,6 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// This file tests which files are deleted from the log directory on Multiplatforms. See
-// extents_fixture_test.go for the fixture and the policies that the tests run by name.
-// forExtents(100, 101, "delete N done") stands for the actions and outcomes "delete 100
-// done, delete 101 done".
-//
-// Both managerWithOlder... functions return a log that starts at extent 100. The oldest
-// extent that a recovery needs is 112 for managerWithOlderRestartPoint and 108 for
-// managerWithOlderMediaPoint.
-//
-// A recovery point is the oldest extent (log file) that a recovery reads. There is one for
-// a restart (the field Restart) and one for the media recovery of damaged objects (Media).
-
 // With LogManagement=Manual in qm.ini, exactly the extents older than both recovery
 // points are deleted, oldest first. A second run finds nothing to do.
 func TestDeleteExtents(t *testing.T) {

@@ -94,6 +94,9 @@ policy "aggressive" {
 // extentFixture is the test fixture for MQ on Multiplatforms: a fake host with one queue
 // manager, a store and a ledger, all using real files. It embeds journalFixture only for
 // the fields and helpers that all platforms share.
+//
+// A recovery point is the oldest extent that a recovery reads. There is one for a restart
+// (the field Restart) and one for the media recovery of damaged objects (Media).
 type extentFixture struct {
 	*journalFixture
 	host     *fakemq.Host

@@ -17,17 +17,6 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 )
 
-// This file tests LogManagement=Archive on Multiplatforms. In this mode mqhk deletes
-// nothing. It copies an extent and marks it as archived with SET LOG ARCHIVED, and the
-// queue manager then removes the extent once it is no longer needed.
-//
-// fixture.apply runs a policy by name, such as "saved" or "fast-startup"; see
-// extents_fixture_test.go. forExtents(100, 101, "archive N done") stands for the actions
-// "archive 100 done, archive 101 done".
-//
-// A recovery point is the oldest extent (log file) that a recovery reads. There is one for
-// a restart (the field Restart) and one for the media recovery of damaged objects (Media).
-
 // newArchiveModeFixture returns a fixture with LogManagement=Archive. The log has extents
 // 100 to 110, one old extent (98) that is kept for reuse, and two preformatted extents
 // (111 and 112), which the queue manager has not written yet.

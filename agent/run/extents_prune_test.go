@@ -21,17 +21,6 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// This file tests pruning: deleting from the store the copies of extents that no recovery
-// needs any longer. Extents are named by their numbers, and forExtents(100, 101, "N
-// kept") expands to "100 kept, 101 kept". See extents_fixture_test.go for the fixture and
-// for the policies that the tests run by name, such as "saved" and "fast-startup".
-//
-// A recovery point is the oldest extent (log file) that a recovery reads. There is one for
-// a restart (the field Restart) and one for the media recovery of damaged objects (Media).
-//
-// In newArchivedExtentFixture, extents 100 to 114 have copies in the store. The media
-// recovery point is 108 and the restart point is 115.
-
 // prune deletes from the store the copies that are no longer needed, as "mqhk archive
 // prune" does. The fixture's store has no grace period.
 func (s *extentFixture) prune(mode connect.Mode) ([]prune.Decision, error) {

@@ -20,17 +20,6 @@ import (
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// This file tests restoring Multiplatforms extents from the store to the log directory,
-// newest first. See extents_fixture_test.go for the fixture and its policies. With
-// managerWithOlderMediaPoint, the policy "fast-startup" archives and deletes extents 100
-// to 114, of which media recovery needs 108 to 114.
-//
-// A recovery point is the oldest extent (log file) that a recovery reads. There is one for
-// a restart (the field Restart) and one for the media recovery of damaged objects (Media).
-//
-// checkExtents(115, 120) checks that exactly the extents from 115 to 120 exist.
-// forExtents(100, 114, "delete N done") stands for one such action on each of 100 to 114.
-
 // anyRecovery makes restoreFor consider every kind of recovery.
 const anyRecovery = recovery.RangeUnknown
 

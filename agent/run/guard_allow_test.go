@@ -14,11 +14,6 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// This file tests the allow list, with which a task names the kinds of action and the
-// commands that its plugin may plan. The tests use the IBM i fixture; see
-// journal_fixture_test.go for it and for the policies that they run by name, such as
-// "unsaved".
-
 // disallowedPlans each end with one action that the task's allow list does not permit.
 // The whole plan must be blocked, with a finding that shows the line that would allow the
 // action. TestHostilePluginIsBlocked and TestHostilePluginProcessIsBlocked run these

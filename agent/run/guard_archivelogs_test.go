@@ -14,25 +14,6 @@ import (
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// This file tests the agent's own checks (the deletion guard and the task's allow list)
-// of a plugin's plan to delete or migrate z/OS archive logs. To migrate a log is to have
-// the system move it off disk.
-//
-// The simulated queue-sharing group, QSG1, has the members QM01 and QMBK. Each has archive
-// logs 1 to 7 in two copies, and each copy of a log is one data set. Logs 1 and 2 are no
-// longer required. The others are required to recover from two kinds of backup:
-//
-//   - the backup of a member's page sets, the data sets in which it stores messages;
-//   - the backup of a coupling facility structure, which holds the group's shared queues.
-//
-// A refusal calls the log position from which such a recovery reads the "page-set point"
-// or the "structure point".
-//
-// The policy "delete" keeps the logs for every page set backup, and "newest-backup" only
-// those for the newest one. The policy "migrate" migrates logs instead of deleting them.
-// See sharinggroup_fixture_test.go for the policies and the group. A string such as
-// "[done:1 skipped:1]" counts the actions of one task by outcome.
-
 // The two copies of a log. archiveLog("QM01", logCopy2, 3) returns the data set name of
 // the second copy of QM01's log 3.
 const (
@@ -73,6 +54,10 @@ func (g *groupFixture) takeNewerBackups() {
 
 // In each case the plugin plans to delete or migrate one archive log, and the deletion
 // guard must permit or refuse it.
+//
+// A refusal calls the log position from which a recovery reads the "page-set point" for
+// the backup of a member's page sets, and the "structure point" for that of a coupling
+// facility structure.
 func TestGuardChecksArchiveLogs(t *testing.T) {
 	testrun.Slow(t)
 	conservative := recovery.RetentionRule{Strategy: recovery.Conservative}

@@ -18,19 +18,6 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// This file tests that the deletion guard notices changes that happen on Multiplatforms
-// while a run is in progress. The queue manager, managerWithOlderRestartPoint, has
-// extents 100 to 130, and an undisturbed run deletes 100 to 111. See
-// extents_fixture_test.go for the fixture and the policies that the tests run by name.
-// forExtents(100, 111, "delete N done") stands for one such action on each extent from
-// 100 to 111.
-//
-// fixture.hook.before and fixture.hook.after are called around each operation of the
-// writer: opOpen once before the first change, and opRemove for each delete.
-//
-// A recovery point is the oldest extent (log file) that a recovery reads. There is one for
-// a restart (the field Restart) and one for the media recovery of damaged objects (Media).
-
 // A change to the queue manager between planning and the first delete, or during the
 // deletes, stops the run as soon as the agent observes the queue manager again.
 func TestExtentDeletesStopOnChange(t *testing.T) {

@@ -10,10 +10,6 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 )
 
-// This file tests how the ledger blocks deletion: through a hold, or because the ledger
-// itself cannot be trusted. The tests use the IBM i fixture; see journal_fixture_test.go
-// for it and for the policies that they run by name, such as "unsaved".
-
 // A ledger that was restored from an older backup may lack a hold, so deletion is blocked
 // until an operator accepts the ledger.
 func TestRevertedLedgerBlocksDeletion(t *testing.T) {

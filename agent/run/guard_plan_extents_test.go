@@ -15,16 +15,6 @@ import (
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// This file tests that the agent blocks the plans of a hostile archive plugin on
-// Multiplatforms. To mark an extent is to tell the queue manager that it is archived,
-// which lets the queue manager delete it. See extents_fixture_test.go for the fixture and
-// the policies that the tests run by name. forExtents(100, 111, "delete N done") stands
-// for one such action on each extent from 100 to 111.
-//
-// The first finding shows which check blocked a plan. ActionRefused means that an action
-// is not allowed or is malformed, and GuardRefused that the deletion guard objects to a
-// segment.
-
 // hostileArchivePlugin is the archive plugin with a function that corrupts its plans.
 type hostileArchivePlugin struct {
 	archiveAdapter
@@ -179,6 +169,10 @@ var badExtentPlans = []badExtentPlan{
 
 // Whatever a plugin plans, it cannot remove a retained extent or any other file, or make
 // the queue manager do so.
+//
+// The first finding shows which check blocked a plan. ActionRefused means that an action
+// is not allowed or is malformed, and GuardRefused that the deletion guard objects to a
+// segment.
 func TestHostileArchivePluginIsBlocked(t *testing.T) {
 	testrun.Slow(t)
 	fixture := newExtentFixture(t, managerWithOlderRestartPoint())

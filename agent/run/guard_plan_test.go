@@ -17,11 +17,6 @@ import (
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// This file tests that the agent blocks hostile and malformed plans. The tests use the
-// IBM i fixture; see journal_fixture_test.go for it and for the policies that they run by
-// name, such as "unsaved". The target is the queue manager ORDERS; STOCK and PAY are
-// other queue managers. DLTJRNRCV is the command that deletes a journal receiver.
-
 // hostilePlugin is the journal plugin with a function that corrupts its plans.
 type hostilePlugin struct {
 	journalAdapter

@@ -27,12 +27,6 @@ import (
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// This file tests restoring IBM i journal receivers from the store, and the effect of
-// damaged copies. See journal_fixture_test.go for the fixture. Most tests begin with
-// newStoreOnlyFixture, which has archived and deleted all receivers but the attached one,
-// and returns their names, oldest first. STRMQM starts the queue manager, and fails with
-// AMQ7432 if a required receiver is missing.
-
 // Restoring a corrupt copy fails and flags the copy as damaged. Older receivers are then
 // skipped, because a gap would separate them from the receiver chain. If another store
 // has an intact copy, that copy is used.

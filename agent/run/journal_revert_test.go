@@ -17,15 +17,6 @@ import (
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// This file tests IBM i systems that go back in time: the queue manager is reverted to a
-// backup or re-created, or the system clock is set back. See journal_fixture_test.go for
-// the fixture. Its policy "aggressive" archives and deletes all receivers except the
-// attached one, so each recovery depends on a restore.
-//
-// A recovery point is the position in the journal from which a restart or a media recovery
-// reads. The command changeReceiver attaches a new receiver, and recordImages after it
-// moves both recovery points into that receiver.
-
 // backUpEstate copies the estate, like a full system backup, and returns the copy's
 // directory.
 func (s *journalFixture) backUpEstate() string {

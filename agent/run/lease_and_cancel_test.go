@@ -20,17 +20,6 @@ import (
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// This file tests leases and the ways in which a run ends early: cancellation, a
-// deadline, a lost lease or a clock change. A lease is a lock in the ledger that expires
-// unless it is renewed. A run holds one on its task and one on its target; the latter is
-// stored under the task name operation.ApplyTask. Tests act as another agent by taking a
-// lease with Ledger.Claim. An intent is the ledger entry that announces an action, and is
-// open until the outcome is recorded.
-//
-// The tests use the IBM i fixture; see journal_fixture_test.go for it and for the
-// policies that they run by name, such as "unsaved". A faultyDialer's remove function
-// intercepts the nth delete, and next performs it.
-
 // Canceling the context, as a signal does, ends a run after the current action, here the
 // third delete. The run is recorded as interrupted and leaves no open intent.
 func TestCanceledRunEndsAfterCurrentAction(t *testing.T) {

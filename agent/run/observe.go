@@ -1,7 +1,6 @@
 package run
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -31,7 +30,9 @@ func (r *runner) observeLog(ctx context.Context, j job, p proposal, cache *query
 	}
 	p.Plan.Decision = withSharedSegments(p.Plan.Decision, snap.Inventories)
 	p.copyFindings = r.checkCopies(ctx, j, snap)
-	p.observed = cmp.Or(p.observed, observedTime(snap.Inventories...)) // without it, the run does not count as the first
+	if p.observed == "" { // without it, the run does not count as the first
+		p.observed = observedTime(snap.Inventories...)
+	}
 	p.inventories = snap.Inventories
 	p.isWindows = mq.IsWindowsPath(snap.Directory)
 	if r.isApply() { // it reveals a restart between planning and the first delete

@@ -1,7 +1,6 @@
 package run
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -119,7 +118,11 @@ func (r *runner) planWithPlugin(ctx context.Context, j job, files fileScope, cac
 	if !j.guarded().IsOnlyForFiles() { // otherwise they are files that do not exist, which the plugin reports if they matter
 		p.unanswered = view.Unanswered()
 	}
-	if newest := cmp.Or(view.Newest(), files.observed); !newest.IsZero() && !j.guarded().NeedsSnapshot() {
+	newest := view.Newest()
+	if newest.IsZero() {
+		newest = files.observed
+	}
+	if !newest.IsZero() && !j.guarded().NeedsSnapshot() {
 		p.observed = newest.Format(time.RFC3339)
 	}
 	return p, nil

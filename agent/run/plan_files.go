@@ -1,7 +1,6 @@
 package run
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"reflect"
@@ -60,13 +59,15 @@ func (r *runner) fileOwner(j job) string {
 // namedStore returns the store of the job's task, or else that of another task for the
 // same files, which must not lose its copies.
 func (j job) namedStore() string {
-	name := j.task.Store
+	if j.task.Store != "" {
+		return j.task.Store
+	}
 	for _, t := range j.host.Tasks {
-		if t.IsBinding {
-			name = cmp.Or(name, t.Store)
+		if t.IsBinding && t.Store != "" {
+			return t.Store
 		}
 	}
-	return name
+	return ""
 }
 
 // documentStore returns the job's store, or "" if that cannot hold documents.
@@ -175,7 +176,9 @@ func (r *runner) checkFileDeletes(ctx context.Context, j job, files fileScope, p
 	}
 	var reason finding.Finding
 	store, hasStore := r.Stores[j.namedStore()]
-	switch clock, previous := files.observed, j.request.PreviousRun; {
+	clock := files.observed
+	previous := j.request.PreviousRun
+	switch {
 	case holdsErr != nil:
 		reason = finding.New(finding.NoResponse, "the holds are unknown: %v", holdsErr)
 	case held != "":
@@ -192,7 +195,8 @@ func (r *runner) checkFileDeletes(ctx context.Context, j job, files fileScope, p
 	default:
 		return nil
 	}
-	reason.Message = fmt.Sprintf("%s: keeping %s, because %s", j.target.Name, humanize.Count(restrictFileDeletes(plan, nil), "old file"), reason.Message)
+	kept := restrictFileDeletes(plan, nil)
+	reason.Message = fmt.Sprintf("%s: keeping %s, because %s", j.target.Name, humanize.Count(kept, "old file"), reason.Message)
 	plan.Findings = append(plan.Findings, reason)
 	return nil
 }
@@ -208,7 +212,8 @@ func (r *runner) heldTarget(ctx context.Context, j job, dataDir string, cache *q
 				return "", err
 			}
 		}
-		if sidecar, err = r.Ledger.Merge(ctx, t.Name, sidecar); err != nil || len(ledger.Unexpired(sidecar.Holds, now)) > 0 {
+		sidecar, err = r.Ledger.Merge(ctx, t.Name, sidecar)
+		if err != nil || len(ledger.Unexpired(sidecar.Holds, now)) > 0 {
 			return t.Name, err
 		}
 	}

@@ -15,9 +15,6 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// This file tests the report of "mqhk plan --need SIZE" (plan_freespace.go). The report
-// is a list of steps, each of which relaxes the policy further to free more space.
-
 // extentInventory returns a log of S0000100.LOG to S0000105.LOG, 100 bytes each, at the
 // log positions 1 to 6. The media recovery point (MEDIALOG) is in extent 102, and the
 // restart point (RECLOG) is in extent 104.

@@ -11,11 +11,6 @@ import (
 	"github.com/mqhk/mqhk/core/sim"
 )
 
-// This file tests when a run lifts the hold that a restore has placed. A hold is a ledger
-// entry that prevents the deletion of segments. The tests use the IBM i fixture; see
-// journal_fixture_test.go for it and for the policies that they run by name, such as
-// "unsaved".
-
 // A restore places a hold on the restored segments that lasts until the queue manager
 // next starts (Hold.UntilStart). Only an apply lifts this hold, and only if the queue
 // manager is known to have started after the restore.

@@ -14,13 +14,6 @@ import (
 	"github.com/mqhk/mqhk/agent/run/planfile"
 )
 
-// This file tests plans that are saved to a file and applied later. The tests use the IBM
-// i fixture; see journal_fixture_test.go for it and for the policies that they run by
-// name, such as "unsaved".
-//
-// The policy "unsaved" deletes receivers without archiving them first. Its name has
-// nothing to do with saved plans.
-
 // savePlan plans a policy, writes the plan to a file and reads it back.
 func (s *journalFixture) savePlan(policy string) planfile.Plan {
 	s.t.Helper()

@@ -11,10 +11,6 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// This file tests plans whose store is unusable or external. See extents_fixture_test.go
-// and journal_fixture_test.go for the fixtures and their policies. forExtents(100, 101,
-// "delete N done") stands for "delete 100 done, delete 101 done".
-
 // A store that other users can access is reported as a problem of the store, with the
 // remedy, and not as missing data from the target.
 func TestStoreWithOpenPermissions(t *testing.T) {

@@ -31,10 +31,6 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// This file tests dry runs. Most tests plan with fakePlugin against a transcript, a
-// recording of a target's responses. A starter implements the Plugins interface: a run
-// calls it to start its plugins.
-
 // fakePlugin is a plugin named "keeper" that needs no simulator. Its only setting is the
 // integer "least", which has no effect.
 //

@@ -68,7 +68,8 @@ func (b *Batch) process(ctx context.Context, starter Plugins, name string) *proc
 	}
 	b.mu.Unlock()
 	p.start.Do(func() {
-		if p.Plugin, p.err = starter.Start(ctx, name); p.err != nil {
+		p.Plugin, p.err = starter.Start(ctx, name)
+		if p.err != nil {
 			p.err = &PluginError{name, p.err}
 			b.retire(name, p)
 		}
@@ -169,7 +170,8 @@ func (r *runner) callRestarting(ctx context.Context, j job, do func(Plugin) erro
 	if err != nil {
 		return nil, err
 	}
-	if err = do(p); ctx.Err() == nil && pluginDied(err) {
+	err = do(p)
+	if ctx.Err() == nil && pluginDied(err) {
 		r.Log.Warn("plugin died", "plugin", j.task.Plugin, "target", j.target.String(), "policy", j.policy.Name, "err", err)
 		if restarted := r.restartPlugin(ctx, p, j.task.Plugin); restarted != nil {
 			return restarted, do(restarted)
@@ -226,14 +228,18 @@ func errIfNoUsablePlugin(jobs []job) error {
 func (r *runner) configureJobs(ctx context.Context, jobs []job) error {
 	var wg sync.WaitGroup
 	for _, j := range jobs {
-		if name, state := j.task.Plugin, new(pluginState); r.plugins.byName[name] == nil {
-			r.plugins.byName[name] = state
-			wg.Go(func() {
-				if state.process = r.batch.process(ctx, r.Plugins, name); state.process.err != nil {
-					r.Log.Warn("cannot start plugin", "plugin", name, "err", errors.Unwrap(state.process.err))
-				}
-			})
+		name := j.task.Plugin
+		if r.plugins.byName[name] != nil {
+			continue
 		}
+		state := new(pluginState)
+		r.plugins.byName[name] = state
+		wg.Go(func() {
+			state.process = r.batch.process(ctx, r.Plugins, name)
+			if err := state.process.err; err != nil {
+				r.Log.Warn("cannot start plugin", "plugin", name, "err", errors.Unwrap(err))
+			}
+		})
 	}
 	wg.Wait()
 	var all policies.Diagnostics
@@ -272,7 +278,8 @@ func (r *runner) configure(ctx context.Context, j *job) (policies.Diagnostics, e
 	}
 	j.kinds = plugin.Describe().Actions
 	if r.HostOf != nil && slices.Contains(j.kinds, sdk.KindDeleteFile) {
-		if j.host, err = r.HostOf(ctx, j.target); err != nil {
+		j.host, err = r.HostOf(ctx, j.target)
+		if err != nil {
 			return nil, &PluginError{j.task.Plugin, err} // fails only this job
 		}
 		j.host.Tasks = slices.DeleteFunc(j.host.Tasks, func(t HostTask) bool { return t.Plugin != j.task.Plugin })

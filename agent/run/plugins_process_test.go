@@ -22,10 +22,6 @@ import (
 	"github.com/mqhk/mqhk/plugins/sdk/serve"
 )
 
-// This file tests plugins that run as real processes. The test binary starts itself again
-// to act as the plugin. See plan_test.go for transcriptOptions, which sets up a dry run
-// on a transcript.
-
 // The environment variable envBehaviour makes the test binary run as a plugin with the
 // given behaviour; see subprocessPlugin.Plan for the values. envPIDFile is for the
 // behaviour "dies once": the plugin starts a child process, writes its ID to this file

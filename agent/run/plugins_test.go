@@ -18,13 +18,6 @@ import (
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// This file tests how a run starts plugins and how it isolates their failures. A starter
-// is an implementation of the Plugins interface. See plan_test.go for fakePlugin and
-// transcriptOptions.
-//
-// The error texts that the fakes return are arbitrary. "it is not locked" stands for a
-// plugin that is missing from the plugin lock file, the list of approved plugins.
-
 // barrierStarter blocks each Start call until as many calls are in progress as
 // newBarrierStarter was told to expect. It therefore succeeds only if the plugins are
 // started in parallel.

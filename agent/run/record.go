@@ -199,7 +199,10 @@ func mergeRounds(earlier, later record.Target) record.Target {
 			later.Findings = append(later.Findings, f)
 		}
 	}
-	later.LogBefore = cmp.Or(earlier.LogBefore, earlier.Totals.BytesKept+earlier.Totals.BytesFreed)
+	later.LogBefore = earlier.LogBefore
+	if later.LogBefore == 0 {
+		later.LogBefore = earlier.Totals.BytesKept + earlier.Totals.BytesFreed
+	}
 	return later
 }
 
@@ -231,7 +234,9 @@ func (r *runner) planRecord(j job, plan sdk.Plan, unanswered []string) record.Ta
 // a record.
 func addManagerToRecord(rec *record.Target, manager recovery.ManagerDecision) {
 	inv := manager.Inventory
-	rec.Observed = cmp.Or(observedTime(inv), rec.Observed)
+	if observed := observedTime(inv); observed != "" {
+		rec.Observed = observed
+	}
 	rec.Segments = slices.Grow(rec.Segments, len(inv.Segments))
 	for i, s := range inv.Segments {
 		v := manager.Verdicts[i]
@@ -252,8 +257,12 @@ func addManagerToRecord(rec *record.Target, manager recovery.ManagerDecision) {
 			from[r.Kind] = r.From
 		}
 	}
-	rec.Recovery.Restart = cmp.Or(rec.Recovery.Restart, oldest[recovery.Restart])
-	rec.Recovery.Media = cmp.Or(rec.Recovery.Media, oldest[recovery.Media])
+	if rec.Recovery.Restart == nil {
+		rec.Recovery.Restart = oldest[recovery.Restart]
+	}
+	if rec.Recovery.Media == nil {
+		rec.Recovery.Media = oldest[recovery.Media]
+	}
 }
 
 // observedTime returns the time of one observation, or "" if it is unknown.

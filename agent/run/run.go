@@ -1,7 +1,6 @@
 package run
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -39,9 +38,13 @@ type runner struct {
 }
 
 func newRunner(opts Options) *runner {
+	batch := opts.Batch
+	if batch == nil {
+		batch = new(Batch)
+	}
 	return &runner{
 		Options:   opts,
-		batch:     cmp.Or(opts.Batch, new(Batch)),
+		batch:     batch,
 		plugins:   &runningPlugins{byName: map[string]*pluginState{}},
 		savedPlan: new(consumption),
 	}
@@ -81,7 +84,10 @@ func (r *runner) plan(ctx context.Context) (record.Record, []result, error) {
 		results[i].record.NeedsFirstRun, _ = r.isFirstRun(ctx, res.job) // only advice depends on it
 	}
 	r.finishRunRecord(ctx, &rec, results)
-	return rec, results, cmp.Or(ctx.Err(), errIfNoUsablePlugin(jobs))
+	if err := ctx.Err(); err != nil {
+		return rec, results, err
+	}
+	return rec, results, errIfNoUsablePlugin(jobs)
 }
 
 // Run performs a dry run or an apply, depending on the gate's mode, and records it in the
@@ -144,7 +150,16 @@ func Run(ctx context.Context, opts Options) (record.Record, error) {
 	rec.Run.Skipped = append(rec.Run.Skipped, locked...)
 	err = r.endRun(ctx, &rec, results)
 	r.releaseJobs(ctx, rec, results, err, r.Ledger.Outages() != outages)
-	return rec, cmp.Or(err, ctx.Err(), errIfNoUsablePlugin(jobsOf(results)), modeErr)
+	if err != nil {
+		return rec, err
+	}
+	if err := ctx.Err(); err != nil {
+		return rec, err
+	}
+	if err := errIfNoUsablePlugin(jobsOf(results)); err != nil {
+		return rec, err
+	}
+	return rec, modeErr
 }
 
 // beginRun lists the jobs in the ledger, so that they are visible during the run and after a crash.

@@ -17,11 +17,6 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// This file tests runs on a z/OS queue-sharing group. The policy "backup" backs up the
-// group's two coupling facility structures with BACKUP CFSTRUCT. See
-// sharinggroup_fixture_test.go for the simulated group and the policies that the tests
-// run by name. A string such as "[done:2]" counts the actions of one task by outcome.
-
 // All tasks of a run share the responses of a queue-sharing group. A query is sent again
 // only if a task has changed the group in between. The policies "report" and "backup" run
 // in the given order; only "backup" has actions.

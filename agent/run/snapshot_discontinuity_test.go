@@ -9,12 +9,6 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/logtest"
 )
 
-// This file tests the detection of discontinuities. A snapshot is the state of a queue
-// manager's log as the agent observed it. A discontinuity is a sign that a later snapshot
-// does not continue an earlier one: for example, the queue manager was restarted, or a
-// recovery point moved back. A recovery point is the log position from which a restart,
-// or the media recovery of a damaged object, starts reading.
-
 // baseJournal is the journal that later snapshots are compared with. It has receivers 1
 // to 9, the restart point in receiver 6 and the media recovery point in receiver 3.
 var baseJournal = logtest.Journal{From: 1, To: 9, Restart: 6, Media: 3}
@@ -58,6 +52,8 @@ func baseSnapshot() snapshot.Snapshot {
 	return snap
 }
 
+// A discontinuity is a sign that a later snapshot does not continue an earlier one: for
+// example, the queue manager was restarted, or a recovery point moved back.
 func TestDiscontinuity(t *testing.T) {
 	for name, test := range laterSnapshots() {
 		t.Run(name, func(t *testing.T) {

@@ -207,8 +207,11 @@ func (r *runner) retryForRoom(ctx context.Context, results []result) {
 }
 
 func mergeReadBacks(earlier, later *record.ReadBack) *record.ReadBack {
-	if earlier == nil || later == nil {
-		return cmp.Or(later, earlier)
+	if earlier == nil {
+		return later
+	}
+	if later == nil {
+		return earlier
 	}
 	merged := *later
 	merged.Deleted += earlier.Deleted

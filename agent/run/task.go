@@ -68,7 +68,8 @@ func (r *runner) runTask(ctx context.Context, j job, shared *targetState) (res r
 		// A step that needs much disk space waits for the other queue managers on the machine.
 		if apply != nil && apply.needsTurn(checked) {
 			if !mayDeleteBeforeTurn(j, checked) {
-				if err = apply.takeTurn(ctx); err != nil {
+				err = apply.takeTurn(ctx)
+				if err != nil {
 					break
 				}
 				continue // they may have used or freed space

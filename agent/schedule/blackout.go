@@ -28,7 +28,8 @@ func CheckBlackouts(s policies.Schedule) error {
 		if !strings.HasPrefix(occurrence.Key, after.Format("2006-01-02T15:04")) {
 			continue
 		}
-		if window, ok = s.BlackoutAt(after); !ok {
+		window, ok = s.BlackoutAt(after)
+		if !ok {
 			return nil
 		}
 	}

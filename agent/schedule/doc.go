@@ -13,5 +13,11 @@
 //   - A schedule with * or */n hours runs on elapsed time: at every matching minute that
 //     the clock shows, including both passes of a repeated hour.
 //
-// [Loop] decides when a run is due. Its [Handler] performs the run.
+// A wall-clock time is what a clock in some zone shows. It is stored as a time in UTC,
+// because in the real zone it may not exist or may exist twice. For example, Berlin skips
+// 02:30 when summer time begins (a gap), and shows it twice when summer time ends (the
+// first and the second pass).
+//
+// [Loop] decides when a run is due. Its [Handler] performs the run. Jitter is the
+// pseudo-random delay between an occurrence and its start.
 package schedule

@@ -23,16 +23,18 @@ type Entry struct {
 }
 
 // NewEntry returns the entry of a task. Without a schedule, it has no occurrences.
-func NewEntry(policy policies.Policy, task policies.Task) (e Entry, err error) {
-	e.Name = Name(policy.Name, task.Name)
+func NewEntry(policy policies.Policy, task policies.Task) (Entry, error) {
+	e := Entry{Name: Name(policy.Name, task.Name)}
 	if settings := policy.ScheduleOf(task); settings != nil {
 		e.Settings = *settings
 		if settings.Mode != policies.Apply { // a blackout stops only changes
 			e.Settings.Blackouts = nil
 		}
-		if e.Schedule, err = Parse(settings.Cron, settings.Timezone); err != nil {
+		parsed, err := Parse(settings.Cron, settings.Timezone)
+		if err != nil {
 			return e, fmt.Errorf("%s: schedule of %s: %w", settings.At, e.Name, err)
 		}
+		e.Schedule = parsed
 	}
 	return e, nil
 }

@@ -5,11 +5,6 @@ import (
 	"time"
 )
 
-// This file tracks, for each [Entry] of a [Loop], which occurrences (scheduled times)
-// have been handled, that is, run or skipped, and which is next. It also covers a system
-// clock that is set back. Jitter is the pseudo-random delay between an occurrence and its
-// start. A [Due] is an occurrence together with that delayed start time.
-
 // lateTolerance is how late a run may start and still count as on time. It allows for
 // [pollInterval].
 const lateTolerance = 2 * pollInterval
@@ -17,7 +12,8 @@ const lateTolerance = 2 * pollInterval
 // maxListed is the maximum number of missed occurrences that are reported individually.
 const maxListed = 1000
 
-// entryState is the state of an entry in the loop.
+// entryState tracks which occurrences of an [Entry] have been handled, that is, run or
+// skipped, and which is next. It allows for a system clock that is set back.
 type entryState struct {
 	Entry
 	handled time.Time // occurrences up to this time have been handled
@@ -146,10 +142,12 @@ func (h *runHistory) add(at time.Time) {
 		h.counts = make(map[int64]int)
 	}
 	second := at.Unix()
-	if h.counts[second]++; h.counts[second] > 1 {
+	h.counts[second]++
+	if h.counts[second] > 1 {
 		return
 	}
-	if h.order = append(h.order, second); len(h.order) > historySize {
+	h.order = append(h.order, second)
+	if len(h.order) > historySize {
 		delete(h.counts, h.order[0])
 		h.order = h.order[1:]
 	}

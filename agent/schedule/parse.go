@@ -21,7 +21,7 @@ var macros = map[string]string{
 }
 
 // cronParser is the parser of the library robfig/cron. It receives only lists of numbers
-// that this file has validated. Seconds, macros such as @daily, and time zone prefixes
+// that parseCron has validated. Seconds, macros such as @daily, and time zone prefixes
 // are disabled, because the library misinterprets some of them and panics on others.
 var cronParser = cron.NewParser(cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow)
 
@@ -41,10 +41,11 @@ func parseCron(expression string) (rule, string, error) {
 	}
 	var sets [len(fields)]valueSet
 	for i, word := range parts {
-		var err error
-		if sets[i], err = fields[i].parse(word); err != nil {
+		set, err := fields[i].parse(word)
+		if err != nil {
 			return nil, "", err
 		}
+		sets[i] = set
 	}
 	if err := checkDateExists(sets); err != nil {
 		return nil, "", err
@@ -172,7 +173,8 @@ func (f field) parseElement(text string) (valueSet, error) {
 	}
 	step := 1
 	if hasStep {
-		if step, err = f.parseStep(stepText, low, high); err != nil {
+		step, err = f.parseStep(stepText, low, high)
+		if err != nil {
 			return valueSet{}, err
 		}
 	}
@@ -186,7 +188,8 @@ func (f field) parseRange(text string, hasStep bool) (low, high int, err error) 
 		return f.low, f.high, nil
 	}
 	from, to, hasEnd := strings.Cut(text, "-")
-	if low, err = f.parseValue(from); err != nil {
+	low, err = f.parseValue(from)
+	if err != nil {
 		return 0, 0, err
 	}
 	switch {

@@ -10,10 +10,8 @@ import (
 // implementations, fixedHours, wildcardHours and fixedInterval, differ in how they treat
 // clock changes.
 //
-// In this file, a wall-clock time is what a clock in the zone shows, stored as a time in
-// UTC. A nominal time is a wall-clock time that the schedule names, whether or not the
-// clock ever shows it. A gap is the range of wall-clock times that the clock skips when
-// it jumps forward.
+// A nominal time is a wall-clock time (see the package comment) that the schedule names,
+// whether or not the clock ever shows it.
 type rule interface {
 	// next returns the first occurrence after the given time, if there is one.
 	next(after time.Time, zone *time.Location) (Occurrence, bool)

@@ -7,12 +7,6 @@ import (
 	"time"
 )
 
-// This file converts between instants and wall-clock times, and warns about schedules
-// that a clock change affects. A wall-clock time is what a clock in some zone shows. It
-// is stored as a time in UTC, because in the real zone it may not exist or may exist
-// twice. For example, Berlin skips 02:30 when summer time begins (a gap), and shows it
-// twice when summer time ends (the first and the second pass).
-
 // maxOffsetChange exceeds the largest difference between two offsets of one zone, which
 // is a day for places that moved across the date line.
 const maxOffsetChange = 48 * time.Hour

@@ -1,7 +1,6 @@
 package service
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,8 +32,11 @@ const pruneCommand = "archive prune"
 func (s *Service) openStores(ctx context.Context, filter CopyFilter, flags openFlags) (sess *Session, err error) {
 	if len(filter.Targets) > 0 {
 		sess, err = s.open(ctx, filter.selecting(filter.Targets...), flags)
-	} else if sess, err = s.open(ctx, Selection{}, flags|noTargets); err == nil {
-		sess.targets.list = []mq.Target{{}} // the zero target selects all copies
+	} else {
+		sess, err = s.open(ctx, Selection{}, flags|noTargets)
+		if err == nil {
+			sess.targets.list = []mq.Target{{}} // the zero target selects all copies
+		}
 	}
 	if err != nil || filter.Store == stored.StateStoreName {
 		return sess, err
@@ -68,7 +70,10 @@ func (s *Session) checkStoreName(name string) error {
 	if _, ok := s.state.Stores[name]; ok || name == "" {
 		return nil
 	}
-	return InvalidErrorf("--store %q cannot be used: %v", name, cmp.Or(s.Config.OmittedStore, errors.New("it is not in the configuration")))
+	if omitted := s.Config.OmittedStore; omitted != nil {
+		return InvalidErrorf("--store %q cannot be used: %v", name, omitted)
+	}
+	return InvalidErrorf("--store %q cannot be used: it is not in the configuration", name)
 }
 
 // ListCopies lists copies with the result of their last verification.
@@ -154,9 +159,11 @@ func (s *Service) Prune(ctx context.Context, source Source, target, storeName st
 		mode = connect.Apply
 		open = s.OpenLedger
 	}
-	if sess.state.Ledger, err = open(ctx); err != nil {
+	l, err := open(ctx)
+	if err != nil {
 		return nil, err
 	}
+	sess.state.Ledger = l
 	defer sess.close()
 	decisions, err := prune.Run(ctx, prune.Options{Env: sess.RunOptions(mode).Env(), Target: sess.target, Store: storeName})
 	if apply && !errors.As(err, new(*ledger.LeaseHeldError)) && !errors.Is(err, prune.ErrNotApplicable) {
@@ -244,9 +251,11 @@ func (s *Service) Restore(ctx context.Context, r RestoreRequest) ([]restore.Resu
 	if err != nil {
 		return nil, err
 	}
-	if options.Until, err = parseUntil(r.Until, now); err != nil {
+	until, err := parseUntil(r.Until, now)
+	if err != nil {
 		return nil, err
 	}
+	options.Until = until
 
 	mode := connect.Plan
 	if r.DryRun {

@@ -151,7 +151,8 @@ func (s *Session) checkTarget(ctx context.Context, conn connection, target mq.Ta
 	for _, block := range conn.remote {
 		_, err := reader.Query(ctx, probeQuery(block.Kind, target))
 		check := checkResult(describeConnection(block), err, platform.ForPlan)
-		if checks = append(checks, check); err != nil && block.Kind != zosmfKind {
+		checks = append(checks, check)
+		if err != nil && block.Kind != zosmfKind {
 			return checks, "", ctx.Err()
 		} else if err != nil {
 			querier = mqscOnly{reader}
@@ -166,7 +167,9 @@ func (s *Session) checkTarget(ctx context.Context, conn connection, target mq.Ta
 	results, err := platform.Check(ctx, drivers.For(target), target, querier, needs)
 	_, isMQSCOnly := querier.(mqscOnly)
 	for _, c := range results {
-		logDir = cmp.Or(logDir, c.LogDir)
+		if logDir == "" {
+			logDir = c.LogDir
+		}
 		if !isMQSCOnly || c.MQSC {
 			checks = append(checks, c)
 		}
@@ -194,8 +197,8 @@ func (s *Session) checkFileTasks(ctx context.Context, target mq.Target) (checks 
 			for _, t := range result.Targets {
 				problem := t.Error
 				for _, f := range t.Findings {
-					if f.Code == finding.BackupIncomplete || f.Code == finding.ActionRefused {
-						problem = cmp.Or(problem, f.Message)
+					if problem == "" && (f.Code == finding.BackupIncomplete || f.Code == finding.ActionRefused) {
+						problem = f.Message
 					}
 				}
 				if problem != "" {

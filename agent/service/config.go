@@ -243,5 +243,5 @@ func (s *Session) Objection(policy, plugin string, prune *policies.StoreTask, ta
 // knownPolicies returns the policies of the configuration, and those in the files that
 // --policy names. A policy may occur twice.
 func (s *Session) knownPolicies() []policies.Policy {
-	return slices.Concat(s.Config.Policies, cmp.Or(s.whole, s).Policies)
+	return slices.Concat(s.Config.Policies, s.wholeSession().Policies)
 }

@@ -42,7 +42,10 @@ func (s *Service) OpenConfigurationHistory(ctx context.Context, filter Configura
 	sess.acceptUnauthenticated(ctx, target, filter.Unauthenticated)
 	query := stored.ConfigurationQuery{Target: target, Store: filter.Store, QMID: filter.QMID, ReadQMID: sess.readQMID}
 	h, found := sess.stores().ConfigurationHistory(ctx, query)
-	h.Now = cmp.Or(sess.simulatedClocks()[target], time.Now())
+	h.Now = sess.simulatedClocks()[target]
+	if h.Now.IsZero() {
+		h.Now = time.Now()
+	}
 	if omitted := sess.Config.OmittedStore; omitted != nil && filter.Store == "" {
 		h.Problems = append(h.Problems, omitted.Error())
 	}

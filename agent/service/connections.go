@@ -195,7 +195,10 @@ func (s *Service) newConnection(configured policies.Target, shared *transports) 
 		if reason := checkTargetHost(target, settings.String("host")); reason != nil {
 			return connection{dialer: failingDialer{reason}, otherHost: reason}, nil //nolint:nilerr // the dialer reports it
 		}
-		host := cmp.Or(s.Host, localTransport(settings))
+		host := s.Host
+		if host == nil {
+			host = localTransport(settings)
+		}
 		conn.dialer = responseBudget.Limit(drivers.DialHost(host), target)
 		if !host.IsLocal() {
 			conn.shell = host
@@ -204,10 +207,13 @@ func (s *Service) newConnection(configured policies.Target, shared *transports) 
 	case mqwebKind:
 		transport, err = shared.zosTransport(configured, settings, s.Log)
 	case sshKind:
-		if conn.ssh, err = shared.sshClient(settings); err == nil {
-			transport, err = sshTransport(conn.ssh, target.Platform, settings)
-			conn.shell, _ = transport.(connect.HostTransport)
+		client, sshErr := shared.sshClient(settings)
+		if sshErr != nil {
+			return conn, sshErr
 		}
+		conn.ssh = client
+		transport, err = sshTransport(client, target.Platform, settings)
+		conn.shell, _ = transport.(connect.HostTransport)
 	}
 	if err != nil {
 		return conn, err
@@ -303,10 +309,14 @@ func estateConnection(estates *simconn.Estates, target mq.Target, dir, user stri
 }
 
 func (t *transports) sshClient(settings connectionSettings) (*ssh.Client, error) {
+	knownHosts := settings.path("known_hosts")
+	if knownHosts == "" {
+		knownHosts = policies.ResolvePath(settings.block.Settings.Dir(), "~/.ssh/known_hosts")
+	}
 	endpoint := ssh.Endpoint{
 		Host: settings.String("host"), Port: int(settings.Int("port")), User: settings.String("user"),
 		KeyFile: settings.path("key_file"), Passphrase: settings.String("passphrase"), JumpHost: settings.String("jump_host"),
-		KnownHosts: cmp.Or(settings.path("known_hosts"), policies.ResolvePath(settings.block.Settings.Dir(), "~/.ssh/known_hosts")),
+		KnownHosts: knownHosts,
 	}
 	if err := endpoint.Validate(); err != nil {
 		return nil, settings.locate(err)
@@ -350,7 +360,8 @@ func (t *transports) zosTransport(target policies.Target, settings connectionSet
 	if err != nil || target.ZOSMF == nil {
 		return mqsc, err
 	}
-	if settings, err = decodeConnection(target.ZOSMF); err != nil {
+	settings, err = decodeConnection(target.ZOSMF)
+	if err != nil {
 		return nil, err
 	}
 	client, err := t.restClient(settings)

@@ -1,7 +1,6 @@
 package service
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,7 +27,10 @@ func (s *Service) RestoreDocument(ctx context.Context, r RestoreRequest) (stored
 	sess.acceptUnauthenticated(ctx, path.Base(r.Target), r.Unauthenticated)
 	c, err := sess.stores().FindDocument(ctx, r.Store, path.Base(r.Target), r.Document) // without the platform
 	if err != nil {
-		return c, classifyStoredError(cmp.Or(ctx.Err(), err))
+		if ctx.Err() != nil {
+			err = ctx.Err()
+		}
+		return c, classifyStoredError(err)
 	}
 	for _, name := range c.Document.Files {
 		if _, err := os.Lstat(filepath.Join(r.To, name)); err == nil {

@@ -175,9 +175,11 @@ func storeAccess(blocks []policies.Store) ([]record.Store, error) {
 			access.Access = shortDigest(settings.Strings("restore")...)
 			fallthrough
 		default:
-			if access.Location, err = filepath.Abs(block.Path); err != nil {
+			location, err := filepath.Abs(block.Path)
+			if err != nil {
 				return nil, err
 			}
+			access.Location = location
 		}
 		all = append(all, access)
 	}

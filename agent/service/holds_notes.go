@@ -1,7 +1,6 @@
 package service
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -50,24 +49,33 @@ func newHold(h ledger.Hold, now time.Time) Hold {
 func (s *Service) AddHold(ctx context.Context, source Source, h ledger.Hold, until string) (Receipt, error) {
 	sess, now, err := s.openForEntry(ctx, source, h.Target)
 	if err != nil {
-		if sess = s.openFromLedger(ctx, source, withoutPlatform(h.Target)); sess == nil {
+		sess = s.openFromLedger(ctx, source, withoutPlatform(h.Target))
+		if sess == nil {
 			return Receipt{}, err
 		}
 		s.Log.Warn("cannot resolve the target; using its name from the ledger", "target", sess.target.Name, "err", err)
 		now = time.Now()
 		h.Segment = strings.ToUpper(strings.TrimSpace(h.Segment))
-	} else if h.Segment, err = platform.ParseOptionalSegment(drivers.For(sess.target), h.Segment); err != nil {
-		return Receipt{}, InvalidErrorf("--segment of a hold on %s: %v", sess.target, err)
+	} else {
+		segment, err := platform.ParseOptionalSegment(drivers.For(sess.target), h.Segment)
+		if err != nil {
+			return Receipt{}, InvalidErrorf("--segment of a hold on %s: %v", sess.target, err)
+		}
+		h.Segment = segment
 	}
 	h.Target = sess.target.Name
 	h.Since = now
 	h.By = CurrentUser()
-	if h.Until, err = parseUntil(until, now); err != nil {
+	end, err := parseUntil(until, now)
+	if err != nil {
 		return Receipt{}, err
 	}
-	if sess.state.Ledger, err = sess.OpenLedger(ctx); err != nil {
+	h.Until = end
+	l, err := sess.OpenLedger(ctx)
+	if err != nil {
 		return Receipt{}, err
 	}
+	sess.state.Ledger = l
 	defer sess.close()
 	added, err := sess.state.Ledger.AddHold(ctx, h)
 	if added.ID == 0 {
@@ -189,9 +197,11 @@ func (s *Service) AddNote(ctx context.Context, source Source, note platform.Note
 	if err != nil {
 		return Receipt{}, err
 	}
-	if sess.state.Ledger, err = sess.OpenLedger(ctx); err != nil {
+	l, err := sess.OpenLedger(ctx)
+	if err != nil {
 		return Receipt{}, err
 	}
+	sess.state.Ledger = l
 	defer sess.close()
 	note.QueueManager = sess.target.Name
 	note.At = now
@@ -296,8 +306,12 @@ func (s *Service) EndNote(ctx context.Context, source Source, target string, id 
 	r := Receipt{Ledger: sess.LedgerLocation()}
 	err = sess.updateLedger(ctx, func(l *ledger.Ledger) error {
 		notes, err := sess.readNotes(ctx, l)
-		if r.Notes = ledger.NotesToEnd(notes, id, older); len(r.Notes) == 0 {
-			return cmp.Or(err, fmt.Errorf("in the ledger in %s: ending note %d of %s: %w", r.Ledger, id, target, ledger.ErrNoNote))
+		r.Notes = ledger.NotesToEnd(notes, id, older)
+		if len(r.Notes) == 0 {
+			if err != nil {
+				return err
+			}
+			return fmt.Errorf("in the ledger in %s: ending note %d of %s: %w", r.Ledger, id, target, ledger.ErrNoNote)
 		}
 		for _, n := range r.Notes { // oldest first, so that the newer ones remain after an interruption
 			if err := l.EndNote(ctx, n.Target, n.ID, CurrentUser(), text); err != nil {

@@ -153,8 +153,11 @@ func (s *Service) noLedgerError() error {
 // readLedger calls read with the ledger open for reading. The ledger must exist.
 func readLedger[T any](ctx context.Context, s *Service, read func(*ledger.Ledger) (T, error)) (result T, err error) {
 	l, err := s.openLedgerReadOnly(ctx)
+	if err != nil {
+		return result, err
+	}
 	if l == nil {
-		return result, cmp.Or(err, s.noLedgerError())
+		return result, s.noLedgerError()
 	}
 	defer s.CloseLedger(l)
 	result, err = read(l)
@@ -168,7 +171,8 @@ func (s *Service) updateLedger(ctx context.Context, update func(*ledger.Ledger) 
 		return s.noLedgerError()
 	}
 	s.CloseLedger(l)
-	if l, err = s.OpenLedger(ctx); err != nil {
+	l, err = s.OpenLedger(ctx)
+	if err != nil {
 		return err
 	}
 	defer s.CloseLedger(l)
@@ -183,8 +187,11 @@ func (s *Service) VerifyLedger(ctx context.Context) (ledger.Head, error) {
 // ImportLedger copies the active holds and notes from this host's SQLite ledger to PostgreSQL.
 func (s *Service) ImportLedger(ctx context.Context) (imported int, err error) {
 	dir, options, err := s.findLedger()
+	if err != nil {
+		return 0, err
+	}
 	if options.URL == "" {
-		return 0, cmp.Or(err, InvalidErrorf("the configuration has no ledger block with a url; add one that names the PostgreSQL database"))
+		return 0, InvalidErrorf("the configuration has no ledger block with a url; add one that names the PostgreSQL database")
 	}
 	imported, err = ledger.Import(ctx, dir, options)
 	return imported, ClassifyLedgerError(err)
@@ -195,7 +202,8 @@ func (s *Service) ImportLedger(ctx context.Context) (imported int, err error) {
 func (s *Service) AcceptLedger(ctx context.Context, reason string) (accepted bool, err error) {
 	err = s.updateLedger(ctx, func(l *ledger.Ledger) error {
 		_, err := l.Verify(ctx)
-		if accepted = errors.As(err, new(*ledger.IntegrityError)); !accepted {
+		accepted = errors.As(err, new(*ledger.IntegrityError))
+		if !accepted {
 			return err
 		}
 		return l.Accept(ctx, CurrentUser(), reason)

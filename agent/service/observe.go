@@ -48,7 +48,8 @@ func (s *Service) RecordTranscript(ctx context.Context, selection Selection, ano
 	switch {
 	case anonymise:
 		configured, _ := sess.Config.Target(sess.target.Name)
-		if recorded, err = transcript.Anonymise(recorded, []byte(rand.Text()), connectionNames(configured)...); err != nil {
+		recorded, err = transcript.Anonymise(recorded, []byte(rand.Text()), connectionNames(configured)...)
+		if err != nil {
 			return nil, failedError(fmt.Errorf("anonymising: %w", err))
 		}
 	case sess.EstateDir(sess.target) != "":
@@ -194,8 +195,9 @@ func (s *Service) RecoverySet(ctx context.Context, source Source, name string, m
 	}
 	set.BackupMember = sess.target.Backup
 	for _, task := range tasksOn(sess.target, SitePolicies(sess.Config)...) {
-		name, _ := task.Config.Get(sdk.SettingBackupQueueManager).(string)
-		set.BackupMember = cmp.Or(strings.ToUpper(name), set.BackupMember)
+		if name, _ := task.Config.Get(sdk.SettingBackupQueueManager).(string); name != "" {
+			set.BackupMember = strings.ToUpper(name)
+		}
 	}
 	if history.err != nil {
 		set.Unchecked = append(set.Unchecked, "The ledger cannot be read, so notes and recorded deletions may be missing: "+history.err.Error())
@@ -210,13 +212,19 @@ type recoveryHistory struct {
 	err    error          // the first error
 }
 
+func (h *recoveryHistory) keepFirstError(err error) {
+	if h.err == nil {
+		h.err = err
+	}
+}
+
 // EndedNotes implements [platform.RecoveryHistory].
 func (h *recoveryHistory) EndedNotes(ctx context.Context, queueManager string) []platform.Note {
 	if h.ledger == nil {
 		return nil
 	}
 	all, err := h.ledger.AllNotes(ctx, queueManager)
-	h.err = cmp.Or(h.err, err)
+	h.keepFirstError(err)
 	return platformNotes(slices.DeleteFunc(all, func(n ledger.Note) bool { return n.Ended.At.IsZero() }))
 }
 
@@ -226,7 +234,7 @@ func (h *recoveryHistory) Deletions(ctx context.Context, since time.Time) map[st
 		return nil
 	}
 	runs, err := h.ledger.Runs(ctx, ledger.Filter{Target: h.target})
-	h.err = cmp.Or(h.err, err)
+	h.keepFirstError(err)
 	deleted := map[string]time.Time{}
 	for _, summary := range runs {
 		i := slices.IndexFunc(summary.Targets, func(t ledger.TargetSummary) bool {
@@ -236,7 +244,7 @@ func (h *recoveryHistory) Deletions(ctx context.Context, since time.Time) map[st
 			continue
 		}
 		rec, err := h.ledger.Run(ctx, summary.ID)
-		h.err = cmp.Or(h.err, err)
+		h.keepFirstError(err)
 		for _, t := range rec.Only(h.target).Targets {
 			for _, a := range t.Actions {
 				if a.Kind == sdk.KindDelete && a.Outcome == sdk.Done {

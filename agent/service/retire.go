@@ -121,8 +121,8 @@ func (s *Session) findRetiree(ctx context.Context, name string) (retiree, error)
 		return found, nil
 	}
 	found.Target = mq.Target{Name: name, Platform: watch.Platform}
-	found.Manager, err = l.QueueManagerOf(ctx, name)
-	found.Manager = cmp.Or(watch.Manager, found.Manager)
+	manager, err := l.QueueManagerOf(ctx, name)
+	found.Manager = cmp.Or(watch.Manager, manager)
 	return found, ClassifyLedgerError(err)
 }
 

@@ -95,9 +95,11 @@ func (s *Service) Run(ctx context.Context, request RunRequest) (record.Record, e
 			}
 		}
 	}
-	if sess.state.Ledger, err = sess.OpenLedger(ctx); err != nil {
+	l, err := sess.OpenLedger(ctx)
+	if err != nil {
 		return record.Record{}, err
 	}
+	sess.state.Ledger = l
 	sess.WarnUnmatchedTargets()
 	options := sess.RunOptions(mode)
 	options.SavedPlan = savedPlan

@@ -178,7 +178,8 @@ func (s *Session) gate(mode connect.Mode, state run.AgentState) connect.Gate {
 		conn := s.targets.connections[target.Name]
 		if conn.reopen != nil {
 			var err error
-			if conn, err = conn.reopen(); err != nil {
+			conn, err = conn.reopen()
+			if err != nil {
 				conn.dialer = failingDialer{err}
 			}
 		}
@@ -320,7 +321,8 @@ func (s *Session) WarnUnmatchedTargets() {
 	if withoutLog := slices.DeleteFunc(slices.Clone(unmatched), func(t mq.Target) bool { return !s.hasTaskFor(t) }); len(withoutLog) > 0 {
 		s.Log.Warn("no task of the selected policies watches the log", "target", mq.JoinTargets(withoutLog))
 	}
-	if unmatched = slices.DeleteFunc(unmatched, s.hasTaskFor); len(unmatched) > 0 {
+	unmatched = slices.DeleteFunc(unmatched, s.hasTaskFor)
+	if len(unmatched) > 0 {
 		s.Log.Warn("target skipped: no task of the selected policies matches it", "target", mq.JoinTargets(unmatched))
 	}
 }
@@ -350,9 +352,17 @@ func (s *Session) IsTranscript(t mq.Target) bool { return s.targets.connections[
 // Only returns a copy of s for one of its targets and the given policies.
 func (s *Session) Only(target mq.Target, selected ...policies.Policy) *Session {
 	only := *s
-	only.whole = cmp.Or(s.whole, s)
+	only.whole = s.wholeSession()
 	only.Policies = selected
 	only.target = target
 	only.targets.list = []mq.Target{target}
 	return &only
+}
+
+// wholeSession returns the session from which [Session.Only] made s, or else s itself.
+func (s *Session) wholeSession() *Session {
+	if s.whole != nil {
+		return s.whole
+	}
+	return s
 }

@@ -88,9 +88,11 @@ func newStores(checksums store.Ledger, blocks ...policies.Store) (map[string]sto
 		if err != nil {
 			return nil, nil, err
 		}
-		if stores[block.Name], err = newStore(block, settings, checksums); err != nil {
+		backend, err := newStore(block, settings, checksums)
+		if err != nil {
 			return nil, nil, err
 		}
+		stores[block.Name] = backend
 		infos[block.Name] = connect.Store{Kind: block.Kind, Library: settings.String("library"), OnDisk: block.SameFilesystem}
 	}
 	return stores, infos, nil

@@ -160,7 +160,10 @@ func (s *Service) configuredTargets(config *policies.Configuration, flags openFl
 		return nil, nil, errors.New("there are no targets: run mqhk init (or mqhk init --simulator), " +
 			"or name a transcript with --transcript or a simulated estate with --estate")
 	}
-	shared := &transports{estates: cmp.Or(s.Estates, simconn.NewEstates())}
+	shared := &transports{estates: s.Estates}
+	if shared.estates == nil {
+		shared.estates = simconn.NewEstates()
+	}
 	simulatorState, hasSimulatorState := s.SimulatorStateDir()
 	return all, func(target mq.Target) (connection, error) {
 		t := byName[target.Name]
@@ -173,7 +176,8 @@ func (s *Service) configuredTargets(config *policies.Configuration, flags openFl
 		conn, err := s.newConnection(t, shared)
 		conn.remoteHost = t.Connection.RemoteHost()
 		if t.Connection.Kind == sshKind || t.Connection.Kind == mqwebKind {
-			if conn.remote = t.Connections(); err != nil && flags&deferRemoteErrors != 0 {
+			conn.remote = t.Connections()
+			if err != nil && flags&deferRemoteErrors != 0 {
 				conn.dialer = failingDialer{err}
 				err = nil
 			}
@@ -207,15 +211,19 @@ func (s *Session) skipOtherHosts(patterns []string) error {
 
 // hostOf implements [run.Options.HostOf].
 func (s *Session) hostOf(ctx context.Context, target mq.Target) (host run.SharedHost, err error) {
-	whole := cmp.Or(s.whole, s)
+	whole := s.wholeSession()
 	host.Targets, err = s.sameHost(ctx, target)
 	for _, t := range host.Targets {
 		_, isSelected := whole.targets.connections[t.Name]
 		for i, policy := range slices.Concat(whole.Policies, SitePolicies(s.Config)) {
 			for _, task := range tasksOn(t, policy) {
 				isConfigured := i >= len(whole.Policies)
+				var mode policies.Mode
+				if settings := policy.ScheduleOf(task); settings != nil {
+					mode = settings.Mode
+				}
 				host.Tasks = append(host.Tasks, run.HostTask{
-					Task: task, Policy: policy.Name, Target: t.Name, Mode: cmp.Or(policy.ScheduleOf(task), &policies.Schedule{}).Mode,
+					Task: task, Policy: policy.Name, Target: t.Name, Mode: mode,
 					MayApply: run.MayApply(policy, task), IsSelected: isSelected && !isConfigured,
 					IsBinding: isConfigured || policy.ModeOf(task) == policies.Apply,
 				})

@@ -92,10 +92,12 @@ func (d *directory) writeContent(_ context.Context, m *Manifest, _ int64, write 
 	if err != nil {
 		return err
 	}
-	if err = write(&fileWriter{file: f}); err == nil {
+	err = write(&fileWriter{file: f})
+	if err == nil {
 		err = f.Sync()
 	}
-	if err = errors.Join(err, f.Close()); err == nil {
+	err = errors.Join(err, f.Close())
+	if err == nil {
 		err = verify(tmp)
 	}
 	if err != nil {
@@ -160,7 +162,8 @@ func (d *directory) removeLeftovers(ctx context.Context, dir, stem string) error
 	intact := err == nil
 	absent := errors.Is(err, fs.ErrNotExist)
 	for _, name := range names {
-		if name = dir + "/" + name; !strings.HasPrefix(name, dir+"/"+stem+".") {
+		name = dir + "/" + name
+		if !strings.HasPrefix(name, dir+"/"+stem+".") {
 			continue
 		}
 		if absent || strings.HasSuffix(name, tempSuffix) || intact && name != manifestPath && name != m.contentPath() {
@@ -249,7 +252,8 @@ func writeAtomic(files fsys.FS, name string, content []byte) error {
 	if err == nil {
 		err = f.Sync()
 	}
-	if err = errors.Join(err, f.Close()); err == nil {
+	err = errors.Join(err, f.Close())
+	if err == nil {
 		err = verifyWritten(files, tmp, content)
 	}
 	if err != nil {

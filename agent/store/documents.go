@@ -184,14 +184,16 @@ func (d *Documents) Save(ctx context.Context, queueManager string, id DocumentID
 	written := make(chan error, 1)
 	go func() {
 		var err error
-		if document.Files, err = writeTar(writer, meta.Time, write); err != nil {
+		document.Files, err = writeTar(writer, meta.Time, write)
+		if err != nil {
 			writer.CloseWithError(errAborted)
 		}
 		writer.Close()
 		written <- err
 	}()
 	content := bufio.NewReader(reader)
-	if _, err = content.Peek(1); err == nil { // create nothing before the first file
+	_, err = content.Peek(1) // create nothing before the first file
+	if err == nil {
 		err = d.put(ctx, &m, content)
 	}
 	reader.Close()
@@ -209,7 +211,10 @@ func (d *Documents) Save(ctx context.Context, queueManager string, id DocumentID
 func (d *Documents) put(ctx context.Context, m *Manifest, content io.Reader) error {
 	m.Document.Version++
 	m.Segment = m.Document.segmentName()
-	if err := cmp.Or(sdk.CheckFileName(m.Document.Name), m.validateMetadata()); err != nil {
+	if err := sdk.CheckFileName(m.Document.Name); err != nil {
+		return err
+	}
+	if err := m.validateMetadata(); err != nil {
 		return err
 	}
 	locked, err := d.view.storage.lock(ctx, m.identity())
@@ -243,11 +248,14 @@ func writeTar(dst io.Writer, now time.Time, write WriteFunc) (names []string, er
 			return fmt.Errorf("a document has at most %d files, all with different names", sdk.MaxDocumentFiles)
 		}
 		names = append(names, file.Name)
-		if err := archive.WriteHeader(&tar.Header{Name: file.Name, Size: file.Bytes, Mode: 0o600, ModTime: cmp.Or(file.Modified, now)}); err != nil {
+		header := &tar.Header{Name: file.Name, Size: file.Bytes, Mode: 0o600, ModTime: cmp.Or(file.Modified, now)}
+		if err := archive.WriteHeader(header); err != nil {
 			return err
 		}
-		_, err := io.Copy(archive, content)
-		return cmp.Or(err, archive.Flush()) // Flush detects short content
+		if _, err := io.Copy(archive, content); err != nil {
+			return err
+		}
+		return archive.Flush() // detects short content
 	}
 	var addErr error // counts even if write ignores it
 	err = write(func(file sdk.File, content io.Reader) error {
@@ -256,8 +264,13 @@ func writeTar(dst io.Writer, now time.Time, write WriteFunc) (names []string, er
 		}
 		return addErr
 	})
-	if err = cmp.Or(err, addErr); err != nil || len(names) == 0 {
-		return nil, cmp.Or(err, ErrNoFiles)
+	switch {
+	case err != nil:
+		return nil, err
+	case addErr != nil:
+		return nil, addErr
+	case len(names) == 0:
+		return nil, ErrNoFiles
 	}
 	return names, archive.Close()
 }
@@ -289,7 +302,8 @@ func (d *Documents) Expire(ctx context.Context, saved Manifest, keep sdk.Keep) (
 		var stepErr error
 		switch {
 		case i < surplus, isOld && e.Manifest.IsDue(d.view.gracePeriod, now):
-			if stepErr = d.view.prune(ctx, e.Copy, 0, now); stepErr == nil {
+			stepErr = d.view.prune(ctx, e.Copy, 0, now)
+			if stepErr == nil {
 				removed = append(removed, e.Manifest)
 			}
 		case isOld:
@@ -297,7 +311,9 @@ func (d *Documents) Expire(ctx context.Context, saved Manifest, keep sdk.Keep) (
 		case !e.Manifest.Marked.IsZero():
 			stepErr = d.view.Unmark(ctx, e.Copy)
 		}
-		err = cmp.Or(err, stepErr)
+		if err == nil {
+			err = stepErr
+		}
 	}
 	if err == nil && needsAdoption {
 		err = fmt.Errorf("some are not authenticated; %s", AdoptionAdvice(d.Name()))
@@ -357,14 +373,18 @@ func (d *Documents) Extract(ctx context.Context, c recovery.Copy, dir string) (e
 		return err
 	}
 	files := 0
-	for archive, remaining := tar.NewReader(content), c.Bytes; ; {
+	archive := tar.NewReader(content)
+	remaining := c.Bytes
+	for {
 		header, err := archive.Next()
 		if err != nil {
-			_, damage := io.Copy(io.Discard, content) // the digest is checked at the end
-			if errors.Is(err, io.EOF) && damage == nil {
+			if _, damage := io.Copy(io.Discard, content); damage != nil { // the digest is checked at the end
+				return damage
+			}
+			if errors.Is(err, io.EOF) {
 				return syncIfPossible(dir)
 			}
-			return cmp.Or(damage, err)
+			return err
 		}
 		remaining -= header.Size // a sparse file could otherwise fill the disk
 		if header.Typeflag != tar.TypeReg || remaining < 0 || sdk.CheckFileName(header.Name) != nil || !filepath.IsLocal(header.Name) {

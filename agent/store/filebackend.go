@@ -155,7 +155,8 @@ func (b fileBackend) openFile(ctx context.Context, m Manifest, name string) (_ i
 		return nil, nil, err
 	}
 	if m.FrameBytes > 0 && f.at != nil && !m.encrypted() {
-		if frames, err = openFrames(f.at, m); err != nil {
+		frames, err = openFrames(f.at, m)
+		if err != nil {
 			return nil, nil, err
 		}
 		return NewVerifyingReader(readCloser{&frameReader{frameFile: frames}, f}, m), frames, nil

@@ -12,12 +12,6 @@ import (
 	"io"
 )
 
-// This file writes and reads compressed content files. The content is split into frames
-// of equal size, which are compressed independently with zstd so that they can be
-// processed in parallel (see pool.go). The file ends with a seek table, which lists the
-// size of each frame. A [Manifest] records the sizes and checksums of one such file. In
-// names, "plain" means uncompressed.
-
 // crcTable is the table for the CRC-32C of a compressed file. The SHA-256 covers only the
 // uncompressed content, and different files can decode to the same content. The CRC detects
 // a flipped bit anywhere in the file.
@@ -30,7 +24,9 @@ func (c *checksum) add(b []byte) { *c = checksum(crc32.Update(uint32(*c), crcTab
 
 func (c checksum) String() string { return fmt.Sprintf("%08x", uint32(c)) }
 
-// frameWriter writes content as zstd frames followed by a seek table.
+// frameWriter writes content as zstd frames followed by a seek table. The frames hold equal
+// amounts of plain (uncompressed) content, and are compressed independently so that they can
+// be processed in parallel.
 type frameWriter struct {
 	dst   io.Writer
 	sum   countingHash // hash of the uncompressed content
@@ -262,10 +258,11 @@ func (r *frameReader) Read(b []byte) (int, error) {
 		if r.buffer == nil {
 			r.buffer = make([]byte, 0, min(r.want.FrameBytes, r.want.Bytes))
 		}
-		if r.plain, err = r.decode(&r.codec, i, compressed, r.buffer); err != nil {
-			r.plain = nil
+		plain, err := r.decode(&r.codec, i, compressed, r.buffer)
+		if err != nil {
 			return 0, err
 		}
+		r.plain = plain
 	}
 	n := copy(b, r.plain)
 	r.plain = r.plain[n:]

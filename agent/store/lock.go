@@ -13,10 +13,6 @@ import (
 	"github.com/gofrs/flock"
 )
 
-// This file keeps writers from interfering with each other, at two levels. A directory lock
-// (a lock file in a queue manager's directory) excludes other processes. The goroutines of
-// one process share that lock, and each of them also locks the segment that it writes.
-
 // lockTimeout limits the wait for a directory lock if the context has no deadline. It is long
 // because the holder must be a live process: the operating system releases the lock when a
 // process exits.
@@ -115,10 +111,9 @@ func (m *lockManager) join(ctx context.Context, dir string, prepare func() error
 	for {
 		m.mu.Lock()
 		lock := m.held[dir]
-		isFirstUser := false
-		if lock == nil {
+		isFirstUser := lock == nil
+		if isFirstUser {
 			lock = &dirLock{ready: make(chan struct{}), released: make(chan struct{}), lockedSegments: map[string]chan struct{}{}}
-			isFirstUser = true
 			m.held[dir] = lock
 			lock.joinDeadline = time.Now().Add(m.shareTime)
 		}
@@ -157,7 +152,8 @@ func (m *lockManager) join(ctx context.Context, dir string, prepare func() error
 func (m *lockManager) lockDir(ctx context.Context, dir string, lock *dirLock, prepare func() error) error {
 	release, err := m.lock(ctx, dir)
 	if err == nil {
-		if err = prepare(); err != nil {
+		err = prepare()
+		if err != nil {
 			err = errors.Join(err, release())
 		}
 	}

@@ -2,7 +2,6 @@ package store
 
 import (
 	"bytes"
-	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -150,14 +149,24 @@ var extentName = lazyregexp.New(`^S[0-9]{7}\.LOG$`)
 // rejects an IBM i journal receiver that has an attach time (Opened) but no detach time
 // (Closed), because the receiver may still be in use and its copy would be incomplete.
 func (m Manifest) validateMetadata() error {
-	err := cmp.Or(checkName("queue manager", m.QueueManager), checkName("library", m.Library), checkName("segment", m.Segment),
-		checkName("first entry", m.First), checkName("last entry", m.Last), checkText("incarnation", m.Incarnation, maxIncarnationLen),
-		checkName("mode", m.Mode), checkName("owner", m.Owner), checkName("group", m.Group))
+	for _, err := range []error{
+		checkName("queue manager", m.QueueManager),
+		checkName("library", m.Library),
+		checkName("segment", m.Segment),
+		checkName("first entry", m.First),
+		checkName("last entry", m.Last),
+		checkText("incarnation", m.Incarnation, maxIncarnationLen),
+		checkName("mode", m.Mode),
+		checkName("owner", m.Owner),
+		checkName("group", m.Group),
+	} {
+		if err != nil {
+			return err
+		}
+	}
 	opened, errOpened := mq.ParseTimestamp(m.Opened)
 	closed, errClosed := mq.ParseTimestamp(m.Closed)
 	switch {
-	case err != nil:
-		return err
 	case m.QueueManager == "" || m.Segment == "":
 		return fmt.Errorf("%w: the segment or queue manager name is empty", ErrInvalidSegment)
 	case errOpened != nil || errClosed != nil:

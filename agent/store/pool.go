@@ -11,11 +11,6 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// This file limits the CPU and memory that compression uses. Content is split into frames,
-// which are chunks that zstd compresses independently (see frames.go). A pipeline reads,
-// processes and consumes the frames of one file, and all pipelines share one pool of workers
-// and buffers.
-
 // maxConcurrentPuts is how many segments the directory stores of one process write at a
 // time. Further Put calls wait.
 const maxConcurrentPuts = 4
@@ -93,9 +88,10 @@ func (p *pool) run(ctx context.Context, job pipeline) error {
 	for f := range queue {
 		<-f.done
 		if err == nil {
-			if err = f.err; err == nil {
-				err = job.consume(f)
-			}
+			err = f.err
+		}
+		if err == nil {
+			err = job.consume(f)
 		}
 		if err != nil {
 			cancel() // keep draining the frames in flight
@@ -223,7 +219,8 @@ func (p *pool) enter() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.users == 0 {
-		if p.free = p.idle.Value(); p.free == nil {
+		p.free = p.idle.Value()
+		if p.free == nil {
 			p.free = &freeList{}
 		}
 	}
@@ -235,7 +232,8 @@ func (p *pool) enter() {
 func (p *pool) leave() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.users--; p.users == 0 {
+	p.users--
+	if p.users == 0 {
 		p.idle = weak.Make(p.free)
 		p.free = nil
 	}

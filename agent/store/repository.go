@@ -173,7 +173,8 @@ func (r *Repository) CheckExists(ctx context.Context, queueManager string) error
 // From implements [Catalog].
 func (r *Repository) From(extent string) Catalog {
 	view := *r
-	if view.from = ""; extent != "" {
+	view.from = ""
+	if extent != "" {
 		view.from = encodeName("") + "." + encodeName(extent) // the start of its stem
 	}
 	return &view

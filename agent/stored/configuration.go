@@ -74,7 +74,10 @@ func (s Stores) ConfigurationHistory(ctx context.Context, q ConfigurationQuery) 
 	h.Versions = s.ownVersions(ctx, h.Target, all)
 	qmid := q.QMID
 	if qmid == "" && len(h.Versions) == 0 && len(all) > 0 {
-		qmid = cmp.Or(q.ReadQMID(ctx), h.onlyQMID(ctx, all))
+		qmid = q.ReadQMID(ctx)
+		if qmid == "" {
+			qmid = h.onlyQMID(ctx, all)
+		}
 	}
 	if qmid != "" {
 		h.Versions = slices.DeleteFunc(slices.Clone(all), func(v ConfigurationVersion) bool { return v.QMID != qmid })

@@ -1,7 +1,6 @@
 package local
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -38,16 +37,26 @@ func openDirectory(path string) (*os.Root, error) {
 
 func (d directory) Identify() (observe.DirectoryID, error) {
 	path, err := filepath.Abs(d.Name())
-	if err == nil {
-		path, err = fsys.RealPath(path)
+	if err != nil {
+		return observe.DirectoryID{}, err
 	}
-	current, currentErr := os.Lstat(path)
-	if currentErr == nil && current.Mode()&fs.ModeIrregular != 0 { // on Windows, a volume that is mounted here
-		current, currentErr = os.Stat(path)
+	path, err = fsys.RealPath(path)
+	if err != nil {
+		return observe.DirectoryID{}, err
 	}
-	opened, openedErr := d.Stat(".")
-	if err := cmp.Or(err, currentErr, openedErr); err != nil || !os.SameFile(opened, current) {
-		return observe.DirectoryID{}, cmp.Or(err, connect.ErrDirChanged)
+	current, err := os.Lstat(path)
+	if err == nil && current.Mode()&fs.ModeIrregular != 0 { // on Windows, a volume that is mounted here
+		current, err = os.Stat(path)
+	}
+	if err != nil {
+		return observe.DirectoryID{}, err
+	}
+	opened, err := d.Stat(".")
+	if err != nil {
+		return observe.DirectoryID{}, err
+	}
+	if !os.SameFile(opened, current) {
+		return observe.DirectoryID{}, connect.ErrDirChanged
 	}
 	return observe.DirectoryID{Inode: inode(opened), Path: path}, nil
 }
@@ -67,7 +76,10 @@ func (d directory) Entries(ctx context.Context) ([]connect.DirEntry, error) {
 			if errors.Is(err, fs.ErrNotExist) {
 				continue
 			}
-			if err := cmp.Or(err, ctx.Err()); err != nil {
+			if err != nil {
+				return nil, err
+			}
+			if err := ctx.Err(); err != nil {
 				return nil, err
 			}
 			entries = append(entries, connect.NewDirEntry(info, owners.lookup(info)))
@@ -109,8 +121,12 @@ func (d directory) Open(info fs.FileInfo) (io.ReadCloser, error) {
 	if err != nil {
 		return nil, explainInUse(err)
 	}
-	if opened, err := f.Stat(); err != nil || !os.SameFile(info, opened) {
-		return nil, errors.Join(cmp.Or(err, connect.ErrFileChanged), f.Close())
+	opened, err := f.Stat()
+	if err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	if !os.SameFile(info, opened) {
+		return nil, errors.Join(connect.ErrFileChanged, f.Close())
 	}
 	return f, nil
 }

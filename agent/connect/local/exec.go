@@ -1,7 +1,6 @@
 package local
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -114,7 +113,10 @@ func (s *commandOutput) Read(b []byte) (int, error) {
 	}
 	n, err := s.stdout.Read(b)
 	if err != nil {
-		s.err = cmp.Or(s.wait(), err)
+		if waitErr := s.wait(); waitErr != nil {
+			err = waitErr
+		}
+		s.err = err
 	}
 	return n, s.err
 }

@@ -1,7 +1,6 @@
 package local
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -98,9 +97,12 @@ func copyAccess(f *os.File, sibling fs.FileInfo) error {
 
 // publish gives a file a new name, unless that exists. Some file servers have no hard links.
 func publish(root *os.Root, from, to string) error {
-	source, sourceErr := windows.UTF16PtrFromString(filepath.Join(root.Name(), from))
-	target, targetErr := windows.UTF16PtrFromString(filepath.Join(root.Name(), to))
-	if err := cmp.Or(sourceErr, targetErr); err != nil {
+	source, err := windows.UTF16PtrFromString(filepath.Join(root.Name(), from))
+	if err != nil {
+		return err
+	}
+	target, err := windows.UTF16PtrFromString(filepath.Join(root.Name(), to))
+	if err != nil {
 		return err
 	}
 	return fsys.RetryInUse(func() error { return windows.MoveFileEx(source, target, windows.MOVEFILE_WRITE_THROUGH) })

@@ -2,7 +2,6 @@ package pase
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -191,7 +190,10 @@ func (s *session) endJob(ctx context.Context, p *process) error {
 	for _, job := range jobs {
 		command := "ENDJOB JOB(" + job + ") OPTION(*IMMED)"
 		result, err := s.system(ctx, command, "")
-		if err := cmp.Or(err, exitError(command, result)); err != nil {
+		if err != nil {
+			return err
+		}
+		if err := exitError(command, result); err != nil {
 			return err
 		}
 	}

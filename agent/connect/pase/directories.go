@@ -1,7 +1,6 @@
 package pase
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -45,8 +44,12 @@ type directory struct {
 }
 
 func (d directory) Identify() (observe.DirectoryID, error) {
-	if info, err := d.client.Stat(d.path); err != nil || !info.IsDir() {
-		return observe.DirectoryID{}, cmp.Or(err, errors.New("not a directory"))
+	info, err := d.client.Stat(d.path)
+	if err != nil {
+		return observe.DirectoryID{}, err
+	}
+	if !info.IsDir() {
+		return observe.DirectoryID{}, errors.New("not a directory")
 	}
 	path, err := d.client.RealPath(d.path)
 	return observe.DirectoryID{Inode: "-", Path: path}, err

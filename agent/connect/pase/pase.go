@@ -195,7 +195,10 @@ func (r reader) mqsc(ctx context.Context, q mq.Query) (mq.Response, error) {
 		}
 	}
 	if !isComplete {
-		return mq.Response{}, cmp.Or(exitError(command.String(), result), errors.New("the response of RUNMQSC is incomplete or not in English: the final command count is missing"))
+		if err := exitError(command.String(), result); err != nil {
+			return mq.Response{}, err
+		}
+		return mq.Response{}, errors.New("the response of RUNMQSC is incomplete or not in English: the final command count is missing")
 	}
 	_, c, err := r.db2(ctx, "")
 	return mq.Response{Body: result.Stdout, At: c.now}, err

@@ -1,7 +1,6 @@
 package pase
 
 import (
-	"cmp"
 	"context"
 	"encoding/hex"
 	"errors"
@@ -42,10 +41,13 @@ func (s *session) db2(ctx context.Context, statement string) ([]string, clock, e
 		return nil, clock{}, err
 	}
 	tables, err := parseTables(string(result.Stdout))
+	if err != nil {
+		return nil, clock{}, err
+	}
 	if len(tables) == len(statements) && (result.ExitCode == 1 || result.ExitCode == 2) {
 		result.ExitCode = 0
 	}
-	if err := cmp.Or(err, exitError(db2Command, result)); err != nil {
+	if err := exitError(db2Command, result); err != nil {
 		return nil, clock{}, err
 	}
 	if strings.TrimSpace(string(result.Stdout)) == "DB2>" {
@@ -147,8 +149,7 @@ func encodedStatement(s collector.Select) string {
 func decodeRows(lines []string) ([]byte, error) {
 	var body []byte
 	var digits string
-	done := 0
-	total := 0
+	var done, total int
 	for _, line := range lines {
 		var number, length, offset int
 		var part string
@@ -163,14 +164,16 @@ func decodeRows(lines []string) ([]byte, error) {
 		if len(digits)+len(part) > length {
 			return nil, fmt.Errorf("%w: row %d is damaged", errIncomplete, number)
 		}
-		if digits += part; len(digits) != length {
+		digits += part
+		if len(digits) != length {
 			continue
 		}
 		row, err := hex.DecodeString(digits)
 		if err != nil {
 			return nil, fmt.Errorf("row %d from the db2 utility: %w", number, err)
 		}
-		body = append(append(body, row...), '\n')
+		body = append(body, row...)
+		body = append(body, '\n')
 		digits = ""
 		done = number
 	}
@@ -242,10 +245,11 @@ func (s *session) firstRow(ctx context.Context, query string) (mq.Row, bool, err
 func formatSQL(format string, values ...string) (string, error) {
 	constants := make([]any, len(values))
 	for i, value := range values {
-		var err error
-		if constants[i], err = collector.SQLString(value); err != nil {
+		constant, err := collector.SQLString(value)
+		if err != nil {
 			return "", fmt.Errorf("%w: %w", connect.ErrNotSent, err)
 		}
+		constants[i] = constant
 	}
 	return fmt.Sprintf(format, constants...), nil
 }
@@ -282,8 +286,11 @@ func (s *session) space(ctx context.Context, pool string) (mq.Response, error) {
 		return mq.Response{}, err
 	}
 	row, found, err := s.firstRow(ctx, query)
+	if err != nil {
+		return mq.Response{}, err
+	}
 	if !found {
-		return mq.Response{}, cmp.Or(err, fmt.Errorf("QSYS2.ASP_INFO has no row for ASP %s", pool))
+		return mq.Response{}, fmt.Errorf("QSYS2.ASP_INFO has no row for ASP %s", pool)
 	}
 	size, errSize := mq.ReadNumber(row, "TOTAL_CAPACITY")
 	free, errFree := mq.ReadNumber(row, "TOTAL_CAPACITY_AVAILABLE")

@@ -2,7 +2,6 @@ package pase
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -36,8 +35,11 @@ func (w writer) AssociateReceiver(ctx context.Context, _ string, receiver cl.Qua
 		return err
 	}
 	row, found, err := w.firstRow(ctx, query)
+	if err != nil {
+		return err
+	}
 	if !found {
-		return cmp.Or(err, fmt.Errorf("QSYS2.JOURNAL_RECEIVER_INFO does not list %s; grant *OBJOPR, *OBJMGT and *READ to it", receiver))
+		return fmt.Errorf("QSYS2.JOURNAL_RECEIVER_INFO does not list %s; grant *OBJOPR, *OBJMGT and *READ to it", receiver)
 	}
 	statement, err := formatSQL("SELECT COUNT(*) FROM TABLE(QSYS2.ASSOCIATE_JOURNAL_RECEIVER("+
 		"JOURNAL_LIBRARY => %s, JOURNAL_NAME => %s, RECEIVER_LIBRARY => %s, RECEIVER_NAME => %s)) X",

@@ -3,7 +3,6 @@ package shellfs
 import (
 	"bufio"
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -141,8 +140,11 @@ func expectedDescription(name, fingerprint string) (string, error) {
 		return "", fmt.Errorf("%w: fingerprint %q has no modification time", connect.ErrFileChanged, fingerprint)
 	}
 	modified, err := time.Parse(time.RFC3339Nano, match[2])
-	size, sizeErr := strconv.ParseInt(match[1], 10, 64)
-	if err := cmp.Or(err, sizeErr); err != nil {
+	if err != nil {
+		return "", fmt.Errorf("%w: invalid fingerprint %q: %w", connect.ErrFileChanged, fingerprint, err)
+	}
+	size, err := strconv.ParseInt(match[1], 10, 64)
+	if err != nil {
 		return "", fmt.Errorf("%w: invalid fingerprint %q: %w", connect.ErrFileChanged, fingerprint, err)
 	}
 	return describeFile(name, size, modified), nil
@@ -221,7 +223,8 @@ func (r *holdbackReader) Read(b []byte) (int, error) {
 			r.ready = r.withheld
 			r.withheld = chunk[:n]
 		}
-		if r.err = err; errors.Is(err, io.EOF) {
+		r.err = err
+		if errors.Is(err, io.EOF) {
 			r.ready = append(r.ready, r.withheld...)
 			r.withheld = nil
 		}
@@ -287,7 +290,9 @@ func (r *checkedReader) Read(b []byte) (int, error) {
 	}
 	n, err := r.source.Read(b)
 	if errors.Is(err, io.EOF) {
-		err = cmp.Or(r.check(), err)
+		if checkErr := r.check(); checkErr != nil {
+			err = checkErr
+		}
 	}
 	r.err = err
 	return n, err

@@ -3,7 +3,6 @@ package shellfs
 import (
 	"bufio"
 	"bytes"
-	"cmp"
 	"compress/gzip"
 	"context"
 	"crypto/rand"
@@ -122,10 +121,13 @@ func (f fileSystem) Directories() connect.Directories { return f }
 
 func (f fileSystem) Identify(ctx context.Context, path string) (observe.DirectoryID, error) {
 	output, err := f.output(ctx, identifyScript, path)
+	if err != nil {
+		return observe.DirectoryID{}, err
+	}
 	line, isComplete := strings.CutSuffix(string(output), "\n")
 	inode, resolved, _ := strings.Cut(line, " ")
-	if err != nil || !isComplete || inode == "" {
-		return observe.DirectoryID{}, cmp.Or(err, errIncomplete)
+	if !isComplete || inode == "" {
+		return observe.DirectoryID{}, errIncomplete
 	}
 	return observe.DirectoryID{Inode: inode, Path: resolved}, nil
 }
@@ -150,9 +152,11 @@ func (f fileSystem) Heads(ctx context.Context, path, after string, yield func(st
 	buffered := bufio.NewReader(stream)
 	var output io.Reader = buffered
 	if magic, _ := buffered.Peek(2); string(magic) == "\x1f\x8b" {
-		if output, err = gzip.NewReader(buffered); err != nil {
+		decompressed, err := gzip.NewReader(buffered)
+		if err != nil {
 			return err
 		}
+		output = decompressed
 	}
 	parts := bufio.NewScanner(io.LimitReader(output, maxHeadsBytes))
 	label := []byte("\n==> " + here)
@@ -165,7 +169,11 @@ func (f fileSystem) Heads(ctx context.Context, path, after string, yield func(st
 		return 0, nil, nil
 	})
 	for parts.Scan() {
-		if name, head, ok := bytes.Cut(parts.Bytes(), []byte(" <==\n")); ok && connect.IsFDCName(string(name)) && string(name) > after && !yield(string(name), head) {
+		name, head, ok := bytes.Cut(parts.Bytes(), []byte(" <==\n"))
+		if !ok || !connect.IsFDCName(string(name)) || string(name) <= after {
+			continue
+		}
+		if !yield(string(name), head) {
 			return nil
 		}
 	}
@@ -240,7 +248,8 @@ func describeBatch(files []sdk.File) []string {
 func nextBatches(files []sdk.File, limit int) (batches [][]sdk.File, words []string) {
 	for batch := range slices.Chunk(files, batchSize) {
 		pair := describeBatch(batch)
-		if limit -= len(pair[0]) + len(pair[1]); limit < 0 && len(batches) > 0 {
+		limit -= len(pair[0]) + len(pair[1])
+		if limit < 0 && len(batches) > 0 {
 			break
 		}
 		batches = append(batches, batch)
@@ -330,13 +339,20 @@ func readBatches(output *bufio.Reader, marker string, batches [][]sdk.File, skip
 				return err
 			}
 			next := make([]byte, len(marker))
-			if _, err := io.ReadFull(output, next); string(next) != marker {
-				return cmp.Or(err, fmt.Errorf("%w: %s has another size", connect.ErrFileChanged, file.Name))
+			if _, err := io.ReadFull(output, next); err != nil {
+				return err
+			}
+			if string(next) != marker {
+				return fmt.Errorf("%w: %s has another size", connect.ErrFileChanged, file.Name)
 			}
 		}
 	}
-	if rest, err := io.ReadAll(io.LimitReader(output, 100)); err != nil || string(rest) != "end" {
-		return cmp.Or(err, errIncomplete)
+	rest, err := io.ReadAll(io.LimitReader(output, 100))
+	if err != nil {
+		return err
+	}
+	if string(rest) != "end" {
+		return errIncomplete
 	}
 	return nil
 }

@@ -8,7 +8,6 @@ package shellfs
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -92,9 +91,12 @@ func (f fileSystem) find(ctx context.Context, path string, action ...string) (st
 	if errors.As(err, new(*connect.ExitError)) { // a tool may report a removed file in other words
 		output, err = f.output(ctx, findScript, path, action...)
 	}
+	if err != nil {
+		return "", err
+	}
 	found, isComplete := strings.CutSuffix(string(output), "end\n")
 	if !isComplete {
-		return "", cmp.Or(err, errIncomplete)
+		return "", errIncomplete
 	}
 	if err := connect.CheckListing(ctx, strings.Count(found, "\n"), len(found)); err != nil {
 		return "", err
@@ -105,18 +107,22 @@ func (f fileSystem) find(ctx context.Context, path string, action ...string) (st
 func (f fileSystem) List(ctx context.Context, path string) ([]byte, error) {
 	// Not every find passes on the exit code, so a failure also makes the output invalid.
 	listing, err := f.find(ctx, path, "-exec", "sh", "-c", describeFunc+ignoreVanishedFunc+`long=1; ignore_vanished describe "$@" || { echo failed; exit 1; }`, "sh", "{}", "+")
+	if err != nil {
+		return nil, err
+	}
 	out := make([]byte, 0, len(listing))
 	for listing != "" {
-		var e connect.DirEntry
-		if e, listing, err = cutEntry(listing); err != nil {
+		e, rest, err := cutEntry(listing)
+		if err != nil {
 			return nil, err
 		}
+		listing = rest
 		out = e.AppendLine(out)
 		if err := connect.CheckListing(ctx, 0, len(out)); err != nil { // quoting makes names longer
 			return nil, err
 		}
 	}
-	return out, err
+	return out, nil
 }
 
 // zeroedScript prints the first $2 bytes, without their zeros, of each extent in the directory
@@ -153,8 +159,10 @@ func (f fileSystem) Zeroed(ctx context.Context, path string, _ func(string) bool
 	}
 	var out []byte
 	for i, label := range labels {
-		if from, to := label[2], label[3]; from >= 0 && bytes.Equal(head(i), head(0)) {
-			out = append(append(out, output[from:to]...), '\n')
+		from, to := label[2], label[3]
+		if from >= 0 && bytes.Equal(head(i), head(0)) {
+			out = append(out, output[from:to]...)
+			out = append(out, '\n')
 		}
 	}
 	return out, nil
@@ -165,9 +173,12 @@ var dfColumns = lazyregexp.New(`\s[0-9]+ +([0-9]{1,16}) +(?:([0-9]{1,16})|-[0-9]
 
 func (f fileSystem) Space(ctx context.Context, path string) ([]byte, error) {
 	output, err := f.output(ctx, `exec df -Pk -- "$1"`, path)
+	if err != nil {
+		return nil, err
+	}
 	match := dfColumns.FindStringSubmatch(string(output))
 	if match == nil {
-		return nil, cmp.Or(err, fmt.Errorf("unexpected output from df: %.200q", output))
+		return nil, fmt.Errorf("unexpected output from df: %.200q", output)
 	}
 	used, _ := strconv.ParseUint(match[1], 10, 64)
 	available, _ := strconv.ParseUint(match[2], 10, 64) // 0 if it is negative

@@ -56,7 +56,8 @@ func (e executor) Run(ctx context.Context, argv []string, stdin io.Reader) (conn
 	var input []byte
 	if stdin != nil {
 		var err error
-		if input, err = io.ReadAll(stdin); err != nil {
+		input, err = io.ReadAll(stdin)
+		if err != nil {
 			return connect.ExecResult{}, fmt.Errorf("%w: %w", connect.ErrNotSent, err)
 		}
 	}

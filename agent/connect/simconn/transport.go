@@ -65,7 +65,8 @@ func (t Transport) Neighbors(ctx context.Context) ([]string, error) {
 		return nil, err
 	}
 	var names []string
-	if err = s.lock(ctx); err == nil {
+	err = s.lock(ctx)
+	if err == nil {
 		names = s.estate.Neighbors(t.target)
 		s.unlock()
 	}

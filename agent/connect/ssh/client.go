@@ -71,9 +71,13 @@ func (c *Client) open(ctx context.Context, semaphores ...chan struct{}) (*sessio
 	}
 	// No command has been sent yet, so it is safe to try again: once if the connection
 	// turns out to be broken, and until the timeout if the server has no free session.
-	for start, isFirst := time.Now(), true; ; isFirst = false {
+	start := time.Now()
+	for isFirst := true; ; isFirst = false {
 		conn, err := c.server.connect(ctx, c.settings.Timeout)
-		if err = cmp.Or(err, context.Cause(ctx)); err != nil {
+		if err == nil {
+			err = context.Cause(ctx)
+		}
+		if err != nil {
 			release()
 			return nil, connect.NotSent(connect.Unreachable(err))
 		}
@@ -148,7 +152,10 @@ func (c *Client) start(ctx context.Context, argv []string, stdin io.Reader, sema
 		argv = c.wrap(ctx, argv)
 	}
 	line, err := commandLine(c.settings.SudoUser, argv)
-	if err = cmp.Or(err, context.Cause(ctx)); err != nil {
+	if err == nil {
+		err = context.Cause(ctx)
+	}
+	if err != nil {
 		s.close()
 		return nil, connect.NotSent(err)
 	}
@@ -168,9 +175,10 @@ func (c *Client) start(ctx context.Context, argv []string, stdin io.Reader, sema
 		})
 	}
 	go func() {
-		var err error
-		if o.result, err = c.execute(s, line, writer, connect.NewStderr(ctx, cancel)); err == nil && o.result.ExitCode != 0 {
-			err = connect.NewExitError(o.result)
+		result, err := c.execute(s, line, writer, connect.NewStderr(ctx, cancel))
+		o.result = result
+		if err == nil && result.ExitCode != 0 {
+			err = connect.NewExitError(result)
 		}
 		if stop() {
 			s.close()
@@ -237,11 +245,7 @@ func (c *Client) SFTP(ctx context.Context, options ...sftp.ClientOption) (client
 		writer.CloseWithError(context.Cause(ctx))
 		s.close()
 	})
-	stdin, inErr := s.StdinPipe()
-	stdout, outErr := s.StdoutPipe()
-	watchdog := time.AfterFunc(c.settings.Timeout, s.conn.close)
-	err = cmp.Or(inErr, outErr, s.RequestSubsystem("sftp"))
-	watchdog.Stop()
+	stdin, stdout, err := s.requestSFTP(c.settings.Timeout)
 	if err == nil {
 		go func() { writer.CloseWithError(copyPackets(ctx, writer, stdout)) }()
 		client, err = sftp.NewClientPipe(packets, stdin, options...)
@@ -251,6 +255,25 @@ func (c *Client) SFTP(ctx context.Context, options ...sftp.ClientOption) (client
 		return nil, nil, connect.NotSent(fmt.Errorf("starting SFTP on %s: %w; sshd needs the sftp subsystem, and login scripts must print nothing", c.settings.Host, err))
 	}
 	return client, release, nil
+}
+
+// requestSFTP starts the server's SFTP subsystem and returns its input and output. It closes
+// the connection if the server does not respond within the timeout.
+func (s *session) requestSFTP(timeout time.Duration) (io.WriteCloser, io.Reader, error) {
+	stdin, err := s.StdinPipe()
+	if err != nil {
+		return nil, nil, err
+	}
+	stdout, err := s.StdoutPipe()
+	if err != nil {
+		return nil, nil, err
+	}
+	watchdog := time.AfterFunc(timeout, s.conn.close)
+	defer watchdog.Stop()
+	if err := s.RequestSubsystem("sftp"); err != nil {
+		return nil, nil, err
+	}
+	return stdin, stdout, nil
 }
 
 // copyPackets copies the packets of an SFTP server, and limits the file names in them. Package

@@ -77,7 +77,10 @@ func (e Endpoint) dial(ctx context.Context) (*ssh.Client, error) {
 		case err == nil:
 			dial = client.DialContext
 		case errors.Is(err, connect.ErrAuthentication):
-			return nil, cmp.Or(errors.Unwrap(err), err) // without "ssh: handshake failed"
+			if cause := errors.Unwrap(err); cause != nil { // without "ssh: handshake failed"
+				return nil, cause
+			}
+			return nil, err
 		// Package ssh has no error values for these. The second is sshd's MaxAuthTries.
 		case strings.Contains(err.Error(), "unable to authenticate"), strings.Contains(err.Error(), "authentication failures"):
 			return nil, fmt.Errorf(`%w: %s rejected user %s with %s; %s`,
@@ -108,18 +111,25 @@ func (e Endpoint) signers(ctx context.Context) ([]ssh.Signer, error) {
 		}
 		context.AfterFunc(ctx, func() { _ = conn.Close() })
 		signers, err := agent.NewClient(conn).Signers()
+		if err != nil {
+			return nil, err
+		}
 		if len(signers) == 0 {
-			return nil, cmp.Or(err, errors.New(`ssh-agent has no keys; run ssh-add, or set "key_file"`))
+			return nil, errors.New(`ssh-agent has no keys; run ssh-add, or set "key_file"`)
 		}
 		return signers, nil
 	}
 	pem, err := os.ReadFile(e.KeyFile)
-	if err := cmp.Or(err, acl.CheckPrivate(e.KeyFile)); err != nil {
+	if err != nil {
+		return nil, fmt.Errorf(`reading "key_file": %w`, err)
+	}
+	if err := acl.CheckPrivate(e.KeyFile); err != nil {
 		return nil, fmt.Errorf(`reading "key_file": %w`, err)
 	}
 	signer, err := ssh.ParsePrivateKey(pem)
 	if errors.As(err, new(*ssh.PassphraseMissingError)) {
-		if signer, err = ssh.ParsePrivateKeyWithPassphrase(pem, []byte(e.Passphrase)); err != nil {
+		signer, err = ssh.ParsePrivateKeyWithPassphrase(pem, []byte(e.Passphrase))
+		if err != nil {
 			return nil, fmt.Errorf(`cannot decrypt %s: "passphrase" is missing or wrong`, e.KeyFile)
 		}
 	}

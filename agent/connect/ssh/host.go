@@ -132,12 +132,14 @@ func (h host) Run(ctx context.Context, argv []string, stdin io.Reader) (connect.
 // query is like [Client.Run], but needs one round trip instead of two or three. It is not
 // used for changes: queryScript turns a signal into an exit code, so that a killed program
 // would appear to have rejected the change.
-func (h host) query(ctx context.Context, argv []string, stdin io.Reader) (result connect.ExecResult, err error) {
+func (h host) query(ctx context.Context, argv []string, stdin io.Reader) (connect.ExecResult, error) {
 	// sshd accepts input only after it has started the program, so send it as an argument.
 	var input []byte
 	if stdin != nil {
-		if input, err = io.ReadAll(stdin); err != nil {
-			return result, connect.NotSent(err)
+		var err error
+		input, err = io.ReadAll(stdin)
+		if err != nil {
+			return connect.ExecResult{}, connect.NotSent(err)
 		}
 	}
 	end := rand.Text()
@@ -146,7 +148,8 @@ func (h host) query(ctx context.Context, argv []string, stdin io.Reader) (result
 	client.wrap = func(ctx context.Context, argv []string) []string {
 		return append([]string{"sh", "-c", queryScript, "sh", string(input), end}, h.wrap(ctx, argv)...)
 	}
-	if result, err = client.Run(ctx, argv, nil); err != nil || result.ExitCode != 0 {
+	result, err := client.Run(ctx, argv, nil)
+	if err != nil || result.ExitCode != 0 {
 		return result, err
 	}
 	stdout, hasStdout := bytes.CutSuffix(result.Stdout, []byte(end))

@@ -117,7 +117,8 @@ func (s *server) hold() (release func()) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.releases++
-		if s.users--; s.users == 0 {
+		s.users--
+		if s.users == 0 {
 			latest := s.releases
 			time.AfterFunc(s.idleTime, func() {
 				s.mu.Lock()

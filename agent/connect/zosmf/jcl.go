@@ -149,9 +149,11 @@ func (s Settings) memberSettings(member string) (bsds, system string, err error)
 		}
 		return name, nil
 	}
-	if bsds, err = lookUp("bsds", s.BSDS, isDataSetName); err == nil {
-		system, err = lookUp("member_systems", s.MemberSystems, systemPattern.MatchString)
+	bsds, err = lookUp("bsds", s.BSDS, isDataSetName)
+	if err != nil {
+		return "", "", err
 	}
+	system, err = lookUp("member_systems", s.MemberSystems, systemPattern.MatchString)
 	return bsds, system, err
 }
 

@@ -76,7 +76,10 @@ func (t *Transport) run(ctx context.Context, j job) (mq.Response, error) {
 		return mq.Response{}, &connect.MessageError{Request: j.text, ID: fmt.Sprint("HTTP ", failure.status), Text: "z/OSMF rejected the job: " + failure.text}
 	case err != nil || status.Name == "" || status.ID == "":
 		status = jobStatus{Name: j.name}
-		err = fmt.Errorf("it may have been submitted: %w", cmp.Or(err, errors.New("the response has no job ID")))
+		if err == nil {
+			err = errors.New("the response has no job ID")
+		}
+		err = fmt.Errorf("it may have been submitted: %w", err)
 	default:
 		status, err = t.wait(ctx, status)
 	}
@@ -95,14 +98,16 @@ func (t *Transport) wait(ctx context.Context, status jobStatus) (jobStatus, erro
 	ctx, cancel := context.WithTimeout(ctx, maxRunTime)
 	defer cancel()
 	startBy := time.Now().Add(t.startTimeout)
-	for poll, failures := 0, 0; ; poll++ {
+	failures := 0
+	for poll := 0; ; poll++ {
 		if err := t.sleep(ctx, poll); err != nil {
 			return status, err
 		}
 		err := t.refresh(ctx, &status)
 		switch {
 		case err != nil:
-			if failures++; failures == maxAttempts || errors.Is(err, context.DeadlineExceeded) {
+			failures++
+			if failures == maxAttempts || errors.Is(err, context.DeadlineExceeded) {
 				return status, fmt.Errorf("cannot get its status: %w", err)
 			}
 		case status.ended():
@@ -131,7 +136,7 @@ func (t *Transport) sleep(ctx context.Context, attempt int) error {
 func (t *Transport) refresh(ctx context.Context, status *jobStatus) error {
 	found := make([]jobStatus, 1)
 	path := status.path()
-	result := any(&found[0])
+	var result any = &found[0]
 	if status.ID == "" {
 		path = jobsPath + "?prefix=" + url.QueryEscape(status.Name)
 		result = &found
@@ -171,9 +176,11 @@ func (t *Transport) abandon(ctx context.Context, j job, status jobStatus, after 
 	var cancelErr error
 	canceled := false
 	for attempt := 0; attempt < maxAttempts && t.sleep(ctx, attempt) == nil; attempt++ {
-		if _ = t.refresh(ctx, &status); status.ended() { // after an error, the last status applies
+		_ = t.refresh(ctx, &status) // after an error, the last status applies
+		if status.ended() {
 			break
-		} else if status.ID != "" && !canceled {
+		}
+		if status.ID != "" && !canceled {
 			cancelErr = t.modify(ctx, http.MethodPut, status, cancelRequest)
 			canceled = cancelErr == nil
 		}

@@ -84,7 +84,10 @@ func (s Settings) tlsConfig() (*tls.Config, error) {
 	}
 	if s.CertFile != "" {
 		certificate, err := tls.LoadX509KeyPair(s.CertFile, s.KeyFile)
-		if err := cmp.Or(err, acl.CheckPrivate(s.KeyFile)); err != nil {
+		if err == nil {
+			err = acl.CheckPrivate(s.KeyFile)
+		}
+		if err != nil {
 			return nil, fmt.Errorf(`"cert_file" and "key_file": %w`, err)
 		}
 		config.Certificates = []tls.Certificate{certificate}
@@ -166,10 +169,11 @@ func (c *Client) send(ctx context.Context, request Request) (Response, error) {
 		return Response{}, describeError(err, connected.Load())
 	}
 	defer reply.Body.Close()
-	response := Response{Status: reply.StatusCode, Header: reply.Header}
-	if response.At, err = http.ParseTime(reply.Header.Get("Date")); err != nil {
-		response.At = time.Now()
+	at, err := http.ParseTime(reply.Header.Get("Date"))
+	if err != nil {
+		at = time.Now()
 	}
+	response := Response{Status: reply.StatusCode, Header: reply.Header, At: at}
 	if reply.StatusCode == http.StatusUnauthorized {
 		return response, nil // the rejection must count even if its body is cut off
 	}

@@ -19,7 +19,8 @@ func New(caFile string) (*tls.Config, error) {
 	if err != nil {
 		return nil, fmt.Errorf(`"ca_file": %w`, err)
 	}
-	if config.RootCAs = x509.NewCertPool(); !config.RootCAs.AppendCertsFromPEM(pem) {
+	config.RootCAs = x509.NewCertPool()
+	if !config.RootCAs.AppendCertsFromPEM(pem) {
 		return nil, fmt.Errorf(`"ca_file": %s has no certificate in PEM format`, caFile)
 	}
 	return config, nil

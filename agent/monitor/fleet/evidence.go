@@ -152,7 +152,10 @@ func (f *Fleet) evidence(target mq.Target, tasks []expectedTask, now time.Time) 
 		}
 	}
 	// A dry run frees nothing, so it counts only where nothing is applied.
-	e.NextRun = cmp.Or(earliestRun(tasks, policies.Apply, now), earliestRun(tasks, policies.Plan, now))
+	e.NextRun = earliestRun(tasks, policies.Apply, now)
+	if e.NextRun.IsZero() {
+		e.NextRun = earliestRun(tasks, policies.Plan, now)
+	}
 	if e.WarningPercent == 0 {
 		e.WarningPercent = defaultWarningPercent
 	}

@@ -3,7 +3,6 @@
 package fleet
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -146,9 +145,12 @@ func (f *Fleet) read(ctx context.Context, s *Status) error {
 	if err != nil || isCurrent {
 		return err
 	}
-	alarms, alarmsErr := f.ledger.Alarms(ctx)
-	leases, leasesErr := f.ledger.ExpiredLeases(ctx)
-	if err := cmp.Or(alarmsErr, leasesErr); err != nil {
+	alarms, err := f.ledger.Alarms(ctx)
+	if err != nil {
+		return err
+	}
+	leases, err := f.ledger.ExpiredLeases(ctx)
+	if err != nil {
 		return err
 	}
 	if err := f.readRuns(ctx, last); err != nil {

@@ -1,7 +1,6 @@
 package fleet
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -68,7 +67,8 @@ func newRun(rec record.Record, t record.Target) *Run {
 	r.unsaved = slices.ContainsFunc(t.Actions, func(a record.Action) bool { return a.Kind == sdk.KindSaveDocument && a.Outcome != sdk.Done })
 	r.stores = t.Stores
 	r.soundStructures = soundStructures(t)
-	if _, r.BytesFreed = t.CountFiles(sdk.KindDeleteFile, sdk.Done); t.ReadBack != nil {
+	_, r.BytesFreed = t.CountFiles(sdk.KindDeleteFile, sdk.Done)
+	if t.ReadBack != nil {
 		r.BytesFreed += t.ReadBack.BytesFreed
 	}
 	for _, f := range monitor.OfTasks(rec.DryRun, t).Findings {
@@ -184,14 +184,22 @@ func (h *history) add(r *Run) {
 // lastSuccess returns a zero Run if there is none.
 func (h *history) lastSuccess(mode policies.Mode) *Run {
 	if mode == policies.Apply {
-		return cmp.Or(h.applySuccess, &Run{})
+		return h.applySuccess.orZero()
 	}
-	return cmp.Or(h.success, &Run{})
+	return h.success.orZero()
+}
+
+// orZero returns r, or a zero Run if r is nil.
+func (r *Run) orZero() *Run {
+	if r == nil {
+		return &Run{}
+	}
+	return r
 }
 
 // findings returns those of the last run, and those of the last apply that a dry run does not resolve.
 func (h *history) findings(mode policies.Mode, now time.Time) []Finding {
-	last := cmp.Or(h.last, &Run{}).Findings
+	last := h.last.orZero().Findings
 	return slices.Concat(last, slices.DeleteFunc(h.applyFindings(mode, now), func(old Finding) bool {
 		return slices.ContainsFunc(last, func(f Finding) bool {
 			return f.Code == old.Code && f.Object == old.Object && f.Severity == old.Severity
@@ -225,7 +233,7 @@ const manualFailureAge = 7 * 24 * time.Hour
 // apply checks more than a dry run, such as the content of copies, so in mode apply these
 // are all its critical findings.
 func (h *history) applyFindings(mode policies.Mode, now time.Time) (findings []Finding) {
-	for _, f := range cmp.Or(h.lastApply, &Run{}).Findings {
+	for _, f := range h.lastApply.orZero().Findings {
 		isRecentFailure := monitor.IsFailure(f.Finding) && now.Sub(h.lastApply.Finished) < manualFailureAge
 		if f.Severity == finding.Critical && (mode == policies.Apply || isRecentFailure) {
 			findings = append(findings, f)
@@ -253,7 +261,7 @@ func (h *history) lostPolicy(name string) (finding.Finding, bool) {
 // targetNow is the time by the clock of the target's evidence.
 func (h *history) missingRuns(task expectedTask, lease ledger.ExpiredLease, now, targetNow time.Time) (findings []finding.Finding) {
 	mode := task.mode
-	last := cmp.Or(h.last, &Run{})
+	last := h.last.orZero()
 	if lease.Until.Truncate(time.Second).After(last.Finished) { // runs are recorded in whole seconds
 		findings = append(findings, finding.New(finding.TaskFailed,
 			"a run (%s) did not finish: the process was killed, hangs or cannot write to the ledger", lease.Holder).About(task.entry.Name))
@@ -261,7 +269,7 @@ func (h *history) missingRuns(task expectedTask, lease ledger.ExpiredLease, now,
 	noun := "run"
 	if mode == policies.Apply { // a manual dry run does not do the schedule's work
 		noun = "apply"
-		last = cmp.Or(h.lastApply, &Run{})
+		last = h.lastApply.orZero()
 	}
 	// A schedule counts once an agent has followed it, because cron may start the runs instead.
 	var deadline time.Time

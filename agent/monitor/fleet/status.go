@@ -148,7 +148,10 @@ func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, now time.
 	}
 	for _, task := range tasks {
 		name := task.entry.Name
-		h := cmp.Or(others[name], &history{})
+		h := others[name]
+		if h == nil {
+			h = &history{}
+		}
 		delete(others, name)
 		isManaged = isManaged || task.isChosen
 		findings := h.findings(task.mode, now)

@@ -161,7 +161,8 @@ type requirement struct {
 // and "Access authorities for IBM MQ objects on IBM i".
 func (c *checker) requirements(target mq.Target, needs platform.Needs) (list []requirement) {
 	need := func(description string, o object, authorities string, uses ...platform.Use) {
-		if uses = needs.Filter(uses...); len(uses) == 0 || o.name == "" {
+		uses = needs.Filter(uses...)
+		if len(uses) == 0 || o.name == "" {
 			return
 		}
 		i := slices.IndexFunc(list, func(r requirement) bool { return r.object == o })
@@ -246,7 +247,8 @@ func (c *checker) checkReceivers(authorities []string, grant string) platform.Ch
 			continue
 		}
 		text := object{r.ID.Library, r.ID.Name, "*JRNRCV"}.command("CHKOBJ", "", authorities)
-		if result = c.checkQuery(mq.CL, text, grant); result.Verdict != platform.Yes {
+		result = c.checkQuery(mq.CL, text, grant)
+		if result.Verdict != platform.Yes {
 			break
 		}
 	}
@@ -260,8 +262,11 @@ func (c *checker) checkDeleteCommand(grant string) platform.CheckResult {
 		return platform.Yes.Result("*ALLOBJ")
 	}
 	body, err := c.query(mq.SQL, "QSYS2.OBJECT_PRIVILEGES SYSTEM_OBJECT_SCHEMA='QSYS' AND SYSTEM_OBJECT_NAME='DLTJRNRCV' AND OBJECT_TYPE='*CMD'")
-	table, tableErr := mq.ReadTable(body)
-	if err := cmp.Or(err, tableErr); err != nil {
+	if err != nil {
+		return platform.Unknown.Result(platform.FailureText(err))
+	}
+	table, err := mq.ReadTable(body)
+	if err != nil {
 		return platform.Unknown.Result(platform.FailureText(err))
 	}
 	for _, user := range []string{c.user.name, mqAdministrators, "*PUBLIC"} { // in order of precedence

@@ -313,7 +313,8 @@ func (w *writer) Restore(ctx context.Context, copied recovery.Copy, store connec
 		return response, fmt.Errorf("restoring receiver %s: creating the save file: %w", copied.Segment, err)
 	}
 	response, err := w.uploadAndRestore(ctx, savf, content)
-	if err = errors.Join(err, w.deleteSaveFile(ctx, savf)); err != nil {
+	err = errors.Join(err, w.deleteSaveFile(ctx, savf))
+	if err != nil {
 		return response, fmt.Errorf("restoring receiver %s: %w", copied.Segment, err)
 	}
 	return response, nil

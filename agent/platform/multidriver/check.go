@@ -278,7 +278,9 @@ var idPattern = lazyregexp.New(`(?:\b[ug]id=|groups=|, ?)([0-9]+)(?:\(([^()]*)\)
 // parseIdentity parses the output of id: "uid=N(name) gid=N(name) groups=N(name),...".
 func parseIdentity(output string) (user identity) {
 	for i, match := range idPattern.FindAllStringSubmatch(output, -1) {
-		if id, name := match[1], cmp.Or(match[2], match[1]); i == 0 {
+		id := match[1]
+		name := cmp.Or(match[2], id)
+		if i == 0 {
 			user.uid = id
 			user.name = name
 		} else {

@@ -102,9 +102,10 @@ func (s *session) listQueueManagers(ctx context.Context, relocated relocation) (
 
 // describe queries one queue manager. listing holds its attributes from dspmq.
 func (s *session) describe(ctx context.Context, name string, listing mqsc.Object) platform.QueueManager {
+	bin := binDir(observe.Attribute(listing, "INSTPATH"))
 	found := platform.QueueManager{
 		Name: name, Platform: mq.Multiplatforms, Status: observe.Attribute(listing, "STATUS"), Version: observe.Attribute(listing, "INSTVER"),
-		Bin: cmp.Or(binDir(observe.Attribute(listing, "INSTPATH")), s.host.Bin),
+		Bin: cmp.Or(bin, s.host.Bin),
 	}
 	if !validQueueManagerName.MatchString(name) {
 		found.Problem = "invalid queue manager name"
@@ -123,7 +124,8 @@ func (s *session) describe(ctx context.Context, name string, listing mqsc.Object
 		}
 	}
 	settings, settingsErr := installation.readLogSettings(ctx, name)
-	found.LogType = strings.ToLower(cmp.Or(s.latestStatus(name).logType, string(settings.Type.Value)))
+	logType := s.latestStatus(name).logType
+	found.LogType = strings.ToLower(cmp.Or(logType, string(settings.Type.Value)))
 	if found.LogType == "linear" {
 		found.LogManagement = strings.ToLower(string(settings.Management.Value))
 	}

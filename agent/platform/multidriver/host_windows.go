@@ -25,11 +25,15 @@ func localDataRoot() string {
 			continue
 		}
 		dir, _, _ := key.GetStringValue("WorkPath")
-		if key.Close(); dir != "" {
+		key.Close()
+		if dir != "" {
 			return dir
 		}
 	}
-	return cmp.Or(os.Getenv("MQ_DATA_PATH"), cmp.Or(os.Getenv("ProgramData"), `C:\ProgramData`)+`\IBM\MQ`)
+	if dir := os.Getenv("MQ_DATA_PATH"); dir != "" {
+		return dir
+	}
+	return cmp.Or(os.Getenv("ProgramData"), `C:\ProgramData`) + `\IBM\MQ`
 }
 
 var localACLs aclChecker = windowsChecker{}
@@ -57,8 +61,9 @@ func probeFiles(dir string, dirRights uint32, files []observe.ListedFile, fileRi
 			continue
 		}
 		// Other errors mean that MQ is using the file, or has removed it.
-		if fileErr := acl.Probe(filepath.Join(dir, f.Name), fileRights); errors.Is(fileErr, fs.ErrPermission) {
-			err = cmp.Or(err, fileErr)
+		fileErr := acl.Probe(filepath.Join(dir, f.Name), fileRights)
+		if err == nil && errors.Is(fileErr, fs.ErrPermission) {
+			err = fileErr
 		}
 	}
 	if err != nil {

@@ -185,7 +185,10 @@ func (s *session) searchBin(ctx context.Context, queueManager, tried string) str
 	if err != nil {
 		return ""
 	}
-	return cmp.Or(s.associatedBin(ctx, queueManager, found.Bin), found.Bin)
+	if dir := s.associatedBin(ctx, queueManager, found.Bin); dir != "" {
+		return dir
+	}
+	return found.Bin
 }
 
 // movedBin returns the directory of the queue manager's commands if those in tried belong to
@@ -246,10 +249,13 @@ func (s *session) relocation(ctx context.Context) (relocation, error) {
 }
 
 func (s *session) dataRoot(r relocation) string {
-	if s.isLocal {
-		return cmp.Or(r.dataRoot, localDataRoot())
+	switch {
+	case r.dataRoot != "":
+		return r.dataRoot
+	case s.isLocal:
+		return localDataRoot()
 	}
-	return cmp.Or(r.dataRoot, connect.DefaultDataRoot)
+	return connect.DefaultDataRoot
 }
 
 // readMQSIni reads the mqs.ini that MQ's commands use.

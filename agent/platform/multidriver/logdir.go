@@ -1,7 +1,6 @@
 package multidriver
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,13 +14,6 @@ import (
 	"github.com/mqhk/mqhk/core/queries"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
-
-// This file locates the log directory for the writer (the part of the driver that
-// archives and deletes extents), and checks whether an extent may be changed. It uses
-// these attributes of DISPLAY QMSTATUS: LOGPATH (the directory), LOGTYPE, CURRLOG (the
-// extent being written) and RECLOG (the oldest extent that a restart needs). qm.ini is
-// the queue manager's configuration file, and mqs.ini lists the queue managers of the
-// host.
 
 // errSelfManaged means that mqhk must not change the log's extents.
 var errSelfManaged = errors.New("the queue manager manages its extents itself")
@@ -122,21 +114,27 @@ func (s *session) readLogSettings(ctx context.Context, queueManager string) (mqi
 // findDataDir returns the queue manager's data directory from mqs.ini, or else from
 // dspmqinf.
 func (s *session) findDataDir(ctx context.Context, queueManager string) (string, error) {
+	dataDir, iniErr := s.dataDirFromMQSIni(ctx, queueManager)
+	if iniErr == nil {
+		return dataDir, nil
+	}
+	output, err := s.runControl(ctx, queueManager, "dspmqinf "+queueManager)
+	if err != nil {
+		return "", errors.Join(iniErr, err)
+	}
+	dataDir, err = parseDataDir(output, queueManager)
+	if err != nil {
+		return "", errors.Join(iniErr, err)
+	}
+	return dataDir, nil
+}
+
+func (s *session) dataDirFromMQSIni(ctx context.Context, queueManager string) (string, error) {
 	body, err := s.readMQSIni(ctx)
-	if err == nil {
-		var dataDir string
-		if dataDir, err = parseDataDir(body, queueManager); err == nil {
-			return dataDir, nil
-		}
+	if err != nil {
+		return "", err
 	}
-	output, commandErr := s.runControl(ctx, queueManager, "dspmqinf "+queueManager)
-	if commandErr == nil {
-		var dataDir string
-		if dataDir, commandErr = parseDataDir(output, queueManager); commandErr == nil {
-			return dataDir, nil
-		}
-	}
-	return "", errors.Join(err, commandErr)
+	return parseDataDir(body, queueManager)
 }
 
 func parseDataDir(body []byte, queueManager string) (string, error) {
@@ -224,12 +222,16 @@ func (s *session) readSidecar(ctx context.Context, queueManager string) ([]byte,
 	logPath := s.latestStatus(queueManager).path
 	if logPath == "" {
 		settings, err := s.readLogSettings(ctx, queueManager)
-		if logPath = settings.Path.Value; logPath == "" {
+		logPath = settings.Path.Value
+		if logPath == "" {
 			_, _ = s.refreshStatus(ctx, queueManager) // err says more than its error
 			logPath = s.latestStatus(queueManager).path
 		}
 		if logPath == "" {
-			return nil, fmt.Errorf("cannot locate the log: %w", cmp.Or(err, errors.New("neither LOGPATH nor LogPath is set")))
+			if err == nil {
+				err = errors.New("neither LOGPATH nor LogPath is set")
+			}
+			return nil, fmt.Errorf("cannot locate the log: %w", err)
 		}
 	}
 	content, err := s.host.Files.ReadFile(ctx, sidecarPath(logPath))

@@ -18,7 +18,7 @@ import (
 // An extent that was saved and deleted is restored with its original content, even if the
 // queue manager is stopped and an earlier restore left a temporary file.
 //
-// In this file, numbers such as 105 are extent numbers (S0000105.LOG). defaultManager has
+// Numbers such as 105 are extent numbers (S0000105.LOG). defaultManager has
 // the extents 100 to 130, of which 130 is the current one; see fixture_test.go.
 func TestSaveRemoveRestore(t *testing.T) {
 	forEachFS(t, defaultManager(), func(t *testing.T, fx *fixture) {

@@ -385,9 +385,10 @@ func (w *writer) inLogDir(ctx context.Context, queueManager, doing string, do fu
 // changes nothing.
 func (w *writer) Save(ctx context.Context, id recovery.SegmentID, _ connect.Store) (content connect.Content, err error) {
 	err = w.inLogDir(ctx, id.QueueManager, "saving extent "+id.String(), func(dir *logDir, status logStatus) (err error) {
-		if _, err = closedExtentNumber(id.Name, status); err == nil {
-			content, err = dir.Open(ctx, id.Name)
+		if _, err := closedExtentNumber(id.Name, status); err != nil {
+			return err
 		}
+		content, err = dir.Open(ctx, id.Name)
 		return err
 	})
 	return content, err

@@ -64,10 +64,11 @@ func (Driver) Preflight(ctx context.Context, querier mq.Querier, target mq.Targe
 		earlierProblems := group.Findings
 		wanted |= check.kinds
 		queries.sent = nil
-		var err error
-		if group, err = zos.Read(ctx, queries, target, wanted); err != nil {
+		observed, err := zos.Read(ctx, queries, target, wanted)
+		if err != nil {
 			return append(results, platform.CheckResult{Description: check.description, Uses: uses, Verdict: platform.Unknown, Detail: err.Error()})
 		}
+		group = observed
 		problems := slices.DeleteFunc(slices.Clone(group.Findings), func(f finding.Finding) bool {
 			return slices.Contains(earlierProblems, f) || f.Code == finding.MemberMismatch // see checkMembers
 		})
@@ -166,8 +167,7 @@ func (l *cachingQuerier) neededConnection() string {
 // verdict is unknown.
 func (l *cachingQuerier) evaluate(problems []finding.Finding) platform.CheckResult {
 	result := platform.CheckResult{Verdict: platform.Yes}
-	anyFailed := false
-	anyRejected := false
+	var anyFailed, anyRejected bool
 	for _, q := range l.sent {
 		result.MQSC = result.MQSC || q.Language == mq.MQSC
 		err := l.cache[q].err

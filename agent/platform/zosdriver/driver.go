@@ -1,5 +1,9 @@
 // Package zosdriver is the platform driver for queue-sharing groups and stand-alone
 // queue managers on z/OS. Its segments are archive log data sets.
+//
+// A log position is an RBA (relative byte address) in the log of one member of a group. An
+// LRSN (log record sequence number) orders the log records of all members. Page sets are a
+// member's data files.
 package zosdriver
 
 import (

@@ -17,19 +17,12 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
-// This file builds the notes that an operator records for a z/OS target. A note (see
-// [platform.Note]) records a backup made outside mqhk, with the log position from which
-// that backup needs the log.
-//
-// On z/OS a position is an RBA (relative byte address) in the log of one member of a
-// queue-sharing group. An LRSN (log record sequence number) orders the log records of all
-// members. Page sets are a member's data files. Unless the operator gives a position, it
-// is read from the MQ command DISPLAY USAGE, which shows the oldest RBAs that a member
-// needs.
-
 // ResolveNote turns an operator's request into the notes to record: one for each member
 // of a queue-sharing group, or one for the named member or stand-alone queue manager. It
 // fails if the RBA of a running member is unknown.
+//
+// Unless the operator gives a position, it is read from DISPLAY USAGE, which shows the
+// oldest RBAs that a member needs.
 func (d Driver) ResolveNote(ctx context.Context, source platform.NoteSource, target mq.Target, request platform.NoteRequest) (platform.NoteSet, error) {
 	hasExplicitPosition := request.Position != "" || request.Segment != ""
 	needsDisplayUsage := request.Kind == agentstate.PageSetBackup && !hasExplicitPosition && request.Member == ""

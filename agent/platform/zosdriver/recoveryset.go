@@ -143,7 +143,10 @@ func (b *setBuilder) pageSetBackup(ctx context.Context, member string) runbook.B
 		}
 	}
 	// Ending the last note releases its logs, but the other site has received nothing newer.
-	shipped := cmp.Or(newest(b.group.Notes, agentstate.Shipped, time.Time{}), newest(ended, agentstate.Shipped, time.Time{}))
+	shipped := newest(b.group.Notes, agentstate.Shipped, time.Time{})
+	if shipped.Position == "" {
+		shipped = newest(ended, agentstate.Shipped, time.Time{})
+	}
 	copied := newest(b.group.Notes, agentstate.PageSetBackup, shipped.At)
 	if shipped.Position != "" {
 		if !shipped.At.Before(b.shipped.At) {
@@ -152,9 +155,14 @@ func (b *setBuilder) pageSetBackup(ctx context.Context, member string) runbook.B
 		if lrsn, err := shipped.LRSN(); err == nil && !b.shippedLRSN.Before(lrsn) {
 			b.shippedLRSN = lrsn
 		}
-		copied = cmp.Or(copied, newest(ended, agentstate.PageSetBackup, shipped.At))
+		if copied.Position == "" {
+			copied = newest(ended, agentstate.PageSetBackup, shipped.At)
+		}
 	}
-	note := cmp.Or(shipped, copied)
+	note := shipped
+	if note.Position == "" {
+		note = copied
+	}
 	rba, err := bsds.ParseRBA(note.Position)
 	if err != nil {
 		return runbook.Backup{}
@@ -213,12 +221,11 @@ func (b *setBuilder) shippedBackup(owner string) runbook.Backup {
 	if m == nil || !b.shippedLRSN.Known() {
 		return runbook.Backup{}
 	}
-	backup := runbook.Backup{Member: owner, StartLRSN: b.shippedLRSN}
-	var err error
-	if backup.Start, err = m.FirstRBA(b.shippedLRSN); err != nil { // older than the BSDS, which StartLRSN reveals
-		backup.Start, _ = bsds.NewRBA(0, m.BSDS.HighestWritten.Width())
+	start, err := m.FirstRBA(b.shippedLRSN)
+	if err != nil { // older than the BSDS, which StartLRSN reveals
+		start, _ = bsds.NewRBA(0, m.BSDS.HighestWritten.Width())
 	}
-	return backup
+	return runbook.Backup{Member: owner, Start: start, StartLRSN: b.shippedLRSN}
 }
 
 // findPrune sets b.Pruned to the first recorded deletion of the last copy of a log that the

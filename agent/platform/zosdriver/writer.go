@@ -1,7 +1,6 @@
 package zosdriver
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -118,8 +117,11 @@ func (w writer) catalogEntry(ctx context.Context, id recovery.SegmentID) (idcams
 		return idcams.NonVSAM{}, err
 	}
 	listing, err := idcams.Parse(response.Body)
-	if err != nil || len(listing.NonVSAM) != 1 || listing.NonVSAM[0].Name != id.Name {
-		return idcams.NonVSAM{}, cmp.Or(err, errors.New("the data set is not listed"))
+	if err != nil {
+		return idcams.NonVSAM{}, err
+	}
+	if len(listing.NonVSAM) != 1 || listing.NonVSAM[0].Name != id.Name {
+		return idcams.NonVSAM{}, errors.New("the data set is not listed")
 	}
 	return listing.NonVSAM[0], nil
 }

@@ -185,9 +185,15 @@ func CheckDocuments(ctx context.Context, l *ledger.Ledger, documents *store.Docu
 		return nil
 	}
 	targets, err := l.DocumentTargets(ctx, documents.Name(), target.Name)
+	if err != nil {
+		return err
+	}
 	for _, saved := range targets {
 		// An action need not name its queue manager. Without a name, any directory is enough.
-		err = cmp.Or(err, documents.CheckExists(ctx, cmp.Or(saved.Manager, target.ManagerName())))
+		manager := cmp.Or(saved.Manager, target.ManagerName())
+		if err := documents.CheckExists(ctx, manager); err != nil {
+			return err
+		}
 	}
-	return err
+	return nil
 }

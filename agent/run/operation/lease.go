@@ -213,13 +213,16 @@ func (e Env) Watch(ctx context.Context, target mq.Target, deletes bool, neighbor
 		}
 	}
 	w.adopt(ctx)
-	var err error
-	if w.holds, w.notes, err = w.readEntries(ctx); err != nil {
+	holds, notes, err := w.readEntries(ctx)
+	if err != nil {
 		return ctx, nil, err
 	}
+	w.holds = holds
+	w.notes = notes
 	watched, cancel := context.WithCancelCause(ctx)
 	var wg sync.WaitGroup
-	w.cancel, w.Stop = cancel, func() {
+	w.cancel = cancel
+	w.Stop = func() {
 		cancel(nil)
 		wg.Wait()
 	}

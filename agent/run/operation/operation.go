@@ -228,11 +228,13 @@ func CheckStore(ctx context.Context, l *ledger.Ledger, backends map[string]store
 		return nil
 	}
 	targets, err := l.ArchivedTargets(ctx, name, target.Name)
-	for _, archived := range targets {
-		err = cmp.Or(err, catalog.CheckExists(ctx, archived.ManagerName()))
-	}
 	if err != nil {
 		return err
+	}
+	for _, archived := range targets {
+		if err := catalog.CheckExists(ctx, archived.ManagerName()); err != nil {
+			return err
+		}
 	}
 	return CheckDocuments(ctx, l, catalog.Documents(), target)
 }
@@ -289,7 +291,8 @@ func readSidecar(ctx context.Context, target mq.Querier, queueManager string) (s
 	} else if err != nil {
 		return sidecar, nil, fmt.Errorf("cannot read the holds and notes of other ledgers: %w", err)
 	}
-	if sidecar, err = ledger.ParseSidecar(response.Body); err != nil {
+	sidecar, err = ledger.ParseSidecar(response.Body)
+	if err != nil {
 		return ledger.Sidecar{}, nil, fmt.Errorf("the file %s beside the log is damaged (%.200s); check that this ledger has all holds and notes, then delete the file", connect.SidecarName, err.Error())
 	}
 	return sidecar, response.Body, nil
@@ -335,7 +338,8 @@ func (e Env) WriteSidecar(ctx context.Context, target mq.Target, update func(*le
 	if update != nil {
 		update(&sidecar)
 	}
-	if sidecar, err = e.Ledger.Merge(ctx, target.Name, sidecar); err != nil {
+	sidecar, err = e.Ledger.Merge(ctx, target.Name, sidecar)
+	if err != nil {
 		return err
 	}
 	now, err := e.AgentTime(ctx, target)

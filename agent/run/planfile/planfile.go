@@ -111,7 +111,8 @@ func Write(path string, p Plan) error {
 		return fmt.Errorf("writing the plan: %w", err)
 	}
 	_, err = f.Write(text)
-	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
+	err = errors.Join(err, f.Sync(), f.Close())
+	if err != nil {
 		return fmt.Errorf("writing the plan: %w", errors.Join(err, os.Remove(path)))
 	}
 	return nil

@@ -154,7 +154,8 @@ func unlessStopped(ctx context.Context, err error) error {
 // observe returns a snapshot that is reliable enough to prune. In an apply, it first removes
 // the marks from the copies that are needed, which is safe on any evidence.
 func (p *Options) observe(ctx context.Context) (snap snapshot.Snapshot, unmarked []store.Entry, err error) {
-	if snap, err = p.Snapshot(ctx, p.Target, platform.Retention{}); err != nil {
+	snap, err = p.Snapshot(ctx, p.Target, platform.Retention{})
+	if err != nil {
 		return snap, nil, err
 	}
 	if snap.IsStandby() || slices.ContainsFunc(snap.Inventories, recovery.Inventory.IsCircular) {
@@ -283,10 +284,14 @@ func perform(ctx context.Context, lease *operation.Lease, decisions []Decision, 
 		if d.Step != step || d.Done || stopped[d.Copy.Store] {
 			continue
 		}
-		if err := cmp.Or(ctx.Err(), lease.CheckQuickly(ctx)); err != nil {
-			return errors.Join(append(errs, unlessStopped(ctx, err))...)
+		err := ctx.Err()
+		if err == nil {
+			err = lease.CheckQuickly(ctx)
 		}
-		var err error
+		if err != nil {
+			errs = append(errs, unlessStopped(ctx, err))
+			break
+		}
 		switch step {
 		case Delete:
 			err = d.store.Prune(ctx, d.Copy, now)

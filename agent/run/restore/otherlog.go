@@ -14,18 +14,6 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// This file keeps a restore from mixing up the extents of different logs. Extent names
-// repeat when a queue manager gets a new log, because it was recreated (crtmqm) or
-// started with an empty log (a cold start). Each archived copy therefore records its
-// incarnation, a text that identifies the log that it came from.
-//
-// By default only copies of the current log are restored. The operator overrides that by
-// naming a copy together with the first digits of its SHA-256 checksum. The command-line
-// arguments then look like this:
-//
-//	S0000100.LOG@6f1e0c2a9b37                 this copy
-//	S0000100.LOG@6f1e0c2a9b37..S0000110.LOG   this copy and those up to 110 of the same log
-
 // ErrOtherLog means that a copy has the name of the requested extent but may
 // belong to an earlier log of the queue manager.
 var ErrOtherLog = errors.New("the copy may belong to a different log")
@@ -142,6 +130,14 @@ func (seg storedSegment) selectedByChecksum(arguments []string, rangeStarts map[
 // the copies that an argument selects by checksum or, if there are none, the copies of
 // the current log. restorableExtents fails if an argument includes an extent for which no
 // such copies exist, or for which they differ in content.
+//
+// Extent names repeat when a queue manager gets a new log, because it was recreated (crtmqm)
+// or started with an empty log (a cold start). Each archived copy therefore records its
+// incarnation, a text that identifies the log that it came from. To select a copy of any log,
+// the operator names it together with the first digits of its SHA-256 checksum:
+//
+//	S0000100.LOG@6f1e0c2a9b37                 this copy
+//	S0000100.LOG@6f1e0c2a9b37..S0000110.LOG   this copy and those up to 110 of the same log
 func restorableExtents(all []storedSegment, snap snapshot.Snapshot, arguments []string) ([]storedSegment, error) {
 	if !snap.SegmentsAreFiles() {
 		return slices.DeleteFunc(slices.Clone(all), func(seg storedSegment) bool { return !snap.IsOfLog(seg.copies[0]) }), nil

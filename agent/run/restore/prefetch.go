@@ -23,7 +23,8 @@ func (r *restorer) prefetch(ctx context.Context, remaining []Result) {
 	for _, result := range remaining[:min(len(remaining), prefetchCopies)] {
 		c := result.Copy
 		backend, isLocal := r.Backends[c.Store].(store.Local)
-		if total += c.Bytes; !isLocal || total > prefetchBytes || result.State != sdk.Planned || r.prefetched[c] != nil {
+		total += c.Bytes
+		if !isLocal || total > prefetchBytes || result.State != sdk.Planned || r.prefetched[c] != nil {
 			continue
 		}
 		verified := make(chan *bytes.Buffer, 1)

@@ -149,8 +149,11 @@ func (r *restorer) tryLedger(update func() error) {
 	}
 	if err != nil && !r.ledgerFailed {
 		r.ledgerFailed = true
+		if r.LedgerErr != nil {
+			err = r.LedgerErr
+		}
 		r.Log.Warn("this restore is not recorded and its segments may not be held; once the ledger works again, run mqhk hold before the next apply",
-			"target", r.Target.Name, "err", cmp.Or(r.LedgerErr, err))
+			"target", r.Target.Name, "err", err)
 	}
 }
 
@@ -210,30 +213,35 @@ func (r *restorer) selectSegments(ctx context.Context) (snapshot.Snapshot, []sto
 		return snap, nil, nil, err
 	}
 	wanted, err := selectByName(restorable, r.Segments)
-	storeErr := cmp.Or(r.checkStoresExist(ctx), listErr)
-	notSearched := r.notSearched()
+	storeErr := r.checkStoresExist(ctx)
+	if storeErr == nil {
+		storeErr = listErr
+	}
+	cause := storeErr // why a copy that exists may not have been found
+	if cause == nil {
+		cause = r.notSearched()
+	}
 	if errors.Is(err, ErrNoCopy) {
-		err = withCause(err, notSearched)
 		// A missing or unreadable store explains a missing copy, so report that instead.
-		err = cmp.Or(storeErr, err)
+		if storeErr != nil {
+			return snap, nil, nil, storeErr
+		}
+		return snap, nil, nil, withCause(err, cause)
 	}
 	if err != nil {
 		return snap, nil, nil, err
 	}
 	results := rangeGaps(restorable, snap, r.Segments)
 	for i := range results {
-		if cause := cmp.Or(storeErr, notSearched); cause != nil {
+		if cause != nil {
 			results[i].Evidence = "a segment between these two is not on the system; " + cause.Error()
 		}
 	}
 	if !r.Needed {
 		return snap, wanted, results, nil
 	}
-	if !r.hasRecoveryPoints(snap) && wentBack(snap) {
-		return snap, nil, nil, fmt.Errorf("restoring on %s: the log ends earlier than at the last run; %w; otherwise, %w", r.Target, ErrReverted, ErrPointsUnknown)
-	}
 	if !r.hasRecoveryPoints(snap) {
-		return snap, nil, nil, cmp.Or(storeErr, r.unknownLogError(storedOfAllLogs, snap), withCause(fmt.Errorf("restoring on %s: %w", r.Target, ErrPointsUnknown), notSearched))
+		return snap, nil, nil, r.unknownPointsError(storedOfAllLogs, snap, storeErr)
 	}
 	required, unavailable := selectRequired(restorable, snap, r.For)
 	for _, kind := range []recovery.RangeKind{recovery.DataBackup, recovery.Replay} {
@@ -244,7 +252,7 @@ func (r *restorer) selectSegments(ctx context.Context) (snapshot.Snapshot, []sto
 	for _, gap := range unavailable {
 		result := gap.result()
 		result.Evidence += gap.otherLogHint(storedOfAllLogs)
-		if cause := cmp.Or(storeErr, notSearched); cause != nil {
+		if cause != nil {
 			result.Evidence = "required but not on the system; " + cause.Error()
 		}
 		results = append(results, result)
@@ -252,11 +260,26 @@ func (r *restorer) selectSegments(ctx context.Context) (snapshot.Snapshot, []sto
 	defects := visibleDefects(snap)
 	for _, s := range r.requiredSegments(snap) {
 		if defect, ok := defects[s.ID]; ok {
-			advice := defectAdvice(s.ID, restorable, cmp.Or(storeErr, notSearched))
+			advice := defectAdvice(s.ID, restorable, cause)
 			results = append(results, Result{Segment: s.ID, State: sdk.Failed, Evidence: defect + "; " + advice, Cause: s.State.String() + "; " + advice})
 		}
 	}
 	return snap, union(restorable, wanted, required), results, nil
+}
+
+// unknownPointsError returns the most specific reason why the recovery points are unknown.
+// storeErr is the error, if any, of a missing or unreadable store.
+func (r *restorer) unknownPointsError(stored []storedSegment, snap snapshot.Snapshot, storeErr error) error {
+	if wentBack(snap) {
+		return fmt.Errorf("restoring on %s: the log ends earlier than at the last run; %w; otherwise, %w", r.Target, ErrReverted, ErrPointsUnknown)
+	}
+	if storeErr != nil {
+		return storeErr
+	}
+	if err := r.unknownLogError(stored, snap); err != nil {
+		return err
+	}
+	return withCause(fmt.Errorf("restoring on %s: %w", r.Target, ErrPointsUnknown), r.notSearched())
 }
 
 const (

@@ -20,15 +20,6 @@ import (
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// This file selects the stored segments to restore, either by the operator's arguments or
-// because a recovery requires them. The "current chain" is the sequence of segments that
-// make up the target's log now. Segment names are reused, so the stores can also hold
-// segments that have the same name but are not in that chain.
-//
-// The snapshot of the target lists the stored copies of those segments of the current
-// chain that are required or on the system. Such a segment is "placed": its position in
-// the chain is known.
-
 // Errors from selecting the segments to restore.
 var (
 	ErrNoCopy    = errors.New("no readable store has a verified copy of it")
@@ -37,6 +28,12 @@ var (
 )
 
 // storedSegment is a segment with its copies, one from each store that has it.
+//
+// The "current chain" is the sequence of segments that make up the target's log now. Segment
+// names are reused, so the stores can also hold segments that have the same name but are not
+// in that chain. The snapshot of the target lists the stored copies of those segments of the
+// current chain that are required or on the system. Such a segment is "placed": its position
+// in the chain is known.
 type storedSegment struct {
 	opened, closed mq.Timestamp    // when writing to the segment began and ended; zero for an extent
 	copies         []recovery.Copy // by rank and name of the store; never empty
@@ -119,7 +116,8 @@ func sortStored(all []storedSegment, snap snapshot.Snapshot) []storedSegment {
 	}
 	placedNames := make(map[recovery.SegmentID]bool)
 	for i := range all {
-		if all[i].position = positions[all[i].key()]; all[i].position > 0 {
+		all[i].position = positions[all[i].key()]
+		if all[i].position > 0 {
 			placedNames[all[i].id()] = true
 		}
 	}

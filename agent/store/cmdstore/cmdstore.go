@@ -4,7 +4,6 @@
 package cmdstore
 
 import (
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -63,7 +62,9 @@ func New(config Config) (*store.Repository, error) {
 	if err := config.validate(); err != nil {
 		return nil, fmt.Errorf("store %s: %w", config.Name, err)
 	}
-	config.Timeout = cmp.Or(max(config.Timeout, 0), DefaultTimeout)
+	if config.Timeout <= 0 {
+		config.Timeout = DefaultTimeout
+	}
 	return store.NewRepository(store.Config{
 		Name: config.Name, Path: config.Path, Backend: backend{config}, Sequential: true,
 		Rate: config.Rate, FullSpeed: true, Ledger: config.Ledger, Now: config.Now,

@@ -176,12 +176,14 @@ func (u *upload) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-func (u *upload) sendPart() (err error) {
+func (u *upload) sendPart() error {
 	if u.id == "" {
 		u.abortStale()
-		if u.id, err = u.client.NewMultipartUpload(u.ctx, u.config.Bucket, u.key, minio.PutObjectOptions{}); err != nil {
+		id, err := u.client.NewMultipartUpload(u.ctx, u.config.Bucket, u.key, minio.PutObjectOptions{})
+		if err != nil {
 			return err
 		}
+		u.id = id
 	}
 	opts := minio.PutObjectPartOptions{DisableContentSha256: true} // as in put
 	opts.Md5Base64, opts.Sha256Hex = checksums(u.part)

@@ -4,7 +4,6 @@ package directfs
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -76,9 +75,9 @@ func (open Opener) Heads(ctx context.Context, path, after string, yield func(str
 		return err
 	}
 	defer dir.Close()
-	id, err := dir.Identify()
-	if err != nil || id.Path != path {
-		return fmt.Errorf("%s: %w", path, cmp.Or(err, connect.ErrDirChanged))
+	id, err := identify(dir, path)
+	if err != nil {
+		return err
 	}
 	entries, err := dir.Entries(ctx)
 	if err != nil {
@@ -131,9 +130,9 @@ func (open Opener) Probes(ctx context.Context, path string, names []string, yiel
 		return err
 	}
 	defer dir.Close()
-	id, err := dir.Identify()
-	if err != nil || id.Path != path {
-		return fmt.Errorf("%s: %w", path, cmp.Or(err, connect.ErrDirChanged))
+	id, err := identify(dir, path)
+	if err != nil {
+		return err
 	}
 	for batch := range slices.Chunk(names, batchSize) {
 		counters := make([]fdc.Counter, len(batch))
@@ -193,9 +192,11 @@ func (open Opener) ReadFiles(ctx context.Context, id observe.DirectoryID, files 
 			if err != nil {
 				return err
 			}
-			if opened[i], err = dir.Open(info); err != nil {
+			content, err := dir.Open(info)
+			if err != nil {
 				return err
 			}
+			opened[i] = content
 			contents[i] = bufio.NewReaderSize(connect.ContextReader(ctx, opened[i]), int(min(file.Bytes, readAhead)))
 			_, _ = contents[i].Peek(1) // fills the buffer; an error recurs below
 			return nil
@@ -212,7 +213,15 @@ func (open Opener) ReadFiles(ctx context.Context, id observe.DirectoryID, files 
 			_, err := statUnchanged(dir, file)
 			return errors.Join(err, opened[i].Close())
 		})
-		return skipped, cmp.Or(err, cmp.Or(changed...))
+		if err != nil {
+			return skipped, err
+		}
+		for _, err := range changed {
+			if err != nil {
+				return skipped, err
+			}
+		}
+		return skipped, nil
 	})
 }
 
@@ -234,7 +243,10 @@ func (open Opener) inBatches(ctx context.Context, id observe.DirectoryID, files 
 	for batch := range slices.Chunk(files, batchSize) {
 		errs, err := do(dir, batch)
 		// verify also fails after a lost connection, when errs does not show what was done.
-		if err := cmp.Or(verify(ctx, dir, id), err); err != nil {
+		if err := verify(ctx, dir, id); err != nil {
+			return skipped, err
+		}
+		if err != nil {
 			return skipped, err
 		}
 		for i, file := range batch {
@@ -247,10 +259,28 @@ func (open Opener) inBatches(ctx context.Context, id observe.DirectoryID, files 
 }
 
 func verify(ctx context.Context, dir Dir, want observe.DirectoryID) error {
-	if id, err := dir.Identify(); err != nil || id != want {
-		return fmt.Errorf("%s: %w", want.Path, cmp.Or(ctx.Err(), err, connect.ErrDirChanged))
+	id, err := dir.Identify()
+	switch {
+	case err == nil && id == want:
+		return ctx.Err()
+	case ctx.Err() != nil:
+		err = ctx.Err()
+	case err == nil:
+		err = connect.ErrDirChanged
 	}
-	return ctx.Err()
+	return fmt.Errorf("%s: %w", want.Path, err)
+}
+
+// identify returns the identity of dir, which must be at path.
+func identify(dir Dir, path string) (observe.DirectoryID, error) {
+	id, err := dir.Identify()
+	if err != nil {
+		return observe.DirectoryID{}, fmt.Errorf("%s: %w", path, err)
+	}
+	if id.Path != path {
+		return observe.DirectoryID{}, fmt.Errorf("%s: %w", path, connect.ErrDirChanged)
+	}
+	return id, nil
 }
 
 func statRegular(dir Dir, name string) (fs.FileInfo, error) {

@@ -15,9 +15,6 @@ import (
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
-// This file adapts pgx's database/sql driver as described in the package comment. It also
-// limits the wait for a server that has stopped responding, and classifies all errors.
-
 // responseTimeout is longer than statementTimeout, so that a server that works reports
 // its own timeout first.
 const responseTimeout = statementTimeout + 10*time.Second
@@ -51,6 +48,8 @@ func (c connector) Connect(ctx context.Context) (driver.Conn, error) {
 	return conn{pgxConn, c.outages}, nil
 }
 
+// conn adapts a connection of pgx's driver as the package comment describes. It also limits
+// the wait for a server that has stopped responding, and classifies all errors.
 type conn struct {
 	*stdlib.Conn
 	outages *outageCounter
@@ -86,14 +85,14 @@ func (c conn) ExecContext(ctx context.Context, query string, args []driver.Named
 
 func (c conn) QueryContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Rows, error) {
 	limited, cancel := context.WithCancel(ctx)
-	r := &rows{outages: c.outages, ctx: ctx, cancel: cancel, timer: time.AfterFunc(responseTimeout, cancel)}
-	var err error
-	if r.Rows, err = c.Conn.QueryContext(limited, rebind(query), args); err != nil { //nolint:gocritic // the caller closes r
-		r.timer.Stop()
+	timer := time.AfterFunc(responseTimeout, cancel)
+	result, err := c.Conn.QueryContext(limited, rebind(query), args)
+	if err != nil {
+		timer.Stop()
 		cancel()
 		return nil, c.outages.classify(ctx, err)
 	}
-	return r, nil
+	return &rows{Rows: result, outages: c.outages, ctx: ctx, cancel: cancel, timer: timer}, nil
 }
 
 // rows applies responseTimeout to each row.

@@ -166,9 +166,10 @@ func schemaVersion(ctx context.Context, db *sql.DB) (version int, err error) {
 
 // create creates the tables in one transaction. If several processes try at once, the others
 // wait for the first, fail, and find its tables.
-func create(ctx context.Context, db *sql.DB) (version int, err error) {
+func create(ctx context.Context, db *sql.DB) (int, error) {
 	_, createErr := db.ExecContext(ctx, fmt.Sprintf("CREATE TABLE %s AS SELECT %d AS version_id; %s", versionTable, sqlite.Version, schema))
-	if version, err = schemaVersion(ctx, db); version == 0 && createErr != nil {
+	version, err := schemaVersion(ctx, db)
+	if version == 0 && createErr != nil {
 		return 0, fmt.Errorf("creating the tables: %w", createErr)
 	}
 	return version, err

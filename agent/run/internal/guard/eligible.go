@@ -1,7 +1,6 @@
 package guard
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -53,7 +52,9 @@ func isEligible(snap snapshot.Snapshot, constraints []Constraint, segment recove
 			}
 			return false, fmt.Sprintf("policy %s: %s", c.Policy, refusal.Explanation)
 		}
-		why = cmp.Or(why, verdictReason(decision, segment.ID))
+		if why == "" {
+			why = verdictReason(decision, segment.ID)
+		}
 	}
 	if why == "" {
 		return false, "no policy applies to it"

@@ -471,7 +471,8 @@ func (s *segments) markArchived(ctx context.Context, log *observedLog, step guar
 			defer cancel()
 			id := permit.Removals()[0].ID
 			response, state, err := s.writer.MarkArchived(callCtx, id)
-			return s.removalResult(id, state, cmp.Or(formatEvidence(response, err), "accepted by the queue manager"), err)
+			evidence := formatEvidence(response, err)
+			return s.removalResult(id, state, cmp.Or(evidence, "accepted by the queue manager"), err)
 		})
 		if results[0].State == sdk.Done {
 			return results[0], nil

@@ -1,7 +1,6 @@
 package perform
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -99,10 +98,10 @@ func (t *target) perform(ctx context.Context, c change) ([]Result, error) {
 	switch {
 	case len(results) == 0:
 		return nil, t.stopIfLeaseLost(err)
-	case err == nil || errors.Is(err, ledger.ErrLeaseLost):
-		return results, cmp.Or(actErr, err)
+	case actErr != nil && (err == nil || errors.Is(err, ledger.ErrLeaseLost)):
+		return results, actErr
 	}
-	return results, err // the intents stay open, which matters more than why the actions stopped
+	return results, err // any other error leaves the intents open, which matters more than why the actions stopped
 }
 
 func (t *target) checkConfig() error {
