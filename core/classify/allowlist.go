@@ -6,16 +6,6 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// This file holds the command tables of all languages; see [Class] for the classes. A
-// command is accepted only if it is one of these:
-//
-//   - a DISPLAY command of MQSC or of the z/OS console;
-//   - a query of an allowed SQL schema;
-//   - a request for the output of a z/OS utility;
-//   - listed here as a display (read-only) or as a change.
-//
-// The other tables make exceptions to these rules or provide a better error message.
-
 // MQSC
 
 // mqscVerbs lists all MQSC verbs. Each can be abbreviated to three or more letters if

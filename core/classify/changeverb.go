@@ -12,14 +12,6 @@ import (
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
-// This file validates the command names in a task's allow list, such as CHGJRN in
-// "command:CHGJRN". Such a name is a [Verb]: a command without its parameters. Only
-// commands of the class [Change] can be allowed. The classes [Release] (removes log
-// segments) and [Never] (for operators only) cannot, and [Display] needs no permission.
-//
-// The tables used here are named after the command language: mqsc for MQ's own commands,
-// cl for IBM i commands, and control for the MQ programs on Multiplatforms.
-
 // bareVerbPattern matches a command without parameters: "BACKUP CFSTRUCT", "CHGJRN".
 var bareVerbPattern = lazyregexp.New(`^[A-Z][A-Z0-9]*(?: [A-Z][A-Z0-9]*)?$`)
 
@@ -49,6 +41,9 @@ func ChangeVerbs() []Verb {
 // it. It ignores case and expands MQSC abbreviations: "alt ql" becomes ALTER QLOCAL. The
 // name must not include parameters, which are checked each time the command is sent. It
 // returns an error if the name is not a change that a task can allow.
+//
+// Only commands of the class [Change] can be allowed. [Release] and [Never] cannot, and
+// [Display] needs no permission.
 func ChangeVerb(name string) (Verb, error) {
 	// Fold converts to upper case and collapses blanks.
 	normalized := Fold(name)

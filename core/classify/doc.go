@@ -11,4 +11,13 @@
 //
 // The package also normalizes queries for comparison ([Canonical], [VerbObject]) and
 // validates the command names that a policy allows ([ChangeVerb]).
+//
+// A command is accepted only if it is one of these:
+//
+//   - a DISPLAY command of MQSC or of the z/OS console;
+//   - a query of an allowed SQL schema;
+//   - a request for the output of a z/OS utility;
+//   - listed in the tables as a display (read-only) or as a change.
+//
+// The other tables make exceptions to these rules or provide a better error message.
 package classify

@@ -9,10 +9,6 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// This file classifies queries in the languages SQL and DB2. Such a query names a
-// service (a system view of Db2 for i, such as QSYS2.JOURNAL_INFO) or, on z/OS, a Db2
-// table of MQ. The allowed schemas are listed in allowlist.go.
-
 // Condition is a COLUMN='value' filter of an SQL or DB2 query.
 type Condition struct{ Column, Value string }
 

@@ -10,12 +10,6 @@ import (
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
-// This file classifies the three z/OS languages other than MQSC: commands of IDCAMS (the
-// utility that manages data sets and their catalog), console commands, and requests for
-// the output of a batch utility. The classes used here are [Display] (read-only),
-// [Release] (deletes a log) and [Never] (only printed for an operator). An error means
-// that the command is refused.
-
 // classifyIDCAMS classifies an IDCAMS command. Every DELETE is assumed to delete a log
 // ([Release]), whichever data set it names.
 func classifyIDCAMS(text string) (classification, error) {
@@ -70,7 +64,8 @@ func joinIDCAMSLines(text string) (string, error) {
 			return "", fmt.Errorf("a second command in line %d", i+1)
 		}
 		last := line[len(line)-1]
-		if continued = last == '-' || last == '+'; continued {
+		continued = last == '-' || last == '+'
+		if continued {
 			line = line[:len(line)-1]
 		}
 		b.WriteString(strings.TrimLeft(line, " ") + " ")

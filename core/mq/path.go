@@ -7,9 +7,6 @@ import (
 	"github.com/mqhk/mqhk/core/format/mqini"
 )
 
-// This file handles paths of the queue manager's host. That host may run Windows while mqhk
-// does not, or the reverse, so package filepath cannot be used.
-
 // IsWindowsPath reports whether a path starts with a drive letter or a UNC prefix.
 func IsWindowsPath(text string) bool {
 	if len(text) < 2 {
@@ -62,7 +59,8 @@ func SplitPath(text string) (parent, name string) {
 
 // IsSamePath reports whether path spells resolved. Windows ignores case, and accepts slashes.
 func IsSamePath(path, resolved string) bool {
-	if path = CleanPath(path); IsWindowsPath(path) {
+	path = CleanPath(path)
+	if IsWindowsPath(path) {
 		return strings.EqualFold(strings.ReplaceAll(path, "/", `\`), resolved)
 	}
 	return path == resolved

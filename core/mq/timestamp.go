@@ -56,8 +56,10 @@ func parseSecondsAndFraction(seconds, fraction string) (Timestamp, error) {
 	for _, layout := range timestampLayouts[len(seconds)] {
 		if t, err := time.Parse(layout, seconds); err == nil {
 			var nanos time.Duration
-			for i, unit := 0, 100*time.Millisecond; i < len(fraction); i, unit = i+1, unit/10 {
+			unit := 100 * time.Millisecond
+			for i := range len(fraction) {
 				nanos += time.Duration(fraction[i]-'0') * unit
+				unit /= 10
 			}
 			return Timestamp{t.Add(nanos)}, nil
 		}

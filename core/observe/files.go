@@ -98,9 +98,11 @@ func ReadHeads(ctx context.Context, querier mq.Querier, target mq.Target, dir st
 		before := len(heads)
 		for line := range strings.Lines(page) {
 			name, quoted, _ := strings.Cut(strings.TrimSpace(line), " ")
-			if heads[strings.Clone(name)], err = strconv.Unquote(quoted); err != nil {
+			head, err := strconv.Unquote(quoted)
+			if err != nil {
 				return nil, fmt.Errorf("the beginning of %s in %s: %w", name, dir, err)
 			}
+			heads[strings.Clone(name)] = head
 			text = dir + HeadsAfter + name
 		}
 		if !hasMore || len(heads) == before {

@@ -87,9 +87,11 @@ func parseListingLine(line string) (ListedFile, error) {
 	}
 	f.Bytes = int64(size)
 	if fields[2] != "" {
-		if f.Modified, err = time.Parse(time.RFC3339Nano, fields[2]); err != nil {
+		modified, err := time.Parse(time.RFC3339Nano, fields[2])
+		if err != nil {
 			return f, fmt.Errorf("%s: invalid time %q", f.Name, fields[2])
 		}
+		f.Modified = modified
 	}
 	return f, nil
 }

@@ -106,7 +106,8 @@ func CheckQueues(ctx context.Context, querier mq.Querier, target mq.Target) (dam
 		if failed, ok := errors.AsType[*mq.QueryError](err); ok {
 			response.Body = failed.Body
 		}
-		if damaged, intact = parseQueues(ctx, querier, target, response); len(damaged)+len(intact) > 0 || err == nil || errors.As(err, new(*mq.NoResponseError)) {
+		damaged, intact = parseQueues(ctx, querier, target, response)
+		if len(damaged)+len(intact) > 0 || err == nil || errors.As(err, new(*mq.NoResponseError)) {
 			return damaged, intact
 		}
 	}

@@ -15,4 +15,10 @@
 //
 // The package does no I/O and reads no clock. The packages under core/observe put the
 // segments in order and locate the recovery points beforehand.
+//
+// The queue manager removes the segments of a managed log itself (see [Remover]). mqhk
+// deletes nothing from such a log, but it may copy segments to a store. With
+// LogManagement=Archive, the queue manager keeps a segment until mqhk reports it as
+// archived, with the command SET LOG ARCHIVED. Such a report is called a notification. A
+// segment is in the state Online before its notification and Saved after it.
 package recovery

@@ -8,10 +8,6 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 )
 
-// This file generates random inventories and rules for property tests, using package
-// rapid. To "draw" a value is rapid's term for generating it. The labels only identify the
-// values in rapid's output.
-
 // testFingerprint is the fingerprint of every generated segment.
 const testFingerprint = "f"
 

@@ -8,10 +8,10 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 )
 
-// The tests in this file describe a log with one letter per segment, oldest first: s is
-// saved and c is current (see chain in decide_test.go). Segments are numbered from 0.
-// Segment 1 is named "1" and has the fingerprint "f1". A fingerprint summarizes a
-// segment's attributes; a deletion is refused if it has changed since the plan.
+// The guard tests describe a log with one letter per segment, oldest first: s is saved
+// and c is current (see chain in decide_test.go). Segments are numbered from 0. Segment 1
+// is named "1" and has the fingerprint "f1". A fingerprint summarizes a segment's
+// attributes; a deletion is refused if it has changed since the plan.
 //
 // In TestGuard, the media recovery point is in segment 2, the restart point in segment 4,
 // and segment 5 is being written. The conservative strategy keeps segments 2 to 5.

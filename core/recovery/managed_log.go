@@ -8,19 +8,6 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 )
 
-// This file handles managed logs, whose segments the queue manager removes itself
-// (LogManagement=Automatic or Archive; see [Remover]). mqhk deletes nothing from such a
-// log, but it may copy segments to a store (the verdict Archive).
-//
-// With LogManagement=Archive, the queue manager keeps a segment until mqhk reports it as
-// archived, with the command SET LOG ARCHIVED. Such a report is called a notification. A
-// segment is in the state Online before its notification and Saved after it.
-//
-// The queue manager protects only the log that restart and media recovery need. A
-// required range is "external" if the queue manager does not know about it: the log
-// needed to roll a backup forward, the log that a backup queue manager has yet to replay
-// (a "replay"), or an operator's hold.
-
 // adjustForManagedLog adjusts the verdicts if the queue manager removes segments itself:
 //   - No segment is deleted, whatever the strategy.
 //   - With LogManagement=Archive, every complete segment without a notification is copied
@@ -98,7 +85,10 @@ func (d *decider) externalCopyVerdict(i int) (Verdict, bool) {
 	return Verdict{Archive, "not-kept", "needed by " + strings.Join(sources, " and ") + " and not in a store; the queue manager may remove or reuse it at any time"}, len(sources) > 0
 }
 
-// isExternal reports whether ranges of this kind are unknown to the queue manager.
+// isExternal reports whether ranges of this kind are unknown to the queue manager, which
+// protects only the log that restart and media recovery need. External ranges are the log
+// needed to roll a backup forward, the log that a backup queue manager has yet to replay,
+// and operators' holds.
 func (k RangeKind) isExternal() bool {
 	return k == DataBackup || k == RecoverySet || k == Replay || k == Hold
 }
@@ -183,7 +173,8 @@ func (d *decider) limitNotifications() {
 		if v.Kind != Archive || v.Reason != reasonNotArchived {
 			continue
 		}
-		if count++; count > limit {
+		count++
+		if count > limit {
 			_, hasCopy := d.copies[d.Segments[i].ID]
 			d.verdicts[i] = withoutNotification(Verdict{Defer, string(finding.LimitReached), fmt.Sprintf("not among the oldest %d", limit)}, hasCopy)
 		}

@@ -8,7 +8,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 )
 
-// The tests in this file write a log as one state letter per segment, starting with
+// The tests of managed logs write a log as one state letter per segment, starting with
 // segment 0:
 //
 //	o online   s saved   a absent   p partial (incomplete)   c current

@@ -7,10 +7,10 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 )
 
-// This file tests the wording of verdicts and findings. The tests describe a log with one
-// letter per segment, oldest first: s saved, o online (not saved), p partial, a absent, c
-// current. Segment 0 is named LIB/0 and covers positions 10 to 19, segment 1 covers 20 to
-// 29, and so on. See chain in decide_test.go.
+// The tests of the wording of verdicts and findings describe a log with one letter per
+// segment, oldest first: s saved, o online (not saved), p partial, a absent, c current.
+// Segment 0 is named LIB/0 and covers positions 10 to 19, segment 1 covers 20 to 29, and
+// so on. See chain in decide_test.go.
 //
 // A RequiredRange is the log from a recovery point on. From is the point's position, Name
 // is the name of its segment, Entry is its time, and Source is the MQ message, status

@@ -11,9 +11,8 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// oracle is an independent, brute-force implementation of Decide. The property test in
-// this file compares the two on random inventories and rules, which generators_test.go
-// provides.
+// oracle is an independent, brute-force implementation of Decide. A property test
+// compares the two on random inventories and rules, which generators_test.go provides.
 //
 // Its methods take the index i of a segment, oldest first. A range is a [RequiredRange]:
 // it extends from its From position to the end of the log. Several methods take a

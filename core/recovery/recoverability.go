@@ -1,10 +1,5 @@
 package recovery
 
-// This file predicts whether the queue manager could be recovered after the verdicts
-// (keep, delete and so on, one per segment) have been carried out. A recovery point is
-// the log position at which a recovery starts; the recovery reads all segments from there
-// to the newest. Indexes refer to d.Segments, which is ordered oldest first.
-
 // recoverability describes whether each kind of recovery could start after the verdicts have
 // been carried out. If only the older of the restart and media recovery points is known
 // (see [Published]), both recoveries are assumed to start there.

@@ -6,12 +6,6 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 )
 
-// The tests in this file describe a log with one letter per segment, oldest first, and
-// number the segments from 0 (see chain in decide_test.go):
-//
-//	s saved    c current (being written)    a absent    f freed (its content is gone)
-//	p partial  e empty                      r kept for reuse
-
 // An Recoverability says whether a recovery could start once the planned deletions are done. It
 // has one Recovery each for a restart, for media recovery, and for a restart with a
 // damaged object, which reads the segments of both. The cases list them in that order.
@@ -21,6 +15,12 @@ import (
 //
 // A Published point is the older of the restart and media recovery points, without
 // saying which of them it is. IBM i reports such a point.
+//
+// The recoverability tests describe a log with one letter per segment, oldest first, and
+// number the segments from 0 (see chain in decide_test.go):
+//
+//	s saved    c current (being written)    a absent    f freed (its content is gone)
+//	p partial  e empty                      r kept for reuse
 func TestRecoverability(t *testing.T) {
 	const unknown = -1
 	conservative := RetentionRule{Strategy: Conservative}

@@ -1,7 +1,6 @@
 package recovery
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -9,18 +8,6 @@ import (
 
 	"github.com/mqhk/mqhk/core/finding"
 )
-
-// This file checks the segments in the required ranges (see [RequiredRange]) and explains
-// why they are kept. A required range extends from a recovery point to the newest entry.
-// Three indexes into the decider's segments, which are sorted oldest first, matter here:
-//
-//   - firstNeeded is the oldest segment that any recovery reads.
-//   - firstKept is the oldest segment that the strategy or a hold keeps on the system.
-//     Older segments that a recovery needs may be in a store instead.
-//   - firstGuaranteed is like firstKept, but ignores holds.
-//
-// A "copy" is a copy in a store. A "duplicate" is a second segment on the system with the
-// same entries (see [Segment.sameRange]).
 
 // checkNeededReadable verifies the segments that any recovery reads. Each must be readable
 // on the system or have a copy in a store. A copy is not enough if the strategy guarantees
@@ -293,7 +280,9 @@ func (d *decider) keepVerdict(i int) (Verdict, bool) {
 		if !ok {
 			continue
 		}
-		reason = cmp.Or(reason, "needed-"+kind.String())
+		if reason == "" {
+			reason = "needed-" + kind.String()
+		}
 		points = append(points, d.pointLabel(required))
 	}
 	switch {

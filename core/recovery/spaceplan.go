@@ -4,14 +4,6 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 )
 
-// This file shows an operator how to free more space than the retention rule allows. The
-// plan is a series of steps, each of which relaxes one more setting of the rule. For
-// example, the first step lists what the rule already deletes, the second what could also
-// be deleted without MinAge, and so on.
-//
-// A weaker strategy keeps fewer segments on the system and has a higher value:
-// Conservative < FastStartup < Aggressive.
-
 // Cost is what a step of [PlanSpace] gives up. Higher values give up more.
 type Cost uint8
 
@@ -96,6 +88,9 @@ type SpaceOptions struct {
 // limits to relax.
 //
 // PlanSpace is advisory. Runs always apply the configured rule.
+//
+// A weaker strategy keeps fewer segments on the system and has a higher value:
+// Conservative < FastStartup < Aggressive.
 func PlanSpace(inventories []Inventory, rule RetentionRule, goal int64, options SpaceOptions) SpacePlan {
 	planner := spacePlanner{options: options, original: rule, inventories: inventories, goal: goal, freed: make([][]bool, len(inventories))}
 	for i, inv := range inventories {

@@ -117,11 +117,15 @@ func (b *builder) findPoint() {
 			latest = end
 		}
 	}
-	var err error
-	if point.At = first.timeline.End; b.Group != "" {
+	point.At = first.timeline.End
+	if b.Group != "" {
 		point.EndLRSN, _ = first.last.EndLRSN.Sub(1) // readPrint rejected zero
-	} else if point.EndRBA, err = first.last.End.Add(1); err != nil {
-		b.refusePrint(first, first.last.Line, "recover to an older archive log, then convert a version 1 BSDS with CSQJUCNV", "ENDRBA would be %s plus 1, which does not fit the BSDS", first.last.End)
+	} else {
+		end, err := first.last.End.Add(1)
+		if err != nil {
+			b.refusePrint(first, first.last.Line, "recover to an older archive log, then convert a version 1 BSDS with CSQJUCNV", "ENDRBA would be %s plus 1, which does not fit the BSDS", first.last.End)
+		}
+		point.EndRBA = end
 	}
 	b.book.Window.To = point.At
 	b.book.DataLoss = &Loss{}
@@ -152,7 +156,9 @@ func (b *builder) checkPageSets() {
 		}
 		for i := range pageSets {
 			p := &pageSets[i]
-			p.Backup = cmp.Or(p.Backup, m.PageSetBackup)
+			if p.Backup == (Backup{}) {
+				p.Backup = m.PageSetBackup
+			}
 			if p.Backup != (Backup{}) {
 				b.checkEnd(m, "the copy of "+p.DataSet, p.Backup, "use an older copy, or ship newer archive logs of every queue manager")
 			}

@@ -230,7 +230,9 @@ func (b *builder) changeStatements(m *member) string {
 			if b.Group != "" {
 				parameters = append(parameters, "STRTLRSN="+log.StartLRSN.String(), "ENDLRSN="+log.EndLRSN.String())
 			}
-			text += wrap("NEWLOG ", "  ", append(parameters, "CATALOG="+cmp.Or(log.Catalogued, bsds.No).String())...)
+			catalogued := cmp.Or(log.Catalogued, bsds.No)
+			parameters = append(parameters, "CATALOG="+catalogued.String())
+			text += wrap("NEWLOG ", "  ", parameters...)
 		}
 		for _, name := range m.activeLogs(c) {
 			deletes += "DELETE DSNAME=" + name + "\n"

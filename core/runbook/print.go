@@ -165,7 +165,8 @@ func (b *builder) nameNewest(m *member, active bsds.Log) bool {
 		log.DataSet = given.DataSet
 		log.Volume = given.Volume
 		log.Unit = cmp.Or(given.Unit, previous.Unit)
-		if log.Catalogued = previous.Catalogued; len(logs) == 0 || log.Catalogued == bsds.Yes {
+		log.Catalogued = previous.Catalogued
+		if len(logs) == 0 || log.Catalogued == bsds.Yes {
 			log.Catalogued = bsds.Yes
 			log.Volume = cmp.Or(log.Volume, previous.Volume) // required, but the catalog takes precedence
 		}
@@ -240,7 +241,8 @@ func (b *builder) findArchivedBSDS(m *member) {
 			b.refuse(m.Name, "specify the name that the queue manager gave it", "the name of archive log %q does not end with A and seven digits", log.DataSet)
 			return
 		}
-		if log.DataSet = name[1] + name[2] + ".B" + name[4]; !m.isMissing(log) {
+		log.DataSet = name[1] + name[2] + ".B" + name[4]
+		if !m.isMissing(log) {
 			m.archivedBSDS = log
 			return
 		}

@@ -92,7 +92,8 @@ func (e *Estate) advanceSystem(ctx context.Context, s *system, to time.Time, res
 		interval = tickLength // alternate between the workloads, so that none gets ahead of the others
 	}
 	for now := s.clock.estateTime(); now.Before(to); {
-		if now = now.Add(interval); now.After(to) {
+		now = now.Add(interval)
+		if now.After(to) {
 			now = to
 		}
 		for _, name := range withWorkload {

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -43,13 +42,17 @@ func (e *Estate) AddOldDiagnostics(queueManager string) error {
 		first, every int // days
 	}{{probeData, 177, 6}, {probeSignal, 180, 21}, {probeLock, 130, 65}} {
 		for age := series.first; age > 0; age -= series.every {
-			err = cmp.Or(err, e.writeFDC(s, queueManager, series.probe, 31000+1000*i-age, now.AddDate(0, 0, -age)))
+			if err := e.writeFDC(s, queueManager, series.probe, 31000+1000*i-age, now.AddDate(0, 0, -age)); err != nil {
+				return err
+			}
 		}
 	}
 	for i := range 3 {
-		err = cmp.Or(err, e.writeTrace(s, 34000+i, now.AddDate(0, 0, -30)))
+		if err := e.writeTrace(s, 34000+i, now.AddDate(0, 0, -30)); err != nil {
+			return err
+		}
 	}
-	return err
+	return nil
 }
 
 func addOldDiagnostics(_ context.Context, target *faultTarget, _ []string) (string, error) {
@@ -82,13 +85,19 @@ func setTrace(_ context.Context, target *faultTarget, args []string) (string, er
 }
 
 // continueTraces brings the running traces up to the time of their systems.
-func (e *Estate) continueTraces() (err error) {
+func (e *Estate) continueTraces() error {
+	var firstErr error
 	for _, saved := range e.state.Systems {
-		if s := e.systemByName(saved.Name); saved.Tracing && s != nil {
-			err = cmp.Or(err, e.writeTrace(s, 35000, s.clock.Now()))
+		s := e.systemByName(saved.Name)
+		if !saved.Tracing || s == nil {
+			continue
+		}
+		err := e.writeTrace(s, 35000, s.clock.Now())
+		if firstErr == nil {
+			firstErr = err
 		}
 	}
-	return err
+	return firstErr
 }
 
 func (e *Estate) writeTrace(s *system, process int, at time.Time) error {

@@ -174,16 +174,21 @@ func open(ctx context.Context, dir string, readOnly bool) (*Estate, error) {
 }
 
 func (e *Estate) load() error {
-	var err error
-	if e.state, err = loadState(e.disk); err != nil {
+	state, err := loadState(e.disk)
+	if err != nil {
 		return err
 	}
-	if e.zone, err = time.LoadLocation(e.state.Zone); err != nil {
+	zone, err := time.LoadLocation(state.Zone)
+	if err != nil {
 		return err
 	}
-	if e.workloads, err = loadWorkloads(e.disk); err != nil {
+	workloads, err := loadWorkloads(e.disk)
+	if err != nil {
 		return err
 	}
+	e.state = state
+	e.zone = zone
+	e.workloads = workloads
 	for _, w := range e.workloads {
 		if !w.Profile().CatchUp {
 			w.Pause(e.state.Now) // skip the work of a time step that a crash interrupted
@@ -304,7 +309,8 @@ func (e *Estate) Add(ctx context.Context, spec Spec) error {
 	isNew := s == nil
 	if isNew {
 		var err error
-		if s, err = e.newSystem(spec); err != nil {
+		s, err = e.newSystem(spec)
+		if err != nil {
 			return fmt.Errorf("adding queue manager %s: %w", name, err)
 		}
 	} else if other := e.platformOf(s); other != spec.platform() {

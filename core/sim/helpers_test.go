@@ -11,8 +11,6 @@ import (
 	"github.com/mqhk/mqhk/core/sim/workload"
 )
 
-// This file holds the helpers that several test files of this package share.
-
 // newIBMiEstate creates an estate (a directory of simulated systems) with one IBM i queue
 // manager, named ORDERS by default. It closes the estate and returns its directory. start
 // is the time at which the simulated clock starts, in the zone Europe/Berlin.

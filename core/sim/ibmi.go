@@ -181,7 +181,10 @@ func (e *Estate) NewJobAs(user string) *ibmisim.Job {
 // deleted without saving the clock each time.
 func (e *Estate) CL(ctx context.Context, queueManager string, job *ibmisim.Job, text string) (string, error) {
 	m, err := e.IBMiManager(queueManager)
-	if err := cmp.Or(err, ctx.Err()); err != nil {
+	if err != nil {
+		return "", err
+	}
+	if err := ctx.Err(); err != nil {
 		return "", err
 	}
 	if e.readOnly {

@@ -83,9 +83,12 @@ func loseExtent(m multiManager, args []string) (string, error) {
 }
 
 func flipFileByte(m multiManager, args []string) (string, error) {
-	name, nameErr := m.resolveFile(args[0])
+	name, err := m.resolveFile(args[0])
+	if err != nil {
+		return "", err
+	}
 	offset, err := parseCount("OFFSET", args[1])
-	if err := cmp.Or(nameErr, err); err != nil {
+	if err != nil {
 		return "", err
 	}
 	if err := flipByte(m.host.disk, name, offset); err != nil {
@@ -113,7 +116,13 @@ func fillDataDisk(m multiManager, args []string) (string, error) {
 	if percent, err := parseCount("PERCENT", args[0]); err != nil || percent > 100 {
 		return "", fmt.Errorf("%w: PERCENT must be 0 to 100", ErrUsage)
 	}
-	return "the data disk is " + args[0] + "% full", cmp.Or(m.SetStatus("DATFSSZ", "2048"), m.SetStatus("DATFSUSE", args[0]))
+	if err := m.SetStatus("DATFSSZ", "2048"); err != nil {
+		return "", err
+	}
+	if err := m.SetStatus("DATFSUSE", args[0]); err != nil {
+		return "", err
+	}
+	return "the data disk is " + args[0] + "% full", nil
 }
 
 func setQuorum(m multiManager, args []string) (string, error) {

@@ -12,9 +12,6 @@ import (
 	"github.com/mqhk/mqhk/core/sim/workload"
 )
 
-// This file defines what an estate (a directory of simulated systems) needs from each
-// platform: IBM i, Multiplatforms or z/OS. ibmi.go, multi.go and zos.go implement it.
-
 // system is one simulated computer of an estate. It holds what all platforms have in
 // common, a name and a clock, and leaves the rest to its backend.
 type system struct {

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -151,9 +150,17 @@ type unit struct {
 	unit   *engine.Unit
 }
 
-func (u unit) Number() uint64                              { return u.unit.ID }
-func (u unit) CommitAsync(context.Context) error           { return u.unit.Commit() }
-func (u unit) Commit(context.Context) error                { return cmp.Or(u.unit.Commit(), u.engine.Force()) }
+func (u unit) Number() uint64                    { return u.unit.ID }
+func (u unit) CommitAsync(context.Context) error { return u.unit.Commit() }
+func (u unit) Commit(context.Context) error {
+	commitErr := u.unit.Commit()
+	forceErr := u.engine.Force()
+	if commitErr != nil {
+		return commitErr
+	}
+	return forceErr
+}
+
 func (u unit) Backout(context.Context) error               { return u.unit.Backout() }
 func (u unit) Prepare(_ context.Context, xid []byte) error { return u.unit.Prepare(string(xid)) }
 

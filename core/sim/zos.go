@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,15 +15,6 @@ import (
 	"github.com/mqhk/mqhk/core/sim/zossim"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
-
-// This file adds z/OS to an estate (a directory of simulated systems). What the estate
-// counts as one system is on z/OS a whole sysplex (a cluster of z/OS systems). It has
-// three layers. From the inside out:
-//
-//   - [zossim.Group] is a queue-sharing group with its member queue managers, or a
-//     stand-alone queue manager.
-//   - [zosBackend] adapts it to [backend], the interface of all platforms.
-//   - [system] adds the name and the clock that a system has on any platform.
 
 // ZOS is a queue-sharing group or stand-alone z/OS queue manager to add to an
 // estate. Each has a system of its own.
@@ -104,6 +94,14 @@ func openZOS(e *Estate, saved systemState) (*system, error) {
 }
 
 // zosBackend implements [backend] for z/OS.
+//
+// What the estate counts as one system is on z/OS a whole sysplex (a cluster of z/OS
+// systems). It has three layers. From the inside out:
+//
+//   - [zossim.Group] is a queue-sharing group with its member queue managers, or a
+//     stand-alone queue manager.
+//   - [zosBackend] adapts it to [backend], the interface of all platforms.
+//   - [system] adds the name and the clock that a system has on any platform.
 type zosBackend struct {
 	opts  zossim.Options // for creating the group
 	group *zossim.Group  // nil until [ZOS.create] has run
@@ -227,7 +225,10 @@ func (e *Estate) RunApplication(ctx context.Context, name string, run func(membe
 	if err == nil {
 		err = run(member, group.Connect(member))
 	}
-	return cmp.Or(e.finishCommand(ctx), err)
+	if finishErr := e.finishCommand(ctx); finishErr != nil {
+		return finishErr
+	}
+	return err
 }
 
 // The exit codes of [Estate.Console] match those of runmqsc.

@@ -138,7 +138,8 @@ func repeatInUnit(ctx context.Context, qm workload.QueueManager, limit uint64, s
 	}
 	var n uint64
 	for ; n < limit; n++ {
-		if err = errors.Join(ctx.Err(), op(u)); err != nil {
+		err = errors.Join(ctx.Err(), op(u))
+		if err != nil {
 			break
 		}
 	}

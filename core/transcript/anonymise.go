@@ -62,12 +62,14 @@ func AnonymiseAll(transcripts []*Transcript, texts []*string, key []byte, names 
 		return err
 	}
 	for i, t := range transcripts {
-		if transcripts[i], err = s.rewriteTranscript(t); err != nil {
+		transcripts[i], err = s.rewriteTranscript(t)
+		if err != nil {
 			return err
 		}
 	}
 	// An error message may quote a keyword, which must not be replaced in the transcripts.
-	if s, err = newAnonymiser(all, texts, key, names); err != nil {
+	s, err = newAnonymiser(all, texts, key, names)
+	if err != nil {
 		return err
 	}
 	for _, text := range texts {
@@ -147,6 +149,11 @@ func (s *anonymiser) rewriteText(text string) string {
 // anonymiser rewrites a transcript in two passes over the same code: the first pass only
 // collects names, and the second replaces them. A "known name" is a name that was
 // collected in the first pass.
+//
+// To "rewrite" text is to replace the names in it by pseudonyms. Known names are always
+// replaced. In free text, the [strictness] decides whether other words are masked, which
+// means that their letters become x and their digits 0. Words in [vocabulary] and names
+// that IBM supplies, such as AMQAJRN, are kept.
 type anonymiser struct {
 	pseudonyms *pseudonymTable
 	// true during the first pass

@@ -109,7 +109,8 @@ func (f *nameFinder) longestMatch(text []rune, from int, atWordStart bool) int {
 	found := 0
 	node := f
 	for i := from; i < len(text); i++ {
-		if node = node.next[text[i]]; node == nil {
+		node = node.next[text[i]]
+		if node == nil {
 			break
 		}
 		isWholeWord := atWordStart && (i+1 == len(text) || !isWordRune(text[i+1]))

@@ -51,7 +51,8 @@ func (s *anonymiser) rewriteUserSpace(body []byte) ([]byte, error) {
 	} {
 		text := make([]byte, field.to-field.from)
 		for i := range text {
-			if text[i] = decode(body[field.from+i]); text[i] < ' ' || text[i] > '~' {
+			text[i] = decode(body[field.from+i])
+			if text[i] < ' ' || text[i] > '~' {
 				return nil, errors.New("a name in it is not readable")
 			}
 		}

@@ -7,11 +7,6 @@ import (
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
-// This file anonymises the responses that only MQ for Multiplatforms has: directory
-// listings and the output of commands. To "rewrite" text is to replace the names in it by
-// pseudonyms; see [anonymiser]. In free text, unknown words are masked with x at the
-// level strict, and kept at the level lenient.
-
 // otherProductLog matches the fixed file names that Db2 and Domino use in their log
 // directories, such as SQLOGCTL.LFH.1 and S0000001.TXN. These names are kept, because a
 // plan uses them to detect that a directory belongs to another product.

@@ -8,15 +8,6 @@ import (
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
-// This file anonymises queries and the structured parts of responses: attributes, ini and
-// JSON settings, and paths. CSV tables are in anonymise_table.go. To "rewrite" text is to
-// replace the names in it by pseudonyms.
-//
-// A "known name" is one that the first pass over the transcript collected; see
-// [anonymiser]. Known names are always replaced. In free text, the [strictness] decides
-// about other words: lenient keeps them, strict masks unknown words, and personal also
-// masks numbers.
-
 var (
 	// structuredValue matches the structured parts of MQ output and files.
 	structuredValue = lazyregexp.New(`([A-Za-z][A-Za-z0-9_]*)\(((?:'[^']*'|[^()']|\([^()]*\))*)\)` + // QMNAME(QM1) or CONNAME(host(1414))

@@ -9,10 +9,6 @@ import (
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
-// This file anonymises responses that are CSV tables. The heading of a column decides how
-// its cells are rewritten. See anonymise_output.go for the terms "rewrite" and "known
-// name".
-
 // columnKind selects how a column's cells are anonymised.
 type columnKind uint8
 

@@ -8,13 +8,6 @@ import (
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
-// This file anonymises names, words and free text. The [anonymiser] makes two passes over
-// a transcript. The first, during which s.collecting is set, only collects names. The
-// second replaces these "known names" by their pseudonyms. Other words may be masked,
-// which means that their letters become x and their digits 0.
-//
-// Words in [vocabulary] and names that IBM supplies, such as AMQAJRN, are kept.
-
 // strictness selects which other words of free text are masked. Known names are replaced
 // at every level.
 type strictness uint8

@@ -6,9 +6,6 @@ import (
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
-// This file holds the word lists that tell [Anonymise] which words to keep and how to
-// treat the value of an attribute.
-
 // vocabulary lists the upper-case words that are kept in free text and values, because
 // they carry meaning and identify no company or person. It includes the states and types
 // printed by IBM MQ's MQSC commands and by the SQL services of IBM i (Db2 for i).

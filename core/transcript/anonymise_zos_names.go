@@ -8,14 +8,6 @@ import (
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
-// This file anonymises the names in z/OS output. A data set (a z/OS file) has a name such
-// as MQP.QMA1.LOGCOPY1, whose parts are called qualifiers. Each qualifier gets its own
-// pseudonym.
-//
-// The rewrite methods run twice over a transcript. In the first pass (s.collecting) they
-// only collect names, and in the second they replace them with pseudonyms; see
-// [anonymiser].
-
 var (
 	// dataSetForm matches a z/OS data set name: qualifiers separated by dots. A qualifier
 	// may be an asterisk, as in the DSGROUP attribute of DEFINE CFSTRUCT, where it stands
@@ -150,7 +142,8 @@ func (l *pseudonymTable) assignQualifiers() {
 		for attempt := range uint32(maxAttempts) {
 			pseudonym := l.generate(part, attempt)
 			isFree := !usedForQualifiers[pseudonym] && !l.names[pseudonym] && !l.assigned[pseudonym] && !l.qualifiers[pseudonym] && !genericQualifier.MatchString(pseudonym)
-			if l.qualifierPseudonyms[part] = pseudonym; isFree {
+			l.qualifierPseudonyms[part] = pseudonym
+			if isFree {
 				break
 			}
 		}
@@ -160,7 +153,8 @@ func (l *pseudonymTable) assignQualifiers() {
 
 // initZOS records the queue manager and group names that may occur inside z/OS names.
 func (l *pseudonymTable) initZOS(t *Transcript) {
-	if l.groups, l.zos = t.groupNames(); !l.zos {
+	l.groups, l.zos = t.groupNames()
+	if !l.zos {
 		return
 	}
 	for manager := range t.managers() {

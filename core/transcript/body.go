@@ -9,9 +9,6 @@ import (
 	"unicode/utf8"
 )
 
-// This file encodes and decodes bodies. A body is the text of a response, which follows
-// its header line in a transcript file. It is written as plain lines or as BASE64.
-
 // base64Width is the line length of written BASE64 bodies, as in MIME.
 const base64Width = 76
 

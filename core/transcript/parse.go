@@ -175,19 +175,21 @@ func (p *parser) finishBlock(atEOF bool) error {
 	p.current = nil
 	p.body = nil
 	if h.attachment != "" {
-		var err error
-		if body, err = p.readAttached(h.attachment); err != nil {
+		attached, err := p.readAttached(h.attachment)
+		if err != nil {
 			return p.errorAt(line, "body of "+h.entry.(*block).query().String(), err)
 		}
+		body = attached
 	}
 	if h.isBase64 {
 		if atEOF && h.attachment == "" && !p.endedWithNewline {
 			return p.errorAt(line, "the file ends inside this BASE64 body", nil)
 		}
-		var err error
-		if body, err = decodeBase64(body); err != nil {
+		decoded, err := decodeBase64(body)
+		if err != nil {
 			return p.errorAt(line, "BASE64 body", err)
 		}
+		body = decoded
 	}
 	h.entry.(*block).body = body
 	return nil

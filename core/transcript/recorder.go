@@ -14,16 +14,12 @@ import (
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
-// This file records queries and their outcomes as a transcript, from which a [Player] later
-// answers the same queries. A transcript consists of blocks, each with one query and its
-// response or error.
+// Recorder forwards queries to another querier and records, in order, every response and
+// every error that a transcript can represent. It is safe for concurrent use.
 //
 // Some queries ask for agent state, such as holds, notes and HISTORY. The agent answers
 // them itself. HISTORY is its table of measurements (samples) from earlier runs. Each kind
 // of agent state has one standard query; see agentQueries.
-
-// Recorder forwards queries to another querier and records, in order, every response and
-// every error that a transcript can represent. It is safe for concurrent use.
 type Recorder struct {
 	querier mq.Querier
 	targets []mq.Target

@@ -39,7 +39,7 @@ func (table *Transcript) WriteTo(w io.Writer) (int64, error) {
 // a block, that is, a query with its response, the response follows as the body.
 func writeEntry(out *bytes.Buffer, e entry) error {
 	line := headerLine(e)
-	body := []byte(nil)
+	var body []byte
 	if b, ok := e.(*block); ok {
 		body = escapeBody(b.body)
 		if !isPlainText(b.body) {

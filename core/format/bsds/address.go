@@ -7,10 +7,6 @@ import (
 	"time"
 )
 
-// This file defines the two kinds of log position ("address"): the relative byte address
-// ([RBA]) and the log record sequence number ([LRSN]). Both appear in the bootstrap data
-// set (BSDS), the file in which a z/OS queue manager lists its log data sets.
-
 // Width is the size of an RBA or LRSN in bytes: six in a version 1 BSDS, eight in a
 // version 2 BSDS. The utility CSQJUCNV converts version 1 to version 2.
 type Width uint8

@@ -7,12 +7,6 @@ import (
 	"time"
 )
 
-// This file searches the log inventory of a [Report], which is a parsed printout of the
-// bootstrap data set (BSDS). The log inventory is its tables of active logs and archive
-// logs. A queue manager writes to an active log and, when that is full, copies
-// ("offloads") it to an archive log. With dual logging, each log exists twice, as copy 1
-// and copy 2. An [RBA] is a byte position in the log.
-
 // Entry is a log data set together with the inventory table that lists it.
 type Entry struct {
 	Archived bool // listed as an archive log rather than an active log

@@ -4,9 +4,6 @@ import (
 	"strings"
 )
 
-// This file has the parser's helpers for splitting a line of the report into words and for
-// recognizing addresses, dates and times.
-
 // charSet is a set of ASCII characters. It is faster than the equivalent functions of
 // package strings, which matters for reports of 100,000 lines.
 type charSet [256]bool

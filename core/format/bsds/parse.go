@@ -9,19 +9,6 @@ import (
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
-// This file parses the sections of a report that the utility CSQJU004 prints for a
-// bootstrap data set (BSDS), a z/OS queue manager's inventory of its logs. The sections
-// are the header, the log tables (one each for the active and the archive logs of copy 1
-// and copy 2), the conditional restart records and the checkpoint queue. parse_entry.go
-// parses the entries of a log table, and testdata has sample reports.
-//
-// An address is a hexadecimal position in the log. It is either an RBA (relative byte
-// address) in one queue manager's log, or an LRSN (log record sequence number), which
-// applies across a queue-sharing group.
-//
-// A report is printer output, so a line may start with an ASA control character (0, 1, +
-// or -) that tells the printer how to advance the paper.
-
 // Parse parses the CSQJU004 report of one bootstrap data set (BSDS). It returns an
 // [*Error] if the report is truncated, has unrecognized text in a log table, or is not such
 // a report. Sections may come in any order, and unknown sections are skipped.
@@ -42,7 +29,12 @@ func Parse(body []byte) (Report, error) {
 	return p.report, nil
 }
 
-// parser holds the state of [Parse] between lines.
+// parser holds the state of [Parse] between lines. The sections of a report are the
+// header, the log tables (one each for the active and the archive logs of copy 1 and copy
+// 2), the conditional restart records and the checkpoint queue.
+//
+// A report is printer output, so a line may start with an ASA control character (0, 1, +
+// or -) that tells the printer how to advance the paper.
 type parser struct {
 	report     Report
 	lineNumber int // from 1

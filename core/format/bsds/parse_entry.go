@@ -1,7 +1,6 @@
 package bsds
 
 import (
-	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -10,8 +9,11 @@ import (
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
-// This file parses the entries of a log table in the printed report of a BSDS (a queue
-// manager's list of its log data sets). An entry describes one log data set. For example:
+// pendingEntry is a log entry that is being parsed. Depending on the release, an entry
+// takes one or several lines: RBAs first, then times and LRSNs in either order, with
+// attributes beside any of them. Values are therefore recognized by their format.
+//
+// For example:
 //
 //	START RBA/LRSN/TIME   END RBA/LRSN/TIME     DATE     LTIME
 //	00000003C000          000000048FFF          2026.028 08:02
@@ -23,10 +25,6 @@ import (
 // just like RBAs. The entry also has a start and end time, a creation time (DATE and
 // LTIME), a name (DSN) and attributes. A value is "labelled" if it is printed as
 // NAME=value. testdata has a sample of each layout.
-
-// pendingEntry is a log entry that is being parsed. Depending on the release, an entry
-// takes one or several lines: RBAs first, then times and LRSNs in either order, with
-// attributes beside any of them. Values are therefore recognized by their format.
 type pendingEntry struct {
 	log          Log
 	addresses    [allAddresses]string // indexed by startRBAIndex and the following constants
@@ -351,7 +349,8 @@ func (e *pendingEntry) split(line int) *pendingEntry {
 	e.pendingDate = ""
 	next.log.Created = e.log.Created
 	e.log.Created = time.Time{}
-	e.times, next.times = e.times[:e.beforeLRSNs.timeCount], e.times[e.beforeLRSNs.timeCount:]
+	next.times = e.times[e.beforeLRSNs.timeCount:]
+	e.times = e.times[:e.beforeLRSNs.timeCount]
 	return next
 }
 
@@ -404,7 +403,11 @@ func (e *pendingEntry) addTime(value string) {
 // date of the creation time that was set earlier.
 func (e *pendingEntry) setCreated(timeOfDay string) {
 	date := e.pendingDate
-	if earlier := cmp.Or(e.log.Created, e.beforeLRSNs.created); date == "" && !earlier.IsZero() {
+	earlier := e.log.Created
+	if earlier.IsZero() {
+		earlier = e.beforeLRSNs.created
+	}
+	if date == "" && !earlier.IsZero() {
 		// year and day of the year, as the report prints it
 		date = earlier.Format("2006.002")
 	}
@@ -444,7 +447,9 @@ func (e *pendingEntry) finish() string {
 		e.setCreated("00:00")
 	}
 	log := &e.log
-	log.Created = cmp.Or(log.Created, e.beforeLRSNs.created)
+	if log.Created.IsZero() {
+		log.Created = e.beforeLRSNs.created
+	}
 	for i, dst := range []*address{&log.Start.address, &log.End.address, &log.StartLRSN.address, &log.EndLRSN.address} {
 		if e.addresses[i] != "" {
 			*dst, _ = parseAddress("", e.addresses[i]) // already checked by isAddress

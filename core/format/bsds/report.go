@@ -5,11 +5,6 @@ import (
 	"time"
 )
 
-// This file defines the parsed report. A bootstrap data set (BSDS) lists the active logs
-// of a z/OS queue manager and the archive logs to which they were copied ("offloaded").
-// The utility CSQJU004 prints it. A position in the log is given as a byte address
-// ([RBA]) or as a timestamp ([LRSN]).
-
 // Copies is the maximum number of log copies. The system parameters TWOACTV and TWOARCH
 // turn on the second copy of the active and the archive logs.
 const Copies = 2

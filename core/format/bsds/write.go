@@ -8,11 +8,6 @@ import (
 	"time"
 )
 
-// This file writes a [Report] in the format of CSQJU004, the z/OS utility that prints a
-// bootstrap data set (BSDS), which is a queue manager's list of its log data sets. The
-// "1" or "0" at the start of a line is a printer control character: new page, or blank
-// line. [RBA] and [LRSN] are positions in the log.
-
 // Time layouts. The times of logs are printed to tenths of a second, and the timestamps in
 // the header to hundredths.
 const (
@@ -28,6 +23,9 @@ const (
 //
 // [Parse] reads the report back unchanged, except for fractions of a second that are not
 // printed.
+//
+// The "1" or "0" at the start of a line is a printer control character: new page, or
+// blank line.
 func (r Report) String() string {
 	var b bytes.Buffer
 	r.writeHeader(&b)

@@ -51,8 +51,8 @@ func DeleteReceiver(library, name string, options ...DeleteOption) (Command, err
 // of up to 50 printable ASCII characters. The command fails with CPF7302 if the file
 // exists.
 func CreateSaveFile(file Qualified, text string) (Command, error) {
-	name, err := objectValue(file.Library, file.Name)
-	if err = errors.Join(err, checkDescription(text)); err != nil {
+	name, nameErr := objectValue(file.Library, file.Name)
+	if err := errors.Join(nameErr, checkDescription(text)); err != nil {
 		return Command{}, fmt.Errorf("creating a save file: %w", err)
 	}
 	params := []Param{{Keyword: "FILE", Values: []Value{name}}}

@@ -5,9 +5,6 @@ import (
 	"strings"
 )
 
-// This file has the rules for names and words in IBM i control language (CL). A word is
-// any unquoted value. A special value is a word that starts with an asterisk, such as *ALL.
-
 // isNameChar reports whether c may follow the first character of an unquoted name.
 func isNameChar(c rune) bool {
 	return isNameStart(c) || '0' <= c && c <= '9' || c == '_' || c == '.' || 'a' <= c && c <= 'z'
@@ -21,7 +18,8 @@ func isNameStart(c rune) bool {
 // variable, number or operator. A semicolon, for example, may not.
 func isWordChar(c rune) bool { return isNameChar(c) || strings.ContainsRune("*/&%:+-=<>|,", c) }
 
-// isWord reports whether the parser would read text as a single word, unchanged.
+// isWord reports whether the parser would read text as a single word (an unquoted value),
+// unchanged.
 func isWord(text string) bool {
 	// A word has no lower case outside double quotes, only printable non-blank ASCII
 	// inside them, and no /* that would open a comment.

@@ -73,20 +73,20 @@ func parseLine(line logicalLine) (Command, error) {
 		return Command{}, p.errorHere("command is longer than 32702 characters")
 	}
 	command, err := p.parseLabelAndName()
-	for err == nil && p.skipSeparator() {
-		var param Param
-		if param, err = p.parseParam(); err != nil {
-			break
-		}
-		if problem := command.add(param); problem != "" {
-			err = p.errorHere(problem)
-		}
-	}
-	if err == nil && p.pos < len(p.text) {
-		err = p.errorHere("missing blank between parameters")
-	}
 	if err != nil {
 		return Command{}, err
+	}
+	for p.skipSeparator() {
+		param, err := p.parseParam()
+		if err != nil {
+			return Command{}, err
+		}
+		if problem := command.add(param); problem != "" {
+			return Command{}, p.errorHere(problem)
+		}
+	}
+	if p.pos < len(p.text) {
+		return Command{}, p.errorHere("missing blank between parameters")
 	}
 	return command, nil
 }
@@ -124,7 +124,8 @@ func (p *parser) parseLabelAndName() (command Command, err error) {
 		command.Label = first
 		p.pos++
 		p.skipBlanks()
-		if first, err = p.parseWord(noStop); err != nil {
+		first, err = p.parseWord(noStop)
+		if err != nil {
 			return command, err
 		}
 	}
@@ -253,7 +254,8 @@ func (p *parser) parseQuoted() (string, error) {
 			b.WriteRune(p.text[p.pos])
 			continue
 		}
-		if p.pos++; p.peek() != '\'' {
+		p.pos++
+		if p.peek() != '\'' {
 			return b.String(), nil
 		}
 		b.WriteByte('\'')

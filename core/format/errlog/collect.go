@@ -7,25 +7,16 @@ import (
 	"slices"
 )
 
-// This file builds the result of [Watermarks], which summarizes the error logs of a queue
-// manager. A record is one message in such a log. The summary has these parts:
-//
-//   - Marks: the newest messages that name a recovery point, that is, the oldest extent
-//     that a restart or media recovery needs; see [Mark].
-//   - The newest messages that say that the queue manager was created, started or ended.
-//   - Notices: other messages of interest to the administrator; see [Notice].
-//   - Damage: the unreadable parts of the logs; see [Damage].
-//
-// Files arrive in any order, and a date such as 01/02/2018 may become clear only from
-// later records. For each kind of message, a newestTracker therefore keeps the records
-// that could be the newest, called candidates. buildMarks chooses among them at the end.
-
 // maxSeenRecords limits the number of record hashes kept for duplicate detection.
 const maxSeenRecords = 1 << 16
 
 // collector accumulates the results from the error logs of one queue manager. It groups
 // the files into series. A series is a log together with its rotated copies, such as
 // AMQERR01.LOG to AMQERR03.LOG (see series.go).
+//
+// Files arrive in any order, and a date such as 01/02/2018 may become clear only from
+// later records. For each kind of message, a newestTracker therefore keeps the records
+// that could be the newest, called candidates. buildMarks chooses among them at the end.
 type collector struct {
 	queueManager string
 	series       []*series

@@ -5,16 +5,6 @@ import (
 	"strings"
 )
 
-// This file parses the console output of an MQ container in the "basic" format, which has
-// lines like this:
-//
-//	2025-10-27 14:19:42.542 | 2025-10-27T19:19:42.003Z AMQ7229I: ... [ArithInsert1(4), CommentInsert1(QM1)]
-//
-// The first timestamp comes from the log collector and the second from the message.
-// Either may appear alone. The list in brackets holds the inserts: the values that MQ
-// substituted into the message text. Output of the container itself and of its web server
-// is skipped.
-
 const (
 	timestampShape    = "0000-00-00T00:00:00"
 	timestampLength   = len(timestampShape)
@@ -60,6 +50,15 @@ func trailingTimestamp(text []byte) int {
 // scanConsole emits a record, or reports damage, for each message in a console line. It
 // returns whether the line has any message. If it has several, all but the last are torn
 // (only partly written).
+//
+// A line in the "basic" format of an MQ container looks like this:
+//
+//	2025-10-27 14:19:42.542 | 2025-10-27T19:19:42.003Z AMQ7229I: ... [ArithInsert1(4), CommentInsert1(QM1)]
+//
+// The first timestamp comes from the log collector and the second from the message.
+// Either may appear alone. The list in brackets holds the inserts: the values that MQ
+// substituted into the message text. Output of the container itself and of its web server
+// is skipped.
 func (s *scanner) scanConsole(l line) bool {
 	s.messageStarts = appendMessageStarts(s.messageStarts[:0], l.text)
 	starts := s.messageStarts

@@ -5,12 +5,6 @@ import (
 	"time"
 )
 
-// The order of day, month and year in a local date depends on the locale, so 01/02/2018
-// can be in January or February. This file infers the order from the other records of
-// the same [series]: 25/02/2018, for example, rules out month first. Dates with
-// different separators ("/", ".", "-") come from different locales, so each separator
-// is tracked on its own.
-
 // maxDateSeparators limits the number of date formats tracked per series.
 const maxDateSeparators = 16
 
@@ -19,6 +13,12 @@ const maxZoneOffset = 15 * time.Hour
 
 // learnDateOrder rules out the orders in which the record's local date is invalid, or
 // too far from the record's UTC time if it has one.
+//
+// The order of day, month and year in a local date depends on the locale, so 01/02/2018
+// can be in January or February. The order is inferred from the other records of the same
+// [series]: 25/02/2018, for example, rules out month first. Dates with different
+// separators ("/", ".", "-") come from different locales, so each separator is tracked on
+// its own.
 func (ser *series) learnDateOrder(r Record) {
 	dateOnly, _, _ := strings.Cut(r.Date, " ") // without the time of day
 	if r.Date == "" || dateOnly == ser.lastDate {

@@ -10,17 +10,14 @@ import (
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
-// This file extracts values from a message: the name of a log extent, the queue manager,
-// and statistics. The text may be in any language, so values are recognized by their
-// form, such as S0000104.LOG, and not by the words around them. Values may also be in the
-// inserts, which MQ substituted into the text: Record.Comment holds the string inserts
-// and Record.Arith the numeric ones.
-
 const extentLength = len("S0000104.LOG")
 
 // Extent returns the extent named in the record's text or inserts. It returns an error,
 // rather than guess, if there is none or more than one. A name split across two lines is
 // not recognized.
+//
+// The text may be in any language, so the name is recognized by its form, such as
+// S0000104.LOG, and not by the words around it.
 func (r Record) Extent() (string, error) {
 	names := appendExtents(nil, r.Text)
 	for _, insert := range r.Comment {
@@ -48,7 +45,8 @@ func appendExtents(names []string, text string) []string {
 		if !isExtentName(name) || !isWholeWord(text, i, extentLength) {
 			continue
 		}
-		if name = strings.ToUpper(name); !slices.Contains(names, name) {
+		name = strings.ToUpper(name)
+		if !slices.Contains(names, name) {
 			names = append(names, name)
 		}
 	}

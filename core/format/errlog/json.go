@@ -6,15 +6,6 @@ import (
 	"strings"
 )
 
-// This file parses JSON error logs. Such a log has one object per line; the file as a
-// whole is not valid JSON. A shortened example:
-//
-//	{"ibm_messageId":"AMQ7467I","ibm_commentInsert1":"QM1","message":"AMQ7467I: The oldest..."}
-//
-// An object is torn if it was only partly written. The next object then starts on the
-// same line. Inserts are the values that MQ substituted into the message text: numbers in
-// ibm_arithInsertN and strings in ibm_commentInsertN.
-
 // maxExtraObjects limits how many objects are parsed in one line after the first.
 const maxExtraObjects = 64
 
@@ -44,6 +35,14 @@ func hasObject(text []byte) bool { return nextObject(text, 0) >= 0 }
 // scanObjects reports the records and the damage (torn or inconsistent objects, and stray
 // text outside any object) in a line, starting at offset at. Objects that are not queue
 // manager messages are skipped.
+//
+// A JSON error log has one object per line. A shortened example:
+//
+//	{"ibm_messageId":"AMQ7467I","ibm_commentInsert1":"QM1","message":"AMQ7467I: The oldest..."}
+//
+// An object is torn if it was only partly written. The next object then starts on the
+// same line. Inserts are the values that MQ substituted into the message text: numbers in
+// ibm_arithInsertN and strings in ibm_commentInsertN.
 func (s *scanner) scanObjects(l line, at int) {
 	text := string(l.text)
 	s.damageReported = false
@@ -165,10 +164,11 @@ func fieldIndex(key string) int {
 func (f *objectFields) set(key, value string) bool {
 	field := fieldIndex(key)
 	if field >= 0 || strings.HasPrefix(key, "ibm_commentInsert") {
-		var ok bool
-		if value, ok = unescape(value); !ok {
+		unescaped, ok := unescape(value)
+		if !ok {
 			return false
 		}
+		value = unescaped
 	}
 	if field < 0 {
 		// JSON logs show an unused numeric insert as 0, whereas text logs omit it. Skip it,
@@ -296,7 +296,8 @@ func (o *objectReader) skipNested() bool {
 		case '{', '[':
 			depth++
 		case '}', ']':
-			if depth--; depth == 0 {
+			depth--
+			if depth == 0 {
 				o.pos++
 				return true
 			}

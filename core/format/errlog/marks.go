@@ -6,13 +6,6 @@ import (
 	"io"
 )
 
-// This file defines [Watermarks] and its result. A "mark" (or watermark) is a recovery
-// point that the queue manager wrote to its error log: the oldest log extent that a
-// restart needs (AMQ7467) or that media recovery needs (AMQ7468).
-//
-// In this file "log" means an error log, and a record is one message in it. "Damage" is a
-// part of an error log that cannot be parsed, not a damaged MQ object.
-
 // maxListed limits how many damaged parts and rejected messages are listed individually.
 // All are counted.
 const maxListed = 100

@@ -5,21 +5,6 @@ import (
 	"time"
 )
 
-// This file finds the newest message with a given [Meaning] in a queue manager's error
-// logs. It matters most for the messages that report a recovery point, that is, the
-// oldest log extent that a recovery needs. The result for those is a [Mark].
-//
-// Each message is one record. A series is an error log with its rotated copies, such as
-// AMQERR01.LOG to AMQERR03.LOG. Records can be ordered in three ways:
-//   - by position (file and offset), but only within one series;
-//   - by UTC time, which not every record has;
-//   - by local date, that is, the date and time of day in the writer's locale.
-//
-// These orders may disagree, because a clock can be set back, and because a local date
-// such as 01/02/2018 can be read day first or month first (see dateOrder). Every record
-// that is the newest in one of the orders is therefore kept as a candidate. The field
-// Clock of a record says which kind of time it has: UTC, Local, Ambiguous or none.
-
 // candidate is a record that may be the newest, with the data needed to order it.
 type candidate struct {
 	FileRecord
@@ -34,6 +19,16 @@ type candidate struct {
 
 // newestTracker keeps the records of one series that could be the newest: by position, by
 // UTC time, and by local date in each way of reading a date (day, month or year first).
+//
+// Records can be ordered in three ways:
+//   - by position (file and offset), but only within one series;
+//   - by UTC time, which not every record has;
+//   - by local date, that is, the date and time of day in the writer's locale.
+//
+// These orders may disagree, because a clock can be set back, and because a local date
+// such as 01/02/2018 can be read day first or month first (see dateOrder). Every record
+// that is the newest in one of the orders is therefore kept as a candidate. The field
+// Clock of a record says which kind of time it has: UTC, Local, Ambiguous or none.
 type newestTracker struct {
 	byPosition, byTime candidate // an empty slot has a nil series
 	byDate             [numDateOrders]datedCandidate
@@ -198,7 +193,8 @@ var lifecycleEvents = []Meaning{Created, Starting, Started, Ended}
 func (c *collector) laterLifecycleEvent(mark candidate) *FileRecord {
 	for _, meaning := range lifecycleEvents {
 		for _, event := range c.candidates(func(ser *series) *newestTracker { return &ser.newest[meaning] }) {
-			if event = resolveDate(event); !event.afterReplay && !isCertainlyAfter(mark, event) {
+			event = resolveDate(event)
+			if !event.afterReplay && !isCertainlyAfter(mark, event) {
 				return &event.FileRecord
 			}
 		}
@@ -209,7 +205,8 @@ func (c *collector) laterLifecycleEvent(mark candidate) *FileRecord {
 func newestOf(list []candidate) candidate {
 	var found candidate
 	for i, record := range list {
-		if record = resolveDate(record); i == 0 || isNewer(record, found) {
+		record = resolveDate(record)
+		if i == 0 || isNewer(record, found) {
 			found = record
 		}
 	}

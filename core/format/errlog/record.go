@@ -156,7 +156,8 @@ func (r *Record) setTime(stamp string) {
 	at, ok := parseMQTimestamp(stamp)
 	if !ok {
 		var err error
-		if at, err = time.Parse(time.RFC3339Nano, stamp); err != nil {
+		at, err = time.Parse(time.RFC3339Nano, stamp)
+		if err != nil {
 			return
 		}
 	}

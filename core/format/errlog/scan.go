@@ -7,13 +7,6 @@ import (
 	"iter"
 )
 
-// This file has the main loop of [Scan], which passes each line to the parser for its
-// layout: text.go, json.go or console.go. A JSON record (an "object") and a console
-// record each take one line. A text record spans several lines, from a header ("DATE TIME
-// - Process(...) ...") to a trailer (a line of dashes), and is "pending" until its
-// trailer has been read. A record is "torn" if it was only partly written; see
-// [DamageKind] for all kinds of damage.
-
 // Scan iterates over the records of one log in file order. A [*Damage] error describes
 // one unreadable part, and iteration continues after it. Any other error is a read error
 // and ends the iteration. The log is read once, in bounded memory.
@@ -27,7 +20,9 @@ func Scan(log io.Reader) iter.Seq2[Record, error] {
 	}
 }
 
-// scanner holds the state of Scan.
+// scanner holds the state of Scan, and passes each line to the parser for its layout. A
+// JSON record (an "object") and a console record each take one line. A text record spans
+// several lines, and is "pending" until its trailer has been read.
 type scanner struct {
 	*lineReader
 	yield func(Record, error) bool

@@ -5,27 +5,6 @@ import (
 	"strings"
 )
 
-// This file parses records in the text layout, which look like this:
-//
-//	12/29/2018 11:31:51 PM - Process(14223.1) User(mqm) Program(amqzmuc0)
-//	                    Host(h) Installation(Installation1)
-//	                    VRMF(9.1.0.0) QMgr(QM1)
-//	                    Time(2018-12-29T23:31:51.943Z)
-//	                    CommentInsert1(...)
-//	                   (blank)
-//	AMQ7467I: the message, on one or more lines
-//	                   (blank)
-//	EXPLANATION and ACTION, in the language of the queue manager
-//	----- amqxxxx.c : 439 ----------------------------------------
-//
-// The lines above the message are the header, EXPLANATION and ACTION are the body, and
-// the line of dashes is the trailer. VRMF is the MQ version, and an insert is a value
-// that MQ substituted into the message. A record is "torn" if it was only partly written.
-//
-// In MQ 7.0 the message directly follows the first line. Up to 8.0 the trailer has only
-// dashes. Windows indents the header by 22 blanks. Only the date is localized in the
-// header.
-
 // Minimum and usual length of the trailer line. If the file ends in a trailer without a
 // line ending, the trailer is complete only if it has the usual length.
 const (
@@ -79,7 +58,26 @@ const (
 	recordTooLong                    // the record exceeds maxRecord bytes
 )
 
-// pendingRecord is a text record that is being read.
+// pendingRecord is a text record that is being read. Such a record looks like this:
+//
+//	12/29/2018 11:31:51 PM - Process(14223.1) User(mqm) Program(amqzmuc0)
+//	                    Host(h) Installation(Installation1)
+//	                    VRMF(9.1.0.0) QMgr(QM1)
+//	                    Time(2018-12-29T23:31:51.943Z)
+//	                    CommentInsert1(...)
+//	                   (blank)
+//	AMQ7467I: the message, on one or more lines
+//	                   (blank)
+//	EXPLANATION and ACTION, in the language of the queue manager
+//	----- amqxxxx.c : 439 ----------------------------------------
+//
+// The lines above the message are the header, EXPLANATION and ACTION are the body, and
+// the line of dashes is the trailer. VRMF is the MQ version, and an insert is a value
+// that MQ substituted into the message. A record is "torn" if it was only partly written.
+//
+// In MQ 7.0 the message directly follows the first line. Up to 8.0 the trailer has only
+// dashes. Windows indents the header by 22 blanks. Only the date is localized in the
+// header.
 type pendingRecord struct {
 	line   int   // number of the record's first line
 	offset int64 // position of the record in the file
@@ -268,7 +266,8 @@ func matchingParen(text string) int {
 		case '(':
 			depth++
 		case ')':
-			if depth--; depth == 0 {
+			depth--
+			if depth == 0 {
 				return i
 			}
 		}

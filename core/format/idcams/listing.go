@@ -7,7 +7,7 @@ import (
 )
 
 // Listing is the parsed output of LISTCAT, the IDCAMS command that lists entries of the
-// z/OS catalog. Upper-case names in the comments of this file are fields of that output.
+// z/OS catalog. Upper-case names in the comments of its types are fields of that output.
 type Listing struct {
 	NonVSAM  []NonVSAM
 	Clusters []Cluster

@@ -10,11 +10,6 @@ import (
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
-// This file parses the output of LISTCAT into the types of listing.go. Each catalog entry
-// starts with a line such as "NONVSAM ------- NAME". The following lines hold fields, which
-// are a name, dashes and a value (EXTENTS------250), and attributes, which are single words
-// (LINEAR). testdata has samples.
-
 // Parse parses the output of LISTCAT. It returns an [*Error] if the listing or one of its
 // lines is truncated, because values or entries could then be missing.
 func Parse(body []byte) (Listing, error) {
@@ -38,6 +33,10 @@ func Parse(body []byte) (Listing, error) {
 	return p.listing, nil
 }
 
+// parser holds the state of [Parse] between lines. Each catalog entry starts with a line
+// such as "NONVSAM ------- NAME". The following lines hold fields, which are a name,
+// dashes and a value (EXTENTS------250), and attributes, which are single words (LINEAR).
+// testdata has samples.
 type parser struct {
 	listing    Listing
 	clusters   []Cluster

@@ -139,7 +139,8 @@ func (p *parser) parseAddmqinf(text string) {
 	var values []string
 	for i := 1; i < len(words); i++ {
 		flag := words[i]
-		if i++; (flag != "-s" && flag != "-v") || i == len(words) {
+		i++
+		if (flag != "-s" && flag != "-v") || i == len(words) {
 			p.addProblem("unknown or incomplete addmqinf parameter")
 			return
 		}

@@ -6,10 +6,6 @@ import (
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
-// This file scans the attributes in one line of a response. An attribute is NAME(value)
-// or a bare NAME, and an attribute list is a sequence of attributes separated by blanks,
-// such as "QUEUE(A) CURDEPTH(0)".
-
 // listState says how the scan of an attribute list ended.
 type listState uint8
 
@@ -19,7 +15,9 @@ const (
 	listUnterminated                  // the text ends inside a value: the line is wrapped or truncated
 )
 
-// attributeList is the result of [scanAttributeList].
+// attributeList is the result of [scanAttributeList]. An attribute is NAME(value) or a
+// bare NAME, and an attribute list is a sequence of attributes separated by blanks, such
+// as "QUEUE(A) CURDEPTH(0)".
 type attributeList struct {
 	attributes     []Attribute
 	rest           string // the remaining text, which starts with the next message

@@ -15,7 +15,8 @@ func ParseCommand(text string) (Command, error) {
 	var found Command
 	count := 0
 	err := forEachCommand(text, func(parser *commandParser, command Command, start int) error {
-		if count++; count > 1 {
+		count++
+		if count > 1 {
 			parser.pos = start
 			return parser.errorHere("unexpected second command")
 		}
@@ -99,7 +100,8 @@ func (p *commandParser) parseParam() (Param, error) {
 		return Param{}, err
 	}
 	saved := p.pos
-	if p.skipBlanks(); p.peek() != '(' {
+	p.skipBlanks()
+	if p.peek() != '(' {
 		p.pos = saved
 		return Param{Keyword: keyword}, nil
 	}
@@ -146,7 +148,8 @@ func (p *commandParser) parseValues() ([]string, error) {
 			return values, nil
 		case c == ',' && len(values) > 0:
 			p.pos++
-			if p.skipBlanks(); p.peek() == ',' || p.peek() == ')' {
+			p.skipBlanks()
+			if p.peek() == ',' || p.peek() == ')' {
 				return nil, p.errorHere("expected a value")
 			}
 			separated = true
@@ -204,7 +207,8 @@ func (p *commandParser) parseQuoted() (string, error) {
 			b.WriteRune(p.text[p.pos])
 			continue
 		}
-		if p.pos++; p.peek() != '\'' {
+		p.pos++
+		if p.peek() != '\'' {
 			return b.String(), nil
 		}
 		b.WriteByte('\'')

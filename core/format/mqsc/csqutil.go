@@ -138,7 +138,10 @@ func (f *utilityFilter) filterLine(text string, overprinted bool) string {
 	case overprinted && text == f.previousLine:
 		return ""
 	}
-	if f.inResponse = f.inResponse || isMessage; !f.inResponse {
+	if isMessage {
+		f.inResponse = true
+	}
+	if !f.inResponse {
 		return ""
 	}
 	f.previousLine = text

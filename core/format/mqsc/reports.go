@@ -8,11 +8,6 @@ import (
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
-// This file parses the free-text reports that z/OS prints for commands such as DISPLAY
-// LOG and DISPLAY USAGE. Each report is a multiline message with an ID such as CSQJ322I.
-// Positions in the log are given as an RBA (relative byte address) or, in a queue-sharing
-// group, as an LRSN (log record sequence number), in 12 or 16 hexadecimal digits.
-
 // Setting is a parameter in a DISPLAY LOG, ARCHIVE or SYSTEM report: its initial value
 // and the value from a SET command, if any.
 type Setting struct {
@@ -70,7 +65,9 @@ func (m Message) Settings() []Setting {
 			setting.Set = line[parts[6]:parts[7]]
 			setting.Changed = true
 		case setColumn >= 0 && parts[4] >= setColumn:
-			setting.Initial, setting.Set, setting.Changed = "", setting.Initial, true
+			setting.Set = setting.Initial
+			setting.Initial = ""
+			setting.Changed = true
 		}
 		settings = append(settings, setting)
 	}

@@ -7,16 +7,6 @@ import (
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
-// This file parses the text that MQ prints in response to an MQSC command. The text
-// consists of messages, each with an ID, and attributes of the form NAME(value):
-//
-//	AMQ8409I: Display Queue details.
-//	   QUEUE(A)                                TYPE(QLOCAL)
-//	   CURDEPTH(3)
-//
-// An "attribute list" is the attributes on one line, and an "object" is all attributes of
-// one queue, channel or the like. A long value may be wrapped onto further lines.
-
 const (
 	maxWrappedLines    = 100     // number of lines that one value may be wrapped onto
 	maxAttributeStarts = 64      // number of positions in a message's text that are tried as the start of its attributes
@@ -64,6 +54,15 @@ func parseLines(lines []string, store *attributeStore) (Response, error) {
 
 // responseParser builds a Response line by line. A line holds a message, an attribute
 // list (see [attributeList]) or plain text that belongs to the previous message.
+//
+// For example:
+//
+//	AMQ8409I: Display Queue details.
+//	   QUEUE(A)                                TYPE(QLOCAL)
+//	   CURDEPTH(3)
+//
+// An "attribute list" is the attributes on one line, and an "object" is all attributes of
+// one queue, channel or the like. A long value may be wrapped onto further lines.
 type responseParser struct {
 	lines []string
 	// index of the current line

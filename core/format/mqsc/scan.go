@@ -5,10 +5,6 @@ import (
 	"unicode/utf8"
 )
 
-// The functions in this file classify the lines of a response to an MQSC command, as
-// printed by runmqsc or on a z/OS console. They avoid regular expressions because
-// responses are long; scan_test.go compares them with the equivalent expressions.
-
 // maxIDPrefix is the number of characters allowed before a message ID. They may hold a
 // time, a job ID or a reply number.
 const maxIDPrefix = 64
@@ -16,6 +12,9 @@ const maxIDPrefix = 64
 // findMessageID returns the start and end of the message ID in a line. The ID may follow
 // a time, job ID or reply number, but not prose (see [hasProse]). Both kinds of ID,
 // AMQ... and CSQ..., have a Q as their third letter.
+//
+// Like the other functions that classify lines, it avoids regular expressions because
+// responses are long; scan_test.go compares them with the equivalent expressions.
 func findMessageID(line string) (from, to int, found bool) {
 	for at := 2; at < len(line); at++ {
 		if line[at] != 'Q' {
@@ -25,7 +24,8 @@ func findMessageID(line string) (from, to int, found bool) {
 		if from > 0 && isWordByte(line[from-1]) {
 			continue
 		}
-		if to = endOfID(line, from); to > 0 {
+		to = endOfID(line, from)
+		if to > 0 {
 			return from, to, canPrecedeID(line[:from])
 		}
 	}

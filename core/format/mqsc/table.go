@@ -155,7 +155,8 @@ func columnsFromRows(rows []string) []tableColumn {
 			}
 		}
 		for i, span := range spans {
-			columns[i].start, columns[i].end = min(columns[i].start, span[0]), max(columns[i].end, span[1])
+			columns[i].start = min(columns[i].start, span[0])
+			columns[i].end = max(columns[i].end, span[1])
 		}
 	}
 	return columns

@@ -85,7 +85,8 @@ func compareAttributes(object string, before, after attributes) []AttributeChang
 	}
 	var changes []AttributeChange
 	for _, name := range allKeys(before, after) {
-		switch from, to := before[name], after[name]; {
+		from, to := before[name], after[name]
+		switch {
 		case from == to, isSwitchedByEvent(name, before, after):
 		case isSecret(object, name, from+" "+to):
 			changes = append(changes, AttributeChange{Name: name, Hidden: true})

@@ -277,7 +277,8 @@ func (c Configuration) addCommand(command mqsc.Command) {
 		if p.Values == nil { // such as TRIGGER and NOTRIGGER
 			pairs = append(pairs, strings.TrimPrefix(p.Keyword, "NO"), p.Keyword)
 		} else {
-			pairs = append(pairs, p.Keyword, cmp.Or(strings.TrimRight(strings.Join(p.Values, ","), " "), "''"))
+			value := strings.TrimRight(strings.Join(p.Values, ","), " ")
+			pairs = append(pairs, p.Keyword, cmp.Or(value, "''"))
 		}
 	}
 	c.add(objectName(command), pairs)

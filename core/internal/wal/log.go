@@ -181,11 +181,14 @@ type Record struct {
 func Records(d fsys.FS, files Files, id ID, from Position) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
 		s := scan{disk: d, id: id, at: from, yield: yield}
-		for more := true; more; s.at.Segment++ {
+		for ; ; s.at.Segment++ {
 			name := files.SegmentFile(s.at.Segment)
-			var err error
-			if more, err = s.readSegment(name); err != nil {
+			more, err := s.readSegment(name)
+			if err != nil {
 				yield(Record{}, &SegmentError{s.at, name, err})
+			}
+			if !more {
+				return
 			}
 		}
 	}

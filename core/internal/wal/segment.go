@@ -195,11 +195,13 @@ func (w *Writer) Force() error {
 	if w.err != nil || w.Header == w.forced {
 		return w.err
 	}
-	if w.err = w.file.Sync(); w.err == nil {
-		_, err := w.file.WriteAt(w.encode(), 0)
-		w.err = errors.Join(err, w.file.Sync())
-		w.forced = w.Header
+	w.err = w.file.Sync()
+	if w.err != nil {
+		return w.err
 	}
+	_, err := w.file.WriteAt(w.encode(), 0)
+	w.err = errors.Join(err, w.file.Sync())
+	w.forced = w.Header
 	return w.err
 }
 

@@ -9,19 +9,6 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// This file finds, among the copies in the stores, the receiver that came directly
-// before or after a given receiver. The name alone cannot identify it, because names
-// are reused. Receiver B is adjacent to, and follows, receiver A if:
-//   - B was attached within one second of when A was detached, and
-//   - B's first sequence number is A's last plus one, unless B restarts at 1 or one of
-//     the numbers is unknown.
-//
-// Names only narrow the search. MQ generates names that end in a five-digit "name
-// number": AMQA000124 has the name number 124, and is normally followed by AMQA000125.
-//
-// timeline.go puts the results on the timeline, the ordered list of a journal's
-// receivers.
-
 // archivedReceiver is a receiver that has at least one copy in a store.
 type archivedReceiver struct {
 	lifetime
@@ -51,6 +38,15 @@ func (r Receiver) startBoundary() boundary { return boundary{r.ID, r.Attach, r.F
 func (r Receiver) endBoundary() boundary   { return boundary{r.ID, r.Detach, r.Last, r.Next} }
 
 // archiveIndex finds archived receivers by name and by adjacency.
+//
+// The name alone cannot identify a receiver, because names are reused. Receiver B is
+// adjacent to, and follows, receiver A if:
+//   - B was attached within one second of when A was detached, and
+//   - B's first sequence number is A's last plus one, unless B restarts at 1 or one of
+//     the numbers is unknown.
+//
+// Names only narrow the search. MQ generates names that end in a five-digit "name
+// number": AMQA000124 has the name number 124, and is normally followed by AMQA000125.
 type archiveIndex struct {
 	all    []*archivedReceiver // sorted by attach time
 	byName map[recovery.SegmentID][]*archivedReceiver
@@ -237,7 +233,9 @@ func (i *archiveIndex) best(edge boundary, candidates []*archivedReceiver, direc
 			score++
 		}
 		if score >= bestScore {
-			found, bestScore, tied = candidate, score, score == bestScore
+			tied = score == bestScore
+			found = candidate
+			bestScore = score
 		}
 	}
 	if tied {

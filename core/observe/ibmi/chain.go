@@ -7,8 +7,8 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// This file puts a journal's receivers in the order in which they were attached, that is,
-// in which the journal wrote to them. It uses these terms:
+// receiverChain holds a journal's receivers in the order in which they were attached,
+// that is, in which the journal wrote to them:
 //
 //   - The chain is the ordered list of receivers.
 //   - A link is the name of the previous or next receiver, which IBM i reports for each
@@ -17,8 +17,6 @@ import (
 //   - A break is the place between two fragments, where receivers are missing.
 //
 // For example, if receiver 3 of 1 to 5 was deleted, the fragments are 1-2 and 4-5.
-
-// receiverChain holds a journal's receivers in attach order.
 type receiverChain struct {
 	receivers []Receiver // oldest first
 	breaks    []int      // each index i marks a break between receivers[i-1] and receivers[i]

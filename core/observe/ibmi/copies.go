@@ -8,21 +8,6 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// This file decides which copies in the stores can be relied on in place of a journal
-// receiver.
-//
-// The timeline is the list of a journal's receivers, oldest first (see timeline.go). Each
-// element, a [slot], holds a receiver that is on the system (also called listed), a
-// receiver that is only in a store, or a gap, which stands for receivers that are in
-// neither.
-//
-// Once a receiver is deleted, a later run has to find its copy in order to put it on the
-// timeline. The name is not enough, because names are reused. So that run takes the next
-// newer receiver and searches the stores for its predecessor. For example, if AMQA000008
-// was attached at 10:15:00 and starts with sequence number 501, the predecessor is the
-// copy that was detached at 10:15:00 and ends with 500. If no copy fits, or several fit
-// equally well, the search fails and the receiver counts as missing.
-
 // receiverCopyRules holds the rules for validating the names of stored receivers.
 var receiverCopyRules = observe.CopyRules{
 	ValidName: func(id recovery.SegmentID) bool { return isObjectName(id.Library) && isObjectName(id.Name) },
@@ -98,6 +83,13 @@ func (jr *journalReader) verifiedCopy(r Receiver) *archivedReceiver {
 // after its receiver is deleted. newer holds the slots that follow that receiver, and the
 // search starts from newer[0]. If newer[0] is a gap, it returns true, because the gap
 // blocks deletion anyway.
+//
+// Once a receiver is deleted, a later run has to find its copy in order to put it on the
+// timeline. The name is not enough, because names are reused. So that run takes the next
+// newer receiver and searches the stores for its predecessor. For example, if AMQA000008
+// was attached at 10:15:00 and starts with sequence number 501, the predecessor is the
+// copy that was detached at 10:15:00 and ends with 500. If no copy fits, or several fit
+// equally well, the search fails and the receiver counts as missing.
 func (jr *journalReader) isFoundAsPredecessor(archived *archivedReceiver, newer []slot) bool {
 	if len(newer) == 0 {
 		return false

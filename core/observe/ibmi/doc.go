@@ -10,4 +10,8 @@
 // in a store, or a gap, which stands for receivers that are in neither. Each recovery
 // point is then located on the timeline. IBM i reports local times without a zone, so a
 // time can fit several receivers; the oldest is always used.
+//
+// A "listed" receiver is on the system, and an "archived" receiver has a copy in a store.
+// The listed receivers form the chain; a break is a place in it where receivers are
+// missing.
 package ibmi

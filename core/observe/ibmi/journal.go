@@ -297,9 +297,9 @@ func (jr *journalReader) readJournalRow(row mq.Row, library string) bool {
 			return false
 		}
 	}
-	count, err := mq.ReadNumber(row, "NUMBER_JOURNAL_RECEIVERS")
+	count, countErr := mq.ReadNumber(row, "NUMBER_JOURNAL_RECEIVERS")
 	remotes, remotesErr := mq.ReadNumber(row, "NUMBER_REMOTE_JOURNALS")
-	if err = errors.Join(err, remotesErr); err != nil || count > 1<<31 || remotes > 1<<31 {
+	if err := errors.Join(countErr, remotesErr); err != nil || count > 1<<31 || remotes > 1<<31 {
 		jr.AddFinding(finding.ResponseInvalid, "QSYS2.JOURNAL_INFO: line %d: %d receivers, %d remote journals: %v", row.Line, count, remotes, err)
 		return false
 	}

@@ -10,19 +10,6 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// This file finds the receiver that contains each recovery point. A recovery point is a
-// journal entry (a log record). MQ reports it in several places, called sources, by the
-// name of its receiver, by the time at which it was written, or by both.
-//
-// The search is over the timeline: a list of [slot] values, oldest first. A slot holds a
-// receiver that is on the system, a receiver that is only in a store, or a gap, which
-// stands for receivers that are in neither. A [lifetime] is the period in which a
-// receiver was attached, that is, written to; lifetimes[i] belongs to timeline[i].
-// jr.chain holds only the receivers on the system, oldest first.
-//
-// If several slots could hold the entry, the oldest is used, so that more receivers are
-// kept. For recovery points that are older than every slot, see locate_missing.go.
-
 // beforeAll is the index of a recovery point that is older than every slot.
 const beforeAll = -1
 
@@ -37,7 +24,8 @@ func (jr *journalReader) locatePoints(timeline []slot) ([]int, []slot) {
 	slotIndexes := make([]int, len(jr.points))
 	var unlocated []int
 	for i, point := range jr.points {
-		if slotIndexes[i] = jr.locate(timeline, lifetimes, point); slotIndexes[i] == beforeAll {
+		slotIndexes[i] = jr.locate(timeline, lifetimes, point)
+		if slotIndexes[i] == beforeAll {
 			unlocated = append(unlocated, i)
 		}
 	}

@@ -11,16 +11,6 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// This file handles recovery points whose receiver is missing. A recovery point is the
-// oldest journal entry that a restart or media recovery needs. MQ reports it in several
-// places, called sources, such as a message or DISPLAY QMSTATUS. The timeline is the list
-// of the journal's known receivers, on the system or in a store, oldest first; its
-// elements are called slots. A gap is a slot that stands for missing receivers.
-//
-// For the recovery points that are older than every slot (see locate.go), this file works
-// out how many different receivers they are in, and in which order, so that each missing
-// receiver is reported once.
-
 // missingReceiver is a receiver that contains a recovery point but is older than every
 // slot of the timeline. It becomes one gap at the start of the timeline, however many
 // sources refer to it. It is "named" if a source reports its name, and "unnamed" if only
@@ -35,6 +25,8 @@ type missingReceiver struct {
 // returns these receivers oldest first. unlocated holds the indexes into jr.points of the
 // points that fit no slot. It is unknown how many other receivers are missing between the
 // returned ones.
+//
+// The points are grouped so that each missing receiver is reported once.
 func (jr *journalReader) missingReceivers(timeline []slot, unlocated []int) []missingReceiver {
 	var named, unnamed []missingReceiver
 	for _, i := range unlocated {
@@ -70,7 +62,9 @@ func addNamed(named []missingReceiver, point recoveryPoint, pointIndex int) []mi
 		return append(named, missingReceiver{library: point.library, name: point.name, firstEntry: point.entryTime, lastEntry: point.entryTime, points: []int{pointIndex}})
 	}
 	r := &named[i]
-	r.library = cmp.Or(r.library, point.library)
+	if r.library == "" {
+		r.library = point.library
+	}
 	r.add(point.entryTime, pointIndex)
 	return named
 }
@@ -159,7 +153,7 @@ func (jr *journalReader) sameKind(a, b missingReceiver) bool {
 //     comes last.
 func (jr *journalReader) orderMissing(named, unnamed []missingReceiver) []missingReceiver {
 	timed := unnamed
-	untimed := []missingReceiver(nil)
+	var untimed []missingReceiver
 	for _, r := range named {
 		if r.firstEntry.IsZero() {
 			untimed = append(untimed, r)

@@ -64,7 +64,9 @@ func filterMessages(table *mq.Table, library, queue string, ids ...string) ([]me
 		}
 		sent, err := mq.ParseTimestamp(row.Text("MESSAGE_TIMESTAMP"))
 		if err != nil || sent.IsZero() {
-			firstErr = cmp.Or(firstErr, fmt.Errorf("line %d: %s has no time: %q", row.Line, id, row.Text("MESSAGE_TIMESTAMP")))
+			if firstErr == nil {
+				firstErr = fmt.Errorf("line %d: %s has no time: %q", row.Line, id, row.Text("MESSAGE_TIMESTAMP"))
+			}
 			continue
 		}
 		found = append(found, message{id, sent, row})

@@ -164,12 +164,16 @@ func (jr *journalReader) reportJournalingStopped(waiting []inquiry) {
 	var newest inquiry
 	count := 0
 	for _, inq := range waiting {
-		// Skip messages that are not about a failed write, that name another journal, or
-		// that are older than the last successful write.
-		if inq.id != writeFailedInquiry && inq.id != writeFailedMessage || !inq.mentions(jr.state.Journal.Library, jr.state.Journal.Name) || !jr.clock.mayFollow(inq.sent, jr.lastWritten()) {
+		if inq.id != writeFailedInquiry && inq.id != writeFailedMessage {
 			continue
 		}
-		if count++; count == 1 || inq.sent.After(newest.sent.Time) {
+		// Skip messages that name another journal, or that are older than the last
+		// successful write.
+		if !inq.mentions(jr.state.Journal.Library, jr.state.Journal.Name) || !jr.clock.mayFollow(inq.sent, jr.lastWritten()) {
+			continue
+		}
+		count++
+		if count == 1 || inq.sent.After(newest.sent.Time) {
 			newest = inq
 		}
 	}
@@ -205,7 +209,8 @@ func (jr *journalReader) reportWaitingJobs(waiting []inquiry) {
 		if !ok {
 			continue
 		}
-		if counts[id]++; counts[id] == 1 || inq.sent.After(newest[id].sent.Time) {
+		counts[id]++
+		if counts[id] == 1 || inq.sent.After(newest[id].sent.Time) {
 			newest[id] = inq
 		}
 	}

@@ -9,11 +9,6 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// This file compares the recovery points with those that earlier runs recorded, to detect
-// a log that has been reverted to an older state. There are two recovery points: the
-// oldest journal entry that a restart needs, and the oldest that media recovery needs
-// (see points.go). Normally they only move forward.
-
 // compareWithEarlierRuns checks that neither the restart point nor the media recovery
 // point has moved back since the last run, which would indicate a failover or restore. If
 // one has, it marks the log as reverted and adds a finding.

@@ -11,31 +11,6 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// A recovery point is the oldest journal entry that a restart, or a media recovery,
-// needs.
-//
-// The cases in this file modify fullSystem, a fake IBM i system. It has the receivers
-// AMQA000006 to AMQA000010, written 006 to 010 in the expected results; the store has
-// copies of 004 to 006. They were attached on 2026-05-27 at these times:
-//
-//	006 10:15   007 12:20   008 13:59   009 15:00   010 17:12
-//
-// The media recovery point is in 008 and the restart point in 009. The current time is
-// 2026-05-28 02:00. "Listed" receivers are those on the system.
-//
-// In a case, deletes lists the receivers that a plan would delete. It is empty if
-// deletion is blocked, and defaultDeletes is 006 and 007. points gives the receiver in
-// which each recovery point is located. timeline lists all receivers, with brackets
-// around those that are not on the system.
-//
-// The user space (an IBM i data object) AMQJRNINF holds the "published" recovery point,
-// which is the older of the two. For example:
-//
-//	AMQA000008LIBA      20260527140535123
-//
-// The first 10 characters are the receiver (asterisks if it was deleted), the next 10 its
-// library, and the rest is the time of a journal entry: 2026-05-27 14:05:35.123.
-
 // AMQJRNINF is read twice, and deletion is blocked if the point moved back in between.
 func TestUserSpaceReadTwice(t *testing.T) {
 	secondReading := func(space string) *fakeSystem { return fullSystem().with("user space, second reading", space) }
@@ -58,6 +33,28 @@ func TestUserSpaceReadTwice(t *testing.T) {
 // A recovery point is located by its receiver name and by the time of its journal entry.
 // If they allow several receivers, the oldest is used. A tie means that the entry was
 // written in the same second as a receiver was attached.
+//
+// The cases of the recovery point tests modify fullSystem, a fake IBM i system. It has
+// the receivers AMQA000006 to AMQA000010, written 006 to 010 in the expected results; the
+// store has copies of 004 to 006. They were attached on 2026-05-27 at these times:
+//
+//	006 10:15   007 12:20   008 13:59   009 15:00   010 17:12
+//
+// The media recovery point is in 008 and the restart point in 009. The current time is
+// 2026-05-28 02:00. "Listed" receivers are those on the system.
+//
+// In a case, deletes lists the receivers that a plan would delete. It is empty if
+// deletion is blocked, and defaultDeletes is 006 and 007. points gives the receiver in
+// which each recovery point is located. timeline lists all receivers, with brackets
+// around those that are not on the system.
+//
+// The user space (an IBM i data object) AMQJRNINF holds the "published" recovery point,
+// which is the older of the two. For example:
+//
+//	AMQA000008LIBA      20260527140535123
+//
+// The first 10 characters are the receiver (asterisks if it was deleted), the next 10 its
+// library, and the rest is the time of a journal entry: 2026-05-27 14:05:35.123.
 func TestLocateRecoveryPoint(t *testing.T) {
 	userSpace := func(text string) *fakeSystem {
 		return fullSystem().with("user space", text).without("messages").without("status")

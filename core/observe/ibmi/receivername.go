@@ -1,7 +1,5 @@
 package ibmi
 
-// This file parses and compares the names that MQ generates for journal receivers.
-
 // receiverName is a parsed receiver name. AMQA100042 consists of "AMQ", the journal's
 // letter (A), the restore digit (1) and a five-digit number (00042). The system
 // increments the number for each new receiver. Restoring the journal increments the

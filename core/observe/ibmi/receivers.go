@@ -78,23 +78,30 @@ func readReceiver(row mq.Row, queueManager string) (Receiver, error) {
 		ASP:      readASP(row),
 	}
 	r.State = receiverStates[strings.ToUpper(strings.TrimPrefix(r.Status, "*"))]
-	var err error
-	if r.Attach, err = mq.ParseTimestamp(row.Text("ATTACH_TIMESTAMP")); err != nil {
+	attach, err := mq.ParseTimestamp(row.Text("ATTACH_TIMESTAMP"))
+	if err != nil {
 		return r, fmt.Errorf("attach time of %s: %w", name, err)
 	}
-	if r.Detach, err = mq.ParseTimestamp(row.Text("DETACH_TIMESTAMP")); err != nil {
+	r.Attach = attach
+	detach, err := mq.ParseTimestamp(row.Text("DETACH_TIMESTAMP"))
+	if err != nil {
 		return r, fmt.Errorf("detach time of %s: %w", name, err)
 	}
+	r.Detach = detach
 	if r.Attach.IsZero() && r.State != recovery.Empty {
 		return r, fmt.Errorf("%s has no attach time: the list was read during a receiver switch", name)
 	}
 	r.readSaveTime(row)
-	if r.First, err = mq.ReadNumber(row, "FIRST_SEQUENCE_NUMBER"); err != nil {
+	first, err := mq.ReadNumber(row, "FIRST_SEQUENCE_NUMBER")
+	if err != nil {
 		return r, fmt.Errorf("%s: %w", name, err)
 	}
-	if r.Last, err = mq.ReadNumber(row, "LAST_SEQUENCE_NUMBER"); err != nil {
+	r.First = first
+	last, err := mq.ReadNumber(row, "LAST_SEQUENCE_NUMBER")
+	if err != nil {
 		return r, fmt.Errorf("%s: %w", name, err)
 	}
+	r.Last = last
 	const maxKilobytes = 1 << 50 // keeps the size in bytes within an int64
 	kilobytes, err := mq.ReadNumber(row, "SIZE")
 	if err != nil || kilobytes > maxKilobytes {

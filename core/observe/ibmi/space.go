@@ -85,7 +85,8 @@ func findASP(ctx context.Context, querier mq.Querier, target mq.Target) (int, er
 	if jr.findJournal() && jr.listReceivers() && len(jr.chain.receivers) > 0 {
 		return jr.chain.receivers[len(jr.chain.receivers)-1].ASP, nil
 	}
-	if jr.checkStandby(); jr.Inventory.IsStandby() {
+	jr.checkStandby()
+	if jr.Inventory.IsStandby() {
 		return 0, fmt.Errorf("finding the ASP of a standby: %w", errors.ErrUnsupported)
 	}
 	reason := "the journal has no receivers"

@@ -11,20 +11,6 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// This file builds the timeline: the receivers of a journal, oldest first, including
-// those that are no longer on the system. It uses these terms:
-//   - A listed receiver is on the system. The listed receivers form the chain, and a
-//     break is a place in the chain where receivers are missing (see chain.go).
-//   - An archived receiver has a copy in a store. jr.archive is the index of these.
-//   - A gap stands for receivers that are neither listed nor archived.
-//   - A [boundary] is the start or end of a receiver: its attach or detach time, its
-//     first or last sequence number, and the previous or next receiver that IBM i reports
-//     (link). Two receivers are adjacent if the end of one matches the start of the
-//     other. The predecessor and successor searches of jr.archive find the archived
-//     receiver that is adjacent to a boundary (see archiveindex.go).
-//   - A recovery point is the oldest journal entry that a restart or media recovery
-//     needs.
-
 // slot is one position on the timeline. It holds a receiver on the system, a receiver
 // that is only in a store, or a gap.
 type slot struct {
@@ -134,7 +120,8 @@ func (jr *journalReader) olderSlots(timeline []slot) []slot {
 	for {
 		archived := jr.archive.predecessor(next)
 		if archived == nil {
-			if archived = jr.archive.nextBeforeGap(next); archived == nil {
+			archived = jr.archive.nextBeforeGap(next)
+			if archived == nil {
 				slices.Reverse(older)
 				return older
 			}
@@ -164,7 +151,8 @@ func (jr *journalReader) slotsBetween(olderEnd, newerStart boundary) []slot {
 	var newer []slot // newest first
 	for archived := jr.archive.predecessor(newerStart); archived != nil && !isNameReused(olderEnd, archived.startBoundary()); archived = jr.archive.predecessor(newerStart) {
 		newer = append(newer, jr.archivedSlot(archived))
-		if newerStart = archived.startBoundary(); isAdjacent(olderEnd, newerStart) {
+		newerStart = archived.startBoundary()
+		if isAdjacent(olderEnd, newerStart) {
 			slices.Reverse(newer)
 			return newer
 		}

@@ -11,9 +11,9 @@ import (
 //
 // The system's clock may have gone back, through daylight saving, a manual change or a
 // move to another zone. One local time can then denote several instants: 02:30 occurs
-// twice on the night on which daylight saving time ends in Europe. This file calls such
-// an hour the "repeated hour". An entry can then be in several receivers, so the methods
-// named "may..." return true if any interpretation of the times makes the statement true.
+// twice on the night on which daylight saving time ends in Europe. Such an hour is called
+// the "repeated hour". An entry can then be in several receivers, so the methods named
+// "may..." return true if any interpretation of the times makes the statement true.
 type wallClock struct {
 	zone *time.Location // nil if unknown
 }

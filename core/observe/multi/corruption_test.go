@@ -38,9 +38,9 @@ func (s sequenceQuerier) Query(_ context.Context, q mq.Query) (mq.Response, erro
 	return response, nil
 }
 
-// corruptibleHost is a set of valid responses that the tests in this file corrupt one at
-// a time. A block is one query and its response, as in a transcript. See fakehost_test.go
-// for defaultLog and the names of the queries.
+// corruptibleHost is a set of valid responses that the tests corrupt one at a time. A
+// block is one query and its response, as in a transcript. See fakehost_test.go for
+// defaultLog and the names of the queries.
 type corruptibleHost struct {
 	name   string
 	blocks [][2]string // query and response; a query may occur twice

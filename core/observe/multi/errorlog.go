@@ -16,19 +16,6 @@ import (
 	"github.com/mqhk/mqhk/internal/humanize"
 )
 
-// This file reads the queue manager's error logs (AMQERRnn.LOG and AMQERRnn.json). They
-// supply the recovery points if DISPLAY QMSTATUS does not, and they report logging
-// failures.
-//
-// Each record of an error log holds one message. An [errlog.Mark] is a recovery point,
-// and its Source is the newest message that reports it: AMQ7467 for restart, AMQ7468 for
-// media recovery. [errlog.Marks] holds both points, together with the messages about the
-// latest creation, start and end of the queue manager. A record's Clock says whether its
-// time is in UTC or in local time.
-//
-// The reasons that the functions return follow the words "the error log cannot be used:",
-// so "it" in them is the error log.
-
 // maxLoggedPointAge limits the age of a recovery point taken from the error log. An
 // active queue manager logs its recovery points far more often.
 const maxLoggedPointAge = 24 * time.Hour
@@ -36,8 +23,9 @@ const maxLoggedPointAge = 24 * time.Hour
 // readLoggedPoints reads the recovery points from the error log. A point is used only if
 // it is certainly the newest and was logged after the last start.
 func (r *logReader) readLoggedPoints() {
-	var reason string
-	if r.loggedMarks, reason = r.readValidLoggedPoints(); reason != "" {
+	marks, reason := r.readValidLoggedPoints()
+	r.loggedMarks = marks
+	if reason != "" {
 		f := finding.New(finding.RecoveryPointMissing, "DISPLAY QMSTATUS does not report the recovery points (%s), and the error log cannot be used: %s", r.noPointsReason(), reason)
 		r.Report(r.withLoginRemedy(f))
 		return
@@ -60,6 +48,9 @@ func (r *logReader) withLoginRemedy(f finding.Finding) finding.Finding {
 
 // readValidLoggedPoints reads and validates the recovery point messages (AMQ7467,
 // AMQ7468) in the error logs. If they cannot be used, it returns the reason.
+//
+// The reason follows the words "the error log cannot be used:", so "it" in the reason is
+// the error log.
 func (r *logReader) readValidLoggedPoints() (errlog.Marks, string) {
 	marks, reason := r.readErrorLogs()
 	if reason == "" {
@@ -127,7 +118,8 @@ func (r *logReader) readErrorLogs() (errlog.Marks, string) {
 func (r *logReader) readErrorLogFiles(dir string) (files []errlog.File, paths []string, reason string) {
 	for _, suffix := range []string{textSuffix, jsonSuffix} {
 		// MQ rotates through three files; 01 is the newest.
-		for n, isEnough := 1, false; n <= 3 && !isEnough; n++ {
+		isEnough := false
+		for n := 1; n <= 3 && !isEnough; n++ {
 			path := mq.JoinPath(dir, fmt.Sprintf("AMQERR%02d%s", n, suffix))
 			q := mq.Query{Language: mq.File, QueueManager: r.Target.Name, Text: path}
 			paths = append(paths, path)
@@ -137,7 +129,9 @@ func (r *logReader) readErrorLogFiles(dir string) (files []errlog.File, paths []
 				r.RecordFailure(q, err)
 			case err != nil:
 				r.RecordFailure(q, err)
-				reason = cmp.Or(reason, r.FailureReasons(path))
+				if reason == "" {
+					reason = r.FailureReasons(path)
+				}
 			default:
 				r.SetObserved(response) // the age of messages is measured from this time
 				files = append(files, errlog.File{Name: path, Log: bytes.NewReader(response.Body)})
@@ -268,7 +262,8 @@ func (r *logReader) recheckErrorLog() {
 	}
 	// Each pair holds one event as found in the first and in the second reading.
 	for _, events := range [][2]*errlog.FileRecord{{r.loggedMarks.Created, marks.Created}, {r.loggedMarks.Started, marks.Started}, {r.loggedMarks.Ended, marks.Ended}} {
-		if before, after := events[0], events[1]; after != nil && (before == nil || !after.Time.Equal(before.Time) || after.Date != before.Date) {
+		before, after := events[0], events[1]
+		if after != nil && (before == nil || !after.Time.Equal(before.Time) || after.Date != before.Date) {
 			r.AddFinding(finding.RecoveryPointWentBack, "%s was logged while the extents were being listed: the queue manager was stopped or restarted", after)
 		}
 	}
@@ -331,8 +326,9 @@ func (r *logReader) reportLogFailures() {
 		if r.hasRunSince(record) {
 			severity = finding.Warning
 		}
-		r.Report(finding.New(code, "%s (%s; latest %s in %s, line %d)", record.Text, humanize.Count(notice.Count, "occurrence"), when, record.File, record.Line).
-			About(cmp.Or(observe.DamagedObject(record.Text), record.ID)).WithMeasurement(float64(notice.Count), finding.Count).WithSeverity(severity))
+		object := cmp.Or(observe.DamagedObject(record.Text), record.ID)
+		f := finding.New(code, "%s (%s; latest %s in %s, line %d)", record.Text, humanize.Count(notice.Count, "occurrence"), when, record.File, record.Line)
+		r.Report(f.About(object).WithMeasurement(float64(notice.Count), finding.Count).WithSeverity(severity))
 	}
 }
 

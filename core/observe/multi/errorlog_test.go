@@ -9,16 +9,6 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// The tests in this file cover the fallback that reads the recovery points from the queue
-// manager's error log. The recovery points ("points") are the oldest extents that a
-// restart and media recovery need.
-//
-// Each extentCase lists a name, a host, the extents that are eligible for deletion and
-// the finding codes. The hosts are variations of defaultLog (fakehost_test.go), which has
-// the restart point S0000112.LOG and the media recovery point S0000104.LOG. Their methods
-// with, without, failing and edit change the response to one query, such as qmstatus or
-// errorLog. defaultDeleted lists the extents before both points.
-
 // errorLogText formats error log records. Each argument is a UTC time, a space and a
 // message.
 func errorLogText(records ...string) string {
@@ -39,6 +29,12 @@ const (
 
 // The error log is used only if DISPLAY QMSTATUS reports no recovery points, and only if
 // it is complete and recent.
+//
+// Each extentCase lists a name, a host, the extents that are eligible for deletion and
+// the finding codes. The hosts are variations of defaultLog (fakehost_test.go), which has
+// the restart point S0000112.LOG and the media recovery point S0000104.LOG. Their methods
+// with, without, failing and edit change the response to one query, such as qmstatus or
+// errorLog. defaultDeleted lists the extents before both points.
 func TestPointsFromErrorLog(t *testing.T) {
 	withoutStatus := defaultLog().without(qmstatus)
 	completeLog := errorLogText(startedRecord, restartRecord, mediaRecord)

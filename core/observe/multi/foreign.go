@@ -8,13 +8,6 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// A foreign file is a file in the extent directory that is not part of this log. It is
-// never deleted. This file handles the foreign files that are named like extents;
-// [logReader.classifyFiles] recognizes the others by name and file type.
-//
-// An offset is the distance of an extent from the current one, and is negative for older
-// extents (see offset.go).
-
 // maxGap is the largest gap allowed between the numbers of two neighbouring extents that
 // no recovery needs. Files before a larger gap are foreign. At 3000 extents a day, maxGap
 // is about a month.

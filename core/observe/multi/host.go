@@ -77,7 +77,8 @@ func (r *logReader) checkRunning() {
 		r.notChecked("whether the queue manager is running on this host: DISPLAY " +
 			"QMSTATUS reported no STATUS, and dspmq did not respond")
 	case r.status.kind == statusOK && !hasQMStatusState && !isRunning(dspmqState):
-		reason = "DISPLAY QMSTATUS reports no STATUS, and " + cmp.Or(r.FailureReasons(r.dspmqCommand()), dspmqText)
+		failure := r.FailureReasons(r.dspmqCommand())
+		reason = "DISPLAY QMSTATUS reports no STATUS, and " + cmp.Or(failure, dspmqText)
 	case r.status.kind == statusOK || isRunning(dspmqState): // running
 	case dspmqState != "":
 		reason = "DISPLAY QMSTATUS reports no state (" + r.noPointsReason() + "), and " + dspmqText + ", which is not recognized"
@@ -138,7 +139,8 @@ func (r *logReader) dspmqCommand() string { return "dspmq -m " + r.Target.Name +
 func (r *logReader) readDspmq() (state string, ran bool, reason string) {
 	q := mq.Query{Language: mq.CTL, QueueManager: r.Target.Name, Text: r.dspmqCommand()}
 	output, err := r.Querier.Query(r.Context, q)
-	if r.RecordFailure(q, err); err != nil {
+	if err != nil {
+		r.RecordFailure(q, err)
 		return "", !errors.As(err, new(*mq.NoResponseError)), ""
 	}
 	response, err := mqsc.ParseResponse(output.Body)

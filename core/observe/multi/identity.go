@@ -1,7 +1,6 @@
 package multi
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -213,7 +212,9 @@ func (r *logReader) resolveLineage() {
 		r.identity.qmid = found.qmid
 		r.identity.timelines = found.timelines
 	case !r.isRunning:
-		r.identity.qmid = cmp.Or(r.identity.qmid, unknown)
+		if r.identity.qmid == "" {
+			r.identity.qmid = unknown
+		}
 	default:
 		r.distrustDivergedCopies()
 	}

@@ -12,16 +12,6 @@ import (
 	"github.com/mqhk/mqhk/internal/humanize"
 )
 
-// This file converts the extents on disk into the segments of a [recovery.Inventory].
-//
-// Extent numbers wrap around, so an extent is addressed by its offset: its distance from
-// the current extent, whose number is r.origin (see offset.go). If the current extent is
-// S0000130.LOG, then S0000128.LOG has the offset -2. Preformatted extents, which MQ has
-// created but not yet written, have positive offsets.
-//
-// A copy is a copy of an extent in a store; r.stored lists the usable ones. Recovery
-// needs the extents at the offsets from oldest to newest, as returned by requiredBounds.
-
 // buildInventory fills r.Inventory. It lists the extents in log order, including missing
 // ones, and adds the copies, the holds, and the ranges of the log that recovery points
 // and operators' notes require.

@@ -17,9 +17,12 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// This file has a property test that compares the verdicts for random logs with an
-// oracle, an independent calculation of what may be deleted. To "draw" a value is to
-// generate it at random with the library rapid.
+// none is the value of an optional extent index that is not set.
+const none = -1
+
+// logModel is the true state of a log. It answers the observer's queries and is also the
+// oracle. It identifies extents by an index that starts at 0. Responses show extent
+// numbers instead, which start at base and wrap around from 9999999 to 0.
 //
 // Besides restart and media recovery, three things can require an extent. An operator
 // declares them:
@@ -27,13 +30,6 @@ import (
 //   - A data backup needs all extents from a given one on, to be rolled forward.
 //   - A backup queue manager needs all extents after the last one that it has replayed.
 //   - A hold keeps all extents from a given one on.
-
-// none is the value of an optional extent index that is not set.
-const none = -1
-
-// logModel is the true state of a log. It answers the observer's queries and is also the
-// oracle. It identifies extents by an index that starts at 0. Responses show extent
-// numbers instead, which start at base and wrap around from 9999999 to 0.
 type logModel struct {
 	base         int // extent number of index 0
 	first        int // oldest extent on disk

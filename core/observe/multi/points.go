@@ -8,11 +8,6 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// This file reads the recovery points and converts them into required ranges. DISPLAY
-// QMSTATUS reports the oldest extent needed for a restart as RECLOG, the oldest needed for
-// media recovery as MEDIALOG, and the current extent as CURRLOG. An offset is the distance
-// of an extent from the current one, and is negative for older extents (see offset.go).
-
 // extentPoint is the extent that a recovery point or CURRLOG refers to.
 type extentPoint struct {
 	known        bool
@@ -39,7 +34,8 @@ func (r *logReader) readPoints() {
 	switch {
 	case r.status.kind == statusDown, r.status.kind == statusInvalid, r.status.kind == statusFailed: // the recovery points stay unknown
 	case r.status.hasPoints():
-		r.restart, r.media = r.statusPoint("RECLOG"), r.statusPoint("MEDIALOG")
+		r.restart = r.statusPoint("RECLOG")
+		r.media = r.statusPoint("MEDIALOG")
 		r.reportMissingPoint("CURRLOG", r.current, finding.SegmentOrderUnknown)
 		r.reportMissingPoint("RECLOG", r.restart, finding.RecoveryPointMissing)
 		r.reportMissingPoint("MEDIALOG", r.media, finding.RecoveryPointMissing)

@@ -34,7 +34,8 @@ type logSettings struct {
 func (r *logReader) readSettings() {
 	s := &r.settings
 	guessed := false
-	if s.dataDir, s.problem = r.findDataDir(); s.dataDir == "" {
+	s.dataDir, s.problem = r.findDataDir()
+	if s.dataDir == "" {
 		if s.problem != "" {
 			return
 		}
@@ -78,7 +79,8 @@ func (r *logReader) findDataDir() (dir, reason string) {
 	hasDataDir := func(m mqini.Manager) bool { _, ok := m.DataDir(); return ok }
 	if !ok || !slices.ContainsFunc(mqini.Managers(mqini.Parse(body)), hasDataDir) {
 		source = "dspmqinf " + r.Target.Name
-		if body, ok = r.Try(mq.CTL, source); !ok {
+		body, ok = r.Try(mq.CTL, source)
+		if !ok {
 			return "", ""
 		}
 	}

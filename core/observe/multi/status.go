@@ -1,7 +1,6 @@
 package multi
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -187,7 +186,11 @@ func (r *logReader) compareStatus(second status) {
 		r.facts.Log.Host = HostUnknown
 		r.facts.Log.NotRunningReason = r.status.query + " did not respond after the directory listing"
 		if second.kind != statusInvalid && second.kind != statusFailed {
-			r.AddFinding(finding.ResponseInvalid, "%s responded before the directory listing but not after it: %s", r.status.query, cmp.Or(second.message, r.FailureReasons(r.status.query)))
+			reason := second.message
+			if reason == "" {
+				reason = r.FailureReasons(r.status.query)
+			}
+			r.AddFinding(finding.ResponseInvalid, "%s responded before the directory listing but not after it: %s", r.status.query, reason)
 		}
 		return
 	}

@@ -12,11 +12,6 @@ import (
 	"github.com/mqhk/mqhk/core/transcript"
 )
 
-// The tests in this file cover disaster recovery at another site, where no queue manager
-// runs yet. The only data is the printed log inventory (BSDS) of each queue manager. The
-// end of the newest log, as a byte address (RBA) or as a timestamp (LRSN), determines
-// where a restart must truncate the log.
-
 func openTranscript(t *testing.T, file string) *transcript.Transcript {
 	t.Helper()
 	parsed, err := transcript.Open(filepath.Join("testdata", file))
@@ -28,6 +23,10 @@ func openTranscript(t *testing.T, file string) *transcript.Transcript {
 
 // The transcript has a copy of the BSDS that was saved together with an archive log. Such
 // a copy lists that log, the newest, only as an active log. Newest must still find it.
+//
+// At a disaster recovery site no queue manager runs yet, and the only data is the printed
+// BSDS of each. The end of the newest log determines where a restart must truncate the
+// log.
 func TestNewestLogInArchivedBSDS(t *testing.T) {
 	player := openTranscript(t, "truncation_rba.mqt").Player()
 	response, err := player.Query(t.Context(), mq.Query{Language: mq.Job, QueueManager: "QM01", Text: "CSQJU004"})

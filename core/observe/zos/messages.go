@@ -225,15 +225,24 @@ func (r *reader) parseEventText(e *Event) {
 	if e.Structure == "" && !slices.Contains(idsWithoutStructureName, e.ID[:len("CSQE132")]) {
 		e.Structure = strings.ToUpper(find("STRUCTURE ", eventStructure))
 	}
-	e.DataSet = strings.ToUpper(cmp.Or(find("DATA SET", eventDataSet), e.Values["DSNAME"]))
+	dataSet := find("DATA SET", eventDataSet)
+	e.DataSet = strings.ToUpper(cmp.Or(dataSet, e.Values["DSNAME"]))
 	set := func(name, value string) {
 		if value != "" {
 			e.Values[name] = value
 		}
 	}
-	set("PERCENT", cmp.Or(find("%", eventPercent), find("CENT", eventPercent)))
+	percent := find("%", eventPercent)
+	if percent == "" {
+		percent = find("CENT", eventPercent)
+	}
+	set("PERCENT", percent)
 	set("SIZE", find("SIZE ", eventSize))
-	set("PAGES", cmp.Or(find("PAGES ADDED", labelThenCount), find("PAGES ADDED", countThenLabel)))
+	pages := find("PAGES ADDED", labelThenCount)
+	if pages == "" {
+		pages = find("PAGES ADDED", countThenLabel)
+	}
+	set("PAGES", pages)
 	set("TOTAL", find("TOTAL", pagesTotal))
 }
 

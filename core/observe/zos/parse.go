@@ -10,7 +10,7 @@ import (
 )
 
 // parseNumber parses an integer, ignoring commas and a trailing percent sign. Like the
-// other parsers in this file, it returns the zero value (unknown) for invalid input.
+// other value parsers, it returns the zero value (unknown) for invalid input.
 func parseNumber(text string) Number {
 	text = strings.TrimSuffix(strings.TrimSpace(text), "%")
 	value, err := strconv.ParseInt(strings.ReplaceAll(text, ",", ""), 10, 64)

@@ -12,10 +12,6 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// This file looks up data sets in the z/OS catalog, the directory of data sets, with the
-// LISTCAT command of the IDCAMS utility. It covers shared message data sets and the
-// archive logs that a member's log inventory (BSDS) names.
-
 // listcatBatchSize is the number of entries per LISTCAT. It keeps the output readable and
 // the command below the limit of 32 KB.
 const listcatBatchSize = 100
@@ -96,7 +92,8 @@ func (r *reader) readCatalog() {
 		if s == nil {
 			continue
 		}
-		if d.Name = dataSetName(s.Defined.DSGroup, d.Owner); isDataSetName(d.Name) {
+		d.Name = dataSetName(s.Defined.DSGroup, d.Owner)
+		if isDataSetName(d.Name) {
 			byName[d.Name] = d
 			names = append(names, d.Name)
 		}

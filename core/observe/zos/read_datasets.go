@@ -9,12 +9,6 @@ import (
 	"github.com/mqhk/mqhk/core/queries"
 )
 
-// This file reads the shared message data sets (SMDS) of a queue-sharing group. A
-// structure, which holds shared queues in the coupling facility's memory, moves
-// ("offloads") messages to these data sets on disk to save space. Each member (queue
-// manager) of the group owns one such data set per structure and connects to those of the
-// other members.
-
 // ensureDataSet returns the data set for a structure and owner, creating it if necessary.
 // It returns nil if a name is empty or has a wildcard, as in a command echoed on the
 // console.

@@ -11,9 +11,6 @@ import (
 	"github.com/mqhk/mqhk/core/queries"
 )
 
-// This file reads each member's log status, its log, archive and system parameters, and
-// its inventory of logs.
-
 // readLogs reads DISPLAY LOG of every member.
 func (r *reader) readLogs() {
 	for name, response := range r.queryEach(queries.Log) {
@@ -141,7 +138,9 @@ func (r *reader) estimateLogSize(m *Member) (size uint64, source string) {
 		return uint64(unit * quantity), "PRIQTY"
 	}
 	for _, e := range r.group.EventsOf("CSQJ002") { // the end of an active log
-		if start, end := parsePosition(e.Values["STARTRBA"]), parsePosition(e.Values["ENDRBA"]); e.Member == m.Name && start.Before(end) {
+		start := parsePosition(e.Values["STARTRBA"])
+		end := parsePosition(e.Values["ENDRBA"])
+		if e.Member == m.Name && start.Before(end) {
 			size = end.Value() - start.Value() + 1
 		}
 	}

@@ -13,10 +13,6 @@ import (
 	"github.com/mqhk/mqhk/core/queries"
 )
 
-// This file sends MQSC commands to a queue-sharing group. A response contains one reply
-// from each member (queue manager) that ran the command. queryAny is for commands whose
-// result is the same on every member, and queryEach for those whose result differs.
-
 // allMembersScope routes a command to all active members.
 const allMembersScope = " CMDSCOPE(*)"
 

@@ -92,10 +92,12 @@ func parseBackupRows(body []byte, group string) ([]BackupRow, error) {
 				return nil, fmt.Errorf("line %d: %q is not an RBA", row.Line, text)
 			}
 		}
-		if at := get(row, timeColumns); at != "" {
-			if backup.At, err = mq.ParseTimestamp(at); err != nil {
+		if text := get(row, timeColumns); text != "" {
+			at, err := mq.ParseTimestamp(text)
+			if err != nil {
 				return nil, fmt.Errorf("line %d: %w", row.Line, err)
 			}
+			backup.At = at
 		}
 		rows = append(rows, backup)
 	}

@@ -11,9 +11,6 @@ import (
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
-// This file reads the definitions, states, backups and connections of a group's coupling
-// facility (CF) structures, which hold its shared queues.
-
 // structureNamePattern matches a valid name of a structure that holds application queues,
 // such as APPSTR1. See DEFINE CFSTRUCT.
 var structureNamePattern = lazyregexp.New(`^[A-Z][A-Z0-9]{0,11}$`)

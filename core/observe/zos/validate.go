@@ -13,8 +13,6 @@ import (
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
-// This file detects responses that are truncated or contradict themselves.
-
 // objectCountPattern matches the number and type of objects in CSQM293I, the message that
 // announces how many objects a DISPLAY command found. It matches "1 CFSTATUS" in:
 //

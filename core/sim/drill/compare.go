@@ -99,7 +99,8 @@ func (d *drill) compare() error {
 			wrong++
 		}
 	}
-	if d.report.UnitsInDoubt = len(units); wrong > 0 {
+	d.report.UnitsInDoubt = len(units)
+	if wrong > 0 {
 		return fmt.Errorf("the recovered queues differ from those at the recovery point in %s", humanize.Count(wrong, "message"))
 	}
 	return nil

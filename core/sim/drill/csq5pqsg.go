@@ -38,7 +38,9 @@ var (
 func classifyCSQ5PQSG(output string) (outcome utilityOutcome, reason string) {
 	var warning, completion string
 	for _, match := range messageLine.FindAllStringSubmatch(output, -1) {
-		switch id, message := match[1], strings.TrimSpace(match[1]+match[2]); {
+		id := match[1]
+		message := strings.TrimSpace(id + match[2])
+		switch {
 		case id == alreadyInDB2:
 			warning = message
 		case strings.HasSuffix(id, "E"):

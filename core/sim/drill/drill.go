@@ -98,10 +98,11 @@ func (d *drill) run(ctx context.Context, temp string) error {
 	if err := d.readSet(); err != nil {
 		return err
 	}
-	var err error
-	if d.site, err = d.createSite(ctx, filepath.Join(dir, "recovered")); err != nil {
+	site, err := d.createSite(ctx, filepath.Join(dir, "recovered"))
+	if err != nil {
 		return err
 	}
+	d.site = site
 	if d.Keep != "" {
 		practice, err := d.createSite(ctx, filepath.Join(dir, "practice"))
 		if err != nil {
@@ -130,7 +131,8 @@ func (d *drill) copyPrimary(ctx context.Context, dir string) error {
 	if err != nil {
 		return err
 	}
-	if _, err = findGroup(original, d.Target); err == nil {
+	_, err = findGroup(original, d.Target)
+	if err == nil {
 		err = original.CopySystem(d.Target, dir)
 	}
 	if err := errors.Join(err, original.Close(ctx)); err != nil {
@@ -140,7 +142,7 @@ func (d *drill) copyPrimary(ctx context.Context, dir string) error {
 	return err
 }
 
-func (d *drill) shipAndRunWorkload(ctx context.Context) (err error) {
+func (d *drill) shipAndRunWorkload(ctx context.Context) error {
 	before, after := time.Duration(0), workloadDuration
 	if d.Method == runbook.Mirror { // a mirror is current until the site is lost
 		before, after = after, before
@@ -148,7 +150,9 @@ func (d *drill) shipAndRunWorkload(ctx context.Context) (err error) {
 	if _, err := d.primary.Advance(ctx, before, nil); err != nil {
 		return err
 	}
-	if d.report.Steps, err = Ship(ctx, d.primary, d.Target, d.Method, d.Set); err != nil {
+	steps, err := Ship(ctx, d.primary, d.Target, d.Method, d.Set)
+	d.report.Steps = steps // after an error, they show which step failed
+	if err != nil {
 		return err
 	}
 	_, err = d.primary.Advance(ctx, after, nil)
@@ -182,13 +186,7 @@ func (d *drill) createSite(ctx context.Context, dir string) (*sim.Estate, error)
 	}
 	g, err := e.AddSite(ctx, fsys.ReadOnly(fsys.Dir(d.Set)))
 	if err == nil && g.Spec.IsGroup() {
-		var db2 zossim.DB2Copy
-		var names []string
-		db2, err = g.DB2Copy()
-		for _, s := range db2.Structures {
-			names = append(names, s.Name)
-		}
-		err = cmp.Or(err, g.LeaveOldStructures(names...))
+		err = leaveOldStructures(g)
 	}
 	if err != nil {
 		e.Abandon()
@@ -197,9 +195,22 @@ func (d *drill) createSite(ctx context.Context, dir string) (*sim.Estate, error)
 	return e, nil
 }
 
+func leaveOldStructures(g *zossim.Group) error {
+	db2, err := g.DB2Copy()
+	if err != nil {
+		return err
+	}
+	var names []string
+	for _, s := range db2.Structures {
+		names = append(names, s.Name)
+	}
+	return g.LeaveOldStructures(names...)
+}
+
 // runRecovery runs the steps for the alternative site, and compares the two sites.
 func (d *drill) runRecovery(ctx context.Context, book runbook.Runbook) error {
-	if d.report.RecoveryPoint = book.RecoveryPoint; book.Method != runbook.Logs {
+	d.report.RecoveryPoint = book.RecoveryPoint
+	if book.Method != runbook.Logs {
 		d.report.RecoveryPoint.At = d.shipment.At
 	}
 	g := d.site.Group(d.Target)
@@ -208,7 +219,8 @@ func (d *drill) runRecovery(ctx context.Context, book runbook.Runbook) error {
 		"restore-strbackup": g.RestoreBackupTable,
 	}}
 	results, err := o.run(ctx, slices.DeleteFunc(slices.Clone(book.Steps), func(s runbook.Step) bool { return s.Primary }))
-	if d.report.Steps = append(d.report.Steps, results...); err != nil {
+	d.report.Steps = append(d.report.Steps, results...)
+	if err != nil {
 		return err
 	}
 	return d.compare()

@@ -13,8 +13,6 @@ import (
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
-// This file collects the runbook's input from the data sets at the alternative site.
-
 const printJob = `//PRINT    JOB (ACCOUNT),'MQHK',CLASS=A
 //PRINT    EXEC PGM=CSQJU004
 //SYSPRINT DD SYSOUT=*
@@ -90,9 +88,11 @@ func (d *drill) describeMember(ctx context.Context, g *zossim.Group, m *runbook.
 		return err
 	}
 	report := outcome.Files[len(outcome.Files)-1].Text
-	if m.Print, err = bsds.Parse([]byte(report)); err != nil {
+	parsed, err := bsds.Parse([]byte(report))
+	if err != nil {
 		return fmt.Errorf("CSQJU004 ended with %s for %s: %w; ship the data set again", outcome.Result, m.Source, err)
 	}
+	m.Print = parsed
 	var wanted []string
 	for c, logs := range m.Print.Archive {
 		prefix := fmt.Sprintf("MQ.%s.ARC%d.%s.", m.Name, c+1, newest[2])

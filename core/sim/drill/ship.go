@@ -45,7 +45,10 @@ func newInput(spec zossim.Spec, method runbook.Method) runbook.Input {
 // The clock advances, and the workloads run, until the structure backups have ended.
 func Ship(ctx context.Context, e *sim.Estate, target string, method runbook.Method, dir string) ([]StepResult, error) {
 	g, err := findGroup(e, target)
-	if err := cmp.Or(err, requireEmpty(dir)); err != nil {
+	if err != nil {
+		return nil, err
+	}
+	if err := requireEmpty(dir); err != nil {
 		return nil, err
 	}
 	method = cmp.Or(method, runbook.Logs)

@@ -28,7 +28,6 @@
 package engine
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -144,10 +143,11 @@ func newEngine(opts Options) *Engine {
 func Create(opts Options, id wal.ID) (*Engine, error) {
 	e := newEngine(opts)
 	e.status.LogID = id
-	var err error
-	if e.log, err = wal.CreateLog(opts.Disk, opts.Platform, id); err != nil {
+	log, err := wal.CreateLog(opts.Disk, opts.Platform, id)
+	if err != nil {
 		return nil, fmt.Errorf("creating the log: %w", err)
 	}
+	e.log = log
 	if err := e.Checkpoint(); err != nil {
 		e.Crash()
 		return nil, err
@@ -201,10 +201,11 @@ func (e *Engine) write(r *Record) error {
 		size = e.opts.Cost(r)
 	}
 	e.encoded = r.encode(e.encoded[:0])
-	var err error
-	if r.Position, err = e.log.Append(e.encoded, size); err != nil {
+	position, err := e.log.Append(e.encoded, size)
+	if err != nil {
 		return err
 	}
+	r.Position = position
 	e.status.Last = r.Point
 	return e.apply(r)
 }
@@ -235,7 +236,12 @@ func (e *Engine) Note(name, text string) error {
 // an error the state is that of a crash.
 func (e *Engine) End() error {
 	defer e.Crash()
-	return cmp.Or(e.backoutOpenUnits(), e.Checkpoint())
+	backoutErr := e.backoutOpenUnits()
+	checkpointErr := e.Checkpoint()
+	if backoutErr != nil {
+		return backoutErr
+	}
+	return checkpointErr
 }
 
 // Crash stops the queue manager at once. Records that were not forced are lost.

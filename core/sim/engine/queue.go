@@ -59,7 +59,8 @@ func (q *queue) put(content Message, u *Unit) *message {
 	m := &message{Message: content}
 	m.element = q.messages.PushBack(m)
 	if u != nil {
-		m.putBy, u.changes = u.ID, append(u.changes, change{q, m})
+		m.putBy = u.ID
+		u.changes = append(u.changes, change{q, m})
 	}
 	return m
 }
@@ -70,7 +71,8 @@ func (q *queue) get(m *message, u *Unit) {
 		q.messages.Remove(m.element)
 		return
 	}
-	m.gotBy, u.changes = u.ID, append(u.changes, change{q, m})
+	m.gotBy = u.ID
+	u.changes = append(u.changes, change{q, m})
 }
 
 // Counts are the numbers of messages on a queue.
@@ -99,8 +101,11 @@ func (q *queue) Count() Counts {
 		}
 		if m.putBy != 0 {
 			c.Uncommitted++
-		} else if c.Depth++; !m.Persistent {
-			c.NonPersistent++
+		} else {
+			c.Depth++
+			if !m.Persistent {
+				c.NonPersistent++
+			}
 		}
 		if m.gotBy != 0 {
 			c.Uncommitted++

@@ -154,7 +154,8 @@ func (d *decoder) time() time.Time { return time.Unix(0, int64(d.number())).UTC(
 func (d *decoder) bytes() []byte {
 	n := d.number()
 	if n > uint64(len(d.rest)) {
-		d.rest, d.err = nil, fmt.Errorf("%w: %d bytes are missing", errMalformed, n-uint64(len(d.rest)))
+		d.err = fmt.Errorf("%w: %d bytes are missing", errMalformed, n-uint64(len(d.rest)))
+		d.rest = nil
 		return nil
 	}
 	b := d.rest[:n:n]

@@ -244,9 +244,11 @@ func Start(opts Options) (*Engine, Restart, error) {
 		}
 	}
 
-	if e.log, err = wal.OpenLog(opts.Disk, opts.Platform, e.status.LogID, e.status.End.Segment); err != nil {
+	log, err := wal.OpenLog(opts.Disk, opts.Platform, e.status.LogID, e.status.End.Segment)
+	if err != nil {
 		return nil, report, &RecoveryError{From: report.From, Err: err}
 	}
+	e.log = log
 	err = errors.Join(e.removeFile(opts.MemoryFile), e.backoutOpenUnits())
 	for _, o := range e.objects {
 		if o.Damaged && o.Saved > e.status.End.LSN { // a later start could not tell that the file is foreign

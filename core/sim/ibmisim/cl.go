@@ -190,7 +190,8 @@ func (c *call) has(keyword, value string) bool { return slices.Contains(c.list(k
 func (c *call) object(keyword, kind string) object {
 	library, name, isQualified := strings.Cut(c.arg(keyword), "/")
 	if !isQualified {
-		library, name = "*LIBL", library
+		name = library
+		library = "*LIBL"
 	}
 	switch {
 	case kind == "CMD":

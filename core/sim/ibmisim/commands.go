@@ -125,7 +125,8 @@ func (s *System) readText(user, path string) ([]byte, error) {
 			if s.authorize(user, space, autUse) != nil {
 				return nil, escape("CPFA09C", path)
 			}
-			if content, err = s.ReadFile(space.file()); err == nil {
+			content, err = s.ReadFile(space.file())
+			if err == nil {
 				return ebcdic.NewDecoder().Bytes(content)
 			}
 		}

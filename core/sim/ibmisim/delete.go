@@ -1,7 +1,6 @@
 package ibmisim
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -44,7 +43,10 @@ func deleteReceivers(c *call) error {
 	if !c.exists(o) {
 		return escape("CPF2105", o.name, o.library, o.kind)
 	}
-	if err := cmp.Or(c.authorizeDelete(o, autOperate|autRead|autExist), c.authorizeDelete(m.journalObject(), autOperate)); err != nil {
+	if err := c.authorizeDelete(o, autOperate|autRead|autExist); err != nil {
+		return err
+	}
+	if err := c.authorizeDelete(m.journalObject(), autOperate); err != nil {
 		return err
 	}
 	receivers := m.selectReceivers(o.name)
@@ -125,7 +127,10 @@ func (m *Manager) inquire(d deletion, r *Receiver, id string) error {
 // sendReply implements SNDRPY. After the reply I, the waiting job goes on with its deletion.
 func sendReply(c *call) error {
 	messages, err := c.messages(operatorQueue)
-	if err := cmp.Or(err, c.authorize(c.job.User, operatorQueue, autUse|autAdd)); err != nil {
+	if err != nil {
+		return err
+	}
+	if err := c.authorize(c.job.User, operatorQueue, autUse|autAdd); err != nil {
 		return err
 	}
 	base := 10

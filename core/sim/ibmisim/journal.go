@@ -540,7 +540,8 @@ func showJournal(c *call) error {
 	chain := 0
 	place := m.Receivers[0].Segment
 	for i, r := range m.Receivers {
-		if place++; i > 0 && !isLinked(m.Receivers[i-1], r) {
+		place++
+		if i > 0 && !isLinked(m.Receivers[i-1], r) {
 			chain++
 			place = 1
 		}

@@ -111,7 +111,10 @@ func (s *System) CreateManager(spec Spec) (*Manager, error) {
 	m.Receivers = []*Receiver{{Name: spec.FirstReceiver, Status: Attached, Attach: s.second(), First: 1}}
 	m.Deleted = map[uint64]*Receiver{}
 	ini := fmt.Appendf(nil, "Log:\n   LogPath=%s\n   LogReceiverSize=%d\n", m.Library, m.Threshold)
-	if err := cmp.Or(s.WriteFile(m.DataDir()+"/qm.ini", ini), s.Disk.MkdirAll(libraryDir(m.Library))); err != nil {
+	if err := s.WriteFile(m.DataDir()+"/qm.ini", ini); err != nil {
+		return nil, err
+	}
+	if err := s.Disk.MkdirAll(libraryDir(m.Library)); err != nil {
 		return nil, err
 	}
 	var id wal.ID
@@ -271,7 +274,9 @@ func (m *Manager) Start() (engine.Restart, error) {
 		}
 		restart.Recovered = append(restart.Recovered, catalogue)
 	}
-	m.engine, m.State, m.Started = e, Running, m.Now()
+	m.engine = e
+	m.State = Running
+	m.Started = m.Now()
 	for _, ref := range restart.Recovered {
 		err = errors.Join(err, m.send(objectMessage("AMQ7461", ref)))
 	}
@@ -361,8 +366,11 @@ func listTransactions(c *call) error {
 	}
 	lines := []string{"Transaction\tState\tApplication\tJob\tFirst entry\tReceiver\tChanges"}
 	for _, u := range m.engine.Units() {
-		lines = append(lines, fmt.Sprintf("0,%d\t%s\t%s\t%s\t%s\t%s\t%d", u.ID, ifElse(u.Prepared, "PREPARED", "ACTIVE"), u.Application,
-			m.jobName("QUSER", u.Application, u.ID), cmp.Or(c.format(u.First.Time, dateTimeLayout), "00/00/00  00:00:00"), ifElse(u.First.LSN == 0, "", m.receiverName(u.First.Segment)), u.Changes))
+		job := m.jobName("QUSER", u.Application, u.ID)
+		firstEntry := cmp.Or(c.format(u.First.Time, dateTimeLayout), "00/00/00  00:00:00")
+		receiver := ifElse(u.First.LSN == 0, "", m.receiverName(u.First.Segment))
+		lines = append(lines, fmt.Sprintf("0,%d\t%s\t%s\t%s\t%s\t%s\t%d",
+			u.ID, ifElse(u.Prepared, "PREPARED", "ACTIVE"), u.Application, job, firstEntry, receiver, u.Changes))
 	}
 	return c.printTable("Work with MQ Transactions", "transactions", lines)
 }
@@ -386,8 +394,13 @@ func resolveTransaction(c *call) error {
 	if c.has("RESOLVE", "*COMMIT") {
 		end = u.Commit
 	}
-	if err := cmp.Or(end(), m.engine.Force()); err != nil {
-		return err
+	endErr := end()
+	forceErr := m.engine.Force()
+	if endErr != nil {
+		return endErr
+	}
+	if forceErr != nil {
+		return forceErr
 	}
 	c.tell("SIM0002", number, c.arg("RESOLVE"))
 	return nil

@@ -1,7 +1,6 @@
 package ibmisim
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -53,7 +52,8 @@ func (m *Manager) publish() error {
 	}
 	startup := m.engine.Status().Restart
 	media := m.engine.MediaPoint()
-	m.Startup, m.Media = Point{startup, m.receiverName(startup.Segment)}, Point{media, m.receiverName(media.Segment)}
+	m.Startup = Point{startup, m.receiverName(startup.Segment)}
+	m.Media = Point{media, m.receiverName(media.Segment)}
 	m.PublishDue = false
 	oldest := m.oldestPoint()
 	maps.DeleteFunc(m.Deleted, func(segment uint64, _ *Receiver) bool { return segment < oldest.Segment })
@@ -239,8 +239,12 @@ func recordImages(c *call) error {
 		c.changed = true
 		err = m.checkpoint()
 	}
-	if err := cmp.Or(err, m.engine.Force()); err != nil {
+	forceErr := m.engine.Force() // the images are kept even if the checkpoint failed
+	if err != nil {
 		return err
+	}
+	if forceErr != nil {
+		return forceErr
 	}
 	if c.has("DSPJRNDTA", "*YES") {
 		c.printf("AMQ7460: %s\nAMQ7462: %s\n", m.pointMessage("AMQ7460", m.Startup).Text, m.pointMessage("AMQ7462", m.Media).Text)

@@ -3,7 +3,6 @@ package ibmisim
 import (
 	"bufio"
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -67,7 +66,8 @@ func (s *System) OpenSaveFile(library, name string) (SaveFile, error) {
 	f, err := s.Disk.Open(object{library, name, "FILE"}.file())
 	if errors.Is(err, fs.ErrNotExist) {
 		missing := escape("CPF9801", name, library, "FILE")
-		missing.cause, err = err, missing
+		missing.cause = err
+		return SaveFile{}, missing
 	}
 	if err != nil {
 		return SaveFile{}, err
@@ -132,11 +132,14 @@ func deleteSaveFile(c *call) error {
 func saveReceivers(c *call) error {
 	file := c.object("SAVF", "FILE")
 	library := c.arg("LIB")
-	err := cmp.Or(c.access(c.job.User, file, autUse|autAdd), c.authorize(c.job.User, object{library, c.arg("OBJ"), "JRNRCV"}, autExist))
+	if err := c.access(c.job.User, file, autUse|autAdd); err != nil {
+		return err
+	}
+	if err := c.authorize(c.job.User, object{library, c.arg("OBJ"), "JRNRCV"}, autExist); err != nil {
+		return err
+	}
 	m := c.managerIn(library)
 	switch {
-	case err != nil:
-		return err
 	case c.fileSize(file.file()) > 0 && c.has("CLEAR", "*NONE"):
 		return escape("CPA4067", file.name, file.library)
 	case m == nil:
@@ -231,8 +234,14 @@ func restoreReceivers(c *call) error {
 	file := c.object("SAVF", "FILE")
 	library := c.arg("SAVLIB")
 	user := c.job.User
+	if err := c.access(user, file, autUse); err != nil {
+		return err
+	}
+	if err := c.access(user, libraryObject(library), autRead|autAdd|autExecute); err != nil {
+		return err
+	}
 	owner := object{"QSYS", DefaultUser, "USRPRF"}
-	if err := cmp.Or(c.access(user, file, autUse), c.access(user, libraryObject(library), autRead|autAdd|autExecute), c.authorize(user, owner, autAdd)); err != nil {
+	if err := c.authorize(user, owner, autAdd); err != nil {
 		return err
 	}
 	f, err := c.OpenSaveFile(file.library, file.name)

@@ -68,8 +68,9 @@ func (s *System) holders(o object) map[string]authority {
 	case o.kind == "CMD" && o.library == "QMQM":
 		all = map[string]authority{public: 0, mqGroup: autUse}
 	case o.kind == "CMD":
+		all[public] = autUse
 		// IBM confirms this restriction for CHGJRN; its manuals disagree about RSTOBJ.
-		if all[public] = autUse; o.name == "CHGJRN" || o.name == "RSTOBJ" {
+		if o.name == "CHGJRN" || o.name == "RSTOBJ" {
 			all[public] = 0
 		}
 	case o.kind == "USRPRF", o.kind == "FILE", s.managerIn(ifElse(o.kind == "LIB", o.name, o.library)) != nil:
@@ -111,7 +112,10 @@ func (s *System) access(user string, o object, wanted authority) error {
 		return escape("CPF9810", library)
 	}
 	if !s.exists(o) {
-		return cmp.Or(s.authorize(user, o, 0), error(escape("CPF9801", o.name, o.library, o.kind)))
+		if err := s.authorize(user, o, 0); err != nil {
+			return err
+		}
+		return escape("CPF9801", o.name, o.library, o.kind)
 	}
 	return s.authorize(user, o, wanted)
 }

@@ -2,7 +2,6 @@ package ibmisim
 
 import (
 	"bufio"
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -275,11 +274,17 @@ func (o Options) LocalPath(name string) string { return filepath.Join(o.Dir, dis
 // IFSPath resolves the symbolic links in a path on the real machine, and converts it to a
 // path in the IFS.
 func (o Options) IFSPath(local string) (string, error) {
-	root, rootErr := resolve(o.Dir)
 	resolved, err := resolve(local)
+	if err != nil {
+		return "", err
+	}
+	root, err := resolve(o.Dir)
+	if err != nil {
+		return "", err
+	}
 	name, isInside := strings.CutPrefix(resolved+"/", root+"/")
-	if err := cmp.Or(err, rootErr); err != nil || !isInside {
-		return "", cmp.Or(err, fmt.Errorf("%s is outside system %s", local, o.Name))
+	if !isInside {
+		return "", fmt.Errorf("%s is outside system %s", local, o.Name)
 	}
 	return path.Join("/", name), nil
 }
@@ -327,7 +332,8 @@ func (s *System) replaceFile(name string, write func(io.Writer) error) error {
 		return err
 	}
 	w := bufio.NewWriterSize(aspWriter{s, io.NewOffsetWriter(f, 0)}, 256<<10)
-	if err = write(w); err == nil {
+	err = write(w)
+	if err == nil {
 		err = w.Flush()
 	}
 	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {

@@ -13,9 +13,6 @@ import (
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
-// This file allocates data sets, and runs the IDCAMS commands that change them. A simulated
-// data set has no attributes, so those in DEFINE CLUSTER have no effect.
-
 var (
 	definePattern = lazyregexp.New(`^DEF(?:INE)? CL(?:USTER)? ?\(.*?\bNAME ?\( ?'?([^' ()]+)`)
 	spacePattern  = lazyregexp.New(`\b(?:CYL(?:INDERS?)?|TRACKS|TRK|REC(?:ORDS)?|KILOBYTES|KB|MEGABYTES|MB|MODEL|DATACLAS+) ?\(`)
@@ -70,6 +67,8 @@ func (x *execution) allocate(ctx context.Context, s Step) error {
 	return nil
 }
 
+// defineCluster runs DEFINE CLUSTER. A simulated data set has no attributes, so those in
+// the command have no effect.
 func (x *execution) defineCluster(ctx context.Context, text string) ([]string, int, error) {
 	match := definePattern.FindStringSubmatch(text)
 	if match == nil || strings.Count(text, "(") != strings.Count(text, ")") || !spacePattern.MatchString(text) {

@@ -63,7 +63,8 @@ func readCommands(records []string, firstColumn int) []command {
 		separator = ""
 		continued = strings.HasSuffix(text, "-") || strings.HasSuffix(text, "+")
 		if continued {
-			if c.text = c.text[:len(c.text)-1]; strings.HasSuffix(text, "-") {
+			c.text = c.text[:len(c.text)-1]
+			if strings.HasSuffix(text, "-") {
 				c.text = strings.TrimSpace(c.text)
 				separator = " "
 			}
@@ -81,7 +82,6 @@ func readCommands(records []string, firstColumn int) []command {
 func IDCAMS(input []string, now time.Time, run func(command string) (lines []string, code int, err error)) ([]string, int, error) {
 	report := []string{"0"}
 	codes := map[string]int{}
-	var err error
 	for _, c := range readCommands(input, 2) {
 		for _, record := range c.records {
 			report = append(report, " "+record)
@@ -89,8 +89,10 @@ func IDCAMS(input []string, now time.Time, run func(command string) (lines []str
 		text := c.text
 		if parts := ifPattern.FindStringSubmatch(text); parts != nil {
 			n, _ := strconv.Atoi(parts[3])
-			if text = parts[5]; compare(codes[parts[1]], parts[2], n) || parts[4] == "DO" {
+			if compare(codes[parts[1]], parts[2], n) || parts[4] == "DO" {
 				text = parts[4]
+			} else {
+				text = parts[5]
 			}
 		}
 		switch set := setPattern.FindStringSubmatch(text); {
@@ -104,15 +106,16 @@ func IDCAMS(input []string, now time.Time, run func(command string) (lines []str
 			report = append(report, "0IDC3207I REMAINDER OF COMMAND INPUT STREAM IGNORED")
 			codes["MAXCC"] = codeSevere
 		default:
-			var lines []string
-			if lines, codes["LASTCC"], err = run(text); err != nil {
+			lines, code, err := run(text)
+			if err != nil {
 				return report, 0, err
 			}
-			if codes["LASTCC"] < codeRejected {
-				lines = append(lines, fmt.Sprint("IDC0001I FUNCTION COMPLETED, HIGHEST CONDITION CODE WAS ", codes["LASTCC"]))
+			codes["LASTCC"] = code
+			if code < codeRejected {
+				lines = append(lines, fmt.Sprint("IDC0001I FUNCTION COMPLETED, HIGHEST CONDITION CODE WAS ", code))
 			}
 			report = append(append(report, addCarriageControl(lines)...), "0")
-			codes["MAXCC"] = max(codes["MAXCC"], codes["LASTCC"])
+			codes["MAXCC"] = max(codes["MAXCC"], code)
 		}
 		if codes["MAXCC"] == codeSevere {
 			break

@@ -10,8 +10,6 @@ import (
 	"github.com/mqhk/mqhk/core/sim/zossim"
 )
 
-// This file runs the utilities of IBM MQ.
-
 // findGroup returns the group that has the first of the names as its own name or that of a
 // member. If there is none, it returns any group.
 func findGroup(e *sim.Estate, names []string) (*zossim.Group, error) {
@@ -62,7 +60,8 @@ func (x *execution) changeLogInventory(ctx context.Context, s Step) (report []st
 func (x *execution) printLogMap(ctx context.Context, name string) (report []string, code int, err error) {
 	err = x.withDataSet(ctx, false, name, func(g *zossim.Group, _ bool) error {
 		var failure error
-		if report, failure = g.PrintBSDS(name); failure != nil {
+		report, failure = g.PrintBSDS(name)
+		if failure != nil {
 			report = []string{"1CSQJ201I CSQJU004 UTILITY PROCESSING WAS UNSUCCESSFUL: " + failure.Error()}
 			code = 8
 		}

@@ -78,7 +78,8 @@ func (j Job) Commands() (all []string, readOnly bool) {
 			commands = readCommands(input.Records, 1)
 		}
 		if len(commands) == 0 {
-			all = append(all, strings.TrimSpace(s.Program+" "+cmp.Or(s.dataSet("SYSUT1"), s.Parm)))
+			operand := cmp.Or(s.dataSet("SYSUT1"), s.Parm)
+			all = append(all, strings.TrimSpace(s.Program+" "+operand))
 		}
 		for _, c := range commands {
 			if parts := ifPattern.FindStringSubmatch(c.text); parts != nil {
@@ -152,7 +153,10 @@ func (x *execution) runSteps(ctx context.Context) string {
 			return "SYS FAIL"
 		}
 	}
-	return cmp.Or(abend, fmt.Sprintf("CC %04d", slices.Max(append(codes, 0))))
+	if abend != "" {
+		return abend
+	}
+	return fmt.Sprintf("CC %04d", slices.Max(append(codes, 0)))
 }
 
 // requiredDDs lists the DD statements that each program needs. The last is for its report.
@@ -244,7 +248,8 @@ func (x *execution) idcamsCommand(ctx context.Context, s Step, text string) (lin
 			}
 			return err
 		})
-		if lines, code = zosoutput.ListEntries(catalog, text); code < codeRejected {
+		lines, code = zosoutput.ListEntries(catalog, text)
+		if code < codeRejected {
 			lines = summarize(lines)
 		}
 		return lines, code, err
@@ -256,7 +261,8 @@ func (x *execution) idcamsCommand(ctx context.Context, s Step, text string) (lin
 		if match := deletePattern.FindStringSubmatch(text); match != nil && !archivePattern.MatchString(text) {
 			return x.deleteCluster(ctx, match[1])
 		}
-		if lines, err = x.submit(ctx, mq.Query{Language: mq.IDCAMS, Text: text}); err != nil {
+		lines, err = x.submit(ctx, mq.Query{Language: mq.IDCAMS, Text: text})
+		if err != nil {
 			return nil, 0, err
 		}
 		// The response is a whole report: the command, its messages, IDC0001I and IDC0002I.
@@ -278,17 +284,21 @@ func (x *execution) tso(ctx context.Context, input []string, stopAtFailure bool)
 		}
 		lines := []string{"IKJ56500I COMMAND " + verb + " NOT FOUND"}
 		if verb == "HMIGRATE" {
-			if lines, err = x.submit(ctx, mq.Query{Language: mq.TSO, Text: c.text}); err != nil {
+			lines, err = x.submit(ctx, mq.Query{Language: mq.TSO, Text: c.text})
+			if err != nil {
 				return report, 0, err
 			}
 		}
 		for _, line := range slices.Concat(c.records, lines, []string{"READY"}) {
 			report = append(report, " "+line)
 		}
-		if code = 0; !strings.HasPrefix(lines[0], "ARC1000I") {
-			if code = codeRejected; stopAtFailure {
-				break
-			}
+		if strings.HasPrefix(lines[0], "ARC1000I") {
+			code = 0
+			continue
+		}
+		code = codeRejected
+		if stopAtFailure {
+			break
 		}
 	}
 	return append(report, " END"), code, nil

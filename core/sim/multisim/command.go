@@ -240,9 +240,10 @@ func (c *call) printError(text string) {
 // notFound if there is no such queue manager.
 func (c *call) find(name string, notFound error) (*Manager, error) {
 	if name == "" {
-		if name = c.defaultManager(); name == "" {
-			return nil, c.fail(exitNameError, msg("AMQ7069"))
-		}
+		name = c.defaultManager()
+	}
+	if name == "" {
+		return nil, c.fail(exitNameError, msg("AMQ7069"))
 	}
 	m := c.lookup(name)
 	switch {

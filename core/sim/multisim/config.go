@@ -55,7 +55,8 @@ func (h *Host) withDefaults(s LogSettings, ini mqini.File) LogSettings {
 	s.Primary = cmp.Or(s.Primary, number("LogPrimaryFiles"), limits.DefaultPrimary)
 	s.Secondary = cmp.Or(s.Secondary, number("LogSecondaryFiles"), limits.DefaultSecondary)
 	s.FilePages = cmp.Or(s.FilePages, number("LogFilePages"), limits.DefaultPages)
-	if s.Management = cmp.Or(s.Management, mqini.Manual); s.Type == mqini.Circular {
+	s.Management = cmp.Or(s.Management, mqini.Manual)
+	if s.Type == mqini.Circular {
 		s.Management = ""
 		s.First = 0
 	}
@@ -138,7 +139,9 @@ func (m *Manager) readQMIni() error {
 	if !log.Type.Known() || !log.PrimaryFiles.Known() || !log.SecondaryFiles.Known() || !log.FilePages.Known() || !log.Path.Known() || len(log.Problems) > 0 {
 		return fmt.Errorf("reading %s: incomplete or invalid Log stanza: %v", m.host.abs(name), log.Problems)
 	}
-	if m.logDir, err = m.host.Resolve(log.Path.Value); err != nil {
+	logDir, err := m.host.Resolve(log.Path.Value)
+	m.logDir = logDir // after an error, the previous directory must not stay in use
+	if err != nil {
 		return fmt.Errorf("reading %s: LogPath: %w", m.host.abs(name), err)
 	}
 	m.services = mqini.MessageServices(ini)

@@ -1,7 +1,6 @@
 package multisim
 
 import (
-	"cmp"
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
@@ -50,10 +49,15 @@ type dump struct {
 // dmpmqlog prints the log of a stopped queue manager, by default from its head, which is
 // where a restart begins.
 func dmpmqlog(c *call) error {
-	_, flagErr := c.oneOf("b", "s", "n")
-	from, fromErr := c.lsnFlag("s")
-	to, toErr := c.lsnFlag("e")
-	if err := cmp.Or(flagErr, fromErr, toErr); err != nil {
+	if _, err := c.oneOf("b", "s", "n"); err != nil {
+		return err
+	}
+	from, err := c.lsnFlag("s")
+	if err != nil {
+		return err
+	}
+	to, err := c.lsnFlag("e")
+	if err != nil {
 		return err
 	}
 	c.printf("%s", c.format(msg("AMQ7701")))
@@ -71,10 +75,13 @@ func (d *dump) run() error {
 	if err != nil {
 		return err
 	}
-	if d.log = *m; d.has("f") {
-		if d.log.logDir, err = d.Resolve(mqini.LogDir(d.flags["f"])); err != nil {
+	d.log = *m
+	if d.has("f") {
+		logDir, err := d.Resolve(mqini.LogDir(d.flags["f"]))
+		if err != nil {
 			return &failure{exitBadLogLocation, err.Error()}
 		}
+		d.log.logDir = logDir
 	} else if m.Running() {
 		return d.fail(exitRunning, msg("AMQ7005"))
 	}
@@ -98,7 +105,8 @@ func (d *dump) firstExtent(base wal.Header) (first wal.Header, err error) {
 	first = base
 	if d.has("n") {
 		number, parseErr := strconv.Atoi(d.flags["n"])
-		if first, err = d.header(uint64(d.log.segmentOf(number, base.Number))); parseErr != nil || err != nil {
+		first, err = d.header(uint64(d.log.segmentOf(number, base.Number)))
+		if parseErr != nil || err != nil {
 			return first, usagef("the log has no extent %s", d.flags["n"])
 		}
 	}
@@ -134,7 +142,9 @@ func (d *dump) printLog() error {
 			d.xids[r.Unit] = string(r.Body)
 		}
 		for _, u := range activeUnits(r) {
-			d.xids[u.ID] = cmp.Or(d.xids[u.ID], u.XID)
+			if d.xids[u.ID] == "" {
+				d.xids[u.ID] = u.XID
+			}
 		}
 		next = r.End
 		found = found || r.LSN <= d.from && d.from <= r.End && d.from%wal.Align == 0

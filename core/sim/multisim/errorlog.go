@@ -46,7 +46,8 @@ func (m *Manager) log(messages ...message) {
 // each file first takes the name of the next. A limit of 0 selects the release's default.
 func (h *Host) appendRotating(names []string, limit int64, record string) error {
 	if limit == 0 {
-		if limit = 2 << 20; h.release.since(904) {
+		limit = 2 << 20
+		if h.release.since(904) {
 			limit = 32 << 20
 		}
 	}
@@ -74,7 +75,8 @@ func (h *Host) appendRotating(names []string, limit int64, record string) error 
 func (h *Host) appendFile(name, text string) (int64, error) {
 	f, err := h.disk.OpenWrite(name)
 	if errors.Is(err, fs.ErrNotExist) {
-		if err = h.disk.MkdirAll(path.Dir(name)); err == nil {
+		err = h.disk.MkdirAll(path.Dir(name))
+		if err == nil {
 			f, err = h.disk.Create(name)
 		}
 	}
@@ -182,10 +184,17 @@ func (m *Manager) jsonRecord(entry message) string {
 	} else {
 		m.lastLogged = now
 	}
+	level := "ERROR"
+	switch severity {
+	case 'I':
+		level = "INFO"
+	case 'W':
+		level = "WARNING"
+	}
 	fields := [][2]string{
 		{"ibm_commentInsert1", entry.c1}, {"ibm_commentInsert2", entry.c2}, {"ibm_commentInsert3", entry.c3},
 		{"ibm_datetime", now.UTC().Format(utcLayout)}, {"ibm_serverName", m.name}, {"type", "mq_log"}, {"host", h.state.Name},
-		{"loglevel", cmp.Or(map[byte]string{'I': "INFO", 'W': "WARNING"}[severity], "ERROR")},
+		{"loglevel", level},
 		{"module", fmt.Sprintf("%s.c:%d", program, line)},
 		{"ibm_sequence", fmt.Sprintf("%d_%09d", m.lastLogged.Unix(), m.lastLogged.Nanosecond())},
 		{"ibm_qmgrId", m.state.QMID}, {"ibm_processId", fmt.Sprint(pid)}, {"ibm_threadId", "1"},

@@ -1,7 +1,6 @@
 package multisim
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -92,7 +91,10 @@ func (m *Manager) createLog() error {
 	m.control = controlFile{LogID: m.state.LogID, Type: s.Type, FilePages: s.FilePages, First: s.First}
 	m.ring = map[int]uint64{}
 	size := m.fileBytes()
-	if err := cmp.Or(h.quota.Take(int64(s.Primary)*size), h.makeDirs(m.logDir, "active")); err != nil {
+	if err := h.quota.Take(int64(s.Primary) * size); err != nil {
+		return err
+	}
+	if err := h.makeDirs(m.logDir, "active"); err != nil {
 		return err
 	}
 	for i := range s.Primary {

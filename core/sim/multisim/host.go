@@ -101,8 +101,9 @@ func Open(opts Options) (*Host, error) {
 		return nil, err
 	}
 	for _, entry := range mqini.Managers(ini) {
-		dir, _ := entry.DataDir()
-		if dir, err = h.Resolve(dir); err != nil || entry.Name == "" {
+		dataDir, _ := entry.DataDir()
+		dir, err := h.Resolve(dataDir)
+		if err != nil || entry.Name == "" {
 			return nil, fmt.Errorf("%s, line %d: the stanza needs a name and a directory below %s", h.abs(mqsIni), entry.Line, h.root)
 		}
 		m := &Manager{host: h, name: entry.Name, dataDir: dir}
@@ -168,7 +169,8 @@ func (h *Host) DiskSpace() (size, free int64, limited bool) {
 // SetFreeSpace resizes the file system so that free bytes remain. A negative value removes
 // the limit.
 func (h *Host) SetFreeSpace(free int64) error {
-	if h.quota.Size = 0; free >= 0 {
+	h.quota.Size = 0
+	if free >= 0 {
 		h.quota.Size = h.quota.Used() + free
 	}
 	h.state.FileSystem = h.quota.Size
@@ -189,11 +191,13 @@ func (h *Host) Resolve(abs string) (string, error) {
 	return name, nil
 }
 
-func (h *Host) makeDirs(parent string, names ...string) (err error) {
+func (h *Host) makeDirs(parent string, names ...string) error {
 	for _, name := range names {
-		err = cmp.Or(err, h.disk.MkdirAll(parent+"/"+name))
+		if err := h.disk.MkdirAll(parent + "/" + name); err != nil {
+			return err
+		}
 	}
-	return err
+	return nil
 }
 
 func (h *Host) write(name, text string) error { return fsys.Replace(h.disk, name, []byte(text)) }

@@ -1,7 +1,6 @@
 package multisim
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -28,15 +27,19 @@ func crtmqm(c *call) error {
 		return usagef("unknown flag -%s", logType)
 	}
 	for flag, field := range map[string]*int{"lf": &spec.Log.FilePages, "lp": &spec.Log.Primary, "ls": &spec.Log.Secondary} {
-		if *field, _ = strconv.Atoi(c.flags[flag]); c.has(flag) && *field <= 0 {
+		n, _ := strconv.Atoi(c.flags[flag])
+		if c.has(flag) && n <= 0 {
 			return usagef("invalid -%s %s: must be a positive number", flag, c.flags[flag])
 		}
+		*field = n
 	}
 	for flag, field := range map[string]*string{"md": &spec.dataParent, "ld": &spec.logParent} {
 		if c.has(flag) {
-			if *field, err = c.Resolve(c.flags[flag]); err != nil {
+			dir, err := c.Resolve(c.flags[flag])
+			if err != nil {
 				return &failure{exitBadLogLocation, err.Error()}
 			}
+			*field = dir
 		}
 	}
 	for flag, attribute := range map[string]string{"c": "DESCR", "u": "DEADQ"} {
@@ -98,13 +101,14 @@ func endmqm(c *call) error {
 	if !m.Running() {
 		return c.fail(exitNotAvailable, msg("AMQ8146"))
 	}
-	switch mode = cmp.Or(mode, "c"); mode {
-	case "c":
+	switch mode {
+	case "", "c":
 		c.printf("Quiesce request accepted. The queue manager will stop when all outstanding work is complete.")
 		return m.quiesce()
 	case "w":
 		c.printf("Waiting for queue manager '%s' to end.", m.name)
-		if err = m.quiesce(); err == nil && m.Running() {
+		err = m.quiesce()
+		if err == nil && m.Running() {
 			return &failure{exitStopping, fmt.Sprintf("%s queue manager '%s' is still ending: units of work are open.", c.release.product(), m.name)}
 		}
 	default:

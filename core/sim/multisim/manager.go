@@ -120,10 +120,13 @@ func (h *Host) Create(spec Spec) (*Manager, error) {
 	if err := h.checkSettings(m.settings); err != nil {
 		return nil, err
 	}
+	dataParent := cmp.Or(spec.dataParent, dataRoot+"/qmgrs")
+	logParent := cmp.Or(spec.logParent, dataRoot+"/log")
 	// Never take over a directory: append .000, .001 and so on until the name is free.
-	for n, suffix := 0, ""; n == 0 || m.exists(m.dataDir) || m.exists(m.logDir); n++ {
-		m.dataDir = cmp.Or(spec.dataParent, dataRoot+"/qmgrs") + "/" + mqini.MangledName(m.name) + suffix
-		m.logDir = cmp.Or(spec.logParent, dataRoot+"/log") + "/" + path.Base(m.dataDir)
+	suffix := ""
+	for n := 0; n == 0 || m.exists(m.dataDir) || m.exists(m.logDir); n++ {
+		m.dataDir = dataParent + "/" + mqini.MangledName(m.name) + suffix
+		m.logDir = logParent + "/" + path.Base(m.dataDir)
 		suffix = fmt.Sprintf(".%03d", n)
 	}
 	if err := m.create(spec); err != nil {
@@ -137,7 +140,10 @@ func (m *Manager) create(spec Spec) error {
 	h := m.host
 	m.state = state{State: endedNormally, QMID: m.name + h.now().Format("_2006-01-02_15.04.05")}
 	_, _ = rand.Read(m.state.LogID[:]) // never fails
-	if err := cmp.Or(h.makeDirs(m.dataDir, dataDirs...), m.createLog()); err != nil {
+	if err := h.makeDirs(m.dataDir, dataDirs...); err != nil {
+		return err
+	}
+	if err := m.createLog(); err != nil {
 		return err
 	}
 	e, err := engine.Create(m.options(), m.state.LogID)
@@ -151,9 +157,17 @@ func (m *Manager) create(spec Spec) error {
 	m.defaultObjects = len(e.Objects()) - 1
 	if o, _ := e.Object(m.ref()); len(spec.attributes) > 0 {
 		maps.Copy(spec.attributes, o.Attributes)
-		err = e.Alter(m.ref(), spec.attributes)
+		if err := e.Alter(m.ref(), spec.attributes); err != nil {
+			return err
+		}
 	}
-	if err := cmp.Or(err, e.End(), m.saveState(), h.write(m.dataDir+"/qm.ini", m.initialQMIni(spec.JSON))); err != nil {
+	if err := e.End(); err != nil {
+		return err
+	}
+	if err := m.saveState(); err != nil {
+		return err
+	}
+	if err := h.write(m.dataDir+"/qm.ini", m.initialQMIni(spec.JSON)); err != nil {
 		return err
 	}
 	return h.editMQSIni(func(_, _ string) bool { return false }, m.stanza())
@@ -179,7 +193,11 @@ func (m *Manager) removeFiles() error {
 // were restored. One that was running and cannot be loaded has crashed.
 func (m *Manager) Reopen() {
 	*m = Manager{host: m.host, name: m.name, dataDir: m.dataDir}
-	m.unreadable = cmp.Or(m.readQMIni(), readJSON(m.host.disk, m.dataDir+"/sim.json", &m.state))
+	m.unreadable = m.readQMIni()
+	stateErr := readJSON(m.host.disk, m.dataDir+"/sim.json", &m.state)
+	if m.unreadable == nil {
+		m.unreadable = stateErr
+	}
 	logErr := m.openLog() // reported by the next start
 	if m.unreadable != nil || m.state.State != running && m.state.State != quiescing {
 		return
@@ -277,7 +295,7 @@ func (m *Manager) start() ([]message, error) {
 	m.state.State = running
 	m.state.Started = h.now()
 	m.state.ReplayedFrom = restart.From
-	if err := cmp.Or(e.Note(noteStarted, ""), e.Force(), m.saveState()); err != nil {
+	if err := m.recordStart(); err != nil {
 		return nil, errors.Join(err, m.Crash())
 	}
 
@@ -308,6 +326,25 @@ func (m *Manager) start() ([]message, error) {
 	return append(replay, started), err
 }
 
+// recordStart writes the start to the log and to the stored state.
+func (m *Manager) recordStart() error {
+	if err := m.forceNote(noteStarted, ""); err != nil {
+		return err
+	}
+	return m.saveState()
+}
+
+// forceNote logs a note and forces the log. Earlier records are forced even if the note
+// cannot be written.
+func (m *Manager) forceNote(name, text string) error {
+	noteErr := m.engine.Note(name, text)
+	forceErr := m.engine.Force()
+	if noteErr != nil {
+		return noteErr
+	}
+	return forceErr
+}
+
 // checkFiles finds the mistakes of a restore: missing directories and wrong modes. It
 // compares the modes, because root could open the files anyway.
 func (m *Manager) checkFiles() error {
@@ -332,7 +369,10 @@ func (m *Manager) checkFiles() error {
 		}
 		return nil
 	}
-	return cmp.Or(filepath.WalkDir(h.abs(m.logDir), check), filepath.WalkDir(h.abs(m.dataDir), check))
+	if err := filepath.WalkDir(h.abs(m.logDir), check); err != nil {
+		return err
+	}
+	return filepath.WalkDir(h.abs(m.dataDir), check)
 }
 
 // startFailure logs why a start failed, and returns the failure of strmqm.
@@ -378,8 +418,9 @@ func (m *Manager) end(how string) error {
 			_ = e.RecordImage(o.Ref) // refused for objects that are damaged or have no images
 		}
 	}
-	err := e.Note(noteStopped, map[string]string{endedNormally: "Quiesce", endedImmediately: "Immediate", endedPreemptively: "Preemptive"}[how])
-	if err = cmp.Or(err, e.Force()); err == nil && how != endedPreemptively {
+	mode := map[string]string{endedNormally: "Quiesce", endedImmediately: "Immediate", endedPreemptively: "Preemptive"}[how]
+	err := m.forceNote(noteStopped, mode)
+	if err == nil && how != endedPreemptively {
 		err = e.End()
 	}
 	if err != nil {
@@ -409,7 +450,12 @@ func (m *Manager) tick() error {
 	if !m.Running() || m.Suspended() {
 		return nil
 	}
-	if err := cmp.Or(m.checkpointIfDue(), m.recordDueImages()); err != nil {
+	err := m.checkpointIfDue()
+	imagesErr := m.recordDueImages()
+	if err == nil {
+		err = imagesErr
+	}
+	if err != nil {
 		return fmt.Errorf("queue manager %s: %w", m.name, err)
 	}
 	if m.state.State == quiescing {

@@ -149,11 +149,13 @@ type outcome struct {
 // report prints the result for one object. The last failure decides the exit code, unless
 // an object is damaged.
 func (o *outcome) report(code int, id string, ref engine.Ref) {
-	if o.reported = true; code == 0 {
+	o.reported = true
+	if code == 0 {
 		o.print(objectMessage(id, ref))
 		return
 	}
-	if o.printError(o.format(objectMessage(id, ref))); o.code != exitObjectDamaged {
+	o.printError(o.format(objectMessage(id, ref)))
+	if o.code != exitObjectDamaged {
 		o.code = code
 	}
 }
@@ -249,7 +251,8 @@ func dspmqfls(c *call) error {
 	} else {
 		refs = m.objectsOnDisk()
 	}
-	if refs = slices.DeleteFunc(refs, func(ref engine.Ref) bool { return !selects(ref) }); len(refs) == 0 {
+	refs = slices.DeleteFunc(refs, func(ref engine.Ref) bool { return !selects(ref) })
+	if len(refs) == 0 {
 		return c.fail(exitNothingProcessed, msg("AMQ7085", c.operand, typeName))
 	}
 	c.printf("\n%s Display MQ Files\n", c.release.product())

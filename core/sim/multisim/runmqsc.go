@@ -14,7 +14,10 @@ import (
 )
 
 func runmqsc(c *call) error {
-	name := cmp.Or(c.operand, c.defaultManager())
+	name := c.operand
+	if name == "" {
+		name = c.defaultManager()
+	}
 	if name == "" {
 		return c.fail(mqscsim.ExitNotRun, msg("AMQ7069"))
 	}
@@ -95,7 +98,8 @@ func (m *Manager) reset(_ *mqscsim.Manager, c *mqscsim.Call) error {
 		c.Allow("TYPE", "REDUCE")
 		return changed(c, m.reduceLog(c))
 	}
-	if c.Allow("TYPE"); c.Err != nil {
+	c.Allow("TYPE")
+	if c.Err != nil {
 		return c.Err
 	}
 	if !m.linear() {
@@ -215,10 +219,14 @@ func (m *Manager) status(connections int) mqscsim.Object {
 	if m.settings.Management == mqini.Archive {
 		var unneeded uint64
 		for segment := m.control.Oldest; segment < s.End.Segment; segment++ {
-			if !slices.Contains(m.control.Archived, segment) {
-				if archiveLog = cmp.Or(archiveLog, m.extentName(segment)); segment < min(s.Restart.Segment, s.Media.Segment) {
-					unneeded++
-				}
+			if slices.Contains(m.control.Archived, segment) {
+				continue
+			}
+			if archiveLog == "" {
+				archiveLog = m.extentName(segment)
+			}
+			if segment < min(s.Restart.Segment, s.Media.Segment) {
+				unneeded++
 			}
 		}
 		archiveSize = size(unneeded)

@@ -55,11 +55,15 @@ func (p platform) Admit(kind engine.RecordKind, queue *engine.Object, put *engin
 	var size int64
 	var err error
 	if kind == engine.Put {
-		if err = mqscsim.CheckPut(queue, len(put.Body)); put.Persistent {
+		err = mqscsim.CheckPut(queue, len(put.Body))
+		if put.Persistent {
 			size = p.host.overhead.PutBytes(int64(len(put.Body)))
 		}
-	} else if err = mqscsim.CheckGet(queue); queue.Len() > 0 {
-		size = p.host.overhead.Get
+	} else {
+		err = mqscsim.CheckGet(queue)
+		if queue.Len() > 0 {
+			size = p.host.overhead.Get
+		}
 	}
 	if err == nil {
 		err = p.checkpointIfDue()
@@ -74,7 +78,8 @@ func (p platform) Admit(kind engine.RecordKind, queue *engine.Object, put *engin
 // less than half of the log free.
 func (m *Manager) checkpointIfDue() error {
 	filling := m.state.Run.NewExtent && m.active() > m.capacity()/2 && m.checkpointFrees()
-	if m.state.Run.NewExtent = false; filling || m.engine.CheckpointDue() {
+	m.state.Run.NewExtent = false
+	if filling || m.engine.CheckpointDue() {
 		return m.engine.Checkpoint()
 	}
 	return nil
@@ -186,11 +191,13 @@ func (m *Manager) rollBackOldest(allowed bool) error {
 		if u != nil && m.host.now().Sub(u.First.Time) >= longRunningAge {
 			cause = "AMQ7465"
 		}
-		if m.log(msg("AMQ7463", m.name), msg(cause, m.name)); u != nil {
+		m.log(msg("AMQ7463", m.name), msg(cause, m.name))
+		if u != nil {
 			m.log(msg("AMQ7486", fmt.Sprintf("0.%d", u.ID)), msg("AMQ7487", u.Application))
 		}
 	}
-	if run.Full = true; allowed && u != nil && !u.Prepared {
+	run.Full = true
+	if allowed && u != nil && !u.Prepared {
 		m.log(msg("AMQ7469", m.name))
 		return u.Backout()
 	}

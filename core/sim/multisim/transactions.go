@@ -1,7 +1,6 @@
 package multisim
 
 import (
-	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -53,8 +52,14 @@ func rsvmqtrn(c *call) error {
 	if err != nil || !u.Prepared {
 		return &failure{exitUnknownTransaction, fmt.Sprintf("Transaction 0,%d is not known to be in doubt.", id)}
 	}
+	end := u.Backout
 	if mode == "c" {
-		return cmp.Or(u.Commit(), m.engine.Force())
+		end = u.Commit
 	}
-	return cmp.Or(u.Backout(), m.engine.Force())
+	endErr := end()
+	forceErr := m.engine.Force()
+	if endErr != nil {
+		return endErr
+	}
+	return forceErr
 }

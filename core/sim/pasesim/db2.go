@@ -14,10 +14,6 @@ import (
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
-// This file simulates QZDFMDB2, the program behind Qshell's db2 utility. It is not an SQL
-// engine: it recognizes the statements of connection "ssh", and takes the service, the
-// columns and the simple conditions from them.
-
 var (
 	encodedSelect = lazyregexp.New(`HEX\(CAST\((.*) AS VARCHAR\(\d+\) CCSID 1208\)\) FROM (.*?QSYS2\.(\w+).*) SELECT N, T, LENGTH\(L\), P, SUBSTR\(L, P \+ 1, (\d+)\)`)
 	cellColumn    = lazyregexp.New(`\((\w+)[), ]`)
@@ -37,6 +33,10 @@ func (e *sqlError) Error() string {
 
 // db2 runs the statements on standard input. Like the real program, it prints errors on
 // standard output and goes on.
+//
+// It simulates QZDFMDB2, the program behind Qshell's db2 utility, and is not an SQL
+// engine: it recognizes the statements of connection "ssh", and takes the service, the
+// columns and the simple conditions from them.
 func (p Process) db2(ctx context.Context) error {
 	input, err := io.ReadAll(p.Stdin)
 	if err != nil {

@@ -3,7 +3,6 @@
 package pasesim
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -98,7 +97,10 @@ func (p Process) system(ctx context.Context, text string) (int, error) {
 		return exitEscape, err
 	}
 	_, writeErr := io.WriteString(p.Stdout, result)
-	return 0, cmp.Or(err, writeErr)
+	if err != nil {
+		return 0, err
+	}
+	return 0, writeErr
 }
 
 // runCL runs a command in a new job. A display takes no simulated time.
@@ -124,7 +126,9 @@ func (p Process) runCL(ctx context.Context, text string) (result string, err err
 // awaitReply blocks until another process replies to an inquiry or ends the job. It
 // returns nil if the reply let the job delete its receiver.
 func (p Process) awaitReply(ctx context.Context, inquiry *ibmisim.WaitError) error {
-	for isWaiting, exists := true, true; ; {
+	isWaiting := true
+	exists := true
+	for {
 		err := p.withHost(ctx, sim.OpenReadOnly, func(h host) error {
 			isWaiting = slices.ContainsFunc(h.Waiting, func(w *ibmisim.WaitError) bool { return w.Job.Name == inquiry.Job.Name })
 			_, missing := h.Run(&ibmisim.Job{User: ibmisim.DefaultUser}, "CHKOBJ OBJ("+inquiry.Library+"/"+inquiry.Receiver+") OBJTYPE(*JRNRCV)")
@@ -149,9 +153,10 @@ func (p Process) runMQSC(ctx context.Context, manager string) (int, error) {
 	}
 	var response mq.Response
 	err = p.withHost(ctx, sim.OpenReadOnly, func(h host) (err error) {
-		if _, err = h.Manager(manager); err == nil {
-			response, err = h.Query(p.User, mq.Query{Language: mq.MQSC, QueueManager: manager, Text: mq.FirstLine(input)})
+		if _, err := h.Manager(manager); err != nil {
+			return err
 		}
+		response, err = h.Query(p.User, mq.Query{Language: mq.MQSC, QueueManager: manager, Text: mq.FirstLine(input)})
 		return err
 	})
 	banner := "5724-H72 (C) Copyright IBM Corp. 1994, 2024.\nStarting MQSC for queue manager " + manager + ".\n\n"

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -124,7 +123,13 @@ func oneLinePerObject(set []string) []string {
 // anything else on the right.
 func pad(attribute string) string {
 	name, value, _ := strings.Cut(strings.TrimSuffix(attribute, ")"), "(")
-	width := cmp.Or(map[string]int{"QUEUE": 48, "QSTATUS": 48, "CFSTRUCT": 12, "CFSTATUS": 12}[name], 10)
+	width := 10
+	switch name {
+	case "QUEUE", "QSTATUS":
+		width = 48
+	case "CFSTRUCT", "CFSTATUS":
+		width = 12
+	}
 	if _, err := strconv.Atoi(value); err != nil || width > 10 {
 		width = -width
 	}

@@ -12,9 +12,6 @@ import (
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
-// This file converts between MQSC text and the JSON form of commands and replies (IBM
-// topic "POST - JSON formatted command"). A JSON key is the MQSC keyword in lower case.
-
 const (
 	typeText = "runCommand"
 	typeJSON = "runCommandJSON"
@@ -31,6 +28,9 @@ var (
 )
 
 // commandRequest is the body of a request to run a command, in either form.
+//
+// In the JSON form (IBM topic "POST - JSON formatted command"), a key is the MQSC keyword
+// in lower case.
 type commandRequest struct {
 	Type, Command, Qualifier, Name string
 	Parameters                     object
@@ -73,7 +73,8 @@ func toParam(keyword string, value any) mqsc.Param {
 	}
 	values := make([]string, len(list))
 	for i, element := range list {
-		if values[i] = fmt.Sprint(element); !slices.Contains(textKeywords, keyword) {
+		values[i] = fmt.Sprint(element)
+		if !slices.Contains(textKeywords, keyword) {
 			values[i] = strings.ToUpper(values[i])
 		}
 	}

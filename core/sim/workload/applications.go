@@ -62,8 +62,10 @@ func (r *runner) put(ctx context.Context, to putGetter, queue, n int, persistent
 		// All messages share one buffer, in which only the number changes.
 		r.Messages++
 		digits := r.body[len(Marker):]
-		for i, number := numberDigits-1, r.Messages; i >= 0; i, number = i-1, number/10 {
+		number := r.Messages
+		for i := numberDigits - 1; i >= 0; i-- {
 			digits[i] = byte('0' + number%10)
+			number /= 10
 		}
 		digits[numberDigits] = ' '
 		size := r.Profile.Sizes.draw(r.rng)
@@ -190,13 +192,18 @@ func (r *runner) runGet(ctx context.Context, st step) {
 	n := st.Count + min(*backlog, r.Profile.UnitSize.Max)
 	if q := r.Profile.Queues[st.Queue]; q.MinDepth > 0 {
 		depth, err := r.qm.Depth(q.Name)
-		if n = min(n, depth-q.MinDepth); !r.succeeded("depth", q.Name, err) || n <= 0 {
+		if !r.succeeded("depth", q.Name, err) {
+			return
+		}
+		n = min(n, depth-q.MinDepth)
+		if n <= 0 {
 			return
 		}
 	}
 	if st.Kind == getNoSyncpoint {
 		persistent, _, ok := r.get(ctx, r.qm, st.Queue, 1)
-		if r.Queued -= persistent; !ok {
+		r.Queued -= persistent
+		if !ok {
 			*backlog++
 		}
 		return

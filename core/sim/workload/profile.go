@@ -130,12 +130,13 @@ func (p Profile) Validate() error {
 func (p *Profile) pickQueue(rng *rand.Rand) int {
 	x := rng.Float64()
 	total := 0.0
-	sum := 0.0
 	for _, q := range p.Queues {
 		total += q.Share
 	}
+	sum := 0.0
 	for i, q := range p.Queues {
-		if sum += q.Share; x < sum/total {
+		sum += q.Share
+		if x < sum/total {
 			return i
 		}
 	}

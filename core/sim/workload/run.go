@@ -2,7 +2,6 @@ package workload
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -34,7 +33,9 @@ func (r *Report) Add(later Report) {
 	r.Gets += later.Gets
 	r.Units += later.Units
 	r.Failures += later.Failures
-	r.FirstFailure = cmp.Or(r.FirstFailure, later.FirstFailure)
+	if r.FirstFailure == "" {
+		r.FirstFailure = later.FirstFailure
+	}
 }
 
 // runner holds the variables of one call to State.Run. A parameter named queue is an
@@ -77,7 +78,10 @@ func (s *State) Run(ctx context.Context, qm QueueManager, until time.Time, setCl
 	err := r.run(ctx, end, setClock)
 	r.force(context.WithoutCancel(ctx))
 	r.Random, _ = random.MarshalBinary() // cannot fail
-	if err = cmp.Or(err, r.stopped); err != nil {
+	if err == nil {
+		err = r.stopped
+	}
+	if err != nil {
 		r.Until = r.now
 		return r.report, fmt.Errorf("running workload %q at %s: %w", p.Name, r.now.in(r.zone).Format(time.RFC3339), err)
 	}
@@ -206,9 +210,12 @@ func (r *runner) succeeded(call, object string, err error) bool {
 	case err == nil:
 		return true
 	case errors.Is(err, engine.ErrStopped):
-		r.stopped = cmp.Or(r.stopped, fmt.Errorf("%s on %s: %w", call, object, err))
+		if r.stopped == nil {
+			r.stopped = fmt.Errorf("%s on %s: %w", call, object, err)
+		}
 	default:
-		if r.report.Failures++; r.report.Failures == 1 {
+		r.report.Failures++
+		if r.report.Failures == 1 {
 			r.report.FirstFailure = fmt.Sprintf("%s on %s: %v", call, object, err)
 		}
 	}

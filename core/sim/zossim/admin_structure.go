@@ -9,11 +9,6 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
-// This file simulates the failure and the rebuild of the administration structure. It has
-// one partition per member, which holds the member's units of work. It has no backup: a
-// lost partition ([member.UnitsUnknown]) is rebuilt from its member's log. See the IBM
-// topic "Shared queue recovery".
-
 // ErrAdminIncomplete is returned for work on a shared queue while a partition of the
 // administration structure is missing. IBM MQ suspends such a call instead.
 var ErrAdminIncomplete = errors.New("the call would wait: the administration structure is not rebuilt (CSQE031I); start the members whose data is missing")
@@ -26,6 +21,10 @@ func (g *Group) adminComplete() bool {
 // failAdminStructure discards all partitions. The active members stay up and rebuild
 // them. Units of work that are not in doubt survive, because they belong to an active
 // member, which has them in memory.
+//
+// The administration structure has one partition per member, which holds the member's
+// units of work. It has no backup: a lost partition ([member.UnitsUnknown]) is rebuilt
+// from its member's log. See the IBM topic "Shared queue recovery".
 func (g *Group) failAdminStructure() error {
 	if err := g.forceAll(); err != nil {
 		return err

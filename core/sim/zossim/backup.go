@@ -5,11 +5,6 @@ import (
 	"time"
 )
 
-// This file simulates BACKUP CFSTRUCT. A member backs up a coupling facility structure by
-// copying its persistent messages to the member's own log; the copy is called the image.
-// An RBA is a byte position in one member's log. An LRSN is a time stamp that orders the
-// log records of all members. See doc.go for other terms.
-
 // Reason codes of CSQE106E and CSQE158E.
 const (
 	reasonNoDB2       = "00C50006" // Db2 is not available

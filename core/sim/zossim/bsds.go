@@ -13,12 +13,6 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// This file holds the bootstrap data set (BSDS), which lists a member's checkpoints and
-// log data sets: the active logs, which are reused in rotation, and the archive logs, to
-// which full active logs are copied ("offloaded"). The BSDS and every log are written
-// twice, as copy 1 and copy 2. An RBA is a byte position in one member's log. An LRSN is
-// a time stamp that orders the log records of all members.
-
 const maxCheckpoints = 100
 
 // bsdsContent is the content of a BSDS. One entry describes both copies of a log data
@@ -128,7 +122,9 @@ func (g *Group) readBSDS(dataSet string) (*memberLog, error) {
 	}
 	b.Member = l.Name
 	for i := range b.Active {
-		b.Active[i].Names = cmp.Or(b.Active[i].Names, l.defaultActiveNames(i))
+		if b.Active[i].Names == (logNames{}) {
+			b.Active[i].Names = l.defaultActiveNames(i)
+		}
 	}
 	return l, nil
 }
@@ -267,7 +263,8 @@ func (l *memberLog) logMap() bsds.Report {
 			if entry.DataSet == "" {
 				continue
 			}
-			entry.Created = g.wallClock(lrsnTime(cmp.Or(a.EndLRSN, l.bsds.Utility))).Time
+			created := cmp.Or(a.EndLRSN, l.bsds.Utility)
+			entry.Created = g.wallClock(lrsnTime(created)).Time
 			entry.Volume = archiveVolume
 			entry.Unit = archiveUnit
 			entry.Catalogued = bsds.Yes

@@ -12,14 +12,6 @@ import (
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
-// This file simulates the z/OS catalog, which lists the data sets (files), and two
-// commands that change it: DELETE of the IDCAMS utility, and HMIGRATE, which moves a data
-// set to cheaper storage.
-//
-// The catalog has two kinds of entry here. An archive log is a plain sequential data set,
-// which IDCAMS calls non-VSAM. A shared message data set (SMDS), which holds the large
-// messages of shared queues, is a VSAM data set, which IDCAMS calls a cluster.
-
 const (
 	archiveVolume = "MQA001" // serial number of the disk that holds the archive logs
 	archiveUnit   = "SYSDA"  // generic name of a disk device
@@ -42,6 +34,10 @@ var (
 )
 
 // Catalog returns the catalog entries of the group's data sets.
+//
+// The catalog has two kinds of entry here. An archive log is a plain sequential data set,
+// which IDCAMS calls non-VSAM. A shared message data set (SMDS), which holds the large
+// messages of shared queues, is a VSAM data set, which IDCAMS calls a cluster.
 func (g *Group) Catalog() (idcams.Listing, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -28,7 +28,8 @@ var (
 // archiveLogCommand runs ARCHIVE LOG, which ends the current active log early so that it
 // is archived.
 func (m *member) archiveLogCommand(c *mqscsim.Call) error {
-	if c.RequireNoName(); c.Err != nil {
+	c.RequireNoName()
+	if c.Err != nil {
 		return c.Err
 	}
 	if m.LogSuspended {
@@ -45,7 +46,8 @@ func (m *member) archiveLogCommand(c *mqscsim.Call) error {
 }
 
 func (m *member) startQueueManager(c *mqscsim.Call) error {
-	if c.RequireNoName(); c.Err != nil {
+	c.RequireNoName()
+	if c.Err != nil {
 		return c.Err
 	}
 	if m.active() {
@@ -64,7 +66,8 @@ func (m *member) startQueueManager(c *mqscsim.Call) error {
 func (m *member) stopQueueManager(c *mqscsim.Call) error {
 	// MODE is only validated: no simulated time passes, so both modes back out open work.
 	c.Choice("MODE", "", "QUIESCE", "FORCE")
-	if c.RequireNoName(); c.Err != nil {
+	c.RequireNoName()
+	if c.Err != nil {
 		return c.Err
 	}
 	return m.stop()
@@ -161,7 +164,8 @@ func (m *member) alterStructure(c *mqscsim.Call) error {
 // attributes other than CFLEVEL applied. Below the highest CFLEVEL, only RECOVER may be
 // set.
 func (m *member) applyAttributes(c *mqscsim.Call, name string, d Definition) Definition {
-	if d.Recover = c.Flag("RECOVER", d.Recover); d.Recover && d.Level < recoverableCFLevel {
+	d.Recover = c.Flag("RECOVER", d.Recover)
+	if d.Recover && d.Level < recoverableCFLevel {
 		c.Fail(mqscsim.Errorf("CSQM150I", "RECOVER(YES) AND CFLEVEL(%d) VALUES ARE INCOMPATIBLE", d.Level))
 	}
 	if d.Level < maxCFLevel {
@@ -188,7 +192,8 @@ func (m *member) applyAttributes(c *mqscsim.Call, name string, d Definition) Def
 	}
 	d.DSBlock = c.Size("DSBLOCK", d.DSBlock, sizing.ValidBlockSize)
 	d.DSBufs = c.Number("DSBUFS", d.DSBufs, 1, 9999)
-	switch d.DSGroup = cmp.Or(c.Value("DSGROUP"), d.DSGroup); {
+	d.DSGroup = cmp.Or(c.Value("DSGROUP"), d.DSGroup)
+	switch {
 	case d.DSGroup == "" && d.Offload == "SMDS":
 		c.Fail(mqscsim.Errorf("CSQM132I", "OFFLOAD(SMDS) REQUIRES DSGROUP"))
 	case d.DSGroup != "" && !m.group.validDSGroup(name, d):
@@ -315,7 +320,8 @@ func (m *member) recoverCommand(c *mqscsim.Call) error {
 func (m *member) resetStructure(c *mqscsim.Call) error {
 	s := m.namedStructure(c)
 	c.Required("ACTION")
-	switch c.Choice("ACTION", "", "FAIL"); {
+	c.Choice("ACTION", "", "FAIL")
+	switch {
 	case c.Err != nil:
 		return c.Err
 	case s.Level < maxCFLevel:
@@ -366,7 +372,8 @@ func (m *member) alterSMDS(c *mqscsim.Call) error {
 			continue
 		}
 		// Allowing expansion also clears an earlier failure to expand.
-		if d.DSExpand = strings.TrimPrefix(expand, "DEFAULT"); expand != "NO" && d.ExpansionError == "FAILED" {
+		d.DSExpand = strings.TrimPrefix(expand, "DEFAULT")
+		if expand != "NO" && d.ExpansionError == "FAILED" {
 			d.ExpansionError = ""
 		}
 		d.report("CSQE244I", "%s now has DSEXPAND(%s)", d.id(), expand)

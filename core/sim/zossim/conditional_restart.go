@@ -12,10 +12,6 @@ import (
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
-// This file simulates a conditional restart, which discards the end of a member's log. The
-// discarded records stay in their data sets, but the BSDS no longer leads to them: later
-// data sets are removed from it, and the last one gets a [logRange.Cut].
-
 // restartRecord is a conditional restart control record, which CSQJU003 creates. Without
 // an EndRBA or EndLRSN, the whole log is kept.
 type restartRecord struct {
@@ -80,6 +76,10 @@ func (m *member) checkPeers() error {
 	return nil
 }
 
+// restartConditionally performs a conditional restart, which discards the end of a
+// member's log. The discarded records stay in their data sets, but the BSDS no longer
+// leads to them: later data sets are removed from it, and the last one gets a
+// [logRange.Cut].
 func (m *member) restartConditionally(confirmed bool) error {
 	l := m.log
 	if err := l.checkDataSets(); err != nil {
@@ -166,7 +166,8 @@ func (b *bsdsContent) nextReusable() int {
 // forRecovery reads the BSDS and returns the log as a peer must read it: truncated, if its
 // member has yet to perform a conditional restart.
 func (l *memberLog) forRecovery() (*memberLog, error) {
-	if l.loadBSDS(); l.bsdsErr != nil || !l.bsds.lastRestart().Active {
+	l.loadBSDS()
+	if l.bsdsErr != nil || !l.bsds.lastRestart().Active {
 		return l, l.bsdsErr
 	}
 	truncated, _, err := l.truncated()
@@ -184,7 +185,9 @@ func (l *memberLog) truncated() (_ *memberLog, end uint64, _ error) {
 	shorten := func(r *logRange) {
 		if r.End == 0 || r.End > cut {
 			r.End = end
-			r.Cut = min(cut, cmp.Or(r.Cut, cut))
+			if r.Cut == 0 || r.Cut > cut {
+				r.Cut = cut
+			}
 			r.EndLRSN = cmp.Or(l.bsds.lastRestart().EndLRSN, r.EndLRSN, l.group.LRSN)
 		}
 	}

@@ -1,16 +1,11 @@
 package zossim
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
-
-// This file simulates the loss of a member's link to a structure, which keeps its
-// content. The attribute CFCONLOS decides whether the member ends or tolerates the loss.
-// There is no second coupling facility to which the structure could move.
 
 // SetConnectivity cuts or restores the link from a member, or from all members, to the
 // named structure, which may be CSQ_ADMIN.
@@ -23,8 +18,10 @@ func (g *Group) SetConnectivity(name, structure string, connected bool) error {
 			return nil
 		}
 		g.updateAllocation(structure, func(a *allocation) {
-			if a.Unreachable = addToSet(a.Unreachable, m.Name); connected {
+			if connected {
 				delete(a.Unreachable, m.Name)
+			} else {
+				a.Unreachable = addToSet(a.Unreachable, m.Name)
 			}
 		})
 		switch {
@@ -63,6 +60,9 @@ func (m *member) tolerates(structure string) bool {
 
 // loseConnectivity ends the member, or stops its work on the structures that it can no
 // longer use. In both cases its units of work on them are backed out, unless in doubt.
+//
+// The attribute CFCONLOS decides whether the member ends or tolerates the loss. The
+// structure keeps its content.
 func (m *member) loseConnectivity(structure string) error {
 	m.issue("CSQE007I", "EEPLLOSSCONN event received for structure %s connection name %s", structure, m.connectionName())
 	if !m.tolerates(structure) {
@@ -77,7 +77,10 @@ func (m *member) loseConnectivity(structure string) error {
 		}
 		for _, u := range m.group.unitsUsing(s) {
 			if u.Member == m.Name && !u.InDoubt {
-				err = cmp.Or(err, m.backOut(u))
+				backoutErr := m.backOut(u)
+				if err == nil {
+					err = backoutErr
+				}
 			}
 		}
 		if s.Task != nil && s.Task.Member == m.Name {

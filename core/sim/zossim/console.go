@@ -8,8 +8,6 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 )
 
-// This file simulates the z/OS operator console.
-
 // ErrCommandFailed means that a console command was rejected or failed. The messages that
 // are returned with it say why.
 var ErrCommandFailed = errors.New("the command failed")

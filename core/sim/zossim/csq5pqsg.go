@@ -10,10 +10,6 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
-// This file simulates CSQ5PQSG, the queue sharing group utility. It maintains the two
-// records of a member: its row in Db2, and its entry in the group that the z/OS
-// cross-system coupling facility (XCF) keeps for the queue-sharing group.
-
 // Return codes of CSQ5PQSG.
 const (
 	qsgWarning      = 4
@@ -43,6 +39,10 @@ var qsgFunctions = map[string]func(*qsgUtility) error{
 // "ADD QMGR,QM03,QSG1,DSGP,DB2P", and returns its SYSPRINT output and return code. The
 // Db2 subsystem must be [DB2Subsystem]; the data-sharing group may have any name. err is
 // only for a failure of the simulator.
+//
+// The utility maintains the two records of a member: its row in Db2, and its entry in the
+// group that the z/OS cross-system coupling facility (XCF) keeps for the queue-sharing
+// group.
 func (g *Group) RunCSQ5PQSG(parm string) (lines []string, returnCode int, err error) {
 	u := &qsgUtility{Group: g}
 	err = g.update(func() error {

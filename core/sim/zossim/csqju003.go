@@ -14,10 +14,6 @@ import (
 	"github.com/mqhk/mqhk/core/sim/internal/mqscsim"
 )
 
-// This file simulates CSQJU003, the change log inventory utility, which edits a BSDS. See
-// the IBM topic "Invoking the CSQJU003 utility on z/OS" and those on NEWLOG, DELETE and
-// CRESTART.
-
 const (
 	sysinRecordLength = 80
 	maxActiveLogs     = 310 // per copy
@@ -39,6 +35,9 @@ var inventoryOperations = map[string]struct {
 // RunCSQJU003 runs the statements of SYSIN against the BSDS data sets of SYSUT1 and,
 // optionally, SYSUT2. It returns SYSPRINT and the return code, 0 or 8. The statements
 // before an error take effect; those after it are only checked for syntax.
+//
+// CSQJU003 is the change log inventory utility. See the IBM topic "Invoking the CSQJU003
+// utility on z/OS" and those on NEWLOG, DELETE and CRESTART.
 func (g *Group) RunCSQJU003(bsdsNames []string, statements string) (lines []string, returnCode int, err error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -243,7 +242,8 @@ func (l *memberLog) findLogName(dataSet string) *string {
 // deleteLog runs DELETE, which removes an active or archive log from the BSDS. The data
 // set itself stays.
 func (l *memberLog) deleteLog(s *statement) error {
-	if s.require(s.count("DSNAME") == 1 && s.count("COPY1VOL", "COPY2VOL") < 2, "specify DSNAME and at most one volume"); s.err != nil {
+	s.require(s.count("DSNAME") == 1 && s.count("COPY1VOL", "COPY2VOL") < 2, "specify DSNAME and at most one volume")
+	if s.err != nil {
 		return s.err
 	}
 	name := l.findLogName(s.parameters["DSNAME"])

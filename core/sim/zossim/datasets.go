@@ -12,10 +12,6 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// This file holds the operations on any data set that IDCAMS offers: DEFINE, DELETE and
-// REPRO. Their errors wrap [ErrInvalid] for an invalid name, [fs.ErrExist],
-// [fs.ErrNotExist] or [ErrInUse].
-
 // ErrInUse is returned for a change to a data set that an active member has allocated.
 var ErrInUse = errors.New("in use by an active queue manager")
 
@@ -87,6 +83,9 @@ func copyDataSet(from fsys.FS, source string, to fsys.FS, target string) error {
 
 // DefineDataSet creates an empty data set. It has no size or other attributes: an active
 // log always gets [Spec.LogSize].
+//
+// Its errors, like those of the other operations on data sets, wrap [ErrInvalid] for an
+// invalid name, [fs.ErrExist], [fs.ErrNotExist] or [ErrInUse].
 func (g *Group) DefineDataSet(name string) error {
 	return g.changeDataSet(name, func() error {
 		if _, err := locate(g.disk, name); err == nil {
@@ -169,7 +168,8 @@ func (g *Group) PrintBSDS(dataSet string) ([]string, error) {
 		return nil, err
 	}
 	report := l.logMap()
-	if report.DataSet = dataSet; g.BSDSOwner(dataSet) == "" || !l.active() {
+	report.DataSet = dataSet
+	if g.BSDSOwner(dataSet) == "" || !l.active() {
 		report.HighestWritten = rbaOf(l.bsds.HighestRBA)
 		report.WrittenAt = lrsnTime(l.bsds.LRSN)
 	}

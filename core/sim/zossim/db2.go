@@ -7,9 +7,6 @@ import (
 	"github.com/mqhk/mqhk/core/sim/internal/mqscsim"
 )
 
-// This file simulates the members' connections to Db2, and the definitions of shared
-// queues that Db2 holds.
-
 // The names of the simulated Db2 subsystem and of its data-sharing group.
 const (
 	DB2Subsystem        = "DB2P"
@@ -59,7 +56,8 @@ func (m *member) noDB2() bool { return m.DB2Down || m.DB2Suspended }
 // suspendDB2 runs SUSPEND QMGR FACILITY(DB2) and RESUME QMGR FACILITY(DB2).
 func (m *member) suspendDB2(c *mqscsim.Call) error {
 	c.RequireNoName()
-	if c.Choice("FACILITY", "", "DB2"); c.Err != nil {
+	c.Choice("FACILITY", "", "DB2")
+	if c.Err != nil {
 		return c.Err
 	}
 	m.DB2Suspended = c.Verb == "SUSPEND"

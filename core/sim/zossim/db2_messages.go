@@ -14,14 +14,6 @@ import (
 	"github.com/mqhk/mqhk/internal/sqlitedriver"
 )
 
-// This file stores the bodies of messages that are offloaded to Db2, in a SQLite database
-// with the tables of IBM MQ. A body is split into segments. Each segment has a row in
-// CSQ.ADMIN_B_MESSAGES, and its data in the auxiliary table of the row's partition.
-//
-// Db2 does not log this data, and RECOVER CFSTRUCT writes it again from the members' logs.
-// One SQLite transaction therefore lasts until [Group.Suspend]: a power failure rolls it
-// back, but also empties the structures that refer to the rows.
-
 const (
 	db2File    = "db2.sqlite"
 	db2Journal = db2File + "-journal" // exists while a transaction has changes
@@ -59,6 +51,14 @@ func auxTable(basePart uint16) string { return fmt.Sprintf("CSQ.ADMIN_MSGS_BAUX%
 func (m *message) inDB2Tables() bool { return m.Offload == offloadDB2 && m.Body == nil }
 
 // db2Session is an open database with its transaction.
+//
+// The bodies of messages that are offloaded to Db2 are stored in a SQLite database with
+// the tables of IBM MQ. A body is split into segments. Each segment has a row in
+// CSQ.ADMIN_B_MESSAGES, and its data in the auxiliary table of the row's partition.
+//
+// Db2 does not log this data, and RECOVER CFSTRUCT writes it again from the members' logs.
+// One SQLite transaction therefore lasts until [Group.Suspend]: a power failure rolls it
+// back, but also empties the structures that refer to the rows.
 type db2Session struct {
 	*sql.Tx
 	db *sql.DB
@@ -85,13 +85,13 @@ func (g *Group) openDB2() (*db2Session, error) {
 		return nil, err
 	}
 	tx, err := db.Begin()
-	if err == nil && g.resumed {
-		if _, err = tx.Exec(db2Schema); err != nil {
-			err = errors.Join(err, tx.Rollback())
-		}
-	}
 	if err != nil {
 		return nil, errors.Join(err, db.Close())
+	}
+	if g.resumed {
+		if _, err := tx.Exec(db2Schema); err != nil {
+			return nil, errors.Join(err, tx.Rollback(), db.Close())
+		}
 	}
 	return &db2Session{tx, db}, nil
 }
@@ -137,7 +137,8 @@ func (g *Group) restartDB2() error {
 // closeDB2 ends the transaction with end and closes the database, if it is open.
 func (g *Group) closeDB2(end func(*sql.Tx) error) error {
 	session := g.db2
-	if g.db2 = nil; session == nil {
+	g.db2 = nil
+	if session == nil {
 		return nil
 	}
 	return errors.Join(end(session.Tx), session.db.Close())

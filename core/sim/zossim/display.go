@@ -1,7 +1,6 @@
 package zossim
 
 import (
-	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,10 +13,6 @@ import (
 	"github.com/mqhk/mqhk/core/sim/internal/mqscsim"
 	"github.com/mqhk/mqhk/core/sim/internal/zosoutput"
 )
-
-// This file responds to DISPLAY commands. It converts the simulator's state to a snapshot
-// in the types of core/observe/zos, which package output then formats. Upper-case strings
-// are IBM's attribute names and values. See doc.go for terms such as RBA, LRSN and SMDS.
 
 // Sizes of the administration structure, which IBM MQ uses internally.
 const (
@@ -193,7 +188,17 @@ func (l *memberLog) usage() zos.LogUsage {
 	oldestRequired := func(rba uint64) zos.OldestRBA {
 		return zos.OldestRBA{Printed: true, From: rbaOf(rba), DataSet: firstDataSet(l.rangesFromRBA(rba))}
 	}
-	u := zos.LogUsage{Known: true, Restart: rbaOf(l.RestartRBA), RestartOffline: rbaOf(min(l.RestartRBA, cmp.Or(l.OfflineRBA, l.RestartRBA))), HasOffline: true, PageSets: oldestRequired(l.RestartRBA)}
+	restartOffline := l.RestartRBA
+	if l.OfflineRBA != 0 {
+		restartOffline = min(restartOffline, l.OfflineRBA)
+	}
+	u := zos.LogUsage{
+		Known:          true,
+		Restart:        rbaOf(l.RestartRBA),
+		RestartOffline: rbaOf(restartOffline),
+		HasOffline:     true,
+		PageSets:       oldestRequired(l.RestartRBA),
+	}
 	if rba, ok := l.oldestUnitRBA(); ok {
 		u.Unit = oldestRequired(rba)
 	}

@@ -9,12 +9,6 @@ import (
 	"github.com/mqhk/mqhk/core/sizing"
 )
 
-// This file simulates the disk space of a shared message data set (SMDS) and its
-// automatic expansion. An SMDS belongs to one queue manager, its owner, and holds
-// messages for one coupling facility structure. z/OS allocates space in tracks. Each
-// expansion adds one extent, which here means a contiguous range of tracks on a disk
-// volume, not a log file.
-
 const (
 	trackSize  = sizing.Track
 	maxVolumes = sizing.MaxVolumes
@@ -28,6 +22,9 @@ const (
 
 // Allocation is the disk space of an SMDS, as the catalog records it. The type is
 // exported for encoding/gob only.
+//
+// z/OS allocates space in tracks. Each expansion adds one extent, which here means a
+// contiguous range of tracks on a disk volume, not a log file.
 type Allocation struct {
 	Primary, Secondary int64  // in tracks: the size of the first extent and of each later extent
 	Tracks             int64  // total allocated; never decreases

@@ -1,15 +1,10 @@
 package zossim
 
 import (
-	"cmp"
 	"fmt"
 
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
-
-// This file holds the methods that inject faults into a simulated queue-sharing group and
-// remove them again. A member is one of the group's queue managers. Where a method takes
-// the name of a member, the name of the group selects all members.
 
 // updateMembers calls fn for the named member, or for all members if name is the name of
 // the group.
@@ -78,7 +73,9 @@ func (g *Group) SetPageSetOnline(name string, online bool) error {
 		if online {
 			return m.recoverOfflinePageSet()
 		}
-		m.OfflineRBA = cmp.Or(m.OfflineRBA, m.RestartRBA, 1)
+		if m.OfflineRBA == 0 {
+			m.OfflineRBA = max(m.RestartRBA, 1) // 0 means that the page set is online
+		}
 		m.issue("CSQI005I", "CSQIECUR PAGE SET 9 OFFLINE. RECOVERY RBA = %s", rbaOf(m.OfflineRBA))
 		return m.checkpoint()
 	})

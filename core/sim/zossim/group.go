@@ -16,11 +16,6 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// This file holds the life cycle of a group and its stored state. Each simulator command
-// opens the group, resumes it, changes it and suspends it. Suspend writes the "memory
-// file", which stands for the memory of the running system; if that file is missing, the
-// group has had a power failure. See doc.go for the z/OS terms.
-
 const (
 	configFile = "config.json"
 	memoryFile = "memory"
@@ -162,7 +157,9 @@ func (g *Group) restorePointers() {
 		g.Structures = map[string]*structure{}
 	}
 	for i, m := range g.Members {
-		m.group, m.log, m.Number = g, &memberLog{member: m}, cmp.Or(m.Number, i+1)
+		m.group = g
+		m.log = &memberLog{member: m}
+		m.Number = cmp.Or(m.Number, i+1)
 		m.Queues = g.restoreQueuePointers(m.Queues, nil)
 	}
 	for i, s := range g.sortedStructures() {

@@ -11,11 +11,6 @@ import (
 	"github.com/mqhk/mqhk/core/sim/internal/mqscsim"
 )
 
-// This file simulates intra-group queuing (IGQ), which moves a message to a queue of
-// another member without a channel. The sender puts it on a shared transmission queue,
-// and the IGQ agent of the target member moves it from there to its destination. See the
-// IBM topics "Intra-group queuing messages" and "Undelivered/unprocessed messages".
-
 // TransmissionQueue is the shared queue that intra-group queuing uses. As in IBM MQ, an
 // administrator must define it.
 const TransmissionQueue = "SYSTEM.QSG.TRANSMIT.QUEUE"
@@ -42,10 +37,12 @@ func (m *member) alterQueueManager(c *mqscsim.Call) error {
 		SharedQueueName: c.Choice("SQQMNAME", m.SharedQueueName, "USE", "IGNORE"),
 		ConLoss:         c.Choice("CFCONLOS", m.ConLoss, "TERMINATE", "TOLERATE"),
 	}
-	if c.RequireNoName(); c.Err == nil {
-		m.ManagerAttributes = a
+	c.RequireNoName()
+	if c.Err != nil {
+		return c.Err
 	}
-	return c.Err
+	m.ManagerAttributes = a
+	return nil
 }
 
 // attributes returns the attribute names and values that DISPLAY QMGR shows.
@@ -65,7 +62,8 @@ func (m *member) attributes() mqscsim.Object {
 // queue on which the message was put, which is queue or [TransmissionQueue].
 func (c Connection) PutTo(manager, queue string, msg engine.Message) (resolved string, err error) {
 	err = c.autoCommit(func(m *member, u *unit) (err error) {
-		if resolved, err = m.resolve(manager, queue); err != nil {
+		resolved, err = m.resolve(manager, queue)
+		if err != nil {
 			return err
 		}
 		if resolved != queue {
@@ -99,6 +97,11 @@ func (m *member) resolve(manager, queue string) (string, error) {
 // runIGQAgent delivers the messages on the transmission queue that are addressed to m.
 // The agent runs even with IGQ(DISABLED). There is no dead-letter queue, so it discards an
 // undeliverable nonpersistent message, and stops at a persistent one until its next run.
+//
+// Intra-group queuing (IGQ) moves a message to a queue of another member without a
+// channel. The sender puts it on a shared transmission queue, and the IGQ agent of the
+// target member moves it from there to its destination. See the IBM topics "Intra-group
+// queuing messages" and "Undelivered/unprocessed messages".
 func (m *member) runIGQAgent() error {
 	q := m.group.sharedQueue(TransmissionQueue)
 	if q == nil || !m.active() || m.checkAccess(q.structure) != nil {
@@ -118,7 +121,8 @@ func (m *member) runIGQAgent() error {
 		}
 		content.Body = content.Body[headerLength:]
 		u := m.begin()
-		if err = m.put(u, queue, content); err == nil || !content.Persistent {
+		err = m.put(u, queue, content)
+		if err == nil || !content.Persistent {
 			err = m.remove(u, msg)
 		}
 		if err == nil {

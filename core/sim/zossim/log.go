@@ -14,15 +14,6 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// This file writes a member's log. The log goes to a ring of data sets, the active logs,
-// each in two copies. A full active log must be offloaded (copied to an archive log)
-// before it is reused. The bootstrap data set (BSDS, see bsds.go) lists all of them. An
-// RBA is a byte position in one member's log. An LRSN is a time stamp that orders the log
-// records of all members.
-//
-// Each data set is stored as a segment of package wal, the simulator's write-ahead log.
-// That package calls a position an LSN; here it equals the RBA.
-
 // ErrLogFull is returned while every active log waits for offload. IBM MQ would
 // suspend the application instead.
 var ErrLogFull = errors.New("CSQJ111A OUT OF SPACE IN ACTIVE LOG DATA SETS")
@@ -45,6 +36,9 @@ const (
 
 // memberLog is the log of one member: its bootstrap data set (BSDS), active logs and
 // archive logs.
+//
+// Each data set is stored as a segment of package wal, the simulator's write-ahead log.
+// That package calls a position an LSN; here it equals the RBA.
 type memberLog struct {
 	*member
 	bsds    bsdsContent
@@ -127,7 +121,8 @@ func (l *memberLog) open() error {
 	case err != nil && otherErr != nil:
 		return fmt.Errorf("%w; %w", err, otherErr)
 	case err != nil || otherEnd > end:
-		longer, other, end = other, longer, otherEnd
+		longer, other = other, longer
+		end = otherEnd
 	}
 	if err := syncCopy(l.group.disk, longer, other); err != nil {
 		return err

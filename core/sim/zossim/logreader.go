@@ -11,12 +11,6 @@ import (
 	"github.com/mqhk/mqhk/core/internal/wal"
 )
 
-// This file reads the logs of a group's members for restart and recovery.
-//
-// A record is stored as one or more fragments (see package wal).
-// Each range of the log may have copies in several data sets, such as an active
-// log and an archive log (see bsds.go).
-
 // readDataSet opens a log data set that holds the range r, for reading from an RBA. The
 // caller closes the file.
 func (l *memberLog) readDataSet(dataSet string, r logRange, from uint64) (*wal.Reader, io.Closer, error) {
@@ -40,6 +34,10 @@ func (l *memberLog) readDataSet(dataSet string, r logRange, from uint64) (*wal.R
 
 // logReader reads a member's records in order. If a data set is missing or damaged, the
 // reader continues at the same RBA in the next copy of that data set.
+//
+// A record is stored as one or more fragments (see package wal).
+// Each range of the log may have copies in several data sets, such as an active
+// log and an archive log (see bsds.go).
 type logReader struct {
 	log    *memberLog
 	ranges []locatedRange // the ranges still to read; ranges[0] is being read
@@ -120,10 +118,12 @@ func (r *logReader) nextFragment() (wal.Fragment, uint64, error) {
 // seeks to r.rba.
 func (r *logReader) read(dataSet string, dataSetRange logRange) (wal.Fragment, error) {
 	if r.reader == nil {
-		var err error
-		if r.reader, r.file, err = r.log.readDataSet(dataSet, dataSetRange, r.rba); err != nil {
+		reader, file, err := r.log.readDataSet(dataSet, dataSetRange, r.rba)
+		if err != nil {
 			return wal.Fragment{}, err
 		}
+		r.reader = reader
+		r.file = file
 	}
 	return r.reader.Next()
 }

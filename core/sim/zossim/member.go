@@ -10,14 +10,6 @@ import (
 	"github.com/mqhk/mqhk/core/sim/internal/mqscsim"
 )
 
-// This file holds a member's life cycle: creation, checkpoint, restart, stop and crash. A
-// member is a queue manager in a queue-sharing group. Its private queues are saved in a
-// page set, and its bootstrap data set (BSDS) lists its logs and checkpoints.
-//
-// An RBA is a byte position in one member's log. An LRSN is a time stamp that orders the
-// log records of all members. To force the log is to sync it to disk. A unit of work is
-// in doubt from its prepare (two-phase commit) until its outcome is known.
-
 const (
 	logLoad = 10000 // LOGLOAD: log records between checkpoints
 
@@ -278,7 +270,8 @@ func (m *member) stop() error {
 			err = errors.Join(err, m.backOut(u))
 		}
 	}
-	if err = errors.Join(err, m.checkpoint(), m.force(), m.log.close()); err != nil {
+	err = errors.Join(err, m.checkpoint(), m.force(), m.log.close())
+	if err != nil {
 		m.crash()
 		return err
 	}
@@ -309,7 +302,8 @@ func (m *member) abend(reason string) {
 	for _, u := range m.units() {
 		// commitEnd is the RBA after the unit's commit record, or 0 if it has none.
 		committed := u.commitEnd != 0 && u.commitEnd <= m.EndRBA
-		if u.commitEnd = 0; committed || !u.InDoubt {
+		u.commitEnd = 0
+		if committed || !u.InDoubt {
 			g.finish(u, committed)
 		}
 	}

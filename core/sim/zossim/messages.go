@@ -6,8 +6,6 @@ import (
 	"fmt"
 )
 
-// This file lets a recovery drill compare the messages of two sites.
-
 // Message describes a message on a queue.
 type Message struct {
 	ID         uint64 // the LRSN of the put, which a recovery preserves

@@ -132,7 +132,8 @@ func (g *Group) dequeue(msg *message) {
 	i, _ := slices.BinarySearchFunc(q.Messages, msg.ID, func(m *message, id uint64) int { return cmp.Compare(m.ID, id) })
 	// Close the gap by moving the earlier messages back one place.
 	copy(q.Messages[1:], q.Messages[:i])
-	q.Messages[0], q.Messages = nil, q.Messages[1:]
+	q.Messages[0] = nil
+	q.Messages = q.Messages[1:]
 	delete(g.messages, msg.ID)
 	if q.structure != nil {
 		q.structure.account(msg, -1)

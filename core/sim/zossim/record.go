@@ -84,7 +84,10 @@ func (r *record) decode(b []byte) error {
 		b = b[max(size, 0):]
 		return n
 	}
-	r.lrsn, r.unit, r.unitRBA, r.message = readNumber(), readNumber(), readNumber(), readNumber()
+	r.lrsn = readNumber()
+	r.unit = readNumber()
+	r.unitRBA = readNumber()
+	r.message = readNumber()
 	r.changes = r.changes[:0]
 	for count := readNumber(); ok && count > 0; count-- {
 		n := readNumber()

@@ -9,11 +9,6 @@ import (
 	"time"
 )
 
-// This file simulates RECOVER CFSTRUCT, which rebuilds failed coupling facility
-// structures from their last backup and the logs of all members. A member's restart uses
-// the same [replay]. An RBA is a byte position in one member's log. An LRSN is a time
-// stamp that orders the log records of all members. See doc.go for the other terms.
-
 // autoRecoveryDelay is the time from a failure to automatic recovery (RECAUTO).
 const autoRecoveryDelay = 30 * time.Second
 

@@ -14,10 +14,6 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// This file measures how much log the recovery of a coupling facility structure (RECOVER
-// CFSTRUCT) reads, and how fast. See helpers_test.go for the fixture and its members:
-// QM01 and QM02 run applications, and QMBK runs the backups.
-
 // logBytes returns the total log written by the named members, or by all members if none
 // is named.
 func (f *fixture) logBytes(members ...string) (n int64) {

@@ -2,14 +2,6 @@ package zossim
 
 import "slices"
 
-// This file simulates storage class memory (SCM), to which the coupling facility moves
-// messages when a structure is almost full. It follows IBM's topic "How storage class
-// memory works with IBM MQ for z/OS". A message in SCM stays on its queue, so backup and
-// recovery treat it like any other.
-//
-// The offload rules see only the usage of the structure itself. With the default rules,
-// bodies therefore go to an SMDS first, and SCM receives the small entries that remain.
-
 // Percentages of the structure in use. The thresholds are not configurable.
 const (
 	scmHighThreshold = 90 // above it, messages move to SCM
@@ -18,6 +10,14 @@ const (
 )
 
 // SCMStatus describes the storage class memory of a structure.
+//
+// The coupling facility moves messages to storage class memory (SCM) when a structure is
+// almost full. The simulation follows IBM's topic "How storage class memory works with
+// IBM MQ for z/OS". A message in SCM stays on its queue, so backup and recovery treat it
+// like any other.
+//
+// The offload rules see only the usage of the structure itself. With the default rules,
+// bodies therefore go to an SMDS first, and SCM receives the small entries that remain.
 type SCMStatus struct {
 	MaxBytes int64 `json:"max_bytes"`
 	Bytes    int64 `json:"bytes"`
@@ -84,7 +84,8 @@ func (s *structure) prestage(current *message) {
 			if s.scm.Bytes+scmBytes(msg) > s.group.Spec.SCMSize {
 				return
 			}
-			if s.moveMessage(msg, true); s.percentUsed() <= scmHighThreshold {
+			s.moveMessage(msg, true)
+			if s.percentUsed() <= scmHighThreshold {
 				return
 			}
 		}
@@ -102,7 +103,8 @@ func (s *structure) prefetch(q *queue) {
 			if !msg.InSCM {
 				continue
 			}
-			if s.moveMessage(msg, false); s.percentUsed() >= scmPrefetchLimit {
+			s.moveMessage(msg, false)
+			if s.percentUsed() >= scmPrefetchLimit {
 				return
 			}
 		}

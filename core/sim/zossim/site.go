@@ -13,10 +13,6 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// This file simulates the two sites of the IBM topic "Alternative site recovery": the
-// copies that the primary site makes and ships, and the alternative site, which has
-// nothing but those copies.
-
 // parametersFile holds the [Shipment].
 const parametersFile = "parameters.json"
 
@@ -112,8 +108,10 @@ func (g *Group) copyDB2(to fsys.FS, coordinated bool) error {
 	return writeJSON(to, dataSetPath(g.db2CopyName()), db2Tables{g.now(), coordinated, g.Structures})
 }
 
-func (g *Group) readDB2Copy() (tables db2Tables, err error) {
-	if err = readJSON(g.disk, dataSetPath(g.db2CopyName()), &tables); errors.Is(err, fs.ErrNotExist) {
+func (g *Group) readDB2Copy() (db2Tables, error) {
+	var tables db2Tables
+	err := readJSON(g.disk, dataSetPath(g.db2CopyName()), &tables)
+	if errors.Is(err, fs.ErrNotExist) {
 		err = fmt.Errorf("data set %s: %w; copy the Db2 tables at the primary site before shipping", g.db2CopyName(), fs.ErrNotExist)
 	}
 	return tables, err
@@ -331,7 +329,8 @@ func (m *member) suspendLog(c *mqscsim.Call) error {
 	if !c.Has("LOG") {
 		c.Fail(mqscsim.Errorf("CSQ9009E", "'LOG' or 'FACILITY' not specified"))
 	}
-	if c.RequireNoName(); c.Err != nil {
+	c.RequireNoName()
+	if c.Err != nil {
 		return c.Err
 	}
 	if c.Verb == "RESUME" {

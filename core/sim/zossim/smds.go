@@ -12,11 +12,6 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// This file simulates a shared message data set (SMDS): a file that holds the bodies of
-// messages that are too large for their coupling facility structure. Each member owns one
-// SMDS per structure. The file's growth is simulated in expansion.go, and its buffers in
-// smds_buffers.go.
-
 // controlBlocks is the number of blocks at the start of a data set that hold no messages:
 // the header and the space map.
 const controlBlocks = 2
@@ -217,7 +212,8 @@ func (s *smds) write(q *queue, msg *message, body []byte) error {
 	if s.Cursors == nil {
 		s.Cursors = map[string]cursor{}
 	}
-	if s.Cursors[q.Name] = c; c.Offset == s.blockSize() {
+	s.Cursors[q.Name] = c
+	if c.Offset == s.blockSize() {
 		delete(s.Cursors, q.Name)
 	}
 	return nil
@@ -257,7 +253,8 @@ func (s *smds) account(msg *message, delta int) {
 		if s.refCounts[block] == 0 {
 			s.usedBlocks++
 		}
-		if s.refCounts[block] += int32(delta); s.refCounts[block] == 0 {
+		s.refCounts[block] += int32(delta)
+		if s.refCounts[block] == 0 {
 			s.usedBlocks--
 			s.firstFreeBlock = min(s.firstFreeBlock, block)
 			maps.DeleteFunc(s.Cursors, func(_ string, c cursor) bool { return c.Block == block })

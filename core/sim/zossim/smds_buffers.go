@@ -5,9 +5,6 @@ import (
 	"time"
 )
 
-// This file simulates the buffers through which a member reads and writes its shared
-// message data set (SMDS). They hold no data and serve only to produce statistics.
-
 // bufferCount returns the number of buffers (DSBUFS) for the data set.
 func (s *smds) bufferCount() int {
 	if s.DSBufs > 0 {
@@ -29,6 +26,8 @@ const (
 // bufferPool models the owner's buffers for the data set, whose number DSBUFS sets. A
 // request that finds no free buffer is counted as a wait, but takes no time. The field
 // names follow IBM's report CSQE285I, in which "saved" means cached.
+//
+// The buffers hold no data and serve only to produce statistics.
 type bufferPool struct {
 	Busy      int // buffers in use until BusyUntil, plus waiting requests
 	BusyUntil time.Time
@@ -64,7 +63,8 @@ func (p *bufferPool) countRequest(d *smds, block int, isRead bool) bool {
 		p.BusyUntil = now.Add(ioTime)
 	}
 	p.Busy++
-	if p.Requests++; p.Requests == 1 || total-p.Busy < p.LowestFree {
+	p.Requests++
+	if p.Requests == 1 || total-p.Busy < p.LowestFree {
 		p.LowestFree = total - p.Busy
 	}
 	if p.Busy > total {

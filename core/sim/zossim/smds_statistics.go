@@ -7,10 +7,6 @@ import (
 	"github.com/mqhk/mqhk/core/sizing"
 )
 
-// This file counts each member's reads and writes of shared message data sets (SMDS), as
-// IBM MQ does in SMF type 115 records. The times are calculated; the clock does not
-// advance. A read of another member's data set never waits for a buffer.
-
 const (
 	ioBaseTime       = 500 * time.Microsecond
 	ioPageTime       = 10 * time.Microsecond
@@ -25,6 +21,10 @@ func (g *Group) SetVolumesSlow(structureName string, slow bool) error {
 }
 
 // SMDSStatistics returns the SMF records of all members, including the unfinished ones.
+//
+// They count each member's reads and writes of SMDS, as IBM MQ does in SMF type 115
+// records. The times are calculated; the clock does not advance. A read of another
+// member's data set never waits for a buffer.
 func (g *Group) SMDSStatistics() []qesd.Record {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -13,8 +13,6 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// This file reads and writes the files that hold the stored state of a group.
-
 var errChecksum = errors.New("checksum mismatch")
 
 // writeGob replaces a file with the gob encoding of value, followed by its CRC-32.

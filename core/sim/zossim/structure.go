@@ -8,11 +8,6 @@ import (
 	"github.com/mqhk/mqhk/core/sizing"
 )
 
-// This file simulates a coupling facility structure, which holds shared queues. To
-// offload a message is to store its body outside the structure, in Db2 or in a shared
-// message data set (SMDS). Large messages are always offloaded; smaller ones are
-// offloaded as the structure fills up.
-
 // The CFLEVEL of a structure decides which features it supports (IBM topic "DEFINE
 // CFSTRUCT").
 const (

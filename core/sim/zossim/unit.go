@@ -10,14 +10,6 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 )
 
-// This file simulates units of work (transactions) on the members of a queue-sharing
-// group: put, get, prepare, commit and backout. A commit takes effect in two steps. Its
-// record is appended to the log buffer, and its changes become visible when the log is
-// forced, that is, synced to disk.
-//
-// A position in a member's log is a relative byte address (RBA). A log record sequence
-// number (LRSN) is a timestamp that orders the records of all members.
-
 // Errors of puts and gets, with IBM MQ's reason codes. Package engine defines further
 // errors.
 var (
@@ -35,6 +27,9 @@ var (
 const maxMessageSize = 100 << 20
 
 // unit is a unit of work that has not ended.
+//
+// A commit takes effect in two steps. Its record is appended to the log buffer, and its
+// changes become visible when the log is forced.
 type unit struct {
 	ID       uint64 // the LRSN at which the unit began
 	Member   string
@@ -218,8 +213,12 @@ func (m *member) backOut(u *unit) error {
 	// The backout record must be durable only for an in-doubt unit. Recovery backs out
 	// any other unit that has no commit record.
 	if u.InDoubt {
-		if err := cmp.Or(err, m.force()); err != nil {
+		forceErr := m.force()
+		if err != nil {
 			return err
+		}
+		if forceErr != nil {
+			return forceErr
 		}
 	}
 	m.group.finish(u, false /* committed */)

@@ -12,12 +12,11 @@ import (
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
-// This file simulates the structures as z/OS sees them, and the commands of XCF (the
-// cross-system coupling facility) that display and delete them. z/OS knows a structure
-// by the group's name followed by the structure's name, such as QSG1APP1.
-
 // allocation is the state of a structure in the coupling facility. The zero value is an
 // allocated structure that every member uses.
+//
+// z/OS knows a structure by the group's name followed by the structure's name, such as
+// QSG1APP1.
 type allocation struct {
 	Deleted     bool            // not allocated; the next member that starts allocates it
 	Old         bool            // left by an earlier instance of the group; see LeaveOldStructures

@@ -16,15 +16,6 @@ import (
 	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // fixes the random seed of property tests
 )
 
-// This file generates the random queue-sharing groups for the property test in
-// oracle_test.go. To "draw" is rapid's term for generating a value; labels only identify
-// the values in its output.
-//
-// A range is the part of a member's log that one data set holds, and its age is the
-// number of newer ranges. The BSDS is a member's list of its log data sets. A log
-// position is a byte address (RBA) or a timestamp (LRSN). A note is an operator's record
-// of a backup, such as one of a member's page sets (its data files).
-
 // upTo draws a uniformly distributed number in [0, n]. rapid favours small values, so its
 // draw is scrambled with the splitmix64 hash.
 func upTo(t *rapid.T, n int, label string) int {
@@ -37,7 +28,8 @@ func upTo(t *rapid.T, n int, label string) int {
 // oneIn returns true with probability 1/n.
 func oneIn(t *rapid.T, n int, label string) bool { return upTo(t, n-1, label) == 0 }
 
-// scenario is a generated group and its rules.
+// scenario is a generated group and its rules. A range is the part of a member's log that
+// one data set holds, and its age is the number of newer ranges.
 type scenario struct {
 	group      *zos.Group
 	rules      archives.Rules

@@ -14,15 +14,6 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// This file turns notes into required ranges. A note is an operator's record, made with
-// "mqhk note", of a page set backup or of data that was saved or shipped to a disaster
-// recovery site. A page set holds a member's private queues; after it is restored from a
-// backup, its recovery reads the log from the time of that backup.
-//
-// An RBA is a position in one member's log, and the "noted RBA" is the one that a note
-// records. An LRSN is a timestamp that is valid in the logs of all members. The BSDS
-// (bootstrap data set) is a member's list of its log data sets.
-
 // extraLogsBeforeRBA is the number of log data sets before the one with the noted RBA
 // that a page set recovery may also need (IBM, "How long do I need to keep archive logs",
 // topic q006070_).
@@ -33,6 +24,10 @@ const extraLogsBeforeRBA = 3
 const maxClockDifference = 15 * time.Hour
 
 // addNotes adds the required ranges that follow from the group's notes.
+//
+// A note is an operator's record, made with "mqhk note", of a page set backup or of data
+// that was saved or shipped to a disaster recovery site. After a page set is restored
+// from a backup, its recovery reads the log from the time of that backup.
 func (b *builder) addNotes() {
 	for _, n := range b.group.Notes {
 		l := b.byName[n.On] // nil if the note is not about a member

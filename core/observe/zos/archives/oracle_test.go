@@ -14,16 +14,6 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
 )
 
-// The oracle in this file is an independent check of the package's deletions. It
-// simulates recoveries: each one reads ranges of the log, and succeeds if existing data
-// sets cover them. It shares no code with the package and does not use its inventories.
-// The random groups come from generators_test.go.
-//
-// A member's log is stored in data sets, each of which holds a range of it and may exist
-// in two copies. The member's bootstrap data set (BSDS) lists them. An RBA is a byte
-// position in one member's log. An LRSN is a time stamp that orders the log records of
-// all members. See package zos for IBM's other terms.
-
 // lrsnUnitsPerSecond converts seconds to a 6-byte LRSN, which counts units of 16
 // microseconds.
 const lrsnUnitsPerSecond = 1_000_000 / 16
@@ -42,6 +32,10 @@ type logRead struct {
 }
 
 // simulatedRecovery is a recovery and the log that it reads.
+//
+// The oracle checks the package's deletions by simulating recoveries, each of which
+// succeeds if existing data sets cover the ranges that it reads. It shares no code with
+// the package and does not use its inventories.
 type simulatedRecovery struct {
 	name  string
 	reads []logRead

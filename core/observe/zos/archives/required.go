@@ -13,12 +13,6 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// This file adds required ranges, the parts of the log that must be kept, for restarts,
-// units of work and operator holds. Each range starts at a segment and extends to the end
-// of the log of one member (queue manager) of the group. An RBA is a byte position in
-// that log, and the BSDS (bootstrap data set) is the member's list of log data sets. A
-// page set is a data set that stores queues.
-
 // location describes where an RBA lies relative to a member's segments.
 type location uint8
 

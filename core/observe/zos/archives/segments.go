@@ -16,11 +16,6 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// This file turns a member's list of log data sets, its bootstrap data set (BSDS), into
-// segments. MQ writes to a fixed set of active logs, and copies each full one to an
-// archive log. Each data set holds a range of relative byte addresses (RBAs). MQ can
-// write every log twice, as copy 1 and copy 2. A gap is a range that no data set covers.
-
 // memberLog holds the segments and required ranges of one member's log, from the oldest
 // byte in its BSDS to the end.
 type memberLog struct {

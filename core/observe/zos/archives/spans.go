@@ -10,10 +10,6 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// This file calculates which parts of a member's log are covered by its log data sets
-// (files). These are the active logs, which the member writes in turn, and the archive
-// logs, which are copies of full active logs.
-
 // span is an inclusive range of log positions.
 type span struct{ from, to recovery.Position }
 

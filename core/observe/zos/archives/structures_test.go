@@ -14,11 +14,11 @@ import (
 // Deletion is blocked on all members while a recoverable coupling facility structure has
 // no usable backup.
 //
-// The cases in this file modify defaultGroup (fixture_test.go). Its members are QMA1
-// (index 0) and QMBK (index 1). Their logs are divided into numbered ranges, one for each
-// log data set, and QMBK backed up the only structure in range 10. The field kept gives
-// the oldest range that each member keeps: "QMA1 5, QMBK -" means that QMA1's archive
-// logs before range 5 are deleted, and none of QMBK's are.
+// The cases modify defaultGroup (fixture_test.go). Its members are QMA1 (index 0) and
+// QMBK (index 1). Their logs are divided into numbered ranges, one for each log data set,
+// and QMBK backed up the only structure in range 10. The field kept gives the oldest
+// range that each member keeps: "QMA1 5, QMBK -" means that QMA1's archive logs before
+// range 5 are deleted, and none of QMBK's are.
 //
 // A log position is a byte address (RBA) or a timestamp (LRSN). The BSDS is a member's
 // list of its log data sets.

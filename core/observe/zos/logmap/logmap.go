@@ -7,6 +7,14 @@
 // sets, because neither is sufficient alone: MQ does not remove the BSDS entry of a
 // deleted archive log (IBM topic q022400_), and an archive log written with CATALOG(NO)
 // has no catalog entry.
+//
+// MQ reports a structure backup by its RBA, but a recovery reads the logs of all members
+// from an LRSN. The BSDS relates the two: it has the first and last RBA and LRSN of each
+// data set. The "current" backup of a structure is its newest one.
+//
+// For two positions, a.Before(b) is false if either is unknown or they differ in width (6
+// or 8 bytes). So !a.Before(b) means that a is at or after b, or that they cannot be
+// compared.
 package logmap
 
 import (

@@ -10,19 +10,6 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
-// This file finds the point from which the recovery of a coupling facility structure
-// reads the logs of a queue-sharing group.
-//
-// A log position has two forms. An RBA is a byte address in the log of one member. An
-// LRSN is a timestamp that is comparable across members. MQ reports a structure backup by
-// its RBA, but a recovery reads the logs of all members from an LRSN. The member's list
-// of log data sets (BSDS) relates the two: it has the first and last RBA and LRSN of each
-// data set. The "current" backup of a structure is its newest one.
-//
-// For two positions, a.Before(b) is false if either is unknown or they differ in width (6
-// or 8 bytes). So !a.Before(b) means that a is at or after b, or that they cannot be
-// compared.
-
 // MaxExclint is the largest value of EXCLINT, a parameter of BACKUP CFSTRUCT. A backup
 // leaves out the activity of the last EXCLINT seconds before it starts, so a recovery
 // reads those seconds from the log. MQ does not display the value that a backup used, so

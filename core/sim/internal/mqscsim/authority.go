@@ -1,7 +1,6 @@
 package mqscsim
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -45,8 +44,11 @@ func (m *Manager) setAuthority(c *Call) error {
 		entityType = "PRINCIPAL"
 	}
 	key := authorityKey(objectType, profile, entityType, c.Required(entityType))
+	if c.Err != nil {
+		return c.Err
+	}
 	manager, err := managerClass.find(m, m.Name)
-	if err := cmp.Or(c.Err, err); err != nil {
+	if err != nil {
 		return err
 	}
 	added, _ := c.Get("AUTHADD")
@@ -56,7 +58,11 @@ func (m *Manager) setAuthority(c *Call) error {
 		return a == "" || a == "NONE" || slices.Contains(removed, a) || slices.Contains(removed, "ALL")
 	}), added...)
 	slices.Sort(held)
-	if after := cmp.Or(strings.Join(slices.Compact(held), ","), "NONE"); after != before {
+	after := strings.Join(slices.Compact(held), ",")
+	if after == "" {
+		after = "NONE"
+	}
+	if after != before {
 		err = m.Engine.Alter(manager.Ref, managerClass.apply(manager.Attributes, map[string]string{key: after}))
 	}
 	return reply(c, "AMQ8862I: IBM MQ authority record set.", err)

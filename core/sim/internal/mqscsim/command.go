@@ -56,7 +56,8 @@ func (t Table[T]) Run(target T, c *Call) error {
 		return err
 	}
 	if !c.IsDisplay() {
-		if c.Allow(h.Keywords...); c.Err != nil {
+		c.Allow(h.Keywords...)
+		if c.Err != nil {
 			return c.Err
 		}
 	}

@@ -96,7 +96,8 @@ func (s Schema) parse(c *Call) selection {
 		keywords = append(keywords, group)
 	}
 	slices.Sort(keywords)
-	if c.Allow(slices.Compact(keywords)...); s.Unnamed {
+	c.Allow(slices.Compact(keywords)...)
+	if s.Unnamed {
 		c.RequireNoName()
 	} else {
 		sel.pattern = c.Pattern(c.Object())

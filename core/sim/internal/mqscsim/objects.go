@@ -116,11 +116,13 @@ func (k *class) define(m *Manager, c *Call) error {
 		return err
 	}
 	attributes := k.apply(base.Attributes, changes)
-	switch err = m.Engine.Define(ref, attributes); {
+	err = m.Engine.Define(ref, attributes)
+	switch {
 	case err == nil:
 		err = m.Engine.Force()
 	case errors.Is(err, engine.ErrExists) && replace:
-		if _, err = k.find(m, ref.Name); err == nil {
+		_, err = k.find(m, ref.Name)
+		if err == nil {
 			err = m.Engine.Alter(ref, attributes)
 		}
 	}
@@ -130,7 +132,8 @@ func (k *class) define(m *Manager, c *Call) error {
 func (k *class) alter(m *Manager, c *Call) error {
 	ref := k.ref(m, c)
 	changes := k.changes(m, c)
-	if c.Option("FORCE"); c.Err != nil {
+	c.Option("FORCE")
+	if c.Err != nil {
 		return c.Err
 	}
 	o, err := k.find(m, ref.Name)

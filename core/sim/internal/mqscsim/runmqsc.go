@@ -79,7 +79,8 @@ func NoManager(name string) string {
 // runmqsc -e.
 func (m *Manager) Run(script []byte, echo bool) (out string, code int) {
 	s := session{manager: m, echo: echo, stopped: m.Engine == nil}
-	if s.printBanner(); s.stopped {
+	s.printBanner()
+	if s.stopped {
 		s.print("AMQ8146E: IBM MQ queue manager not available.", "")
 	} else {
 		s.run(script)
@@ -178,7 +179,10 @@ func (s *session) run(script []byte) {
 		}
 		if err != nil {
 			s.printSyntaxError(append(slices.Clone(lines[first:end]), "Error at "+err.Error()+".")...)
-		} else if s.execute(&Call{Command: command}); s.stopped {
+			continue
+		}
+		s.execute(&Call{Command: command})
+		if s.stopped {
 			return
 		}
 	}
@@ -206,7 +210,8 @@ func (s *session) execute(c *Call) {
 	if c.IsDisplay() || !s.displayOnly {
 		err = table.Run(m, c)
 	}
-	if s.print(c.Lines...); err == nil {
+	s.print(c.Lines...)
+	if err == nil {
 		return
 	}
 	var rejected *Error

@@ -12,10 +12,6 @@ import (
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
-// This file imitates LISTCAT, the command of the z/OS utility IDCAMS that lists the
-// catalog of data sets. The catalog has two kinds of entry: clusters (VSAM data sets,
-// here the shared message data sets) and non-VSAM data sets (here the archive logs).
-
 // Condition codes (exit statuses) of IDCAMS.
 const (
 	codeNotFound = 4

@@ -22,7 +22,8 @@ func row(format string, args ...any) string {
 func (r request) groupReport(c *mqscsim.Call) error {
 	c.RequireNoName()
 	c.Allow("OBSMSGS")
-	if choice(c, "OBSMSGS", "NO", "YES"); r.group.Name == "" {
+	choice(c, "OBSMSGS", "NO", "YES")
+	if r.group.Name == "" {
 		c.Fail(mqscsim.Errorf("CSQ5113I", "Queue manager is not in a queue sharing group"))
 	}
 	c.Print(

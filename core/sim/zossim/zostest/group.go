@@ -172,8 +172,10 @@ func (s *scenario) runCommand(member, format string, args ...any) {
 	if s.err != nil {
 		return
 	}
-	var result zossim.Result
-	if result, s.err = s.group.MQSC(member, fmt.Sprintf(format, args...)); s.err == nil && !result.OK {
+	result, err := s.group.MQSC(member, fmt.Sprintf(format, args...))
+	if err != nil {
+		s.err = err
+	} else if !result.OK {
 		s.err = fmt.Errorf("command failed: %q", result.Lines)
 	}
 }

@@ -228,7 +228,8 @@ func (h *History) backUpPageSets() {
 	b := PageSetBackup{At: h.Now, RestartRBA: map[string]uint64{}, content: map[string][]byte{}}
 	for _, m := range h.Group.Status().Members {
 		content, err := fsys.ReadAll(h.Disk, pageSetFile(m.Name))
-		if h.failIfUnexpected(err); err != nil || !h.Group.Active(m.Name) {
+		h.failIfUnexpected(err)
+		if err != nil || !h.Group.Active(m.Name) {
 			return
 		}
 		b.RestartRBA[m.Name] = m.RestartRBA

@@ -6,12 +6,10 @@ import (
 	"slices"
 )
 
-// This file holds the model that predicts which messages must survive a [History], a
-// random sequence of operations and failures on a simulated queue-sharing group.
-// Applications put and get messages in units of work (transactions; see workload.go). The
-// model learns only the results of their calls.
-
 // model tracks the persistent messages that must be on the queues.
+//
+// A unit of work is "uncertain" while its commit may or may not be on disk, and is
+// "resolved" once the outcome is known.
 type model struct {
 	bodies    map[string][]byte // the body of every message ever put, by message name
 	committed map[string]bool   // names of the messages whose put is committed and whose get is not

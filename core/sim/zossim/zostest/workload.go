@@ -10,16 +10,6 @@ import (
 	"github.com/mqhk/mqhk/core/sim/zossim"
 )
 
-// This file holds the application workload of a [History], which is a random sequence of
-// operations and failures on a simulated queue-sharing group. Applications put and get
-// messages in units of work (transactions). A unit ends in a commit, a backout (rollback)
-// or a deferred commit, which does not wait for the log to reach the disk. A unit may
-// first be prepared, as in a two-phase commit.
-//
-// The results go into h.model, which predicts the messages that must survive (model.go).
-// A unit is "uncertain" there while its commit may or may not be on disk, and is
-// "resolved" once the outcome is known.
-
 // expectedErrors are the errors that applications get in the normal course of a history, in
 // which members stop and structures fail. They do not fail the test.
 var expectedErrors = []error{
@@ -39,7 +29,8 @@ func (h *History) runApplicationStep() {
 	if len(h.model.open) == 0 || len(h.model.open) < 4 && h.rand.IntN(3) == 0 {
 		member := pick(h.rand, members[:2]) // the third member begins no units of work
 		handle, err := h.Group.Connect(member).Begin("TEST")
-		if h.failIfUnexpected(err, expectedErrors...); err != nil {
+		h.failIfUnexpected(err, expectedErrors...)
+		if err != nil {
 			return
 		}
 		h.model.open = append(h.model.open, &unit{member: member, number: handle.Number()})
@@ -54,7 +45,8 @@ func (h *History) runApplicationStep() {
 		if handle, err := h.Group.Connect(u.member).Unit(u.number); err == nil {
 			err = handle.Prepare(h.t.Context(), nil)
 			h.logf("unit %X prepare: %v", u.number, err)
-			if u.prepared = true; err != nil {
+			u.prepared = true
+			if err != nil {
 				h.failIfUnexpected(err, expectedErrors...)
 				u.decision = "backout"
 			}
@@ -78,7 +70,8 @@ func (h *History) putOrGet(u *unit) {
 	queue := pick(h.rand, append([]string{privateQueue(u.member)}, sharedQueues...))
 	if h.rand.IntN(100) < h.getPercent {
 		msg, err := handle.Get(h.t.Context(), queue)
-		if h.failIfUnexpected(err, expectedErrors...); err == nil && msg.Persistent {
+		h.failIfUnexpected(err, expectedErrors...)
+		if err == nil && msg.Persistent {
 			name := messageName(msg.Body)
 			h.logf("unit %X on %s gets %s", u.number, u.member, name)
 			h.model.resolveByPresence(name, true)
@@ -100,7 +93,8 @@ func (h *History) putOrGet(u *unit) {
 	h.model.bodies[name] = body
 	persistent := h.rand.IntN(5) > 0
 	err = handle.Put(h.t.Context(), queue, engine.Message{Persistent: persistent, Body: body})
-	if h.failIfUnexpected(err, expectedErrors...); err == nil && persistent {
+	h.failIfUnexpected(err, expectedErrors...)
+	if err == nil && persistent {
 		h.logf("unit %X on %s puts %s (%d bytes)", u.number, u.member, name, len(body))
 		u.puts = append(u.puts, name)
 	}
@@ -108,6 +102,9 @@ func (h *History) putOrGet(u *unit) {
 
 // endUnit commits or backs out a unit of work and updates the model. A prepared unit
 // stays open until its commit or backout succeeds.
+//
+// A unit ends in a commit, a backout or a deferred commit, which does not wait for the
+// log to reach the disk.
 func (h *History) endUnit(u *unit) {
 	h.t.Helper()
 	ctx := h.t.Context()
@@ -154,7 +151,8 @@ func (h *History) maybeForce(u *unit, commitSucceeded bool) {
 	h.t.Helper()
 	if commitSucceeded && h.rand.IntN(3) == 0 {
 		err := h.Group.Connect(u.member).Force(h.t.Context())
-		if h.failIfUnexpected(err); err == nil {
+		h.failIfUnexpected(err)
+		if err == nil {
 			h.model.resolve(u, true)
 		}
 	}

@@ -106,7 +106,9 @@ func (h *Handler) submit(w http.ResponseWriter, r *http.Request) {
 	if err == nil && (len(parsed) > 1 || len(parsed[0].Steps) == 0) {
 		err = errors.New("the input must be one job with at least one step")
 	}
-	if j.JCL, j.Err = jcl, err; err == nil {
+	j.JCL = jcl
+	j.Err = err
+	if err == nil {
 		j.Job = parsed[0]
 	} else {
 		j.Job = jes.Job{Name: jobStatement.FindStringSubmatch(jcl)[1], Params: map[string]string{}}
@@ -162,7 +164,8 @@ func (h *Handler) purgeOldest() {
 		if j.status != "OUTPUT" {
 			continue
 		}
-		if finished++; finished > maxJobs {
+		finished++
+		if finished > maxJobs {
 			h.jobs = slices.Delete(h.jobs, i, i+1)
 		}
 	}

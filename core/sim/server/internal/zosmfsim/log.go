@@ -42,7 +42,8 @@ func (h *Handler) readLog(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	query := r.URL.Query()
-	start, err := time.Parse(time.RFC3339, cmp.Or(query.Get("time"), now.Format(time.RFC3339Nano)))
+	startText := cmp.Or(query.Get("time"), now.Format(time.RFC3339Nano))
+	start, err := time.Parse(time.RFC3339, startText)
 	from := start.UnixMilli()
 	if query.Has("timestamp") {
 		from, err = strconv.ParseInt(query.Get("timestamp"), 10, 64)
@@ -64,7 +65,8 @@ func (h *Handler) readLog(w http.ResponseWriter, r *http.Request) {
 		})
 	}
 	_, offset := now.Zone()
-	reply(w, http.StatusOK, object{"timezone": offset / 3600, "nextTimestamp": next, "source": strings.ToUpper(cmp.Or(query.Get("hardcopy"), "operlog")), "totalitems": len(items), "items": items})
+	source := strings.ToUpper(cmp.Or(query.Get("hardcopy"), "operlog"))
+	reply(w, http.StatusOK, object{"timezone": offset / 3600, "nextTimestamp": next, "source": source, "totalitems": len(items), "items": items})
 }
 
 // page returns the messages within span of from, oldest first. sign is 1 to read forward

@@ -58,7 +58,8 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // not run.
 func (h *Handler) Close() {
 	h.mu.Lock()
-	if h.closed = true; h.cancel != nil {
+	h.closed = true
+	if h.cancel != nil {
 		h.cancel()
 	}
 	h.mu.Unlock()
