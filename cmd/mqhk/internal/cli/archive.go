@@ -218,7 +218,8 @@ func writeDocuments(out *cliutil.Text, list stored.CopyList, verbose bool) {
 			c.Document.Version == previous.Document.Version+1 && c.Problem == previous.Problem &&
 			c.Unauthenticated == previous.Unauthenticated && c.DeleteAfter.Equal(previous.DeleteAfter)
 	}) {
-		c, numbers := versions[len(versions)-1], repeat.Range(versions, func(c stored.Copy) string { return strconv.Itoa(c.Document.Version) })
+		c := versions[len(versions)-1]
+		numbers := repeat.Range(versions, func(c stored.Copy) string { return strconv.Itoa(c.Document.Version) })
 		table.Row(c.Store, c.Document.Target, cmp.Or(c.Document.QMID, "-"), c.Document.Name, numbers,
 			formatTime(c.Created, time.UTC), humanize.Bytes(sizeOf(versions)), copyState(c))
 		if c.Problem != "" {
@@ -263,11 +264,14 @@ directory and s3; any other archive must expire its own copies.`,
   mqhk archive prune QM1 --store vault --apply`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			decisions, err := a.Service().Prune(cmd.Context(), filter.Source, args[0], filter.Store, apply)
+			decisions, pruneErr := a.Service().Prune(cmd.Context(), filter.Source, args[0], filter.Store, apply)
 			if decisions == nil {
+				return pruneErr
+			}
+			if err := a.PrintText(decisions, func(out *cliutil.Text) { writePruneDecisions(out, decisions, apply, verbose) }); err != nil {
 				return err
 			}
-			return cmp.Or(a.PrintText(decisions, func(out *cliutil.Text) { writePruneDecisions(out, decisions, apply, verbose) }), err)
+			return pruneErr
 		},
 	}
 	addPerSegmentFlag(cmd, &verbose)
@@ -410,8 +414,8 @@ func (a *app) archiveRestore(ctx context.Context, request service.RestoreRequest
 	if request.Document != "" || request.To != "" {
 		return a.restoreDocument(ctx, request)
 	}
-	list, err := cliutil.WithProgress(a.App, func(s *service.Service) ([]restore.Result, error) { return s.Restore(ctx, request) })
-	if len(list) == 0 && err == nil {
+	list, restoreErr := cliutil.WithProgress(a.App, func(s *service.Service) ([]restore.Result, error) { return s.Restore(ctx, request) })
+	if len(list) == 0 && restoreErr == nil {
 		text := "nothing to restore: no segment needed for recovery is known to be missing\n"
 		if request.For == "restart" {
 			text = "nothing to restore: no segment needed for a restart is known to be missing\n" +
@@ -420,7 +424,13 @@ func (a *app) archiveRestore(ctx context.Context, request service.RestoreRequest
 		text += "If the queue manager has ended, mqhk cannot detect that the newest segments of its log are missing or damaged.\n"
 		return a.PrintResult([]restoreRow{}, func() string { return text })
 	}
-	return cmp.Or(a.printRestoreResults(list, verbose), err, restoreExitError(list))
+	if err := a.printRestoreResults(list, verbose); err != nil {
+		return err
+	}
+	if restoreErr != nil {
+		return restoreErr
+	}
+	return restoreExitError(list)
 }
 
 func (a *app) restoreDocument(ctx context.Context, request service.RestoreRequest) error {
@@ -514,8 +524,7 @@ func writeRestoreRows(out *cliutil.Text, rows []restoreRow, verbose bool) {
 // if some segments were restored and some failed, ExitFailed if there were only failures,
 // and nil if no segment failed.
 func restoreExitError(list []restore.Result) error {
-	done := false
-	failed := false
+	var done, failed bool
 	for _, result := range list {
 		done = done || result.State == sdk.Done
 		failed = failed || result.State == sdk.Failed

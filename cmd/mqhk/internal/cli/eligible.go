@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"fmt"
 	"time"
 
@@ -42,10 +41,15 @@ scripts that delete log extents themselves. See docs/guides/eligible.md.`,
 			verdict := "yes"
 			if !result.Eligible {
 				verdict = "no"
-				err = cliutil.Exit(cliutil.ExitFailed, nil)
 			}
 			line := report.Printable(fmt.Sprintf("%s: %s of %s: %s", verdict, result.Segment, result.Target, result.Reason))
-			return cmp.Or(a.PrintResult(result, func() string { return line + "\n" }), err)
+			if err := a.PrintResult(result, func() string { return line + "\n" }); err != nil {
+				return err
+			}
+			if !result.Eligible {
+				return cliutil.Exit(cliutil.ExitFailed, nil)
+			}
+			return nil
 		},
 	}
 	help := cmd.HelpFunc()

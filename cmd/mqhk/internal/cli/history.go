@@ -92,7 +92,8 @@ func (a *app) historyShow(ctx context.Context, id, target string, verbose bool) 
 		return a.PrintText(record, func(out *cliutil.Text) { writeRestoreRecord(out, record, verbose) })
 	}
 	if target != "" {
-		if record = record.Only(target); len(record.Targets) == 0 && len(record.Run.Skipped) == 0 {
+		record = record.Only(target)
+		if len(record.Targets) == 0 && len(record.Run.Skipped) == 0 {
 			return cliutil.Usagef("run %s has no target %q; omit --target to see its targets", id, target)
 		}
 	}

@@ -92,7 +92,9 @@ func writeDeletions(out *cliutil.Text, deletions []ledger.Deletion) {
 		}
 		if d.Outcome == sdk.Done {
 			deleted++
-			total += *cmp.Or(d.Bytes, new(int64))
+			if d.Bytes != nil {
+				total += *d.Bytes
+			}
 		}
 		table.Row(formatTime(d.Time, time.UTC), d.Target, object, size, outcomeStatus(string(d.Outcome)), formatCopyOf(d),
 			cmp.Or(d.User, "?")+"@"+d.Host, d.Policy+"/"+d.Task, d.Run, d.Reason)

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -157,7 +156,9 @@ func segmentName(library, name string) string {
 // printReceipt confirms a change to the ledger: what it was, where it is recorded, and any
 // warnings.
 func (a *app) printReceipt(receipt service.Receipt, changes ...string) error {
-	receipt.Ledger = cmp.Or(receipt.Ledger, a.Service().LedgerLocation())
+	if receipt.Ledger == "" {
+		receipt.Ledger = a.Service().LedgerLocation()
+	}
 	return a.PrintText(receipt, func(out *cliutil.Text) {
 		out.Printf("%s\n  recorded in the ledger in %s\n", strings.Join(changes, "\n"), report.Printable(receipt.Ledger))
 		for _, w := range receipt.Warnings {

@@ -129,7 +129,8 @@ func (a *app) warnIfStale(record record.Record) {
 		if err != nil || time.Since(observed) <= report.StaleAge || slices.Contains(stale, t.Name) {
 			continue
 		}
-		if stale = append(stale, t.Name); oldest.IsZero() || observed.Before(oldest) {
+		stale = append(stale, t.Name)
+		if oldest.IsZero() || observed.Before(oldest) {
 			oldest = observed
 		}
 	}

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 
 	"github.com/spf13/cobra"
@@ -70,13 +69,19 @@ func (a *app) run(ctx context.Context, opts runOptions) error {
 	if _, err := monitor.ParseThreshold(opts.failOn); err != nil {
 		return service.InvalidError(err)
 	}
-	record, err := cliutil.WithProgress(a.App, func(s *service.Service) (record.Record, error) { return s.Run(ctx, opts.RunRequest) })
-	if err != nil && len(record.Targets) == 0 {
-		return err
+	record, runErr := cliutil.WithProgress(a.App, func(s *service.Service) (record.Record, error) { return s.Run(ctx, opts.RunRequest) })
+	if runErr != nil && len(record.Targets) == 0 {
+		return runErr
 	}
 	options := report.Options{Format: format, Verbose: opts.verbose, Invocation: invocation("run", opts.Selection, opts.PlanFile)}
 	// The report is written even after an interruption, to show what was done.
-	return cmp.Or(a.WriteReport(record, options), err, runExitError(record, opts.failOn))
+	if err := a.WriteReport(record, options); err != nil {
+		return err
+	}
+	if runErr != nil {
+		return runErr
+	}
+	return runExitError(record, opts.failOn)
 }
 
 // runExitError returns the error that sets the exit code of a run. The first case that

@@ -15,9 +15,6 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// This file implements "mqhk size log", which recommends the log settings of a queue
-// manager for a given workload. Package sizing does the calculation.
-
 // sizeSchema identifies the JSON format of mqhk size log.
 const sizeSchema = "mqhk.size/v1"
 
@@ -125,17 +122,20 @@ func (a *app) sizeLog(opts *sizeOptions) error {
 
 // parse validates the flags and fills in the fields of s.workload that are given as text.
 func (s *sizeOptions) parse() error {
-	var err error
-	if s.workload.MessageLength, err = policies.ParseSize(s.length); err != nil {
+	length, err := policies.ParseSize(s.length)
+	if err != nil {
 		return cliutil.Usagef("--length: %w", err)
 	}
+	s.workload.MessageLength = length
 	for name, d := range map[string]*time.Duration{
 		"longest": &s.workload.LongestUnitOfWork, "checkpoint": &s.workload.CheckpointInterval, "images": &s.workload.ImageInterval, "keep": &s.workload.ExtentRetention,
 	} {
 		if text := *s.durations[name]; text != "" {
-			if *d, err = policies.ParseDuration(text); err != nil {
+			duration, err := policies.ParseDuration(text)
+			if err != nil {
 				return cliutil.Usagef("--%s: %w", name, err)
 			}
+			*d = duration
 		}
 	}
 	switch s.logType {

@@ -143,7 +143,10 @@ func writeTasks(out *cliutil.Text, targets []*fleet.Target) {
 	table.Row("TARGET", "STATE", "TASK", "LAST SUCCESS", "LAST RUN", "MODE", "OUTCOME")
 	for _, target := range targets {
 		for _, task := range target.Tasks {
-			last := cmp.Or(task.LastRun, &fleet.Run{Mode: "-", Outcome: "-"})
+			last := task.LastRun
+			if last == nil {
+				last = &fleet.Run{Mode: "-", Outcome: "-"}
+			}
 			table.Row(target.Name, stateStatus(task.State), task.Name, formatAge(task.LastSuccess), formatAge(last.Finished), last.Mode, outcomeStatus(last.Outcome))
 		}
 	}

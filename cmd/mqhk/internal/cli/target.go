@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"path/filepath"
@@ -120,10 +119,13 @@ and 0 otherwise.`,
 			if err != nil {
 				return err
 			}
-			if result.Failed() {
-				err = cliutil.Exit(cliutil.ExitFailed, nil)
+			if err := a.PrintText(result, func(out *cliutil.Text) { writeCheckReport(out, result) }); err != nil {
+				return err
 			}
-			return cmp.Or(a.PrintText(result, func(out *cliutil.Text) { writeCheckReport(out, result) }), err)
+			if result.Failed() {
+				return cliutil.Exit(cliutil.ExitFailed, nil)
+			}
+			return nil
 		},
 	}
 	addSourceFlags(cmd, &source, "check the responses in the transcript `FILE`")

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -48,7 +47,10 @@ from the configuration and use --keep-copies.`,
 					writeRetirement(out, request, result)
 				}
 			})
-			return cmp.Or(err, printErr)
+			if err != nil {
+				return err
+			}
+			return printErr
 		},
 	}
 	addPerSegmentFlag(cmd, &verbose)

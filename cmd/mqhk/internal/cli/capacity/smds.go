@@ -80,7 +80,13 @@ The exit status is 1 if one data set cannot hold the messages.`,
 
 func (o *smdsOptions) calculate() (smdsResult, error) {
 	r := smdsResult{Schema: "mqhk.size.smds/v1", RecommendedBlockBytes: sizing.RecommendedBlockSize(o.length)}
-	if err := cmp.Or(o.validate(), checkRange("buffers", o.buffers, 1, sizing.MaxBuffers), checkRange("secondary", o.secondary, 0, sizing.MaxExtendedSize)); err != nil {
+	if err := o.validate(); err != nil {
+		return r, err
+	}
+	if err := checkRange("buffers", o.buffers, 1, sizing.MaxBuffers); err != nil {
+		return r, err
+	}
+	if err := checkRange("secondary", o.secondary, 0, sizing.MaxExtendedSize); err != nil {
 		return r, err
 	}
 	blockSize := cmp.Or(o.blockSize, r.RecommendedBlockBytes)

@@ -126,8 +126,12 @@ func (t *total) add(r qesd.Record) {
 		*sum = qesd.IO{Requests: sum.Requests + io.Requests, Pages: sum.Pages + io.Pages, Time: sum.Time + io.Time, Wait: sum.Wait + io.Wait}
 	}
 	// Both are 0 while the data set is closed.
-	t.Buffers = cmp.Or(r.Buffers, t.Buffers)
-	t.BufferSize = cmp.Or(r.BufferSize, t.BufferSize)
+	if r.Buffers != 0 {
+		t.Buffers = r.Buffers
+	}
+	if r.BufferSize != 0 {
+		t.BufferSize = r.BufferSize
+	}
 	t.BufferRequests += r.BufferRequests
 	t.ReadsSaved += r.ReadsSaved
 	t.NoBuffer += r.NoBuffer

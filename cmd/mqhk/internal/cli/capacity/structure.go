@@ -29,7 +29,13 @@ func (p *peak) validate() error {
 	if p.messages == 0 || p.length == 0 {
 		return cliutil.Usagef("give both --messages and --length: the number of messages at the peak and their average size")
 	}
-	return cmp.Or(checkRange("messages", p.messages, 1, 1e9), checkRange("length", p.length, 1, sizing.MaxMessageSize), checkRange("queues", p.queues, 1, 1e6))
+	if err := checkRange("messages", p.messages, 1, 1e9); err != nil {
+		return err
+	}
+	if err := checkRange("length", p.length, 1, sizing.MaxMessageSize); err != nil {
+		return err
+	}
+	return checkRange("queues", p.queues, 1, 1e6)
 }
 
 func addSizeFlag(cmd *cobra.Command, bytes *int64, name, usage string) {
@@ -112,10 +118,13 @@ The exit status is 1 if one queue-sharing group cannot hold the messages.`,
 var groupName = lazyregexp.New(`^[A-Z$#@][A-Z0-9$#@]{0,3}$`)
 
 func (o *structureOptions) calculate() (structureResult, error) {
-	err := cmp.Or(checkRange("members", o.members, 1, sizing.MaxMembers), checkRange("cflevel", o.level, 3, 5))
-	switch {
-	case err != nil:
+	if err := checkRange("members", o.members, 1, sizing.MaxMembers); err != nil {
 		return structureResult{}, err
+	}
+	if err := checkRange("cflevel", o.level, 3, 5); err != nil {
+		return structureResult{}, err
+	}
+	switch {
 	case !groupName.MatchString(o.group):
 		return structureResult{}, cliutil.Usagef("invalid --group %q: use 1 to 4 uppercase letters and digits, starting with a letter", o.group)
 	case o.offload != "" && o.offload != "db2" && (o.offload != "smds" || o.level < 5):
@@ -127,9 +136,11 @@ func (o *structureOptions) calculate() (structureResult, error) {
 	if o.peak == (peak{queues: 1}) { // no flag describes messages
 		return r, nil
 	}
-	if r.Application, err = o.calculateApplication(); err != nil {
+	application, err := o.calculateApplication()
+	if err != nil {
 		return r, err
 	}
+	r.Application = application
 	for i := range r.Application.Structures {
 		r.CFRM += o.cfrmStatement(fmt.Sprint("APP", i+1), r.Application.Bytes)
 	}

@@ -16,7 +16,8 @@ func CreateFile(path string, perm fs.FileMode, content io.WriterTo) error {
 	if err != nil {
 		return err
 	}
-	if _, err = content.WriteTo(file); err == nil {
+	_, err = content.WriteTo(file)
+	if err == nil {
 		err = file.Sync()
 	}
 	if err := errors.Join(err, file.Close()); err != nil {

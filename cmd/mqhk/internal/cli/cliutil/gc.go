@@ -7,11 +7,9 @@ import (
 	"runtime/metrics"
 )
 
-// This file tunes the garbage collector. By default (GOGC=100), the heap of a Go process
-// grows to twice its live data. For a large z/OS queue-sharing group, both mqhk and its
-// plugins hold a lot of data, so the default would take too much memory from other work
-// on the machine.
-
+// By default (GOGC=100), the heap of a Go process grows to twice its live data. For a large
+// z/OS queue-sharing group, both mqhk and its plugins hold a lot of data, so the default
+// would take too much memory from other work on the machine.
 const (
 	defaultGCPercent = 100
 

@@ -47,16 +47,21 @@ The exit status is 1 if a step fails or the wrong messages are recovered.`,
 			opts.Estate = estate
 			opts.Target = target.Name
 			opts.Method = runbook.Method(method)
-			report, err := drill.Run(cmd.Context(), opts)
-			if errors.Is(err, sim.ErrUsage) {
-				return cliutil.Usage(err)
+			report, drillErr := drill.Run(cmd.Context(), opts)
+			if errors.Is(drillErr, sim.ErrUsage) {
+				return cliutil.Usage(drillErr)
 			}
 			result := drillResult{Report: report}
-			if err != nil {
-				result.Error = err.Error()
-				err = cliutil.Failed(err)
+			if drillErr != nil {
+				result.Error = drillErr.Error()
 			}
-			return cmp.Or(a.PrintText(result, func(out *cliutil.Text) { result.write(out, opts.Keep) }), err)
+			if err := a.PrintText(result, func(out *cliutil.Text) { result.write(out, opts.Keep) }); err != nil {
+				return err
+			}
+			if drillErr != nil {
+				return cliutil.Failed(drillErr)
+			}
+			return nil
 		},
 	}
 	cmd.Flags().StringVar(&method, "method", "", "recovery `METHOD`: logs, fast-copy or mirror (default that of --set, or logs)")
@@ -97,7 +102,8 @@ func (r drillResult) write(out *cliutil.Text, keep string) {
 			table.Detailf("wrongly missing, present or changed: %s", humanize.Count(q.Mismatched, "message"))
 		}
 	}
-	switch out.Table(&table); {
+	out.Table(&table)
+	switch {
 	case r.NotCompared != "":
 		out.Printf("\nLosses are not counted, because the primary site cannot be compared: %s.\n", r.NotCompared)
 	case r.Queues == nil:

@@ -94,9 +94,11 @@ func (o *runbookOptions) run(ctx context.Context, a *cliutil.App, target string)
 		return err
 	}
 	if o.jobs != "" {
-		if book.JobFiles, err = writeJobs(o.jobs, book.Steps); err != nil {
+		files, err := writeJobs(o.jobs, book.Steps)
+		if err != nil {
 			return cliutil.Failed(fmt.Errorf("writing the jobs: %w", err))
 		}
+		book.JobFiles = files
 	}
 	if format != report.HTML {
 		return a.PrintResult(book, book.Text)
@@ -108,28 +110,32 @@ func (o *runbookOptions) run(ctx context.Context, a *cliutil.App, target string)
 	return a.Print(page)
 }
 
-func (o *runbookOptions) build(ctx context.Context, a *cliutil.App, target string) (book report.Runbook, err error) {
+func (o *runbookOptions) build(ctx context.Context, a *cliutil.App, target string) (report.Runbook, error) {
 	var set platform.RecoverySet
+	var err error
 	if len(o.prints) > 0 {
 		set, err = o.readPrints(strings.ToUpper(target))
 	} else {
 		set, err = a.Service().RecoverySet(ctx, o.source, target, runbook.Method(o.method))
 	}
 	if err != nil {
-		return book, err
+		return report.Runbook{}, err
 	}
 	if err := o.applyFlags(&set); err != nil {
-		return book, cliutil.Usage(err)
+		return report.Runbook{}, cliutil.Usage(err)
 	}
-	if book.Runbook, err = runbook.Build(set.Input); err != nil {
+	built, err := runbook.Build(set.Input)
+	if err != nil {
 		return report.Runbook{RecoverySet: set.Contents}, err
 	}
+	book := report.Runbook{Runbook: built}
 	book.Target = cmp.Or(book.Group, book.Members[0])
 	for _, t := range book.Window.Timelines {
 		book.RecoverySet = append(book.RecoverySet, fmt.Sprintf("%s: the archive logs up to %s.", t.Member, t.NewestArchive))
 	}
 	if len(book.RecoverySet) > 0 && len(o.prints) == 0 {
-		book.RecoverySet = append(append(book.RecoverySet, set.Contents...), "If the site has newer or older archive logs than these, create the runbook again with --print.")
+		book.RecoverySet = append(book.RecoverySet, set.Contents...)
+		book.RecoverySet = append(book.RecoverySet, "If the site has newer or older archive logs than these, create the runbook again with --print.")
 	}
 	book.Unchecked = slices.Concat(o.assumptions(set), set.Unchecked, book.Unchecked)
 	return book, nil
@@ -146,27 +152,33 @@ func cutMember(arg string) (member, value string) {
 }
 
 // applyFlags replaces the parts of set for which a flag was given.
-func (o *runbookOptions) applyFlags(set *platform.RecoverySet) (err error) {
+func (o *runbookOptions) applyFlags(set *platform.RecoverySet) error {
 	set.Site = o.site
 	if o.lostAt != "" {
-		if set.Disaster, err = time.Parse(time.RFC3339, o.lostAt); err != nil {
+		lostAt, err := time.Parse(time.RFC3339, o.lostAt)
+		if err != nil {
 			return fmt.Errorf("--lost-at %q: use a time with an offset, such as 2026-05-28T02:00:00Z", o.lostAt)
 		}
+		set.Disaster = lostAt
 	}
 	if set.Group == "" && (o.db2 != "" || len(o.structures) > 0) {
 		return errors.New("--db2 and --structure are only for a queue-sharing group; give its name as the target")
 	}
 	if o.db2 != "" {
-		if set.DB2Group, set.DB2Subsystem, _ = strings.Cut(strings.ToUpper(o.db2), ","); set.DB2Subsystem == "" {
+		group, subsystem, _ := strings.Cut(strings.ToUpper(o.db2), ",")
+		if subsystem == "" {
 			return fmt.Errorf("--db2 %q: give the data-sharing group and the subsystem, such as DSGP,DB2P", o.db2)
 		}
+		set.DB2Group = group
+		set.DB2Subsystem = subsystem
 	}
 	for _, arg := range o.structures {
 		name, dsGroup, _ := strings.Cut(strings.ToUpper(arg), ",")
-		if i := slices.IndexFunc(set.Structures, func(s runbook.Structure) bool { return s.Name == name }); i >= 0 {
-			set.Structures[i].DSGroup = cmp.Or(dsGroup, set.Structures[i].DSGroup)
-		} else {
+		i := slices.IndexFunc(set.Structures, func(s runbook.Structure) bool { return s.Name == name })
+		if i < 0 {
 			set.Structures = append(set.Structures, runbook.Structure{Name: name, Recoverable: true, DSGroup: dsGroup})
+		} else if dsGroup != "" {
+			set.Structures[i].DSGroup = dsGroup
 		}
 	}
 	for _, arg := range slices.Concat(o.archives, o.pageSets, o.bsds, o.prefixes) {

@@ -102,10 +102,11 @@ func run(ctx context.Context, a *cliutil.App, opts options) error {
 
 // rehearse runs one trial for each policy, in parallel.
 func rehearse(ctx context.Context, a *cliutil.App, opts options) (_ *result, err error) {
-	res := &result{Schema: resultSchema, Notes: []string{}}
-	if res.scenario, err = newScenario(ctx, a.Service(), opts); err != nil {
+	scenario, err := newScenario(ctx, a.Service(), opts)
+	if err != nil {
 		return nil, err
 	}
+	res := &result{Schema: resultSchema, scenario: scenario, Notes: []string{}}
 	overrides, err := res.selectPolicies(a.Service(), opts.policies)
 	if err != nil {
 		return nil, err
@@ -154,9 +155,11 @@ func (r *result) selectPolicies(user *service.Service, names []string) ([]servic
 	if err != nil {
 		return nil, err
 	}
-	selected := slices.Concat(slices.DeleteFunc(slices.Clone(config.Policies), func(p policies.Policy) bool { return !p.Bundled }), service.SitePolicies(config))
+	bundled := slices.DeleteFunc(slices.Clone(config.Policies), func(p policies.Policy) bool { return !p.Bundled })
+	selected := slices.Concat(bundled, service.SitePolicies(config))
 	if len(names) > 0 {
-		if selected, err = service.SelectPolicies(config, names); err != nil {
+		selected, err = service.SelectPolicies(config, names)
+		if err != nil {
 			return nil, err
 		}
 	}

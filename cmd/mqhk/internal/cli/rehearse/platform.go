@@ -129,10 +129,8 @@ func notePageSetBackup(ctx context.Context, t *trial) error {
 	if err != nil {
 		return err
 	}
-	var backup agentplatform.NoteRequest
-	backup.QueueManager = targetName
-	backup.Kind = string(ledger.PageSetBackup)
-	if _, err := svc.AddNote(ctx, service.Source{}, backup); err != nil {
+	backup := agentplatform.Note{QueueManager: targetName, Kind: string(ledger.PageSetBackup)}
+	if _, err := svc.AddNote(ctx, service.Source{}, agentplatform.NoteRequest{Note: backup}); err != nil {
 		return err
 	}
 	for _, note := range earlier {

@@ -141,8 +141,12 @@ func (r *result) Problems() []string {
 func (r *result) ranked() []policyResult {
 	passed := slices.DeleteFunc(slices.Clone(r.Policies), func(p policyResult) bool { return !p.succeeded() })
 	slices.SortStableFunc(passed, func(a, b policyResult) int {
-		return cmp.Or(cmp.Compare(len(a.Findings), len(b.Findings)), cmp.Compare(min(b.SegmentsDeleted, 1), min(a.SegmentsDeleted, 1)),
-			cmp.Compare(a.Restores, b.Restores), cmp.Compare(min(a.ArchiveBytes, 1), min(b.ArchiveBytes, 1)))
+		return cmp.Or(
+			cmp.Compare(len(a.Findings), len(b.Findings)),
+			cmp.Compare(min(b.SegmentsDeleted, 1), min(a.SegmentsDeleted, 1)),
+			cmp.Compare(a.Restores, b.Restores),
+			cmp.Compare(min(a.ArchiveBytes, 1), min(b.ArchiveBytes, 1)),
+		)
 	})
 	return passed
 }
@@ -249,9 +253,10 @@ func (r *result) writeText(out *cliutil.Text) {
 	for i, row := range r.Table() {
 		cells := make([]any, len(row))
 		for k, cell := range row {
-			if cells[k] = cell; i == 0 {
-				cells[k] = strings.ToUpper(cell)
+			if i == 0 {
+				cell = strings.ToUpper(cell)
 			}
+			cells[k] = cell
 		}
 		table.Row(cells...)
 	}

@@ -1,7 +1,6 @@
 package rehearse
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -154,7 +153,9 @@ func (t *trial) onRun(_ daemon.ScheduledRun, rec record.Record) error {
 	r.Runs++
 	if failure := simcmd.RunFailure(rec); failure != "" {
 		r.FailedRuns++
-		r.RunError = cmp.Or(r.RunError, failure)
+		if r.RunError == "" {
+			r.RunError = failure
+		}
 	}
 	for _, target := range rec.Targets {
 		for _, f := range target.Findings {
@@ -190,10 +191,15 @@ func (t *trial) injectFailure(ctx context.Context, f scheduledFailure) error {
 	if outcome.Err != nil {
 		recovery.Error = outcome.Err.Error()
 		r.Stopped = true
-		err = errRecoveryFailed
 	}
 	r.Recoveries = append(r.Recoveries, recovery)
-	return cmp.Or(t.measureDisk(0), err)
+	if err := t.measureDisk(0); err != nil {
+		return err
+	}
+	if outcome.Err != nil {
+		return errRecoveryFailed
+	}
+	return nil
 }
 
 // finish measures the stores and compares the queues with the workload's count once more.

@@ -34,8 +34,11 @@ func (t *test) checkQueueSize(ctx context.Context) (string, error) {
 // readCompleted checks the extents before CURRLOG, and returns a version for each.
 func (t *test) readCompleted(ctx context.Context) (map[string]string, error) {
 	p, err := t.points(ctx)
-	files, listErr := t.extents(ctx)
-	if err := cmp.Or(err, listErr); err != nil {
+	if err != nil {
+		return nil, err
+	}
+	files, err := t.extents(ctx)
+	if err != nil {
 		return nil, err
 	}
 	versions := map[string]string{}
@@ -86,18 +89,27 @@ func (t *test) moveMediaLog(ctx context.Context, record func() error) (string, e
 		return "", err
 	}
 	before, err := t.points(ctx)
-	if err := cmp.Or(err, record()); err != nil {
+	recordErr := record() // even after an error, because later steps use the images
+	if err != nil {
 		return "", err
+	}
+	if recordErr != nil {
+		return "", recordErr
 	}
 	if before.media >= before.current {
 		return "", skipf("MEDIALOG was not behind: %s", before)
 	}
 	var after points
-	err = eventually(ctx, func() (err error) {
-		if after, err = t.points(ctx); err == nil && after.media < before.current {
-			err = fmt.Errorf("MEDIALOG is still %s after images in %s", after.media, before.current)
+	err = eventually(ctx, func() error {
+		p, err := t.points(ctx)
+		after = p
+		if err != nil {
+			return err
 		}
-		return err
+		if after.media < before.current {
+			return fmt.Errorf("MEDIALOG is still %s after images in %s", after.media, before.current)
+		}
+		return nil
 	})
 	return "MEDIALOG moved to " + after.media, err
 }
@@ -106,7 +118,8 @@ func (t *test) recordImages(ctx context.Context) (string, error) {
 	var code int
 	detail, err := t.moveMediaLog(ctx, func() error {
 		_, err := t.run(ctx, "rcdmqimg", "-m", t.name, "-t", "all", "*")
-		if code = exitCode(err); code == exitNotRecoverable || code == exitTemporaryObject {
+		code = exitCode(err)
+		if code == exitNotRecoverable || code == exitTemporaryObject {
 			return nil
 		}
 		return err
@@ -150,11 +163,18 @@ func (t *test) checkTemporaryQueue(ctx context.Context) (string, error) {
 
 func (t *test) checkStopped(ctx context.Context) (string, error) {
 	output, err := t.mqsc(ctx, statusQuery)
-	if exitCode(err) == 0 || mq.UnavailableMessage([]byte(output)) == "" {
-		return "", cmp.Or(err, errors.New("runmqsc succeeds on a stopped queue manager"))
+	if err == nil {
+		return "", errors.New("runmqsc succeeds on a stopped queue manager")
 	}
-	if _, err := t.run(ctx, "dmpmqcfg", "-m", t.name); exitCode(err) == 0 {
-		return "", cmp.Or(err, errors.New("dmpmqcfg succeeds on a stopped queue manager"))
+	if exitCode(err) == 0 || mq.UnavailableMessage([]byte(output)) == "" {
+		return "", err
+	}
+	_, err = t.run(ctx, "dmpmqcfg", "-m", t.name)
+	if err == nil {
+		return "", errors.New("dmpmqcfg succeeds on a stopped queue manager")
+	}
+	if exitCode(err) == 0 {
+		return "", err
 	}
 	return "the failures of runmqsc and dmpmqcfg are recognised", nil
 }
@@ -163,8 +183,12 @@ func (t *test) checkDamageReported(ctx context.Context) (string, error) {
 	if err := t.start(ctx); err != nil {
 		return "", err
 	}
-	if _, err := t.compare(ctx); !errors.Is(err, errDamaged) {
-		return "", cmp.Or(err, skipf("MQ recovered the queue by itself"))
+	_, err := t.compare(ctx)
+	if err == nil {
+		return "", skipf("MQ recovered the queue by itself")
+	}
+	if !errors.Is(err, errDamaged) {
+		return "", err
 	}
 	_, dumpErr := t.run(ctx, "dmpmqcfg", "-m", t.name, "-t", "queue", "-x", "object")
 	if task, err := t.runPolicy(ctx, t.scenario.policy, false); !finding.Has(task.Findings, finding.ObjectDamaged) {
@@ -202,8 +226,11 @@ func (t *test) lastLogged(ctx context.Context, id string) (last errlog.Record, e
 // checkReplay tells whether the last start really needed the oldest extent that was kept.
 func (t *test) checkReplay(ctx context.Context) (string, error) {
 	message, err := t.lastLogged(ctx, "AMQ7374")
-	extent, extentErr := message.Extent()
-	if err := cmp.Or(err, extentErr); err != nil {
+	if err != nil {
+		return "", skipf("the start of the replay is unknown: %v", err)
+	}
+	extent, err := message.Extent()
+	if err != nil {
 		return "", skipf("the start of the replay is unknown: %v", err)
 	}
 	if extent != t.oldest {
@@ -227,7 +254,7 @@ func (t *test) checkArchLog(ctx context.Context) (string, error) {
 
 // checkRelease gives MQ new extents and checkpoints as occasions to reuse the archived ones.
 func (t *test) checkRelease(ctx context.Context) (string, error) {
-	if err := cmp.Or(t.fill(ctx), t.restart(ctx, "-i")); err != nil {
+	if err := t.fillAndRestart(ctx); err != nil {
 		return "", err
 	}
 	err := eventually(ctx, func() error {

@@ -1,7 +1,6 @@
 package selftest
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,20 +28,32 @@ func (t *test) setUp(ctx context.Context) (string, error) {
 	entry, findErr := mqini.FindManager(mqini.Parse([]byte(output)), t.name)
 	t.dataDir, _ = entry.DataDir()
 	if t.dataDir == "" && ctx.Err() == nil {
-		t.report.check(t.scenario.name+"/dspmqinf", cmp.Or(err, findErr, errors.New("it shows no directory")))
+		name := t.scenario.name + "/dspmqinf"
+		switch {
+		case err != nil:
+			t.report.check(name, err)
+		case findErr != nil:
+			t.report.check(name, findErr)
+		default:
+			t.report.check(name, errors.New("it shows no directory"))
+		}
 		t.dataDir = mq.JoinPath(mq.JoinPath(t.dataRoot, "qmgrs"), t.name)
 	}
 	if err := t.start(ctx); err != nil {
 		return "", err
 	}
 	status, err := t.display(ctx, statusQuery)
-	if t.logDir = mq.CleanPath(observe.Attribute(status, "LOGPATH")); t.logDir == "" {
-		return "", cmp.Or(err, errors.New(statusQuery+" shows no LOGPATH; the self-test needs IBM MQ 9.1 or later"))
+	if err != nil {
+		return "", err
 	}
-	if !strings.Contains(t.logDir, t.name) {
-		t.logDir = ""
+	logDir := mq.CleanPath(observe.Attribute(status, "LOGPATH"))
+	if logDir == "" {
+		return "", errors.New(statusQuery + " shows no LOGPATH; the self-test needs IBM MQ 9.1 or later")
+	}
+	if !strings.Contains(logDir, t.name) {
 		return "", fmt.Errorf("LOGPATH is not a directory of %s", t.name)
 	}
+	t.logDir = logDir
 	_, err = t.mqsc(ctx, "DEFINE QLOCAL("+queue+") DEFPSIST(YES)")
 	return "crtmqm " + t.scenario.logFlag + " " + t.name, err
 }
@@ -71,14 +82,30 @@ func (t *test) putMessages(ctx context.Context) (string, error) {
 // fails if one is mistaken for another. A restart takes a checkpoint, but records no image
 // of a queue with messages.
 func (t *test) separatePoints(ctx context.Context) (string, error) {
-	if err := cmp.Or(t.fill(ctx), t.restart(ctx, "-i"), t.fill(ctx)); err != nil {
+	err := t.fillAndRestart(ctx)
+	fillErr := t.fill(ctx) // even after an error, because later steps use the extents
+	if err != nil {
 		return "", err
+	}
+	if fillErr != nil {
+		return "", fillErr
 	}
 	p, err := t.points(ctx)
 	if err == nil && (p.media >= p.restart || p.restart >= p.current) {
 		err = skipf("MQ has moved a point by itself: %s", p)
 	}
 	return p.String(), err
+}
+
+// fillAndRestart returns the first error. It restarts even if filling fails, because later
+// steps need a running queue manager.
+func (t *test) fillAndRestart(ctx context.Context) error {
+	fillErr := t.fill(ctx)
+	restartErr := t.restart(ctx, "-i")
+	if fillErr != nil {
+		return fillErr
+	}
+	return restartErr
 }
 
 // runPolicy runs a policy with one task. It fails wherever mqhk run would.
@@ -90,7 +117,10 @@ func (t *test) runPolicy(ctx context.Context, policy string, apply bool) (record
 	}
 	result, err := t.service.Run(ctx, service.RunRequest{Selection: service.Selection{Policies: []string{policy}}, Apply: apply})
 	if len(result.Targets) != 1 {
-		return record.Target{}, cmp.Or(err, fmt.Errorf("%d tasks ran instead of one", len(result.Targets)))
+		if err != nil {
+			return record.Target{}, err
+		}
+		return record.Target{}, fmt.Errorf("%d tasks ran instead of one", len(result.Targets))
 	}
 	var text strings.Builder
 	err = errors.Join(err, runreport.Write(&text, result, runreport.Options{Format: runreport.Text, Verbose: true}))
@@ -135,8 +165,10 @@ func (t *test) dryRun(ctx context.Context) (string, error) {
 	task, err := t.runPolicy(ctx, t.scenario.policy, false)
 	files, listErr := t.extents(ctx)
 	switch {
-	case err != nil || listErr != nil:
-		return "", cmp.Or(err, listErr)
+	case err != nil:
+		return "", err
+	case listErr != nil:
+		return "", listErr
 	case files[0].Name != mq.ExtentName(0):
 		return "", fmt.Errorf("the extents before %s are gone", files[0].Name)
 	case t.scenario.logFlag == "-lc" && len(task.Actions) > 0:
@@ -148,10 +180,14 @@ func (t *test) dryRun(ctx context.Context) (string, error) {
 func (t *test) deleteExtents(ctx context.Context) (string, error) {
 	count, err := t.apply(ctx, t.scenario.policy, sdk.KindDelete)
 	files, listErr := t.extents(ctx)
-	if err := cmp.Or(err, listErr); err != nil {
+	if err != nil {
 		return "", err
 	}
-	if t.oldest = files[0].Name; t.oldest != mq.ExtentName(count) {
+	if listErr != nil {
+		return "", listErr
+	}
+	t.oldest = files[0].Name
+	if t.oldest != mq.ExtentName(count) {
 		return "", fmt.Errorf("%d extents were deleted, but the oldest is %s", count, t.oldest)
 	}
 	return "deleted the extents before " + t.oldest, nil

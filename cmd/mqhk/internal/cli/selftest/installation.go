@@ -60,9 +60,11 @@ func testInstallation(ctx context.Context, cmd *cobra.Command, r *report, o opti
 		return cliutil.Exit(cmp.Or(cliutil.ExitCode(err), cliutil.ExitFailed), err)
 	}
 	h := &host{HostTransport: transport}
-	if h.session, err = h.OpenHost(ctx, connect.Apply); err != nil {
+	session, err := h.OpenHost(ctx, connect.Apply)
+	if err != nil {
 		return cliutil.Failed(err)
 	}
+	h.session = session
 	defer func() { _ = h.session.Close() }() // every command has ended
 	if err := h.findInstallation(ctx, where); err != nil {
 		return cliutil.Failed(err)
@@ -119,7 +121,8 @@ func (o options) transport(ctx context.Context, cmd *cobra.Command, r *report, d
 		transport, err := simulatedHost(ctx, filepath.Join(dir, "estate"), o.misreport)
 		return transport, "in the simulator", err
 	case o.container != "":
-		if prefix, err = containerPrefix(ctx, o.container); err != nil {
+		prefix, err = containerPrefix(ctx, o.container)
+		if err != nil {
 			return nil, "", err
 		}
 		r.hide(o.container)

@@ -40,7 +40,10 @@ func (m *manager) state(ctx context.Context) (string, error) {
 	if exitCode(err) == exitNameError {
 		return "", nil
 	}
-	return "", cmp.Or(err, errors.New("dspmq shows no status"))
+	if err != nil {
+		return "", err
+	}
+	return "", errors.New("dspmq shows no status")
 }
 
 // create creates the queue manager with the smallest extents that MQ allows, 256 KiB. Its
@@ -73,10 +76,15 @@ func (m *manager) stop(ctx context.Context, flag string) error {
 	_, endErr := m.run(ctx, "endmqm", flag, m.name)
 	return eventually(ctx, func() error {
 		state, err := m.state(ctx)
-		if strings.HasPrefix(state, "ENDED") {
+		switch {
+		case strings.HasPrefix(state, "ENDED"):
 			return nil
+		case endErr != nil:
+			return endErr
+		case err != nil:
+			return err
 		}
-		return cmp.Or(endErr, err, fmt.Errorf("the status is %s after endmqm", state))
+		return fmt.Errorf("the status is %s after endmqm", state)
 	})
 }
 
@@ -97,7 +105,8 @@ func (m *manager) remove(ctx context.Context) error {
 	}
 	var err error
 	_ = eventually(ctx, func() error {
-		if _, err = m.run(ctx, "dltmqm", m.name); slices.Contains(exitsStillEnding, exitCode(err)) {
+		_, err = m.run(ctx, "dltmqm", m.name)
+		if slices.Contains(exitsStillEnding, exitCode(err)) {
 			return err
 		}
 		return nil
@@ -134,8 +143,11 @@ func (m *manager) display(ctx context.Context, command string) (mqsc.Object, err
 		return mqsc.Object{}, err
 	}
 	response, err := mqsc.ParseResponse([]byte(output))
-	if err != nil || len(response.Objects) == 0 {
-		return mqsc.Object{}, cmp.Or(err, fmt.Errorf("%s shows no object", command))
+	if err != nil {
+		return mqsc.Object{}, err
+	}
+	if len(response.Objects) == 0 {
+		return mqsc.Object{}, fmt.Errorf("%s shows no object", command)
 	}
 	return response.Objects[0], nil
 }
@@ -224,7 +236,10 @@ func (m *manager) compare(ctx context.Context) (string, error) {
 		found[len(found)-1] += strings.ReplaceAll(row[2], " ", "")
 	}
 	if !slices.EqualFunc(found, m.messages, func(hex, text string) bool { return hex == fmt.Sprintf("%X", text) }) {
-		return "", cmp.Or(err, fmt.Errorf("the %d messages on the queue differ from the %d that were put", len(found), len(m.messages)))
+		if err != nil {
+			return "", err
+		}
+		return "", fmt.Errorf("the %d messages on the queue differ from the %d that were put", len(found), len(m.messages))
 	}
 	return fmt.Sprintf("all %d persistent messages are intact", len(found)), nil
 }
@@ -254,7 +269,10 @@ func (m *manager) removeQueueFile(ctx context.Context, dataDir string) error {
 		}
 		m.logf("[removing %s from %s]", file.Name, id.Path)
 		left, err := dirs.RemoveFiles(ctx, id, []sdk.File{{Name: file.Name, Bytes: file.Bytes, Modified: file.Modified}})
-		return cmp.Or(err, left[file.Name])
+		if err != nil {
+			return err
+		}
+		return left[file.Name]
 	}
 	return fmt.Errorf("the queue file %s does not exist", dir)
 }

@@ -1,7 +1,6 @@
 package selftest
 
 import (
-	"cmp"
 	"fmt"
 	"os"
 	"runtime"
@@ -49,7 +48,9 @@ func newReport(app *cliutil.App, output string) (*report, error) {
 	if app.Format != "text" && app.Format != "json" {
 		return nil, cliutil.Usagef("selftest does not support --format %s; use text or json", app.Format)
 	}
-	output = cmp.Or(output, time.Now().Format("mqhk-selftest-20060102-150405.zip"))
+	if output == "" {
+		output = time.Now().Format("mqhk-selftest-20060102-150405.zip")
+	}
 	if err := cliutil.CreateFile(output, 0o600, strings.NewReader("")); err != nil {
 		return nil, cliutil.Usagef("cannot create the bundle: %w; name another file with --output", err)
 	}
@@ -98,15 +99,20 @@ func (r *report) finish() error {
 		count[c.Outcome]++
 	}
 	summary := fmt.Sprintf("\n%d ok, %d failed, %d skipped\n", count[passed], count[failed], count[skipped])
-	err := r.write(r.results)
-	if err != nil {
+	writeErr := r.write(r.results)
+	if writeErr != nil {
 		r.results.Bundle = ""
-		err = fmt.Errorf("writing the bundle: %w", err)
 	} else {
 		summary += fmt.Sprintf("The anonymised results are in %s. Read them, then attach the file to an issue.\n", r.results.Bundle)
 	}
-	if err != nil || count[failed] > 0 {
-		err = cliutil.Failed(err)
+	if err := r.app.PrintResult(r.results, func() string { return summary }); err != nil {
+		return err
 	}
-	return cmp.Or(r.app.PrintResult(r.results, func() string { return summary }), err)
+	if writeErr != nil {
+		return cliutil.Failed(fmt.Errorf("writing the bundle: %w", writeErr))
+	}
+	if count[failed] > 0 {
+		return cliutil.Failed(nil)
+	}
+	return nil
 }

@@ -76,7 +76,8 @@ func (a *app) block(t target, c *policies.Connection, host string) string {
 	if len(t.Members) > 0 {
 		fmt.Fprintf(&text, "sharing_group %s {\n", quote(t.Name))
 		set("members", quoteList(t.Members))
-		if set("backup_queue_manager", quote(t.BackupQueueManager)); t.BackupQueueManager == "" {
+		set("backup_queue_manager", quote(t.BackupQueueManager))
+		if t.BackupQueueManager == "" {
 			fmt.Fprintf(&text, "# Choose the member that runs BACKUP CFSTRUCT:\n# backup_queue_manager = %s\n", quote(t.Members[0]))
 		}
 	} else {
@@ -87,7 +88,8 @@ func (a *app) block(t target, c *policies.Connection, host string) string {
 		set("platform", quote(string(t.Platform)))
 		set("library", quote(t.Library))
 	}
-	if set("zone", quote(t.Zone)); t.Zone == "" && c.Kind != "local" {
+	set("zone", quote(t.Zone))
+	if t.Zone == "" && c.Kind != "local" {
 		text.WriteString("# Set the system's time zone, which could not be determined:\n# zone = \"Area/City\"\n")
 	}
 	detected := map[string]string{"bin": t.Bin, "data": t.Data, "mqs_ini": t.MQSIni, "host": host}

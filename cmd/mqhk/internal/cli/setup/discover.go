@@ -1,7 +1,6 @@
 package setup
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -94,15 +93,17 @@ func addConnectionFlags(cmd *cobra.Command, names []string) {
 
 // ConnectionBlock returns the block for the flags of cmd and an address. If that is empty,
 // the block is for this machine, or for the container that prefix enters.
-func ConnectionBlock(a *cliutil.App, cmd *cobra.Command, address string, prefix ...string) (_ *policies.Connection, err error) {
+func ConnectionBlock(a *cliutil.App, cmd *cobra.Command, address string, prefix ...string) (*policies.Connection, error) {
 	c := connection{"local", map[string]string{}}
 	if len(prefix) > 0 {
 		c.arguments["prefix"] = quoteList(prefix)
 	}
 	if address != "" {
-		if c, err = parseAddress(address); err != nil {
+		remote, err := parseAddress(address)
+		if err != nil {
 			return nil, err
 		}
+		c = remote
 	}
 	fields := a.Service().Checks().Connections[c.kind].Fields
 	for _, flag := range connectionFlags {
@@ -116,13 +117,17 @@ func ConnectionBlock(a *cliutil.App, cmd *cobra.Command, address string, prefix 
 		case flag.argument == "mq_user": // the only argument of a local connection that is not a path
 		case c.kind == "local" && len(prefix) == 0 || strings.Contains(flag.usage, "`FILE`"):
 			// The output may be saved in any directory.
-			if value, err = filepath.Abs(value); err != nil {
+			absolute, err := filepath.Abs(value)
+			if err != nil {
 				return nil, cliutil.Failed(err)
 			}
+			value = absolute
 		}
-		if c.arguments[flag.argument] = quote(value); fields[i].Secret {
-			c.arguments[flag.argument] = "file(" + quote(value) + ")"
+		argument := quote(value)
+		if fields[i].Secret {
+			argument = "file(" + argument + ")"
 		}
+		c.arguments[flag.argument] = argument
 	}
 	if c.kind == "ssh" && c.arguments["user"] == quote("") {
 		return nil, cliutil.Usagef("missing user; write the address as ssh://USER@HOST")
@@ -156,14 +161,18 @@ func (a *app) discover(ctx context.Context, block *policies.Connection, config *
 	}
 	targets := []target{}
 	for _, manager := range found {
-		manager.Zone = cmp.Or(a.zone, manager.Zone)
+		if a.zone != "" {
+			manager.Zone = a.zone
+		}
 		t := target{QueueManager: manager, Enabled: manager.Problem == "" || a.all}
 		hasName := func(c policies.Target) bool { return c.Name == t.Name || c.Owns(t.Name) }
 		isSame := func(c policies.Target) bool {
 			hasDetectedAddress := c.Connection != nil && c.Connection.Address() == block.AddressWithData(t.Data)
 			return c.Owns(t.Name) && (t.Platform == mq.ZOS || c.Connection.SameSystem(block) || hasDetectedAddress)
 		}
-		switch same, namesake := slices.IndexFunc(config.Targets, isSame), slices.IndexFunc(config.Targets, hasName); {
+		same := slices.IndexFunc(config.Targets, isSame)
+		namesake := slices.IndexFunc(config.Targets, hasName)
+		switch {
 		case same >= 0:
 			t.Enabled = false
 			t.Configured = true

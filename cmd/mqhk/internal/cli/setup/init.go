@@ -144,9 +144,14 @@ func (a *app) run(ctx context.Context) error {
 		configure = a.configureSimulator
 	}
 	var created createdPaths
-	r := result{Timezone: localZone(cmp.Or(os.Getenv("TZ"), windowsZone()), "/etc")}
+	zone := os.Getenv("TZ")
+	if zone == "" {
+		zone = windowsZone()
+	}
+	r := result{Timezone: localZone(zone, "/etc")}
 	if err := configure(ctx, &r, &created); err != nil {
-		if err = errors.Join(err, created.remove()); cliutil.ExitCode(err) == 0 {
+		err = errors.Join(err, created.remove())
+		if cliutil.ExitCode(err) == 0 {
 			err = cliutil.Failed(err)
 		}
 		return err
@@ -223,7 +228,8 @@ func (a *app) nextSteps() []step {
 		word, _ := shell.Word(value)
 		return " " + name + " " + word
 	}
-	flags := flag("--config", a.ConfigPath, cmp.Or(os.Getenv(cliutil.EnvConfig), service.DefaultConfigDir)) + flag("--state", a.StateDir, "")
+	defaultConfig := cmp.Or(os.Getenv(cliutil.EnvConfig), service.DefaultConfigDir)
+	flags := flag("--config", a.ConfigPath, defaultConfig) + flag("--state", a.StateDir, "")
 	second := step{"mqhk target check" + flags, "check that this user has the access that mqhk needs"}
 	if a.simulator {
 		second = step{"mqhk sim advance 24h --agent" + flag("--estate", a.estate, defaultEstateDir) + flags, "run the policy for a simulated day"}

@@ -1,7 +1,6 @@
 package simcmd
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -107,11 +106,11 @@ func (r *agentResult) add(task *daemon.Task, rec record.Record) {
 		r.Tasks = append(r.Tasks, taskTotals{Task: name, Mode: string(task.Settings.Mode), Findings: []string{}})
 	}
 	totals := &r.Tasks[i]
-	summary := history.CountActions(rec)
 	if rec.Run.Outcome == operation.Skipped {
 		totals.Skipped++
 		return
 	}
+	summary := history.CountActions(rec)
 	totals.Runs++
 	totals.Deleted += summary.DeletedSegments()
 	totals.DeletedFiles += summary.DeletedFiles
@@ -125,7 +124,9 @@ func (r *agentResult) add(task *daemon.Task, rec record.Record) {
 	}
 	if failure := RunFailure(rec); failure != "" {
 		totals.Failed++
-		totals.Error = cmp.Or(totals.Error, failure)
+		if totals.Error == "" {
+			totals.Error = failure
+		}
 	}
 }
 

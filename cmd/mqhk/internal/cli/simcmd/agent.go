@@ -162,11 +162,14 @@ func (s *AgentSimulation) syncClocks(ctx context.Context) error {
 }
 
 // Update calls update with the open estate. Call it only from OnRun.
-func (s *AgentSimulation) Update(ctx context.Context, update func(*sim.Estate) error) (err error) {
+func (s *AgentSimulation) Update(ctx context.Context, update func(*sim.Estate) error) error {
 	if s.estate == nil {
-		if s.estate, s.release, err = s.estates.Open(ctx, s.Estate); err != nil {
+		estate, release, err := s.estates.Open(ctx, s.Estate)
+		if err != nil {
 			return withExitCode(err)
 		}
+		s.estate = estate
+		s.release = release
 		logProblems(s.App, s.Estate, s.estate)
 	}
 	return withExitCode(update(s.estate))

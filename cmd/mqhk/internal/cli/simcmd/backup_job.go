@@ -57,7 +57,8 @@ func (s *AgentSimulation) backUpPageSets(ctx context.Context, spec zossim.Spec) 
 		if n.Kind != ledger.PageSetBackup || !strings.HasPrefix(n.Text, BackupJobNote) || !n.Ended.At.IsZero() {
 			continue
 		}
-		if kept[n.Target]++; kept[n.Target] > spec.PageSetBackups {
+		kept[n.Target]++
+		if kept[n.Target] > spec.PageSetBackups {
 			if _, err := svc.EndNote(ctx, source, spec.Name, n.ID, false, "replaced"); err != nil {
 				return err
 			}

@@ -60,13 +60,15 @@ BACKUP CFSTRUCT only starts a backup; "mqhk sim advance 1m" lets it finish.`,
   mqhk sim mqsc QM1 < queues.mqsc
   mqhk sim mqsc QM01 'DISPLAY CFSTATUS(APP1) TYPE(BACKUP)'`,
 		Args: cobra.MinimumNArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) (err error) {
+		RunE: func(cmd *cobra.Command, args []string) error {
 			argv := []string{"runmqsc", args[0]}
 			script := []byte(strings.Join(args[1:], "\n") + "\n")
 			if len(args) == 1 {
-				if script, err = readInput(cmd, "-"); err != nil {
+				input, err := readInput(cmd, "-")
+				if err != nil {
 					return err
 				}
+				script = input
 			}
 			return a.runControl(cmd.Context(), argv, script, func(e *sim.Estate) (sim.CommandResult, error) {
 				if e.Group(args[0]) != nil {
@@ -101,12 +103,14 @@ Flags for features that are not simulated are rejected.`,
   mqhk sim control -- endmqm -i QM1
   mqhk sim control -- dmpmqlog -m QM1 -b`,
 		Args: cobra.MinimumNArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) (err error) {
+		RunE: func(cmd *cobra.Command, args []string) error {
 			var script []byte
 			if args[0] == "runmqsc" || args[0] == "amqsput" {
-				if script, err = readInput(cmd, "-"); err != nil {
+				input, err := readInput(cmd, "-")
+				if err != nil {
 					return err
 				}
+				script = input
 			}
 			return a.runControl(cmd.Context(), args, script, func(e *sim.Estate) (sim.CommandResult, error) {
 				host, err := e.HostForCommand(args)
@@ -179,10 +183,11 @@ receivers with the journal, like option 9 of WRKJRN.`,
 				return cliutil.Usagef("specify either commands or --file")
 			}
 			if file != "" {
-				var err error
-				if commands, err = readCLScript(cmd, file); err != nil {
+				script, err := readCLScript(cmd, file)
+				if err != nil {
 					return err
 				}
+				commands = script
 			}
 			return a.updateEstate(cmd.Context(), func(e *sim.Estate) error { return a.runCL(cmd.Context(), e, args[0], user, commands) })
 		},
@@ -250,10 +255,11 @@ getjobid and sftp-server.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if program == "" {
-				var err error
-				if program, err = os.Executable(); err != nil {
+				self, err := os.Executable()
+				if err != nil {
 					return cliutil.Failed(fmt.Errorf("locating the mqhk executable: %w", err))
 				}
+				program = self
 			}
 			return a.viewEstate(cmd.Context(), func(e *sim.Estate) error {
 				host, err := e.HostByName(system)

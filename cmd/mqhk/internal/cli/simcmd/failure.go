@@ -3,6 +3,7 @@ package simcmd
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -80,7 +81,8 @@ func CheckCommand(result sim.CommandResult, err error) error {
 	if err != nil || result.ExitCode == 0 {
 		return err
 	}
-	return fmt.Errorf("%s", strings.Join(strings.Fields(cmp.Or(string(result.Stderr), string(result.Stdout))), " "))
+	output := cmp.Or(string(result.Stderr), string(result.Stdout))
+	return errors.New(strings.Join(strings.Fields(output), " "))
 }
 
 // Recovery is the result of [Failure.Run].
@@ -96,19 +98,25 @@ type Recovery struct {
 // the missing segments, as mqhk archive restore does with the configuration of app, and
 // tries again. The hold on restored segments ends after an hour. A failed recovery is not an
 // error; see [Recovery.Err].
-func (f Failure) Run(ctx context.Context, app *cliutil.App, estate string) (r Recovery, err error) {
+func (f Failure) Run(ctx context.Context, app *cliutil.App, estate string) (Recovery, error) {
+	var r Recovery
 	attempt := func(e *sim.Estate) error {
 		readBefore := recoveryBytes(e, f.target)
-		if r.Err = f.recover(ctx, e); r.Err == nil {
+		r.Err = f.recover(ctx, e)
+		if r.Err == nil {
 			r.LogRead = recoveryBytes(e, f.target) - readBefore
 		}
-		var readErr error
-		r.After, readErr = TakeSnapshot(e, f.target)
-		r.Err = cmp.Or(r.Err, readErr)
+		after, err := TakeSnapshot(e, f.target)
+		r.After = after
+		if r.Err == nil {
+			r.Err = err
+		}
 		return ctx.Err()
 	}
-	err = Update(ctx, app, estate, func(e *sim.Estate) (err error) {
-		if r.Before, err = TakeSnapshot(e, f.target); err != nil {
+	err := Update(ctx, app, estate, func(e *sim.Estate) error {
+		before, err := TakeSnapshot(e, f.target)
+		r.Before = before
+		if err != nil {
 			return err
 		}
 		if _, err := e.InjectFault(ctx, f.fault[0], f.fault[1], f.fault[2:]...); err != nil {
@@ -116,7 +124,8 @@ func (f Failure) Run(ctx context.Context, app *cliutil.App, estate string) (r Re
 		}
 		return attempt(e)
 	})
-	if r.FirstErr = r.Err; err != nil || r.Err == nil || f.restoreFor == "" {
+	r.FirstErr = r.Err
+	if err != nil || r.Err == nil || f.restoreFor == "" {
 		return r, err
 	}
 	results, err := app.Service().Restore(ctx, service.RestoreRequest{Target: f.target, For: f.restoreFor, Until: "1h"})

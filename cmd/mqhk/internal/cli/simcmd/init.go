@@ -125,7 +125,8 @@ func (a *app) runInit(ctx context.Context, opts initOptions) error {
 	if !opts.configure {
 		return a.Print(fmt.Sprintf("Started %s in %s.\n\n%s", opts.name, a.dir, block))
 	}
-	if err = os.MkdirAll(filepath.Dir(configFile), 0o700); err == nil {
+	err = os.MkdirAll(filepath.Dir(configFile), 0o700)
+	if err == nil {
 		err = cliutil.CreateFile(configFile, 0o600, strings.NewReader(block))
 	}
 	if err != nil {
@@ -171,9 +172,11 @@ func (f *ibmiFlags) spec(name, system string) (sim.Spec, error) {
 	}
 	f.Threshold = size / 1024
 	if f.asp != "" {
-		if f.Capacity, err = policies.ParseSize(f.asp); err != nil {
+		capacity, err := policies.ParseSize(f.asp)
+		if err != nil {
 			return nil, cliutil.Usagef("--asp: %v", err)
 		}
+		f.Capacity = capacity
 	}
 	return f.IBMi, nil
 }
@@ -205,21 +208,25 @@ func (f *multiFlags) spec(name, system string) (sim.Spec, error) {
 	f.System = system
 	kinds := map[string]mqini.LogType{"linear": mqini.Linear, "circular": mqini.Circular}
 	managements := map[string]mqini.LogManagement{"": "", "manual": mqini.Manual, "automatic": mqini.Automatic, "archive": mqini.Archive}
-	var ok bool
-	if f.Log.Type, ok = kinds[strings.ToLower(f.logKind)]; !ok {
+	kind, ok := kinds[strings.ToLower(f.logKind)]
+	if !ok {
 		return nil, cliutil.Usagef("invalid --log %q: use linear or circular", f.logKind)
 	}
-	if f.Log.Management, ok = managements[strings.ToLower(f.management)]; !ok {
+	f.Log.Type = kind
+	management, ok := managements[strings.ToLower(f.management)]
+	if !ok {
 		return nil, cliutil.Usagef("invalid --management %q: use manual, automatic or archive", f.management)
 	}
+	f.Log.Management = management
 	if f.Log.Type == mqini.Circular && f.management != "" {
 		return nil, cliutil.Usagef("--management requires a linear log")
 	}
 	if f.fileSystem != "" {
-		var err error
-		if f.Settings.FileSystem, err = policies.ParseSize(f.fileSystem); err != nil {
+		size, err := policies.ParseSize(f.fileSystem)
+		if err != nil {
 			return nil, cliutil.Usagef("--file-system: %v", err)
 		}
+		f.Settings.FileSystem = size
 	}
 	return f.Multi, nil
 }

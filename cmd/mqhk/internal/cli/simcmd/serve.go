@@ -41,7 +41,8 @@ minute by minute until the backup is due to end.`,
 			if err := acl.CheckPrivate(passwordFile); err != nil {
 				return cliutil.Usagef("--password-file: %w", err)
 			}
-			if opts.Password = strings.TrimRight(string(password), "\r\n"); opts.Password == "" {
+			opts.Password = strings.TrimRight(string(password), "\r\n")
+			if opts.Password == "" {
 				return cliutil.Usagef("--password-file: %s is empty; write the password to it", passwordFile)
 			}
 			a.SetStopsBySignal()

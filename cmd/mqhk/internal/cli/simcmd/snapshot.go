@@ -132,7 +132,8 @@ func (snap *Snapshot) add(queue string, m engine.Message) {
 func Differences(before, after Snapshot) []string {
 	var diffs []string
 	for _, name := range slices.Sorted(maps.Keys(before.queues)) {
-		if was, is := before.queues[name], after.queues[name]; !slices.EqualFunc(was, is, message.equal) {
+		was, is := before.queues[name], after.queues[name]
+		if !slices.EqualFunc(was, is, message.equal) {
 			diffs = append(diffs, fmt.Sprintf("%s: the messages or their order changed: %d before, %d after, %d of them intact",
 				name, len(was), len(is), countIntact(was, is)))
 		}

@@ -117,8 +117,7 @@ func addQueues(t *cliutil.Table, work *sim.WorkStatus) {
 		t.Row("queues", "unknown: the queue manager is not running")
 		return
 	}
-	damaged := ""
-	oldest := ""
+	var damaged, oldest string
 	if work.Damaged > 0 {
 		damaged = fmt.Sprintf(", %d damaged", work.Damaged)
 	}

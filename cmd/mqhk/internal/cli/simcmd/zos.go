@@ -82,12 +82,15 @@ supported too. The exit status is 1 if the command fails.`,
 				if group == nil {
 					return cliutil.Usagef("cannot choose a console in %s; name a z/OS group or queue manager with --target", a.dir)
 				}
-				lines, err := group.Console(args[0])
-				printErr := a.PrintText(lines, func(out *cliutil.Text) { out.Printf("%s", strings.Join(append(lines, ""), "\n")) })
-				if errors.Is(err, zossim.ErrCommandFailed) {
-					err = cliutil.Exit(cliutil.ExitFailed, nil)
+				lines, commandErr := group.Console(args[0])
+				text := strings.Join(append(lines, ""), "\n")
+				if err := a.PrintText(lines, func(out *cliutil.Text) { out.Printf("%s", text) }); err != nil {
+					return err
 				}
-				return cmp.Or(printErr, err)
+				if errors.Is(commandErr, zossim.ErrCommandFailed) {
+					return cliutil.Exit(cliutil.ExitFailed, nil)
+				}
+				return commandErr
 			})
 		},
 	}
@@ -108,15 +111,20 @@ recovers from them.`,
 		Args:    cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.updateEstate(cmd.Context(), func(e *sim.Estate) error {
-				steps, err := drill.Ship(cmd.Context(), e, args[0], runbook.Method(method), args[1])
+				steps, shipErr := drill.Ship(cmd.Context(), e, args[0], runbook.Method(method), args[1])
 				if steps == nil {
-					return err
+					return shipErr
 				}
-				return cmp.Or(a.PrintText(steps, func(out *cliutil.Text) {
-					if WriteSteps(out, steps); err == nil {
+				err := a.PrintText(steps, func(out *cliutil.Text) {
+					WriteSteps(out, steps)
+					if shipErr == nil {
 						out.Printf("\nThe recovery set of %s is in %s.\n", args[0], args[1])
 					}
-				}), err)
+				})
+				if err != nil {
+					return err
+				}
+				return shipErr
 			})
 		},
 	}
