@@ -9,7 +9,6 @@
 package cfbackup
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -59,7 +58,9 @@ func (Plugin) Plan(ctx context.Context, request sdk.Request, host sdk.Host) (sdk
 		return sdk.Plan{Decision: recovery.Decision{Rule: request.Retention}}, ctx.Err()
 	}
 	host.Progress("reading the group " + request.Target.Name)
-	request.Target.Backup = cmp.Or(strings.ToUpper(request.Config.String(sdk.SettingBackupQueueManager)), request.Target.Backup)
+	if member := request.Config.String(sdk.SettingBackupQueueManager); member != "" {
+		request.Target.Backup = strings.ToUpper(member)
+	}
 	group, err := zos.Read(ctx, host, request.Target, requiredData)
 	if err != nil {
 		return sdk.Plan{}, err

@@ -47,7 +47,8 @@ func parseBaseline(items []string) (baseline, error) {
 	if b.target.Name == "" {
 		return b, errors.New("the action does not name a queue-sharing group")
 	}
-	if b.backup.QueueManager = values["qmname"]; b.backup.QueueManager == "" {
+	b.backup.QueueManager = values["qmname"]
+	if b.backup.QueueManager == "" {
 		return b, nil
 	}
 	b.backup.Known = true

@@ -107,7 +107,9 @@ func (pl *planner) backupFindings(plan structurePlan) []finding.Finding {
 		found = append(found, pl.newFinding(finding.BackupStuck, plan.Name, "%s", plan.reason))
 	case blocked:
 		f := pl.newFinding(finding.BackupBlocked, plan.Name, "%s", plan.reason)
-		f.Remedy = cmp.Or(plan.remedy, f.Remedy)
+		if plan.remedy != "" {
+			f.Remedy = plan.remedy
+		}
 		found = append(found, f)
 	case backUp:
 		// A backup can grow by no more than was logged since the last one.

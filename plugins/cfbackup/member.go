@@ -76,7 +76,10 @@ func freeLogs(m *zos.Member) int64 {
 	if m.BSDS != nil && len(m.BSDS.Active[0]) > 0 {
 		total = min(total, int64(len(m.BSDS.Active[0])))
 	}
-	return cmp.Or(m.EstimatedLogs.Count, total) - 1 - m.Log.ToOffload.Value
+	if m.EstimatedLogs.Count != 0 {
+		total = m.EstimatedLogs.Count
+	}
+	return total - 1 - m.Log.ToOffload.Value
 }
 
 // freeLogSpace returns the bytes that a member can write before an active log must be

@@ -12,11 +12,6 @@ import (
 	"github.com/mqhk/mqhk/core/sim/zossim/zostest"
 )
 
-// This file compares the readiness check, which answers whether a structure could be
-// recovered now, with a simple model, on randomly damaged groups. A BSDS lists the logs
-// of one member. An LRSN is a log position based on time, which is valid in the logs of
-// all members. To "draw" is rapid's term for generating a random value.
-
 // model is a queue-sharing group together with the facts that the plugin has to infer
 // from it: which logs are readable and where each structure's recovery starts.
 type model struct {
@@ -175,9 +170,9 @@ func (md *model) recoverable(s zos.Structure) bool {
 	return true
 }
 
-// The plugin may report a structure as recoverable (yes) only if all needed logs are
-// readable, and as not recoverable (no) only if one is not. It may always answer
-// unknown.
+// The readiness check is compared with a simple model, on randomly damaged groups. The plugin
+// may report a structure as recoverable (yes) only if all needed logs are readable, and as
+// not recoverable (no) only if one is not. It may always answer unknown.
 func TestReadinessMatchesModel(t *testing.T) {
 	seen := map[answer]int{}
 	rapid.Check(t, func(rt *rapid.T) {

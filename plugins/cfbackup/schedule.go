@@ -39,7 +39,8 @@ type structurePlan struct {
 func (pl *planner) schedule() {
 	for _, s := range pl.group.Structures {
 		plan := structurePlan{Structure: s, size: pl.estimateSize(s)}
-		if plan.decision, plan.reason = pl.checkState(s); plan.decision == backUp {
+		plan.decision, plan.reason = pl.checkState(s)
+		if plan.decision == backUp {
 			plan.decision, plan.reason = pl.checkDue(s)
 		}
 		pl.structures = append(pl.structures, plan)

@@ -28,10 +28,13 @@ var (
 
 func (s suite) checkDescription() error {
 	d := s.plugin.Describe()
-	switch problem := cmp.Or(sdk.CheckName(d.Name), sdk.CheckVersion(d.Version)); {
-	case problem != "":
+	if problem := sdk.CheckName(d.Name); problem != "" {
 		return errors.New(problem)
-	case len(d.Platforms) == 0:
+	}
+	if problem := sdk.CheckVersion(d.Version); problem != "" {
+		return errors.New(problem)
+	}
+	if len(d.Platforms) == 0 {
 		return errors.New("no platform is declared")
 	}
 	for _, platform := range d.Platforms {
@@ -58,7 +61,10 @@ func (s suite) checkPlan(ctx context.Context, request sdk.Request) error {
 	}
 	q := s.newQuerier()
 	plan, err := s.plugin.Plan(ctx, request, q, nil)
-	if err := cmp.Or(q.refused, err); err != nil {
+	if q.refused != nil {
+		return q.refused
+	}
+	if err != nil {
 		return err
 	}
 	for _, f := range allFindings(plan) {
@@ -111,7 +117,12 @@ func (s suite) checkDeterminism(ctx context.Context, request sdk.Request) error 
 		group.Go(func() { errs[i] = repeat() })
 	}
 	group.Wait()
-	return cmp.Or(errs[:]...)
+	for _, err := range errs {
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // planLines returns a plan as indented JSON.

@@ -145,7 +145,8 @@ func (s suite) newQuerier() *querier {
 }
 
 func (q *querier) Query(ctx context.Context, query mq.Query) (mq.Response, error) {
-	if q.count++; q.player == nil || q.count == q.failAt {
+	q.count++
+	if q.player == nil || q.count == q.failAt {
 		q.failure.Query = query
 		return mq.Response{}, q.failure.Unwrap()
 	}

@@ -81,7 +81,9 @@ func (p *planner) readProbes(ctx context.Context, d *directory) map[string][]fdc
 		for _, f := range pending[:count] {
 			switch probes, ok := read[f.Name]; {
 			case err != nil:
-				failure = cmp.Or(failure, readFailure(err))
+				if failure == (skipReason{}) {
+					failure = readFailure(err)
+				}
 				d.skip(f.Name, failure)
 			case !ok:
 				d.skip(f.Name, unreadable)
@@ -170,7 +172,9 @@ func (p *planner) checkFDCs(ctx context.Context, d *directory) (deletable []*fil
 			reason = tooManyProbes
 		}
 		for _, f := range firsts {
-			kept[f] = cmp.Or(reason, kept[f])
+			if _, isKept := kept[f]; !isKept || reason != (skipReason{}) {
+				kept[f] = reason
+			}
 		}
 	}
 	for _, f := range deletable {

@@ -80,7 +80,12 @@ func (p *planner) checkQueues(ctx context.Context) error {
 		p.Objects = append(p.Objects, object)
 		p.report(f)
 	}
-	return cmp.Or(statusErr, managerErr, depthErr, diskErr)
+	for _, err := range []error{statusErr, managerErr, depthErr, diskErr} {
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func queueObject(q observe.QueueLoad, verdict string) sdk.Object {
@@ -100,7 +105,9 @@ func (p *planner) readQueues(ctx context.Context) (queues []observe.QueueLoad, e
 	objects, err := p.display(ctx, queries.QueueStatus)
 	for _, o := range objects {
 		q, parseErr := observe.ParseQueueLoad(o)
-		err = cmp.Or(err, parseErr)
+		if err == nil {
+			err = parseErr
+		}
 		if q.Depth > 0 || isLarge(q) {
 			queues = append(queues, q)
 		}

@@ -91,8 +91,12 @@ func newDataSet(g *zos.Group, observed zos.DataSet, config schema.Value) *dataSe
 	}
 	if s, ok := g.Structure(d.Structure); ok {
 		d.expands = s.Expands(observed)
-		d.blockSize = cmp.Or(s.Defined.DSBlock, d.blockSize)
-		d.buffers = cmp.Or(s.Buffers(observed), d.buffers)
+		if s.Defined.DSBlock != (zos.Number{}) {
+			d.blockSize = s.Defined.DSBlock
+		}
+		if buffers := s.Buffers(observed); buffers != (zos.Number{}) {
+			d.buffers = buffers
+		}
 	}
 	if u := d.Usage; !d.percentUsed.Known && u.Used.Known && u.Data.Value > 0 {
 		d.percentUsed = zos.KnownNumber(u.Used.Value * 100 / u.Data.Value)

@@ -76,7 +76,8 @@ func FormatAge(d time.Duration) string {
 	if d >= 2*day {
 		return fmt.Sprintf("%d days", int(d/day))
 	}
-	if d = d.Round(time.Minute); d == 0 {
+	d = d.Round(time.Minute)
+	if d == 0 {
 		return "less than a minute"
 	}
 	return strings.TrimSuffix(d.String(), "0s")

@@ -34,7 +34,8 @@ func (s server) handle(_ any, stream grpc.ServerStream) error {
 	if err := stream.RecvMsg(&start); err != nil {
 		return err
 	}
-	h := &host{stream: stream, log: s.log.With("target", cmp.Or(start.Request.Target.Name, start.Action.QueueManager))}
+	target := cmp.Or(start.Request.Target.Name, start.Action.QueueManager)
+	h := &host{stream: stream, log: s.log.With("target", target)}
 	reply, err := s.call(stream.Context(), &start, h)
 	if err != nil {
 		reply = &wire.Message{Error: wire.NewError(err)}
@@ -54,7 +55,8 @@ func (s server) call(ctx context.Context, start *wire.Message, h *host) (reply *
 	}()
 	var request sdk.Request
 	if start.Method == "Check" || start.Method == "Plan" {
-		if request, err = start.Request.Decode(s.plugin.Describe().Schema); err != nil {
+		request, err = start.Request.Decode(s.plugin.Describe().Schema)
+		if err != nil {
 			return nil, fmt.Errorf("the configuration does not match the plugin's schema: %w", err)
 		}
 	}
@@ -113,10 +115,13 @@ func (h *host) Query(ctx context.Context, query mq.Query) (mq.Response, error) {
 	if err == nil {
 		err = h.stream.RecvMsg(&in)
 	}
-	switch {
-	case err != nil:
-		return mq.Response{}, cmp.Or(h.stream.Context().Err(), err)
-	case in.Error != nil:
+	if err != nil {
+		if ctxErr := h.stream.Context().Err(); ctxErr != nil {
+			return mq.Response{}, ctxErr
+		}
+		return mq.Response{}, err
+	}
+	if in.Error != nil {
 		return mq.Response{}, in.Error
 	}
 	// Decoding picks this machine's time zone if the offset matches, but the target's

@@ -95,7 +95,8 @@ func InMemory(ctx context.Context, p sdk.Plugin, stderr io.Writer) (client *wire
 		_ = conn.Close()
 		s.Stop()
 	}
-	if client, err = wire.NewClient(ctx, conn); err != nil {
+	client, err = wire.NewClient(ctx, conn)
+	if err != nil {
 		stop()
 		return nil, nil, err
 	}

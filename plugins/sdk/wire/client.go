@@ -133,6 +133,7 @@ func (c *Client) call(ctx context.Context, start *Message, host callbacks) (*Mes
 	defer context.AfterFunc(ctx, cancel)()
 	stream, err := c.conn.NewStream(streamCtx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, "/"+Service+"/"+Stream,
 		grpc.CallContentSubtype(codec{}.Name()), grpc.MaxCallRecvMsgSize(MaxMessageSize))
+	target := cmp.Or(start.Request.Target.Name, start.Action.Command.QueueManager)
 	out := start
 	for range maxQueries {
 		var in *Message
@@ -146,7 +147,7 @@ func (c *Client) call(ctx context.Context, start *Message, host callbacks) (*Mes
 			return nil, err
 		case in.Error != nil:
 			return nil, in.Error
-		case in.Query != nil && in.Query.Language == mq.CTL && in.Query.QueueManager != cmp.Or(start.Request.Target.Name, start.Action.Command.QueueManager):
+		case in.Query != nil && in.Query.Language == mq.CTL && in.Query.QueueManager != target:
 			// dmpmqcfg would show the passwords of another queue manager.
 			out = responseMessage(mq.Response{}, host.refuse(*in.Query, "it is not for the target"))
 		case in.Query != nil:

@@ -78,19 +78,22 @@ func encodeRequest(request sdk.Request) Request {
 }
 
 // Decode validates the settings against the plugin's schema.
-func (r Request) Decode(s schema.Schema) (request sdk.Request, err error) {
+func (r Request) Decode(s schema.Schema) (sdk.Request, error) {
 	settings := map[string]any{}
 	for name, data := range r.Config {
 		field, ok := s.Field(name)
 		if !ok {
-			return request, fmt.Errorf("unknown setting %q", name)
+			return sdk.Request{}, fmt.Errorf("unknown setting %q", name)
 		}
-		if settings[name], err = field.Decode(data); err != nil {
-			return request, err
+		value, err := field.Decode(data)
+		if err != nil {
+			return sdk.Request{}, err
 		}
+		settings[name] = value
 	}
-	request = r.Request
-	request.Config, err = schema.New(s, settings)
+	config, err := schema.New(s, settings)
+	request := r.Request
+	request.Config = config
 	return request, err
 }
 

@@ -161,14 +161,15 @@ func verdictRanges(verdicts []recovery.Verdict) []VerdictRange {
 // A range that has no such form is expanded.
 func deleteRanges(actions []sdk.Action, managers []recovery.ManagerDecision) (others []sdk.Action, ranges []DeleteRange) {
 	// The ranges must be in the order of the logs, so the search for a segment goes on from the last.
-	log, segment := 0, 0
+	var log, segment int
 	find := func(id recovery.SegmentID) bool {
-		for ; log < len(managers); log, segment = log+1, 0 {
+		for ; log < len(managers); log++ {
 			segments := managers[log].Inventory.Segments
 			if i := slices.IndexFunc(segments[segment:], func(s recovery.Segment) bool { return s.ID == id }); i >= 0 {
 				segment += i
 				return true
 			}
+			segment = 0
 		}
 		return false
 	}

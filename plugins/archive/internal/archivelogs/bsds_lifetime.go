@@ -58,7 +58,8 @@ func (p *planner) estimateBSDSLifetime(member string) bsdsLifetime {
 // needs the logs of all members.
 func (p *planner) oldestBackup(member string) (name string, age time.Duration, known bool) {
 	consider := func(description string, backupAge time.Duration) {
-		if backupAge = max(backupAge, 0); !known || backupAge > age {
+		backupAge = max(backupAge, 0)
+		if !known || backupAge > age {
 			name = description
 			age = backupAge
 			known = true

@@ -12,12 +12,6 @@ import (
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// This file turns the retention decision into verdicts and actions. With dual logging,
-// each archive log exists as two data sets, copy 1 and copy 2, and a run prunes only one
-// of the copies. To prune a data set is to delete it or, under the fast-startup strategy,
-// to migrate it to secondary storage. A logIndex selects one member's log in both
-// facts.Logs and decision.Managers.
-
 // decide gives every data set its verdict. It applies the retention rules that the
 // agent's deletion guard also applies, then selects the log copy to prune and applies the
 // max_deletes limit.
@@ -32,7 +26,7 @@ func (p *planner) decide() {
 }
 
 // forEachEligible calls fn for each data set of a log that is still eligible for deletion
-// or migration.
+// or migration. logIndex selects one member's log in both facts.Logs and decision.Managers.
 func (p *planner) forEachEligible(logIndex int, fn func(i int, verdict *recovery.Verdict)) {
 	verdicts := p.decision.Managers[logIndex].Verdicts
 	for i := range verdicts {
@@ -79,7 +73,8 @@ func (p *planner) applyLimit(logIndex int) {
 	limit := p.request.Retention.MaxDeletes
 	count := 0
 	p.forEachEligible(logIndex, func(_ int, verdict *recovery.Verdict) {
-		if count++; limit > 0 && count > limit {
+		count++
+		if limit > 0 && count > limit {
 			*verdict = recovery.Verdict{Kind: recovery.Defer, Reason: string(finding.LimitReached), Explanation: fmt.Sprintf("not among the oldest %d", limit)}
 		}
 	})

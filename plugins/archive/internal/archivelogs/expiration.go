@@ -13,14 +13,8 @@ import (
 	"github.com/mqhk/mqhk/internal/humanize"
 )
 
-// z/OS may delete an archive log data set by itself once its expiration date is reached.
-// This file warns of data sets that will expire while recovery still needs them.
-//
-// A required range is the part of the log that one recovery needs. For example, recovery
-// from a backup needs the log from that backup on. A range stops being needed when newer
-// backups replace its backup; this file calls that time the range's "end".
-
-// rangeEnd is an estimate of when a required range stops being needed.
+// rangeEnd is an estimate of when a required range, the part of the log that one recovery
+// needs, stops being needed. For a backup, that is when newer backups replace it.
 type rangeEnd struct {
 	required  recovery.RequiredRange
 	remaining time.Duration // time from now until the event; valid only if event is set
@@ -54,7 +48,7 @@ func (p *planner) estimateRangeEnds(log *archives.Log) rangeEnds {
 	}
 	// Visit the page set backups from newest to oldest, counting the newer ones.
 	newerBackups := 0
-	previousFrom := recovery.Position(0)
+	var previousFrom recovery.Position
 	for i := range slices.Backward(ends) {
 		end := &ends[i]
 		if end.required.Kind != recovery.PageSet || end.required.Origin != recovery.OriginNote {
@@ -146,7 +140,7 @@ func (p *planner) earlyExpirations(log *archives.Log, ends rangeEnds) []earlyExp
 
 // expirationFindings reports data sets that expire while they are still needed. The
 // finding is critical if they expire before the next backup, since they are needed at
-// least until then.
+// least until then. z/OS may delete a data set by itself once its expiration date is reached.
 func (p *planner) expirationFindings(log *archives.Log, ends rangeEnds) []finding.Finding {
 	var found []finding.Finding
 	all := p.earlyExpirations(log, ends)
@@ -182,7 +176,10 @@ var rangeKindNames = map[recovery.RangeKind]string{
 
 // describeRange returns the purpose of a required range and its source.
 func describeRange(required recovery.RequiredRange) string {
-	name := cmp.Or(rangeKindNames[required.Kind], required.Kind.String()+" recovery point")
+	name := rangeKindNames[required.Kind]
+	if name == "" {
+		name = required.Kind.String() + " recovery point"
+	}
 	if required.Source == "" {
 		return name
 	}

@@ -15,12 +15,6 @@ import (
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// This file builds the objects that a report shows: a summary of the queue-sharing group
-// and one object for the log of each member (queue manager). A member's bootstrap data
-// set (BSDS) lists its archive logs, and a relative byte address (RBA) is a position in
-// its log. An archive log may exist twice, as copy 1 and copy 2, each in its own data
-// set.
-
 // Kinds of report object.
 const (
 	kindArchives = "archives" // summary for the whole group
@@ -162,8 +156,8 @@ func (p *planner) logObject(logIndex int, pruned, unneeded dataSetCount) sdk.Obj
 }
 
 // addInventoryAttributes adds the number of archive logs in a BSDS, and the oldest and
-// newest of them, to attrs. It returns the width of the RBAs in that BSDS, which is 6 or
-// 8 bytes.
+// newest of them, to attrs. It returns the width of the log positions (RBAs) in that BSDS,
+// which is 6 or 8 bytes.
 func addInventoryAttributes(attrs attributeMap, report *bsds.Report) bsds.Width {
 	width := cmp.Or(report.HighestWritten.Width(), bsds.Width6)
 	for logCopy := 1; logCopy <= bsds.Copies; logCopy++ {

@@ -116,7 +116,7 @@ func (p planner) archiveGapFindings() []finding.Finding {
 	segments := p.manager.Inventory.Segments
 	// Find the oldest extent that a data backup or media recovery needs.
 	oldestNeeded := len(segments)
-	required := recovery.RequiredRange{}
+	var required recovery.RequiredRange
 	for _, candidate := range p.manager.Inventory.Required {
 		if candidate.Kind != recovery.DataBackup && candidate.Kind != recovery.Media {
 			continue
@@ -136,8 +136,7 @@ func (p planner) archiveGapFindings() []finding.Finding {
 	// Go through the extents that are absent from the system, oldest first, up to the
 	// first one that is present. Look for one with a copy that is followed by one
 	// without.
-	firstArchived := ""
-	firstMissing := ""
+	var firstArchived, firstMissing string
 	for _, s := range segments[oldestNeeded:] {
 		switch {
 		case s.State != recovery.Absent && firstMissing == "":

@@ -17,18 +17,17 @@ import (
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
-// A recovery point is the oldest place in the log that restart recovery or media recovery
-// reads. If it lags far behind the current extent, the log cannot be pruned and keeps
-// growing. This file reports such lag and its causes, which are called pins: an open unit
-// of work pins the restart recovery point, and a queue with an old media image (its copy
-// in the log) pins the media recovery point.
-
 // notMovingCodes maps each kind of recovery point to the code of the finding that reports
 // its lag.
 var notMovingCodes = map[recovery.RangeKind]finding.Code{recovery.Restart: finding.RestartPointNotMoving, recovery.Media: finding.MediaPointNotMoving}
 
 // lagFindings reports recovery points that lag behind, their pins, and queues without a
 // recent media image.
+//
+// A recovery point is the oldest place in the log that restart recovery or media recovery
+// reads. If it lags far behind the current extent, the log cannot be pruned and keeps
+// growing. A pin is a cause of such lag: an open unit of work pins the restart recovery
+// point, and a queue with an old media image (its copy in the log) pins the media recovery point.
 func (p planner) lagFindings(ctx context.Context) []finding.Finding {
 	var found []finding.Finding
 	var pins []observe.Pin
