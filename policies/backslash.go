@@ -9,10 +9,6 @@ import (
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
-// This file finds backslashes that were meant literally, as in a Windows path. HCL rejects
-// "C:\mq" with a message about escape sequences, and accepts "C:\temp\new" as a string
-// with a tab and a newline.
-
 const singleBackslash = "single backslash in a string"
 
 const backslashHint = `a backslash starts an escape sequence, such as \t for a tab: ` +
@@ -31,6 +27,9 @@ var (
 
 // checkBackslashes reports the quoted strings with a backslash that should be doubled.
 // unterminated is set if such a backslash escapes the closing quote, as in "C:\mq\".
+//
+// HCL itself rejects "C:\mq" with a message about escape sequences, and accepts
+// "C:\temp\new" as a string with a tab and a newline.
 func checkBackslashes(s *source, tokens hclsyntax.Tokens) (diags Diagnostics, unterminated bool) {
 	for i, token := range tokens {
 		if token.Type != hclsyntax.TokenOQuote {

@@ -92,7 +92,10 @@ func (cs Capabilities) With(others ...Capability) Capabilities {
 	both := slices.Concat(cs, others)
 	all := slices.DeleteFunc(slices.Clone(both), func(c Capability) bool { return c.Verb != "" && both.Has(Capability{Kind: c.Kind}) })
 	slices.SortFunc(all, func(a, b Capability) int {
-		return cmp.Or(cmp.Compare(slices.Index(actionKinds, a.Kind), slices.Index(actionKinds, b.Kind)), cmp.Compare(a.Verb, b.Verb))
+		return cmp.Or(
+			cmp.Compare(slices.Index(actionKinds, a.Kind), slices.Index(actionKinds, b.Kind)),
+			cmp.Compare(a.Verb, b.Verb),
+		)
 	})
 	return slices.Compact(all)
 }

@@ -94,7 +94,8 @@ func Diff(a, b Policy) []string {
 			lines = append(lines, fmt.Sprintf("task %q: removed", name))
 		default:
 			for _, path := range sortedKeys(before[name], after[name]) {
-				if from, to := before[name][path], after[name][path]; from != to {
+				from, to := before[name][path], after[name][path]
+				if from != to {
 					lines = append(lines, fmt.Sprintf("task %q %s: %s -> %s", name, path, cmp.Or(from, "none"), cmp.Or(to, "none")))
 				}
 			}

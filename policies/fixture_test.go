@@ -17,8 +17,6 @@ import (
 	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
-// This file holds the helpers that the tests of this package share.
-
 // testSecret is the value of the environment variable MQHK_TEST_PASSWORD, which the files
 // in testdata use as a secret. It must never appear in output.
 const testSecret = "hunter2-from-env"

@@ -9,10 +9,6 @@ import (
 	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
-// This file declares the blocks and arguments of the language. Parsing, defaults and
-// docs/reference/configuration.md all follow from it; an hcl tag on a struct field connects
-// the field to its argument. The bounds catch typos and are not a safety mechanism.
-
 const day = 24 * time.Hour
 
 // BlockType declares one type of block.
@@ -58,6 +54,9 @@ var (
 
 var zoneField = schema.Field{Name: "zone", Kind: schema.String, Doc: "Time zone of the system's local timestamps, as Area/City."}
 
+// language declares the blocks and arguments. Parsing, defaults and
+// docs/reference/configuration.md all follow from it; an hcl tag on a struct field connects
+// the field to its argument. The bounds catch typos and are not a safety mechanism.
 var language = []BlockType{{
 	Name: "policy", Labels: `"NAME"`, contains: []string{"schedule", "task", "store_task"},
 	Doc: "A policy contains at least one [task](#task) and an optional [schedule](#schedule), or extends a bundled policy. " +

@@ -82,7 +82,8 @@ func (r *reader) readChannel(b *block) {
 	c := Channel{On: []Event{OnCritical, OnResolved}, Targets: []string{"*/*"}, CAFile: b.path("ca_file")}
 	c.Name, c.At = r.label(b, 0)
 	b.decode(&c)
-	if r.readPatterns(b, checkOverridePattern); b.valid("targets") {
+	r.readPatterns(b, checkOverridePattern)
+	if b.valid("targets") {
 		c.Targets = mapSlice(b.list("targets"), withPlatform)
 	}
 	r.readEvents(b, &c)

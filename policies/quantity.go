@@ -52,11 +52,13 @@ func ParseSize(text string) (int64, error) { return parseQuantity("size", text, 
 var leadingQuantity = lazyregexp.New(`^(\d+)(\D*)(.*)$`)
 
 // parseQuantity adds up integers with units, which must come in the given order.
-func parseQuantity(kind, text string, units []unit) (total int64, _ error) {
+func parseQuantity(kind, text string, units []unit) (int64, error) {
 	text = strings.TrimSpace(text)
 	names := strings.Join(mapSlice(units, func(u unit) string { return u.suffix }), ", ")
 	fail := func(err error) (int64, error) { return 0, fmt.Errorf("%s %q: %w", kind, text, err) }
-	for rest, more := text, true; more; more = rest != "" {
+	var total int64
+	rest := text
+	for {
 		match := leadingQuantity.FindStringSubmatch(rest)
 		if match == nil {
 			return fail(fmt.Errorf("write a positive integer and one of the units %s", names))
@@ -76,8 +78,10 @@ func parseQuantity(kind, text string, units []unit) (total int64, _ error) {
 		total += n * units[i].factor
 		units = units[i+1:]
 		rest = match[3]
+		if rest == "" {
+			return total, nil
+		}
 	}
-	return total, nil
 }
 
 // FormatValue returns the value of a setting in policy syntax: "30d", "16MiB", ["a",

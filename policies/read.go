@@ -1,7 +1,6 @@
 package policies
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -17,7 +16,8 @@ func (r *reader) readPolicy(b *block) {
 	p.exclude = r.readExclude(b)
 	r.check(b, "store", "invalid name", checkName)
 	if b.has("extends") {
-		if b = r.extend(b); b == nil {
+		b = r.extend(b)
+		if b == nil {
 			return
 		}
 	} else {
@@ -78,7 +78,11 @@ func (r *reader) readTask(b *block, p Policy) Task {
 	if limits := b.single("limits"); limits != nil {
 		limits.decode(&t.Limits)
 	}
-	t.Config = cmp.Or(b.single("config"), &block{BlockType: declaredBlock("config"), at: b.at}).settings()
+	config := b.single("config")
+	if config == nil {
+		config = &block{BlockType: declaredBlock("config"), at: b.at}
+	}
+	t.Config = config.settings()
 	if b.inherited {
 		return t
 	}
@@ -137,7 +141,10 @@ func (r *reader) readStoreTask(b *block, p *Policy) {
 	if known := []string{string(VerifyStore), string(PruneStore)}; !slices.Contains(known, b.labels[0]) {
 		r.diags.add(t.At, fmt.Sprintf("unknown operation %q", t.Operation), "%s", suggest(b.labels[0], known))
 	}
-	s := cmp.Or(r.readSchedule(b, *p), p.Schedule)
+	s := r.readSchedule(b, *p)
+	if s == nil {
+		s = p.Schedule
+	}
 	own := b.single("schedule")
 	hasTargets := slices.ContainsFunc(p.Tasks, func(other Task) bool {
 		return !other.isZOSOnly() && (!b.inherited || !other.IsForFiles())
@@ -188,7 +195,9 @@ func (r *reader) readSchedule(parent *block, p Policy) *Schedule {
 	if b == nil && (p.Schedule == nil || mode == p.mode) {
 		return nil
 	}
-	b = cmp.Or(b, &block{BlockType: declaredBlock("schedule"), at: parent.at})
+	if b == nil {
+		b = &block{BlockType: declaredBlock("schedule"), at: parent.at}
+	}
 	if b.has("mode") && parent.has("mode") {
 		r.diags.add(b.pos("mode"), "mode set twice", "it is also set at %s; remove one of them", parent.pos("mode"))
 	}

@@ -1,7 +1,6 @@
 package policies
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -106,11 +105,15 @@ func readSecretFile(dir, path string) (secret Secret, worldReadable bool, err er
 		return Secret{}, false, fmt.Errorf("secret file: %w", err)
 	}
 	text, err := os.ReadFile(full)
-	if err := cmp.Or(err, acl.CheckPrivate(full)); err != nil {
+	if err != nil {
+		return Secret{}, false, fmt.Errorf("secret file: %w", err)
+	}
+	if err := acl.CheckPrivate(full); err != nil {
 		return Secret{}, false, fmt.Errorf("secret file: %w", err)
 	}
 	// Notepad and Windows PowerShell can write a byte order mark, and UTF-16.
-	if text, _, err = transform.Bytes(unicode.BOMOverride(transform.Nop), text); err != nil {
+	text, _, err = transform.Bytes(unicode.BOMOverride(transform.Nop), text)
+	if err != nil {
 		return Secret{}, false, fmt.Errorf("secret file %s: %w; save it as UTF-8", full, err)
 	}
 	value := strings.TrimSuffix(strings.TrimSuffix(string(text), "\n"), "\r")

@@ -100,10 +100,10 @@ func (r *reader) checkLabels() {
 }
 
 func (r *reader) readManager(b *block) {
-	t := Target{At: b.labelsAt[0]}
-	t.Name = b.labels[0]
-	t.Platform = mq.Platform(b.text("platform"))
-	t.Library = b.text("library")
+	t := Target{
+		Target: mq.Target{Name: b.labels[0], Platform: mq.Platform(b.text("platform")), Library: b.text("library")},
+		At:     b.labelsAt[0],
+	}
 	name := t.Name
 	at := t.At
 	if b.valid("name") {
@@ -123,8 +123,10 @@ func (r *reader) readManager(b *block) {
 		r.diags.add(at, "invalid queue manager name", "%s", problem)
 	}
 	r.check(b, "library", "invalid library name", func(name string) string {
-		return cmp.Or(unless(t.Platform == mq.IBMi, "only a queue manager on IBM i has a library"),
-			unless(libraryName.MatchString(name), "%q: a library name must have 1 to 10 characters A-Z, 0-9, $, #, @, _ and dot", name))
+		if t.Platform != mq.IBMi {
+			return "only a queue manager on IBM i has a library"
+		}
+		return unless(libraryName.MatchString(name), "%q: a library name must have 1 to 10 characters A-Z, 0-9, $, #, @, _ and dot", name)
 	})
 	t.HACluster, _ = b.get("ha_cluster").(bool)
 	if t.HACluster && t.Platform != mq.Multiplatforms {
@@ -137,12 +139,10 @@ func (r *reader) readManager(b *block) {
 }
 
 func (r *reader) readGroup(b *block) {
-	t := Target{At: b.labelsAt[0]}
-	t.Name = b.labels[0]
-	t.Platform = mq.ZOS
-	t.Group = true
-	t.Members = b.list("members")
-	t.Backup = b.text("backup_queue_manager")
+	t := Target{
+		Target: mq.Target{Name: b.labels[0], Platform: mq.ZOS, Group: true, Members: b.list("members"), Backup: b.text("backup_queue_manager")},
+		At:     b.labelsAt[0],
+	}
 	if !zosName.MatchString(t.Name) {
 		r.diags.add(t.At, "invalid sharing group name", "%q: a group name must have 1 to 4 characters A-Z, 0-9, $, #, @ and not begin with a digit", t.Name)
 	}
@@ -224,7 +224,10 @@ func (r *reader) readStore(b *block) {
 		r.require(b, "path")
 	}
 	r.check(b, "path", "invalid path", func(path string) string {
-		return cmp.Or(unless(!hasNoPath, "an %s store has no path", s.Kind), unless(path != "", "a path must not be empty"))
+		if hasNoPath {
+			return fmt.Sprintf("an %s store has no path", s.Kind)
+		}
+		return unless(path != "", "a path must not be empty")
 	})
 	valid := s.Kind != "" && r.checkSettings(s.Settings, s.Kind, b.pos("kind"), r.checks.Stores)
 	if valid && (s.Path != "" || s.Kind == "s3") && r.checks.Store != nil { // checks that a schema cannot express

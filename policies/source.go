@@ -158,7 +158,8 @@ func parse(s *source) (body *hclsyntax.Body, diags Diagnostics) {
 		}
 	}()
 	tokens, _ := hclsyntax.LexConfig(s.text, s.name, hcl.InitialPos) // the parser reports the same errors
-	if diags = checkNesting(s, tokens); len(diags) > 0 {
+	diags = checkNesting(s, tokens)
+	if len(diags) > 0 {
 		return nil, diags
 	}
 	diags, unterminated := checkBackslashes(s, tokens)

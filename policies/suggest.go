@@ -60,7 +60,10 @@ func editDistance(a, b string) int {
 				row[j] = min(row[j], secondLastRow[j-2]+1)
 			}
 		}
-		secondLastRow, lastRow, row = lastRow, row, secondLastRow
+		spare := secondLastRow
+		secondLastRow = lastRow
+		lastRow = row
+		row = spare
 	}
 	return lastRow[len(y)]
 }

@@ -1,7 +1,6 @@
 package policies
 
 import (
-	"cmp"
 	"fmt"
 	"math/big"
 
@@ -92,7 +91,11 @@ func (e evaluator) readValue(expr hclsyntax.Expression) value {
 			return value{at: at, kind: numberValue, number: -inner.number}
 		}
 	case *hclsyntax.ScopeTraversalExpr, *hclsyntax.RelativeTraversalExpr:
-		return e.reportInvalid(at, "not a plain value", "%s", cmp.Or(e.hint, fmt.Sprintf("write it in quotes: %q", e.source.text[at.from:at.to])))
+		hint := e.hint
+		if hint == "" {
+			hint = fmt.Sprintf("write it in quotes: %q", e.source.text[at.from:at.to])
+		}
+		return e.reportInvalid(at, "not a plain value", "%s", hint)
 	case *hclsyntax.ExprSyntaxError:
 		return value{at: at} // already reported by the parser
 	case *hclsyntax.ObjectConsExpr:
