@@ -1,7 +1,6 @@
 package acl
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -101,12 +100,15 @@ func privateAttributes(path string) (*windows.SecurityAttributes, error) {
 
 // Mkdir creates a private directory.
 func Mkdir(path string) error {
-	name, nameErr := windows.UTF16PtrFromString(path)
-	attributes, err := privateAttributes(path)
-	if err = cmp.Or(nameErr, err); err == nil {
-		err = windows.CreateDirectory(name, attributes)
+	name, err := windows.UTF16PtrFromString(path)
+	if err != nil {
+		return pathError("mkdir", path, err)
 	}
-	return pathError("mkdir", path, err)
+	attributes, err := privateAttributes(path)
+	if err != nil {
+		return pathError("mkdir", path, err)
+	}
+	return pathError("mkdir", path, windows.CreateDirectory(name, attributes))
 }
 
 // Create creates a new file for writing. It is private unless perm lets others read it.
@@ -150,10 +152,16 @@ func Probe(path string, rights uint32) error {
 
 // Copy gives one file the ACL of another.
 func Copy(from, to string) error {
-	want, wantErr := read(from)
-	have, haveErr := read(to)
-	if err := cmp.Or(wantErr, haveErr); err != nil || want == nil || want.String() == have.String() {
+	want, err := read(from)
+	if err != nil {
 		return err
+	}
+	have, err := read(to)
+	if err != nil {
+		return err
+	}
+	if want == nil || want.String() == have.String() {
+		return nil
 	}
 	f, err := Open(to, windows.WRITE_DAC, ShareAll, windows.FILE_FLAG_OPEN_REPARSE_POINT)
 	if err != nil {

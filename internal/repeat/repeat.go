@@ -17,7 +17,7 @@ func Group[T any, K comparable](items []T, key func(T) K) [][]T {
 		i, ok := index[k]
 		if !ok {
 			i = len(groups)
-			index[k] = len(groups)
+			index[k] = i
 			groups = append(groups, nil)
 		}
 		groups[i] = append(groups[i], item)

@@ -56,10 +56,11 @@ func Word(word string) (string, bool) {
 func Line(words ...string) (string, bool) {
 	line := make([]string, len(words))
 	for i, word := range words {
-		var ok bool
-		if line[i], ok = Word(word); !ok {
+		quoted, ok := Word(word)
+		if !ok {
 			return "", false
 		}
+		line[i] = quoted
 	}
 	return strings.Join(line, " "), true
 }

@@ -26,14 +26,12 @@ import (
 	"github.com/mqhk/mqhk/tests/internal/harness"
 )
 
-// The benchmarks in this file reach a real sshd through a proxy that adds latency. Each
-// reports a "ratio" to a baseline that it measures through the same proxy.
-//
-//	go test ./tests/benchmarks -run '^$' -bench OverSSH -benchtime 1x
-
 func benchmarkRTT() time.Duration { return testrun.Size(time.Millisecond, 50*time.Millisecond) }
 
-// distantHost is a fake queue manager behind sshd and a proxy.
+// distantHost is a fake queue manager behind a real sshd and a proxy that adds latency. Each
+// benchmark that uses it reports a "ratio" to a baseline that it measures through the same proxy.
+//
+//	go test ./tests/benchmarks -run '^$' -bench OverSSH -benchtime 1x
 type distantHost struct {
 	tb       testing.TB
 	dir      string

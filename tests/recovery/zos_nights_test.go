@@ -25,11 +25,6 @@ import (
 	"github.com/mqhk/mqhk/tests/internal/harness"
 )
 
-// z/OS terms in this file: a queue-sharing group is a set of queue managers (members)
-// whose shared queues are in a coupling facility structure. Large messages go to a shared
-// message data set (SMDS). Page sets hold a member's private queues. Archive logs are its
-// older log files, which are needed to recover from a backup.
-
 // The agent applies each bundled policy to a simulated z/OS queue-sharing group for one
 // or two simulated nights (thirty in the nightly test run). Then the structure APP1
 // fails, and RECOVER CFSTRUCT must bring back exactly the persistent messages.

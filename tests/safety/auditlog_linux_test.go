@@ -12,15 +12,12 @@ import (
 	"github.com/mqhk/mqhk/tests/internal/harness"
 )
 
-// This file lets the crash and concurrency tests read the ledger's audit log and check it
-// independently of package ledger.
+// auditRow is a row of the ledger's audit log. It is read directly from the database, so that
+// tests can check the log independently of package ledger.
 //
 // A process first acquires a lease, which is an expiring lock on a target (a row of kind
 // "claim"). It writes an "intent" row before it performs actions, an "outcome" row after
 // them, and a "release" row when it gives up the lease.
-
-// auditRow is a row of the ledger's audit log, read directly from
-// the database.
 type auditRow struct {
 	seq                     int64 // sequence number of the row
 	kind, target, task, run string

@@ -16,21 +16,16 @@ import (
 	"github.com/mqhk/mqhk/tests/internal/harness"
 )
 
-// This file holds crashTest, the helper for tests that interrupt an apply ("mqhk run
-// --apply") on a simulated IBM i queue manager. A receiver (journal receiver) is one file
-// of that queue manager's log. A trigger is a function that a test polls to find the
-// moment for the interruption.
+// crashTest is a fixture (see harness.Site) with a simulated IBM i queue manager, on which
+// applies are killed or suspended. It tracks what is needed to check the result afterwards.
+// A trigger is a function that a test polls to find the moment for the interruption.
 //
-// The tests use three policies (see harness.Site). "images" deletes unneeded
-// receivers without a copy, "saves" copies them first, and "least" copies and deletes
-// even those that a restart needs.
+// The tests use three policies. "images" deletes unneeded journal receivers without a copy,
+// "saves" copies them first, and "least" copies and deletes even those that a restart needs.
 //
 // An apply writes these rows to the ledger's audit log: a "claim" when it takes the lease
 // on the target, an intent before an action, an outcome after it, and a "finish" at the
-// end. See auditlog_linux_test.go.
-
-// crashTest is a fixture (see harness.Site) on which applies are killed or
-// suspended. It tracks what is needed to check the result afterwards.
+// end. See auditRow.
 type crashTest struct {
 	*harness.Site
 	rand             *rand.Rand

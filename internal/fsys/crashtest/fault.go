@@ -42,7 +42,8 @@ func FailAfter(operations int, err error) func(Op) error {
 		if op.Kind == Open || op.Kind == Read {
 			return nil
 		}
-		if operations--; operations < 0 {
+		operations--
+		if operations < 0 {
 			return err
 		}
 		return nil

@@ -12,8 +12,6 @@ import (
 	"time"
 )
 
-// This file makes a fake command misbehave in the ways that [Behaviour] lists.
-
 // run runs command with the fault that behaviour selects. Some faults replace the
 // command; the others run it and then alter its output.
 func (c *call) run(behaviour Behaviour, command func(*call) int) int {

@@ -193,11 +193,14 @@ func updateState(bin string, do func(*state) error) (err error) {
 	if err := do(&s); err != nil {
 		return err
 	}
-	old := body
-	if body, err = json.Marshal(s); err != nil || bytes.Equal(body, old) {
+	updated, err := json.Marshal(s)
+	if err != nil {
 		return err
 	}
-	if err := os.WriteFile(file+".new", body, 0o600); err != nil {
+	if bytes.Equal(updated, body) {
+		return nil
+	}
+	if err := os.WriteFile(file+".new", updated, 0o600); err != nil {
 		return err
 	}
 	return os.Rename(file+".new", file)

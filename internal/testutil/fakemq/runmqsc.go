@@ -180,7 +180,8 @@ func (m *Manager) setLogArchived(command mqsc.Command, out io.Writer) bool {
 		err = fmt.Errorf("%s is being written", name)
 	}
 	if err != nil {
-		fmt.Fprintln(out, cmp.Or(m.Refused, m.message("AMQ0000E", "(fake) refused: "+err.Error())))
+		refusal := m.message("AMQ0000E", "(fake) refused: "+err.Error())
+		fmt.Fprintln(out, cmp.Or(m.Refused, refusal))
 		return false
 	}
 	if !slices.Contains(m.Reported, number) {

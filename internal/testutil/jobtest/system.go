@@ -105,7 +105,8 @@ type jobRun struct {
 }
 
 // runStep runs one step's program, injects any failure, and appends the output to the
-// step's output file. Each fake program returns its output lines and condition code.
+// step's output file. Each fake program reads the step's DD statements, which name its inputs
+// (SYSIN is the standard input), and returns its output lines and condition code (exit status).
 func (r *jobRun) runStep(s jes.Step) error {
 	programs := map[string]func(jes.Step) ([]string, int, error){
 		"IEBGENER": r.iebgener, "BPXBATCH": r.bpxbatch, "CSQUTIL": r.csqutil, "CSQJU004": r.csqju004, "IDCAMS": r.idcams,

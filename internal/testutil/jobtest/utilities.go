@@ -13,11 +13,6 @@ import (
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
-// This file fakes the z/OS programs that answer queries. Each fake runs as one step of a
-// batch job. It reads the step's DD statements, which name its inputs (see package jes); SYSIN
-// is the standard input. It returns the lines that it prints and its condition code (exit
-// status).
-
 const (
 	printWidth    = 125 // record length of CSQUTIL and CSQJU004
 	recordSize    = 80  // characters in a line of in-stream data
@@ -174,7 +169,8 @@ func selectEntries(lines []string, wanted func(name string) bool) (picked, found
 		fields := strings.Fields(line)
 		switch {
 		case strings.HasPrefix(line, "NONVSAM -------") || strings.HasPrefix(line, "CLUSTER -------"):
-			if isSelected = wanted(fields[2]); isSelected {
+			isSelected = wanted(fields[2])
+			if isSelected {
 				found = append(found, fields[2])
 			}
 		case strings.HasPrefix(line, "IDC"):

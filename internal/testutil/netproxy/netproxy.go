@@ -120,7 +120,8 @@ func (p *Proxy) CutAfter(direction Direction, n int64) {
 func (p *Proxy) RefuseAfterCut(refuse bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.refuseFrom = 0; refuse {
+	p.refuseFrom = 0
+	if refuse {
 		p.refuseFrom = p.stats.Cuts + 1
 	}
 }

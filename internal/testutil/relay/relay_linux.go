@@ -12,12 +12,15 @@ import (
 	"syscall"
 )
 
-func (r *Relay) start(ctx context.Context) (err error) {
-	if r.dir, err = os.MkdirTemp("", "relay"); err != nil {
+func (r *Relay) start(ctx context.Context) error {
+	dir, err := os.MkdirTemp("", "relay")
+	if err != nil {
 		return err
 	}
+	r.dir = dir
 	program := filepath.Join(r.dir, "mqhk")
-	if out, err := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-ldflags=-w", "-o", program, "github.com/mqhk/mqhk/internal/testutil/relay/prog").CombinedOutput(); err != nil {
+	build := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-ldflags=-w", "-o", program, "github.com/mqhk/mqhk/internal/testutil/relay/prog")
+	if out, err := build.CombinedOutput(); err != nil {
 		return fmt.Errorf("building the relay: %w: %s", err, out)
 	}
 	listener, err := net.ListenUnix("unixpacket", &net.UnixAddr{Name: program + ".sock"})

@@ -25,10 +25,6 @@ import (
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// The checks in this file cut a remote connection before, during and after each kind of
-// action, and during plans and restores. The nightly run makes hundreds. An ordinary run
-// makes a few, and cuts only the last kind of action of the scenarios in alwaysCut.
-
 // cut says when a connection is cut.
 type cut struct {
 	action   string // a method of connect.Writer
@@ -172,7 +168,10 @@ func (w cuttingRemover) RemoveBatch(ctx context.Context, r []connect.Removal) (i
 	return w.remover.RemoveBatch(ctx, r)
 }
 
-// checkCuts repeats parts of a run with cuts. stream selects the random numbers.
+// checkCuts repeats parts of a run, and cuts the connection before, during and after each kind
+// of action, and during plans and restores. The nightly run makes hundreds of cuts. An ordinary
+// run makes a few, and cuts only the last kind of action of the scenarios in alwaysCut.
+// stream selects the random numbers.
 func (s *system) checkCuts(t *testing.T, uncut uncutRun, stream int) {
 	t.Helper()
 	if len(s.actions) > 0 {

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"hash/crc32"
 	"io"
@@ -125,8 +124,10 @@ store "vault" {
   same_filesystem = true
 }
 `
-	err := os.Mkdir(dirs["config"], 0o700)
-	if err = errors.Join(err, os.WriteFile(filepath.Join(dirs["config"], "site.hcl"), []byte(config), 0o600)); err != nil {
+	if err := os.Mkdir(dirs["config"], 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(filepath.Join(dirs["config"], "site.hcl"), []byte(config), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	globalFlags = []string{"--config", dirs["config"], "--state", dirs["state"]}

@@ -79,7 +79,10 @@ func cmdMachine(ts *testscript.TestScript, neg bool, args []string) {
 	case "advance":
 		ts.Check(h.Advance(args[1], intArg(2)))
 	case "points":
-		change(func(m *fakemq.Manager) { m.Restart, m.Media = intArg(2), intArg(3) })
+		change(func(m *fakemq.Manager) {
+			m.Restart = intArg(2)
+			m.Media = intArg(3)
+		})
 	case "end":
 		change(func(m *fakemq.Manager) { m.Ended = true })
 	case "start":

@@ -160,7 +160,10 @@ func enterScript(ts *testscript.TestScript) (leave func()) {
 // Enter replaces the working directory and the environment of the process until leave is called.
 func Enter(t interface{ Fatalf(string, ...any) }, dir string, environment []string) (leave func()) {
 	oldDir, err := os.Getwd()
-	if err = errors.Join(err, os.Chdir(dir)); err != nil {
+	if err != nil {
+		t.Fatalf("%v", err)
+	}
+	if err := os.Chdir(dir); err != nil {
 		t.Fatalf("%v", err)
 	}
 	oldEnvironment := os.Environ()

@@ -30,15 +30,6 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/pgtest"
 )
 
-// This file runs an agent in a child process. It is the real daemon, with a short lease and
-// a clock that the test sets. The process reads commands from its standard input:
-//
-//	N              set the clock to round N
-//	pause PATTERN  let runs take turns, and stop at the first destructive action on such a target
-//	continue       let that run go on
-//
-// It prints "ready", "paused TARGET" and, when the paused run has returned, "ended".
-
 const leaseTTL = 10 * time.Second
 
 // roundTime returns the time at which the runs of a round are due.
@@ -58,6 +49,14 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
+// serveAgent runs an agent in a child process. It is the real daemon, with a short lease and
+// a clock that the test sets. The process reads commands from its standard input:
+//
+//	N              set the clock to round N
+//	pause PATTERN  let runs take turns, and stop at the first destructive action on such a target
+//	continue       let that run go on
+//
+// It prints "ready", "paused TARGET" and, when the paused run has returned, "ended".
 func serveAgent(config, state string) error {
 	p := &pauser{Handler: slog.NewTextHandler(os.Stderr, nil), resume: make(chan struct{})}
 	s := &service.Service{ConfigPath: config, StateDir: state, Builtins: mqhktest.ProcessBuiltins(), Log: slog.New(p)}
