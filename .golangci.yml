@@ -233,6 +233,7 @@ linters:
       ignore-comments: true
     gocritic:
       enabled-tags: [diagnostic, performance]
+      enabled-checks: [initClause] # see also TestOneIdeaInEachStatement in cmd/mqhk
       disabled-checks:
         - hugeParam # domain types are passed by value on purpose
         - rangeValCopy

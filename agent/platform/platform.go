@@ -28,7 +28,7 @@ import (
 type Driver interface {
 	connect.Scope
 	InputParser
-	LogIdentity
+	IncarnationComparer
 
 	// Traits returns the properties of the platform.
 	Traits() Traits
@@ -136,12 +136,12 @@ func (s Snapshot) Decide(r Retention) recovery.Decision {
 	return recovery.Decide(s.Inventories, r.Rule)
 }
 
-// LogIdentity tells whether two observations are of the same log. A queue manager that is
+// IncarnationComparer tells whether two observations are of the same log. A queue manager that is
 // deleted and created again has a new log, whose segments reuse the old names. An
 // incarnation is the text that tells such logs apart in inventories, manifests and saved
 // plans. Each platform defines its format; on Multiplatforms it is like
 // "qmid=QM1_2024-01-01_12.00.00; log=/var/mqm/log/QM1".
-type LogIdentity interface {
+type IncarnationComparer interface {
 	// SameLog reports whether the logs of two incarnations share the named segment. If
 	// there is no evidence either way, same is true and known is false.
 	SameLog(a, b, segment string) (same, known bool)
@@ -155,22 +155,22 @@ type LogIdentity interface {
 	SameStart(a, b string) bool
 }
 
-// OpaqueIdentity is the [LogIdentity] of a platform whose incarnations can only be
+// OpaqueComparer is the [IncarnationComparer] of a platform whose incarnations can only be
 // compared as whole strings. To tell whether a stored copy belongs to a segment, such a
 // platform uses the segment's own metadata instead.
-type OpaqueIdentity struct{}
+type OpaqueComparer struct{}
 
 // SameLog reports that there is no evidence either way.
-func (OpaqueIdentity) SameLog(_, _, _ string) (same, known bool) { return true, false }
+func (OpaqueComparer) SameLog(_, _, _ string) (same, known bool) { return true, false }
 
 // ContinuesLog reports whether the incarnations are equal.
-func (OpaqueIdentity) ContinuesLog(earlier, later string) bool { return earlier == later }
+func (OpaqueComparer) ContinuesLog(earlier, later string) bool { return earlier == later }
 
 // SameStart returns false, because the incarnations do not record restarts.
-func (OpaqueIdentity) SameStart(_, _ string) bool { return false }
+func (OpaqueComparer) SameStart(_, _ string) bool { return false }
 
-// SameManager implements [LogIdentity].
-func (OpaqueIdentity) SameManager(a, b string) (same, known bool) { return true, a == b }
+// SameManager implements [IncarnationComparer].
+func (OpaqueComparer) SameManager(a, b string) (same, known bool) { return true, a == b }
 
 // RecoverySet describes the logs and backups from which a target is recovered at another
 // site.

@@ -143,7 +143,7 @@ func (r *runner) planFromSaved(ctx context.Context, j job, files fileScope, cach
 		PolicyDigest:    policies.Digest(j.policy),
 		Plugin:          pluginRecord(j.task.Plugin, plugin),
 		Inventories:     snap.Inventories,
-		Identity:        snap.Identity,
+		Incarnations:    snap.Incarnations,
 		StablePositions: snap.StablePositions,
 	}
 	if err := r.SavedPlan.Check(r.Now(), *j.saved, current); err != nil {

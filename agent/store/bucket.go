@@ -220,7 +220,7 @@ func (b *bucketStorage) checkExists(ctx context.Context, dir string) error {
 func (b *bucketStorage) writeContent(ctx context.Context, m *Manifest, size int64, write func(io.Writer) error, verify func(name string) error) error {
 	m.ContentID = rand.Text()[:16]
 	key := m.contentPath()
-	if err := b.bucket.Upload(ctx, key, m.identity().filePrefix(), size, write); err != nil {
+	if err := b.bucket.Upload(ctx, key, m.copyID().filePrefix(), size, write); err != nil {
 		return err
 	}
 	err := verify(key)
@@ -230,7 +230,7 @@ func (b *bucketStorage) writeContent(ctx context.Context, m *Manifest, size int6
 	return err
 }
 
-func (b *bucketStorage) lock(ctx context.Context, id identity) (lockedSegment, error) {
+func (b *bucketStorage) lock(ctx context.Context, id copyID) (lockedSegment, error) {
 	dir := id.dir()
 	release, err := b.locks.acquire(ctx, dir, id.stem(), func() error { return b.resumeRemovals(ctx, dir) })
 	if err != nil {
@@ -281,7 +281,7 @@ func (b *bucketStorage) deleteExcept(ctx context.Context, objects map[string]Obj
 // bucketSegment is the [lockedSegment] of a bucket.
 type bucketSegment struct {
 	*bucketStorage
-	id      identity
+	id      copyID
 	before  map[string]Object // the objects of the segment when it was locked
 	release func() error
 }

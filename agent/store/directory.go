@@ -87,7 +87,7 @@ func (d *directory) checkExists(_ context.Context, dir string) error {
 // writeContent writes a temporary file, syncs it, verifies it, renames it and syncs the
 // directory.
 func (d *directory) writeContent(_ context.Context, m *Manifest, _ int64, write func(io.Writer) error, verify func(name string) error) error {
-	tmp := m.identity().filePrefix() + "content" + tempSuffix
+	tmp := m.copyID().filePrefix() + "content" + tempSuffix
 	f, err := createTemp(d.files, tmp)
 	if err != nil {
 		return err
@@ -108,7 +108,7 @@ func (d *directory) writeContent(_ context.Context, m *Manifest, _ int64, write 
 
 // lock creates the queue manager's directory and locks the segment. The goroutine that
 // acquires the directory lock first cleans up after any crash.
-func (d *directory) lock(ctx context.Context, id identity) (lockedSegment, error) {
+func (d *directory) lock(ctx context.Context, id copyID) (lockedSegment, error) {
 	dir := id.dir()
 	if err := d.files.MkdirAll(dir); err != nil {
 		return nil, err
@@ -179,7 +179,7 @@ func (d *directory) removeLeftovers(ctx context.Context, dir, stem string) error
 type directorySegment struct {
 	*directory
 	dir      string
-	id       identity
+	id       copyID
 	release  func() error
 	replaced bool // writeManifest replaced an earlier manifest
 }

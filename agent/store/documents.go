@@ -217,11 +217,11 @@ func (d *Documents) put(ctx context.Context, m *Manifest, content io.Reader) err
 	if err := m.validateMetadata(); err != nil {
 		return err
 	}
-	locked, err := d.view.storage.lock(ctx, m.identity())
+	locked, err := d.view.storage.lock(ctx, m.copyID())
 	if err != nil {
 		return err
 	}
-	if _, err := d.view.storage.size(ctx, m.identity().manifestPath()); !errors.Is(err, fs.ErrNotExist) {
+	if _, err := d.view.storage.size(ctx, m.copyID().manifestPath()); !errors.Is(err, fs.ErrNotExist) {
 		if err := locked.unlock(err); err != nil {
 			return err
 		}

@@ -197,8 +197,8 @@ func failEachCall(t *testing.T, form Form, prepare func(*faultyStore, Entry) (op
 			e := onlyEntry(t, view)
 			must(t, view.Mark(t.Context(), e.Copy, testTime))
 			operation := prepare(s, e)
-			s.plant(markerPath(e.Manifest.identity().dir(), e.Manifest.identity().stem()), nil)
-			s.plant(markerPath(e.Manifest.identity().dir(), "="), nil) // not a marker, but a prefix of every copy
+			s.plant(markerPath(e.Manifest.copyID().dir(), e.Manifest.copyID().stem()), nil)
+			s.plant(markerPath(e.Manifest.copyID().dir(), "="), nil) // not a marker, but a prefix of every copy
 			before := intact(t, view)
 			s.calls = 0
 			s.failing = n
@@ -349,8 +349,8 @@ func TestCleanupKeepsContentOfBadManifest(t *testing.T) {
 	for _, inBucket := range []bool{false, true} {
 		s := newFaultyStore(inBucket)
 		m := onlyEntry(t, saveAs(t, s.Repository, Plain, "ORDERS", "real")).Manifest
-		s.plant(m.identity().manifestPath(), []byte("{"))
-		s.plant(markerPath("ORDERS.qm", m.identity().stem()), nil)
+		s.plant(m.copyID().manifestPath(), []byte("{"))
+		s.plant(markerPath("ORDERS.qm", m.copyID().stem()), nil)
 		put(t, s, extent("S0000008.LOG"), Metadata{}, []byte("other"))
 		must(t, s.backend.Verify(t.Context(), m, false))
 		_, errs := listAll(s, "ORDERS")

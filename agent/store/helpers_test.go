@@ -200,6 +200,6 @@ func parseWithoutKeys(text []byte) (Manifest, error) {
 }
 
 func findManifest(ctx context.Context, repo *Repository, c recovery.Copy) (Manifest, error) {
-	m, err := repo.find(ctx, identityOf(c))
+	m, err := repo.find(ctx, copyIDOf(c))
 	return m.Manifest, err
 }

@@ -78,7 +78,7 @@ type delayedLock struct {
 	meanwhile func()
 }
 
-func (d delayedLock) lock(ctx context.Context, id identity) (lockedSegment, error) {
+func (d delayedLock) lock(ctx context.Context, id copyID) (lockedSegment, error) {
 	d.meanwhile()
 	return d.storage.lock(ctx, id)
 }

@@ -15,7 +15,7 @@ import (
 
 // A store has one directory per queue manager. In that directory, each copy has a
 // manifest file and a content file. Their names share a prefix, called the stem (see
-// [identity.stem]).
+// [copyID.stem]).
 const (
 	dirSuffix      = ".qm"
 	documentSuffix = ".docs" // replaces dirSuffix for a queue manager's documents
@@ -37,7 +37,7 @@ func markerPath(dir, stem string) string { return dir + "/" + pendingDir + "/" +
 // taken for a marker, because it is a prefix of the files of many copies.
 func isStem(name string) bool { return strings.Count(name, ".") == 3 }
 
-// identity identifies a segment uniquely. The segment's name is not enough, because the
+// copyID identifies a segment uniquely. The segment's name is not enough, because the
 // names of journal receivers (IBM i) and log extents (Multiplatforms) are reused.
 //
 // Receivers are distinguished by the times at which they were attached to and detached
@@ -46,41 +46,41 @@ func isStem(name string) bool { return strings.Count(name, ".") == 3 }
 // log entry. Both are also distinguished by the incarnation, a string that identifies one
 // lifetime of the log: another queue manager of the same name, or a re-created one, has
 // segments with the same names and numbers.
-type identity struct {
+type copyID struct {
 	segment                  recovery.SegmentID
 	opened, closed           mq.Timestamp
 	first, last, incarnation string
 	isDocument               bool
 }
 
-func (m Manifest) identity() identity {
-	id := newIdentity(m.ID(), m.Opened, m.Closed, m.First, m.Last, m.Incarnation)
+func (m Manifest) copyID() copyID {
+	id := newCopyID(m.ID(), m.Opened, m.Closed, m.First, m.Last, m.Incarnation)
 	id.isDocument = m.Document != nil
 	return id
 }
 
 // Key returns a name that is unique to the segment and safe to use as a file name.
-func (m Manifest) Key() string { return encodeName(m.QueueManager) + "." + m.identity().stem() }
+func (m Manifest) Key() string { return encodeName(m.QueueManager) + "." + m.copyID().stem() }
 
-func identityOf(c recovery.Copy) identity {
-	return newIdentity(c.Segment, c.Opened, c.Closed, c.From, c.To, c.Incarnation)
+func copyIDOf(c recovery.Copy) copyID {
+	return newCopyID(c.Segment, c.Opened, c.Closed, c.From, c.To, c.Incarnation)
 }
 
-// newIdentity returns the identity of a segment. It treats an invalid time as zero. No
-// manifest has an invalid time, so a lookup with such an identity finds nothing.
-func newIdentity(id recovery.SegmentID, opened, closed, first, last, incarnation string) identity {
+// newCopyID returns the copyID of a segment. It treats an invalid time as zero. No
+// manifest has an invalid time, so a lookup with such a copyID finds nothing.
+func newCopyID(id recovery.SegmentID, opened, closed, first, last, incarnation string) copyID {
 	openedAt, _ := mq.ParseTimestamp(opened)
 	closedAt, _ := mq.ParseTimestamp(closed)
-	segmentIdentity := identity{segment: id, opened: openedAt.WholeSeconds(), closed: closedAt.WholeSeconds(), incarnation: incarnation}
+	result := copyID{segment: id, opened: openedAt.WholeSeconds(), closed: closedAt.WholeSeconds(), incarnation: incarnation}
 	if openedAt.IsZero() {
-		segmentIdentity.first = first
-		segmentIdentity.last = last
+		result.first = first
+		result.last = last
 	}
-	return segmentIdentity
+	return result
 }
 
 // dir returns the name of the directory that has the copy.
-func (i identity) dir() string { return encodeName(i.segment.QueueManager) + suffixOfDir(i.isDocument) }
+func (i copyID) dir() string { return encodeName(i.segment.QueueManager) + suffixOfDir(i.isDocument) }
 
 func suffixOfDir(hasDocuments bool) string {
 	if hasDocuments {
@@ -90,9 +90,9 @@ func suffixOfDir(hasDocuments bool) string {
 }
 
 // stem returns the common prefix of a copy's file names: LIBRARY.SEGMENT.OPENED.DIGEST,
-// where DIGEST is a hash of the whole identity. An example is
+// where DIGEST is a hash of the whole copyID. An example is
 // QMORDERS.AMQA000008.20260527135900.6F1E2A3B4C5D6E7F.
-func (i identity) stem() string {
+func (i copyID) stem() string {
 	// A missing time is written like an empty name; see encodeName.
 	opened := "="
 	if !i.opened.IsZero() {
@@ -106,12 +106,12 @@ func (i identity) stem() string {
 	return strings.Join([]string{encodeName(i.segment.Library), encodeName(i.segment.Name), opened, shortDigest(text)}, ".")
 }
 
-func (i identity) manifestPath() string {
+func (i copyID) manifestPath() string {
 	return i.dir() + "/" + i.stem() + manifestSuffix
 }
 
 // filePrefix returns the common prefix of the paths of a segment's files.
-func (i identity) filePrefix() string {
+func (i copyID) filePrefix() string {
 	return i.dir() + "/" + i.stem() + "."
 }
 
@@ -122,7 +122,7 @@ func (m Manifest) contentPath() string {
 	if id == "" {
 		id = strings.ToUpper(m.SHA256[:16])
 	}
-	path := m.identity().filePrefix() + id + "." + string(m.Form)
+	path := m.copyID().filePrefix() + id + "." + string(m.Form)
 	if m.Encoding == Zstd {
 		path += ".zst"
 	}

@@ -78,7 +78,7 @@ func FuzzPaths(f *testing.F) {
 	f.Add(strings.Repeat("x", 255), strings.Repeat("/", 255), strings.Repeat("Z", 255))
 	f.Fuzz(func(t *testing.T, manager, library, name string) {
 		m := Manifest{QueueManager: manager, Library: library, Segment: name, Form: Plain, Encoding: Zstd, SHA256: digestOf(nil)}
-		for _, path := range []string{m.contentPath(), m.identity().manifestPath()} {
+		for _, path := range []string{m.contentPath(), m.copyID().manifestPath()} {
 			if !filepath.IsLocal(path) || strings.Count(path, "/") != 1 || len(filepath.Base(path)) > 240 {
 				t.Errorf("%+v has the path %q", m.ID(), path)
 			}

@@ -39,7 +39,7 @@ func (b lyingBucket) List(_ context.Context, prefix, _ string) iter.Seq2[Object,
 		key := "QM1.qm/again"
 		for i := 0; i != b.count && prefix == "QM1.qm/"; i++ {
 			if b.count > 0 {
-				key = plantedManifest(i).identity().manifestPath()
+				key = plantedManifest(i).copyID().manifestPath()
 			}
 			if !yield(Object{Key: key, Size: 1, Version: "1"}, nil) {
 				return

@@ -184,7 +184,7 @@ func FuzzNewManifest(f *testing.F) {
 		if diff := cmp.Diff(m, parsed); err != nil || diff != "" {
 			t.Error(err, diff)
 		}
-		if identityOf(parsed.toCopy("vault", true)) != m.identity() {
+		if copyIDOf(parsed.toCopy("vault", true)) != m.copyID() {
 			t.Errorf("the copy of %+v has a different identity", m)
 		}
 	})

@@ -92,7 +92,7 @@ func (r *Repository) prune(ctx context.Context, cp recovery.Copy, gracePeriod ti
 	if err != nil {
 		return err
 	}
-	segment, err := r.storage.lock(ctx, m.identity())
+	segment, err := r.storage.lock(ctx, m.copyID())
 	if err != nil {
 		return err
 	}

@@ -222,10 +222,10 @@ func TestFileNamesAreStable(t *testing.T) {
 	newExtent.Incarnation, newReceiver.Incarnation = "ORDERS_1", "ORDERS_1"
 	const extentPath = "ORDERS.qm/=.S0000007=2ELOG.=.5860F667E744383F.json"
 	const receiverPath = "ORDERS.qm/QMORDERS.AMQA000007.20260527122000.3DD46BE6BA4BCEA7.json"
-	if oldExtent.identity().manifestPath() != extentPath || oldReceiver.identity().manifestPath() != receiverPath || newReceiver.identity().manifestPath() == receiverPath {
-		t.Errorf("manifest paths changed: %s, %s, %s", oldExtent.identity().manifestPath(), oldReceiver.identity().manifestPath(), newReceiver.identity().manifestPath())
+	if oldExtent.copyID().manifestPath() != extentPath || oldReceiver.copyID().manifestPath() != receiverPath || newReceiver.copyID().manifestPath() == receiverPath {
+		t.Errorf("manifest paths changed: %s, %s, %s", oldExtent.copyID().manifestPath(), oldReceiver.copyID().manifestPath(), newReceiver.copyID().manifestPath())
 	}
-	if newExtent.identity().stem() == oldExtent.identity().stem() {
+	if newExtent.copyID().stem() == oldExtent.copyID().stem() {
 		t.Error("the incarnation does not affect an extent's file name")
 	}
 }
@@ -294,7 +294,7 @@ func TestPutOfAnotherForm(t *testing.T) {
 
 func TestLockExcludesOtherProcesses(t *testing.T) {
 	repo := saveAs(t, newStore(t), Plain, "ORDERS", "real")
-	locked, err := repo.storage.lock(t.Context(), identity{segment: extent("S0000008.LOG").ID})
+	locked, err := repo.storage.lock(t.Context(), copyID{segment: extent("S0000008.LOG").ID})
 	must(t, err)
 	defer locked.unlock(nil)
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)

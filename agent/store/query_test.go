@@ -63,7 +63,7 @@ func TestLongListingIsComplete(t *testing.T) {
 		m := plantedManifest(i)
 		text, err := m.encode(nil)
 		must(t, err)
-		s.plant(m.identity().manifestPath(), text)
+		s.plant(m.copyID().manifestPath(), text)
 	}
 	s.memoryLedger[plantedManifest(1).Key()] = "altered"
 	s.memoryLedger[plantedManifest(listBatch+1).Key()] = "altered"

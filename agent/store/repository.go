@@ -369,14 +369,14 @@ func (e damageError) Error() string {
 func (damageError) Unwrap() error { return ErrDamaged }
 
 // find returns the manifest of a segment, or ErrNotFound.
-func (r *Repository) find(ctx context.Context, id identity) (checkedManifest, error) {
+func (r *Repository) find(ctx context.Context, id copyID) (checkedManifest, error) {
 	m, _, err := loadManifest(ctx, r.storage, id.manifestPath(), r.keys)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return m, ErrNotFound
 	case err != nil:
 		return m, err
-	case m.identity() != id:
+	case m.copyID() != id:
 		return m, fmt.Errorf("%s: %w: it describes a different segment", id.manifestPath(), ErrBadManifest)
 	}
 	found := []checkedManifest{m}
@@ -384,8 +384,8 @@ func (r *Repository) find(ctx context.Context, id identity) (checkedManifest, er
 	return found[0], err
 }
 
-func (r *Repository) identityOf(cp recovery.Copy) identity {
-	id := identityOf(cp)
+func (r *Repository) copyIDOf(cp recovery.Copy) copyID {
+	id := copyIDOf(cp)
 	id.isDocument = r.hasDocuments
 	return id
 }
@@ -393,7 +393,7 @@ func (r *Repository) identityOf(cp recovery.Copy) identity {
 // manifestOf returns the manifest of cp. It returns ErrNotFound if the stored copy has a
 // different digest.
 func (r *Repository) manifestOf(ctx context.Context, cp recovery.Copy) (checkedManifest, error) {
-	m, err := r.find(ctx, r.identityOf(cp))
+	m, err := r.find(ctx, r.copyIDOf(cp))
 	if err == nil && m.SHA256 != cp.SHA256 {
 		err = fmt.Errorf("want SHA-256 %s, found %s: %w", cp.SHA256, m.SHA256, ErrNotFound)
 	}
@@ -423,11 +423,11 @@ func (r *Repository) recordVerification(ctx context.Context, m checkedManifest, 
 // updateManifest changes the manifest of the copy that m describes, unless that copy was
 // replaced since m was read.
 func (r *Repository) updateManifest(ctx context.Context, m checkedManifest, change func(*Manifest)) error {
-	segment, err := r.storage.lock(ctx, m.identity())
+	segment, err := r.storage.lock(ctx, m.copyID())
 	if err != nil {
 		return fmt.Errorf("updating the manifest: %w", err)
 	}
-	current, err := r.find(ctx, m.identity())
+	current, err := r.find(ctx, m.copyID())
 	if err == nil && current.SHA256 == m.SHA256 && current.Created.Equal(m.Created) {
 		change(&current.Manifest)
 		err = r.rewrite(ctx, segment, current)
@@ -498,7 +498,7 @@ func (r *Repository) limiterFor(logPath string) *rate.Limiter {
 // put stores src as the content of the copy that m describes, unless an intact copy
 // exists. It returns the manifest of the new or existing copy.
 func (r *Repository) put(ctx context.Context, m Manifest, opts WriteOptions, src io.Reader) (_ Manifest, err error) {
-	segment, err := r.storage.lock(ctx, m.identity())
+	segment, err := r.storage.lock(ctx, m.copyID())
 	if err != nil {
 		return m, err
 	}
@@ -534,7 +534,7 @@ func (r *Repository) writeContent(ctx context.Context, m *Manifest, opts WriteOp
 // nil if the copy is missing, damaged or forged and may be replaced. A manifest in an unsupported
 // format version and a missing key are errors, because the copy must not be overwritten.
 func (r *Repository) findIntact(ctx context.Context, wanted Manifest, lowPriority bool) (*checkedManifest, error) {
-	m, err := r.find(ctx, wanted.identity())
+	m, err := r.find(ctx, wanted.copyID())
 	if err == nil {
 		err = r.usable(m)
 	}

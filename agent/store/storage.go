@@ -28,7 +28,7 @@ type storage interface {
 	// succeeds, the file is at m.contentPath(). The caller must have locked the segment.
 	writeContent(ctx context.Context, m *Manifest, size int64, write func(io.Writer) error, verify func(name string) error) error
 	// lock locks a segment for writing.
-	lock(ctx context.Context, id identity) (lockedSegment, error)
+	lock(ctx context.Context, id copyID) (lockedSegment, error)
 }
 
 // index provides what is needed to list copies.
@@ -94,7 +94,7 @@ func loadManifest(ctx context.Context, files index, name string, keys *Keys) (ch
 	if err != nil {
 		return checkedManifest{}, text, fmt.Errorf("%s: %w", shorten(name), err)
 	}
-	if wantName := m.identity().manifestPath(); wantName != name {
+	if wantName := m.copyID().manifestPath(); wantName != name {
 		return checkedManifest{}, text, fmt.Errorf("%s: %w: its file name should be %s", shorten(name), ErrBadManifest, wantName)
 	}
 	return m, text, nil

@@ -152,7 +152,7 @@ func (r *Repository) Adopt(ctx context.Context, cp recovery.Copy) error {
 }
 
 func (r *Repository) adopt(ctx context.Context, cp recovery.Copy) (err error) {
-	segment, err := r.storage.lock(ctx, r.identityOf(cp))
+	segment, err := r.storage.lock(ctx, r.copyIDOf(cp))
 	if err != nil {
 		return err
 	}

@@ -84,7 +84,7 @@ func transplant(t *testing.T, victim, donor, macOf *Repository) {
 	m := onlyEntry(t, victim).Manifest.withContentOf(donated)
 	var file envelope
 	if macOf != nil {
-		text, err := macOf.storage.readManifest(t.Context(), onlyEntry(t, macOf).Manifest.identity().manifestPath())
+		text, err := macOf.storage.readManifest(t.Context(), onlyEntry(t, macOf).Manifest.copyID().manifestPath())
 		must(t, err)
 		must(t, json.Unmarshal(text, &file))
 	}
@@ -94,7 +94,7 @@ func transplant(t *testing.T, victim, donor, macOf *Repository) {
 	text, err = json.Marshal(file)
 	must(t, err)
 	must(t, writeAtomic(filesOf(victim), m.contentPath(), readContentFile(t, donor, donated)))
-	must(t, writeAtomic(filesOf(victim), m.identity().manifestPath(), text))
+	must(t, writeAtomic(filesOf(victim), m.copyID().manifestPath(), text))
 }
 
 // The key alone, or the ledger alone, defeats every combination of content and HMAC.

@@ -13,22 +13,22 @@ import (
 type columnKind uint8
 
 const (
-	plainColumn    columnKind = iota // numbers, times and known values; any other word is treated as a name
-	nameColumn                       // one name
-	segmentColumn                    // a segment name
-	textColumn                       // program-generated text
-	personalColumn                   // text written by people
-	jobColumn                        // an IBM i job: number, user and job name, as in 123456/USER/JOB
-	programColumn                    // a program name; the names of MQ's own programs are kept
-	digestColumn                     // hexadecimal digits
-	identityColumn                   // key=value pairs that identify a log; see rewriteLogIdentity
+	plainColumn       columnKind = iota // numbers, times and known values; any other word is treated as a name
+	nameColumn                          // one name
+	segmentColumn                       // a segment name
+	textColumn                          // program-generated text
+	personalColumn                      // text written by people
+	jobColumn                           // an IBM i job: number, user and job name, as in 123456/USER/JOB
+	programColumn                       // a program name; the names of MQ's own programs are kept
+	digestColumn                        // hexadecimal digits
+	incarnationColumn                   // key=value pairs that identify a log; see rewriteIncarnation
 )
 
 // columnKinds classifies columns by their full name.
 var columnKinds = map[string]columnKind{
 	"JOURNAL_RECEIVER_NAME": segmentColumn, "ATTACHED_JOURNAL_RECEIVER_NAME": segmentColumn,
 	"PREVIOUS_JOURNAL_RECEIVER": segmentColumn, "NEXT_JOURNAL_RECEIVER": segmentColumn, "SEGMENT": segmentColumn,
-	"LIBRARY": nameColumn, "QUEUE_MANAGER": nameColumn, "STORE": nameColumn, "INCARNATION": identityColumn, "LINEAGE": identityColumn,
+	"LIBRARY": nameColumn, "QUEUE_MANAGER": nameColumn, "STORE": nameColumn, "INCARNATION": incarnationColumn, "LINEAGE": incarnationColumn,
 	"JOURNAL_NAME": nameColumn, "SOURCE_JOURNAL": nameColumn, "REMOTE_JOURNAL": nameColumn,
 	"REMOTE_DATABASE_NAME": nameColumn, "RDB_NAME": nameColumn, "DEVICE_DESCRIPTION_NAME": nameColumn,
 	"MESSAGE_QUEUE": nameColumn, "MESSAGE_QUEUE_NAME": nameColumn,
@@ -113,8 +113,8 @@ func (s *anonymiser) rewriteCell(kind columnKind, cell string) string {
 		if len(cell) >= 8 && digest.MatchString(cell) {
 			return s.rewriteKnownNames(cell)
 		}
-	case identityColumn:
-		return s.rewriteLogIdentity(cell)
+	case incarnationColumn:
+		return s.rewriteIncarnation(cell)
 	case programColumn:
 		return s.rewriteProgram(cell)
 	case jobColumn:
@@ -129,10 +129,10 @@ func (s *anonymiser) rewriteCell(kind columnKind, cell string) string {
 	return s.rewritePlainCell(cell)
 }
 
-// rewriteLogIdentity rewrites an INCARNATION or LINEAGE cell: the key=value pairs, separated by ";
+// rewriteIncarnation rewrites an INCARNATION or LINEAGE cell: the key=value pairs, separated by ";
 // ", that distinguish a log from an earlier log of the same name. The result still
 // matches the anonymised QMID and LOGPATH attributes. Keys and times are kept.
-func (s *anonymiser) rewriteLogIdentity(cell string) string {
+func (s *anonymiser) rewriteIncarnation(cell string) string {
 	parts := strings.Split(cell, "; ")
 	for i, part := range parts {
 		switch key, value, _ := strings.Cut(part, "="); key {

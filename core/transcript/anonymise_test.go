@@ -302,7 +302,7 @@ func FuzzAnonymise(f *testing.F) {
 // queue manager's unique ID (QMID), the log path and several times. After anonymising,
 // the ID in that column must still equal the one in DISPLAY QMGR, and the times must be
 // unchanged.
-func TestAnonymiseKeepsLogIdentity(t *testing.T) {
+func TestAnonymiseKeepsIncarnation(t *testing.T) {
 	const times = "; begun=2026-05-02 09:10:11 <0:0:40:100>; timelines=2026-04-01T00:00:00.5Z@S0000030.LOG"
 	original, err := Parse("test", strings.NewReader(`>>> QMGR PAYROLL multiplatforms
 >>> MQSC PAYROLL: DISPLAY QMGR QMID

@@ -44,7 +44,7 @@ func TraitsOf(p mq.Platform) platform.Traits {
 	return driver.Traits()
 }
 
-// SameLog is [platform.LogIdentity.SameLog] for a platform with stores, without a snapshot.
+// SameLog is [platform.IncarnationComparer.SameLog] for a platform with stores, without a snapshot.
 func SameLog(p mq.Platform, a, b, segment string) (same, known bool) {
 	if p == mq.IBMi {
 		return ibmi.SameManager(a, b)
@@ -52,9 +52,9 @@ func SameLog(p mq.Platform, a, b, segment string) (same, known bool) {
 	return multi.SameLog(a, b, segment)
 }
 
-// StoredIdentity compares the incarnations in the manifests of a store, whose platform may be
+// StoredComparer compares the incarnations in the manifests of a store, whose platform may be
 // unknown. Those of IBM i and of documents have their QMID in the form of Multiplatforms.
-func StoredIdentity() platform.LogIdentity { return multidriver.Driver{} }
+func StoredComparer() platform.IncarnationComparer { return multidriver.Driver{} }
 
 // Generations returns how many backups of the z/OS page sets must remain recoverable
 // under a task's settings; see [platform.Retention.Generations]. It returns 0, which

@@ -59,7 +59,7 @@ func TestUnreachableTarget(t *testing.T) {
 	}
 }
 
-func TestLogIdentity(t *testing.T) {
+func TestIncarnationComparer(t *testing.T) {
 	for _, test := range []struct {
 		platform               mq.Platform
 		a, b                   string

@@ -24,7 +24,7 @@ import (
 )
 
 // Driver implements [platform.Driver].
-type Driver struct{ platform.OpaqueIdentity }
+type Driver struct{ platform.OpaqueComparer }
 
 // Traits implements [platform.Driver].
 func (Driver) Traits() platform.Traits {
@@ -74,10 +74,10 @@ func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target,
 	return snapshot, nil
 }
 
-// SameLog implements [platform.LogIdentity].
+// SameLog implements [platform.IncarnationComparer].
 func (Driver) SameLog(a, b, _ string) (same, known bool) { return ibmi.SameManager(a, b) }
 
-// ContinuesLog implements [platform.LogIdentity]. A transcript may lack the QMID.
+// ContinuesLog implements [platform.IncarnationComparer]. A transcript may lack the QMID.
 func (Driver) ContinuesLog(earlier, later string) bool {
 	before, _ := ibmi.ParseIncarnation(earlier)
 	after, _ := ibmi.ParseIncarnation(later)

@@ -26,7 +26,7 @@ const adminGroup = "mqm"
 type checker struct {
 	multi.ExtentFacts
 	query func(mq.Language, string) ([]byte, error)
-	user  identity
+	user  account
 	acls  aclChecker // nil unless the log is on this machine, which runs Windows
 }
 
@@ -49,7 +49,7 @@ func (Driver) Preflight(ctx context.Context, querier mq.Querier, target mq.Targe
 		return response.Body, err
 	}}
 	output, _ := c.query(mq.CTL, "id") // without it, the permissions are unknown
-	c.user = parseIdentity(string(output))
+	c.user = parseAccount(string(output))
 	if mq.IsWindowsPath(c.Log.Directory) && !target.IsTranscript {
 		c.acls = localACLs
 	}
@@ -266,8 +266,8 @@ func (c checker) checkMode(owner, mode, permissions string) platform.CheckResult
 
 var impliedExecute = strings.NewReplacer("s", "x", "t", "x")
 
-// identity is the user of the connection. It is zero if the user is unknown.
-type identity struct {
+// account is the user of the connection. It is zero if the user is unknown.
+type account struct {
 	uid, name string   // name is the UID if the user has none
 	groups    []string // both GIDs and names
 }
@@ -275,8 +275,8 @@ type identity struct {
 // idPattern matches an ID and its optional name, such as "=1001(mqm)" or ",1001".
 var idPattern = lazyregexp.New(`(?:\b[ug]id=|groups=|, ?)([0-9]+)(?:\(([^()]*)\))?`)
 
-// parseIdentity parses the output of id: "uid=N(name) gid=N(name) groups=N(name),...".
-func parseIdentity(output string) (user identity) {
+// parseAccount parses the output of id: "uid=N(name) gid=N(name) groups=N(name),...".
+func parseAccount(output string) (user account) {
 	for i, match := range idPattern.FindAllStringSubmatch(output, -1) {
 		id := match[1]
 		name := cmp.Or(match[2], id)
@@ -290,12 +290,12 @@ func parseIdentity(output string) (user identity) {
 	return user
 }
 
-func (i identity) inGroup(group string) bool { return slices.Contains(i.groups, group) }
+func (a account) inGroup(group string) bool { return slices.Contains(a.groups, group) }
 
 // owns reports whether i is the user in USER:GROUP.
-func (i identity) owns(owner string) bool {
+func (a account) owns(owner string) bool {
 	user, _, _ := strings.Cut(owner, ":")
-	return user != "" && (user == i.name || user == i.uid)
+	return user != "" && (user == a.name || user == a.uid)
 }
 
 // deniedPattern matches the messages of MQ and of the system about a missing authority.

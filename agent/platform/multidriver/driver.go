@@ -129,7 +129,7 @@ func locateCopy(inv recovery.Inventory, c recovery.Copy) (recovery.Place, bool) 
 }
 
 // extentInfo returns the metadata of an extent. incarnation identifies its log; see
-// [platform.LogIdentity].
+// [platform.IncarnationComparer].
 func extentInfo(e multi.Extent, incarnation string) platform.SegmentInfo {
 	number := strconv.Itoa(e.Number)
 	owner, group, _ := strings.Cut(e.Owner, ":")
@@ -145,16 +145,16 @@ func extentInfo(e multi.Extent, incarnation string) platform.SegmentInfo {
 	}
 }
 
-// SameManager implements [platform.LogIdentity].
+// SameManager implements [platform.IncarnationComparer].
 func (Driver) SameManager(a, b string) (same, known bool) { return multi.SameManager(a, b) }
 
-// SameLog implements [platform.LogIdentity].
+// SameLog implements [platform.IncarnationComparer].
 func (Driver) SameLog(a, b, segment string) (same, known bool) { return multi.SameLog(a, b, segment) }
 
-// ContinuesLog implements [platform.LogIdentity].
+// ContinuesLog implements [platform.IncarnationComparer].
 func (Driver) ContinuesLog(earlier, later string) bool { return multi.ContinuesLog(earlier, later) }
 
-// SameStart implements [platform.LogIdentity].
+// SameStart implements [platform.IncarnationComparer].
 func (Driver) SameStart(a, b string) bool { return multi.SameStart(a, b) }
 
 // ParseSegment accepts S0000123.LOG and S0000123. It rejects the empty extents

@@ -25,7 +25,7 @@ import (
 )
 
 // Driver implements [platform.Driver] and [platform.Tracker].
-type Driver struct{ platform.OpaqueIdentity }
+type Driver struct{ platform.OpaqueComparer }
 
 var _ platform.Tracker = Driver{}
 

@@ -179,7 +179,7 @@ func (e Env) CompareLog(ctx context.Context, writer connect.Writer, target mq.Ta
 	}
 	newest, _ := snap.VerifiedCopy(recovery.SegmentID{QueueManager: target.ManagerName(), Name: d.Extents[0]})
 	d.Diverged = e.madeElsewhere(ctx, target, newest) ||
-		len(d.Extents) > 1 && !snap.Identity.SameStart(newest.Incarnation, snap.Inventories[0].Incarnation) && e.startDiffers(ctx, writer, newest)
+		len(d.Extents) > 1 && !snap.Incarnations.SameStart(newest.Incarnation, snap.Inventories[0].Incarnation) && e.startDiffers(ctx, writer, newest)
 	return d
 }
 

@@ -38,7 +38,7 @@ func (e Env) CheckLocation(ctx context.Context, target mq.Target, snap snapshot.
 	if move := unexplainedMove(last, current, snap); move != "" {
 		return refuse(move, "If the log was not moved on purpose, correct the link or mount.")
 	}
-	other, err := e.impersonatedTarget(ctx, last, current, snap.Identity)
+	other, err := e.impersonatedTarget(ctx, last, current, snap.Incarnations)
 	if err != nil {
 		return nil, err
 	}
@@ -46,7 +46,7 @@ func (e Env) CheckLocation(ctx context.Context, target mq.Target, snap snapshot.
 		return refuse(fmt.Sprintf("its QMID no longer tells it from %s, so it could add and prune that target's copies", other),
 			"Unless it was restored from a backup of "+other+", check the connection and the host.")
 	}
-	others, err := e.sharingTargets(ctx, current, snap.Identity)
+	others, err := e.sharingTargets(ctx, current, snap.Incarnations)
 	if err != nil || len(others) == 0 {
 		return nil, err
 	}
@@ -70,7 +70,7 @@ func (e Env) RememberLocation(ctx context.Context, target mq.Target, snap snapsh
 	if reflect.DeepEqual(last, current) || unexplainedMove(last, current, snap) != "" {
 		return nil
 	}
-	if other, err := e.impersonatedTarget(ctx, last, current, snap.Identity); err != nil || other != "" {
+	if other, err := e.impersonatedTarget(ctx, last, current, snap.Incarnations); err != nil || other != "" {
 		return err
 	}
 	return e.Ledger.RecordLogLocation(ctx, current)
@@ -89,7 +89,7 @@ func (e Env) AcceptLocation(ctx context.Context, target mq.Target) (ledger.LogLo
 	if err != nil {
 		return ledger.LogLocation{}, err
 	}
-	others, err := e.sharingTargets(ctx, current, snap.Identity)
+	others, err := e.sharingTargets(ctx, current, snap.Incarnations)
 	if err != nil {
 		return ledger.LogLocation{}, err
 	}
@@ -141,7 +141,7 @@ func unexplainedMove(last, current ledger.LogLocation, snap snapshot.Snapshot) s
 		return fmt.Sprintf("the log directory %s now leads to %s; earlier runs found it in %s", current.Path, current.RealPath, last.RealPath)
 	case last.Inode == current.Inode:
 		return ""
-	case !snap.Identity.SameStart(last.Incarnation, current.Incarnation): // a failover, or a new disk
+	case !snap.Incarnations.SameStart(last.Incarnation, current.Incarnation): // a failover, or a new disk
 		return ""
 	case hasSameExtents(last, snap): // the storage was migrated online
 		return ""
@@ -178,15 +178,15 @@ func isSameTime(a, b time.Time) bool {
 
 // impersonatedTarget returns a configured target for which this one can pass now, but could not
 // before, or "". Only the QMID keeps apart the copies of queue managers that have one name.
-func (e Env) impersonatedTarget(ctx context.Context, last, current ledger.LogLocation, identity platform.LogIdentity) (string, error) {
+func (e Env) impersonatedTarget(ctx context.Context, last, current ledger.LogLocation, comparer platform.IncarnationComparer) (string, error) {
 	if last.Path == "" || last.Incarnation == current.Incarnation {
 		return "", nil
 	}
 	others, err := e.Ledger.OtherLogLocations(ctx, current.Target)
 	for _, other := range others {
 		_, isConfigured := e.Machines[other.Target]
-		passedBefore, _ := identity.SameManager(last.Incarnation, other.Incarnation)
-		passesNow, _ := identity.SameManager(current.Incarnation, other.Incarnation)
+		passedBefore, _ := comparer.SameManager(last.Incarnation, other.Incarnation)
+		passesNow, _ := comparer.SameManager(current.Incarnation, other.Incarnation)
 		if isConfigured && passesNow && !passedBefore {
 			return other.Target, nil
 		}
@@ -196,7 +196,7 @@ func (e Env) impersonatedTarget(ctx context.Context, last, current ledger.LogLoc
 
 // sharingTargets returns the other configured targets that have the same directory, except
 // those that an operator has accepted.
-func (e Env) sharingTargets(ctx context.Context, own ledger.LogLocation, identity platform.LogIdentity) ([]string, error) {
+func (e Env) sharingTargets(ctx context.Context, own ledger.LogLocation, comparer platform.IncarnationComparer) ([]string, error) {
 	candidates, err := e.Ledger.LogLocationsAt(ctx, own.RealPath)
 	if err != nil {
 		return nil, err
@@ -205,7 +205,7 @@ func (e Env) sharingTargets(ctx context.Context, own ledger.LogLocation, identit
 	for _, other := range candidates {
 		_, isConfigured := e.Machines[other.Target]
 		isAccepted := slices.Contains(own.SharedWith, other.Target) || slices.Contains(other.SharedWith, own.Target)
-		if other.Target != own.Target && isConfigured && !isAccepted && isSameDirectory(own, other, identity) {
+		if other.Target != own.Target && isConfigured && !isAccepted && isSameDirectory(own, other, comparer) {
 			names = append(names, other.Target)
 		}
 	}
@@ -214,13 +214,13 @@ func (e Env) sharingTargets(ctx context.Context, own ledger.LogLocation, identit
 
 // isSameDirectory compares two locations that have the same real path. Hosts and containers from
 // one image can have equal paths and inodes, and one host can have several names.
-func isSameDirectory(a, b ledger.LogLocation, identity platform.LogIdentity) bool {
-	isSameManager, _ := identity.SameManager(a.Incarnation, b.Incarnation)
+func isSameDirectory(a, b ledger.LogLocation, comparer platform.IncarnationComparer) bool {
+	isSameManager, _ := comparer.SameManager(a.Incarnation, b.Incarnation)
 	switch {
 	case a.Inode != b.Inode:
 		return false
 	case a.Machine != b.Machine:
-		return isSameManager && identity.SameStart(a.Incarnation, b.Incarnation)
+		return isSameManager && comparer.SameStart(a.Incarnation, b.Incarnation)
 	}
 	return isSameManager || a.Path != b.Path // two queue managers with one LogPath are in two containers
 }

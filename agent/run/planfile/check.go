@@ -54,9 +54,9 @@ type State struct {
 	PolicyDigest string
 	Plugin       record.Plugin
 	Inventories  []recovery.Inventory // from a fresh snapshot of the target
-	// Identity decides whether a log is still the one for which the plan was made. It
+	// Incarnations decides whether a log is still the one for which the plan was made. It
 	// compares their incarnations: identifiers that change when a log is re-created.
-	Identity        platform.LogIdentity
+	Incarnations    platform.IncarnationComparer
 	StablePositions bool // see [platform.Traits]
 }
 
@@ -81,7 +81,7 @@ func (p Plan) Check(now time.Time, saved Task, current State) error {
 			return saved.Reject(TargetUnknown, "there is no current data for queue manager %s", log.QueueManager)
 		}
 		inv := found[0]
-		if log.Incarnation == "" || !current.Identity.ContinuesLog(log.Incarnation, inv.Incarnation) {
+		if log.Incarnation == "" || !current.Incarnations.ContinuesLog(log.Incarnation, inv.Incarnation) {
 			return saved.Reject(IncarnationChanged, "%s was %q and is now %q", log.QueueManager, log.Incarnation, inv.Incarnation)
 		}
 		if why := log.regression(inv, current.StablePositions); why != "" {

@@ -53,7 +53,7 @@ func planFor(tb interface {
 // stateFor returns a current state with the plan's own policy and plugin, and the given
 // inventories.
 func stateFor(saved Plan, inventories ...recovery.Inventory) State {
-	return State{PolicyDigest: saved.Tasks[0].PolicyDigest, Plugin: journalPluginRecord, Inventories: inventories, Identity: platform.OpaqueIdentity{}}
+	return State{PolicyDigest: saved.Tasks[0].PolicyDigest, Plugin: journalPluginRecord, Inventories: inventories, Incarnations: platform.OpaqueComparer{}}
 }
 
 func planText(t *testing.T, saved Plan) []byte {
@@ -180,7 +180,7 @@ func FuzzParse(f *testing.F) {
 			t.Errorf("parse accepted %q, but Text() returns %q: %v", text, again, err)
 		}
 		for _, task := range read.Tasks {
-			_ = read.Check(read.Created, task, State{Identity: platform.OpaqueIdentity{}}) // must not panic
+			_ = read.Check(read.Created, task, State{Incarnations: platform.OpaqueComparer{}}) // must not panic
 		}
 	})
 }

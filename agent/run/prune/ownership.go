@@ -78,7 +78,7 @@ func (p *Options) storedCopies(ctx context.Context) ([]storedCopy, error) {
 // findOwn sets isOwn. A copy is the target's if the ledger shows that it was made for that target
 // alone. Where the ledger is silent, because the run was killed or has expired, the QMID decides.
 func findOwn(copies []storedCopy, target string, provenance ledger.Provenance) {
-	identities := slices.Clone(provenance.Lineages)
+	own := slices.Clone(provenance.Lineages)
 	var undecided []*storedCopy
 	for i := range copies {
 		c := &copies[i]
@@ -93,15 +93,15 @@ func findOwn(copies []storedCopy, target string, provenance ledger.Provenance) {
 		case !c.IsTrusted, isForOthers && !isForTarget:
 		case provenance.Runs[m.Run] && isForTarget && !isForOthers:
 			c.isOwn = true
-			identities = append(identities, m.Incarnation)
+			own = append(own, m.Incarnation)
 		case provenance.Runs[m.Run], m.Created.Before(provenance.Expired):
 			undecided = append(undecided, c)
 		}
 	}
-	slices.Sort(identities)
-	identities = slices.Compact(identities)
+	slices.Sort(own)
+	own = slices.Compact(own)
 	for _, c := range undecided {
-		c.isOwn = slices.ContainsFunc(identities, c.belongsTo)
+		c.isOwn = slices.ContainsFunc(own, c.belongsTo)
 	}
 }
 
@@ -109,10 +109,10 @@ func findOwn(copies []storedCopy, target string, provenance ledger.Provenance) {
 // manager, that has the given incarnation.
 func (c storedCopy) belongsTo(incarnation string) bool {
 	m := c.Manifest
-	identity := drivers.StoredIdentity()
-	same, known := identity.SameLog(m.Incarnation, incarnation, m.Segment)
+	comparer := drivers.StoredComparer()
+	same, known := comparer.SameLog(m.Incarnation, incarnation, m.Segment)
 	if m.Document != nil {
-		same, known = identity.SameManager(m.Incarnation, incarnation)
+		same, known = comparer.SameManager(m.Incarnation, incarnation)
 	}
 	return same && known
 }

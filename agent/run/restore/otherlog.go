@@ -35,7 +35,7 @@ func (r *restorer) excludeDiverged(ctx context.Context, writer connect.Writer, s
 	var kept []storedSegment
 	for _, seg := range wanted {
 		_, exists := snap.Segment(seg.id())
-		same, _ := snap.Identity.SameLog(snap.Forked, seg.copies[0].Incarnation, seg.id().Name)
+		same, _ := snap.Incarnations.SameLog(snap.Forked, seg.copies[0].Incarnation, seg.id().Name)
 		switch {
 		case same || exists || seg.byChecksum:
 			kept = append(kept, seg)
@@ -85,7 +85,7 @@ func (r *restorer) unknownLogError(stored []storedSegment, snap snapshot.Snapsho
 	for _, seg := range stored {
 		c := seg.copies[0]
 		i := slices.IndexFunc(logs, func(log []recovery.Copy) bool {
-			same, _ := snap.Identity.SameLog(log[0].Incarnation, c.Incarnation, c.Segment.Name)
+			same, _ := snap.Incarnations.SameLog(log[0].Incarnation, c.Incarnation, c.Segment.Name)
 			return same
 		})
 		if i < 0 {
@@ -117,9 +117,9 @@ func (seg storedSegment) isNamedWithChecksum(argument string) bool {
 // checksum. That is so if an argument NAME@CHECKSUM names it, or if it lies in a range
 // FIRST@CHECKSUM..LAST and belongs to the same log as the copy FIRST@CHECKSUM.
 // rangeStarts maps each such argument to that copy.
-func (seg storedSegment) selectedByChecksum(arguments []string, rangeStarts map[string]recovery.Copy, identity platform.LogIdentity) bool {
+func (seg storedSegment) selectedByChecksum(arguments []string, rangeStarts map[string]recovery.Copy, comparer platform.IncarnationComparer) bool {
 	for argument, start := range rangeStarts {
-		if same, _ := identity.SameLog(start.Incarnation, seg.copies[0].Incarnation, seg.id().Name); same && coversExtent(argument, seg.id().Name) {
+		if same, _ := comparer.SameLog(start.Incarnation, seg.copies[0].Incarnation, seg.id().Name); same && coversExtent(argument, seg.id().Name) {
 			return true
 		}
 	}
@@ -155,7 +155,7 @@ func restorableExtents(all []storedSegment, snap snapshot.Snapshot, arguments []
 	for _, seg := range all {
 		for _, c := range seg.copies {
 			seg.copies = []recovery.Copy{c}
-			seg.byChecksum = seg.selectedByChecksum(arguments, rangeStarts, snap.Identity)
+			seg.byChecksum = seg.selectedByChecksum(arguments, rangeStarts, snap.Incarnations)
 			byName[c.Segment.Name] = append(byName[c.Segment.Name], seg)
 		}
 	}

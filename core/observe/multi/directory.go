@@ -41,7 +41,7 @@ var otherProducts = []struct {
 func (r *logReader) readDirectory() {
 	path, reported := r.logDirectory()
 	r.facts.Log.Directory = path
-	r.identity.directory = mqini.LogDir(path)
+	r.incarnation.directory = mqini.LogDir(path)
 	files, ok := r.listDirectory(path)
 	if !ok {
 		return

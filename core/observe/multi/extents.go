@@ -178,7 +178,7 @@ func (r *logReader) readLinearLog() {
 	if r.status.kind == statusOK { // otherwise it has been checked
 		r.checkRunning()
 	}
-	r.readIdentity()
+	r.readIncarnation()
 	r.readPoints()
 	r.readDirectory()
 	r.checkManualManagement()
@@ -200,11 +200,11 @@ type logReader struct {
 	observe.Observer
 	facts ExtentFacts
 
-	status    status       // the first reading of DISPLAY QMSTATUS
-	settings  logSettings  // from qm.ini
-	isRunning bool         // the queue manager is running on this host
-	identity  identity     // identifies the log among others with the same extent names
-	created   mq.Timestamp // when the log was created; zero if unknown
+	status      status       // the first reading of DISPLAY QMSTATUS
+	settings    logSettings  // from qm.ini
+	isRunning   bool         // the queue manager is running on this host
+	incarnation incarnation  // identifies the log among others with the same extent names
+	created     mq.Timestamp // when the log was created; zero if unknown
 
 	current, restart, media extentPoint // from the first reading
 

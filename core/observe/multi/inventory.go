@@ -33,7 +33,7 @@ func (r *logReader) buildInventory() {
 		firstPreformatted, _ = slices.BinarySearchFunc(extents, 1, func(extent extentAtOffset, offset int) int { return cmp.Compare(extent.offset, offset) })
 	}
 	inv := r.Inventory
-	inv.Incarnation = r.identity.String()
+	inv.Incarnation = r.incarnation.String()
 	inv.Segments = r.buildSegments(extents[:firstPreformatted], states, oldest, newest)
 	for _, extent := range extents[firstPreformatted:] {
 		inv.Segments = append(inv.Segments, r.segmentOf(extent, recovery.Empty))

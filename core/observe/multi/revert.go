@@ -17,7 +17,7 @@ import (
 const maxOffsetAhead = 1_000_000
 
 // detectRevert finds out whether the log has diverged from what earlier runs observed or
-// archived, and then starts a new timeline; see [identity]. extents are those on disk,
+// archived, and then starts a new timeline; see [incarnation]. extents are those on disk,
 // oldest first.
 //
 // The exact point of divergence is unknown. But mqhk deletes nothing that it has not
@@ -29,12 +29,12 @@ func (r *logReader) detectRevert(extents []extentAtOffset) {
 	if len(extents) > 0 {
 		oldest = min(extents[0].offset, 0)
 	}
-	forked := r.identity.fork(timeline{r.Observed.UTC().Format(timelineLayout), mq.WrapExtentNumber(r.origin + oldest)})
+	forked := r.incarnation.fork(timeline{r.Observed.UTC().Format(timelineLayout), mq.WrapExtentNumber(r.origin + oldest)})
 	if r.reportPointsMovedBack() || r.reportRevertShownByCopies(oldest) {
 		r.facts.Reverted = true
-		r.identity = forked
+		r.incarnation = forked
 	}
-	r.facts.Lineage = r.identity.lineage()
+	r.facts.Lineage = r.incarnation.lineage()
 	r.facts.Forked = forked.lineage()
 }
 
@@ -126,16 +126,16 @@ func (s logStart) isClearlyAfter(earlier logStart) bool {
 // on, which a new timeline would disown.
 func (r *logReader) reportRevertShownByCopies(oldest int) bool {
 	const causes = "the queue manager was cold-started or restored from a backup, or a clone of it uses the store"
-	start := parseLogStart(r.identity.logStart)
+	start := parseLogStart(r.incarnation.logStart)
 	for _, c := range r.Copies {
 		_, number, _ := mq.ParseExtent(c.Segment.Name) // validated by extentCopyRules
 		offset := r.offsetOf(number)
 		if !c.Verified || offset < oldest || offset >= maxOffsetAhead {
 			continue
 		}
-		copied := parseIdentity(c.Incarnation)
+		copied := parseIncarnation(c.Incarnation)
 		// Without QMIDs, a copy that has a log start counts as this queue manager's.
-		if same, known := r.identity.sameLog(copied, number); !same || !known && (copied.logStart == "" || r.identity.qmid != "") {
+		if same, known := r.incarnation.sameLog(copied, number); !same || !known && (copied.logStart == "" || r.incarnation.qmid != "") {
 			continue
 		}
 		switch {
@@ -145,7 +145,7 @@ func (r *logReader) reportRevertShownByCopies(oldest int) bool {
 			return true
 		case start.contradicts(parseLogStart(copied.logStart)):
 			r.AddFinding(finding.RecoveryPointWentBack, "the log start (LOGSTRDA, LOGSTRTI, LOGSTRL) was %s when %s was archived and is now %s: %s",
-				copied.logStart, c.Segment, r.identity.logStart, causes)
+				copied.logStart, c.Segment, r.incarnation.logStart, causes)
 			return true
 		}
 	}

@@ -21,9 +21,9 @@ import (
 // inventory (the list of a log's segments and of what recovery needs) per queue manager.
 type Snapshot struct {
 	platform.Snapshot
-	Identity        platform.LogIdentity // tells whether two snapshots show the same log
-	StablePositions bool                 // whether log positions from different snapshots can be compared, as on z/OS
-	StartTime       string               // start time of the queue manager; empty if unknown or not queried
+	Incarnations    platform.IncarnationComparer // tells whether two snapshots show the same log
+	StablePositions bool                         // whether log positions from different snapshots can be compared, as on z/OS
+	StartTime       string                       // start time of the queue manager; empty if unknown or not queried
 
 	index recovery.Index
 }
@@ -36,7 +36,7 @@ func Take(ctx context.Context, querier mq.Querier, target mq.Target, retention p
 		return Snapshot{}, err
 	}
 	s := New(observed)
-	s.Identity = driver
+	s.Incarnations = driver
 	s.StablePositions = driver.Traits().StablePositions
 	return s, nil
 }
@@ -175,8 +175,8 @@ type Baseline struct {
 func (snap Snapshot) Baseline() Baseline {
 	baseline := Baseline{realDirectory: snap.RealDirectory, startTime: snap.StartTime}
 	for _, inv := range snap.Inventories {
-		identity := recovery.Inventory{QueueManager: inv.QueueManager, Incarnation: inv.Incarnation, Required: inv.Required}
-		baseline.inventories = append(baseline.inventories, identity)
+		reduced := recovery.Inventory{QueueManager: inv.QueueManager, Incarnation: inv.Incarnation, Required: inv.Required}
+		baseline.inventories = append(baseline.inventories, reduced)
 	}
 	return baseline
 }
@@ -259,7 +259,7 @@ type Need struct {
 func (snap Snapshot) NeedOf(c recovery.Copy) Need {
 	inv := snap.Inventories[0]
 	place, isPlaced := snap.Locate(c)
-	switch same, _ := snap.Identity.SameLog(c.Incarnation, inv.Incarnation, c.Segment.Name); {
+	switch same, _ := snap.Incarnations.SameLog(c.Incarnation, inv.Incarnation, c.Segment.Name); {
 	case !same && !isPlaced:
 		return Need{Reason: "it belongs to another log or queue manager of this name"}
 	case !inv.HasRecoveryPoints() || len(inv.Segments) == 0:
@@ -368,6 +368,6 @@ func (snap Snapshot) CheckRoom(space observe.PoolSpace, sizes []int64) (warning 
 
 // IsOfLog reports whether a copy may belong to the observed log.
 func (snap Snapshot) IsOfLog(c recovery.Copy) bool {
-	same, _ := snap.Identity.SameLog(snap.Inventories[0].Incarnation, c.Incarnation, c.Segment.Name)
+	same, _ := snap.Incarnations.SameLog(snap.Inventories[0].Incarnation, c.Incarnation, c.Segment.Name)
 	return same
 }

@@ -56,7 +56,7 @@ func TestNeedOf(t *testing.T) {
 	} {
 		inv := recovery.Inventory{Segments: make([]recovery.Segment, 1), Required: test.ranges, Copies: make([]recovery.Copy, 1)}
 		snap := New(platform.Snapshot{Inventories: []recovery.Inventory{inv}})
-		snap.Identity = platform.OpaqueIdentity{}
+		snap.Incarnations = platform.OpaqueComparer{}
 		snap.Locate = func(recovery.Copy) (recovery.Place, bool) {
 			return recovery.Place{End: test.end, Certain: !test.uncertain}, !test.unplaced
 		}

@@ -11,8 +11,8 @@ import (
 	"github.com/mqhk/mqhk/core/queries"
 )
 
-// identity distinguishes a queue manager's log from other logs that have the same extent
-// names. Its string form, the incarnation, is stored in the manifest of each copy:
+// incarnation distinguishes a queue manager's log from other logs that have the same extent
+// names. Its string form is stored in the manifest of each copy:
 //
 //	qmid=QM1_2024-01-01_12.00.00; log=/var/mqm/log/QM1; begun=2024-01-01 12.00.00 0:0:0:4820
 //
@@ -24,7 +24,7 @@ import (
 //
 // The QMID and the timelines together are the log's lineage. The agent stores it beside
 // the log, and in the ledger with each recovery point.
-type identity struct {
+type incarnation struct {
 	qmid      string // the name and creation time of the queue manager
 	directory string // the log directory without its subdirectory "active"
 	logStart  string // LOGSTRDA, LOGSTRTI and LOGSTRL, which move forward at every restart
@@ -35,18 +35,18 @@ type identity struct {
 // unknown stands for a QMID or a timeline that cannot be determined. It matches no copy.
 const unknown = "unknown"
 
-// identityField is one "key=value" part of an incarnation.
-type identityField struct {
+// incarnationField is one "key=value" part of an incarnation.
+type incarnationField struct {
 	key   string
 	value *string
 }
 
-func (i *identity) fields() [5]identityField {
-	return [...]identityField{{"qmid=", &i.qmid}, {"log=", &i.directory}, {"begun=", &i.logStart}, {"started=", &i.started}, {"timelines=", &i.timelines}}
+func (i *incarnation) fields() [5]incarnationField {
+	return [...]incarnationField{{"qmid=", &i.qmid}, {"log=", &i.directory}, {"begun=", &i.logStart}, {"started=", &i.started}, {"timelines=", &i.timelines}}
 }
 
-// String formats the known parts as an incarnation.
-func (i identity) String() string {
+// String formats the known parts.
+func (i incarnation) String() string {
 	var parts []string
 	for _, f := range i.fields() {
 		if *f.value != "" {
@@ -56,9 +56,9 @@ func (i identity) String() string {
 	return strings.Join(parts, "; ")
 }
 
-func parseIdentity(incarnation string) identity {
-	var i identity
-	for part := range strings.SplitSeq(incarnation, "; ") {
+func parseIncarnation(text string) incarnation {
+	var i incarnation
+	for part := range strings.SplitSeq(text, "; ") {
 		for _, f := range i.fields() {
 			if value, ok := strings.CutPrefix(part, f.key); ok {
 				*f.value = value
@@ -70,14 +70,14 @@ func parseIdentity(incarnation string) identity {
 
 // lineage returns the parts that a restart or a move does not change, or "" if they are
 // not known.
-func (i identity) lineage() string {
+func (i incarnation) lineage() string {
 	if i.qmid == unknown {
 		return ""
 	}
-	return identity{qmid: i.qmid, timelines: i.timelines}.String()
+	return incarnation{qmid: i.qmid, timelines: i.timelines}.String()
 }
 
-// timeline is one element of identity.timelines.
+// timeline is one element of incarnation.timelines.
 type timeline struct {
 	id    string // when the divergence was detected, in timelineLayout
 	first int    // the number of its first extent
@@ -87,7 +87,7 @@ const timelineLayout = "2006-01-02T15:04:05.999999999Z"
 
 func (t timeline) String() string { return t.id + "@" + mq.ExtentName(t.first) }
 
-func (i identity) parseTimelines() []timeline {
+func (i incarnation) parseTimelines() []timeline {
 	var list []timeline
 	for text := range strings.SplitSeq(i.timelines, ",") {
 		id, extent, _ := strings.Cut(text, "@")
@@ -100,7 +100,7 @@ func (i identity) parseTimelines() []timeline {
 
 // timelineOf returns the timeline to which an extent belongs, or the zero timeline if the
 // extent precedes every divergence.
-func (i identity) timelineOf(number int) timeline {
+func (i incarnation) timelineOf(number int) timeline {
 	for _, t := range slices.Backward(i.parseTimelines()) {
 		if mq.ExtentDistance(t.first, number) >= 0 {
 			return t
@@ -109,9 +109,9 @@ func (i identity) timelineOf(number int) timeline {
 	return timeline{}
 }
 
-// fork returns the identity with a new timeline, which replaces those that begin at or
+// fork returns the incarnation with a new timeline, which replaces those that begin at or
 // after its first extent.
-func (i identity) fork(next timeline) identity {
+func (i incarnation) fork(next timeline) incarnation {
 	var kept []string
 	for _, t := range i.parseTimelines() {
 		if mq.ExtentDistance(t.first, next.first) > 0 {
@@ -123,7 +123,7 @@ func (i identity) fork(next timeline) identity {
 }
 
 // divergedAt returns when the newest timeline began, or the zero time.
-func (i identity) divergedAt() time.Time {
+func (i incarnation) divergedAt() time.Time {
 	var at time.Time
 	for _, t := range i.parseTimelines() {
 		at, _ = time.Parse(timelineLayout, t.id)
@@ -135,12 +135,12 @@ func (i identity) divergedAt() time.Time {
 // describe. If there is no evidence either way, same is true and known is false.
 func SameLog(a, b, extent string) (same, known bool) {
 	_, number, _ := mq.ParseExtent(extent)
-	return parseIdentity(a).sameLog(parseIdentity(b), number)
+	return parseIncarnation(a).sameLog(parseIncarnation(b), number)
 }
 
 // SameManager is like [SameLog], but ignores timelines.
 func SameManager(a, b string) (same, known bool) {
-	return parseIdentity(a).sameManager(parseIdentity(b))
+	return parseIncarnation(a).sameManager(parseIncarnation(b))
 }
 
 // ContinuesLog reports whether the incarnations from two observations are known to
@@ -149,7 +149,7 @@ func ContinuesLog(earlier, later string) bool {
 	if earlier == later {
 		return true
 	}
-	before, after := parseIdentity(earlier), parseIdentity(later)
+	before, after := parseIncarnation(earlier), parseIncarnation(later)
 	same, known := before.sameManager(after)
 	logStartWentBack := parseLogStart(after.logStart).contradicts(parseLogStart(before.logStart))
 	return same && known && before.timelines == after.timelines && !logStartWentBack
@@ -158,22 +158,22 @@ func ContinuesLog(earlier, later string) bool {
 // SameStart reports whether two incarnations show that the queue manager was not restarted
 // between them.
 func SameStart(a, b string) bool {
-	x, y := parseIdentity(a), parseIdentity(b)
+	x, y := parseIncarnation(a), parseIncarnation(b)
 	return x.started != "" && x.started == y.started && x.logStart == y.logStart
 }
 
-func (i identity) sameLog(other identity, extentNumber int) (same, known bool) {
+func (i incarnation) sameLog(other incarnation, extentNumber int) (same, known bool) {
 	if i.timelines != other.timelines && i.timelineOf(extentNumber) != other.timelineOf(extentNumber) {
 		return false, true
 	}
 	return i.sameManager(other)
 }
 
-// sameManager reports whether both identities belong to the same queue manager. The QMIDs
+// sameManager reports whether both incarnations belong to the same queue manager. The QMIDs
 // decide if both are known. Otherwise, different log directories show that the queue
 // managers differ, and equal log starts show that they are the same. Without either, same
 // is true and known is false.
-func (i identity) sameManager(other identity) (same, known bool) {
+func (i incarnation) sameManager(other incarnation) (same, known bool) {
 	switch {
 	case i.qmid != "" && other.qmid != "":
 		return i.qmid == other.qmid, true
@@ -183,50 +183,50 @@ func (i identity) sameManager(other identity) (same, known bool) {
 	return true, i.logStart != "" && i.logStart == other.logStart
 }
 
-// readIdentity reads the QMID and the log start.
-func (r *logReader) readIdentity() {
+// readIncarnation reads the QMID and the log start.
+func (r *logReader) readIncarnation() {
 	date, _ := r.status.attribute("LOGSTRDA")
 	timeOfDay, _ := r.status.attribute("LOGSTRTI")
 	position, _ := r.status.attribute("LOGSTRL")
-	r.identity.logStart = strings.Join(strings.Fields(date+" "+timeOfDay+" "+position), " ")
+	r.incarnation.logStart = strings.Join(strings.Fields(date+" "+timeOfDay+" "+position), " ")
 	date, _ = r.status.attribute("STARTDA")
 	timeOfDay, _ = r.status.attribute("STARTTI")
-	r.identity.started = strings.TrimSpace(date + " " + timeOfDay)
+	r.incarnation.started = strings.TrimSpace(date + " " + timeOfDay)
 	if body, ok := r.Try(mq.MQSC, queries.QMID); ok {
-		r.identity.qmid = observe.ParseQMID(body, r.Target.Name)
-		r.facts.Created = observe.CreationTime(r.identity.qmid)
+		r.incarnation.qmid = observe.ParseQMID(body, r.Target.Name)
+		r.facts.Created = observe.CreationTime(r.incarnation.qmid)
 	}
-	if r.identity.qmid == "" {
+	if r.incarnation.qmid == "" {
 		r.notChecked("whether the queue manager was re-created: %s returned no QMID%s", queries.QMID, colonSuffix(r.FailureReasons(queries.QMID)))
 	}
 }
 
-// resolveLineage completes the identity with what the queue manager does not report: its
+// resolveLineage completes the incarnation with what the queue manager does not report: its
 // timelines and, while it is stopped, its QMID. They come from the file beside the log or
 // else from the ledger, and never from a store, which other queue managers may share. It
 // then drops the recovery points that were observed in other logs.
 func (r *logReader) resolveLineage() {
 	switch lineage := r.knownLineage(); {
 	case lineage != "":
-		found := parseIdentity(lineage)
-		r.identity.qmid = found.qmid
-		r.identity.timelines = found.timelines
+		found := parseIncarnation(lineage)
+		r.incarnation.qmid = found.qmid
+		r.incarnation.timelines = found.timelines
 	case !r.isRunning:
-		if r.identity.qmid == "" {
-			r.identity.qmid = unknown
+		if r.incarnation.qmid == "" {
+			r.incarnation.qmid = unknown
 		}
 	default:
 		r.distrustDivergedCopies()
 	}
 	// A creation time in the future is ignored: it would hide all history.
-	if at := observe.CreationTime(r.identity.qmid); !r.Observed.IsZero() && !r.WallTime(r.Observed).Before(at.Time) {
+	if at := observe.CreationTime(r.incarnation.qmid); !r.Observed.IsZero() && !r.WallTime(r.Observed).Before(at.Time) {
 		r.created = at
 	}
 	r.PastPoints = slices.DeleteFunc(r.PastPoints, func(past observe.PastPoint) bool {
 		if past.Lineage == "" {
 			return r.predatesLog(past.At)
 		}
-		return past.Lineage != r.identity.lineage()
+		return past.Lineage != r.incarnation.lineage()
 	})
 }
 
@@ -237,7 +237,7 @@ func (r *logReader) knownLineage() string {
 		candidates = append(candidates, past.Lineage)
 	}
 	for _, lineage := range candidates {
-		if lineage != "" && (r.identity.qmid == "" || r.identity.qmid == parseIdentity(lineage).qmid) {
+		if lineage != "" && (r.incarnation.qmid == "" || r.incarnation.qmid == parseIncarnation(lineage).qmid) {
 			return lineage
 		}
 	}
@@ -249,9 +249,9 @@ func (r *logReader) knownLineage() string {
 // first divergence can be used.
 func (r *logReader) distrustDivergedCopies() {
 	for _, c := range r.Copies {
-		other := parseIdentity(c.Incarnation)
-		if list := other.parseTimelines(); len(list) > 0 && other.qmid == r.identity.qmid && r.identity.timelineOf(list[0].first).id == "" {
-			r.identity = r.identity.fork(timeline{unknown, list[0].first})
+		other := parseIncarnation(c.Incarnation)
+		if list := other.parseTimelines(); len(list) > 0 && other.qmid == r.incarnation.qmid && r.incarnation.timelineOf(list[0].first).id == "" {
+			r.incarnation = r.incarnation.fork(timeline{unknown, list[0].first})
 		}
 	}
 }
@@ -259,7 +259,7 @@ func (r *logReader) distrustDivergedCopies() {
 // predatesLog reports whether a time is before the creation or the last divergence of
 // this log.
 func (r *logReader) predatesLog(at time.Time) bool {
-	return r.beforeCreation(at) || at.Before(r.identity.divergedAt())
+	return r.beforeCreation(at) || at.Before(r.incarnation.divergedAt())
 }
 
 // beforeCreation reports whether a time is before the creation of this log.
