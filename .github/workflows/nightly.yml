@@ -53,7 +53,7 @@ jobs:
           path: |
             /go/pkg/mod
             ~/.cache/go-build
-      - uses: mamba-org/setup-micromamba@v2 # installs PowerShell and the release tools
+      - uses: mamba-org/setup-micromamba@v2 # installs the release tools
         with:
           init-shell: none
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"

@@ -43,7 +43,7 @@ type Driver interface {
 	Condition(ctx context.Context, querier mq.Querier, target mq.Target, asp int) (observe.Condition, error)
 
 	// Commands returns the commands that perform a delete, archive or mark-archived
-	// action, for a script that an operator runs by hand. It returns none for an action
+	// action, for reports and scripts. It returns none for an action
 	// that only mqhk can perform. unsaved is set if the segment was never saved.
 	Commands(action sdk.Action, unsaved bool, store connect.Store) ([]sdk.Command, error)
 

@@ -10,7 +10,6 @@ import (
 
 	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/report/internal/summary"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/humanize"
@@ -19,12 +18,12 @@ import (
 )
 
 // tasks groups the plans of a target. A group has several only if they are alternatives.
-func (o overview) tasks(t target) (groups []summary.Group) {
+func (o overview) tasks(t target) (groups []planGroup) {
 	if o.DryRun {
-		return summary.GroupTargets(t.plans)
+		return groupPlans(t.plans)
 	}
 	for i := range t.plans {
-		groups = append(groups, summary.Group{Plans: t.plans[i : i+1]})
+		groups = append(groups, planGroup{Plans: t.plans[i : i+1]})
 	}
 	return groups
 }
@@ -33,7 +32,7 @@ func (o overview) tasks(t target) (groups []summary.Group) {
 // alternatives.
 func (o overview) addDetails(d *document, t target) {
 	for _, g := range o.tasks(t) {
-		if g.HasAlternatives() && !g.Plans[0].HasNoLog() {
+		if g.hasAlternatives() && !g.Plans[0].HasNoLog() {
 			d.addHeading(fmt.Sprintf("%s (%s): comparison of %d policies", t.name, g.Plans[0].Platform, len(g.Plans)))
 			d.addTable(effectTable(g))
 		}
@@ -67,7 +66,7 @@ func (o overview) addPlan(d *document, plan record.Target) {
 	if o.hasCounts() && !plan.HasNoLog() {
 		addRecoveryPoints(d, plan)
 		addSegments(d, plan, o.IsDryRun(plan))
-		d.addTableSection("Effect of the plan", effectTable(summary.Group{Plans: []record.Target{plan}}))
+		d.addTableSection("Effect of the plan", effectTable(planGroup{Plans: []record.Target{plan}}))
 	}
 	d.addTableSection("FDC probes", probeTable(plan.Objects))
 	plan.Objects = slices.DeleteFunc(slices.Clone(plan.Objects), isProbe)
@@ -80,7 +79,8 @@ func (o overview) addPlan(d *document, plan record.Target) {
 		d.addTableSection("Attributes of "+object.Kind+" "+joinTexts(" of ", object.Name, object.Owner), pairs(attributes...))
 	}
 	d.addSubheading("Actions")
-	if d.addTable(actionTable(plan)); len(plan.Actions) == 0 {
+	d.addTable(actionTable(plan))
+	if len(plan.Actions) == 0 {
 		d.addParagraph(plain("None."))
 	}
 	d.addTableSection("Files", fileTable(plan))
@@ -97,7 +97,7 @@ func (o overview) addPlan(d *document, plan record.Target) {
 // addRecoveryPoints lists the recovery points, and how to check them without mqhk.
 func addRecoveryPoints(d *document, plan record.Target) {
 	t := table{Header: []string{"point", segmentNoun(plan.Platform), "oldest entry", "source"}}
-	for _, p := range summary.RecoveryPoints(plan) {
+	for _, p := range recoveryPoints(plan) {
 		if p.Point == nil {
 			t.Rows = append(t.Rows, []cell{plain(p.Name), styled(toneWarning, "unknown"), plain("-"), plain("-")})
 			continue
@@ -135,13 +135,14 @@ func scenarioCell(s record.Scenario) cell {
 
 // effectTable has a column for each plan, with the space that it frees and its effect on
 // recovery.
-func effectTable(g summary.Group) table {
+func effectTable(g planGroup) table {
 	t := table{Header: []string{"after the plan"}}
 	for _, name := range slices.Concat([]string{"eligible for deletion", "waiting for a store", "to archive", "deferred", "kept", "space still in use"}, scenarioNames) {
 		t.Rows = append(t.Rows, row(name))
 	}
 	for _, plan := range g.Plans {
-		t.Header, t.flexible = append(t.Header, g.Label(plan)), append(t.flexible, len(t.Header))
+		t.flexible = append(t.flexible, len(t.Header))
+		t.Header = append(t.Header, g.label(plan))
 		n := plan.Totals
 		guarantee := plan.Recovery.Guarantee
 		column := row(fmt.Sprintf("%d, freeing %s", n.Delete-n.Waiting, humanize.Bytes(n.BytesFreed-n.BytesWaiting)), strconv.Itoa(n.Waiting),
@@ -219,7 +220,7 @@ func isSegmentAction(a record.Action) bool {
 
 func outcomeCell(a record.Action) cell {
 	tones := map[sdk.State]tone{sdk.Done: toneGood, sdk.Failed: toneError, sdk.Unknown: toneError, sdk.Pending: toneWarning, sdk.Retry: toneWarning, sdk.Skipped: toneWarning}
-	return styled(tones[a.Outcome], string(summary.Outcome(a)))
+	return styled(tones[a.Outcome], string(outcomeOf(a)))
 }
 
 // actionTable lists the actions. Those on segments share a row if they have the same kind

@@ -16,7 +16,6 @@ import (
 	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report/chart"
-	"github.com/mqhk/mqhk/agent/report/internal/summary"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/internal/repeat"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -142,11 +141,13 @@ func renderHTML(o overview, options Options, maxSize int) (string, error) {
 	for _, t := range o.targets {
 		var section template.HTML
 		if room >= 0 {
-			if section, err = executeTemplate("target", o.section(t, page.Anchors[t.name])); err != nil {
+			section, err = executeTemplate("target", o.section(t, page.Anchors[t.name]))
+			if err != nil {
 				return "", err
 			}
 		}
-		if room -= len(section); room >= 0 {
+		room -= len(section)
+		if room >= 0 {
 			page.Sections = append(page.Sections, section)
 			page.Omitted--
 			continue
@@ -273,14 +274,14 @@ func (o overview) section(t target, id string) targetSection {
 		case first.HasNoLog():
 			d.addTable(probeTable(first.Objects))
 			d.addTable(objectSummary(slices.DeleteFunc(slices.Clone(first.Objects), isProbe)))
-		case g.HasAlternatives():
+		case g.hasAlternatives():
 			d.addTable(effectTable(g))
 		default:
 			d.addTable(segmentSummary(first, o.IsDryRun(first)))
 		}
 		for _, plan := range g.Plans {
 			if o.hasCounts() {
-				addCommands(d, plan, g.Label(plan))
+				addCommands(d, plan, g.label(plan))
 			}
 			o.addReclaim(d, plan)
 			details := block{Kind: foldedBlock, cell: plain(joinTexts(" of policy ", "Details", plan.Policy))}
@@ -307,7 +308,8 @@ func addCommands(d *document, plan record.Target, policy string) {
 	forSegments := 0
 	for _, a := range plan.Actions {
 		if isSegmentAction(a) {
-			if forSegments++; forSegments > maxSegmentCommands {
+			forSegments++
+			if forSegments > maxSegmentCommands {
 				continue
 			}
 		}
@@ -324,18 +326,22 @@ func addCommands(d *document, plan record.Target, policy string) {
 		d.addParagraph(styled(toneDim, "Not shown: "+humanize.Count(more, "more action")+". The details below summarize them, and --format json lists all."))
 	}
 	if forSegments > 0 && plan.ReadBack == nil {
-		d.addParagraph(styled(toneDim, "Do not copy these commands: they depend on checks that an apply makes. To work by hand, use --format script."))
+		warning := "Do not copy these commands: they depend on checks that an apply makes."
+		if hasScript(plan) {
+			warning += " To work by hand, use --format script."
+		}
+		d.addParagraph(styled(toneDim, warning))
 	}
 }
 
 // addCharts adds a timeline of each log in plan, which is one of the plans in g, and the
 // charts of its plugin.
-func addCharts(d *document, g summary.Group, plan record.Target) {
+func addCharts(d *document, g planGroup, plan record.Target) {
 	for _, manager := range repeat.Distinct(plan.Segments, func(s record.Segment) string { return s.QueueManager }) {
 		var logs []chart.Log
 		for _, p := range g.Plans {
 			if own := slices.DeleteFunc(slices.Clone(p.Segments), func(s record.Segment) bool { return s.QueueManager != manager }); len(own) > 0 {
-				logs = append(logs, chart.Log{Name: g.Label(p), Segments: own})
+				logs = append(logs, chart.Log{Name: g.label(p), Segments: own})
 			}
 		}
 		points := slices.DeleteFunc(slices.Clone(plan.Recovery.Points), func(p record.Point) bool { return p.QueueManager != manager })

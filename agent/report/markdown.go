@@ -2,8 +2,6 @@ package report
 
 import (
 	"strings"
-
-	"github.com/mqhk/mqhk/agent/report/internal/plaintext"
 )
 
 // renderMarkdown renders a document as GitHub Flavored Markdown. All text is escaped, so
@@ -46,10 +44,9 @@ func markdownCode(lines []string) []string {
 }
 
 func markdownTable(t table) []string {
-	// Markdown requires a header.
-	header := make([]cell, len(t.Rows[0]))
-	rule := "|"
+	header := make([]cell, len(t.Rows[0])) // Markdown requires a header
 	copy(header, row(t.Header...))
+	rule := "|"
 	for i := range header {
 		if t.Numeric[i] {
 			rule += " --: |"
@@ -84,7 +81,7 @@ func markdownCell(c cell) string {
 // escapeMarkdown returns text as one line in which nothing is interpreted as inline
 // markup, the start of a list or rule, or an automatic link.
 func escapeMarkdown(text string) string {
-	text = strings.TrimSpace(plaintext.EscapeControl(text))
+	text = strings.TrimSpace(escapeControl(text))
 	var out strings.Builder
 	for i, r := range text {
 		switch {

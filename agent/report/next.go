@@ -77,7 +77,9 @@ func addNextCommands(d *document, o overview, options Options) {
 			suggest("choose one policy", inv.selection("plan", inv.Targets)...)
 		}
 	case len(rec.Run.Transcripts) > 0:
-		suggest("print the commands", append(inv.selection("plan", inv.Targets), "--format", "script")...)
+		if slices.ContainsFunc(rec.Targets, hasScript) {
+			suggest("print the commands", append(inv.selection("plan", inv.Targets), "--format", "script")...)
+		}
 	case needsFirstRun:
 		suggest("record the first run, which never deletes", inv.selection("run", inv.Targets)...)
 	case !slices.ContainsFunc(rec.Targets, wouldApply):

@@ -8,7 +8,6 @@ import (
 
 	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/report/internal/summary"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/repeat"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -45,11 +44,11 @@ func newOverview(rec record.Record, invocation Invocation) overview {
 		t := target{result: newResult(rec, plans, "")}
 		t.rows = []result{t.result}
 		// The tasks of an apply run one after the other, so they are never alternatives.
-		if groups := summary.GroupTargets(plans); rec.DryRun && slices.ContainsFunc(groups, summary.Group.HasAlternatives) {
+		if groups := groupPlans(plans); rec.DryRun && slices.ContainsFunc(groups, planGroup.hasAlternatives) {
 			o.hasAlternatives = true
 			t.rows = nil
 			label := func(p record.Target) string {
-				return groups[slices.IndexFunc(groups, func(g summary.Group) bool { return g.Plans[0].Plugin == p.Plugin })].Label(p)
+				return groups[slices.IndexFunc(groups, func(g planGroup) bool { return g.Plans[0].Plugin == p.Plugin })].label(p)
 			}
 			for _, alternative := range repeat.Group(plans, label) {
 				t.rows = append(t.rows, newResult(rec, alternative, label(alternative[0])))
@@ -236,7 +235,7 @@ func countChanges(plan record.Target, isDryRun bool) changes {
 	}
 	byKind := map[sdk.Kind]int{}
 	for _, action := range plan.Actions {
-		if summary.Outcome(action) == counted {
+		if outcomeOf(action) == counted {
 			byKind[action.Kind]++
 		}
 	}

@@ -84,20 +84,29 @@ func (o overview) addOption(d *document, plan record.Target, name string, step r
 	case settings != "":
 		d.addParagraph(plain(fmt.Sprintf("First set %s in task %q (%s).", settings, plan.Task, file)))
 	}
-	if plan.IsInModePlan() && !slices.Contains(o.Run.Transcripts, plan.Name) {
-		d.addParagraph(plain(fmt.Sprintf(`Policy %s needs mode = "apply" (%s).`, plan.Policy, plan.Reclaim.PolicyFile)))
+
+	isTranscript := slices.Contains(o.Run.Transcripts, plan.Name)
+	lines := slices.Clone(step.Commands)
+	if isTranscript && hasScript(plan) {
+		script := inv.line(append(inv.selection("plan", []string{plan.Name}), "--format", "script")...)
+		if len(step.Commands) > 0 {
+			script += "  # with a new transcript"
+		}
+		d.addCode(append(lines, script)...)
+		return
 	}
 
-	apply := inv.line(append(inv.selection("run", []string{plan.Name}), "--apply")...)
-	if slices.Contains(o.Run.Transcripts, plan.Name) {
-		apply = inv.line(append(inv.selection("plan", []string{plan.Name}), "--format", "script")...)
-		if len(step.Commands) > 0 {
-			apply += "  # with a new transcript"
-		}
+	if plan.IsInModePlan() {
+		d.addParagraph(plain(fmt.Sprintf(`Policy %s needs mode = "apply" (%s).`, plan.Policy, plan.Reclaim.PolicyFile)))
 	}
-	lines := slices.Clone(step.Commands)
-	if plan.NeedsFirstRun && !slices.Contains(o.Run.Transcripts, plan.Name) {
-		lines = append(lines, inv.line(inv.selection("run", []string{plan.Name})...)+"  # the first run never deletes")
+	inv.Transcript = "" // a transcript cannot be applied
+	run := inv.selection("run", []string{plan.Name})
+	if plan.NeedsFirstRun {
+		lines = append(lines, inv.line(run...)+"  # the first run never deletes")
+	}
+	apply := inv.line(append(run, "--apply")...)
+	if isTranscript {
+		apply += "  # needs a connection"
 	}
 	d.addCode(append(lines, apply)...)
 }

@@ -1,9 +1,12 @@
 // Package report renders the record of a run as terminal text, JSON, Markdown or HTML for
 // a change ticket, or a script of commands for an operator to submit.
 //
-// Text, Markdown and HTML are rendered from the same [document] blocks.
-// Text from target systems, files and plugins is escaped by the renderers, not by the
-// code that builds the document.
+// A "plan" is a [record.Target]: the result of one task on one target. Text, Markdown and
+// HTML are rendered from the same [document] blocks.
+//
+// Text from target systems, files and plugins is not trusted. The renderers, not the code
+// that builds the document, replace its terminal escapes, carriage returns and bidirectional
+// controls by escape sequences, so that they have no effect but remain visible.
 package report
 
 import (
@@ -12,8 +15,6 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/report/internal/plaintext"
-	"github.com/mqhk/mqhk/agent/report/internal/script"
 	"github.com/mqhk/mqhk/core/mq"
 )
 
@@ -26,7 +27,7 @@ const (
 	JSON     Format = "json"     // the record itself, schema mqhk.report/v1
 	Markdown Format = "markdown" // the same content as verbose Text
 	HTML     Format = "html"     // one self-contained page with charts
-	Script   Format = "script"   // commands for an operator to submit
+	Script   Format = "script"   // commands for an operator to submit on IBM i or z/OS
 )
 
 // ParseFormat parses a format name, ignoring case.
@@ -79,39 +80,27 @@ func Write(w io.Writer, rec record.Record, options Options) error {
 	case HTML:
 		page, err := renderHTML(newOverview(rec, options.Invocation), options, maxHTMLSize)
 		if err != nil {
-			return fmt.Errorf("writing the report of run %s as HTML: %w", plaintext.EscapeControl(rec.Run.ID), err)
+			return fmt.Errorf("writing the report of run %s as HTML: %w", escapeControl(rec.Run.ID), err)
 		}
 		text = page
 	case Script:
-		text = script.Render(rec, banner(rec).Text)
+		if err := checkHasScript(rec); err != nil {
+			return err
+		}
+		text = renderScript(rec, banner(rec).Text)
 	case JSON:
 		encoded, err := encodeJSON(rec)
 		if err != nil {
-			return fmt.Errorf("writing the record of run %s as JSON: %w", plaintext.EscapeControl(rec.Run.ID), err)
+			return fmt.Errorf("writing the record of run %s as JSON: %w", escapeControl(rec.Run.ID), err)
 		}
 		text = encoded
 	default:
 		return fmt.Errorf("writing report: unknown format %q: use one of text, json, markdown, html, script", options.Format)
 	}
 	if _, err := io.WriteString(w, text); err != nil {
-		return fmt.Errorf("writing the report of run %s as %s: %w", plaintext.EscapeControl(rec.Run.ID), options.Format, err)
+		return fmt.Errorf("writing the report of run %s as %s: %w", escapeControl(rec.Run.ID), options.Format, err)
 	}
 	return nil
-}
-
-// Printable returns untrusted text as one line of printable ASCII, as in the text report.
-func Printable(text string) string { return plaintext.ASCII(text) }
-
-// EscapeLines escapes all non-printable characters in text except line breaks, so that it
-// is safe to write to a terminal.
-func EscapeLines(text string) string {
-	lines := strings.SplitAfter(text, "\n")
-	for i, line := range lines {
-		body := strings.TrimSuffix(line, "\n")
-		lineBreak := line[len(body):]
-		lines[i] = plaintext.EscapeControl(strings.ReplaceAll(body, "\t", "    ")) + lineBreak
-	}
-	return strings.Join(lines, "")
 }
 
 func segmentNoun(platform string) string { return mq.Platform(platform).SegmentNoun() }

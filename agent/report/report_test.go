@@ -96,6 +96,7 @@ func TestGolden(t *testing.T) {
 func TestBannerDoesNotTrustTheMode(t *testing.T) {
 	marked, unfinished := failedApply(t), failedApply(t)
 	marked.DryRun, unfinished.Run.Outcome = true, "unfinished"
+	marked.Targets[0].Platform = "ibmi" // a dry run on Multiplatforms has no script
 	for want, rec := range map[string]record.Record{"NOT A DRY RUN": marked, "UNFINISHED": unfinished, "this run changed systems": failedApply(t)} {
 		for _, format := range []Format{Text, Markdown, HTML, Script} {
 			if text := render(t, rec, Options{Format: format}); !strings.Contains(text, want) || strings.Contains(text, "nothing was changed") {

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/report/internal/summary"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -120,7 +119,9 @@ func segmentResults(plan record.Target, isDryRun bool) (segments []record.Segmen
 	results := resultsOf(plan)
 	segments = slices.Clone(plan.Segments)
 	for i := range segments {
-		segments[i].Verdict = cmp.Or(results[i], segments[i].Verdict)
+		if results[i] != "" {
+			segments[i].Verdict = results[i]
+		}
 	}
 	return segments, "result"
 }
@@ -227,13 +228,13 @@ func joinTexts(separator string, texts ...string) string {
 
 // verdictComparison shows the verdicts of several policies side by side, with one row for
 // each range of segments that every policy treats alike.
-func verdictComparison(g summary.Group) table {
+func verdictComparison(g planGroup) table {
 	first := g.Plans[0]
 	t := table{Header: []string{humanize.Plural(segmentNoun(first.Platform)), "count"}, Numeric: numeric(1)}
 	id := func(s record.Segment) [3]string { return [3]string{s.QueueManager, s.Library, s.Name} }
 	verdicts := map[[3]string][]cell{}
 	for i, plan := range g.Plans {
-		t.Header = append(t.Header, g.Label(plan))
+		t.Header = append(t.Header, g.label(plan))
 		t.flexible = append(t.flexible, i+2)
 		for _, s := range plan.Segments {
 			c := verdictCell(s.Verdict)
@@ -251,7 +252,8 @@ func verdictComparison(g summary.Group) table {
 	// End a range wherever any policy's verdict changes.
 	segments := slices.Clone(first.Segments)
 	for i, s := range segments {
-		segments[i].Reason, segments[i].Explanation = "", fmt.Sprint(verdicts[id(s)])
+		segments[i].Reason = ""
+		segments[i].Explanation = fmt.Sprint(verdicts[id(s)])
 	}
 	for _, r := range shortRanges(first.Platform, segments) {
 		t.Rows = append(t.Rows, append(row(segmentRange(r).shortName(), segmentRange(r).count()), verdicts[id(r[0])]...))

@@ -10,7 +10,6 @@ import (
 
 	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/report/internal/summary"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/internal/repeat"
@@ -316,7 +315,8 @@ func countOutcomes(rec record.Record) (outcomes map[sdk.State]int, total, change
 	for _, plan := range rec.Targets {
 		total += len(plan.Actions)
 		for _, a := range plan.Actions {
-			if outcomes[summary.Outcome(a)]++; a.Outcome == sdk.Done && a.Kind != sdk.KindAlert {
+			outcomes[outcomeOf(a)]++
+			if a.Outcome == sdk.Done && a.Kind != sdk.KindAlert {
 				changed++
 			}
 		}

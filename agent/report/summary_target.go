@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/report/internal/summary"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
@@ -24,13 +23,13 @@ const maxSummaryRows = 15
 // points, segment ranges, other objects and commands.
 func (o overview) addTargetSummary(d *document) {
 	var objects []record.Object
-	for _, g := range summary.GroupTargets(o.Targets) {
+	for _, g := range groupPlans(o.Targets) {
 		g.Plans = slices.DeleteFunc(g.Plans, hasNoPlan)
 		switch {
 		case len(g.Plans) == 0:
 		case g.Plans[0].HasNoLog():
 			objects = append(objects, g.Plans[0].Objects...)
-		case o.DryRun && g.HasAlternatives():
+		case o.DryRun && g.hasAlternatives():
 			addShortTable(d, pointSummary(g.Plans[0]))
 			addShortTable(d, verdictComparison(g))
 		default:
@@ -73,14 +72,14 @@ func pointSummary(plan record.Target) table {
 		return memberPointSummary(plan)
 	}
 	t := table{Header: []string{"recovery point", segmentNoun(plan.Platform), "source"}}
-	location := func(p summary.NamedPoint) string {
+	location := func(p namedPoint) string {
 		if p.Point == nil {
 			return ""
 		}
 		return cmp.Or(p.Point.Segment, p.Point.Position, "-")
 	}
-	for _, together := range repeat.Group(summary.RecoveryPoints(plan), location) {
-		kinds := repeat.Distinct(together, func(p summary.NamedPoint) string { return p.Name })
+	for _, together := range repeat.Group(recoveryPoints(plan), location) {
+		kinds := repeat.Distinct(together, func(p namedPoint) string { return p.Name })
 		cells := []cell{plain(strings.Join(kinds, ", ")), styled(toneWarning, "unknown"), plain("")}
 		if first := together[0]; first.Point != nil {
 			cells[1] = plain(location(first))
@@ -187,9 +186,14 @@ func commandSummary(plans []record.Target) table {
 	t := table{Header: []string{"action", "outcome", "details"}}
 	for _, plan := range plans {
 		for _, a := range plan.Actions {
-			if !isSegmentAction(a) {
-				t.Rows = append(t.Rows, []cell{plain(string(a.Kind)), outcomeCell(a), plain(cmp.Or(a.Command, joinTexts(": ", a.Object, a.Reason, abbreviateList(fileNames(a)))))})
+			if isSegmentAction(a) {
+				continue
 			}
+			details := a.Command
+			if details == "" {
+				details = joinTexts(": ", a.Object, a.Reason, abbreviateList(fileNames(a)))
+			}
+			t.Rows = append(t.Rows, []cell{plain(string(a.Kind)), outcomeCell(a), plain(details)})
 		}
 	}
 	return t

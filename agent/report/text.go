@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mqhk/mqhk/agent/report/internal/plaintext"
 	"github.com/mqhk/mqhk/core/finding"
 )
 
@@ -39,7 +38,7 @@ func renderText(d document, options Options) string {
 			p.prefix = ""
 			p.printLine("")
 			p.printWrapped("", b.cell)
-			p.printLine(strings.Repeat("=", min(len(plaintext.ASCII(b.Text)), p.width)))
+			p.printLine(strings.Repeat("=", min(len(Printable(b.Text)), p.width)))
 		case subheadingBlock:
 			p.prefix = ""
 			p.printLine("")
@@ -48,10 +47,10 @@ func renderText(d document, options Options) string {
 		case paragraphBlock:
 			p.printWrapped("", b.cell)
 		case lineBlock:
-			p.printLine(p.colorize(plaintext.ASCII(b.Text), b.Tone))
+			p.printLine(p.colorize(Printable(b.Text), b.Tone))
 		case codeBlock:
 			for _, line := range b.Lines {
-				p.printLine(plaintext.EscapeControl(line))
+				p.printLine(escapeControl(line))
 			}
 		case breakBlock:
 			p.prefix = ""
@@ -73,8 +72,8 @@ func (p *textPrinter) printLine(line string) {
 // printWrapped writes a cell after lead, and indents its further lines as far.
 func (p *textPrinter) printWrapped(lead string, c cell) {
 	// A command stays on one line, so that it can be pasted.
-	const joiner = "\x01" // plaintext.ASCII leaves no control character
-	text := finding.ReplaceCommands(plaintext.ASCII(c.Text), func(command string) string { return strings.ReplaceAll(command, " ", joiner) })
+	const joiner = "\x01" // Printable leaves no control character
+	text := finding.ReplaceCommands(Printable(c.Text), func(command string) string { return strings.ReplaceAll(command, " ", joiner) })
 	for _, line := range wrap(text, p.width-len(p.prefix)-len(lead)) {
 		line = strings.ReplaceAll(line, joiner, " ")
 		p.printLine(lead + p.colorize(line, c.Tone))
@@ -92,7 +91,7 @@ func (p *textPrinter) printList(items [][]cell) {
 	}
 }
 
-func wrap(text string, width int) []string { return strings.Split(plaintext.Wrap(text, width), "\n") }
+func wrap(text string, width int) []string { return strings.Split(wrapText(text, width), "\n") }
 
 func (p *textPrinter) colorize(text string, t tone) string {
 	if !p.colour || t == toneNormal || text == "" {
@@ -118,7 +117,7 @@ func (p *textPrinter) printTable(t table) {
 			if r == 0 && len(t.Header) > 0 {
 				text = strings.ToUpper(text)
 			}
-			cells[i].Text = plaintext.ASCII(text)
+			cells[i].Text = Printable(text)
 		}
 	}
 	limits := p.columnLimits(t, rows)
@@ -157,10 +156,11 @@ func (p *textPrinter) printRow(cells []cell, limits, widths []int, numeric map[i
 				text = lines[n]
 			}
 			padding := strings.Repeat(" ", widths[i]-len(text))
-			if parts[i] = p.colorize(text, cells[i].Tone); numeric[i] {
-				parts[i] = padding + parts[i]
+			text = p.colorize(text, cells[i].Tone)
+			if numeric[i] {
+				parts[i] = padding + text
 			} else {
-				parts[i] += padding
+				parts[i] = text + padding
 			}
 		}
 		p.printLine(strings.Join(parts, gutter))
@@ -203,7 +203,8 @@ func (p *textPrinter) columnLimits(t table, rows [][]cell) []int {
 	remaining := p.width - len(p.prefix) - len(gutter)*(len(limits)-1)
 	minWidth := minFlexibleWidth
 	for i := range limits {
-		if limits[i] = min(limits[i], maxFixedWidth); slices.Contains(flexible, i) {
+		limits[i] = min(limits[i], maxFixedWidth)
+		if slices.Contains(flexible, i) {
 			minWidth = max(minWidth, min(longestWords[i], 2*minFlexibleWidth))
 			limits[i] = 0
 		}

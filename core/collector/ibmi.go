@@ -8,6 +8,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/queries"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // ibmiTemplate is the template of the IBM i script, a single SQL compound statement
@@ -15,6 +16,67 @@ import (
 //
 //go:embed ibmi.sql.tmpl
 var ibmiTemplate string
+
+var (
+	// managerNamePattern matches an MQ object name (IBM Docs "Rules for naming IBM MQ
+	// objects").
+	managerNamePattern = lazyregexp.New(`^[A-Za-z0-9._/%]{1,48}$`)
+	// libraryNamePattern matches a simple name in IBM i's control language (CL). It also
+	// allows the period that CRTMQM puts in some library names, such as QMSATURN.Q.
+	libraryNamePattern = lazyregexp.New(`^[A-Z$#@][A-Z0-9$#@_.]{0,9}$`)
+	// autoLibraryPattern matches the queue manager names for which CRTMQM MQMLIB(*AUTO)
+	// forms the library name by simply prefixing QM.
+	autoLibraryPattern = lazyregexp.New(`^[A-Z0-9]{1,8}$`)
+)
+
+// forIBMi validates the options for IBM i and fills in defaults.
+func (o Options) forIBMi() (Options, error) {
+	if !managerNamePattern.MatchString(o.QueueManager) {
+		return o, fmt.Errorf("invalid queue manager name %q: must be 1 to 48 of A-Z a-z 0-9 . _ / %%", o.QueueManager)
+	}
+	if o.Zone != "" {
+		if err := validateZone(o.Zone); err != nil {
+			return o, err
+		}
+	}
+	if o.Library == "" {
+		if !autoLibraryPattern.MatchString(o.QueueManager) {
+			return o, fmt.Errorf("cannot derive the library of %s from its name: look it up in /QIBM/UserData/mqm/mqs.ini", o.QueueManager)
+		}
+		o.Library = "QM" + o.QueueManager
+	}
+	if !libraryNamePattern.MatchString(o.Library) {
+		return o, fmt.Errorf("library %q is not a valid CL name", o.Library)
+	}
+	if o.Output != "" && (!outputPathPattern.MatchString(o.Output) || len(o.Output) > 256) {
+		return o, fmt.Errorf("output %q is not an absolute path of 2 to 256 letters, digits and . _ - /", o.Output)
+	}
+	return o, nil
+}
+
+// defaultFileName returns the output file name to use if Output is empty.
+func (o Options) defaultFileName() string {
+	return "mqhk-" + strings.NewReplacer("/", "-", "%", "-").Replace(o.QueueManager) + ".mqt"
+}
+
+// pathSQL returns an SQL expression for the output path on IBM i. The default is in the
+// user's home directory, because in a world-writable directory another user could create
+// the file first.
+func (o Options) pathSQL() string {
+	const indent = 4
+	if o.Output != "" {
+		return sqlLiteral(indent, o.Output)
+	}
+	return "'/home/' CONCAT RTRIM(SESSION_USER)\n    CONCAT " + sqlLiteral(indent, "/"+o.defaultFileName())
+}
+
+// displayPath returns the output path as shown in the instructions.
+func (o Options) displayPath() string {
+	if o.Output != "" {
+		return o.Output
+	}
+	return "/home/YOU/" + o.defaultFileName()
+}
 
 // sqlQuery describes one block of the transcript (a query and its response) that the IBM
 // i script writes.
@@ -150,8 +212,12 @@ type step struct {
 // step can therefore have at most nine attempts.
 func (s step) Number(attempt int) int { return 10*s.N + attempt + 1 }
 
-// ibmiScript returns the SQL script for IBM i.
-func ibmiScript(o Options) (string, error) {
+// IBMiScript returns the SQL script for IBM i. The error for an invalid option names the option.
+func IBMiScript(o Options) (string, error) {
+	o, err := o.forIBMi()
+	if err != nil {
+		return "", err
+	}
 	t, err := template.New("ibmi").Funcs(template.FuncMap{
 		"literal": sqlLiteral,
 		"comment": sqlComment,
@@ -167,12 +233,12 @@ func ibmiScript(o Options) (string, error) {
 		Steps      []step
 		After      int // the number of the first step after the receiver list
 		Displays   []string
-	}{Options: o, Path: o.pathSQL(), File: o.displayPath(), After: len(before) + 1, Displays: queries.Collected(mq.IBMi)}
+	}{Options: o, Path: o.pathSQL(), File: o.displayPath(), After: len(before) + 1, Displays: queries.CollectedOnIBMi()}
 	for i, query := range append(before, queriesFromReread(o)...) {
 		data.Steps = append(data.Steps, step{query, i + 1, o})
 	}
 	var out strings.Builder
-	if err = t.Execute(&out, data); err != nil {
+	if err := t.Execute(&out, data); err != nil {
 		return "", fmt.Errorf("collector for ibmi: %w", err)
 	}
 	return out.String(), nil

@@ -6,10 +6,6 @@ import (
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
-// This file formats the text of the IBM i collector, an SQL script that writes each query
-// result as CSV. It builds the SQL expressions for the CSV cells, and wraps literals and
-// comments to the script's line length.
-
 // cellFormat is an SQL expression that converts a column's value to a CSV cell. NULL
 // becomes an empty cell.
 type cellFormat struct {

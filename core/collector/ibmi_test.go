@@ -2,7 +2,6 @@ package collector
 
 import (
 	"encoding/csv"
-	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -12,8 +11,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
-
-	"github.com/mqhk/mqhk/core/mq"
 )
 
 var update = flag.Bool("update", false, "update the golden files")
@@ -38,7 +35,7 @@ func checkGolden(t *testing.T, name, got string) {
 
 func mustIBMiScript(t *testing.T, o Options) string {
 	t.Helper()
-	got, err := Script(mq.IBMi, o)
+	got, err := IBMiScript(o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -50,14 +47,6 @@ func TestIBMiScriptGolden(t *testing.T) {
 	checkGolden(t, "saturn.sql", mustIBMiScript(t, Options{
 		QueueManager: "saturn.queue.manager", Library: "QMSATURN.Q", Zone: "Europe/Berlin", Output: "/home/mqadm/saturn.mqt",
 	}))
-}
-
-func TestScriptRejectsUnsupportedPlatform(t *testing.T) {
-	_, err := Script("vms", Options{QueueManager: "ORDERS"})
-	var unsupported *UnsupportedError
-	if !errors.As(err, &unsupported) || unsupported.Platform != "vms" || !strings.Contains(err.Error(), "supported platforms: ibmi, multiplatforms, zos") {
-		t.Error(err)
-	}
 }
 
 func TestIBMiOptions(t *testing.T) {
@@ -87,7 +76,7 @@ func TestIBMiOptions(t *testing.T) {
 		"256 letters":                {QueueManager: "A", Output: "/" + strings.Repeat("a", 256)},
 	}
 	for want, o := range invalid {
-		if _, err := Script(mq.IBMi, o); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := IBMiScript(o); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%+v: error = %v, want %q", o, err, want)
 		}
 	}
@@ -167,7 +156,7 @@ func TestScriptIsWellFormed(t *testing.T) {
 // the limit of VARCHAR. The script must therefore hold complete statements.
 func TestStatementsAreComplete(t *testing.T) {
 	o, _ := Options{QueueManager: "ORDERS"}.forIBMi()
-	script, err := ibmiScript(o)
+	script, err := IBMiScript(o)
 	script = regexp.MustCompile(`'\n +CONCAT '`).ReplaceAllString(script, "")
 	const want = `COALESCE(VARCHAR(SIZE), '''') CONCAT '','' CONCAT COALESCE(VARCHAR(THRESHOLD)`
 	if err != nil || strings.Contains(script, "REPLACE(V_SQL") || !strings.Contains(script, want) {

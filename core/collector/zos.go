@@ -13,12 +13,6 @@ import (
 	"github.com/mqhk/mqhk/core/queries"
 )
 
-// This file generates the z/OS collector, a batch job written in JCL (job control
-// language). A job is a sequence of steps, each of which runs one program. A procedure is
-// a reusable sequence of steps, and a DD statement names one of a program's inputs or
-// outputs. For each query, the job appends a block to the transcript: a header line and
-// the response.
-
 // zosTemplate is the template of the z/OS job. The job needs only the standard programs
 // IEBGENER (copies data), BPXBATCH (runs a UNIX command) and IDCAMS (lists the catalog),
 // and the MQ utilities CSQUTIL (runs MQSC commands) and CSQJU004 (prints the log
@@ -203,8 +197,17 @@ func (j job) Uses(proc string) bool {
 	return slices.ContainsFunc(j.Queries, func(q jobQuery) bool { return q.Proc == proc })
 }
 
-// zosJobs returns the JCL for a group, as one or more jobs.
-func zosJobs(o Options) (string, error) {
+// ZOSJobs returns one or more batch jobs for a queue-sharing group, in JCL (job control
+// language). The error for an invalid option names the option.
+//
+// A job is a sequence of steps, each of which runs one program. A procedure is a reusable
+// sequence of steps, and a DD statement names one of a program's inputs or outputs. For each
+// query, the job appends a block to the transcript: a header line and the response.
+func ZOSJobs(o Options) (string, error) {
+	o, err := o.forZOS()
+	if err != nil {
+		return "", err
+	}
 	t, err := template.New("zos").Parse(zosTemplate)
 	if err != nil {
 		return "", fmt.Errorf("collector for zos: %w", err)

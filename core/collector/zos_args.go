@@ -1,7 +1,6 @@
 package collector
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -56,7 +55,9 @@ func (o *Options) SetGroup(ctx context.Context, args GroupArgs) (warnings []stri
 		warnings = append(warnings, problem.Message)
 	}
 	o.Group.Name = observed.Name
-	o.Zone = cmp.Or(o.Zone, target.Zone)
+	if o.Zone == "" {
+		o.Zone = target.Zone
+	}
 	for _, member := range observed.Members {
 		o.Group.Members = append(o.Group.Members, member.Name)
 	}
@@ -71,16 +72,22 @@ func (o *Options) SetGroup(ctx context.Context, args GroupArgs) (warnings []stri
 
 // addDataSetArgs adds the data set names and structures in args to g. An asterisk in a
 // name is replaced by the name of each of g's members.
-func (g *Group) addDataSetArgs(args GroupArgs) (err error) {
-	if g.Archives, err = ByMember(g.Members, args.Archives); err != nil {
+func (g *Group) addDataSetArgs(args GroupArgs) error {
+	archives, err := ByMember(g.Members, args.Archives)
+	if err != nil {
 		return fmt.Errorf("--archives: %w", err)
 	}
-	if g.BSDS, err = singleByMember(g.Members, args.BSDS); err != nil {
+	bsds, err := singleByMember(g.Members, args.BSDS)
+	if err != nil {
 		return fmt.Errorf("--bsds: %w", err)
 	}
-	if g.Syslog, err = singleByMember(g.Members, args.Syslog); err != nil {
+	syslog, err := singleByMember(g.Members, args.Syslog)
+	if err != nil {
 		return fmt.Errorf("--syslog: %w", err)
 	}
+	g.Archives = archives
+	g.BSDS = bsds
+	g.Syslog = syslog
 	for _, text := range args.Structures {
 		name, pattern, hasDataSets := strings.Cut(text, "=")
 		g.Structures = append(g.Structures, name)

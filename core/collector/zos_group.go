@@ -71,8 +71,6 @@ func isDataSetName(text string, maxLength int) bool {
 func (o Options) forZOS() (Options, error) {
 	g := o.Group
 	switch {
-	case o.Library != "" || o.DataRoot != "" || o.MQSC:
-		return o, errors.New("the library, data root and MQSC options are for other platforms")
 	case !subsystemNamePattern.MatchString(g.Name):
 		return o, fmt.Errorf("invalid queue-sharing group %q: must be 1 to 4 of A-Z 0-9 @ # $", g.Name)
 	case o.QueueManager != "" && !subsystemNamePattern.MatchString(o.QueueManager):

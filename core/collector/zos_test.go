@@ -33,7 +33,7 @@ func groupOptions() Options {
 
 func mustJCL(t *testing.T, o Options) string {
 	t.Helper()
-	got, err := Script(mq.ZOS, o)
+	got, err := ZOSJobs(o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -75,17 +75,11 @@ func TestInvalidGroupOptions(t *testing.T) {
 		"QMA9 is not a listed member":        func(o *Options) { o.Group.BSDS["QMA9"] = "A.B" },
 		`libraries "MQ HLQ"`:                 func(o *Options) { o.Group.Libraries = "MQ HLQ" },
 		`repository "A B"`:                   func(o *Options) { o.Group.Repository = "A B" },
-		"for other platforms":                func(o *Options) { o.Library = "QMQM" },
 	} {
 		o := groupOptions()
 		modify(&o)
-		if _, err := Script(mq.ZOS, o); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := ZOSJobs(o); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("error = %v, want %q", err, want)
-		}
-	}
-	for _, platform := range []mq.Platform{mq.IBMi, mq.Multiplatforms} {
-		if _, err := Script(platform, Options{QueueManager: "ORDERS", Group: Group{Name: "QSG1"}}); err == nil {
-			t.Errorf("a group was accepted on %s", platform)
 		}
 	}
 }
@@ -189,7 +183,7 @@ func TestNamesCannotInjectJCL(t *testing.T) {
 			o.Group.BSDS = setEntry(o.Group.BSDS, member, name.Draw(t, "bsds"))
 			o.Group.Archives = setEntry(o.Group.Archives, member, []string{name.Draw(t, "prefix")})
 		}
-		got, err := Script(mq.ZOS, o)
+		got, err := ZOSJobs(o)
 		if err != nil {
 			return
 		}

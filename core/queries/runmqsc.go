@@ -11,18 +11,18 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// The queries for Multiplatforms and IBM i, in the order of the collectors. Status comes first.
+// The queries for Multiplatforms and IBM i, in the order of the IBM i collector. Status comes first.
 var (
-	Status      = add(row{text: "DISPLAY QMSTATUS ALL", collectOn: both})
+	Status      = add(row{text: "DISPLAY QMSTATUS ALL", isCollected: true})
 	LogStatus   = add(row{text: "DISPLAY QMSTATUS LOG"}) // if Status gets no response
-	QMID        = add(row{text: "DISPLAY QMGR QMID", collectOn: multiplatforms, batch: beforeListing})
+	QMID        = add(row{text: "DISPLAY QMGR QMID", batch: beforeListing})
 	Images      = add(row{text: "DISPLAY QMGR IMGSCHED IMGINTVL IMGLOGLN"})
-	Connections = add(row{text: "DISPLAY CONN(*) ALL", collectOn: both, isOccasional: true})
-	MediaLogs   = add(row{text: "DISPLAY QSTATUS(*) TYPE(QUEUE) MEDIALOG CURDEPTH", collectOn: ibmi, isOccasional: true})
-	QueueStatus = add(row{text: "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL", collectOn: both, isOccasional: true, batch: afterListingInPlan})         // omits damaged queues
-	QueueNames  = add(row{text: "DISPLAY QLOCAL(*)"})                                                                                          // includes them
-	QueueImages = add(row{text: "DISPLAY QLOCAL(*) MAXMSGL IMGRCOVQ USAGE", collectOn: multiplatforms, isOptional: true, batch: afterListing}) // from IBM MQ 9.0.2
-	QueueLimits = add(row{text: "DISPLAY QLOCAL(*) MAXMSGL", collectOn: ibmi, isOptional: true})
+	Connections = add(row{text: "DISPLAY CONN(*) ALL", isCollected: true, isOccasional: true})
+	MediaLogs   = add(row{text: "DISPLAY QSTATUS(*) TYPE(QUEUE) MEDIALOG CURDEPTH", isCollected: true, isOccasional: true})
+	QueueStatus = add(row{text: "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL", isCollected: true, isOccasional: true, batch: afterListingInPlan}) // omits damaged queues
+	QueueNames  = add(row{text: "DISPLAY QLOCAL(*)"})                                                                                    // includes them
+	QueueImages = add(row{text: "DISPLAY QLOCAL(*) MAXMSGL IMGRCOVQ USAGE", isOptional: true, batch: afterListing})                      // from IBM MQ 9.0.2
+	QueueLimits = add(row{text: "DISPLAY QLOCAL(*) MAXMSGL", isCollected: true, isOptional: true})
 	DeadLetters = add(row{text: "DISPLAY QMGR DEADQ"})
 )
 
@@ -63,17 +63,11 @@ func textsOf(b batch) []string {
 
 type row struct {
 	text         string
-	collectOn    []mq.Platform // the collectors that record it
-	isOccasional bool          // only some plans send it, so the self-test sends it itself
-	isOptional   bool          // a transcript is complete without it, as one of an earlier version must be
-	batch        batch         // see [Batches]
+	isCollected  bool  // the collector for IBM i records it
+	isOccasional bool  // only some plans send it, so the self-test sends it itself
+	isOptional   bool  // a transcript is complete without it, as one of an earlier version must be
+	batch        batch // see [Batches]
 }
-
-var (
-	multiplatforms = []mq.Platform{mq.Multiplatforms}
-	ibmi           = []mq.Platform{mq.IBMi}
-	both           = []mq.Platform{mq.Multiplatforms, mq.IBMi}
-)
 
 var rows []row
 
@@ -82,11 +76,11 @@ func add(r row) string {
 	return r.text
 }
 
-// Collected returns the commands that the collector for Multiplatforms or IBM i records.
-func Collected(platform mq.Platform) []string {
+// CollectedOnIBMi returns the commands that the collector for IBM i records.
+func CollectedOnIBMi() []string {
 	var commands []string
 	for _, r := range rows {
-		if slices.Contains(r.collectOn, platform) {
+		if r.isCollected {
 			commands = append(commands, r.text)
 		}
 	}

@@ -63,7 +63,6 @@ func TestInstallations(t *testing.T) {
 				} else {
 					h.configure()
 				}
-				h.collect()
 				h.applyAndRestore()
 				if kind.password {
 					h.refusePasswords()
@@ -138,9 +137,9 @@ func newInstalledHost(t *testing.T, kind installationKind, via string) *installe
 	return h
 }
 
-// copyMQSIni updates the relocated file from the simulator's, and marks it.
+// copyMQSIni updates the relocated file from the simulator's.
 func (h *installedHost) copyMQSIni() {
-	h.write("etc/it's.ini", h.read(h.data+"/mqs.ini")+"# relocated\n")
+	h.write("etc/it's.ini", h.read(h.data+"/mqs.ini"))
 }
 
 func (h *installedHost) instPath(version string) string { return h.dir + "/opt/mqm" + version }
@@ -288,40 +287,6 @@ func (h *installedHost) standBy() {
 		h.check(os.Rename(dir+".unmounted", dir))
 	}
 	h.check(os.Remove(h.dir + "/secondary"))
-}
-
-// collect plans from the collector's transcript, in a shell after setmqenv.
-func (h *installedHost) collect() {
-	if h.server != nil {
-		return
-	}
-	args := []string{"collector", "multiplatforms", "--queue-manager", "QM1"}
-	if !h.relocated {
-		args = append(args, "--data-root", h.data)
-	}
-	cmd := exec.Command("sh", "-c", harness.Run(h.T, args...))
-	cmd.Dir = h.dir
-	cmd.Env = append([]string{"PATH=" + h.instPath("9.4.0.0") + "/bin:/usr/bin:/bin"}, h.profile...)
-	if h.password {
-		cmd.Env = append(cmd.Env, "MQHK_MQ_USER=mqadmin", "MQHK_MQ_PASSWORD_FILE=password/QM1")
-	}
-	h.expect(cmd, 0, `failed queries: 0`)
-	harness.Run(h.T, "plan", "--policy", "conservative", "--transcript", h.dir+"/mqhk-QM1.mqt")
-	if h.relocated != strings.Contains(h.read(h.dir+"/mqhk-QM1.mqt"), "# relocated") {
-		h.Error("the collector read the wrong mqs.ini")
-	}
-	if h.password { // a wrapper that drops -u
-		dir := h.TempDir()
-		h.check(os.WriteFile(dir+"/runmqsc", []byte("#!/bin/sh\nsed 's/^/     1 : /'\n"), 0o700))
-		echoing := exec.Command("sh", cmd.Args[1:]...)
-		echoing.Dir = dir
-		echoing.Env = slices.Concat(cmd.Env, []string{"PATH=" + dir + ":" + strings.TrimPrefix(cmd.Env[0], "PATH="), "MQHK_MQ_PASSWORD_FILE=" + h.dir + "/password/QM1"})
-		_ = echoing.Run() // queries fail
-		transcript := h.read(dir + "/mqhk-QM1.mqt")
-		if strings.Contains(transcript, strings.TrimSpace(h.read(h.dir+"/password/QM1"))) || !strings.Contains(transcript, "repeated the password") {
-			h.Errorf("the collector kept the password:\n%s", transcript)
-		}
-	}
 }
 
 func (h *installedHost) applyAndRestore() {

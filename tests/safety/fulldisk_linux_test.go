@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -107,6 +108,26 @@ func TestEmergencyCommandsOnFullStateDisk(t *testing.T) {
 				t.Errorf("AMQA000000 was not restored: %v", ct.Receivers())
 			}
 		})
+	}
+}
+
+// An operator can free a disk that holds both the log and the state directory by applying with
+// a copy of the state directory on another disk. The copy has the holds and the earlier runs.
+func TestApplyWithCopyOfFullStateDirectory(t *testing.T) {
+	testrun.Integration(t)
+	t.Parallel()
+	ct := newFixtureWithTmpfs(t, "state")
+	ct.Run("run", "--policy", ct.Policy)
+	ct.Run("hold", "ORDERS", "--segment", "AMQA000001", "--reason", "case 4711")
+	ct.fillDisk("state", 0)
+	ct.Expect(harness.ExitFailed, "file system is full", ct.ApplyArgs()...)
+
+	copied := ct.Path("copy")
+	ct.Must(os.Mkdir(copied, 0o700))
+	ct.Must(exec.CommandContext(t.Context(), "cp", "-pR", ct.Path("state", service.LedgerDirName), copied).Run())
+	harness.Run(t, ct.ApplyArgs("--config", ct.Path("mqhk.d"), "--state", copied)...)
+	if left := ct.Receivers(); slices.Contains(left, "AMQA000000") || !slices.Contains(left, "AMQA000001") {
+		t.Errorf("receivers are %v, want those from the held AMQA000001 onwards", left)
 	}
 }
 

@@ -14,7 +14,7 @@ import (
 	"github.com/mqhk/mqhk/tests/internal/harness"
 )
 
-// multiQueries are the queries that mqhk and its collector send to Multiplatforms.
+// multiQueries are the queries that mqhk sends to Multiplatforms.
 var multiQueries = []string{
 	"DISPLAY QMSTATUS ALL", "DISPLAY QMSTATUS LOG", "DISPLAY QMGR QMID", "DISPLAY CONN(*) ALL",
 	"DISPLAY QSTATUS(*) TYPE(QUEUE) ALL", "DISPLAY QSTATUS(*) TYPE(QUEUE) MEDIALOG CURDEPTH",

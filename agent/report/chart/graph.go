@@ -49,7 +49,8 @@ func SeriesGraph(ch sdk.Chart) (Graph, bool) {
 	for _, v := range values {
 		if !v.Forecast {
 			measured = append(measured, point(v, v.Value))
-			g.NowX, g.NowY = axis.position(v.At), y(v.Value)
+			g.NowX = axis.position(v.At)
+			g.NowY = y(v.Value)
 			g.Notes = []string{fmt.Sprintf("Last measured: %s at %s.", strings.TrimSpace(formatValue(v.Value)+" "+ch.Unit), axis.label(v.At))}
 			// The forecast and its band start at the last measurement.
 			forecast = nil
@@ -90,10 +91,12 @@ func SeriesGraph(ch sdk.Chart) (Graph, bool) {
 // valueRange returns the range of the vertical axis, which includes 0 and is not empty.
 func valueRange(ch sdk.Chart) (low, high float64) {
 	for _, v := range ch.Values {
-		low, high = min(low, v.Value, v.Low), max(high, v.Value, v.High)
+		low = min(low, v.Value, v.Low)
+		high = max(high, v.Value, v.High)
 	}
 	for _, limit := range ch.Limits {
-		low, high = min(low, limit.Value), max(high, limit.Value)
+		low = min(low, limit.Value)
+		high = max(high, limit.Value)
 	}
 	if high == low {
 		high = 1

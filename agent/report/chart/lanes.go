@@ -112,7 +112,8 @@ func (l *Lanes) addLog(log Log, noun string) {
 		}
 		verdict := recovery.ParseVerdictKind(s.Verdict)
 		l.addBar(&lane, position(from), position(i+1), cmp.Or(verdictStyles[verdict], otherStyle), humanize.Count(i+1-from, noun))
-		if from = i + 1; verdict.Deletes() {
+		from = i + 1
+		if verdict.Deletes() {
 			lane.Marker = Tick{position(from), "cutoff"}
 		}
 	}
@@ -145,8 +146,11 @@ func Window(ch sdk.Chart) Lanes {
 		}
 	}
 	axis := timeAxis{ch.From, ch.To}
-	if times = slices.DeleteFunc(times, time.Time.IsZero); len(times) > 0 {
-		axis = timeAxis{cmp.Or(ch.From, slices.MinFunc(times, time.Time.Compare)), cmp.Or(ch.To, slices.MaxFunc(times, time.Time.Compare))}
+	times = slices.DeleteFunc(times, time.Time.IsZero)
+	if len(times) > 0 {
+		earliest := slices.MinFunc(times, time.Time.Compare)
+		latest := slices.MaxFunc(times, time.Time.Compare)
+		axis = timeAxis{cmp.Or(ch.From, earliest), cmp.Or(ch.To, latest)}
 	}
 	l := Lanes{Title: ch.Title, Notes: []string{"No chart is shown because the times are unknown."}}
 	hasTimes := !axis.from.IsZero() && axis.to.After(axis.from)
@@ -164,7 +168,9 @@ func Window(ch sdk.Chart) Lanes {
 		lane := Lane{Name: row.Kind + " " + row.Name, Note: row.Text}
 		for _, span := range slices.SortedStableFunc(slices.Values(row.Spans), byOrder) {
 			if hasTimes {
-				l.addBar(&lane, axis.position(span.From), axis.position(cmp.Or(span.To, axis.to)), cmp.Or(spanStyles[span.State], otherStyle), span.Text)
+				end := cmp.Or(span.To, axis.to)
+				style := cmp.Or(spanStyles[span.State], otherStyle)
+				l.addBar(&lane, axis.position(span.From), axis.position(end), style, span.Text)
 			}
 		}
 		l.Lanes = append(l.Lanes, lane)
@@ -200,7 +206,7 @@ func RecoveryWindow(w runbook.Window) Lanes {
 	}
 	l := Lanes{Title: "Logs and backups", Notes: []string{"Time runs from left to right, not to scale."}}
 	point := position(w.To)
-	opens := Percent(0)
+	var opens Percent
 	for _, t := range w.Timelines {
 		lane := Lane{Name: t.Member, Note: "end of log " + t.End.UTC().Format(time.DateTime)}
 		l.addBar(&lane, 0, point, spanStyles[sdk.SpanArchive], "")

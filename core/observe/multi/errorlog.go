@@ -308,8 +308,7 @@ const logFailureWindow = 48 * time.Hour
 
 // reportLogFailures reports the logging failures in the error log. The files are large,
 // so it reads them only if DISPLAY QMSTATUS names no recovery points, for example because
-// the queue manager has ended or has a circular log. The collector script, which records
-// transcripts, follows the same rule.
+// the queue manager has ended or has a circular log.
 func (r *logReader) reportLogFailures() {
 	if r.errorLog == nil && r.settings.dataDir != "" && !r.status.hasAny("RECLOG", "MEDIALOG") {
 		r.readTextErrorLog()

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -13,62 +14,48 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
+var errNoMultiplatformsCollector = errors.New("there is no collector for multiplatforms; " +
+	"copy mqhk to the queue manager's host and run mqhk init there, and then mqhk plan, or mqhk target record -o FILE for a transcript")
+
+// collectorOptions holds the flags of mqhk collector.
+type collectorOptions struct {
+	collector.Options
+	group          collector.GroupArgs
+	groupFlagNames []string
+}
+
 // collectorCommand returns "mqhk collector". A collector is a script that an
-// administrator runs on a system that mqhk cannot connect to. It writes a transcript: a
-// file of queries and responses from which mqhk can plan offline.
+// administrator runs on an IBM i or z/OS system that mqhk cannot connect to. It writes a
+// transcript: a file of queries and responses from which mqhk can plan offline.
 func (a *app) collectorCommand() *cobra.Command {
-	var options collector.Options
-	var group collector.GroupArgs
-	var groupFlagNames []string
+	var opts collectorOptions
 	cmd := &cobra.Command{
 		Use:   "collector PLATFORM",
-		Short: "Print a script that records a transcript on the target system",
+		Short: "Print a script that records a transcript on IBM i or z/OS",
 		Long: `Print a collector script for a system to which mqhk has no connection. Run the
 script there manually. It changes nothing except its output file, a transcript
 that you can copy to another machine and use with "mqhk plan --transcript".
 
-  ibmi            an SQL script
-  multiplatforms  a shell script (Linux, AIX), or with --mqsc only runmqsc input
-  zos             a job (JCL) for a queue-sharing group
+  ibmi  an SQL script
+  zos   a job (JCL) for a queue-sharing group
 
 A z/OS job queries only the members, structures and data sets that it is given.
 Without any names you get a short job that discovers most of them. Pass its
-output to --transcript to generate the full job.`,
+output to --transcript to generate the full job.
+
+On Linux, AIX and Windows, run "mqhk target record" on the host instead.`,
 		Example: `  mqhk collector ibmi --queue-manager ORDERS > orders.sql
-  mqhk collector multiplatforms --queue-manager QM1 > qm1.sh
   mqhk collector zos --group QSG1 --zone Europe/Berlin --output /u/me/first.mqt > first.jcl
   mqhk collector zos --transcript first.mqt --bsds 'MQP.*.BSDS01' --output /u/me/qsg1.mqt > qsg1.jcl`,
 		Args:      cobra.ExactArgs(1),
-		ValidArgs: collectorPlatforms(),
+		ValidArgs: []string{string(mq.IBMi), string(mq.ZOS)},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			platform, err := mq.ParsePlatform(args[0])
+			script, err := a.collectorScript(cmd, args[0], opts)
+			if err != nil && cmd.Context().Err() != nil {
+				return cliutil.Failed(err)
+			}
 			if err != nil {
 				return cliutil.Usage(err)
-			}
-			firstGroupFlag := slices.IndexFunc(groupFlagNames, cmd.Flags().Changed) // -1 if none was given
-			switch {
-			case platform == mq.ZOS:
-				warnings, err := options.SetGroup(cmd.Context(), group)
-				for _, warning := range warnings {
-					a.Log.Warn("names missing from the transcript", "reason", warning)
-				}
-				if err != nil && cmd.Context().Err() != nil {
-					return cliutil.Failed(err)
-				} else if err != nil {
-					return cliutil.Usage(err)
-				}
-			case firstGroupFlag >= 0:
-				return cliutil.Usagef("--%s is valid only for zos", groupFlagNames[firstGroupFlag])
-			case options.QueueManager == "":
-				return cliutil.Usagef("--queue-manager is required")
-			}
-			script, err := collector.Script(platform, options)
-			if err != nil {
-				var unsupported *collector.UnsupportedError
-				if errors.As(err, &unsupported) {
-					return cliutil.Usagef("%v", err)
-				}
-				return cliutil.Usage(fmt.Errorf("generating the collector script: %w", err))
 			}
 			if _, err := io.WriteString(a.Stdout, script); err != nil {
 				return cliutil.Failed(err)
@@ -76,26 +63,51 @@ output to --transcript to generate the full job.`,
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&options.QueueManager, "queue-manager", "", "queue manager `NAME` (required, except on z/OS: the member that "+
+	// A command line for the Multiplatforms collector of 0.1.0 may have flags that no longer exist.
+	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
+		if strings.EqualFold(cmd.Flags().Arg(0), string(mq.Multiplatforms)) {
+			return cliutil.Usage(errNoMultiplatformsCollector)
+		}
+		return cmd.Parent().FlagErrorFunc()(cmd, err)
+	})
+	cmd.Flags().StringVar(&opts.QueueManager, "queue-manager", "", "queue manager `NAME` (required, except on z/OS: the member that "+
 		"the job connects to, default any member on its z/OS image)")
-	cmd.Flags().StringVar(&options.Library, "library", "", "queue manager `LIBRARY` (ibmi; default QM followed by the name, if the name allows it)")
-	cmd.Flags().StringVar(&options.Zone, "zone", "", "time zone of the system, as `AREA/CITY` (required on z/OS)")
-	cmd.Flags().StringVar(&options.Output, "output", "", "`PATH` of the transcript on the system; the file must not exist (default "+
-		"mqhk-NAME.mqt, in the user's /home directory on IBM i and in the working "+
-		"directory on Multiplatforms; required on z/OS, as a z/OS UNIX file)")
-	cmd.Flags().StringVar(&options.DataRoot, "data-root", "", "`PATH` of MQ's data directory (multiplatforms; default MQ_OVERRIDE_DATA_PATH, else /var/mqm)")
-	cmd.Flags().BoolVar(&options.MQSC, "mqsc", false, "print only the runmqsc commands (multiplatforms)")
-	groupFlagNames = registerGroupFlags(cmd, &group)
+	cmd.Flags().StringVar(&opts.Library, "library", "", "queue manager `LIBRARY` (ibmi; default QM followed by the name, if the name allows it)")
+	cmd.Flags().StringVar(&opts.Zone, "zone", "", "time zone of the system, as `AREA/CITY` (required on z/OS)")
+	cmd.Flags().StringVar(&opts.Output, "output", "", "`PATH` of the transcript on the system; the file must not exist (default "+
+		"mqhk-NAME.mqt in the user's /home directory on IBM i; required on z/OS, as a z/OS UNIX file)")
+	opts.groupFlagNames = registerGroupFlags(cmd, &opts.group)
 	return cmd
 }
 
-// collectorPlatforms returns the platforms that have a collector script.
-func collectorPlatforms() []string {
-	var names []string
-	for _, platform := range collector.Supported() {
-		names = append(names, string(platform))
+// collectorScript checks the flags for a platform and returns its script.
+func (a *app) collectorScript(cmd *cobra.Command, platform string, opts collectorOptions) (string, error) {
+	switch mq.Platform(strings.ToLower(platform)) {
+	case mq.IBMi:
+		if i := slices.IndexFunc(opts.groupFlagNames, cmd.Flags().Changed); i >= 0 {
+			return "", fmt.Errorf("--%s is valid only for zos", opts.groupFlagNames[i])
+		}
+		if opts.QueueManager == "" {
+			return "", errors.New("--queue-manager is required")
+		}
+		return collector.IBMiScript(opts.Options)
+	case mq.ZOS:
+		if opts.Library != "" {
+			return "", errors.New("--library is valid only for ibmi")
+		}
+		warnings, err := opts.SetGroup(cmd.Context(), opts.group)
+		for _, warning := range warnings {
+			a.Log.Warn("names missing from the transcript", "reason", warning)
+		}
+		if err != nil {
+			return "", err
+		}
+		return collector.ZOSJobs(opts.Options)
+	case mq.Multiplatforms:
+		return "", errNoMultiplatformsCollector
+	default:
+		return "", fmt.Errorf("unknown platform %q; use ibmi or zos", platform)
 	}
-	return names
 }
 
 // registerGroupFlags adds the flags that describe a z/OS queue-sharing group to cmd and

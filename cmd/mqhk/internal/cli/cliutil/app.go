@@ -5,6 +5,7 @@ package cliutil
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -185,7 +186,11 @@ func (a *App) WriteReport(result record.Record, options report.Options) error {
 	if a.StateDir != "" {
 		options.Invocation.Global = append(options.Invocation.Global, "--state", a.StateDir)
 	}
-	if err := report.Write(a.Stdout, result, options); err != nil {
+	err := report.Write(a.Stdout, result, options)
+	if errors.Is(err, report.ErrNoScript) {
+		return Usage(err)
+	}
+	if err != nil {
 		return Failed(fmt.Errorf("writing the report: %w", err))
 	}
 	return nil

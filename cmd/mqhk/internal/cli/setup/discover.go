@@ -170,7 +170,10 @@ func (a *app) discover(ctx context.Context, block *policies.Connection, config *
 			t.Problem = "already configured at " + config.Targets[same].At.String()
 		case !t.hasValidNames():
 			t.Enabled = false
-			t.Problem = "a configuration cannot contain this name; use mqhk collector and plan from its transcript"
+			t.Problem = "a configuration cannot contain this name"
+			if t.Platform != mq.Multiplatforms {
+				t.Problem += "; use mqhk collector and plan from its transcript"
+			}
 		case namesake >= 0: // it may be the same queue manager at another address
 			t.Enabled = false
 			t.Label = unusedLabel(t.Name, config.Targets)

@@ -1,4 +1,4 @@
-package script
+package report
 
 import (
 	"strings"
@@ -29,16 +29,12 @@ func statementBlocker(language mq.Language, text string) string {
 		if strings.Contains(unquoted, ";") || strings.HasPrefix(unquoted, "*") {
 			problem = "second command or a comment"
 		}
-	case mq.CTL:
-		if strings.ContainsAny(unquoted, ";&|<>()`$#\\\"*?~!") || strings.ContainsAny(text, "`") {
-			problem = "shell metacharacter"
-		}
 	case "":
 		return "the command's language is not specified."
 	default:
 		return string(language) + " commands cannot be submitted from a file."
 	}
-	if problem == "" && language != mq.CTL && strings.ContainsAny(text[len(text)-1:], "+-") {
+	if problem == "" && strings.ContainsAny(text[len(text)-1:], "+-") {
 		problem = "continuation character"
 	}
 	if problem != "" {

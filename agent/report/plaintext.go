@@ -1,9 +1,4 @@
-// Package plaintext escapes and wraps text for reports.
-//
-// Names and messages come from target systems, files and plugins and are not
-// trusted. Terminal escapes, carriage returns and bidirectional controls are replaced
-// by escape sequences, so that they have no effect but remain visible.
-package plaintext
+package report
 
 import (
 	"fmt"
@@ -12,17 +7,29 @@ import (
 	"unicode/utf8"
 )
 
-// EscapeControl returns text as one line of printable characters. Tabs and line
+// escapeControl returns text as one line of printable characters. Tabs and line
 // breaks become spaces. Other non-printable characters are written as \x1b, \u202e
 // or \U000e0001, and invalid UTF-8 bytes as \xff.
-func EscapeControl(text string) string {
+func escapeControl(text string) string {
 	return escapeRunes(text, unicode.IsPrint)
 }
 
-// ASCII is like [EscapeControl] but also escapes non-ASCII characters. It is used for
-// text reports and script comments, which are read on IBM i and z/OS terminals.
-func ASCII(text string) string {
+// Printable returns untrusted text as one line of printable ASCII. Text reports and script
+// comments use it, because they are read on IBM i and z/OS terminals.
+func Printable(text string) string {
 	return escapeRunes(text, func(r rune) bool { return r >= ' ' && r <= '~' })
+}
+
+// EscapeLines escapes all non-printable characters in text except line breaks, so that it
+// is safe to write to a terminal.
+func EscapeLines(text string) string {
+	lines := strings.SplitAfter(text, "\n")
+	for i, line := range lines {
+		body := strings.TrimSuffix(line, "\n")
+		lineBreak := line[len(body):]
+		lines[i] = escapeControl(strings.ReplaceAll(body, "\t", "    ")) + lineBreak
+	}
+	return strings.Join(lines, "")
 }
 
 func escapeRunes(text string, isAllowed func(rune) bool) string {
@@ -51,9 +58,9 @@ func escapeRunes(text string, isAllowed func(rune) bool) string {
 	return out.String()
 }
 
-// Wrap breaks ASCII text at spaces into lines of at most width columns. A longer word is
+// wrapText breaks ASCII text at spaces into lines of at most width columns. A longer word is
 // not split, since it is usually a name that must stay searchable.
-func Wrap(text string, width int) string {
+func wrapText(text string, width int) string {
 	if len(text) <= width && !strings.Contains(text, "  ") { // the common case
 		return strings.TrimSpace(text)
 	}

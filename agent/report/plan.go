@@ -1,6 +1,4 @@
-// Package summary derives from a run record the information that both reports and scripts
-// show. A "plan" here is a [record.Target]: the result of one task on one target.
-package summary
+package report
 
 import (
 	"cmp"
@@ -10,14 +8,14 @@ import (
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// Group holds the plans that one plugin made for one target from the same snapshot, one
+// planGroup holds the plans that one plugin made for one target from the same snapshot, one
 // per policy and task. Usually there is only one.
-type Group struct{ Plans []record.Target }
+type planGroup struct{ Plans []record.Target }
 
-// GroupTargets groups plans by target and plugin, in order of first appearance.
-func GroupTargets(targets []record.Target) []Group {
+// groupPlans groups plans by target and plugin, in order of first appearance.
+func groupPlans(targets []record.Target) []planGroup {
 	type key struct{ name, platform, plugin string }
-	var result []Group
+	var result []planGroup
 	index := map[key]int{}
 	for _, target := range targets {
 		k := key{target.Name, target.Platform, target.Plugin}
@@ -25,20 +23,20 @@ func GroupTargets(targets []record.Target) []Group {
 		if !seen {
 			i = len(result)
 			index[k] = i
-			result = append(result, Group{})
+			result = append(result, planGroup{})
 		}
 		result[i].Plans = append(result[i].Plans, target)
 	}
 	return result
 }
 
-// HasAlternatives reports whether the group has several plans. They are alternatives,
+// hasAlternatives reports whether the group has several plans. They are alternatives,
 // because each was made from the same snapshot without regard to the others.
-func (g Group) HasAlternatives() bool { return len(g.Plans) > 1 }
+func (g planGroup) hasAlternatives() bool { return len(g.Plans) > 1 }
 
-// Label returns the name under which a plan is shown: its policy, followed by its task if
+// label returns the name under which a plan is shown: its policy, followed by its task if
 // several plans in the group have that policy.
-func (g Group) Label(plan record.Target) string {
+func (g planGroup) label(plan record.Target) string {
 	samePolicy := 0
 	for _, other := range g.Plans {
 		if other.Policy == plan.Policy {
@@ -52,41 +50,41 @@ func (g Group) Label(plan record.Target) string {
 	return name
 }
 
-// ObservedAt formats the time at which the target was observed, or says that it is
+// observedAt formats the time at which the target was observed, or says that it is
 // unknown.
-func ObservedAt(target record.Target) string {
+func observedAt(target record.Target) string {
 	if target.Observed == "" {
 		return "at an unknown time"
 	}
 	return target.Observed + " (target's clock)"
 }
 
-// NamedPoint is a recovery point with its display name.
-type NamedPoint struct {
+// namedPoint is a recovery point with its display name.
+type namedPoint struct {
 	Name  string
 	Point *record.Point // nil if unknown
 }
 
-// RecoveryPoints returns the log positions from which the recoveries of a target start
+// recoveryPoints returns the log positions from which the recoveries of a target start
 // reading: the restart and media recovery points, even if unknown, followed by any
 // others, such as the start of a hold. The media recovery point is left out on z/OS,
 // which has none.
-func RecoveryPoints(target record.Target) []NamedPoint {
+func recoveryPoints(target record.Target) []namedPoint {
 	recovery := target.Recovery
-	points := []NamedPoint{{"restart", recovery.Restart}, {"media", recovery.Media}}
+	points := []namedPoint{{"restart", recovery.Restart}, {"media", recovery.Media}}
 	if mq.Platform(target.Platform) == mq.ZOS && recovery.Media == nil {
 		points = points[:1]
 	}
 	// Needs may repeat the restart and media recovery points; list each only once.
 	for _, required := range recovery.Points {
 		if (recovery.Restart == nil || *recovery.Restart != required) && (recovery.Media == nil || *recovery.Media != required) {
-			points = append(points, NamedPoint{required.Kind, &required})
+			points = append(points, namedPoint{required.Kind, &required})
 		}
 	}
 	return points
 }
 
-// Outcome returns the state of an action, which is Planned if none was recorded.
-func Outcome(action record.Action) sdk.State {
+// outcomeOf returns the state of an action, which is Planned if none was recorded.
+func outcomeOf(action record.Action) sdk.State {
 	return cmp.Or(action.Outcome, sdk.Planned)
 }

@@ -1,52 +1,80 @@
-// Package script renders a plan as commands for an operator to review and submit: CL
-// (control language) on IBM i, a shell or PowerShell script on Multiplatforms, and JCL
-// (batch jobs) on z/OS.
-//
-// Many installations give mqhk no authority to make changes and rely on these scripts
-// instead. Any command that mqhk itself would refuse to run is therefore commented out.
-// Functions whose names end in "blocker" return the reason for commenting out a command,
-// or "" if it may be submitted.
-package script
+package report
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/report/internal/plaintext"
-	"github.com/mqhk/mqhk/agent/report/internal/summary"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// Render returns the script for all plans in rec, with the reason for each command as a
-// comment. banner states whether the run changed anything; it is the first and last
-// comment.
-func Render(rec record.Record, banner string) string {
-	rec.Targets = withFileCommands(rec.Targets)
-	if rec.DryRun && len(rec.Targets) > 0 {
-		banner += " Submitting this script will make changes."
+// ErrNoScript means that no target of a dry run has a script.
+var ErrNoScript = errors.New("--format script is only for IBM i and z/OS")
+
+// insteadOfScript tells an operator how to make changes on Multiplatforms.
+const insteadOfScript = "use mqhk run --apply, or save a plan for review with mqhk plan -o FILE and apply it with mqhk run --plan FILE --apply"
+
+// hasScript reports whether a plan can be written as a script. On Multiplatforms, mqhk itself
+// can run on the host, where it checks each extent again before it deletes it.
+func hasScript(plan record.Target) bool { return mq.Platform(plan.Platform) != mq.Multiplatforms }
+
+// splitByScript returns the plans that have a script, and the names of the other targets.
+func splitByScript(plans []record.Target) (included []record.Target, omitted []string) {
+	for _, plan := range plans {
+		if hasScript(plan) {
+			included = append(included, plan)
+		} else if !slices.Contains(omitted, plan.Name) {
+			omitted = append(omitted, plan.Name)
+		}
 	}
-	wr := &writer{syntax: commentSyntaxFor("")}
-	if len(rec.Targets) > 0 {
-		wr.setDialect(rec.Targets[0])
+	return included, omitted
+}
+
+// checkHasScript returns [ErrNoScript] if the script of a dry run would omit all targets. An
+// apply is not refused, because its changes are made and the script's banner must report them.
+func checkHasScript(rec record.Record) error {
+	included, omitted := splitByScript(rec.Targets)
+	if !rec.DryRun || len(included) > 0 || len(omitted) == 0 {
+		return nil
 	}
-	if wr.isShell && !wr.isPowerShell {
-		wr.writeLine("#!/bin/sh")
+	return fmt.Errorf("%w; for %s (multiplatforms), %s", ErrNoScript, Printable(abbreviateList(omitted)), insteadOfScript)
+}
+
+// renderScript returns the plans in rec as commands for an operator to review and submit: CL
+// (control language) on IBM i, and JCL (batch jobs) on z/OS. The reason for each command is a
+// comment. banner states whether the run changed anything; it is the first and last comment.
+//
+// Many installations give mqhk no authority to make changes and rely on these scripts
+// instead. Any command that mqhk itself would refuse to run is therefore commented out.
+// Functions whose names end in "blocker" return the reason for commenting out a command,
+// or "" if it may be submitted.
+func renderScript(rec record.Record, banner string) string {
+	plans, omitted := splitByScript(rec.Targets)
+	wr := &scriptWriter{syntax: hashComment}
+	if len(plans) > 0 {
+		wr.syntax = planSyntax(plans[0])
+		if rec.DryRun {
+			banner += " Submitting this script will make changes."
+		}
 	}
 	wr.writeComment(banner)
 	wr.writeComment("mqhk: planned commands, for an operator to review and submit.")
 	if len(rec.Targets) == 0 {
 		wr.writeComment("No targets: no policy task matched a target, so there is nothing to submit.")
 	}
-	if len(rec.Targets) > 1 {
-		wr.writeComment(fmt.Sprintf("This file has %d parts, one per plan. Each starts with a line of = signs, uses the "+
-			"comment syntax of its own language, and must be submitted on its own system.", len(rec.Targets)))
+	if len(omitted) > 0 {
+		wr.writeComment(fmt.Sprintf("NOT INCLUDED: %s. There is no script for Multiplatforms; %s.", strings.Join(omitted, ", "), insteadOfScript))
 	}
-	for _, g := range summary.GroupTargets(rec.Targets) {
+	if len(plans) > 1 {
+		wr.writeComment(fmt.Sprintf("This file has %d parts, one per plan. Each starts with a line of = signs, uses the "+
+			"comment syntax of its own language, and must be submitted on its own system.", len(plans)))
+	}
+	for _, g := range groupPlans(plans) {
 		for _, plan := range g.Plans {
 			wr.writePlan(plan, planBlocker(g, plan))
 		}
@@ -57,13 +85,13 @@ func Render(rec record.Record, banner string) string {
 }
 
 // planBlocker returns the reason why none of the plan's commands may be submitted, or "".
-func planBlocker(g summary.Group, plan record.Target) string {
+func planBlocker(g planGroup, plan record.Target) string {
 	switch {
 	case plan.Error != "":
 		return "The task failed: " + plan.Error
 	case plan.IsBlocked() && !isRemedial(plan):
 		return "Findings block deletion on this target. All commands below are commented out."
-	case g.HasAlternatives():
+	case g.hasAlternatives():
 		return "Several policies were planned for this target. Their plans are mutually exclusive, so " +
 			"all commands are commented out. Generate the script again for a single policy."
 	default:
@@ -78,52 +106,42 @@ func planBlocker(g summary.Group, plan record.Target) string {
 // (outcome "skipped") is not remedial.
 func isRemedial(plan record.Target) bool {
 	return plan.HasNoLog() && !slices.ContainsFunc(plan.Actions, func(a record.Action) bool {
-		return a.Kind != sdk.KindCommand || summary.Outcome(a) != sdk.Planned
+		return a.Kind != sdk.KindCommand || outcomeOf(a) != sdk.Planned
 	})
 }
 
-// planLanguage returns the language of the plan's first command, or the platform's
-// default.
+// planLanguage returns the language of the first command of a plan for IBM i, or else CL.
 func planLanguage(plan record.Target) mq.Language {
 	for _, action := range plan.Actions {
 		if action.Command != "" && action.Language != "" {
 			return mq.Language(action.Language)
 		}
 	}
-	if mq.Platform(plan.Platform) == mq.IBMi {
-		return mq.CL
-	}
-	return mq.MQSC
+	return mq.CL
 }
 
-// setDialect selects the kind of script for the plan's platform: a shell script on
-// Multiplatforms, JCL on z/OS, and otherwise the language of the commands.
-func (wr *writer) setDialect(plan record.Target) {
-	wr.syntax = commentSyntaxFor(planLanguage(plan))
-	wr.isShell = false
-	wr.isPowerShell = false
-	wr.isJCL = false
-	switch mq.Platform(plan.Platform) {
-	case mq.Multiplatforms:
-		wr.syntax = hashComment
-		wr.isShell = true
-		wr.isPowerShell = plan.Windows
-	case mq.ZOS:
-		wr.syntax = jclComment
-		wr.isJCL = true
+// planSyntax returns the comment syntax with which the script of a plan starts.
+func planSyntax(plan record.Target) commentSyntax {
+	if mq.Platform(plan.Platform) == mq.ZOS {
+		return jclComment
 	}
+	return commentSyntaxFor(planLanguage(plan))
 }
 
 // writePlan writes one plan. If planBlockedReason is not empty, all commands are
 // commented out.
-func (wr *writer) writePlan(plan record.Target, planBlockedReason string) {
-	wr.setDialect(plan)
+func (wr *scriptWriter) writePlan(plan record.Target, planBlockedReason string) {
+	isZOS := mq.Platform(plan.Platform) == mq.ZOS
+	if !isZOS {
+		plan.Actions = withFileCommands(plan.Actions)
+	}
+	wr.syntax = planSyntax(plan)
 	wr.writeBlankLine()
 	wr.writeComment(strings.Repeat("=", commentWidth))
 	wr.writeComment(fmt.Sprintf("Target %s (%s), policy %s, task %s, strategy %s.", plan.Name, plan.Platform, plan.Policy, plan.Task, cmp.Or(plan.Strategy, "(none)")))
-	wr.writeComment("Observed " + summary.ObservedAt(plan) + ".")
+	wr.writeComment("Observed " + observedAt(plan) + ".")
 	if !plan.HasNoLog() {
-		for _, point := range summary.RecoveryPoints(plan) {
+		for _, point := range recoveryPoints(plan) {
 			wr.writeComment(describePoint(point))
 		}
 	}
@@ -138,25 +156,46 @@ func (wr *writer) writePlan(plan record.Target, planBlockedReason string) {
 	for _, query := range plan.Unanswered {
 		wr.writeComment("MISSING DATA: " + query)
 	}
-	if wr.isJCL {
+	if isZOS {
 		wr.writeManualRecovery(plan)
 	}
 	if len(plan.Actions) == 0 {
 		wr.writeComment("Nothing to do: the plan has no actions.")
 		return
 	}
-	wr.writeInstructions(plan)
-	if wr.isJCL {
+	wr.writeComment("Submit the commands one at a time, in this order (oldest first). Stop " +
+		"at the first failure: later commands depend on earlier ones.")
+	if isZOS {
+		wr.writeJCLInstructions(plan)
 		wr.writeJobs(plan, planBlockedReason)
 		return
 	}
-	if wr.isShell && planBlockedReason == "" {
-		wr.writePrologue(plan)
-	}
+	wr.writeCLInstructions(plan)
 	wr.writeActions(plan, planBlockedReason)
 }
 
-func describePoint(p summary.NamedPoint) string {
+// withFileCommands returns the actions with a CL statement for each file to delete. The record
+// has none, because they would triple its size.
+func withFileCommands(actions []record.Action) []record.Action {
+	actions = slices.Clone(actions)
+	for i := range actions {
+		a := &actions[i]
+		if a.Kind != sdk.KindDeleteFile || len(a.Files) == 0 {
+			continue
+		}
+		var texts []string
+		for _, f := range a.Files {
+			path := mq.JoinPath(a.Directory, f.Name)
+			texts = append(texts, "RMVLNK OBJLNK('"+strings.ReplaceAll(path, "'", "''")+"')")
+		}
+		a.Language = string(mq.CL)
+		a.Prepare = texts[:len(texts)-1]
+		a.Command = texts[len(texts)-1]
+	}
+	return actions
+}
+
+func describePoint(p namedPoint) string {
 	if p.Point == nil {
 		return fmt.Sprintf("Recovery point, %s: unknown.", p.Name)
 	}
@@ -164,19 +203,8 @@ func describePoint(p summary.NamedPoint) string {
 		cmp.Or(p.Point.Segment, "segment unspecified"), cmp.Or(p.Point.Position, "unspecified"), cmp.Or(p.Point.Source, "unspecified"))
 }
 
-// writeInstructions explains how to submit the commands.
-func (wr *writer) writeInstructions(plan record.Target) {
-	wr.writeComment("Submit the commands one at a time, in this order (oldest first). Stop " +
-		"at the first failure: later commands depend on earlier ones.")
-	switch {
-	case wr.isShell:
-		wr.writeShellInstructions(plan)
-	case wr.isJCL:
-		wr.writeJCLInstructions(plan)
-	}
-	if mq.Platform(plan.Platform) != mq.IBMi {
-		return
-	}
+// writeCLInstructions explains what to check before and after the commands for IBM i.
+func (wr *scriptWriter) writeCLInstructions(plan record.Target) {
 	// DLTJRNRCV deletes a journal receiver. AMQJRNINF is the object in which MQ names the
 	// oldest receiver that it needs.
 	for _, action := range plan.Actions {
@@ -200,12 +228,12 @@ func (wr *writer) writeInstructions(plan record.Target) {
 // writeActions writes the reason and the commands of each action, in dependency order.
 // The commands of a blocked action are commented out, with an explanation. So are those
 // of the actions that depend on it; see [sequence].
-func (wr *writer) writeActions(plan record.Target, planBlockedReason string) {
+func (wr *scriptWriter) writeActions(plan record.Target, planBlockedReason string) {
 	seq := newSequence(plan)
 	for written, actionIndex := range seq.order() {
 		action := plan.Actions[actionIndex]
 		language := cmp.Or(mq.Language(action.Language), planLanguage(plan))
-		if action.Command != "" && !wr.isShell && wr.syntax != commentSyntaxFor(language) {
+		if action.Command != "" && wr.syntax != commentSyntaxFor(language) {
 			wr.syntax = commentSyntaxFor(language)
 			wr.writeBlankLine()
 			wr.writeComment(fmt.Sprintf("The following commands are %s, for %s.", language, action.QueueManager))
@@ -213,12 +241,6 @@ func (wr *writer) writeActions(plan record.Target, planBlockedReason string) {
 		wr.writeBlankLine()
 		wr.writeComment(fmt.Sprintf("%d of %d: %s %s: %s", written+1, len(plan.Actions), action.Kind, action.Object, cmp.Or(action.Reason, "no reason given")))
 		blockedReason := seq.blocker(actionIndex)
-		if blockedReason == "" && wr.isShell {
-			blockedReason = shellBlocker(action)
-		}
-		if blockedReason == "" && wr.isPowerShell {
-			blockedReason = powerShellBlocker(action)
-		}
 		switch {
 		case planBlockedReason == "" && blockedReason == "":
 			wr.writeStatements(language, action)
@@ -229,7 +251,7 @@ func (wr *writer) writeActions(plan record.Target, planBlockedReason string) {
 		}
 		// The commands are commented out, so the action is done only if mqhk has already
 		// run it.
-		seq.setDone(actionIndex, summary.Outcome(action) == sdk.Done)
+		seq.setDone(actionIndex, outcomeOf(action) == sdk.Done)
 		for _, text := range statements(action) {
 			if text != "" {
 				wr.writeComment(text)
@@ -244,7 +266,7 @@ type commentSyntax struct{ open, close string }
 var (
 	blockComment = commentSyntax{"/* ", " */"} // CL and IDCAMS
 	starComment  = commentSyntax{"* ", ""}     // MQSC
-	hashComment  = commentSyntax{"# ", ""}     // shells
+	hashComment  = commentSyntax{"# ", ""}     // other languages, whose commands are all commented out
 )
 
 func commentSyntaxFor(language mq.Language) commentSyntax {
@@ -262,22 +284,19 @@ func commentSyntaxFor(language mq.Language) commentSyntax {
 // the line fit an IBM i source file member or a line of JCL.
 const commentWidth = 66
 
-// writer builds a script from comments and commands.
-type writer struct {
-	jobCount     int // jobs in the whole file, for unique job names
-	out          strings.Builder
-	syntax       commentSyntax
-	isShell      bool
-	isPowerShell bool // only with isShell
-	isJCL        bool
+// scriptWriter builds a script from comments and commands.
+type scriptWriter struct {
+	jobCount int // jobs in the whole file, for unique job names
+	out      strings.Builder
+	syntax   commentSyntax
 }
 
-func (wr *writer) writeLine(text string) { wr.out.WriteString(text + "\n") }
+func (wr *scriptWriter) writeLine(text string) { wr.out.WriteString(text + "\n") }
 
 // writeBlankLine writes an empty line. In JCL it writes an empty comment instead, because
 // an empty line would be read as data for the previous job.
-func (wr *writer) writeBlankLine() {
-	if wr.isJCL {
+func (wr *scriptWriter) writeBlankLine() {
+	if wr.syntax == jclComment {
 		wr.writeLine("//*")
 		return
 	}
@@ -286,8 +305,8 @@ func (wr *writer) writeBlankLine() {
 
 // writeComment writes text as wrapped comment lines. The text cannot escape from the
 // comment: line breaks, comment delimiters and continuation characters are neutralized.
-func (wr *writer) writeComment(text string) {
-	for _, l := range strings.Split(plaintext.Wrap(plaintext.ASCII(text), commentWidth), "\n") {
+func (wr *scriptWriter) writeComment(text string) {
+	for _, l := range strings.Split(wrapText(Printable(text), commentWidth), "\n") {
 		wr.out.WriteString(wr.syntax.open + sanitizeComment(l) + wr.syntax.close + "\n")
 	}
 }
@@ -303,25 +322,12 @@ func sanitizeComment(l string) string {
 	return l
 }
 
-// writeStatements writes the statements of an action in the syntax of the current script.
-func (wr *writer) writeStatements(language mq.Language, action record.Action) {
-	if wr.isPowerShell {
-		wr.writePowerShellStatements(language, action)
-		return
-	}
-	if wr.isShell {
-		wr.writeShellStatements(language, action)
-		return
-	}
+// writeStatements writes the statements of an action, which have passed [statementBlocker].
+func (wr *scriptWriter) writeStatements(language mq.Language, action record.Action) {
 	for _, text := range statements(action) {
-		wr.writeStatement(language, text)
+		if language == mq.CL {
+			text = foldCL(text)
+		}
+		wr.writeLine(text)
 	}
-}
-
-// writeStatement writes a statement that has passed [statementBlocker].
-func (wr *writer) writeStatement(language mq.Language, text string) {
-	if language == mq.CL {
-		text = foldCL(text)
-	}
-	wr.out.WriteString(text + "\n")
 }

@@ -1,14 +1,11 @@
-package script
+package report
 
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/report/internal/summary"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -18,30 +15,21 @@ import (
 // commented out blocks all actions that depend on it.
 type sequence struct {
 	actions        []record.Action
-	usesFiles      bool // segments are files that mqhk copies itself
 	byID           map[string]int
 	archiveActions map[segmentKey][]int // indexes of the actions that archive each segment
-	needsStoreCopy map[segmentKey]bool  // segments that are eligible only because a store has a copy
 	done           []bool               // by action index: mqhk has performed it, or the script will
 	firstBlocked   map[string]string    // by queue manager: object of the oldest delete that is not done
 }
 
 type segmentKey struct{ manager, object string }
 
-// inStoreReason is the verdict reason of a segment that recovery still needs but that may
-// be deleted because a store has a copy.
-const inStoreReason = "in-store"
-
 func newSequence(plan record.Target) sequence {
 	s := sequence{
-		actions: plan.Actions, usesFiles: mq.Platform(plan.Platform) == mq.Multiplatforms,
-		byID: map[string]int{}, archiveActions: map[segmentKey][]int{}, needsStoreCopy: map[segmentKey]bool{},
-		done: make([]bool, len(plan.Actions)), firstBlocked: map[string]string{},
-	}
-	for _, segment := range plan.Segments {
-		if segment.Verdict == recovery.Delete.String() && segment.Reason == inStoreReason {
-			s.needsStoreCopy[segmentKey{segment.QueueManager, segment.Name}] = true
-		}
+		actions:        plan.Actions,
+		byID:           map[string]int{},
+		archiveActions: map[segmentKey][]int{},
+		done:           make([]bool, len(plan.Actions)),
+		firstBlocked:   map[string]string{},
 	}
 	for i, action := range plan.Actions {
 		s.byID[action.ID] = i
@@ -99,15 +87,12 @@ func (s sequence) order() []int {
 // earlier calls to setDone.
 func (s sequence) blocker(i int) string {
 	action := s.actions[i]
-	state := summary.Outcome(action)
+	state := outcomeOf(action)
 	switch {
 	case state == sdk.Done:
 		return "mqhk has already done this."
 	case state != sdk.Planned:
 		return fmt.Sprintf("mqhk attempted or skipped this action (%s); check the system first.", state)
-	case action.Command == "" && s.usesFiles && action.Kind == sdk.KindArchive:
-		return "only mqhk can archive and verify this file: use mqhk run --apply. A " +
-			"manual copy has no manifest in the store, so mqhk cannot restore it."
 	case action.Command == "":
 		return noCommandReason(action.Kind)
 	}
@@ -130,16 +115,11 @@ func (s sequence) blocker(i int) string {
 
 // deleteBlocker returns the reason why action i, if it is a delete, must not be
 // submitted, or "". Whatever dependencies the plan declares, a segment is not deleted
-// while an older one remains. A file that recovery needs is deleted only right after its
-// copy is verified, which a script cannot do.
+// while an older one remains.
 func (s sequence) deleteBlocker(i int) string {
 	action := s.actions[i]
 	if action.Kind != sdk.KindDelete {
 		return ""
-	}
-	name := action.Object[strings.LastIndexByte(action.Object, '/')+1:]
-	if s.usesFiles && s.needsStoreCopy[segmentKey{action.QueueManager, name}] {
-		return "recovery still needs this file, so its copy in the store must be verified first: use mqhk run --apply."
 	}
 	if olderSegment := s.firstBlocked[action.QueueManager]; olderSegment != "" {
 		return fmt.Sprintf("the delete of %s is not done, and older segments must be deleted first.", olderSegment)
@@ -151,7 +131,8 @@ func (s sequence) deleteBlocker(i int) string {
 // script. A delete that is not done blocks all later deletes for its queue manager.
 func (s sequence) setDone(i int, done bool) {
 	action := s.actions[i]
-	if s.done[i] = done; done || action.Kind != sdk.KindDelete {
+	s.done[i] = done
+	if done || action.Kind != sdk.KindDelete {
 		return
 	}
 	if s.firstBlocked[action.QueueManager] == "" {

@@ -1,4 +1,4 @@
-package script
+package report
 
 import (
 	"cmp"
@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/report/internal/summary"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -41,7 +40,7 @@ var zosQueueManagerPattern = lazyregexp.New(`^[A-Z$#@][A-Z0-9$#@]{0,3}$`)
 
 // jobWriter writes the jobs of one plan.
 type jobWriter struct {
-	script           *writer
+	script           *scriptWriter
 	plan             record.Target
 	steps            int          // number of steps in the current job
 	dataQueueManager string       // queue manager of the current step while its in-stream data is open; "" once the data has ended
@@ -50,7 +49,7 @@ type jobWriter struct {
 
 // writeJCLInstructions explains how to submit the jobs. In its text, an "image" is one
 // running z/OS system, not a media image.
-func (wr *writer) writeJCLInstructions(plan record.Target) {
+func (wr *scriptWriter) writeJCLInstructions(plan record.Target) {
 	wr.writeComment("Submit each job below separately, from its JOB statement on, in this order. Submit a job " +
 		"only after the previous one has succeeded and any conditions above its JOB statement are " +
 		"met. First adapt the JOB statements and the prefix of the MQ libraries (SET MQHLQ).")
@@ -112,13 +111,16 @@ func jclStatement(language mq.Language, text string) string {
 // writeJobs writes the actions of a plan as job steps. An action that must not be
 // submitted is written as comments. If planBlockedReason is not empty, that applies to
 // every action.
-func (wr *writer) writeJobs(plan record.Target, planBlockedReason string) {
+func (wr *scriptWriter) writeJobs(plan record.Target, planBlockedReason string) {
 	w := &jobWriter{script: wr, plan: plan, backups: map[int]bool{}}
 	seq := newSequence(plan)
 	for n, i := range seq.order() {
 		action := plan.Actions[i]
 		description := fmt.Sprintf("%d of %d: %s %s: %s", n+1, len(plan.Actions), action.Kind, action.Object, cmp.Or(action.Reason, "no reason given"))
-		reason := cmp.Or(seq.blocker(i), jclBlocker(action))
+		reason := seq.blocker(i)
+		if reason == "" {
+			reason = jclBlocker(action)
+		}
 		if planBlockedReason == "" && reason == "" {
 			w.writeAction(seq, i, description)
 			seq.setDone(i, true)
@@ -129,7 +131,7 @@ func (wr *writer) writeJobs(plan record.Target, planBlockedReason string) {
 		if planBlockedReason == "" {
 			wr.writeComment("DO NOT RUN: " + reason)
 		}
-		seq.setDone(i, summary.Outcome(action) == sdk.Done)
+		seq.setDone(i, outcomeOf(action) == sdk.Done)
 		for _, text := range statements(action) {
 			if text != "" {
 				wr.writeComment(text)
@@ -270,7 +272,7 @@ func (w *jobWriter) endInStreamData() {
 // writeManualRecovery writes a comment for each RECOVER CFSTRUCT command that the plan
 // recommends in [sdk.AttributeRecoverCommand], with its estimated cost. mqhk never
 // runs this command itself.
-func (wr *writer) writeManualRecovery(plan record.Target) {
+func (wr *scriptWriter) writeManualRecovery(plan record.Target) {
 	for _, o := range plan.Objects {
 		text, ok := o.Attributes[sdk.AttributeRecoverCommand]
 		if !ok {

@@ -1,4 +1,4 @@
-package script
+package report
 
 import (
 	"slices"
@@ -6,14 +6,13 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/report/internal/plaintext"
 )
 
-// These tests use testdata/group.json. Its Targets[0] has two structure backups
+// These tests use testdata/script-group.json. Its Targets[0] has two structure backups
 // followed by two ARCHIVE LOG commands, and its Targets[1] deletes two archive logs.
 
 // inStreamData returns the lines of a JCL script that are neither JCL statements nor
-// comments. These lines are the commands that the jobs would run; see jcl.go.
+// comments. These lines are the commands that the jobs would run; see script_jcl.go.
 func inStreamData(text string) []string {
 	var list []string
 	for _, l := range strings.Split(text, "\n") {
@@ -29,10 +28,10 @@ func countJobs(text string) int { return strings.Count(text, " JOB (") }
 // Every line is non-empty and fits the JCL width. All in-stream data, which starts after
 // "DD *", is terminated by "/*".
 func TestJCLWellFormed(t *testing.T) {
-	text := Render(loadRecord(t, "group"), testBanner)
+	text := renderScript(load(t, "script-group"), testBanner)
 	inData := false
 	for _, l := range strings.Split(strings.TrimSuffix(text, "\n"), "\n") {
-		if len(l) > jclWidth || l == "" || l != plaintext.ASCII(l) {
+		if len(l) > jclWidth || l == "" || l != Printable(l) {
 			t.Errorf("line is empty, too long or not ASCII (%d columns): %q", len(l), l)
 		}
 		switch {
@@ -59,9 +58,9 @@ func TestJCLWellFormed(t *testing.T) {
 
 // Backups are asynchronous, so an action that depends on one starts a new job.
 func TestJCLNewJobAfterBackup(t *testing.T) {
-	r := loadRecord(t, "group")
+	r := load(t, "script-group")
 	r.Targets = r.Targets[:1]
-	text := Render(r, testBanner)
+	text := renderScript(r, testBanner)
 	if countJobs(text) != 3 { // one for each of the two backups, and one for the ARCHIVE LOG commands
 		t.Errorf("got %d jobs, want 3:\n%s", countJobs(text), text)
 	}
@@ -82,14 +81,14 @@ func TestJCLNewJobAfterBackup(t *testing.T) {
 // Backups that do not depend on each other share one job, with a pause between them.
 // Their steps have no COND parameter, so a rejected backup does not block the others.
 func TestJCLStaggersBackups(t *testing.T) {
-	r := loadRecord(t, "group")
+	r := load(t, "script-group")
 	r.Targets = r.Targets[:1]
 	actions := r.Targets[0].Actions[:2]
 	for i := range actions {
 		actions[i].DependsOn = nil
 	}
 	r.Targets[0].Actions = actions
-	text := Render(r, testBanner)
+	text := renderScript(r, testBanner)
 	var steps []string
 	for line := range strings.Lines(text) {
 		if name, exec, ok := strings.Cut(line, " EXEC "); ok {
@@ -115,11 +114,11 @@ func TestJCLBlocksUnsafeActions(t *testing.T) {
 		"command is not for z/OS":              func(a *record.Action) { a.Language = "CL" },
 		"action is already done":               func(a *record.Action) { a.Outcome = "done" },
 	} {
-		r := loadRecord(t, "group")
+		r := load(t, "script-group")
 		r.Targets = r.Targets[:1]
 		r.Targets[0].Actions = r.Targets[0].Actions[:1]
 		change(&r.Targets[0].Actions[0])
-		if got := inStreamData(Render(r, testBanner)); len(got) > 0 {
+		if got := inStreamData(renderScript(r, testBanner)); len(got) > 0 {
 			t.Errorf("%s: the script contains commands %q", name, got)
 		}
 	}
@@ -128,12 +127,12 @@ func TestJCLBlocksUnsafeActions(t *testing.T) {
 // A long MQSC command is continued on a second line with +. The first line of in-stream
 // data is the COMMAND statement for CSQUTIL.
 func TestJCLFoldsLongCommands(t *testing.T) {
-	r := loadRecord(t, "group")
+	r := load(t, "script-group")
 	r.Targets = r.Targets[:1]
 	a := &r.Targets[0].Actions[0]
 	r.Targets[0].Actions = r.Targets[0].Actions[:1]
 	a.Command = "ALTER CFSTRUCT(APPSTR1) OFFLD1SZ(32K) OFFLD1TH(60) OFFLD2SZ(4K) OFFLD2TH(70) OFFLD3SZ(0K) OFFLD3TH(80)"
-	got := inStreamData(Render(r, testBanner))
+	got := inStreamData(renderScript(r, testBanner))
 	if len(got) != 3 || !strings.HasSuffix(got[1], " +") || len(got[1]) > jclWidth || strings.TrimSuffix(got[1], "+")+strings.TrimLeft(got[2], " ") != a.Command {
 		t.Errorf("in-stream data is %q, want the COMMAND statement and the command on two lines", got)
 	}
@@ -141,7 +140,7 @@ func TestJCLFoldsLongCommands(t *testing.T) {
 
 // A new job starts every maxJobSteps (200) steps, so 450 deletes need three jobs.
 func TestJCLStepLimit(t *testing.T) {
-	r := loadRecord(t, "group")
+	r := load(t, "script-group")
 	archive := r.Targets[1]
 	first := archive.Actions[0]
 	archive.Actions = nil
@@ -151,7 +150,7 @@ func TestJCLStepLimit(t *testing.T) {
 		archive.Actions = append(archive.Actions, a)
 	}
 	r.Targets = []record.Target{archive}
-	if text := Render(r, testBanner); countJobs(text) != 3 || strings.Count(text, "PGM=IDCAMS") != 450 {
+	if text := renderScript(r, testBanner); countJobs(text) != 3 || strings.Count(text, "PGM=IDCAMS") != 450 {
 		t.Errorf("got %d jobs and %d IDCAMS steps, want 3 and 450", countJobs(text), strings.Count(text, "PGM=IDCAMS"))
 	}
 }
@@ -159,19 +158,19 @@ func TestJCLStepLimit(t *testing.T) {
 // Each HMIGRATE command, which moves an archive log to cheaper storage, is a separate TSO
 // step (program IKJEFT1A) with its own return code.
 func TestJCLMigrateSteps(t *testing.T) {
-	r := loadRecord(t, "group")
+	r := load(t, "script-group")
 	r.Targets = r.Targets[1:]
 	for i := range r.Targets[0].Actions {
 		a := &r.Targets[0].Actions[i]
 		a.Kind, a.Language, a.Command = "archive", "TSO", "HMIGRATE '"+a.Object+"' WAIT"
 	}
-	text := Render(r, testBanner)
+	text := renderScript(r, testBanner)
 	if got := inStreamData(text); len(got) != 2 || got[0] != " HMIGRATE 'MQP.A1.ARC1.A0000001' WAIT" || strings.Count(text, "EXEC PGM=IKJEFT1A") != 2 ||
 		strings.Count(text, "//SYSTSIN  DD *") != 2 || !strings.Contains(text, ",COND=(0,NE)") || strings.Contains(text, "IDCAMS") {
 		t.Errorf("want two TSO steps, the second conditional on the first; in-stream data is %q in\n%s", got, text)
 	}
 	r.Targets[0].Actions[0].Command += "\nDELETE 'A'"
-	if got := inStreamData(Render(r, testBanner)); len(got) != 1 {
+	if got := inStreamData(renderScript(r, testBanner)); len(got) != 1 {
 		t.Errorf("with a two-line command, the in-stream data is %q; want only the other action", got)
 	}
 }

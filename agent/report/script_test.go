@@ -1,11 +1,6 @@
-package script
+package report
 
 import (
-	"encoding/json"
-	"os"
-	"os/exec"
-	"regexp"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -15,23 +10,10 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
-	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // fixes the random seed of property tests
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 const testBanner = "DRY RUN"
-
-func loadRecord(t *testing.T, name string) (rec record.Record) {
-	t.Helper()
-	data, err := os.ReadFile("testdata/" + name + ".json")
-	if err == nil {
-		err = json.Unmarshal(data, &rec)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	return rec
-}
 
 // hostileRecord generates a record whose strings try to end a comment or inject a command.
 func hostileRecord(t *rapid.T) record.Record {
@@ -66,7 +48,7 @@ func commandLines(text string) []string {
 // The script for an IBM i plan consists of the CL commands that delete the two eligible
 // receivers.
 func TestCLScript(t *testing.T) {
-	got := commandLines(Render(loadRecord(t, "receivers"), testBanner))
+	got := commandLines(renderScript(load(t, "script-receivers"), testBanner))
 	want := []string{
 		"DLTJRNRCV JRNRCV(QMORDERS/AMQA000001) DLTOPT(*NONE)",
 		"DLTJRNRCV JRNRCV(QMORDERS/AMQA000002) DLTOPT(*NONE)",
@@ -80,11 +62,11 @@ func TestCLScript(t *testing.T) {
 // depends on it. No case may leave a command in the script.
 func TestCLScriptBlocksUnsafeActions(t *testing.T) {
 	modified := func(modify func(*record.Target)) record.Record {
-		r := loadRecord(t, "receivers")
+		r := load(t, "script-receivers")
 		modify(&r.Targets[0])
 		return r
 	}
-	alternatives := loadRecord(t, "receivers")
+	alternatives := load(t, "script-receivers")
 	alternatives.Targets = append(alternatives.Targets, alternatives.Targets[0])
 	alternatives.Targets[1].Policy = "other"
 	for name, r := range map[string]record.Record{
@@ -107,7 +89,7 @@ func TestCLScriptBlocksUnsafeActions(t *testing.T) {
 			t.Actions = append([]record.Action{save}, t.Actions...)
 		}),
 	} {
-		if got := commandLines(Render(r, testBanner)); len(got) > 0 {
+		if got := commandLines(renderScript(r, testBanner)); len(got) > 0 {
 			t.Errorf("%s: the script contains commands %q", name, got)
 		}
 	}
@@ -116,10 +98,10 @@ func TestCLScriptBlocksUnsafeActions(t *testing.T) {
 // The save (SAVOBJ) of a receiver precedes its delete (DLTJRNRCV), even if the plan lists
 // them in reverse order.
 func TestScriptSavesFirst(t *testing.T) {
-	r := loadRecord(t, "archived")
+	r := load(t, "script-archived")
 	actions := r.Targets[0].Actions
 	slices.Reverse(actions)
-	got := commandLines(Render(r, testBanner))
+	got := commandLines(renderScript(r, testBanner))
 	var verbs []string
 	for _, l := range got {
 		if !strings.HasPrefix(l, " ") {
@@ -128,6 +110,16 @@ func TestScriptSavesFirst(t *testing.T) {
 	}
 	if !slices.Equal(verbs, []string{"SAVOBJ", "DLTJRNRCV", "SAVOBJ", "DLTJRNRCV"}) {
 		t.Errorf("commands are %q, want each save before its delete", got)
+	}
+}
+
+func TestCLScriptDeletesFiles(t *testing.T) {
+	r := load(t, "script-receivers")
+	r.Targets[0].Actions = []record.Action{{Kind: sdk.KindDeleteFile, Directory: "/trace", Files: []record.File{{Name: "AMQ1.TRC"}, {Name: "it's.TRC"}}}}
+	got := commandLines(renderScript(r, testBanner))
+	want := []string{"RMVLNK OBJLNK('/trace/AMQ1.TRC')", "RMVLNK OBJLNK('/trace/it''s.TRC')"}
+	if !slices.Equal(got, want) {
+		t.Errorf("commands are %q, want %q", got, want)
 	}
 }
 
@@ -143,7 +135,7 @@ func TestWriteCommentNeutralizesSpecialCharacters(t *testing.T) {
 		{mq.CTL, `ends in \`, "# ends in \\ .\n"},
 		{mq.CTL, "a\r\nrm x", "# a  rm x\n"},
 	} {
-		s := writer{syntax: commentSyntaxFor(test.language)}
+		s := scriptWriter{syntax: commentSyntaxFor(test.language)}
 		s.writeComment(test.text)
 		if got := s.out.String(); strings.Join(strings.Fields(got), " ") != strings.Join(strings.Fields(test.want), " ") || strings.Count(got, "\n") != 1 {
 			t.Errorf("comment for %q is %q, want %q", test.text, got, test.want)
@@ -168,9 +160,7 @@ func TestStatementBlocker(t *testing.T) {
 		{mq.MQSC, "SET LOG ARCHIVED(S0000001.LOG)", true},
 		{mq.MQSC, "SET LOG ARCHIVED(S0000001.LOG); DELETE QLOCAL(X)", false},
 		{mq.MQSC, "* comment", false},
-		{mq.CTL, "rcdmqimg -m QM1 -t all '*'", true},
-		{mq.CTL, "rcdmqimg -m QM1; rm x", false},
-		{mq.CTL, "rcdmqimg -m $(x)", false},
+		{mq.CTL, "rcdmqimg -m QM1 -t all '*'", false},
 		{mq.MVS, "D GRS", false},
 		{"", "X", false},
 	} {
@@ -204,7 +194,7 @@ func FuzzCommentAndFold(f *testing.F) {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		s := writer{syntax: blockComment}
+		s := scriptWriter{syntax: blockComment}
 		s.writeComment(text)
 		for _, l := range strings.Split(strings.TrimSuffix(s.out.String(), "\n"), "\n") {
 			if !strings.HasPrefix(l, "/* ") || strings.Index(l, "*/") != len(l)-2 || strings.Count(l, "/*") != 1 {
@@ -223,32 +213,19 @@ func FuzzCommentAndFold(f *testing.F) {
 func TestUntrustedTextCannotInject(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		r := hostileRecord(t)
-		checkScript(t, Render(r, testBanner), r.Targets[0])
+		checkScript(t, renderScript(r, testBanner), r.Targets[0])
 	})
 }
 
-// shellBoilerplate matches the lines of a shell script that are neither comments nor
-// statements.
-var shellBoilerplate = regexp.MustCompile("^(#!/bin/sh|extent '[^'`]+'|runmqsc [A-Za-z0-9._/%]{1,48} <<'MQSC'|MQSC)$")
-
-// checkScript checks that every line is a comment, boilerplate or the command of the
+// checkScript checks that every line is a comment or the command of the
 // target's only action, and that a blocked plan has no commands.
 func checkScript(t *rapid.T, text string, target record.Target) {
 	commandCount := 0
-	isShell := strings.HasPrefix(text, "#!/bin/sh\n")
-	if isShell && runtime.GOOS != "windows" {
-		parse := exec.CommandContext(t.Context(), "sh", "-n")
-		parse.Stdin = strings.NewReader(text)
-		if output, err := parse.CombinedOutput(); err != nil {
-			t.Fatalf("sh -n: %v: %s", err, output)
-		}
-	}
 	for _, l := range strings.Split(text, "\n") {
 		switch {
 		case l == "", strings.HasPrefix(l, "# "), strings.HasPrefix(l, "* "):
 		case strings.HasPrefix(l, "/* ") && strings.HasSuffix(l, " */") && strings.Count(l, "*/") == 1 && strings.Count(l, "/*") == 1:
 		case target.Platform == "zos" && (l == "//*" || strings.HasPrefix(l, "//* ")):
-		case isShell && (shellBoilerplate.MatchString(l) || slices.Contains(shellPrologue, l)):
 		case l == target.Actions[0].Command:
 			commandCount++
 		default:
