@@ -153,7 +153,7 @@ func (a *account) reserve(ctx context.Context, size int) (*reservation, error) {
 		select {
 		case <-freed:
 		case <-ctx.Done():
-			return nil, fmt.Errorf("%w: %w; see docs/limits.md", ctx.Err(), errNoRoom)
+			return nil, fmt.Errorf("%w: %w; see docs/reference/size-limits.md", ctx.Err(), errNoRoom)
 		}
 	}
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/mqhk/mqhk/internal/humanize"
 )
 
-// Limits on what a target supplies; see docs/limits.md.
+// Limits on what a target supplies; see docs/reference/size-limits.md.
 const (
 	// MaxOutput limits any output of a program, HTTP response or file that is read, in bytes.
 	MaxOutput = 64 << 20
@@ -38,7 +38,7 @@ const (
 var ErrOutputTooLong = errors.New("the output is too long")
 
 func tooLong(format string, args ...any) error {
-	return fmt.Errorf("%w: %s; check the host, and see docs/limits.md", ErrOutputTooLong, fmt.Sprintf(format, args...))
+	return fmt.Errorf("%w: %s; check the host, and see docs/reference/size-limits.md", ErrOutputTooLong, fmt.Sprintf(format, args...))
 }
 
 // limits apply to one output.

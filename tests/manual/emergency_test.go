@@ -8,9 +8,6 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// These tests run the IBM i and z/OS parts of docs/disk-full.md and docs/will-not-start.md
-// against simulated failures; see pageRunner.
-
 // section returns a section of the page, with its subsections.
 func (r *pageRunner) section(heading string) string {
 	r.t.Helper()

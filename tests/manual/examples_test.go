@@ -20,12 +20,10 @@ import (
 
 	"github.com/mqhk/mqhk/cmd/mqhk/mqhktest"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/policies"
 	"github.com/mqhk/mqhk/tests/internal/harness"
 )
-
-// These tests check that the documentation agrees with the code: its example output,
-// commands, flags, configurations and transcripts.
 
 // These markers enclose the generated example output on a documentation page.
 const (
@@ -33,8 +31,7 @@ const (
 	exampleEnd   = "```\n<!-- end of example -->"
 )
 
-// docs/guides/report.md shows the plan for an example transcript, and the README shows it up to
-// the end of its first problem.
+// docs/guides/report.md shows the plan for an example transcript.
 func TestDocsExample(t *testing.T) {
 	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
 	t.Setenv("XDG_STATE_HOME", t.TempDir())
@@ -45,7 +42,25 @@ func TestDocsExample(t *testing.T) {
 	}
 	report := strings.ReplaceAll(out.String(), transcript, "examples/qm1.mqt")
 	checkExample(t, "guides/report.md", report)
-	checkExample(t, "../README.md", regexp.MustCompile(`(?s)^.*?\n\* [^\n]*\n(  [^\n]*\n)*`).FindString(report))
+}
+
+// The README shows the demo's first night with deletions, and its recoveries.
+func TestReadmeDemo(t *testing.T) {
+	testrun.Integration(t)
+	output := newPageRunner(t, "../README.md").run("mqhk demo")
+	var parts []string
+	for _, pattern := range []string{
+		`(?m)^1\. .*\n=+\n.*\n`,
+		`(?m)(^  Wed 02:00 .*\n)+`,
+		`(?ms)\n2\. .*^All recoveries were verified\.`,
+	} {
+		part := regexp.MustCompile(pattern).FindString(output)
+		if part == "" {
+			t.Fatalf("the output of the demo does not match %s:\n%s", pattern, output)
+		}
+		parts = append(parts, part)
+	}
+	checkExample(t, "../README.md", strings.Join(parts, "  ...\n")+"\n")
 }
 
 // checkExample compares the generated example on a documentation page with want. With

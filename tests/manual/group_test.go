@@ -19,11 +19,6 @@ import (
 	"github.com/mqhk/mqhk/tests/internal/harness"
 )
 
-// These tests run the commands of docs/platforms/zos.md; see pageRunner in
-// page_test.go. On z/OS, "mqhk collector" generates a batch job (written in JCL)
-// that queries a queue-sharing group. The job writes a transcript: a file of queries and
-// responses from which mqhk plans.
-
 // newFakeZOS returns a fake z/OS system that runs the queue-sharing group QSG1 and can
 // execute collector jobs. It also returns a reference transcript, generated directly from
 // the same group without a job.
@@ -70,7 +65,7 @@ func TestZOSPage(t *testing.T) {
 	}
 	// The fake group has a fixed date, so its transcript is older than any max_age.
 	runner.rewrite = strings.NewReplacer(`max_age = "26h"`, "").Replace
-	runner.runAll(13 /* minCommands */)
+	runner.runAll(12 /* minCommands */)
 	// The fake group's archive logs have not expired, so the jobs only back up its three
 	// structures. plan_archives.txtar tests jobs that delete.
 	backupCommand := regexp.MustCompile(`(?m)^ *BACKUP CFSTRUCT\(`)

@@ -12,9 +12,6 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// These tests run the commands of docs/platforms/ibmi.md and docs/guides/eligible.md; see pageRunner in
-// page_test.go.
-
 // writeOrders writes the example transcript of ORDERS to name in the runner's directory,
 // and returns its text.
 func (r *pageRunner) writeOrders(name string) string {
@@ -38,7 +35,7 @@ func TestIBMiPage(t *testing.T) {
 	testrun.Integration(t)
 	runner := newPageRunner(t, "platforms/ibmi.md")
 	runner.writeOrders("orders.mqt")
-	runner.runAll(5 /* minCommands */)
+	runner.runAll(4 /* minCommands */)
 	script, err := os.ReadFile(filepath.Join(runner.dir, "delete.cl"))
 	if err != nil || strings.Count(string(script), "\nDLTJRNRCV ") != 6 {
 		t.Errorf("delete.cl does not delete the 6 unneeded receivers: %s, %v", script, err)

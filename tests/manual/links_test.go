@@ -119,6 +119,26 @@ func TestDocumentedLinksResolve(t *testing.T) {
 	}
 }
 
+// The top of the manual stays small, and its index leads to every guide and platform.
+func TestManualShape(t *testing.T) {
+	const maxTopPages = 8
+	pages := readDocs(t)
+	var top []string
+	for name := range pages {
+		switch path.Dir(name) {
+		case "docs":
+			top = append(top, name)
+		case "docs/guides", "docs/platforms":
+			if !strings.Contains(pages["docs/README.md"], "]("+strings.TrimPrefix(name, "docs/")+")") {
+				t.Errorf("docs/README.md has no link to %s", name)
+			}
+		}
+	}
+	if len(top) > maxTopPages {
+		t.Errorf("docs has more than %d pages at the top; move one into a folder: %v", maxTopPages, top)
+	}
+}
+
 // Every documentation page that a comment, a message or a template mentions exists.
 func TestDocumentedPagesExist(t *testing.T) {
 	checker, count := linkChecker{}, 0

@@ -13,9 +13,6 @@ import (
 	"github.com/mqhk/mqhk/tests/internal/harness"
 )
 
-// These tests run the commands of docs/platforms/multiplatforms.md, docs/disk-full.md and
-// docs/will-not-start.md; see pageRunner.
-
 // stepBlock matches an HCL code block whose first line names its file, or a code block of
 // shell, CL or z/OS console commands, which may be indented as part of a numbered step.
 var stepBlock = regexp.MustCompile(fileBlock.String() + "|^ *```(sh|cl|mqsc)\n(.*?)^ *```$")
@@ -85,15 +82,11 @@ func TestMultiplatformsPage(t *testing.T) {
 		}
 	}
 	runner.beforeCommand = map[string]func(){
-		"mqhk run --target QM1 --apply": func() { checkOldest("QM1", "S0000100.LOG") },
-		"mqhk history --target QM1":     func() { checkOldest("QM1", "S0000108.LOG") },
 		"mqhk run --target QM2 --apply": func() { checkOldest("QM2", "S0000100.LOG") },
 		"mqhk archive list QM2":         func() { checkOldest("QM2", "S0000105.LOG") }, // after images
 	}
 	runner.runSteps()
-	// The page recorded images before it wrote this script.
-	runner.run("sh delete.sh")
-	checkOldest("QM1", "S0000120.LOG")
+	checkOldest("QM1", "S0000100.LOG") // the page only plans for it
 }
 
 // useFakeHost creates a fake host, and rewrites the page's commands and files for it. The
@@ -106,7 +99,6 @@ func (r *pageRunner) useFakeHost() *fakemq.Host {
 	}
 	err = errors.Join(
 		os.Symlink(filepath.Join(r.binDir, "mqhk"), filepath.Join(host.Bin, "mqhk")),
-		os.WriteFile(filepath.Join(host.Bin, "setmqenv"), []byte("#!/bin/sh\n"), 0o700),                               // the page sources this IBM script
 		os.WriteFile(filepath.Join(host.Bin, "id"), []byte("#!/bin/sh\necho \"$(command -p id),999(mqm)\"\n"), 0o700), // rcdmqimg needs this group
 	)
 	if err != nil {
@@ -116,8 +108,6 @@ func (r *pageRunner) useFakeHost() *fakemq.Host {
 	r.rewrite = strings.NewReplacer(
 		"mqhk init", "mqhk init --data '"+host.Root+"'",
 		`"/backup/mqhk"`, "\"../vault\"\n  same_filesystem = true",
-		". /opt/mqm/bin", ". '"+host.Bin+"'",
-		"--queue-manager", "--data-root '"+host.Root+"' --queue-manager",
 		"note end QM1 17", "note end QM1 "+firstID("mqhk note list QM1"),
 	).Replace
 	return host

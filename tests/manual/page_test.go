@@ -12,10 +12,6 @@ import (
 	"github.com/mqhk/mqhk/tests/internal/harness"
 )
 
-// The tests in this file run every command of a documentation page, in order, in an empty
-// directory. Each command must exit with 0, or with the status given in its comment on
-// the page.
-
 var (
 	// exitComment matches a comment such as "# exit 3: CRITICAL" after a documented
 	// command. It gives the expected exit status and a word that the output must contain.
@@ -27,12 +23,14 @@ var (
 )
 
 func TestSimulatorPage(t *testing.T) {
-	const minCommands = 50
-	newPageRunner(t, "guides/simulator.md").runAll(minCommands)
+	runner := newPageRunner(t, "guides/simulator.md")
+	runner.runSteps()
+	runner.match("mqhk sim mqsc QMBK 'DISPLAY CFSTATUS(APP1)'", `STATUS\(ACTIVE\)`)
 }
 
-// pageRunner runs the commands of a documentation page in an empty directory. Its test must
-// not be parallel; see [enter].
+// pageRunner runs the commands of a documentation page, in order, in an empty directory. Each
+// must exit with 0, or with the status in its comment on the page. Its test must not be
+// parallel; see [harness.Enter].
 type pageRunner struct {
 	t      *testing.T
 	page   string

@@ -17,8 +17,6 @@ import (
 	"github.com/mqhk/mqhk/tests/internal/harness"
 )
 
-// The tests named TestReference... generate the pages in docs/reference.
-
 const updateReference = "go test ./tests/manual -run TestReference -update"
 
 // checkReferencePage compares a page in docs/reference with the title and body generated

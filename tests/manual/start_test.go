@@ -12,30 +12,38 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// These tests run the commands of docs/tutorial.md, docs/guides/going-live.md and
-// docs/guides/operating.md; see pageRunner.
-
 // Besides running the tutorial, the test checks what its text says about the output.
 func TestTutorialPage(t *testing.T) {
 	testrun.Integration(t)
+	const messages = "mqhk sim messages PAYMENTS"
 	runner := newPageRunner(t, "tutorial.md")
+	var beforeDamage string
 	runner.beforeCommand = map[string]func(){
-		"mqhk plan": func() { checkExample(t, "tutorial.md", runner.run("mqhk plan --fail-on warning")) },
 		"mqhk run": func() {
-			runner.match("mqhk plan --target PAYMENTS", `restart +S0000008.LOG.*\nmedia +S0000007.LOG(?s:.*)S0000006.LOG +7 .* delete`)
+			plan := runner.run("mqhk plan --target PAYMENTS --fail-on warning")
+			beginning, _, _ := strings.Cut(plan, "\nPROBE ")
+			checkExample(t, "tutorial.md", beginning)
+			runner.match("mqhk plan --target PAYMENTS", `restart +S0000008.LOG.*\nmedia +S0000007.LOG`)
 		},
-		"mqhk status --target PAYMENTS": func() {
-			runner.run("mqhk status --target PAYMENTS --max-age 26h --fail-on warning")
-			runner.match("mqhk history", `^RUN .*\n((.* apply +done .*\n){2}.* done .*/extents: .* [1-9]\d* deleted.*\n){3}.* 7 of 7 deleted, 28 other files deleted.*\n.* plan .*\n$`)
-		},
-		"rm -r mqhk.d estate plan.html": func() {
-			runner.match("mqhk sim mqsc PAYMENTS 'DISPLAY QLOCAL(ARCHIVE) CURDEPTH'", `CURDEPTH\(4\d\d\)`)
+		"mqhk sim fault PAYMENTS damage ARCHIVE": func() {
+			runner.match("mqhk history --limit 1", `7 of 7 deleted, 28 other files deleted`)
+			beforeDamage = runner.run(messages)
 		},
 	}
 	runner.runSteps()
-	if files, err := os.ReadDir(runner.dir); err != nil || len(files) > 0 {
-		t.Errorf("the tutorial left the files %v (%v)", files, err)
+
+	recovered := runner.run(messages)
+	if recovered != beforeDamage || !strings.Contains(recovered, "ARCHIVE") {
+		t.Errorf("messages before the damage:\n%safter the recovery:\n%s", beforeDamage, recovered)
 	}
+	lastBlock := runner.page[strings.LastIndex(runner.page, "```sh"):]
+	if !strings.Contains(lastBlock, "\nmqhk status\n```") {
+		t.Error("the last command of the tutorial is not a plain mqhk status")
+	}
+	runner.match("mqhk status", `^TARGET .*\nORDERS +ok .*\nPAYMENTS +ok .*\nQSG1 +ok .*\n\nno agent is running\n$`)
+	// A new observation of every target agrees with that status.
+	runner.run("mqhk plan --fail-on warning")
+	runner.match("ls -A", `^estate\nmqhk.d\n$`)
 }
 
 // match runs a command and fails the test unless its output matches pattern.
@@ -89,6 +97,7 @@ func TestGoingLivePage(t *testing.T) {
 		"mqhk policy show nightly": func() {
 			checkOldest("S0000108")
 			runner.run("mqhk run --plan tonight.plan --apply # exit 1: already")
+			runner.run("mqhk run --apply") // the next night
 		},
 		monitor: func() {
 			// A warning raises the alert until a run no longer reports it.

@@ -9,7 +9,7 @@
 // for the search path, home directory, user, locale, time zone and temporary directory.
 // On Linux it runs from an in-memory copy of the locked file, so [os.Executable] does not
 // lead to the installation directory; a plugin that starts itself uses /proc/self/exe.
-// Child processes are killed when the plugin stops; docs/limits.md has the exceptions.
+// Child processes are killed when the plugin stops, unless they have left its process group.
 package serve
 
 import (

@@ -238,7 +238,7 @@ func (s *site) backup(string) {
 	st := s.status(s.active)
 	points := segmentNumbers(st.Log.Restart, st.Log.Media, st.Startup.Receiver, st.Media.Receiver, st.Attached)
 	// After a restore, IBM i may not name the media recovery receiver until the next checkpoint.
-	// mqhk then refuses the note (docs/limits.md), and the backup job stops.
+	// mqhk then refuses the note (docs/will-not-start.md#ibm-i), and the backup job stops.
 	if s.hasRestored && strings.HasPrefix(st.Media.Receiver, "*") {
 		return
 	}
