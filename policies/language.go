@@ -176,7 +176,7 @@ var language = []BlockType{{
 	Doc: "A queue manager is a target and needs one [connection](#connection). All targets must have different labels. " +
 		"Commands, target patterns, reports and the ledger use the label; stores use the queue manager's name. " +
 		"A name has up to 48 letters, digits, `.`, `_` and `%`; on z/OS, up to four of `A-Z 0-9 $ # @`. " +
-		"A queue manager with a slash in its name can be planned only with `--transcript`.",
+		"On Multiplatforms, a name may also contain `/`, and then needs another label.",
 	Fields: []schema.Field{
 		{Name: "name", Kind: schema.String, Doc: "Name of the queue manager (default the label). With it, the label may also contain `-`. Not on z/OS."},
 		{Name: "platform", Kind: schema.String, Required: true, OneOf: platformNames, Doc: "`multiplatforms` is Linux, AIX or Windows."},

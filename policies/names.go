@@ -16,9 +16,9 @@ var (
 	// plainName matches the names of policies, tasks and stores. They appear in reports,
 	// command lines and file names, so few characters are allowed.
 	plainName = lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$`)
-	// managerName matches a queue manager name. It follows MQ's naming rules, except that
-	// it excludes the slash, which would make "platform/name" ambiguous.
-	managerName = lazyregexp.New(`^[A-Za-z0-9_%][A-Za-z0-9._%]{0,47}$`)
+	// managerName matches a queue manager name. It follows MQ's naming rules, except
+	// that the name cannot begin with a dot or a slash.
+	managerName = lazyregexp.New(`^[A-Za-z0-9_%][A-Za-z0-9._%/]{0,47}$`)
 	// targetLabel matches a label that differs from the queue manager's name.
 	targetLabel = lazyregexp.New(`^[A-Za-z0-9_%][A-Za-z0-9._%-]{0,63}$`)
 	// zosName matches the name of a z/OS subsystem or queue-sharing group.
@@ -47,11 +47,17 @@ func checkManagerName(name string, platform mq.Platform) string {
 	case platform != mq.ZOS && !managerName.MatchString(name):
 		return fmt.Sprintf("%q: a queue manager name must have 1 to 48 letters, digits, dots, "+
 			"underscores and percent signs and not begin with a dot", name)
+	case platform != mq.Multiplatforms && strings.Contains(name, "/"):
+		return fmt.Sprintf("%q: a slash in a queue manager name is supported only on Multiplatforms", name)
 	}
 	return ""
 }
 
-// IsManagerName reports whether name is valid as the label of a queue_manager block.
+// LabelFor returns a valid label for a queue manager name. A label has no slash, which would
+// make "platform/name" ambiguous.
+func LabelFor(name string) string { return strings.ReplaceAll(name, "/", "-") }
+
+// IsManagerName reports whether a queue_manager block can have this name.
 func IsManagerName(name string, platform mq.Platform) bool {
 	return checkManagerName(name, platform) == ""
 }

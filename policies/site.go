@@ -121,6 +121,8 @@ func (r *reader) readManager(b *block) {
 	}
 	if problem := checkManagerName(name, t.Platform); problem != "" {
 		r.diags.add(at, "invalid queue manager name", "%s", problem)
+	} else if t.Name == name && strings.Contains(name, "/") {
+		r.diags.add(t.At, "invalid label", "a label cannot contain a slash; write queue_manager %q with name = %q", LabelFor(name), name)
 	}
 	r.check(b, "library", "invalid library name", func(name string) string {
 		if t.Platform != mq.IBMi {

@@ -3,7 +3,7 @@ queue_manager "" { # ERROR: invalid queue manager name
   connection "sim" {}
 }
 
-queue_manager "A/B" { # ERROR: invalid queue manager name
+queue_manager "A B" { # ERROR: invalid queue manager name
   platform = "ibmi"
   connection "sim" {}
 }

@@ -165,7 +165,11 @@ func (a *app) discover(ctx context.Context, block *policies.Connection, config *
 			manager.Zone = a.zone
 		}
 		t := target{QueueManager: manager, Enabled: manager.Problem == "" || a.all}
-		hasName := func(c policies.Target) bool { return c.Name == t.Name || c.Owns(t.Name) }
+		label := policies.LabelFor(t.Name)
+		if label != t.Name {
+			t.Label = label
+		}
+		hasName := func(c policies.Target) bool { return c.Name == label || c.Owns(t.Name) }
 		isSame := func(c policies.Target) bool {
 			hasDetectedAddress := c.Connection != nil && c.Connection.Address() == block.AddressWithData(t.Data)
 			return c.Owns(t.Name) && (t.Platform == mq.ZOS || c.Connection.SameSystem(block) || hasDetectedAddress)
@@ -185,7 +189,7 @@ func (a *app) discover(ctx context.Context, block *policies.Connection, config *
 			}
 		case namesake >= 0: // it may be the same queue manager at another address
 			t.Enabled = false
-			t.Label = unusedLabel(t.Name, config.Targets)
+			t.Label = unusedLabel(label, config.Targets)
 			t.Problem = "the target at " + config.Targets[namesake].At.String() + " has this name; include it only if it is a different queue manager"
 		}
 		t.HCL = a.block(t, block, host)
