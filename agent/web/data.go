@@ -241,7 +241,8 @@ func (h *handler) runs(r *http.Request) (data runsData, err error) {
 func (h *handler) run(r *http.Request) (record.Record, error) {
 	rec, err := h.daemon.Ledger().RunSoFar(r.Context(), r.PathValue("id"))
 	if target := r.FormValue("target"); err == nil && target != "" {
-		if rec = rec.Only(target); len(rec.Targets)+len(rec.Run.Skipped) == 0 {
+		rec = rec.Only(target)
+		if len(rec.Targets)+len(rec.Run.Skipped) == 0 {
 			return rec, errorf(http.StatusNotFound, "run %s does not include target %q", rec.Run.ID, target)
 		}
 	}

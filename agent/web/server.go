@@ -43,10 +43,11 @@ func Listen(options Options, logger *slog.Logger) (*Server, error) {
 		ErrorLog:          log.New(logWriter{logger}, "", 0),
 	}}
 	if options.ConfigFile != "" {
-		var err error
-		if s.security, err = validateConfig(options.ConfigFile); err != nil {
+		security, err := validateConfig(options.ConfigFile)
+		if err != nil {
 			return nil, fmt.Errorf("--web-config %s: %s; see docs/guides/dashboard.md", options.ConfigFile, sanitize(err.Error()))
 		}
+		s.security = security
 	}
 	// A name is resolved only once, so the address that is checked is the one that is opened.
 	address, err := net.ResolveTCPAddr("tcp", options.Address)

@@ -16,11 +16,11 @@ import (
 
 // homonyms has the files in which the name of a plugin is an ordinary word.
 var homonyms = map[string]string{
-	"platform/ibmi/check.go":     "journal", // a type of object
-	"report/chart/lanes.go":      "archive", // a verdict
-	"report/summary.go":          "archive", // a verb
-	"service/stores.go":          "archive", // a setting of a command store
-	"store/cmdstore/cmdstore.go": "archive",
+	"platform/ibmidriver/check.go": "journal", // a type of object
+	"report/chart/lanes.go":        "archive", // a verdict
+	"report/summary.go":            "archive", // a verb
+	"service/stores.go":            "archive", // a setting of a command store
+	"store/cmdstore/cmdstore.go":   "archive",
 }
 
 // agentWords are kinds and attributes that the agent itself defines.

@@ -137,9 +137,9 @@ func newInstalledHost(t *testing.T, kind installationKind, via string) *installe
 	return h
 }
 
-// copyMQSIni updates the relocated file from the simulator's.
+// copyMQSIni updates the relocated file from the simulator's, and marks it.
 func (h *installedHost) copyMQSIni() {
-	h.write("etc/it's.ini", h.read(h.data+"/mqs.ini"))
+	h.write("etc/it's.ini", h.read(h.data+"/mqs.ini")+"# relocated\n")
 }
 
 func (h *installedHost) instPath(version string) string { return h.dir + "/opt/mqm" + version }
@@ -352,7 +352,7 @@ func (h *installedHost) expectNoPassword() {
 		if strings.Contains(content, mqPasswordWord) {
 			h.Errorf("%s has the password", path)
 		}
-		if strings.Contains(content, "Enter password") && entry.Name() != "mqhk-QM1.mqt" {
+		if strings.Contains(content, "Enter password") {
 			h.Errorf("%s has the prompt", path)
 		}
 		return nil
