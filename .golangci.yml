@@ -129,7 +129,7 @@ linters:
           deny:
             - {pkg: github.com/mqhk/mqhk/agent/run, desc: only the monitor and what is above it import the run}
         platforms:
-          files: ["${config-path}/agent/**", "${config-path}/cmd/mqhk/internal/cli/*.go", "!${config-path}/agent/platform/**", "!**/fixture/**", "!$test"]
+          files: ["${config-path}/agent/**", "${config-path}/cmd/mqhk/internal/cli/*.go", "!${config-path}/agent/platform/**", "!${config-path}/agent/internal/drivers/**", "!$test"]
           deny:
             - {pkg: github.com/mqhk/mqhk/agent/platform/ibmidriver, desc: use platform.Driver}
             - {pkg: github.com/mqhk/mqhk/agent/platform/multidriver, desc: use platform.Driver}
@@ -199,7 +199,7 @@ linters:
             - {pkg: github.com/minio/minio-go, desc: only for agent/store/s3store}
             - {pkg: filippo.io/age, desc: only for agent/store}
         test-only:
-          files: ["!$test", "!${config-path}/internal/testutil/**", "!**/fixture/**", "!**/builtintest/**", "!${config-path}/tests/**"]
+          files: ["!$test", "!${config-path}/internal/testutil/**", "!**/builtintest/**", "!${config-path}/tests/**"]
           deny:
             - {pkg: github.com/mqhk/mqhk/internal/testutil, desc: only for tests}
             - {pkg: pgregory.net/rapid, desc: only for tests}

@@ -17,10 +17,6 @@ import (
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// These tests start the test binary as a child process (see TestMain) to check that the
-// ledger withstands killed and concurrent processes. An intent is the record that actions are
-// about to be performed. It is open until their outcomes are recorded.
-
 // Killing a process that writes to the ledger leaves the database intact and loses no commit
 // that the process has acknowledged by printing a line.
 func TestKilledWriter(t *testing.T) {

@@ -12,10 +12,6 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// These tests cover the CSV responses of [Ledger.Query] and the observations that they report
-// (see observation.go). A segment is unneeded if no recovery requires it. A recovery point is
-// the place in the log at which a restart or a media recovery would start.
-
 // queryLedger sends a query about ORDERS to the ledger and returns the response.
 func queryLedger(tb interface {
 	Helper()

@@ -9,11 +9,6 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// These tests check what a run records in the ledger about its snapshot, the observed
-// state of the log. They use the simulated IBM i queue manager ORDERS; see
-// journal_fixture_test.go for it and for the policies that they run by name, such as
-// "unsaved".
-
 // history returns what the ledger has recorded about earlier snapshots of ORDERS, as
 // comma-separated rows without the header. The second column is the kind of row:
 // "restart" or "media" for a recovery point (the log position from which a restart or a

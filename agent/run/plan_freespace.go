@@ -174,9 +174,9 @@ func (r *runner) freeSpaceStep(j job, planned checkedPlan, step recovery.Step) r
 		Segments: len(step.Segments), SegmentsToArchive: step.ToArchive, SegmentsToDelete: step.SegmentsToReachGoal,
 		Bytes: step.Bytes, TotalBytes: step.Total, Readiness: worstReadiness(step.Recoverability),
 	}
-	// A script has only the commands of the first round.
-	isScript := slices.Contains(r.Transcripts, j.target.Name)
-	if step.Cost == recovery.CostImages && (isScript || !planned.plan.Space.Decision.Images.IsTaken()) {
+	// A plan from a transcript ends after its first round.
+	isTranscript := slices.Contains(r.Transcripts, j.target.Name)
+	if step.Cost == recovery.CostImages && (isTranscript || !planned.plan.Space.Decision.Images.IsTaken()) {
 		entry.Commands = planned.imageOption().Commands
 	}
 	if step.ToArchive > 0 {

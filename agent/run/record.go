@@ -1,7 +1,6 @@
 package run
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -120,7 +119,9 @@ func (r *runner) withPlan(ctx context.Context, res result, j job, p proposal, ch
 // roundRecord returns the record of one plan, without its actions; see withActions.
 func (r *runner) roundRecord(ctx context.Context, j job, p proposal, checked guard.Result) record.Target {
 	rec := r.planRecord(j, checked.Plan, p.unanswered)
-	rec.Observed = cmp.Or(rec.Observed, p.observed)
+	if rec.Observed == "" {
+		rec.Observed = p.observed
+	}
 	rec.Windows = p.isWindows
 	rec.Findings = slices.Insert(rec.Findings, 0, p.copyFindings...)
 	rec.Findings = append(rec.Findings, checked.Deferred...)

@@ -14,10 +14,6 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// These tests run a store on a crashtest.Disk, an in-memory file system that can inject I/O
-// errors and simulate power failures. Helpers such as put and newStoreOn are in
-// helpers_test.go.
-
 var errPower = errors.New("power failure")
 
 // failPowerAfter makes every file system operation fail after the given number of

@@ -43,9 +43,8 @@ func isStem(name string) bool { return strings.Count(name, ".") == 3 }
 // Receivers are distinguished by the times at which they were attached to and detached
 // from the journal (opened and closed). These are truncated to seconds, the precision of
 // attach times. Extents have no times, so they are distinguished by their first and last
-// log entry. Both are also distinguished by the incarnation, a string that identifies one
-// lifetime of the log: another queue manager of the same name, or a re-created one, has
-// segments with the same names and numbers.
+// log entry. Both are also distinguished by the incarnation of their log, because another
+// queue manager of the same name has segments with the same names and numbers.
 type copyID struct {
 	segment                  recovery.SegmentID
 	opened, closed           mq.Timestamp

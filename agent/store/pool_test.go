@@ -23,9 +23,6 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// These tests check the limits of sharedPool (see pool.go), which bounds the number of
-// concurrent Puts, of compression workers, and of frames (chunks of content) in memory.
-
 // assertPoolIdle checks that all resources of sharedPool have been released.
 func assertPoolIdle(t *testing.T) {
 	t.Helper()

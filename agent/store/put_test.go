@@ -22,9 +22,6 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// These tests archive IBM i journal receivers (AMQA000007) and log extents (S0000007.LOG).
-// Helpers such as newStore, put, receiver and extent are in helpers_test.go.
-
 // An archived segment is listed, passes verification and is read back unchanged.
 func TestPutListVerifyOpen(t *testing.T) {
 	for name, configure := range map[string]func(*Config){"uncompressed": func(*Config) {}, "compressed": withCompression} {

@@ -30,7 +30,11 @@ const (
 
 // intParameter returns a query parameter, or fallback if it is absent.
 func intParameter(r *http.Request, name string, fallback, minimum, maximum int) (int, error) {
-	n, err := strconv.Atoi(cmp.Or(r.FormValue(name), strconv.Itoa(fallback)))
+	text := r.FormValue(name)
+	if text == "" {
+		return fallback, nil
+	}
+	n, err := strconv.Atoi(text)
 	if err != nil || n < minimum || n > maximum {
 		return 0, errorf(http.StatusBadRequest, "the parameter %q must be a number from %d to %d", name, minimum, maximum)
 	}

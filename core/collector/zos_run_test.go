@@ -26,11 +26,6 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// These tests run the generated z/OS job on a fake system (package jobtest), and then
-// read the transcript that the job wrote with zos.Read, as a plan does. The target is a
-// queue-sharing group: its members are queue managers, and its structures are the
-// coupling facility structures that hold its shared queues.
-
 // collectedData is the data that a job collects when it is given the names of all
 // members, structures and data sets. No job collects coupling facility allocations or the
 // agent's own state (notes, holds and history).

@@ -18,11 +18,6 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// These tests cover creating, opening, advancing and closing an estate (a directory of
-// simulated systems). Most start with newIBMiEstate, which creates an estate with the
-// IBM i queue manager ORDERS on the system SYS1. withEstate opens an estate, calls a
-// function and closes the estate again. Both are in helpers_test.go.
-
 // Closing and reopening the estate every hour must give the same result as advancing a
 // whole day at once.
 func TestAdvanceIsIndependentOfStepCount(t *testing.T) {

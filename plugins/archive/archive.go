@@ -2,8 +2,8 @@
 // Multiplatforms and archive logs on z/OS.
 //
 // The plugin only plans; the agent performs the actions. This package describes the
-// plugin and dispatches by platform to internal/multi and internal/zos, which turn the
-// verdicts of core/recovery into ordered actions and findings.
+// plugin and dispatches by platform to internal/extents and internal/archivelogs, which
+// turn the verdicts of core/recovery into ordered actions and findings.
 package archive
 
 import (

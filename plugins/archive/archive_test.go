@@ -14,8 +14,6 @@ import (
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
 )
 
-// These tests plan against the transcripts in testdata (see fixture_test.go).
-
 // Indexes in plantest.Bundled, which holds a plan request for each bundled policy.
 const (
 	conservativePolicy = 0

@@ -16,9 +16,6 @@ import (
 	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
-// These tests run the plugin for a z/OS target, using edited copies of the example
-// transcript of the queue-sharing group QSG1. Its members are QMA1, QMA2 and QMBK.
-
 // groupExample is the example transcript of a queue-sharing group.
 const groupExample = "../../examples/qsg1.mqt"
 

@@ -132,14 +132,18 @@ func TestAgentWithBrowser(t *testing.T) {
 
 	// The simulator's clock starts in the past, so a date of today would be from a second clock.
 	t.Run("simulated", func(t *testing.T) {
-		for _, path := range []string{"/", "/runs", "/targets/ORDERS", "/targets/PAYMENTS", "/targets/QSG1"} {
+		const notice = "This target is simulated."
+		for path, want := range map[string]string{
+			"/": "All targets are simulated.", "/runs": ">simulated<",
+			"/targets/ORDERS": notice, "/targets/PAYMENTS": notice, "/targets/QSG1": notice,
+		} {
 			response, err := http.Get(base + path)
 			if err != nil {
 				t.Fatal(err)
 			}
 			body, _ := io.ReadAll(response.Body)
 			response.Body.Close()
-			if !strings.Contains(string(body), "simulated") {
+			if !strings.Contains(string(body), want) {
 				t.Errorf("%s does not say that targets are simulated", path)
 			}
 			dates := regexp.MustCompile(`\d{4}-\d\d-\d\d \d\d:\d\d`).FindAllString(string(body), -1)

@@ -58,8 +58,11 @@ func TestAlertReachesReceiver(t *testing.T) {
 	alertmanager := startServer(t, "prometheus-alertmanager", fmt.Sprintf(alertmanagerConfig, receiver.URL), "--storage.path=.", "--cluster.listen-address=")
 	prometheus := startServer(t, "prometheus", fmt.Sprintf(prometheusConfig, rules, alertmanager, agent), "--storage.tsdb.path=.", "--rules.alert.resend-delay=1s")
 
-	notification := testrun.Receive(t, notifications)
-	for _, want := range []string{`"alertname":"MqhkLogFilesystemFilling"`, `"target":"PAYMENTS"`, "mqhk plan --target PAYMENTS"} {
+	var notification string
+	for !strings.Contains(notification, "MqhkLogFilesystemFilling") && !t.Failed() {
+		notification = testrun.Receive(t, notifications)
+	}
+	for _, want := range []string{`"target":"PAYMENTS"`, "mqhk plan --target PAYMENTS"} {
 		if !strings.Contains(notification, want) {
 			t.Errorf("the notification lacks %s:\n%s", want, notification)
 		}
@@ -102,11 +105,13 @@ func checkGrafanaQueries(t *testing.T, prometheus string) {
 			Targets []struct{ Expr string }
 		}
 	}
-	if err := json.Unmarshal(text, &dashboard); err != nil || len(dashboard.Panels) == 0 {
-		t.Fatalf("the dashboard has no panels: %v", err)
+	if err := json.Unmarshal(text, &dashboard); err != nil {
+		t.Fatal(err)
 	}
 	selectAll := strings.NewReplacer("$instance", ".*", "$target", ".*")
+	queries := 0
 	for _, panel := range dashboard.Panels {
+		queries += len(panel.Targets)
 		for _, target := range panel.Targets {
 			testrun.Eventually(t, func() string {
 				response, err := http.PostForm("http://"+prometheus+"/api/v1/query", url.Values{"query": {selectAll.Replace(target.Expr)}})
@@ -122,5 +127,8 @@ func checkGrafanaQueries(t *testing.T, prometheus string) {
 				return ""
 			})
 		}
+	}
+	if queries == 0 {
+		t.Error("the dashboard has no queries")
 	}
 }

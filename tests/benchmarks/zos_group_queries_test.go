@@ -30,11 +30,6 @@ import (
 	"github.com/mqhk/mqhk/plugins/sdk/plugintest"
 )
 
-// These tests check which queries the plugins send for a z/OS queue-sharing group. The
-// history of a group consists of the measurements of its data sets and structures from
-// earlier runs. It comes from the ledger, or from a transcript (a file of recorded
-// queries and responses).
-
 // writeGroupConfig writes a transcript of g and a configuration that uses it. It returns
 // their directory and the size of the transcript in bytes.
 func writeGroupConfig(tb testing.TB, g zos.Group) (dir string, size int) {

@@ -3,11 +3,13 @@
 package recovery
 
 import (
+	"context"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/gofrs/flock"
 	"github.com/rogpeppe/go-internal/testscript"
@@ -16,17 +18,19 @@ import (
 )
 
 // upgradeSite is where version 0.1.0 made the site. It cannot be elsewhere, because the path of
-// the log is part of a queue manager's identity.
+// the log is part of its incarnation.
 const upgradeSite = "/tmp/mqhk-upgrade"
 
 func TestUpgrade(t *testing.T) {
-	lock := flock.New(upgradeSite + ".lock") // against the same test in another checkout
-	if err := lock.Lock(); err != nil {
+	// The same test may run in another checkout. Removing the lock file would let two run at once.
+	lock := flock.New(upgradeSite + ".lock")
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+	defer cancel()
+	if _, err := lock.TryLockContext(ctx, 100*time.Millisecond); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
 		os.RemoveAll(upgradeSite)
-		os.Remove(lock.Path())
 		lock.Close()
 	})
 	os.RemoveAll(upgradeSite) // left by a killed test

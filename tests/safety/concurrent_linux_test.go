@@ -23,13 +23,6 @@ import (
 	"github.com/mqhk/mqhk/tests/internal/harness"
 )
 
-// These tests run several mqhk processes on one target. An apply ("mqhk run --apply")
-// must first acquire the target's lease: a lock in the ledger that expires unless it is
-// renewed. An intent is the ledger's record of an action that is about to be performed.
-//
-// See crash_helpers_linux_test.go for crashTest and its triggers, and
-// harness.Site for the policies "images" and "saves".
-
 // leaseHeldPattern matches the message of an apply that could not get the lease.
 var leaseHeldPattern = lazyregexp.New(`locked by another run \(.+\); retry .* after \d{4}-`)
 

@@ -14,10 +14,6 @@ import (
 	"github.com/mqhk/mqhk/tests/internal/harness"
 )
 
-// These tests interrupt an apply ("mqhk run --apply") that deletes journal receivers, the
-// log files of IBM i. See crash_helpers_linux_test.go for crashTest and its triggers, and
-// harness.Site for the policies "images", "saves" and "least".
-
 // An apply is killed at random points, which the simulated system treats as a power
 // failure. No committed persistent message may be lost, no action may be done twice, and
 // no temporary files may accumulate. The next run either completes an interrupted action

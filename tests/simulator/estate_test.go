@@ -15,10 +15,6 @@ import (
 	"github.com/mqhk/mqhk/tests/internal/harness"
 )
 
-// These tests check how "mqhk sim" copes with killed processes and damaged files, and
-// planning on a simulated z/OS group. An estate is the directory that holds the simulated
-// systems; its file estate.json is replaced each time the simulator saves its state.
-
 // Killing the simulator during "sim advance" leaves a crashed queue manager, which then
 // restarts and works normally.
 func TestKilledSimulatorRecovers(t *testing.T) {

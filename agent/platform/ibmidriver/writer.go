@@ -182,11 +182,20 @@ func saveFileFor(id recovery.SegmentID, store connect.Store) (saveFile, error) {
 	}
 	file := cl.Qualified{Library: store.Library, Name: saveFileName(id)}
 	names := []string{id.Name}
-	create, err1 := cl.CreateSaveFile(file, saveFileText(id))
-	save, err2 := cl.SaveReceivers(id.Library, names, file)
-	restore, err3 := cl.RestoreReceivers(id.Library, names, file)
-	remove, err4 := cl.DeleteFile(file)
-	if err := errors.Join(err1, err2, err3, err4); err != nil {
+	create, err := cl.CreateSaveFile(file, saveFileText(id))
+	if err != nil {
+		return saveFile{}, err
+	}
+	save, err := cl.SaveReceivers(id.Library, names, file)
+	if err != nil {
+		return saveFile{}, err
+	}
+	restore, err := cl.RestoreReceivers(id.Library, names, file)
+	if err != nil {
+		return saveFile{}, err
+	}
+	remove, err := cl.DeleteFile(file)
+	if err != nil {
 		return saveFile{}, err
 	}
 	return saveFile{file, cl.Qualified{Library: id.Library, Name: id.Name}, newCommand(id, create), newCommand(id, save), newCommand(id, restore), newCommand(id, remove)}, nil

@@ -15,9 +15,6 @@ import (
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// These tests run the writer against a simulated IBM i system. See fixture_test.go for
-// the fixture and for the notation "0:saved 1:online 2:attached".
-
 // clCommand returns a CL command for the named queue manager.
 func clCommand(name, text string) sdk.Command {
 	return sdk.Command{Language: mq.CL, QueueManager: name, Text: text}

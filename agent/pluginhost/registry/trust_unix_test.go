@@ -11,12 +11,6 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// These tests check that a plugin is trusted only if no other user could have replaced
-// it. A foreign file or directory is one that belongs to neither root nor the current
-// user. The lock file lists the approved plugins, and to lock a plugin is to add it to
-// that list. "fdc" is the arbitrary name of a third-party plugin. The fixture is defined
-// in fixture_test.go.
-
 // otherUID is a user ID that does not exist.
 const otherUID = 1234567
 

@@ -291,9 +291,12 @@ func (w *Watch) readEntries(ctx context.Context) (holds []ledger.Hold, notes []l
 		return nil, nil, nil
 	}
 	for _, name := range w.names {
-		ownHolds, holdsErr := w.env.Ledger.Holds(ctx, name)
-		ownNotes, notesErr := w.env.Ledger.Notes(ctx, name)
-		if err := errors.Join(holdsErr, notesErr); err != nil {
+		ownHolds, err := w.env.Ledger.Holds(ctx, name)
+		if err != nil {
+			return nil, nil, err
+		}
+		ownNotes, err := w.env.Ledger.Notes(ctx, name)
+		if err != nil {
 			return nil, nil, err
 		}
 		holds = append(holds, ownHolds...)

@@ -54,8 +54,7 @@ type State struct {
 	PolicyDigest string
 	Plugin       record.Plugin
 	Inventories  []recovery.Inventory // from a fresh snapshot of the target
-	// Incarnations decides whether a log is still the one for which the plan was made. It
-	// compares their incarnations: identifiers that change when a log is re-created.
+	// Incarnations decides whether a log is still the one for which the plan was made.
 	Incarnations    platform.IncarnationComparer
 	StablePositions bool // see [platform.Traits]
 }

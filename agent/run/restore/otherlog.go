@@ -210,7 +210,7 @@ func coversExtent(argument, name string) bool {
 	_, from, errFrom := mq.ParseExtent(first)
 	_, to, errTo := mq.ParseExtent(last)
 	_, number, err := mq.ParseExtent(name)
-	isRange := errors.Join(errFrom, errTo, err) == nil
+	isRange := errFrom == nil && errTo == nil && err == nil
 	return argument == name || isRange && mq.ExtentDistance(from, number) >= 0 && mq.ExtentDistance(number, to) >= 0
 }
 

@@ -7,13 +7,6 @@ import (
 	"github.com/mqhk/mqhk/core/observe/multi"
 )
 
-// These tests check how a log is told apart from other logs with the same extent names.
-//
-// An incarnation is the string that identifies a log, and each archived copy records one.
-// Its parts are qmid= (the queue manager), log= (the directory) and begun= (the log start,
-// a time and a log sequence number, or LSN, that advance at each restart). The fixtures
-// are in fakehost_test.go. Reverts to an older state are tested in revert_test.go.
-
 // incarnationStartedAt returns an incarnation whose log start is on the given day of May
 // 2026 at LSN 0:0:lsn:0.
 func incarnationStartedAt(day, lsn string) string {

@@ -11,10 +11,6 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
-// These tests check that MQ's output is parsed in each layout in which it can appear. A
-// connect ID is the three-digit number that z/OS adds to a multi-line console message. See
-// read_test.go for readGroup and groupTranscript.
-
 // DISPLAY GROUP must parse with or without separator lines, in upper or mixed case, and
 // with the extra report that OBSMSGS(YES) adds.
 func TestGroupLayouts(t *testing.T) {

@@ -9,13 +9,6 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 )
 
-// These tests cover shared message data sets (SMDS), which hold the bodies of large
-// messages. Each member (queue manager) has its own. An extent here is one piece of disk
-// space allocated to a data set, not a log file.
-//
-// See helpers_test.go for the fixture. putMessages takes a member, a count and a size in
-// bytes. In mustRun, the strings after the command must appear in its output.
-
 // oneBlock is the size of a message that fills exactly one SMDS block. With smallSpec,
 // each SMDS starts with 22 data blocks. It expands when it is 90% full.
 const oneBlock = 64 << 10

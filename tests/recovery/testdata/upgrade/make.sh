@@ -44,7 +44,8 @@ mqhk run
 mqhk run --apply
 mqhk sim advance 1h
 mqhk sim workload QM1 stop
-mqhk hold QM1 --reason 'case 4711'
+mqhk hold QM1 --segment S0000008.LOG --reason 'case 4711'
+mqhk note data-backup QM1 'tape 12'
 mqhk sim messages QM1 >messages.txt
 
 # A locked executable, and the source of a Go plugin.

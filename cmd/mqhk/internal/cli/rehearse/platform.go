@@ -6,7 +6,7 @@ import (
 	"regexp"
 
 	"github.com/mqhk/mqhk/agent/ledger"
-	agentplatform "github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/simcmd"
 	"github.com/mqhk/mqhk/core/format/mqini"
@@ -129,8 +129,8 @@ func notePageSetBackup(ctx context.Context, t *trial) error {
 	if err != nil {
 		return err
 	}
-	backup := agentplatform.Note{QueueManager: targetName, Kind: string(ledger.PageSetBackup)}
-	if _, err := svc.AddNote(ctx, service.Source{}, agentplatform.NoteRequest{Note: backup}); err != nil {
+	backup := platform.Note{QueueManager: targetName, Kind: string(ledger.PageSetBackup)}
+	if _, err := svc.AddNote(ctx, service.Source{}, platform.NoteRequest{Note: backup}); err != nil {
 		return err
 	}
 	for _, note := range earlier {

@@ -55,7 +55,7 @@ issue. The exit status is 1 if a check failed.`,
 		case isSet("misreport") && (!o.simulator || o.misreport != "RECLOG" && o.misreport != "MEDIALOG"):
 			return cliutil.Usagef("--misreport needs --simulator, and must be RECLOG or MEDIALOG")
 		}
-		r, err := newReport(app, output)
+		r, err := newReporter(app, output)
 		if err != nil {
 			return err
 		}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/record"
-	runreport "github.com/mqhk/mqhk/agent/report"
+	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/mqini"
@@ -123,7 +123,7 @@ func (t *test) runPolicy(ctx context.Context, policy string, apply bool) (record
 		return record.Target{}, fmt.Errorf("%d tasks ran instead of one", len(result.Targets))
 	}
 	var text strings.Builder
-	err = errors.Join(err, runreport.Write(&text, result, runreport.Options{Format: runreport.Text, Verbose: true}))
+	err = errors.Join(err, report.Write(&text, result, report.Options{Format: report.Text, Verbose: true}))
 	t.logf("%s", &text)
 	task := result.Targets[0]
 	if task.Error != "" {

@@ -49,7 +49,7 @@ error logs and in FDC files, which are left in place.
 `
 
 // testInstallation runs all scenarios. It returns an error only if it could not begin.
-func testInstallation(ctx context.Context, cmd *cobra.Command, r *report, o options) error {
+func testInstallation(ctx context.Context, cmd *cobra.Command, r *reporter, o options) error {
 	dir, err := os.MkdirTemp("", "mqhk-selftest-")
 	if err != nil {
 		return cliutil.Failed(err)
@@ -114,7 +114,7 @@ func testInstallation(ctx context.Context, cmd *cobra.Command, r *report, o opti
 }
 
 // transport returns the transport to the host, and says where that is.
-func (o options) transport(ctx context.Context, cmd *cobra.Command, r *report, dir string) (_ connect.HostTransport, where string, err error) {
+func (o options) transport(ctx context.Context, cmd *cobra.Command, r *reporter, dir string) (_ connect.HostTransport, where string, err error) {
 	var prefix []string
 	switch {
 	case o.simulator:

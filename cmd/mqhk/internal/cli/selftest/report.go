@@ -34,17 +34,17 @@ type results struct {
 	Bundle   string        `json:"bundle,omitempty"`
 }
 
-// report prints each check as it finishes, and collects the bundle. It is not safe for
+// reporter prints each check as it finishes, and collects the bundle. It is not safe for
 // concurrent use.
-type report struct {
+type reporter struct {
 	bundle
 	app     *cliutil.App
 	results results
 }
 
-// newReport returns a report whose bundle is written to output. It fails now, rather than
+// newReporter returns a report whose bundle is written to output. It fails now, rather than
 // after the test, if that file cannot be created.
-func newReport(app *cliutil.App, output string) (*report, error) {
+func newReporter(app *cliutil.App, output string) (*reporter, error) {
 	if app.Format != "text" && app.Format != "json" {
 		return nil, cliutil.Usagef("selftest does not support --format %s; use text or json", app.Format)
 	}
@@ -54,13 +54,13 @@ func newReport(app *cliutil.App, output string) (*report, error) {
 	if err := cliutil.CreateFile(output, 0o600, strings.NewReader("")); err != nil {
 		return nil, cliutil.Usagef("cannot create the bundle: %w; name another file with --output", err)
 	}
-	return &report{app: app, results: results{
+	return &reporter{app: app, results: results{
 		Schema: "mqhk.selftest/v1", Version: cliutil.Version(app.Release), Platform: runtime.GOOS + "/" + runtime.GOARCH, Bundle: output,
 	}}, os.Remove(output)
 }
 
 // check adds a check that has failed unless err is nil, and reports whether it passed.
-func (r *report) check(name string, err error) bool {
+func (r *reporter) check(name string, err error) bool {
 	if err != nil {
 		r.add(checkResult{name, failed, err.Error()}, cliutil.Bad("FAILED"))
 		return false
@@ -69,15 +69,15 @@ func (r *report) check(name string, err error) bool {
 	return true
 }
 
-func (r *report) pass(name, detail string) {
+func (r *reporter) pass(name, detail string) {
 	r.add(checkResult{name, passed, detail}, cliutil.Good("ok"))
 }
 
-func (r *report) skip(name, reason string) {
+func (r *reporter) skip(name, reason string) {
 	r.add(checkResult{name, skipped, reason}, cliutil.Warning("skipped"))
 }
 
-func (r *report) add(c checkResult, status cliutil.Status) {
+func (r *reporter) add(c checkResult, status cliutil.Status) {
 	r.results.Checks = append(r.results.Checks, c)
 	if r.app.Format == "json" {
 		return
@@ -93,7 +93,7 @@ func (r *report) add(c checkResult, status cliutil.Status) {
 }
 
 // finish writes the bundle and prints the summary. It returns an error if a check failed.
-func (r *report) finish() error {
+func (r *reporter) finish() error {
 	count := map[outcome]int{}
 	for _, c := range r.results.Checks {
 		count[c.Outcome]++

@@ -101,7 +101,7 @@ func skipf(format string, args ...any) error { return skipError(fmt.Sprintf(form
 type test struct {
 	manager
 	scenario scenario
-	report   *report
+	report   *reporter
 	service  *service.Service
 
 	dataDir   string

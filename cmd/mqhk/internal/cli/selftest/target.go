@@ -22,7 +22,7 @@ import (
 )
 
 // testTarget runs the read-only self-test on a configured target.
-func testTarget(ctx context.Context, r *report, name string) error {
+func testTarget(ctx context.Context, r *reporter, name string) error {
 	survey, err := r.app.Service().SurveyTarget(ctx, name, func(c platform.CheckResult) {
 		switch {
 		case c.Verdict == platform.Yes:
@@ -55,7 +55,7 @@ func testTarget(ctx context.Context, r *report, name string) error {
 }
 
 // checkPlans reports the replies that have the right format, but not the expected content.
-func checkPlans(r *report, survey service.Survey) {
+func checkPlans(r *reporter, survey service.Survey) {
 	seen := map[string]bool{}
 	err := survey.PlanErr
 	for _, plan := range survey.Plans {
