@@ -35,6 +35,7 @@ type Run struct {
 	// Complete is set if the task did all its work, so that it has no problem other than Findings.
 	Complete bool `json:"-"`
 
+	plugin                       string
 	dryRun, scheduled, succeeded bool
 	wasInModeApply               bool // under a policy of the site
 
@@ -63,6 +64,7 @@ func newRun(rec record.Record, t record.Target) *Run {
 	r.Finished, _ = time.Parse(time.RFC3339, rec.Run.Finished)
 	r.SimulatedAt, _ = time.Parse(time.RFC3339, rec.Run.SimulatedTimes[t.Name])
 	r.evidenceAt = evidenceTime(rec.Run, t, r.Finished)
+	r.plugin = t.Plugin
 	r.wasInModeApply = t.Mode == string(policies.Apply)
 	r.failed = t.Error != ""
 	r.standby = finding.Has(t.Findings, finding.Standby)
@@ -201,9 +203,14 @@ func (r *Run) orZero() *Run {
 
 // findings returns those of the last run, and those of the last apply that a dry run does not resolve.
 func (h *history) findings(mode policies.Mode, now time.Time) []Finding {
-	last := h.last.orZero().Findings
-	return slices.Concat(last, slices.DeleteFunc(h.applyFindings(mode, now), func(old Finding) bool {
-		return slices.ContainsFunc(last, func(f Finding) bool {
+	return mergeFindings(h.last.orZero().Findings, h.applyFindings(mode, now))
+}
+
+// mergeFindings returns the newer findings, and those of the older ones that they do not repeat.
+// It modifies older.
+func mergeFindings(newer, older []Finding) []Finding {
+	return slices.Concat(newer, slices.DeleteFunc(older, func(old Finding) bool {
+		return slices.ContainsFunc(newer, func(f Finding) bool {
 			return f.Code == old.Code && f.Object == old.Object && f.Severity == old.Severity
 		})
 	}))
@@ -226,6 +233,40 @@ func (h *history) isRecovered(f Finding, all map[string]*history) bool {
 		}
 	}
 	return false
+}
+
+// newerUnconfiguredRuns returns the latest run of each configured plugin, by the name of its task,
+// if that task is not among tasks. An operator made such a run with --policy, and it knows more
+// about the target than the configured tasks do until they run again.
+func newerUnconfiguredRuns(histories map[string]*history, tasks []expectedTask) map[string]*Run {
+	var runs map[string]*Run
+	for name, h := range histories {
+		if h.last == nil || h.last.plugin == "" || slices.ContainsFunc(tasks, func(t expectedTask) bool { return t.entry.Name == name }) {
+			continue
+		}
+		isLatest := slices.ContainsFunc(tasks, func(t expectedTask) bool { return t.Plugin == h.last.plugin })
+		for _, other := range histories {
+			if other.last != nil && other.last.plugin == h.last.plugin && other.last.ID > h.last.ID {
+				isLatest = false
+			}
+		}
+		if !isLatest {
+			continue
+		}
+		if runs == nil {
+			runs = map[string]*Run{}
+		}
+		runs[name] = h.last
+	}
+	return runs
+}
+
+// targetFindings returns the critical findings of r, without those that only compare the target
+// with the strategy of r's policy.
+func (r *Run) targetFindings() []Finding {
+	return slices.DeleteFunc(slices.Clone(r.Findings), func(f Finding) bool {
+		return f.Severity < finding.Critical || f.Code == finding.RestoreRequired || f.Code == finding.GuaranteeViolated
+	})
 }
 
 // manualFailureAge is how long a failed apply counts if no schedule will repeat it.

@@ -176,11 +176,17 @@ func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, now time.
 			t.Tasks[len(t.Tasks)-1].Measurements.LogSpace = space
 		}
 	}
+	newer := newerUnconfiguredRuns(f.histories[t.Name], tasks)
 	for _, name := range slices.Sorted(maps.Keys(others)) { // applied with --policy, or since removed
 		if lost, ok := others[name].lostPolicy(name); ok && !isManaged {
 			t.Findings = append(t.Findings, Finding{Target: t.Name, Finding: lost})
 		}
-		if findings := others[name].applyFindings("", now); len(findings) > 0 {
+		findings := others[name].applyFindings("", now)
+		if run := newer[name]; run != nil {
+			findings = mergeFindings(run.targetFindings(), findings)
+			addRecoverability(evidence.Tasks, run)
+		}
+		if len(findings) > 0 {
 			add(name, "", others[name], findings)
 		}
 	}
@@ -199,6 +205,19 @@ func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, now time.
 		}
 	}
 	return t
+}
+
+// addRecoverability lets a newer run make the evidence of the tasks with its plugin worse. After a
+// dry run, "after restore" is only what its policy would lead to.
+func addRecoverability(tasks []monitor.TaskEvidence, newer *Run) {
+	if newer.dryRun && newer.recoverable == monitor.RecoverableAfterRestore {
+		return
+	}
+	for i, task := range tasks {
+		if task.Plugin == newer.plugin {
+			tasks[i].Recoverability = max(task.Recoverability, newer.recoverable)
+		}
+	}
 }
 
 // assess completes t, which has the findings of its tasks, from the evidence.
