@@ -63,12 +63,11 @@ func savedTask(j job, plugin record.Plugin, checked guard.Result, rec record.Tar
 }
 
 // selectSavedJobs returns only the jobs in the saved plan, if there is one, each with its
-// saved task.
+// saved task. They keep their order, in which the jobs of a target are adjacent.
 func (r *runner) selectSavedJobs(jobs []job) ([]job, error) {
 	if r.SavedPlan == nil {
 		return jobs, nil
 	}
-	var selected []job
 	for _, t := range r.SavedPlan.Tasks {
 		i := slices.IndexFunc(jobs, func(j job) bool {
 			return j.policy.Name == t.Policy && j.task.Name == t.Task && j.target.Name == t.Target && j.target.Platform == t.Platform
@@ -76,11 +75,9 @@ func (r *runner) selectSavedJobs(jobs []job) ([]job, error) {
 		if i < 0 {
 			return nil, t.Reject(planfile.TargetUnknown, "the task or the target is no longer configured")
 		}
-		j := jobs[i]
-		j.saved = &t
-		selected = append(selected, j)
+		jobs[i].saved = &t
 	}
-	return selected, nil
+	return slices.DeleteFunc(jobs, func(j job) bool { return j.saved == nil }), nil
 }
 
 // registerSavedPlan stores the saved plan in the ledger. It fails if the plan was already
