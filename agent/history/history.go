@@ -54,11 +54,8 @@ func Runs(ctx context.Context, l *ledger.Ledger, filter ledger.Filter) ([]Run, e
 		counts := CountActions(rec)
 		s.Counts = counts
 		s.User = rec.Run.User
-		isReal := func(target string) bool { return !slices.Contains(rec.Run.Simulated, target) }
-		if len(s.Targets) > 0 && !slices.ContainsFunc(s.Targets, isReal) {
-			s.Simulated = true
-			s.SimulatedAt, _ = time.Parse(time.RFC3339, rec.Run.SimulatedTimes[s.Targets[0]])
-		}
+		s.Simulated = rec.IsSimulated()
+		s.SimulatedAt, _ = time.Parse(time.RFC3339, rec.SimulatedTime())
 		if !r.DryRun && !r.Finished.IsZero() && r.Mode != RestoreMode {
 			s.Done = &counts
 		}

@@ -88,14 +88,14 @@ func TestDatabaseErrors(t *testing.T) {
 			must(t, os.WriteFile(filepath.Join(dir, FileName), bytes.Repeat([]byte("not a database\n"), 100), 0o600))
 			_, err := Open(ctx, dir, Options{})
 			return err
-		}, ErrNotLedger, "move it away"},
+		}, ErrNotLedger, "#recovering-the-ledger"},
 		{"database of another program", func(t *testing.T) error {
 			dir := stateDir(t)
 			must(t, os.Mkdir(dir, 0o700))
 			execSQL(t, dir, "CREATE TABLE t (x)")
 			_, err := Open(ctx, dir, Options{})
 			return err
-		}, ErrNotLedger, "move it away"},
+		}, ErrNotLedger, "#recovering-the-ledger"},
 		{"schema of a later mqhk version", func(t *testing.T) error {
 			dir := createLedger(t)
 			execSQL(t, dir, "PRAGMA user_version = 99")
@@ -158,7 +158,7 @@ func TestDatabaseErrors(t *testing.T) {
 			defer l.Close()
 			_, err = l.Verify(ctx)
 			return err
-		}, ErrCorrupt, "restore a backup"},
+		}, ErrCorrupt, "#recovering-the-ledger"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			err := test.run(t)

@@ -99,7 +99,7 @@ func CompareFindings(a, b finding.Finding) int {
 func taskFindings(t record.Target, dryRun bool) []finding.Finding {
 	var findings []finding.Finding
 	if t.Error != "" {
-		findings = append(findings, finding.New(finding.TaskFailed, "%s: %s", failureLabel(t), t.Error).About(t.Policy+"/"+t.Task))
+		findings = append(findings, failureFinding(t))
 	}
 	if !dryRun {
 		findings = append(findings, actionFindings(t)...)
@@ -128,6 +128,14 @@ func reportsMissingData(f finding.Finding) bool {
 	return f.Severity > finding.Info && (f.Code == finding.NoResponse || f.Code == finding.NotChecked)
 }
 
+func failureFinding(t record.Target) finding.Finding {
+	task := t.Policy + "/" + t.Task
+	if t.Failure == "plan-rejected" { // its error says so
+		return finding.New(finding.TaskFailed, "%s", t.Error).About(task).WithRemedy("Make a new plan with `mqhk plan --target {target} -o FILE`, and review it.")
+	}
+	return finding.New(finding.TaskFailed, "%s: %s", failureLabel(t), t.Error).About(task)
+}
+
 func failureLabel(t record.Target) string {
 	labels := map[string]string{
 		"plugin":         "plugin " + t.Plugin + " failed",
@@ -135,7 +143,6 @@ func failureLabel(t record.Target) string {
 		"authentication": "authentication failed",
 		"locked":         "locked by another agent",
 		"interrupted":    "not started",
-		"plan-rejected":  "saved plan rejected",
 	}
 	failure := cmp.Or(t.Failure, "plugin")
 	return cmp.Or(labels[failure], "aborted")

@@ -24,6 +24,21 @@ type Record struct {
 // IsDryRun reports whether t, which is one of the tasks of r, could change nothing.
 func (r Record) IsDryRun(t Target) bool { return r.DryRun || t.IsInModePlan() }
 
+// SimulatedTime returns the simulator's time at the end of a recorded run, RFC 3339. It is empty
+// unless all targets are simulated.
+func (r Record) SimulatedTime() string {
+	if !r.IsSimulated() {
+		return ""
+	}
+	return r.Run.SimulatedTimes[r.Targets[0].Name]
+}
+
+// IsSimulated reports whether the run has targets, and all of them are simulated.
+func (r Record) IsSimulated() bool {
+	isReal := func(t Target) bool { return !slices.Contains(r.Run.Simulated, t.Name) }
+	return len(r.Targets) > 0 && !slices.ContainsFunc(r.Targets, isReal)
+}
+
 // Only returns the part of the record that is about one target.
 func (r Record) Only(target string) Record {
 	r.Targets = slices.DeleteFunc(slices.Clone(r.Targets), func(t Target) bool { return t.Name != target })

@@ -87,6 +87,16 @@ type htmlPage struct {
 	Anchors              map[string]string // ID of the section, by target and by label of a row
 	Omitted              int               // targets without a section
 	RunInfo              document
+	SimulatedTime        string // see [record.Record.SimulatedTime]
+}
+
+// Time returns when the run started or, if all its targets are simulated, the simulator's time,
+// by which the rest of the page is dated.
+func (p htmlPage) Time() string {
+	if p.SimulatedTime != "" {
+		return p.SimulatedTime + " (simulated)"
+	}
+	return p.Run.Started
 }
 
 // keyFigure is a number at the top of a page.
@@ -167,6 +177,7 @@ func newHTMLPage(o overview, options Options) htmlPage {
 	p := htmlPage{
 		Run: o.Run, DryRun: o.DryRun, Title: humanize.Count(len(o.targets), "target"), Mode: mode, Outcome: capitalize(result.Text),
 		Banner: banner(o.Record), Links: options.Links, Problems: o.summaryProblems(), Anchors: map[string]string{},
+		SimulatedTime: o.SimulatedTime(),
 	}
 	if len(o.targets) == 1 {
 		p.Title = o.targets[0].name

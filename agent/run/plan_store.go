@@ -37,7 +37,7 @@ func (r *runner) storeFindings(j job, logPath string) []finding.Finding {
 	case !ok:
 		return oneFinding(finding.StoreUnusable, "store %s is not configured; an apply would archive nothing, and delete only segments that need no copy", name)
 	case j.traits().UsesSaveFiles && settings.Library == "":
-		return oneFinding(finding.StoreUnusable, "store %s names no library for save files, which are needed to read a receiver", name)
+		return oneFinding(finding.StoreUnusable, "store %s names no library for save files, which are needed to read a receiver; set \"library\" in its block", name)
 	}
 	var err error
 	if backend, ok := r.Backends[name].(store.Local); ok {

@@ -147,6 +147,9 @@ func getJSON[T any](s *site, path string) (data T) {
 func TestFleetOrderAndPages(t *testing.T) {
 	withSite(t, targetNames(12), func(s *site) {
 		s.addRun(result("QM00000"), failure("QM00007", "no route to host"))
+		if page := s.expect("/", 200); strings.Contains(page, "simulated") {
+			t.Error("real targets are shown as simulated")
+		}
 		pages := func(path string) (pages []string) {
 			for path != "" {
 				data := getJSON[fleetData](s, path)

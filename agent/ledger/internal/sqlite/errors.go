@@ -15,10 +15,11 @@ var (
 		"recorded, and mqhk makes no changes until you free some space")
 	ErrReadOnly = errors.New("the ledger is not writable; check the owner and permissions of its " +
 		"directory and files, and that the file system is mounted read-write")
-	ErrNotLedger = errors.New("the file is not an mqhk ledger; move it away or use another state directory")
-	ErrCorrupt   = errors.New("the ledger's file is corrupt; keep a copy, then restore a backup or start with an " +
-		"empty directory, in which case the first run on each target only plans")
+	ErrNotLedger = errors.New("the file is damaged or not an mqhk ledger; check --state, or " + recoveryAdvice)
+	ErrCorrupt   = errors.New("the ledger's file is corrupt; " + recoveryAdvice)
 )
+
+const recoveryAdvice = "follow docs/guides/operating.md#recovering-the-ledger, because a new ledger may lack your holds and notes"
 
 // VersionError reports a ledger whose schema this version of mqhk cannot read.
 type VersionError struct {

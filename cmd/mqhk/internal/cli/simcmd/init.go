@@ -138,6 +138,9 @@ func (a *app) runInit(ctx context.Context, opts initOptions) error {
 // configBlock returns the HCL block that connects to the queue manager.
 func (o *initOptions) configBlock(estate, zone string) string {
 	header := fmt.Sprintf("queue_manager %q {\n  platform = %q\n  zone     = %q\n", o.name, o.platform, zone)
+	if label := policies.LabelFor(o.name); label != o.name {
+		header = fmt.Sprintf("queue_manager %q {\n  name     = %q\n  platform = %q\n  zone     = %q\n", label, o.name, o.platform, zone)
+	}
 	if o.zos.IsGroup() {
 		members := `["` + strings.Join(o.zos.QueueManagers(), `", "`) + `"]`
 		header = fmt.Sprintf("sharing_group %q {\n  members              = %s\n", o.name, members)
