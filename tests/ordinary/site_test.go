@@ -37,11 +37,15 @@ type site struct {
 	// unneeded names the segments that no recovery needs and that mqhk is able to delete.
 	// A healthy site deletes exactly these. A site with a fault may delete fewer.
 	unneeded []string
+	// optional names the segments that only a margin may keep, so either verdict is right.
+	optional []string
 	// due and notDue are parts of commands that the plan must and must not contain.
 	due, notDue []string
 	// obstacles are the settings that really prevent the work, such as "ARCRETN". A warning must
 	// name each, and a healthy site has no other.
 	obstacles []string
+	// minorObstacles prevent only a part of the work, or none yet. A warning may name them.
+	minorObstacles []string
 
 	fault string       // what is wrong; empty for a healthy site
 	alarm finding.Code // the warning or critical finding that the fault must cause
@@ -75,7 +79,7 @@ func checkHealthy(t *testing.T, s site) {
 	p := dryRun(t, s)
 	for _, f := range p.alarms {
 		isNamed := func(setting string) bool { return mentions(f, setting) }
-		if f.Severity == finding.Critical || !slices.ContainsFunc(s.obstacles, isNamed) {
+		if f.Severity == finding.Critical || !slices.ContainsFunc(slices.Concat(s.obstacles, s.minorObstacles), isNamed) {
 			t.Errorf("false alarm: %s %s: %s", f.Severity, f.Code, f.Message)
 		}
 	}
@@ -168,7 +172,7 @@ func dryRun(t *testing.T, s site) plan {
 			p.commands += action.Command + "\n"
 		}
 	}
-	if lost := without(p.deletes, s.unneeded); len(lost) > 0 {
+	if lost := without(p.deletes, slices.Concat(s.unneeded, s.optional)); len(lost) > 0 {
 		t.Errorf("deletes %d segments that must stay, such as %s", len(lost), lost[0])
 	}
 	return p
