@@ -23,8 +23,8 @@ const printJob = `//PRINT    JOB (ACCOUNT),'MQHK',CLASS=A
 // NEWLOG needs a volume and a unit, although the catalog locates a cataloged archive log.
 const archiveVolume, archiveUnit = "MQA001", "SYSDA"
 
-// archivedBSDS captures the member, the time stamp and the number of an archived BSDS.
-var archivedBSDS = lazyregexp.New(`^MQ\.(\w+)\.ARC[12]\.(.+)\.B(\d{7})$`)
+// archivedBSDS captures the member, any time stamp with its period, and the number of an archived BSDS.
+var archivedBSDS = lazyregexp.New(`^MQ\.(\w+)\.ARC[12]\.(.*)B(\d{7})$`)
 
 func (d *drill) buildRunbook(ctx context.Context) (runbook.Runbook, error) {
 	g := d.site.Group(d.Target)
@@ -95,7 +95,7 @@ func (d *drill) describeMember(ctx context.Context, g *zossim.Group, m *runbook.
 	m.Print = parsed
 	var wanted []string
 	for c, logs := range m.Print.Archive {
-		prefix := fmt.Sprintf("MQ.%s.ARC%d.%s.", m.Name, c+1, newest[2])
+		prefix := fmt.Sprintf("MQ.%s.ARC%d.%s", m.Name, c+1, newest[2])
 		m.NewestArchive = append(m.NewestArchive, runbook.Archive{DataSet: prefix + "A" + newest[3], Volume: archiveVolume, Unit: archiveUnit})
 		wanted = append(wanted, prefix+"A"+newest[3], prefix+"B"+newest[3])
 		for _, log := range logs {

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/internal/fsys"
@@ -91,10 +90,13 @@ func (m *member) archivePrefix(copyNumber int) string {
 }
 
 // archiveName returns the name of an archive log (letter A) or of the BSDS copy written
-// with it (letter B). The name includes a time stamp, as with the IBM MQ archive
-// parameter TSTAMP(EXT).
+// with it (letter B).
 func (m *member) archiveName(copyNumber int, a archiveLog, letter byte) string {
-	return fmt.Sprintf("%s.%s.%c%07d", m.archivePrefix(copyNumber), a.Stamp, letter, a.Number)
+	prefix := m.archivePrefix(copyNumber)
+	if a.Stamp != "" {
+		prefix += "." + a.Stamp
+	}
+	return fmt.Sprintf("%s.%c%07d", prefix, letter, a.Number)
 }
 
 func (m *member) archiveNames(a archiveLog) logNames {
@@ -265,9 +267,13 @@ func (l *memberLog) logMap() bsds.Report {
 			}
 			created := cmp.Or(a.EndLRSN, l.bsds.Utility)
 			entry.Created = g.wallClock(lrsnTime(created)).Time
-			entry.Volume = archiveVolume
-			entry.Unit = archiveUnit
-			entry.Catalogued = bsds.Yes
+			storage := l.archiveStorage(a.Number)
+			entry.Volume = storage.volume
+			entry.Unit = storage.unit
+			entry.Catalogued = bsds.No
+			if storage.isCatalogued {
+				entry.Catalogued = bsds.Yes
+			}
 			report.Archive[c] = append(report.Archive[c], entry)
 			report.HighestOffloaded = entry.End
 		}
@@ -312,10 +318,4 @@ func rbaOf(n uint64) bsds.RBA {
 func lrsnOf(n uint64) bsds.LRSN {
 	lrsn, _ := bsds.NewLRSN(n&maxLRSN, bsds.Width6) // the mask makes it fit
 	return lrsn
-}
-
-// archiveStamp returns the date and time parts of an archive log name, in the form
-// Dyyyyddd.Thhmmsst: year, day of the year, and time to a tenth of a second.
-func archiveStamp(t time.Time) string {
-	return "D" + t.Format("2006002") + ".T" + t.Format("150405") + "0"
 }

@@ -5,26 +5,25 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
+	"strconv"
 	"strings"
-	"time"
 
 	"github.com/mqhk/mqhk/core/format/idcams"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 const (
-	archiveVolume = "MQA001" // serial number of the disk that holds the archive logs
-	archiveUnit   = "SYSDA"  // generic name of a disk device
-	catalogName   = "UCAT.MQ"
-	device3390    = "3010200F" // the catalog's device type code for an IBM 3390 disk
+	catalogName = "UCAT.MQ"
+	device3390  = "3010200F" // the catalog's device type code for an IBM 3390 disk
+	device3590  = "78048083" // and for a 3590 tape drive
 )
 
 var (
 	// archiveDataSet matches the name of an archive log, such as
 	// MQ.QMA1.ARC1.D2026148.T0130000.A0000007, or of the copy of the bootstrap data set
 	// (BSDS) that is saved with it, which has B in place of the last A. It captures the
-	// creation date: the year and the day of the year.
-	archiveDataSet = lazyregexp.New(`^MQ\.[A-Z0-9]+\.ARC[12]\.D(\d{7})\.T\d{7}\.[AB]\d{7}$`)
+	// member, the time stamp if there is one, and the number.
+	archiveDataSet = lazyregexp.New(`^MQ\.([A-Z0-9]+)\.ARC[12]\.(?:(D(?:\d{5}|\d{7})\.T\d{7})\.)?[AB](\d{7})$`)
 
 	// deleteStatement matches, for example, DELETE 'NAME' NONVSAM PURGE. It captures the
 	// name and the option PURGE or NOPURGE. PURGE deletes a data set before it has expired.
@@ -74,22 +73,28 @@ func (g *Group) catalog() (idcams.Listing, error) {
 	return listing, nil
 }
 
-// archiveEntry derives the catalog entry of an archive data set from its name.
+// archiveEntry derives the catalog entry of an archive data set from its name. It returns
+// false if the data set is not catalogued.
 func (g *Group) archiveEntry(name string) (idcams.NonVSAM, bool) {
 	match := archiveDataSet.FindStringSubmatch(name)
 	if match == nil {
 		return idcams.NonVSAM{}, false
 	}
-	const yearAndDayOfYear = "2006002"
-	created, err := time.Parse(yearAndDayOfYear, match[1])
+	owner := g.member(match[1])
+	if owner == nil { // CSQ5PQSG has removed it
+		owner = &member{group: g, log: &memberLog{}}
+	}
+	number, _ := strconv.Atoi(match[3]) // it has only digits
+	storage := owner.archiveStorage(number)
+	created, err := owner.archiveCreation(number, match[2])
 	entry := idcams.NonVSAM{
 		Name: name, Catalog: catalogName, Creation: created, Expiration: idcams.Expiration{Known: true},
-		Volumes: []idcams.Volume{{Serial: archiveVolume, Device: device3390, Sequence: catalogNumber(0)}},
+		Volumes: []idcams.Volume{{Serial: storage.volume, Device: storage.device, Sequence: catalogNumber(0)}},
 	}
-	if g.Spec.Retention > 0 {
-		entry.Expiration.Day = created.AddDate(0, 0, g.Spec.Retention)
+	if storage.retention > 0 {
+		entry.Expiration.Day = created.AddDate(0, 0, storage.retention)
 	}
-	return entry, err == nil
+	return entry, err == nil && storage.isCatalogued
 }
 
 // catalogEntry returns the catalog entry of a shared message data set.
@@ -165,6 +170,9 @@ func (g *Group) migrateDataSet(statement string) ([]string, error) {
 	case "":
 		return []string{"ARC1001I " + name + " MIGRATE FAILED, RC=0002, REAS=0000", "ARC1202I ERROR LOCATING CATALOG ENTRY FOR DATA SET"}, nil
 	case dasdDir:
+		if entry, _ := g.archiveEntry(name); entry.Volumes[0].Device == device3590 {
+			return []string{"ARC1001I " + name + " MIGRATE FAILED, RC=0045, REAS=0000", "ARC1245I DATA SET NOT ELIGIBLE FOR MIGRATION"}, nil
+		}
 		if err := errors.Join(g.disk.Rename(dataSetPath(name), migratedDir+"/"+name), g.disk.SyncDir(migratedDir), g.disk.SyncDir(dasdDir)); err != nil {
 			return nil, err
 		}
@@ -173,9 +181,9 @@ func (g *Group) migrateDataSet(statement string) ([]string, error) {
 }
 
 // locateArchive returns the directory that holds an archive data set: dasdDir (on disk),
-// migratedDir, or "" if there is no such data set.
+// migratedDir, or "" if the catalog has no such data set.
 func (g *Group) locateArchive(name string) string {
-	if !archiveDataSet.MatchString(name) {
+	if _, ok := g.archiveEntry(name); !ok {
 		return ""
 	}
 	for _, dir := range []string{dasdDir, migratedDir} {

@@ -3,9 +3,12 @@ package zossim
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim/engine"
@@ -213,4 +216,26 @@ func TestDeleteAndMigrate(t *testing.T) {
 	fx.check(fx.FailStructure("APP1"))
 	fx.mustRun("QM01", "RECOVER CFSTRUCT(APP1)") // reads the migrated copy
 	fx.wantDepth(100)
+}
+
+// An archive log keeps the parameters with which it was written.
+func TestSetArchive(t *testing.T) {
+	fx := newFixture(t, smallSpec())
+	for _, parameters := range []string{"DEFAULT", "CATALOG(YES) ARCRETN(2)", "UNIT(SYSDA) CATALOG(NO) TSTAMP(YES)"} {
+		fx.advanceMinutes(24 * 60)
+		fx.mustRun("QM01", "SET ARCHIVE "+parameters)
+		fx.mustRun("QM01", "ARCHIVE LOG")
+	}
+	catalog, err := fx.Catalog()
+	fx.check(err)
+	var got []string
+	for _, entry := range catalog.NonVSAM {
+		if strings.Contains(entry.Name, ".ARC1.") && strings.Contains(entry.Name, ".A000") {
+			got = append(got, fmt.Sprintf("%s %s %s", entry.Name, entry.Volumes[0].Serial, entry.Expiration.Day.Format(time.DateOnly)))
+		}
+	}
+	want := []string{"MQ.QM01.ARC1.A0000002 MQT001 2026-01-09", "MQ.QM01.ARC1.D26008.T0600000.A0000003 MQA001 2026-01-10"}
+	if !slices.Equal(got, want) {
+		t.Errorf("the catalog has %q, want %q", got, want)
+	}
 }

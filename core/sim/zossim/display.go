@@ -26,6 +26,7 @@ var memberDisplays = mqscsim.Table[*member]{
 	"DISPLAY QUEUE":   {Module: mqscsim.ObjectModule, Run: (*member).displayQueues},
 	"DISPLAY QLOCAL":  {Module: mqscsim.ObjectModule, Run: (*member).displayQueues},
 	"DISPLAY QSTATUS": {Module: mqscsim.ObjectModule, Run: (*member).displayQueues},
+	"DISPLAY ARCHIVE": {Module: "CSQJC001", Run: (*member).displayArchive},
 	"DISPLAY QMGR":    {Module: "CSQMDRTS", Run: (*member).displayManager},
 }
 
@@ -127,11 +128,6 @@ func (m *member) snapshot() zos.Member {
 		return observed
 	case m.noDB2():
 		observed.DB2Connection = "PENDING"
-	}
-	observed.Archive = zos.Parameters{
-		"ARCRETN": strconv.Itoa(g.Spec.Retention), "ARCPFX1": m.archivePrefix(1), "ARCPFX2": m.archivePrefix(2),
-		"CATALOG": "YES", "UNIT": archiveUnit, "TSTAMP": "EXT", "ARCWTOR": "NO",
-		"ALCUNIT": "BLK", "BLKSIZE": strconv.Itoa(2 * pageSize), "PRIQTY": strconv.FormatInt((g.Spec.LogSize/pageSize+1)/2, 10),
 	}
 	observed.System = zos.Parameters{"LOGLOAD": strconv.Itoa(logLoad), "STATIME": strconv.Itoa(int(statisticsInterval.Minutes()))}
 	if g.Spec.IsGroup() {

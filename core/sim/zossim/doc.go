@@ -72,7 +72,9 @@
 //   - CSQJU003 has no CHECKPT, HIGHRBA or ARCHIVE, and does not store times or volumes.
 //   - CSQ5PQSG allocates and deletes a member's data sets, and has no FORCE or MIGRATE.
 //   - Each member has one page set. There are no message priorities, channels,
-//     RACF, JES or tapes.
+//     RACF or JES.
+//   - A tape is a file in dasd/ too, and needs no mount. Nothing deletes an expired data set.
+//   - SET ARCHIVE lasts beyond a restart, and changes only UNIT, CATALOG, ARCRETN and TSTAMP.
 //   - There is one coupling facility, so a structure never moves to another.
 //   - While the administration structure is incomplete, a call on a shared queue
 //     fails. IBM MQ makes it wait.

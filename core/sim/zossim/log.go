@@ -339,7 +339,8 @@ func (l *memberLog) offload() error {
 // an active log.
 func (l *memberLog) archive(from *activeLog, content []byte) error {
 	d := l.group.disk
-	a := archiveLog{logRange: from.logRange, Number: l.bsds.Offloads + 1, Stamp: archiveStamp(l.group.now())}
+	a := archiveLog{logRange: from.logRange, Number: l.nextArchiveNumber()}
+	a.Stamp = l.archiveStamp(a.Number)
 	bsdsCopy, err := json.Marshal(&l.bsds)
 	written := content[:min(len(content), wal.HeaderSize+int(a.End-a.Start))]
 	for c := 1; c <= bsds.Copies && err == nil; c++ {
@@ -359,7 +360,8 @@ func (l *memberLog) archive(from *activeLog, content []byte) error {
 	l.WarnedPercent = 0
 
 	text := fmt.Sprintf("FULL ARCHIVE LOG VOLUME DSNAME=%s, STARTRBA=%016X ENDRBA=%016X", l.archiveName(1, a, 'A'), a.Start, a.End-1)
-	where := fmt.Sprintf("UNIT=%s, COPY1VOL=%s, VOLSPAN=NO CATLG=YES", archiveUnit, archiveVolume)
+	storage := l.archiveStorage(a.Number)
+	where := fmt.Sprintf("UNIT=%s, COPY1VOL=%s, VOLSPAN=NO CATLG=%s", storage.unit, storage.volume, flagOf(storage.isCatalogued))
 	if l.group.Spec.IsGroup() {
 		l.issue("CSQJ033I", "%s, STARTLRSN=%012X ENDLRSN=%012X, %s", text, a.StartLRSN, a.EndLRSN, where)
 	} else {

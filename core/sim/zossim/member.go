@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	logLoad = 10000 // LOGLOAD: log records between checkpoints
+	logLoad = 500000 // log records between checkpoints: the default of LOGLOAD in "Using CSQ6SYSP"
 
 	// The system log keeps this many messages per member, for at most this long.
 	syslogMessages = 500
@@ -26,6 +26,7 @@ type member struct {
 	Number int               // member number in the group; it does not change when another member is removed
 	Queues map[string]*queue // private queues
 	ManagerAttributes
+	ArchiveChanges []archiveChange `json:",omitempty"` // oldest first
 
 	// NoXCFEntry means that the XCF group lacks the member, as at an alternative site. The
 	// member cannot start, and its log cannot be read by others, until CSQ5PQSG ADD QMGR.

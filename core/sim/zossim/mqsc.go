@@ -21,6 +21,7 @@ var structureKeywords = []string{
 // commands holds the supported commands other than DISPLAY; for that, see [member.display].
 var commands = mqscsim.Table[*member]{
 	"ARCHIVE LOG":      {Module: "CSQJC005", Run: (*member).archiveLogCommand},
+	"SET ARCHIVE":      {Module: "CSQJC001", Run: (*member).setArchive, ScopeAll: true, Keywords: archiveKeywords},
 	"START QMGR":       {Module: "CSQYASCP", Run: (*member).startQueueManager},
 	"STOP QMGR":        {Module: "CSQYSCMD", Run: (*member).stopQueueManager, Keywords: []string{"MODE"}},
 	"ALTER QMGR":       {Module: "CSQMAMMS", Run: (*member).alterQueueManager, ScopeAll: true, Keywords: []string{"IGQ", "SQQMNAME", "CFCONLOS"}},

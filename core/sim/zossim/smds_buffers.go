@@ -18,9 +18,9 @@ const (
 	// clock does not advance during a unit of work, so all I/O operations of a unit
 	// overlap.
 	ioTime = 10 * time.Millisecond
-	// statisticsInterval is the system parameter STATIME. The buffer statistics are reset
-	// after each interval.
-	statisticsInterval = 24 * time.Hour
+	// statisticsInterval is the default of STATIME in "Using CSQ6SYSP". The buffer statistics
+	// are reset after each interval.
+	statisticsInterval = 30 * time.Minute
 )
 
 // bufferPool models the owner's buffers for the data set, whose number DSBUFS sets. A

@@ -109,7 +109,7 @@ func (s Spec) Validate() error {
 		{"number of active logs", int64(s.ActiveLogs), 2, 310},
 		{"MAXARCH", int64(s.MaxArchives), 10, 1000},
 		{"number of page set backups", int64(s.PageSetBackups), 0, 100},
-		{"ARCRETN", int64(s.Retention), 0, 9999},
+		{"ARCRETN", int64(s.Retention), 0, maxRetention},
 		{"structure size in bytes", s.StructureSize, 64 << 10, 1 << 40},
 		{"storage class memory in bytes", s.SCMSize, 0, 1 << 40},
 		{"SMDS primary allocation in bytes", s.SMDS.Primary, (controlBlocks + 1) * s.SMDS.BlockSize, 1 << 36},

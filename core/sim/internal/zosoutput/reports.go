@@ -39,18 +39,23 @@ func (r request) groupReport(c *mqscsim.Call) error {
 	return c.Err
 }
 
-// parameterReport formats the parameter table (CSQJ322I) of DISPLAY LOG, ARCHIVE or
-// SYSTEM. It prints the current values in the column "Initial value".
+// parameterReport prints the current values as the initial ones.
 func (r request) parameterReport(c *mqscsim.Call, parameters zos.Parameters) error {
+	return ParameterReport(c, r.member.Prefix, parameters, nil)
+}
+
+// ParameterReport formats the parameter table (CSQJ322I) of DISPLAY LOG, ARCHIVE or
+// SYSTEM. set has the values that a SET command has changed.
+func ParameterReport(c *mqscsim.Call, prefix string, initial, set zos.Parameters) error {
 	c.RequireNoName()
 	c.Allow()
 	c.Print(
-		fmt.Sprintf("CSQJ322I %s DISPLAY %s report ...", r.member.Prefix, c.Object()),
+		fmt.Sprintf("CSQJ322I %s DISPLAY %s report ...", prefix, c.Object()),
 		"Parameter   Initial value          SET value",
 		"----------- ---------------------- ----------------------",
 	)
-	for _, name := range slices.Sorted(maps.Keys(parameters)) {
-		c.Print(row("%-11s %s", name, parameters[name]))
+	for _, name := range slices.Sorted(maps.Keys(initial)) {
+		c.Print(row("%-11s %-22s %s", name, initial[name], set[name]))
 	}
 	c.Print("End of " + c.Object() + " report")
 	return c.Err
