@@ -175,8 +175,7 @@ func actionFindings(t record.Target) []finding.Finding {
 	notStarted := func(a record.Action) bool {
 		return slices.Contains([]sdk.State{"", sdk.Planned, sdk.Skipped}, a.Outcome)
 	}
-	isExplained := t.Error != "" || finding.Has(t.Findings, finding.FirstRun) ||
-		slices.ContainsFunc(t.Findings, func(f finding.Finding) bool { return f.BlocksDeletion })
+	isExplained := t.Error != "" || finding.Has(t.Findings, finding.FirstRun) || t.IsBlocked()
 	var unsuccessful []record.Action
 	for _, a := range t.Actions {
 		if a.Outcome == sdk.Done || t.Withheld(a) || isExplained && notStarted(a) {

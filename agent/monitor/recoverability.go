@@ -102,8 +102,10 @@ func logRecoverability(plan record.Target) Recoverability {
 	}
 	// Deletion is usually blocked because data is missing or contradictory. For example, the
 	// loss of a stopped queue manager's newest extent cannot be seen. A failed structure blocks
-	// deletion only as a precaution.
-	raisesDoubt := func(f finding.Finding) bool { return f.BlocksDeletion && f.Code != finding.StructureFailed }
+	// deletion only as a precaution, and so does a finding that needs no action.
+	raisesDoubt := func(f finding.Finding) bool {
+		return f.BlocksDeletion && f.Severity > finding.Info && f.Code != finding.StructureFailed
+	}
 	if worst == Recoverable && slices.ContainsFunc(plan.Findings, raisesDoubt) {
 		return RecoverabilityUnknown
 	}

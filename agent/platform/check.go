@@ -103,11 +103,12 @@ func (l *Checklist) AddObservation(findings []finding.Finding) {
 	if finding.Has(findings, finding.NoResponse) {
 		verdict = Unknown
 	}
-	if !slices.ContainsFunc(findings, func(f finding.Finding) bool { return f.BlocksDeletion }) {
+	isObstacle := func(f finding.Finding) bool { return f.BlocksDeletion && f.Severity > finding.Info }
+	if !slices.ContainsFunc(findings, isObstacle) {
 		l.Add(description, Yes.Result(""), ForPlan)
 	}
 	for _, f := range findings {
-		if f.BlocksDeletion {
+		if isObstacle(f) {
 			l.Add(description, verdict.Result(f.Message), ForPlan)
 		} else if f.Code == finding.NotChecked {
 			l.Add("further data", Unknown.Result(f.Message).AsOptional(), ForPlan)

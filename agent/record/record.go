@@ -396,7 +396,15 @@ func (t Target) Withheld(a Action) bool {
 
 // IsBlocked reports whether a finding blocks all deletion in a plan.
 func (t Target) IsBlocked() bool {
-	return slices.ContainsFunc(t.Findings, func(f finding.Finding) bool { return f.BlocksDeletion })
+	return slices.ContainsFunc(t.Findings, t.blocksAll)
+}
+
+// blocksAll reports whether f blocks all deletion in a plan, and not only that on one member of a
+// group.
+func (t Target) blocksAll(f finding.Finding) bool {
+	isOwnSegment := func(s Segment) bool { return s.QueueManager == f.Object }
+	isOthersAction := func(a Action) bool { return a.QueueManager != f.Object }
+	return f.BlocksDeletion && (!slices.ContainsFunc(t.Segments, isOwnSegment) || !slices.ContainsFunc(t.Actions, isOthersAction))
 }
 
 // HasNoLog reports whether a plan is about objects other than log segments, such as the

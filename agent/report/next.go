@@ -52,11 +52,12 @@ func addNextCommands(d *document, o overview, options Options) {
 	// Applying is not suggested if it would do nothing, or if it cannot succeed. A full disk
 	// is critical too, but an apply relieves it.
 	preventsApply := func(f finding.Finding) bool {
-		return f.BlocksDeletion || f.Code == finding.TaskFailed || f.Code == finding.GuaranteeViolated
+		return f.Code == finding.TaskFailed || f.Code == finding.GuaranteeViolated
 	}
 	canApply := slices.ContainsFunc(o.targets, func(t target) bool {
 		return slices.ContainsFunc(t.rows, func(r result) bool {
-			return r.changes.deleted+r.changes.archived+r.changes.other+r.changes.files+r.changes.documents > 0 && !slices.ContainsFunc(r.health.Findings, preventsApply)
+			return r.changes.deleted+r.changes.archived+r.changes.other+r.changes.files+r.changes.documents > 0 &&
+				!slices.ContainsFunc(r.plans, record.Target.IsBlocked) && !slices.ContainsFunc(r.health.Findings, preventsApply)
 		})
 	})
 	needsFirstRun := slices.ContainsFunc(rec.Targets, func(t record.Target) bool { return t.NeedsFirstRun && len(t.Actions) > 0 })

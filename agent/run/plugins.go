@@ -288,6 +288,11 @@ func (r *runner) configure(ctx context.Context, j *job) (policies.Diagnostics, e
 		Run: r.ID, Task: j.name(), Round: 1, Target: j.target.Unlabelled(),
 		Config: config, Retention: j.task.RetentionRule(), Store: j.task.Store,
 	}
+	for _, kind := range j.kinds {
+		if optIn, ok := j.guarded().OptIn(kind); ok && j.task.Allow.Has(optIn) {
+			j.request.OptedIn = append(j.request.OptedIn, kind)
+		}
+	}
 	var found []policies.PluginDiagnostic
 	_, err = r.callPlugin(ctx, *j, func(p Plugin) error {
 		diagnostics, err := p.Check(ctx, j.request)

@@ -50,7 +50,7 @@ var structureCatalog = []Entry{
 		Meaning: "A backup may exceed the free active log space, and stall its member until logs are offloaded (CSQJ111A).",
 		Remedy:  "Let the queues drain first, or add active logs (DEFINE LOG)."},
 	{Code: NoBackupMember, Severity: Critical,
-		Meaning: "No member is configured and able to back up the structures.",
+		Meaning: "A backup is due, and no member is configured and able to take it. This is no finding while the site's own backups are on time.",
 		Remedy:  "Set backup_queue_manager or fallback_queue_managers, or make the configured member available."},
 	{Code: FallbackMemberUsed, Severity: Warning,
 		Meaning: "A fallback member takes the backups, so they share the log with its applications.",

@@ -63,7 +63,7 @@ type Code string
 type Finding struct {
 	Code           Code        `json:"code"`                      // see docs/reference/findings.md
 	Severity       Severity    `json:"severity"`                  // info, warning or critical
-	BlocksDeletion bool        `json:"blocks_deletion,omitempty"` // nothing is deleted on the target while this holds
+	BlocksDeletion bool        `json:"blocks_deletion,omitempty"` // nothing is deleted on the target, or on the member of a group that it is about
 	Object         string      `json:"object,omitempty"`          // what it is about, such as a structure or a store; empty for the whole target
 	Measurement    Measurement `json:"measurement,omitzero"`      // the value that caused it, if any
 	Message        string      `json:"message"`                   // what was observed

@@ -85,7 +85,7 @@ type planner struct {
 	round  int
 	logs   *logmap.Group
 
-	readiness  map[string]readiness // by name; omits structures that are defined as not recoverable
+	readiness  map[string]readiness // by name; omits structures that are not recoverable or unused
 	members    []candidate          // the backup member, then the fallbacks
 	structures []structurePlan      // those to back up first, the most urgent first
 }

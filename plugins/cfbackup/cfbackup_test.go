@@ -106,10 +106,11 @@ func TestRecoverySet(t *testing.T) {
 
 // The task's backup member takes precedence over the target's, which is QMBK.
 func TestBackupMemberSetting(t *testing.T) {
-	if got := formatCommands(planText(t, exampleText(t), map[string]any{"backup_queue_manager": "qma1"})); !strings.HasPrefix(got, "QMA1: BACKUP") {
+	late := []string{"BKUPTIME(01.57.00)\nBKUPDATE(2026-05-28)", "BKUPTIME(23.57.00)\nBKUPDATE(2026-05-27)"}
+	if got := formatCommands(planText(t, exampleText(t, late...), map[string]any{"backup_queue_manager": "qma1"})); !strings.HasPrefix(got, "QMA1: BACKUP") {
 		t.Errorf("planned commands: %s", got)
 	}
-	plan := planText(t, exampleText(t, "active backup", "active"), nil)
+	plan := planText(t, exampleText(t, append(late, "active backup", "active")...), nil)
 	if len(plan.Actions) > 0 || !strings.Contains(findingText(plan, finding.NoBackupMember), "could take backups: QMA1, QMA2, QMBK") {
 		t.Errorf("without a backup member:\n%s", dumpPlan(plan))
 	}

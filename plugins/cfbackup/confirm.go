@@ -118,7 +118,7 @@ func (b baseline) checkBackup(g *zos.Group, action sdk.Action) sdk.Result {
 	if result, ok := b.checkFailure(g, s, action.QueueManager); ok {
 		return result
 	}
-	if s.Status == zos.InBackup || current.Status == zos.InBackup {
+	if s.IsInBackup() {
 		text := "; it is being backed up"
 		if began, ok := unfinishedBackup(g, name); ok {
 			text = fmt.Sprintf("; %s has been backing it up since %s", began.Member, began.At)

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
@@ -17,7 +16,7 @@ func (pl *planner) findings() []finding.Finding {
 	var found []finding.Finding
 	for _, plan := range pl.structures {
 		found = append(found, pl.usageFindings(plan.Structure)...)
-		if plan.decision != notRecoverable {
+		if plan.decision.needsBackups() {
 			found = slices.Concat(found, pl.recoveryFindings(plan.Structure), pl.backupFindings(plan))
 		}
 	}
@@ -86,9 +85,7 @@ func recoverCommand(s zos.Structure) string { return "RECOVER CFSTRUCT(" + s.Nam
 func (pl *planner) backupFindings(plan structurePlan) []finding.Finding {
 	var found []finding.Finding
 	interval := pl.config.Duration("interval")
-	// A daily backup is not late when it has only just become due.
-	maxAge := min(2*interval, max(day, interval+time.Hour))
-	if age, ok := pl.age(plan.Backup.EndedAt); ok && plan.Backup.Taken() && age >= maxAge {
+	if age, ok := pl.age(plan.Backup.EndedAt); ok && plan.Backup.Taken() && age >= pl.lateAfter() {
 		f := pl.newFinding(finding.BackupLate, plan.Name, "its last backup ended at %s, %s ago; the interval is %s",
 			plan.Backup.EndedAt, formatDuration(age), formatDuration(interval))
 		if age >= day { // MQ itself then issues CSQE041E
@@ -184,7 +181,8 @@ func (pl *planner) memberFindings() []finding.Finding {
 			problems = append(problems, m.name+" cannot take backups: "+m.problem)
 		}
 	}
-	if len(pl.readiness) > 0 && len(problems) == len(pl.members) {
+	isBlocked := func(plan structurePlan) bool { return plan.decision == blocked }
+	if len(problems) == len(pl.members) && slices.ContainsFunc(pl.structures, isBlocked) {
 		f := finding.ForTarget(pl.group.Name, finding.NoBackupMember, "%s", cmp.Or(strings.Join(problems, "; "), "no backup member is configured"))
 		if len(able) > 0 {
 			f.Remedy += " These members could take backups: " + strings.Join(able, ", ") + "."

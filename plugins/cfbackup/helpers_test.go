@@ -2,6 +2,7 @@ package cfbackup
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"os"
 	"slices"
@@ -81,7 +82,7 @@ func plannerFor(tb testing.TB, g *zos.Group, settings map[string]any) *planner {
 	if err != nil {
 		tb.Fatal(err)
 	}
-	target := mq.Target{Name: g.Name, Platform: mq.ZOS, Group: true, Backup: "QMBK"}
+	target := mq.Target{Name: g.Name, Platform: mq.ZOS, Group: true, Backup: cmp.Or(config.String(sdk.SettingBackupQueueManager), "QMBK")}
 	return newPlanner(g, sdk.Request{Target: target, Config: config, Round: 1})
 }
 

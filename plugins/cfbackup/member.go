@@ -12,24 +12,34 @@ import (
 
 // candidate is a member that is configured to take backups.
 type candidate struct {
-	name    string
-	problem string // why it cannot take backups, or ""
-	free    int64  // bytes of free active log space
+	name         string
+	problem      string // why it cannot take backups, or ""
+	free         int64  // bytes of free active log space
+	isOffloading bool   // full active logs wait to be archived
 }
 
 func (pl *planner) findCandidates() {
 	for _, name := range append([]string{pl.target.Backup}, pl.config.Strings("fallback_queue_managers")...) {
 		name = strings.ToUpper(name)
-		if name == "" || slices.ContainsFunc(pl.members, func(c candidate) bool { return c.name == name }) {
+		if _, isListed := pl.candidate(name); name == "" || isListed {
 			continue
 		}
 		c := candidate{name: name, problem: "DISPLAY GROUP does not list it"}
 		if m, ok := pl.group.Member(name); ok {
 			c.problem = whyNoBackups(m)
 			c.free = freeLogSpace(m).Value
+			c.isOffloading = m.Log.ToOffload.Value > 0
 		}
 		pl.members = append(pl.members, c)
 	}
+}
+
+func (pl *planner) candidate(name string) (candidate, bool) {
+	i := slices.IndexFunc(pl.members, func(c candidate) bool { return c.name == name })
+	if i < 0 {
+		return candidate{}, false
+	}
+	return pl.members[i], true
 }
 
 // whyNoBackups returns why a member cannot take backups, or "". Missing data counts as a

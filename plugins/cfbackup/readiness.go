@@ -41,7 +41,7 @@ type readiness struct {
 	reasons []string // why the answer is not yes, the worst first
 
 	logBytes zos.Number              // amount of log that the recovery reads
-	archives map[string][]bsds.Entry // the archive logs that it reads, by member
+	archives map[string][]bsds.Entry // the archive logs that it reads because the active logs no longer have them, by member
 }
 
 // add records the result of one check, with the reason if it is not yes.
@@ -64,7 +64,7 @@ func (pl *planner) checkReadiness() {
 	doubts := slices.DeleteFunc(logmap.BlockingFindings(pl.group), func(f finding.Finding) bool { return f.Code == finding.MemberMismatch })
 	for _, s := range pl.group.Structures {
 		isRecoverable, known := s.Recoverable()
-		if known && !isRecoverable {
+		if known && !isRecoverable || pl.group.IsUnused(&s) {
 			continue
 		}
 		r := readiness{answer: yes}
@@ -100,12 +100,11 @@ func (pl *planner) checkObstacles(r *readiness, s zos.Structure) {
 	switch {
 	case hasStatus(s, zos.InRecover):
 		r.add(no, "a recovery is running; another RECOVER would be refused (CSQE101I)")
-	case hasStatus(s, zos.InBackup):
-		r.add(unknown, "a backup has not finished; RECOVER is refused until it does (CSQE101I)")
 	case hasStatus(s, zos.Unknown):
 		r.add(unknown, "the group reports STATUS(UNKNOWN)")
 	}
-	if reason := pl.whyStuckInUse(s); reason != "" {
+	// A running backup only delays a recovery, unless it hangs.
+	if reason := pl.whyStuck(s); reason != "" {
 		r.add(unknown, "%s", reason)
 	}
 	for _, d := range pl.dataSets(s) {
@@ -215,7 +214,7 @@ func (pl *planner) checkLogs(r *readiness, s zos.Structure) {
 			state = unknown
 		}
 		r.add(state, "the log of %s: %s", name, needed.Reason)
-		r.archives[name] = needed.Archives
+		r.archives[name] = slices.DeleteFunc(needed.Archives, func(e bsds.Entry) bool { return log.IsInActiveLogs(&e.Log) })
 		from, to := needed.Range.From, needed.Range.To
 		if latest := log.Member.Log.Latest; to.Before(latest) {
 			to = latest
@@ -270,6 +269,18 @@ func eventsSinceLastSuccess(g *zos.Group, s zos.Structure, ids ...string) []zos.
 	}
 	slices.SortStableFunc(events, func(a, b zos.Event) int { return a.At.Compare(b.At.Time) })
 	return events
+}
+
+// whyStuck returns why a structure has been in use for too long, or "".
+func (pl *planner) whyStuck(s zos.Structure) string {
+	if reason := pl.whyStuckInUse(s); reason != "" || !s.IsInBackup() {
+		return reason
+	}
+	start, ok := unfinishedBackup(pl.group, s.Name)
+	if age, known := pl.age(start.At); ok && known && age > pl.stuckAfter() {
+		return fmt.Sprintf("%s has been backing it up since %s", start.Member, start.At)
+	}
+	return ""
 }
 
 // whyStuckInUse returns a description if MQ has been refusing BACKUP or RECOVER with

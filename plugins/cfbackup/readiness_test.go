@@ -100,10 +100,14 @@ func TestReadiness(t *testing.T) {
 		"the recovery needs the log of a former member": {func(_ *zos.Group, s *zos.Structure) { s.Backup.Logs = append(s.Backup.Logs, "QMZ9") }, unknown, "no longer in the group"},
 		"needed log missing in both copies":             {func(g *zos.Group, _ *zos.Structure) { uncatalogue(&g.Members[2], 5) }, no, "not catalogued"},
 		"missing log is not needed":                     {func(g *zos.Group, _ *zos.Structure) { uncatalogue(&g.Members[2], 12) }, yes, ""},
-		"being backed up":                               {func(_ *zos.Group, s *zos.Structure) { s.Status = zos.InBackup }, unknown, "CSQE101I"},
-		"a data set is disabled":                        {func(g *zos.Group, _ *zos.Structure) { g.DataSets[0].Access = "DISABLED" }, unknown, "ACCESS(ENABLED)"},
-		"structure status unknown":                      {func(_ *zos.Group, s *zos.Structure) { s.Status = zos.Unknown }, unknown, "UNKNOWN"},
-		"the administration structure has failed":       {func(g *zos.Group, _ *zos.Structure) { g.Admin.Status = zos.Failed }, unknown, "CSQ_ADMIN"},
+		"being backed up":                               {func(_ *zos.Group, s *zos.Structure) { s.Status = zos.InBackup }, yes, ""},
+		"a backup hangs": {func(g *zos.Group, s *zos.Structure) {
+			s.Status = zos.InBackup
+			g.Events = []zos.Event{{Member: "QMBK", ID: "CSQE120I", Structure: s.Name, At: mq.Timestamp{Time: g.Now.Add(-2 * time.Hour)}}}
+		}, unknown, "has been backing it up"},
+		"a data set is disabled":                  {func(g *zos.Group, _ *zos.Structure) { g.DataSets[0].Access = "DISABLED" }, unknown, "ACCESS(ENABLED)"},
+		"structure status unknown":                {func(_ *zos.Group, s *zos.Structure) { s.Status = zos.Unknown }, unknown, "UNKNOWN"},
+		"the administration structure has failed": {func(g *zos.Group, _ *zos.Structure) { g.Admin.Status = zos.Failed }, unknown, "CSQ_ADMIN"},
 		"unreadable response": {func(g *zos.Group, _ *zos.Structure) {
 			g.Findings = append(g.Findings, finding.New(finding.ResponseInvalid, "it is shown twice"))
 		}, unknown, "shown twice"},
@@ -138,7 +142,7 @@ func TestReadiness(t *testing.T) {
 				logs := g.Members[2].BSDS.Archive[c]
 				logs[len(logs)-5].Catalogued = bsds.No
 			}
-		}, unknown, "catalog does not show"},
+		}, yes, ""},
 		"a log is missing on a member that is not listed in LOGS": {func(g *zos.Group, s *zos.Structure) {
 			s.Backup.Logs = []string{"QMBK"}
 			uncatalogue(&g.Members[0], 4)

@@ -15,7 +15,7 @@ import (
 // requires this (IBM's "Alternative site recovery", step 3).
 func (pl *planner) backsUpAll() bool {
 	return len(pl.readiness) > 0 && !slices.ContainsFunc(pl.structures, func(plan structurePlan) bool {
-		return plan.decision != backUp && plan.decision != notRecoverable
+		return plan.decision != backUp && plan.decision.needsBackups()
 	})
 }
 

@@ -37,6 +37,9 @@ func (pl *planner) objects() []sdk.Object {
 		Kind: kindRecovery, Name: pl.group.Name, Recoverable: sdk.Recoverability(overall.String()),
 		Verdict: overall.String(), Reason: "RECOVER would succeed now: " + overall.String() + "; " + reason,
 	}}
+	if len(pl.readiness) == 0 && overall == no { // the site relies on no recovery of a structure
+		all[0].Recoverable = ""
+	}
 	for _, plan := range pl.structures {
 		all = append(all, pl.structureObject(plan))
 	}
@@ -64,7 +67,7 @@ func (pl *planner) groupReadiness() (answer, string) {
 	case !slices.ContainsFunc(pl.group.Structures, func(s zos.Structure) bool { return s.Defined.Known }): // every group has one
 		return min(worst, unknown), "the structure definitions are unknown"
 	case len(pl.readiness) == 0:
-		return no, "no structure is defined as recoverable"
+		return no, "no structure in use is defined as recoverable"
 	case worst != yes:
 		return worst, "see " + strings.Join(names, ", ")
 	}
@@ -80,8 +83,8 @@ func (pl *planner) structureObject(plan structurePlan) sdk.Object {
 	attrs.Add("recauto", s.Defined.Recauto.String())
 	attrs.Add(sdk.AttributeStatus, string(s.Status))
 	attrs.AddNumber("size_used", s.SizeUsed.Value, s.SizeUsed.Known)
-	if plan.decision == notRecoverable {
-		return sdk.Object{Kind: kindStructure, Name: s.Name, Attributes: attrs, Verdict: string(notRecoverable), Reason: plan.reason}
+	if !plan.decision.needsBackups() {
+		return sdk.Object{Kind: kindStructure, Name: s.Name, Attributes: attrs, Verdict: string(plan.decision), Reason: plan.reason}
 	}
 	r := pl.readiness[s.Name]
 	if pl.round <= 1 { // a later round only reports the result of the backups

@@ -31,6 +31,9 @@ func (pl *planner) retentionFindings() []finding.Finding {
 			if !ok || !s.Backup.Taken() || !slices.Contains(pl.requiredMembers(s), m.Name) {
 				continue
 			}
+			if archives, isKnown := r.archives[m.Name]; isKnown && len(archives) == 0 { // the active logs have it all
+				continue
+			}
 			age, hasAge := pl.age(s.Backup.EndedAt)
 			if needed := age + pl.config.Duration("interval"); hasAge && limit != "" && lifetime < needed {
 				found = append(found, pl.newFinding(finding.SegmentAtRisk, m.Name,

@@ -18,6 +18,7 @@ func TestBackupsThatFillTheBSDS(t *testing.T) {
 		g.Notes = notes
 		g.Members[2].Log.Parameters["MAXARCH"] = maxArch
 		for i := range g.Structures {
+			setBackupAge(&g, i, time.Hour)
 			g.Structures[i].SizeMaxKB = zos.Number{}
 			g.Structures[i].Backup.SizeMB = zos.KnownNumber(1) // 6 MiB in all, or 1.5 active logs
 		}

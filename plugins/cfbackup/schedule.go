@@ -22,7 +22,11 @@ const (
 	stuck          decision = "stuck"
 	blocked        decision = "blocked" // an operator must first remove an obstacle
 	notRecoverable decision = "not recoverable"
+	unused         decision = "unused" // a backup would allocate the structure
 )
+
+// needsBackups reports whether the structure has anything that a backup could protect.
+func (d decision) needsBackups() bool { return d != notRecoverable && d != unused }
 
 // structurePlan is the decision for one structure.
 type structurePlan struct {
@@ -48,10 +52,46 @@ func (pl *planner) schedule() {
 	slices.SortStableFunc(pl.structures, func(a, b structurePlan) int { return cmp.Compare(pl.urgency(b), pl.urgency(a)) })
 	used := map[string]int64{} // log space, by member
 	for i := range pl.structures {
-		if plan := &pl.structures[i]; plan.decision == backUp {
-			pl.assignMember(plan, used)
+		plan := &pl.structures[i]
+		if plan.decision != backUp {
+			continue
+		}
+		pl.assignMember(plan, used)
+		if reason := pl.whyCanWait(plan.Structure); plan.decision == blocked && reason != "" {
+			plan.decision = postponed
+			plan.reason += "; " + reason
 		}
 	}
+}
+
+// whyCanWait returns why a backup that no member can take now needs no operator, or "". It
+// needs one as soon as the last backup is late or unusable.
+func (pl *planner) whyCanWait(s zos.Structure) string {
+	age, known := pl.age(s.Backup.EndedAt)
+	if !s.Backup.Taken() || !known || age >= pl.lateAfter() || pl.readiness[s.Name].answer == no || pl.config.Bool("recovery_set") {
+		return ""
+	}
+	switch member, isOwn := pl.candidate(s.Backup.QueueManager); {
+	case !isOwn:
+		return "the site's own backups on " + s.Backup.QueueManager + " are on time"
+	case member.isOffloading:
+		return s.Backup.QueueManager + " is still archiving its active logs"
+	}
+	return ""
+}
+
+// isFresh reports whether the last backup is usable and so recent that the next run comes well
+// before it is late. It does not matter who took it.
+func (pl *planner) isFresh(s zos.Structure) bool {
+	age, known := pl.age(s.Backup.EndedAt)
+	return known && age < pl.config.Duration("interval")/3 && pl.readiness[s.Name].answer != no
+}
+
+// lateAfter returns the age from which a backup is late. A daily backup is not late when it has
+// only just become due.
+func (pl *planner) lateAfter() time.Duration {
+	interval := pl.config.Duration("interval")
+	return min(2*interval, max(day, interval+time.Hour))
 }
 
 func (pl *planner) urgency(plan structurePlan) time.Duration {
@@ -106,22 +146,20 @@ func (pl *planner) assignMember(plan *structurePlan, used map[string]int64) {
 // checkState returns backUp if the structure's state allows a backup.
 func (pl *planner) checkState(s zos.Structure) (decision, string) {
 	isRecoverable, known := s.Recoverable()
-	switch inUse := pl.whyStuckInUse(s); {
+	switch inUse := pl.whyStuck(s); {
 	case !known:
 		return blocked, "CFLEVEL or RECOVER was not reported"
 	case s.Defined.Recover == zos.No:
 		return notRecoverable, "RECOVER(NO), so its messages are lost if it fails"
 	case !isRecoverable:
 		return notRecoverable, fmt.Sprintf("CFLEVEL(%d); backups require level 3 or higher", s.Defined.Level.Value)
+	case pl.group.IsUnused(&s):
+		return unused, "it was never allocated, so it has nothing to recover"
 	case hasStatus(s, zos.InRecover):
 		return postponed, "a recovery is running"
 	case inUse != "":
 		return stuck, inUse
-	case hasStatus(s, zos.InBackup):
-		start, ok := unfinishedBackup(pl.group, s.Name)
-		if age, known := pl.age(start.At); ok && known && age > pl.stuckAfter() {
-			return stuck, fmt.Sprintf("%s has been backing it up since %s", start.Member, start.At)
-		}
+	case s.IsInBackup():
 		return postponed, "a backup is running"
 	case s.Status == zos.Failed:
 		return blocked, "the structure has failed and must be recovered first"
@@ -174,7 +212,8 @@ func unfinishedBackup(g *zos.Group, structure string) (zos.Event, bool) {
 	return newest, !newest.At.IsZero()
 }
 
-// checkDue returns backUp unless the structure should wait for the backup window.
+// checkDue returns backUp unless the last backup is fresh, or the structure should wait
+// for the backup window.
 func (pl *planner) checkDue(s zos.Structure) (decision, string) {
 	const nearlyEmpty = 10 // percent
 	age, known := pl.age(s.Backup.EndedAt)
@@ -188,6 +227,8 @@ func (pl *planner) checkDue(s zos.Structure) (decision, string) {
 		return backUp, "the recovery set needs a backup of every structure"
 	case !known:
 		return backUp, "the age of its backup is unknown"
+	case pl.isFresh(s):
+		return postponed, reason
 	case err != nil || !window.isSet() || age >= pl.config.Duration("interval"):
 		return backUp, reason
 	case !window.contains(sinceMidnight(pl.group.Now.Time)):

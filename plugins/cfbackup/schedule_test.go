@@ -59,6 +59,21 @@ func TestSchedule(t *testing.T) {
 	retention := func(days, catalog string) change {
 		return member(func(m *zos.Member) { m.Archive = zos.Parameters{"ARCRETN": days, "CATALOG": catalog} })
 	}
+	// Without the BSDS, the recovery may need any archive log.
+	noBSDS := group(func(g *zos.Group) { g.Members[0].BSDS, g.Members[0].Archive = nil, g.Members[2].Archive })
+	bySite := func(d time.Duration) change {
+		return group(func(g *zos.Group) {
+			for i := range g.Structures {
+				setBackupAge(g, i, d-time.Duration(i)*time.Second)
+			}
+		})
+	}
+	onQMA2 := map[string]any{"backup_queue_manager": "QMA2"}
+	stopped := func(i int) change { return group(func(g *zos.Group) { g.Members[i].Status = zos.MemberInactive }) }
+	unallocated := structure(func(s *zos.Structure) {
+		s.Status, s.Backup, s.Connections = zos.NotFound, zos.Backup{Known: true, Status: zos.None}, nil
+	})
+	noRows := group(func(g *zos.Group) { g.Repository = g.Repository[1:] })
 	drained := structure(func(s *zos.Structure) { s.Backup.SizeMB.Value, s.OffloadUse = 1000, "SMDS" })
 	disconnect := func(g *zos.Group, _ *zos.Structure, _ *zos.Member) { g.DataSets[0].Connections[2].Status = "ALLOCFAIL" }
 	tests := map[string]struct {
@@ -87,7 +102,7 @@ func TestSchedule(t *testing.T) {
 		"failed":                {nil, structure(func(s *zos.Structure) { s.Status = zos.Failed }), others, "Issue `RECOVER CFSTRUCT(APP1) TYPE(NORMAL)"},
 		"data set failed":       {nil, func(g *zos.Group, _ *zos.Structure, _ *zos.Member) { g.DataSets[0].Status = zos.Failed }, others, "critical structure-failed APP1"},
 		"being recovered":       {nil, structure(func(s *zos.Structure) { s.Status = zos.InRecover }), others, "recover-would-fail APP1"},
-		"running":               {nil, message(zos.InBackup, "CSQE120I", time.Hour), others, "recoverability-unknown APP1"},
+		"running":               {nil, message(zos.InBackup, "CSQE120I", time.Hour), others, ""},
 		"running too long":      {nil, message(zos.InBackup, "CSQE120I", time.Hour+time.Second), others, "critical backup-stuck APP1"},
 		"backup failed":         {nil, message(zos.Active, "CSQE106E", 0), all, "Enlarge the region of QMBK"},
 		"earlier backup failed": {nil, message(zos.Active, "CSQE106E", time.Hour), all, ""},
@@ -110,10 +125,17 @@ func TestSchedule(t *testing.T) {
 		"other member failed":        {nil, group(func(g *zos.Group) { g.Members[0].Status = zos.MemberFailed }), all, "critical queue-manager-not-running QMA1"},
 		"data set in recovery":       {nil, group(func(g *zos.Group) { g.DataSets[0].Status = zos.InRecover }), others, "backup-blocked APP1"},
 		"data set suspended":         {nil, group(func(g *zos.Group) { g.DataSets[0].Access = "SUSPENDED" }), others, "backup-blocked APP1"},
-		"short ARCRETN":              {nil, both(retention("1", "YES"), age(day-time.Minute)), all, "ARCRETN(1)"},
-		"ARCRETN(0)":                 {nil, retention("0", "NO"), all, "ARCRETN(0)"},
-		"ARCRETN(0) on disk":         {nil, retention("0", "YES"), all, ""},
-		"ARCRETN(0), device unknown": {nil, both(retention("0", "YES"), member(func(m *zos.Member) { m.Archives.NonVSAM[1].Volumes = nil })), all, "ARCRETN(0)"},
+		"just taken":                 {nil, age(59 * time.Second), others, ""},
+		"site's backups are fresh":   {onQMA2, bySite(19 * time.Minute), "", ""},
+		"site's backups are due":     {onQMA2, bySite(21 * time.Minute), onFallback, ""},
+		"site's backups, no member":  {onQMA2, both(bySite(119*time.Minute), stopped(1)), "", ""},
+		"site's backups are late":    {onQMA2, both(bySite(2*time.Hour), stopped(1)), "", "critical no-backup-member"},
+		"own member stopped":         {nil, stopped(2), "", "critical no-backup-member"},
+		"never allocated":            {nil, both(unallocated, noRows), others, ""},
+		"unallocated, row in Db2":    {nil, unallocated, all, "critical never-backed-up APP1"},
+		"ARCRETN(0), in active logs": {nil, retention("0", "NO"), all, ""},
+		"short ARCRETN":              {nil, both(retention("1", "YES"), both(noBSDS, age(day-time.Minute))), all, "ARCRETN(1)"},
+		"ARCRETN(0)":                 {nil, both(retention("0", "NO"), noBSDS), all, "ARCRETN(0)"},
 
 		"first size, usage unknown": {nil, structure(func(s *zos.Structure) {
 			s.Backup.SizeMB, s.SizeUsed, s.SizeMaxKB = zos.Number{}, zos.Number{}, zos.KnownNumber(1<<20)
@@ -129,7 +151,8 @@ func TestSchedule(t *testing.T) {
 
 		"size unknown":            {nil, structure(func(s *zos.Structure) { s.Backup.SizeMB, s.SizeMaxKB = zos.Number{}, zos.Number{} }), others, "size of its backup is unknown"},
 		"fits only alone":         {nil, size(-1), "APP1@QMBK CSQSYSAPPL@QMBK", ""},
-		"too large":               {nil, size(1), others, "set exceed_active_logs"},
+		"too large":               {nil, both(size(1), age(2*time.Hour)), others, "set exceed_active_logs"},
+		"waits for the offload":   {nil, size(1), others, ""},
 		"too large, but allowed":  {map[string]any{"exceed_active_logs": true}, size(1), "APP1@QMBK", ""},
 		"too large, fallback":     {fallback, size(1), "APP1@QMA2 " + others, "fallback-member-used QMA2"},
 		"data set unreadable":     {nil, disconnect, others, "START SMDSCONN(*) CFSTRUCT(APP1) CMDSCOPE(QMBK)"},
@@ -145,7 +168,10 @@ func TestSchedule(t *testing.T) {
 		"log unknown":          {fallback, member(func(m *zos.Member) { m.Log.Known = false }), onFallback, "state of its log is unknown"},
 		"no BSDS":              {fallback, member(func(m *zos.Member) { m.BSDS = nil }), onFallback, "log space is unknown"},
 		"last active log":      {fallback, member(func(m *zos.Member) { m.Log.ToOffload = zos.KnownNumber(3) }), onFallback, "3 of 8 active logs"},
-		"small MAXARCH":        {nil, func(g *zos.Group, _ *zos.Structure, _ *zos.Member) { g.Members[1].Log.Parameters["MAXARCH"] = "1" }, all, "QMA2: MAXARCH(1)"},
+		"small MAXARCH":        {nil, group(func(g *zos.Group) {
+			moveBackupToArchive(g)
+			g.Members[1].Log.Parameters["MAXARCH"] = "1"
+		}), all, "QMA2: MAXARCH(1)"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -180,6 +206,7 @@ func TestSchedule(t *testing.T) {
 func TestBackupMayNotFit(t *testing.T) {
 	g := zostest.Group(zostest.Size{Archives: 8, LogSize: 512 << 10, Traffic: 400 << 10})
 	g.Structures[0].SizeMaxKB, g.Structures[0].SizeUsed = zos.KnownNumber(8<<20), zos.KnownNumber(50)
+	setBackupAge(&g, 0, time.Hour)
 	warns := func() bool {
 		return strings.Contains(fmt.Sprint(plannerFor(t, &g, nil).findings()), string(finding.BackupMayNotFit))
 	}

@@ -21,7 +21,8 @@ func configSchema() schema.Schema {
 		Doc: "When and on which member the structures are backed up.",
 		Fields: []schema.Field{
 			{Name: "interval", Kind: schema.Duration, Default: time.Hour, Min: int64(time.Minute), Max: int64(day),
-				Doc: "Backup interval. A backup older than twice the interval is a warning; one older than 24 hours is critical, " +
+				Doc: "Backup interval. A backup younger than a third of it is not repeated, whoever took it. " +
+					"A backup older than twice the interval is a warning; one older than 24 hours is critical, " +
 					"once it has been due for an hour."},
 			{Name: sdk.SettingBackupQueueManager, Kind: schema.String, Default: "",
 				Doc: "Member that takes the backups. If empty, the backup member of the target is used."},
@@ -30,7 +31,7 @@ func configSchema() schema.Schema {
 			{Name: "backup_window", Kind: schema.String, Default: "",
 				Doc: "Time of day in the group's local time, such as \"22:00-05:00\". Within it, a structure is " +
 					"backed up as soon as it is at most 10% full; otherwise only when its backup reaches the " +
-					"interval. If empty, structures are backed up in every run."},
+					"interval. If empty, structures are backed up in every run that finds no fresh backup."},
 			{Name: "backup_timeout", Kind: schema.Duration, Default: 30 * time.Minute, Min: int64(time.Minute), Max: int64(day),
 				Doc: "How long a run waits for a backup. One that takes twice as long is reported as stuck."},
 			{Name: "exclint", Kind: schema.Duration, Default: minExclint, Min: int64(minExclint), Max: int64(logmap.MaxExclint),

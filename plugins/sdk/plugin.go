@@ -91,6 +91,9 @@ type Request struct {
 	Store           string                 `json:"store"`            // name of the task's store, or empty
 	PreviousResults []Result               `json:"previous_results"` // results of the actions of earlier rounds
 	Storage         Storage                `json:"storage,omitzero"` // set for Plan, except on z/OS and for tasks that manage no log
+	// OptedIn lists the kinds of action that the platform only reports by default, and that the
+	// task's allow list lets the agent perform, such as [KindDelete] on z/OS.
+	OptedIn []Kind `json:"opted_in,omitzero"`
 
 	// The remaining fields are set only for a plugin that declares KindDeleteFile or
 	// KindSaveDocument.

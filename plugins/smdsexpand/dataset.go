@@ -14,8 +14,9 @@ import (
 const (
 	day = 24 * time.Hour
 
-	fillingPercent = 80 // usage from which a data set is reported
-	fewExtents     = 10 // remaining extents from which it is reported
+	fillingPercent  = 80 // usage from which a data set is reported
+	fewExtents      = 10 // remaining extents from which it is reported
+	rareWaitPercent = 1  // share of the requests that may wait for a buffer without a warning
 )
 
 // Console messages of a data set's owner. CSQE219I, with which other members notice an

@@ -17,9 +17,14 @@ func (d *dataSet) check() {
 	d.checkSpace()
 	d.checkBuffers()
 	// core/observe/zos reports an active owner that does not respond.
-	if m, ok := d.group.Member(d.Owner); !d.Usage.Known && (!ok || m.Status != zos.MemberActive) {
+	m, isMember := d.group.Member(d.Owner)
+	switch {
+	case d.Status == zos.NotFound: // its owner has never used it, and it need not exist
+	case !d.Usage.Known && isMember && m.Status.Down(): // only its owner adds messages to it
+		d.add(d.newFinding(finding.CheckSkipped, "its usage is unknown, because only an active owner reports it").WithRemedy("No action needed."))
+	case !d.Usage.Known && (!isMember || m.Status != zos.MemberActive):
 		d.add(d.newFinding(finding.NotChecked, "its usage is unknown, because only an active owner reports it").WithRemedy("Start %s.", d.Owner))
-	} else if d.NotCatalogued || d.Catalog != nil && !d.headroom.known {
+	case d.NotCatalogued || d.Catalog != nil && !d.headroom.known:
 		d.add(d.newFinding(finding.NotChecked, "the catalog does not show the extents of %s", d.Name).
 			WithRemedy("Collect LISTCAT ENTRIES(%s) ALL on a system where it is catalogued.", d.Name))
 	}
@@ -142,8 +147,13 @@ func (d *dataSet) checkBuffers() {
 		if buffers == d.buffers.Value {
 			remedy = "More buffers would exceed max_buffer_storage or MQ's limit. Ask your z/OS system programmer before you raise the setting."
 		}
-		d.add(d.newFinding(finding.BuffersMisconfigured, "%s", d.describeWaits()).
-			WithMeasurement(float64(-d.Buffers.LowestFree.Value), finding.Count).WithRemedy("%s", remedy))
+		f := d.newFinding(finding.BuffersMisconfigured, "%s", d.describeWaits()).
+			WithMeasurement(float64(-d.Buffers.LowestFree.Value), finding.Count).WithRemedy("%s", remedy)
+		// One wait sets the lowest number of free buffers. Only the wait rate shows that waits go on.
+		if rate := d.Buffers.WaitRate; rate.Known && rate.Value <= rareWaitPercent {
+			f.Severity = finding.Info
+		}
+		d.add(f)
 	} else if storage := d.bytes(d.buffers).Value; storage > d.maxBufferStorage {
 		d.add(d.newFinding(finding.BuffersMisconfigured, "DSBUFS(%d) uses %s, more than max_buffer_storage", d.buffers.Value, humanize.Bytes(storage)).
 			WithMeasurement(float64(storage), finding.Bytes).WithRemedy("Lower DSBUFS, or check that real storage backs the buffers and raise max_buffer_storage."))

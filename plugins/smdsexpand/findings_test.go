@@ -54,6 +54,8 @@ func TestPlan(t *testing.T) {
 		"some more buffers":      {map[string]any{"alter_buffers": true, "max_buffer_storage": int64(26 << 20)}, nil, list{"planned QMBK ALTER SMDS(QMBK) CFSTRUCT(APPSTR1) DSBUFS(104)"}},
 		"too much storage":       {map[string]any{"alter_buffers": true, "max_buffer_storage": int64(20 << 20)}, nil, list{"!planned", "APPSTR1/QMA1: DSBUFS(100) uses 25.0 MiB"}},
 		"no request waited":      {alter, list{"12%     -12    3%", "12%       0    0%"}, list{"!planned", "!buffers-misconfigured"}},
+		"one wait":               {nil, list{"12%     -12    3%", "12%      -1    1%"}, list{"info buffers-misconfigured APPSTR1/QMBK"}},
+		"waits go on":            {nil, list{"12%     -12    3%", "12%      -1    2%"}, list{"warning buffers-misconfigured APPSTR1/QMBK"}},
 		"buffers already raised": {alter, change("SMDS(QMBK)\nCFSTRUCT(APPSTR1)\nDSBUFS(DEFAULT)", "DEFAULT", "112"), list{"!planned", "!buffers-misconfigured"}},
 		"owner stopped":          {alter, list{"QMBK   3 !QMBK    ACTIVE ", "QMBK   3 !QMBK    INACTIVE"}, list{"!planned QMBK"}},
 
@@ -91,7 +93,7 @@ func TestPlan(t *testing.T) {
 		"another data class":        {map[string]any{"extent_constraint_removal_classes": list{"OTHER"}, "dynamic_volume_count": int64(59)}, nil, list{"extents_limit:255", "!extents_limit:7257"}},
 		"maximum size":              {nil, at4GiB, list{"critical data-set-full APPSTR1/QMA1"}},
 		"extents unknown":           {nil, list{"EXTENTS---------------11", ""}, list{"not-checked APPSTR1/QMA1"}},
-		"stopped, usage unknown":    {nil, list{"QMA2   2 !QMA2    ACTIVE ", "QMA2   2 !QMA2    INACTIVE", "_APPSTR1          2865    2812       2811        955   34%\n", ""}, list{"not-checked APPSTR1/QMA2"}},
+		"stopped, usage unknown":    {nil, list{"QMA2   2 !QMA2    ACTIVE ", "QMA2   2 !QMA2    INACTIVE", "_APPSTR1          2865    2812       2811        955   34%\n", ""}, list{"info check-skipped APPSTR1/QMA2", "!not-checked"}},
 
 		"not connected": {nil, change(connection, "STATUS(OPEN)", "STATUS(ALLOCFAIL)"), list{"warning data-set-unavailable APPSTR1/QMA1", "START SMDSCONN(QMA1) CFSTRUCT(APPSTR1)"}},
 		"disabled":      {nil, change(status, "ENABLED", "DISABLED"), list{"warning data-set-unavailable APPSTR1/QMA2"}},

@@ -102,9 +102,9 @@ func (g *groupLogs) facts(retention platform.Retention) archives.Facts {
 // archive logs permits no deletion.
 func (g *groupLogs) decide(retention platform.Retention) recovery.Decision {
 	if retention.Migrate {
-		return g.facts(retention).Decide(g.group, retention.Rule, archives.Migrate, nil)
+		return g.facts(retention).Decide(g.group, retention.Rule, archives.Migrate)
 	}
-	decision := g.facts(retention).Decide(g.group, retention.Rule, archives.Delete, nil)
+	decision := g.facts(retention).Decide(g.group, retention.Rule, archives.Delete)
 	if archives.OperationFor(retention.Rule.Strategy) == archives.Delete {
 		return decision
 	}
@@ -159,7 +159,7 @@ func (Driver) InProgress(ctx context.Context, querier mq.Querier, target mq.Targ
 	if !ok || !s.Backup.Known || s.Status == "" {
 		return false, false
 	}
-	return s.Status == zos.InBackup || s.Backup.Status == zos.InBackup, true
+	return s.IsInBackup(), true
 }
 
 // CheckScope returns an error unless the command is an MQSC command that will run only on

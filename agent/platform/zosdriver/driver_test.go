@@ -144,7 +144,7 @@ func TestSnapshotDecidesEachRetention(t *testing.T) {
 		rule := recovery.RetentionRule{Strategy: strategy, Unsaved: recovery.DeleteUnsaved}
 		operation := archives.OperationFor(strategy)
 		for generations := range 3 {
-			want := archives.Build(&group, archives.RulesFor(strategy, generations)).Decide(&group, rule, operation, nil)
+			want := archives.Build(&group, archives.RulesFor(strategy, generations)).Decide(&group, rule, operation)
 			if got := snapshot.Decide(platform.Retention{Rule: rule, Generations: generations, Migrate: operation == archives.Migrate}); !reflect.DeepEqual(got, want) {
 				t.Errorf("%v with %d generations differs from the plugin's decision", strategy, generations)
 			}

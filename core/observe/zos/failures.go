@@ -72,7 +72,9 @@ func (g *Group) Follows(i, j int) bool {
 // ID decides: I means information, and any other letter means a failure.
 func failureCode(e Event) finding.Code {
 	switch {
-	case e.Is("CSQJ008", "CSQE041"): // routine: a prompt to allow an offload; a reminder that a backup is old
+	// Routine: a prompt to allow an offload; an archive log on disk was catalogued despite
+	// CATALOG(NO); a reminder that a backup is old.
+	case e.Is("CSQJ008", "CSQJ072", "CSQE041"):
 		return ""
 	case e.Is("CSQJ004", "CSQJ114", "CSQJ151"): // only one active log copy left; only one archive copy made; read error
 		return finding.LogError

@@ -53,6 +53,19 @@ func (s Structure) Recoverable() (recoverable, known bool) {
 	}
 }
 
+// IsInBackup reports whether a backup of the structure is running.
+func (s Structure) IsInBackup() bool { return s.Status == InBackup || s.Backup.Status == InBackup }
+
+// IsUnused reports whether a structure is only a definition, and so has nothing to recover: it
+// is not allocated, and nothing shows that it ever was. A structure is allocated when a member
+// first opens one of its queues, or backs it up.
+func (g *Group) IsUnused(s *Structure) bool {
+	hasConnected := func(c StructureConnection) bool { return c.Status != None }
+	isBackupRow := func(row BackupRow) bool { return row.Structure == s.Name && row.End.Known() && !row.End.Zero() }
+	return s.Status == NotFound && s.FailedAt.IsZero() && !slices.ContainsFunc(s.Connections, hasConnected) &&
+		s.Backup.Status == None && len(s.Backup.Logs) == 0 && !slices.ContainsFunc(g.Repository, isBackupRow)
+}
+
 // Offloads reports whether the definition or status shows that the structure uses shared
 // message data sets.
 func (s Structure) Offloads() bool {

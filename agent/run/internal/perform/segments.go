@@ -243,8 +243,8 @@ func (s *segments) observeOutcomes(ctx context.Context, log *observedLog, remova
 		switch {
 		case err != nil:
 			results[i] = resultf(sdk.Unknown, "%s; checking the result failed: %v", evidence, err)
-		case snap.IncompleteReason() != "":
-			results[i] = resultf(sdk.Unknown, "%s; the list of segments is incomplete: %s", evidence, snap.IncompleteReason())
+		case snap.IncompleteReasonFor(r.ID) != "":
+			results[i] = resultf(sdk.Unknown, "%s; the list of segments is incomplete: %s", evidence, snap.IncompleteReasonFor(r.ID))
 		case why == "":
 			results[i] = s.confirmDeleted(r, evidence+"; checked again: it is gone")
 		case mayBeRunning:
@@ -545,8 +545,8 @@ func RemovalOutcome(action sdk.Action, snap snapshot.Snapshot) Result {
 	switch {
 	case action.Kind == sdk.KindArchive && snap.Info(action.Segment).Migrated:
 		return resultf(sdk.Done, "the catalog shows it as migrated")
-	case snap.IncompleteReason() != "":
-		return resultf(sdk.Unknown, "the list of segments is incomplete: %s", snap.IncompleteReason())
+	case snap.IncompleteReasonFor(action.Segment) != "":
+		return resultf(sdk.Unknown, "the list of segments is incomplete: %s", snap.IncompleteReasonFor(action.Segment))
 	case action.Kind == sdk.KindArchive:
 		return resultf(sdk.Failed, "the catalog does not show it as migrated")
 	case action.Kind == sdk.KindDelete && why == "":

@@ -84,6 +84,15 @@ func (snap *Snapshot) ReadStartTime(ctx context.Context, querier mq.Querier, tar
 // list of segments is unreliable. It returns "" if there is none.
 func (snap Snapshot) IncompleteReason() string { return snap.firstBlocking().Message }
 
+// IncompleteReasonFor is like [Snapshot.IncompleteReason] for the log that has a segment. A doubt
+// about one member of a group says nothing about the segments of the others.
+func (snap Snapshot) IncompleteReasonFor(id recovery.SegmentID) string {
+	if i := slices.IndexFunc(snap.Inventories, func(inv recovery.Inventory) bool { return inv.QueueManager == id.QueueManager }); i >= 0 {
+		snap.Inventories = snap.Inventories[i : i+1]
+	}
+	return snap.IncompleteReason()
+}
+
 func (snap Snapshot) firstBlocking() finding.Finding {
 	for _, inv := range snap.Inventories {
 		for _, f := range inv.Findings {

@@ -1,6 +1,7 @@
 package archives
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -40,8 +41,8 @@ func (r Rules) MaxBackups() int {
 // Facts describes the archive logs of a group. See package zos for IBM's terms, such as
 // BSDS and structure.
 type Facts struct {
-	Logs []Log // one per member, sorted by name
-	// Blocking holds the critical findings that block deletion on all members, such as a
+	Logs []Log // one per member that has ever been started, sorted by name
+	// Blocking holds the findings that block deletion on all members, such as a
 	// structure without a usable backup or an unread BSDS.
 	Blocking []finding.Finding
 }
@@ -49,6 +50,7 @@ type Facts struct {
 // Log describes the archive logs of one member.
 type Log struct {
 	Member string
+	Map    *logmap.Map // nil if the BSDS was not read
 	// Inventory is the input to core/recovery. Inventory.Findings includes Facts.Blocking
 	// and the findings about this member. There are no segments if the BSDS was not read.
 	Inventory recovery.Inventory
@@ -60,11 +62,12 @@ type Log struct {
 	// read them and mqhk does not touch them. Strays is empty unless every member's BSDS
 	// was read.
 	Strays []idcams.NonVSAM
-	// Uncatalogued lists archive logs that are missing from the catalog although the BSDS
-	// does not mark them as uncatalogued.
+	// Uncatalogued lists the archive logs that were catalogued, and no longer are.
 	Uncatalogued []bsds.Log
-	// NeededFrom is the oldest RBA that a recovery reads, or 0 if that is unknown.
-	NeededFrom recovery.Position
+	// Needs lists the ranges on which the site relies, oldest first, each from its exact RBA.
+	// Inventory.Required keeps more: whole data sets, holds, and the margins around page set
+	// backups. Losing those is no reason for an alarm.
+	Needs []recovery.RequiredRange
 
 	unconfigured bool // see zos.Member.Unconfigured
 }
@@ -80,8 +83,8 @@ type DataSet struct {
 	Tape      idcams.YesNo
 	Migrated  bool // moved to secondary storage by DFSMShsm
 	Expires   idcams.Expiration
-	// Needed reports whether a recovery may read the data set. If Inventory.Findings is
-	// not empty, a data set may be needed even though Needed is false.
+	// Needed reports whether the data set is kept for a recovery, perhaps only as a margin. If
+	// Inventory.Findings is not empty, a data set may be needed even though Needed is false.
 	Needed bool
 }
 
@@ -123,11 +126,11 @@ type builder struct {
 }
 
 func newBuilder(g *zos.Group, rules Rules) *builder {
-	b := &builder{group: g, rules: rules, logMaps: logmap.NewGroup(g), byName: make(map[string]*memberLog, len(g.Members)), blocking: logmap.BlockingFindings(g)}
+	b := &builder{group: g, rules: rules, logMaps: logmap.NewGroup(g), byName: make(map[string]*memberLog, len(g.Members))}
+	b.blocking = blockingFindings(logmap.BlockingFindings(g), g.Failures())
 	for i := range g.Members {
 		m := &g.Members[i]
 		l := &memberLog{member: m}
-		b.members = append(b.members, l)
 		b.byName[m.Name] = l
 		switch {
 		case m.LogsError != "":
@@ -138,6 +141,14 @@ func newBuilder(g *zos.Group, rules Rules) *builder {
 		if m.BSDS != nil {
 			l.logMap = b.logMaps.Members[m.Name]
 			l.buildSegments()
+		}
+		// A BSDS also dates the structure backups, from which all members' logs are needed.
+		b.blocking = append(b.blocking, blockingFindings(l.findings)...)
+		l.findings = slices.DeleteFunc(l.findings, func(f finding.Finding) bool { return f.BlocksDeletion })
+
+		hasNoLogYet := m.Status == zos.MemberCreated && m.BSDS != nil && len(l.segments) == 0
+		if !hasNoLogYet {
+			b.members = append(b.members, l)
 		}
 	}
 	return b
@@ -153,7 +164,7 @@ func (b *builder) blockAll(code finding.Code, object, format string, args ...any
 // result returns the member's Log. blocking holds the findings that apply to the whole
 // group.
 func (l *memberLog) result(g *zos.Group, blocking []finding.Finding) Log {
-	log := Log{Member: l.member.Name, DataSets: l.dataSets, Uncatalogued: l.uncatalogued, unconfigured: l.member.Unconfigured}
+	log := Log{Member: l.member.Name, Map: l.logMap, DataSets: l.dataSets, Uncatalogued: l.uncatalogued, unconfigured: l.member.Unconfigured}
 	log.Inventory = recovery.Inventory{
 		QueueManager: l.member.Name, Incarnation: l.incarnation(g), Observed: g.Observed, WeakestStrategy: recovery.Conservative,
 		SegmentKind: recovery.LogDataSets, Segments: l.segments, Required: l.required, Findings: slices.Concat(blocking, l.findings),
@@ -162,12 +173,9 @@ func (l *memberLog) result(g *zos.Group, blocking []finding.Finding) Log {
 	for _, required := range l.required {
 		if required.Kind != recovery.Hold {
 			firstNeeded = min(firstNeeded, l.firstStartingAtOrAfter(required.From))
-			l.starts = append(l.starts, required.From)
 		}
 	}
-	if len(l.starts) > 0 {
-		log.NeededFrom = slices.Min(l.starts)
-	}
+	log.Needs = slices.SortedStableFunc(slices.Values(l.needs), func(a, b recovery.RequiredRange) int { return cmp.Compare(a.From, b.From) })
 	for i := firstNeeded; i < len(l.dataSets); i++ {
 		l.dataSets[i].Needed = l.dataSets[i].Copy > 0 // archive data sets only, not gaps or the active logs
 	}

@@ -2,6 +2,7 @@ package archives_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -53,7 +54,7 @@ func TestContradictoryData(t *testing.T) {
 			report := g.Members[0].BSDS
 			report.Archive[0] = slices.Insert(slices.Clone(report.Archive[0]), 1, report.Archive[1][0])
 			report.Archive[1] = report.Archive[1][1:]
-		}, kept: "QMA1 -, QMBK 5", findings: string(finding.DuplicateSegmentName)},
+		}, kept: "QMA1 -, QMBK -", findings: string(finding.DuplicateSegmentName)},
 		{name: "two page set backups must be recoverable, but only one is noted", rules: twoGenerations, kept: "QMA1 -, QMBK -", findings: string(finding.BackupUnusable)},
 		{name: "a backup noted twice counts once", rules: twoGenerations, change: func(g *zos.Group) {
 			moreNotes := []agentstate.Note{pageSetNote("QMA1", 3, 11), pageSetNote("QMA1", 4, 11), pageSetNote("QMBK", 5, 9)}
@@ -86,11 +87,11 @@ func TestContradictoryData(t *testing.T) {
 			shipped(g, "lrsn=000000000000")
 			g.Structures[0].Defined.Recover = zos.No
 		}, kept: "QMA1 -, QMBK -", findings: "note-position-unknown on-hold"},
-		{name: "an archive log ends before it begins", change: func(g *zos.Group) { archiveEntry(g, 0, 1, 7).End = rbaIn(1) }, kept: "QMA1 -, QMBK 5", findings: "response-invalid"},
+		{name: "an archive log ends before it begins", change: func(g *zos.Group) { archiveEntry(g, 0, 1, 7).End = rbaIn(1) }, kept: "QMA1 -, QMBK -", findings: "response-invalid"},
 		{name: "a name is reused for an earlier range", change: func(g *zos.Group) {
 			archiveEntry(g, 0, 1, 1).DataSet = archiveEntry(g, 0, 1, 7).DataSet
 			slices.Reverse(g.Members[0].BSDS.Archive[1])
-		}, kept: "QMA1 -, QMBK 5", findings: "response-invalid"},
+		}, kept: "QMA1 -, QMBK -", findings: "response-invalid"},
 		{name: "an archive has the name of an active log of copy 2", change: func(g *zos.Group) {
 			g.Members[0].BSDS.Active[1][2].DataSet = archiveEntry(g, 0, 1, 1).DataSet
 		}, kept: "QMA1 -, QMBK -", findings: string(finding.DuplicateSegmentName)},
@@ -122,21 +123,47 @@ func TestRecreatedDataSetIsKept(t *testing.T) {
 	}
 }
 
-func TestDecideKeepsMoreThanTheInventory(t *testing.T) {
-	for i, change := range []func(*zos.Group){
-		func(*zos.Group) {},
-		func(g *zos.Group) { g.Members[0].Unconfigured = true },
-		func(g *zos.Group) { g.Notes = g.Notes[:1] },
-		func(g *zos.Group) { uncatalogueBoth(g, "QMBK", 8) },
-		func(g *zos.Group) {
+// A doubt about one member's needs keeps that member's log. One about the group keeps all.
+func TestDecideBlocksWhatTheDoubtIsAbout(t *testing.T) {
+	for name, test := range map[string]struct {
+		change  func(*zos.Group)
+		cleaned string
+	}{
+		"healthy":                {func(*zos.Group) {}, "QMA1 QMBK"},
+		"not configured":         {func(g *zos.Group) { g.Members[0].Unconfigured = true }, "QMBK"},
+		"no note":                {func(g *zos.Group) { g.Notes = g.Notes[:1] }, "QMA1"},
+		"a needed log is lost":   {func(g *zos.Group) { uncatalogueBoth(g, "QMBK", 8) }, "QMA1"},
+		"no restart RBA":         {func(g *zos.Group) { g.Members[0].Usage.Restart = bsds.RBA{} }, "QMBK"},
+		"a BSDS is inconsistent": {func(g *zos.Group) { archiveEntry(g, 1, 1, 7).End = rbaIn(1) }, ""},
+		"a structure has failed": {func(g *zos.Group) {
 			g.Events = []zos.Event{{ID: "CSQE035E", Structure: "APPL1", At: mq.LocalTimestamp(g.Observed.Add(time.Second))}}
-		},
+		}, ""},
 	} {
 		g := defaultGroup()
-		change(g)
-		decision := archives.Build(g, archives.Rules{}).Decide(g, recovery.RetentionRule{Strategy: recovery.Aggressive}, archives.Delete, nil)
-		if got := decision.Managers[0].Verdicts[0]; got.Kind.Deletes() != (i == 0) {
-			t.Errorf("case %d: got %+v", i, got)
+		test.change(g)
+		var cleaned []string
+		for _, m := range archives.Build(g, archives.Rules{}).Decide(g, recovery.RetentionRule{Strategy: recovery.Aggressive}, archives.Delete).Managers {
+			if m.Verdicts[0].Kind.Deletes() {
+				cleaned = append(cleaned, m.Inventory.QueueManager)
+			}
 		}
+		if got := strings.Join(cleaned, " "); got != test.cleaned {
+			t.Errorf("%s: deletes on %q, want %q", name, got, test.cleaned)
+		}
+	}
+}
+
+// An archive log that was never catalogued counts as readable, and is never deleted.
+func TestUncataloguedArchivesStay(t *testing.T) {
+	g := defaultGroup()
+	setCatalogNo(g, 1)
+	setCatalogNo(g, 2)
+	decision := archives.Build(g, archives.Rules{}).Decide(g, recovery.RetentionRule{Strategy: recovery.Conservative}, archives.Delete)
+	m := decision.Managers[0]
+	if slices.ContainsFunc(m.Verdicts, func(v recovery.Verdict) bool { return v.Kind.Deletes() }) || m.Verdicts[0].Reason != archives.ReasonNotCatalogued {
+		t.Errorf("verdicts: %v", m.Verdicts)
+	}
+	if len(decision.Findings) > 0 || m.Recoverability.Media.Readiness != recovery.Immediate {
+		t.Errorf("media recovery is %s; findings: %v", m.Recoverability.Media.Readiness, decision.Findings)
 	}
 }

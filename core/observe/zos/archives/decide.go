@@ -53,14 +53,13 @@ const (
 // it.
 //
 // Every strategy retains the same data sets as the strategy "conservative", because the
-// others rely on a store and mqhk has none for z/OS logs. A blocking finding about any
-// member of the queue-sharing group blocks all members, because the recovery of a
-// coupling facility structure reads all their logs. extra holds additional findings of
-// the caller, which block in the same way.
+// others rely on a store and mqhk has none for z/OS logs. A finding about one member's needs
+// blocks only that member. The others' logs serve it only in the recovery of a structure, and
+// a doubt about that is in [Facts.Blocking].
 //
 // MQ can write each archive log in two copies. The caller must restrict a run to one of
 // the copies and then apply rule.MaxDeletes.
-func (f Facts) Decide(g *zos.Group, rule recovery.RetentionRule, op Operation, extra []finding.Finding) recovery.Decision {
+func (f Facts) Decide(g *zos.Group, rule recovery.RetentionRule, op Operation) recovery.Decision {
 	effective := rule
 	if effective.Strategy != recovery.NoStrategy {
 		effective.Strategy = recovery.Conservative
@@ -73,11 +72,7 @@ func (f Facts) Decide(g *zos.Group, rule recovery.RetentionRule, op Operation, e
 	effective.MaxDeletes = 0
 	effective.MaxPercent = 0
 
-	blocking := blockingFindings(extra, g.Findings, g.Failures())
-	for i := range f.Logs {
-		blocking = append(blocking, blockingFindings(f.Logs[i].Inventory.Findings)...)
-	}
-	decision := recovery.Decide(f.inventories(blocking), effective)
+	decision := recovery.Decide(f.inventories(), effective)
 	for logIndex, manager := range decision.Managers {
 		for i, verdict := range manager.Verdicts {
 			switch {
@@ -89,11 +84,11 @@ func (f Facts) Decide(g *zos.Group, rule recovery.RetentionRule, op Operation, e
 				manager.Verdicts[i] = f.Logs[logIndex].DataSets[i].restrict(verdict, op, g.Now.Time)
 			}
 		}
-		decision.Findings = append(checkMaxPercent(manager.Inventory, manager.Verdicts, rule.MaxPercent), decision.Findings...)
-	}
-	// If the decision itself found a blocking problem on one member, block all members.
-	if more := blockingFindings(decision.Findings); len(more) > 0 {
-		decision.Managers = recovery.Decide(f.inventories(slices.Concat(blocking, more)), effective).Managers
+		if exceeded := checkMaxPercent(manager.Inventory, manager.Verdicts, rule.MaxPercent); len(exceeded) > 0 {
+			decision.Findings = append(exceeded, decision.Findings...)
+			manager.Inventory.Findings = slices.Concat(manager.Inventory.Findings, exceeded)
+			decision.Managers[logIndex] = recovery.Decide([]recovery.Inventory{manager.Inventory}, effective).Managers[0]
+		}
 	}
 	decision.Rule = rule
 	return decision
@@ -127,17 +122,10 @@ func blockingFindings(lists ...[]finding.Finding) []finding.Finding {
 	return slices.DeleteFunc(slices.Concat(lists...), func(f finding.Finding) bool { return !f.BlocksDeletion })
 }
 
-// inventories returns each member's inventory with the blocking findings added.
-func (f Facts) inventories(blocking []finding.Finding) []recovery.Inventory {
+func (f Facts) inventories() []recovery.Inventory {
 	list := make([]recovery.Inventory, len(f.Logs))
 	for i := range f.Logs {
 		list[i] = f.Logs[i].Inventory
-		list[i].Findings = slices.Clone(list[i].Findings)
-		for _, b := range blocking {
-			if !slices.Contains(list[i].Findings, b) {
-				list[i].Findings = append(list[i].Findings, b)
-			}
-		}
 	}
 	return list
 }

@@ -36,11 +36,7 @@ func (b *builder) addNotes() {
 		case aboutOneDataSet:
 			// Such a note requires no log.
 		case n.Kind == agentstate.EndedPageSetBackup:
-			// If the number of backups (Generations) is fixed, addPageSetBackups includes
-			// the spare backup instead.
-			if l != nil && l.logMap != nil && b.rules.Spare && b.rules.Generations == 0 {
-				l.addSpareBackup(n)
-			}
+			// It may be the spare; see addSpareBackup.
 		case l == nil && n.On == b.group.Name:
 			b.holdAllForNote(n, "applies to the whole group, but an RBA is valid for only one member")
 		case l == nil:
@@ -61,27 +57,50 @@ func (b *builder) addNotes() {
 	}
 }
 
-// addPageSetBackups adds the required ranges of the page set backups that the
-// installation keeps for a member. The rules say how many it keeps (Generations) and
-// whether the log for one spare backup is retained too. If fewer backups are noted than
-// that, deletion is blocked, because the logs that the other backups need are unknown.
+// addPageSetBackups adds the required ranges of the page set backups that the installation
+// keeps for a member. If fewer are noted than it keeps (Generations), the member's whole log
+// stays, because the logs that the other backups need are unknown.
 func (b *builder) addPageSetBackups(l *memberLog) {
-	notes, notedBackups := b.group.PageSetNotes(l.member.Name, b.rules.MaxBackups())
-	switch {
-	case len(notes) == 0:
-		l.report(finding.New(finding.BackupUnusable, "no page set backup is noted (mqhk note pageset-backup %s)", b.group.Name).
-			WithRemedy(noteBackupRemedy))
-	case notedBackups < b.rules.Generations:
-		l.report(finding.New(finding.BackupUnusable, "%d page set backups are kept (page_set_generations) but only "+
-			"%d noted: the logs that the others need are unknown", b.rules.Generations, notedBackups).
-			WithRemedy(noteBackupRemedy))
-	case notedBackups < b.rules.MaxBackups():
-		l.report(finding.New(finding.BackupUnusable, "the strategy retains one spare page set backup in addition to the %d that the site "+
-			"keeps, but it is not noted: deletion is blocked until the next backup is noted", b.rules.Generations).
-			WithRemedy(noteBackupRemedy))
-	}
+	notes, notedBackups := b.group.PageSetNotes(l.member.Name, b.rules.Generations)
 	for _, n := range notes {
 		l.addPageSetBackup(n, b.group.IsFutureNote(n))
+	}
+
+	switch {
+	case len(notes) == 0:
+		f := finding.New(finding.BackupUnusable, "no page set backup is noted (mqhk note pageset-backup %s)", b.group.Name).WithRemedy(noteBackupRemedy)
+		// It is critical only if no member's log can be cleaned.
+		if slices.ContainsFunc(b.group.Notes, func(n agentstate.Note) bool { return n.Kind == agentstate.PageSetBackup }) {
+			f.Severity = finding.Warning
+		}
+		l.reportUnknownNeed(f)
+	case notedBackups < b.rules.Generations:
+		l.reportUnknownNeed(finding.New(finding.BackupUnusable, "%d page set backups are kept (page_set_generations) but only "+
+			"%d noted: the logs that the others need are unknown", b.rules.Generations, notedBackups).
+			WithSeverity(finding.Warning).WithRemedy(noteBackupRemedy))
+	case b.rules.Spare:
+		b.addSpareBackup(l, len(notes))
+	}
+}
+
+// addSpareBackup keeps the log for one more page set backup than the site keeps, which the
+// newest kept notes of the member describe. The spare is the backup before them, or else the
+// newest whose note has ended. It is a margin, and never the reason for an alarm.
+func (b *builder) addSpareBackup(l *memberLog, kept int) {
+	notes, notedBackups := b.group.PageSetNotes(l.member.Name, b.rules.MaxBackups())
+	spares := notes[kept:]
+	if len(spares) == 0 {
+		spares = slices.DeleteFunc(slices.Clone(b.group.Notes), func(n agentstate.Note) bool {
+			return n.On != l.member.Name || n.Kind != agentstate.EndedPageSetBackup
+		})
+	}
+	if len(spares) == 0 && notedBackups < b.rules.MaxBackups() {
+		l.report(finding.New(finding.BackupUnusable, "the strategy keeps the log of one spare page set backup in addition to the %d that the site "+
+			"keeps, so deletion begins when the next backup is noted", b.rules.Generations).
+			WithSeverity(finding.Info).WithRemedy("No action needed."))
+	}
+	for _, n := range spares {
+		l.requireSpare(n)
 	}
 }
 
@@ -109,18 +128,17 @@ func (l *memberLog) addPageSetBackup(n agentstate.Note, isFuture bool) {
 	if !rba.Known() {
 		source = n.String()
 	}
-	// isImplausible reports whether the log had not reached the RBA when the note was made:
-	// the data set at index was started after the note, or the RBA was still unwritten when
-	// the group was observed after the note.
-	isImplausible := func(index int) bool {
-		return n.At.Add(maxClockDifference).Before(l.dataSets[index].StartTime) || !isFuture && l.logMap.IsUnwritten(rba)
-	}
+	// The log had not reached the RBA when the note was made if its data set was started after
+	// the note, or if the RBA was still unwritten when the group was observed after the note.
+	startedLater := func(e bsds.Entry) bool { return n.At.Add(maxClockDifference).Before(e.Log.StartTime) }
+	isImplausible := slices.ContainsFunc(l.logMap.BSDS.Containing(rba), startedLater) || !isFuture && l.logMap.IsUnwritten(rba)
 	switch index, loc := l.locate(rba); {
-	case loc == withinLog && isImplausible(index):
+	case loc == withinLog && isImplausible:
 		l.addFinding(finding.NotePositionUnknown, "%s: that RBA had not been written when the note was made: all logs are held", source)
 		l.holdWholeLog(source)
 	case loc == withinLog:
 		l.requireForNote(l.oldestForPageSets(index, rba), source)
+		l.addNeed(rba)
 	case loc == beforeLog:
 		l.report(finding.New(finding.BackupUnusable, "%s is before the oldest log in the BSDS: that backup can no longer be rolled forward", source).
 			WithRemedy("If you have newer backups, end its note (mqhk note end). Otherwise register the older archive logs again (CSQJU003 NEWLOG) and raise MAXARCH."))
@@ -136,17 +154,16 @@ func (l *memberLog) requireForNote(index int, source string) {
 	l.required[len(l.required)-1].Origin = recovery.OriginNote
 }
 
-// addSpareBackup keeps the log for one extra page set backup as a safety margin. n is the
-// note of the newest backup that the installation no longer keeps. No recovery depends on
-// that backup, so it is ignored if its log is already incomplete.
-func (l *memberLog) addSpareBackup(n agentstate.Note) {
+// requireSpare keeps the log for the spare backup that n describes. No recovery depends on that
+// backup, so it is ignored if its log is already incomplete.
+func (l *memberLog) requireSpare(n agentstate.Note) {
 	rba := l.noteRBA(n)
 	index, loc := l.locate(rba)
 	if loc != withinLog {
 		return
 	}
 	index = l.oldestForPageSets(index, rba)
-	if l.logMap.CheckFromRBA(l.rba(l.segments[index].From)).State == logmap.Readable {
+	if l.logMap.CheckFromRBA(l.rba(l.segments[index].From)).State != logmap.Missing {
 		l.requireFromIndex(recovery.PageSet, index, fmt.Sprintf("spare generation, %s RBA %s", n, rba))
 	}
 }
@@ -173,6 +190,7 @@ func (b *builder) addShipped(l *memberLog, n agentstate.Note) {
 	switch index, loc := l.locate(rba); loc {
 	case withinLog:
 		l.requireRecoverySet(l.oldestForPageSets(index, rba), fmt.Sprintf("%s RBA %s", n, rba))
+		l.addNeed(rba)
 	case beforeLog:
 		l.requireRecoverySet(beforeAllSegments, fmt.Sprintf("%s RBA %s", n, rba))
 	default:
@@ -198,8 +216,8 @@ func (b *builder) addShipped(l *memberLog, n agentstate.Note) {
 // requireRecoverySet requires and holds the log for a recovery set, from the segment at
 // index on.
 func (l *memberLog) requireRecoverySet(index int, source string) {
-	l.requireFromIndex(recovery.RecoverySet, index, source)
 	l.requireFromIndex(recovery.Hold, index, source)
+	l.requireFromIndex(recovery.RecoverySet, index, source)
 }
 
 // mayHaveRecoverableStructure reports whether the group has, or may have, a structure

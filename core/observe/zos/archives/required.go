@@ -29,7 +29,7 @@ const (
 const beforeAllSegments = -1
 
 // locate returns the index of the oldest segment needed to read the log from rba. The
-// index is valid only if the location is withinLog; rba is then added to l.starts.
+// index is valid only if the location is withinLog.
 func (l *memberLog) locate(rba bsds.RBA) (int, location) {
 	if !rba.Known() || rba.Width() != l.width || len(l.segments) == 0 {
 		return 0, incomparable
@@ -42,7 +42,6 @@ func (l *memberLog) locate(rba bsds.RBA) (int, location) {
 	case index == len(l.maxEnds):
 		return index, afterLog
 	}
-	l.starts = append(l.starts, p)
 	return index, withinLog
 }
 
@@ -63,12 +62,22 @@ func (l *memberLog) requireFromIndex(kind recovery.RangeKind, index int, source 
 	l.required = append(l.required, required)
 }
 
+// addNeed records that the site relies on the last required range from an RBA on.
+func (l *memberLog) addNeed(from bsds.RBA) {
+	need := l.required[len(l.required)-1]
+	need.From = position(from)
+	if need.Kind != recovery.Hold {
+		l.needs = append(l.needs, need)
+	}
+}
+
 // requireFromRBA adds a required range that starts at an RBA. If the RBA is older than
 // the BSDS, core/recovery reports the log as lost.
 func (l *memberLog) requireFromRBA(kind recovery.RangeKind, rba bsds.RBA, source string) {
 	switch index, loc := l.locate(rba); loc {
 	case withinLog:
 		l.requireFromIndex(kind, index, source)
+		l.addNeed(rba)
 	case beforeLog:
 		l.requireFromIndex(kind, beforeAllSegments, source)
 	default:
@@ -171,13 +180,17 @@ func (l *memberLog) requireRestartWhileStopped(g *zos.Group) {
 	}
 	notes, _ := g.PageSetNotes(m.Name, 0) // 0: no limit on the number of notes
 	noteIndex := slices.IndexFunc(notes, func(n agentstate.Note) bool { return n.FromUsage() && !g.IsFutureNote(n) })
-	switch {
-	case !lastCheckpoint.Known():
+	if !lastCheckpoint.Known() {
 		l.addFinding(finding.RecoveryPointMissing, "it is %s and its BSDS lists no checkpoint, so its restart RBA is unknown; start it", m.Status)
+		return
+	}
+	l.requireFromRBA(recovery.Restart, lastCheckpoint, fmt.Sprintf("last checkpoint %s of the stopped queue manager", lastCheckpoint))
+	switch {
+	case len(notes) == 0: // addPageSetBackups keeps the whole log
 	case noteIndex < 0:
-		l.addFinding(finding.RecoveryPointMissing, "it is %s and has no page set backup note taken from DISPLAY USAGE, so its oldest unit of work is unknown; start it", m.Status)
+		l.reportUnknownNeed(finding.New(finding.RecoveryPointMissing,
+			"it is %s and has no page set backup note taken from DISPLAY USAGE, so its oldest unit of work is unknown; start it", m.Status))
 	default:
-		l.requireFromRBA(recovery.Restart, lastCheckpoint, fmt.Sprintf("last checkpoint %s of the stopped queue manager", lastCheckpoint))
 		rba := l.noteRBA(notes[noteIndex])
 		l.requireFromRBA(recovery.UnitOfWork, rba, fmt.Sprintf("units of work in flight or in doubt are not older than %s RBA %s", notes[noteIndex], rba))
 	}

@@ -22,9 +22,6 @@ type memberLog struct {
 	member *zos.Member
 	logMap *logmap.Map // the BSDS combined with the z/OS catalog; nil if the BSDS was not read
 	width  bsds.Width  // size of the RBAs in the BSDS: 6 or 8 bytes
-	// starts holds the exact start of each required range. A recovery.RequiredRange has that
-	// of a segment, which is later if the range starts in an active log without an archive.
-	starts []recovery.Position
 
 	segments []recovery.Segment
 	dataSets []DataSet           // dataSets[i] describes segments[i]
@@ -33,6 +30,7 @@ type memberLog struct {
 	oldest   recovery.Position   // first byte of the oldest log data set
 
 	required     []recovery.RequiredRange
+	needs        []recovery.RequiredRange // see Log.Needs
 	findings     []finding.Finding
 	uncatalogued []bsds.Log // archive logs that are in the BSDS but missing from the catalog
 }
@@ -47,6 +45,15 @@ func (l *memberLog) report(f finding.Finding) {
 	if !slices.Contains(l.findings, f) {
 		l.findings = append(l.findings, f)
 	}
+}
+
+// reportUnknownNeed keeps the member's whole log, because the site has not said how much of it is
+// needed. That is no alarm while the member is stopped, because its log does not grow.
+func (l *memberLog) reportUnknownNeed(f finding.Finding) {
+	if l.member.Status.Down() {
+		f.Severity = finding.Info
+	}
+	l.report(f)
 }
 
 // buildSegments fills l.segments with the archive data sets in log order. The two copies
@@ -80,7 +87,7 @@ func (l *memberLog) buildSegments() {
 			l.addGaps(readableActive, next, archive.from-1)
 		}
 		next = max(next, nextPosition(archive.to))
-		if archive.state == logmap.Missing && archive.log.Catalogued != bsds.No {
+		if archive.state == logmap.Missing {
 			l.uncatalogued = append(l.uncatalogued, *archive.log)
 		}
 		if archive.state == logmap.Readable || hasReadableCopy(sorted, i) || !readable.covers(archive.from, archive.to) {

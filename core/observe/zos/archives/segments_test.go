@@ -73,35 +73,18 @@ func TestMissingArchives(t *testing.T) {
 		{name: "the current log is stopped", change: func(g *zos.Group) { stopActiveLog(g, 12, 1, 2) }, kept: "QMA1 -, QMBK 5", findings: "segment-missing segment-order-unknown"},
 		{name: "no active logs", change: func(g *zos.Group) { g.Members[0].BSDS.Active = [2][]bsds.Log{} }, kept: "QMA1 -, QMBK 5", findings: "segment-order-unknown"},
 		{name: "only one archive copy is written", change: func(g *zos.Group) { g.Members[0].BSDS.Archive[1] = nil }, kept: "QMA1 5, QMBK 5"},
-		{name: "a copy written with CATALOG(NO) is kept", change: func(g *zos.Group) { setCatalogNo(g, 2) }, kept: "QMA1 deletes " + archiveNames("QMA1", 1, 0, 5) + ", QMBK 5", findings: "state-unknown"},
-		{name: "both copies CATALOG(NO)", change: func(g *zos.Group) { setCatalogNo(g, 1); setCatalogNo(g, 2) }, kept: "QMA1 -, QMBK 5", findings: "segment-unreadable"},
-		{name: "both copies CATALOG(NO), active logs suffice", change: func(g *zos.Group) {
-			setCatalogNo(g, 1)
-			setCatalogNo(g, 2)
-			usePageSetBackupsInCurrentRange(g)
-			g.Members[0].Usage.Restart = rbaIn(11)
-			g.Structures[0].Defined.Recover = zos.No
-			g.Notes[0].Position = rbaIn(12).String()
-			for copyIndex := range bsds.Copies {
-				for k := 3; k < 10; k++ { // includes the three ranges before the noted RBA
-					active := rangeLog(k, fmt.Sprintf("MQP.QMA1.LOGCOPY%d.DS%02d", copyIndex+1, k+10), false)
-					active.Status = bsds.Reusable
-					g.Members[0].BSDS.Active[copyIndex] = append(g.Members[0].BSDS.Active[copyIndex], active)
-				}
-			}
-		}, kept: "QMA1 -, QMBK 9", findings: "state-unknown"},
 		{name: "the catalog was not queried", change: func(g *zos.Group) {
 			g.Members[0].Archives, g.Members[0].Searched, g.Members[0].HasArchives = idcams.Listing{}, nil, false
 		}, kept: "QMA1 -, QMBK 5", findings: "segment-unreadable"},
 		{name: "a name is in both copies", change: func(g *zos.Group) {
 			editArchive(g, 2, 3, func(log *bsds.Log) bool { log.DataSet = archiveName("QMA1", 1, 3); return true })
-		}, kept: "QMA1 -, QMBK 5", findings: "response-invalid"},
+		}, kept: "QMA1 -, QMBK -", findings: "response-invalid"},
 		{name: "the BSDS mixes 6-byte and 8-byte RBAs", change: func(g *zos.Group) {
 			editArchive(g, 2, 3, func(log *bsds.Log) bool { log.Start, log.End = log.Start.Wide(), log.End.Wide(); return true })
-		}, kept: "QMA1 -, QMBK 5", findings: "recovery-point-invalid"},
+		}, kept: "QMA1 -, QMBK -", findings: "recovery-point-invalid"},
 		{name: "an archive has no start RBA", change: func(g *zos.Group) {
 			editArchive(g, 2, 3, func(log *bsds.Log) bool { log.Start = bsds.RBA{}; return true })
-		}, kept: "QMA1 -, QMBK 5", findings: "response-invalid"},
+		}, kept: "QMA1 -, QMBK -", findings: "response-invalid"},
 	}
 	for _, test := range tests {
 		test.run(t)
@@ -224,7 +207,7 @@ func TestVolumes(t *testing.T) {
 		t.Errorf("the BSDS entry of the first volume has changed to %+v", first)
 	}
 	m.BSDS.Archive[0][4].Start = rba(secondHalf.Start.Value() + 1) // a byte is missing between the two volumes
-	checkRetention(t, g, archives.Rules{}, "QMA1 -, QMBK 5", "response-invalid")
+	checkRetention(t, g, archives.Rules{}, "QMA1 -, QMBK -", "response-invalid")
 }
 
 // A DataSet includes the attributes from its catalog entry. Any change to the catalog

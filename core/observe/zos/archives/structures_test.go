@@ -30,6 +30,14 @@ func TestUnusableBackupBlocksDeletion(t *testing.T) {
 		{name: "the structures are not known", change: func(g *zos.Group) { g.Structures = nil }},
 		{name: "recoverability is not known", change: func(g *zos.Group) { g.Structures[0].Defined.Recover = zos.FlagUnknown }},
 		{name: "CFLEVEL is not known", change: func(g *zos.Group) { g.Structures[0].Defined.Level = zos.Number{} }},
+		{name: "the first backup is running", change: changeBackup(func(b *zos.Backup) { *b = zos.Backup{Known: true, Status: zos.InBackup} })},
+		{name: "a running backup shows its new start", change: changeBackup(func(b *zos.Backup) { b.Status, b.Start = zos.InBackup, rbaIn(12) })},
+		{name: "in use, but never backed up", change: changeBackup(func(b *zos.Backup) { *b = zos.Backup{Known: true, Status: zos.None} })},
+		{name: "not allocated, but it has failed", change: withUnused(func(_ *zos.Group, s *zos.Structure) { s.FailedAt.Time = logStart })},
+		{name: "not allocated, but it has been logged to", change: withUnused(func(_ *zos.Group, s *zos.Structure) { s.Backup.Logs = []string{"QMA1"} })},
+		{name: "not allocated, but Db2 has a backup", change: withUnused(func(g *zos.Group, s *zos.Structure) {
+			g.Repository = []zos.BackupRow{{Structure: s.Name, QueueManager: "QMBK", Start: rbaIn(1), End: rbaIn(1)}}
+		})},
 		{name: "the backup is not known", change: changeBackup(func(b *zos.Backup) { *b = zos.Backup{} })},
 		{name: "a backup without RBAs", change: changeBackup(func(b *zos.Backup) { b.Start, b.End = bsds.RBA{}, bsds.RBA{} })},
 		{name: "the backup was taken by a non-member", change: changeBackup(func(b *zos.Backup) { b.QueueManager = "QMX" })},
@@ -58,7 +66,7 @@ func TestUnusableBackupBlocksDeletion(t *testing.T) {
 			g.Repository = []zos.BackupRow{{Structure: "OTHER", QueueManager: "QMBK", Start: rbaIn(9), End: rbaIn(9)}}
 		}},
 	}
-	for _, status := range []zos.Status{"", zos.None, zos.Failed, zos.InRecover, zos.InBackup, zos.Unknown, "ODD"} {
+	for _, status := range []zos.Status{"", zos.None, zos.Failed, zos.InRecover, zos.Unknown, "ODD"} {
 		tests = append(tests,
 			retentionCase{name: "structure " + string(status), change: func(g *zos.Group) { g.Structures[0].Status = status }},
 			retentionCase{name: "backup " + string(status), change: changeBackup(func(b *zos.Backup) { b.Status = status })})
@@ -266,5 +274,30 @@ func clearLRSNs(m *zos.Member) {
 				logs[i].StartLRSN, logs[i].EndLRSN = bsds.LRSN{}, bsds.LRSN{}
 			}
 		}
+	}
+}
+
+// withUnused adds a structure that was never allocated, and changes it.
+func withUnused(change func(*zos.Group, *zos.Structure)) func(*zos.Group) {
+	return func(g *zos.Group) {
+		s := newStructure("SPARE", "QMBK", 10)
+		s.Status = zos.NotFound
+		s.Backup = zos.Backup{Known: true, Status: zos.None}
+		change(g, &s)
+		g.Structures = append(g.Structures, s)
+	}
+}
+
+// An unused structure needs no log, and a running backup none but that of the previous one.
+func TestStructuresThatDoNotBlock(t *testing.T) {
+	for _, test := range []retentionCase{
+		{name: "never allocated", change: withUnused(func(*zos.Group, *zos.Structure) {}), kept: "QMA1 5, QMBK 5"},
+		{name: "a backup is running", change: func(g *zos.Group) {
+			g.Structures[0] = newStructure("APPL1", "QMBK", 3)
+			g.Structures[0].Status = zos.InBackup
+			g.Structures[0].Backup.Status = zos.InBackup
+		}, kept: "QMA1 2, QMBK 2"},
+	} {
+		test.run(t)
 	}
 }

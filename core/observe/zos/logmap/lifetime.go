@@ -72,6 +72,16 @@ func (rate ArchiveRate) Lifetime() (time.Duration, bool) {
 	return bsds.EntryLifetime(int(rate.Capacity.Value), rate.PerHour)
 }
 
+// ArchiveExpires is like [Expires] for an archive log. For one that was never catalogued, it
+// assumes that the member's present ARCRETN applied. Zero leaves that to the tape management system.
+func (m *Map) ArchiveExpires(log *bsds.Log) (time.Time, bool) {
+	if !m.IsUncheckable(log) {
+		return Expires(m.Entry(log.DataSet))
+	}
+	days := m.Member.ArchiveRetention().Value
+	return log.EndTime.Truncate(day).AddDate(0, 0, int(days)), days > 0 && !log.EndTime.IsZero()
+}
+
 // Expires returns the expiration date in the catalog entry of a data set, which is the
 // first day on which the data set may be deleted. It returns false if entry is nil or has
 // no expiration date.

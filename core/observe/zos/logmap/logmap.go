@@ -45,6 +45,7 @@ type Map struct {
 	BSDS   *bsds.Report
 
 	entries    map[string]int  // data set name to index in Member.Archives.NonVSAM
+	diskUnits  map[string]bool // the units on which archive logs are catalogued despite CATALOG(NO)
 	missing    map[string]bool // names that the catalog reported as not found
 	readable   *bsds.Report    // the BSDS with only the data sets known to be readable; built on first use
 	notMissing *bsds.Report    // the BSDS without the data sets known to be missing; built on first use
@@ -52,12 +53,22 @@ type Map struct {
 
 // New returns the map of a member whose BSDS was read.
 func New(member *zos.Member) *Map {
-	m := &Map{Member: member, BSDS: member.BSDS, entries: make(map[string]int, len(member.Archives.NonVSAM)), missing: map[string]bool{}}
+	m := &Map{Member: member, BSDS: member.BSDS, entries: make(map[string]int, len(member.Archives.NonVSAM)), missing: map[string]bool{}, diskUnits: map[string]bool{}}
 	for i := range member.Archives.NonVSAM {
 		m.entries[strings.ToUpper(member.Archives.NonVSAM[i].Name)] = i
 	}
 	for _, name := range member.Archives.Missing {
 		m.missing[strings.ToUpper(name)] = true
+	}
+	for _, logs := range m.BSDS.Archive {
+		for i := range logs {
+			if logs[i].Catalogued != bsds.No {
+				continue
+			}
+			if entry := m.Entry(logs[i].DataSet); entry != nil && entry.OnTape() == idcams.No {
+				m.diskUnits[logs[i].Unit] = true
+			}
+		}
 	}
 	return m
 }
@@ -79,17 +90,37 @@ func ActiveLogState(log *bsds.Log) State {
 	return Readable
 }
 
-// ArchiveLogState returns the state of an archive log according to the catalog.
+// ArchiveLogState returns the state of an archive log according to the catalog, or else the BSDS.
 func (m *Map) ArchiveLogState(log *bsds.Log) State {
 	switch entry := m.Entry(log.DataSet); {
 	case IsRecreated(entry, log):
 		return Unknown
-	case entry != nil:
+	case entry != nil, m.IsUncheckable(log):
 		return Readable
-	case m.missing[strings.ToUpper(log.DataSet)] && log.Catalogued != bsds.No:
+	case m.missing[strings.ToUpper(log.DataSet)]:
 		return Missing
 	}
 	return Unknown
+}
+
+// IsUncheckable reports whether an archive log was never catalogued. That is IBM's default,
+// CATALOG(NO), for tapes: MQ finds them by the volume in the BSDS, so they count as readable.
+// An archive log on disk is catalogued even then (CSQJ072E).
+func (m *Map) IsUncheckable(log *bsds.Log) bool {
+	return log.Catalogued == bsds.No && !m.diskUnits[log.Unit] && m.Entry(log.DataSet) == nil
+}
+
+// IsInActiveLogs reports whether readable active logs still hold all of an archive log.
+func (m *Map) IsInActiveLogs(log *bsds.Log) bool {
+	for _, actives := range m.BSDS.Active {
+		for i := range actives {
+			active := &actives[i]
+			if ActiveLogState(active) == Readable && active.Start.Before(active.End) && !log.Start.Before(active.Start) && !active.End.Before(log.End) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // IsRecreated reports whether a catalog entry, which may be nil, is newer than the log of

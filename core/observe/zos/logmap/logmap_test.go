@@ -32,7 +32,11 @@ func TestArchiveLogState(t *testing.T) {
 		{"not looked up", func(m *zos.Member, _ *bsds.Log) { m.Archives.NonVSAM = nil }, logmap.Unknown},
 		{"CATALOG(NO), not found", func(m *zos.Member, log *bsds.Log) {
 			m.Archives.NonVSAM, m.Archives.Missing, log.Catalogued = nil, []string{log.DataSet}, bsds.No
-		}, logmap.Unknown},
+		}, logmap.Readable},
+		{"CATALOG(NO), but on disk and so catalogued once", func(m *zos.Member, log *bsds.Log) {
+			m.Archives.NonVSAM, m.Archives.Missing, log.Catalogued = m.Archives.NonVSAM[1:], []string{log.DataSet}, bsds.No
+			m.BSDS.Archive[0][1].Catalogued = bsds.No
+		}, logmap.Missing},
 		{"CATALOG(NO), catalogued manually", func(_ *zos.Member, log *bsds.Log) { log.Catalogued = bsds.No }, logmap.Readable},
 	}
 	for _, test := range tests {
@@ -45,7 +49,7 @@ func TestArchiveLogState(t *testing.T) {
 			if got := logMap.ArchiveLogState(log); got != test.want {
 				t.Errorf("state %d, want %d", got, test.want)
 			}
-			if hasEntry := logMap.Entry(log.DataSet) != nil; hasEntry != (test.want == logmap.Readable) {
+			if hasEntry := logMap.Entry(log.DataSet) != nil; hasEntry != (test.want == logmap.Readable && !logMap.IsUncheckable(log)) {
 				t.Errorf("has catalog entry = %t, want %t", hasEntry, !hasEntry)
 			}
 		})

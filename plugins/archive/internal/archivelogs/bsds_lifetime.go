@@ -14,13 +14,12 @@ import (
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
-// bsdsLifetime compares how long a member's bootstrap data set (BSDS) keeps the entry of
-// an archive log with the age of the oldest backup that needs the log. The BSDS holds at
+// bsdsLifetime says how long a member's bootstrap data set (BSDS) keeps the entry of
+// an archive log, and the age of the oldest backup that needs the log. The BSDS holds at
 // most MAXARCH entries and then overwrites the oldest. Recovery cannot read an archive
 // log that has dropped out of the BSDS (IBM MQ topic q006070_).
 type bsdsLifetime struct {
-	logmap.ArchiveRate               // the capacity of the BSDS and the archive logs per hour, including manualSwitches
-	manualSwitches     float64       // archive logs per hour caused by the operators' ARCHIVE LOG commands
+	logmap.ArchiveRate               // the capacity of the BSDS and the archive logs per hour, including the site's ARCHIVE LOG commands
 	lifetime           time.Duration // lifetime of a BSDS entry, if capacity and rate are known
 	// isUnlimited is true if the member writes no archive logs, so that no entry is
 	// overwritten.
@@ -45,8 +44,7 @@ func (p *planner) estimateBSDSLifetime(member string) bsdsLifetime {
 	}
 	// One busy day does not change a forecast for weeks.
 	estimate.ArchiveRate = logmap.ArchiveRateOf(m, p.group.Observed, estimate.backupAge)
-	estimate.manualSwitches = float64(p.request.Config.Int(switchesPerDaySetting)) / 24
-	estimate.PerHour += estimate.manualSwitches
+	estimate.PerHour += float64(p.request.Config.Int(switchesPerDaySetting)) / 24
 	estimate.lifetime, ok = estimate.Lifetime()
 	estimate.isUnlimited = !ok
 	return estimate
@@ -65,7 +63,7 @@ func (p *planner) oldestBackup(member string) (name string, age time.Duration, k
 			known = true
 		}
 	}
-	notes, _ := p.group.PageSetNotes(member, backupRules(p.request).MaxBackups())
+	notes, _ := p.group.PageSetNotes(member, backupRules(p.request).Generations)
 	for _, n := range notes {
 		if !p.group.Observed.IsZero() {
 			consider(fmt.Sprintf("page set backup (note %s of %s)", n.ID, n.At.Format(time.RFC3339)), p.group.Observed.Sub(n.At))
@@ -79,72 +77,78 @@ func (p *planner) oldestBackup(member string) (name string, age time.Duration, k
 	return name, age, known
 }
 
-// bsdsLifetimeFindings warns if BSDS entries last less than twice the age of the oldest
-// backup. The finding is critical if they last less than the backup's age.
-func (p *planner) bsdsLifetimeFindings(member string, estimate bsdsLifetime) []finding.Finding {
-	switch m, ok := p.group.Member(member); {
+// bsdsFindings reports a BSDS that will overwrite the entry of an archive log while the site relies
+// on it. That is critical if it happens within a day, which is the usual time between two runs.
+func (p *planner) bsdsFindings(log *archives.Log, needs needs, estimate bsdsLifetime) []finding.Finding {
+	switch m, ok := p.group.Member(log.Member); {
 	case ok && m.Status.Down(): // a stopped member writes no archive logs
 		return nil
 	case !estimate.isKnown():
-		return []finding.Finding{p.newFinding(finding.NotChecked, "%s: cannot estimate how long the BSDS retains archive log entries: %s", member, estimate.missingData()).
-			About(member)}
-	case estimate.isUnlimited || !estimate.hasBackup || estimate.lifetime >= 2*estimate.backupAge:
-		return nil
+		return []finding.Finding{p.newFinding(finding.NotChecked, "%s: cannot estimate how long the BSDS retains archive log entries: %s", log.Member, estimate.missingData()).
+			About(log.Member)}
 	}
-	severity := finding.Warning
-	if estimate.lifetime < estimate.backupAge {
-		severity = finding.Critical
-	}
-	return []finding.Finding{p.findingWithSeverity(severity, finding.SegmentAtRisk,
-		"%s: the BSDS holds %d archive logs per copy; at %s, an entry is overwritten "+
-			"after %s, but the oldest backup that needs the log is %s old: %s",
-		member, estimate.Capacity.Value, estimate.formatRate(), recoverypoint.FormatAge(estimate.lifetime), recoverypoint.FormatAge(estimate.backupAge), estimate.oldestBackup).
-		About(member).WithRemedy("If that backup no longer exists, end its note or set page_set_generations. "+
-		"Otherwise the BSDS needs %.0f entries: raise MAXARCH (at most 1000: SET LOG, CSQ6LOGP), or use larger active logs.", math.Ceil(2*estimate.backupAge.Hours()*estimate.PerHour))}
-}
-
-// bsdsFindings returns at most one finding about the room in a member's BSDS: the more
-// severe of the forecasts for the next day and for the life of a backup.
-func (p *planner) bsdsFindings(log *archives.Log, estimate bsdsLifetime) []finding.Finding {
-	found := p.bsdsLifetimeFindings(log.Member, estimate)
-	if severity, _ := finding.MaxSeverity(found); severity == finding.Critical {
-		return found
-	}
-	if f, ok := p.checkBSDSRoom(log); ok {
-		return []finding.Finding{f}
-	}
-	return found
-}
-
-// checkBSDSRoom reports a BSDS that, at the rate of the last day, overwrites a needed entry
-// within a day, which is the usual time between two runs. The finding does not block
-// deletion, because the needed logs are still known.
-func (p *planner) checkBSDSRoom(log *archives.Log) (finding.Finding, bool) {
-	m, ok := p.group.Member(log.Member)
-	if !ok || m.Status.Down() || m.BSDS == nil || log.NeededFrom == 0 {
-		return finding.Finding{}, false
-	}
-	rate := logmap.ArchiveRateOf(m, p.group.Observed, day)
-	if !rate.Capacity.Known {
-		return finding.Finding{}, false
-	}
-	needed := 0
-	for _, entry := range m.BSDS.Archive[0] {
-		if recovery.Position(entry.End.Value()) >= log.NeededFrom {
-			needed++
+	// The next day is forecast from the last, and the life of a backup from the average since then.
+	lastDay := logmap.ArchiveRateOf(log.Map.Member, p.group.Observed, day)
+	for _, forecast := range []struct {
+		severity finding.Severity
+		perHour  float64
+		horizon  time.Duration
+	}{
+		{finding.Critical, lastDay.PerHour, day},
+		{finding.Warning, estimate.PerHour, math.MaxInt64},
+	} {
+		for _, n := range needs {
+			used := archivesSince(log.Map.BSDS, n.From)
+			left, isLimited := bsds.EntryLifetime(max(int(estimate.Capacity.Value)-used, 0), forecast.perHour)
+			inActiveLogs := untilActiveLogReused(log.Map.BSDS, n.From, forecast.perHour)
+			left = max(left, inActiveLogs)
+			// A need without a known end, such as a restart, usually moves on within the active logs.
+			if !isLimited || left >= min(n.remaining, forecast.horizon) || n.event == "" && inActiveLogs > 0 {
+				continue
+			}
+			entries := float64(used) + math.Ceil(n.remaining.Hours()*forecast.perHour)
+			return []finding.Finding{p.newFinding(finding.SegmentAtRisk,
+				"%s: the BSDS holds %d archive logs per copy, and recovery needs %d; at %s archive logs a day, a needed entry is overwritten in %s; %s",
+				log.Member, estimate.Capacity.Value, used, perDay(forecast.perHour), cmp.Or(recoverypoint.FormatAge(left), "0s"), p.describeNeed(n)).
+				About(log.Member).WithSeverity(forecast.severity).WithMeasurement(left.Seconds(), finding.Seconds).
+				WithRemedy("If that backup no longer exists, end its note or set page_set_generations. Otherwise the BSDS needs %.0f entries: "+
+					"raise MAXARCH (at most 1000: SET LOG, CSQ6LOGP), use larger active logs, or back up the page sets more often.", entries)}
 		}
 	}
-	free := max(int(rate.Capacity.Value)-needed, 0)
-	left, ok := bsds.EntryLifetime(free, rate.PerHour)
-	if !ok || left >= min(day, p.untilOldestBackupEnds(m.Name)) {
-		return finding.Finding{}, false
+	return nil
+}
+
+// archivesSince counts the archive logs of copy 1 from the one that has an RBA.
+func archivesSince(report *bsds.Report, from recovery.Position) int {
+	count := 0
+	for i := range report.Archive[0] {
+		if recovery.Position(report.Archive[0][i].End.Value()) >= from {
+			count++
+		}
 	}
-	return p.newFinding(finding.SegmentAtRisk,
-		"%s: the BSDS holds %d archive logs per copy, and recovery needs %d; at %s archive logs a day, a needed entry is overwritten in %s",
-		m.Name, rate.Capacity.Value, needed, perDay(rate.PerHour), recoverypoint.FormatAge(left)).
-		About(m.Name).WithSeverity(finding.Critical).WithMeasurement(left.Seconds(), finding.Seconds).
-		WithRemedy("Raise MAXARCH (at most 1000: SET LOG, CSQ6LOGP), or take and note a page set backup now and end the notes of the oldest. " +
-			"Larger active logs need fewer entries."), true
+	return count
+}
+
+// untilActiveLogReused estimates for how long the active logs still hold an RBA, if the member
+// fills perHour of them. The result is 0 if they no longer do.
+func untilActiveLogReused(report *bsds.Report, from recovery.Position, perHour float64) time.Duration {
+	switches := 0 // the logs that are reused up to that of the RBA, including unused ones
+	isHeld := false
+	for i := range report.Active[0] {
+		active := &report.Active[0][i]
+		if recovery.Position(active.Start.Value()) <= from {
+			switches++
+			isHeld = isHeld || recovery.Position(active.End.Value()) >= from
+		}
+	}
+	if !isHeld {
+		return 0
+	}
+	left, isLimited := bsds.EntryLifetime(switches, perHour)
+	if !isLimited {
+		return math.MaxInt64
+	}
+	return left
 }
 
 // missingData explains why the lifetime cannot be estimated.
@@ -153,10 +157,6 @@ func (l bsdsLifetime) missingData() string {
 		return "DISPLAY LOG did not return MAXARCH"
 	}
 	return "the BSDS was not read or has no timestamps"
-}
-
-func (l bsdsLifetime) formatRate() string {
-	return fmt.Sprintf("%s archive logs a day (%s from the site's ARCHIVE LOG commands)", perDay(l.PerHour), perDay(l.manualSwitches))
 }
 
 // perDay formats an hourly rate as a daily one, which stays readable for a quiet member.

@@ -2,6 +2,7 @@ package archivelogs
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
@@ -11,8 +12,15 @@ import (
 // catalogFindings reports differences between a member's bootstrap data set (BSDS), which
 // lists its archive logs, and the z/OS catalog, which lists the data sets that exist. MQ
 // reads only data sets listed in the BSDS, and mqhk does not touch any others.
-func (p *planner) catalogFindings(log *archives.Log) []finding.Finding {
-	found := p.uncataloguedFindings(log)
+func (p *planner) catalogFindings(log *archives.Log, needs needs, estimate bsdsLifetime) []finding.Finding {
+	found := p.uncataloguedFindings(log, needs, estimate)
+
+	isUnchecked := func(d archives.DataSet) bool { return d.Needed && log.Map.IsUncheckable(d.Log) }
+	if slices.ContainsFunc(log.DataSets, isUnchecked) {
+		found = append(found, p.newFinding(finding.CheckSkipped, "%s: archive logs that were written with CATALOG(NO) count as readable, "+
+			"because the BSDS lists their volumes; mqhk cannot see whether they still exist", log.Member).
+			About(log.Member).WithRemedy("Check that your tape management system keeps them for ARCRETN days, or catalog new ones: SET ARCHIVE CATALOG(YES)."))
+	}
 	// Strays are data sets in the catalog that are named like archive logs but are in no
 	// BSDS.
 	if n := len(log.Strays); n > 0 {
@@ -28,7 +36,7 @@ func (p *planner) catalogFindings(log *archives.Log) []finding.Finding {
 // catalog, and so cannot be read. Each holds a range of the log, of which a second data
 // set may hold another copy. The finding is critical only if a recovery needs the range
 // and no readable copy is left.
-func (p *planner) uncataloguedFindings(log *archives.Log) []finding.Finding {
+func (p *planner) uncataloguedFindings(log *archives.Log, needs needs, estimate bsdsLifetime) []finding.Finding {
 	if len(log.Uncatalogued) == 0 {
 		return nil
 	}
@@ -40,31 +48,34 @@ func (p *planner) uncataloguedFindings(log *archives.Log) []finding.Finding {
 	for _, entry := range log.Uncatalogued {
 		// log.DataSets omits an unreadable data set if the active logs still hold its range.
 		i, inDataSets := indexByName[entry.DataSet]
+		n, isReliedOn := needs.longestFor(&entry)
 		switch {
-		case !inDataSets && recovery.Position(entry.End.Value()) >= log.NeededFrom:
-			onlyInActiveLog = append(onlyInActiveLog, entry.DataSet)
-		case !inDataSets || !log.DataSets[i].Needed:
-			unneeded = append(unneeded, entry.DataSet)
 		// OtherCopy is the index of a readable other copy, or -1.
-		case log.DataSets[i].OtherCopy >= 0:
-			oneCopyLeft = append(oneCopyLeft, entry.DataSet)
-		default:
+		case inDataSets && log.DataSets[i].Needed && log.DataSets[i].OtherCopy < 0:
 			lost = append(lost, entry.DataSet)
+		case !isReliedOn:
+			unneeded = append(unneeded, entry.DataSet)
+		case inDataSets:
+			oneCopyLeft = append(oneCopyLeft, entry.DataSet)
+		case log.Map.Member.Status.Down(), untilActiveLogReused(log.Map.BSDS, recovery.Position(entry.Start.Value()), estimate.PerHour) >= n.remaining:
+			unneeded = append(unneeded, entry.DataSet)
+		default:
+			onlyInActiveLog = append(onlyInActiveLog, entry.DataSet)
 		}
 	}
 	var found []finding.Finding
 	add := func(severity finding.Severity, names []string, consequence, remedy string) {
 		if n := len(names); n > 0 {
-			found = append(found, p.findingWithSeverity(severity, finding.SegmentAtRisk, "%s: %s in the BSDS but not catalogued: %s", log.Member, dataSetsAre(n, names[0], names[n-1]), consequence).
-				About(log.Member).WithRemedy("%s", remedy))
+			found = append(found, p.newFinding(finding.SegmentAtRisk, "%s: %s in the BSDS but not catalogued: %s", log.Member, dataSetsAre(n, names[0], names[n-1]), consequence).
+				About(log.Member).WithSeverity(severity).WithRemedy("%s", remedy))
 		}
 	}
 	const restore = "Restore and catalog them, or else back up the structures and page sets now. " +
 		"If no run in `mqhk history --target {target}` deleted them, find out what did. See docs/will-not-start.md#zos."
 	add(finding.Critical, lost, "this range is needed for recovery and has no other readable copy", restore)
 	add(finding.Warning, oneCopyLeft, "this range is needed for recovery and has only one copy left", restore)
-	add(finding.Warning, onlyInActiveLog, "this range exists only in active log data sets, which will be overwritten", restore)
-	add(finding.Info, unneeded, "this range is not needed for recovery", "No action needed. The BSDS still lists an archive log after it is deleted.")
+	add(finding.Warning, onlyInActiveLog, "this range exists only in active log data sets, which will be overwritten while it is needed", restore)
+	add(finding.Info, unneeded, "no recovery depends on them", "No action needed. The BSDS still lists an archive log after it is deleted.")
 	return found
 }
 

@@ -2,11 +2,15 @@ package archivelogs
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/core/format/idcams"
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
+	"github.com/mqhk/mqhk/core/observe/zos/logmap"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -16,7 +20,7 @@ import (
 // agent's deletion guard also applies, then selects the log copy to prune and applies the
 // max_deletes limit.
 func (p *planner) decide() {
-	p.decision = p.facts.Decide(p.group, p.request.Retention, archives.OperationFor(p.request.Retention.Strategy), p.findings)
+	p.decision = p.facts.Decide(p.group, p.request.Retention, archives.OperationFor(p.request.Retention.Strategy))
 	p.logCopy = p.chooseCopy()
 	for i := range p.decision.Managers {
 		p.keepOtherCopy(i)
@@ -171,4 +175,80 @@ func (p *planner) keptFindings() []finding.Finding {
 		return nil
 	}
 	return []finding.Finding{p.newFinding(finding.DeletionSkipped, "of the data sets not needed for recovery, %s", strings.Join(parts, ", "))}
+}
+
+// neverPrunedFindings warns if the task is allowed to prune archive logs, but a member's archive
+// parameters never let it. The members share one finding, because they usually share those.
+func (p *planner) neverPrunedFindings() []finding.Finding {
+	kind := sdk.KindDelete
+	verb := "deletes"
+	if p.migrates() {
+		kind = sdk.KindArchive
+		verb = "migrates"
+	}
+	if !slices.Contains(p.request.OptedIn, kind) {
+		return nil
+	}
+	members := map[string][]string{} // by obstacle
+	for i := range p.facts.Logs {
+		log := &p.facts.Logs[i]
+		if reason := p.whyNeverPruned(log); reason != "" {
+			settings := log.Map.Member.Archive
+			obstacle := fmt.Sprintf("with UNIT(%s) CATALOG(%s) ARCRETN(%s), they %s", settings["UNIT"], settings["CATALOG"], settings["ARCRETN"], reason)
+			members[obstacle] = append(members[obstacle], log.Member)
+		}
+	}
+	var parts []string
+	for _, obstacle := range slices.Sorted(maps.Keys(members)) {
+		parts = append(parts, strings.Join(members[obstacle], ", ")+": "+obstacle)
+	}
+	if len(parts) == 0 {
+		return nil
+	}
+	return []finding.Finding{p.newFinding(finding.DeletionSkipped, "the task never %s the archive logs of %s", verb, strings.Join(parts, "; and of ")).
+		About("archive parameters").WithSeverity(finding.Warning).
+		WithRemedy("Archive to disk with CATALOG(YES), and set ARCRETN to a few days more than your oldest page set backup needs (SET ARCHIVE, CSQ6ARVP). " +
+			"If your storage management removes the archive logs, take the task's allow line out. See docs/platforms/zos.md#delete-archive-logs.")}
+}
+
+// whyNeverPruned returns why no archive log that a member writes now will ever be pruned, or "".
+// It judges by the newest of each copy. One copy on tape is usual, and no obstacle for the other.
+func (p *planner) whyNeverPruned(log *archives.Log) string {
+	if log.Map == nil || log.Map.Member.Status.Down() {
+		return ""
+	}
+	var newest [bsds.Copies + 1]*archives.DataSet // by copy number
+	for i := range log.DataSets {
+		newest[log.DataSets[i].Copy] = &log.DataSets[i]
+	}
+	var reason string
+	for _, dataSet := range newest[1:] {
+		switch {
+		case dataSet == nil:
+		case log.Map.IsUncheckable(dataSet.Log):
+			reason = "are not catalogued"
+		case dataSet.Tape == idcams.Yes && !dataSet.Migrated:
+			reason = "are on tape"
+		case !p.migrates() && expiresTooLate(log, dataSet):
+			reason = "expire only after a year or more, or after the BSDS has dropped them"
+		default:
+			return ""
+		}
+	}
+	return reason
+}
+
+// expiresTooLate reports whether an archive log is retained for a year or more, or for longer than
+// the period that the full BSDS covers. mqhk deletes only what the BSDS lists.
+func expiresTooLate(log *archives.Log, dataSet *archives.DataSet) bool {
+	date, expires := logmap.Expires(dataSet.Entry)
+	if !expires {
+		return dataSet.Expires.Never
+	}
+	limit := 365 * day
+	inventory := log.Map.BSDS.Inventory(dataSet.Copy)
+	if capacity := log.Map.Member.ArchiveCapacity(); capacity.Known && int64(inventory.Entries) >= capacity.Value && !inventory.Oldest.EndTime.IsZero() {
+		limit = min(limit, inventory.Newest.EndTime.Sub(inventory.Oldest.EndTime)+day)
+	}
+	return !dataSet.Entry.Creation.IsZero() && date.Sub(dataSet.Entry.Creation) >= limit
 }

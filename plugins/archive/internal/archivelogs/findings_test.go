@@ -48,26 +48,20 @@ func TestDeletionBlocked(t *testing.T) {
 		change func(g *zos.Group)
 		code   finding.Code
 	}{
-		"a structure was never backed up":            {setBackupStatus(zos.None), finding.BackupUnusable},
-		"a structure backup failed":                  {setBackupStatus(zos.Failed), finding.BackupUnusable},
-		"a structure is being backed up":             {setBackupStatus(zos.InBackup), finding.BackupUnusable},
-		"a structure is being recovered":             {setBackupStatus(zos.InRecover), finding.BackupUnusable},
-		"backup status unknown":                      {setBackupStatus(zos.Unknown), finding.BackupUnusable},
-		"backup status missing":                      {setBackupStatus(""), finding.BackupUnusable},
-		"the structure failed":                       {setStatus(zos.Failed), finding.StructureFailed},
-		"structure status is INBACKUP":               {setStatus(zos.InBackup), finding.BackupUnusable},
-		"structure status missing":                   {setStatus(""), finding.BackupUnusable},
-		"recoverability not known":                   {func(g *zos.Group) { recoverableStructure(g).Defined.Recover = zos.FlagUnknown }, finding.BackupUnusable},
-		"a bootstrap data set (BSDS) was not read":   {func(g *zos.Group) { g.Members[1].BSDS = nil }, finding.ListIncomplete},
-		"no page set backup recorded for one member": {func(g *zos.Group) { g.Notes = g.Notes[1:] }, finding.BackupUnusable},
-		"no page set backup recorded":                {func(g *zos.Group) { g.Notes = nil }, finding.BackupUnusable},
-		"no DISPLAY USAGE data for one member":       {func(g *zos.Group) { g.Members[2].Usage = zos.LogUsage{} }, finding.RecoveryPointMissing},
+		"a structure was never backed up":          {setBackupStatus(zos.None), finding.BackupUnusable},
+		"a structure backup failed":                {setBackupStatus(zos.Failed), finding.BackupUnusable},
+		"a structure has its first backup":         {func(g *zos.Group) { recoverableStructure(g).Backup = zos.Backup{Known: true, Status: zos.InBackup} }, finding.BackupUnusable},
+		"a structure is being recovered":           {setBackupStatus(zos.InRecover), finding.BackupUnusable},
+		"backup status unknown":                    {setBackupStatus(zos.Unknown), finding.BackupUnusable},
+		"backup status missing":                    {setBackupStatus(""), finding.BackupUnusable},
+		"the structure failed":                     {setStatus(zos.Failed), finding.StructureFailed},
+		"structure status missing":                 {setStatus(""), finding.BackupUnusable},
+		"recoverability not known":                 {func(g *zos.Group) { recoverableStructure(g).Defined.Recover = zos.FlagUnknown }, finding.BackupUnusable},
+		"a bootstrap data set (BSDS) was not read": {func(g *zos.Group) { g.Members[1].BSDS = nil }, finding.ListIncomplete},
+		"no page set backup recorded":              {func(g *zos.Group) { g.Notes = nil }, finding.BackupUnusable},
 		"a response is unreadable": {func(g *zos.Group) {
 			g.Findings = append(g.Findings, finding.ForTarget("QSG1", finding.ResponseInvalid, "unreadable response"))
 		}, finding.ResponseInvalid},
-		"both copies of needed archive logs are missing from the catalog": {func(g *zos.Group) {
-			uncatalogue(g, map[string]bool{dataSetName(1, 24): true, dataSetName(2, 24): true, dataSetName(1, 20): true, dataSetName(2, 20): true})
-		}, finding.SegmentAtRisk},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for _, strategy := range []recovery.Strategy{recovery.Conservative, recovery.FastStartup, recovery.Aggressive, recovery.NoStrategy} {
@@ -129,9 +123,9 @@ func TestUncataloguedDataSets(t *testing.T) {
 		"none":                   {nil, ""},
 		"one copy, unneeded":     {[]string{dataSetName(1, 2)}, "info"},
 		"both copies, unneeded":  {[]string{dataSetName(1, 2), dataSetName(2, 2)}, "info"},
-		"one copy, needed":       {[]string{dataSetName(2, 19)}, "warning"},
+		"one copy, needed":       {[]string{dataSetName(2, 21)}, "warning"},
 		"both copies, needed":    {[]string{dataSetName(1, 19), dataSetName(2, 19)}, "critical"},
-		"still in an active log": {[]string{dataSetName(1, 24), dataSetName(2, 24)}, "warning"},
+		"still in an active log": {[]string{dataSetName(1, 24), dataSetName(2, 24)}, "warning"}, // it is reused within hours
 	} {
 		g := healthyGroup(t)
 		missing := map[string]bool{}
@@ -170,150 +164,81 @@ func TestDataSetNotInBSDS(t *testing.T) {
 }
 
 // newRequiredLog returns a member's log that consists of one archive log, which covers
-// positions 100 to 199 and is needed for recovery. expires holds the expiration dates of
-// its two copies, and required the log ranges that recoveries need.
-func newRequiredLog(expires [2]idcams.Expiration, required ...recovery.RequiredRange) archives.Log {
-	log := archives.Log{Member: "QMA1", Inventory: recovery.Inventory{QueueManager: "QMA1", Required: required}}
+// positions 100 to 199. expires holds the expiration dates of its two copies.
+func newRequiredLog(expires [2]idcams.Expiration, needs ...recovery.RequiredRange) archives.Log {
+	member := &zos.Member{BSDS: &bsds.Report{}}
+	log := archives.Log{Member: "QMA1", Needs: needs}
 	for logCopy, e := range expires {
+		entry := &bsds.Log{DataSet: dataSetName(logCopy+1, 1), Start: rbaOf(100), End: rbaOf(199)}
+		member.Archives.NonVSAM = append(member.Archives.NonVSAM, idcams.NonVSAM{Name: entry.DataSet, Expiration: e})
 		// Copy counts from 1, while OtherCopy is an index in log.DataSets.
-		d := archives.DataSet{Copy: logCopy + 1, OtherCopy: 1 - logCopy, Entry: &idcams.NonVSAM{Expiration: e}, Expires: e, Needed: true}
-		d.Log = &bsds.Log{DataSet: dataSetName(logCopy+1, 1)}
-		log.DataSets = append(log.DataSets, d)
-		log.Inventory.Segments = append(log.Inventory.Segments, recovery.Segment{ID: recovery.SegmentID{QueueManager: "QMA1", Name: d.DataSet}, From: 100, To: 199, State: recovery.Saved})
+		log.DataSets = append(log.DataSets, archives.DataSet{Log: entry, Copy: logCopy + 1, OtherCopy: 1 - logCopy, Needed: true})
 	}
+	log.Map = logmap.New(member)
 	return log
 }
 
-// An archive log is reported if it expires while recovery still needs it. The later
-// expiration date of its two copies counts. The current time is 02:00 on 28 May; page
-// sets are backed up daily and structures hourly.
-//
-// The generations setting determines how long the log for a page set backup is needed.
-// With 1, it is needed until two newer backups exist, because the conservative strategy
-// keeps a spare one. With 0, it is needed for an unknown time, and expirations within the
-// next 7 days are reported.
+func rbaOf(position int) bsds.RBA {
+	rba, _ := bsds.NewRBA(uint64(position), bsds.Width6)
+	return rba
+}
+
+// An archive log is reported if it expires while the site relies on it. The later expiration
+// date of its two copies counts. The current time is 02:00 on 28 May; page sets are backed up
+// daily and structures hourly. The spare backup does not count.
 func TestEarlyExpiration(t *testing.T) {
-	// pageSetBackup returns the log range needed by a page set backup. An operator
-	// records each such backup in a note; noteID identifies the note.
-	pageSetBackup := func(noteID string) recovery.RequiredRange {
-		return recovery.RequiredRange{Kind: recovery.PageSet, From: 100, Origin: recovery.OriginNote, Source: "note " + noteID}
-	}
+	type ranges = []recovery.RequiredRange
+	backup := recovery.RequiredRange{Kind: recovery.PageSet, From: 100, Origin: recovery.OriginNote, Source: "note 7"}
+	newerBackup := recovery.RequiredRange{Kind: recovery.PageSet, From: 150, Origin: recovery.OriginNote, Source: "note 8"}
+	laterBackup := recovery.RequiredRange{Kind: recovery.PageSet, From: 200, Origin: recovery.OriginNote, Source: "note 9"}
 	structure := recovery.RequiredRange{Kind: recovery.Structure, From: 100, Source: "CFSTATUS(APPL1) TYPE(BACKUP)"}
 	restart := recovery.RequiredRange{Kind: recovery.Restart, From: 100, Source: "CSQI024I"}
-	newerBackup := recovery.RequiredRange{Kind: recovery.PageSet, From: 150, Origin: recovery.OriginNote, Source: "note 8"}
 	inDays := func(days int) idcams.Expiration {
 		return idcams.Expiration{Known: true, Day: time.Date(2026, time.May, 28+days, 0, 0, 0, 0, time.UTC)}
 	}
+	both := func(days int) [2]idcams.Expiration { return [2]idcams.Expiration{inDays(days), inDays(days)} }
 	never, none, unknown := idcams.Expiration{Known: true, Never: true}, idcams.Expiration{Known: true}, idcams.Expiration{}
 	for name, c := range map[string]struct {
-		// expiration dates of copies 1 and 2
-		expires     [2]idcams.Expiration
-		required    []recovery.RequiredRange
+		expires     [2]idcams.Expiration // of copies 1 and 2
+		needs       ranges
 		generations int64
 		severity    string // of the expected finding; empty if none is expected
 		text        string // part of the finding's text
 	}{
-		"one copy never expires":                  {[2]idcams.Expiration{never, inDays(-1)}, []recovery.RequiredRange{pageSetBackup("7")}, 1, "", ""},
-		"one copy has no expiration date":         {[2]idcams.Expiration{inDays(-1), none}, []recovery.RequiredRange{pageSetBackup("7")}, 1, "", ""},
-		"one copy's date is unknown":              {[2]idcams.Expiration{inDays(-1), unknown}, []recovery.RequiredRange{pageSetBackup("7")}, 1, "", ""},
-		"both copies have expired":                {[2]idcams.Expiration{inDays(-9), inDays(-8)}, []recovery.RequiredRange{pageSetBackup("7")}, 1, "critical", "expires on 2026-05-20;"},
-		"expires today, needed by a structure":    {[2]idcams.Expiration{inDays(0), inDays(0)}, []recovery.RequiredRange{structure}, 1, "critical", "until the next structure backup, about 2026-05-28 03:00"},
-		"expires tomorrow, needed by a structure": {[2]idcams.Expiration{inDays(1), inDays(1)}, []recovery.RequiredRange{structure}, 1, "", ""},
-		"expires before the next page set backup": {[2]idcams.Expiration{inDays(1), inDays(1)}, []recovery.RequiredRange{pageSetBackup("7")}, 1, "critical", "until 2 more page set backups are noted, about 2026-05-30 02:00"},
-		"expires before the backup after next":    {[2]idcams.Expiration{inDays(2), inDays(1)}, []recovery.RequiredRange{pageSetBackup("7")}, 1, "warning", "expires on 2026-05-30;"},
-		"expires after the backup after next":     {[2]idcams.Expiration{inDays(3), inDays(1)}, []recovery.RequiredRange{pageSetBackup("7")}, 1, "", ""},
-		"one newer backup exists":                 {[2]idcams.Expiration{inDays(2), inDays(2)}, []recovery.RequiredRange{pageSetBackup("7"), newerBackup}, 1, "warning", "note 8"},
-		"the range that is needed longer counts":  {[2]idcams.Expiration{inDays(1), inDays(1)}, []recovery.RequiredRange{structure, pageSetBackup("7")}, 1, "critical", "page set backup (note 7)"},
-		"needed indefinitely, expires in 7 days":  {[2]idcams.Expiration{inDays(7), inDays(7)}, []recovery.RequiredRange{pageSetBackup("7")}, 0, "warning", "for an unknown time"},
-		"needed indefinitely, expires in 8 days":  {[2]idcams.Expiration{inDays(8), inDays(8)}, []recovery.RequiredRange{pageSetBackup("7")}, 0, "", ""},
-		"needed by a structure and a restart":     {[2]idcams.Expiration{inDays(1), inDays(1)}, []recovery.RequiredRange{structure, restart}, 1, "critical", "restart"},
-		"the longer need comes first":             {[2]idcams.Expiration{inDays(1), inDays(1)}, []recovery.RequiredRange{pageSetBackup("7"), structure}, 1, "critical", "note 7"},
-		"needed by a restart":                     {[2]idcams.Expiration{inDays(1), inDays(1)}, []recovery.RequiredRange{restart, structure}, 1, "critical", "restart (CSQI024I) for an unknown time"},
+		"one copy never expires":                  {[2]idcams.Expiration{never, inDays(-1)}, ranges{backup}, 2, "", ""},
+		"one copy has no expiration date":         {[2]idcams.Expiration{inDays(-1), none}, ranges{backup}, 2, "", ""},
+		"one copy's date is unknown":              {[2]idcams.Expiration{inDays(-1), unknown}, ranges{backup}, 2, "", ""},
+		"both copies have expired":                {[2]idcams.Expiration{inDays(-9), inDays(-8)}, ranges{backup}, 2, "critical", "expires on 2026-05-20;"},
+		"expires today, needed by a structure":    {both(0), ranges{structure}, 2, "critical", "until the next structure backup, about 2026-05-28 03:00"},
+		"expires tomorrow, needed by a structure": {both(1), ranges{structure}, 2, "", ""},
+		"expires before the next page set backup": {both(1), ranges{backup}, 2, "critical", "until 2 more page set backups are noted, about 2026-05-30 02:00"},
+		"expires before the backup after next":    {[2]idcams.Expiration{inDays(2), inDays(1)}, ranges{backup}, 2, "warning", "expires on 2026-05-30;"},
+		"expires when it is the spare":            {[2]idcams.Expiration{inDays(3), inDays(1)}, ranges{backup}, 2, "", ""},
+		"a newer backup needs it too":             {both(2), ranges{backup, newerBackup}, 2, "warning", "note 8"},
+		"a newer backup begins after it":          {both(2), ranges{backup, laterBackup}, 2, "", ""},
+		"only a margin before the backup":         {both(0), ranges{laterBackup}, 2, "", ""},
+		"as many are kept as are noted":           {both(2), ranges{backup, newerBackup}, 0, "warning", "until 2 more"},
+		"the only noted backup is replaced":       {both(2), ranges{backup}, 0, "", ""},
+		"the range that is needed longer counts":  {both(1), ranges{structure, backup}, 2, "critical", "page set backup (note 7)"},
+		"needed by a restart":                     {both(2), ranges{restart, structure}, 2, "warning", "restart (CSQI024I) for an unknown time"},
 	} {
 		p := newPlanner(&zos.Group{Name: "QSG1", Now: mq.LocalTimestamp(zostest.Now), Observed: zostest.Now}, archives.Facts{},
 			newGroupRequest(t, recovery.Conservative, map[string]any{generationsSetting: c.generations}))
-		log := newRequiredLog(c.expires, c.required...)
-		found := p.expirationFindings(&log, p.estimateRangeEnds(&log))
-		plan := sdk.Plan{Findings: found}
+		log := newRequiredLog(c.expires, c.needs...)
+		plan := sdk.Plan{Findings: p.expirationFindings(&log, p.estimateNeeds(&log))}
 		if got := plantest.Severity(plan, finding.SegmentAtRisk); got != c.severity || !strings.Contains(plantest.Text(plan, finding.SegmentAtRisk), c.text) {
-			t.Errorf("%s: %q, want %q: %v", name, got, c.severity, found)
+			t.Errorf("%s: %q, want %q: %v", name, got, c.severity, plan.Findings)
+		}
+
+		log.Map.BSDS.Active[0] = []bsds.Log{*log.DataSets[0].Log}
+		if found := p.expirationFindings(&log, p.estimateNeeds(&log)); len(found) > 0 {
+			t.Errorf("%s, still in an active log: %v", name, found)
 		}
 	}
 }
 
-// A member's bootstrap data set (BSDS) lists at most MAXARCH archive logs and then
-// overwrites the oldest entry. A finding must name each member whose entries would be
-// overwritten while its oldest backup still needs those archive logs. Each case changes
-// the member that writes the fewest archive logs.
-func TestBSDSLifetimeTooShort(t *testing.T) {
-	quietest := func(g *zos.Group) *zos.Member {
-		quiet := &g.Members[0]
-		for i := range g.Members {
-			if logmap.ArchiveRateOf(&g.Members[i], g.Observed, day).PerHour < logmap.ArchiveRateOf(quiet, g.Observed, day).PerHour {
-				quiet = &g.Members[i]
-			}
-		}
-		return quiet
-	}
-	for name, c := range map[string]struct {
-		change func(m *zos.Member, g *zos.Group)
-		// The setting log_switches_per_day. A switch is an ARCHIVE LOG command, which
-		// creates an archive log even on an idle member.
-		switchesPerDay int64
-		severity       string
-	}{
-		"MAXARCH(1000)":              {func(*zos.Member, *zos.Group) {}, 1, ""},
-		"MAXARCH(10)":                {func(m *zos.Member, _ *zos.Group) { m.Log.Parameters["MAXARCH"] = "10" }, 1, "warning"},
-		"MAXARCH(10), many switches": {func(m *zos.Member, _ *zos.Group) { m.Log.Parameters["MAXARCH"] = "10" }, 48, "critical"},
-		"MAXARCH(10), an old backup": {func(m *zos.Member, g *zos.Group) {
-			m.Log.Parameters["MAXARCH"] = "10"
-			noteOldBackup(g, m.Name, 2*day)
-		}, 1, "critical"},
-		"MAXARCH above the BSDS capacity": {func(m *zos.Member, g *zos.Group) {
-			m.Log.Parameters["MAXARCH"] = "5000"
-			noteOldBackup(g, m.Name, 60*day)
-		}, 1, "critical"},
-		"idle member, one switch a day": {func(m *zos.Member, g *zos.Group) {
-			m.Log.Parameters["MAXARCH"] = "10"
-			makeIdle(m)
-			noteOldBackup(g, m.Name, 6*day)
-		}, 1, "warning"},
-		"idle member, two switches a day": {func(m *zos.Member, g *zos.Group) {
-			m.Log.Parameters["MAXARCH"] = "10"
-			makeIdle(m)
-			noteOldBackup(g, m.Name, 6*day)
-		}, 2, "critical"},
-		"idle member, no switches": {func(m *zos.Member, g *zos.Group) {
-			m.Log.Parameters["MAXARCH"] = "10"
-			makeIdle(m)
-			noteOldBackup(g, m.Name, 6*day)
-		}, 0, ""},
-	} {
-		g := healthyGroup(t)
-		quiet := quietest(g)
-		c.change(quiet, g)
-		p := newPlanner(g, archives.Facts{}, newGroupRequest(t, recovery.Conservative, map[string]any{switchesPerDaySetting: c.switchesPerDay}))
-		var plan sdk.Plan
-		for _, m := range g.Members {
-			plan.Findings = append(plan.Findings, p.bsdsLifetimeFindings(m.Name, p.estimateBSDSLifetime(m.Name))...)
-		}
-		got, text := plantest.Severity(plan, finding.SegmentAtRisk), plantest.Text(plan, finding.SegmentAtRisk)
-		// If a finding is expected, there must be exactly one, and it must name the
-		// changed member.
-		if got != c.severity || strings.Count(text, "the BSDS holds") != min(len(got), 1) || got != "" && !strings.Contains(text, "QSG1: "+quiet.Name+": the BSDS holds ") {
-			t.Errorf("%s: %q, want %q: %s", name, got, c.severity, text)
-		}
-	}
-	g := healthyGroup(t)
-	delete(g.Members[0].Log.Parameters, "MAXARCH")
-	plan := planGroup(t, g, newGroupRequest(t, recovery.Conservative, nil))
-	if text := plantest.Text(plan, finding.NotChecked); !strings.Contains(text, "QMA1: cannot estimate how long") || !strings.Contains(text, "MAXARCH") {
-		t.Errorf("without MAXARCH: %v", plan.Findings)
-	}
-}
-
-// A burst counts as the entries that it used. A BSDS that will soon overwrite a needed entry
-// is critical, however little time it covers.
+// A BSDS of 500 entries is reported if it overwrites one before the backup that needs it is
+// replaced. A burst counts as the entries that it used.
 func TestBSDSRoom(t *testing.T) {
 	type phase struct {
 		logs int
@@ -321,21 +246,26 @@ func TestBSDSRoom(t *testing.T) {
 	}
 	quiet := phase{4, 10 * day}
 	for name, c := range map[string]struct {
-		phases    []phase // oldest first; the last ends now
-		backupAge time.Duration
-		want      string
+		phases              []phase // oldest first; the last ends now
+		backupAge, interval time.Duration
+		switchesPerDay      int64
+		want                string
 	}{
-		"three logs in ten minutes":          {[]phase{quiet, {1, 5 * day}, {2, 5 * time.Minute}}, 5 * day, ""},
-		"a batch job, monthly backups":       {[]phase{quiet, {60, time.Minute}}, 30 * day, ""},
-		"a young member's first three logs":  {[]phase{{3, 3 * time.Minute}}, 10 * time.Minute, ""},
-		"a young member at a moderate rate":  {[]phase{{60, 10 * time.Minute}}, 10 * time.Hour, ""},
-		"a young and busy member":            {[]phase{{60, time.Minute}}, time.Hour, "critical"},
-		"a full BSDS that covers 17 hours":   {[]phase{{500, 2 * time.Minute}}, time.Hour, "critical"},
-		"a quiet member that became busy":    {[]phase{quiet, {260, time.Minute}}, 5 * day, "critical"},
-		"half of the entries are needed":     {[]phase{{500, time.Hour}}, 11 * day, "warning"},
-		"less than a day's entries are left": {[]phase{{500, time.Hour}}, 20 * day, "critical"},
-		"a needed entry was overwritten":     {[]phase{{500, time.Hour}}, 30 * day, "critical"},
-		"a full BSDS with a recent backup":   {[]phase{{500, time.Hour}}, 2 * day, ""},
+		"three logs in ten minutes":          {[]phase{quiet, {1, 5 * day}, {2, 5 * time.Minute}}, 5 * day, 7 * day, 1, ""},
+		"a batch job, monthly backups":       {[]phase{quiet, {60, time.Minute}}, 20 * day, 30 * day, 1, ""},
+		"a young member's first three logs":  {[]phase{{3, 3 * time.Minute}}, 10 * time.Minute, day, 1, ""},
+		"a young member at a moderate rate":  {[]phase{{60, 10 * time.Minute}}, 10 * time.Hour, day, 1, ""},
+		"a young and busy member":            {[]phase{{60, time.Minute}}, time.Hour, day, 1, "critical"},
+		"a full BSDS that covers 17 hours":   {[]phase{{500, 2 * time.Minute}}, time.Hour, day, 1, "critical"},
+		"the same, with backups twice a day": {[]phase{{500, 2 * time.Minute}}, time.Hour, 12 * time.Hour, 1, ""},
+		"a quiet member that became busy":    {[]phase{quiet, {260, time.Minute}}, 5 * day, 7 * day, 1, "critical"},
+		"half are needed, for three days":    {[]phase{{500, time.Hour}}, 11 * day, 14 * day, 1, ""},
+		"half are needed, for three weeks":   {[]phase{{500, time.Hour}}, 11 * day, 30 * day, 1, "warning"},
+		"less than a day's entries are left": {[]phase{{500, time.Hour}}, 20 * day, 30 * day, 1, "critical"},
+		"the next backup is overdue":         {[]phase{{500, time.Hour}}, 20 * day, 7 * day, 1, "critical"},
+		"a full BSDS with a recent backup":   {[]phase{{500, time.Hour}}, 2 * day, 7 * day, 1, ""},
+		"an idle member":                     {[]phase{quiet}, 15 * day, 60 * day, 1, ""},
+		"an idle member, hourly switches":    {[]phase{quiet}, 15 * day, 60 * day, 24, "warning"},
 	} {
 		report := &bsds.Report{}
 		log := archives.Log{Member: "QMA1"}
@@ -345,43 +275,66 @@ func TestBSDSRoom(t *testing.T) {
 		}
 		for _, phase := range c.phases {
 			for range phase.logs {
-				start, _ := bsds.NewRBA(uint64(len(report.Archive[0])+1)*0x1000, bsds.Width6)
-				end, _ := start.Add(0xFFF)
-				report.Archive[0] = append(report.Archive[0], bsds.Log{Start: start, End: end, StartTime: at, EndTime: at.Add(phase.each)})
+				start := (len(report.Archive[0]) + 1) * 0x1000
+				report.Archive[0] = append(report.Archive[0], bsds.Log{Start: rbaOf(start), End: rbaOf(start + 0xFFF), StartTime: at, EndTime: at.Add(phase.each)})
 				at = at.Add(phase.each)
-				if log.NeededFrom == 0 && zostest.Now.Sub(at) < c.backupAge {
-					log.NeededFrom = recovery.Position(start.Value())
+				if log.Needs == nil && zostest.Now.Sub(at) < c.backupAge {
+					log.Needs = []recovery.RequiredRange{{Kind: recovery.PageSet, Origin: recovery.OriginNote, From: recovery.Position(start)}}
 				}
 			}
 		}
 		member := zos.Member{Name: "QMA1", Status: zos.MemberActive, BSDS: report}
 		member.Log.Parameters = zos.Parameters{"MAXARCH": "500"}
+		log.Map = logmap.New(&member)
 		g := &zos.Group{Name: "QSG1", Observed: zostest.Now, Members: []zos.Member{member}}
 		noteOldBackup(g, "QMA1", c.backupAge)
-		p := newPlanner(g, archives.Facts{}, newGroupRequest(t, recovery.Conservative, nil))
-		found := p.bsdsFindings(&log, p.estimateBSDSLifetime("QMA1"))
-		if name == "a needed entry was overwritten" && !found[0].BlocksDeletion {
-			t.Errorf("%s: deletion is not blocked", name)
+		settings := map[string]any{pageSetIntervalSetting: c.interval, switchesPerDaySetting: c.switchesPerDay}
+		p := newPlanner(g, archives.Facts{}, newGroupRequest(t, recovery.Conservative, settings))
+		found := p.bsdsFindings(&log, p.estimateNeeds(&log), p.estimateBSDSLifetime("QMA1"))
+		if got := plantest.Severity(sdk.Plan{Findings: found}, finding.SegmentAtRisk); got != c.want || len(found) > 1 || got != "" && found[0].BlocksDeletion {
+			t.Errorf("%s: %q, want %q without a block: %v", name, got, c.want, found)
 		}
-		if got := plantest.Severity(sdk.Plan{Findings: found}, finding.SegmentAtRisk); got != c.want || len(found) > 1 {
-			t.Errorf("%s: %q, want %q: %v", name, got, c.want, found)
-		}
+	}
+
+	g := healthyGroup(t)
+	delete(g.Members[0].Log.Parameters, "MAXARCH")
+	plan := planGroup(t, g, newGroupRequest(t, recovery.Conservative, nil))
+	if text := plantest.Text(plan, finding.NotChecked); !strings.Contains(text, "QMA1: cannot estimate how long") || !strings.Contains(text, "MAXARCH") {
+		t.Errorf("without MAXARCH: %v", plan.Findings)
 	}
 }
 
-// A busy member's BSDS has room if the next page set backup releases entries in time.
-func TestOldestBackupEnds(t *testing.T) {
-	g := &zos.Group{Observed: zostest.Now}
-	noteOldBackup(g, "QMA1", 20*time.Hour)
-	for _, c := range []struct {
-		generations int64
-		interval    time.Duration
-		ends        bool
-	}{{1, day, true}, {0, day, false}, {2, day, false}, {1, 12 * time.Hour, false}} {
-		settings := map[string]any{generationsSetting: c.generations, pageSetIntervalSetting: c.interval}
-		p := newPlanner(g, archives.Facts{}, newGroupRequest(t, recovery.Aggressive, settings))
-		if got := p.untilOldestBackupEnds("QMA1"); (got < day) != c.ends {
-			t.Errorf("%+v: the backup ends in %s", c, got)
+// A task that is allowed to delete warns if the archive parameters never let it.
+func TestNeverPruned(t *testing.T) {
+	retain := func(days int) func(*idcams.NonVSAM) {
+		return func(e *idcams.NonVSAM) { e.Expiration.Day = e.Creation.AddDate(0, 0, days) }
+	}
+	for name, c := range map[string]struct {
+		change  func(*idcams.NonVSAM)
+		maxArch string
+		warns   bool
+	}{
+		"no retention":                    {func(*idcams.NonVSAM) {}, "1000", false},
+		"a month":                         {retain(30), "1000", false},
+		"a month, longer than the BSDS":   {retain(30), "24", true},
+		"9999 days":                       {retain(9999), "1000", true},
+		"for ever":                        {func(e *idcams.NonVSAM) { e.Expiration.Never = true }, "1000", true},
+		"only the second copy for ever":   {func(e *idcams.NonVSAM) { e.Expiration.Never = strings.Contains(e.Name, "ARC2") }, "1000", false},
+		"for ever, but not the newer one": {func(e *idcams.NonVSAM) { e.Expiration.Never = !strings.HasSuffix(e.Name, "24") }, "1000", false},
+	} {
+		for _, optedIn := range [][]sdk.Kind{nil, {sdk.KindDelete}} {
+			g := healthyGroup(t)
+			forEachCatalogEntry(g, c.change)
+			g.Members[0].Log.Parameters["MAXARCH"] = c.maxArch
+			request := newGroupRequest(t, recovery.Conservative, nil)
+			request.OptedIn = optedIn
+			plan := planGroup(t, g, request)
+			warns := slices.ContainsFunc(plan.Findings, func(f finding.Finding) bool {
+				return f.Code == finding.DeletionSkipped && f.Severity == finding.Warning && strings.Contains(f.Message, "ARCRETN(")
+			})
+			if warns != (c.warns && optedIn != nil) {
+				t.Errorf("%s, opted in to %v: %v", name, optedIn, plan.Findings)
+			}
 		}
 	}
 }
@@ -439,16 +392,6 @@ func noteOldBackup(g *zos.Group, member string, ago time.Duration) {
 	g.Notes = append(g.Notes, agentstate.Note{On: member, ID: "99", Kind: agentstate.PageSetBackup, At: g.Observed.Add(-ago)})
 }
 
-// makeIdle moves a member's archive logs a week into the past.
-func makeIdle(m *zos.Member) {
-	for logCopy := range m.BSDS.Archive {
-		for i := range m.BSDS.Archive[logCopy] {
-			log := &m.BSDS.Archive[logCopy][i]
-			log.StartTime, log.EndTime = log.StartTime.Add(-7*day), log.EndTime.Add(-7*day)
-		}
-	}
-}
-
 // Each check must reach the plan, also for the last member.
 func TestRisksOfLastMember(t *testing.T) {
 	for want, change := range map[string]func(*zos.Group, *zos.Member){
@@ -457,16 +400,13 @@ func TestRisksOfLastMember(t *testing.T) {
 		},
 		"may expire too early": func(g *zos.Group, m *zos.Member) {
 			for i, entry := range m.Archives.NonVSAM {
-				if strings.HasSuffix(entry.Name, "A0000019") {
+				if strings.HasSuffix(entry.Name, "A0000020") {
 					m.Archives.NonVSAM[i].Expiration.Day = g.Now.Truncate(day)
 				}
 			}
 		},
-		"backup of CSQSYSAPPL": func(g *zos.Group, m *zos.Member) {
-			m.Log.Parameters["MAXARCH"] = "100"
-			g.Structures[2].Backup.EndedAt.Time = g.Now.Add(-9 * day)
-		},
-		"full and not offloaded": func(_ *zos.Group, m *zos.Member) { m.Log.ToOffload = m.Log.Total },
+		"a needed entry is overwritten": func(_ *zos.Group, m *zos.Member) { m.Log.Parameters["MAXARCH"] = "10" },
+		"full and not offloaded":        func(_ *zos.Group, m *zos.Member) { m.Log.ToOffload = m.Log.Total },
 	} {
 		g := healthyGroup(t)
 		change(g, &g.Members[2])

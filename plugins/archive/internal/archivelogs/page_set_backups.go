@@ -3,7 +3,6 @@ package archivelogs
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 	"time"
@@ -20,9 +19,20 @@ const (
 	maxAgeLimit     = 45 * day // allows monthly backups
 )
 
-// pageSetInterval returns the interval between page set backups that forecasts assume.
-func (p *planner) pageSetInterval() time.Duration {
-	return cmp.Or(p.request.Config.Duration(pageSetIntervalSetting), day)
+// nextPageSetBackup estimates the time until a member's next page set backup, and the interval
+// between its backups. One that is overdue is expected within a day.
+func (p *planner) nextPageSetBackup(member string) (untilNext, interval time.Duration) {
+	backups := p.pageSetBackupTimes(member)
+	if len(backups) == 0 {
+		return day, day
+	}
+	usual, _ := usualInterval(backups)
+	interval = cmp.Or(p.request.Config.Duration(pageSetIntervalSetting), usual, day)
+	untilNext = backups[0].Add(interval).Sub(p.group.Observed)
+	if untilNext <= 0 {
+		untilNext = min(interval, day)
+	}
+	return untilNext, interval
 }
 
 // latePageSetFindings reports the members whose newest page set backup is too old. They
@@ -102,21 +112,4 @@ func usualInterval(backups []time.Time) (time.Duration, bool) {
 	}
 	slices.Sort(intervals)
 	return intervals[len(intervals)/2], true
-}
-
-// untilOldestBackupEnds returns the time until the next page set backup of a member is due
-// and, because of page_set_generations, replaces the oldest. If that is not to be expected,
-// it returns the longest duration.
-func (p *planner) untilOldestBackupEnds(member string) time.Duration {
-	maxBackups := backupRules(p.request).MaxBackups()
-	_, noted := p.group.PageSetNotes(member, maxBackups)
-	backups := p.pageSetBackupTimes(member)
-	if maxBackups == 0 || noted < maxBackups || len(backups) == 0 {
-		return math.MaxInt64
-	}
-	due := backups[0].Add(p.pageSetInterval())
-	if !due.After(p.group.Observed) {
-		return math.MaxInt64
-	}
-	return due.Sub(p.group.Observed)
 }

@@ -2,7 +2,6 @@ package archivelogs
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
@@ -50,7 +49,7 @@ func buildPlan(group *zos.Group, facts archives.Facts, request sdk.Request) sdk.
 }
 
 // planner holds the observed group and the decisions made for one plan. Each member has
-// one log. The slices facts.Logs, rangeEnds, bsdsLifetimes and decision.Managers all have
+// one log. The slices facts.Logs, needs, bsdsLifetimes and decision.Managers all have
 // one element per member, in the same order.
 type planner struct {
 	group   *zos.Group
@@ -58,7 +57,7 @@ type planner struct {
 	request sdk.Request
 
 	findings      []finding.Finding // findings that are raised before the decision
-	rangeEnds     []rangeEnds       // when each part of the log that a recovery needs is expected to stop being needed
+	needs         []needs           // what the site relies on, and for how long
 	bsdsLifetimes []bsdsLifetime    // how long the bootstrap data set (BSDS) keeps an archive log entry
 	decision      recovery.Decision // the verdict for every data set
 	logCopy       int               // which of the two log copies (1 or 2) this run prunes; 0 if none
@@ -68,8 +67,8 @@ func newPlanner(group *zos.Group, facts archives.Facts, request sdk.Request) *pl
 	return &planner{group: group, facts: facts, request: request}
 }
 
-// collectFindings gathers the findings that precede the decision, and fills p.rangeEnds
-// and p.bsdsLifetimes. A critical finding blocks all deletion.
+// collectFindings gathers the findings that precede the decision, and fills p.needs
+// and p.bsdsLifetimes. Those of this package are forecasts and advice, and block nothing.
 func (p *planner) collectFindings() {
 	addNew := func(findings []finding.Finding) {
 		for _, f := range findings { // group-wide findings are repeated in every log
@@ -83,22 +82,27 @@ func (p *planner) collectFindings() {
 	addNew(p.facts.Blocking)
 	for i := range p.facts.Logs {
 		log := &p.facts.Logs[i]
-		p.rangeEnds = append(p.rangeEnds, p.estimateRangeEnds(log))
+		p.needs = append(p.needs, p.estimateNeeds(log))
 		p.bsdsLifetimes = append(p.bsdsLifetimes, p.estimateBSDSLifetime(log.Member))
 		addNew(log.Inventory.Findings)
 		p.findings = append(p.findings, p.unitOfWorkFindings(log.Member)...)
-		p.findings = append(p.findings, p.catalogFindings(log)...)
-		p.findings = append(p.findings, p.expirationFindings(log, p.rangeEnds[i])...)
-		p.findings = append(p.findings, p.bsdsFindings(log, p.bsdsLifetimes[i])...)
+		p.findings = append(p.findings, p.catalogFindings(log, p.needs[i], p.bsdsLifetimes[i])...)
+		p.findings = append(p.findings, p.expirationFindings(log, p.needs[i])...)
+		p.findings = append(p.findings, p.bsdsFindings(log, p.needs[i], p.bsdsLifetimes[i])...)
 	}
 	p.findings = append(p.findings, p.latePageSetFindings()...)
+	p.findings = append(p.findings, p.neverPrunedFindings()...)
 	if p.request.Retention.MinAge > 0 {
 		p.findings = append(p.findings, p.newFinding(finding.NotChecked,
 			"min_age = %s blocks all deletion: on z/OS, mqhk does not record when an archive log stopped being needed", p.request.Retention.MinAge))
 	}
 }
 
-// unitOfWorkFindings reports a unit of work that is older than all active logs.
+// longUnitAge is the age from which a unit of work counts as long-running. A busy member with
+// few active logs can fill all of them in minutes.
+const longUnitAge = time.Hour
+
+// unitOfWorkFindings reports a long-running unit of work that is older than all active logs.
 func (p *planner) unitOfWorkFindings(member string) []finding.Finding {
 	m, ok := p.group.Member(member)
 	if !ok || m.BSDS == nil || !m.Usage.Unit.From.Known() || m.Usage.Unit.From.Zero() {
@@ -110,22 +114,16 @@ func (p *planner) unitOfWorkFindings(member string) []finding.Finding {
 			return nil
 		}
 	}
+	isRecent := func(e bsds.Entry) bool { return p.group.Observed.Sub(e.Log.EndTime).Abs() < longUnitAge }
+	if slices.ContainsFunc(m.BSDS.Containing(unit.From), isRecent) {
+		return nil
+	}
 	return []finding.Finding{p.newFinding(finding.RestartPointNotMoving, "%s: a unit of work needs the archive logs from RBA %s", m.Name, unit.From).About(m.Name).
 		WithRemedy("Find it with `DISPLAY CONN(*) UOWLOGDA UOWLOGTI` or `DISPLAY THREAD(*) TYPE(INDOUBT)` on that member, and end or resolve it.")}
 }
 
 func (p *planner) newFinding(code finding.Code, format string, args ...any) finding.Finding {
 	return finding.ForTarget(p.group.Name, code, format, args...)
-}
-
-// findingWithSeverity is like newFinding but overrides the code's default severity. Its
-// critical findings mean that needed logs are being lost, so they also block deletion.
-func (p *planner) findingWithSeverity(severity finding.Severity, code finding.Code, format string, args ...any) finding.Finding {
-	f := p.newFinding(code, "%s", fmt.Sprintf(format, args...))
-	if severity == finding.Critical {
-		return f.Blocking()
-	}
-	return f.WithSeverity(severity)
 }
 
 // migrates reports whether unneeded data sets are moved to secondary storage by DFSMShsm,
@@ -153,15 +151,15 @@ func Fields() []schema.Field {
 				"whose note has not ended. All strategies except aggressive keep the log for one more."},
 		{Name: pageSetIntervalSetting, Kind: schema.Duration, Default: time.Duration(0), Min: 0, Max: int64(366 * day),
 			Doc: "z/OS: interval between page set backups. A newest backup older than twice the interval is a warning. " +
-				"With 0, that age follows from the notes, and the estimate of how long archive logs are needed assumes a day."},
+				"With 0, the interval follows from the notes."},
 		{Name: structureIntervalSetting, Kind: schema.Duration, Default: time.Hour, Min: int64(time.Minute), Max: int64(day),
 			Doc: "z/OS: interval between structure backups (the interval of " +
 				"cfbackup). Used to estimate how long archive logs are needed."},
 		{Name: deleteCopySetting, Kind: schema.Int, Default: int64(0), Min: 0, Max: bsds.Copies,
 			Doc: "z/OS: the archive log copy (1 or 2) to prune. 0 selects the copy with more " +
 				"eligible data sets, or copy 2 in a tie. A run never prunes both."},
-		{Name: switchesPerDaySetting, Kind: schema.Int, Default: int64(1), Min: 0, Max: 24 * 60,
-			Doc: "z/OS: number of ARCHIVE LOG commands that the site's jobs issue per member and day, " +
-				"including those for cfbackup recovery sets. Added to the observed archive rate."},
+		{Name: switchesPerDaySetting, Kind: schema.Int, Default: int64(0), Min: 0, Max: 24 * 60,
+			Doc: "z/OS: number of ARCHIVE LOG commands per member and day that the BSDS does not show yet, " +
+				"such as those of a new job. Added to the observed archive rate."},
 	}
 }

@@ -77,7 +77,7 @@ func (p *planner) objects() []sdk.Object {
 	}
 	summary.Verdict = p.verdict(pruned)
 	summary.Reason = "mqhk runs the statements only if the task opts in (allow); --format script prints them as jobs"
-	if i := slices.IndexFunc(p.findings, func(f finding.Finding) bool { return f.BlocksDeletion }); i >= 0 {
+	if i := slices.IndexFunc(p.findings, func(f finding.Finding) bool { return f.BlocksDeletion }); i >= 0 && pruned.count == 0 {
 		summary.Reason = recovery.BlockedPrefix + p.findings[i].Message
 	}
 	attrs := attributeMap(summary.Attributes)
@@ -143,10 +143,8 @@ func (p *planner) logObject(logIndex int, pruned, unneeded dataSetCount) sdk.Obj
 			rbaWidth = addInventoryAttributes(attrs, m.BSDS)
 		}
 	}
-	// rangeEnds has an element for each range of the log that a recovery requires, oldest
-	// first.
-	if len(p.rangeEnds[logIndex]) > 0 {
-		oldest := p.rangeEnds[logIndex][0].required
+	if len(log.Inventory.Required) > 0 {
+		oldest := slices.MinFunc(log.Inventory.Required, func(a, b recovery.RequiredRange) int { return cmp.Compare(a.From, b.From) })
 		attrs.add("needed_from", formatRBA(oldest.From, rbaWidth))
 		attrs.add("needed_by", describeRange(oldest))
 	} else {
