@@ -169,8 +169,12 @@ func (g *zosGroup) shortenRetention(_ *rand.Rand) bool {
 	return true
 }
 
-// stopPageSetJob lets the job miss at least four daily backups or two weekly ones.
+// stopPageSetJob lets the job miss at least four daily backups or two weekly ones. A single note
+// does not show how often the job runs.
 func (g *zosGroup) stopPageSetJob(r *rand.Rand) bool {
+	if g.pageSets.noted == 1 {
+		return false
+	}
 	pause := max(4*zosDay, 2*g.pageSets.cycle) + between(r, time.Hour, 3*zosDay)
 	g.pageSets.latest = g.pageSets.latest.Add(-pause).Truncate(time.Second)
 	g.writeLogs()

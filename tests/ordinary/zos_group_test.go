@@ -47,6 +47,7 @@ type zosArchiving struct {
 	retention    int      // ARCRETN
 	catalog      bool
 	timeStamp    string
+	neverExpires bool // the catalog shows ARCRETN(9999) as 9999.999 instead of a date
 	sharedPrefix bool // all members have the same ARCPFX1 and ARCPFX2
 
 	migratesAfter    time.Duration // when DFSMShsm migrates a data set on disk; 0 for never
@@ -94,6 +95,7 @@ type zosStructure struct {
 	backup      *zosBackup    // the last complete one, or nil
 	runningFor  time.Duration // for STATUS(INBACKUP)
 	dataSets    *zosSMDS      // nil without OFFLOAD(SMDS)
+	unusedBy    *zosMember    // has never connected to the structure, so has no SMDS; may be nil
 }
 
 type zosBackup struct {
@@ -245,6 +247,9 @@ func (g *zosGroup) drawStructures(r *rand.Rand) {
 		if s.level == 5 && hasSMDS && s.status != "NOTFOUND" {
 			s.dataSets = drawZOSSMDS(r)
 		}
+		if m := oneOf(r, g.members...); m != writer && m != g.backupMember && chance(r, 30) {
+			s.unusedBy = m
+		}
 		g.structures = append(g.structures, s)
 	}
 	if m := g.backupMember; m != nil {
@@ -298,6 +303,7 @@ func (g *zosGroup) drawRetention(r *rand.Rand) {
 	if a.retention == 0 && slices.Contains(a.units, "TAPE") { // the tape would be free at once
 		a.retention = zosMaxARCRETN
 	}
+	a.neverExpires = chance(r, 50)
 }
 
 // writeLogs gives each member a log that begins before its first page set backup.

@@ -52,7 +52,7 @@ type zosNeed int
 
 const (
 	zosNeeded   zosNeed = iota
-	zosOptional         // only the spare backup needs it, and that has lost other log
+	zosOptional         // only the spare backup could need it, and that has no note or has lost other log
 	zosUnneeded
 )
 
@@ -151,8 +151,12 @@ func (g *zosGroup) firstKept(m *zosMember) (may, must int) {
 			return 0, 0
 		}
 	}
-	if len(backups) == g.pageSets.kept {
+	switch {
+	case len(backups) > g.pageSets.kept:
+	case g.pageSets.endsNotes: // the site has discarded no backup yet
 		return must, must
+	default: // the spare is older than the first note
+		return 0, must
 	}
 	spare := m.indexAt(m.restartPoint(backups[g.pageSets.kept]))
 	may = min(must, max(spare-earlierLogs, 0))

@@ -161,12 +161,13 @@ func (w *zosWriter) failure(s *zosStructure) string {
 func (w *zosWriter) structureStates() {
 	var definitions, connections []string
 	states := []string{"CFSTATUS(CSQ_ADMIN) TYPE(SUMMARY) CFTYPE(ADMIN) STATUS(ACTIVE) OFFLDUSE(NONE) SIZEMAX(32256) SIZEUSED(2) ENTSMAX(12000) ENTSUSED(240)" + zosNoFailure}
-	connect := func(name, status string) {
+	connect := func(name string, isConnected func(*zosMember) bool) {
 		for _, m := range w.running() {
+			status := zosChoose(isConnected(m), "ACTIVE", "NONE")
 			connections = append(connections, fmt.Sprintf("CFSTATUS(%s) TYPE(CONNECT) QMNAME(%s) SYSNAME(MVSA) STATUS(%s)%s", name, m.name, status, zosNoFailure))
 		}
 	}
-	connect("CSQ_ADMIN", "ACTIVE")
+	connect("CSQ_ADMIN", (*zosMember).isRunning)
 	for _, s := range w.structures {
 		definition := fmt.Sprintf("CFSTRUCT(%s) DESCR( ) CFLEVEL(%d) RECOVER(%s)", s.name, s.level, zosYesNo(s.recoverable))
 		if d := s.dataSets; d != nil {
@@ -183,7 +184,7 @@ func (w *zosWriter) structureStates() {
 		}
 		states = append(states, fmt.Sprintf("CFSTATUS(%s) TYPE(SUMMARY) CFTYPE(APPL) STATUS(%s) OFFLDUSE(%s) %s%s",
 			s.name, s.status, zosChoose(s.dataSets != nil, "SMDS", "NONE"), usage, w.failure(s)))
-		connect(s.name, zosChoose(s.status == "NOTFOUND" || s.status == "FAILED", "NONE", "ACTIVE"))
+		connect(s.name, func(m *zosMember) bool { return s.status != "NOTFOUND" && s.status != "FAILED" && m != s.unusedBy })
 	}
 	w.objects("DISPLAY CFSTRUCT(*) ALL", "CFSTRUCT", definitions)
 	w.objects("DISPLAY CFSTATUS(*) TYPE(SUMMARY)", "CFSTATUS", states)
@@ -205,7 +206,7 @@ func (w *zosWriter) structureBackups() {
 		}
 		var logs []string
 		for _, m := range w.members {
-			if m.until.After(b.start) {
+			if m.until.After(b.start) && m != s.unusedBy {
 				logs = append(logs, m.name)
 			}
 		}
@@ -237,15 +238,19 @@ func (w *zosWriter) dataSets() {
 	for _, s := range w.withSMDS() {
 		var definitions []string
 		for _, owner := range w.members {
-			states = append(states, fmt.Sprintf("CFSTATUS(%s) TYPE(SMDS) SMDS(%s) STATUS(ACTIVE) ACCESS(ENABLED) RCVTIME( ) RCVDATE( )%s", s.name, owner.name, zosNoFailure))
+			states = append(states, fmt.Sprintf("CFSTATUS(%s) TYPE(SMDS) SMDS(%s) STATUS(%s) ACCESS(ENABLED) RCVTIME( ) RCVDATE( )%s",
+				s.name, owner.name, zosChoose(owner == s.unusedBy, "NOTFOUND", "ACTIVE"), zosNoFailure))
 			definitions = append(definitions, fmt.Sprintf("SMDS(%s) CFSTRUCT(%s) DSBUFS(DEFAULT) DSEXPAND(DEFAULT)", owner.name, s.name))
 		}
 		w.objects("DISPLAY SMDS(*) CFSTRUCT("+s.name+") ALL", "SMDS", definitions)
 		w.routed("DISPLAY SMDSCONN(*) CFSTRUCT("+s.name+")", func(m *zosMember) []string {
 			var connections []string
 			for _, owner := range w.members {
-				connections = append(connections, fmt.Sprintf("SMDSCONN(%s) CFSTRUCT(%s) OPENMODE(%s) STATUS(OPEN) AVAIL(NORMAL) EXPANDST(NORMAL)",
-					owner.name, s.name, zosChoose(owner == m, "UPDATE", "READONLY")))
+				state := "OPENMODE(" + zosChoose(owner == m, "UPDATE", "READONLY") + ") STATUS(OPEN)"
+				if m == s.unusedBy || owner == s.unusedBy {
+					state = "OPENMODE(NONE) STATUS(CLOSED)"
+				}
+				connections = append(connections, fmt.Sprintf("SMDSCONN(%s) CFSTRUCT(%s) %s AVAIL(NORMAL) EXPANDST(NORMAL)", owner.name, s.name, state))
 			}
 			return zosObjects(m, "SMDSCONN", connections)
 		})
@@ -265,6 +270,9 @@ func (w *zosWriter) dataSetUsage(m *zosMember) []string {
 		"structure     size  Total In use  Saved   Empty  saved    free  rate",
 	}
 	for _, s := range w.withSMDS() {
+		if m == s.unusedBy {
+			continue
+		}
 		d := s.dataSets
 		blocks := d.bytes() / (d.blockKB << 10)
 		used := ((blocks-1)*d.usedPercent + 99) / 100
@@ -277,8 +285,14 @@ func (w *zosWriter) dataSetUsage(m *zosMember) []string {
 func (w *zosWriter) dataSetCatalog() {
 	w.line(">>> IDCAMS QSG1: LISTCAT")
 	w.listingHeader()
+	code := 0
 	for _, s := range w.withSMDS() {
 		for _, m := range w.members {
+			name := fmt.Sprintf("MQ.%s.%.8s.SMDS", m.name, s.name)
+			if m == s.unusedBy {
+				code = w.notFound(name)
+				continue
+			}
 			w.line(`CLUSTER ------- %[1]s
       IN-CAT --- UCAT.MQ
       ASSOCIATIONS
@@ -298,10 +312,10 @@ func (w *zosWriter) dataSetCatalog() {
         SPACE-SEC------------100
       VOLUME
         VOLSER------------MQS001     PHYREC-SIZE---------4096     HI-A-RBA------%[2]d     EXTENT-NUMBER----------1
-        VOLFLAG------------PRIME     TRACKS/CA-------------15`, fmt.Sprintf("MQ.%s.%.8s.SMDS", m.name, s.name), s.dataSets.bytes(), s.dataSets.cylinders)
+        VOLFLAG------------PRIME     TRACKS/CA-------------15`, name, s.dataSets.bytes(), s.dataSets.cylinders)
 		}
 	}
-	w.line("IDC0001I FUNCTION COMPLETED, HIGHEST CONDITION CODE WAS 0")
+	w.line("IDC0001I FUNCTION COMPLETED, HIGHEST CONDITION CODE WAS %d", code)
 }
 
 func (m *zosMember) activeName(logCopy, index int) string {
@@ -397,12 +411,16 @@ func (w *zosWriter) archiveParameters(m *zosMember) []string {
 // logMap writes the report of CSQJU004.
 func (w *zosWriter) logMap(m *zosMember) {
 	checkpoint := m.until.Add(-m.checkpointAge)
+	written := m.until
+	if m.isRunning() && checkpoint.After(m.current().from) { // the BSDS is updated only now and then
+		written = checkpoint.Add(time.Second)
+	}
 	w.line(">>> JOB %s: CSQJU004", m.name)
 	w.line(" *  LOG MAP OF THE BSDS DATA SET BELONGING TO QMGR '%s' OF GROUP 'QSG1'  *", m.name)
 	w.line("     LOG MAP OF BSDS DATA SET COPY 1, DSN=MQ.%s.BSDS01", m.name)
 	w.line("     BSDS VERSION 2")
 	w.line("     LTIME INDICATES LOCAL TIME, ALL OTHER TIMES ARE GMT.")
-	w.line("       HIGHEST RBA WRITTEN     %016X  %s", m.current().last, zosGMT(m.until))
+	w.line("       HIGHEST RBA WRITTEN     %016X  %s", m.rbaAt(written), zosGMT(written))
 	for logCopy := range 2 {
 		w.logSection("ACTIVE", logCopy)
 		if logCopy < w.archiving.activeCopies {
@@ -455,13 +473,24 @@ func (w *zosWriter) archiveLogs(m *zosMember, logCopy int) {
 	if len(listed) == 0 {
 		w.line(" NO ARCHIVE DATA SETS DEFINED FOR THIS COPY")
 	}
-	for _, a := range listed {
+	// "How long do I need to keep archive logs": in a full BSDS, a new entry overlays the oldest.
+	oldest := 0
+	if len(listed) == w.archiving.maxArchives {
+		oldest = len(listed) - m.archived()%len(listed)
+	}
+	for _, a := range slices.Concat(listed[oldest:], listed[:oldest]) {
 		w.logEntry(a.zosLog, a.name, fmt.Sprintf("VOL=%s UNIT=%s CATALOGUED=%s", zosChoose(a.isOnTape(), "T00017", "MQA001"), a.unit, zosYesNo(a.isCatalogued)))
 	}
 }
 
 func (w *zosWriter) listingHeader() {
 	w.line("IDCAMS  SYSTEM SERVICES%43sTIME: %s     PAGE      1", "", w.now.Format("15:04:05        01/02/06"))
+}
+
+// notFound returns the condition code.
+func (w *zosWriter) notFound(name string) int {
+	w.line("IDC3012I ENTRY %s NOT FOUND\nIDC1566I ** %[1]s NOT LISTED", name)
+	return 4
 }
 
 func (w *zosWriter) archiveCatalog(m *zosMember) {
@@ -475,8 +504,7 @@ func (w *zosWriter) archiveCatalog(m *zosMember) {
 			case a.isCatalogued && !a.isDeleted:
 				w.catalogEntry(a.name, &a)
 			default:
-				w.line("IDC3012I ENTRY %s NOT FOUND\nIDC1566I ** %[1]s NOT LISTED", a.name)
-				code = 4
+				code = w.notFound(a.name)
 			}
 		}
 		w.line("IDC0001I FUNCTION COMPLETED, HIGHEST CONDITION CODE WAS %d", code)
@@ -501,7 +529,7 @@ func (w *zosWriter) archiveCatalog(m *zosMember) {
 			}
 		}
 		if code != 0 {
-			w.line("IDC3012I ENTRY %s. NOT FOUND\nIDC1566I ** %[1]s. NOT LISTED", prefix)
+			w.notFound(prefix + ".")
 		}
 		w.line("IDC0001I FUNCTION COMPLETED, HIGHEST CONDITION CODE WAS %d", code)
 	}
@@ -516,6 +544,13 @@ func (w *zosWriter) catalogEntry(name string, a *zosArchive) {
 	case a.isMigrated:
 		volume, device = "MIGRAT", "78048083"
 	}
+	expiration := a.expires.Format(julian)
+	switch {
+	case a.expires.IsZero():
+		expiration = "0000.000"
+	case w.archiving.retention == zosMaxARCRETN && w.archiving.neverExpires:
+		expiration = "9999.999"
+	}
 	w.line(`NONVSAM ------- %s
       IN-CAT --- UCAT.MQ
       HISTORY
@@ -523,7 +558,7 @@ func (w *zosWriter) catalogEntry(name string, a *zosArchive) {
         RELEASE----------------2     EXPIRATION------%s
       VOLUMES
         VOLSER------------%s     DEVTYPE------X'%s'     FSEQN------------------0`,
-		name, a.created.Format(julian), zosChoose(a.expires.IsZero(), "0000.000", a.expires.Format(julian)), volume, device)
+		name, a.created.Format(julian), expiration, volume, device)
 }
 
 // syslog writes the messages of a member's latest offload and structure backups.
