@@ -98,9 +98,9 @@ func TestGuardChecksArchiveLogs(t *testing.T) {
 		{name: "log is required and its second copy is lost", policy: "delete", number: 3, want: "needed by", prepare: func(fixture *groupFixture) {
 			fixture.removeDataSet(fixture.archiveLog("QM01", logCopy2, 3))
 		}},
-		{name: "another member has lost a needed log", policy: "delete", number: 1, want: "QMBK", prepare: func(fixture *groupFixture) {
-			fixture.removeDataSet(fixture.archiveLog("QMBK", logCopy1, 4))
-			fixture.removeDataSet(fixture.archiveLog("QMBK", logCopy2, 4))
+		{name: "the member has lost a needed log", policy: "delete", number: 1, want: "deletion blocked", prepare: func(fixture *groupFixture) {
+			fixture.removeDataSet(fixture.archiveLog("QM01", logCopy1, 4))
+			fixture.removeDataSet(fixture.archiveLog("QM01", logCopy2, 4))
 		}},
 		{name: "the structure APP1 has failed", policy: "delete", number: 1, want: "APP1", prepare: func(fixture *groupFixture) { fixture.injectFault("QSG1", "fail-structure", "APP1") }},
 		{name: "log has not expired", policy: "delete", retentionDays: 30, number: 1, want: "retained until 2026-07-01"},

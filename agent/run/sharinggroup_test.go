@@ -44,6 +44,7 @@ func TestGroupIsObservedOncePerRun(t *testing.T) {
 	if _, printLogMapRuns := runAndCount(connect.Apply, "report", "backup"); printLogMapRuns != 1 {
 		t.Errorf("backup policy after report policy: CSQJU004 ran %d times, want 1", printLogMapRuns)
 	}
+	fixture.runMQSC("DISPLAY GROUP") // the backups are then no longer fresh
 	if _, printLogMapRuns := runAndCount(connect.Apply, "backup", "report"); printLogMapRuns != 2 {
 		t.Errorf("backup policy before report policy: CSQJU004 ran %d times, want once before and once after them", printLogMapRuns)
 	}

@@ -31,6 +31,6 @@ var dataSetCatalog = []Entry{
 		Meaning: "A member cannot use a shared message data set, so its backups of the structure fail.",
 		Remedy:  "Remove the cause (see CSQE222E), then issue START SMDSCONN or RESET SMDS."},
 	{Code: BuffersMisconfigured, Severity: Warning,
-		Meaning: "Requests waited for the buffers of a shared message data set, or the buffers use too much storage.",
+		Meaning: "Requests waited for the buffers of a shared message data set, or the buffers use too much storage. Waits are info unless more than 1% of the requests waited.",
 		Remedy:  "Change DSBUFS with ALTER SMDS."},
 }

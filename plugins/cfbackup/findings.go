@@ -181,8 +181,10 @@ func (pl *planner) memberFindings() []finding.Finding {
 			problems = append(problems, m.name+" cannot take backups: "+m.problem)
 		}
 	}
-	isBlocked := func(plan structurePlan) bool { return plan.decision == blocked }
-	if len(problems) == len(pl.members) && slices.ContainsFunc(pl.structures, isBlocked) {
+	needsMember := func(plan structurePlan) bool {
+		return plan.decision.needsBackups() && pl.whyCanWait(plan.Structure) == ""
+	}
+	if len(problems) == len(pl.members) && slices.ContainsFunc(pl.structures, needsMember) {
 		f := finding.ForTarget(pl.group.Name, finding.NoBackupMember, "%s", cmp.Or(strings.Join(problems, "; "), "no backup member is configured"))
 		if len(able) > 0 {
 			f.Remedy += " These members could take backups: " + strings.Join(able, ", ") + "."

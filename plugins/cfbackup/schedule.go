@@ -80,11 +80,16 @@ func (pl *planner) whyCanWait(s zos.Structure) string {
 	return ""
 }
 
-// isFresh reports whether the last backup is usable and so recent that the next run comes well
-// before it is late. It does not matter who took it.
+// isFresh reports whether the last backup is usable and too recent to be repeated. One that the
+// site has taken replaces the task's, as long as the next run comes well before it is late. On a
+// member of the task it may be the task's own, and an operator who applies again wants a new one.
 func (pl *planner) isFresh(s zos.Structure) bool {
+	limit := pl.config.Duration("interval") / 3
+	if _, isOwn := pl.candidate(s.Backup.QueueManager); isOwn {
+		limit = min(limit, 2*time.Minute)
+	}
 	age, known := pl.age(s.Backup.EndedAt)
-	return known && age < pl.config.Duration("interval")/3 && pl.readiness[s.Name].answer != no
+	return known && age < limit && pl.readiness[s.Name].answer != no
 }
 
 // lateAfter returns the age from which a backup is late. A daily backup is not late when it has

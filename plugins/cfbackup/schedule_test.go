@@ -82,7 +82,7 @@ func TestSchedule(t *testing.T) {
 		want, finding string
 	}{
 		"healthy":         {nil, age(119 * time.Minute), all, ""},
-		"oldest first":    {nil, age(time.Minute), others + " APP1@QMBK", ""},
+		"oldest first":    {nil, age(2 * time.Minute), others + " APP1@QMBK", ""},
 		"late":            {nil, age(2 * time.Hour), all, "warning backup-late APP1 {7200 seconds}"},
 		"a day old":       {nil, age(day), all, "critical backup-late APP1"},
 		"daily, just due": {map[string]any{"interval": day}, age(day + time.Minute), all, ""},
@@ -125,7 +125,7 @@ func TestSchedule(t *testing.T) {
 		"other member failed":        {nil, group(func(g *zos.Group) { g.Members[0].Status = zos.MemberFailed }), all, "critical queue-manager-not-running QMA1"},
 		"data set in recovery":       {nil, group(func(g *zos.Group) { g.DataSets[0].Status = zos.InRecover }), others, "backup-blocked APP1"},
 		"data set suspended":         {nil, group(func(g *zos.Group) { g.DataSets[0].Access = "SUSPENDED" }), others, "backup-blocked APP1"},
-		"just taken":                 {nil, age(59 * time.Second), others, ""},
+		"just taken":                 {nil, age(119 * time.Second), others, ""},
 		"site's backups are fresh":   {onQMA2, bySite(19 * time.Minute), "", ""},
 		"site's backups are due":     {onQMA2, bySite(21 * time.Minute), onFallback, ""},
 		"site's backups, no member":  {onQMA2, both(bySite(119*time.Minute), stopped(1)), "", ""},
@@ -168,7 +168,7 @@ func TestSchedule(t *testing.T) {
 		"log unknown":          {fallback, member(func(m *zos.Member) { m.Log.Known = false }), onFallback, "state of its log is unknown"},
 		"no BSDS":              {fallback, member(func(m *zos.Member) { m.BSDS = nil }), onFallback, "log space is unknown"},
 		"last active log":      {fallback, member(func(m *zos.Member) { m.Log.ToOffload = zos.KnownNumber(3) }), onFallback, "3 of 8 active logs"},
-		"small MAXARCH":        {nil, group(func(g *zos.Group) {
+		"small MAXARCH": {nil, group(func(g *zos.Group) {
 			moveBackupToArchive(g)
 			g.Members[1].Log.Parameters["MAXARCH"] = "1"
 		}), all, "QMA2: MAXARCH(1)"},

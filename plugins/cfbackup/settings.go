@@ -21,7 +21,7 @@ func configSchema() schema.Schema {
 		Doc: "When and on which member the structures are backed up.",
 		Fields: []schema.Field{
 			{Name: "interval", Kind: schema.Duration, Default: time.Hour, Min: int64(time.Minute), Max: int64(day),
-				Doc: "Backup interval. A backup younger than a third of it is not repeated, whoever took it. " +
+				Doc: "Backup interval. A backup that the site took on another member is not repeated for a third of it. " +
 					"A backup older than twice the interval is a warning; one older than 24 hours is critical, " +
 					"once it has been due for an hour."},
 			{Name: sdk.SettingBackupQueueManager, Kind: schema.String, Default: "",

@@ -45,7 +45,7 @@ policy "conservative" {
 
   # The coupling facility structures of queue-sharing groups on z/OS. Checks that
   # RECOVER CFSTRUCT would work and backs up each hourly, as IBM advises. Backups run
-  # on the group's backup_queue_manager; without one, the task only reports a finding.
+  # on the group's backup_queue_manager; without one, the task only checks the site's own.
   task "cfbackup" "structures" {
     targets = ["zos/*"]
 

@@ -186,7 +186,7 @@ var platforms = map[mq.Platform]platform{
 			{name: "structure full", want: "critical structure-error APP1", remedy: "Drain its queues",
 				inject: `sim fault QM01 spike SHARED 1000000 0`, repair: `sim fault QM01 drain SHARED`},
 			{name: "unit of work in doubt", want: "warning restart-point-not-moving QM01", remedy: "DISPLAY CONN",
-				inject: `sim fault QM01 open-unit PRIVATE prepared; sim put QM01 PRIVATE --count 90 --size 100KiB`, repair: `sim fault QM01 end-unit $object commit`},
+				inject: `sim fault QM01 open-unit PRIVATE prepared; sim put QM01 PRIVATE --count 90 --size 100KiB; sim advance 1h`, repair: `sim fault QM01 end-unit $object commit`},
 		},
 		silent: map[string]string{
 			"restore-connectivity": isRepair, "start-offload": isRepair, "start-db2": isRepair, "add-volume": isRepair, "fast-volumes": isRepair,

@@ -68,7 +68,7 @@ func (b *builder) addPageSetBackups(l *memberLog) {
 
 	switch {
 	case len(notes) == 0:
-		f := finding.New(finding.BackupUnusable, "no page set backup is noted (mqhk note pageset-backup %s)", b.group.Name).WithRemedy(noteBackupRemedy)
+		f := finding.New(finding.BackupUnusable, "no page set backup is noted (mqhk note pageset-backup %s), so this member keeps its whole log", b.group.Name).WithRemedy(noteBackupRemedy)
 		// It is critical only if no member's log can be cleaned.
 		if slices.ContainsFunc(b.group.Notes, func(n agentstate.Note) bool { return n.Kind == agentstate.PageSetBackup }) {
 			f.Severity = finding.Warning
