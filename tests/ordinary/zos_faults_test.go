@@ -42,6 +42,15 @@ var zosFaults = []zosFault{
 		m.toOffload = m.activeLogs - 1
 		return true
 	}},
+	{"a unit of work is older than the active logs", finding.RestartPointNotMoving, func(g *zosGroup, _ *rand.Rand) bool {
+		m, first, end := g.reliedOnArchives()
+		age := g.now.Sub(m.logs[first].to) + time.Minute
+		if first == end || age < 3*time.Hour {
+			return false
+		}
+		m.unitAge = age
+		return true
+	}},
 	{"a member has ended abnormally", finding.QueueManagerNotRunning, func(g *zosGroup, _ *rand.Rand) bool {
 		if len(g.running()) == 1 {
 			return false

@@ -384,7 +384,11 @@ func (m *zosMember) rbaAt(t time.Time) int64 {
 
 // restartPoint returns the time of the log record from which a restart at the given time reads.
 func (m *zosMember) restartPoint(t time.Time) time.Time {
-	return t.Add(-max(m.checkpointAge, m.unitAge))
+	checkpoint := t.Add(-m.checkpointAge)
+	if unitStart := m.until.Add(-m.unitAge); unitStart.Before(checkpoint) {
+		return unitStart
+	}
+	return checkpoint
 }
 
 func (g *zosGroup) String() string {
