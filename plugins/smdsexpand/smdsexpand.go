@@ -96,6 +96,9 @@ func (Plugin) Plan(ctx context.Context, request sdk.Request, host sdk.Host) (sdk
 			plan.Objects = append(plan.Objects, structureObject(s))
 		}
 	}
+	if len(plan.Objects) == 0 { // an empty inventory alone would look like a log that could not be read
+		plan.Decision.Managers = nil
+	}
 	host.Progress("planned")
 	return plan, ctx.Err()
 }

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
@@ -83,6 +84,9 @@ func checkHealthy(t *testing.T, s site) {
 			t.Errorf("false alarm: %s %s: %s", f.Severity, f.Code, f.Message)
 		}
 	}
+	if p.recoverability > monitor.Recoverable {
+		t.Errorf("recoverable: %s", p.recoverability)
+	}
 	for _, setting := range s.obstacles {
 		if !slices.ContainsFunc(p.alarms, func(f finding.Finding) bool { return mentions(f, setting) }) {
 			t.Errorf("no warning names %s", setting)
@@ -133,6 +137,8 @@ type plan struct {
 	deletes      []string
 	explanations map[string]string // by segment
 	commands     string
+
+	recoverability monitor.Recoverability // the worst
 }
 
 // dryRun plans a site, and checks that the plan deletes no segment that is needed.
@@ -157,6 +163,7 @@ func dryRun(t *testing.T, s site) plan {
 		if task.Error != "" {
 			t.Errorf("task %s: %s", task.Task, task.Error)
 		}
+		p.recoverability = max(p.recoverability, monitor.TaskRecoverability(task))
 		for _, f := range task.Findings {
 			if f.Severity != finding.Info {
 				p.alarms = append(p.alarms, f)

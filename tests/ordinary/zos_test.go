@@ -204,19 +204,31 @@ func (g *zosGroup) unneededOfOneCopy() []string {
 	return second
 }
 
-// backupCommands returns the structure backups that are due, and those that are not. A backup
-// of middle age may be repeated or not.
+// backupCommands returns the structure backups that are due, and those that are not, by "Back up
+// CF structures" in docs/platforms/zos.md. A backup of middle age may be repeated or not. One that
+// is due may wait for the next run while the backup member has no other active log to write to.
 func (g *zosGroup) backupCommands() (due, notDue []string) {
 	for _, s := range g.structures {
 		command := "BACKUP CFSTRUCT(" + s.name + ")"
 		switch {
-		case g.backupMember == nil || !s.recoverable || s.status != "ACTIVE" || g.now.Sub(s.backup.end) < 5*time.Minute:
+		case g.backupMember == nil || !s.recoverable || s.status != "ACTIVE" || g.isFresh(s.backup):
 			notDue = append(notDue, command)
-		case g.now.Sub(s.backup.end) > 50*time.Minute:
+		case g.now.Sub(s.backup.end) > 50*time.Minute && g.backupMember.activeLogs > 1+g.archiving.activeCopies*g.backupMember.toOffload:
 			due = append(due, command)
 		}
 	}
 	return due, notDue
+}
+
+func (g *zosGroup) isFresh(b *zosBackup) bool {
+	// BKUPTIME is local time. In the hour that is repeated in autumn, it may mean an hour earlier.
+	if b.end.Add(-time.Hour).Hour() == b.end.Hour() {
+		return false
+	}
+	if b.member == g.backupMember {
+		return g.now.Sub(b.end) < 2*time.Minute
+	}
+	return g.now.Sub(b.end) < 20*time.Minute
 }
 
 // obstacles returns the settings because of which no run will ever delete an archive log. They

@@ -44,6 +44,10 @@ func (p *planner) uncataloguedFindings(log *archives.Log, needs needs, estimate 
 	for i := range log.DataSets {
 		indexByName[log.DataSets[i].DataSet] = i
 	}
+	perHour := estimate.PerHour
+	if log.Map.Member.Status.Down() {
+		perHour = 0
+	}
 	var lost, oneCopyLeft, onlyInActiveLog, unneeded []string
 	for _, entry := range log.Uncatalogued {
 		// log.DataSets omits an unreadable data set if the active logs still hold its range.
@@ -53,12 +57,10 @@ func (p *planner) uncataloguedFindings(log *archives.Log, needs needs, estimate 
 		// OtherCopy is the index of a readable other copy, or -1.
 		case inDataSets && log.DataSets[i].Needed && log.DataSets[i].OtherCopy < 0:
 			lost = append(lost, entry.DataSet)
-		case !isReliedOn:
+		case !isReliedOn, untilActiveLogReused(log.Map.BSDS, recovery.Position(entry.Start.Value()), perHour) >= n.remaining:
 			unneeded = append(unneeded, entry.DataSet)
 		case inDataSets:
 			oneCopyLeft = append(oneCopyLeft, entry.DataSet)
-		case log.Map.Member.Status.Down(), untilActiveLogReused(log.Map.BSDS, recovery.Position(entry.Start.Value()), estimate.PerHour) >= n.remaining:
-			unneeded = append(unneeded, entry.DataSet)
 		default:
 			onlyInActiveLog = append(onlyInActiveLog, entry.DataSet)
 		}
