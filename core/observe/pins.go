@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strconv"
+	"time"
 
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
@@ -20,7 +21,14 @@ type Pin struct {
 	Segment     string             // the receiver or extent that it needs
 	Description string             // the connection or queue, for messages
 	Depth       int                // messages on the queue; -1 if unknown; 0 for a unit of work
+	// IsShort is set for a unit of work that is known to be younger than longRunningAge. A busy
+	// queue manager always has some, and they may span several segments.
+	IsShort bool
 }
+
+// longRunningAge is the age from which a unit of work is not expected to end by itself. Channels
+// and online applications commit within seconds.
+const longRunningAge = 5 * time.Minute
 
 // ReadPins returns the units of work and queues that need log segments. Failed queries
 // are ignored.
@@ -41,18 +49,31 @@ func ReadPins(ctx context.Context, querier mq.Querier, target mq.Target) []Pin {
 
 // ReadUnits returns the open units of work that have written to the log.
 func ReadUnits(ctx context.Context, querier mq.Querier, target mq.Target) ([]Pin, error) {
-	connections, err := queryObjects(ctx, querier, target, queries.Connections)
+	connections, now, err := queryObjectsAt(ctx, querier, target, queries.Connections)
 	if err != nil {
 		return nil, err
+	}
+	zone := now.Location()
+	if named, err := time.LoadLocation(target.Zone); err == nil && target.Zone != "" {
+		zone = named
 	}
 	var pins []Pin
 	for _, o := range connections {
 		if segment := Attribute(o, "UOWLOG"); isSegmentName(target, segment) {
-			description := fmt.Sprintf("unit of work of connection %s (%s, started %s %s)", Attribute(o, "CONN"), Attribute(o, "APPLTAG"), Attribute(o, "UOWLOGDA"), Attribute(o, "UOWLOGTI"))
-			pins = append(pins, Pin{Kind: recovery.Restart, Segment: segment, Description: description})
+			started := Attribute(o, "UOWLOGDA") + " " + Attribute(o, "UOWLOGTI")
+			description := fmt.Sprintf("unit of work of connection %s (%s, started %s)", Attribute(o, "CONN"), Attribute(o, "APPLTAG"), started)
+			pins = append(pins, Pin{Kind: recovery.Restart, Segment: segment, Description: description, IsShort: isShort(started, zone, now)})
 		}
 	}
 	return pins, nil
+}
+
+// isShort reports whether a unit of work has just started, given that local time. It may have
+// started just after now. A time that is further ahead shows a wrong zone, and proves nothing.
+func isShort(started string, zone *time.Location, now time.Time) bool {
+	local := mq.TimestampOrZero(started)
+	earliest, _ := local.Bounds(zone)
+	return !local.IsZero() && now.Sub(earliest).Abs() < longRunningAge
 }
 
 // isSegmentName reports whether name is a valid segment name on the target's platform.

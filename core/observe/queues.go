@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/mqsc"
@@ -26,8 +27,8 @@ type QueueLoad struct {
 
 	MediaLog    string // MEDIALOG: the oldest segment that its media recovery needs; may be empty
 	HasMediaLog bool   // the response included MEDIALOG
-	// Recoverable is IMGRCOVQ, whether the queue is recoverable from a media image: YES,
-	// NO or QMGR. It is empty if unknown.
+	// Recoverable is IMGRCOVQ, whether the queue is recoverable from a media image: YES or NO,
+	// also through the queue manager's default. It is empty if unknown.
 	Recoverable string
 }
 
@@ -76,13 +77,54 @@ func AddQueueSettings(ctx context.Context, querier mq.Querier, target mq.Target,
 	for _, o := range local {
 		defined[Attribute(o, "QUEUE")] = o
 	}
+	managerDefault := ""
+	if target.Platform == mq.Multiplatforms {
+		if manager, err := queryObjects(ctx, querier, target, queries.ImageDefault); err == nil && len(manager) == 1 {
+			managerDefault = Attribute(manager[0], "IMGRCOVQ")
+		}
+	}
 	for i := range loads {
 		o, ok := defined[loads[i].Name]
 		if length, reported := uintAttribute(o, "MAXMSGL"); ok && reported {
 			loads[i].MaxMsgLen = length
 		}
-		loads[i].Recoverable = Attribute(o, "IMGRCOVQ")
+		loads[i].Recoverable = loads[i].resolveRecoverable(Attribute(o, "IMGRCOVQ"), managerDefault)
 	}
+}
+
+// resolveRecoverable replaces IMGRCOVQ(QMGR) with the queue manager's default. If that is unknown,
+// as in an older transcript, a queue without an image shows it.
+func (q QueueLoad) resolveRecoverable(own, managerDefault string) string {
+	switch {
+	case own != "QMGR":
+		return own
+	case managerDefault == "" && q.LacksImage() && !q.hasGeneratedName():
+		return "NO"
+	}
+	return managerDefault
+}
+
+// LacksImage reports whether the queue manager says that no segment holds an image of the queue.
+func (q QueueLoad) LacksImage() bool { return q.HasMediaLog && q.MediaLog == "" }
+
+var generatedName = lazyregexp.New(`[0-9A-F]{16}$`)
+
+// hasGeneratedName reports whether the name ends as MQ ends that of a dynamic queue.
+func (q QueueLoad) hasGeneratedName() bool { return generatedName.MatchString(q.Name) }
+
+// WithoutTemporaryQueues removes the temporary dynamic queues. They never have a media image, and
+// hold nothing that needs one. The queue manager is asked only if a name leaves that open.
+func WithoutTemporaryQueues(ctx context.Context, querier mq.Querier, target mq.Target, loads []QueueLoad) []QueueLoad {
+	loads = slices.DeleteFunc(loads, func(q QueueLoad) bool { return q.LacksImage() && q.hasGeneratedName() })
+	if !slices.ContainsFunc(loads, func(q QueueLoad) bool { return q.LacksImage() && q.Recoverable == "YES" }) {
+		return loads
+	}
+	objects, _ := queryObjects(ctx, querier, target, queries.TemporaryQueues) // it fails if there is none
+	isTemporary := make(map[string]bool, len(objects))
+	for _, o := range objects {
+		isTemporary[Attribute(o, "QUEUE")] = Attribute(o, "DEFTYPE") == "TEMPDYN"
+	}
+	return slices.DeleteFunc(loads, func(q QueueLoad) bool { return isTemporary[q.Name] })
 }
 
 func localQueuesQuery(target mq.Target) string {
@@ -181,19 +223,25 @@ func uintAttribute(o mqsc.Object, name string) (int64, bool) {
 
 // queryObjects runs an MQSC display and returns the objects in the response.
 func queryObjects(ctx context.Context, querier mq.Querier, target mq.Target, text string) ([]mqsc.Object, error) {
+	objects, _, err := queryObjectsAt(ctx, querier, target, text)
+	return objects, err
+}
+
+// queryObjectsAt is like queryObjects, and also returns the time of the response.
+func queryObjectsAt(ctx context.Context, querier mq.Querier, target mq.Target, text string) ([]mqsc.Object, time.Time, error) {
 	q := mq.Query{Language: mq.MQSC, QueueManager: target.Name, Text: text}
 	response, err := querier.Query(ctx, q)
 	if err != nil {
-		return nil, err
+		return nil, time.Time{}, err
 	}
 	parsed, err := mqsc.ParseResponse(response.Body)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", q, err)
+		return nil, time.Time{}, fmt.Errorf("%s: %w", q, err)
 	}
 	if parsed.SyntaxError() {
-		return nil, fmt.Errorf("%s: the queue manager reported a syntax error", q)
+		return nil, time.Time{}, fmt.Errorf("%s: the queue manager reported a syntax error", q)
 	}
-	return parsed.Objects, nil
+	return parsed.Objects, response.At, nil
 }
 
 // Attribute returns the trimmed value of an attribute, or "" if it is missing.

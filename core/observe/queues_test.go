@@ -91,7 +91,7 @@ func TestReadQueueImages(t *testing.T) {
 	target := mq.Target{Name: "QM1", Platform: mq.Multiplatforms}
 	status := "QUEUE(A) CURDEPTH(0) MEDIALOG(S0000001.LOG)\nQUEUE(B) CURDEPTH(0) MEDIALOG( )\nQUEUE(C) CURDEPTH(0)\n"
 	for local, want := range map[string]string{
-		"QUEUE(A) MAXMSGL(1) IMGRCOVQ(QMGR) USAGE(NORMAL)\nQUEUE(B) MAXMSGL(1) IMGRCOVQ(NO) USAGE(XMITQ)\n": "A S0000001.LOG true QMGR, B  true NO, C  false ",
+		"QUEUE(A) MAXMSGL(1) IMGRCOVQ(QMGR) USAGE(NORMAL)\nQUEUE(B) MAXMSGL(1) IMGRCOVQ(NO) USAGE(XMITQ)\n": "A S0000001.LOG true , B  true NO, C  false ",
 		"AMQ8405I: Syntax error detected at or near end of command segment below:-\nDISPLAY QLOCAL(*)\n":    "A S0000001.LOG true , B  true , C  false ",
 	} {
 		loads, err := ReadQueueLoads(t.Context(), responses{qstatus: status, localQuery: local}, target)

@@ -13,17 +13,19 @@ import (
 
 // The queries for Multiplatforms and IBM i, in the order of the IBM i collector. Status comes first.
 var (
-	Status      = add(row{text: "DISPLAY QMSTATUS ALL", isCollected: true})
-	LogStatus   = add(row{text: "DISPLAY QMSTATUS LOG"}) // if Status gets no response
-	QMID        = add(row{text: "DISPLAY QMGR QMID", batch: beforeListing})
-	Images      = add(row{text: "DISPLAY QMGR IMGSCHED IMGINTVL IMGLOGLN"})
-	Connections = add(row{text: "DISPLAY CONN(*) ALL", isCollected: true, isOccasional: true})
-	MediaLogs   = add(row{text: "DISPLAY QSTATUS(*) TYPE(QUEUE) MEDIALOG CURDEPTH", isCollected: true, isOccasional: true})
-	QueueStatus = add(row{text: "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL", isCollected: true, isOccasional: true, batch: afterListingInPlan}) // omits damaged queues
-	QueueNames  = add(row{text: "DISPLAY QLOCAL(*)"})                                                                                    // includes them
-	QueueImages = add(row{text: "DISPLAY QLOCAL(*) MAXMSGL IMGRCOVQ USAGE", isOptional: true, batch: afterListing})                      // from IBM MQ 9.0.2
-	QueueLimits = add(row{text: "DISPLAY QLOCAL(*) MAXMSGL", isCollected: true, isOptional: true})
-	DeadLetters = add(row{text: "DISPLAY QMGR DEADQ"})
+	Status          = add(row{text: "DISPLAY QMSTATUS ALL", isCollected: true})
+	LogStatus       = add(row{text: "DISPLAY QMSTATUS LOG"}) // if Status gets no response
+	QMID            = add(row{text: "DISPLAY QMGR QMID", batch: beforeListing})
+	Images          = add(row{text: "DISPLAY QMGR IMGSCHED IMGINTVL IMGLOGLN", isOptional: true})
+	Connections     = add(row{text: "DISPLAY CONN(*) ALL", isCollected: true, isOccasional: true})
+	MediaLogs       = add(row{text: "DISPLAY QSTATUS(*) TYPE(QUEUE) MEDIALOG CURDEPTH", isCollected: true, isOccasional: true})
+	QueueStatus     = add(row{text: "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL", isCollected: true, isOccasional: true, batch: afterListingInPlan}) // omits damaged queues
+	QueueNames      = add(row{text: "DISPLAY QLOCAL(*)"})                                                                                    // includes them
+	QueueImages     = add(row{text: "DISPLAY QLOCAL(*) MAXMSGL IMGRCOVQ USAGE", isOptional: true, batch: afterListing})                      // from IBM MQ 9.0.2
+	ImageDefault    = add(row{text: "DISPLAY QMGR IMGRCOVQ", isOptional: true, batch: afterListingInPlan})                                   // for a queue with IMGRCOVQ(QMGR)
+	TemporaryQueues = add(row{text: "DISPLAY QLOCAL(*) WHERE(DEFTYPE EQ TEMPDYN)", isOptional: true})
+	QueueLimits     = add(row{text: "DISPLAY QLOCAL(*) MAXMSGL", isCollected: true, isOptional: true})
+	DeadLetters     = add(row{text: "DISPLAY QMGR DEADQ"})
 )
 
 // Batches lists the queries that follow [Status] when the log of a Multiplatforms queue manager

@@ -58,7 +58,7 @@ type Images struct {
 	Removals []Removal
 	// KeptBy names what keeps the old log even after the images, if anything does.
 	KeptBy string
-	// NewLog is the log that applications have written since the last images.
+	// NewLog is the log that applications have written since the last images, or failed attempt.
 	NewLog int64
 
 	IsDue     bool // the task's settings ask for images
@@ -69,7 +69,7 @@ type Images struct {
 	IsDelayed bool
 	// FreesSoon is set if the run of the next day at the latest does that.
 	FreesSoon bool
-	// IsPinned is set if an open unit of work is at least as old as the last images.
+	// IsPinned is set if a long-running unit of work is at least as old as the last images.
 	IsPinned bool
 	// IsNoted is set if the old log is kept for a noted backup, and HasNewNote if no images
 	// were recorded since the latest such note.
@@ -84,10 +84,10 @@ type Images struct {
 // manager rolls back the oldest unit of work.
 type ActiveLog struct {
 	Size int64
-	// HasUnit is set if a unit of work is open, and Held is the size of the complete extents
-	// that it keeps active.
-	HasUnit bool
-	Held    int64
+	// Unit describes the oldest long-running unit of work, if there is one. Held is the size of
+	// the complete extents that it keeps active.
+	Unit string
+	Held int64
 }
 
 // Input is the input of [Decide].
@@ -217,7 +217,7 @@ func decideImages(disk Disk, images Images, removed int) Step {
 	makesRoom := images.makeRoom(step.Frees)
 	writes := humanize.BytesUp(images.Bytes)
 	free := humanize.Bytes(disk.Free)
-	logObjection := images.activeLogObjection((isTight || images.IsOverdue) && !images.HasFailed)
+	logObjection := images.activeLogObjection()
 	gain := images.DescribeGain(step.Frees)
 	switch {
 	case !images.IsDue && (!isTight || !makesRoom):
@@ -266,7 +266,6 @@ func (i Images) DescribeGain(frees int64) string {
 // areWorthwhile reports whether images that make no room at once should be recorded all the
 // same. They shorten a media recovery, and free log once it is no longer kept.
 func (i Images) areWorthwhile(isTight bool) bool {
-	hasEnoughNewLog := i.NewLog/minNewLogFactor >= i.Bytes
 	switch {
 	case i.IsPinned:
 		return false
@@ -276,33 +275,29 @@ func (i Images) areWorthwhile(isTight bool) bool {
 		// The next note starts at the media recovery point, so that must move between two notes.
 		// The later it moves, the less that note keeps, which is worth a little more log.
 		areCheap := i.NewLog/cheapNewLogFactor >= i.Bytes
-		return i.HasNewNote && hasEnoughNewLog || isTight && areCheap
+		return i.HasNewNote && i.hasEnoughNewLog() || isTight && areCheap
 	}
-	return !isTight || hasEnoughNewLog
+	return !isTight || i.hasEnoughNewLog()
 }
 
-// activeLogObjection says why the active log lacks room for the images, or returns "". An old
-// unit of work would be rolled back, which is never accepted. Without one, the images can at
-// worst fail or end a recent unit, which is worth one attempt if they are urgent.
-func (i Images) activeLogObjection(isUrgent bool) string {
+func (i Images) hasEnoughNewLog() bool { return i.NewLog/minNewLogFactor >= i.Bytes }
+
+// activeLogObjection says why the active log lacks room for the images, or returns "". The
+// rollback of a long-running unit of work is never accepted. IBM does not say that an image must
+// fit in the active log, so only a failure is evidence for that, and makes further attempts rare.
+func (i Images) activeLogObjection() string {
 	log := i.ActiveLog
 	if log == nil {
 		return ""
 	}
-	needs := i.LargestQueue // a checkpoint between two queues makes room again
-	if log.HasUnit {
-		needs = i.Content
-	}
 	room := max(log.Size-log.Held, 0)
 	switch {
-	case needs < room:
-		return ""
-	case log.Held > 0:
-		return fmt.Sprintf("a long-running unit of work leaves only %s of the active log, so they could cause its rollback", humanize.Bytes(room))
-	case isUrgent:
-		return ""
+	case log.Unit != "" && i.Content >= room:
+		return fmt.Sprintf("the %s leaves only %s of the active log, so they could cause its rollback", log.Unit, humanize.Bytes(room))
+	case i.HasFailed && i.LargestQueue >= log.Size && !i.hasEnoughNewLog():
+		return fmt.Sprintf("the last attempt failed; one queue has up to %s, and the primary and secondary files hold %s", humanize.BytesUp(i.LargestQueue), humanize.Bytes(log.Size))
 	}
-	return fmt.Sprintf("they need about %s of active log, but the primary and secondary files hold %s", humanize.BytesUp(needs), humanize.Bytes(room))
+	return ""
 }
 
 // IsTight reports whether, by the next run, the disk will be fuller than the site accepts, or

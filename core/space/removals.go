@@ -30,7 +30,7 @@ func Removals(decisions []recovery.ManagerDecision, canArchive bool) ([]Removal,
 
 // AfterImages returns the inventory as it will be after media images. They begin in the
 // current extent or in a new receiver, and end with a checkpoint. That moves the restart point
-// too, but not past oldestUnit, the segment in which the oldest open unit of work began.
+// too, but not past oldestUnit, the segment in which the oldest long-running unit of work began.
 // oldestUnit is empty if there is none.
 func AfterImages(inv recovery.Inventory, oldestUnit string) recovery.Inventory {
 	current := slices.IndexFunc(inv.Segments, func(s recovery.Segment) bool { return s.State == recovery.Current })

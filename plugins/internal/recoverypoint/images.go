@@ -35,7 +35,7 @@ type imageForecast struct {
 	step       space.Step
 	images     space.Images
 	queues     []space.Queue
-	oldestUnit string // the segment in which the oldest open unit of work began, if that was read
+	oldestUnit string // the segment in which the oldest long-running unit of work began, if that was read
 }
 
 func (p Planner) inventory() recovery.Inventory { return p.Decision.Managers[0].Inventory }
@@ -308,12 +308,18 @@ func (p Planner) estimate(queues []space.Queue, last *space.Measurement) (space.
 	return estimate, ok
 }
 
-// oldestUnit returns the open unit of work that began first, or the zero value.
+// oldestUnit returns the long-running unit of work that began first, or the zero value. Short
+// ones end while the images are written.
 func (p Planner) oldestUnit(ctx context.Context) observe.Pin {
 	units := map[string]observe.Pin{}
 	pins, err := observe.ReadUnits(ctx, p.Host, p.Request.Target)
+	hasShortUnit := map[string]bool{}
 	for _, pin := range pins {
-		units[pin.Segment] = pin
+		if pin.IsShort {
+			hasShortUnit[pin.Segment] = true
+		} else {
+			units[pin.Segment] = pin
+		}
 	}
 	for _, s := range p.inventory().Segments {
 		if unit, ok := units[s.ID.Name]; ok {
@@ -326,13 +332,14 @@ func (p Planner) oldestUnit(ctx context.Context) observe.Pin {
 	media, _, _ := Oldest(p.inventory(), recovery.Media)
 	isLogFull := p.ActiveExtents > 0 && behind+1 >= p.ActiveExtents
 	mayBeHeld := err != nil && restart.From > media.From // the worst case that does not end all images
-	if known && (restart.From < media.From || isLogFull || mayBeHeld) {
+	isOlder := restart.From < media.From && !hasShortUnit[restart.Name]
+	if known && (isOlder || isLogFull || mayBeHeld) {
 		return observe.Pin{Segment: restart.Name, Description: fmt.Sprintf("%s (%s)", p.RestartPoint, restart.Name)}
 	}
 	return observe.Pin{}
 }
 
-// describeImages returns what images would free, given the oldest open unit of work.
+// describeImages returns what images would free, given the oldest long-running unit of work.
 func (p Planner) describeImages(lag mediaLag, unit observe.Pin, history sdk.ImageHistory) space.Images {
 	inventory := p.inventory()
 	images := space.Images{
@@ -351,11 +358,13 @@ func (p Planner) describeImages(lag mediaLag, unit observe.Pin, history sdk.Imag
 	}
 	if p.ActiveExtents > 0 && p.ExtentBytes > 0 {
 		// The current extent may be nearly full.
-		images.ActiveLog = &space.ActiveLog{Size: int64(p.ActiveExtents-1) * p.ExtentBytes, HasUnit: unit.Segment != "", Held: held}
+		images.ActiveLog = &space.ActiveLog{Size: int64(p.ActiveExtents-1) * p.ExtentBytes, Unit: unit.Description, Held: held}
+	}
+	if images.HasFailed {
+		images.NewLog = mediaLogSize(inventory) - history.FailedLog
 	}
 	if history.Failures >= maxImageFailures {
 		images.KeptBy = fmt.Sprintf("whatever made the last %d attempts fail", history.Failures)
-		images.NewLog = mediaLogSize(inventory) - history.FailedLog
 		images.IsOverdue = false
 		images.IsDelayed = true // the cause may have been corrected
 		images.FreesSoon = true

@@ -107,12 +107,12 @@ func (t Terms) AdviseOnLag(lag, planned []finding.Finding) []finding.Finding {
 const maxListed = 5
 
 // PinFindings returns a finding that names the pins of a recovery point, if it has any. A
-// pin keeps a recovery point from advancing: an open unit of work for restart recovery,
+// pin keeps a recovery point from advancing: a long-running unit of work for restart recovery,
 // or a queue with an old media image for media recovery. Only pins in the segment where
 // required starts are named. pointName is the platform's term, such as "startup recovery
 // point".
 func PinFindings(target, pointName string, kind recovery.RangeKind, required recovery.RequiredRange, pins []observe.Pin) []finding.Finding {
-	matching := slices.DeleteFunc(slices.Clone(pins), func(p observe.Pin) bool { return p.Kind != kind || p.Segment != required.Name })
+	matching := slices.DeleteFunc(slices.Clone(pins), func(p observe.Pin) bool { return p.Kind != kind || p.Segment != required.Name || p.IsShort })
 	if len(matching) == 0 {
 		return nil
 	}

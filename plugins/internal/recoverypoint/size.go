@@ -13,14 +13,17 @@ import (
 	"github.com/mqhk/mqhk/core/space"
 )
 
+// readQueues returns the queues of which MQ records an image.
 func readQueues(ctx context.Context, querier mq.Querier, target mq.Target) ([]space.Queue, error) {
 	loads, err := observe.ReadQueueLoads(ctx, querier, target)
 	if err != nil {
 		return nil, err
 	}
-	queues := make([]space.Queue, len(loads))
-	for i, q := range loads {
-		queues[i] = space.Queue{Name: q.Name, Depth: q.Depth, FileBytes: q.FileBytes, MaxMsgLen: q.MaxMsgLen}
+	queues := make([]space.Queue, 0, len(loads))
+	for _, q := range loads {
+		if q.Recoverable != "NO" {
+			queues = append(queues, space.Queue{Name: q.Name, Depth: q.Depth, FileBytes: q.FileBytes, MaxMsgLen: q.MaxMsgLen})
+		}
 	}
 	return queues, nil
 }

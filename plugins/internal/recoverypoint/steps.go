@@ -87,7 +87,7 @@ func (p Planner) Plan(ctx context.Context) (plan sdk.Plan, explainsLag bool) {
 	return plan, explainsLag
 }
 
-// unitFindings names the units of work that keep older segments, however few.
+// unitFindings names the long-running units of work that keep older segments, however few.
 func (p Planner) unitFindings(ctx context.Context) []finding.Finding {
 	restart, behind, known := Oldest(p.inventory(), recovery.Restart)
 	if !known || behind == 0 {

@@ -36,7 +36,7 @@ func (s *logState) Query(_ context.Context, q mq.Query) (mq.Response, error) {
 	if !ok {
 		return mq.Response{}, errors.New("refused")
 	}
-	return mq.Response{Body: []byte(body)}, nil
+	return mq.Response{Body: []byte(body), At: time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)}, nil
 }
 
 func rangeFrom(kind recovery.RangeKind, n int) recovery.RequiredRange {
@@ -115,6 +115,12 @@ func TestPlan(t *testing.T) {
 			s.responses[queries.Connections] = fmt.Sprintf("AMQ8276I: x\n CONN(1) UOWLOG(S0000010.LOG)\nAMQ8276I: x\n CONN(2) UOWLOG(%s)", mq.ExtentName(n))
 		}
 	}
+	since := func(clock, zone string) change {
+		return func(s *logState) {
+			s.Request.Target.Zone = zone
+			s.responses[queries.Connections] += " UOWLOGDA(2026-05-28) UOWLOGTI(" + clock + ")"
+		}
+	}
 	failedAt := func(n int) change {
 		return func(s *logState) {
 			s.Request.Storage.Images = sdk.ImageHistory{Failures: 2, FailedAt: mq.ExtentName(n), FailedLog: 8 * extent}
@@ -137,13 +143,19 @@ func TestPlan(t *testing.T) {
 	for want, cases := range map[string][][]change{
 		"ddc replan": {
 			{}, {needs(recovery.DataBackup, 3)}, {needs(recovery.Hold, 9)}, {needs(recovery.Media, 10)}, {failedAt(3)}, {failedAt(2), free(15)}, {restartIn(5), activeLog(7)},
+			{unitIn(3), since("01.59.59", "")}, {unitIn(3), since("02.00.05", "UTC")}, {unitIn(5), activeLog(7), since("03.56.00", "Europe/Berlin")}, {activeLog(2), restartIn(10)},
 			{notDue, stalled}, {notDue, free(15)}, {notDue, set("disk_warning_percent", 40)},
 			{notDue, func(s *logState) { s.Request.Storage.Growth = 40 * extent }},
 		},
+		"dc replan": {{unitIn(2), since("01.59.59", "")}},
 		"dd replan": {{free(1)}},
 		"dd":        {{notDue}, {notDue, free(19)}, {hold}, {needs(recovery.Replay, 3)}, {needs(recovery.DataBackup, 3), func(s *logState) { s.NewSegments = func(recovery.RequiredRange) int { return 2 } }}, {unitIn(3)}},
 		"dd images-not-recorded": {
 			{hold, stalled}, {hold, free(15)}, {hold, set("lag_warning_segments", 6)}, {unitIn(3), free(15)}, {failedAt(3), free(15), stalled},
+			{unitIn(5), activeLog(7), since("01.54.00", "")}, {unitIn(5), activeLog(7), since("01.59.59", "Europe/Berlin")}, {unitIn(5), activeLog(7), since("03.00.00", "UTC")},
+			{activeLog(2), restartIn(10), func(s *logState) {
+				s.Request.Storage.Images = sdk.ImageHistory{Failures: 1, FailedAt: mq.ExtentName(3), FailedLog: 8 * extent}
+			}},
 			{unitIn(5), activeLog(7)}, {restartIn(5), activeLog(6)}, {restartIn(5), activeLog(7), fails(queries.Connections)},
 			{func(s *logState) {
 				s.ImageActions = func(string) ([]sdk.Action, error) { return nil, errors.New("invalid") }
