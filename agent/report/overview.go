@@ -151,10 +151,10 @@ func (p problem) Title() cell {
 }
 
 // explanatoryCodes are the informational findings that a summary shows, because they say
-// why mqhk deletes less than it could, what it does not check, or what else uses the disk.
+// why mqhk deletes less than it could, what it does not check or cannot recover, or what else uses the disk.
 var explanatoryCodes = []finding.Code{
 	finding.FirstRun, finding.LimitReached, finding.OtherPolicyKeeps, finding.CheckSkipped, finding.OptInRequired, finding.OnHold,
-	finding.StoppedOnRequest, finding.CircularLog, finding.Standby, finding.DeletionSkipped, finding.QueueUsesDisk,
+	finding.StoppedOnRequest, finding.CircularLog, finding.Standby, finding.DeletionSkipped, finding.QueueUsesDisk, finding.QueueNotRecoverable,
 }
 
 // summaryProblems returns the problems that a summary shows.

@@ -95,7 +95,7 @@ func (p *planner) readProbes(ctx context.Context, d *directory) map[string][]fdc
 		pending = pending[count:]
 	}
 	for _, f := range pending {
-		d.skip(f.Name, postponed)
+		d.skip(f.Name, notYetRead)
 	}
 	return all
 }

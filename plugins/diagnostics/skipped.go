@@ -36,7 +36,8 @@ var (
 	tooManyProbes  = skipReason{"of more probes than a report lists", finding.Warning}
 	tooLargeToRead = skipReason{"of more than 8 GiB, whose probes are not read", finding.Warning}
 	tooLargeToSave = skipReason{"larger than save_limit", finding.Warning}
-	postponed      = skipReason{"for a later run, beyond the limits of this one", finding.Warning}
+	notYetRead     = skipReason{"for a later run, beyond what this one can read", finding.Warning} // they may show a new probe
+	postponed      = skipReason{"for a later run, beyond the limits of this one", finding.Info}
 )
 
 // checkEntry returns why MQ cannot have written an entry as it is listed, if that is so.

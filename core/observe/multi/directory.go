@@ -218,11 +218,17 @@ func findOtherProduct(files []observe.ListedFile) (product, name string) {
 // maxListedNames limits the number of file names in a finding.
 const maxListedNames = 5
 
+// reportForeignFiles warns only of what may be an extent, such as a compressed one. A file system
+// has entries of its own, such as lost+found.
 func (r *logReader) reportForeignFiles() {
-	if len(r.facts.Foreign) > 0 {
-		r.Report(finding.New(finding.ForeignFiles, "%s contains files that do not belong to the queue manager and are ignored: %s", r.facts.Log.Directory, joinNames(r.facts.Foreign)).
-			About(r.facts.Log.Directory))
+	if len(r.facts.Foreign) == 0 {
+		return
 	}
+	f := finding.New(finding.ForeignFiles, "%s contains files that do not belong to the queue manager and are ignored: %s", r.facts.Log.Directory, joinNames(r.facts.Foreign))
+	if !slices.ContainsFunc(r.facts.Foreign, func(e Extent) bool { return strings.Contains(strings.ToUpper(e.Name), ".LOG") }) {
+		f = f.WithSeverity(finding.Info)
+	}
+	r.Report(f.About(r.facts.Log.Directory))
 }
 
 // joinNames returns a comma-separated list of at most maxListedNames file names.

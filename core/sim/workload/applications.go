@@ -26,6 +26,7 @@ const (
 	appGet  = "APPGET"  // gets messages
 	appLoad = "APPLOAD" // fills queues to their minimum depth
 	appLong = "APPLONG" // runs long units of work
+	appOpen = "APPOPEN" // always has a short unit of work open
 )
 
 // putGetter is what a [QueueManager] and a [Unit] have in common.
@@ -53,6 +54,9 @@ func (r *runner) initialize(ctx context.Context) {
 		}
 	}
 	r.Initialized = r.stopped == nil
+	if r.Initialized && r.Profile.OpenUnit > 0 {
+		r.schedule(step{At: r.now, Kind: beginOpenUnit})
+	}
 	r.force(ctx)
 }
 
@@ -233,7 +237,21 @@ func (r *runner) beginLong(ctx context.Context) {
 	if r.rng.Float64() < p.Long.InDoubt {
 		st.InDoubt = p.Long.MeanInDoubt.jitter(r.rng)
 	}
-	u, err := r.qm.Begin(appLong)
+	r.putFirstBatch(ctx, appLong, st)
+}
+
+// beginOpen begins a short unit of work, and schedules the next for the moment at which it ends.
+func (r *runner) beginOpen(ctx context.Context) {
+	end := r.now.add(r.Profile.OpenUnit.jitter(r.rng))
+	if r.Stuck == 0 {
+		r.putFirstBatch(ctx, appOpen, step{Kind: putLastBatch, Queue: r.Profile.pickQueue(r.rng), Count: 1, At: end})
+	}
+	r.schedule(step{At: end, Kind: beginOpenUnit})
+}
+
+// putFirstBatch begins a unit of work that stays open until the step st.
+func (r *runner) putFirstBatch(ctx context.Context, application string, st step) {
+	u, err := r.qm.Begin(application)
 	if !r.succeeded("begin", r.name(st.Queue), err) {
 		return
 	}
@@ -250,6 +268,10 @@ func (r *runner) beginLong(ctx context.Context) {
 func (r *runner) runStep(ctx context.Context, st step) {
 	if st.Kind == getInUnit || st.Kind == getNoSyncpoint {
 		r.runGet(ctx, st)
+		return
+	}
+	if st.Kind == beginOpenUnit {
+		r.beginOpen(ctx)
 		return
 	}
 	u, err := r.qm.Unit(st.Unit)

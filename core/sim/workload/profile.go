@@ -39,6 +39,9 @@ type Profile struct {
 	Queues []Queue `json:"queues"`
 	// Long configures long-running units of work.
 	Long LongUnits `json:"long"`
+	// OpenUnit, if set, adds an application that always has a unit of work open, as a channel with a
+	// batch interval has. It is the mean time until the next, and varies by up to 50%.
+	OpenUnit Duration `json:"open_unit,omitempty"`
 	// Bursts configures periods of heavy traffic.
 	Bursts Bursts `json:"bursts"`
 	// CatchUp is set if work that falls due during an operator's commands is always done

@@ -72,6 +72,7 @@ const (
 	putLastBatch            // continue a long-running unit, then prepare or end it
 	endPrepared             // end a long-running unit that is in doubt
 	retryBackout            // back out a unit whose backout failed
+	beginOpenUnit           // begin the next unit of Profile.OpenUnit
 )
 
 // schedule adds a step. Steps with the same time run in the order of their addition.

@@ -188,6 +188,7 @@ func mustProfile(t *testing.T, name string) Profile {
 func eventful(t *testing.T) Profile {
 	p := mustProfile(t, "quiet")
 	p.NoSyncpoint, p.Backouts, p.Long.PerDay, p.Long.InDoubt, p.Bursts.PerDay, p.Queues[2].MinDepth = 0.2, 0.2, 40, 0.5, 5, 600
+	p.OpenUnit = Duration(30 * time.Minute)
 	return p
 }
 

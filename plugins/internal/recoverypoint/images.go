@@ -256,13 +256,14 @@ func (p Planner) mediaLag() mediaLag {
 	age := p.Age(point)
 	maxAge := config.Duration("lag_warning_age")
 	isStalled := behind > 0 && age > maxAge
+	isOverdue := age > maxAge/4*3 // a nightly run then comes before the warning
 	newSegments := min(behind, p.NewSegments(point))
 	return mediaLag{
 		point:       point,
 		behind:      behind,
 		newSegments: newSegments,
-		isDue:       isStalled || int64(newSegments) >= config.Int("images_when_behind"),
-		isOverdue:   age > maxAge/4*3, // a nightly run then comes before the warning
+		isDue:       behind > 0 && isOverdue || int64(newSegments) >= config.Int("images_when_behind"),
+		isOverdue:   isOverdue,
 		isAlarming:  isStalled || int64(behind) > config.Int("lag_warning_segments"),
 	}
 }

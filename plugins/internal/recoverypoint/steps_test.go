@@ -144,6 +144,7 @@ func TestPlan(t *testing.T) {
 		"ddc replan": {
 			{}, {needs(recovery.DataBackup, 3)}, {needs(recovery.Hold, 9)}, {needs(recovery.Media, 10)}, {failedAt(3)}, {failedAt(2), free(15)}, {restartIn(5), activeLog(7)},
 			{unitIn(3), since("01.59.59", "")}, {unitIn(3), since("02.00.05", "UTC")}, {unitIn(5), activeLog(7), since("03.56.00", "Europe/Berlin")}, {activeLog(2), restartIn(10)},
+			{notDue, func(s *logState) { s.age = 6 * day }},
 			{notDue, stalled}, {notDue, free(15)}, {notDue, set("disk_warning_percent", 40)},
 			{notDue, func(s *logState) { s.Request.Storage.Growth = 40 * extent }},
 		},

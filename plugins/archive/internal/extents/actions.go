@@ -2,6 +2,7 @@ package extents
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
@@ -122,12 +123,26 @@ func (p planner) missingStoreFindings(name string) []finding.Finding {
 			extents += " to " + unprotected[len(unprotected)-1].Name
 		}
 		found = append(found, finding.New(finding.SegmentAtRisk, "%s: %s: %s; no copy is made because the task has no store", name, extents, reason).
-			WithRemedy("Give the task a store. If the backup will not be rolled forward, end its note (mqhk note end).").Blocking())
+			WithRemedy("Give the task a store. If the backup will not be rolled forward, end its note (mqhk note end).").WithSeverity(finding.Critical))
 	}
 	if waitingCount > 0 {
-		found = append(found, finding.New(finding.StoreUnusable,
+		f := finding.New(finding.StoreUnusable,
 			"%s: the queue manager is waiting for %d of its extents to be archived, but the task "+
-				"has no store; they will not be archived or removed until one is configured", name, waitingCount))
+				"has no store; mqhk will not archive them until one is configured", name, waitingCount)
+		if p.isArchivedBySite() {
+			f = f.WithSeverity(finding.Info).WithRemedy("No action needed, if your own job archives the extents.")
+		}
+		found = append(found, f)
 	}
 	return found
+}
+
+// maxArchiveWait allows for a nightly job that starts late.
+const maxArchiveWait = 26 * time.Hour
+
+// isArchivedBySite reports whether something else archives the extents: the first of the log no
+// longer waits, and none has waited for long.
+func (p planner) isArchivedBySite() bool {
+	oldest := p.facts.Log.OldestUnarchived
+	return oldest != mq.ExtentName(0) && p.wasWrittenWithin(oldest, maxArchiveWait)
 }

@@ -24,7 +24,6 @@ func logFindings(facts multi.ExtentFacts, request sdk.Request) []finding.Finding
 	if text := checkActiveSpan(log); text != "" {
 		found = append(found, finding.ForTarget(name, finding.LogFilling, "%s", text))
 	}
-	// These percentages are of the primary files and can exceed 100 while MQ works.
 	if text := checkLogUsage(log); text != "" {
 		found = append(found, finding.ForTarget(name, finding.LogFilling, "%s", text).WithMeasurement(float64(max(log.InUse, log.Utilised)), finding.Percent))
 	}
@@ -46,9 +45,12 @@ func logFindings(facts multi.ExtentFacts, request sdk.Request) []finding.Finding
 	return found
 }
 
-// checkActiveSpan warns if the active log, which is the span of extents that a restart
-// would read, is longer than the number of primary log files (LogPrimaryFiles in qm.ini).
-// The queue manager then uses its secondary files, even on a linear log.
+// fillingPercent of the primary and secondary files is the use from which the log is reported. MQ
+// adds secondary files by itself, and rolls back units of work only when those are full too.
+const fillingPercent = 80
+
+// checkActiveSpan warns if the active log, which is the span of extents that a restart would
+// read, is near its limit. That limit also applies to a linear log.
 func checkActiveSpan(log multi.Log) string {
 	_, restart, err := mq.ParseExtent(log.Restart)
 	_, current, errCurrent := mq.ParseExtent(log.Current)
@@ -56,7 +58,7 @@ func checkActiveSpan(log multi.Log) string {
 		return ""
 	}
 	span := mq.ExtentDistance(restart, current) + 1
-	if span <= log.Primary {
+	if span <= log.Primary || span*100 < (log.Primary+log.Secondary)*fillingPercent {
 		return ""
 	}
 	text := fmt.Sprintf("a restart would read %s, %s to %s, but there are only %d primary files", humanize.Count(span, terms.Segment), log.Restart, log.Current, log.Primary)
@@ -66,9 +68,13 @@ func checkActiveSpan(log multi.Log) string {
 	return text
 }
 
-// checkLogUsage warns if the use of the primary log space has reached 80%.
+// checkLogUsage does the same with MQ's own figures. They are percentages of the primary files,
+// and exceed 100 while secondary files are in use.
 func checkLogUsage(log multi.Log) string {
-	const limit = 80
+	limit := fillingPercent
+	if log.Primary > 0 {
+		limit = fillingPercent * (log.Primary + log.Secondary) / log.Primary
+	}
 	var warnings []string
 	if log.InUse >= limit {
 		warnings = append(warnings, fmt.Sprintf("%d%% of the primary log space is in use for restart recovery (LOGINUSE)", log.InUse))

@@ -1,10 +1,12 @@
 package extents
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
@@ -13,7 +15,6 @@ import (
 	"github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/humanize"
-	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
@@ -30,7 +31,7 @@ var notMovingCodes = map[recovery.RangeKind]finding.Code{recovery.Restart: findi
 // point, and a queue with an old media image (its copy in the log) pins the media recovery point.
 func (p planner) lagFindings(ctx context.Context) []finding.Finding {
 	var found []finding.Finding
-	var pins []observe.Pin
+	pins := sync.OnceValue(func() []observe.Pin { return observe.ReadPins(ctx, p.host, p.request.Target) })
 	mediaLags := false
 	name := p.request.Target.Name
 	for _, kind := range []recovery.RangeKind{recovery.Restart, recovery.Media} {
@@ -39,6 +40,12 @@ func (p planner) lagFindings(ctx context.Context) []finding.Finding {
 			continue
 		}
 		text, isLagging := p.checkLag(point, extentsBehind)
+		switch {
+		case isLagging && kind == recovery.Restart:
+			isLagging = !p.awaitsCheckpoint(point, pins())
+		case isLagging && p.wasWrittenWithin(point.Name, p.request.Config.Duration("lag_warning_age")):
+			isLagging = !p.recordsOwnImages(ctx)
+		}
 		if isLagging {
 			mediaLags = mediaLags || kind == recovery.Media
 			found = append(found, finding.New(notMovingCodes[kind], "%s: %s", name, text).
@@ -48,16 +55,46 @@ func (p planner) lagFindings(ctx context.Context) []finding.Finding {
 			// of the two points.
 			continue
 		}
-		if pins == nil {
-			pins = observe.ReadPins(ctx, p.host, p.request.Target)
+		found = append(found, recoverypoint.PinFindings(name, kind.String()+" recovery point", kind, point, pins())...)
+	}
+	return append(found, p.queueFindings(ctx, mediaLags)...)
+}
+
+// checkpointWait is twice the time after which a queue manager with work takes a checkpoint (IBM
+// topic "Using checkpointing to ensure complete recovery").
+const checkpointWait = time.Hour
+
+// awaitsCheckpoint reports whether the next checkpoint will move the restart point. A busy queue
+// manager writes many extents between two checkpoints. A unit of work that is in doubt may have no
+// connection, so the point must also be recent.
+func (p planner) awaitsCheckpoint(restart recovery.RequiredRange, pins []observe.Pin) bool {
+	isRecent := p.wasWrittenWithin(restart.Name, checkpointWait)
+	for _, pin := range pins {
+		if pin.Kind != recovery.Restart || pin.Segment != restart.Name {
+			continue
 		}
-		found = append(found, recoverypoint.PinFindings(name, kind.String()+" recovery point", kind, point, pins)...)
+		if !pin.IsShort {
+			return false
+		}
+		isRecent = true
 	}
-	if queues := p.queuesWithoutImage(ctx, mediaLags); len(queues) > 0 {
-		found = append(found, finding.New(finding.RecoveryPointPinned, "%s: queues with no media image since the oldest extent: %s", name, strings.Join(queues, ", ")).
-			WithRemedy("If their messages fit in the log, run `{images}`.").WithSeverity(finding.Warning))
+	return isRecent
+}
+
+// wasWrittenWithin reports whether an extent is known to have changed in the given time. That can
+// only postpone a warning: file times say nothing about what a recovery needs.
+func (p planner) wasWrittenWithin(name string, period time.Duration) bool {
+	extent, _ := p.facts.Extent(name)
+	return p.manager.Inventory.Observed.Sub(extent.Modified).Abs() < period && !extent.Modified.IsZero()
+}
+
+// recordsOwnImages reports whether the queue manager decides when images are due.
+func (p planner) recordsOwnImages(ctx context.Context) bool {
+	if p.facts.Log.Type == multi.Replicated {
+		return true
 	}
-	return found
+	schedule := observe.ReadImageSchedule(ctx, p.host, p.request.Target.Name)
+	return schedule != nil && *schedule != observe.ImageSchedule{}
 }
 
 // hasCurrentExtent reports whether the current extent, from which lag is measured, is
@@ -71,7 +108,8 @@ func (p planner) hasCurrentExtent() bool {
 //   - It is more extents behind the current extent than the setting "lag_warning_segments" allows.
 //   - It is not in the current extent, and has not moved for longer than the setting
 //     "lag_warning_age" allows. That duration comes from earlier runs, because an extent's
-//     modification time does not show when the recovery point reached it.
+//     modification time does not show when the recovery point reached it. The time in which
+//     the extent was still being written does not count.
 func (p planner) checkLag(point recovery.RequiredRange, extentsBehind int) (string, bool) {
 	text := fmt.Sprintf("the %s recovery point is %s behind the current extent (%s, %s)", point.Kind, humanize.Count(extentsBehind, terms.Segment), point.Name, point.Source)
 	unchangedSince, hasHistory := recoverypoint.UnchangedSince(p.facts.PastPoints, point)
@@ -90,7 +128,8 @@ func (p planner) checkLag(point recovery.RequiredRange, extentsBehind int) (stri
 	switch {
 	case hasHistory:
 		text += fmt.Sprintf("; it has not moved since %s (%s)", unchangedSince.Format(time.RFC3339), recoverypoint.FormatAge(p.age(unchangedSince)))
-		isStalled = p.age(unchangedSince) > p.request.Config.Duration("lag_warning_age")
+		maxAge := p.request.Config.Duration("lag_warning_age")
+		isStalled = p.age(unchangedSince) > maxAge && !p.wasWrittenWithin(point.Name, maxAge)
 	case mayBeAtLogStart:
 		text += fmt.Sprintf("; no run has seen it move, and the queue manager was created at %s (%s)", p.formatCreated(created), recoverypoint.FormatAge(p.age(created)))
 	}
@@ -132,55 +171,54 @@ func (p planner) age(at time.Time) time.Duration {
 	return p.manager.Inventory.Observed.Sub(at)
 }
 
-// dynamicQueueName matches generated names of temporary dynamic queues, which end in 16
-// hexadecimal digits. Such queues cannot have a media image.
-var dynamicQueueName = lazyregexp.New(`[0-9A-F]{16}$`)
-
-// queuesWithoutImage returns the names and depths of up to maxListedQueues queues that
-// have no recent media image (see lacksImage), followed by a count of any others.
-// mediaLags says whether the media recovery point lags. Queues with IMGRCOVQ(NO) are not
-// media recoverable and need no image.
-func (p planner) queuesWithoutImage(ctx context.Context, mediaLags bool) []string {
+// queueFindings reports the queues that have no recent media image. mediaLags says whether the
+// media recovery point lags.
+func (p planner) queueFindings(ctx context.Context, mediaLags bool) []finding.Finding {
 	if p.facts.Log.Type != multi.Linear && p.facts.Log.Type != multi.Replicated || len(p.facts.Extents) == 0 {
 		return nil
 	}
-	queues, err := observe.ReadQueueStatus(ctx, p.host, p.request.Target)
+	queues, err := observe.ReadQueueLoads(ctx, p.host, p.request.Target)
 	if err != nil {
 		return nil
 	}
-	queues = slices.DeleteFunc(queues, func(q observe.QueueLoad) bool { return !q.HasMediaLog || !p.lacksImage(q, mediaLags) })
-	if len(queues) == 0 {
-		return nil
-	}
-	observe.AddQueueSettings(ctx, p.host, p.request.Target, queues)
-	var names []string
-	omitted := 0
-	for _, q := range queues {
-		mayNeedNoImage := q.Recoverable == "" && q.MediaLog == ""
-		if q.Recoverable == "NO" || mayNeedNoImage {
-			continue
+	var unrecoverable, overdue []observe.QueueLoad
+	for _, q := range observe.WithoutTemporaryQueues(ctx, p.host, p.request.Target, queues) {
+		switch {
+		case q.Recoverable == "NO":
+			unrecoverable = append(unrecoverable, q)
+		case q.Recoverable == "YES" && q.LacksImage(), mediaLags && p.isInOldestExtent(q.MediaLog):
+			overdue = append(overdue, q)
 		}
-		if len(names) == maxListedQueues {
-			omitted++
-			continue
-		}
-		names = append(names, fmt.Sprintf("%s (depth %d)", q.Name, q.Depth))
 	}
-	if omitted > 0 {
-		names = append(names, humanize.Count(omitted, "more queue"))
+	var found []finding.Finding
+	name := p.request.Target.Name
+	if len(overdue) > 0 {
+		found = append(found, finding.ForTarget(name, finding.RecoveryPointPinned, "queues with no media image since the oldest extent: %s", listQueues(overdue)).
+			WithRemedy("If their messages fit in the log, run `{images}`.").WithSeverity(finding.Warning))
 	}
-	return names
+	if len(unrecoverable) > 0 {
+		found = append(found, finding.ForTarget(name, finding.QueueNotRecoverable, "queues with IMGRCOVQ(NO) cannot be recovered if they are damaged: %s", listQueues(unrecoverable)))
+	}
+	return found
 }
 
-const maxListedQueues = 5
-
-// lacksImage reports whether q has no media image or, if mediaLags is set, has its image
-// in the oldest extent on disk or before it. Without lag the latter is normal, because
-// pruning always stops at the extent of some queue's image.
-func (p planner) lacksImage(q observe.QueueLoad, mediaLags bool) bool {
-	if q.MediaLog == "" { // no extent holds an image of q
-		return !dynamicQueueName.MatchString(q.Name)
+// listQueues names the deepest queues, and counts the others.
+func listQueues(queues []observe.QueueLoad) string {
+	const maxListed = 5
+	slices.SortStableFunc(queues, func(a, b observe.QueueLoad) int { return cmp.Compare(b.Depth, a.Depth) })
+	var names []string
+	for _, q := range queues[:min(len(queues), maxListed)] {
+		names = append(names, fmt.Sprintf("%s (depth %d)", q.Name, q.Depth))
 	}
-	_, number, err := mq.ParseExtent(q.MediaLog)
-	return err == nil && mediaLags && mq.ExtentDistance(p.facts.Extents[0].Number, number) <= 0
+	if omitted := len(queues) - len(names); omitted > 0 {
+		names = append(names, humanize.Count(omitted, "more queue"))
+	}
+	return strings.Join(names, ", ")
+}
+
+// isInOldestExtent reports whether an image is in the oldest extent on disk, or before it. Without
+// lag that is normal, because pruning always stops at the extent of some queue's image.
+func (p planner) isInOldestExtent(mediaLog string) bool {
+	_, number, err := mq.ParseExtent(mediaLog)
+	return err == nil && mq.ExtentDistance(p.facts.Extents[0].Number, number) <= 0
 }

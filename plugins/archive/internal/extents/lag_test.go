@@ -93,14 +93,14 @@ func TestCheckLag(t *testing.T) {
 	}
 }
 
-// queuesWithoutImage lists the queues that lack a recent media image:
+// queueFindings lists the queues that lack a recent media image:
 //   - NEVER has no image (a blank MEDIALOG), and is always listed.
 //   - DEEP and OLDER have their images in or before the oldest extent, 100. They are
 //     listed only if the media recovery point lags.
 //
 // The other queues are never listed:
 //   - NEWER has a later image.
-//   - PLAIN needs no image (IMGRCOVQ(NO)).
+//   - PLAIN needs no image (IMGRCOVQ(NO)), and has a finding of its own.
 //   - AMQ.65A0... is a temporary dynamic queue, which cannot have an image.
 //   - NOT.TOLD has no MEDIALOG in its status.
 //   - NOT.ASKED has no definition in the response.
@@ -117,17 +117,18 @@ func TestQueuesWithoutImage(t *testing.T) {
 	facts := newLog(101, recovery.Online, recovery.Online, recovery.Online, recovery.Current)
 	p := newTestPlanner(facts, newRequest(t, nil))
 	p.host = plantest.NewHost(cannedQuerier{"DISPLAY QSTATUS": queueStatus, "DISPLAY QLOCAL": queueDefinitions})
-	for isLagging, want := range map[bool]string{false: "NEVER (depth 2)", true: "DEEP (depth 9), OLDER (depth 1), NEVER (depth 2)"} {
-		if got := strings.Join(p.queuesWithoutImage(t.Context(), isLagging), ", "); got != want {
-			t.Errorf("lagging %v: %s, want %s", isLagging, got, want)
+	for isLagging, want := range map[bool]string{false: "NEVER (depth 2)", true: "DEEP (depth 9), NEVER (depth 2), OLDER (depth 1)"} {
+		got := p.queueFindings(t.Context(), isLagging)
+		if len(got) != 2 || !strings.HasSuffix(got[0].Message, ": "+want) || !strings.HasSuffix(got[1].Message, "damaged: PLAIN (depth 4)") {
+			t.Errorf("lagging %v: %v, want %s", isLagging, got, want)
 		}
 	}
 	p.facts.Log.Type = multi.Circular
-	if got := p.queuesWithoutImage(t.Context(), true); len(got) > 0 {
+	if got := p.queueFindings(t.Context(), true); len(got) > 0 {
 		t.Errorf("on a circular log: %v", got)
 	}
 	p.facts.Log.Type, p.host = multi.Linear, plantest.SilentHost()
-	if got := p.queuesWithoutImage(t.Context(), true); len(got) > 0 {
+	if got := p.queueFindings(t.Context(), true); len(got) > 0 {
 		t.Errorf("without a response: %v", got)
 	}
 	// Only five queues are named; the rest are counted.
@@ -136,7 +137,7 @@ func TestQueuesWithoutImage(t *testing.T) {
 		many.WriteString("QUEUE(" + name + ") CURDEPTH(0) MEDIALOG(S0000100.LOG)\n")
 	}
 	p.host = plantest.NewHost(cannedQuerier{"DISPLAY QSTATUS": many.String()})
-	if got := p.queuesWithoutImage(t.Context(), true); len(got) != 6 || got[5] != "2 more queues" {
+	if got := p.queueFindings(t.Context(), true); len(got) != 1 || !strings.HasSuffix(got[0].Message, "E (depth 0), 2 more queues") {
 		t.Errorf("with seven queues: %v", got)
 	}
 }
