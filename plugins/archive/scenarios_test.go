@@ -39,7 +39,7 @@ func TestScenarios(t *testing.T) {
 		{"file_times_out_of_order.mqt", [3]string{"100-103 delete, 104-130 keep", "100-127 archive+delete, 128-130 keep", "100-127 archive+delete, 128-130 keep"},
 			[3]string{mediaLagCodes}},
 		{"log_type_linear.mqt", [3]string{"100-103 delete, 104-130 keep", "100-127 archive+delete, 128-130 keep", "100-127 archive+delete, 128-130 keep"}, [3]string{mediaLagCodes}},
-		{"log_type_replicated.mqt", [3]string{"100-130 keep", "100-130 keep", "100-130 keep"}, [3]string{managerRemovesCode + " " + mediaLagCodes}},
+		{"log_type_replicated.mqt", [3]string{"100-130 keep", "100-130 keep", "100-130 keep"}, [3]string{managerRemovesCode}},
 		{"log_type_missing.mqt", [3]string{"100-103 defer, 104-130 keep", "100-103 defer, 104-130 keep", "100-103 defer, 104-130 keep"}, [3]string{"log-not-identified " + mediaLagCodes}},
 		{"awaiting_archive.mqt", [3]string{"125-126 keep, 127-129 archive, 130 keep", "125-126 keep, 127-129 archive, 130 keep", "125-126 keep, 127-129 archive, 130 keep"},
 			[3]string{managerRemovesCode + " store-unusable", managerRemovesCode, managerRemovesCode}},

@@ -52,6 +52,7 @@ type multiManager struct {
 	unarchived             int // ARCHLOG; 0 if no extent waits
 	hasArchiver            bool
 	isMountPoint           bool
+	hasJustMoved           bool // MEDIALOG, between the first query and the list of extents
 
 	diskSize, diskFree int64
 	dataDiskPercent    int
@@ -199,6 +200,7 @@ func (m *multiManager) drawLog(r *rand.Rand) {
 	} else if m.current == m.unarchived {
 		m.current++
 	}
+	m.hasJustMoved = m.hasOwnImages && m.management == "Automatic" && chance(r, 20)
 	m.isMountPoint = !m.isWindows && chance(r, 10)
 }
 
@@ -365,7 +367,11 @@ func (m *multiManager) transcript() string {
 		return b.String()
 	}
 	b.WriteString(">>> CTL QM1: dspmq -m QM1 -o status -x\nQMNAME(QM1) STATUS(Running)\n")
-	m.writeStatus(&b)
+	if m.hasJustMoved {
+		m.writeStatus(&b, m.media+3)
+	}
+	m.writeStatus(&b, m.media)
+	m.writeManager(&b)
 	m.writeQueues(&b)
 	m.writeConnections(&b)
 	return b.String()
@@ -470,10 +476,10 @@ func (m *multiManager) shown(behind int) string {
 }
 
 // writeStatus has the attributes of "DISPLAY QMSTATUS". MQ 9.3.2 added those about the files.
-func (m *multiManager) writeStatus(b *strings.Builder) {
+func (m *multiManager) writeStatus(b *strings.Builder, media int) {
 	inUse := int((float64(m.restart) + m.filled) * 100 / float64(m.primary))
 	status := fmt.Sprintf("QMNAME(QM1)|STATUS(RUNNING)|CONNS(%d)|CURRLOG(%s)|RECLOG(%s)|MEDIALOG(%s)|LOGINUSE(%d)|LOGUTIL(%d)|LOGPATH(%s)|STARTDA(2025-11-02)|STARTTI(09.12.44)",
-		m.connections, m.shown(0), m.shown(m.restart), m.shown(m.media), inUse, (m.restart+1)*100/m.primary, m.path("/log/QM1/active/"))
+		m.connections, m.shown(0), m.shown(m.restart), m.shown(media), inUse, (m.restart+1)*100/m.primary, m.path("/log/QM1/active/"))
 	if m.unarchived > 0 {
 		status += fmt.Sprintf("|ARCHLOG(%s)", m.extent(m.unarchived))
 	} else {
@@ -490,7 +496,9 @@ func (m *multiManager) writeStatus(b *strings.Builder) {
 	}
 	b.WriteString(">>> MQSC QM1: DISPLAY QMSTATUS ALL\n")
 	writeMultiObject(b, "AMQ8705I: Display Queue Manager Status Details.", status)
+}
 
+func (m *multiManager) writeManager(b *strings.Builder) {
 	schedule := "MANUAL"
 	if m.hasOwnImages {
 		schedule = "AUTO"

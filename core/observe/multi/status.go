@@ -10,6 +10,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/queries"
+	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
@@ -160,7 +161,7 @@ func findConflict(o mqsc.Object) (string, bool) {
 var stableAttributes = []string{"STARTDA", "STARTTI", "LOGSTRDA", "LOGSTRTI", "LOGSTRL", "LOGTYPE", "LOGPATH"}
 
 // recheckPoints reads the recovery points a second time, after the log directory has been
-// listed. A point that has moved forward is harmless, because the plan uses the first
+// listed. A point that has moved forward is harmless, because mqhk deletes by the first
 // reading, which keeps more extents. A point that has moved back, or a restart, blocks
 // deletion.
 func (r *logReader) recheckPoints() {
@@ -208,6 +209,23 @@ func (r *logReader) compareStatus(second status) {
 	}
 	for _, name := range []string{"CURRLOG", "RECLOG", "MEDIALOG"} {
 		r.comparePoint(name, second)
+	}
+	if r.Inventory.Remover != recovery.ByHousekeeper {
+		r.advance(&r.restart, "RECLOG", second)
+		r.advance(&r.media, "MEDIALOG", second)
+		r.facts.Log.Restart = r.restart.name()
+		r.facts.Log.Media = r.media.name()
+	}
+}
+
+// advance moves a recovery point to its second reading, but not past the first reading of CURRLOG.
+// A queue manager that removes extents itself may have done so before they were listed.
+func (r *logReader) advance(p *extentPoint, name string, second status) {
+	value, _ := second.attribute(name)
+	_, number, err := mq.ParseExtent(value)
+	if err == nil && p.known && r.current.known {
+		distance := min(mq.ExtentDistance(p.number, number), mq.ExtentDistance(p.number, r.current.number))
+		p.number = mq.WrapExtentNumber(p.number + max(distance, 0))
 	}
 }
 

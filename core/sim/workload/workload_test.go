@@ -210,7 +210,7 @@ func TestBundledProfilesAreReproducible(t *testing.T) {
 	}
 	start := time.Date(2026, 3, 29, 21, 0, 0, 0, berlin)
 	want := map[string]uint32{
-		"busy":        0xc1f04808,
+		"busy":        0xdb7c8467,
 		"deep":        0x764ac0cc,
 		"documents":   0x1312ebbc,
 		"night-batch": 0xe28c41b9,
@@ -363,6 +363,19 @@ func TestDamagedStateIsRejected(t *testing.T) {
 		damage(&s.saved)
 		if content, _ := json.Marshal(s); json.Unmarshal(content, s) == nil {
 			t.Errorf("damaged %s: no error", name)
+		}
+	}
+}
+
+func TestBusyAlwaysHasOpenUnit(t *testing.T) {
+	p := mustProfile(t, "busy")
+	p.Long.PerDay = 0
+	f := newFake(t, monday)
+	s := New(p, 1, monday)
+	for minute := 1; minute <= 30; minute++ {
+		f.run(s, monday.Add(time.Duration(minute)*time.Minute))
+		if len(f.open) != 1 {
+			t.Fatalf("%d units of work are open after %d minutes", len(f.open), minute)
 		}
 	}
 }

@@ -95,7 +95,8 @@ func (p Planner) addImages(ctx context.Context, plan *sdk.Plan, input space.Inpu
 			skip(false, step.Reason, noActionNeeded)
 		}
 	case space.NoLog:
-		skip(true, step.Reason, "End any long-running unit of work, or raise LogSecondaryFiles in qm.ini and restart the queue manager. "+seeOptions)
+		skip(true, step.Reason, "End any long-running unit of work, or raise LogSecondaryFiles in qm.ini and restart the queue manager. "+
+			"If an attempt failed for another reason, correct that and run `{images}`. "+seeOptions)
 	case space.NoRoom:
 		skip(true, step.Reason+"; "+describeQueues(forecast.queues), fmt.Sprintf("Enlarge the %s, or drain the deepest queues. %s", p.Storage, seeOptions))
 		// A queue manager that waits for copies frees space itself once it has them.
