@@ -140,7 +140,7 @@ func (e *QueryError) Error() string {
 
 // amqMessageLine matches a line that holds an MQ message, such as "AMQ8146E: IBM MQ queue
 // manager not available.", and captures it without surrounding blanks.
-var amqMessageLine = lazyregexp.New(`(?m)^[ \t]*(AMQ[0-9]{4}[A-Z]?:[^\r\n]*?)[ \t]*\r?$`)
+var amqMessageLine = lazyregexp.New(`(?m)^[ \t]*(AMQ[0-9]{4}[A-Z]? ?:[^\r\n]*?)[ \t]*\r?$`)
 
 // FirstMessage returns the first AMQ message in body, skipping any banner. If there is
 // none it returns the first line.

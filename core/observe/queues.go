@@ -135,7 +135,7 @@ func localQueuesQuery(target mq.Target) string {
 }
 
 // damagedQueuePattern matches AMQ8149, and the line with the queue's name that may follow.
-var damagedQueuePattern = lazyregexp.New(`(?im)^[ \t]*AMQ8149[A-Z]?:.*(?:\s+\[ *2016, *([\w./%]+) *\])?`)
+var damagedQueuePattern = lazyregexp.New(`(?im)^[ \t]*AMQ8149[A-Z]? ?:.*(?:\s+\[ *2016, *([\w./%]+) *\])?`)
 
 // CheckQueues returns a finding for each damaged queue, and the names of the queues that are
 // known to be intact. A finding has no object if MQ does not show the name. If the

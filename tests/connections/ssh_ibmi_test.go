@@ -11,6 +11,9 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/charmap"
+	"golang.org/x/text/encoding/japanese"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/connect/pase"
@@ -148,6 +151,43 @@ func TestIBMiArchiveAndRestoreOverSSH(t *testing.T) {
 	r.sim("cl", "ORDERS", "STRMQM MQMNAME(ORDERS)")
 	if left, _ := filepath.Glob(filepath.Join(r.estate, "systems", "*", "QSYS.LIB", "*", "*.SAVF")); len(left) > 0 {
 		t.Errorf("save files were left: %q", left)
+	}
+}
+
+// RUNMQSC writes in the language of the installation and the character set of the job.
+func TestIBMiInAnotherLanguageOverSSH(t *testing.T) {
+	for name, language := range map[string]struct {
+		encoding.Encoding
+		banner, details, count string
+	}{
+		"German":   {charmap.ISO8859_1, "MQSC für Warteschlangenmanager ORDERS wird gestartet.", "Details für das Objekt anzeigen.", "Ein MQSC-Befehl gelesen."},
+		"Japanese": {japanese.ShiftJIS, "キュー・マネージャー ORDERS に対して MQSC を始動中です。", "状況の内容を表示します。", "MQSC コマンドを 1 つ読み取りました。"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRemoteIBMi(t, "QMQM")
+			translate := func(count string) {
+				t.Helper()
+				escape := func(text string) string { // a second byte can be a backslash
+					encoded, err := language.NewEncoder().String(text)
+					if err != nil {
+						t.Fatal(err)
+					}
+					return strings.ReplaceAll(encoded, `\`, `\\`)
+				}
+				r.wrapSystem(`case $* in *RUNMQSC*) "$0.sim" "$@" | LC_ALL=C sed -e 's/^Starting MQSC.*/` + escape(language.banner) +
+					`/' -e 's/^\(AMQ[0-9]*I:\).*/\1 ` + escape(language.details) + `/' -e 's/^One MQSC.*/` + escape(count) + `/';; *) exec "$0.sim" "$@"; esac`)
+			}
+			translate("")
+			r.expect(`RUNMQSC\s+is\s+incomplete`, "run", "--policy", "conservative")
+
+			translate(language.count)
+			transcript := filepath.Join(r.dir, "orders.mqt")
+			r.expect(`^$`, "target", "record", "--target", "ORDERS", "-o", transcript)
+			if plan := harness.Run(t, "plan", "--policy", "conservative", "--format", "script", "--transcript", transcript); !strings.Contains(plan, "RCDMQMIMG") {
+				t.Errorf("plan on the transcript:\n%s", plan)
+			}
+			r.expect(`(?s) is ok.*done +RCDMQMIMG`, "run", "--policy", "conservative", "--apply", "--verbose")
+		})
 	}
 }
 

@@ -175,7 +175,28 @@ func (r reader) display(ctx context.Context, q mq.Query) (mq.Response, error) {
 
 // mqError matches an MQ message that has the severity of an error or, as in an escape
 // message, no severity.
-var mqError = lazyregexp.New(`(?m)^[ \t]*AMQ[0-9]{4}([EST]?):.*`)
+var mqError = lazyregexp.New(`(?m)^[ \t]*AMQ[0-9]{4}([EST]?) ?:.*`)
+
+var (
+	mqMessage = lazyregexp.New(`^[ \t]*AMQ[0-9]{4}`)
+	attribute = lazyregexp.New(`[A-Z0-9]\(`)
+)
+
+// hasSummary reports whether the output of RUNMQSC goes on to the count of commands, which follows
+// the last response. The count has no message ID, and its language is that of the installation.
+// In every language it has the word MQSC, which in a response can only be part of an attribute.
+func hasSummary(output []byte) bool {
+	hasResponse := false
+	for line := range bytes.Lines(output) {
+		switch {
+		case mqMessage.Match(line):
+			hasResponse = true
+		case hasResponse && bytes.Contains(line, []byte("MQSC")) && !attribute.Match(line):
+			return true
+		}
+	}
+	return false
+}
 
 // mqsc runs one MQSC display command with RUNMQSC, which reads standard input.
 func (r reader) mqsc(ctx context.Context, q mq.Query) (mq.Response, error) {
@@ -187,21 +208,22 @@ func (r reader) mqsc(ctx context.Context, q mq.Query) (mq.Response, error) {
 	if err != nil {
 		return mq.Response{}, err
 	}
-	isComplete := mqsc.HasTrailer(result.Stdout)
+	isComplete := hasSummary(result.Stdout)
 	for _, message := range mqError.FindAllSubmatch(result.CombinedOutput(), -1) {
 		parsed, _ := mqsc.ParseResponse(message[0]) // if it is malformed, it is not "not found"
 		if (len(message[1]) > 0 || !isComplete) && !parsed.NotFound() {
-			return mq.Response{}, &mq.QueryError{Query: q, Body: append(bytes.TrimSpace(message[0]), '\n')}
+			return mq.Response{}, &mq.QueryError{Query: q, Body: append(bytes.ToValidUTF8(bytes.TrimSpace(message[0]), []byte("?")), '\n')}
 		}
 	}
 	if !isComplete {
 		if err := exitError(command.String(), result); err != nil {
 			return mq.Response{}, err
 		}
-		return mq.Response{}, errors.New("the response of RUNMQSC is incomplete or not in English: the final command count is missing")
+		return mq.Response{}, errors.New("the response of RUNMQSC is incomplete: the final command count is missing")
 	}
 	_, c, err := r.db2(ctx, "")
-	return mq.Response{Body: result.Stdout, At: c.now}, err
+	// Translated text is in the character set of the job, and a transcript is in UTF-8.
+	return mq.Response{Body: bytes.ToValidUTF8(result.Stdout, []byte("?")), At: c.now}, err
 }
 
 // system runs a CL command that reads input.

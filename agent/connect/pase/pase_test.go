@@ -192,6 +192,10 @@ func TestMQSC(t *testing.T) {
 		banner + "AMQ8146E: IBM MQ queue manager not available.\nNo MQSC commands read.\n": "AMQ8146E",
 		"AMQ8135: Not authorized.\n":                                                       "AMQ8135",
 		banner + status:                                                                    "incomplete",
+		banner + status + "   QUEUE(SYSTEM.MQSC.REPLY.QUEUE)\n":                            "incomplete",
+		banner + "No MQSC commands read.\n":                                                "incomplete",
+		banner + status + "MQSC コマンドを 1 つ読み取りました。\n":                                       "",
+		banner + "AMQ8135E : Non autoris\xe9.\nUne commande MQSC lue.\n":                   "AMQ8135E",
 	} {
 		_, err := query(t, &fakeShell{run: func(argv []string, _ string) connect.ExecResult {
 			if argv[1] == db2Command {
