@@ -47,7 +47,8 @@ type Writer interface {
 	Do(context.Context, sdk.Command) (mq.Response, sdk.State, error)
 	// Remove deletes one segment. The deletion guard (the last safety check, in
 	// agent/run) must have approved the deletion. The caller must call Sync before it
-	// records the deletion as done.
+	// records the deletion as done. The state is Retry if the system keeps the segment
+	// because another program still uses it.
 	Remove(context.Context, Removal) (mq.Response, sdk.State, error)
 	// Migrate asks the system's storage manager (DFSMShsm on z/OS) to move a segment off
 	// primary storage. The deletion guard must have approved the migration.

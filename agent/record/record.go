@@ -385,13 +385,19 @@ func (t Target) ActionsComplete(dryRun bool) bool {
 }
 
 // Withheld reports whether the action was not performed because the task's allow list
-// does not include it, or because the run stopped for a hold, a note or a restore. A
-// withheld action does not fail the run.
+// does not include it, because the run stopped for a hold, a note or a restore, or because the
+// system still uses a segment. A withheld action does not fail the run.
 func (t Target) Withheld(a Action) bool {
-	isPlanned := a.Outcome == sdk.Planned
-	return (isPlanned || a.Outcome == sdk.Skipped) && slices.ContainsFunc(t.Findings, func(f finding.Finding) bool {
-		return f.Code == finding.StoppedOnRequest || isPlanned && f.Code == finding.OptInRequired
-	})
+	has := func(code finding.Code) bool { return finding.Has(t.Findings, code) }
+	switch a.Outcome {
+	case sdk.Planned:
+		return has(finding.StoppedOnRequest) || has(finding.OptInRequired)
+	case sdk.Skipped:
+		return has(finding.StoppedOnRequest) || has(finding.DeletionRefused)
+	case sdk.Retry:
+		return a.Kind == sdk.KindDelete
+	}
+	return false
 }
 
 // IsBlocked reports whether a finding blocks all deletion in a plan.

@@ -49,6 +49,9 @@ type Watch struct {
 	// CopiesRead is when a dry run last read all needed copies, which it cannot record in a store.
 	CopiesRead time.Time `json:"copies_read,omitzero"`
 
+	// Refusal is the last delete that the system refused.
+	Refusal Refusal `json:"refusal,omitzero"`
+
 	// Retired is set by an operator. It is cleared when the queue manager is found running.
 	Retired *Retirement `json:"retired,omitempty"`
 }
@@ -59,6 +62,12 @@ func (w Watch) IsRunning() bool { return w.Failures == 0 && !w.At.IsZero() && Is
 // IsRunning reports whether the findings of a successful watch show no stopped queue manager.
 func IsRunning(findings []finding.Finding) bool {
 	return !slices.ContainsFunc(findings, func(f finding.Finding) bool { return f.Code == finding.QueueManagerNotRunning })
+}
+
+// Refusal says since when the system has refused to delete a segment.
+type Refusal struct {
+	Segment string    `json:"segment"`
+	Since   time.Time `json:"since"`
 }
 
 // Retirement records that a target is no longer managed.

@@ -331,7 +331,7 @@ func describeChanges(rec record.Record) (mode string, changes cell) {
 	outcomes, total, changed := countOutcomes(rec)
 	attempted := total - outcomes[sdk.Planned] - outcomes[sdk.Skipped]
 	text := "this run was allowed to change systems; nothing was changed."
-	switch unresolved := attempted - outcomes[sdk.Done] - outcomes[sdk.Failed]; {
+	switch unresolved := attempted - outcomes[sdk.Done] - outcomes[sdk.Failed] - outcomes[sdk.Retry]; {
 	case isUnfinished(rec.Run) && !rec.DryRun:
 		return "UNFINISHED", styled(toneError, "this run was killed or is still running, and may have changed systems. See mqhk status.")
 	case rec.DryRun && attempted == 0:

@@ -144,6 +144,38 @@ func (t *lockedTask) perform(ctx context.Context, rec record.Target, round perfo
 	return rec, outcomes, err
 }
 
+// lastingRefusal is how long the system may refuse to delete a segment without a warning. The next
+// nightly run reaches it, even if it starts early.
+const lastingRefusal = 20 * time.Hour
+
+// reportRefusal returns rec with a finding if the system has kept a segment that is still in use.
+func (t *lockedTask) reportRefusal(ctx context.Context, rec record.Target) record.Target {
+	i := slices.IndexFunc(rec.Actions, func(a record.Action) bool { return a.Kind == sdk.KindDelete && a.Outcome == sdk.Retry })
+	if i < 0 {
+		return rec
+	}
+	action := rec.Actions[i]
+	now := t.shared.started
+	var since time.Time
+	err := t.runner.Ledger.UpdateWatch(context.WithoutCancel(ctx), rec.Name, func(watch *record.Watch) {
+		if watch.Refusal.Segment != action.Object {
+			watch.Refusal = record.Refusal{Segment: action.Object, Since: now}
+		}
+		since = watch.Refusal.Since
+	})
+	f := finding.ForTarget(rec.Name, finding.DeletionRefused, "the system has kept %s: %s", action.Object, action.Evidence).About(action.Object)
+	switch {
+	case err != nil:
+		f.Severity = finding.Warning
+		f.Message += fmt.Sprintf("; it is unknown since when: %v", err)
+	case now.Sub(since).Abs() >= lastingRefusal:
+		f.Severity = finding.Warning
+		f.Message += "; first refused at " + since.UTC().Format(time.RFC3339)
+	}
+	rec.Findings = slices.Insert(rec.Findings, 0, f)
+	return rec
+}
+
 // readBack verifies, on a last snapshot, that the deleted segments are gone and that the policy's
 // guarantee holds. It runs even if the rounds have ended with roundsErr, which it passes on.
 func (t *lockedTask) readBack(ctx context.Context, res result, roundsErr error) (result, error) {

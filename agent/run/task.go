@@ -107,6 +107,9 @@ func (r *runner) runTask(ctx context.Context, j job, shared *targetState) (res r
 
 	// Record: the record lists every action, whether or not it was performed.
 	res.record = r.withActions(j, res.record, rounds)
+	if apply != nil {
+		res.record = apply.reportRefusal(ctx, res.record)
+	}
 	if apply != nil && err == nil && !res.isBlocked { // commands may have resolved its findings
 		res.record = apply.reassess(ctx, res.job, res.record)
 	}

@@ -89,14 +89,23 @@ func (w *writer) Do(ctx context.Context, c sdk.Command) (mq.Response, sdk.State,
 
 // Remove deletes a receiver with DLTJRNRCV. If the receiver was never saved and r.Unsaved
 // is not set, IBM i asks for confirmation (inquiry message CPA7025), and the job waits
-// for a reply until it times out.
+// for a reply until it times out. The state is [sdk.Retry] if the receiver is still in use.
 func (w *writer) Remove(ctx context.Context, r connect.Removal) (mq.Response, sdk.State, error) {
 	c, err := deleteReceiverCommand(r.Segment, r.Unsaved)
 	if err != nil {
 		return mq.Response{}, sdk.Failed, err
 	}
-	return w.send(ctx, c)
+	response, state, err := w.send(ctx, c)
+	if message, ok := errors.AsType[*connect.MessageError](err); ok && state == sdk.Failed && receiverInUse.MatchString(message.ID) {
+		state = sdk.Retry
+	}
+	return response, state, err
 }
+
+// receiverInUse matches the messages with which DLTJRNRCV keeps a receiver for now. No source says
+// which message of journal management (CPF70xx) follows the veto of an exit program, so all count.
+// The others report a lock, such as that of a save.
+var receiverInUse = lazyregexp.New(`^CPF(70..|2113|2114|9803)$`)
 
 // Sync does nothing: IBM i has no separate step that makes a deletion durable.
 func (w *writer) Sync(context.Context) error { return nil }

@@ -214,7 +214,11 @@ func (s *segments) remove(ctx context.Context, log *observedLog, permit guard.Pe
 		}
 		timedOut, isTimeout := errors.AsType[*connect.TimeoutError](err)
 		mayBeRunning := isTimeout && !timedOut.JobEnded || errors.Is(err, connect.ErrStillRunning)
-		return s.observeOutcomes(ctx, log, permitted[:1], evidence, mayBeRunning)
+		results := s.observeOutcomes(ctx, log, permitted[:1], evidence, mayBeRunning)
+		if state == sdk.Retry && results[0].State == sdk.Failed {
+			results[0].State = sdk.Retry
+		}
+		return results
 	}
 
 	deleted, state, err := remover.RemoveBatch(callCtx, removals)
