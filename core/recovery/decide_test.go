@@ -119,7 +119,7 @@ func TestDecide(t *testing.T) {
 		{name: "MaxPercent is checked before MaxDeletes", chain: "ssssc", restart: 4, media: 4, rule: RetentionRule{Strategy: Conservative, MaxPercent: 50, MaxDeletes: 1}, want: "hhhhk", findings: "percent-limit-exceeded"},
 		{name: "MaxPercent ignores absent segments", chain: "assc", restart: 3, media: 3, rule: RetentionRule{Strategy: Conservative, MaxPercent: 60}, want: "khhk", findings: "percent-limit-exceeded"},
 		{name: "a segment that a remote journal needs is held back", chain: "sssc", restart: 3, media: 3, rule: conservative,
-			change: func(inv *Inventory) { inv.Segments[1].Pin = "remote journal behind" }, want: "dhhk", findings: "remote-journal-behind"},
+			change: func(inv *Inventory) { inv.Segments[1].Pin = "remote journal behind" }, want: "dhhk"},
 		{name: "a needed segment is absent, no copy", chain: "sasc", restart: 3, media: 1, rule: conservative, want: "hLkk", findings: "segment-missing"},
 		{name: "a needed segment is absent, no copy, fast", chain: "sasc", restart: 2, media: 1, rule: fast, want: "hLkk", findings: "segment-missing"},
 		{name: "a needed segment is absent, no copy, aggressive", chain: "sasc", restart: 2, media: 1, rule: aggressive, want: "hLkk", findings: "segment-missing"},

@@ -3,6 +3,7 @@ package space
 import (
 	"slices"
 
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -46,6 +47,11 @@ func AfterImages(inv recovery.Inventory, oldestUnit string) recovery.Inventory {
 		}
 		inv.Segments = append(slices.Clone(inv.Segments), attached)
 		inv.Segments[current].State = recovery.Online
+		if !finding.Has(inv.Findings, finding.RemoteJournalBehind) { // it has the rest within minutes
+			for i := range inv.Segments {
+				inv.Segments[i].Pin = ""
+			}
+		}
 	}
 	restart := media
 	if i := slices.IndexFunc(inv.Segments, func(s recovery.Segment) bool { return s.ID.Name == oldestUnit }); i >= 0 && oldestUnit != "" {

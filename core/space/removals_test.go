@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -67,5 +68,17 @@ func TestAfterImages(t *testing.T) {
 				t.Errorf("%s: got %+v, want position %d, and a name only if it has not moved", name, got, want)
 			}
 		}
+	}
+}
+
+// A remote journal that keeps up has the last receivers soon after the images.
+func TestOnlyLastingPinOutlivesImages(t *testing.T) {
+	inv := recovery.Inventory{SegmentKind: recovery.Receivers, Segments: []recovery.Segment{{State: recovery.Current, Pin: "not sent"}}}
+	if pin := AfterImages(inv, "").Segments[0].Pin; pin != "" || inv.Segments[0].Pin == "" {
+		t.Errorf("the pin is %q after the images and %q before them", pin, inv.Segments[0].Pin)
+	}
+	inv.Findings = []finding.Finding{{Code: finding.RemoteJournalBehind}}
+	if AfterImages(inv, "").Segments[0].Pin == "" {
+		t.Error("images end the pin of a remote journal that is far behind")
 	}
 }

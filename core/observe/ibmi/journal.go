@@ -81,7 +81,7 @@ func ReadJournal(ctx context.Context, querier mq.Querier, target mq.Target) (Jou
 			jr.state.PastPoints = jr.PastPoints
 			jr.buildInventory()
 			jr.readOperatorMessages()
-			jr.blockDeletionForRemotes()
+			jr.keepForRemotes()
 			jr.reportUnchecked()
 		} else {
 			jr.readOperatorMessages() // a damaged journal may be why the list failed
@@ -323,71 +323,6 @@ func (jr *journalReader) readJournalRow(row mq.Row, library string) bool {
 	jr.state.Journal = journal
 	jr.state.Inventory.Incarnation = library + "/" + journal.Name
 	return true
-}
-
-// blockDeletionForRemotes sets Segment.Pin, which prevents deletion, on every receiver while a
-// remote journal (a replica on another system) is inactive, lagging or in an unknown
-// state. The system would refuse the delete, or wait for an operator to answer message
-// CPA705E.
-func (jr *journalReader) blockDeletionForRemotes() {
-	reason := jr.remoteLagReason()
-	segments := jr.state.Inventory.Segments
-	for i := range segments {
-		switch state := segments[i].State; {
-		case state == recovery.Absent || state == recovery.Empty:
-		case reason != "":
-			segments[i].Pin = reason
-		case jr.state.Journal.RemoteJournals < 0 && !jr.remotesSeen && state != recovery.Saved && state != recovery.Freed:
-			segments[i].Pin = "never saved, and it is unknown whether a remote journal needs it: the delete " +
-				"option that ignores the missing save also ignores remote journals"
-		}
-	}
-}
-
-// remoteLagReason explains why a remote journal may still need receivers, or returns "".
-func (jr *journalReader) remoteLagReason() string {
-	journal := jr.state.Journal
-	t, ok := jr.queryTable(fmt.Sprintf("QSYS2.REMOTE_JOURNAL_INFO SOURCE_JOURNAL_LIBRARY='%s' SOURCE_JOURNAL='%s'", journal.Library, journal.Name), optionalQuery)
-	if !ok {
-		if journal.RemoteJournals > 0 {
-			return fmt.Sprintf("%d remote journals are defined, and their state is unknown", journal.RemoteJournals)
-		}
-		return "" // no sign of any remote journal
-	}
-	jr.remotesSeen = true
-	found := 0
-	for _, row := range t.Rows() {
-		if !row.Is("SOURCE_JOURNAL_LIBRARY", journal.Library) || !row.Is("SOURCE_JOURNAL", journal.Name) {
-			continue
-		}
-		found++
-		if reason := rowLagReason(row); reason != "" {
-			return reason
-		}
-	}
-	if found < journal.RemoteJournals {
-		jr.AddFinding(finding.ListIncomplete, "%d remote journals are listed, but %s/%s has %d", found, journal.Library, journal.Name, journal.RemoteJournals)
-	}
-	return ""
-}
-
-// rowLagReason explains why one remote journal may lack entries, or returns "". Any
-// non-zero lag counts, whatever its unit.
-func rowLagReason(row mq.Row) string {
-	name := "remote journal on " + row.Text("REMOTE_DATABASE_NAME")
-	switch state := specialValue(row, "REMOTE_JOURNAL_STATE"); state {
-	case "ACTIVE":
-	case "":
-		return name + " is in an unknown state and may not have received it"
-	default:
-		return fmt.Sprintf("%s is %s, and may not have received it", name, strings.ToLower(state))
-	}
-	for _, column := range []string{"ESTIMATED_TIME_BEHIND", "NUMBER_ENTRIES_BEHIND", "ENTRIES_BEHIND"} {
-		if behind, ok := row.Get(column); ok && strings.Trim(behind, "0.") != "" {
-			return fmt.Sprintf("%s is behind (%s %s)", name, strings.ToLower(column), behind)
-		}
-	}
-	return ""
 }
 
 // optionalChecks lists the optional queries, each by the start of its text, with a

@@ -164,7 +164,7 @@ func TestQuerierErrors(t *testing.T) {
 }
 
 // A remote journal is a replica of the journal on another system. Deletion is blocked
-// while one is inactive, behind or in an unknown state; the cases without deletes expect
+// while one is inactive or in an unknown state; the cases without deletes expect
 // that. In the edits, the last number of "MAXOPT2,5,1" is the journal's count of remote
 // journals.
 func TestRemoteJournals(t *testing.T) {
@@ -174,23 +174,26 @@ func TestRemoteJournals(t *testing.T) {
 		return fullSystem().with("remote", "SOURCE_JOURNAL_LIBRARY,SOURCE_JOURNAL,REMOTE_DATABASE_NAME,REMOTE_JOURNAL_STATE,ESTIMATED_TIME_BEHIND\n"+rows)
 	}
 	remotesNotCounted := minimalSystem().edited(t, "journal", ",NUMBER_REMOTE_JOURNALS", "").edited(t, "journal", ",5,0", ",5")
+	const behind = "remote-journal-behind"
 	noRemotes := fullSystem().edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,5,0")
 	runCases(t, []journalCase{
 		{name: "active and not behind", system: fullSystem(), deletes: defaultDeletes},
 		{name: "the state has no leading asterisk", system: withRemotes("LIBA,AMQAJRN,R,ACTIVE,0.000\n"), deletes: defaultDeletes},
 		{name: "lag not reported", system: withRemotes("LIBA,AMQAJRN,R,*ACTIVE,\n"), deletes: defaultDeletes},
-		{name: "behind", system: withRemotes("LIBA,AMQAJRN,R,*ACTIVE,12\n")},
-		{name: "inactive", system: withRemotes("LIBA,AMQAJRN,R,*INACTIVE,0\n")},
-		{name: "state not known", system: withRemotes("LIBA,AMQAJRN,R,,0\n")},
-		{name: "one of two remote journals is inactive", system: withRemotes("LIBA,AMQAJRN,R,*ACTIVE,0\nLIBA,AMQAJRN,S,*CTLINACT,0\n")},
+		{name: "a moment behind", system: withRemotes("LIBA,AMQAJRN,R,*ACTIVE,12\n"), deletes: defaultDeletes},
+		{name: "6.5 hours behind", system: withRemotes("LIBA,AMQAJRN,R,*ACTIVE,2340000\n"), deletes: "006 delete", findings: behind},
+		{name: "a day behind", system: withRemotes("LIBA,AMQAJRN,R,*ACTIVE,8640000\n"), findings: behind},
+		{name: "inactive", system: withRemotes("LIBA,AMQAJRN,R,*INACTIVE,0\n"), findings: behind},
+		{name: "state not known", system: withRemotes("LIBA,AMQAJRN,R,,0\n"), findings: behind},
+		{name: "one of two remote journals is inactive", system: withRemotes("LIBA,AMQAJRN,R,*ACTIVE,0\nLIBA,AMQAJRN,S,*CTLINACT,0\n"), findings: behind},
 		{name: "two remote journals are counted but only one is listed", system: fullSystem().edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,5,2"), findings: "list-incomplete"},
 		{name: "inactive remote journal of another journal", system: withRemotes("LIBA,AMQBJRN,R,*INACTIVE,0\nLIBA,AMQAJRN,R,*ACTIVE,0\n"), deletes: defaultDeletes},
-		{name: "no response", system: fullSystem().without("remote")},
-		{name: "query fails", system: fullSystem().failing("remote", "SQL0204")},
+		{name: "no response", system: fullSystem().without("remote"), findings: behind},
+		{name: "query fails", system: fullSystem().failing("remote", "SQL0204"), findings: behind},
 		{name: "no remote journals", system: noRemotes.without("remote"), deletes: defaultDeletes},
-		{name: "no remote journal is counted, but an inactive one is listed", system: noRemotes.with("remote", withRemotes("LIBA,AMQAJRN,R,*INACTIVE,0\n").responses["remote"])},
+		{name: "no remote journal is counted, but an inactive one is listed", system: noRemotes.with("remote", withRemotes("LIBA,AMQAJRN,R,*INACTIVE,0\n").responses["remote"]), findings: behind},
 		{name: "remote journals are neither counted nor listed: only the saved receiver is deleted", system: remotesNotCounted, deletes: "006 delete", findings: "recovery-point-uncertain"},
-		{name: "remote journals are not counted, and an inactive one is listed", system: remotesNotCounted.with("remote", withRemotes("LIBA,AMQAJRN,R,*INACTIVE,0\n").responses["remote"]), findings: "recovery-point-uncertain"},
+		{name: "remote journals are not counted, and an inactive one is listed", system: remotesNotCounted.with("remote", withRemotes("LIBA,AMQAJRN,R,*INACTIVE,0\n").responses["remote"]), findings: "recovery-point-uncertain " + behind},
 	})
 }
 
@@ -359,13 +362,42 @@ func (s *fakeSystem) withUnrelatedRows() *fakeSystem {
 	return s.with("messages", header+"\nCPF0001"+strings.Repeat(",CPF0001", strings.Count(header, ","))+"\n"+rows)
 }
 
-func TestEachRemoteJournalCanPin(t *testing.T) {
-	const healthy = "SOURCE_JOURNAL_LIBRARY,SOURCE_JOURNAL,REMOTE_JOURNAL_STATE,ESTIMATED_TIME_BEHIND,NUMBER_ENTRIES_BEHIND,ENTRIES_BEHIND\nLIBB,AMQAJRN,*FAILED,0,0,0\nLIBA,AMQAJRN,*ACTIVE,0,0,0\n"
-	for row, want := range map[string]bool{"*ACTIVE,0,0,0": false, "*ACTIVE,0,1,0": true, "*ACTIVE,0,0,1": true, "*PENDING,0,0,0": true} {
-		for _, s := range archivedSystem().with("remote", healthy+"LIBA,AMQAJRN,"+row+"\n").read(t).Inventory.Segments[1:] {
-			if (s.Pin != "") != want {
-				t.Errorf("%s: %s has the pin %q", row, s.ID, s.Pin)
+// AMQA000009 has 800 entries and was detached at 17:12. AMQA000010 is attached, and has 400.
+func TestRemoteJournalKeepsWhatItMayLack(t *testing.T) {
+	const others = "SOURCE_JOURNAL_LIBRARY,SOURCE_JOURNAL,REMOTE_JOURNAL_STATE,DELIVERY_MODE,ESTIMATED_TIME_BEHIND,NUMBER_ENTRIES_BEHIND\n" +
+		"LIBB,AMQAJRN,*FAILED,,,\nLIBA,AMQAJRN,*ACTIVE,*SYNC,,\n"
+	for _, test := range []struct {
+		row      string
+		minutes  time.Duration // since 17:12
+		kept     int           // of the newest receivers
+		hasAlarm bool
+	}{
+		{"*ACTIVE,*SYNC,-1,0", 1, 0, false},
+		{"*ACTIVE,*ASYNC,1,0", 9, 2, false},
+		{"*ACTIVE,*ASYNC,1,0", 11, 1, false},
+		{"*ACTIVE,,,", 9, 2, false},
+		{"*ACTIVE,*ASYNC,120000,", 39, 2, false}, // 20 minutes
+		{"*ACTIVE,*ASYNC,120000,", 41, 1, false},
+		{"*ACTIVE,*ASYNC,180000,", 61, 1, true},
+		{"*ACTIVE,*ASYNC,,200", 60, 1, false},
+		{"*ACTIVE,*ASYNC,,400", 60, 2, false},
+		{"*ACTIVE,*ASYNC,,401", 29, 2, false},
+		{"*ACTIVE,*ASYNC,,401", 31, 2, true},
+		{"*ACTIVE,*SYNC,0,601", 1, 3, false},
+		{"*ACTIVE,*ASYNCPEND,,", 60, 5, true},
+		{"*ACTIVE,*ASYNC,NaN,", 60, 5, true},
+		{"*PENDING,*ASYNC,0,0", 60, 5, true},
+	} {
+		system := fullSystem().with("remote", others+"LIBA,AMQAJRN,"+test.row+"\n")
+		system.at = time.Date(2026, 5, 27, 17, 12, 0, 0, system.at.Location()).Add(test.minutes * time.Minute)
+		inventory := system.read(t).Inventory
+		for i, s := range inventory.Segments {
+			if want := i >= len(inventory.Segments)-test.kept; (s.Pin != "") != want {
+				t.Errorf("%v: %s has the pin %q", test, s.ID, s.Pin)
 			}
+		}
+		if finding.Has(inventory.Findings, finding.RemoteJournalBehind) != test.hasAlarm {
+			t.Errorf("%v: findings %v", test, inventory.Findings)
 		}
 	}
 }

@@ -69,14 +69,17 @@ func (jr *journalReader) recordNameClash(messages []message, attachedAt mq.Times
 }
 
 // mentionsJournal reports whether a message may be about this journal. The text is
-// undocumented, so a message that names no journal (it does not contain "JRN") counts
-// too.
+// undocumented, so a message without substituted values that names no journal (it does not
+// contain "JRN") counts too.
 func (jr *journalReader) mentionsJournal(m message) bool {
 	text := m.row.Raw("MESSAGE_TEXT") + m.row.Raw("MESSAGE_TOKENS")
 	// Every queue manager's journal may be named AMQAJRN, so the library must match too
 	// if the text has one.
 	if qualifiedJournal.MatchString(m.row.Raw("MESSAGE_TEXT")) {
 		return m.mentions(jr.state.Journal.Library, jr.state.Journal.Name)
+	}
+	if m.row.Raw("MESSAGE_TOKENS") != "" { // they name the library in any language
+		return strings.Contains(text, jr.state.Journal.Library)
 	}
 	return strings.Contains(text, jr.state.Journal.Name) || !strings.Contains(text, "JRN")
 }

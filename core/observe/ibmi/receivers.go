@@ -194,7 +194,7 @@ func (jr *journalReader) listReceivers() bool {
 	for _, r := range receivers {
 		if r.SaveDoubt != "" {
 			jr.Report(finding.New(finding.NotSaved, "%s is %s; it is treated as never saved", r.ID, r.SaveDoubt).
-				About(r.ID.Name).WithRemedy("Save it again now that it is detached, and exclude the attached receiver from the save job."))
+				About(r.ID.Name).WithSeverity(finding.Info).WithRemedy("No action needed. The plan says so if it waits for another save."))
 		}
 	}
 	jr.state.Receivers = jr.chain.receivers

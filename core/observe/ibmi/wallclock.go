@@ -30,6 +30,15 @@ func mayRepeat(s mq.Timestamp) bool { return s.Hour() < 4 || s.Hour() >= 22 }
 // bounds returns the earliest and latest instants that the local time s can denote.
 func (c wallClock) bounds(s mq.Timestamp) (earliest, latest time.Time) { return s.Bounds(c.zone) }
 
+// subtract returns the earliest local time that can be d before the local time s.
+func (c wallClock) subtract(s mq.Timestamp, d time.Duration) mq.Timestamp {
+	earliest, _ := c.bounds(s)
+	if c.zone == nil {
+		return mq.Timestamp{Time: earliest.Add(-d)}
+	}
+	return mq.LocalTimestamp(earliest.Add(-d).In(c.zone))
+}
+
 // lifetime is the interval, in local time, during which a receiver was attached to the
 // journal and so received its entries. A zero end means that the receiver is still
 // attached.

@@ -54,7 +54,7 @@ func defineCommands() map[string]command {
 		"WRKMQMTRN": {listTransactions, params{manager, output}, "TYPE"},
 		"RSVMQMTRN": {resolveTransaction, params{required("TRANNUM", aText), manager, required("RESOLVE", nil, "*COMMIT", "*BACKOUT")}, ""},
 		"ADDMQMJRN": {addRemote, params{
-			manager, choice("JRN", "*DFT"), required("RMTJRNRDB", aName), choice("RMTJRNSTS", "*ACTIVE", "*INACTIVE"), choice("RMTJRNDLV", "*ASYNC", "*SYNC"),
+			manager, choice("JRN", "*DFT"), required("RMTJRNRDB", aName), choice("RMTJRNSTS", "*ACTIVE", "*INACTIVE"), choice("RMTJRNDLV", "*SYNC", "*ASYNC"),
 		}, "RMTJRNTIMO"},
 
 		"CHGJRN": {changeJournal, params{

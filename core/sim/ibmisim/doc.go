@@ -49,6 +49,8 @@
 //   - When the journal is full, a put or get fails. IBM i makes it wait for a reply.
 //   - A remote journal only counts entries. If it lacks a receiver, DLTJRNRCV sends CPA705E
 //     whether it is active or not.
+//   - The ASP has no limit unless one is set, and the threshold of a receiver can be far below
+//     the real minimum of 100,000 KB, so that a test needs little disk space.
 //   - All receivers in a library have the same authorities. There are no special
 //     authorities, and QMQMADM is the only group.
 package ibmisim

@@ -94,6 +94,23 @@ func (m *Manager) lacks(r *Remote, through *Receiver) uint64 {
 	return total - min(received, total)
 }
 
+// lagOf returns how far r is behind. The time is 0 unless r is active. An asynchronous journal
+// always lacks the last moment's entries.
+func (m *Manager) lagOf(r *Remote) (lag time.Duration, entries uint64) {
+	const normalLag, normalEntries = 10 * time.Millisecond, 2
+	entries = m.lacks(r, m.Attached())
+	if !r.Active || r.Delivery == "*SYNC" && entries == 0 {
+		return 0, entries
+	}
+	lag = normalLag
+	for _, receiver := range m.Receivers {
+		if receiver.Status != Attached && m.lacks(r, receiver) > 0 {
+			lag = max(lag, m.Now().Sub(receiver.Detach))
+		}
+	}
+	return lag, max(entries, min(normalEntries, m.Attached().Entries))
+}
+
 // entriesExcept returns the number of entries in the journal without the newest ones.
 func (m *Manager) entriesExcept(newest uint64) uint64 {
 	total := m.Attached().Before + m.Attached().Entries

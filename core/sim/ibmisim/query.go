@@ -205,8 +205,13 @@ func receiverRows(s *System, user string) (rows []row, _ error) {
 func remoteRows(s *System, user string) (rows []row, _ error) {
 	for _, m := range s.visibleManagers(user, autOperate|autRead) {
 		for _, r := range m.Remotes {
+			lag, entries := m.lagOf(r)
+			var hundredths any = ""
+			if lag > 0 {
+				hundredths = lag.Milliseconds() / 10
+			}
 			rows = append(rows, row{
-				m.Library, Journal, r.Database, m.Library, r.Name, ifElse(r.Active, "*ACTIVE", "*INACTIVE"), r.Delivery, "", m.lacks(r, m.Attached()),
+				m.Library, Journal, r.Database, m.Library, r.Name, ifElse(r.Active, "*ACTIVE", "*INACTIVE"), r.Delivery, hundredths, entries,
 			})
 		}
 	}
