@@ -77,8 +77,9 @@ func checkSequenceNumber(state ibmi.JournalState) (string, finding.Severity) {
 
 // recoveryPointFindings reports recovery points that lag behind, and the units of work or
 // queues that hold them back. A recovery point is the oldest journal position that a
-// restart or a media recovery needs.
-func recoveryPointFindings(ctx context.Context, state ibmi.JournalState, manager recovery.ManagerDecision, isMediaLagExplained bool, request sdk.Request, host sdk.Host) []finding.Finding {
+// restart or a media recovery needs. hasImages is set if the task's images advance the media
+// recovery point, or a finding says what prevents them.
+func recoveryPointFindings(ctx context.Context, state ibmi.JournalState, manager recovery.ManagerDecision, hasImages bool, request sdk.Request, host sdk.Host) []finding.Finding {
 	var found []finding.Finding
 	var holders []observe.Pin
 	for _, kind := range []recovery.RangeKind{recovery.Restart, recovery.Media} {
@@ -86,7 +87,7 @@ func recoveryPointFindings(ctx context.Context, state ibmi.JournalState, manager
 		if !ok {
 			continue
 		}
-		text, isLagging := checkLag(state, required, behind, kind == recovery.Media && isMediaLagExplained, request)
+		text, isLagging := checkLag(state, required, behind, hasImages, request)
 		if !isLagging {
 			continue
 		}
@@ -107,23 +108,64 @@ func recoveryPointFindings(ctx context.Context, state ibmi.JournalState, manager
 	return found
 }
 
+// longUnit is how long a unit of work, such as that of a batch job, may hold the startup recovery
+// point back without a warning. A busy journal fills any number of receivers in that time.
+const longUnit = 4 * time.Hour
+
 // checkLag describes a recovery point's position and reports whether the point lags.
 // behind is the number of receivers that are newer than the one that holds the point. The
 // point lags if behind exceeds the setting "lag_warning_segments" unexpectedly, or if it is at least 1 and the
 // point's journal entry is older than the setting "lag_warning_age".
-func checkLag(state ibmi.JournalState, required recovery.RequiredRange, behind int, isExpected bool, request sdk.Request) (string, bool) {
+func checkLag(state ibmi.JournalState, required recovery.RequiredRange, behind int, hasImages bool, request sdk.Request) (string, bool) {
 	text := fmt.Sprintf("the %s is %s behind the attached receiver (%s, %s)", pointName(required.Kind), humanize.Count(behind, terms.Segment), required.Name, required.Source)
-	maxBehind := request.Config.Int("lag_warning_segments")
+	i := slices.IndexFunc(state.Receivers, func(r ibmi.Receiver) bool { return r.ID.Name == required.Name })
+	if behind == 0 || i >= 0 && state.Receivers[i].State == recovery.Current {
+		return text, false
+	}
+	isBehindForLessThan := func(d time.Duration) bool { return i >= 0 && isDetachedWithin(state, state.Receivers[i], d) }
+
 	age, known := entryAge(state, required)
 	maxAge := request.Config.Duration("lag_warning_age")
-	if known && maxAge > 0 && age > maxAge {
+	// On a quiet journal, the entry is old as soon as its receiver is detached. The next images
+	// publish both points again, and a single receiver makes them due only at that age.
+	awaitsImages := hasImages && (isBehindForLessThan(maxAge) || required.Kind == recovery.Media && behind == 1)
+	if known && maxAge > 0 && age > maxAge && !awaitsImages {
 		text += fmt.Sprintf("; its journal entry is %s old", recoverypoint.FormatAge(age))
 		if since, ok := recoverypoint.UnchangedSince(state.PastPoints, required); ok {
 			text += fmt.Sprintf(" and it has not moved since %s", since.Format(time.RFC3339))
 		}
-		return text, behind > 0
+		return text, true
 	}
+	isExpected := hasImages
+	if required.Kind == recovery.Restart {
+		isExpected = isBehindForLessThan(longUnit)
+	}
+	maxBehind := request.Config.Int("lag_warning_segments")
 	return text, !isExpected && maxBehind > 0 && int64(behind) > maxBehind
+}
+
+// isDetachedWithin reports whether a receiver is known to have been detached less than d ago.
+func isDetachedWithin(state ibmi.JournalState, r ibmi.Receiver, d time.Duration) bool {
+	observed := state.Inventory.Observed
+	return !observed.IsZero() && !r.Detach.IsZero() && mq.LocalTimestamp(observed).Sub(r.Detach.Time) < d
+}
+
+// saveInterval is how long a receiver may wait for a nightly save without a warning.
+const saveInterval = 36 * time.Hour
+
+// allowForNightlySave lowers the finding about unsaved receivers to info, if the oldest of them
+// may only be waiting for the next save.
+func allowForNightlySave(state ibmi.JournalState, decision recovery.Decision) {
+	manager := decision.Managers[0]
+	oldest := slices.IndexFunc(manager.Verdicts, func(v recovery.Verdict) bool { return v.Reason == string(finding.NotSaved) })
+	isWaiting := oldest >= 0 && slices.ContainsFunc(state.Receivers, func(r ibmi.Receiver) bool {
+		return r.ID == manager.Inventory.Segments[oldest].ID && isDetachedWithin(state, r, saveInterval)
+	})
+	for i, f := range decision.Findings {
+		if isWaiting && f.Code == finding.NotSaved {
+			decision.Findings[i].Severity = finding.Info
+		}
+	}
 }
 
 // pointName returns the IBM i term for a kind of recovery point.

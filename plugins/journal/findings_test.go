@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -158,6 +159,17 @@ func TestSaveFileCountsOnItsPool(t *testing.T) {
 		got, err := readDisk(t.Context(), state, request, plantest.NewHost(plantest.Parse(t, pools+asp+"\n").Player()))
 		if err != nil || got != want {
 			t.Errorf("ASP %q: got %+v, %v", asp, got, err)
+		}
+	}
+}
+
+func TestOnlyTheLastSequenceNumberStopsImages(t *testing.T) {
+	rows := regexp.MustCompile(`(?m)^QMQM1,AMQA0.*`)
+	text := edit(t, readTestdata(t, "images.mqt"), "SAVE_TIMESTAMP", "SAVE_TIMESTAMP,LAST_SEQUENCE_NUMBER")
+	for number, want := range map[string]bool{"9600000000": true, "9999999999": false} {
+		found := planWithImages(t, rows.ReplaceAllString(text, "$0,"+number), 1, nil).Findings
+		if !finding.Has(found, finding.SequenceNearEnd) || finding.Has(found, finding.ImagesPlanned) != want {
+			t.Errorf("sequence number %s: %v", number, found)
 		}
 	}
 }

@@ -26,7 +26,10 @@ const attachTimeout = 10 * time.Minute
 // newStepPlanner supplies the IBM i parts of the decision about space.
 func newStepPlanner(ctx context.Context, state ibmi.JournalState, decision recovery.Decision, request sdk.Request, host sdk.Host) recoverypoint.Planner {
 	disk, diskErr := readDisk(ctx, state, request, host)
-	failWith := []finding.Code{finding.LogFull, finding.SequenceNearEnd}
+	failWith := []finding.Code{finding.LogFull}
+	if _, severity := checkSequenceNumber(state); severity == finding.Critical {
+		failWith = append(failWith, finding.SequenceNearEnd)
+	}
 	// No query shows that another kind of object was repaired. Only its next image does.
 	if !state.QueuesIntact {
 		failWith = append(failWith, finding.ObjectDamaged)

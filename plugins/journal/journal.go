@@ -57,6 +57,7 @@ func (p Plugin) Plan(ctx context.Context, request sdk.Request, host sdk.Host) (s
 	if state.Inventory.IsStandby() {
 		return sdk.Plan{Decision: decision, Findings: state.Inventory.Findings}, nil
 	}
+	allowForNightlySave(state, decision)
 	plan, explainsLag := newStepPlanner(ctx, state, decision, request, host).Plan(ctx)
 	lagFindings := recoveryPointFindings(ctx, state, decision.Managers[0], explainsLag, request, host)
 	if explainsLag {
@@ -86,7 +87,7 @@ func configSchema() schema.Schema {
 	return schema.Schema{
 		Doc: "Thresholds for findings, and recording of media images. These settings do not change which receivers are retained.",
 		Fields: slices.Concat(
-			terms.LagFields("Report a recovery point whose journal entry is older than this."),
+			terms.LagFields("Report a recovery point whose journal entry is older than this. If the task records images, the time counts from when its receiver was detached."),
 			// The agent evaluates this setting. 90 is the default storage threshold of IBM i.
 			terms.DiskFields(90),
 			terms.ImageFields("Attach a new receiver and record media images of all objects (CHGJRN, RCDMQMIMG), then plan again.", minImageLag)),
