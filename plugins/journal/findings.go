@@ -75,11 +75,16 @@ func checkSequenceNumber(state ibmi.JournalState) (string, finding.Severity) {
 	return fmt.Sprintf("sequence number %d in %s is near the maximum; journaling stops at %d", number, newest.ID, limit.max), finding.Warning
 }
 
+// imagePlan is what a plan does about media images.
+type imagePlan struct {
+	explainsLag bool // see [recoverypoint.Planner.Plan]
+	isRecorded  bool // in this run
+}
+
 // recoveryPointFindings reports recovery points that lag behind, and the units of work or
 // queues that hold them back. A recovery point is the oldest journal position that a
-// restart or a media recovery needs. hasImages is set if the task's images advance the media
-// recovery point, or a finding says what prevents them.
-func recoveryPointFindings(ctx context.Context, state ibmi.JournalState, manager recovery.ManagerDecision, hasImages bool, request sdk.Request, host sdk.Host) []finding.Finding {
+// restart or a media recovery needs.
+func recoveryPointFindings(ctx context.Context, state ibmi.JournalState, manager recovery.ManagerDecision, images imagePlan, request sdk.Request, host sdk.Host) []finding.Finding {
 	var found []finding.Finding
 	var holders []observe.Pin
 	for _, kind := range []recovery.RangeKind{recovery.Restart, recovery.Media} {
@@ -87,7 +92,7 @@ func recoveryPointFindings(ctx context.Context, state ibmi.JournalState, manager
 		if !ok {
 			continue
 		}
-		text, isLagging := checkLag(state, required, behind, hasImages, request)
+		text, isLagging := checkLag(state, required, behind, images, request)
 		if !isLagging {
 			continue
 		}
@@ -116,7 +121,7 @@ const longUnit = 4 * time.Hour
 // behind is the number of receivers that are newer than the one that holds the point. The
 // point lags if behind exceeds the setting "lag_warning_segments" unexpectedly, or if it is at least 1 and the
 // point's journal entry is older than the setting "lag_warning_age".
-func checkLag(state ibmi.JournalState, required recovery.RequiredRange, behind int, hasImages bool, request sdk.Request) (string, bool) {
+func checkLag(state ibmi.JournalState, required recovery.RequiredRange, behind int, images imagePlan, request sdk.Request) (string, bool) {
 	text := fmt.Sprintf("the %s is %s behind the attached receiver (%s, %s)", pointName(required.Kind), humanize.Count(behind, terms.Segment), required.Name, required.Source)
 	i := slices.IndexFunc(state.Receivers, func(r ibmi.Receiver) bool { return r.ID.Name == required.Name })
 	if behind == 0 || i >= 0 && state.Receivers[i].State == recovery.Current {
@@ -128,7 +133,7 @@ func checkLag(state ibmi.JournalState, required recovery.RequiredRange, behind i
 	maxAge := request.Config.Duration("lag_warning_age")
 	// On a quiet journal, the entry is old as soon as its receiver is detached. The next images
 	// publish both points again, and a single receiver makes them due only at that age.
-	awaitsImages := hasImages && (isBehindForLessThan(maxAge) || required.Kind == recovery.Media && behind == 1)
+	awaitsImages := images.explainsLag && isBehindForLessThan(maxAge) || images.isRecorded && behind == 1
 	if known && maxAge > 0 && age > maxAge && !awaitsImages {
 		text += fmt.Sprintf("; its journal entry is %s old", recoverypoint.FormatAge(age))
 		if since, ok := recoverypoint.UnchangedSince(state.PastPoints, required); ok {
@@ -136,7 +141,7 @@ func checkLag(state ibmi.JournalState, required recovery.RequiredRange, behind i
 		}
 		return text, true
 	}
-	isExpected := hasImages
+	isExpected := images.explainsLag
 	if required.Kind == recovery.Restart {
 		isExpected = isBehindForLessThan(longUnit)
 	}

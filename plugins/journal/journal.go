@@ -11,6 +11,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/ibmi"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -59,7 +60,8 @@ func (p Plugin) Plan(ctx context.Context, request sdk.Request, host sdk.Host) (s
 	}
 	allowForNightlySave(state, decision)
 	plan, explainsLag := newStepPlanner(ctx, state, decision, request, host).Plan(ctx)
-	lagFindings := recoveryPointFindings(ctx, state, decision.Managers[0], explainsLag, request, host)
+	images := imagePlan{explainsLag: explainsLag, isRecorded: finding.Has(plan.Findings, finding.ImagesPlanned)}
+	lagFindings := recoveryPointFindings(ctx, state, decision.Managers[0], images, request, host)
 	if explainsLag {
 		lagFindings = terms.AdviseOnLag(lagFindings, plan.Findings)
 	}
