@@ -42,6 +42,15 @@ var zosFaults = []zosFault{
 		m.toOffload = m.activeLogs - 1
 		return true
 	}},
+	{"a unit of work is older than the active logs", finding.RestartPointNotMoving, func(g *zosGroup, _ *rand.Rand) bool {
+		m, first, end := g.reliedOnArchives()
+		age := g.now.Sub(m.logs[first].to) + time.Minute
+		if first == end || age < 3*time.Hour {
+			return false
+		}
+		m.unitAge = age
+		return true
+	}},
 	{"a member has ended abnormally", finding.QueueManagerNotRunning, func(g *zosGroup, _ *rand.Rand) bool {
 		if len(g.running()) == 1 {
 			return false
@@ -169,8 +178,12 @@ func (g *zosGroup) shortenRetention(_ *rand.Rand) bool {
 	return true
 }
 
-// stopPageSetJob lets the job miss at least four daily backups or two weekly ones.
+// stopPageSetJob lets the job miss at least four daily backups or two weekly ones. A single note
+// does not show how often the job runs.
 func (g *zosGroup) stopPageSetJob(r *rand.Rand) bool {
+	if g.pageSets.noted == 1 {
+		return false
+	}
 	pause := max(4*zosDay, 2*g.pageSets.cycle) + between(r, time.Hour, 3*zosDay)
 	g.pageSets.latest = g.pageSets.latest.Add(-pause).Truncate(time.Second)
 	g.writeLogs()
