@@ -3,6 +3,7 @@ package space
 import (
 	"slices"
 
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -30,7 +31,7 @@ func Removals(decisions []recovery.ManagerDecision, canArchive bool) ([]Removal,
 
 // AfterImages returns the inventory as it will be after media images. They begin in the
 // current extent or in a new receiver, and end with a checkpoint. That moves the restart point
-// too, but not past oldestUnit, the segment in which the oldest open unit of work began.
+// too, but not past oldestUnit, the segment in which the oldest long-running unit of work began.
 // oldestUnit is empty if there is none.
 func AfterImages(inv recovery.Inventory, oldestUnit string) recovery.Inventory {
 	current := slices.IndexFunc(inv.Segments, func(s recovery.Segment) bool { return s.State == recovery.Current })
@@ -46,6 +47,11 @@ func AfterImages(inv recovery.Inventory, oldestUnit string) recovery.Inventory {
 		}
 		inv.Segments = append(slices.Clone(inv.Segments), attached)
 		inv.Segments[current].State = recovery.Online
+		if !finding.Has(inv.Findings, finding.RemoteJournalBehind) { // it has the rest within minutes
+			for i := range inv.Segments {
+				inv.Segments[i].Pin = ""
+			}
+		}
 	}
 	restart := media
 	if i := slices.IndexFunc(inv.Segments, func(s recovery.Segment) bool { return s.ID.Name == oldestUnit }); i >= 0 && oldestUnit != "" {
