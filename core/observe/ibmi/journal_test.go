@@ -368,8 +368,8 @@ func TestRemoteJournalKeepsWhatItMayLack(t *testing.T) {
 		"LIBB,AMQAJRN,*FAILED,,,\nLIBA,AMQAJRN,*ACTIVE,*SYNC,,\n"
 	for _, test := range []struct {
 		row      string
-		minutes  time.Duration // since 17:12
-		kept     int           // of the newest receivers
+		minutes  int // since 17:12
+		kept     int // of the newest receivers
 		hasAlarm bool
 	}{
 		{"*ACTIVE,*SYNC,-1,0", 1, 0, false},
@@ -389,7 +389,7 @@ func TestRemoteJournalKeepsWhatItMayLack(t *testing.T) {
 		{"*PENDING,*ASYNC,0,0", 60, 5, true},
 	} {
 		system := fullSystem().with("remote", others+"LIBA,AMQAJRN,"+test.row+"\n")
-		system.at = time.Date(2026, 5, 27, 17, 12, 0, 0, system.at.Location()).Add(test.minutes * time.Minute)
+		system.at = time.Date(2026, 5, 27, 17, 12, 0, 0, system.at.Location()).Add(time.Duration(test.minutes) * time.Minute)
 		inventory := system.read(t).Inventory
 		for i, s := range inventory.Segments {
 			if want := i >= len(inventory.Segments)-test.kept; (s.Pin != "") != want {

@@ -91,15 +91,6 @@ func TestMissingArchives(t *testing.T) {
 	}
 }
 
-// archiveNames returns the names of ranges [from, to) in one copy.
-func archiveNames(member string, copyNum, from, to int) string {
-	var all []string
-	for k := from; k < to; k++ {
-		all = append(all, archiveName(member, copyNum, k))
-	}
-	return strings.Join(all, " ")
-}
-
 // setCatalogNo marks one copy of QMA1's archives as written with CATALOG(NO). Such data
 // sets have no catalog entry, so mqhk cannot tell whether they exist.
 func setCatalogNo(g *zos.Group, copyNum int) {
