@@ -42,6 +42,7 @@ var causeRules = []causeRule{
 
 	{finding.SegmentMissing, codes{finding.GuaranteeViolated}, always},
 	{finding.SegmentMissing, codes{finding.LogGap}, sameOrPart},
+	{finding.SegmentMissing, codes{finding.SegmentAtRisk}, sameMember},
 	{finding.SegmentUnreadable, codes{finding.GuaranteeViolated}, always},
 	{finding.RestoreRequired, codes{finding.GuaranteeViolated}, always},
 	{finding.ObjectDamaged, codes{finding.BackupIncomplete}, always},
@@ -65,6 +66,10 @@ func warningWithoutAuthority(cause, effect finding.Finding) bool {
 func lessSevere(cause, effect finding.Finding) bool { return effect.Severity < cause.Severity }
 
 func sameObject(cause, effect finding.Finding) bool { return cause.Object == effect.Object }
+
+func sameMember(cause, effect finding.Finding) bool {
+	return cause.Object != "" && sameObject(cause, effect)
+}
 
 // sameOrPart also accepts a part of the cause's object, such as a data set of a structure.
 func sameOrPart(cause, effect finding.Finding) bool {

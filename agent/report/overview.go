@@ -136,6 +136,8 @@ type problem struct {
 	finding.Finding              // without what differs between the occurrences
 	Occurrences     []occurrence // worst first
 	remedies        []string     // they differ only in their commands
+
+	blocksOnlyMember bool // the other members of the group have deletes
 }
 
 // occurrence is one message of a [problem], with the targets that have it.
@@ -160,7 +162,7 @@ var explanatoryCodes = []finding.Code{
 // summaryProblems returns the problems that a summary shows.
 func (o overview) summaryProblems() []problem {
 	return slices.DeleteFunc(groupProblems(o.targets...), func(p problem) bool {
-		return p.Severity == finding.Info && p.Code != finding.ModePlan && (o.hasAlternatives || !slices.Contains(explanatoryCodes, p.Code))
+		return p.Severity == finding.Info && p.Code != finding.ModePlan && !p.BlocksDeletion && (o.hasAlternatives || !slices.Contains(explanatoryCodes, p.Code))
 	})
 }
 
@@ -169,18 +171,20 @@ func (o overview) summaryProblems() []problem {
 func groupProblems(targets ...target) (problems []problem) {
 	type located struct {
 		finding.Finding
-		target string
+		target    string
+		isBlocked bool // all deletion on the target
 	}
 	var all []located
 	for _, t := range targets {
 		for _, r := range t.rows {
+			isBlocked := slices.ContainsFunc(r.plans, record.Target.IsBlocked)
 			for _, f := range r.health.Findings {
 				name := t.name
 				if len(t.rows) > 1 && slices.ContainsFunc(t.rows, func(other result) bool { return !slices.Contains(other.health.Findings, f) }) {
 					name = r.label()
 				}
 				f.Message = f.Text(t.name)
-				all = append(all, located{f, name})
+				all = append(all, located{f, name, isBlocked})
 			}
 		}
 	}
@@ -191,6 +195,7 @@ func groupProblems(targets ...target) (problems []problem) {
 	}
 	for _, alike := range repeat.Group(all, common) {
 		p := problem{Finding: common(alike[0])}
+		p.blocksOnlyMember = p.BlocksDeletion && !slices.ContainsFunc(alike, func(f located) bool { return f.isBlocked || f.Object == "" })
 		p.remedies = repeat.Distinct(alike, func(f located) string { return f.Remedy })
 		p.Remedy = p.remedies[0]
 		if len(p.remedies) > 1 {

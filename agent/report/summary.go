@@ -234,7 +234,9 @@ func addProblems(d *document, problems []problem, skipped []record.Skipped, inFu
 		if more := len(p.Occurrences) - len(item); more > 0 {
 			item = append(item, plain(fmt.Sprintf("and %d more", more)))
 		}
-		if p.BlocksDeletion {
+		if p.blocksOnlyMember {
+			item = append(item, plain("This blocks deletion on that member."))
+		} else if p.BlocksDeletion {
 			item = append(item, plain(blocksDeletionNote))
 		}
 		if inFull && len(p.remedies) > 1 {

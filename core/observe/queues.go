@@ -32,22 +32,22 @@ type QueueLoad struct {
 	Recoverable string
 }
 
-// ReadQueueLoads combines [ReadQueueStatus] and [AddQueueSettings]. On IBM i, it reads the
+// ReadQueueLoads combines readQueueStatus and addQueueSettings. On IBM i, it reads the
 // settings only if some queue has messages.
 func ReadQueueLoads(ctx context.Context, querier mq.Querier, target mq.Target) ([]QueueLoad, error) {
-	loads, err := ReadQueueStatus(ctx, querier, target)
+	loads, err := readQueueStatus(ctx, querier, target)
 	if err != nil {
 		return nil, err
 	}
 	if target.Platform != mq.IBMi || slices.ContainsFunc(loads, func(q QueueLoad) bool { return q.Depth > 0 }) {
-		AddQueueSettings(ctx, querier, target, loads)
+		addQueueSettings(ctx, querier, target, loads)
 	}
 	return loads, ctx.Err()
 }
 
-// ReadQueueStatus returns the load of every local queue, without MaxMsgLen and Recoverable. It
+// readQueueStatus returns the load of every local queue, without MaxMsgLen and Recoverable. It
 // fails if the response to DISPLAY QSTATUS is truncated, lists no queues, or lacks a depth.
-func ReadQueueStatus(ctx context.Context, querier mq.Querier, target mq.Target) ([]QueueLoad, error) {
+func readQueueStatus(ctx context.Context, querier mq.Querier, target mq.Target) ([]QueueLoad, error) {
 	status, err := queryObjects(ctx, querier, target, queries.QueueStatus)
 	if err != nil {
 		return nil, err
@@ -66,9 +66,9 @@ func ReadQueueStatus(ctx context.Context, querier mq.Querier, target mq.Target) 
 	return loads, nil
 }
 
-// AddQueueSettings sets MaxMsgLen and Recoverable from DISPLAY QLOCAL. They stay unknown if
+// addQueueSettings sets MaxMsgLen and Recoverable from DISPLAY QLOCAL. They stay unknown if
 // that query fails.
-func AddQueueSettings(ctx context.Context, querier mq.Querier, target mq.Target, loads []QueueLoad) {
+func addQueueSettings(ctx context.Context, querier mq.Querier, target mq.Target, loads []QueueLoad) {
 	local, err := queryObjects(ctx, querier, target, localQueuesQuery(target))
 	if err != nil {
 		return

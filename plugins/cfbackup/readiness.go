@@ -104,8 +104,12 @@ func (pl *planner) checkObstacles(r *readiness, s zos.Structure) {
 		r.add(unknown, "the group reports STATUS(UNKNOWN)")
 	}
 	// A running backup only delays a recovery, unless it hangs.
+	_, hasStart := unfinishedBackup(pl.group, s.Name)
+	age, _ := pl.age(s.Backup.EndedAt)
 	if reason := pl.whyStuck(s); reason != "" {
 		r.add(unknown, "%s", reason)
+	} else if s.IsInBackup() && !hasStart && age >= pl.lateAfter() {
+		r.add(unknown, "a late backup has not finished; RECOVER is refused until it does (CSQE101I)")
 	}
 	for _, d := range pl.dataSets(s) {
 		if d.Access == "DISABLED" {

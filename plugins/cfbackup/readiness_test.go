@@ -101,6 +101,10 @@ func TestReadiness(t *testing.T) {
 		"needed log missing in both copies":             {func(g *zos.Group, _ *zos.Structure) { uncatalogue(&g.Members[2], 5) }, no, "not catalogued"},
 		"missing log is not needed":                     {func(g *zos.Group, _ *zos.Structure) { uncatalogue(&g.Members[2], 12) }, yes, ""},
 		"being backed up":                               {func(_ *zos.Group, s *zos.Structure) { s.Status = zos.InBackup }, yes, ""},
+		"a late backup may hang": {func(g *zos.Group, s *zos.Structure) {
+			s.Status = zos.InBackup
+			setBackupAge(g, slices.IndexFunc(g.Structures, zos.Structure.IsInBackup), 2*time.Hour)
+		}, unknown, "CSQE101I"},
 		"a backup hangs": {func(g *zos.Group, s *zos.Structure) {
 			s.Status = zos.InBackup
 			g.Events = []zos.Event{{Member: "QMBK", ID: "CSQE120I", Structure: s.Name, At: mq.Timestamp{Time: g.Now.Add(-2 * time.Hour)}}}

@@ -89,7 +89,8 @@ func configSchema() schema.Schema {
 	return schema.Schema{
 		Doc: "Thresholds for findings, and recording of media images. These settings do not change which receivers are retained.",
 		Fields: slices.Concat(
-			terms.LagFields("Report a recovery point whose journal entry is older than this. If the task records images, the time counts from when its receiver was detached."),
+			terms.LagFields("Report a recovery point whose journal entry is older than this. If the task records images, the time counts from when its receiver was detached, "+
+				"and a lag of one receiver is not reported while the plan has images."),
 			// The agent evaluates this setting. 90 is the default storage threshold of IBM i.
 			terms.DiskFields(90),
 			terms.ImageFields("Attach a new receiver and record media images of all objects (CHGJRN, RCDMQMIMG), then plan again.", minImageLag)),

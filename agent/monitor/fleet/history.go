@@ -274,11 +274,12 @@ const manualFailureAge = 7 * 24 * time.Hour
 
 // applyFindings returns the findings of the last apply that remain until the next one. An
 // apply checks more than a dry run, such as the content of copies, so in mode apply these
-// are all its critical findings.
+// are all its critical findings, and the warning that the system refuses its deletes.
 func (h *history) applyFindings(mode policies.Mode, now time.Time) (findings []Finding) {
 	for _, f := range h.lastApply.orZero().Findings {
 		isRecentFailure := monitor.IsFailure(f.Finding) && now.Sub(h.lastApply.Finished) < manualFailureAge
-		if f.Severity == finding.Critical && (mode == policies.Apply || isRecentFailure) {
+		remains := f.Severity == finding.Critical || f.Severity == finding.Warning && f.Code == finding.DeletionRefused
+		if remains && (mode == policies.Apply || isRecentFailure) {
 			findings = append(findings, f)
 		}
 	}

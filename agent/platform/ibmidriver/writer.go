@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"path"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -96,16 +97,24 @@ func (w *writer) Remove(ctx context.Context, r connect.Removal) (mq.Response, sd
 		return mq.Response{}, sdk.Failed, err
 	}
 	response, state, err := w.send(ctx, c)
-	if message, ok := errors.AsType[*connect.MessageError](err); ok && state == sdk.Failed && receiverInUse.MatchString(message.ID) {
+	if message, ok := errors.AsType[*connect.MessageError](err); ok && state == sdk.Failed && isInUse(message.ID) {
 		state = sdk.Retry
 	}
 	return response, state, err
 }
 
-// receiverInUse matches the messages with which DLTJRNRCV keeps a receiver for now. No source says
-// which message of journal management (CPF70xx) follows the veto of an exit program, so all count.
-// The others report a lock, such as that of a save.
-var receiverInUse = lazyregexp.New(`^CPF(70..|2113|2114|9803)$`)
+// isInUse reports whether DLTJRNRCV keeps a receiver only for now. No source says which message of
+// journal management (CPF70xx) follows the veto of an exit program, so all count, except the two
+// that contradict the list of receivers. The others report a lock, such as that of a save.
+func isInUse(messageID string) bool {
+	switch messageID {
+	case "CPF7021", "CPF7022": // it is not the oldest; it is attached
+		return false
+	case "CPF2113", "CPF2114", "CPF9803":
+		return true
+	}
+	return strings.HasPrefix(messageID, "CPF70")
+}
 
 // Sync does nothing: IBM i has no separate step that makes a deletion durable.
 func (w *writer) Sync(context.Context) error { return nil }

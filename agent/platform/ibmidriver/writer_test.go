@@ -193,11 +193,7 @@ func TestRemove(t *testing.T) {
 		if test.want == "" && state == sdk.Done && err == nil {
 			continue
 		}
-		want := sdk.Retry // any message of journal management may be the veto of an exit program
-		if test.want == "CPF2105" {
-			want = sdk.Failed
-		}
-		if state != want || !errors.As(err, &message) || message.ID != test.want {
+		if state != sdk.Failed || !errors.As(err, &message) || message.ID != test.want {
 			t.Errorf("%s: state %s, error %v, want %s", test.id, state, err, test.want)
 		}
 	}

@@ -192,7 +192,7 @@ func TestRemoteJournals(t *testing.T) {
 		{name: "query fails", system: fullSystem().failing("remote", "SQL0204"), findings: behind},
 		{name: "no remote journals", system: noRemotes.without("remote"), deletes: defaultDeletes},
 		{name: "no remote journal is counted, but an inactive one is listed", system: noRemotes.with("remote", withRemotes("LIBA,AMQAJRN,R,*INACTIVE,0\n").responses["remote"]), findings: behind},
-		{name: "remote journals are neither counted nor listed: only the saved receiver is deleted", system: remotesNotCounted, deletes: "006 delete", findings: "recovery-point-uncertain"},
+		{name: "remote journals are neither counted nor listed: only the saved receiver is deleted", system: remotesNotCounted, deletes: "006 delete", findings: "recovery-point-uncertain " + behind},
 		{name: "remote journals are not counted, and an inactive one is listed", system: remotesNotCounted.with("remote", withRemotes("LIBA,AMQAJRN,R,*INACTIVE,0\n").responses["remote"]), findings: "recovery-point-uncertain " + behind},
 	})
 }
@@ -385,6 +385,7 @@ func TestRemoteJournalKeepsWhatItMayLack(t *testing.T) {
 		{"*ACTIVE,*ASYNC,,401", 31, 2, true},
 		{"*ACTIVE,*SYNC,0,601", 1, 3, false},
 		{"*ACTIVE,*ASYNCPEND,,", 60, 5, true},
+		{"*ACTIVE,*ASYNC,-1,", 60, 5, true},
 		{"*ACTIVE,*ASYNC,NaN,", 60, 5, true},
 		{"*PENDING,*ASYNC,0,0", 60, 5, true},
 	} {

@@ -50,6 +50,8 @@ func (jr *journalReader) keepForRemotes() {
 		isUnsaved := func(r Receiver) bool { return r.State != recovery.Saved && r.State != recovery.Freed }
 		jr.pin(isUnsaved, "never saved, and it is unknown whether a remote journal needs it: the delete "+
 			"option that ignores the missing save also ignores remote journals")
+		jr.Report(finding.New(finding.RemoteJournalBehind, "it is unknown whether there are remote journals, so receivers that were never saved are kept").
+			WithSeverity(finding.Info).WithRemedy("Collect QSYS2.REMOTE_JOURNAL_INFO, or save the receivers."))
 	}
 }
 
@@ -70,6 +72,8 @@ func (jr *journalReader) keepForRemote(row mq.Row) {
 	case err != nil:
 		jr.keepAll(database, fmt.Sprintf("%s has %v", name, err))
 	case mode == "SYNC" && lag == remoteLag{}: // an entry is sent before it is confirmed
+	case lag == remoteLag{} && row.Text("ESTIMATED_TIME_BEHIND") == "-1":
+		jr.keepAll(database, name+" does not say how far it is behind")
 	default:
 		first := min(jr.firstWrittenWithin(max(lagFactor*lag.time, minLag)), jr.firstWithNewest(lagFactor*lag.entries))
 		unsent := make(map[recovery.SegmentID]bool)
