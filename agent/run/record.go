@@ -189,7 +189,7 @@ var roundFindings = []finding.Code{
 	finding.MediaPointNotMoving, finding.RestartPointNotMoving, finding.RecoveryPointPinned,
 	finding.ChainLong, finding.DiskFilling, finding.RestoreRequired, finding.OtherPolicyKeeps,
 	finding.ImagesPlanned, finding.ImagesNotRecorded, finding.StoreUnusable, finding.LogFilling, finding.ObjectDamaged,
-	finding.QueueNotRecoverable,
+	finding.QueueNotRecoverable, finding.RemoteJournalBehind,
 }
 
 // mergeRounds returns the record of two rounds. The verdicts and roundFindings are those of

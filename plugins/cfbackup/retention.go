@@ -119,11 +119,11 @@ func archiveLifetime(m zos.Member, now time.Time) (lifetime time.Duration, limit
 	return lifetime, limit
 }
 
-// cataloguedOnDisk reports whether a member catalogs its archive logs and has none on
-// tape. With ARCRETN(0) such data sets have no expiration date and stay until they are
+// cataloguedOnDisk reports whether a member's archive logs are catalogued, and none is on
+// tape. On disk, they are even with CATALOG(NO). With ARCRETN(0) such data sets have no expiration date and stay until they are
 // deleted, whereas a tape may be reused at once.
 func cataloguedOnDisk(m zos.Member) bool {
-	return m.Archive.Flag("CATALOG") == zos.Yes &&
+	return (m.Archive.Flag("CATALOG") == zos.Yes || len(m.Archives.NonVSAM) > 0) &&
 		!slices.ContainsFunc(m.Archives.NonVSAM, func(entry idcams.NonVSAM) bool { return !entry.Migrated() && entry.OnTape() != idcams.No })
 }
 

@@ -135,7 +135,7 @@ func TestSchedule(t *testing.T) {
 		"unallocated, row in Db2":    {nil, unallocated, all, "critical never-backed-up APP1"},
 		"ARCRETN(0), in active logs": {nil, retention("0", "NO"), all, ""},
 		"short ARCRETN":              {nil, both(retention("1", "YES"), both(noBSDS, age(day-time.Minute))), all, "ARCRETN(1)"},
-		"ARCRETN(0)":                 {nil, both(retention("0", "NO"), noBSDS), all, "ARCRETN(0)"},
+		"ARCRETN(0)":                 {nil, both(retention("0", "NO"), both(noBSDS, group(func(g *zos.Group) { g.Members[0].Archives.NonVSAM = nil }))), all, "ARCRETN(0)"},
 
 		"first size, usage unknown": {nil, structure(func(s *zos.Structure) {
 			s.Backup.SizeMB, s.SizeUsed, s.SizeMaxKB = zos.Number{}, zos.Number{}, zos.KnownNumber(1<<20)

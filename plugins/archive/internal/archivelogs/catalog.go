@@ -77,7 +77,11 @@ func (p *planner) uncataloguedFindings(log *archives.Log, needs needs, estimate 
 	add(finding.Critical, lost, "this range is needed for recovery and has no other readable copy", restore)
 	add(finding.Warning, oneCopyLeft, "this range is needed for recovery and has only one copy left", restore)
 	add(finding.Warning, onlyInActiveLog, "this range exists only in active log data sets, which will be overwritten while it is needed", restore)
-	add(finding.Info, unneeded, "no recovery depends on them", "No action needed. The BSDS still lists an archive log after it is deleted.")
+	consequence := "no recovery depends on them"
+	if slices.ContainsFunc(log.Inventory.Findings, func(f finding.Finding) bool { return f.BlocksDeletion }) {
+		consequence = "no known recovery depends on them, but not all needs of this log are known"
+	}
+	add(finding.Info, unneeded, consequence, "No action needed. The BSDS still lists an archive log after it is deleted.")
 	return found
 }
 

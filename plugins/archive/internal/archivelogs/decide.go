@@ -181,10 +181,10 @@ func (p *planner) keptFindings() []finding.Finding {
 // parameters never let it. The members share one finding, because they usually share those.
 func (p *planner) neverPrunedFindings() []finding.Finding {
 	kind := sdk.KindDelete
-	verb := "deletes"
+	verb := "delete"
 	if p.migrates() {
 		kind = sdk.KindArchive
-		verb = "migrates"
+		verb = "migrate"
 	}
 	if !slices.Contains(p.request.OptedIn, kind) {
 		return nil
@@ -205,7 +205,7 @@ func (p *planner) neverPrunedFindings() []finding.Finding {
 	if len(parts) == 0 {
 		return nil
 	}
-	return []finding.Finding{p.newFinding(finding.DeletionSkipped, "the task never %s the archive logs of %s", verb, strings.Join(parts, "; and of ")).
+	return []finding.Finding{p.newFinding(finding.DeletionSkipped, "the task can never %s the new archive logs of %s", verb, strings.Join(parts, "; and of ")).
 		About("archive parameters").WithSeverity(finding.Warning).
 		WithRemedy("Archive to disk with CATALOG(YES), and set ARCRETN to a few days more than your oldest page set backup needs (SET ARCHIVE, CSQ6ARVP). " +
 			"If your storage management removes the archive logs, take the task's allow line out. See docs/platforms/zos.md#delete-archive-logs.")}
