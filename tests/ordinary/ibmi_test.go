@@ -203,7 +203,7 @@ func (s *ibmiSite) holder(t time.Time) int {
 }
 
 // entryAt returns the time of an entry that was written at about t. Receivers have their times in
-// whole seconds, so nobody could tell which holds an entry from the second of a change.
+// whole seconds, so an entry from the second of a change could be in either receiver.
 func (s *ibmiSite) entryAt(t time.Time) time.Time {
 	if t.Sub(s.receivers[s.holder(t)].attach) < time.Second {
 		t = t.Add(time.Second)
