@@ -146,6 +146,7 @@ func (c *Configuration) fromFile(path string) ([]Policy, error) {
 	for _, p := range policies {
 		diags = append(diags, c.checkBase(p)...)
 		diags = append(diags, c.checkStoreReferences(p)...)
+		c.markExternalStores(p.Tasks)
 	}
 	if err := diags.err(); err != nil {
 		return nil, fmt.Errorf("policy file %s: %w", path, err)

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/humanize"
 )
 
 // Describe explains a policy for review: what each task keeps and deletes, whether it does
@@ -111,6 +112,9 @@ func (t Task) describe() (sentences []string) {
 		say("A segment that no recovery needs is deleted. If it was never saved, it is %s.", unsavedDescriptions[t.Unsaved])
 		say("After a failure: a restart %s; media recovery %s.",
 			readiness[guarantee.Restart.Readiness == recovery.Immediate], readiness[guarantee.Media.Readiness == recovery.Immediate])
+	}
+	if window := t.RetentionRule().Window(); window > 0 && t.UsesStrategy() {
+		say("It keeps the log of any backup that was started in the last %s.", humanize.Duration(window))
 	}
 	return sentences
 }

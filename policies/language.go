@@ -74,6 +74,9 @@ var language = []BlockType{{
 			Doc: "Patterns of targets on which no task or store task of this policy runs. The platform may be omitted, as in `\"TEST*\"`."},
 		{Name: "store", Kind: schema.String,
 			Doc: "Only with `extends`: the store for receivers, extents, diagnostic files and configuration backups. It does not change `unsaved` (default inherited)."},
+		{Name: "recovery_window", Kind: schema.Duration, Default: time.Duration(0), Max: int64(3650 * day),
+			Doc: "Any backup that was started within this time can be rolled forward, without a note; see docs/guides/backups.md. " +
+				"It must be longer than the age of the oldest backup that you rely on. It applies to the tasks that manage a log and set none."},
 	},
 }, {
 	Name: "schedule", Parent: "`policy`, `task` or `store_task`", contains: []string{"blackout", "trigger"},
@@ -132,7 +135,7 @@ var language = []BlockType{{
 	Name: "task", Labels: `"PLUGIN" "NAME"`, Parent: "`policy`", repeats: true, contains: []string{"limits", "config", "schedule"},
 	Doc: "A task runs one plugin on a set of targets. Its name is unique within the policy. " +
 		"It may contain one [limits](#limits), [config](#config) and [schedule](#schedule) block each. " +
-		"`margin`, `keep_newest` and `min_age` can only keep more than the strategy does.",
+		"`margin`, `keep_newest` and `recovery_window` can only keep more than the strategy does.",
 	Fields: []schema.Field{
 		{Name: "targets", Kind: schema.Strings, Required: true, Doc: "Target patterns; at least one."},
 		{Name: "exclude", Kind: schema.Strings, Doc: "Patterns of targets on which the task does not run, in addition to those that the policy excludes. The platform may be omitted."},
@@ -151,8 +154,11 @@ var language = []BlockType{{
 				"`save` archives it first and requires `store`. `delete` deletes it without a copy."},
 		{Name: "margin", Kind: schema.Int, Default: int64(0), Max: 100_000, Doc: "Number of segments to keep before the oldest needed one."},
 		{Name: "keep_newest", Kind: schema.Int, Default: int64(0), Max: 100_000, Doc: "Number of newest segments that are always kept, including the current one."},
+		{Name: "recovery_window", Kind: schema.Duration, Max: int64(3650 * day),
+			Doc: "Any backup that was started within this time can be rolled forward. That log moves to the store " +
+				"if the strategy or `unsaved` archives segments, and otherwise stays on the system (default that of the policy)."},
 		{Name: "min_age", Kind: schema.Duration, Default: time.Duration(0), Max: int64(3650 * day),
-			Doc: "How long a segment is kept after a recorded run first found that it is not needed. File times are not used."},
+			Doc: "The older name of `recovery_window`, with one difference: its log always stays on the system. If both are set, both apply."},
 		{Name: "trust_error_log", Kind: schema.Bool,
 			Doc: "Multiplatforms: if DISPLAY QMSTATUS does not give the recovery points, take them from messages AMQ7467 and AMQ7468 " +
 				"in the error log. An outdated or incomplete error log still blocks deletion."},

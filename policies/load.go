@@ -146,6 +146,7 @@ func readAll(checks Checks, paths []string) *reader {
 	r.config.sort()
 	for _, p := range r.config.Policies {
 		*r.diags = append(*r.diags, r.config.checkBase(p)...)
+		r.config.markExternalStores(p.Tasks)
 	}
 	if allFilesRead { // an unreadable file may define the names that seem to be missing
 		for _, p := range r.config.Policies {
@@ -271,6 +272,13 @@ func (c *Configuration) checkStoreReferences(p Policy) (diags Diagnostics) {
 		}
 	}
 	return diags
+}
+
+func (c *Configuration) markExternalStores(tasks []Task) {
+	for i, t := range tasks {
+		store, _ := c.Store(t.Store)
+		tasks[i].hasExternalStore = store.Kind == "external"
+	}
 }
 
 // mayUseStore reports whether t matches a target other than z/OS, or the targets are unknown.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/humanize"
 )
 
 // Policy defines which tasks run on which targets, and when.
@@ -41,8 +42,10 @@ type Task struct {
 	Store      string            `hcl:"store"`       // store name; empty for none
 	Margin     int               `hcl:"margin"`      // segments to keep before the oldest one that a recovery needs
 	KeepNewest int               `hcl:"keep_newest"` // newest segments that are always kept
-	MinAge     time.Duration     `hcl:"min_age"`     // how long a segment must have been unneeded before deletion
+	MinAge     time.Duration     `hcl:"min_age"`     // a recovery window whose log always stays on the system
 	Unsaved    recovery.Unsaved  `hcl:"unsaved"`     // what to do with an unneeded segment that has no saved copy
+	// RecoveryWindow is its own or else the policy's; see [recovery.RetentionRule].
+	RecoveryWindow time.Duration `hcl:"recovery_window"`
 	// TrustErrorLog allows deletion when the recovery points are known only from the
 	// queue manager's error log.
 	TrustErrorLog bool `hcl:"trust_error_log"`
@@ -63,6 +66,8 @@ type Task struct {
 	args          map[string]setting // for the positions in diagnostics
 	sources       []Task             // of a store task: the tasks on whose targets it runs
 	inheritedFrom string             // the bundled policy from which extends copied the task, if any
+
+	hasExternalStore bool // mqhk cannot copy to its store
 }
 
 // Limits restricts how much one run may delete.
@@ -73,7 +78,7 @@ type Limits struct {
 
 // RetentionRule returns the task's retention settings for package recovery.
 func (t Task) RetentionRule() recovery.RetentionRule {
-	return recovery.RetentionRule{
+	rule := recovery.RetentionRule{
 		Strategy:   t.Strategy,
 		Margin:     t.Margin,
 		KeepNewest: t.KeepNewest,
@@ -82,8 +87,11 @@ func (t Task) RetentionRule() recovery.RetentionRule {
 		MaxDeletes: t.Limits.MaxDeletes,
 		MaxPercent: t.Limits.MaxPercent,
 
-		TrustErrorLog: t.TrustErrorLog,
+		TrustErrorLog:  t.TrustErrorLog,
+		RecoveryWindow: t.RecoveryWindow,
 	}
+	rule.HasStore = rule.Window() > 0 && t.Store != "" && !t.hasExternalStore && t.Allow.Has(Capability{Kind: AllowArchive})
+	return rule
 }
 
 // AllowOverride returns the task's capabilities if they differ from the plugin's default,
@@ -170,7 +178,7 @@ type Trigger struct {
 // String describes the trigger.
 func (t *Trigger) String() string {
 	return fmt.Sprintf("when the log file system or ASP is at least %d%% full (checked every %s, at least %s after the previous run)",
-		t.UsedPercent, formatDuration(t.CheckEvery), formatDuration(t.MinInterval))
+		t.UsedPercent, humanize.Duration(t.CheckEvery), humanize.Duration(t.MinInterval))
 }
 
 // DefaultWatchInterval is how often the agent watches a target, unless a trigger sets check_every.

@@ -1,7 +1,6 @@
 package policies
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -10,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
@@ -89,7 +89,7 @@ func parseQuantity(kind, text string, units []unit) (int64, error) {
 func FormatValue(kind schema.Kind, value any) string {
 	switch v := value.(type) {
 	case time.Duration:
-		return strconv.Quote(formatDuration(v))
+		return strconv.Quote(humanize.Duration(v))
 	case string, Mode, fmt.Stringer:
 		return fmt.Sprintf("%q", v)
 	case []string:
@@ -100,19 +100,6 @@ func FormatValue(kind schema.Kind, value any) string {
 		}
 	}
 	return fmt.Sprint(value)
-}
-
-// formatDuration is the inverse of [ParseDuration].
-func formatDuration(d time.Duration) string {
-	var b strings.Builder
-	rest := int64(d)
-	for _, u := range durationUnits[1:] { // weeks are written as days
-		if n := rest / u.factor; n > 0 {
-			fmt.Fprintf(&b, "%d%s", n, u.suffix)
-			rest -= n * u.factor
-		}
-	}
-	return cmp.Or(b.String(), "0s")
 }
 
 // formatSize is the inverse of [ParseSize]. It uses the largest binary unit of which n is

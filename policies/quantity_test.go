@@ -8,6 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
@@ -89,8 +90,8 @@ func TestDurationRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		// Whole milliseconds below 2^43, which fit in a time.Duration.
 		d := time.Duration(rapid.Int64Range(0, 1<<53).Draw(t, "ms") % (1 << 43) * int64(time.Millisecond))
-		if got, err := ParseDuration(formatDuration(d)); err != nil || got != d {
-			t.Fatalf("%v is written %q and read %v, %v", d, formatDuration(d), got, err)
+		if got, err := ParseDuration(humanize.Duration(d)); err != nil || got != d {
+			t.Fatalf("%v is written %q and read %v, %v", d, humanize.Duration(d), got, err)
 		}
 	})
 }

@@ -33,8 +33,15 @@ func (r *reader) readPolicy(b *block) {
 	p.Description = strings.Join(strings.Fields(b.text("description")), " ")
 	p.mode = modeOf(b, Plan)
 	p.Schedule = r.readSchedule(b, p)
+	var defaults struct {
+		RecoveryWindow time.Duration `hcl:"recovery_window"`
+	}
+	b.decode(&defaults)
 	for _, inner := range b.all("task") {
 		t := r.readTask(inner, p)
+		if !inner.has("recovery_window") && t.UsesStrategy() {
+			t.RecoveryWindow = defaults.RecoveryWindow
+		}
 		if inner.inherited {
 			t.inheritedFrom = p.Extends
 		}
@@ -67,6 +74,8 @@ func (r *reader) readTask(b *block, p Policy) Task {
 	r.readAllow(b, &t)
 	if t.UsesStrategy() {
 		r.require(b, "strategy")
+	} else if t.RecoveryWindow > 0 {
+		r.diags.add(b.pos("recovery_window"), "misplaced argument", "this task keeps no log; set recovery_window in the policy")
 	}
 	if t.UsesStrategy() || !t.traits.OnlyZOS && !t.IsForFiles() {
 		t.Strategy, _ = recovery.ParseStrategy(b.text("strategy"))

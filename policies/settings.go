@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
+	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
@@ -176,7 +177,7 @@ func convert(v value, f schema.Field, diags *Diagnostics) any {
 
 func formatBound(kind schema.Kind, n int64) string {
 	if kind == schema.Duration {
-		return formatDuration(time.Duration(n))
+		return humanize.Duration(time.Duration(n))
 	}
 	return strings.Trim(FormatValue(kind, n), `"`)
 }

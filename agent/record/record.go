@@ -174,6 +174,17 @@ type Recovery struct {
 	Points    []Point   `json:"points"`            // the start of every range of the log that must be kept
 	Guarantee Guarantee `json:"guarantee"`         // what the policy guarantees after a failure
 	Readiness Readiness `json:"readiness"`
+	Window    *Window   `json:"window,omitempty"` // absent if the task has no recovery window
+}
+
+// Window says which backups can be rolled forward without a note. Its times are RFC 3339.
+type Window struct {
+	Seconds int64 `json:"seconds"` // length of the recovery window
+	// UsableSince is the time after which a backup must have been started. It is absent if that
+	// is unknown or the window cannot hold; a finding then says why.
+	UsableSince string `json:"usable_since,omitempty"`
+	// HoldsFrom is when UsableSince will be a whole window ago; absent if it already is.
+	HoldsFrom string `json:"holds_from,omitempty"`
 }
 
 // Point is a recovery point: the oldest log position that one kind of recovery reads.

@@ -2,8 +2,10 @@
 package humanize
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/dustin/go-humanize"
@@ -62,3 +64,19 @@ func Plural(noun string) string { return english.PluralWord(2, noun, "") }
 
 // List joins items as in a sentence: "a, b and c".
 func List(items []string) string { return english.WordSeries(items, "and") }
+
+// Duration formats d as a policy writes it, such as "14d" or "1d12h".
+func Duration(d time.Duration) string {
+	units := []struct {
+		size   time.Duration
+		suffix string
+	}{{24 * time.Hour, "d"}, {time.Hour, "h"}, {time.Minute, "m"}, {time.Second, "s"}, {time.Millisecond, "ms"}}
+	var b strings.Builder
+	for _, unit := range units {
+		if d >= unit.size {
+			fmt.Fprintf(&b, "%d%s", d/unit.size, unit.suffix)
+			d %= unit.size
+		}
+	}
+	return cmp.Or(b.String(), "0s")
+}
