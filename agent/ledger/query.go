@@ -4,10 +4,10 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
-	"iter"
 	"maps"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/classify"
@@ -24,7 +24,7 @@ const maxPositions = 500
 // *mq.NoResponseError for any other. For HOLD, see [HoldsResponse].
 func (l *Ledger) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	if q.Language != mq.Note || classify.Fold(q.Text) != classify.Fold(agentstate.NotesQuery) {
-		return l.HistoryResponse(ctx, q, Sidecar{})
+		return l.HistoryResponse(ctx, q, Sidecar{}, time.Time{})
 	}
 	notes, err := l.notesForPlans(ctx, q.QueueManager)
 	if err != nil {
@@ -90,15 +90,18 @@ func (l *Ledger) notesForPlans(ctx context.Context, target string) ([]Note, erro
 
 // HistoryResponse returns the response to a HISTORY query: the lineage and the recovery points
 // in the sidecar file, and then the ledger's observations. The ledger may be nil. If it fails,
-// the response still has those of the file.
-func (l *Ledger) HistoryResponse(ctx context.Context, q mq.Query, sidecar Sidecar) (mq.Response, error) {
-	var recorded recordedHistory
+// the response still has those of the file. now is the agent's time, or zero to leave it out.
+func (l *Ledger) HistoryResponse(ctx context.Context, q mq.Query, sidecar Sidecar, now time.Time) (mq.Response, error) {
+	var recorded []agentstate.Observation
 	var err error
 	if l != nil {
 		recorded, err = l.history(ctx, q)
 	}
-	history := concat(slices.Values(sidecar.history()), unneededHistory(recorded.unneeded), slices.Values(recorded.others))
-	return mq.Response{Body: agentstate.EncodeHistory(history)}, err
+	history := append(sidecar.history(), recorded...)
+	if !now.IsZero() {
+		history = append(history, agentstate.Observation{At: now.UTC(), Kind: agentstate.ClockKind})
+	}
+	return mq.Response{Body: agentstate.EncodeHistory(slices.Values(history))}, err
 }
 
 func (s Sidecar) history() []agentstate.Observation {
@@ -112,47 +115,32 @@ func (s Sidecar) history() []agentstate.Observation {
 	return history
 }
 
-func concat[T any](sequences ...iter.Seq[T]) iter.Seq[T] {
-	return func(yield func(T) bool) {
-		for _, sequence := range sequences {
-			for item := range sequence {
-				if !yield(item) {
-					return
-				}
-			}
-		}
-	}
-}
-
-type recordedHistory struct {
-	unneeded []unneededGroup
-	others   []agentstate.Observation
-}
-
 // history returns all observations, or only the samples that q selects.
-func (l *Ledger) history(ctx context.Context, q mq.Query) (recordedHistory, error) {
-	var history recordedHistory
+func (l *Ledger) history(ctx context.Context, q mq.Query) ([]agentstate.Observation, error) {
+	var history []agentstate.Observation
 	var err error
 	switch selections := q.Selections(); {
 	case q.Language == mq.History && classify.Fold(q.Text) == classify.Fold(agentstate.SegmentsQuery):
 		history, err = l.wholeHistory(ctx, q.QueueManager)
+	case q.Language == mq.History && q.Text == agentstate.BackupPointsQuery:
+		history, err = l.backupPoints(ctx, q.QueueManager)
 	case len(selections) > 0:
-		history.others, err = l.selectedSamples(ctx, q.QueueManager, selections)
+		history, err = l.selectedSamples(ctx, q.QueueManager, selections)
 	default:
-		return recordedHistory{}, &mq.NoResponseError{Query: q}
+		return nil, &mq.NoResponseError{Query: q}
 	}
 	if err != nil {
-		return recordedHistory{}, fmt.Errorf("answering %s: %w", q, err)
+		return nil, fmt.Errorf("answering %s: %w", q, err)
 	}
 	return history, nil
 }
 
-// wholeHistory returns the segments that runs found to be no longer needed, the latest
+// wholeHistory returns the backup points, the latest
 // maxPositions positions of each recovery point, oldest first, and the samples.
-func (l *Ledger) wholeHistory(ctx context.Context, target string) (recordedHistory, error) {
-	unneeded, err := readUnneeded(ctx, l.db, target)
+func (l *Ledger) wholeHistory(ctx context.Context, target string) ([]agentstate.Observation, error) {
+	backups, err := l.backupPoints(ctx, target)
 	if err != nil {
-		return recordedHistory{}, err
+		return nil, err
 	}
 	scan := func(rows *sql.Rows) (agentstate.Observation, error) {
 		var o agentstate.Observation
@@ -163,8 +151,8 @@ func (l *Ledger) wholeHistory(ctx context.Context, target string) (recordedHisto
 	}
 	points, err := queryAll(ctx, l.db, scan, "SELECT at, kind, library, segment, position, lineage FROM recovery_point WHERE target = ? ORDER BY at, id", target)
 	if err != nil {
-		return recordedHistory{}, err
+		return nil, err
 	}
 	samples, err := l.querySamples(ctx, allSamplesQuery, target)
-	return recordedHistory{unneeded, append(points, samples...)}, err
+	return slices.Concat(backups, points, samples), err
 }

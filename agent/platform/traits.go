@@ -23,7 +23,7 @@ type Traits struct {
 	OptIns map[sdk.Kind]string
 
 	// ReadsLogOnDemand is set if the log is expensive to read. The agent then takes a snapshot
-	// only for actions on segments, and keeps no history of its snapshots.
+	// only for actions on segments or for a recovery window, and records only its backup points.
 	ReadsLogOnDemand bool
 	// StablePositions is set if log positions from different snapshots can be compared, and a
 	// restart of the queue manager does not affect them.

@@ -31,7 +31,7 @@ type ReclaimStep struct {
 	//   - nothing: the policy already allows the deletion
 	//   - images: media images are recorded; no recovery is affected
 	//   - limits: the limits on how many segments one run deletes
-	//   - min-age, keep-newest, margin: the retention setting of that name
+	//   - min-age, recovery-window, keep-newest, margin: the retention setting of that name
 	//   - store: the policy allows the deletion once the segments can be archived
 	//   - unsaved: unneeded segments that were never saved are archived first
 	//   - media-recovery: media recovery then needs a restore first

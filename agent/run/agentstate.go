@@ -32,6 +32,9 @@ type AgentState struct {
 	// Label replaces the queue manager's name of a query as the key of the ledger. It is
 	// set only for a target whose label differs from that name.
 	Label string
+	// ReportsClock adds the time of Clock to the history, so that a recovery window does not depend on
+	// the target's clock.
+	ReportsClock bool
 
 	target mq.Querier // reads the sidecar file and the QMID; may be nil
 }
@@ -92,8 +95,8 @@ func (s AgentState) Query(ctx context.Context, q mq.Query) (mq.Response, error) 
 	}
 
 	q.QueueManager = target.Name
-	if q.Language == mq.History && sidecar.Lineage != "" { // a restore uses it even if the ledger fails
-		return s.Ledger.HistoryResponse(ctx, q, sidecar)
+	if q.Language == mq.History && (sidecar.Lineage != "" || s.ReportsClock) { // a restore uses it even if the ledger fails
+		return s.historyResponse(ctx, q, sidecar)
 	}
 	if s.Ledger == nil {
 		return mq.Response{}, nil
@@ -117,15 +120,32 @@ func (s AgentState) documentResponse(ctx context.Context, q mq.Query, target mq.
 
 // holdsResponse answers a HOLD query with those of the holds that have not expired.
 func (s AgentState) holdsResponse(ctx context.Context, holds []ledger.Hold) (mq.Response, error) {
-	now := time.Now()
-	if s.Clock != nil && len(holds) > 0 {
-		var err error
-		now, err = s.Clock(ctx)
-		if err != nil {
-			return mq.Response{}, err
-		}
+	if len(holds) == 0 {
+		return ledger.HoldsResponse(nil), nil
+	}
+	now, err := s.now(ctx)
+	if err != nil {
+		return mq.Response{}, err
 	}
 	return ledger.HoldsResponse(ledger.Unexpired(holds, now)), nil
+}
+
+func (s AgentState) historyResponse(ctx context.Context, q mq.Query, sidecar ledger.Sidecar) (mq.Response, error) {
+	if !s.ReportsClock || len(q.Selections()) > 0 && q.Text != agentstate.BackupPointsQuery {
+		return s.Ledger.HistoryResponse(ctx, q, sidecar, time.Time{})
+	}
+	now, err := s.now(ctx)
+	if err != nil {
+		return mq.Response{}, err
+	}
+	return s.Ledger.HistoryResponse(ctx, q, sidecar, now)
+}
+
+func (s AgentState) now(ctx context.Context) (time.Time, error) {
+	if s.Clock == nil {
+		return time.Now(), nil
+	}
+	return s.Clock(ctx)
 }
 
 // CheckStore returns an error if the ledger shows that segments or documents of the target

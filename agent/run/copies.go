@@ -83,6 +83,10 @@ func (r *runner) checkMarks(ctx context.Context, j job, snap snapshot.Snapshot, 
 	if !slices.ContainsFunc(marked, func(e store.Entry) bool { return !snap.NeedOf(e.Copy).HeldOnly }) {
 		f.Severity = finding.Warning
 	}
+	// Nor is a window that is new to this ledger, or has become longer.
+	if !slices.ContainsFunc(marked, func(e store.Entry) bool { return !snap.NeedOf(e.Copy).WindowOnly }) {
+		f.Severity = finding.Info
+	}
 	deadline := first.DeleteAfter.Format(time.RFC3339)
 	if !r.isApply() {
 		f.Message += "; run mqhk run --apply before " + deadline + " to remove the marks"

@@ -21,7 +21,7 @@ import (
 // arise from it. The snapshot is made of the responses that the plugin has received, so no query
 // is sent twice.
 func (r *runner) observeLog(ctx context.Context, j job, p proposal, cache *querycache.Cache, shared *targetState) (proposal, error) {
-	if !j.guarded().NeedsSnapshot(p.Plan.Actions...) {
+	if !j.guarded().NeedsSnapshot(p.Plan.Actions...) && j.window() == 0 {
 		return p, nil
 	}
 	snap, err := snapshot.Take(ctx, cache.View(), j.target, j.retention())
@@ -95,7 +95,13 @@ func (r *runner) checkLocation(ctx context.Context, target mq.Target, snap snaps
 // recordSnapshot stores a snapshot in the ledger for later runs. A dry run does not record a
 // reverted log, because it may have reached a replica by mistake; the next apply finds it too.
 func (r *runner) recordSnapshot(ctx context.Context, j job, snap snapshot.Snapshot) error {
-	if !r.isRecorded || j.traits().ReadsLogOnDemand || snap.Reverted && !r.isApply() {
+	if !r.isRecorded || snap.Reverted && !r.isApply() {
+		return nil
+	}
+	if err := r.recordBackupPoints(context.WithoutCancel(ctx), j, snap); err != nil {
+		return err
+	}
+	if j.traits().ReadsLogOnDemand {
 		return nil
 	}
 	for _, inv := range snap.Inventories {

@@ -137,7 +137,7 @@ func referToOptions(results []result) {
 	for _, res := range results {
 		t := res.record
 		for i, f := range t.Findings {
-			isAboutLogDisk := f.Code == finding.LogFull && f.Object != finding.ActiveLog || f.Code == finding.DiskFilling && f.Object != finding.DataDisk
+			isAboutLogDisk := f.Code == finding.LogFull && f.Object != finding.ActiveLog || isLogDiskFilling(f)
 			if t.Reclaim != nil && !res.job.traits().Migrates && isAboutLogDisk {
 				t.Findings[i].Remedy = "Enlarge the disk, or use the options in this report. See docs/disk-full.md."
 			}
@@ -208,7 +208,8 @@ var costExplanations = map[recovery.Cost]string{
 	recovery.CostImages:     "eligible after new media images, which fit; no recovery is affected",
 	recovery.CostStore:      "eligible under the current policy, but only once they can be archived",
 	recovery.CostLimits:     "retained only by the policy's limits, which protect against wrong recovery points; check those first",
-	recovery.CostMinAge:     "not required by the recovery guarantee; retained only by min_age",
+	recovery.CostMinAge:     "retained only by min_age; without them, older backups that have no note can no longer be rolled forward",
+	recovery.CostWindow:     "retained only by recovery_window; backups from before the shorter window can then no longer be rolled forward",
 	recovery.CostKeepNewest: "not required by the recovery guarantee; retained only by keep_newest",
 	recovery.CostMargin:     "not required by the recovery guarantee; retained only by margin",
 	recovery.CostUnsaved: "not required for recovery, but they or older segments were never saved, so archive them first. " +
@@ -229,6 +230,7 @@ func changedSettings(from, to recovery.RetentionRule) []string {
 	add(from.MaxDeletes != to.MaxDeletes, "no max_deletes limit")
 	add(from.MaxPercent != to.MaxPercent, "no max_percent limit")
 	add(from.MinAge != to.MinAge, "min_age = \"0s\"")
+	add(from.RecoveryWindow != to.RecoveryWindow, "recovery_window = %q", humanize.Duration(to.RecoveryWindow))
 	add(from.KeepNewest != to.KeepNewest, "keep_newest = %d", to.KeepNewest)
 	add(from.Margin != to.Margin, "margin = %d", to.Margin)
 	add(from.Unsaved != to.Unsaved, "unsaved = %q", to.Unsaved)

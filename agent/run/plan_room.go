@@ -21,7 +21,8 @@ func reportRoom(rec *record.Target, recoverability *record.Readiness, snap snaps
 	}
 	stored := newStoredLog(snap, actions)
 	all := stored.neededSizes()
-	if len(all) == 0 {
+	promised := stored.sizesFrom(stored.isPromised)
+	if len(all)+len(promised) == 0 {
 		return
 	}
 	space, err := readSpace()
@@ -35,6 +36,11 @@ func reportRoom(rec *record.Target, recoverability *record.Readiness, snap snaps
 		rec.Findings = append(rec.Findings, f.WithSeverity(finding.Warning))
 	}
 	if err == nil {
+		if _, err := snap.CheckRoom(space, promised); err != nil {
+			f := finding.ForTarget(rec.Name, finding.NoRoomToRestore, "the oldest backups in the recovery window can be rolled forward only on a larger disk, because %v", err)
+			rec.Findings = append(rec.Findings, f.About(finding.RecoveryWindow).WithSeverity(finding.Warning).
+				WithRemedy("Enlarge the disk, or take backups more often and shorten recovery_window. See docs/guides/backups.md#disk-space."))
+		}
 		return
 	}
 	rec.Findings = slices.Insert(rec.Findings, 0, finding.ForTarget(rec.Name, finding.NoRoomToRestore, "not recoverable: the needed log cannot be restored from the store, because %v", err))
@@ -51,7 +57,11 @@ func reportRoom(rec *record.Target, recoverability *record.Readiness, snap snaps
 
 // mayNeedRestore reports whether reportRoom can need the free space, with these actions or fewer.
 func mayNeedRestore(snap snapshot.Snapshot, actions []sdk.Action) bool {
-	return len(snap.Inventories) == 1 && len(newStoredLog(snap, actions).neededSizes()) > 0
+	if len(snap.Inventories) != 1 {
+		return false
+	}
+	stored := newStoredLog(snap, actions)
+	return len(stored.neededSizes())+len(stored.sizesFrom(stored.isPromised)) > 0
 }
 
 // storedLog is the part of a log that will be only in a store after some actions.
@@ -59,10 +69,13 @@ type storedLog struct {
 	inventory recovery.Inventory
 	sizes     map[recovery.SegmentID]int64
 	freed     int64 // by the actions
+
+	promisedFrom recovery.Position
 }
 
 func newStoredLog(snap snapshot.Snapshot, actions []sdk.Action) storedLog {
 	l := storedLog{inventory: snap.Inventories[0], sizes: map[recovery.SegmentID]int64{}}
+	l.promisedFrom = l.inventory.Backups.PromisedFrom()
 	for _, c := range l.inventory.Copies {
 		if s, _ := snap.Segment(c.Segment); c.Verified && !s.State.Readable() {
 			l.sizes[c.Segment] = c.Bytes
@@ -75,7 +88,7 @@ func newStoredLog(snap snapshot.Snapshot, actions []sdk.Action) storedLog {
 		for id := range a.Segments() {
 			s, exists := snap.Segment(id)
 			l.freed += s.Bytes
-			if exists && l.isNeeded(s) {
+			if exists && (l.isNeeded(s) || l.isPromised(s)) {
 				l.sizes[id] = max(l.sizes[id], s.Bytes)
 			}
 		}
@@ -86,6 +99,8 @@ func newStoredLog(snap snapshot.Snapshot, actions []sdk.Action) storedLog {
 func (l storedLog) isNeeded(s recovery.Segment) bool {
 	return slices.ContainsFunc(l.inventory.Required, func(r recovery.RequiredRange) bool { return r.Kind != recovery.Hold && r.From <= s.To })
 }
+
+func (l storedLog) isPromised(s recovery.Segment) bool { return s.To >= l.promisedFrom }
 
 // neededSizes returns the sizes of the copies that any recovery needs, newest first.
 func (l storedLog) neededSizes() []int64 { return l.sizesFrom(l.isNeeded) }

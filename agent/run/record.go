@@ -123,6 +123,7 @@ func (r *runner) roundRecord(ctx context.Context, j job, p proposal, checked gua
 		rec.Observed = p.observed
 	}
 	rec.Windows = p.isWindows
+	rec.Recovery.Window = windowRecord(j, p.Snapshot)
 	rec.Findings = slices.Insert(rec.Findings, 0, p.copyFindings...)
 	rec.Findings = append(rec.Findings, checked.Deferred...)
 	if checked.IsBlocked() {

@@ -54,7 +54,7 @@ func updateSpaceFindings(t *record.Target, j job) {
 			About("ASP").WithUsage(percent))
 		return
 	}
-	i := slices.IndexFunc(t.Findings, func(f finding.Finding) bool { return f.Code == finding.DiskFilling && f.Object != finding.DataDisk })
+	i := slices.IndexFunc(t.Findings, isLogDiskFilling)
 	if i >= 0 && t.ReadBack != nil && t.ReadBack.BytesFreed > 0 {
 		t.Findings[i] = finding.ForTarget(t.Name, finding.DiskFilling, "after this run, the log file system is %.0f%% full, %s free", percent, free).
 			About(t.Findings[i].Object).WithUsage(percent)
@@ -62,4 +62,9 @@ func updateSpaceFindings(t *record.Target, j job) {
 			t.Findings[i] = t.Findings[i].WithSeverity(finding.Info).WithRemedy("No action needed.")
 		}
 	}
+}
+
+// isLogDiskFilling reports whether f is about the present usage of the log's disk.
+func isLogDiskFilling(f finding.Finding) bool {
+	return f.Code == finding.DiskFilling && f.Object != finding.DataDisk && f.Object != finding.RecoveryWindow
 }

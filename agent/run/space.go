@@ -56,6 +56,7 @@ func (r *runner) describeStorage(ctx context.Context, j job) sdk.Storage {
 	}
 	request := sdk.Storage{
 		Growth:       growthUntilNextRun(watch),
+		GrowthPerDay: watch.Growth.BytesPerDay,
 		Images:       watch.Images,
 		WantsOptions: r.BytesToFree > 0,
 	}

@@ -230,6 +230,15 @@ func retentionConstraints(list []policies.Policy) func(mq.Target) []run.Constrai
 	}
 }
 
+func longestWindow(tasks []policies.Task) (longest time.Duration) {
+	for _, task := range tasks {
+		if task.UsesStrategy() {
+			longest = max(longest, task.RetentionRule().Window())
+		}
+	}
+	return longest
+}
+
 // Objection returns the first [policies.Policy.Objection] of the other policies, or "".
 func (s *Session) Objection(policy, plugin string, prune *policies.StoreTask, target mq.Target, now time.Time) string {
 	for _, other := range s.knownPolicies() {

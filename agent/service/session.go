@@ -117,6 +117,9 @@ func (s *Service) open(ctx context.Context, selection Selection, flags openFlags
 	if err != nil {
 		return nil, err
 	}
+	for i, target := range sess.targets.list {
+		sess.targets.list[i].RecoveryWindow = longestWindow(tasksOn(target, sess.knownPolicies()...))
+	}
 	if flags&oneTarget != 0 {
 		if len(sess.targets.list) != 1 {
 			return nil, InvalidErrorf("this command needs one target: name one of %s", mq.JoinTargets(sess.targets.list))
@@ -184,6 +187,7 @@ func (s *Session) gate(mode connect.Mode, state run.AgentState) connect.Gate {
 			}
 		}
 		state.Clock = conn.clock
+		state.ReportsClock = target.RecoveryWindow > 0 && !conn.isTranscript
 		state.Label = ""
 		if target.Manager != "" {
 			state.Label = target.Name

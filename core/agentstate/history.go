@@ -3,20 +3,57 @@ package agentstate
 import (
 	"fmt"
 	"iter"
+	"slices"
 	"strings"
 	"time"
+
+	"github.com/mqhk/mqhk/core/recovery"
 )
 
 // LineageKind is the kind of the [Observation] that has only the lineage stored beside the log.
 // A lineage identifies a Multiplatforms log by its QMID and its timelines.
 const LineageKind = "lineage"
 
-// UnneededKind is the kind of the [Observation] with which a run first saw that no recovery needs a
-// segment.
-const UnneededKind = "unneeded"
+// The kinds of [Observation] for a recovery window.
+const (
+	BackupPointKind   = "backup-point"   // a [recovery.BackupPoint]; on z/OS, Segment is the member
+	PromisedPointKind = "promised-point" // one that is promised
+	ClockKind         = "clock"          // At is the agent's present time
+	// UnneededKind is from versions before 0.3.0: a run saw that no recovery needed the segment.
+	UnneededKind = "unneeded"
+)
 
-// Observation is what an earlier run saw. Kind says that the segment was "unneeded", or that
-// it held the "restart" or "media" recovery point. Any other kind is a sample: Library and
+// BackupPointsQuery is the HISTORY query for only the backup points and the clock.
+const BackupPointsQuery = "samples " + BackupPointKind + ":all " + PromisedPointKind + ":all " + ClockKind + ":all"
+
+// FromBackupPoint returns the row of a backup point.
+func FromBackupPoint(p recovery.BackupPoint) Observation {
+	o := Observation{At: p.At, Kind: BackupPointKind, Library: p.Library, Segment: p.Segment, Position: p.Position, Lineage: p.Lineage}
+	if p.Promised {
+		o.Kind = PromisedPointKind
+	}
+	return o
+}
+
+// AddTo adds the row to a history, if it is about the recovery window. The point is not yet located.
+func (o Observation) AddTo(h *recovery.BackupHistory) {
+	point := recovery.BackupPoint{
+		At: o.At, Promised: o.Kind == PromisedPointKind,
+		Library: o.Library, Segment: o.Segment, Position: o.Position, Lineage: o.Lineage,
+	}
+	switch o.Kind {
+	case ClockKind:
+		h.Now = o.At
+	case BackupPointKind, PromisedPointKind:
+		h.Past = append(h.Past, point)
+	case UnneededKind: // the recovery points were after the segment, so to keep it is safe
+		h.Past = slices.DeleteFunc(h.Past, func(p recovery.BackupPoint) bool { return p.At.Equal(o.At) })
+		h.Past = append(h.Past, point)
+	}
+}
+
+// Observation is what an earlier run saw. Kind is one of the constants, or says that the segment
+// held the "restart" or "media" recovery point. Any other kind is a sample: Library and
 // Segment then name the measured object, and Position is the value.
 type Observation struct {
 	At       time.Time // zero for [LineageKind]

@@ -100,6 +100,9 @@ const Authority = "authority"
 // DataDisk is the object of a [DiskFilling] finding that deleting log cannot resolve.
 const DataDisk = "data disk"
 
+// RecoveryWindow is the object of a finding that concerns only the backups in a recovery window.
+const RecoveryWindow = "recovery window"
+
 // ActiveLog is the object of a [LogFull] finding that more disk space cannot resolve.
 const ActiveLog = "active log"
 

@@ -6,6 +6,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/mqhk/mqhk/internal/humanize"
 )
@@ -49,6 +50,9 @@ type Target struct {
 
 	// HACluster is set if an HA cluster moves the queue manager's disks between hosts.
 	HACluster bool `json:"ha_cluster,omitzero"`
+	// RecoveryWindow is the longest of any task on the target, whatever its mode. An observation
+	// reaches that far back.
+	RecoveryWindow time.Duration `json:"recovery_window,omitzero"`
 }
 
 // String returns platform/name, the form that [Target.Matches] compares with patterns.

@@ -31,7 +31,6 @@ type Observer struct {
 	// operators' holds, which block deletion
 	Holds []agentstate.Hold
 	// what earlier runs recorded about the target
-	Unneeded   []UnneededSegments
 	Lineage    string         // see [agentstate.LineageKind]; empty if unknown
 	PastPoints []PastPoint    // recovery points that earlier runs observed, oldest first
 	Failures   []QueryFailure // optional queries that failed

@@ -13,6 +13,9 @@
 // insufficient, it deletes nothing. [Guard] repeats the decision before each deletion,
 // and [PlanSpace] shows how much space weaker rules would free.
 //
+// mqhk cannot see the site's backups. A recovery window keeps the log of all that were started
+// within some time, from the last [BackupPoint] that a run recorded before that time.
+//
 // The package does no I/O and reads no clock. The packages under core/observe put the
 // segments in order and locate the recovery points beforehand.
 //

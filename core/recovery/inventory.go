@@ -73,15 +73,17 @@ func (s State) Readable() bool { return s == Current || s == Online || s == Save
 // Segment is one receiver, extent or log data set. On z/OS, MQ can write each log twice;
 // the two data sets are then adjacent in an inventory and have the same From and To.
 type Segment struct {
-	ID            SegmentID `json:"id,omitzero"`
-	From          Position  `json:"from,omitzero"`  // first log entry
-	To            Position  `json:"to,omitzero"`    // last log entry
-	Bytes         int64     `json:"bytes,omitzero"` // size on the system; 0 when unknown or absent
-	State         State     `json:"state"`
-	Opened        string    `json:"opened,omitzero"`         // time of the first entry on the system's clock; for display only
-	Fingerprint   string    `json:"fingerprint,omitzero"`    // attributes such as size and inode, which must be unchanged at deletion
-	Pin           string    `json:"pin,omitzero"`            // why the platform still needs it, such as a lagging remote journal; usually empty
-	UnneededSince time.Time `json:"unneeded_since,omitzero"` // when it was first observed to be unneeded; if zero, any MinAge keeps it
+	ID          SegmentID `json:"id,omitzero"`
+	From        Position  `json:"from,omitzero"`  // first log entry
+	To          Position  `json:"to,omitzero"`    // last log entry
+	Bytes       int64     `json:"bytes,omitzero"` // size on the system; 0 when unknown or absent
+	State       State     `json:"state"`
+	Opened      string    `json:"opened,omitzero"`      // time of the first entry on the system's clock; for display only
+	Fingerprint string    `json:"fingerprint,omitzero"` // attributes such as size and inode, which must be unchanged at deletion
+	Pin         string    `json:"pin,omitzero"`         // why the platform still needs it, such as a lagging remote journal; usually empty
+
+	// Deprecated: it is no longer set. See [Inventory.Backups].
+	UnneededSince time.Time `json:"unneeded_since,omitzero"`
 }
 
 // RangeKind is the purpose of a [RequiredRange].
@@ -187,6 +189,7 @@ type Inventory struct {
 	Required        []RequiredRange   `json:"required,omitzero"`
 	Copies          []Copy            `json:"copies,omitzero"`
 	Findings        []finding.Finding `json:"findings,omitzero"` // problems found while observing; a critical one blocks deletion
+	Backups         BackupHistory     `json:"-"`                 // the agent relies only on its own
 }
 
 // SegmentKind is the platform's term for its segments.

@@ -53,6 +53,8 @@ func (d *decider) adjustForManagedLog() {
 			}
 		case externalVerdict != nil && !hasCopy && i < firstIncomplete:
 			*v = *externalVerdict
+		case d.recoveryWindow.includes(s) && d.rule.HasStore && !hasCopy && i < firstIncomplete:
+			*v = Verdict{Archive, ReasonWindow, "inside the recovery window and not in a store; the queue manager may remove or reuse it at any time"}
 		}
 	}
 	d.limitNotifications()
@@ -107,7 +109,7 @@ const reasonNotArchived = "not-archived"
 // reported as archived yet, with a verdict that says why. The queue manager may remove a
 // segment as soon as it is reported, so a notification is equivalent to a delete. Holds,
 // replays and the rule's Margin, KeepNewest and MinAge therefore delay it. A data backup
-// does not delay it, because a copy in a store is enough for the backup.
+// and RecoveryWindow do not, because a copy in a store is enough for them.
 func (d *decider) notificationDelayCheck() func(i int) (Verdict, bool) {
 	marginStart := len(d.Segments)
 	newestStart := d.indexBefore(len(d.Segments), d.rule.KeepNewest)
@@ -126,8 +128,8 @@ func (d *decider) notificationDelayCheck() func(i int) (Verdict, bool) {
 			return Verdict{Keep, "margin", fmt.Sprintf("within the margin of %d kept beyond the needed range, or newer", d.rule.Margin)}, true
 		case i >= newestStart:
 			return Verdict{Keep, "keep-newest", fmt.Sprintf("one of the %d newest", d.rule.KeepNewest)}, true
-		case d.isTooYoung(&d.Segments[i]):
-			return Verdict{Keep, "min-age", fmt.Sprintf("not known to have been unneeded for %s", d.rule.MinAge)}, true
+		case d.minAge.includes(&d.Segments[i]):
+			return Verdict{Keep, d.minAge.verdict.Reason, d.minAge.verdict.Explanation}, true
 		}
 		return Verdict{}, false
 	}

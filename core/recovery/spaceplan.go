@@ -1,19 +1,23 @@
 package recovery
 
 import (
+	"slices"
+	"time"
+
 	"github.com/mqhk/mqhk/core/finding"
 )
 
 // Cost is what a step of [PlanSpace] gives up. Higher values give up more.
 type Cost uint8
 
-// Costs. Those up to CostMargin do not affect any recovery. MaxDeletes, MinAge and the
+// Costs. Those up to CostMargin affect no restart or media recovery. MaxDeletes, MinAge and the
 // other settings are fields of [RetentionRule].
 const (
 	CostNothing       Cost = iota // the rule already allows the deletion
 	CostImages                    // media images are recorded, which takes time and writes log
 	CostLimits                    // MaxDeletes and MaxPercent are lifted
 	CostMinAge                    // MinAge is lifted
+	CostWindow                    // RecoveryWindow is shortened
 	CostKeepNewest                // KeepNewest is lifted
 	CostMargin                    // Margin is lifted
 	CostStore                     // the rule allows the deletion after archiving, which must be made possible
@@ -22,7 +26,7 @@ const (
 	CostRestart                   // Aggressive: a restart first needs segments restored from a store
 )
 
-var costNames = [...]string{"nothing", "images", "limits", "min-age", "keep-newest", "margin", "store", "unsaved", "media-recovery", "restart"}
+var costNames = [...]string{"nothing", "images", "limits", "min-age", "recovery-window", "keep-newest", "margin", "store", "unsaved", "media-recovery", "restart"}
 
 // String returns the name used in reports.
 func (c Cost) String() string {
@@ -72,14 +76,14 @@ type SpaceOptions struct {
 	// ImageSegments is how many of the oldest segments a queue manager that removes them itself
 	// then releases.
 	ImageSegments int
-	// ImagesNeedLimitsLifted puts the images after the steps for the limits and MinAge.
+	// ImagesNeedLimitsLifted puts the images after the steps for the limits and the windows.
 	ImagesNeedLimitsLifted bool
 }
 
 // PlanSpace reports how to free goal bytes while weakening the rule as little as
 // possible. Media images weaken nothing, so they follow what the rule already allows.
 // Each further step is the result of [Decide] with one more setting relaxed: first the
-// limits per run, then MinAge, KeepNewest and Margin, then the handling of unsaved
+// limits per run, then the windows, KeepNewest and Margin, then the handling of unsaved
 // segments, and finally the strategy, down to the weakest that the platform supports. No
 // step includes a segment that the weakest strategy keeps.
 //
@@ -147,6 +151,9 @@ func relaxations(rule RetentionRule, weakest Strategy, options SpaceOptions) []r
 		p.MaxPercent = 0
 	})
 	relax(CostMinAge, rule.MinAge > 0, func(p *RetentionRule) { p.MinAge = 0 })
+	for _, shorter := range shorterWindows(rule.RecoveryWindow) {
+		relax(CostWindow, true, func(p *RetentionRule) { p.RecoveryWindow = shorter })
+	}
 	relax(CostImages, hasImages && options.ImagesNeedLimitsLifted, func(*RetentionRule) {})
 	relax(CostKeepNewest, rule.KeepNewest > 0, func(p *RetentionRule) { p.KeepNewest = 0 })
 	relax(CostMargin, rule.Margin > 0, func(p *RetentionRule) { p.Margin = 0 })
@@ -155,6 +162,20 @@ func relaxations(rule RetentionRule, weakest Strategy, options SpaceOptions) []r
 	relax(CostMediaRecovery, rule.Strategy < FastStartup && FastStartup <= weakest, func(p *RetentionRule) { p.Strategy = FastStartup })
 	relax(CostRestart, rule.Strategy < Aggressive && Aggressive <= weakest, func(p *RetentionRule) { p.Strategy = Aggressive })
 	return rules
+}
+
+// shorterWindows returns three quarters of a window, a half, a quarter and none, in whole days
+// or, for a short window, hours.
+func shorterWindows(window time.Duration) []time.Duration {
+	if window <= 0 {
+		return nil
+	}
+	unit := 24 * time.Hour
+	if window < 2*unit {
+		unit = time.Hour
+	}
+	quarter := window / 4
+	return slices.Compact([]time.Duration{(3 * quarter).Truncate(unit), (2 * quarter).Truncate(unit), quarter.Truncate(unit), 0})
 }
 
 // weakestStrategy returns the weakest strategy that all inventories support. If a queue
@@ -196,6 +217,7 @@ func decideAll(inventories []Inventory, rule RetentionRule) ([]*decider, string)
 func undoNeedlessRelaxations(inventories []Inventory, relaxed, original RetentionRule) RetentionRule {
 	deciders, _ := decideAll(inventories, relaxed)
 	for _, restore := range []func(*RetentionRule){
+		func(p *RetentionRule) { p.RecoveryWindow = original.RecoveryWindow },
 		func(p *RetentionRule) { p.Unsaved = original.Unsaved },
 		func(p *RetentionRule) { p.Margin = original.Margin },
 		func(p *RetentionRule) { p.KeepNewest = original.KeepNewest },

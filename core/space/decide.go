@@ -20,6 +20,8 @@ type Disk struct {
 	Free int64 `json:"free,omitzero"`
 	// Growth is what applications are expected to add until the next run.
 	Growth int64 `json:"growth,omitzero"`
+	// WindowGrowth is what they add until a recovery window releases any log.
+	WindowGrowth int64 `json:"window_growth,omitzero"`
 	// WarningPercent is the usage from which the site wants a warning.
 	WarningPercent int64 `json:"warning_percent,omitzero"`
 
@@ -65,7 +67,7 @@ type Images struct {
 	IsOverdue bool // the media recovery point is about to be reported as too old
 	HasFailed bool // the last attempt
 
-	// IsDelayed is set if later runs free the old log by themselves, as with min_age.
+	// IsDelayed is set if later runs free the old log by themselves, as with a recovery window.
 	IsDelayed bool
 	// FreesSoon is set if the run of the next day at the latest does that.
 	FreesSoon bool
@@ -300,13 +302,13 @@ func (i Images) activeLogObjection() string {
 	return ""
 }
 
-// IsTight reports whether, by the next run, the disk will be fuller than the site accepts, or
-// images of the given size will need the reserve.
+// IsTight reports whether, by the next run that can free log, the disk will be fuller than the site
+// accepts, or images of the given size will need the reserve.
 func (d Disk) IsTight(images int64) bool {
 	if d.Size == 0 {
 		return false
 	}
-	free := d.Free - d.Growth
+	free := d.Free - max(d.Growth, d.WindowGrowth)
 	wanted := d.percent(100 - d.WarningPercent)
 	return free < wanted || free-images < min(wanted, d.percent(reservePercent))
 }

@@ -8,8 +8,9 @@ import (
 // Storage is what the host knows about the disk of a log, and no query shows. It is for a
 // plugin that calls [space.Decide]; others can ignore it. Sizes are in bytes.
 type Storage struct {
-	Growth int64        `json:"growth,omitzero"` // expected until the next run; 0 if unknown
-	Images ImageHistory `json:"images,omitzero"` // from the latest [SpacePlan] of a recorded run
+	Growth       int64        `json:"growth,omitzero"`         // expected until the next run; 0 if unknown
+	Images       ImageHistory `json:"images,omitzero"`         // from the latest [SpacePlan] of a recorded run
+	GrowthPerDay int64        `json:"growth_per_day,omitzero"` // as last measured; 0 if unknown
 	// OtherRules are those of the other tasks on the target. The host defers what they keep.
 	OtherRules []recovery.RetentionRule `json:"other_rules,omitzero"`
 
@@ -46,6 +47,6 @@ type ImageOption struct {
 	space.Step
 	Commands   []string `json:"commands,omitzero"`
 	OldestUnit string   `json:"oldest_unit,omitzero"` // see [space.AfterImages]
-	// NeedsLimitsLifted is set if they help only without min_age and the limits of the task.
+	// NeedsLimitsLifted is set if they help only without the recovery window and the limits of the task.
 	NeedsLimitsLifted bool `json:"needs_limits_lifted,omitzero"`
 }

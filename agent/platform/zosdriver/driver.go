@@ -87,7 +87,7 @@ type groupLogs struct {
 
 // facts returns each member's archive logs, with the log ranges that the task requires.
 func (g *groupLogs) facts(retention platform.Retention) archives.Facts {
-	rules := archives.RulesFor(retention.Rule.Strategy, retention.Generations)
+	rules := archives.RulesFor(retention.Rule, retention.Generations)
 	facts, ok := g.cache[rules]
 	if !ok {
 		facts = archives.Build(g.group, rules)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -170,7 +169,7 @@ func memberPositions(group zos.Group, member string) ([]memberPosition, error) {
 		if member != "" && m.Name != member {
 			continue
 		}
-		oldest, values, err := oldestRequiredRBA(m)
+		oldest, values, err := m.OldestRequiredRBA()
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", m.Name, err)
 		}
@@ -180,54 +179,6 @@ func memberPositions(group zos.Group, member string) ([]memberPosition, error) {
 		return nil, errors.New("no member responded")
 	}
 	return positions, nil
-}
-
-// oldestRequiredRBA returns the oldest RBA in the output of DISPLAY USAGE, and all its
-// RBAs as text. To recover from a page set backup, MQ needs the log from the restart RBA
-// at the time of the backup, or from any older RBA that was shown at that time.
-func oldestRequiredRBA(m zos.Member) (oldest zos.Position, values string, err error) {
-	usage := m.Usage
-	if !usage.Known || !usage.Restart.Known() {
-		return oldest, "", errors.New("DISPLAY USAGE TYPE(DATASET) does not show the restart RBA (CSQI024I)")
-	}
-	type namedRBA struct {
-		name    string
-		rba     zos.Position
-		isShown bool
-	}
-	candidates := []namedRBA{
-		{name: "restart", rba: usage.Restart, isShown: true},
-		{name: "offline", rba: usage.RestartOffline, isShown: usage.HasOffline}, // restart RBA including offline page sets
-		{name: "pagesets", rba: usage.PageSets.From, isShown: usage.PageSets.Printed},
-		{name: "unit", rba: usage.Unit.From, isShown: usage.Unit.Printed}, // oldest unit of work
-	}
-	for _, id := range slices.Sorted(maps.Keys(m.Offline)) {
-		candidates = append(candidates, namedRBA{name: "offline", rba: m.Offline[id], isShown: true})
-	}
-	var parts []string
-	for _, candidate := range candidates {
-		if candidate.isShown && !candidate.rba.Known() {
-			return oldest, "", fmt.Errorf("DISPLAY USAGE shows an unreadable RBA (%s)", candidate.name)
-		}
-		if !candidate.rba.Known() || candidate.rba.Zero() {
-			continue
-		}
-		parts = append(parts, candidate.name+"="+candidate.rba.String())
-		if !oldest.Known() {
-			oldest = candidate.rba
-			continue
-		}
-		switch order, ok := candidate.rba.Compare(oldest); {
-		case !ok:
-			return oldest, "", fmt.Errorf("the RBAs %s and %s differ in width", oldest, candidate.rba)
-		case order < 0:
-			oldest = candidate.rba
-		}
-	}
-	if !oldest.Known() {
-		return oldest, "", errors.New("the restart RBA is zero")
-	}
-	return oldest, strings.Join(parts, " "), nil
 }
 
 // rewindToPageSetBackup moves p back to the position of the member's newest page set

@@ -89,6 +89,7 @@ func (d Decision) Name() string { return cmp.Or(d.Document, d.Copy.Segment.Strin
 // Run marks the copies that precede every required range of the log, and deletes those of
 // them that an earlier prune marked at least a grace period ago. A range is required by:
 //   - restart and media recovery;
+//   - the recovery window of any task on the target;
 //   - a data backup that an operator has noted;
 //   - a backup queue manager that has not yet replayed it;
 //   - a hold.

@@ -264,7 +264,46 @@ func (r *restorer) selectSegments(ctx context.Context) (snapshot.Snapshot, []sto
 			results = append(results, Result{Segment: s.ID, State: sdk.Failed, Evidence: defect + "; " + advice, Cause: s.State.String() + "; " + advice})
 		}
 	}
-	return snap, union(restorable, wanted, required), results, nil
+	return snap, r.withWindow(ctx, snap, restorable, union(restorable, wanted, required)), results, nil
+}
+
+// withWindow adds the log of the recovery window to the wanted segments, if that fits. Only an
+// older backup needs it, so it must not prevent a restart or a media recovery.
+func (r *restorer) withWindow(ctx context.Context, snap snapshot.Snapshot, restorable, wanted []storedSegment) []storedSegment {
+	inWindow := map[recovery.SegmentID]bool{}
+	for _, s := range snap.Inventories[0].StoredWindow() {
+		inWindow[s.ID] = true
+	}
+	window := slices.DeleteFunc(slices.Clone(restorable), func(s storedSegment) bool { return s.position == 0 || !inWindow[s.id()] })
+	all := union(restorable, wanted, window)
+	if len(all) == len(wanted) {
+		return wanted
+	}
+	if r.For != recovery.RangeUnknown {
+		r.Log.Warn("the recovery window has more of the log; to roll a restored backup forward, restore with --needed", "target", r.Target.Name)
+		return wanted
+	}
+	space, err := r.LogSpace(ctx, r.Target)
+	if err != nil {
+		return all // checkRoom warns
+	}
+	if _, err := snap.CheckRoom(space, r.plannedSizes(snap, all)); err != nil {
+		r.Log.Warn("the log of the recovery window is not restored; to roll a backup forward, enlarge the disk, or name the newer part that it needs",
+			"target", r.Target.Name, "segments", window[0].id().Name+".."+window[len(window)-1].id().Name, "reason", err)
+		return wanted
+	}
+	return all
+}
+
+// plannedSizes returns the sizes of the wanted segments that are not yet on the system.
+func (r *restorer) plannedSizes(snap snapshot.Snapshot, wanted []storedSegment) []int64 {
+	var sizes []int64
+	for _, seg := range wanted {
+		if result := r.plannedResult(snap, seg); result.State == sdk.Planned {
+			sizes = append(sizes, result.Copy.Bytes)
+		}
+	}
+	return sizes
 }
 
 // unknownPointsError returns the most specific reason why the recovery points are unknown.
@@ -649,12 +688,7 @@ func (r *restorer) replaceHold(ctx context.Context, snap snapshot.Snapshot, id r
 // checkRoom returns an error if the wanted segments do not fit on the target. An unknown
 // amount of free space does not prevent a recovery.
 func (r *restorer) checkRoom(ctx context.Context, snap snapshot.Snapshot, wanted []storedSegment) error {
-	var sizes []int64
-	for _, seg := range wanted {
-		if result := r.plannedResult(snap, seg); result.State == sdk.Planned {
-			sizes = append(sizes, result.Copy.Bytes)
-		}
-	}
+	sizes := r.plannedSizes(snap, wanted)
 	if len(sizes) == 0 {
 		return nil
 	}

@@ -22,7 +22,7 @@ type slot struct {
 
 // buildInventory builds the timeline from listed receivers, archived receivers and gaps,
 // and locates each recovery point on it. Leading slots that are not on the system and
-// are older than all recovery points and notes are dropped.
+// are older than all recovery points, notes and recovery windows are dropped.
 func (jr *journalReader) buildInventory() {
 	jr.dropForeignCopies()
 	jr.indexArchive()
@@ -36,6 +36,10 @@ func (jr *journalReader) buildInventory() {
 	for _, required := range noted {
 		oldestNeeded = min(oldestNeeded, int(required.From)-1)
 		neededSlots = append(neededSlots, int(required.From)-1)
+	}
+	if first := jr.firstInWindow(timeline); first < len(timeline) {
+		oldestNeeded = min(oldestNeeded, first)
+		neededSlots = append(neededSlots, first)
 	}
 	inv.Copies = jr.usableCopies(timeline, oldestNeeded)
 	dropped := 0
@@ -64,7 +68,8 @@ func (jr *journalReader) buildInventory() {
 	inv.Required = append(inv.Required, noteHolds...)
 	jr.AddHolds()
 	jr.addEmptyReceivers()
-	jr.setUnneededSince()
+	inv.Backups.Past = jr.locateBackupPoints(timeline[dropped:])
+	jr.setPresentBackupPoint(oldestIndex(pointSlots) - dropped)
 }
 
 // oldestIndex returns the smallest index. With no recovery points it returns 0, because
@@ -243,28 +248,4 @@ func (jr *journalReader) addEmptyReceivers() {
 		s.To = s.From
 		inv.Segments = append(inv.Segments, s)
 	}
-}
-
-// setUnneededSince records when each segment was first observed to be unneeded. History
-// rows from before a receiver was attached refer to an earlier receiver with the same
-// name.
-func (jr *journalReader) setUnneededSince() {
-	first := make(map[recovery.SegmentID]time.Time)
-	for _, unneeded := range jr.Unneeded {
-		for _, name := range unneeded.Names {
-			id := recovery.SegmentID{QueueManager: jr.Target.Name, Library: unneeded.Library, Name: name}
-			if other, ok := first[id]; jr.isAfterAttach(id, unneeded.At) && (!ok || unneeded.At.Before(other)) {
-				first[id] = unneeded.At
-			}
-		}
-	}
-	segments := jr.state.Inventory.Segments
-	for i := range segments {
-		segments[i].UnneededSince = first[segments[i].ID]
-	}
-}
-
-// isAfterAttach reports whether a time is after the listed receiver was attached.
-func (jr *journalReader) isAfterAttach(id recovery.SegmentID, at time.Time) bool {
-	return jr.WallTime(at).After(jr.listed[id].Attach.Time)
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
@@ -34,11 +33,13 @@ func (r *logReader) buildInventory() {
 	}
 	inv := r.Inventory
 	inv.Incarnation = r.incarnation.String()
-	inv.Segments = r.buildSegments(extents[:firstPreformatted], states, oldest, newest)
+	r.locateBackupPoints()
+	first := min(oldest, r.firstInWindow(extents))
+	inv.Segments = r.buildSegments(extents[:firstPreformatted], states, first, newest)
 	for _, extent := range extents[firstPreformatted:] {
 		inv.Segments = append(inv.Segments, r.segmentOf(extent, recovery.Empty))
 	}
-	inv.Copies = r.relevantCopies(oldest)
+	inv.Copies = r.relevantCopies(first)
 	for _, required := range r.required {
 		inv.Required = append(inv.Required, required.RequiredRange)
 	}
@@ -46,7 +47,7 @@ func (r *logReader) buildInventory() {
 	r.checkNeededAreRegular(oldest, newest)
 	r.reportUnusableCopies(oldest, newest)
 	r.AddHolds()
-	r.setUnneededSince()
+	r.setPresentBackupPoint()
 	r.facts.Extents = r.listed
 	if len(extents) < len(r.listed) {
 		r.facts.Extents = slices.DeleteFunc(slices.Clone(r.listed), func(e Extent) bool { return !r.isListed(e.Number) })
@@ -187,35 +188,4 @@ func (r *logReader) reportGaps() {
 	}
 	r.Report(finding.New(finding.LogGap, "missing but not needed for recovery: %s in %s, %s", humanize.Count(count, "extent"), humanize.Count(len(r.gaps), "gap"), where).
 		WithMeasurement(float64(count), finding.Count))
-}
-
-// setUnneededSince sets Segment.UnneededSince to the time at which an earlier run first
-// saw that no recovery needed the extent. It ignores that time if the extent's file was
-// modified later, because then the name was reused or the extent was needed again.
-func (r *logReader) setUnneededSince() {
-	firstUnneeded := make([]time.Time, len(r.listed))
-	for _, unneeded := range r.Unneeded {
-		if r.predatesLog(unneeded.At) {
-			continue
-		}
-		for _, name := range unneeded.Names {
-			i, ok := r.listedIndex(name)
-			if ok && (firstUnneeded[i].IsZero() || unneeded.At.Before(firstUnneeded[i])) {
-				firstUnneeded[i] = unneeded.At
-			}
-		}
-	}
-	segments := r.Inventory.Segments
-	for s := range segments {
-		if i, ok := r.listedIndex(segments[s].ID.Name); ok && !firstUnneeded[i].Before(r.listed[i].Modified) {
-			segments[s].UnneededSince = firstUnneeded[i]
-		}
-	}
-}
-
-// listedIndex returns the index in r.listed of the extent with this name.
-func (r *logReader) listedIndex(name string) (int, bool) {
-	_, number, err := mq.ParseExtent(name)
-	i, ok := r.indexByNumber[number]
-	return i, err == nil && ok && r.listed[i].Name == name
 }

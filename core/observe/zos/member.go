@@ -1,6 +1,12 @@
 package zos
 
 import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
 	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/format/idcams"
 	"github.com/mqhk/mqhk/core/mq"
@@ -157,4 +163,52 @@ type StructureConnection struct {
 	Image             string // the z/OS image (SYSNAME)
 	Status            Status
 	FailedAt          mq.Timestamp
+}
+
+// OldestRequiredRBA returns the oldest RBA in the output of DISPLAY USAGE, and all its
+// RBAs as text. To recover from a page set backup, MQ needs the log from the restart RBA
+// at the time of the backup, or from any older RBA that was shown at that time.
+func (m *Member) OldestRequiredRBA() (oldest Position, values string, err error) {
+	usage := m.Usage
+	if !usage.Known || !usage.Restart.Known() {
+		return oldest, "", errors.New("DISPLAY USAGE TYPE(DATASET) does not show the restart RBA (CSQI024I)")
+	}
+	type namedRBA struct {
+		name    string
+		rba     Position
+		isShown bool
+	}
+	candidates := []namedRBA{
+		{name: "restart", rba: usage.Restart, isShown: true},
+		{name: "offline", rba: usage.RestartOffline, isShown: usage.HasOffline}, // restart RBA including offline page sets
+		{name: "pagesets", rba: usage.PageSets.From, isShown: usage.PageSets.Printed},
+		{name: "unit", rba: usage.Unit.From, isShown: usage.Unit.Printed}, // oldest unit of work
+	}
+	for _, id := range slices.Sorted(maps.Keys(m.Offline)) {
+		candidates = append(candidates, namedRBA{name: "offline", rba: m.Offline[id], isShown: true})
+	}
+	var parts []string
+	for _, candidate := range candidates {
+		if candidate.isShown && !candidate.rba.Known() {
+			return oldest, "", fmt.Errorf("DISPLAY USAGE shows an unreadable RBA (%s)", candidate.name)
+		}
+		if !candidate.rba.Known() || candidate.rba.Zero() {
+			continue
+		}
+		parts = append(parts, candidate.name+"="+candidate.rba.String())
+		if !oldest.Known() {
+			oldest = candidate.rba
+			continue
+		}
+		switch order, ok := candidate.rba.Compare(oldest); {
+		case !ok:
+			return oldest, "", fmt.Errorf("the RBAs %s and %s differ in width", oldest, candidate.rba)
+		case order < 0:
+			oldest = candidate.rba
+		}
+	}
+	if !oldest.Known() {
+		return oldest, "", errors.New("the restart RBA is zero")
+	}
+	return oldest, strings.Join(parts, " "), nil
 }

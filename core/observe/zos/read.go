@@ -61,6 +61,7 @@ func Read(ctx context.Context, querier mq.Querier, target mq.Target, wanted Data
 		{Applications, r.estimateActiveLogs}, // after the BSDS and the messages
 		{Notes, r.readNotes},
 		{Holds, r.readHolds}, // after the steps that set the observation time
+		{Holds, r.readBackupPoints},
 		{History, r.readHistory},
 	}
 	readMembers()

@@ -9,6 +9,7 @@ import (
 	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
 )
 
 // queryAgent returns the agent's notes, holds or history about the named group or member. If
@@ -52,6 +53,22 @@ func (r *reader) readHolds() {
 				r.group.Holds = append(r.group.Holds, h)
 			}
 		}
+	}
+}
+
+// readBackupPoints reads the backup points of all members, if a task has a recovery window.
+func (r *reader) readBackupPoints() {
+	history := &r.group.BackupPoints
+	*history = recovery.BackupHistory{Now: r.observed, Longest: r.target.RecoveryWindow}
+	if history.Longest == 0 {
+		return
+	}
+	for seen, problem := range agentstate.DecodeHistory(r.queryAgent(mq.History, r.target.Name, agentstate.BackupPointsQuery)) {
+		if problem != nil {
+			r.reportInvalid(mq.History, r.target.Name, agentstate.BackupPointsQuery, problem)
+			continue
+		}
+		seen.AddTo(history)
 	}
 }
 

@@ -61,6 +61,7 @@ func (p Planner) addImages(ctx context.Context, plan *sdk.Plan, input space.Inpu
 
 	lag := p.mediaLag()
 	afterRemovals := p.Disk
+	afterRemovals.WindowGrowth = 0 // it makes images rarer, but has its own warning
 	afterRemovals.Free += plan.Space.Decision.Delete.Frees + plan.Space.Decision.Archive.Frees
 	isTight := afterRemovals.IsTight(plan.Space.Images.Bytes)
 	if !lag.isDue && (!isTight || lag.newSegments == 0) {
@@ -156,6 +157,7 @@ func (p Planner) imagesPlanned(step space.Step) finding.Finding {
 func (p Planner) withoutLimits() Planner {
 	rule := &p.Request.Retention
 	rule.MinAge = 0
+	rule.RecoveryWindow = 0
 	rule.MaxDeletes = 0
 	rule.MaxPercent = 0
 	return p
@@ -165,7 +167,8 @@ func (p Planner) withoutLimits() Planner {
 // delete together.
 func (p Planner) withLimitsOfTwoRuns() Planner {
 	rule := &p.Request.Retention
-	if rule.MinAge <= 24*time.Hour {
+	if rule.Window() <= 24*time.Hour {
+		rule.RecoveryWindow = 0
 		rule.MinAge = 0
 	}
 	rule.MaxDeletes *= 2

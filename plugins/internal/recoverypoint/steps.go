@@ -57,8 +57,10 @@ func (p Planner) Plan(ctx context.Context) (plan sdk.Plan, explainsLag bool) {
 		p.Disk.Staging = space.StoreOnDisk
 	}
 	manager := p.Decision.Managers[0]
-	input := space.Input{Disk: p.Disk}
-	input.Removals, _ = p.removals(manager)
+	removals, _ := p.removals(manager)
+	wait := p.untilWindowReleases(len(removals))
+	p.Disk.WindowGrowth = int64(float64(p.Request.Storage.GrowthPerDay) * wait.Hours() / 24)
+	input := space.Input{Disk: p.Disk, Removals: removals}
 
 	plan.Space = &sdk.SpacePlan{Disk: p.Disk, Decision: space.Decide(input), Images: p.imageHistory(ctx)}
 	steps := plan.Space.Decision
@@ -69,6 +71,7 @@ func (p Planner) Plan(ctx context.Context) (plan sdk.Plan, explainsLag bool) {
 			plan.Findings = append(plan.Findings, p.noRoomToArchive(rest))
 		}
 	}
+	plan.Findings = append(plan.Findings, p.windowFindings(wait, steps)...)
 	plan.Decision = p.Decision
 	plan.Decision.Managers = []recovery.ManagerDecision{manager}
 	plan.Actions = p.SegmentActions(manager)

@@ -165,6 +165,12 @@ CREATE TABLE agent (
 	last_seen    BIGINT NOT NULL,
 	config_error TEXT COLLATE "C" NOT NULL
 );
+CREATE TABLE backup_point (
+	target        TEXT COLLATE "C" NOT NULL,
+	queue_manager TEXT COLLATE "C" NOT NULL,
+	body          TEXT COLLATE "C" NOT NULL,
+	PRIMARY KEY (target, queue_manager)
+);
 CREATE TABLE watch (
 	target TEXT COLLATE "C" PRIMARY KEY,
 	body   TEXT COLLATE "C" NOT NULL

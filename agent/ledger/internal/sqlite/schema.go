@@ -27,7 +27,8 @@ const Version = 9
 //   - lease: which process may currently run a task on a target. The epoch increases with
 //     each new holder.
 //   - scheduled_run: the state of each scheduled run.
-//   - unneeded: log segments that no recovery needs, and since when.
+//   - backup_point: from where the backups of each time need the log.
+//   - unneeded_segment: what versions before 0.3.0 write instead.
 //   - point: past positions in the log at which a restart or a media recovery would
 //     start.
 //   - sample, sample_day: recent and daily values of gauges, for forecasts and charts.
@@ -207,6 +208,12 @@ CREATE TABLE log_location (
 	target    TEXT PRIMARY KEY,
 	real_path TEXT NOT NULL,
 	body      TEXT NOT NULL -- JSON
+) STRICT;
+CREATE TABLE backup_point (
+	target        TEXT NOT NULL,
+	queue_manager TEXT NOT NULL,
+	body          TEXT NOT NULL, -- JSON
+	PRIMARY KEY (target, queue_manager)
 ) STRICT;
 CREATE TABLE watch (
 	target TEXT PRIMARY KEY,

@@ -25,7 +25,8 @@ type Snapshot struct {
 	StablePositions bool                         // whether log positions from different snapshots can be compared, as on z/OS
 	StartTime       string                       // start time of the queue manager; empty if unknown or not queried
 
-	index recovery.Index
+	index      recovery.Index
+	windowFrom recovery.Position // see [recovery.BackupHistory.NeededFrom]; of the first inventory
 }
 
 // Take observes a target through its platform driver and returns the snapshot.
@@ -43,7 +44,11 @@ func Take(ctx context.Context, querier mq.Querier, target mq.Target, retention p
 
 // New returns a Snapshot that indexes a driver's observation by segment.
 func New(observed platform.Snapshot) Snapshot {
-	return Snapshot{Snapshot: observed, index: recovery.NewIndex(observed.Inventories)}
+	snap := Snapshot{Snapshot: observed, index: recovery.NewIndex(observed.Inventories)}
+	if len(observed.Inventories) > 0 {
+		snap.windowFrom = observed.Inventories[0].Backups.NeededFrom()
+	}
+	return snap
 }
 
 // Present yields the segments that are on the system.
@@ -255,11 +260,12 @@ func RestartRegression(earlier, later recovery.Inventory) string {
 // Need says whether the observed log needs a stored copy. A copy that is neither required
 // nor obsolete may belong to another log, and is left alone.
 type Need struct {
-	Required bool // a recovery or a hold needs the copy, or may need it
-	HeldOnly bool // it is required only by a hold
-	Obsolete bool // it belongs to this log, and ends before every required range
-	Reason   string
-	End      recovery.Position // see [recovery.Place]
+	Required   bool // a recovery or a hold needs the copy, or may need it
+	HeldOnly   bool // it is required only by a hold or a recovery window
+	WindowOnly bool // it is required only by a recovery window
+	Obsolete   bool // it belongs to this log, and ends before every required range
+	Reason     string
+	End        recovery.Position // see [recovery.Place]
 }
 
 // NeedOf decides whether a copy is needed. That depends on the required ranges, not on the
@@ -291,6 +297,10 @@ func (snap Snapshot) NeedOf(c recovery.Copy) Need {
 		}
 	}
 	switch {
+	case !need.Required && place.End >= snap.windowFrom:
+		need.Required = true
+		need.WindowOnly = true
+		need.Reason = "required for the recovery window"
 	case need.Required:
 		need.Reason = "required for " + describeRange(oldest)
 	case !place.Certain:

@@ -27,6 +27,8 @@ type Rules struct {
 	// Spare retains the log for one more backup, as a safety margin. If Generations is 0,
 	// the spare is the newest backup that is marked as no longer kept.
 	Spare bool
+	// HasWindow is set if a recovery window protects the backups, so that notes are optional.
+	HasWindow bool
 }
 
 // MaxBackups returns the number of page set backups per member to retain log for, or 0
@@ -99,7 +101,7 @@ func Build(g *zos.Group, rules Rules) Facts {
 	for _, l := range b.members {
 		l.requireOfflinePageSets()
 		// A stopped member cannot report with DISPLAY USAGE which log it needs.
-		if l.logMap != nil && l.member.Status.Down() && !l.member.Usage.Known {
+		if l.logMap != nil && l.isStopped() {
 			l.requireRestartWhileStopped(g)
 			continue
 		}
@@ -168,6 +170,7 @@ func (l *memberLog) result(g *zos.Group, blocking []finding.Finding) Log {
 	log.Inventory = recovery.Inventory{
 		QueueManager: l.member.Name, Incarnation: l.incarnation(g), Observed: g.Observed, WeakestStrategy: recovery.Conservative,
 		SegmentKind: recovery.LogDataSets, Segments: l.segments, Required: l.required, Findings: slices.Concat(blocking, l.findings),
+		Backups: l.backupHistory(g),
 	}
 	firstNeeded := len(l.segments)
 	for _, required := range l.required {
@@ -181,6 +184,8 @@ func (l *memberLog) result(g *zos.Group, blocking []finding.Finding) Log {
 	}
 	return log
 }
+
+func (l *memberLog) isStopped() bool { return l.member.Status.Down() && !l.member.Usage.Known }
 
 // incarnation identifies the log that the positions refer to. The result changes if the
 // BSDS is replaced, or converted to 8-byte RBAs by the CSQJUCNV utility.

@@ -14,10 +14,11 @@ import (
 // GenerationsSetting is the task setting that supplies Rules.Generations.
 const GenerationsSetting = "page_set_generations"
 
-// RulesFor returns the rules of a task. Every strategy except aggressive also retains the
-// log for one spare page set backup (see [Rules]).
-func RulesFor(strategy recovery.Strategy, generations int) Rules {
-	return Rules{Generations: generations, Spare: strategy != recovery.Aggressive}
+// RulesFor returns the rules of a task. Without a recovery window, every strategy except
+// aggressive also retains the log for one spare page set backup (see [Rules]).
+func RulesFor(rule recovery.RetentionRule, generations int) Rules {
+	hasWindow := rule.Window() > 0
+	return Rules{Generations: generations, Spare: rule.Strategy != recovery.Aggressive && !hasWindow, HasWindow: hasWindow}
 }
 
 // Operation is a way to remove an archive log from primary storage.
@@ -61,6 +62,7 @@ const (
 // the copies and then apply rule.MaxDeletes.
 func (f Facts) Decide(g *zos.Group, rule recovery.RetentionRule, op Operation) recovery.Decision {
 	effective := rule
+	effective.HasStore = false
 	if effective.Strategy != recovery.NoStrategy {
 		effective.Strategy = recovery.Conservative
 	}

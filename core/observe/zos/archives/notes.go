@@ -59,7 +59,8 @@ func (b *builder) addNotes() {
 
 // addPageSetBackups adds the required ranges of the page set backups that the installation
 // keeps for a member. If fewer are noted than it keeps (Generations), the member's whole log
-// stays, because the logs that the other backups need are unknown.
+// stays, because the logs that the other backups need are unknown. A recovery window
+// covers those.
 func (b *builder) addPageSetBackups(l *memberLog) {
 	notes, notedBackups := b.group.PageSetNotes(l.member.Name, b.rules.Generations)
 	for _, n := range notes {
@@ -67,8 +68,14 @@ func (b *builder) addPageSetBackups(l *memberLog) {
 	}
 
 	switch {
+	case b.rules.HasWindow && l.isStopped() && len(notes) == 0:
+		l.reportUnknownNeed(finding.New(finding.RecoveryPointMissing, "it is %s, so its oldest unit of work is unknown and it keeps its whole log", l.member.Status).
+			WithRemedy("No action needed."))
+	case b.rules.HasWindow:
+		l.requireCurrentPageSets()
 	case len(notes) == 0:
-		f := finding.New(finding.BackupUnusable, "no page set backup is noted (mqhk note pageset-backup %s), so this member keeps its whole log", b.group.Name).WithRemedy(noteBackupRemedy)
+		f := finding.New(finding.BackupUnusable, "no page set backup is noted (mqhk note pageset-backup %s) and there is no recovery_window, so this member keeps its whole log", b.group.Name).
+			WithRemedy(noteBackupRemedy)
 		// It is critical only if no member's log can be cleaned.
 		if slices.ContainsFunc(b.group.Notes, func(n agentstate.Note) bool { return n.Kind == agentstate.PageSetBackup }) {
 			f.Severity = finding.Warning
@@ -80,6 +87,15 @@ func (b *builder) addPageSetBackups(l *memberLog) {
 			WithSeverity(finding.Warning).WithRemedy(noteBackupRemedy))
 	case b.rules.Spare:
 		b.addSpareBackup(l, len(notes))
+	}
+}
+
+// requireCurrentPageSets adds a range for the page sets if neither DISPLAY USAGE nor a note has
+// given one. They then need only the log of a restart.
+func (l *memberLog) requireCurrentPageSets() {
+	hasRange := slices.ContainsFunc(l.required, func(r recovery.RequiredRange) bool { return r.Kind == recovery.PageSet })
+	if rba, _, err := l.member.OldestRequiredRBA(); err == nil && !hasRange {
+		l.requireFromRBA(recovery.PageSet, rba, fmt.Sprintf("DISPLAY USAGE %s", rba))
 	}
 }
 
@@ -244,5 +260,5 @@ func (b *builder) holdAllForNote(n agentstate.Note, detail string) {
 	}
 }
 
-const noteBackupRemedy = "Make the job that copies the page sets run mqhk note pageset-backup first. " +
-	"For an existing copy, give the restart RBA that DISPLAY USAGE showed when it was taken. See docs/platforms/zos.md#record-page-set-backups."
+const noteBackupRemedy = "Set recovery_window in the policy, longer than the age of your oldest page set backup. " +
+	"Or make the job that copies the page sets run mqhk note pageset-backup first. See docs/guides/backups.md."

@@ -43,7 +43,7 @@ func (p *planner) estimateBSDSLifetime(member string) bsdsLifetime {
 		return estimate
 	}
 	// One busy day does not change a forecast for weeks.
-	estimate.ArchiveRate = logmap.ArchiveRateOf(m, p.group.Observed, estimate.backupAge)
+	estimate.ArchiveRate = logmap.ArchiveRateOf(m, p.group.Observed, max(estimate.backupAge, p.request.Retention.Window()))
 	estimate.PerHour += float64(p.request.Config.Int(switchesPerDaySetting)) / 24
 	estimate.lifetime, ok = estimate.Lifetime()
 	estimate.isUnlimited = !ok
@@ -111,8 +111,8 @@ func (p *planner) bsdsFindings(log *archives.Log, needs needs, estimate bsdsLife
 				"%s: the BSDS holds %d archive logs per copy, and recovery needs %d; at %s archive logs a day, a needed entry is overwritten in %s; %s",
 				log.Member, estimate.Capacity.Value, used, perDay(forecast.perHour), cmp.Or(recoverypoint.FormatAge(left), "0s"), p.describeNeed(n)).
 				About(log.Member).WithSeverity(forecast.severity).WithMeasurement(left.Seconds(), finding.Seconds).
-				WithRemedy("If that backup no longer exists, end its note or set page_set_generations. Otherwise the BSDS needs %.0f entries: "+
-					"raise MAXARCH (at most 1000: SET LOG, CSQ6LOGP), use larger active logs, or back up the page sets more often.", entries)}
+				WithRemedy(n.remedy("the BSDS needs %.0f entries: "+
+					"raise MAXARCH (at most 1000: SET LOG, CSQ6LOGP), use larger active logs, or back up the page sets more often."), entries)}
 		}
 	}
 	return nil

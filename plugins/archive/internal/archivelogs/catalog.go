@@ -15,7 +15,10 @@ import (
 func (p *planner) catalogFindings(log *archives.Log, needs needs, estimate bsdsLifetime) []finding.Finding {
 	found := p.uncataloguedFindings(log, needs, estimate)
 
-	isUnchecked := func(d archives.DataSet) bool { return d.Needed && log.Map.IsUncheckable(d.Log) }
+	isUnchecked := func(d archives.DataSet) bool {
+		_, isReliedOn := needs.longestFor(d.Log)
+		return (d.Needed || isReliedOn && d.Copy > 0) && log.Map.IsUncheckable(d.Log)
+	}
 	if slices.ContainsFunc(log.DataSets, isUnchecked) {
 		found = append(found, p.newFinding(finding.CheckSkipped, "%s: archive logs that were written with CATALOG(NO) count as readable, "+
 			"because the BSDS lists their volumes; mqhk cannot see whether they still exist", log.Member).
@@ -78,6 +81,9 @@ func (p *planner) uncataloguedFindings(log *archives.Log, needs needs, estimate 
 	add(finding.Warning, oneCopyLeft, "this range is needed for recovery and has only one copy left", restore)
 	add(finding.Warning, onlyInActiveLog, "this range exists only in active log data sets, which will be overwritten while it is needed", restore)
 	consequence := "no recovery depends on them"
+	if p.request.Retention.Window() > 0 {
+		consequence = "no usable backup depends on them"
+	}
 	if slices.ContainsFunc(log.Inventory.Findings, func(f finding.Finding) bool { return f.BlocksDeletion }) {
 		consequence = "no known recovery depends on them, but not all needs of this log are known"
 	}

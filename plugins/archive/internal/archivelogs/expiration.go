@@ -20,6 +20,15 @@ type need struct {
 	recovery.RequiredRange
 	remaining time.Duration // from now
 	event     string        // what ends it, such as "the next structure backup"; empty if unknown
+	isWindow  bool          // it is that of the recovery window, and has no kind
+}
+
+// remedy returns advice on keeping the log longer, preceded by the way to end the need instead.
+func (n need) remedy(advice string) string {
+	if n.isWindow {
+		return "If you rely on no backup of that age, shorten recovery_window. Otherwise " + advice
+	}
+	return "If that backup no longer exists, end its note or set page_set_generations. Otherwise " + advice
 }
 
 // needs holds the needs of one log, oldest first.
@@ -51,7 +60,7 @@ func (p *planner) estimateNeeds(log *archives.Log) needs {
 		case n.Kind == recovery.Structure:
 			n.remaining = p.request.Config.Duration(structureIntervalSetting)
 			n.event = "the next structure backup"
-		case n.Origin == recovery.OriginNote:
+		case n.Origin == recovery.OriginNote && p.request.Retention.Window() == 0:
 			newer := len(backups) - 1 - slices.Index(backups, n.From)
 			missing := max(kept-newer, 1)
 			n.remaining = untilNext + time.Duration(missing-1)*interval
@@ -61,6 +70,8 @@ func (p *planner) estimateNeeds(log *archives.Log) needs {
 			}
 		}
 	}
+	list = append(list, p.windowNeeds(log)...)
+	slices.SortStableFunc(list, func(a, b need) int { return cmp.Compare(a.From, b.From) })
 	return list
 }
 
@@ -124,8 +135,8 @@ func (p *planner) expirationFindings(log *archives.Log, needs needs) []finding.F
 	first := slices.MinFunc(list, func(a, b earlyExpiration) int { return a.date.Compare(b.date) })
 	f := p.newFinding(finding.SegmentAtRisk, "%s: %s needed for recovery may expire too early: %s expires on %s; %s",
 		log.Member, humanize.Count(len(list), "log range"), first.name, first.date.Format(time.DateOnly), p.describeNeed(first.neededBy)).
-		About(log.Member).WithRemedy("If that backup no longer exists, end its note or set page_set_generations. Otherwise keep archive logs longer: " +
-		"ARCRETN for new ones, IDCAMS ALTER for existing ones. Check the management class too.")
+		About(log.Member).WithRemedy("%s", first.neededBy.remedy("keep archive logs longer: "+
+		"ARCRETN for new ones, IDCAMS ALTER for existing ones. Check the management class too."))
 	if first.isImminent {
 		f.Severity = finding.Critical
 	}
@@ -134,6 +145,9 @@ func (p *planner) expirationFindings(log *archives.Log, needs needs) []finding.F
 
 func (p *planner) describeNeed(n need) string {
 	text := "it is needed by the " + describeRange(n.RequiredRange)
+	if n.isWindow {
+		text = "it is needed by the " + n.Source
+	}
 	if n.event == "" {
 		return text + " for an unknown time"
 	}

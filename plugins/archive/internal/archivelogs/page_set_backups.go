@@ -38,6 +38,9 @@ func (p *planner) nextPageSetBackup(member string) (untilNext, interval time.Dur
 // latePageSetFindings reports the members whose newest page set backup is too old. They
 // share one finding, because one job usually backs up all of them.
 func (p *planner) latePageSetFindings() []finding.Finding {
+	if p.request.Retention.Window() > 0 { // only special backups have a note
+		return nil
+	}
 	var late []string
 	var oldest time.Duration
 	for _, m := range p.group.Members {
@@ -59,7 +62,7 @@ func (p *planner) latePageSetFindings() []finding.Finding {
 	return []finding.Finding{p.newFinding(finding.BackupLate, "the last page set backup was noted for %s; all log since then is kept", strings.Join(late, ", ")).
 		About("page sets").WithMeasurement(oldest.Seconds(), finding.Seconds).
 		WithRemedy("Check that the job that copies the page sets still runs, and that it runs mqhk note pageset-backup %s first. "+
-			"If your backups are less frequent, set %s. See docs/platforms/zos.md#record-page-set-backups.", p.group.Name, pageSetIntervalSetting)}
+			"If your backups are less frequent, set %s. See docs/guides/backups.md#notes-on-zos.", p.group.Name, pageSetIntervalSetting)}
 }
 
 // pageSetBackupTimes returns when a member's page set backups were noted, newest first. It

@@ -31,7 +31,7 @@ func Plan(ctx context.Context, request sdk.Request, host sdk.Host) (sdk.Plan, er
 
 // backupRules returns the rules that select the page set backups to retain.
 func backupRules(request sdk.Request) archives.Rules {
-	return archives.RulesFor(request.Retention.Strategy, int(request.Config.Int(generationsSetting)))
+	return archives.RulesFor(request.Retention, int(request.Config.Int(generationsSetting)))
 }
 
 // buildPlan computes the plan from the observed data, without further queries.
@@ -92,10 +92,7 @@ func (p *planner) collectFindings() {
 	}
 	p.findings = append(p.findings, p.latePageSetFindings()...)
 	p.findings = append(p.findings, p.neverPrunedFindings()...)
-	if p.request.Retention.MinAge > 0 {
-		p.findings = append(p.findings, p.newFinding(finding.NotChecked,
-			"min_age = %s blocks all deletion: on z/OS, mqhk does not record when an archive log stopped being needed", p.request.Retention.MinAge))
-	}
+	p.findings = append(p.findings, p.windowFindings()...)
 }
 
 // longUnitAge is the age from which a unit of work counts as long-running. A busy member with
@@ -148,10 +145,10 @@ func Fields() []schema.Field {
 	return []schema.Field{
 		{Name: generationsSetting, Kind: schema.Int, Default: int64(0), Min: 0, Max: 1000,
 			Doc: "z/OS: number of page set backups that the site retains per member; 0 retains every backup " +
-				"whose note has not ended. All strategies except aggressive keep the log for one more."},
+				"whose note has not ended. Without a recovery window, all strategies except aggressive keep the log for one more."},
 		{Name: pageSetIntervalSetting, Kind: schema.Duration, Default: time.Duration(0), Min: 0, Max: int64(366 * day),
 			Doc: "z/OS: interval between page set backups. A newest backup older than twice the interval is a warning. " +
-				"With 0, the interval follows from the notes."},
+				"With 0, the interval follows from the notes. It has no effect with a recovery window."},
 		{Name: structureIntervalSetting, Kind: schema.Duration, Default: time.Hour, Min: int64(time.Minute), Max: int64(day),
 			Doc: "z/OS: interval between structure backups (the interval of " +
 				"cfbackup). Used to estimate how long archive logs are needed."},

@@ -1,0 +1,69 @@
+package run
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
+	"github.com/mqhk/mqhk/core/recovery"
+)
+
+// window returns the length of the job's own recovery window, or 0.
+func (j job) window() time.Duration {
+	if !j.task.UsesStrategy() {
+		return 0
+	}
+	return j.task.RetentionRule().Window()
+}
+
+// recordBackupPoints adds the snapshot to the backup points, and ends the promises that the job's
+// constraints no longer keep. It does so without a window too, so that a new one knows its log.
+func (r *runner) recordBackupPoints(ctx context.Context, j job, snap snapshot.Snapshot) error {
+	var rules []recovery.RetentionRule
+	var longest time.Duration
+	for _, c := range j.constraints {
+		rules = append(rules, c.Rule)
+		longest = max(longest, c.Rule.Window())
+	}
+	mayDelete := r.isApply() && j.task.UsesStrategy()
+	if longest < j.target.RecoveryWindow && !mayDelete && !snap.Reverted {
+		return nil // a task in mode plan has a longer window, and its promises stay
+	}
+	now, err := r.Env().AgentTime(ctx, j.target)
+	if err != nil {
+		return err
+	}
+
+	byManager := map[string][]recovery.BackupPoint{}
+	for _, inv := range snap.Inventories {
+		if !slices.Contains(r.Transcripts, j.target.Name) {
+			inv.Backups.Now = now
+		} else if slices.ContainsFunc(inv.Backups.Past, func(p recovery.BackupPoint) bool { return p.At.After(inv.Backups.Now) }) {
+			continue // a newer transcript has been recorded
+		}
+		if points, ok := recovery.PointsToRecord(inv, rules); ok || snap.Reverted {
+			byManager[inv.QueueManager] = points
+		}
+	}
+	if len(byManager) == 0 {
+		return nil
+	}
+	return r.Ledger.RecordBackupPoints(ctx, j.target.Name, byManager)
+}
+
+// windowRecord returns the state of the job's recovery window, or nil if it has none.
+func windowRecord(j job, snap snapshot.Snapshot) *record.Window {
+	if j.window() == 0 || snap.IsStandby() {
+		return nil
+	}
+	format := func(t time.Time) string {
+		if t.IsZero() {
+			return ""
+		}
+		return t.Add(time.Second - 1).UTC().Format(time.RFC3339) // an earlier time would promise too much
+	}
+	w := recovery.WindowOf(snap.Inventories, j.task.RetentionRule())
+	return &record.Window{Seconds: int64(j.window().Seconds()), UsableSince: format(w.UsableSince), HoldsFrom: format(w.HoldsFrom)}
+}

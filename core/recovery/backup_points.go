@@ -1,0 +1,189 @@
+package recovery
+
+import (
+	"math"
+	"slices"
+	"time"
+)
+
+// BackupPoint says where the log begins that a backup needs, if it was started after At. That is
+// the oldest of the recovery points that a run observed then, because they only move forward.
+type BackupPoint struct {
+	At time.Time `json:"at"` // by the agent's clock
+	// Promised is set once a recorded run has reported these backups as usable, and until they
+	// leave the window. Only the loss of their log is an alarm; mqhk may have deleted that of others.
+	Promised bool `json:"promised,omitzero"`
+
+	// With these, the platform's observer finds the point again.
+	Library  string `json:"library,omitzero"`
+	Segment  string `json:"segment,omitzero"`
+	Position string `json:"position,omitzero"`
+	Lineage  string `json:"lineage,omitzero"`
+
+	From     Position `json:"-"` // in the inventory; 0 if it cannot be found
+	KeepFrom Position `json:"-"` // From, or earlier where IBM advises a margin
+}
+
+// BackupHistory holds the backup points of one log.
+type BackupHistory struct {
+	Now     time.Time     // by the clock of the points
+	Past    []BackupPoint // in the order in which runs have recorded them
+	Present *BackupPoint  // of this observation, without a time; nil if unknown
+	// Longest is the longest recovery window of any task on the target.
+	Longest time.Duration
+	// IsDormant is set for a stopped member of a group, which may stay so for years.
+	IsDormant bool
+}
+
+const (
+	// maxUsualGap between two points allows for a nightly run that starts late.
+	maxUsualGap = 26 * time.Hour
+	// pointResolution limits the number of points if runs are frequent.
+	pointResolution = time.Hour
+	// maxSparePoints is how many points are remembered before the window, for a new or longer one.
+	maxSparePoints = 100
+	// afterLog is the start of a range that keeps nothing.
+	afterLog = Position(math.MaxUint64)
+)
+
+// ages returns the time that has certainly passed since each past point. A clock that has jumped
+// forward looks like an outage, so the longest unusual gap does not count. The others do, or the
+// log of a site with weekly runs would never age.
+func (h BackupHistory) ages() []time.Duration {
+	ages := make([]time.Duration, len(h.Past))
+	var elapsed, doubtful time.Duration
+	next := h.Now
+	for i, p := range slices.Backward(h.Past) {
+		gap := max(next.Sub(p.At), 0)
+		elapsed += gap
+		if gap > maxUsualGap {
+			doubtful = max(doubtful, gap)
+		}
+		ages[i] = min(elapsed-doubtful, max(h.Now.Sub(p.At), 0))
+		next = p.At
+	}
+	return ages
+}
+
+// windowStart returns the index of the last point before a window began. If there is none, it
+// returns 0 and false.
+func (h BackupHistory) windowStart(window time.Duration) (int, bool) {
+	for i, age := range slices.Backward(h.ages()) {
+		if age >= window {
+			return i, true
+		}
+	}
+	return 0, false
+}
+
+// keptFrom returns the position from which a window keeps the log. That is all of it while it is
+// unknown where the window begins.
+func (h BackupHistory) keptFrom(window time.Duration) Position {
+	if window <= 0 {
+		return afterLog
+	}
+	start, known := h.windowStart(window)
+	if !known {
+		return 0
+	}
+	from := afterLog
+	for _, p := range h.Past[start:] {
+		from = min(from, p.KeepFrom)
+	}
+	return from
+}
+
+// NeededFrom returns the position from which the window of any task may need the log, for the
+// operations that have no rule, such as a prune or a restore. It is 0 if they may need all of it,
+// and beyond any segment if they need none. A promise counts even if the policies are unreadable.
+func (h BackupHistory) NeededFrom() Position {
+	return min(h.keptFrom(h.Longest), h.PromisedFrom())
+}
+
+// NeedsWholeLog reports whether it is unknown where the longest window begins.
+func (h BackupHistory) NeedsWholeLog() bool {
+	_, known := h.windowStart(h.Longest)
+	return h.Longest > 0 && !known
+}
+
+// PromisedFrom is like NeededFrom for only the backups that have been reported as usable.
+func (h BackupHistory) PromisedFrom() Position {
+	start := 0
+	if h.Longest > 0 {
+		start, _ = h.windowStart(h.Longest)
+	}
+	from := afterLog
+	for _, p := range h.Past[start:] {
+		if p.Promised {
+			from = min(from, p.KeepFrom)
+		}
+	}
+	return from
+}
+
+// UntilRelease estimates how long a window will still keep the log at a position.
+func (h BackupHistory) UntilRelease(window time.Duration, position Position) time.Duration {
+	for i, age := range h.ages() {
+		if h.Past[i].KeepFrom > position {
+			return max(window-age, 0)
+		}
+	}
+	return window
+}
+
+// all returns a copy of the past points, followed by the present one if that is known.
+func (h BackupHistory) all() []BackupPoint {
+	points := slices.Clone(h.Past)
+	if h.Present != nil && !h.Now.IsZero() {
+		present := *h.Present
+		present.At = h.Now
+		points = append(points, present)
+	}
+	return points
+}
+
+// PointsToRecord returns the backup points that a run leaves for the next one, given the rules of
+// all tasks that constrain it. It must be recorded before anything is deleted under these rules.
+// It returns false if the observation is too doubtful to replace the recorded points.
+func PointsToRecord(inv Inventory, rules []RetentionRule) ([]BackupPoint, bool) {
+	points := inv.Backups.all()
+	if len(points) == len(inv.Backups.Past) || slices.ContainsFunc(inv.Findings, blocksDeletion) {
+		return nil, false
+	}
+	var window time.Duration
+	for _, rule := range rules {
+		if why, _ := inv.windowObstacle(rule); why == "" {
+			window = max(window, rule.Window())
+		}
+	}
+	start := len(points)
+	if window > 0 {
+		start, _ = inv.Backups.windowStart(window)
+	}
+
+	d := newDecider(inv, RetentionRule{})
+	firstUsable := d.firstUsablePoint(points)
+	var kept []BackupPoint
+	for i, p := range points {
+		p.Promised = i >= start && (p.Promised || i >= firstUsable)
+		isSpare := i >= start-maxSparePoints && i >= firstUsable
+		if i >= start || isSpare {
+			kept = append(kept, p)
+		}
+	}
+	return withoutRedundantPoint(kept), true
+}
+
+// withoutRedundantPoint removes the last point but one, if its neighbours are close together and
+// the older of them keeps its log.
+func withoutRedundantPoint(points []BackupPoint) []BackupPoint {
+	n := len(points)
+	if n < 3 {
+		return points
+	}
+	older, middle, newest := points[n-3], points[n-2], points[n-1]
+	if newest.At.Sub(older.At).Abs() < pointResolution && older.KeepFrom <= middle.KeepFrom && older.Promised == middle.Promised {
+		return slices.Delete(points, n-2, n-1)
+	}
+	return points
+}

@@ -1,0 +1,220 @@
+package recovery
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/internal/humanize"
+)
+
+// Window says which backups a recovery window protects. The zero value means that none applies.
+type Window struct {
+	Length time.Duration
+	// UsableSince is the time after which a backup must have been started to be rolled forward.
+	// It is zero if that is unknown, or if the window cannot hold.
+	UsableSince time.Time
+	// HoldsFrom is when UsableSince will be Length ago; zero if it already is.
+	HoldsFrom time.Time
+}
+
+// WindowOf returns the state of a rule's recovery window: for a group, that of its worst member.
+func WindowOf(inventories []Inventory, rule RetentionRule) Window {
+	var worst Window
+	if rule.Window() <= 0 {
+		return worst
+	}
+	for _, inv := range inventories {
+		w := newDecider(inv, rule).window()
+		if w.Length > 0 && w.UsableSince.IsZero() {
+			return w
+		}
+		if w.UsableSince.After(worst.UsableSince) {
+			worst = w
+		}
+	}
+	return worst
+}
+
+func (d *decider) window() Window {
+	w := Window{Length: d.rule.Window()}
+	now := d.Backups.Now
+	begin := now.Add(-w.Length)
+	points := d.Backups.all()
+	hasRunSince := slices.ContainsFunc(points, func(p BackupPoint) bool { return p.At.After(begin) })
+	if d.IsStandby() || d.Backups.IsDormant && !hasRunSince {
+		return Window{}
+	}
+	if why, _ := d.windowObstacle(d.rule); why != "" || d.isWindowUnchecked() {
+		return w
+	}
+	start, _ := d.Backups.windowStart(w.Length)
+	for _, p := range points[max(start, d.firstUsablePoint(points)):] {
+		if p.At.After(now) { // a clock was wrong
+			continue
+		}
+		w.UsableSince = begin
+		if p.At.After(begin) {
+			w.UsableSince = p.At
+			w.HoldsFrom = p.At.Add(w.Length)
+		}
+		break
+	}
+	return w
+}
+
+// isWindowUnchecked reports whether missing data may be why a segment seems to be lost.
+func (d *decider) isWindowUnchecked() bool {
+	missingData := []finding.Code{finding.StoreUnreadable, finding.NoResponse, finding.ListIncomplete, finding.LogNotIdentified}
+	return len(d.Segments) == 0 ||
+		slices.ContainsFunc(d.Findings, func(f finding.Finding) bool { return f.BlocksDeletion && slices.Contains(missingData, f.Code) })
+}
+
+func blocksDeletion(f finding.Finding) bool { return f.BlocksDeletion }
+
+// lastGap returns the index of the newest segment that can be read neither on the system nor in
+// a store, or -1.
+func (d *decider) lastGap() int {
+	for i := len(d.Segments) - 1; i >= 0; i-- {
+		s := &d.Segments[i]
+		if s.State.Readable() || !s.hasEntries() {
+			continue
+		}
+		_, hasCopy := d.copies[s.ID]
+		_, hasDuplicate := d.findDuplicate(i)
+		if !hasCopy && !hasDuplicate {
+			return i
+		}
+	}
+	return -1
+}
+
+// firstUsablePoint returns the index from which all points have their whole log.
+func (d *decider) firstUsablePoint(points []BackupPoint) int {
+	gap := d.lastGap()
+	for i, p := range slices.Backward(points) {
+		if d.segmentIndex(p.From) <= gap {
+			return i + 1
+		}
+	}
+	return 0
+}
+
+// StoredWindow returns the segments that a recovery window may need and that are only in a store,
+// oldest first. It leaves out those before a gap, which no recovery could cross.
+func (inv Inventory) StoredWindow() []Segment {
+	d := newDecider(inv, RetentionRule{})
+	from := inv.Backups.NeededFrom()
+	var stored []Segment
+	for _, s := range inv.Segments[d.lastGap()+1:] {
+		if s.State == Absent && s.To >= from {
+			stored = append(stored, s)
+		}
+	}
+	return stored
+}
+
+// windowObstacle says why no window can hold on this log, and what would change that. Both are
+// empty if one can.
+func (inv Inventory) windowObstacle(rule RetentionRule) (why, remedy string) {
+	switch {
+	case inv.IsCircular():
+		return "the log is circular, so no backup can be rolled forward",
+			"Convert it to a linear log (migmqlog), or give this queue manager a policy without a window."
+	case inv.Remover == ByManager:
+		return "the queue manager removes extents itself (LogManagement=Automatic, or a replicated log)",
+			"Set LogManagement=Manual in qm.ini, or LogManagement=Archive and give the task a store; then restart the queue manager. " +
+				"Native HA has no such setting, so give it a policy without a window."
+	case inv.Remover == ByManagerOnceArchived && !rule.HasStore:
+		return "the queue manager removes extents once they are archived (LogManagement=Archive), and the task has no store for them",
+			"Give the task a store, or set LogManagement=Manual in qm.ini and restart the queue manager."
+	}
+	return "", ""
+}
+
+// checkWindow reports a window that cannot hold, or has lost log. Neither blocks deletion: to
+// keep older log would not help, and would fill the disk for as long as the window lasts.
+func (d *decider) checkWindow() {
+	window := d.rule.Window()
+	if window <= 0 || d.isWindowUnchecked() && !d.IsCircular() {
+		return
+	}
+	if why, remedy := d.windowObstacle(d.rule); why != "" {
+		f := finding.ForTarget(d.QueueManager, finding.SegmentAtRisk, "the recovery window of %s cannot hold: %s", humanize.Duration(window), why).
+			About(finding.RecoveryWindow).WithRemedy("%s", remedy)
+		if d.rule.RecoveryWindow == 0 { // min_age may be meant only as a delay
+			f.Severity = finding.Info
+		}
+		d.findings = append(d.findings, f)
+		return
+	}
+
+	point, isBroken := d.brokenPromise()
+	gap := d.lastGap()
+	if !isBroken || gap >= d.firstNeeded { // checkNeededReadable has reported that gap
+		return
+	}
+	what := "the log before " + d.Segments[0].ID.String()
+	if gap >= 0 {
+		what = d.Segments[gap].ID.String()
+	}
+	f := finding.ForTarget(d.QueueManager, finding.SegmentMissing,
+		"%s is inside the recovery window of %s, but can be read neither on the system nor in a store: backups up to at least %s cannot be rolled forward",
+		what, humanize.Duration(window), point.At.UTC().Format(time.RFC3339)).
+		About(finding.RecoveryWindow).
+		WithRemedy("Take a new backup now, and find out what removed the log. Restore it if you have a copy; otherwise see docs/guides/backups.md#if-log-is-lost.")
+	f.BlocksDeletion = false
+	if d.SegmentKind == LogDataSets {
+		f.Object = d.QueueManager
+	}
+	d.findings = append(d.findings, f)
+}
+
+// brokenPromise returns the newest promised point in the window whose log is incomplete. The last
+// point before the window counts only if a run followed as usual. During a longer gap, a host
+// with another ledger may have seen newer points, and rightly deleted that log.
+func (d *decider) brokenPromise() (BackupPoint, bool) {
+	begin := d.Backups.Now.Add(-d.rule.Window())
+	start, _ := d.Backups.windowStart(d.rule.Window())
+	points := d.Backups.Past[start:]
+	for i, p := range slices.Backward(points[:d.firstUsablePoint(points)]) {
+		next := d.Backups.Now
+		if i+1 < len(points) {
+			next = points[i+1].At
+		}
+		isInWindow := p.At.After(begin) || next.After(begin) && next.Sub(p.At) <= maxUsualGap
+		if p.Promised && isInWindow {
+			return p, true
+		}
+	}
+	return BackupPoint{}, false
+}
+
+// windowRange is the log that RecoveryWindow or MinAge keeps.
+type windowRange struct {
+	from    Position
+	verdict Verdict // of a segment that it keeps on the system
+}
+
+// ReasonWindow is the reason of the verdicts that follow from [RetentionRule.RecoveryWindow].
+const ReasonWindow = "recovery-window"
+
+func (d *decider) newWindowRange(kind VerdictKind, reason string, window time.Duration) windowRange {
+	if d.Remover == ByManager {
+		window = 0
+	}
+	text := fmt.Sprintf("needed for the backups of the last %s", humanize.Duration(window))
+	if _, known := d.Backups.windowStart(window); !known {
+		text = "may be " + text + "; no run is known to be that old"
+	}
+	return windowRange{d.Backups.keptFrom(window), Verdict{kind, reason, text}}
+}
+
+func (r windowRange) includes(s *Segment) bool { return r.from != afterLog && s.To >= r.from }
+
+// ArchivesWindow reports whether the log that RecoveryWindow keeps moves to a store. It does if
+// the task archives segments anyway.
+func (r RetentionRule) ArchivesWindow() bool {
+	return r.HasStore && (r.Unsaved == SaveUnsaved || r.Strategy > Conservative)
+}
