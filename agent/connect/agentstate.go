@@ -91,8 +91,26 @@ func (r mergingReader) Query(ctx context.Context, q mq.Query) (mq.Response, erro
 		return merge(ctx, q, sources, agentstate.DecodeHolds, agentstate.EncodeHolds)
 	case mq.Note:
 		return merge(ctx, q, sources, agentstate.DecodeNotes, agentstate.EncodeNotes)
+	case mq.History:
+		return r.history(ctx, q)
 	}
 	return r.Reader.Query(ctx, q)
+}
+
+// history adds the agent's backup points to the target's history, unless that has its own. A
+// collector cannot record them, and without them a recovery window would keep the log for ever.
+func (r mergingReader) history(ctx context.Context, q mq.Query) (mq.Response, error) {
+	response, err := r.Reader.Query(ctx, q)
+	if err != nil || q.Text != agentstate.SegmentsQuery && q.Text != agentstate.BackupPointsQuery {
+		return response, err
+	}
+	q.Text = agentstate.BackupPointsQuery
+	local, err := r.state.Query(ctx, q)
+	if err != nil {
+		return mq.Response{}, err
+	}
+	response.Body = agentstate.WithBackupPoints(response.Body, local.Body)
+	return response, nil
 }
 
 // merge returns the holds or notes of all sources. It fails if one response is unreadable,

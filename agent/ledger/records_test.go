@@ -185,6 +185,39 @@ func TestAdoption(t *testing.T) {
 	}
 }
 
+// A ledger of 0.2.0 has no backup points. What it has for min_age stands in until the first run.
+func TestBackupPoints(t *testing.T) {
+	s, ctx := newScenario(t)
+	show := func(label, target string) {
+		s.show(label, func() (any, error) {
+			return s.Query(ctx, mq.Query{Language: mq.History, QueueManager: target, Text: agentstate.BackupPointsQuery})
+		})
+	}
+	add := func(manager string, points ...recovery.BackupPoint) {
+		s.do(func() error {
+			return s.RecordBackupPoints(ctx, "T1", map[string][]recovery.BackupPoint{manager: points})
+		})
+	}
+	must(t, s.update(ctx, "going back to 0.2.0", func(w *writeTx) error {
+		_, err := w.exec("DROP TABLE backup_point")
+		must(t, err)
+		first := toNanos(firstNight)
+		second := toNanos(firstNight.Add(oneDay))
+		return w.insertAll("INSERT INTO unneeded_segment (target, library, segment, opened, at) VALUES %s",
+			[][]any{{"T1", "", "A", "", first}, {"T1", "", "B", "", first}, {"T1", "", "C", "", second}, {"T2", "", "X", "", first}})
+	}))
+	show("before the upgrade", "T1")
+	add("QM01", recovery.BackupPoint{At: firstNight, Segment: "replaced"})
+	add("QM02", recovery.BackupPoint{At: firstNight, Segment: "F"})
+	add("QM01", recovery.BackupPoint{At: firstNight.Add(oneDay), Segment: "D"},
+		recovery.BackupPoint{At: firstNight, Promised: true, Library: "LIB", Segment: "E", Position: "P", Lineage: "L"})
+	show("in the recorded order", "T1")
+	show("another target", "T2")
+	add("QM01")
+	add("QM02")
+	show("after a revert", "T1")
+}
+
 func TestObservations(t *testing.T) {
 	s, ctx := newScenario(t)
 	add := func(obs Observation) { s.do(func() error { return s.RecordObservation(ctx, obs) }) }
@@ -194,12 +227,12 @@ func TestObservations(t *testing.T) {
 		})
 	}
 	obs := Observation{
-		Target: "QM2", At: firstNight, NeededFrom: 1, Segments: []recovery.Segment{{ID: segmentID("A")}, {ID: segmentID("B")}},
+		Target: "QM2", At: firstNight,
 		Points: []ObservedPoint{{Kind: recovery.Media, Segment: "C"}, {Kind: recovery.Restart, Segment: "C"}, {Kind: recovery.UnitOfWork}},
 	}
 	add(obs)
 	point := &obs.Points[0]
-	for _, field := range []*string{&obs.Target, &point.Library, &point.Segment, &point.Position, &obs.Lineage, &obs.Segments[1].Opened} {
+	for _, field := range []*string{&obs.Target, &point.Library, &point.Segment, &point.Position, &obs.Lineage} {
 		*field = "new"
 		obs.At = obs.At.Add(oneDay)
 		add(obs)
@@ -209,7 +242,7 @@ func TestObservations(t *testing.T) {
 	obs.At = firstNight
 	*point = ObservedPoint{Kind: recovery.Media, Segment: "C"}
 	add(obs)
-	history("a revert comes last, and nothing is unneeded", "new")
+	history("a revert comes last", "new")
 	must(t, s.update(ctx, "overflowing the history", func(w *writeTx) error {
 		for i := range maxPositions + 1 {
 			must(t, w.recordPoint(obs, ObservedPoint{Kind: recovery.Media, Segment: fmt.Sprint(i)}))
@@ -423,7 +456,7 @@ func TestSidecarContent(t *testing.T) {
 		}
 		file.Observe(obs)
 		s.show(fmt.Sprintf("after %q", step), func() (any, error) {
-			return (*Ledger)(nil).HistoryResponse(t.Context(), mq.Query{}, file)
+			return (*Ledger)(nil).HistoryResponse(t.Context(), mq.Query{}, file, time.Time{})
 		})
 	}
 	file.Holds = slices.Repeat([]Hold{{Reason: strings.Repeat("x", maxFieldBytes)}}, 1000)

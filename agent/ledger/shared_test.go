@@ -294,7 +294,7 @@ func testHeartbeatRecordsHead(t *testing.T, url string) {
 // Text that PostgreSQL cannot store, such as a file name, does not fail a run.
 func testInvalidText(t *testing.T, url string) {
 	l := openHost(t, url)
-	obs := Observation{Target: "ORDERS", At: time.Now(), NeededFrom: 1, Segments: []recovery.Segment{{Opened: "a\x00b\xff"}}}
+	obs := Observation{Target: "ORDERS", At: time.Now(), Points: []ObservedPoint{{Kind: recovery.Media, Position: "a\x00b\xff"}}}
 	must(t, l.RecordObservation(t.Context(), obs))
 	if found, err := l.MayHaveRun(t.Context(), "\x00\xff'?", time.Now()); found || err != nil {
 		t.Errorf("HasRun returned %v, %v", found, err)

@@ -12,7 +12,7 @@ import (
 // history returns what the ledger has recorded about earlier snapshots of ORDERS, as
 // comma-separated rows without the header. The second column is the kind of row:
 // "restart" or "media" for a recovery point (the log position from which a restart or a
-// media recovery reads), and "unneeded" for a segment that no recovery needs.
+// media recovery reads), and "backup-point".
 func (s *journalFixture) history() string {
 	s.t.Helper()
 	response, err := s.ledger.Query(s.t.Context(), mq.Query{Language: mq.History, QueueManager: "ORDERS", Text: agentstate.SegmentsQuery})
@@ -22,8 +22,7 @@ func (s *journalFixture) history() string {
 }
 
 // A dry run through the function Run stores in the ledger the recovery points and the
-// time since which each segment has been unneeded. The function Plan stores nothing. An
-// apply removes the rows of the segments that it deletes.
+// backup point. The function Plan stores nothing.
 func TestSnapshotsAreRecorded(t *testing.T) {
 	fixture := newJournalFixture(t, 12)
 	fixture.runCommands(changeReceiver, recordImages)
@@ -35,15 +34,9 @@ func TestSnapshotsAreRecorded(t *testing.T) {
 	}
 	fixture.run(connect.Plan, "unsaved")
 	afterDryRun := fixture.history()
-	for _, kind := range []string{"restart", "media", "unneeded"} {
+	for _, kind := range []string{"restart", "media", "backup-point"} {
 		if !strings.Contains(afterDryRun, ","+kind+",") {
 			t.Errorf("the recorded dry run has no %s row:\n%s", kind, afterDryRun)
 		}
-	}
-	unneededBefore := strings.Count(afterDryRun, ",unneeded,")
-	rec := fixture.run(connect.Apply, "unsaved")
-	deleted := rec.Targets[0].ReadBack.Deleted
-	if unneededAfter := strings.Count(fixture.history(), ",unneeded,"); deleted == 0 || unneededAfter != unneededBefore-deleted {
-		t.Errorf("%d of %d were deleted, and %d are still recorded", deleted, unneededBefore, unneededAfter)
 	}
 }

@@ -49,6 +49,7 @@ func (o Observation) AddTo(h *recovery.BackupHistory) {
 	case UnneededKind: // the recovery points were after the segment, so to keep it is safe
 		h.Past = slices.DeleteFunc(h.Past, func(p recovery.BackupPoint) bool { return p.At.Equal(o.At) })
 		h.Past = append(h.Past, point)
+		slices.SortFunc(h.Past, func(a, b recovery.BackupPoint) int { return a.At.Compare(b.At) }) // they came by name
 	}
 }
 
@@ -100,6 +101,28 @@ func DecodeHistory(body []byte) iter.Seq2[Observation, error] {
 			}
 		}
 	}
+}
+
+// WithBackupPoints returns a HISTORY response with the rows of a response to [BackupPointsQuery].
+// It returns history unchanged if that has backup points, or if either is invalid.
+func WithBackupPoints(history, points []byte) []byte {
+	var rows []Observation
+	for row, problem := range DecodeHistory(points) {
+		if problem != nil {
+			return history
+		}
+		rows = append(rows, row)
+	}
+	if len(rows) == 0 {
+		return history
+	}
+	for row, problem := range DecodeHistory(history) {
+		if problem != nil || row.Kind == BackupPointKind || row.Kind == PromisedPointKind || row.Kind == UnneededKind {
+			return history
+		}
+		rows = append(rows, row)
+	}
+	return EncodeHistory(slices.Values(rows))
 }
 
 // timeCache remembers the last time, which consecutive rows often share.

@@ -109,8 +109,8 @@ func TestDecide(t *testing.T) {
 		{name: "MinAge keeps a segment that is just too young", chain: "ssc", restart: 2, media: 2, rule: RetentionRule{Strategy: Conservative, MinAge: time.Hour},
 			change: func(inv *Inventory) {
 				inv.Observed = observed
-				inv.Segments[0].UnneededSince = observed.Add(-time.Hour)
-				inv.Segments[1].UnneededSince = observed.Add(-time.Hour + 1)
+				addBackupPoint(inv, time.Hour, 1)
+				addBackupPoint(inv, time.Hour-1, 2)
 			}, want: "dhk"},
 		{name: "MaxDeletes is exceeded", chain: "sssssc", restart: 5, media: 5, rule: RetentionRule{Strategy: Conservative, MaxDeletes: 3}, want: "dddhhk", findings: "limit-reached"},
 		{name: "MaxDeletes is reached exactly", chain: "sssc", restart: 3, media: 3, rule: RetentionRule{Strategy: Conservative, MaxDeletes: 3}, want: "dddk"},

@@ -40,9 +40,6 @@ func drawInventory(t *rapid.T) Inventory {
 		if oneIn(t, 20, "pinned") {
 			s.Pin = "behind"
 		}
-		if !oneIn(t, 6, "no age") {
-			s.UnneededSince = inv.Observed.Add(-time.Duration(1+upTo(t, 4, "age")) * time.Hour)
-		}
 		// One segment in five has a verified copy, and one in five an unverified copy.
 		if copied := upTo(t, 4, "copy"); copied < 2 {
 			inv.Copies = append(inv.Copies, Copy{Segment: s.ID, Store: "vault", Verified: copied == 0})
@@ -51,6 +48,11 @@ func drawInventory(t *rapid.T) Inventory {
 	}
 	if n > 0 {
 		drawRanges(t, &inv, n)
+		index := 0
+		for hours := upTo(t, 6, "age of the oldest backup point"); hours > 0; hours-- {
+			index = max(index, upTo(t, n-1, "backup point"))
+			addBackupPoint(&inv, time.Duration(hours)*time.Hour, index)
+		}
 	}
 	if oneIn(t, 8, "removed by the queue manager") {
 		inv.Remover = ByManager + Remover(upTo(t, 1, "remover"))
@@ -103,6 +105,8 @@ func drawRule(t *rapid.T) RetentionRule {
 		MaxDeletes: zeroOrUpTo(6, "max deletes"),
 		MaxPercent: zeroOrUpTo(100, "max percent"),
 	}
+	rule.RecoveryWindow = time.Duration(zeroOrUpTo(4, "recovery window")) * time.Hour
+	rule.HasStore = oneIn(t, 2, "has store")
 	rule.TrustErrorLog = oneIn(t, 2, "trust")
 	if oneIn(t, 20, "no strategy") {
 		rule.Strategy = NoStrategy

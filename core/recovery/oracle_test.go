@@ -4,6 +4,7 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+	"time"
 
 	"pgregory.net/rapid"
 
@@ -125,7 +126,9 @@ func (o oracle) isValid() bool {
 func (o oracle) verdict(i int) VerdictKind {
 	s := o.Segments[i]
 	newer, newerUnkept := o.countNewer(i)
-	oldEnough := o.MinAge == 0 || !s.UnneededSince.IsZero() && !s.UnneededSince.Add(o.MinAge).After(o.Observed)
+	oldEnough := !o.isInWindow(i, o.MinAge)
+	inWindow := o.isInWindow(i, o.RecoveryWindow)
+	archives := o.HasStore && (o.Strategy != Conservative || o.Unsaved == SaveUnsaved)
 	switch {
 	case !o.isPresent(i) || o.isKept(i) || newerUnkept < o.Margin || newer < o.KeepNewest:
 		return Keep
@@ -133,7 +136,9 @@ func (o oracle) verdict(i int) VerdictKind {
 		return Keep
 	case o.hasCopy(i):
 		return Delete
-	case o.isNeeded(i):
+	case inWindow && (!archives || !s.State.Readable()):
+		return Keep
+	case o.isNeeded(i), inWindow && (s.State == Saved || o.Unsaved == DeleteUnsaved):
 		return ArchiveDelete
 	case s.State == Saved || s.State == Freed || o.Unsaved == DeleteUnsaved:
 		return Delete
@@ -141,6 +146,13 @@ func (o oracle) verdict(i int) VerdictKind {
 		return ArchiveDelete
 	}
 	return Keep
+}
+
+// isInWindow reports whether no run that is at least a window ago has seen the backups begin after
+// segment i.
+func (o oracle) isInWindow(i int, window time.Duration) bool {
+	releases := func(p BackupPoint) bool { return o.Observed.Sub(p.At) >= window && p.From > o.Segments[i].To }
+	return window > 0 && !slices.ContainsFunc(o.Backups.Past, releases)
 }
 
 // countNewer returns the number of present segments that are newer than segment i, and
@@ -181,10 +193,9 @@ func (o oracle) shouldNotify(i int) bool {
 // permit it.
 func (o oracle) mayBeRemoved(i int) bool {
 	newer, newerUnkept := o.countNewer(i)
-	age := o.Observed.Sub(o.Segments[i].UnneededSince)
 	return !o.isCovered(i, func(k RangeKind) bool { return k == Hold || k == Replay }) &&
 		(o.Margin == 0 || !o.isKept(i) && newerUnkept >= o.Margin) && newer >= o.KeepNewest &&
-		(o.MinAge == 0 || !o.Segments[i].UnneededSince.IsZero() && age >= o.MinAge)
+		!o.isInWindow(i, o.MinAge)
 }
 
 // needsProtectiveCopy reports whether segment i must be copied to a store because the
@@ -197,7 +208,8 @@ func (o oracle) needsProtectiveCopy(i int) bool {
 	// With a restart point from the error log, only older segments are known to be
 	// complete.
 	maybeIncomplete := slices.ContainsFunc(o.Required, func(n RequiredRange) bool { return n.Kind == Restart && n.FromErrorLog && n.From <= o.Segments[i].To })
-	return o.Remover != ByHousekeeper && complete && beforeCurrent && !maybeIncomplete && !o.hasCopy(i) && o.isCovered(i, unknownToManager) && o.isValid()
+	forWindow := o.Remover == ByManagerOnceArchived && o.HasStore && o.isInWindow(i, o.RecoveryWindow)
+	return o.Remover != ByHousekeeper && complete && beforeCurrent && !maybeIncomplete && !o.hasCopy(i) && (forWindow || o.isCovered(i, unknownToManager)) && o.isValid()
 }
 
 func newOracle(inv Inventory, rule RetentionRule) oracle {

@@ -80,9 +80,7 @@ func TestPlanSpace(t *testing.T) {
 			change: forbidAggressive, steps: "nothing:01/0 media-recovery:23/2", retained: "needed-restart:4-4* current:5-5*"},
 		{name: "counts and ages are relaxed first", chain: "sssssssssc", restart: 8, media: 8, goal: 1, change: func(inv *Inventory) {
 			forbidAggressive(inv)
-			for i := range 3 {
-				inv.Segments[i].UnneededSince = inv.Observed.Add(-2 * time.Hour)
-			}
+			addBackupPoint(inv, 2*time.Hour, 3)
 		}, rule: RetentionRule{Strategy: Conservative, Margin: 1, KeepNewest: 4, MinAge: time.Hour, MaxDeletes: 1},
 			steps: "nothing:0/0 limits:12/0 min-age:345/0 keep-newest:6/0 margin:7/0 !", retained: "needed-restart:8-8* current:9-9*"},
 		{name: "percent limit is relaxed", chain: "sssssc", restart: 4, media: 4, rule: RetentionRule{Strategy: Conservative, MaxPercent: 10}, goal: 300,

@@ -133,12 +133,12 @@ func TestScenarioActions(t *testing.T) {
 }
 
 // min_age counts from when an extent stopped being needed, not from its modification
-// time.
+// time. The history is that of 0.2.0, and its gap of six days does not count.
 func TestMinAgeIgnoresFileTime(t *testing.T) {
 	request := plantest.Bundled[0] // conservative
-	request.Retention.MinAge = 7 * day
+	request.Retention.MinAge = 2 * day
 	plan := planTranscript(t, openTestdata(t, "file_times_out_of_order.mqt"), request, nil)
-	if got, want := plantest.Verdicts(plan), "100-101 delete, 102-103 defer, 104-130 keep"; got != want {
+	if got, want := plantest.Verdicts(plan), "100 delete, 101-103 defer, 104-130 keep"; got != want {
 		t.Errorf("\n got %s\nwant %s", got, want)
 	}
 }

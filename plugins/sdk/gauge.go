@@ -96,10 +96,11 @@ func (g Gauge) validate() error {
 }
 
 // isHistoryName keeps samples apart from trends, and from the rows of a history on which deletion
-// depends. The kind of such a row is one word, or that of a recovery point.
+// depends. The kind of such a row is one word, or that of a recovery point or backup point.
 func isHistoryName(name string) bool {
 	isReserved := !strings.Contains(name, "-") || strings.HasPrefix(name, "trend-") || recovery.ParseRangeKind(name) != recovery.RangeUnknown
-	return sampleName.MatchString(name) && !isReserved
+	isBackupPoint := name == "backup-point" || name == "promised-point"
+	return sampleName.MatchString(name) && !isReserved && !isBackupPoint
 }
 
 func (m Metric) validate() error {

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -23,6 +24,8 @@ func TestValidateGauges(t *testing.T) {
 		"repeated label":        func(g *sdk.Gauge) { g.Metric.Label = "target" },
 		"no title":              func(g *sdk.Gauge) { g.Trend.Title = "" },
 		"forged trend":          func(g *sdk.Gauge) { g.History = "trend-disk-used" },
+		"forged backup point":   func(g *sdk.Gauge) { g.History = agentstate.BackupPointKind },
+		"forged promise":        func(g *sdk.Gauge) { g.History = agentstate.PromisedPointKind },
 		"forged age of segment": func(g *sdk.Gauge) { g.History = "unneeded" },
 		"forged recovery point": func(g *sdk.Gauge) { g.History = "unit-of-work" },
 	} {

@@ -36,11 +36,11 @@ func newFakeZOS(t *testing.T) (*jobtest.System, []byte) {
 	return &jobtest.System{Group: g, Querier: parsed.Player(), Now: g.Observed}, reference
 }
 
-// The commands of docs/platforms/zos.md run with a fake z/OS system that executes the jobs. The
+// The commands of docs/platforms/zos-transcripts.md run with a fake z/OS system that executes the jobs. The
 // plan on the jobs' output must equal the plan on the reference transcript.
-func TestZOSPage(t *testing.T) {
+func TestZOSTranscriptsPage(t *testing.T) {
 	testrun.Integration(t)
-	runner := newPageRunner(t, "platforms/zos.md")
+	runner := newPageRunner(t, "platforms/zos-transcripts.md")
 	system, reference := newFakeZOS(t)
 	// submit returns a hook that runs the job in jobFile on the fake system and copies
 	// its output from remotePath to localFile.
@@ -65,7 +65,7 @@ func TestZOSPage(t *testing.T) {
 	}
 	// The fake group has a fixed date, so its transcript is older than any max_age.
 	runner.rewrite = strings.NewReplacer(`max_age = "26h"`, "").Replace
-	runner.runAll(12 /* minCommands */)
+	runner.runAll(8 /* minCommands */)
 	// The fake group's archive logs have not expired, so the jobs only back up its three
 	// structures. plan_archives.txtar tests jobs that delete.
 	backupCommand := regexp.MustCompile(`(?m)^ *BACKUP CFSTRUCT\(`)

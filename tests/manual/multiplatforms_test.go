@@ -89,6 +89,17 @@ func TestMultiplatformsPage(t *testing.T) {
 	checkOldest("QM1", "S0000100.LOG") // the page only plans for it
 }
 
+func TestBackupsPage(t *testing.T) {
+	testrun.Integration(t)
+	runner := newPageRunner(t, "guides/backups.md")
+	runner.run("mqhk sim init QM1 --platform multiplatforms --pages 64 --no-sync --configure")
+	runner.rewrite = strings.NewReplacer("note end QM1 17", "note end QM1 "+firstID("mqhk note list QM1")).Replace
+	runner.beforeCommand = map[string]func(){"mqhk note pageset-backup QSG1 'tape 12'": func() {
+		runner.run("mqhk sim init QSG1 --platform zos --members QM01 --log-size 256KiB --smds-primary 2MiB --no-sync --configure")
+	}}
+	runner.runSteps()
+}
+
 // useFakeHost creates a fake host, and rewrites the page's commands and files for it. The
 // store gets same_filesystem, because the test has only one file system.
 func (r *pageRunner) useFakeHost() *fakemq.Host {
@@ -108,7 +119,6 @@ func (r *pageRunner) useFakeHost() *fakemq.Host {
 	r.rewrite = strings.NewReplacer(
 		"mqhk init", "mqhk init --data '"+host.Root+"'",
 		`"/backup/mqhk"`, "\"../vault\"\n  same_filesystem = true",
-		"note end QM1 17", "note end QM1 "+firstID("mqhk note list QM1"),
 	).Replace
 	return host
 }

@@ -115,7 +115,7 @@ func TestDeletionIsBlockedWithoutZOSMF(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, log := range archives.Build(&g, archives.RulesFor(recovery.Conservative, 0)).Logs {
+	for _, log := range archives.Build(&g, archives.RulesFor(recovery.RetentionRule{Strategy: recovery.Conservative}, 0)).Logs {
 		if !slices.ContainsFunc(log.Inventory.Findings, func(f finding.Finding) bool { return f.Code == finding.ListIncomplete }) {
 			t.Errorf("%s: %v", log.Inventory.QueueManager, log.Inventory.Findings)
 		}

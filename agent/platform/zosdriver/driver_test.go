@@ -144,13 +144,13 @@ func TestSnapshotDecidesEachRetention(t *testing.T) {
 		rule := recovery.RetentionRule{Strategy: strategy, Unsaved: recovery.DeleteUnsaved}
 		operation := archives.OperationFor(strategy)
 		for generations := range 3 {
-			want := archives.Build(&group, archives.RulesFor(strategy, generations)).Decide(&group, rule, operation)
+			want := archives.Build(&group, archives.RulesFor(recovery.RetentionRule{Strategy: strategy}, generations)).Decide(&group, rule, operation)
 			if got := snapshot.Decide(platform.Retention{Rule: rule, Generations: generations, Migrate: operation == archives.Migrate}); !reflect.DeepEqual(got, want) {
 				t.Errorf("%v with %d generations differs from the plugin's decision", strategy, generations)
 			}
 		}
 		// In the example, only the facts of the aggressive strategy leave a log unneeded.
-		logs := groupLogs{&group, map[archives.Rules]archives.Facts{archives.RulesFor(strategy, 1): archives.Build(&group, archives.RulesFor(recovery.Aggressive, 1))}}
+		logs := groupLogs{&group, map[archives.Rules]archives.Facts{archives.RulesFor(recovery.RetentionRule{Strategy: strategy}, 1): archives.Build(&group, archives.RulesFor(recovery.RetentionRule{Strategy: recovery.Aggressive}, 1))}}
 		deletes := false
 		for _, m := range logs.decide(platform.Retention{Rule: rule, Generations: 1}).Managers {
 			deletes = deletes || slices.ContainsFunc(m.Verdicts, func(v recovery.Verdict) bool { return v.Kind.Deletes() })

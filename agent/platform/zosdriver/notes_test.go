@@ -92,10 +92,11 @@ func TestNoteHasOldestRBA(t *testing.T) {
 		for value, want := range map[bsds.RBA]bsds.RBA{rba(1): rba(1), rba(0): rba(5), {}: {}, narrow: {}} {
 			r := []bsds.RBA{rba(5), rba(7), rba(9), rba(5), rba(8), rba(6)}
 			r[i] = value
-			got, _, err := oldestRequiredRBA(zos.Member{Offline: map[string]zos.Position{"1": r[0], "2": r[1]}, Usage: zos.LogUsage{
+			member := zos.Member{Offline: map[string]zos.Position{"1": r[0], "2": r[1]}, Usage: zos.LogUsage{
 				Known: true, Restart: r[2], RestartOffline: r[3], HasOffline: true,
 				Unit: zos.OldestRBA{From: r[4], Printed: true}, PageSets: zos.OldestRBA{From: r[5], Printed: true},
-			}})
+			}}
+			got, _, err := member.OldestRequiredRBA()
 			if (err == nil) != want.Known() || err == nil && got != want {
 				t.Errorf("%v: got %s, %v", r, got, err)
 			}

@@ -14,28 +14,30 @@ import (
 // The tests use fullSystem, a fake IBM i system. Its oldest receiver is LIBA/AMQA000006,
 // which was attached at 2026-05-27T08:15:00Z.
 
-// The history gives the time since which the oldest receiver has been unneeded, and the
-// past recovery points. An empty wantUnneededSince means that the row must be ignored.
+// The history gives the time of a backup point in the oldest receiver, and the
+// past recovery points. An empty wantPoint means that the row must be ignored.
 func TestHistory(t *testing.T) {
 	withHistory := func(rows string) *fakeSystem {
 		return fullSystem().with("history", "AT,KIND,LIBRARY,SEGMENT,POSITION\n"+rows)
 	}
-	tests := []struct{ name, rows, wantUnneededSince string }{
+	tests := []struct{ name, rows, wantPoint string }{
 		{"one row", "2026-05-27T20:00:00Z,unneeded,LIBA,AMQA000006,\n", "2026-05-27T20:00:00Z"},
 		{"the earliest row counts, whatever the order", "2026-05-27T22:00:00Z,unneeded,LIBA,AMQA000006,\n2026-05-27T20:00:00Z,UNNEEDED,LIBA,AMQA000006,\n", "2026-05-27T20:00:00Z"},
 		{"row from before the receiver was attached is about an older one with the same name", "2026-05-27T08:14:59Z,unneeded,LIBA,AMQA000006,\n", ""},
 		{"row from one second after the receiver was attached", "2026-05-27T08:15:01Z,unneeded,LIBA,AMQA000006,\n", "2026-05-27T08:15:01Z"},
+		{"point", "2026-05-27T20:00:00Z,backup-point,LIBA,AMQA000006,2026-05-27 10:15:00\n", "2026-05-27T20:00:00Z"},
+		{"point in another receiver of that name", "2026-05-27T20:00:00Z,backup-point,LIBA,AMQA000006,2026-05-27 10:15:07\n", ""},
 		{"row for another library", "2026-05-27T20:00:00Z,unneeded,LIBB,AMQA000006,\n", ""},
 		{"row of another kind", "2026-05-27T20:00:00Z,restart,LIBA,AMQA000006,\n", ""},
 	}
 	for _, test := range tests {
 		state := withHistory(test.rows).read(t)
 		got := ""
-		if at := state.Inventory.Segments[0].UnneededSince; !at.IsZero() {
-			got = at.UTC().Format("2006-01-02T15:04:05Z")
+		if past := state.Inventory.Backups.Past; len(past) > 0 && past[0].From == 1 {
+			got = past[0].At.UTC().Format("2006-01-02T15:04:05Z")
 		}
-		if got != test.wantUnneededSince || findingCodes(state) != "" {
-			t.Errorf("%s: %q, want %q; findings %s", test.name, got, test.wantUnneededSince, findingCodes(state))
+		if got != test.wantPoint || findingCodes(state) != "" {
+			t.Errorf("%s: %q, want %q; findings %s", test.name, got, test.wantPoint, findingCodes(state))
 		}
 	}
 	if state := withHistory("yesterday,unneeded,LIBA,AMQA000006,\n").read(t); findingCodes(state) != "response-invalid" {

@@ -58,11 +58,11 @@ func (r *reader) readHolds() {
 
 // readBackupPoints reads the backup points of all members, if a task has a recovery window.
 func (r *reader) readBackupPoints() {
-	history := &r.group.BackupPoints
-	*history = recovery.BackupHistory{Now: r.observed, Longest: r.target.RecoveryWindow}
-	if history.Longest == 0 {
+	if r.target.RecoveryWindow == 0 {
 		return
 	}
+	history := &r.group.BackupPoints
+	*history = recovery.BackupHistory{Now: r.observed, Longest: r.target.RecoveryWindow}
 	for seen, problem := range agentstate.DecodeHistory(r.queryAgent(mq.History, r.target.Name, agentstate.BackupPointsQuery)) {
 		if problem != nil {
 			r.reportInvalid(mq.History, r.target.Name, agentstate.BackupPointsQuery, problem)

@@ -1,6 +1,8 @@
 package archives
 
 import (
+	"cmp"
+
 	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -8,7 +10,7 @@ import (
 
 // backupHistory returns the backup points of the member. Their Position is the RBA.
 func (l *memberLog) backupHistory(g *zos.Group) recovery.BackupHistory {
-	history := recovery.BackupHistory{Now: g.BackupPoints.Now, Longest: g.BackupPoints.Longest, IsDormant: l.isStopped()}
+	history := recovery.BackupHistory{Now: cmp.Or(g.BackupPoints.Now, g.Observed), Longest: g.BackupPoints.Longest, IsDormant: l.isStopped()}
 	if l.logMap == nil {
 		return history
 	}

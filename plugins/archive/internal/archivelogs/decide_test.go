@@ -200,7 +200,7 @@ func TestLimits(t *testing.T) {
 		t.Errorf("keep_newest: %s", got)
 	}
 	request.Retention.KeepNewest, request.Retention.MinAge = 0, time.Hour
-	if plan := planGroup(t, healthyGroup(t), request); len(plan.Actions) > 0 || plantest.Severity(plan, finding.NotChecked) == "" {
-		t.Errorf("min_age: %s %v", plantest.ArchiveLogs(plan), plan.Findings)
+	if plan := planGroup(t, healthyGroup(t), request); len(plan.Actions) > 0 || plantest.Severity(plan, finding.NotChecked) != "" {
+		t.Errorf("min_age without a history: %s %v", plantest.ArchiveLogs(plan), plan.Findings)
 	}
 }
