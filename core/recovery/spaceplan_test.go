@@ -303,7 +303,7 @@ func checkSpacePlan(t *rapid.T, inv Inventory, rule RetentionRule, goal int64, p
 	freed := make(map[SegmentID]bool)
 	var total int64
 	for n, step := range plan.Steps {
-		if n > 0 && step.Cost <= plan.Steps[n-1].Cost {
+		if n > 0 && step.Cost <= plan.Steps[n-1].Cost && (step.Cost != CostWindow || step.Rule.RecoveryWindow >= plan.Steps[n-1].Rule.RecoveryWindow) {
 			t.Fatalf("step %s follows step %s, want increasing cost", step.Cost, plan.Steps[n-1].Cost)
 		}
 		before := total

@@ -59,7 +59,7 @@ func (p Planner) Plan(ctx context.Context) (plan sdk.Plan, explainsLag bool) {
 	manager := p.Decision.Managers[0]
 	removals, _ := p.removals(manager)
 	wait := p.untilWindowReleases(len(removals))
-	p.Disk.WindowGrowth = int64(float64(p.Request.Storage.GrowthPerDay) * wait.Hours() / 24)
+	p.Disk.WindowGrowth = int64(float64(p.growthPerDay()) * wait.Hours() / 24)
 	input := space.Input{Disk: p.Disk, Removals: removals}
 
 	plan.Space = &sdk.SpacePlan{Disk: p.Disk, Decision: space.Decide(input), Images: p.imageHistory(ctx)}

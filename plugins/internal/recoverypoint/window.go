@@ -36,6 +36,16 @@ func (p Planner) untilWindowReleases(removals int) time.Duration {
 	return 0
 }
 
+// growthPerDay returns the growth of the disk, as far as this log can have caused it. Others may
+// fill a shared disk, but a window that keeps little is not the reason.
+func (p Planner) growthPerDay() int64 {
+	var size int64
+	for _, s := range p.inventory().Segments {
+		size += s.Bytes
+	}
+	return min(p.Request.Storage.GrowthPerDay, size)
+}
+
 // windowFindings warns if the disk will be full before the window releases any log, which is after
 // wait. The agent's own forecast reaches only to the next run.
 func (p Planner) windowFindings(wait time.Duration, steps space.Decision) []finding.Finding {
@@ -47,7 +57,7 @@ func (p Planner) windowFindings(wait time.Duration, steps space.Decision) []find
 	}
 	f := finding.ForTarget(p.Request.Target.Name, finding.DiskFilling,
 		"the recovery window releases no log for %s; at %s a day, that takes %s, and the %s has %s free",
-		FormatAge(wait), humanize.Bytes(p.Request.Storage.GrowthPerDay), humanize.BytesUp(disk.WindowGrowth), p.Storage, humanize.Bytes(free))
+		FormatAge(wait), humanize.Bytes(p.growthPerDay()), humanize.BytesUp(disk.WindowGrowth), p.Storage, humanize.Bytes(free))
 	return []finding.Finding{f.About(finding.RecoveryWindow).WithSeverity(finding.Warning).
 		WithRemedy("Enlarge it by at least %s, or take backups more often and shorten recovery_window. See docs/guides/backups.md#disk-space.", humanize.BytesUp(lacking))}
 }
