@@ -50,10 +50,11 @@ const (
 
 // Verdict is the state of one promise on a target.
 type Verdict struct {
-	Promise  Promise      `json:"name"`
-	State    PromiseState `json:"state"`
-	Observed time.Time    `json:"observed,omitzero"` // time of the evidence
-	Reason   string       `json:"reason,omitempty"`  // why it is unproved
+	Promise    Promise      `json:"name"`
+	State      PromiseState `json:"state"`
+	Observed   time.Time    `json:"observed,omitzero"`    // time of the evidence
+	Reason     string       `json:"reason,omitempty"`     // why it is unproved
+	Limitation string       `json:"limitation,omitempty"` // what State does not cover
 }
 
 // Evidence is what is known about a target. All its times are by the clock of [record.Watch].
@@ -81,10 +82,12 @@ type Store struct {
 
 // TaskEvidence is the last result of a task on the target.
 type TaskEvidence struct {
-	Name       string // POLICY/TASK
-	Plugin     string
-	ManagesLog bool
-	BacksUp    bool
+	Name        string // POLICY/TASK
+	Plugin      string
+	ManagesLog  bool
+	BacksUp     bool
+	InModeApply bool
+	Window      time.Duration // the recovery window in the present configuration
 
 	At      time.Time // of its last run; zero if there is none
 	Expires time.Time // when that run no longer counts
@@ -151,6 +154,9 @@ func Assess(e Evidence, reported []finding.Finding) Assessment {
 			gaps[promise.name] = p
 		case p.at.IsZero():
 			verdict.State = NotApplicable
+		}
+		if _, hasWindow := e.WindowTask(); hasWindow && promise.name == BackedUp {
+			verdict.Limitation = "for structures and configuration only; mqhk does not know when data or page set backups are taken"
 		}
 		a.Verdicts = append(a.Verdicts, verdict)
 	}
@@ -373,7 +379,9 @@ func (e Evidence) backedUp() proof {
 	case e.Watch.Standby:
 		return proof{}
 	}
-	return e.eachPlugin(func(t TaskEvidence) bool { return t.BacksUp }, func(t TaskEvidence) proof {
+	// With a recovery window, the backups have no notes that a task could check.
+	checksBackups := func(t TaskEvidence) bool { return t.BacksUp && t.Window == 0 }
+	return e.eachPlugin(checksBackups, func(t TaskEvidence) proof {
 		if !t.UnsavedSince.IsZero() && t.At.Sub(t.UnsavedSince) > e.MaxAge {
 			return gapf(t.At, "%s has found changes, but has saved nothing since %s", t.Name, FormatTime(t.UnsavedSince)).
 				withRemedy(`The next apply saves them. Check that the task is in mode "apply", and whether a blackout window postpones it.`)

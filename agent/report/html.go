@@ -273,6 +273,11 @@ func (o overview) keyFigures() []keyFigure {
 // the details folded.
 func (o overview) section(t target, id string) targetSection {
 	s := targetSection{ID: id, Name: t.name, Platform: t.platformName(), State: t.stateCell()}
+	backups := taskSection{Title: "Usable backups"}
+	o.addUsableBackups(&backups.Blocks, t)
+	if len(backups.Blocks) > 0 {
+		s.Tasks = append(s.Tasks, backups)
+	}
 	for _, g := range o.tasks(t) {
 		// Alternatives share one observation, so the first that succeeded stands for all.
 		first := g.Plans[max(slices.IndexFunc(g.Plans, func(p record.Target) bool { return p.Error == "" }), 0)]

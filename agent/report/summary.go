@@ -28,6 +28,7 @@ func buildDocument(o overview, options Options) (d document) {
 	}
 	if options.Verbose || isOperation(o.Run) {
 		addProblems(&d, groupProblems(o.targets...), o.Run.Skipped, true)
+		o.addUsableBackups(&d, o.targets...)
 		for _, t := range o.targets {
 			o.addDetails(&d, t)
 		}
@@ -36,6 +37,7 @@ func buildDocument(o overview, options Options) (d document) {
 		d.addBreak()
 	} else {
 		addProblems(&d, o.summaryProblems(), o.Run.Skipped, false)
+		o.addUsableBackups(&d, o.targets...)
 		if options.Invocation.Command == "history" && o.Run.User != "" {
 			d.addBreak()
 			d.addParagraph(plain(fmt.Sprintf("This run was started at %s by %s on %s.", o.Run.Started, o.Run.User, o.Run.Host)))

@@ -126,3 +126,14 @@ func TestProblemIsSentOnceForAllTasks(t *testing.T) {
 		t.Errorf("a second message was sent:\n%s", second)
 	}
 }
+
+func TestDashboardShowsUsableBackups(t *testing.T) {
+	testrun.Integration(t)
+	s := newSite(t)
+	s.write("config/policy.hcl", "policy \"nightly\" {\nextends = \"conservative\"\nrecovery_window = \"2d\"\n}\n")
+	s.do(platforms[mq.Multiplatforms].create + "; run")
+	want := s.status().Window
+	if page := s.dashboard("QM1"); want == nil || want.UsableSince.IsZero() || !strings.Contains(page, want.String()) {
+		t.Errorf("want the date of %q in:\n%s", want, page)
+	}
+}

@@ -165,6 +165,10 @@ func (f *Fleet) evidence(target mq.Target, tasks []expectedTask, now time.Time) 
 // evidence returns the task's part of the evidence. h is nil if the task has never run.
 func (h *history) evidence(task expectedTask, e monitor.Evidence) monitor.TaskEvidence {
 	t := monitor.TaskEvidence{Name: task.entry.Name, Plugin: task.Plugin, ManagesLog: task.UsesStrategy(), BacksUp: task.BacksUp()}
+	t.InModeApply = task.mode == policies.Apply
+	if t.ManagesLog {
+		t.Window = task.RetentionRule().Window()
+	}
 	if h == nil || h.last == nil {
 		return t
 	}

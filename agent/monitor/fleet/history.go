@@ -40,6 +40,8 @@ type Run struct {
 	wasInModeApply               bool // under a policy of the site
 
 	soundStructures []string // those that it saw were not failed
+	hasLog          bool     // its plan may be about log segments
+	window          *monitor.Window
 
 	// These are for [monitor.TaskEvidence].
 	evidenceAt      time.Time
@@ -70,6 +72,8 @@ func newRun(rec record.Record, t record.Target) *Run {
 	r.standby = finding.Has(t.Findings, finding.Standby)
 	r.unsaved = slices.ContainsFunc(t.Actions, func(a record.Action) bool { return a.Kind == sdk.KindSaveDocument && a.Outcome != sdk.Done })
 	r.stores = t.Stores
+	r.hasLog = t.Strategy != "" && !t.HasNoLog()
+	r.window = monitor.TaskWindow(t)
 	r.soundStructures = soundStructures(t)
 	_, r.BytesFreed = t.CountFiles(sdk.KindDeleteFile, sdk.Done)
 	if t.ReadBack != nil {

@@ -46,6 +46,7 @@ type Target struct {
 	Findings       []Finding              `json:"findings"` // one for each cause: critical ones, then warnings
 	Promises       []monitor.Verdict      `json:"promises"`
 	Recoverability monitor.Recoverability `json:"recoverable"`
+	Window         *monitor.Window        `json:"window,omitempty"` // nil without a recovery window
 	// Observed is the time of the last watch, and Now the present time by the same clock.
 	Observed time.Time        `json:"observed,omitzero"`
 	Now      time.Time        `json:"-"`
@@ -195,6 +196,7 @@ func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, now time.
 		t.Findings = append(t.Findings, Finding{Target: t.Name, Finding: alarm})
 	}
 	t.assess(target, evidence)
+	t.Window = f.window(target, tasks, evidence)
 	if len(alarms) > 0 && t.Recoverability == monitor.RecoverableAfterRestore { // a store has failed
 		t.Recoverability = monitor.RecoverabilityUnknown
 		for i, v := range t.Promises {

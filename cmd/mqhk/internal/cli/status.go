@@ -58,7 +58,7 @@ With --max-age or --fail-on, a ledger without any run or agent is critical too.`
 	a.addPolicyFlag(cmd, &opts.Policies)
 	addTargetFlag(cmd, &opts.Targets)
 	addEstateFlag(cmd, &opts.Source)
-	cmd.Flags().BoolVarP(&opts.verbose, "verbose", "v", false, "also show the promises and the tasks of each target, and every related finding")
+	cmd.Flags().BoolVarP(&opts.verbose, "verbose", "v", false, "also show the promises, usable backups and tasks of each target, and every related finding")
 	cmd.Flags().StringVar(&opts.maxAge, "max-age", "", "a task is also overdue without a successful run within `DURATION`, such as 26h or 2d")
 	cmd.Flags().StringVar(&opts.failOn, "fail-on", "critical", "exit with status 3 for findings of this `SEVERITY` or higher: warning, critical or never")
 	return cmd
@@ -125,17 +125,32 @@ func writePromises(out *cliutil.Text, targets []*fleet.Target) {
 	table.Row("TARGET", "PROMISE", "STATE", "EVIDENCE")
 	for _, target := range targets {
 		for _, p := range target.Promises {
-			evidence := "-"
+			var evidence []string
 			if p.Reason != "" {
-				evidence = p.Reason
+				evidence = append(evidence, p.Reason)
 			} else if !p.Observed.IsZero() {
-				evidence = formatAgeAt(target.Now, p.Observed)
+				evidence = append(evidence, formatAgeAt(target.Now, p.Observed))
 			}
-			table.Row(target.Name, string(p.Promise), string(p.State), evidence)
+			if p.Limitation != "" {
+				evidence = append(evidence, p.Limitation)
+			}
+			table.Row(target.Name, string(p.Promise), string(p.State), cmp.Or(strings.Join(evidence, "; "), "-"))
 		}
 	}
 	out.Table(&table)
 	out.Printf("\n")
+}
+
+func writeWindows(out *cliutil.Text, targets []*fleet.Target) {
+	var lines []string
+	for _, target := range targets {
+		if target.Window != nil {
+			lines = append(lines, report.Printable(target.Name+": "+target.Window.String()))
+		}
+	}
+	if len(lines) > 0 {
+		out.Printf("%s\n\n", strings.Join(lines, "\n"))
+	}
 }
 
 func writeTasks(out *cliutil.Text, targets []*fleet.Target) {
@@ -158,6 +173,7 @@ func writeStatus(out *cliutil.Text, status service.Status, verbose bool) {
 	writeTargets(out, status.Targets)
 	if verbose {
 		writePromises(out, status.Targets)
+		writeWindows(out, status.Targets)
 		writeTasks(out, status.Targets)
 	}
 	findings := status.Findings

@@ -1,0 +1,56 @@
+package fleet
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/monitor"
+	"github.com/mqhk/mqhk/core/mq"
+)
+
+// window returns the recovery window of a target, or nil if it has none. tasks are those that match it.
+func (f *Fleet) window(target mq.Target, tasks []expectedTask, e monitor.Evidence) *monitor.Window {
+	task, ok := e.WindowTask()
+	if !ok {
+		return nil
+	}
+	histories := f.histories[target.Name]
+	last := &Run{}
+	if h := histories[task.Name]; h != nil {
+		last = h.last.orZero()
+	}
+	w := e.PresentWindow(task, last.window)
+	switch {
+	case w.UsableSince.IsZero():
+		return w
+	case len(task.Stores) > 0 && f.hasStoreFailed(target, tasks):
+		return monitor.UnconfirmedWindow(task.Window, "an operation on a store has failed")
+	case task.Recoverability > max(last.recoverable, monitor.RecoverableAfterRestore):
+		return monitor.UnconfirmedWindow(task.Window, "another run has found a problem with the log")
+	}
+
+	// Only a task in mode apply constrains others, and only those of its own configuration.
+	constrains := task.InModeApply && last.wasInModeApply
+	for _, name := range slices.Sorted(maps.Keys(histories)) {
+		isConfigured := slices.ContainsFunc(tasks, func(t expectedTask) bool { return t.entry.Name == name })
+		if name == task.Name || constrains && isConfigured {
+			continue
+		}
+		if apply := histories[name].lastApply; apply != nil && apply.hasLog && apply.ID >= last.ID {
+			return monitor.UnconfirmedWindow(task.Window, name+" may have deleted log since the last run of "+task.Name)
+		}
+	}
+	return w
+}
+
+// hasStoreFailed reports whether an archive command or a store task has failed for a target.
+func (f *Fleet) hasStoreFailed(target mq.Target, tasks []expectedTask) bool {
+	isForAllTargets := func(a ledger.Alarm) bool { return a.Target == "" && strings.HasPrefix(a.Command, "archive ") }
+	isFailedStoreTask := func(t expectedTask) bool {
+		h := f.histories[target.Name][t.entry.Name]
+		return t.Plugin == "" && h != nil && h.last != nil && !h.last.succeeded
+	}
+	return len(f.alarmFindings(target)) > 0 || slices.ContainsFunc(f.alarms, isForAllTargets) || slices.ContainsFunc(tasks, isFailedStoreTask)
+}
