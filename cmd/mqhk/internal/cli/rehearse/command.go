@@ -39,6 +39,7 @@ type options struct {
 	seed       uint64
 	platform   string
 	policies   []string
+	windows    []string
 	like       string
 	transcript string
 }
@@ -54,11 +55,15 @@ same workload and the same failures. Recover from each failure, and compare disk
 use, archive volume, the work of the recoveries and the messages lost. Then
 recommend one.
 
+With --recovery-window, each policy runs once for each window, which shows what
+a window costs. A shorter window is never recommended for using less disk.
+
 Your targets, stores, ledger and notification channels are not used, except that
 --like reads from a target. --format html adds charts. The exit status is 3 if a
 run or a recovery failed or a message was lost. See docs/guides/rehearse.md.`,
 		Example: `  mqhk rehearse --nights 90
   mqhk rehearse --platform ibmi --policy conservative --policy nightly
+  mqhk rehearse --policy nightly --recovery-window 0d,7d,14d
   mqhk rehearse --like QM1 --format html > rehearsal.html`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return run(cmd.Context(), a, opts) },
@@ -68,6 +73,7 @@ run or a recovery failed or a message was lost. See docs/guides/rehearse.md.`,
 	flags.Uint64Var(&opts.seed, "seed", 1, "random seed `NUMBER` of the workload and the failures")
 	flags.StringVar(&opts.platform, "platform", string(mq.Multiplatforms), "`PLATFORM` to simulate: ibmi, multiplatforms or zos")
 	flags.StringArrayVar(&opts.policies, "policy", nil, "policy `NAME|FILE`; repeatable (default the bundled policies and your own)")
+	flags.StringSliceVar(&opts.windows, "recovery-window", nil, "recovery `WINDOWS` to compare, such as 7d,14d; 0d is none (default that of each policy)")
 	flags.StringVar(&opts.like, "like", "", "take the platform, segment size, log rate and image settings from `TARGET`, scaled down")
 	flags.StringVar(&opts.transcript, "transcript", "", "like --like, for the target in the transcript `FILE`")
 	cmd.MarkFlagsMutuallyExclusive("platform", "like")
@@ -100,8 +106,12 @@ func run(ctx context.Context, a *cliutil.App, opts options) error {
 	return err
 }
 
-// rehearse runs one trial for each policy, in parallel.
+// rehearse runs one trial for each policy and window, in parallel.
 func rehearse(ctx context.Context, a *cliutil.App, opts options) (_ *result, err error) {
+	windows, err := parseWindows(opts.windows)
+	if err != nil {
+		return nil, err
+	}
 	scenario, err := newScenario(ctx, a.Service(), opts)
 	if err != nil {
 		return nil, err
@@ -111,6 +121,7 @@ func rehearse(ctx context.Context, a *cliutil.App, opts options) (_ *result, err
 	if err != nil {
 		return nil, err
 	}
+	overrides = withWindows(overrides, windows)
 	a.ExtendGrace(cleanupGrace)
 	dir, err := os.MkdirTemp("", "mqhk-rehearse-")
 	if err != nil {
@@ -129,10 +140,11 @@ func rehearse(ctx context.Context, a *cliutil.App, opts options) (_ *result, err
 			t := &trial{scenario: res.scenario, dir: filepath.Join(dir, strconv.Itoa(i)), result: &res.Policies[i]}
 			t.app = cliutil.NewApp(a.Build, a.Stdout, a.Stderr)
 			t.app.Override = &override
-			t.meter = show.Start(override.Policy.Name, int64(opts.nights)*int64(day), progress.Nanoseconds)
+			t.result.candidate = candidate{override.Policy.Name, windowSeconds(override.Policy)}
+			t.meter = show.Start(t.result.Label(), int64(opts.nights)*int64(day), progress.Nanoseconds)
 			defer t.meter.Finish()
 			if err := t.run(ctx); err != nil {
-				return cliutil.Failed(fmt.Errorf("rehearsing policy %s: %w", override.Policy.Name, err))
+				return cliutil.Failed(fmt.Errorf("rehearsing policy %s: %w", t.result.Label(), err))
 			}
 			return os.RemoveAll(t.dir)
 		})

@@ -93,7 +93,7 @@ func (p *page) layOutDiskUse() {
 			series.Values = append(series.Values, sdk.ChartValue{At: at(n), Value: float64(policy.DiskBytes[min(n, len(policy.DiskBytes)-1)]) / mib})
 		}
 		p.Axis, _ = chart.SeriesGraph(series)
-		p.Lines = append(p.Lines, line{policy.Policy, strings.Join(strings.Fields(p.Axis.Measured)[:len(policy.DiskBytes)], " "), i % lineStyles})
+		p.Lines = append(p.Lines, line{policy.Label(), strings.Join(strings.Fields(p.Axis.Measured)[:len(policy.DiskBytes)], " "), i % lineStyles})
 	}
 	for night := 1; night <= nights; night += 7 * (1 + nights/100) {
 		p.Nights = append(p.Nights, chart.Tick{At: x(night), Label: fmt.Sprint(night)})
@@ -110,7 +110,7 @@ func (r *result) barChart(title string, value func(policyResult) int64) barChart
 	}
 	c := barChart{Title: title}
 	for _, p := range r.Policies {
-		c.Bars = append(c.Bars, bar{p.Policy, humanize.Bytes(value(p)), chart.PercentOf(float64(value(p)), float64(longest))})
+		c.Bars = append(c.Bars, bar{p.Label(), humanize.Bytes(value(p)), chart.PercentOf(float64(value(p)), float64(longest))})
 	}
 	return c
 }

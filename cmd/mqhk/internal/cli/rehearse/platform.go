@@ -124,6 +124,9 @@ func createGroup(ctx context.Context, e *sim.Estate, segmentBytes int64) error {
 }
 
 func notePageSetBackup(ctx context.Context, t *trial) error {
+	if t.result.WindowSeconds > 0 { // it needs no notes
+		return nil
+	}
 	svc := t.app.Service()
 	earlier, err := svc.Notes(ctx, service.Source{}, nil)
 	if err != nil {

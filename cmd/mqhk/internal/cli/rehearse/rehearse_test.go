@@ -364,7 +364,7 @@ func TestLikeUsesImageSettings(t *testing.T) {
 }
 
 func TestRecommendation(t *testing.T) {
-	simple := policyResult{Policy: "simple", PeakDiskBytes: 100, TypicalDiskBytes: 100, LogReadBytes: 10}
+	simple := policyResult{candidate: candidate{Policy: "simple"}, PeakDiskBytes: 100, TypicalDiskBytes: 100, LogReadBytes: 10}
 	for _, test := range []struct {
 		other policyResult
 		want  string
@@ -382,15 +382,15 @@ func TestRecommendation(t *testing.T) {
 			t.Errorf("%+v: %s", test.other, got)
 		}
 	}
-	if got := (&result{Policies: []policyResult{{Policy: "failed", Stopped: true}}}).recommend(); got.Policy != "" {
+	if got := (&result{Policies: []policyResult{{candidate: candidate{Policy: "failed"}, Stopped: true}}}).recommend(); got.Policy != "" {
 		t.Error(got)
 	}
 }
 
 func TestBrowser(t *testing.T) {
 	r := result{scenario: &scenario{Platform: mq.IBMi, Nights: 4}, Policies: []policyResult{
-		{Policy: "<img>", PeakDiskBytes: 4 << 20, DiskBytes: []int64{1 << 20, 4 << 20, 2 << 20, 0}, Recoveries: []recoveryResult{{SegmentsRestored: 2}, {}}},
-		{Policy: "stopped", PeakDiskBytes: 1 << 20, DiskBytes: []int64{0, 0, 1 << 20}, Stopped: true, MessagesLost: 5, Recoveries: []recoveryResult{{MessagesLost: 5, Error: "AMQ7432"}}},
+		{candidate: candidate{Policy: "<img>"}, PeakDiskBytes: 4 << 20, DiskBytes: []int64{1 << 20, 4 << 20, 2 << 20, 0}, Recoveries: []recoveryResult{{SegmentsRestored: 2}, {}}},
+		{candidate: candidate{Policy: "stopped"}, PeakDiskBytes: 1 << 20, DiskBytes: []int64{0, 0, 1 << 20}, Stopped: true, MessagesLost: 5, Recoveries: []recoveryResult{{MessagesLost: 5, Error: "AMQ7432"}}},
 	}}
 	file := filepath.Join(t.TempDir(), "rehearsal.html")
 	tab := browser.Start(t, "file://"+file)
@@ -400,4 +400,45 @@ func TestBrowser(t *testing.T) {
 	tab.Do(chromedp.Navigate("file://" + file))
 	tab.Expect(`all("polyline").map((e) => e.textContent + " " + e.getAttribute("points"))`, "<img> 0,778 333,111 667,556 1000,1000,stopped 0,1000 333,1000 667,778")
 	tab.Expect(`all("td.bad, td.dim").map((e) => e.textContent.trim())`, "recovery failed; lost 5 messages,not reached")
+}
+
+const windowPolicy = `policy "own" {
+  extends         = "conservative"
+  recovery_window = "3d"
+  task "archive" "archives" {
+    allow = ["delete-archive-logs"]
+  }
+}`
+
+func TestCompareWindows(t *testing.T) {
+	for _, platform := range []string{"ibmi", "multiplatforms", "zos"} {
+		t.Run(platform, func(t *testing.T) {
+			if platform == "zos" {
+				testrun.NightlyOnly(t, "hourly runs")
+			}
+			r := newSmallSite(t, windowPolicy).rehearse(0, "--platform", platform, "--nights", "8", "--policy", "own", "--recovery-window", "5d,1d")
+			table := r.Table()
+			short, long := r.Policies[0], r.Policies[1]
+			if table[1][1] != "last 1d" || table[2][1] != "last 5d" || short.TypicalDiskBytes >= long.TypicalDiskBytes {
+				t.Errorf("the longer window must keep more backups and use more disk: %q", table)
+			}
+			if len(short.Findings)+len(long.Findings) > 0 || r.Recommendation.Label() != "own (5d)" {
+				t.Errorf("want no findings and the longer window: %q\n%s", r.Comparison(), r.Recommendation)
+			}
+		})
+	}
+}
+
+func TestOwnWindowThatHasNotFilled(t *testing.T) {
+	s := newSmallSite(t, strings.Replace(windowPolicy, "3d", "14d", 1))
+	out, err := s.execute(t.Context(), NewCommand, "text", "--nights", "4", "--policy", "conservative", "--policy", "own")
+	for _, want := range []string{"only noted", "last 3d", "own (14d) was still growing", "Recommendation: own (14d)."} {
+		if err != nil || !strings.Contains(out, want) {
+			t.Errorf("error %v, want %q in:\n%s", err, want, out)
+		}
+	}
+	_, err = s.execute(t.Context(), NewCommand, "text", "--recovery-window", "week")
+	if err == nil || !strings.Contains(err.Error(), `invalid --recovery-window "week"`) {
+		t.Errorf("error %v, want an invalid window", err)
+	}
 }

@@ -26,19 +26,20 @@ type result struct {
 }
 
 type recommendation struct {
-	Policy string `json:"policy"` // empty if none passed
-	Reason string `json:"reason"`
+	candidate        // empty if none passed
+	Reason    string `json:"reason"`
 }
 
 func (r recommendation) String() string {
-	return "Recommendation: " + cmp.Or(r.Policy, "none") + ". " + r.Reason
+	return "Recommendation: " + cmp.Or(r.Label(), "none") + ". " + r.Reason
 }
 
 // policyResult holds the measurements of one trial.
 type policyResult struct {
-	Policy           string           `json:"policy"`
+	candidate
+	UsableSeconds    int64            `json:"usable_seconds,omitzero"` // age of the oldest usable backup, as the last run reported it
 	PeakDiskBytes    int64            `json:"peak_disk_bytes"`
-	TypicalDiskBytes int64            `json:"typical_disk_bytes"` // the median of Disk
+	TypicalDiskBytes int64            `json:"typical_disk_bytes"` // the median of DiskBytes, once a window has filled
 	ArchiveBytes     int64            `json:"archive_bytes"`      // at the end, before compression
 	LogWrittenBytes  int64            `json:"log_written_bytes"`  // 0 if Stopped
 	LogReadBytes     int64            `json:"log_read_bytes"`     // by all recoveries
@@ -82,6 +83,9 @@ func (r *result) Setup() []string {
 		model.jobText,
 		fmt.Sprintf("There are %d failures, in turn a %s and a crash with a unit of work open for a day.", len(r.failures()), model.failures[0].Name),
 	}
+	if r.Platform == mq.ZOS && longestWindow(r.Policies) > 0 {
+		lines = append(lines, "With a recovery window, no backup is noted.")
+	}
 	if l := r.Like; l != nil {
 		lines = append(lines,
 			fmt.Sprintf("%s wrote %s per day in %ss of %s, measured over %.0f hours.", l.Target, humanize.Bytes(l.LogBytesPerDay), noun, humanize.Bytes(l.SegmentBytes), l.ObservedHours),
@@ -111,9 +115,15 @@ func (r *result) Table() [][]string {
 			recovered--
 		}
 		rows = append(rows, []string{
-			p.Policy, humanize.Bytes(p.PeakDiskBytes), humanize.Bytes(p.TypicalDiskBytes), humanize.Bytes(p.ArchiveBytes), humanize.Bytes(p.LogReadBytes), strconv.Itoa(p.Restores),
+			p.Label(), humanize.Bytes(p.PeakDiskBytes), humanize.Bytes(p.TypicalDiskBytes), humanize.Bytes(p.ArchiveBytes), humanize.Bytes(p.LogReadBytes), strconv.Itoa(p.Restores),
 			fmt.Sprintf("%d of %d", recovered, len(p.Recoveries)), humanize.Comma(p.MessagesLost), fmt.Sprintf("%d of %d", p.FailedRuns, p.Runs),
 		})
+	}
+	if longestWindow(r.Policies) > 0 {
+		rows[0] = slices.Insert(rows[0], 1, "Usable backups")
+		for i, p := range r.Policies {
+			rows[i+1] = slices.Insert(rows[i+1], 1, p.describeUsableBackups())
+		}
 	}
 	return rows
 }
@@ -124,13 +134,13 @@ func (r *result) Problems() []string {
 	for _, p := range r.Policies {
 		if p.Stopped {
 			last := p.Recoveries[len(p.Recoveries)-1]
-			lines = append(lines, fmt.Sprintf("%s did not recover from the %s in night %d, where its figures end: %s", p.Policy, last.Failure, last.Night, last.Error))
+			lines = append(lines, fmt.Sprintf("%s did not recover from the %s in night %d, where its figures end: %s", p.Label(), last.Failure, last.Night, last.Error))
 		}
 		if p.MessagesLost > 0 {
-			lines = append(lines, fmt.Sprintf("%s lost %s.", p.Policy, humanize.Count(p.MessagesLost, "persistent message")))
+			lines = append(lines, fmt.Sprintf("%s lost %s.", p.Label(), humanize.Count(p.MessagesLost, "persistent message")))
 		}
 		if p.FailedRuns > 0 {
-			lines = append(lines, fmt.Sprintf("%s had %s; the first: %s", p.Policy, humanize.Count(p.FailedRuns, "failed run"), p.RunError))
+			lines = append(lines, fmt.Sprintf("%s had %s; the first: %s", p.Label(), humanize.Count(p.FailedRuns, "failed run"), p.RunError))
 		}
 	}
 	return lines
@@ -158,6 +168,9 @@ func (r *result) recommend() recommendation {
 	if len(ranked) == 0 {
 		return recommendation{Reason: "Every policy had a failed run, a failed recovery or lost messages."}
 	}
+	// A shorter window always needs less disk, but only the site knows how old its backups are.
+	longest := longestWindow(ranked)
+	ranked = slices.DeleteFunc(ranked, func(p policyResult) bool { return p.WindowSeconds < longest })
 	best := ranked[0]
 	reason := "No other policy halves the peak disk use without more critical findings or longer recoveries."
 	if len(ranked) == 1 {
@@ -166,16 +179,24 @@ func (r *result) recommend() recommendation {
 	for _, p := range ranked[1:] {
 		if 2*p.PeakDiskBytes < best.PeakDiskBytes && len(p.Findings) == len(best.Findings) && p.LogReadBytes <= best.LogReadBytes*5/4 {
 			best = p
-			reason = fmt.Sprintf("At its peak it uses %s disk than %s.", relative(p.PeakDiskBytes, ranked[0].PeakDiskBytes), ranked[0].Policy)
+			reason = fmt.Sprintf("At its peak it uses %s disk than %s.", relative(p.PeakDiskBytes, ranked[0].PeakDiskBytes), ranked[0].Label())
 		}
 	}
-	if best.SegmentsDeleted == 0 {
+	if slices.ContainsFunc(r.Policies, func(p policyResult) bool { return p.WindowSeconds != longest }) {
+		if len(ranked) == 1 {
+			reason = "It has the longest recovery window that passed."
+		} else {
+			reason += " This compares only the longest recovery window that passed."
+		}
+		reason += " Choose the window by the age of the oldest backup that you rely on."
+	}
+	if best.SegmentsDeleted == 0 && !best.isFilling() {
 		reason += " It deleted no log, so allow that or delete it by other means."
 	}
 	if len(best.Findings) > 0 {
 		reason += " Resolve its critical findings first."
 	}
-	return recommendation{best.Policy, "It " + best.describeRestores() + ". " + reason}
+	return recommendation{best.candidate, "It " + best.describeRestores() + ". " + reason}
 }
 
 // Comparison explains the trade-off between the policies that had no problems.
@@ -184,20 +205,21 @@ func (r *result) Comparison() []string {
 	var lines []string
 	if len(successful) > 0 {
 		base := successful[0]
-		lines = append(lines, fmt.Sprintf("%s typically uses %s of disk and %s.", base.Policy, humanize.Bytes(base.TypicalDiskBytes), base.describeRestores()))
+		lines = append(lines, fmt.Sprintf("%s typically uses %s of disk and %s.", base.Label(), humanize.Bytes(base.TypicalDiskBytes), base.describeRestores()))
 		for _, p := range successful {
-			if p.Policy != base.Policy {
+			if p.Label() != base.Label() {
 				lines = append(lines, r.compare(p, base))
 			}
 		}
 	}
+	lines = append(lines, r.windowCaveats()...)
 	var idle []string
 	for _, p := range r.Policies {
-		if p.SegmentsDeleted == 0 && p.ArchiveBytes == 0 && !p.Stopped {
-			idle = append(idle, p.Policy)
+		if p.SegmentsDeleted == 0 && p.ArchiveBytes == 0 && !p.Stopped && !p.isFilling() {
+			idle = append(idle, p.Label())
 		}
 		if len(p.Findings) > 0 {
-			lines = append(lines, fmt.Sprintf("Runs of %s had critical findings: %s.", p.Policy, strings.Trim(strings.ReplaceAll(fmt.Sprint(p.Findings), " ", ", "), "[]")))
+			lines = append(lines, fmt.Sprintf("Runs of %s had critical findings: %s.", p.Label(), strings.Trim(strings.ReplaceAll(fmt.Sprint(p.Findings), " ", ", "), "[]")))
 		}
 	}
 	if len(idle) > 0 {
@@ -224,7 +246,7 @@ func (r *result) compare(p, base policyResult) string {
 	if difference := p.TypicalDiskBytes - base.TypicalDiskBytes; max(difference, -difference) < r.SegmentBytes*3/2 {
 		disk = "the same disk space, within one " + r.Platform.SegmentNoun() + ","
 	}
-	text := fmt.Sprintf("%s uses %s and %s", p.Policy, disk, p.describeRestores())
+	text := fmt.Sprintf("%s uses %s and %s", p.Label(), disk, p.describeRestores())
 	if read := relative(p.LogReadBytes, base.LogReadBytes); read != similar {
 		text += "; its recoveries read " + read + " log"
 	}

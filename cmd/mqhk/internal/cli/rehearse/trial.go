@@ -46,7 +46,8 @@ func (t *trial) update(ctx context.Context, update func(*sim.Estate) error) erro
 }
 
 func (t *trial) run(ctx context.Context) error {
-	*t.result = policyResult{Policy: t.app.Override.Policy.Name, Recoveries: []recoveryResult{}, Findings: []finding.Code{}}
+	t.result.Recoveries = []recoveryResult{}
+	t.result.Findings = []finding.Code{}
 	if err := t.create(ctx); err != nil {
 		return err
 	}
@@ -158,6 +159,7 @@ func (t *trial) onRun(_ daemon.ScheduledRun, rec record.Record) error {
 		}
 	}
 	for _, target := range rec.Targets {
+		r.measureWindow(rec, target)
 		for _, f := range target.Findings {
 			if f.Severity == finding.Critical && f.Code != finding.FirstRun && !slices.Contains(r.Findings, f.Code) {
 				r.Findings = append(r.Findings, f.Code)
@@ -205,9 +207,10 @@ func (t *trial) injectFailure(ctx context.Context, f scheduledFailure) error {
 // finish measures the stores and compares the queues with the workload's count once more.
 func (t *trial) finish(ctx context.Context) error {
 	r := t.result
-	sorted := slices.Sorted(slices.Values(t.disk))
 	r.DiskBytes = t.disk
-	r.PeakDiskBytes = slices.Max(sorted)
+	r.PeakDiskBytes = slices.Max(t.disk)
+	filled := t.disk[min(r.fillingNights(), len(t.disk)-1):]
+	sorted := slices.Sorted(slices.Values(filled))
 	r.TypicalDiskBytes = sorted[len(sorted)/2]
 	list, err := t.app.Service().ListCopies(ctx, service.CopyFilter{})
 	if err != nil {
