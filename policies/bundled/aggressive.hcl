@@ -8,6 +8,10 @@ policy "aggressive" {
   description = "Keep the least log that the platform allows; save the rest before deleting it."
   mode        = "plan" # a task changes something only with "apply"
 
+  # Keeps the log of any data or page set backup that was started within this time.
+  # Without it, each backup needs a note; see docs/guides/backups.md.
+  # recovery_window = "14d"
+
   schedule {
     cron     = "0 2 * * *"
     timezone = "UTC"
@@ -66,9 +70,9 @@ policy "aggressive" {
   }
 
   # The archive logs of these groups. Logs needed for recovery are kept even under
-  # this strategy, because mqhk does not save them on z/OS. Only retained page set
-  # backups count, with no spare. An apply run deletes logs only if you add:
-  # allow = ["delete-archive-logs"]
+  # this strategy, because mqhk does not save them on z/OS. Page set backups count
+  # if they are in the recovery window or noted, with no spare. An apply run deletes
+  # logs only if you add: allow = ["delete-archive-logs"]
   task "archive" "archives" {
     targets  = ["zos/*"]
     strategy = "aggressive"
@@ -93,7 +97,7 @@ policy "aggressive" {
     store   = "vault"
   }
 
-  # Deletes a copy when no recovery, hold or note has needed it for the store's
-  # grace period.
+  # Deletes a copy when no recovery, recovery window, hold or note has needed it for
+  # the store's grace period.
   store_task "prune" {}
 }

@@ -8,6 +8,10 @@ policy "conservative" {
   description = "Keep all log needed for restart or media recovery."
   mode        = "plan" # a task changes something only with "apply"
 
+  # Keeps the log of any data or page set backup that was started within this time.
+  # Without it, each backup needs a note; see docs/guides/backups.md.
+  # recovery_window = "14d"
+
   schedule {
     cron     = "0 2 * * *" # minute, hour, day of month, month, day of week
     timezone = "UTC"       # your zone, such as "Europe/Berlin"
@@ -71,8 +75,9 @@ policy "conservative" {
   # The archive logs of these groups. The plan lists the data sets that no member
   # needs for recovery; --format script writes jobs that delete them. An apply run
   # deletes them only if you add: allow = ["delete-archive-logs"]
-  # Set page_set_generations to the number of page set backups you keep: 0 counts
-  # all noted backups that are not ended; 2 counts the newest two plus one spare.
+  # Set recovery_window to protect your page set backups. If you note them instead,
+  # set page_set_generations to the number that you keep: 0 counts all noted backups
+  # that are not ended; 2 counts the newest two plus one spare.
   task "archive" "archives" {
     targets  = ["zos/*"]
     strategy = "conservative"

@@ -9,6 +9,10 @@ policy "fast-startup" {
   description = "Keep the log needed for restart; save older segments before deleting them."
   mode        = "plan" # a task changes something only with "apply"
 
+  # Keeps the log of any data or page set backup that was started within this time.
+  # Without it, each backup needs a note; see docs/guides/backups.md.
+  # recovery_window = "14d"
+
   schedule {
     cron     = "0 2 * * *"
     timezone = "UTC"
@@ -103,7 +107,7 @@ policy "fast-startup" {
     store   = "vault"
   }
 
-  # Deletes a copy when no recovery, hold or note has needed it for the store's
-  # grace period.
+  # Deletes a copy when no recovery, recovery window, hold or note has needed it for
+  # the store's grace period.
   store_task "prune" {}
 }

@@ -244,6 +244,7 @@ func (a *app) archivePruneCommand() *cobra.Command {
 copy is not needed if it is older than all of the following:
 
   - the restart and media recovery points
+  - the log of the recovery window
   - every data backup with an active note
   - the log that a backup queue manager has not yet replayed
   - every hold

@@ -20,7 +20,8 @@ import (
 const (
 	backupHelp = `Record that the data of a queue manager was backed up. The log is kept from the
 position of the backup onwards, on the system or in a store, until you end the
-note with "mqhk note end".
+note with "mqhk note end". With recovery_window in the policy, only a backup that
+you keep for longer than the window needs a note.
 
 The backup must be made while the queue manager is stopped, or as an atomic
 snapshot of both data and log. A copy of the files of a running queue manager is
@@ -48,7 +49,8 @@ that is furthest behind. If you decommission a site, end its note with
 
 	pageSetHelp = `Record that the page sets of a running z/OS queue manager were backed up. Its
 archive logs are kept from the position of the backup onwards, until you end the
-note with "mqhk note end".
+note with "mqhk note end". With recovery_window in the policy, only a backup that
+you keep for longer than the window needs a note.
 
 For a queue-sharing group, a note is added for every member, or only for --member.
 Its position is the oldest of the RBAs that DISPLAY USAGE TYPE(DATASET) shows: the
@@ -76,7 +78,11 @@ func (a *app) noteCommand() *cobra.Command {
 	cmd := cliutil.Group("note", "Record backups and other external events that affect log retention")
 	cmd.Long = `Record in the ledger what your backups and other jobs did with a target's log,
 together with the log position at that time. Call it from such a job; the help of
-each kind of note says when.`
+each kind of note says when.
+
+Regular backups need no notes if the policy sets recovery_window. Notes count in
+addition, for a backup that you keep longer and for a backup queue manager.
+See docs/guides/backups.md.`
 	cmd.AddCommand(
 		a.noteKindCommand(ledger.DataBackup, "Record a backup of the queue manager's data and keep the log that it needs", backupHelp),
 		a.noteKindCommand(ledger.PageSetBackup, "Record a page set backup (z/OS) and keep the log that it needs", pageSetHelp),

@@ -80,7 +80,8 @@ func NewCommand(shared *cliutil.App, execute demo.ExecuteFunc) *cobra.Command {
 and policy.hcl to ./mqhk.d, or to the directory named by --config. Run it as the
 user who will run mqhk, normally a member of group mqm. It changes no queue
 manager and never overwrites a configuration. Every run is a dry run until
-you set mode = "apply" in policy.hcl.
+you set mode = "apply" in policy.hcl. If you back up queue manager data, first set
+recovery_window there; see docs/guides/backups.md.
 
 A queue manager that is not running on this host, or that you cannot query, is
 commented out in site.hcl unless you specify --all. For the queue managers of
@@ -265,6 +266,7 @@ func (r result) writeText(out *cliutil.Text) {
 	out.Printf("\nNext:\n")
 	writeColumns(out, steps)
 	out.Printf("\nTo let the agent or mqhk run --apply delete, set mode = \"apply\" in %s.\n", policy)
+	out.Printf("If you back up queue manager data or page sets, first set recovery_window there.\n")
 }
 
 // columns returns the target's name, status and description.
