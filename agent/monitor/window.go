@@ -34,25 +34,15 @@ func TaskWindow(plan record.Target) *Window {
 	switch {
 	case plan.Error != "":
 		w.Reason = "the task failed"
-	case slices.ContainsFunc(plan.Findings, isWindowAtRisk):
+	case slices.ContainsFunc(plan.Findings, finding.Finding.IsWindowAtRisk):
 		w.Reason = "the system removes log too early; see the finding " + string(finding.SegmentAtRisk)
-	case err != nil || slices.ContainsFunc(plan.Findings, isUnreadableLog):
+	case err != nil:
 		w.Reason = "see the findings"
 	default:
 		w.UsableSince = since
 		w.HoldsFrom, _ = time.Parse(time.RFC3339, recorded.HoldsFrom) // absent if it already holds
 	}
 	return w
-}
-
-func isWindowAtRisk(f finding.Finding) bool {
-	return f.Code == finding.SegmentAtRisk && f.Object == finding.RecoveryWindow
-}
-
-// isUnreadableLog reports whether f casts doubt on log that the recorded date counts as present.
-// A run verifies copies after it has determined that date.
-func isUnreadableLog(f finding.Finding) bool {
-	return f.Code == finding.SegmentDamaged || f.Code == finding.CopyDamaged || f.Code == finding.StoreUnreadable
 }
 
 // Length returns Seconds as a duration.

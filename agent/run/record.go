@@ -36,6 +36,7 @@ func (r *runner) finishRunRecord(ctx context.Context, rec *record.Record, result
 		for n, f := range res.record.Findings { // some were added after planning
 			res.record.Findings[n] = f.CompleteRemedy(res.job.target)
 		}
+		res.record.Recovery.Window = confirmedWindow(res.record)
 		rec.Targets[i] = res.record
 	}
 	rec.Run.Plugins = r.pluginRecords()

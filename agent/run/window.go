@@ -7,6 +7,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -66,4 +67,17 @@ func windowRecord(j job, snap snapshot.Snapshot) *record.Window {
 	}
 	w := recovery.WindowOf(snap.Inventories, j.task.RetentionRule())
 	return &record.Window{Seconds: int64(j.window().Seconds()), UsableSince: format(w.UsableSince), HoldsFrom: format(w.HoldsFrom)}
+}
+
+// confirmedWindow returns the window of a finished task, without its dates if the task has found
+// more than its snapshot showed. For example, it reads the copies only afterwards.
+func confirmedWindow(t record.Target) *record.Window {
+	raisesDoubt := func(f finding.Finding) bool {
+		return f.IsWindowAtRisk() || f.Code == finding.SegmentDamaged || f.Code == finding.CopyDamaged || f.Code == finding.StoreUnreadable
+	}
+	w := t.Recovery.Window
+	if w != nil && (t.Error != "" || slices.ContainsFunc(t.Findings, raisesDoubt)) {
+		return &record.Window{Seconds: w.Seconds}
+	}
+	return w
 }

@@ -103,6 +103,9 @@ const DataDisk = "data disk"
 // RecoveryWindow is the object of a finding that concerns only the backups in a recovery window.
 const RecoveryWindow = "recovery window"
 
+// IsWindowAtRisk reports whether f says that a recovery window cannot hold.
+func (f Finding) IsWindowAtRisk() bool { return f.Code == SegmentAtRisk && f.Object == RecoveryWindow }
+
 // ActiveLog is the object of a [LogFull] finding that more disk space cannot resolve.
 const ActiveLog = "active log"
 
