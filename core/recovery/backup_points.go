@@ -26,9 +26,10 @@ type BackupPoint struct {
 
 // BackupHistory holds the backup points of one log.
 type BackupHistory struct {
-	Now     time.Time     // by the clock of the points
-	Past    []BackupPoint // in the order in which runs have recorded them
-	Present *BackupPoint  // of this observation, without a time; nil if unknown
+	Now        time.Time     // by the clock of the points
+	Past       []BackupPoint // in the order in which runs have recorded them
+	Present    BackupPoint   // of this observation, without a time
+	HasPresent bool
 	// Longest is the longest recovery window of any task on the target.
 	Longest time.Duration
 	// IsDormant is set for a stopped member of a group, which may stay so for years.
@@ -134,8 +135,8 @@ func (h BackupHistory) UntilRelease(window time.Duration, position Position) tim
 // all returns a copy of the past points, followed by the present one if that is known.
 func (h BackupHistory) all() []BackupPoint {
 	points := slices.Clone(h.Past)
-	if h.Present != nil && !h.Now.IsZero() {
-		present := *h.Present
+	if h.HasPresent && !h.Now.IsZero() {
+		present := h.Present
 		present.At = h.Now
 		points = append(points, present)
 	}

@@ -50,7 +50,8 @@ func TestWindowUnderWrongClock(t *testing.T) {
 			if run > 60 && (from == 0 || now.Sub(times[from-1]) > window+2*interval+time.Hour) {
 				t.Fatalf("run %d still keeps the log from position %d", run, from)
 			}
-			inv.Backups.Present = &BackupPoint{From: Position(run + 1), KeepFrom: Position(run + 1)}
+			inv.Backups.HasPresent = true
+			inv.Backups.Present = BackupPoint{From: Position(run + 1), KeepFrom: Position(run + 1)}
 			inv.Backups.Past, _ = PointsToRecord(inv, []RetentionRule{{RecoveryWindow: window}})
 		}
 	})

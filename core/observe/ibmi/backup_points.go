@@ -15,7 +15,8 @@ func (jr *journalReader) setPresentBackupPoint(index int) {
 		return
 	}
 	s := inv.Segments[index]
-	inv.Backups.Present = &recovery.BackupPoint{
+	inv.Backups.HasPresent = true
+	inv.Backups.Present = recovery.BackupPoint{
 		Library: s.ID.Library, Segment: s.ID.Name, Position: s.Opened, Lineage: inv.Incarnation,
 		From: s.From, KeepFrom: s.From,
 	}

@@ -17,7 +17,8 @@ func (r *logReader) setPresentBackupPoint() {
 	}
 	offset := min(r.offsetOf(r.restart.number), r.offsetOf(r.media.number))
 	completed := slices.MaxFunc([]time.Time{r.Observed, r.modifiedAt(offset - 1)}, time.Time.Compare)
-	r.Inventory.Backups.Present = &recovery.BackupPoint{
+	r.Inventory.Backups.HasPresent = true
+	r.Inventory.Backups.Present = recovery.BackupPoint{
 		Segment:  mq.ExtentName(r.origin + offset),
 		Position: completed.UTC().Format(time.RFC3339Nano),
 		Lineage:  r.incarnation.lineage(),

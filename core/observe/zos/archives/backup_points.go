@@ -33,7 +33,8 @@ func (l *memberLog) backupHistory(g *zos.Group) recovery.BackupHistory {
 	}
 	present, ok := l.locateBackupPoint(recovery.BackupPoint{Segment: l.member.Name, Position: rba.String(), Lineage: lineage})
 	if ok {
-		history.Present = &present
+		history.HasPresent = true
+		history.Present = present
 	}
 	return history
 }
