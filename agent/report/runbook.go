@@ -68,7 +68,7 @@ func (r Runbook) addNotes(d *document) {
 	d.addListSection("Must be the same at both sites", r.MustMatch)
 }
 
-// eventTable lists the events of the recovery window with their times.
+// eventTable lists the events of the recovery period with their times.
 func (r Runbook) eventTable() table {
 	t := table{Header: []string{"Queue manager", "Time", "Event"}}
 	for _, line := range r.Window.Timelines {
@@ -85,7 +85,7 @@ func (r Runbook) eventTable() table {
 }
 
 func (r Runbook) lanes() chart.Lanes {
-	l := chart.RecoveryWindow(r.Window)
+	l := chart.RecoveryPeriod(r.Window)
 	if r.Window.From.IsZero() {
 		l.Notes = append(l.Notes, "The times of the backups are unknown; the window starts when the last one ended.")
 	}
@@ -133,7 +133,7 @@ func (r Runbook) Text() string {
 			d.addCode(fmt.Sprintf("%4d. %s", s.Number, s.Title))
 		}
 	}
-	d.addTableSection("Recovery window", r.eventTable())
+	d.addTableSection("Recovery period", r.eventTable())
 	for _, part := range r.parts() {
 		d.addHeading(part.Title)
 		for _, s := range part.Steps {

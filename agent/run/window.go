@@ -20,7 +20,7 @@ func (j job) window() time.Duration {
 }
 
 // recordBackupPoints adds the snapshot to the backup points, and ends the promises that the job's
-// constraints no longer keep. It does so without a window too, so that a new one knows its log.
+// constraints no longer keep. Points from before a window let it hold sooner.
 func (r *runner) recordBackupPoints(ctx context.Context, j job, snap snapshot.Snapshot) error {
 	var rules []recovery.RetentionRule
 	var longest time.Duration
@@ -29,8 +29,12 @@ func (r *runner) recordBackupPoints(ctx context.Context, j job, snap snapshot.Sn
 		longest = max(longest, c.Rule.Window())
 	}
 	mayDelete := r.isApply() && j.task.UsesStrategy()
-	if longest < j.target.RecoveryWindow && !mayDelete && !snap.Reverted {
-		return nil // a task in mode plan has a longer window, and its promises stay
+	// A task in mode plan, or a policy file that this run was not given, may have made promises. A
+	// log that is read on demand does not show them without a window.
+	mayHavePromises := j.traits().ReadsLogOnDemand || slices.ContainsFunc(snap.Inventories, hasPromises)
+	hasOtherWindow := longest < j.target.RecoveryWindow || longest == 0 && mayHavePromises
+	if hasOtherWindow && !mayDelete && !snap.Reverted {
+		return nil
 	}
 	now, err := r.Env().AgentTime(ctx, j.target)
 	if err != nil {
@@ -54,6 +58,10 @@ func (r *runner) recordBackupPoints(ctx context.Context, j job, snap snapshot.Sn
 	return r.Ledger.RecordBackupPoints(ctx, j.target.Name, byManager)
 }
 
+func hasPromises(inv recovery.Inventory) bool {
+	return slices.ContainsFunc(inv.Backups.Past, func(p recovery.BackupPoint) bool { return p.Promised })
+}
+
 // windowRecord returns the state of the job's recovery window, or nil if it has none.
 func windowRecord(j job, snap snapshot.Snapshot) *record.Window {
 	if j.window() == 0 || snap.IsStandby() {
@@ -73,7 +81,8 @@ func windowRecord(j job, snap snapshot.Snapshot) *record.Window {
 // more than its snapshot showed. For example, it reads the copies only afterwards.
 func confirmedWindow(t record.Target) *record.Window {
 	raisesDoubt := func(f finding.Finding) bool {
-		return f.IsWindowAtRisk() || f.Code == finding.SegmentDamaged || f.Code == finding.CopyDamaged || f.Code == finding.StoreUnreadable
+		isNewDamage := f.Code == finding.CopyDamaged && f.BlocksDeletion // the date allows for known damage
+		return f.IsWindowAtRisk() || f.Code == finding.SegmentDamaged || isNewDamage || f.Code == finding.StoreUnreadable
 	}
 	w := t.Recovery.Window
 	if w != nil && (t.Error != "" || slices.ContainsFunc(t.Findings, raisesDoubt)) {

@@ -14,7 +14,8 @@ type BackupPoint struct {
 	// leave the window. Only the loss of their log is an alarm; mqhk may have deleted that of others.
 	Promised bool `json:"promised,omitzero"`
 
-	// With these, the platform's observer finds the point again.
+	// With these, the platform's observer finds the point again. Position is a file time for an
+	// extent, and the attach time of a receiver. On z/OS it is an RBA, and Segment is the member.
 	Library  string `json:"library,omitzero"`
 	Segment  string `json:"segment,omitzero"`
 	Position string `json:"position,omitzero"`
@@ -132,10 +133,12 @@ func (h BackupHistory) UntilRelease(window time.Duration, position Position) tim
 	return window
 }
 
+func (h BackupHistory) isPresentKnown() bool { return h.HasPresent && !h.Now.IsZero() }
+
 // all returns a copy of the past points, followed by the present one if that is known.
 func (h BackupHistory) all() []BackupPoint {
 	points := slices.Clone(h.Past)
-	if h.HasPresent && !h.Now.IsZero() {
+	if h.isPresentKnown() {
 		present := h.Present
 		present.At = h.Now
 		points = append(points, present)
@@ -148,7 +151,7 @@ func (h BackupHistory) all() []BackupPoint {
 // It returns false if the observation is too doubtful to replace the recorded points.
 func PointsToRecord(inv Inventory, rules []RetentionRule) ([]BackupPoint, bool) {
 	points := inv.Backups.all()
-	if len(points) == len(inv.Backups.Past) || slices.ContainsFunc(inv.Findings, blocksDeletion) {
+	if !inv.Backups.isPresentKnown() || slices.ContainsFunc(inv.Findings, blocksDeletion) {
 		return nil, false
 	}
 	var window time.Duration
@@ -157,16 +160,21 @@ func PointsToRecord(inv Inventory, rules []RetentionRule) ([]BackupPoint, bool) 
 			window = max(window, rule.Window())
 		}
 	}
-	start := len(points)
-	if window > 0 {
-		start, _ = inv.Backups.windowStart(window)
+	firstIn := func(window time.Duration) int {
+		if window == 0 {
+			return len(points)
+		}
+		start, _ := inv.Backups.windowStart(window)
+		return start
 	}
+	firstPromised := firstIn(window)
+	start := firstIn(max(window, inv.Backups.Longest)) // a prune needs the start of every window
 
 	d := newDecider(inv, RetentionRule{})
 	firstUsable := d.firstUsablePoint(points)
 	var kept []BackupPoint
 	for i, p := range points {
-		p.Promised = i >= start && (p.Promised || i >= firstUsable)
+		p.Promised = i >= firstPromised && (p.Promised || i >= firstUsable)
 		isSpare := i >= start-maxSparePoints && i >= firstUsable
 		if i >= start || isSpare {
 			kept = append(kept, p)

@@ -127,8 +127,8 @@ func (inv Inventory) windowObstacle(rule RetentionRule) (why, remedy string) {
 			"Set LogManagement=Manual in qm.ini, or LogManagement=Archive and give the task a store; then restart the queue manager. " +
 				"Native HA has no such setting, so give it a policy without a window."
 	case inv.Remover == ByManagerOnceArchived && !rule.HasStore:
-		return "the queue manager removes extents once they are archived (LogManagement=Archive), and the task has no store for them",
-			"Give the task a store, or set LogManagement=Manual in qm.ini and restart the queue manager."
+		return "the queue manager removes extents once they are archived (LogManagement=Archive), and the task has no store to which it can copy them",
+			"Give the task a store that is not external, and let it archive. Or set LogManagement=Manual in qm.ini and restart the queue manager."
 	}
 	return "", ""
 }

@@ -56,3 +56,18 @@ func TestWindowUnderWrongClock(t *testing.T) {
 		}
 	})
 }
+
+// A window that cannot hold promises nothing, but must still let a prune delete older copies.
+func TestWindowWithoutPromisesFindsItsStart(t *testing.T) {
+	const window = 3 * time.Hour
+	inv := Inventory{Remover: ByManager, Backups: BackupHistory{Now: time.Unix(0, 0), Longest: window, HasPresent: true}}
+	for from := Position(1); from <= 10; from++ {
+		inv.Segments = []Segment{{From: from, To: from, State: Current}}
+		inv.Backups.Now = inv.Backups.Now.Add(time.Hour)
+		inv.Backups.Present = BackupPoint{From: from, KeepFrom: from}
+		inv.Backups.Past, _ = PointsToRecord(inv, []RetentionRule{{RecoveryWindow: window}})
+	}
+	if h := inv.Backups; h.NeededFrom() != 7 || h.PromisedFrom() != afterLog {
+		t.Errorf("got %+v, want no promise and a start at position 7", h.Past)
+	}
+}

@@ -95,7 +95,7 @@ func TestBackupsPage(t *testing.T) {
 	runner.run("mqhk sim init QM1 --platform multiplatforms --pages 64 --no-sync --configure")
 	runner.rewrite = strings.NewReplacer("note end QM1 17", "note end QM1 "+firstID("mqhk note list QM1")).Replace
 	runner.beforeCommand = map[string]func(){"mqhk note pageset-backup QSG1 'tape 12'": func() {
-		runner.run("mqhk sim init QSG1 --platform zos --members QM01 --log-size 256KiB --smds-primary 2MiB --no-sync --configure")
+		runner.run("mqhk sim init QSG1 --platform zos --members QM01 --log-size 256KiB --smds-primary 2MiB --configure")
 	}}
 	runner.runSteps()
 }

@@ -178,10 +178,10 @@ func Window(ch sdk.Chart) Lanes {
 	return l
 }
 
-// RecoveryWindow lays out the recovery window of a runbook, with a lane for each queue
+// RecoveryPeriod lays out the recovery period of a runbook, with a lane for each queue
 // manager. The events are evenly spaced, because some are hours apart and others
 // milliseconds. There are no lanes if the end of a log has no time.
-func RecoveryWindow(w runbook.Window) Lanes {
+func RecoveryPeriod(w runbook.Window) Lanes {
 	last := func(events []runbook.Event) (at time.Time) {
 		for _, e := range events {
 			if e.At.After(at) {
@@ -226,7 +226,7 @@ func RecoveryWindow(w runbook.Window) Lanes {
 	}
 	if len(l.Lanes) > 0 {
 		lane := Lane{Name: "window", Marker: Tick{point, "recovery point"}}
-		l.addBar(&lane, min(opens, point), point, Style{"span-needed", "recovery window"}, "")
+		l.addBar(&lane, min(opens, point), point, Style{"span-needed", "recovery period"}, "")
 		l.Lanes = append(l.Lanes, lane)
 	}
 	return l

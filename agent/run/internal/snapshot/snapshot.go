@@ -261,7 +261,7 @@ func RestartRegression(earlier, later recovery.Inventory) string {
 // nor obsolete may belong to another log, and is left alone.
 type Need struct {
 	Required   bool // a recovery or a hold needs the copy, or may need it
-	HeldOnly   bool // it is required only by a hold or a recovery window
+	HeldOnly   bool // no recovery or note requires it
 	WindowOnly bool // it is required only by a recovery window
 	Obsolete   bool // it belongs to this log, and ends before every required range
 	Reason     string

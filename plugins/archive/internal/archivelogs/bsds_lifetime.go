@@ -111,8 +111,8 @@ func (p *planner) bsdsFindings(log *archives.Log, needs needs, estimate bsdsLife
 				"%s: the BSDS holds %d archive logs per copy, and recovery needs %d; at %s archive logs a day, a needed entry is overwritten in %s; %s",
 				log.Member, estimate.Capacity.Value, used, perDay(forecast.perHour), cmp.Or(recoverypoint.FormatAge(left), "0s"), p.describeNeed(n)).
 				About(log.Member).WithSeverity(forecast.severity).WithMeasurement(left.Seconds(), finding.Seconds).
-				WithRemedy(n.remedy("the BSDS needs %.0f entries: "+
-					"raise MAXARCH (at most 1000: SET LOG, CSQ6LOGP), use larger active logs, or back up the page sets more often."), entries)}
+				WithRemedy("%s", n.remedy(fmt.Sprintf("the BSDS needs %.0f entries: "+
+					"raise MAXARCH (at most 1000: SET LOG, CSQ6LOGP), use larger active logs, or back up the page sets more often.", entries)))}
 		}
 	}
 	return nil
