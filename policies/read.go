@@ -37,6 +37,7 @@ func (r *reader) readPolicy(b *block) {
 		RecoveryWindow time.Duration `hcl:"recovery_window"`
 	}
 	b.decode(&defaults)
+	r.warnShortWindow(b, defaults.RecoveryWindow)
 	for _, inner := range b.all("task") {
 		t := r.readTask(inner, p)
 		if !inner.has("recovery_window") && t.UsesStrategy() {
@@ -69,6 +70,7 @@ func (r *reader) readTask(b *block, p Policy) Task {
 	t := Task{Plugin: b.labels[0], Schedule: r.readSchedule(b, p), mode: modeOf(b, p.mode), args: b.args}
 	t.Name, t.At = r.label(b, 1)
 	b.decode(&t)
+	r.warnShortWindow(b, t.RecoveryWindow)
 	t.Exclude = slices.Concat(p.exclude, r.readExclude(b))
 	t.traits = r.checks.Traits[t.Plugin]
 	r.readAllow(b, &t)
@@ -106,6 +108,12 @@ func (r *reader) readTask(b *block, p Policy) Task {
 		decodeSettings(t.Config, fields, r.diags)
 	}
 	return t
+}
+
+func (r *reader) warnShortWindow(b *block, window time.Duration) {
+	if window > 0 && window < time.Hour {
+		r.diags.warn(b.pos("recovery_window"), "recovery window of less than an hour", `"m" means minutes; write a month as "31d"`)
+	}
 }
 
 // readPatterns checks the targets argument, and remembers it for warnUnknownTargets.

@@ -209,7 +209,7 @@ var costExplanations = map[recovery.Cost]string{
 	recovery.CostStore:      "eligible under the current policy, but only once they can be archived",
 	recovery.CostLimits:     "retained only by the policy's limits, which protect against wrong recovery points; check those first",
 	recovery.CostMinAge:     "retained only by min_age; without them, older backups that have no note can no longer be rolled forward",
-	recovery.CostWindow:     "retained only by recovery_window; backups from before the shorter window can then no longer be rolled forward",
+	recovery.CostWindow:     `retained only by recovery_window; without them, older backups can no longer be rolled forward, and with "0s" none is protected`,
 	recovery.CostKeepNewest: "not required by the recovery guarantee; retained only by keep_newest",
 	recovery.CostMargin:     "not required by the recovery guarantee; retained only by margin",
 	recovery.CostUnsaved: "not required for recovery, but they or older segments were never saved, so archive them first. " +

@@ -144,6 +144,7 @@ func (r *runner) roundRecord(ctx context.Context, j job, p proposal, checked gua
 		reportRoom(&rec, &rec.Recovery.Readiness, p.Snapshot, actions, func() (observe.PoolSpace, error) { return p.space, p.spaceErr })
 	}
 	r.reportWithheld(j, &rec, checked)
+	rec.Findings = append(rec.Findings, ignoredWindowFindings(j, rec.Totals)...)
 	return rec
 }
 

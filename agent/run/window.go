@@ -9,6 +9,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/humanize"
 )
 
 // window returns the length of the job's own recovery window, or 0.
@@ -19,15 +20,36 @@ func (j job) window() time.Duration {
 	return j.task.RetentionRule().Window()
 }
 
+// LongestWindow returns the longest recovery window of the constraints, or 0.
+func LongestWindow(constraints []Constraint) time.Duration {
+	var longest time.Duration
+	for _, c := range constraints {
+		longest = max(longest, c.Rule.Window())
+	}
+	return longest
+}
+
+// ignoredWindowFindings warns if a bundled policy deletes without a copy, although the operator's
+// own policy has a window. That binds others only in mode apply.
+func ignoredWindowFindings(j job, totals record.Totals) []finding.Finding {
+	isIgnored := j.policy.Bundled && LongestWindow(j.constraints) < j.target.RecoveryWindow
+	if !isIgnored || totals.Delete == 0 || j.task.Unsaved == recovery.SaveUnsaved {
+		return nil
+	}
+	f := finding.ForTarget(j.target.Name, finding.SegmentAtRisk, "policy %s ignores the recovery window of %s, because that task is in mode plan",
+		j.policy.Name, humanize.Duration(j.target.RecoveryWindow))
+	return []finding.Finding{f.About(finding.RecoveryWindow).
+		WithRemedy(`Set mode = "apply" in your own policy, and omit --policy. If log was already deleted, take a new backup.`)}
+}
+
 // recordBackupPoints adds the snapshot to the backup points, and ends the promises that the job's
 // constraints no longer keep. Points from before a window let it hold sooner.
 func (r *runner) recordBackupPoints(ctx context.Context, j job, snap snapshot.Snapshot) error {
 	var rules []recovery.RetentionRule
-	var longest time.Duration
 	for _, c := range j.constraints {
 		rules = append(rules, c.Rule)
-		longest = max(longest, c.Rule.Window())
 	}
+	longest := LongestWindow(j.constraints)
 	mayDelete := r.isApply() && j.task.UsesStrategy()
 	// A task in mode plan, or a policy file that this run was not given, may have made promises. A
 	// log that is read on demand does not show them without a window.

@@ -230,13 +230,17 @@ func retentionConstraints(list []policies.Policy) func(mq.Target) []run.Constrai
 	}
 }
 
-func longestWindow(tasks []policies.Task) (longest time.Duration) {
-	for _, task := range tasks {
-		if task.UsesStrategy() {
-			longest = max(longest, task.RetentionRule().Window())
+// windowConstraints returns those of the tasks with a recovery window, whatever their mode.
+func windowConstraints(list []policies.Policy, target mq.Target) []run.Constraint {
+	var constraints []run.Constraint
+	for _, policy := range list {
+		for _, task := range tasksOn(target, policy) {
+			if task.UsesStrategy() && task.RetentionRule().Window() > 0 {
+				constraints = append(constraints, run.ConstraintOf(policy, task))
+			}
 		}
 	}
-	return longest
+	return constraints
 }
 
 // Objection returns the first [policies.Policy.Objection] of the other policies, or "".

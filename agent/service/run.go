@@ -187,6 +187,7 @@ func (s *Service) Eligible(ctx context.Context, selection Selection, segment str
 	}
 	if len(constraints) > 0 {
 		constraints = append(constraints, retentionConstraints(sess.knownPolicies())(target)...)
+		constraints = append(constraints, windowConstraints(sess.knownPolicies(), target)...)
 	}
 	if sess.EstateDir(target) != "" { // an estate has its own clock
 		maxAge = 0

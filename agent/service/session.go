@@ -118,7 +118,7 @@ func (s *Service) open(ctx context.Context, selection Selection, flags openFlags
 		return nil, err
 	}
 	for i, target := range sess.targets.list {
-		sess.targets.list[i].RecoveryWindow = longestWindow(tasksOn(target, sess.knownPolicies()...))
+		sess.targets.list[i].RecoveryWindow = run.LongestWindow(windowConstraints(sess.knownPolicies(), target))
 	}
 	if flags&oneTarget != 0 {
 		if len(sess.targets.list) != 1 {

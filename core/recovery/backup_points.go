@@ -97,7 +97,8 @@ func (h BackupHistory) keptFrom(window time.Duration) Position {
 
 // NeededFrom returns the position from which the window of any task may need the log, for the
 // operations that have no rule, such as a prune or a restore. It is 0 if they may need all of it,
-// and beyond any segment if they need none. A promise counts even if the policies are unreadable.
+// and beyond any segment if they need none. A promise counts until a run ends it, even if the
+// policies have changed or are unreadable.
 func (h BackupHistory) NeededFrom() Position {
 	return min(h.keptFrom(h.Longest), h.PromisedFrom())
 }
@@ -110,12 +111,8 @@ func (h BackupHistory) NeedsWholeLog() bool {
 
 // PromisedFrom is like NeededFrom for only the backups that have been reported as usable.
 func (h BackupHistory) PromisedFrom() Position {
-	start := 0
-	if h.Longest > 0 {
-		start, _ = h.windowStart(h.Longest)
-	}
 	from := afterLog
-	for _, p := range h.Past[start:] {
+	for _, p := range h.Past {
 		if p.Promised {
 			from = min(from, p.KeepFrom)
 		}
@@ -123,14 +120,15 @@ func (h BackupHistory) PromisedFrom() Position {
 	return from
 }
 
-// UntilRelease estimates how long a window will still keep the log at a position.
-func (h BackupHistory) UntilRelease(window time.Duration, position Position) time.Duration {
+// FirstAfter returns the oldest point that no longer needs the log at a position, and its age. A
+// window releases that log when the point is as old as the window. Without one, both are zero.
+func (h BackupHistory) FirstAfter(position Position) (BackupPoint, time.Duration) {
 	for i, age := range h.ages() {
 		if h.Past[i].KeepFrom > position {
-			return max(window-age, 0)
+			return h.Past[i], age
 		}
 	}
-	return window
+	return BackupPoint{}, 0
 }
 
 func (h BackupHistory) isPresentKnown() bool { return h.HasPresent && !h.Now.IsZero() }

@@ -100,7 +100,7 @@ func PlanSpace(inventories []Inventory, rule RetentionRule, goal int64, options 
 	for i, inv := range inventories {
 		planner.freed[i] = make([]bool, len(inv.Segments))
 	}
-	for i, relaxed := range relaxations(rule, weakestStrategy(inventories, rule), options) {
+	for i, relaxed := range relaxations(inventories, rule, options) {
 		if relaxed.cost == CostImages {
 			inventories = options.AfterImages
 		}
@@ -136,7 +136,8 @@ type relaxedRule struct {
 
 // relaxations returns successively weaker rules, from rule to the weakest that the
 // platform supports.
-func relaxations(rule RetentionRule, weakest Strategy, options SpaceOptions) []relaxedRule {
+func relaxations(inventories []Inventory, rule RetentionRule, options SpaceOptions) []relaxedRule {
+	weakest := weakestStrategy(inventories, rule)
 	rules := []relaxedRule{{CostNothing, rule}}
 	relax := func(cost Cost, applies bool, change func(*RetentionRule)) {
 		if applies {
@@ -151,7 +152,7 @@ func relaxations(rule RetentionRule, weakest Strategy, options SpaceOptions) []r
 		p.MaxPercent = 0
 	})
 	relax(CostMinAge, rule.MinAge > 0, func(p *RetentionRule) { p.MinAge = 0 })
-	for _, shorter := range shorterWindows(rule.RecoveryWindow) {
+	for _, shorter := range shorterWindows(inventories, rule.RecoveryWindow) {
 		relax(CostWindow, true, func(p *RetentionRule) { p.RecoveryWindow = shorter })
 	}
 	relax(CostImages, hasImages && options.ImagesNeedLimitsLifted, func(*RetentionRule) {})
@@ -164,9 +165,10 @@ func relaxations(rule RetentionRule, weakest Strategy, options SpaceOptions) []r
 	return rules
 }
 
-// shorterWindows returns three quarters of a window, a half, a quarter and none, in whole days
-// or, for a short window, hours.
-func shorterWindows(window time.Duration) []time.Duration {
+// shorterWindows returns a few shorter windows, longest first, and then 0. Each is the longest that
+// releases its log, in whole days or, for a short window, hours.
+func shorterWindows(inventories []Inventory, window time.Duration) []time.Duration {
+	const maxChoices = 4
 	if window <= 0 {
 		return nil
 	}
@@ -174,8 +176,20 @@ func shorterWindows(window time.Duration) []time.Duration {
 	if window < 2*unit {
 		unit = time.Hour
 	}
-	quarter := window / 4
-	return slices.Compact([]time.Duration{(3 * quarter).Truncate(unit), (2 * quarter).Truncate(unit), quarter.Truncate(unit), 0})
+	var all []time.Duration
+	longer := window
+	for shorter := (window - 1).Truncate(unit); shorter > 0; shorter -= unit {
+		releasesMore := func(inv Inventory) bool { return inv.Backups.keptFrom(shorter) > inv.Backups.keptFrom(longer) }
+		if slices.ContainsFunc(inventories, releasesMore) {
+			all = append(all, shorter)
+		}
+		longer = shorter
+	}
+	var choices []time.Duration
+	for group := range slices.Chunk(all, max((len(all)+maxChoices-1)/maxChoices, 1)) {
+		choices = append(choices, group[len(group)-1])
+	}
+	return append(choices, 0)
 }
 
 // weakestStrategy returns the weakest strategy that all inventories support. If a queue

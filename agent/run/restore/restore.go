@@ -264,35 +264,39 @@ func (r *restorer) selectSegments(ctx context.Context) (snapshot.Snapshot, []sto
 			results = append(results, Result{Segment: s.ID, State: sdk.Failed, Evidence: defect + "; " + advice, Cause: s.State.String() + "; " + advice})
 		}
 	}
-	return snap, r.withWindow(ctx, snap, restorable, union(restorable, wanted, required)), results, nil
+	wanted, skipped := r.withWindow(ctx, snap, restorable, union(restorable, wanted, required))
+	return snap, wanted, append(results, skipped...), nil
 }
 
 // withWindow adds the log of the recovery window to the wanted segments, if that fits. Only an
 // older backup needs it, so it must not prevent a restart or a media recovery.
-func (r *restorer) withWindow(ctx context.Context, snap snapshot.Snapshot, restorable, wanted []storedSegment) []storedSegment {
+func (r *restorer) withWindow(ctx context.Context, snap snapshot.Snapshot, restorable, wanted []storedSegment) (all []storedSegment, skipped []Result) {
 	inWindow := map[recovery.SegmentID]bool{}
 	for _, s := range snap.Inventories[0].StoredWindow() {
 		inWindow[s.ID] = true
 	}
+	for _, s := range wanted {
+		delete(inWindow, s.id())
+	}
 	window := slices.DeleteFunc(slices.Clone(restorable), func(s storedSegment) bool { return s.position == 0 || !inWindow[s.id()] })
-	all := union(restorable, wanted, window)
+	all = union(restorable, wanted, window)
 	if len(all) == len(wanted) {
-		return wanted
+		return wanted, nil
 	}
 	if r.For != recovery.RangeUnknown {
 		r.Log.Warn("the recovery window has more of the log; to roll a restored backup forward, restore with --needed", "target", r.Target.Name)
-		return wanted
+		return wanted, nil
 	}
 	space, err := r.LogSpace(ctx, r.Target)
 	if err != nil {
-		return all // checkRoom warns
+		return all, nil // checkRoom warns
 	}
 	if _, err := snap.CheckRoom(space, r.plannedSizes(snap, all)); err != nil {
-		r.Log.Warn("the log of the recovery window is not restored; to roll a backup forward, enlarge the disk, or name the newer part that it needs",
-			"target", r.Target.Name, "segments", window[0].id().Name+".."+window[len(window)-1].id().Name, "reason", err)
-		return wanted
+		evidence := fmt.Sprintf("the log of the recovery window is not restored, because %v; "+
+			"to roll a backup forward, enlarge it, or restore the newer part that the backup needs as FIRST..LAST", err)
+		return wanted, []Result{{Segment: window[0].id(), Last: window[len(window)-1].id(), State: sdk.Skipped, Evidence: evidence}}
 	}
-	return all
+	return all, nil
 }
 
 // plannedSizes returns the sizes of the wanted segments that are not yet on the system.

@@ -58,8 +58,8 @@ func (p Planner) Plan(ctx context.Context) (plan sdk.Plan, explainsLag bool) {
 	}
 	manager := p.Decision.Managers[0]
 	removals, _ := p.removals(manager)
-	wait := p.untilWindowReleases(len(removals))
-	p.Disk.WindowGrowth = int64(float64(p.growthPerDay()) * wait.Hours() / 24)
+	window := p.forecastWindow(len(removals))
+	p.Disk.WindowGrowth = window.growth()
 	input := space.Input{Disk: p.Disk, Removals: removals}
 
 	plan.Space = &sdk.SpacePlan{Disk: p.Disk, Decision: space.Decide(input), Images: p.imageHistory(ctx)}
@@ -71,7 +71,7 @@ func (p Planner) Plan(ctx context.Context) (plan sdk.Plan, explainsLag bool) {
 			plan.Findings = append(plan.Findings, p.noRoomToArchive(rest))
 		}
 	}
-	plan.Findings = append(plan.Findings, p.windowFindings(wait, steps)...)
+	plan.Findings = append(plan.Findings, p.windowFindings(window, steps)...)
 	plan.Decision = p.Decision
 	plan.Decision.Managers = []recovery.ManagerDecision{manager}
 	plan.Actions = p.SegmentActions(manager)

@@ -10,9 +10,16 @@ import (
 	"github.com/mqhk/mqhk/internal/humanize"
 )
 
-// untilWindowReleases returns for how long a recovery window keeps the oldest segment that stays
-// on the system after the given number of removals.
-func (p Planner) untilWindowReleases(removals int) time.Duration {
+// windowForecast says how the log grows until a recovery window releases any of it.
+type windowForecast struct {
+	wait        time.Duration
+	bytesPerDay int64
+}
+
+func (f windowForecast) growth() int64 { return int64(float64(f.bytesPerDay) * f.wait.Hours() / 24) }
+
+// forecastWindow returns the forecast for the log that stays after the given number of removals.
+func (p Planner) forecastWindow(removals int) windowForecast {
 	inventory := p.inventory()
 	var window time.Duration
 	for _, rule := range slices.Concat([]recovery.RetentionRule{p.Request.Retention}, p.Request.Storage.OtherRules) {
@@ -22,42 +29,51 @@ func (p Planner) untilWindowReleases(removals int) time.Duration {
 		}
 	}
 	if window == 0 || inventory.Remover == recovery.ByManager {
-		return 0
+		return windowForecast{}
 	}
 	for _, s := range inventory.Segments {
 		if s.State == recovery.Absent {
 			continue
 		}
 		if removals == 0 {
-			return inventory.Backups.UntilRelease(window, s.To)
+			point, age := inventory.Backups.FirstAfter(s.To)
+			return windowForecast{wait: max(window-age, 0), bytesPerDay: p.growthPerDay(point.From, age)}
 		}
 		removals--
 	}
-	return 0
+	return windowForecast{}
 }
 
-// growthPerDay returns the growth of the disk, as far as this log can have caused it. Others may
-// fill a shared disk, but a window that keeps little is not the reason.
-func (p Planner) growthPerDay() int64 {
-	var size int64
+// growthPerDay returns the last day's growth of the disk, as far as this log can have caused it.
+// If the log has grown faster on average since a position of the given age, as before a weekend,
+// that counts.
+func (p Planner) growthPerDay(from recovery.Position, age time.Duration) int64 {
+	var total, since int64
 	for _, s := range p.inventory().Segments {
-		size += s.Bytes
+		total += s.Bytes
+		if s.From > from && hasRecords(s) {
+			since += s.Bytes
+		}
 	}
-	return min(p.Request.Storage.GrowthPerDay, size)
+	lastDay := min(p.Request.Storage.GrowthPerDay, total)
+	if age < 2*day {
+		return lastDay
+	}
+	return max(lastDay, int64(float64(since)/age.Hours()*24))
 }
 
-// windowFindings warns if the disk will be full before the window releases any log, which is after
-// wait. The agent's own forecast reaches only to the next run.
-func (p Planner) windowFindings(wait time.Duration, steps space.Decision) []finding.Finding {
+// windowFindings warns if the disk will be full before the window releases any log.
+// The agent's own forecast reaches only to the next run.
+func (p Planner) windowFindings(forecast windowForecast, steps space.Decision) []finding.Finding {
 	disk := p.Disk
 	free := disk.Free + steps.Delete.Frees + steps.Archive.Frees
 	lacking := disk.WindowGrowth + disk.Size/100*(100-finding.CriticalPercent) - free
-	if disk.Size == 0 || disk.WindowGrowth == 0 || wait <= day || lacking <= 0 {
+	if disk.Size == 0 || disk.WindowGrowth == 0 || forecast.wait <= day || lacking <= 0 {
 		return nil
 	}
 	f := finding.ForTarget(p.Request.Target.Name, finding.DiskFilling,
 		"the recovery window releases no log for %s; at %s a day, that takes %s, and the %s has %s free",
-		FormatAge(wait), humanize.Bytes(p.growthPerDay()), humanize.BytesUp(disk.WindowGrowth), p.Storage, humanize.Bytes(free))
+		FormatAge(forecast.wait), humanize.Bytes(forecast.bytesPerDay), humanize.BytesUp(disk.WindowGrowth), p.Storage, humanize.Bytes(free))
 	return []finding.Finding{f.About(finding.RecoveryWindow).WithSeverity(finding.Warning).
 		WithRemedy("Enlarge it by at least %s, or take backups more often and shorten recovery_window. See docs/guides/backups.md#disk-space.", humanize.BytesUp(lacking))}
 }

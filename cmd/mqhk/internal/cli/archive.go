@@ -376,7 +376,8 @@ are held until --until, or until an apply finds that the queue manager has start
 again. A damaged ledger or a full state disk does not prevent a restore, but it is
 then not recorded and no hold is placed.
 
-Nothing is restored unless all of it fits. If little room is left for further
+Nothing is restored unless all of it fits; only the log of a recovery window is
+skipped instead. If little room is left for further
 logging, there is a warning. A running apply or prune is stopped after its
 current action.
 
@@ -399,7 +400,7 @@ nor the ledger. No file is overwritten, and nothing is sent to the queue manager
 	addPerSegmentFlag(cmd, &verbose)
 	addEstateFlag(cmd, &request.Source)
 	cmd.Flags().StringVar(&request.Store, "store", "", "restore only from the store `NAME`")
-	cmd.Flags().BoolVar(&request.Needed, "needed", false, "restore all missing segments that a restart or a media recovery needs")
+	cmd.Flags().BoolVar(&request.Needed, "needed", false, "restore all missing segments that a restart, a media recovery or a backup needs")
 	cmd.Flags().StringVar(&request.For, "for", "", "restore the missing segments that this `RECOVERY` needs: restart or media")
 	cmd.Flags().StringVar(&request.Until, "until", "", "hold the restored segments at most until `TIME`, such as 7d or 2026-06-04T12:00:00+02:00 (default 7d; 12h with --for media while the queue manager runs)")
 	cmd.Flags().StringVar(&request.Document, "document", "", "restore the files of the document `NAME[@VERSION]` (default version: the newest)")
