@@ -6,6 +6,8 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/mqhk/mqhk/core/sim/engine"
@@ -46,17 +48,39 @@ type QueueContent struct {
 }
 
 // Messages returns the content of each local queue that has committed persistent messages,
-// sorted by name. It fails if a queue is damaged.
+// sorted by name. It fails if a queue is damaged. On z/OS, it leaves out shared queues.
 func (e *Estate) Messages(queueManager string) ([]QueueContent, error) {
+	queues, err := e.committedMessages(queueManager)
+	if err != nil {
+		return nil, err
+	}
+	all := []QueueContent{}
+	for _, name := range slices.Sorted(maps.Keys(queues)) {
+		messages := queues[name]
+		sum := sha256.New()
+		for _, msg := range messages {
+			fmt.Fprintf(sum, "%d %d %s", msg.Sequence, len(msg.Body), msg.Body)
+		}
+		if len(messages) > 0 {
+			all = append(all, QueueContent{name, len(messages), hex.EncodeToString(sum.Sum(nil))})
+		}
+	}
+	return all, nil
+}
+
+func (e *Estate) committedMessages(queueManager string) (map[string][]engine.Message, error) {
+	if group := e.Group(queueManager); group != nil {
+		return group.PrivateMessages(queueManager)
+	}
 	_, m, err := e.find(queueManager)
 	if err != nil {
 		return nil, err
 	}
 	eng := m.Engine()
 	if eng == nil {
-		return nil, fmt.Errorf("%s is not a running queue manager on IBM i or Multiplatforms", queueManager)
+		return nil, fmt.Errorf("%s is not a running queue manager", queueManager)
 	}
-	all := []QueueContent{}
+	queues := map[string][]engine.Message{}
 	for _, o := range eng.Objects() {
 		if o.Ref.Kind != engine.Queue {
 			continue
@@ -65,15 +89,9 @@ func (e *Estate) Messages(queueManager string) ([]QueueContent, error) {
 		if err != nil {
 			return nil, err
 		}
-		sum := sha256.New()
-		for _, msg := range messages {
-			fmt.Fprintf(sum, "%d %d %s", msg.Sequence, len(msg.Body), msg.Body)
-		}
-		if len(messages) > 0 {
-			all = append(all, QueueContent{o.Ref.Name, len(messages), hex.EncodeToString(sum.Sum(nil))})
-		}
+		queues[o.Ref.Name] = messages
 	}
-	return all, nil
+	return queues, nil
 }
 
 // connection connects applications to the engine of a queue manager on IBM i or

@@ -5,10 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"os"
+	"path/filepath"
 
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/workload"
 	"github.com/mqhk/mqhk/core/sim/zossim"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // zosFaults lists the faults of z/OS. Each entry is a [FaultKind]: name, arguments,
@@ -47,6 +50,8 @@ func zosFaults() []FaultKind {
 			onZOS("The SMDS volumes of %s are full", (*zossim.Group).FillVolumes)},
 		{"add-volume", structure, "each of these data sets gets another volume with free space",
 			onZOS("Each SMDS of %s has another volume", (*zossim.Group).AddVolume)},
+		{"backup", []string{"DIR"}, "the page sets are copied to a new directory; the backup of an active member is fuzzy", backUpPageSets},
+		{"restore", []string{"DIR", "data"}, "the page sets of the stopped member are replaced with such a backup; the logs stay", restorePageSets},
 		{"copy-page-sets", nil, "takes a fuzzy backup of each page set, as <page set>.COPY",
 			onZOS("The page sets of %s are copied", (*zossim.Group).CopyPageSets)},
 		{"copy-db2", nil, "copies the group's Db2 tables, including CSQ.ADMIN_B_STRBACKUP",
@@ -82,6 +87,28 @@ func onZOS(resultFormat string, inject func(g *zossim.Group, name string) error)
 		}
 		return fmt.Sprintf(resultFormat, name), err
 	}
+}
+
+func backUpPageSets(_ context.Context, target *faultTarget, args []string) (string, error) {
+	name := target.manager.Name()
+	dir := filepath.Clean(args[0])
+	if err := os.MkdirAll(filepath.Dir(dir), 0o700); err != nil {
+		return "", err
+	}
+	if err := os.Mkdir(dir, 0o700); err != nil { // never overwrite a backup
+		return "", err
+	}
+	err := target.estate.Group(name).BackUpPageSets(name, fsys.Dir(dir))
+	return fmt.Sprintf("The page sets of %s are copied to %s", name, dir), err
+}
+
+func restorePageSets(_ context.Context, target *faultTarget, args []string) (string, error) {
+	if args[1] != "data" {
+		return "", fmt.Errorf("%w: only data can be restored, not %q", ErrUsage, args[1])
+	}
+	name := target.manager.Name()
+	err := target.estate.Group(name).RestorePageSets(name, fsys.Dir(args[0]))
+	return fmt.Sprintf("The page sets of %s are restored from %s", name, args[0]), err
 }
 
 // setConnectivity returns a fault that cuts or restores the link to the structure args[0].

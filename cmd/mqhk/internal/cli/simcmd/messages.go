@@ -84,10 +84,11 @@ func (a *app) getCommand() *cobra.Command {
 func (a *app) messagesCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "messages QUEUE-MANAGER",
-		Short: "Count and hash the committed messages on IBM i or Multiplatforms",
+		Short: "Count and hash the committed messages of a queue manager",
 		Long: `Print the number and a checksum of the committed persistent messages on each
 queue. Stop the workload, and compare the output before a failure and after the
-recovery. The command fails if a queue is damaged.`,
+recovery. The command fails if a queue is damaged. On z/OS, it shows only private
+queues.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.updateEstate(cmd.Context(), func(e *sim.Estate) error {
