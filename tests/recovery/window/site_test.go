@@ -1,0 +1,287 @@
+//go:build integration
+
+package window
+
+import (
+	"bytes"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/core/sim"
+	"github.com/mqhk/mqhk/core/sim/workload"
+	"github.com/mqhk/mqhk/internal/shell"
+	"github.com/mqhk/mqhk/tests/internal/harness"
+)
+
+const (
+	day         = 24 * time.Hour
+	target      = "QM1"
+	zosLogSize  = 128 << 10
+	gracePeriod = time.Minute
+)
+
+// A kind of target. Its commands are arguments of "mqhk sim".
+type kind struct {
+	name, platform string
+	members        []string // the queue managers
+	init           []string
+	stop, images   []string
+	start          func(member string) []string
+	strategies     []string
+	clockFaults    []string
+	segmentFiles   string // a pattern in the system's directory; MEMBER stands for the queue manager
+	missingLog     string // the message of a start that lacks log
+}
+
+var allStrategies = []string{"conservative", "fast-startup", "aggressive"}
+
+var kinds = []kind{
+	multiplatforms("manual"),
+	multiplatforms("archive"),
+	{
+		name: "ibmi", platform: "ibmi", members: []string{target},
+		init:         []string{"--threshold", "128KiB"},
+		stop:         []string{"cl", target, "ENDMQM MQMNAME(QM1) OPTION(*IMMED)"},
+		images:       []string{"cl", target, "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(QM1) DSPJRNDTA(*YES)"},
+		start:        func(string) []string { return []string{"cl", target, "STRMQM MQMNAME(QM1)"} },
+		strategies:   allStrategies,
+		clockFaults:  []string{"clock-forward"},
+		segmentFiles: "QSYS.LIB/QMQM1.LIB/*.JRNRCV",
+		missingLog:   "AMQ7432",
+	},
+	zos("zos-alone", target),
+	zos("zos-group", "QM01", "QM02"),
+}
+
+func multiplatforms(management string) kind {
+	return kind{
+		name: "multi-" + management, platform: "multiplatforms", members: []string{target},
+		init:         []string{"--pages", "64", "--primaries", "3", "--secondaries", "60", "--management", management},
+		stop:         []string{"control", "--", "endmqm", "-i", target},
+		images:       []string{"control", "--", "rcdmqimg", "-m", target, "-t", "all", "*"},
+		start:        func(string) []string { return []string{"control", "--", "strmqm", target} },
+		strategies:   []string{"conservative", "fast-startup"},
+		clockFaults:  []string{"clock-forward", "clock-back"},
+		segmentFiles: "var/mqm/log/QM1/active/S*.LOG",
+		missingLog:   "AMQ7017",
+	}
+}
+
+func zos(name string, members ...string) kind {
+	k := kind{
+		name: name, platform: "zos", members: members,
+		init:         []string{"--log-size", fmt.Sprint(zosLogSize>>10, "KiB"), "--active-logs", "3", "--maxarch", "1000"},
+		start:        func(member string) []string { return []string{"mqsc", member, "START QMGR"} },
+		strategies:   allStrategies,
+		segmentFiles: "dasd/MQ.MEMBER.ARC?.*.A[0-9]*",
+		missingLog:   "CSQJ077E",
+	}
+	if k.isGroup() {
+		k.init = append(k.init, "--members", strings.Join(members, ","), "--dsblock", "8KiB", "--smds-primary", "256KiB")
+	}
+	return k
+}
+
+func (k kind) isZOS() bool      { return k.platform == "zos" }
+func (k kind) isGroup() bool    { return len(k.members) > 1 }
+func (k kind) needsStore() bool { return k.name == "multi-archive" }
+
+type policy struct {
+	window        time.Duration
+	setting       string // recovery_window or min_age
+	strategy      string
+	unsaved       string
+	hasStore      bool
+	recordsImages bool
+}
+
+// A site is a target with two hosts, which share all but their state directories.
+type site struct {
+	kind
+	model
+	t      *testing.T
+	rand   *rand.Rand
+	dir    string
+	trace  []string      // what has been done, for the message of a failure
+	period time.Duration // between two runs
+	policy policy
+
+	host, otherHost string
+}
+
+func newSite(t *testing.T, k kind, r *rand.Rand, period time.Duration) *site {
+	s := &site{kind: k, t: t, rand: r, dir: t.TempDir(), period: period, host: "a", otherHost: "b"}
+	if *keepFlag != "" {
+		s.dir = filepath.Join(*keepFlag, t.Name())
+	}
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Log(strings.Join(s.trace, "\n"))
+		}
+	})
+	zone := oneOf(r, "UTC", "America/Chicago", "Asia/Kolkata")
+	block := fmt.Sprintf("queue_manager %q {\nplatform = %q", target, k.platform)
+	if k.isGroup() {
+		block = fmt.Sprintf("sharing_group %q {\nmembers = [%q, %q]", target, k.members[0], k.members[1])
+	}
+	s.configure("target.hcl", block, fmt.Sprintf("zone = %q", zone), `connection "sim" { estate = "../estate" }`, "}")
+	if !k.isZOS() {
+		s.configure("store.hcl", `store "vault" {`, `kind = "directory"`, `path = "../vault"`, `library = "QGPL"`,
+			"same_filesystem = true", fmt.Sprintf("grace_period = %q", oneOf(r, 0, gracePeriod)), "}")
+		s.check(os.Mkdir(s.path("vault"), 0o700))
+	}
+	s.must(s.sim(append([]string{"init", target, "--platform", k.platform, "--zone", zone, "--no-sync"}, k.init...)...))
+	return s
+}
+
+func (s *site) setPolicy(p policy) {
+	s.policy = p
+	plugin := "archive"
+	if s.platform == "ibmi" {
+		plugin = "journal"
+	}
+	lines := []string{
+		`policy "nightly" {`, `mode = "apply"`,
+		fmt.Sprintf(`task %q "logs" {`, plugin),
+		fmt.Sprintf(`targets = ["%s/*"]`, s.platform),
+		fmt.Sprintf(`%s = "%.0fh"`, p.setting, p.window.Hours()),
+		fmt.Sprintf("strategy = %q", p.strategy),
+		fmt.Sprintf("unsaved = %q", p.unsaved),
+	}
+	if p.hasStore {
+		lines = append(lines, `store = "vault"`)
+	}
+	if s.isZOS() {
+		lines = append(lines, `allow = ["delete-archive-logs", "migrate-archive-logs"]`)
+	} else {
+		lines = append(lines, fmt.Sprintf("config { record_images = %t }", p.recordsImages))
+	}
+	s.configure("policy.hcl", append(lines, "}", "}")...)
+}
+
+// startWorkload starts applications that put the given number of messages in each period, and begin
+// the given number of long units of work. The bundled workloads would take far more time.
+func (s *site) startWorkload(messages, longUnits float64) {
+	periodsPerDay := float64(day / s.period)
+	halfPeriod := workload.Duration(s.period / 2)
+	profile := workload.Profile{
+		Name:     "window",
+		Messages: workload.Messages{Persistent: messages * periodsPerDay},
+		Hours:    slices.Repeat([]float64{1}, 24),
+		Weekend:  1,
+		Sizes:    workload.Distribution{Min: 2000, Typical: 5000, Max: 9000},
+		UnitSize: workload.Distribution{Min: 1, Typical: 1, Max: 3},
+		Backouts: 0.05,
+		Queues: []workload.Queue{
+			{Name: "ORDERS", Share: 10, MeanWait: workload.Duration(time.Minute)},
+			{Name: "REPORTS", Share: 1, MeanWait: halfPeriod, MinDepth: 3},
+		},
+		Long: workload.LongUnits{PerDay: longUnits * periodsPerDay, MeanDuration: halfPeriod, InDoubt: 0.5, MeanInDoubt: halfPeriod},
+	}
+	s.note("# a workload with %v messages and %v long units of work in %s", messages, longUnits, s.period)
+	e, err := sim.Open(s.t.Context(), s.path("estate"))
+	s.check(err)
+	for _, member := range s.members {
+		s.check(e.SetWorkload(member, profile, s.rand.Uint64()))
+	}
+	s.check(e.Close(s.t.Context()))
+}
+
+func (s *site) advance(d time.Duration) {
+	s.must(s.sim("advance", fmt.Sprintf("%.0fm", max(d.Minutes(), 1))))
+}
+
+// backUp is the site's backup job. On z/OS, its backups are fuzzy.
+func (s *site) backUp() {
+	if !s.isZOS() {
+		s.must(s.sim(s.stop...))
+	}
+	started := s.now()
+	dir := filepath.Join(s.dir, "backups", started.Format("0102-150405"))
+	s.must(s.sim("fault", target, "backup", dir))
+	s.backups = append(s.backups, backup{dir, started})
+	if !s.isZOS() {
+		s.restart()
+	}
+}
+
+// restart follows docs/will-not-start.md, because the strategy may have archived the restart's log.
+func (s *site) restart() {
+	if s.startMembers() != nil {
+		s.must(s.mqhk("archive", "restore", target, "--for", "restart", "--until", "1h"))
+		s.check(s.startMembers())
+	}
+}
+
+func (s *site) startMembers() error {
+	for _, member := range s.members {
+		if _, err := s.sim(s.start(member)...); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *site) inspect(read func(*sim.Estate)) {
+	e, err := sim.OpenReadOnly(s.t.Context(), s.path("estate"))
+	s.check(err)
+	read(e)
+	s.check(e.Close(s.t.Context()))
+}
+
+func (s *site) now() (now time.Time) {
+	s.inspect(func(e *sim.Estate) { now = e.Now().UTC() })
+	return now
+}
+
+func (s *site) path(name string) string { return filepath.Join(s.dir, "site", name) }
+
+func (s *site) configure(file string, lines ...string) {
+	s.note(`printf '%s\n' >mqhk.d/%s`, strings.Join(lines, `\n`), file)
+	harness.WriteFile(s.t, s.path("mqhk.d/"+file), strings.Join(lines, "\n")+"\n")
+}
+
+func (s *site) sim(args ...string) (string, error) {
+	return s.execute(append([]string{"sim", "--estate", s.path("estate")}, args...))
+}
+
+func (s *site) mqhk(args ...string) (string, error) {
+	return s.execute(append([]string{"--config", s.path("mqhk.d"), "--state", s.path(s.host)}, args...))
+}
+
+func (s *site) execute(args []string) (string, error) {
+	line, _ := shell.Line(args...) // all arguments are printable
+	line = strings.ReplaceAll(line, s.path("")+string(filepath.Separator), "")
+	s.note("mqhk %s", line)
+	var stdout, stderr bytes.Buffer
+	if status := harness.Execute(args, &stdout, &stderr); status != 0 {
+		return stdout.String(), fmt.Errorf("mqhk %s: exit %d: %s%.2000s", line, status, &stderr, &stdout)
+	}
+	return stdout.String(), nil
+}
+
+func (s *site) note(format string, args ...any) {
+	s.trace = append(s.trace, fmt.Sprintf(format, args...))
+}
+
+func (s *site) must(output string, err error) string {
+	s.t.Helper()
+	s.check(err)
+	return output
+}
+
+func (s *site) check(err error) {
+	s.t.Helper()
+	if err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+// oneOf draws one of the values. Repeat a value to make it more likely.
+func oneOf[T any](r *rand.Rand, values ...T) T { return values[r.IntN(len(values))] }
