@@ -93,7 +93,9 @@ func (r *runner) checkMarks(ctx context.Context, j job, snap snapshot.Snapshot, 
 	} else if err := r.Env().UnmarkAll(ctx, marked); err != nil {
 		f.Message += "; correct this before " + deadline + ": " + err.Error()
 	} else {
-		f.Severity--
+		if f.Severity > finding.Info {
+			f.Severity--
+		}
 		f.Message += "; this run removed the marks"
 	}
 	return []finding.Finding{f}
