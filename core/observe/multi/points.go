@@ -102,7 +102,7 @@ func (r *logReader) addRequired(kind recovery.RangeKind, offset int, origin, sou
 }
 
 // addPointRanges adds the ranges that the recovery points require. If a recovery point is
-// unknown, the position at which an earlier run last saw it is used instead. Recovery
+// unknown, the furthest position at which a run saw it is used instead. Recovery
 // points only move forward, so that range covers all that a recovery can read. This never
 // permits a deletion, because an unknown recovery point is a critical finding.
 func (r *logReader) addPointRanges() {
@@ -110,8 +110,8 @@ func (r *logReader) addPointRanges() {
 	for _, p := range r.points() {
 		if p.known {
 			r.addRequired(p.kind, r.offsetOf(p.number), p.origin, p.source, p.fromErrorLog)
-		} else if past, number, ok := r.lastSeen(p.kind); ok && !historyInvalid {
-			r.addRequired(p.kind, r.offsetOf(number), recovery.OriginHistory, "seen "+past.At.Format(time.RFC3339), false)
+		} else if past, offset, ok := r.furthestSeen(p.kind); ok && !historyInvalid {
+			r.addRequired(p.kind, offset, recovery.OriginHistory, "seen "+past.At.Format(time.RFC3339), false)
 		}
 	}
 }
@@ -137,8 +137,8 @@ func (r *logReader) historyIsAhead() bool {
 	}
 	found := false
 	for _, p := range r.points() {
-		past, number, ok := r.lastSeen(p.kind)
-		if ok && !p.known && mq.ExtentDistance(newest, number) > 0 {
+		past, offset, ok := r.furthestSeen(p.kind)
+		if ok && !p.known && offset > 0 {
 			r.AddFinding(finding.RecoveryPointWentBack, "an earlier run saw the %s recovery point in %s at %s, ahead of every extent on the system (the "+
 				"newest is %s): the log was reverted to an older state, and the extents it needs are unknown", p.kind, past.Segment, past.At.Format(time.RFC3339), mq.ExtentName(newest))
 			found = true
