@@ -172,19 +172,14 @@ func (d *decider) checkWindow() {
 }
 
 // brokenPromise returns the newest promised point in the window whose log is incomplete. The last
-// point before the window counts only if a run followed as usual. During a longer gap, a host
-// with another ledger may have seen newer points, and rightly deleted that log.
+// point before the window does not count: a host with another ledger may have seen newer points,
+// and rightly deleted that log.
 func (d *decider) brokenPromise() (BackupPoint, bool) {
 	begin := d.Backups.Now.Add(-d.rule.Window())
 	start, _ := d.Backups.windowStart(d.rule.Window())
 	points := d.Backups.Past[start:]
-	for i, p := range slices.Backward(points[:d.firstUsablePoint(points)]) {
-		next := d.Backups.Now
-		if i+1 < len(points) {
-			next = points[i+1].At
-		}
-		isInWindow := p.At.After(begin) || next.After(begin) && next.Sub(p.At) <= maxUsualGap
-		if p.Promised && isInWindow {
+	for _, p := range slices.Backward(points[:d.firstUsablePoint(points)]) {
+		if p.Promised && p.At.After(begin) {
 			return p, true
 		}
 	}
