@@ -98,6 +98,9 @@ func (l *Ledger) HistoryResponse(ctx context.Context, q mq.Query, sidecar Sideca
 		recorded, err = l.history(ctx, q)
 	}
 	history := append(sidecar.history(), recorded...)
+	if !sidecar.ReleasedBefore.IsZero() {
+		history = append(history, agentstate.Observation{At: sidecar.ReleasedBefore.UTC(), Kind: agentstate.ReleasedKind})
+	}
 	if !now.IsZero() {
 		history = append(history, agentstate.Observation{At: now.UTC(), Kind: agentstate.ClockKind})
 	}

@@ -29,6 +29,9 @@ type Sidecar struct {
 	// a standby's ledger has only old ones.
 	Points   map[string]string `json:"points,omitempty"`
 	PointsAt time.Time         `json:"points_at,omitzero"`
+	// ReleasedBefore tells the other ledgers that the log of older backups is not lost, but has
+	// left the recovery window. It permits no deletion.
+	ReleasedBefore time.Time `json:"released_before,omitzero"`
 	// Runs lists the latest runs that archived from this log, oldest first. They tell a
 	// failover partner's copies from a clone's.
 	Runs  []string `json:"runs,omitempty"`

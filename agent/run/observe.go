@@ -137,6 +137,9 @@ func (r *runner) writeSidecar(ctx context.Context, j job, rec record.Target, sna
 		observation := ledger.NewObservation(snap.Inventories[0])
 		observation.Lineage = snap.Lineage
 		s.Observe(observation)
+		if released := snap.Inventories[0].Backups.ReleasedBy(LongestWindow(j.constraints)); !released.IsZero() {
+			s.ReleasedBefore = released.UTC()
+		}
 		if archives && s.Lineage != "" && !slices.Contains(s.Runs, r.ID) {
 			s.Runs = append(s.Runs, r.ID)
 		}

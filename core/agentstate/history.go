@@ -19,6 +19,7 @@ const (
 	BackupPointKind   = "backup-point"   // a [recovery.BackupPoint]; on z/OS, Segment is the member
 	PromisedPointKind = "promised-point" // one that is promised
 	ClockKind         = "clock"          // At is the agent's present time
+	ReleasedKind      = "released"       // At is [recovery.BackupHistory.ReleasedBefore]
 	// UnneededKind is from versions before 0.3.0: a run saw that no recovery needed the segment.
 	UnneededKind = "unneeded"
 )
@@ -42,6 +43,8 @@ func (o Observation) AddTo(h *recovery.BackupHistory) {
 		Library: o.Library, Segment: o.Segment, Position: o.Position, Lineage: o.Lineage,
 	}
 	switch o.Kind {
+	case ReleasedKind:
+		h.ReleasedBefore = o.At
 	case ClockKind:
 		h.Now = o.At
 	case BackupPointKind, PromisedPointKind:

@@ -33,6 +33,8 @@ type BackupHistory struct {
 	HasPresent bool
 	// Longest is the longest recovery window of any task on the target.
 	Longest time.Duration
+	// ReleasedBefore is the time of the newest point from which any host has kept a window.
+	ReleasedBefore time.Time
 	// IsDormant is set for a stopped member of a group, which may stay so for years.
 	IsDormant bool
 }
@@ -76,6 +78,16 @@ func (h BackupHistory) windowStart(window time.Duration) (int, bool) {
 		}
 	}
 	return 0, false
+}
+
+// ReleasedBy returns the value of ReleasedBefore once this host has deleted under a window.
+func (h BackupHistory) ReleasedBy(window time.Duration) time.Time {
+	start, known := h.windowStart(window)
+	isWrong := h.ReleasedBefore.After(h.Now)
+	if window > 0 && known && (isWrong || h.Past[start].At.After(h.ReleasedBefore)) {
+		return h.Past[start].At
+	}
+	return h.ReleasedBefore
 }
 
 // keptFrom returns the position from which a window keeps the log. That is all of it while it is

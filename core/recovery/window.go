@@ -150,8 +150,8 @@ func (d *decider) checkWindow() {
 		return
 	}
 
-	point, isBroken := d.brokenPromise()
 	gap := d.lastGap()
+	point, isBroken := d.brokenPromise(gap)
 	if !isBroken || gap >= d.firstNeeded { // checkNeededReadable has reported that gap
 		return
 	}
@@ -171,17 +171,27 @@ func (d *decider) checkWindow() {
 	d.findings = append(d.findings, f)
 }
 
-// brokenPromise returns the newest promised point in the window whose log is incomplete. The last
-// point before the window does not count: a host with another ledger may have seen newer points,
-// and rightly deleted that log.
-func (d *decider) brokenPromise() (BackupPoint, bool) {
-	begin := d.Backups.Now.Add(-d.rule.Window())
-	start, _ := d.Backups.windowStart(d.rule.Window())
-	points := d.Backups.Past[start:]
-	for _, p := range slices.Backward(points[:d.firstUsablePoint(points)]) {
-		if p.Promised && p.At.After(begin) {
+// brokenPromise returns the newest promised point in the window whose log is incomplete. gap is
+// the result of lastGap.
+func (d *decider) brokenPromise(gap int) (BackupPoint, bool) {
+	history := d.Backups
+	begin := history.Now.Add(-d.rule.Window())
+	points := history.all()
+	for i, p := range slices.Backward(points[:d.firstUsablePoint(points)]) {
+		if !p.Promised {
+			continue
+		}
+		if p.At.After(begin) {
 			return p, true
 		}
+		if i+1 == len(points) || !points[i+1].At.After(begin) {
+			continue
+		}
+		// This is the last point before the window. A host with another ledger may have a later
+		// one, and have deleted log rightly. z/OS has no file in which it could say so.
+		mayHaveLaterPoint := history.ReleasedBefore.After(p.At) || d.SegmentKind == LogDataSets
+		isKeptByAll := gap >= 0 && d.Segments[gap].To >= points[i+1].KeepFrom
+		return p, isKeptByAll || !mayHaveLaterPoint
 	}
 	return BackupPoint{}, false
 }

@@ -264,8 +264,24 @@ func (r *restorer) selectSegments(ctx context.Context) (snapshot.Snapshot, []sto
 			results = append(results, Result{Segment: s.ID, State: sdk.Failed, Evidence: defect + "; " + advice, Cause: s.State.String() + "; " + advice})
 		}
 	}
+	if id, ok := firstPromised(snap); ok && storeErr != nil && r.For == recovery.RangeUnknown {
+		if _, isPresent := snap.Segment(id); !isPresent && !snap.HasCopy(id) {
+			results = append(results, Result{Segment: id, State: sdk.Failed, Evidence: "inside the recovery window but not on the system; " + storeErr.Error()})
+		}
+	}
 	wanted, skipped := r.withWindow(ctx, snap, restorable, union(restorable, wanted, required))
 	return snap, wanted, append(results, skipped...), nil
+}
+
+// firstPromised returns the oldest segment of the backups that were last reported as usable.
+func firstPromised(snap snapshot.Snapshot) (recovery.SegmentID, bool) {
+	inv := snap.Inventories[0]
+	for _, p := range inv.Backups.Past {
+		if p.Promised {
+			return recovery.SegmentID{QueueManager: inv.QueueManager, Library: p.Library, Name: p.Segment}, true
+		}
+	}
+	return recovery.SegmentID{}, false
 }
 
 // withWindow adds the log of the recovery window to the wanted segments, if that fits. Only an
