@@ -50,7 +50,7 @@ func drawPlan(t *rapid.T) sdk.Plan {
 			case 13:
 				s.State, s.Pin = recovery.Saved, "pinned"
 			case 14:
-				s.UnneededSince = time.Unix(1e9, 1).UTC()
+				s.UnneededSince = time.Unix(1e9, 1).UTC() //nolint:staticcheck // older plugins still send it
 			case 15:
 				v.Kind = recovery.Keep
 			case 16:
