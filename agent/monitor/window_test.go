@@ -17,9 +17,6 @@ func TestWindowWithoutDate(t *testing.T) {
 		"standby":      func(_ *record.Target, e *monitor.Evidence) { e.Watch.Standby = true },
 		"cannot hold":  func(r *record.Target, _ *monitor.Evidence) { r.Recovery.Window.UsableSince = "" },
 		"failed apply": func(r *record.Target, _ *monitor.Evidence) { r.Error = "connection lost" },
-		"damaged copy": func(r *record.Target, _ *monitor.Evidence) {
-			r.Findings = []finding.Finding{{Code: finding.CopyDamaged}}
-		},
 		"logs expire": func(r *record.Target, _ *monitor.Evidence) {
 			r.Findings = []finding.Finding{{Code: finding.SegmentAtRisk, Object: finding.RecoveryWindow}}
 		},

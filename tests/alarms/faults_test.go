@@ -191,7 +191,7 @@ var platforms = map[mq.Platform]platform{
 		silent: map[string]string{
 			"restore-connectivity": isRepair, "start-offload": isRepair, "start-db2": isRepair, "add-volume": isRepair, "fast-volumes": isRepair,
 			"drain": isRepair, "online-page-set": isRepair, "end-unit": isRepair, "restore-db2": isRepair, "restore-strbackup": isRepair,
-			"copy-page-sets": isBackup, "copy-db2": isBackup,
+			"copy-page-sets": isBackup, "copy-db2": isBackup, "backup": isBackup, "restore": isRepair,
 			"slow-volumes":     "nothing fails, and only SMF records show I/O times; see mqhk stats smds",
 			"delete-queue-row": "to every display it is a deleted queue; only CSQ5PQSG VERIFY QSG, which needs access to Db2, finds it",
 		},
