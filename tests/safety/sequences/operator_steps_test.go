@@ -31,6 +31,7 @@ type operator struct {
 
 	agentUsed    bool
 	storeDamaged bool // copies may be out of reach, even with the right configuration
+	windowLost   bool // the store was wiped, so min_age would rightly report lost log for a year
 
 	wasAggressive bool // the strategy has been aggressive at some step
 }
@@ -182,8 +183,8 @@ func (o *operator) setStrict(variant string) {
 	}
 	switch rule {
 	case "age":
-		strict.keepsForAYear = o.kind.hasStore()
-		if !strict.keepsForAYear { // on z/OS, min_age causes a warning
+		strict.keepsForAYear = o.kind.hasStore() && !o.windowLost
+		if !strict.keepsForAYear { // on z/OS, MAXARCH is too small for a year
 			strict.keepNewest = 1000
 		}
 	case "newest":
@@ -340,6 +341,11 @@ func (o *operator) repair(string) {
 	clear(o.damage)
 	o.nightly.exclude = ""
 	o.storePath = "vault"
+	o.windowLost = o.windowLost || o.storeDamaged
+	if o.windowLost && o.strict != nil && o.strict.keepsForAYear {
+		o.strict.keepsForAYear = false
+		o.strict.keepNewest = 1000
+	}
 	o.writeConfiguration()
 	for _, t := range o.targets {
 		if t.limited {
