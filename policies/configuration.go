@@ -143,7 +143,8 @@ func (c *Configuration) fromFile(path string) ([]Policy, error) {
 	if len(policies)+len(diags) == 0 {
 		diags.add(Position{File: path}, "no policy in this file", "%s", `write policy "name" { ... }`)
 	}
-	for _, p := range policies {
+	for i, p := range policies {
+		policies[i].External = true
 		diags = append(diags, c.checkBase(p)...)
 		diags = append(diags, c.checkStoreReferences(p)...)
 		c.markExternalStores(p.Tasks)

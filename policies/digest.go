@@ -79,6 +79,16 @@ func Digest(p Policy) string {
 	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q", p.byTask()))) // fmt sorts maps
 }
 
+// SettingsDigest is equal for two tasks that plan the same on a target, whatever their names,
+// policies, modes and schedules.
+func SettingsDigest(t Task) string {
+	t.Targets = nil
+	t.Exclude = nil
+	t.Schedule = nil
+	t.mode = ""
+	return fmt.Sprintf("%.8x", sha256.Sum256(fmt.Appendf(nil, "%s %q", t.Plugin, Policy{}.properties(t))))
+}
+
 // Diff returns the differences in meaning between two policies, one line for each setting
 // and recovery guarantee, for example:
 //

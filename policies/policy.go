@@ -20,6 +20,7 @@ type Policy struct {
 	Tasks       []Task      // in file order; there is at least one
 	StoreTasks  []StoreTask // scheduled verification and pruning of the stores
 	Bundled     bool        // built into mqhk
+	External    bool        // from a file that was named, and is not part of the configuration
 	// Extends names the bundled policy from which the tasks were copied, if any. The
 	// other fields hold the effective settings.
 	Extends string

@@ -1,23 +1,36 @@
 package ledger
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
+
+	"github.com/mqhk/mqhk/core/finding"
 )
 
-// Alarm records that an "mqhk archive" command failed, for example because it found a
-// damaged copy, or that a notification was not delivered.
-// The alarm stays active until the operation succeeds.
+// The archive commands that raise an [Alarm].
+const (
+	VerifyCommand  = "archive verify"
+	PruneCommand   = "archive prune"
+	RestoreCommand = "archive restore"
+)
+
+// Alarm is the finding of an operation outside a run, such as a verification that found a
+// damaged copy, or a notification that was not delivered. Package monitor decides when it ends.
 type Alarm struct {
-	ID      int64     `json:"-"`
-	At      time.Time `json:"-"`               // set by the ledger
-	Command string    `json:"command"`         // such as "archive verify"
-	Target  string    `json:"target"`          // empty: not limited to one target
-	Task    string    `json:"task,omitempty"`  // set only by 0.1.0, for what is now a failed watch
-	Store   string    `json:"store,omitempty"` // empty: not limited to one store
-	Error   string    `json:"error"`
+	ID      int64        `json:"-"`
+	At      time.Time    `json:"-"`                 // set by the ledger
+	Command string       `json:"command"`           // without arguments, such as "archive verify"
+	Code    finding.Code `json:"code,omitempty"`    // task-failed by default
+	Object  string       `json:"object,omitempty"`  // Command by default
+	Target  string       `json:"target"`            // empty: not limited to one target
+	Task    string       `json:"task,omitempty"`    // set only by 0.1.0, for what is now a failed watch
+	Store   string       `json:"store,omitempty"`   // empty: not limited to one store
+	Segment string       `json:"segment,omitempty"` // the first that could not be restored
+	Error   string       `json:"error"`
 }
 
 // Alarms returns the alarms that have not been cleared, oldest first.
@@ -38,6 +51,13 @@ func activeAlarms(ctx context.Context, q querier) ([]Alarm, error) {
 	return readBodies(ctx, q, "", activeAlarmSQL, func(a *Alarm, r row) {
 		a.ID = r.Seq
 		a.At = r.timestamp()
+		for _, command := range []string{PruneCommand, RestoreCommand} {
+			if strings.HasPrefix(a.Command, command) { // up to 0.2.0, its arguments follow
+				a.Command = command
+			}
+		}
+		a.Code = cmp.Or(a.Code, finding.TaskFailed)
+		a.Object = cmp.Or(a.Object, a.Command)
 	})
 }
 

@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/mqhk/mqhk/agent/ledger/internal/sqlite"
 	"github.com/mqhk/mqhk/agent/record"
@@ -21,18 +22,26 @@ func (l *Ledger) LastSeq(ctx context.Context) (int64, error) {
 }
 
 // LatestRuns returns, in ascending order, the sequence numbers of the runs that determine the
-// state of the tasks. For each task on each target, these are the last runs in each mode and
-// with each outcome that succeeded, that did not succeed, and that could not observe the
-// target. They never expire.
+// state of the tasks. For each task on each target, these are the last runs of each
+// [record.Record.Kind]. They never expire.
 func (l *Ledger) LatestRuns(ctx context.Context) ([]int64, error) {
 	return l.querySeqs(ctx, "SELECT DISTINCT finish_seq FROM latest_run ORDER BY 1")
 }
 
 func (w *writeTx) recordLatest(rec record.Record, r runRow, targets []targetRow) error {
 	for i, t := range targets {
-		state := fmt.Sprintf("%s %s dry_run=%t succeeded=%t observed=%t", r.mode, r.outcome, rec.IsDryRun(rec.Targets[i]), t.succeeded, t.observed != 0)
+		state := rec.Kind(rec.Targets[i])
 		_, err := w.exec(`INSERT INTO latest_run (target, policy, task, state, finish_seq) VALUES (?, ?, ?, ?, ?)
 			ON CONFLICT (target, policy, task, state) DO UPDATE SET finish_seq = excluded.finish_seq`, t.target, t.policy, t.task, state, r.finishSeq)
+		if err != nil {
+			return err
+		}
+		if !strings.Contains(state, record.PartialKind) {
+			continue
+		}
+		const partial = " FROM latest_run WHERE target = ?1 AND policy = ?2 AND task = ?3 AND state LIKE ?4"
+		_, err = w.exec("DELETE"+partial+" AND finish_seq <= (SELECT finish_seq"+partial+" ORDER BY finish_seq DESC LIMIT 1 OFFSET ?5)",
+			t.target, t.policy, t.task, "%"+record.PartialKind+"%", record.MaxPartialKinds)
 		if err != nil {
 			return err
 		}

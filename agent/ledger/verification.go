@@ -2,6 +2,8 @@ package ledger
 
 import (
 	"context"
+	"database/sql"
+	"encoding/json"
 	"fmt"
 	"time"
 )
@@ -9,6 +11,7 @@ import (
 // Verification records that all copies and documents of a queue manager in a store were read.
 // Their manifests do not show it, because a verification leaves intact copies untouched.
 type Verification struct {
+	Seq    int64     `json:"-"`           // its row in the audit log; set by [Ledger.VerificationsAfter]
 	At     time.Time `json:"at,omitzero"` // set by the ledger
 	Store  string    `json:"store"`
 	Target string    `json:"target"`
@@ -44,4 +47,26 @@ func (l *Ledger) LastVerification(ctx context.Context, store, target string) (*V
 		}
 	}
 	return last, nil
+}
+
+// VerificationsAfter returns the verifications after row seq, oldest first.
+func (l *Ledger) VerificationsAfter(ctx context.Context, seq int64) ([]Verification, error) {
+	kind := "kind"
+	if seq > 0 {
+		kind += " || ''" // see RunsBetween
+	}
+	scan := func(rows *sql.Rows) (Verification, error) {
+		r, err := scanRow(rows)
+		if err != nil {
+			return Verification{}, err
+		}
+		v := Verification{Seq: r.Seq}
+		err = json.Unmarshal(r.Body, &v)
+		return v, err
+	}
+	list, err := queryAll(ctx, l.db, scan, "SELECT "+rowColumns+" FROM audit_log WHERE seq > ? AND "+kind+" = '"+kindVerify+"' ORDER BY seq", seq)
+	if err != nil {
+		return nil, fmt.Errorf("reading the verifications: %w", err)
+	}
+	return list, nil
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/humanize"
@@ -132,15 +133,17 @@ func (p proof) withRemedy(remedy string) proof {
 // Assessment is the result of [Assess].
 type Assessment struct {
 	Verdicts       []Verdict
-	Findings       []finding.Finding // in addition to those of the tasks
+	Findings       []finding.Finding // about missing evidence
 	Recoverability Recoverability
 }
 
-// Assess judges each promise. reported are the current findings of the target's tasks, without
-// those that [Evidence.Supersedes].
-func Assess(e Evidence, reported []finding.Finding) Assessment {
-	a := Assessment{Findings: e.watchFindings()}
-	known := slices.Concat(a.Findings, reported)
+// Assess judges each promise. known are the open findings of the target.
+func Assess(e Evidence, known []finding.Finding) Assessment {
+	var a Assessment
+	for _, t := range e.Tasks {
+		a.Recoverability = max(a.Recoverability, t.Recoverability)
+	}
+	isRestoreInDoubt := a.Recoverability == RecoverableAfterRestore && slices.ContainsFunc(known, IsStoreFailure)
 	gaps := map[Promise]proof{}
 	for _, promise := range promises {
 		p := promise.prove(e)
@@ -152,6 +155,9 @@ func Assess(e Evidence, reported []finding.Finding) Assessment {
 		case p.gap != "":
 			verdict.State = Unproved
 			gaps[promise.name] = p
+		case promise.name == IsRecoverable && isRestoreInDoubt:
+			verdict.State = Unproved
+			verdict.Reason = "an operation on a store has failed"
 		case p.at.IsZero():
 			verdict.State = NotApplicable
 		}
@@ -161,23 +167,28 @@ func Assess(e Evidence, reported []finding.Finding) Assessment {
 		a.Verdicts = append(a.Verdicts, verdict)
 	}
 
-	for _, t := range e.Tasks {
-		a.Recoverability = max(a.Recoverability, t.Recoverability)
-	}
 	// Findings count by the same rule as in the report of a run, so that the two agree.
-	if e.recoverable().gap != "" || slices.ContainsFunc(known, preventsRecovery) {
+	if e.recoverable().gap != "" || isRestoreInDoubt || slices.ContainsFunc(known, preventsRecovery) {
 		a.Recoverability = max(a.Recoverability, RecoverabilityUnknown)
 	}
 	if !slices.ContainsFunc(known, explainsGaps) {
-		a.Findings = append(a.Findings, gapFindings(gaps)...)
+		a.Findings = gapFindings(gaps)
 	}
 	return a
+}
+
+// IsStoreFailure reports whether f says that copies may be impossible to restore.
+func IsStoreFailure(f finding.Finding) bool {
+	if f.Code == finding.TaskFailed {
+		return f.Object == ledger.VerifyCommand || f.Object == ledger.RestoreCommand || f.Object == ledger.PruneCommand
+	}
+	return f.Severity == finding.Critical && (f.Code == finding.StoreUnreadable || f.Code == finding.CopyDamaged)
 }
 
 // explainsGaps reports whether f is a cause of missing evidence. One cause is one problem, so
 // the gaps are then not reported as well.
 func explainsGaps(f finding.Finding) bool {
-	return f.Severity == finding.Critical && (f.BlocksDeletion || f.Code == finding.TaskFailed || f.Code == finding.RunOverdue)
+	return f.Severity == finding.Critical && (f.BlocksDeletion || f.Code == finding.TaskFailed || f.Code == finding.RunOverdue || IsStoreFailure(f))
 }
 
 // gapFindings returns one warning for each reason. If the target is not watched, that is the
@@ -207,25 +218,6 @@ func gapFindings(gaps map[Promise]proof) []finding.Finding {
 		findings = append(findings, f)
 	}
 	return findings
-}
-
-// Supersedes reports whether the watch has looked for the problem that a task has reported.
-// A watch follows every run, so its result is the newer one.
-func (e Evidence) Supersedes(f finding.Finding) bool {
-	w := e.Watch
-	if slices.ContainsFunc(e.watchFindings(), func(own finding.Finding) bool { return own.Subject() == f.Subject() }) {
-		return true
-	}
-	if w.Failures > 0 {
-		return false
-	}
-	if f.Code == finding.DiskFilling && f.Object == finding.DataDisk {
-		return w.DataDiskPercent > 0
-	}
-	if f.Code == finding.DiskFilling {
-		return w.Disk != "" && f.Object == w.Disk && w.SpaceError == ""
-	}
-	return slices.Contains(w.Checked, f.Subject())
 }
 
 const (

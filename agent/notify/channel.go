@@ -161,22 +161,9 @@ func (c *channel) check(ctx context.Context, config policies.Channel, isLast boo
 
 // compare returns the events to send, and the changes to record once they are delivered.
 func (c *channel) compare(config policies.Channel, status fleet.Status, isStopping bool) (events []Event, changes entries) {
-	// An agent reports only on its own targets and schedules, because others that share the
-	// ledger may know more about the rest. A task that did not complete resolves nothing.
-	// Nor does stopping resolve the agent's own problems, such as an invalid configuration.
 	findings := slices.Clone(status.Findings)
-	complete := map[[2]string]bool{{}: !isStopping}
 	for _, t := range status.Targets {
-		if t.OtherHost {
-			continue
-		}
 		findings = append(findings, fleet.Ungroup(t.Findings...)...)
-		complete[[2]string{t.Name}] = true
-		for _, task := range t.Tasks {
-			if task.Mode != "" {
-				complete[[2]string{t.Name, task.Name}] = task.LastRun != nil && task.LastRun.Complete
-			}
-		}
 	}
 	lowest := finding.Critical
 	ended := " is no longer critical."
@@ -189,13 +176,12 @@ func (c *channel) compare(config policies.Channel, status fleet.Status, isStoppi
 	current := map[ledger.NotifiedKey]bool{summaryKey: true, configurationKey: true}
 	var wanted []fleet.Finding
 	for _, f := range findings {
-		_, isOwn := complete[[2]string{f.Target, f.Task}]
-		if !isOwn || f.Severity < lowest || f.Object == AlarmName(c.name) {
+		if f.Severity < lowest || f.Object == AlarmName(c.name) {
 			continue
 		}
 		current[problemKey(keyOf(f))] = true
 		isRetrying := f.Code == finding.TaskFailed && c.daemon.IsRetrying(f.Target, f.Task)
-		if !isRetrying && slices.Contains(config.On, policies.Event(f.Severity.String())) {
+		if status.Covers(f.Target, f.Task) && !isRetrying && slices.Contains(config.On, policies.Event(f.Severity.String())) {
 			wanted = append(wanted, f)
 		}
 	}
@@ -206,7 +192,8 @@ func (c *channel) compare(config policies.Channel, status fleet.Status, isStoppi
 		if old == nil || current[problemKey(key)] || status.Err != nil || status.Time.Before(old.At) {
 			continue
 		}
-		if !complete[[2]string{key.Target, key.Task}] && (key.Target == "" || !status.IsRetired(key.Target)) {
+		// Stopping does not resolve the agent's own problems, such as an invalid configuration.
+		if !status.Covers(key.Target, key.Task) || key.Target == "" && isStopping {
 			continue
 		}
 		changes[key] = nil

@@ -259,24 +259,25 @@ func guaranteeViolation(guarantee record.Guarantee, found record.Readiness) stri
 	return ""
 }
 
-// reassess plans again after commands that no later round has followed, so that the findings show
-// their effect. It ignores the new actions. There are two such cases:
-//   - A task that has not observed the log had a critical finding, such as a structure without a
-//     backup, and all its commands have succeeded. The finding may be resolved.
-//   - A saved plan has only one round. Its media images may have filled the disk.
+// reassess plans again after actions that no later round has followed, so that the findings show
+// the state that the apply leaves behind. It ignores the new actions. A healthy target is spared
+// the queries, unless a saved plan has recorded media images, which may have filled the disk.
 func (t *lockedTask) reassess(ctx context.Context, j job, rec record.Target) record.Target {
 	r := t.runner
-	isDone := func(a record.Action) bool { return a.Outcome == sdk.Done }
-	notDone := func(a record.Action) bool { return !isDone(a) }
-	wasSent := func(a record.Action) bool { return a.Kind == sdk.KindCommand && isDone(a) }
-	mayBeResolved := j.traits().ReadsLogOnDemand && rec.NoLog && hasCriticalFinding(rec) &&
-		len(rec.Actions) > 0 && !slices.ContainsFunc(rec.Actions, notDone)
+	isChange := func(a record.Action) bool { return a.Outcome == sdk.Done && a.Kind != sdk.KindAlert }
+	wasSent := func(a record.Action) bool { return a.Outcome == sdk.Done && a.Kind == sdk.KindCommand }
+	mayEnd := func(f finding.Finding) bool {
+		return f.Severity > finding.Info && !f.NeedsApply() && !isLogDiskFilling(f)
+	} // the disk is measured anyway
+	mayBeBetter := slices.ContainsFunc(rec.Findings, mayEnd) && slices.ContainsFunc(rec.Actions, isChange)
 	mayBeWorse := j.saved != nil && j.hasLogDisk() && slices.ContainsFunc(rec.Actions, wasSent)
-	if !mayBeResolved && !mayBeWorse {
+	if !mayBeBetter && !mayBeWorse {
 		return rec
 	}
 	j.saved = nil
-	j.request = nextRequest(j.request, rec)
+	if slices.ContainsFunc(rec.Actions, wasSent) {
+		j.request = nextRequest(j.request, rec)
+	}
 	proposed, err := r.propose(ctx, j, t.shared)
 	if err != nil {
 		r.Log.Warn("cannot observe the result of the actions", "target", j.target.Name, "task", j.name(), "err", err)
@@ -284,45 +285,35 @@ func (t *lockedTask) reassess(ctx context.Context, j job, rec record.Target) rec
 	}
 	checked := guard.Check(j.guarded(), proposed.Proposal, t.shared.removed)
 	later := r.roundRecord(ctx, j, proposed, checked)
-	if mayBeResolved {
-		return withResolvedFindings(rec, later)
+	if mayBeWorse {
+		rec.Findings = mergeRounds(rec, later).Findings
+		return rec
 	}
-	rec.Findings = mergeRounds(rec, later).Findings
-	return rec
-}
 
-// withResolvedFindings returns rec with the objects and findings of a later plan. An earlier
-// finding whose code no longer occurs is kept and marked as resolved, unless it is only
-// informational or reports an action whose outcome is unknown.
-func withResolvedFindings(rec, later record.Target) record.Target {
-	if hasNewMissingData(rec, later) {
-		return rec // a finding may be absent only because its source did not respond
+	if rec.NoLog && slices.ContainsFunc(rec.Actions, wasSent) && len(later.Gaps()) <= len(rec.Gaps()) {
+		rec.Observed = later.Observed
+		rec.Objects = later.Objects
+		rec.Charts = later.Charts
+		rec.Gauges = later.Gauges
 	}
-	findings := later.Findings
-	for _, f := range rec.Findings {
-		if finding.Has(later.Findings, f.Code) {
-			continue
+	remaining := mergeRounds(rec, later).Findings
+	for i, f := range rec.Findings {
+		remains := func(other finding.Finding) bool {
+			return other.Subject() == f.Subject() && other.Severity > finding.Info
 		}
-		if f.Severity > finding.Info && f.Code != finding.OutcomeUnknown {
+		if mayEnd(f) && f.Code != finding.GuaranteeViolated && !slices.ContainsFunc(remaining, remains) { // the read-back has checked the guarantee
 			f.Severity = finding.Info
 			f.Message += " (resolved by this run)"
+			f.Remedy = "No action needed."
+			rec.Findings[i] = f
 		}
-		findings = append(findings, f)
 	}
-	slices.SortStableFunc(findings, func(x, y finding.Finding) int { return int(y.Severity) - int(x.Severity) })
-	rec.Findings = findings
-	rec.Observed = later.Observed
-	rec.Objects = later.Objects
-	rec.Charts = later.Charts
-	rec.Gauges = later.Gauges
+	for _, f := range later.Findings {
+		isNew := len(finding.Select(rec.Findings, []finding.Subject{f.Subject()})) == 0
+		if isNew && rec.NoLog && f.Severity > finding.Info { // a log has had its read-back
+			rec.Findings = append(rec.Findings, f)
+		}
+	}
+	slices.SortStableFunc(rec.Findings, func(x, y finding.Finding) int { return int(y.Severity) - int(x.Severity) })
 	return rec
-}
-
-// hasNewMissingData reports whether a later plan lacks data that an earlier one had.
-func hasNewMissingData(earlier, later record.Target) bool {
-	missing := []finding.Code{finding.NoResponse, finding.NotChecked, finding.ResponseInvalid}
-	return slices.ContainsFunc(later.Unanswered, func(q string) bool { return !slices.Contains(earlier.Unanswered, q) }) ||
-		slices.ContainsFunc(later.Findings, func(f finding.Finding) bool {
-			return slices.Contains(missing, f.Code) && !slices.Contains(earlier.Findings, f)
-		})
 }

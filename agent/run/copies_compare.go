@@ -154,7 +154,7 @@ func (c *extentComparison) unreadable(extents []string, err error) finding.Findi
 func (c *extentComparison) notChecked(err error) finding.Finding {
 	target := c.job.target.Name
 	f := finding.ForTarget(target, finding.NotChecked, "needed extents could not be compared with their copies: %v", err)
-	return f.WithRemedy("Run `mqhk target check %s`. The next apply tries again.", target)
+	return f.About(finding.Copies).WithRemedy("Run `mqhk target check %s`. The next apply tries again.", target)
 }
 
 func (c *extentComparison) close() {

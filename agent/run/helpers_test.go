@@ -109,3 +109,8 @@ func constraintsOrNone(constraints func(mq.Target) []Constraint) func(mq.Target)
 	}
 	return constraints
 }
+
+func hasCriticalFinding(t record.Target) bool {
+	worst, ok := finding.MaxSeverity(t.Findings)
+	return ok && worst == finding.Critical
+}

@@ -82,7 +82,7 @@ func taskOutcome(t record.Target, isDryRun bool) string {
 
 // newTargetRecord returns the record of a job that has not been planned yet.
 func (r *runner) newTargetRecord(j job) record.Target {
-	return record.Target{
+	rec := record.Target{
 		Name: j.target.Name, Platform: string(j.target.Platform),
 		Policy: j.policy.Name, PolicyDigest: policies.Digest(j.policy), Task: j.task.Name, Mode: j.recordedMode(),
 		Plugin: j.task.Plugin, Strategy: j.task.Strategy.String(), Allow: j.task.AllowOverride().Strings(), NoLog: j.task.IsForFiles(),
@@ -90,6 +90,13 @@ func (r *runner) newTargetRecord(j job) record.Target {
 		Segments: []record.Segment{}, Objects: []record.Object{}, Actions: []record.Action{},
 		Findings: []finding.Finding{}, Unanswered: []string{},
 	}
+	if r.isRecorded {
+		rec.Settings = policies.SettingsDigest(j.task)
+	}
+	if r.isRecorded && j.policy.External {
+		rec.PolicyFile = j.policy.At.File
+	}
+	return rec
 }
 
 // withPlan returns res with the plan of one more round.
@@ -187,20 +194,12 @@ func (r *runner) reportWithheld(j job, rec *record.Target, checked guard.Result)
 		"the statements for %s were not run; to run them, add this line to task %s: %s", count, j.name(), line))
 }
 
-// roundFindings describe a state that media images and deletions change.
-var roundFindings = []finding.Code{
-	finding.MediaPointNotMoving, finding.RestartPointNotMoving, finding.RecoveryPointPinned,
-	finding.ChainLong, finding.DiskFilling, finding.RestoreRequired, finding.OtherPolicyKeeps,
-	finding.ImagesPlanned, finding.ImagesNotRecorded, finding.StoreUnusable, finding.LogFilling, finding.ObjectDamaged,
-	finding.QueueNotRecoverable, finding.RemoteJournalBehind,
-}
-
-// mergeRounds returns the record of two rounds. The verdicts and roundFindings are those of
-// the later one; actions and other findings accumulate.
+// mergeRounds returns the record of two rounds. The verdicts and findings are those of the later
+// one, with the findings that it could not check. The actions accumulate.
 func mergeRounds(earlier, later record.Target) record.Target {
 	later.Actions = append(slices.Clip(earlier.Actions), later.Actions...)
-	for _, f := range earlier.Findings {
-		if !slices.Contains(later.Findings, f) && !slices.Contains(roundFindings, f.Code) {
+	for _, f := range uncheckedFindings(earlier, later) {
+		if !slices.Contains(later.Findings, f) {
 			later.Findings = append(later.Findings, f)
 		}
 	}
@@ -209,6 +208,21 @@ func mergeRounds(earlier, later record.Target) record.Target {
 		later.LogBefore = earlier.Totals.BytesKept + earlier.Totals.BytesFreed
 	}
 	return later
+}
+
+// uncheckedFindings returns the findings of an apply so far that a later plan cannot rule out.
+func uncheckedFindings(earlier, later record.Target) []finding.Finding {
+	oldGaps := earlier.Gaps()
+	newGaps := later.Gaps()
+	var unchecked []finding.Finding
+	for _, f := range earlier.Findings {
+		// The marks are gone, but the host that has set them may do so again.
+		isPast := f.IsEvent() || f.Code == finding.CopyMarked
+		if isPast || f.NeedsApply() || f.Severity > finding.Info && newGaps.Hide(f, oldGaps) {
+			unchecked = append(unchecked, f)
+		}
+	}
+	return unchecked
 }
 
 // planRecord returns the record of a job's plan. unanswered lists the queries to which
@@ -378,9 +392,4 @@ func (r *runner) planFindings(j job, plan sdk.Plan) []finding.Finding {
 		}
 	}
 	return unique
-}
-
-func hasCriticalFinding(t record.Target) bool {
-	worst, ok := finding.MaxSeverity(t.Findings)
-	return ok && worst == finding.Critical
 }

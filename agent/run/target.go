@@ -178,7 +178,7 @@ func (r *runner) applyTarget(ctx context.Context, jobs []job) []result {
 	}
 	if listErr != nil {
 		f := finding.ForTarget(target.Name, finding.NotChecked, "copies can be neither verified nor pruned: %v", listErr)
-		findings = append(findings, f.WithRemedy("Move old files out of that directory; see docs/guides/stores.md#limits."))
+		findings = append(findings, f.About(finding.Copies).WithRemedy("Move old files out of that directory; see docs/guides/stores.md#limits."))
 	}
 	hasLog := slices.ContainsFunc(results, func(res result) bool { return !res.record.NoLog })
 	for i, res := range results {

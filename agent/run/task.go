@@ -49,6 +49,7 @@ func (r *runner) runTask(ctx context.Context, j job, shared *targetState) (res r
 	}
 
 	var rounds []roundActions
+	hasActedLast := false // no plan has seen the effect of the last actions
 	for {
 		// Observe and plan: the plugin queries the target through the agent, which makes its own
 		// snapshot of the same responses.
@@ -89,6 +90,7 @@ func (r *runner) runTask(ctx context.Context, j job, shared *targetState) (res r
 			res.record, round.outcomes, err = apply.perform(ctx, res.record, r.newRound(j, proposed, checked))
 		}
 		rounds = append(rounds, round)
+		hasActedLast = performs
 
 		if err != nil || !performs || !wantsMore || apply.rounds == maxRounds {
 			break
@@ -110,7 +112,7 @@ func (r *runner) runTask(ctx context.Context, j job, shared *targetState) (res r
 	if apply != nil {
 		res.record = apply.reportRefusal(ctx, res.record)
 	}
-	if apply != nil && err == nil && !res.isBlocked { // commands may have resolved its findings
+	if apply != nil && err == nil && hasActedLast {
 		res.record = apply.reassess(ctx, res.job, res.record)
 	}
 	return res, err

@@ -2,53 +2,78 @@ package service
 
 import (
 	"context"
-	"strings"
+	"errors"
+	"maps"
+	"slices"
 
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/monitor"
+	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
-// alarmUpdate is the effect of an archive operation on the alarms. An alarm is an
-// unresolved failure, which [Service.Status] shows.
-type alarmUpdate struct {
-	// wasRechecked reports whether the operation has repeated the check behind an existing
-	// alarm. Such alarms are cleared.
-	wasRechecked  func(ledger.Alarm) bool
-	raised        []ledger.Alarm
+// commandResult is what an archive command has checked and found.
+type commandResult struct {
+	targets       []mq.Target // that it has checked; the zero target stands for all
+	checked       []monitor.Check
+	alarms        []ledger.Alarm
 	verifications []ledger.Verification
 }
 
-func (u alarmUpdate) record(ctx context.Context, l *ledger.Ledger) error {
-	if err := l.ReplaceAlarms(ctx, u.wasRechecked, u.raised); err != nil {
-		return err
+// changeResult returns the result of a prune or restore. A failure raises the alarm, and checks nothing.
+func (s *Session) changeResult(ctx context.Context, target mq.Target, checked []monitor.Check, alarm ledger.Alarm, failure error) commandResult {
+	if failure == nil {
+		return commandResult{targets: []mq.Target{target}, checked: checked}
 	}
-	return l.RecordVerifications(ctx, u.verifications)
+	alarm.Target = target.Name
+	alarm.Error = failure.Error()
+	for _, name := range slices.Sorted(maps.Keys(s.state.Stores)) {
+		wasUsed := alarm.Store == "" || alarm.Store == name
+		if wasUsed && errors.Is(s.state.CheckStore(ctx, name, target), store.ErrMissing) {
+			alarm.Code = finding.StoreUnreadable
+			alarm.Object = name
+			alarm.Store = name
+		}
+	}
+	return commandResult{alarms: []ledger.Alarm{alarm}}
 }
 
-// updateAlarms records update in the ledger. It never creates a ledger, and logs its own
-// errors instead of returning them.
-func (s *Service) updateAlarms(ctx context.Context, update alarmUpdate) {
+// record stores the result. The ledger keeps no successes, so it clears the alarms that they end.
+func (r commandResult) record(ctx context.Context, l *ledger.Ledger) error {
+	observation := monitor.Observation{Checked: r.checked}
+	for _, a := range r.alarms {
+		if a.Code == finding.StoreUnreadable {
+			observation.Gaps = append(observation.Gaps, finding.Finding{Code: a.Code, Object: a.Object})
+		}
+	}
+	isOver := func(old ledger.Alarm) bool {
+		isOfTarget := slices.ContainsFunc(r.targets, func(t mq.Target) bool { return t.Name == "" || t.Name == old.Target })
+		return isOfTarget && observation.Ends(monitor.AlarmFinding(old))
+	}
+	if err := l.RecordVerifications(ctx, r.verifications); err != nil { // first, so that they end none of the new alarms
+		return err
+	}
+	return l.ReplaceAlarms(ctx, isOver, r.alarms)
+}
+
+// recordResult opens the ledger, if there is one, and stores the result. It logs its own errors.
+func (s *Service) recordResult(ctx context.Context, result commandResult) {
 	ctx = context.WithoutCancel(ctx)
-	err := s.updateLedger(ctx, func(l *ledger.Ledger) error { return update.record(ctx, l) })
-	if err != nil && len(update.raised) > 0 {
+	err := s.updateLedger(ctx, func(l *ledger.Ledger) error { return result.record(ctx, l) })
+	if err != nil && len(result.alarms) > 0 {
 		s.Log.Warn("cannot record this failure; mqhk status will not show it", "err", err)
 	}
 }
 
-// commandAlarms raises an alarm if a command failed on a target, and clears the
-// command's earlier alarms. failure is nil if the command succeeded. Alarms of the same
-// command with further arguments are cleared too: "archive restore" clears the alarm of
-// "archive restore --for media".
-func commandAlarms(command, target string, failure error) alarmUpdate {
-	update := alarmUpdate{wasRechecked: func(old ledger.Alarm) bool {
-		return old.Target == target && strings.HasPrefix(old.Command+" ", command+" ")
-	}}
-	if failure != nil {
-		update.raised = []ledger.Alarm{{Command: command, Target: target, Error: failure.Error()}}
+// recordResult is like [Service.recordResult] for a session whose ledger is writable.
+func (s *Session) recordResult(ctx context.Context, result commandResult) {
+	if err := result.record(context.WithoutCancel(ctx), s.state.Ledger); err != nil {
+		s.Log.Warn("cannot record this result; mqhk status will not show it", "err", err)
 	}
-	return update
 }
 
-// ClearAlarm clears the alarms of a command that are not limited to one target.
+// ClearAlarm ends the alarm of an operation that is not about one target, after it has succeeded.
 func (s *Service) ClearAlarm(ctx context.Context, command string) {
-	s.updateAlarms(ctx, commandAlarms(command, "", nil))
+	s.recordResult(ctx, commandResult{targets: []mq.Target{{}}, checked: []monitor.Check{{Kind: string(finding.TaskFailed), Object: command}}})
 }

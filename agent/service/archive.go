@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/internal/drivers"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/run/prune"
 	"github.com/mqhk/mqhk/agent/run/restore"
 	"github.com/mqhk/mqhk/agent/stored"
@@ -24,9 +24,6 @@ type CopyFilter struct {
 	Targets []string // name patterns; if empty, all queue managers that have copies in the stores
 	Store   string   // name of a store; if empty, all stores
 }
-
-// pruneCommand is the command under which the failure of a prune is recorded as an alarm.
-const pruneCommand = "archive prune"
 
 // openStores starts an operation that reads the stores. It needs no target.
 func (s *Service) openStores(ctx context.Context, filter CopyFilter, flags openFlags) (sess *Session, err error) {
@@ -97,7 +94,7 @@ func (s *Service) VerifyCopies(ctx context.Context, filter CopyFilter) (stored.C
 	defer sess.close()
 	list, err := sess.stores().VerifyOnRequest(ctx, filter.Store)
 	if err == nil {
-		s.updateAlarms(ctx, sess.verificationAlarms(list, filter.Store))
+		s.recordResult(ctx, sess.verificationResult(list, filter.Store))
 	}
 	return list, err
 }
@@ -106,26 +103,21 @@ func (s *Service) VerifyCopies(ctx context.Context, filter CopyFilter) (stored.C
 func (s *Session) VerifyCopies(ctx context.Context, only string) (stored.CopyList, error) {
 	list, err := s.stores().Verify(ctx, only)
 	if err == nil {
-		s.replaceAlarms(ctx, s.verificationAlarms(list, only))
+		s.recordResult(ctx, s.verificationResult(list, only))
 	}
 	return list, err
 }
 
-// verificationAlarms returns the effect of a verification of all stores, or of only one.
-func (s *Session) verificationAlarms(list stored.CopyList, only string) alarmUpdate {
+// verificationResult returns the result of a verification of all stores, or of only one.
+func (s *Session) verificationResult(list stored.CopyList, only string) commandResult {
 	targets := s.targets.list
-	isAll := targets[0].Name == ""
-	if isAll {
+	if targets[0].Name == "" {
 		targets = nil
 		for _, t := range s.Config.Targets {
 			targets = append(targets, t.Target)
 		}
 	}
-	wasRechecked := func(old ledger.Alarm) bool {
-		isSelected := isAll || slices.ContainsFunc(targets, func(t mq.Target) bool { return t.Name == old.Target })
-		return old.Command == stored.VerifyCommand && (only == "" || old.Store == only) && isSelected
-	}
-	return alarmUpdate{raised: list.Alarms, verifications: list.Verifications(targets), wasRechecked: wasRechecked}
+	return commandResult{targets: s.targets.list, checked: monitor.Verified(only), alarms: list.Alarms, verifications: list.Verifications(targets)}
 }
 
 // openForChange starts a prune or a restore.
@@ -167,11 +159,7 @@ func (s *Service) Prune(ctx context.Context, source Source, target, storeName st
 	defer sess.close()
 	decisions, err := prune.Run(ctx, prune.Options{Env: sess.RunOptions(mode).Env(), Target: sess.target, Store: storeName})
 	if apply && !errors.As(err, new(*ledger.LeaseHeldError)) && !errors.Is(err, prune.ErrNotApplicable) {
-		command := pruneCommand
-		if storeName != "" { // success says nothing about the other stores
-			command += " --store " + storeName
-		}
-		sess.replaceAlarms(ctx, commandAlarms(command, sess.target.Name, err))
+		sess.recordPrune(ctx, sess.target, storeName, err)
 	}
 	if errors.Is(err, prune.ErrRangesUnknown) {
 		return nil, &Error{Critical, err}
@@ -193,16 +181,18 @@ func (s *Session) Prune(ctx context.Context, options prune.Options) error {
 	if errors.Is(err, prune.ErrNotApplicable) {
 		return nil
 	}
-	if err == nil && (options.Store == "" || len(options.Backends) == 1) && !options.Record.DryRun {
-		s.replaceAlarms(ctx, commandAlarms(pruneCommand, options.Target.Name, nil))
+	if err == nil && !options.Record.DryRun {
+		s.recordPrune(ctx, options.Target, options.Store, nil)
 	}
 	return err
 }
 
-func (s *Session) replaceAlarms(ctx context.Context, update alarmUpdate) {
-	if err := update.record(context.WithoutCancel(ctx), s.state.Ledger); err != nil {
-		s.Log.Warn("cannot record this result; mqhk status will not show it", "err", err)
+func (s *Session) recordPrune(ctx context.Context, target mq.Target, storeName string, failure error) {
+	checked := monitor.Pruned(storeName)
+	if len(s.state.Stores) == 1 {
+		checked = monitor.Pruned("")
 	}
+	s.recordResult(ctx, s.changeResult(ctx, target, checked, ledger.Alarm{Command: ledger.PruneCommand, Store: storeName}, failure))
 }
 
 // RestoreRequest is the input of [Service.Restore]. Exactly one of Segments, Needed
@@ -279,15 +269,21 @@ func (s *Service) Restore(ctx context.Context, r RestoreRequest) ([]restore.Resu
 	// After these errors, no later restore would clear the alarm.
 	isNotNeeded := errors.Is(err, restore.ErrStandby) || errors.Is(err, restore.ErrReverted)
 	if !r.DryRun && options.LedgerErr == nil && !isNotNeeded {
-		command := strings.Join(append([]string{"archive restore"}, options.Segments...), " ")
-		if r.For != "" {
-			command += " --for " + r.For
-		}
-		failure := err
-		if i := slices.IndexFunc(results, func(r restore.Result) bool { return r.State == sdk.Failed }); i >= 0 && err == nil {
-			failure = fmt.Errorf("%s: %s", results[i].Name(), results[i].Evidence)
-		}
-		sess.replaceAlarms(ctx, commandAlarms(command, sess.target.Name, failure))
+		sess.recordRestore(ctx, options, results, err)
 	}
 	return results, ClassifyLedgerError(err)
+}
+
+func (s *Session) recordRestore(ctx context.Context, options restore.Options, results []restore.Result, failure error) {
+	alarm := ledger.Alarm{Command: ledger.RestoreCommand, Store: options.Store}
+	var segments []string
+	for _, r := range results {
+		segments = append(segments, r.Segment.Name)
+		if r.State == sdk.Failed && failure == nil {
+			alarm.Segment = r.Segment.Name
+			failure = fmt.Errorf("%s: %s", r.Name(), r.Evidence)
+		}
+	}
+	isAll := options.Needed && options.For != recovery.Restart
+	s.recordResult(ctx, s.changeResult(ctx, options.Target, monitor.Restored(segments, isAll), alarm, failure))
 }

@@ -8,7 +8,6 @@ import (
 	"path"
 	"path/filepath"
 
-	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/agent/stored"
 )
@@ -58,12 +57,7 @@ func (s *Service) RestoreDocument(ctx context.Context, r RestoreRequest) (stored
 // restore that failed because of its destination therefore raises none.
 func (s *Service) verifyVersion(ctx context.Context, c stored.Copy) {
 	alarms := c.Verify(ctx)
-	if len(alarms) == 0 {
-		return
+	if len(alarms) > 0 {
+		s.recordResult(ctx, commandResult{alarms: alarms})
 	}
-	// An alarm about another copy in the store remains.
-	isRepeated := func(old ledger.Alarm) bool {
-		return old.Command == stored.VerifyCommand && old.Target == alarms[0].Target && old.Error == alarms[0].Error
-	}
-	s.updateAlarms(ctx, alarmUpdate{raised: alarms, wasRechecked: isRepeated})
 }

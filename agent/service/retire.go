@@ -76,7 +76,7 @@ func (s *Service) Retire(ctx context.Context, r RetireRequest) (RetireResult, er
 		result.Copies, err = prune.Retire(ctx, options)
 	}
 	if err == nil && r.Apply && !r.Undo { // no command could clear them any more
-		sess.replaceAlarms(ctx, alarmUpdate{wasRechecked: func(old ledger.Alarm) bool { return old.Target == result.Target }})
+		err = sess.state.Ledger.ReplaceAlarms(ctx, func(old ledger.Alarm) bool { return old.Target == result.Target }, nil)
 	}
 	return result, ClassifyLedgerError(err)
 }

@@ -3,6 +3,7 @@ package stored
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
@@ -25,7 +27,7 @@ type CopyList struct {
 	Damaged    bool `json:"-"` // there are problems, or a verification found a damaged copy
 	Incomplete bool `json:"-"` // a verification could not check a copy
 
-	Alarms []ledger.Alarm `json:"-"` // the first failure of each store and target
+	Alarms []ledger.Alarm `json:"-"` // the first failure of each code, store and target
 }
 
 // Copy is the copy of a segment, or a version of a document, in a store.
@@ -65,12 +67,21 @@ func newCopy(catalog verifier, e store.Entry, target string) Copy {
 	return c
 }
 
-func (l *CopyList) addAlarm(storeName, target string, err error) {
-	if !slices.ContainsFunc(l.Alarms, func(a ledger.Alarm) bool { return a.Target == target && a.Store == storeName }) {
-		l.Alarms = append(l.Alarms, ledger.Alarm{Command: VerifyCommand, Target: target, Store: storeName, Error: err.Error()})
+func (l *CopyList) addAlarm(code finding.Code, storeName, target string, err error) {
+	if slices.ContainsFunc(l.Alarms, func(a ledger.Alarm) bool { return a.Code == code && a.Target == target && a.Store == storeName }) {
+		return
 	}
+	alarm := ledger.Alarm{Command: ledger.VerifyCommand, Code: code, Target: target, Store: storeName, Error: err.Error()}
+	if code != finding.TaskFailed { // its object is the operation
+		alarm.Object = storeName
+	}
+	l.Alarms = append(l.Alarms, alarm)
 }
 
+// errNoCopy means that a copy was removed together with its manifest.
+var errNoCopy = errors.New("no store has a copy")
+
+// addProblem records an error of a listing, if there is one.
 func (l *CopyList) addProblem(storeName, target string, err error) {
 	if err == nil {
 		return
@@ -81,7 +92,11 @@ func (l *CopyList) addProblem(storeName, target string, err error) {
 	l.Problems = append(l.Problems, err.Error())
 	l.Causes[err.Error()] = store.CauseOf(storeName, err)
 	l.Damaged = true
-	l.addAlarm(storeName, target, err)
+	code := finding.StoreUnreadable
+	if errors.Is(err, errNoCopy) || isDamage(err) {
+		code = finding.CopyDamaged
+	}
+	l.addAlarm(code, storeName, target, err)
 }
 
 // catalogs returns the stores that can be listed: all, or only the named one.

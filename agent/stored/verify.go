@@ -22,9 +22,6 @@ import (
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// VerifyCommand is the command under which the failures of a verification are recorded as alarms.
-const VerifyCommand = "archive verify"
-
 // Verify reads each copy and document in full, in all stores or only in the named one, and compares
 // it with its manifest. The only error is that of ctx.
 func (s Stores) Verify(ctx context.Context, only string) (CopyList, error) {
@@ -84,15 +81,23 @@ func (l *CopyList) verify(ctx context.Context, copies []Copy, meter *progress.Me
 		case errors.Is(err, store.ErrNotFound) && c.catalog.CheckExists(ctx, c.QueueManager) == nil:
 			continue // pruned or replaced since it was listed
 		default:
-			damaged := errors.Is(err, store.ErrDamaged) || errors.Is(err, store.ErrBadManifest) || errors.Is(err, store.ErrUntrusted)
-			l.Damaged = l.Damaged || damaged
-			l.Incomplete = l.Incomplete || !damaged
+			code := finding.TaskFailed
+			if isDamage(err) {
+				code = finding.CopyDamaged
+				l.Damaged = true
+			} else {
+				l.Incomplete = true
+			}
 			c.Problem = err.Error()
-			l.addAlarm(c.Store, c.target, err)
+			l.addAlarm(code, c.Store, c.target, err)
 		}
 		checked = append(checked, c)
 	}
 	return checked
+}
+
+func isDamage(err error) bool {
+	return errors.Is(err, store.ErrDamaged) || errors.Is(err, store.ErrBadManifest) || errors.Is(err, store.ErrUntrusted)
 }
 
 // addMissingCopies looks in the ledger for copies that were removed with their manifests.
@@ -145,8 +150,8 @@ func (s Stores) checkNeededCopies(ctx context.Context, target mq.Target) error {
 	if len(names) > 3 {
 		names = append(names[:3], fmt.Sprintf("and %d more", len(names)-3))
 	}
-	return fmt.Errorf("%s: no store has a copy of %s, which a recovery needs according to the last run; restore the content and "+
-		"manifest files from a backup of the store, or record new media images and run again", target.Name, strings.Join(names, ", "))
+	return fmt.Errorf("%s: %w of %s, which a recovery needs according to the last run; restore the content and "+
+		"manifest files from a backup of the store, or record new media images and run again", target.Name, errNoCopy, strings.Join(names, ", "))
 }
 
 // recentRuns is how many runs are searched for the last one that observed the log.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/mqhk/mqhk/core/mq"
 )
@@ -106,6 +107,28 @@ const RecoveryWindow = "recovery window"
 // IsWindowAtRisk reports whether f says that a recovery window cannot hold.
 func (f Finding) IsWindowAtRisk() bool { return f.Code == SegmentAtRisk && f.Object == RecoveryWindow }
 
+// Copies is the object of a [NotChecked] finding that an apply could not verify copies.
+const Copies = "copies"
+
+// NeedsApply reports whether a dry run would miss f, if an apply has found it. Only an apply
+// performs actions, and reads the content of segments and copies.
+func (f Finding) NeedsApply() bool {
+	switch f.Code {
+	case ActionFailed, DeletionRefused, OutcomeUnknown, RunStopped, SidecarNotWritten:
+		return true
+	case SegmentDamaged, StoreUnreadable: // what a listing shows is about the whole target
+		return f.Object != ""
+	case CopyDamaged:
+		return f.BlocksDeletion
+	case NotChecked:
+		return f.Object == Copies
+	}
+	return false
+}
+
+// IsEvent reports whether f is about something that has happened, and that later runs accept.
+func (f Finding) IsEvent() bool { return f.Code == EndedElsewhere || f.Code == RecoveryPointWentBack }
+
 // ActiveLog is the object of a [LogFull] finding that more disk space cannot resolve.
 const ActiveLog = "active log"
 
@@ -168,6 +191,15 @@ func (f Finding) WithUsage(percent float64) Finding {
 		f.Severity = Critical
 	}
 	return f.WithMeasurement(percent, Percent)
+}
+
+// WithBackupAge returns f with the age of a late backup. It is critical after a day, when MQ
+// itself issues CSQE041E.
+func (f Finding) WithBackupAge(age time.Duration) Finding {
+	if age >= 24*time.Hour {
+		f.Severity = Critical
+	}
+	return f.WithMeasurement(age.Seconds(), Seconds)
 }
 
 // WithSeverity returns f with the given severity. It does not change BlocksDeletion.

@@ -88,10 +88,7 @@ func (pl *planner) backupFindings(plan structurePlan) []finding.Finding {
 	if age, ok := pl.age(plan.Backup.EndedAt); ok && plan.Backup.Taken() && age >= pl.lateAfter() {
 		f := pl.newFinding(finding.BackupLate, plan.Name, "its last backup ended at %s, %s ago; the interval is %s",
 			plan.Backup.EndedAt, formatDuration(age), formatDuration(interval))
-		if age >= day { // MQ itself then issues CSQE041E
-			f = f.WithSeverity(finding.Critical)
-		}
-		found = append(found, f.WithMeasurement(age.Seconds(), finding.Seconds))
+		found = append(found, f.WithBackupAge(age))
 	}
 	// After a failure, DISPLAY CFSTATUS keeps showing the previous backup.
 	if failures := eventsSinceLastSuccess(pl.group, plan.Structure, "CSQE106"); len(failures) > 0 {

@@ -93,6 +93,8 @@ func (pl *planner) structureObject(plan structurePlan) sdk.Object {
 	if pl.describeFailure(s) != "" {
 		attrs.Add(sdk.AttributeRecoverCommand, recoverCommand(s))
 	}
+	_, isOwn := pl.candidate(s.Backup.QueueManager)
+	attrs.AddNumber(sdk.AttributeBackupLateAfter, int64(pl.lateAfter().Seconds()), isOwn || plan.decision == backUp)
 	if b := s.Backup; b.Taken() {
 		age, known := pl.age(b.EndedAt)
 		attrs.AddNumber(sdk.AttributeBackupAge, int64(age.Seconds()), known)

@@ -53,6 +53,10 @@ const (
 	AttributeBackupAge   = "backup_age_seconds"
 	AttributeUsedPercent = "used_percent"
 
+	// If AttributeBackupAge is a [Gauge] with a metric, the host reports backup-late once it has
+	// grown to this many seconds, even without a run. Set it only if the task takes the backups.
+	AttributeBackupLateAfter = "backup_late_after_seconds"
+
 	// A JCL script has a comment with the command that recovers an object, and with its cost.
 	AttributeRecoverCommand  = "recover_command"
 	AttributeRecoveryMinutes = "recovery_minutes"

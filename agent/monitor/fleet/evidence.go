@@ -2,7 +2,6 @@ package fleet
 
 import (
 	"cmp"
-	"slices"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/internal/drivers"
@@ -136,7 +135,7 @@ func (f *Fleet) evidence(target mq.Target, tasks []expectedTask, now time.Time) 
 		if task.Plugin == "" {
 			continue
 		}
-		t := f.histories[target.Name][task.entry.Name].evidence(task, e)
+		t := f.histories[target.Name][task.entry.Name].evidence(task, e, f.newestRun(target.Name, task.Plugin))
 		validity := minAge
 		if !t.At.IsZero() && f.config.MaxAge == 0 {
 			validity = task.validity(t.At, minAge)
@@ -163,7 +162,8 @@ func (f *Fleet) evidence(target mq.Target, tasks []expectedTask, now time.Time) 
 }
 
 // evidence returns the task's part of the evidence. h is nil if the task has never run.
-func (h *history) evidence(task expectedTask, e monitor.Evidence) monitor.TaskEvidence {
+// newest is the result of [Fleet.newestRun].
+func (h *history) evidence(task expectedTask, e monitor.Evidence, newest *Run) monitor.TaskEvidence {
 	t := monitor.TaskEvidence{Name: task.entry.Name, Plugin: task.Plugin, ManagesLog: task.UsesStrategy(), BacksUp: task.BacksUp()}
 	t.InModeApply = task.mode == policies.Apply
 	if t.ManagesLog {
@@ -177,15 +177,48 @@ func (h *history) evidence(task expectedTask, e monitor.Evidence) monitor.TaskEv
 	t.Standby = h.last.standby
 	t.Recoverability = h.last.recoverable
 	t.Stores = h.last.stores
-	remains := func(f Finding) bool { return !e.Supersedes(f.Finding) }
-	if slices.ContainsFunc(h.applyFindings(task.mode, time.Now()), remains) { // an apply checks more than a dry run
-		t.Recoverability = max(t.Recoverability, h.lastApply.recoverable)
+	if newest.seq > h.last.seq {
+		t = withNewerRun(t, newest)
 	}
 	// A site that has only ever made dry runs does not expect backups.
 	if h.last.unsaved && h.applySuccess == nil && task.mode == policies.Apply {
 		t.UnsavedSince = e.Watch.Since
 	} else if h.last.unsaved && h.applySuccess != nil {
 		t.UnsavedSince = h.applySuccess.evidenceAt
+	}
+	return t
+}
+
+// newestRun returns the last run of a plugin that did not fail, under any policy, or a zero Run.
+func (f *Fleet) newestRun(target, plugin string) *Run {
+	newest := &Run{}
+	for _, h := range f.histories[target] {
+		for _, r := range h.latest {
+			isNewer := r.seq > newest.seq || r.seq == newest.seq && r.index > newest.index
+			if r.plugin == plugin && !r.failed && isNewer {
+				newest = r
+			}
+		}
+	}
+	return newest
+}
+
+// withNewerRun returns t with what another task with its plugin has seen since.
+func withNewerRun(t monitor.TaskEvidence, newer *Run) monitor.TaskEvidence {
+	seen := newer.recoverable
+	if newer.dryRun && seen == monitor.RecoverableAfterRestore && !newer.needsRestore { // only its policy would lead to that
+		seen = monitor.Recoverable
+	}
+	if t.Window > 0 { // the other task may not have checked the log of the window
+		t.Recoverability = max(t.Recoverability, seen)
+		return t
+	}
+	t.At = newer.evidenceAt
+	t.Failed = false
+	t.Standby = newer.standby
+	t.Recoverability = seen
+	if len(newer.stores) > 0 {
+		t.Stores = newer.stores
 	}
 	return t
 }

@@ -16,8 +16,11 @@ type Finding struct {
 	Task   string `json:"task,omitempty"`
 	Run    string `json:"run,omitempty"` // ID of the run that reported it
 	finding.Finding
+	NeedsApply bool `json:"needs_apply,omitempty"` // a dry run cannot end it
 	// Related are its copies from other tasks, and its effects; see [Group].
 	Related []Finding `json:"related,omitempty"`
+
+	checkedBy string // the configured task whose run can end it, if any
 }
 
 // Group returns one finding for each cause on each target, with the others in Related.

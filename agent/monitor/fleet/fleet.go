@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -53,28 +54,40 @@ type Config struct {
 // does no work in the background, and is safe for concurrent use.
 type Fleet struct {
 	ledger *ledger.Ledger
+	host   string
 
-	// reading guards seq and pending. Unlike a mutex, it lets a caller stop waiting.
-	reading *semaphore.Weighted
-	seq     int64   // the last audit log row whose run is in histories or pending
-	pending []int64 // runs that remain to be read
+	// reading guards the next fields. Unlike a mutex, it lets a caller stop waiting.
+	reading     *semaphore.Weighted
+	seq         int64     // the last audit log row whose run is in histories or pending
+	pending     []int64   // runs that remain to be read
+	verifiedSeq int64     // like seq, for verifications
+	readAt      time.Time // when all was read up to seq; zero after an error
 
-	mu        sync.Mutex
-	config    Config
-	loaded    bool                           // the runs from before New have been read
-	histories map[string]map[string]*history // by target and task
-	alarms    []ledger.Alarm
-	leases    map[[2]string]ledger.ExpiredLease // by target and task
-	watches   map[string]record.Watch           // by target
-	stores    []monitor.Store
-	clocks    map[string]time.Time // see Config.Clocks
-	targets   []*Target
-	evaluated time.Time // when targets was derived; zero if it is out of date
+	mu            sync.Mutex
+	config        Config
+	loaded        bool                           // the runs from before New have been read
+	histories     map[string]map[string]*history // by target and task
+	alarms        []ledger.Alarm
+	verifications map[string]map[string]logged      // the last that succeeded, by target and store
+	listings      map[string]int64                  // the row of the last run that could list a store
+	leases        map[[2]string]ledger.ExpiredLease // by target and task
+	watches       map[string]record.Watch           // by target
+	tasks         []expectedTask
+	stores        []monitor.Store
+	clocks        map[string]time.Time // see Config.Clocks
+	surveyed      time.Time            // when tasks, stores and clocks were read
+	targets       []*Target
+	evaluated     time.Time // when targets was derived; zero if it is out of date
 }
 
 // New returns a Fleet. l is nil if there is no ledger yet.
 func New(l *ledger.Ledger, config Config) *Fleet {
-	return &Fleet{ledger: l, config: config, loaded: l == nil, reading: semaphore.NewWeighted(1), histories: map[string]map[string]*history{}}
+	host, _ := os.Hostname() // as in the ledger, even if that is empty
+	return &Fleet{
+		ledger: l, host: host, config: config, loaded: l == nil, reading: semaphore.NewWeighted(1),
+		histories: map[string]map[string]*history{}, verifications: map[string]map[string]logged{}, listings: map[string]int64{},
+		watches: map[string]record.Watch{},
+	}
 }
 
 // Configure replaces the configuration.
@@ -82,6 +95,7 @@ func (f *Fleet) Configure(config Config) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.config = config
+	f.surveyed = time.Time{}
 	f.evaluated = time.Time{}
 }
 
@@ -98,23 +112,38 @@ func (f *Fleet) Status(ctx context.Context) Status {
 	if f.loaded {
 		if f.isStale() {
 			f.evaluated = time.Now()
-			if f.config.Stores != nil {
-				f.stores = f.config.Stores(ctx)
-			}
-			if f.config.Clocks != nil {
-				f.clocks = f.config.Clocks()
-			}
+			f.survey(ctx)
 			f.targets = f.evaluate(f.evaluated)
 		}
 		s.Targets = f.targets
 		s.Time = f.evaluated
-		s.watches = f.watches
+		s.isManaged = map[string]bool{}
+		for name, watch := range f.watches {
+			s.isManaged[name] = watch.Retired == nil
+		}
+	}
+	if f.config.Selected {
+		for _, policy := range f.config.Policies {
+			s.selected = append(s.selected, policy.Name)
+		}
 	}
 	if s.Err != nil {
 		s.Add(LedgerFinding(fmt.Errorf("the ledger cannot be read: %w", s.Err)))
 	}
-	s.Add(append(agentFindings(s.Agents), f.alarmFindings(mq.Target{})...)...)
+	s.Add(append(agentFindings(s.Agents), f.siteFindings(time.Now())...)...)
 	return s
+}
+
+// survey reads what is the same for all targets.
+func (f *Fleet) survey(ctx context.Context) {
+	f.surveyed = time.Now()
+	f.tasks = f.config.tasks()
+	if f.config.Stores != nil {
+		f.stores = f.config.Stores(ctx)
+	}
+	if f.config.Clocks != nil {
+		f.clocks = f.config.Clocks()
+	}
 }
 
 func (f *Fleet) isStale() bool { return time.Since(f.evaluated) >= cacheTime }
@@ -134,17 +163,38 @@ func (f *Fleet) read(ctx context.Context, s *Status) error {
 		return err
 	}
 	s.Agents = append(s.Agents, agents...)
+	if err := f.readAuditLog(ctx); err != nil {
+		return err
+	}
+	f.mu.Lock()
+	isStale := f.isStale()
+	f.mu.Unlock()
+	if !isStale {
+		return nil
+	}
+	watches, err := f.ledger.Watches(ctx) // after the runs, because a run records its watch first
+	if err != nil {
+		return err
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.watches = watches
+	f.loaded = true
+	f.evaluated = time.Time{}
+	return nil
+}
+
+// readAuditLog reads the runs, alarms, verifications and expired leases.
+func (f *Fleet) readAuditLog(ctx context.Context) error {
 	if err := f.reading.Acquire(ctx, 1); err != nil {
 		return fmt.Errorf("earlier runs are still being read: %w", err)
 	}
 	defer f.reading.Release(1)
 	last, err := f.ledger.LastSeq(ctx)
-	f.mu.Lock()
-	isCurrent := last == f.seq && len(f.pending) == 0 && !f.isStale()
-	f.mu.Unlock()
-	if err != nil || isCurrent {
+	if err != nil || last == f.seq && time.Since(f.readAt) < cacheTime {
 		return err
 	}
+	f.readAt = time.Time{}
 	alarms, err := f.ledger.Alarms(ctx)
 	if err != nil {
 		return err
@@ -156,16 +206,25 @@ func (f *Fleet) read(ctx context.Context, s *Status) error {
 	if err := f.readRuns(ctx, last); err != nil {
 		return err
 	}
-	watches, err := f.ledger.Watches(ctx) // after the runs, because a run records its watch first
+	verifications, err := f.ledger.VerificationsAfter(ctx, f.verifiedSeq)
 	if err != nil {
 		return err
 	}
+	f.verifiedSeq = last
+	f.readAt = time.Now()
+
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.watches = watches
-	f.loaded = true
 	f.evaluated = time.Time{}
-	f.alarms = alarms
+	f.alarms = slices.DeleteFunc(alarms, func(a ledger.Alarm) bool { return a.Task != "" })
+	for _, v := range verifications {
+		if f.verifications[v.Target] == nil {
+			f.verifications[v.Target] = map[string]logged{}
+		}
+		if v.Failed == 0 {
+			f.verifications[v.Target][v.Store] = logged{Observation: &monitor.Observation{Checked: monitor.Verified(v.Store)}, seq: v.Seq}
+		}
+	}
 	f.leases = map[[2]string]ledger.ExpiredLease{}
 	for _, lease := range leases {
 		f.leases[[2]string{lease.Target, strings.TrimSuffix(lease.Task, run.TriggeredName(""))}] = lease
@@ -190,7 +249,7 @@ func (f *Fleet) readRuns(ctx context.Context, last int64) (err error) {
 		if err != nil && !errors.Is(err, ledger.ErrNoRun) { // one damaged record must not hide all later runs
 			return err
 		}
-		f.add(rec)
+		f.add(rec, f.pending[0])
 	}
 	return nil
 }
@@ -203,9 +262,12 @@ func (f *Fleet) reset(ctx context.Context) ([]int64, error) {
 	}
 	f.mu.Lock()
 	f.seq = 0
+	f.verifiedSeq = 0
 	f.pending = nil
 	f.loaded = false
 	clear(f.histories)
+	clear(f.verifications)
+	clear(f.listings)
 	for _, r := range scheduled {
 		f.history(r.Target, r.Task).scheduled = r.At
 	}
@@ -213,15 +275,18 @@ func (f *Fleet) reset(ctx context.Context) ([]int64, error) {
 	return f.ledger.LatestRuns(ctx)
 }
 
-func (f *Fleet) add(rec record.Record) {
+func (f *Fleet) add(rec record.Record, seq int64) {
 	if mode := policies.Mode(rec.Run.Mode); mode != policies.Plan && mode != policies.Apply && rec.Run.Key == "" {
 		return // a manual restore or prune reports its failure as an alarm
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	for _, t := range rec.Targets {
+	for index, t := range rec.Targets {
 		h := f.history(t.Name, schedule.Name(t.Policy, t.Task))
 		r := newRun(rec, t)
+		r.seq = seq
+		r.index = index
+		f.addListings(r)
 		if f.loaded {
 			if i := slices.Index(Outcomes[:], r.Outcome); i >= 0 {
 				h.counters.Runs[i]++
@@ -230,6 +295,14 @@ func (f *Fleet) add(rec record.Record) {
 		}
 		if t.Failure != run.FailedInterrupted { // otherwise the task did not start, and earlier problems remain
 			h.add(r)
+		}
+	}
+}
+
+func (f *Fleet) addListings(r *Run) {
+	for _, s := range r.stores {
+		if slices.Contains(r.observation.Checked, monitor.Listed(s.Name)) {
+			f.listings[s.Name] = r.seq
 		}
 	}
 }

@@ -32,21 +32,28 @@ type Run struct {
 	Objects      []record.Object `json:"-"` // likewise
 	Gauges       []sdk.Gauge     `json:"-"` // likewise
 	Points       []record.Point  `json:"-"` // likewise
-	// Complete is set if the task did all its work, so that it has no problem other than Findings.
-	Complete bool `json:"-"`
+
+	seq           int64  // its row in the audit log
+	index         int    // of the task in the run
+	kind          string // see [record.Record.Kind]
+	observation   *monitor.Observation
+	host          string
+	named         bool // an operator chose its policy or plan for this run
+	inPlannedStop bool
+	backups       []backup
 
 	plugin                       string
 	dryRun, scheduled, succeeded bool
 	wasInModeApply               bool // under a policy of the site
 
-	soundStructures []string // those that it saw were not failed
-	hasLog          bool     // its plan may be about log segments
-	window          *monitor.Window
+	hasLog bool // its plan may be about log segments
+	window *monitor.Window
 
 	// These are for [monitor.TaskEvidence].
 	evidenceAt      time.Time
 	failed, standby bool
 	unsaved         bool // it planned to save a document, but did not
+	needsRestore    bool
 	recoverable     monitor.Recoverability
 	stores          []record.Store
 }
@@ -55,8 +62,7 @@ type Run struct {
 func newRun(rec record.Record, t record.Target) *Run {
 	r := &Run{
 		ID: rec.Run.ID, Task: schedule.Name(t.Policy, t.Task), Mode: rec.Run.Mode, Outcome: run.RecordedOutcome(rec, t),
-		Complete: t.Error == "" && t.ActionsComplete(rec.IsDryRun(t)) && !slices.ContainsFunc(t.Findings, mayHideOthers),
-		dryRun:   rec.IsDryRun(t), scheduled: rec.Run.Key != "", succeeded: t.Succeeded(rec.IsDryRun(t)), recoverable: monitor.TaskRecoverability(t),
+		dryRun: rec.IsDryRun(t), scheduled: rec.Run.Key != "", succeeded: t.Succeeded(rec.IsDryRun(t)), recoverable: monitor.TaskRecoverability(t),
 	}
 	if t.IsInModePlan() {
 		r.Mode = t.Mode
@@ -72,17 +78,22 @@ func newRun(rec record.Record, t record.Target) *Run {
 	r.standby = finding.Has(t.Findings, finding.Standby)
 	r.unsaved = slices.ContainsFunc(t.Actions, func(a record.Action) bool { return a.Kind == sdk.KindSaveDocument && a.Outcome != sdk.Done })
 	r.stores = t.Stores
+	r.needsRestore = t.NeedsRestore()
 	r.hasLog = t.Strategy != "" && !t.HasNoLog()
 	r.window = monitor.TaskWindow(t)
-	r.soundStructures = soundStructures(t)
+	r.kind = rec.Kind(t)
+	r.observation = monitor.TaskObservation(rec, t)
+	r.observation.At = r.evidenceAt
+	r.host = rec.Run.Host
+	r.named = !r.scheduled && (t.Mode == "" || t.PolicyFile != "")
+	r.inPlannedStop = t.IsInPlannedStop()
+	r.backups = backupsOf(t, r.evidenceAt)
 	_, r.BytesFreed = t.CountFiles(sdk.KindDeleteFile, sdk.Done)
 	if t.ReadBack != nil {
 		r.BytesFreed += t.ReadBack.BytesFreed
 	}
-	for _, f := range monitor.OfTasks(rec.DryRun, t).Findings {
-		if f.Severity > finding.Info {
-			r.Findings = append(r.Findings, Finding{Target: t.Name, Task: r.Task, Run: r.ID, Finding: f})
-		}
+	for _, f := range r.observation.Findings {
+		r.Findings = append(r.Findings, Finding{Target: t.Name, Task: r.Task, Run: r.ID, Finding: f.Finding})
 	}
 	if observed, err := time.Parse(time.RFC3339, t.Observed); err == nil && t.Error == "" {
 		// A target's clock may differ from the agent's, so its time is used only for a
@@ -93,18 +104,6 @@ func newRun(rec record.Record, t record.Target) *Run {
 		r.Measurements = newMeasurements(t, observed)
 	}
 	return r
-}
-
-// soundStructures returns the coupling facility structures that, according to t, need no recovery.
-func soundStructures(t record.Target) []string {
-	var names []string
-	for _, o := range t.Objects {
-		failed := []finding.Subject{{Code: finding.StructureFailed, Object: o.Name}} // for example, one of its data sets
-		if sdk.Object(o).IsSoundStructure() && len(finding.Select(t.Findings, failed)) == 0 {
-			names = append(names, o.Name)
-		}
-	}
-	return names
 }
 
 // evidenceTime returns the time of a result by the clock of [record.Watch].
@@ -147,11 +146,6 @@ func LatestRuns(ctx context.Context, l *ledger.Ledger, target, name string, limi
 	return runs, err
 }
 
-// mayHideOthers reports whether f means that the task could not check everything.
-func mayHideOthers(f finding.Finding) bool {
-	return f.Severity == finding.Critical && (f.BlocksDeletion || f.Code == finding.NoResponse) || f.Code == finding.ResponseInvalid
-}
-
 // Outcomes are those of a finished run.
 var Outcomes = [...]string{run.Planned, run.Done, run.Partial, run.Failed, run.Interrupted}
 
@@ -166,11 +160,29 @@ type history struct {
 	last, lastApply       *Run
 	success, applySuccess *Run      // the last successful run and apply
 	scheduled             time.Time // start of the last finished run that an agent scheduled
+	latest                []*Run    // the last of each kind, oldest first, as in the ledger
+	changed               time.Time // see Recheck.Since
 	measurements          Measurements
 	counters              Counters
 }
 
 func (h *history) add(r *Run) {
+	if r.scheduled && r.Started.After(h.scheduled) {
+		h.scheduled = r.Started
+	}
+	if r.inPlannedStop {
+		return
+	}
+	h.latest = slices.DeleteFunc(h.latest, func(old *Run) bool { return old.kind == r.kind })
+	h.latest = append(h.latest, r)
+	partial := slices.DeleteFunc(slices.Clone(h.latest), func(r *Run) bool { return len(r.observation.Gaps) == 0 })
+	if len(partial) > record.MaxPartialKinds {
+		h.latest = slices.DeleteFunc(h.latest, func(old *Run) bool { return old == partial[0] })
+	}
+	isSame := func(a, b Finding) bool { return a.Subject() == b.Subject() && a.Severity == b.Severity }
+	if len(r.Findings) == 0 || !slices.EqualFunc(h.last.orZero().Findings, r.Findings, isSame) {
+		h.changed = r.evidenceAt
+	}
 	h.last = r
 	if !r.dryRun {
 		h.lastApply = r
@@ -181,10 +193,8 @@ func (h *history) add(r *Run) {
 	if r.succeeded && !r.dryRun {
 		h.applySuccess = r
 	}
-	if r.scheduled && r.Started.After(h.scheduled) {
-		h.scheduled = r.Started
-	}
-	if m := r.Measurements; r.Complete || m.LogSegments+len(m.Readings) > 0 {
+	isComplete := r.succeeded && len(r.observation.Gaps) == 0
+	if m := r.Measurements; isComplete || m.LogSegments+len(m.Readings) > 0 {
 		h.measurements = m
 	}
 }
@@ -203,91 +213,6 @@ func (r *Run) orZero() *Run {
 		return &Run{}
 	}
 	return r
-}
-
-// findings returns those of the last run, and those of the last apply that a dry run does not resolve.
-func (h *history) findings(mode policies.Mode, now time.Time) []Finding {
-	return mergeFindings(h.last.orZero().Findings, h.applyFindings(mode, now))
-}
-
-// mergeFindings returns the newer findings, and those of the older ones that they do not repeat.
-// It modifies older.
-func mergeFindings(newer, older []Finding) []Finding {
-	return slices.Concat(newer, slices.DeleteFunc(older, func(old Finding) bool {
-		return slices.ContainsFunc(newer, func(f Finding) bool {
-			return f.Code == old.Code && f.Object == old.Object && f.Severity == old.Severity
-		})
-	}))
-}
-
-// isRecovered reports whether f, one of h's findings, is the failure of a structure that a newer
-// run of any task has found sound. All tasks report a failure, but some run only daily.
-func (h *history) isRecovered(f Finding, all map[string]*history) bool {
-	if f.Code != finding.StructureFailed {
-		return false
-	}
-	reporter := h.last
-	if f.Run != reporter.ID {
-		reporter = h.lastApply
-	}
-	for _, other := range all {
-		newer := other.last
-		if newer != nil && newer.evidenceAt.After(reporter.evidenceAt) && slices.Contains(newer.soundStructures, f.Object) {
-			return true
-		}
-	}
-	return false
-}
-
-// newerUnconfiguredRuns returns the latest run of each configured plugin, by the name of its task,
-// if that task is not among tasks. An operator made such a run with --policy, and it knows more
-// about the target than the configured tasks do until they run again.
-func newerUnconfiguredRuns(histories map[string]*history, tasks []expectedTask) map[string]*Run {
-	var runs map[string]*Run
-	for name, h := range histories {
-		if h.last == nil || h.last.plugin == "" || slices.ContainsFunc(tasks, func(t expectedTask) bool { return t.entry.Name == name }) {
-			continue
-		}
-		isLatest := slices.ContainsFunc(tasks, func(t expectedTask) bool { return t.Plugin == h.last.plugin })
-		for _, other := range histories {
-			if other.last != nil && other.last.plugin == h.last.plugin && other.last.ID > h.last.ID {
-				isLatest = false
-			}
-		}
-		if !isLatest {
-			continue
-		}
-		if runs == nil {
-			runs = map[string]*Run{}
-		}
-		runs[name] = h.last
-	}
-	return runs
-}
-
-// targetFindings returns the critical findings of r, without those that only compare the target
-// with the strategy of r's policy.
-func (r *Run) targetFindings() []Finding {
-	return slices.DeleteFunc(slices.Clone(r.Findings), func(f Finding) bool {
-		return f.Severity < finding.Critical || f.Code == finding.RestoreRequired || f.Code == finding.GuaranteeViolated
-	})
-}
-
-// manualFailureAge is how long a failed apply counts if no schedule will repeat it.
-const manualFailureAge = 7 * 24 * time.Hour
-
-// applyFindings returns the findings of the last apply that remain until the next one. An
-// apply checks more than a dry run, such as the content of copies, so in mode apply these
-// are all its critical findings, and the warning that the system refuses its deletes.
-func (h *history) applyFindings(mode policies.Mode, now time.Time) (findings []Finding) {
-	for _, f := range h.lastApply.orZero().Findings {
-		isRecentFailure := monitor.IsFailure(f.Finding) && now.Sub(h.lastApply.Finished) < manualFailureAge
-		remains := f.Severity == finding.Critical || f.Severity == finding.Warning && f.Code == finding.DeletionRefused
-		if remains && (mode == policies.Apply || isRecentFailure) {
-			findings = append(findings, f)
-		}
-	}
-	return findings
 }
 
 // lostPolicy returns the finding for a task that a site has relied on, in case no policy has
@@ -326,15 +251,28 @@ func (h *history) missingRuns(task expectedTask, lease ledger.ExpiredLease, now,
 	}
 	success := h.lastSuccess(mode)
 	age := max(now.Sub(success.Finished), targetNow.Sub(success.evidenceAt))
+	var overdue finding.Finding
 	switch {
 	case !deadline.IsZero() && now.After(deadline):
 		return append(findings, finding.New(finding.RunOverdue, "a scheduled %s should have finished by %s", noun, monitor.FormatTime(deadline)))
 	case task.maxAge == 0 || !task.isScheduled() && mode != policies.Apply && h.last == nil:
+		return findings
 	case success.Finished.IsZero():
-		return append(findings, finding.New(finding.RunOverdue, "no successful %s is recorded", noun))
+		overdue = finding.New(finding.RunOverdue, "no successful %s is recorded", noun)
 	case age > task.maxAge:
-		return append(findings, finding.New(finding.RunOverdue, "the last successful %s, at %s, is older than --max-age", noun, monitor.FormatTime(success.evidenceAt)).
-			WithMeasurement(age.Seconds(), finding.Seconds))
+		overdue = finding.New(finding.RunOverdue, "the last successful %s, at %s, is older than --max-age", noun, monitor.FormatTime(success.evidenceAt)).
+			WithMeasurement(age.Seconds(), finding.Seconds)
+	default:
+		return findings
 	}
-	return findings
+
+	isRecent := func(r *Run) bool { return max(now.Sub(r.Finished), targetNow.Sub(r.evidenceAt)) <= task.maxAge }
+	switch {
+	case isRecent(last):
+		overdue.Remedy = "The task runs, but does not succeed. Correct its other findings; `mqhk history --target {target}` lists its runs."
+	case isRecent(h.last.orZero()):
+		overdue.Message += "; the recent runs were dry runs"
+		overdue.Remedy = "The task is in mode apply. If cron starts it, add --apply to mqhk run in the cron job. Otherwise check that the agent is running."
+	}
+	return append(findings, overdue)
 }

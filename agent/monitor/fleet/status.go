@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/ledger"
@@ -27,13 +27,28 @@ type Status struct {
 	Targets  []*Target      `json:"targets"` // worst first; empty if the ledger could never be read
 	Err      error          `json:"-"`       // why the ledger could not be read
 
-	watches map[string]record.Watch
+	isManaged map[string]bool // by target: some host has watched it, and it is not retired
+	selected  []string        // the policies, if they were named
 }
 
-// IsRetired reports whether no host that uses the ledger manages a target any longer.
-func (s Status) IsRetired(target string) bool {
-	watch, isWatched := s.watches[target]
-	return (!isWatched || watch.Retired != nil) && s.Err == nil && !slices.ContainsFunc(s.Targets, func(t *Target) bool { return t.Name == target })
+// Covers reports whether this host answers for the findings of a task (POLICY/TASK) on a target.
+// Others that share the ledger know more about the rest. Both names may be empty, as in a [Finding].
+func (s Status) Covers(target, task string) bool {
+	if target == "" {
+		return true
+	}
+	i := slices.IndexFunc(s.Targets, func(t *Target) bool { return t.Name == target })
+	if i < 0 {
+		return !s.isManaged[target] && s.Err == nil
+	}
+	t := s.Targets[i]
+	policy, _, _ := strings.Cut(task, "/")
+	isOfOtherPolicy := task != "" && s.selected != nil && !slices.Contains(s.selected, policy)
+	isOfOtherAgent := slices.ContainsFunc(s.Agents, func(a ledger.Agent) bool {
+		host, isScheduled := t.otherSchedules[task]
+		return isScheduled && a.Host == host && a.State == ledger.AgentRunning
+	})
+	return !t.OtherHost && !isOfOtherPolicy && !isOfOtherAgent
 }
 
 // Target is the health of a target.
@@ -52,6 +67,8 @@ type Target struct {
 	Now      time.Time        `json:"-"`
 	LogSpace *record.LogSpace `json:"log_space,omitempty"` // at that watch
 	Tasks    []Task           `json:"tasks"`
+
+	otherSchedules map[string]string // the other hosts that have scheduled tasks which this configuration lacks, by task
 }
 
 // Task is the health of a task on a target.
@@ -92,10 +109,9 @@ func (s *Status) Add(findings ...finding.Finding) {
 
 // evaluate returns the health of all targets, worst first.
 func (f *Fleet) evaluate(now time.Time) []*Target {
-	tasks := f.config.tasks()
 	targets := []*Target{}
 	for i, target := range slices.Concat(f.config.Targets, f.config.OtherHostTargets) {
-		matching := slices.DeleteFunc(slices.Clone(tasks), func(task expectedTask) bool { return !task.Matches(target) })
+		matching := matchingTasks(f.tasks, target)
 		if len(matching) == 0 && f.config.Selected { // another policy may manage it
 			continue
 		}
@@ -118,16 +134,19 @@ func (f *Fleet) evaluate(now time.Time) []*Target {
 	return targets
 }
 
+func matchingTasks(tasks []expectedTask, target mq.Target) []expectedTask {
+	return slices.DeleteFunc(slices.Clone(tasks), func(task expectedTask) bool { return !task.Matches(target) })
+}
+
 // missingTargets returns the watches of the targets that this host has managed, and that have
 // left its configuration.
 func (f *Fleet) missingTargets() []record.Watch {
 	if f.config.IsMissing == nil {
 		return nil
 	}
-	host, _ := os.Hostname() // as in the watches, even if that is empty
 	var missing []record.Watch
 	for _, watch := range f.watches {
-		isOwn := watch.Host == host || !f.ledger.IsShared() // a container may get a new name at each start
+		isOwn := watch.Host == f.host || !f.ledger.IsShared() // a container may get a new name at each start
 		if watch.Managed && watch.Retired == nil && isOwn && f.config.IsMissing(mq.Target{Name: watch.Target, Platform: watch.Platform}) {
 			missing = append(missing, watch)
 		}
@@ -135,104 +154,110 @@ func (f *Fleet) missingTargets() []record.Watch {
 	return missing
 }
 
-// evaluateTarget derives the health of a configured target from its watch, runs, leases and
-// alarms. tasks are those that match it.
+// evaluateTarget derives the health of a configured target. tasks are those that match it.
 func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, now time.Time) *Target {
-	t := &Target{Name: target.Name, Platform: target.Platform, Tasks: []Task{}}
+	t := &Target{Name: target.Name, Platform: target.Platform, Tasks: []Task{}, otherSchedules: map[string]string{}}
 	_, t.Simulated = f.clocks[target.Name]
-	add := func(name string, mode policies.Mode, h *history, findings []Finding) {
-		success := h.lastSuccess(mode)
-		t.Tasks = append(t.Tasks, Task{
-			Name: name, Mode: mode, State: stateOf(findings, h.last != nil),
-			LastRun: h.last, LastSuccess: success.Finished, SimulatedSuccess: success.SimulatedAt,
-			Measurements: h.measurements, Counters: h.counters,
-		})
-		t.Findings = append(t.Findings, findings...)
-	}
 	evidence := f.evidence(target, tasks, now)
+	for _, open := range monitor.Open(f.observations(target, tasks, evidence, now)) {
+		t.Findings = append(t.Findings, f.describe(target, open, tasks))
+	}
+
 	others := maps.Clone(f.histories[t.Name])
 	isManaged := f.config.Selected
-	isFrozen := map[string]bool{} // by plugin
-	for _, task := range tasks {
-		isFrozen[task.Plugin] = isFrozen[task.Plugin] || task.inBlackout(evidence.Now)
-	}
 	for _, task := range tasks {
 		name := task.entry.Name
-		h := others[name]
-		if h == nil {
-			h = &history{}
-		}
+		h := cmp.Or(others[name], &history{})
 		delete(others, name)
 		isManaged = isManaged || task.isChosen
-		findings := h.findings(task.mode, now)
-		findings = slices.DeleteFunc(findings, func(old Finding) bool { return h.isRecovered(old, f.histories[t.Name]) })
-		if isFrozen[task.Plugin] { // its dry runs are all that can be expected
-			task.mode = policies.Plan
-		}
-		for _, missing := range h.missingRuns(task, f.leases[[2]string{t.Name, name}], now, evidence.Now) {
-			findings = append(findings, Finding{Target: t.Name, Task: name, Finding: missing})
-		}
-		add(name, task.entry.Settings.Mode, h, findings)
+		f.addOverdue(t, task, tasks, now, evidence.Now)
+		health := t.taskHealth(name, task.entry.Settings.Mode, h)
 		if space := evidence.Watch.Space; space != nil && task.UsesStrategy() {
-			t.Tasks[len(t.Tasks)-1].Measurements.LogSpace = space
+			health.Measurements.LogSpace = space
 		}
+		t.Tasks = append(t.Tasks, health)
 	}
-	newer := newerUnconfiguredRuns(f.histories[t.Name], tasks)
-	for _, name := range slices.Sorted(maps.Keys(others)) { // applied with --policy, or since removed
-		if lost, ok := others[name].lostPolicy(name); ok && !isManaged {
+	for _, name := range slices.Sorted(maps.Keys(others)) { // run with --policy, or since removed
+		h := others[name]
+		if lost, ok := h.lostPolicy(name); ok && !isManaged {
 			t.Findings = append(t.Findings, Finding{Target: t.Name, Finding: lost})
 		}
-		findings := others[name].applyFindings("", now)
-		if run := newer[name]; run != nil {
-			findings = mergeFindings(run.targetFindings(), findings)
-			addRecoverability(evidence.Tasks, run)
+		if slices.ContainsFunc(t.Findings, func(f Finding) bool { return f.Task == name }) {
+			t.Tasks = append(t.Tasks, t.taskHealth(name, "", h))
 		}
-		if len(findings) > 0 {
-			add(name, "", others[name], findings)
+		if last := h.last.orZero(); last.scheduled && last.host != f.host {
+			t.otherSchedules[name] = last.host
 		}
 	}
-	alarms := f.alarmFindings(target)
-	for _, alarm := range alarms {
-		t.Findings = append(t.Findings, Finding{Target: t.Name, Finding: alarm})
-	}
+
 	t.assess(target, evidence)
-	t.Window = f.window(target, tasks, evidence)
-	if len(alarms) > 0 && t.Recoverability == monitor.RecoverableAfterRestore { // a store has failed
-		t.Recoverability = monitor.RecoverabilityUnknown
-		for i, v := range t.Promises {
-			if v.Promise == monitor.IsRecoverable && v.State == monitor.Kept {
-				t.Promises[i].State = monitor.Unproved
-				t.Promises[i].Reason = alarms[0].Object + " has failed"
-			}
-		}
-	}
+	t.Window = f.window(t, tasks, evidence)
 	return t
 }
 
-// addRecoverability lets a newer run make the evidence of the tasks with its plugin worse. After a
-// dry run, "after restore" is only what its policy would lead to.
-func addRecoverability(tasks []monitor.TaskEvidence, newer *Run) {
-	if newer.dryRun && newer.recoverable == monitor.RecoverableAfterRestore {
-		return
+// describe returns an open finding with a remedy that says why it has not ended yet.
+func (f *Fleet) describe(target mq.Target, open monitor.OpenFinding, tasks []expectedTask) Finding {
+	source := open.Source
+	described := Finding{Target: target.Name, Task: source.Task, Run: source.Run, Finding: open.Finding, NeedsApply: open.NeedsApply}
+	if source.Task == "" {
+		return described
 	}
-	for i, task := range tasks {
-		if task.Plugin == newer.plugin {
-			tasks[i].Recoverability = max(task.Recoverability, newer.recoverable)
+	if task, ok := checkingTask(open.Found, source.Task, tasks); ok {
+		described.checkedBy = task.entry.Name
+	}
+	switch {
+	case open.NeedsApply:
+		described.Remedy += " Only an apply can check this again."
+	case source.Run != f.histories[target.Name][source.Task].last.ID:
+		described.Remedy += " This was found at " + monitor.FormatTime(source.At) + ", and no run has ruled it out since."
+	}
+	return described
+}
+
+// addOverdue adds the findings of a task that come from the passing of time, and not from an
+// observation. targetNow is the time by the clock of the target's evidence.
+func (f *Fleet) addOverdue(t *Target, task expectedTask, tasks []expectedTask, now, targetNow time.Time) {
+	name := task.entry.Name
+	h := cmp.Or(f.histories[t.Name][name], &history{})
+	var overdue []finding.Finding
+	if h.last != nil && (task.mode == policies.Apply || !h.last.dryRun) {
+		overdue = lateBackups(h.last, f.newestRun(t.Name, task.Plugin), targetNow)
+	}
+	isFrozen := slices.ContainsFunc(tasks, func(other expectedTask) bool { return other.Plugin == task.Plugin && other.inBlackout(targetNow) })
+	if isFrozen { // its dry runs are all that can be expected
+		task.mode = policies.Plan
+	}
+	overdue = append(overdue, h.missingRuns(task, f.leases[[2]string{t.Name, name}], now, targetNow)...)
+	for _, late := range overdue {
+		isReported := func(f Finding) bool {
+			return f.Task == name && f.Subject() == late.Subject() && f.Severity >= late.Severity
 		}
+		if late.Code == finding.BackupLate && slices.ContainsFunc(t.Findings, isReported) {
+			continue
+		}
+		needsApply := late.Code == finding.RunOverdue && task.mode == policies.Apply
+		t.Findings = append(t.Findings, Finding{Target: t.Name, Task: name, Finding: late, NeedsApply: needsApply, checkedBy: name})
 	}
 }
 
-// assess completes t, which has the findings of its tasks, from the evidence.
-func (t *Target) assess(target mq.Target, evidence monitor.Evidence) {
-	findings := []Finding{}
-	var reported []finding.Finding
-	for _, f := range t.Findings {
-		if !evidence.Supersedes(f.Finding) {
-			findings = append(findings, f)
-			reported = append(reported, f.Finding)
-		}
+func (t *Target) taskHealth(name string, mode policies.Mode, h *history) Task {
+	findings := slices.DeleteFunc(slices.Clone(t.Findings), func(f Finding) bool { return f.Task != name })
+	success := h.lastSuccess(mode)
+	return Task{
+		Name: name, Mode: mode, State: stateOf(findings, h.last != nil),
+		LastRun: h.last, LastSuccess: success.Finished, SimulatedSuccess: success.SimulatedAt,
+		Measurements: h.measurements, Counters: h.counters,
 	}
-	assessment := monitor.Assess(evidence, reported)
+}
+
+// assess completes t, which has its open findings, from the evidence.
+func (t *Target) assess(target mq.Target, evidence monitor.Evidence) {
+	var known []finding.Finding
+	for _, f := range t.Findings {
+		known = append(known, f.Finding)
+	}
+	assessment := monitor.Assess(evidence, known)
+	findings := t.Findings
 	for _, f := range assessment.Findings {
 		findings = append(findings, Finding{Target: t.Name, Finding: f})
 	}
@@ -248,18 +273,6 @@ func (t *Target) assess(target mq.Target, evidence monitor.Evidence) {
 	if evidence.Configured {
 		t.LogSpace = evidence.Watch.Space
 	}
-}
-
-// alarmFindings returns the failed archive commands and notifications. Their object is the command.
-func (f *Fleet) alarmFindings(target mq.Target) (findings []finding.Finding) {
-	for _, a := range f.alarms {
-		// A verification of all copies knows their queue manager, but not the label of its target.
-		if a.Task == "" && (a.Target == target.Name || a.Store != "" && a.Target == target.ManagerName()) {
-			findings = append(findings, finding.New(finding.TaskFailed, "%s failed at %s: %s", a.Command, monitor.FormatTime(a.At), a.Error).
-				About(a.Command).WithRemedy("Correct the cause. The finding remains until this operation succeeds."))
-		}
-	}
-	return findings
 }
 
 // agentFindings returns the problems of the agents. Having none is not a problem, because

@@ -3,15 +3,14 @@ package fleet
 import (
 	"maps"
 	"slices"
-	"strings"
+	"time"
 
-	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/monitor"
-	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/finding"
 )
 
 // window returns the recovery window of a target, or nil if it has none. tasks are those that match it.
-func (f *Fleet) window(target mq.Target, tasks []expectedTask, e monitor.Evidence) *monitor.Window {
+func (f *Fleet) window(target *Target, tasks []expectedTask, e monitor.Evidence) *monitor.Window {
 	task, ok := e.WindowTask()
 	if !ok {
 		return nil
@@ -21,13 +20,14 @@ func (f *Fleet) window(target mq.Target, tasks []expectedTask, e monitor.Evidenc
 	if h := histories[task.Name]; h != nil {
 		last = h.last.orZero()
 	}
+	isDamage := func(f Finding) bool { return f.Code == finding.SegmentDamaged }
 	w := e.PresentWindow(task, last.window)
 	switch {
 	case w.UsableSince.IsZero():
 		return w
 	case len(task.Stores) > 0 && f.hasStoreFailed(target, tasks):
 		return monitor.UnconfirmedWindow(task.Window, "an operation on a store has failed")
-	case task.Recoverability > max(last.recoverable, monitor.RecoverableAfterRestore):
+	case task.Recoverability > max(last.recoverable, monitor.RecoverableAfterRestore) || slices.ContainsFunc(Ungroup(target.Findings...), isDamage):
 		return monitor.UnconfirmedWindow(task.Window, "another run has found a problem with the log")
 	}
 
@@ -46,11 +46,10 @@ func (f *Fleet) window(target mq.Target, tasks []expectedTask, e monitor.Evidenc
 }
 
 // hasStoreFailed reports whether an archive command or a store task has failed for a target.
-func (f *Fleet) hasStoreFailed(target mq.Target, tasks []expectedTask) bool {
-	isForAllTargets := func(a ledger.Alarm) bool { return a.Target == "" && strings.HasPrefix(a.Command, "archive ") }
-	isFailedStoreTask := func(t expectedTask) bool {
-		h := f.histories[target.Name][t.entry.Name]
-		return t.Plugin == "" && h != nil && h.last != nil && !h.last.succeeded
+func (f *Fleet) hasStoreFailed(target *Target, tasks []expectedTask) bool {
+	isFailure := func(open Finding) bool {
+		isOfStoreTask := slices.ContainsFunc(tasks, func(t expectedTask) bool { return t.Plugin == "" && t.entry.Name == open.Task })
+		return monitor.IsStoreFailure(open.Finding) || isOfStoreTask && monitor.IsFailure(open.Finding)
 	}
-	return len(f.alarmFindings(target)) > 0 || slices.ContainsFunc(f.alarms, isForAllTargets) || slices.ContainsFunc(tasks, isFailedStoreTask)
+	return slices.ContainsFunc(Ungroup(target.Findings...), isFailure) || slices.ContainsFunc(f.siteFindings(time.Now()), monitor.IsStoreFailure)
 }

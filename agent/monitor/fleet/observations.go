@@ -1,0 +1,134 @@
+package fleet
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/monitor"
+	"github.com/mqhk/mqhk/agent/stored"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// manualFailureAge is how long a finding counts if only a manual apply or command can check it.
+const manualFailureAge = 7 * 24 * time.Hour
+
+// logged is an observation with its row in the audit log. Unlike a clock, that never goes back.
+type logged struct {
+	*monitor.Observation
+	seq   int64
+	index int // of the task in its run
+}
+
+func oldestFirst(all []logged) []*monitor.Observation {
+	slices.SortFunc(all, func(a, b logged) int { return cmp.Or(cmp.Compare(a.seq, b.seq), cmp.Compare(a.index, b.index)) })
+	observations := make([]*monitor.Observation, len(all))
+	for i, o := range all {
+		observations[i] = o.Observation
+	}
+	return observations
+}
+
+// observations returns the input of [monitor.Open] for a target. tasks are those that match it.
+func (f *Fleet) observations(target mq.Target, tasks []expectedTask, e monitor.Evidence, now time.Time) []*monitor.Observation {
+	all := f.alarmObservations(target, now)
+	all = slices.AppendSeq(all, maps.Values(f.verifications[target.Name]))
+	for _, h := range f.histories[target.Name] {
+		for _, r := range h.latest {
+			o := *r.observation
+			o.Findings = r.countedFindings(tasks, max(now.Sub(r.Finished), e.Now.Sub(r.evidenceAt)))
+			if retired := e.Watch.Retired; retired != nil && !o.At.After(retired.At) {
+				o.Findings = nil
+			}
+			all = append(all, logged{&o, r.seq, r.index})
+		}
+	}
+	observations := oldestFirst(all)
+
+	// A watch ends every run, so it is the newest observation unless it has failed since.
+	position := slices.IndexFunc(observations, func(o *monitor.Observation) bool { return o.Run != "" && !o.At.Before(e.Watch.At) })
+	if position < 0 || e.Watch.Failures == 0 {
+		position = len(observations)
+	}
+	return slices.Insert(observations, position, e.WatchObservation())
+}
+
+// countedFindings returns the findings of r without those that the configured tasks will never
+// check, so that no alarm lasts for ever.
+func (r *Run) countedFindings(tasks []expectedTask, age time.Duration) []monitor.Found {
+	var counted []monitor.Found
+	isNamed := r.named && !slices.ContainsFunc(tasks, func(t expectedTask) bool { return t.entry.Name == r.Task })
+	for _, f := range r.observation.Findings {
+		// Nobody may ever run that policy again. Its strategy is not one that the site relies on.
+		isAboutStrategy := f.Code == finding.RestoreRequired || f.Code == finding.GuaranteeViolated
+		if isNamed && f.Severity == finding.Critical && !isAboutStrategy {
+			f = f.ForAnyTask(r.plugin)
+		}
+		task, isCheckable := checkingTask(f, r.Task, tasks)
+		willBeChecked := isCheckable && (!f.NeedsApply || task.mode == policies.Apply)
+		isManualFailure := f.Severity == finding.Critical && isCheckable || isNamed && !r.dryRun && monitor.IsFailure(f.Finding)
+		if willBeChecked || isManualFailure && age < manualFailureAge {
+			counted = append(counted, f)
+		}
+	}
+	return counted
+}
+
+// checkingTask returns a task whose run can end f: the one that reported it, or else another,
+// preferably in mode apply.
+func checkingTask(f monitor.Found, reporter string, tasks []expectedTask) (checking expectedTask, ok bool) {
+	for _, task := range tasks {
+		if task.entry.Name == reporter {
+			return task, true
+		}
+		if f.IsCheckedBy(task.Plugin) && (!ok || task.mode == policies.Apply) {
+			checking = task
+			ok = true
+		}
+	}
+	return checking, ok
+}
+
+// alarmObservations returns the failures of commands and notifications. The zero target has
+// those that are not about one target.
+func (f *Fleet) alarmObservations(target mq.Target, now time.Time) []logged {
+	var observations []logged
+	for _, a := range f.alarms {
+		// A verification of all copies knows their queue manager, but not the label of its target.
+		isAboutTarget := a.Target == target.Name || a.Command == ledger.VerifyCommand && a.Target == target.ManagerName()
+		isManual := a.Command == ledger.RestoreCommand || a.Command == ledger.PruneCommand
+		hasExpired := isManual && now.Sub(a.At) >= manualFailureAge
+		if isAboutTarget && !hasExpired && !f.isStoreRemoved(a) {
+			observations = append(observations, logged{Observation: monitor.AlarmFinding(a).Source, seq: a.ID})
+		}
+	}
+	return observations
+}
+
+// isStoreRemoved reports whether an alarm is about a store that has left the configuration. If a
+// recovery needs its copies, the runs say so.
+func (f *Fleet) isStoreRemoved(a ledger.Alarm) bool {
+	mayBeOfOtherHost := f.config.IsLocalElsewhere[a.Target] || a.Target == "" && f.ledger.IsShared()
+	if a.Store == "" || a.Store == stored.StateStoreName || f.config.Stores == nil || mayBeOfOtherHost {
+		return false
+	}
+	return !slices.ContainsFunc(f.stores, func(s monitor.Store) bool { return s.Name == a.Store })
+}
+
+// siteFindings returns the open findings that are not about one target. A run on any target can
+// check a store.
+func (f *Fleet) siteFindings(now time.Time) []finding.Finding {
+	all := f.alarmObservations(mq.Target{}, now)
+	for store, seq := range f.listings {
+		all = append(all, logged{Observation: &monitor.Observation{Checked: []monitor.Check{monitor.Listed(store)}}, seq: seq})
+	}
+	var findings []finding.Finding
+	for _, open := range monitor.Open(oldestFirst(all)) {
+		findings = append(findings, open.Finding)
+	}
+	return findings
+}

@@ -1,0 +1,136 @@
+package fleet
+
+import (
+	"context"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/monitor"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+)
+
+// Recheck is a task whose run can end a finding of a target.
+type Recheck struct {
+	Task string // POLICY/TASK
+	// Since is when the task last found something new, by the clock of [record.Watch]. In a new
+	// process it may be later, up to the time of the task's last run.
+	Since      time.Time
+	NeedsApply bool // a dry run can end none of the findings
+}
+
+// Rechecks returns the configured tasks that can end a warning or critical finding of a target, at
+// the target's present time. It returns none if the ledger cannot be read.
+func (f *Fleet) Rechecks(ctx context.Context, name string) []Recheck {
+	if f.refresh(ctx, name) != nil {
+		return nil
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	findings, tasks := f.presentFindings(name)
+	var rechecks []Recheck
+	for _, task := range tasks {
+		h := f.histories[name][task.entry.Name]
+		if h == nil || h.last == nil { // its first run is a matter for its schedule
+			continue
+		}
+		own := slices.DeleteFunc(slices.Clone(findings), func(open Finding) bool { return !task.canEnd(open) })
+		// A verification reads all copies, and a damaged one does not repair itself.
+		isDamaged := task.Plugin == "" && slices.ContainsFunc(findings, func(f Finding) bool { return f.Code == finding.CopyDamaged })
+		if len(own) > 0 && !isDamaged {
+			dryRunHelps := slices.ContainsFunc(own, func(f Finding) bool { return !f.NeedsApply })
+			rechecks = append(rechecks, Recheck{Task: task.entry.Name, Since: h.changed, NeedsApply: !dryRunHelps})
+		}
+	}
+	return rechecks
+}
+
+// canEnd reports whether an additional run of the task can end f.
+func (t expectedTask) canEnd(f Finding) bool {
+	switch {
+	case f.checkedBy != "":
+		return f.checkedBy == t.entry.Name && !f.IsEvent()
+	case f.Code == finding.NoEvidence && f.Object == string(monitor.Watched):
+		return false
+	case f.Code == finding.NoEvidence, f.Code == finding.StoreUnreadable:
+		return t.UsesStrategy() || t.BacksUp()
+	}
+	return false
+}
+
+// Changes reports whether recording a finished dry run would begin or end a finding of one of its
+// targets, or change its severity. It is true if that is unknown.
+func (f *Fleet) Changes(ctx context.Context, rec record.Record) bool {
+	for _, t := range rec.Targets {
+		if f.refresh(ctx, t.Name) != nil || f.changes(newRun(rec, t), t.Name) {
+			return true
+		}
+	}
+	return false
+}
+
+func (f *Fleet) changes(r *Run, target string) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	summarize := func() map[[4]string]bool {
+		findings, _ := f.presentFindings(target)
+		summary := map[[4]string]bool{}
+		for _, open := range findings {
+			summary[[4]string{open.Task, string(open.Code), open.Object, open.Severity.String()}] = true
+		}
+		return summary
+	}
+	before := summarize()
+	h := f.history(target, r.Task)
+	recorded := *h
+	listings := f.listings
+	defer func() {
+		*h = recorded
+		f.listings = listings
+	}()
+	f.listings = maps.Clone(listings)
+	h.latest = slices.Clone(h.latest)
+	r.seq = math.MaxInt64
+	h.add(r)
+	f.addListings(r)
+	return !maps.Equal(before, summarize())
+}
+
+// presentFindings evaluates one target. It also returns the tasks that match it.
+func (f *Fleet) presentFindings(name string) ([]Finding, []expectedTask) {
+	i := slices.IndexFunc(f.config.Targets, func(t mq.Target) bool { return t.Name == name })
+	if i < 0 {
+		return nil, nil
+	}
+	target := f.config.Targets[i]
+	tasks := matchingTasks(f.tasks, target)
+	findings := Ungroup(f.evaluateTarget(target, tasks, time.Now()).Findings...)
+	for _, open := range f.siteFindings(time.Now()) {
+		findings = append(findings, Finding{Finding: open})
+	}
+	return findings, tasks
+}
+
+// refresh reads what has changed for one target. Unlike [Fleet.Status], its cost does not grow
+// with the number of targets.
+func (f *Fleet) refresh(ctx context.Context, name string) error {
+	if err := f.readAuditLog(ctx); err != nil {
+		return err
+	}
+	watch, err := f.ledger.Watch(ctx, name)
+	if err != nil {
+		return err
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if watch.Target != "" {
+		f.watches[name] = watch
+	}
+	if time.Since(f.surveyed) >= cacheTime || len(f.clocks) > 0 { // a simulated clock is faster
+		f.survey(ctx)
+	}
+	return nil
+}

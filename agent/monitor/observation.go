@@ -1,0 +1,217 @@
+package monitor
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// The kinds of [Check].
+const (
+	// The object is a task's name, the digest of its settings, or its plugin. A run has all three.
+	checkPlan  = "plan"
+	checkApply = "apply"
+
+	// The object is a store, or allObjects.
+	checkListing = "listing"
+	checkContent = "content" // of the copies
+	checkPrune   = "prune"
+
+	checkRestore = "restore" // the object is a segment, or allObjects
+)
+
+const (
+	allObjects = "*"
+	someObject = "" // for a failure that is about no particular store or segment
+)
+
+// factCodes describe the target, whatever the settings of the task that found them. Any other
+// finding, including all of a site's own plugins, may depend on a strategy or a threshold.
+var factCodes = []finding.Code{
+	finding.NoResponse, finding.ResponseInvalid, finding.NotChecked, finding.QueueManagerNotRunning, finding.LogNotIdentified,
+	finding.MemberMismatch, finding.ListIncomplete, finding.SegmentOrderUnknown, finding.DuplicateSegmentName, finding.StateUnknown,
+	finding.ForeignFiles, finding.RecoveryPointMissing, finding.RecoveryPointInvalid, finding.RecoveryPointWentBack,
+	finding.RecoveryPointUncertain, finding.BackupUnusable, finding.NotePositionUnknown, finding.SegmentUnreadable,
+	finding.SegmentDamaged, finding.RecoveryFailed, finding.ObjectDamaged, finding.LogError, finding.QuorumReduced, finding.LogGap,
+	finding.OthersMayDelete, finding.LogFilling, finding.LogFull, finding.SequenceNearEnd, finding.RemoteJournalBehind,
+	finding.JobWaiting, finding.StoreUnreadable, finding.CopyDamaged, finding.CopyIgnored, finding.CopyMarked,
+	finding.CopyUnauthenticated, finding.SidecarNotWritten, finding.OutcomeUnknown, finding.EndedElsewhere, finding.LedgerBroken,
+	finding.TraceRunning, finding.BackupIncomplete, finding.DataSetFull, finding.ExpansionFailed, finding.DataSetUnavailable,
+	finding.StructureFailed, finding.StructureError, finding.RecoverWouldFail, finding.RecoverabilityUnknown,
+	finding.NeverBackedUp, finding.BackupFailed,
+}
+
+// isFact reports whether every task with the plugin of t would have found f.
+func isFact(f finding.Finding, t record.Target) bool {
+	switch f.Code {
+	case finding.TaskFailed:
+		return t.Failure == "connection" || t.Failure == "authentication"
+	case finding.SegmentMissing: // a recovery window or a member's older backups may be all that needs it
+		return f.Object == ""
+	case finding.GuaranteeViolated: // every strategy guarantees more than that
+		return TaskRecoverability(t) == NotRecoverable && t.Recovery.Window == nil
+	}
+	return slices.Contains(factCodes, f.Code)
+}
+
+// TaskObservation returns what t, which is one of the tasks of rec, has checked and found. The
+// caller sets its time.
+func TaskObservation(rec record.Record, t record.Target) *Observation {
+	coverage := rec.Coverage(t)
+	o := &Observation{Task: t.Policy + "/" + t.Task, Run: rec.Run.ID, Triggered: rec.Run.Trigger != "", Gaps: coverage.Gaps}
+	if coverage.Planned {
+		o.Checked = append(checksOf(checkPlan, o.Task, t.Settings, t.Plugin), objectChecks(t, coverage)...)
+	}
+	if coverage.Applied || finding.Has(t.Findings, finding.Standby) { // another host now applies
+		o.Checked = append(o.Checked, checksOf(checkApply, o.Task, t.Settings, t.Plugin)...)
+	}
+
+	isVerification := rec.Run.Mode == string(policies.VerifyStore)
+	for _, f := range OfTasks(rec.DryRun, t).Findings {
+		if f.Severity == finding.Info {
+			continue
+		}
+		found := Found{Finding: f, NeedsApply: !rec.IsDryRun(t) && !isVerification && needsApply(f, t)}
+		found.CheckedBy = checksOf(found.kind(), o.Task, t.Settings)
+		if isFact(f, t) {
+			found = found.ForAnyTask(t.Plugin)
+		}
+		switch {
+		case isVerification: // it has raised an alarm for each store with a problem
+			found.CheckedBy = append(found.CheckedBy, Check{checkContent, someObject})
+		case f.Object != "" && (f.Code == finding.CopyDamaged || f.Code == finding.StoreUnreadable):
+			found.CheckedBy = append(found.CheckedBy, Check{checkContent, f.Object})
+		}
+		o.Findings = append(o.Findings, found)
+	}
+	return o
+}
+
+// needsApply reports whether a dry run would miss f, a finding of the apply t.
+func needsApply(f finding.Finding, t record.Target) bool {
+	if f.Code == finding.TaskFailed {
+		return len(t.Actions) > 0 || t.Failure == "other" // such as a timeout
+	}
+	return f.NeedsApply()
+}
+
+func (f Found) kind() string {
+	if f.NeedsApply {
+		return checkApply
+	}
+	return checkPlan
+}
+
+// ForAnyTask returns f as a finding that every task with the plugin can end.
+func (f Found) ForAnyTask(plugin string) Found {
+	f.CheckedBy = slices.Concat(f.CheckedBy, checksOf(f.kind(), plugin))
+	return f
+}
+
+// IsCheckedBy reports whether a run of the named task or plugin can end f.
+func (f Found) IsCheckedBy(name string) bool {
+	return slices.Contains(f.CheckedBy, Check{f.kind(), name})
+}
+
+// checksOf leaves out empty objects: old records have no digest, and store tasks no plugin.
+func checksOf(kind string, objects ...string) []Check {
+	var checks []Check
+	for _, object := range objects {
+		if object != "" {
+			checks = append(checks, Check{kind, object})
+		}
+	}
+	return checks
+}
+
+// objectChecks returns what a task has seen that ends the findings of other plugins and of commands.
+func objectChecks(t record.Target, coverage record.Coverage) []Check {
+	var checks []Check
+	for _, o := range t.Objects {
+		failed := finding.Subject{Code: finding.StructureFailed, Object: o.Name}
+		if sdk.Object(o).IsSoundStructure() && len(finding.Select(t.Findings, []finding.Subject{failed})) == 0 {
+			checks = append(checks, checkOf(failed))
+		}
+	}
+	if !finding.Has(coverage.Gaps, finding.StoreUnreadable) && !finding.Has(coverage.Gaps, finding.BackupIncomplete) {
+		for _, s := range t.Stores {
+			checks = append(checks, Listed(s.Name))
+		}
+	}
+	if t.Totals.Segments > 0 && !t.NeedsRestore() && !t.IsBlocked() && TaskRecoverability(t) <= RecoverableAfterRestore {
+		checks = append(checks, Check{checkRestore, allObjects})
+	}
+	return checks
+}
+
+// WatchObservation returns what the last watch that succeeded has checked and found.
+func (e Evidence) WatchObservation() *Observation {
+	w := e.Watch
+	o := &Observation{At: w.At}
+	subjects := slices.Clone(w.Checked)
+	if w.Disk != "" && w.SpaceError == "" {
+		subjects = append(subjects, finding.Subject{Code: finding.DiskFilling, Object: w.Disk})
+	}
+	if w.DataDiskPercent > 0 {
+		subjects = append(subjects, finding.Subject{Code: finding.DiskFilling, Object: finding.DataDisk})
+	}
+	for _, f := range e.watchFindings() {
+		o.Findings = append(o.Findings, Found{Finding: f})
+		subjects = append(subjects, f.Subject())
+	}
+	for _, s := range subjects {
+		o.Checked = append(o.Checked, checkOf(s))
+	}
+	return o
+}
+
+// Listed returns the check of a task that could read the list of copies in a store.
+func Listed(store string) Check { return Check{checkListing, store} }
+
+// Verified returns the checks of a verification of the named store, or of all if it is empty.
+func Verified(store string) []Check {
+	store = cmp.Or(store, allObjects)
+	return []Check{{checkListing, store}, {checkContent, store}, {checkContent, someObject}}
+}
+
+// Pruned is like [Verified] for a prune.
+func Pruned(store string) []Check { return []Check{{checkPrune, cmp.Or(store, allObjects)}} }
+
+// Restored returns the checks of a restore of some segments. With isAll, they are all that a media recovery needs.
+func Restored(segments []string, isAll bool) []Check {
+	checks := append(checksOf(checkRestore, segments...), Check{checkRestore, someObject})
+	if isAll {
+		checks = append(checks, Check{checkRestore, allObjects})
+	}
+	return checks
+}
+
+// AlarmFinding returns the finding that an operation outside a run has left in the ledger.
+func AlarmFinding(a ledger.Alarm) OpenFinding {
+	f := Found{Finding: finding.Finding{Code: a.Code, Object: a.Object, Severity: finding.Critical}}
+	f.Message = fmt.Sprintf("%s failed at %s: %s", a.Command, FormatTime(a.At), a.Error)
+	ending := "this operation succeeds"
+	switch a.Command {
+	case ledger.VerifyCommand:
+		f.CheckedBy = checksOf(checkContent, a.Store, allObjects)
+		ending = "`mqhk archive verify` succeeds"
+	case ledger.PruneCommand:
+		f.CheckedBy = checksOf(checkPrune, a.Store, allObjects)
+		ending = "a prune with --apply succeeds"
+	case ledger.RestoreCommand:
+		f.CheckedBy = []Check{{checkRestore, a.Segment}, {checkRestore, allObjects}}
+		ending = "a restore succeeds, or a run finds that none is needed"
+	}
+	if a.Code == finding.StoreUnreadable {
+		f.CheckedBy = append(f.CheckedBy, Check{checkListing, a.Store}, Check{checkListing, allObjects})
+		ending = "a run or this command can read the store"
+	}
+	f.Remedy = "Correct the cause. The finding ends when " + ending + "."
+	return OpenFinding{f, &Observation{At: a.At, Findings: []Found{f}}}
+}

@@ -1,0 +1,136 @@
+package record
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/plugins/sdk"
+)
+
+// Coverage says how much a task has checked in one run. It is derived from the record, so old
+// records and plugins have it too.
+type Coverage struct {
+	Planned bool // the task has observed the target
+	Applied bool // nothing kept it from trying its actions, if it had any
+	Gaps    Gaps
+}
+
+// Coverage returns what t, which is one of the tasks of r, has checked.
+func (r Record) Coverage(t Target) Coverage {
+	if t.Error != "" && t.Observed == "" || t.IsInPlannedStop() {
+		return Coverage{}
+	}
+	wasTried := func(a Action) bool {
+		return a.Kind != sdk.KindAlert && a.Outcome != sdk.Planned && a.Outcome != sdk.Skipped
+	}
+	isHindered := t.Error != "" || t.IsBlocked() || finding.Has(t.Findings, finding.FirstRun)
+	isCutShort := finding.Has(t.Findings, finding.StoppedOnRequest) || r.Run.Outcome == "interrupted"
+	return Coverage{
+		Planned: !isCutShort || t.Observed != "",
+		Applied: !r.IsDryRun(t) && !isCutShort && (!isHindered || slices.ContainsFunc(t.Actions, wasTried)),
+		Gaps:    t.Gaps(),
+	}
+}
+
+// IsInPlannedStop reports whether the task did nothing because its target was stopped on purpose.
+func (t Target) IsInPlannedStop() bool {
+	return slices.ContainsFunc(t.Findings, func(f finding.Finding) bool {
+		return f.Code == finding.QueueManagerNotRunning && f.Severity == finding.Info && f.Object == ""
+	})
+}
+
+// Gaps are the findings that say that data was missing, each with only its code, object and severity.
+type Gaps []finding.Finding
+
+var gapCodes = []finding.Code{
+	finding.NoResponse, finding.ResponseInvalid, finding.NotChecked, finding.QueueManagerNotRunning, finding.LogNotIdentified,
+	finding.ListIncomplete, finding.SegmentOrderUnknown, finding.RecoveryPointMissing, finding.RecoveryPointInvalid,
+	finding.StoreUnreadable, finding.RecoverabilityUnknown, finding.BackupIncomplete,
+}
+
+// Gaps returns the data that the task lacked. A standby has nothing to check, so it lacks nothing.
+func (t Target) Gaps() Gaps {
+	if finding.Has(t.Findings, finding.Standby) {
+		return nil
+	}
+	var gaps Gaps
+	for _, f := range t.Findings {
+		if f.Severity > finding.Info && slices.Contains(gapCodes, f.Code) {
+			gaps = append(gaps, finding.Finding{Code: f.Code, Object: f.Object, Severity: f.Severity})
+		}
+	}
+	for _, query := range t.Unanswered {
+		gaps = append(gaps, finding.Finding{Code: finding.NotChecked, Object: query, Severity: finding.Warning})
+	}
+	return gaps
+}
+
+// Hide reports whether an observation with the gaps g may have missed f. A gap that was already
+// there when f was found does not hide it. Otherwise no alarm would ever end at a site that
+// always lacks some data.
+func (g Gaps) Hide(f finding.Finding, whenFound Gaps) bool {
+	return slices.ContainsFunc(g, func(gap finding.Finding) bool { return hides(gap, f) && !slices.Contains(whenFound, gap) })
+}
+
+var (
+	// requestCodes are about a request itself. Whoever repeats it sees whether it still fails.
+	requestCodes = []finding.Code{finding.TaskFailed, finding.NoResponse, finding.ResponseInvalid, finding.NotChecked, finding.BackupIncomplete}
+	// copyCodes depend on what the stores hold.
+	copyCodes = []finding.Code{
+		finding.CopyDamaged, finding.CopyIgnored, finding.CopyMarked, finding.CopyUnauthenticated,
+		finding.SegmentMissing, finding.SegmentDamaged, finding.RestoreRequired, finding.NoRoomToRestore, finding.GuaranteeViolated,
+	}
+)
+
+func hides(gap, f finding.Finding) bool {
+	switch {
+	case slices.Contains(requestCodes, f.Code):
+		return false
+	case gap.Code == finding.StoreUnreadable:
+		return slices.Contains(copyCodes, f.Code) && (gap.Object == "" || gap.Object == f.Object)
+	case gap.Code == finding.QueueManagerNotRunning && gap.Object != "": // a member, or its part of a structure
+		return strings.HasSuffix("/"+f.Object, "/"+gap.Object)
+	case gap.Severity < finding.Critical: // the data that deletion relies on is complete
+		return !f.BlocksDeletion
+	}
+	return true
+}
+
+// MaxPartialKinds limits the kinds with [PartialKind] of which a task's last run is kept.
+const MaxPartialKinds = 16
+
+// PartialKind is part of the [Record.Kind] of a result with gaps.
+const PartialKind = " gaps="
+
+// Kind classifies the result t, which is one of the tasks of r. A run has checked all that an
+// earlier one of its kind has, so the health depends only on the last run of each kind.
+func (r Record) Kind(t Target) string {
+	dryRun := r.IsDryRun(t)
+	c := r.Coverage(t)
+	// Ledgers of 0.2.0 have only this part.
+	kind := fmt.Sprintf("%s %s dry_run=%t succeeded=%t observed=%t", r.Run.Mode, r.Run.Outcome, dryRun, t.Succeeded(dryRun), t.Observed != "" && t.Error == "")
+	switch {
+	case !c.Planned:
+		return kind + " unplanned " + t.Failure
+	case !dryRun && !c.Applied:
+		kind += " unapplied"
+	}
+	if r.Run.Trigger != "" {
+		kind += " triggered"
+	}
+	if t.NeedsRestore() {
+		kind += " restore-first"
+	}
+	if len(c.Gaps) > 0 {
+		kind += fmt.Sprintf("%s%.8x", PartialKind, sha256.Sum256(fmt.Append(nil, c.Gaps)))
+	}
+	return kind
+}
+
+// NeedsRestore reports whether the task found that a segment which some recovery needs is not on the system.
+func (t Target) NeedsRestore() bool {
+	return t.Totals.Archived+t.Totals.Lost > 0
+}
