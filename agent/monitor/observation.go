@@ -54,8 +54,8 @@ func isFact(f finding.Finding, t record.Target) bool {
 		return t.Failure == "connection" || t.Failure == "authentication"
 	case finding.SegmentMissing: // a recovery window or a member's older backups may be all that needs it
 		return f.Object == ""
-	case finding.GuaranteeViolated: // every strategy guarantees more than that
-		return TaskRecoverability(t) == NotRecoverable && t.Recovery.Window == nil
+	case finding.GuaranteeViolated: // no strategy allows such a loss
+		return len(finding.Select(t.Findings, []finding.Subject{{Code: finding.SegmentMissing}, {Code: finding.SegmentUnreadable}})) > 0
 	}
 	return slices.Contains(factCodes, f.Code)
 }

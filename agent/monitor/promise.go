@@ -171,7 +171,7 @@ func Assess(e Evidence, known []finding.Finding) Assessment {
 	if e.recoverable().gap != "" || isRestoreInDoubt || slices.ContainsFunc(known, preventsRecovery) {
 		a.Recoverability = max(a.Recoverability, RecoverabilityUnknown)
 	}
-	if !slices.ContainsFunc(known, explainsGaps) {
+	if !e.Configured || !slices.ContainsFunc(known, explainsGaps) {
 		a.Findings = gapFindings(gaps)
 	}
 	return a

@@ -112,7 +112,12 @@ func TestAssess(t *testing.T) {
 		"other key":            {list(func(e *monitor.Evidence) { e.Stores[0].Keys = list("age2") }), "kkkuu", ".*secret key of age1"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			got := monitor.Assess(evidence(test.changes...), nil)
+			e := evidence(test.changes...)
+			var watched []finding.Finding
+			for _, f := range e.WatchObservation().Findings {
+				watched = append(watched, f.Finding)
+			}
+			got := monitor.Assess(e, watched)
 			var verdicts []byte
 			for _, v := range got.Verdicts {
 				verdicts = append(verdicts, v.State[0])
@@ -123,7 +128,7 @@ func TestAssess(t *testing.T) {
 			if (got.Recoverability == monitor.RecoverabilityUnknown) != (test.verdicts[3] == 'u') {
 				t.Errorf("recoverability %s with the verdicts %s", got.Recoverability, verdicts)
 			}
-			checkFindings(t, got.Findings, test.findings)
+			checkFindings(t, append(watched, got.Findings...), test.findings)
 		})
 	}
 }
@@ -139,7 +144,7 @@ func TestVerdictHasTimeOfOldestEvidence(t *testing.T) {
 	}
 }
 
-func TestSupersedes(t *testing.T) {
+func TestWatchEndsWhatItHasChecked(t *testing.T) {
 	logDisk := about(finding.DiskFilling, "/log")
 	queueDisk := about(finding.DiskFilling, finding.DataDisk)
 	for name, test := range map[string]struct {
@@ -148,7 +153,6 @@ func TestSupersedes(t *testing.T) {
 		want     bool
 	}{
 		"measured again":           {evidence(), logDisk, true},
-		"the watch failed":         {evidence(failures(1)), logDisk, false},
 		"space unknown":            {evidence(spaceUnreadable), logDisk, false},
 		"another disk":             {evidence(), about(finding.DiskFilling, "/other"), false},
 		"data disk measured again": {evidence(dataDisk(10)), queueDisk, true},
@@ -161,7 +165,8 @@ func TestSupersedes(t *testing.T) {
 		"no disk":        {evidence(noDisk), about(finding.DiskFilling, ""), false},
 		"not looked for": {evidence(), about(finding.SegmentMissing, "/log"), false},
 	} {
-		if got := test.evidence.Supersedes(test.reported); got != test.want {
+		old := monitor.OpenFinding{Found: monitor.Found{Finding: test.reported}}
+		if got := test.evidence.WatchObservation().Ends(old); got != test.want {
 			t.Errorf("%s: got %t", name, got)
 		}
 	}

@@ -95,7 +95,8 @@ func (e Evidence) PresentWindow(t TaskEvidence, reported *Window) *Window {
 }
 
 // WindowTask returns the task whose recovery window counts, if there is one: the longest, and
-// then the last to run. A task in mode plan keeps no log from one in mode apply.
+// then the last to run. If a task in mode apply manages the log, those in mode plan do not count,
+// because their windows do not keep it from deleting.
 func (e Evidence) WindowTask() (TaskEvidence, bool) {
 	isApplied := slices.ContainsFunc(e.Tasks, func(t TaskEvidence) bool { return t.ManagesLog && t.InModeApply })
 	var best TaskEvidence

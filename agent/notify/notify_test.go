@@ -64,21 +64,17 @@ func TestFindingIsSentOnce(t *testing.T) {
 	})
 }
 
-func TestIncompleteRunResolvesNothing(t *testing.T) {
+func TestRunResolvesOnlyWhatItHasChecked(t *testing.T) {
 	withDaemon(t, hook("ops"), func(t *testing.T, d *fakeDaemon, in *inbox) {
 		d.run("QM1", "", structureFailed("APP1 failed"))
 		in.expect(t, awhile, found)
 		d.run("QM1", "connection refused")
 		in.expect(t, awhile, failed)
 
-		d.record(record.Target{Name: "QM1", Actions: []record.Action{{Kind: "delete", Outcome: "skipped"}}})
-		in.expect(t, awhile)
 		d.run("QM1", "", finding.New(finding.NoResponse, "no response"))
-		in.expect(t, awhile, "CRITICAL: no-response on QM1 (task nightly/logs)")
-		d.run("QM1", "", finding.New(finding.StoreUnreadable, "not mounted"))
-		in.expect(t, awhile, "CRITICAL: store-unreadable on QM1 (task nightly/logs)")
+		in.expect(t, awhile, "1 critical, 1 resolved on QM1") // the connection works again
 		d.run("QM1", "")
-		in.expect(t, awhile, "4 resolved on QM1")
+		wantText(t, in.expect(t, awhile, "2 resolved on QM1").Text, "structure-failed")
 	})
 }
 
@@ -214,7 +210,7 @@ func TestFailureIsSentAfterItsRetries(t *testing.T) {
 		d.retrying.Store(false)
 		in.expect(t, awhile, failed)
 		d.retrying.Store(true)
-		d.show(func(s *fleet.Status) { s.Targets[1].Tasks[0].Name = "nightly/logs" }, reported("nightly/logs", finding.TaskFailed, "nightly/logs"))
+		d.show(nil, reported("nightly/logs", finding.TaskFailed, "nightly/logs"))
 		in.expect(t, awhile) // a retry does not resolve it
 	})
 }
@@ -289,13 +285,10 @@ func TestWarningIsSentAgainWhenItsSeverityChanges(t *testing.T) {
 	})
 }
 
-// show makes a target with the complete tasks a and b, and these findings, the whole status.
+// show makes a target with these findings the whole status.
 func (d *fakeDaemon) show(change func(*fleet.Status), findings ...fleet.Finding) {
 	edit := func(s *fleet.Status) {
 		target := &fleet.Target{Name: "QM1", Platform: "zos", Findings: fleet.Group(findings)}
-		for _, name := range []string{"a", "b"} {
-			target.Tasks = append(target.Tasks, fleet.Task{Name: name, Mode: policies.Plan, LastRun: &fleet.Run{Complete: true}})
-		}
 		s.Targets = []*fleet.Target{{Name: "QM0", Platform: "zos", OtherHost: true}, target}
 		if change != nil {
 			change(s)
@@ -318,9 +311,6 @@ func TestOnlyEvidenceResolves(t *testing.T) {
 			func(s *fleet.Status) { s.Time = s.Time.Add(-time.Hour) },
 			func(s *fleet.Status) { s.Targets = nil },
 			func(s *fleet.Status) { s.Targets[1].OtherHost = true },
-			func(s *fleet.Status) { s.Targets[1].Tasks[0].Mode = "" },
-			func(s *fleet.Status) { s.Targets[1].Tasks[0].LastRun = nil },
-			func(s *fleet.Status) { s.Targets[1].Tasks[0].LastRun.Complete = false },
 		} {
 			d.show(change)
 			in.expect(t, 3*checkInterval)
@@ -345,9 +335,9 @@ func TestStopDoesNotResolveProblemOfAgent(t *testing.T) {
 func TestNoProblemHidesAnother(t *testing.T) {
 	withDaemon(t, hook("ops"), func(t *testing.T, d *fakeDaemon, in *inbox) {
 		d.retrying.Store(true)
-		findings := []fleet.Finding{reported("manual", finding.StructureFailed, "APP1"), reported("a", finding.TaskFailed, "a")}
+		findings := []fleet.Finding{reported("a", finding.TaskFailed, "a")}
 		for _, f := range []fleet.Finding{
-			reported("a", finding.BackupLate, "APP1"), // its cause is not sent
+			reported("a", finding.BackupLate, "APP1"),
 			reported("a", finding.LogError, "APP1"),
 			reported("a", finding.LogError, ""),
 			reported("b", finding.LogError, ""),
@@ -367,7 +357,7 @@ func TestSkippedEntryHidesNoLaterOne(t *testing.T) {
 		findings[2].Severity = finding.Warning
 		d.show(nil, findings...)
 		in.expect(t, awhile, "1 critical, 1 warning on QM1")
-		d.show(func(s *fleet.Status) { s.Targets[1].Tasks[0].LastRun = nil })
+		d.show(nil, findings[0])
 		in.expect(t, awhile, "RESOLVED: log-error on QM1 (task b)")
 	})
 }

@@ -204,7 +204,7 @@ func TestConfigChangedDuringRun(t *testing.T) {
 // A later observation ends only the findings that it has looked for.
 func TestLaterRoundKeepsAlarms(t *testing.T) {
 	for _, code := range []finding.Code{finding.OutcomeUnknown, finding.SegmentDamaged, finding.CopyDamaged, finding.CopyMarked, finding.ActionFailed, finding.SidecarNotWritten} {
-		if !hasFinding(mergeRounds(record.Target{Findings: []finding.Finding{{Code: finding.ChainLong}, {}, {Code: code}, {}}}, record.Target{}), code) {
+		if !hasFinding(mergeRounds(record.Target{Findings: []finding.Finding{{Code: finding.ChainLong}, {}, {Code: code, Object: "name", BlocksDeletion: true}, {}}}, record.Target{}), code) {
 			t.Errorf("%s is lost in the next round", code)
 		}
 	}

@@ -479,7 +479,7 @@ func TestFindingIsResolvedOnlyWithEvidence(t *testing.T) {
 	g.must(err)
 	for name, change := range map[string]func(*job, *record.Target){
 		"resolved":        func(*job, *record.Target) {},
-		"failed action":   func(_ *job, rec *record.Target) { rec.Actions[1].Outcome = sdk.Failed },
+		"nothing done":    func(_ *job, rec *record.Target) { rec.Actions = []record.Action{{Outcome: sdk.Failed}} },
 		"not observed":    func(j *job, _ *record.Target) { j.target.Name = "UNKNOWN" },
 		"unknown outcome": func(_ *job, rec *record.Target) { rec.Findings[0].Code = finding.OutcomeUnknown },
 	} {
@@ -495,7 +495,8 @@ func TestFindingIsResolvedOnlyWithEvidence(t *testing.T) {
 			t.Errorf("%s: %v", name, rec.Findings)
 		}
 	}
-	if !hasNewMissingData(record.Target{Unanswered: []string{"a"}}, record.Target{Unanswered: []string{"a", "b"}}) {
+	earlier := record.Target{Unanswered: []string{"a"}, Findings: []finding.Finding{{Severity: finding.Critical}}}
+	if len(uncheckedFindings(earlier, record.Target{Unanswered: []string{"a", "b"}})) == 0 {
 		t.Error("a query without a response does not count")
 	}
 }

@@ -66,7 +66,7 @@ var platforms = map[mq.Platform]platform{
 			{name: "lost receiver", want: "critical segment-missing", remedy: "Restore the segment",
 				inject: `sim fault QM1 lose-receiver $oldest`, repair: "follow"},
 			{name: "damaged receiver", want: "warning log-error CPF8136", remedy: "WRKJRN",
-				inject: `sim fault QM1 damage-receiver $oldest`, repair: "follow"},
+				inject: `sim fault QM1 damage-receiver $oldest; hold QM1 --reason case`, repair: "follow; hold lift $object"}, // without the hold, the apply repairs it
 			{name: "locked receiver", want: "warning deletion-refused", remedy: "WRKOBJLCK",
 				inject: `sim fault QM1 lock $oldest; sim advance 24h --agent`, repair: `sim fault QM1 unlock $oldest`},
 			{name: "exit program", want: "warning deletion-refused", remedy: "WRKREGINF",

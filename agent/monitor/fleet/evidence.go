@@ -209,7 +209,8 @@ func withNewerRun(t monitor.TaskEvidence, newer *Run) monitor.TaskEvidence {
 	if newer.dryRun && seen == monitor.RecoverableAfterRestore && !newer.needsRestore { // only its policy would lead to that
 		seen = monitor.Recoverable
 	}
-	if t.Window > 0 { // the other task may not have checked the log of the window
+	// The other task may not have checked the log of the window, and a doubt undoes no known loss.
+	if t.Window > 0 || seen == monitor.RecoverabilityUnknown {
 		t.Recoverability = max(t.Recoverability, seen)
 		return t
 	}

@@ -111,7 +111,9 @@ func (s *site) record(r record.Run, result record.Target) {
 	result.Name = "east"
 	result.Policy = "p"
 	result.Task = cmp.Or(result.Task, "logs")
-	result.Observed = cmp.Or(result.Observed, r.Started)
+	if result.Failure == "" {
+		result.Observed = cmp.Or(result.Observed, r.Started)
+	}
 	result.Recovery = readiness(cmp.Or(result.Recovery.Readiness.Restart.State, "immediate"))
 	decoy := record.Target{Name: "decoy", Policy: "p", Task: result.Task, Recovery: readiness("immediate")}
 	rec := record.Record{Schema: record.Schema, Run: r, DryRun: r.Mode == "plan", Targets: []record.Target{decoy, result}}

@@ -70,8 +70,8 @@ func (r *Run) countedFindings(tasks []expectedTask, age time.Duration) []monitor
 		}
 		task, isCheckable := checkingTask(f, r.Task, tasks)
 		willBeChecked := isCheckable && (!f.NeedsApply || task.mode == policies.Apply)
-		isManualFailure := f.Severity == finding.Critical && isCheckable || isNamed && !r.dryRun && monitor.IsFailure(f.Finding)
-		if willBeChecked || isManualFailure && age < manualFailureAge {
+		awaitsOperator := isCheckable || isNamed && !r.dryRun && monitor.IsFailure(f.Finding)
+		if willBeChecked || awaitsOperator && age < manualFailureAge {
 			counted = append(counted, f)
 		}
 	}

@@ -121,7 +121,10 @@ func (f *Fleet) evaluate(now time.Time) []*Target {
 	}
 	for _, watch := range f.missingTargets() {
 		t := &Target{Name: watch.Target, Platform: watch.Platform, Simulated: watch.Estate != "", Tasks: []Task{}}
-		t.assess(mq.Target{Name: t.Name, Platform: t.Platform}, monitor.Evidence{Now: now, Watch: watch})
+		target := mq.Target{Name: t.Name, Platform: t.Platform}
+		evidence := monitor.Evidence{Now: now, Watch: watch}
+		t.Findings = f.openFindings(target, matchingTasks(f.tasks, target), evidence, now) // a lost file repairs nothing
+		t.assess(target, evidence)
 		targets = append(targets, t)
 	}
 	if len(f.histories)+len(f.watches) == 0 { // probably the wrong ledger, which is one problem and not one for each target
@@ -159,9 +162,7 @@ func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, now time.
 	t := &Target{Name: target.Name, Platform: target.Platform, Tasks: []Task{}, otherSchedules: map[string]string{}}
 	_, t.Simulated = f.clocks[target.Name]
 	evidence := f.evidence(target, tasks, now)
-	for _, open := range monitor.Open(f.observations(target, tasks, evidence, now)) {
-		t.Findings = append(t.Findings, f.describe(target, open, tasks))
-	}
+	t.Findings = f.openFindings(target, tasks, evidence, now)
 
 	others := maps.Clone(f.histories[t.Name])
 	isManaged := f.config.Selected
@@ -193,6 +194,14 @@ func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, now time.
 	t.assess(target, evidence)
 	t.Window = f.window(t, tasks, evidence)
 	return t
+}
+
+func (f *Fleet) openFindings(target mq.Target, tasks []expectedTask, e monitor.Evidence, now time.Time) []Finding {
+	var findings []Finding
+	for _, open := range monitor.Open(f.observations(target, tasks, e, now)) {
+		findings = append(findings, f.describe(target, open, tasks))
+	}
+	return findings
 }
 
 // describe returns an open finding with a remedy that says why it has not ended yet.

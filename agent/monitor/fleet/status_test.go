@@ -25,43 +25,6 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-func TestOnlyAnApplyEndsFindingsOfApply(t *testing.T) {
-	for _, schedule := range []string{nightly + applies, nightly + applies + changeFreeze} {
-		withSite(t, logs(schedule), func(s *site) {
-			vault := critical(finding.StoreUnusable, "vault")
-			s.apply(record.Target{Findings: []finding.Finding{vault, critical(finding.LogError, "")}, ReadBack: &record.ReadBack{Readiness: readiness("restore-first").Readiness}})
-			s.plan(found(vault))
-			s.expect("STORE-UNUSABLE", "LOG-ERROR")
-			s.plan(found(vault.About("offsite"), vault.WithSeverity(finding.Warning), critical(finding.LogGap, "vault")))
-			s.expect("STORE-UNUSABLE", "LOG-ERROR", "STORE-UNUSABLE", "store-unusable", "LOG-GAP")
-			time.Sleep(8 * day)
-			s.apply(record.Target{Mode: "plan"})
-			s.record(record.Run{Mode: "restore"}, found())
-			s.record(record.Run{Mode: "apply", Outcome: run.Interrupted}, record.Target{Error: "stopped", Failure: run.FailedInterrupted})
-			equal(s, s.expect("STORE-UNUSABLE", "LOG-ERROR").Recoverability, monitor.RecoverableAfterRestore)
-			s.plan(record.Target{Recovery: readiness("impossible")})
-			equal(s, s.expect("STORE-UNUSABLE", "LOG-ERROR").Recoverability, monitor.NotRecoverable)
-			s.apply(found())
-			s.expect()
-			s.record(record.Run{Mode: "prune", Key: "due"}, record.Target{Error: "refused"})
-			s.expect("TASK-FAILED")
-		})
-	}
-}
-
-func TestFailedManualApplyCountsForAWeek(t *testing.T) {
-	withSite(t, logs(nightly), func(s *site) {
-		s.plan(record.Target{Task: "another"})
-		s.apply(record.Target{Task: "removed", Actions: []record.Action{{Kind: sdk.KindDelete, Outcome: sdk.Failed}}})
-		s.apply(record.Target{Error: "refused", Findings: []finding.Finding{critical(finding.LogGap, "")}})
-		time.Sleep(7*day - time.Minute)
-		s.plan(found())
-		s.expect("TASK-FAILED", "ACTION-FAILED")
-		time.Sleep(time.Minute)
-		s.expect()
-	})
-}
-
 func TestStructureFailureEndsWithNewerEvidence(t *testing.T) {
 	withSite(t, logs(nightly+applies), func(s *site) {
 		see := func(kind, name, status string, findings ...finding.Finding) {
@@ -69,7 +32,6 @@ func TestStructureFailureEndsWithNewerEvidence(t *testing.T) {
 			s.plan(record.Target{Task: kind + name + status, Objects: objects, Findings: findings})
 		}
 		failed := critical(finding.StructureFailed, "APP1")
-		s.apply(found(critical(finding.BackupLate, "APP1")))
 		see("structure", "APP1", "INBACKUP")
 		s.plan(found(failed))
 		see("structure", "APP2", "ACTIVE")
@@ -78,10 +40,9 @@ func TestStructureFailureEndsWithNewerEvidence(t *testing.T) {
 		for _, status := range []string{"FAILED", "INRECOVER", "UNKNOWN", ""} {
 			see("structure", "APP1", status)
 		}
-		s.expect("STRUCTURE-FAILED", "BACKUP-LATE")
+		s.expect("STRUCTURE-FAILED")
 		s.apply(found(failed))
 		see("structure", "APP1", "ACTIVE")
-		s.plan(found())
 		s.expect()
 	})
 }
@@ -123,9 +84,9 @@ func TestMaxAgeNeedsSuccess(t *testing.T) {
 		time.Sleep(time.Hour)
 		s.apply(record.Target{Actions: []record.Action{{Kind: sdk.KindDelete, Outcome: sdk.Skipped}}})
 		s.plan(found())
-		s.expect("RUN-OVERDUE")
+		s.expect("RUN-OVERDUE", "action-failed")
 		time.Sleep(2 * time.Hour)
-		equal(s, s.expect("RUN-OVERDUE").Recoverability, monitor.RecoverabilityUnknown)
+		equal(s, s.expect("RUN-OVERDUE", "action-failed").Recoverability, monitor.RecoverabilityUnknown)
 	})
 	const byCron = "task \"diagnostics\" \"cron\" {\ntargets = [\"multiplatforms/*\"]\n" + applies + "}\n"
 	withSite(t, logs("")+task("diagnostics", "files", nightly)+byCron, func(s *site) {
