@@ -198,6 +198,8 @@ var language = []BlockType{{
 		{Name: "members", Kind: schema.Strings, Required: true, Doc: "Names of the group's queue managers."},
 		{Name: "backup_queue_manager", Kind: schema.String,
 			Doc: "Member that runs BACKUP CFSTRUCT. If neither the group nor the task names one, no backup is planned."},
+		{Name: "spare_members", Kind: schema.Strings,
+			Doc: "Members that may be stopped without an alarm. Any other is critical while it is stopped, once mqhk has seen it running."},
 		zoneField,
 	},
 }, {

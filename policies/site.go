@@ -149,9 +149,12 @@ func (r *reader) readGroup(b *block) {
 		r.diags.add(t.At, "invalid sharing group name", "%q: a group name must have 1 to 4 characters A-Z, 0-9, $, #, @ and not begin with a digit", t.Name)
 	}
 	r.check(b, "members", "invalid queue manager name", func(name string) string { return checkManagerName(name, mq.ZOS) })
-	r.check(b, "backup_queue_manager", "not a member", func(name string) string {
+	checkMember := func(name string) string {
 		return unless(slices.Contains(t.Members, name), `%q is missing from "members"; %s`, name, suggest(name, t.Members))
-	})
+	}
+	r.check(b, "backup_queue_manager", "not a member", checkMember)
+	r.check(b, "spare_members", "not a member", checkMember)
+	t.Spares = b.list("spare_members")
 	r.addTarget(b, t)
 }
 

@@ -27,6 +27,7 @@ var causeRules = []causeRule{
 	{finding.NoResponse, missingData, membersUnknown},
 	{finding.ResponseInvalid, missingData, membersUnknown},
 	{finding.QueueManagerNotRunning, codes{finding.NotChecked, finding.ResponseInvalid, finding.BackupIncomplete}, warningOfSameManager},
+	{finding.QueueManagerNotRunning, codes{finding.NoBackupMember}, sameMember},
 	{finding.RecoveryPointMissing, codes{finding.NotChecked, finding.ResponseInvalid, finding.BackupIncomplete}, warningWithoutAuthority},
 	{finding.RecoveryPointUncertain, codes{finding.NotChecked, finding.ResponseInvalid, finding.BackupIncomplete}, warningWithoutAuthority},
 
@@ -37,6 +38,7 @@ var causeRules = []causeRule{
 	{finding.ExpansionFailed, codes{finding.StructureError, finding.DataSetCapacityLow}, warningOfSameObject},
 	{finding.StructureError, codes{finding.StructureError}, messageOfSameStructure},
 	{finding.BackupStuck, codes{finding.ActionFailed, finding.BackupUnusable, finding.BackupLate}, sameObject},
+	{finding.NoBackupMember, codes{finding.BackupBlocked, finding.BackupLate}, aboutStructure},
 	{finding.ActionFailed, codes{finding.BackupUnusable}, warningOfSameObject},
 	{finding.ActionFailed, codes{finding.ActionFailed}, lessSevere}, // the actions that were skipped
 
@@ -62,6 +64,8 @@ func activeLogFull(cause, _ finding.Finding) bool { return cause.Object == findi
 func warningWithoutAuthority(cause, effect finding.Finding) bool {
 	return cause.Object == finding.Authority && effect.Severity < finding.Critical
 }
+
+func aboutStructure(_, effect finding.Finding) bool { return effect.Object != finding.PageSets }
 
 func lessSevere(cause, effect finding.Finding) bool { return effect.Severity < cause.Severity }
 
@@ -133,8 +137,8 @@ func causeOrder(f finding.Finding) int {
 }
 
 // GroupByCause divides the findings of one target into problems, worst first. A problem begins
-// with its cause, followed by the copies that other tasks have reported, and by its effects.
-// Every item is in exactly one problem, and none is more severe than its cause.
+// with its cause, followed by the copies that other tasks have reported, and by its effects
+// and theirs. Every item is in exactly one problem, and none is more severe than its cause.
 func GroupByCause[T any](items []T, findingOf func(T) finding.Finding) [][]T {
 	type candidate struct {
 		finding.Finding
@@ -154,22 +158,23 @@ func GroupByCause[T any](items []T, findingOf func(T) finding.Finding) [][]T {
 		cause candidate
 		items []T
 	}
-	var problems, explaining []*problem
+	var problems []*problem
+	var causes []finding.Finding
 	byCopy := map[finding.Finding]*problem{}
 	for _, c := range candidates {
 		key := copyKey(c.Finding)
-		p := byCopy[key]
-		for i := 0; p == nil && i < len(explaining); i++ {
-			if explains(explaining[i].cause.Finding, c.Finding) {
-				p = explaining[i]
+		p, isCopy := byCopy[key]
+		for i := 0; p == nil && i < len(causes); i++ {
+			if explains(causes[i], c.Finding) {
+				p = byCopy[copyKey(causes[i])]
 			}
 		}
 		if p == nil {
 			p = &problem{cause: c}
 			problems = append(problems, p)
-			if c.order < len(causeRules) {
-				explaining = append(explaining, p)
-			}
+		}
+		if !isCopy && c.order < len(causeRules) {
+			causes = append(causes, c.Finding)
 		}
 		p.items = append(p.items, items[c.index])
 		byCopy[key] = p

@@ -56,6 +56,8 @@ func TestIndependentProblemsStayApart(t *testing.T) {
 		{about(finding.NoResponse, finding.GroupMembers), about(finding.TaskFailed, "archive verify")},
 		{about(finding.NoResponse, finding.GroupMembers), about(finding.BackupUnusable, "QM01")},
 		{about(finding.NoResponse, "backups"), about(finding.NotChecked, "console messages")},
+		{about(finding.QueueManagerNotRunning, "QM01"), about(finding.NoBackupMember, "QMBK")},
+		{about(finding.NoBackupMember, "QMBK"), about(finding.BackupLate, finding.PageSets)},
 		{about(finding.SegmentMissing, "QM01"), about(finding.LogGap, "QM02")},
 		{critical(finding.RecoveryPointMissing, "QM01"), warning(finding.NotChecked, "")},
 		{critical(finding.DataSetFull, "APP1/QM01"), warning(finding.StructureError, "APP2")},

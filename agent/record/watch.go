@@ -43,6 +43,9 @@ type Watch struct {
 	DataDiskPercent int               `json:"data_disk_percent,omitempty"`
 	SpaceError      string            `json:"space_error,omitempty"`
 
+	// SeenRunning lists the members of a group that any attempt has found running.
+	SeenRunning []string `json:"seen_running,omitempty"`
+
 	Growth Growth `json:"growth,omitzero"`
 	// Images is what the runs have learned about the size of media images.
 	Images sdk.ImageHistory `json:"images,omitzero"`
@@ -60,8 +63,9 @@ type Watch struct {
 func (w Watch) IsRunning() bool { return w.Failures == 0 && !w.At.IsZero() && IsRunning(w.Findings) }
 
 // IsRunning reports whether the findings of a successful watch show no stopped queue manager.
+// One with an object is about a member of a group, whose other members have answered.
 func IsRunning(findings []finding.Finding) bool {
-	return !slices.ContainsFunc(findings, func(f finding.Finding) bool { return f.Code == finding.QueueManagerNotRunning })
+	return !slices.ContainsFunc(findings, func(f finding.Finding) bool { return f.Code == finding.QueueManagerNotRunning && f.Object == "" })
 }
 
 // Refusal says since when the system has refused to delete a segment.

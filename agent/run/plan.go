@@ -73,6 +73,7 @@ func (r *runner) planJob(ctx context.Context, j job, cache *querycache.Cache) (p
 		}
 	}
 	j.request.Storage = r.describeStorage(ctx, j)
+	j.request.Target.SeenRunning = r.Env().SeenRunning(ctx, j.target)
 
 	var p proposal
 	if j.saved != nil {

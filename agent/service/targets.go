@@ -121,6 +121,7 @@ func (s *Service) transcriptTargets(config *policies.Configuration, file string,
 			t.Name = configured.Name
 			t.Manager = configured.Manager
 			t.HACluster = configured.HACluster
+			t.Spares = configured.Spares
 			t.Library = cmp.Or(t.Library, configured.Library)
 			t.Zone = cmp.Or(t.Zone, configured.Zone)
 			// The backup member is the site's choice, which may have changed since the recording.
@@ -140,6 +141,9 @@ func estateTargets(ctx context.Context, config *policies.Configuration, dir stri
 			if configured.Manager == t.ManagerName() && configured.Connection.IsEstate(dir) {
 				all[i].Name = configured.Name
 				all[i].Manager = configured.Manager
+			}
+			if configured.Name == all[i].Name {
+				all[i].Spares = configured.Spares
 			}
 		}
 	}

@@ -104,7 +104,7 @@ type attempt struct {
 // The columns that the script selects from IBM i's SQL services, the views and table
 // functions in the library QSYS2. An ASP (auxiliary storage pool) is a group of disks.
 var (
-	journalColumns = append(columnsOf(textCell, `JOURNAL_NAME JOURNAL_LIBRARY JOURNAL_TYPE
+	journalColumns = append(columnsOf(textCell, `JOURNAL_NAME JOURNAL_LIBRARY JOURNAL_TYPE JOURNAL_STATE
 		ATTACHED_JOURNAL_RECEIVER_NAME ATTACHED_JOURNAL_RECEIVER_LIBRARY MESSAGE_QUEUE MESSAGE_QUEUE_LIBRARY
 		MANAGE_RECEIVER_OPTION DELETE_RECEIVER_OPTION RECEIVER_MAXIMUM_SIZE`),
 		columnsOf(numberCell, `NUMBER_JOURNAL_RECEIVERS TOTAL_SIZE_JOURNAL_RECEIVERS NUMBER_REMOTE_JOURNALS`)...)

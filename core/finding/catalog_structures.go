@@ -22,7 +22,7 @@ var structureCatalog = []Entry{
 		Meaning: "A structure or one of its shared message data sets has failed. mqhk does not recover it, and deletes no archive log while a structure is failed.",
 		Remedy:  "Issue `RECOVER CFSTRUCT({object}) TYPE(NORMAL)`, naming all failed structures in one command. It discards nonpersistent messages."},
 	{Code: StructureError, Severity: Warning,
-		Meaning: "A structure is nearly full, a member cannot reach it or Db2, or a message reports an error in it or in a shared message data set.",
+		Meaning: "A structure is nearly full, a member cannot reach it or Db2, or a message or status reports an error in it or in a shared message data set.",
 		Remedy:  "Look up the message in IBM Documentation, correct the cause, and check DISPLAY CFSTATUS."},
 	{Code: RecoverWouldFail, Severity: Critical,
 		Meaning: "RECOVER CFSTRUCT would fail, because something that it needs is missing.",

@@ -104,6 +104,9 @@ const DataDisk = "data disk"
 // RecoveryWindow is the object of a finding that concerns only the backups in a recovery window.
 const RecoveryWindow = "recovery window"
 
+// PageSets is the object of a finding about the page set backups of a z/OS target.
+const PageSets = "page sets"
+
 // IsWindowAtRisk reports whether f says that a recovery window cannot hold.
 func (f Finding) IsWindowAtRisk() bool { return f.Code == SegmentAtRisk && f.Object == RecoveryWindow }
 

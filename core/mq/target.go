@@ -46,6 +46,11 @@ type Target struct {
 	Zone     string   `json:"zone,omitzero"`    // time zone (Area/City) of the system's local timestamps; empty if unknown
 	Backup   string   `json:"backup,omitzero"`  // the group member that backs up the coupling facility structures; empty if not configured
 
+	// A stopped member is an alarm if it is in SeenRunning, which comes from the ledger, and not
+	// in Spares, which the site declares.
+	SeenRunning []string `json:"seen_running,omitzero"`
+	Spares      []string `json:"spares,omitzero"`
+
 	IsTranscript bool `json:"-"` // its responses are read from a transcript, or recorded to one
 
 	// HACluster is set if an HA cluster moves the queue manager's disks between hosts.

@@ -13,6 +13,8 @@ type Condition struct {
 	Standby  bool      // another host has the active instance
 	Deleted  bool      // MQ knows no queue manager of this name; never set on z/OS
 
+	RunningMembers []string // of a queue-sharing group
+
 	// Checked lists the problems that were looked for, and Findings those that were found.
 	// How full a disk may be depends on the site, so that is left to the caller.
 	Checked  []finding.Subject

@@ -134,9 +134,9 @@ func backupRemedy(e zos.Event) string {
 	return cmp.Or(remedies[strings.ToUpper(e.Values["REASON"])], "Look up the reason code in IBM Documentation.")
 }
 
-// connectionFindings reports members that have failed, or cannot reach a structure or Db2.
+// connectionFindings reports members that cannot reach a structure.
 func (pl *planner) connectionFindings() []finding.Finding {
-	found := pl.group.FailedMembers()
+	var found []finding.Finding
 	structures := append([]zos.Structure{pl.group.Admin}, pl.group.Structures...)
 	for _, m := range pl.group.Members {
 		if m.Status != zos.MemberActive {
@@ -147,10 +147,6 @@ func (pl *planner) connectionFindings() []finding.Finding {
 				found = append(found, pl.newFinding(finding.StructureError, s.Name+"/"+m.Name, "the member has lost connectivity to the structure").
 					WithSeverity(finding.Critical).WithRemedy(connectivityRemedy))
 			}
-		}
-		if m.DB2Connection == "PENDING" {
-			found = append(found, pl.newFinding(finding.StructureError, m.Name, "it is not connected to Db2, so it cannot open a shared queue for the first time or recover a structure").
-				WithRemedy("Start Db2, or issue RESUME QMGR FACILITY(DB2)."))
 		}
 	}
 	return found

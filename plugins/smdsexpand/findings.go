@@ -44,7 +44,7 @@ func (d *dataSet) checkAccess() {
 		}
 	}
 	switch {
-	case d.Status == zos.Failed || d.Access == "SUSPENDED":
+	case d.Status == zos.Failed || d.Status == zos.InRecover || d.Access == "SUSPENDED":
 		d.add(d.newFinding(finding.StructureFailed, "the data set has STATUS(%s) ACCESS(%s)", d.Status, d.Access).
 			WithRemedy("Issue `RECOVER CFSTRUCT(%s) TYPE(NORMAL)`, unless a recovery is running. It discards nonpersistent messages.", d.Structure))
 	case d.Access == "DISABLED":

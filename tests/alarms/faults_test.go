@@ -171,7 +171,7 @@ var platforms = map[mq.Platform]platform{
 				repair: `sim mqsc QM01 "START QMGR"; sim mqsc QM02 "START QMGR"; sim mqsc QMBK "START QMGR"`},
 			{name: "Db2 stops", want: "critical response-invalid", remedy: "Start Db2",
 				inject: `sim fault QSG1 stop-db2`, repair: `sim fault QSG1 start-db2; follow`},
-			{name: "member loses Db2", want: "warning structure-error QM02", remedy: "Start Db2",
+			{name: "member loses Db2", want: "warning structure-error QM02/Db2", remedy: "Start Db2",
 				inject: `sim fault QM02 stop-db2`, repair: `sim fault QM02 start-db2`},
 			{name: "message lost in Db2", want: "critical structure-failed APP1", remedy: "RECOVER CFSTRUCT(APP1)", lingers: true,
 				inject: loseOffloadedMessage,

@@ -103,6 +103,7 @@ func (e Env) readCondition(ctx context.Context, request WatchRequest) (c observe
 	if err != nil {
 		return c, now, err
 	}
+	target.SeenRunning = e.SeenRunning(ctx, target)
 	asp := 0
 	if drivers.TraitsOf(target.Platform).LogInPool {
 		asp = e.knownASP(ctx, target, now)
@@ -115,6 +116,18 @@ func (e Env) readCondition(ctx context.Context, request WatchRequest) (c observe
 		now = c.Observed
 	}
 	return c, now, err
+}
+
+// SeenRunning returns the members of a group that an earlier watch has found running.
+func (e Env) SeenRunning(ctx context.Context, target mq.Target) []string {
+	if e.Ledger == nil || !target.Group {
+		return nil
+	}
+	watch, err := e.Ledger.Watch(ctx, target.Name)
+	if err != nil { // that must not end an alarm
+		return target.Members
+	}
+	return watch.SeenRunning
 }
 
 // knownASP returns the ASP that an earlier watch of the same day has found, or 0.
@@ -135,6 +148,9 @@ func withCondition(watch record.Watch, c observe.Condition, now time.Time, after
 	watch.Error = ""
 	watch.At = now
 	watch.Standby = c.Standby
+	seen := slices.Concat(watch.SeenRunning, c.RunningMembers)
+	slices.Sort(seen)
+	watch.SeenRunning = slices.Compact(seen)
 	watch.DataDiskPercent = c.DataDiskPercent
 	watch.Checked = c.Checked
 	watch.Findings = finding.Limit(c.Findings)
@@ -170,6 +186,7 @@ func isRepetition(stored, watch record.Watch) bool {
 		watch.Managed == stored.Managed &&
 		watch.Retired == stored.Retired &&
 		watch.Standby == stored.Standby &&
+		slices.Equal(watch.SeenRunning, stored.SeenRunning) &&
 		watch.DataDiskPercent == stored.DataDiskPercent &&
 		watch.SpaceError == stored.SpaceError &&
 		percent(watch) == percent(stored) &&

@@ -320,6 +320,11 @@ func (jr *journalReader) readJournalRow(row mq.Row, library string) bool {
 	if !row.Has("NUMBER_REMOTE_JOURNALS") {
 		journal.RemoteJournals = -1
 	}
+	if state := specialValue(row, "JOURNAL_STATE"); state != "" && state != "ACTIVE" {
+		f := finding.New(finding.LogError, "journal %s/%s is in state *%s instead of *ACTIVE, so it may not record what a recovery needs", library, journal.Name, state)
+		jr.Report(f.About(journal.Name).WithSeverity(finding.Critical).
+			WithRemedy("Run `CHGJRN JRN(%s/%s) JRNSTATE(*ACTIVE)`, and then `{images}`.", library, journal.Name))
+	}
 	jr.state.Journal = journal
 	jr.state.Inventory.Incarnation = library + "/" + journal.Name
 	return true

@@ -69,6 +69,8 @@ func (jr *journalReader) keepForRemote(row mq.Row) {
 		jr.keepAll(database, name+" is "+strings.ToLower(state))
 	case strings.HasSuffix(mode, "PEND"): // it may have begun with any receiver
 		jr.keepAll(database, name+" is still catching up")
+	case mode != "" && mode != "SYNC" && mode != "ASYNC":
+		jr.keepAll(database, name+" has the unknown delivery mode "+mode)
 	case err != nil:
 		jr.keepAll(database, fmt.Sprintf("%s has %v", name, err))
 	case mode == "SYNC" && lag == remoteLag{}: // an entry is sent before it is confirmed

@@ -31,10 +31,10 @@ const (
 
 // These are the lower-case prefixes of the states that the dspmq command prints for a
 // queue manager that has ended (which includes a failed start) or runs on another host.
-// "running " with its trailing blank matches "Running elsewhere", but not "Running".
+// A standby is no alarm, so a state that only resembles one must not match.
 var (
 	endedPrefixes     = []string{"ended "}
-	otherHostPrefixes = []string{"running ", "replica", "recover", "disaster"}
+	otherHostPrefixes = []string{"running elsewhere", "running as standby", "running as secondary", "replica", "recovery group"}
 )
 
 // notRunningPrefixes are the lower-case prefixes of the dspmq states of a queue manager
@@ -261,9 +261,9 @@ func (r *logReader) checkQuorum() {
 func quorumSeverity(quorum string) finding.Severity {
 	var inSync, total int
 	switch _, err := fmt.Sscanf(quorum, "%d/%d", &inSync, &total); {
-	case err != nil || inSync >= total:
+	case strings.TrimSpace(quorum) == "", err == nil && inSync >= total:
 		return finding.Info
-	case 2*inSync > total:
+	case err != nil, 2*inSync > total:
 		return finding.Warning
 	}
 	return finding.Critical

@@ -10,9 +10,9 @@ import (
 	"github.com/mqhk/mqhk/core/observe"
 )
 
-// ReadCondition reads which members have failed, and whose active logs are filling up. That
-// takes two commands, DISPLAY GROUP and DISPLAY LOG, and no job. The error means that no
-// member is known to be active.
+// ReadCondition reads which members are down or without Db2, and whose active logs are filling
+// up. That takes two commands, DISPLAY GROUP and DISPLAY LOG, and no job. The error means that
+// no member is known to be active.
 func ReadCondition(ctx context.Context, querier mq.Querier, target mq.Target) (observe.Condition, error) {
 	group, err := Read(ctx, querier, target, Logs)
 	if err != nil {
@@ -25,10 +25,16 @@ func ReadCondition(ctx context.Context, querier mq.Querier, target mq.Target) (o
 		}
 		return observe.Condition{}, errors.New(reason)
 	}
-	c := observe.Condition{Observed: group.Observed, Findings: append(group.FailedMembers(), group.fullLogFindings()...)}
+	c := observe.Condition{Observed: group.Observed, Findings: append(group.memberFindings(), group.fullLogFindings()...)}
 	for _, m := range group.Members {
+		if m.Status == MemberActive && target.Group && !m.Unconfigured {
+			c.RunningMembers = append(c.RunningMembers, m.Name)
+		}
 		if m.Status != MemberUnknown {
 			c.Checked = append(c.Checked, finding.Subject{Code: finding.QueueManagerNotRunning, Object: m.Name})
+		}
+		if m.Status.Down() || m.hasDB2Status() {
+			c.Checked = append(c.Checked, finding.Subject{Code: finding.StructureError, Object: m.db2Object()})
 		}
 		if m.Log.Known {
 			c.Checked = append(c.Checked, finding.Subject{Code: finding.LogFull, Object: m.Name})
@@ -37,21 +43,43 @@ func ReadCondition(ctx context.Context, querier mq.Querier, target mq.Target) (o
 	return c, nil
 }
 
-// FailedMembers returns a finding for each member that has ended abnormally.
-func (g *Group) FailedMembers() []finding.Finding {
+// memberFindings reports the members that are down or not connected to Db2.
+func (g *Group) memberFindings() []finding.Finding {
 	var findings []finding.Finding
 	for _, m := range g.Members {
-		if m.Status != MemberFailed {
-			continue
+		if f, ok := m.notRunningFinding(); ok {
+			f.BlocksDeletion = false // its BSDS shows which logs it needs
+			findings = append(findings, f.For(g.Name).About(m.Name))
 		}
-		start := "START QMGR with its command prefix"
-		if m.Prefix != "" {
-			start = "`" + m.Prefix + " START QMGR`"
+		if m.hasDB2Status() && m.DB2Connection != string(Active) {
+			f := finding.ForTarget(g.Name, finding.StructureError,
+				"%s: its connection to Db2 is %s, so it cannot open a shared queue for the first time or recover a structure", m.Name, m.DB2Connection)
+			findings = append(findings, f.About(m.db2Object()).WithRemedy("Start Db2, or issue RESUME QMGR FACILITY(DB2)."))
 		}
-		f := finding.ForTarget(g.Name, finding.QueueManagerNotRunning, "%s: it has ended abnormally", m.Name).
-			About(m.Name).WithRemedy("Find the cause in its job log, and issue %s at the console.", start)
-		f.BlocksDeletion = false // its BSDS shows which logs it needs
-		findings = append(findings, f)
 	}
 	return findings
+}
+
+func (m Member) hasDB2Status() bool { return m.Status == MemberActive && m.DB2Connection != "" }
+
+// db2Object differs from the object of the member's console messages, which a watch does not read.
+func (m Member) db2Object() string { return m.Name + "/Db2" }
+
+func (m Member) notRunningFinding() (finding.Finding, bool) {
+	start := "START QMGR with its command prefix"
+	if m.Prefix != "" {
+		start = "`" + m.Prefix + " START QMGR`"
+	}
+	switch {
+	case m.Status == MemberFailed: // also a spare, because it may have left units of work in doubt
+		return finding.New(finding.QueueManagerNotRunning, "%s: it has ended abnormally", m.Name).
+			WithRemedy("Find the cause in its job log, and issue %s at the console.", start), true
+	case m.Status.Down() && m.ShouldRun:
+		return finding.New(finding.QueueManagerNotRunning, "%s: it has been stopped", m.Name).
+			WithRemedy("Issue %s at the console. If it need not run, add it to spare_members in the sharing_group block.", start), true
+	case m.UnknownStatus != "":
+		return finding.New(finding.QueueManagerNotRunning, "%s: it may not be running; DISPLAY GROUP shows the status %s", m.Name, m.UnknownStatus).
+			WithSeverity(finding.Warning).WithRemedy("Check its job log. If it has ended, issue %s at the console.", start), true
+	}
+	return finding.Finding{}, false
 }

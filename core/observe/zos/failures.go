@@ -16,8 +16,8 @@ const FailureData = Messages | Logs | Structures
 // warning to info. Old messages are common, because a job log can cover months.
 const recentFailureAge = 24 * time.Hour
 
-// Failures returns findings for failures of logging, of offloading (the copying of full
-// active logs to archive logs) and of structures, on any member. Every z/OS plugin
+// Failures returns findings for failures of members, of logging, of offloading (the copying of full
+// active logs to archive logs) and of structures. Every z/OS plugin
 // reports these findings, so they do not depend on the policy. A repeated message yields
 // one finding, for its newest occurrence.
 func (g *Group) Failures() []finding.Finding {
@@ -37,7 +37,7 @@ func (g *Group) Failures() []finding.Finding {
 			newest[k] = i
 		}
 	}
-	findings := g.fullLogFindings()
+	findings := slices.Concat(g.memberFindings(), g.fullLogFindings(), g.statusFindings())
 	for _, k := range keys {
 		e := g.Events[newest[k]]
 		f := finding.ForTarget(g.Name, failureCode(e), "%s %s: %s %s", e.Member, e.When(), e.ID, e.Text).About(cmp.Or(e.Structure, e.Member))

@@ -41,6 +41,11 @@ type Member struct {
 	// read like any other, because a structure recovery needs it, but no action may address it.
 	Unconfigured bool
 
+	// ShouldRun marks a member that was seen running and is no spare; see [mq.Target].
+	ShouldRun bool
+	// UnknownStatus is what DISPLAY GROUP has printed, if Status is MemberUnknown.
+	UnknownStatus string
+
 	// CommandServer says whether the member's command server works. It is Yes if the
 	// member responded to a command that another member routed to it (CMDSCOPE), and No
 	// if it refused or stayed silent while other members responded.

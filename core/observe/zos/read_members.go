@@ -99,6 +99,10 @@ func (r *reader) parseGroupReport(response mqsc.Response) {
 		m.Number = parseNumber(table.Get(row, "NUM"))
 		m.Prefix = table.Get(row, "PREFIX")
 		m.Status = parseMemberStatus(table.Get(row, "STATUS"))
+		if m.Status == MemberUnknown {
+			m.UnknownStatus = table.Get(row, "STATUS")
+		}
+		m.ShouldRun = slices.Contains(r.target.SeenRunning, name) && !slices.Contains(r.target.Spares, name)
 		m.Version = table.Get(row, "VER")
 		m.DB2 = table.Get(row, "DB2")
 		m.DB2Connection = strings.ToUpper(table.Get(row, "CONNECTION"))

@@ -202,5 +202,5 @@ func dataSetName(dsGroup, owner string) string {
 // IsUnusable reports whether messages cannot be read or written through the connection. A
 // CLOSED connection is usable: it is opened on demand.
 func (c DataSetConnection) IsUnusable() bool {
-	return strings.HasSuffix(c.Status, "FAIL") || c.Status == "NOTENABLED" || c.Available == "ERROR" || c.Available == "STOPPED"
+	return dataSetOpenStatus.isFault(c.Status) || dataSetAvailability.isFault(c.Available)
 }

@@ -90,7 +90,7 @@ type service struct {
 type row = []any
 
 var services = map[string]service{
-	"JOURNAL_INFO": {`JOURNAL_NAME JOURNAL_LIBRARY JOURNAL_TYPE ASP_NUMBER ATTACHED_JOURNAL_RECEIVER_NAME
+	"JOURNAL_INFO": {`JOURNAL_NAME JOURNAL_LIBRARY JOURNAL_TYPE JOURNAL_STATE ASP_NUMBER ATTACHED_JOURNAL_RECEIVER_NAME
 		ATTACHED_JOURNAL_RECEIVER_LIBRARY MESSAGE_QUEUE MESSAGE_QUEUE_LIBRARY MANAGE_RECEIVER_OPTION MANAGE_RECEIVER_DELAY
 		DELETE_RECEIVER_OPTION DELETE_RECEIVER_DELAY RECEIVER_MAXIMUM_SIZE NUMBER_JOURNAL_RECEIVERS
 		TOTAL_SIZE_JOURNAL_RECEIVERS NUMBER_REMOTE_JOURNALS`, journalRows},
@@ -170,12 +170,12 @@ func (s *System) visibleManagers(user string, wanted authority) []*Manager {
 func journalRows(s *System, user string) (rows []row, _ error) {
 	for _, m := range s.visibleManagers(user, autOperate|autRead) {
 		rows = append(rows, row{
-			Journal, m.Library, "*LOCAL", 1, m.Attached().Name, m.Library, operatorQueue.name, operatorQueue.library,
+			Journal, m.Library, "*LOCAL", "*ACTIVE", 1, m.Attached().Name, m.Library, operatorQueue.name, operatorQueue.library,
 			ifElse(m.UserManaged, "USER", "SYSTEM"), 10, ifElse(m.DeleteReceivers, "YES", "NO"), 10,
 			"", len(m.Receivers), m.totalKB(), len(m.Remotes),
 		})
 		for _, r := range m.Remotes {
-			rows = append(rows, row{r.Name, m.Library, "*REMOTE", 1, "", "", operatorQueue.name, operatorQueue.library, "SYSTEM", 10, "NO", 10, "", 0, 0, 0})
+			rows = append(rows, row{r.Name, m.Library, "*REMOTE", "*ACTIVE", 1, "", "", operatorQueue.name, operatorQueue.library, "SYSTEM", 10, "NO", 10, "", 0, 0, 0})
 		}
 	}
 	return rows, nil

@@ -60,7 +60,7 @@ func (p *planner) latePageSetFindings() []finding.Finding {
 		return nil
 	}
 	return []finding.Finding{p.newFinding(finding.BackupLate, "the last page set backup was noted for %s; all log since then is kept", strings.Join(late, ", ")).
-		About("page sets").WithMeasurement(oldest.Seconds(), finding.Seconds).
+		About(finding.PageSets).WithMeasurement(oldest.Seconds(), finding.Seconds).
 		WithRemedy("Check that the job that copies the page sets still runs, and that it runs mqhk note pageset-backup %s first. "+
 			"If your backups are less frequent, set %s. See docs/guides/backups.md#notes-on-zos.", p.group.Name, pageSetIntervalSetting)}
 }
