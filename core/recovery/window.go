@@ -188,10 +188,12 @@ func (d *decider) brokenPromise(gap int) (BackupPoint, bool) {
 			continue
 		}
 		// This is the last point before the window. A host with another ledger may have a later
-		// one, and have deleted log rightly. z/OS has no file in which it could say so.
-		mayHaveLaterPoint := history.ReleasedBefore.After(p.At) || d.SegmentKind == LogDataSets
+		// one, and have deleted log rightly. z/OS has no file in which it could say so, but its hosts
+		// must share a ledger. There, log may still have expired rightly if runs were missed.
+		missedRuns := points[i+1].At.Sub(p.At) > maxUsualGap
+		mayBeReleased := history.ReleasedBefore.After(p.At) || d.SegmentKind == LogDataSets && missedRuns
 		isKeptByAll := gap >= 0 && d.Segments[gap].To >= points[i+1].KeepFrom
-		return p, isKeptByAll || !mayHaveLaterPoint
+		return p, isKeptByAll || !mayBeReleased
 	}
 	return BackupPoint{}, false
 }

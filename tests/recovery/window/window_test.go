@@ -194,7 +194,11 @@ func (s *site) changeWindow() {
 }
 
 func (s *site) failOver() {
-	s.host, s.otherHost = s.otherHost, s.host
+	// Hosts of a z/OS target must share a ledger. Without that, they take each other's deletions
+	// for a loss, unless the absence was longer than a day.
+	if !s.isZOS() || s.period == day {
+		s.host, s.otherHost = s.otherHost, s.host
+	}
 	s.runs = nil
 	s.must(s.sim("fault", target, "crash"))
 	s.restart()
