@@ -8,6 +8,7 @@ import (
 	"math"
 	"sync"
 
+	"github.com/mqhk/mqhk/agent/internal/stall"
 	"github.com/mqhk/mqhk/core/mq"
 )
 
@@ -196,7 +197,11 @@ type limitedDialer struct {
 }
 
 func (d limitedDialer) Reader(ctx context.Context) (Reader, error) {
-	reader, err := d.Dialer.Reader(ctx)
+	var reader Reader
+	err := stall.DoLong(ctx, Connecting, func(ctx context.Context) (err error) {
+		reader, err = d.Dialer.Reader(ctx)
+		return err
+	})
 	if err != nil {
 		return nil, shortenError(err)
 	}
@@ -245,7 +250,7 @@ func (r *limitedReader) Query(ctx context.Context, q mq.Query) (mq.Response, err
 	if len(timeouts) >= maxTimeouts {
 		return mq.Response{}, timeouts[0]
 	}
-	response, err := r.queryWithRoom(ctx, q)
+	response, err := r.queryUnlessTimedOut(ctx, q)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if errors.As(err, new(*mq.TimeoutError)) {
@@ -254,6 +259,21 @@ func (r *limitedReader) Query(ctx context.Context, q mq.Query) (mq.Response, err
 		delete(r.timeouts, from)
 	}
 	return response, shortenError(err)
+}
+
+// queryUnlessTimedOut does not send a query that has timed out in an earlier reader of the run.
+func (r *limitedReader) queryUnlessTimedOut(ctx context.Context, q mq.Query) (response mq.Response, err error) {
+	timeoutErr := stall.DoLong(ctx, q.String(), func(ctx context.Context) error {
+		response, err = r.queryWithRoom(ctx, q)
+		if errors.As(err, new(*mq.TimeoutError)) { // the end of ctx says nothing about this query
+			return stall.Timeout(err)
+		}
+		return nil
+	})
+	if timeout, ok := errors.AsType[*mq.TimeoutError](timeoutErr); ok {
+		return mq.Response{}, timeout
+	}
+	return response, err
 }
 
 // queryWithRoom repeats a query whose response found no room, once there is some.

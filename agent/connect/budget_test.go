@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/internal/stall"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
@@ -123,6 +124,23 @@ func TestSilentQueueManagerIsNotAskedAgain(t *testing.T) {
 	}
 	if sent != 3 {
 		t.Errorf("sent %d queries, want two to A and one to B", sent)
+	}
+}
+
+func TestQueryTimesOutOnceInRun(t *testing.T) {
+	ctx, _ := stall.Track(t.Context())
+	sent := 0
+	for _, text := range []string{"A", "A", "B"} {
+		reader := openLimited(t, new(connect.Budget), func(context.Context) ([]byte, error) {
+			sent++
+			return nil, &mq.TimeoutError{}
+		})
+		if _, err := reader.Query(ctx, mq.Query{Text: text}); !errors.As(err, new(*mq.TimeoutError)) {
+			t.Errorf("got %v, want a timeout", err)
+		}
+	}
+	if sent != 2 {
+		t.Errorf("sent %d queries, want each once", sent)
 	}
 }
 

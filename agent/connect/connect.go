@@ -18,6 +18,9 @@ import (
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
+// Connecting is the name of all calls that open a connection; see package stall.
+const Connecting = "connecting to the host"
+
 // Dialer opens connections to one target.
 type Dialer interface {
 	Reader(context.Context) (Reader, error)

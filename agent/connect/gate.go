@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/mqhk/mqhk/agent/internal/stall"
 	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
@@ -156,13 +157,14 @@ type scopedRemover struct {
 	remover BatchRemover
 }
 
-func (s scopedRemover) RemoveBatch(ctx context.Context, removals []Removal) (int, sdk.State, error) {
+func (s scopedRemover) RemoveBatch(ctx context.Context, removals []Removal) (deleted int, state sdk.State, err error) {
 	for _, r := range removals {
 		if err := s.writer.checkOwner(r.Segment); err != nil {
 			return 0, sdk.Failed, err
 		}
 	}
-	return s.remover.RemoveBatch(ctx, removals)
+	trackDelete(ctx, func(ctx context.Context) { deleted, state, err = s.remover.RemoveBatch(ctx, removals) })
+	return deleted, state, err
 }
 
 // scopedWriter restricts a writer to one target, and prevents Do from deleting or freeing
@@ -202,7 +204,33 @@ func (w *scopedWriter) Do(ctx context.Context, c sdk.Command) (mq.Response, sdk.
 	if err := w.scope.CheckScope(w.target, library, c); err != nil {
 		return Refuse(c, err.Error())
 	}
-	return w.Writer.Do(ctx, c)
+	name := fmt.Sprintf("sending %s commands to %s", c.Language, c.QueueManager)
+	return send(ctx, name, func(ctx context.Context) (mq.Response, sdk.State, error) {
+		if c.Language != mq.MQSC { // recording media images shows no progress
+			stall.Pause(ctx)
+		}
+		return w.Writer.Do(ctx, c)
+	})
+}
+
+// trackDelete hides a timeout from package stall. The caller finds out whether the delete has
+// succeeded nevertheless, and otherwise attempts no more.
+func trackDelete(ctx context.Context, do func(context.Context)) {
+	_ = stall.Do(ctx, "deleting from the log", func(ctx context.Context) error {
+		do(ctx)
+		return nil
+	})
+}
+
+// send makes a command a call of package stall. One that is not attempted has failed.
+func send(ctx context.Context, name string, do func(context.Context) (mq.Response, sdk.State, error)) (mq.Response, sdk.State, error) {
+	var response mq.Response
+	state := sdk.Failed
+	err := stall.Do(ctx, name, func(ctx context.Context) (err error) {
+		response, state, err = do(ctx)
+		return err
+	})
+	return response, state, err
 }
 
 // library returns the queue manager library, or "" if the platform has none.
@@ -240,39 +268,67 @@ func (w *scopedWriter) checkOwner(id recovery.SegmentID) error {
 	return nil
 }
 
-func (w *scopedWriter) Remove(ctx context.Context, r Removal) (mq.Response, sdk.State, error) {
+func (w *scopedWriter) Remove(ctx context.Context, r Removal) (response mq.Response, state sdk.State, err error) {
 	if err := w.checkOwner(r.Segment); err != nil {
 		return mq.Response{}, sdk.Failed, err
 	}
-	return w.Writer.Remove(ctx, r)
+	trackDelete(ctx, func(ctx context.Context) { response, state, err = w.Writer.Remove(ctx, r) })
+	return response, state, err
 }
 
 func (w *scopedWriter) Migrate(ctx context.Context, id recovery.SegmentID) (mq.Response, sdk.State, error) {
 	if err := w.checkOwner(id); err != nil {
 		return mq.Response{}, sdk.Failed, err
 	}
-	return w.Writer.Migrate(ctx, id)
+	return send(ctx, "migrating archive logs", func(ctx context.Context) (mq.Response, sdk.State, error) {
+		stall.Pause(ctx) // its job shows no progress
+		return w.Writer.Migrate(ctx, id)
+	})
 }
 
 func (w *scopedWriter) MarkArchived(ctx context.Context, id recovery.SegmentID) (mq.Response, sdk.State, error) {
 	if err := w.checkOwner(id); err != nil {
 		return mq.Response{}, sdk.Failed, err
 	}
-	return w.Writer.MarkArchived(ctx, id)
+	return send(ctx, "marking extents as archived", func(ctx context.Context) (mq.Response, sdk.State, error) {
+		return w.Writer.MarkArchived(ctx, id)
+	})
 }
 
 func (w *scopedWriter) Save(ctx context.Context, id recovery.SegmentID, store Store) (Content, error) {
 	if err := w.checkOwner(id); err != nil {
 		return Content{}, err
 	}
-	return w.Writer.Save(ctx, id, store)
+	const name = "reading the log on the host"
+	var content Content
+	err := stall.DoLong(ctx, name, func(ctx context.Context) (err error) { // SAVOBJ shows no progress
+		content, err = w.Writer.Save(ctx, id, store)
+		return err
+	})
+	if err != nil {
+		return Content{}, err
+	}
+	content.ReadCloser = stall.Reader(ctx, name, content.ReadCloser)
+	return content, nil
+}
+
+func (w *scopedWriter) Sync(ctx context.Context) error {
+	return stall.Do(ctx, "syncing the log directory", w.Writer.Sync)
+}
+
+func (w *scopedWriter) WriteSidecar(ctx context.Context, queueManager string, content []byte) error {
+	return stall.Do(ctx, "writing "+SidecarName+" on the host", func(ctx context.Context) error {
+		return w.Writer.WriteSidecar(ctx, queueManager, content)
+	})
 }
 
 func (w *scopedWriter) Discard(ctx context.Context, id recovery.SegmentID, store Store) error {
 	if err := w.checkOwner(id); err != nil {
 		return err
 	}
-	return w.Writer.Discard(ctx, id, store)
+	return stall.Do(ctx, "cleaning up on the host", func(ctx context.Context) error {
+		return w.Writer.Discard(ctx, id, store)
+	})
 }
 
 func (w *scopedWriter) Restore(ctx context.Context, copied recovery.Copy, store Store, content io.Reader) (mq.Response, error) {
@@ -286,12 +342,25 @@ func (w *scopedWriter) RemoveFiles(ctx context.Context, queueManager string, dir
 	if !w.owns(queueManager) {
 		return nil, fmt.Errorf("queue manager %s on target %s: %w", queueManager, w.target, ErrOtherTarget)
 	}
-	return w.Writer.RemoveFiles(ctx, queueManager, dir, files)
+	var left FileErrors
+	err := stall.Do(ctx, "deleting files in "+dir.Path, func(ctx context.Context) (err error) {
+		left, err = w.Writer.RemoveFiles(ctx, queueManager, dir, files)
+		return err
+	})
+	return left, err
 }
 
 func (w *scopedWriter) ReadFiles(ctx context.Context, queueManager string, dir observe.DirectoryID, files []sdk.File, read func(sdk.File, io.Reader) error) (FileErrors, error) {
 	if !w.owns(queueManager) {
 		return nil, fmt.Errorf("queue manager %s on target %s: %w", queueManager, w.target, ErrOtherTarget)
 	}
-	return w.Writer.ReadFiles(ctx, queueManager, dir, files, read)
+	var left FileErrors
+	err := stall.Do(ctx, "reading files in "+dir.Path, func(ctx context.Context) (err error) {
+		left, err = w.Writer.ReadFiles(ctx, queueManager, dir, files, func(file sdk.File, content io.Reader) error {
+			defer stall.Pause(ctx)() // the store has its own call
+			return read(file, content)
+		})
+		return err
+	})
+	return left, err
 }

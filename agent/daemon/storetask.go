@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/internal/stall"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
@@ -50,6 +51,8 @@ func runStoreTask(ctx context.Context, s *service.Session, task Task, options ru
 	defer func() { r.env.ReleaseLease(ctx, lease, outcome) }()
 	leaseCtx, stop := lease.Context(ctx)
 	defer stop()
+	leaseCtx, calls := stall.Track(leaseCtx)
+	defer r.env.ReportStalls(ctx, r.target, calls)()
 	var failure error
 	if task.StoreTask.Operation == policies.VerifyStore {
 		failure = r.verify(leaseCtx)

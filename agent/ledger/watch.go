@@ -66,13 +66,14 @@ func queryWatches(ctx context.Context, q querier, query string, args ...any) (ma
 
 // RecordWatch replaces the watch of a target. Unless the target is running, it keeps the stored
 // retirement, which an operator may have changed since the watch was read. It always keeps the
-// refusal, which only an apply changes.
+// refusal and the stalls, which only runs change.
 func (l *Ledger) RecordWatch(ctx context.Context, watch record.Watch) error {
 	return l.UpdateWatch(ctx, watch.Target, func(stored *record.Watch) {
 		if !watch.IsRunning() {
 			watch.Retired = stored.Retired
 		}
 		watch.Refusal = stored.Refusal
+		watch.Stalls = stored.Stalls
 		*stored = watch
 	})
 }

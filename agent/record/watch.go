@@ -54,6 +54,8 @@ type Watch struct {
 
 	// Refusal is the last delete that the system refused.
 	Refusal Refusal `json:"refusal,omitzero"`
+	// Stalls are changed only by the runs that they describe.
+	Stalls []Stall `json:"stalls,omitempty"`
 
 	// Retired is set by an operator. It is cleared when the queue manager is found running.
 	Retired *Retirement `json:"retired,omitempty"`
@@ -72,6 +74,15 @@ func IsRunning(findings []finding.Finding) bool {
 type Refusal struct {
 	Segment string    `json:"segment"`
 	Since   time.Time `json:"since"`
+}
+
+// Stall says that a run in progress is stuck on a host or a store. Like a lease, it expires unless
+// the run renews it.
+type Stall struct {
+	Run    string    `json:"run"`
+	By     string    `json:"by"`
+	Reason string    `json:"reason"`
+	Until  time.Time `json:"until"` // by the clock of the run's host, even for a simulated target
 }
 
 // Retirement records that a target is no longer managed.

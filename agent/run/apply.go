@@ -110,8 +110,8 @@ func (r *runner) confirm(ctx context.Context, j job, action sdk.Action) (result 
 	return result, err
 }
 
-func (r *runner) newRound(j job, proposed proposal, checked guard.Result) perform.Round {
-	return perform.Round{Approved: checked.Approved, Responses: proposed.responses, NoStore: r.lacksStore(j, checked.Plan)}
+func (r *runner) newRound(ctx context.Context, j job, proposed proposal, checked guard.Result) perform.Round {
+	return perform.Round{Approved: checked.Approved, Responses: proposed.responses, NoStore: r.lacksStore(ctx, j, checked.Plan)}
 }
 
 // perform performs one round. It returns rec with the findings of its last checks.

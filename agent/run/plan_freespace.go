@@ -58,7 +58,7 @@ func (r *runner) reportFreeSpace(ctx context.Context, j job, rec *record.Target,
 	}
 	var total int64
 	for _, step := range options.Steps {
-		rec.Reclaim.Steps = append(rec.Reclaim.Steps, r.freeSpaceStep(j, planned, step))
+		rec.Reclaim.Steps = append(rec.Reclaim.Steps, r.freeSpaceStep(ctx, j, planned, step))
 		total = step.Total
 	}
 	for _, retained := range options.Retained {
@@ -163,7 +163,7 @@ func archiveObstacle(planned checkedPlan, step recovery.Step) string {
 	return ""
 }
 
-func (r *runner) freeSpaceStep(j job, planned checkedPlan, step recovery.Step) record.ReclaimStep {
+func (r *runner) freeSpaceStep(ctx context.Context, j job, planned checkedPlan, step recovery.Step) record.ReclaimStep {
 	snap := planned.snapshot
 	if after := planned.afterImages(); after != nil && step.Cost >= recovery.CostImages {
 		snap.Inventories = after
@@ -184,7 +184,7 @@ func (r *runner) freeSpaceStep(j job, planned checkedPlan, step recovery.Step) r
 			entry.Prerequisites = append(entry.Prerequisites, why)
 		}
 		entry.Store = j.task.Store
-		for _, f := range r.storeFindings(j, r.Gate.LocalLogPath(j.target, snap.Directory)) {
+		for _, f := range r.storeFindings(ctx, j, r.Gate.LocalLogPath(j.target, snap.Directory)) {
 			entry.Prerequisites = append(entry.Prerequisites, f.Message)
 		}
 		if r.Stores[entry.Store].Kind == externalStore {

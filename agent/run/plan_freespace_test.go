@@ -169,7 +169,7 @@ func TestGroupRecoverabilityIsTheWorst(t *testing.T) {
 		{[]recovery.Inventory{unknown, damaged, unknown, healthy}, recovery.Impossible},
 	} {
 		plan := sdk.Plan{Decision: recovery.Decide(test.members, recovery.RetentionRule{Strategy: recovery.Conservative})}
-		rec := r.planRecord(j, plan, nil)
+		rec := r.planRecord(t.Context(), j, plan, nil)
 		if got := rec.Recovery.Readiness.MediaRecovery.State; got != test.want.String() {
 			t.Errorf("case %d: media recovery is %q, want %q", i, got, test.want)
 		}

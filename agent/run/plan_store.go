@@ -1,9 +1,11 @@
 package run
 
 import (
+	"context"
 	"fmt"
 	"slices"
 
+	"github.com/mqhk/mqhk/agent/internal/stall"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -23,7 +25,7 @@ func (r *runner) localLogPath(j job, plan sdk.Plan) string {
 
 // storeFindings returns the problems of the job's store. logPath is the local path of the
 // log, or "".
-func (r *runner) storeFindings(j job, logPath string) []finding.Finding {
+func (r *runner) storeFindings(ctx context.Context, j job, logPath string) []finding.Finding {
 	name := j.task.Store
 	settings, ok := r.Stores[name]
 	oneFinding := func(code finding.Code, format string, args ...any) []finding.Finding {
@@ -41,7 +43,7 @@ func (r *runner) storeFindings(j job, logPath string) []finding.Finding {
 	}
 	var err error
 	if backend, ok := r.Backends[name].(store.Local); ok {
-		err = backend.CheckLog(logPath)
+		err = stall.Do(ctx, "checking store "+name, func(context.Context) error { return backend.CheckLog(logPath) })
 	}
 	switch {
 	case err != nil:
@@ -53,8 +55,8 @@ func (r *runner) storeFindings(j job, logPath string) []finding.Finding {
 }
 
 // lacksStore reports whether the job has no usable store.
-func (r *runner) lacksStore(j job, plan sdk.Plan) bool {
-	return slices.ContainsFunc(r.storeFindings(j, r.localLogPath(j, plan)), func(f finding.Finding) bool {
+func (r *runner) lacksStore(ctx context.Context, j job, plan sdk.Plan) bool {
+	return slices.ContainsFunc(r.storeFindings(ctx, j, r.localLogPath(j, plan)), func(f finding.Finding) bool {
 		return f.Code == finding.StoreUnusable
 	})
 }

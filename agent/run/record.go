@@ -126,7 +126,7 @@ func (r *runner) withPlan(ctx context.Context, res result, j job, p proposal, ch
 
 // roundRecord returns the record of one plan, without its actions; see withActions.
 func (r *runner) roundRecord(ctx context.Context, j job, p proposal, checked guard.Result) record.Target {
-	rec := r.planRecord(j, checked.Plan, p.unanswered)
+	rec := r.planRecord(ctx, j, checked.Plan, p.unanswered)
 	if rec.Observed == "" {
 		rec.Observed = p.observed
 	}
@@ -227,7 +227,7 @@ func uncheckedFindings(earlier, later record.Target) []finding.Finding {
 
 // planRecord returns the record of a job's plan. unanswered lists the queries to which
 // the target gave no response.
-func (r *runner) planRecord(j job, plan sdk.Plan, unanswered []string) record.Target {
+func (r *runner) planRecord(ctx context.Context, j job, plan sdk.Plan, unanswered []string) record.Target {
 	rec := r.newTargetRecord(j)
 	rec.Unanswered = append(rec.Unanswered, unanswered...)
 	rec.NoLog = len(plan.Decision.Managers) == 0
@@ -240,10 +240,10 @@ func (r *runner) planRecord(j job, plan sdk.Plan, unanswered []string) record.Ta
 	}
 	rec.Charts = plan.Charts
 	rec.Gauges = plan.Gauges
-	rec.Findings = r.planFindings(j, plan)
+	rec.Findings = r.planFindings(ctx, j, plan)
 	// Without a usable store nothing can be archived. Report how many segments, and how
 	// many bytes, cannot be deleted for that reason.
-	if slices.ContainsFunc(plan.Actions, isArchive) && r.lacksStore(j, plan) {
+	if slices.ContainsFunc(plan.Actions, isArchive) && r.lacksStore(ctx, j, plan) {
 		rec.Totals.Waiting, rec.Totals.BytesWaiting = deletesAwaitingArchive(plan)
 	}
 	return rec
@@ -378,10 +378,10 @@ func countSegment(totals *record.Totals, s recovery.Segment, v recovery.Verdict)
 
 // planFindings returns the distinct findings of a plan, most severe first. Within a
 // severity, findings about the observed data precede those derived from it.
-func (r *runner) planFindings(j job, plan sdk.Plan) []finding.Finding {
+func (r *runner) planFindings(ctx context.Context, j job, plan sdk.Plan) []finding.Finding {
 	findings := append(slices.Clone(plan.Findings), plan.Decision.Findings...)
 	if slices.ContainsFunc(plan.Actions, isArchive) {
-		findings = append(findings, r.storeFindings(j, r.localLogPath(j, plan))...)
+		findings = append(findings, r.storeFindings(ctx, j, r.localLogPath(j, plan))...)
 	}
 	slices.SortStableFunc(findings, func(a, b finding.Finding) int { return int(b.Severity) - int(a.Severity) })
 	unique := []finding.Finding{}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
@@ -35,6 +36,10 @@ type runner struct {
 	batch     *Batch // Options.Batch, or else one for this run
 	plugins   *runningPlugins
 	savedPlan *consumption
+
+	// These are for trackCalls in a recorded run.
+	ended     chan struct{}
+	reporting *sync.WaitGroup
 }
 
 func newRunner(opts Options) *runner {
@@ -108,6 +113,10 @@ func Run(ctx context.Context, opts Options) (record.Record, error) {
 	}
 	r := newRunner(opts)
 	r.isRecorded = true
+	r.ended = make(chan struct{})
+	r.reporting = new(sync.WaitGroup)
+	defer r.reporting.Wait()
+	defer close(r.ended)
 	defer r.stopPlugins()
 	rec := r.newRunRecord(opts.Gate.Mode())
 	jobs, err := r.prepareJobs(ctx)

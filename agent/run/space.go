@@ -66,7 +66,7 @@ func (r *runner) describeStorage(ctx context.Context, j job) sdk.Storage {
 
 	settings := r.Stores[j.task.Store]
 	logPath := r.Gate.LocalLogPath(j.target, watch.Disk)
-	request.CanArchive = settings.Kind != externalStore && !finding.Has(r.storeFindings(j, logPath), finding.StoreUnusable)
+	request.CanArchive = settings.Kind != externalStore && !finding.Has(r.storeFindings(ctx, j, logPath), finding.StoreUnusable)
 	request.SaveLibrary = settings.Library
 	// A simulated disk does not count the files of a store.
 	if local, ok := r.Backends[j.task.Store].(store.Local); ok && logPath != "" && !slices.Contains(r.Simulated, j.target.Name) {
@@ -191,7 +191,9 @@ func (r *runner) retryForRoom(ctx context.Context, results []result) {
 		j := earlier.job
 		j.request = nextRequest(j.request, earlier.record)
 		earlier.shared.forgetResponses()
-		later := r.applyJob(ctx, j, earlier.shared)
+		jobCtx, done := r.trackCalls(ctx, j.target)
+		later := r.applyJob(jobCtx, j, earlier.shared)
+		done()
 		switch {
 		case later.record.Failure == FailedLocked: // another run looks after the target
 		case len(later.record.Segments) == 0 && len(later.record.Actions) == 0: // the log could not be read

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/internal/stall"
 	"github.com/mqhk/mqhk/agent/run/internal/guard"
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/agent/run/operation"
@@ -57,6 +58,8 @@ func (r *runner) runTargets(ctx context.Context, jobs []job) []result {
 	slices.SortStableFunc(targets, func(a, b targetJobs) int { return a.onMachine - b.onMachine })
 	all := make([]result, len(jobs))
 	forEachParallel(maxParallelTargets, targets, func(t targetJobs) {
+		ctx, done := r.trackCalls(ctx, jobs[t.from].target)
+		defer done()
 		results := r.runTarget(ctx, jobs[t.from:t.to])
 		slices.SortFunc(results, func(a, b result) int { return a.job.position - b.job.position })
 		for i, res := range results {
@@ -66,6 +69,26 @@ func (r *runner) runTargets(ctx context.Context, jobs []job) []result {
 		}
 	})
 	return all
+}
+
+// trackCalls returns the context for the work on one target; see package stall. A timeout is
+// reported until the whole run is recorded, which other targets can delay for hours.
+func (r *runner) trackCalls(ctx context.Context, target mq.Target) (_ context.Context, done func()) {
+	ctx, calls := stall.Track(ctx)
+	if !r.isRecorded {
+		return ctx, func() {}
+	}
+	stop := r.Env().ReportStalls(ctx, target, calls)
+	return ctx, func() {
+		if !calls.HasTimedOut() {
+			stop()
+			return
+		}
+		r.reporting.Go(func() {
+			<-r.ended
+			stop()
+		})
+	}
 }
 
 // runTarget runs the jobs of one target, and returns their results in any order. In an apply, the

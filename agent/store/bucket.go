@@ -208,7 +208,7 @@ func (b *bucketStorage) checkExists(ctx context.Context, dir string) error {
 	prefix := strings.TrimPrefix(dir+"/", "/")
 	for object, err := range b.bucket.List(ctx, prefix, "") {
 		if err != nil || dir != "" || isQueueManagerDir(path.Base(object.Key)) {
-			return nil // see storage.checkExists
+			return err
 		}
 	}
 	return fmt.Errorf(`%w or unused: %s%s has no objects of mqhk; check "bucket" and "prefix" in the store block`, ErrMissing, b.bucket.Location(), prefix)

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/mqhk/mqhk/agent/internal/stall"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
@@ -86,7 +87,7 @@ func (d *directory) checkExists(_ context.Context, dir string) error {
 
 // writeContent writes a temporary file, syncs it, verifies it, renames it and syncs the
 // directory.
-func (d *directory) writeContent(_ context.Context, m *Manifest, _ int64, write func(io.Writer) error, verify func(name string) error) error {
+func (d *directory) writeContent(ctx context.Context, m *Manifest, _ int64, write func(io.Writer) error, verify func(name string) error) error {
 	tmp := m.copyID().filePrefix() + "content" + tempSuffix
 	f, err := createTemp(d.files, tmp)
 	if err != nil {
@@ -94,6 +95,7 @@ func (d *directory) writeContent(_ context.Context, m *Manifest, _ int64, write 
 	}
 	err = write(&fileWriter{file: f})
 	if err == nil {
+		stall.Expect(ctx, m.StoredBytes)
 		err = f.Sync()
 	}
 	err = errors.Join(err, f.Close())

@@ -18,6 +18,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/internal/stall"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/acl"
 	"github.com/mqhk/mqhk/internal/fsys"
@@ -194,7 +195,7 @@ func (d *Documents) Save(ctx context.Context, queueManager string, id DocumentID
 	content := bufio.NewReader(reader)
 	_, err = content.Peek(1) // create nothing before the first file
 	if err == nil {
-		err = d.put(ctx, &m, content)
+		err = stall.Do(ctx, d.view.writing(), func(ctx context.Context) error { return d.put(ctx, &m, content) })
 	}
 	reader.Close()
 	if writeErr := <-written; errors.Is(err, errAborted) {

@@ -10,6 +10,8 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+
+	"github.com/mqhk/mqhk/agent/internal/stall"
 )
 
 // crcTable is the table for the CRC-32C of a compressed file. The SHA-256 covers only the
@@ -224,6 +226,7 @@ func verifyFrames(ctx context.Context, r *frameFile, lowPriority bool) error {
 			return err
 		},
 		consume: func(f *frame) error {
+			stall.Progress(ctx)
 			_, err := sum.Write(f.plain)
 			return err
 		},

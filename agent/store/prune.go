@@ -92,22 +92,20 @@ func (r *Repository) prune(ctx context.Context, cp recovery.Copy, gracePeriod ti
 	if err != nil {
 		return err
 	}
-	segment, err := r.storage.lock(ctx, m.copyID())
-	if err != nil {
+	return r.withLock(ctx, m.copyID(), func(segment lockedSegment) error {
+		m, err := r.manifestOf(ctx, cp) // the copy may have been replaced or unmarked meanwhile
+		if err == nil {
+			err = r.trust(m)
+		}
+		if err == nil && r.needsAdoption(m) { // its mark may be forged
+			err = ErrUnauthenticated
+		}
+		if err == nil && !m.IsDue(gracePeriod, now) {
+			err = ErrNotDue
+		}
+		if err == nil {
+			err = segment.remove(ctx, m.Manifest)
+		}
 		return err
-	}
-	m, err = r.manifestOf(ctx, cp) // the copy may have been replaced or unmarked meanwhile
-	if err == nil {
-		err = r.trust(m)
-	}
-	if err == nil && r.needsAdoption(m) { // its mark may be forged
-		err = ErrUnauthenticated
-	}
-	if err == nil && !m.IsDue(gracePeriod, now) {
-		err = ErrNotDue
-	}
-	if err == nil {
-		err = segment.remove(ctx, m.Manifest)
-	}
-	return segment.unlock(err)
+	})
 }

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"golang.org/x/time/rate"
+
+	"github.com/mqhk/mqhk/agent/internal/stall"
 )
 
 // defaultLogRate is the default limit, in bytes per second, for reading a log that is on
@@ -39,6 +41,7 @@ func (r *throttledReader) Read(b []byte) (int, error) {
 	if err := r.ctx.Err(); err != nil {
 		return 0, err
 	}
+	defer stall.Progress(r.ctx)
 	if r.limiter == nil {
 		return r.src.Read(b)
 	}

@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"github.com/mqhk/mqhk/agent/internal/stall"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -158,13 +159,21 @@ type Entry struct {
 // Name implements [Store].
 func (r *Repository) Name() string { return r.name }
 
+// These name the calls of package stall. A store that accepts no more data may still have its
+// copies, so a timeout of one kind does not prevent the others.
+func (r *Repository) listing() string  { return "listing store " + r.name }
+func (r *Repository) reading() string  { return "reading from store " + r.name }
+func (r *Repository) writing() string  { return "writing to store " + r.name }
+func (r *Repository) updating() string { return "updating store " + r.name }
+
 // CheckExists implements [Catalog].
 func (r *Repository) CheckExists(ctx context.Context, queueManager string) error {
 	dir := ""
 	if queueManager != "" {
 		dir = encodeName(queueManager) + suffixOfDir(r.hasDocuments)
 	}
-	if err := r.storage.checkExists(ctx, dir); err != nil {
+	err := stall.Do(ctx, r.listing(), func(ctx context.Context) error { return r.storage.checkExists(ctx, dir) })
+	if errors.Is(err, ErrMissing) { // after any other error, listing fails too
 		return fmt.Errorf("store %q %w", r.name, err)
 	}
 	return nil
@@ -242,8 +251,16 @@ func (r *Repository) queueManagerDirs(ctx context.Context, queueManager string) 
 	if queueManager != "" {
 		return []string{encodeName(queueManager) + suffixOfDir(r.hasDocuments)}, nil
 	}
-	names, _, err := r.storage.list(ctx, ".", "")
+	names, _, err := r.list(ctx, ".", "")
 	return slices.DeleteFunc(names, func(name string) bool { return !strings.HasSuffix(name, suffixOfDir(r.hasDocuments)) }), err
+}
+
+func (r *Repository) list(ctx context.Context, dir, from string) (names []string, files listing, err error) {
+	err = stall.Do(ctx, r.listing(), func(ctx context.Context) (err error) {
+		names, files, err = r.storage.list(ctx, dir, from)
+		return err
+	})
+	return names, files, err
 }
 
 // yieldEntries yields the entries in one directory. It returns false if iteration must
@@ -254,7 +271,7 @@ func (r *Repository) yieldEntries(ctx context.Context, dir string, yield func(En
 	fail := func(err error) bool {
 		return yield(Entry{}, fmt.Errorf("store %s: listing %s: %w", r.name, shorten(dir), err)) && ctx.Err() == nil
 	}
-	names, files, err := r.storage.list(listCtx, dir, r.from)
+	names, files, err := r.list(listCtx, dir, r.from)
 	if err != nil {
 		return fail(err)
 	}
@@ -264,15 +281,12 @@ func (r *Repository) yieldEntries(ctx context.Context, dir string, yield func(En
 	}
 	reader := manifestReader{files: files, dir: dir, keys: r.keys}
 	for batch := range slices.Chunk(names, listBatch) {
-		manifests, err := reader.readBatch(listCtx, batch)
+		entries, err := r.readEntries(listCtx, &reader, batch)
 		if err != nil {
 			return fail(err)
 		}
-		if err := r.compareWithLedger(listCtx, manifests); err != nil {
-			return fail(err)
-		}
-		for _, m := range manifests {
-			if !yield(r.newEntry(listCtx, files, m), nil) {
+		for _, entry := range entries {
+			if !yield(entry, nil) {
 				return false
 			}
 		}
@@ -286,6 +300,25 @@ func (r *Repository) yieldEntries(ctx context.Context, dir string, yield func(En
 		return fail(fmt.Errorf("%w in %d more files", ErrBadManifest, reader.omittedErrs))
 	}
 	return true
+}
+
+func (r *Repository) readEntries(ctx context.Context, reader *manifestReader, names []string) ([]Entry, error) {
+	entries := make([]Entry, 0, len(names))
+	err := stall.Do(ctx, r.listing(), func(ctx context.Context) error {
+		manifests, err := reader.readBatch(ctx, names)
+		if err != nil {
+			return err
+		}
+		if err := r.compareWithLedger(ctx, manifests); err != nil {
+			return err
+		}
+		for _, m := range manifests {
+			entries = append(entries, r.newEntry(ctx, reader.files, m))
+			stall.Progress(ctx)
+		}
+		return nil
+	})
+	return entries, err
 }
 
 // manifestReader reads the manifests of one directory, within the limits of a listing.
@@ -370,7 +403,11 @@ func (damageError) Unwrap() error { return ErrDamaged }
 
 // find returns the manifest of a segment, or ErrNotFound.
 func (r *Repository) find(ctx context.Context, id copyID) (checkedManifest, error) {
-	m, _, err := loadManifest(ctx, r.storage, id.manifestPath(), r.keys)
+	var m checkedManifest
+	err := stall.Do(ctx, r.listing(), func(ctx context.Context) (err error) {
+		m, _, err = loadManifest(ctx, r.storage, id.manifestPath(), r.keys)
+		return err
+	})
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return m, ErrNotFound
@@ -423,16 +460,25 @@ func (r *Repository) recordVerification(ctx context.Context, m checkedManifest, 
 // updateManifest changes the manifest of the copy that m describes, unless that copy was
 // replaced since m was read.
 func (r *Repository) updateManifest(ctx context.Context, m checkedManifest, change func(*Manifest)) error {
-	segment, err := r.storage.lock(ctx, m.copyID())
-	if err != nil {
-		return fmt.Errorf("updating the manifest: %w", err)
-	}
-	current, err := r.find(ctx, m.copyID())
-	if err == nil && current.SHA256 == m.SHA256 && current.Created.Equal(m.Created) {
-		change(&current.Manifest)
-		err = r.rewrite(ctx, segment, current)
-	}
-	return segment.unlock(err)
+	return r.withLock(ctx, m.copyID(), func(segment lockedSegment) error {
+		current, err := r.find(ctx, m.copyID())
+		if err == nil && current.SHA256 == m.SHA256 && current.Created.Equal(m.Created) {
+			change(&current.Manifest)
+			err = r.rewrite(ctx, segment, current)
+		}
+		return err
+	})
+}
+
+// withLock changes the files of an existing copy.
+func (r *Repository) withLock(ctx context.Context, id copyID, change func(lockedSegment) error) error {
+	return stall.Do(ctx, r.updating(), func(ctx context.Context) error {
+		segment, err := r.storage.lock(ctx, id)
+		if err != nil {
+			return err
+		}
+		return segment.unlock(change(segment))
+	})
 }
 
 // SetVerified implements [Catalog].
@@ -463,13 +509,15 @@ func (r *Repository) Put(ctx context.Context, segment recovery.Segment, meta Met
 	}
 	m, err := newManifest(segment, meta, r.now())
 	if err == nil && r.checkLog != nil {
-		err = r.checkLog(meta.LogPath)
+		err = stall.Do(ctx, r.writing(), func(context.Context) error { return r.checkLog(meta.LogPath) })
 	}
 	if err == nil {
 		opts := WriteOptions{Size: meta.Bytes, LowPriority: r.isLowPriority(meta.LogPath)}
-		err = runWithPriority(opts.LowPriority, func() (err error) {
-			m, err = r.put(ctx, m, opts, &throttledReader{ctx: ctx, src: content, limiter: r.limiterFor(meta.LogPath)})
-			return err
+		err = stall.Do(ctx, r.writing(), func(ctx context.Context) error {
+			return runWithPriority(opts.LowPriority, func() (err error) {
+				m, err = r.put(ctx, m, opts, &throttledReader{ctx: ctx, src: content, limiter: r.limiterFor(meta.LogPath)})
+				return err
+			})
 		})
 	}
 	if err != nil {
@@ -522,12 +570,19 @@ func (r *Repository) put(ctx context.Context, m Manifest, opts WriteOptions, src
 // writeContent waits until the concurrency limit allows another write, and then passes
 // the content to the backend.
 func (r *Repository) writeContent(ctx context.Context, m *Manifest, opts WriteOptions, src io.Reader) error {
+	defer stall.Pause(ctx)() // waiting for other copies is no fault
 	release, err := acquireSlot(ctx, r.writeSlots)
 	if err != nil {
 		return err
 	}
 	defer release()
-	return r.backend.Write(ctx, m, opts, src)
+	return stall.Do(ctx, r.writing(), func(ctx context.Context) error {
+		return r.backend.Write(ctx, m, opts, src)
+	})
+}
+
+func (r *Repository) verifyContent(ctx context.Context, m Manifest, lowPriority bool) error {
+	return stall.Do(ctx, r.reading(), func(ctx context.Context) error { return r.backend.Verify(ctx, m, lowPriority) })
 }
 
 // findIntact returns the manifest of an existing, intact copy of the segment of wanted. It returns
@@ -544,7 +599,7 @@ func (r *Repository) findIntact(ctx context.Context, wanted Manifest, lowPriorit
 		err = r.keys.check(m.Manifest)
 	}
 	if err == nil {
-		err = r.backend.Verify(ctx, m.Manifest, lowPriority)
+		err = r.verifyContent(ctx, m.Manifest, lowPriority)
 	}
 	switch {
 	case errors.Is(err, errSchema):
@@ -600,7 +655,7 @@ func (r *Repository) Verify(ctx context.Context, cp recovery.Copy) error {
 		err = r.usable(m)
 	}
 	if err == nil {
-		result := runWithPriority(!r.fullSpeed, func() error { return r.backend.Verify(ctx, m.Manifest, !r.fullSpeed) })
+		result := runWithPriority(!r.fullSpeed, func() error { return r.verifyContent(ctx, m.Manifest, !r.fullSpeed) })
 		err = r.recordVerification(ctx, m, result)
 	}
 	if err != nil {
@@ -617,10 +672,13 @@ func (r *Repository) Open(ctx context.Context, cp recovery.Copy) (io.ReadCloser,
 	}
 	var content io.ReadCloser
 	if err == nil {
-		content, err = r.backend.Open(ctx, m.Manifest)
+		err = stall.Do(ctx, r.reading(), func(ctx context.Context) (err error) {
+			content, err = r.backend.Open(ctx, m.Manifest)
+			return err
+		})
 	}
 	if err != nil {
 		return nil, fmt.Errorf("store %s: opening %s: %w", r.name, cp.Segment, err)
 	}
-	return content, nil
+	return stall.Reader(ctx, r.reading(), content), nil
 }

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+
+	"github.com/mqhk/mqhk/agent/internal/stall"
 )
 
 // storage holds the files of a [Repository]: a [directory] or a [bucketStorage]. File
@@ -21,7 +23,7 @@ type storage interface {
 	list(ctx context.Context, dir, from string) ([]string, listing, error)
 	// checkExists returns an error that describes the absence of a queue manager's
 	// directory or, if dir is empty, of all such directories. The error wraps ErrMissing.
-	// checkExists returns nil if it cannot tell, because list then fails too.
+	// Any other error means that it cannot tell.
 	checkExists(ctx context.Context, dir string) error
 	// writeContent durably stores the data that write produces, and calls verify with the
 	// name of the file. write completes m; size is the expected size, or 0. If writeContent
@@ -87,6 +89,7 @@ func readManifestFile(ctx context.Context, s storage, name string) ([]byte, erro
 // It also returns the text that it has read, even with an error.
 func loadManifest(ctx context.Context, files index, name string, keys *Keys) (checkedManifest, []byte, error) {
 	text, err := files.readManifest(ctx, name)
+	stall.Progress(ctx)
 	if err != nil {
 		return checkedManifest{}, text, fmt.Errorf("reading %s: %w", shorten(name), err)
 	}

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/internal/stall"
 )
 
 // Client runs programs on a host. It is safe for concurrent use. It connects on demand,
@@ -36,11 +37,22 @@ type Client struct {
 // writers call it when they are opened, so that a login failure is the error of the run.
 func (c *Client) Connect(ctx context.Context) (release func(), err error) {
 	release = c.server.hold()
-	if _, err := c.server.connect(ctx, c.settings.Timeout); err != nil {
+	if _, err := c.connect(ctx); err != nil {
 		release()
 		return nil, connect.NotSent(err)
 	}
 	return release, nil
+}
+
+func (c *Client) connect(ctx context.Context) (conn *connection, err error) {
+	if ctx.Err() != nil { // that is no timeout of the host
+		return nil, context.Cause(ctx)
+	}
+	err = stall.DoLong(ctx, connect.Connecting, func(ctx context.Context) (err error) {
+		conn, err = c.server.connect(ctx, c.settings.Timeout)
+		return err
+	})
+	return conn, err
 }
 
 // session is an SSH session, which runs one program.
@@ -60,6 +72,7 @@ func (c *Client) open(ctx context.Context, semaphores ...chan struct{}) (*sessio
 		}
 		unhold()
 	}
+	defer stall.Pause(ctx)() // the sessions may be busy with the copies of other targets
 	for _, semaphore := range semaphores {
 		select {
 		case semaphore <- struct{}{}:
@@ -73,7 +86,7 @@ func (c *Client) open(ctx context.Context, semaphores ...chan struct{}) (*sessio
 	// turns out to be broken, and until the timeout if the server has no free session.
 	start := time.Now()
 	for isFirst := true; ; isFirst = false {
-		conn, err := c.server.connect(ctx, c.settings.Timeout)
+		conn, err := c.connect(ctx)
 		if err == nil {
 			err = context.Cause(ctx)
 		}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/internal/stall"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
@@ -196,7 +197,11 @@ func (t *Transport) abandon(ctx context.Context, j job, status jobStatus, after 
 	}
 	// An interrupted program may have passed its request to DFSMShsm, which continues it.
 	ended := status.ended() && !status.interrupted()
-	return &abandonedError{text, &connect.TimeoutError{Command: sdk.Command{Text: j.text}, After: after, JobEnded: ended, Err: errors.New(cause.Error())}}
+	abandoned := &abandonedError{text, &connect.TimeoutError{Command: sdk.Command{Text: j.text}, After: after, JobEnded: ended, Err: errors.New(cause.Error())}}
+	if errors.Is(cause, context.DeadlineExceeded) || errors.Is(cause, errNotStarted) {
+		return stall.Timeout(abandoned)
+	}
+	return abandoned
 }
 
 // CancelJobs implements [connect.JobCanceler]. It includes the jobs of other users, because

@@ -191,6 +191,7 @@ func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, now time.
 		}
 	}
 
+	t.Findings = append(t.Findings, stallFindings(f.watches[t.Name], now)...)
 	t.assess(target, evidence)
 	t.Window = f.window(t, tasks, evidence)
 	return t

@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/internal/stall"
 	"github.com/mqhk/mqhk/agent/store"
 )
 
@@ -83,7 +84,7 @@ type backend struct{ config Config }
 
 // Write runs the archive command and then the verify command.
 func (b backend) Write(ctx context.Context, m *store.Manifest, opts store.WriteOptions, src io.Reader) error {
-	input := &hashingReader{src: src, hash: sha256.New()}
+	input := &hashingReader{ctx: ctx, src: src, hash: sha256.New()}
 	err := b.run(ctx, "archive", b.config.Archive, *m, input)
 	complete, readErr := input.finish(m)
 	switch {
@@ -103,6 +104,7 @@ func (b backend) Write(ctx context.Context, m *store.Manifest, opts store.WriteO
 // Verify runs the verify command. Only a non-zero exit status means damage; a timeout or
 // signal does not.
 func (b backend) Verify(ctx context.Context, m store.Manifest, _ bool) error {
+	stall.Expect(ctx, m.Bytes)
 	err := b.run(ctx, "verify", b.config.Verify, m, nil)
 	var status *exec.ExitError
 	if errors.As(err, &status) && status.Exited() {
@@ -124,6 +126,7 @@ func (b backend) Open(ctx context.Context, m store.Manifest) (io.ReadCloser, err
 // records whether reading ended with EOF or an error. It needs a mutex because a Read may
 // still be in progress after the command is killed.
 type hashingReader struct {
+	ctx context.Context
 	src io.Reader
 
 	mu     sync.Mutex
@@ -141,6 +144,7 @@ func (r *hashingReader) Read(b []byte) (int, error) {
 	r.size += int64(n)
 	if errors.Is(err, io.EOF) {
 		r.sawEOF = true
+		stall.Expect(r.ctx, r.size) // the command may only have written a temporary file
 	} else if err != nil {
 		r.err = err
 	}

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/internal/stall"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/internal/procgroup"
@@ -96,7 +97,7 @@ func (b backend) run(ctx context.Context, name string, args []string, m store.Ma
 	if err != nil {
 		return err
 	}
-	output := &prefixBuffer{}
+	output := &prefixBuffer{ctx: ctx}
 	cmd.Stdin = input
 	cmd.Stdout = output
 	cmd.Stderr = output
@@ -124,7 +125,7 @@ func (b backend) start(ctx context.Context, name string, args []string, m store.
 		cancel()
 		return nil, err
 	}
-	p := &outputReader{stderr: &prefixBuffer{}, cancel: cancel}
+	p := &outputReader{stderr: &prefixBuffer{ctx: ctx}, cancel: cancel}
 	cmd.Stderr = p.stderr
 	stdout, err := cmd.StdoutPipe()
 	if err == nil {
@@ -182,10 +183,14 @@ func (p *outputReader) Close() error {
 	return nil
 }
 
-// prefixBuffer keeps the first maxOutput bytes written to it.
-type prefixBuffer struct{ buf bytes.Buffer }
+// prefixBuffer keeps the first maxOutput bytes written to it. All output counts as progress.
+type prefixBuffer struct {
+	ctx context.Context
+	buf bytes.Buffer
+}
 
 func (p *prefixBuffer) Write(b []byte) (int, error) {
+	stall.Progress(p.ctx)
 	p.buf.Write(b[:min(len(b), maxOutput-p.buf.Len())])
 	return len(b), nil
 }

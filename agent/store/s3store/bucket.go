@@ -20,6 +20,7 @@ import (
 
 	"github.com/minio/minio-go/v7"
 
+	"github.com/mqhk/mqhk/agent/internal/stall"
 	"github.com/mqhk/mqhk/agent/store"
 )
 
@@ -240,8 +241,7 @@ func (b *bucket) explain(ctx context.Context, err error) error {
 	if errors.As(err, new(*tls.CertificateVerificationError)) {
 		advice = `check "endpoint" and "ca_file"`
 	} else if netErr, ok := errors.AsType[net.Error](err); ok && netErr.Timeout() {
-		cause = fmt.Sprintf("no progress for %s", b.config.Timeout)
-		advice = `check "endpoint" and "timeout"`
+		return stall.Timeout(fmt.Errorf(`request to %s failed: no progress for %s; check "endpoint" and "timeout" in the store block`, b.config.Endpoint, b.config.Timeout))
 	}
 	return fmt.Errorf("request to %s failed: %.200s; %s in the store block", b.config.Endpoint, cause, advice)
 }

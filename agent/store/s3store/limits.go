@@ -7,6 +7,8 @@ import (
 	"io"
 	"net/http"
 	"time"
+
+	"github.com/mqhk/mqhk/agent/internal/stall"
 )
 
 // Limits on what a server sends. A page of a listing has 1,000 objects.
@@ -40,6 +42,10 @@ type limitTransport struct {
 }
 
 func (t limitTransport) RoundTrip(request *http.Request) (*http.Response, error) {
+	if request.ContentLength > 0 { // on a slow network, one part of an upload can take minutes
+		request = request.Clone(request.Context())
+		request.Body = stall.Reader(request.Context(), "sending to "+request.URL.Host, request.Body)
+	}
 	if pages, isListing := request.Context().Value(pagesKey{}).(*int); isListing {
 		*pages++
 		if *pages > maxPages {
@@ -54,7 +60,8 @@ func (t limitTransport) RoundTrip(request *http.Request) (*http.Response, error)
 	if request.Method == http.MethodPost {
 		timeout = max(timeout, maxPostTime)
 	}
-	response.Body = &replyBody{ReadCloser: &progressBody{ReadCloser: response.Body, timeout: timeout}}
+	body := stall.Reader(request.Context(), "receiving from "+request.URL.Host, response.Body)
+	response.Body = &replyBody{ReadCloser: &progressBody{ReadCloser: body, timeout: timeout}}
 	return response, nil
 }
 

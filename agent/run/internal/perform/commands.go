@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/internal/stall"
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/agent/run/operation"
@@ -101,6 +102,7 @@ func (c *commands) confirm(ctx context.Context, action sdk.Action, response sdk.
 func (c *commands) confirmOnce(ctx context.Context, action sdk.Action, timeout time.Duration) (sdk.Result, error) {
 	ctx, cancel := actionContext(ctx, timeout)
 	defer cancel()
+	ctx, _ = stall.Track(ctx) // a query that has timed out during the command may succeed after it
 	return c.Confirm(ctx, action)
 }
 
