@@ -2,15 +2,19 @@ package policies
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/humanize"
 )
 
 // Describe explains a policy for review: what each task keeps and deletes, whether it does
 // so unattended, and its effective settings.
-func Describe(p Policy) string {
+//
+// If targets are given, the tasks that match none of them are only counted.
+func Describe(p Policy, targets ...mq.Target) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "Policy %q", p.Name)
 	if p.Bundled {
@@ -19,7 +23,15 @@ func Describe(p Policy) string {
 		b.WriteString(" (extends " + p.Extends + ")")
 	}
 	b.WriteString(strings.TrimSuffix(": "+p.Description, ": ") + "\n")
+	omitted := 0
 	for i, t := range p.AllTasks() {
+		if len(targets) > 0 && !slices.ContainsFunc(targets, t.Selects) {
+			omitted++
+			continue
+		}
+		if t.Plugin == "archive" && t.isZOSOnly() { // the plugin has one list for all platforms
+			t.Allow = slices.DeleteFunc(slices.Clone(t.Allow), func(c Capability) bool { return c.Verb == "RCDMQIMG" || c.Kind == AllowMarkArchived })
+		}
 		if i < len(p.Tasks) {
 			fmt.Fprintf(&b, "\nTask %q runs plugin %s on targets %s.\n", t.Name, t.Plugin, t.describeTargets())
 			for _, sentence := range t.describe() {
@@ -44,6 +56,9 @@ func Describe(p Policy) string {
 				fmt.Fprintf(&b, "  %s = %s\n", path, settings[path])
 			}
 		}
+	}
+	if omitted > 0 {
+		fmt.Fprintf(&b, "\nNot shown: %s without a matching target. Add --all to see every task.\n", humanize.Count(omitted, "task"))
 	}
 	return b.String()
 }

@@ -8,7 +8,9 @@ import (
 
 	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/repeat"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
@@ -75,7 +77,7 @@ func newResult(rec record.Record, plans []record.Target, policy string) result {
 		// An apply would skip these segments. With a transcript there is no apply: the
 		// operator submits the commands.
 		if rec.DryRun && finding.Has(plan.Findings, finding.OptInRequired) && !slices.Contains(rec.Run.Transcripts, plan.Name) {
-			c = changes{waiting: c.waiting + c.deleted, other: c.other}
+			c = changes{waiting: c.waiting + c.deleted, other: c.other, images: c.images, backups: c.backups}
 		}
 		r.changes.add(c)
 		r.recoverable = max(r.recoverable, monitor.TaskRecoverability(plan))
@@ -215,8 +217,10 @@ type changes struct {
 	waiting           int // segments that cannot be deleted until the task has a store, or an opt-in
 	freed             int64
 	other             int // commands, such as media images and backups
+	images, backups   int // those of other that are for media images, and for structure backups
 	files             int // deleted files other than segments
 	documents         int
+	released          int // extents that MQ was told are archived
 	fileBytes         int64
 }
 
@@ -226,6 +230,9 @@ func (c *changes) add(other changes) {
 	c.waiting += other.waiting
 	c.freed += other.freed
 	c.other += other.other
+	c.images += other.images
+	c.backups += other.backups
+	c.released += other.released
 	c.files += other.files
 	c.documents += other.documents
 	c.fileBytes += other.fileBytes
@@ -239,12 +246,24 @@ func countChanges(plan record.Target, isDryRun bool) changes {
 		counted = sdk.Planned
 	}
 	byKind := map[sdk.Kind]int{}
+	byVerb := map[classify.Verb]int{}
 	for _, action := range plan.Actions {
-		if outcomeOf(action) == counted {
-			byKind[action.Kind]++
+		if outcomeOf(action) != counted {
+			continue
+		}
+		byKind[action.Kind]++
+		if action.Kind == sdk.KindCommand {
+			_, verb, _ := classify.Classify(mq.Language(action.Language), action.Command) // an unknown one is only counted
+			byVerb[verb]++
 		}
 	}
 	c := changes{deleted: byKind[sdk.KindDelete], archived: byKind[sdk.KindArchive], other: byKind[sdk.KindCommand], documents: byKind[sdk.KindSaveDocument]}
+	c.released = byKind[sdk.KindMarkArchived]
+	c.backups = byVerb["BACKUP CFSTRUCT"]
+	c.images = byVerb["RCDMQIMG"] + byVerb["RCDMQMIMG"]
+	if c.images > 0 {
+		c.images += byVerb["CHGJRN"] // it attaches the receiver for them
+	}
 	c.files, c.fileBytes = plan.CountFiles(sdk.KindDeleteFile, counted)
 	switch t := plan.Totals; {
 	case isDryRun && plan.Error == "":

@@ -128,18 +128,28 @@ func (o overview) describeTotal() string {
 	remove := "deleted"
 	run := "ran"
 	save := "saved"
-	nothing := "no changes completed"
+	release := "released"
+	recordImages := "recorded media images"
+	backUp := "backed up"
 	if o.DryRun {
 		prefix = "would "
 		archive = "archive"
 		remove = "delete"
 		run = "run"
 		save = "save"
-		nothing = "nothing would change"
+		release = "release"
+		recordImages = "record media images"
+		backUp = "back up"
 	}
 	var parts []string
-	if c.other > 0 {
-		parts = append(parts, run+" "+humanize.Count(c.other, "command"))
+	if c.images > 0 {
+		parts = append(parts, recordImages)
+	}
+	if c.backups > 0 {
+		parts = append(parts, backUp+" "+humanize.Count(c.backups, "structure"))
+	}
+	if commands := c.other - c.images - c.backups; commands > 0 {
+		parts = append(parts, run+" "+humanize.Count(commands, "command"))
 	}
 	switch {
 	case c.archived > 0 && c.deleted > 0:
@@ -160,15 +170,48 @@ func (o overview) describeTotal() string {
 	}
 	// A backup is routine, and must not hide that segments cannot be deleted.
 	if c.documents > 0 && len(parts)+c.waiting == 0 {
-		parts = append(parts, save+" "+humanize.Count(c.documents, "document"))
+		parts = append(parts, save+" "+humanize.Count(c.documents, "document")+" ("+abbreviateList(o.documentNames())+")")
+	}
+	if c.released > 0 && len(parts)+c.waiting == 0 {
+		parts = append(parts, release+" "+humanize.Count(c.released, noun)+" to MQ")
 	}
 	switch {
 	case len(parts) > 0:
 		return prefix + humanize.List(parts)
 	case c.waiting > 0:
 		return humanize.Count(c.waiting, noun) + " cannot be deleted yet"
+	case o.DryRun:
+		return "nothing would change"
+	case slices.ContainsFunc(o.Targets, hasAttemptedAction):
+		return "no change is known to have succeeded"
+	case o.Run.Outcome == "done" && len(o.Run.Skipped) == 0 && !slices.ContainsFunc(o.Targets, hasWorkLeft):
+		return "there was nothing to do"
 	}
-	return nothing
+	return "nothing was changed"
+}
+
+// documentNames returns what the run saves, such as "configuration".
+func (o overview) documentNames() []string {
+	var names []string
+	for _, plan := range o.Targets {
+		for _, a := range plan.Actions {
+			if a.Kind == sdk.KindSaveDocument && (o.DryRun || a.Outcome == sdk.Done) && !slices.Contains(names, a.Object) {
+				names = append(names, a.Object)
+			}
+		}
+	}
+	return names
+}
+
+func hasAttemptedAction(plan record.Target) bool {
+	return slices.ContainsFunc(plan.Actions, func(a record.Action) bool {
+		return a.Kind != sdk.KindAlert && a.Outcome != sdk.Planned && a.Outcome != sdk.Skipped
+	})
+}
+
+func hasWorkLeft(plan record.Target) bool {
+	isBlocked := slices.ContainsFunc(plan.Findings, func(f finding.Finding) bool { return f.BlocksDeletion })
+	return isBlocked || len(plan.Actions) > 0 || plan.Totals.Defer > 0
 }
 
 // commonNoun returns the term for a log segment that all plans share, or "segment".

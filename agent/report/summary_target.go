@@ -10,6 +10,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/internal/repeat"
@@ -115,6 +116,9 @@ func memberPointSummary(plan record.Target) table {
 			if own := slices.DeleteFunc(slices.Clone(points), func(p record.Point) bool { return p.QueueManager != member }); len(own) > 0 {
 				oldest := slices.MinFunc(own, func(a, b record.Point) int { return age[a.Segment] - age[b.Segment] })
 				text = cmp.Or(lastQualifiers.FindString(oldest.Segment), "unknown")
+				if oldest.Kind == recovery.Hold.String() && oldest.Segment == "" {
+					text = "whole log"
+				}
 			}
 			cells = append(cells, plain(text))
 		}

@@ -19,7 +19,12 @@ type Hold struct {
 }
 
 // String identifies the hold in reports.
-func (h Hold) String() string { return strings.TrimSpace("hold " + h.ID + " " + h.Reason) }
+func (h Hold) String() string {
+	if h.Reason == "" {
+		return strings.TrimSpace("hold " + h.ID)
+	}
+	return fmt.Sprintf("hold %s %q", h.ID, h.Reason)
+}
 
 // Expired reports whether the hold has ended at now. At an unknown (zero) time, none has.
 func (h Hold) Expired(now time.Time) bool {

@@ -109,6 +109,9 @@ func (o *Observer) AddError(q mq.Query, err error) {
 	case errors.As(err, &failed) && serviceMissing.Match(failed.Body):
 		o.Report(finding.New(finding.ResponseInvalid, "%s: %s", q, mq.FirstLine(failed.Body)).
 			WithRemedy(missingServiceRemedy))
+	case errors.As(err, new(*mq.TimeoutError)): // it names the query, and there is no response to inspect
+		o.Report(finding.New(finding.ResponseInvalid, "%v", err).
+			WithRemedy("Check that the queue manager and its host respond, with `mqhk target check {target}`. If they are only slow, raise \"timeout\" in the connection block."))
 	default:
 		o.AddFinding(finding.ResponseInvalid, "%s: %v", q, err)
 	}

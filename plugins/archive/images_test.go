@@ -146,7 +146,7 @@ func TestImagesSkipped(t *testing.T) {
 		{"the restart recovery point is older", mustReplace(t, text, "RECLOG(S0000128.LOG)", "RECLOG(S0000103.LOG)"), nil, finding.ImagesNotRecorded, "free 0 B, because of the restart recovery point (S0000103.LOG)"},
 		{"a unit of work needs the same extent", mustReplace(t, mustReplace(t, text, "RECLOG(S0000128.LOG)", "RECLOG(S0000104.LOG)"), emptyUOWLog, "UOWLOG(S0000104.LOG)"), nil,
 			finding.ImagesNotRecorded, "free 0 B, because of the unit of work of connection A1B2C3D4"},
-		{"a hold keeps the oldest needed extent", text + ">>> HOLD QM1: holds\nID,SINCE,UNTIL,LIBRARY,SEGMENT,REASON\n7,2026-05-20T08:00:00Z,,,S0000104.LOG,case 4711\n", nil, finding.ImagesNotRecorded, "hold 7 case 4711 is at least as old as"},
+		{"a hold keeps the oldest needed extent", text + ">>> HOLD QM1: holds\nID,SINCE,UNTIL,LIBRARY,SEGMENT,REASON\n7,2026-05-20T08:00:00Z,,,S0000104.LOG,case 4711\n", nil, finding.ImagesNotRecorded, `hold 7 "case 4711" keeps the`},
 		{"there is a critical finding", withoutBlock(t, text, "LOGDIR QM1: /var/mqm/log/QM1/active"), nil, finding.ImagesNotRecorded, " first ("},
 		{"a unit of work leaves no room in the active log", mustReplace(t, mustReplace(t, smallLog, "RECLOG(S0000128.LOG)", "RECLOG(S0000106.LOG)"), emptyUOWLog, "UOWLOG(S0000106.LOG)"), nil,
 			finding.ImagesNotRecorded, "could cause its rollback"},

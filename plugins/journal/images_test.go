@@ -156,7 +156,7 @@ func TestImagesSkipped(t *testing.T) {
 		{"the startup recovery point is older", edit(t, text, "AMQA000049QMQM1     20260521053000000", "AMQA000043QMQM1     20260519120500000"), nil, finding.ImagesNotRecorded, "free 0 B, because of the startup recovery point (AMQA000043)"},
 		{"unit of work in the same receiver", edit(t, edit(t, text, "AMQA000049QMQM1     20260521053000000", "AMQA000044QMQM1     20260519181100000"), "UOWLOG( )", "UOWLOG(AMQA000044)"), nil,
 			finding.ImagesNotRecorded, "free 0 B, because of the unit of work of connection A1B2"},
-		{"a hold keeps the oldest needed receiver", text + ">>> HOLD QM1: holds\nID,SINCE,UNTIL,LIBRARY,SEGMENT,REASON\n7,2026-05-20T08:00:00Z,,QMQM1,AMQA000044,case 4711\n", nil, finding.ImagesNotRecorded, "hold 7 case 4711 is at least as old as"},
+		{"a hold keeps the oldest needed receiver", text + ">>> HOLD QM1: holds\nID,SINCE,UNTIL,LIBRARY,SEGMENT,REASON\n7,2026-05-20T08:00:00Z,,QMQM1,AMQA000044,case 4711\n", nil, finding.ImagesNotRecorded, `hold 7 "case 4711" keeps the`},
 		{"critical finding", edit(t, text, "QSYS,NO,", "QSYS,YES,"), nil, finding.ImagesNotRecorded, "resolve others-may-delete first"},
 		{"a damaged object", edit(t, withoutBlock("MQSC QM1: DISPLAY QLOCAL"), "QMQM1,QMQMMSG,AMQ7462", "QMQM1,QMQMMSG,AMQ7472,2026-05-21-07.00.00.000000,object Q1 damaged,\nQMQM1,QMQMMSG,AMQ7462"), nil, finding.ImagesNotRecorded, "resolve object-damaged first"},
 		{"not enough space", edit(t, edit(t, text, "free 32212254720", "free 1048576"), "AMQA000043,1,SAVED,100400", "AMQA000043,1,SAVED,1024"), nil, finding.ImagesNotRecorded,

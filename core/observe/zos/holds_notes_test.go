@@ -21,11 +21,11 @@ func TestHolds(t *testing.T) {
 		want       string       // the expected hold, as "TARGET hold ID REASON [DATA SET]"; empty if none
 		code       finding.Code // code of the expected finding; empty if none is expected
 	}{
-		{"hold on the group", ">>> HOLD QSG1: holds\nID,SINCE,UNTIL,LIBRARY,SEGMENT,REASON\n7,2026-05-27T08:00:00Z,,,,case 4711\n", "QSG1 hold 7 case 4711 []", ""},
+		{"hold on the group", ">>> HOLD QSG1: holds\nID,SINCE,UNTIL,LIBRARY,SEGMENT,REASON\n7,2026-05-27T08:00:00Z,,,,case 4711\n", "QSG1 hold 7 \"case 4711\" []", ""},
 		{"hold on a member's data set", ">>> HOLD QMA1: holds\nID,UNTIL,SEGMENT,REASON\n8,2026-06-01T00:00:00Z,mqp.qma1.arc1.a0000007,audit\n",
-			"QMA1 hold 8 audit [MQP.QMA1.ARC1.A0000007]", ""},
+			"QMA1 hold 8 \"audit\" [MQP.QMA1.ARC1.A0000007]", ""},
 		{"an expired hold is dropped", ">>> HOLD QMA1: holds\nID,UNTIL,SEGMENT,REASON\n8,2026-05-28T00:00:00Z,,audit\n", "", ""},
-		{"invalid end time", ">>> HOLD QMA1: holds\nID,UNTIL,SEGMENT,REASON\n8,soon,,audit\n", "QMA1 hold 8 audit []", finding.ResponseInvalid},
+		{"invalid end time", ">>> HOLD QMA1: holds\nID,UNTIL,SEGMENT,REASON\n8,soon,,audit\n", "QMA1 hold 8 \"audit\" []", finding.ResponseInvalid},
 		{"missing columns", ">>> HOLD QMA1: holds\nID,REASON\n8,audit\n", "", finding.ResponseInvalid},
 	}
 	for _, test := range tests {

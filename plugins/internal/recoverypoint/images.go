@@ -248,7 +248,7 @@ func (p Planner) operatorObstacle(lag mediaLag) string {
 			return "the queue manager could then remove log that is needed by " + required.Source
 		}
 		if isFixed && required.From <= lag.point.From {
-			return fmt.Sprintf("%s is at least as old as the media recovery point, and keeps %s", required.Source, humanize.Count(lag.behind, p.Segment))
+			return fmt.Sprintf("%s keeps the %s that new images would free", required.Source, humanize.Count(lag.behind, p.Segment))
 		}
 	}
 	return ""

@@ -2,6 +2,7 @@ package perform
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"slices"
 
@@ -113,11 +114,26 @@ func (s *schedule) isReady(i int, assumed ...int) bool {
 			_, isAssumed := slices.BinarySearch(assumed, dependency.Action)
 			ready = ready && isAssumed
 		default:
-			s.skip(i, resultf(sdk.Skipped, "it depends on %s, whose outcome is %s", id, state))
+			s.skip(i, s.blockedBy(id))
 			return false
 		}
 	}
 	return ready
+}
+
+// blockedBy returns the result of an action whose dependency has not succeeded. It gives the first
+// cause, however many skipped actions lie between.
+func (s *schedule) blockedBy(id string) Result {
+	step, isApproved := s.stepOf[id]
+	if !isApproved {
+		return notAttempted("it needs an earlier action that this run may not perform")
+	}
+	result, _ := s.outcomes[step.Action].At(step.Offset)
+	if result.State == sdk.Skipped {
+		return resultf(sdk.Skipped, "%s", result.Evidence)
+	}
+	action := s.actions[step.Action].At(step.Offset)
+	return notAttempted(fmt.Sprintf("the %s action for %s must succeed first", action.Kind, action.Object))
 }
 
 // readyDeletes returns the next batch of deletes between two indexes. They are of one queue

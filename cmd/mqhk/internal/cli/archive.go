@@ -266,7 +266,7 @@ directory and s3; any other archive must expire its own copies.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			decisions, pruneErr := a.Service().Prune(cmd.Context(), filter.Source, args[0], filter.Store, apply)
-			if decisions == nil {
+			if len(decisions) == 0 && pruneErr != nil {
 				return pruneErr
 			}
 			if err := a.PrintText(decisions, func(out *cliutil.Text) { writePruneDecisions(out, decisions, apply, verbose) }); err != nil {

@@ -145,6 +145,7 @@ on any machine. Then run "mqhk plan", which changes nothing.`,
 	flags.StringVar(&a.logFormat, "log-format", "tint", "log `FORMAT`: tint (human-readable) or json")
 	_ = root.RegisterFlagCompletionFunc("format", completeFormats) // fails only for an unknown flag
 	a.addCommands(root)
+	explainArguments(root)
 	return root
 }
 

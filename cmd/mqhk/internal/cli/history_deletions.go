@@ -5,6 +5,7 @@ import (
 	"encoding/csv"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
+	"github.com/mqhk/mqhk/internal/repeat"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -27,7 +29,8 @@ func (a *app) historyDeletionsCommand() *cobra.Command {
 		Annotations: map[string]string{annotationCSV: ""},
 		Short:       "List everything that was deleted or pruned, by whom and why",
 		Long: `List each segment and file that mqhk deleted on a target, and each copy that it
-deleted from a store, oldest first. --format is text, json or csv.
+deleted from a store, oldest first. The text has ranges; --format json and csv have
+an entry for each object.
 
 The outcome is "unknown" if a run was killed or lost its connection while it
 deleted the object, and no later run has found out. The exit status is 3 if the
@@ -37,12 +40,7 @@ The list has only what this ledger recorded. Extents that the queue manager
 removes itself (LogManagement=Automatic or Archive) are not in it.`,
 		Example: `  mqhk history deletions --since 30d --target QM1
   mqhk history deletions --since 2026-01-01 --until 2026-03-31 --format csv`,
-		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) > 0 {
-				return cliutil.Usagef("unexpected argument %q; to select a target, write --target %[1]s", args[0])
-			}
-			return nil
-		},
+		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if a.Format != "text" && a.Format != "json" && a.Format != "csv" {
 				return cliutil.Usagef("invalid --format %q: use text, json or csv", a.Format)
@@ -78,33 +76,72 @@ func writeDeletions(out *cliutil.Text, deletions []ledger.Deletion) {
 		out.Printf("No matching deletions.\n")
 		return
 	}
-	var table cliutil.Table
-	table.Row("TIME", "TARGET", "OBJECT", "SIZE", "OUTCOME", "COPY", "BY", "POLICY", "RUN", "REASON")
+	type taskRun struct{ run, target, policy, task string }
+	for _, group := range repeat.Group(deletions, func(d ledger.Deletion) taskRun { return taskRun{d.Run, d.Target, d.Policy, d.Task} }) {
+		writeTaskDeletions(out, group)
+	}
 	var deleted, total int64
 	for _, d := range deletions {
-		object := d.Object
-		if d.Store != "" {
-			object += " in store " + d.Store
-		}
-		size := "?"
-		if d.Bytes != nil {
-			size = humanize.Bytes(*d.Bytes)
-		}
 		if d.Outcome == sdk.Done {
 			deleted++
 			if d.Bytes != nil {
 				total += *d.Bytes
 			}
 		}
-		table.Row(formatTime(d.Time, time.UTC), d.Target, object, size, outcomeStatus(string(d.Outcome)), formatCopyOf(d),
-			cmp.Or(d.User, "?")+"@"+d.Host, d.Policy+"/"+d.Task, d.Run, d.Reason)
 	}
-	out.Table(&table)
 	out.Printf("%s deleted (%s)", humanize.Count(deleted, "object"), humanize.Bytes(total))
 	if unknown := int64(len(deletions)) - deleted; unknown > 0 {
 		out.Printf(", and possibly %d more", unknown)
 	}
 	out.Printf(".\n")
+}
+
+// writeTaskDeletions writes what one task has deleted on one target in one run.
+func writeTaskDeletions(out *cliutil.Text, deletions []ledger.Deletion) {
+	first := deletions[0]
+	var heading cliutil.Table
+	heading.Row(formatTime(first.Time, time.UTC), first.Target, first.Policy+"/"+first.Task, "by "+cmp.Or(first.User, "?")+"@"+first.Host, "run "+first.Run)
+	out.Table(&heading)
+
+	table := cliutil.Table{Indent: "  "}
+	table.Row("OBJECTS", "COUNT", "SIZE", "OUTCOME", "COPY")
+	for _, alike := range repeat.Group(deletions, func(d ledger.Deletion) string { return d.Reason }) {
+		for _, group := range deletionRanges(alike) {
+			d := group[0]
+			objects := d.Object
+			if len(group) > 1 {
+				objects += " .. " + group[len(group)-1].Object
+			}
+			if d.Store != "" {
+				objects += " in store " + d.Store
+			}
+			table.Row(objects, len(group), formatDeletedSize(group), outcomeStatus(string(d.Outcome)), formatCopyOf(d))
+		}
+		table.Detailf("%s", alike[0].Reason)
+	}
+	out.Table(&table)
+	out.Printf("\n")
+}
+
+// deletionRanges returns ranges without gaps, so that each names exactly what was deleted.
+func deletionRanges(deletions []ledger.Deletion) [][]ledger.Deletion {
+	// On z/OS, the deletes of the two copies of a log and of its BSDS alternate.
+	series := repeat.Group(deletions, func(d ledger.Deletion) string { return strings.TrimRight(d.Object, "0123456789") })
+	return repeat.Split(slices.Concat(series...), func(previous, d ledger.Deletion) bool {
+		isAlike := d.Store == previous.Store && d.Outcome == previous.Outcome && formatCopyOf(d) == formatCopyOf(previous)
+		return isAlike && repeat.Follows(previous.Object, d.Object)
+	})
+}
+
+func formatDeletedSize(deletions []ledger.Deletion) string {
+	var total int64
+	for _, d := range deletions {
+		if d.Bytes == nil {
+			return "?"
+		}
+		total += *d.Bytes
+	}
+	return humanize.Bytes(total)
 }
 
 func formatCopyOf(d ledger.Deletion) string {

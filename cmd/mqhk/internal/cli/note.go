@@ -174,17 +174,13 @@ func (a *app) noteEndCommand() *cobra.Command {
 		Short: "End a note, for example when its backup has expired",
 		Long: `End a note, so that it no longer affects retention. For example, once a data
 backup has been discarded, its log can be deleted from the next run onwards.
+"mqhk note list" shows the target and ID of each note.
 
 With --older, all older notes of the same kind end too: earlier backups, or all
 replay notes of a decommissioned backup queue manager.`,
 		Example: `  mqhk note end QM1 17 'tape overwritten'
   mqhk note end QM1 17 --older`,
-		Args: func(cmd *cobra.Command, args []string) error {
-			if len(args) < 2 || len(args) > 3 {
-				return cliutil.Usagef("usage: %s; mqhk note list shows the target and ID of each note", cmd.UseLine())
-			}
-			return nil
-		},
+		Args: cobra.RangeArgs(2, 3),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			id, err := strconv.ParseInt(args[1], 10, 64)
 			if err != nil {

@@ -10,19 +10,21 @@ import (
 
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/policies"
 )
 
 func (a *app) policyCommand() *cobra.Command {
 	cmd := cliutil.Group("policy", "Show, validate and compare policies")
-	var printSource bool
+	var printSource, all bool
 	show := &cobra.Command{
 		Use:   "show [NAME|FILE]...",
 		Short: "Describe policies (default your own), or print their source",
-		RunE:  func(_ *cobra.Command, args []string) error { return a.policyShow(args, printSource) },
+		RunE:  func(_ *cobra.Command, args []string) error { return a.policyShow(args, printSource, all) },
 	}
 	show.Flags().BoolVar(&printSource, "source", false, "print the HCL source of a bundled policy, as a template for your own")
+	show.Flags().BoolVar(&all, "all", false, "also describe the tasks that match no configured target")
 	cmd.AddCommand(
 		show,
 		&cobra.Command{Use: "validate [FILE|DIR]...", Short: "Validate policy files and report all errors",
@@ -53,7 +55,7 @@ func (a *app) policyNames() []string {
 	return names
 }
 
-func (a *app) policyShow(names []string, printSource bool) error {
+func (a *app) policyShow(names []string, printSource, all bool) error {
 	if printSource {
 		return a.policySource(names)
 	}
@@ -65,9 +67,15 @@ func (a *app) policyShow(names []string, printSource bool) error {
 	if err != nil {
 		return err
 	}
+	var targets []mq.Target
+	if !all {
+		for _, t := range configuration.Targets {
+			targets = append(targets, t.Target)
+		}
+	}
 	var texts []string
 	for _, p := range selected {
-		texts = append(texts, policies.Describe(p))
+		texts = append(texts, policies.Describe(p, targets...))
 	}
 	return a.Print(strings.Join(texts, "\n"))
 }
