@@ -99,8 +99,8 @@ const (
 // dayNames is indexed by time.Weekday.
 var dayNames = []string{"sun", "mon", "tue", "wed", "thu", "fri", "sat"}
 
-// readBlackout reads a blackout block. It returns false after reporting an error.
-func (r *reader) readBlackout(b *block) (Blackout, bool) {
+// readWindow reads a blackout or planned_stop block, which errors call noun. It returns false after reporting an error.
+func (r *reader) readWindow(b *block, noun string) (Blackout, bool) {
 	const hint = `write from and to as times of day ("22:00"), as dates ("2026-12-20"), or as both ("2026-12-20 18:00")`
 	first := len(*r.diags)
 	days := r.readDays(b)
@@ -112,7 +112,7 @@ func (r *reader) readBlackout(b *block) (Blackout, bool) {
 	case !b.has("from") && !b.has("to") && b.has("days"):
 		return Blackout{days: days, to: day}, true
 	case !b.has("from") || !b.has("to"):
-		r.reportMissing(b.at, "incomplete blackout window", "set days, or from and to, or all three; "+hint)
+		r.reportMissing(b.at, "incomplete "+noun, "set days, or from and to, or all three; "+hint)
 		return Blackout{}, false
 	}
 	if start, ok := parseDate(from, 0); ok {
@@ -121,7 +121,7 @@ func (r *reader) readBlackout(b *block) (Blackout, bool) {
 		case !ok:
 			r.diags.add(b.pos("to"), "invalid date", `from is a date, so write to as "2026-12-31" or "2026-12-31 06:00"`)
 		case !end.After(start):
-			r.diags.add(b.pos("to"), "empty blackout window", "to must be later than from")
+			r.diags.add(b.pos("to"), "empty "+noun, "to must be later than from")
 		case b.has("days"):
 			r.diags.add(b.pos("days"), "days with dates", "a window between two dates covers every day; remove days, or write from and to as times of day")
 		}
@@ -135,7 +135,7 @@ func (r *reader) readBlackout(b *block) (Blackout, bool) {
 	case !endOK:
 		r.diags.add(b.pos("to"), "invalid time", `from is a time of day, so write to as one too, such as "06:00"`)
 	case end == start:
-		r.diags.add(b.pos("to"), "empty blackout window", "from and to are equal; for whole days, set only days")
+		r.diags.add(b.pos("to"), "empty "+noun, "from and to are equal; for whole days, set only days")
 	case end < start:
 		end += day
 	}

@@ -52,6 +52,15 @@ var (
 	enabledField  = schema.Field{Name: "enabled", Kind: schema.Bool, Default: true, Doc: "`false` removes the task, also an inherited one."}
 )
 
+var windowFields = []schema.Field{
+	{Name: "days", Kind: schema.Strings,
+		Doc: "Days on which a recurring window begins: `mon`, `tue`, `wed`, `thu`, `fri`, `sat`, `sun`. Without `from` and `to`, the whole days (default every day)."},
+	{Name: "from", Kind: schema.String,
+		Doc: "Start: a time of day such as `22:00` for a recurring window, or `2026-12-20` or `2026-12-20 18:00` for a fixed one."},
+	{Name: "to", Kind: schema.String,
+		Doc: "End, written like `from`. A time of day before `from` is on the next day. A date without a time includes that day."},
+}
+
 var zoneField = schema.Field{Name: "zone", Kind: schema.String, Doc: "Time zone of the system's local timestamps, as Area/City."}
 
 // language declares the blocks and arguments. Parsing, defaults and
@@ -91,7 +100,8 @@ var language = []BlockType{{
 		{Name: "timezone", Kind: schema.String, Default: "UTC", Doc: "Time zone of `cron`, as Area/City or `UTC`. Omitting it causes a warning."},
 		{Name: "mode", Kind: schema.String, OneOf: modeNames, Doc: "The same as `mode` in the enclosing block."},
 		{Name: "catch_up_within", Kind: schema.Duration, Default: 6 * time.Hour, Max: int64(7 * day),
-			Doc: "One run replaces those missed while no agent was running, if it is at most this late."},
+			Doc: "One run replaces those missed while no agent was running, if it is at most this late. " +
+				"An apply that could not do its work is made up within the same time, which starts at the end of a blackout window or planned stop."},
 		{Name: "jitter", Kind: schema.Duration, Default: time.Duration(0), Max: int64(day),
 			Doc: "Maximum delay of the start, to spread the load. All agents calculate the same delay."},
 		{Name: "timeout", Kind: schema.Duration, Default: DefaultTimeout, Min: int64(time.Minute), Max: int64(7 * day), Doc: "Maximum duration of a run on one target, including its retries."},
@@ -104,14 +114,7 @@ var language = []BlockType{{
 	Doc: "A blackout window is a period in which the agent starts no apply. It makes dry runs instead, and one apply when the window ends. " +
 		"A run in progress finishes. Times are in the schedule's time zone. A schedule may have several windows. " +
 		"Those in the schedule of a policy apply to all of its tasks and store tasks.",
-	Fields: []schema.Field{
-		{Name: "days", Kind: schema.Strings,
-			Doc: "Days on which a recurring window begins: `mon`, `tue`, `wed`, `thu`, `fri`, `sat`, `sun`. Without `from` and `to`, the whole days (default every day)."},
-		{Name: "from", Kind: schema.String,
-			Doc: "Start: a time of day such as `22:00` for a recurring window, or `2026-12-20` or `2026-12-20 18:00` for a fixed one."},
-		{Name: "to", Kind: schema.String,
-			Doc: "End, written like `from`. A time of day before `from` is on the next day. A date without a time includes that day."},
-	},
+	Fields: windowFields,
 }, {
 	Name: "trigger", Parent: "`schedule`",
 	Doc: "A trigger also runs the task, in the schedule's mode, on a target whose log file system (Multiplatforms) or ASP (IBM i) is filling up. " +
@@ -178,7 +181,7 @@ var language = []BlockType{{
 	Name: "config", Parent: "`task`", hasSettings: true,
 	Doc: "The block holds the settings of the task's plugin. For a third-party plugin, see `mqhk plugin describe NAME`.",
 }, {
-	Name: "queue_manager", Labels: `"LABEL"`, contains: []string{"connection"},
+	Name: "queue_manager", Labels: `"LABEL"`, contains: []string{"connection", "planned_stop"},
 	Doc: "A queue manager is a target and needs one [connection](#connection). All targets must have different labels. " +
 		"Commands, target patterns, reports and the ledger use the label; stores use the queue manager's name. " +
 		"A name has up to 48 letters, digits, `.`, `_` and `%`; on z/OS, up to four of `A-Z 0-9 $ # @`. " +
@@ -192,7 +195,7 @@ var language = []BlockType{{
 		zoneField,
 	},
 }, {
-	Name: "sharing_group", Labels: `"NAME"`, contains: []string{"connection"},
+	Name: "sharing_group", Labels: `"NAME"`, contains: []string{"connection", "planned_stop"},
 	Doc: "A z/OS queue-sharing group is a target. It needs one [connection](#connection), or a `queue_manager` block for every member.",
 	Fields: []schema.Field{
 		{Name: "members", Kind: schema.Strings, Required: true, Doc: "Names of the group's queue managers."},
@@ -202,6 +205,14 @@ var language = []BlockType{{
 			Doc: "Members that may be stopped without an alarm. Any other is critical while it is stopped, once mqhk has seen it running."},
 		zoneField,
 	},
+}, {
+	Name: "planned_stop", Parent: "`queue_manager` or `sharing_group`", repeats: true,
+	Doc: "A planned stop is a period in which the target may be stopped or unreachable without an alarm. " +
+		"If it is not back at the end, that is critical. A target may have several; see docs/guides/scheduling.md.",
+	Fields: append([]schema.Field{
+		{Name: "timezone", Kind: schema.String, Doc: "Time zone of the period, as Area/City or `UTC` (default the target's `zone`, or else UTC with a warning)."},
+		{Name: "members", Kind: schema.Strings, Doc: "In a group, the members that may be stopped (default all)."},
+	}, windowFields...),
 }, {
 	Name: "connection", Labels: `"KIND"`, Parent: "`queue_manager` or `sharing_group`", repeats: true, hasSettings: true,
 	Doc: "A connection says how mqhk reaches a target. Its arguments depend on the kind. A z/OS target may have both `mqweb` and `zosmf`.",

@@ -250,7 +250,7 @@ func (r *reader) readSchedule(parent *block, p Policy) *Schedule {
 		}
 	}
 	for _, inner := range b.all("blackout") {
-		if window, ok := r.readBlackout(inner); ok {
+		if window, ok := r.readWindow(inner, "blackout window"); ok {
 			window.zone = zone
 			s.Blackouts = append(s.Blackouts, window)
 		}

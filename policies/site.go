@@ -19,6 +19,8 @@ type Target struct {
 	Connection *Connection // nil only for a group whose members each have their own connection
 	ZOSMF      *Connection // the connection "zosmf" beside a connection "mqweb"; optional
 	At         Position
+
+	PlannedStops PlannedStops
 }
 
 // Connections returns the target's connection blocks.
@@ -163,6 +165,7 @@ func (r *reader) readGroup(b *block) {
 func (r *reader) addTarget(b *block, t Target) {
 	t.Zone = b.text("zone")
 	r.check(b, "zone", "unknown time zone", checkZone)
+	t.PlannedStops = r.readPlannedStops(b, t)
 	for _, inner := range b.all("connection") {
 		c := &Connection{Settings: inner.settings()}
 		c.Kind, c.At = r.label(inner, 0)

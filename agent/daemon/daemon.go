@@ -3,6 +3,10 @@
 // A scheduled run executes one task on one target, independently of the task's other
 // targets, and is identified by a key derived from its scheduled time. It first claims that
 // key in the ledger, so that it happens once even if there are several agents.
+//
+// The agent also follows up on problems. A recheck repeats a task as a dry run while that can end
+// an alarm. A make-up run repeats a scheduled apply that could not do its work. Their state is in
+// the target's watch, so that it outlasts the agent and is shared with the others.
 package daemon
 
 import (
@@ -14,6 +18,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"golang.org/x/sync/semaphore"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
@@ -38,6 +44,8 @@ type Daemon struct {
 	loaded    atomic.Pointer[loadedConfig]
 	fleet     *fleet.Fleet
 	heartbeat heartbeat
+
+	followUpSlots *semaphore.Weighted // see maxParallelFollowUps
 
 	signals  <-chan os.Signal
 	onReload []func()
@@ -98,8 +106,27 @@ func withDaemon(ctx context.Context, s *service.Service, selection service.Selec
 	d.Watch = func(ctx context.Context, target mq.Target, interval time.Duration) (record.Watch, error) {
 		return d.loaded.Load().WatchTarget(ctx, target, interval)
 	}
-	d.fleet = fleet.New(d.ledger, loaded.FleetConfig())
+	d.FollowUp = d.followUp
+	d.followUpSlots = semaphore.NewWeighted(maxParallelFollowUps)
+	d.fleet = fleet.New(d.ledger, d.fleetConfig(loaded))
 	return service.ClassifyLedgerError(serve(d))
+}
+
+// fleetConfig makes the evidence age by a simulated clock, which is ahead of the estate's files.
+func (d *Daemon) fleetConfig(loaded *loadedConfig) fleet.Config {
+	config := loaded.FleetConfig()
+	saved := config.Clocks
+	config.Clocks = func() map[string]time.Time {
+		if !d.Clock.Simulated {
+			return saved()
+		}
+		clocks := map[string]time.Time{}
+		for _, target := range config.Targets {
+			clocks[target.Name] = d.Clock.Now()
+		}
+		return clocks
+	}
+	return config
 }
 
 // load reads and validates the configuration. The result has no ledger yet.
@@ -195,6 +222,9 @@ func (d *Daemon) runScheduled(ctx context.Context, scheduled ScheduledRun) (reco
 	if err != nil && (rec.Run.Finished == "" || errors.Is(ctx.Err(), context.DeadlineExceeded)) {
 		d.recordFailure(ctx, scheduled, started, err)
 	}
+	if err := d.noteMakeUp(ctx, scheduled, rec, err); err != nil {
+		d.logger(scheduled).Warn("this run will not be made up", "err", err)
+	}
 	return rec, err
 }
 
@@ -226,7 +256,13 @@ func (d *Daemon) runTask(ctx context.Context, scheduled ScheduledRun) (record.Re
 	options.Lease = d.LeaseTTL
 	options.WatchInterval = scheduled.WatchInterval
 	options.By = fmt.Sprintf("%s, agent %d", service.CurrentUser(), os.Getpid())
-	if task.StoreTask != nil {
+	switch {
+	case scheduled.Kind == Recheck && task.StoreTask != nil:
+		return recheckStoreTask(ctx, sess, task, options, d.newsFilter(ctx, scheduled))
+	case scheduled.Kind == Recheck:
+		options.Key = "" // it must not hide an overdue apply
+		return run.Recheck(ctx, options, d.newsFilter(ctx, scheduled))
+	case task.StoreTask != nil:
 		return runStoreTask(ctx, sess, task, options)
 	}
 	return run.Run(ctx, options)

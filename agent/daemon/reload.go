@@ -141,7 +141,7 @@ func (d *Daemon) reload(ctx context.Context, reportSameError bool) {
 		loaded.AttachLedger(d.ledger)
 		d.loaded.Store(loaded)
 		d.fingerprint.inputs = loaded.Config.Inputs.Fingerprint()
-		d.fleet.Configure(loaded.FleetConfig())
+		d.fleet.Configure(d.fleetConfig(loaded))
 		d.replace(ctx, loaded.tasks, loaded.watched())
 	}
 	if !d.Clock.Simulated {

@@ -40,15 +40,25 @@ const (
 // ErrStopTimeout means that runs did not end within DefaultStopTimeout.
 var ErrStopTimeout = errors.New("runs are still in progress a minute after the stop request; the next run reconciles their unfinished actions")
 
+// RunKind tells the rechecks and make-up runs from the others, for which it is empty.
+type RunKind string
+
+// The values of RunKind.
+const (
+	Recheck RunKind = "recheck"
+	MakeUp  RunKind = "make-up"
+)
+
 // ScheduledRun is a run of a task on one target.
 type ScheduledRun struct {
 	Task   *Task
 	Target mq.Target
-	Key    string        // identifies the run in the ledger; see [schedule.Occurrence]
-	At     time.Time     // scheduled time in the schedule's zone, without jitter
+	Key    string    // identifies the run in the ledger; see [schedule.Occurrence]
+	At     time.Time // scheduled time in the schedule's zone, without jitter
+	Start  time.Time // see [schedule.Due]
+	Kind   RunKind
 	Late   time.Duration // the delay after At plus jitter, or 0 if the run is on time
-	// Trigger says why the run is made in addition to the scheduled ones, if it is: a watch has
-	// found the disk too full, or it is the dry run that replaces an apply in a blackout window.
+	// Trigger says why the run is made in addition to the scheduled ones, if it is; see [record.Run].
 	Trigger string
 	// WatchInterval is how often this agent watches the target, or 0 if it does not.
 	WatchInterval time.Duration
@@ -82,6 +92,8 @@ type Scheduler struct {
 	Clock  schedule.Clock
 	// Watch watches a target, and records the result. It is called concurrently.
 	Watch func(ctx context.Context, target mq.Target, interval time.Duration) (record.Watch, error)
+	// FollowUp, if set, makes the rechecks and make-up runs that are due. Calls may overlap.
+	FollowUp func(ctx context.Context, round ScheduledRun)
 
 	slots      *semaphore.Weighted // see maxParallelRuns
 	watchSlots *semaphore.Weighted // separate, so that watches and runs do not delay each other
@@ -100,12 +112,14 @@ type taskState struct {
 	lock     *semaphore.Weighted
 	runs     atomic.Int32 // in progress or waiting for lock
 	retrying atomic.Bool
+	improved atomic.Int64 // see [situation]
 
 	// These are guarded by lock.
 	lastTriggered time.Time // a run that fails early leaves no row in the ledger
 	lastWatched   time.Time
-	lowestUsed    int    // percent, since lastTriggered
-	problem       string // as last logged
+	lowestUsed    int       // percent, since lastTriggered
+	problem       string    // as last logged
+	healthyIn     situation // when there was last nothing to follow up
 }
 
 // isNewProblem remembers the present problem, and reports whether it remains to be logged.
@@ -202,6 +216,9 @@ func (s *Scheduler) register(tasks []Task, watched []mq.Target, isReload bool) (
 			s.intervals[target.Name] = list.interval
 		}
 	}
+	if s.FollowUp != nil {
+		entries = append(entries, followUpEntry())
+	}
 	return entries
 }
 
@@ -217,7 +234,11 @@ func (s *Scheduler) Fire(ctx context.Context, due schedule.Due) {
 	task := s.tasks[due.Entry]
 	list := s.watches[due.Entry]
 	s.mu.Unlock()
-	scheduled := ScheduledRun{Task: task, Key: due.Occurrence.Key, At: due.Occurrence.At, Batch: new(run.Batch)}
+	scheduled := ScheduledRun{Task: task, Key: due.Occurrence.Key, At: due.Occurrence.At, Start: due.Start, Batch: new(run.Batch)}
+	if due.Entry == followUpName {
+		s.FollowUp(ctx, scheduled)
+		return
+	}
 	if list != nil {
 		s.forEachTarget(ctx, scheduled, list.targets, func(ctx context.Context, r ScheduledRun) { s.watch(ctx, list, r) })
 		return

@@ -94,6 +94,9 @@ func (d *Daemon) Version() string { return d.service.Version }
 // recordFailure records a failure that the run's own record does not show: a timeout, or an
 // error before the run began, such as a plugin that rejected its settings.
 func (d *Daemon) recordFailure(ctx context.Context, scheduled ScheduledRun, started time.Time, cause error) {
+	if scheduled.Kind == Recheck { // the problem that it was to check remains
+		return
+	}
 	if errors.Is(ctx.Err(), context.Canceled) || errors.Is(cause, ErrUnscheduled) || errors.Is(cause, errBlackout) || errors.Is(cause, run.ErrNotRecorded) {
 		return
 	}
@@ -106,6 +109,7 @@ func (d *Daemon) recordFailure(ctx context.Context, scheduled ScheduledRun, star
 	rec := env.NewRecord(scheduled.Target, string(task.Settings.Mode))
 	rec.DryRun = task.Mode() != connect.Apply
 	rec.Run.Key = scheduled.Key
+	rec.Run.Trigger = scheduled.Trigger
 	rec.Run.Outcome = run.Failed
 	rec.Run.Finished = time.Now().Format(time.RFC3339)
 	result := &rec.Targets[0]

@@ -31,19 +31,53 @@ type storeRun struct {
 	rec    record.Record
 }
 
-// runStoreTask verifies or prunes the copies of the task's only target. Like [run.Run], it
-// claims the run, records it, and reports a failure on the target in the record.
-func runStoreTask(ctx context.Context, s *service.Session, task Task, options run.Options) (record.Record, error) {
-	r := storeRun{Session: s, env: options.Env(), task: task, target: task.Targets[0]}
+func newStoreRun(s *service.Session, task Task, options run.Options) *storeRun {
+	r := &storeRun{Session: s, env: options.Env(), task: task, target: task.Targets[0]}
 	r.rec = r.env.NewRecord(r.target, string(task.StoreTask.Operation))
 	r.rec.DryRun = task.Mode() != connect.Apply
 	r.rec.Run.Key = options.Key
 	r.rec.Run.Late = options.Late
+	r.rec.Run.Trigger = options.Trigger
 	r.rec.Targets[0].Policy = task.Policy.Name
 	r.rec.Targets[0].Task = task.StoreTask.Name()
+	return r
+}
 
+func (r *storeRun) perform(ctx context.Context, options run.Options) error {
+	if r.task.StoreTask.Operation == policies.VerifyStore { // it does not need the target
+		return r.verify(ctx)
+	}
+	err := r.Prune(ctx, prune.Options{Env: r.env, Target: r.target, Store: r.task.StoreTask.Store, Record: &r.rec, CheckConfig: options.CheckConfig})
+	if err == nil || r.rec.Run.Finished != "" {
+		return err
+	}
+	if f, isStopped := options.PlannedStop(ctx, r.target); isStopped {
+		r.rec.Targets[0].Findings = append(r.rec.Targets[0].Findings, f)
+		return nil
+	}
+	return err
+}
+
+// recheckStoreTask is like [run.Recheck].
+func recheckStoreTask(ctx context.Context, s *service.Session, task Task, options run.Options, isNews func(record.Record) bool) (record.Record, error) {
+	r := newStoreRun(s, task, options)
+	r.finish(ctx, r.perform(ctx, options))
+	if ctx.Err() != nil || !isNews(r.rec) {
+		return r.rec, ctx.Err()
+	}
+	return r.rec, r.record(ctx)
+}
+
+// runStoreTask verifies or prunes the copies of the task's only target. Like [run.Run], it
+// claims the run, records it, and reports a failure on the target in the record.
+func runStoreTask(ctx context.Context, s *service.Session, task Task, options run.Options) (record.Record, error) {
+	r := newStoreRun(s, task, options)
+	claim := ledger.ScheduledRun{Target: r.target.Name, Task: task.Name, Policy: task.Policy.Name, Key: options.Key}
+	if options.Trigger != "" {
+		claim.Task = run.TriggeredName(claim.Task)
+	}
 	outages := r.env.Ledger.Outages()
-	lease, err := r.env.AcquireLease(ctx, ledger.ScheduledRun{Target: r.target.Name, Task: task.Name, Policy: task.Policy.Name, Key: options.Key})
+	lease, err := r.env.AcquireLease(ctx, claim)
 	if err != nil {
 		return r.notClaimed(err)
 	}
@@ -53,17 +87,13 @@ func runStoreTask(ctx context.Context, s *service.Session, task Task, options ru
 	defer stop()
 	leaseCtx, calls := stall.Track(leaseCtx)
 	defer r.env.ReportStalls(ctx, r.target, calls)()
-	var failure error
-	if task.StoreTask.Operation == policies.VerifyStore {
-		failure = r.verify(leaseCtx)
-	} else {
-		failure = r.Prune(leaseCtx, prune.Options{Env: r.env, Target: r.target, Store: task.StoreTask.Store, Record: &r.rec, CheckConfig: options.CheckConfig})
-	}
+	failure := r.perform(leaseCtx, options)
 	if errors.As(failure, new(*ledger.LeaseHeldError)) { // a prune also needs the lease of an apply
 		return r.notClaimed(failure)
 	}
 	if r.rec.Run.Finished == "" { // a prune that marked or deleted copies has recorded itself
-		if err := r.record(leaseCtx, failure); err != nil {
+		r.finish(leaseCtx, failure)
+		if err := r.record(leaseCtx); err != nil {
 			return r.rec, err
 		}
 	}
@@ -92,8 +122,8 @@ func (r *storeRun) notClaimed(err error) (record.Record, error) {
 	return r.rec, nil
 }
 
-// record completes the record of a run that deleted nothing, and stores it in the ledger.
-func (r *storeRun) record(ctx context.Context, failure error) error {
+// finish completes the record of a run that deleted nothing.
+func (r *storeRun) finish(ctx context.Context, failure error) {
 	result := &r.rec.Targets[0]
 	outcome := run.Done
 	switch {
@@ -113,10 +143,19 @@ func (r *storeRun) record(ctx context.Context, failure error) error {
 		result.Error = failure.Error()
 		result.Failure = run.FailedOther
 	}
-	err := r.env.Ledger.BeginRun(context.WithoutCancel(ctx), r.rec)
 	r.rec.Run.Outcome = outcome
 	r.rec.Run.Finished = r.env.Now().Format(time.RFC3339)
-	if err != nil {
+	if now, err := r.env.AgentTime(ctx, r.target); err == nil && r.rec.IsSimulated() {
+		r.rec.Run.SimulatedTimes = map[string]string{r.target.Name: now.Format(time.RFC3339)}
+	}
+}
+
+// record stores the finished run in the ledger.
+func (r *storeRun) record(ctx context.Context) error {
+	begun := r.rec
+	begun.Run.Outcome = ledger.Unfinished
+	begun.Run.Finished = ""
+	if err := r.env.Ledger.BeginRun(context.WithoutCancel(ctx), begun); err != nil {
 		return fmt.Errorf("%w: %w", run.ErrNotRecorded, err)
 	}
 	return run.FinishRun(ctx, r.env, r.rec)

@@ -127,6 +127,7 @@ func (s *Scheduler) watchOnce(ctx context.Context, target mq.Target, due time.Ti
 	if ctx.Err() != nil {
 		return record.Watch{}, false
 	}
+	s.state(target.Name, followUpName).improved.Store(watch.Improved.Unix())
 
 	problem := watch.Error
 	if err != nil {

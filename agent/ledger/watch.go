@@ -72,6 +72,7 @@ func (l *Ledger) RecordWatch(ctx context.Context, watch record.Watch) error {
 		if !watch.IsRunning() {
 			watch.Retired = stored.Retired
 		}
+		watch.FollowUps = stored.FollowUps
 		watch.Refusal = stored.Refusal
 		watch.Stalls = stored.Stalls
 		*stored = watch

@@ -73,6 +73,7 @@ type Evidence struct {
 	MaxAge         time.Duration // of a watch that no agent repeats
 	NextRun        time.Time     // when an agent can next free space; zero if nothing is scheduled
 	WarningPercent int           // disk usage
+	StoppedUntil   time.Time     // see [Evidence.WithPlannedStops]
 }
 
 // Store is a store of the present configuration.
@@ -116,13 +117,21 @@ const (
 // proof is the result of looking for the evidence of a promise. The zero value means that
 // the promise does not apply.
 type proof struct {
-	at     time.Time // of the evidence
-	gap    string    // why there is no fresh evidence
-	remedy string    // for the gap; empty for the catalog's
+	at          time.Time // of the evidence
+	gap         string    // why there is no fresh evidence
+	remedy      string    // for the gap; empty for the catalog's
+	needsTarget bool      // the gap is only the lack of a recent observation
 }
 
 func gapf(at time.Time, format string, args ...any) proof {
 	return proof{at: at, gap: fmt.Sprintf(format, args...)}
+}
+
+// unobservedf returns a gap that a planned stop explains.
+func unobservedf(at time.Time, format string, args ...any) proof {
+	p := gapf(at, format, args...)
+	p.needsTarget = true
+	return p
 }
 
 func (p proof) withRemedy(remedy string) proof {
@@ -152,6 +161,9 @@ func Assess(e Evidence, known []finding.Finding) Assessment {
 		case slices.ContainsFunc(known, func(f finding.Finding) bool { return slices.Contains(promise.brokenBy, f.Code) }):
 			verdict.State = Broken
 			verdict.Reason = ""
+		case e.IsStoppedAsPlanned() && (p.needsTarget || promise.name == Running):
+			verdict.State = Unproved
+			verdict.Reason = "it is in a planned stop until " + FormatTime(e.StoppedUntil)
 		case p.gap != "":
 			verdict.State = Unproved
 			gaps[promise.name] = p
@@ -240,7 +252,7 @@ func (e Evidence) watchFindings() []finding.Finding {
 	if w.DataDiskPercent >= e.WarningPercent && w.DataDiskPercent > 0 {
 		findings = append(findings, finding.DataDiskFilling(w.Target, w.DataDiskPercent))
 	}
-	if w.Failures >= alarmAfterFailures {
+	if w.Failures >= alarmAfterFailures && !e.IsStoppedAsPlanned() {
 		findings = append(findings, finding.New(finding.TaskFailed, "the watch has failed %d times in a row: %s", w.Failures, w.Error).
 			About(watchObject).WithRemedy(unreachableRemedy))
 	}
@@ -306,13 +318,13 @@ func (e Evidence) watched() proof {
 		return gapf(w.At, "the target is no longer in the configuration").
 			withRemedy("Restore the file that defined it. If it is gone for good, run `mqhk target retire {target}`.")
 	case w.Failures > 1 || w.Failures == 1 && (w.Interval == 0 || !isFresh): // an agent gets a second try
-		return gapf(w.At, "the last watch failed: %s", w.Error).withRemedy(unreachableRemedy)
+		return unobservedf(w.At, "the last watch failed: %s", w.Error).withRemedy(unreachableRemedy)
 	case len(e.Tasks) == 0:
 		return gapf(w.At, "no task matches the target").withRemedy(noTaskRemedy)
 	case w.At.IsZero():
 		return gapf(w.At, "the target has not been observed yet")
 	case !isFresh:
-		return gapf(w.At, "the target was last observed at %s", FormatTime(w.At))
+		return unobservedf(w.At, "the target was last observed at %s", FormatTime(w.At))
 	}
 	return proof{at: w.At}
 }
@@ -329,7 +341,7 @@ func (e Evidence) room() proof {
 	case w.Standby:
 		return proof{}
 	case w.SpaceError != "":
-		return gapf(w.At, "the free space cannot be read: %s", w.SpaceError).withRemedy("Run `mqhk target check {target}`, which names the missing access or response.")
+		return unobservedf(w.At, "the free space cannot be read: %s", w.SpaceError).withRemedy("Run `mqhk target check {target}`, which names the missing access or response.")
 	case w.Disk != "":
 		return p
 	}
@@ -408,9 +420,9 @@ func (e Evidence) newestOf(canProve func(TaskEvidence) bool, judge func(TaskEvid
 	t := slices.MaxFunc(tasks, func(a, b TaskEvidence) int { return a.At.Compare(b.At) })
 	switch {
 	case t.At.IsZero():
-		return gapf(t.At, "no run has checked it yet")
+		return unobservedf(t.At, "no run has checked it yet")
 	case !e.isFresh(t.At, t.Expires):
-		return gapf(t.At, "the last run was at %s", FormatTime(t.At))
+		return unobservedf(t.At, "the last run was at %s", FormatTime(t.At))
 	case t.Failed:
 		return gapf(t.At, "the last run of %s failed", t.Name)
 	case t.Standby:

@@ -72,7 +72,7 @@ type Run struct {
 	// Key identifies the scheduled run by its due time, and is empty for a manual run.
 	Key  string `json:"key,omitempty"`
 	Late bool   `json:"late,omitempty"` // the run catches up on a missed scheduled run
-	// Trigger says why the agent made a run that the schedule does not have: a filling disk, or a dry run in a blackout window.
+	// Trigger says why the agent made a run that the schedule does not have: a filling disk, a dry run in a blackout window, a recheck or a make-up run.
 	Trigger string `json:"trigger,omitempty"`
 	// Skipped lists the tasks that another agent had locked or already run.
 	Skipped []Skipped `json:"skipped,omitempty"`

@@ -46,6 +46,12 @@ type Watch struct {
 	// SeenRunning lists the members of a group that any attempt has found running.
 	SeenRunning []string `json:"seen_running,omitempty"`
 
+	// StoppedSince has the first attempt that found each of [Watch.Stopped].
+	StoppedSince map[string]time.Time `json:"stopped_since,omitempty"`
+	// Improved is when an attempt last saw a change that may have ended a problem, such as a start.
+	Improved  time.Time           `json:"improved,omitzero"`
+	FollowUps map[string]FollowUp `json:"follow_ups,omitempty"` // by POLICY/TASK
+
 	Growth Growth `json:"growth,omitzero"`
 	// Images is what the runs have learned about the size of media images.
 	Images sdk.ImageHistory `json:"images,omitzero"`

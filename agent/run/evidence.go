@@ -72,12 +72,12 @@ func (r *runner) watchAfterRun(ctx context.Context, results []result) {
 	r.watchAll(ctx, requests)
 }
 
-func (r *runner) watchRequest(target mq.Target) operation.WatchRequest {
+func (o Options) watchRequest(target mq.Target) operation.WatchRequest {
 	return operation.WatchRequest{
 		Target:       target,
-		Managed:      r.Managed,
-		Interval:     r.WatchInterval,
-		IsTranscript: slices.Contains(r.Transcripts, target.Name),
+		Managed:      o.Managed,
+		Interval:     o.WatchInterval,
+		IsTranscript: slices.Contains(o.Transcripts, target.Name),
 		InRun:        true,
 	}
 }

@@ -32,6 +32,8 @@ type Options struct {
 	// Machines is as in [operation.Env]. Targets on one machine take turns
 	// with steps that need much space.
 	Machines map[string]string
+	// PlannedStops has those of each target, by name.
+	PlannedStops map[string]policies.PlannedStops
 	// Builtins names the plugins that are part of mqhk.
 	Builtins []string
 	// Simulated names the targets that are simulated.

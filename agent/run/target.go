@@ -60,7 +60,7 @@ func (r *runner) runTargets(ctx context.Context, jobs []job) []result {
 	forEachParallel(maxParallelTargets, targets, func(t targetJobs) {
 		ctx, done := r.trackCalls(ctx, jobs[t.from].target)
 		defer done()
-		results := r.runTarget(ctx, jobs[t.from:t.to])
+		results := r.runUnlessStopped(ctx, jobs[t.from:t.to])
 		slices.SortFunc(results, func(a, b result) int { return a.job.position - b.job.position })
 		for i, res := range results {
 			res.record.Error = mq.Shorten(res.record.Error)

@@ -33,6 +33,7 @@ func (s *Session) FleetConfig() fleet.Config {
 		Targets:            s.targets.list,
 		OtherHostTargets:   s.OtherHostTargets(),
 		IsLocalElsewhere:   map[string]bool{},
+		PlannedStops:       s.PlannedStops(),
 		Stores:             s.storeChecker(),
 		DiskWarningPercent: s.diskWarningPercent,
 		Clocks:             s.simulatedClocks,
@@ -55,6 +56,17 @@ func (s *Session) FleetConfig() fleet.Config {
 		return len(selected) > 0
 	}
 	return config
+}
+
+// PlannedStops returns those of the configured targets, by name.
+func (s *Session) PlannedStops() map[string]policies.PlannedStops {
+	stops := map[string]policies.PlannedStops{}
+	for _, t := range s.Config.Targets {
+		if len(t.PlannedStops) > 0 {
+			stops[t.Name] = t.PlannedStops
+		}
+	}
+	return stops
 }
 
 // storeChecker implements [fleet.Config.Stores]. It looks only at directories, and does not wait

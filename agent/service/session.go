@@ -265,6 +265,7 @@ func (s *Session) RunOptions(mode connect.Mode) run.Options {
 
 		RecordLogSpace: true,
 		Managed:        s.selection.Source == Source{},
+		PlannedStops:   s.PlannedStops(),
 		StoreAccess:    s.storeAccess,
 		ShowProgress:   s.Hooks.Progress,
 		CheckConfig:    s.checkConfig,

@@ -158,7 +158,7 @@ func (f *Fleet) evidence(target mq.Target, tasks []expectedTask, now time.Time) 
 	if e.WarningPercent == 0 {
 		e.WarningPercent = defaultWarningPercent
 	}
-	return e
+	return e.WithPlannedStops(f.config.PlannedStops[target.Name])
 }
 
 // evidence returns the task's part of the evidence. h is nil if the task has never run.

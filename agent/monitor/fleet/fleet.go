@@ -38,6 +38,8 @@ type Config struct {
 	// IsLocalElsewhere marks the targets that only another host can reach.
 	IsLocalElsewhere map[string]bool
 
+	PlannedStops map[string]policies.PlannedStops // by target
+
 	// The functions may be nil.
 
 	// IsMissing reports whether a target would be among Targets, but is not in the configuration.

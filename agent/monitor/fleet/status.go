@@ -171,7 +171,7 @@ func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, now time.
 		h := cmp.Or(others[name], &history{})
 		delete(others, name)
 		isManaged = isManaged || task.isChosen
-		f.addOverdue(t, task, tasks, now, evidence.Now)
+		f.addOverdue(t, task, tasks, now, evidence)
 		health := t.taskHealth(name, task.entry.Settings.Mode, h)
 		if space := evidence.Watch.Space; space != nil && task.UsesStrategy() {
 			health.Measurements.LogSpace = space
@@ -225,10 +225,15 @@ func (f *Fleet) describe(target mq.Target, open monitor.OpenFinding, tasks []exp
 }
 
 // addOverdue adds the findings of a task that come from the passing of time, and not from an
-// observation. targetNow is the time by the clock of the target's evidence.
-func (f *Fleet) addOverdue(t *Target, task expectedTask, tasks []expectedTask, now, targetNow time.Time) {
+// observation.
+func (f *Fleet) addOverdue(t *Target, task expectedTask, tasks []expectedTask, now time.Time, e monitor.Evidence) {
 	name := task.entry.Name
 	h := cmp.Or(f.histories[t.Name][name], &history{})
+	targetNow := e.Now
+	if e.IsStoppedAsPlanned() { // nothing ages meanwhile, but what was late stays so
+		targetNow = e.Watch.StoppedSince[""]
+		now = now.Add(targetNow.Sub(e.Now))
+	}
 	var overdue []finding.Finding
 	if h.last != nil && (task.mode == policies.Apply || !h.last.dryRun) {
 		overdue = lateBackups(h.last, f.newestRun(t.Name, task.Plugin), targetNow)

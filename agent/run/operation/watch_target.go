@@ -66,6 +66,7 @@ func (e Env) WatchTarget(ctx context.Context, request WatchRequest) (record.Watc
 	} else {
 		watch = withCondition(watch, c, now, request.AfterApply)
 	}
+	watch = watch.WithChanges(previous, now)
 	if watch.Retired != nil && watch.IsRunning() {
 		watch.Managed = request.Managed
 		watch.Retired = nil
@@ -93,9 +94,6 @@ func (e Env) absoluteEstate(target mq.Target) string {
 
 // readCondition returns the condition of the target, and its time by the clock of [record.Watch].
 func (e Env) readCondition(ctx context.Context, request WatchRequest) (c observe.Condition, now time.Time, err error) {
-	if request.Unreachable != nil {
-		return c, now, request.Unreachable
-	}
 	ctx, cancel := context.WithTimeout(ctx, conditionTimeout)
 	defer cancel()
 	target := request.Target
@@ -104,6 +102,9 @@ func (e Env) readCondition(ctx context.Context, request WatchRequest) (c observe
 		return c, now, err
 	}
 	target.SeenRunning = e.SeenRunning(ctx, target)
+	if request.Unreachable != nil {
+		return c, now, request.Unreachable
+	}
 	asp := 0
 	if drivers.TraitsOf(target.Platform).LogInPool {
 		asp = e.knownASP(ctx, target, now)

@@ -79,7 +79,7 @@ func (a *app) simulateAgent(ctx context.Context, start time.Time, duration time.
 	simulation := AgentSimulation{App: silent, Estate: a.dir, Until: start.Add(duration)}
 	simulation.OnRun = func(scheduled daemon.ScheduledRun, rec record.Record) error {
 		update(simulation.now)
-		result.add(scheduled.Task, rec)
+		result.add(scheduled, rec)
 		return nil
 	}
 	err := a.viewEstate(ctx, func(e *sim.Estate) error {
@@ -93,11 +93,15 @@ func (a *app) simulateAgent(ctx context.Context, start time.Time, duration time.
 	return result, err
 }
 
-func (r *agentResult) add(task *daemon.Task, rec record.Record) {
+func (r *agentResult) add(scheduled daemon.ScheduledRun, rec record.Record) {
+	task := scheduled.Task
 	name := task.Name
-	if task.IsBlackoutDryRun() {
+	switch {
+	case task.IsBlackoutDryRun():
 		name += " (blackout)"
-	} else if rec.Run.Trigger != "" {
+	case scheduled.Kind != "":
+		name += " (" + string(scheduled.Kind) + ")"
+	case rec.Run.Trigger != "":
 		name = run.TriggeredName(name)
 	}
 	i := slices.IndexFunc(r.Tasks, func(t taskTotals) bool { return t.Task == name })
@@ -122,7 +126,7 @@ func (r *agentResult) add(task *daemon.Task, rec record.Record) {
 			}
 		}
 	}
-	if failure := RunFailure(rec); failure != "" {
+	if failure := RunFailure(rec); failure != "" && scheduled.Kind != daemon.Recheck { // it only repeats a known problem
 		totals.Failed++
 		if totals.Error == "" {
 			totals.Error = failure

@@ -27,7 +27,7 @@ type AgentSimulation struct {
 	// OnRun is called after each run. An error ends the simulation. The estate is locked
 	// during the call; use [AgentSimulation.Update] to reach it.
 	OnRun func(daemon.ScheduledRun, record.Record) error
-	// SkipWatches leaves out the watches between the runs, and so the triggers.
+	// SkipWatches leaves out the watches between the runs, and so the triggers, rechecks and make-up runs.
 	SkipWatches bool
 
 	now time.Time // the agent's simulated time; syncClocks advances the estate to it before a run or job
@@ -68,10 +68,13 @@ func (s *AgentSimulation) Run(ctx context.Context) (err error) {
 		d.Run = func(ctx context.Context, scheduled daemon.ScheduledRun) (record.Record, error) {
 			scheduled.Batch = batch
 			record, err := s.runOnce(ctx, scheduled, realRun)
-			if err != nil {
+			if err != nil && scheduled.Kind != daemon.Recheck {
 				stop(fmt.Errorf("task %s at %s: %w", scheduled.Task.Name, scheduled.Key, err))
 			}
 			return record, err
+		}
+		if s.SkipWatches {
+			d.FollowUp = nil
 		}
 		realWatch := d.Watch
 		d.Watch = func(ctx context.Context, target mq.Target, interval time.Duration) (record.Watch, error) {

@@ -1,0 +1,76 @@
+package record
+
+import (
+	"slices"
+	"time"
+
+	"github.com/mqhk/mqhk/core/finding"
+)
+
+// FollowUp is what the agents share about the rechecks and make-up runs of a task on a target.
+type FollowUp struct {
+	Checked   time.Time `json:"checked,omitzero"`    // when the last recheck was due
+	BusyUntil time.Time `json:"busy_until,omitzero"` // no other recheck starts before
+	MakeUp    MakeUp    `json:"make_up,omitzero"`
+}
+
+// MakeUp is a scheduled apply that could not do its work.
+type MakeUp struct {
+	Due   time.Time `json:"due"`  // when it was to start
+	From  time.Time `json:"from"` // the period in which it may be made up
+	Until time.Time `json:"until"`
+}
+
+// IsOpen reports whether the apply may be made up at the given time.
+func (m MakeUp) IsOpen(now time.Time) bool { return !now.Before(m.From) && now.Before(m.Until) }
+
+// Stopped returns the members that the last attempt found stopped. The empty name stands for a
+// target that is stopped as a whole or cannot be reached.
+func (w Watch) Stopped() []string {
+	var names []string
+	for _, f := range w.Findings {
+		if f.Code == finding.QueueManagerNotRunning && f.Severity > finding.Info {
+			names = append(names, f.Object)
+		}
+	}
+	if w.Failures > 0 && !slices.Contains(names, "") {
+		names = append(names, "")
+	}
+	return names
+}
+
+// WithChanges returns w with the times of what has changed since the previous watch.
+func (w Watch) WithChanges(previous Watch, now time.Time) Watch {
+	w.StoppedSince = map[string]time.Time{}
+	for _, name := range w.Stopped() {
+		since, ok := previous.StoppedSince[name]
+		if !ok {
+			since = now
+		}
+		w.StoppedSince[name] = since
+	}
+	if w.improvesOn(previous) {
+		w.Improved = now
+	}
+	return w
+}
+
+func (w Watch) improvesOn(previous Watch) bool {
+	const minFreed = 2 // percentage points; less is the daily noise of a disk
+	hasEnded := func(old finding.Finding) bool {
+		return len(finding.Select(w.Findings, []finding.Subject{old.Subject()})) == 0
+	}
+	return w.Failures < previous.Failures ||
+		w.Standby != previous.Standby ||
+		w.SpaceError == "" && previous.SpaceError != "" ||
+		previous.DataDiskPercent-w.DataDiskPercent >= minFreed ||
+		previous.logDiskPercent()-w.logDiskPercent() >= minFreed ||
+		slices.ContainsFunc(previous.Findings, hasEnded)
+}
+
+func (w Watch) logDiskPercent() float64 {
+	if w.Space == nil {
+		return 0
+	}
+	return w.Space.UsedPercent()
+}

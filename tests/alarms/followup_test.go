@@ -1,0 +1,96 @@
+package alarms
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/daemon"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/cmd/mqhk/mqhktest"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
+	"github.com/mqhk/mqhk/tests/internal/harness"
+)
+
+// followUpOutage fails a scheduled apply on a target that cannot be reached. When that is back,
+// all agents follow up at once. It returns the kinds of their runs.
+func (s *storeTaskSite) followUpOutage(at time.Time, agents ...*daemon.Daemon) []daemon.RunKind {
+	check := func(err error) {
+		if err != nil {
+			s.Fatal(err)
+		}
+	}
+	first := agents[0]
+	tasks := first.Tasks()
+	task := tasks[slices.IndexFunc(tasks, func(task daemon.Task) bool { return task.Name == "nightly/extents" })]
+	estate := filepath.Join(s.dir, "estate")
+	check(os.Rename(estate, estate+".away"))
+	first.Clock.Now = func() time.Time { return at }
+	_, err := first.Run(s.Context(), daemon.ScheduledRun{Task: &task, Target: task.Targets[0], Key: at.Format(time.RFC3339), Start: at})
+	check(err)
+	check(os.Rename(estate+".away", estate))
+	_, err = first.Watch(s.Context(), task.Targets[0], time.Minute)
+	check(err)
+
+	later := at.Add(time.Hour)
+	var kinds []daemon.RunKind
+	var mu sync.Mutex
+	var rounds sync.WaitGroup
+	for _, d := range agents {
+		rounds.Go(func() {
+			realRun := d.Run
+			defer func() { d.Run = realRun }()
+			d.Clock.Now = func() time.Time { return later }
+			d.Run = func(ctx context.Context, r daemon.ScheduledRun) (record.Record, error) {
+				mu.Lock()
+				kinds = append(kinds, r.Kind)
+				mu.Unlock()
+				return realRun(ctx, r)
+			}
+			d.FollowUp(s.Context(), daemon.ScheduledRun{At: later, Batch: new(run.Batch)})
+		})
+	}
+	testrun.Wait(s.T, &rounds)
+	return kinds
+}
+
+func TestTwoAgentsFollowUpOnce(t *testing.T) {
+	testrun.Slow(t)
+	t.Parallel()
+	s := &storeTaskSite{T: t, dir: t.TempDir()}
+	s.mqhk("sim init QM1 --platform multiplatforms --pages 64 --no-sync --configure")
+	harness.WriteFile(t, filepath.Join(s.dir, "config", "policy.hcl"), "policy \"nightly\" {\n extends = \"conservative\"\n mode = \"apply\"\n}\n")
+	withAgent := func(do func(*daemon.Daemon) error) error {
+		a := mqhktest.NewApp()
+		a.ConfigPath = filepath.Join(s.dir, "config")
+		a.StateDir = filepath.Join(s.dir, "state")
+		return daemon.With(t.Context(), a.Service(), service.Selection{}, do)
+	}
+	err := withAgent(func(a *daemon.Daemon) error {
+		return withAgent(func(b *daemon.Daemon) error {
+			kinds := s.followUpOutage(time.Now(), a, b)
+			counts, err := a.Ledger().HasObserved(t.Context(), "QM1")
+			if counts || !slices.Equal(kinds, []daemon.RunKind{daemon.Recheck}) {
+				t.Errorf("runs on a new target: %v, counted as the first run: %t; want one recheck that does not count", kinds, counts)
+			}
+			s.checkFailure("connection", "extents", false)
+
+			s.mqhk("run")
+			kinds = s.followUpOutage(time.Now().Add(24*time.Hour), a, b)
+			if want := []daemon.RunKind{daemon.Recheck, daemon.MakeUp}; !slices.Equal(kinds, want) {
+				t.Errorf("runs: %v, want %v", kinds, want)
+			}
+			return err
+		})
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.mqhk("history verify")
+}
