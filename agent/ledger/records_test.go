@@ -81,7 +81,7 @@ func TestEvidence(t *testing.T) {
 		s.do(func() error {
 			return s.UpdateWatch(ctx, watch.Target, func(w *record.Watch) { w.Retired = &record.Retirement{At: firstNight} })
 		})
-		s.do(func() error { return s.RecordWatch(ctx, watch) })
+		s.do(func() error { return s.UpdateWatch(ctx, watch.Target, func(w *record.Watch) { *w = watch }) })
 	}
 	s.show("a running target is no longer retired", func() (any, error) { return s.RetiredWatches(ctx) })
 	s.exec(`UPDATE watch SET body = '{"at":"2026-05-01T02:00:00Z","failures":"x","retired":{}}' WHERE target = 'down'`)

@@ -64,21 +64,6 @@ func queryWatches(ctx context.Context, q querier, query string, args ...any) (ma
 	return watches, nil
 }
 
-// RecordWatch replaces the watch of a target. Unless the target is running, it keeps the stored
-// retirement, which an operator may have changed since the watch was read. It always keeps the
-// refusal and the stalls, which only runs change.
-func (l *Ledger) RecordWatch(ctx context.Context, watch record.Watch) error {
-	return l.UpdateWatch(ctx, watch.Target, func(stored *record.Watch) {
-		if !watch.IsRunning() {
-			watch.Retired = stored.Retired
-		}
-		watch.FollowUps = stored.FollowUps
-		watch.Refusal = stored.Refusal
-		watch.Stalls = stored.Stalls
-		*stored = watch
-	})
-}
-
 // UpdateWatch reads, changes and writes the watch of a target in one transaction.
 func (l *Ledger) UpdateWatch(ctx context.Context, target string, change func(*record.Watch)) error {
 	return l.update(ctx, "recording the watch of "+target, func(w *writeTx) error {

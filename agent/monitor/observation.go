@@ -78,6 +78,10 @@ func TaskObservation(rec record.Record, t record.Target) *Observation {
 			continue
 		}
 		found := Found{Finding: f, NeedsApply: !rec.IsDryRun(t) && !isVerification && needsApply(f, t)}
+		if cause, ok := visibleCause(f, t); ok {
+			found.NeedsApply = false
+			found.cause = cause
+		}
 		found.CheckedBy = checksOf(found.kind(), o.Task, t.Settings)
 		if isFact(f, t) {
 			found = found.ForAnyTask(t.Plugin)
@@ -99,6 +103,21 @@ func needsApply(f finding.Finding, t record.Target) bool {
 		return len(t.Actions) > 0 || t.Failure == "other" // such as a timeout
 	}
 	return f.NeedsApply()
+}
+
+// visibleCause returns the outage that explains f, if that is a failed action. The failure then
+// ends with the outage. If it had another cause too, the next apply reports it again.
+func visibleCause(f finding.Finding, t record.Target) (finding.Subject, bool) {
+	if f.Code != finding.ActionFailed && f.Code != finding.RunStopped {
+		return finding.Subject{}, false
+	}
+	outages := finding.Select(t.Findings, []finding.Subject{
+		{Code: finding.QueueManagerNotRunning}, {Code: finding.StoreUnreadable}, {Code: finding.StructureFailed, Object: f.Object},
+	})
+	if len(outages) == 0 {
+		return finding.Subject{}, false
+	}
+	return outages[0].Subject(), true
 }
 
 func (f Found) kind() string {

@@ -30,7 +30,8 @@ type Found struct {
 	finding.Finding
 	// CheckedBy lists the checks that would each find it again.
 	CheckedBy  []Check
-	NeedsApply bool // no dry run makes any of them
+	NeedsApply bool            // no dry run makes any of them
+	cause      finding.Subject // of a failed action, if a dry run can see it
 }
 
 // OpenFinding is a finding that has not ended.
@@ -82,6 +83,8 @@ func (o *Observation) Ends(old OpenFinding) bool {
 // confirms reports whether f, a finding of o, shows that old still holds without replacing it.
 func (o *Observation) confirms(f Found, old OpenFinding) bool {
 	switch {
+	case f.Subject() == old.cause:
+		return !slices.Contains(o.Checked, Check{checkApply, old.Source.Task})
 	case f.Subject() != old.Subject():
 		return false
 	case f.Code == finding.StoreUnusable && f.Severity < old.Severity: // it is critical only in an apply

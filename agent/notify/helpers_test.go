@@ -151,7 +151,7 @@ func newDaemon(t *testing.T, l *ledger.Ledger, config *policies.Configuration) *
 		expected.Targets = append(expected.Targets, target.Target)
 		// A standby needs no other evidence, so the findings are only those that a test records.
 		watch := record.Watch{Target: target.Name, At: time.Now(), Interval: 1000 * time.Hour, Standby: true}
-		if err := l.RecordWatch(t.Context(), watch); err != nil {
+		if err := l.UpdateWatch(t.Context(), watch.Target, func(w *record.Watch) { *w = watch }); err != nil {
 			t.Log(err)
 		}
 	}

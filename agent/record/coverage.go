@@ -58,7 +58,8 @@ func (t Target) Gaps() Gaps {
 	}
 	var gaps Gaps
 	for _, f := range t.Findings {
-		if f.Severity > finding.Info && slices.Contains(gapCodes, f.Code) {
+		isStopped := f.Code == finding.QueueManagerNotRunning // only info in a planned stop
+		if isStopped || f.Severity > finding.Info && slices.Contains(gapCodes, f.Code) {
 			gaps = append(gaps, finding.Finding{Code: f.Code, Object: f.Object, Severity: f.Severity})
 		}
 	}

@@ -114,7 +114,9 @@ func (s *site) addRun(targets ...record.Target) string {
 		Started: started.Format(time.RFC3339), Finished: started.Add(5 * time.Second).Format(time.RFC3339),
 	}}
 	for _, t := range targets {
-		s.check(s.daemon.Ledger().RecordWatch(s.tb.Context(), record.Watch{Target: t.Name, At: started, Disk: "/var/mqm/log", Space: t.LogSpace}))
+		s.check(s.daemon.Ledger().UpdateWatch(s.tb.Context(), t.Name, func(w *record.Watch) {
+			*w = record.Watch{Target: t.Name, At: started, Disk: "/var/mqm/log", Space: t.LogSpace}
+		}))
 	}
 	s.check(s.daemon.Ledger().BeginRun(s.tb.Context(), rec))
 	s.check(s.daemon.Ledger().FinishRun(s.tb.Context(), rec))
@@ -351,8 +353,8 @@ func TestTargetOnOtherHost(t *testing.T) {
 		s.expect("/targets/FAR", 200, "disk failure")
 
 		// Each host reports only the targets that have left its own configuration.
-		s.check(s.daemon.Ledger().RecordWatch(t.Context(), record.Watch{Target: "OWN", Host: host, Managed: true}))
-		s.check(s.daemon.Ledger().RecordWatch(t.Context(), record.Watch{Target: "OTHER", Host: "other.invalid", Managed: true}))
+		s.check(s.daemon.Ledger().UpdateWatch(t.Context(), "OWN", func(w *record.Watch) { *w = record.Watch{Target: "OWN", Host: host, Managed: true} }))
+		s.check(s.daemon.Ledger().UpdateWatch(t.Context(), "OTHER", func(w *record.Watch) { *w = record.Watch{Target: "OTHER", Host: "other.invalid", Managed: true} }))
 		s.addRun(result("NEAR"))
 		s.expect("/targets/OWN", 200, "no longer in the configuration")
 		s.expect("/targets/OTHER", 404)

@@ -19,6 +19,8 @@ type Condition struct {
 	// How full a disk may be depends on the site, so that is left to the caller.
 	Checked  []finding.Subject
 	Findings []finding.Finding
+	// Unchecked lists those whose data was missing this time. What was found earlier remains.
+	Unchecked []finding.Subject
 
 	// Disk names the file system or ASP of the log, as the object of a finding. It is empty
 	// for a standby and on z/OS. If it is set, so is Space or SpaceErr.

@@ -373,3 +373,14 @@ func TestAgentLeavesOthersTasksToThem(t *testing.T) {
 		equal(s, covers(""), true)
 	})
 }
+
+func TestFailedActionEndsWithItsVisibleCause(t *testing.T) {
+	withSite(t, logs(nightly+applies), func(s *site) {
+		unmounted := warning(finding.StoreUnreadable, "")
+		s.apply(by("logs", failedDelete, unmounted))
+		s.plan(by("logs", unmounted))
+		s.expect("ACTION-FAILED", "store-unreadable")
+		s.plan(by("logs"))
+		s.expect()
+	})
+}

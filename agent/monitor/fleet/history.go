@@ -85,7 +85,7 @@ func newRun(rec record.Record, t record.Target) *Run {
 	r.observation = monitor.TaskObservation(rec, t)
 	r.observation.At = r.evidenceAt
 	r.host = rec.Run.Host
-	r.named = !r.scheduled && (t.Mode == "" || t.PolicyFile != "")
+	r.named = !r.scheduled && rec.Run.Trigger == "" && (t.Mode == "" || t.PolicyFile != "")
 	r.inPlannedStop = t.IsInPlannedStop()
 	r.backups = backupsOf(t, r.evidenceAt)
 	_, r.BytesFreed = t.CountFiles(sdk.KindDeleteFile, sdk.Done)

@@ -186,7 +186,7 @@ func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, now time.
 		if slices.ContainsFunc(t.Findings, func(f Finding) bool { return f.Task == name }) {
 			t.Tasks = append(t.Tasks, t.taskHealth(name, "", h))
 		}
-		if last := h.last.orZero(); last.scheduled && last.host != f.host {
+		if last := h.last.orZero(); !h.scheduled.IsZero() && last.host != f.host {
 			t.otherSchedules[name] = last.host
 		}
 	}
@@ -212,7 +212,8 @@ func (f *Fleet) describe(target mq.Target, open monitor.OpenFinding, tasks []exp
 	if source.Task == "" {
 		return described
 	}
-	if task, ok := checkingTask(open.Found, source.Task, tasks); ok {
+	scheduled := slices.DeleteFunc(slices.Clone(tasks), func(t expectedTask) bool { return !t.isScheduled() })
+	if task, ok := checkingTask(open.Found, source.Task, scheduled); ok {
 		described.checkedBy = task.entry.Name
 	}
 	switch {

@@ -283,7 +283,7 @@ func TestLostTarget(t *testing.T) {
 		equal(s, isRetired(), false)
 		s.config.IsMissing = func(mq.Target) bool { return true }
 		s.watch.Host = "an earlier container"
-		s.must(s.ledger.RecordWatch(s.Context(), record.Watch{Target: "west", Managed: true}))
+		s.must(s.ledger.UpdateWatch(s.Context(), "west", func(w *record.Watch) { *w = record.Watch{Target: "west", Managed: true} }))
 		s.expect("no-evidence")
 		equal(s, len(s.fleet.Status(s.Context()).Targets), 3)
 		s.watch.Retired = &record.Retirement{}
@@ -369,7 +369,7 @@ func TestNewWatchIsSeenWithoutRun(t *testing.T) {
 		s.plan(found())
 		s.expect()
 		s.watch.Findings = []finding.Finding{critical(finding.LogFull, "")}
-		s.must(s.ledger.RecordWatch(s.Context(), s.watch))
+		s.must(s.ledger.UpdateWatch(s.Context(), s.watch.Target, func(w *record.Watch) { *w = s.watch }))
 		time.Sleep(30 * time.Second)
 		equal(s, s.fleet.Status(s.Context()).State, monitor.Critical)
 	})

@@ -48,8 +48,22 @@ func (e Env) WatchTarget(ctx context.Context, request WatchRequest) (record.Watc
 	if ctx.Err() != nil {
 		return record.Watch{}, context.Cause(ctx)
 	}
-	// Read it only now, so that a slow target does not undo what others have recorded meanwhile.
-	previous, ledgerErr := e.Ledger.Watch(ctx, target.Name)
+	previous, err := e.Ledger.Watch(ctx, target.Name)
+	watch := e.nextWatch(previous, request, c, now, observeErr)
+	if err != nil || !request.InRun && isRepetition(previous, watch) {
+		return watch, err
+	}
+	// A run or an operator may have changed it since it was read.
+	err = e.Ledger.UpdateWatch(ctx, target.Name, func(stored *record.Watch) {
+		watch = e.nextWatch(*stored, request, c, now, observeErr)
+		*stored = watch
+	})
+	return watch, err
+}
+
+// nextWatch returns the watch after an attempt with the given results of readCondition.
+func (e Env) nextWatch(previous record.Watch, request WatchRequest, c observe.Condition, now time.Time, observeErr error) record.Watch {
+	target := request.Target
 	watch := previous
 	watch.Target = target.Name
 	watch.Platform = target.Platform
@@ -77,10 +91,7 @@ func (e Env) WatchTarget(ctx context.Context, request WatchRequest) (record.Watc
 	if request.ReadCopies {
 		watch.CopiesRead = now
 	}
-	if ledgerErr != nil || !request.InRun && isRepetition(previous, watch) {
-		return watch, ledgerErr
-	}
-	return watch, e.Ledger.RecordWatch(ctx, watch)
+	return watch
 }
 
 // absoluteEstate returns where the clock of a simulated target is, even after it has left the configuration.
@@ -154,7 +165,7 @@ func withCondition(watch record.Watch, c observe.Condition, now time.Time, after
 	watch.SeenRunning = slices.Compact(seen)
 	watch.DataDiskPercent = c.DataDiskPercent
 	watch.Checked = c.Checked
-	watch.Findings = finding.Limit(c.Findings)
+	watch.Findings = finding.Limit(slices.Concat(c.Findings, finding.Select(watch.Findings, c.Unchecked)))
 	if c.SpaceErr != nil { // the last known space stays, because a full disk may be the cause
 		watch.SpaceError = excerpt(c.SpaceErr)
 		return watch

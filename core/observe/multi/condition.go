@@ -41,9 +41,12 @@ func ReadCondition(ctx context.Context, querier mq.Querier, target mq.Target) (o
 		Deleted:  r.isDeleted(),
 		Checked:  []finding.Subject{{Code: finding.QueueManagerNotRunning}, {Code: finding.QuorumReduced}},
 	}
+	fullLog := finding.Subject{Code: finding.LogFull, Object: finding.ActiveLog}
 	if r.status.hasAny("LOGINUSE") {
 		r.checkActiveLog()
-		c.Checked = append(c.Checked, finding.Subject{Code: finding.LogFull, Object: finding.ActiveLog})
+		c.Checked = append(c.Checked, fullLog)
+	} else if !isElsewhere {
+		c.Unchecked = append(c.Unchecked, fullLog)
 	}
 	c.Findings = finding.Select(r.Inventory.Findings, c.Checked)
 	if !isElsewhere {

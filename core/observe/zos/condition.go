@@ -36,8 +36,11 @@ func ReadCondition(ctx context.Context, querier mq.Querier, target mq.Target) (o
 		if m.Status.Down() || m.hasDB2Status() {
 			c.Checked = append(c.Checked, finding.Subject{Code: finding.StructureError, Object: m.db2Object()})
 		}
+		fullLog := finding.Subject{Code: finding.LogFull, Object: m.Name}
 		if m.Log.Known {
-			c.Checked = append(c.Checked, finding.Subject{Code: finding.LogFull, Object: m.Name})
+			c.Checked = append(c.Checked, fullLog)
+		} else if !m.Status.Down() {
+			c.Unchecked = append(c.Unchecked, fullLog)
 		}
 	}
 	return c, nil

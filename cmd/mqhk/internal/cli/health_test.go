@@ -156,7 +156,7 @@ func (c healthCase) check(t *testing.T) {
 	l, err := ledger.Open(ctx, filepath.Join(a.StateDir, service.LedgerDirName), ledger.Options{Clock: func() time.Time { return at }})
 	must(err)
 	defer l.Close()
-	must(l.RecordWatch(ctx, record.Watch{Target: "QM1", At: at, Disk: "/var/mqm/log"}))
+	must(l.UpdateWatch(ctx, "QM1", func(w *record.Watch) { *w = record.Watch{Target: "QM1", At: at, Disk: "/var/mqm/log"} }))
 	must(errors.Join(l.BeginRun(ctx, rec), l.FinishRun(ctx, rec)))
 	if c.after != nil {
 		must(c.after(l, rec))
