@@ -77,13 +77,11 @@ func TestEvidence(t *testing.T) {
 	s.exec("DROP TABLE watch")
 	watches := func() (any, error) { return s.Watches(ctx) }
 	s.show("watches in a ledger of 0.1.0", watches)
-	for _, watch := range []record.Watch{{Target: "down", At: firstNight, Failures: 1}, {Target: "up", At: firstNight}} {
-		s.do(func() error {
-			return s.UpdateWatch(ctx, watch.Target, func(w *record.Watch) { w.Retired = &record.Retirement{At: firstNight} })
-		})
+	retired := record.Watch{Target: "down", At: firstNight, Failures: 1, Retired: &record.Retirement{At: firstNight}}
+	for _, watch := range []record.Watch{retired, {Target: "up", At: firstNight}} {
 		s.do(func() error { return s.UpdateWatch(ctx, watch.Target, func(w *record.Watch) { *w = watch }) })
 	}
-	s.show("a running target is no longer retired", func() (any, error) { return s.RetiredWatches(ctx) })
+	s.show("retired watches", func() (any, error) { return s.RetiredWatches(ctx) })
 	s.exec(`UPDATE watch SET body = '{"at":"2026-05-01T02:00:00Z","failures":"x","retired":{}}' WHERE target = 'down'`)
 	s.show("a damaged watch proves nothing", func() (any, error) { return s.Watch(ctx, "down") })
 	s.show("and retires nothing", func() (any, error) { return s.RetiredWatches(ctx) })

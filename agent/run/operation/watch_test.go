@@ -61,3 +61,12 @@ func TestNoteOnMemberStopsGroup(t *testing.T) {
 		t.Error("the operation goes on")
 	}
 }
+
+func TestWatchKeepsWhatItCouldNotCheck(t *testing.T) {
+	full := finding.Finding{Code: finding.LogFull, Object: "QM01"}
+	stored := record.Watch{Findings: []finding.Finding{full, full.About("QM02")}}
+	watch := withCondition(stored, observe.Condition{Unchecked: []finding.Subject{full.Subject()}}, time.Now(), false)
+	if len(watch.Findings) != 1 || watch.Findings[0] != full {
+		t.Errorf("got %v", watch.Findings)
+	}
+}
