@@ -250,7 +250,9 @@ func (d *Daemon) runTask(ctx context.Context, scheduled ScheduledRun) (record.Re
 	options.CheckConfig = func() error { return loaded.checkDeletions(task) }
 	options.Batch = scheduled.Batch
 	options.WillRetry = scheduled.WillRetry
-	options.Key = scheduled.Key
+	if scheduled.Kind != Recheck { // a recheck must not hide an overdue apply
+		options.Key = scheduled.Key
+	}
 	options.Trigger = scheduled.Trigger
 	options.Late = scheduled.Late > 0
 	options.Lease = d.LeaseTTL
@@ -260,7 +262,6 @@ func (d *Daemon) runTask(ctx context.Context, scheduled ScheduledRun) (record.Re
 	case scheduled.Kind == Recheck && task.StoreTask != nil:
 		return recheckStoreTask(ctx, sess, task, options, d.newsFilter(ctx, scheduled))
 	case scheduled.Kind == Recheck:
-		options.Key = "" // it must not hide an overdue apply
 		return run.Recheck(ctx, options, d.newsFilter(ctx, scheduled))
 	case task.StoreTask != nil:
 		return runStoreTask(ctx, sess, task, options)

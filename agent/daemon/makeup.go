@@ -69,7 +69,10 @@ func (d *Daemon) noteMakeUp(ctx context.Context, r ScheduledRun, rec record.Reco
 		return nil
 	}
 	usedTimeout := ctx.Err() != nil && run.Attempted(rec)
-	if usedTimeout || r.Task.Settings.CatchUpWithin == 0 || len(obstacles(rec.Targets[0], false)) == 0 {
+	if usedTimeout { // it would do so again, also in a make-up run for an earlier apply
+		return d.updateFollowUp(ctx, r, func(state *record.FollowUp) { state.MakeUp = record.MakeUp{} })
+	}
+	if r.Task.Settings.CatchUpWithin == 0 || len(obstacles(rec.Targets[0], false)) == 0 {
 		return nil
 	}
 	start := r.Start
@@ -122,6 +125,8 @@ func (d *Daemon) makeUp(ctx context.Context, r ScheduledRun, m record.MakeUp, re
 		for _, t := range res.rec.Targets {
 			if res.err == nil {
 				remaining = obstacles(t, res.rec.DryRun)
+			} else if run.Attempted(res.rec) { // it was cut short, so a command may still be running
+				remaining = nil
 			}
 			if slices.ContainsFunc(t.Actions, func(a record.Action) bool { return a.Kind == sdk.KindCommand && a.Outcome != sdk.Skipped }) {
 				m.From = r.At.Add(commandDelay - firstRecheckDelay)

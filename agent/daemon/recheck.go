@@ -25,8 +25,8 @@ const (
 	firstRecheckDelay = 5 * time.Minute
 	usualRecheckDelay = 20 * time.Minute
 	oldProblemAge     = 3 * time.Hour
-	// storeRestFactor limits the rechecks of a store task, which may read all copies, to a part of the time.
-	storeRestFactor = 10
+	// restFactor limits the rechecks that are slow, or may read all copies, to a part of the time.
+	restFactor = 10
 )
 
 func followUpEntry() schedule.Entry {
@@ -109,11 +109,9 @@ func (d *Daemon) followUpTarget(ctx context.Context, r ScheduledRun) (isHealthy 
 	}
 	r.At = r.At.Add(d.Clock.Now().Sub(r.At).Truncate(firstRecheckDelay)) // it may have waited for several rounds
 	r.Key = r.At.UTC().Format(time.RFC3339)
-	problems := map[string]time.Time{} // when the newest began, by task
-	for _, recheck := range d.fleet.Rechecks(ctx, r.Target.Name) {
-		if !recheck.NeedsApply {
-			problems[recheck.Task] = recheck.Since
-		}
+	problems, err := d.fleet.Rechecks(ctx, r.Target.Name)
+	if err != nil {
+		return false, err
 	}
 	isHealthy = len(problems) == 0
 	var errs []error
@@ -178,8 +176,8 @@ func (d *Daemon) followUpTask(ctx context.Context, r ScheduledRun, isDue func(re
 	}
 	err = d.updateFollowUp(ctx, r, func(state *record.FollowUp) {
 		state.BusyUntil = time.Time{}
-		if r.Task.StoreTask != nil {
-			state.BusyUntil = r.At.Add(storeRestFactor * res.elapsed)
+		if r.Task.StoreTask != nil || res.elapsed > firstRecheckDelay {
+			state.BusyUntil = r.At.Add(restFactor * res.elapsed)
 		}
 	})
 	return errors.Join(res.err, err)

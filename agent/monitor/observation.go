@@ -7,6 +7,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
@@ -40,7 +41,7 @@ var factCodes = []finding.Code{
 	finding.RecoveryPointUncertain, finding.BackupUnusable, finding.NotePositionUnknown, finding.SegmentUnreadable,
 	finding.SegmentDamaged, finding.RecoveryFailed, finding.ObjectDamaged, finding.LogError, finding.QuorumReduced, finding.LogGap,
 	finding.OthersMayDelete, finding.LogFilling, finding.LogFull, finding.SequenceNearEnd, finding.RemoteJournalBehind,
-	finding.JobWaiting, finding.StoreUnreadable, finding.CopyDamaged, finding.CopyIgnored, finding.CopyMarked,
+	finding.JobWaiting, finding.CopyDamaged, finding.CopyIgnored, finding.CopyMarked,
 	finding.CopyUnauthenticated, finding.SidecarNotWritten, finding.OutcomeUnknown, finding.EndedElsewhere, finding.LedgerBroken,
 	finding.TraceRunning, finding.BackupIncomplete, finding.DataSetFull, finding.ExpansionFailed, finding.DataSetUnavailable,
 	finding.StructureFailed, finding.StructureError, finding.RecoverWouldFail, finding.RecoverabilityUnknown,
@@ -51,7 +52,9 @@ var factCodes = []finding.Code{
 func isFact(f finding.Finding, t record.Target) bool {
 	switch f.Code {
 	case finding.TaskFailed:
-		return t.Failure == "connection" || t.Failure == "authentication"
+		return t.Failure == run.FailedConnection || t.Failure == run.FailedAuthentication
+	case finding.StoreUnreadable: // other tasks read only their own store
+		return !t.NoLog
 	case finding.SegmentMissing: // a recovery window or a member's older backups may be all that needs it
 		return f.Object == ""
 	case finding.GuaranteeViolated: // no strategy allows such a loss
@@ -66,10 +69,10 @@ func TaskObservation(rec record.Record, t record.Target) *Observation {
 	coverage := rec.Coverage(t)
 	o := &Observation{Task: t.Policy + "/" + t.Task, Run: rec.Run.ID, Triggered: rec.Run.Trigger != "", Gaps: coverage.Gaps}
 	if coverage.Planned {
-		o.Checked = append(checksOf(checkPlan, o.Task, t.Settings, t.Plugin), objectChecks(t, coverage)...)
+		o.Checked = append(checksOf(checkPlan, o.Task, t.SettingsDigest, t.Plugin), objectChecks(t, coverage)...)
 	}
 	if coverage.Applied || finding.Has(t.Findings, finding.Standby) { // another host now applies
-		o.Checked = append(o.Checked, checksOf(checkApply, o.Task, t.Settings, t.Plugin)...)
+		o.Checked = append(o.Checked, checksOf(checkApply, o.Task, t.SettingsDigest, t.Plugin)...)
 	}
 
 	isVerification := rec.Run.Mode == string(policies.VerifyStore)
@@ -82,7 +85,7 @@ func TaskObservation(rec record.Record, t record.Target) *Observation {
 			found.NeedsApply = false
 			found.cause = cause
 		}
-		found.CheckedBy = checksOf(found.kind(), o.Task, t.Settings)
+		found.CheckedBy = checksOf(found.kind(), o.Task, t.SettingsDigest)
 		if isFact(f, t) {
 			found = found.ForAnyTask(t.Plugin)
 		}
@@ -100,7 +103,7 @@ func TaskObservation(rec record.Record, t record.Target) *Observation {
 // needsApply reports whether a dry run would miss f, a finding of the apply t.
 func needsApply(f finding.Finding, t record.Target) bool {
 	if f.Code == finding.TaskFailed {
-		return len(t.Actions) > 0 || t.Failure == "other" // such as a timeout
+		return len(t.Actions) > 0 || t.Failure == run.FailedOther // such as a timeout
 	}
 	return f.NeedsApply()
 }
@@ -173,13 +176,7 @@ func objectChecks(t record.Target, coverage record.Coverage) []Check {
 func (e Evidence) WatchObservation() *Observation {
 	w := e.Watch
 	o := &Observation{At: w.At}
-	subjects := slices.Clone(w.Checked)
-	if w.Disk != "" && w.SpaceError == "" {
-		subjects = append(subjects, finding.Subject{Code: finding.DiskFilling, Object: w.Disk})
-	}
-	if w.DataDiskPercent > 0 {
-		subjects = append(subjects, finding.Subject{Code: finding.DiskFilling, Object: finding.DataDisk})
-	}
+	subjects := w.Subjects()
 	for _, f := range e.watchFindings() {
 		o.Findings = append(o.Findings, Found{Finding: f})
 		subjects = append(subjects, f.Subject())
@@ -188,6 +185,15 @@ func (e Evidence) WatchObservation() *Observation {
 		o.Checked = append(o.Checked, checkOf(s))
 	}
 	return o
+}
+
+// PastWatchObservations returns the checks of earlier watches that the last one could not repeat.
+func (e Evidence) PastWatchObservations() []*Observation {
+	var observations []*Observation
+	for _, past := range e.Watch.PastChecks {
+		observations = append(observations, &Observation{At: past.At, Checked: []Check{checkOf(past.Subject)}})
+	}
+	return observations
 }
 
 // Listed returns the check of a task that could read the list of copies in a store.

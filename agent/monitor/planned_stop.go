@@ -12,7 +12,7 @@ import (
 // one for what is not back in time. A stop that began outside a planned one stays an alarm.
 func (e Evidence) WithPlannedStops(stops policies.PlannedStops) Evidence {
 	w := &e.Watch
-	grace := min(w.Interval, policies.DefaultWatchInterval) // until an agent has seen a start in the last minute
+	grace := min(w.Interval, policies.DefaultWatchInterval) // an agent sees a start just before the end only with its next watch
 	for _, member := range w.Stopped() {
 		since, isKnown := w.StoppedSince[member]
 		end, isPlanned := stops.End(member, since)

@@ -49,6 +49,12 @@ func (w Watch) WithChanges(previous Watch, now time.Time) Watch {
 		}
 		w.StoppedSince[name] = since
 	}
+	w.PastChecks = slices.Clone(previous.PastChecks)
+	for _, subject := range previous.Subjects() {
+		w.PastChecks = append(w.PastChecks, PastCheck{subject, previous.At})
+	}
+	checked := w.Subjects()
+	w.PastChecks = slices.DeleteFunc(w.PastChecks, func(past PastCheck) bool { return slices.Contains(checked, past.Subject) })
 	if w.improvesOn(previous) {
 		w.Improved = now
 	}

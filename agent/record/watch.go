@@ -43,6 +43,8 @@ type Watch struct {
 	DataDiskPercent int               `json:"data_disk_percent,omitempty"`
 	SpaceError      string            `json:"space_error,omitempty"`
 
+	// PastChecks keeps a finding that an earlier attempt has ended from coming back.
+	PastChecks []PastCheck `json:"past_checks,omitempty"`
 	// SeenRunning lists the members of a group that any attempt has found running.
 	SeenRunning []string `json:"seen_running,omitempty"`
 
@@ -65,6 +67,24 @@ type Watch struct {
 
 	// Retired is set by an operator. It is cleared when the queue manager is found running.
 	Retired *Retirement `json:"retired,omitempty"`
+}
+
+// PastCheck says when a watch last checked a subject that later ones could not.
+type PastCheck struct {
+	finding.Subject
+	At time.Time `json:"at"`
+}
+
+// Subjects returns Checked, and the subjects of the disks that were measured.
+func (w Watch) Subjects() []finding.Subject {
+	subjects := slices.Clone(w.Checked)
+	if w.Disk != "" && w.SpaceError == "" {
+		subjects = append(subjects, finding.Subject{Code: finding.DiskFilling, Object: w.Disk})
+	}
+	if w.DataDiskPercent > 0 {
+		subjects = append(subjects, finding.Subject{Code: finding.DiskFilling, Object: finding.DataDisk})
+	}
+	return subjects
 }
 
 // IsRunning reports whether the last attempt found the queue manager running, on any host.

@@ -266,9 +266,10 @@ func (t *lockedTask) reassess(ctx context.Context, j job, rec record.Target) rec
 	r := t.runner
 	isChange := func(a record.Action) bool { return a.Outcome == sdk.Done && a.Kind != sdk.KindAlert }
 	wasSent := func(a record.Action) bool { return a.Outcome == sdk.Done && a.Kind == sdk.KindCommand }
+	// recordLogSpace measures the disk again.
 	mayEnd := func(f finding.Finding) bool {
 		return f.Severity > finding.Info && !f.NeedsApply() && !isLogDiskFilling(f)
-	} // the disk is measured anyway
+	}
 	mayBeBetter := slices.ContainsFunc(rec.Findings, mayEnd) && slices.ContainsFunc(rec.Actions, isChange)
 	mayBeWorse := j.saved != nil && j.hasLogDisk() && slices.ContainsFunc(rec.Actions, wasSent)
 	if !mayBeBetter && !mayBeWorse {
@@ -290,7 +291,8 @@ func (t *lockedTask) reassess(ctx context.Context, j job, rec record.Target) rec
 		return rec
 	}
 
-	if rec.NoLog && slices.ContainsFunc(rec.Actions, wasSent) && len(later.Gaps()) <= len(rec.Gaps()) {
+	hasNewGap := slices.ContainsFunc(later.Gaps(), func(gap finding.Finding) bool { return !slices.Contains(rec.Gaps(), gap) })
+	if rec.NoLog && slices.ContainsFunc(rec.Actions, wasSent) && !hasNewGap {
 		rec.Observed = later.Observed
 		rec.Objects = later.Objects
 		rec.Charts = later.Charts

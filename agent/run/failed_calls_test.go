@@ -470,7 +470,7 @@ func (failedPlugin) PlanRanges(context.Context, sdk.Request, mq.Querier, func(st
 	return sdk.Plan{}, errors.New("injected")
 }
 
-// A critical finding is resolved only if all actions succeeded and the result was observed.
+// A critical finding is resolved only if an action succeeded and the result was observed.
 func TestFindingIsResolvedOnlyWithEvidence(t *testing.T) {
 	g := newGroupFixture(t, 0)
 	r := newRunner(g.options(connect.Apply, "backup"))
@@ -498,5 +498,18 @@ func TestFindingIsResolvedOnlyWithEvidence(t *testing.T) {
 	earlier := record.Target{Unanswered: []string{"a"}, Findings: []finding.Finding{{Severity: finding.Critical}}}
 	if len(uncheckedFindings(earlier, record.Target{Unanswered: []string{"a", "b"}})) == 0 {
 		t.Error("a query without a response does not count")
+	}
+}
+
+func TestRecheckSurvivesTimeout(t *testing.T) {
+	fixture := newJournalFixture(t, 1)
+	fixture.wrapDialer = func(d connect.Dialer) connect.Dialer {
+		faulty := newFaultyDialer(d)
+		faulty.beforeQuery = func(int, mq.Query) error { return &mq.TimeoutError{} }
+		return new(connect.Budget).Limit(faulty, mq.Target{})
+	}
+	rec, err := Recheck(t.Context(), fixture.options(connect.Plan, "conservative"), func(record.Record) bool { return true })
+	if err != nil || rec.Targets[0].Succeeded(true) {
+		t.Errorf("got %+v, %v; want a failed task", rec, err)
 	}
 }

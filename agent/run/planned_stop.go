@@ -26,7 +26,7 @@ func (o Options) stoppedAsPlanned(ctx context.Context, target mq.Target) map[str
 	watch, _ := o.Env().WatchTarget(ctx, o.watchRequest(target)) // valid even if the ledger fails
 	ends := map[string]time.Time{}
 	for _, name := range watch.Stopped() {
-		if end, ok := stops.End(name, now); ok {
+		if end, ok := stops.End(name, watch.StoppedSince[name]); ok && now.Before(end) {
 			ends[name] = end
 		}
 	}

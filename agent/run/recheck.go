@@ -12,7 +12,8 @@ import (
 // so it keeps no other run out. A plugin that fails is reported only in the record.
 func Recheck(ctx context.Context, opts Options, isNews func(record.Record) bool) (record.Record, error) {
 	r := newRunner(opts).dryRunner()
-	r.isRecorded = true // so that it checks all that the run which it repeats has checked
+	stop := r.startRecording() // a run that is not recorded checks less
+	defer stop()
 	defer r.stopPlugins()
 	begun := r.newRunRecord(connect.Plan)
 	rec := begun

@@ -91,7 +91,7 @@ func (r *runner) newTargetRecord(j job) record.Target {
 		Findings: []finding.Finding{}, Unanswered: []string{},
 	}
 	if r.isRecorded {
-		rec.Settings = policies.SettingsDigest(j.task)
+		rec.SettingsDigest = policies.SettingsDigest(j.task)
 	}
 	if r.isRecorded && j.policy.External {
 		rec.PolicyFile = j.policy.At.File

@@ -55,6 +55,17 @@ func newRunner(opts Options) *runner {
 	}
 }
 
+// startRecording makes r a run that may write to the ledger. Call stop when it has ended.
+func (r *runner) startRecording() (stop func()) {
+	r.isRecorded = true
+	r.ended = make(chan struct{})
+	r.reporting = new(sync.WaitGroup)
+	return func() {
+		close(r.ended)
+		r.reporting.Wait()
+	}
+}
+
 func (r *runner) isApply() bool { return r.Gate.Mode() == connect.Apply }
 
 // dryRunner returns a runner for the same run that cannot open a writer.
@@ -112,11 +123,8 @@ func Run(ctx context.Context, opts Options) (record.Record, error) {
 		return record.Record{}, operation.ErrNoLedger
 	}
 	r := newRunner(opts)
-	r.isRecorded = true
-	r.ended = make(chan struct{})
-	r.reporting = new(sync.WaitGroup)
-	defer r.reporting.Wait()
-	defer close(r.ended)
+	stop := r.startRecording()
+	defer stop()
 	defer r.stopPlugins()
 	rec := r.newRunRecord(opts.Gate.Mode())
 	jobs, err := r.prepareJobs(ctx)

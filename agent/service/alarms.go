@@ -42,14 +42,13 @@ func (s *Session) changeResult(ctx context.Context, target mq.Target, checked []
 // record stores the result. The ledger keeps no successes, so it clears the alarms that they end.
 func (r commandResult) record(ctx context.Context, l *ledger.Ledger) error {
 	observation := monitor.Observation{Checked: r.checked}
-	for _, a := range r.alarms {
-		if a.Code == finding.StoreUnreadable {
-			observation.Gaps = append(observation.Gaps, finding.Finding{Code: a.Code, Object: a.Object})
-		}
-	}
 	isOver := func(old ledger.Alarm) bool {
 		isOfTarget := slices.ContainsFunc(r.targets, func(t mq.Target) bool { return t.Name == "" || t.Name == old.Target })
-		return isOfTarget && observation.Ends(monitor.AlarmFinding(old))
+		// In a store that it could not read, it has checked nothing else.
+		isHidden := slices.ContainsFunc(r.alarms, func(a ledger.Alarm) bool {
+			return a.Store == old.Store && a.Code != old.Code && a.Code != finding.CopyDamaged
+		})
+		return isOfTarget && !isHidden && observation.Ends(monitor.AlarmFinding(old))
 	}
 	if err := l.RecordVerifications(ctx, r.verifications); err != nil { // first, so that they end none of the new alarms
 		return err

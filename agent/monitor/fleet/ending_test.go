@@ -21,7 +21,7 @@ import (
 
 // by returns the result of a task in mode apply with the plugin archive.
 func by(task string, findings ...finding.Finding) record.Target {
-	return record.Target{Task: task, Plugin: "archive", Mode: "apply", Settings: "settings of " + task, Findings: findings}
+	return record.Target{Task: task, Plugin: "archive", Mode: "apply", SettingsDigest: "settings of " + task, Findings: findings}
 }
 
 // named is like by for a policy that was named with --policy.
@@ -163,7 +163,7 @@ func TestFindingThatDependsOnSettings(t *testing.T) {
 		s.plan(named())
 		s.expect("RESTORE-REQUIRED", "SEGMENT-MISSING", "SITE-CODE")
 		alike := named()
-		alike.Settings = by("logs").Settings
+		alike.SettingsDigest = by("logs").SettingsDigest
 		s.plan(alike)
 		s.expect()
 		s.plan(by("logs"))
@@ -252,6 +252,20 @@ func TestFailedWatchEndsOnlyOlderFindings(t *testing.T) {
 	})
 }
 
+func TestFindingStaysEndedWhenWatchSeesLess(t *testing.T) {
+	withSite(t, logs(nightly), func(s *site) {
+		full := critical(finding.LogFull, finding.ActiveLog)
+		s.plan(by("logs", full))
+		time.Sleep(time.Minute)
+		seen := record.Watch{At: time.Now(), Checked: []finding.Subject{full.Subject()}}
+		s.watch = s.watch.WithChanges(seen, time.Now())
+		s.watch = s.watch.WithChanges(s.watch, time.Now())
+		s.expect()
+		s.plan(by("logs", full))
+		s.expect("LOG-FULL")
+	})
+}
+
 func TestRepeatedDryRunLeavesEventForAPerson(t *testing.T) {
 	withSite(t, logs(nightly), func(s *site) {
 		s.plan(by("logs", warning(finding.EndedElsewhere, "hold 1")))
@@ -322,13 +336,12 @@ func TestOverdueRemedyNamesTheCause(t *testing.T) {
 
 func TestRechecks(t *testing.T) {
 	withSite(t, logs(nightly+applies)+task("diagnostics", "files", nightly), func(s *site) {
-		want := func(rechecks ...fleet.Recheck) {
+		want := func(since ...time.Time) {
 			s.Helper()
-			isSame := func(a, b fleet.Recheck) bool {
-				return a.Task == b.Task && a.NeedsApply == b.NeedsApply && a.Since.Equal(b.Since)
-			}
-			if got := s.fleet.Rechecks(s.Context(), "east"); !slices.EqualFunc(got, rechecks, isSame) {
-				s.Errorf("got %v, want %v", got, rechecks)
+			got, err := s.fleet.Rechecks(s.Context(), "east")
+			s.must(err)
+			if len(got) != len(since) || len(since) > 0 && !got["p/logs"].Equal(since[0]) {
+				s.Errorf("got %v, want p/logs since %v", got, since)
 			}
 		}
 		changes := func(result record.Target) bool {
@@ -349,12 +362,12 @@ func TestRechecks(t *testing.T) {
 		s.plan(by("logs", damaged))
 		equal(s, changes(by("logs", damaged)), false)
 		equal(s, changes(by("logs")), true)
-		want(fleet.Recheck{Task: "p/logs", Since: since})
+		want(since)
 
 		s.apply(by("logs", failedDelete))
-		want(fleet.Recheck{Task: "p/logs", Since: time.Now(), NeedsApply: true})
+		want()
 		s.apply(record.Target{Recovery: readiness("unknown")})
-		want(fleet.Recheck{Task: "p/logs", Since: time.Now()})
+		want(time.Now())
 	})
 }
 

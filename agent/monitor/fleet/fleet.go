@@ -112,7 +112,7 @@ func (f *Fleet) Status(ctx context.Context) Status {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.loaded {
-		if f.isStale() {
+		if f.isStale() && (s.hasWatches || s.Err != nil || f.ledger == nil) { // an old watch would end the findings of a new run
 			f.evaluated = time.Now()
 			f.survey(ctx)
 			f.targets = f.evaluate(f.evaluated)
@@ -181,6 +181,7 @@ func (f *Fleet) read(ctx context.Context, s *Status) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.watches = watches
+	s.hasWatches = true
 	f.loaded = true
 	f.evaluated = time.Time{}
 	return nil
@@ -278,7 +279,7 @@ func (f *Fleet) reset(ctx context.Context) ([]int64, error) {
 }
 
 func (f *Fleet) add(rec record.Record, seq int64) {
-	if mode := policies.Mode(rec.Run.Mode); mode != policies.Plan && mode != policies.Apply && rec.Run.Key == "" {
+	if mode := policies.Mode(rec.Run.Mode); mode != policies.Plan && mode != policies.Apply && rec.Run.Key == "" && rec.Run.Trigger == "" {
 		return // a manual restore or prune reports its failure as an alarm
 	}
 	f.mu.Lock()

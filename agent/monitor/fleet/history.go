@@ -161,7 +161,7 @@ type history struct {
 	success, applySuccess *Run      // the last successful run and apply
 	scheduled             time.Time // start of the last finished run that an agent scheduled
 	latest                []*Run    // the last of each kind, oldest first, as in the ledger
-	changed               time.Time // see Recheck.Since
+	changed               time.Time // see [Fleet.Rechecks]
 	measurements          Measurements
 	counters              Counters
 }

@@ -49,12 +49,22 @@ func (f *Fleet) observations(target mq.Target, tasks []expectedTask, e monitor.E
 	}
 	observations := oldestFirst(all)
 
-	// A watch ends every run, so it is the newest observation unless it has failed since.
-	position := slices.IndexFunc(observations, func(o *monitor.Observation) bool { return o.Run != "" && !o.At.Before(e.Watch.At) })
-	if position < 0 || e.Watch.Failures == 0 {
-		position = len(observations)
+	for _, past := range e.PastWatchObservations() {
+		observations = insertByTime(observations, past)
 	}
-	return slices.Insert(observations, position, e.WatchObservation())
+	if e.Watch.Failures > 0 {
+		return insertByTime(observations, e.WatchObservation())
+	}
+	return append(observations, e.WatchObservation()) // every run ends with a watch
+}
+
+// insertByTime puts a watch, which has no row in the audit log, after the runs that ended before it.
+func insertByTime(observations []*monitor.Observation, watch *monitor.Observation) []*monitor.Observation {
+	i := slices.IndexFunc(observations, func(o *monitor.Observation) bool { return o.Run != "" && !o.At.Before(watch.At) })
+	if i < 0 {
+		return append(observations, watch)
+	}
+	return slices.Insert(observations, i, watch)
 }
 
 // countedFindings returns the findings of r without those that the configured tasks will never

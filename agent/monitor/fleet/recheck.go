@@ -13,52 +13,40 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// Recheck is a task whose run can end a finding of a target.
-type Recheck struct {
-	Task string // POLICY/TASK
-	// Since is when the task last found something new, by the clock of [record.Watch]. In a new
-	// process it may be later, up to the time of the task's last run.
-	Since      time.Time
-	NeedsApply bool // a dry run can end none of the findings
-}
-
-// Rechecks returns the configured tasks that can end a warning or critical finding of a target, at
-// the target's present time. It returns none if the ledger cannot be read.
-func (f *Fleet) Rechecks(ctx context.Context, name string) []Recheck {
-	if f.refresh(ctx, name) != nil {
-		return nil
+// Rechecks returns the tasks (POLICY/TASK) whose dry run can end a warning or critical finding of
+// a target. Each has the time when it last found something new, by the clock of [record.Watch].
+// In a new process that may be later, up to the time of the task's last run.
+func (f *Fleet) Rechecks(ctx context.Context, name string) (map[string]time.Time, error) {
+	if err := f.refresh(ctx, name); err != nil {
+		return nil, err
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	findings, tasks := f.presentFindings(name)
-	var rechecks []Recheck
+	rechecks := map[string]time.Time{}
 	for _, task := range tasks {
 		h := f.histories[name][task.entry.Name]
 		if h == nil || h.last == nil { // its first run is a matter for its schedule
 			continue
 		}
-		own := slices.DeleteFunc(slices.Clone(findings), func(open Finding) bool { return !task.canEnd(open) })
 		// A verification reads all copies, and a damaged one does not repair itself.
 		isDamaged := task.Plugin == "" && slices.ContainsFunc(findings, func(f Finding) bool { return f.Code == finding.CopyDamaged })
-		if len(own) > 0 && !isDamaged {
-			dryRunHelps := slices.ContainsFunc(own, func(f Finding) bool { return !f.NeedsApply })
-			rechecks = append(rechecks, Recheck{Task: task.entry.Name, Since: h.changed, NeedsApply: !dryRunHelps})
+		if slices.ContainsFunc(findings, task.canEnd) && !isDamaged {
+			rechecks[task.entry.Name] = h.changed
 		}
 	}
-	return rechecks
+	return rechecks, nil
 }
 
-// canEnd reports whether an additional run of the task can end f.
+// canEnd reports whether a recheck of the task can end f.
 func (t expectedTask) canEnd(f Finding) bool {
 	switch {
 	case f.checkedBy != "":
-		return f.checkedBy == t.entry.Name && !f.IsEvent()
-	case f.Code == finding.NoEvidence && f.Object == string(monitor.Watched):
-		return false
-	case f.Code == finding.NoEvidence, f.Code == finding.StoreUnreadable:
-		return t.UsesStrategy() || t.BacksUp()
+		return f.checkedBy == t.entry.Name && !f.IsEvent() && !f.NeedsApply
+	case f.Code == finding.NoEvidence:
+		return f.Object != string(monitor.Watched) && (t.UsesStrategy() || t.BacksUp())
 	}
-	return false
+	return f.Code == finding.StoreUnreadable && f.Object == t.Store && t.Plugin != "" // from an archive command
 }
 
 // Changes reports whether recording a finished dry run would begin or end a finding of one of its
@@ -129,8 +117,10 @@ func (f *Fleet) refresh(ctx context.Context, name string) error {
 	if watch.Target != "" {
 		f.watches[name] = watch
 	}
-	if time.Since(f.surveyed) >= cacheTime || len(f.clocks) > 0 { // a simulated clock is faster
+	if time.Since(f.surveyed) >= cacheTime {
 		f.survey(ctx)
+	} else if _, isSimulated := f.clocks[name]; isSimulated { // its clock can be much faster
+		f.clocks = f.config.Clocks()
 	}
 	return nil
 }

@@ -27,8 +27,9 @@ type Status struct {
 	Targets  []*Target      `json:"targets"` // worst first; empty if the ledger could never be read
 	Err      error          `json:"-"`       // why the ledger could not be read
 
-	isManaged map[string]bool // by target: some host has watched it, and it is not retired
-	selected  []string        // the policies, if they were named
+	hasWatches bool            // they were read for this status
+	isManaged  map[string]bool // by target: some host has watched it, and it is not retired
+	selected   []string        // the policies, if they were named
 }
 
 // Covers reports whether this host answers for the findings of a task (POLICY/TASK) on a target.

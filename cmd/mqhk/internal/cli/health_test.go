@@ -113,7 +113,8 @@ func TestHealthIsTheSameEverywhere(t *testing.T) {
 		"killed run":      {age: time.Hour, after: killed, state: monitor.Critical, code: finding.TaskFailed},
 		"failed verify":   {after: alarm, state: monitor.Critical, code: finding.TaskFailed},
 		"later apply":     {result: failed, after: then("apply", run.Done, ""), state: monitor.OK},
-		"later dry run":   {result: failed, after: then("plan", run.Planned, ""), state: monitor.Critical, code: finding.TaskFailed},
+		"later dry run":   {result: failed, after: then("plan", run.Planned, ""), state: monitor.OK},
+		"needs an apply":  {result: record.Target{Error: "timeout", Failure: run.FailedOther}, after: then("plan", run.Planned, ""), state: monitor.Critical, code: finding.TaskFailed},
 		"later interrupt": {result: full, after: then("apply", run.Interrupted, run.FailedInterrupted), state: monitor.Critical, code: finding.DiskFilling},
 	} {
 		t.Run(name, test.check)

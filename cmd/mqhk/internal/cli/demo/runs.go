@@ -39,6 +39,7 @@ func (s *session) runAgent(ctx context.Context) error {
 		return err
 	}
 	simulation := simcmd.AgentSimulation{App: s.silentApp(), Estate: s.estate, Until: localTime(nights, 10, zone), OnRun: s.printRun}
+	simulation.SkipRechecks = true // they would only repeat lines
 	for day := range nights {
 		at := localTime(day, 23, zone)
 		simulation.Jobs = append(simulation.Jobs, simcmd.ExternalJob{At: at, Run: func(ctx context.Context) error {

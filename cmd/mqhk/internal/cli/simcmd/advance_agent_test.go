@@ -13,7 +13,7 @@ func TestSkippedRunsAreCountedSeparately(t *testing.T) {
 	task := &daemon.Task{Entry: schedule.Entry{Name: "nightly/extents"}}
 	var result agentResult
 	for _, outcome := range []string{operation.Skipped, operation.Done, operation.Skipped} {
-		result.add(task, record.Record{Run: record.Run{Outcome: outcome}})
+		result.add(daemon.ScheduledRun{Task: task}, record.Record{Run: record.Run{Outcome: outcome}})
 	}
 	if got := result.Tasks[0]; got.Runs != 1 || got.Skipped != 2 {
 		t.Errorf("%d runs and %d skipped, want 1 and 2", got.Runs, got.Skipped)

@@ -29,6 +29,8 @@ type AgentSimulation struct {
 	OnRun func(daemon.ScheduledRun, record.Record) error
 	// SkipWatches leaves out the watches between the runs, and so the triggers, rechecks and make-up runs.
 	SkipWatches bool
+	// SkipRechecks leaves out only the rechecks and make-up runs.
+	SkipRechecks bool
 
 	now time.Time // the agent's simulated time; syncClocks advances the estate to it before a run or job
 
@@ -73,7 +75,7 @@ func (s *AgentSimulation) Run(ctx context.Context) (err error) {
 			}
 			return record, err
 		}
-		if s.SkipWatches {
+		if s.SkipWatches || s.SkipRechecks {
 			d.FollowUp = nil
 		}
 		realWatch := d.Watch
