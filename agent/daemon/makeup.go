@@ -16,9 +16,9 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// commandDelay separates the make-up runs that issue commands. Media images and structure
-// backups write much log, even if they fail.
-const commandDelay = time.Hour
+// slowMakeUpDelay separates the make-up runs that have no alarm to end, or that issue commands.
+// Media images and structure backups write much log, even if they fail.
+const slowMakeUpDelay = time.Hour
 
 // leavesWork has the findings that say, from this severity on, that a run has left out work,
 // although they are not critical and block nothing.
@@ -58,7 +58,7 @@ func obstacles(t record.Target, dryRun bool) []finding.Code {
 
 // needsReview reports whether t stops only one apply, so that the next one would go ahead.
 func needsReview(t record.Target) bool {
-	return t.NeedsFirstRun || finding.Has(t.Findings, finding.FirstRun) || finding.Has(t.Findings, finding.RecoveryPointWentBack)
+	return finding.Has(t.Findings, finding.FirstRun) || finding.Has(t.Findings, finding.RecoveryPointWentBack)
 }
 
 // noteMakeUp records, after a scheduled apply, whether it must be made up.
@@ -80,6 +80,10 @@ func (d *Daemon) noteMakeUp(ctx context.Context, r ScheduledRun, rec record.Reco
 		start = end
 	}
 	makeUp := record.MakeUp{Due: r.Start, From: d.Clock.Now(), Until: start.Add(r.Task.Settings.CatchUpWithin + lateTolerance)}
+	// A blackout window postpones it, as it does a scheduled apply.
+	if end, _ := r.Task.Settings.AfterBlackout(makeUp.Until); end.After(makeUp.Until) {
+		makeUp.Until = end.Add(r.Task.Settings.CatchUpWithin)
+	}
 	return d.updateFollowUp(ctx, r, func(state *record.FollowUp) { state.MakeUp = makeUp })
 }
 
@@ -128,8 +132,9 @@ func (d *Daemon) makeUp(ctx context.Context, r ScheduledRun, m record.MakeUp, re
 			} else if run.Attempted(res.rec) { // it was cut short, so a command may still be running
 				remaining = nil
 			}
-			if slices.ContainsFunc(t.Actions, func(a record.Action) bool { return a.Kind == sdk.KindCommand && a.Outcome != sdk.Skipped }) {
-				m.From = r.At.Add(commandDelay - firstRecheckDelay)
+			wasSent := func(a record.Action) bool { return a.Kind == sdk.KindCommand && a.Outcome != sdk.Skipped }
+			if slices.ContainsFunc(t.Actions, wasSent) || monitor.OfTasks(res.rec.DryRun, t).State == monitor.OK {
+				m.From = r.At.Add(slowMakeUpDelay - firstRecheckDelay)
 			}
 		}
 	} else if len(remaining) > 0 {

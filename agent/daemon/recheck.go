@@ -146,7 +146,7 @@ func (d *Daemon) mayRecheck(ctx context.Context, r ScheduledRun) bool {
 		return true
 	}
 	// The warning that a task has never run must stay, because only a real first run lets it apply.
-	_, hasRun := d.lastResult(ctx, r, func(_ record.Record, t record.Target) bool { return !t.IsInPlannedStop() })
+	_, hasRun := d.lastResult(ctx, r, func(record.Record, record.Target) bool { return true })
 	return hasRun
 }
 

@@ -26,7 +26,7 @@ func (r Record) Coverage(t Target) Coverage {
 	wasTried := func(a Action) bool {
 		return a.Kind != sdk.KindAlert && a.Outcome != sdk.Planned && a.Outcome != sdk.Skipped
 	}
-	isHindered := t.Error != "" || t.IsBlocked() || finding.Has(t.Findings, finding.FirstRun)
+	isHindered := t.Error != "" || t.IsBlocked() || finding.Has(t.Findings, finding.FirstRun) || finding.Has(t.Findings, finding.OnHold)
 	isCutShort := finding.Has(t.Findings, finding.StoppedOnRequest) || r.Run.Outcome == "interrupted"
 	return Coverage{
 		Planned: !isCutShort || t.Observed != "",

@@ -69,6 +69,21 @@ type Watch struct {
 	Retired *Retirement `json:"retired,omitempty"`
 }
 
+// MembersSeenRunning returns SeenRunning. A watch of 0.2.0 has no such list, but it has checked
+// the active logs of each member that was running.
+func (w Watch) MembersSeenRunning() []string {
+	if w.SeenRunning != nil || w.Platform != mq.ZOS {
+		return w.SeenRunning
+	}
+	var members []string
+	for _, s := range w.Checked {
+		if s.Code == finding.LogFull {
+			members = append(members, s.Object)
+		}
+	}
+	return members
+}
+
 // PastCheck says when a watch last checked a subject that later ones could not.
 type PastCheck struct {
 	finding.Subject

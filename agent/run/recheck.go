@@ -29,7 +29,6 @@ func Recheck(ctx context.Context, opts Options, isNews func(record.Record) bool)
 			return rec, err
 		}
 		if isFirst { // nobody reviews a recheck, so it must not count as the first run
-			results[i].record.NeedsFirstRun = true
 			results[i].record.Observed = ""
 		}
 	}

@@ -85,14 +85,13 @@ func (r *runner) runTask(ctx context.Context, j job, shared *targetState) (res r
 		wantsMore := checked.Plan.Replan && j.saved == nil
 
 		// Perform: each action has a durable intent before it, and a recorded outcome after it.
-		performs := apply != nil && len(checked.Approved.Actions()) > 0
-		if performs {
+		hasActedLast = apply != nil && len(checked.Approved.Actions()) > 0
+		if hasActedLast {
 			res.record, round.outcomes, err = apply.perform(ctx, res.record, r.newRound(ctx, j, proposed, checked))
 		}
 		rounds = append(rounds, round)
-		hasActedLast = performs
 
-		if err != nil || !performs || !wantsMore || apply.rounds == maxRounds {
+		if err != nil || !hasActedLast || !wantsMore || apply.rounds == maxRounds {
 			break
 		}
 		request, ok := r.nextRound(j, rounds)
@@ -112,7 +111,7 @@ func (r *runner) runTask(ctx context.Context, j job, shared *targetState) (res r
 	if apply != nil {
 		res.record = apply.reportRefusal(ctx, res.record)
 	}
-	if apply != nil && err == nil && hasActedLast {
+	if err == nil && hasActedLast {
 		res.record = apply.reassess(ctx, res.job, res.record)
 	}
 	return res, err

@@ -147,6 +147,7 @@ func TestOnlyAnApplyChecksActions(t *testing.T) {
 		s.apply(unreachable)
 		s.apply(by("logs", critical(finding.LogGap, "").Blocking()))
 		s.apply(by("logs", finding.New(finding.StoppedOnRequest, "a hold")))
+		s.apply(by("logs", finding.New(finding.OnHold, "a hold")))
 		s.apply(named())
 		s.record(record.Run{Mode: "restore"}, found())
 		s.record(record.Run{Mode: "apply", Outcome: run.Interrupted}, record.Target{Error: "stopped", Failure: run.FailedInterrupted})

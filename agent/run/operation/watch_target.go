@@ -139,7 +139,7 @@ func (e Env) SeenRunning(ctx context.Context, target mq.Target) []string {
 	if err != nil { // that must not end an alarm
 		return target.Members
 	}
-	return watch.SeenRunning
+	return watch.MembersSeenRunning()
 }
 
 // knownASP returns the ASP that an earlier watch of the same day has found, or 0.
@@ -160,7 +160,7 @@ func withCondition(watch record.Watch, c observe.Condition, now time.Time, after
 	watch.Error = ""
 	watch.At = now
 	watch.Standby = c.Standby
-	seen := slices.Concat(watch.SeenRunning, c.RunningMembers)
+	seen := slices.Concat(watch.MembersSeenRunning(), c.RunningMembers)
 	slices.Sort(seen)
 	watch.SeenRunning = slices.Compact(seen)
 	watch.DataDiskPercent = c.DataDiskPercent

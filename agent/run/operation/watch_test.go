@@ -3,6 +3,7 @@ package operation
 import (
 	"errors"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -68,5 +69,12 @@ func TestWatchKeepsWhatItCouldNotCheck(t *testing.T) {
 	watch := withCondition(stored, observe.Condition{Unchecked: []finding.Subject{full.Subject()}}, time.Now(), false)
 	if len(watch.Findings) != 1 || watch.Findings[0] != full {
 		t.Errorf("got %v", watch.Findings)
+	}
+}
+
+func TestMembersOfOldWatchWereSeenRunning(t *testing.T) {
+	old := record.Watch{Platform: mq.ZOS, Checked: []finding.Subject{{Code: finding.LogFull, Object: "QM01"}, {Code: finding.QueueManagerNotRunning, Object: "QM02"}}}
+	if got := withCondition(old, observe.Condition{}, time.Now(), false).SeenRunning; !slices.Equal(got, []string{"QM01"}) {
+		t.Errorf("got %v", got)
 	}
 }

@@ -43,8 +43,9 @@ type limitTransport struct {
 
 func (t limitTransport) RoundTrip(request *http.Request) (*http.Response, error) {
 	if request.ContentLength > 0 { // on a slow network, one part of an upload can take minutes
-		request = request.Clone(request.Context())
-		request.Body = stall.Reader(request.Context(), "sending to "+request.URL.Host, request.Body)
+		ctx := request.Context()
+		request = request.Clone(ctx)
+		request.Body = stall.Reader(ctx, "sending to "+request.URL.Host, request.Body)
 	}
 	if pages, isListing := request.Context().Value(pagesKey{}).(*int); isListing {
 		*pages++

@@ -49,7 +49,9 @@ func (g *Group) Failures() []finding.Finding {
 			f = finding.New(finding.StructureFailed, "%s", f.Message).About(e.Structure).Blocking() // its recovery may read any log
 		case g.isUnresolved(newest[k]): // deleting archive logs may be what lets the offload succeed
 			f.Severity = finding.Critical
-		case !e.At.IsZero() && g.Now.Sub(e.At.Time) > recentFailureAge:
+		case g.isOver(e):
+			f = f.WithSeverity(finding.Info).WithRemedy("The present status shows that this has ended. Find its cause, so that it does not recur.")
+		case g.isOld(e):
 			f.Severity = finding.Info
 		}
 		findings = append(findings, f)
@@ -78,9 +80,8 @@ func failureCode(e Event) finding.Code {
 		return ""
 	case e.Is("CSQJ004", "CSQJ114", "CSQJ151"): // only one active log copy left; only one archive copy made; read error
 		return finding.LogError
-	case e.Is("CSQE142", "CSQE143", "CSQI034"), // connection to the structure lost; inconsistent data block
-		e.Is("CSQE241") && e.Values["STATUS"] == string(Failed),                                                     // a shared message data set has failed
-		e.Is("CSQE007") && (strings.Contains(e.Text, "EEPLSTRFAILURE") || strings.Contains(e.Text, "EEPLLOSSCONN")): // structure failed; connectivity lost
+	case e.isStructureFailure(), e.isLostConnection(), e.Is("CSQI034"), // inconsistent data block
+		e.Is("CSQE241") && e.Values["STATUS"] == string(Failed): // a shared message data set has failed
 		return finding.StructureError
 	case strings.HasSuffix(e.ID, "I"):
 		return ""
@@ -92,23 +93,48 @@ func failureCode(e Event) finding.Code {
 	return ""
 }
 
+func (e Event) isStructureFailure() bool {
+	return e.Is("CSQE035") || e.Is("CSQE007") && strings.Contains(e.Text, "EEPLSTRFAILURE")
+}
+
+func (e Event) isLostConnection() bool {
+	return e.Is("CSQE142", "CSQE143") || e.Is("CSQE007") && strings.Contains(e.Text, "EEPLLOSSCONN")
+}
+
+func (g *Group) isOld(e Event) bool { return !e.At.IsZero() && g.Now.Sub(e.At.Time) > recentFailureAge }
+
+// isOver reports whether a status that is newer than a message shows that its problem has ended.
+// No status covers the other messages, so they only age.
+func (g *Group) isOver(e Event) bool {
+	if !g.Now.IsZero() && e.At.After(g.Now.Time) { // the console log is collected last
+		return false
+	}
+	if e.Is("CSQJ110", "CSQJ111", "CSQJ115", "CSQJ128") { // last active log; out of space; offload failed; offload task failed
+		m, ok := g.Member(e.Member)
+		return ok && m.Log.ToOffload == KnownNumber(0)
+	}
+	s, ok := g.Structure(e.Structure)
+	if !ok || !slices.Contains([]Status{Active, InBackup, NotFound}, s.Status) {
+		return false
+	}
+	hasFailed := func(c StructureConnection) bool { return c.Status != Active && c.Status != None }
+	return e.isStructureFailure() || e.isLostConnection() && len(s.Connections) > 0 && !slices.ContainsFunc(s.Connections, hasFailed)
+}
+
 // isUnresolved reports whether g.Events[i] announces an outage that is still going on:
 // neither a later message nor the current status shows that the outage has ended.
 func (g *Group) isUnresolved(i int) bool {
 	e := g.Events[i]
-	// The console log is collected last, so a message can be newer than the status.
-	statusIsNewer := g.Now.IsZero() || !e.At.After(g.Now.Time)
+	if g.isOver(e) {
+		return false
+	}
 	var resolves func(Event) bool
 	switch {
 	case e.Is("CSQJ111", "CSQJ115", "CSQJ128"): // out of space; offload failed; offload task failed
-		if m, ok := g.Member(e.Member); ok && statusIsNewer && m.Log.ToOffload == KnownNumber(0) {
-			return false
-		}
 		// CSQJ003 and CSQJ033 report that an archive log was written.
 		resolves = func(later Event) bool { return later.Member == e.Member && later.Is("CSQJ003", "CSQJ033") }
 	case e.Is("CSQE035"): // structure in failed state
-		s, ok := g.Structure(e.Structure)
-		if !ok || statusIsNewer && slices.Contains([]Status{Active, InBackup, NotFound}, s.Status) {
+		if _, ok := g.Structure(e.Structure); !ok {
 			return false
 		}
 		// CSQE131 reports that the recovery of a structure has completed.

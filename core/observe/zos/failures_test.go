@@ -60,6 +60,7 @@ func summarize(findings []finding.Finding) string {
 func TestFailures(t *testing.T) {
 	const offloadFailed = "01.50.00 CSQJ115E !QMA1 OFFLOAD FAILED\n"
 	const structureFailed = "01.50.00 CSQE035E !QMA1 Structure APPSTR1 in failed state\n"
+	const connectionLost = "01.50.00 CSQE007I !QMA1 EEPLLOSSCONN event received for structure APPSTR1\n"
 	oneLogWaiting := []string{"0 of 4", "1 of 4"}
 	statusFailed := []string{"CFTYPE(APPL)\nSTATUS(ACTIVE)", "CFTYPE(APPL)\nSTATUS(FAILED)"}
 	for name, test := range map[string]struct {
@@ -72,7 +73,7 @@ func TestFailures(t *testing.T) {
 		"the last active log is full":           {"", []string{"0 of 4", "3 of 4", "1      5 ", "1    100 ", "2      5 ", "2    100 "}, "critical log-full"},
 		"all logs full":                         {"", []string{"0 of 4", "4 of 4"}, "critical log-full"},
 		"offload keeps failing":                 {offloadFailed + offloadFailed, oneLogWaiting, "critical log-error"},
-		"offload failed, but no log is waiting": {offloadFailed, nil, "warning log-error"},
+		"offload failed, but no log is waiting": {offloadFailed, nil, "info log-error"},
 		"a later offload succeeded":             {offloadFailed + "01.51.00 CSQJ003I !QMA1 X\n", oneLogWaiting, "warning log-error"},
 		"only another member offloaded later":   {offloadFailed + "01.51.00 CSQJ003I !QMA2 X\n", oneLogWaiting, "critical log-error"},
 		"the error is newer than the status":    {"02.01.00 CSQJ111A !QMA1 OUT OF SPACE\n", nil, "critical log-error"},
@@ -81,16 +82,18 @@ func TestFailures(t *testing.T) {
 		"an unknown error without a time":       {"CSQJ999E !QMA1 X\n", nil, "warning log-error"},
 		"one log copy is inactive":              {"CSQJ004I !QMA1 ACTIVE LOG COPY 2 INACTIVE\n", nil, "warning log-error"},
 		"structure failed":                      {structureFailed, statusFailed, "critical structure-failed"},
-		"structure recovered":                   {structureFailed, nil, "warning structure-error"},
+		"structure recovered":                   {structureFailed, nil, "info structure-error"},
 		"a shared message data set failed":      {"CSQE241I !QMA1 SMDS(QMA1) CFSTRUCT(APPSTR1) now has STATUS(FAILED)\n", nil, "warning structure-error"},
 		"the offload is behind":                 {"", []string{"0 of 4", "5 of 20"}, "warning log-full"},
 		"the offload is far behind":             {"", []string{"0 of 4", "16 of 20"}, "critical log-full"},
 		"the backlog is unknown":                {offloadFailed, []string{"Full logs to offload - 0 of 4", ""}, "critical log-error"},
 		"it failed again":                       {offloadFailed + "01.51.00 CSQJ003I !QMA1 X\n01.52.00 CSQJ115E !QMA1 X\n", oneLogWaiting, "critical log-error"},
-		"it failed on two members":              {offloadFailed + "01.51.00 CSQJ115E !QMA2 X\n", oneLogWaiting, "critical log-error, warning log-error"},
+		"it failed on two members":              {offloadFailed + "01.51.00 CSQJ115E !QMA2 X\n", oneLogWaiting, "critical log-error, info log-error"},
 		"the offload task failed":               {"CSQJ128E !QMA1 X\nCSQJ114I !QMA1 X\nCSQJ151I !QMA1 X\n", oneLogWaiting, "critical log-error, warning log-error, warning log-error"},
 		"another structure recovered":           {structureFailed + "01.51.00 CSQE035E !QMA1 Structure APPSTR2\n01.52.00 CSQE131I !QMA1 Structure APPSTR2\n", statusFailed, "critical structure-failed, warning structure-error"},
 		"connectivity lost":                     {"CSQE142I !QMA1 X\nCSQE143I !QMA1 X\nCSQI034E !QMA1 X\nCSQE007I !QMA1 EEPLLOSSCONN\n", nil, strings.Repeat("warning structure-error, ", 3) + "warning structure-error"},
+		"connectivity is back":                  {connectionLost, nil, "info structure-error"},
+		"the structure has failed since":        {connectionLost, statusFailed, "warning structure-error"},
 		"normal startup":                        {"CSQE007I !QMA1 EEPLDISCFAILCONNECTION event received for structure APPSTR1\n", nil, ""},
 	} {
 		const header = ">>> SYSLOG QMA2\n"

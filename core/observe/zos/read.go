@@ -57,8 +57,9 @@ func Read(ctx context.Context, querier mq.Querier, target mq.Target, wanted Data
 		{Repository, r.readRepository},
 		{Allocations, r.readAllocations},
 		{Messages, r.readMessages},
-		{Usage, r.findOfflinePageSets},       // after the messages
-		{Applications, r.estimateActiveLogs}, // after the BSDS and the messages
+		{Structures, func() { r.readLostConnections(wanted) }}, // after the messages
+		{Usage, r.findOfflinePageSets},                         // after the messages
+		{Applications, r.estimateActiveLogs},                   // after the BSDS and the messages
 		{Notes, r.readNotes},
 		{Holds, r.readHolds}, // after the steps that set the observation time
 		{Holds, r.readBackupPoints},

@@ -153,6 +153,14 @@ func (r *reader) readBackups() {
 	}
 }
 
+// readLostConnections reads the connections if only they can show whether a recent loss has ended.
+func (r *reader) readLostConnections(wanted DataKinds) {
+	isRecentLoss := func(e Event) bool { return e.isLostConnection() && !r.group.isOld(e) }
+	if !wanted.Has(Connections) && slices.ContainsFunc(r.group.Events, isRecentLoss) {
+		r.readConnections()
+	}
+}
+
 // readConnections reads CFSTATUS TYPE(CONNECT), one row for each queue manager.
 func (r *reader) readConnections() {
 	for _, o := range r.queryCFStatus(queries.StructureConnections, "CONNECT") {
