@@ -90,7 +90,7 @@ func TestFailures(t *testing.T) {
 		"it failed again":                       {offloadFailed + "01.51.00 CSQJ003I !QMA1 X\n01.52.00 CSQJ115E !QMA1 X\n", oneLogWaiting, "critical log-error"},
 		"it failed on two members":              {offloadFailed + "01.51.00 CSQJ115E !QMA2 X\n", oneLogWaiting, "critical log-error, info log-error"},
 		"the offload task failed":               {"CSQJ128E !QMA1 X\nCSQJ114I !QMA1 X\nCSQJ151I !QMA1 X\n", oneLogWaiting, "critical log-error, warning log-error, warning log-error"},
-		"another structure recovered":           {structureFailed + "01.51.00 CSQE035E !QMA1 Structure APPSTR2\n01.52.00 CSQE131I !QMA1 Structure APPSTR2\n", statusFailed, "critical structure-failed, warning structure-error"},
+		"another structure recovered":           {structureFailed + "01.51.00 CSQE035E !QMA1 Structure APPSTR2\n01.52.00 CSQE131I !QMA1 Structure APPSTR2\n", statusFailed, "critical structure-failed, info structure-error"},
 		"connectivity lost":                     {"CSQE142I !QMA1 X\nCSQE143I !QMA1 X\nCSQI034E !QMA1 X\nCSQE007I !QMA1 EEPLLOSSCONN\n", nil, strings.Repeat("warning structure-error, ", 3) + "warning structure-error"},
 		"connectivity is back":                  {connectionLost, nil, "info structure-error"},
 		"the structure has failed since":        {connectionLost, statusFailed, "warning structure-error"},
