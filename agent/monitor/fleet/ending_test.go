@@ -201,6 +201,9 @@ func TestNoAlarmLastsForEver(t *testing.T) {
 		time.Sleep(time.Minute)
 		s.expect("COPY-DAMAGED")
 		stores = nil
+		s.config.IsLocalElsewhere = map[string]bool{"east": true} // that host may still have the store
+		s.expect("COPY-DAMAGED")
+		s.config.IsLocalElsewhere = nil
 		s.expect()
 
 		s.plan(by("logs", damaged))
@@ -296,6 +299,7 @@ func TestBackupAgesWithoutRun(t *testing.T) {
 	backedUp := func(result record.Target, lateAfter string) record.Target {
 		attributes := map[string]string{sdk.AttributeBackupAge: "600", sdk.AttributeBackupLateAfter: lateAfter}
 		result.Objects = []record.Object{{Kind: sdk.ObjectStructure, Name: "APP1", Attributes: attributes}}
+		result.Objects = append(result.Objects, record.Object{Kind: sdk.ObjectStructure, Name: "APP0", Attributes: map[string]string{sdk.AttributeBackupAge: "0"}})
 		return result
 	}
 	withSite(t, logs(nightly+applies), func(s *site) {
