@@ -242,9 +242,6 @@ const (
 // old, because nothing shows that they have ended.
 func (e Evidence) watchFindings() []finding.Finding {
 	w := e.Watch
-	if !e.Configured {
-		return nil
-	}
 	findings := slices.Clone(w.Findings)
 	if f, ok := e.diskFinding(); ok {
 		findings = append(findings, f)

@@ -127,8 +127,10 @@ func (f *Fleet) evidence(target mq.Target, tasks []expectedTask, now time.Time) 
 	}
 	minAge := cmp.Or(f.config.MaxAge, monitor.DefaultMaxAge)
 	e := monitor.Evidence{Now: now, Configured: true, Watch: f.watches[target.Name], Stores: f.stores, MaxAge: minAge}
-	if driver, ok := drivers.For(target).(platform.SpaceReader); ok {
-		e.LogDisk = driver.DescribeDisk(e.Watch.Disk)
+	if e.Watch.Space != nil {
+		if driver, ok := drivers.For(target).(platform.SpaceReader); ok {
+			e.LogDisk = driver.DescribeDisk(e.Watch.Disk)
+		}
 	}
 	e.CompareStores = !f.config.IsLocalElsewhere[target.Name]
 	for _, task := range tasks {

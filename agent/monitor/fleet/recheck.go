@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"math"
@@ -15,7 +16,7 @@ import (
 
 // Rechecks returns the tasks (POLICY/TASK) whose dry run can end a warning or critical finding of
 // a target. Each has the time when it last found something new, by the clock of [record.Watch].
-// In a new process that may be later, up to the time of the task's last run.
+// In a new process that may be later, up to the time of the task's last run. It is zero for a new task.
 func (f *Fleet) Rechecks(ctx context.Context, name string) (map[string]time.Time, error) {
 	if err := f.refresh(ctx, name); err != nil {
 		return nil, err
@@ -25,10 +26,7 @@ func (f *Fleet) Rechecks(ctx context.Context, name string) (map[string]time.Time
 	findings, tasks := f.presentFindings(name)
 	rechecks := map[string]time.Time{}
 	for _, task := range tasks {
-		h := f.histories[name][task.entry.Name]
-		if h == nil || h.last == nil { // its first run is a matter for its schedule
-			continue
-		}
+		h := cmp.Or(f.histories[name][task.entry.Name], &history{})
 		// A verification reads all copies, and a damaged one does not repair itself.
 		isDamaged := task.Plugin == "" && slices.ContainsFunc(findings, func(f Finding) bool { return f.Code == finding.CopyDamaged })
 		if slices.ContainsFunc(findings, task.canEnd) && !isDamaged {

@@ -123,9 +123,9 @@ func (f *Fleet) evaluate(now time.Time) []*Target {
 	for _, watch := range f.missingTargets() {
 		t := &Target{Name: watch.Target, Platform: watch.Platform, Simulated: watch.Estate != "", Tasks: []Task{}}
 		target := mq.Target{Name: t.Name, Platform: t.Platform}
-		evidence := monitor.Evidence{Now: now, Watch: watch}
-		t.Findings = f.openFindings(target, matchingTasks(f.tasks, target), evidence, now) // a lost file repairs nothing
-		t.assess(target, evidence)
+		matching := matchingTasks(f.tasks, target)
+		t.Findings = f.openFindings(target, matching, f.evidence(target, matching, now), now) // a lost file repairs nothing
+		t.assess(target, monitor.Evidence{Now: now, Watch: watch})
 		targets = append(targets, t)
 	}
 	if len(f.histories)+len(f.watches) == 0 { // probably the wrong ledger, which is one problem and not one for each target

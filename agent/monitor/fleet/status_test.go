@@ -286,6 +286,8 @@ func TestLostTarget(t *testing.T) {
 		s.must(s.ledger.UpdateWatch(s.Context(), "west", func(w *record.Watch) { *w = record.Watch{Target: "west", Managed: true} }))
 		s.expect("no-evidence")
 		equal(s, len(s.fleet.Status(s.Context()).Targets), 3)
+		s.watch.Findings = []finding.Finding{critical(finding.QueueManagerNotRunning, "")}
+		s.expect("QUEUE-MANAGER-NOT-RUNNING", "no-evidence")
 		s.watch.Retired = &record.Retirement{}
 		s.expect()
 		equal(s, isRetired(), true)
