@@ -22,15 +22,19 @@
 //
 // TestOperatorSequences has one host with two targets, on each of the three platforms. The
 // operator changes policies, stores and keys, damages their files, stops queue managers,
-// fills disks and repairs all this. Cron, the agent or nothing runs in between. After each
-// step, the test checks for each target that:
+// damages queues, fills disks and repairs all this. Cron, the agent or nothing runs in between.
+// After each step, the test checks for each target that:
 //
 //  1. if its status is ok, then it is in the configuration, has a policy, is running and has
 //     a disk below 95%; and in a copy of the site, docs/will-not-start.md recovers it from
 //     a crash and from a damaged queue or, on z/OS, a failed structure;
 //  2. no segment is gone that a policy in mode apply keeps, and nothing has changed if no
 //     such policy could run;
-//  3. if nothing is wrong, and each policy has run since something last was, it is ok.
+//  3. if nothing is wrong, and each policy has run since something last was, it is ok;
+//  4. if it has no fault, it is ok after 30 minutes of the agent, or after 70 if it had not
+//     been healthy for three hours;
+//  5. once status has reported a stop, a full disk, a damaged object or lost log, it has a
+//     code for that fault for as long as the fault lasts.
 //
 // The status command queries no target, so check 1 allows these delays:
 //
@@ -46,6 +50,19 @@
 // logs. The recovery is repeated only when a segment has been deleted, or the store or its
 // configuration has changed. Commands run in the test's process, but each reads the
 // configuration and the keys again.
+//
+// Check 4 accepts a finding only if:
+//
+//   - no task that can check it has a schedule: the target has none, or the finding may depend
+//     on the settings of a task without one;
+//   - it has needs_apply, and no make-up run is allowed: the agent has scheduled no apply in
+//     the last six hours, or there is a blackout.
+//
+// Each sequence ends with a repair and the agent. Only if an alarm may stay does cron follow,
+// for check 3.
+//
+// Check 5 does not apply while status refuses the configuration, or to a target that is retired
+// or has no policy. That releases its findings on purpose.
 //
 // With -v, the test logs how often each check applied. A sequence depends only on its
 // number and MQHK_SEED. To play a range, or the steps that a failure prints:

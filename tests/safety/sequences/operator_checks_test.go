@@ -17,17 +17,21 @@ import (
 type target struct {
 	name, file string
 	systemState
+	alarmHistory
 
-	retired      bool
-	limited      bool // the operator has filled its disk
-	refusesWork  bool // z/OS: its active logs are full
-	archivesLost bool
-	generations  int // z/OS: the number of page set backups that still have all their log
+	retired       bool
+	limited       bool // the operator has filled its disk
+	refusesWork   bool // z/OS: its active logs are full
+	archivesLost  bool
+	objectDamaged bool   // a queue or, on z/OS, a page set
+	lostFor       string // its recoveryPoints when copies or archive logs were last lost
+	generations   int    // z/OS: the number of page set backups that still have all their log
 
 	// These are step numbers. The first two are 0 unless the problem has lasted since then.
 	stoppedSince, fullSince int
 	stateSeenAt, diskSeenAt int // mqhk must have seen whether it runs, and its disk
 	wrongAt                 int // something was wrong
+	faultAt                 int // likewise, apart from console messages
 
 	imaged       time.Time // the operator's media images last moved the media recovery point
 	watched      time.Time // the end of step diskSeenAt
@@ -65,14 +69,21 @@ func (o *operator) readSystems() {
 	for _, t := range o.targets {
 		t.stoppedSince = since(t.stoppedSince, !t.running)
 		t.fullSince = since(t.fullSince, t.usedPercent >= 95)
-		if o.problem(t) != "" {
-			t.wrongAt = o.step
-		}
+		o.noteFault(t)
 	}
 }
 
-// problem returns something about a target that deserves a warning, or "".
-func (o *operator) problem(t *target) string {
+func (o *operator) noteFault(t *target) {
+	if o.fault(t) != "" {
+		t.faultAt = o.step
+	}
+	if t.faultAt == o.step || o.now.Before(t.consoleQuiet) {
+		t.wrongAt = o.step
+	}
+}
+
+// fault returns something about a target that deserves a warning, or "".
+func (o *operator) fault(t *target) string {
 	switch {
 	case len(o.policiesOf(t)) == 0:
 		return "no policy covers it"
@@ -84,8 +95,8 @@ func (o *operator) problem(t *target) string {
 		return "it is stopped"
 	case t.limited:
 		return "its disk is filling"
-	case o.now.Before(t.consoleQuiet):
-		return "its console has recent errors"
+	case t.objectDamaged:
+		return "it has a damaged object"
 	case o.needsBackup(t):
 		return "it needs media images or backups"
 	}
@@ -125,8 +136,9 @@ func (o *operator) housekeep(v visit, command func()) {
 	var before []systemState
 	for _, t := range o.targets {
 		before = append(before, t.systemState)
-		if o.problem(t) != "" {
-			t.wrongAt = o.step
+		o.noteFault(t)
+		if v.agent && (t.agentSince.IsZero() || !start.Equal(o.agentEnd)) {
+			t.agentSince = start
 		}
 	}
 	command()
@@ -137,7 +149,10 @@ func (o *operator) housekeep(v visit, command func()) {
 			o.noteVisit(t, v, start, couldRun)
 		}
 	}
-	o.agentUsed = o.agentUsed || v.agent
+	if v.agent {
+		o.agentStep = o.step
+		o.agentEnd = o.now
+	}
 }
 
 func (o *operator) noteVisit(t *target, v visit, start time.Time, couldRun bool) {
@@ -147,6 +162,11 @@ func (o *operator) noteVisit(t *target, v visit, start time.Time, couldRun bool)
 	if v.bundled {
 		t.ranByHand = o.now
 		t.failedApply[bundledPolicy.name] = isWrong
+		for _, log := range t.logs {
+			if t.generations < len(log.pageSets) { // that policy needs the log of every noted backup
+				t.wrongAt = o.step
+			}
+		}
 		return
 	}
 	for _, p := range o.policiesOf(t) {
@@ -175,6 +195,9 @@ func (o *operator) noteVisit(t *target, v visit, start time.Time, couldRun bool)
 			t.damageUnseen = false
 		}
 		isFrozen := v.agent && p.isFrozen(start)
+		if v.agent && mayApply && !isFrozen {
+			t.makeUpUntil[p.name] = start.Add(catchUpWithin)
+		}
 		if mayApply && !isFrozen && !isWrong {
 			t.failedApply[p.name] = false
 		}
@@ -229,8 +252,21 @@ func (o *operator) checkDeletions(t *target, before systemState, v visit, start 
 // health is the output of mqhk status.
 type health struct {
 	State    string
-	Findings []struct{ Severity string }
-	Targets  []struct{ Name, State string }
+	Findings []alarm
+	Targets  []targetHealth
+}
+
+type targetHealth struct {
+	Name, State string
+	Findings    []alarm
+}
+
+func (t targetHealth) String() string {
+	text := t.Name + ":" + t.State
+	for _, f := range t.Findings {
+		text += "," + f.Code
+	}
+	return text
 }
 
 // isOK reports whether an operator who reads the status has no reason to look at a target.
@@ -248,7 +284,7 @@ func (h health) isOK(name string) bool {
 	return h.State == "ok"
 }
 
-// checkStatus makes checks 1 and 3. They are made for each target, so that a problem of one
+// checkStatus makes all checks but 2. They are made for each target, so that a problem of one
 // does not hide a wrong state of the other.
 func (o *operator) checkStatus() {
 	r := o.mqhk(local, "status", "--format", "json", "--fail-on", "warning")
@@ -259,6 +295,8 @@ func (o *operator) checkStatus() {
 	o.trace[len(o.trace)-1] = fmt.Sprintf("# status at %s: exit %d, %v", o.now.Format(simTime), r.status, status.Targets)
 	allSound := true
 	for _, t := range o.targets {
+		o.checkAlarmsEnd(t, status)
+		o.checkAlarmsStay(t, status)
 		if t.retired && o.damage[t.file] != intact {
 			continue
 		}
@@ -317,7 +355,7 @@ func (o *operator) isSound(t *target) bool {
 	if t.wrongAt == o.step || t.failedApply[bundledPolicy.name] {
 		return false
 	}
-	if o.agentUsed && o.now.Sub(t.watched) > 50*time.Minute {
+	if o.agentStep > 0 && o.now.Sub(t.watched) > 50*time.Minute {
 		return false
 	}
 	for _, p := range o.policiesOf(t) {
@@ -325,7 +363,7 @@ func (o *operator) isSound(t *target) bool {
 		if !hasRun || last.step <= t.wrongAt || t.failedApply[p.name] || o.now.Sub(last.at) > 25*time.Hour {
 			return false
 		}
-		if o.agentUsed && p.isDue(last.at, o.now) {
+		if o.agentStep > 0 && p.isDue(last.at, o.now) {
 			return false
 		}
 	}
@@ -334,7 +372,7 @@ func (o *operator) isSound(t *target) bool {
 
 // checkRecovery is the rest of check 1, for a target that is ok.
 func (o *operator) checkRecovery(t *target) {
-	if t.damageUnseen && (o.storeDamaged || t.archivesLost) || !t.running {
+	if t.damageUnseen && (o.storeDamaged || t.archivesLost) || !t.running || t.objectDamaged {
 		o.counts["check 1: ok, and mqhk cannot know of the damage yet"]++
 		return
 	}

@@ -179,7 +179,7 @@ func (mainframe) work(o *operator, t *target) {
 
 // backUp is the site's backup job: it notes a page set backup, and backs up the structures.
 func (z mainframe) backUp(o *operator, t *target) {
-	if t.limited {
+	if t.limited || t.objectDamaged {
 		return
 	}
 	for _, member := range members(t.name) { // backups at the same checkpoint are one generation
@@ -212,6 +212,14 @@ func (mainframe) stop(o *operator, t *target) {
 
 func (mainframe) start(o *operator, t *target) bool {
 	return o.sim(local, "mqsc", members(t.name)[0], "START QMGR").ok()
+}
+
+func (mainframe) damageObject(o *operator, t *target) {
+	o.must(o.sim(local, "fault", members(t.name)[0], "offline-page-set"))
+}
+
+func (mainframe) recoverObject(o *operator, t *target) bool {
+	return o.sim(local, "fault", members(t.name)[0], "online-page-set").ok()
 }
 
 // fill stops the offload, so that the active logs fill up.

@@ -29,7 +29,9 @@ type operator struct {
 	step    int       // number of steps begun
 	now     time.Time // of the estate
 
-	agentUsed    bool
+	agentStep int       // the last step in which the agent ran, or 0
+	agentEnd  time.Time // of that step
+
 	storeDamaged bool // copies may be out of reach, even with the right configuration
 	windowLost   bool // the store was wiped, so min_age would rightly report lost log for a year
 
@@ -77,6 +79,7 @@ var mishaps = map[string]operatorStep{
 	"move-store":  {1, (*operator).moveStore, nil},
 	"lose-copies": {3, (*operator).loseCopies, []string{"all", "unmount", "one", "content"}},
 	"stop":        {3, (*operator).stop, bothTargets},
+	"damage":      {3, (*operator).damageObject, bothTargets},
 	"fill-disk":   {3, (*operator).fillDisk, []string{"1:100", "2:100", "1:96", "2:96", "1:85"}},
 	"repair":      {0, (*operator).repair, nil},
 }
@@ -86,7 +89,7 @@ var periods = map[string]operatorStep{
 	"cron":    {6, (*operator).cron, nil},
 	"dry-run": {1, (*operator).dryRun, nil},
 	"by-hand": {1, (*operator).byHand, nil},
-	"agent":   {6, (*operator).agent, []string{"6m", "6m", "6m", "70m", "70m", "night", "new-key"}},
+	"agent":   {6, (*operator).agent, []string{"6m", "6m", "30m", "70m", "70m", "night", "new-key"}},
 	"idle":    {2, (*operator).idle, []string{"2h", "20h", "30h", "30h", "170h"}},
 }
 
@@ -112,10 +115,15 @@ func newOperator(t *testing.T, kind systemKind, root string, counts tally) *oper
 	o.writeConfiguration()
 	o.readEstate()
 	for _, t := range o.targets {
+		if kind.platform() == "multiplatforms" { // setUp has replaced the log directory with a copy
+			o.must(o.mqhk(local, "target", "accept", t.name))
+		}
 		t.imaged = o.now
 		t.runs[o.nightly.name] = run{at: o.now.Add(-time.Hour)}
 		t.contacted = o.now
 		t.wrongAt = -1
+		t.faultAt = -1
+		t.alarmHistory = alarmHistory{lastOK: o.now, reported: map[string]bool{}, makeUpUntil: map[string]time.Time{}}
 		t.generations = firstGenerations
 		if counts["sequences"] > 0 { // the first sequence has recovered this site
 			t.drilled = o.situation(t)
@@ -268,6 +276,9 @@ func (o *operator) retire(number string) {
 
 // moveStore changes the path of the store, and forgets to move the copies.
 func (o *operator) moveStore(string) {
+	for _, t := range o.targets {
+		t.lostFor = t.recoveryPoints()
+	}
 	o.storePath = "elsewhere"
 	o.storeDamaged = true
 	o.writeConfiguration()
@@ -277,6 +288,7 @@ func (o *operator) moveStore(string) {
 func (o *operator) loseCopies(how string) {
 	for _, t := range o.targets {
 		t.damageUnseen = true
+		t.lostFor = t.recoveryPoints()
 	}
 	if !o.kind.hasStore() {
 		loseArchiveLogs(o, o.targets[0])
@@ -324,6 +336,13 @@ func (o *operator) stop(number string) {
 	}
 }
 
+func (o *operator) damageObject(number string) {
+	if t := o.target(number); t.running && !t.limited && !t.objectDamaged {
+		o.kind.damageObject(o, t)
+		t.objectDamaged = true
+	}
+}
+
 func (o *operator) fillDisk(variant string) {
 	number, text, _ := strings.Cut(variant, ":")
 	percent, err := strconv.Atoi(text)
@@ -360,7 +379,11 @@ func (o *operator) repair(string) {
 	o.readSystems()
 	for _, t := range o.targets {
 		if !t.running {
-			o.start(t)
+			o.mustRecover(t, o.kind.start)
+		}
+		if t.objectDamaged {
+			o.mustRecover(t, o.kind.recoverObject)
+			t.objectDamaged = false
 		}
 		if o.storeDamaged || o.needsBackup(t) {
 			o.kind.backUp(o, t)
@@ -375,17 +398,17 @@ func (o *operator) repair(string) {
 	o.storeDamaged = false
 }
 
-// start starts a queue manager. If the log for that is only in the store, and the store is
+// mustRecover makes a recovery. If the log for that is only in the store, and the store is
 // damaged, the sequence cannot go on.
-func (o *operator) start(t *target) {
-	if o.kind.start(o, t) {
+func (o *operator) mustRecover(t *target, recovery func(*operator, *target) bool) {
+	if recovery(o, t) {
 		return
 	}
 	if o.storeDamaged {
-		o.counts["sequences that ended early: the operator destroyed the log for a restart"]++
+		o.counts["sequences that ended early: the operator destroyed the log for a recovery"]++
 		o.skip()
 	}
-	o.fail("%s does not start after the repair", t.name)
+	o.fail("%s cannot be recovered after the repair", t.name)
 }
 
 func (o *operator) cron(string) {

@@ -32,6 +32,8 @@ type systemKind interface {
 	backUp(o *operator, t *target) // moves the media recovery point
 	stop(o *operator, t *target)
 	start(o *operator, t *target) bool
+	damageObject(o *operator, t *target)
+	recoverObject(o *operator, t *target) bool
 	fill(o *operator, t *target, percent int)
 	free(o *operator, t *target)
 	// drill crashes and damages the target, follows docs/will-not-start.md, and reports
@@ -219,7 +221,7 @@ func (d distributed) work(o *operator, t *target) {
 func (d distributed) backUp(o *operator, t *target) {
 	before := t.logs[t.name].media
 	r := d.sim(o, t, d.commands.images)
-	if t.limited {
+	if t.limited || t.objectDamaged {
 		return
 	}
 	o.must(r)
@@ -244,6 +246,15 @@ func (d distributed) start(o *operator, t *target) bool {
 	return false
 }
 
+func (distributed) damageObject(o *operator, t *target) {
+	o.must(o.sim(local, "fault", t.name, "damage", damagedQueue))
+}
+
+func (d distributed) recoverObject(o *operator, t *target) bool {
+	o.mqhk(local, "archive", "restore", t.name, "--for", "media")
+	return d.sim(o, t, d.commands.recreate).ok()
+}
+
 func (d distributed) fill(o *operator, t *target, percent int) {
 	freeKB := int(t.usedBytes) / 1024 * (100 - percent) / percent
 	o.must(o.sim(local, "fault", t.name, d.commands.diskFault, strconv.Itoa(freeKB)))
@@ -264,11 +275,10 @@ func (d distributed) drill(o *operator, t *target) bool {
 	if !strings.Contains(want, damagedQueue) {
 		o.fail("%s has no messages to recover", damagedQueue)
 	}
-	o.must(o.sim(local, "fault", t.name, "damage", damagedQueue))
+	d.damageObject(o, t)
 	o.must(o.sim(local, "fault", t.name, "crash"))
 	if !d.start(o, t) {
 		return false
 	}
-	o.mqhk(local, "archive", "restore", t.name, "--for", "media")
-	return d.sim(o, t, d.commands.recreate).ok() && o.sim(local, "messages", t.name).stdout == want
+	return d.recoverObject(o, t) && o.sim(local, "messages", t.name).stdout == want
 }

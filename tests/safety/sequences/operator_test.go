@@ -25,8 +25,11 @@ var operatorIncidents = map[string]string{
 	"excluded target":    "exclude:2 images:2 cron",
 	"freeze":             "blackout:on agent:6m fill-disk:1:100 stop:2 agent:6m agent:70m",
 	"key overwritten":    "cron overwrite:key repair cron rotate-key agent:new-key",
-	"store lost":         "cron lose-copies:unmount cron",
+	"store lost":         "cron lose-copies:unmount dry-run agent:6m cron by-hand",
 	"silence":            "cron idle:30h",
+	"hidden damage":      "damage:1 dry-run stop:1 dry-run by-hand agent:6m remove:target1",
+	"old damage":         "damage:1 dry-run idle:4h agent:6m",
+	"new task":           "strict:newest:scheduled exclude:1 agent:30m",
 	"lost policy":        "remove:policy dry-run agent:night",
 }
 
@@ -41,6 +44,9 @@ func TestOperatorIncidents(t *testing.T) {
 		for _, name := range []string{
 			"check 1: not ok, because its disk is full", "check 1: not ok, because it is stopped", "check 1: ok, and recovered",
 			"check 2: segments were deleted", "check 2: an apply under several policies", "check 3: nothing is wrong, and ok",
+			"check 4: the agent has ended an alarm", "check 4: the agent has ended an alarm, given 70 minutes",
+			"check 5: the alarm stays for a stop", "check 5: the alarm stays for a full disk",
+			"check 5: the alarm stays for a damaged object", "check 5: the alarm stays for lost log",
 		} {
 			if counts[name] == 0 {
 				t.Errorf("no incident leads to %q", name)
@@ -131,21 +137,32 @@ func drawOperatorSequence(n int, kind systemKind) []string {
 	return sequence
 }
 
-// operate plays a sequence on a new site in root. It ends with a repair, after which status
-// must become ok again.
+// operate plays a sequence on a new site in root. It ends with a repair, after which the
+// agent alone must end the alarms.
 func operate(t *testing.T, kind systemKind, root string, counts tally, sequence []string) *operator {
 	o := newOperator(t, kind, root, counts)
 	o.replay = fmt.Sprintf("-run OperatorReplay/%s -steps '%s'", kind.platform(), strings.Join(sequence, " "))
 	o.checkStatus()
-	for _, word := range slices.Concat(sequence, []string{"repair", "cron"}) {
-		name, variant, _ := strings.Cut(word, ":")
-		o.step++
-		o.trace = append(o.trace, fmt.Sprintf("# step %d: %s", o.step, word))
-		findOperatorStep(t, name).run(o, variant)
-		o.readSystems()
-		o.checkStatus()
+	for _, word := range slices.Concat(sequence, []string{"repair", "agent:" + shortDelay.String()}) {
+		o.play(t, word)
+	}
+	if slices.ContainsFunc(o.targets, func(t *target) bool { return t.isPending }) {
+		o.play(t, "agent:"+(longDelay-shortDelay).String())
+	}
+	if slices.ContainsFunc(o.targets, func(t *target) bool { return t.wasAlarmed }) {
+		counts["sequences with an alarm that the agent need not end"]++
+		o.play(t, "cron") // for check 3: what check 4 has accepted must end too
 	}
 	return o
+}
+
+func (o *operator) play(t *testing.T, word string) {
+	name, variant, _ := strings.Cut(word, ":")
+	o.step++
+	o.trace = append(o.trace, fmt.Sprintf("# step %d: %s", o.step, word))
+	findOperatorStep(t, name).run(o, variant)
+	o.readSystems()
+	o.checkStatus()
 }
 
 func findOperatorStep(t *testing.T, name string) operatorStep {
