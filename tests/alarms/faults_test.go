@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
@@ -25,9 +26,10 @@ type incident struct {
 
 // platform is a healthy site, and what can happen to it.
 type platform struct {
-	create       string
-	cron, period string // each task runs once in a period
-	incidents    []incident
+	create    string
+	cron      string
+	period    time.Duration // each task runs once in a period
+	incidents []incident
 	// silent says why each fault that no incident injects raises no alarm.
 	silent map[string]string
 }
@@ -40,6 +42,7 @@ const (
 	startMulti = `sim control -- strmqm QM1`
 	endMulti   = `sim control -- endmqm -i QM1`
 
+	ageFDCs              = `sim advance 18h` // they count for a day, of which six hours have passed
 	forgetHold           = `hold QM1 --reason case; sim advance 168h`
 	loseOffloadedMessage = `sim mqsc QM01 "ALTER CFSTRUCT(APP1) OFFLOAD(DB2)"; sim put QM01 SHARED --size 100KiB; sim fault QSG1 delete-db2-row 1`
 
@@ -51,7 +54,7 @@ const (
 var platforms = map[mq.Platform]platform{
 	mq.IBMi: {
 		create: `sim init QM1 --threshold 64KiB --no-sync --configure; sim workload QM1 quiet; sim advance 14h`,
-		cron:   "0 2 * * *", period: "24h",
+		cron:   "0 2 * * *", period: 24 * time.Hour,
 		incidents: []incident{
 			{name: "damaged queue", want: "critical object-damaged REPORTS", remedy: "RCRMQMOBJ OBJ(REPORTS)",
 				inject: `sim fault QM1 damage REPORTS;` + endIBMi + ";" + startIBMi, repair: "follow"},
@@ -68,9 +71,9 @@ var platforms = map[mq.Platform]platform{
 			{name: "damaged receiver", want: "warning log-error CPF8136", remedy: "WRKJRN",
 				inject: `sim fault QM1 damage-receiver $oldest; hold QM1 --reason case`, repair: "follow; hold lift $object"}, // without the hold, the apply repairs it
 			{name: "locked receiver", want: "warning deletion-refused", remedy: "WRKOBJLCK",
-				inject: `sim fault QM1 lock $oldest; sim advance 24h --agent`, repair: `sim fault QM1 unlock $oldest`},
+				inject: `sim fault QM1 lock $oldest; scheduled-run`, repair: `sim fault QM1 unlock $oldest`},
 			{name: "exit program", want: "warning deletion-refused", remedy: "WRKREGINF",
-				inject: `sim fault QM1 exit-veto on; sim advance 24h --agent`, repair: `sim fault QM1 exit-veto off`},
+				inject: `sim fault QM1 exit-veto on; scheduled-run`, repair: `sim fault QM1 exit-veto off`},
 			{name: "remote journal", want: "warning remote-journal-behind", remedy: "Bring the remote journal",
 				inject: `sim cl QM1 "ADDMQMJRN MQMNAME(QM1) RMTJRNRDB(OTHER)"; sim fault QM1 remote inactive 500`, repair: `sim fault QM1 remote active`},
 			{name: "receiver name taken", want: "critical duplicate-segment-name", remedy: "CHGJRN",
@@ -79,19 +82,20 @@ var platforms = map[mq.Platform]platform{
 				inject: `sim fault QM1 sequence 9999999999`,
 				repair: `sim cl QM1 "CHGJRN JRN(QMQM1/AMQAJRN) JRNRCV(*GEN) SEQOPT(*RESET)";` + retryIBMi},
 			{name: "old data restored", want: "critical queue-manager-not-running", remedy: "will-not-start.md#ibm-i",
-				inject: endIBMi + `; sim fault QM1 backup $dir/old;` + startIBMi + `; sim advance 24h --agent;` + endIBMi +
+				inject: endIBMi + `; sim fault QM1 backup $dir/old;` + startIBMi + `; scheduled-run;` + endIBMi +
 					`; sim fault QM1 backup $dir/new; sim fault QM1 restore $dir/old data; ? ` + startIBMi,
 				repair: `sim fault QM1 restore $dir/new data;` + startIBMi},
 			{name: "FDC burst", want: "warning fdc-burst", remedy: "guides/diagnostics.md#warnings",
-				inject: `sim fault QM1 fdc-burst 30`},
+				inject: `sim fault QM1 fdc-burst 30`, repair: ageFDCs},
 			{name: "new probe", want: "warning new-probe XC130003", remedy: "guides/diagnostics.md#warnings",
-				inject: `sim fault QM1 fdc-burst 1`},
+				inject: `sim fault QM1 fdc-burst 1`, repair: ageFDCs},
 			{name: "trace left running", want: "warning trace-running", remedy: "TRCMQM",
 				inject: `sim fault QM1 trace on`, repair: "follow"},
 			{name: "clock set back", want: "critical recovery-point-invalid", remedy: "system clock",
 				inject: `sim fault QM1 clock-back 72h`, repair: `sim fault QM1 clock-forward 72h`},
 			{name: "unit of work in doubt", want: "warning restart-point-not-moving", remedy: "WRKMQMTRN MQMNAME(QM1)",
-				inject: `sim fault QM1 open-unit REPORTS prepared; sim advance 168h`, repair: `sim fault QM1 end-unit $object commit`},
+				inject: `sim fault QM1 open-unit REPORTS prepared; sim advance 168h`,
+				repair: `sim fault QM1 end-unit $object commit;` + imagesIBMi}, // the recovery points stay behind until then
 			{name: "forgotten hold", want: "warning images-not-recorded", remedy: "mqhk hold list QM1",
 				inject: forgetHold, repair: `hold lift $object`},
 		},
@@ -103,7 +107,7 @@ var platforms = map[mq.Platform]platform{
 	},
 	mq.Multiplatforms: {
 		create: `sim init QM1 --platform multiplatforms --pages 64 --primaries 10 --secondaries 40 --no-sync --configure; sim workload QM1 quiet; sim advance 14h`,
-		cron:   "0 2 * * *", period: "24h",
+		cron:   "0 2 * * *", period: 24 * time.Hour,
 		incidents: []incident{
 			{name: "damaged queue", want: "critical object-damaged REPORTS", remedy: "rcrmqobj -m QM1 -t qlocal REPORTS",
 				inject: `sim fault QM1 damage REPORTS`, repair: "follow"},
@@ -129,15 +133,17 @@ var platforms = map[mq.Platform]platform{
 				inject: endMulti + `; sim fault QM1 backup $dir/old;` + startMulti + `; sim fault QM1 lose-file var/mqm/log/QM1/amqhlctl.lfh`,
 				repair: `? ` + endMulti + `; sim fault QM1 restore $dir/old;` + startMulti},
 			{name: "FDC burst", want: "warning fdc-burst", remedy: "guides/diagnostics.md#warnings",
-				inject: `sim fault QM1 fdc-burst 30`},
+				inject: `sim fault QM1 fdc-burst 30`, repair: ageFDCs},
 			{name: "new probe", want: "warning new-probe XC130003", remedy: "guides/diagnostics.md#warnings",
-				inject: `sim fault QM1 fdc-burst 1`},
+				inject: `sim fault QM1 fdc-burst 1`, repair: ageFDCs},
 			{name: "trace left running", want: "warning trace-running", remedy: "endmqtrc",
 				inject: `sim fault QM1 trace on`, repair: "follow"},
-			{name: "old backup restored", want: "critical recovery-point-went-back", remedy: "was restored", // the run that reports it accepts the new state
-				inject: endMulti + `; sim fault QM1 backup $dir/old;` + startMulti + `; sim advance 48h --agent;` + endMulti + `; sim fault QM1 restore $dir/old;` + startMulti},
+			{name: "old backup restored", want: "critical recovery-point-went-back", remedy: "was restored",
+				inject: endMulti + `; sim fault QM1 backup $dir/old;` + startMulti + `; scheduled-run; scheduled-run;` + endMulti + `; sim fault QM1 restore $dir/old;` + startMulti,
+				repair: "scheduled-run"}, // rechecks leave an event for a person to see
 			{name: "unit of work in doubt", want: "warning restart-point-not-moving", remedy: "DISPLAY CONN",
-				inject: `sim fault QM1 open-unit REPORTS prepared; sim advance 168h`, repair: `sim fault QM1 end-unit $object commit`},
+				inject: `sim fault QM1 open-unit REPORTS prepared; sim advance 168h`,
+				repair: `sim fault QM1 end-unit $object commit; sim control -- rcdmqimg -m QM1 -t all *`}, // the recovery points stay behind until then
 			{name: "forgotten hold", want: "warning images-not-recorded", remedy: "mqhk hold list QM1",
 				inject: forgetHold, repair: `hold lift $object`},
 		},
@@ -152,7 +158,7 @@ var platforms = map[mq.Platform]platform{
 		create: `sim init QSG1 --platform zos --members QM01,QM02 --backup-member QMBK --active-logs 30 --log-size 256KiB --structure-size 4MiB --smds-primary 4MiB --no-sync --configure
 			sim mqsc QM01 "DEFINE QLOCAL(SHARED) QSGDISP(SHARED) CFSTRUCT(APP1)" "DEFINE QLOCAL(PRIVATE)" "ALTER CFSTRUCT(APP1) RECAUTO(NO)"
 			sim put QM01 SHARED --size 100KiB; sim mqsc QMBK "BACKUP CFSTRUCT(*)"; sim advance 30m; note pageset-backup QSG1`,
-		cron: "0 * * * *", period: "1h",
+		cron: "0 * * * *", period: time.Hour,
 		incidents: []incident{
 			{name: "offload hangs", want: "critical log-full QM01", remedy: "disk-full.md#the-active-logs-are-full", // 54 of 60 active logs
 				inject: `sim fault QM01 stop-offload; sim put QM01 PRIVATE --count 68 --size 100KiB`, repair: `sim fault QM01 start-offload`},
@@ -220,15 +226,16 @@ const policy = `policy "site" {
 // newHealthySite returns a site that has had its first dry run and its first apply.
 func (p platform) newHealthySite(t *testing.T) *site {
 	s := newSite(t)
+	s.period = p.period
 	s.write("config/policy.hcl", fmt.Sprintf(policy, p.cron))
 	s.do(p.create + "; run")
-	p.runOnce(s)
+	s.runOnce()
 	s.wantQuiet("before the fault", pager, chat)
 	return s
 }
 
-func (p platform) runOnce(s *site) {
-	s.Log(s.do("? sim advance --agent " + p.period))
+func (s *site) runOnce() {
+	s.awaitScheduledRun()
 	s.notify()
 }
 
@@ -238,8 +245,9 @@ func TestFaults(t *testing.T) {
 		for _, i := range p.incidents {
 			t.Run(string(name)+"/"+i.name, func(t *testing.T) {
 				s := p.newHealthySite(t)
+				s.do(fmt.Sprint("sim advance ", p.period*3/4)) // the apply has left only the current segment
 				s.do(i.inject)
-				p.runOnce(s)
+				s.runOnce()
 				s.wantAlarm(i.want)
 				s.wantOneStep(i.remedy)
 
@@ -247,11 +255,12 @@ func TestFaults(t *testing.T) {
 					s.followRemedy() // a command that only shows the cause must work too
 				}
 				s.do(i.repair)
-				p.runOnce(s)
+				s.Log(s.do("sim advance --agent 70m"))
+				s.notify()
 				s.wantQuiet("after the repair", pager)
 				if i.lingers {
 					s.do(`sim advance 24h; sim mqsc QMBK "BACKUP CFSTRUCT(*)"`)
-					p.runOnce(s)
+					s.runOnce()
 				}
 				s.wantQuiet("after the repair", pager, chat)
 			})
@@ -266,7 +275,7 @@ func TestFailingWatch(t *testing.T) {
 	target, err := os.ReadFile(s.path("config/QM1.hcl"))
 	s.check(err)
 	s.write("config/QM1.hcl", strings.Replace(string(target), "{", "{\nname = \"WRONG\"", 1))
-	s.do("sim advance --agent 1m")
+	s.do("sim advance --agent 30s")
 	s.notify()
 	s.wantQuiet("after one failure", pager, chat)
 	s.do("sim advance --agent 10m")
@@ -312,6 +321,34 @@ func TestWatchWithoutApplies(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestPlannedStopNotifiesOnlyOfALateStart(t *testing.T) {
+	testrun.Integration(t)
+	s := platforms[mq.Multiplatforms].newHealthySite(t)
+	target, err := os.ReadFile(s.path("config/QM1.hcl"))
+	s.check(err)
+	const plannedStop = "{\nplanned_stop {\nfrom = \"01:45\"\nto = \"02:15\"\ntimezone = \"UTC\"\n}"
+	s.write("config/QM1.hcl", strings.Replace(string(target), "{", plannedStop, 1))
+	s.do("sim workload QM1 stop")
+	for _, step := range []string{
+		"sim advance --until 2026-01-07T01:55:00;" + endMulti,
+		startMulti,
+		"sim advance --until 2026-01-08T01:55:00;" + endMulti,
+	} {
+		s.do(step + "; sim advance --agent 15m")
+		s.notify()
+		if message := s.lastMessage(); message != "" {
+			t.Fatalf("after %q, a message was sent:\n%s", step, message)
+		}
+	}
+
+	s.do("sim advance --agent 10m")
+	s.notify()
+	s.wantAlarm("critical queue-manager-not-running")
+	s.do(startMulti + "; sim advance --agent 10m")
+	s.notify()
+	s.wantQuiet("after the late start", pager, chat)
 }
 
 func TestRetiringATargetResolvesItsAlarms(t *testing.T) {

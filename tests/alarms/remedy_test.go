@@ -178,7 +178,7 @@ policy "emergency" {
 func TestNoAdviceToRecordImagesThatWereLeftOut(t *testing.T) {
 	testrun.Integration(t)
 	obstacles := map[string]string{
-		"hold":    forgetHold,
+		"hold":    forgetHold + "; sim advance 18h",
 		"no room": "sim advance 192h; sim fault QM1 $disk 100",
 	}
 	for platform, disk := range map[mq.Platform]string{mq.IBMi: "asp", mq.Multiplatforms: "file-system"} {

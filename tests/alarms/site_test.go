@@ -15,11 +15,13 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/mqhk/mqhk/agent/daemon"
 	"github.com/mqhk/mqhk/agent/notify"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/cmd/mqhk/mqhktest"
+	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -40,8 +42,9 @@ notify "chat" {
 // site is a configuration, a ledger and an estate, and the receiver of their notifications.
 type site struct {
 	*testing.T
-	dir  string
-	vars map[string]string // see do
+	dir    string
+	vars   map[string]string // see do
+	period time.Duration     // between the scheduled runs, of which one is at 02:00
 
 	mu   sync.Mutex
 	open map[string]map[[3]string]notify.Event // sent and not resolved, by channel
@@ -74,12 +77,17 @@ var (
 
 // do runs mqhk commands, which semicolons or newlines separate, and returns the last output.
 // A command that begins with "?" may fail. $object is what the last fault or hold created, and
-// $oldest is the oldest segment at its first use. The command "follow" is [site.followRemedy].
+// $oldest is the oldest segment at its first use. The command "follow" is [site.followRemedy],
+// and "scheduled-run" is [site.awaitScheduledRun].
 func (s *site) do(script string) string {
 	s.Helper()
 	var out bytes.Buffer
 	for line := range strings.Lines(strings.ReplaceAll(script, ";", "\n")) {
 		line, mayFail := strings.CutPrefix(strings.TrimSpace(line), "? ")
+		if line == "scheduled-run" {
+			s.awaitScheduledRun()
+			continue
+		}
 		if line == "follow" {
 			if !s.followRemedy() {
 				s.Fatal("the first remedy has no command")
@@ -107,6 +115,18 @@ func (s *site) do(script string) string {
 		}
 	}
 	return out.String()
+}
+
+// awaitScheduledRun lets the agent make its next run. The agent starts shortly before that,
+// because a day of watches and rechecks is slow.
+func (s *site) awaitScheduledRun() {
+	estate, err := sim.OpenReadOnly(s.Context(), s.path("estate"))
+	s.check(err)
+	now := estate.Now()
+	s.check(estate.Close(s.Context()))
+	const start = time.Hour + 59*time.Minute
+	next := now.Add(-start).Truncate(s.period).Add(s.period + start)
+	s.Log(s.do(fmt.Sprintf("sim advance %s; ? sim advance --agent 5m", next.Sub(now))))
 }
 
 // ServeHTTP is the webhook.

@@ -93,9 +93,9 @@ func TestSecondFaultHasItsOwnAlarm(t *testing.T) {
 	p := platforms[mq.ZOS]
 	s := p.newHealthySite(t)
 	s.do("sim fault QSG1 fail-structure APP1")
-	p.runOnce(s)
+	s.runOnce()
 	s.do("sim fault QM02 crash; sim fault QM01 offline-page-set")
-	p.runOnce(s)
+	s.runOnce()
 	s.wantAlarm("critical structure-failed APP1")
 	s.wantAlarm("critical queue-manager-not-running QM02")
 	s.wantAlarm("critical object-damaged QM01")
@@ -106,9 +106,9 @@ func TestAlarmDoesNotEndUnderALaterCause(t *testing.T) {
 	p := platforms[mq.Multiplatforms]
 	s := p.newHealthySite(t)
 	s.do("sim fault QM1 incomplete-dump on")
-	p.runOnce(s)
+	s.runOnce()
 	s.do("sim fault QM1 crash")
-	p.runOnce(s)
+	s.runOnce()
 	s.wantAlarm("critical queue-manager-not-running")
 	s.wantAlarm("warning backup-incomplete")
 }
@@ -119,9 +119,9 @@ func TestProblemIsSentOnceForAllTasks(t *testing.T) {
 	p := platforms[mq.ZOS]
 	s := p.newHealthySite(t)
 	s.do(loseOffloadedMessage)
-	p.runOnce(s)
+	s.runOnce()
 	first := s.lastMessage()
-	p.runOnce(s)
+	s.runOnce()
 	if second := s.lastMessage(); second != first {
 		t.Errorf("a second message was sent:\n%s", second)
 	}
