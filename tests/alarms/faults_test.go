@@ -162,9 +162,9 @@ var platforms = map[mq.Platform]platform{
 		incidents: []incident{
 			{name: "offload hangs", want: "critical log-full QM01", remedy: "disk-full.md#the-active-logs-are-full", // 54 of 60 active logs
 				inject: `sim fault QM01 stop-offload; sim put QM01 PRIVATE --count 68 --size 100KiB`, repair: `sim fault QM01 start-offload`},
-			{name: "structure fails", want: "critical structure-failed APP1", remedy: "RECOVER CFSTRUCT(APP1)", lingers: true,
+			{name: "structure fails", want: "critical structure-failed APP1", remedy: "RECOVER CFSTRUCT(APP1)",
 				inject: `sim fault QSG1 fail-structure APP1`, repair: "follow"},
-			{name: "connectivity lost", want: "critical structure-error APP1/QM02", remedy: "Restore the link", lingers: true,
+			{name: "connectivity lost", want: "critical structure-error APP1/QM02", remedy: "Restore the link",
 				inject: `sim mqsc QM02 "ALTER QMGR CFCONLOS(TOLERATE)"; sim fault QM02 lose-connectivity APP1`, repair: `sim fault QM02 restore-connectivity APP1`},
 			{name: "offload falls behind", want: "warning log-full QM01", remedy: "disk-full.md#the-active-logs-are-full",
 				inject: `sim fault QM01 stop-offload; sim put QM01 PRIVATE --count 25 --size 100KiB`, repair: `sim fault QM01 start-offload`},

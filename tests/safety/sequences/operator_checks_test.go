@@ -38,7 +38,6 @@ type target struct {
 	contacted    time.Time // mqhk cannot have any later evidence
 	ranByHand    time.Time // a bundled policy covers the target while this run counts
 	damageUnseen bool      // copies were damaged after the last run
-	consoleQuiet time.Time // z/OS: messages about full logs count until this time
 	unreadUntil  time.Time // mqhk need not have read a damaged copy before this time
 
 	runs        map[string]run  // the last run that each policy must have had
@@ -76,8 +75,6 @@ func (o *operator) readSystems() {
 func (o *operator) noteFault(t *target) {
 	if o.fault(t) != "" {
 		t.faultAt = o.step
-	}
-	if t.faultAt == o.step || o.now.Before(t.consoleQuiet) {
 		t.wrongAt = o.step
 	}
 }

@@ -233,7 +233,6 @@ func (z mainframe) fill(o *operator, t *target, _ int) {
 func (mainframe) free(o *operator, t *target) {
 	o.must(o.sim(local, "fault", members(t.name)[0], "start-offload"))
 	t.refusesWork = false
-	t.consoleQuiet = o.now.Add(25 * time.Hour)
 }
 
 // loseArchiveLogs removes the archive logs of a member, among them some that the last
