@@ -26,7 +26,7 @@ func (r Record) Coverage(t Target) Coverage {
 	wasTried := func(a Action) bool {
 		return a.Kind != sdk.KindAlert && a.Outcome != sdk.Planned && a.Outcome != sdk.Skipped
 	}
-	isHindered := t.Error != "" || t.IsBlocked() || finding.Has(t.Findings, finding.FirstRun) || finding.Has(t.Findings, finding.OnHold)
+	isHindered := t.Error != "" || t.IsBlocked() || finding.Has(t.Findings, finding.FirstRun)
 	isCutShort := finding.Has(t.Findings, finding.StoppedOnRequest) || r.Run.Outcome == "interrupted"
 	return Coverage{
 		Planned: !isCutShort || t.Observed != "",
@@ -42,7 +42,8 @@ func (t Target) IsInPlannedStop() bool {
 	})
 }
 
-// Gaps are the findings that say that data was missing, each with only its code, object and severity.
+// Gaps are the findings that say that data was missing or a hold was in the way, each
+// with only its code, object and severity.
 type Gaps []finding.Finding
 
 var gapCodes = []finding.Code{
@@ -59,7 +60,7 @@ func (t Target) Gaps() Gaps {
 	var gaps Gaps
 	for _, f := range t.Findings {
 		isStopped := f.Code == finding.QueueManagerNotRunning // only info in a planned stop
-		if isStopped || f.Severity > finding.Info && slices.Contains(gapCodes, f.Code) {
+		if isStopped || f.Code == finding.OnHold || f.Severity > finding.Info && slices.Contains(gapCodes, f.Code) {
 			gaps = append(gaps, finding.Finding{Code: f.Code, Object: f.Object, Severity: f.Severity})
 		}
 	}
@@ -90,6 +91,8 @@ func hides(gap, f finding.Finding) bool {
 	switch {
 	case slices.Contains(requestCodes, f.Code):
 		return false
+	case gap.Code == finding.OnHold: // the held segments were not tried
+		return f.Code == finding.ActionFailed || f.Code == finding.DeletionRefused
 	case gap.Code == finding.StoreUnreadable:
 		return slices.Contains(copyCodes, f.Code) && (gap.Object == "" || gap.Object == f.Object)
 	case gap.Code == finding.QueueManagerNotRunning && gap.Object != "": // a member, or its part of a structure

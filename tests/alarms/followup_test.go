@@ -10,10 +10,12 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/daemon"
+	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/cmd/mqhk/mqhktest"
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/tests/internal/harness"
 )
@@ -75,18 +77,26 @@ func TestTwoAgentsFollowUpOnce(t *testing.T) {
 	err := withAgent(func(a *daemon.Daemon) error {
 		return withAgent(func(b *daemon.Daemon) error {
 			kinds := s.followUpOutage(time.Now(), a, b)
-			counts, err := a.Ledger().HasObserved(t.Context(), "QM1")
-			if counts || !slices.Equal(kinds, []daemon.RunKind{daemon.Recheck}) {
-				t.Errorf("runs on a new target: %v, counted as the first run: %t; want one recheck that does not count", kinds, counts)
+			runs, err := a.Ledger().Runs(t.Context(), ledger.Filter{Limit: 1})
+			if err != nil {
+				return err
+			}
+			last, err := a.Ledger().Run(t.Context(), runs[0].ID)
+			if err != nil {
+				return err
+			}
+			want := []daemon.RunKind{daemon.Recheck, daemon.MakeUp}
+			if !finding.Has(last.Targets[0].Findings, finding.FirstRun) || !slices.Equal(kinds, want) {
+				t.Errorf("runs on a new target: %v, with the findings %v; want a make-up run that is only the first dry run", kinds, last.Targets[0].Findings)
 			}
 			s.checkFailure("connection", "extents", false)
 
 			s.mqhk("run")
 			kinds = s.followUpOutage(time.Now().Add(24*time.Hour), a, b)
-			if want := []daemon.RunKind{daemon.Recheck, daemon.MakeUp}; !slices.Equal(kinds, want) {
+			if !slices.Equal(kinds, want) {
 				t.Errorf("runs: %v, want %v", kinds, want)
 			}
-			return err
+			return nil
 		})
 	})
 	if err != nil {

@@ -31,7 +31,7 @@ type target struct {
 	stoppedSince, fullSince int
 	stateSeenAt, diskSeenAt int // mqhk must have seen whether it runs, and its disk
 	wrongAt                 int // something was wrong
-	faultAt                 int // likewise, apart from console messages
+	faultAt                 int // likewise, apart from what only a bundled policy objects to
 
 	imaged       time.Time // the operator's media images last moved the media recovery point
 	watched      time.Time // the end of step diskSeenAt
