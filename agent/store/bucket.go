@@ -204,14 +204,18 @@ func (l *bucketListing) size(ctx context.Context, name string) (int64, error) {
 	return l.storage.size(ctx, name)
 }
 
+// checkExists misses no directory: that ends with its last object, and a bucket cannot be
+// unmounted. The observers report the lost copies that a recovery needs.
 func (b *bucketStorage) checkExists(ctx context.Context, dir string) error {
-	prefix := strings.TrimPrefix(dir+"/", "/")
-	for object, err := range b.bucket.List(ctx, prefix, "") {
-		if err != nil || dir != "" || isQueueManagerDir(path.Base(object.Key)) {
+	if dir != "" {
+		return nil
+	}
+	for object, err := range b.bucket.List(ctx, "", "") {
+		if err != nil || isQueueManagerDir(path.Base(object.Key)) {
 			return err
 		}
 	}
-	return fmt.Errorf(`%w or unused: %s%s has no objects of mqhk; check "bucket" and "prefix" in the store block`, ErrMissing, b.bucket.Location(), prefix)
+	return fmt.Errorf(`%w: %s has no objects of mqhk; if it should have, check "bucket" and "prefix" in the store block`, ErrEmpty, b.bucket.Location())
 }
 
 // writeContent uploads to a new key, because the digest is not known in advance and an

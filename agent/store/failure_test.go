@@ -361,9 +361,12 @@ func TestCleanupKeepsContentOfBadManifest(t *testing.T) {
 func TestMissingStore(t *testing.T) {
 	bucket := newMemoryBucket()
 	bucket.objects["foreign"] = nil
+	assertErrorIs(t, newStoreIn(bucket).CheckExists(t.Context(), ""), ErrEmpty)
+	must(t, newStoreIn(bucket).CheckExists(t.Context(), "QM1"))
+
 	unmounted := newStore(t)
 	must(t, filesOf(unmounted).MkdirAll("lost+found"))
-	for _, repo := range []*Repository{newStore(t), unmounted, newStoreIn(bucket)} {
+	for _, repo := range []*Repository{newStore(t), unmounted} {
 		assertErrorIs(t, repo.CheckExists(t.Context(), ""), ErrMissing)
 		saveAs(t, repo, Plain, "QM1", "real")
 		must(t, repo.CheckExists(t.Context(), "QM1"))

@@ -173,7 +173,7 @@ func (r *Repository) CheckExists(ctx context.Context, queueManager string) error
 		dir = encodeName(queueManager) + suffixOfDir(r.hasDocuments)
 	}
 	err := stall.Do(ctx, r.listing(), func(ctx context.Context) error { return r.storage.checkExists(ctx, dir) })
-	if errors.Is(err, ErrMissing) { // after any other error, listing fails too
+	if errors.Is(err, ErrMissing) || errors.Is(err, ErrEmpty) { // after any other error, listing fails too
 		return fmt.Errorf("store %q %w", r.name, err)
 	}
 	return nil

@@ -22,8 +22,8 @@ type storage interface {
 	// and a listing for reading many of them. It omits the names that sort before from.
 	list(ctx context.Context, dir, from string) ([]string, listing, error)
 	// checkExists returns an error that describes the absence of a queue manager's
-	// directory or, if dir is empty, of all such directories. The error wraps ErrMissing.
-	// Any other error means that it cannot tell.
+	// directory or, if dir is empty, of all such directories. The error wraps ErrMissing
+	// or ErrEmpty. Any other error means that it cannot tell.
 	checkExists(ctx context.Context, dir string) error
 	// writeContent durably stores the data that write produces, and calls verify with the
 	// name of the file. write completes m; size is the expected size, or 0. If writeContent

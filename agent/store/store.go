@@ -101,7 +101,8 @@ type Catalog interface {
 	// CheckExists returns an error wrapping ErrMissing if the store has no directory for
 	// queueManager. If queueManager is empty, the directory of any queue manager is
 	// enough. The first Put creates such a directory and mqhk never removes it, so its
-	// absence suggests that the store is not mounted.
+	// absence suggests that the store is not mounted. A bucket is never missing; for an
+	// empty queueManager, it may return ErrEmpty.
 	CheckExists(ctx context.Context, queueManager string) error
 	// SetVerified records when a copy passed Verify. The zero time makes it due again.
 	SetVerified(ctx context.Context, c recovery.Copy, at time.Time) error
@@ -215,9 +216,13 @@ type WriteOptions struct {
 	LowPriority bool  // use low CPU and I/O priority
 }
 
-// ErrMissing reports that the directory of a store does not exist. Its text follows the
-// name of the store in a message.
-var ErrMissing = errors.New("is missing")
+// Errors that describe a store. Their text follows its name in a message.
+var (
+	// ErrMissing reports that the directory of a store does not exist.
+	ErrMissing = errors.New("is missing")
+	// ErrEmpty reports that a bucket has no copy. That may explain a missing copy, but is no fault.
+	ErrEmpty = errors.New("is empty")
+)
 
 // Errors that describe a stored copy.
 var (

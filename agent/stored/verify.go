@@ -36,6 +36,8 @@ func (s Stores) VerifyOnRequest(ctx context.Context, only string) (CopyList, err
 		switch err := catalog.CheckExists(ctx, ""); {
 		case err == nil || list.hasAlarm(catalog):
 		case operation.CheckDocuments(ctx, s.Ledger, catalog.Documents(), s.Targets[0]) != nil: // verify reports it
+		case s.Ledger != nil && errors.Is(err, store.ErrEmpty): // verify reports what it should have
+			s.Log.Warn("the store has nothing to verify", "store", catalog.Name(), "err", err)
 		case s.Ledger == nil || only != "":
 			list.addProblem(catalog.Name(), s.Targets[0].Name, err)
 		default: // the first copy creates the directory, so a new installation has none

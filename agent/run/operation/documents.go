@@ -191,7 +191,7 @@ func CheckDocuments(ctx context.Context, l *ledger.Ledger, documents *store.Docu
 	for _, saved := range targets {
 		// An action need not name its queue manager. Without a name, any directory is enough.
 		manager := cmp.Or(saved.Manager, target.ManagerName())
-		if err := documents.CheckExists(ctx, manager); err != nil {
+		if err := documents.CheckExists(ctx, manager); errors.Is(err, store.ErrMissing) {
 			return err
 		}
 	}

@@ -219,7 +219,7 @@ func (r *restorer) selectSegments(ctx context.Context) (snapshot.Snapshot, []sto
 	}
 	cause := storeErr // why a copy that exists may not have been found
 	if cause == nil {
-		cause = r.notSearched()
+		cause = r.notSearched(ctx)
 	}
 	if errors.Is(err, ErrNoCopy) {
 		// A missing or unreadable store explains a missing copy, so report that instead.
@@ -241,7 +241,7 @@ func (r *restorer) selectSegments(ctx context.Context) (snapshot.Snapshot, []sto
 		return snap, wanted, results, nil
 	}
 	if !r.hasRecoveryPoints(snap) {
-		return snap, nil, nil, r.unknownPointsError(storedOfAllLogs, snap, storeErr)
+		return snap, nil, nil, r.unknownPointsError(ctx, storedOfAllLogs, snap, storeErr)
 	}
 	required, unavailable := selectRequired(restorable, snap, r.For)
 	for _, kind := range []recovery.RangeKind{recovery.DataBackup, recovery.Replay} {
@@ -328,7 +328,7 @@ func (r *restorer) plannedSizes(snap snapshot.Snapshot, wanted []storedSegment) 
 
 // unknownPointsError returns the most specific reason why the recovery points are unknown.
 // storeErr is the error, if any, of a missing or unreadable store.
-func (r *restorer) unknownPointsError(stored []storedSegment, snap snapshot.Snapshot, storeErr error) error {
+func (r *restorer) unknownPointsError(ctx context.Context, stored []storedSegment, snap snapshot.Snapshot, storeErr error) error {
 	if wentBack(snap) {
 		return fmt.Errorf("restoring on %s: the log ends earlier than at the last run; %w; otherwise, %w", r.Target, ErrReverted, ErrPointsUnknown)
 	}
@@ -338,7 +338,7 @@ func (r *restorer) unknownPointsError(stored []storedSegment, snap snapshot.Snap
 	if err := r.unknownLogError(stored, snap); err != nil {
 		return err
 	}
-	return withCause(fmt.Errorf("restoring on %s: %w", r.Target, ErrPointsUnknown), r.notSearched())
+	return withCause(fmt.Errorf("restoring on %s: %w", r.Target, ErrPointsUnknown), r.notSearched(ctx))
 }
 
 const (

@@ -117,7 +117,7 @@ func (r *restorer) checkStoresExist(ctx context.Context) error {
 
 // notSearched returns why a store that may have the target's copies is not searched, or
 // nil. An operator who is told that no copy exists may give up the data.
-func (r *restorer) notSearched() error {
+func (r *restorer) notSearched(ctx context.Context) error {
 	if r.OmittedStore != nil {
 		return fmt.Errorf("not all stores were searched: %w", r.OmittedStore)
 	}
@@ -125,11 +125,15 @@ func (r *restorer) notSearched() error {
 		return errors.New("no store is configured; if there should be one, check --config")
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.Backends)) {
-		if _, ok := r.Backends[name].(store.Catalog); !ok {
+		catalog, ok := r.Backends[name].(store.Catalog)
+		if !ok {
 			return fmt.Errorf("store %q was not searched, because it is external; look in your own backups", name)
 		}
 		if r.Store != "" && r.Store != name {
 			return fmt.Errorf("store %q was not searched; omit --store", name)
+		}
+		if err := catalog.CheckExists(ctx, ""); errors.Is(err, store.ErrEmpty) { // the copies may be under another prefix
+			return err
 		}
 	}
 	return nil
