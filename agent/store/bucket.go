@@ -334,3 +334,5 @@ func (s *bucketSegment) remove(ctx context.Context, _ Manifest) error {
 }
 
 func (s *bucketSegment) unlock(err error) error { return errors.Join(err, s.release()) }
+
+func (*bucketStorage) space(context.Context) (Space, error) { return Space{}, nil }

@@ -85,6 +85,16 @@ func (d *directory) checkExists(_ context.Context, dir string) error {
 	return nil
 }
 
+func (d *directory) space(context.Context) (Space, error) {
+	dir := fsys.NearestExisting(d.path)
+	size, free, err := fsys.DiskSpace(dir)
+	if err != nil {
+		return Space{}, err
+	}
+	device, err := fsys.Device(dir)
+	return Space{Size: int64(min(size, math.MaxInt64)), Free: int64(min(free, math.MaxInt64)), Device: device}, err
+}
+
 // writeContent writes a temporary file, syncs it, verifies it, renames it and syncs the
 // directory.
 func (d *directory) writeContent(ctx context.Context, m *Manifest, _ int64, write func(io.Writer) error, verify func(name string) error) error {

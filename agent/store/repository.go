@@ -179,6 +179,19 @@ func (r *Repository) CheckExists(ctx context.Context, queueManager string) error
 	return nil
 }
 
+// Space implements [Local].
+func (r *Repository) Space(ctx context.Context) (Space, error) {
+	var space Space
+	err := stall.Do(ctx, r.listing(), func(ctx context.Context) (err error) {
+		space, err = r.storage.space(ctx)
+		return err
+	})
+	if err != nil {
+		return Space{}, fmt.Errorf("store %s: measuring the file system of %s: %w", r.name, r.path, err)
+	}
+	return space, nil
+}
+
 // From implements [Catalog].
 func (r *Repository) From(extent string) Catalog {
 	view := *r

@@ -25,6 +25,8 @@ type storage interface {
 	// directory or, if dir is empty, of all such directories. The error wraps ErrMissing
 	// or ErrEmpty. Any other error means that it cannot tell.
 	checkExists(ctx context.Context, dir string) error
+	// space measures the file system. A bucket has none, and returns the zero value.
+	space(ctx context.Context) (Space, error)
 	// writeContent durably stores the data that write produces, and calls verify with the
 	// name of the file. write completes m; size is the expected size, or 0. If writeContent
 	// succeeds, the file is at m.contentPath(). The caller must have locked the segment.

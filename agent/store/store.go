@@ -87,6 +87,16 @@ type Local interface {
 	CheckLog(logPath string) error
 	// SharesFilesystem reports whether the store is on the file system of a local log.
 	SharesFilesystem(logPath string) (bool, error)
+	// Path returns the absolute path of the store's directory.
+	Path() string
+	// Space measures the file system of that directory, or the one on which it will be created.
+	Space(ctx context.Context) (Space, error)
+}
+
+// Space describes the file system of a store.
+type Space struct {
+	Size, Free int64  // in bytes; Size is 0 if there is no known limit
+	Device     uint64 // see fsys.Device
 }
 
 // Catalog is a store with manifests, such as a [Repository].

@@ -1,5 +1,23 @@
 package fsys
 
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+)
+
+// NearestExisting returns path or, if it does not exist yet, its nearest ancestor that does.
+func NearestExisting(path string) string {
+	for {
+		_, err := os.Stat(path)
+		if !errors.Is(err, fs.ErrNotExist) || path == filepath.Dir(path) {
+			return path
+		}
+		path = filepath.Dir(path)
+	}
+}
+
 // UsableSpace converts the block counts of statfs (f_blocks, f_bfree and f_bavail, in
 // that order) to a size and free space in bytes. As in df, neither result includes the
 // blocks that are reserved for root.

@@ -14,3 +14,12 @@ func DiskSpace(path string) (size, free uint64, err error) {
 	size, free = UsableSpace(blockSize(stat), uint64(stat.Blocks), uint64(stat.Bfree), uint64(stat.Bavail)) //nolint:unconvert // the types differ between systems
 	return size, free, nil
 }
+
+// Device returns a number that identifies, on this machine, the file system that contains path.
+func Device(path string) (uint64, error) {
+	var stat unix.Stat_t
+	if err := unix.Stat(path, &stat); err != nil {
+		return 0, err
+	}
+	return uint64(stat.Dev), nil //nolint:unconvert // its type differs between systems
+}

@@ -1,6 +1,12 @@
 package fsys
 
-import "golang.org/x/sys/windows"
+import (
+	"errors"
+
+	"golang.org/x/sys/windows"
+
+	"github.com/mqhk/mqhk/internal/acl"
+)
 
 // DiskSpace returns the size and the free space, in bytes, of the volume that
 // contains path, limited by the user's quota.
@@ -11,4 +17,16 @@ func DiskSpace(path string) (size, free uint64, err error) {
 	}
 	err = windows.GetDiskFreeSpaceEx(name, &free, &size, nil)
 	return size, free, err
+}
+
+// Device returns a number that identifies the volume that contains path. Drive letters do
+// not: a volume can be mounted in a folder, or be reached through a share.
+func Device(path string) (uint64, error) {
+	f, err := acl.Open(path, 0, acl.ShareAll, 0)
+	if err != nil {
+		return 0, err
+	}
+	var info windows.ByHandleFileInformation
+	err = windows.GetFileInformationByHandle(windows.Handle(f.Fd()), &info)
+	return uint64(info.VolumeSerialNumber), errors.Join(err, f.Close())
 }

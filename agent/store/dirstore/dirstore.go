@@ -3,14 +3,11 @@
 package dirstore
 
 import (
-	"errors"
 	"fmt"
-	"io/fs"
-	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // Config configures a directory store.
@@ -76,17 +73,13 @@ func (s *Store) CheckLog(logPath string) error {
 // If the store's directory does not
 // exist yet, its nearest existing ancestor is used.
 func (s *Store) SharesFilesystem(logPath string) (bool, error) {
-	dir := s.Path()
-	for {
-		_, err := os.Stat(dir)
-		if !errors.Is(err, fs.ErrNotExist) || dir == filepath.Dir(dir) {
-			break
+	var devices [2]uint64
+	for i, path := range []string{fsys.NearestExisting(s.Path()), logPath} {
+		device, err := fsys.Device(path)
+		if err != nil {
+			return false, fmt.Errorf("comparing the file systems of %s and %s: %w", s.Path(), logPath, err)
 		}
-		dir = filepath.Dir(dir)
+		devices[i] = device
 	}
-	same, err := sameDevice(dir, logPath)
-	if err != nil {
-		return false, fmt.Errorf("comparing the file systems of %s and %s: %w", dir, logPath, err)
-	}
-	return same, nil
+	return devices[0] == devices[1], nil
 }
