@@ -2,6 +2,7 @@ package run
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -46,6 +47,7 @@ func (r *runner) storeFindings(ctx context.Context, j job, logPath string) []fin
 		err = stall.Do(ctx, "checking store "+name, func(context.Context) error { return backend.CheckLog(logPath) })
 	}
 	switch {
+	case errors.Is(err, stall.ErrHung): // the listing reports it
 	case err != nil:
 		return oneFinding(finding.StoreUnusable, "store %s is unusable: %v; an apply would archive nothing, and delete only segments that need no copy", name, err)
 	case settings.OnDisk && !slices.Contains(r.Simulated, j.target.Name):

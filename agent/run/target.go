@@ -27,14 +27,18 @@ const (
 )
 
 // forEachParallel calls do for each item in order, with at most limit calls at a time,
-// and waits for all of them.
+// and waits for all of them. A call no longer counts after stall.Limit, so that targets whose
+// host or store hangs cannot block the others.
 func forEachParallel[T any](limit int, items []T, do func(T)) {
 	semaphore := make(chan struct{}, limit)
 	var wg sync.WaitGroup
 	for _, item := range items {
 		semaphore <- struct{}{}
 		wg.Go(func() {
-			defer func() { <-semaphore }()
+			release := sync.OnceFunc(func() { <-semaphore })
+			defer release()
+			timer := time.AfterFunc(stall.Limit, release)
+			defer timer.Stop()
 			do(item)
 		})
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect/shellfs"
 	"github.com/mqhk/mqhk/agent/connect/ssh"
 	"github.com/mqhk/mqhk/agent/internal/drivers"
+	"github.com/mqhk/mqhk/agent/internal/stall"
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/run/operation"
@@ -306,7 +307,7 @@ func (s *Session) checkStoreAccess(ctx context.Context, block policies.Store, lo
 		}
 		err = s.state.CheckStore(ctx, block.Name, t)
 		for _, listErr := range backend.List(ctx, t.ManagerName()) {
-			if errors.Is(listErr, store.ErrNoKey) {
+			if errors.Is(listErr, store.ErrNoKey) || errors.Is(listErr, stall.ErrHung) {
 				err = listErr
 			}
 		}

@@ -20,7 +20,6 @@ import (
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/internal/fsys"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -70,7 +69,7 @@ func (s *Session) PlannedStops() map[string]policies.PlannedStops {
 }
 
 // storeChecker implements [fleet.Config.Stores]. It looks only at directories, and does not wait
-// long for one, because a network file system can hang for ever.
+// for the timeout of one that hangs.
 func (s *Session) storeChecker() func(context.Context) []monitor.Store {
 	const timeout = 2 * time.Second
 	var checks singleflight.Group
@@ -79,11 +78,8 @@ func (s *Session) storeChecker() func(context.Context) []monitor.Store {
 		for _, access := range s.storeAccess {
 			current := monitor.Store{Store: access}
 			catalog, isCatalog := s.state.Stores[access.Name].(store.Catalog)
-			if _, isLocal := catalog.(store.Local); isCatalog && isLocal {
-				check := func() (any, error) {
-					awaitMounts(access.Location)
-					return nil, catalog.CheckExists(context.WithoutCancel(ctx), "")
-				}
+			if _, isRemote := catalog.(store.Remote); isCatalog && !isRemote {
+				check := func() (any, error) { return nil, catalog.CheckExists(context.WithoutCancel(ctx), "") }
 				select {
 				case result := <-checks.DoChan(access.Name, check):
 					current.Missing = result.Err
@@ -95,16 +91,6 @@ func (s *Session) storeChecker() func(context.Context) []monitor.Store {
 		}
 		return stores
 	}
-}
-
-// awaitMounts returns when each file system on a path has responded, from the root down. A process
-// can exit during that wait. On Linux, it cannot while it looks up a name for which a stuck run is
-// already waiting.
-func awaitMounts(path string) {
-	if parent := filepath.Dir(path); parent != path {
-		awaitMounts(parent)
-	}
-	_, _, _ = fsys.DiskSpace(path) // the caller reports a missing directory
 }
 
 // diskWarningPercent returns the task's setting of that name, or 0 if its plugin has none.

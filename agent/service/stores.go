@@ -64,7 +64,11 @@ func storeSchemas() map[string]schema.Schema {
 				Doc: "Time without progress after which a request fails. A request is tried up to three times, but a server that does not respond to a read is not contacted for 30 seconds."},
 			compress, localRate, library, identity, recipients, grace,
 		}},
-		directoryKind: {Doc: "Copies in a directory.", Fields: []schema.Field{compress, localRate, library, identity, recipients, grace}},
+		directoryKind: {Doc: "Copies in a directory.", Fields: []schema.Field{
+			compress, localRate, library, identity, recipients, grace,
+			{Name: "timeout", Kind: schema.Duration, Default: store.DefaultTimeout, Min: int64(time.Second), Max: int64(time.Hour),
+				Doc: "Time in which the file system must respond. Changes and content get four times as long, and a sync one more second per MiB."},
+		}},
 		externalKind: {Doc: "Your own backups save the segments. A receiver is kept until the system shows that it was saved " +
 			"after it was detached, an extent until `mqhk note saved` names it."},
 		commandKind: {Doc: commandStoreDoc, Fields: []schema.Field{
@@ -125,7 +129,7 @@ func newStore(block policies.Store, settings schema.Value, checksums store.Ledge
 	}
 	return dirstore.New(dirstore.Config{
 		Name: block.Name, Path: block.Path, SameFilesystem: block.SameFilesystem, Compress: compress, Keys: keys, Rate: rate, GracePeriod: grace,
-		Ledger: checksums,
+		Timeout: settings.Duration("timeout"), Ledger: checksums,
 	})
 }
 

@@ -49,9 +49,6 @@ type Object struct {
 	Version string // changes when the content changes
 }
 
-// uploadSlots is the semaphore for the segments being written to all buckets.
-var uploadSlots = make(chan struct{}, maxConcurrentPuts)
-
 const (
 	maxConcurrentGets = 16       // manifests that one listing fetches at a time
 	maxCacheBytes     = 32 << 20 // about 20,000 manifests
@@ -84,7 +81,11 @@ func (b *bucketStorage) open(ctx context.Context, name string) (storedFile, erro
 }
 
 func (b *bucketStorage) readManifest(ctx context.Context, name string) ([]byte, error) {
-	return readManifestFile(ctx, b, name)
+	f, err := b.open(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	return readManifestFile(f)
 }
 
 func (b *bucketStorage) size(ctx context.Context, name string) (int64, error) {

@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/mqhk/mqhk/agent/internal/stall"
 	"github.com/mqhk/mqhk/internal/fsys"
@@ -25,12 +26,26 @@ import (
 // the cost of a write does not grow with the store.
 type directory struct {
 	path  string  // absolute
-	files fsys.FS // rooted at path
+	files timedFS // rooted at path
 	locks *lockManager
 }
 
+func newDirectory(path string, timeout time.Duration) *directory {
+	files := timedFS{files: newSafeFS(path), watchdog: &stall.Watchdog{Path: path, Timeout: timeout}, extra: extraTimeouts * timeout}
+	return &directory{path: path, files: files, locks: newLockManager(fileLock(path, files))}
+}
+
+// lookUp gives one deadline to a few quick calls that change nothing.
+func lookUp[T any](ctx context.Context, d *directory, calls func(fsys.FS) (T, error)) (T, error) {
+	return stall.Call(ctx, d.files.watchdog, 0, func() (T, error) { return calls(d.files.files) })
+}
+
 func (d *directory) open(_ context.Context, name string) (storedFile, error) {
-	f, err := d.files.Open(name)
+	return openStored(d.files, name)
+}
+
+func openStored(files fsys.FS, name string) (storedFile, error) {
+	f, err := files.Open(name)
 	if err != nil {
 		return storedFile{}, err
 	}
@@ -42,23 +57,32 @@ func (d *directory) open(_ context.Context, name string) (storedFile, error) {
 }
 
 func (d *directory) readManifest(ctx context.Context, name string) ([]byte, error) {
-	return readManifestFile(ctx, d, name)
+	return lookUp(ctx, d, func(files fsys.FS) ([]byte, error) {
+		f, err := openStored(files, name)
+		if err != nil {
+			return nil, err
+		}
+		return readManifestFile(f)
+	})
 }
 
 func (d *directory) size(ctx context.Context, name string) (int64, error) {
-	f, err := d.open(ctx, name)
-	if err != nil {
-		return 0, err
-	}
-	return f.size, f.Close()
+	return lookUp(ctx, d, func(files fsys.FS) (int64, error) {
+		f, err := openStored(files, name)
+		if err != nil {
+			return 0, err
+		}
+		return f.size, f.Close()
+	})
 }
 
-func (d *directory) list(_ context.Context, dir, from string) (names []string, _ listing, err error) {
-	if from == "" {
-		names, err = d.files.List(dir)
-	} else {
-		names, err = safeFS{root: d.path}.listFrom(dir, from)
-	}
+func (d *directory) list(ctx context.Context, dir, from string) ([]string, listing, error) {
+	names, err := lookUp(ctx, d, func(files fsys.FS) ([]string, error) {
+		if from == "" {
+			return files.List(dir)
+		}
+		return safeFS{root: d.path}.listFrom(dir, from)
+	})
 	if errors.Is(err, fs.ErrNotExist) {
 		err = nil
 	}
@@ -67,7 +91,12 @@ func (d *directory) list(_ context.Context, dir, from string) (names []string, _
 
 func (*directory) prefetch(context.Context, []string) error { return nil }
 
-func (d *directory) checkExists(_ context.Context, dir string) error {
+func (d *directory) checkExists(ctx context.Context, dir string) error {
+	_, err := lookUp(ctx, d, func(fsys.FS) (struct{}, error) { return struct{}{}, d.findMissing(dir) })
+	return err
+}
+
+func (d *directory) findMissing(dir string) error {
 	// Check the subdirectory too, because the root may be an empty mount point.
 	for _, name := range []string{d.path, filepath.Join(d.path, dir)} {
 		if _, err := os.Stat(name); errors.Is(err, fs.ErrNotExist) {
@@ -85,7 +114,11 @@ func (d *directory) checkExists(_ context.Context, dir string) error {
 	return nil
 }
 
-func (d *directory) space(context.Context) (Space, error) {
+func (d *directory) space(ctx context.Context) (Space, error) {
+	return lookUp(ctx, d, func(fsys.FS) (Space, error) { return d.measure() })
+}
+
+func (d *directory) measure() (Space, error) {
 	dir := fsys.NearestExisting(d.path)
 	size, free, err := fsys.DiskSpace(dir)
 	if err != nil {

@@ -22,6 +22,7 @@ type fileBackend struct {
 	// compressed content is one zstd stream.
 	frameSize int64
 	keys      *Keys // nil disables encryption
+	reserve   frameSlots
 }
 
 // Write implements [Backend]. It sets the encoding, recipients, sizes and digest in m.
@@ -33,7 +34,7 @@ func (b fileBackend) Write(ctx context.Context, m *Manifest, opts WriteOptions, 
 	m.Recipients = b.keys.recipientNames()
 	write := func(file io.Writer) error {
 		stored := &countingWriter{dst: file}
-		err := b.keys.encrypt(stored, func(dst io.Writer) error { return encode(ctx, dst, m, opts.LowPriority, src) })
+		err := b.keys.encrypt(stored, func(dst io.Writer) error { return b.encode(ctx, dst, m, opts.LowPriority, src) })
 		if err != nil {
 			return err
 		}
@@ -59,7 +60,7 @@ func (b fileBackend) verifyFile(ctx context.Context, m Manifest, name string, lo
 		return err
 	}
 	if frames != nil {
-		err = verifyFrames(ctx, frames, lowPriority)
+		err = b.verifyFrames(ctx, frames, lowPriority)
 	} else {
 		_, err = io.CopyBuffer(onlyWriter{io.Discard}, &throttledReader{ctx: ctx, src: content}, make([]byte, min(blockSize, m.Bytes)))
 	}
@@ -104,12 +105,12 @@ const blockSize = 256 << 10
 const maxWindow = 8 << 20
 
 // encode copies src to dst in the encoding of m, and sets the size and digest in m.
-func encode(ctx context.Context, dst io.Writer, m *Manifest, lowPriority bool, src io.Reader) error {
+func (b fileBackend) encode(ctx context.Context, dst io.Writer, m *Manifest, lowPriority bool, src io.Reader) error {
 	switch {
 	case m.Encoding == Uncompressed:
 		return copyAndHash(dst, m, src)
 	case m.FrameBytes > 0:
-		return writeFrames(ctx, dst, m, lowPriority, src)
+		return b.writeFrames(ctx, dst, m, lowPriority, src)
 	}
 	z, err := zstd.NewWriter(dst, zstd.WithWindowSize(frameBytes), zstd.WithEncoderConcurrency(1), zstd.WithLowerEncoderMem(true))
 	if err != nil {

@@ -30,16 +30,17 @@ func (c checksum) String() string { return fmt.Sprintf("%08x", uint32(c)) }
 // amounts of plain (uncompressed) content, and are compressed independently so that they can
 // be processed in parallel.
 type frameWriter struct {
-	dst   io.Writer
-	sum   countingHash // hash of the uncompressed content
-	crc   checksum     // checksum of the bytes written to dst
-	table seekTable
+	reserve frameSlots
+	dst     io.Writer
+	sum     countingHash // hash of the uncompressed content
+	crc     checksum     // checksum of the bytes written to dst
+	table   seekTable
 }
 
 // writeFrames compresses src into frames of m.FrameBytes, each with its own checksum, and
 // sets the uncompressed size and the checksums in m.
-func writeFrames(ctx context.Context, dst io.Writer, m *Manifest, lowPriority bool, src io.Reader) error {
-	w := &frameWriter{dst: dst, sum: countingHash{hash: sha256.New()}}
+func (b fileBackend) writeFrames(ctx context.Context, dst io.Writer, m *Manifest, lowPriority bool, src io.Reader) error {
+	w := &frameWriter{dst: dst, reserve: b.reserve, sum: countingHash{hash: sha256.New()}}
 	err := w.writeAll(ctx, m.FrameBytes, lowPriority, src)
 	m.Bytes = w.sum.bytes
 	m.SHA256 = w.sum.digest()
@@ -51,6 +52,7 @@ func writeFrames(ctx context.Context, dst io.Writer, m *Manifest, lowPriority bo
 func (w *frameWriter) writeAll(ctx context.Context, frameSize int64, lowPriority bool, src io.Reader) error {
 	err := sharedPool.run(ctx, pipeline{
 		lowPriority: lowPriority,
+		reserve:     w.reserve,
 		read:        func(f *frame) error { return w.fillFrame(ctx, f, frameSize, src) },
 		process: func(c *codec, f *frame) (err error) {
 			f.compressed, err = c.encode(f.plain, f.compressed)
@@ -212,10 +214,11 @@ func (f *frameFile) damageError(i int, err error) error {
 
 // verifyFrames decompresses all frames in parallel and compares the content with the
 // manifest.
-func verifyFrames(ctx context.Context, r *frameFile, lowPriority bool) error {
+func (b fileBackend) verifyFrames(ctx context.Context, r *frameFile, lowPriority bool) error {
 	sum := sha256.New()
 	err := sharedPool.run(ctx, pipeline{
 		lowPriority: lowPriority,
+		reserve:     b.reserve,
 		read: func(f *frame) (err error) {
 			f.index = r.next
 			f.compressed, err = r.readFrame(f.compressed)

@@ -154,7 +154,7 @@ func FuzzFrames(f *testing.F) {
 		files.Put("file", file)
 		m := m
 		m.StoredBytes = int64(len(file)) // pass the size check
-		backend := fileBackend{storage: &directory{files: files}}
+		backend := fileBackend{storage: &directory{files: timedFS{files: files}}}
 		opened, _, err := backend.openFile(t.Context(), m, "file")
 		if err == nil {
 			var got []byte

@@ -177,14 +177,14 @@ func newStoreOn(files fsys.FS, options ...func(*Config)) *Repository {
 	for _, option := range options {
 		option(&config)
 	}
-	repo := newRepository(config, &directory{files: files, locks: newLockManager(lock)})
+	repo := newRepository(config, &directory{files: timedFS{files: files}, locks: newLockManager(lock)})
 	if config.Compress {
 		setFrameSize(repo, 1<<10)
 	}
 	return repo
 }
 
-func filesOf(repo *Repository) fsys.FS { return repo.storage.(*directory).files }
+func filesOf(repo *Repository) fsys.FS { return repo.storage.(*directory).files.files }
 
 // copyFiles returns the files in the directory of ORDERS.
 func copyFiles(files fsys.FS) ([]string, error) {

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/gofrs/flock"
+
+	"github.com/mqhk/mqhk/agent/internal/stall"
 )
 
 // lockTimeout limits the wait for a directory lock if the context has no deadline. It is long
@@ -26,33 +28,46 @@ const (
 type lockFunc func(ctx context.Context, dir string) (release func() error, err error)
 
 // fileLock returns a lockFunc that uses a lock file in the directory, which must exist.
-func fileLock(root string) lockFunc {
+func fileLock(root string, files timedFS) lockFunc {
 	return func(ctx context.Context, dir string) (func() error, error) {
 		path := filepath.Join(root, dir, lockFileName)
-		info, err := os.Lstat(path)
-		if err == nil && !info.Mode().IsRegular() {
-			return nil, fmt.Errorf("%s: %w", path, ErrIrregularFile)
-		}
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return nil, fmt.Errorf("locking %s: %w", path, err)
-		}
-		waitCtx := ctx
-		cancel := context.CancelFunc(func() {})
 		if _, hasDeadline := ctx.Deadline(); !hasDeadline {
-			waitCtx, cancel = context.WithTimeout(ctx, lockTimeout)
+			var cancel context.CancelFunc
+			ctx, cancel = context.WithTimeout(ctx, lockTimeout)
+			defer cancel()
 		}
-		defer cancel()
-		lock := flock.New(path, flock.SetPermissions(0o600))
-		_, err = lock.TryLockContext(waitCtx, lockRetryInterval)
-		switch {
-		case err == nil:
-			return lock.Unlock, nil
-		case errors.Is(waitCtx.Err(), context.DeadlineExceeded):
-			return nil, fmt.Errorf("locking %s: %w: %w", path, ErrBusy, err)
-		default:
-			return nil, fmt.Errorf("locking %s: %w", path, err)
+		for ctx.Err() == nil {
+			lock, err := stall.Call(ctx, files.watchdog, files.extra, func() (*flock.Flock, error) { return tryLock(path) })
+			if err == nil {
+				return func() error { return files.watchdog.Close(files.extra, lock) }, nil
+			}
+			if !errors.Is(err, ErrBusy) {
+				return nil, fmt.Errorf("locking %s: %w", path, err)
+			}
+			_ = sleep(ctx, lockRetryInterval) // its error ends the loop
 		}
+		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+			return nil, fmt.Errorf("locking %s: %w: %w", path, ErrBusy, ctx.Err())
+		}
+		return nil, fmt.Errorf("locking %s: %w", path, ctx.Err())
 	}
+}
+
+// tryLock locks a file, or returns ErrBusy.
+func tryLock(path string) (*flock.Flock, error) {
+	info, err := os.Lstat(path)
+	if err == nil && !info.Mode().IsRegular() {
+		return nil, ErrIrregularFile
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	lock := flock.New(path, flock.SetPermissions(0o600))
+	isLocked, err := lock.TryLock()
+	if err == nil && !isLocked {
+		err = ErrBusy
+	}
+	return lock, err
 }
 
 // maxShareTime is how long after the acquisition of a directory lock further goroutines

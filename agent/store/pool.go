@@ -11,11 +11,11 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// maxConcurrentPuts is how many segments the directory stores of one process write at a
-// time. Further Put calls wait.
+// maxConcurrentPuts is how many segments one store writes at a time. Further Put calls wait.
 const maxConcurrentPuts = 4
 
-// These limits keep the pool's memory below 100 MB on any machine.
+// These limits keep the pool's memory below 100 MB on any machine. Each further store that
+// is busy at the same time adds 32 MiB.
 const (
 	frameBytes = 4 << 20 // uncompressed size of a frame
 	maxWorkers = 4
@@ -32,9 +32,8 @@ var sharedPool = newPool(min(runtime.GOMAXPROCS(0), maxWorkers))
 // A pool does not need to be closed. While idle it has no goroutines, and its buffers can
 // be garbage collected.
 type pool struct {
-	puts    chan struct{} // semaphore: segments being written
 	workers chan struct{} // semaphore: frames being processed
-	frames  chan struct{} // semaphore: frames in memory
+	frames  frameSlots    // shared by all stores
 
 	mu    sync.Mutex
 	users int                    // running pipelines
@@ -42,23 +41,22 @@ type pool struct {
 	idle  weak.Pointer[freeList] // weak reference to the free list while users == 0
 }
 
-// newPool returns a pool with the given number of workers. A pipeline whose source blocks
-// in Read keeps one frame buffer. To guarantee progress, the pool therefore has one
-// buffer for each concurrent Put, one for each worker, and one more for a frame that is
-// being read or consumed.
+// frameSlots is a semaphore for frames in memory. A store that hangs may hold all those of the
+// pool, so each store has a reserve of one for each concurrent Put.
+type frameSlots chan struct{}
+
+// newPool returns a pool with the given number of workers. It has one buffer for each worker,
+// and one more for a frame that is being read or consumed.
 func newPool(workers int) *pool {
-	return &pool{
-		puts:    make(chan struct{}, maxConcurrentPuts),
-		workers: make(chan struct{}, workers),
-		frames:  make(chan struct{}, maxConcurrentPuts+workers+1),
-	}
+	return &pool{workers: make(chan struct{}, workers), frames: make(frameSlots, workers+1)}
 }
 
 // frame is a unit of work in a pipeline.
 type frame struct {
-	index      int    // position in the content; set only when decompressing
-	buffer     []byte // backing array of plain
-	plain      []byte // uncompressed data
+	slots      frameSlots // where it is counted
+	index      int        // position in the content; set only when decompressing
+	buffer     []byte     // backing array of plain
+	plain      []byte     // uncompressed data
 	compressed []byte
 	err        error         // result of processing
 	done       chan struct{} // closed when processing has finished
@@ -67,6 +65,7 @@ type frame struct {
 // pipeline defines the stages that each frame passes through.
 type pipeline struct {
 	lowPriority bool
+	reserve     frameSlots                 // of the store; may be nil
 	read        func(*frame) error         // fills a frame; returns io.EOF after the last
 	process     func(*codec, *frame) error // compresses or decompresses, in parallel
 	consume     func(*frame) error         // receives the frames in order
@@ -78,7 +77,7 @@ func (p *pool) run(ctx context.Context, job pipeline) error {
 	defer cancel()
 	p.enter()
 	defer p.leave()
-	queue := make(chan *frame, cap(p.frames)) // has room for every frame, so sends never block
+	queue := make(chan *frame, cap(p.frames)+cap(job.reserve)) // has room for every frame, so sends never block
 	var readErr error
 	goWithPriority(job.lowPriority, func() {
 		defer close(queue)
@@ -108,7 +107,7 @@ func (p *pool) run(ctx context.Context, job pipeline) error {
 // it.
 func (p *pool) feed(ctx context.Context, job pipeline, queue chan<- *frame) error {
 	for {
-		f, err := p.acquire(ctx)
+		f, err := p.acquire(ctx, job.reserve)
 		if err != nil {
 			return err
 		}
@@ -139,12 +138,15 @@ func (p *pool) work(job pipeline, f *frame) {
 
 // acquire waits until the pool allows another frame in memory, and returns an empty
 // frame.
-func (p *pool) acquire(ctx context.Context) (*frame, error) {
+func (p *pool) acquire(ctx context.Context, reserve frameSlots) (*frame, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
+	slots := p.frames
 	select {
 	case p.frames <- struct{}{}:
+	case reserve <- struct{}{}:
+		slots = reserve
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
@@ -152,6 +154,7 @@ func (p *pool) acquire(ctx context.Context) (*frame, error) {
 	if f == nil {
 		f = &frame{buffer: make([]byte, 0, frameBytes), compressed: make([]byte, 0, maxCompressedFrame)}
 	}
+	f.slots = slots
 	f.plain = f.buffer[:0]
 	f.compressed = f.compressed[:0]
 	f.err = nil
@@ -160,8 +163,9 @@ func (p *pool) acquire(ctx context.Context) (*frame, error) {
 }
 
 func (p *pool) release(f *frame) {
+	slots := f.slots
 	push(&p.mu, &p.free.frames, f)
-	<-p.frames
+	<-slots
 }
 
 // codec is a worker's encoder and decoder. Both are created on first use and keep no

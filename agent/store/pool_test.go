@@ -26,8 +26,8 @@ import (
 // assertPoolIdle checks that all resources of sharedPool have been released.
 func assertPoolIdle(t *testing.T) {
 	t.Helper()
-	if puts, workers, frames := len(sharedPool.puts), len(sharedPool.workers), len(sharedPool.frames); puts+workers+frames != 0 {
-		t.Errorf("still in use: %d puts, %d workers, %d frames; want none", puts, workers, frames)
+	if workers, frames := len(sharedPool.workers), len(sharedPool.frames); workers+frames != 0 {
+		t.Errorf("still in use: %d workers, %d frames; want none", workers, frames)
 	}
 }
 

@@ -27,3 +27,9 @@ func lowerPriority() {
 	}
 	_, _, _ = unix.Syscall(unix.SYS_IOPRIO_SET, ioprioProcess, 0, ioprioIdle)
 }
+
+// hasLowPriority reports whether lowerPriority was called on this goroutine.
+func hasLowPriority() bool {
+	priority, _, _ := unix.Syscall(unix.SYS_IOPRIO_GET, ioprioProcess, 0, 0)
+	return priority == ioprioIdle
+}

@@ -7,3 +7,5 @@ package store
 // lease on a target. Users can instead start mqhk with nice(1) or, on Windows, START
 // /LOW, and set a rate limit for the store.
 func lowerPriority() {}
+
+func hasLowPriority() bool { return false }

@@ -27,6 +27,8 @@ type Config struct {
 	// Path is the directory of the manifests. The first Put creates it with mode
 	// 0700. An existing directory must not be accessible to other users.
 	Path string
+	// Timeout is how long the file system of Path may take to respond. Zero means DefaultTimeout.
+	Timeout time.Duration
 	// Bucket, if not nil, is used instead of Path.
 	Bucket Bucket
 	// Backend holds the content. If nil, content is stored in files next to the
@@ -98,13 +100,13 @@ func NewRepository(config Config) (*Repository, error) {
 		return nil, fmt.Errorf("store %s: %w", config.Name, err)
 	}
 	config.Path = path
-	return newRepository(config, &directory{path, newSafeFS(path), newLockManager(fileLock(path))}), nil
+	return newRepository(config, newDirectory(path, cmp.Or(config.Timeout, DefaultTimeout))), nil
 }
 
 func newRepository(config Config, storage storage) *Repository {
 	r := &Repository{
 		name: config.Name, path: config.Path, storage: storage, backend: config.Backend, keys: config.Keys, ledger: config.Ledger,
-		writeSlots: sharedPool.puts, defaultForm: cmp.Or(config.Form, Plain), remoteLimiter: newLimiter(config.Rate),
+		writeSlots: make(chan struct{}, maxConcurrentPuts), defaultForm: cmp.Or(config.Form, Plain), remoteLimiter: newLimiter(config.Rate),
 		fullSpeed: config.FullSpeed, gracePeriod: config.GracePeriod, checkLog: config.CheckLog, now: config.Now,
 	}
 	r.localLimiter = r.remoteLimiter
@@ -113,12 +115,11 @@ func newRepository(config Config, storage storage) *Repository {
 	}
 	frameSize := int64(frameBytes)
 	if config.Bucket != nil {
-		// A slow upload must not hold the buffers and slots that directory stores share.
+		// A slow upload must not hold the buffers that directory stores share.
 		frameSize = 0
-		r.writeSlots = uploadSlots
 	}
 	if r.backend == nil {
-		r.backend = fileBackend{storage: storage, compress: config.Compress, frameSize: frameSize, keys: config.Keys}
+		r.backend = fileBackend{storage: storage, compress: config.Compress, frameSize: frameSize, keys: config.Keys, reserve: make(frameSlots, maxConcurrentPuts)}
 	}
 	if config.Sequential {
 		r.writeSlots = make(chan struct{}, 1)
@@ -173,6 +174,9 @@ func (r *Repository) CheckExists(ctx context.Context, queueManager string) error
 		dir = encodeName(queueManager) + suffixOfDir(r.hasDocuments)
 	}
 	err := stall.Do(ctx, r.listing(), func(ctx context.Context) error { return r.storage.checkExists(ctx, dir) })
+	if errors.Is(err, stall.ErrHung) {
+		return fmt.Errorf("store %q: %w", r.name, err)
+	}
 	if errors.Is(err, ErrMissing) || errors.Is(err, ErrEmpty) { // after any other error, listing fails too
 		return fmt.Errorf("store %q %w", r.name, err)
 	}
@@ -326,7 +330,11 @@ func (r *Repository) readEntries(ctx context.Context, reader *manifestReader, na
 			return err
 		}
 		for _, m := range manifests {
-			entries = append(entries, r.newEntry(ctx, reader.files, m))
+			entry := r.newEntry(ctx, reader.files, m)
+			if errors.Is(entry.Problem, stall.ErrHung) { // it says nothing about the copy
+				return entry.Problem
+			}
+			entries = append(entries, entry)
 			stall.Progress(ctx)
 		}
 		return nil
@@ -360,6 +368,8 @@ func (r *manifestReader) readBatch(ctx context.Context, names []string) ([]check
 		switch {
 		case ctx.Err() != nil:
 			return nil, ctx.Err()
+		case errors.Is(err, stall.ErrHung):
+			return nil, err
 		case err == nil:
 			manifests = append(manifests, m)
 		case len(r.errs) < maxListErrors:

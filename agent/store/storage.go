@@ -71,12 +71,8 @@ type storedFile struct {
 	at   io.ReaderAt // nil if the file can be read only sequentially
 }
 
-// readManifestFile reads a file of at most maxManifestBytes.
-func readManifestFile(ctx context.Context, s storage, name string) ([]byte, error) {
-	f, err := s.open(ctx, name)
-	if err != nil {
-		return nil, err
-	}
+// readManifestFile reads and closes a file of at most maxManifestBytes.
+func readManifestFile(f storedFile) ([]byte, error) {
 	if f.size > maxManifestBytes {
 		return nil, errors.Join(fmt.Errorf("%w: it has %d bytes, more than %d", ErrBadManifest, f.size, maxManifestBytes), f.Close())
 	}

@@ -112,7 +112,7 @@ type Catalog interface {
 	// queueManager. If queueManager is empty, the directory of any queue manager is
 	// enough. The first Put creates such a directory and mqhk never removes it, so its
 	// absence suggests that the store is not mounted. A bucket is never missing; for an
-	// empty queueManager, it may return ErrEmpty.
+	// empty queueManager, it may return ErrEmpty. The only other error is that a directory hangs.
 	CheckExists(ctx context.Context, queueManager string) error
 	// SetVerified records when a copy passed Verify. The zero time makes it due again.
 	SetVerified(ctx context.Context, c recovery.Copy, at time.Time) error

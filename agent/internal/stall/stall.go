@@ -5,6 +5,8 @@
 // at once, so a name stands for something that hangs as a whole, such as "writing to store vault".
 //
 // Without a [Tracker] in the context, the functions only make their calls.
+//
+// A [Watchdog] supplies the timeout that system calls on a file system lack.
 package stall
 
 import (

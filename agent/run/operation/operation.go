@@ -249,7 +249,7 @@ func (e Env) CheckMounted(ctx context.Context, name string, target mq.Target) er
 	}
 	missingErr := catalog.CheckExists(ctx, "")
 	if !errors.Is(missingErr, store.ErrMissing) {
-		return nil
+		return missingErr
 	}
 	withSegments, err := e.Ledger.ArchivedTargets(ctx, name, "")
 	if err != nil {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/internal/drivers"
+	"github.com/mqhk/mqhk/agent/internal/stall"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/agent/run/operation"
@@ -91,6 +92,7 @@ func Run(ctx context.Context, opts Options) ([]Result, error) {
 	if drivers.TraitsOf(opts.Target.Platform).Migrates {
 		return nil, fmt.Errorf("restoring on %s: %w", opts.Target, connect.ErrNoStores)
 	}
+	ctx, _ = stall.Track(ctx) // a store that does not respond is not asked again
 	r := &restorer{Options: opts}
 	defer r.warnings.Log(ctx, r.Log)
 	if opts.Gate.Mode() != connect.Apply {

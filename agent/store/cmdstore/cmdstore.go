@@ -66,9 +66,14 @@ func New(config Config) (*store.Repository, error) {
 	if config.Timeout <= 0 {
 		config.Timeout = DefaultTimeout
 	}
+	timeout := min(max(config.Timeout, time.Second), store.DefaultTimeout)
+	programs := map[string]*stall.Watchdog{}
+	for _, args := range [][]string{config.Archive, config.Verify, config.Restore} {
+		programs[args[0]] = &stall.Watchdog{Path: args[0], Timeout: timeout}
+	}
 	return store.NewRepository(store.Config{
-		Name: config.Name, Path: config.Path, Backend: backend{config}, Sequential: true,
-		Rate: config.Rate, FullSpeed: true, Ledger: config.Ledger, Now: config.Now,
+		Name: config.Name, Path: config.Path, Backend: backend{config, programs}, Sequential: true,
+		Rate: config.Rate, FullSpeed: true, Timeout: timeout, Ledger: config.Ledger, Now: config.Now,
 	})
 }
 
@@ -80,7 +85,10 @@ func (c Config) validate() error {
 }
 
 // backend implements [store.Backend] by running the configured commands.
-type backend struct{ config Config }
+type backend struct {
+	config   Config
+	programs map[string]*stall.Watchdog // by path
+}
 
 // Write runs the archive command and then the verify command.
 func (b backend) Write(ctx context.Context, m *store.Manifest, opts store.WriteOptions, src io.Reader) error {

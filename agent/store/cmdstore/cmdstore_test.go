@@ -186,7 +186,7 @@ func TestCommandTimeout(t *testing.T) {
 	s, _ := newStore(t, "wait", "wait", "wait", shortTimeout)
 	_, err := s.Put(t.Context(), testSegment, testMetadata, strings.NewReader("content"))
 	assertErrorIs(t, err, context.DeadlineExceeded)
-	b := backend{testConfig(t, t.TempDir(), "wait", "wait", "wait", shortTimeout)}
+	b := backend{config: testConfig(t, t.TempDir(), "wait", "wait", "wait", shortTimeout)}
 	err = b.Verify(t.Context(), testManifest(), false)
 	if assertErrorIs(t, err, context.DeadlineExceeded); errors.Is(err, store.ErrDamaged) {
 		t.Errorf("a timeout was reported as damage: %v", err)
@@ -311,7 +311,7 @@ func TestLedgerIsAsked(t *testing.T) {
 
 func TestAbnormalEnd(t *testing.T) {
 	testrun.Unix(t)
-	b := backend{Config{Timeout: time.Minute, Restore: []string{"/bin/sh", "-c", "printf x; exit 1"}}}
+	b := backend{config: Config{Timeout: time.Minute, Restore: []string{"/bin/sh", "-c", "printf x; exit 1"}}}
 	m := store.Manifest{Bytes: 1, SHA256: digestOf([]byte("x"))}
 	for _, command := range [][]string{{"/bin/sh", "-c", "kill -9 $$"}, {"/no/such/program"}} {
 		b.config.Verify = command

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -81,6 +83,11 @@ func (b backend) newCommand(ctx context.Context, args []string, m store.Manifest
 	if err != nil {
 		return nil, err
 	}
+	// Starting a program from a file system that hangs would stop the whole agent.
+	_, err = stall.Call(ctx, b.programs[args[0]], 0, func() (fs.FileInfo, error) { return os.Stat(expanded[0]) })
+	if errors.Is(err, stall.ErrHung) { // Start reports the other errors
+		return nil, err
+	}
 	cmd := exec.CommandContext(ctx, expanded[0], expanded[1:]...) //nolint:gosec // the operator's own program, without a shell
 	cmd.Env = procgroup.Environ(b.config.Env)
 	cmd.WaitDelay = waitDelay
@@ -101,7 +108,31 @@ func (b backend) run(ctx context.Context, name string, args []string, m store.Ma
 	cmd.Stdin = input
 	cmd.Stdout = output
 	cmd.Stderr = output
-	return b.wrapError(cmdCtx, name, cmd.Run(), output)
+	err = cmd.Start()
+	if err == nil {
+		err = wait(cmdCtx, cmd)
+	}
+	return b.wrapError(cmdCtx, name, err, output)
+}
+
+// errSurvived reports a command that a file system or a device keeps from exiting.
+var errSurvived = errors.New("it did not end when it was killed")
+
+// wait is like cmd.Wait, but gives up on a command that outlives the end of its context.
+func wait(ctx context.Context, cmd *exec.Cmd) error {
+	done := make(chan error, 1)
+	go func() { done <- cmd.Wait() }()
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+	}
+	select {
+	case err := <-done:
+		return err
+	case <-time.After(2 * waitDelay):
+		return errSurvived
+	}
 }
 
 // wrapError adds the command's name and output to err.
@@ -109,6 +140,8 @@ func (b backend) wrapError(ctx context.Context, name string, err error, output *
 	switch {
 	case err == nil:
 		return nil
+	case errors.Is(err, errSurvived): // it may still write to output
+		return fmt.Errorf("command %s: %w; %w", name, ctx.Err(), err)
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
 		return fmt.Errorf("command %s timed out: %w: %s", name, ctx.Err(), output)
 	case ctx.Err() != nil:
@@ -139,7 +172,7 @@ func (b backend) start(ctx context.Context, name string, args []string, m store.
 	context.AfterFunc(cmdCtx, func() { _ = stdout.Close() })
 	p.stdout = stdout
 	p.wait = func() error {
-		err := cmd.Wait()
+		err := wait(cmdCtx, cmd)
 		if err == nil {
 			err = cmdCtx.Err()
 		}

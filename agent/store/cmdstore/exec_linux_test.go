@@ -17,7 +17,7 @@ func TestEscapedChildDoesNotStallRestore(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	args := []string{setsid, "-f", "sh", "-c", "exec 2>&-; echo $$; exec sleep 3600"}
-	output, err := backend{Config{Timeout: time.Hour}}.start(ctx, "restore", args, testManifest())
+	output, err := backend{config: Config{Timeout: time.Hour}}.start(ctx, "restore", args, testManifest())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -3,6 +3,7 @@
 package dirstore
 
 import (
+	"context"
 	"fmt"
 	"time"
 
@@ -29,6 +30,8 @@ type Config struct {
 	Rate int64
 	// GracePeriod is how long a copy stays marked before it can be pruned.
 	GracePeriod time.Duration
+	// Timeout is as in [store.Config].
+	Timeout time.Duration
 	// Ledger, if not nil, records and compares the checksums of copies.
 	Ledger store.Ledger
 	// Now returns the current time. Nil means time.Now.
@@ -48,7 +51,7 @@ func New(config Config) (*Store, error) {
 	s := &Store{allowSameFilesystem: config.SameFilesystem}
 	var err error
 	s.Repository, err = store.NewRepository(store.Config{
-		Name: config.Name, Path: config.Path, Form: config.Form, Compress: config.Compress, Keys: config.Keys,
+		Name: config.Name, Path: config.Path, Form: config.Form, Compress: config.Compress, Keys: config.Keys, Timeout: config.Timeout,
 		Rate: config.Rate, GracePeriod: config.GracePeriod, Ledger: config.Ledger, Now: config.Now, CheckLog: s.CheckLog,
 	})
 	if err != nil {
@@ -73,13 +76,13 @@ func (s *Store) CheckLog(logPath string) error {
 // If the store's directory does not
 // exist yet, its nearest existing ancestor is used.
 func (s *Store) SharesFilesystem(logPath string) (bool, error) {
-	var devices [2]uint64
-	for i, path := range []string{fsys.NearestExisting(s.Path()), logPath} {
-		device, err := fsys.Device(path)
-		if err != nil {
-			return false, fmt.Errorf("comparing the file systems of %s and %s: %w", s.Path(), logPath, err)
-		}
-		devices[i] = device
+	space, err := s.Space(context.Background())
+	if err != nil {
+		return false, err
 	}
-	return devices[0] == devices[1], nil
+	device, err := fsys.Device(logPath)
+	if err != nil {
+		return false, fmt.Errorf("comparing the file systems of %s and %s: %w", s.Path(), logPath, err)
+	}
+	return device == space.Device, nil
 }
