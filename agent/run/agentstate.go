@@ -25,6 +25,8 @@ import (
 type AgentState struct {
 	Ledger *ledger.Ledger // may be nil
 	Stores map[string]store.Store
+	// ReadsStore selects the stores whose copies are listed. Nil selects all.
+	ReadsStore func(ctx context.Context, name string) bool
 	// StateStore has the documents of tasks without a store. It may be nil.
 	StateStore *store.Documents
 	// Clock returns the time by which holds expire. The default is this machine's.
@@ -58,6 +60,9 @@ func (s AgentState) Query(ctx context.Context, q mq.Query) (mq.Response, error) 
 		from, isRange := strings.CutPrefix(q.Text, agentstate.ManifestsFrom)
 		var missingStoreErr error
 		for _, name := range slices.Sorted(maps.Keys(s.Stores)) {
+			if s.ReadsStore != nil && !s.ReadsStore(ctx, name) {
+				continue
+			}
 			backend := s.Stores[name]
 			if catalog, ok := backend.(store.Catalog); ok && isRange {
 				backend = catalog.From(strings.ToUpper(from))

@@ -65,6 +65,8 @@ type Options struct {
 	Ledger *ledger.Ledger
 	// Backends holds the open stores themselves, by the same names as Stores.
 	Backends map[string]store.Store
+	// ReadsStore selects those that each target reads.
+	ReadsStore operation.StoreFilter
 	// StoreAccess describes the stores for record.Target.Stores.
 	StoreAccess []record.Store
 	// StateStore has the documents of tasks without a store. It may be nil.
@@ -103,7 +105,7 @@ type Options struct {
 func (o Options) Env() operation.Env {
 	return operation.Env{
 		ID: o.ID, Host: o.Host, User: o.User, By: o.By, Gate: o.Gate, Simulated: o.Simulated, Machines: o.Machines, EstateOf: o.EstateOf,
-		Ledger: o.Ledger, LeaseDuration: o.Lease, Stores: o.Stores, Backends: o.Backends, StateStore: o.StateStore,
+		Ledger: o.Ledger, LeaseDuration: o.Lease, Stores: o.Stores, Backends: o.Backends, ReadsStore: o.ReadsStore, StateStore: o.StateStore,
 		Log: o.Log, Now: o.Now, Clock: o.Clock, ShowProgress: o.ShowProgress,
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/mqhk/mqhk/agent/internal/stall"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/store"
@@ -30,7 +31,10 @@ func (s *Session) changeResult(ctx context.Context, target mq.Target, checked []
 	alarm.Error = failure.Error()
 	for _, name := range slices.Sorted(maps.Keys(s.state.Stores)) {
 		wasUsed := alarm.Store == "" || alarm.Store == name
-		if wasUsed && errors.Is(s.state.CheckStore(ctx, name, target), store.ErrMissing) {
+		if !wasUsed || !s.readsSegmentsIn(ctx, target, name) {
+			continue
+		}
+		if err := s.state.CheckStore(ctx, name, target); errors.Is(err, store.ErrMissing) || errors.Is(err, stall.ErrHung) {
 			alarm.Code = finding.StoreUnreadable
 			alarm.Object = name
 			alarm.Store = name

@@ -22,7 +22,7 @@ import (
 type CopyFilter struct {
 	Source           // where the patterns in Targets are looked up
 	Targets []string // name patterns; if empty, all queue managers that have copies in the stores
-	Store   string   // name of a store; if empty, all stores
+	Store   string   // name of a store; if empty, all that the targets read
 }
 
 // openStores starts an operation that reads the stores. It needs no target.
@@ -38,7 +38,7 @@ func (s *Service) openStores(ctx context.Context, filter CopyFilter, flags openF
 	if err != nil || filter.Store == stored.StateStoreName {
 		return sess, err
 	}
-	if err := sess.checkStoreName(filter.Store); err != nil {
+	if err := sess.selectStore(filter.Store); err != nil {
 		sess.close()
 		return nil, err
 	}
@@ -47,7 +47,10 @@ func (s *Service) openStores(ctx context.Context, filter CopyFilter, flags openF
 
 // stores returns the session's stores and ledger, for its targets.
 func (s *Session) stores() stored.Stores {
-	return stored.Stores{ByName: s.state.Stores, State: s.state.StateStore, Ledger: s.state.Ledger, Targets: s.targets.list, Log: s.Log, Progress: s.Hooks.Progress}
+	return stored.Stores{
+		ByName: s.state.Stores, Reads: s.readsAnythingIn, State: s.state.StateStore,
+		Ledger: s.state.Ledger, Targets: s.targets.list, Log: s.Log, Progress: s.Hooks.Progress,
+	}
 }
 
 // StoreNames returns the names of the stores that can be listed, including the state store.
@@ -62,8 +65,9 @@ func (s *Session) StoreContents(ctx context.Context, storeName, targetName strin
 	return s.stores().Contents(ctx, storeName, target)
 }
 
-// checkStoreName returns an error unless name is empty or a configured store.
-func (s *Session) checkStoreName(name string) error {
+// selectStore takes the value of --store, which must be empty or name a configured store.
+func (s *Session) selectStore(name string) error {
+	s.namedStore = name
 	if _, ok := s.state.Stores[name]; ok || name == "" {
 		return nil
 	}
@@ -129,7 +133,7 @@ func (s *Service) openForChange(ctx context.Context, source Source, target, stor
 	if sess.IsTranscript(sess.target) {
 		return nil, InvalidErrorf("%s is a recorded transcript and cannot be changed", sess.target)
 	}
-	return sess, sess.checkStoreName(storeName)
+	return sess, sess.selectStore(storeName)
 }
 
 // Prune finds the copies that no recovery requires, in the named store or in all. With apply
@@ -230,6 +234,7 @@ func (s *Service) Restore(ctx context.Context, r RestoreRequest) ([]restore.Resu
 		return nil, err
 	}
 	defer sess.close()
+	sess.readsAllStores = r.Store == "" // the policies and the ledger may be lost or damaged
 	for _, text := range r.Segments {
 		segments, err := drivers.For(sess.target).ParseRange(text)
 		if err != nil {

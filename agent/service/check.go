@@ -92,7 +92,10 @@ func (s *Service) CheckTargets(ctx context.Context, source Source, patterns []st
 		result.Host = append(result.Host, checkResult("ledger", ledgerErr, platform.ForDelete, platform.ForSave, platform.ForImages))
 	}
 	for _, block := range sess.Config.Stores { // one that no task uses any more may still have copies
-		result.Host = append(result.Host, sess.checkStoreAccess(ctx, block, logDirs[block.Name])...)
+		isRead := slices.ContainsFunc(sess.targets.list, func(t mq.Target) bool { return sess.readsAnythingIn(ctx, t, block.Name) })
+		if isRead || len(logDirs[block.Name]) > 0 || len(sess.selection.Targets) == 0 {
+			result.Host = append(result.Host, sess.checkStoreAccess(ctx, block, logDirs[block.Name])...)
+		}
 	}
 	return result, nil
 }

@@ -159,6 +159,7 @@ func (s *Session) retireOptions(r retiree, mode connect.Mode) prune.Options {
 	offline := s.Only(r.Target)
 	offline.targets = targetSet{}
 	env := offline.RunOptions(mode).Env()
+	env.ReadsStore = s.readsAnythingIn
 	env.Clock = func(context.Context, mq.Target) (time.Time, error) { return timeOf(r.estate), nil }
 	return prune.Options{Env: env, Target: r.Target, CheckConfig: s.checkConfig}
 }

@@ -52,6 +52,10 @@ type Session struct {
 	state       run.AgentState // the stores, and the ledger once it is attached
 	storeInfos  map[string]connect.Store
 	storeAccess []record.Store
+
+	// These add to the stores that a target reads; see [Session.readsStore].
+	namedStore     string
+	readsAllStores bool
 }
 
 // openFlags say what an operation needs from [Service.open].
@@ -187,6 +191,7 @@ func (s *Session) gate(mode connect.Mode, state run.AgentState) connect.Gate {
 			}
 		}
 		state.Clock = conn.clock
+		state.ReadsStore = func(ctx context.Context, name string) bool { return s.readsSegmentsIn(ctx, target, name) }
 		state.ReportsClock = target.RecoveryWindow > 0 && !conn.isTranscript
 		state.Label = ""
 		if target.Manager != "" {
@@ -240,7 +245,7 @@ func (s *Session) observe(ctx context.Context) (snapshot platform.Snapshot, err 
 // them, so that every operation is subject to [retentionConstraints].
 func (s *Session) RunOptions(mode connect.Mode) run.Options {
 	host, _ := os.Hostname() // optional in reports
-	state := run.AgentState{Ledger: s.state.Ledger, Stores: s.limitRemoteStores(), StateStore: s.state.StateStore}
+	state := run.AgentState{Ledger: s.state.Ledger, Stores: s.state.Stores, StateStore: s.state.StateStore}
 	options := run.Options{
 		ID:          NewRunID(time.Now()),
 		Host:        host,
@@ -255,6 +260,7 @@ func (s *Session) RunOptions(mode connect.Mode) run.Options {
 		Clock:       s.targets.now,
 		Ledger:      s.state.Ledger,
 		Backends:    state.Stores,
+		ReadsStore:  s.readsSegmentsIn,
 		StateStore:  state.StateStore,
 		Stores:      s.storeInfos,
 		Constraints: retentionConstraints(s.knownPolicies()),

@@ -3,8 +3,6 @@ package service
 import (
 	"context"
 	"fmt"
-	"iter"
-	"maps"
 	"path/filepath"
 	"slices"
 	"time"
@@ -15,7 +13,7 @@ import (
 	"github.com/mqhk/mqhk/agent/store/dirstore"
 	"github.com/mqhk/mqhk/agent/store/s3store"
 	"github.com/mqhk/mqhk/agent/stored"
-	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins/sdk/schema"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -155,69 +153,36 @@ func (s *Service) newStateStore() *store.Documents {
 	return repository.Documents()
 }
 
-// limitRemoteStores returns the stores, with each remote one limited to the targets that use
-// it. A store that cannot be listed blocks deletion, and an outage of S3 must not fill the
-// disks of the other targets.
-//
-// Nothing is limited without policies, because a restore, prune or verification must see
-// all copies, or without a ledger, which shows the stores that a target has used.
-func (s *Session) limitRemoteStores() map[string]store.Store {
-	stores := maps.Clone(s.state.Stores)
-	for name, backend := range stores {
-		if remote, ok := backend.(store.Remote); ok && len(s.Policies) > 0 && s.state.Ledger != nil {
-			stores[name] = limitedStore{remote, s}
-		}
+// readsSegmentsIn is the [operation.StoreFilter] for copies of segments. A store that cannot be
+// listed blocks deletion, so a target must not depend on one that it does not use.
+func (s *Session) readsSegmentsIn(ctx context.Context, target mq.Target, name string) bool {
+	isForLog := func(t policies.Task) bool { return t.Store == name && !t.IsForFiles() }
+	return s.readsStore(target, name, isForLog, func() ([]mq.Target, error) {
+		return s.state.Ledger.ArchivedTargets(ctx, name, target.Name)
+	})
+}
+
+// readsAnythingIn is like readsSegmentsIn, and also selects the stores of the target's documents.
+func (s *Session) readsAnythingIn(ctx context.Context, target mq.Target, name string) bool {
+	isForStore := func(t policies.Task) bool { return t.Store == name }
+	return s.readsSegmentsIn(ctx, target, name) || s.readsStore(target, name, isForStore, func() ([]mq.Target, error) {
+		return s.state.Ledger.DocumentTargets(ctx, name, target.Name)
+	})
+}
+
+// readsStore reports whether the command or a task of the target names a store, or the ledger has
+// the target among its past users. Without any policy, as on a rebuilt machine, every store is read.
+func (s *Session) readsStore(target mq.Target, name string, namesStore func(policies.Task) bool, pastUsers func() ([]mq.Target, error)) bool {
+	known := slices.Concat(s.wholeSession().Policies, SitePolicies(s.Config))
+	if s.readsAllStores || name == s.namedStore || target.Name == "" || len(known) == 0 {
+		return true
 	}
-	return stores
-}
-
-// limitedStore is a store that is empty, without being contacted, for the queue managers
-// that do not use it.
-type limitedStore struct {
-	store.Catalog
-	session *Session
-}
-
-// isUnusedBy reports whether no task of the queue manager names the store, and the ledger
-// shows that none of its segments was ever archived there.
-func (s limitedStore) isUnusedBy(ctx context.Context, queueManager string) (unused bool) {
-	all := slices.Concat(s.session.Policies, SitePolicies(s.session.Config))
-	for _, target := range s.session.targets.list {
-		if target.ManagerName() != queueManager {
-			continue
-		}
-		if slices.ContainsFunc(tasksOn(target, all...), func(t policies.Task) bool { return t.Store == s.Name() && !t.IsForFiles() }) {
-			return false
-		}
-		if archived, err := s.session.state.Ledger.ArchivedTargets(ctx, s.Name(), target.Name); err != nil || len(archived) > 0 {
-			return false
-		}
-		unused = true
+	if slices.ContainsFunc(tasksOn(target, known...), namesStore) {
+		return true
 	}
-	return unused
-}
-
-func (s limitedStore) From(extent string) store.Catalog {
-	return limitedStore{s.Catalog.From(extent), s.session}
-}
-
-func (s limitedStore) List(ctx context.Context, queueManager string) iter.Seq2[recovery.Copy, error] {
-	if s.isUnusedBy(ctx, queueManager) {
-		return func(func(recovery.Copy, error) bool) {}
+	if s.state.Ledger == nil {
+		return false
 	}
-	return s.Catalog.List(ctx, queueManager)
-}
-
-func (s limitedStore) Entries(ctx context.Context, queueManager string) iter.Seq2[store.Entry, error] {
-	if s.isUnusedBy(ctx, queueManager) {
-		return func(func(store.Entry, error) bool) {}
-	}
-	return s.Catalog.Entries(ctx, queueManager)
-}
-
-func (s limitedStore) CheckExists(ctx context.Context, queueManager string) error {
-	if s.isUnusedBy(ctx, queueManager) {
-		return nil
-	}
-	return s.Catalog.CheckExists(ctx, queueManager)
+	users, err := pastUsers()
+	return err != nil || len(users) > 0
 }

@@ -11,12 +11,14 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/internal/stall"
 	"github.com/mqhk/mqhk/internal/fsys"
+	"github.com/mqhk/mqhk/internal/shell"
 )
 
 // directory is the [storage] in a local directory.
@@ -100,7 +102,7 @@ func (d *directory) findMissing(dir string) error {
 	// Check the subdirectory too, because the root may be an empty mount point.
 	for _, name := range []string{d.path, filepath.Join(d.path, dir)} {
 		if _, err := os.Stat(name); errors.Is(err, fs.ErrNotExist) {
-			return fmt.Errorf(`%w: directory %s does not exist; mount it or correct "path" in the store block`, ErrMissing, name)
+			return fmt.Errorf(`%w: directory %s does not exist; mount it or correct "path" in the store block%s`, ErrMissing, name, d.lossAdvice(dir))
 		}
 	}
 	if dir != "" {
@@ -112,6 +114,21 @@ func (d *directory) findMissing(dir string) error {
 		return fmt.Errorf("%w or unused: directory %s has no copies; check that it is mounted", ErrMissing, d.path)
 	}
 	return nil
+}
+
+// lossAdvice says how to go on without the lost directory of a queue manager. It names all that
+// the queue manager needs, so that one step is enough.
+func (d *directory) lossAdvice(dir string) string {
+	if dir == "" {
+		return ""
+	}
+	base := filepath.Join(d.path, strings.TrimSuffix(dir, path.Ext(dir)))
+	dirs := []string{d.path, base + dirSuffix, base + documentSuffix}
+	words, isPrintable := shell.Line(dirs...)
+	if runtime.GOOS == "windows" || !isPrintable {
+		return "; only if it is lost for good, create the private directories " + strings.Join(dirs, ", ")
+	}
+	return "; only if it is lost for good, run as mqhk's user: `mkdir -p -m 0700 " + words + "`"
 }
 
 func (d *directory) space(ctx context.Context) (Space, error) {

@@ -69,7 +69,9 @@ func TestDocumentVersions(t *testing.T) {
 			t.Errorf("documents are listed as segments: %v, %v", copies, errs)
 		}
 	}
-	assertErrorIs(t, repo.CheckExists(t.Context(), "QM1"), ErrMissing)
+	if _, isDirectory := repo.storage.(*directory); isDirectory {
+		assertErrorIs(t, repo.CheckExists(t.Context(), "QM1"), ErrMissing)
+	}
 }
 
 func TestDocumentsOfOthersDoNotExpire(t *testing.T) {

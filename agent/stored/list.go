@@ -143,6 +143,9 @@ func (s Stores) listSegments(ctx context.Context, only string) CopyList {
 	for _, catalog := range s.catalogs(only) {
 		listed := make(map[string]bool) // targets of the same name have one list of copies
 		for _, target := range s.Targets {
+			if !s.Reads.Selects(ctx, target, catalog.Name()) {
+				continue
+			}
 			list.addProblem(catalog.Name(), target.Name, operation.CheckStore(ctx, s.Ledger, s.ByName, catalog.Name(), target))
 			if listed[target.ManagerName()] {
 				continue
@@ -189,6 +192,9 @@ func sortOldestFirst(copies []Copy) {
 func (s Stores) addDocuments(ctx context.Context, list *CopyList, only string) {
 	for _, documents := range s.documentStores(only) {
 		for _, target := range s.Targets {
+			if documents != s.State && !s.Reads.Selects(ctx, target, documents.Name()) {
+				continue
+			}
 			addProblem := func(err error) {
 				if err != nil && !slices.Contains(list.Problems, err.Error()) { // listing the segments may have failed alike
 					list.addProblem(documents.Name(), target.Name, err)

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/progress"
@@ -18,9 +19,10 @@ const StateStoreName = ".state"
 // Stores are the stores of an installation, and the targets whose copies are wanted.
 type Stores struct {
 	ByName   map[string]store.Store
-	State    *store.Documents // has the documents of tasks without a store; may be nil
-	Ledger   *ledger.Ledger   // may be nil
-	Targets  []mq.Target      // the zero target selects all copies
+	Reads    operation.StoreFilter // selects those of each target
+	State    *store.Documents      // has the documents of tasks without a store; may be nil
+	Ledger   *ledger.Ledger        // may be nil
+	Targets  []mq.Target           // the zero target selects all copies
 	Log      *slog.Logger
 	Progress progress.Func
 }

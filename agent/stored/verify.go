@@ -33,6 +33,9 @@ func (s Stores) Verify(ctx context.Context, only string) (CopyList, error) {
 func (s Stores) VerifyOnRequest(ctx context.Context, only string) (CopyList, error) {
 	list := s.listSegments(ctx, only)
 	for _, catalog := range s.catalogs(only) {
+		if !slices.ContainsFunc(s.Targets, func(t mq.Target) bool { return s.Reads.Selects(ctx, t, catalog.Name()) }) {
+			continue
+		}
 		switch err := catalog.CheckExists(ctx, ""); {
 		case err == nil || list.hasAlarm(catalog):
 		case operation.CheckDocuments(ctx, s.Ledger, catalog.Documents(), s.Targets[0]) != nil: // verify reports it

@@ -130,7 +130,9 @@ func pageFor(code Code, platform mq.Platform) string {
 		page = byPlatform{"platforms/ibmi.md#check-the-recovery-points-by-hand", "platforms/multiplatforms.md#make-a-plan-and-check-it-by-hand", ""}
 	case NotSaved:
 		page = byPlatform{"platforms/ibmi.md#save-the-receivers", "platforms/multiplatforms.md#archive-to-a-store", ""}
-	case StoreUnusable, StoreUnreadable, StoreSameFilesystem:
+	case StoreUnreadable:
+		page = everywhere("guides/stores.md#if-a-store-cannot-be-read")
+	case StoreUnusable, StoreSameFilesystem:
 		page = everywhere("guides/policies.md#stores")
 	case CopyDamaged:
 		page = everywhere("guides/operating.md#verify-and-prune-the-stores")

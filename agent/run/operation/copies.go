@@ -22,7 +22,21 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// StoredCopies returns the target's trusted copies in all stores. It skips what cannot be read,
+// StoreFilter reports whether a target reads the named store. Nil selects all stores.
+type StoreFilter func(ctx context.Context, target mq.Target, name string) bool
+
+// Selects calls the filter, if there is one.
+func (f StoreFilter) Selects(ctx context.Context, target mq.Target, name string) bool {
+	return f == nil || f(ctx, target, name)
+}
+
+// StoresOf returns the sorted names of the stores that a target reads.
+func (e Env) StoresOf(ctx context.Context, target mq.Target) []string {
+	names := slices.Sorted(maps.Keys(e.Backends))
+	return slices.DeleteFunc(names, func(name string) bool { return !e.ReadsStore.Selects(ctx, target, name) })
+}
+
+// StoredCopies returns the target's trusted copies in its stores. It skips what cannot be read,
 // because every observation of the target reports that.
 func (e Env) StoredCopies(ctx context.Context, target mq.Target) []store.Entry {
 	return e.CopiesFrom(ctx, target, "")
@@ -51,7 +65,7 @@ func (e Env) ListCopies(ctx context.Context, target mq.Target, extent string) (e
 // EntriesFrom is like CopiesFrom, but also yields the untrusted copies and the errors.
 func (e Env) EntriesFrom(ctx context.Context, target mq.Target, extent string) iter.Seq2[store.Entry, error] {
 	return func(yield func(store.Entry, error) bool) {
-		for _, name := range slices.Sorted(maps.Keys(e.Backends)) {
+		for _, name := range e.StoresOf(ctx, target) {
 			catalog, ok := e.Backends[name].(store.Catalog)
 			if !ok {
 				continue

@@ -51,8 +51,9 @@ type Env struct {
 	// LeaseDuration defaults to DefaultLeaseDuration.
 	LeaseDuration time.Duration
 
-	Stores   map[string]connect.Store // the settings that commands need, by store name
-	Backends map[string]store.Store   // the stores, by name
+	Stores     map[string]connect.Store // the settings that commands need, by store name
+	Backends   map[string]store.Store   // the stores, by name
+	ReadsStore StoreFilter
 	// StateStore has the documents of tasks without a store. It may be nil.
 	StateStore *store.Documents
 
@@ -244,12 +245,15 @@ func CheckStore(ctx context.Context, l *ledger.Ledger, backends map[string]store
 // the mount point, and be hidden by the next mount.
 func (e Env) CheckMounted(ctx context.Context, name string, target mq.Target) error {
 	catalog, ok := e.Backends[name].(store.Catalog)
-	if !ok || e.Ledger == nil || catalog.CheckExists(ctx, target.ManagerName()) == nil {
+	if !ok || e.Ledger == nil {
 		return nil
 	}
-	missingErr := catalog.CheckExists(ctx, "")
+	missingErr := catalog.CheckExists(ctx, target.ManagerName())
 	if !errors.Is(missingErr, store.ErrMissing) {
 		return missingErr
+	}
+	if err := catalog.CheckExists(ctx, ""); !errors.Is(err, store.ErrMissing) {
+		return err
 	}
 	withSegments, err := e.Ledger.ArchivedTargets(ctx, name, "")
 	if err != nil {

@@ -33,7 +33,7 @@ type listing interface {
 // storedCopies returns all that the stores have under the name of the target's queue manager.
 func (p *Options) storedCopies(ctx context.Context) ([]storedCopy, error) {
 	var listings []listing
-	for _, name := range slices.Sorted(maps.Keys(p.Backends)) {
+	for _, name := range p.StoresOf(ctx, p.Target) {
 		if err := operation.CheckStore(ctx, p.Ledger, p.Backends, name, p.Target); err != nil {
 			return nil, err
 		}

@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -34,7 +33,7 @@ const Task = ledger.PruneMode
 type Options struct {
 	operation.Env
 	Target mq.Target
-	// Store limits the prune to one store. If it is empty, all stores are pruned.
+	// Store limits the prune to one store. If it is empty, all the target's stores are pruned.
 	Store string
 	// Record, if set, is the initial record of a scheduled prune. Run adds an action for
 	// each copy to delete. It finishes the record and stores it in the ledger only if it
@@ -198,7 +197,7 @@ func (p *Options) decide(ctx context.Context, now time.Time) ([]Decision, error)
 		wasUnmarked[entry.Copy] = true
 	}
 	var all []Decision
-	for _, name := range slices.Sorted(maps.Keys(p.Backends)) {
+	for _, name := range p.StoresOf(ctx, p.Target) {
 		backend, ok := p.Backends[name].Pruner()
 		if !ok || p.Store != "" && p.Store != name {
 			continue
