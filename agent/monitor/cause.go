@@ -42,6 +42,7 @@ var causeRules = []causeRule{
 	{finding.ActionFailed, codes{finding.BackupUnusable}, warningOfSameObject},
 	{finding.ActionFailed, codes{finding.ActionFailed}, lessSevere}, // the actions that were skipped
 
+	{finding.StoreUnreadable, codes{finding.StoreUnreadable}, sameStep},
 	{finding.SegmentMissing, codes{finding.GuaranteeViolated}, always},
 	{finding.SegmentMissing, codes{finding.LogGap}, sameOrPart},
 	{finding.SegmentMissing, codes{finding.SegmentAtRisk}, sameMember},

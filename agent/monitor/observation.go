@@ -237,6 +237,10 @@ func AlarmFinding(a ledger.Alarm) OpenFinding {
 		f.CheckedBy = append(f.CheckedBy, Check{checkListing, a.Store}, Check{checkListing, allObjects})
 		ending = "a run or this command can read the store"
 	}
-	f.Remedy = "Correct the cause. The finding ends when " + ending + "."
+	advice := "Correct the cause."
+	if a.Code == finding.CopyDamaged {
+		advice = "Put back the copies from a backup of the store or, once no recovery needs them, give them up."
+	}
+	f.Remedy = advice + " The finding ends when " + ending + "."
 	return OpenFinding{f, &Observation{At: a.At, Findings: []Found{f}}}
 }

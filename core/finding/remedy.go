@@ -135,7 +135,7 @@ func pageFor(code Code, platform mq.Platform) string {
 	case StoreUnusable, StoreSameFilesystem:
 		page = everywhere("guides/policies.md#stores")
 	case CopyDamaged:
-		page = everywhere("guides/operating.md#verify-and-prune-the-stores")
+		page = everywhere("guides/stores.md#if-copies-are-lost-or-damaged")
 	case CopyIgnored, CopyMarked:
 		page = everywhere("guides/operating.md#clones-and-replicas")
 	case LedgerBroken:

@@ -79,6 +79,9 @@ func (t *Tracker) begin(name string) (*call, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, c := range t.timedOut {
+		if c.name == name && errors.Is(c.err, ErrHung) { // it is about no particular call
+			return nil, c.err
+		}
 		if c.name == name {
 			return nil, fmt.Errorf("not attempted after an earlier timeout: %w", c.err)
 		}

@@ -143,11 +143,11 @@ func (b backend) wrapError(ctx context.Context, name string, err error, output *
 	case errors.Is(err, errSurvived): // it may still write to output
 		return fmt.Errorf("command %s: %w; %w", name, ctx.Err(), err)
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
-		return fmt.Errorf("command %s timed out: %w: %s", name, ctx.Err(), output)
+		return fmt.Errorf(`command %s timed out: %w: %s; check the archive product, and "timeout" in the store block`, name, ctx.Err(), output)
 	case ctx.Err() != nil:
 		return fmt.Errorf("command %s: %w", name, ctx.Err())
 	}
-	return fmt.Errorf("command %s: %w: %s", name, err, output)
+	return fmt.Errorf("command %s: %w: %s; check the archive product", name, err, output)
 }
 
 // start starts a command and returns a reader for its standard output.

@@ -237,11 +237,11 @@ func (b *bucket) explain(ctx context.Context, err error) error {
 	}
 	// The client repeats the URL in its error for a closed connection.
 	cause, _, _ := strings.Cut(strings.Join(strings.Fields(err.Error()), " "), " by foreign host")
-	advice := `check "endpoint"`
+	advice := `if the server is running, check "endpoint"`
 	if errors.As(err, new(*tls.CertificateVerificationError)) {
 		advice = `check "endpoint" and "ca_file"`
 	} else if netErr, ok := errors.AsType[net.Error](err); ok && netErr.Timeout() {
-		return stall.Timeout(fmt.Errorf(`request to %s failed: no progress for %s; check "endpoint" and "timeout" in the store block`, b.config.Endpoint, b.config.Timeout))
+		return stall.Timeout(fmt.Errorf(`request to %s failed: no progress for %s; if the server is running, check "endpoint" and "timeout" in the store block`, b.config.Endpoint, b.config.Timeout))
 	}
 	return fmt.Errorf("request to %s failed: %.200s; %s in the store block", b.config.Endpoint, cause, advice)
 }

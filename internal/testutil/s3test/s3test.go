@@ -1,16 +1,21 @@
-// Package s3test runs the S3 server versitygw for tests, behind a TCP proxy that can
+// Package s3test runs an S3 server for tests, behind a TCP proxy that can
 // break connections.
 package s3test
 
 import (
 	"bytes"
+	"context"
 	"io"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
+
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/internal/testutil/program"
@@ -46,7 +51,7 @@ type Fault struct {
 	StayDown bool
 }
 
-// Start starts a server with one empty bucket, and stops it when the test ends.
+// Start starts versitygw with one empty bucket, and stops it when the test ends.
 func Start(tb testing.TB) *Server {
 	tb.Helper()
 	binary := program.Require(tb, "versitygw")
@@ -87,8 +92,29 @@ func Start(tb testing.TB) *Server {
 		}
 		return err == nil
 	})
-	s.startProxy(tb, socket)
+	s.startProxy(tb, "unix", socket)
 	return s
+}
+
+func (s *Server) newClient() (*minio.Client, error) {
+	return minio.New(strings.TrimPrefix(s.Endpoint, "http://"), &minio.Options{Creds: credentials.NewStaticV4(AccessKey, SecretKey, "")})
+}
+
+// Empty deletes all objects in [Bucket].
+func (s *Server) Empty(ctx context.Context) error {
+	client, err := s.newClient()
+	if err != nil {
+		return err
+	}
+	for object := range client.ListObjectsIter(ctx, Bucket, minio.ListObjectsOptions{Recursive: true}) {
+		if object.Err != nil {
+			return object.Err
+		}
+		if err := client.RemoveObject(ctx, Bucket, object.Key, minio.RemoveObjectOptions{}); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // SetFault replaces the fault.
@@ -108,7 +134,7 @@ func (s *Server) TakeRequests() []string {
 	return requests
 }
 
-func (s *Server) startProxy(tb testing.TB, socket string) {
+func (s *Server) startProxy(tb testing.TB, network, address string) {
 	tb.Helper()
 	ctx := tb.Context()
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
@@ -127,7 +153,7 @@ func (s *Server) startProxy(tb testing.TB, socket string) {
 			if err != nil {
 				return
 			}
-			server, err := new(net.Dialer).DialContext(ctx, "unix", socket)
+			server, err := new(net.Dialer).DialContext(ctx, network, address)
 			if err != nil {
 				_ = client.Close()
 				continue

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/minio/minio-go/v7"
-	"github.com/minio/minio-go/v7/pkg/credentials"
 )
 
 // LockedBucket is a versioned bucket in which Object Lock protects every version for a day.
@@ -17,7 +16,7 @@ type LockedBucket struct {
 
 // NewLockedBucket creates a bucket.
 func (s *Server) NewLockedBucket(ctx context.Context, name string) (LockedBucket, error) {
-	client, err := minio.New(strings.TrimPrefix(s.Endpoint, "http://"), &minio.Options{Creds: credentials.NewStaticV4(AccessKey, SecretKey, "")})
+	client, err := s.newClient()
 	if err != nil {
 		return LockedBucket{}, err
 	}

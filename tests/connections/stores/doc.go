@@ -1,0 +1,2 @@
+// Package stores takes every kind of store through the same life cycle.
+package stores
