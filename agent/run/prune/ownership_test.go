@@ -49,10 +49,6 @@ func TestFindOwn(t *testing.T) {
 	}
 }
 
-type prunerWithoutGrace struct{ store.Pruner }
-
-func (prunerWithoutGrace) GracePeriod() time.Duration { return 0 }
-
 // The manifest of such a copy may lie about its log and its position.
 func TestDoubtfulCopyIsKept(t *testing.T) {
 	now := time.Now()
@@ -61,7 +57,7 @@ func TestDoubtfulCopyIsKept(t *testing.T) {
 		"altered":         {Problem: store.ErrAltered},
 		"unauthenticated": {IsTrusted: true, Unauthenticated: true},
 	} {
-		c := storedCopy{Entry: entry, isOwn: true, pruner: prunerWithoutGrace{}}
+		c := storedCopy{Entry: entry, isOwn: true, pruner: prunerWithGrace{}}
 		for _, d := range []Decision{decideCopy(c.pruner, entry, snapshot.Need{Obsolete: true}, now), c.decideRetired(now, now, Mark)} {
 			if (d.Step == Keep) == (name == "genuine") {
 				t.Errorf("%s: %s, because %s", name, d.Step, d.Reason)
