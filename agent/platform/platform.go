@@ -142,11 +142,10 @@ func (s Snapshot) Decide(r Retention) recovery.Decision {
 // plans. Each platform defines its format; on Multiplatforms it is like
 // "qmid=QM1_2024-01-01_12.00.00; log=/var/mqm/log/QM1".
 type IncarnationComparer interface {
-	// SameLog reports whether the logs of two incarnations share the named segment. If
-	// there is no evidence either way, same is true and known is false.
-	SameLog(a, b, segment string) (same, known bool)
+	// SameLog reports whether the logs of two incarnations share the named segment.
+	SameLog(a, b, segment string) recovery.Match
 	// SameManager is like SameLog for the queue manager, whose log may have diverged.
-	SameManager(a, b string) (same, known bool)
+	SameManager(a, b string) recovery.Match
 	// ContinuesLog reports whether a later incarnation is known to describe the same log
 	// as an earlier one.
 	ContinuesLog(earlier, later string) bool
@@ -161,7 +160,7 @@ type IncarnationComparer interface {
 type OpaqueComparer struct{}
 
 // SameLog reports that there is no evidence either way.
-func (OpaqueComparer) SameLog(_, _, _ string) (same, known bool) { return true, false }
+func (OpaqueComparer) SameLog(_, _, _ string) recovery.Match { return recovery.Unknown }
 
 // ContinuesLog reports whether the incarnations are equal.
 func (OpaqueComparer) ContinuesLog(earlier, later string) bool { return earlier == later }
@@ -170,7 +169,12 @@ func (OpaqueComparer) ContinuesLog(earlier, later string) bool { return earlier 
 func (OpaqueComparer) SameStart(_, _ string) bool { return false }
 
 // SameManager implements [IncarnationComparer].
-func (OpaqueComparer) SameManager(a, b string) (same, known bool) { return true, a == b }
+func (OpaqueComparer) SameManager(a, b string) recovery.Match {
+	if a == b {
+		return recovery.Same
+	}
+	return recovery.Unknown
+}
 
 // RecoverySet describes the logs and backups from which a target is recovered at another
 // site.

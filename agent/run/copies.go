@@ -61,7 +61,7 @@ func trustFinding(target mq.Target, entry store.Entry, snap snapshot.Snapshot) (
 	default:
 		f = finding.ForTarget(target.Name, finding.CopyUnauthenticated, "store %s has copies that its key does not authenticate, such as %s", c.Store, c.Segment)
 	}
-	if entry.IsTrusted || !snap.IsOfLog(c) || snap.NeedOf(c).Obsolete {
+	if entry.IsTrusted || !snap.MayBeOfLog(c) || snap.NeedOf(c).Obsolete {
 		return f.About(c.Store), true
 	}
 	if segment, _ := snap.Segment(c.Segment); !segment.State.Readable() && !snap.HasCopy(c.Segment) {

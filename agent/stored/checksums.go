@@ -10,6 +10,7 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
 )
 
 // Checksums implements [store.Ledger].
@@ -91,11 +92,11 @@ func couldPassFor(claim, r ledger.Checksum) (same, known bool) {
 	case r.IsDocument || claim.IsDocument:
 		return r.Store == claim.Store && r.Incarnation == claim.Incarnation, true
 	case r.Library == "":
-		same, known = drivers.SameLog(mq.Multiplatforms, r.Incarnation, claim.Incarnation, r.Segment)
-		return same, known || r.Incarnation == ""
+		match := drivers.SameLog(mq.Multiplatforms, r.Incarnation, claim.Incarnation, r.Segment)
+		return match != recovery.Different, match == recovery.Same || r.Incarnation == ""
 	}
-	same, _ = drivers.SameLog(mq.IBMi, r.Incarnation, claim.Incarnation, r.Segment)
-	if !same || r.Library != claim.Library || r.Store != claim.Store { // each store has its own save file
+	match := drivers.SameLog(mq.IBMi, r.Incarnation, claim.Incarnation, r.Segment)           // if it is unknown, the times decide
+	if match == recovery.Different || r.Library != claim.Library || r.Store != claim.Store { // each store has its own save file
 		return false, true
 	}
 	seconds := func(text string) int64 { return mq.TimestampOrZero(text).Unix() }

@@ -14,6 +14,7 @@ import (
 	"github.com/mqhk/mqhk/core/format/qmconfig"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/repeat"
 )
 
@@ -121,8 +122,8 @@ func configurationVersions(documents []Copy, target string) []ConfigurationVersi
 func (s Stores) ownVersions(ctx context.Context, target string, all []ConfigurationVersion) []ConfigurationVersion {
 	log := s.recordedIncarnation(ctx, target)
 	isKnown := func(v ConfigurationVersion) bool {
-		same, known := drivers.SameLog(mq.Multiplatforms, log, v.source.Incarnation, "")
-		if same && known || v.Store == StateStoreName || v.source.isConfirmed {
+		match := drivers.SameLog(mq.Multiplatforms, log, v.source.Incarnation, "")
+		if match == recovery.Same || v.Store == StateStoreName || v.source.isConfirmed {
 			return true
 		}
 		if s.Ledger == nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/mqhk/mqhk/agent/internal/drivers"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/repeat"
 )
 
@@ -82,10 +83,10 @@ func (s *Contents) addCopies(copies []Copy, incarnation string) {
 		if c.Library != "" {
 			platform = mq.IBMi
 		}
-		switch same, known := drivers.SameLog(platform, incarnation, c.Incarnation, c.Segment); {
-		case !same:
+		switch match := drivers.SameLog(platform, incarnation, c.Incarnation, c.Segment); {
+		case match == recovery.Different:
 			s.Others++
-		case known, c.isConfirmed:
+		case match == recovery.Same, c.isConfirmed:
 			c.Incarnation = incarnation // a restart does not end a range
 			own = append(own, c)
 		default:

@@ -142,8 +142,8 @@ func (s Stores) checkNeededCopies(ctx context.Context, target mq.Target) error {
 		return err
 	}
 	for _, c := range all.Copies {
-		// The extents of an earlier queue manager of this name do not count.
-		if same, _ := drivers.SameLog(mq.Multiplatforms, log.Incarnation, c.Incarnation, c.Segment); same || log.Path == "" {
+		// The extents of an earlier queue manager of this name do not count. A restore accepts the others.
+		if drivers.SameLog(mq.Multiplatforms, log.Incarnation, c.Incarnation, c.Segment) != recovery.Different || log.Path == "" {
 			delete(missing, c.ID().String())
 		}
 	}

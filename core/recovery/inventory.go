@@ -158,6 +158,16 @@ type Copy struct {
 	Verified    bool      `json:"verified,omitzero"`    // read back and compared; unverified copies are ignored
 }
 
+// Match says whether two incarnations are of the same log, or of the same queue manager.
+type Match uint8
+
+// The results of comparing two incarnations.
+const (
+	Unknown Match = iota // there is no evidence either way
+	Same
+	Different
+)
+
 // Place is where a stored copy lies in a log.
 type Place struct {
 	End     Position // of its last entry; 0 if it is older than all segments of the inventory

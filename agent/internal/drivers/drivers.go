@@ -15,6 +15,7 @@ import (
 	"github.com/mqhk/mqhk/core/observe/ibmi"
 	"github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
+	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -45,7 +46,7 @@ func TraitsOf(p mq.Platform) platform.Traits {
 }
 
 // SameLog is [platform.IncarnationComparer.SameLog] for a platform with stores, without a snapshot.
-func SameLog(p mq.Platform, a, b, segment string) (same, known bool) {
+func SameLog(p mq.Platform, a, b, segment string) recovery.Match {
 	if p == mq.IBMi {
 		return ibmi.SameManager(a, b)
 	}

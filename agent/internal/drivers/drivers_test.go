@@ -2,7 +2,6 @@ package drivers
 
 import (
 	"context"
-	"fmt"
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect"
@@ -61,28 +60,28 @@ func TestUnreachableTarget(t *testing.T) {
 
 func TestIncarnationComparer(t *testing.T) {
 	for _, test := range []struct {
-		platform               mq.Platform
-		a, b                   string
-		same, known, continues bool
+		platform  mq.Platform
+		a, b      string
+		want      recovery.Match
+		continues bool
 	}{
-		{mq.IBMi, "J; qmid=1", "J; qmid=1", true, true, true},
-		{mq.IBMi, "J; qmid=1", "J; qmid=2", false, true, false},
-		{mq.IBMi, "J; qmid=1", "K; qmid=1", true, true, false},
-		{mq.IBMi, "J", "J; qmid=1", true, false, true},
-		{mq.Multiplatforms, "qmid=1", "qmid=1", true, true, true},
-		{mq.Multiplatforms, "qmid=1", "qmid=2", false, true, false},
-		{mq.ZOS, "a", "b", true, false, false},
+		{mq.IBMi, "J; qmid=1", "J; qmid=1", recovery.Same, true},
+		{mq.IBMi, "J; qmid=1", "J; qmid=2", recovery.Different, false},
+		{mq.IBMi, "J; qmid=1", "K; qmid=1", recovery.Same, false},
+		{mq.IBMi, "J", "J; qmid=1", recovery.Unknown, true},
+		{mq.Multiplatforms, "qmid=1", "qmid=1", recovery.Same, true},
+		{mq.Multiplatforms, "qmid=1", "qmid=2", recovery.Different, false},
+		{mq.ZOS, "a", "b", recovery.Unknown, false},
 	} {
 		d := For(mq.Target{Platform: test.platform})
-		want := fmt.Sprint(test.same, test.known)
-		if fmt.Sprint(d.SameLog(test.a, test.b, "S0000001.LOG")) != want || fmt.Sprint(SameLog(test.platform, test.a, test.b, "S0000001.LOG")) != want {
+		if d.SameLog(test.a, test.b, "S0000001.LOG") != test.want || SameLog(test.platform, test.a, test.b, "S0000001.LOG") != test.want {
 			t.Errorf("%+v: SameLog differs", test)
 		}
 		if d.ContinuesLog(test.a, test.b) != test.continues || d.SameStart(test.a, test.b) {
 			t.Errorf("%+v: ContinuesLog differs, or an unknown start counts as the same", test)
 		}
-		if same, known := d.SameManager(test.a, test.b); (same && known) != (test.a == test.b) {
-			t.Errorf("%+v: SameManager returned %t, %t", test, same, known)
+		if match := d.SameManager(test.a, test.b); (match == recovery.Same) != (test.a == test.b) {
+			t.Errorf("%+v: SameManager returned %d", test, match)
 		}
 	}
 }

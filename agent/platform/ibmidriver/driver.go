@@ -75,14 +75,13 @@ func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target,
 }
 
 // SameLog implements [platform.IncarnationComparer].
-func (Driver) SameLog(a, b, _ string) (same, known bool) { return ibmi.SameManager(a, b) }
+func (Driver) SameLog(a, b, _ string) recovery.Match { return ibmi.SameManager(a, b) }
 
 // ContinuesLog implements [platform.IncarnationComparer]. A transcript may lack the QMID.
 func (Driver) ContinuesLog(earlier, later string) bool {
 	before, _ := ibmi.ParseIncarnation(earlier)
 	after, _ := ibmi.ParseIncarnation(later)
-	same, _ := ibmi.SameManager(earlier, later)
-	return same && before == after
+	return ibmi.SameManager(earlier, later) != recovery.Different && before == after
 }
 
 func formatTimestamp(s mq.Timestamp) string {

@@ -117,15 +117,15 @@ func resolveDirectory(ctx context.Context, querier mq.Querier, target mq.Target,
 // locateCopy places a copy by its number, because each extent counts as one position:
 // S0000100.LOG is 15 positions before S0000115.LOG.
 func locateCopy(inv recovery.Inventory, c recovery.Copy) (recovery.Place, bool) {
-	same, known := multi.SameLog(c.Incarnation, inv.Incarnation, c.Segment.Name)
+	match := multi.SameLog(c.Incarnation, inv.Incarnation, c.Segment.Name)
 	_, number, err := mq.ParseExtent(c.Segment.Name)
-	if !same || err != nil || len(inv.Segments) == 0 {
+	if match == recovery.Different || err != nil || len(inv.Segments) == 0 {
 		return recovery.Place{}, false
 	}
 	newest := inv.Segments[len(inv.Segments)-1]
 	_, newestNumber, err := mq.ParseExtent(newest.ID.Name)
 	position := int64(newest.From) + int64(mq.ExtentDistance(newestNumber, number))
-	return recovery.Place{End: recovery.Position(max(position, 0)), Certain: known}, err == nil && position > 0
+	return recovery.Place{End: recovery.Position(max(position, 0)), Certain: match == recovery.Same}, err == nil && position > 0
 }
 
 // extentInfo returns the metadata of an extent. incarnation identifies its log; see
@@ -138,18 +138,18 @@ func extentInfo(e multi.Extent, incarnation string) platform.SegmentInfo {
 		Modified: e.Modified,
 		CopiedBy: func(c recovery.Copy) bool {
 			// The incarnations need not be equal: a stopped queue manager reports less
-			// about its log than the copy's manifest records.
-			same, _ := multi.SameLog(incarnation, c.Incarnation, e.Name)
-			return c.Segment.Name == e.Name && same && (c.Bytes == 0 || c.Bytes == e.Bytes)
+			// about its log than the copy's manifest records. The content is compared later.
+			mayBeSame := multi.SameLog(incarnation, c.Incarnation, e.Name) != recovery.Different
+			return c.Segment.Name == e.Name && mayBeSame && (c.Bytes == 0 || c.Bytes == e.Bytes)
 		},
 	}
 }
 
 // SameManager implements [platform.IncarnationComparer].
-func (Driver) SameManager(a, b string) (same, known bool) { return multi.SameManager(a, b) }
+func (Driver) SameManager(a, b string) recovery.Match { return multi.SameManager(a, b) }
 
 // SameLog implements [platform.IncarnationComparer].
-func (Driver) SameLog(a, b, segment string) (same, known bool) { return multi.SameLog(a, b, segment) }
+func (Driver) SameLog(a, b, segment string) recovery.Match { return multi.SameLog(a, b, segment) }
 
 // ContinuesLog implements [platform.IncarnationComparer].
 func (Driver) ContinuesLog(earlier, later string) bool { return multi.ContinuesLog(earlier, later) }

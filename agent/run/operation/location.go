@@ -185,8 +185,8 @@ func (e Env) impersonatedTarget(ctx context.Context, last, current ledger.LogLoc
 	others, err := e.Ledger.OtherLogLocations(ctx, current.Target)
 	for _, other := range others {
 		_, isConfigured := e.Machines[other.Target]
-		passedBefore, _ := comparer.SameManager(last.Incarnation, other.Incarnation)
-		passesNow, _ := comparer.SameManager(current.Incarnation, other.Incarnation)
+		passedBefore := comparer.SameManager(last.Incarnation, other.Incarnation) != recovery.Different
+		passesNow := comparer.SameManager(current.Incarnation, other.Incarnation) != recovery.Different // also by hiding its QMID
 		if isConfigured && passesNow && !passedBefore {
 			return other.Target, nil
 		}
@@ -215,12 +215,12 @@ func (e Env) sharingTargets(ctx context.Context, own ledger.LogLocation, compare
 // isSameDirectory compares two locations that have the same real path. Hosts and containers from
 // one image can have equal paths and inodes, and one host can have several names.
 func isSameDirectory(a, b ledger.LogLocation, comparer platform.IncarnationComparer) bool {
-	isSameManager, _ := comparer.SameManager(a.Incarnation, b.Incarnation)
+	mayBeSameManager := comparer.SameManager(a.Incarnation, b.Incarnation) != recovery.Different
 	switch {
 	case a.Inode != b.Inode:
 		return false
 	case a.Machine != b.Machine:
-		return isSameManager && comparer.SameStart(a.Incarnation, b.Incarnation)
+		return mayBeSameManager && comparer.SameStart(a.Incarnation, b.Incarnation)
 	}
-	return isSameManager || a.Path != b.Path // two queue managers with one LogPath are in two containers
+	return mayBeSameManager || a.Path != b.Path // two queue managers with one LogPath are in two containers
 }

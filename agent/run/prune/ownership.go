@@ -10,6 +10,7 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/recovery"
 )
 
 // storedCopy is the copy of a segment, or a version of a document, under the name of a
@@ -110,11 +111,10 @@ func findOwn(copies []storedCopy, target string, provenance ledger.Provenance) {
 func (c storedCopy) belongsTo(incarnation string) bool {
 	m := c.Manifest
 	comparer := drivers.StoredComparer()
-	same, known := comparer.SameLog(m.Incarnation, incarnation, m.Segment)
 	if m.Document != nil {
-		same, known = comparer.SameManager(m.Incarnation, incarnation)
+		return comparer.SameManager(m.Incarnation, incarnation) == recovery.Same
 	}
-	return same && known
+	return comparer.SameLog(m.Incarnation, incarnation, m.Segment) == recovery.Same
 }
 
 // otherLogs describes, by incarnation, the logs that are in use elsewhere: those of the

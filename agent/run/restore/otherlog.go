@@ -35,9 +35,10 @@ func (r *restorer) excludeDiverged(ctx context.Context, writer connect.Writer, s
 	var kept []storedSegment
 	for _, seg := range wanted {
 		_, exists := snap.Segment(seg.id())
-		same, _ := snap.Incarnations.SameLog(snap.Forked, seg.copies[0].Incarnation, seg.id().Name)
+		// The timelines decide this, even if a QMID is unknown.
+		precedesFork := snap.Incarnations.SameLog(snap.Forked, seg.copies[0].Incarnation, seg.id().Name) != recovery.Different
 		switch {
-		case same || exists || seg.byChecksum:
+		case precedesFork || exists || seg.byChecksum:
 			kept = append(kept, seg)
 		case !r.Needed || hasNewerExtent(snap, seg.id().Name):
 			return nil, true, fmt.Errorf("restoring %s on %s: %w: the content of %s in %s differs from the archived content, as it does after a cold start or on a clone; "+
@@ -85,8 +86,8 @@ func (r *restorer) unknownLogError(stored []storedSegment, snap snapshot.Snapsho
 	for _, seg := range stored {
 		c := seg.copies[0]
 		i := slices.IndexFunc(logs, func(log []recovery.Copy) bool {
-			same, _ := snap.Incarnations.SameLog(log[0].Incarnation, c.Incarnation, c.Segment.Name)
-			return same
+			// As in selectedByChecksum, so that each choice selects what it lists.
+			return snap.Incarnations.SameLog(log[0].Incarnation, c.Incarnation, c.Segment.Name) != recovery.Different
 		})
 		if i < 0 {
 			i = len(logs)
@@ -115,11 +116,12 @@ func (seg storedSegment) isNamedWithChecksum(argument string) bool {
 
 // selectedByChecksum reports whether the operator selected the first copy of seg by
 // checksum. That is so if an argument NAME@CHECKSUM names it, or if it lies in a range
-// FIRST@CHECKSUM..LAST and belongs to the same log as the copy FIRST@CHECKSUM.
+// FIRST@CHECKSUM..LAST and may belong to the same log as the copy FIRST@CHECKSUM.
 // rangeStarts maps each such argument to that copy.
 func (seg storedSegment) selectedByChecksum(arguments []string, rangeStarts map[string]recovery.Copy, comparer platform.IncarnationComparer) bool {
 	for argument, start := range rangeStarts {
-		if same, _ := comparer.SameLog(start.Incarnation, seg.copies[0].Incarnation, seg.id().Name); same && coversExtent(argument, seg.id().Name) {
+		match := comparer.SameLog(start.Incarnation, seg.copies[0].Incarnation, seg.id().Name)
+		if match != recovery.Different && coversExtent(argument, seg.id().Name) {
 			return true
 		}
 	}
@@ -140,7 +142,7 @@ func (seg storedSegment) selectedByChecksum(arguments []string, rangeStarts map[
 //	S0000100.LOG@6f1e0c2a9b37..S0000110.LOG   this copy and those up to 110 of the same log
 func restorableExtents(all []storedSegment, snap snapshot.Snapshot, arguments []string) ([]storedSegment, error) {
 	if !snap.SegmentsAreFiles() {
-		return slices.DeleteFunc(slices.Clone(all), func(seg storedSegment) bool { return !snap.IsOfLog(seg.copies[0]) }), nil
+		return slices.DeleteFunc(slices.Clone(all), func(seg storedSegment) bool { return !snap.MayBeOfLog(seg.copies[0]) }), nil
 	}
 	rangeStarts := make(map[string]recovery.Copy) // by argument FIRST@CHECKSUM..LAST
 	for _, argument := range arguments {
@@ -187,7 +189,7 @@ func mergeCopies(candidates []storedSegment, snap snapshot.Snapshot) (storedSegm
 	anyByChecksum := slices.ContainsFunc(candidates, func(seg storedSegment) bool { return seg.byChecksum })
 	var merged storedSegment
 	for _, seg := range candidates {
-		isChosen := seg.byChecksum || !anyByChecksum && snap.IsOfLog(seg.copies[0])
+		isChosen := seg.byChecksum || !anyByChecksum && snap.MayBeOfLog(seg.copies[0])
 		switch {
 		case !isChosen:
 		case merged.copies == nil:

@@ -135,7 +135,7 @@ func sortStored(all []storedSegment, snap snapshot.Snapshot) []storedSegment {
 				unplaced = unplaced[1:]
 			}
 			sorted = append(sorted, seg)
-		case snap.IsOfLog(seg.copies[0]) && !placedNames[seg.id()]:
+		case snap.MayBeOfLog(seg.copies[0]) && !placedNames[seg.id()]:
 			unplaced = append(unplaced, seg)
 		default: // of another log, or its name has been reused
 			sorted = append(sorted, seg)

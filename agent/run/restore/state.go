@@ -63,7 +63,7 @@ func (r *restorer) hasRecoveryPoints(snap snapshot.Snapshot) bool {
 func (r *restorer) manifestHistory(ctx context.Context, snap snapshot.Snapshot) []byte {
 	var newest store.Manifest
 	for _, e := range r.StoredCopies(ctx, r.Target) {
-		if snap.IsOfLog(e.Copy) && e.Manifest.Created.After(newest.Created) {
+		if snap.MayBeOfLog(e.Copy) && e.Manifest.Created.After(newest.Created) {
 			newest = e.Manifest
 		}
 	}

@@ -31,7 +31,8 @@ func (jr *journalReader) locateBackupPoints(timeline []slot) []recovery.BackupPo
 	var located []recovery.BackupPoint
 	for _, p := range jr.Inventory.Backups.Past {
 		i := findSlot(timeline, recoveryPoint{library: p.Library, name: p.Segment})
-		if same, _ := SameManager(p.Lineage, jr.Inventory.Incarnation); same && (i < 0 || !jr.isOtherReceiver(timeline[i], p)) {
+		mayBeSame := SameManager(p.Lineage, jr.Inventory.Incarnation) != recovery.Different // a point in doubt keeps its log
+		if mayBeSame && (i < 0 || !jr.isOtherReceiver(timeline[i], p)) {
 			p.From = recovery.Position(i + 1)
 			p.KeepFrom = p.From
 			located = append(located, p)

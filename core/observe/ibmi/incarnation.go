@@ -20,13 +20,17 @@ func ParseIncarnation(incarnation string) (journal, qmid string) {
 	return journal, qmid
 }
 
-// SameManager reports whether two incarnations have the same QMID. If either has none,
-// same is true and known is false.
-func SameManager(a, b string) (same, known bool) {
+// SameManager reports whether two incarnations have the same QMID. That is unknown if either has none.
+func SameManager(a, b string) recovery.Match {
 	_, x := ParseIncarnation(a)
 	_, y := ParseIncarnation(b)
-	known = x != "" && y != ""
-	return !known || x == y, known
+	switch {
+	case x == "" || y == "":
+		return recovery.Unknown
+	case x == y:
+		return recovery.Same
+	}
+	return recovery.Different
 }
 
 // readQMID adds the QMID of a running queue manager to the incarnation.
@@ -55,8 +59,7 @@ func (jr *journalReader) dropForeignCopies() {
 		}
 	}
 	jr.Copies = slices.DeleteFunc(jr.Copies, func(c recovery.Copy) bool {
-		same, _ := SameManager(jr.Inventory.Incarnation, c.Incarnation)
-		return !same
+		return SameManager(jr.Inventory.Incarnation, c.Incarnation) == recovery.Different // without a QMID, the chain decides
 	})
 }
 
@@ -90,7 +93,7 @@ func (jr *journalReader) placeCopies(timeline []slot, dropped int) {
 // certainly belongs to the journal if it has its QMID, or links to a receiver on the system.
 func (s JournalState) Locate(c recovery.Copy) (recovery.Place, bool) {
 	place, found := s.places[receiverKey(c)]
-	same, known := SameManager(s.Inventory.Incarnation, c.Incarnation)
-	place.Certain = place.Certain || known
-	return place, found && same
+	match := SameManager(s.Inventory.Incarnation, c.Incarnation)
+	place.Certain = place.Certain || match == recovery.Same
+	return place, found && match != recovery.Different
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/queries"
+	"github.com/mqhk/mqhk/core/recovery"
 )
 
 // incarnation distinguishes a queue manager's log from other logs that have the same extent
@@ -132,14 +133,14 @@ func (i incarnation) divergedAt() time.Time {
 }
 
 // SameLog reports whether the named extent is the same in the logs that two incarnations
-// describe. If there is no evidence either way, same is true and known is false.
-func SameLog(a, b, extent string) (same, known bool) {
+// describe.
+func SameLog(a, b, extent string) recovery.Match {
 	_, number, _ := mq.ParseExtent(extent)
 	return parseIncarnation(a).sameLog(parseIncarnation(b), number)
 }
 
 // SameManager is like [SameLog], but ignores timelines.
-func SameManager(a, b string) (same, known bool) {
+func SameManager(a, b string) recovery.Match {
 	return parseIncarnation(a).sameManager(parseIncarnation(b))
 }
 
@@ -150,9 +151,8 @@ func ContinuesLog(earlier, later string) bool {
 		return true
 	}
 	before, after := parseIncarnation(earlier), parseIncarnation(later)
-	same, known := before.sameManager(after)
 	logStartWentBack := parseLogStart(after.logStart).contradicts(parseLogStart(before.logStart))
-	return same && known && before.timelines == after.timelines && !logStartWentBack
+	return before.sameManager(after) == recovery.Same && before.timelines == after.timelines && !logStartWentBack
 }
 
 // SameStart reports whether two incarnations show that the queue manager was not restarted
@@ -162,25 +162,28 @@ func SameStart(a, b string) bool {
 	return x.started != "" && x.started == y.started && x.logStart == y.logStart
 }
 
-func (i incarnation) sameLog(other incarnation, extentNumber int) (same, known bool) {
+func (i incarnation) sameLog(other incarnation, extentNumber int) recovery.Match {
 	if i.timelines != other.timelines && i.timelineOf(extentNumber) != other.timelineOf(extentNumber) {
-		return false, true
+		return recovery.Different
 	}
 	return i.sameManager(other)
 }
 
 // sameManager reports whether both incarnations belong to the same queue manager. The QMIDs
 // decide if both are known. Otherwise, different log directories show that the queue
-// managers differ, and equal log starts show that they are the same. Without either, same
-// is true and known is false.
-func (i incarnation) sameManager(other incarnation) (same, known bool) {
+// managers differ, and equal log starts show that they are the same.
+func (i incarnation) sameManager(other incarnation) recovery.Match {
 	switch {
+	case i.qmid != "" && i.qmid == other.qmid:
+		return recovery.Same
 	case i.qmid != "" && other.qmid != "":
-		return i.qmid == other.qmid, true
+		return recovery.Different
 	case i.directory != "" && other.directory != "" && !mqini.SameLog(i.directory, other.directory):
-		return false, true
+		return recovery.Different
+	case i.logStart != "" && i.logStart == other.logStart:
+		return recovery.Same
 	}
-	return true, i.logStart != "" && i.logStart == other.logStart
+	return recovery.Unknown
 }
 
 // readIncarnation reads the QMID and the log start.

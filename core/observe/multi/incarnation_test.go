@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/core/observe/multi"
+	"github.com/mqhk/mqhk/core/recovery"
 )
 
 // incarnationStartedAt returns an incarnation whose log start is on the given day of May
@@ -86,27 +87,27 @@ func TestContinuesLog(t *testing.T) {
 
 // SameLog compares the QMIDs (unique queue manager IDs) of two incarnations, or else
 // their log directories. If they neither prove nor disprove that the log is the same,
-// same is true and known is false.
+// the result is unknown.
 func TestSameLog(t *testing.T) {
 	for _, c := range []struct {
-		a, b        string
-		same, known bool
+		a, b string
+		want recovery.Match
 	}{
-		{defaultIncarnation, defaultIncarnation, true, true},
-		{defaultIncarnation, "", true, false},
-		{"log=/var/mqm/log/QM1", defaultIncarnation, true, false},
-		{"log=/a", "log=/b", false, true},
-		{"qmid=A; log=/a", "qmid=A; log=/a; begun=x", true, true},
-		{"qmid=A", "qmid=B; begun=x", false, true},
-		{"qmid=A", "begun=x", true, false},
-		{"qmid=A", "qmid=A; timelines=x@S0000101.LOG", true, true},
-		{"qmid=A", "qmid=A; timelines=x@S0000100.LOG", false, true},
-		{"qmid=A; timelines=x@S0000090.LOG", "qmid=A; timelines=x@S0000090.LOG,y@S0000101.LOG", true, true},
-		{"qmid=A; timelines=x@S0000090.LOG", "qmid=A; timelines=y@S0000090.LOG", false, true},
-		{"qmid=A", "qmid=A; timelines=x@S9999990.LOG", false, true}, // the numbers have wrapped
+		{defaultIncarnation, defaultIncarnation, recovery.Same},
+		{defaultIncarnation, "", recovery.Unknown},
+		{"log=/var/mqm/log/QM1", defaultIncarnation, recovery.Unknown},
+		{"log=/a", "log=/b", recovery.Different},
+		{"qmid=A; log=/a", "qmid=A; log=/a; begun=x", recovery.Same},
+		{"qmid=A", "qmid=B; begun=x", recovery.Different},
+		{"qmid=A", "begun=x", recovery.Unknown},
+		{"qmid=A", "qmid=A; timelines=x@S0000101.LOG", recovery.Same},
+		{"qmid=A", "qmid=A; timelines=x@S0000100.LOG", recovery.Different},
+		{"qmid=A; timelines=x@S0000090.LOG", "qmid=A; timelines=x@S0000090.LOG,y@S0000101.LOG", recovery.Same},
+		{"qmid=A; timelines=x@S0000090.LOG", "qmid=A; timelines=y@S0000090.LOG", recovery.Different},
+		{"qmid=A", "qmid=A; timelines=x@S9999990.LOG", recovery.Different}, // the numbers have wrapped
 	} {
-		if same, known := multi.SameLog(c.a, c.b, "S0000100.LOG"); same != c.same || known != c.known {
-			t.Errorf("SameLog(%q, %q) = %t, %t; want %t, %t", c.a, c.b, same, known, c.same, c.known)
+		if got := multi.SameLog(c.a, c.b, "S0000100.LOG"); got != c.want {
+			t.Errorf("SameLog(%q, %q) = %d; want %d", c.a, c.b, got, c.want)
 		}
 	}
 }

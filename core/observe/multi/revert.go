@@ -135,7 +135,8 @@ func (r *logReader) reportRevertShownByCopies(oldest int) bool {
 		}
 		copied := parseIncarnation(c.Incarnation)
 		// Without QMIDs, a copy that has a log start counts as this queue manager's.
-		if same, known := r.incarnation.sameLog(copied, number); !same || !known && (copied.logStart == "" || r.incarnation.qmid != "") {
+		match := r.incarnation.sameLog(copied, number)
+		if match == recovery.Different || match == recovery.Unknown && (copied.logStart == "" || r.incarnation.qmid != "") {
 			continue
 		}
 		switch {

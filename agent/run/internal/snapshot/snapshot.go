@@ -274,8 +274,8 @@ type Need struct {
 func (snap Snapshot) NeedOf(c recovery.Copy) Need {
 	inv := snap.Inventories[0]
 	place, isPlaced := snap.Locate(c)
-	switch same, _ := snap.Incarnations.SameLog(c.Incarnation, inv.Incarnation, c.Segment.Name); {
-	case !same && !isPlaced:
+	switch {
+	case !snap.MayBeOfLog(c) && !isPlaced:
 		return Need{Reason: "it belongs to another log or queue manager of this name"}
 	case !inv.HasRecoveryPoints() || len(inv.Segments) == 0:
 		return Need{Required: true, Reason: "the log that a recovery needs is unknown"}
@@ -385,8 +385,8 @@ func (snap Snapshot) CheckRoom(space observe.PoolSpace, sizes []int64) (warning 
 		humanize.Bytes(left), storage, humanize.Bytes(reserve)), nil
 }
 
-// IsOfLog reports whether a copy may belong to the observed log.
-func (snap Snapshot) IsOfLog(c recovery.Copy) bool {
-	same, _ := snap.Incarnations.SameLog(snap.Inventories[0].Incarnation, c.Incarnation, c.Segment.Name)
-	return same
+// MayBeOfLog reports whether a copy may belong to the observed log. That is enough to keep or
+// restore it, but not to prune it.
+func (snap Snapshot) MayBeOfLog(c recovery.Copy) bool {
+	return snap.Incarnations.SameLog(snap.Inventories[0].Incarnation, c.Incarnation, c.Segment.Name) != recovery.Different
 }

@@ -67,7 +67,7 @@ func (p planner) archiveActions(builder recoverypoint.ActionBuilder) []sdk.Actio
 func (p planner) verifiedCopies() map[recovery.SegmentID]string {
 	found := make(map[recovery.SegmentID]string)
 	for _, c := range p.manager.Inventory.Copies {
-		if same, known := multi.SameLog(p.manager.Inventory.Incarnation, c.Incarnation, c.Segment.Name); c.Verified && same && known {
+		if c.Verified && multi.SameLog(p.manager.Inventory.Incarnation, c.Incarnation, c.Segment.Name) == recovery.Same {
 			found[c.Segment] = c.Store
 		}
 	}
