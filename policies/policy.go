@@ -281,6 +281,15 @@ func (p Policy) Objection(plugin string, prune *StoreTask, target mq.Target, now
 	return ""
 }
 
+// Prunes reports whether p schedules a prune of a target's copies in a store, in mode apply.
+func (p Policy) Prunes(target mq.Target, store string) bool {
+	return slices.ContainsFunc(p.StoreTasks, func(s StoreTask) bool { return s.prunes(store) && p.AsTask(s).Matches(target) })
+}
+
+func (t StoreTask) prunes(store string) bool {
+	return t.Operation == PruneStore && t.Schedule.Mode == Apply && (t.Store == "" || t.Store == store)
+}
+
 // KeepsCopies reports whether p archives a target's segments in mode apply and never prunes
 // the copies. An empty store stands for any.
 func (p Policy) KeepsCopies(target mq.Target, store string) bool {
@@ -288,10 +297,7 @@ func (p Policy) KeepsCopies(target mq.Target, store string) bool {
 		if p.ModeOf(t) != Apply || !t.needsStore() || !t.Matches(target) || store != "" && t.Store != store {
 			continue
 		}
-		prunes := func(s StoreTask) bool {
-			return s.Operation == PruneStore && s.Schedule.Mode == Apply && (s.Store == "" || s.Store == t.Store)
-		}
-		if !slices.ContainsFunc(p.StoreTasks, prunes) {
+		if !slices.ContainsFunc(p.StoreTasks, func(s StoreTask) bool { return s.prunes(t.Store) }) {
 			return true
 		}
 	}

@@ -67,6 +67,9 @@ type Watch struct {
 
 	// Retired is set by an operator. It is cleared when the queue manager is found running.
 	Retired *Retirement `json:"retired,omitempty"`
+	// WasRetired is the At of a retirement that was cleared that way. The running queue manager
+	// may be a new one, which leaves the copies of the retired one to be pruned.
+	WasRetired time.Time `json:"was_retired,omitzero"`
 }
 
 // MembersSeenRunning returns SeenRunning. A watch of 0.2.0 has no such list, but it has checked

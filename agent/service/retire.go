@@ -15,6 +15,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/prune"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/policies"
 )
 
 // RetireRequest is the input of [Service.Retire].
@@ -33,6 +34,8 @@ type RetireResult struct {
 	// Unconfirmed says why the target could not be asked whether the queue manager is gone.
 	Unconfirmed  string `json:"unconfirmed,omitempty"`
 	ConfiguredAt string `json:"configured_at,omitempty"` // FILE:LINE, if it is still in the configuration
+	// HasScheduledPrune is set if the policies make an agent delete all the marked copies.
+	HasScheduledPrune bool `json:"has_scheduled_prune,omitempty"`
 }
 
 // Retire stops listing a target whose queue manager was deleted, and starts the grace period of
@@ -74,11 +77,27 @@ func (s *Service) Retire(ctx context.Context, r RetireRequest) (RetireResult, er
 		result.Copies, err = prune.RetireKeepingCopies(ctx, options)
 	default:
 		result.Copies, err = prune.Retire(ctx, options)
+		result.HasScheduledPrune = !slices.ContainsFunc(result.Copies, func(d prune.Decision) bool {
+			return !d.DeleteAfter.IsZero() && !sess.hasScheduledPrune(d.Copy.Store, result.Target)
+		})
 	}
 	if err == nil && r.Apply && !r.Undo { // no command could clear them any more
 		err = sess.state.Ledger.ReplaceAlarms(ctx, func(old ledger.Alarm) bool { return old.Target == result.Target }, nil)
 	}
 	return result, ClassifyLedgerError(err)
+}
+
+// hasScheduledPrune reports whether an agent prunes a store once the retired target has left the
+// configuration. It does so only as part of the prune of another target.
+func (s *Session) hasScheduledPrune(storeName, retired string) bool {
+	for _, t := range s.Config.Targets {
+		prunes := func(p policies.Policy) bool { return p.Prunes(t.Target, storeName) }
+		keeps := func(p policies.Policy) bool { return p.KeepsCopies(t.Target, "") }
+		if t.Name != retired && slices.ContainsFunc(s.Config.Policies, prunes) && !slices.ContainsFunc(s.Config.Policies, keeps) {
+			return true
+		}
+	}
+	return false
 }
 
 // reopenLedger makes the attached ledger writable for an apply, and returns the mode.
@@ -209,7 +228,7 @@ func (s *Session) pruneRetiree(ctx context.Context, name string, mode connect.Mo
 		return nil, err
 	}
 	unconfirmed, err := s.askIfDeleted(ctx, r)
-	if errors.Is(err, prune.ErrExists) { // it is back, and its next watch ends the retirement
+	if errors.Is(err, prune.ErrExists) { // it is back or has a successor, and its next watch ends the retirement
 		return nil, errNotRetired
 	} else if err != nil {
 		return nil, err

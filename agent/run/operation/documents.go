@@ -35,6 +35,16 @@ func (d Document) identify(ctx context.Context, target mq.Querier) store.Documen
 	return id
 }
 
+// ReadQMID returns the QMID that the target reports now, or "" if it is stopped or cannot be read.
+func (e Env) ReadQMID(ctx context.Context, target mq.Target) string {
+	var qmid string
+	_ = e.Observe(ctx, target, func(cache *querycache.Cache) error {
+		qmid = Document{Target: target}.identify(ctx, cache.View()).QMID
+		return nil
+	})
+	return qmid
+}
+
 // ErrNotExpired means that a version was saved and verified, but earlier ones remain.
 var ErrNotExpired = errors.New("earlier versions were not removed")
 
@@ -106,11 +116,7 @@ func (e Env) UnmarkDocuments(ctx context.Context, target mq.Target, storeNames [
 		if len(retired) == 0 {
 			continue
 		}
-		var qmid string
-		_ = e.Observe(ctx, target, func(cache *querycache.Cache) error {
-			qmid = d.identify(ctx, cache.View()).QMID
-			return nil
-		})
+		qmid := e.ReadQMID(ctx, target)
 		for _, version := range retired {
 			if qmid == "" || version.Manifest.Document.QMID != qmid {
 				continue

@@ -69,7 +69,7 @@ func (e Env) nextWatch(previous record.Watch, request WatchRequest, c observe.Co
 	watch.Platform = target.Platform
 	if request.Managed || !previous.Managed { // a trial with --estate says nothing about the configured target
 		watch.Manager = target.Manager
-		watch.Estate = e.absoluteEstate(target)
+		watch.Estate = e.AbsoluteEstate(target)
 	}
 	watch.Host = e.Host
 	watch.Interval = request.Interval
@@ -83,6 +83,7 @@ func (e Env) nextWatch(previous record.Watch, request WatchRequest, c observe.Co
 	watch = watch.WithChanges(previous, now)
 	if watch.Retired != nil && watch.IsRunning() {
 		watch.Managed = request.Managed
+		watch.WasRetired = watch.Retired.At
 		watch.Retired = nil
 	}
 	if request.Images != nil {
@@ -94,8 +95,8 @@ func (e Env) nextWatch(previous record.Watch, request WatchRequest, c observe.Co
 	return watch
 }
 
-// absoluteEstate returns where the clock of a simulated target is, even after it has left the configuration.
-func (e Env) absoluteEstate(target mq.Target) string {
+// AbsoluteEstate returns where the clock of a simulated target is, even after it has left the configuration.
+func (e Env) AbsoluteEstate(target mq.Target) string {
 	if e.EstateOf == nil || e.EstateOf(target) == "" {
 		return ""
 	}

@@ -31,8 +31,9 @@ type listing interface {
 	Pruner() (store.Pruner, bool)
 }
 
-// storedCopies returns all that the stores have under the name of the target's queue manager.
-func (p *Options) storedCopies(ctx context.Context) ([]storedCopy, error) {
+// storedCopies returns all that the stores have under the name of the target's queue manager. If
+// liveQMID is not empty, it leaves out what may belong to that queue manager.
+func (p *Options) storedCopies(ctx context.Context, liveQMID string) ([]storedCopy, error) {
 	var listings []listing
 	for _, name := range p.StoresOf(ctx, p.Target) {
 		if err := operation.CheckStore(ctx, p.Ledger, p.Backends, name, p.Target); err != nil {
@@ -55,7 +56,9 @@ func (p *Options) storedCopies(ctx context.Context) ([]storedCopy, error) {
 			if err != nil {
 				return nil, err
 			}
-			copies = append(copies, storedCopy{Entry: entry, pruner: pruner})
+			if liveQMID == "" || drivers.StoredComparer().SameManager(entry.Manifest.Incarnation, "qmid="+liveQMID) == recovery.Different {
+				copies = append(copies, storedCopy{Entry: entry, pruner: pruner})
+			}
 		}
 	}
 	provenance, err := p.Ledger.Provenance(ctx, p.Target.Name, p.Target.ManagerName())

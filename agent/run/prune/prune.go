@@ -93,6 +93,8 @@ func (d Decision) Name() string { return cmp.Or(d.Document, d.Copy.Segment.Strin
 //   - a backup queue manager that has not yet replayed it;
 //   - a hold.
 //
+// It also deletes what is due of a retired queue manager that had the target's name.
+//
 // Run returns the decision for each copy. The error wraps [ErrRangesUnknown],
 // [*ledger.LeaseHeldError] or [operation.ErrNoLedger], or comes from the connection, a
 // store, the ledger or the context.
@@ -185,9 +187,29 @@ func (p *Options) observe(ctx context.Context) (snap snapshot.Snapshot, unmarked
 	return snap, unmarked, nil
 }
 
-// decide returns the decision for each copy, and adds the planned deletions to p.Record. It
-// fails if a manifest is unreadable, because that manifest could describe any segment.
+// decide returns the decision for each copy, and adds the planned deletions to p.Record.
 func (p *Options) decide(ctx context.Context, now time.Time) ([]Decision, error) {
+	retired, err := p.decidePredecessor(ctx, now)
+	if err != nil { // the current log is pruned all the same
+		p.Log.Warn("keeping the copies of the retired queue manager of this name", "target", p.Target.Name, "reason", err)
+	}
+	all, err := p.decideByNeed(ctx, now)
+	if err != nil && (len(retired) == 0 || !errors.Is(err, ErrNotApplicable)) {
+		return nil, err
+	}
+	isRetired := make(map[recovery.Copy]bool)
+	for _, d := range retired {
+		isRetired[d.Copy] = true
+	}
+	all = slices.DeleteFunc(all, func(d Decision) bool { return isRetired[d.Copy] })
+	all = append(all, retired...)
+	p.addActions(all)
+	return all, nil
+}
+
+// decideByNeed compares each copy with the required ranges of the log. It fails if a manifest is
+// unreadable, because that manifest could describe any segment.
+func (p *Options) decideByNeed(ctx context.Context, now time.Time) ([]Decision, error) {
 	snap, unmarked, err := p.observe(ctx)
 	if err != nil {
 		return nil, err
@@ -221,7 +243,6 @@ func (p *Options) decide(ctx context.Context, now time.Time) ([]Decision, error)
 	slices.SortStableFunc(all, func(a, b Decision) int {
 		return cmp.Or(strings.Compare(a.Copy.Store, b.Copy.Store), cmp.Compare(a.end, b.end), strings.Compare(a.Copy.Opened, b.Copy.Opened))
 	})
-	p.addActions(all)
 	return all, nil
 }
 

@@ -20,6 +20,7 @@ import (
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/format/qmconfig"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
 )
 
 // The task names and modes of a retirement, and of its reversal, in the ledger.
@@ -96,7 +97,7 @@ func RetireKeepingCopies(ctx context.Context, opts Options) ([]Decision, error) 
 func keepCopies(ctx context.Context, opts Options, task string, retirement *record.Retirement) ([]Decision, error) {
 	return opts.changeRetired(ctx, task, func(ctx context.Context, watch *record.Watch, _ time.Time) ([]Decision, error) {
 		watch.Retired = retirement
-		copies, err := opts.storedCopies(ctx)
+		copies, err := opts.storedCopies(ctx, "")
 		if err != nil { // a store that is down must not keep the deletion scheduled
 			opts.Log.Warn("the copies will not be deleted, but may still be listed as marked", "target", opts.Target.Name, "err", err)
 		}
@@ -164,6 +165,7 @@ func (p *Options) changeRetired(ctx context.Context, task string, decide decideF
 		recordErr := p.Ledger.UpdateWatch(context.WithoutCancel(ctx), p.Target.Name, func(stored *record.Watch) {
 			if task != Task || stored.Retired != nil { // an agent may have ended it meanwhile
 				stored.Retired = watch.Retired
+				stored.WasRetired = time.Time{}
 			}
 		})
 		return decisions, errors.Join(err, recordErr)
@@ -189,13 +191,60 @@ func nextPrune(decisions []Decision) time.Time {
 // decideRetired returns a decision for each copy. The only step that changes anything is the
 // given one, Mark or Delete.
 func (p *Options) decideRetired(ctx context.Context, watch record.Watch, now time.Time, step Step) ([]Decision, error) {
-	if err := p.checkEntries(ctx, now); err != nil {
+	if err := p.checkHolds(ctx, now); err != nil {
 		return nil, err
 	}
-	copies, err := p.storedCopies(ctx)
+	if err := p.checkNotes(ctx); err != nil {
+		return nil, err
+	}
+	copies, err := p.storedCopies(ctx, "")
 	if err != nil {
 		return nil, err
 	}
+	decisions, err := p.decideStored(ctx, copies, watch.Retired.At, now, step)
+	if err != nil || !slices.ContainsFunc(decisions, func(d Decision) bool { return d.Step != Keep }) {
+		return decisions, err
+	}
+	return decisions, p.checkNoTrace(ctx, watch, now)
+}
+
+// decidePredecessor returns the steps for the marked copies of a retired queue manager whose
+// target now reports another QMID. Notes do not keep them: a retirement requires that there
+// are none, so they are about the new log.
+func (p *Options) decidePredecessor(ctx context.Context, now time.Time) ([]Decision, error) {
+	if p.Ledger == nil {
+		return nil, nil
+	}
+	watch, err := p.Ledger.Watch(ctx, p.Target.Name)
+	if err != nil {
+		return nil, err
+	}
+	retired := watch.WasRetired
+	if watch.Retired != nil { // no watch has seen the new one yet
+		retired = watch.Retired.At
+	}
+	if retired.IsZero() || watch.Estate != p.AbsoluteEstate(p.Target) { // a trial with --estate has another QMID too
+		return nil, nil
+	}
+	qmid := p.ReadQMID(ctx, p.Target)
+	if qmid == "" {
+		return nil, nil
+	}
+	copies, err := p.storedCopies(ctx, qmid)
+	if err != nil {
+		return nil, err
+	}
+	copies = slices.DeleteFunc(copies, func(c storedCopy) bool { return !c.isOwn || c.DeleteAfter.IsZero() })
+	if len(copies) == 0 {
+		return nil, nil
+	}
+	if err := p.checkHolds(ctx, now); err != nil {
+		return nil, err
+	}
+	return p.decideStored(ctx, copies, retired, now, Delete)
+}
+
+func (p *Options) decideStored(ctx context.Context, copies []storedCopy, retired, now time.Time, step Step) ([]Decision, error) {
 	held, err := p.heldTarget(ctx, now)
 	if err != nil {
 		return nil, err
@@ -203,7 +252,7 @@ func (p *Options) decideRetired(ctx context.Context, watch record.Watch, now tim
 	var decisions []Decision
 	versioning := map[string]store.Versioning{} // by store
 	for _, c := range copies {
-		d := c.decideRetired(watch.Retired.At, now, step)
+		d := c.decideRetired(retired, now, step)
 		if d.Step == Delete && c.isOfHost() && held != "" {
 			d.Step = Wait
 			d.Reason = "it may have files of " + held + ", which has a hold"
@@ -219,10 +268,7 @@ func (p *Options) decideRetired(ctx context.Context, watch record.Watch, now tim
 		}
 		decisions = append(decisions, d)
 	}
-	if !slices.ContainsFunc(decisions, func(d Decision) bool { return d.Step != Keep }) {
-		return decisions, nil
-	}
-	return decisions, p.checkNoTrace(ctx, watch, now)
+	return decisions, nil
 }
 
 func (c storedCopy) decision(reason string) Decision {
@@ -298,19 +344,24 @@ func (p *Options) heldTarget(ctx context.Context, now time.Time) (string, error)
 	return "", nil
 }
 
-// checkEntries returns an error if a hold or a note asks for the target's log.
-func (p *Options) checkEntries(ctx context.Context, now time.Time) error {
+// checkHolds returns an error if a hold asks for the target's log.
+func (p *Options) checkHolds(ctx context.Context, now time.Time) error {
 	if err := p.Ledger.VerifyIncrementally(ctx); err != nil { // a hold could be missing
 		return err
 	}
-	name := p.Target.Name
-	holds, err := p.Ledger.Holds(ctx, name)
+	holds, err := p.Ledger.Holds(ctx, p.Target.Name)
 	if err != nil {
 		return err
 	}
 	if active := ledger.Unexpired(holds, now); len(active) > 0 {
 		return fmt.Errorf("%w: it has hold %d (%s); if that is over, run mqhk hold lift %[2]d", ErrStillNeeded, active[0].ID, active[0].Reason)
 	}
+	return nil
+}
+
+// checkNotes is like checkHolds for notes.
+func (p *Options) checkNotes(ctx context.Context) error {
+	name := p.Target.Name
 	notes, err := p.Ledger.Notes(ctx, name)
 	if err != nil {
 		return err
@@ -337,6 +388,9 @@ func (p *Options) checkNoTrace(ctx context.Context, watch record.Watch, now time
 	if location.Machine != p.Host {
 		return nil
 	}
+	if isReused, err := p.isReused(ctx, location, watch.Retired.At); err != nil || isReused {
+		return err
+	}
 	files, err := os.ReadDir(location.RealPath)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) { // dltmqm removes the directory
 		p.Log.Warn("cannot check that the log is gone", "target", p.Target.Name, "err", err)
@@ -348,4 +402,24 @@ func (p *Options) checkNoTrace(ctx context.Context, watch record.Watch, now time
 		}
 	}
 	return nil
+}
+
+// isReused reports whether, since the retirement, a queue manager with another label and QMID
+// has been found running in the same log directory.
+func (p *Options) isReused(ctx context.Context, location ledger.LogLocation, retired time.Time) (bool, error) {
+	others, err := p.Ledger.LogLocationsAt(ctx, location.RealPath)
+	if err != nil {
+		return false, err
+	}
+	for _, other := range others {
+		watch, err := p.Ledger.Watch(ctx, other.Target)
+		if err != nil {
+			return false, err
+		}
+		match := drivers.StoredComparer().SameManager(location.Incarnation, other.Incarnation)
+		if match == recovery.Different && other.Machine == location.Machine && watch.IsRunning() && watch.At.After(retired) {
+			return true, nil
+		}
+	}
+	return false, nil
 }

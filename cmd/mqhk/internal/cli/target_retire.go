@@ -22,8 +22,9 @@ marked, and "mqhk status" stops listing it once it has left the configuration.
 Without --apply this is a dry run.
 
 This command deletes nothing. After the store's grace_period (default 14 days),
-the agent's next scheduled prune deletes the copies, and so does "mqhk archive
-prune NAME --apply". Until then, --undo removes the marks. The history stays.
+"mqhk archive prune NAME --apply" deletes the copies, even if a new queue manager
+has that name. So does the agent, if it prunes that store on a schedule.
+Until then, --undo removes the marks. The history stays.
 
 No connection is needed, but a target that is still configured is asked first. A
 queue manager that still exists, has a hold or has a noted backup is refused.
@@ -78,8 +79,10 @@ func writeRetirement(out *cliutil.Text, request service.RetireRequest, result se
 		return
 	}
 	out.Printf("%s is retired. To undo that: mqhk target retire %[1]s --undo\n", name)
-	if hasMarks {
-		out.Printf("After the grace period, a scheduled prune deletes the marked copies, or: mqhk archive prune %s --apply\n", name)
+	if hasMarks && result.HasScheduledPrune {
+		out.Printf("After the grace period, the agent's scheduled prune deletes the marked copies. Without an agent, run: mqhk archive prune %s --apply\n", name)
+	} else if hasMarks {
+		out.Printf("To delete the marked copies, run this after the grace period: mqhk archive prune %s --apply\n", name)
 	}
 	if result.ConfiguredAt != "" {
 		out.Printf("Now remove it from the configuration, at %s.\n", report.Printable(result.ConfiguredAt))
