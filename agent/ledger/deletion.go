@@ -60,21 +60,6 @@ type SegmentDetails struct {
 	Store string `json:"store,omitempty"` // that has a verified copy
 }
 
-// SavedDocument is the result of the save-document action whose intent precedes it.
-type SavedDocument struct {
-	Store   string        `json:"store"`
-	Version string        `json:"version"`           // as NAME@NUMBER
-	Expired []record.File `json:"expired,omitempty"` // the earlier versions that were deleted
-}
-
-// RecordDocument records a new version of a document.
-func (l *Ledger) RecordDocument(ctx context.Context, run, target string, document SavedDocument) error {
-	return l.update(ctx, "recording "+document.Version+" of "+target, func(w *writeTx) error {
-		_, err := w.appendJSON(row{Kind: kindDocument, Target: target, Run: run}, document)
-		return err
-	})
-}
-
 // Deletions returns the deletions that match the target and the period of filter, including
 // those of runs that were killed. It returns an *IntegrityError if a row that it reads was changed.
 func (l *Ledger) Deletions(ctx context.Context, filter Filter) (DeletionList, error) {

@@ -14,6 +14,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -56,7 +57,10 @@ const maxVersion = 1 << 30
 
 // Documents is the documents of a store. They have their own directories, and Documents is
 // not a [Store], so that nothing can take one for a segment.
-type Documents struct{ view Repository }
+type Documents struct {
+	view  Repository
+	after int // see After
+}
 
 // Documents implements [Catalog].
 func (r *Repository) Documents() *Documents {
@@ -64,8 +68,11 @@ func (r *Repository) Documents() *Documents {
 	view.hasDocuments = true
 	view.from = ""
 	view.gracePeriod = max(r.gracePeriod, DefaultGracePeriod) // the only protection from a wrong clock
-	return &Documents{view}
+	return &Documents{view: view}
 }
+
+// After returns a view whose new versions have higher numbers than the given one.
+func (d *Documents) After(version int) *Documents { return &Documents{view: d.view, after: version} }
 
 // Name returns the name of the store.
 func (d *Documents) Name() string { return d.view.name }
@@ -132,6 +139,46 @@ func (d *Documents) Versions(ctx context.Context, queueManager string, id Docume
 	return versions, highest, nil
 }
 
+// ManifestError is the error of a listing for one manifest.
+type ManifestError struct {
+	Path string // as from [Manifest.Path]
+	Err  error
+}
+
+func (e *ManifestError) Error() string { return e.Err.Error() }
+func (e *ManifestError) Unwrap() error { return e.Err }
+
+// VersionOf returns the number in the file's name if it is a version of the same document as m,
+// and otherwise 0.
+func (e *ManifestError) VersionOf(m Manifest) int {
+	digits, _, _ := strings.Cut(e.Path[strings.LastIndex(e.Path, "_")+1:], ".")
+	version, err := strconv.Atoi(digits)
+	m.Segment = Document{DocumentID: m.Document.DocumentID, Version: version}.segmentName()
+	if err != nil || m.Path() != e.Path {
+		return 0
+	}
+	return version
+}
+
+// Unreadable reads the versions before saved, and returns the [Manifest.Path] of those that fail.
+// It leaves out those that lack only their key or their authentication.
+func (d *Documents) Unreadable(ctx context.Context, saved Manifest) []string {
+	var paths []string
+	for entry, err := range d.Entries(ctx, saved.QueueManager) {
+		if bad, ok := errors.AsType[*ManifestError](err); ok && bad.VersionOf(saved) > 0 {
+			paths = append(paths, bad.Path)
+		}
+		other := entry.Manifest.Document
+		if !entry.IsTrusted || other.DocumentID != saved.Document.DocumentID || other.Version >= saved.Document.Version {
+			continue
+		}
+		if err := d.Verify(ctx, entry.Copy); err != nil && !errors.Is(err, ErrNoKey) && ctx.Err() == nil {
+			paths = append(paths, entry.Manifest.Path())
+		}
+	}
+	return paths
+}
+
 // Retired returns the readable versions of the documents whose newest version is marked, which
 // [Documents.Expire] never does.
 func (d *Documents) Retired(ctx context.Context, queueManager string) []Entry {
@@ -176,7 +223,7 @@ func (d *Documents) Save(ctx context.Context, queueManager string, id DocumentID
 	if n := len(versions); n > 0 && errors.Is(versions[n-1].Problem, ErrNoKey) {
 		return Manifest{}, fmt.Errorf("store %s: %s: %w", d.Name(), versions[n-1].Manifest.Document, versions[n-1].Problem)
 	}
-	document := &Document{DocumentID: id, Version: highest}
+	document := &Document{DocumentID: id, Version: max(highest, d.after)}
 	m := Manifest{
 		QueueManager: queueManager, Document: document, Form: Tar, Run: meta.Run, Created: meta.Time.UTC(), Verified: meta.Time.UTC(),
 		Incarnation: id.incarnation(),

@@ -61,6 +61,9 @@ func (m Manifest) copyID() copyID {
 // Key returns a name that is unique to the segment and safe to use as a file name.
 func (m Manifest) Key() string { return encodeName(m.QueueManager) + "." + m.copyID().stem() }
 
+// Path returns where the manifest is in its store.
+func (m Manifest) Path() string { return m.copyID().manifestPath() }
+
 func copyIDOf(c recovery.Copy) copyID {
 	return newCopyID(c.Segment, c.Opened, c.Closed, c.From, c.To, c.Incarnation)
 }

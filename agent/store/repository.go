@@ -373,7 +373,7 @@ func (r *manifestReader) readBatch(ctx context.Context, names []string) ([]check
 		case err == nil:
 			manifests = append(manifests, m)
 		case len(r.errs) < maxListErrors:
-			r.errs = append(r.errs, err)
+			r.errs = append(r.errs, &ManifestError{path, err})
 		default:
 			r.omittedErrs++
 		}

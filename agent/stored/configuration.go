@@ -70,6 +70,9 @@ func (s Stores) ConfigurationHistory(ctx context.Context, q ConfigurationQuery) 
 	var list CopyList
 	s.addDocuments(ctx, &list, q.Store)
 	h := &ConfigurationHistory{Target: q.Target, Problems: list.Problems, stores: s}
+	if err := s.checkNewestConfiguration(ctx, &list, q.Store, q.Target); err != nil && len(h.Problems) == 0 {
+		h.Problems = append(h.Problems, err.Error())
+	}
 
 	all := configurationVersions(list.Documents, h.Target)
 	h.Versions = s.ownVersions(ctx, h.Target, all)

@@ -9,16 +9,33 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/core/format/qmconfig"
 )
 
-// FindDocument returns the version of a target's document that NAME[@VERSION] selects.
+// FindDocument returns the version of a target's document that NAME[@VERSION] selects. It never
+// takes an earlier version in place of a newest one that is lost.
 func (s Stores) FindDocument(ctx context.Context, only, target, selector string) (Copy, error) {
 	var list CopyList
 	s.addDocuments(ctx, &list, only)
 	for _, problem := range list.Problems {
 		s.Log.Warn("some versions cannot be listed", "err", problem)
 	}
-	return selectVersion(list.Documents, target, selector)
+	const advice = "to restore an earlier version, name it as NAME@VERSION from `mqhk archive list`"
+	if selector == qmconfig.Document {
+		if err := s.checkNewestConfiguration(ctx, &list, only, target); err != nil {
+			return Copy{}, fmt.Errorf("%w; %s", err, advice)
+		}
+	}
+	c, err := selectVersion(list.Documents, target, selector)
+	if err != nil || strings.Contains(selector, "@") {
+		return c, err
+	}
+	for _, bad := range list.badManifests { // the ledger may be lost too
+		if bad.VersionOf(c.Manifest) > c.Document.Version {
+			return Copy{}, fmt.Errorf("%s of %s is not the newest version: %w; %s", c.Document, target, bad, advice)
+		}
+	}
+	return c, nil
 }
 
 // selectVersion returns the newest of the sorted versions that NAME[@VERSION] selects. It does

@@ -28,6 +28,9 @@ type CopyList struct {
 	Incomplete bool `json:"-"` // a verification could not check a copy
 
 	Alarms []ledger.Alarm `json:"-"` // the first failure of each code, store and target
+
+	saved        []ledger.SavedVersion  // the configurations that the ledger records
+	badManifests []*store.ManifestError // of documents
 }
 
 // Copy is the copy of a segment, or a version of a document, in a store.
@@ -93,7 +96,7 @@ func (l *CopyList) addProblem(storeName, target string, err error) {
 	l.Causes[err.Error()] = store.CauseOf(storeName, err)
 	l.Damaged = true
 	code := finding.StoreUnreadable
-	if errors.Is(err, errNoCopy) || isDamage(err) {
+	if errors.Is(err, errNoCopy) || errors.Is(err, operation.ErrVersionLost) || isDamage(err) {
 		code = finding.CopyDamaged
 	}
 	l.addAlarm(code, storeName, target, err)
@@ -133,6 +136,7 @@ func (s Stores) Names() []string {
 func (s Stores) List(ctx context.Context, only string) CopyList {
 	list := s.listSegments(ctx, only)
 	s.addDocuments(ctx, &list, only)
+	s.addLostConfigurations(ctx, &list, only)
 	return list
 }
 
@@ -190,6 +194,7 @@ func sortOldestFirst(copies []Copy) {
 
 // addDocuments adds the versions of the targets' documents to list, each document's oldest first.
 func (s Stores) addDocuments(ctx context.Context, list *CopyList, only string) {
+	list.saved = s.savedConfigurations(ctx) // first, because a run may add a version meanwhile
 	for _, documents := range s.documentStores(only) {
 		for _, target := range s.Targets {
 			if documents != s.State && !s.Reads.Selects(ctx, target, documents.Name()) {
@@ -204,6 +209,12 @@ func (s Stores) addDocuments(ctx context.Context, list *CopyList, only string) {
 				addProblem(operation.CheckDocuments(ctx, s.Ledger, documents, target))
 			}
 			for e, err := range documents.Entries(ctx, target.ManagerName()) {
+				if bad, ok := errors.AsType[*store.ManifestError](err); ok {
+					if list.isReplaced(documents.Name(), bad.Path) {
+						continue
+					}
+					list.badManifests = append(list.badManifests, bad)
+				}
 				addProblem(err)
 				if err == nil && (target.Name == "" || target.Name == e.Manifest.Document.Target) {
 					list.Documents = append(list.Documents, newCopy(documents, e, e.Manifest.Document.Target))

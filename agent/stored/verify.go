@@ -58,6 +58,7 @@ func (l *CopyList) hasAlarm(catalog store.Catalog) bool {
 func (s Stores) verify(ctx context.Context, list CopyList, only string) (CopyList, error) {
 	s.addMissingCopies(ctx, &list, only)
 	s.addDocuments(ctx, &list, only) // afterwards, so that their problems hide no missing segment
+	s.addLostConfigurations(ctx, &list, only)
 	s.warnOfUnauthenticated(list)
 	var total int64
 	for _, c := range slices.Concat(list.Copies, list.Documents) {
@@ -85,7 +86,12 @@ func (l *CopyList) verify(ctx context.Context, copies []Copy, meter *progress.Me
 			c.Damage = nil
 		case errors.Is(err, store.ErrNotFound) && c.catalog.CheckExists(ctx, c.QueueManager) == nil:
 			continue // pruned or replaced since it was listed
+		case c.Document != nil && l.isReplaced(c.Store, c.Path()) && !errors.Is(err, store.ErrUntrusted):
+			continue // nothing more can be done about it
 		default:
+			if l.isNewestConfiguration(c) && !errors.Is(err, store.ErrUntrusted) && !errors.Is(err, store.ErrNoKey) {
+				err = withSaveAdvice(err, c.target)
+			}
 			code := finding.TaskFailed
 			if isDamage(err) {
 				code = finding.CopyDamaged

@@ -67,7 +67,7 @@ func (e Env) SaveDocument(ctx context.Context, d Document, write func(add func(s
 	if err != nil {
 		return "", err
 	}
-	m, err := documents.Save(ctx, d.Target.ManagerName(), id, store.Metadata{Run: e.ID, Time: now}, write)
+	m, replaced, err := e.saveVersion(ctx, documents, d, id, store.Metadata{Run: e.ID, Time: now}, write)
 	if errors.Is(err, store.ErrNoFiles) {
 		return "nothing was saved", nil
 	} else if err != nil {
@@ -86,7 +86,10 @@ func (e Env) SaveDocument(ctx context.Context, d Document, write func(add func(s
 	if len(removed) > 0 {
 		evidence += "; removed " + humanize.Count(len(removed), "earlier version")
 	}
-	saved := ledger.SavedDocument{Store: documents.Name(), Version: m.Document.String()}
+	if len(replaced) > 0 {
+		evidence += "; it replaces " + humanize.Count(len(replaced), "unreadable version")
+	}
+	saved := ledger.SavedDocument{Store: documents.Name(), Version: m.Document.String(), QMID: id.QMID, Replaces: replaced}
 	for _, version := range removed {
 		saved.Expired = append(saved.Expired, record.File{Name: version.Document.String(), Bytes: version.Bytes})
 	}
@@ -149,7 +152,14 @@ func (e Env) ReadDocument(ctx context.Context, target mq.Querier, d Document) ([
 	if err != nil {
 		return nil, err
 	}
-	versions, _, err := documents.Versions(ctx, d.Target.ManagerName(), d.identify(ctx, target))
+	return e.readNewest(ctx, documents, d, d.identify(ctx, target))
+}
+
+func (e Env) readNewest(ctx context.Context, documents *store.Documents, d Document, id store.DocumentID) ([]byte, error) {
+	if err := e.checkNewest(ctx, d); err != nil {
+		return nil, err
+	}
+	versions, _, err := documents.Versions(ctx, d.Target.ManagerName(), id)
 	if err != nil || len(versions) == 0 {
 		return nil, err
 	}
