@@ -45,6 +45,8 @@ func (e markedError) Unwrap() []error { return []error{e.error, e.mark} }
 
 // Errors of saving and restoring segments.
 var (
+	// ErrNoSaveFile means that a copy of a receiver failed before its save file was created.
+	ErrNoSaveFile = errors.New("not created")
 	// ErrNoLibrary means that a store for IBM i has no library for save files.
 	ErrNoLibrary = errors.New(`receivers can be copied only through a save file; set "library" in the store block`)
 	// ErrExternalStore means that a store is of kind "external": other backup tools fill

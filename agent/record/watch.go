@@ -6,6 +6,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -64,6 +65,8 @@ type Watch struct {
 	Refusal Refusal `json:"refusal,omitzero"`
 	// Stalls are changed only by the runs that they describe.
 	Stalls []Stall `json:"stalls,omitempty"`
+	// SaveFiles may exist on the target, because a copy is in progress or was interrupted.
+	SaveFiles []SaveFile `json:"save_files,omitempty"`
 
 	// Retired is set by an operator. It is cleared when the queue manager is found running.
 	Retired *Retirement `json:"retired,omitempty"`
@@ -127,6 +130,12 @@ type Stall struct {
 	By     string    `json:"by"`
 	Reason string    `json:"reason"`
 	Until  time.Time `json:"until"` // by the clock of the run's host, even for a simulated target
+}
+
+// SaveFile is the temporary file through which a receiver is archived or restored on IBM i.
+type SaveFile struct {
+	Library  string             `json:"library"`
+	Receiver recovery.SegmentID `json:"receiver"` // which determines its name
 }
 
 // Retirement records that a target is no longer managed.

@@ -253,8 +253,13 @@ func (w *writer) Save(ctx context.Context, id recovery.SegmentID, store connect.
 // createSaveFile creates savf. If that fails with CPF7302 (not created), as it does for an
 // existing file, the file is replaced: the name is reserved for mqhk, so an interrupted
 // run must have left it behind.
-func (w *writer) createSaveFile(ctx context.Context, savf saveFile) (mq.Response, error) {
-	response, err := w.job.Run(ctx, savf.create)
+func (w *writer) createSaveFile(ctx context.Context, savf saveFile) (response mq.Response, err error) {
+	defer func() {
+		if connect.Outcome(err) == sdk.Failed {
+			err = fmt.Errorf("%w: %w", connect.ErrNoSaveFile, err)
+		}
+	}()
+	response, err = w.job.Run(ctx, savf.create)
 	if !isRejectedWith(err, "CPF7302") {
 		return response, err
 	}
@@ -321,7 +326,11 @@ func (w *writer) Discard(ctx context.Context, id recovery.SegmentID, store conne
 		return fmt.Errorf("discarding the save file of receiver %s: %w", id, err)
 	}
 	defer w.sem.Release(1)
-	return w.deleteSaveFile(ctx, savf)
+	err = w.deleteSaveFile(ctx, savf)
+	if isRejectedWith(err, "CPF2110", "CPF9810") { // library not found
+		return nil
+	}
+	return err
 }
 
 // Restore uploads the copy to a save file, restores the receiver from it and returns the

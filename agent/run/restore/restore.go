@@ -653,7 +653,15 @@ func (r *restorer) restoreCopy(ctx context.Context, writer connect.Writer, c rec
 		return true, err
 	}
 	reader := &errorRecordingReader{Reader: item.Reader(content)}
+	finish := func(error) {}
+	if !r.ledgerFailed { // without the lease, an apply would take the file for a leftover
+		r.tryLedger(func() (err error) {
+			finish, err = r.RecordSaveFile(ctx, r.Target, c.Segment, c.Store)
+			return err
+		})
+	}
 	_, err = writer.Restore(ctx, c, r.Stores[c.Store], reader)
+	finish(err)
 	err = errors.Join(err, content.Close())
 	damaged = errors.Is(reader.err, store.ErrDamaged) || errors.Is(err, store.ErrDamaged)
 	if damaged {

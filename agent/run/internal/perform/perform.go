@@ -267,11 +267,22 @@ func (p *Performer) alert(action sdk.Action) Result {
 	return resultf(sdk.Done, "logged")
 }
 
-// Reconcile finds and records the outcomes of the actions that earlier runs announced without
+// Reconcile cleans up after earlier runs. It returns a finding for what it cannot settle, and
+// reports whether they had left anything.
+func (p *Performer) Reconcile(ctx context.Context) ([]finding.Finding, bool, error) {
+	remaining, hasFiles, err := p.segments.discardSaveFiles(ctx)
+	if err != nil {
+		return remaining, hasFiles, err
+	}
+	unknown, hasIntents, err := p.reconcileIntents(ctx)
+	return append(remaining, unknown...), hasFiles || hasIntents, err
+}
+
+// reconcileIntents finds and records the outcomes of the actions that earlier runs announced without
 // recording a final result. Nothing is repeated: an action that did not happen is recorded as
 // failed, so that the plugin can plan it again. It returns a finding for each outcome that stays
 // unknown, and reports whether there were any such actions.
-func (p *Performer) Reconcile(ctx context.Context) (findings []finding.Finding, found bool, err error) {
+func (p *Performer) reconcileIntents(ctx context.Context) (findings []finding.Finding, found bool, err error) {
 	t := p.target
 	open, err := t.Env.Ledger.OpenIntents(ctx, t.name())
 	if err != nil {

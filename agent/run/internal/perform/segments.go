@@ -391,15 +391,24 @@ func (s *segments) copyToStore(ctx context.Context, snap snapshot.Snapshot, acti
 		return stored, fmt.Errorf("not saved: %w", err)
 	}
 
+	finish, err := s.Env.RecordSaveFile(ctx, s.Task.Target, action.Segment, action.Store)
+	if err != nil {
+		return stored, fmt.Errorf("not saved: %w", err)
+	}
 	timeout := cmp.Or(action.Timeout, archiveTimeout)
 	saveCtx, cancel := actionContext(ctx, timeout)
 	defer cancel()
 	content, err := s.writer.Save(saveCtx, action.Segment, s.Env.Stores[action.Store])
 	s.failures.record(err)
 	if err != nil {
+		finish(err)
 		return stored, err
 	}
-	defer func() { err = errors.Join(err, content.Close()) }()
+	defer func() {
+		closeErr := content.Close()
+		finish(closeErr)
+		err = errors.Join(err, closeErr)
+	}()
 	if content.Fingerprint != "" && content.Fingerprint != action.Fingerprint {
 		return stored, fmt.Errorf("%s is not the segment that was planned: its fingerprint is now %s", action.Segment, content.Fingerprint)
 	}
@@ -520,6 +529,38 @@ func (s *segments) discard(ctx context.Context, action sdk.Action) error {
 		return err
 	}
 	return s.writer.Discard(ctx, action.Segment, s.Env.Stores[action.Store])
+}
+
+// discardSaveFiles deletes the save files that earlier applies and restores have left, and returns
+// a finding for each that remains. The lease shows that none of those is still running.
+func (s *segments) discardSaveFiles(ctx context.Context) (findings []finding.Finding, found bool, err error) {
+	if s.Task.IsOnlyForFiles() {
+		return nil, false, nil
+	}
+	watch, err := s.Env.Ledger.Watch(ctx, s.name())
+	if err != nil {
+		return nil, false, err
+	}
+	for _, file := range watch.SaveFiles {
+		if file.Receiver.QueueManager != s.Task.Target.ManagerName() { // the label has been given to another
+			continue
+		}
+		if err := s.openWriter(ctx); err != nil {
+			return findings, true, err
+		}
+		if err := s.Lock.Check(ctx); err != nil {
+			return findings, true, err
+		}
+		err := s.writer.Discard(ctx, file.Receiver, connect.Store{Library: file.Library})
+		if err == nil {
+			s.Env.ForgetSaveFile(ctx, s.Task.Target, file)
+			continue
+		}
+		f := finding.ForTarget(s.name(), finding.ActionFailed, "a save file with the message data of %s may remain: %s", file.Receiver, oneLine(err))
+		findings = append(findings, f.About(file.Library).NonBlocking().WithSeverity(finding.Warning).
+			WithRemedy("Correct the cause, or delete the file with DLTF. Then run `mqhk run --apply --target %s`.", s.name()))
+	}
+	return findings, len(watch.SaveFiles) > 0, nil
 }
 
 // reconcile returns the outcome of an action that an earlier run left open. cancelErr is the
