@@ -131,7 +131,7 @@ var language = []BlockType{{
 	Doc: "A store task runs `mqhk archive verify` (operation `verify`) or `mqhk archive prune` (operation `prune`) for each target of the policy, " +
 		"except on z/OS. It may have its own [schedule](#schedule). `prune` deletes copies only in mode `apply`.",
 	Fields: []schema.Field{
-		{Name: "store", Kind: schema.String, Doc: "Name of the store (default all stores; for `prune`, those that the policy's tasks name, if any)."},
+		{Name: "store", Kind: schema.String, Doc: "Name of the store (default all that the target reads; for `prune`, those that the policy's tasks name, if any)."},
 		taskModeField, enabledField,
 	},
 }, {

@@ -286,6 +286,15 @@ func (p Policy) Prunes(target mq.Target, store string) bool {
 	return slices.ContainsFunc(p.StoreTasks, func(s StoreTask) bool { return s.prunes(store) && p.AsTask(s).Matches(target) })
 }
 
+// LooksAfter reports whether a store task on the target names a store to which no task of p
+// writes, such as a mirror or a former store.
+func (p Policy) LooksAfter(target mq.Target, store string) bool {
+	if slices.ContainsFunc(p.Tasks, func(t Task) bool { return t.Store == store }) {
+		return false
+	}
+	return slices.ContainsFunc(p.StoreTasks, func(s StoreTask) bool { return s.Store == store && p.AsTask(s).Matches(target) })
+}
+
 func (t StoreTask) prunes(store string) bool {
 	return t.Operation == PruneStore && t.Schedule.Mode == Apply && (t.Store == "" || t.Store == store)
 }

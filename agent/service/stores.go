@@ -177,7 +177,8 @@ func (s *Session) readsStore(target mq.Target, name string, namesStore func(poli
 	if s.readsAllStores || name == s.namedStore || target.Name == "" || len(known) == 0 {
 		return true
 	}
-	if slices.ContainsFunc(tasksOn(target, known...), namesStore) {
+	looksAfter := func(p policies.Policy) bool { return p.LooksAfter(target, name) }
+	if slices.ContainsFunc(tasksOn(target, known...), namesStore) || slices.ContainsFunc(known, looksAfter) {
 		return true
 	}
 	if s.state.Ledger == nil {
