@@ -1,0 +1,153 @@
+// Package disk describes the disks on which a target depends, and judges whether they are too full.
+//
+// A disk is a file system, or an auxiliary storage pool (ASP) on IBM i. A role is something that
+// is kept on it. Each role is measured by itself, and [List.Merge] finds those that share a disk.
+package disk
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"strings"
+)
+
+// Space is the capacity of a file system or auxiliary storage pool (ASP).
+type Space struct {
+	Size int64 `json:"bytes"`      // total size; 0 if it is unlimited or unknown
+	Free int64 `json:"free_bytes"` // available to the queue manager
+}
+
+// Used returns the bytes in use.
+func (s Space) Used() int64 { return s.Size - s.Free }
+
+// Ratio returns the used part, from 0 to 1.
+func (s Space) Ratio() float64 { return float64(s.Used()) / float64(max(s.Size, 1)) }
+
+// Percent returns the used part, rounded up as df does. It ignores the few bytes by which a
+// size that was derived from a percentage is off.
+func (s Space) Percent() int { return int(math.Ceil(s.Ratio()*100 - 0.01)) }
+
+// Role is something that is kept on a disk.
+type Role string
+
+// The roles, in the order of a [List]. Those of [Store] come before State.
+const (
+	Log    Role = "log"
+	Data   Role = "data" // the queue files
+	Errors Role = "errors"
+	Trace  Role = "trace"
+	State  Role = "state" // mqhk's state directory
+)
+
+// Store returns the role of a directory store.
+func Store(name string) Role { return Role("store " + name) }
+
+// The names of the disks on IBM i.
+const (
+	JournalASP = "ASP"
+	SystemASP  = "system ASP"
+)
+
+// NotShown is the Error of a role about which a transcript or a connection says nothing.
+const NotShown = "the connection does not show it"
+
+// Disk is a measurement of a disk.
+type Disk struct {
+	Roles []Role `json:"roles"`
+	Name  string `json:"name,omitempty"` // the directory or ASP of the first role
+	Space
+	// FileSystem tells it from other disks with the same figures. It is empty if unknown.
+	FileSystem  string `json:"file_system,omitempty"`
+	Replica     bool   `json:"replica,omitempty"`      // it has the log of a Native HA replica, which no apply can free
+	PercentOnly bool   `json:"percent_only,omitempty"` // Space is in percent, because the size is unknown
+	Error       string `json:"error,omitempty"`        // why it was not measured; Space is then the last known
+}
+
+// New returns the result of measuring a role.
+func New(role Role, name string, space Space, err error) Disk {
+	d := Disk{Roles: []Role{role}, Name: name, Space: space}
+	if err != nil {
+		d.Error = err.Error()
+	}
+	return d
+}
+
+// FromPercent returns a disk of which only the usage is known.
+func FromPercent(role Role, percent int) Disk {
+	return Disk{Roles: []Role{role}, Space: Space{Size: 100, Free: int64(100 - percent)}, PercentOnly: true}
+}
+
+// Has reports whether d has the role.
+func (d Disk) Has(role Role) bool { return slices.Contains(d.Roles, role) }
+
+// HasFailed reports whether d should have been measured, but was not.
+func (d Disk) HasFailed() bool { return d.Error != "" && d.Error != NotShown }
+
+// RoleNames returns a text such as "log, data".
+func (d Disk) RoleNames() string {
+	var names []string
+	for _, role := range d.Roles {
+		names = append(names, string(role))
+	}
+	return strings.Join(names, ", ")
+}
+
+func (d Disk) firstRole() Role {
+	if len(d.Roles) == 0 {
+		return ""
+	}
+	return d.Roles[0]
+}
+
+// isSame also compares the figures, because directories of one file system can have their own
+// quotas. They may change a little between two measurements; on ZFS, so does the size.
+func (d Disk) isSame(other Disk) bool {
+	isNear := func(a, b int64) bool { return max(a-b, b-a) <= d.Size/100 }
+	hasSameSize := d.Size == other.Size || d.FileSystem != "" && isNear(d.Size, other.Size)
+	return d.Size > 0 && d.FileSystem == other.FileSystem && hasSameSize && isNear(d.Free, other.Free)
+}
+
+// List has the disks of a target.
+type List []Disk
+
+// Of returns the disk with a role, or the zero value.
+func (l List) Of(role Role) Disk {
+	for _, d := range l {
+		if d.Has(role) {
+			return d
+		}
+	}
+	return Disk{}
+}
+
+// Earlier returns the entry of l, an earlier list, for the role of d.
+func (l List) Earlier(d Disk) Disk { return l.Of(d.firstRole()) }
+
+// WithLastKnown returns l with the earlier figures of each role that was not measured, because a
+// full disk may be the cause. Neither list is merged.
+func (l List) WithLastKnown(earlier List) List {
+	l = slices.Clone(l)
+	for i, d := range l {
+		if known := earlier.Earlier(d); d.Error != "" && known.Size > 0 {
+			l[i] = known
+			l[i].Error = d.Error
+		}
+	}
+	return l
+}
+
+// Merge returns one entry for each disk. It omits the roles without a limit.
+func (l List) Merge() List {
+	var merged List
+	for _, d := range l {
+		switch i := slices.IndexFunc(merged, d.isSame); {
+		case i >= 0:
+			merged[i].Roles = slices.Concat(merged[i].Roles, d.Roles)
+			merged[i].Free = min(merged[i].Free, d.Free)
+			merged[i].Error = cmp.Or(merged[i].Error, d.Error)
+		case d.Size > 0 || d.HasFailed():
+			merged = append(merged, d)
+		}
+	}
+	return merged
+}
