@@ -3,13 +3,14 @@ package connect
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"io"
 	"io/fs"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/mqhk/mqhk/core/disk"
 )
 
 // FileSystem accesses the files of a [Host]. docs/reference/transcript.md specifies the format of
@@ -23,8 +24,9 @@ type FileSystem interface {
 	// Zeroed returns a ZEROED response for a directory. It omits files that it cannot open.
 	// On Windows, it does not open the files for which isBusy is true.
 	Zeroed(ctx context.Context, path string, isBusy func(name string) bool) ([]byte, error)
-	// Space returns a SPACE response for the file system of path; see [FormatSpace].
-	Space(ctx context.Context, path string) ([]byte, error)
+	// Disks measures the file system of each path. The entry of one that does not exist has the
+	// error [observe.NoDirectory].
+	Disks(ctx context.Context, paths ...string) (disk.List, error)
 	// WriteFile atomically and durably replaces a file, which every user may read.
 	WriteFile(ctx context.Context, path string, content []byte) error
 	// OpenDir opens a log directory for changes.
@@ -151,9 +153,6 @@ func IsPlainName(name string) bool {
 	}) && !strings.HasPrefix(name, ">>>")
 }
 
-// FormatSpace returns a SPACE response. size and free are in bytes.
-func FormatSpace(size, free uint64) []byte { return fmt.Appendf(nil, "size %d\nfree %d\n", size, free) }
-
 // IsZeroed reports whether the first bytes of a file show that it was overwritten with zeros.
 func IsZeroed(head []byte) bool {
 	return len(head) > 0 && !slices.ContainsFunc(head, func(b byte) bool { return b != 0 })
@@ -176,9 +175,9 @@ func (r contextReader) Read(b []byte) (int, error) {
 
 // RunCancelable runs do, which cannot be interrupted, in a goroutine, so that a hung file
 // system does not block the caller beyond ctx.
-func RunCancelable(ctx context.Context, do func() ([]byte, error)) ([]byte, error) {
+func RunCancelable[T any](ctx context.Context, do func() (T, error)) (T, error) {
 	type result struct {
-		body []byte
+		body T
 		err  error
 	}
 	done := make(chan result, 1)
@@ -190,6 +189,7 @@ func RunCancelable(ctx context.Context, do func() ([]byte, error)) ([]byte, erro
 	case r := <-done:
 		return r.body, r.err
 	case <-ctx.Done():
-		return nil, ctx.Err()
+		var zero T
+		return zero, ctx.Err()
 	}
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/mq"
 	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // fixes the random seed of property tests
 	"github.com/mqhk/mqhk/policies"
@@ -228,7 +229,7 @@ func serve(t *testing.T, duration time.Duration, a *testAgent) error {
 		if err != nil {
 			return record.Watch{Failures: 1, Error: err.Error()}, nil //nolint:nilerr // as a real watch reports it
 		}
-		return record.Watch{Space: &record.LogSpace{Bytes: 1000, FreeBytes: int64(999 - 10*percent)}}, nil
+		return record.Watch{Disks: disk.List{disk.FromPercent(disk.Log, percent)}}, nil
 	}
 	if a.UsedPercent == nil {
 		return s.serve(ctx, a.Tasks, nil)

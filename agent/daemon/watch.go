@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -13,6 +14,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/schedule"
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -44,7 +46,7 @@ type watchList struct {
 func newWatchLists(targets []mq.Target, tasks []Task) []*watchList {
 	triggers := map[string][]*Task{}
 	for i, task := range tasks {
-		if task.trigger() == nil {
+		if task.trigger() == nil && !task.deletesFiles() {
 			continue
 		}
 		for _, target := range task.Targets {
@@ -67,6 +69,7 @@ func newWatchLists(targets []mq.Target, tasks []Task) []*watchList {
 }
 
 func watchInterval(triggered []*Task) time.Duration {
+	triggered = slices.DeleteFunc(slices.Clone(triggered), func(t *Task) bool { return t.trigger() == nil })
 	if len(triggered) == 0 {
 		return policies.DefaultWatchInterval
 	}
@@ -88,6 +91,28 @@ func (l *watchList) entry(now time.Time) schedule.Entry {
 // trigger returns the task's trigger, or nil.
 func (t Task) trigger() *policies.Trigger { return t.Policy.TriggerOf(t.Policy.Tasks[0]) }
 
+// filesTrigger is for a task that deletes files and has no trigger of its own. The files must
+// reach their age, so more runs would free no more.
+var filesTrigger = &policies.Trigger{UsedPercent: 80, MinInterval: time.Hour}
+
+// deletesFiles reports whether the task can free the disks of the errors and trace directories.
+func (t Task) deletesFiles() bool {
+	return t.Settings.Mode == policies.Apply && slices.ContainsFunc(policies.Actions(policies.AllowDeleteFile), t.Policy.Tasks[0].Allow.Has)
+}
+
+// triggerDisk returns the fullest of the disks that can start the task, or the zero value.
+func (t Task) triggerDisk(watch record.Watch) disk.Disk {
+	var fullest disk.Disk
+	for _, d := range watch.Disks {
+		isForLog := d.Has(disk.Log) && !d.Replica && t.trigger() != nil
+		isForFiles := (d.Has(disk.Errors) || d.Has(disk.Trace)) && !d.HasAmpleSpace() && t.deletesFiles()
+		if (isForLog || isForFiles) && d.Error == "" && d.Size > 0 && d.Ratio() >= fullest.Ratio() {
+			fullest = d
+		}
+	}
+	return fullest
+}
+
 func hasLogSpace(target mq.Target) bool {
 	_, ok := drivers.For(target).(platform.SpaceReader)
 	return ok
@@ -97,12 +122,16 @@ func hasLogSpace(target mq.Target) bool {
 // Neither a blackout nor a run in progress keeps it from watching.
 func (s *Scheduler) watch(ctx context.Context, list *watchList, r ScheduledRun) {
 	watch, ok := s.watchOnce(ctx, r.Target, r.At, list.interval)
-	if !ok || watch.Failures > 0 || watch.SpaceError != "" || watch.Space == nil {
+	if !ok || watch.Failures > 0 {
 		return
 	}
-	for _, task := range list.triggers[r.Target.Name] {
-		r.Task = task
-		s.runIfTriggered(ctx, r, watch)
+	for _, forFiles := range []bool{false, true} { // the log must not wait
+		for _, task := range list.triggers[r.Target.Name] {
+			if task.deletesFiles() == forFiles {
+				r.Task = task
+				s.runIfTriggered(ctx, r, watch)
+			}
+		}
 	}
 }
 
@@ -144,23 +173,23 @@ func (s *Scheduler) watchOnce(ctx context.Context, target mq.Target, due time.Ti
 // triggerUsage returns the percentage that a trigger compares with its threshold. Large media
 // images count as used, so that the task runs while they still fit.
 func triggerUsage(watch record.Watch, task *Task) int {
-	used := watch.Space.UsedPercent()
+	d := task.triggerDisk(watch)
 	recordsImages, _ := task.Policy.Tasks[0].Config.Get(sdk.SettingRecordImages).(bool)
-	if !recordsImages || task.Settings.Mode != policies.Apply {
-		return int(used)
+	if !recordsImages || task.Settings.Mode != policies.Apply || d.Size == 0 {
+		return d.Percent()
 	}
 	bytes := watch.Images.Bytes
 	if watch.Images.Measured == nil { // the first estimate can be as large as the log that was added
 		bytes = max(bytes, watch.Growth.BytesPerDay, watch.Growth.LastUsed-watch.Growth.Used)
 	}
-	images := float64(bytes) / float64(watch.Space.Bytes) * 100
-	return int(used + max(images-smallImagesPercent, 0))
+	d.Free -= max(bytes-d.Size/100*smallImagesPercent, 0)
+	return d.Percent()
 }
 
 // runIfTriggered runs a task on a target whose disk is too full, unless it is running there already.
 func (s *Scheduler) runIfTriggered(ctx context.Context, r ScheduledRun, watch record.Watch) {
 	used := triggerUsage(watch, r.Task)
-	trigger := r.Task.trigger()
+	trigger := cmp.Or(r.Task.trigger(), filesTrigger)
 	state := s.state(r.Target.Name, r.Task.Name)
 	if !state.lock.TryAcquire(1) {
 		return
@@ -198,7 +227,7 @@ func (s *Scheduler) triggerReason(ctx context.Context, check ScheduledRun, watch
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	t := check.Task
-	trigger := t.trigger()
+	trigger := cmp.Or(t.trigger(), filesTrigger)
 	isRecent := func(row ledger.ScheduledRunStatus) bool {
 		return check.At.Sub(t.Schedule.KeyTime(row.Key)).Abs() < trigger.MinInterval // the ledger's clock may not be the agent's
 	}
@@ -207,11 +236,12 @@ func (s *Scheduler) triggerReason(ctx context.Context, check ScheduledRun, watch
 			return "", err
 		}
 	}
-	storage := "disk"
-	if driver, ok := drivers.For(check.Target).(platform.SpaceReader); ok {
+	d := t.triggerDisk(watch)
+	storage := d.RoleNames() + " disk"
+	if driver, ok := drivers.For(check.Target).(platform.SpaceReader); ok && d.Has(disk.Log) {
 		storage = driver.DiskNoun()
 	}
-	used := int(watch.Space.UsedPercent())
+	used := d.Percent()
 	if used < trigger.UsedPercent {
 		return fmt.Sprintf("the %s is %d%% full, and media images may soon not fit", storage, used), nil
 	}

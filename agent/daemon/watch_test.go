@@ -9,6 +9,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/mq"
 )
 
@@ -147,4 +148,18 @@ func TestWatchContinues(t *testing.T) {
 			t.Errorf("want a watch every five minutes, got %q", watches.lines)
 		}
 	})
+}
+
+func TestOnlyOwnMeasuredLogTriggersItsTask(t *testing.T) {
+	task := nightlyTasks(t, `cron = "0 2 * * *"`+triggerSettings)[0]
+	full := disk.FromPercent(disk.Log, 98)
+	replica := full
+	replica.Replica = true
+	stale := full
+	stale.Error = "df failed"
+	for i, d := range []disk.Disk{full, replica, stale, full.As(disk.Errors), full.As(disk.Data)} {
+		if used := triggerUsage(record.Watch{Disks: disk.List{d}}, &task); (used > 0) != (i == 0) {
+			t.Errorf("%+v counts as %d%%", d, used)
+		}
+	}
 }

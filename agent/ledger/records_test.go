@@ -10,6 +10,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/agentstate"
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -340,7 +341,7 @@ func TestLatestRuns(t *testing.T) {
 	wantError(t, errorOf(s.RunAt(ctx, 99)), ErrNoRun.Error())
 	s.show("newest run", func() (any, error) { return s.Runs(ctx, Filter{Limit: 1}) })
 	s.show("runs of one task", func() (any, error) { return s.TaskRunIDs(ctx, "ORDERS", "conservative", "receivers", 3) })
-	rec.Targets[0].LogSpace = &record.LogSpace{Bytes: 1000, FreeBytes: 600}
+	rec.Targets[0].LogSpace = &disk.Space{Size: 1000, Free: 600}
 	rec.Targets = append(rec.Targets, rec.Targets[0])
 	rec.Targets[0].UsedBefore = 900
 	rec.Targets[0].LogBefore = 800

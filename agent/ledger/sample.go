@@ -64,7 +64,7 @@ func samplesOf(t record.Target) map[series]int64 {
 		samples[trendSeries(LogSize, "")] = max(before, after)
 	}
 	if t.LogSpace != nil {
-		after := t.LogSpace.Bytes - t.LogSpace.FreeBytes
+		after := t.LogSpace.Used()
 		samples[trendSeries(DiskUsed, "")] = max(t.UsedBefore, after)
 	}
 	for _, g := range t.DeclaredGauges() {

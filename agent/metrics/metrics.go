@@ -64,6 +64,8 @@ var (
 	findings     = describeTask("mqhk_findings", "Current warnings and critical findings. Those about the agent have no target.", "code", "severity")
 	logBytes     = describeTask("mqhk_log_size_bytes", "Size of the log segments on the system after the last run.")
 	logSpaceUsed = describeTask("mqhk_log_filesystem_used_ratio", "Used part of the log's file system or ASP at the last watch.")
+	diskSize     = describe("mqhk_disk_size_bytes", "Size of a file system or ASP on which the target depends.", "target", "roles")
+	diskFree     = describe("mqhk_disk_free_bytes", "Free space of that disk at the last watch that measured it.", "target", "roles")
 )
 
 // ledgerTimeout is well below the default scrape timeout of 10 s.
@@ -92,6 +94,12 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 		}
 		states[target.State]++
 		out.findings(fleet.Ungroup(target.Findings...))
+		for _, d := range target.Disks {
+			if d.Size > 0 && !d.PercentOnly {
+				out.gauge(diskSize, float64(d.Size), target.Name, d.RoleNames())
+				out.gauge(diskFree, float64(d.Free), target.Name, d.RoleNames())
+			}
+		}
 		for _, task := range target.Tasks {
 			out.task(target.Name, task, now)
 			for i, outcome := range fleet.Outcomes { // also zeros, so that increase() sees the first run
@@ -132,8 +140,8 @@ func (s samples) task(target string, t fleet.Task, now time.Time) {
 	if t.Measurements.LogSegments > 0 {
 		s.gauge(logBytes, float64(t.Measurements.LogBytes), target, t.Name)
 	}
-	if space := t.Measurements.LogSpace; space != nil && space.Bytes > 0 {
-		s.gauge(logSpaceUsed, 1-float64(space.FreeBytes)/float64(space.Bytes), target, t.Name)
+	if space := t.Measurements.LogSpace; space != nil && space.Size > 0 {
+		s.gauge(logSpaceUsed, space.Ratio(), target, t.Name)
 	}
 	for _, r := range t.Measurements.Readings {
 		s.reading(target, t.Name, r, now)

@@ -24,6 +24,7 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/monitor/fleet"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/testutil/pgtest"
@@ -95,7 +96,7 @@ func (s *testSource) apply(tb testing.TB, id string, names ...string) {
 		rec.Targets = append(rec.Targets, record.Target{
 			Name: name, Policy: "night", Task: "logs", Observed: rec.Run.Started,
 			ReadBack: &record.ReadBack{Segments: 2, Bytes: 200, BytesFreed: 700},
-			LogSpace: &record.LogSpace{Bytes: 1000, FreeBytes: 250},
+			LogSpace: &disk.Space{Size: 1000, Free: 250},
 			Findings: []finding.Finding{{Code: finding.NotSaved, Severity: finding.Warning}},
 			Objects: []record.Object{
 				{Kind: "structure", Name: "APP1", Attributes: map[string]string{"backup_age_seconds": "660"}},
@@ -117,7 +118,7 @@ func TestEverythingOfOwnTargetsIsExported(t *testing.T) {
 	effect := fleet.Finding{Target: "QSG1", Finding: finding.Finding{Code: finding.BackupLate, Severity: finding.Critical}}
 	synctest.Test(t, func(t *testing.T) {
 		task := fleet.Task{Name: "b", Measurements: fleet.Measurements{
-			LogSpace: &record.LogSpace{Bytes: 1000},
+			LogSpace: &disk.Space{Size: 1000},
 			Readings: []fleet.Reading{
 				{Metric: sdk.Metric{Name: "cf_backup", Label: "structure"}, Times: map[string]time.Time{"APP1": time.Now(), "APP2": time.Now().Add(-time.Minute)}},
 				{Metric: sdk.Metric{Name: "smds_extents_left", Label: "structure"}, Values: map[string]int64{"APP1": 0, "APP2": 1}},
@@ -125,10 +126,13 @@ func TestEverythingOfOwnTargetsIsExported(t *testing.T) {
 		}}
 		expectLines(t, scrape(t, fixedSource{Targets: []*fleet.Target{
 			{Name: "QM1", State: "critical", OtherHost: true},
+			{Name: "QM2", Disks: disk.List{{Roles: []disk.Role{disk.Errors, disk.Trace}, Space: disk.Space{Size: 9, Free: 2}}}},
 			{Name: "QSG1", State: "critical", Findings: []fleet.Finding{{Related: []fleet.Finding{effect, effect}}}, Tasks: []fleet.Task{{Name: "a"}, task}},
 		}}),
 			`mqhk_targets{state="critical"} 1`,
 			`mqhk_findings{code="backup-late",severity="critical",target="QSG1",task=""} 2`,
+			`mqhk_disk_size_bytes{roles="errors, trace",target="QM2"} 9`,
+			`mqhk_disk_free_bytes{roles="errors, trace",target="QM2"} 2`,
 			`mqhk_log_filesystem_used_ratio{target="QSG1",task="b"} 1`,
 			`mqhk_cf_backup_age_seconds{structure="APP1",target="QSG1",task="b"} 0`,
 			`mqhk_cf_backup_age_seconds{structure="APP2",target="QSG1",task="b"} 60`,
@@ -294,6 +298,9 @@ func scrapeAll(t *testing.T) string {
 	t.Helper()
 	s := newSource(t, "QM1")
 	s.apply(t, "1", "QM1")
+	must(t, s.ledger.UpdateWatch(t.Context(), "QM1", func(w *record.Watch) {
+		w.Disks = disk.List{disk.New(disk.Log, "/log", disk.Space{Size: 1000, Free: 250}, nil)}
+	}))
 	return scrape(t, s)
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/humanize"
 )
@@ -19,7 +20,7 @@ type Promise string
 const (
 	Watched       Promise = "watched"     // it is in the configuration, and was observed recently
 	Running       Promise = "running"     // it is active here, or is a healthy standby
-	Room          Promise = "room"        // the log has room until the next run
+	Room          Promise = "room"        // each disk has room, and the log until the next run
 	IsRecoverable Promise = "recoverable" // each needed segment is on the system or readable in a store
 	BackedUp      Promise = "backed-up"   // the backups that the site takes or notes are recent
 )
@@ -63,7 +64,6 @@ type Evidence struct {
 	Now        time.Time
 	Configured bool
 	Watch      record.Watch
-	LogDisk    string         // the disk of the watch in a sentence, such as "the file system of /var/mqm/log"
 	Tasks      []TaskEvidence // of the tasks that match the target
 	// Stores are those of the configuration. They are compared only if CompareStores is set,
 	// because another host has its own files.
@@ -72,7 +72,7 @@ type Evidence struct {
 
 	MaxAge         time.Duration // of a watch that no agent repeats
 	NextRun        time.Time     // when an agent can next free space; zero if nothing is scheduled
-	WarningPercent int           // disk usage
+	WarningPercent int           // disk usage; 0 for the default
 	StoppedUntil   time.Time     // see [Evidence.WithPlannedStops]
 }
 
@@ -243,11 +243,10 @@ const (
 func (e Evidence) watchFindings() []finding.Finding {
 	w := e.Watch
 	findings := slices.Clone(w.Findings)
-	if f, ok := e.diskFinding(); ok {
-		findings = append(findings, f)
-	}
-	if w.DataDiskPercent >= e.WarningPercent && w.DataDiskPercent > 0 {
-		findings = append(findings, finding.DataDiskFilling(w.Target, w.DataDiskPercent))
+	for _, d := range w.Disks.Merge() {
+		if f, ok := e.diskFinding(d); ok {
+			findings = append(findings, f)
+		}
 	}
 	if w.Failures >= alarmAfterFailures && !e.IsStoppedAsPlanned() {
 		findings = append(findings, finding.New(finding.TaskFailed, "the watch has failed %d times in a row: %s", w.Failures, w.Error).
@@ -256,42 +255,34 @@ func (e Evidence) watchFindings() []finding.Finding {
 	return findings
 }
 
-// diskFinding reports a log disk that is too full, or will be before the next run.
-func (e Evidence) diskFinding() (finding.Finding, bool) {
+// diskFinding reports a disk that is too full, or a log disk that will be before the next run.
+func (e Evidence) diskFinding(d disk.Disk) (finding.Finding, bool) {
 	w := e.Watch
-	if w.Space == nil {
-		return finding.Finding{}, false
+	f, isFull := d.Judge(w.Target, e.WarningPercent)
+	if !d.Has(disk.Log) || d.Replica || d.Size == 0 {
+		return f, isFull
 	}
-	percent := w.Space.RoundedPercent()
-	isFull := w.Space.UsedPercent() >= float64(e.WarningPercent) || percent >= finding.CriticalPercent
-	if !isFull && e.usageAtNextRun() < finding.CriticalPercent {
-		return finding.Finding{}, false
-	}
-	f := finding.ForTarget(w.Target, finding.DiskFilling, "%s is %.0f%% full, %s free", e.LogDisk, percent, humanize.Bytes(w.Space.FreeBytes)).
-		About(w.Disk).WithUsage(percent)
 	if isFull {
 		const mebibyte = 1 << 20
-		wantFree := w.Space.Bytes / 100 * int64(100-min(e.WarningPercent, finding.CriticalPercent-1))
-		need := max(wantFree-w.Space.FreeBytes, 0)/mebibyte + 1
-		f.Remedy = fmt.Sprintf("Run `mqhk plan --target {target} --need %dMiB` to see what can be deleted. %s", need, f.Remedy)
-	} else {
-		f.Message += fmt.Sprintf("; at %s a day, it will be %d%% full before the next run", humanize.Bytes(w.Growth.BytesPerDay), finding.CriticalPercent)
-		f.Remedy = "Enlarge it, or let an apply run sooner: more often, or after a shorter blackout window."
+		need := max(d.Excess(disk.Threshold(e.WarningPercent)-1), 0)/mebibyte + 1
+		return f.WithRemedy("Run `mqhk plan --target {target} --need %dMiB` to see what can be deleted. %s", need, f.Remedy), true
 	}
-	return f, true
+	if e.growthUntilNextRun()+d.Excess(finding.CriticalPercent) < 0 {
+		return finding.Finding{}, false
+	}
+	reason := fmt.Sprintf("at %s a day, it will be %d%% full before the next run", humanize.Bytes(w.Growth.BytesPerDay), finding.CriticalPercent)
+	return d.Forecast(w.Target, reason).WithRemedy("Enlarge it, or let an apply run sooner: more often, or after a shorter blackout window."), true
 }
 
-// usageAtNextRun forecasts the percentage of the log disk in use. Without an agent, the runs
+// growthUntilNextRun forecasts the bytes that are added to the log disk. Without an agent, the runs
 // are expected as often as they have come so far.
-func (e Evidence) usageAtNextRun() float64 {
+func (e Evidence) growthUntilNextRun() int64 {
 	w := e.Watch
 	wait := min(w.Growth.LongestGap, e.MaxAge)
 	if w.Interval > 0 {
 		wait = max(e.NextRun.Sub(w.At), minWatchAge)
 	}
-	space := *w.Space
-	space.FreeBytes -= w.Growth.Within(wait)
-	return space.UsedPercent()
+	return w.Growth.Within(wait)
 }
 
 func (e Evidence) watchMaxAge() time.Duration {
@@ -332,15 +323,18 @@ func (e Evidence) running() proof { return e.watched() }
 
 func (e Evidence) room() proof {
 	w := e.Watch
+	failed := slices.IndexFunc(w.Disks, disk.Disk.HasFailed)
 	switch p := e.watched(); {
 	case p.gap != "":
 		return p
+	case failed >= 0:
+		d := w.Disks[failed]
+		return unobservedf(w.At, "the free space cannot be read (%s): %s", d.RoleNames(), d.Error).
+			withRemedy("Check that the disk is mounted and responds. `mqhk target check {target}` tests the access to the log and the stores.")
+	case w.Disks.Of(disk.Log).Has(disk.Log):
+		return p
 	case w.Standby:
 		return proof{}
-	case w.SpaceError != "":
-		return unobservedf(w.At, "the free space cannot be read: %s", w.SpaceError).withRemedy("Run `mqhk target check {target}`, which names the missing access or response.")
-	case w.Disk != "":
-		return p
 	}
 	// Without a log disk, the limit is the list of archive logs, which only a task reads.
 	if !slices.ContainsFunc(e.Tasks, managesLog) {

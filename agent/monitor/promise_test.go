@@ -7,6 +7,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
 )
 
@@ -22,8 +23,7 @@ func evidence(changes ...change) monitor.Evidence {
 	vault := record.Store{Name: "vault", Location: "/vault", Keys: list("age1")}
 	e := monitor.Evidence{
 		Now: now, Configured: true, MaxAge: monitor.DefaultMaxAge, WarningPercent: 80,
-		LogDisk: "the file system of /log",
-		Watch:   record.Watch{At: now, Disk: "/log", Space: &record.LogSpace{Bytes: 1000 * mib, FreeBytes: 500 * mib}},
+		Watch: record.Watch{At: now, Disks: disk.List{disk.New(disk.Log, "/log", disk.Space{Size: 1000 * mib, Free: 500 * mib}, nil)}},
 		Tasks: []monitor.TaskEvidence{
 			{Plugin: "archive", ManagesLog: true, At: now, Expires: now, Stores: list(vault), Recoverability: monitor.Recoverable},
 			{Plugin: "configbackup", BacksUp: true, At: now, Expires: now, Stores: list(vault)},
@@ -38,14 +38,14 @@ func evidence(changes ...change) monitor.Evidence {
 
 func failures(n int) change { return func(e *monitor.Evidence) { e.Watch.Failures = n } }
 func dataDisk(percent int) change {
-	return func(e *monitor.Evidence) { e.Watch.DataDiskPercent = percent }
+	return func(e *monitor.Evidence) { e.Watch.Disks = append(e.Watch.Disks, disk.FromPercent(disk.Data, percent)) }
 }
-func spaceUnreadable(e *monitor.Evidence) { e.Watch.SpaceError = "denied" }
+func spaceUnreadable(e *monitor.Evidence) { e.Watch.Disks[0].Error = "denied" }
 func noDisk(e *monitor.Evidence)          { e.Watch = record.Watch{At: now} }
 
 func TestAssess(t *testing.T) {
 	age := func(d time.Duration) change { return func(e *monitor.Evidence) { e.Watch.At = now.Add(-d) } }
-	free := func(n int64) change { return func(e *monitor.Evidence) { e.Watch.Space.FreeBytes = n * mib } }
+	free := func(n int64) change { return func(e *monitor.Evidence) { e.Watch.Disks[0].Free = n * mib } }
 	warnAt := func(percent int) change { return func(e *monitor.Evidence) { e.WarningPercent = percent } }
 	unsaved := func(d time.Duration) change {
 		return func(e *monitor.Evidence) { e.Tasks[1].UnsavedSince = now.Add(-d) }
@@ -65,7 +65,8 @@ func TestAssess(t *testing.T) {
 		findings string
 	}{
 		"healthy": {nil, "kkkkk", ""},
-		"standby": {list(func(e *monitor.Evidence) { e.Watch.Standby = true }), "kknnn", ""},
+		"replica": {list(func(e *monitor.Evidence) { e.Watch.Standby = true }), "kkknn", ""},
+		"standby": {list(noDisk, func(e *monitor.Evidence) { e.Watch.Standby = true }), "kknnn", ""},
 		"dropped": {list(func(e *monitor.Evidence) { e.Configured = false }), "uuuuu", `.*for "watched": .*target retire`},
 		"no task": {list(func(e *monitor.Evidence) { e.Tasks = nil }), "uuuun", ".*no task matches"},
 
@@ -78,7 +79,7 @@ func TestAssess(t *testing.T) {
 		"two watches failed":        {list(agent, failures(2)), "uuukk", "warning .*the last watch failed"},
 		"six watches failed":        {list(agent, failures(6)), "uuukk", "critical task-failed"},
 
-		"full":                        {list(free(200)), "kkbkk", "warning disk-filling: .*of /log is 80% full.*--need 1MiB"},
+		"full":                        {list(free(200)), "kkbkk", "warning disk-filling: .*of /log is 80% full.*--need 11MiB"},
 		"critical before the warning": {list(free(50), warnAt(99)), "kkbkk", "critical disk-filling: .*--need 11MiB"},
 		"full by the next run":        {list(grows), "kkbkk", "warning disk-filling: .*50% full.*before the next run"},
 		"an agent runs sooner":        {list(grows, agent), "kkkkk", ""},
@@ -146,7 +147,7 @@ func TestVerdictHasTimeOfOldestEvidence(t *testing.T) {
 
 func TestWatchEndsWhatItHasChecked(t *testing.T) {
 	logDisk := about(finding.DiskFilling, "/log")
-	queueDisk := about(finding.DiskFilling, finding.DataDisk)
+	queueDisk := about(finding.DiskFilling, "data disk")
 	for name, test := range map[string]struct {
 		evidence monitor.Evidence
 		reported finding.Finding

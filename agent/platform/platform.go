@@ -17,6 +17,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -67,11 +68,11 @@ type Tracker interface {
 // auxiliary storage pool.
 type SpaceReader interface {
 	// LogSpace returns its size and free space. It needs fewer queries than Observe.
-	LogSpace(ctx context.Context, querier mq.Querier, target mq.Target) (observe.PoolSpace, error)
+	LogSpace(ctx context.Context, querier mq.Querier, target mq.Target) (disk.Space, error)
 	// DiskNoun returns the platform's term for it, such as "ASP".
 	DiskNoun() string
-	// DescribeDisk returns a phrase for the disk that an [observe.Condition] names.
-	DescribeDisk(name string) string
+	// Disks returns those of an [observe.Condition], even if the state of the target is unknown.
+	Disks(ctx context.Context, querier mq.Querier, target mq.Target) disk.List
 }
 
 // Snapshot is the agent's own observation of a target's log, against which the deletion

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
 )
 
@@ -66,17 +67,12 @@ func (w Watch) improvesOn(previous Watch) bool {
 	hasEnded := func(old finding.Finding) bool {
 		return len(finding.Select(w.Findings, []finding.Subject{old.Subject()})) == 0
 	}
+	isBetter := func(d disk.Disk) bool {
+		old := previous.Disks.Earlier(d)
+		return d.Error == "" && (old.Error != "" || old.Percent()-d.Percent() >= minFreed)
+	}
 	return w.Failures < previous.Failures ||
 		w.Standby != previous.Standby ||
-		w.SpaceError == "" && previous.SpaceError != "" ||
-		previous.DataDiskPercent-w.DataDiskPercent >= minFreed ||
-		previous.logDiskPercent()-w.logDiskPercent() >= minFreed ||
+		slices.ContainsFunc(w.Disks, isBetter) ||
 		slices.ContainsFunc(previous.Findings, hasEnded)
-}
-
-func (w Watch) logDiskPercent() float64 {
-	if w.Space == nil {
-		return 0
-	}
-	return w.Space.UsedPercent()
 }

@@ -1,10 +1,10 @@
 package record
 
 import (
-	"math"
 	"slices"
 	"time"
 
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
@@ -126,7 +126,7 @@ type Target struct {
 	Charts         []sdk.Chart       `json:"charts"`               // from the plugin
 	Gauges         []sdk.Gauge       `json:"gauges,omitempty"`     // the attributes of Objects that the plugin declares as measurements
 	ReadBack       *ReadBack         `json:"read_back,omitempty"`  // state of the target after an apply
-	LogSpace       *LogSpace         `json:"log_space,omitempty"`  // the file system or ASP of the log at the end of the run
+	LogSpace       *disk.Space       `json:"log_space,omitempty"`  // the file system or ASP of the log at the end of the run
 	UsedBefore     int64             `json:"used_before,omitzero"` // bytes in use in that file system or ASP before an apply
 	LogBefore      int64             `json:"log_before,omitzero"`  // bytes of log before an apply that planned again; Totals are then those of the last plan
 	Stores         []Store           `json:"stores,omitempty"`     // in a recorded run, the stores on which the result depends
@@ -146,19 +146,6 @@ type ReadBack struct {
 	BytesFreed int64     `json:"bytes_freed"` // their total size
 	Readiness  Readiness `json:"readiness"`   // based on the remaining segments
 }
-
-// LogSpace is the capacity of the file system or auxiliary storage pool (ASP) that holds a log.
-type LogSpace struct {
-	Bytes     int64 `json:"bytes"`      // total size
-	FreeBytes int64 `json:"free_bytes"` // available to the queue manager
-}
-
-// UsedPercent returns the used part, from 0 to 100.
-func (s LogSpace) UsedPercent() float64 { return float64(s.Bytes-s.FreeBytes) / float64(s.Bytes) * 100 }
-
-// RoundedPercent returns UsedPercent rounded up, as df does. It ignores the few bytes by
-// which a size that was derived from a percentage is off.
-func (s LogSpace) RoundedPercent() float64 { return max(math.Ceil(s.UsedPercent()-0.01), 0) }
 
 // Store says how a configuration reaches the copies in a store.
 type Store struct {

@@ -1,9 +1,11 @@
 package record
 
 import (
+	"encoding/json"
 	"slices"
 	"time"
 
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -34,15 +36,12 @@ type Watch struct {
 	Error    string `json:"error,omitempty"`
 
 	// These are from the last attempt that succeeded; see observe.Condition.
-	At              time.Time         `json:"at,omitzero"`
-	Standby         bool              `json:"standby,omitempty"`
-	Checked         []finding.Subject `json:"checked,omitempty"`
-	Findings        []finding.Finding `json:"findings,omitempty"`
-	Disk            string            `json:"disk,omitempty"`
-	ASP             int               `json:"asp,omitempty"`
-	Space           *LogSpace         `json:"space,omitempty"` // nil if it is unlimited; with SpaceError, the last known
-	DataDiskPercent int               `json:"data_disk_percent,omitempty"`
-	SpaceError      string            `json:"space_error,omitempty"`
+	At       time.Time         `json:"at,omitzero"`
+	Standby  bool              `json:"standby,omitempty"`
+	Checked  []finding.Subject `json:"checked,omitempty"`
+	Findings []finding.Finding `json:"findings,omitempty"`
+	Disks    disk.List         `json:"disks,omitempty"` // one for each role
+	ASP      int               `json:"asp,omitempty"`
 
 	// PastChecks keeps a finding that an earlier attempt has ended from coming back.
 	PastChecks []PastCheck `json:"past_checks,omitempty"`
@@ -75,6 +74,29 @@ type Watch struct {
 	WasRetired time.Time `json:"was_retired,omitzero"`
 }
 
+// UnmarshalJSON also reads the disks of a watch of 0.2.0.
+func (w *Watch) UnmarshalJSON(data []byte) error {
+	type current Watch
+	var stored struct {
+		current
+		Disk            string     `json:"disk"`
+		Space           disk.Space `json:"space"`
+		SpaceError      string     `json:"space_error"`
+		DataDiskPercent int        `json:"data_disk_percent"`
+	}
+	if err := json.Unmarshal(data, &stored); err != nil {
+		return err
+	}
+	*w = Watch(stored.current)
+	if stored.Disk != "" || stored.SpaceError != "" {
+		w.Disks = append(w.Disks, disk.Disk{Name: stored.Disk, Space: stored.Space, Error: stored.SpaceError}.As(disk.Log))
+	}
+	if stored.DataDiskPercent > 0 {
+		w.Disks = append(w.Disks, disk.FromPercent(disk.Data, stored.DataDiskPercent))
+	}
+	return nil
+}
+
 // MembersSeenRunning returns SeenRunning. A watch of 0.2.0 has no such list, but it has checked
 // the active logs of each member that was running.
 func (w Watch) MembersSeenRunning() []string {
@@ -99,11 +121,10 @@ type PastCheck struct {
 // Subjects returns Checked, and the subjects of the disks that were measured.
 func (w Watch) Subjects() []finding.Subject {
 	subjects := slices.Clone(w.Checked)
-	if w.Disk != "" && w.SpaceError == "" {
-		subjects = append(subjects, finding.Subject{Code: finding.DiskFilling, Object: w.Disk})
-	}
-	if w.DataDiskPercent > 0 {
-		subjects = append(subjects, finding.Subject{Code: finding.DiskFilling, Object: finding.DataDisk})
+	for _, d := range w.Disks {
+		if d.Error == "" {
+			subjects = append(subjects, d.Subject())
+		}
 	}
 	return subjects
 }
@@ -170,8 +191,8 @@ const growthPeriod = 20 * time.Hour
 
 // Add returns g with a measurement. If afterApply is set, a fall since the previous one is
 // what mqhk has freed.
-func (g Growth) Add(at time.Time, space LogSpace, afterApply bool) Growth {
-	used := space.Bytes - space.FreeBytes
+func (g Growth) Add(at time.Time, space disk.Space, afterApply bool) Growth {
+	used := space.Used()
 	elapsed := at.Sub(g.Start)
 	if g.Start.IsZero() || elapsed < 0 {
 		return Growth{Start: at, Used: used, Last: at, LastUsed: used}

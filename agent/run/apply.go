@@ -15,9 +15,9 @@ import (
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/agent/run/operation"
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
@@ -201,9 +201,8 @@ func (t *lockedTask) readBackLog(ctx context.Context, res result) (result, error
 	if res.copies != nil {
 		res.copies.extents = newExtentsOnDisk(snap)
 	}
-	t.shared.logDirectory = snap.Directory
 	res.record = withReadBack(j.target, res.record, found)
-	reportRoom(&res.record, &res.record.ReadBack.Readiness, snap, nil, func() (observe.PoolSpace, error) {
+	reportRoom(&res.record, &res.record.ReadBack.Readiness, snap, nil, func() (disk.Space, error) {
 		return r.Env().LogSpace(ctx, j.target)
 	})
 	return res, nil
@@ -266,9 +265,8 @@ func (t *lockedTask) reassess(ctx context.Context, j job, rec record.Target) rec
 	r := t.runner
 	isChange := func(a record.Action) bool { return a.Outcome == sdk.Done && a.Kind != sdk.KindAlert }
 	wasSent := func(a record.Action) bool { return a.Outcome == sdk.Done && a.Kind == sdk.KindCommand }
-	// recordLogSpace measures the disk again.
 	mayEnd := func(f finding.Finding) bool {
-		return f.Severity > finding.Info && !f.NeedsApply() && !isLogDiskFilling(f)
+		return f.Severity > finding.Info && !f.NeedsApply()
 	}
 	mayBeBetter := slices.ContainsFunc(rec.Findings, mayEnd) && slices.ContainsFunc(rec.Actions, isChange)
 	mayBeWorse := j.saved != nil && j.hasLogDisk() && slices.ContainsFunc(rec.Actions, wasSent)

@@ -9,15 +9,17 @@ import (
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/guard"
+	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/agent/run/operation"
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/mq"
 )
 
 // watchBeforeApply measures the log disks before a manual apply frees any of them, which shows
 // how much they have grown since the last one. An agent has just done that.
 func (r *runner) watchBeforeApply(ctx context.Context, jobs []job) {
-	if !r.isApply() || r.Key != "" {
+	if !r.isApply() || r.Key != "" || !r.RecordLogSpace {
 		return
 	}
 	var requests []operation.WatchRequest
@@ -27,7 +29,7 @@ func (r *runner) watchBeforeApply(ctx context.Context, jobs []job) {
 			requests = append(requests, r.watchRequest(j.target))
 		}
 	}
-	r.watchAll(ctx, requests)
+	forEachParallel(maxParallelTargets, requests, func(request operation.WatchRequest) { r.watch(ctx, request) })
 }
 
 // diskUseBeforeApply returns, for each job that may free its log disk, the bytes in use at the
@@ -42,22 +44,29 @@ func (r *runner) diskUseBeforeApply(ctx context.Context, jobs []job) []int64 {
 			continue
 		}
 		watch, err := r.Ledger.Watch(ctx, j.target.Name)
-		if err == nil && watch.Space != nil {
-			used[i] = watch.Space.Bytes - watch.Space.FreeBytes
+		if err == nil {
+			used[i] = watch.Disks.Of(disk.Log).Used()
 		}
 	}
 	return used
 }
 
 // watchAfterRun ends a recorded run with a watch of each target, so that a site without an agent
-// has them too.
+// has them too. The results get the disks that it has measured.
 func (r *runner) watchAfterRun(ctx context.Context, results []result) {
+	if !r.RecordLogSpace {
+		return
+	}
 	hasFreed := slices.ContainsFunc(results, func(res result) bool { return res.record.ReadBack != nil }) // targets may share a disk
 	var requests []operation.WatchRequest
+	byTarget := map[string][]result{}
+	first := 0
 	for i, res := range results {
 		if i == 0 || res.record.Name != results[i-1].record.Name {
 			requests = append(requests, r.watchRequest(res.job.target))
+			first = i
 		}
+		byTarget[res.job.target.Name] = results[first : i+1]
 		request := &requests[len(requests)-1]
 		request.AfterApply = hasFreed
 		request.ReadCopies = request.ReadCopies || res.copiesRead
@@ -69,7 +78,17 @@ func (r *runner) watchAfterRun(ctx context.Context, results []result) {
 			request.Unreachable = errors.New(res.record.Error)
 		}
 	}
-	r.watchAll(ctx, requests)
+	forEachParallel(maxParallelTargets, requests, func(request operation.WatchRequest) {
+		own := byTarget[request.Target.Name]
+		if watch := r.watch(ctx, request); watch.Failures == 0 {
+			r.recordDisks(own, watch.Disks)
+		} else if request.Unreachable == nil && slices.ContainsFunc(own, result.reportsDisks) { // perhaps only the status is missing
+			_ = r.Env().Observe(ctx, request.Target, func(cache *querycache.Cache) error { // the watch has recorded the failure
+				r.recordDisks(own, r.measureDisks(ctx, own[0].job, cache))
+				return nil
+			})
+		}
+	})
 }
 
 func (o Options) watchRequest(target mq.Target) operation.WatchRequest {
@@ -82,15 +101,13 @@ func (o Options) watchRequest(target mq.Target) operation.WatchRequest {
 	}
 }
 
-func (r *runner) watchAll(ctx context.Context, requests []operation.WatchRequest) {
-	if !r.RecordLogSpace {
-		return
+func (r *runner) watch(ctx context.Context, request operation.WatchRequest) record.Watch {
+	request.LocalDisks = r.localDisks(ctx, request.Target)
+	watch, err := r.Env().WatchTarget(ctx, request)
+	if err != nil && ctx.Err() == nil {
+		r.Log.Warn("cannot record the watch of the target", "target", request.Target.Name, "err", err)
 	}
-	forEachParallel(maxParallelTargets, requests, func(request operation.WatchRequest) {
-		if _, err := r.Env().WatchTarget(ctx, request); err != nil && ctx.Err() == nil {
-			r.Log.Warn("cannot record the watch of the target", "target", request.Target.Name, "err", err)
-		}
-	})
+	return watch
 }
 
 // simulatedTimes returns the value of record.Run.SimulatedTimes.

@@ -13,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/run/planfile"
 	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/progress"
 	"github.com/mqhk/mqhk/policies"
@@ -49,7 +50,9 @@ type Options struct {
 	ShowProgress progress.Func
 	// After is used to wait. The default is time.After.
 	After func(time.Duration) <-chan time.Time
-	// RecordLogSpace makes [Run], and on IBM i also [Plan], set record.Target.LogSpace, which needs further queries.
+	// LocalDisks measures the directory stores of a target, and the state directory. It may be nil.
+	LocalDisks func(context.Context, mq.Target) disk.List
+	// RecordLogSpace makes [Run] and [Plan] measure and judge the disks, which needs further queries.
 	// Run then also watches each target; Managed and WatchInterval are for its [record.Watch].
 	RecordLogSpace bool
 	Managed        bool

@@ -10,6 +10,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/internal/guard"
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/agent/run/operation"
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
@@ -29,7 +30,7 @@ type proposal struct {
 	isWindows    bool
 	copyFindings []finding.Finding
 	copies       *neededCopies
-	space        observe.PoolSpace // of the log's disk, if copies may have to be restored
+	space        disk.Space // of the log's disk, if copies may have to be restored
 	spaceErr     error
 }
 

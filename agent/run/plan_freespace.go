@@ -11,6 +11,7 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/space"
@@ -133,11 +134,11 @@ func (r *runner) releases(ctx context.Context, target string) []record.Release {
 }
 
 // referToOptions replaces the remedies that would recommend "mqhk plan --need" in its own output.
-func referToOptions(results []result) {
+func referToOptions(results []result, log disk.Disk) {
 	for _, res := range results {
 		t := res.record
 		for i, f := range t.Findings {
-			isAboutLogDisk := f.Code == finding.LogFull && f.Object != finding.ActiveLog || isLogDiskFilling(f)
+			isAboutLogDisk := f.Code == finding.LogFull && f.Object != finding.ActiveLog || f.Subject() == log.Subject()
 			if t.Reclaim != nil && !res.job.traits().Migrates && isAboutLogDisk {
 				t.Findings[i].Remedy = "Enlarge the disk, or use the options in this report. See docs/disk-full.md."
 			}

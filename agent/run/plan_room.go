@@ -5,8 +5,8 @@ import (
 
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
@@ -14,7 +14,7 @@ import (
 // reportRoom adds a finding to rec if, after the actions, a restore of the needed copies
 // would be refused for lack of space, or would nearly fill the disk. In recoverability, it
 // marks the recoveries that a refusal prevents. It calls readSpace only if copies are needed.
-func reportRoom(rec *record.Target, recoverability *record.Readiness, snap snapshot.Snapshot, actions []sdk.Action, readSpace func() (observe.PoolSpace, error)) {
+func reportRoom(rec *record.Target, recoverability *record.Readiness, snap snapshot.Snapshot, actions []sdk.Action, readSpace func() (disk.Space, error)) {
 	rec.Findings = slices.DeleteFunc(rec.Findings, func(f finding.Finding) bool { return f.Code == finding.NoRoomToRestore })
 	if len(snap.Inventories) != 1 {
 		return

@@ -9,8 +9,8 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/guard"
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
@@ -148,7 +148,7 @@ func (r *runner) roundRecord(ctx context.Context, j job, p proposal, checked gua
 		if rec.Totals.Waiting > 0 {
 			actions = nil
 		}
-		reportRoom(&rec, &rec.Recovery.Readiness, p.Snapshot, actions, func() (observe.PoolSpace, error) { return p.space, p.spaceErr })
+		reportRoom(&rec, &rec.Recovery.Readiness, p.Snapshot, actions, func() (disk.Space, error) { return p.space, p.spaceErr })
 	}
 	r.reportWithheld(j, &rec, checked)
 	rec.Findings = append(rec.Findings, ignoredWindowFindings(j, rec.Totals)...)

@@ -23,9 +23,9 @@ import (
 	"github.com/mqhk/mqhk/agent/run/restore"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/agent/store/dirstore"
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -357,7 +357,7 @@ func TestEachRecoveryNeedsRoom(t *testing.T) {
 	s.must(os.Remove(s.extentPath(100)))
 	stored := record.Scenario{InStore: 1, First: "S0000100.LOG"}
 	got := record.Readiness{MediaRecovery: stored, StartupDamage: stored}
-	reportRoom(&record.Target{}, &got, s.takeSnapshot(), nil, func() (observe.PoolSpace, error) { return observe.PoolSpace{Size: 1}, nil })
+	reportRoom(&record.Target{}, &got, s.takeSnapshot(), nil, func() (disk.Space, error) { return disk.Space{Size: 1}, nil })
 	if got.MediaRecovery.State != "impossible" || got.StartupDamage.State != "impossible" {
 		t.Errorf("got %+v", got)
 	}

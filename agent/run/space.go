@@ -12,8 +12,8 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/guard"
 	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/space"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
@@ -30,18 +30,6 @@ func (j job) expectQueries(ctx context.Context) context.Context {
 		return ctx
 	}
 	return connect.ExpectBatches(ctx, j.driver().Traits().PlanBatches)
-}
-
-// logSpaceAfterApply measures the log's disk. If a read-back has shown where the log is, the
-// queue manager is not asked again.
-func (r *runner) logSpaceAfterApply(ctx context.Context, res result) (observe.PoolSpace, error) {
-	target := res.job.target
-	if directory := res.shared.logDirectory; directory != "" {
-		if disk, err := r.Env().PathSpace(ctx, target, directory); err == nil {
-			return disk, nil
-		}
-	}
-	return r.Env().LogSpace(ctx, target)
 }
 
 // describeStorage returns what a plugin needs to know for [space.Decide].
@@ -65,7 +53,7 @@ func (r *runner) describeStorage(ctx context.Context, j job) sdk.Storage {
 	}
 
 	settings := r.Stores[j.task.Store]
-	logPath := r.Gate.LocalLogPath(j.target, watch.Disk)
+	logPath := r.Gate.LocalLogPath(j.target, watch.Disks.Of(disk.Log).Name)
 	request.CanArchive = settings.Kind != externalStore && !finding.Has(r.storeFindings(ctx, j, logPath), finding.StoreUnusable)
 	request.SaveLibrary = settings.Library
 	// A simulated disk does not count the files of a store.
@@ -204,7 +192,6 @@ func (r *runner) retryForRoom(ctx context.Context, results []result) {
 			later.record.ReadBack = mergeReadBacks(earlier.record.ReadBack, later.record.ReadBack)
 			later.record = mergeRounds(earlier.record, later.record)
 			results[i] = later
-			r.recordLogSpace(ctx, results[i:i+1], nil)
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 )
@@ -135,8 +136,12 @@ func (r *runner) planTarget(ctx context.Context, jobs []job) []result {
 					results[i] = r.runJob(ctx, jobs[i], shared)
 				}
 			})
-			r.recordLogSpace(ctx, results, cache)
-			referToOptions(results)
+			var disks disk.List
+			if r.RecordLogSpace && !r.isRecorded && slices.ContainsFunc(results, result.reportsDisks) { // a recorded run ends with a watch
+				disks = r.measureDisks(ctx, jobs[0], cache)
+			}
+			r.recordDisks(results, disks)
+			referToOptions(results, disks.Of(disk.Log))
 			r.previewEndings(ctx, target, cache.Source(), results)
 			return nil
 		})
@@ -213,7 +218,6 @@ func (r *runner) applyTarget(ctx context.Context, jobs []job) []result {
 			results[i].record = r.withFailedVerification(ctx, res.job, res.record, findings)
 		}
 	}
-	r.recordLogSpace(ctx, results, nil)
 	return results
 }
 
@@ -238,8 +242,6 @@ type targetState struct {
 	started   time.Time         // see [operation.Env.AgentTime]
 	copies    []store.Entry     // in the stores when the apply began
 	removed   guard.Tally
-
-	logDirectory string // as the last read-back found it; empty if unknown
 
 	isReverted   bool // a job has found the log reverted to an older state
 	leaseExpired bool // a job's lease on the target has expired

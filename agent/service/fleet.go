@@ -35,6 +35,7 @@ func (s *Session) FleetConfig() fleet.Config {
 		PlannedStops:       s.PlannedStops(),
 		Stores:             s.storeChecker(),
 		DiskWarningPercent: s.diskWarningPercent,
+		StateDisk:          s.stateDisk,
 		Clocks:             s.simulatedClocks,
 	}
 	for name, conn := range s.targets.connections {
@@ -129,7 +130,7 @@ func (s *Session) WatchTarget(ctx context.Context, target mq.Target, interval ti
 	}
 	env := operation.Env{Gate: s.Only(target).gate(connect.Plan, s.state), Ledger: s.state.Ledger, Log: s.Log, Now: time.Now, Clock: s.targets.now, EstateOf: s.EstateDir}
 	env.Host, _ = os.Hostname() // it matters only in a shared ledger, where hosts have names
-	return env.WatchTarget(ctx, operation.WatchRequest{Target: target, Managed: true, Interval: interval})
+	return env.WatchTarget(ctx, operation.WatchRequest{Target: target, Managed: true, Interval: interval, LocalDisks: s.localDisks(ctx, target)})
 }
 
 // AcceptLocation records that the directory to which a target's log path now leads is the right one.

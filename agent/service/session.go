@@ -270,6 +270,7 @@ func (s *Session) RunOptions(mode connect.Mode) run.Options {
 		By:          CurrentUser(),
 
 		RecordLogSpace: true,
+		LocalDisks:     s.localDisks,
 		Managed:        s.selection.Source == Source{},
 		PlannedStops:   s.PlannedStops(),
 		StoreAccess:    s.storeAccess,

@@ -16,6 +16,8 @@ import (
 	"sync"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/mqhk/mqhk/core/disk"
 )
 
 // Bucket is an object store, such as S3. Keys are relative to the root of the store. A
@@ -336,4 +338,4 @@ func (s *bucketSegment) remove(ctx context.Context, _ Manifest) error {
 
 func (s *bucketSegment) unlock(err error) error { return errors.Join(err, s.release()) }
 
-func (*bucketStorage) space(context.Context) (Space, error) { return Space{}, nil }
+func (*bucketStorage) space(context.Context) (disk.Disk, error) { return disk.Disk{}, nil }

@@ -16,7 +16,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/internal/localdisk"
 	"github.com/mqhk/mqhk/agent/internal/stall"
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/internal/fsys"
 	"github.com/mqhk/mqhk/internal/shell"
 )
@@ -131,18 +133,8 @@ func (d *directory) lossAdvice(dir string) string {
 	return "; only if it is lost for good, run as mqhk's user: `mkdir -p -m 0700 " + words + "`"
 }
 
-func (d *directory) space(ctx context.Context) (Space, error) {
-	return lookUp(ctx, d, func(fsys.FS) (Space, error) { return d.measure() })
-}
-
-func (d *directory) measure() (Space, error) {
-	dir := fsys.NearestExisting(d.path)
-	size, free, err := fsys.DiskSpace(dir)
-	if err != nil {
-		return Space{}, err
-	}
-	device, err := fsys.Device(dir)
-	return Space{Size: int64(min(size, math.MaxInt64)), Free: int64(min(free, math.MaxInt64)), Device: device}, err
+func (d *directory) space(ctx context.Context) (disk.Disk, error) {
+	return lookUp(ctx, d, func(fsys.FS) (disk.Disk, error) { return localdisk.Measure(fsys.NearestExisting(d.path)) })
 }
 
 // writeContent writes a temporary file, syncs it, verifies it, renames it and syncs the

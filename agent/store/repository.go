@@ -17,6 +17,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/mqhk/mqhk/agent/internal/stall"
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -184,14 +185,14 @@ func (r *Repository) CheckExists(ctx context.Context, queueManager string) error
 }
 
 // Space implements [Local].
-func (r *Repository) Space(ctx context.Context) (Space, error) {
-	var space Space
+func (r *Repository) Space(ctx context.Context) (disk.Disk, error) {
+	var space disk.Disk
 	err := stall.Do(ctx, r.listing(), func(ctx context.Context) (err error) {
 		space, err = r.storage.space(ctx)
 		return err
 	})
 	if err != nil {
-		return Space{}, fmt.Errorf("store %s: measuring the file system of %s: %w", r.name, r.path, err)
+		return disk.Disk{}, fmt.Errorf("store %s: measuring the file system of %s: %w", r.name, r.path, err)
 	}
 	return space, nil
 }

@@ -7,6 +7,7 @@ import (
 	"io"
 
 	"github.com/mqhk/mqhk/agent/internal/stall"
+	"github.com/mqhk/mqhk/core/disk"
 )
 
 // storage holds the files of a [Repository]: a [directory] or a [bucketStorage]. File
@@ -26,7 +27,7 @@ type storage interface {
 	// or ErrEmpty. Any other error means that it cannot tell.
 	checkExists(ctx context.Context, dir string) error
 	// space measures the file system. A bucket has none, and returns the zero value.
-	space(ctx context.Context) (Space, error)
+	space(ctx context.Context) (disk.Disk, error)
 	// writeContent durably stores the data that write produces, and calls verify with the
 	// name of the file. write completes m; size is the expected size, or 0. If writeContent
 	// succeeds, the file is at m.contentPath(). The caller must have locked the segment.

@@ -8,6 +8,7 @@ import (
 	"iter"
 	"time"
 
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -90,13 +91,7 @@ type Local interface {
 	// Path returns the absolute path of the store's directory.
 	Path() string
 	// Space measures the file system of that directory, or the one on which it will be created.
-	Space(ctx context.Context) (Space, error)
-}
-
-// Space describes the file system of a store.
-type Space struct {
-	Size, Free int64  // in bytes; Size is 0 if there is no known limit
-	Device     uint64 // see fsys.Device
+	Space(ctx context.Context) (disk.Disk, error)
 }
 
 // Catalog is a store with manifests, such as a [Repository].

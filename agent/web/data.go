@@ -61,7 +61,7 @@ type targetSummary struct {
 	LastRun          time.Time      `json:"last_run,omitzero"`
 	SimulatedLastRun time.Time      `json:"-"`
 	LogBytes         int64          `json:"log_bytes"`
-	Disk             *disk          `json:"disk,omitempty"`
+	Disk             *logDisk       `json:"disk,omitempty"`
 	Holds            []service.Hold `json:"holds"` // only active ones; nil if they could not be read
 }
 
@@ -72,7 +72,7 @@ func (s targetSummary) HoldsKnown() bool { return s.Holds != nil }
 func summarize(t *fleet.Target) targetSummary {
 	s := targetSummary{Target: t}
 	if t.LogSpace != nil {
-		s.Disk = &disk{LogSpace: *t.LogSpace}
+		s.Disk = &logDisk{Space: *t.LogSpace}
 	}
 	tasks := slices.DeleteFunc(slices.Clone(t.Tasks), func(task fleet.Task) bool { return task.LastRun == nil })
 	slices.SortStableFunc(tasks, func(a, b fleet.Task) int { return a.LastRun.Finished.Compare(b.LastRun.Finished) })
@@ -94,7 +94,7 @@ func (h *handler) complete(ctx context.Context, s *targetSummary) error {
 		return err
 	}
 	used, err := h.daemon.Ledger().Trends(ctx, s.Name, ledger.DiskUsed)
-	s.Disk.DaysUntilFull = daysUntilFull(used, s.Disk.LogSpace)
+	s.Disk.DaysUntilFull = daysUntilFull(used, s.Disk.Space)
 	return err
 }
 

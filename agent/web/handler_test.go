@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -20,6 +21,7 @@ import (
 	"github.com/mqhk/mqhk/agent/notify"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/testutil/pgtest"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
@@ -96,7 +98,7 @@ func result(target string) record.Target {
 	return record.Target{
 		Name: target, Platform: "multiplatforms", Policy: "nightly", Task: "extents", Plugin: "archive", Observed: "2026-05-01T02:00:00Z",
 		Totals:   record.Totals{Segments: 4, Delete: 2, BytesFreed: 2 << 30, BytesKept: 2 << 30},
-		LogSpace: &record.LogSpace{Bytes: 100 << 30, FreeBytes: 50 << 30},
+		LogSpace: &disk.Space{Size: 100 << 30, Free: 50 << 30},
 		ReadBack: &record.ReadBack{Segments: 3, Bytes: 3 << 30, Deleted: 1, BytesFreed: 1 << 30, Readiness: record.Readiness{Restart: ready, MediaRecovery: ready, StartupDamage: ready}},
 	}
 }
@@ -115,7 +117,7 @@ func (s *site) addRun(targets ...record.Target) string {
 	}}
 	for _, t := range targets {
 		s.check(s.daemon.Ledger().UpdateWatch(s.tb.Context(), t.Name, func(w *record.Watch) {
-			*w = record.Watch{Target: t.Name, At: started, Disk: "/var/mqm/log", Space: t.LogSpace}
+			*w = record.Watch{Target: t.Name, At: started, Disks: disk.List{disk.New(disk.Log, "/var/mqm/log", *cmp.Or(t.LogSpace, &disk.Space{}), nil)}}
 		}))
 	}
 	s.check(s.daemon.Ledger().BeginRun(s.tb.Context(), rec))
@@ -247,7 +249,7 @@ func TestDiskUse(t *testing.T) {
 		for i, test := range tests {
 			for night, used := range test.used {
 				r := nightly(targetName(i), night)
-				r.LogSpace.FreeBytes = (100 - used) << 30
+				r.LogSpace.Free = (100 - used) << 30
 				s.addRun(r)
 			}
 			s.expect("/?q="+targetName(i), 200, ">"+test.want+"<", fmt.Sprintf("</svg>%d%%", test.used[len(test.used)-1]))
@@ -263,7 +265,7 @@ func TestForecastUsesPeaks(t *testing.T) {
 		r := nightly("QM00000", 0)
 		for night, before := range []int64{60, 70, 80} {
 			r = nightly("QM00000", night)
-			r.LogSpace.FreeBytes = 90 << 30
+			r.LogSpace.Free = 90 << 30
 			r.UsedBefore = before << 30
 			s.addRun(r)
 		}

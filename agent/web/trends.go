@@ -10,8 +10,8 @@ import (
 
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/monitor/fleet"
-	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report/chart"
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/internal/repeat"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -28,17 +28,14 @@ const (
 	maxGraphsPerTrend = 4
 )
 
-// disk is the file system or ASP of a target's log.
-type disk struct {
-	record.LogSpace
+// logDisk is the file system or ASP of a target's log.
+type logDisk struct {
+	disk.Space
 	DaysUntilFull *int `json:"days_until_full,omitempty"` // nil without enough history
 }
 
-// Percent returns the used space, rounded up as df does.
-func (d disk) Percent() chart.Percent { return chart.Percent(d.RoundedPercent()) }
-
 // Forecast describes DaysUntilFull.
-func (d disk) Forecast() badge {
+func (d logDisk) Forecast() badge {
 	switch days := d.DaysUntilFull; {
 	case days == nil:
 		return badge{"no trend yet", "dim"}
@@ -70,13 +67,13 @@ func dailyPeaks(samples []ledger.Sample) []ledger.Sample {
 
 // daysUntilFull extrapolates the growth of the peaks before each run. The days count from the
 // last sample.
-func daysUntilFull(samples []ledger.Sample, space record.LogSpace) *int {
+func daysUntilFull(samples []ledger.Sample, space disk.Space) *int {
 	if len(samples) == 0 {
 		return nil
 	}
 	used := dailyPeaks(samples)
 	first, last := used[0], used[len(used)-1]
-	free := min(space.FreeBytes, space.Bytes-last.Value)
+	free := min(space.Free, space.Size-last.Value)
 	for _, s := range used {
 		// Growth since a cleanup must not be hidden by the higher use before it.
 		if age := last.At.Sub(s.At); age >= growthPeriod || age >= 2*minGrowthPeriod && s.Value < first.Value {
@@ -99,10 +96,10 @@ func daysUntilFull(samples []ledger.Sample, space record.LogSpace) *int {
 
 // trendGauges returns the gauges that are charted: those of the log, and then those that plugins
 // have declared in runs, which are newest first.
-func trendGauges(d *disk, runs []*fleet.Run) []sdk.Gauge {
+func trendGauges(d *logDisk, runs []*fleet.Run) []sdk.Gauge {
 	diskUse := sdk.Gauge{Unit: sdk.UnitBytes, Trend: sdk.Trend{Name: ledger.DiskUsed, Title: "Peak disk use"}}
 	if d != nil {
-		diskUse.Trend.Full = d.Bytes
+		diskUse.Trend.Full = d.Size
 	}
 	gauges := []sdk.Gauge{diskUse, {Unit: sdk.UnitBytes, Trend: sdk.Trend{Name: ledger.LogSize, Title: "Peak log size"}}}
 

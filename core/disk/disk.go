@@ -23,9 +23,12 @@ func (s Space) Used() int64 { return s.Size - s.Free }
 // Ratio returns the used part, from 0 to 1.
 func (s Space) Ratio() float64 { return float64(s.Used()) / float64(max(s.Size, 1)) }
 
-// Percent returns the used part, rounded up as df does. It ignores the few bytes by which a
-// size that was derived from a percentage is off.
-func (s Space) Percent() int { return int(math.Ceil(s.Ratio()*100 - 0.01)) }
+// Percent returns the used part, rounded up as df does. It ignores less than 0.05%, because a
+// size that was derived from a percentage or from whole megabytes is a little off.
+func (s Space) Percent() int { return int(math.Ceil(s.Ratio()*100 - 0.05)) }
+
+// Excess returns the bytes in use above a percentage. It is negative below that.
+func (s Space) Excess(percent int) int64 { return s.Size/100*int64(100-percent) - s.Free }
 
 // Role is something that is kept on a disk.
 type Role string
@@ -54,7 +57,7 @@ const NotShown = "the connection does not show it"
 // Disk is a measurement of a disk.
 type Disk struct {
 	Roles []Role `json:"roles"`
-	Name  string `json:"name,omitempty"` // the directory or ASP of the first role
+	Name  string `json:"name,omitempty"` // the directory or ASP of the first role, if known
 	Space
 	// FileSystem tells it from other disks with the same figures. It is empty if unknown.
 	FileSystem  string `json:"file_system,omitempty"`
@@ -77,11 +80,17 @@ func FromPercent(role Role, percent int) Disk {
 	return Disk{Roles: []Role{role}, Space: Space{Size: 100, Free: int64(100 - percent)}, PercentOnly: true}
 }
 
+// As returns d as the measurement of a role.
+func (d Disk) As(role Role) Disk {
+	d.Roles = []Role{role}
+	return d
+}
+
 // Has reports whether d has the role.
 func (d Disk) Has(role Role) bool { return slices.Contains(d.Roles, role) }
 
-// HasFailed reports whether d should have been measured, but was not.
-func (d Disk) HasFailed() bool { return d.Error != "" && d.Error != NotShown }
+// HasFailed reports whether d should have been measured, but was not. The log always should.
+func (d Disk) HasFailed() bool { return d.Error != "" && (d.Error != NotShown || d.Has(Log)) }
 
 // RoleNames returns a text such as "log, data".
 func (d Disk) RoleNames() string {
@@ -118,6 +127,14 @@ func (l List) Of(role Role) Disk {
 		}
 	}
 	return Disk{}
+}
+
+// LogSpace returns that of the log's disk, or nil if it has no known limit.
+func (l List) LogSpace() *Space {
+	if log := l.Of(Log); log.Size > 0 {
+		return &log.Space
+	}
+	return nil
 }
 
 // Earlier returns the entry of l, an earlier list, for the role of d.

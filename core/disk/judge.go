@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// DefaultWarningPercent applies if no task sets a threshold.
-	DefaultWarningPercent = 90
+	// defaultWarningPercent applies if no task sets a threshold.
+	defaultWarningPercent = 90
 
 	// This much free space is enough at any usage. Such directories often share a large root
 	// file system or NAS, which others keep nearly full.
@@ -26,13 +26,18 @@ const (
 // Judge returns the finding for a disk that is too full. warningPercent is 0 for the default.
 func (d Disk) Judge(target string, warningPercent int) (finding.Finding, bool) {
 	if d.Size > 0 && d.Has(State) && d.Free < minForState {
-		return d.filling(target, "; runs may fail without a record").WithSeverity(finding.Critical), true
+		detail := fmt.Sprintf("; free at least %d MiB, or runs may fail without a record", minForState>>20)
+		return d.filling(target, detail).WithSeverity(finding.Critical), true
 	}
-	threshold := min(cmp.Or(warningPercent, DefaultWarningPercent), finding.CriticalPercent)
-	if d.Percent() < threshold || d.HasAmpleSpace() {
+	if d.Percent() < Threshold(warningPercent) || d.HasAmpleSpace() {
 		return finding.Finding{}, false
 	}
 	return d.filling(target, ""), true
+}
+
+// Threshold returns the usage from which a disk is too full.
+func Threshold(warningPercent int) int {
+	return min(cmp.Or(warningPercent, defaultWarningPercent), finding.CriticalPercent)
 }
 
 // HasAmpleSpace reports whether so much is free that the usage does not matter to any role of d.
@@ -66,7 +71,7 @@ func (d Disk) filling(target, detail string) finding.Finding {
 	if !d.PercentOnly {
 		text += ", " + humanize.Bytes(d.Free) + " free"
 	}
-	if len(d.Roles) > 1 || !d.Has(Log) {
+	if len(d.Roles) > 1 || d.Name != "" && !d.Has(Log) && !d.Has(Data) {
 		text += " (" + d.RoleNames() + ")"
 	}
 	f := finding.New(finding.DiskFilling, "%s%s", text, detail).About(d.Subject().Object).WithUsage(float64(d.Percent()))
@@ -86,7 +91,7 @@ func (d Disk) describe() string {
 	case d.firstRole() == Data:
 		return "the file system with the queue files"
 	case d.Name == "":
-		return "the " + d.RoleNames() + " disk"
+		return "the " + string(d.firstRole()) + " disk"
 	}
 	return "the file system of " + d.Name
 }
@@ -102,8 +107,10 @@ func (d Disk) remedy() string {
 		return ""
 	case Data:
 		return "Enlarge it, drain deep queues (CURFSIZE in DISPLAY QSTATUS), or remove old FDC and trace files. Deleting log does not help. See docs/guides/diagnostics.md#queues."
-	case Errors, Trace:
-		return "Enlarge it, end any trace, or move dumps away. To delete newer files, lower fdc_age or trace_age." + page
+	case Errors:
+		return "Enlarge it, or move dumps and traces away. To delete newer FDC files, lower fdc_age." + page
+	case Trace:
+		return "Enlarge it, or end the trace and move its files away. To delete newer ones, lower trace_age." + page
 	case State:
 		return "Enlarge it or remove other files, but none in the state directory." + page
 	}

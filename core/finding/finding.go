@@ -98,9 +98,6 @@ const GroupMembers = "members and their states"
 // Authority is the object of a finding that a queue manager refuses mqhk's commands.
 const Authority = "authority"
 
-// DataDisk is the object of a [DiskFilling] finding that deleting log cannot resolve.
-const DataDisk = "data disk"
-
 // RecoveryWindow is the object of a finding that concerns only the backups in a recovery window.
 const RecoveryWindow = "recovery window"
 
@@ -134,13 +131,6 @@ func (f Finding) IsEvent() bool { return f.Code == EndedElsewhere || f.Code == R
 
 // ActiveLog is the object of a [LogFull] finding that more disk space cannot resolve.
 const ActiveLog = "active log"
-
-// DataDiskFilling returns the finding for a file system with queue files that is too full.
-func DataDiskFilling(target string, percent int) Finding {
-	return ForTarget(target, DiskFilling, "the file system with the queue files is %d%% full (QMFSUSE, DATFSUSE or df)", percent).
-		About(DataDisk).WithUsage(float64(percent)).
-		WithRemedy("Enlarge it, drain deep queues (CURFSIZE in DISPLAY QSTATUS), or remove old FDC and trace files. Deleting extents does not help. See docs/guides/diagnostics.md#queues.")
-}
 
 // Measurement is a measured value. Its zero value means that nothing was measured.
 type Measurement struct {

@@ -3,6 +3,7 @@ package observe
 import (
 	"time"
 
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
 )
 
@@ -22,13 +23,6 @@ type Condition struct {
 	// Unchecked lists those whose data was missing this time. What was found earlier remains.
 	Unchecked []finding.Subject
 
-	// Disk names the file system or ASP of the log, as the object of a finding. It is empty
-	// for a standby and on z/OS. If it is set, so is Space or SpaceErr.
-	Disk     string
-	ASP      int // IBM i: the number of the ASP, or 0
-	Space    PoolSpace
-	SpaceErr error
-
-	// DataDiskPercent is the usage of a separate file system with the queue files, or 0.
-	DataDiskPercent int
+	Disks disk.List // one for each role on the target's host; empty on z/OS
+	ASP   int       // IBM i: the number of the journal's ASP, or 0
 }

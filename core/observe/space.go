@@ -1,23 +1,20 @@
 package observe
 
 import (
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
-)
 
-// PoolSpace is the size and free space of a file system or auxiliary storage pool, in
-// bytes.
-type PoolSpace struct {
-	Size, Free int64
-	Unlimited  bool // if set, Size and Free are 0
-}
+	"github.com/mqhk/mqhk/core/disk"
+	"github.com/mqhk/mqhk/core/mq"
+)
 
 // ParseSpace parses the response to a SPACE query, such as the two lines "size 1000" and
 // "free 400". A number may be followed by the word "bytes". If both values are *NOMAX,
-// there is no limit. Other lines are ignored. A duplicate line, or more free space than
+// there is no limit, and the size is 0. Other lines are ignored. A duplicate line, or more free space than
 // the size, is an error.
-func ParseSpace(body []byte) (PoolSpace, error) {
+func ParseSpace(body []byte) (disk.Space, error) {
 	values := make(map[string]string)
 	for line := range strings.Lines(string(body)) {
 		words := strings.Fields(strings.ToLower(line))
@@ -25,21 +22,74 @@ func ParseSpace(body []byte) (PoolSpace, error) {
 			continue
 		}
 		if _, duplicate := values[words[0]]; duplicate {
-			return PoolSpace{}, fmt.Errorf("duplicate %s line", words[0])
+			return disk.Space{}, fmt.Errorf("duplicate %s line", words[0])
 		}
 		if len(words) > 2 && (len(words) > 3 || words[2] != "bytes") {
-			return PoolSpace{}, fmt.Errorf("%q is not a number of bytes", strings.TrimSpace(line))
+			return disk.Space{}, fmt.Errorf("%q is not a number of bytes", strings.TrimSpace(line))
 		}
 		values[words[0]] = words[1]
 	}
 	if values["size"] == "*nomax" && values["free"] == "*nomax" {
-		return PoolSpace{Unlimited: true}, nil
+		return disk.Space{}, nil
 	}
+	return parseBytes(values["size"], values["free"])
+}
+
+func parseBytes(sizeText, freeText string) (disk.Space, error) {
 	// 63 bits, so that the values fit in an int64.
-	size, errSize := strconv.ParseUint(values["size"], 10, 63)
-	free, errFree := strconv.ParseUint(values["free"], 10, 63)
+	size, errSize := strconv.ParseUint(sizeText, 10, 63)
+	free, errFree := strconv.ParseUint(freeText, 10, 63)
 	if errSize != nil || errFree != nil || free > size {
-		return PoolSpace{}, fmt.Errorf("invalid size %q or free space %q", values["size"], values["free"])
+		return disk.Space{}, fmt.Errorf("invalid size %q or free space %q", sizeText, freeText)
 	}
-	return PoolSpace{Size: int64(size), Free: int64(free)}, nil
+	return disk.Space{Size: int64(size), Free: int64(free)}, nil
+}
+
+// SpaceSeparator joins the directories of a SPACE query that measures several with one command.
+// The names "errors" and "trace" stand for those in MQ's data directory.
+const SpaceSeparator = " | "
+
+// NoDirectory is the error of a directory that does not exist.
+const NoDirectory = "the directory does not exist"
+
+// FormatDisks returns the response to such a query: for each directory, the line
+// "SIZE FREE FILESYSTEM | DIRECTORY" or "error REASON".
+func FormatDisks(disks disk.List) []byte {
+	var body []byte
+	for _, d := range disks {
+		if d.Error != "" {
+			body = fmt.Appendf(body, "error %s\n", strings.Join(strings.Fields(d.Error), " "))
+		} else {
+			body = fmt.Appendf(body, "%d %d %s\n", d.Size, d.Free, d.FileSystem+SpaceSeparator+d.Name)
+		}
+	}
+	return body
+}
+
+// ParseDisks reverses [FormatDisks]. It omits invalid lines.
+func ParseDisks(body []byte) disk.List {
+	var disks disk.List
+	for line := range strings.Lines(string(body)) {
+		line = fmt.Sprintf("%.500s", strings.TrimSpace(line))
+		size, rest, _ := strings.Cut(line, " ")
+		free, names, _ := strings.Cut(rest, " ")
+		fileSystem, directory, _ := strings.Cut(names, SpaceSeparator)
+		if space, err := parseBytes(size, free); err == nil {
+			disks = append(disks, disk.Disk{Name: directory, Space: space, FileSystem: fileSystem})
+		} else if size == "error" && rest != "" {
+			disks = append(disks, disk.Disk{Error: rest})
+		}
+	}
+	return disks
+}
+
+// OptionalDisk returns the result of a measurement that transcripts need not have.
+func OptionalDisk(space disk.Space, err error) disk.Disk {
+	switch {
+	case errors.As(err, new(*mq.NoResponseError)):
+		return disk.Disk{Error: disk.NotShown}
+	case err != nil:
+		return disk.Disk{Error: err.Error()}
+	}
+	return disk.Disk{Space: space}
 }

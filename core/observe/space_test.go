@@ -1,6 +1,10 @@
 package observe
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/mqhk/mqhk/core/disk"
+)
 
 // ParseSpace must return either plausible sizes, or an error with a zero result.
 func FuzzParseSpace(f *testing.F) {
@@ -9,7 +13,7 @@ func FuzzParseSpace(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
 		space, err := ParseSpace(body)
-		if space.Size < 0 || space.Free < 0 || space.Free > space.Size || space.Unlimited && space.Size > 0 || err != nil && space != (PoolSpace{}) {
+		if space.Size < 0 || space.Free < 0 || space.Free > space.Size || err != nil && space != (disk.Space{}) {
 			t.Errorf("ParseSpace(%q) = %+v, %v; want plausible sizes or only an error", body, space, err)
 		}
 	})

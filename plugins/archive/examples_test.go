@@ -23,9 +23,9 @@ func TestExample(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i, want := range [3]struct{ verdicts, codes string }{
-		{"992-996 delete, 997-008 keep", "foreign-files disk-filling"},
-		{"992-002 archive+delete, 003-008 keep", "foreign-files disk-filling"},
-		{"992-002 archive+delete, 003-008 keep", "foreign-files disk-filling"},
+		{"992-996 delete, 997-008 keep", "foreign-files"},
+		{"992-002 archive+delete, 003-008 keep", "foreign-files"},
+		{"992-002 archive+delete, 003-008 keep", "foreign-files"},
 	} {
 		plan := planTranscript(t, tr, plantest.Bundled[i], nil)
 		if got := plantest.Verdicts(plan); got != want.verdicts {

@@ -72,7 +72,7 @@ func readDisk(ctx context.Context, state ibmi.JournalState, request sdk.Request,
 		return disk, nil
 	}
 	disk.Staging = "" // if that space is unknown, a save can fail but cannot stop the journal
-	if other, err := ibmi.ReadSpace(ctx, host, request.Target, saveASP); err == nil && !other.Unlimited {
+	if other, err := ibmi.ReadSpace(ctx, host, request.Target, saveASP); err == nil && other.Size > 0 {
 		disk.Staging = space.SaveFileElsewhere
 		disk.StagingFree = other.Free
 	}

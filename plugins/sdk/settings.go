@@ -2,7 +2,7 @@ package sdk
 
 // The host also reads these settings of a task, if its plugin has them.
 const (
-	// SettingDiskWarningPercent (a number) is the usage at which the disk of the log is too full.
+	// SettingDiskWarningPercent (a number) is the usage at which a disk of the target is too full.
 	// A watch starts no plugin, so it knows only the thresholds of the built-in ones.
 	SettingDiskWarningPercent = "disk_warning_percent"
 	// SettingRecordImages (true or false) says that the task records media images. A trigger then

@@ -15,6 +15,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/cmd/mqhk/mqhktest"
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
@@ -188,7 +189,7 @@ func TestAgentOnPassiveNode(t *testing.T) {
 			s.run(task, "1", run.Done)
 		}
 		watch, err := d.Watch(t.Context(), mq.Target{Name: "QM1", Platform: mq.Multiplatforms, HACluster: true}, time.Minute)
-		if err != nil || !watch.Standby || watch.Disk != "" {
+		if err != nil || !watch.Standby || watch.Disks.Of(disk.Log).Name != "" {
 			t.Errorf("the watch is %+v (error %v), want a standby without a disk", watch, err)
 		}
 		return nil

@@ -88,7 +88,7 @@ func testMultiplatformsOverSSH(t *testing.T, kind string) {
 	}
 	// In a command line, the program follows the time limit. A script is known by its main command.
 	readOnly := regexp.MustCompile(`'sh' '[0-9]+\.[0-9]{3}' '(?:(?:id|dspmq|dspmqaut|dspmqver|dspmqinf|dspmqtrn|dmpmqcfg|runmqsc)'|` +
-		`sh' '-c' '(?:echo "\$\(date |printf .* "\$MQ_OVERRIDE_DATA_PATH"|exec df |require\(\) .*(?:exec cat <|find \. |ls -di )|if head -c |long=.*none=/dev/null/))`)
+		`sh' '-c' '(?:echo "\$\(date |printf .* "\$MQ_OVERRIDE_DATA_PATH"|require\(\) .*(?:exec df |exec cat <|find \. |ls -di )|if head -c |long=.*none=/dev/null/))`)
 	changes := regexp.MustCompile(`\b(?:rm|mv|ln|chmod|chown) [^']*"(?:\./)?\$|cat >`)
 	for _, command := range server.Commands() {
 		if strings.Contains(command, ` echo no' 'sh' `) { // connect.QueryAccess

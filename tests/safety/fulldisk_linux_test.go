@@ -96,7 +96,7 @@ func TestEmergencyCommandsOnFullStateDisk(t *testing.T) {
 			}
 			ct.fillDisk("state", 0)
 
-			ct.Expect(0, "case 4711", "plan", "--policy", ct.Policy, "--need", "1MiB")
+			ct.Expect(harness.ExitCritical, "case 4711", "plan", "--policy", ct.Policy, "--need", "1MiB")
 			ct.Expect(harness.ExitFailed, "file system is full", ct.ApplyArgs()...)
 			ct.Expect(harness.ExitCritical, "file system is full", "status", "--fail-on", "critical")
 			// One of the commands above may have removed SQLite's write-ahead log and
@@ -155,7 +155,7 @@ func TestStatusReportsFullStore(t *testing.T) {
 	statusArgs := []string{"status", "--max-age", "26h", "--fail-on", "critical"}
 	ct.fillDisk("vault", 0)
 	ct.Try(ct.ApplyArgs()...)
-	ct.Run("run", "--policy", ct.Policy) // a dry run does not clear the failure
+	ct.Expect(harness.ExitCritical, "disk-filling", "run", "--policy", ct.Policy) // a dry run does not clear the failure
 	ct.Expect(harness.ExitCritical, "no space left on device", statusArgs...)
 	ct.Must(os.Remove(ct.Path("vault", "filler")))
 	ct.Run(ct.ApplyArgs()...)

@@ -13,7 +13,10 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/internal/localdisk"
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
@@ -134,14 +137,18 @@ func listZeroed(ctx context.Context, path string, isBusy func(string) bool) ([]b
 	})
 }
 
-// Space implements [connect.FileSystem].
-func (FS) Space(ctx context.Context, path string) ([]byte, error) {
-	return connect.RunCancelable(ctx, func() ([]byte, error) {
-		size, free, err := fsys.DiskSpace(path)
-		if err != nil {
-			return nil, &fs.PathError{Op: "statfs", Path: path, Err: err}
+// Disks implements [connect.FileSystem].
+func (FS) Disks(ctx context.Context, paths ...string) (disk.List, error) {
+	return connect.RunCancelable(ctx, func() (disk.List, error) {
+		var disks disk.List
+		for _, path := range paths {
+			d, err := localdisk.Measure(path)
+			if errors.Is(err, fs.ErrNotExist) {
+				d.Error = observe.NoDirectory
+			}
+			disks = append(disks, d)
 		}
-		return connect.FormatSpace(size, free), nil
+		return disks, nil
 	})
 }
 

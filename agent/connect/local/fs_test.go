@@ -15,7 +15,9 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/internal/fsys"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 	"github.com/mqhk/mqhk/internal/testutil/hosttools"
@@ -208,17 +210,30 @@ func TestFormatMode(t *testing.T) {
 // block size and the total, unused and available blocks of a real file system. df reports
 // it as 52% full, although 82% of its blocks are unavailable to ordinary users.
 func TestSpaceExcludesReservedBlocks(t *testing.T) {
-	const want = "size 97793294336\nfree 47235854336\n"
-	if got := string(connect.FormatSpace(fsys.UsableSpace(4096, 66053021, 53709896, 11532191))); got != want {
-		t.Errorf("direct access: got %q, want %q", got, want)
+	want := disk.Space{Size: 97793294336, Free: 47235854336}
+	if size, free := fsys.UsableSpace(4096, 66053021, 53709896, 11532191); int64(size) != want.Size || int64(free) != want.Free {
+		t.Errorf("direct access: got %d and %d, want %v", size, free, want)
 	}
 	// Put a fake df command that prints the same numbers first in PATH.
 	bin := t.TempDir()
 	must(t, os.WriteFile(filepath.Join(bin, "df"), []byte("#!/bin/sh\necho 'Filesystem    1024-blocks      Used Available Capacity Mounted on\n/dev/mq lv 264212084 49372500 46128764      52% /var/mqm log'\n"), 0o700))
 	fx := newFixture(t, defaultManager(), "env", "PATH="+bin+":"+os.Getenv("PATH"))
-	if got, err := fx.files.Space(t.Context(), fx.logDir); err != nil || string(got) != want {
-		t.Errorf("in a container: %q, %v, want %q", got, err, want)
+	if got, err := fx.files.Disks(t.Context(), fx.logDir); err != nil || got[0].Space != want || got[0].FileSystem != "/var/mqm log" {
+		t.Errorf("in a container: %v, %v, want %v", got, err, want)
 	}
+}
+
+func TestEachDirectoryIsMeasuredByItself(t *testing.T) {
+	testrun.Unix(t)
+	forEachFS(t, defaultManager(), func(t *testing.T, fx *fixture) {
+		loop := filepath.Join(t.TempDir(), "loop")
+		must(t, os.Symlink(loop, loop))
+		got, err := fx.files.Disks(t.Context(), fx.logDir+"/no *", loop, fx.logDir)
+		must(t, err)
+		if got[0].Error != observe.NoDirectory || got[1].Error == "" || got[1].Error == observe.NoDirectory || got[2].Size == 0 {
+			t.Errorf("got %+v, want a missing directory, a failure and a size", got)
+		}
+	})
 }
 
 // A link in a directory that anyone can write must not turn a key stash into an FDC file.

@@ -13,12 +13,15 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
 	"strconv"
 	"strings"
 	"syscall"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
@@ -168,19 +171,46 @@ func (f fileSystem) Zeroed(ctx context.Context, path string, _ func(string) bool
 	return out, nil
 }
 
-// dfColumns matches the used and available KiB. The names around them can contain blanks.
-var dfColumns = lazyregexp.New(`\s[0-9]+ +([0-9]{1,16}) +(?:([0-9]{1,16})|-[0-9]+) +(?:[0-9]+%|-) +/`)
+// dfScript prints one line for each of its arguments: the output of df, or "missing".
+const dfScript = requireFunc + `set -f
+for dir in "$@"; do
+	out=$(exec 2>&1; require "$dir"; exec df -Pk -- "$dir")
+	test $? = 65 && out=missing
+	printf '%s ' $out; echo
+done`
 
-func (f fileSystem) Space(ctx context.Context, path string) ([]byte, error) {
-	output, err := f.output(ctx, `exec df -Pk -- "$1"`, path)
+// dfColumns matches the device, the used and available KiB, and the mount point. Names can contain blanks.
+var dfColumns = lazyregexp.New(`(\S+) [0-9]+ +([0-9]{1,16}) +(?:([0-9]{1,16})|-[0-9]+) +(?:[0-9]+%|-) +(/.*)`)
+
+func (f fileSystem) Disks(ctx context.Context, paths ...string) (disk.List, error) {
+	output, err := f.output(ctx, dfScript, paths[0], paths[1:]...)
 	if err != nil {
 		return nil, err
 	}
-	match := dfColumns.FindStringSubmatch(string(output))
-	if match == nil {
+	if bytes.Count(output, []byte("\n")) != len(paths) {
 		return nil, fmt.Errorf("unexpected output from df: %.200q", output)
 	}
-	used, _ := strconv.ParseUint(match[1], 10, 64)
-	available, _ := strconv.ParseUint(match[2], 10, 64) // 0 if it is negative
-	return connect.FormatSpace((used+available)<<10, available<<10), nil
+	var disks disk.List
+	for line := range strings.Lines(string(output)) {
+		disks = append(disks, parseDF(strings.TrimSpace(line)))
+	}
+	return disks, nil
+}
+
+func parseDF(line string) disk.Disk {
+	if line == "missing" {
+		return disk.Disk{Error: observe.NoDirectory}
+	}
+	match := dfColumns.FindStringSubmatch(line)
+	if match == nil {
+		return disk.Disk{Error: fmt.Sprintf("unexpected output from df: %.200q", line)}
+	}
+	used, _ := strconv.ParseInt(match[2], 10, 64)
+	available, _ := strconv.ParseInt(match[3], 10, 64) // 0 if it is negative
+	name := match[1]
+	if !strings.Contains(name, "/") { // such as tmpfs, which many can have
+		name = match[4]
+	}
+	const maxKiB = math.MaxInt64 >> 10 // an elastic file system reports about this much
+	return disk.Disk{Space: disk.Space{Size: min(used+available, maxKiB) << 10, Free: min(available, maxKiB) << 10}, FileSystem: name}
 }

@@ -7,10 +7,12 @@ import (
 	"io"
 	"os"
 	"os/user"
+	"slices"
 	"strconv"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/connect/local"
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/sim"
 )
 
@@ -96,9 +98,9 @@ type quotaFS struct {
 	quota func() (size, free int64, isLimited bool)
 }
 
-func (f quotaFS) Space(ctx context.Context, path string) ([]byte, error) {
+func (f quotaFS) Disks(ctx context.Context, paths ...string) (disk.List, error) {
 	if size, free, isLimited := f.quota(); isLimited {
-		return connect.FormatSpace(uint64(size), uint64(free)), nil
+		return slices.Repeat(disk.List{{Space: disk.Space{Size: size, Free: free}, FileSystem: "simulated"}}, len(paths)), nil
 	}
-	return f.FS.Space(ctx, path)
+	return f.FS.Disks(ctx, paths...)
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/format/mqini"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/multisim"
@@ -161,7 +162,7 @@ func TestHostLocking(t *testing.T) {
 
 func TestSpaceReportsQuota(t *testing.T) {
 	files := quotaFS{quota: func() (int64, int64, bool) { return 8192, 4096, true }}
-	if body, err := files.Space(t.Context(), t.TempDir()); err != nil || string(body) != "size 8192\nfree 4096\n" {
-		t.Errorf("Space = %q, %v; want the size and free space of the quota", body, err)
+	if body, err := files.Disks(t.Context(), t.TempDir()); err != nil || body[0].Space != (disk.Space{Size: 8192, Free: 4096}) {
+		t.Errorf("Disks = %v, %v; want the size and free space of the quota", body, err)
 	}
 }

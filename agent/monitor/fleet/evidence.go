@@ -4,20 +4,14 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/internal/drivers"
 	"github.com/mqhk/mqhk/agent/monitor"
-	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/schedule"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/policies"
 )
 
-const (
-	// maxScheduledAge limits how long a slow schedule makes a run count as evidence.
-	maxScheduledAge = 8 * 24 * time.Hour
-	// defaultWarningPercent applies to a disk for which no task sets a threshold.
-	defaultWarningPercent = 90
-)
+// maxScheduledAge limits how long a slow schedule makes a run count as evidence.
+const maxScheduledAge = 8 * 24 * time.Hour
 
 // expectedTask is a task of the configuration.
 type expectedTask struct {
@@ -127,11 +121,6 @@ func (f *Fleet) evidence(target mq.Target, tasks []expectedTask, now time.Time) 
 	}
 	minAge := cmp.Or(f.config.MaxAge, monitor.DefaultMaxAge)
 	e := monitor.Evidence{Now: now, Configured: true, Watch: f.watches[target.Name], Stores: f.stores, MaxAge: minAge}
-	if e.Watch.Space != nil {
-		if driver, ok := drivers.For(target).(platform.SpaceReader); ok {
-			e.LogDisk = driver.DescribeDisk(e.Watch.Disk)
-		}
-	}
 	e.CompareStores = !f.config.IsLocalElsewhere[target.Name]
 	for _, task := range tasks {
 		if task.Plugin == "" {
@@ -156,9 +145,6 @@ func (f *Fleet) evidence(target mq.Target, tasks []expectedTask, now time.Time) 
 	e.NextRun = earliestRun(tasks, policies.Apply, now)
 	if e.NextRun.IsZero() {
 		e.NextRun = earliestRun(tasks, policies.Plan, now)
-	}
-	if e.WarningPercent == 0 {
-		e.WarningPercent = defaultWarningPercent
 	}
 	return e.WithPlannedStops(f.config.PlannedStops[target.Name])
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/schedule"
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/policies"
@@ -44,8 +45,10 @@ type Config struct {
 
 	// IsMissing reports whether a target would be among Targets, but is not in the configuration.
 	IsMissing func(mq.Target) bool
-	// DiskWarningPercent returns a task's threshold for the log disk, or 0.
+	// DiskWarningPercent returns a task's threshold for the disks, or 0.
 	DiskWarningPercent func(policies.Task) int
+	// StateDisk measures the state directory.
+	StateDisk func() disk.Disk
 	// Stores returns the stores of the configuration.
 	Stores func(context.Context) []monitor.Store
 	// Clocks returns the present time of each simulated target, by which its evidence ages.
@@ -132,6 +135,9 @@ func (f *Fleet) Status(ctx context.Context) Status {
 	if s.Err != nil {
 		s.Add(LedgerFinding(fmt.Errorf("the ledger cannot be read: %w", s.Err)))
 	}
+	if f.config.StateDisk != nil {
+		s.addStateDisk(f.config.StateDisk())
+	}
 	s.Add(append(agentFindings(s.Agents), f.siteFindings(time.Now())...)...)
 	return s
 }
@@ -157,8 +163,10 @@ func LedgerFinding(err error) finding.Finding {
 
 // read updates f from the ledger, and adds the agents to s.
 func (f *Fleet) read(ctx context.Context, s *Status) error {
-	if err := errors.Join(f.ledger.CheckFile(), checkSpace(f.ledger)); err != nil {
+	if err := f.ledger.CheckFile(); err != nil {
 		s.Add(LedgerFinding(err))
+	} else if f.ledger.DiskFull() { // for example, a quota
+		s.Add(LedgerFinding(ledger.ErrFull))
 	}
 	agents, err := f.ledger.Agents(ctx)
 	if err != nil {

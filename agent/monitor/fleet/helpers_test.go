@@ -16,6 +16,7 @@ import (
 	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/monitor/fleet"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // puts the ledgers in memory
@@ -68,7 +69,7 @@ type site struct {
 func withSite(t *testing.T, tasks string, test func(*site)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		s := &site{T: t, watch: record.Watch{Target: "east", Disk: "/log", Since: time.Now(), Managed: true}}
+		s := &site{T: t, watch: record.Watch{Target: "east", Disks: disk.List{disk.Disk{Name: "/log"}.As(disk.Log)}, Since: time.Now(), Managed: true}}
 		path := filepath.Join(t.TempDir(), "site.hcl")
 		s.must(os.WriteFile(path, []byte("policy \"p\" {\n"+tasks+"}\n"), 0o600))
 		config, err := policies.Load(builtins, path)

@@ -7,15 +7,16 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // Measurements are the values that a run observed.
 type Measurements struct {
-	LogBytes    int64            `json:"log_bytes"`    // size of the log segments on the system after the run
-	LogSegments int              `json:"log_segments"` // 0 if the task does not manage the log
-	LogSpace    *record.LogSpace `json:"log_space,omitempty"`
-	Readings    []Reading        `json:"-"` // see MarshalJSON
+	LogBytes    int64       `json:"log_bytes"`    // size of the log segments on the system after the run
+	LogSegments int         `json:"log_segments"` // 0 if the task does not manage the log
+	LogSpace    *disk.Space `json:"log_space,omitempty"`
+	Readings    []Reading   `json:"-"` // see MarshalJSON
 }
 
 // Reading holds the values of one of a plugin's metrics, by the name of the object.

@@ -2,7 +2,6 @@ package fleet
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -11,9 +10,9 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/internal/fsys"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -64,10 +63,11 @@ type Target struct {
 	Recoverability monitor.Recoverability `json:"recoverable"`
 	Window         *monitor.Window        `json:"window,omitempty"` // nil without a recovery window
 	// Observed is the time of the last watch, and Now the present time by the same clock.
-	Observed time.Time        `json:"observed,omitzero"`
-	Now      time.Time        `json:"-"`
-	LogSpace *record.LogSpace `json:"log_space,omitempty"` // at that watch
-	Tasks    []Task           `json:"tasks"`
+	Observed time.Time   `json:"observed,omitzero"`
+	Now      time.Time   `json:"-"`
+	LogSpace *disk.Space `json:"log_space,omitempty"` // at that watch
+	Disks    disk.List   `json:"disks,omitempty"`     // likewise
+	Tasks    []Task      `json:"tasks"`
 
 	otherSchedules map[string]string // the other hosts that have scheduled tasks which this configuration lacks, by task
 }
@@ -174,7 +174,7 @@ func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, now time.
 		isManaged = isManaged || task.isChosen
 		f.addOverdue(t, task, tasks, now, evidence)
 		health := t.taskHealth(name, task.entry.Settings.Mode, h)
-		if space := evidence.Watch.Space; space != nil && task.UsesStrategy() {
+		if space := evidence.Watch.Disks.LogSpace(); space != nil && task.UsesStrategy() {
 			health.Measurements.LogSpace = space
 		}
 		t.Tasks = append(t.Tasks, health)
@@ -288,7 +288,8 @@ func (t *Target) assess(target mq.Target, evidence monitor.Evidence) {
 	t.Observed = evidence.Watch.At
 	t.Now = evidence.Now
 	if evidence.Configured {
-		t.LogSpace = evidence.Watch.Space
+		t.Disks = evidence.Watch.Disks.Merge()
+		t.LogSpace = evidence.Watch.Disks.LogSpace()
 	}
 }
 
@@ -307,19 +308,15 @@ func agentFindings(agents []ledger.Agent) (findings []finding.Finding) {
 	return findings
 }
 
-// minLedgerSpace is the free space, in bytes, that the ledger may need during an apply.
-// SQLite's write-ahead log grows to about 4 MiB, and is then copied into the database.
-const minLedgerSpace = 8 << 20
-
-// checkSpace returns an error if runs may be unable to record their failures.
-func checkSpace(l *ledger.Ledger) error {
-	size, free, err := fsys.DiskSpace(l.Location())
-	if err == nil && size > 0 && free < minLedgerSpace { // some file systems report no size
-		return fmt.Errorf("%s: the file system is full or nearly full (%d KiB free), so runs may fail without a record; free at least %d MiB",
-			l.Location(), free>>10, minLedgerSpace>>20)
+// addStateDisk reports a state directory that is critically full now, unless a target does. The
+// watches may be unable to record that.
+func (s *Status) addStateDisk(state disk.Disk) {
+	f, isFull := state.Judge("", finding.CriticalPercent)
+	isReported := func(t *Target) bool {
+		_, wasFull := t.Disks.Of(disk.State).Judge(t.Name, finding.CriticalPercent)
+		return wasFull
 	}
-	if l.DiskFull() { // for example, a quota
-		return ledger.ErrFull
+	if isFull && !slices.ContainsFunc(s.Targets, isReported) {
+		s.Add(f)
 	}
-	return nil
 }

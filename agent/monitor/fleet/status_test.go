@@ -17,6 +17,7 @@ import (
 	"github.com/mqhk/mqhk/agent/monitor/fleet"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/sqlitedriver"
@@ -196,7 +197,7 @@ func TestDiskMustLastUntilNextRun(t *testing.T) {
 	} {
 		withSite(t, tasks, func(s *site) {
 			s.watch.Interval = time.Minute
-			s.watch.Space = &record.LogSpace{Bytes: 1000, FreeBytes: 500}
+			s.watch.Disks[0].Space = disk.Space{Size: 1000, Free: 500}
 			s.watch.Growth.BytesPerDay = 100
 			s.plan(found())
 			s.expect(want...)
@@ -207,11 +208,11 @@ func TestDiskMustLastUntilNextRun(t *testing.T) {
 func TestLowestDiskThresholdCounts(t *testing.T) {
 	withSite(t, logs(nightly)+task("archive", "b", ""), func(s *site) {
 		s.plan(found(critical(finding.DiskFilling, "/log"), critical(finding.LogGap, "")))
-		s.watch.Space = &record.LogSpace{Bytes: 100, FreeBytes: 10}
+		s.watch.Disks[0].Space = disk.Space{Size: 100, Free: 10}
 		east := s.expect("disk-filling", "LOG-GAP")
-		equal(s, east.LogSpace.FreeBytes, 10)
-		equal(s, east.Tasks[0].Measurements.LogSpace.FreeBytes, 10)
-		s.watch.Space.FreeBytes = 30
+		equal(s, east.LogSpace.Free, 10)
+		equal(s, east.Tasks[0].Measurements.LogSpace.Free, 10)
+		s.watch.Disks[0].Free = 30
 		s.expect("LOG-GAP")
 		for _, percent := range []map[string]int{{"logs": 70}, {"logs": 70, "b": 80}, {"logs": 80, "b": 70}} {
 			s.config.DiskWarningPercent = func(task policies.Task) int { return percent[task.Name] }

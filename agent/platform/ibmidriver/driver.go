@@ -14,6 +14,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/format/cl"
 	"github.com/mqhk/mqhk/core/format/mqini"
 	"github.com/mqhk/mqhk/core/mq"
@@ -32,15 +33,18 @@ func (Driver) Traits() platform.Traits {
 }
 
 // LogSpace implements [platform.SpaceReader].
-func (Driver) LogSpace(ctx context.Context, querier mq.Querier, target mq.Target) (observe.PoolSpace, error) {
+func (Driver) LogSpace(ctx context.Context, querier mq.Querier, target mq.Target) (disk.Space, error) {
 	return ibmi.ReadJournalSpace(ctx, querier, target.Unlabelled())
 }
 
 // DiskNoun implements [platform.SpaceReader].
 func (Driver) DiskNoun() string { return "ASP" }
 
-// DescribeDisk implements [platform.SpaceReader].
-func (Driver) DescribeDisk(string) string { return "the ASP of the journal receivers" }
+// Disks implements [platform.SpaceReader].
+func (Driver) Disks(ctx context.Context, querier mq.Querier, target mq.Target) disk.List {
+	disks, _ := ibmi.ReadDisks(ctx, querier, target.Unlabelled(), 0)
+	return disks
+}
 
 // Condition implements [platform.Driver].
 func (Driver) Condition(ctx context.Context, querier mq.Querier, target mq.Target, asp int) (observe.Condition, error) {

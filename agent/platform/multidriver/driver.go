@@ -13,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/observe/multi"
@@ -31,15 +32,17 @@ func (Driver) Traits() platform.Traits {
 }
 
 // LogSpace implements [platform.SpaceReader].
-func (Driver) LogSpace(ctx context.Context, querier mq.Querier, target mq.Target) (observe.PoolSpace, error) {
+func (Driver) LogSpace(ctx context.Context, querier mq.Querier, target mq.Target) (disk.Space, error) {
 	return multi.ReadLogSpace(ctx, querier, target.Unlabelled())
 }
 
 // DiskNoun implements [platform.SpaceReader].
 func (Driver) DiskNoun() string { return "log file system" }
 
-// DescribeDisk implements [platform.SpaceReader].
-func (Driver) DescribeDisk(name string) string { return "the file system of " + name }
+// Disks implements [platform.SpaceReader].
+func (Driver) Disks(ctx context.Context, querier mq.Querier, target mq.Target) disk.List {
+	return multi.ReadDisks(ctx, querier, target.Unlabelled())
+}
 
 // Condition implements [platform.Driver].
 func (Driver) Condition(ctx context.Context, querier mq.Querier, target mq.Target, _ int) (observe.Condition, error) {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/core/classify"
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
@@ -228,12 +229,38 @@ func (s *session) dispatch(ctx context.Context, q mq.Query) ([]byte, error) {
 	case mq.Zeroed:
 		return s.host.Files.Zeroed(ctx, q.Text, s.latestStatus(q.QueueManager).isBusy)
 	case mq.Space:
-		return s.host.Files.Space(ctx, q.Text)
+		return s.space(ctx, strings.Split(q.Text, observe.SpaceSeparator))
 	case mq.Store, mq.Note, mq.Hold, mq.History:
 		return nil, nil
 	default:
 		return nil, errUnsupportedQuery
 	}
+}
+
+func (s *session) space(ctx context.Context, paths []string) ([]byte, error) {
+	for i, name := range paths {
+		if name != string(disk.Errors) && name != string(disk.Trace) {
+			continue
+		}
+		r, err := s.relocation(ctx)
+		if err != nil {
+			return nil, err
+		}
+		paths[i] = mq.JoinPath(s.dataRoot(r), name)
+	}
+	disks, err := s.host.Files.Disks(ctx, paths...)
+	switch {
+	case err != nil:
+		return nil, err
+	case len(paths) > 1:
+		for i, name := range paths {
+			disks[i].Name = name
+		}
+		return observe.FormatDisks(disks), nil
+	case disks[0].Error != "":
+		return nil, errors.New(disks[0].Error)
+	}
+	return fmt.Appendf(nil, "size %d\nfree %d\n", disks[0].Size, disks[0].Free), nil
 }
 
 // queryError converts err to one of the errors of [mq.Querier].

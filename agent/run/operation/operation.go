@@ -22,9 +22,9 @@ import (
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/progress"
 )
@@ -130,26 +130,13 @@ func (e Env) Snapshot(ctx context.Context, target mq.Target, retention platform.
 }
 
 // LogSpace returns the size and free space of the file system or ASP of a target's log.
-func (e Env) LogSpace(ctx context.Context, target mq.Target) (space observe.PoolSpace, err error) {
+func (e Env) LogSpace(ctx context.Context, target mq.Target) (space disk.Space, err error) {
 	driver, ok := drivers.For(target).(platform.SpaceReader)
 	if !ok {
 		return space, errors.ErrUnsupported
 	}
 	err = e.Observe(ctx, target, func(cache *querycache.Cache) (err error) {
 		space, err = driver.LogSpace(ctx, cache.View(), target)
-		return err
-	})
-	return space, err
-}
-
-// PathSpace returns the size and free space of the file system that contains a path on a target.
-func (e Env) PathSpace(ctx context.Context, target mq.Target, path string) (space observe.PoolSpace, err error) {
-	err = e.Observe(ctx, target, func(cache *querycache.Cache) error {
-		response, err := cache.View().Query(ctx, mq.Query{Language: mq.Space, QueueManager: target.ManagerName(), Text: path})
-		if err != nil {
-			return err
-		}
-		space, err = observe.ParseSpace(response.Body)
 		return err
 	})
 	return space, err

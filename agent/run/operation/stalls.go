@@ -63,7 +63,7 @@ func (e Env) pollStatus(ctx context.Context, target mq.Target) error {
 		start := time.Now()
 		queryCtx, queries := stall.Track(ctx)
 		_, _, err := e.readCondition(queryCtx, WatchRequest{Target: target})
-		if err == nil && !queries.HasTimedOut() && time.Since(start) < conditionTimeout {
+		if err == nil && !queries.HasTimedOut() && time.Since(start) < ConditionTimeout {
 			stall.Progress(ctx)
 		}
 	}

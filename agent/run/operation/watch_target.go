@@ -11,6 +11,7 @@ import (
 	"github.com/mqhk/mqhk/agent/internal/drivers"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
@@ -18,7 +19,8 @@ import (
 )
 
 const (
-	conditionTimeout = time.Minute
+	// ConditionTimeout limits the queries of a watch.
+	ConditionTimeout = time.Minute
 	// rewriteAfter is how often the agent stores a watch that has not changed. Each write
 	// is synced, and a fleet can have thousands of targets.
 	rewriteAfter = 20 * time.Minute
@@ -30,6 +32,7 @@ type WatchRequest struct {
 	Managed      bool          // see [record.Watch]
 	Interval     time.Duration // likewise
 	IsTranscript bool
+	LocalDisks   disk.List // the stores and the state directory, as just measured
 
 	// These describe the run that makes the watch, if any.
 	InRun       bool
@@ -76,8 +79,9 @@ func (e Env) nextWatch(previous record.Watch, request WatchRequest, c observe.Co
 	watch.Managed = previous.Managed || request.Managed
 	if observeErr != nil {
 		watch.Failures++
-		watch.Error = excerpt(observeErr)
+		watch.Error = excerpt(observeErr.Error())
 	} else {
+		c.Disks = slices.Concat(c.Disks, request.LocalDisks)
 		watch = withCondition(watch, c, now, request.AfterApply)
 	}
 	watch = watch.WithChanges(previous, now)
@@ -106,7 +110,7 @@ func (e Env) AbsoluteEstate(target mq.Target) string {
 
 // readCondition returns the condition of the target, and its time by the clock of [record.Watch].
 func (e Env) readCondition(ctx context.Context, request WatchRequest) (c observe.Condition, now time.Time, err error) {
-	ctx, cancel := context.WithTimeout(ctx, conditionTimeout)
+	ctx, cancel := context.WithTimeout(ctx, ConditionTimeout)
 	defer cancel()
 	target := request.Target
 	now, err = e.AgentTime(ctx, target)
@@ -146,7 +150,7 @@ func (e Env) SeenRunning(ctx context.Context, target mq.Target) []string {
 // knownASP returns the ASP that an earlier watch of the same day has found, or 0.
 func (e Env) knownASP(ctx context.Context, target mq.Target, now time.Time) int {
 	watch, err := e.Ledger.Watch(ctx, target.Name)
-	if err != nil || watch.SpaceError != "" || watch.At.UTC().YearDay() != now.UTC().YearDay() {
+	if err != nil || watch.Disks.Of(disk.Log).Error != "" || watch.At.UTC().YearDay() != now.UTC().YearDay() {
 		return 0
 	}
 	return watch.ASP
@@ -164,34 +168,29 @@ func withCondition(watch record.Watch, c observe.Condition, now time.Time, after
 	seen := slices.Concat(watch.MembersSeenRunning(), c.RunningMembers)
 	slices.Sort(seen)
 	watch.SeenRunning = slices.Compact(seen)
-	watch.DataDiskPercent = c.DataDiskPercent
 	watch.Checked = c.Checked
 	watch.Findings = finding.Limit(slices.Concat(c.Findings, finding.Select(watch.Findings, c.Unchecked)))
-	if c.SpaceErr != nil { // the last known space stays, because a full disk may be the cause
-		watch.SpaceError = excerpt(c.SpaceErr)
-		return watch
+	log := c.Disks.Of(disk.Log)
+	if log.Error == "" {
+		watch.ASP = c.ASP
+		if log.Name != watch.Disks.Of(disk.Log).Name {
+			watch.Growth = record.Growth{}
+		}
 	}
-	if c.Disk != watch.Disk {
-		watch.Growth = record.Growth{}
+	if log.Size > 0 {
+		watch.Growth = watch.Growth.Add(now, log.Space, afterApply)
 	}
-	watch.Disk = c.Disk
-	watch.ASP = c.ASP
-	watch.Space = nil
-	watch.SpaceError = ""
-	if c.Space.Size > 0 {
-		watch.Space = &record.LogSpace{Bytes: c.Space.Size, FreeBytes: c.Space.Free}
-		watch.Growth = watch.Growth.Add(now, *watch.Space, afterApply)
+	watch.Disks = c.Disks.WithLastKnown(watch.Disks)
+	for i, d := range watch.Disks {
+		watch.Disks[i].Error = excerpt(d.Error)
 	}
 	return watch
 }
 
 // isRepetition reports whether watch tells nothing that the stored one does not.
 func isRepetition(stored, watch record.Watch) bool {
-	percent := func(w record.Watch) float64 {
-		if w.Space == nil {
-			return -1
-		}
-		return w.Space.RoundedPercent()
+	isUnchanged := func(a, b disk.Disk) bool {
+		return a.Subject() == b.Subject() && a.Error == b.Error && a.Percent() == b.Percent() && a.HasAmpleSpace() == b.HasAmpleSpace()
 	}
 	return watch.At.Sub(stored.At).Abs() < rewriteAfter &&
 		watch.Failures == stored.Failures &&
@@ -200,13 +199,11 @@ func isRepetition(stored, watch record.Watch) bool {
 		watch.Retired == stored.Retired &&
 		watch.Standby == stored.Standby &&
 		slices.Equal(watch.SeenRunning, stored.SeenRunning) &&
-		watch.DataDiskPercent == stored.DataDiskPercent &&
-		watch.SpaceError == stored.SpaceError &&
-		percent(watch) == percent(stored) &&
+		slices.EqualFunc(watch.Disks, stored.Disks, isUnchanged) &&
 		slices.Equal(watch.Findings, stored.Findings)
 }
 
 // excerpt limits the text of an error, which may contain a target's output.
-func excerpt(err error) string {
-	return fmt.Sprintf("%.500s", strings.ToValidUTF8(err.Error(), "?"))
+func excerpt(text string) string {
+	return fmt.Sprintf("%.500s", strings.ToValidUTF8(text, "?"))
 }

@@ -1,7 +1,7 @@
 package operation
 
 import (
-	"errors"
+	"encoding/json"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
@@ -17,20 +18,21 @@ import (
 // The agent skips the write of a watch only if nothing has changed that status shows.
 func TestEachChangeIsRecorded(t *testing.T) {
 	now := time.Now()
-	healthy := observe.Condition{Disk: "/log", Space: observe.PoolSpace{Size: 100, Free: 50}, Findings: []finding.Finding{{Severity: finding.Warning}}}
+	healthy := observe.Condition{Disks: disk.List{disk.FromPercent(disk.Log, 50), disk.FromPercent(disk.Data, 10)}, Findings: []finding.Finding{{Severity: finding.Warning}}}
 	stored := withCondition(record.Watch{}, healthy, now, false)
 	for name, change := range map[string]func(*observe.Condition){
 		"nothing":     func(*observe.Condition) {},
 		"standby":     func(c *observe.Condition) { c.Standby = true },
-		"data disk":   func(c *observe.Condition) { c.DataDiskPercent = 99 },
-		"log disk":    func(c *observe.Condition) { c.Space.Free-- },
-		"space error": func(c *observe.Condition) { c.Space, c.SpaceErr = observe.PoolSpace{}, errors.New("df failed") },
+		"data disk":   func(c *observe.Condition) { c.Disks[1].Free = 1 },
+		"log disk":    func(c *observe.Condition) { c.Disks[0].Free-- },
+		"space error": func(c *observe.Condition) { c.Disks[0] = disk.Disk{Error: "df failed"}.As(disk.Log) },
 		"severity":    func(c *observe.Condition) { c.Findings = []finding.Finding{{Severity: finding.Critical}} },
 	} {
 		condition := healthy
+		condition.Disks = slices.Clone(healthy.Disks)
 		change(&condition)
 		watch := withCondition(stored, condition, now, false)
-		if isRepetition(stored, watch) != (name == "nothing") || watch.Space == nil {
+		if isRepetition(stored, watch) != (name == "nothing") || watch.Disks.LogSpace() == nil {
 			t.Errorf("%s: got %+v", name, watch)
 		}
 	}
@@ -76,5 +78,17 @@ func TestMembersOfOldWatchWereSeenRunning(t *testing.T) {
 	old := record.Watch{Platform: mq.ZOS, Checked: []finding.Subject{{Code: finding.LogFull, Object: "QM01"}, {Code: finding.QueueManagerNotRunning, Object: "QM02"}}}
 	if got := withCondition(old, observe.Condition{}, time.Now(), false).SeenRunning; !slices.Equal(got, []string{"QM01"}) {
 		t.Errorf("got %v", got)
+	}
+}
+
+func TestDisksOfOldWatchStayUntilMeasured(t *testing.T) {
+	var old record.Watch
+	if err := json.Unmarshal([]byte(`{"disk":"/log","space":{"bytes":200,"free_bytes":8},"data_disk_percent":97}`), &old); err != nil {
+		t.Fatal(err)
+	}
+	unknown := disk.Disk{Error: disk.NotShown}
+	watch := withCondition(old, observe.Condition{Disks: disk.List{unknown.As(disk.Log), unknown.As(disk.Data)}}, time.Now(), false)
+	if got := watch.Disks.Merge(); got.Of(disk.Log).Percent() != 96 || got.Of(disk.Data).Percent() != 97 || len(watch.Subjects()) > 0 {
+		t.Errorf("got %+v", watch)
 	}
 }

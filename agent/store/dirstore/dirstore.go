@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/internal/localdisk"
 	"github.com/mqhk/mqhk/agent/store"
-	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // Config configures a directory store.
@@ -80,9 +80,9 @@ func (s *Store) SharesFilesystem(logPath string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	device, err := fsys.Device(logPath)
+	ofLog, err := localdisk.FileSystem(logPath)
 	if err != nil {
 		return false, fmt.Errorf("comparing the file systems of %s and %s: %w", s.Path(), logPath, err)
 	}
-	return device == space.Device, nil
+	return space.FileSystem == ofLog, nil
 }

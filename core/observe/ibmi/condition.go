@@ -13,9 +13,8 @@ import (
 	"github.com/mqhk/mqhk/core/observe"
 )
 
-// ReadCondition reads whether a queue manager is running, and how full the ASP of its
-// receivers is. That takes two queries. If asp is 0, the receivers are listed to find it. The
-// error means that it is unknown whether the queue manager is running.
+// ReadCondition reads whether a queue manager is running, and how full its disks are; see
+// [ReadDisks]. The error means that it is unknown whether the queue manager is running.
 func ReadCondition(ctx context.Context, querier mq.Querier, target mq.Target, asp int) (observe.Condition, error) {
 	jr := &journalReader{Observer: observe.NewObserver(ctx, querier, target)}
 	jr.Inventory = &jr.state.Inventory
@@ -39,14 +38,7 @@ func ReadCondition(ctx context.Context, querier mq.Querier, target mq.Target, as
 	}
 	c.Findings = finding.Select(jr.Inventory.Findings, c.Checked)
 
-	c.Disk = "ASP"
-	c.ASP = asp
-	if asp == 0 {
-		c.ASP, c.SpaceErr = findASP(ctx, querier, target)
-	}
-	if c.SpaceErr == nil {
-		c.Space, c.SpaceErr = ReadSpace(ctx, querier, target, c.ASP)
-	}
+	c.Disks, c.ASP = ReadDisks(ctx, querier, target, asp)
 	return c, nil
 }
 

@@ -3,6 +3,7 @@ package ibmi
 import (
 	"testing"
 
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
 )
 
@@ -23,7 +24,7 @@ func TestCondition(t *testing.T) {
 				got = "unknown"
 			case c.Standby:
 				got = "standby"
-			case c.SpaceErr == nil || c.Disk == "":
+			case c.Disks.Of(disk.Log).Error == "" || c.Disks.Of(disk.Log).Name == "":
 				got = "the missing ASP_INFO is not reported"
 			case c.Deleted:
 				got = "deleted"

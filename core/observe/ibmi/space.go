@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 )
@@ -14,15 +15,16 @@ import (
 // An auxiliary storage pool (ASP) is a group of disks on IBM i. systemPool is the number
 // of the system ASP, and maxPool is the highest ASP number.
 const (
-	systemPool = 1
-	maxPool    = 255
+	systemPool   = 1
+	maxBasicPool = 32 // the higher ones are independent ASPs
+	maxPool      = 255
 )
 
 // ReadSpace returns the size and free space of an ASP (1 to 255). It first sends a query
 // in the language [mq.Space]. If that fails, it uses IBM's SQL service QSYS2.ASP_INFO.
-func ReadSpace(ctx context.Context, querier mq.Querier, target mq.Target, asp int) (observe.PoolSpace, error) {
+func ReadSpace(ctx context.Context, querier mq.Querier, target mq.Target, asp int) (disk.Space, error) {
 	if asp < systemPool || asp > maxPool {
-		return observe.PoolSpace{}, errors.New("the receivers' auxiliary storage pool is not known (JOURNAL_RECEIVER_ASP_NUMBER)")
+		return disk.Space{}, errors.New("the receivers' auxiliary storage pool is not known (JOURNAL_RECEIVER_ASP_NUMBER)")
 	}
 	name := strconv.Itoa(asp)
 	if asp == systemPool {
@@ -33,30 +35,59 @@ func ReadSpace(ctx context.Context, querier mq.Querier, target mq.Target, asp in
 	if err == nil {
 		space, err := observe.ParseSpace(response.Body)
 		if err != nil {
-			return observe.PoolSpace{}, fmt.Errorf("%s: %w", spaceQuery, err)
+			return disk.Space{}, fmt.Errorf("%s: %w", spaceQuery, err)
 		}
 		return space, nil
 	}
 	sqlQuery := mq.Query{Language: mq.SQL, QueueManager: target.Name, Text: fmt.Sprintf("QSYS2.ASP_INFO ASP_NUMBER='%d'", asp)}
 	response, sqlErr := querier.Query(ctx, sqlQuery)
 	if sqlErr != nil {
-		return observe.PoolSpace{}, fmt.Errorf("%w; %w", err, sqlErr)
+		return disk.Space{}, fmt.Errorf("%w; %w", err, sqlErr)
 	}
 	space, err := readPool(response.Body, asp)
 	if err != nil {
-		return observe.PoolSpace{}, fmt.Errorf("%s: %w", sqlQuery, err)
+		return disk.Space{}, fmt.Errorf("%s: %w", sqlQuery, err)
 	}
 	return space, nil
 }
 
 // ReadJournalSpace returns the size and free space of the ASP that holds the attached
 // receiver of a queue manager's journal.
-func ReadJournalSpace(ctx context.Context, querier mq.Querier, target mq.Target) (observe.PoolSpace, error) {
+func ReadJournalSpace(ctx context.Context, querier mq.Querier, target mq.Target) (disk.Space, error) {
 	asp, err := findASP(ctx, querier, target)
 	if err != nil {
-		return observe.PoolSpace{}, err
+		return disk.Space{}, err
 	}
 	return ReadSpace(ctx, querier, target, asp)
+}
+
+// ReadDisks measures each role, and returns the number of the journal's ASP. If asp is 0, the
+// receivers are listed to find it. A second query is needed only if it is not the system ASP.
+func ReadDisks(ctx context.Context, querier mq.Querier, target mq.Target, asp int) (disk.List, int) {
+	var err error
+	if asp == 0 {
+		asp, err = findASP(ctx, querier, target)
+	}
+	if errors.Is(err, errors.ErrUnsupported) { // a standby
+		return nil, 0
+	}
+	log := disk.New(disk.Log, disk.JournalASP, disk.Space{}, err)
+	if err == nil {
+		space, err := ReadSpace(ctx, querier, target, asp)
+		log = disk.New(disk.Log, disk.JournalASP, space, err)
+		log.FileSystem = fmt.Sprint("ASP ", asp)
+	}
+	system := log
+	if asp != systemPool {
+		system = observe.OptionalDisk(ReadSpace(ctx, querier, target, systemPool))
+		system.Name = disk.SystemASP
+		system.FileSystem = fmt.Sprint("ASP ", systemPool)
+	}
+	data := system
+	if asp > maxBasicPool { // the queue manager moves with it to another system
+		data = log
+	}
+	return disk.List{log, data.As(disk.Data), system.As(disk.Errors), system.As(disk.Trace)}, asp
 }
 
 // ReadLibraryASP returns the number of the ASP that holds a library, from QSYS2.LIBRARY_INFO.
@@ -106,13 +137,13 @@ const million = 1_000_000
 const maxPlausibleCapacity = 1 << 40
 
 // readPool reads one pool from an ASP_INFO response.
-func readPool(body []byte, asp int) (observe.PoolSpace, error) {
+func readPool(body []byte, asp int) (disk.Space, error) {
 	t, err := mq.ReadTable(body)
 	if err != nil {
-		return observe.PoolSpace{}, err
+		return disk.Space{}, err
 	}
 	if missing := t.Missing("ASP_NUMBER", "TOTAL_CAPACITY", "TOTAL_CAPACITY_AVAILABLE"); len(missing) > 0 {
-		return observe.PoolSpace{}, &mq.MissingColumnsError{Columns: missing}
+		return disk.Space{}, &mq.MissingColumnsError{Columns: missing}
 	}
 	for _, row := range t.Rows() {
 		if number, err := mq.ReadNumber(row, "ASP_NUMBER"); err != nil || number != uint64(asp) {
@@ -121,12 +152,12 @@ func readPool(body []byte, asp int) (observe.PoolSpace, error) {
 		size, errSize := mq.ReadNumber(row, "TOTAL_CAPACITY")
 		free, errFree := mq.ReadNumber(row, "TOTAL_CAPACITY_AVAILABLE")
 		if err := errors.Join(errSize, errFree); err != nil {
-			return observe.PoolSpace{}, fmt.Errorf("line %d: %w", row.Line, err)
+			return disk.Space{}, fmt.Errorf("line %d: %w", row.Line, err)
 		}
 		if size == 0 || free > size || size > maxPlausibleCapacity {
-			return observe.PoolSpace{}, fmt.Errorf("line %d: implausible capacity: %d of %d million bytes free", row.Line, free, size)
+			return disk.Space{}, fmt.Errorf("line %d: implausible capacity: %d of %d million bytes free", row.Line, free, size)
 		}
-		return observe.PoolSpace{Size: int64(size) * million, Free: int64(free) * million}, nil
+		return disk.Space{Size: int64(size) * million, Free: int64(free) * million}, nil
 	}
-	return observe.PoolSpace{}, fmt.Errorf("no row for ASP %d", asp)
+	return disk.Space{}, fmt.Errorf("no row for ASP %d", asp)
 }

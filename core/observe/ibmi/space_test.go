@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/observe"
 )
 
 // poolRows is a response of ASP_INFO, with capacities in millions of bytes. ASP 2 is
@@ -22,30 +22,30 @@ func TestReadSpace(t *testing.T) {
 		name    string
 		system  *fakeSystem
 		asp     int
-		want    observe.PoolSpace
+		want    disk.Space
 		wantErr string
 	}{
-		{"SPACE query", systemWithResponse(spaceKey, "size 64000000\nfree 1000\n"), 1, observe.PoolSpace{Size: 64000000, Free: 1000}, ""},
-		{"SPACE response in another layout", systemWithResponse(spaceKey, "\r\nFREE\t0 bytes\r\nSIZE 5 bytes\r\nused 5\r\n"), 1, observe.PoolSpace{Size: 5}, ""},
-		{"without a limit", systemWithResponse(spaceKey, "size *NOMAX\nfree *NOMAX\n"), 1, observe.PoolSpace{Unlimited: true}, ""},
-		{"a user pool", systemWithResponse("SPACE QM1: 2", "size 10\nfree 9\n"), 2, observe.PoolSpace{Size: 10, Free: 9}, ""},
-		{"fallback to ASP_INFO", systemWithResponse(sqlKey, poolRows), 1, observe.PoolSpace{Size: 70564 * million, Free: 21034 * million}, ""},
-		{"a full pool", systemWithResponse("SQL QM1: QSYS2.ASP_INFO ASP_NUMBER='2'", poolRows), 2, observe.PoolSpace{Size: 1000 * million}, ""},
+		{"SPACE query", systemWithResponse(spaceKey, "size 64000000\nfree 1000\n"), 1, disk.Space{Size: 64000000, Free: 1000}, ""},
+		{"SPACE response in another layout", systemWithResponse(spaceKey, "\r\nFREE\t0 bytes\r\nSIZE 5 bytes\r\nused 5\r\n"), 1, disk.Space{Size: 5}, ""},
+		{"without a limit", systemWithResponse(spaceKey, "size *NOMAX\nfree *NOMAX\n"), 1, disk.Space{}, ""},
+		{"a user pool", systemWithResponse("SPACE QM1: 2", "size 10\nfree 9\n"), 2, disk.Space{Size: 10, Free: 9}, ""},
+		{"fallback to ASP_INFO", systemWithResponse(sqlKey, poolRows), 1, disk.Space{Size: 70564 * million, Free: 21034 * million}, ""},
+		{"a full pool", systemWithResponse("SQL QM1: QSYS2.ASP_INFO ASP_NUMBER='2'", poolRows), 2, disk.Space{Size: 1000 * million}, ""},
 
-		{"pool number 0 means unknown", systemWithResponse(spaceKey, "size 5\nfree 5\n"), 0, observe.PoolSpace{}, "is not known"},
-		{"pool number too large", systemWithResponse(spaceKey, "size 5\nfree 5\n"), 256, observe.PoolSpace{}, "is not known"},
-		{"no response", &fakeSystem{}, 1, observe.PoolSpace{}, "no response: SPACE QM1: *SYSTEM; no response: SQL QM1: QSYS2.ASP_INFO ASP_NUMBER='1'"},
-		{"no size", systemWithResponse(spaceKey, "free 5\n"), 1, observe.PoolSpace{}, `size "" or free space "5"`},
-		{"size in a unit other than bytes", systemWithResponse(spaceKey, "size 5 GiB\nfree 5\n"), 1, observe.PoolSpace{}, `"size 5 GiB" is not a number`},
-		{"duplicate line", systemWithResponse(spaceKey, "size 5\nfree 5\nfree 6\n"), 1, observe.PoolSpace{}, "duplicate free"},
-		{"free space exceeds the size", systemWithResponse(spaceKey, "size 5\nfree 6\n"), 1, observe.PoolSpace{}, `free space "6"`},
-		{"unlimited size with limited free space", systemWithResponse(spaceKey, "size *NOMAX\nfree 6\n"), 1, observe.PoolSpace{}, `size "*nomax"`},
-		{"no row", systemWithResponse("SQL QM1: QSYS2.ASP_INFO ASP_NUMBER='9'", poolRows), 9, observe.PoolSpace{}, "no row for ASP 9"},
-		{"no capacity", systemWithResponse("SQL QM1: QSYS2.ASP_INFO ASP_NUMBER='3'", poolRows), 3, observe.PoolSpace{}, "line 4: implausible capacity: 0 of 0"},
-		{"more available than the capacity", systemWithResponse("SQL QM1: QSYS2.ASP_INFO ASP_NUMBER='4'", poolRows), 4, observe.PoolSpace{}, "line 5: implausible capacity: 11 of 10"},
-		{"capacity is not a number", systemWithResponse("SQL QM1: QSYS2.ASP_INFO ASP_NUMBER='5'", poolRows), 5, observe.PoolSpace{}, "line 6: TOTAL_CAPACITY"},
-		{"a column is missing", systemWithResponse(sqlKey, "ASP_NUMBER,TOTAL_CAPACITY\n1,5\n"), 1, observe.PoolSpace{}, "no column TOTAL_CAPACITY_AVAILABLE"},
-		{"truncated", systemWithResponse(sqlKey, "ASP_NUMBER,\"TOTAL"), 1, observe.PoolSpace{}, "reading the header"},
+		{"pool number 0 means unknown", systemWithResponse(spaceKey, "size 5\nfree 5\n"), 0, disk.Space{}, "is not known"},
+		{"pool number too large", systemWithResponse(spaceKey, "size 5\nfree 5\n"), 256, disk.Space{}, "is not known"},
+		{"no response", &fakeSystem{}, 1, disk.Space{}, "no response: SPACE QM1: *SYSTEM; no response: SQL QM1: QSYS2.ASP_INFO ASP_NUMBER='1'"},
+		{"no size", systemWithResponse(spaceKey, "free 5\n"), 1, disk.Space{}, `size "" or free space "5"`},
+		{"size in a unit other than bytes", systemWithResponse(spaceKey, "size 5 GiB\nfree 5\n"), 1, disk.Space{}, `"size 5 GiB" is not a number`},
+		{"duplicate line", systemWithResponse(spaceKey, "size 5\nfree 5\nfree 6\n"), 1, disk.Space{}, "duplicate free"},
+		{"free space exceeds the size", systemWithResponse(spaceKey, "size 5\nfree 6\n"), 1, disk.Space{}, `free space "6"`},
+		{"unlimited size with limited free space", systemWithResponse(spaceKey, "size *NOMAX\nfree 6\n"), 1, disk.Space{}, `size "*nomax"`},
+		{"no row", systemWithResponse("SQL QM1: QSYS2.ASP_INFO ASP_NUMBER='9'", poolRows), 9, disk.Space{}, "no row for ASP 9"},
+		{"no capacity", systemWithResponse("SQL QM1: QSYS2.ASP_INFO ASP_NUMBER='3'", poolRows), 3, disk.Space{}, "line 4: implausible capacity: 0 of 0"},
+		{"more available than the capacity", systemWithResponse("SQL QM1: QSYS2.ASP_INFO ASP_NUMBER='4'", poolRows), 4, disk.Space{}, "line 5: implausible capacity: 11 of 10"},
+		{"capacity is not a number", systemWithResponse("SQL QM1: QSYS2.ASP_INFO ASP_NUMBER='5'", poolRows), 5, disk.Space{}, "line 6: TOTAL_CAPACITY"},
+		{"a column is missing", systemWithResponse(sqlKey, "ASP_NUMBER,TOTAL_CAPACITY\n1,5\n"), 1, disk.Space{}, "no column TOTAL_CAPACITY_AVAILABLE"},
+		{"truncated", systemWithResponse(sqlKey, "ASP_NUMBER,\"TOTAL"), 1, disk.Space{}, "reading the header"},
 	}
 	for _, test := range tests {
 		got, err := ReadSpace(t.Context(), test.system, testTarget, test.asp)
@@ -63,8 +63,18 @@ func FuzzReadPool(f *testing.F) {
 	f.Add([]byte("ASP_NUMBER,TOTAL_CAPACITY,TOTAL_CAPACITY_AVAILABLE\n1,1099511627776,1099511627776\n"), 1)
 	f.Fuzz(func(t *testing.T, body []byte, asp int) {
 		space, err := readPool(body, asp)
-		if space.Free < 0 || space.Free > space.Size || space.Unlimited || (err == nil) != (space.Size > 0) {
+		if space.Free < 0 || space.Free > space.Size || (err == nil) != (space.Size > 0) {
 			t.Errorf("readPool(%q) = %+v, %v; want plausible sizes or only an error", body, space, err)
 		}
 	})
+}
+
+func TestRolesOfASPs(t *testing.T) {
+	system := &fakeSystem{responses: map[string]string{"SPACE QM1: *SYSTEM": "size 100\nfree 1\n"}}
+	for asp, want := range map[int]string{1: "log, data, errors, trace", 2: "data, errors, trace", 33: "errors, trace"} {
+		disks, _ := ReadDisks(t.Context(), system, testTarget, asp)
+		if got := disks.Merge().Of(disk.Errors); got.RoleNames() != want || got.Percent() != 99 {
+			t.Errorf("with the journal in ASP %d, the system ASP is %+v, want the roles %s", asp, got, want)
+		}
+	}
 }

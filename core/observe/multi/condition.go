@@ -6,19 +6,13 @@ import (
 	"math"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/format/mqini"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 )
 
-// measureFromPercent is the usage from which the file system itself is asked. The status has
-// only whole percents, and may count reserved blocks differently, so near a threshold it
-// could contradict a plan.
-const measureFromPercent = 70
-
 // ReadCondition reads whether a queue manager is running, and how full its active log and its
-// log file system are. From MQ 9.3.2 on, a healthy queue manager needs one query, DISPLAY
-// QMSTATUS. The error means that it is unknown whether the queue manager is running.
+// disks are. From MQ 9.3.2 on, a healthy queue manager needs two queries, DISPLAY QMSTATUS
+// and SPACE. The error means that it is unknown whether the queue manager is running.
 func ReadCondition(ctx context.Context, querier mq.Querier, target mq.Target) (observe.Condition, error) {
 	r := &logReader{Observer: observe.NewObserver(ctx, querier, target)}
 	r.Inventory = &r.facts.Inventory
@@ -49,29 +43,8 @@ func ReadCondition(ctx context.Context, querier mq.Querier, target mq.Target) (o
 		c.Unchecked = append(c.Unchecked, fullLog)
 	}
 	c.Findings = finding.Select(r.Inventory.Findings, c.Checked)
-	if !isElsewhere {
-		c.Space, c.SpaceErr = r.readSpaceCheaply()
-		c.Disk = r.facts.Log.Directory
-		r.readDataDisk()
-		c.DataDiskPercent = r.facts.DataDiskUsed
-	}
+	c.Disks = r.readDisks()
 	return c, nil
-}
-
-// readSpaceCheaply finds the log directory and returns its space, from the status if that
-// shows plenty.
-func (r *logReader) readSpaceCheaply() (observe.PoolSpace, error) {
-	if r.status.logPath() == "" {
-		r.readSettings()
-	}
-	path, _ := r.logDirectory()
-	r.facts.Log.Directory = mqini.ActiveDir(path)
-	space, ok := r.status.logSpace()
-	if ok && space.Size-space.Free < space.Size/100*measureFromPercent {
-		return space, nil
-	}
-	err := r.readFileSystem()
-	return observe.PoolSpace{Size: r.facts.Log.Size, Free: r.facts.Log.Free}, err
 }
 
 // minFullPercent is the lowest LOGINUSE of a full active log. The smallest has two primary

@@ -26,11 +26,11 @@ func TestCondition(t *testing.T) {
 	}
 	for want, hosts := range map[string][]fakeHost{
 		"log 60%": {
-			base, running("QUORUM(3/3)"), running("LOGINUSE(120)"), dataDisk(1000, 395),
+			base, running("QUORUM(3/3)"), running("LOGINUSE(120)"), dataDisk(1000, 405),
 			running("LOGINUSE(160) RECLOG(S0000127.LOG) CURRLOG(S0000130.LOG)"),
 			running("LOGFSSZ(100) LOGFSUSE(70)"), running("LOGFSSZ(100) LOGFSUSE(x)"), running("LOGFSSZ(100) LOGFSUSE(-1)"),
 		},
-		"log 10%":           {running("LOGFSSZ(100) LOGFSUSE(10)"), running("LOGFSSZ(SHARED) LOGFSUSE(SHARED) QMFSSZ(100) QMFSUSE(10)")},
+		"log 10%":           {running("LOGFSSZ(100) LOGFSUSE(10)").without(logSpace), running("LOGFSSZ(SHARED) LOGFSUSE(SHARED) QMFSSZ(100) QMFSUSE(10)").without(logSpace)},
 		"log 96%":           {running("LOGFSSZ(100) LOGFSUSE(96)").without(logSpace)},
 		"log unknown":       {base.failing(logSpace, "denied"), running("LOGFSSZ(0) LOGFSUSE(0)").without(logSpace)},
 		"log 60%, data 60%": {dataDisk(1010, 404), running("LOGFSSZ(100) LOGFSUSE(60) QMFSSZ(200) QMFSUSE(60)")},
@@ -46,16 +46,18 @@ func TestCondition(t *testing.T) {
 		"warning quorum-reduced, log 60%":  {running("QUORUM(2/3)")},
 		"critical quorum-reduced, log 60%": {running("QUORUM(1/3)"), running("QUORUM(1/2)")},
 		"critical queue-manager-not-running, log 60%": {
+			replica("QUORUM(1/3)"), replica("QUORUM(2/3)\n INSTANCE(a) ROLE(Replica)\n INSTANCE(b) ROLE(Unknown)"),
 			down, down.without(dspmq), base.edit(t, qmstatus, "RUNNING", "QUIESCING"),
 			shows("STATUS(Ended normally)").without(qmstatus), shows("STATUS(Status not available)").without(qmini),
 			shows("STATUS(Ended normally)").failing(qmstatus, "AMQ8478E: Standby queue manager."),
 		},
 		"critical queue-manager-not-running": {
 			shows("STATUS(Running as standby)\n INSTANCE(a) MODE(Standby)"),
-			replica("QUORUM(1/3)"), replica("QUORUM(2/3)\n INSTANCE(a) ROLE(Replica)\n INSTANCE(b) ROLE(Unknown)"),
 		},
 		"standby": {
 			shows("STATUS(Running as standby)\n INSTANCE(a) MODE(Standby)\n INSTANCE(b) MODE(Active)"),
+		},
+		"standby, log 60%": {
 			replica("QUORUM(2/3)"), replica("QUORUM(3/3)\n INSTANCE(a) ROLE(Leader)"),
 		},
 		"error": {base.without(qmstatus, dspmq), base.without(dspmq).failing(qmstatus, "broken pipe"), base.without(dspmq).with(qmstatus, "QMNAME(QM")},
@@ -83,13 +85,13 @@ func (h fakeHost) condition(t *testing.T) string {
 		parts = append(parts, "standby")
 	case c.Deleted:
 		parts = append(parts, "deleted")
-	case c.SpaceErr != nil:
-		parts = append(parts, "log unknown")
-	case c.Disk != "":
-		parts = append(parts, fmt.Sprintf("log %d%%", 100-100*c.Space.Free/c.Space.Size))
 	}
-	if c.DataDiskPercent > 0 {
-		parts = append(parts, fmt.Sprintf("data %d%%", c.DataDiskPercent))
+	for _, d := range c.Disks.Merge() {
+		if d.Size == 0 {
+			parts = append(parts, d.RoleNames()+" unknown")
+		} else {
+			parts = append(parts, fmt.Sprintf("%s %d%%", d.Roles[0], d.Percent()))
+		}
 	}
 	return strings.Join(parts, ", ")
 }

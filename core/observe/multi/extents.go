@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/agentstate"
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/errlog"
 	"github.com/mqhk/mqhk/core/format/mqsc"
@@ -20,18 +21,17 @@ import (
 // ExtentFacts describes the log of one Multiplatforms queue manager: the inventory that
 // core/recovery decides on, and details for reports.
 type ExtentFacts struct {
-	Inventory    recovery.Inventory
-	Log          Log
-	Extents      []Extent            // log extents (Snnnnnnn.LOG), oldest first, including preformatted ones
-	Reuse        []Extent            // extents kept for reuse (Rnnnnnnn.LOG), sorted by name
-	Foreign      []Extent            // files that are not part of this log, sorted by name
-	PastPoints   []observe.PastPoint // recovery points observed by earlier runs, oldest first
-	Created      mq.Timestamp        // of the queue manager, from the QMID that it reported; zero if unknown
-	DataDiskUsed int                 // percent in use of the file system with the queues; 0 if unknown or shared with the log
-	Reverted     bool                // the log was reverted to an older state, and no run with --apply has recorded that yet
-	Lineage      string              // the log's QMID and timelines; empty if unknown
-	Forked       string              // the lineage to adopt if the content of the extents shows a revert
-	FirstCopy    string              // the extent before which no copy is needed; empty if any may be
+	Inventory  recovery.Inventory
+	Log        Log
+	Extents    []Extent            // log extents (Snnnnnnn.LOG), oldest first, including preformatted ones
+	Reuse      []Extent            // extents kept for reuse (Rnnnnnnn.LOG), sorted by name
+	Foreign    []Extent            // files that are not part of this log, sorted by name
+	PastPoints []observe.PastPoint // recovery points observed by earlier runs, oldest first
+	Created    mq.Timestamp        // of the queue manager, from the QMID that it reported; zero if unknown
+	Reverted   bool                // the log was reverted to an older state, and no run with --apply has recorded that yet
+	Lineage    string              // the log's QMID and timelines; empty if unknown
+	Forked     string              // the lineage to adopt if the content of the extents shows a revert
+	FirstCopy  string              // the extent before which no copy is needed; empty if any may be
 
 	// Damaged lists the extents of this log that have a damaged copy in a store. It maps
 	// the extent name to the copy's incarnation, the string that identifies its log.
@@ -87,9 +87,9 @@ type Log struct {
 	Current, Restart, Media string // extent being written (CURRLOG); oldest needed for restart (RECLOG) and media recovery (MEDIALOG)
 	OldestUnarchived        string // ARCHLOG: the oldest extent waiting to be archived, if any
 
-	Primary, Secondary int   // numbers of log files, from DISPLAY QMSTATUS or qm.ini
-	InUse, Utilised    int   // LOGINUSE and LOGUTIL in percent; -1 if not reported
-	Size, Free         int64 // size and free space of the file system, in bytes
+	Primary, Secondary int // numbers of log files, from DISPLAY QMSTATUS or qm.ini
+	InUse, Utilised    int // LOGINUSE and LOGUTIL in percent; -1 if not reported
+	disk.Space             // of the file system
 
 	// Suppressed lists the IDs of log-related messages that qm.ini excludes from the
 	// error log.
@@ -161,7 +161,6 @@ func (r *logReader) readLog() {
 	r.checkActiveLog()
 	r.reportLogFailures()
 	r.checkQuorum()
-	r.readDataDisk()
 	r.reportDamage()
 }
 
@@ -248,13 +247,11 @@ func (r *logReader) readFileSystem() error {
 	log := &r.facts.Log
 	space, err := ReadPathSpace(r.Context, r.Querier, r.Target, log.Directory)
 	if err == nil {
-		log.Size = space.Size
-		log.Free = space.Free
+		log.Space = space
 		return nil
 	}
-	if space, ok := r.status.logSpace(); ok {
-		log.Size = space.Size
-		log.Free = space.Free
+	if space, ok := r.status.space("LOG"); ok {
+		log.Space = space
 		return nil
 	}
 	total, used := r.status.fileSystem("LOG")
@@ -266,39 +263,17 @@ func (r *logReader) readFileSystem() error {
 	return err
 }
 
-// logSpace returns the space of the log's file system, if the status has it.
-func (s status) logSpace() (observe.PoolSpace, bool) {
-	total, used := s.fileSystem("LOG")
+// space returns that of a file system, if the status has it; see [status.fileSystem].
+func (s status) space(prefix string) (disk.Space, bool) {
+	total, used := s.fileSystem(prefix)
 	// At most 40 bits, so that the conversion from megabytes to bytes cannot overflow.
 	megabytes, errSize := strconv.ParseInt(total, 10, 40)
 	percent, errUsed := strconv.ParseInt(used, 10, 8)
 	if errSize != nil || errUsed != nil || megabytes <= 0 || percent < 0 || percent > 100 {
-		return observe.PoolSpace{}, false
+		return disk.Space{}, false
 	}
 	size := megabytes << 20
-	return observe.PoolSpace{Size: size, Free: size / 100 * (100 - percent)}, true
-}
-
-// readDataDisk reads the usage of the file systems with the queue files. MQ reports it from
-// version 9.3.2, while it is running. Figures that equal the log's are those of the log's
-// file system, which has its own finding.
-func (r *logReader) readDataDisk() {
-	if !r.status.hasAny("QMFSUSE") && r.settings.isRead {
-		space, err := ReadPathSpace(r.Context, r.Querier, r.Target, r.settings.path)
-		log := r.facts.Log
-		isShared := space.Size == log.Size && max(space.Free-log.Free, log.Free-space.Free) <= log.Size/100
-		if err == nil && space.Size > 0 && !isShared {
-			r.facts.DataDiskUsed = 100 - int(float64(space.Free)*100/float64(space.Size))
-		}
-		return
-	}
-	logSize, logUsed := r.status.fileSystem("LOG")
-	for _, prefix := range []string{"QM", "DAT"} {
-		size, used := r.status.fileSystem(prefix)
-		if percent, err := strconv.Atoi(used); err == nil && (size != logSize || used != logUsed) {
-			r.facts.DataDiskUsed = max(r.facts.DataDiskUsed, percent)
-		}
-	}
+	return disk.Space{Size: size, Free: size / 100 * (100 - percent)}, true
 }
 
 // fileSystem returns the attributes prefixFSSZ (megabytes) and prefixFSUSE (percent). The
@@ -313,15 +288,15 @@ func (s status) fileSystem(prefix string) (size, used string) {
 }
 
 // ReadPathSpace returns the size and free space of the file system that contains path.
-func ReadPathSpace(ctx context.Context, querier mq.Querier, target mq.Target, path string) (observe.PoolSpace, error) {
+func ReadPathSpace(ctx context.Context, querier mq.Querier, target mq.Target, path string) (disk.Space, error) {
 	q := mq.Query{Language: mq.Space, QueueManager: target.Name, Text: path}
 	response, err := querier.Query(ctx, q)
 	if err != nil {
-		return observe.PoolSpace{}, err
+		return disk.Space{}, err
 	}
 	space, err := observe.ParseSpace(response.Body)
 	if err != nil {
-		return observe.PoolSpace{}, fmt.Errorf("%s: %w", q, err)
+		return disk.Space{}, fmt.Errorf("%s: %w", q, err)
 	}
 	return space, nil
 }

@@ -50,5 +50,5 @@ func (t Terms) ImageFields(recordDoc string, minLag int64) []schema.Field {
 // DiskFields returns the setting that controls when a filling disk is reported.
 func (t Terms) DiskFields(defaultPercent int64) []schema.Field {
 	return []schema.Field{{Name: sdk.SettingDiskWarningPercent, Kind: schema.Int, Default: defaultPercent, Min: 1, Max: 95,
-		Doc: "Report the " + t.Storage + " if its usage has reached this percentage. From 95% the finding is critical."}}
+		Doc: "Report the " + t.Storage + ", or another disk of the target, if its usage has reached this percentage. From 95% the finding is critical."}}
 }

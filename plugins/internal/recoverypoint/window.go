@@ -1,9 +1,11 @@
 package recoverypoint
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/space"
@@ -65,15 +67,14 @@ func (p Planner) growthPerDay(from recovery.Position, age time.Duration) int64 {
 // windowFindings warns if the disk will be full before the window releases any log.
 // The agent's own forecast reaches only to the next run.
 func (p Planner) windowFindings(forecast windowForecast, steps space.Decision) []finding.Finding {
-	disk := p.Disk
-	free := disk.Free + steps.Delete.Frees + steps.Archive.Frees
-	lacking := disk.WindowGrowth + disk.Size/100*(100-finding.CriticalPercent) - free
-	if disk.Size == 0 || disk.WindowGrowth == 0 || forecast.wait <= day || lacking <= 0 {
+	log := disk.New(disk.Log, "", disk.Space{Size: p.Disk.Size, Free: p.Disk.Free}, nil)
+	growth := p.Disk.WindowGrowth
+	lacking := growth + log.Excess(finding.CriticalPercent) - steps.Delete.Frees - steps.Archive.Frees
+	if log.Size == 0 || growth == 0 || forecast.wait <= day || lacking <= 0 {
 		return nil
 	}
-	f := finding.ForTarget(p.Request.Target.Name, finding.DiskFilling,
-		"the recovery window releases no log for %s; at %s a day, that takes %s, and the %s has %s free",
-		FormatAge(forecast.wait), humanize.Bytes(forecast.bytesPerDay), humanize.BytesUp(disk.WindowGrowth), p.Storage, humanize.Bytes(free))
-	return []finding.Finding{f.About(finding.RecoveryWindow).WithSeverity(finding.Warning).
+	reason := fmt.Sprintf("the recovery window releases no log for %s; at %s a day, that takes %s",
+		FormatAge(forecast.wait), humanize.Bytes(forecast.bytesPerDay), humanize.BytesUp(growth))
+	return []finding.Finding{log.Forecast(p.Request.Target.Name, reason).About(finding.RecoveryWindow).
 		WithRemedy("Enlarge it by at least %s, or take backups more often and shorten recovery_window. See docs/guides/backups.md#disk-space.", humanize.BytesUp(lacking))}
 }

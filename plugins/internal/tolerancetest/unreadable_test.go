@@ -49,7 +49,6 @@ func TestUnreadableSourceDisablesOnlyWhatDependsOnIt(t *testing.T) {
 		{"images on IBM i", "plugins/journal/testdata/images.mqt", journal.Plugin{}, images, commands, `JOURNAL_INFO|JOURNAL_RECEIVER_INFO|AMQJRNINF|QMQMMSG|QM?STATUS|SPACE`},
 		{"extents", "examples/qm1.mqt", archive.Plugin{}, nil, removals, `QMSTATUS|qm\.ini|LOGDIR`},
 		{"images", "plugins/archive/testdata/images.mqt", archive.Plugin{}, images, commands, `QM?STATUS|qm\.ini|LOGDIR`},
-		{"disk alert", "examples/qm1.mqt", archive.Plugin{}, nil, alert("disk-filling"), `^$`},
 		{"archive logs", "examples/qsg1.mqt", archive.Plugin{}, nil, removals, `GROUP|CFSTRUCT\(\*|SUMMARY|BACKUP|DATASET|USAGE CMDSCOPE|CSQJU004|LISTCAT`},
 		{"structure backups", "examples/qsg1.mqt", cfbackup.Plugin{}, nil, commands, `GROUP|CFSTRUCT\(\*|TYPE\(BACKUP|DISPLAY LOG`},
 		{"SMDS alert", "examples/qsg1.mqt", smdsexpand.Plugin{}, nil, alert("data-set-filling"), `USAGE TYPE\(SMDS`},

@@ -10,6 +10,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/internal/drivers"
 	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
@@ -346,8 +347,8 @@ func (snap Snapshot) UnreliableRangesReason() string {
 
 // CheckRoom returns an error unless copies of the given sizes, newest first, can be restored
 // into space. If they fit but leave the queue manager little room, it returns a warning.
-func (snap Snapshot) CheckRoom(space observe.PoolSpace, sizes []int64) (warning string, err error) {
-	if space.Unlimited || len(sizes) == 0 {
+func (snap Snapshot) CheckRoom(space disk.Space, sizes []int64) (warning string, err error) {
+	if space.Size == 0 || len(sizes) == 0 {
 		return "", nil
 	}
 	usesSaveFiles := !snap.SegmentsAreFiles()

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -78,7 +79,7 @@ func TestRoomForRestore(t *testing.T) {
 	for directory, needed := range map[string]int64{"/log": 13, "": 22} {
 		snap := New(platform.Snapshot{Directory: directory})
 		for _, free := range []int64{needed - 1, needed} {
-			if _, err := snap.CheckRoom(observe.PoolSpace{Size: 100, Free: free}, []int64{2, 10, 1}); (err == nil) != (free == needed) {
+			if _, err := snap.CheckRoom(disk.Space{Size: 100, Free: free}, []int64{2, 10, 1}); (err == nil) != (free == needed) {
 				t.Errorf("directory %q, %d bytes free: %v", directory, free, err)
 			}
 		}

@@ -24,6 +24,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/agent/web"
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
@@ -157,7 +158,9 @@ func (c healthCase) check(t *testing.T) {
 	l, err := ledger.Open(ctx, filepath.Join(a.StateDir, service.LedgerDirName), ledger.Options{Clock: func() time.Time { return at }})
 	must(err)
 	defer l.Close()
-	must(l.UpdateWatch(ctx, "QM1", func(w *record.Watch) { *w = record.Watch{Target: "QM1", At: at, Disk: "/var/mqm/log"} }))
+	must(l.UpdateWatch(ctx, "QM1", func(w *record.Watch) {
+		*w = record.Watch{Target: "QM1", At: at, Disks: disk.List{disk.Disk{Name: "/var/mqm/log"}.As(disk.Log)}}
+	}))
 	must(errors.Join(l.BeginRun(ctx, rec), l.FinishRun(ctx, rec)))
 	if c.after != nil {
 		must(c.after(l, rec))

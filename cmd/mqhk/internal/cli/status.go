@@ -18,6 +18,7 @@ import (
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/internal/repeat"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
@@ -58,7 +59,7 @@ With --max-age or --fail-on, a ledger without any run or agent is critical too.`
 	a.addPolicyFlag(cmd, &opts.Policies)
 	addTargetFlag(cmd, &opts.Targets)
 	addEstateFlag(cmd, &opts.Source)
-	cmd.Flags().BoolVarP(&opts.verbose, "verbose", "v", false, "also show the promises, usable backups and tasks of each target, and every related finding")
+	cmd.Flags().BoolVarP(&opts.verbose, "verbose", "v", false, "also show the disks, promises, usable backups and tasks of each target, and every related finding")
 	cmd.Flags().StringVar(&opts.maxAge, "max-age", "", "a task is also overdue without a successful run within `DURATION`, such as 26h or 2d")
 	cmd.Flags().StringVar(&opts.failOn, "fail-on", "critical", "exit with status 3 for findings of this `SEVERITY` or higher: warning, critical or never")
 	return cmd
@@ -95,7 +96,7 @@ func writeTargets(out *cliutil.Text, targets []*fleet.Target) {
 		disk := "-"
 		problem := "-"
 		if target.LogSpace != nil {
-			disk = fmt.Sprintf("%.0f%%", target.LogSpace.RoundedPercent())
+			disk = fmt.Sprintf("%d%%", target.LogSpace.Percent())
 		}
 		if len(target.Findings) > 0 {
 			problem = string(target.Findings[0].Code)
@@ -104,6 +105,34 @@ func writeTargets(out *cliutil.Text, targets []*fleet.Target) {
 	}
 	out.Table(&table)
 	out.Printf("\n")
+}
+
+// writeDisks lists the disks of all targets, or only of those on which one is filling up.
+func writeDisks(out *cliutil.Text, targets []*fleet.Target, all bool) {
+	var table cliutil.Table
+	table.Row("TARGET", "DISK ROLES", "USED", "FREE", "LOCATION")
+	hasRows := false
+	for _, target := range targets {
+		if !all && !slices.ContainsFunc(target.Findings, func(f fleet.Finding) bool { return f.Code == finding.DiskFilling }) {
+			continue
+		}
+		for _, d := range target.Disks {
+			used := fmt.Sprintf("%d%%", d.Percent())
+			if d.Error != "" {
+				used = "unknown"
+			}
+			free := humanize.Bytes(d.Free)
+			if d.Error != "" || d.PercentOnly {
+				free = "-"
+			}
+			table.Row(target.Name, d.RoleNames(), used, free, cmp.Or(d.Name, "-"))
+			hasRows = true
+		}
+	}
+	if hasRows {
+		out.Table(&table)
+		out.Printf("\n")
+	}
 }
 
 func recoverabilityStatus(r monitor.Recoverability) cliutil.Status {
@@ -171,6 +200,7 @@ func writeTasks(out *cliutil.Text, targets []*fleet.Target) {
 
 func writeStatus(out *cliutil.Text, status service.Status, verbose bool) {
 	writeTargets(out, status.Targets)
+	writeDisks(out, status.Targets, verbose)
 	if verbose {
 		writePromises(out, status.Targets)
 		writeWindows(out, status.Targets)

@@ -2,7 +2,6 @@ package extents
 
 import (
 	"fmt"
-	"math"
 	"sort"
 	"strings"
 
@@ -15,7 +14,7 @@ import (
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// logFindings returns findings about the health of the log and its file system. Each
+// logFindings returns findings about the health of the log. Each
 // check function below returns the text of a warning, or "" if there is no problem.
 func logFindings(facts multi.ExtentFacts, request sdk.Request) []finding.Finding {
 	var found []finding.Finding
@@ -26,14 +25,6 @@ func logFindings(facts multi.ExtentFacts, request sdk.Request) []finding.Finding
 	}
 	if text := checkLogUsage(log); text != "" {
 		found = append(found, finding.ForTarget(name, finding.LogFilling, "%s", text).WithMeasurement(float64(max(log.InUse, log.Utilised)), finding.Percent))
-	}
-	if used := float64(log.Size-log.Free) / float64(log.Size) * 100; log.Size > 0 && used >= float64(request.Config.Int(sdk.SettingDiskWarningPercent)) {
-		percent := math.Ceil(used) // as df does
-		found = append(found, finding.ForTarget(name, finding.DiskFilling, "the file system of %s is %.0f%% full, %s free", log.Directory, percent, humanize.Bytes(log.Free)).
-			About(log.Directory).WithUsage(percent))
-	}
-	if used := facts.DataDiskUsed; used > 0 && int64(used) >= request.Config.Int(sdk.SettingDiskWarningPercent) {
-		found = append(found, finding.DataDiskFilling(name, used))
 	}
 	if len(log.Suppressed) > 0 {
 		found = append(found, finding.ForTarget(name, finding.CheckSkipped, "qm.ini suppresses %s in the error log", strings.Join(log.Suppressed, ", ")).

@@ -12,12 +12,11 @@ import (
 // Each case changes a healthy log and expects at most one finding. In the healthy log, a
 // restart would read four extents, S9999999.LOG to S0000002.LOG (the numbers wrap
 // around). They just fit in the four primary files, which are the extents that MQ always
-// allocates; it adds secondary files on demand. The file system is 79.9% full, just below
-// the threshold of 80%.
+// allocates; it adds secondary files on demand.
 func TestLogFindings(t *testing.T) {
 	// InUse and Utilised are -1 if the queue manager does not report them.
 	healthy := multi.Log{Directory: "/log/active", Owner: "mqm:mqm", Mode: "drwxrws---", InUse: -1, Utilised: -1,
-		Current: "S0000002.LOG", Restart: "S9999999.LOG", Primary: 4, Secondary: 2, Size: 1000, Free: 201}
+		Current: "S0000002.LOG", Restart: "S9999999.LOG", Primary: 4, Secondary: 2}
 	tests := []struct {
 		name   string
 		change func(*multi.Log)
@@ -34,9 +33,6 @@ func TestLogFindings(t *testing.T) {
 		{"many secondary files are left", func(l *multi.Log) { l.Restart, l.Secondary = "S9999998.LOG", 3 }, ""},
 		{"number of files unknown", func(l *multi.Log) { l.Primary, l.InUse = 0, 80 }, "log-filling: 80% of"},
 		{"utilisation at the threshold", func(l *multi.Log) { l.InUse, l.Utilised = 79, 120 }, "log-filling: the recent workload needs 120% of the primary log space (LOGUTIL)"},
-		{"file system at the threshold", func(l *multi.Log) { l.Free = 200 }, "disk-filling: the file system of /log/active is 80% full, 200 B free"},
-		{"file system usage is rounded up", func(l *multi.Log) { l.Free = 191 }, "disk-filling: the file system of /log/active is 81% full"},
-		{"file system full", func(l *multi.Log) { l.Free = 0 }, "disk-filling: is 100% full"},
 		{"suppressed messages", func(l *multi.Log) { l.Suppressed = []string{"AMQ7467", "AMQ7468"} }, "check-skipped: qm.ini suppresses AMQ7467, AMQ7468 in the error log"},
 		{"world-writable", func(l *multi.Log) { l.Mode = "drwxrwxrwx" }, "others-may-delete: every user can delete files in /log/active (drwxrwxrwx, mqm:mqm); to fix: chmod o-w"},
 		{"world-writable with the sticky bit", func(l *multi.Log) { l.Mode = "drwxrwxrwt" }, ""},
@@ -117,15 +113,6 @@ func TestArchiveGap(t *testing.T) {
 				t.Errorf("findings: %v", found)
 			}
 		})
-	}
-}
-
-func TestDiskThresholdAppliesToBothDisks(t *testing.T) {
-	facts := multi.ExtentFacts{Log: multi.Log{Size: 100, Free: 40}, DataDiskUsed: 60}
-	for percent, want := range map[int64]int{60: 2, 61: 0} {
-		if got := logFindings(facts, newRequest(t, map[string]any{"disk_warning_percent": percent})); len(got) != want {
-			t.Errorf("at %d%%: got %v", percent, got)
-		}
 	}
 }
 

@@ -1,0 +1,59 @@
+package service
+
+import (
+	"context"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/internal/localdisk"
+	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/disk"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/fsys"
+)
+
+// measureTimeout keeps a hung store from delaying the watch of a log.
+const measureTimeout = 10 * time.Second
+
+// localDisks measures the directory stores that the tasks of a target name, and the state
+// directory. All of the site's policies count, so that a run of one ends no alarm of another.
+func (s *Session) localDisks(ctx context.Context, target mq.Target) disk.List {
+	if s.IsTranscript(target) {
+		return nil
+	}
+	var names []string
+	for _, task := range tasksOn(target, slices.Concat(s.wholeSession().Policies, SitePolicies(s.Config))...) {
+		names = append(names, task.Store)
+	}
+	slices.Sort(names)
+	var disks disk.List
+	for _, name := range slices.Compact(names) {
+		if local, ok := s.state.Stores[name].(store.Local); ok {
+			disks = append(disks, measureStore(ctx, local).As(disk.Store(name)))
+		}
+	}
+	// Agents that share a ledger take turns to watch a target, and each has its own state directory.
+	if l := s.state.Ledger; l != nil && !l.IsShared() {
+		disks = append(disks, s.stateDisk())
+	}
+	return disks
+}
+
+func measureStore(ctx context.Context, local store.Local) disk.Disk {
+	ctx, cancel := context.WithTimeout(ctx, measureTimeout)
+	defer cancel()
+	d, err := local.Space(ctx)
+	if err != nil {
+		d.Error = err.Error()
+	}
+	d.Name = local.Path()
+	return d
+}
+
+func (s *Session) stateDisk() disk.Disk {
+	dir, _ := s.findStateDir()                                                         // opening the ledger reports the error
+	d, _ := localdisk.Measure(fsys.NearestExisting(filepath.Join(dir, LedgerDirName))) // d has the error
+	d.Name = dir
+	return d.As(disk.State)
+}
