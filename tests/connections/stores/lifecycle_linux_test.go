@@ -112,13 +112,22 @@ func (s *site) setTimeout(timeout string) {
 }
 
 const (
-	writeLog     = "sim advance 45m"
 	recordImages = "sim control -- rcdmqimg -m QM1 -t all *"
 	cleaned      = `archived [1-9]\d* and deleted [1-9]`
 )
 
+// writeLog gives both queue managers an extent that no restart needs.
+func (s *site) writeLog() {
+	s.must("sim advance 2m")
+	for _, name := range []string{"QM1", "QM2"} {
+		harness.Run(s.T, "sim", "--estate", s.path("estate"), "mqsc", name, "RESET QMGR TYPE(ADVANCELOG)")
+		s.must("sim control -- endmqm -i " + name)
+		s.must("sim control -- strmqm " + name)
+	}
+}
+
 func (s *site) archive() {
-	s.must(writeLog)
+	s.writeLog()
 	s.match(s.must("run --target QM1 --apply"), cleaned)
 	s.checkOtherTarget()
 }
@@ -158,7 +167,7 @@ func (s *site) retire() {
 
 func (s *site) empty() {
 	s.kind.empty()
-	s.must(writeLog)
+	s.writeLog()
 	s.fail("archive verify QM1")
 	s.run("run --target QM1 --apply")
 	s.checkOtherTarget()
@@ -181,7 +190,7 @@ func (s *site) hang() {
 
 func (s *site) checkOutage(repair func()) {
 	defer repair()
-	s.must(writeLog)
+	s.writeLog()
 	s.fail("run --target QM1 --apply")
 	s.match(s.fail("status"), `store "?vault`)
 	s.fail("archive verify QM1")
