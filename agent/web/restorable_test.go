@@ -23,9 +23,23 @@ import (
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
+const vaultConfig = `
+store "vault" {
+  kind = "directory"
+  path = %q
+}
+policy "copies" {
+  task "archive" "extents" {
+    targets  = ["multiplatforms/*"]
+    strategy = "fast-startup"
+    store    = "vault"
+  }
+}
+`
+
 func TestRestorable(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "vault")
-	withSiteConfig(t, fmt.Sprintf("store \"vault\" {\nkind = \"directory\"\npath = %q\n}\n", dir), []string{"QM1"}, func(s *site) {
+	withSiteConfig(t, fmt.Sprintf(vaultConfig, dir), []string{"QM1"}, func(s *site) {
 		const page = "/targets/QM1"
 		ctx := t.Context()
 		run := result("QM1")
