@@ -43,6 +43,7 @@ var causeRules = []causeRule{
 	{finding.ActionFailed, codes{finding.ActionFailed}, lessSevere}, // the actions that were skipped
 
 	{finding.StoreUnreadable, codes{finding.StoreUnreadable}, sameStep},
+	{finding.StoreUnusable, codes{finding.StoreUnusable}, warningOfSameObject}, // that of a later dry run
 	{finding.SegmentMissing, codes{finding.GuaranteeViolated}, always},
 	{finding.SegmentMissing, codes{finding.LogGap}, sameOrPart},
 	{finding.SegmentMissing, codes{finding.SegmentAtRisk}, sameMember},

@@ -111,7 +111,8 @@ func (r *runner) confirm(ctx context.Context, j job, action sdk.Action) (result 
 }
 
 func (r *runner) newRound(ctx context.Context, j job, proposed proposal, checked guard.Result) perform.Round {
-	return perform.Round{Approved: checked.Approved, Responses: proposed.responses, NoStore: r.lacksStore(ctx, j, checked.Plan)}
+	room, _ := r.measureStore(ctx, j, checked.Plan)
+	return perform.Round{Approved: checked.Approved, Responses: proposed.responses, NoStore: r.lacksStore(ctx, j, checked.Plan), StoreReserve: room.reserve}
 }
 
 // perform performs one round. It returns rec with the findings of its last checks.

@@ -7,6 +7,7 @@ import (
 	"github.com/mqhk/mqhk/agent/internal/drivers"
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/run/internal/guard"
+	"github.com/mqhk/mqhk/agent/run/internal/perform"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/run/planfile"
 	"github.com/mqhk/mqhk/core/mq"
@@ -31,6 +32,9 @@ type job struct {
 
 	lease *operation.Lease // on the job, which keeps two agents from running it; nil unless the run is recorded
 	saved *planfile.Task   // nil unless a saved plan is applied
+
+	// copying is what earlier rounds have shown. Unless copies work, a plan leaves them out.
+	copying perform.Copying
 }
 
 // name returns "policy/task".

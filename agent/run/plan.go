@@ -112,6 +112,7 @@ func (r *runner) planWithPlugin(ctx context.Context, j job, files fileScope, cac
 	if err != nil {
 		return proposal{}, err
 	}
+	plan.Findings = append(plan.Findings, r.storeRoomFindings(ctx, j, plan)...)
 	r.retainUncopied(j, &plan)
 	p := proposal{
 		Proposal: guard.Proposal{Plan: plan, RefusedQueries: view.Refusals()},

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/mqhk/mqhk/agent/internal/stall"
+	"github.com/mqhk/mqhk/agent/run/internal/perform"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -92,23 +93,38 @@ func deletesAwaitingArchive(plan sdk.Plan) (segments int, bytes int64) {
 const externalStore = "external"
 
 // retainUncopied changes a plan so that it retains segments instead of archiving them: all
-// of them if the store is external, and those that a note needs if there is no store. It
-// removes the actions on those segments, and all actions that depend on a removed action.
+// of them if the store is external or a copy has failed, and those that a note needs if there is
+// no store. It removes the actions on those segments, and all that depend on a removed action.
 func (r *runner) retainUncopied(j job, plan *sdk.Plan) {
 	settings, hasStore := r.Stores[j.task.Store]
-	if j.traits().Migrates || hasStore && settings.Kind != externalStore {
+	hasFailed := j.copying != perform.CopiesWork
+	if j.traits().Migrates || hasStore && settings.Kind != externalStore && !hasFailed {
 		return
 	}
 	retained := make(map[recovery.SegmentID]bool)
+	waiting := recovery.Verdict{Kind: recovery.Defer, Reason: string(finding.NotSaved), Explanation: "waiting for a copy in store " + j.task.Store}
+	for _, a := range plan.Actions {
+		if hasFailed && isArchive(a) {
+			retained[a.Segment] = true
+		}
+	}
 	for m := range plan.Decision.Managers {
 		manager := &plan.Decision.Managers[m]
 		retainSegments(manager, retained, func(s recovery.Segment) (recovery.Verdict, bool) {
+			if hasFailed {
+				return waiting, true
+			}
 			if hasStore {
 				why := fmt.Sprintf("store %s is external: waiting for the site to save it", j.task.Store)
 				return recovery.Verdict{Kind: recovery.Defer, Reason: string(finding.NotSaved), Explanation: why}, true
 			}
 			return noteVerdict(manager.Inventory, s)
 		})
+		for i, v := range manager.Verdicts {
+			if v.Kind == recovery.Archive && retained[manager.Inventory.Segments[i].ID] {
+				manager.Verdicts[i] = waiting
+			}
+		}
 	}
 	if len(retained) == 0 {
 		return
@@ -121,7 +137,7 @@ func (r *runner) retainUncopied(j job, plan *sdk.Plan) {
 		}
 		return false
 	})
-	if hasStore {
+	if hasStore && !hasFailed {
 		plan.Findings = append(plan.Findings, finding.New(finding.NotSaved, "%s: %s are retained until the site has saved them and all older ones, because store %s is external",
 			j.target.Name, j.target.Platform.CountSegments(len(retained)), j.task.Store).About(j.task.Store))
 	}

@@ -21,6 +21,8 @@ type roundActions struct {
 	refusals []finding.Finding           // see [guard.Result]
 	missing  policies.Capabilities       // likewise
 	outcomes perform.Outcomes            // of the actions that were performed
+
+	omitsSkipped bool // the next round has planned them again
 }
 
 func newRoundActions(checked guard.Result) roundActions {
@@ -60,6 +62,8 @@ func (r *runner) withRoundActions(j job, rec record.Target, round roundActions) 
 			action := r.actionRecord(j, a.At(offset), isUnsaved)
 			result, wasPerformed := round.outcomes[a.ID].At(offset)
 			switch {
+			case round.omitsSkipped && result.State == sdk.Skipped:
+				continue
 			case wasPerformed:
 				action = withResult(action, result)
 				rec.Findings = append(rec.Findings, actionWarnings(rec.Name, action, result)...)

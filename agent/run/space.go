@@ -11,6 +11,7 @@ import (
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/guard"
+	"github.com/mqhk/mqhk/agent/run/internal/perform"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
@@ -54,7 +55,8 @@ func (r *runner) describeStorage(ctx context.Context, j job) sdk.Storage {
 
 	settings := r.Stores[j.task.Store]
 	logPath := r.Gate.LocalLogPath(j.target, watch.Disks.Of(disk.Log).Name)
-	request.CanArchive = settings.Kind != externalStore && !finding.Has(r.storeFindings(ctx, j, logPath), finding.StoreUnusable)
+	request.CanArchive = j.copying == perform.CopiesWork && settings.Kind != externalStore &&
+		!finding.Has(r.storeFindings(ctx, j, logPath), finding.StoreUnusable)
 	request.SaveLibrary = settings.Library
 	// A simulated disk does not count the files of a store.
 	if local, ok := r.Backends[j.task.Store].(store.Local); ok && logPath != "" && !slices.Contains(r.Simulated, j.target.Name) {

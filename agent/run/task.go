@@ -9,6 +9,7 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/guard"
+	"github.com/mqhk/mqhk/agent/run/internal/perform"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/run/planfile"
 	"github.com/mqhk/mqhk/core/finding"
@@ -82,7 +83,6 @@ func (r *runner) runTask(ctx context.Context, j job, shared *targetState) (res r
 			res.record = r.writeSidecar(ctx, j, res.record, proposed.Snapshot, checked.Plan.Actions)
 		}
 		round := newRoundActions(checked)
-		wantsMore := checked.Plan.Replan && j.saved == nil
 
 		// Perform: each action has a durable intent before it, and a recorded outcome after it.
 		hasActedLast = apply != nil && len(checked.Approved.Actions()) > 0
@@ -91,14 +91,14 @@ func (r *runner) runTask(ctx context.Context, j job, shared *targetState) (res r
 		}
 		rounds = append(rounds, round)
 
-		if err != nil || !hasActedLast || !wantsMore || apply.rounds == maxRounds {
+		if err != nil || !hasActedLast || j.saved != nil || apply.rounds == maxRounds {
 			break
 		}
-		request, ok := r.nextRound(j, rounds)
+		next, ok := r.nextRound(j, rounds, checked.Plan.Replan, apply.performer.Copying())
 		if !ok {
 			break
 		}
-		j.request = request
+		j = next
 	}
 
 	// Read back: observe the target once more, so that the record shows what is true now.
@@ -217,15 +217,27 @@ func (r *runner) configFindings(j job) []finding.Finding {
 	return nil
 }
 
-// nextRound returns the plugin's request after some rounds. It returns false if an action on a
-// segment did not succeed, because the next round would repeat it.
-func (r *runner) nextRound(j job, rounds []roundActions) (sdk.Request, bool) {
-	rec := r.withActions(j, record.Target{}, rounds)
-	isUnfinished := func(a record.Action) bool { return guard.IsSegmentAction(a.Kind) && a.Outcome != sdk.Done }
-	if slices.ContainsFunc(rec.Actions, isUnfinished) {
-		return sdk.Request{}, false
+// nextRound returns the job for another round, if one is needed. After an action on a segment has
+// not succeeded there is none, because it would repeat that action. The exception is a copy: the
+// work that needs none is planned again, and replaces what the last round has skipped.
+func (r *runner) nextRound(j job, rounds []roundActions, wantsMore bool, copying perform.Copying) (job, bool) {
+	endsCopies := copying > j.copying
+	needsFinding := endsCopies && copying == perform.StoreFull // the next plan shows what is left
+	if !wantsMore && !needsFinding {
+		return j, false
 	}
-	return nextRequest(j.request, rec), true
+	isUnfinished := func(a record.Action) bool {
+		isReplaced := endsCopies && (a.Kind == sdk.KindArchive || a.Outcome == sdk.Skipped)
+		return guard.IsSegmentAction(a.Kind) && a.Outcome != sdk.Done && !isReplaced
+	}
+	last := &rounds[len(rounds)-1]
+	if slices.ContainsFunc(r.withRoundActions(j, record.Target{}, *last).Actions, isUnfinished) {
+		return j, false
+	}
+	last.omitsSkipped = endsCopies
+	j.copying = max(j.copying, copying)
+	j.request = nextRequest(j.request, r.withActions(j, record.Target{}, rounds))
+	return j, true
 }
 
 // nextRequest returns the plugin's request for the round after those in rec.

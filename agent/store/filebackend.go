@@ -33,7 +33,7 @@ func (b fileBackend) Write(ctx context.Context, m *Manifest, opts WriteOptions, 
 	}
 	m.Recipients = b.keys.recipientNames()
 	write := func(file io.Writer) error {
-		stored := &countingWriter{dst: file}
+		stored := &countingWriter{dst: limitToRoom(ctx, b.storage, file, opts.Reserve, m.Document != nil)}
 		err := b.keys.encrypt(stored, func(dst io.Writer) error { return b.encode(ctx, dst, m, opts.LowPriority, src) })
 		if err != nil {
 			return err

@@ -2,10 +2,12 @@ package store
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // DefaultGracePeriod lets a host that runs weekly miss one run and still save its copies.
@@ -49,6 +51,9 @@ func (r *Repository) Mark(ctx context.Context, cp recovery.Copy, now time.Time) 
 	m, err := r.manifestOf(ctx, cp)
 	if err == nil && m.Marked.IsZero() {
 		err = r.updateManifest(ctx, m, func(m *Manifest) { m.Marked = m.MarkTime(now) })
+	}
+	if errors.Is(err, fsys.ErrDiskFull) || errors.Is(err, fsys.ErrQuotaFull) {
+		err = fmt.Errorf(`%w; free some space, or set grace_period = "0s" if no other host needs the copies`, err)
 	}
 	if err != nil {
 		return fmt.Errorf("store %s: marking %s for deletion: %w", r.name, cp.Segment, err)

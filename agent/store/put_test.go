@@ -268,7 +268,7 @@ func TestReusedSegmentNames(t *testing.T) {
 		m, err := findManifest(t.Context(), repo, c)
 		must(t, err)
 		keys[m.Key()] = true
-		stored := Metadata{m.Opened, m.Closed, m.First, m.Last, m.Incarnation, m.Mode, m.Owner, m.Group, 0, "", m.Origin, "", m.RecoveryPoints, m.Run, m.Verified}
+		stored := Metadata{m.Opened, m.Closed, m.First, m.Last, m.Incarnation, m.Mode, m.Owner, m.Group, 0, "", m.Origin, "", 0, m.RecoveryPoints, m.Run, m.Verified}
 		if diff := cmp.Diff(meta, stored); diff != "" || len(keys) != len(copies) {
 			t.Errorf("field %d: keys %v, metadata %s", i, keys, diff)
 		}

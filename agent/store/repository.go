@@ -536,7 +536,7 @@ func (r *Repository) Put(ctx context.Context, segment recovery.Segment, meta Met
 		err = stall.Do(ctx, r.writing(), func(context.Context) error { return r.checkLog(meta.LogPath) })
 	}
 	if err == nil {
-		opts := WriteOptions{Size: meta.Bytes, LowPriority: r.isLowPriority(meta.LogPath)}
+		opts := WriteOptions{Size: meta.Bytes, Reserve: meta.Reserve, LowPriority: r.isLowPriority(meta.LogPath)}
 		err = stall.Do(ctx, r.writing(), func(ctx context.Context) error {
 			return runWithPriority(opts.LowPriority, func() (err error) {
 				m, err = r.put(ctx, m, opts, &throttledReader{ctx: ctx, src: content, limiter: r.limiterFor(meta.LogPath)})

@@ -92,6 +92,9 @@ type Local interface {
 	Path() string
 	// Space measures the file system of that directory, or the one on which it will be created.
 	Space(ctx context.Context) (disk.Disk, error)
+	// EstimateSize returns the space that so many bytes of log take, if they compress as the
+	// queue manager's other copies have. Without any, it returns bytes and false.
+	EstimateSize(ctx context.Context, queueManager string, bytes int64) (int64, bool)
 }
 
 // Catalog is a store with manifests, such as a [Repository].
@@ -173,6 +176,8 @@ type Metadata struct {
 	// LogPath is a local path on the log's file system, or empty if the log is remote.
 	// Local logs are read at low priority.
 	LogPath string
+	// Reserve is the free space that the copy must leave in a directory; see [ErrFull].
+	Reserve int64
 	// RecoveryPoints are the recovery points at the time of the copy.
 	RecoveryPoints []RecoveryPoint
 	// Run is the ID of the run that makes the copy.
@@ -218,6 +223,7 @@ type Backend interface {
 // WriteOptions are the options of [Backend.Write].
 type WriteOptions struct {
 	Size        int64 // expected size in bytes; 0 if unknown
+	Reserve     int64 // see [Metadata]
 	LowPriority bool  // use low CPU and I/O priority
 }
 

@@ -77,6 +77,12 @@ type Images struct {
 	// were recorded since the latest such note.
 	IsNoted    bool
 	HasNewNote bool
+	// IsHeld is set if a hold or a replay keeps all the log that they would free.
+	IsHeld bool
+	// AwaitsRelease is set if the old log is kept until some event, such as the end of a hold or note.
+	// Releasable is the log that can then be deleted without new images.
+	AwaitsRelease bool
+	Releasable    int64
 
 	// ActiveLog is nil on IBM i, where a unit of work can span any number of receivers.
 	ActiveLog *ActiveLog
@@ -140,6 +146,8 @@ const (
 	minNewLogFactor = 2
 	// cheapNewLogFactor is the same for additional images under one note.
 	cheapNewLogFactor = 10
+	// urgentReservePercent replaces all other reserves for images that cannot wait.
+	urgentReservePercent = 5
 )
 
 // Decide chooses the steps. A step is taken now only if it fits in the space that was
@@ -216,15 +224,16 @@ func decideImages(disk Disk, images Images, removed int) Step {
 	}
 
 	isTight := disk.IsTight(images.Bytes)
-	makesRoom := images.makeRoom(step.Frees)
+	makesRoom := images.makeRoom(step.Frees) && !images.IsHeld
 	writes := humanize.BytesUp(images.Bytes)
 	free := humanize.Bytes(disk.Free)
 	logObjection := images.activeLogObjection()
 	gain := images.DescribeGain(step.Frees)
+	isUrgent := images.cannotWait(disk)
 	switch {
-	case !images.IsDue && (!isTight || !makesRoom):
+	case !isUrgent && !images.IsDue && (!isTight || !makesRoom):
 		return leaveOut(Useless, "they are not due, and %s", gain)
-	case !makesRoom && !images.areWorthwhile(isTight):
+	case !isUrgent && !makesRoom && !images.areWorthwhile(isTight):
 		return leaveOut(Useless, "%s", gain)
 	case logObjection != "":
 		return leaveOut(NoLog, "%s", logObjection)
@@ -236,8 +245,10 @@ func decideImages(disk Disk, images Images, removed int) Step {
 	// never fit better.
 	reserve := disk.reserve()
 	switch {
+	case isUrgent:
+		reserve = min(disk.percent(urgentReservePercent), disk.Free/2)
 	case images.KeptBy == "": // they take the space only until the next deletes
-		reserve = disk.standingReserve()
+		reserve = disk.StandingReserve()
 	case images.FreesSoon: // applications must last until the room comes
 		reserve = disk.reserveForGrowth()
 	}
@@ -245,6 +256,16 @@ func decideImages(disk Disk, images Images, removed int) Step {
 		return leaveOut(NoRoom, "%s; of the %s free, %s is reserved for applications", gain, free, humanize.BytesUp(reserve))
 	}
 	return step
+}
+
+// cannotWait reports whether the images may no longer fit when the old log is released, so that
+// nothing could free the disk. Once they are recorded, the release itself makes room for the next.
+func (i Images) cannotWait(disk Disk) bool {
+	if !i.AwaitsRelease || i.Releasable >= i.Bytes || i.NewLog < i.Bytes/4 {
+		return false
+	}
+	// Their estimate can grow as fast as the log, whose growth may not be measured yet.
+	return disk.IsTight(i.Bytes + max(i.Bytes, disk.Growth))
 }
 
 // makeRoom reports whether images that free this much leave more space than they found.
@@ -269,7 +290,7 @@ func (i Images) DescribeGain(frees int64) string {
 // same. They shorten a media recovery, and free log once it is no longer kept.
 func (i Images) areWorthwhile(isTight bool) bool {
 	switch {
-	case i.IsPinned:
+	case i.IsPinned, i.IsHeld:
 		return false
 	case i.IsOverdue:
 		return true
@@ -317,9 +338,10 @@ func (d Disk) percent(p int64) int64 { return d.Size/100*p + d.Size%100*p/100 }
 
 // reserve is the space that applications keep. It is never all of the free space, because
 // without any images a log can only grow.
-func (d Disk) reserve() int64 { return max(d.standingReserve(), d.reserveForGrowth()) }
+func (d Disk) reserve() int64 { return max(d.StandingReserve(), d.reserveForGrowth()) }
 
-func (d Disk) standingReserve() int64 { return min(d.percent(reservePercent), d.Free/2) }
+// StandingReserve is the space that applications keep even if they are idle.
+func (d Disk) StandingReserve() int64 { return min(d.percent(reservePercent), d.Free/2) }
 
 func (d Disk) reserveForGrowth() int64 { return min(d.Growth, d.Free-d.Free/10) }
 

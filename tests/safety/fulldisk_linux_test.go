@@ -39,7 +39,7 @@ func TestApplyOnFullDisk(t *testing.T) {
 	}{
 		{"state", "saves", 8 << 10, "ledger's file system is full"},
 		{"state", "saves", 96 << 10, "ledger's file system is full"},
-		{"files", "saves", 128 << 10, "no space left on device"},
+		{"files", "saves", 128 << 10, "lacks room"},
 		{"estate", "least", 16 << 10, "no space left on device"},
 		{"estate", "least", 48 << 10, "no space left on device"},
 	} {
@@ -156,7 +156,7 @@ func TestStatusReportsFullStore(t *testing.T) {
 	ct.fillDisk("vault", 0)
 	ct.Try(ct.ApplyArgs()...)
 	ct.Expect(harness.ExitCritical, "disk-filling", "run", "--policy", ct.Policy) // a dry run does not clear the failure
-	ct.Expect(harness.ExitCritical, "no space left on device", statusArgs...)
+	ct.Expect(harness.ExitCritical, "lacks room", statusArgs...)
 	ct.Must(os.Remove(ct.Path("vault", "filler")))
 	ct.Run(ct.ApplyArgs()...)
 	ct.Expect(0, "", statusArgs...)

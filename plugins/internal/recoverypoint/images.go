@@ -69,7 +69,12 @@ func (p Planner) addImages(ctx context.Context, plan *sdk.Plan, input space.Inpu
 			humanize.Count(lag.behind, p.Segment), p.Current, lag.newSegments, p.Request.Config.Int("images_when_behind")), noActionNeeded)
 		return true
 	}
-	if reason := p.operatorObstacle(lag); reason != "" {
+	forecast, err := p.forecast(ctx, input, lag, plan.Space.Images)
+	if err == nil {
+		plan.Space.Images.Bytes = forecast.step.Writes
+	}
+	isWanted := err == nil && forecast.step.Verdict != space.Useless && !p.exposesHeldLog(lag)
+	if reason := p.operatorObstacle(lag); reason != "" && !isWanted {
 		remedy := fmt.Sprintf("Lift the hold or end the note when it is no longer needed; `mqhk hold list %[1]s` and `mqhk note list %[1]s` show them. ", name)
 		if p.inventory().Remover == recovery.ByManager {
 			remedy += "With LogManagement=Archive and a store, a note would not stop them. "
@@ -77,7 +82,6 @@ func (p Planner) addImages(ctx context.Context, plan *sdk.Plan, input space.Inpu
 		skip(isTight || lag.isAlarming, reason, remedy+seeOptions)
 		return true
 	}
-	forecast, err := p.forecast(ctx, input, lag, plan.Space.Images)
 	if err != nil {
 		skip(isTight || lag.isAlarming, err.Error(), "")
 		return false
@@ -85,7 +89,6 @@ func (p Planner) addImages(ctx context.Context, plan *sdk.Plan, input space.Inpu
 
 	step := forecast.step
 	plan.Space.Decision.Images = step
-	plan.Space.Images.Bytes = step.Writes
 	switch step.Verdict {
 	case space.Useless:
 		// Log that waits for a save or a store has a warning of its own.
@@ -112,7 +115,7 @@ func (p Planner) addImages(ctx context.Context, plan *sdk.Plan, input space.Inpu
 			skip(true, err.Error(), "")
 			break
 		}
-		actions[0].DependsOn = prerequisiteDelete(plan, forecast.images)
+		actions[0].DependsOn = p.prerequisite(plan, forecast.images)
 		plan.Actions = append(plan.Actions, actions...)
 		plan.Findings = append(plan.Findings, p.imagesPlanned(step))
 		plan.Replan = true
@@ -120,9 +123,16 @@ func (p Planner) addImages(ctx context.Context, plan *sdk.Plan, input space.Inpu
 	return true
 }
 
-// prerequisiteDelete returns the ID of the delete that shows that the log which images release can be
-// removed, if the plan has one. While deletes or a store fail, images would only add log.
-func prerequisiteDelete(plan *sdk.Plan, images space.Images) []string {
+// prerequisite returns the ID of the action that shows that the log which images release can be
+// removed, if the plan has one. If a copy fails, the next round judges the images without a store.
+func (p Planner) prerequisite(plan *sdk.Plan, images space.Images) []string {
+	if p.inventory().Remover == recovery.ByManagerOnceArchived && p.Request.Storage.CanArchive {
+		for _, action := range slices.Backward(plan.Actions) {
+			if action.Kind == sdk.KindArchive {
+				return []string{action.ID}
+			}
+		}
+	}
 	deletes := plan.Space.Decision.Delete.Segments
 	if slices.ContainsFunc(images.Removals, func(r space.Removal) bool { return r.NeedsCopy }) {
 		deletes += plan.Space.Decision.Archive.Segments
@@ -238,20 +248,37 @@ func (p Planner) obstacle() string {
 	return p.Unsupported
 }
 
-// operatorObstacle describes the hold or note that rules out images, or returns "".
+// operatorObstacle describes the hold or note that makes images useless for now, or unsafe, or returns "".
 func (p Planner) operatorObstacle(lag mediaLag) string {
 	inventory := p.inventory()
 	for _, required := range inventory.Required {
-		// Unlike a backup, these do not start at the media recovery point, so moving it gains nothing.
-		isFixed := required.Kind == recovery.Hold || required.Kind == recovery.Replay
-		if inventory.Remover == recovery.ByManager && (isFixed || required.Kind == recovery.DataBackup) {
+		if inventory.Remover == recovery.ByManager && (isFixed(required) || required.Kind == recovery.DataBackup) {
 			return "the queue manager could then remove log that is needed by " + required.Source
 		}
-		if isFixed && required.From <= lag.point.From {
+		if isFixed(required) && required.From <= lag.point.From {
 			return fmt.Sprintf("%s keeps the %s that new images would free", required.Source, humanize.Count(lag.behind, p.Segment))
 		}
 	}
 	return ""
+}
+
+// exposesHeldLog reports whether, after images, the queue manager could remove held log that has no copy.
+func (p Planner) exposesHeldLog(lag mediaLag) bool {
+	inventory := p.inventory()
+	if inventory.Remover != recovery.ByManagerOnceArchived {
+		return inventory.Remover == recovery.ByManager
+	}
+	for i, s := range inventory.Segments {
+		if s.To >= lag.point.From && s.State == recovery.Saved && p.Decision.Managers[0].Verdicts[i].Kind == recovery.Archive {
+			return true
+		}
+	}
+	return false
+}
+
+// isFixed reports whether a range, unlike that of a backup, does not start at the media recovery point.
+func isFixed(r recovery.RequiredRange) bool {
+	return r.Kind == recovery.Hold || r.Kind == recovery.Replay
 }
 
 func (p Planner) mediaLag() mediaLag {
@@ -352,6 +379,7 @@ func (p Planner) describeImages(lag mediaLag, unit observe.Pin, history sdk.Imag
 		IsDue:     lag.isDue,
 		IsOverdue: lag.isOverdue,
 		HasFailed: history.Failures > 0,
+		IsHeld:    p.operatorObstacle(lag) != "",
 	}
 	var held int64
 	if i := slices.IndexFunc(inventory.Segments, func(s recovery.Segment) bool { return s.ID.Name == unit.Segment }); i >= 0 && unit.Segment != "" {
@@ -389,6 +417,12 @@ func (p Planner) describeImages(lag mediaLag, unit observe.Pin, history sdk.Imag
 	images.IsDelayed = len(relaxed) >= len(superfluous) && !finding.Has(p.Decision.Findings, finding.LimitReached)
 	byTomorrow, _ := p.withLimitsOfTwoRuns().removalsAfterImages(after, superfluous)
 	images.FreesSoon = images.IsDelayed && len(byTomorrow) >= len(superfluous)
+	images.AwaitsRelease = !images.IsDelayed
+	for _, s := range superfluous[len(images.Removals):] {
+		if s.To < lag.point.From {
+			images.Releasable += s.Bytes
+		}
+	}
 	for _, required := range inventory.Required {
 		if required.Kind != recovery.DataBackup || p.Request.Storage.CanArchive {
 			continue
@@ -427,7 +461,8 @@ func (p Planner) removalsAfterImages(after recovery.Inventory, superfluous []rec
 	}
 	var removals []space.Removal
 	for _, s := range superfluous {
-		if after.Remover == recovery.ByManagerOnceArchived && s.State != recovery.Saved && !p.Request.Storage.CanArchive {
+		isHeld := slices.ContainsFunc(after.Required, func(r recovery.RequiredRange) bool { return isFixed(r) && r.From <= s.To })
+		if after.Remover == recovery.ByManagerOnceArchived && s.State != recovery.Saved && (isHeld || !p.Request.Storage.CanArchive) {
 			break
 		}
 		removals = append(removals, space.Removal{Bytes: s.Bytes})

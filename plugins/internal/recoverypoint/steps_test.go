@@ -142,6 +142,7 @@ func TestPlan(t *testing.T) {
 	noSizes := fails(queries.QueueStatus)
 	for want, cases := range map[string][][]change{
 		"ddc replan": {
+			{hold, free(15)}, {needs(recovery.Replay, 3), free(15)}, {hold, notDue, free(15)},
 			{}, {needs(recovery.DataBackup, 3)}, {needs(recovery.Hold, 9)}, {needs(recovery.Media, 10)}, {failedAt(3)}, {failedAt(2), free(15)}, {restartIn(5), activeLog(7)},
 			{unitIn(3), since("01.59.59", "")}, {unitIn(3), since("02.00.05", "UTC")}, {unitIn(5), activeLog(7), since("03.56.00", "Europe/Berlin")}, {activeLog(2), restartIn(10)},
 			{notDue, func(s *logState) { s.age = 6 * day }},
@@ -152,7 +153,7 @@ func TestPlan(t *testing.T) {
 		"dd replan": {{free(1)}},
 		"dd":        {{notDue}, {notDue, free(19)}, {hold}, {needs(recovery.Replay, 3)}, {needs(recovery.DataBackup, 3), func(s *logState) { s.NewSegments = func(recovery.RequiredRange) int { return 2 } }}, {unitIn(3)}},
 		"dd images-not-recorded": {
-			{hold, stalled}, {hold, free(15)}, {hold, set("lag_warning_segments", 6)}, {unitIn(3), free(15)}, {failedAt(3), free(15), stalled},
+			{hold, stalled}, {hold, free(1)}, {hold, set("lag_warning_segments", 6)}, {unitIn(3), free(15)}, {failedAt(3), free(15), stalled},
 			{unitIn(5), activeLog(7), since("01.54.00", "")}, {unitIn(5), activeLog(7), since("01.59.59", "Europe/Berlin")}, {unitIn(5), activeLog(7), since("03.00.00", "UTC")},
 			{activeLog(2), restartIn(10), func(s *logState) {
 				s.Request.Storage.Images = sdk.ImageHistory{Failures: 1, FailedAt: mq.ExtentName(3), FailedLog: 8 * extent}
@@ -167,7 +168,7 @@ func TestPlan(t *testing.T) {
 		"c replan":                           {{automatic}, {automatic, free(3)}, {awaitsCopies, saves, free(3)}},
 		// The queue manager would remove what the operator needs.
 		"":                                   {{automatic, needs(recovery.Hold, 9)}, {automatic, needs(recovery.Replay, 9)}, {automatic, needs(recovery.DataBackup, 9)}},
-		"images-not-recorded":                {{automatic, free(1)}},
+		"images-not-recorded":                {{automatic, free(1)}, {automatic, hold, free(15)}, {needs(recovery.Hold, 1), free(15)}},
 		"store-unusable images-not-recorded": {{saves, free(0.5)}},
 		"d replan images-not-recorded":       {{saves, free(0.5), func(s *logState) { s.Segments[0].State = recovery.Saved }}},
 	} {
@@ -179,7 +180,7 @@ func TestPlan(t *testing.T) {
 	}
 
 	// Images that free nothing must not take the last room, nor be suggested to an operator.
-	for i, keeps := range []change{awaitsCopies, otherTask, hold, unitIn(3), needs(recovery.DataBackup, 1), noSizes} {
+	for i, keeps := range []change{awaitsCopies, otherTask, needs(recovery.Hold, 1), unitIn(3), needs(recovery.DataBackup, 1), noSizes} {
 		plan, _ := planLog(t, keeps, free(3), func(s *logState) { s.Request.Storage.WantsOptions = true })
 		if plan.Space.Decision.Images.IsTaken() || plan.Space.ImageOption.IsTaken() {
 			t.Errorf("case %d: got %+v and the option %+v", i, plan.Space.Decision.Images, plan.Space.ImageOption)

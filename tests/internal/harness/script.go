@@ -34,7 +34,7 @@ func ScriptParams(t *testing.T) testscript.Params {
 	var paused pauser
 	params.Cmds = map[string]func(*testscript.TestScript, bool, []string){
 		"mqhk": cmdMqhk, "exits": cmdExits, "damage": cmdDamage, "machine": cmdMachine, "edit": cmdEdit,
-		"capture": cmdCapture, "put": cmdPut, "noimages": cmdNoImages, "forge": cmdForge,
+		"capture": cmdCapture, "put": cmdPut, "noimages": cmdNoImages, "forge": cmdForge, "tmpfs": cmdTmpfs,
 		"pause": paused.cmdPause, "resume": paused.cmdResume, "ledgerfaults": cmdLedgerFaults,
 	}
 	params.Condition = func(name string) (bool, error) {
@@ -47,6 +47,12 @@ func ScriptParams(t *testing.T) testscript.Params {
 			return testrun.Nightly(), nil
 		case "root":
 			return os.Geteuid() == 0, nil
+		case "tmpfs":
+			unmount, err := MountTmpfs(t.TempDir(), 4)
+			if err == nil {
+				unmount()
+			}
+			return err == nil, nil
 		case "trimpath":
 			return BuiltWithTrimpath(), nil
 		}
@@ -278,3 +284,12 @@ func cmdPut(ts *testscript.TestScript, neg bool, args []string) {
 
 // UnitNumber returns the number in the output of the fault open-unit.
 func UnitNumber(output string) string { return regexp.MustCompile(`\d+`).FindString(output) }
+
+// cmdTmpfs implements "tmpfs DIR KIBIBYTES"; see [MountTmpfs]. It needs the condition [tmpfs].
+func cmdTmpfs(ts *testscript.TestScript, _ bool, args []string) {
+	size, err := strconv.ParseInt(args[1], 10, 64)
+	ts.Check(err)
+	unmount, err := MountTmpfs(ts.MkAbs(args[0]), size)
+	ts.Check(err)
+	ts.Defer(unmount)
+}

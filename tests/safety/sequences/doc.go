@@ -73,13 +73,14 @@
 // # A limited disk
 //
 // TestSpaceOfRandomSites has one to three queue managers on one disk, with any workload, policy,
-// LogManagement and notes, under cron or the agent. It first plays the site with an operator who
+// LogManagement, notes, holds and store size, under cron or the agent.
+// It first plays the site with an operator who
 // deletes and records images by hand, and measures the space that this needs. It then gives mqhk
 // a disk of 0.7 to 1.6 times that size, and checks that:
 //
-//  1. no action fails, and no apply fills the disk;
+//  1. no action fails, and no apply fills the disk or the store;
 //  2. the disk never fills if it has 1.25 times the operator's size, plus 3 MiB for each
-//     queue manager;
+//     queue manager, unless status has reported a full store;
 //  3. if a smaller disk fills, status has warned before the period in which it did: of the
 //     disk, of skipped images, or of the unit of work that keeps the log. A period is the time
 //     between two runs of cron, or half an hour with the agent.

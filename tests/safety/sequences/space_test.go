@@ -18,8 +18,10 @@ import (
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/quota"
 	"github.com/mqhk/mqhk/core/sim/workload"
+	"github.com/mqhk/mqhk/internal/fsys"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/tests/internal/harness"
 )
 
 var spaceRange = flag.String("sites", "", "the `FIRST-LAST` numbers of the sites that TestSpaceOfRandomSites plays")
@@ -34,6 +36,8 @@ type spaceCase struct {
 	cronHours  int     // 0 means that the agent runs
 	days       int     // after the first, on which the disk is large
 	size       float64 // of the disk, relative to what the operator needs
+	holdHours  int     // how long a hold lasts that begins after the first day
+	storeSize  float64 // the free space of the store then, relative to a day's log; 0 means unlimited
 	seed       int
 }
 
@@ -113,6 +117,12 @@ func drawSpaceCase(n int) spaceCase {
 	case c.notes == "": // a note cannot protect an automatic log
 		c.management = pick("", "automatic")
 	}
+	if c.management != "automatic" { // there, a hold rules out images
+		c.holdHours = []int{0, 0, 11, 23, 35}[random.IntN(5)]
+	}
+	if c.policy != "conservative" {
+		c.storeSize = []float64{0, 0.05, 0.3, 1}[random.IntN(4)]
+	}
 	return c
 }
 
@@ -125,6 +135,7 @@ func (c spaceCase) play(t *testing.T) bool {
 
 	s := c.newSite(t)
 	s.writePolicy()
+	s.resizeStore(t, 1 << 40)
 	s.resize(max(3*needed, 2*byHand.writtenOnFirstDay))
 	s.mqhk(local, "run")
 	step := time.Duration(c.period()) * time.Hour
@@ -133,12 +144,18 @@ func (c spaceCase) play(t *testing.T) bool {
 	}
 	s.apply()
 	s.resize(size)
+	s.resizeStore(t, int64(c.storeSize*float64(byHand.writtenOnFirstDay)))
+	for _, name := range s.names {
+		if c.holdHours > 0 {
+			s.must(s.mqhk(local, "hold", name, "--reason", "case", "--until", fmt.Sprint(c.holdHours, "h")))
+		}
+	}
 	if c.cronHours == 0 { // either way, mqhk sees the new size
 		s.mqhk(local, "sim", "--estate", s.path("estate"), "advance", "6m", "--agent")
 	} else {
 		s.mqhk(local, "run")
 	}
-	if c.cronHours == 0 && c.size < enoughSize {
+	if c.cronHours == 0 && (c.size < enoughSize || c.storeSize > 0) {
 		step = warningStep
 	}
 	for elapsed := time.Duration(0); elapsed < time.Duration(c.days)*24*time.Hour; elapsed += step {
@@ -146,8 +163,13 @@ func (c spaceCase) play(t *testing.T) bool {
 			s.noteBackups()
 		}
 		status := s.mqhk(local, "status", "--format", "json", "--fail-on", "warning")
-		if !s.pass(step) {
+		hasFilled := s.pass(step)
+		s.checkStore()
+		if !hasFilled {
 			continue
+		}
+		if c.storeSize > 0 && strings.Contains(status.stdout, "store vault lacks room") {
+			return true // the operator has needed no store
 		}
 		if c.size >= enoughSize {
 			s.fail("a disk of %d KiB filled, although the operator needs only %d KiB:\n%s", size>>10, needed>>10, s.mqhk(local, "history").stdout)
@@ -221,6 +243,33 @@ func (s *spaceSite) resize(size int64) {
 	s.must(s.sim(local, "fault", "QM1", fault, fmt.Sprint(free)))
 }
 
+// resizeStore gives a limited store so much free space.
+func (s *spaceSite) resizeStore(t *testing.T, free int64) {
+	if s.storeSize == 0 {
+		return
+	}
+	var used int64
+	if size, unused, err := fsys.DiskSpace(s.path("vault")); err == nil {
+		used = int64(size - unused)
+	}
+	unmount, err := harness.MountTmpfs(s.path("vault"), (used+free)>>10)
+	if err != nil {
+		t.Skip("cannot mount file systems here: ", err)
+	}
+	t.Cleanup(unmount)
+}
+
+func (s *spaceSite) checkStore() {
+	if s.storeSize == 0 {
+		return
+	}
+	size, free, err := fsys.DiskSpace(s.path("vault"))
+	s.check(err)
+	if free < size/200 {
+		s.fail("mqhk has filled the store: %d of %d bytes are free", free, size)
+	}
+}
+
 // operateByHand plays the site without mqhk, and returns the most space that it uses after the
 // first day. The operator deletes, records images and deletes again, one queue manager at a time.
 func (s *spaceSite) operateByHand() (peak int64) {
@@ -240,7 +289,7 @@ func (s *spaceSite) operateByHand() (peak int64) {
 			s.writtenOnFirstDay += s.used() - before
 		}
 		peak = max(peak, s.used())
-		if s.notes == "kept" && hour >= 0 {
+		if hour >= 0 && (s.notes == "kept" || hour+s.period() < s.holdHours) {
 			continue // images would only add log
 		}
 		s.deleteByHand(noted)
@@ -310,7 +359,8 @@ func (s *spaceSite) writePolicy() {
 	if s.policy == "conservative" {
 		return
 	}
-	s.write("mqhk.d/store.hcl", "store \"vault\" {\nkind = \"directory\"\npath = \"../vault\"\nsame_filesystem = true\nlibrary = \"MQVAULT\"\n}")
+	s.write("mqhk.d/store.hcl", fmt.Sprintf("store \"vault\" {\nkind = \"directory\"\npath = \"../vault\"\nsame_filesystem = true\nlibrary = \"MQVAULT\"\ncompress = %t\n}",
+		s.storeSize == 0 || s.seed%2 == 0))
 	if s.platform == "ibmi" {
 		s.must(s.sim(local, "cl", "QM1", "CRTLIB LIB(MQVAULT) AUT(*EXCLUDE)"))
 	}

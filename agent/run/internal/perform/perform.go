@@ -81,7 +81,22 @@ type Result struct {
 	SkippedFiles connect.FileErrors
 	// Warnings are the parts that failed of an action that is otherwise done.
 	Warnings []error
+
+	copying Copying // of an archive action
 }
+
+// Copying says whether a task can copy segments to its store.
+type Copying int
+
+// The values of Copying, best first.
+const (
+	CopiesWork Copying = iota
+	CopyFailed
+	StoreFull // no further copy is attempted
+)
+
+// Copying returns the worst that the rounds so far have shown.
+func (p *Performer) Copying() Copying { return p.segments.copying }
 
 // Round is the input of [Performer.Perform].
 type Round struct {
@@ -90,6 +105,8 @@ type Round struct {
 	Responses map[mq.Query]mq.Response
 	// NoStore is set if the task has no usable store, so that nothing can be archived.
 	NoStore bool
+	// StoreReserve is the space that copies leave free in the store.
+	StoreReserve int64
 	// Ready is called when the guard has checked the plan again, and nothing has been changed
 	// yet. Its error prevents all actions. The snapshot is empty if the actions need none.
 	Ready func(context.Context, snapshot.Snapshot, connect.Writer) error
@@ -246,7 +263,7 @@ func (p *Performer) performReady(ctx context.Context, round Round, log *observed
 			if next, ok := s.nextReadyArchive(i); ok {
 				steps = append(steps, guard.Step{Action: next})
 			}
-			results, err = p.segments.archive(ctx, log, steps, meter)
+			results, err = p.segments.archive(ctx, log, steps, round.StoreReserve, meter)
 		}
 		if action.Kind != sdk.KindAlert {
 			log.noteChange()

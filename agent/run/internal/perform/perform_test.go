@@ -146,7 +146,7 @@ func TestArchiveRejectsChangedOrUnknownSegment(t *testing.T) {
 		{Segment: first.ID, Fingerprint: first.Fingerprint + " and again", Store: "vault"},
 		{Segment: logtest.ReceiverID(999), Store: "vault"},
 	} {
-		if got := f.segments.archiveOne(t.Context(), f.log, action, nil); got.State != sdk.Failed || !strings.Contains(got.Evidence, "not the segment that was planned") {
+		if got := f.segments.archiveOne(t.Context(), f.log, action, 0, nil); got.State != sdk.Failed || !strings.Contains(got.Evidence, "not the segment that was planned") {
 			t.Errorf("got %+v", got)
 		}
 	}
@@ -172,7 +172,7 @@ func TestActionsRequireLease(t *testing.T) {
 	first := f.log.Inventories[0].Segments[0]
 	for _, got := range []Result{
 		f.commands.sendAndConfirm(t.Context(), sdk.Action{}),
-		f.segments.archiveOne(t.Context(), f.log, sdk.Action{Segment: first.ID, Fingerprint: first.Fingerprint, Store: "vault"}, nil),
+		f.segments.archiveOne(t.Context(), f.log, sdk.Action{Segment: first.ID, Fingerprint: first.Fingerprint, Store: "vault"}, 0, nil),
 	} {
 		if got.State != sdk.Failed || !strings.Contains(got.Evidence, ledger.ErrLeaseLost.Error()) {
 			t.Errorf("got %+v", got)

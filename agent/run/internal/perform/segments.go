@@ -30,6 +30,7 @@ type segments struct {
 	verifiedAt   map[recovery.SegmentID]time.Time // see [guard.Progress]
 	deleted      []sdk.Action                     // the deletes of all rounds that are done
 	bytesDeleted int64
+	copying      Copying
 	stopReason   string // why the task deletes nothing more; empty if it continues
 }
 
@@ -324,32 +325,36 @@ func copyContext(ctx context.Context, timeout time.Duration) (context.Context, c
 // archive performs the first of some ready archive actions, or all of them, and returns their
 // results. Files are copied at the same time: the second keeps the store's compression workers
 // busy while the first waits for the disk. Other segments are saved by commands in a single job.
-func (s *segments) archive(ctx context.Context, log *observedLog, steps []guard.Step, meter *progress.Meter) ([]Result, error) {
+func (s *segments) archive(ctx context.Context, log *observedLog, steps []guard.Step, reserve int64, meter *progress.Meter) ([]Result, error) {
 	if s.Task.Driver.Traits().Migrates {
 		return s.migrate(ctx, log, steps[0], meter)
+	}
+	if s.copying == StoreFull {
+		return []Result{notAttempted(store.ErrFull)}, nil
 	}
 	checker, err := log.cached(ctx)
 	if err != nil {
 		return nil, err
 	}
 	snap := checker.Snapshot()
-	if !snap.SegmentsAreFiles() {
-		steps = steps[:1]
-	}
 	actions := log.actions(steps)
+	if !snap.SegmentsAreFiles() || s.mayLackRoom(ctx, log, actions, reserve) {
+		actions = actions[:1]
+	}
 	results, err := s.perform(ctx, change{
 		actions: actions,
 		act: func(ctx context.Context) ([]Result, error) {
 			results := make([]Result, len(actions))
 			var wg sync.WaitGroup
 			for i, action := range actions {
-				wg.Go(func() { results[i] = s.archiveOne(ctx, snap, action, meter) })
+				wg.Go(func() { results[i] = s.archiveOne(ctx, snap, action, reserve, meter) })
 			}
 			wg.Wait()
 			return results, nil
 		},
 	})
 	for i, result := range results {
+		s.copying = max(s.copying, result.copying)
 		if result.State == sdk.Done {
 			s.verifiedAt[actions[i].Segment] = s.Env.Now()
 		}
@@ -357,13 +362,30 @@ func (s *segments) archive(ctx context.Context, log *observedLog, steps []guard.
 	return results, err
 }
 
-func (s *segments) archiveOne(ctx context.Context, snap snapshot.Snapshot, action sdk.Action, meter *progress.Meter) Result {
-	stored, err := s.copyToStore(ctx, snap, action, meter)
+// mayLackRoom reports whether a newer copy could take the room that the oldest needs.
+func (s *segments) mayLackRoom(ctx context.Context, log *observedLog, actions []sdk.Action, reserve int64) bool {
+	local, ok := s.Env.Backends[actions[0].Store].(store.Local)
+	if !ok {
+		return false
+	}
+	needed := reserve
+	for _, action := range actions {
+		needed += log.segmentBytes(action.Segment)
+	}
+	space, err := local.Space(ctx)
+	return err == nil && space.Free < needed
+}
+
+func (s *segments) archiveOne(ctx context.Context, snap snapshot.Snapshot, action sdk.Action, reserve int64, meter *progress.Meter) Result {
+	stored, err := s.copyToStore(ctx, snap, action, reserve, meter)
 	if request := operation.StopRequested(ctx); err != nil && request != nil {
 		return resultf(sdk.Skipped, "not copied: %v", request)
 	}
+	if errors.Is(err, store.ErrFull) {
+		return Result{Result: resultf(sdk.Skipped, "not copied: %s", oneLine(err)).Result, copying: StoreFull}
+	}
 	if err != nil {
-		return failure(err)
+		return Result{Result: failure(err).Result, copying: CopyFailed}
 	}
 	result := resultf(sdk.Done, "in store %s, %d bytes, SHA-256 %s", stored.Store, stored.Bytes, stored.SHA256)
 	result.Store = action.Store
@@ -373,7 +395,7 @@ func (s *segments) archiveOne(ctx context.Context, snap snapshot.Snapshot, actio
 
 // copyToStore copies a segment to the task's store. It succeeds once the copy is durable, has
 // been read back and has a manifest.
-func (s *segments) copyToStore(ctx context.Context, snap snapshot.Snapshot, action sdk.Action, meter *progress.Meter) (stored recovery.Copy, err error) {
+func (s *segments) copyToStore(ctx context.Context, snap snapshot.Snapshot, action sdk.Action, reserve int64, meter *progress.Meter) (stored recovery.Copy, err error) {
 	segment, exists := snap.Segment(action.Segment)
 	item := meter.Item(segment.Bytes)
 	defer item.Finish()
@@ -426,6 +448,7 @@ func (s *segments) copyToStore(ctx context.Context, snap snapshot.Snapshot, acti
 	metadata.Run = s.Env.ID
 	metadata.Time = s.Started
 	metadata.Bytes = content.Bytes
+	metadata.Reserve = reserve
 	metadata.Origin = content.Origin
 	metadata.LogPath = content.LocalPath
 	for _, inv := range snap.Inventories {
