@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
 )
 
@@ -44,6 +45,7 @@ var causeRules = []causeRule{
 
 	{finding.StoreUnreadable, codes{finding.StoreUnreadable}, sameStep},
 	{finding.StoreUnusable, codes{finding.StoreUnusable}, warningOfSameObject}, // that of a later dry run
+	{finding.StoreUnusable, codes{finding.DiskFilling}, diskOfStore},
 	{finding.SegmentMissing, codes{finding.GuaranteeViolated}, always},
 	{finding.SegmentMissing, codes{finding.LogGap}, sameOrPart},
 	{finding.SegmentMissing, codes{finding.SegmentAtRisk}, sameMember},
@@ -65,6 +67,10 @@ func activeLogFull(cause, _ finding.Finding) bool { return cause.Object == findi
 
 func warningWithoutAuthority(cause, effect finding.Finding) bool {
 	return cause.Object == finding.Authority && effect.Severity < finding.Critical
+}
+
+func diskOfStore(cause, effect finding.Finding) bool {
+	return effect.Subject() == disk.Disk{}.As(disk.Store(cause.Object)).Subject()
 }
 
 func aboutStructure(_, effect finding.Finding) bool { return effect.Object != finding.PageSets }

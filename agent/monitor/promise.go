@@ -8,6 +8,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/humanize"
@@ -255,10 +256,13 @@ func (e Evidence) watchFindings() []finding.Finding {
 	return findings
 }
 
-// diskFinding reports a disk that is too full, or a log disk that will be before the next run.
+// diskFinding reports a disk that is too full, or the disk of a log or store that will be before the next run.
 func (e Evidence) diskFinding(d disk.Disk) (finding.Finding, bool) {
 	w := e.Watch
 	f, isFull := d.Judge(w.Target, e.WarningPercent)
+	if !isFull && !d.Has(disk.Log) {
+		return e.storeForecast(d)
+	}
 	if !d.Has(disk.Log) || d.Replica || d.Size == 0 {
 		return f, isFull
 	}
@@ -272,6 +276,24 @@ func (e Evidence) diskFinding(d disk.Disk) (finding.Finding, bool) {
 	}
 	reason := fmt.Sprintf("at %s a day, it will be %d%% full before the next run", humanize.Bytes(w.Growth.BytesPerDay), finding.CriticalPercent)
 	return d.Forecast(w.Target, reason).WithRemedy("Enlarge it, or let an apply run sooner: more often, or after a shorter blackout window."), true
+}
+
+// maxStoreGrowthAge lets the growth of a store count until the next weekly apply.
+const maxStoreGrowthAge = 8 * 24 * time.Hour
+
+// storeForecast reports a store's disk that has no room for a little more than a recent run has added.
+func (e Evidence) storeForecast(d disk.Disk) (finding.Finding, bool) {
+	w := e.Watch
+	var rise int64
+	for _, role := range d.Roles {
+		if g := w.StoreGrowth[w.Disks.Of(role).Name]; w.At.Sub(g.Last) < maxStoreGrowthAge {
+			rise = max(rise, g.Rise, g.LargestRise)
+		}
+	}
+	if rise == 0 || rise+rise/4 <= d.Free-store.Reserve(d.Space) {
+		return finding.Finding{}, false
+	}
+	return d.Forecast(w.Target, fmt.Sprintf("it grew by %s between two runs, so the copies of the next run may not fit", humanize.Bytes(rise))), true
 }
 
 // growthUntilNextRun forecasts the bytes that are added to the log disk. Without an agent, the runs

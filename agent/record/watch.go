@@ -55,6 +55,9 @@ type Watch struct {
 	FollowUps map[string]FollowUp `json:"follow_ups,omitempty"` // by POLICY/TASK
 
 	Growth Growth `json:"growth,omitzero"`
+	// StoreGrowth is that of each store's disk, by its directory. It is measured only after an apply,
+	// so it includes compression, prunes and other targets, but not the backlog of the first apply.
+	StoreGrowth map[string]Growth `json:"store_growth,omitempty"`
 	// Images is what the runs have learned about the size of media images.
 	Images sdk.ImageHistory `json:"images,omitzero"`
 	// CopiesRead is when a dry run last read all needed copies, which it cannot record in a store.

@@ -45,6 +45,9 @@ const (
 // Store returns the role of a directory store.
 func Store(name string) Role { return Role("store " + name) }
 
+// IsStore reports whether r is the role of a store.
+func (r Role) IsStore() bool { return strings.HasPrefix(string(r), string(Store(""))) }
+
 // The names of the disks on IBM i.
 const (
 	JournalASP = "ASP"

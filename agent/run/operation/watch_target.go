@@ -184,7 +184,20 @@ func withCondition(watch record.Watch, c observe.Condition, now time.Time, after
 	for i, d := range watch.Disks {
 		watch.Disks[i].Error = excerpt(d.Error)
 	}
+	if afterApply {
+		watch.StoreGrowth = storeGrowth(watch)
+	}
 	return watch
+}
+
+func storeGrowth(watch record.Watch) map[string]record.Growth {
+	growth := map[string]record.Growth{}
+	for _, d := range watch.Disks {
+		if d.Size > 0 && slices.ContainsFunc(d.Roles, disk.Role.IsStore) {
+			growth[d.Name] = watch.StoreGrowth[d.Name].Add(watch.At, d.Space, false)
+		}
+	}
+	return growth
 }
 
 // isRepetition reports whether watch tells nothing that the stored one does not.
