@@ -8,6 +8,7 @@ import (
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/space"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -15,6 +16,9 @@ import (
 
 // bestCompression is the factor that a dry run hopes for until a store has a compressed copy.
 const bestCompression = 1000
+
+// logReserveFactor enlarges the reserve of a store on the disk of the log, which applications need too.
+const logReserveFactor = 5
 
 // storeRoom is the file system of a job's store, and what the copies of a plan must leave free.
 type storeRoom struct {
@@ -38,10 +42,25 @@ func (r *runner) measureStore(ctx context.Context, j job, plan sdk.Plan) (storeR
 	case plan.Space == nil || plan.Space.Disk.Staging != space.StoreOnDisk:
 	case plan.Space.Decision.Archive.Segments > 0: // they fit, and the deletes that follow return the space
 		room.reserve = 0
+	case copiesUnneededLog(plan): // the queue manager returns the space
+		room.reserve = plan.Space.Disk.StandingReserve()
 	default:
-		room.reserve = max(room.reserve, plan.Space.Disk.StandingReserve())
+		room.reserve = max(logReserveFactor*room.reserve, plan.Space.Disk.StandingReserve())
 	}
 	return room, true
+}
+
+// copiesUnneededLog reports whether a plan copies a segment that the queue manager then removes.
+func copiesUnneededLog(plan sdk.Plan) bool {
+	for _, m := range plan.Decision.Managers {
+		for i, s := range m.Inventory.Segments {
+			needs := func(r recovery.RequiredRange) bool { return r.Kind != recovery.DataBackup && r.From <= s.To }
+			if m.ShouldNotify(i) && !slices.ContainsFunc(m.Inventory.Required, needs) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // storeRoomFindings says what would make room, if the copies of a plan do not fit in the store. A
