@@ -286,13 +286,16 @@ func (p Policy) Prunes(target mq.Target, store string) bool {
 	return slices.ContainsFunc(p.StoreTasks, func(s StoreTask) bool { return s.prunes(store) && p.AsTask(s).Matches(target) })
 }
 
-// LooksAfter reports whether a store task on the target names a store to which no task of p
-// writes, such as a mirror or a former store.
+// LooksAfter reports whether p names a store for a target only in a store task, as it would a
+// mirror or a former store. The default prune of another target's store does not count.
 func (p Policy) LooksAfter(target mq.Target, store string) bool {
-	if slices.ContainsFunc(p.Tasks, func(t Task) bool { return t.Store == store }) {
+	if slices.ContainsFunc(p.Tasks, func(t Task) bool { return t.Store == store && t.Matches(target) }) {
 		return false
 	}
-	return slices.ContainsFunc(p.StoreTasks, func(s StoreTask) bool { return s.Store == store && p.AsTask(s).Matches(target) })
+	return slices.ContainsFunc(p.StoreTasks, func(s StoreTask) bool {
+		mayBeDefault := s.Operation == PruneStore && slices.Contains(p.usedStores(), store)
+		return s.Store == store && !mayBeDefault && p.AsTask(s).Matches(target)
+	})
 }
 
 func (t StoreTask) prunes(store string) bool {

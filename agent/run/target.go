@@ -28,19 +28,21 @@ const (
 )
 
 // forEachParallel calls do for each item in order, with at most limit calls at a time,
-// and waits for all of them. A call no longer counts after stall.Limit, so that targets whose
-// host or store hangs cannot block the others.
+// and waits for all of them.
 func forEachParallel[T any](limit int, items []T, do func(T)) {
+	forEachInSlot(limit, items, func(item T, _ func()) { do(item) })
+}
+
+// forEachInSlot is like forEachParallel, but a call can stop counting before it ends.
+func forEachInSlot[T any](limit int, items []T, do func(item T, freeSlot func())) {
 	semaphore := make(chan struct{}, limit)
 	var wg sync.WaitGroup
 	for _, item := range items {
 		semaphore <- struct{}{}
 		wg.Go(func() {
-			release := sync.OnceFunc(func() { <-semaphore })
-			defer release()
-			timer := time.AfterFunc(stall.Limit, release)
-			defer timer.Stop()
-			do(item)
+			freeSlot := sync.OnceFunc(func() { <-semaphore })
+			defer freeSlot()
+			do(item, freeSlot)
 		})
 	}
 	wg.Wait()
@@ -62,9 +64,11 @@ func (r *runner) runTargets(ctx context.Context, jobs []job) []result {
 	// The machines take turns, so that the many queue managers of one that hangs come last.
 	slices.SortStableFunc(targets, func(a, b targetJobs) int { return a.onMachine - b.onMachine })
 	all := make([]result, len(jobs))
-	forEachParallel(maxParallelTargets, targets, func(t targetJobs) {
+	forEachInSlot(maxParallelTargets, targets, func(t targetJobs, freeSlot func()) {
 		ctx, done := r.trackCalls(ctx, jobs[t.from].target)
 		defer done()
+		stop := stall.AfterWaiting(ctx, freeSlot) // the targets of a hung store must not block the others
+		defer stop()
 		results := r.runUnlessStopped(ctx, jobs[t.from:t.to])
 		slices.SortFunc(results, func(a, b result) int { return a.job.position - b.job.position })
 		for i, res := range results {

@@ -35,8 +35,12 @@ func (s *Service) openStores(ctx context.Context, filter CopyFilter, flags openF
 			sess.targets.list = []mq.Target{{}} // the zero target selects all copies
 		}
 	}
-	if err != nil || filter.Store == stored.StateStoreName {
+	if err != nil {
 		return sess, err
+	}
+	if filter.Store == stored.StateStoreName {
+		sess.namedStore = filter.Store
+		return sess, nil
 	}
 	if err := sess.selectStore(filter.Store); err != nil {
 		sess.close()
@@ -136,8 +140,8 @@ func (s *Service) openForChange(ctx context.Context, source Source, target, stor
 	return sess, sess.selectStore(storeName)
 }
 
-// Prune finds the copies that no recovery requires, in the named store or in all. With apply
-// it marks or removes them. It may return decisions together with an error.
+// Prune finds the copies that no recovery requires, in the named store or in all of the target's.
+// With apply it marks or removes them. It may return decisions together with an error.
 func (s *Service) Prune(ctx context.Context, source Source, target, storeName string, apply bool) ([]prune.Decision, error) {
 	if source == (Source{}) {
 		decisions, err := s.pruneRetired(ctx, withoutPlatform(target), storeName, apply)
@@ -161,7 +165,7 @@ func (s *Service) Prune(ctx context.Context, source Source, target, storeName st
 	}
 	sess.state.Ledger = l
 	defer sess.close()
-	decisions, err := prune.Run(ctx, prune.Options{Env: sess.RunOptions(mode).Env(), Target: sess.target, Store: storeName})
+	decisions, err := prune.Run(ctx, prune.Options{Env: sess.RunOptions(mode).Env(), Target: sess.target, Store: storeName, ReadsAnything: sess.readsAnythingIn})
 	if apply && !errors.As(err, new(*ledger.LeaseHeldError)) && !errors.Is(err, prune.ErrNotApplicable) {
 		sess.recordPrune(ctx, sess.target, storeName, err)
 	}
@@ -181,6 +185,7 @@ func (s *Session) Prune(ctx context.Context, options prune.Options) error {
 	if err != nil || watch.Retired != nil { // without recovery points, all its copies would be unmarked
 		return err
 	}
+	options.ReadsAnything = s.readsAnythingIn
 	_, err = prune.Run(ctx, options)
 	if errors.Is(err, prune.ErrNotApplicable) {
 		return nil

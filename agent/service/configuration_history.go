@@ -16,7 +16,7 @@ import (
 type ConfigurationFilter struct {
 	Source
 	Target          string // need not be configured any more
-	Store           string // if empty, all stores
+	Store           string // if empty, all that the target reads
 	QMID            string // if empty, those that the target is known to have had
 	Unauthenticated bool   // as in [RestoreRequest]
 }

@@ -178,9 +178,8 @@ func (s *Session) retireOptions(r retiree, mode connect.Mode) prune.Options {
 	offline := s.Only(r.Target)
 	offline.targets = targetSet{}
 	env := offline.RunOptions(mode).Env()
-	env.ReadsStore = s.readsAnythingIn
 	env.Clock = func(context.Context, mq.Target) (time.Time, error) { return timeOf(r.estate), nil }
-	return prune.Options{Env: env, Target: r.Target, CheckConfig: s.checkConfig}
+	return prune.Options{Env: env, Target: r.Target, ReadsAnything: s.readsAnythingIn, CheckConfig: s.checkConfig}
 }
 
 // timeOf returns the time of an estate or, if there is none, of this machine.
@@ -226,6 +225,9 @@ func (s *Session) pruneRetiree(ctx context.Context, name string, mode connect.Mo
 	r, err := s.findRetiree(ctx, name)
 	if err != nil {
 		return nil, err
+	}
+	if request.Store != "" && !s.readsAnythingIn(ctx, r.Target, request.Store) { // the prune of another store must not depend on its stores
+		return nil, nil
 	}
 	unconfirmed, err := s.askIfDeleted(ctx, r)
 	if errors.Is(err, prune.ErrExists) { // it is back or has a successor, and its next watch ends the retirement

@@ -160,19 +160,19 @@ func (e *ManifestError) VersionOf(m Manifest) int {
 	return version
 }
 
-// Unreadable reads the versions before saved, and returns the [Manifest.Path] of those that fail.
-// It leaves out those that lack only their key or their authentication.
+// Unreadable reads the versions before saved, and returns the [Manifest.Path] of those that are
+// damaged. An outage, or a lack of their key or their authentication, does not count.
 func (d *Documents) Unreadable(ctx context.Context, saved Manifest) []string {
 	var paths []string
 	for entry, err := range d.Entries(ctx, saved.QueueManager) {
-		if bad, ok := errors.AsType[*ManifestError](err); ok && bad.VersionOf(saved) > 0 {
+		if bad, ok := errors.AsType[*ManifestError](err); ok && errors.Is(err, ErrBadManifest) && bad.VersionOf(saved) > 0 {
 			paths = append(paths, bad.Path)
 		}
 		other := entry.Manifest.Document
 		if !entry.IsTrusted || other.DocumentID != saved.Document.DocumentID || other.Version >= saved.Document.Version {
 			continue
 		}
-		if err := d.Verify(ctx, entry.Copy); err != nil && !errors.Is(err, ErrNoKey) && ctx.Err() == nil {
+		if err := d.Verify(ctx, entry.Copy); errors.Is(err, ErrDamaged) {
 			paths = append(paths, entry.Manifest.Path())
 		}
 	}

@@ -39,7 +39,8 @@ func fileLock(root string, files timedFS) lockFunc {
 		for ctx.Err() == nil {
 			lock, err := stall.Call(ctx, files.watchdog, files.extra, func() (*flock.Flock, error) { return tryLock(path) })
 			if err == nil {
-				return func() error { return files.watchdog.Close(files.extra, lock) }, nil
+				locked := time.Now()
+				return func() error { return files.watchdog.Close(lock, locked, files.extra) }, nil
 			}
 			if !errors.Is(err, ErrBusy) {
 				return nil, fmt.Errorf("locking %s: %w", path, err)

@@ -126,4 +126,4 @@ func (f *timedFile) Sync() error {
 	return f.fs.watchdog.Do(extra, func() error { return runWithPriority(lowPriority, f.file.Sync) })
 }
 
-func (f *timedFile) Close() error { return f.fs.watchdog.Close(f.fs.extra, f.file) }
+func (f *timedFile) Close() error { return f.fs.watchdog.Close(f.file, time.Now(), f.fs.extra) }

@@ -51,8 +51,7 @@ func withSaveAdvice(err error, target string) error {
 // addLostConfigurations adds a problem for each newest configuration that a store has lost.
 func (s Stores) addLostConfigurations(ctx context.Context, list *CopyList, only string) {
 	for _, v := range list.saved {
-		isUnreadable := func(a ledger.Alarm) bool { return a.Store == v.Store && a.Code == finding.StoreUnreadable }
-		if !v.IsNewest || slices.ContainsFunc(list.Alarms, isUnreadable) {
+		if !v.IsNewest || list.outageOf(v.Store) != nil {
 			continue
 		}
 		if watch, err := s.Ledger.Watch(ctx, v.Target); err == nil && watch.Retired != nil { // no apply could end the alarm
@@ -86,5 +85,19 @@ func (s Stores) checkNotLost(ctx context.Context, list *CopyList, only string, v
 			listed = append(listed, *c.Document)
 		}
 	}
-	return operation.CheckNotLost(ctx, s.Ledger, v, listed)
+	err := operation.CheckNotLost(ctx, s.Ledger, v, listed)
+	if outage := list.outageOf(v.Store); err != nil && outage != nil { // the version may well be there
+		return outage
+	}
+	return err
+}
+
+// outageOf returns why a store could not be listed, or nil.
+func (l *CopyList) outageOf(storeName string) error {
+	for _, a := range l.Alarms {
+		if a.Store == storeName && a.Code == finding.StoreUnreadable {
+			return errors.New(a.Error)
+		}
+	}
+	return nil
 }

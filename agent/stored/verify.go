@@ -22,8 +22,8 @@ import (
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// Verify reads each copy and document in full, in all stores or only in the named one, and compares
-// it with its manifest. The only error is that of ctx.
+// Verify reads each copy and document in full, in the targets' stores or only in the named one,
+// and compares it with its manifest. The only error is that of ctx.
 func (s Stores) Verify(ctx context.Context, only string) (CopyList, error) {
 	return s.verify(ctx, s.listSegments(ctx, only), only)
 }

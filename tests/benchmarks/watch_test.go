@@ -66,7 +66,7 @@ func watchAll(b *testing.B, d *daemon.Daemon) {
 	for _, target := range d.Config().Targets {
 		watches.Go(func() error {
 			watch, err := d.Watch(b.Context(), target.Target, policies.DefaultWatchInterval)
-			if watch.Space == nil {
+			if watch.Disks.LogSpace() == nil {
 				return errors.Join(err, fmt.Errorf("the watch is %+v", watch))
 			}
 			return err

@@ -167,6 +167,33 @@ func (r reader) Read(b []byte) (n int, err error) {
 	return n, err
 }
 
+// AfterWaiting runs f once a call has made no progress for Limit, even if that is no fault, as
+// when it waits behind the stalled call of another target.
+func AfterWaiting(ctx context.Context, f func()) (stop func()) {
+	t, ok := ctx.Value(trackerKey{}).(*Tracker)
+	if !ok {
+		return func() {}
+	}
+	stopped := make(chan struct{})
+	go func() {
+		for !t.isWaiting() {
+			select {
+			case <-stopped:
+				return
+			case <-time.After(Limit / 10):
+			}
+		}
+		f()
+	}()
+	return func() { close(stopped) }
+}
+
+func (t *Tracker) isWaiting() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return slices.ContainsFunc(t.open, func(c *call) bool { return time.Since(c.since) >= Limit })
+}
+
 // HasTimedOut reports whether any call has timed out.
 func (t *Tracker) HasTimedOut() bool {
 	t.mu.Lock()

@@ -33,8 +33,7 @@ type Watchdog struct {
 	Timeout time.Duration
 
 	mu            sync.Mutex
-	abandoned     int             // calls that have timed out, and not returned
-	lastAbandoned <-chan struct{} // closed when the latest of them returns
+	abandoned     map[<-chan struct{}]time.Time // the ends of the calls that still hang, and when they timed out
 	retryAt       time.Time
 	mountsChecked time.Time
 }
@@ -46,7 +45,7 @@ func Call[T any](ctx context.Context, w *Watchdog, extra time.Duration, do func(
 	if w == nil {
 		return do()
 	}
-	if w.hungCall() != nil {
+	if w.isRefusing() {
 		return zero, w.hungError()
 	}
 	var result T
@@ -89,52 +88,63 @@ func (w *Watchdog) Do(extra time.Duration, do func() error) error {
 	return err
 }
 
-// Close closes a file or releases a lock. While a call hangs, it does so after that call, in the
-// background: an abandoned change can still take effect, and must do so under its lock.
-func (w *Watchdog) Close(extra time.Duration, c io.Closer) error {
+// Close closes a file or releases a lock, in the background if necessary. That happens only after
+// the calls that were abandoned since the given time: a late change must still be under its lock.
+func (w *Watchdog) Close(c io.Closer, since time.Time, extra time.Duration) error {
 	if w == nil {
 		return c.Close()
 	}
 	closeOnce := sync.OnceValue(c.Close)
-	err := w.Do(extra, closeOnce)
-	if !errors.Is(err, ErrHung) {
-		return err
+	hung := w.abandonedSince(since)
+	if len(hung) == 0 {
+		if err := w.Do(extra, closeOnce); !errors.Is(err, ErrHung) {
+			return err
+		}
 	}
-	hung := w.hungCall()
 	go func() {
-		if hung != nil {
-			<-hung
+		for _, done := range hung {
+			<-done
 		}
 		_ = closeOnce()
 	}()
-	return nil // the calls that matter have reported it
+	return nil // the calls that matter report the hang
 }
 
 func (w *Watchdog) hungError() error {
 	return Timeout(fmt.Errorf(`%s %w (timeout %s); check its mount and file server`, w.Path, ErrHung, w.Timeout))
 }
 
-// hungCall returns the end of the call because of which others are refused, or nil.
-func (w *Watchdog) hungCall() <-chan struct{} {
+func (w *Watchdog) isRefusing() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.abandoned == 0 || time.Now().After(w.retryAt) {
-		return nil
+	return len(w.abandoned) > 0 && time.Now().Before(w.retryAt)
+}
+
+func (w *Watchdog) abandonedSince(start time.Time) []<-chan struct{} {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	var calls []<-chan struct{}
+	for done, at := range w.abandoned {
+		if at.After(start) {
+			calls = append(calls, done)
+		}
 	}
-	return w.lastAbandoned
+	return calls
 }
 
 func (w *Watchdog) abandon(done <-chan struct{}) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.abandoned++
-	w.lastAbandoned = done
-	w.retryAt = time.Now().Add(w.Timeout * time.Duration(min(w.abandoned, maxBackoff)))
+	if w.abandoned == nil {
+		w.abandoned = map[<-chan struct{}]time.Time{}
+	}
+	w.abandoned[done] = time.Now()
+	w.retryAt = time.Now().Add(w.Timeout * time.Duration(min(len(w.abandoned), maxBackoff)))
 	go func() {
 		<-done
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		w.abandoned--
+		delete(w.abandoned, done)
 	}()
 }
 

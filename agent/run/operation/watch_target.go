@@ -3,6 +3,7 @@ package operation
 import (
 	"context"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -179,6 +180,12 @@ func withCondition(watch record.Watch, c observe.Condition, now time.Time, after
 	}
 	if log.Size > 0 {
 		watch.Growth = watch.Growth.Add(now, log.Space, afterApply)
+	}
+	watch.StoreGrowth = maps.Clone(watch.StoreGrowth)
+	for _, d := range c.Disks {
+		if d.Size > 0 && d.FileSystem != watch.Disks.Earlier(d).FileSystem { // a new mount is no growth
+			delete(watch.StoreGrowth, d.Name)
+		}
 	}
 	watch.Disks = c.Disks.WithLastKnown(watch.Disks)
 	for i, d := range watch.Disks {

@@ -35,7 +35,10 @@ type listing interface {
 // liveQMID is not empty, it leaves out what may belong to that queue manager.
 func (p *Options) storedCopies(ctx context.Context, liveQMID string) ([]storedCopy, error) {
 	var listings []listing
-	for _, name := range p.StoresOf(ctx, p.Target) {
+	for _, name := range slices.Sorted(maps.Keys(p.Backends)) {
+		if !p.ReadsAnything.Selects(ctx, p.Target, name) {
+			continue
+		}
 		if err := operation.CheckStore(ctx, p.Ledger, p.Backends, name, p.Target); err != nil {
 			return nil, err
 		}

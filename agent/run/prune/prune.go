@@ -35,6 +35,8 @@ type Options struct {
 	Target mq.Target
 	// Store limits the prune to one store. If it is empty, all the target's stores are pruned.
 	Store string
+	// ReadsAnything is like Env.ReadsStore, and also selects the stores of documents.
+	ReadsAnything operation.StoreFilter
 	// Record, if set, is the initial record of a scheduled prune. Run adds an action for
 	// each copy to delete. It finishes the record and stores it in the ledger only if it
 	// starts to mark or delete.
