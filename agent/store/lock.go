@@ -4,15 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"sync"
 	"time"
 
-	"github.com/gofrs/flock"
-
 	"github.com/mqhk/mqhk/agent/internal/stall"
+	"github.com/mqhk/mqhk/agent/store/internal/fileproxy"
 )
 
 // lockTimeout limits the wait for a directory lock if the context has no deadline. It is long
@@ -37,7 +37,7 @@ func fileLock(root string, files timedFS) lockFunc {
 			defer cancel()
 		}
 		for ctx.Err() == nil {
-			lock, err := stall.Call(ctx, files.watchdog, files.extra, func() (*flock.Flock, error) { return tryLock(path) })
+			lock, err := stall.Call(ctx, files.watchdog, files.extra, func() (io.Closer, error) { return tryLock(root, path) })
 			if err == nil {
 				locked := time.Now()
 				return func() error { return files.watchdog.Close(lock, locked, files.extra) }, nil
@@ -55,7 +55,7 @@ func fileLock(root string, files timedFS) lockFunc {
 }
 
 // tryLock locks a file, or returns ErrBusy.
-func tryLock(path string) (*flock.Flock, error) {
+func tryLock(root, path string) (io.Closer, error) {
 	info, err := os.Lstat(path)
 	if err == nil && !info.Mode().IsRegular() {
 		return nil, ErrIrregularFile
@@ -63,9 +63,8 @@ func tryLock(path string) (*flock.Flock, error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	lock := flock.New(path, flock.SetPermissions(0o600))
-	isLocked, err := lock.TryLock()
-	if err == nil && !isLocked {
+	lock, err := fileproxy.For(root).TryLock(path)
+	if errors.Is(err, fileproxy.ErrLocked) {
 		err = ErrBusy
 	}
 	return lock, err

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/mqhk/mqhk/agent/store/internal/fileproxy"
 	"github.com/mqhk/mqhk/internal/acl"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
@@ -23,7 +24,7 @@ type safeFS struct {
 	root  string
 }
 
-func newSafeFS(root string) fsys.FS { return safeFS{fsys.Dir(root), root} }
+func newSafeFS(root string) fsys.FS { return safeFS{fileproxy.For(root), root} }
 
 // checkRoot rejects a root that other users can access. A missing root is fine: MkdirAll
 // creates it with mode 0700.

@@ -1,0 +1,5 @@
+//go:build !linux
+
+package fileproxy
+
+func isOnNetwork(string) bool { return false }
