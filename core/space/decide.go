@@ -264,6 +264,9 @@ func (i Images) cannotWait(disk Disk) bool {
 	if !i.AwaitsRelease || i.Releasable >= i.Bytes || i.NewLog < i.Bytes/4 {
 		return false
 	}
+	if i.Bytes > disk.Free && i.Bytes <= disk.Free+i.Releasable { // only the release lets them fit
+		return false
+	}
 	// Their estimate can grow as fast as the log, whose growth may not be measured yet.
 	return disk.IsTight(i.Bytes + max(i.Bytes, disk.Growth))
 }
