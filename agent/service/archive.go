@@ -165,7 +165,10 @@ func (s *Service) Prune(ctx context.Context, source Source, target, storeName st
 	}
 	sess.state.Ledger = l
 	defer sess.close()
-	decisions, err := prune.Run(ctx, prune.Options{Env: sess.RunOptions(mode).Env(), Target: sess.target, Store: storeName, ReadsAnything: sess.readsAnythingIn})
+	decisions, err := prune.Run(ctx, prune.Options{
+		Env: sess.RunOptions(mode).Env(), Target: sess.target, Store: storeName,
+		ReadsAnything: sess.readsAnythingIn, SameName: sess.sameName(sess.target),
+	})
 	if apply && !errors.As(err, new(*ledger.LeaseHeldError)) && !errors.Is(err, prune.ErrNotApplicable) {
 		sess.recordPrune(ctx, sess.target, storeName, err)
 	}
@@ -186,6 +189,7 @@ func (s *Session) Prune(ctx context.Context, options prune.Options) error {
 		return err
 	}
 	options.ReadsAnything = s.readsAnythingIn
+	options.SameName = s.sameName(options.Target)
 	_, err = prune.Run(ctx, options)
 	if errors.Is(err, prune.ErrNotApplicable) {
 		return nil

@@ -179,7 +179,18 @@ func (s *Session) retireOptions(r retiree, mode connect.Mode) prune.Options {
 	offline.targets = targetSet{}
 	env := offline.RunOptions(mode).Env()
 	env.Clock = func(context.Context, mq.Target) (time.Time, error) { return timeOf(r.estate), nil }
-	return prune.Options{Env: env, Target: r.Target, ReadsAnything: s.readsAnythingIn, CheckConfig: s.checkConfig}
+	return prune.Options{Env: env, Target: r.Target, ReadsAnything: s.readsAnythingIn, SameName: s.sameName(r.Target), CheckConfig: s.checkConfig}
+}
+
+// sameName returns the value of prune.Options.SameName.
+func (s *Session) sameName(target mq.Target) []string {
+	var names []string
+	for _, t := range s.Config.Targets {
+		if t.Name != target.Name && t.Platform == target.Platform && t.ManagerName() == target.ManagerName() {
+			names = append(names, t.Name)
+		}
+	}
+	return names
 }
 
 // timeOf returns the time of an estate or, if there is none, of this machine.

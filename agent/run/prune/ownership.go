@@ -10,6 +10,7 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/format/qmconfig"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -23,6 +24,8 @@ type storedCopy struct {
 	// user describes another queue manager that may need an own copy, if there is one: a
 	// clone, or the same queue manager under another label or ledger.
 	user string
+	// unidentified is a configured target that may be the same queue manager, if there is one.
+	unidentified string
 }
 
 // listing is the segments or the documents of a store.
@@ -79,7 +82,52 @@ func (p *Options) storedCopies(ctx context.Context, liveQMID string) ([]storedCo
 			copies[i].user = others[incarnations[k]]
 		}
 	}
+	for _, target := range p.SameName {
+		known, err := p.identify(ctx, target, copies, provenance)
+		if err != nil {
+			return nil, err
+		}
+		for i, c := range copies {
+			if len(known) == 0 {
+				copies[i].unidentified = target
+			} else if slices.ContainsFunc(known, c.mayBelongTo) {
+				copies[i].user = "target " + target
+			}
+		}
+	}
 	return copies, nil
+}
+
+// identify returns the incarnations with a QMID that the ledger has for another target. On IBM i,
+// it records no log location, so only what the target has saved shows them.
+func (p *Options) identify(ctx context.Context, target string, copies []storedCopy, provenance ledger.Provenance) ([]string, error) {
+	location, err := p.Ledger.LogLocation(ctx, target)
+	if err != nil {
+		return nil, err
+	}
+	if !lacksQMID(location.Incarnation) {
+		return []string{location.Incarnation}, nil
+	}
+	versions, err := p.Ledger.SavedVersions(ctx, target, qmconfig.Document)
+	if err != nil {
+		return nil, err
+	}
+	var known []string
+	if len(versions) > 0 {
+		known = append(known, "qmid="+versions[0].QMID)
+	}
+	for _, c := range copies {
+		if c.IsTrusted && !c.isOwn && slices.Contains(provenance.Archivers[c.Manifest.SHA256], target) {
+			known = append(known, c.Manifest.Incarnation)
+		}
+	}
+	slices.Sort(known)
+	return slices.DeleteFunc(slices.Compact(known), lacksQMID), nil
+}
+
+// lacksQMID also recognises the placeholder that is recorded for a stopped queue manager.
+func lacksQMID(incarnation string) bool {
+	return drivers.StoredComparer().SameManager(incarnation, "qmid=unknown") != recovery.Different
 }
 
 // findOwn sets isOwn. A copy is the target's if the ledger shows that it was made for that target
@@ -115,12 +163,20 @@ func findOwn(copies []storedCopy, target string, provenance ledger.Provenance) {
 // belongsTo reports whether the copy is known to be of the log, or the document of the queue
 // manager, that has the given incarnation.
 func (c storedCopy) belongsTo(incarnation string) bool {
+	return c.match(incarnation) == recovery.Same
+}
+
+func (c storedCopy) mayBelongTo(incarnation string) bool {
+	return c.match(incarnation) != recovery.Different
+}
+
+func (c storedCopy) match(incarnation string) recovery.Match {
 	m := c.Manifest
 	comparer := drivers.StoredComparer()
 	if m.Document != nil {
-		return comparer.SameManager(m.Incarnation, incarnation) == recovery.Same
+		return comparer.SameManager(m.Incarnation, incarnation)
 	}
-	return comparer.SameLog(m.Incarnation, incarnation, m.Segment) == recovery.Same
+	return comparer.SameLog(m.Incarnation, incarnation, m.Segment)
 }
 
 // otherLogs describes, by incarnation, the logs that are in use elsewhere: those of the

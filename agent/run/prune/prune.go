@@ -37,6 +37,8 @@ type Options struct {
 	Store string
 	// ReadsAnything is like Env.ReadsStore, and also selects the stores of documents.
 	ReadsAnything operation.StoreFilter
+	// SameName has the other configured targets whose queue managers have the name of this one.
+	SameName []string
 	// Record, if set, is the initial record of a scheduled prune. Run adds an action for
 	// each copy to delete. It finishes the record and stores it in the ledger only if it
 	// starts to mark or delete.

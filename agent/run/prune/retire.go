@@ -253,6 +253,10 @@ func (p *Options) decideStored(ctx context.Context, copies []storedCopy, retired
 	versioning := map[string]store.Versioning{} // by store
 	for _, c := range copies {
 		d := c.decideRetired(retired, now, step)
+		if d.Step == Delete && c.unidentified != "" {
+			d.Step = Wait
+			d.Reason = c.unidentifiedReason()
+		}
 		if d.Step == Delete && c.isOfHost() && held != "" {
 			d.Step = Wait
 			d.Reason = "it may have files of " + held + ", which has a hold"
@@ -294,6 +298,8 @@ func (c storedCopy) decideRetired(retired, now time.Time, step Step) Decision {
 		return c.decision("the site's archive product must expire it")
 	case c.Unauthenticated:
 		return c.decision("it is not authenticated; " + store.AdoptionAdvice(c.Copy.Store))
+	case !isMarked && c.unidentified != "":
+		return c.decision(c.unidentifiedReason() + ", and then retire this one again")
 	case !isMarked && step == Delete:
 		return c.decision("it has no mark, so another host may need it; if not, retire the target again")
 	}
@@ -317,6 +323,10 @@ func (c storedCopy) decideRetired(retired, now time.Time, step Step) Decision {
 		d.Step = Wait
 	}
 	return d
+}
+
+func (c storedCopy) unidentifiedReason() string {
+	return "target " + c.unidentified + " may be the same queue manager; run it until it has saved something"
 }
 
 // isOfHost reports whether a document may be about other queue managers too. The first target of
