@@ -90,7 +90,7 @@ func (r *runner) storeRoomFindings(ctx context.Context, j job, plan sdk.Plan) []
 		f = f.WithSeverity(finding.Critical)
 	}
 	return []finding.Finding{f.About(j.task.Store).WithRemedy("Enlarge the file system of %s by at least %s, or run `mqhk archive prune {target} --apply`, "+
-		"which deletes unneeded copies after the store's grace_period. See docs/disk-full.md#a-store-is-full.",
+		"which deletes unneeded copies after the store's grace_period. Then run `mqhk run --target {target}`. See docs/disk-full.md#a-store-is-full.",
 		room.backend.Path(), humanize.BytesUp(max(bytes-available, bytes/int64(count))))}
 }
 

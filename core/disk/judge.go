@@ -98,7 +98,7 @@ func (d Disk) describe() string {
 
 // remedy returns "" if that of the catalog applies.
 func (d Disk) remedy() string {
-	const page = " See docs/disk-full.md#other-disks."
+	const page = " Then `mqhk run` measures it again. See docs/disk-full.md#other-disks."
 	if d.Replica {
 		return "Enlarge it, or record media images on the active instance. Do not delete the log of a replica." + page
 	}
@@ -114,5 +114,5 @@ func (d Disk) remedy() string {
 	case State:
 		return "Enlarge it or remove other files, but none in the state directory." + page
 	}
-	return "Enlarge it, or run `mqhk archive prune {target}` to see which copies can be deleted. Do not delete copies by hand." + page
+	return "Enlarge it, or run `mqhk archive prune {target}` to see which copies can be deleted, and repeat it with --apply. Do not delete copies by hand." + page
 }
