@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/internal/localdisk"
-	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/fsys"
@@ -16,7 +15,7 @@ import (
 // measureTimeout keeps a hung store from delaying the watch of a log.
 const measureTimeout = 10 * time.Second
 
-// localDisks measures the directory stores that the tasks of a target name, and the state
+// localDisks measures the directories of the stores that a target's tasks name, and the state
 // directory. All of the site's policies count, so that a run of one ends no alarm of another.
 func (s *Session) localDisks(ctx context.Context, target mq.Target) disk.List {
 	if s.IsTranscript(target) {
@@ -29,8 +28,15 @@ func (s *Session) localDisks(ctx context.Context, target mq.Target) disk.List {
 	slices.Sort(names)
 	var disks disk.List
 	for _, name := range slices.Compact(names) {
-		if local, ok := s.state.Stores[name].(store.Local); ok {
+		local, ok := s.state.Stores[name].(storeDirectory)
+		if !ok {
+			continue
+		}
+		switch s.storeInfos[name].Kind {
+		case directoryKind:
 			disks = append(disks, measureStore(ctx, local).As(disk.Store(name)))
+		case commandKind:
+			disks = append(disks, measureStore(ctx, local).As(disk.Manifests(name)))
 		}
 	}
 	// Agents that share a ledger take turns to watch a target, and each has its own state directory.
@@ -40,7 +46,12 @@ func (s *Session) localDisks(ctx context.Context, target mq.Target) disk.List {
 	return disks
 }
 
-func measureStore(ctx context.Context, local store.Local) disk.Disk {
+type storeDirectory interface {
+	Path() string
+	Space(ctx context.Context) (disk.Disk, error)
+}
+
+func measureStore(ctx context.Context, local storeDirectory) disk.Disk {
 	ctx, cancel := context.WithTimeout(ctx, measureTimeout)
 	defer cancel()
 	d, err := local.Space(ctx)

@@ -33,7 +33,7 @@ func (s Space) Excess(percent int) int64 { return s.Size/100*int64(100-percent) 
 // Role is something that is kept on a disk.
 type Role string
 
-// The roles, in the order of a [List]. Those of [Store] come before State.
+// The roles, in the order of a [List]. Those of [Store] and [Manifests] come before State.
 const (
 	Log    Role = "log"
 	Data   Role = "data" // the queue files
@@ -45,7 +45,10 @@ const (
 // Store returns the role of a directory store.
 func Store(name string) Role { return Role("store " + name) }
 
-// IsStore reports whether r is the role of a store.
+// Manifests returns the role of the directory of a command store, which has no content.
+func Manifests(store string) Role { return Role("manifests " + store) }
+
+// IsStore reports whether r is the role of a directory store.
 func (r Role) IsStore() bool { return strings.HasPrefix(string(r), string(Store(""))) }
 
 // The names of the disks on IBM i.

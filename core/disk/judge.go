@@ -43,13 +43,13 @@ func Threshold(warningPercent int) int {
 // HasAmpleSpace reports whether so much is free that the usage does not matter to any role of d.
 func (d Disk) HasAmpleSpace() bool {
 	return !slices.ContainsFunc(d.Roles, func(role Role) bool {
-		switch role {
-		case Log, Data:
+		switch {
+		case role == Log, role == Data:
 			return true
-		case Errors, Trace, State:
-			return d.Free < ampleForFiles
+		case role.IsStore():
+			return d.Free < ampleForStore
 		}
-		return d.Free < ampleForStore
+		return d.Free < ampleForFiles
 	})
 }
 
@@ -113,6 +113,9 @@ func (d Disk) remedy() string {
 		return "Enlarge it, or end the trace and move its files away. To delete newer ones, lower trace_age." + page
 	case State:
 		return "Enlarge it or remove other files, but none in the state directory." + page
+	}
+	if !slices.ContainsFunc(d.Roles, Role.IsStore) {
+		return "Enlarge it or remove other files, but no manifests: a restore needs them." + page
 	}
 	return "Enlarge it, or run `mqhk archive prune {target}` to see which copies can be deleted, and repeat it with --apply. Do not delete copies by hand." + page
 }
