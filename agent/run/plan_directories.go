@@ -94,6 +94,9 @@ func (files *fileScope) add(ctx context.Context, j job, cache *querycache.Cache,
 	switch _, isKnown := files.inodes[dir.Path]; {
 	case isKnown:
 		return
+	case errors.As(err, new(*mq.TimeoutError)):
+		warn("Check that its file system is mounted and responds.", "directory %s was skipped: %v", dir.Path, err)
+		return
 	case err != nil:
 		warn("Give the connection's user access to the directory.", "directory %s was skipped: %v", dir.Path, err)
 		return

@@ -52,7 +52,8 @@ type ConfigurationHistory struct {
 	Problems   []string               `json:"problems,omitempty"`    // why Versions may be incomplete
 	Now        time.Time              `json:"-"`                     // by the clock of the versions
 
-	stores Stores
+	stores    Stores
+	storeName string // as in the query
 }
 
 // ConfigurationQuery selects the saved configurations of a queue manager.
@@ -69,7 +70,7 @@ type ConfigurationQuery struct {
 func (s Stores) ConfigurationHistory(ctx context.Context, q ConfigurationQuery) (*ConfigurationHistory, bool) {
 	var list CopyList
 	s.addDocuments(ctx, &list, q.Store)
-	h := &ConfigurationHistory{Target: q.Target, Problems: list.Problems, stores: s}
+	h := &ConfigurationHistory{Target: q.Target, Problems: list.Problems, stores: s, storeName: q.Store}
 	if err := s.checkNewestConfiguration(ctx, &list, q.Store, q.Target); err != nil && len(h.Problems) == 0 {
 		h.Problems = append(h.Problems, err.Error())
 	}
@@ -185,7 +186,11 @@ func (h *ConfigurationHistory) find(selector VersionSelector) (int, error) {
 	list := "`mqhk configuration list " + h.Target + "`"
 	switch {
 	case len(h.Problems) > 0 && (selector.Number == 0 || len(h.Versions) == 0):
-		return 0, fmt.Errorf("some versions of %s cannot be listed: %s; to use the others, add --store or name a version number from %s", h.Target, h.Problems[0], list)
+		advice := "name a version number from " + list
+		if h.storeName == "" {
+			advice += ", or another store with --store"
+		}
+		return 0, fmt.Errorf("some versions of %s cannot be listed: %s; to use the others, %s", h.Target, h.Problems[0], advice)
 	case len(h.Versions) == 0 && len(h.OtherQMIDs) > 0:
 		return 0, requestErrorf("no saved configuration is known to be of this %s; choose a queue manager with --qmid: %.500s", h.Target, strings.Join(h.OtherQMIDs, ", "))
 	case len(h.Versions) == 0:

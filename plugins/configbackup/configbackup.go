@@ -52,7 +52,7 @@ func (Plugin) Plan(ctx context.Context, request sdk.Request, host sdk.Host) (sdk
 	case multi.HostElsewhere:
 		b.summarize("skipped", "this host does not have the active instance")
 	case multi.HostEnded:
-		b.report(finding.BackupIncomplete, "the configuration is not saved while the queue manager is stopped")
+		b.report(finding.ForTarget(b.target.Name, finding.BackupIncomplete, "the configuration is not saved while the queue manager is stopped"))
 		b.summarize("skipped", "the queue manager is stopped")
 	default:
 		b.planSave(ctx, request)
@@ -72,7 +72,7 @@ type backup struct {
 func (b *backup) planSave(ctx context.Context, request sdk.Request) {
 	current, err := b.readCurrent(ctx)
 	if err != nil {
-		b.report(finding.BackupIncomplete, "the configuration was not saved: "+err.Error())
+		b.report(finding.ForTarget(b.target.Name, finding.BackupIncomplete, "the configuration was not saved: %v", err))
 		b.summarize("incomplete", "not saved; earlier versions remain")
 		return
 	}
@@ -81,7 +81,9 @@ func (b *backup) planSave(ctx context.Context, request sdk.Request) {
 	reason := "first backup"
 	switch previous, err := b.readPrevious(ctx, request.Store); {
 	case err != nil:
-		b.report(finding.StoreUnreadable, "changes to the configuration are unknown, because its last version cannot be read: "+err.Error())
+		f := finding.ForTarget(b.target.Name, finding.StoreUnreadable, "changes to the configuration are unknown, because its last version cannot be read: %v", err)
+		b.report(f.WithRemedy("If that version is lost or damaged, `mqhk run --apply --target {target}` saves a new one. " +
+			"Otherwise correct the cause that the message names, and run `mqhk run --target {target}`."))
 		reason = "last version unreadable"
 		b.summarize("new", size+"; the last version cannot be read")
 	case previous == nil:
@@ -113,8 +115,8 @@ func (b *backup) summarize(verdict, reason string) {
 	b.plan.Objects = append(b.plan.Objects, sdk.Object{Kind: sdk.ObjectConfiguration, Name: b.target.Name, Verdict: verdict, Reason: reason})
 }
 
-func (b *backup) report(code finding.Code, message string) {
-	b.plan.Findings = append(b.plan.Findings, finding.ForTarget(b.target.Name, code, "%s", message).NonBlocking().WithSeverity(finding.Warning))
+func (b *backup) report(f finding.Finding) {
+	b.plan.Findings = append(b.plan.Findings, f.NonBlocking().WithSeverity(finding.Warning))
 }
 
 // readCurrent reads the files of the document from the target.
