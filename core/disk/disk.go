@@ -5,7 +5,6 @@
 package disk
 
 import (
-	"cmp"
 	"math"
 	"slices"
 	"strings"
@@ -167,7 +166,9 @@ func (l List) Merge() List {
 		case i >= 0:
 			merged[i].Roles = slices.Concat(merged[i].Roles, d.Roles)
 			merged[i].Free = min(merged[i].Free, d.Free)
-			merged[i].Error = cmp.Or(merged[i].Error, d.Error)
+			if d.Error == "" { // one role is enough to measure a disk
+				merged[i].Error = ""
+			}
 		case d.Size > 0 || d.HasFailed():
 			merged = append(merged, d)
 		}

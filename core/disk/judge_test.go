@@ -30,3 +30,15 @@ func TestJudge(t *testing.T) {
 		}
 	}
 }
+
+func TestUnmeasuredRoleDoesNotHideItsDisk(t *testing.T) {
+	log := New(Log, "/log", Space{Size: 1000, Free: 400}, nil)
+	trace := log.As(Trace)
+	trace.Error = "timed out"
+	if got := (List{log, trace}).Merge().Of(Log); got.HasFailed() {
+		t.Errorf("got %+v, want the measurement of the log", got)
+	}
+	if got := (List{trace, trace.As(Errors)}).Merge().Of(Trace); !got.HasFailed() {
+		t.Errorf("got %+v, want the error", got)
+	}
+}

@@ -26,13 +26,6 @@ var (
 
 func isDump(q mq.Query) bool { return q.Language == mq.CTL && strings.HasPrefix(q.Text, "dmpmqcfg") }
 
-func (s *session) timeout(q mq.Query) time.Duration {
-	if isDump(q) {
-		return max(s.host.Timeout, dumpTimeout)
-	}
-	return s.host.Timeout
-}
-
 // dump runs dmpmqcfg, which can report an error and still exit with 0. An error never
 // contains the definitions, because they may have passwords.
 func (s *session) dump(ctx context.Context, q mq.Query) ([]byte, error) {

@@ -200,6 +200,19 @@ func (r reader) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	return mq.Response{}, r.queryError(ctx, q, err)
 }
 
+// disksTimeout leaves a watch, which has one minute, the time to measure again without a hung mount.
+const disksTimeout = 20 * time.Second
+
+func (s *session) timeout(q mq.Query) time.Duration {
+	if isDump(q) {
+		return max(s.host.Timeout, dumpTimeout)
+	}
+	if q.Language == mq.Space && strings.Contains(q.Text, observe.SpaceSeparator) {
+		return min(s.host.Timeout, disksTimeout)
+	}
+	return s.host.Timeout
+}
+
 func (s *session) dispatch(ctx context.Context, q mq.Query) ([]byte, error) {
 	switch q.Language {
 	case mq.MQSC:

@@ -119,9 +119,16 @@ func (r *logReader) measure(disks disk.List) disk.List {
 	q := mq.Query{Language: mq.Space, QueueManager: r.Target.Name, Text: strings.Join(paths, observe.SpaceSeparator)}
 	response, err := r.Querier.Query(r.Context, q)
 	results := observe.ParseDisks(response.Body)
+	var retried disk.List
+	firstDiagnostic := slices.IndexFunc(disks, isDiagnostic)
+	if firstDiagnostic > 0 && errors.As(err, new(*mq.TimeoutError)) { // their hung mount must not hide the log
+		retried = r.measure(disks[:firstDiagnostic])
+	}
 	for i, d := range disks {
 		var result disk.Disk
 		switch {
+		case i < len(retried):
+			result = retried[i]
 		case err != nil && !errors.As(err, new(*mq.NoResponseError)):
 			result.Error = err.Error()
 		case len(results) == len(disks):
@@ -131,7 +138,7 @@ func (r *logReader) measure(disks disk.List) disk.List {
 		default:
 			result = observe.OptionalDisk(ReadPathSpace(r.Context, r.Querier, r.Target, paths[i]))
 		}
-		if result.Error == observe.NoDirectory && (d.Has(disk.Errors) || d.Has(disk.Trace)) {
+		if result.Error == observe.NoDirectory && isDiagnostic(d) {
 			continue
 		}
 		disks[i].Name = cmp.Or(d.Name, result.Name)
@@ -141,3 +148,5 @@ func (r *logReader) measure(disks disk.List) disk.List {
 	}
 	return disks
 }
+
+func isDiagnostic(d disk.Disk) bool { return d.Has(disk.Errors) || d.Has(disk.Trace) }

@@ -6,7 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
 )
 
 // byLanguage answers all queries of a language alike. An empty response is a failure.
@@ -40,6 +42,34 @@ func TestReadLogSpaceFailsOnlyIfTheDiskShouldBeVisible(t *testing.T) {
 		_, err := ReadLogSpace(t.Context(), test.system, mq.Target{Name: "QM1", Platform: mq.Multiplatforms, HACluster: true})
 		if err == nil || errors.Is(err, errors.ErrUnsupported) != test.unsupported {
 			t.Errorf("%s: got error %v", name, err)
+		}
+	}
+}
+
+// traceMount is a host with MQ before 9.3.2, whose status has no free space.
+type traceMount struct {
+	isHung       bool
+	measurements int
+}
+
+func (m *traceMount) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+	if q.Language != mq.Space {
+		return byLanguage{mq.MQSC: "AMQ8705I: Display Queue Manager Status Details.\n   QMNAME(QM1)   STATUS(RUNNING)\n"}.Query(ctx, q)
+	}
+	m.measurements++
+	if m.isHung && strings.Contains(q.Text, "trace") {
+		return mq.Response{}, &mq.TimeoutError{Query: q}
+	}
+	directories := strings.Count(q.Text, observe.SpaceSeparator) + 1
+	return mq.Response{Body: []byte(strings.Repeat("1000 400 sda | /var/mqm\n", directories))}, nil
+}
+
+func TestHungTraceMountDoesNotHideTheLog(t *testing.T) {
+	for isHung, want := range map[bool]int{false: 1, true: 2} {
+		host := &traceMount{isHung: isHung}
+		disks := ReadDisks(t.Context(), host, mq.Target{Name: "QM1", Platform: mq.Multiplatforms})
+		if disks.Of(disk.Log).Free != 400 || disks.Of(disk.Trace).HasFailed() != isHung || host.measurements != want {
+			t.Errorf("hung %t: got %+v from %d measurements", isHung, disks, host.measurements)
 		}
 	}
 }
