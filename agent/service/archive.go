@@ -52,9 +52,23 @@ func (s *Service) openStores(ctx context.Context, filter CopyFilter, flags openF
 // stores returns the session's stores and ledger, for its targets.
 func (s *Session) stores() stored.Stores {
 	return stored.Stores{
-		ByName: s.state.Stores, Reads: s.readsAnythingIn, State: s.state.StateStore,
+		ByName: s.state.Stores, Reads: s.readsAnythingIn, State: s.state.StateStore, BackupStores: s.backupStores,
 		Ledger: s.state.Ledger, Targets: s.targets.list, Log: s.Log, Progress: s.Hooks.Progress,
 	}
+}
+
+func (s *Session) backupStores(targetName string) []string {
+	target, ok := s.Config.Target(targetName)
+	if !ok {
+		return nil
+	}
+	var names []string
+	for _, task := range tasksOn(target.Target, SitePolicies(s.Config)...) {
+		if task.BacksUp() {
+			names = append(names, task.Store)
+		}
+	}
+	return names
 }
 
 // StoreNames returns the names of the stores that can be listed, including the state store.

@@ -28,6 +28,10 @@ func (s Stores) savedConfigurations(ctx context.Context) []ledger.SavedVersion {
 		}
 		all = append(all, versions...)
 	}
+	if s.BackupStores != nil {
+		env := operation.Env{Ledger: s.Ledger, Backends: s.ByName, StateStore: s.State}
+		env.FollowRenamedStores(ctx, all, s.BackupStores)
+	}
 	return all
 }
 

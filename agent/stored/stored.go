@@ -25,6 +25,8 @@ type Stores struct {
 	Targets  []mq.Target           // the zero target selects all copies
 	Log      *slog.Logger
 	Progress progress.Func
+	// BackupStores returns the stores that the backup tasks of a target name. It may be nil.
+	BackupStores func(target string) []string
 }
 
 func (s Stores) only(target mq.Target) Stores {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 
 	"github.com/mqhk/mqhk/agent/ledger"
@@ -35,7 +36,36 @@ func (e Env) savedConfigurations(ctx context.Context, d Document) ([]ledger.Save
 	if e.Ledger == nil || d.Name != qmconfig.Document {
 		return nil, nil
 	}
-	return e.Ledger.SavedVersions(ctx, d.Target.Name, d.Name)
+	versions, err := e.Ledger.SavedVersions(ctx, d.Target.Name, d.Name)
+	e.FollowRenamedStores(ctx, versions, func(string) []string { return []string{d.Store} })
+	return versions, err
+}
+
+// FollowRenamedStores changes the store of each newest version whose own has left the configuration.
+// The version is expected in the one of its target's backupStores whose name is new to the ledger.
+func (e Env) FollowRenamedStores(ctx context.Context, versions []ledger.SavedVersion, backupStores func(target string) []string) {
+	for i, v := range versions {
+		if !v.IsNewest || e.Backends[v.Store] != nil || e.StateStore != nil && v.Store == e.StateStore.Name() {
+			continue
+		}
+		for _, name := range backupStores(v.Target) {
+			isThere := func(other ledger.SavedVersion) bool { return other.Target == v.Target && other.Store == name }
+			if e.Backends[name] != nil && !slices.ContainsFunc(versions, isThere) && e.wasSavedHere(ctx, v) {
+				versions[i].Store = name
+				break
+			}
+		}
+	}
+}
+
+// wasSavedHere reports whether this host has saved v. Another may have other stores.
+func (e Env) wasSavedHere(ctx context.Context, v ledger.SavedVersion) bool {
+	if !e.Ledger.IsShared() {
+		return true
+	}
+	host, _ := os.Hostname() // as in the record
+	rec, err := e.Ledger.Run(ctx, v.Run)
+	return err == nil && rec.Run.Host == host
 }
 
 // checkNewest is [CheckNotLost] for whichever store has got the newest version. That need not be
