@@ -77,7 +77,7 @@ type Images struct {
 	// were recorded since the latest such note.
 	IsNoted    bool
 	HasNewNote bool
-	// IsHeld is set if a hold or a replay keeps all the log that they would free.
+	// IsHeld is set if a hold, a replay or an unreadable store keeps the log that they would free.
 	IsHeld bool
 	// AwaitsRelease is set if the old log is kept until some event, such as the end of a hold or note.
 	// Releasable is the log that can then be deleted without new images.

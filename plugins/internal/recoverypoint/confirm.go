@@ -34,6 +34,7 @@ func (o Observation) Result(check func() (sdk.State, string)) sdk.Result {
 		switch {
 		case f.Code == o.Stopped:
 			stoppedText = f.Message
+		case f.Code == finding.StoreUnreadable: // the effect shows on the system
 		case f.BlocksDeletion && !slices.Contains(o.Ignorable, f.Code):
 			return sdk.Result{State: sdk.Unknown, Evidence: f.Message}
 		}

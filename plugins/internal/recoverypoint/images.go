@@ -238,7 +238,9 @@ func (p Planner) imageOptionUnderRule(ctx context.Context, input space.Input) *s
 func (p Planner) obstacle() string {
 	for _, f := range slices.Concat(p.inventory().Findings, p.Decision.Findings) {
 		// After a change to a stricter strategy, images make the archived segments unnecessary.
-		if f.BlocksDeletion && f.Code != finding.RestoreRequired || slices.Contains(p.ImagesFailWith, f.Code) {
+		// Those that wait for a store may no longer fit when it is back.
+		isHarmless := f.Code == finding.RestoreRequired || f.Code == finding.StoreUnreadable && !p.reliesOnCopies()
+		if f.BlocksDeletion && !isHarmless || slices.Contains(p.ImagesFailWith, f.Code) {
 			return fmt.Sprintf("resolve %s first (%s)", f.Code, f.Message)
 		}
 	}
@@ -246,6 +248,22 @@ func (p Planner) obstacle() string {
 		return "the media recovery point is unknown"
 	}
 	return p.Unsupported
+}
+
+func (p Planner) isStoreUnreadable() bool {
+	return finding.Has(p.inventory().Findings, finding.StoreUnreadable)
+}
+
+// reliesOnCopies reports whether, after images, the queue manager could remove archived log that a
+// recovery window, a note or a hold needs.
+func (p Planner) reliesOnCopies() bool {
+	inventory := p.inventory()
+	if inventory.Remover != recovery.ByManagerOnceArchived {
+		return false
+	}
+	hasWindow := p.Request.Retention.Window() > 0 || inventory.Backups.Longest > 0
+	isKept := slices.ContainsFunc(inventory.Required, func(r recovery.RequiredRange) bool { return isFixed(r) || r.Kind == recovery.DataBackup })
+	return (hasWindow || isKept) && slices.ContainsFunc(inventory.Segments, func(s recovery.Segment) bool { return s.State == recovery.Saved })
 }
 
 // operatorObstacle describes the hold or note that makes images useless for now, or unsafe, or returns "".
@@ -411,6 +429,7 @@ func (p Planner) describeImages(lag mediaLag, unit observe.Pin, history sdk.Imag
 	if len(images.Removals) >= len(superfluous) || images.IsPinned {
 		return images
 	}
+	images.IsHeld = images.IsHeld || p.isStoreUnreadable()
 	firstKept := superfluous[len(images.Removals)]
 	images.KeptBy = fmt.Sprintf("%s (%s)", firstKept.ID, keeps.Explanation)
 	relaxed, _ := p.withoutLimits().removalsAfterImages(after, superfluous)

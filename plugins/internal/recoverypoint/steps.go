@@ -56,6 +56,9 @@ func (p Planner) Plan(ctx context.Context) (plan sdk.Plan, explainsLag bool) {
 	if p.Request.Storage.StoreOnDisk {
 		p.Disk.Staging = space.StoreOnDisk
 	}
+	if p.isStoreUnreadable() {
+		p.Request.Storage.CanArchive = false
+	}
 	manager := p.Decision.Managers[0]
 	removals, _ := p.removals(manager)
 	window := p.forecastWindow(len(removals))
