@@ -290,7 +290,11 @@ func (e Evidence) storeForecast(d disk.Disk) (finding.Finding, bool) {
 			rise = max(rise, g.Rise, g.LargestRise)
 		}
 	}
-	if rise == 0 || rise+rise/4 <= d.Free-store.Reserve(d.Space) {
+	reserve := store.SharedReserve(d.Space)
+	if d.HasOnlyStores() {
+		reserve = store.Reserve(d.Space)
+	}
+	if rise == 0 || rise+rise/4 <= d.Free-reserve {
 		return finding.Finding{}, false
 	}
 	return d.Forecast(w.Target, fmt.Sprintf("it grew by %s between two runs, so the copies of the next run may not fit", humanize.Bytes(rise))), true

@@ -38,11 +38,7 @@ func (r *runner) describeStorage(ctx context.Context, j job) sdk.Storage {
 	if !j.hasLogDisk() {
 		return sdk.Storage{}
 	}
-	var watch record.Watch
-	if r.Ledger != nil {
-		// Without it the estimates are only rougher. The check of the ledger reports damage.
-		watch, _ = r.Ledger.Watch(ctx, j.target.Name)
-	}
+	watch := r.lastWatch(ctx, j)
 	request := sdk.Storage{
 		Growth:       growthUntilNextRun(watch),
 		GrowthPerDay: watch.Growth.BytesPerDay,
@@ -63,6 +59,15 @@ func (r *runner) describeStorage(ctx context.Context, j job) sdk.Storage {
 		request.StoreOnDisk, _ = local.SharesFilesystem(logPath)
 	}
 	return request
+}
+
+// lastWatch returns the zero value if there is none. The estimates are then only rougher.
+func (r *runner) lastWatch(ctx context.Context, j job) record.Watch {
+	if r.Ledger == nil {
+		return record.Watch{}
+	}
+	watch, _ := r.Ledger.Watch(ctx, j.target.Name) // the check of the ledger reports damage
+	return watch
 }
 
 // growthUntilNextRun expects runs under cron as often as they have come so far. An agent gets

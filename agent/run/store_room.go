@@ -17,9 +17,6 @@ import (
 // bestCompression is the factor that a dry run hopes for until a store has a compressed copy.
 const bestCompression = 1000
 
-// logReserveFactor enlarges the reserve of a store on the disk of the log, which applications need too.
-const logReserveFactor = 5
-
 // storeRoom is the file system of a job's store, and what the copies of a plan must leave free.
 type storeRoom struct {
 	disk.Space
@@ -40,14 +37,24 @@ func (r *runner) measureStore(ctx context.Context, j job, plan sdk.Plan) (storeR
 	room := storeRoom{Space: measured.Space, backend: backend, reserve: store.Reserve(measured.Space)}
 	switch {
 	case plan.Space == nil || plan.Space.Disk.Staging != space.StoreOnDisk:
+		if r.isSharedDisk(ctx, j, measured) {
+			room.reserve = store.SharedReserve(measured.Space)
+		}
 	case plan.Space.Decision.Archive.Segments > 0: // they fit, and the deletes that follow return the space
 		room.reserve = 0
 	case copiesUnneededLog(plan): // the queue manager returns the space
 		room.reserve = plan.Space.Disk.StandingReserve()
 	default:
-		room.reserve = max(logReserveFactor*room.reserve, plan.Space.Disk.StandingReserve())
+		room.reserve = store.SharedReserve(measured.Space)
 	}
 	return room, true
+}
+
+// isSharedDisk reports whether the queue manager or the state directory also uses a store's disk.
+func (r *runner) isSharedDisk(ctx context.Context, j job, ofStore disk.Disk) bool {
+	return slices.ContainsFunc(r.lastWatch(ctx, j).Disks, func(d disk.Disk) bool {
+		return !d.HasOnlyStores() && d.FileSystem == ofStore.FileSystem
+	})
 }
 
 // copiesUnneededLog reports whether a plan copies a segment that the queue manager then removes.

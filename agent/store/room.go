@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"github.com/mqhk/mqhk/core/disk"
+	"github.com/mqhk/mqhk/core/space"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
@@ -16,6 +17,7 @@ const (
 	reservePercent  = 2
 	minReserveBytes = 64 << 10
 	maxReserveBytes = 256 << 20
+	sharedFactor    = 5
 	// maxWriters is how many copies can use one measurement of the free space without exceeding it.
 	maxWriters = 32
 )
@@ -24,6 +26,11 @@ const (
 // it. The rest is for the marks of a prune.
 func Reserve(s disk.Space) int64 {
 	return min(max(s.Size/100*reservePercent, minReserveBytes), maxReserveBytes)
+}
+
+// SharedReserve replaces [Reserve] on a disk that a queue manager or the state directory needs too.
+func SharedReserve(s disk.Space) int64 {
+	return max(sharedFactor*Reserve(s), space.Disk{Size: s.Size, Free: s.Free}.StandingReserve())
 }
 
 // EstimateSize implements [Local].
@@ -57,14 +64,14 @@ type roomWriter struct {
 // limitToRoom returns dst itself if the space is unknown, so that the copy is still attempted.
 func limitToRoom(ctx context.Context, s storage, dst io.Writer, reserve int64, isDocument bool) io.Writer {
 	measure := func() (disk.Disk, error) { return s.space(ctx) }
-	space, err := measure()
-	if err != nil || space.Size == 0 {
+	measured, err := measure()
+	if err != nil || measured.Size == 0 {
 		return dst
 	}
 	if isDocument {
-		reserve = Reserve(space.Space) / 2
+		reserve = Reserve(measured.Space) / 2
 	}
-	room := space.Free - reserve
+	room := measured.Free - reserve
 	return &roomWriter{dst: dst, measure: measure, reserve: reserve, room: room, unchecked: room / maxWriters}
 }
 
@@ -79,8 +86,8 @@ func (w *roomWriter) Write(b []byte) (int, error) {
 	if w.unchecked >= 0 {
 		return n, err
 	}
-	if space, err := w.measure(); err == nil {
-		w.room = min(w.room, space.Free-w.reserve)
+	if measured, err := w.measure(); err == nil {
+		w.room = min(w.room, measured.Free-w.reserve)
 	}
 	w.unchecked = w.room / maxWriters
 	if w.room < 0 || errors.Is(err, fsys.ErrDiskFull) { // another copy has taken the room

@@ -94,6 +94,11 @@ func (d Disk) As(role Role) Disk {
 // Has reports whether d has the role.
 func (d Disk) Has(role Role) bool { return slices.Contains(d.Roles, role) }
 
+// HasOnlyStores reports whether all roles of d are stores.
+func (d Disk) HasOnlyStores() bool {
+	return !slices.ContainsFunc(d.Roles, func(r Role) bool { return !r.IsStore() })
+}
+
 // HasFailed reports whether d should have been measured, but was not. The log always should.
 func (d Disk) HasFailed() bool { return d.Error != "" && (d.Error != NotShown || d.Has(Log)) }
 
