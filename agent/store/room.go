@@ -11,7 +11,7 @@ import (
 )
 
 // ErrFull reports that a copy was abandoned, because it would have left too little free space.
-var ErrFull = errors.New("the store is full; enlarge its file system, or prune it")
+var ErrFull = errors.New("the store is full")
 
 const (
 	reservePercent  = 2

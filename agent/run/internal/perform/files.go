@@ -12,6 +12,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/run/internal/guard"
 	"github.com/mqhk/mqhk/agent/run/operation"
+	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/internal/humanize"
@@ -78,6 +79,9 @@ func (f *files) saveDocument(ctx context.Context, action sdk.Action, responses m
 		}
 		return err
 	})
+	if errors.Is(err, store.ErrFull) {
+		err = fmt.Errorf("%w; %s", err, f.adviseRoom(action, responses))
+	}
 	if err != nil && !errors.Is(err, operation.ErrNotExpired) {
 		return fileFailure(ctx, err)
 	}
@@ -92,6 +96,19 @@ func (f *files) saveDocument(ctx context.Context, action sdk.Action, responses m
 		result.Store = document.Store
 	}
 	return result
+}
+
+// adviseRoom says what would let a document fit in its store.
+func (f *files) adviseRoom(action sdk.Action, responses map[mq.Query]mq.Response) string {
+	var size int64
+	for _, file := range action.Files {
+		size += max(file.Bytes, int64(len(responses[file.Query].Body)))
+	}
+	advice := fmt.Sprintf("the files need up to %s, so enlarge its file system", humanize.BytesUp(size))
+	if f.Task.Plugin == "diagnostics" {
+		advice += ", or set the task's save_limit below the free space to save and delete only the oldest"
+	}
+	return advice
 }
 
 // delete deletes the files of an action that are unchanged, and that no document has left out.
