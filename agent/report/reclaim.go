@@ -144,6 +144,9 @@ func describeReclaim(reclaim record.Reclaim, noun string) cell {
 			continue
 		}
 		text := fmt.Sprintf("Option %d frees enough space", i+1)
+		if len(step.Prerequisites) > 0 {
+			text += " only once its prerequisites are met"
+		}
 		if step.SegmentsToDelete < step.Segments {
 			text += fmt.Sprintf(": it covers %s, of which the oldest %d would suffice", humanize.Count(step.Segments, noun), step.SegmentsToDelete)
 		}

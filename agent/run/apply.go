@@ -111,7 +111,10 @@ func (r *runner) confirm(ctx context.Context, j job, action sdk.Action) (result 
 }
 
 func (r *runner) newRound(ctx context.Context, j job, proposed proposal, checked guard.Result) perform.Round {
-	room, _ := r.measureStore(ctx, j, checked.Plan)
+	var room storeRoom
+	if slices.ContainsFunc(checked.Plan.Actions, isArchive) {
+		room, _ = r.measureStore(ctx, j, checked.Plan)
+	}
 	return perform.Round{Approved: checked.Approved, Responses: proposed.responses, NoStore: r.lacksStore(ctx, j, checked.Plan), StoreReserve: room.reserve}
 }
 

@@ -45,7 +45,8 @@ func (r *runner) reportFreeSpace(ctx context.Context, j job, rec *record.Target,
 	case j.traits().Migrates:
 		options.Blocked = "on " + j.target.Platform.DisplayName() + " the log alone does not show what can be deleted"
 	default:
-		options = recovery.PlanSpace(planned.snapshot.Inventories, j.request.Retention, r.BytesToFree, spaceOptions(j, planned))
+		canArchive := r.describeStorage(ctx, j).CanArchive && !finding.Has(planned.plan.Findings, finding.StoreUnusable)
+		options = recovery.PlanSpace(planned.snapshot.Inventories, j.request.Retention, r.BytesToFree, spaceOptions(planned, canArchive))
 	}
 	rec.Reclaim = &record.Reclaim{Bytes: r.BytesToFree, Blocked: options.Blocked, Met: options.Met}
 	if !j.policy.Bundled {
@@ -58,8 +59,12 @@ func (r *runner) reportFreeSpace(ctx context.Context, j job, rec *record.Target,
 		}
 	}
 	var total int64
-	for _, step := range options.Steps {
-		rec.Reclaim.Steps = append(rec.Reclaim.Steps, r.freeSpaceStep(ctx, j, planned, step))
+	for i, step := range options.Steps {
+		entry := r.freeSpaceStep(ctx, j, planned, step)
+		if step.ToArchive > 0 {
+			entry.Prerequisites = append(entry.Prerequisites, r.storeObstacles(ctx, j, planned, options.Steps[:i+1])...)
+		}
+		rec.Reclaim.Steps = append(rec.Reclaim.Steps, entry)
 		total = step.Total
 	}
 	for _, retained := range options.Retained {
@@ -91,14 +96,14 @@ func (planned checkedPlan) afterImages() []recovery.Inventory {
 	return []recovery.Inventory{space.AfterImages(planned.snapshot.Inventories[0], images.OldestUnit)}
 }
 
-func spaceOptions(j job, planned checkedPlan) recovery.SpaceOptions {
+func spaceOptions(planned checkedPlan, canArchive bool) recovery.SpaceOptions {
 	plan := planned.plan.Space
 	if plan == nil {
 		return recovery.SpaceOptions{}
 	}
 	images := planned.imageOption()
 	return recovery.SpaceOptions{
-		CannotArchive: !j.request.Storage.CanArchive || plan.Decision.ArchiveRest.Verdict == space.NoRoom,
+		CannotArchive: !canArchive || plan.Decision.ArchiveRest.Verdict == space.NoRoom,
 		AfterImages:   planned.afterImages(),
 		ImageBytes:    images.Writes,
 		ImageSegments: images.Segments,
@@ -164,6 +169,27 @@ func archiveObstacle(planned checkedPlan, step recovery.Step) string {
 	return ""
 }
 
+// storeObstacles says why the store would lack room for the copies of all these steps.
+func (r *runner) storeObstacles(ctx context.Context, j job, planned checkedPlan, steps []recovery.Step) []string {
+	if plan := planned.plan.Space; plan != nil && plan.Disk.Staging == space.StoreOnDisk {
+		return nil // see archiveObstacle
+	}
+	var count int
+	var bytes int64
+	for _, step := range steps {
+		for _, id := range step.Segments[len(step.Segments)-step.ToArchive:] {
+			segment, _ := planned.snapshot.Segment(id)
+			count++
+			bytes += segment.Bytes
+		}
+	}
+	var obstacles []string
+	for _, f := range r.checkStoreRoom(ctx, j, planned.plan, count, bytes) {
+		obstacles = append(obstacles, f.Message+"; enlarge or prune it first")
+	}
+	return obstacles
+}
+
 func (r *runner) freeSpaceStep(ctx context.Context, j job, planned checkedPlan, step recovery.Step) record.ReclaimStep {
 	snap := planned.snapshot
 	if after := planned.afterImages(); after != nil && step.Cost >= recovery.CostImages {
@@ -186,7 +212,9 @@ func (r *runner) freeSpaceStep(ctx context.Context, j job, planned checkedPlan, 
 		}
 		entry.Store = j.task.Store
 		for _, f := range r.storeFindings(ctx, j, r.Gate.LocalLogPath(j.target, snap.Directory)) {
-			entry.Prerequisites = append(entry.Prerequisites, f.Message)
+			if f.Code == finding.StoreUnusable {
+				entry.Prerequisites = append(entry.Prerequisites, f.Message)
+			}
 		}
 		if r.Stores[entry.Store].Kind == externalStore {
 			entry.Prerequisites = append(entry.Prerequisites, "store "+entry.Store+" is external: the site must save them first")

@@ -83,7 +83,7 @@ func TestFreeSpaceSteps(t *testing.T) {
 			steps: "nothing:100-101 media-recovery:102-103+", missing: "not configured", met: true},
 		{name: "the store is on the log's disk", bytesToFree: 300, change: func(r *runner, _ *job, _ *freeSpaceInput) {
 			r.Stores["vault"] = connect.Store{Kind: "directory", OnDisk: true}
-		}, steps: "nothing:100-101 media-recovery:102-103+", missing: "file system of the log", met: true},
+		}, steps: "nothing:100-101 media-recovery:102-103", met: true},
 		{name: "the store is external", bytesToFree: 300, change: func(r *runner, _ *job, _ *freeSpaceInput) { r.Stores["vault"] = connect.Store{Kind: externalStore} },
 			steps: "nothing:100-101 media-recovery:102-103+", missing: "the site must save them first", met: true},
 		{name: "another policy applies", bytesToFree: 300, change: func(_ *runner, j *job, _ *freeSpaceInput) {

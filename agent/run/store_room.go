@@ -24,10 +24,10 @@ type storeRoom struct {
 	reserve int64
 }
 
-// measureStore returns false if the plan copies nothing, or the store has no known limit.
+// measureStore returns false if the store has no known limit.
 func (r *runner) measureStore(ctx context.Context, j job, plan sdk.Plan) (storeRoom, bool) {
 	backend, ok := r.Backends[j.task.Store].(store.Local)
-	if !ok || j.traits().Migrates || !slices.ContainsFunc(plan.Actions, isArchive) {
+	if !ok || j.traits().Migrates {
 		return storeRoom{}, false
 	}
 	measured, err := backend.Space(ctx)
@@ -73,15 +73,20 @@ func copiesUnneededLog(plan sdk.Plan) bool {
 // storeRoomFindings says what would make room, if the copies of a plan do not fit in the store. A
 // dry run estimates that. An apply copies until the store refuses, so a wrong estimate stops nothing.
 func (r *runner) storeRoomFindings(ctx context.Context, j job, plan sdk.Plan) []finding.Finding {
-	isFull := j.copying == perform.StoreFull
-	if r.isApply() && !isFull {
+	if r.isApply() && j.copying != perform.StoreFull || !slices.ContainsFunc(plan.Actions, isArchive) {
 		return nil
 	}
+	count, bytes := plannedCopies(plan)
+	return r.checkStoreRoom(ctx, j, plan, count, bytes)
+}
+
+// checkStoreRoom returns a finding if the store lacks room for count segments of this total size.
+func (r *runner) checkStoreRoom(ctx context.Context, j job, plan sdk.Plan, count int, bytes int64) []finding.Finding {
+	isFull := j.copying == perform.StoreFull
 	room, ok := r.measureStore(ctx, j, plan)
 	if !ok {
 		return nil
 	}
-	count, bytes := plannedCopies(plan)
 	available := room.Free - room.reserve
 	isKnown := true
 	if bytes > available { // the estimate lists the store
