@@ -316,6 +316,8 @@ linters:
         text: guard\.Permit
       - path: core/sim/zossim/db2_messages\.go # a simulated put or get cannot be canceled
         linters: [noctx, contextcheck]
+      - path: ^agent/store/(directory|lock)\.go$ # a canceled write must still clean up; see timedFS
+        linters: [contextcheck]
 
 issues:
   max-issues-per-linter: 0

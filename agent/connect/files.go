@@ -25,7 +25,7 @@ type FileSystem interface {
 	// On Windows, it does not open the files for which isBusy is true.
 	Zeroed(ctx context.Context, path string, isBusy func(name string) bool) ([]byte, error)
 	// Disks measures the file system of each path. The entry of one that does not exist has the
-	// error [observe.NoDirectory].
+	// error [mq.NoDirectory].
 	Disks(ctx context.Context, paths ...string) (disk.List, error)
 	// WriteFile atomically and durably replaces a file, which every user may read.
 	WriteFile(ctx context.Context, path string, content []byte) error

@@ -28,7 +28,7 @@ func Recheck(ctx context.Context, opts Options, isNews func(record.Record) bool)
 		if err != nil {
 			return rec, err
 		}
-		if isFirst { // nobody reviews a recheck, so it must not count as the first run
+		if isFirst { // a recheck is not reviewed, so it must not count as the first run
 			results[i].record.Observed = ""
 		}
 	}

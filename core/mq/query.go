@@ -223,3 +223,10 @@ func UnavailableMessage(body []byte) string {
 	}
 	return FirstLine(UnavailablePattern.Find(body))
 }
+
+// SpaceSeparator joins the directories of a SPACE query that measures several with one command.
+// The names "errors" and "trace" stand for those in MQ's data directory.
+const SpaceSeparator = " | "
+
+// NoDirectory is the error of a directory that does not exist.
+const NoDirectory = "the directory does not exist"

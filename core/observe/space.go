@@ -45,13 +45,6 @@ func parseBytes(sizeText, freeText string) (disk.Space, error) {
 	return disk.Space{Size: int64(size), Free: int64(free)}, nil
 }
 
-// SpaceSeparator joins the directories of a SPACE query that measures several with one command.
-// The names "errors" and "trace" stand for those in MQ's data directory.
-const SpaceSeparator = " | "
-
-// NoDirectory is the error of a directory that does not exist.
-const NoDirectory = "the directory does not exist"
-
 // FormatDisks returns the response to such a query: for each directory, the line
 // "SIZE FREE FILESYSTEM | DIRECTORY" or "error REASON".
 func FormatDisks(disks disk.List) []byte {
@@ -60,7 +53,7 @@ func FormatDisks(disks disk.List) []byte {
 		if d.Error != "" {
 			body = fmt.Appendf(body, "error %s\n", strings.Join(strings.Fields(d.Error), " "))
 		} else {
-			body = fmt.Appendf(body, "%d %d %s\n", d.Size, d.Free, d.FileSystem+SpaceSeparator+d.Name)
+			body = fmt.Appendf(body, "%d %d %s\n", d.Size, d.Free, d.FileSystem+mq.SpaceSeparator+d.Name)
 		}
 	}
 	return body
@@ -73,7 +66,7 @@ func ParseDisks(body []byte) disk.List {
 		line = fmt.Sprintf("%.500s", strings.TrimSpace(line))
 		size, rest, _ := strings.Cut(line, " ")
 		free, names, _ := strings.Cut(rest, " ")
-		fileSystem, directory, _ := strings.Cut(names, SpaceSeparator)
+		fileSystem, directory, _ := strings.Cut(names, mq.SpaceSeparator)
 		if space, err := parseBytes(size, free); err == nil {
 			disks = append(disks, disk.Disk{Name: directory, Space: space, FileSystem: fileSystem})
 		} else if size == "error" && rest != "" {

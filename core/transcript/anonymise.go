@@ -200,6 +200,8 @@ func (s *anonymiser) rewriteBlock(b *block) (*block, error) {
 	case b.language == mq.UsrSpc:
 		out.body, err = s.rewriteUserSpace(b.body)
 	case b.language == mq.Heads: // dropped, because an FDC file can contain anything
+	case b.language == mq.Space && strings.Contains(b.text, mq.SpaceSeparator):
+		out.body, err = s.rewriteLines(b.body, s.rewriteDiskLine)
 	case b.language == mq.DirID:
 		out.body, err = s.rewriteLines(b.body, func(line string) string {
 			_, path, _ := strings.Cut(line, " ")

@@ -174,6 +174,25 @@ func (s *anonymiser) rewritePath(path string) string {
 	})
 }
 
+// rewriteDiskLine rewrites a line of the response for several disks. The name of a file system
+// may contain that of its server.
+func (s *anonymiser) rewriteDiskLine(line string) string {
+	if line == "error "+mq.NoDirectory {
+		return line
+	}
+	if reason, isError := strings.CutPrefix(line, "error "); isError {
+		return "error " + s.rewriteFreeText(reason, strict)
+	}
+	fileSystem, directory, _ := strings.Cut(line, mq.SpaceSeparator)
+	rewrite := func(word string) string {
+		if server, export, isRemote := strings.Cut(word, ":/"); isRemote {
+			return s.rewriteValueWord(strings.Trim(server, "[]")) + ":/" + s.rewritePath(export)
+		}
+		return pathPart.ReplaceAllStringFunc(word, s.rewriteValueWord)
+	}
+	return notBlank.ReplaceAllStringFunc(fileSystem, rewrite) + mq.SpaceSeparator + s.rewritePath(directory)
+}
+
 // rewriteQuery rewrites the query of a transcript block according to its language.
 func (s *anonymiser) rewriteQuery(b *block) string {
 	switch b.language {
@@ -181,8 +200,14 @@ func (s *anonymiser) rewriteQuery(b *block) string {
 		return s.rewriteSQLQuery(b.language, b.text)
 	case mq.UsrSpc:
 		return pathOrHostPart.ReplaceAllStringFunc(b.text, s.rewriteName)
-	case mq.LogDir, mq.Zeroed, mq.Heads, mq.DirID, mq.File, mq.Space:
+	case mq.LogDir, mq.Zeroed, mq.Heads, mq.DirID, mq.File:
 		return s.rewritePath(b.text)
+	case mq.Space:
+		paths := strings.Split(b.text, mq.SpaceSeparator)
+		for i, path := range paths {
+			paths[i] = s.rewritePath(path)
+		}
+		return strings.Join(paths, mq.SpaceSeparator)
 	}
 	// The agent itself responds to these queries, for example with its holds and notes.
 	if b.language.ServedByAgent() {

@@ -437,3 +437,18 @@ AMQ1.0.FDC "| Host Name :- acme |\n| Comment1 :- 4111111111 |"
 		}
 	}
 }
+
+func TestAnonymiseDisks(t *testing.T) {
+	const query = "/var/mqm/log | errors | trace | /var/mqm"
+	original := openOrders(t)
+	b := findBlock(t, original, mq.UsrSpc, "")
+	b.language = mq.Space
+	b.text = query
+	b.body = []byte("107374182400 500 filer7:/payroll | /var/mqm/log\n9 1 10.20.30.40:/payroll | /payroll\nerror " + mq.NoDirectory + "\nerror /payroll is stale\n")
+	got := string(findBlock(t, mustAnonymise(t, original), mq.Space, query).body)
+	for text, isKept := range map[string]bool{"107374182400 500 ": true, " | /var/mqm/log\n": true, mq.NoDirectory: true, "filer7": false, "payroll": false, "10.20.30.40": false} {
+		if strings.Contains(got, text) != isKept {
+			t.Errorf("%q kept: want %t in\n%s", text, isKept, got)
+		}
+	}
+}

@@ -16,7 +16,6 @@ import (
 	"github.com/mqhk/mqhk/agent/internal/localdisk"
 	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
@@ -144,7 +143,7 @@ func (FS) Disks(ctx context.Context, paths ...string) (disk.List, error) {
 		for _, path := range paths {
 			d, err := localdisk.Measure(path)
 			if errors.Is(err, fs.ErrNotExist) {
-				d.Error = observe.NoDirectory
+				d.Error = mq.NoDirectory
 			}
 			disks = append(disks, d)
 		}

@@ -17,7 +17,6 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/internal/fsys"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 	"github.com/mqhk/mqhk/internal/testutil/hosttools"
@@ -230,7 +229,7 @@ func TestEachDirectoryIsMeasuredByItself(t *testing.T) {
 		must(t, os.Symlink(loop, loop))
 		got, err := fx.files.Disks(t.Context(), fx.logDir+"/no *", loop, fx.logDir)
 		must(t, err)
-		if got[0].Error != observe.NoDirectory || got[1].Error == "" || got[1].Error == observe.NoDirectory || got[2].Size == 0 {
+		if got[0].Error != mq.NoDirectory || got[1].Error == "" || got[1].Error == mq.NoDirectory || got[2].Size == 0 {
 			t.Errorf("got %+v, want a missing directory, a failure and a size", got)
 		}
 	})

@@ -21,7 +21,6 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
@@ -199,7 +198,7 @@ func (f fileSystem) Disks(ctx context.Context, paths ...string) (disk.List, erro
 
 func parseDF(line string) disk.Disk {
 	if line == "missing" {
-		return disk.Disk{Error: observe.NoDirectory}
+		return disk.Disk{Error: mq.NoDirectory}
 	}
 	match := dfColumns.FindStringSubmatch(line)
 	if match == nil {

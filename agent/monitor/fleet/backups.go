@@ -35,7 +35,7 @@ func backupsOf(t record.Target, at time.Time) []backup {
 	return backups
 }
 
-// lateBackups returns what a run of the task would find now, if nobody else has taken a backup.
+// lateBackups returns what a run of the task would find now, if no other backup has been taken.
 // last is the task's last run, and newest that of any task with its plugin.
 func lateBackups(last, newest *Run, now time.Time) []finding.Finding {
 	var findings []finding.Finding

@@ -73,7 +73,7 @@ func (r *Run) countedFindings(tasks []expectedTask, age time.Duration) []monitor
 	var counted []monitor.Found
 	isNamed := r.named && !slices.ContainsFunc(tasks, func(t expectedTask) bool { return t.entry.Name == r.Task })
 	for _, f := range r.observation.Findings {
-		// Nobody may ever run that policy again. Its strategy is not one that the site relies on.
+		// That policy may never be run again. Its strategy is not one that the site relies on.
 		isAboutStrategy := f.Code == finding.RestoreRequired || f.Code == finding.GuaranteeViolated
 		if isNamed && f.Severity == finding.Critical && !isAboutStrategy {
 			f = f.ForAnyTask(r.plugin)

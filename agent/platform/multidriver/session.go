@@ -207,7 +207,7 @@ func (s *session) timeout(q mq.Query) time.Duration {
 	if isDump(q) {
 		return max(s.host.Timeout, dumpTimeout)
 	}
-	if q.Language == mq.Space && strings.Contains(q.Text, observe.SpaceSeparator) {
+	if q.Language == mq.Space && strings.Contains(q.Text, mq.SpaceSeparator) {
 		return min(s.host.Timeout, disksTimeout)
 	}
 	return s.host.Timeout
@@ -242,7 +242,7 @@ func (s *session) dispatch(ctx context.Context, q mq.Query) ([]byte, error) {
 	case mq.Zeroed:
 		return s.host.Files.Zeroed(ctx, q.Text, s.latestStatus(q.QueueManager).isBusy)
 	case mq.Space:
-		return s.space(ctx, strings.Split(q.Text, observe.SpaceSeparator))
+		return s.space(ctx, strings.Split(q.Text, mq.SpaceSeparator))
 	case mq.Store, mq.Note, mq.Hold, mq.History:
 		return nil, nil
 	default:

@@ -116,7 +116,7 @@ func (r *logReader) measure(disks disk.List) disk.List {
 	for _, d := range disks {
 		paths = append(paths, cmp.Or(d.Name, d.RoleNames()))
 	}
-	q := mq.Query{Language: mq.Space, QueueManager: r.Target.Name, Text: strings.Join(paths, observe.SpaceSeparator)}
+	q := mq.Query{Language: mq.Space, QueueManager: r.Target.Name, Text: strings.Join(paths, mq.SpaceSeparator)}
 	response, err := r.Querier.Query(r.Context, q)
 	results := observe.ParseDisks(response.Body)
 	var retried disk.List
@@ -138,7 +138,7 @@ func (r *logReader) measure(disks disk.List) disk.List {
 		default:
 			result = observe.OptionalDisk(ReadPathSpace(r.Context, r.Querier, r.Target, paths[i]))
 		}
-		if result.Error == observe.NoDirectory && isDiagnostic(d) {
+		if result.Error == mq.NoDirectory && isDiagnostic(d) {
 			continue
 		}
 		disks[i].Name = cmp.Or(d.Name, result.Name)

@@ -8,7 +8,6 @@ import (
 
 	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/observe"
 )
 
 // byLanguage answers all queries of a language alike. An empty response is a failure.
@@ -60,7 +59,7 @@ func (m *traceMount) Query(ctx context.Context, q mq.Query) (mq.Response, error)
 	if m.isHung && strings.Contains(q.Text, "trace") {
 		return mq.Response{}, &mq.TimeoutError{Query: q}
 	}
-	directories := strings.Count(q.Text, observe.SpaceSeparator) + 1
+	directories := strings.Count(q.Text, mq.SpaceSeparator) + 1
 	return mq.Response{Body: []byte(strings.Repeat("1000 400 sda | /var/mqm\n", directories))}, nil
 }
 

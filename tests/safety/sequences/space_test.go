@@ -135,7 +135,7 @@ func (c spaceCase) play(t *testing.T) bool {
 
 	s := c.newSite(t)
 	s.writePolicy()
-	s.resizeStore(t, 1 << 40)
+	s.resizeStore(t, 1<<40)
 	s.resize(max(3*needed, 2*byHand.writtenOnFirstDay))
 	s.mqhk(local, "run")
 	step := time.Duration(c.period()) * time.Hour

@@ -100,8 +100,8 @@ func parseReply(system mq.Platform, q mq.Query, body []byte) (err error) {
 		err = ibmi.CheckUserSpace(body)
 	case language == mq.File && strings.HasSuffix(q.Text, ".ini"):
 		found = len(mqini.Parse(body).Stanzas) > 0
-	case language == mq.Space && strings.Contains(q.Text, observe.SpaceSeparator):
-		found = len(observe.ParseDisks(body)) == strings.Count(q.Text, observe.SpaceSeparator)+1
+	case language == mq.Space && strings.Contains(q.Text, mq.SpaceSeparator):
+		found = len(observe.ParseDisks(body)) == strings.Count(q.Text, mq.SpaceSeparator)+1
 	case language == mq.Space:
 		_, err = observe.ParseSpace(body)
 	case language == mq.LogDir:
