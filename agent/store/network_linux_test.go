@@ -29,7 +29,7 @@ func mountSSHFS(t *testing.T) (dir string, server *os.Process) {
 	script := filepath.Join(t.TempDir(), "ssh")
 	must(t, os.WriteFile(script, []byte("exec "+sftp), 0o600))
 	cmd := exec.CommandContext(t.Context(), sshfs, "-f", "-o", "dir_cache=no,ssh_command=sh "+script, "host:"+t.TempDir(), dir)
-	must(t, cmd.Start())
+	testrun.Start(t, cmd)
 	t.Cleanup(func() {
 		_ = cmd.Wait()
 		must(t, syscall.Unmount(dir, syscall.MNT_DETACH))

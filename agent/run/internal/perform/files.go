@@ -80,7 +80,7 @@ func (f *files) saveDocument(ctx context.Context, action sdk.Action, responses m
 		return err
 	})
 	if errors.Is(err, store.ErrFull) {
-		err = fmt.Errorf("%w; %s", err, f.adviseRoom(action, responses))
+		err = fmt.Errorf("%w; %s", err, adviseRoom(action, responses))
 	}
 	if err != nil && !errors.Is(err, operation.ErrNotExpired) {
 		return fileFailure(ctx, err)
@@ -99,16 +99,13 @@ func (f *files) saveDocument(ctx context.Context, action sdk.Action, responses m
 }
 
 // adviseRoom says what would let a document fit in its store.
-func (f *files) adviseRoom(action sdk.Action, responses map[mq.Query]mq.Response) string {
+func adviseRoom(action sdk.Action, responses map[mq.Query]mq.Response) string {
 	var size int64
 	for _, file := range action.Files {
 		size += max(file.Bytes, int64(len(responses[file.Query].Body)))
 	}
-	advice := fmt.Sprintf("the files need up to %s, so enlarge its file system", humanize.BytesUp(size))
-	if f.Task.Plugin == "diagnostics" {
-		advice += ", or set the task's save_limit below the free space to save and delete only the oldest"
-	}
-	return advice
+	return fmt.Sprintf("the files need up to %s, so enlarge its file system; if the task has a save_limit, "+
+		"you can instead set that below the free space, to save and delete only the oldest", humanize.BytesUp(size))
 }
 
 // delete deletes the files of an action that are unchanged, and that no document has left out.
