@@ -255,7 +255,7 @@ func (d *Daemon) runTask(ctx context.Context, scheduled ScheduledRun) (record.Re
 	}
 	options.Trigger = scheduled.Trigger
 	options.Late = scheduled.Late > 0
-	options.Lease = d.LeaseTTL
+	options.LeaseDuration = d.LeaseTTL
 	options.WatchInterval = scheduled.WatchInterval
 	options.By = fmt.Sprintf("%s, agent %d", service.CurrentUser(), os.Getpid())
 	switch {

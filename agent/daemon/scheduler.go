@@ -63,7 +63,7 @@ type ScheduledRun struct {
 	// WatchInterval is how often this agent watches the target, or 0 if it does not.
 	WatchInterval time.Duration
 	Batch         *run.Batch // shared by the task's runs at this time
-	WillRetry     bool       // see [run.Options]
+	WillRetry     bool       // see [run.Request]
 }
 
 // Runner executes a scheduled run in its task's mode. It claims the run on its target

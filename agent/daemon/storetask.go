@@ -32,7 +32,7 @@ type storeRun struct {
 }
 
 func newStoreRun(s *service.Session, task Task, options run.Options) *storeRun {
-	r := &storeRun{Session: s, env: options.Env(), task: task, target: task.Targets[0]}
+	r := &storeRun{Session: s, env: options.Env, task: task, target: task.Targets[0]}
 	r.rec = r.env.NewRecord(r.target, string(task.StoreTask.Operation))
 	r.rec.DryRun = task.Mode() != connect.Apply
 	r.rec.Run.Key = options.Key

@@ -41,12 +41,12 @@ func (r *runner) lockTask(ctx context.Context, j job, shared *targetState) (cont
 		return ctx, nil, err
 	}
 	deletes := slices.ContainsFunc(j.kinds, guard.IsSegmentAction) || slices.Contains(j.kinds, sdk.KindDeleteFile)
-	ctx, lock, err := r.Env().Lock(ctx, j.target, j.name(), deletes, j.host.Targets...)
+	ctx, lock, err := r.Lock(ctx, j.target, j.name(), deletes, j.host.Targets...)
 	if err != nil {
 		return ctx, nil, err
 	}
 	config := perform.Config{
-		Env:           r.Env(),
+		Env:           r.Env,
 		Task:          j.guarded(),
 		Lock:          lock,
 		Removed:       &shared.removed,
@@ -76,7 +76,7 @@ func (t *lockedTask) unlock(ctx context.Context, res result, err error) (result,
 		err = errors.Join(err, closeErr)
 	}
 	if t.turn != nil {
-		t.runner.Env().ReleaseLease(ctx, t.turn, Done)
+		t.runner.ReleaseLease(ctx, t.turn, Done)
 	}
 	if t.lock.Remaining() <= 0 {
 		t.shared.leaseExpired = true
@@ -98,7 +98,7 @@ func (t *lockedTask) reconcile(ctx context.Context) ([]finding.Finding, error) {
 // repeat if the plugin dies.
 func (r *runner) confirm(ctx context.Context, j job, action sdk.Action) (result sdk.Result, err error) {
 	_, err = r.callRestarting(ctx, j, func(plugin Plugin) error {
-		return r.Env().Observe(ctx, j.target, func(cache *querycache.Cache) (err error) {
+		return r.Observe(ctx, j.target, func(cache *querycache.Cache) (err error) {
 			view := cache.View()
 			result, err = plugin.Confirm(ctx, action, view, r.progress(j.target))
 			if refused := view.Refusals(); len(refused) > 0 { // do not trust a plugin that sent forbidden queries
@@ -113,9 +113,9 @@ func (r *runner) confirm(ctx context.Context, j job, action sdk.Action) (result 
 func (r *runner) newRound(ctx context.Context, j job, proposed proposal, checked guard.Result) perform.Round {
 	var room storeRoom
 	if slices.ContainsFunc(checked.Plan.Actions, isArchive) {
-		room, _ = r.measureStore(ctx, j, checked.Plan)
+		room, _ = r.storeChecker().measureStore(ctx, j, checked.Plan)
 	}
-	return perform.Round{Approved: checked.Approved, Responses: proposed.responses, NoStore: r.lacksStore(ctx, j, checked.Plan), StoreReserve: room.reserve}
+	return perform.Round{Approved: checked.Approved, Responses: proposed.responses, NoStore: r.storeChecker().lacksStore(ctx, j, checked.Plan), StoreReserve: room.reserve}
 }
 
 // perform performs one round. It returns rec with the findings of its last checks.
@@ -126,7 +126,7 @@ func (t *lockedTask) perform(ctx context.Context, rec record.Target, round perfo
 	t.shared.forgetResponses() // the target is about to change
 	round.Ready = func(ctx context.Context, snap snapshot.Snapshot, writer connect.Writer) error {
 		// A parallel run may have found the same directory since this one planned.
-		misplaced, err := r.Env().CheckLocation(ctx, j.target, snap)
+		misplaced, err := r.CheckLocation(ctx, j.target, snap)
 		if err != nil {
 			return err
 		}
@@ -207,7 +207,7 @@ func (t *lockedTask) readBackLog(ctx context.Context, res result) (result, error
 	}
 	res.record = withReadBack(j.target, res.record, found)
 	reportRoom(&res.record, &res.record.ReadBack.Readiness, snap, nil, func() (disk.Space, error) {
-		return r.Env().LogSpace(ctx, j.target)
+		return r.LogSpace(ctx, j.target)
 	})
 	return res, nil
 }

@@ -65,7 +65,7 @@ func (s *journalFixture) journalState() ibmi.JournalState {
 	s.t.Helper()
 	r := newRunner(s.options(connect.Plan, "conservative"))
 	var state ibmi.JournalState
-	s.must(r.Env().Observe(s.t.Context(), s.target, func(cache *querycache.Cache) (err error) {
+	s.must(r.Observe(s.t.Context(), s.target, func(cache *querycache.Cache) (err error) {
 		state, err = ibmi.ReadJournal(s.t.Context(), cache.View(), s.target)
 		return err
 	}))

@@ -172,7 +172,7 @@ func TestDeleteTimeoutIsLimitedByLease(t *testing.T) {
 			}
 		}
 		opts := fixture.options(connect.Apply, "unsaved")
-		opts.Lease = lease
+		opts.LeaseDuration = lease
 		if rec, err := Run(t.Context(), opts); err != nil || rec.Run.Outcome != Done || removed == 0 {
 			t.Errorf("outcome %s, error %v", rec.Run.Outcome, err)
 		}

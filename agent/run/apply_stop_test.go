@@ -37,7 +37,7 @@ func TestApplyStopsForHoldOfOtherLedger(t *testing.T) {
 	opts := fixture.options(connect.Apply, "fast-startup")
 	state := AgentState{Ledger: fixture.ledger, Stores: opts.Backends}
 	opts.Gate = connect.NewGate(connect.Apply, map[string]connect.Dialer{"QM1": connect.WithAgentState(fixture.hook.Dialer, state)})
-	otherHost := opts.Env()
+	otherHost := opts.Env
 	var err error
 	otherHost.Ledger, err = ledger.Open(t.Context(), t.TempDir()+"/other", ledger.Options{})
 	fixture.must(err)

@@ -218,7 +218,7 @@ func TestJobObservesAgainAfterItsTurn(t *testing.T) {
 	if err := task.takeTurn(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	r.Env().ReleaseLease(t.Context(), task.turn, Done)
+	r.ReleaseLease(t.Context(), task.turn, Done)
 	if shared.responses != nil {
 		t.Error("the next plan would use the earlier responses")
 	}

@@ -28,7 +28,7 @@ func (r *runner) checkCopies(ctx context.Context, j job, snap snapshot.Snapshot)
 	}
 	var marked []store.Entry
 	var findings []finding.Finding
-	for entry, err := range r.Env().EntriesFrom(ctx, j.target, snap.FirstCopy) {
+	for entry, err := range r.EntriesFrom(ctx, j.target, snap.FirstCopy) {
 		if err != nil { // the plan reports it
 			continue
 		}
@@ -90,7 +90,7 @@ func (r *runner) checkMarks(ctx context.Context, j job, snap snapshot.Snapshot, 
 	deadline := first.DeleteAfter.Format(time.RFC3339)
 	if !r.isApply() {
 		f.Message += "; run mqhk run --apply before " + deadline + " to remove the marks"
-	} else if err := r.Env().UnmarkAll(ctx, marked); err != nil {
+	} else if err := r.UnmarkAll(ctx, marked); err != nil {
 		f.Message += "; correct this before " + deadline + ": " + err.Error()
 	} else {
 		if f.Severity > finding.Info {
@@ -109,21 +109,25 @@ func (r *runner) isRetired(ctx context.Context, j job) bool {
 	return err == nil && watch.Retired != nil
 }
 
+// copyVerifier makes the routine check that needed copies can still be read. It works before and
+// after the tasks of a target.
+type copyVerifier struct{ operation.Env }
+
 // recheckDamagedCopies reads again the copies that failed verification, so that the plan
 // counts those that were repaired. The plan reports the others.
-func (r *runner) recheckDamagedCopies(ctx context.Context, copies []store.Entry) {
+func (v copyVerifier) recheckDamagedCopies(ctx context.Context, copies []store.Entry) {
 	for _, entry := range copies {
 		if entry.Manifest.Damage != nil && ctx.Err() == nil {
-			err := r.verifyStored(ctx, entry)
-			r.Log.Debug("verified a damaged copy again", "store", entry.Copy.Store, "segment", entry.Copy.Segment.String(), "err", err)
+			err := v.verifyStored(ctx, entry)
+			v.Log.Debug("verified a damaged copy again", "store", entry.Copy.Store, "segment", entry.Copy.Segment.String(), "err", err)
 		}
 	}
 }
 
-func (r *runner) verifyStored(ctx context.Context, entry store.Entry) error {
+func (v copyVerifier) verifyStored(ctx context.Context, entry store.Entry) error {
 	ctx, cancel := context.WithTimeout(ctx, operation.CopyTimeout)
 	defer cancel()
-	return r.Backends[entry.Copy.Store].Verify(ctx, entry.Copy)
+	return v.Backends[entry.Copy.Store].Verify(ctx, entry.Copy)
 }
 
 // Each needed copy is read within maxUnverified. Applies aim to read all of them in
@@ -172,7 +176,7 @@ func (r *runner) copiesToRead(ctx context.Context, target mq.Target, snap snapsh
 	case r.isApply():
 		return &neededCopies{entries: selectNeeded(shared.copies, snap), extents: newExtentsOnDisk(snap)}
 	}
-	return &neededCopies{entries: r.overdueCopies(ctx, target, snap)}
+	return &neededCopies{entries: copyVerifier{r.Env}.overdueCopies(ctx, target, snap)}
 }
 
 // selectNeeded returns the usable copies that the log needs and that this host looks after.
@@ -192,7 +196,7 @@ func selectNeeded(copies []store.Entry, snap snapshot.Snapshot) []store.Entry {
 // verifyNeededCopies reads the due copies that the last job with a log has found to be needed,
 // compares them with their extents if those are on disk, and returns the findings. It runs without
 // the target's lease, so that it delays neither the freeing of space nor a restore.
-func (r *runner) verifyNeededCopies(ctx context.Context, results []result, now time.Time) []finding.Finding {
+func (v copyVerifier) verifyNeededCopies(ctx context.Context, results []result, now time.Time) []finding.Finding {
 	var last result
 	for _, res := range results {
 		if res.copies != nil {
@@ -203,23 +207,23 @@ func (r *runner) verifyNeededCopies(ctx context.Context, results []result, now t
 		return nil
 	}
 	mayCompare := !finding.Has(last.record.Findings, finding.FirstRun) // a dry run opens no writer
-	comparison := extentComparison{runner: r, job: last.job}
+	comparison := extentComparison{env: v.Env, job: last.job}
 	defer comparison.close()
-	findings := r.readCopies(ctx, last.job.target, dueForVerification(last.copies.entries, now), func(entry store.Entry) error {
-		if err := r.verifyStored(ctx, entry); err != nil {
+	findings := v.readCopies(ctx, last.job.target, dueForVerification(last.copies.entries, now), func(entry store.Entry) error {
+		if err := v.verifyStored(ctx, entry); err != nil {
 			return err
 		}
 		verified := now
 		if mayCompare && last.copies.extents.hasOriginal(entry.Copy) && !comparison.matches(ctx, entry.Copy) {
 			verified = time.Time{} // the copy stays due, so that every apply repeats the finding
 		}
-		return r.setVerified(ctx, entry.Copy, verified)
+		return v.setVerified(ctx, entry.Copy, verified)
 	})
 	return append(findings, comparison.findings(ctx)...)
 }
 
-func (r *runner) setVerified(ctx context.Context, c recovery.Copy, at time.Time) error {
-	catalog, ok := r.Backends[c.Store].(store.Catalog)
+func (v copyVerifier) setVerified(ctx context.Context, c recovery.Copy, at time.Time) error {
+	catalog, ok := v.Backends[c.Store].(store.Catalog)
 	if !ok {
 		return nil
 	}
@@ -232,18 +236,18 @@ func (r *runner) setVerified(ctx context.Context, c recovery.Copy, at time.Time)
 
 // overdueCopies returns the needed copies if one of them has not been read within
 // maxUnverified, for example because of a change freeze.
-func (r *runner) overdueCopies(ctx context.Context, target mq.Target, snap snapshot.Snapshot) []store.Entry {
-	if len(snap.Inventories[0].Copies) == 0 || !r.Gate.HasAgentState(target) {
+func (v copyVerifier) overdueCopies(ctx context.Context, target mq.Target, snap snapshot.Snapshot) []store.Entry {
+	if len(snap.Inventories[0].Copies) == 0 || !v.Gate.HasAgentState(target) {
 		return nil
 	}
 	// After an error, the times are zero and the copies are read.
-	now, _ := r.Env().AgentTime(ctx, target)
-	watch, _ := r.Ledger.Watch(ctx, target.Name)
+	now, _ := v.AgentTime(ctx, target)
+	watch, _ := v.Ledger.Watch(ctx, target.Name)
 	isOld := func(read time.Time) bool { return read.IsZero() || now.Sub(read).Abs() >= maxUnverified }
 	if !isOld(watch.CopiesRead) {
 		return nil
 	}
-	needed := selectNeeded(r.Env().CopiesFrom(ctx, target, snap.FirstCopy), snap)
+	needed := selectNeeded(v.CopiesFrom(ctx, target, snap.FirstCopy), snap)
 	isOverdue := func(e store.Entry) bool { return isOld(cmp.Or(e.Manifest.Verified, e.Manifest.Created)) } // a new copy is read back
 	if !slices.ContainsFunc(needed, isOverdue) {
 		return nil
@@ -253,17 +257,17 @@ func (r *runner) overdueCopies(ctx context.Context, target mq.Target, snap snaps
 
 // readOverdueCopies lets a dry run prove that copies can be restored. It writes nothing to a
 // store. The tasks of a target need the same copies, so they are read once.
-func (r *runner) readOverdueCopies(ctx context.Context, target mq.Target, results []result) {
+func (v copyVerifier) readOverdueCopies(ctx context.Context, target mq.Target, results []result) {
 	var copies []store.Entry
 	for _, res := range results {
 		if res.copies != nil && len(res.copies.entries) > len(copies) {
 			copies = res.copies.entries
 		}
 	}
-	findings := r.readCopies(ctx, target, copies, func(entry store.Entry) error {
+	findings := v.readCopies(ctx, target, copies, func(entry store.Entry) error {
 		ctx, cancel := context.WithTimeout(ctx, operation.CopyTimeout)
 		defer cancel()
-		content, err := r.Backends[entry.Copy.Store].Open(ctx, entry.Copy)
+		content, err := v.Backends[entry.Copy.Store].Open(ctx, entry.Copy)
 		if err != nil {
 			return err
 		}
@@ -284,7 +288,7 @@ func (r *runner) readOverdueCopies(ctx context.Context, target mq.Target, result
 }
 
 // readCopies calls read for each copy, and returns a finding for each store with failures.
-func (r *runner) readCopies(ctx context.Context, target mq.Target, due []store.Entry, read func(store.Entry) error) []finding.Finding {
+func (v copyVerifier) readCopies(ctx context.Context, target mq.Target, due []store.Entry, read func(store.Entry) error) []finding.Finding {
 	if len(due) == 0 {
 		return nil
 	}
@@ -292,11 +296,11 @@ func (r *runner) readCopies(ctx context.Context, target mq.Target, due []store.E
 	for _, entry := range due {
 		total += entry.Copy.Bytes
 	}
-	meter := r.ShowProgress.Start("verifying "+target.Name, total, progress.Bytes)
+	meter := v.ShowProgress.Start("verifying "+target.Name, total, progress.Bytes)
 	defer meter.Finish()
 	failures := map[string][]error{} // by store
 	for _, entry := range due {
-		if errors.As(r.Ledger.CheckUnclaimed(ctx, target.Name, operation.RestoreTask), new(*ledger.LeaseHeldError)) {
+		if errors.As(v.Ledger.CheckUnclaimed(ctx, target.Name, operation.RestoreTask), new(*ledger.LeaseHeldError)) {
 			break // leave the store's bandwidth to the restore
 		}
 		err := read(entry)
@@ -323,11 +327,11 @@ func (r *runner) readCopies(ctx context.Context, target mq.Target, due []store.E
 
 // withFailedVerification returns the record of a task with the findings, and with the
 // recoverability and the blocking findings that follow from the loss of the copies.
-func (r *runner) withFailedVerification(ctx context.Context, j job, rec record.Target, findings []finding.Finding) record.Target {
+func (v copyVerifier) withFailedVerification(ctx context.Context, j job, rec record.Target, findings []finding.Finding) record.Target {
 	findings = slices.Clone(findings)
-	snap, err := r.takeSnapshot(ctx, j)
+	snap, err := j.takeSnapshot(ctx, v.Env)
 	if err != nil {
-		r.Log.Warn("cannot observe the effect of the failed verification", "target", j.target.Name, "err", err)
+		v.Log.Warn("cannot observe the effect of the failed verification", "target", j.target.Name, "err", err)
 	}
 	for _, f := range snap.Decide(j.retention()).Findings {
 		if f.BlocksDeletion {

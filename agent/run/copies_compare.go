@@ -22,7 +22,7 @@ import (
 func (t *lockedTask) checkLogContent(ctx context.Context, rec record.Target, snap snapshot.Snapshot, writer connect.Writer) (record.Target, error) {
 	r := t.runner
 	j := t.job
-	difference := r.Env().CompareLog(ctx, writer, j.target, snap)
+	difference := r.CompareLog(ctx, writer, j.target, snap)
 	differing := difference.Extents
 	switch {
 	case len(differing) == 0:
@@ -74,7 +74,7 @@ func (e extentsOnDisk) hasOriginal(stored recovery.Copy) bool {
 
 // extentComparison compares extents with their copies, and collects the failures.
 type extentComparison struct {
-	runner   *runner
+	env      operation.Env
 	job      job
 	writer   connect.Writer // only read from
 	openErr  error          // a failed connection is not tried again for each extent
@@ -89,13 +89,13 @@ type comparisonFailure struct {
 // matches reports whether the extent was read and is equal to its copy.
 func (c *extentComparison) matches(ctx context.Context, stored recovery.Copy) bool {
 	if c.writer == nil && c.openErr == nil {
-		c.writer, c.openErr = c.runner.Gate.Writer(ctx, c.job.target, c.job.driver())
+		c.writer, c.openErr = c.env.Gate.Writer(ctx, c.job.target, c.job.driver())
 	}
 	err := c.openErr
 	if err == nil {
 		readCtx, cancel := context.WithTimeout(ctx, operation.CopyTimeout)
 		defer cancel()
-		err = c.runner.Env().CompareAtStoreRate(readCtx, c.writer, stored)
+		err = c.env.CompareAtStoreRate(readCtx, c.writer, stored)
 	}
 	if err != nil {
 		c.failures = append(c.failures, comparisonFailure{stored, err})
@@ -109,7 +109,7 @@ func (c *extentComparison) findings(ctx context.Context) []finding.Finding {
 	if len(c.failures) == 0 || ctx.Err() != nil {
 		return nil
 	}
-	snap, err := c.runner.takeSnapshot(ctx, c.job)
+	snap, err := c.job.takeSnapshot(ctx, c.env)
 	if err != nil {
 		return []finding.Finding{c.notChecked(err)}
 	}

@@ -23,7 +23,7 @@ func (r *runner) warnOfEndings(ctx context.Context, target mq.Target, sidecar le
 	if err != nil || len(entries) == 0 || i < 0 { // the entries stay for the next run
 		return nil
 	}
-	now, _ := r.Env().AgentTime(ctx, target) // without it, no hold counts as expired
+	now, _ := r.AgentTime(ctx, target) // without it, no hold counts as expired
 	var texts []string
 	for _, e := range entries {
 		if e.Until.IsZero() || now.Before(e.Until) {

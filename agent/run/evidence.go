@@ -16,26 +16,29 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
+// watcher watches the targets and measures their disks, before and after the tasks of a run.
+type watcher struct{ Options }
+
 // watchBeforeApply measures the log disks before a manual apply frees any of them, which shows
 // how much they have grown since the last one. An agent has just done that.
-func (r *runner) watchBeforeApply(ctx context.Context, jobs []job) {
-	if !r.isApply() || r.Key != "" || !r.RecordLogSpace {
+func (w watcher) watchBeforeApply(ctx context.Context, jobs []job) {
+	if !w.isApply() || w.Key != "" || !w.RecordLogSpace {
 		return
 	}
 	var requests []operation.WatchRequest
 	for _, j := range jobs {
 		isNew := len(requests) == 0 || requests[len(requests)-1].Target.Name != j.target.Name
 		if _, hasDisk := j.driver().(platform.SpaceReader); hasDisk && isNew && j.mayApply() && j.task.UsesStrategy() {
-			requests = append(requests, r.watchRequest(j.target))
+			requests = append(requests, w.watchRequest(j.target))
 		}
 	}
-	forEachParallel(maxParallelTargets, requests, func(request operation.WatchRequest) { r.watch(ctx, request) })
+	forEachParallel(maxParallelTargets, requests, func(request operation.WatchRequest) { w.watch(ctx, request) })
 }
 
 // diskUseBeforeApply returns, for each job that may free its log disk, the bytes in use at the
 // last watch. The value is only for charts, and 0 if it is unknown.
-func (r *runner) diskUseBeforeApply(ctx context.Context, jobs []job) []int64 {
-	if !r.isApply() || !r.RecordLogSpace {
+func (w watcher) diskUseBeforeApply(ctx context.Context, jobs []job) []int64 {
+	if !w.isApply() || !w.RecordLogSpace {
 		return nil
 	}
 	used := make([]int64, len(jobs))
@@ -43,7 +46,7 @@ func (r *runner) diskUseBeforeApply(ctx context.Context, jobs []job) []int64 {
 		if !j.mayApply() || !j.task.UsesStrategy() {
 			continue
 		}
-		watch, err := r.Ledger.Watch(ctx, j.target.Name)
+		watch, err := w.Ledger.Watch(ctx, j.target.Name)
 		if err == nil {
 			used[i] = watch.Disks.Of(disk.Log).Used()
 		}
@@ -53,8 +56,8 @@ func (r *runner) diskUseBeforeApply(ctx context.Context, jobs []job) []int64 {
 
 // watchAfterRun ends a recorded run with a watch of each target, so that a site without an agent
 // has them too. The results get the disks that it has measured.
-func (r *runner) watchAfterRun(ctx context.Context, results []result) {
-	if !r.RecordLogSpace {
+func (w watcher) watchAfterRun(ctx context.Context, results []result) {
+	if !w.RecordLogSpace {
 		return
 	}
 	hasFreed := slices.ContainsFunc(results, func(res result) bool { return res.record.ReadBack != nil }) // targets may share a disk
@@ -63,7 +66,7 @@ func (r *runner) watchAfterRun(ctx context.Context, results []result) {
 	first := 0
 	for i, res := range results {
 		if i == 0 || res.record.Name != results[i-1].record.Name {
-			requests = append(requests, r.watchRequest(res.job.target))
+			requests = append(requests, w.watchRequest(res.job.target))
 			first = i
 		}
 		byTarget[res.job.target.Name] = results[first : i+1]
@@ -80,32 +83,32 @@ func (r *runner) watchAfterRun(ctx context.Context, results []result) {
 	}
 	forEachParallel(maxParallelTargets, requests, func(request operation.WatchRequest) {
 		own := byTarget[request.Target.Name]
-		if watch := r.watch(ctx, request); watch.Failures == 0 {
-			r.recordDisks(own, watch.Disks)
+		if watch := w.watch(ctx, request); watch.Failures == 0 {
+			recordDisks(own, watch.Disks, true)
 		} else if request.Unreachable == nil && slices.ContainsFunc(own, result.reportsDisks) { // perhaps only the status is missing
-			_ = r.Env().Observe(ctx, request.Target, func(cache *querycache.Cache) error { // the watch has recorded the failure
-				r.recordDisks(own, r.measureDisks(ctx, own[0].job, cache))
+			_ = w.Observe(ctx, request.Target, func(cache *querycache.Cache) error { // the watch has recorded the failure
+				recordDisks(own, w.measureDisks(ctx, own[0].job, cache), true)
 				return nil
 			})
 		}
 	})
 }
 
-func (o Options) watchRequest(target mq.Target) operation.WatchRequest {
+func (w watcher) watchRequest(target mq.Target) operation.WatchRequest {
 	return operation.WatchRequest{
 		Target:       target,
-		Managed:      o.Managed,
-		Interval:     o.WatchInterval,
-		IsTranscript: slices.Contains(o.Transcripts, target.Name),
+		Managed:      w.Managed,
+		Interval:     w.WatchInterval,
+		IsTranscript: slices.Contains(w.Transcripts, target.Name),
 		InRun:        true,
 	}
 }
 
-func (r *runner) watch(ctx context.Context, request operation.WatchRequest) record.Watch {
-	request.LocalDisks = r.localDisks(ctx, request.Target)
-	watch, err := r.Env().WatchTarget(ctx, request)
+func (w watcher) watch(ctx context.Context, request operation.WatchRequest) record.Watch {
+	request.LocalDisks = w.localDisks(ctx, request.Target)
+	watch, err := w.WatchTarget(ctx, request)
 	if err != nil && ctx.Err() == nil {
-		r.Log.Warn("cannot record the watch of the target", "target", request.Target.Name, "err", err)
+		w.Log.Warn("cannot record the watch of the target", "target", request.Target.Name, "err", err)
 	}
 	return watch
 }
@@ -117,7 +120,7 @@ func (r *runner) simulatedTimes(ctx context.Context) map[string]string {
 		if !slices.Contains(r.Simulated, target.Name) {
 			continue
 		}
-		if now, err := r.Env().AgentTime(ctx, target); err == nil {
+		if now, err := r.AgentTime(ctx, target); err == nil {
 			times[target.Name] = now.Format(time.RFC3339)
 		}
 	}

@@ -349,7 +349,7 @@ func (f fakeCommands) Run(ctx context.Context, argv []string, stdin io.Reader) (
 func (s *extentFixture) takeSnapshot() snapshot.Snapshot {
 	s.t.Helper()
 	r := newRunner(s.options(connect.Plan, "saved"))
-	snap, err := r.Env().Snapshot(s.t.Context(), s.target, platform.Retention{})
+	snap, err := r.Snapshot(s.t.Context(), s.target, platform.Retention{})
 	s.must(err)
 	return snap
 }

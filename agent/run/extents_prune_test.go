@@ -25,7 +25,7 @@ import (
 // prune" does. The fixture's store has no grace period.
 func (s *extentFixture) prune(mode connect.Mode) ([]prune.Decision, error) {
 	s.t.Helper()
-	return prune.Run(s.t.Context(), prune.Options{Env: s.options(mode, "saved").Env(), Target: s.target})
+	return prune.Run(s.t.Context(), prune.Options{Env: s.options(mode, "saved").Env, Target: s.target})
 }
 
 // formatDecisions formats prune decisions as "100 deleted, 101 kept", where the numbers
@@ -112,7 +112,7 @@ func TestPruneInterrupted(t *testing.T) {
 	fixture := newArchivedExtentFixture(t)
 	fixture.checkActions(fixture.apply("fast-startup"), forExtents(100, 114, "delete N done"))
 	ctx, cancel := context.WithCancel(t.Context())
-	opts := prune.Options{Env: fixture.options(connect.Apply, "saved").Env(), Target: fixture.target}
+	opts := prune.Options{Env: fixture.options(connect.Apply, "saved").Env, Target: fixture.target}
 	queries := 0
 	dialer := newFaultyDialer(fixture.hook.Dialer)
 	dialer.beforeQuery = func(n int, _ mq.Query) error {
@@ -237,7 +237,7 @@ func TestPruneAfterMQUpgrade(t *testing.T) {
 
 func TestHoldStopsPrune(t *testing.T) {
 	fixture := newArchivedExtentFixture(t)
-	opts := prune.Options{Env: fixture.options(connect.Apply, "saved").Env(), Target: fixture.target}
+	opts := prune.Options{Env: fixture.options(connect.Apply, "saved").Env, Target: fixture.target}
 	pruner, _ := fixture.store.Pruner()
 	opts.Backends = map[string]store.Store{"vault": interruptedStore{fixture.store, interruptedPruner{pruner, func(ctx context.Context) {
 		_, err := fixture.ledger.AddHold(t.Context(), ledger.Hold{Target: "QM1", Reason: "audit"})

@@ -27,7 +27,7 @@ const anyRecovery = recovery.RangeUnknown
 // recovery requires. The kind may be anyRecovery.
 func (s *extentFixture) restoreFor(mode connect.Mode, kind recovery.RangeKind, names ...string) ([]restore.Result, error) {
 	s.t.Helper()
-	return restore.Run(s.t.Context(), restore.Options{Env: s.options(mode, "saved").Env(), Target: s.target, Needed: len(names) == 0, For: kind, Segments: names})
+	return restore.Run(s.t.Context(), restore.Options{Env: s.options(mode, "saved").Env, Target: s.target, Needed: len(names) == 0, For: kind, Segments: names})
 }
 
 // formatRestored formats restore results as "107 done, 106 failed", where the numbers are

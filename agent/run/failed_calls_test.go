@@ -299,7 +299,7 @@ func TestLedgerErrorDoesNotHideUnmountedStore(t *testing.T) {
 		s.apply("fast-startup")
 		s.must(os.RemoveAll(s.storeDir))
 		s.breakTable(table)
-		if s.options(connect.Apply, "saved").Env().CheckMounted(t.Context(), "vault", mq.Target{Name: "QM2"}) == nil {
+		if s.options(connect.Apply, "saved").Env.CheckMounted(t.Context(), "vault", mq.Target{Name: "QM2"}) == nil {
 			t.Errorf("without %s, the store counts as mounted", table)
 		}
 	}
@@ -312,7 +312,7 @@ func TestRetryForRoomReportsFailures(t *testing.T) {
 	r := newRunner(s.options(connect.Apply, "saved"))
 	var results []result
 	for i, cause := range []error{io.EOF, &ledger.LeaseHeldError{}, io.EOF, io.EOF} {
-		lease, err := r.Env().AcquireLease(t.Context(), ledger.ScheduledRun{Target: "QM1", Task: "abcd"[i:]})
+		lease, err := r.AcquireLease(t.Context(), ledger.ScheduledRun{Target: "QM1", Task: "abcd"[i:]})
 		s.must(err)
 		lease.StopRenewing()
 		j := job{target: s.target, lease: lease, pluginErr: cause}
@@ -356,7 +356,7 @@ func TestUnobservedSegmentIsNotGone(t *testing.T) {
 	s := newOneExtentFixture(t, "", false)
 	segment := s.takeSnapshot().Inventories[0].Segments[0]
 	s.fail("connect")
-	env := s.options(connect.Apply, "saved").Env()
+	env := s.options(connect.Apply, "saved").Env
 	action := sdk.Action{ID: "a", Kind: sdk.KindDelete, QueueManager: "QM1", Segment: segment.ID, Fingerprint: segment.Fingerprint}
 	lease, err := env.LockTarget(t.Context(), "QM1", "saved")
 	s.must(err)
@@ -379,7 +379,7 @@ func TestErrorIsNoDivergence(t *testing.T) {
 		s.storeCopy(s.takeSnapshot(), "of a clone", 100, make([]byte, 8192))
 		snap := s.takeSnapshot()
 		fault(s)
-		env := s.options(connect.Apply, "saved").Env()
+		env := s.options(connect.Apply, "saved").Env
 		writer, err := env.Gate.Writer(t.Context(), s.target, drivers.For(s.target))
 		s.must(err)
 		if got := env.CompareLog(t.Context(), writer, s.target, snap); len(got.Extents) != 1 || got.Diverged != (name == "none") {
@@ -391,7 +391,7 @@ func TestErrorIsNoDivergence(t *testing.T) {
 
 func TestUnresolvedLogDirectory(t *testing.T) {
 	s := newOneExtentFixture(t, "", false)
-	env := s.options(connect.Plan, "saved").Env()
+	env := s.options(connect.Plan, "saved").Env
 	env.Machines = map[string]string{"QM1": "here"}
 	snap := s.takeSnapshot()
 	snap.RealDirectory.Path = ""
@@ -405,7 +405,7 @@ func TestUnresolvedLogDirectory(t *testing.T) {
 func TestOperationsReportLedgerErrors(t *testing.T) {
 	s := newOneExtentFixture(t, "", true)
 	s.changeManager(func(m *fakemq.Manager) { m.Media = 101 })
-	env := s.options(connect.Apply, "saved").Env()
+	env := s.options(connect.Apply, "saved").Env
 	unrecordable := new(record.Record{Targets: make([]record.Target, 1)}) // it has no ID
 	if _, err := prune.Run(t.Context(), prune.Options{Env: env, Target: s.target, Record: unrecordable}); err == nil || len(s.manifestsOf(100)) == 0 {
 		t.Errorf("a prune without a record: %v", err)

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/transcript"
 )
@@ -38,7 +39,7 @@ func TestEligible(t *testing.T) {
 	target := recorded.Targets()[0]
 	for _, test := range tests {
 		gate := connect.NewGate(connect.Plan, map[string]connect.Dialer{target.Name: connect.Replay(recorded)})
-		result, err := Eligible(t.Context(), Options{Gate: gate}.Env(), target, test.constraints, test.segment, 0)
+		result, err := Eligible(t.Context(), operation.Env{Gate: gate}, target, test.constraints, test.segment, 0)
 		if err != nil {
 			t.Fatal(err)
 		}

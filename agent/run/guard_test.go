@@ -16,7 +16,7 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// If Options.Constraints is not set, the retention rules of other policies are unknown.
+// If Config.Constraints is not set, the retention rules of other policies are unknown.
 // Every entry point must then fail before it connects, starts a plugin or records a run.
 func TestMissingConstraintsFailClosed(t *testing.T) {
 	fixture := newDeletableFixture(t)

@@ -100,7 +100,7 @@ func testJob() job {
 	}
 }
 
-// noConstraints is a value for Options.Constraints that reports no other tasks.
+// noConstraints is a value for Config.Constraints that reports no other tasks.
 func noConstraints(mq.Target) []Constraint { return nil }
 
 func constraintsOrNone(constraints func(mq.Target) []Constraint) func(mq.Target) []Constraint {

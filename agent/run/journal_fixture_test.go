@@ -48,7 +48,7 @@ type journalFixture struct {
 	plugin      Plugin                              // if set, replaces the journal plugin
 	wrapDialer  func(connect.Dialer) connect.Dialer // if set, wraps the connection; see dialers_fixture_test.go
 	now         func() time.Time
-	after       func(time.Duration) <-chan time.Time // used as Options.After
+	after       func(time.Duration) <-chan time.Time // used as Config.After
 	constraints func(mq.Target) []Constraint         // if set, returns the constraints of other policies
 	allow       map[string]policies.Capabilities     // if set, replaces defaultAllow
 	runs        int                                  // counts the runs, to make their IDs unique
@@ -268,11 +268,25 @@ func (s *journalFixture) options(mode connect.Mode, policy string) Options {
 	clock := func(context.Context) (time.Time, error) { return s.now(), nil }
 	s.runs++
 	return Options{
-		ID: fmt.Sprintf("run-%d-%d", s.runs, time.Now().UnixNano()), Host: "here", By: "a test", Policies: selected, Targets: []mq.Target{s.target},
-		Stores:   map[string]connect.Store{"vault": {Kind: "directory", Library: "MQVAULT"}},
-		Backends: backends, Ledger: s.ledger,
-		Gate:      connect.NewGate(mode, map[string]connect.Dialer{"ORDERS": connect.WithAgentState(dialer, AgentState{Ledger: s.ledger, Stores: backends, Clock: clock})}),
-		Simulated: []string{"ORDERS"}, Plugins: inProcessStarter{s.plugin}, Log: slog.New(slog.DiscardHandler), Now: s.now, After: s.after, Constraints: constraintsOrNone(s.constraints),
+		Env: operation.Env{
+			ID:        fmt.Sprintf("run-%d-%d", s.runs, time.Now().UnixNano()),
+			Host:      "here",
+			By:        "a test",
+			Stores:    map[string]connect.Store{"vault": {Kind: "directory", Library: "MQVAULT"}},
+			Backends:  backends,
+			Ledger:    s.ledger,
+			Gate:      connect.NewGate(mode, map[string]connect.Dialer{"ORDERS": connect.WithAgentState(dialer, AgentState{Ledger: s.ledger, Stores: backends, Clock: clock})}),
+			Simulated: []string{"ORDERS"},
+			Log:       slog.New(slog.DiscardHandler),
+			Now:       s.now,
+		},
+		Config: Config{
+			Policies:    selected,
+			Targets:     []mq.Target{s.target},
+			Plugins:     inProcessStarter{s.plugin},
+			After:       s.after,
+			Constraints: constraintsOrNone(s.constraints),
+		},
 	}
 }
 
@@ -405,13 +419,13 @@ func newStoreOnlyFixture(t *testing.T) (fixture *journalFixture, deleted []strin
 // restoreRequired restores all missing receivers that a recovery requires.
 func (s *journalFixture) restoreRequired(mode connect.Mode) ([]restore.Result, error) {
 	s.t.Helper()
-	return restore.Run(s.t.Context(), restore.Options{Env: s.options(mode, "aggressive").Env(), Target: s.target, Needed: true})
+	return restore.Run(s.t.Context(), restore.Options{Env: s.options(mode, "aggressive").Env, Target: s.target, Needed: true})
 }
 
 // restoreNamed restores the receivers given by name or range.
 func (s *journalFixture) restoreNamed(mode connect.Mode, segments ...string) ([]restore.Result, error) {
 	s.t.Helper()
-	return restore.Run(s.t.Context(), restore.Options{Env: s.options(mode, "aggressive").Env(), Target: s.target, Segments: segments})
+	return restore.Run(s.t.Context(), restore.Options{Env: s.options(mode, "aggressive").Env, Target: s.target, Segments: segments})
 }
 
 func (s *journalFixture) holds() []ledger.Hold {

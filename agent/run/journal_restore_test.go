@@ -51,7 +51,7 @@ func TestCorruptReceiverCopyIsNotRestored(t *testing.T) {
 		}
 	}
 
-	opts := restore.Options{Env: fixture.options(connect.Apply, "aggressive").Env(), Target: fixture.target, Segments: []string{deleted[n-2]}}
+	opts := restore.Options{Env: fixture.options(connect.Apply, "aggressive").Env, Target: fixture.target, Segments: []string{deleted[n-2]}}
 	opts.Backends = map[string]store.Store{"vault": fixture.store, "attic": other}
 	opts.Stores["attic"] = opts.Stores["vault"]
 	results, err = restore.Run(t.Context(), opts)
@@ -119,7 +119,7 @@ func TestRestoreRequiresLease(t *testing.T) {
 	fixture.must(lease.Release(t.Context(), "done"))
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	opts := restore.Options{Env: fixture.options(connect.Apply, "aggressive").Env(), Target: fixture.target, Needed: true}
+	opts := restore.Options{Env: fixture.options(connect.Apply, "aggressive").Env, Target: fixture.target, Needed: true}
 	if _, err := restore.Run(ctx, opts); !errors.Is(err, context.Canceled) {
 		t.Errorf("with a canceled context: error %v, want context.Canceled", err)
 	}

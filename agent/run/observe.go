@@ -85,11 +85,11 @@ func withSharedSegments(decision recovery.Decision, own []recovery.Inventory) re
 // so that of two parallel runs on one directory at least one sees the other.
 func (r *runner) checkLocation(ctx context.Context, target mq.Target, snap snapshot.Snapshot) ([]finding.Finding, error) {
 	if r.isRecorded {
-		if err := r.Env().RememberLocation(context.WithoutCancel(ctx), target, snap); err != nil {
+		if err := r.RememberLocation(context.WithoutCancel(ctx), target, snap); err != nil {
 			return nil, err
 		}
 	}
-	return r.Env().CheckLocation(ctx, target, snap)
+	return r.CheckLocation(ctx, target, snap)
 }
 
 // recordSnapshot stores a snapshot in the ledger for later runs. A dry run does not record a
@@ -120,10 +120,10 @@ func (r *runner) recordSnapshot(ctx context.Context, j job, snap snapshot.Snapsh
 }
 
 // takeSnapshot observes the log over a new connection.
-func (r *runner) takeSnapshot(ctx context.Context, j job) (snapshot.Snapshot, error) {
+func (j job) takeSnapshot(ctx context.Context, env operation.Env) (snapshot.Snapshot, error) {
 	ctx, cancel := context.WithTimeout(ctx, operation.ObserveTimeout)
 	defer cancel()
-	return r.Env().Snapshot(ctx, j.target, j.retention())
+	return env.Snapshot(ctx, j.target, j.retention())
 }
 
 // writeSidecar brings the file beside the log up to date, and returns rec with a finding if that
@@ -133,7 +133,7 @@ func (r *runner) writeSidecar(ctx context.Context, j job, rec record.Target, sna
 		return rec
 	}
 	archives := slices.ContainsFunc(actions, isArchive)
-	err := r.Env().WriteSidecar(ctx, j.target, func(s *ledger.Sidecar) {
+	err := r.WriteSidecar(ctx, j.target, func(s *ledger.Sidecar) {
 		observation := ledger.NewObservation(snap.Inventories[0])
 		observation.Lineage = snap.Lineage
 		s.Observe(observation)

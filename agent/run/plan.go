@@ -38,7 +38,7 @@ type proposal struct {
 // nothing on the target.
 func (r *runner) propose(ctx context.Context, j job, shared *targetState) (p proposal, err error) {
 	ctx = j.expectQueries(ctx)
-	err = shared.observe(ctx, r.Env(), j.target, func(cache *querycache.Cache) (err error) {
+	err = shared.observe(ctx, r.Env, j.target, func(cache *querycache.Cache) (err error) {
 		p, err = r.planJob(ctx, j, cache)
 		if err != nil {
 			return err
@@ -74,7 +74,7 @@ func (r *runner) planJob(ctx context.Context, j job, cache *querycache.Cache) (p
 		}
 	}
 	j.request.Storage = r.describeStorage(ctx, j)
-	j.request.Target.SeenRunning = r.Env().SeenRunning(ctx, j.target)
+	j.request.Target.SeenRunning = r.SeenRunning(ctx, j.target)
 
 	var p proposal
 	if j.saved != nil {
@@ -113,7 +113,7 @@ func (r *runner) planWithPlugin(ctx context.Context, j job, files fileScope, cac
 		return proposal{}, err
 	}
 	plan.Findings = append(plan.Findings, r.storeRoomFindings(ctx, j, plan)...)
-	r.retainUncopied(j, &plan)
+	r.storeChecker().retainUncopied(j, &plan)
 	p := proposal{
 		Proposal: guard.Proposal{Plan: plan, RefusedQueries: view.Refusals()},
 		plugin:   plugin,
@@ -155,7 +155,7 @@ func (r *runner) ledgerFindings(ctx context.Context, j job, plan sdk.Plan) ([]fi
 	if r.isApply() {
 		check = &r.batch.applyCheck
 	}
-	return check.Findings(ctx, r.Env(), j.target)
+	return check.Findings(ctx, r.Env, j.target)
 }
 
 // updateHolds brings the ledger's holds up to date before a recorded run plans.
@@ -165,7 +165,7 @@ func (r *runner) updateHolds(ctx context.Context, target mq.Target, cache *query
 	}
 	if r.isRecorded {
 		sidecar, _ := operation.ReadSidecar(ctx, cache.Source(), target.ManagerName()) // the plan reports an error
-		r.Env().AdoptSidecar(ctx, target, sidecar)
+		r.AdoptSidecar(ctx, target, sidecar)
 	}
 	return nil
 }
@@ -183,7 +183,7 @@ func (r *runner) liftRestoreHolds(ctx context.Context, target mq.Target, cache *
 	if !ok {
 		return ctx.Err()
 	}
-	lifted, err := r.Ledger.LiftHoldsAfterStart(ctx, target.Name, started, observe.ReadStartID(ctx, cache.View(), target), r.Env().Owner())
+	lifted, err := r.Ledger.LiftHoldsAfterStart(ctx, target.Name, started, observe.ReadStartID(ctx, cache.View(), target), r.Owner())
 	for _, h := range lifted {
 		r.Log.Info("hold lifted: the queue manager was started after the restore", "target", target.Name,
 			"segment", h.Segment, "reason", h.Reason, "since", h.Since, "started", started)

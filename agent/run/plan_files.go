@@ -161,7 +161,7 @@ const (
 // checkFileDeletes removes all deletes from the plan if there is a hold, or if the holds, the
 // clock or the store are in doubt. A hold also keeps the old versions of documents.
 func (r *runner) checkFileDeletes(ctx context.Context, j job, files fileScope, plan *sdk.Plan, cache *querycache.Cache) error {
-	now, err := r.Env().AgentTime(ctx, j.target)
+	now, err := r.AgentTime(ctx, j.target)
 	if err != nil {
 		return err
 	}

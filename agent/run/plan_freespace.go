@@ -27,11 +27,13 @@ type checkedPlan struct {
 	isBlocked bool
 }
 
-// reportFreeSpace answers "mqhk plan --need SIZE" with steps that each relax the policy
-// further. It adds no actions.
-func (r *runner) reportFreeSpace(ctx context.Context, j job, rec *record.Target, planned checkedPlan) {
+// spaceAdviser answers "mqhk plan --need SIZE". It only reads, and adds no actions.
+type spaceAdviser struct{ Options }
+
+// reportFreeSpace adds to rec the steps that free space, each of which relaxes the policy further.
+func (a spaceAdviser) reportFreeSpace(ctx context.Context, j job, rec *record.Target, planned checkedPlan) {
 	managesLog := len(rec.Segments) > 0 || j.task.Allow.Has(policies.Capability{Kind: policies.AllowDelete})
-	if r.BytesToFree <= 0 || !managesLog {
+	if a.BytesToFree <= 0 || !managesLog {
 		return
 	}
 	var options recovery.SpacePlan
@@ -45,24 +47,24 @@ func (r *runner) reportFreeSpace(ctx context.Context, j job, rec *record.Target,
 	case j.traits().Migrates:
 		options.Blocked = "on " + j.target.Platform.DisplayName() + " the log alone does not show what can be deleted"
 	default:
-		canArchive := r.describeStorage(ctx, j).CanArchive && !finding.Has(planned.plan.Findings, finding.StoreUnusable)
-		options = recovery.PlanSpace(planned.snapshot.Inventories, j.request.Retention, r.BytesToFree, spaceOptions(planned, canArchive))
+		canArchive := a.describeStorage(ctx, j).CanArchive && !finding.Has(planned.plan.Findings, finding.StoreUnusable)
+		options = recovery.PlanSpace(planned.snapshot.Inventories, j.request.Retention, a.BytesToFree, spaceOptions(planned, canArchive))
 	}
-	rec.Reclaim = &record.Reclaim{Bytes: r.BytesToFree, Blocked: options.Blocked, Met: options.Met}
+	rec.Reclaim = &record.Reclaim{Bytes: a.BytesToFree, Blocked: options.Blocked, Met: options.Met}
 	if !j.policy.Bundled {
 		rec.Reclaim.PolicyFile = j.policy.At.File
 	}
 	if options.Blocked == "" {
-		rec.Reclaim.Releases = r.releases(ctx, j.target.Name)
+		rec.Reclaim.Releases = a.releases(ctx, j.target.Name)
 		if images := planned.imageOption(); !images.IsTaken() {
 			rec.Reclaim.NoImages = images.Reason
 		}
 	}
 	var total int64
 	for i, step := range options.Steps {
-		entry := r.freeSpaceStep(ctx, j, planned, step)
+		entry := a.freeSpaceStep(ctx, j, planned, step)
 		if step.ToArchive > 0 {
-			entry.Prerequisites = append(entry.Prerequisites, r.storeObstacles(ctx, j, planned, options.Steps[:i+1])...)
+			entry.Prerequisites = append(entry.Prerequisites, a.storeObstacles(ctx, j, planned, options.Steps[:i+1])...)
 		}
 		rec.Reclaim.Steps = append(rec.Reclaim.Steps, entry)
 		total = step.Total
@@ -75,7 +77,7 @@ func (r *runner) reportFreeSpace(ctx context.Context, j job, rec *record.Target,
 	}
 	if !options.Met {
 		rec.Findings = append(rec.Findings, finding.ForTarget(rec.Name, finding.SpaceGoalNotMet, "%s was requested, but at most %s can be freed",
-			humanize.Bytes(r.BytesToFree), humanize.Bytes(total)).WithMeasurement(float64(total), finding.Bytes))
+			humanize.Bytes(a.BytesToFree), humanize.Bytes(total)).WithMeasurement(float64(total), finding.Bytes))
 	}
 }
 
@@ -113,13 +115,13 @@ func spaceOptions(planned checkedPlan, canArchive bool) recovery.SpaceOptions {
 }
 
 // releases returns the notes and holds of a target that can keep log.
-func (r *runner) releases(ctx context.Context, target string) []record.Release {
-	if r.Ledger == nil {
+func (a spaceAdviser) releases(ctx context.Context, target string) []record.Release {
+	if a.Ledger == nil {
 		return nil
 	}
 	// The plan has just read both, and is blocked if that fails.
-	notes, _ := r.Ledger.Notes(ctx, target)
-	holds, _ := r.Ledger.Holds(ctx, target)
+	notes, _ := a.Ledger.Notes(ctx, target)
+	holds, _ := a.Ledger.Holds(ctx, target)
 	var releases []record.Release
 	for _, n := range notes {
 		if n.Kind == ledger.DataBackup {
@@ -170,7 +172,7 @@ func archiveObstacle(planned checkedPlan, step recovery.Step) string {
 }
 
 // storeObstacles says why the store would lack room for the copies of all these steps.
-func (r *runner) storeObstacles(ctx context.Context, j job, planned checkedPlan, steps []recovery.Step) []string {
+func (a spaceAdviser) storeObstacles(ctx context.Context, j job, planned checkedPlan, steps []recovery.Step) []string {
 	if plan := planned.plan.Space; plan != nil && plan.Disk.Staging == space.StoreOnDisk {
 		return nil // see archiveObstacle
 	}
@@ -184,13 +186,13 @@ func (r *runner) storeObstacles(ctx context.Context, j job, planned checkedPlan,
 		}
 	}
 	var obstacles []string
-	for _, f := range r.checkStoreRoom(ctx, j, planned.plan, count, bytes) {
+	for _, f := range a.storeChecker().checkStoreRoom(ctx, j, planned.plan, count, bytes) {
 		obstacles = append(obstacles, f.Message+"; enlarge or prune it first")
 	}
 	return obstacles
 }
 
-func (r *runner) freeSpaceStep(ctx context.Context, j job, planned checkedPlan, step recovery.Step) record.ReclaimStep {
+func (a spaceAdviser) freeSpaceStep(ctx context.Context, j job, planned checkedPlan, step recovery.Step) record.ReclaimStep {
 	snap := planned.snapshot
 	if after := planned.afterImages(); after != nil && step.Cost >= recovery.CostImages {
 		snap.Inventories = after
@@ -202,7 +204,7 @@ func (r *runner) freeSpaceStep(ctx context.Context, j job, planned checkedPlan, 
 		Bytes: step.Bytes, TotalBytes: step.Total, Readiness: worstReadiness(step.Recoverability),
 	}
 	// A plan from a transcript ends after its first round.
-	isTranscript := slices.Contains(r.Transcripts, j.target.Name)
+	isTranscript := slices.Contains(a.Transcripts, j.target.Name)
 	if step.Cost == recovery.CostImages && (isTranscript || !planned.plan.Space.Decision.Images.IsTaken()) {
 		entry.Commands = planned.imageOption().Commands
 	}
@@ -211,12 +213,12 @@ func (r *runner) freeSpaceStep(ctx context.Context, j job, planned checkedPlan, 
 			entry.Prerequisites = append(entry.Prerequisites, why)
 		}
 		entry.Store = j.task.Store
-		for _, f := range r.storeFindings(ctx, j, r.Gate.LocalLogPath(j.target, snap.Directory)) {
+		for _, f := range a.storeChecker().storeFindings(ctx, j, a.Gate.LocalLogPath(j.target, snap.Directory)) {
 			if f.Code == finding.StoreUnusable {
 				entry.Prerequisites = append(entry.Prerequisites, f.Message)
 			}
 		}
-		if r.Stores[entry.Store].Kind == externalStore {
+		if a.Stores[entry.Store].Kind == externalStore {
 			entry.Prerequisites = append(entry.Prerequisites, "store "+entry.Store+" is external: the site must save them first")
 		}
 	}

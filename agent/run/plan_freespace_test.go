@@ -8,6 +8,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -39,7 +40,11 @@ type freeSpaceInput struct {
 // freeSpaceReport returns the record of a request to free space in extentInventory, under
 // a conservative policy. If change is not nil, it can modify the inputs first.
 func freeSpaceReport(bytesToFree int64, change func(*runner, *job, *freeSpaceInput)) record.Target {
-	r := newRunner(Options{Constraints: noConstraints, BytesToFree: bytesToFree, Gate: connect.NewGate(connect.Plan, nil)})
+	r := newRunner(Options{
+		Env:     operation.Env{Gate: connect.NewGate(connect.Plan, nil)},
+		Config:  Config{Constraints: noConstraints},
+		Request: Request{BytesToFree: bytesToFree},
+	})
 	j := job{target: mq.Target{Name: "QM1", Platform: mq.Multiplatforms}, policy: policies.Policy{Name: "site"},
 		task: policies.Task{Name: "extents", Store: "vault", Allow: policies.Actions(policies.AllowDelete)}}
 	j.request.Retention = recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}
@@ -50,7 +55,7 @@ func freeSpaceReport(bytesToFree int64, change func(*runner, *job, *freeSpaceInp
 	if change != nil {
 		change(r, &j, &p)
 	}
-	r.reportFreeSpace(context.Background(), j, &p.record, p.checkedPlan)
+	spaceAdviser{r.Options}.reportFreeSpace(context.Background(), j, &p.record, p.checkedPlan)
 	return p.record
 }
 
@@ -157,7 +162,10 @@ func TestGroupRecoverabilityIsTheWorst(t *testing.T) {
 	healthy, damaged, unknown := extentInventory(), extentInventory(), extentInventory()
 	damaged.Segments[2].State = recovery.Absent // holds the media recovery point
 	unknown.Required = unknown.Required[:1]     // has no media recovery point
-	r := newRunner(Options{Constraints: noConstraints, Gate: connect.NewGate(connect.Plan, nil)})
+	r := newRunner(Options{
+		Env:    operation.Env{Gate: connect.NewGate(connect.Plan, nil)},
+		Config: Config{Constraints: noConstraints},
+	})
 	j := job{target: mq.Target{Name: "QSG1", Platform: mq.ZOS, Group: true}}
 	for i, test := range []struct {
 		members []recovery.Inventory

@@ -76,7 +76,7 @@ func TestInterruptedRunLiftsNoHolds(t *testing.T) {
 	r.isRecorded = true
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	err := r.Env().Observe(t.Context(), fixture.target, func(cache *querycache.Cache) error {
+	err := r.Observe(t.Context(), fixture.target, func(cache *querycache.Cache) error {
 		if err := r.liftRestoreHolds(ctx, fixture.target, cache); err == nil {
 			t.Error("liftRestoreHolds returned no error with a canceled context")
 		}

@@ -117,7 +117,7 @@ func (r *runner) consumeSavedPlan(ctx context.Context) error {
 	if r.SavedPlan == nil {
 		return nil
 	}
-	r.savedPlan.once.Do(func() { _, r.savedPlan.err = r.Ledger.ConsumePlan(ctx, r.SavedPlan.ID, r.Env().Owner()) })
+	r.savedPlan.once.Do(func() { _, r.savedPlan.err = r.Ledger.ConsumePlan(ctx, r.SavedPlan.ID, r.Owner()) })
 	return r.savedPlan.err
 }
 

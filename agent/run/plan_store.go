@@ -8,18 +8,24 @@ import (
 
 	"github.com/mqhk/mqhk/agent/internal/stall"
 	"github.com/mqhk/mqhk/agent/run/internal/perform"
+	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
+// storeChecker decides whether the store of a job can take copies, and has room for them.
+type storeChecker struct{ operation.Env }
+
+func (o Options) storeChecker() storeChecker { return storeChecker{o.Env} }
+
 // localLogPath returns the local path of the log that a plan archives, or "" if the log
 // is remote or nothing is archived.
-func (r *runner) localLogPath(j job, plan sdk.Plan) string {
+func (sc storeChecker) localLogPath(j job, plan sdk.Plan) string {
 	for _, a := range plan.Actions {
 		if a.Kind == sdk.KindArchive {
-			return r.Gate.LocalLogPath(j.target, a.Object)
+			return sc.Gate.LocalLogPath(j.target, a.Object)
 		}
 	}
 	return ""
@@ -27,9 +33,9 @@ func (r *runner) localLogPath(j job, plan sdk.Plan) string {
 
 // storeFindings returns the problems of the job's store. logPath is the local path of the
 // log, or "".
-func (r *runner) storeFindings(ctx context.Context, j job, logPath string) []finding.Finding {
+func (sc storeChecker) storeFindings(ctx context.Context, j job, logPath string) []finding.Finding {
 	name := j.task.Store
-	settings, ok := r.Stores[name]
+	settings, ok := sc.Stores[name]
 	oneFinding := func(code finding.Code, format string, args ...any) []finding.Finding {
 		return []finding.Finding{finding.ForTarget(j.target.Name, code, format, args...).About(name)}
 	}
@@ -44,22 +50,22 @@ func (r *runner) storeFindings(ctx context.Context, j job, logPath string) []fin
 		return oneFinding(finding.StoreUnusable, "store %s names no library for save files, which are needed to read a receiver; set \"library\" in its block", name)
 	}
 	var err error
-	if backend, ok := r.Backends[name].(store.Local); ok {
+	if backend, ok := sc.Backends[name].(store.Local); ok {
 		err = stall.Do(ctx, "checking store "+name, func(context.Context) error { return backend.CheckLog(logPath) })
 	}
 	switch {
 	case errors.Is(err, stall.ErrHung): // the listing reports it
 	case err != nil:
 		return oneFinding(finding.StoreUnusable, "store %s is unusable: %v; an apply would archive nothing, and delete only segments that need no copy", name, err)
-	case settings.OnDisk && !slices.Contains(r.Simulated, j.target.Name):
+	case settings.OnDisk && !slices.Contains(sc.Simulated, j.target.Name):
 		return oneFinding(finding.StoreSameFilesystem, "store %s may be on the file system of the log (same_filesystem = true), so one failure could destroy both", name)
 	}
 	return nil
 }
 
 // lacksStore reports whether the job has no usable store.
-func (r *runner) lacksStore(ctx context.Context, j job, plan sdk.Plan) bool {
-	return slices.ContainsFunc(r.storeFindings(ctx, j, r.localLogPath(j, plan)), func(f finding.Finding) bool {
+func (sc storeChecker) lacksStore(ctx context.Context, j job, plan sdk.Plan) bool {
+	return slices.ContainsFunc(sc.storeFindings(ctx, j, sc.localLogPath(j, plan)), func(f finding.Finding) bool {
 		return f.Code == finding.StoreUnusable
 	})
 }
@@ -95,8 +101,8 @@ const externalStore = "external"
 // retainUncopied changes a plan so that it retains segments instead of archiving them: all
 // of them if the store is external or a copy has failed, and those that a note needs if there is
 // no store. It removes the actions on those segments, and all that depend on a removed action.
-func (r *runner) retainUncopied(j job, plan *sdk.Plan) {
-	settings, hasStore := r.Stores[j.task.Store]
+func (sc storeChecker) retainUncopied(j job, plan *sdk.Plan) {
+	settings, hasStore := sc.Stores[j.task.Store]
 	hasFailed := j.copying != perform.CopiesWork
 	if j.traits().Migrates || hasStore && settings.Kind != externalStore && !hasFailed {
 		return

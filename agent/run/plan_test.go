@@ -21,6 +21,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/pluginhost"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -155,11 +156,18 @@ func transcriptOptions(t *testing.T, policyText string, starter fakeStarter) Opt
 		t.Fatal(err)
 	}
 	return Options{
-		Constraints: noConstraints,
-		ID:          "r1", Policies: selected, Targets: recorded.Targets(), Plugins: starter,
-		Gate: connect.NewGate(connect.Plan, map[string]connect.Dialer{"QM1": connect.Replay(recorded)}),
-		Log:  slog.New(slog.DiscardHandler),
-		Now:  func() time.Time { return time.Unix(0, 0).UTC() },
+		Env: operation.Env{
+			ID:   "r1",
+			Gate: connect.NewGate(connect.Plan, map[string]connect.Dialer{"QM1": connect.Replay(recorded)}),
+			Log:  slog.New(slog.DiscardHandler),
+			Now:  func() time.Time { return time.Unix(0, 0).UTC() },
+		},
+		Config: Config{
+			Constraints: noConstraints,
+			Policies:    selected,
+			Targets:     recorded.Targets(),
+			Plugins:     starter,
+		},
 	}
 }
 

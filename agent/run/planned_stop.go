@@ -19,11 +19,11 @@ func (o Options) stoppedAsPlanned(ctx context.Context, target mq.Target) map[str
 	if len(stops) == 0 {
 		return nil
 	}
-	now, err := o.Env().AgentTime(ctx, target)
+	now, err := o.AgentTime(ctx, target)
 	if err != nil || !stops.Contains(now) {
 		return nil
 	}
-	watch, _ := o.Env().WatchTarget(ctx, o.watchRequest(target)) // valid even if the ledger fails
+	watch, _ := o.WatchTarget(ctx, watcher{o}.watchRequest(target)) // valid even if the ledger fails
 	ends := map[string]time.Time{}
 	for _, name := range watch.Stopped() {
 		if end, ok := stops.End(name, watch.StoppedSince[name]); ok && now.Before(end) {

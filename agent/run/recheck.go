@@ -22,7 +22,7 @@ func Recheck(ctx context.Context, opts Options, isNews func(record.Record) bool)
 		return rec, err
 	}
 	results := r.runTargets(ctx, jobs)
-	r.watchAfterRun(ctx, results)
+	watcher{r.Options}.watchAfterRun(ctx, results)
 	for i, res := range results {
 		isFirst, err := r.isFirstRun(ctx, res.job)
 		if err != nil {
@@ -40,5 +40,5 @@ func Recheck(ctx context.Context, opts Options, isNews func(record.Record) bool)
 	if err := r.beginRun(ctx, &begun, jobs); err != nil {
 		return rec, fmt.Errorf("%w: %w", ErrNotRecorded, err)
 	}
-	return rec, FinishRun(ctx, r.Env(), rec)
+	return rec, FinishRun(ctx, r.Env, rec)
 }

@@ -138,7 +138,7 @@ func (r *runner) roundRecord(ctx context.Context, j job, p proposal, checked gua
 		reportBlocked(&rec, checked.Refusals, p.inventories)
 	}
 	if !j.guarded().IsOnlyForFiles() {
-		r.reportFreeSpace(ctx, j, &rec, checkedPlan{checked.Plan, p.Snapshot, checked.IsBlocked()})
+		spaceAdviser{r.Options}.reportFreeSpace(ctx, j, &rec, checkedPlan{checked.Plan, p.Snapshot, checked.IsBlocked()})
 	}
 	if r.isRecorded {
 		rec.Stores = r.storesOf(j, p.Snapshot, checked)
@@ -243,7 +243,7 @@ func (r *runner) planRecord(ctx context.Context, j job, plan sdk.Plan, unanswere
 	rec.Findings = r.planFindings(ctx, j, plan)
 	// Without a usable store nothing can be archived. Report how many segments, and how
 	// many bytes, cannot be deleted for that reason.
-	if slices.ContainsFunc(plan.Actions, isArchive) && r.lacksStore(ctx, j, plan) {
+	if slices.ContainsFunc(plan.Actions, isArchive) && r.storeChecker().lacksStore(ctx, j, plan) {
 		rec.Totals.Waiting, rec.Totals.BytesWaiting = deletesAwaitingArchive(plan)
 	}
 	return rec
@@ -381,7 +381,7 @@ func countSegment(totals *record.Totals, s recovery.Segment, v recovery.Verdict)
 func (r *runner) planFindings(ctx context.Context, j job, plan sdk.Plan) []finding.Finding {
 	findings := append(slices.Clone(plan.Findings), plan.Decision.Findings...)
 	if slices.ContainsFunc(plan.Actions, isArchive) {
-		findings = append(findings, r.storeFindings(ctx, j, r.localLogPath(j, plan))...)
+		findings = append(findings, r.storeChecker().storeFindings(ctx, j, r.storeChecker().localLogPath(j, plan))...)
 	}
 	slices.SortStableFunc(findings, func(a, b finding.Finding) int { return int(b.Severity) - int(a.Severity) })
 	unique := []finding.Finding{}

@@ -12,21 +12,21 @@ import (
 )
 
 // measureDisks is for a target without a watch that has succeeded.
-func (r *runner) measureDisks(ctx context.Context, j job, cache *querycache.Cache) disk.List {
+func (w watcher) measureDisks(ctx context.Context, j job, cache *querycache.Cache) disk.List {
 	ctx, cancel := context.WithTimeout(ctx, operation.ConditionTimeout)
 	defer cancel()
 	var disks disk.List
 	if driver, ok := j.driver().(platform.SpaceReader); ok {
 		disks = driver.Disks(ctx, cache.View(), j.target)
 	}
-	return append(disks, r.localDisks(ctx, j.target)...)
+	return append(disks, w.localDisks(ctx, j.target)...)
 }
 
-func (o Options) localDisks(ctx context.Context, target mq.Target) disk.List {
-	if o.LocalDisks == nil {
+func (w watcher) localDisks(ctx context.Context, target mq.Target) disk.List {
+	if w.LocalDisks == nil {
 		return nil
 	}
-	return o.LocalDisks(ctx, target)
+	return w.LocalDisks(ctx, target)
 }
 
 // reportsDisks reports whether res gets the findings about the disks of its target. Only a task
@@ -34,14 +34,14 @@ func (o Options) localDisks(ctx context.Context, target mq.Target) disk.List {
 func (res result) reportsDisks() bool { return res.record.Error == "" && res.job.task.UsesStrategy() }
 
 // recordDisks adds the disks at the end of a run to the results of one target.
-func (r *runner) recordDisks(results []result, disks disk.List) {
+func recordDisks(results []result, disks disk.List, isRecorded bool) {
 	log := disks.Of(disk.Log)
 	for i, res := range results {
 		if !res.reportsDisks() {
 			continue
 		}
 		t := &results[i].record
-		if log.Error == "" && t.Totals.Segments > 0 && (r.isRecorded || res.job.traits().LogInPool) {
+		if log.Error == "" && t.Totals.Segments > 0 && (isRecorded || res.job.traits().LogInPool) {
 			t.LogSpace = disks.LogSpace()
 		}
 		for _, d := range disks.Merge() {

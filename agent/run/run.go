@@ -33,7 +33,7 @@ type runner struct {
 	isRecorded bool // in the ledger
 	isSaving   bool // see [PlanToSave]
 
-	batch     *Batch // Options.Batch, or else one for this run
+	batch     *Batch // Request.Batch, or else one for this run
 	plugins   *runningPlugins
 	savedPlan *consumption
 
@@ -65,8 +65,6 @@ func (r *runner) startRecording() (stop func()) {
 		r.reporting.Wait()
 	}
 }
-
-func (r *runner) isApply() bool { return r.Gate.Mode() == connect.Apply }
 
 // dryRunner returns a runner for the same run that cannot open a writer.
 func (r *runner) dryRunner() *runner {
@@ -149,19 +147,20 @@ func Run(ctx context.Context, opts Options) (record.Record, error) {
 	}
 	if err != nil {
 		for _, j := range jobs {
-			r.Env().ReleaseLease(ctx, j.lease, Interrupted)
+			r.ReleaseLease(ctx, j.lease, Interrupted)
 		}
 		return rec, fmt.Errorf("%w: %w", ErrNotRecorded, err)
 	}
 
-	r.watchBeforeApply(ctx, jobs)
-	usedBefore := r.diskUseBeforeApply(ctx, jobs)
+	w := watcher{r.Options}
+	w.watchBeforeApply(ctx, jobs)
+	usedBefore := w.diskUseBeforeApply(ctx, jobs)
 	results := r.runTargets(ctx, jobs)
 	r.retryForRoom(ctx, results)
 	for i, used := range usedBefore {
 		results[i].record.UsedBefore = used
 	}
-	r.watchAfterRun(ctx, results)
+	w.watchAfterRun(ctx, results)
 
 	results, locked := r.skipLockedTargets(ctx, results)
 	rec.Run.Skipped = append(rec.Run.Skipped, locked...)
@@ -206,7 +205,7 @@ func (r *runner) endRun(ctx context.Context, rec *record.Record, results []resul
 		endings = append(endings, r.warnOfEndings(ctx, target, ledger.Sidecar{}, results)...)
 	}
 	r.finishRunRecord(ctx, rec, results)
-	if err := FinishRun(ctx, r.Env(), *rec); err != nil {
+	if err := FinishRun(ctx, r.Env, *rec); err != nil {
 		return err
 	}
 	_ = r.Ledger.MarkReported(ctx, endings) // after an error, the next run warns again
@@ -230,7 +229,7 @@ func (r *runner) releaseJobs(ctx context.Context, rec record.Record, results []r
 		if cutShort && !succeeded || res.job.pluginErr != nil || willRetry {
 			outcome = Interrupted // lets the scheduled run be claimed again
 		}
-		r.Env().ReleaseLease(ctx, res.job.lease, outcome)
+		r.ReleaseLease(ctx, res.job.lease, outcome)
 	}
 }
 
@@ -277,7 +276,7 @@ func (r *runner) leaseJobs(ctx context.Context, jobs []job) (leased []job, skipp
 		if r.Trigger != "" {
 			claim.Task = TriggeredName(claim.Task)
 		}
-		lease, err := r.Env().AcquireLease(ctx, claim)
+		lease, err := r.AcquireLease(ctx, claim)
 		if reason, isSkipped := SkippedBy(err, j.target.Name, j.name()); isSkipped {
 			skipped = append(skipped, reason)
 			continue
@@ -310,7 +309,7 @@ func (r *runner) skipLockedTargets(ctx context.Context, results []result) (rest 
 		}
 		until := res.lockedUntil.UTC().Format(time.RFC3339)
 		skipped = append(skipped, record.Skipped{Target: res.record.Name, Task: res.job.name(), Reason: res.record.Error, Until: until})
-		r.Env().ReleaseLease(ctx, res.job.lease, Interrupted)
+		r.ReleaseLease(ctx, res.job.lease, Interrupted)
 	}
 	return rest, skipped
 }

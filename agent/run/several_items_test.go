@@ -67,7 +67,7 @@ func TestStoreAmongOthers(t *testing.T) {
 	s := newOneExtentFixture(t, "", false)
 	s.apply("fast-startup")
 	ctx := t.Context()
-	env := s.withDecoyStores(s.options(connect.Apply, "saved")).Env()
+	env := s.withDecoyStores(s.options(connect.Apply, "saved")).Env
 
 	pruner, _ := s.store.Pruner()
 	s.must(pruner.Mark(ctx, env.StoredCopies(ctx, s.target)[0].Copy, s.now()))
@@ -120,10 +120,10 @@ func TestEachTaskReportsDamagedCopy(t *testing.T) {
 	s := newOneExtentFixture(t, "", true)
 	s.corruptExtentCopy(100)
 	r := newRunner(s.options(connect.Plan, "saved"))
-	copies := r.Env().StoredCopies(t.Context(), s.target)
+	copies := r.StoredCopies(t.Context(), s.target)
 	overdue := &neededCopies{entries: copies}
 	results := []result{{}, {copies: overdue}, {copies: overdue}, {copies: &neededCopies{}}}
-	r.readOverdueCopies(t.Context(), s.target, results)
+	copyVerifier{r.Env}.readOverdueCopies(t.Context(), s.target, results)
 	for i, res := range results {
 		if hasFinding(res.record, finding.CopyDamaged) != (res.copies == overdue) {
 			t.Errorf("task %d: %v", i, res.record.Findings)
@@ -134,7 +134,7 @@ func TestEachTaskReportsDamagedCopy(t *testing.T) {
 func TestEachStoreReportsUntrustedCopies(t *testing.T) {
 	s := newOneExtentFixture(t, "", true)
 	r := newRunner(s.options(connect.Plan, "saved"))
-	entry := r.Env().StoredCopies(t.Context(), s.target)[0]
+	entry := r.StoredCopies(t.Context(), s.target)[0]
 	for _, name := range []string{"attic", "vault"} {
 		entry.Copy.Store = name
 		r.Backends[name] = listedStore{entries: []store.Entry{entry, {Copy: entry.Copy, Unauthenticated: true}, {Copy: entry.Copy, Problem: store.ErrAltered}}}
@@ -203,7 +203,7 @@ func TestSecondTargetAppearsDuringApply(t *testing.T) {
 func TestNamesakeAmongOtherTargets(t *testing.T) {
 	s := newOneExtentFixture(t, "", false)
 	s.apply("fast-startup")
-	env := s.options(connect.Plan, "saved").Env()
+	env := s.options(connect.Plan, "saved").Env
 	env.Machines = map[string]string{"QM1": "", "A": "", "B": "", "C": ""}
 	snap := s.takeSnapshot()
 	for name, incarnation := range map[string]string{"QM1": "qmid=1", "A": "qmid=2", "B": snap.Inventories[0].Incarnation, "C": "qmid=3"} {
@@ -243,8 +243,8 @@ func TestEachDependencyCounts(t *testing.T) {
 				Inventory: recovery.Inventory{Ordered: true, Segments: []recovery.Segment{{ID: recovery.SegmentID{Name: "older"}}, {ID: segment}}},
 				Verdicts:  []recovery.Verdict{{Kind: recovery.ArchiveDelete}, {Kind: recovery.Delete}},
 			}}
-			r := runner{Options: Options{Stores: map[string]connect.Store{"": {Kind: externalStore}}}}
-			r.retainUncopied(testJob(), p)
+			r := runner{Options: Options{Env: operation.Env{Stores: map[string]connect.Store{"": {Kind: externalStore}}}}}
+			r.storeChecker().retainUncopied(testJob(), p)
 		},
 	} {
 		plan := sdk.Plan{Actions: slices.Clone(actions)}
@@ -270,7 +270,7 @@ func TestSavedPlanOfSeveralTargetsAndMembers(t *testing.T) {
 			saved.Tasks = append(saved.Tasks, *task)
 		}
 	}
-	r := newRunner(Options{SavedPlan: &saved})
+	r := newRunner(Options{Request: Request{SavedPlan: &saved}})
 	selected, err := r.selectSavedJobs(jobs)
 	if len(selected) != 2 {
 		t.Fatalf("%d jobs, %v", len(selected), err)
@@ -296,9 +296,9 @@ func TestOneTaskPreventsRetry(t *testing.T) {
 func TestLockedTargetHidesNoOther(t *testing.T) {
 	s := newOneExtentFixture(t, "", false)
 	r := newRunner(s.options(connect.Apply, "saved"))
-	lease, err := r.Env().AcquireLease(t.Context(), ledger.ScheduledRun{Target: "QM1", Task: operation.RestoreTask})
+	lease, err := r.AcquireLease(t.Context(), ledger.ScheduledRun{Target: "QM1", Task: operation.RestoreTask})
 	s.must(err)
-	_, err = r.Env().LockTarget(t.Context(), "QM1", "saved")
+	_, err = r.LockTarget(t.Context(), "QM1", "saved")
 	results := []result{{job: job{lease: lease}, record: record.Target{Failure: failureKind(err)}}, {record: record.Target{Error: "down"}}, {record: record.Target{Error: "full"}}}
 	if rest, skipped := r.skipLockedTargets(t.Context(), results); len(rest) != 2 || len(skipped) != 1 {
 		t.Errorf("%d jobs remain and %d are skipped, want 2 and 1", len(rest), len(skipped))
@@ -319,7 +319,7 @@ func TestEachUserOfStoreCounts(t *testing.T) {
 		s = next
 		s.apply("fast-startup")
 	}
-	env := s.options(connect.Apply, "saved").Env()
+	env := s.options(connect.Apply, "saved").Env
 	s.must(operation.CheckStore(t.Context(), s.ledger, env.Backends, "vault", mq.Target{}))
 	s.must(os.RemoveAll(filepath.Join(s.storeDir, "QM2.qm")))
 	if err := operation.CheckStore(t.Context(), s.ledger, env.Backends, "vault", mq.Target{}); !errors.Is(err, store.ErrMissing) {
@@ -335,7 +335,7 @@ func TestHoldOfAnyNeighborCounts(t *testing.T) {
 	s := newOneExtentFixture(t, "", false)
 	r := newRunner(s.options(connect.Apply, "saved"))
 	j := job{host: SharedHost{Targets: []mq.Target{{Name: "A"}, {Name: "B"}, {Name: "C"}}}}
-	watched, watch, err := r.Env().Watch(t.Context(), s.target, true, j.host.Targets...)
+	watched, watch, err := r.Watch(t.Context(), s.target, true, j.host.Targets...)
 	s.must(err)
 	defer watch.Stop()
 	_, err = s.ledger.AddHold(t.Context(), ledger.Hold{Target: "B", Reason: "audit", By: "ann"})
@@ -375,7 +375,7 @@ func TestEachStepOfSavedPlanMustFit(t *testing.T) {
 }
 
 func TestEachUsedStoreIsRecorded(t *testing.T) {
-	r := runner{Options: Options{StoreAccess: []record.Store{{Name: "a"}, {Name: "b"}, {Name: "c"}}}}
+	r := runner{Options: Options{Config: Config{StoreAccess: []record.Store{{Name: "a"}, {Name: "b"}, {Name: "c"}}}}}
 	snap := snapshotOf(recovery.Inventory{}, recovery.Inventory{Copies: []recovery.Copy{{Store: "b"}, {Store: "c"}}})
 	if got := r.storesOf(testJob(), snap, guard.Result{}); len(got) != 2 {
 		t.Errorf("got %v", got)
@@ -390,7 +390,7 @@ func TestReadBackOfEachMember(t *testing.T) {
 				g.removeDataSet(name)
 			}
 		}
-		snap, err := newRunner(g.options(connect.Apply, "backup")).takeSnapshot(t.Context(), job{target: g.target})
+		snap, err := job{target: g.target}.takeSnapshot(t.Context(), g.options(connect.Apply, "backup").Env)
 		g.must(err)
 		rec := record.Target{Recovery: record.Recovery{Guarantee: record.Guarantee{MediaRecovery: "immediate"}}}
 		rec = withReadBack(g.target, rec, &perform.ReadBack{Snapshot: snap})

@@ -97,7 +97,7 @@ func TestSharedLedger(t *testing.T) {
 		fixture := newArchiveModeFixture(t)
 		fixture.useSharedLedger(server)
 		fixture.apply("saved")
-		opts := prune.Options{Env: fixture.options(connect.Plan, "saved").Env(), Target: fixture.target}
+		opts := prune.Options{Env: fixture.options(connect.Plan, "saved").Env, Target: fixture.target}
 		_, err := opts.WatchTarget(t.Context(), operation.WatchRequest{Target: fixture.target})
 		fixture.must(err)
 		opts.Host = "standby"

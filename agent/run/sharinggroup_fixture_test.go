@@ -18,6 +18,7 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/platform/zosdriver"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/sim"
@@ -258,11 +259,23 @@ func (g *groupFixture) options(mode connect.Mode, policyNames ...string) Options
 	dialer := connect.WithAgentState(countingDialer{zosdriver.Dial(transport), g}, AgentState{Ledger: g.ledger})
 	g.runs++
 	return Options{
-		ID: fmt.Sprint("run-", g.runs), Host: "here", Policies: selected, Targets: []mq.Target{g.target}, Ledger: g.ledger,
-		Gate: connect.NewGate(mode, map[string]connect.Dialer{"QSG1": dialer}), Plugins: g, Log: slog.New(slog.DiscardHandler), Now: time.Now, Constraints: constraintsOrNone(g.constraints),
-		After: func(time.Duration) <-chan time.Time {
-			g.t.Error("the run slept instead of advancing the simulated clock")
-			return time.After(0)
+		Env: operation.Env{
+			ID:     fmt.Sprint("run-", g.runs),
+			Host:   "here",
+			Ledger: g.ledger,
+			Gate:   connect.NewGate(mode, map[string]connect.Dialer{"QSG1": dialer}),
+			Log:    slog.New(slog.DiscardHandler),
+			Now:    time.Now,
+		},
+		Config: Config{
+			Policies:    selected,
+			Targets:     []mq.Target{g.target},
+			Plugins:     g,
+			Constraints: constraintsOrNone(g.constraints),
+			After: func(time.Duration) <-chan time.Time {
+				g.t.Error("the run slept instead of advancing the simulated clock")
+				return time.After(0)
+			},
 		},
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/guard"
@@ -34,39 +35,39 @@ func (j job) expectQueries(ctx context.Context) context.Context {
 }
 
 // describeStorage returns what a plugin needs to know for [space.Decide].
-func (r *runner) describeStorage(ctx context.Context, j job) sdk.Storage {
+func (o Options) describeStorage(ctx context.Context, j job) sdk.Storage {
 	if !j.hasLogDisk() {
 		return sdk.Storage{}
 	}
-	watch := r.lastWatch(ctx, j)
+	watch := j.lastWatch(ctx, o.Ledger)
 	request := sdk.Storage{
 		Growth:       growthUntilNextRun(watch),
 		GrowthPerDay: watch.Growth.BytesPerDay,
 		Images:       watch.Images,
-		WantsOptions: r.BytesToFree > 0,
+		WantsOptions: o.BytesToFree > 0,
 	}
 	for _, c := range j.constraints[1:] {
 		request.OtherRules = append(request.OtherRules, c.Rule)
 	}
 
-	settings := r.Stores[j.task.Store]
-	logPath := r.Gate.LocalLogPath(j.target, watch.Disks.Of(disk.Log).Name)
+	settings := o.Stores[j.task.Store]
+	logPath := o.Gate.LocalLogPath(j.target, watch.Disks.Of(disk.Log).Name)
 	request.CanArchive = j.copying == perform.CopiesWork && settings.Kind != externalStore &&
-		!finding.Has(r.storeFindings(ctx, j, logPath), finding.StoreUnusable)
+		!finding.Has(o.storeChecker().storeFindings(ctx, j, logPath), finding.StoreUnusable)
 	request.SaveLibrary = settings.Library
 	// A simulated disk does not count the files of a store.
-	if local, ok := r.Backends[j.task.Store].(store.Local); ok && logPath != "" && !slices.Contains(r.Simulated, j.target.Name) {
+	if local, ok := o.Backends[j.task.Store].(store.Local); ok && logPath != "" && !slices.Contains(o.Simulated, j.target.Name) {
 		request.StoreOnDisk, _ = local.SharesFilesystem(logPath)
 	}
 	return request
 }
 
 // lastWatch returns the zero value if there is none. The estimates are then only rougher.
-func (r *runner) lastWatch(ctx context.Context, j job) record.Watch {
-	if r.Ledger == nil {
+func (j job) lastWatch(ctx context.Context, l *ledger.Ledger) record.Watch {
+	if l == nil {
 		return record.Watch{}
 	}
-	watch, _ := r.Ledger.Watch(ctx, j.target.Name) // the check of the ledger reports damage
+	watch, _ := l.Watch(ctx, j.target.Name) // the check of the ledger reports damage
 	return watch
 }
 
@@ -140,7 +141,7 @@ func (t *lockedTask) takeTurn(ctx context.Context) error {
 		return err
 	}
 	name := t.job.target.Name
-	turn, err := t.runner.Env().WaitForTurn(ctx, t.runner.Machines[name], name)
+	turn, err := t.runner.WaitForTurn(ctx, t.runner.Machines[name], name)
 	if err != nil {
 		return err
 	}

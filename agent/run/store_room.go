@@ -25,8 +25,8 @@ type storeRoom struct {
 }
 
 // measureStore returns false if the store has no known limit.
-func (r *runner) measureStore(ctx context.Context, j job, plan sdk.Plan) (storeRoom, bool) {
-	backend, ok := r.Backends[j.task.Store].(store.Local)
+func (sc storeChecker) measureStore(ctx context.Context, j job, plan sdk.Plan) (storeRoom, bool) {
+	backend, ok := sc.Backends[j.task.Store].(store.Local)
 	if !ok || j.traits().Migrates {
 		return storeRoom{}, false
 	}
@@ -37,7 +37,7 @@ func (r *runner) measureStore(ctx context.Context, j job, plan sdk.Plan) (storeR
 	room := storeRoom{Space: measured.Space, backend: backend, reserve: store.Reserve(measured.Space)}
 	switch {
 	case plan.Space == nil || plan.Space.Disk.Staging != space.StoreOnDisk:
-		if r.isSharedDisk(ctx, j, measured) {
+		if sc.isSharedDisk(ctx, j, measured) {
 			room.reserve = store.SharedReserve(measured.Space)
 		}
 	case plan.Space.Decision.Archive.Segments > 0: // they fit, and the deletes that follow return the space
@@ -51,8 +51,8 @@ func (r *runner) measureStore(ctx context.Context, j job, plan sdk.Plan) (storeR
 }
 
 // isSharedDisk reports whether the queue manager or the state directory also uses a store's disk.
-func (r *runner) isSharedDisk(ctx context.Context, j job, ofStore disk.Disk) bool {
-	return slices.ContainsFunc(r.lastWatch(ctx, j).Disks, func(d disk.Disk) bool {
+func (sc storeChecker) isSharedDisk(ctx context.Context, j job, ofStore disk.Disk) bool {
+	return slices.ContainsFunc(j.lastWatch(ctx, sc.Ledger).Disks, func(d disk.Disk) bool {
 		return !d.HasOnlyStores() && d.FileSystem == ofStore.FileSystem
 	})
 }
@@ -77,13 +77,13 @@ func (r *runner) storeRoomFindings(ctx context.Context, j job, plan sdk.Plan) []
 		return nil
 	}
 	count, bytes := plannedCopies(plan)
-	return r.checkStoreRoom(ctx, j, plan, count, bytes)
+	return r.storeChecker().checkStoreRoom(ctx, j, plan, count, bytes)
 }
 
 // checkStoreRoom returns a finding if the store lacks room for count segments of this total size.
-func (r *runner) checkStoreRoom(ctx context.Context, j job, plan sdk.Plan, count int, bytes int64) []finding.Finding {
+func (sc storeChecker) checkStoreRoom(ctx context.Context, j job, plan sdk.Plan, count int, bytes int64) []finding.Finding {
 	isFull := j.copying == perform.StoreFull
-	room, ok := r.measureStore(ctx, j, plan)
+	room, ok := sc.measureStore(ctx, j, plan)
 	if !ok {
 		return nil
 	}

@@ -87,7 +87,7 @@ func (r *runner) trackCalls(ctx context.Context, target mq.Target) (_ context.Co
 	if !r.isRecorded {
 		return ctx, func() {}
 	}
-	stop := r.Env().ReportStalls(ctx, target, calls)
+	stop := r.ReportStalls(ctx, target, calls)
 	return ctx, func() {
 		if !calls.HasTimedOut() {
 			stop()
@@ -133,7 +133,7 @@ func (r *runner) planTarget(ctx context.Context, jobs []job) []result {
 	results := make([]result, len(jobs))
 	err := errIfNoUsablePlugin(jobs)
 	if err == nil {
-		err = r.Env().Observe(ctx, target, func(cache *querycache.Cache) error {
+		err = r.Observe(ctx, target, func(cache *querycache.Cache) error {
 			shared := &targetState{dryRun: cache}
 			forEachParallel(maxParallelPlugins, r.groupByPlugin(jobs), func(indexes []int) {
 				for _, i := range indexes {
@@ -142,9 +142,9 @@ func (r *runner) planTarget(ctx context.Context, jobs []job) []result {
 			})
 			var disks disk.List
 			if r.RecordLogSpace && !r.isRecorded && slices.ContainsFunc(results, result.reportsDisks) { // a recorded run ends with a watch
-				disks = r.measureDisks(ctx, jobs[0], cache)
+				disks = watcher{r.Options}.measureDisks(ctx, jobs[0], cache)
 			}
-			r.recordDisks(results, disks)
+			recordDisks(results, disks, r.isRecorded)
 			referToOptions(results, disks.Of(disk.Log))
 			r.previewEndings(ctx, target, cache.Source(), results)
 			return nil
@@ -159,7 +159,7 @@ func (r *runner) planTarget(ctx context.Context, jobs []job) []result {
 			results[i] = r.failedResult(j, cause)
 		}
 	}
-	r.readOverdueCopies(ctx, target, results)
+	copyVerifier{r.Env}.readOverdueCopies(ctx, target, results)
 	return results
 }
 
@@ -187,15 +187,16 @@ func (r *runner) applyTarget(ctx context.Context, jobs []job) []result {
 	}
 	target := jobs[0].target
 	shared := &targetState{}
+	verifier := copyVerifier{r.Env}
 	var listErr error
 	if !jobs[0].traits().Migrates && slices.ContainsFunc(jobs, func(j job) bool { return !j.task.IsForFiles() }) {
 		var err error
-		shared.started, err = r.Env().AgentTime(ctx, target)
+		shared.started, err = r.AgentTime(ctx, target)
 		if err != nil { // all copies then count as due
 			r.Log.Warn("cannot read the clock", "target", target.Name, "err", err)
 		}
-		shared.copies, listErr = r.Env().ListCopies(ctx, target, "")
-		r.recheckDamagedCopies(ctx, shared.copies)
+		shared.copies, listErr = r.ListCopies(ctx, target, "")
+		verifier.recheckDamagedCopies(ctx, shared.copies)
 	}
 
 	var results []result
@@ -208,8 +209,8 @@ func (r *runner) applyTarget(ctx context.Context, jobs []job) []result {
 	}
 	shared.forgetResponses()
 
-	findings := r.verifyNeededCopies(ctx, results, shared.started)
-	if err := r.Env().UnmarkDocuments(ctx, target, r.documentStores(jobs)); err != nil {
+	findings := verifier.verifyNeededCopies(ctx, results, shared.started)
+	if err := r.UnmarkDocuments(ctx, target, r.documentStores(jobs)); err != nil {
 		findings = append(findings, finding.ForTarget(target.Name, finding.CopyMarked, "a retirement has marked its documents for deletion: %v", err))
 	}
 	if listErr != nil {
@@ -219,7 +220,7 @@ func (r *runner) applyTarget(ctx context.Context, jobs []job) []result {
 	hasLog := slices.ContainsFunc(results, func(res result) bool { return !res.record.NoLog })
 	for i, res := range results {
 		if len(findings) > 0 && (!res.record.NoLog || !hasLog) {
-			results[i].record = r.withFailedVerification(ctx, res.job, res.record, findings)
+			results[i].record = verifier.withFailedVerification(ctx, res.job, res.record, findings)
 		}
 	}
 	return results

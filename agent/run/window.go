@@ -58,7 +58,7 @@ func (r *runner) recordBackupPoints(ctx context.Context, j job, snap snapshot.Sn
 	if hasOtherWindow && !mayDelete && !snap.Reverted {
 		return nil
 	}
-	now, err := r.Env().AgentTime(ctx, j.target)
+	now, err := r.AgentTime(ctx, j.target)
 	if err != nil {
 		return err
 	}

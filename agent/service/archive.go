@@ -180,7 +180,7 @@ func (s *Service) Prune(ctx context.Context, source Source, target, storeName st
 	sess.state.Ledger = l
 	defer sess.close()
 	decisions, err := prune.Run(ctx, prune.Options{
-		Env: sess.RunOptions(mode).Env(), Target: sess.target, Store: storeName,
+		Env: sess.RunOptions(mode).Env, Target: sess.target, Store: storeName,
 		ReadsAnything: sess.readsAnythingIn, SameName: sess.sameName(sess.target),
 	})
 	if apply && !errors.As(err, new(*ledger.LeaseHeldError)) && !errors.Is(err, prune.ErrNotApplicable) {
@@ -287,7 +287,7 @@ func (s *Service) Restore(ctx context.Context, r RestoreRequest) ([]restore.Resu
 		sess.state.Ledger, _ = s.openLedgerReadOnly(ctx) // the restore warns with the first error
 	}
 	sess.acceptUnauthenticated(ctx, sess.target.Name, r.Unauthenticated)
-	options.Env = sess.RunOptions(mode).Env()
+	options.Env = sess.RunOptions(mode).Env
 	options.Target = sess.target
 	options.OmittedStore = sess.Config.OmittedStore
 	results, err := restore.Run(ctx, options)

@@ -177,7 +177,7 @@ func (s *Session) askIfDeleted(ctx context.Context, r retiree) (unconfirmed stri
 func (s *Session) retireOptions(r retiree, mode connect.Mode) prune.Options {
 	offline := s.Only(r.Target)
 	offline.targets = targetSet{}
-	env := offline.RunOptions(mode).Env()
+	env := offline.RunOptions(mode).Env
 	env.Clock = func(context.Context, mq.Target) (time.Time, error) { return timeOf(r.estate), nil }
 	return prune.Options{Env: env, Target: r.Target, ReadsAnything: s.readsAnythingIn, SameName: s.sameName(r.Target), CheckConfig: s.checkConfig}
 }

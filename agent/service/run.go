@@ -103,7 +103,7 @@ func (s *Service) Run(ctx context.Context, request RunRequest) (record.Record, e
 	sess.WarnUnmatchedTargets()
 	options := sess.RunOptions(mode)
 	options.SavedPlan = savedPlan
-	options.Lease = request.Lease
+	options.LeaseDuration = request.Lease
 
 	timeout := longestTimeout(sess.Policies)
 	runCtx, cancel := context.WithTimeout(ctx, timeout)
@@ -192,7 +192,7 @@ func (s *Service) Eligible(ctx context.Context, selection Selection, segment str
 	if sess.EstateDir(target) != "" { // an estate has its own clock
 		maxAge = 0
 	}
-	result, err := run.Eligible(ctx, sess.RunOptions(connect.Plan).Env(), target, constraints, segment, maxAge)
+	result, err := run.Eligible(ctx, sess.RunOptions(connect.Plan).Env, target, constraints, segment, maxAge)
 	if objection != nil {
 		result.Eligible = false
 		result.Reason = objection.Error()

@@ -16,6 +16,7 @@ import (
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/stored"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/policies"
@@ -45,7 +46,7 @@ type Session struct {
 	Policies []policies.Policy
 
 	selection   Selection
-	checkConfig func() error // see [run.Options.CheckConfig]
+	checkConfig func() error // see [run.Config.CheckConfig]
 	whole       *Session     // of which [Session.Only] made this one; may be nil
 	targets     targetSet
 	target      mq.Target      // set with oneTarget
@@ -247,35 +248,38 @@ func (s *Session) RunOptions(mode connect.Mode) run.Options {
 	host, _ := os.Hostname() // optional in reports
 	state := run.AgentState{Ledger: s.state.Ledger, Stores: s.state.Stores, StateStore: s.state.StateStore}
 	options := run.Options{
-		ID:          NewRunID(time.Now()),
-		Host:        host,
-		User:        userName(),
-		EstateOf:    s.EstateDir,
-		Policies:    s.Policies,
-		Targets:     s.targets.list,
-		Gate:        s.gate(mode, state),
-		Plugins:     pluginStarter{s},
-		Log:         s.Log,
-		Now:         time.Now,
-		Clock:       s.targets.now,
-		Ledger:      s.state.Ledger,
-		Backends:    state.Stores,
-		ReadsStore:  s.readsSegmentsIn,
-		StateStore:  state.StateStore,
-		Stores:      s.storeInfos,
-		Constraints: retentionConstraints(s.knownPolicies()),
-		Builtins:    s.Builtins.Names(),
-		HostOf:      s.hostOf,
-		Machines:    map[string]string{},
-		By:          CurrentUser(),
-
-		RecordLogSpace: true,
-		LocalDisks:     s.localDisks,
-		Managed:        s.selection.Source == Source{},
-		PlannedStops:   s.PlannedStops(),
-		StoreAccess:    s.storeAccess,
-		ShowProgress:   s.Hooks.Progress,
-		CheckConfig:    s.checkConfig,
+		Env: operation.Env{
+			ID:           NewRunID(time.Now()),
+			Host:         host,
+			User:         userName(),
+			EstateOf:     s.EstateDir,
+			Gate:         s.gate(mode, state),
+			Log:          s.Log,
+			Now:          time.Now,
+			Clock:        s.targets.now,
+			Ledger:       s.state.Ledger,
+			Backends:     state.Stores,
+			ReadsStore:   s.readsSegmentsIn,
+			StateStore:   state.StateStore,
+			Stores:       s.storeInfos,
+			Machines:     map[string]string{},
+			By:           CurrentUser(),
+			ShowProgress: s.Hooks.Progress,
+		},
+		Config: run.Config{
+			Policies:     s.Policies,
+			Targets:      s.targets.list,
+			Plugins:      pluginStarter{s},
+			Constraints:  retentionConstraints(s.knownPolicies()),
+			Builtins:     s.Builtins.Names(),
+			HostOf:       s.hostOf,
+			LocalDisks:   s.localDisks,
+			Managed:      s.selection.Source == Source{},
+			PlannedStops: s.PlannedStops(),
+			StoreAccess:  s.storeAccess,
+			CheckConfig:  s.checkConfig,
+		},
+		Request: run.Request{RecordLogSpace: true},
 	}
 	if s.Now != nil {
 		options.Now = s.Now

@@ -213,7 +213,7 @@ func (s *Session) skipOtherHosts(patterns []string) error {
 	return nil
 }
 
-// hostOf implements [run.Options.HostOf].
+// hostOf implements [run.Config.HostOf].
 func (s *Session) hostOf(ctx context.Context, target mq.Target) (host run.SharedHost, err error) {
 	whole := s.wholeSession()
 	host.Targets, err = s.sameHost(ctx, target)

@@ -43,12 +43,12 @@ type Env struct {
 	// EstateOf returns the directory of a simulated target's estate, or "". It may be nil.
 	EstateOf func(mq.Target) string
 	// Machines names, for every configured target that is not read from a transcript, the
-	// machine that has its log.
+	// machine that has its log. Targets on one machine take turns with steps that need much space.
 	Machines map[string]string
 
 	// Ledger may be nil; each operation documents whether it needs one.
 	Ledger *ledger.Ledger
-	// LeaseDuration defaults to DefaultLeaseDuration.
+	// LeaseDuration is how long a lease lasts without renewal. The default is DefaultLeaseDuration.
 	LeaseDuration time.Duration
 
 	Stores     map[string]connect.Store // the settings that commands need, by store name
