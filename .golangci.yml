@@ -119,13 +119,13 @@ linters:
           deny:
             - {pkg: github.com/mqhk/mqhk/agent/service, desc: only the daemon and what is above it import the service}
         monitor:
-          files: ["${config-path}/agent/**", "!${config-path}/agent/report/**", "!${config-path}/agent/web/**", "!${config-path}/agent/metrics/**", "!${config-path}/agent/notify/**", "!${config-path}/agent/daemon/**", "!${config-path}/agent/service/**", "!${config-path}/agent/monitor/**", "!${config-path}/agent/stored/**", "!${config-path}/agent/history/**"]
+          files: ["${config-path}/agent/**", "!${config-path}/agent/report/**", "!${config-path}/agent/web/**", "!${config-path}/agent/metrics/**", "!${config-path}/agent/notify/**", "!${config-path}/agent/daemon/**", "!${config-path}/agent/service/**", "!${config-path}/agent/monitor/**", "!${config-path}/agent/storeadmin/**", "!${config-path}/agent/history/**"]
           deny:
             - {pkg: github.com/mqhk/mqhk/agent/monitor, desc: only the service and what is above it import the monitor}
-            - {pkg: github.com/mqhk/mqhk/agent/stored, desc: it lies between the service and the run}
+            - {pkg: github.com/mqhk/mqhk/agent/storeadmin, desc: it lies between the service and the run}
             - {pkg: github.com/mqhk/mqhk/agent/history, desc: it lies between the service and the run}
         run:
-          files: ["${config-path}/agent/**", "!${config-path}/agent/report/**", "!${config-path}/agent/web/**", "!${config-path}/agent/metrics/**", "!${config-path}/agent/notify/**", "!${config-path}/agent/daemon/**", "!${config-path}/agent/service/**", "!${config-path}/agent/monitor/**", "!${config-path}/agent/stored/**", "!${config-path}/agent/history/**", "!${config-path}/agent/run/**"]
+          files: ["${config-path}/agent/**", "!${config-path}/agent/report/**", "!${config-path}/agent/web/**", "!${config-path}/agent/metrics/**", "!${config-path}/agent/notify/**", "!${config-path}/agent/daemon/**", "!${config-path}/agent/service/**", "!${config-path}/agent/monitor/**", "!${config-path}/agent/storeadmin/**", "!${config-path}/agent/history/**", "!${config-path}/agent/run/**"]
           deny:
             - {pkg: github.com/mqhk/mqhk/agent/run, desc: only the monitor and what is above it import the run}
         platforms:

@@ -17,7 +17,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/service"
-	"github.com/mqhk/mqhk/agent/stored"
+	"github.com/mqhk/mqhk/agent/storeadmin"
 	"github.com/mqhk/mqhk/core/mq"
 )
 
@@ -133,7 +133,7 @@ func (d *Daemon) recordFailure(ctx context.Context, scheduled ScheduledRun, star
 func (d *Daemon) StoreNames() []string { return d.loaded.Load().StoreNames() }
 
 // StoreContents is like [service.Session.StoreContents].
-func (d *Daemon) StoreContents(ctx context.Context, store, target string) stored.Contents {
+func (d *Daemon) StoreContents(ctx context.Context, store, target string) storeadmin.Contents {
 	return d.loaded.Load().StoreContents(ctx, store, target)
 }
 

@@ -36,7 +36,7 @@ func (a spaceAdviser) reportFreeSpace(ctx context.Context, j job, rec *record.Ta
 	if a.BytesToFree <= 0 || !managesLog {
 		return
 	}
-	var options recovery.SpacePlan
+	var options recovery.ReclaimPlan
 	// Raising an exceeded limit is one of the steps. Relaxing this task frees nothing that another keeps.
 	isObstacle := func(f finding.Finding) bool {
 		return f.BlocksDeletion && f.Code != finding.PercentLimitExceeded || f.Code == finding.OtherPolicyKeeps
@@ -48,7 +48,7 @@ func (a spaceAdviser) reportFreeSpace(ctx context.Context, j job, rec *record.Ta
 		options.Blocked = "on " + j.target.Platform.DisplayName() + " the log alone does not show what can be deleted"
 	default:
 		canArchive := a.describeStorage(ctx, j).CanArchive && !finding.Has(planned.plan.Findings, finding.StoreUnusable)
-		options = recovery.PlanSpace(planned.snapshot.Inventories, j.request.Retention, a.BytesToFree, spaceOptions(planned, canArchive))
+		options = recovery.PlanReclaim(planned.snapshot.Inventories, j.request.Retention, a.BytesToFree, reclaimOptions(planned, canArchive))
 	}
 	rec.Reclaim = &record.Reclaim{Bytes: a.BytesToFree, Blocked: options.Blocked, Met: options.Met}
 	if !j.policy.Bundled {
@@ -98,13 +98,13 @@ func (planned checkedPlan) afterImages() []recovery.Inventory {
 	return []recovery.Inventory{space.AfterImages(planned.snapshot.Inventories[0], images.OldestUnit)}
 }
 
-func spaceOptions(planned checkedPlan, canArchive bool) recovery.SpaceOptions {
+func reclaimOptions(planned checkedPlan, canArchive bool) recovery.ReclaimOptions {
 	plan := planned.plan.Space
 	if plan == nil {
-		return recovery.SpaceOptions{}
+		return recovery.ReclaimOptions{}
 	}
 	images := planned.imageOption()
-	return recovery.SpaceOptions{
+	return recovery.ReclaimOptions{
 		CannotArchive: !canArchive || plan.Decision.ArchiveRest.Verdict == space.NoRoom,
 		AfterImages:   planned.afterImages(),
 		ImageBytes:    images.Writes,

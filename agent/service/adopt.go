@@ -4,23 +4,23 @@ import (
 	"context"
 
 	"github.com/mqhk/mqhk/agent/store"
-	"github.com/mqhk/mqhk/agent/stored"
+	"github.com/mqhk/mqhk/agent/storeadmin"
 	"github.com/mqhk/mqhk/policies"
 )
 
 // AdoptCopies finds the unauthenticated copies and documents in the stores with a key. With apply,
 // it verifies and authenticates them. It fails if there is a ledger that it cannot read, because
 // that may contradict a copy.
-func (s *Service) AdoptCopies(ctx context.Context, filter CopyFilter, apply bool) (stored.Adoption, error) {
+func (s *Service) AdoptCopies(ctx context.Context, filter CopyFilter, apply bool) (storeadmin.Adoption, error) {
 	sess, err := s.openStores(ctx, filter, withLedger)
 	if err != nil {
-		return stored.Adoption{}, err
+		return storeadmin.Adoption{}, err
 	}
 	defer sess.close()
 	if sess.state.Ledger == nil {
 		s.Log.Warn("there is no ledger to compare the copies with; if there should be one, check --state")
 	} else if _, err := sess.reopenLedger(ctx, apply); err != nil {
-		return stored.Adoption{}, err
+		return storeadmin.Adoption{}, err
 	}
 	return sess.stores().Adopt(ctx, filter.Store, apply)
 }

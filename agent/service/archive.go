@@ -12,7 +12,7 @@ import (
 	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/run/prune"
 	"github.com/mqhk/mqhk/agent/run/restore"
-	"github.com/mqhk/mqhk/agent/stored"
+	"github.com/mqhk/mqhk/agent/storeadmin"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -38,7 +38,7 @@ func (s *Service) openStores(ctx context.Context, filter CopyFilter, flags openF
 	if err != nil {
 		return sess, err
 	}
-	if filter.Store == stored.StateStoreName {
+	if filter.Store == storeadmin.StateStoreName {
 		sess.namedStore = filter.Store
 		return sess, nil
 	}
@@ -50,8 +50,8 @@ func (s *Service) openStores(ctx context.Context, filter CopyFilter, flags openF
 }
 
 // stores returns the session's stores and ledger, for its targets.
-func (s *Session) stores() stored.Stores {
-	return stored.Stores{
+func (s *Session) stores() storeadmin.Stores {
+	return storeadmin.Stores{
 		ByName: s.state.Stores, Reads: s.readsAnythingIn, State: s.state.StateStore, BackupStores: s.backupStores,
 		Ledger: s.state.Ledger, Targets: s.targets.list, Log: s.Log, Progress: s.Hooks.Progress,
 	}
@@ -75,7 +75,7 @@ func (s *Session) backupStores(targetName string) []string {
 func (s *Session) StoreNames() []string { return s.stores().Names() }
 
 // StoreContents lists a store. It needs the ledger, and does not connect to the target.
-func (s *Session) StoreContents(ctx context.Context, storeName, targetName string) stored.Contents {
+func (s *Session) StoreContents(ctx context.Context, storeName, targetName string) storeadmin.Contents {
 	target := mq.Target{Name: targetName}
 	if i := slices.IndexFunc(s.targets.all, func(t mq.Target) bool { return t.Name == targetName }); i >= 0 {
 		target = s.targets.all[i]
@@ -96,10 +96,10 @@ func (s *Session) selectStore(name string) error {
 }
 
 // ListCopies lists copies with the result of their last verification.
-func (s *Service) ListCopies(ctx context.Context, filter CopyFilter) (stored.CopyList, error) {
+func (s *Service) ListCopies(ctx context.Context, filter CopyFilter) (storeadmin.CopyList, error) {
 	sess, err := s.openStores(ctx, filter, optionalLedger)
 	if err != nil {
-		return stored.CopyList{}, err
+		return storeadmin.CopyList{}, err
 	}
 	defer sess.close()
 	list := sess.stores().List(ctx, filter.Store)
@@ -108,10 +108,10 @@ func (s *Service) ListCopies(ctx context.Context, filter CopyFilter) (stored.Cop
 
 // VerifyCopies reads each copy in full and compares it with its manifest. Failures appear in
 // [Service.Status] until a later verification succeeds.
-func (s *Service) VerifyCopies(ctx context.Context, filter CopyFilter) (stored.CopyList, error) {
+func (s *Service) VerifyCopies(ctx context.Context, filter CopyFilter) (storeadmin.CopyList, error) {
 	sess, err := s.openStores(ctx, filter, optionalLedger)
 	if err != nil {
-		return stored.CopyList{}, err
+		return storeadmin.CopyList{}, err
 	}
 	defer sess.close()
 	list, err := sess.stores().VerifyOnRequest(ctx, filter.Store)
@@ -122,7 +122,7 @@ func (s *Service) VerifyCopies(ctx context.Context, filter CopyFilter) (stored.C
 }
 
 // VerifyCopies is like [Service.VerifyCopies] for a scheduled run.
-func (s *Session) VerifyCopies(ctx context.Context, only string) (stored.CopyList, error) {
+func (s *Session) VerifyCopies(ctx context.Context, only string) (storeadmin.CopyList, error) {
 	list, err := s.stores().Verify(ctx, only)
 	if err == nil {
 		s.recordResult(ctx, s.verificationResult(list, only))
@@ -131,7 +131,7 @@ func (s *Session) VerifyCopies(ctx context.Context, only string) (stored.CopyLis
 }
 
 // verificationResult returns the result of a verification of all stores, or of only one.
-func (s *Session) verificationResult(list stored.CopyList, only string) commandResult {
+func (s *Session) verificationResult(list storeadmin.CopyList, only string) commandResult {
 	targets := s.targets.list
 	if targets[0].Name == "" {
 		targets = nil

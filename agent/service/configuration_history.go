@@ -6,7 +6,7 @@ import (
 	"path"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/stored"
+	"github.com/mqhk/mqhk/agent/storeadmin"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/queries"
@@ -23,7 +23,7 @@ type ConfigurationFilter struct {
 
 // ConfigurationHistory is the saved configurations of a target, with the ledger open.
 type ConfigurationHistory struct {
-	*stored.ConfigurationHistory
+	*storeadmin.ConfigurationHistory
 	session *Session
 }
 
@@ -40,7 +40,7 @@ func (s *Service) OpenConfigurationHistory(ctx context.Context, filter Configura
 	}
 	target := cmp.Or(sess.target.Name, path.Base(filter.Target))
 	sess.acceptUnauthenticated(ctx, target, filter.Unauthenticated)
-	query := stored.ConfigurationQuery{Target: target, Store: filter.Store, QMID: filter.QMID, ReadQMID: sess.readQMID}
+	query := storeadmin.ConfigurationQuery{Target: target, Store: filter.Store, QMID: filter.QMID, ReadQMID: sess.readQMID}
 	h, found := sess.stores().ConfigurationHistory(ctx, query)
 	h.Now = sess.simulatedClocks()[target]
 	if h.Now.IsZero() {
@@ -72,14 +72,14 @@ func (s *Session) readQMID(ctx context.Context) string {
 // Close closes the ledger.
 func (h *ConfigurationHistory) Close() { h.session.close() }
 
-// Diff is [stored.ConfigurationHistory.Diff] with an [*Error].
-func (h *ConfigurationHistory) Diff(ctx context.Context, from, to stored.VersionSelector) (stored.ConfigurationDiff, error) {
+// Diff is [storeadmin.ConfigurationHistory.Diff] with an [*Error].
+func (h *ConfigurationHistory) Diff(ctx context.Context, from, to storeadmin.VersionSelector) (storeadmin.ConfigurationDiff, error) {
 	diff, err := h.ConfigurationHistory.Diff(ctx, from, to)
 	return diff, classifyStoredError(err)
 }
 
-// Script is [stored.ConfigurationHistory.Script] with an [*Error].
-func (h *ConfigurationHistory) Script(ctx context.Context, at stored.VersionSelector, object string) (stored.ConfigurationScript, error) {
+// Script is [storeadmin.ConfigurationHistory.Script] with an [*Error].
+func (h *ConfigurationHistory) Script(ctx context.Context, at storeadmin.VersionSelector, object string) (storeadmin.ConfigurationScript, error) {
 	script, err := h.ConfigurationHistory.Script(ctx, at, object)
 	return script, classifyStoredError(err)
 }

@@ -9,18 +9,18 @@ import (
 	"path/filepath"
 
 	"github.com/mqhk/mqhk/agent/store"
-	"github.com/mqhk/mqhk/agent/stored"
+	"github.com/mqhk/mqhk/agent/storeadmin"
 )
 
 // RestoreDocument writes the files of r.Document to r.To, and returns the version. It needs
 // neither the ledger nor the target, which need not be configured any more.
-func (s *Service) RestoreDocument(ctx context.Context, r RestoreRequest) (stored.Copy, error) {
+func (s *Service) RestoreDocument(ctx context.Context, r RestoreRequest) (storeadmin.Copy, error) {
 	if r.Document == "" || r.To == "" || len(r.Segments) > 0 || r.Needed || r.For != "" || r.Until != "" {
-		return stored.Copy{}, InvalidErrorf("use --document and --to together, and without segment names, --needed, --for or --until")
+		return storeadmin.Copy{}, InvalidErrorf("use --document and --to together, and without segment names, --needed, --for or --until")
 	}
 	sess, err := s.openStores(ctx, CopyFilter{Store: r.Store}, emergency|optionalLedger)
 	if err != nil {
-		return stored.Copy{}, err
+		return storeadmin.Copy{}, err
 	}
 	defer sess.close()
 	sess.acceptUnauthenticated(ctx, path.Base(r.Target), r.Unauthenticated)
@@ -55,7 +55,7 @@ func (s *Service) RestoreDocument(ctx context.Context, r RestoreRequest) (stored
 
 // verifyVersion raises the alarm of [Service.VerifyCopies] if a version cannot be read. A
 // restore that failed because of its destination therefore raises none.
-func (s *Service) verifyVersion(ctx context.Context, c stored.Copy) {
+func (s *Service) verifyVersion(ctx context.Context, c storeadmin.Copy) {
 	alarms := c.Verify(ctx)
 	if len(alarms) > 0 {
 		s.recordResult(ctx, commandResult{alarms: alarms})

@@ -25,7 +25,7 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/pluginhost/registry"
 	"github.com/mqhk/mqhk/agent/run"
-	"github.com/mqhk/mqhk/agent/stored"
+	"github.com/mqhk/mqhk/agent/storeadmin"
 	"github.com/mqhk/mqhk/internal/progress"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -179,7 +179,7 @@ func ClassifyLedgerError(err error) error {
 }
 
 func classifyStoredError(err error) error {
-	if errors.As(err, new(stored.RequestError)) {
+	if errors.As(err, new(storeadmin.RequestError)) {
 		return InvalidError(err)
 	}
 	return failedError(err)

@@ -17,7 +17,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/run/operation"
-	"github.com/mqhk/mqhk/agent/stored"
+	"github.com/mqhk/mqhk/agent/storeadmin"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -131,7 +131,7 @@ func (s *Service) open(ctx context.Context, selection Selection, flags openFlags
 		}
 		sess.target = sess.targets.list[0]
 	}
-	checksums := &stored.Checksums{
+	checksums := &storeadmin.Checksums{
 		Ledger:     func() *ledger.Ledger { return sess.state.Ledger },
 		IsOptional: flags&(emergency|optionalLedger) != 0,
 		Log:        s.Log,

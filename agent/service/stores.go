@@ -12,7 +12,7 @@ import (
 	"github.com/mqhk/mqhk/agent/store/cmdstore"
 	"github.com/mqhk/mqhk/agent/store/dirstore"
 	"github.com/mqhk/mqhk/agent/store/s3store"
-	"github.com/mqhk/mqhk/agent/stored"
+	"github.com/mqhk/mqhk/agent/storeadmin"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins/sdk/schema"
 	"github.com/mqhk/mqhk/policies"
@@ -146,7 +146,7 @@ func (s *Service) newStateStore() *store.Documents {
 	if err != nil {
 		return nil
 	}
-	repository, err := store.NewRepository(store.Config{Name: stored.StateStoreName, Path: filepath.Join(dir, "documents"), Compress: true})
+	repository, err := store.NewRepository(store.Config{Name: storeadmin.StateStoreName, Path: filepath.Join(dir, "documents"), Compress: true})
 	if err != nil {
 		return nil
 	}

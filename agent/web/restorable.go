@@ -11,7 +11,7 @@ import (
 	"github.com/mqhk/mqhk/agent/internal/drivers"
 	"github.com/mqhk/mqhk/agent/monitor/fleet"
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/stored"
+	"github.com/mqhk/mqhk/agent/storeadmin"
 )
 
 const (
@@ -24,9 +24,9 @@ const (
 
 // restoreData is what can be restored of a target.
 type restoreData struct {
-	RecoveryPoints *recoveryPoints               `json:"recovery_points,omitempty"`
-	Stores         []stored.Contents             `json:"stores,omitempty"`
-	Versions       []stored.ConfigurationVersion `json:"configuration_versions,omitempty"` // newest first
+	RecoveryPoints *recoveryPoints                   `json:"recovery_points,omitempty"`
+	Stores         []storeadmin.Contents             `json:"stores,omitempty"`
+	Versions       []storeadmin.ConfigurationVersion `json:"configuration_versions,omitempty"` // newest first
 }
 
 type recoveryPoints struct {
@@ -39,12 +39,12 @@ type recoveryPoints struct {
 
 // HasCopies reports whether a store has copies of the log.
 func (d restoreData) HasCopies() bool {
-	return slices.ContainsFunc(d.Stores, func(s stored.Contents) bool { return len(s.Copies) > 0 })
+	return slices.ContainsFunc(d.Stores, func(s storeadmin.Contents) bool { return len(s.Copies) > 0 })
 }
 
 // HasVersionOf reports whether one of the versions was saved by a run.
 func (d restoreData) HasVersionOf(run string) bool {
-	return slices.ContainsFunc(d.Versions, func(v stored.ConfigurationVersion) bool { return v.Run == run })
+	return slices.ContainsFunc(d.Versions, func(v storeadmin.ConfigurationVersion) bool { return v.Run == run })
 }
 
 // restorable takes the recovery points from the first of the runs that has any.
@@ -63,11 +63,11 @@ func (h *handler) restorable(ctx context.Context, target *fleet.Target, runs []*
 	for _, s := range data.Stores {
 		data.Versions = append(data.Versions, s.Versions...)
 	}
-	slices.SortFunc(data.Versions, func(a, b stored.ConfigurationVersion) int { return b.Compare(a) })
+	slices.SortFunc(data.Versions, func(a, b storeadmin.ConfigurationVersion) int { return b.Compare(a) })
 	return data
 }
 
-type listFunc func(ctx context.Context, store, target string) stored.Contents
+type listFunc func(ctx context.Context, store, target string) storeadmin.Contents
 
 // storeReader lists stores in the background, because a network file system can hang for ever and
 // a large bucket takes minutes. A result that comes too late for one request serves the next.
@@ -84,17 +84,17 @@ type listingKey struct{ store, target string }
 type listing struct {
 	expires  time.Time
 	done     chan struct{}
-	contents stored.Contents
+	contents storeadmin.Contents
 }
 
 func newStoreReader(list listFunc) *storeReader {
 	return &storeReader{list: list, listings: map[listingKey]*listing{}, turns: map[string]*semaphore.Weighted{}}
 }
 
-func (r *storeReader) read(ctx context.Context, stores []string, target string) []stored.Contents {
+func (r *storeReader) read(ctx context.Context, stores []string, target string) []storeadmin.Contents {
 	ctx, cancel := context.WithTimeout(ctx, storeWait)
 	defer cancel()
-	results := make([]stored.Contents, len(stores))
+	results := make([]storeadmin.Contents, len(stores))
 	var waiting sync.WaitGroup
 	for i, store := range stores {
 		key := listingKey{store, target}
@@ -115,8 +115,8 @@ func (r *storeReader) read(ctx context.Context, stores []string, target string) 
 	return results
 }
 
-func unanswered(store string) stored.Contents {
-	return stored.Contents{Name: store, Problem: "it has not answered yet; load this page again"}
+func unanswered(store string) storeadmin.Contents {
+	return storeadmin.Contents{Name: store, Problem: "it has not answered yet; load this page again"}
 }
 
 // start returns the pending listing, or a new one.

@@ -17,7 +17,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/agent/store"
-	"github.com/mqhk/mqhk/agent/stored"
+	"github.com/mqhk/mqhk/agent/storeadmin"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -87,12 +87,12 @@ func TestHungStore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var calls atomic.Int32
 		release := make(chan struct{})
-		reader := newStoreReader(func(_ context.Context, store, _ string) stored.Contents {
+		reader := newStoreReader(func(_ context.Context, store, _ string) storeadmin.Contents {
 			if store == "nfs" {
 				calls.Add(1)
 				<-release
 			}
-			return stored.Contents{Name: store}
+			return storeadmin.Contents{Name: store}
 		})
 		expect := func(isAnswered bool, wantCalls int32) {
 			t.Helper()

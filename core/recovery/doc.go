@@ -11,7 +11,7 @@
 // [Decide] keeps everything from the oldest range that the [RetentionRule] requires on
 // the system, and deletes older segments oldest first. If the observed data is
 // insufficient, it deletes nothing. [Guard] repeats the decision before each deletion,
-// and [PlanSpace] shows how much space weaker rules would free.
+// and [PlanReclaim] shows how much space weaker rules would free.
 //
 // mqhk cannot see the site's backups. A recovery window keeps the log of all that were started
 // within some time, from the last [BackupPoint] that a run recorded before that time.

@@ -15,7 +15,7 @@ import (
 	"github.com/mqhk/mqhk/agent/history"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/stored"
+	"github.com/mqhk/mqhk/agent/storeadmin"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
@@ -333,7 +333,7 @@ func (ect *extentCrashTest) checkExtents() {
 // verifiedCopies runs mqhk archive verify and returns the digests of the copies.
 func (ect *extentCrashTest) verifiedCopies() map[string]string {
 	ect.T.Helper()
-	var list struct{ Copies []stored.Copy }
+	var list struct{ Copies []storeadmin.Copy }
 	status, out := ect.Try("archive", "verify", "--format", "json")
 	if jsonStart := strings.Index(out, "{"); status != 0 || jsonStart < 0 || json.Unmarshal([]byte(out[jsonStart:]), &list) != nil {
 		ect.T.Fatalf("archive verify: exit status %d: %s", status, out)

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/stored"
+	"github.com/mqhk/mqhk/agent/storeadmin"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/ibmisim"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -277,7 +277,7 @@ func (ct *crashTest) checkLedger() {
 // verifiedCopies returns the set of receivers that have a verified copy.
 func (ct *crashTest) verifiedCopies() map[string]bool {
 	ct.T.Helper()
-	var list struct{ Copies []stored.Copy }
+	var list struct{ Copies []storeadmin.Copy }
 	ct.Must(json.Unmarshal([]byte(ct.Run("archive", "list", "--format", "json")), &list))
 	verified := map[string]bool{}
 	for _, c := range list.Copies {

@@ -126,7 +126,7 @@ func (f *Fleet) evidence(target mq.Target, tasks []expectedTask, now time.Time) 
 		if task.Plugin == "" {
 			continue
 		}
-		t := f.histories[target.Name][task.entry.Name].evidence(task, e, f.newestRun(target.Name, task.Plugin))
+		t := f.runsByTask[target.Name][task.entry.Name].evidence(task, e, f.newestRun(target.Name, task.Plugin))
 		validity := minAge
 		if !t.At.IsZero() && f.config.MaxAge == 0 {
 			validity = task.validity(t.At, minAge)
@@ -149,30 +149,30 @@ func (f *Fleet) evidence(target mq.Target, tasks []expectedTask, now time.Time) 
 	return e.WithPlannedStops(f.config.PlannedStops[target.Name])
 }
 
-// evidence returns the task's part of the evidence. h is nil if the task has never run.
+// evidence returns the task's part of the evidence. runs is nil if the task has never run.
 // newest is the result of [Fleet.newestRun].
-func (h *history) evidence(task expectedTask, e monitor.Evidence, newest *Run) monitor.TaskEvidence {
+func (runs *taskRuns) evidence(task expectedTask, e monitor.Evidence, newest *Run) monitor.TaskEvidence {
 	t := monitor.TaskEvidence{Name: task.entry.Name, Plugin: task.Plugin, ManagesLog: task.UsesStrategy(), BacksUp: task.BacksUp()}
 	t.InModeApply = task.mode == policies.Apply
 	if t.ManagesLog {
 		t.Window = task.RetentionRule().Window()
 	}
-	if h == nil || h.last == nil {
+	if runs == nil || runs.last == nil {
 		return t
 	}
-	t.At = h.last.evidenceAt
-	t.Failed = h.last.failed
-	t.Standby = h.last.standby
-	t.Recoverability = h.last.recoverable
-	t.Stores = h.last.stores
-	if newest.seq > h.last.seq {
+	t.At = runs.last.evidenceAt
+	t.Failed = runs.last.failed
+	t.Standby = runs.last.standby
+	t.Recoverability = runs.last.recoverable
+	t.Stores = runs.last.stores
+	if newest.seq > runs.last.seq {
 		t = withNewerRun(t, newest)
 	}
 	// A site that has only ever made dry runs does not expect backups.
-	if h.last.unsaved && h.applySuccess == nil && task.mode == policies.Apply {
+	if runs.last.unsaved && runs.applySuccess == nil && task.mode == policies.Apply {
 		t.UnsavedSince = e.Watch.Since
-	} else if h.last.unsaved && h.applySuccess != nil {
-		t.UnsavedSince = h.applySuccess.evidenceAt
+	} else if runs.last.unsaved && runs.applySuccess != nil {
+		t.UnsavedSince = runs.applySuccess.evidenceAt
 	}
 	return t
 }
@@ -180,8 +180,8 @@ func (h *history) evidence(task expectedTask, e monitor.Evidence, newest *Run) m
 // newestRun returns the last run of a plugin that did not fail, under any policy, or a zero Run.
 func (f *Fleet) newestRun(target, plugin string) *Run {
 	newest := &Run{}
-	for _, h := range f.histories[target] {
-		for _, r := range h.latest {
+	for _, runs := range f.runsByTask[target] {
+		for _, r := range runs.latest {
 			isNewer := r.seq > newest.seq || r.seq == newest.seq && r.index > newest.index
 			if r.plugin == plugin && !r.failed && isNewer {
 				newest = r

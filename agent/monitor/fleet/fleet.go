@@ -63,15 +63,15 @@ type Fleet struct {
 
 	// reading guards the next fields. Unlike a mutex, it lets a caller stop waiting.
 	reading     *semaphore.Weighted
-	seq         int64     // the last audit log row whose run is in histories or pending
+	seq         int64     // the last audit log row whose run is in runsByTask or pending
 	pending     []int64   // runs that remain to be read
 	verifiedSeq int64     // like seq, for verifications
 	readAt      time.Time // when all was read up to seq; zero after an error
 
 	mu            sync.Mutex
 	config        Config
-	loaded        bool                           // the runs from before New have been read
-	histories     map[string]map[string]*history // by target and task
+	loaded        bool                            // the runs from before New have been read
+	runsByTask    map[string]map[string]*taskRuns // by target and task
 	alarms        []ledger.Alarm
 	verifications map[string]map[string]logged      // the last that succeeded, by target and store
 	listings      map[string]int64                  // the row of the last run that could list a store
@@ -90,7 +90,7 @@ func New(l *ledger.Ledger, config Config) *Fleet {
 	host, _ := os.Hostname() // as in the ledger, even if that is empty
 	return &Fleet{
 		ledger: l, host: host, config: config, loaded: l == nil, reading: semaphore.NewWeighted(1),
-		histories: map[string]map[string]*history{}, verifications: map[string]map[string]logged{}, listings: map[string]int64{},
+		runsByTask: map[string]map[string]*taskRuns{}, verifications: map[string]map[string]logged{}, listings: map[string]int64{},
 		watches: map[string]record.Watch{},
 	}
 }
@@ -276,11 +276,11 @@ func (f *Fleet) reset(ctx context.Context) ([]int64, error) {
 	f.verifiedSeq = 0
 	f.pending = nil
 	f.loaded = false
-	clear(f.histories)
+	clear(f.runsByTask)
 	clear(f.verifications)
 	clear(f.listings)
 	for _, r := range scheduled {
-		f.history(r.Target, r.Task).scheduled = r.At
+		f.runsOf(r.Target, r.Task).scheduled = r.At
 	}
 	f.mu.Unlock()
 	return f.ledger.LatestRuns(ctx)
@@ -293,19 +293,19 @@ func (f *Fleet) add(rec record.Record, seq int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for index, t := range rec.Targets {
-		h := f.history(t.Name, schedule.Name(t.Policy, t.Task))
+		runs := f.runsOf(t.Name, schedule.Name(t.Policy, t.Task))
 		r := newRun(rec, t)
 		r.seq = seq
 		r.index = index
 		f.addListings(r)
 		if f.loaded {
 			if i := slices.Index(Outcomes[:], r.Outcome); i >= 0 {
-				h.counters.Runs[i]++
+				runs.counters.Runs[i]++
 			}
-			h.counters.BytesFreed += r.BytesFreed
+			runs.counters.BytesFreed += r.BytesFreed
 		}
 		if t.Failure != run.FailedInterrupted { // otherwise the task did not start, and earlier problems remain
-			h.add(r)
+			runs.add(r)
 		}
 	}
 }
@@ -318,12 +318,12 @@ func (f *Fleet) addListings(r *Run) {
 	}
 }
 
-func (f *Fleet) history(target, task string) *history {
-	if f.histories[target] == nil {
-		f.histories[target] = map[string]*history{}
+func (f *Fleet) runsOf(target, task string) *taskRuns {
+	if f.runsByTask[target] == nil {
+		f.runsByTask[target] = map[string]*taskRuns{}
 	}
-	if f.histories[target][task] == nil {
-		f.histories[target][task] = &history{}
+	if f.runsByTask[target][task] == nil {
+		f.runsByTask[target][task] = &taskRuns{}
 	}
-	return f.histories[target][task]
+	return f.runsByTask[target][task]
 }

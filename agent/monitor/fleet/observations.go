@@ -8,7 +8,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/monitor"
-	"github.com/mqhk/mqhk/agent/stored"
+	"github.com/mqhk/mqhk/agent/storeadmin"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/policies"
@@ -37,8 +37,8 @@ func oldestFirst(all []logged) []*monitor.Observation {
 func (f *Fleet) observations(target mq.Target, tasks []expectedTask, e monitor.Evidence, now time.Time) []*monitor.Observation {
 	all := f.alarmObservations(target, now)
 	all = slices.AppendSeq(all, maps.Values(f.verifications[target.Name]))
-	for _, h := range f.histories[target.Name] {
-		for _, r := range h.latest {
+	for _, runs := range f.runsByTask[target.Name] {
+		for _, r := range runs.latest {
 			o := *r.observation
 			o.Findings = r.countedFindings(tasks, max(now.Sub(r.Finished), e.Now.Sub(r.evidenceAt)))
 			if retired := e.Watch.Retired; retired != nil && !o.At.After(retired.At) {
@@ -123,7 +123,7 @@ func (f *Fleet) alarmObservations(target mq.Target, now time.Time) []logged {
 // recovery needs its copies, the runs say so.
 func (f *Fleet) isStoreRemoved(a ledger.Alarm) bool {
 	mayBeOfOtherHost := f.config.IsLocalElsewhere[a.Target] || a.Target == "" && f.ledger.IsShared()
-	if a.Store == "" || a.Store == stored.StateStoreName || f.config.Stores == nil || mayBeOfOtherHost {
+	if a.Store == "" || a.Store == storeadmin.StateStoreName || f.config.Stores == nil || mayBeOfOtherHost {
 		return false
 	}
 	return !slices.ContainsFunc(f.stores, func(s monitor.Store) bool { return s.Name == a.Store })

@@ -26,11 +26,11 @@ func (f *Fleet) Rechecks(ctx context.Context, name string) (map[string]time.Time
 	findings, tasks := f.presentFindings(name)
 	rechecks := map[string]time.Time{}
 	for _, task := range tasks {
-		h := cmp.Or(f.histories[name][task.entry.Name], &history{})
+		runs := cmp.Or(f.runsByTask[name][task.entry.Name], &taskRuns{})
 		// A verification reads all copies, and a damaged one does not repair itself.
 		isDamaged := task.Plugin == "" && slices.ContainsFunc(findings, func(f Finding) bool { return f.Code == finding.CopyDamaged })
 		if slices.ContainsFunc(findings, task.canEnd) && !isDamaged {
-			rechecks[task.entry.Name] = h.changed
+			rechecks[task.entry.Name] = runs.changed
 		}
 	}
 	return rechecks, nil
@@ -70,17 +70,17 @@ func (f *Fleet) changes(r *Run, target string) bool {
 		return summary
 	}
 	before := summarize()
-	h := f.history(target, r.Task)
-	recorded := *h
+	runs := f.runsOf(target, r.Task)
+	recorded := *runs
 	listings := f.listings
 	defer func() {
-		*h = recorded
+		*runs = recorded
 		f.listings = listings
 	}()
 	f.listings = maps.Clone(listings)
-	h.latest = slices.Clone(h.latest)
+	runs.latest = slices.Clone(runs.latest)
 	r.seq = math.MaxInt64
-	h.add(r)
+	runs.add(r)
 	f.addListings(r)
 	return !maps.Equal(before, summarize())
 }

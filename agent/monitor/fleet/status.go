@@ -128,7 +128,7 @@ func (f *Fleet) evaluate(now time.Time) []*Target {
 		t.assess(target, monitor.Evidence{Now: now, Watch: watch})
 		targets = append(targets, t)
 	}
-	if len(f.histories)+len(f.watches) == 0 { // probably the wrong ledger, which is one problem and not one for each target
+	if len(f.runsByTask)+len(f.watches) == 0 { // probably the wrong ledger, which is one problem and not one for each target
 		for _, t := range targets {
 			t.Findings = slices.DeleteFunc(t.Findings, func(f Finding) bool { return f.Code == finding.NoEvidence })
 			t.State = stateOf(t.Findings, false)
@@ -165,29 +165,29 @@ func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, now time.
 	evidence := f.evidence(target, tasks, now)
 	t.Findings = f.openFindings(target, tasks, evidence, now)
 
-	others := maps.Clone(f.histories[t.Name])
+	others := maps.Clone(f.runsByTask[t.Name])
 	isManaged := f.config.Selected
 	for _, task := range tasks {
 		name := task.entry.Name
-		h := cmp.Or(others[name], &history{})
+		runs := cmp.Or(others[name], &taskRuns{})
 		delete(others, name)
 		isManaged = isManaged || task.isChosen
 		f.addOverdue(t, task, tasks, now, evidence)
-		health := t.taskHealth(name, task.entry.Settings.Mode, h)
+		health := t.taskHealth(name, task.entry.Settings.Mode, runs)
 		if space := evidence.Watch.Disks.LogSpace(); space != nil && task.UsesStrategy() {
 			health.Measurements.LogSpace = space
 		}
 		t.Tasks = append(t.Tasks, health)
 	}
 	for _, name := range slices.Sorted(maps.Keys(others)) { // run with --policy, or since removed
-		h := others[name]
-		if lost, ok := h.lostPolicy(name); ok && !isManaged {
+		runs := others[name]
+		if lost, ok := runs.lostPolicy(name); ok && !isManaged {
 			t.Findings = append(t.Findings, Finding{Target: t.Name, Finding: lost})
 		}
 		if slices.ContainsFunc(t.Findings, func(f Finding) bool { return f.Task == name }) {
-			t.Tasks = append(t.Tasks, t.taskHealth(name, "", h))
+			t.Tasks = append(t.Tasks, t.taskHealth(name, "", runs))
 		}
-		if last := h.last.orZero(); !h.scheduled.IsZero() && last.host != f.host {
+		if last := runs.last.orZero(); !runs.scheduled.IsZero() && last.host != f.host {
 			t.otherSchedules[name] = last.host
 		}
 	}
@@ -220,7 +220,7 @@ func (f *Fleet) describe(target mq.Target, open monitor.OpenFinding, tasks []exp
 	switch {
 	case open.NeedsApply:
 		described.Remedy += " Only an apply can check this again."
-	case source.Run != f.histories[target.Name][source.Task].last.ID:
+	case source.Run != f.runsByTask[target.Name][source.Task].last.ID:
 		described.Remedy += " This was found at " + monitor.FormatTime(source.At) + ", and no run has ruled it out since."
 	}
 	return described
@@ -230,21 +230,21 @@ func (f *Fleet) describe(target mq.Target, open monitor.OpenFinding, tasks []exp
 // observation.
 func (f *Fleet) addOverdue(t *Target, task expectedTask, tasks []expectedTask, now time.Time, e monitor.Evidence) {
 	name := task.entry.Name
-	h := cmp.Or(f.histories[t.Name][name], &history{})
+	runs := cmp.Or(f.runsByTask[t.Name][name], &taskRuns{})
 	targetNow := e.Now
 	if e.IsStoppedAsPlanned() { // nothing ages meanwhile, but what was late stays so
 		targetNow = e.Watch.StoppedSince[""]
 		now = now.Add(targetNow.Sub(e.Now))
 	}
 	var overdue []finding.Finding
-	if h.last != nil && (task.mode == policies.Apply || !h.last.dryRun) {
-		overdue = lateBackups(h.last, f.newestRun(t.Name, task.Plugin), targetNow)
+	if runs.last != nil && (task.mode == policies.Apply || !runs.last.dryRun) {
+		overdue = lateBackups(runs.last, f.newestRun(t.Name, task.Plugin), targetNow)
 	}
 	isFrozen := slices.ContainsFunc(tasks, func(other expectedTask) bool { return other.Plugin == task.Plugin && other.inBlackout(targetNow) })
 	if isFrozen { // its dry runs are all that can be expected
 		task.mode = policies.Plan
 	}
-	overdue = append(overdue, h.missingRuns(task, f.leases[[2]string{t.Name, name}], now, targetNow)...)
+	overdue = append(overdue, runs.missingRuns(task, f.leases[[2]string{t.Name, name}], now, targetNow)...)
 	for _, late := range overdue {
 		isReported := func(f Finding) bool {
 			return f.Task == name && f.Subject() == late.Subject() && f.Severity >= late.Severity
@@ -257,13 +257,13 @@ func (f *Fleet) addOverdue(t *Target, task expectedTask, tasks []expectedTask, n
 	}
 }
 
-func (t *Target) taskHealth(name string, mode policies.Mode, h *history) Task {
+func (t *Target) taskHealth(name string, mode policies.Mode, runs *taskRuns) Task {
 	findings := slices.DeleteFunc(slices.Clone(t.Findings), func(f Finding) bool { return f.Task != name })
-	success := h.lastSuccess(mode)
+	success := runs.lastSuccess(mode)
 	return Task{
-		Name: name, Mode: mode, State: stateOf(findings, h.last != nil),
-		LastRun: h.last, LastSuccess: success.Finished, SimulatedSuccess: success.SimulatedAt,
-		Measurements: h.measurements, Counters: h.counters,
+		Name: name, Mode: mode, State: stateOf(findings, runs.last != nil),
+		LastRun: runs.last, LastSuccess: success.Finished, SimulatedSuccess: success.SimulatedAt,
+		Measurements: runs.measurements, Counters: runs.counters,
 	}
 }
 

@@ -15,10 +15,10 @@ func (f *Fleet) window(target *Target, tasks []expectedTask, e monitor.Evidence)
 	if !ok {
 		return nil
 	}
-	histories := f.histories[target.Name]
+	runsByTask := f.runsByTask[target.Name]
 	last := &Run{}
-	if h := histories[task.Name]; h != nil {
-		last = h.last.orZero()
+	if runs := runsByTask[task.Name]; runs != nil {
+		last = runs.last.orZero()
 	}
 	isDamage := func(f Finding) bool { return f.Code == finding.SegmentDamaged }
 	w := e.PresentWindow(task, last.window)
@@ -33,12 +33,12 @@ func (f *Fleet) window(target *Target, tasks []expectedTask, e monitor.Evidence)
 
 	// Only a task in mode apply constrains others, and only those of its own configuration.
 	constrains := task.InModeApply && last.wasInModeApply
-	for _, name := range slices.Sorted(maps.Keys(histories)) {
+	for _, name := range slices.Sorted(maps.Keys(runsByTask)) {
 		isConfigured := slices.ContainsFunc(tasks, func(t expectedTask) bool { return t.entry.Name == name })
 		if name == task.Name || constrains && isConfigured {
 			continue
 		}
-		if apply := histories[name].lastApply; apply != nil && apply.hasLog && apply.ID >= last.ID {
+		if apply := runsByTask[name].lastApply; apply != nil && apply.hasLog && apply.ID >= last.ID {
 			return monitor.UnconfirmedWindow(task.Window, name+" may have deleted log since the last run of "+task.Name)
 		}
 	}

@@ -76,7 +76,7 @@ func newWriter(job connect.CLJob, logDir string) *writer {
 	return &writer{job: job, sem: semaphore.NewWeighted(1), logDir: logDir}
 }
 
-// Clock is for [connect.ClockOf].
+// Clock returns the clock of a simulated target, or nil for a real one. [connect.ClockOf] calls it.
 func (w *writer) Clock() connect.Clock {
 	clock, _ := w.job.(connect.Clock)
 	return clock
@@ -108,8 +108,9 @@ func (w *writer) Remove(ctx context.Context, r connect.Removal) (mq.Response, sd
 	return response, state, err
 }
 
-// isInUse reports whether DLTJRNRCV may keep a receiver only for now. No source says which message
-// follows a lock or the veto of an exit program, so all count that are not known to mean more.
+// isInUse reports whether a DLTJRNRCV that failed with this message may succeed later. It is not
+// known which message IBM i sends for a locked receiver, or when an exit program refuses the delete.
+// So every message is taken as temporary, except those that are known to have another cause.
 func isInUse(messageID string) bool {
 	switch messageID {
 	case "CPF7022", // it is attached

@@ -56,7 +56,7 @@ func (w *writer) lock(ctx context.Context) error {
 	return nil
 }
 
-// Clock is for [connect.ClockOf].
+// Clock returns the clock of a simulated target, or nil for a real one. [connect.ClockOf] calls it.
 func (w *writer) Clock() connect.Clock { return w.host.Clock }
 
 func (w *writer) unlock() { w.sem.Release(1) }

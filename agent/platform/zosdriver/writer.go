@@ -60,7 +60,7 @@ type writer struct {
 	openReader func(context.Context) (connect.Reader, error)
 }
 
-// Clock is for [connect.ClockOf].
+// Clock returns the clock of a simulated target, or nil for a real one. [connect.ClockOf] calls it.
 func (w writer) Clock() connect.Clock {
 	clock, _ := w.Submitter.(connect.Clock)
 	return clock

@@ -82,7 +82,7 @@ func TestUnreadableSourceDisablesOnlyWhatDependsOnIt(t *testing.T) {
 	}
 }
 
-// What is understood still counts beside what is not.
+// If part of a response cannot be parsed, the other parts must still keep log and raise findings.
 func TestUnreadablePartHidesNoFault(t *testing.T) {
 	responses := plugintest.Open(t, root+"examples/qsg1.mqt")
 	olderBackup := []string{"QMBK,0000001C03551EAC,0000001C035A8504", "QMA1,0000002F90001000,0000002F90002000"}

@@ -16,7 +16,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/restore"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/agent/store"
-	"github.com/mqhk/mqhk/agent/stored"
+	"github.com/mqhk/mqhk/agent/storeadmin"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/internal/repeat"
@@ -84,7 +84,7 @@ in a store, a missing directory is only a warning, unless --store names the stor
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			filter.Targets = args
-			list, err := cliutil.WithProgress(a.App, func(s *service.Service) (stored.CopyList, error) { return s.VerifyCopies(cmd.Context(), filter) })
+			list, err := cliutil.WithProgress(a.App, func(s *service.Service) (storeadmin.CopyList, error) { return s.VerifyCopies(cmd.Context(), filter) })
 			if err != nil {
 				return err
 			}
@@ -97,7 +97,7 @@ in a store, a missing directory is only a warning, unless --store names the stor
 }
 
 // printCopies prints a list, and returns the error that sets the exit code.
-func (a *app) printCopies(list stored.CopyList, verbose bool) error {
+func (a *app) printCopies(list storeadmin.CopyList, verbose bool) error {
 	err := a.PrintText(list, func(out *cliutil.Text) {
 		writeCopies(out, list, verbose)
 		writeDocuments(out, list, verbose)
@@ -115,7 +115,7 @@ func (a *app) printCopies(list stored.CopyList, verbose bool) error {
 
 // writeCopies writes a table of copies and a total. Problems come first, so that they are
 // not overlooked in a long list.
-func writeCopies(out *cliutil.Text, result stored.CopyList, verbose bool) {
+func writeCopies(out *cliutil.Text, result storeadmin.CopyList, verbose bool) {
 	if len(result.Copies)+len(result.Documents)+len(result.Problems) == 0 {
 		out.Printf("no copies found\n")
 		return
@@ -138,16 +138,16 @@ func writeCopies(out *cliutil.Text, result stored.CopyList, verbose bool) {
 			verified += len(copies)
 		} else {
 			out.Statusf(cliutil.Bad("NOT VERIFIED"), ": %s of %s in store %s: %s\n", report.Printable(repeat.Range(copies, copyName)),
-				report.Printable(c.QueueManager), report.Printable(c.Store), report.Printable(groupMessage(copies, func(c stored.Copy) string { return c.Problem })))
+				report.Printable(c.QueueManager), report.Printable(c.Store), report.Printable(groupMessage(copies, func(c storeadmin.Copy) string { return c.Problem })))
 		}
 	}
 	out.Table(copyTable(ranges, verbose))
 	out.Printf("%s, %s, %d of them verified\n", humanize.Count(len(result.Copies), "copy"), humanize.Bytes(totalBytes), verified)
 }
 
-func copyName(c stored.Copy) string { return segmentName(c.Library, c.Segment) }
+func copyName(c storeadmin.Copy) string { return segmentName(c.Library, c.Segment) }
 
-func sizeOf(copies []stored.Copy) (bytes int64) {
+func sizeOf(copies []storeadmin.Copy) (bytes int64) {
 	for _, c := range copies {
 		bytes += c.Bytes
 	}
@@ -156,17 +156,17 @@ func sizeOf(copies []stored.Copy) (bytes int64) {
 
 // copyRanges returns the copies as ranges of consecutive segments of one log in one store,
 // with the same state. If verbose is set, each range has one copy.
-func copyRanges(copies []stored.Copy, verbose bool) [][]stored.Copy {
+func copyRanges(copies []storeadmin.Copy, verbose bool) [][]storeadmin.Copy {
 	if verbose {
 		return slices.Collect(slices.Chunk(copies, 1))
 	}
-	return stored.SplitRanges(copies)
+	return storeadmin.SplitRanges(copies)
 }
 
 // copyTable returns a table with one row per range. Only journal receivers have the times
 // OPENED and CLOSED, because the files of extents are created before they are used.
-func copyTable(ranges [][]stored.Copy, verbose bool) *cliutil.Table {
-	hasTimes := slices.ContainsFunc(ranges, func(copies []stored.Copy) bool { return copies[0].Opened != "" })
+func copyTable(ranges [][]storeadmin.Copy, verbose bool) *cliutil.Table {
+	hasTimes := slices.ContainsFunc(ranges, func(copies []storeadmin.Copy) bool { return copies[0].Opened != "" })
 	var table cliutil.Table
 	row := func(store, queueManager, segment, count, opened, closed, created, size, state any) {
 		switch {
@@ -190,7 +190,7 @@ func copyTable(ranges [][]stored.Copy, verbose bool) *cliutil.Table {
 	return &table
 }
 
-func copyState(c stored.Copy) cliutil.Status {
+func copyState(c storeadmin.Copy) cliutil.Status {
 	switch {
 	case c.Problem != "":
 		return cliutil.Bad("NOT VERIFIED")
@@ -204,7 +204,7 @@ func copyState(c stored.Copy) cliutil.Status {
 
 // writeDocuments writes a row for each range of consecutive versions with the same state or,
 // if verbose is set, for each version. The line of a file names its version, for grep.
-func writeDocuments(out *cliutil.Text, list stored.CopyList, verbose bool) {
+func writeDocuments(out *cliutil.Text, list storeadmin.CopyList, verbose bool) {
 	if len(list.Documents) == 0 {
 		return
 	}
@@ -213,13 +213,13 @@ func writeDocuments(out *cliutil.Text, list stored.CopyList, verbose bool) {
 	}
 	var table cliutil.Table
 	table.Row("STORE", "TARGET", "QMID", "DOCUMENT", "VERSIONS", "CREATED (UTC)", "SIZE", "STATE")
-	for _, versions := range repeat.Split(list.Documents, func(previous, c stored.Copy) bool {
+	for _, versions := range repeat.Split(list.Documents, func(previous, c storeadmin.Copy) bool {
 		return !verbose && c.Store == previous.Store && c.Document.DocumentID == previous.Document.DocumentID &&
 			c.Document.Version == previous.Document.Version+1 && c.Problem == previous.Problem &&
 			c.Unauthenticated == previous.Unauthenticated && c.DeleteAfter.Equal(previous.DeleteAfter)
 	}) {
 		c := versions[len(versions)-1]
-		numbers := repeat.Range(versions, func(c stored.Copy) string { return strconv.Itoa(c.Document.Version) })
+		numbers := repeat.Range(versions, func(c storeadmin.Copy) string { return strconv.Itoa(c.Document.Version) })
 		table.Row(c.Store, c.Document.Target, cmp.Or(c.Document.QMID, "-"), c.Document.Name, numbers,
 			formatTime(c.Created, time.UTC), humanize.Bytes(sizeOf(versions)), copyState(c))
 		if c.Problem != "" {

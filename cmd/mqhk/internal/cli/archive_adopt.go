@@ -8,7 +8,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/agent/service"
-	"github.com/mqhk/mqhk/agent/stored"
+	"github.com/mqhk/mqhk/agent/storeadmin"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/internal/repeat"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -33,7 +33,7 @@ upgrade or a change of keys: at any other time, such a copy may be a forgery.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			filter.Targets = args
-			result, err := cliutil.WithProgress(a.App, func(s *service.Service) (stored.Adoption, error) {
+			result, err := cliutil.WithProgress(a.App, func(s *service.Service) (storeadmin.Adoption, error) {
 				return s.AdoptCopies(cmd.Context(), filter, apply)
 			})
 			if err != nil {
@@ -42,7 +42,7 @@ upgrade or a change of keys: at any other time, such a copy may be a forgery.`,
 			if err := a.PrintText(result, func(out *cliutil.Text) { writeAdoption(out, result, apply, verbose) }); err != nil {
 				return err
 			}
-			hasFailed := func(c stored.AdoptedCopy) bool { return c.Outcome == sdk.Failed }
+			hasFailed := func(c storeadmin.AdoptedCopy) bool { return c.Outcome == sdk.Failed }
 			if len(result.Problems) > 0 || slices.ContainsFunc(result.Copies, hasFailed) {
 				return cliutil.Exit(cliutil.ExitCritical, nil)
 			}
@@ -55,7 +55,7 @@ upgrade or a change of keys: at any other time, such a copy may be a forgery.`,
 	return cmd
 }
 
-func writeAdoption(out *cliutil.Text, result stored.Adoption, applied, verbose bool) {
+func writeAdoption(out *cliutil.Text, result storeadmin.Adoption, applied, verbose bool) {
 	if !applied {
 		out.Printf("dry run: nothing was changed\n")
 	}
@@ -68,7 +68,7 @@ func writeAdoption(out *cliutil.Text, result stored.Adoption, applied, verbose b
 	}
 	labels := map[sdk.State]cliutil.Status{sdk.Planned: cliutil.Warning("would adopt"), sdk.Done: cliutil.Good("adopted"), sdk.Failed: cliutil.Bad("REFUSED")}
 	var table cliutil.Table
-	for _, group := range repeat.Split(result.Copies, func(previous, c stored.AdoptedCopy) bool {
+	for _, group := range repeat.Split(result.Copies, func(previous, c storeadmin.AdoptedCopy) bool {
 		return !verbose && describeAdoption(previous) == describeAdoption(c) && repeat.Follows(adoptedName(previous), adoptedName(c))
 	}) {
 		table.Row(labels[group[0].Outcome], repeat.Range(group, adoptedName)+" "+describeAdoption(group[0]))
@@ -76,14 +76,14 @@ func writeAdoption(out *cliutil.Text, result stored.Adoption, applied, verbose b
 	out.Table(&table)
 }
 
-func adoptedName(c stored.AdoptedCopy) string {
+func adoptedName(c storeadmin.AdoptedCopy) string {
 	if c.Document != nil {
 		return c.Document.String()
 	}
 	return copyName(c.Copy)
 }
 
-func describeAdoption(c stored.AdoptedCopy) string {
+func describeAdoption(c storeadmin.AdoptedCopy) string {
 	evidence := "the ledger has no checksum to compare"
 	if c.Outcome == sdk.Failed {
 		evidence = c.Problem

@@ -11,7 +11,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/agent/service"
-	"github.com/mqhk/mqhk/agent/stored"
+	"github.com/mqhk/mqhk/agent/storeadmin"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/internal/humanize"
 )
@@ -34,12 +34,12 @@ func (f *versionFlag) Set(text string) error {
 	return f.When.Set(text)
 }
 
-func (f *versionFlag) selector(now time.Time) stored.VersionSelector {
+func (f *versionFlag) selector(now time.Time) storeadmin.VersionSelector {
 	last := f.End(now)
 	if last.After(f.Start(now)) {
 		last = last.Add(-time.Nanosecond)
 	}
-	return stored.VersionSelector{Number: f.number, Time: last}
+	return storeadmin.VersionSelector{Number: f.number, Time: last}
 }
 
 func (a *app) configurationCommand() *cobra.Command {
@@ -129,7 +129,7 @@ secret are not shown. For changes since the last backup, run "mqhk plan".
 	})
 }
 
-func writeConfigurationDiff(out *cliutil.Text, diff stored.ConfigurationDiff) {
+func writeConfigurationDiff(out *cliutil.Text, diff storeadmin.ConfigurationDiff) {
 	out.Printf("From: %s\nTo:   %s\n", diff.From, diff.To)
 	if diff.From.QMID != diff.To.QMID {
 		out.Printf("The QMID changed from %q to %q.\n", diff.From.QMID, diff.To.QMID)

@@ -13,7 +13,7 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// These tests cover PlanSpace, which works out how to free a given number of bytes, the
+// These tests cover PlanReclaim, which works out how to free a given number of bytes, the
 // goal. Each step of its plan relaxes the retention rule further, and the step's [Cost]
 // names what is given up. The segments that no step frees are "retained".
 //
@@ -27,7 +27,7 @@ import (
 //
 // The cost "nothing" is the unchanged rule. With "media-recovery", media recovery needs a restore
 // first, and with "restart" a restart does too. The other costs name the relaxed setting.
-func formatSteps(plan SpacePlan) string {
+func formatSteps(plan ReclaimPlan) string {
 	var list []string
 	for _, s := range plan.Steps {
 		names := ""
@@ -46,7 +46,7 @@ func formatSteps(plan SpacePlan) string {
 // formatRetained formats each group of segments that no step frees as
 // "reason:first-last", with "*" if a recovery needs the group. For example,
 // "needed-media:2-3*" means that segments 2 and 3 are kept for media recovery.
-func formatRetained(plan SpacePlan) string {
+func formatRetained(plan ReclaimPlan) string {
 	var list []string
 	for _, r := range plan.Retained {
 		text := r.Verdict.Reason + ":" + r.First.Name + "-" + r.Last.Name
@@ -58,9 +58,9 @@ func formatRetained(plan SpacePlan) string {
 	return strings.Join(list, " ")
 }
 
-// PlanSpace must relax the rule one setting at a time, cheapest first, and list the
+// PlanReclaim must relax the rule one setting at a time, cheapest first, and list the
 // segments that each step frees.
-func TestPlanSpace(t *testing.T) {
+func TestPlanReclaim(t *testing.T) {
 	conservative := RetentionRule{Strategy: Conservative}
 	// From weakest to strongest, the strategies are Aggressive, FastStartup and
 	// Conservative. A platform can forbid deletion under the weaker ones.
@@ -118,7 +118,7 @@ func TestPlanSpace(t *testing.T) {
 			if test.change != nil {
 				test.change(&inv)
 			}
-			plan := PlanSpace([]Inventory{inv}, test.rule, test.goal, SpaceOptions{})
+			plan := PlanReclaim([]Inventory{inv}, test.rule, test.goal, ReclaimOptions{})
 			if plan.Blocked != "" {
 				t.Fatal(plan.Blocked)
 			}
@@ -134,7 +134,7 @@ func TestPlanSpace(t *testing.T) {
 
 // Each step must count the bytes that it frees and how many of its segments are needed to
 // reach the goal. Segment i has 100*(i+1) bytes.
-func TestPlanSpaceStepTotals(t *testing.T) {
+func TestPlanReclaimStepTotals(t *testing.T) {
 	inv := Inventory{QueueManager: "QM", Ordered: true, WeakestStrategy: FastStartup, Segments: chain("ssssssc"),
 		Required: []RequiredRange{rangeAt(Restart, 5), rangeAt(Media, 1)}}
 	for i := range inv.Segments {
@@ -145,7 +145,7 @@ func TestPlanSpaceStepTotals(t *testing.T) {
 	// be deleted to reach the goal, or 0 if the goal is not reached in that step. The map
 	// gives its value in the two steps for each goal in bytes.
 	for goal, wantEnough := range map[int64][2]int{0: {0, 0}, 1: {1, 0}, 100: {1, 0}, 101: {0, 1}, 600: {0, 2}, 601: {0, 3}, 1500: {0, 4}, 1501: {0, 0}} {
-		plan := PlanSpace([]Inventory{inv}, RetentionRule{Strategy: Conservative}, goal, SpaceOptions{})
+		plan := PlanReclaim([]Inventory{inv}, RetentionRule{Strategy: Conservative}, goal, ReclaimOptions{})
 		if len(plan.Steps) != 2 {
 			t.Fatalf("steps = %s, want two steps", formatSteps(plan))
 		}
@@ -165,20 +165,20 @@ func TestPlanSpaceStepTotals(t *testing.T) {
 }
 
 // The images write 30 bytes, and move the recovery points from segment 3 to segment 5.
-func TestPlanSpaceOptions(t *testing.T) {
+func TestPlanReclaimOptions(t *testing.T) {
 	for name, test := range map[string]struct {
 		chain      string
 		remover    Remover
 		maxDeletes int
-		options    SpaceOptions
+		options    ReclaimOptions
 		steps      string
 		total      int64
 	}{
-		"images":                   {"aasssc", ByHousekeeper, 0, SpaceOptions{ImageBytes: 30, ImageSegments: 9}, "nothing:2/0 images:34/0 !", 270},
-		"images up to a limit":     {"sssssc", ByHousekeeper, 4, SpaceOptions{ImageBytes: 30}, "nothing:012/0 images:3/0 limits:4/0 !", 470},
-		"images after the limits":  {"sssssc", ByHousekeeper, 1, SpaceOptions{ImageBytes: 30, ImagesNeedLimitsLifted: true}, "nothing:0/0 limits:12/0 images:34/0 !", 470},
-		"images for a managed log": {"rooooc", ByManager, 0, SpaceOptions{ImageBytes: 30, ImageSegments: 2}, "images:12/0 !", 170},
-		"no store":                 {"sosssc", ByHousekeeper, 0, SpaceOptions{CannotArchive: true}, "nothing:0/0 store:12/1 !", 300},
+		"images":                   {"aasssc", ByHousekeeper, 0, ReclaimOptions{ImageBytes: 30, ImageSegments: 9}, "nothing:2/0 images:34/0 !", 270},
+		"images up to a limit":     {"sssssc", ByHousekeeper, 4, ReclaimOptions{ImageBytes: 30}, "nothing:012/0 images:3/0 limits:4/0 !", 470},
+		"images after the limits":  {"sssssc", ByHousekeeper, 1, ReclaimOptions{ImageBytes: 30, ImagesNeedLimitsLifted: true}, "nothing:0/0 limits:12/0 images:34/0 !", 470},
+		"images for a managed log": {"rooooc", ByManager, 0, ReclaimOptions{ImageBytes: 30, ImageSegments: 2}, "images:12/0 !", 170},
+		"no store":                 {"sosssc", ByHousekeeper, 0, ReclaimOptions{CannotArchive: true}, "nothing:0/0 store:12/1 !", 300},
 	} {
 		withPointsIn := func(i int) []Inventory {
 			return []Inventory{{Ordered: true, Remover: test.remover, WeakestStrategy: Conservative, Segments: chain(test.chain), Required: []RequiredRange{rangeAt(Published, i)}}}
@@ -186,7 +186,7 @@ func TestPlanSpaceOptions(t *testing.T) {
 		if test.options.ImageBytes > 0 {
 			test.options.AfterImages = withPointsIn(5)
 		}
-		plan := PlanSpace(withPointsIn(3), RetentionRule{Strategy: Conservative, Unsaved: SaveUnsaved, MaxDeletes: test.maxDeletes}, 100, test.options)
+		plan := PlanReclaim(withPointsIn(3), RetentionRule{Strategy: Conservative, Unsaved: SaveUnsaved, MaxDeletes: test.maxDeletes}, 100, test.options)
 		if got := formatSteps(plan); got != test.steps || plan.Steps[len(plan.Steps)-1].Total != test.total {
 			t.Fatalf("%s: got %s, want %s and %d bytes\n%+v", name, got, test.steps, test.total, plan.Steps)
 		}
@@ -200,12 +200,12 @@ func TestPlanSpaceOptions(t *testing.T) {
 
 // The rule of each step must differ from the original rule only in the settings that
 // affect the step's deletions.
-func TestPlanSpaceRelaxesMinimally(t *testing.T) {
+func TestPlanReclaimRelaxesMinimally(t *testing.T) {
 	inv := Inventory{QueueManager: "QM", Ordered: true, WeakestStrategy: FastStartup, Segments: chain("ssosssc"),
 		Required: []RequiredRange{rangeAt(Restart, 5), rangeAt(Media, 4)}}
 	original := RetentionRule{Strategy: Conservative, MaxDeletes: 3, MaxPercent: 90, KeepNewest: 2, Margin: 1}
 	var rules []RetentionRule
-	for _, step := range PlanSpace([]Inventory{inv}, original, 1, SpaceOptions{}).Steps {
+	for _, step := range PlanReclaim([]Inventory{inv}, original, 1, ReclaimOptions{}).Steps {
 		rules = append(rules, step.Rule)
 	}
 	archiveUnsaved, unchanged, fastStartup := original, original, original
@@ -219,7 +219,7 @@ func TestPlanSpaceRelaxesMinimally(t *testing.T) {
 	}
 }
 
-func TestPlanSpaceBlockedByCriticalFinding(t *testing.T) {
+func TestPlanReclaimBlockedByCriticalFinding(t *testing.T) {
 	healthy := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("sssc"), Required: []RequiredRange{rangeAt(Restart, 2), rangeAt(Media, 2)}}
 	for name, change := range map[string]func(*Inventory, *RetentionRule){
 		"missing response": func(inv *Inventory, _ *RetentionRule) {
@@ -235,7 +235,7 @@ func TestPlanSpaceBlockedByCriticalFinding(t *testing.T) {
 		inv, rule := healthy, RetentionRule{Strategy: Conservative}
 		inv.Segments, inv.Required = append([]Segment{}, healthy.Segments...), append([]RequiredRange{}, healthy.Required...)
 		change(&inv, &rule)
-		plan := PlanSpace([]Inventory{healthy, inv, {QueueManager: "LAST"}}, rule, 1, SpaceOptions{})
+		plan := PlanReclaim([]Inventory{healthy, inv, {QueueManager: "LAST"}}, rule, 1, ReclaimOptions{})
 		if plan.Blocked == "" || strings.Contains(plan.Blocked, "LAST") || len(plan.Steps) > 0 || len(plan.Retained) > 0 || plan.Met {
 			t.Errorf("%s: plan = %+v, want it empty, and blocked for the first reason", name, plan)
 		}
@@ -246,13 +246,13 @@ func TestPlanSpaceBlockedByCriticalFinding(t *testing.T) {
 // fast-startup is skipped because it needs the restart point: the inventory has only a
 // Published range, which starts at the older of the restart and media points without
 // saying which. Weaker rules are still tried.
-func TestPlanSpaceSkipsBlockedRule(t *testing.T) {
+func TestPlanReclaimSkipsBlockedRule(t *testing.T) {
 	inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("sssc"), Required: []RequiredRange{rangeAt(Published, 1)}}
-	if got := formatSteps(PlanSpace([]Inventory{inv}, RetentionRule{Strategy: Conservative}, 1, SpaceOptions{})); got != "nothing:0/0 restart:12/2 !" {
+	if got := formatSteps(PlanReclaim([]Inventory{inv}, RetentionRule{Strategy: Conservative}, 1, ReclaimOptions{})); got != "nothing:0/0 restart:12/2 !" {
 		t.Errorf("steps = %q, want the unchanged rule and then aggressive", got)
 	}
 	inv.WeakestStrategy = FastStartup
-	if got := formatSteps(PlanSpace([]Inventory{inv}, RetentionRule{Strategy: Conservative}, 1, SpaceOptions{})); got != "nothing:0/0 !" {
+	if got := formatSteps(PlanReclaim([]Inventory{inv}, RetentionRule{Strategy: Conservative}, 1, ReclaimOptions{})); got != "nothing:0/0 !" {
 		t.Errorf("with aggressive forbidden: steps = %q, want only the unchanged rule", got)
 	}
 }
@@ -260,7 +260,7 @@ func TestPlanSpaceSkipsBlockedRule(t *testing.T) {
 // For random inventories and rules (see generators_test.go), the steps must be disjoint, be
 // ordered by cost, and agree with Decide under their rules. Their totals must be correct,
 // and every segment must be either freed or retained.
-func TestPlanSpaceProperties(t *testing.T) {
+func TestPlanReclaimProperties(t *testing.T) {
 	multiStepPlans := 0
 	testrun.Checks(t, 3000, 30000)
 	rapid.Check(t, func(t *rapid.T) {
@@ -273,11 +273,11 @@ func TestPlanSpaceProperties(t *testing.T) {
 			inv.Segments[i].Bytes = int64(upTo(t, 5, "bytes"))
 		}
 		rule, goal := drawRule(t), int64(upTo(t, 40, "goal"))
-		plan := PlanSpace([]Inventory{inv}, rule, goal, SpaceOptions{})
-		if !reflect.DeepEqual(plan, PlanSpace([]Inventory{inv}, rule, goal, SpaceOptions{})) {
+		plan := PlanReclaim([]Inventory{inv}, rule, goal, ReclaimOptions{})
+		if !reflect.DeepEqual(plan, PlanReclaim([]Inventory{inv}, rule, goal, ReclaimOptions{})) {
 			t.Fatal("the result is not deterministic")
 		}
-		checkSpacePlan(t, inv, rule, goal, plan)
+		checkReclaimPlan(t, inv, rule, goal, plan)
 		if len(plan.Steps) > 2 {
 			multiStepPlans++
 		}
@@ -287,9 +287,9 @@ func TestPlanSpaceProperties(t *testing.T) {
 	}
 }
 
-// checkSpacePlan checks the properties that TestPlanSpaceProperties lists. The oracle is
+// checkReclaimPlan checks the properties that TestPlanReclaimProperties lists. The oracle is
 // the tests' own implementation of the retention rule.
-func checkSpacePlan(t *rapid.T, inv Inventory, rule RetentionRule, goal int64, plan SpacePlan) {
+func checkReclaimPlan(t *rapid.T, inv Inventory, rule RetentionRule, goal int64, plan ReclaimPlan) {
 	if !newOracle(inv, rule).isValid() {
 		if plan.Blocked == "" || len(plan.Steps) > 0 {
 			t.Fatalf("invalid inventory does not block deletion: %+v", plan)
@@ -340,7 +340,7 @@ func checkSpacePlan(t *rapid.T, inv Inventory, rule RetentionRule, goal int64, p
 
 // checkRetained verifies that no step frees a segment that the weakest rule keeps, and
 // that all other segments are listed as retained.
-func checkRetained(t *rapid.T, inv Inventory, rule RetentionRule, plan SpacePlan, freed map[SegmentID]bool) {
+func checkRetained(t *rapid.T, inv Inventory, rule RetentionRule, plan ReclaimPlan, freed map[SegmentID]bool) {
 	weakest := RetentionRule{Strategy: inv.WeakestStrategy, Unsaved: max(rule.Unsaved, SaveUnsaved), TrustErrorLog: rule.TrustErrorLog}
 	if inv.WeakestStrategy == NoStrategy {
 		weakest.Strategy = Aggressive

@@ -1,6 +1,6 @@
-// Package stored lists, verifies and adopts what the stores hold: copies of segments, and versions
+// Package storeadmin lists, verifies and adopts what the stores hold: copies of segments, and versions
 // of documents such as the configuration. It compares them with the ledger, and needs no target.
-package stored
+package storeadmin
 
 import (
 	"fmt"

@@ -7,7 +7,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 )
 
-// Cost is what a step of [PlanSpace] gives up. Higher values give up more.
+// Cost is what a step of [PlanReclaim] gives up. Higher values give up more.
 type Cost uint8
 
 // Costs. Those up to CostMargin affect no restart or media recovery. MaxDeletes, MinAge and the
@@ -57,16 +57,16 @@ type Retained struct {
 	Bytes       int64
 }
 
-// SpacePlan is the result of [PlanSpace].
-type SpacePlan struct {
+// ReclaimPlan is the result of [PlanReclaim].
+type ReclaimPlan struct {
 	Blocked  string     // why deletion is blocked in every step; empty if it is not
 	Steps    []Step     // steps that free something, by increasing cost
 	Retained []Retained // segments kept in any case, oldest first
 	Met      bool       // the steps together reach the goal
 }
 
-// SpaceOptions says which steps are open to [PlanSpace].
-type SpaceOptions struct {
+// ReclaimOptions says which steps are open to [PlanReclaim].
+type ReclaimOptions struct {
 	// CannotArchive is set if there is no usable store, or no room for a save file.
 	CannotArchive bool
 	// AfterImages has the inventories as media images of ImageBytes would leave them. It is nil
@@ -80,7 +80,7 @@ type SpaceOptions struct {
 	ImagesNeedLimitsLifted bool
 }
 
-// PlanSpace reports how to free goal bytes while weakening the rule as little as
+// PlanReclaim reports how to free goal bytes while weakening the rule as little as
 // possible. Media images weaken nothing, so they follow what the rule already allows.
 // Each further step is the result of [Decide] with one more setting relaxed: first the
 // limits per run, then the windows, KeepNewest and Margin, then the handling of unsaved
@@ -91,12 +91,12 @@ type SpaceOptions struct {
 // filling up. Exceeding MaxPercent does not block them, because MaxPercent is one of the
 // limits to relax.
 //
-// PlanSpace is advisory. Runs always apply the configured rule.
+// PlanReclaim is advisory. Runs always apply the configured rule.
 //
 // A weaker strategy keeps fewer segments on the system and has a higher value:
 // Conservative < FastStartup < Aggressive.
-func PlanSpace(inventories []Inventory, rule RetentionRule, goal int64, options SpaceOptions) SpacePlan {
-	planner := spacePlanner{options: options, original: rule, inventories: inventories, goal: goal, freed: make([][]bool, len(inventories))}
+func PlanReclaim(inventories []Inventory, rule RetentionRule, goal int64, options ReclaimOptions) ReclaimPlan {
+	planner := reclaimPlanner{options: options, original: rule, inventories: inventories, goal: goal, freed: make([][]bool, len(inventories))}
 	for i, inv := range inventories {
 		planner.freed[i] = make([]bool, len(inv.Segments))
 	}
@@ -106,7 +106,7 @@ func PlanSpace(inventories []Inventory, rule RetentionRule, goal int64, options 
 		}
 		deciders, blockedReason := decideAll(inventories, relaxed.rule)
 		if blockedReason != "" && i == 0 {
-			return SpacePlan{Blocked: blockedReason}
+			return ReclaimPlan{Blocked: blockedReason}
 		}
 		if blockedReason == "" {
 			planner.addStep(relaxed, inventories, deciders)
@@ -117,15 +117,15 @@ func PlanSpace(inventories []Inventory, rule RetentionRule, goal int64, options 
 	return planner.plan
 }
 
-// spacePlanner holds the working state of [PlanSpace].
-type spacePlanner struct {
-	options      SpaceOptions
+// reclaimPlanner holds the working state of [PlanReclaim].
+type reclaimPlanner struct {
+	options      ReclaimOptions
 	original     RetentionRule
 	inventories  []Inventory
 	goal, total  int64      // bytes to free, and bytes freed by the steps so far
 	freed        [][]bool   // by inventory and segment: already in a step
 	lastDeciders []*decider // for each inventory, the verdicts under the latest rule that did not block deletion
-	plan         SpacePlan
+	plan         ReclaimPlan
 }
 
 // relaxedRule is a rule with the cost of its latest relaxation.
@@ -136,7 +136,7 @@ type relaxedRule struct {
 
 // relaxations returns successively weaker rules, from rule to the weakest that the
 // platform supports.
-func relaxations(inventories []Inventory, rule RetentionRule, options SpaceOptions) []relaxedRule {
+func relaxations(inventories []Inventory, rule RetentionRule, options ReclaimOptions) []relaxedRule {
 	weakest := weakestStrategy(inventories, rule)
 	rules := []relaxedRule{{CostNothing, rule}}
 	relax := func(cost Cost, applies bool, change func(*RetentionRule)) {
@@ -265,7 +265,7 @@ func sameDeletions(a, b []*decider) bool {
 }
 
 // addStep adds a step for the segments that a rule frees beyond the earlier steps.
-func (p *spacePlanner) addStep(relaxed relaxedRule, inventories []Inventory, deciders []*decider) {
+func (p *reclaimPlanner) addStep(relaxed relaxedRule, inventories []Inventory, deciders []*decider) {
 	step := Step{Cost: relaxed.cost, Total: p.total}
 	wasMet := p.total >= p.goal
 	if step.Cost == CostImages {
@@ -305,7 +305,7 @@ func (p *spacePlanner) addStep(relaxed relaxedRule, inventories []Inventory, dec
 
 // collectRetained groups the segments that no step frees by reason. Each operator's hold
 // gets its own group, because it can be released separately.
-func (p *spacePlanner) collectRetained() {
+func (p *reclaimPlanner) collectRetained() {
 	type key struct {
 		manager, reason, hold string
 		needed                bool

@@ -155,8 +155,8 @@ type Counters struct {
 	BytesFreed int64
 }
 
-// history is what determines the health of a task on a target.
-type history struct {
+// taskRuns has the runs that determine the health of a task on a target.
+type taskRuns struct {
 	last, lastApply       *Run
 	success, applySuccess *Run      // the last successful run and apply
 	scheduled             time.Time // start of the last finished run that an agent scheduled
@@ -166,45 +166,45 @@ type history struct {
 	counters              Counters
 }
 
-func (h *history) add(r *Run) {
-	if r.scheduled && r.Started.After(h.scheduled) {
-		h.scheduled = r.Started
+func (runs *taskRuns) add(r *Run) {
+	if r.scheduled && r.Started.After(runs.scheduled) {
+		runs.scheduled = r.Started
 	}
 	if r.inPlannedStop {
 		return
 	}
-	h.latest = slices.DeleteFunc(h.latest, func(old *Run) bool { return old.kind == r.kind })
-	h.latest = append(h.latest, r)
-	partial := slices.DeleteFunc(slices.Clone(h.latest), func(r *Run) bool { return len(r.observation.Gaps) == 0 })
+	runs.latest = slices.DeleteFunc(runs.latest, func(old *Run) bool { return old.kind == r.kind })
+	runs.latest = append(runs.latest, r)
+	partial := slices.DeleteFunc(slices.Clone(runs.latest), func(r *Run) bool { return len(r.observation.Gaps) == 0 })
 	if len(partial) > record.MaxPartialKinds {
-		h.latest = slices.DeleteFunc(h.latest, func(old *Run) bool { return old == partial[0] })
+		runs.latest = slices.DeleteFunc(runs.latest, func(old *Run) bool { return old == partial[0] })
 	}
 	isSame := func(a, b Finding) bool { return a.Subject() == b.Subject() && a.Severity == b.Severity }
-	if len(r.Findings) == 0 || !slices.EqualFunc(h.last.orZero().Findings, r.Findings, isSame) {
-		h.changed = r.evidenceAt
+	if len(r.Findings) == 0 || !slices.EqualFunc(runs.last.orZero().Findings, r.Findings, isSame) {
+		runs.changed = r.evidenceAt
 	}
-	h.last = r
+	runs.last = r
 	if !r.dryRun {
-		h.lastApply = r
+		runs.lastApply = r
 	}
 	if r.succeeded {
-		h.success = r
+		runs.success = r
 	}
 	if r.succeeded && !r.dryRun {
-		h.applySuccess = r
+		runs.applySuccess = r
 	}
 	isComplete := r.succeeded && len(r.observation.Gaps) == 0
 	if m := r.Measurements; isComplete || m.LogSegments+len(m.Readings) > 0 {
-		h.measurements = m
+		runs.measurements = m
 	}
 }
 
 // lastSuccess returns a zero Run if there is none.
-func (h *history) lastSuccess(mode policies.Mode) *Run {
+func (runs *taskRuns) lastSuccess(mode policies.Mode) *Run {
 	if mode == policies.Apply {
-		return h.applySuccess.orZero()
+		return runs.applySuccess.orZero()
 	}
-	return h.success.orZero()
+	return runs.success.orZero()
 }
 
 // orZero returns r, or a zero Run if r is nil.
@@ -217,9 +217,9 @@ func (r *Run) orZero() *Run {
 
 // lostPolicy returns the finding for a task that a site has relied on, in case no policy has
 // taken its place. Without an agent it is a warning, because cron may name a policy file.
-func (h *history) lostPolicy(name string) (finding.Finding, bool) {
-	wasScheduled := h.lastApply != nil && !h.scheduled.IsZero()
-	if !wasScheduled && (h.last == nil || !h.last.wasInModeApply) {
+func (runs *taskRuns) lostPolicy(name string) (finding.Finding, bool) {
+	wasScheduled := runs.lastApply != nil && !runs.scheduled.IsZero()
+	if !wasScheduled && (runs.last == nil || !runs.last.wasInModeApply) {
 		return finding.Finding{}, false
 	}
 	f := finding.New(finding.RunOverdue, "%s used to be in mode apply, but no policy in the configuration manages the log of this target", name).About(name).
@@ -232,9 +232,9 @@ func (h *history) lostPolicy(name string) (finding.Finding, bool) {
 
 // missingRuns returns findings for runs that have left no result. lease may be the zero value.
 // targetNow is the time by the clock of the target's evidence.
-func (h *history) missingRuns(task expectedTask, lease ledger.ExpiredLease, now, targetNow time.Time) (findings []finding.Finding) {
+func (runs *taskRuns) missingRuns(task expectedTask, lease ledger.ExpiredLease, now, targetNow time.Time) (findings []finding.Finding) {
 	mode := task.mode
-	last := h.last.orZero()
+	last := runs.last.orZero()
 	if lease.Until.Truncate(time.Second).After(last.Finished) { // runs are recorded in whole seconds
 		findings = append(findings, finding.New(finding.TaskFailed,
 			"a run (%s) did not finish: the process was killed, hangs or cannot write to the ledger", lease.Holder).About(task.entry.Name))
@@ -242,20 +242,20 @@ func (h *history) missingRuns(task expectedTask, lease ledger.ExpiredLease, now,
 	noun := "run"
 	if mode == policies.Apply { // a manual dry run does not do the schedule's work
 		noun = "apply"
-		last = h.lastApply.orZero()
+		last = runs.lastApply.orZero()
 	}
 	// A schedule counts once an agent has followed it, because cron may start the runs instead.
 	var deadline time.Time
-	if !h.scheduled.IsZero() {
-		deadline = task.deadline(slices.MaxFunc([]time.Time{h.scheduled, last.Started}, time.Time.Compare))
+	if !runs.scheduled.IsZero() {
+		deadline = task.deadline(slices.MaxFunc([]time.Time{runs.scheduled, last.Started}, time.Time.Compare))
 	}
-	success := h.lastSuccess(mode)
+	success := runs.lastSuccess(mode)
 	age := max(now.Sub(success.Finished), targetNow.Sub(success.evidenceAt))
 	var overdue finding.Finding
 	switch {
 	case !deadline.IsZero() && now.After(deadline):
 		return append(findings, finding.New(finding.RunOverdue, "a scheduled %s should have finished by %s", noun, monitor.FormatTime(deadline)))
-	case task.maxAge == 0 || !task.isScheduled() && mode != policies.Apply && h.last == nil:
+	case task.maxAge == 0 || !task.isScheduled() && mode != policies.Apply && runs.last == nil:
 		return findings
 	case success.Finished.IsZero():
 		overdue = finding.New(finding.RunOverdue, "no successful %s is recorded", noun)
@@ -270,7 +270,7 @@ func (h *history) missingRuns(task expectedTask, lease ledger.ExpiredLease, now,
 	switch {
 	case isRecent(last):
 		overdue.Remedy = "The task runs, but does not succeed. Correct its other findings; `mqhk history --target {target}` lists its runs."
-	case isRecent(h.last.orZero()):
+	case isRecent(runs.last.orZero()):
 		overdue.Message += "; the recent runs were dry runs"
 		overdue.Remedy = "The task is in mode apply. If cron starts it, add --apply to mqhk run in the cron job. Otherwise check that the agent is running."
 	}
