@@ -119,6 +119,26 @@ func TestLocations(t *testing.T) {
 	wantError(t, errorOf(s.LogLocation(ctx, "QM2")), "JSON")
 }
 
+func TestConsoleExcerpts(t *testing.T) {
+	s, ctx := newScenario(t)
+	show := func(title, name string) {
+		s.show(title, func() (any, error) {
+			body, err := s.ConsoleExcerpt(ctx, name)
+			return string(body), err
+		})
+	}
+	s.do(func() error { return s.SaveConsoleExcerpt(ctx, "a", []byte("new ledger")) })
+	s.exec("DROP TABLE console_excerpt")
+	show("in a ledger of 0.2.0", "a")
+	s.do(func() error { return s.SaveConsoleExcerpt(ctx, "a", []byte("first")) })
+	s.do(func() error { return s.SaveConsoleExcerpt(ctx, "a", []byte("second")) })
+	s.do(func() error { return s.SaveConsoleExcerpt(ctx, "b", []byte("other")) })
+	show("replaced", "a")
+	s.exec("UPDATE console_excerpt SET at = 1")
+	s.do(func() error { return s.SaveConsoleExcerpt(ctx, "b", []byte("other")) })
+	show("expired", "a")
+}
+
 func TestEntries(t *testing.T) {
 	s, ctx := newScenario(t)
 	for _, hold := range []Hold{{UntilStart: true, StartID: "now"}, {UntilStart: true, StartID: "before"}, {Segment: "LIB/A", Until: firstNight.AddDate(1, 0, 0)}, {}} {

@@ -94,6 +94,8 @@ func hides(gap, f finding.Finding) bool {
 	switch {
 	case slices.Contains(requestCodes, f.Code):
 		return false
+	case gap.Object == finding.ConsoleGap: // it is in the past, and the present was seen
+		return false
 	case gap.Code == finding.OnHold: // the held segments were not tried
 		return f.Code == finding.ActionFailed || f.Code == finding.DeletionRefused
 	case gap.Code == finding.StoreUnreadable:

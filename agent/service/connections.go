@@ -56,7 +56,7 @@ func connectionSchemas() map[string]schema.Schema {
 				schema.Field{Name: "hlq", Kind: schema.String, Default: collector.DefaultLibraries, Doc: "Prefix of the libraries SCSQANLE and SCSQAUTH."},
 				schema.Field{Name: "bsds", Kind: schema.Strings, Doc: "Bootstrap data sets, each as `MEMBER=NAME` or a name with one `*` in place of the member. Needed to delete archive logs."},
 				schema.Field{Name: "member_systems", Kind: schema.Strings, Doc: "The system on which each member runs, as `MEMBER=SYSTEM`. CSQJU004 runs there (default any system)."},
-				schema.Field{Name: "console_lookback", Kind: schema.Duration, Default: 24 * time.Hour, Min: int64(time.Minute), Max: int64(30 * 24 * time.Hour), Doc: "How far back console messages are read."},
+				schema.Field{Name: "console_lookback", Kind: schema.Duration, Default: 24 * time.Hour, Min: int64(time.Minute), Max: int64(30 * 24 * time.Hour), Doc: "How far back console messages are read, and how long the ledger keeps those of MQ."},
 			),
 		},
 		transcriptKind: {Doc: "Responses from a recorded transcript.", Fields: []schema.Field{
@@ -134,9 +134,10 @@ type connection struct {
 
 // transports holds the state that the connections of one loaded configuration share.
 type transports struct {
-	estates *simconn.Estates
-	logins  rest.Logins
-	ssh     ssh.Pool
+	estates  *simconn.Estates
+	logins   rest.Logins
+	ssh      ssh.Pool
+	consoles zosmf.Consoles
 }
 
 // failingDialer is the dialer of a target that cannot be used, such as one on another host.
@@ -371,6 +372,7 @@ func (t *transports) zosTransport(target policies.Target, settings connectionSet
 	system, err := zosmf.New(client, target.Target, zosmf.Settings{
 		JobCard: settings.String("job_card"), Libraries: settings.String("hlq"),
 		BSDS: settings.Strings("bsds"), MemberSystems: settings.Strings("member_systems"), ConsoleLookback: settings.Duration("console_lookback"),
+		Consoles: &t.consoles,
 	}, log)
 	return connect.Combine(mqsc, system), settings.locate(err)
 }

@@ -114,7 +114,7 @@ func (s *Service) open(ctx context.Context, selection Selection, flags openFlags
 		sess.Policies, err = SelectPolicies(sess.Config, selection.Policies)
 	}
 	if err == nil && flags&noTargets == 0 {
-		sess.targets, err = s.resolveTargets(ctx, sess.Config, selection, flags)
+		sess.targets, err = sess.resolveTargets(ctx, sess.Config, selection, flags)
 	}
 	if err == nil && flags&thisHost != 0 {
 		err = sess.skipOtherHosts(selection.Targets)
@@ -132,7 +132,7 @@ func (s *Service) open(ctx context.Context, selection Selection, flags openFlags
 		sess.target = sess.targets.list[0]
 	}
 	checksums := &storeadmin.Checksums{
-		Ledger:     func() *ledger.Ledger { return sess.state.Ledger },
+		Ledger:     sess.attachedLedger,
 		IsOptional: flags&(emergency|optionalLedger) != 0,
 		Log:        s.Log,
 	}
@@ -161,6 +161,8 @@ func (s *Session) CheckStoreSecrets() error {
 
 // AttachLedger sets the ledger that answers queries about holds, notes and history.
 func (s *Session) AttachLedger(l *ledger.Ledger) { s.state.Ledger = l }
+
+func (s *Session) attachedLedger() *ledger.Ledger { return s.state.Ledger }
 
 func (s *Session) close() { s.CloseLedger(s.state.Ledger) }
 

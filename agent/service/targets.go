@@ -29,7 +29,7 @@ type targetSet struct {
 
 // resolveTargets returns the selected targets. A pattern that matches nothing is an error.
 // Only the selected targets get a connection, so a broken one does not affect the others.
-func (s *Service) resolveTargets(ctx context.Context, config *policies.Configuration, selection Selection, flags openFlags) (targetSet, error) {
+func (s *Session) resolveTargets(ctx context.Context, config *policies.Configuration, selection Selection, flags openFlags) (targetSet, error) {
 	var all []mq.Target
 	var connectTo connector
 	var err error
@@ -151,7 +151,7 @@ func estateTargets(ctx context.Context, config *policies.Configuration, dir stri
 	return all, func(t mq.Target) (connection, error) { return estateConnection(estates, t, dir, "") }, classifyEstateError(err)
 }
 
-func (s *Service) configuredTargets(config *policies.Configuration, flags openFlags) ([]mq.Target, connector, error) {
+func (s *Session) configuredTargets(config *policies.Configuration, flags openFlags) ([]mq.Target, connector, error) {
 	var all []mq.Target
 	byName := make(map[string]policies.Target)
 	for _, t := range config.Targets {
@@ -165,6 +165,7 @@ func (s *Service) configuredTargets(config *policies.Configuration, flags openFl
 			"or name a transcript with --transcript or a simulated estate with --estate")
 	}
 	shared := &transports{estates: s.Estates}
+	shared.consoles.Ledger = s.attachedLedger
 	if shared.estates == nil {
 		shared.estates = simconn.NewEstates()
 	}

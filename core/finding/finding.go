@@ -110,6 +110,9 @@ func (f Finding) IsWindowAtRisk() bool { return f.Code == SegmentAtRisk && f.Obj
 // Copies is the object of a [NotChecked] finding that an apply could not verify copies.
 const Copies = "copies"
 
+// ConsoleGap is the object of a [NotChecked] finding that past console messages cannot be read.
+const ConsoleGap = "gap in the console log"
+
 // ExtentHeaders is the object of a [NotChecked] finding that extents were not checked for zeros.
 const ExtentHeaders = "extent headers"
 

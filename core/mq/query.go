@@ -233,3 +233,7 @@ const SpaceSeparator = " | "
 
 // NoDirectory is the error of a directory that does not exist.
 const NoDirectory = "the directory does not exist"
+
+// SyslogGap is the ID of the line with which a connection reports that a [Syslog] response may
+// lack messages. The time of the line is the end of the gap, and its text is the start.
+const SyslogGap = "MQHK001W"

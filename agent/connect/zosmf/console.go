@@ -3,137 +3,213 @@ package zosmf
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 const (
 	logPath      = "/zosmf/restconsoles/v1/log"
 	logAuthority = "READ access to SYSPLEX.OPERLOG in class LOGSTRM"
-	// pageSize is the number of messages after which z/OSMF truncates a response.
-	pageSize = 10000
-	maxPages = 50
-	// maxConsoleBytes limits the memory for MQ's messages in all pages.
-	maxConsoleBytes = 16 << 20
-	// logOverlap is read again by the next query, because messages reach the log with a delay.
-	logOverlap = time.Minute
-)
-
-var (
-	errLogTooLong = errors.New(`it has too many messages; reduce "console_lookback" in connection "zosmf"`)
-	// mqMessage matches a message of a queue manager's log, data, recovery, Db2 or coupling
-	// facility manager, or of its startup. It captures the command prefix without a leading
-	// special character, such as QMA1 for !QMA1.
-	mqMessage = lazyregexp.New(`^[ *@0-9]*CSQ[EIJRY5][0-9]{3}[A-Z]\s+[^A-Z0-9\s]?(\S+)`)
+	// maxReadingTime leaves a task time for its work. The next reading continues.
+	maxReadingTime = 4 * time.Minute
+	// maxReadingAge is how long a reading serves the queries for further members.
+	maxReadingAge = 10 * time.Second
+	// pagesPerSave limits what is fetched again after mqhk was killed.
+	pagesPerSave = 10
+	saveTimeout  = 5 * time.Second
 )
 
 // logPage is the response to "Get messages from a hardcopy log".
 type logPage struct {
 	Source   string    `json:"source"`        // OPERLOG, or SYSLOG of the system of z/OSMF
 	Timezone float64   `json:"timezone"`      // hours east of UTC
-	Next     int64     `json:"nextTimestamp"` // messages from this time on are not in the page
+	Next     millis    `json:"nextTimestamp"` // messages from this time on are not in the page
 	Total    *int      `json:"totalitems"`
 	Items    []logItem `json:"items"`
 }
 
 type logItem struct {
 	Job       string `json:"jobName"`
-	Message   string `json:"message"`   // lines are separated by carriage returns
-	Timestamp int64  `json:"timestamp"` // Unix milliseconds
+	Message   string `json:"message"` // lines are separated by carriage returns
+	Timestamp millis `json:"timestamp"`
 }
 
-// console holds the MQ messages that a reader has fetched. z/OSMF cannot filter the log, so
-// it is read once for all members, and later queries fetch only its end.
+// Consoles holds an excerpt of each console log. z/OSMF cannot filter a log, so all targets and
+// runs share what has been fetched.
+type Consoles struct {
+	// Ledger returns where the excerpts are saved, or nil. Without a usable ledger, the next
+	// process only has to fetch more.
+	Ledger func() *ledger.Ledger
+
+	byName sync.Map // of *console
+}
+
 type console struct {
-	mu     sync.Mutex
-	items  []logItem // oldest first
-	readAt time.Time // by the server's clock
+	name    string
+	ledger  func() *ledger.Ledger
+	lock    chan struct{} // guards excerpt
+	excerpt excerpt
 }
 
-func (c *console) size() int {
-	const itemBytes = 40
-	size := 0
-	for _, item := range c.items {
-		size += itemBytes + len(item.Job) + len(item.Message)
+// console returns the console log that t reads. Its name has each setting that the excerpt depends on.
+func (t *Transport) console() *console {
+	login := t.client.Settings()
+	name := fmt.Sprintf("%s %s %s", login.URL, cmp.Or(login.User, login.CertFile), t.settings.ConsoleLookback)
+	all := t.settings.Consoles
+	c, _ := all.byName.LoadOrStore(name, &console{name: name, ledger: all.Ledger, lock: make(chan struct{}, 1)})
+	return c.(*console)
+}
+
+// load takes the ledger's excerpt if another process has read further.
+func (c *console) load(ctx context.Context, source string, now millis) error {
+	if !c.excerpt.canContinue(source, now) {
+		c.excerpt = excerpt{Source: source}
 	}
-	return size
+	l := c.ledger()
+	if l == nil {
+		return nil
+	}
+	body, err := l.ConsoleExcerpt(ctx, c.name)
+	if err != nil || body == nil {
+		return err
+	}
+	var saved excerpt
+	if err := json.Unmarshal(body, &saved); err != nil {
+		return err
+	}
+	if saved.canContinue(source, now) && saved.Position > c.excerpt.Position {
+		c.excerpt = saved
+	}
+	return nil
+}
+
+// save writes the excerpt to the ledger, even after ctx has ended.
+func (c *console) save(ctx context.Context, log *slog.Logger) {
+	l := c.ledger()
+	if l == nil || l.IsReadOnly() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), saveTimeout)
+	defer cancel()
+	body, err := json.Marshal(c.excerpt)
+	if err == nil {
+		err = l.SaveConsoleExcerpt(ctx, c.name, body)
+	}
+	if err != nil {
+		log.Warn("the position in the console log was not saved", "error", err)
+	}
+}
+
+// reading is an excerpt that has been brought up to date. It serves each member once, so an
+// observation needs one reading, and the next observation gets a new one.
+type reading struct {
+	excerpt
+	at     time.Time // by the server's clock
+	ended  time.Time // by this machine's clock
+	zone   *time.Location
+	served []string
 }
 
 // readMessages returns a member's messages, one per line, after the local date and time.
 func (r *reader) readMessages(ctx context.Context, q mq.Query) (mq.Response, error) {
-	c := &r.console
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	// The first request gets the server's time, because z/OSMF rejects a time in the future.
-	page, now, err := r.readPage(ctx, "timeRange=1s")
-	if err == nil {
-		err = r.fetchUntil(ctx, now)
-	}
-	if failure := new(statusError); errors.As(err, &failure) {
-		return mq.Response{}, &mq.QueryError{Query: q, Body: []byte(failure.Error())}
-	} else if err != nil {
-		return mq.Response{}, fmt.Errorf("reading the console log: %w", err)
-	}
-	zone := r.localZone(page.Timezone, now)
-	var body []byte
-	for _, item := range c.items {
-		prefix := mqMessage.FindStringSubmatch(item.Message)[1]
-		if strings.TrimSpace(item.Job) == q.QueueManager+"MSTR" || prefix == q.QueueManager {
-			body = fmt.Appendf(body, "%s %s\n", time.UnixMilli(item.Timestamp).In(zone).Format("2006-01-02 15:04:05.00"), oneLine(item.Message))
+	r.readingMu.Lock()
+	defer r.readingMu.Unlock()
+	last := &r.reading
+	if slices.Contains(last.served, q.QueueManager) || time.Since(last.ended) > maxReadingAge {
+		var err error
+		*last, err = r.readConsole(ctx)
+		if failure := new(statusError); errors.As(err, &failure) {
+			return mq.Response{}, &mq.QueryError{Query: q, Body: []byte(failure.Error())}
+		} else if err != nil {
+			return mq.Response{}, fmt.Errorf("reading the console log: %w", err)
 		}
 	}
-	if len(body) == 0 && !strings.EqualFold(page.Source, "OPERLOG") {
-		return mq.Response{}, &mq.QueryError{Query: q, Body: []byte("z/OSMF reads only the SYSLOG of its own system, which has no messages of this member; activate OPERLOG")}
+	last.served = append(last.served, q.QueueManager)
+	var body []byte
+	for _, m := range last.Messages {
+		if m.Job == q.QueueManager+"MSTR" || m.Prefix == q.QueueManager {
+			body = fmt.Appendf(body, "%s %s\n", m.At.format(last.zone), m.Text)
+		}
 	}
-	return mq.Response{Body: body, At: now}, nil
+	if len(body) == 0 && !strings.EqualFold(last.Source, "OPERLOG") {
+		const problem = "z/OSMF reads only the SYSLOG of its own system, which has no messages of this member; activate OPERLOG"
+		return mq.Response{}, &mq.QueryError{Query: q, Body: []byte(problem)}
+	}
+	if last.Gap != (gap{}) {
+		body = fmt.Appendf(body, "%s %s %s\n", last.Gap.To.format(last.zone), mq.SyslogGap, last.Gap.From.format(last.zone))
+	}
+	return mq.Response{Body: body, At: last.at}, nil
 }
 
-// fetchUntil brings r.console up to date.
-func (r *reader) fetchUntil(ctx context.Context, now time.Time) error {
-	c := &r.console
-	from := now.Add(-r.settings.ConsoleLookback).UnixMilli()
-	if !c.readAt.After(now) {
-		from = max(from, c.readAt.Add(-logOverlap).UnixMilli())
+// readConsole fetches what is new in the console log. After an error, the pages so far are kept.
+func (r *reader) readConsole(ctx context.Context) (_ reading, err error) {
+	limit := maxReadingTime
+	if deadline, ok := ctx.Deadline(); ok {
+		limit = min(limit, time.Until(deadline)/2)
 	}
-	for range maxPages {
-		hours := int(now.Sub(time.UnixMilli(from)).Hours()) + 2
-		page, _, err := r.readPage(ctx, fmt.Sprintf("timestamp=%d&direction=forward&timeRange=%dh", from, hours))
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	defer func() {
+		if err != nil && ctx.Err() != nil {
+			err = fmt.Errorf(`its end was not reached (%w); the next run continues; if this recurs, reduce "console_lookback" in connection "zosmf"`, ctx.Err())
+		}
+	}()
+	c := r.console()
+	select {
+	case c.lock <- struct{}{}:
+		defer func() { <-c.lock }()
+	case <-ctx.Done():
+		return reading{}, ctx.Err()
+	}
+	// The first request gets the server's time, because z/OSMF rejects a time in the future.
+	page, at, err := r.readPage(ctx, "timeRange=1s")
+	if err != nil {
+		return reading{}, err
+	}
+	now := millis(at.UnixMilli())
+	if err := c.load(ctx, page.Source, now); err != nil {
+		r.log.Warn("the saved position in the console log is not used", "error", err)
+	}
+	err = r.fetchUntil(ctx, c, now)
+	c.save(ctx, r.log)
+	if err != nil {
+		return reading{}, err
+	}
+	return reading{excerpt: c.excerpt, at: at, ended: time.Now(), zone: r.localZone(page.Timezone, at)}, nil
+}
+
+func (r *reader) fetchUntil(ctx context.Context, c *console, now millis) error {
+	from := c.excerpt.begin(now, millis(r.settings.ConsoleLookback.Milliseconds()))
+	for pages := 1; ; pages++ {
+		page, _, err := r.readPage(ctx, fmt.Sprintf("timestamp=%d&direction=forward&timeRange=%dh", from, (now-from)/hour+2))
 		if err != nil {
 			return err
 		}
 		slices.SortStableFunc(page.Items, func(a, b logItem) int { return cmp.Compare(a.Timestamp, b.Timestamp) })
-		c.items = slices.DeleteFunc(c.items, func(item logItem) bool { return item.Timestamp >= from })
-		for _, item := range page.Items {
-			if item.Timestamp >= from && mqMessage.MatchString(item.Message) {
-				c.items = append(c.items, item)
-			}
+		if n := len(page.Items); n >= pageSize && page.Items[n-1].Timestamp < from {
+			return errors.New("z/OSMF returns older messages than were requested")
 		}
-		if c.size() > maxConsoleBytes {
-			c.items = nil
-			c.readAt = time.Time{}
-			return errLogTooLong
+		if pages == 1 {
+			c.excerpt.checkStart(page, from, now)
 		}
-		switch n := len(page.Items); {
-		case n >= pageSize && page.Items[n-1].Timestamp <= from:
-			return errLogTooLong
-		case n >= pageSize: // it may end among messages with the same time, so that time is read again
-			from = page.Items[n-1].Timestamp
-		case n > 0 && from < page.Next && page.Next <= now.UnixMilli():
-			from = page.Next
-		default:
-			c.readAt = now
+		if !c.excerpt.add(page, from, now) {
 			return nil
 		}
+		if pages%pagesPerSave == 0 {
+			c.save(ctx, r.log)
+		}
+		from = c.excerpt.Position
 	}
-	return errLogTooLong
 }
 
 func (r *reader) readPage(ctx context.Context, query string) (logPage, time.Time, error) {

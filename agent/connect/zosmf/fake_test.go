@@ -45,6 +45,7 @@ func newTransport(t *testing.T, handler http.Handler) *Transport {
 	if err != nil {
 		t.Fatal(err)
 	}
+	transport.settings.Consoles = consolesIn(nil)
 	transport.firstPoll = time.Millisecond
 	return transport
 }

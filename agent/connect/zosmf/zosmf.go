@@ -32,6 +32,7 @@ type Settings struct {
 	// that collector.ByMember accepts.
 	BSDS, MemberSystems []string
 	ConsoleLookback     time.Duration // how far back console messages are read
+	Consoles            *Consoles
 }
 
 // Transport implements [connect.SubmitTransport]. It connects only when it is used.
@@ -65,7 +66,9 @@ func (t *Transport) OpenSubmitter(context.Context) (connect.Submitter, error) {
 type reader struct {
 	*Transport
 	jobPause, logPause pause
-	console            console
+
+	readingMu sync.Mutex
+	reading   reading // the last one of the console log
 }
 
 func (*reader) Close() error { return nil }
@@ -111,7 +114,7 @@ func (p *pause) do(query func() (mq.Response, error)) (mq.Response, error) {
 		return mq.Response{}, err
 	}
 	response, err := query()
-	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, errNotStarted) || errors.Is(err, errLogTooLong) {
+	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, errNotStarted) {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		p.until = time.Now().Add(time.Minute)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // FailureData selects the parts of a group that must have been read for [Group.Failures].
@@ -37,7 +38,7 @@ func (g *Group) Failures() []finding.Finding {
 			newest[k] = i
 		}
 	}
-	findings := slices.Concat(g.memberFindings(), g.fullLogFindings(), g.statusFindings())
+	findings := slices.Concat(g.memberFindings(), g.fullLogFindings(), g.statusFindings(), g.gapFindings())
 	for _, k := range keys {
 		e := g.Events[newest[k]]
 		f := finding.ForTarget(g.Name, failureCode(e), "%s %s: %s %s", e.Member, e.When(), e.ID, e.Text).About(cmp.Or(e.Structure, e.Member))
@@ -57,6 +58,23 @@ func (g *Group) Failures() []finding.Finding {
 		findings = append(findings, f)
 	}
 	return findings
+}
+
+// gapFindings reports a gap in the console log, which all members share. It is a warning for as
+// long as an error message from that time would be one.
+func (g *Group) gapFindings() []finding.Finding {
+	gaps := g.EventsOf(mq.SyslogGap)
+	if len(gaps) == 0 {
+		return nil
+	}
+	e := gaps[0]
+	f := finding.ForTarget(g.Name, finding.NotChecked, "gap in the console log: messages between %s and %s may be missing", parseLogTime(e.Text), e.At).
+		About(finding.ConsoleGap).
+		WithRemedy("Look for CSQJ and CSQE errors of that time in the members' job logs. If gaps recur, see docs/platforms/mqweb.md#console-messages.")
+	if g.isOld(e) {
+		f.Severity = finding.Info
+	}
+	return []finding.Finding{f}
 }
 
 // Follows reports whether g.Events[i] is known to be later than g.Events[j]. Without

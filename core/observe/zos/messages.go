@@ -55,7 +55,7 @@ var (
 	// structures (IXC5nn). Up to 40 characters may precede the ID, but no lower-case
 	// letters, parentheses or quotes, so that an ID quoted in another message does not
 	// match.
-	eventIDPattern = lazyregexp.New(`^[^a-z()'"]{0,40}?\b(CSQ[EJI5RY][0-9]{3}[A-Z]|IXC5[0-9]{2}[A-Z])\b[ ]*(.*)$`)
+	eventIDPattern = lazyregexp.New(`^[^a-z()'"]{0,40}?\b(CSQ[EJI5RY][0-9]{3}[A-Z]|IXC5[0-9]{2}[A-Z]|` + mq.SyslogGap + `)\b[ ]*(.*)$`)
 	// otherIDPattern matches the ID at the start of any other message, such as "IEF403I"
 	// or "$HASP373".
 	otherIDPattern = lazyregexp.New(`^[*@]?[A-Z]{3,5}[A-Z0-9]{0,2}[0-9]{3,5}[A-Z]\b|^\$HASP`)

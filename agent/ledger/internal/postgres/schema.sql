@@ -171,6 +171,11 @@ CREATE TABLE backup_point (
 	body          TEXT COLLATE "C" NOT NULL,
 	PRIMARY KEY (target, queue_manager)
 );
+CREATE TABLE console_excerpt (
+	name TEXT COLLATE "C" PRIMARY KEY,
+	at   BIGINT NOT NULL,
+	body BYTEA NOT NULL
+);
 CREATE TABLE watch (
 	target TEXT COLLATE "C" PRIMARY KEY,
 	body   TEXT COLLATE "C" NOT NULL

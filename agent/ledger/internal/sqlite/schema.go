@@ -37,6 +37,7 @@ const Version = 9
 //   - agent: the last heartbeat of each agent process.
 //   - watch: the last watch of each target. A ledger of 0.1.0 gets it on first use.
 //   - log_location: where the log of each target really is. It is added in the same way.
+//   - console_excerpt: the position in each z/OS console log, and MQ's messages from it. Likewise.
 const schema = `
 CREATE TABLE audit_log (
 	seq     INTEGER PRIMARY KEY,
@@ -214,6 +215,11 @@ CREATE TABLE backup_point (
 	queue_manager TEXT NOT NULL,
 	body          TEXT NOT NULL, -- JSON
 	PRIMARY KEY (target, queue_manager)
+) STRICT;
+CREATE TABLE console_excerpt (
+	name TEXT PRIMARY KEY,
+	at   INTEGER NOT NULL,
+	body BLOB NOT NULL -- JSON, compressed with gzip
 ) STRICT;
 CREATE TABLE watch (
 	target TEXT PRIMARY KEY,

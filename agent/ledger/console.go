@@ -1,0 +1,58 @@
+package ledger
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"time"
+)
+
+// consoleRetention is how long the excerpt of a console log that is no longer read is kept.
+const consoleRetention = 35 * 24 * time.Hour
+
+// ConsoleExcerpt returns what was last saved of a z/OS console log, or nil.
+func (l *Ledger) ConsoleExcerpt(ctx context.Context, name string) ([]byte, error) {
+	exists, err := l.hasTable(ctx, l.db, "console_excerpt")
+	if err != nil || !exists {
+		return nil, err
+	}
+	var body []byte
+	err = l.db.QueryRowContext(ctx, "SELECT body FROM console_excerpt WHERE name = ?", name).Scan(&body)
+	if errors.Is(err, sql.ErrNoRows) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("reading the saved console messages: %w", err)
+	}
+	return decompress(body)
+}
+
+// SaveConsoleExcerpt replaces the excerpt of a console log. The position and the messages are
+// one value, so they agree whichever agent writes last.
+func (l *Ledger) SaveConsoleExcerpt(ctx context.Context, name string, excerpt []byte) error {
+	body, err := compress(excerpt)
+	if err != nil {
+		return err
+	}
+	return l.update(ctx, "saving console messages", func(w *writeTx) error {
+		if err := w.ensureConsoleTable(); err != nil {
+			return err
+		}
+		if _, err := w.exec("DELETE FROM console_excerpt WHERE name = ? OR at < ?", name, toNanos(w.leaseNow.Add(-consoleRetention))); err != nil {
+			return err
+		}
+		_, err := w.exec("INSERT INTO console_excerpt (name, at, body) VALUES (?, ?, ?)", name, toNanos(w.leaseNow), body)
+		return err
+	})
+}
+
+// ensureConsoleTable adds the table to an older ledger. Older versions can ignore it.
+func (w *writeTx) ensureConsoleTable() error {
+	exists, err := w.ledger.hasTable(w.ctx, w.tx, "console_excerpt")
+	if err != nil || exists {
+		return err
+	}
+	_, err = w.exec("CREATE TABLE console_excerpt (name TEXT PRIMARY KEY, at BIGINT NOT NULL, body BYTEA NOT NULL)")
+	return err
+}
