@@ -81,10 +81,11 @@ func (a *account) resize(size int) error {
 // reservation is the part of an account that one query uses. A query may read several
 // outputs, one after another, so it reserves memory for the largest.
 type reservation struct {
-	account *account
-	bytes   int
-	refused int // the size for which there was no room, or 0
-	isEnded bool
+	account  *account
+	bytes    int
+	refused  int // the size for which there was no room, or 0
+	retained int // see Retain
+	isEnded  bool
 }
 
 type reservationKey struct{}
@@ -117,12 +118,24 @@ func (r *reservation) grow(size int) error {
 	return err
 }
 
-// end releases all but keep bytes.
+// end releases all but keep bytes, and those of [Retain].
 func (r *reservation) end(keep int) {
 	r.account.budget.mu.Lock()
 	defer r.account.budget.mu.Unlock()
 	r.isEnded = true
-	_ = r.account.resize(r.account.bytes - r.bytes + keep) // it shrinks
+	_ = r.account.resize(r.account.bytes - r.bytes + min(keep+r.retained, r.bytes)) // it shrinks
+}
+
+// Retain tells the [Budget] that the reader keeps size bytes of what the query of ctx has read,
+// besides its response. They count until the reader is closed.
+func Retain(ctx context.Context, size int) {
+	r := reservationOf(ctx)
+	if r == nil {
+		return
+	}
+	r.account.budget.mu.Lock()
+	defer r.account.budget.mu.Unlock()
+	r.retained += size
 }
 
 // IsPostponed reports whether the query of ctx found no room in the [Budget], and so will be

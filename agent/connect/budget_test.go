@@ -175,3 +175,17 @@ func TestClaimOutlivesItsReader(t *testing.T) {
 		}
 	})
 }
+
+func TestRetainedBatchesUseTheBudget(t *testing.T) {
+	const batchBytes = 30 << 20
+	reader := openLimited(t, new(connect.Budget), func(ctx context.Context) ([]byte, error) {
+		_, err := connect.NewOutput(ctx, func(error) {}).Write(make([]byte, batchBytes))
+		connect.Retain(ctx, batchBytes)
+		return nil, err
+	})
+	for n := 1; n <= 4; n++ {
+		if _, err := reader.Query(t.Context(), mq.Query{Language: mq.File}); (err != nil) != (n == 4) {
+			t.Errorf("batch %d: %v", n, err)
+		}
+	}
+}

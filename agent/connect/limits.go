@@ -57,8 +57,8 @@ var (
 	textLimits    = limits{bytes: MaxOutput / 2, items: 1_500_000}
 	// statusLimits fit in the smallest size class, so that a watch does not wait for memory.
 	statusLimits = limits{bytes: 256 << 10, items: 10_000}
-	// batchLimits are small, because a response counts in the [Budget] only once it is asked for.
-	batchLimits = limits{bytes: 2 << 20, items: 200_000}
+	// batchLimits have room for the status and the settings of about 15,000 queues.
+	batchLimits = limits{bytes: 16 << 20, items: 1_000_000}
 )
 
 func queryLimits(q mq.Query) limits {
@@ -87,7 +87,7 @@ func ExpectResponse(ctx context.Context, q mq.Query) context.Context {
 }
 
 // ExpectBatchOutput returns a context for a command that responds to several queries. The
-// caller must check each response with [CheckResponse].
+// caller must check each response with [CheckResponse], and call [Retain] for those that it keeps.
 func ExpectBatchOutput(ctx context.Context) context.Context {
 	return context.WithValue(ctx, limitsKey{}, batchLimits)
 }

@@ -109,6 +109,9 @@ func (s AgentState) Query(ctx context.Context, q mq.Query) (mq.Response, error) 
 	return s.Ledger.Query(ctx, q)
 }
 
+// sharedResponsesKey is the context key of a querier with the responses that a plan already has.
+type sharedResponsesKey struct{}
+
 // documentResponse answers the query of [observe.ReadDocument].
 func (s AgentState) documentResponse(ctx context.Context, q mq.Query, target mq.Target) (mq.Response, error) {
 	if s.target == nil {
@@ -116,7 +119,11 @@ func (s AgentState) documentResponse(ctx context.Context, q mq.Query, target mq.
 	}
 	name, storeName, _ := strings.Cut(strings.TrimPrefix(q.Text, observe.DocumentQuery), " ")
 	env := operation.Env{Ledger: s.Ledger, Backends: s.Stores, StateStore: s.StateStore}
-	body, err := env.ReadDocument(ctx, s.target, operation.Document{Target: target, Store: storeName, Name: name})
+	querier := s.target
+	if shared, ok := ctx.Value(sharedResponsesKey{}).(mq.Querier); ok {
+		querier = shared
+	}
+	body, err := env.ReadDocument(ctx, querier, operation.Document{Target: target, Store: storeName, Name: name})
 	if err != nil {
 		return mq.Response{}, &mq.QueryError{Query: q, Body: []byte(err.Error())}
 	}

@@ -115,7 +115,14 @@ func (r *runner) newRound(ctx context.Context, j job, proposed proposal, checked
 	if slices.ContainsFunc(checked.Plan.Actions, isArchive) {
 		room, _ = r.storeChecker().measureStore(ctx, j, checked.Plan)
 	}
-	return perform.Round{Approved: checked.Approved, Responses: proposed.responses, NoStore: r.storeChecker().lacksStore(ctx, j, checked.Plan), StoreReserve: room.reserve}
+	round := perform.Round{
+		Approved: checked.Approved, Responses: proposed.responses, QMID: proposed.qmid,
+		NoStore: r.storeChecker().lacksStore(ctx, j, checked.Plan), StoreReserve: room.reserve,
+	}
+	if !checked.Approved.NamesSegments() && j.guarded().NeedsSnapshot() {
+		round.Planned = proposed.Snapshot
+	}
+	return round
 }
 
 // perform performs one round. It returns rec with the findings of its last checks.
@@ -123,7 +130,7 @@ func (t *lockedTask) perform(ctx context.Context, rec record.Target, round perfo
 	r := t.runner
 	j := t.job
 	t.rounds++
-	t.shared.forgetResponses() // the target is about to change
+	t.shared.expectChanges(round.Approved.Actions())
 	round.Ready = func(ctx context.Context, snap snapshot.Snapshot, writer connect.Writer) error {
 		// A parallel run may have found the same directory since this one planned.
 		misplaced, err := r.CheckLocation(ctx, j.target, snap)
@@ -143,6 +150,9 @@ func (t *lockedTask) perform(ctx context.Context, rec record.Target, round perfo
 	}
 	start := time.Now()
 	outcomes, err := t.performer.Perform(ctx, round)
+	if err != nil { // the queue manager may have ended or moved
+		t.shared.forgetResponses()
+	}
 	r.Log.Info("plan executed", "run", r.ID, "target", j.target.Name, "policy", j.policy.Name, "task", j.task.Name,
 		"round", t.rounds, "actions", sdk.CountSingles(round.Approved.Actions()), "dur", time.Since(start))
 	return rec, outcomes, err

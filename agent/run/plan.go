@@ -25,6 +25,7 @@ type proposal struct {
 	unanswered []string                 // the plugin's queries to which the target gave no response
 	observed   string                   // when the target was observed; empty if unknown
 	responses  map[mq.Query]mq.Response // the content of the plan's documents
+	qmid       string                   // under which they are saved
 
 	inventories  []recovery.Inventory // as observed, even if the guard must not use them
 	isWindows    bool
@@ -38,7 +39,7 @@ type proposal struct {
 // nothing on the target.
 func (r *runner) propose(ctx context.Context, j job, shared *targetState) (p proposal, err error) {
 	ctx = j.expectQueries(ctx)
-	err = shared.observe(ctx, r.Env, j.target, func(cache *querycache.Cache) (err error) {
+	err = shared.observe(ctx, r.Env, j, func(cache *querycache.Cache) (err error) {
 		p, err = r.planJob(ctx, j, cache)
 		if err != nil {
 			return err
@@ -65,6 +66,7 @@ func (r *runner) planJob(ctx context.Context, j job, cache *querycache.Cache) (p
 	if err := r.updateHolds(ctx, j.target, cache); err != nil {
 		return proposal{}, err
 	}
+	ctx = context.WithValue(ctx, sharedResponsesKey{}, cache.Latest())
 	var files fileScope
 	var err error
 	if j.guarded().UsesFiles() {
@@ -94,6 +96,9 @@ func (r *runner) planJob(ctx context.Context, j job, cache *querycache.Cache) (p
 		if err != nil {
 			return proposal{}, err
 		}
+	}
+	if r.isApply() && slices.ContainsFunc(p.Plan.Actions, func(a sdk.Action) bool { return a.Kind == sdk.KindSaveDocument }) {
+		p.qmid = operation.QueryQMID(ctx, cache.View(), j.target)
 	}
 	if round := j.request.Round; round > 1 {
 		prefixIDs(p.Plan.Actions, fmt.Sprintf("%d:", round))

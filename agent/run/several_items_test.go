@@ -110,7 +110,8 @@ func TestStoreAmongOthers(t *testing.T) {
 }
 
 func (s *extentFixture) saveDocument(env operation.Env, name string) error {
-	_, err := env.SaveDocument(s.t.Context(), operation.Document{Target: s.target, Store: "vault", Name: name}, func(add func(sdk.File, io.Reader) error) error {
+	document := operation.Document{Target: s.target, Store: "vault", Name: name, QMID: s.manager().ID}
+	_, err := env.SaveDocument(s.t.Context(), document, func(add func(sdk.File, io.Reader) error) error {
 		return add(sdk.File{Name: "a", Bytes: int64(len(name)), Modified: s.now()}, strings.NewReader(name))
 	})
 	return err

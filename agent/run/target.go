@@ -3,6 +3,7 @@ package run
 import (
 	"context"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // Concurrency limits of a run.
@@ -135,11 +137,7 @@ func (r *runner) planTarget(ctx context.Context, jobs []job) []result {
 	if err == nil {
 		err = r.Observe(ctx, target, func(cache *querycache.Cache) error {
 			shared := &targetState{dryRun: cache}
-			forEachParallel(maxParallelPlugins, r.groupByPlugin(jobs), func(indexes []int) {
-				for _, i := range indexes {
-					results[i] = r.runJob(ctx, jobs[i], shared)
-				}
-			})
+			r.planJobs(ctx, jobs, shared, results)
 			var disks disk.List
 			if r.RecordLogSpace && !r.isRecorded && slices.ContainsFunc(results, result.reportsDisks) { // a recorded run ends with a watch
 				disks = watcher{r.Options}.measureDisks(ctx, jobs[0], cache)
@@ -161,6 +159,19 @@ func (r *runner) planTarget(ctx context.Context, jobs []job) []result {
 	}
 	copyVerifier{r.Env}.readOverdueCopies(ctx, target, results)
 	return results
+}
+
+// planJobs fills in the result of each job. The jobs for files come last, and so find most of their
+// responses in the cache. Those for the log get them with fewer requests, in batches.
+func (r *runner) planJobs(ctx context.Context, jobs []job, shared *targetState, results []result) {
+	for _, forFiles := range []bool{false, true} {
+		groups := slices.DeleteFunc(r.groupByPlugin(jobs), func(group []int) bool { return jobs[group[0]].guarded().IsOnlyForFiles() != forFiles })
+		forEachParallel(maxParallelPlugins, groups, func(group []int) {
+			for _, i := range group {
+				results[i] = r.runJob(ctx, jobs[i], shared)
+			}
+		})
+	}
 }
 
 // groupByPlugin returns the indexes of the jobs that must run one after another: those of each
@@ -242,32 +253,55 @@ type targetState struct {
 	// dryRun is the open connection of a dry run. All other fields are for an apply.
 	dryRun *querycache.Cache
 
-	responses *querycache.Cache // since the last change; nil if there are none
-	documents connect.Claim     // keeps the content of a round's documents in the memory budget
-	started   time.Time         // see [operation.Env.AgentTime]
-	copies    []store.Entry     // in the stores when the apply began
-	removed   guard.Tally
+	responses  *querycache.Cache // nil if there are none
+	observedAt time.Time         // when the oldest of them was requested
+	hasChanged bool              // segments or files have changed since then
+	documents  connect.Claim     // keeps the content of a round's documents in the memory budget
+	started    time.Time         // see [operation.Env.AgentTime]
+	copies     []store.Entry     // in the stores when the apply began
+	removed    guard.Tally
 
 	isReverted   bool // a job has found the log reverted to an older state
 	leaseExpired bool // a job's lease on the target has expired
 }
 
-// observe calls do with a cache for one plan. It has the responses that other jobs have received
-// since the target was last changed.
-func (t *targetState) observe(ctx context.Context, env operation.Env, target mq.Target, do func(*querycache.Cache) error) error {
+// observe calls do with a cache for one plan. It has the responses that other jobs have received,
+// as far as they are still valid.
+func (t *targetState) observe(ctx context.Context, env operation.Env, j job, do func(*querycache.Cache) error) error {
 	if t.dryRun != nil {
 		return do(t.dryRun)
 	}
 	t.documents.Release()
+	isRecent := env.Now().Sub(t.observedAt).Abs() < maxSharedAge
+	if t.hasChanged && (!isRecent || !j.guarded().IsOnlyForFiles()) {
+		t.forgetResponses()
+	}
 	// Each plan opens its own reader, because an idle one would keep a simulated estate locked.
-	return env.Observe(t.documents.Attach(ctx), target, func(cache *querycache.Cache) error {
+	return env.Observe(t.documents.Attach(ctx), j.target, func(cache *querycache.Cache) error {
 		reader := cache.Source()
 		if t.responses == nil {
 			t.responses = querycache.New(reader)
+			t.observedAt = env.Now()
+			t.hasChanged = false
 		}
 		t.responses.SetSource(reader)
 		return do(querycache.New(cachedQuerier{t.responses.View(), reader}))
 	})
+}
+
+// maxSharedAge is how long the responses that expectChanges keeps are used.
+const maxSharedAge = 5 * time.Minute
+
+// expectChanges forgets the responses that the actions may outdate. Only a command changes the
+// queue manager or its queues. The jobs for files can therefore use what it has reported before
+// other actions. A job for the log cannot, because it compares the status with the segments.
+func (t *targetState) expectChanges(actions []sdk.Action) {
+	if t.responses == nil || slices.ContainsFunc(actions, func(a sdk.Action) bool { return a.Kind == sdk.KindCommand }) {
+		t.forgetResponses()
+		return
+	}
+	t.hasChanged = true
+	t.responses.Forget(func(q mq.Query) bool { return q.Language != mq.MQSC && !strings.HasPrefix(q.Text, "DSPMQ ") })
 }
 
 // forgetResponses is called when the target may change.

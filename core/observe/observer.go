@@ -36,6 +36,26 @@ type Observer struct {
 	Failures   []QueryFailure // optional queries that failed
 }
 
+// Omissions are checks that an observation leaves out, because its caller decides nothing on them.
+// The zero value leaves out none.
+type Omissions struct {
+	Damage bool // the search for damaged queues, which lists all queues
+	Host   bool // asking dspmq whether a queue manager that reports STATUS(RUNNING) runs on this host
+}
+
+type omissionsKey struct{}
+
+// Omit returns the context for one observation without some checks.
+func Omit(ctx context.Context, omissions Omissions) context.Context {
+	return context.WithValue(ctx, omissionsKey{}, omissions)
+}
+
+// Omitted returns the argument of [Omit], or the zero value.
+func Omitted(ctx context.Context) Omissions {
+	omissions, _ := ctx.Value(omissionsKey{}).(Omissions)
+	return omissions
+}
+
 // NewObserver starts the observation of a target. The caller sets Inventory.
 func NewObserver(ctx context.Context, querier mq.Querier, target mq.Target) Observer {
 	return Observer{Context: ctx, Querier: querier, Target: target}

@@ -183,8 +183,14 @@ func damagedQueue(target mq.Target, name string) finding.Finding {
 
 // CheckListedQueues finds the damaged queues that [CheckQueues] misses if a generic display shows
 // them as intact. Each is displayed by name, because it may only have been deleted meanwhile.
-func CheckListedQueues(ctx context.Context, querier mq.Querier, target mq.Target) (damaged []finding.Finding) {
+// So is each queue in missing: one that was listed, but that a later response lacks.
+func CheckListedQueues(ctx context.Context, querier mq.Querier, target mq.Target, missing ...string) (damaged []finding.Finding) {
 	suspects := queuesWithoutStatus(ctx, querier, target, localQueuesQuery(target))
+	for _, name := range missing {
+		if !generatedName.MatchString(name) && !slices.Contains(suspects, name) { // dynamic queues come and go
+			suspects = append(suspects, name)
+		}
+	}
 	for _, name := range suspects[:min(len(suspects), finding.MaxPerCode)] {
 		display := mqsc.Command{Verb: "DISPLAY", Params: []mqsc.Param{{Keyword: "QLOCAL", Values: []string{name}}}}
 		response, err := querier.Query(ctx, mq.Query{Language: mq.MQSC, QueueManager: target.Name, Text: display.String()})

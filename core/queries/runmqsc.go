@@ -104,3 +104,10 @@ func Occasional(target mq.Target) []mq.Query {
 func IsOptional(q mq.Query) bool {
 	return q.Language == mq.MQSC && slices.ContainsFunc(rows, func(r row) bool { return r.isOptional && r.text == q.Text })
 }
+
+// DescribesQueues reports whether q is one of the queries about all queues. Several parts of a plan
+// need them, and none compares two readings.
+func DescribesQueues(q mq.Query) bool {
+	texts := []string{MediaLogs, QueueStatus, QueueNames, QueueImages, ImageDefault, TemporaryQueues, QueueLimits}
+	return q.Language == mq.MQSC && slices.Contains(texts, q.Text)
+}

@@ -353,3 +353,14 @@ func (d *decider) firstDuplicateIndex(i int) int {
 	}
 	return i
 }
+
+// MediaLogStart returns the start of the first segment that a media recovery reads, or 0 if that is
+// unknown. A damaged object changes the verdict of no earlier segment.
+func (inv Inventory) MediaLogStart() Position {
+	d := decider{Inventory: inv}
+	first := d.recoveryStart(Media)
+	if first < 0 {
+		return 0
+	}
+	return inv.Segments[first].From
+}

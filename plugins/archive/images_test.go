@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -198,11 +199,16 @@ func TestImagesUnderAutomaticLogManagement(t *testing.T) {
 // the log cannot be determined.
 func TestConfirm(t *testing.T) {
 	planned := planWithImages(t, readTestdata(t, "images.mqt"), 1, nil).Actions[4]
-	for file, want := range map[string]sdk.State{"images.mqt": sdk.Pending, "images_after.mqt": sdk.Done, "log_type_missing.mqt": sdk.Unknown} {
+	for file, want := range map[string]sdk.State{"images.mqt": sdk.Pending, "images_after.mqt": sdk.Done} {
 		result, err := Plugin{}.Confirm(t.Context(), planned, plantest.NewHost(openTestdata(t, file).Player()))
 		if err != nil || result.State != want || result.Action != planned.ID {
 			t.Errorf("%s: %+v, %v", file, result, err)
 		}
+	}
+	ahead := regexp.MustCompile(`MEDIALOG\(S\d+`).ReplaceAllString(readTestdata(t, "images.mqt"), "MEDIALOG(S0000999")
+	result, err := Plugin{}.Confirm(t.Context(), planned, plantest.NewHost(plantest.Parse(t, ahead).Player()))
+	if err != nil || result.State != sdk.Unknown {
+		t.Errorf("MEDIALOG after CURRLOG: %+v, %v", result, err)
 	}
 }
 

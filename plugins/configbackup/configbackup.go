@@ -142,9 +142,9 @@ func (b *backup) readCurrent(ctx context.Context) (qmconfig.Configuration, error
 	current, err := qmconfig.Parse(name, b.content)
 	// The counts of a dump cannot show that a queue is missing.
 	problems, listed := observe.CheckQueues(ctx, b.host, b.target)
-	isMissing := func(queue string) bool { return current["QLOCAL("+queue+")"] == nil }
-	if len(problems) == 0 && slices.ContainsFunc(listed, isMissing) {
-		problems = observe.CheckListedQueues(ctx, b.host, b.target)
+	missing := slices.DeleteFunc(listed, func(queue string) bool { return current["QLOCAL("+queue+")"] != nil })
+	if len(problems) == 0 && len(missing) > 0 && err == nil {
+		problems = observe.CheckListedQueues(ctx, b.host, b.target, missing...)
 	}
 	if finding.Has(problems, finding.ObjectDamaged) {
 		return nil, fmt.Errorf("%s is damaged, so its definition cannot be read", cmp.Or(problems[0].Object, "a local queue"))

@@ -9,6 +9,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/cl"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/observe/ibmi"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
@@ -39,7 +40,7 @@ func (p Plugin) Confirm(ctx context.Context, action sdk.Action, host sdk.Host) (
 	if err != nil {
 		return sdk.Result{}, fmt.Errorf("confirming %s: %w", action.ID, err)
 	}
-	state, err := ibmi.ReadJournal(ctx, host, baseline.target(action.QueueManager))
+	state, err := ibmi.ReadJournal(observe.Omit(ctx, observe.Omissions{Damage: true}), host, baseline.target(action.QueueManager))
 	if err != nil {
 		return sdk.Result{}, fmt.Errorf("confirming %s: %w", action.ID, err)
 	}

@@ -53,8 +53,15 @@ func (s *session) queryInBatch(ctx context.Context, q mq.Query) (mq.Response, bo
 	if state.isListed {
 		following = batches.AfterListing
 	}
-	state.isListed = false
+	if len(following) == 0 {
+		state.isListed = false
+		return mq.Response{}, false
+	}
 	responses, err := s.runBatch(ctx, q.QueueManager, slices.Concat([]string{q.Text}, following))
+	if connect.IsPostponed(ctx) { // the batch is sent again when the budget has room
+		return mq.Response{}, true
+	}
+	state.isListed = false
 	if err != nil {
 		state.hasFailed = true
 		return mq.Response{}, false
@@ -62,6 +69,9 @@ func (s *session) queryInBatch(ctx context.Context, q mq.Query) (mq.Response, bo
 	status := responses[q]
 	delete(responses, q)
 	state.responses = responses
+	for _, response := range responses {
+		connect.Retain(ctx, len(response.Body))
+	}
 	return status, true
 }
 

@@ -120,7 +120,7 @@ func TestBatchWithFaultyCommand(t *testing.T) {
 		"error with exit code 0":       {scriptHost{faulty: queries.QueueImages, reply: "AMQ8149S: IBM MQ object damaged."}, true},
 		"connection broken":            {scriptHost{faulty: queries.QueueImages, reply: "AMQ8145E: IBM MQ connection broken.", code: 20}, true},
 		"hangs":                        {scriptHost{faulty: queries.QueueImages}, true},
-		"too long for a batch":         {scriptHost{faulty: queries.QueueImages, reply: strings.Repeat(strings.Repeat("x", 1023)+"\n", 3<<10)}, false},
+		"too long for a batch":         {scriptHost{faulty: queries.QueueImages, reply: strings.Repeat(strings.Repeat("x", 1023)+"\n", 17<<10)}, false},
 		"too long for a status":        {scriptHost{faulty: queries.Status, reply: strings.Repeat("x\n", 10_000)}, true},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -139,6 +139,22 @@ func TestBatchWithFaultyCommand(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+// The simulator prints fewer attributes for a queue than IBM MQ does.
+func TestBatchOfManyQueuesIsSentOnce(t *testing.T) {
+	const line = "   LGETDATE(2026-01-05)                    LGETTIME(10.15.00)                 \n"
+	queue := "AMQ8450I: Display queue status details.\n" + strings.Repeat(line, 12)
+	host := &scriptHost{faulty: queries.QueueStatus, reply: strings.Repeat(queue, 10_000)}
+	r := host.reader()
+	ctx := connect.ExpectBatches(t.Context(), queries.Batches{BeforeListing: []string{queries.QueueStatus}})
+	for _, text := range []string{queries.Status, queries.QueueStatus} {
+		_, err := r.Query(ctx, mqscQuery(text))
+		must(t, err)
+	}
+	if len(host.scripts) != 1 {
+		t.Errorf("runmqsc received %q, want one batch", host.scripts)
 	}
 }
 

@@ -51,7 +51,11 @@ func (Driver) Condition(ctx context.Context, querier mq.Querier, target mq.Targe
 
 // Observe reads the queue manager's status and log directory.
 func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target, _ platform.Retention) (platform.Snapshot, error) {
-	ctx = connect.ExpectBatches(ctx, queries.SnapshotBatches())
+	batches := queries.SnapshotBatches()
+	if observe.Omitted(ctx).Damage {
+		batches.AfterListing = nil
+	}
+	ctx = connect.ExpectBatches(ctx, batches)
 	state, err := multi.ReadExtents(ctx, querier, target.Unlabelled())
 	if err != nil {
 		return platform.Snapshot{}, err

@@ -24,22 +24,23 @@ type Document struct {
 	Target      mq.Target
 	Store, Name string
 	Keep        sdk.Keep
+	QMID        string // for saving: that of the queue manager whose files these are; empty if unknown
 }
 
-// identify asks the target for its QMID. A stopped queue manager does not report it.
-func (d Document) identify(ctx context.Context, target mq.Querier) store.DocumentID {
-	id := store.DocumentID{Name: d.Name, Target: d.Target.Name}
-	if response, err := target.Query(ctx, mq.Query{Language: mq.MQSC, QueueManager: d.Target.ManagerName(), Text: queries.QMID}); err == nil {
-		id.QMID = observe.ParseQMID(response.Body, d.Target.ManagerName())
+// QueryQMID asks the target for its QMID. It returns "" if the target is stopped or cannot be read.
+func QueryQMID(ctx context.Context, querier mq.Querier, target mq.Target) string {
+	response, err := querier.Query(ctx, mq.Query{Language: mq.MQSC, QueueManager: target.ManagerName(), Text: queries.QMID})
+	if err != nil {
+		return ""
 	}
-	return id
+	return observe.ParseQMID(response.Body, target.ManagerName())
 }
 
-// ReadQMID returns the QMID that the target reports now, or "" if it is stopped or cannot be read.
+// ReadQMID is [QueryQMID] over a new connection.
 func (e Env) ReadQMID(ctx context.Context, target mq.Target) string {
 	var qmid string
 	_ = e.Observe(ctx, target, func(cache *querycache.Cache) error {
-		qmid = Document{Target: target}.identify(ctx, cache.View()).QMID
+		qmid = QueryQMID(ctx, cache.View(), target)
 		return nil
 	})
 	return qmid
@@ -59,14 +60,7 @@ func (e Env) SaveDocument(ctx context.Context, d Document, write func(add func(s
 	if err != nil {
 		return "", err
 	}
-	var id store.DocumentID
-	err = e.Observe(ctx, d.Target, func(cache *querycache.Cache) error {
-		id = d.identify(ctx, cache.View())
-		return ctx.Err()
-	})
-	if err != nil {
-		return "", err
-	}
+	id := store.DocumentID{Name: d.Name, Target: d.Target.Name, QMID: d.QMID}
 	m, replaced, err := e.saveVersion(ctx, documents, d, id, store.Metadata{Run: e.ID, Time: now}, write)
 	if errors.Is(err, store.ErrNoFiles) {
 		return "nothing was saved", nil
@@ -152,7 +146,8 @@ func (e Env) ReadDocument(ctx context.Context, target mq.Querier, d Document) ([
 	if err != nil {
 		return nil, err
 	}
-	return e.readNewest(ctx, documents, d, d.identify(ctx, target))
+	id := store.DocumentID{Name: d.Name, Target: d.Target.Name, QMID: QueryQMID(ctx, target, d.Target)}
+	return e.readNewest(ctx, documents, d, id)
 }
 
 func (e Env) readNewest(ctx context.Context, documents *store.Documents, d Document, id store.DocumentID) ([]byte, error) {

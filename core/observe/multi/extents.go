@@ -166,7 +166,7 @@ func (r *logReader) readLog() {
 
 // reportDamage reports the damaged queues, for which [recovery.Decide] keeps more log.
 func (r *logReader) reportDamage() {
-	if r.facts.Log.NotRunningReason != "" {
+	if r.facts.Log.NotRunningReason != "" || observe.Omitted(r.Context).Damage {
 		return
 	}
 	damaged, _ := observe.CheckQueues(r.Context, r.Querier, r.Target)

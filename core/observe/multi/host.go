@@ -137,6 +137,9 @@ func (r *logReader) dspmqCommand() string { return "dspmq -m " + r.Target.Name +
 // unsuccessfully. reason is set if the output is an error message or describes another queue
 // manager.
 func (r *logReader) readDspmq() (state string, ran bool, reason string) {
+	if reported, _ := r.status.attribute("STATUS"); isRunning(reported) && observe.Omitted(r.Context).Host {
+		return "", false, ""
+	}
 	state, ran, reason = r.runDspmq(r.dspmqCommand())
 	isTranslated := state != "" && !isRunning(state) && !hasAnyPrefix(state, notRunningPrefixes)
 	if isTranslated && r.status.kind != statusOK {

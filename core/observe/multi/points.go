@@ -1,10 +1,12 @@
 package multi
 
 import (
+	"context"
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -48,6 +50,17 @@ func (r *logReader) readPoints() {
 	log.Current = r.current.name()
 	log.Restart = r.restart.name()
 	log.Media = r.media.name()
+}
+
+// ReadMediaPoint returns MEDIALOG from one DISPLAY QMSTATUS. It returns false unless the queue
+// manager is running and its recovery points are valid; [ReadExtents] then finds out more.
+func ReadMediaPoint(ctx context.Context, querier mq.Querier, target mq.Target) (extent string, ok bool) {
+	r := &logReader{Observer: observe.NewObserver(ctx, querier, target)}
+	r.Inventory = &r.facts.Inventory
+	r.status = r.readStatus(statusQuery, logStatusQuery)
+	r.readPoints()
+	state, _ := r.status.attribute("STATUS")
+	return r.media.name(), isRunning(state) && r.media.known && len(r.Inventory.Findings) == 0
 }
 
 // statusPoint parses one attribute of the first DISPLAY QMSTATUS.

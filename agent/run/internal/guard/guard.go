@@ -110,6 +110,8 @@ type Approved struct {
 	actions  []sdk.Action
 	baseline snapshot.Baseline
 	present  map[string]int
+
+	removesMediaLog bool
 }
 
 // Actions returns the actions in the order of the plan. A delete may stand for a range of
@@ -127,6 +129,15 @@ func (a Approved) At(step Step) sdk.Action { return a.actions[step.Action].At(st
 
 // Baseline identifies the log on which the actions were checked.
 func (a Approved) Baseline() snapshot.Baseline { return a.baseline }
+
+// NamesSegments reports whether any action names a segment.
+func (a Approved) NamesSegments() bool {
+	return slices.ContainsFunc(a.actions, func(action sdk.Action) bool { return IsSegmentAction(action.Kind) })
+}
+
+// RemovesMediaLog reports whether an action removes a segment that a media recovery may read. Only
+// then does a later check depend on whether an object is damaged.
+func (a Approved) RemovesMediaLog() bool { return a.removesMediaLog }
 
 // LeadingDeletes returns the deletes that precede all other actions. They wait for nothing, and
 // need no space.
@@ -153,8 +164,25 @@ func Check(task Task, proposal Proposal, removed Tally) Result {
 		Deferred: deferralFindings(task, deferrals),
 		Withheld: withheld,
 		Missing:  missing,
-		Approved: Approved{task: task, actions: permitted, baseline: proposal.Snapshot.Baseline(), present: present},
+		Approved: Approved{
+			task: task, actions: permitted, baseline: proposal.Snapshot.Baseline(), present: present,
+			removesMediaLog: removesMediaLog(task, permitted, proposal.Snapshot),
+		},
 	}
+}
+
+func removesMediaLog(task Task, actions []sdk.Action, snap snapshot.Snapshot) bool {
+	starts := map[string]recovery.Position{}
+	for _, inv := range snap.Inventories {
+		starts[inv.QueueManager] = inv.MediaLogStart()
+	}
+	for id := range segmentsOf(actions, task.isRemoval) {
+		segment, ok := snap.Segment(id)
+		if !ok || segment.From >= starts[id.QueueManager] {
+			return true
+		}
+	}
+	return false
 }
 
 // refusalsOf returns the reasons to block a plan. Each check relies on those before it.

@@ -46,20 +46,20 @@ func newFiles(t *target) *files {
 }
 
 // save saves the files and responses of an action as one version of a document.
-func (f *files) save(ctx context.Context, action sdk.Action, responses map[mq.Query]mq.Response) ([]Result, error) {
+func (f *files) save(ctx context.Context, action sdk.Action, round Round) ([]Result, error) {
 	return f.performOne(ctx, action, func(ctx context.Context) (Result, error) {
-		return f.saveDocument(ctx, action, responses), nil
+		return f.saveDocument(ctx, action, round), nil
 	})
 }
 
-func (f *files) saveDocument(ctx context.Context, action sdk.Action, responses map[mq.Query]mq.Response) Result {
+func (f *files) saveDocument(ctx context.Context, action sdk.Action, round Round) Result {
 	if f.undeletable[groupOf(action)] { // every run would save the same files
 		return notAttempted("files in " + action.Directory + " cannot be deleted")
 	}
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(action.Timeout, archiveTimeout))
 	defer cancel()
 	var skipped connect.FileErrors
-	document := operation.Document{Target: f.Task.Target, Store: f.DocumentStore, Name: action.Object, Keep: action.Keep}
+	document := operation.Document{Target: f.Task.Target, Store: f.DocumentStore, Name: action.Object, Keep: action.Keep, QMID: round.QMID}
 	evidence, err := f.Env.SaveDocument(ctx, document, func(add func(sdk.File, io.Reader) error) (err error) {
 		var onTarget []sdk.File
 		for _, file := range action.Files {
@@ -67,7 +67,7 @@ func (f *files) saveDocument(ctx context.Context, action sdk.Action, responses m
 				onTarget = append(onTarget, file)
 				continue
 			}
-			response := responses[file.Query]
+			response := round.Responses[file.Query]
 			described := sdk.File{Name: file.Name, Bytes: int64(len(response.Body)), Modified: response.At}
 			if err := add(described, bytes.NewReader(response.Body)); err != nil {
 				return err
@@ -80,7 +80,7 @@ func (f *files) saveDocument(ctx context.Context, action sdk.Action, responses m
 		return err
 	})
 	if errors.Is(err, store.ErrFull) {
-		err = fmt.Errorf("%w; %s", err, adviseRoom(action, responses))
+		err = fmt.Errorf("%w; %s", err, adviseRoom(action, round.Responses))
 	}
 	if err != nil && !errors.Is(err, operation.ErrNotExpired) {
 		return fileFailure(ctx, err)

@@ -23,6 +23,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/progress"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -101,8 +102,13 @@ func (p *Performer) Copying() Copying { return p.segments.copying }
 // Round is the input of [Performer.Perform].
 type Round struct {
 	Approved guard.Approved
+	// Planned is the snapshot of the plan. It is needed only if no action names a segment: the
+	// guard then has nothing to check on a new one.
+	Planned snapshot.Snapshot
 	// Responses has the content of the documents that consist of responses to queries.
 	Responses map[mq.Query]mq.Response
+	// QMID is that of the queue manager when the documents were planned.
+	QMID string
 	// NoStore is set if the task has no usable store, so that nothing can be archived.
 	NoStore bool
 	// StoreReserve is the space that copies leave free in the store.
@@ -144,8 +150,11 @@ func (p *Performer) performRound(ctx context.Context, round Round, s *schedule) 
 
 func (p *Performer) recheck(ctx context.Context, round Round, log *observedLog) error {
 	p.target.Removed.Start(round.Approved)
-	if !p.target.Task.NeedsSnapshot(round.Approved.Actions()...) {
-		return round.Ready(ctx, snapshot.Snapshot{}, p.target.writer)
+	if !round.Approved.NamesSegments() {
+		if round.Approved.Baseline().HasLog() { // media images can make MQ remove what a new hold protects
+			p.target.Lock.Watch.Check(ctx)
+		}
+		return round.Ready(ctx, round.Planned, p.target.writer)
 	}
 	checker, err := log.current(ctx)
 	if err != nil {
@@ -254,7 +263,7 @@ func (p *Performer) performReady(ctx context.Context, round Round, log *observed
 		case sdk.KindCommand:
 			results, err = p.commands.send(ctx, action)
 		case sdk.KindSaveDocument:
-			results, err = p.files.save(ctx, action, round.Responses)
+			results, err = p.files.save(ctx, action, round)
 		case sdk.KindDeleteFile:
 			results, err = p.files.delete(ctx, action)
 		case sdk.KindMarkArchived:
@@ -372,7 +381,7 @@ func (p *Performer) ReadBack(ctx context.Context) (*ReadBack, error) {
 	if !p.observer.baseline.HasLog() {
 		return nil, nil
 	}
-	snap, err := p.target.snapshot(ctx)
+	snap, err := p.target.snapshot(observe.Omit(ctx, observe.Omissions{Damage: true, Host: true}))
 	if err != nil {
 		return nil, err
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -234,6 +235,7 @@ func (l *observedLog) cached(ctx context.Context) (*guard.Checker, error) {
 
 func (l *observedLog) refresh(ctx context.Context) (*guard.Checker, error) {
 	l.checker = nil // after an error, nothing is decided on the old snapshot
+	ctx = observe.Omit(ctx, observe.Omissions{Damage: !l.approved.RemovesMediaLog()})
 	snap, err := l.observer.observe(ctx)
 	if err != nil {
 		return nil, err

@@ -5,6 +5,7 @@ package querycache
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -19,7 +20,7 @@ import (
 // Cache holds the responses of one target, so that several policies are planned from the
 // same data. Each reader has its own [View]. When a view sends a query for the nth time,
 // it gets the nth cached response to that query. The query goes to the target only if the
-// cache has no such response yet.
+// cache has no such response yet. The queries of [queries.DescribesQueues] are sent only once.
 type Cache struct {
 	source mq.Querier
 
@@ -48,6 +49,12 @@ func (c *Cache) Source() mq.Querier { return c.source }
 
 // SetSource replaces the source and keeps the responses. No query may be in flight.
 func (c *Cache) SetSource(source mq.Querier) { c.source = source }
+
+// Forget removes the responses to the queries that isOutdated selects. It gets their text as
+// [classify.Fold] returns it. No view may be in use.
+func (c *Cache) Forget(isOutdated func(mq.Query) bool) {
+	maps.DeleteFunc(c.entries, func(q mq.Query, _ *entry) bool { return isOutdated(q) })
+}
 
 // entryFor returns the entry for a query, and creates it if necessary. Queries that
 // differ only in case or white space share an entry.
@@ -139,7 +146,9 @@ func (v *View) next(ctx context.Context, q mq.Query) cachedResponse {
 		}
 		e.responses = append(e.responses, cachedResponse{response, err})
 	}
-	v.replayed[e]++
+	if !queries.DescribesQueues(q) {
+		v.replayed[e]++
+	}
 	return e.responses[n]
 }
 

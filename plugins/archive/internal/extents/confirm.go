@@ -7,6 +7,7 @@ import (
 	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -34,13 +35,22 @@ func Confirm(ctx context.Context, action sdk.Action, host sdk.Host) (sdk.Result,
 	if err != nil {
 		return sdk.Result{}, fmt.Errorf("confirming %s: %w", action.ID, err)
 	}
-	facts, err := multi.ReadExtents(ctx, host, baseline.target(action.QueueManager))
+	facts, err := readMediaPoint(ctx, host, baseline.target(action.QueueManager))
 	if err != nil {
 		return sdk.Result{}, fmt.Errorf("confirming %s: %w", action.ID, err)
 	}
 	result := baseline.result(facts)
 	result.Action = action.ID
 	return result, nil
+}
+
+// readMediaPoint returns the facts that a confirmation needs. It is called repeatedly, so a healthy
+// queue manager is asked only for its status.
+func readMediaPoint(ctx context.Context, host sdk.Host, target mq.Target) (multi.ExtentFacts, error) {
+	if media, ok := multi.ReadMediaPoint(ctx, host, target); ok {
+		return multi.ExtentFacts{Log: multi.Log{Media: media}}, nil
+	}
+	return multi.ReadExtents(observe.Omit(ctx, observe.Omissions{Damage: true}), host, target)
 }
 
 // result compares the observed log with the baseline and returns the result that

@@ -5,10 +5,8 @@ import (
 	"slices"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/observe/multi"
-	"github.com/mqhk/mqhk/core/queries"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -28,7 +26,6 @@ var terms = recoverypoint.Terms{
 // images. A run calls it again after the images, for the deletes that they made possible.
 func Plan(ctx context.Context, request sdk.Request, host sdk.Host) (sdk.Plan, error) {
 	host.Progress("reading the log of " + request.Target.Name)
-	host = queueListCache{host, map[mq.Query]mq.Response{}}
 	facts, err := multi.ReadExtents(ctx, host, request.Target)
 	if err != nil {
 		return sdk.Plan{}, err
@@ -53,24 +50,6 @@ func Plan(ctx context.Context, request sdk.Request, host sdk.Host) (sdk.Plan, er
 	plan.Findings = slices.Concat(facts.Inventory.Findings, p.removerFindings(), lagFindings, p.archiveGapFindings(), plan.Findings, p.imageFailureFindings())
 	host.Progress("planned")
 	return plan, ctx.Err()
-}
-
-// queueListCache sends each query about the queues only once. Several parts of a plan need them,
-// and each repetition would be another runmqsc process that lists all queues.
-type queueListCache struct {
-	sdk.Host
-	responses map[mq.Query]mq.Response
-}
-
-func (c queueListCache) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
-	if response, ok := c.responses[q]; ok {
-		return response, nil
-	}
-	response, err := c.Host.Query(ctx, q)
-	if err == nil && slices.Contains([]string{queries.QueueImages, queries.QueueStatus, queries.ImageDefault}, q.Text) {
-		c.responses[q] = response
-	}
-	return response, err
 }
 
 // planner holds the observed log and the retention decision for one plan.
