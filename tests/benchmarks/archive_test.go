@@ -37,28 +37,47 @@ const (
 // BenchmarkCommitsWhileArchiving measures how much archiving slows down the commits of a
 // queue manager. Each commit writes 1 KiB and syncs it. Ten rounds alternate
 // between no archiving and a second process that archives extents to the same disk with
-// the default settings (rate-limited, compressed, low priority).
+// the default settings (rate-limited, compressed, low priority). The same is then
+// measured with cp and sync.
 //
 // The metric "slower" is the median over all rounds of the ratio of median commit times;
-// the goal is at most 1.10. The percentiles cover all rounds.
+// the goal is at most 1.10. The percentiles cover all rounds; the goal for "p99-ratio" is 2.
 //
 //	go test ./tests/benchmarks -run '^$' -bench CommitsWhileArchiving -benchtime 1x -timeout 60m
 func BenchmarkCommitsWhileArchiving(b *testing.B) {
 	logDir := writeExtents(b)
+	self, err := os.Executable()
+	if err != nil {
+		b.Fatal(err)
+	}
+	b.Run("mqhk", func(b *testing.B) { compareCommits(b, logDir, self) })
+	b.Run("cp", func(b *testing.B) { compareCommits(b, logDir, "sh", "-c", copyForever, logDir) })
+}
+
+// copyForever is what an administrator's script would do in place of mqhk.
+const copyForever = `cd "$0" && mkdir -p ../../vault && echo copying &&
+while :; do for name in S*.LOG; do cp "$name" ../../vault && sync "../../vault/$name" || exit; done; done`
+
+func compareCommits(b *testing.B, logDir string, archiverArgs ...string) {
 	for b.Loop() {
 		var baseline, archiving []time.Duration
 		var ratios []float64
 		for range testrun.Size(1, rounds) {
 			withoutArchiver := timeCommits(b, logDir)
-			archiver := startArchiver(b, logDir)
+			archiver := startArchiver(b, logDir, archiverArgs)
 			withArchiver := timeCommits(b, logDir)
 			_ = archiver.Process.Kill()
 			_ = archiver.Wait()
+			// The next round must have something to copy, and begin on a quiet disk.
+			if output, err := exec.Command("sh", "-c", `rm -rf "$0"/../../vault; sync -f "$0"`, logDir).CombinedOutput(); err != nil {
+				b.Fatalf("%v: %s", err, output)
+			}
 			ratios = append(ratios, float64(percentile(withArchiver, 50))/float64(percentile(withoutArchiver, 50)))
 			baseline, archiving = append(baseline, withoutArchiver...), append(archiving, withArchiver...)
 		}
 		b.ReportMetric(0, "ns/op")
 		b.ReportMetric(percentile(ratios, 50), "slower")
+		b.ReportMetric(float64(percentile(archiving, 99))/float64(percentile(baseline, 99)), "p99-ratio")
 		for _, percent := range []int{50, 99} {
 			b.ReportMetric(float64(percentile(baseline, percent).Microseconds()), fmt.Sprintf("p%d-alone-us", percent))
 			b.ReportMetric(float64(percentile(archiving, percent).Microseconds()), fmt.Sprintf("p%d-beside-us", percent))
@@ -117,15 +136,11 @@ func timeCommits(b *testing.B, logDir string) []time.Duration {
 }
 
 // startArchiver starts the archiving process and waits until it is running.
-func startArchiver(b *testing.B, logDir string) *exec.Cmd {
+func startArchiver(b *testing.B, logDir string, args []string) *exec.Cmd {
 	b.Helper()
-	self, err := os.Executable()
-	if err != nil {
-		b.Fatal(err)
-	}
-	cmd := exec.Command(self)
+	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Env = append(os.Environ(), envArchiver+"="+logDir)
-	cmd.Stderr = os.Stderr
+	cmd.Stderr = b.Output() // through a pipe, so that Wait also waits for a last cp
 	out, err := cmd.StdoutPipe()
 	if err == nil {
 		err = cmd.Start()
