@@ -299,7 +299,7 @@ func TestLedgerErrorDoesNotHideUnmountedStore(t *testing.T) {
 		s.apply("fast-startup")
 		s.must(os.RemoveAll(s.storeDir))
 		s.breakTable(table)
-		if s.options(connect.Apply, "saved").Env.CheckMounted(t.Context(), "vault", mq.Target{Name: "QM2"}) == nil {
+		if s.options(connect.Apply, "saved").CheckMounted(t.Context(), "vault", mq.Target{Name: "QM2"}) == nil {
 			t.Errorf("without %s, the store counts as mounted", table)
 		}
 	}

@@ -145,7 +145,7 @@ func (s *Service) AcceptLocation(ctx context.Context, name string) (ledger.LogLo
 	}
 	err = sess.updateLedger(ctx, func(l *ledger.Ledger) error {
 		sess.AttachLedger(l)
-		location, err = sess.RunOptions(connect.Plan).Env.AcceptLocation(ctx, sess.target)
+		location, err = sess.RunOptions(connect.Plan).AcceptLocation(ctx, sess.target)
 		return err
 	})
 	return location, err
