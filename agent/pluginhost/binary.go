@@ -61,8 +61,8 @@ var SelfHash = sync.OnceValues(func() (string, error) {
 })
 
 // openSource opens the executable of source and verifies its hash. The agent's own executable
-// is not copied, because the system prevents writes to a running program.
-func openSource(source Source) (binary, error) {
+// is not copied, because the system prevents writes to a running program. Tests wrap it.
+var openSource = func(source Source) (binary, error) {
 	if source.Path == "" {
 		go func() { _, _ = SelfHash() }() // [Process.SHA256] needs the result later
 		return ownBinary()

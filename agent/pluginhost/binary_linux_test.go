@@ -2,19 +2,13 @@ package pluginhost
 
 import (
 	"bytes"
-	"context"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
-	"time"
 
 	"golang.org/x/sys/unix"
-
-	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // disableMemfd simulates a kernel that forbids executable memory files (vm.memfd_noexec =
@@ -36,63 +30,49 @@ func TestFileRewrittenInPlace(t *testing.T) {
 }
 
 func testRewrittenInPlace(t *testing.T) {
-	dir := t.TempDir()
-	path, ranFile := filepath.Join(dir, "plugin"), filepath.Join(dir, "proof") // ranFile exists only if the tampered script ran
-	tampered := fmt.Appendf(nil, "#!/bin/sh\n: > %s; exit 5\n", ranFile)
-	approved := []byte("#!/bin/sh\nexit 4 #")
-	approved = append(approved, bytes.Repeat([]byte("."), len(tampered)-len(approved))...) // same length, so one write replaces everything
-	if err := os.WriteFile(path, approved, 0o700); err != nil {
-		t.Fatal(err)
+	const approved, tampered = "#!/bin/sh\nexit 4\n", "#!/bin/sh\nexit 5\n"
+	path := filepath.Join(t.TempDir(), "plugin")
+	write := func(content string) {
+		if err := os.WriteFile(path, []byte(content), 0o700); err != nil {
+			t.Error(err)
+		}
 	}
-	hash, err := Hash(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	write := func(content []byte) { // closes the file, which cannot be executed while open for writing
-		file, err := os.OpenFile(path, os.O_WRONLY, 0)
+	start := func(t *testing.T) error {
+		write(approved)
+		hash, err := Hash(path)
 		if err != nil {
-			t.Error(err)
-			return
+			t.Fatal(err)
 		}
-		defer file.Close()
-		if _, err := file.WriteAt(content, 0); err != nil {
-			t.Error(err)
+		_, err = Start(t.Context(), Source{Name: "fake", Path: path, SHA256: hash}, Settings{})
+		if content, _ := os.ReadFile(path); string(content) != tampered {
+			t.Fatal("the file was not rewritten during the start")
 		}
+		return err
 	}
-	done := make(chan struct{})
-	var writing sync.WaitGroup
-	writing.Go(func() {
-		for {
+
+	t.Run("before the copy", func(t *testing.T) {
+		original := newMemfd
+		defer func() { newMemfd = original }()
+		newMemfd = func() (*os.File, error) {
 			write(tampered)
-			write(approved)
-			time.Sleep(200 * time.Microsecond) // no deadline: only gives Start a chance to see the approved content
-			select {
-			case <-done:
-				return
-			default:
-			}
+			return original()
+		}
+		if err := start(t); !errors.As(err, new(*HashError)) {
+			t.Errorf("Start returned %v, want a HashError", err)
 		}
 	})
-	ran, refused := 0, 0
-	for range testrun.Pick(8, 200) {
-		_, err := Start(context.Background(), Source{Name: "fake", Path: path, SHA256: hash}, Settings{})
-		var hashErr *HashError
-		var startErr *StartError
-		switch {
-		case errors.As(err, &hashErr):
-			refused++
-		case errors.As(err, &startErr) && startErr.Exit == "exit status 4":
-			ran++
-		default:
-			t.Errorf("Start returned %v, want a HashError or the approved script's exit status 4", err)
+	t.Run("after the hash", func(t *testing.T) {
+		original := openSource
+		defer func() { openSource = original }()
+		openSource = func(source Source) (binary, error) {
+			defer write(tampered)
+			return original(source)
 		}
-	}
-	close(done)
-	testrun.Wait(t, &writing)
-	t.Logf("%d ran, %d were refused", ran, refused)
-	if _, err := os.Stat(ranFile); err == nil {
-		t.Error("the tampered content was executed")
-	}
+		err := start(t)
+		if startErr, ok := errors.AsType[*StartError](err); !ok || startErr.Exit != "exit status 4" {
+			t.Errorf("Start returned %v, want the approved script's exit status 4", err)
+		}
+	})
 }
 
 // The host runs a private copy of the plugin's file. Writes to the original after hashing

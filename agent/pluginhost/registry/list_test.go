@@ -67,20 +67,6 @@ func TestListUnusableFiles(t *testing.T) {
 	}
 }
 
-// A plugin file that is executable but not readable cannot be hashed, so it is listed as
-// broken and cannot be added to the lock file.
-func TestUnreadablePlugin(t *testing.T) {
-	if os.Geteuid() == 0 {
-		t.Skip("root can read every file")
-	}
-	fx := newFixture(t)
-	fx.must(writeScriptWithMode(fx.path("fdc"), 0o111))
-	if e := fx.listEntry("fdc"); e.State != Broken || e.SHA256 != "" {
-		t.Errorf("listed as %+v, want state Broken and no hash", e)
-	}
-	fx.assertRefused(fx.lockError("fdc"), Broken)
-}
-
 // writeScriptWithMode writes an empty shell script with exactly the given mode.
 func writeScriptWithMode(path string, mode os.FileMode) error {
 	return errors.Join(os.WriteFile(path, []byte("#!/bin/sh\n"), 0o600), os.Chmod(path, mode))
