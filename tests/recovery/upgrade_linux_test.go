@@ -17,27 +17,21 @@ import (
 	"github.com/mqhk/mqhk/tests/internal/harness"
 )
 
-// upgradeSite is where version 0.1.0 made the site. It cannot be elsewhere, because the path of
-// the log is part of its incarnation.
+// upgradeSite is where the old versions made their sites. It cannot be elsewhere, because the path
+// of the log is part of its incarnation.
 const upgradeSite = "/tmp/mqhk-upgrade"
 
 func TestUpgrade(t *testing.T) {
-	// The same test may run in another checkout. Removing the lock file would let two run at once.
-	lock := flock.New(upgradeSite + ".lock")
+	// The same test may run in another checkout. The lock is on the parent directory, because a
+	// lock file would stay, and another user could not open it.
+	lock := flock.New(filepath.Dir(upgradeSite), flock.SetFlag(os.O_RDONLY))
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	if _, err := lock.TryLockContext(ctx, 100*time.Millisecond); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() {
-		os.RemoveAll(upgradeSite)
-		lock.Close()
-	})
-	os.RemoveAll(upgradeSite) // left by a killed test
-	if err := os.Mkdir(upgradeSite, 0o700); err != nil {
-		t.Fatal(err)
-	}
-	archive, err := filepath.Abs("testdata/upgrade/site.tar.gz")
+	t.Cleanup(func() { lock.Close() })
+	fixtures, err := filepath.Abs("testdata/upgrade")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -51,8 +45,15 @@ func TestUpgrade(t *testing.T) {
 	params.Dir = "testdata/upgrade"
 	setup := params.Setup
 	params.Setup = func(env *testscript.Env) error {
+		if err := os.RemoveAll(upgradeSite); err != nil { // left by a killed test
+			return err
+		}
+		if err := os.Mkdir(upgradeSite, 0o700); err != nil {
+			return err
+		}
+		env.Defer(func() { os.RemoveAll(upgradeSite) })
 		env.Setenv("SITE", upgradeSite)
-		env.Setenv("ARCHIVE", archive)
+		env.Setenv("FIXTURES", fixtures)
 		env.Setenv("GOPROXY", "off")
 		for i, value := range strings.Split(string(goValues), "\n")[:len(goVariables)] {
 			env.Setenv(goVariables[i], value)

@@ -1,14 +1,15 @@
 #!/usr/bin/env bash
-# Records how site.tar.gz was made. Never regenerate it: add a migration.
+# Makes site-VERSION.tar.gz with a released version. Never regenerate one: add a migration.
 #
-#   bash make.sh MQHK-0.1.0 CHECKOUT-OF-0.1.0
+#   bash make-site.sh PROGRAM CHECKOUT
 #
-# Both arguments are absolute paths, and belong to commit b8d4b5de.
+# Both arguments are absolute paths. 0.1.0 is commit b8d4b5de, and 0.2.0 is b8362dd5.
 set -euo pipefail
 umask 077
 program=$1
 checkout=$2
-archive=$PWD/site.tar.gz
+version=$("$program" version | cut -d" " -f2)
+archive=$PWD/site-$version.tar.gz
 mqhk() { "$program" "$@"; }
 
 mkdir /tmp/mqhk-upgrade
@@ -37,6 +38,7 @@ policy "nightly" {
   }
 }
 END
+[ "$version" = 0.1.0 ] || sed -i '/extends/a\  mode    = "apply"' mqhk.d/policy.hcl
 mqhk sim init QM1 --platform multiplatforms --pages 64 --primaries 20 --configure --no-sync
 mqhk sim workload QM1 office
 mqhk sim advance 2h
@@ -65,5 +67,38 @@ END
 mqhk --config queues.d plugin lock dlq
 mqhk plugin new depths
 rm mqhk-plugin-depths/{go.*,README.md,.gitignore}
+
+if [ "$version" != 0.1.0 ]; then
+  # The ledger has an open alarm whose cause has gone.
+  mv vault unmounted
+  mqhk archive verify && exit 1
+  mv unmounted vault
+
+  # A second site, on IBM i, whose ledger has the history that min_age needs.
+  mkdir -p ibmi/mqhk.d
+  cd ibmi
+  MQHK_STATE=$PWD/state
+  cat >mqhk.d/policy.hcl <<'END'
+policy "nightly" {
+  extends = "conservative"
+  mode    = "apply"
+
+  task "journal" "receivers" {
+    min_age = "3h"
+  }
+}
+END
+  mqhk sim init ORDERS --threshold 128KiB --configure --no-sync
+  mqhk sim workload ORDERS office
+  mqhk run
+  for _ in 1 2 3; do
+    mqhk sim advance 1h
+    mqhk run --apply
+  done
+  mqhk sim workload ORDERS stop
+  mqhk sim advance 90m
+  mqhk plan >plan.txt
+  cd ..
+fi
 
 tar --owner=0 --group=0 --numeric-owner --sort=name -cf - -- * | gzip -9n >"$archive"
