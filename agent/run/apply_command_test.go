@@ -12,6 +12,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/journal"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
@@ -86,6 +87,7 @@ func (s *journalFixture) fakeWaits() *[]time.Duration {
 // Most tests of commands send changeReceiver, which attaches a new journal receiver, so
 // the number of new receivers shows how often it was sent.
 func TestCommandOutcomeFollowsConfirmation(t *testing.T) {
+	testrun.Slow(t)
 	result := func(state sdk.State) (sdk.Result, error) {
 		return sdk.Result{State: state, PollAfter: 5 * time.Second, Evidence: "it is " + string(state)}, nil
 	}

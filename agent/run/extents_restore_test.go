@@ -17,6 +17,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -214,6 +215,7 @@ func TestCorruptExtentCopyIsNotRestored(t *testing.T) {
 // A restore writes to the log directory only if the queue manager is running on this host
 // or has ended. Otherwise it does not even delete temporary files.
 func TestExtentRestoreRequiresLocalQueueManager(t *testing.T) {
+	testrun.Slow(t)
 	fixture := newExtentFixture(t, managerWithOlderMediaPoint())
 	fixture.apply("fast-startup")
 	tempFile := filepath.Join(fixture.logDir, ".mqhk-restore-"+mq.ExtentName(113))

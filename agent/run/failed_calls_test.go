@@ -231,6 +231,7 @@ func TestFailedCallIsNoSuccess(t *testing.T) {
 // A recovery reads the extent and not its copy, so an extent that cannot be read is damaged.
 // Without a connection, nothing is known about it.
 func TestFailedComparisonOfNeededExtent(t *testing.T) {
+	testrun.Slow(t)
 	for call, want := range map[string]finding.Code{
 		"open extent":  finding.SegmentDamaged,
 		"read extent":  finding.SegmentDamaged,
@@ -271,6 +272,7 @@ func (s *extentFixture) breakTable(name string) {
 }
 
 func TestLedgerFailsDuringApply(t *testing.T) {
+	testrun.Slow(t)
 	for op, tables := range map[string][]string{
 		opOpen: {"log_location", "recovery_point", "open_intent", "audit_log", "lease"},
 		opSync: {"recovery_point", "open_intent", "run"},

@@ -211,6 +211,7 @@ func countVerdicts(t record.Target, verdict, reason string) int {
 // Restored receivers are held, together with all newer ones, until the queue manager next
 // starts. After that they are deleted again and can be restored again.
 func TestRestoredReceiversAreHeldUntilStart(t *testing.T) {
+	testrun.Slow(t)
 	fixture, _, _ := newStoreOnlyFixture(t)
 	fixture.crashAndRestore()
 	// Leave a unit of work in doubt, so that recovery keeps requiring old receivers.

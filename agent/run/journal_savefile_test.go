@@ -14,6 +14,7 @@ import (
 	"github.com/mqhk/mqhk/agent/platform/ibmidriver"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -65,6 +66,7 @@ func (s *journalFixture) wantSaveFiles(when string, want int) {
 }
 
 func TestApplyDeletesLeftoverSaveFile(t *testing.T) {
+	testrun.Slow(t)
 	for _, name := range []string{
 		"apply cut CRTSAVF", "apply cut SAVOBJ", "apply cut DLTF", "apply killed SAVOBJ",
 		"restore cut CRTSAVF", "restore cut RSTOBJ", "restore cut DLTF", "restore killed RSTOBJ",

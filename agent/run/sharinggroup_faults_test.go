@@ -12,6 +12,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/internal/perform"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/cfbackup"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
@@ -91,6 +92,7 @@ func TestQueuedJobIsCanceled(t *testing.T) {
 
 // After its commands, a task observes again. A finding is resolved only if that look was complete.
 func TestMissingDataResolvesNothing(t *testing.T) {
+	testrun.Slow(t)
 	for _, code := range []finding.Code{finding.CheckSkipped, finding.NoResponse, finding.NotChecked, finding.ResponseInvalid} {
 		fixture := newGroupFixture(t, 0)
 		next := sdk.Plan{

@@ -12,11 +12,13 @@ import (
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // In each case, one step of an apply takes more than five minutes, and then succeeds.
 func TestStall(t *testing.T) {
+	testrun.Slow(t)
 	for step, want := range map[string]string{
 		"slow copy":         "",
 		"save":              "",

@@ -55,8 +55,11 @@ type site struct {
 // A generator returns a healthy site, and the same site with one fault.
 type generator func(r *rand.Rand) (healthy, faulty site)
 
-// checkSites checks the sites of one platform. The sample has the given size.
+// checkSites checks the sites of one platform. The sample has the given size in CI.
 func checkSites(t *testing.T, sample int, generate generator) {
+	if !testrun.RunsSlow() {
+		sample = 3
+	}
 	first, last := 1, testrun.Pick(sample, 1000)
 	if *sitesFlag != "" {
 		if _, err := fmt.Sscanf(*sitesFlag, "%d-%d", &first, &last); err != nil {

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // outcomes lists values, separated by commas, by the alarm that they cause.
@@ -97,6 +98,7 @@ func editAttribute(query, object, attribute string) []string {
 
 // TestStatusValues puts each value into an example, and checks the alarms that it adds.
 func TestStatusValues(t *testing.T) {
+	testrun.Slow(t)
 	before := map[string][]finding.Subject{} // by example
 	for _, field := range statusFields {
 		t.Run(field.example+"/"+field.name, func(t *testing.T) {

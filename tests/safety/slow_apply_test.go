@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/tests/internal/harness"
 )
 
@@ -26,6 +27,7 @@ const slowStore = `store "vault" {
 // that was damaged since, must not cost the original.
 func TestSlowApplyReadsCopyAgain(t *testing.T) {
 	if os.Getenv(envIsolated) == "" {
+		testrun.Slow(t)
 		runIsolated(t)
 		return
 	}

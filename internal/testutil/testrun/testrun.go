@@ -96,7 +96,7 @@ func Integration(tb testing.TB) {
 // RunsIntegration reports whether this run includes the [Integration] tests.
 func RunsIntegration() bool { return integration || !Shortcuts() }
 
-// Slow marks a test that needs only Go, but more than a second or two. On Linux it runs with
+// Slow marks a test that needs only Go, but about half a second or more. On Linux it runs with
 // the [Integration] tests. Other systems have no such run, so there it always runs.
 func Slow(tb testing.TB) {
 	tb.Helper()
