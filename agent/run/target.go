@@ -2,6 +2,7 @@ package run
 
 import (
 	"context"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -164,9 +165,17 @@ func (r *runner) planTarget(ctx context.Context, jobs []job) []result {
 // planJobs fills in the result of each job. The jobs for files come last, and so find most of their
 // responses in the cache. Those for the log get them with fewer requests, in batches.
 func (r *runner) planJobs(ctx context.Context, jobs []job, shared *targetState, results []result) {
+	limit := maxParallelPlugins
+	if slices.Contains(r.Transcripts, jobs[0].target.Name) { // no plugin waits for a response, so more would only take memory
+		limit = min(limit, max(2, runtime.GOMAXPROCS(0)))
+	}
 	for _, forFiles := range []bool{false, true} {
 		groups := slices.DeleteFunc(r.groupByPlugin(jobs), func(group []int) bool { return jobs[group[0]].guarded().IsOnlyForFiles() != forFiles })
-		forEachParallel(maxParallelPlugins, groups, func(group []int) {
+		// A plan for segments starts first. It takes longest, because the agent's snapshot follows it.
+		if i := slices.IndexFunc(groups, func(group []int) bool { return slices.ContainsFunc(jobs[group[0]].kinds, guard.IsSegmentAction) }); i > 0 {
+			groups = slices.Concat(groups[i:], groups[:i])
+		}
+		forEachParallel(limit, groups, func(group []int) {
 			for _, i := range group {
 				results[i] = r.runJob(ctx, jobs[i], shared)
 			}

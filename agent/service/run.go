@@ -9,6 +9,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/internal/drivers"
+	"github.com/mqhk/mqhk/agent/pluginhost"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/run/planfile"
@@ -28,6 +29,7 @@ type PlanRequest struct {
 // the file request.SaveTo. A plan without actions is not saved: its record is then
 // returned with an error that wraps [run.ErrNothingToSave].
 func (s *Service) Plan(ctx context.Context, request PlanRequest) (record.Record, error) {
+	go func() { _, _ = pluginhost.SelfHash() }() // for the record; reading a transcript uses only one processor
 	sess, err := s.open(ctx, request.Selection, withPolicies|thisHost|withLedger)
 	if err != nil {
 		return record.Record{}, err

@@ -92,6 +92,9 @@ func ExpandRemedy(remedy string, target mq.Target, object string) string {
 
 // ReplaceCommands returns text with each command, including its backquotes, replaced.
 func ReplaceCommands(text string, replace func(command string) string) string {
+	if !strings.Contains(text, "`") { // a report can have 100,000 lines
+		return text
+	}
 	return commandPattern.ReplaceAllStringFunc(text, replace)
 }
 

@@ -97,11 +97,12 @@ type parser struct {
 }
 
 func (p *parser) parseLines(text []byte) error {
+	isValid := utf8.Valid(text) // much faster than line by line
 	for line := 1; len(text) > 0; line++ {
 		var raw []byte
 		raw, text, p.endedWithNewline = bytes.Cut(text, []byte("\n"))
 		raw = bytes.TrimSuffix(raw, []byte("\r"))
-		if !utf8.Valid(raw) {
+		if !isValid && !utf8.Valid(raw) {
 			return p.errorAt(line, "not UTF-8: encode the body as BASE64", nil)
 		}
 		if err := p.parseLine(line, raw); err != nil {

@@ -3,6 +3,7 @@ package cfbackup
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
@@ -266,6 +267,7 @@ func eventsSinceLastSuccess(g *zos.Group, s zos.Structure, ids ...string) []zos.
 	var candidates, successes []int // indexes in g.Events
 	for i := range g.Events {
 		switch e := &g.Events[i]; {
+		case !strings.HasPrefix(e.ID, "CSQE"): // a quick test, since most messages are about the logs
 		case e.Structure == s.Name && e.Is("CSQE121", "CSQE131"):
 			successes = append(successes, i)
 		case (e.Structure == s.Name || e.Structure == "") && e.Is(ids...) && (e.At.IsZero() || e.At.After(s.Backup.EndedAt.Time)):

@@ -30,7 +30,7 @@ import (
 
 var benchPercent = flag.Int("percent", 100, "size of the delete, store and restore benchmarks, in percent")
 
-var earlierBinary = flag.String("earlier", "", "the mqhk program with which BenchmarkAgainstEarlierVersion compares (default: this version)")
+var earlierBinary = flag.String("earlier", "", "the mqhk program with which BenchmarkAgainstEarlierVersion and BenchmarkGroup compare (default: this version)")
 
 // benchSite is a host with the queue manager QM1, on which mqhk runs as a process.
 type benchSite struct {

@@ -1,6 +1,8 @@
 package bsds
 
 import (
+	"encoding/binary"
+	"encoding/hex"
 	"fmt"
 	"strconv"
 	"strings"
@@ -81,14 +83,12 @@ func parseAddress(kind, text string) (address, error) {
 	default:
 		return address{}, &AddressError{kind, text, "must have 12 or 16 hexadecimal digits"}
 	}
-	if !anyHexDigits.matchesAll(compact) {
-		return address{}, &AddressError{kind, text, "not a hexadecimal number"}
-	}
-	value, err := strconv.ParseUint(compact, 16, 64)
+	var value [8]byte
+	_, err := hex.Decode(value[len(value)-len(compact)/2:], []byte(compact))
 	if err != nil {
 		return address{}, &AddressError{kind, text, "not a hexadecimal number"}
 	}
-	return address{value, width}, nil
+	return address{binary.BigEndian.Uint64(value[:]), width}, nil
 }
 
 func newAddress(kind string, value uint64, width Width) (address, error) {

@@ -19,11 +19,11 @@ func newCharSet(characters string) *charSet {
 var (
 	digits         = newCharSet("0123456789")
 	upperHexDigits = newCharSet("0123456789ABCDEF")
-	anyHexDigits   = newCharSet("0123456789ABCDEFabcdef")
 	// qualifierChars may appear in a qualifier, one dot-separated part of a data set
 	// name. A qualifier must not start with one of invalidQualifierStart.
 	qualifierChars        = newCharSet("ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789@#$-")
 	invalidQualifierStart = newCharSet("0123456789-")
+	upperText             = newCharSet("ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789 -./:=")
 	decorationChars       = newCharSet("-=*_. ")
 	placeholderChars      = newCharSet(".?*-")
 	printerControls       = newCharSet("\f\r")

@@ -123,7 +123,9 @@ func isDecoration(text string) bool {
 // normalizeLine converts a line to upper case and removes its ASA control character and
 // surrounding blanks.
 func normalizeLine(line string) string {
-	line = printerControls.trim(strings.ToUpper(line))
+	if !upperText.matchesAll(line) {
+		line = printerControls.trim(strings.ToUpper(line))
+	}
 	if hasControlChar(line) {
 		line = line[1:]
 	}
@@ -152,6 +154,9 @@ func hasControlChar(line string) bool {
 // parseLine parses one line. A report can have 100,000 lines, so a regular expression is
 // only tried after a cheap string test has matched.
 func (p *parser) parseLine(text string) error {
+	if first, _, _ := strings.Cut(text, " "); p.section == sectionLogs && isAddress(first) { // no heading starts like that
+		return p.parseLogLine(text)
+	}
 	if strings.Contains(text, " LOG COPY ") {
 		if match := tableHeading.FindStringSubmatch(text); match != nil {
 			return p.openTable(match[0], match[1] == "ARCHIVE", match[2] == "2")
@@ -407,15 +412,15 @@ func setTimestamp(dst *time.Time, date, clock string) error {
 // parseTimestamp parses a date (2026-01-28 or 2026.028) and a time (10:16:57.81 or
 // 10:16).
 func parseTimestamp(date, clock string) (time.Time, bool) {
-	dateLayout := time.DateOnly
-	clockLayout := time.TimeOnly
+	layout := time.RFC3339 // package time parses it much faster than others
 	if strings.Contains(date, ".") {
-		dateLayout = "2006.002"
+		layout = "2006.002T15:04:05Z"
 	}
+	suffix := "Z"
 	if strings.Count(clock, ":") == 1 {
-		clockLayout = "15:04"
+		suffix = ":00Z"
 	}
-	at, err := time.Parse(dateLayout+" "+clockLayout, date+" "+clock)
+	at, err := time.Parse(layout, date+"T"+clock+suffix)
 	return at, err == nil
 }
 
@@ -477,7 +482,11 @@ func (p *parser) parseCheckpointLine(text string) error {
 		}
 		return &(*queue)[len(*queue)-1]
 	}
-	if match := checkpointTimePattern.FindStringSubmatch(text); match != nil {
+	var match []string
+	if strings.Contains(text, ":") {
+		match = checkpointTimePattern.FindStringSubmatch(text)
+	}
+	if match != nil {
 		at, ok := parseTimestamp(match[1], match[2])
 		if match[3] != "" {
 			var err error
@@ -487,6 +496,9 @@ func (p *parser) parseCheckpointLine(text string) error {
 		if ok {
 			checkpointToFill(func(c Checkpoint) bool { return !c.At.IsZero() }).At = at
 		}
+	}
+	if !strings.Contains(text, "RBA") {
+		return nil
 	}
 	for _, match := range checkpointRBA.FindAllStringSubmatch(text, 2) {
 		rba, err := ParseRBA(match[2])

@@ -133,7 +133,7 @@ func (p *parser) parseWords(words []string, lineHasName bool) error {
 		case found:
 			label = name
 			word = value
-		case bareLabels[word]:
+		case word != "" && !digits[word[0]] && bareLabels[word]:
 			label = word
 			continue
 		}
@@ -149,10 +149,11 @@ func isKeyword(word string) bool { return bareLabels[word] || keywordSetters[wor
 
 // parseWord parses one value. label is empty if the value has none.
 func (p *parser) parseWord(label, value string, lineHasName bool) error {
-	switch index, ok := addressIndex[label]; {
-	case ok:
-		return p.addLabelledAddress(index, value)
+	switch {
 	case label != "":
+		if index, ok := addressIndex[label]; ok {
+			return p.addLabelledAddress(index, value)
+		}
 		return p.parseAttribute(label, value)
 	case isAddress(value):
 		return p.addAddress(value, lineHasName)
@@ -408,8 +409,7 @@ func (e *pendingEntry) setCreated(timeOfDay string) {
 		earlier = e.beforeLRSNs.created
 	}
 	if date == "" && !earlier.IsZero() {
-		// year and day of the year, as the report prints it
-		date = earlier.Format("2006.002")
+		date = earlier.Format(time.DateOnly)
 	}
 	if at, ok := parseTimestamp(date, timeOfDay); ok {
 		e.log.Created = at.Truncate(time.Minute)

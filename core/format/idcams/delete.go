@@ -1,9 +1,6 @@
 package idcams
 
-import (
-	"fmt"
-	"strings"
-)
+import "fmt"
 
 // NameError reports an invalid data set name.
 type NameError struct{ Name string }
@@ -40,12 +37,7 @@ func Quote(name string) (string, error) {
 	return "'" + name + "'", nil
 }
 
-// Rules for data set names. A qualifier is one dot-separated part of a name.
-const (
-	qualifierChars    = "ABCDEFGHIJKLMNOPQRSTUVWXYZ@#$0123456789-"
-	invalidFirstChars = "0123456789-"
-	maxNameLength     = 44
-)
+const maxNameLength = 44
 
 // isDataSetName reports whether name consists of dot-separated qualifiers of up to 8
 // characters and is at most 44 characters long (DFSMS Using Data Sets).
@@ -53,10 +45,18 @@ func isDataSetName(name string) bool {
 	if len(name) > maxNameLength {
 		return false
 	}
-	for qualifier := range strings.SplitSeq(name, ".") {
-		if qualifier == "" || len(qualifier) > 8 || strings.Trim(qualifier, qualifierChars) != "" || strings.Contains(invalidFirstChars, qualifier[:1]) {
+	length := 0 // of the qualifier so far
+	for _, c := range []byte(name) {
+		switch {
+		case c == '.' && length > 0:
+			length = 0
+		case length == 8:
+			return false
+		case 'A' <= c && c <= 'Z', length > 0 && ('0' <= c && c <= '9' || c == '-'), c == '@', c == '#', c == '$':
+			length++
+		default:
 			return false
 		}
 	}
-	return true
+	return length > 0
 }

@@ -1,7 +1,9 @@
 package idcams
 
 import (
+	"bytes"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -13,10 +15,12 @@ import (
 // Parse parses the output of LISTCAT. It returns an [*Error] if the listing or one of its
 // lines is truncated, because values or entries could then be missing.
 func Parse(body []byte) (Listing, error) {
-	p := parser{interned: map[string]string{}}
-	for line := range strings.SplitSeq(string(body), "\n") {
+	p := parser{interned: map[string]string{}, knownLines: map[string][]field{}}
+	const minEntryBytes = 200
+	p.listing.NonVSAM = slices.Grow(p.listing.NonVSAM, min(bytes.Count(body, []byte(nonVSAMStart)), len(body)/minEntryBytes))
+	for line := range bytes.SplitSeq(body, []byte("\n")) {
 		p.lineNumber++
-		if err := p.parseLine(blankControlChar(strings.TrimRight(strings.ToUpper(line), " \r\t\f"))); err != nil { // ToUpper replaces invalid UTF-8
+		if err := p.addLine(line); err != nil {
 			return Listing{}, err
 		}
 	}
@@ -52,6 +56,59 @@ type parser struct {
 
 	words    []string // reused storage for the words of a line
 	interned map[string]string
+
+	// The entries of thousands of archive logs differ in little but their names, so each
+	// distinct line within such entries is parsed only once.
+	knownLines  map[string][]field
+	fields      []field // of the current line
+	lastDayText string
+	lastDay     time.Time
+}
+
+// field is a value, with the function that stores it in the current entry.
+type field struct {
+	set   func(p *parser, value string)
+	value string
+}
+
+const (
+	maxKnownLines = 10000
+	nonVSAMStart  = "NONVSAM ------- "
+)
+
+// addLine is parseLine with shortcuts for the usual entries of archive logs.
+func (p *parser) addLine(line []byte) error {
+	if rest, ok := bytes.CutPrefix(bytes.TrimLeft(bytes.TrimPrefix(line, []byte("0")), " "), []byte(nonVSAMStart)); ok {
+		if name := string(rest); isDataSetName(name) {
+			return p.startEntry("NONVSAM", name)
+		}
+	}
+	entry := p.nonVSAM
+	isReusable := entry != nil && p.pendingField == ""
+	if fields, ok := p.knownLines[string(line)]; ok && isReusable {
+		for _, f := range fields {
+			f.set(p, f.value)
+		}
+		return nil
+	}
+	p.fields = p.fields[:0]
+	text := string(line)
+	if err := p.parseLine(blankControlChar(strings.TrimRight(strings.ToUpper(text), " \r\t\f"))); err != nil { // ToUpper replaces invalid UTF-8
+		return err
+	}
+	if isReusable && p.nonVSAM == entry && p.pendingField == "" && len(p.knownLines) < maxKnownLines {
+		p.knownLines[text] = slices.Clone(p.fields)
+	}
+	return nil
+}
+
+// day is [parseDay], which is slow. Neighbouring entries mostly have the same date.
+func (p *parser) day(text string) time.Time {
+	if text != p.lastDayText {
+		p.lastDayText = text
+		p.lastDay = parseDay(text)
+	}
+	return p.lastDay
 }
 
 // intern returns a shared copy of value, so that the result does not keep the input in
@@ -228,14 +285,14 @@ type fieldSpec struct {
 }
 
 var fieldSpecs = map[string]fieldSpec{
-	"CREATION":        {set: func(r *parser, value string) { *r.creation() = parseDay(value) }},
+	"CREATION":        {set: func(r *parser, value string) { *r.creation() = r.day(value) }},
 	"EXPIRATION":      {set: func(r *parser, value string) { *r.expiration() = parseExpiration(value) }},
-	"STORAGECLASS":    {set: func(r *parser, value string) { r.classes().Storage = r.intern(value) }},
-	"MANAGEMENTCLASS": {set: func(r *parser, value string) { r.classes().Management = r.intern(value) }},
-	"DATACLASS":       {set: func(r *parser, value string) { r.classes().Data = r.intern(value) }},
-	"IN-CAT":          {set: func(r *parser, value string) { r.setCatalog(r.intern(value)) }},
+	"STORAGECLASS":    {set: func(r *parser, value string) { r.classes().Storage = value }},
+	"MANAGEMENTCLASS": {set: func(r *parser, value string) { r.classes().Management = value }},
+	"DATACLASS":       {set: func(r *parser, value string) { r.classes().Data = value }},
+	"IN-CAT":          {set: func(r *parser, value string) { r.setCatalog(value) }},
 
-	"SPACE-TYPE": {set: func(r *parser, value string) { r.currentCluster().SpaceType = r.intern(value) }},
+	"SPACE-TYPE": {set: func(r *parser, value string) { r.currentCluster().SpaceType = value }},
 	"SPACE-PRI":  {numeric: true, set: func(r *parser, value string) { r.currentCluster().Primary = parseNumber(value) }},
 	"SPACE-SEC":  {numeric: true, set: func(r *parser, value string) { r.currentCluster().Secondary = parseNumber(value) }},
 	"EXTENTS":    {numeric: true, set: func(r *parser, value string) { r.currentCluster().Extents = parseNumber(value) }},
@@ -243,9 +300,9 @@ var fieldSpecs = map[string]fieldSpec{
 	"HI-A-RBA":   {numeric: true, set: func(r *parser, value string) { *r.allocatedBytes() = parseNumber(value) }},
 	"HI-U-RBA":   {numeric: true, set: func(r *parser, value string) { *r.usedBytes() = parseNumber(value) }},
 
-	"VOLSER":        {set: func(r *parser, value string) { r.startVolume(r.intern(value)) }},
-	"DEVTYPE":       {set: func(r *parser, value string) { r.currentVolume().Device = r.intern(hexDigits(value)) }},
-	"VOLFLAG":       {set: func(r *parser, value string) { r.currentClusterVolume().Flag = r.intern(value) }},
+	"VOLSER":        {set: func(r *parser, value string) { r.startVolume(value) }},
+	"DEVTYPE":       {set: func(r *parser, value string) { r.currentVolume().Device = hexDigits(value) }},
+	"VOLFLAG":       {set: func(r *parser, value string) { r.currentClusterVolume().Flag = value }},
 	"EXTENT-NUMBER": {numeric: true, set: func(r *parser, value string) { r.currentClusterVolume().Extents = parseNumber(value) }},
 	"FSEQN":         {numeric: true, set: func(r *parser, value string) { r.currentVolume().Sequence = parseNumber(value) }},
 }
@@ -303,7 +360,11 @@ func (p *parser) parseField(text, word string, endsLine bool) error {
 	case spec.numeric && endsLine && len(text) >= longLine && len(word) < fieldWidth:
 		return &Error{p.lineNumber, fmt.Sprintf("line is truncated in field %s", name)}
 	}
+	if !spec.numeric {
+		value = p.intern(value)
+	}
 	spec.set(p, value)
+	p.fields = append(p.fields, field{spec.set, value})
 	return nil
 }
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -225,4 +226,24 @@ func truncateLines(text string, columns int) string {
 		b.WriteString(line)
 	}
 	return b.String()
+}
+
+// The shortcuts for repeated lines must not change the result. Trailing blanks make each line differ.
+func TestRepeatedLines(t *testing.T) {
+	var repeated, distinct strings.Builder
+	for i, day := range []string{"001", "002", "001", "001"} {
+		for _, line := range []string{
+			"0NONVSAM ------- MQ.A" + day, " CREATION--------2026." + day, " EXPIRATION------", " 2027." + day,
+			" VOLSER------------VOL" + day, " VOLSER------------MIGRAT", " DEVTYPE------X'3010200F'",
+		} {
+			repeated.WriteString(line + "\n")
+			distinct.WriteString(line + strings.Repeat(" ", i+1) + "\n")
+		}
+	}
+	const end = "IDC0001I FUNCTION COMPLETED, HIGHEST CONDITION CODE WAS 0"
+	want, _ := idcams.Parse([]byte(distinct.String() + end))
+	got, err := idcams.Parse([]byte(repeated.String() + end))
+	if err != nil || len(got.NonVSAM) != 4 || !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, %v; want %+v", got, err, want)
+	}
 }

@@ -27,8 +27,8 @@ var (
 	//
 	//	N 4000000 SYSA     2026147 23:03:00.00 STC00123 00000090  CSQE219I ...
 	//
-	// The submatches are the system, the date and time, the job and the text.
-	hardcopyFirst = lazyregexp.New(`^ *[NMWXO][A-Z]? *[0-9A-F]{7,8} +([A-Z0-9@#$]{1,8}) +([0-9]{5,7} [0-9]{2}:[0-9]{2}:[0-9]{2}\.[0-9]{2}) +(?:([A-Z0-9@#$*]{1,8}) +)?[0-9A-F]{8} ?(.*)$`)
+	// The submatches are the system, the date and time, and the job. The text follows the match.
+	hardcopyFirst = lazyregexp.New(`^ *[NMWXO][A-Z]? *[0-9A-F]{7,8} +([A-Z0-9@#$]{1,8}) +([0-9]{5,7} [0-9]{2}:[0-9]{2}:[0-9]{2}\.[0-9]{2}) +(?:([A-Z0-9@#$*]{1,8}) +)?[0-9A-F]{8} ?`)
 
 	// hardcopyContinuation matches a later line of a message in the hardcopy log. That is
 	// either a line of a multiline message (record type D, E or L, then the connect ID,
@@ -148,7 +148,7 @@ func parseConsoleLine(text string, inHardcopy bool) ConsoleLine {
 		return ConsoleLine{Text: text, Continuation: !isSystemMessage(text)}
 	}
 	if parts := hardcopyFirst.FindStringSubmatch(text); parts != nil {
-		return ConsoleLine{System: parts[1], Stamp: parts[2], Job: parts[3], Text: strings.TrimLeft(parts[4], " ")}
+		return ConsoleLine{System: parts[1], Stamp: parts[2], Job: parts[3], Text: strings.TrimLeft(text[len(parts[0]):], " ")}
 	}
 	if parts := hardcopyContinuation.FindStringSubmatch(text); parts != nil && inHardcopy {
 		return ConsoleLine{Text: strings.TrimRight(parts[2], " "), Continuation: true, Connect: parts[1]}

@@ -37,7 +37,7 @@ type Message struct {
 // whether it was printed. The value of NAME( ) or a bare NAME is empty.
 func (o Object) Get(name string) (string, bool) {
 	for _, attribute := range o.Attributes {
-		if strings.EqualFold(attribute.Name, name) {
+		if attribute.Name == name || len(attribute.Name) == len(name) && strings.EqualFold(attribute.Name, name) {
 			return attribute.Value, true
 		}
 	}

@@ -41,6 +41,17 @@ func ParseResponse(body []byte) (Response, error) {
 
 func parseLines(lines []string, store *attributeStore) (Response, error) {
 	p := responseParser{lines: lines, store: store}
+	details := 0 // objects in the layout of z/OS, each of which is also a message
+	for _, line := range lines {
+		if strings.HasPrefix(line, "CSQM201I") {
+			details++
+		}
+	}
+	if details > 1 {
+		const maxReserved, otherMessages = 1000, 4
+		p.response.Objects = make([]Object, 0, min(details, maxReserved))
+		p.response.Messages = make([]Message, 0, min(details, maxReserved)+otherMessages)
+	}
 	for ; p.pos < len(p.lines); p.pos++ {
 		if err := p.parseLine(p.lines[p.pos]); err != nil {
 			return p.response, err

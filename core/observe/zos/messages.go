@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/mqsc"
@@ -37,7 +38,12 @@ func (e Event) Number(name string) Number { return parseNumber(e.Values[name]) }
 
 // Is reports whether the message ID starts with one of the prefixes.
 func (e Event) Is(prefixes ...string) bool {
-	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(e.ID, prefix) })
+	for _, prefix := range prefixes {
+		if strings.HasPrefix(e.ID, prefix) {
+			return true
+		}
+	}
+	return false
 }
 
 // When formats the time of the message for use in a sentence.
@@ -49,13 +55,13 @@ func (e Event) When() string {
 }
 
 var (
-	// eventIDPattern captures the ID and text of the messages of interest: those of MQ's
+	// eventIDPattern captures the ID of the messages of interest: those of MQ's
 	// coupling facility manager (CSQE), log manager (CSQJ), data manager (CSQI), Db2
 	// manager (CSQ5), recovery manager (CSQR) and startup (CSQY), and z/OS messages about
 	// structures (IXC5nn). Up to 40 characters may precede the ID, but no lower-case
 	// letters, parentheses or quotes, so that an ID quoted in another message does not
 	// match.
-	eventIDPattern = lazyregexp.New(`^[^a-z()'"]{0,40}?\b(CSQ[EJI5RY][0-9]{3}[A-Z]|IXC5[0-9]{2}[A-Z]|` + mq.SyslogGap + `)\b[ ]*(.*)$`)
+	eventIDPattern = lazyregexp.New(`^[^a-z()'"]{0,40}?\b(CSQ[EJI5RY][0-9]{3}[A-Z]|IXC5[0-9]{2}[A-Z]|` + mq.SyslogGap + `)\b[ ]*`)
 	// otherIDPattern matches the ID at the start of any other message, such as "IEF403I"
 	// or "$HASP373".
 	otherIDPattern = lazyregexp.New(`^[*@]?[A-Z]{3,5}[A-Z0-9]{0,2}[0-9]{3,5}[A-Z]\b|^\$HASP`)
@@ -71,14 +77,13 @@ var (
 	jobLogDatePattern = lazyregexp.New(`^-{4} [A-Z]+, +([0-9]{1,2} [A-Z]{3} [0-9]{4}) -{4}`)
 
 	// These patterns extract values from the text of a message. In order, they match
-	// "structure APPSTR1", "RBA=000000529193", "SMDS(QMA1)", "data set
-	// MQP.QMA1.APPSTR1.SMDS", "80%" or "80 percent", and "size 3 MB".
-	eventStructure  = lazyregexp.New(`(?i)\bSTRUCTURE ([A-Z][A-Z0-9_]{0,11})\b`)
-	nameEqualsValue = lazyregexp.New(`\b([A-Za-z][A-Za-z0-9]*) ?= ?([^\s,;()]+)`)
-	nameParenValue  = lazyregexp.New(`\b([A-Z][A-Z0-9]+)\(([^()]*)\)`)
-	eventDataSet    = lazyregexp.New(`(?i)\bDATA SET(?: NAME)? ([A-Z@#$][A-Z0-9@#$-]{0,7}(?:\.[A-Z@#$][A-Z0-9@#$-]{0,7})+)`)
-	eventPercent    = lazyregexp.New(`(?i)\b([0-9]{1,3})(?:%| PER ?CENT)`)
-	eventSize       = lazyregexp.New(`(?i)\bSIZE ([0-9]+) ?MB\b`)
+	// "structure APPSTR1", "SMDS(QMA1)", the name after "DATA SET",
+	// "80%" or "80 percent", and "size 3 MB".
+	eventStructure = lazyregexp.New(`(?i)\bSTRUCTURE ([A-Z][A-Z0-9_]{0,11})\b`)
+	nameParenValue = lazyregexp.New(`\b([A-Z][A-Z0-9]+)\(([^()]*)\)`)
+	eventDataSet   = lazyregexp.New(`^(?: NAME)? ([A-Z@#$][A-Z0-9@#$-]{0,7}(?:\.[A-Z@#$][A-Z0-9@#$-]{0,7})+)`)
+	eventPercent   = lazyregexp.New(`(?i)\b([0-9]{1,3})(?:%| PER ?CENT)`)
+	eventSize      = lazyregexp.New(`(?i)\bSIZE ([0-9]+) ?MB\b`)
 	// CSQE217I and similar messages print the page count either before its label ("180
 	// PAGES ADDED") or after it ("PAGES ADDED 180").
 	countThenLabel = lazyregexp.New(`(?i)(-?[0-9]+) PAGES ADDED`)
@@ -103,8 +108,8 @@ type eventKey struct {
 func (r *reader) readMessages() {
 	var missing []mq.Query
 	var lastErr error
-	// inEarlierLogs holds the messages of the logs read earlier. Repeats within one log are kept.
-	inEarlierLogs := map[eventKey]bool{}
+	// firstLog says in whose log each message was first seen. Repeats within that log are kept.
+	firstLog := map[eventKey]string{}
 	for _, name := range r.memberNames() {
 		body, err := r.query(mq.Syslog, name, "")
 		if err != nil {
@@ -112,17 +117,13 @@ func (r *reader) readMessages() {
 			missing = append(missing, mq.Query{Language: mq.Syslog, QueueManager: name})
 			continue
 		}
-		inThisLog := map[eventKey]bool{}
 		for _, event := range r.parseEvents(body, name) {
 			key := eventKey{event.Member, event.ID, event.Text, event.At.Time}
-			if !event.At.IsZero() && inEarlierLogs[key] {
+			if first, ok := firstLog[key]; ok && first != name && !event.At.IsZero() {
 				continue
 			}
-			inThisLog[key] = true
+			firstLog[key] = name
 			r.group.Events = append(r.group.Events, event)
-		}
-		for key := range inThisLog {
-			inEarlierLogs[key] = true
 		}
 	}
 	r.reportUnanswered(finding.NotChecked, "console messages", missing, lastErr)
@@ -161,7 +162,7 @@ func (r *reader) parseEvents(body []byte, logOwner string) []Event {
 			current = first.event
 		}
 		text := line.Text
-		connectMatch := connectIDPattern.FindStringSubmatch(line.Text)
+		connectMatch := connectIDPattern.FindStringSubmatch(line.Text[max(len(line.Text)-len("  123"), 0):])
 		// After two blanks, the number is certainly a connect ID and is removed. After
 		// one blank it could be part of the text, so it is removed only when a
 		// continuation line repeats it.
@@ -171,7 +172,7 @@ func (r *reader) parseEvents(body []byte, logOwner string) []Event {
 		switch match := eventIDPattern.FindStringSubmatch(text); {
 		case match != nil:
 			current = len(events)
-			events = append(events, Event{Member: logOwner, At: parseLogTime(line.Stamp), ID: match[1], Text: match[2], Line: line.Line})
+			events = append(events, Event{Member: logOwner, At: parseLogTime(line.Stamp), ID: match[1], Text: text[len(match[0]):], Line: line.Line})
 		case current >= 0 && line.Connect != "":
 			events[current].Text = strings.TrimSuffix(events[current].Text, " "+line.Connect) + " " + line.Text
 		case current >= 0 && line.Continuation && !otherIDPattern.MatchString(line.Text):
@@ -211,9 +212,7 @@ func (r *reader) parseEventText(e *Event) {
 		}
 		return value
 	}
-	for _, match := range findAll("=", nameEqualsValue, -1) {
-		e.Values[strings.ToUpper(match[1])] = strings.TrimRight(match[2], ".")
-	}
+	e.addAssignments()
 	for _, match := range findAll("(", nameParenValue, -1) {
 		e.Values[match[1]] = strings.TrimSpace(match[2])
 	}
@@ -225,8 +224,7 @@ func (r *reader) parseEventText(e *Event) {
 	if e.Structure == "" && !slices.Contains(idsWithoutStructureName, e.ID[:len("CSQE132")]) {
 		e.Structure = strings.ToUpper(find("STRUCTURE ", eventStructure))
 	}
-	dataSet := find("DATA SET", eventDataSet)
-	e.DataSet = strings.ToUpper(cmp.Or(dataSet, e.Values["DSNAME"]))
+	e.DataSet = strings.ToUpper(cmp.Or(namedDataSet(upper), e.Values["DSNAME"]))
 	set := func(name, value string) {
 		if value != "" {
 			e.Values[name] = value
@@ -244,6 +242,36 @@ func (r *reader) parseEventText(e *Event) {
 	}
 	set("PAGES", pages)
 	set("TOTAL", find("TOTAL", pagesTotal))
+}
+
+// namedDataSet returns the first name that follows the words DATA SET, or "".
+func namedDataSet(text string) string {
+	for _, rest := range strings.Split(text, "DATA SET")[1:] {
+		if match := eventDataSet.FindStringSubmatch(rest); match != nil {
+			return match[1]
+		}
+	}
+	return ""
+}
+
+// addAssignments adds the values of the form RBA=000000529193. Most messages have several, and a
+// regular expression would take longer than all other parsing.
+func (e *Event) addAssignments() {
+	isInName := func(c rune) bool { return unicode.IsLetter(c) || unicode.IsDigit(c) || c == '_' }
+	for rest := e.Text; strings.Contains(rest, "="); {
+		before, after, _ := strings.Cut(rest, "=")
+		before = strings.TrimSuffix(before, " ")
+		name := before[len(strings.TrimRightFunc(before, isInName)):]
+		rest = strings.TrimPrefix(after, " ")
+		end := strings.IndexAny(rest, " ,;()")
+		if end < 0 {
+			end = len(rest)
+		}
+		if name != "" && unicode.IsLetter(rune(name[0])) && end > 0 {
+			e.Values[strings.ToUpper(name)] = strings.TrimRight(rest[:end], ".")
+			rest = rest[end:]
+		}
+	}
 }
 
 // parseLogTime parses the timestamp of a log line: "26148 02:00:01.10" (year 26, day
@@ -268,11 +296,11 @@ func parseLogTime(text string) mq.Timestamp {
 		}
 		dateText = date.Format(time.DateOnly)
 	}
-	// mq.ParseTimestamp expects the time as 02.00.01.
+	// This is the first layout that mq.ParseTimestamp tries: 2026-05-28-02.00.01.
 	if seconds := len("02:00:01"); len(clock) >= seconds {
 		clock = strings.ReplaceAll(clock[:seconds], ":", ".") + clock[seconds:]
 	}
-	stamp, err := mq.ParseTimestamp(dateText + " " + clock)
+	stamp, err := mq.ParseTimestamp(dateText + "-" + clock)
 	if err != nil {
 		return mq.Timestamp{}
 	}
@@ -283,9 +311,9 @@ func parseLogTime(text string) mq.Timestamp {
 // IDs are usually given without their last letter, as in "CSQE217".
 func (g *Group) EventsOf(ids ...string) []Event {
 	var result []Event
-	for _, e := range g.Events {
-		if e.Is(ids...) {
-			result = append(result, e)
+	for i := range g.Events {
+		if g.Events[i].Is(ids...) {
+			result = append(result, g.Events[i])
 		}
 	}
 	return result

@@ -156,12 +156,18 @@ func (r *reader) listDataSets(queueManager string, names []string, byName map[st
 func (r *reader) readArchiveCatalog(wanted DataKinds) {
 	var unanswered []mq.Query
 	var lastErr error
+	var buffer []idcams.NonVSAM // reused for the entries before withoutBSDSCopies
+	known := map[string]bool{}  // names of a member's data sets that were found or reported as not found
 	for _, name := range r.memberNames() {
 		m := r.members[name]
 		// HasArchives means that every data set in the BSDS was looked up. It is cleared
 		// below if a lookup fails.
 		m.HasArchives = m.BSDS != nil
-		known := map[string]bool{} // names of the data sets that were found or reported as not found
+		clear(known)
+		dropsCopies := m.BSDS != nil && !wanted.Has(BSDSCopies)
+		if dropsCopies {
+			m.Archives.NonVSAM = buffer
+		}
 		prefixes := archivePrefixes(m.Archive)
 		if len(prefixes) == 0 && m.BSDS != nil && r.isUnrecognised(archiveSource) {
 			prefixes = prefixesInUse(m.BSDS)
@@ -194,7 +200,8 @@ func (r *reader) readArchiveCatalog(wanted DataKinds) {
 		}
 		hasExpiration := func(entry idcams.NonVSAM) bool { return entry.Expiration.Known }
 		r.expect(archiveCatalogSource, "EXPIRATION", len(m.Archives.NonVSAM) == 0 || slices.ContainsFunc(m.Archives.NonVSAM, hasExpiration))
-		if m.BSDS != nil && !wanted.Has(BSDSCopies) {
+		if dropsCopies {
+			buffer = m.Archives.NonVSAM[:0]
 			m.Archives.NonVSAM = withoutBSDSCopies(m.Archives.NonVSAM, m.BSDS)
 		}
 	}
@@ -204,13 +211,13 @@ func (r *reader) readArchiveCatalog(wanted DataKinds) {
 // withoutBSDSCopies returns the entries except the BSDS copies (PREFIX.Bnnnnnnn) of the catalogued
 // archive logs (PREFIX.Annnnnnn) in report. They are half of the catalog, and no plan needs them.
 func withoutBSDSCopies(entries []idcams.NonVSAM, report *bsds.Report) []idcams.NonVSAM {
-	isLog := map[string]bool{}
+	isLog := make(map[string]bool, len(entries)/2)
 	for _, logs := range report.Archive {
 		for i := range logs {
 			isLog[strings.ToUpper(logs[i].DataSet)] = true
 		}
 	}
-	isCopy := map[string]bool{}
+	isCopy := make(map[string]bool, len(isLog))
 	for _, entry := range entries {
 		if isLog[entry.Name] {
 			isCopy[BSDSCopyName(entry.Name)] = true
@@ -276,13 +283,7 @@ func prefixesInUse(report *bsds.Report) []string {
 // addArchives adds the entries of a listing that are not yet in known, and adds their
 // names to known.
 func (m *Member) addArchives(listing idcams.Listing, known map[string]bool) {
-	added := 0
-	for i := range listing.NonVSAM {
-		if !known[listing.NonVSAM[i].Name] {
-			added++
-		}
-	}
-	m.Archives.NonVSAM = slices.Grow(m.Archives.NonVSAM, added)
+	m.Archives.NonVSAM = slices.Grow(m.Archives.NonVSAM, len(listing.NonVSAM))
 	for _, entry := range listing.NonVSAM {
 		if !known[entry.Name] {
 			known[entry.Name] = true

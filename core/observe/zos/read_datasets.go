@@ -16,12 +16,14 @@ func (r *reader) ensureDataSet(structure, owner string) *DataSet {
 	if key.structure == "" || key.owner == "" || strings.Contains(key.structure+key.owner, "*") {
 		return nil
 	}
-	if r.dataSets[key] == nil {
+	d := r.dataSets[key]
+	if d == nil {
 		key.structure = r.intern(key.structure)
 		key.owner = r.intern(key.owner)
-		r.dataSets[key] = &DataSet{Structure: key.structure, Owner: key.owner}
+		d = &DataSet{Structure: key.structure, Owner: key.owner}
+		r.dataSets[key] = d
 	}
-	return r.dataSets[key]
+	return d
 }
 
 // offloadingStructures returns the sorted names of the structures that have shared

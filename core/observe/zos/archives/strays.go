@@ -16,7 +16,11 @@ import (
 // Members may share a name prefix, so it does nothing unless the BSDS of every member was
 // read.
 func (b *builder) findStrays(logs []Log) {
-	known := map[string]bool{}
+	segments := 0
+	for _, log := range logs {
+		segments += len(log.DataSets)
+	}
+	known := make(map[string]bool, segments)
 	for _, l := range b.members {
 		if l.logMap == nil {
 			return

@@ -49,11 +49,14 @@ type Map struct {
 	missing    map[string]bool // names that the catalog reported as not found
 	readable   *bsds.Report    // the BSDS with only the data sets known to be readable; built on first use
 	notMissing *bsds.Report    // the BSDS without the data sets known to be missing; built on first use
+
+	fromLRSN map[bsds.LRSN]Availability // the backups of most structures start in the same data set
 }
 
 // New returns the map of a member whose BSDS was read.
 func New(member *zos.Member) *Map {
 	m := &Map{Member: member, BSDS: member.BSDS, entries: make(map[string]int, len(member.Archives.NonVSAM)), missing: map[string]bool{}, diskUnits: map[string]bool{}}
+	m.fromLRSN = map[bsds.LRSN]Availability{}
 	for i := range member.Archives.NonVSAM {
 		m.entries[strings.ToUpper(member.Archives.NonVSAM[i].Name)] = i
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/mqhk/mqhk/core/format/bsds"
@@ -232,6 +233,16 @@ func (m *Map) FirstRBA(lrsn bsds.LRSN) (bsds.RBA, error) {
 
 // CheckFromLRSN returns the availability of the log from an LRSN to its end.
 func (m *Map) CheckFromLRSN(lrsn bsds.LRSN) Availability {
+	a, ok := m.fromLRSN[lrsn]
+	if !ok {
+		a = m.checkFromLRSN(lrsn)
+		m.fromLRSN[lrsn] = a
+	}
+	a.Archives = slices.Clone(a.Archives) // callers filter it
+	return a
+}
+
+func (m *Map) checkFromLRSN(lrsn bsds.LRSN) Availability {
 	rba, err := m.FirstRBA(lrsn)
 	switch {
 	case errors.Is(err, ErrTooOld):

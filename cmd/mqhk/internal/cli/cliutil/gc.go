@@ -5,6 +5,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+	"sync/atomic"
 )
 
 // By default (GOGC=100), the heap of a Go process grows to twice its live data. For a large
@@ -17,17 +18,13 @@ const (
 	// saves no memory then, and makes the collector run all the time.
 	memoryGoal = 92 << 20
 
-	// minGCPercent is the lowest GOGC that tuneGCForTranscript sets.
-	minGCPercent = 10
-
-	// pluginGCPercent is GOGC for built-in plugins. Lower values cost more time than
-	// the memory is worth.
-	pluginGCPercent = 40
-
-	// maxGarbage is how many bytes the heap may grow beyond its live data after a large
-	// transcript has been loaded.
-	maxGarbage = 12 << 20
+	// largeHeap is the heap size from which tuneGCForTranscript sets GOGC to transcriptGCPercent.
+	largeHeap           = 24 << 20
+	transcriptGCPercent = 35
 )
+
+// transcriptBytes is the memory that loaded transcripts take. It does not count against memoryGoal.
+var transcriptBytes atomic.Int64
 
 // LimitMemory keeps the memory of the process near memoryGoal. After each collection it
 // adjusts the limit, because one below the live data would make the collector run all the time.
@@ -37,20 +34,18 @@ func LimitMemory() {
 	}
 	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 	metrics.Read(live)
-	debug.SetMemoryLimit(max(memoryGoal, int64(live[0].Value.Uint64())*6/5))
+	debug.SetMemoryLimit(max(memoryGoal+transcriptBytes.Load(), int64(live[0].Value.Uint64())*6/5))
 	runtime.AddCleanup(new(*int), func(struct{}) { LimitMemory() }, struct{}{})
 }
 
-// TuneGCForPlugin lowers GOGC for a process that serves a built-in plugin.
-func TuneGCForPlugin() { setGCPercent(pluginGCPercent) }
-
 // tuneGCForTranscript is called after a transcript has been loaded. If the heap is large,
-// it lowers GOGC so that the heap grows by only about maxGarbage between collections.
+// it limits the garbage by GOGC, because memoryGoal alone would make the collector run all the time.
 func tuneGCForTranscript() {
 	var stats runtime.MemStats
 	runtime.ReadMemStats(&stats)
-	if used := stats.HeapAlloc; used > maxGarbage {
-		setGCPercent(max(minGCPercent, int(100*maxGarbage/used)))
+	if stats.HeapAlloc > largeHeap {
+		transcriptBytes.Store(int64(min(stats.HeapAlloc, memoryGoal)))
+		setGCPercent(transcriptGCPercent)
 	}
 }
 

@@ -42,7 +42,6 @@ func NewServeCommand(a *cliutil.App) *cobra.Command {
 			if !ok {
 				return cliutil.Usagef("unknown built-in plugin %q", args[0])
 			}
-			cliutil.TuneGCForPlugin()
 			serve.Plugin(plugin)
 			return nil
 		},
