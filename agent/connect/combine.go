@@ -3,6 +3,7 @@ package connect
 import (
 	"context"
 	"errors"
+	"sync"
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -26,7 +27,11 @@ func (t combinedTransport) Reader(ctx context.Context) (Reader, error) {
 	if err != nil {
 		return nil, errors.Join(err, mqsc.Close())
 	}
-	return combinedReader{mqsc, system}, nil
+	combined := &combinedReader{mqsc: mqsc, system: system}
+	if predicting, ok := system.(PredictingReader); ok {
+		predicting.PredictFrom(earlierResponses{combined})
+	}
+	return combined, nil
 }
 
 func (t combinedTransport) OpenSubmitter(ctx context.Context) (Submitter, error) {
@@ -41,16 +46,54 @@ func (t combinedTransport) OpenSubmitter(ctx context.Context) (Submitter, error)
 	return combinedSubmitter{mqsc, system}, nil
 }
 
-type combinedReader struct{ mqsc, system Reader }
+// PredictingReader is a [Reader] that runs the next queries of an observation in advance.
+type PredictingReader interface {
+	// PredictFrom supplies the responses on which those queries depend.
+	PredictFrom(earlier mq.Querier)
+}
 
-func (r combinedReader) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+type combinedReader struct {
+	mqsc, system Reader
+	latest       sync.Map // the queryResult of each mq.Query
+}
+
+type queryResult struct {
+	response mq.Response
+	err      error
+}
+
+// earlierResponses repeats the latest responses of a reader. If an observation took an MQSC
+// response from a cache instead, it sends that query. It never submits a job.
+type earlierResponses struct{ reader *combinedReader }
+
+func (e earlierResponses) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+	stored, _ := e.reader.latest.Load(q)
+	if result, ok := stored.(queryResult); ok {
+		return result.response, result.err
+	}
+	if q.Language != mq.MQSC {
+		return mq.Response{}, &mq.NoResponseError{Query: q}
+	}
+	return e.reader.Query(ctx, q)
+}
+
+func (r *combinedReader) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+	response, err := r.route(ctx, q)
+	r.latest.Store(q, queryResult{response, err})
+	return response, err
+}
+
+func (r *combinedReader) route(ctx context.Context, q mq.Query) (mq.Response, error) {
 	if q.Language == mq.MQSC || q.Language.ServedByAgent() || q.Language == mq.DB2 { // neither serves Db2, and mqsc reports that
 		return r.mqsc.Query(ctx, q)
 	}
 	return r.system.Query(ctx, q)
 }
 
-func (r combinedReader) Close() error { return errors.Join(r.mqsc.Close(), r.system.Close()) }
+func (r *combinedReader) Close() error {
+	r.latest.Clear()
+	return errors.Join(r.mqsc.Close(), r.system.Close())
+}
 
 type combinedSubmitter struct{ mqsc, system Submitter }
 

@@ -10,6 +10,7 @@ package connect
 import (
 	"context"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/mqhk/mqhk/core/mq"
@@ -53,9 +54,10 @@ type Writer interface {
 	// records the deletion as done. The state is Retry if the system keeps the segment
 	// because another program still uses it.
 	Remove(context.Context, Removal) (mq.Response, sdk.State, error)
-	// Migrate asks the system's storage manager (DFSMShsm on z/OS) to move a segment off
-	// primary storage. The deletion guard must have approved the migration.
-	Migrate(ctx context.Context, id recovery.SegmentID) (mq.Response, sdk.State, error)
+	// Migrate asks the system's storage manager (DFSMShsm on z/OS) to move segments off
+	// primary storage. The deletion guard must have approved the migrations. It returns a reply
+	// for each. Only a [BatchRemover] takes several, up to [MaxJobCommands].
+	Migrate(ctx context.Context, ids []recovery.SegmentID) []Reply
 	// MarkArchived tells the queue manager that it may delete or reuse a segment (SET LOG
 	// ARCHIVED). The copy must already be durable, and the deletion guard must have
 	// approved the action.
@@ -89,6 +91,15 @@ type Writer interface {
 	io.Closer
 }
 
+// Reply is the result of one of several commands. [Outcome] gives its state.
+type Reply struct {
+	mq.Response
+	Err error
+}
+
+// FailAll returns n replies with the same error.
+func FailAll(n int, err error) []Reply { return slices.Repeat([]Reply{{Err: err}}, n) }
+
 // FileErrors says, by name, why files were skipped. An error wraps [ErrFileChanged] if the
 // file is gone, has changed, is not a regular file or has other hard links.
 type FileErrors map[string]error
@@ -100,13 +111,13 @@ const SidecarName = "mqhk.json"
 // slow. Obtain it from [BatchRemoverOf].
 type BatchRemover interface {
 	// RemoveBatch is like [Writer.Remove] for one or more segments of one queue manager.
-	// It deletes them in order, stops at the first failure, and returns the number of
-	// confirmed deletes. The state describes the remaining segments:
+	// It deletes them in order, stops at the first failure, and returns the system's output,
+	// which may be empty, for each confirmed delete. The state describes the remaining segments:
 	//   - Done: none was attempted, and at least one delete is confirmed. A batch stops
-	//     within about a second, so that the caller can repeat its checks.
+	//     within about a second, or is one job, so that the caller can repeat its checks.
 	//   - Failed: the first failed, and the others were not attempted.
 	//   - Unknown: any of them may be deleted, and the command may still be running.
-	RemoveBatch(context.Context, []Removal) (deleted int, state sdk.State, err error)
+	RemoveBatch(context.Context, []Removal) (deleted []mq.Response, state sdk.State, err error)
 }
 
 // BackgroundFreer is implemented by a [Writer] or a [Dir] that frees the space of deleted segments

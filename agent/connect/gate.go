@@ -159,10 +159,10 @@ type scopedRemover struct {
 	remover BatchRemover
 }
 
-func (s scopedRemover) RemoveBatch(ctx context.Context, removals []Removal) (deleted int, state sdk.State, err error) {
+func (s scopedRemover) RemoveBatch(ctx context.Context, removals []Removal) (deleted []mq.Response, state sdk.State, err error) {
 	for _, r := range removals {
 		if err := s.writer.checkOwner(r.Segment); err != nil {
-			return 0, sdk.Failed, err
+			return nil, sdk.Failed, err
 		}
 	}
 	trackDelete(ctx, func(ctx context.Context) { deleted, state, err = s.remover.RemoveBatch(ctx, removals) })
@@ -278,14 +278,21 @@ func (w *scopedWriter) Remove(ctx context.Context, r Removal) (response mq.Respo
 	return response, state, err
 }
 
-func (w *scopedWriter) Migrate(ctx context.Context, id recovery.SegmentID) (mq.Response, sdk.State, error) {
-	if err := w.checkOwner(id); err != nil {
-		return mq.Response{}, sdk.Failed, err
+func (w *scopedWriter) Migrate(ctx context.Context, ids []recovery.SegmentID) []Reply {
+	for _, id := range ids {
+		if err := w.checkOwner(id); err != nil {
+			return FailAll(len(ids), NotSent(err))
+		}
 	}
-	return send(ctx, "migrating archive logs", func(ctx context.Context) (mq.Response, sdk.State, error) {
-		stall.Pause(ctx) // its job shows no progress
-		return w.Writer.Migrate(ctx, id)
+	var replies []Reply
+	err := stall.DoLong(ctx, "migrating archive logs", func(ctx context.Context) error { // its job shows no progress
+		replies = w.Writer.Migrate(ctx, ids)
+		return replies[len(ids)-1].Err
 	})
+	if replies == nil { // err wraps the timeout of an earlier job, whose outcome was unknown
+		return FailAll(len(ids), NotSent(errors.New(err.Error())))
+	}
+	return replies
 }
 
 func (w *scopedWriter) MarkArchived(ctx context.Context, id recovery.SegmentID) (mq.Response, sdk.State, error) {

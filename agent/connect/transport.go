@@ -85,6 +85,27 @@ type Submitter interface {
 	io.Closer
 }
 
+// MaxJobCommands limits the commands of a job that modifies, which a new hold cannot stop.
+const MaxJobCommands = 50
+
+// JobSubmitter is a [Submitter] for which each command would cost a batch job. Obtain it from
+// [JobSubmitterOf].
+type JobSubmitter interface {
+	// SubmitJob runs up to [MaxJobCommands] deletes or migrations in one job, in order. Deletes
+	// stop at the first failure. The error is about the job as a whole. There is always a reply
+	// for each command, which is empty if it did not run or its output is lost.
+	SubmitJob(context.Context, []sdk.Command) ([]mq.Response, error)
+}
+
+// JobSubmitterOf returns nil unless s can run several commands in one job.
+func JobSubmitterOf(s Submitter) JobSubmitter {
+	if combined, ok := s.(combinedSubmitter); ok {
+		s = combined.system
+	}
+	jobs, _ := s.(JobSubmitter)
+	return jobs
+}
+
 // JobCanceler is a [Submitter] whose commands can wait in a queue after mqhk has ended.
 type JobCanceler interface {
 	// CancelJobs cancels the target's queued deletes and migrations. It fails if one may

@@ -15,6 +15,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/policies"
 )
 
 // numberedTargets returns the targets QM0, QM1 and so on, and an empty ledger for them.
@@ -186,4 +187,28 @@ func TestUnfinishedRunIsTakenOver(t *testing.T) {
 			checkLines(t, ledgerRows(t, db, "ORDERS"), "2000-01-01T01:00 done planned")
 		})
 	}
+}
+
+// On z/OS, a clean-up from 01:00 to 02:30 delays neither of the structure backups in that time.
+func TestCleanUpDelaysNoBackup(t *testing.T) {
+	const settings = "timezone = \"UTC\"\nmode = \"apply\"\ncron = "
+	tasks := slices.Concat(nightlyTasks(t, settings+`"0 1 * * *"`), nightlyTasks(t, settings+`"15,45 1 * * *"`))
+	tasks[1].Name = "backup"
+	tasks[1].Policy.Tasks = []policies.Task{{Name: "backup", Plugin: "cfbackup"}}
+	for i := range tasks {
+		tasks[i].Targets = []mq.Target{{Name: "QSG1", Platform: mq.ZOS, Group: true}}
+	}
+	var starts timeline
+	synctest.Test(t, func(t *testing.T) {
+		if err := serve(t, 3*time.Hour, &testAgent{Tasks: tasks, Ledger: fakeLedger{"QSG1": nil}, Run: func(_ context.Context, s ScheduledRun) (record.Record, error) {
+			starts.add(s.Task.Name)
+			if s.Task.Name != "backup" {
+				time.Sleep(90 * time.Minute)
+			}
+			return withOutcome(run.Done), nil
+		}}); err != nil {
+			t.Error(err)
+		}
+	})
+	checkLines(t, starts.lines, "01:00:00 nightly/receivers", "01:15:00 backup", "01:45:00 backup")
 }

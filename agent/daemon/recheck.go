@@ -8,7 +8,6 @@ import (
 
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/schedule"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/policies"
@@ -139,7 +138,7 @@ func (d *Daemon) mayRecheck(ctx context.Context, r ScheduledRun) bool {
 	if !slices.ContainsFunc(r.Task.Targets, func(t mq.Target) bool { return t.Name == name }) {
 		return false
 	}
-	if d.state(name, r.Task.Name).runs.Load() > 0 || d.ledger.CheckUnclaimed(ctx, name, operation.ApplyTask) != nil {
+	if d.state(name, r.Task.Name).runs.Load() > 0 || d.ledger.CheckUnclaimed(ctx, name, r.targetLease()) != nil {
 		return false
 	}
 	if observed, err := d.ledger.LastObserved(ctx, name, r.Task.Policy.Tasks[0].Plugin); err == nil && !observed.IsZero() {

@@ -17,6 +17,7 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/schedule"
 	"github.com/mqhk/mqhk/core/mq"
 )
@@ -64,6 +65,10 @@ type ScheduledRun struct {
 	WatchInterval time.Duration
 	Batch         *run.Batch // shared by the task's runs at this time
 	WillRetry     bool       // see [run.Request]
+}
+
+func (r ScheduledRun) targetLease() string {
+	return operation.TargetLease(r.Target, r.Task.Policy.Tasks[0])
 }
 
 // Runner executes a scheduled run in its task's mode. It claims the run on its target
@@ -325,12 +330,12 @@ func acquireSlot(ctx context.Context, slots *semaphore.Weighted) (release func()
 	}, nil
 }
 
-// withSlot calls do once it has a slot and, in mode apply, no other task of this agent is
-// applied to the target. Otherwise tasks that are due together would poll the target's lease.
+// withSlot calls do once it has a slot and, in mode apply, no other task of this agent needs
+// the same lease on the target. Otherwise tasks that are due together would poll that lease.
 // It does not call do if ctx is cancelled first.
 func (s *Scheduler) withSlot(ctx context.Context, r ScheduledRun, do func()) {
 	if r.Task.Mode() == connect.Apply {
-		target := s.state(r.Target.Name, "").lock
+		target := s.state(r.Target.Name, r.targetLease()).lock
 		if target.Acquire(ctx, 1) != nil {
 			return
 		}

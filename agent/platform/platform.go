@@ -243,8 +243,8 @@ func ZoneName(candidates ...string) string {
 type Unsupported struct{}
 
 // Migrate fails: only z/OS migrates segments.
-func (Unsupported) Migrate(_ context.Context, id recovery.SegmentID) (mq.Response, sdk.State, error) {
-	return mq.Response{}, sdk.Failed, fmt.Errorf("migrating %s: %w", id, errors.ErrUnsupported)
+func (Unsupported) Migrate(_ context.Context, ids []recovery.SegmentID) []connect.Reply {
+	return connect.FailAll(len(ids), connect.NotSent(fmt.Errorf("migrating: %w", errors.ErrUnsupported)))
 }
 
 // MarkArchived fails: only Multiplatforms has SET LOG ARCHIVED.

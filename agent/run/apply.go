@@ -41,7 +41,7 @@ func (r *runner) lockTask(ctx context.Context, j job, shared *targetState) (cont
 		return ctx, nil, err
 	}
 	deletes := slices.ContainsFunc(j.kinds, guard.IsSegmentAction) || slices.Contains(j.kinds, sdk.KindDeleteFile)
-	ctx, lock, err := r.Lock(ctx, j.target, j.name(), deletes, j.host.Targets...)
+	ctx, lock, err := r.Lock(ctx, j.target, operation.TargetLease(j.target, j.task), j.name(), deletes, j.host.Targets...)
 	if err != nil {
 		return ctx, nil, err
 	}
@@ -87,6 +87,7 @@ func (t *lockedTask) unlock(ctx context.Context, res result, err error) (result,
 
 // reconcile returns a finding for each action of an earlier run whose outcome stays unknown.
 func (t *lockedTask) reconcile(ctx context.Context) ([]finding.Finding, error) {
+	t.performer.WaitForCommands(ctx)
 	findings, found, err := t.performer.Reconcile(ctx)
 	if found {
 		t.shared.forgetResponses() // they are older than these outcomes
@@ -193,6 +194,9 @@ func (t *lockedTask) reportRefusal(ctx context.Context, rec record.Target) recor
 // readBack verifies, on a last snapshot, that the deleted segments are gone and that the policy's
 // guarantee holds. It runs even if the rounds have ended with roundsErr, which it passes on.
 func (t *lockedTask) readBack(ctx context.Context, res result, roundsErr error) (result, error) {
+	if t.rounds > 0 {
+		t.performer.WaitForCommands(ctx)
+	}
 	res, err := t.readBackLog(context.WithoutCancel(ctx), res)
 	if roundsErr != nil {
 		res.lacksRoom = 0 // it is not tried again

@@ -21,6 +21,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
+	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/run/prune"
 	"github.com/mqhk/mqhk/agent/run/restore"
 	"github.com/mqhk/mqhk/agent/store"
@@ -360,7 +361,7 @@ func TestUnobservedSegmentIsNotGone(t *testing.T) {
 	s.fail("connect")
 	env := s.options(connect.Apply, "saved").Env
 	action := sdk.Action{ID: "a", Kind: sdk.KindDelete, QueueManager: "QM1", Segment: segment.ID, Fingerprint: segment.Fingerprint}
-	lease, err := env.LockTarget(t.Context(), "QM1", "saved")
+	lease, err := env.LockTarget(t.Context(), "QM1", operation.ApplyTask, "saved")
 	s.must(err)
 	s.must(s.ledger.RecordIntent(t.Context(), lease.Lease, []sdk.Action{action}))
 	env.ReleaseLease(t.Context(), lease, Interrupted)

@@ -299,7 +299,7 @@ func TestLockedTargetHidesNoOther(t *testing.T) {
 	r := newRunner(s.options(connect.Apply, "saved"))
 	lease, err := r.AcquireLease(t.Context(), ledger.ScheduledRun{Target: "QM1", Task: operation.RestoreTask})
 	s.must(err)
-	_, err = r.LockTarget(t.Context(), "QM1", "saved")
+	_, err = r.LockTarget(t.Context(), "QM1", operation.ApplyTask, "saved")
 	results := []result{{job: job{lease: lease}, record: record.Target{Failure: failureKind(err)}}, {record: record.Target{Error: "down"}}, {record: record.Target{Error: "full"}}}
 	if rest, skipped := r.skipLockedTargets(t.Context(), results); len(rest) != 2 || len(skipped) != 1 {
 		t.Errorf("%d jobs remain and %d are skipped, want 2 and 1", len(rest), len(skipped))

@@ -3,13 +3,16 @@ package run
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/run/internal/perform"
+	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
@@ -135,5 +138,53 @@ func TestMigrationNeedsRecentSnapshot(t *testing.T) {
 	fixture.must(err)
 	if planned := len(rec.Targets[0].Actions); submitted != 1 || planned < 2 {
 		t.Errorf("%d of %d migrations were submitted, although the catalog could not be read after the first", submitted, planned)
+	}
+}
+
+func (g *groupFixture) claimLease(task string) (release func()) {
+	lease, err := g.ledger.Claim(g.t.Context(), ledger.ScheduledRun{Target: "QSG1", Task: task, Holder: "another", TTL: time.Hour})
+	g.must(err)
+	return func() { g.must(lease.Release(g.t.Context(), Done)) }
+}
+
+// A backup cancels the job that a failed clean-up has left, but no job while a clean-up runs.
+func TestBackupCancelsOnlyAbandonedJobs(t *testing.T) {
+	t.Parallel()
+	fixture := newGroupFixture(t, 0)
+	fixture.system = &faultySystem{submit: func() error { return &connect.TimeoutError{} }}
+	fixture.run(connect.Apply, "delete")
+	release := fixture.claimLease(operation.ApplyTask)
+	opts := fixture.options(connect.Apply, "backup")
+	opts.Plugins = inProcessStarter{unconfirmedPlugin{groupPlugin{plugin: cfbackup.Plugin{}}}}
+	for wantCancels := range 2 {
+		opts.ID += "a"
+		rec, err := Run(t.Context(), opts)
+		fixture.must(err)
+		if len(rec.Targets) != 1 || fixture.system.cancels != wantCancels {
+			t.Errorf("%d tasks and %d cancels, want 1 and %d", len(rec.Targets), fixture.system.cancels, wantCancels)
+		}
+		if wantCancels == 0 {
+			release()
+		}
+	}
+}
+
+func TestCleanUpWaitsForBackup(t *testing.T) {
+	t.Parallel()
+	fixture := newGroupFixture(t, 0)
+	release := fixture.claimLease(operation.CommandTask)
+	hasWaited := false
+	opts := fixture.options(connect.Apply, "delete")
+	opts.Log = slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
+		if strings.HasPrefix(a.Value.String(), "waiting for the commands") {
+			hasWaited = true
+			release()
+		}
+		return a
+	}}))
+	rec, err := Run(t.Context(), opts)
+	fixture.must(err)
+	if got := countOutcomes(rec.Targets[0]); !hasWaited || got != "[done:4]" {
+		t.Errorf("waited: %t; outcomes: %s", hasWaited, got)
 	}
 }

@@ -18,8 +18,8 @@ import (
 )
 
 // All tasks of a run share the responses of a queue-sharing group. A query is sent again
-// only if a task has changed the group in between. The policies "report" and "backup" run
-// in the given order; only "backup" has actions.
+// only if a task has changed the group in between. Only the policy "backup" has actions, and
+// it runs before the task for archive logs.
 func TestGroupIsObservedOncePerRun(t *testing.T) {
 	fixture := newGroupFixture(t, 0)
 	// runAndCount runs policies. It returns how often the most frequent query was sent,
@@ -41,12 +41,9 @@ func TestGroupIsObservedOncePerRun(t *testing.T) {
 	if maxRepeats, printLogMapRuns := runAndCount(connect.Apply, "report"); maxRepeats != 1 || printLogMapRuns != 1 {
 		t.Errorf("apply without actions: a query was sent %d times, CSQJU004 ran %d times; want 1 and 1", maxRepeats, printLogMapRuns)
 	}
-	if _, printLogMapRuns := runAndCount(connect.Apply, "report", "backup"); printLogMapRuns != 1 {
-		t.Errorf("backup policy after report policy: CSQJU004 ran %d times, want 1", printLogMapRuns)
-	}
 	fixture.runMQSC("DISPLAY GROUP") // the backups are then no longer fresh
-	if _, printLogMapRuns := runAndCount(connect.Apply, "backup", "report"); printLogMapRuns != 2 {
-		t.Errorf("backup policy before report policy: CSQJU004 ran %d times, want once before and once after them", printLogMapRuns)
+	if _, printLogMapRuns := runAndCount(connect.Apply, "report", "backup"); printLogMapRuns != 2 {
+		t.Errorf("apply with backups: CSQJU004 ran %d times, want once before and once after them", printLogMapRuns)
 	}
 }
 

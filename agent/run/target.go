@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"context"
 	"runtime"
 	"slices"
@@ -200,7 +201,6 @@ func (o Options) groupByPlugin(jobs []job) [][]int {
 }
 
 // applyTarget applies the jobs of one target one after another, and then looks after its copies.
-// The jobs for files come last: other users decide how long those take, and the log must not wait.
 func (r *runner) applyTarget(ctx context.Context, jobs []job) []result {
 	if len(jobs) == 0 {
 		return nil
@@ -219,14 +219,7 @@ func (r *runner) applyTarget(ctx context.Context, jobs []job) []result {
 		verifier.recheckDamagedCopies(ctx, shared.copies)
 	}
 
-	var results []result
-	for _, forFiles := range []bool{false, true} {
-		for _, j := range jobs {
-			if j.guarded().IsOnlyForFiles() == forFiles {
-				results = append(results, r.applyJob(ctx, j, shared))
-			}
-		}
-	}
+	results := r.applyInOrder(ctx, jobs, shared)
 	shared.forgetResponses()
 
 	findings := verifier.verifyNeededCopies(ctx, results, shared.started)
@@ -244,6 +237,69 @@ func (r *runner) applyTarget(ctx context.Context, jobs []job) []result {
 		}
 	}
 	return results
+}
+
+// applyInOrder begins with the jobs that must not wait for a clean-up; see [operation.TargetLease].
+// The jobs for files come last: other users decide how long those take, and the log must not wait.
+func (r *runner) applyInOrder(ctx context.Context, jobs []job, shared *targetState) []result {
+	var urgent, results []result
+	var forLog, forFiles []job
+	for _, j := range jobs {
+		switch {
+		case operation.TargetLease(j.target, j.task) == operation.CommandTask:
+			urgent = append(urgent, r.applyJob(ctx, j, shared))
+		case j.guarded().IsOnlyForFiles():
+			forFiles = append(forFiles, j)
+		default:
+			forLog = append(forLog, j)
+		}
+	}
+	// The urgent tasks may be due again before this run ends. The agent has a run for each task.
+	releases := len(forLog) > 0 && r.Key == ""
+	for _, res := range urgent {
+		if releases {
+			r.ReleaseLease(ctx, res.job.lease, taskOutcome(res.record, false))
+		}
+	}
+	for _, j := range slices.Concat(forLog, forFiles) {
+		results = append(results, r.applyJob(ctx, j, shared))
+	}
+	for _, res := range urgent {
+		if releases {
+			res = r.repeatIfOutdated(ctx, res)
+		}
+		results = append(results, res)
+	}
+	return results
+}
+
+// repeatIfOutdated takes back the lease of a job, and plans it again if another run has had the task
+// meanwhile. This run is recorded later, so its old result would end the findings of the other.
+func (r *runner) repeatIfOutdated(ctx context.Context, earlier result) result {
+	leased, _, err := r.leaseJobs(ctx, []job{earlier.job})
+	if err != nil || len(leased) == 0 {
+		return earlier
+	}
+	j := leased[0]
+	isOutdated := j.lease.Epoch() > earlier.job.lease.Epoch()+1
+	j.lease.TakenFrom = cmp.Or(j.lease.TakenFrom, earlier.job.lease.TakenFrom)
+	earlier.job = j
+	if !isOutdated {
+		return earlier
+	}
+	j.saved = nil
+	later := r.dryRunner().planTarget(ctx, []job{j})[0].record
+	for _, f := range later.Findings {
+		if f.Severity > finding.Info {
+			isSame := func(old finding.Finding) bool { return old.Subject() == f.Subject() }
+			earlier.record.Findings = append(slices.DeleteFunc(earlier.record.Findings, isSame), f)
+		}
+	}
+	if earlier.record.Error == "" {
+		earlier.record.Error = later.Error
+		earlier.record.Failure = later.Failure
+	}
+	return earlier
 }
 
 // applyJob runs a job of an apply for as long as the job's own lease lasts.

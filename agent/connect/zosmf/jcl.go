@@ -48,15 +48,31 @@ var (
 	migrateEnd = lazyregexp.New(`READY`)                      // the prompt of TSO; the catalog shows the result
 )
 
-// job is a job with one step.
+// stopAtFailure follows a DELETE. IDCAMS ignores the rest of its input after condition code 16.
+const stopAtFailure = " IF LASTCC > 0 THEN SET MAXCC = 16"
+
+// job has steps that all read, or all modify.
 type job struct {
 	name     string
-	text     string // the command
+	text     string // the first command
 	jcl      string
-	output   string             // the DD name of the program's output
-	end      *lazyregexp.Regexp // matches the message that the program prints last
+	steps    []step
 	modifies bool
 }
+
+// step is one run of a program.
+type step struct {
+	text       string // the first command
+	program    string
+	statements []string           // the DD statements
+	input      []string           // the in-stream data of the last one
+	output     string             // the DD name of the program's output
+	end        *lazyregexp.Regexp // matches the message that the program prints last
+	system     string             // where it must run, or ""
+	modifies   bool
+}
+
+func stepName(index int) string { return fmt.Sprint("RUN", index+1) }
 
 // newJobName returns a random name. JES2 does not run jobs of the same name concurrently,
 // and only the name identifies a job whose submission got no response.
@@ -70,50 +86,77 @@ func modifyPrefix(target string) string {
 	return fmt.Sprintf("MQHK%c%c", "0189"[sum%4], 'A'+sum/4%26)
 }
 
-// buildJob returns the job that runs a command for a member. All JCL comes from here.
-func (s Settings) buildJob(name string, language mq.Language, member, text string) (job, error) {
-	j := job{name: name, text: text, output: "SYSPRINT"}
-	card := s.JobCard + ","
-	if !namePattern.MatchString(name) || !jobCardPattern.MatchString(card) {
-		return job{}, fmt.Errorf(`"job_card" must have the form %s, with no other keywords than CLASS, MSGCLASS, NOTIFY, PRTY, REGION, SCHENV and TIME`, DefaultJobCard)
+// buildJob returns the job that runs commands for a member. DELETE commands share a step, which
+// ends at the first failure. Any other command has its own.
+func (s Settings) buildJob(name string, language mq.Language, member string, texts ...string) (job, error) {
+	var steps []step
+	for _, text := range texts {
+		next, err := s.buildStep(language, member, text)
+		if err != nil {
+			return job{}, err
+		}
+		if len(steps) > 0 && language == mq.IDCAMS && next.modifies {
+			steps[0].input = append(steps[0].input, stopAtFailure, next.input[0])
+		} else {
+			steps = append(steps, next)
+		}
 	}
-	parameters := jobParameter.FindAllString(card, -1)
-	var step []string
+	return s.joinSteps(name, steps)
+}
+
+// buildStep accepts only the commands that mqhk needs. All steps come from here.
+func (s Settings) buildStep(language mq.Language, member, text string) (step, error) {
 	// In-stream lines start with a blank, so none can be read as JCL or as the delimiter.
-	input := " " + strings.ReplaceAll(text, "\n", "\n ")
+	input := []string{" " + strings.ReplaceAll(text, "\n", "\n ")}
 	switch {
 	case language == mq.IDCAMS && (listcatPattern.MatchString(text) || namesDataSet(deletePattern, text)):
-		j.end = idcamsEnd
-		j.modifies = deletePattern.MatchString(text)
-		step = []string{"//RUN      EXEC PGM=IDCAMS", "//SYSPRINT DD SYSOUT=*", "//SYSIN    DD *", input, "/*"}
+		return step{
+			text: text, program: "IDCAMS", input: input, output: "SYSPRINT", end: idcamsEnd, modifies: deletePattern.MatchString(text),
+			statements: []string{"//SYSPRINT DD SYSOUT=*", "//SYSIN    DD *"},
+		}, nil
 	case language == mq.TSO && namesDataSet(migratePattern, text):
-		j.output = "SYSTSPRT"
-		j.end = migrateEnd
-		j.modifies = true
-		step = []string{"//RUN      EXEC PGM=IKJEFT1A", "//SYSTSPRT DD SYSOUT=*", "//SYSTSIN  DD *", input, "/*"}
+		return step{
+			text: text, program: "IKJEFT1A", input: input, output: "SYSTSPRT", end: migrateEnd, modifies: true,
+			statements: []string{"//SYSTSPRT DD SYSOUT=*", "//SYSTSIN  DD *"},
+		}, nil
 	case language == mq.Job && text == printLogMap:
 		bsds, system, err := s.memberSettings(member)
 		if err != nil {
-			return job{}, err
+			return step{}, err
 		} else if bsds == "" {
-			return job{}, fmt.Errorf(`the BSDS of %s is not configured; set "bsds" in connection "zosmf"`, member)
+			return step{}, fmt.Errorf(`the BSDS of %s is not configured; set "bsds" in connection "zosmf"`, member)
 		}
-		if system != "" {
-			parameters = append(parameters, "SYSTEM="+system+",")
-		}
-		j.end = logMapEnd
-		step = []string{
-			"//RUN      EXEC PGM=" + printLogMap,
+		statements := []string{
 			"//STEPLIB  DD DISP=SHR,DSN=" + s.Libraries + ".SCSQANLE",
 			"//         DD DISP=SHR,DSN=" + s.Libraries + ".SCSQAUTH",
 			"//SYSPRINT DD SYSOUT=*",
 			"//SYSUT1   DD DISP=SHR,DSN=" + bsds,
 		}
-	default:
-		return job{}, fmt.Errorf("%s %.80q cannot be submitted as a job", language, text)
+		return step{text: text, program: printLogMap, statements: statements, output: "SYSPRINT", end: logMapEnd, system: system}, nil
 	}
-	statement := "//" + name + " JOB " + strings.TrimSuffix(strings.Join(parameters, "\n//             "), ",")
-	j.jcl = statement + "\n" + strings.Join(step, "\n") + "\n"
+	return step{}, fmt.Errorf("%s %.80q cannot be submitted as a job", language, text)
+}
+
+// joinSteps returns a job that runs on the system of its first step. A step runs whatever the
+// condition codes of the earlier ones are, but not after an abend or a JCL error.
+func (s Settings) joinSteps(name string, steps []step) (job, error) {
+	card := s.JobCard + ","
+	if !namePattern.MatchString(name) || !jobCardPattern.MatchString(card) {
+		return job{}, fmt.Errorf(`"job_card" must have the form %s, with no other keywords than CLASS, MSGCLASS, NOTIFY, PRTY, REGION, SCHENV and TIME`, DefaultJobCard)
+	}
+	parameters := jobParameter.FindAllString(card, -1)
+	if system := steps[0].system; system != "" {
+		parameters = append(parameters, "SYSTEM="+system+",")
+	}
+	lines := []string{"//" + name + " JOB " + strings.TrimSuffix(strings.Join(parameters, "\n//             "), ",")}
+	for i, step := range steps {
+		lines = append(lines, fmt.Sprintf("//%-8s EXEC PGM=%s", stepName(i), step.program))
+		lines = append(lines, step.statements...)
+		if len(step.input) > 0 {
+			lines = append(lines, strings.Join(step.input, "\n"), "/*")
+		}
+	}
+	j := job{name: name, text: steps[0].text, jcl: strings.Join(lines, "\n") + "\n", steps: steps, modifies: steps[0].modifies}
 	for line := range strings.SplitSeq(j.jcl, "\n") {
 		if len(line) > maxColumns {
 			return job{}, fmt.Errorf(`the line %q of the job is longer than %d columns; shorten the command or "job_card"`, line, maxColumns)

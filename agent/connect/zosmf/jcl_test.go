@@ -18,7 +18,7 @@ func TestLogMapJob(t *testing.T) {
 //             CLASS=B,
 //             NOTIFY=&SYSUID,
 //             SYSTEM=SYSB
-//RUN      EXEC PGM=CSQJU004
+//RUN1     EXEC PGM=CSQJU004
 //STEPLIB  DD DISP=SHR,DSN=MQ940.SCSQANLE
 //         DD DISP=SHR,DSN=MQ940.SCSQAUTH
 //SYSPRINT DD SYSOUT=*
@@ -60,7 +60,7 @@ func TestInvalidSettingIsNamed(t *testing.T) {
 
 // jobShape matches a job of one step that allocates data sets only with DISP=SHR. It
 // captures the in-stream data.
-var jobShape = regexp.MustCompile(`^//MQHKABCD JOB (?:.*,\n// {13})*.*[^,\n]\n//RUN      EXEC PGM=(?:` +
+var jobShape = regexp.MustCompile(`^//MQHKABCD JOB (?:.*,\n// {13})*.*[^,\n]\n//RUN1     EXEC PGM=(?:` +
 	`(?:IDCAMS|IKJEFT1A)\n//SYS\w+ DD SYSOUT=\*\n//SYS\w+ +DD \*\n((?: [^\n/;&+]*\n)+)/\*\n|` +
 	`CSQJU004\n(?://(?:STEPLIB )? +DD DISP=SHR,DSN=[\w@#$.-]+\n){2}//SYSPRINT DD SYSOUT=\*\n//SYSUT1   DD DISP=SHR,DSN=[\w@#$.-]+\n)$`)
 

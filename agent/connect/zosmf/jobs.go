@@ -63,18 +63,50 @@ func (s jobStatus) interrupted() bool {
 	return strings.HasPrefix(s.Code, "ABEND") || s.Code == "SYS FAIL" || s.Code == noCode
 }
 
-// run submits a job, waits for it and returns its output. It purges a successful job and
-// keeps a failed one.
-func (t *Transport) run(ctx context.Context, j job) (mq.Response, error) {
+// endedJob is a job whose output is on the spool.
+type endedJob struct {
+	job
+	status   jobStatus
+	files    []spoolFile
+	filesErr error // why the files are unknown
+}
+
+// hasGoodCode reports whether all steps have ended well. Code 4 means that LISTCAT found no entry.
+func (j endedJob) hasGoodCode() bool {
+	return j.status.Code == "CC 0000" || j.status.Code == "CC 0004" && !j.modifies
+}
+
+// run submits a job, waits for it and returns the output of each step; see [Transport.readResult].
+// It purges a successful job and keeps a failed one.
+func (t *Transport) run(ctx context.Context, j job) ([]mq.Response, error) {
+	ended, err := t.execute(ctx, j)
+	if err != nil {
+		return make([]mq.Response, len(j.steps)), err
+	}
+	outputs, err := t.readResult(ctx, ended)
+	if err == nil || connect.IsPostponed(ctx) {
+		t.purge(ctx, ended.status)
+	}
+	return outputs, err
+}
+
+// runStep is like run, for a job with one step.
+func (t *Transport) runStep(ctx context.Context, j job) (mq.Response, error) {
+	outputs, err := t.run(ctx, j)
+	return outputs[0], err
+}
+
+// execute submits a job and waits until it has ended.
+func (t *Transport) execute(ctx context.Context, j job) (endedJob, error) {
 	start := time.Now()
 	var status jobStatus
 	_, err := t.call(ctx, http.MethodPut, jobsPath, j.jcl, jobsAuthority, &status)
 	var failure *statusError
 	switch {
 	case errors.Is(err, connect.ErrNotSent):
-		return mq.Response{}, err
+		return endedJob{}, err
 	case errors.As(err, &failure) && failure.status < http.StatusInternalServerError:
-		return mq.Response{}, &connect.MessageError{Request: j.text, ID: fmt.Sprint("HTTP ", failure.status), Text: "z/OSMF rejected the job: " + failure.text}
+		return endedJob{}, &connect.MessageError{Request: j.text, ID: fmt.Sprint("HTTP ", failure.status), Text: "z/OSMF rejected the job: " + failure.text}
 	case err != nil || status.Name == "" || status.ID == "":
 		status = jobStatus{Name: j.name}
 		if err == nil {
@@ -85,13 +117,11 @@ func (t *Transport) run(ctx context.Context, j job) (mq.Response, error) {
 		status, err = t.wait(ctx, status)
 	}
 	if err != nil {
-		return mq.Response{}, t.abandon(ctx, j, status, time.Since(start), err)
+		return endedJob{}, t.abandon(ctx, j, status, time.Since(start), err)
 	}
-	response, err := t.readResult(ctx, j, status)
-	if err == nil || connect.IsPostponed(ctx) {
-		t.purge(ctx, status)
-	}
-	return response, err
+	ended := endedJob{job: j, status: status}
+	_, ended.filesErr = t.call(ctx, http.MethodGet, status.path()+"/files", "", jobsAuthority, &ended.files)
+	return ended, nil
 }
 
 // wait polls until the job has ended.
@@ -252,6 +282,7 @@ func (t *Transport) purge(ctx context.Context, status jobStatus) {
 // spoolFile is the job file document of the z/OS jobs REST interface.
 type spoolFile struct {
 	ID      int    `json:"id"`
+	Step    string `json:"stepname"`
 	DDName  string `json:"ddname"`
 	Records int    `json:"record-count"`
 }
@@ -260,41 +291,55 @@ type spoolFile struct {
 // most 4: IDCAMS has no authority for an entry, or DFSMShsm did not migrate a data set.
 var refusal = regexp.MustCompile(`IDC3018I |ARC1001I `)
 
-// readResult returns the output of an ended job. The error is a [*connect.MessageError] if
-// the job certainly failed.
-func (t *Transport) readResult(ctx context.Context, j job, status jobStatus) (mq.Response, error) {
-	var files []spoolFile
-	_, err := t.call(ctx, http.MethodGet, status.path()+"/files", "", jobsAuthority, &files)
-	var output mq.Response
-	if err == nil {
-		output, err = t.readSpool(ctx, status, files, j.output)
+// readResult returns the output of each step, as far as it can be read, also with an error. That
+// is a [*connect.MessageError] if a step certainly failed.
+func (t *Transport) readResult(ctx context.Context, j endedJob) ([]mq.Response, error) {
+	status := j.status
+	outputs := make([]mq.Response, len(j.steps))
+	var all []byte
+	var err error
+	for i := 0; i < len(outputs) && err == nil; i++ {
+		outputs[i], err = t.readOutput(ctx, j, i)
+		all = append(all, outputs[i].Body...)
 	}
-	// Code 4 means that LISTCAT found no entry.
-	if (status.Code == "CC 0000" || status.Code == "CC 0004" && !j.modifies) && !refusal.Match(output.Body) {
-		if err == nil && !j.end.Match(output.Body) {
-			err = fmt.Errorf("%s lacks the closing message %s", j.output, strings.Fields(j.end.String())[0])
-		}
+	if j.hasGoodCode() && !refusal.Match(all) {
 		if err != nil {
 			// The job has run, so the error must not wrap connect.ErrNotSent.
-			return mq.Response{}, fmt.Errorf("%s ended with %s, but its output is incomplete: %s", status, status.Code, err.Error())
+			return outputs, fmt.Errorf("%s ended with %s, but its output is incomplete: %s", status, status.Code, err.Error())
 		}
-		return output, nil
+		return outputs, nil
 	}
-	jobLog, _ := t.readSpool(ctx, status, files, "JESMSGLG") // these only add to the explanation
-	system, _ := t.readSpool(ctx, status, files, "JESYSMSG")
-	text := explain(j, status.Code, slices.Concat(jobLog.Body, system.Body, output.Body))
+	jobLog, _ := t.readSpool(ctx, j, "", "JESMSGLG") // these only add to the explanation
+	system, _ := t.readSpool(ctx, j, "", "JESYSMSG")
+	text := explain(j.job, status.Code, slices.Concat(jobLog.Body, system.Body, all))
 	if j.modifies && status.interrupted() {
-		return output, fmt.Errorf("%s: %s: %s", j.text, status, text)
+		return outputs, fmt.Errorf("%s: %s: %s", j.text, status, text)
 	}
-	return output, &connect.MessageError{Request: j.text, ID: status.String(), Text: text}
+	return outputs, &connect.MessageError{Request: j.text, ID: status.String(), Text: text}
 }
 
-func (t *Transport) readSpool(ctx context.Context, status jobStatus, files []spoolFile, ddName string) (mq.Response, error) {
-	i := slices.IndexFunc(files, func(f spoolFile) bool { return f.DDName == ddName })
+// readOutput returns the output of a step, and an error unless it is complete.
+func (t *Transport) readOutput(ctx context.Context, j endedJob, index int) (mq.Response, error) {
+	s := j.steps[index]
+	output, err := t.readSpool(ctx, j, stepName(index), s.output)
+	if err == nil && !s.end.Match(output.Body) {
+		err = fmt.Errorf("%s lacks the closing message %s", s.output, strings.Fields(s.end.String())[0])
+	}
+	return output, err
+}
+
+// readSpool returns a file of the named step or, without a name, of any.
+func (t *Transport) readSpool(ctx context.Context, j endedJob, step, ddName string) (mq.Response, error) {
+	if j.filesErr != nil {
+		return mq.Response{}, j.filesErr
+	}
+	files := j.files
+	isAnyStep := step == "" || len(j.steps) == 1
+	i := slices.IndexFunc(files, func(f spoolFile) bool { return f.DDName == ddName && (isAnyStep || f.Step == step) })
 	if i < 0 {
 		return mq.Response{}, fmt.Errorf(`%s is not on the spool; set MSGCLASS in "job_card" to a held output class`, ddName)
 	}
-	response, err := t.call(ctx, http.MethodGet, fmt.Sprintf("%s/files/%d/records", status.path(), files[i].ID), "", jobsAuthority, nil)
+	response, err := t.call(ctx, http.MethodGet, fmt.Sprintf("%s/files/%d/records", j.status.path(), files[i].ID), "", jobsAuthority, nil)
 	if err != nil {
 		return mq.Response{}, err
 	}

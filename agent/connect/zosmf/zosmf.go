@@ -4,6 +4,7 @@
 package zosmf
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/rand"
@@ -65,13 +66,13 @@ func (t *Transport) OpenSubmitter(context.Context) (connect.Submitter, error) {
 
 type reader struct {
 	*Transport
+	earlier            mq.Querier // see PredictFrom; may be nil
+	unread             queryJobs
 	jobPause, logPause pause
 
 	readingMu sync.Mutex
 	reading   reading // the last one of the console log
 }
-
-func (*reader) Close() error { return nil }
 
 func (r *reader) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	if q.Language != mq.IDCAMS && q.Language != mq.Syslog && (q.Language != mq.Job || q.Text != printLogMap) {
@@ -87,7 +88,7 @@ func (r *reader) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	if err != nil {
 		return mq.Response{}, &mq.RefusedError{Query: q, Reason: err.Error()}
 	}
-	response, err := r.jobPause.do(func() (mq.Response, error) { return r.run(ctx, j) })
+	response, err := r.jobPause.do(func() (mq.Response, error) { return r.runQuery(ctx, q, j) })
 	if rejected := new(connect.MessageError); errors.As(err, &rejected) {
 		q.Text = strings.Fields(q.Text)[0] // a LISTCAT can have a hundred lines
 		return mq.Response{}, &mq.QueryError{Query: q, Body: []byte(rejected.ID + ": " + rejected.Text)}
@@ -132,19 +133,58 @@ var resultMessage = regexp.MustCompile(`(?m)^[ 01+-]? *((?:IDC|ARC)[0-9]{4}[A-Z]
 
 // Submit runs IDCAMS DELETE or HMIGRATE as a job, and returns the program's messages.
 func (s submitter) Submit(ctx context.Context, c sdk.Command) (mq.Response, error) {
+	replies, err := s.SubmitJob(ctx, []sdk.Command{c})
+	return replies[0], err
+}
+
+// SubmitJob implements [connect.JobSubmitter].
+func (s submitter) SubmitJob(ctx context.Context, commands []sdk.Command) ([]mq.Response, error) {
+	replies := make([]mq.Response, len(commands))
+	c := commands[0]
 	if c.Language != mq.IDCAMS && c.Language != mq.TSO {
-		return mq.Response{}, connect.NotSent(&mq.NoResponseError{Query: mq.Query{Language: c.Language, QueueManager: c.QueueManager, Text: c.Text}})
+		return replies, connect.NotSent(&mq.NoResponseError{Query: mq.Query{Language: c.Language, QueueManager: c.QueueManager, Text: c.Text}})
 	}
-	j, err := s.settings.buildJob(modifyPrefix(s.target.Name)+rand.Text()[:2], c.Language, c.QueueManager, c.Text)
+	texts := make([]string, len(commands))
+	for i, command := range commands {
+		texts[i] = command.Text
+	}
+	j, err := s.settings.buildJob(modifyPrefix(s.target.Name)+rand.Text()[:2], c.Language, c.QueueManager, texts...)
 	if err != nil {
-		return mq.Response{}, connect.NotSent(err)
+		return replies, connect.NotSent(err)
 	}
-	response, err := s.run(ctx, j)
-	var messages []byte
-	for _, match := range resultMessage.FindAllSubmatch(response.Body, -1) {
-		messages = append(append(messages, match[1]...), '\n')
+	if len(texts) > 1 {
+		j.text = fmt.Sprintf("%s of %d data sets", strings.Fields(c.Text)[0], len(texts))
 	}
-	return mq.Response{Body: messages, At: response.At}, err
+	outputs, err := s.run(ctx, j)
+	if len(outputs) < len(commands) {
+		outputs = splitOutput(outputs[0], texts)
+	}
+	for i, output := range outputs {
+		replies[i].At = output.At
+		for _, match := range resultMessage.FindAllSubmatch(output.Body, -1) {
+			replies[i].Body = fmt.Appendf(replies[i].Body, "%s\n", match[1])
+		}
+	}
+	return replies, err
+}
+
+// commandEnd matches the message with which IDCAMS ends a command that it has completed or given up.
+var commandEnd = regexp.MustCompile(`IDC(?:0001|3003)I .*\n`)
+
+// splitOutput returns what IDCAMS has printed between the echo and the end of each command. It
+// stops at the first command that lacks either, so that none gets the messages of another.
+func splitOutput(output mq.Response, commands []string) []mq.Response {
+	var parts []mq.Response
+	rest := output.Body
+	for _, command := range commands {
+		_, rest, _ = bytes.Cut(rest, []byte(command))
+		end := commandEnd.FindIndex(rest)
+		if end == nil || bytes.Contains(rest[:end[0]], []byte("DELETE '")) {
+			break
+		}
+		parts = append(parts, mq.Response{Body: rest[:end[1]], At: output.At})
+	}
+	return parts
 }
 
 // statusError is an HTTP response that reports a failure.

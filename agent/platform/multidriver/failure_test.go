@@ -179,8 +179,8 @@ func TestBatchEndsAfterFirst(t *testing.T) {
 		must(t, w.Discard(t.Context(), third.Segment, connect.Store{})) // opens the directory
 		h.failing = h.calls + 2
 		h.err = test.err
-		if n, state, err := w.RemoveBatch(t.Context(), []connect.Removal{third, test.second}); n != 1 || state != test.want || !errors.Is(err, test.err) {
-			t.Errorf("%+v: got %d, %s, %v", test, n, state, err)
+		if n, state, err := w.RemoveBatch(t.Context(), []connect.Removal{third, test.second}); len(n) != 1 || state != test.want || !errors.Is(err, test.err) {
+			t.Errorf("%+v: got %d, %s, %v", test, len(n), state, err)
 		}
 	}
 }

@@ -263,8 +263,9 @@ func (w *writer) Remove(ctx context.Context, r connect.Removal) (mq.Response, sd
 }
 
 // RemoveBatch implements [connect.BatchRemover]. It checks each extent as Remove does.
-func (w *writer) RemoveBatch(ctx context.Context, removals []connect.Removal) (int, sdk.State, error) {
-	return w.remove(ctx, removals...)
+func (w *writer) RemoveBatch(ctx context.Context, removals []connect.Removal) ([]mq.Response, sdk.State, error) {
+	deleted, state, err := w.remove(ctx, removals...)
+	return make([]mq.Response, deleted), state, err
 }
 
 // remove checks and deletes extents, with the results of [connect.BatchRemover].

@@ -245,11 +245,11 @@ func TestRemoveBatchStopsAtRestartPoint(t *testing.T) {
 	fx := newFixture(t, defaultManager(), func(s *local.Settings) { s.Prefix = []string{"env"} })
 	remover := fx.writer().(connect.BatchRemover)
 	removals := []connect.Removal{fx.removal(111), fx.removal(112), fx.removal(110)}
-	if deleted, state, err := remover.RemoveBatch(t.Context(), removals); deleted != 1 || state != sdk.Done {
-		t.Errorf("%d deleted, %s, %v", deleted, state, err)
+	if deleted, state, err := remover.RemoveBatch(t.Context(), removals); len(deleted) != 1 || state != sdk.Done {
+		t.Errorf("%d deleted, %s, %v", len(deleted), state, err)
 	}
-	if deleted, state, err := remover.RemoveBatch(t.Context(), removals[1:]); deleted != 0 || state != sdk.Failed {
-		t.Errorf("from the restart point: %d deleted, %s, %v", deleted, state, err)
+	if deleted, state, err := remover.RemoveBatch(t.Context(), removals[1:]); len(deleted) != 0 || state != sdk.Failed {
+		t.Errorf("from the restart point: %d deleted, %s, %v", len(deleted), state, err)
 	}
 	if fx.exists(111) || !fx.exists(112) || !fx.exists(110) {
 		t.Error("want only extent 111 to be deleted")

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/platform"
@@ -47,7 +48,11 @@ func (d dialer) Writer(ctx context.Context) (connect.Writer, error) {
 	if err != nil {
 		return nil, err
 	}
-	return writer{Submitter: submitter, openReader: d.Reader}, nil
+	w := writer{Submitter: submitter, openReader: d.Reader}
+	if connect.JobSubmitterOf(submitter) != nil {
+		return jobWriter{w}, nil
+	}
+	return w, nil
 }
 
 // LocalLogPath supports [connect.Gate.LocalLogPath].
@@ -84,45 +89,103 @@ func (w writer) Remove(ctx context.Context, r connect.Removal) (mq.Response, sdk
 	return w.send(ctx, c, checkIDCAMSReply)
 }
 
-// Migrate asks DFSMShsm to migrate an archive log data set. The catalog decides the outcome,
-// because DFSMShsm may send its messages to the user instead of the job.
-func (w writer) Migrate(ctx context.Context, id recovery.SegmentID) (mq.Response, sdk.State, error) {
-	c, err := migrateDataSetCommand(id)
-	if err != nil {
-		return mq.Response{}, sdk.Failed, err
+// jobWriter is a writer whose connection can delete several data sets in one job.
+type jobWriter struct{ writer }
+
+// RemoveBatch implements [connect.BatchRemover], for up to [connect.MaxJobCommands] data sets.
+func (w jobWriter) RemoveBatch(ctx context.Context, removals []connect.Removal) ([]mq.Response, sdk.State, error) {
+	var commands []sdk.Command
+	for _, r := range removals {
+		c, err := deleteDataSetCommand(r.Segment, r.Migrated)
+		if err != nil {
+			return nil, sdk.Failed, err
+		}
+		commands = append(commands, c)
 	}
-	response, state, err := w.send(ctx, c, checkHSMReply)
-	if err != nil {
-		return response, state, err
+	replies, jobErr := w.submitAll(ctx, commands)
+	for i, c := range commands {
+		err := checkIDCAMSReply(c.Text, replies[i].Body)
+		if err == nil {
+			continue
+		}
+		// Only a complete report shows that IDCAMS has stopped here.
+		state := sdk.Unknown
+		hasContinued := slices.ContainsFunc(replies[i+1:], func(r mq.Response) bool { return len(r.Body) > 0 })
+		hasStopped := connect.Outcome(err) == sdk.Failed && !hasContinued
+		if connect.Outcome(jobErr) == sdk.Failed && (hasStopped || errors.Is(jobErr, connect.ErrNotSent)) {
+			state = sdk.Failed
+		}
+		if jobErr != nil { // it names the job, and also has the messages of RACF
+			err = jobErr
+		}
+		return replies[:i], state, err
 	}
-	switch entry, err := w.catalogEntry(ctx, id); {
-	case err != nil:
-		return response, sdk.Unknown, fmt.Errorf("%s: reading the catalog: %w", c.Text, err)
-	case !entry.Migrated():
-		return response, sdk.Failed, fmt.Errorf("%s: the catalog does not show the data set as migrated; see the DFSMShsm log", c.Text)
-	}
-	response.Body = append(response.Body, "the catalog shows it as migrated\n"...)
-	return response, sdk.Done, nil
+	return replies, sdk.Done, nil
 }
 
-func (w writer) catalogEntry(ctx context.Context, id recovery.SegmentID) (idcams.NonVSAM, error) {
+// submitAll is [connect.JobSubmitter.SubmitJob]. For one command, any connection will do.
+func (w writer) submitAll(ctx context.Context, commands []sdk.Command) ([]mq.Response, error) {
+	if len(commands) > 1 {
+		return connect.JobSubmitterOf(w.Submitter).SubmitJob(ctx, commands)
+	}
+	reply, err := w.Submit(ctx, commands[0])
+	return []mq.Response{reply}, err
+}
+
+// Migrate asks DFSMShsm to migrate archive log data sets. The catalog decides the outcomes,
+// because DFSMShsm may send its messages to the user instead of the job.
+func (w writer) Migrate(ctx context.Context, ids []recovery.SegmentID) []connect.Reply {
+	var commands []sdk.Command
+	for _, id := range ids {
+		c, err := migrateDataSetCommand(id)
+		if err != nil {
+			return connect.FailAll(len(ids), connect.NotSent(err))
+		}
+		commands = append(commands, c)
+	}
+	responses, jobErr := w.submitAll(ctx, commands)
+	if errors.Is(jobErr, connect.ErrNotSent) || errors.As(jobErr, new(*connect.TimeoutError)) { // another job would fare no better
+		return connect.FailAll(len(ids), jobErr)
+	}
+	listing, listErr := w.listCatalog(ctx, ids)
+	replies := make([]connect.Reply, len(ids))
+	for i, c := range commands {
+		reply := connect.Reply{Response: responses[i], Err: checkHSMReply(c.Text, responses[i].Body)}
+		entry := slices.IndexFunc(listing.NonVSAM, func(e idcams.NonVSAM) bool { return e.Name == ids[i].Name })
+		switch {
+		case reply.Err != nil:
+		case listErr != nil: // not wrapped, because it says nothing about the outcome
+			reply.Err = fmt.Errorf("%s: reading the catalog: %s", c.Text, errors.Join(listErr, jobErr).Error())
+		case entry < 0:
+			reply.Err = fmt.Errorf("%s: the catalog does not list the data set", c.Text)
+		case listing.NonVSAM[entry].Migrated():
+			reply.Body = append(reply.Body, "the catalog shows it as migrated\n"...)
+		case jobErr != nil:
+			reply.Err = jobErr
+		default:
+			reply.Err = &connect.MessageError{Request: c.Text, Text: "the catalog does not show the data set as migrated; see the DFSMShsm log"}
+		}
+		replies[i] = reply
+	}
+	return replies
+}
+
+func (w writer) listCatalog(ctx context.Context, ids []recovery.SegmentID) (idcams.Listing, error) {
 	reader, err := w.openReader(ctx)
 	if err != nil {
-		return idcams.NonVSAM{}, err
+		return idcams.Listing{}, err
 	}
 	defer reader.Close()
-	response, err := reader.Query(ctx, mq.Query{Language: mq.IDCAMS, QueueManager: id.QueueManager, Text: "LISTCAT ENTRIES('" + id.Name + "') ALL"})
+	var names []string
+	for _, id := range ids {
+		names = append(names, "'"+id.Name+"'")
+	}
+	text := "LISTCAT ENTRIES(" + strings.Join(names, " -\n  ") + ") ALL"
+	response, err := reader.Query(ctx, mq.Query{Language: mq.IDCAMS, QueueManager: ids[0].QueueManager, Text: text})
 	if err != nil {
-		return idcams.NonVSAM{}, err
+		return idcams.Listing{}, err
 	}
-	listing, err := idcams.Parse(response.Body)
-	if err != nil {
-		return idcams.NonVSAM{}, err
-	}
-	if len(listing.NonVSAM) != 1 || listing.NonVSAM[0].Name != id.Name {
-		return idcams.NonVSAM{}, errors.New("the data set is not listed")
-	}
-	return listing.NonVSAM[0], nil
+	return idcams.Parse(response.Body)
 }
 
 // send submits a command. check returns nil if the reply reports success, a

@@ -82,7 +82,8 @@ func TestOutcomeFromReply(t *testing.T) {
 			case strings.HasPrefix(test.command, "DELETE"):
 				_, state, err = w.Remove(t.Context(), connect.Removal{Segment: id, Migrated: test.command == removeMigrated})
 			default:
-				_, state, err = w.Migrate(t.Context(), id)
+				err = w.Migrate(t.Context(), []recovery.SegmentID{id})[0].Err
+				state = connect.Outcome(err)
 			}
 			message := new(connect.MessageError)
 			errors.As(err, &message)

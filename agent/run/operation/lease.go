@@ -12,12 +12,26 @@ import (
 	"github.com/mqhk/mqhk/agent/internal/drivers"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/policies"
 )
 
 // ApplyTask is the task name of a lease that covers a whole target. Every operation that
 // changes a target holds this lease, in addition to any lease for its own task, so that
-// only one operation changes the target at a time.
+// only one operation changes the target at a time. For the exception, see [TargetLease].
 const ApplyTask = "apply"
+
+// CommandTask is like [ApplyTask], for the tasks that may run beside a clean-up of the log.
+const CommandTask = "commands"
+
+// TargetLease returns the lease that a task needs to change a target. Where removals are batch
+// jobs, a clean-up can take hours, and structure backups must not wait for it. They need not,
+// because a new backup requires no older log than the previous one.
+func TargetLease(target mq.Target, task policies.Task) string {
+	if drivers.TraitsOf(target.Platform).QueuesJobs && !task.UsesStrategy() {
+		return CommandTask
+	}
+	return ApplyTask
+}
 
 // RestoreTask is the task name of the lease that a restore takes before that of
 // [ApplyTask]. While it is held, a running apply or prune stops (see [Watch]) and none starts.
@@ -56,15 +70,15 @@ func (e Env) AcquireLease(ctx context.Context, claim ledger.ScheduledRun) (*Leas
 	return lease, nil
 }
 
-// LockTarget takes the lease of [ApplyTask], unless a restore is waiting for it.
-func (e Env) LockTarget(ctx context.Context, target, policy string) (*Lease, error) {
+// LockTarget takes the lease of task, [ApplyTask] or [CommandTask], unless a restore is waiting for it.
+func (e Env) LockTarget(ctx context.Context, target, task, policy string) (*Lease, error) {
 	if err := e.Ledger.CheckUnclaimed(ctx, target, RestoreTask); err != nil {
 		return nil, err
 	}
-	return e.AcquireLease(ctx, ledger.ScheduledRun{Target: target, Task: ApplyTask, Policy: policy})
+	return e.AcquireLease(ctx, ledger.ScheduledRun{Target: target, Task: task, Policy: policy})
 }
 
-// Lock is the sole right to change a target: the lease of [ApplyTask], and a [Watch].
+// Lock is the right to change a target: the lease from [Env.LockTarget], and a [Watch].
 type Lock struct {
 	*Lease
 	Watch *Watch
@@ -75,8 +89,8 @@ type Lock struct {
 
 // Lock takes the lease on a target, as [Env.LockTarget] does, and starts a watch, as [Env.Watch]
 // does. The context that it returns is canceled when the lease is lost or the watch requests a stop.
-func (e Env) Lock(ctx context.Context, target mq.Target, policy string, deletes bool, neighbors ...mq.Target) (context.Context, *Lock, error) {
-	lease, err := e.LockTarget(ctx, target.Name, policy)
+func (e Env) Lock(ctx context.Context, target mq.Target, task, policy string, deletes bool, neighbors ...mq.Target) (context.Context, *Lock, error) {
+	lease, err := e.LockTarget(ctx, target.Name, task, policy)
 	if err != nil {
 		return ctx, nil, err
 	}

@@ -132,7 +132,7 @@ func Run(ctx context.Context, opts Options) ([]Decision, error) {
 // underLease calls change with the same lease as an apply, so that nothing else changes the
 // target meanwhile. A new hold or note, or a restore, stops it.
 func (p *Options) underLease(ctx context.Context, task string, change func(context.Context, *operation.Lease) ([]Decision, error)) ([]Decision, error) {
-	ctx, lock, err := p.Lock(ctx, p.Target, task, true /* deletes */)
+	ctx, lock, err := p.Lock(ctx, p.Target, operation.ApplyTask, task, true /* deletes */)
 	if err != nil {
 		return nil, fmt.Errorf("changing the copies of %s: %w", p.Target.Name, err)
 	}

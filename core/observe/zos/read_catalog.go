@@ -21,11 +21,13 @@ const listcatBatchSize = 100
 // ARCPFX1 and ARCPFX2).
 const maxArchivePrefix = 35
 
+const listcatEntries = "LISTCAT ENTRIES("
+
 // listcatEntriesCommand returns a LISTCAT command for the named data sets. It has one
 // name per line, because IDCAMS reads only 72 columns.
 func listcatEntriesCommand(names []string) string {
 	var b strings.Builder
-	b.WriteString("LISTCAT ENTRIES(")
+	b.WriteString(listcatEntries)
 	for i, name := range names {
 		if i > 0 {
 			b.WriteString(" -\n  ")

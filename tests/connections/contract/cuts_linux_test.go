@@ -126,9 +126,9 @@ func (w cuttingWriter) Remove(ctx context.Context, r connect.Removal) (mq.Respon
 	return w.Writer.Remove(ctx, r)
 }
 
-func (w cuttingWriter) Migrate(ctx context.Context, id recovery.SegmentID) (mq.Response, sdk.State, error) {
+func (w cuttingWriter) Migrate(ctx context.Context, ids []recovery.SegmentID) []connect.Reply {
 	defer w.begin("Migrate")()
-	return w.Writer.Migrate(ctx, id)
+	return w.Writer.Migrate(ctx, ids)
 }
 
 func (w cuttingWriter) MarkArchived(ctx context.Context, id recovery.SegmentID) (mq.Response, sdk.State, error) {
@@ -163,7 +163,7 @@ type cuttingRemover struct {
 	remover connect.BatchRemover
 }
 
-func (w cuttingRemover) RemoveBatch(ctx context.Context, r []connect.Removal) (int, sdk.State, error) {
+func (w cuttingRemover) RemoveBatch(ctx context.Context, r []connect.Removal) ([]mq.Response, sdk.State, error) {
 	defer w.begin("Remove")()
 	return w.remover.RemoveBatch(ctx, r)
 }

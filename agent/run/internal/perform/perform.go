@@ -75,6 +75,10 @@ func New(config Config) *Performer {
 // Disconnect closes the connection, if it is open. A later call opens it again.
 func (p *Performer) Disconnect() error { return p.target.closeWriter() }
 
+// WaitForCommands waits for a task that runs beside this one; see [operation.TargetLease]. Call it
+// before observing the log: a running structure backup may hide the last one, which blocks deletion.
+func (p *Performer) WaitForCommands(ctx context.Context) { p.target.waitForCommands(ctx) }
+
 // Result is the outcome of one action.
 type Result struct {
 	sdk.Result
@@ -269,9 +273,7 @@ func (p *Performer) performReady(ctx context.Context, round Round, log *observed
 		case sdk.KindMarkArchived:
 			results, err = p.segments.markArchived(ctx, log, steps[0])
 		case sdk.KindArchive:
-			if next, ok := s.nextReadyArchive(i); ok {
-				steps = append(steps, guard.Step{Action: next})
-			}
+			steps = s.readyArchives(i, p.segments.archivesAtOnce())
 			results, err = p.segments.archive(ctx, log, steps, round.StoreReserve, meter)
 		}
 		if action.Kind != sdk.KindAlert {
@@ -316,6 +318,9 @@ func (p *Performer) reconcileIntents(ctx context.Context) (findings []finding.Fi
 	}
 	// A live intent belongs to a run that still holds its lease, and will record the result itself.
 	open = slices.DeleteFunc(open, func(o ledger.OpenIntent) bool { return o.Live || !p.canReconcile(o.Action) })
+	if t.isBusy(ctx, operation.ApplyTask) { // that clean-up reconciles them, and its own jobs must not be canceled
+		open = slices.DeleteFunc(open, func(o ledger.OpenIntent) bool { return guard.IsSegmentAction(o.Action.Kind) })
+	}
 	if len(open) == 0 {
 		return nil, false, nil
 	}

@@ -162,7 +162,7 @@ func TestActionsRequireLease(t *testing.T) {
 	}
 	defer l.Close()
 	f.target.Env.Ledger = l
-	lease, err := f.target.Env.LockTarget(t.Context(), "ORDERS", "policy")
+	lease, err := f.target.Env.LockTarget(t.Context(), "ORDERS", operation.ApplyTask, "policy")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -273,5 +273,17 @@ func TestQueuedJobIsCanceledAmongOtherIntents(t *testing.T) {
 	open := []sdk.Action{{Kind: sdk.KindCommand}, {Kind: sdk.KindDelete, Segment: logtest.ReceiverID(1)}, {Kind: sdk.KindCommand}}
 	if err := f.segments.cancelQueuedJobs(t.Context(), open); err != nil || len(writer.discarded) != 1 {
 		t.Errorf("discarded %v, %v", writer.discarded, err)
+	}
+}
+
+func TestJobSizeFollowsSpeed(t *testing.T) {
+	now := time.Now()
+	s := newSegments(&target{})
+	s.Env.Now = func() time.Time { return now }
+	for _, job := range []struct{ size, seconds, wantNext int }{{10, 8, 50}, {1, 8, 50}, {50, 75, 40}, {40, 3000, 1}, {1, 20, 3}} {
+		s.resizeJobs(job.size, now.Add(-time.Duration(job.seconds)*time.Second))
+		if s.jobSize != job.wantNext {
+			t.Errorf("after %+v: got %d", job, s.jobSize)
+		}
 	}
 }

@@ -160,14 +160,20 @@ func (s *schedule) readyDeletes(from, end int) []guard.Step {
 	return batch
 }
 
-// nextReadyArchive returns the first archive action after i, if it is ready.
-func (s *schedule) nextReadyArchive(i int) (int, bool) {
-	for next := i + 1; next < len(s.actions); next++ {
-		if s.actions[next].Kind == sdk.KindArchive {
-			return next, s.isReady(next)
+// readyArchives returns action i and the next archive actions, for as long as they are ready and
+// of the same queue manager.
+func (s *schedule) readyArchives(i, limit int) []guard.Step {
+	steps := []guard.Step{{Action: i}}
+	for next := i + 1; next < len(s.actions) && len(steps) < limit; next++ {
+		if s.actions[next].Kind != sdk.KindArchive {
+			continue
 		}
+		if !s.isReady(next) || s.actions[next].QueueManager != s.actions[i].QueueManager {
+			break
+		}
+		steps = append(steps, guard.Step{Action: next})
 	}
-	return 0, false
+	return steps
 }
 
 // add adds the result of the next single action of action i.

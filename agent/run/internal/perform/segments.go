@@ -31,11 +31,12 @@ type segments struct {
 	deleted      []sdk.Action                     // the deletes of all rounds that are done
 	bytesDeleted int64
 	copying      Copying
+	jobSize      int    // see resizeJobs
 	stopReason   string // why the task deletes nothing more; empty if it continues
 }
 
 func newSegments(t *target) *segments {
-	return &segments{target: t, verifiedAt: map[recovery.SegmentID]time.Time{}}
+	return &segments{target: t, verifiedAt: map[recovery.SegmentID]time.Time{}, jobSize: firstJobSize}
 }
 
 // delete deletes the segments of a batch, or of its first part. It reports each result as soon as
@@ -108,10 +109,6 @@ func segmentDetails(snap snapshot.Snapshot, actions []sdk.Action) []ledger.Segme
 // deleteInOrder returns a result for each delete of a batch. It stops at the first that does not
 // succeed.
 func (s *segments) deleteInOrder(ctx context.Context, log *observedLog, batch []guard.Step, report func(int, Result)) ([]Result, error) {
-	perCall := 1
-	if connect.BatchRemoverOf(s.writer) != nil {
-		perCall = ledger.MaxBatch
-	}
 	results := make([]Result, 0, len(batch))
 	add := func(result Result) {
 		report(batch[len(results)].Action, result)
@@ -119,7 +116,7 @@ func (s *segments) deleteInOrder(ctx context.Context, log *observedLog, batch []
 	}
 	var err error
 	for len(results) < len(batch) && s.stopReason == "" {
-		next := batch[len(results):min(len(results)+perCall, len(batch))]
+		next := batch[len(results):min(len(results)+s.removalsPerCall(), len(batch))]
 		var attempted []Result
 		attempted, err = s.withPermit(ctx, log.current, next, func(permit guard.Permit) []Result {
 			return s.remove(ctx, log, permit, log.approved.At(next[0]).Timeout)
@@ -139,6 +136,34 @@ func (s *segments) deleteInOrder(ctx context.Context, log *observedLog, batch []
 		add(skipped)
 	}
 	return results, err
+}
+
+// removalsPerCall returns how many segments the writer can remove at a time.
+func (s *segments) removalsPerCall() int {
+	switch {
+	case connect.BatchRemoverOf(s.writer) == nil:
+		return 1
+	case s.Task.Driver.Traits().QueuesJobs:
+		return s.jobSize
+	}
+	return ledger.MaxBatch
+}
+
+// A hold must wait for the running job, and a delete must end within the lease. The storage manager
+// can take minutes for one data set, so the first job is small.
+const (
+	firstJobSize = 10
+	jobTime      = time.Minute
+)
+
+// resizeJobs makes the next job take about jobTime, given the size and the start of the last one.
+func (s *segments) resizeJobs(size int, start time.Time) {
+	elapsed := max(s.Env.Now().Sub(start), time.Millisecond)
+	fitting := int(time.Duration(size) * jobTime / elapsed)
+	if elapsed < jobTime { // a small job spends most of its time starting
+		fitting = max(fitting, s.jobSize)
+	}
+	s.jobSize = min(max(fitting, 1), connect.MaxJobCommands)
 }
 
 // withPermit calls remove with the guard's permit for the first of some removals, or more of
@@ -213,28 +238,38 @@ func (s *segments) remove(ctx context.Context, log *observedLog, permit guard.Pe
 		if state == sdk.Done {
 			return []Result{s.confirmDeleted(permitted[0], evidence)}
 		}
-		timedOut, isTimeout := errors.AsType[*connect.TimeoutError](err)
-		mayBeRunning := isTimeout && !timedOut.JobEnded || errors.Is(err, connect.ErrStillRunning)
-		results := s.observeOutcomes(ctx, log, permitted[:1], evidence, mayBeRunning)
+		results := s.observeOutcomes(ctx, log, permitted[:1], evidence, wasAbandoned(err))
 		if state == sdk.Retry && results[0].State == sdk.Failed {
 			results[0].State = sdk.Retry
 		}
 		return results
 	}
 
+	start := s.Env.Now()
 	deleted, state, err := remover.RemoveBatch(callCtx, removals)
-	results := make([]Result, 0, deleted)
-	for _, r := range permitted[:deleted] {
-		results = append(results, s.confirmDeleted(r, ""))
+	s.resizeJobs(len(removals), start)
+	results := make([]Result, 0, len(deleted))
+	for i, response := range deleted {
+		results = append(results, s.confirmDeleted(permitted[i], formatEvidence(response, nil)))
 	}
 	if state == sdk.Done {
 		return results
 	}
-	unconfirmed := permitted[deleted:]
+	unconfirmed := permitted[len(deleted):]
 	if state == sdk.Failed { // the others were not attempted
 		unconfirmed = unconfirmed[:1]
 	}
-	return append(results, s.observeOutcomes(ctx, log, unconfirmed, formatEvidence(mq.Response{}, err), state != sdk.Failed)...)
+	mayBeRunning := state != sdk.Failed
+	if s.Task.Driver.Traits().QueuesJobs { // the status of a job shows whether it has ended
+		mayBeRunning = wasAbandoned(err)
+	}
+	return append(results, s.observeOutcomes(ctx, log, unconfirmed, formatEvidence(mq.Response{}, err), mayBeRunning)...)
+}
+
+// wasAbandoned reports whether the connection stopped waiting for a command that may still run.
+func wasAbandoned(err error) bool {
+	timedOut, isTimeout := errors.AsType[*connect.TimeoutError](err)
+	return isTimeout && !timedOut.JobEnded || errors.Is(err, connect.ErrStillRunning)
 }
 
 // observeOutcomes takes a new snapshot to find the results of deletes that the system did not
@@ -327,7 +362,7 @@ func copyContext(ctx context.Context, timeout time.Duration) (context.Context, c
 // busy while the first waits for the disk. Other segments are saved by commands in a single job.
 func (s *segments) archive(ctx context.Context, log *observedLog, steps []guard.Step, reserve int64, meter *progress.Meter) ([]Result, error) {
 	if s.Task.Driver.Traits().Migrates {
-		return s.migrate(ctx, log, steps[0], meter)
+		return s.migrate(ctx, log, steps, meter)
 	}
 	if s.copying == StoreFull {
 		return []Result{notAttempted(store.ErrFull)}, nil
@@ -468,21 +503,45 @@ func (s *segments) copyToStore(ctx context.Context, snap snapshot.Snapshot, acti
 	return backend.Put(copyCtx, segment, metadata, item.Reader(buffered))
 }
 
-// migrate has the system's storage manager move a segment off disk. That does not change whether
-// another may be migrated, so a recent snapshot is enough.
-func (s *segments) migrate(ctx context.Context, log *observedLog, step guard.Step, meter *progress.Meter) ([]Result, error) {
-	action := log.approved.At(step)
-	defer meter.Add(log.segmentBytes(action.Segment))
+// archivesAtOnce returns the most steps that [segments.archive] takes.
+func (s *segments) archivesAtOnce() int {
+	if s.Task.Driver.Traits().Migrates {
+		return s.removalsPerCall()
+	}
+	return 2
+}
+
+// migrate has the system's storage manager move segments off disk. That does not change whether
+// others may be migrated, so a recent snapshot is enough.
+func (s *segments) migrate(ctx context.Context, log *observedLog, steps []guard.Step, meter *progress.Meter) ([]Result, error) {
+	actions := log.actions(steps)
+	submit := func(ctx context.Context, permit guard.Permit) (results []Result) {
+		var ids []recovery.SegmentID
+		for _, r := range permit.Removals() {
+			ids = append(ids, r.ID)
+		}
+		callCtx, cancel := actionContext(ctx, cmp.Or(actions[0].Timeout, archiveTimeout))
+		defer cancel()
+		start := s.Env.Now()
+		for i, reply := range s.writer.Migrate(callCtx, ids) {
+			meter.Add(log.segmentBytes(ids[i]))
+			results = append(results, s.removalResult(ids[i], connect.Outcome(reply.Err), formatEvidence(reply.Response, reply.Err), reply.Err)...)
+		}
+		s.resizeJobs(len(ids), start)
+		return results
+	}
 	return s.perform(ctx, change{
-		actions: []sdk.Action{action},
-		act: func(ctx context.Context) ([]Result, error) {
-			return s.withPermit(ctx, log.recent, []guard.Step{step}, func(permit guard.Permit) []Result {
-				callCtx, cancel := actionContext(ctx, cmp.Or(action.Timeout, archiveTimeout))
-				defer cancel()
-				id := permit.Removals()[0].ID
-				response, state, err := s.writer.Migrate(callCtx, id)
-				return s.removalResult(id, state, formatEvidence(response, err), err)
-			})
+		actions: actions,
+		act: func(ctx context.Context) (results []Result, err error) {
+			for len(results) < len(steps) && err == nil {
+				var attempted []Result
+				attempted, err = s.withPermit(ctx, log.recent, steps[len(results):], func(permit guard.Permit) []Result { return submit(ctx, permit) })
+				results = append(results, attempted...)
+			}
+			for len(results) < len(steps) {
+				results = append(results, notAttempted(err))
+			}
+			return results, err
 		},
 	})
 }

@@ -129,6 +129,9 @@ func (t *target) performOne(ctx context.Context, action sdk.Action, act func(con
 // checkLease returns an error unless the ledger confirms that this run still holds the lease, and
 // no stop was requested. It is the last check before each destructive call.
 func (t *target) checkLease(ctx context.Context) error {
+	if t.Task.Driver.Traits().QueuesJobs { // a job is too much to start in the interval of the watch
+		t.Lock.Watch.Check(ctx)
+	}
 	err := t.Lock.CheckQuickly(ctx)
 	if request := operation.StopRequested(ctx); request != nil {
 		return request
@@ -149,6 +152,35 @@ func (t *target) takeSnapshot(ctx context.Context) (snapshot.Snapshot, error) {
 	ctx, cancel := context.WithTimeout(ctx, operation.ObserveTimeout)
 	defer cancel()
 	return t.Env.Snapshot(ctx, t.Task.Target, t.Task.Constraints[0].Retention())
+}
+
+// isBusy reports whether another task has the lease, which is one of [operation.TargetLease].
+func (t *target) isBusy(ctx context.Context, lease string) bool {
+	if !t.Task.Driver.Traits().QueuesJobs || lease == operation.TargetLease(t.Task.Target, t.Task.Task) {
+		return false
+	}
+	return errors.As(t.Env.Ledger.CheckUnclaimed(ctx, t.name(), lease), new(*ledger.LeaseHeldError))
+}
+
+// maxCommandWait keeps a backup that hangs from stopping a clean-up.
+const maxCommandWait = 30 * time.Minute
+
+// waitForCommands implements [Performer.WaitForCommands].
+func (t *target) waitForCommands(ctx context.Context) {
+	isSimulated := connect.ClockOf(t.writer) != nil // the other task would wait for this writer's estate
+	if isSimulated || !t.isBusy(ctx, operation.CommandTask) {
+		return
+	}
+	t.Env.Log.InfoContext(ctx, "waiting for the commands of another task", "target", t.name())
+	ctx, cancel := context.WithTimeout(ctx, maxCommandWait)
+	defer cancel()
+	for t.isBusy(ctx, operation.CommandTask) {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(minPollInterval):
+		}
+	}
 }
 
 // MaxSnapshotAge is how long after the end of an observation its snapshot may permit a removal.
@@ -172,6 +204,7 @@ func (o *observer) follow(approved guard.Approved) *observedLog {
 // after a restart of the queue manager.
 func (o *observer) observe(ctx context.Context) (snapshot.Snapshot, error) {
 	target := o.target.Task.Target
+	o.target.waitForCommands(ctx)
 	snap, err := o.target.snapshot(ctx)
 	if ctx.Err() != nil {
 		return snapshot.Snapshot{}, context.Cause(ctx)
