@@ -40,6 +40,9 @@ func TestLowPriority(t *testing.T) {
 			if nice, class := threadPriority(t); nice < lowNice || class != 3 {
 				t.Errorf("got nice %d and I/O class %d, want at least lowNice and class 3", nice, class)
 			}
+			if attr, err := unix.SchedGetAttr(0, 0); err == nil && attr.Policy == unix.SCHED_NORMAL {
+				t.Error("the thread still has the normal scheduling policy")
+			}
 			return nil
 		})
 		if err != nil {

@@ -71,7 +71,7 @@ type timedFile struct {
 
 // transferBuffers stand in for the callers' buffers. An abandoned read could otherwise overwrite
 // one that by then has the data of another copy.
-var transferBuffers = sync.Pool{New: func() any { return new([blockSize]byte) }}
+var transferBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
 func (f *timedFile) ReadAt(b []byte, off int64) (int, error) {
 	return f.transfer(f.file.ReadAt, b, off, false /* isWrite */)
@@ -84,11 +84,16 @@ func (f *timedFile) WriteAt(b []byte, off int64) (int, error) {
 
 // transfer reads or writes b in blocks, at the priority of the caller.
 func (f *timedFile) transfer(move func([]byte, int64) (int, error), b []byte, off int64, isWrite bool) (int, error) {
-	buffer := transferBuffers.Get().(*[blockSize]byte) //nolint:forcetypeassert // see New
+	buffer := transferBuffers.Get().(*[]byte) //nolint:forcetypeassert // see New
 	lowPriority := hasLowPriority()
+	size := blockSize
+	if lowPriority { // each call then starts a thread, which can delay a commit
+		size = maxCompressedFrame
+	}
 	total := 0
-	for block := range slices.Chunk(b, blockSize) {
-		private := buffer[:len(block)]
+	for block := range slices.Chunk(b, size) {
+		*buffer = slices.Grow(*buffer, len(block))
+		private := (*buffer)[:len(block)]
 		blockOff := off + int64(total)
 		if isWrite {
 			copy(private, block)
