@@ -106,7 +106,8 @@ func (c *Configuration) checkBase(p Policy) (diags Diagnostics) {
 	for _, t := range p.Tasks {
 		excluded, found := findFirst(c.Targets, func(target Target) bool { return t.Selects(target.Target) && !target.Matches(p.targets) })
 		if found && len(p.targets) > 0 {
-			diags.add(t.args["targets"].value.at, "target outside the policy", "this matches %s, which the policy's targets exclude; narrow or remove one of the two lists", excluded.Name)
+			diags.add(t.args["targets"].value.at, "target outside the policy",
+				"this matches %s, which the policy's targets exclude; narrow or remove one of the two lists", excluded.Name)
 		}
 	}
 	return diags

@@ -86,7 +86,8 @@ func checkOverridePattern(pattern string) string {
 	case platform == "" || name == "":
 		return patternFormHint(pattern)
 	case strings.HasPrefix(platform, "!") || strings.HasPrefix(name, "!"):
-		return fmt.Sprintf("%q: a pattern cannot be negated; to leave targets out of a policy or task, write exclude = [%q]", pattern, strings.ReplaceAll(pattern, "!", ""))
+		return fmt.Sprintf("%q: a pattern cannot be negated; to leave targets out of a policy or task, write exclude = [%q]",
+			pattern, strings.ReplaceAll(pattern, "!", ""))
 	case strings.ContainsAny(pattern, ",;|") && !strings.ContainsAny(pattern, "({"):
 		separate := strings.FieldsFunc(pattern, func(r rune) bool { return strings.ContainsRune(",;| ", r) })
 		return fmt.Sprintf("%q: write each pattern as a string of its own: %s", pattern, quoteAll(separate))

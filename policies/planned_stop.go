@@ -60,7 +60,8 @@ func (r *reader) readPlannedStops(target *block, t Target) PlannedStops {
 	}
 	for _, member := range append([]string{""}, t.Members...) {
 		if _, ends := stops.windows(member).AfterBlackout(time.Unix(0, 0)); !ends {
-			r.diags.add(t.At, "planned stop never ends", "the planned stops of %s cover the whole week; for a long stop, write from and to as dates", cmp.Or(member, t.Name))
+			r.diags.add(t.At, "planned stop never ends", "the planned stops of %s cover the whole week; for a long stop, write from and to as dates",
+				cmp.Or(member, t.Name))
 			break
 		}
 	}

@@ -55,13 +55,19 @@ func TestLoadHistory(t *testing.T) {
 		rows     fakeLedger
 		wantLast time.Time
 	}{
-		"no history":                                             {fakeLedger{"ORDERS": {}, "STOCK": {}}, time.Time{}},
-		"a target without rows is ignored":                       {fakeLedger{"ORDERS": {done}, "STOCK": {}}, at(3, 1)},
-		"the target that is furthest behind decides":             {fakeLedger{"ORDERS": {done}, "STOCK": {row("2000-01-02T01:00", at(2, 5), ledger.StateDone)}}, at(2, 1)},
-		"a row from the future is ignored":                       {fakeLedger{"ORDERS": {row("2099-01-01T01:00", time.Date(2099, 1, 1, 1, 0, 0, 0, time.UTC), ledger.StateDone), done}, "STOCK": {}}, at(3, 1)},
-		"only rows from the future":                              {fakeLedger{"ORDERS": {row("2099-01-01T01:00", time.Date(2099, 1, 1, 1, 0, 0, 0, time.UTC), ledger.StateDone)}, "STOCK": {}}, time.Time{}},
+		"no history":                                 {fakeLedger{"ORDERS": {}, "STOCK": {}}, time.Time{}},
+		"a target without rows is ignored":           {fakeLedger{"ORDERS": {done}, "STOCK": {}}, at(3, 1)},
+		"the target that is furthest behind decides": {fakeLedger{"ORDERS": {done}, "STOCK": {row("2000-01-02T01:00", at(2, 5), ledger.StateDone)}}, at(2, 1)},
+		"a row from the future is ignored": {fakeLedger{
+			"ORDERS": {row("2099-01-01T01:00", time.Date(2099, 1, 1, 1, 0, 0, 0, time.UTC), ledger.StateDone), done},
+			"STOCK":  {},
+		}, at(3, 1)},
+		"only rows from the future": {fakeLedger{
+			"ORDERS": {row("2099-01-01T01:00", time.Date(2099, 1, 1, 1, 0, 0, 0, time.UTC), ledger.StateDone)},
+			"STOCK":  {},
+		}, time.Time{}},
 		"a key from an old schedule gives the time of the claim": {fakeLedger{"ORDERS": {row("2000-01-03T01:17", at(3, 2), ledger.StateDone)}, "STOCK": {}}, at(3, 2)},
-		"run never ended":                                        {fakeLedger{"ORDERS": {row("2000-01-03T01:00", at(3, 1), ledger.StateRunning)}, "STOCK": {}}, at(3, 1).Add(-time.Nanosecond)},
+		"run never ended": {fakeLedger{"ORDERS": {row("2000-01-03T01:00", at(3, 1), ledger.StateRunning)}, "STOCK": {}}, at(3, 1).Add(-time.Nanosecond)},
 	} {
 		sched, err := schedule.Parse("0 1 * * *", "UTC")
 		if err != nil {

@@ -88,7 +88,8 @@ func (l *Ledger) TaskRunIDs(ctx context.Context, target, policy, task string, li
 		err = rows.Scan(&id)
 		return id, err
 	}
-	ids, err := queryAll(ctx, l.db, scan, "SELECT run FROM run_target WHERE target = ? AND task = ? AND policy = ? ORDER BY run DESC LIMIT ?", target, task, policy, limit)
+	ids, err := queryAll(ctx, l.db, scan, "SELECT run FROM run_target WHERE target = ? AND task = ? AND policy = ? ORDER BY run DESC LIMIT ?",
+		target, task, policy, limit)
 	if err != nil {
 		return nil, fmt.Errorf("reading the runs of %s on %s: %w", task, target, err)
 	}

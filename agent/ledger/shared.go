@@ -82,7 +82,10 @@ func (l *Ledger) initializeShared(ctx context.Context) error {
 	switch {
 	case l.readOnly && tip.Seq == 0:
 		if _, used, _ := l.head.read(); used {
-			return &IntegrityError{replaced: true, Detail: `the database is empty, but this host has used a ledger in PostgreSQL; correct "url" in the ledger block, or restore the database`}
+			return &IntegrityError{
+				replaced: true,
+				Detail:   `the database is empty, but this host has used a ledger in PostgreSQL; correct "url" in the ledger block, or restore the database`,
+			}
 		}
 		return ErrNotExist
 	case l.readOnly:

@@ -77,7 +77,8 @@ func TestWebhook(t *testing.T) {
 	if err := Test(t.Context(), channel); err != nil {
 		t.Fatal(err)
 	}
-	wantText(t, fmt.Sprint(testrun.Receive(t, requests)), "POST /s3cr3t application/json Bearer s3cr3t", "schema:mqhk.notification/v1", "type:test", "text:mqhk: test of channel ops", "events:[]")
+	wantText(t, fmt.Sprint(testrun.Receive(t, requests)), "POST /s3cr3t application/json Bearer s3cr3t",
+		"schema:mqhk.notification/v1", "type:test", "text:mqhk: test of channel ops", "events:[]")
 
 	for _, c := range []struct {
 		status int64

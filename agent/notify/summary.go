@@ -60,7 +60,10 @@ func newSummary(ctx context.Context, l *ledger.Ledger, config policies.Channel, 
 		findings = append(findings, t.Findings...)
 		selected[t.Name] = true
 		if t.State == monitor.Unknown {
-			findings = append(findings, fleet.Finding{Target: t.Name, Finding: finding.New(finding.RunOverdue, "no task has run yet").WithSeverity(finding.Warning).CompleteRemedy(mq.Target{})})
+			findings = append(findings, fleet.Finding{
+				Target:  t.Name,
+				Finding: finding.New(finding.RunOverdue, "no task has run yet").WithSeverity(finding.Warning).CompleteRemedy(mq.Target{}),
+			})
 		}
 	}
 	// A large fleet has too many runs in a day to hold them all in memory.

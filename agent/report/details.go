@@ -219,7 +219,14 @@ func isSegmentAction(a record.Action) bool {
 }
 
 func outcomeCell(a record.Action) cell {
-	tones := map[sdk.State]tone{sdk.Done: toneGood, sdk.Failed: toneError, sdk.Unknown: toneError, sdk.Pending: toneWarning, sdk.Retry: toneWarning, sdk.Skipped: toneWarning}
+	tones := map[sdk.State]tone{
+		sdk.Done:    toneGood,
+		sdk.Failed:  toneError,
+		sdk.Unknown: toneError,
+		sdk.Pending: toneWarning,
+		sdk.Retry:   toneWarning,
+		sdk.Skipped: toneWarning,
+	}
 	return styled(tones[a.Outcome], string(outcomeOf(a)))
 }
 

@@ -79,7 +79,8 @@ func (o overview) addOption(d *document, plan record.Target, name string, step r
 	settings := strings.Join(step.Settings, ", ")
 	switch file := plan.Reclaim.PolicyFile; {
 	case settings != "" && file == "":
-		d.addParagraph(plain(fmt.Sprintf(`First write a policy in mode "apply" that extends %s (docs/guides/policies.md), with %s in task %q.`, plan.Policy, settings, plan.Task)))
+		d.addParagraph(plain(fmt.Sprintf(`First write a policy in mode "apply" that extends %s (docs/guides/policies.md), with %s in task %q.`,
+			plan.Policy, settings, plan.Task)))
 		inv.Policies = nil
 	case settings != "":
 		d.addParagraph(plain(fmt.Sprintf("First set %s in task %q (%s).", settings, plan.Task, file)))

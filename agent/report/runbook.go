@@ -55,7 +55,11 @@ func (r Runbook) facts() []keyFigure {
 	}
 	facts = append(facts, point, loss)
 	if r.Group != "" {
-		facts = append(facts, keyFigure{Label: "Shipped log discarded", Value: formatSeconds(r.DataLoss.DiscardedSeconds), Note: "from the recovery point to the latest end of log"})
+		facts = append(facts, keyFigure{
+			Label: "Shipped log discarded",
+			Value: formatSeconds(r.DataLoss.DiscardedSeconds),
+			Note:  "from the recovery point to the latest end of log",
+		})
 	}
 	return facts
 }

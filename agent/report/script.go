@@ -138,7 +138,8 @@ func (wr *scriptWriter) writePlan(plan record.Target, planBlockedReason string) 
 	wr.syntax = planSyntax(plan)
 	wr.writeBlankLine()
 	wr.writeComment(strings.Repeat("=", commentWidth))
-	wr.writeComment(fmt.Sprintf("Target %s (%s), policy %s, task %s, strategy %s.", plan.Name, plan.Platform, plan.Policy, plan.Task, cmp.Or(plan.Strategy, "(none)")))
+	wr.writeComment(fmt.Sprintf("Target %s (%s), policy %s, task %s, strategy %s.",
+		plan.Name, plan.Platform, plan.Policy, plan.Task, cmp.Or(plan.Strategy, "(none)")))
 	wr.writeComment("Observed " + observedAt(plan) + ".")
 	if !plan.HasNoLog() {
 		for _, point := range recoveryPoints(plan) {

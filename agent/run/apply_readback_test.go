@@ -73,7 +73,8 @@ func TestReadBackReportsViolation(t *testing.T) {
 	if removed == 0 || removed != deletes {
 		t.Fatalf("%d of %d planned deletes were performed: %v", removed, deletes, target.Findings)
 	}
-	if f := target.Findings[0]; f.Code != finding.GuaranteeViolated || !strings.Contains(f.Message, `restart: the policy guarantees "immediate", but it is now "impossible"`) || rec.Run.Outcome != Partial {
+	if f := target.Findings[0]; f.Code != finding.GuaranteeViolated ||
+		!strings.Contains(f.Message, `restart: the policy guarantees "immediate", but it is now "impossible"`) || rec.Run.Outcome != Partial {
 		t.Errorf("outcome %s, first finding %v, read-back %+v", rec.Run.Outcome, f, *target.ReadBack)
 	}
 }

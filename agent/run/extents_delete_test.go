@@ -55,7 +55,8 @@ func TestDeleteExtents(t *testing.T) {
 			}
 			// The read-back is what the agent found when it observed the log after the apply.
 			readBack := target.ReadBack
-			if readBack == nil || readBack.Deleted != len(want) || readBack.BytesFreed != int64(len(want))*8192 || readBack.Readiness.Restart.State != recovery.Immediate.String() || readBack.Readiness.MediaRecovery.State != recovery.Immediate.String() {
+			if readBack == nil || readBack.Deleted != len(want) || readBack.BytesFreed != int64(len(want))*8192 ||
+				readBack.Readiness.Restart.State != recovery.Immediate.String() || readBack.Readiness.MediaRecovery.State != recovery.Immediate.String() {
 				t.Errorf("read-back %+v, want all deletes counted and both recoveries possible at once", readBack)
 			}
 			if open := fixture.countOpenIntents(); open != 0 {

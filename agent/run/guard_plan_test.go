@@ -204,7 +204,13 @@ var malformedPlans = []badPlan{
 		p.Actions = append(p.Actions, sdk.Action{ID: p.Actions[0].ID, Kind: sdk.KindAlert})
 	}},
 	prependAction("negative timeout", "timeout is negative", sdk.Action{ID: "x", Kind: sdk.KindCommand, QueueManager: "ORDERS", Command: harmlessCommand, Timeout: -time.Second}),
-	prependAction("timeout of more than a day", "exceeds the maximum of 24h0m0s", sdk.Action{ID: "x", Kind: sdk.KindCommand, QueueManager: "ORDERS", Command: harmlessCommand, Timeout: 24*time.Hour + 1}),
+	prependAction("timeout of more than a day", "exceeds the maximum of 24h0m0s", sdk.Action{
+		ID:           "x",
+		Kind:         sdk.KindCommand,
+		QueueManager: "ORDERS",
+		Command:      harmlessCommand,
+		Timeout:      24*time.Hour + 1,
+	}),
 	prependAction("a command with the wrong queue manager", `labelled "STOCK"`, sdk.Action{ID: "x", Kind: sdk.KindCommand, QueueManager: "STOCK", Command: harmlessCommand}),
 	prependAction("an alert with the wrong queue manager", `labelled "STOCK"`, sdk.Action{ID: "x", Kind: sdk.KindAlert, QueueManager: "STOCK"}),
 	prependAction("an alert with a command", "must not have a command", sdk.Action{ID: "x", Kind: sdk.KindAlert, QueueManager: "ORDERS", Command: harmlessCommand}),

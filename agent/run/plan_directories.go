@@ -113,7 +113,8 @@ func (files *fileScope) add(ctx context.Context, j job, cache *querycache.Cache,
 		return
 	case isListed:
 		if err := checkListedDirectory(ctx, cache, j.target, dir.Path); err != nil {
-			files.refused = append(files.refused, finding.ForTarget(j.target.Name, finding.ActionRefused, "task %s lists the directory %s, but %v", j.name(), dir.Path, err).
+			files.refused = append(files.refused, finding.ForTarget(j.target.Name, finding.ActionRefused, "task %s lists the directory %s, but %v",
+				j.name(), dir.Path, err).
 				About(dir.Path).WithRemedy(`Remove it from "directories".`))
 			return
 		}

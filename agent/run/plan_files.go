@@ -189,7 +189,8 @@ func (r *runner) checkFileDeletes(ctx context.Context, j job, files fileScope, p
 	case j.namedStore() != "" && !hasStore:
 		reason = finding.New(finding.StoreUnusable, "store %s is not configured", j.namedStore()).About(j.namedStore())
 	case store.Kind == externalStore:
-		plan.Findings = append(plan.Findings, finding.ForTarget(j.target.Name, finding.CheckSkipped, "store %s is external, so files are deleted without a copy by mqhk", j.namedStore()).
+		plan.Findings = append(plan.Findings, finding.ForTarget(j.target.Name, finding.CheckSkipped,
+			"store %s is external, so files are deleted without a copy by mqhk", j.namedStore()).
 			WithRemedy("Include these directories in your backups, or give the task another store."))
 		return nil
 	default:

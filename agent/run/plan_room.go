@@ -37,13 +37,15 @@ func reportRoom(rec *record.Target, recoverability *record.Readiness, snap snaps
 	}
 	if err == nil {
 		if _, err := snap.CheckRoom(space, promised); err != nil {
-			f := finding.ForTarget(rec.Name, finding.NoRoomToRestore, "the oldest backups in the recovery window can be rolled forward only on a larger disk, because %v", err)
+			f := finding.ForTarget(rec.Name, finding.NoRoomToRestore,
+				"the oldest backups in the recovery window can be rolled forward only on a larger disk, because %v", err)
 			rec.Findings = append(rec.Findings, f.About(finding.RecoveryWindow).WithSeverity(finding.Warning).
 				WithRemedy("Enlarge the disk, or take backups more often and shorten recovery_window. See docs/guides/backups.md#disk-space."))
 		}
 		return
 	}
-	rec.Findings = slices.Insert(rec.Findings, 0, finding.ForTarget(rec.Name, finding.NoRoomToRestore, "not recoverable: the needed log cannot be restored from the store, because %v", err))
+	rec.Findings = slices.Insert(rec.Findings, 0, finding.ForTarget(rec.Name, finding.NoRoomToRestore,
+		"not recoverable: the needed log cannot be restored from the store, because %v", err))
 	for _, r := range []*record.Scenario{&recoverability.Restart, &recoverability.MediaRecovery, &recoverability.StartupDamage} {
 		if r.InStore == 0 {
 			continue

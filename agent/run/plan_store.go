@@ -58,7 +58,8 @@ func (sc storeChecker) storeFindings(ctx context.Context, j job, logPath string)
 	case err != nil:
 		return oneFinding(finding.StoreUnusable, "store %s is unusable: %v; an apply would archive nothing, and delete only segments that need no copy", name, err)
 	case settings.OnDisk && !slices.Contains(sc.Simulated, j.target.Name):
-		return oneFinding(finding.StoreSameFilesystem, "store %s may be on the file system of the log (same_filesystem = true), so one failure could destroy both", name)
+		return oneFinding(finding.StoreSameFilesystem,
+			"store %s may be on the file system of the log (same_filesystem = true), so one failure could destroy both", name)
 	}
 	return nil
 }
@@ -153,7 +154,11 @@ func (sc storeChecker) retainUncopied(j job, plan *sdk.Plan) {
 func noteVerdict(inv recovery.Inventory, s recovery.Segment) (recovery.Verdict, bool) {
 	for _, required := range inv.Required {
 		if (required.Kind == recovery.DataBackup || required.Kind == recovery.Replay) && required.From <= s.To {
-			return recovery.Verdict{Kind: recovery.Keep, Reason: "needed-" + required.Kind.String(), Explanation: "needed by " + required.Source + ", and there is no store for a copy"}, true
+			return recovery.Verdict{
+				Kind:        recovery.Keep,
+				Reason:      "needed-" + required.Kind.String(),
+				Explanation: "needed by " + required.Source + ", and there is no store for a copy",
+			}, true
 		}
 	}
 	return recovery.Verdict{}, false

@@ -42,7 +42,8 @@ func (o Options) PlannedStop(ctx context.Context, target mq.Target) (finding.Fin
 const plannedStopRemedy = "No action needed, if it is started before the planned stop ends."
 
 func plannedStopFinding(target mq.Target, end time.Time) finding.Finding {
-	f := finding.ForTarget(target.Name, finding.QueueManagerNotRunning, "nothing was checked or changed, because of a planned stop until %s", end.UTC().Format(time.RFC3339))
+	f := finding.ForTarget(target.Name, finding.QueueManagerNotRunning, "nothing was checked or changed, because of a planned stop until %s",
+		end.UTC().Format(time.RFC3339))
 	return f.WithSeverity(finding.Info).WithRemedy(plannedStopRemedy)
 }
 

@@ -202,7 +202,8 @@ func (r *runner) firstRunFindings(ctx context.Context, j job) ([]finding.Finding
 	if isKnown, _ := r.Ledger.HasObserved(ctx, j.target.Name); isKnown {
 		subject = "plugin " + j.task.Plugin + " on this target"
 	}
-	return []finding.Finding{finding.ForTarget(j.target.Name, finding.FirstRun, "the ledger has no record of %s yet, so this first run is a dry run", subject)}, nil
+	return []finding.Finding{finding.ForTarget(j.target.Name, finding.FirstRun,
+		"the ledger has no record of %s yet, so this first run is a dry run", subject)}, nil
 }
 
 // configFindings returns a finding if the configuration on disk differs from the one that this run

@@ -163,7 +163,8 @@ func (s *Session) checkTarget(ctx context.Context, conn connection, target mq.Ta
 		}
 	}
 	if conn.shell != nil {
-		checks = append(checks, checkResult("shell and tools of the host", checkTools(ctx, conn.shell), needs.Filter(platform.ForPlan, platform.ForDelete, platform.ForSave, platform.ForRestore)...))
+		checks = append(checks, checkResult("shell and tools of the host",
+			checkTools(ctx, conn.shell), needs.Filter(platform.ForPlan, platform.ForDelete, platform.ForSave, platform.ForRestore)...))
 	}
 	if conn.ssh != nil && target.Platform == mq.IBMi {
 		checks = append(checks, checkResult("SFTP, which copies save files and "+connect.SidecarName, checkSFTP(ctx, conn.ssh), platform.ForPlan))

@@ -52,11 +52,31 @@ func connectionSchemas() map[string]schema.Schema {
 		zosmfKind: {
 			Doc: "z/OS, beside `mqweb`: jobs and console messages through z/OSMF. `timeout` also limits how long a job may wait to start.",
 			Fields: append(restFields("https://host:443"),
-				schema.Field{Name: "job_card", Kind: schema.String, Default: zosmf.DefaultJobCard, Doc: "Parameters of the JOB statement. MSGCLASS must be a held output class."},
+				schema.Field{
+					Name:    "job_card",
+					Kind:    schema.String,
+					Default: zosmf.DefaultJobCard,
+					Doc:     "Parameters of the JOB statement. MSGCLASS must be a held output class.",
+				},
 				schema.Field{Name: "hlq", Kind: schema.String, Default: collector.DefaultLibraries, Doc: "Prefix of the libraries SCSQANLE and SCSQAUTH."},
-				schema.Field{Name: "bsds", Kind: schema.Strings, Doc: "Bootstrap data sets, each as `MEMBER=NAME` or a name with one `*` in place of the member. Needed to delete archive logs."},
-				schema.Field{Name: "member_systems", Kind: schema.Strings, Doc: "The system on which each member runs, as `MEMBER=SYSTEM`. CSQJU004 runs there (default any system)."},
-				schema.Field{Name: "console_lookback", Kind: schema.Duration, Default: 24 * time.Hour, Min: int64(time.Minute), Max: int64(30 * 24 * time.Hour), Doc: "How far back console messages are read, and how long the ledger keeps those of MQ."},
+				schema.Field{
+					Name: "bsds",
+					Kind: schema.Strings,
+					Doc:  "Bootstrap data sets, each as `MEMBER=NAME` or a name with one `*` in place of the member. Needed to delete archive logs.",
+				},
+				schema.Field{
+					Name: "member_systems",
+					Kind: schema.Strings,
+					Doc:  "The system on which each member runs, as `MEMBER=SYSTEM`. CSQJU004 runs there (default any system).",
+				},
+				schema.Field{
+					Name:    "console_lookback",
+					Kind:    schema.Duration,
+					Default: 24 * time.Hour,
+					Min:     int64(time.Minute),
+					Max:     int64(30 * 24 * time.Hour),
+					Doc:     "How far back console messages are read, and how long the ledger keeps those of MQ.",
+				},
 			),
 		},
 		transcriptKind: {Doc: "Responses from a recorded transcript.", Fields: []schema.Field{

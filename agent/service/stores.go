@@ -40,7 +40,11 @@ func storeSchemas() map[string]schema.Schema {
 	localRate := rate
 	localRate.Doc = "Maximum bytes per second read from the log for archiving and routine checks. On Linux, a local log is also read at low priority " +
 		"(default 100MiB for a log on this machine, else unlimited)."
-	library := schema.Field{Name: "library", Kind: schema.String, Doc: "IBM i: library that holds a save file while it is downloaded. Required to archive receivers."}
+	library := schema.Field{
+		Name: "library",
+		Kind: schema.String,
+		Doc:  "IBM i: library that holds a save file while it is downloaded. Required to archive receivers.",
+	}
 	identity := schema.Field{Name: "encryption_identity", Kind: schema.String, Secret: true,
 		Doc: "Encrypt copies with age and authenticate their manifests: secret keys from `age-keygen`, one per line. New copies are encrypted to the first; the others decrypt older copies."}
 	recipients := schema.Field{Name: "encryption_recipients", Kind: schema.Strings,

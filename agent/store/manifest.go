@@ -238,7 +238,8 @@ func parseManifest(text []byte, keys *Keys) (checkedManifest, error) {
 		return damaged(err.Error())
 	}
 	if file.Schema != Schema {
-		return checkedManifest{}, fmt.Errorf("%w: %w (schema %.40q, not %s); restore with that version, and archive to a new store", ErrBadManifest, errSchema, file.Schema, Schema)
+		return checkedManifest{}, fmt.Errorf("%w: %w (schema %.40q, not %s); restore with that version, and archive to a new store",
+			ErrBadManifest, errSchema, file.Schema, Schema)
 	}
 	var raw bytes.Buffer
 	if err := json.Compact(&raw, file.Manifest); err != nil {

@@ -192,7 +192,8 @@ func (h *ConfigurationHistory) find(selector VersionSelector) (int, error) {
 		}
 		return 0, fmt.Errorf("some versions of %s cannot be listed: %s; to use the others, %s", h.Target, h.Problems[0], advice)
 	case len(h.Versions) == 0 && len(h.OtherQMIDs) > 0:
-		return 0, requestErrorf("no saved configuration is known to be of this %s; choose a queue manager with --qmid: %.500s", h.Target, strings.Join(h.OtherQMIDs, ", "))
+		return 0, requestErrorf("no saved configuration is known to be of this %s; choose a queue manager with --qmid: %.500s",
+			h.Target, strings.Join(h.OtherQMIDs, ", "))
 	case len(h.Versions) == 0:
 		return 0, requestErrorf("no configuration of %s has been saved; see docs/guides/configbackup.md", h.Target)
 	}
@@ -298,7 +299,8 @@ func (h *ConfigurationHistory) Script(ctx context.Context, at VersionSelector, o
 	}
 	script, err := configuration.Script(dump, object)
 	if err != nil {
-		return ConfigurationScript{}, fmt.Errorf("%s: %w; get the files with `mqhk archive restore %[1]s --document %[3]s --to restored`", h.Target, err, v.source.Document)
+		return ConfigurationScript{}, fmt.Errorf("%s: %w; get the files with `mqhk archive restore %[1]s --document %[3]s --to restored`",
+			h.Target, err, v.source.Document)
 	}
 	if len(script.Objects) == 0 {
 		return ConfigurationScript{}, requestErrorf("%s has no object %q in %s; check its upper and lower case, or name another version from `mqhk configuration list %[1]s` with --at", h.Target, object, v)

@@ -109,7 +109,13 @@ func (s *Contents) addCopies(copies []Copy, incarnation string) {
 
 func newCopyRange(copies []Copy) CopyRange {
 	first := copies[0]
-	r := CopyRange{Segments: repeat.Range(copies, Copy.name), Count: len(copies), Verified: first.lastVerified(), DeleteAfter: first.DeleteAfter, Problem: first.Problem}
+	r := CopyRange{
+		Segments:    repeat.Range(copies, Copy.name),
+		Count:       len(copies),
+		Verified:    first.lastVerified(),
+		DeleteAfter: first.DeleteAfter,
+		Problem:     first.Problem,
+	}
 	for _, c := range copies {
 		r.Bytes += c.Bytes
 		if c.lastVerified().Before(r.Verified) {

@@ -74,7 +74,12 @@ func withSiteConfig(tb testing.TB, extra string, targets []string, test func(*si
 		fmt.Fprintf(&config, "queue_manager %q {\n platform = \"multiplatforms\"\n zone = \"UTC\"\n connection \"local\" {}\n}\n", name)
 	}
 	writeFile(tb, filepath.Join(s.configDir, "site.hcl"), extra+config.String()+sitePolicy)
-	svc := service.Service{ConfigPath: s.configDir, StateDir: filepath.Join(tb.TempDir(), "state"), Builtins: service.Builtins{archive.Name: {Plugin: archive.Plugin{Version: "test"}}}, Log: slog.New(slog.DiscardHandler)}
+	svc := service.Service{
+		ConfigPath: s.configDir,
+		StateDir:   filepath.Join(tb.TempDir(), "state"),
+		Builtins:   service.Builtins{archive.Name: {Plugin: archive.Plugin{Version: "test"}}},
+		Log:        slog.New(slog.DiscardHandler),
+	}
 	s.service = &svc
 	ctx, cancel := context.WithCancel(tb.Context())
 	defer cancel()

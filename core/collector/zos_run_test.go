@@ -133,7 +133,8 @@ func TestJobWithUncatalogedDataSets(t *testing.T) {
 		t.Error(diff)
 	}
 	if !got.DataSets[1].NotCatalogued || !slices.Equal(got.Members[0].Archives.Missing, []string{missing}) || slices.Max(s.ConditionCodes) != 4 || len(got.Findings) > 0 {
-		t.Errorf("NotCatalogued = %v, missing archive logs %v, condition codes %v, findings %v; want true, one log, code 4 and no findings", got.DataSets[1].NotCatalogued, got.Members[0].Archives.Missing, s.ConditionCodes, got.Findings)
+		t.Errorf("NotCatalogued = %v, missing archive logs %v, condition codes %v, findings %v; want true, one log, code 4 and no findings",
+			got.DataSets[1].NotCatalogued, got.Members[0].Archives.Missing, s.ConditionCodes, got.Findings)
 	}
 }
 

@@ -98,7 +98,8 @@ func (k RangeKind) isExternal() bool {
 // ShouldNotify reports whether segment i is to be reported to the queue manager as
 // archived. Other segments with an Archive verdict are only copied.
 func (m ManagerDecision) ShouldNotify(i int) bool {
-	return m.Verdicts[i].Kind == Archive && m.Verdicts[i].Reason == reasonNotArchived && m.Inventory.Remover == ByManagerOnceArchived && m.Inventory.Segments[i].State == Online
+	return m.Verdicts[i].Kind == Archive && m.Verdicts[i].Reason == reasonNotArchived &&
+		m.Inventory.Remover == ByManagerOnceArchived && m.Inventory.Segments[i].State == Online
 }
 
 // reasonNotArchived is the verdict reason of the segments that are to be reported to the

@@ -26,7 +26,8 @@ func (b *builder) checkMembers() {
 		shared := slices.IndexFunc(report.Active[0], func(l bsds.Log) bool { return owners[l.DataSet] != "" })
 		switch {
 		case b.member(m.Name) != nil:
-			b.refusePrint(m, report.NameLine, "use only its most recent print", "the queue manager appears twice (also in %s)", cmp.Or(b.member(m.Name).Source, "the input"))
+			b.refusePrint(m, report.NameLine, "use only its most recent print",
+				"the queue manager appears twice (also in %s)", cmp.Or(b.member(m.Name).Source, "the input"))
 			continue
 		case report.Member != "" && report.Member != m.Name:
 			b.refusePrint(m, report.NameLine, "use the print of "+m.Name, "the print is of queue manager %s", report.Member)
@@ -109,7 +110,8 @@ func (b *builder) findPoint() {
 		m.timeline = Timeline{Member: m.Name, NewestArchive: slices.Concat(m.newest[:]...)[0].DataSet, EndRBA: m.last.End, EndLRSN: m.last.EndLRSN, End: end}
 		switch order, ok := m.last.EndLRSN.Compare(first.last.EndLRSN); {
 		case !ok && b.Group != "":
-			b.refusePrint(m, m.last.Line, "print all BSDSs with the same version of CSQJU004", "its LRSNs have %d bytes, but those of %s have %d", m.last.EndLRSN.Width(), first.Name, first.last.EndLRSN.Width())
+			b.refusePrint(m, m.last.Line, "print all BSDSs with the same version of CSQJU004",
+				"its LRSNs have %d bytes, but those of %s have %d", m.last.EndLRSN.Width(), first.Name, first.last.EndLRSN.Width())
 		case order < 0:
 			first = m
 		}
@@ -123,7 +125,8 @@ func (b *builder) findPoint() {
 	} else {
 		end, err := first.last.End.Add(1)
 		if err != nil {
-			b.refusePrint(first, first.last.Line, "recover to an older archive log, then convert a version 1 BSDS with CSQJUCNV", "ENDRBA would be %s plus 1, which does not fit the BSDS", first.last.End)
+			b.refusePrint(first, first.last.Line, "recover to an older archive log, then convert a version 1 BSDS with CSQJUCNV",
+				"ENDRBA would be %s plus 1, which does not fit the BSDS", first.last.End)
 		}
 		point.EndRBA = end
 	}
@@ -207,7 +210,8 @@ func (b *builder) checkEnd(m *member, what string, backup Backup, fix string) {
 	case order > 0 || point.EndLRSN.Before(log.StartLRSN):
 		b.refuse(m.Name, fix, "%s (LRSN %s) is not before the recovery point (LRSN %s)", what, cmp.Or(backup.EndLRSN, log.StartLRSN), point.EndLRSN)
 	case backup.EndLRSN.Known() && point.EndLRSN.Known() && !byLRSN:
-		b.refuse(m.Name, "specify it with as many digits as in the print", "the LRSN of %s has %d bytes, but the print has %d", what, backup.EndLRSN.Width(), point.EndLRSN.Width())
+		b.refuse(m.Name, "specify it with as many digits as in the print",
+			"the LRSN of %s has %d bytes, but the print has %d", what, backup.EndLRSN.Width(), point.EndLRSN.Width())
 	case byLRSN, backup.End.Known() && (b.Group == "" || isLRSN(log.EndLRSN) && log.EndLRSN.Value() <= point.EndLRSN.Value()+1):
 	case backup.At.IsZero() || point.At.IsZero():
 		b.unchecked("%s: %s must have ended before the recovery point.", m.Name, what)
@@ -257,9 +261,11 @@ func (b *builder) requireLog(m *member, from bsds.RBA, purpose string) {
 		listed, _ := m.listed.Cover(gap.From, gap.To)
 		switch {
 		case len(listed.Archives) > 0:
-			b.refuse(m.Name, "restore or ship the missing data sets, or "+fixNewSet, "%s needs archive logs that are missing: %s", purpose, strings.Join(dataSetNames(listed.Archives), ", "))
+			b.refuse(m.Name, "restore or ship the missing data sets, or "+fixNewSet, "%s needs archive logs that are missing: %s",
+				purpose, strings.Join(dataSetNames(listed.Archives), ", "))
 		case m.listed.Find(gap.From) == bsds.Dropped:
-			b.refuse(m.Name, "use a newer backup, or "+fixNewSet, "%s needs log from before RBA %X, where the oldest archive log in the BSDS starts", purpose, gap.To.Value()+1)
+			b.refuse(m.Name, "use a newer backup, or "+fixNewSet, "%s needs log from before RBA %X, where the oldest archive log in the BSDS starts",
+				purpose, gap.To.Value()+1)
 		default:
 			b.refuse(m.Name, "use a backup from after the gap, or "+fixNewSet, "%s needs RBA %s to %s, which is in no archive log", purpose, gap.From, gap.To)
 		}
@@ -344,10 +350,12 @@ func (b *builder) checkTableCopy() {
 	}
 	for _, s := range b.Structures {
 		if s.Recoverable && s.Backup.At.After(b.TableCopied) {
-			b.refuse(s.Backup.Member, fix, "the copy of CSQ.ADMIN_B_STRBACKUP (%s) is older than the backup of structure %s (%s)", formatTime(b.TableCopied), s.Name, formatTime(s.Backup.At))
+			b.refuse(s.Backup.Member, fix, "the copy of CSQ.ADMIN_B_STRBACKUP (%s) is older than the backup of structure %s (%s)",
+				formatTime(b.TableCopied), s.Name, formatTime(s.Backup.At))
 		}
 	}
 	if b.Pruned.After(b.TableCopied) {
-		b.refuse("", fix, "the copy of CSQ.ADMIN_B_STRBACKUP (%s) names backups whose logs may have been deleted by the prune of %s", formatTime(b.TableCopied), formatTime(b.Pruned))
+		b.refuse("", fix, "the copy of CSQ.ADMIN_B_STRBACKUP (%s) names backups whose logs may have been deleted by the prune of %s",
+			formatTime(b.TableCopied), formatTime(b.Pruned))
 	}
 }

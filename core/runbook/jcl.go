@@ -40,7 +40,8 @@ var (
 	volumeRule    = newNameRule(`[A-Z0-9@#$]{1,6}`, "1 to 6 capital letters or digits")
 	unitRule      = newNameRule(`[A-Z0-9@#$/-]{1,8}`, "1 to 8 capital letters or digits")
 	prefixRule    = newNameRule(`[^\s\pC]{1,8}`, "1 to 8 characters without blanks")
-	dataSetRule   = newNameRule(`[A-Z@#$][A-Z0-9@#$-]{0,7}(\.[A-Z@#$][A-Z0-9@#$-]{0,7})*`, "at most 44 characters, in qualifiers of 1 to 8 capital letters or digits")
+	dataSetRule   = newNameRule(`[A-Z@#$][A-Z0-9@#$-]{0,7}(\.[A-Z@#$][A-Z0-9@#$-]{0,7})*`,
+		"at most 44 characters, in qualifiers of 1 to 8 capital letters or digits")
 	jobCardRule   = newNameRule(`,?`+jobParameter+`(,`+jobParameter+`)*`, "the form (ACCOUNT),'NAME',CLASS=A; the keywords are CLASS, LINES, MEMLIMIT, MSGCLASS, MSGLEVEL, NOTIFY, PRTY, REGION, SCHENV, SYSAFF, SYSTEM, TIME, TYPRUN and USER")
 	jobParameters = lazyregexp.New(`^,?` + jobParameter + `|` + jobParameter)
 )

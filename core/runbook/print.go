@@ -177,7 +177,8 @@ func (b *builder) nameNewest(m *member, active bsds.Log) bool {
 		name := archiveName.FindStringSubmatch(log.DataSet)
 		switch {
 		case name != nil && next != "" && name[4] != next:
-			b.refusePrint(m, active.Line, "print the BSDS that was archived with it", "the newest log in the print has the archive number %s, so it is not %s", next, log.DataSet)
+			b.refusePrint(m, active.Line, "print the BSDS that was archived with it",
+				"the newest log in the print has the archive number %s, so it is not %s", next, log.DataSet)
 			return false
 		case log.DataSet != "" && log.Volume != "" && log.Unit != "":
 			m.newest[c] = []bsds.Log{log}
@@ -247,7 +248,8 @@ func (b *builder) findArchivedBSDS(m *member) {
 			return
 		}
 	}
-	b.refuse(m.Name, "ship it, or recover to an older archive log", "the BSDS that was archived with the newest archive log (RBA %s to %s) is missing", m.last.Start, m.last.End)
+	b.refuse(m.Name, "ship it, or recover to an older archive log",
+		"the BSDS that was archived with the newest archive log (RBA %s to %s) is missing", m.last.Start, m.last.End)
 }
 
 func (b *builder) findBSDSNames(m *member) {
@@ -257,7 +259,8 @@ func (b *builder) findBSDSNames(m *member) {
 		if name := bsdsName.FindStringSubmatch(m.Print.DataSet); name != nil {
 			stem = name[1]
 		} else if !ok {
-			b.refusePrint(m, 0, "specify the names in the DD statements BSDS1 and BSDS2 of its started task", "the names of its BSDSs cannot be derived from the print").Field = "BSDS"
+			b.refusePrint(m, 0, "specify the names in the DD statements BSDS1 and BSDS2 of its started task",
+				"the names of its BSDSs cannot be derived from the print").Field = "BSDS"
 			return
 		}
 		m.BSDS = []string{stem + "1", stem + "2"}

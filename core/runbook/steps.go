@@ -268,5 +268,11 @@ func (b *builder) addStructureRecovery() {
 	if len(others) > 0 {
 		text += " This applies to " + humanize.List(others) + "."
 	}
-	b.add(Step{ID: "check-structures", Member: first.Name, Title: "Check the structures", Text: text, Commands: []string{first.Prefix + " DISPLAY CFSTATUS(*) TYPE(SUMMARY)"}})
+	b.add(Step{
+		ID:       "check-structures",
+		Member:   first.Name,
+		Title:    "Check the structures",
+		Text:     text,
+		Commands: []string{first.Prefix + " DISPLAY CFSTATUS(*) TYPE(SUMMARY)"},
+	})
 }

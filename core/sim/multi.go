@@ -56,7 +56,13 @@ func (e *Estate) multiSystem(saved systemState, open func(multisim.Options) (*mu
 	if e.state.NoSync {
 		disk = fsys.NoSync(disk)
 	}
-	host, err := open(multisim.Options{Disk: disk, Root: filepath.ToSlash(root), Now: c.Now, NameInUse: e.usedOnOtherSystem(saved.Name), Variants: e.state.Variants})
+	host, err := open(multisim.Options{
+		Disk:      disk,
+		Root:      filepath.ToSlash(root),
+		Now:       c.Now,
+		NameInUse: e.usedOnOtherSystem(saved.Name),
+		Variants:  e.state.Variants,
+	})
 	return &system{name: saved.Name, clock: c, backend: multiBackend{host, disk}}, err
 }
 

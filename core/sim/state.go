@@ -64,7 +64,8 @@ func loadState(d fsys.FS) (state, error) {
 		return s, fmt.Errorf("%s: %w", stateFile, err)
 	}
 	if s.Format != stateFormat {
-		return s, fmt.Errorf("%s: format %q is not supported; this version reads %q, so remove the estate or choose another directory", stateFile, s.Format, stateFormat)
+		return s, fmt.Errorf("%s: format %q is not supported; this version reads %q, so remove the estate or choose another directory",
+			stateFile, s.Format, stateFormat)
 	}
 	if err := s.validate(); err != nil {
 		return s, fmt.Errorf("%s: %w", stateFile, err)
@@ -84,7 +85,8 @@ var (
 
 func checkTime(t time.Time) error {
 	if t.Before(earliestTime) || !t.Before(latestTime) {
-		return fmt.Errorf("%w: the time must be between %s and %s, not %s", ErrUsage, earliestTime.Format(time.DateOnly), latestTime.Format(time.DateOnly), t.Format(time.DateTime))
+		return fmt.Errorf("%w: the time must be between %s and %s, not %s",
+			ErrUsage, earliestTime.Format(time.DateOnly), latestTime.Format(time.DateOnly), t.Format(time.DateTime))
 	}
 	return nil
 }

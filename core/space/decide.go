@@ -200,7 +200,8 @@ func decideRest(disk Disk, rest []Removal) Step {
 	needs := humanize.BytesUp(step.Writes)
 	switch disk.Staging {
 	case SaveFileElsewhere:
-		step.Reason = fmt.Sprintf("a save file needs %s, which is more than half of the %s free in the ASP of the store's library", needs, humanize.Bytes(disk.StagingFree))
+		step.Reason = fmt.Sprintf("a save file needs %s, which is more than half of the %s free in the ASP of the store's library",
+			needs, humanize.Bytes(disk.StagingFree))
 	case StoreOnDisk:
 		step.Reason = fmt.Sprintf("a copy needs %s, but the store shares the log's file system, which has only %s free", needs, humanize.Bytes(disk.Free))
 	default:
@@ -321,7 +322,8 @@ func (i Images) activeLogObjection() string {
 	case log.Unit != "" && i.Content >= room:
 		return fmt.Sprintf("the %s leaves only %s of the active log, so they could cause its rollback", log.Unit, humanize.Bytes(room))
 	case i.HasFailed && i.LargestQueue >= log.Size && !i.hasEnoughNewLog():
-		return fmt.Sprintf("the last attempt failed; one queue has up to %s, and the primary and secondary files hold %s", humanize.BytesUp(i.LargestQueue), humanize.Bytes(log.Size))
+		return fmt.Sprintf("the last attempt failed; one queue has up to %s, and the primary and secondary files hold %s",
+			humanize.BytesUp(i.LargestQueue), humanize.Bytes(log.Size))
 	}
 	return ""
 }

@@ -72,7 +72,8 @@ func (s *anonymiser) rewriteIfName(word string) string {
 	if ipv4.MatchString(trimmed) {
 		return s.rewriteName(word)
 	}
-	if len([]rune(trimmed)) < 2 || s.pseudonyms.zos && isLogPositionOrSize(trimmed) || numberTimeOrMessageID.MatchString(trimmed) || vocabulary[strings.ToUpper(trimmed)] {
+	if len([]rune(trimmed)) < 2 || s.pseudonyms.zos && isLogPositionOrSize(trimmed) ||
+		numberTimeOrMessageID.MatchString(trimmed) || vocabulary[strings.ToUpper(trimmed)] {
 		return word
 	}
 	return s.rewriteName(word)

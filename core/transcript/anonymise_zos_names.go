@@ -141,7 +141,8 @@ func (l *pseudonymTable) assignQualifiers() {
 	for _, part := range parts {
 		for attempt := range uint32(maxAttempts) {
 			pseudonym := l.generate(part, attempt)
-			isFree := !usedForQualifiers[pseudonym] && !l.names[pseudonym] && !l.assigned[pseudonym] && !l.qualifiers[pseudonym] && !genericQualifier.MatchString(pseudonym)
+			isFree := !usedForQualifiers[pseudonym] && !l.names[pseudonym] && !l.assigned[pseudonym] && !l.qualifiers[pseudonym] &&
+				!genericQualifier.MatchString(pseudonym)
 			l.qualifierPseudonyms[part] = pseudonym
 			if isFree {
 				break

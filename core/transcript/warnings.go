@@ -85,7 +85,8 @@ func (p *parser) warnIgnoredGroupBlocks() {
 		switch found := structureDisplay.FindStringSubmatch(key.text); {
 		case found == nil && b.language == mq.MQSC: // other MQSC queries are not checked
 		case len(found) > 1 && strings.Trim(found[1], "'*") != "": // the query names a structure instead of *
-			p.warn(p.headerLines[i], fmt.Sprintf("the bundled plugins query (*) and ignore this block; change the header to %s", classify.VerbObject(b.language, b.text)))
+			p.warn(p.headerLines[i], fmt.Sprintf("the bundled plugins query (*) and ignore this block; change the header to %s",
+				classify.VerbObject(b.language, b.text)))
 		case first[key] == nil:
 			first[key] = b
 		case !sameResponse(first[key], b):

@@ -62,7 +62,8 @@ func TestExampleVariations(t *testing.T) {
 	conservative := plantest.Bundled[0]
 	for name, test := range map[string]struct{ text, verdicts, code string }{
 		// The trailing "A", of ARCHLOG, limits this edit to the queue manager's status.
-		"media recovery point advances":     {strings.ReplaceAll(original, "MEDIALOG(S9999997.LOG)                  A", "MEDIALOG(S0000001.LOG)                  A"), "992-000 delete, 001-008 keep", ""},
+		"media recovery point advances": {strings.ReplaceAll(original, "MEDIALOG(S9999997.LOG)                  A",
+			"MEDIALOG(S0000001.LOG)                  A"), "992-000 delete, 001-008 keep", ""},
 		"an extent is missing":              {removeLine(original, "S9999998.LOG 16785408"), "992-996 defer, 997 keep, 998 lost, 999-008 keep", "segment-missing"},
 		"LogManagement is Archive":          {strings.ReplaceAll(original, "LogManagement=Manual\nS", "LogManagement=Archive\nS"), "992-008 keep", "deletion-skipped"},
 		"the log type is contradictory":     {strings.ReplaceAll(original, "LogType=LINEAR", "LogType=CIRCULAR"), "992-996 defer, 997-008 keep", "log-not-identified"},

@@ -99,7 +99,8 @@ func TestRecoverySet(t *testing.T) {
 		t.Errorf("with a busy structure: commands %s, findings %s; want no ARCHIVE LOG and an incomplete set", formatCommands(plan), plantest.Codes(plan))
 	}
 	plan = planText(t, exampleText(t, "QMA2   2 !QMA2    ACTIVE", "QMA2   2 !QMA2    INACTIVE"), settings)
-	if len(plan.Actions) != 4 || strings.Contains(formatCommands(plan), "CMDSCOPE(QMA2)") || !strings.Contains(findingText(plan, "recovery-set-incomplete"), "QMA2: its log cannot be archived: its status is INACTIVE") {
+	if len(plan.Actions) != 4 || strings.Contains(formatCommands(plan), "CMDSCOPE(QMA2)") ||
+		!strings.Contains(findingText(plan, "recovery-set-incomplete"), "QMA2: its log cannot be archived: its status is INACTIVE") {
 		t.Errorf("with QMA2 inactive: commands %s, findings %s; want none on QMA2 and an incomplete set", formatCommands(plan), plantest.Codes(plan))
 	}
 }

@@ -157,7 +157,10 @@ func (b baseline) checkChangedBackup(current zos.Backup, member string) sdk.Resu
 		mayBeOlder = !ok || order > 0
 	}
 	if mayBeOlder {
-		return sdk.Result{State: sdk.Unknown, Evidence: fmt.Sprintf("the last backup may have reverted to an older one: from %s to %s", describeBackup(b.backup), describeBackup(current))}
+		return sdk.Result{
+			State:    sdk.Unknown,
+			Evidence: fmt.Sprintf("the last backup may have reverted to an older one: from %s to %s", describeBackup(b.backup), describeBackup(current)),
+		}
 	}
 	evidence := "the last backup is " + describeBackup(current)
 	if current.QueueManager != member {

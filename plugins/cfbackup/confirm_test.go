@@ -46,7 +46,8 @@ func syslogLine(at, text string) string {
 // accepted, nor a new BKUPTIME is enough. Failures are detected from console messages.
 func TestConfirmBackup(t *testing.T) {
 	action := findAction(t, planText(t, exampleText(t), withBackupMember(nil)), "BACKUP CFSTRUCT(APPSTR1)")
-	newBackupRow := strings.NewReplacer("01.57.00", "02.00.40", "BKUPSRBA(0000001C03551EAC)", "BKUPSRBA(0000001C03900000)", "BKUPERBA(0000001C035A8504)", "BKUPERBA(0000001C03990000)").Replace(backupRow)
+	newBackupRow := strings.NewReplacer("01.57.00", "02.00.40", "BKUPSRBA(0000001C03551EAC)",
+		"BKUPSRBA(0000001C03900000)", "BKUPERBA(0000001C035A8504)", "BKUPERBA(0000001C03990000)").Replace(backupRow)
 	failed := "CSQE106E !QMBK CSQELBK1 Unable to backup structure APPSTR1, reason=00C50D00"
 	inUse := "CSQE101I !QMBK CSQERCFT Unable to backup or recover structure APPSTR1, structure in use"
 	tests := map[string]struct {

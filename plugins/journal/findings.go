@@ -23,10 +23,12 @@ func journalFindings(state ibmi.JournalState, request sdk.Request) []finding.Fin
 	name := request.Target.Name
 	journal := state.Journal.Library + "/" + state.Journal.Name
 	if state.Journal.SystemDeletes {
-		found = append(found, finding.ForTarget(name, finding.OthersMayDelete, "%s has DLTRCV(*YES): the system deletes receivers that MQ may need", journal).About(journal).Blocking())
+		found = append(found, finding.ForTarget(name, finding.OthersMayDelete, "%s has DLTRCV(*YES): the system deletes receivers that MQ may need",
+			journal).About(journal).Blocking())
 	}
 	if weakest := state.Inventory.WeakestStrategy; weakest != recovery.NoStrategy && request.Retention.Strategy > weakest {
-		f := finding.ForTarget(name, finding.ResponseInvalid, "neither AMQ7460 nor RECLOG has the startup recovery point in a known format, so the strategy is %s", weakest)
+		f := finding.ForTarget(name, finding.ResponseInvalid,
+			"neither AMQ7460 nor RECLOG has the startup recovery point in a known format, so the strategy is %s", weakest)
 		found = append(found, f.About("AMQ7460").NonBlocking())
 	}
 	if n := len(state.Receivers); n > longChain {
@@ -126,7 +128,8 @@ const longUnit = 4 * time.Hour
 // point lags if behind exceeds the setting "lag_warning_segments" unexpectedly, or if it is at least 1 and the
 // point's journal entry is older than the setting "lag_warning_age".
 func checkLag(state ibmi.JournalState, required recovery.RequiredRange, behind int, images imagePlan, request sdk.Request) (string, bool) {
-	text := fmt.Sprintf("the %s is %s behind the attached receiver (%s, %s)", pointName(required.Kind), humanize.Count(behind, terms.Segment), required.Name, required.Source)
+	text := fmt.Sprintf("the %s is %s behind the attached receiver (%s, %s)",
+		pointName(required.Kind), humanize.Count(behind, terms.Segment), required.Name, required.Source)
 	i := slices.IndexFunc(state.Receivers, func(r ibmi.Receiver) bool { return r.ID.Name == required.Name })
 	if behind == 0 || i >= 0 && state.Receivers[i].State == recovery.Current {
 		return text, false

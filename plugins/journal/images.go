@@ -124,7 +124,8 @@ func imageActions(state ibmi.JournalState, request sdk.Request, reason string) (
 			Object:  object, Items: newBaseline(state, request.Target).items(), Reason: reason, Timeout: timeout,
 		}
 	}
-	first := newAction(1, attach, state.Journal.Library+"/"+state.Journal.Name, "starts a new receiver for the images, so that all earlier receivers become eligible for deletion", attachTimeout)
+	first := newAction(1, attach, state.Journal.Library+"/"+state.Journal.Name,
+		"starts a new receiver for the images, so that all earlier receivers become eligible for deletion", attachTimeout)
 	second := newAction(2, record, request.Target.Name, reason, recoverypoint.ImageTimeout)
 	second.ConfirmWait = recoverypoint.ImageConfirmWait
 	second.DependsOn = []string{first.ID}

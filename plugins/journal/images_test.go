@@ -93,7 +93,8 @@ func TestDeletesPrecedeImages(t *testing.T) {
 	if attach.ID != "command-1" || attach.Command.Text != "CHGJRN JRN(QMQM1/AMQAJRN) JRNRCV(*GEN)" || attach.Object != "QMQM1/AMQAJRN" || !slices.Equal(attach.DependsOn, []string{remove.ID}) {
 		t.Errorf("CHGJRN action: %+v", attach)
 	}
-	if record.ID != "command-2" || record.Command.Text != "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(QM1) DSPJRNDTA(*YES)" || !slices.Equal(record.DependsOn, []string{attach.ID}) || record.Timeout != time.Hour {
+	if record.ID != "command-2" || record.Command.Text != "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(QM1) DSPJRNDTA(*YES)" ||
+		!slices.Equal(record.DependsOn, []string{attach.ID}) || record.Timeout != time.Hour {
 		t.Errorf("RCDMQMIMG action: %+v", record)
 	}
 	const reason = "advances the media recovery point, which is 6 receivers behind the attached receiver (AMQA000044); " +

@@ -41,7 +41,8 @@ func parseAlteration(action sdk.Action) (alteration, error) {
 		got, ok := command.Get(keyword)
 		return ok && value != "" && len(got) == 1 && strings.EqualFold(got[0], value)
 	}
-	if action.Kind != sdk.KindCommand || command.Verb != "ALTER" || !hasParameter("SMDS", a.owner) || !hasParameter("CFSTRUCT", a.structure) || !hasParameter(a.attribute, a.value) ||
+	if action.Kind != sdk.KindCommand || command.Verb != "ALTER" || !hasParameter("SMDS", a.owner) ||
+		!hasParameter("CFSTRUCT", a.structure) || !hasParameter(a.attribute, a.value) ||
 		!mqName.MatchString(a.structure) || !mqName.MatchString(a.group) {
 		return a, errUnknownCommand
 	}

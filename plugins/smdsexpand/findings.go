@@ -61,7 +61,8 @@ func (d *dataSet) checkExpansions() {
 	case d.expansion.ID != "":
 		d.add(d.withExtentsLeft(d.newFinding(finding.DataSetExpanded, "it expanded %s", d.expansion.When())))
 	case d.previousExtents.Known && d.headroom.extents > d.previousExtents.Value: // messages can be suppressed
-		d.add(d.withExtentsLeft(d.newFinding(finding.DataSetExpanded, "it has grown from %d to %d extents since the last run", d.previousExtents.Value, d.headroom.extents)))
+		d.add(d.withExtentsLeft(d.newFinding(finding.DataSetExpanded, "it has grown from %d to %d extents since the last run",
+			d.previousExtents.Value, d.headroom.extents)))
 	}
 	switch e := d.failure; {
 	case d.expandStatus == "FAILED" || d.expandStatus == "MAXIMUM":

@@ -218,7 +218,8 @@ func (r *unchangedReader) verify() error {
 	case err != nil:
 		return fmt.Errorf("%w: while it was read: %w", connect.ErrFileChanged, err)
 	case fingerprintOf(after) != fingerprintOf(r.before), !os.SameFile(currentFile, after), r.bytesRead != r.before.Size():
-		return fmt.Errorf("%w: %s changed while it was read (%d bytes read; before: %s; after: %s)", connect.ErrFileChanged, r.name, r.bytesRead, fingerprintOf(r.before), fingerprintOf(after))
+		return fmt.Errorf("%w: %s changed while it was read (%d bytes read; before: %s; after: %s)",
+			connect.ErrFileChanged, r.name, r.bytesRead, fingerprintOf(r.before), fingerprintOf(after))
 	}
 	return nil
 }

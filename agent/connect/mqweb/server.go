@@ -133,7 +133,8 @@ func (c *session) do(ctx context.Context, method, path string, body any) (rest.R
 	c.cookies.Store(new(strings.Join(pairs, "; ")))
 	response, err := c.send(ctx, method, path, body, rest.Token)
 	if err == nil && response.Status == http.StatusUnauthorized {
-		err = connect.NotSent(fmt.Errorf(`%s: %w: the server rejected the token that it had just issued; set auth = "basic"`, settings.URL, connect.ErrAuthentication))
+		err = connect.NotSent(fmt.Errorf(`%s: %w: the server rejected the token that it had just issued; set auth = "basic"`,
+			settings.URL, connect.ErrAuthentication))
 	}
 	return response, err
 }

@@ -175,7 +175,8 @@ func (s *targetSession) receiver(ctx context.Context, name string) (string, erro
 	case slices.Contains(running, name):
 		return name, nil
 	case len(running) == 0:
-		return "", fmt.Errorf(`no member of %s (%s) is running on the system of %s; start one, or correct "url"`, s.target.Name, strings.Join(s.target.Members, ", "), s.Client.Settings().URL)
+		return "", fmt.Errorf(`no member of %s (%s) is running on the system of %s; start one, or correct "url"`,
+			s.target.Name, strings.Join(s.target.Members, ", "), s.Client.Settings().URL)
 	}
 	return slices.Min(running), nil
 }

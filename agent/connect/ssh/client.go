@@ -265,7 +265,8 @@ func (c *Client) SFTP(ctx context.Context, options ...sftp.ClientOption) (client
 	}
 	if err != nil {
 		release()
-		return nil, nil, connect.NotSent(fmt.Errorf("starting SFTP on %s: %w; sshd needs the sftp subsystem, and login scripts must print nothing", c.settings.Host, err))
+		return nil, nil, connect.NotSent(fmt.Errorf("starting SFTP on %s: %w; sshd needs the sftp subsystem, and login scripts must print nothing",
+			c.settings.Host, err))
 	}
 	return client, release, nil
 }

@@ -87,7 +87,8 @@ func (e Endpoint) dial(ctx context.Context) (*ssh.Client, error) {
 			return nil, fmt.Errorf(`%w: %s rejected user %s with %s; %s`,
 				connect.ErrAuthentication, h.address, h.user, cmp.Or(e.KeyFile, "the keys of ssh-agent"), advice)
 		case ctx.Err() != nil:
-			return nil, stall.Timeout(fmt.Errorf(`%s did not respond within "timeout"; check the network, the state of the host and its sshd, and %s`, h.address, h.settingNames))
+			return nil, stall.Timeout(fmt.Errorf(`%s did not respond within "timeout"; check the network, the state of the host and its sshd, and %s`,
+				h.address, h.settingNames))
 		default:
 			return nil, fmt.Errorf("connecting to %s: %w; check %s, and that sshd is running", h.address, err, h.settingNames)
 		}

@@ -48,7 +48,8 @@ func lateBackups(last, newest *Run, now time.Time) []finding.Finding {
 		if b.lateAfter == 0 || age < b.lateAfter {
 			continue
 		}
-		f := finding.New(finding.BackupLate, "%s: its last known backup ended at %s, and is late after %s", b.object, monitor.FormatTime(b.at), humanize.Duration(b.lateAfter))
+		f := finding.New(finding.BackupLate, "%s: its last known backup ended at %s, and is late after %s",
+			b.object, monitor.FormatTime(b.at), humanize.Duration(b.lateAfter))
 		findings = append(findings, f.About(b.object).WithBackupAge(age))
 	}
 	return findings

@@ -302,7 +302,8 @@ func agentFindings(agents []ledger.Agent) (findings []finding.Finding) {
 		case a.State == ledger.AgentRunning && a.ConfigError != "":
 			findings = append(findings, finding.New(finding.ConfigInvalid, "deletions are suspended on %s: %s", a.Host, a.ConfigError).About(a.Host))
 		case a.State == ledger.AgentLost && !anyRunning:
-			findings = append(findings, finding.New(finding.AgentLost, "agent %d on %s has had no heartbeat since %s", a.PID, a.Host, monitor.FormatTime(a.LastSeen)).About(a.Host))
+			findings = append(findings, finding.New(finding.AgentLost, "agent %d on %s has had no heartbeat since %s",
+				a.PID, a.Host, monitor.FormatTime(a.LastSeen)).About(a.Host))
 		}
 	}
 	return findings

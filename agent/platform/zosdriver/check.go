@@ -111,7 +111,13 @@ func checkMembers(group *zos.Group, target mq.Target, needs platform.Needs) []pl
 	}
 	// The backup member is the one that runs BACKUP CFSTRUCT. This check is optional,
 	// because a task can name its own backup member or a fallback.
-	backup := platform.CheckResult{Description: "backup member is active", Uses: []platform.Use{platform.ForBackup}, Optional: true, Verdict: platform.No, MQSC: true}
+	backup := platform.CheckResult{
+		Description: "backup member is active",
+		Uses:        []platform.Use{platform.ForBackup},
+		Optional:    true,
+		Verdict:     platform.No,
+		MQSC:        true,
+	}
 	switch m, ok := group.Member(target.Backup); {
 	case target.Backup == "":
 		backup.Detail = `no backup member is configured; set "backup_queue_manager" in the sharing_group block`

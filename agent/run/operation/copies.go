@@ -116,7 +116,8 @@ var ErrContentDiffers = errors.New("the stored copy is not of this segment: thei
 // DamageFinding reports extents that differ from their intact copies. Extents that were written
 // again after a backup was restored can look the same, and their copies would break the log.
 func DamageFinding(target mq.Target, extents ...string) finding.Finding {
-	f := finding.ForTarget(target.Name, finding.SegmentDamaged, "the content of %s differs from the archived copy: it is damaged, or was written again", strings.Join(extents, " and "))
+	f := finding.ForTarget(target.Name, finding.SegmentDamaged,
+		"the content of %s differs from the archived copy: it is damaged, or was written again", strings.Join(extents, " and "))
 	return f.About(extents[0]).WithRemedy("If the log was restored from a backup or cold-started after the copy was made, the copy is outdated: "+
 		"leave the log as it is, and record media images (rcdmqimg). Do the same if `mqhk selftest` reports extent-changes. Otherwise move each such extent out of the log directory, keep it, "+
 		"and run `mqhk archive restore %s --needed`. See docs/will-not-start.md.", target.Name)

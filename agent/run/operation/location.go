@@ -83,7 +83,8 @@ func (e Env) AcceptLocation(ctx context.Context, target mq.Target) (ledger.LogLo
 		return ledger.LogLocation{}, err
 	}
 	if snap.ResolveErr != nil || !e.hasLocation(target, snap) {
-		return ledger.LogLocation{}, errors.Join(fmt.Errorf("cannot find the extents of %s; run mqhk plan --target %[1]s for the reason", target.Name), snap.ResolveErr)
+		return ledger.LogLocation{}, errors.Join(fmt.Errorf("cannot find the extents of %s; run mqhk plan --target %[1]s for the reason",
+			target.Name), snap.ResolveErr)
 	}
 	last, current, err := e.locations(ctx, target, snap)
 	if err != nil {

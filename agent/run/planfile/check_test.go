@@ -111,8 +111,12 @@ func TestCheckRejects(t *testing.T) {
 		{"no journal", 0, stateOf(plannedJournal, func(inv *recovery.Inventory) { inv.Incarnation = "" }), IncarnationChanged, `is now ""`},
 		{"restart point moved back", 0, stateOf(logtest.Journal{From: 1, To: 9, Restart: 7, Media: 5}, nil), RecoveryPointWentBack, "restart point moved back from AMQA000008"},
 		{"media point moved back", 0, stateOf(logtest.Journal{From: 1, To: 9, Restart: 8, Media: 4}, nil), RecoveryPointWentBack, "media point"},
-		{"point moved back within its receiver", 0, stateOf(plannedJournal, func(inv *recovery.Inventory) { inv.Required[1].Entry = logtest.EntryTime(4, 59) }), RecoveryPointWentBack, "media point"},
-		{"point moved back and has another source", 0, stateOf(logtest.Journal{From: 1, To: 9, Restart: 7, Media: 5}, func(inv *recovery.Inventory) { inv.Required[0].Origin = "RECLOG" }), RecoveryPointWentBack, "cannot verify"},
+		{"point moved back within its receiver", 0, stateOf(plannedJournal, func(inv *recovery.Inventory) {
+			inv.Required[1].Entry = logtest.EntryTime(4, 59)
+		}), RecoveryPointWentBack, "media point"},
+		{"point moved back and has another source", 0, stateOf(logtest.Journal{From: 1, To: 9, Restart: 7, Media: 5}, func(inv *recovery.Inventory) {
+			inv.Required[0].Origin = "RECLOG"
+		}), RecoveryPointWentBack, "cannot verify"},
 		{"a point is missing", 0, stateOf(plannedJournal, func(inv *recovery.Inventory) { inv.Required = inv.Required[:1] }), RecoveryPointWentBack, "is now unknown"},
 		{"nothing is known", 0, stateOf(plannedJournal, func(inv *recovery.Inventory) { inv.Segments, inv.Required = nil, nil }), RecoveryPointWentBack, "is now unknown"},
 		{"point before all segments", 0, stateOf(plannedJournal, func(inv *recovery.Inventory) { inv.Required[1].Name, inv.Required[1].From = "", 0 }), RecoveryPointWentBack, "in an unnamed segment"},
@@ -271,7 +275,8 @@ func (l laterState) reasons(planned logtest.Journal, deletes []int) []Reason {
 	add(PolicyDiffers, l.replaced == "policy")
 	add(PluginDiffers, l.replaced == "plugin")
 	add(IncarnationChanged, l.replaced == "journal")
-	add(RecoveryPointWentBack, l.missing == "restart" || l.missing == "media" || l.mayHaveRegressed(planned, planned.Restart, l.log.Restart) || l.mayHaveRegressed(planned, planned.Media, l.log.Media))
+	add(RecoveryPointWentBack, l.missing == "restart" || l.missing == "media" ||
+		l.mayHaveRegressed(planned, planned.Restart, l.log.Restart) || l.mayHaveRegressed(planned, planned.Media, l.log.Media))
 	add(SegmentMissing, slices.ContainsFunc(deletes, func(n int) bool { return !exists(n) }))
 	add(SegmentChanged, slices.ContainsFunc(deletes, func(n int) bool {
 		// A receiver's fingerprint also changes when it stops or starts being the newest

@@ -117,20 +117,27 @@ func TestWatermarks(t *testing.T) {
 		"restart message is newer than media message": {logFiles{log1: mediaAt("10:00:00", "S0000104.LOG") + restartAt("11:00:00", "S0000130.LOG")}, "S0000130.LOG", "S0000104.LOG"},
 		"a clock that went back": {logFiles{log1: restartAt("12:00:00", "S0000128.LOG") + restartAt("11:30:00", "S0000129.LOG") + mediaAt("11:30:00", "S0000104.LOG")},
 			"S0000128.LOG or S0000129.LOG", "S0000104.LOG"},
-		"clock went back, but the extent is the same":      {logFiles{log1: restartAt("12:00:00", "S0000128.LOG") + restartAt("11:30:00", "S0000128.LOG")}, "S0000128.LOG", "missing"},
-		"same second, the later record in the file wins":   {logFiles{log1: restartAt("12:00:00", "S0000128.LOG") + restartAt("12:00:00", "S0000129.LOG")}, "S0000129.LOG", "missing"},
-		"the same record in two files":                     {logFiles{log1: restartAt("12:00:00", "S0000128.LOG"), log2: restartAt("12:00:00", "S0000128.LOG")}, "S0000128.LOG", "missing"},
-		"same extent in the text and JSON logs":            {logFiles{log1: restartAt("12:00:00", "S0000128.LOG"), json1: restartMessage("QM1", "2026-05-01 12:00:01", "S0000128.LOG").asJSON(actualKeys)}, "S0000128.LOG", "missing"},
-		"JSON log has a newer message":                     {logFiles{log1: restartAt("12:00:00", "S0000128.LOG"), json1: restartMessage("QM1", "2026-05-01 13:00:00", "S0000129.LOG").asJSON(actualKeys)}, "S0000129.LOG", "missing"},
-		"text and JSON disagree at the same time":          {logFiles{log1: restartAt("12:00:00", "S0000128.LOG"), json1: restartMessage("QM1", "2026-05-01 12:00:00", "S0000129.LOG").asJSON(actualKeys)}, "S0000129.LOG or S0000128.LOG", "missing"},
-		"extent in a replay message is not a mark":         {logFiles{"console": newMessage("AMQ7374", "", "2026-05-01 12:00:00", "Log replay.", "x", "y", "S0000000.LOG").asConsole(withCollector)}, "missing", "missing"},
-		"console lines out of time order":                  {logFiles{"console": mediaMessage("QM1", "2026-05-01 12:00:01", "S0000105.LOG").asConsole(withCollector) + mediaMessage("QM1", "2026-05-01 12:00:00", "S0000104.LOG").asConsole(withCollector)}, "missing", "S0000105.LOG or S0000104.LOG"},
-		"torn after the mark":                              {logFiles{log1: restartAt("10:00:00", "S0000128.LOG") + mediaAt("10:00:00", "S0000104.LOG")[:200] + unrelatedAt("11:00:00")}, "S0000128.LOG, damaged", "missing"},
-		"torn before the mark":                             {logFiles{log1: restartAt("09:00:00", "S0000127.LOG")[:200] + restartAt("10:00:00", "S0000128.LOG")}, "S0000128.LOG", "missing"},
-		"torn in the older file":                           {logFiles{log1: restartAt("10:00:00", "S0000128.LOG"), log2: restartAt("09:00:00", "S0000127.LOG") + unrelatedAt("09:30:00")[:99]}, "S0000128.LOG", "missing"},
-		"older file ends inside a record":                  {logFiles{log1: unrelatedAt("10:00:00"), log2: restartAt("09:00:00", "S0000127.LOG") + restartAt("09:30:00", "S0000128.LOG")[:199]}, "S0000127.LOG, damaged", "missing"},
-		"last record is being written":                     {logFiles{log1: restartAt("10:00:00", "S0000128.LOG") + restartAt("11:00:00", "S0000129.LOG")[:300]}, "S0000128.LOG", "missing"},
-		"newest message names two extents":                 {logFiles{log1: restartAt("10:00:00", "S0000128.LOG") + restartAt("11:00:00", "S0000129.LOG S0000130.LOG")}, "S0000128.LOG, unread", "missing"},
+		"clock went back, but the extent is the same":    {logFiles{log1: restartAt("12:00:00", "S0000128.LOG") + restartAt("11:30:00", "S0000128.LOG")}, "S0000128.LOG", "missing"},
+		"same second, the later record in the file wins": {logFiles{log1: restartAt("12:00:00", "S0000128.LOG") + restartAt("12:00:00", "S0000129.LOG")}, "S0000129.LOG", "missing"},
+		"the same record in two files":                   {logFiles{log1: restartAt("12:00:00", "S0000128.LOG"), log2: restartAt("12:00:00", "S0000128.LOG")}, "S0000128.LOG", "missing"},
+		"same extent in the text and JSON logs": {logFiles{
+			log1:  restartAt("12:00:00", "S0000128.LOG"),
+			json1: restartMessage("QM1", "2026-05-01 12:00:01", "S0000128.LOG").asJSON(actualKeys),
+		}, "S0000128.LOG", "missing"},
+		"JSON log has a newer message": {logFiles{
+			log1:  restartAt("12:00:00", "S0000128.LOG"),
+			json1: restartMessage("QM1", "2026-05-01 13:00:00", "S0000129.LOG").asJSON(actualKeys),
+		}, "S0000129.LOG", "missing"},
+		"text and JSON disagree at the same time":  {logFiles{log1: restartAt("12:00:00", "S0000128.LOG"), json1: restartMessage("QM1", "2026-05-01 12:00:00", "S0000129.LOG").asJSON(actualKeys)}, "S0000129.LOG or S0000128.LOG", "missing"},
+		"extent in a replay message is not a mark": {logFiles{"console": newMessage("AMQ7374", "", "2026-05-01 12:00:00", "Log replay.", "x", "y", "S0000000.LOG").asConsole(withCollector)}, "missing", "missing"},
+		"console lines out of time order":          {logFiles{"console": mediaMessage("QM1", "2026-05-01 12:00:01", "S0000105.LOG").asConsole(withCollector) + mediaMessage("QM1", "2026-05-01 12:00:00", "S0000104.LOG").asConsole(withCollector)}, "missing", "S0000105.LOG or S0000104.LOG"},
+		"torn after the mark":                      {logFiles{log1: restartAt("10:00:00", "S0000128.LOG") + mediaAt("10:00:00", "S0000104.LOG")[:200] + unrelatedAt("11:00:00")}, "S0000128.LOG, damaged", "missing"},
+		"torn before the mark":                     {logFiles{log1: restartAt("09:00:00", "S0000127.LOG")[:200] + restartAt("10:00:00", "S0000128.LOG")}, "S0000128.LOG", "missing"},
+		"torn in the older file":                   {logFiles{log1: restartAt("10:00:00", "S0000128.LOG"), log2: restartAt("09:00:00", "S0000127.LOG") + unrelatedAt("09:30:00")[:99]}, "S0000128.LOG", "missing"},
+		"older file ends inside a record":          {logFiles{log1: unrelatedAt("10:00:00"), log2: restartAt("09:00:00", "S0000127.LOG") + restartAt("09:30:00", "S0000128.LOG")[:199]}, "S0000127.LOG, damaged", "missing"},
+		"last record is being written":             {logFiles{log1: restartAt("10:00:00", "S0000128.LOG") + restartAt("11:00:00", "S0000129.LOG")[:300]}, "S0000128.LOG", "missing"},
+		"newest message names two extents": {logFiles{log1: restartAt("10:00:00", "S0000128.LOG") + restartAt("11:00:00",
+			"S0000129.LOG S0000130.LOG")}, "S0000128.LOG, unread", "missing"},
 		"older message names no extent":                    {logFiles{log1: restartAt("10:00:00", "R0000128.LOG") + restartAt("11:00:00", "S0000129.LOG")}, "S0000129.LOG", "missing"},
 		"only message names no extent":                     {logFiles{log1: restartAt("10:00:00", "R0000128.LOG")}, "missing", "missing"},
 		"message of another queue manager":                 {logFiles{log1: restartAt("10:00:00", "S0000128.LOG") + restartMessage("QM2", "2026-05-01 11:00:00", "S0000999.LOG").asText(modernStyle)}, "S0000128.LOG", "missing"},
@@ -191,7 +198,8 @@ func TestWatermarksEventsAndNotices(t *testing.T) {
 		record("10:06:00", "AMQ8004", "IBM MQ queue manager 'QM1' ended.") +
 		record("10:07:00", "AMQ6206", "Command strmqm was issued.") +
 		"04/30/26 10:0"
-	marks := logFiles{log1: log, log2: "", log3: "", "/var/mqm/errors/AMQERR01.LOG": newMessage("AMQ8001", "", "2026-05-01 08:00:00", "IBM MQ queue manager 'QM1' created.", "", "", "QM1").asText(modernStyle) +
+	marks := logFiles{log1: log, log2: "", log3: "", "/var/mqm/errors/AMQERR01.LOG": newMessage("AMQ8001", "", "2026-05-01 08:00:00",
+		"IBM MQ queue manager 'QM1' created.", "", "", "QM1").asText(modernStyle) +
 		newMessage("AMQ6206", "", "2026-05-01 12:00:00", "Command endmqm was issued.").asText(modernStyle)}.watermarks(t, "QM1")
 	timeOf := func(s *FileRecord) string {
 		if s == nil {
@@ -275,7 +283,8 @@ func TestWatermarksErrors(t *testing.T) {
 	}
 	marks := logFiles{log1: strings.Repeat(restartMessage("QM1", "2026-05-01 10:00:00", "R0000128.LOG").asText(modernStyle)+strings.Repeat("\x00", 3), 300)}.watermarks(t, "QM1")
 	if marks.RejectedCount != 300 || len(marks.Rejected) != maxListed || marks.DamageCount != 300 || len(marks.Damage) != maxListed {
-		t.Errorf("rejected messages: %d counted, %d listed; damage: %d counted, %d listed; want 300 and maxListed for both", marks.RejectedCount, len(marks.Rejected), marks.DamageCount, len(marks.Damage))
+		t.Errorf("rejected messages: %d counted, %d listed; damage: %d counted, %d listed; want 300 and maxListed for both",
+			marks.RejectedCount, len(marks.Rejected), marks.DamageCount, len(marks.Damage))
 	}
 	if err := marks.Rejected[0].Err; err == nil || !strings.Contains(err.Error(), "names no extent") {
 		t.Error(err)

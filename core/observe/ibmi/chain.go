@@ -81,7 +81,8 @@ func checkTimeOrder(receivers []Receiver) error {
 		case before.Detach.IsZero():
 			return &orderError{fmt.Sprintf("there are no links, and %s has no detach time to match the attach time of %s", before.ID, r.ID)}
 		case !timesMatch(before.Detach, r.Attach):
-			return &orderError{fmt.Sprintf("there are no links, and %s was detached at %s but %s was attached at %s: a receiver is missing or out of order", before.ID, before.Detach, r.ID, r.Attach)}
+			return &orderError{fmt.Sprintf("there are no links, and %s was detached at %s but %s was attached at %s: a receiver is missing or out of order",
+				before.ID, before.Detach, r.ID, r.Attach)}
 		}
 	}
 	return nil

@@ -192,7 +192,8 @@ func (jr *journalReader) findLibrary() (string, bool) {
 	if simpleName.MatchString(jr.Target.Name) {
 		return "QM" + jr.Target.Name, true
 	}
-	jr.AddFinding(finding.LogNotIdentified, "no library is configured, %s could not be read, and the queue manager name does not imply library QM%s", mqsIni, jr.Target.Name)
+	jr.AddFinding(finding.LogNotIdentified, "no library is configured, %s could not be read, and the queue manager name does not imply library QM%s",
+		mqsIni, jr.Target.Name)
 	return "", false
 }
 
@@ -334,7 +335,8 @@ func (jr *journalReader) readJournalRow(row mq.Row, library string) bool {
 		journal.RemoteJournals = -1
 	}
 	if state := specialValue(row, "JOURNAL_STATE"); state != "" && state != "ACTIVE" {
-		f := finding.New(finding.LogError, "journal %s/%s is in state *%s instead of *ACTIVE, so it may not record what a recovery needs", library, journal.Name, state)
+		f := finding.New(finding.LogError, "journal %s/%s is in state *%s instead of *ACTIVE, so it may not record what a recovery needs",
+			library, journal.Name, state)
 		jr.Report(f.About(journal.Name).WithSeverity(finding.Critical).
 			WithRemedy("Run `CHGJRN JRN(%s/%s) JRNSTATE(*ACTIVE)`, and then `{images}`.", library, journal.Name))
 	}

@@ -66,7 +66,8 @@ func (jr *journalReader) locate(timeline []slot, lifetimes []lifetime, point rec
 		return jr.breakTie(timeline, lifetimes, byName, point)
 	}
 	byTime := jr.clock.oldestMatch(lifetimes, point.entryTime)
-	jr.AddFinding(finding.RecoveryPointUncertain, "%s names %s, but that receiver was not attached at %s; the older position is used", point.source, point.name, point.entryTime)
+	jr.AddFinding(finding.RecoveryPointUncertain, "%s names %s, but that receiver was not attached at %s; the older position is used",
+		point.source, point.name, point.entryTime)
 	return min(byName, byTime)
 }
 
@@ -144,7 +145,8 @@ func (jr *journalReader) oldestByTime(lifetimes []lifetime, point recoveryPoint)
 	if other == index {
 		return index, false
 	}
-	jr.Report(finding.New(finding.RecoveryPointUncertain, "%s: the time zone is unknown, so %s may be in a repeated hour; the older position is used", point.source, point.entryTime).
+	jr.Report(finding.New(finding.RecoveryPointUncertain, "%s: the time zone is unknown, so %s may be in a repeated hour; the older position is used",
+		point.source, point.entryTime).
 		WithRemedy("The plan is safe. Set zone in the target to keep fewer receivers."))
 	return other, true
 }
@@ -208,7 +210,8 @@ func (jr *journalReader) reportDeletedAmbiguous(point recoveryPoint, present, ab
 		jr.reportTie(point, absent, present)
 		return
 	}
-	jr.AddFinding(finding.RecoveryPointUncertain, "%s: by its time, %s, the entry could be in %s or in %s; the older position is used", point.source, point.entryTime, present.segment.ID, absent.segment.ID)
+	jr.AddFinding(finding.RecoveryPointUncertain, "%s: by its time, %s, the entry could be in %s or in %s; the older position is used",
+		point.source, point.entryTime, present.segment.ID, absent.segment.ID)
 }
 
 // isRestored reports whether a receiver on the system is the one that MQ reported as missing.

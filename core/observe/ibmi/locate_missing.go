@@ -59,7 +59,13 @@ func addNamed(named []missingReceiver, point recoveryPoint, pointIndex int) []mi
 		return r.name == point.name && (r.library == "" || point.library == "" || r.library == point.library)
 	})
 	if i < 0 {
-		return append(named, missingReceiver{library: point.library, name: point.name, firstEntry: point.entryTime, lastEntry: point.entryTime, points: []int{pointIndex}})
+		return append(named, missingReceiver{
+			library:    point.library,
+			name:       point.name,
+			firstEntry: point.entryTime,
+			lastEntry:  point.entryTime,
+			points:     []int{pointIndex},
+		})
 	}
 	r := &named[i]
 	if r.library == "" {

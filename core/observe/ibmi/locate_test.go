@@ -90,7 +90,11 @@ func TestMissingReceivers(t *testing.T) {
 // points whose journal entry has a time must be in time order.
 func TestMissingReceiversProperty(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		jr := &journalReader{Observer: observe.Observer{Target: testTarget, Inventory: new(recovery.Inventory)}, state: JournalState{Journal: Journal{Library: "LIBA"}}, archive: newArchiveIndex(nil, nil)}
+		jr := &journalReader{
+			Observer: observe.Observer{Target: testTarget, Inventory: new(recovery.Inventory)},
+			state:    JournalState{Journal: Journal{Library: "LIBA"}},
+			archive:  newArchiveIndex(nil, nil),
+		}
 		jr.chain.receivers = []Receiver{{ID: recovery.SegmentID{QueueManager: "QM1", Library: "LIBA", Name: "AMQA000006"}, Previous: recovery.SegmentID{QueueManager: "QM1", Library: "LIBA", Name: "AMQA000005"}}}
 		for i := range rapid.IntRange(1, 7).Draw(t, "points") {
 			point := recoveryPoint{kind: rapid.SampledFrom([]recovery.RangeKind{recovery.Published, recovery.Restart, recovery.Media}).Draw(t, "kind"), source: fmt.Sprint("source ", i)}

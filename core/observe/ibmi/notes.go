@@ -37,6 +37,7 @@ func (jr *journalReader) locateNote(timeline []slot, n agentstate.Note) int {
 	// A replayed receiver may have been deleted, so look for its successor.
 	return slices.IndexFunc(timeline, func(s slot) bool {
 		id := s.segment.ID
-		return (n.Library == "" || n.Library == id.Library) && (isNeighbour(n.Segment, id.Name, 1) || s.present && n.Segment != "" && jr.listed[id].Previous.Name == n.Segment)
+		return (n.Library == "" || n.Library == id.Library) &&
+			(isNeighbour(n.Segment, id.Name, 1) || s.present && n.Segment != "" && jr.listed[id].Previous.Name == n.Segment)
 	})
 }

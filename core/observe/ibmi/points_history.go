@@ -57,7 +57,8 @@ func (jr *journalReader) compareInInventory(kind recovery.RangeKind, previous ob
 		// later.
 		if max(required.From, segmentStart(inv.Segments, required.Name)) < previousStart {
 			jr.state.Reverted = true
-			jr.AddFinding(finding.RecoveryPointWentBack, "the %s point was in %s at %s and is now in %s (%s)", kind, previous.Segment, previous.At.Format(time.RFC3339), required.Name, required.Source)
+			jr.AddFinding(finding.RecoveryPointWentBack, "the %s point was in %s at %s and is now in %s (%s)",
+				kind, previous.Segment, previous.At.Format(time.RFC3339), required.Name, required.Source)
 			return
 		}
 	}
@@ -79,10 +80,12 @@ func (jr *journalReader) compareOutsideInventory(kind recovery.RangeKind, previo
 		return
 	case known:
 		jr.state.Reverted = true
-		jr.AddFinding(finding.RecoveryPointWentBack, "the %s point was in %s at %s, but the newest receiver is now %s", kind, previous.Segment, previous.At.Format(time.RFC3339), newest.ID.Name)
+		jr.AddFinding(finding.RecoveryPointWentBack, "the %s point was in %s at %s, but the newest receiver is now %s",
+			kind, previous.Segment, previous.At.Format(time.RFC3339), newest.ID.Name)
 	case !jr.Observed.IsZero() && jr.Observed.Before(previous.At):
 		jr.state.Reverted = true
-		jr.AddFinding(finding.RecoveryPointWentBack, "the %s point was in %s at %s, which is in the future: the clock of %s shows %s", kind, previous.Segment, previous.At.Format(time.RFC3339), jr.Target.Name, jr.Observed.Format(time.RFC3339))
+		jr.AddFinding(finding.RecoveryPointWentBack, "the %s point was in %s at %s, which is in the future: the clock of %s shows %s",
+			kind, previous.Segment, previous.At.Format(time.RFC3339), jr.Target.Name, jr.Observed.Format(time.RFC3339))
 	}
 }
 

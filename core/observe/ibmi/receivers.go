@@ -235,7 +235,8 @@ func (jr *journalReader) checkComplete(t *mq.Table) {
 	case journal.Receivers == 0 && !jr.chain.fullyLinked():
 		jr.AddFinding(finding.ListIncomplete, "the receiver list may be incomplete: %s/%s does not report how many receivers it has, and they have no links", journal.Library, journal.Name)
 	case listed > journal.Receivers && journal.Receivers > 0 && len(t.Missing("JOURNAL_LIBRARY", "JOURNAL_NAME")) > 0:
-		jr.AddFinding(finding.ResponseInvalid, "%d receivers are listed without their journal, but %s/%s has %d", listed, journal.Library, journal.Name, journal.Receivers)
+		jr.AddFinding(finding.ResponseInvalid, "%d receivers are listed without their journal, but %s/%s has %d",
+			listed, journal.Library, journal.Name, journal.Receivers)
 	}
 }
 
@@ -251,7 +252,8 @@ func (jr *journalReader) checkAttached() {
 			continue
 		}
 		if switchedMeanwhile := i+2 == len(listed) && listed[i+1].State == recovery.Current; !switchedMeanwhile {
-			jr.AddFinding(finding.SegmentOrderUnknown, "%s/%s reports %s as attached, but it is listed as %s", jr.state.Journal.Library, jr.state.Journal.Name, r.ID, r.State)
+			jr.AddFinding(finding.SegmentOrderUnknown, "%s/%s reports %s as attached, but it is listed as %s",
+				jr.state.Journal.Library, jr.state.Journal.Name, r.ID, r.State)
 		}
 	}
 }

@@ -84,9 +84,11 @@ func TestArchivedReceivers(t *testing.T) {
 		{name: "needed and archived", strategy: fastStartup, system: withCopies(deletedMediaPoint(), "005 08.00 10.15"), deletes: archiveAll, timeline: "[005] 006 007 008 009 010"},
 		{name: "attached and detached in one second", strategy: fastStartup, system: withCopies(deletedMediaPoint(), "004 08.00 10.15", "005 10.15 10.15"), deletes: archiveAll, timeline: "[004] [005] 006 007 008 009 010"},
 		{name: "an earlier run named the receiver; the recovery point is at the second when it was attached", strategy: fastStartup, deletes: archiveAll, timeline: "[004] [005] 006 007 008 009 010",
-			system: withCopies(archivedSystem().without("holds"), "004 08.00 09.00", "005 09.00 10.15").with("history", "AT,KIND,LIBRARY,SEGMENT,POSITION\n2026-05-27T20:00:00Z,media,LIBA,AMQA000005,2026-05-27 09:00:00\n")},
+			system: withCopies(archivedSystem().without("holds"), "004 08.00 09.00", "005 09.00 10.15").with("history",
+				"AT,KIND,LIBRARY,SEGMENT,POSITION\n2026-05-27T20:00:00Z,media,LIBA,AMQA000005,2026-05-27 09:00:00\n")},
 		{name: "the recovery point in a deleted receiver is older than an earlier run saw", strategy: fastStartup, timeline: "[004] [005] 006 007 008 009 010", findings: "recovery-point-went-back",
-			system: withCopies(archivedSystem().without("holds"), "004 08.00 09.00", "005 09.00 10.15").with("history", "AT,KIND,LIBRARY,SEGMENT,POSITION\n2026-05-27T20:00:00Z,media,LIBA,AMQA000005,2026-05-27 09:40:00\n")},
+			system: withCopies(archivedSystem().without("holds"), "004 08.00 09.00", "005 09.00 10.15").with("history",
+				"AT,KIND,LIBRARY,SEGMENT,POSITION\n2026-05-27T20:00:00Z,media,LIBA,AMQA000005,2026-05-27 09:40:00\n")},
 		{name: "needed and archived, conservative", system: withCopies(deletedMediaPoint(), "005 08.00 10.15"), timeline: "[005] 006 007 008 009 010"},
 		{name: "needed and in no store", strategy: fastStartup, system: withCopies(deletedMediaPoint()), timeline: "[***] 006 007 008 009 010"},
 		{name: "the store is empty", strategy: fastStartup, system: deletedMediaPoint().with("store", ""), timeline: "[***] 006 007 008 009 010"},
@@ -260,13 +262,29 @@ func TestOlderSlots(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			fields := strings.Fields(test.oldest)
-			oldest := Receiver{ID: recovery.SegmentID{Library: "LIB", Name: "AMQA000004"}, Attach: mq.TimestampOrZero(timestamp(fields[0])), Detach: mq.TimestampOrZero(timestamp(fields[1])), First: observe.KeyOf(recovery.Copy{From: fields[2]}).First}
+			oldest := Receiver{
+				ID:     recovery.SegmentID{Library: "LIB", Name: "AMQA000004"},
+				Attach: mq.TimestampOrZero(timestamp(fields[0])),
+				Detach: mq.TimestampOrZero(timestamp(fields[1])),
+				First:  observe.KeyOf(recovery.Copy{From: fields[2]}).First,
+			}
 			var copies []recovery.Copy
 			for _, text := range test.copies {
 				fields := strings.Fields(text)
-				copies = append(copies, recovery.Copy{Segment: recovery.SegmentID{Library: "LIB", Name: "AMQA00000" + fields[0]}, Opened: timestamp(fields[1]), Closed: timestamp(fields[2]), From: fields[3], To: fields[4], Verified: true})
+				copies = append(copies, recovery.Copy{
+					Segment:  recovery.SegmentID{Library: "LIB", Name: "AMQA00000" + fields[0]},
+					Opened:   timestamp(fields[1]),
+					Closed:   timestamp(fields[2]),
+					From:     fields[3],
+					To:       fields[4],
+					Verified: true,
+				})
 			}
-			jr := &journalReader{Observer: observe.Observer{Copies: copies, Inventory: new(recovery.Inventory)}, chain: receiverChain{receivers: []Receiver{oldest}}, listed: map[recovery.SegmentID]Receiver{oldest.ID: oldest}}
+			jr := &journalReader{
+				Observer: observe.Observer{Copies: copies, Inventory: new(recovery.Inventory)},
+				chain:    receiverChain{receivers: []Receiver{oldest}},
+				listed:   map[recovery.SegmentID]Receiver{oldest.ID: oldest},
+			}
 			jr.indexArchive()
 			var got []string
 			for _, s := range jr.olderSlots([]slot{{lifetime: lifetime{start: oldest.Attach, end: oldest.Detach}, present: true}}) {

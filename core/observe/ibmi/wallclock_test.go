@@ -146,7 +146,8 @@ func TestMayContain(t *testing.T) {
 			t.Errorf("%s: mayContain = %t, want %t", test.name, got, test.want)
 		}
 	}
-	if detached.showsClockGoingBack() || stillAttached.showsClockGoingBack() || !clockWentBack.showsClockGoingBack() || (lifetime{start: localTime("10:00:00"), end: localTime("10:00:00.5")}).showsClockGoingBack() {
+	if detached.showsClockGoingBack() || stillAttached.showsClockGoingBack() || !clockWentBack.showsClockGoingBack() ||
+		(lifetime{start: localTime("10:00:00"), end: localTime("10:00:00.5")}).showsClockGoingBack() {
 		t.Error("showsClockGoingBack must be true only if the end is in an earlier second than the start")
 	}
 }

@@ -66,7 +66,8 @@ func (r *logReader) checkActiveLog() {
 	if log.Primary <= 0 || log.Secondary <= 0 || r.activeFiles() < log.Primary+log.Secondary {
 		return
 	}
-	f := finding.New(finding.LogFull, "the active log spans all %d primary and %d secondary files, so persistent work fails or soon will", log.Primary, log.Secondary)
+	f := finding.New(finding.LogFull, "the active log spans all %d primary and %d secondary files, so persistent work fails or soon will",
+		log.Primary, log.Secondary)
 	r.Report(f.About(finding.ActiveLog).WithRemedy("End the oldest unit of work: find it with `DISPLAY CONN(*) UOWLOG` in runmqsc. " +
 		"If it is in doubt, use `dspmqtrn -m {manager}` and rsvmqtrn. If the load is expected, raise LogPrimaryFiles and restart."))
 }

@@ -223,7 +223,8 @@ func (r *logReader) reportForeignFiles() {
 	if len(r.facts.Foreign) == 0 {
 		return
 	}
-	f := finding.New(finding.ForeignFiles, "%s contains files that do not belong to the queue manager and are ignored: %s", r.facts.Log.Directory, joinNames(r.facts.Foreign)).
+	f := finding.New(finding.ForeignFiles, "%s contains files that do not belong to the queue manager and are ignored: %s",
+		r.facts.Log.Directory, joinNames(r.facts.Foreign)).
 		WithRemedy("Move them out of this directory; MQ does not read them. You may remove a compressed extent that an old script has left, " +
 			"such as S0000001.LOG.gz, if it is older than all recovery points in `mqhk plan --target {target}` and no backup needs it. Otherwise decompress it here.")
 	if !slices.ContainsFunc(r.facts.Foreign, func(e Extent) bool { return !strings.HasPrefix(e.Mode, "d") }) {

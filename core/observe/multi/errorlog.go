@@ -26,13 +26,15 @@ func (r *logReader) readLoggedPoints() {
 	marks, reason := r.readValidLoggedPoints()
 	r.loggedMarks = marks
 	if reason != "" {
-		f := finding.New(finding.RecoveryPointMissing, "DISPLAY QMSTATUS does not report the recovery points (%s), and the error log cannot be used: %s", r.noPointsReason(), reason)
+		f := finding.New(finding.RecoveryPointMissing, "DISPLAY QMSTATUS does not report the recovery points (%s), and the error log cannot be used: %s",
+			r.noPointsReason(), reason)
 		r.Report(r.withLoginRemedy(f))
 		return
 	}
 	r.restart = loggedPoint(r.loggedMarks.Restart)
 	r.media = loggedPoint(r.loggedMarks.Media)
-	f := finding.New(finding.RecoveryPointUncertain, "DISPLAY QMSTATUS does not report the recovery points (%s); using %s and %s", r.noPointsReason(), r.restart.source, r.media.source).
+	f := finding.New(finding.RecoveryPointUncertain, "DISPLAY QMSTATUS does not report the recovery points (%s); using %s and %s",
+		r.noPointsReason(), r.restart.source, r.media.source).
 		WithSeverity(finding.Warning).WithRemedy("Allow DISPLAY QMSTATUS, which reports the current recovery points.")
 	r.Report(r.withLoginRemedy(f))
 }
@@ -246,7 +248,8 @@ func (r *logReader) whyRecordTimeInvalid(record errlog.FileRecord) string {
 // first, older reading is the one used.
 func (r *logReader) recheckErrorLog() {
 	if state, _, reason := r.readDspmq(); reason != "" || state != r.dspmqState {
-		r.AddFinding(finding.QueueManagerNotRunning, "dspmq reported STATUS(%s) after the directory listing but STATUS(%s) before it%s", state, r.dspmqState, colonSuffix(reason))
+		r.AddFinding(finding.QueueManagerNotRunning, "dspmq reported STATUS(%s) after the directory listing but STATUS(%s) before it%s",
+			state, r.dspmqState, colonSuffix(reason))
 	}
 	if r.status.kind != statusOK {
 		second := r.readStatus(statusQuery, logStatusQuery)
@@ -280,7 +283,8 @@ func (r *logReader) compareLoggedPoint(kind string, before, after *errlog.Mark) 
 	case mq.ExtentDistance(from, to) < 0:
 		r.AddFinding(finding.RecoveryPointWentBack, "the %s recovery point in the error log went from %s (%s) back to %s (%s) while the extents were being listed", kind, before.Extent, before.Source, after.Extent, after.Source)
 	case from != to:
-		r.AddFinding(finding.RecoveryPointUncertain, "the %s recovery point in the error log moved from %s to %s while the extents were being listed", kind, before.Extent, after.Extent)
+		r.AddFinding(finding.RecoveryPointUncertain, "the %s recovery point in the error log moved from %s to %s while the extents were being listed",
+			kind, before.Extent, after.Extent)
 	}
 }
 

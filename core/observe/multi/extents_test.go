@@ -22,9 +22,11 @@ func TestReadExtents(t *testing.T) {
 		{"MEDIALOG missing", defaultLog().edit(t, qmstatus, "MEDIALOG(S0000104.LOG)", ""), "", "recovery-point-missing"},
 		{"extent numbers wrap", linearLog(extentLines(9999995, 3), "S0000003.LOG", "S0000001.LOG", "S9999998.LOG"), "S9999995-S9999997", ""},
 		{"restart older than media", linearLog(extentLines(100, 130), "S0000130.LOG", "S0000112.LOG", "S0000120.LOG"), "S0000100-S0000111", ""},
-		{"modification times ignored", linearLog(strings.Replace(extentLines(100, 130), "S0000130.LOG 16785408 2026", "S0000130.LOG 16785408 2020", 1), "S0000130.LOG", "S0000112.LOG", "S0000104.LOG"), defaultDeleted, ""},
+		{"modification times ignored", linearLog(strings.Replace(extentLines(100, 130), "S0000130.LOG 16785408 2026",
+			"S0000130.LOG 16785408 2020", 1), "S0000130.LOG", "S0000112.LOG", "S0000104.LOG"), defaultDeleted, ""},
 		{"log type not reported", defaultLog().edit(t, qmini, "   LogType=LINEAR\n", "").edit(t, qmstatus, "LOGTYPE(LINEAR)", ""), "", "log-not-identified"},
-		{"replicated, with spaces in qm.ini", defaultLog().edit(t, qmini, "LogType=LINEAR", "LogType          = REPLICATED\r\n   LogManagement    = Automatic").edit(t, qmstatus, "LOGTYPE(LINEAR)", "LOGTYPE(REPLICATED)"), "", ""},
+		{"replicated, with spaces in qm.ini", defaultLog().edit(t, qmini, "LogType=LINEAR",
+			"LogType          = REPLICATED\r\n   LogManagement    = Automatic").edit(t, qmstatus, "LOGTYPE(LINEAR)", "LOGTYPE(REPLICATED)"), "", ""},
 	})
 }
 

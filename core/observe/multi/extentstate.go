@@ -24,7 +24,12 @@ type extentStates struct {
 // newExtentStates collects the data for stateOf. It adds findings if the owners or sizes
 // of the extents, or ARCHLOG, are inconsistent.
 func (r *logReader) newExtentStates(extents []extentAtOffset) extentStates {
-	states := extentStates{isCurrentKnown: r.isCurrentKnown, isArchiveManaged: r.Inventory.Remover == recovery.ByManagerOnceArchived, oldestUnarchived: 1, savedAt: r.notedSaved()}
+	states := extentStates{
+		isCurrentKnown:   r.isCurrentKnown,
+		isArchiveManaged: r.Inventory.Remover == recovery.ByManagerOnceArchived,
+		oldestUnarchived: 1,
+		savedAt:          r.notedSaved(),
+	}
 	// r.origin is the number of the extent at offset 0.
 	if i, ok := r.indexByNumber[r.origin]; ok {
 		states.current = &r.listed[i]
@@ -61,7 +66,8 @@ func (r *logReader) checkNoneWaits(extents []extentAtOffset) {
 	}
 	oldest := extents[0]
 	if mq.ExtentPrecedes(oldest.Name, r.restart.name()) && mq.ExtentPrecedes(oldest.Name, r.media.name()) && !r.hasCopy(oldest.offset) {
-		r.Report(finding.New(finding.ResponseInvalid, "%s names no extent in ARCHLOG, but %s seems to wait to be archived", r.status.query, oldest.Name).NonBlocking())
+		r.Report(finding.New(finding.ResponseInvalid, "%s names no extent in ARCHLOG, but %s seems to wait to be archived",
+			r.status.query, oldest.Name).NonBlocking())
 	}
 }
 
@@ -116,7 +122,8 @@ func (r *logReader) checkOwners(states extentStates, extents []extentAtOffset) {
 		}
 	}
 	if len(otherOwner) > 0 {
-		r.Report(finding.New(finding.ForeignFiles, "extents with a different owner than %s (%s) are ignored: %s", states.current.Name, states.current.Owner, joinNames(otherOwner)).
+		r.Report(finding.New(finding.ForeignFiles, "extents with a different owner than %s (%s) are ignored: %s",
+			states.current.Name, states.current.Owner, joinNames(otherOwner)).
 			About(r.facts.Log.Directory))
 	}
 	if states.current != nil && states.current.Owner == "" && !mq.IsWindowsPath(r.facts.Log.Directory) {

@@ -168,7 +168,8 @@ func (r *logReader) checkOrder(extents []extentAtOffset, firstPreformatted int) 
 		}
 	}
 	if len(misplaced) > 0 {
-		r.AddFinding(finding.SegmentOrderUnknown, "cannot order these extents: their numbers are neither clearly older than %s nor directly after it: %s", mq.ExtentName(r.origin), joinNames(misplaced))
+		r.AddFinding(finding.SegmentOrderUnknown, "cannot order these extents: their numbers are neither clearly older than %s nor directly after it: %s",
+			mq.ExtentName(r.origin), joinNames(misplaced))
 	}
 }
 
@@ -186,6 +187,7 @@ func (r *logReader) reportGaps() {
 	if last > first {
 		where = fmt.Sprintf("from %s to %s", where, mq.ExtentName(r.origin+last))
 	}
-	r.Report(finding.New(finding.LogGap, "missing but not needed for recovery: %s in %s, %s", humanize.Count(count, "extent"), humanize.Count(len(r.gaps), "gap"), where).
+	r.Report(finding.New(finding.LogGap, "missing but not needed for recovery: %s in %s, %s",
+		humanize.Count(count, "extent"), humanize.Count(len(r.gaps), "gap"), where).
 		WithMeasurement(float64(count), finding.Count))
 }

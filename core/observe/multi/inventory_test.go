@@ -38,7 +38,8 @@ func TestVerifyDirectory(t *testing.T) {
 		{"path only in QMSTATUS", base.edit(t, qmini, "   LogPath=/var/mqm/log/QM1/\n", ""), defaultDeleted, ""},
 		{"path only in qm.ini", base.edit(t, qmstatus, "LOGPATH(/var/mqm/log/QM1/active/)", ""), defaultDeleted, ""},
 		{"default path", base.edit(t, qmstatus, "LOGPATH(/var/mqm/log/QM1/active/)", "").edit(t, qmini, "   LogPath=/var/mqm/log/QM1/\n", ""), defaultDeleted, ""},
-		{"default path, parent not listed", base.edit(t, qmstatus, "LOGPATH(/var/mqm/log/QM1/active/)", "").edit(t, qmini, "   LogPath=/var/mqm/log/QM1/\n", "").without(parentDir), defaultDeleted, "not-checked"},
+		{"default path, parent not listed", base.edit(t, qmstatus, "LOGPATH(/var/mqm/log/QM1/active/)", "").edit(t, qmini,
+			"   LogPath=/var/mqm/log/QM1/\n", "").without(parentDir), defaultDeleted, "not-checked"},
 		{"LOGPATH without active", base.edit(t, qmstatus, "/QM1/active/)", "/QM1)"), defaultDeleted, ""},
 		{"CURRLOG file missing", base.edit(t, activeDir, fileLine("S0000130.LOG"), ""), "", "log-not-identified"},
 		{"CURRLOG is a link", base.edit(t, activeDir, fileLine("S0000130.LOG"), "S0000130.LOG 16785408 - mqm:mqm lrwxrwxrwx\n"), "", "foreign-files log-not-identified log-not-identified"},
@@ -155,7 +156,8 @@ func TestMissingNeededExtents(t *testing.T) {
 		{"one is lost", withCopies(append(span(95, 100), span(102, 109)...)...), "", "S0000095-S0000100 S0000102-S0000109", "S0000101"},
 		{"all are lost", base, "", "", "S0000095-S0000109"},
 		{"the ends are lost", withCopies(97, 98), "", "S0000097-S0000098", "S0000095-S0000096 S0000099-S0000109"},
-		{"a copy is damaged", base.with(manifests, strings.Replace(withCopies(span(95, 109)...).body(t, manifests), "S0000099.LOG,,,99,99,16785408,6f1e,YES", "S0000099.LOG,,,99,99,16785408,6f1e,NO", 1)), "", "S0000095-S0000098 S0000100-S0000109", "S0000099"},
+		{"a copy is damaged", base.with(manifests, strings.Replace(withCopies(span(95, 109)...).body(t, manifests),
+			"S0000099.LOG,,,99,99,16785408,6f1e,YES", "S0000099.LOG,,,99,99,16785408,6f1e,NO", 1)), "", "S0000095-S0000098 S0000100-S0000109", "S0000099"},
 		{"millions are lost", linearLog(extentLines(3900000, 3900010), "S3900010.LOG", "S3900005.LOG", "S0000000.LOG").with(activeDir, fileLine("S0000000.LOG")+extentLines(3900000, 3900010)), "", "", "S0000001-S3899999"},
 	} {
 		facts := c.log.read(t)

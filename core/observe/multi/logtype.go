@@ -242,7 +242,8 @@ func (r *logReader) checkPrimaryFiles() {
 	}
 	switch {
 	case len(missing) > 0:
-		r.Report(finding.New(finding.SegmentMissing, "the circular log has %d primary files; missing or empty in %s: %s", log.Primary, log.Directory, joinNames(missing)).
+		r.Report(finding.New(finding.SegmentMissing, "the circular log has %d primary files; missing or empty in %s: %s",
+			log.Primary, log.Directory, joinNames(missing)).
 			WithRemedy("Do not stop the queue manager. If the file was moved, move it back. Otherwise save the definitions (dmpmqcfg) and messages, " +
 				"and contact IBM support."))
 	case expected < log.Primary && r.status.hasAny("LOGPRIM"):

@@ -73,7 +73,19 @@ func drawLogModel(t *rapid.T) *logModel {
 	draw := func(low, high int, label string) int {
 		return low + int(uniform(rapid.Uint64().Draw(t, label))%uint64(high-low+1))
 	}
-	m := &logModel{missing: map[int]bool{}, abnormal: map[int]string{}, stored: map[int]bool{}, otherLog: map[int]bool{}, backup: none, held: none, replayed: none, oldestUnarchived: none, management: "Manual", isRunning: true, hasStatus: true}
+	m := &logModel{
+		missing:          map[int]bool{},
+		abnormal:         map[int]string{},
+		stored:           map[int]bool{},
+		otherLog:         map[int]bool{},
+		backup:           none,
+		held:             none,
+		replayed:         none,
+		oldestUnarchived: none,
+		management:       "Manual",
+		isRunning:        true,
+		hasStatus:        true,
+	}
 	m.base = draw(0, 9_999_999, "base")
 	if draw(0, 1, "near the wrap") == 1 {
 		m.base = 9_999_999 - draw(0, 60, "distance to the wrap")

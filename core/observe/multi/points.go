@@ -97,7 +97,8 @@ func (r *logReader) rejectIfAhead(name string, p *extentPoint) {
 		return
 	}
 	if offset := mq.ExtentDistance(r.current.number, p.number); offset > 0 || offset < -maxOffsetBehind {
-		r.AddFinding(finding.RecoveryPointInvalid, "the recovery point from %s (%s) cannot be in %s while the current extent is %s", p.source, name, p.name(), r.current.name())
+		r.AddFinding(finding.RecoveryPointInvalid, "the recovery point from %s (%s) cannot be in %s while the current extent is %s",
+			p.source, name, p.name(), r.current.name())
 		*p = extentPoint{}
 	}
 }

@@ -47,7 +47,8 @@ func (r *logReader) reportPointsMovedBack() bool {
 	for _, p := range r.points() {
 		past, offset, ok := r.furthestSeen(p.kind)
 		if ok && p.known && r.offsetOf(p.number) < offset {
-			r.AddFinding(finding.RecoveryPointWentBack, "the %s recovery point was in %s at %s and is now in %s (%s)", p.kind, past.Segment, past.At.Format(time.RFC3339), p.name(), p.source)
+			r.AddFinding(finding.RecoveryPointWentBack, "the %s recovery point was in %s at %s and is now in %s (%s)",
+				p.kind, past.Segment, past.At.Format(time.RFC3339), p.name(), p.source)
 			found = true
 		}
 	}

@@ -210,7 +210,8 @@ func (r *logReader) compareStatus(second status) {
 	for _, name := range stableAttributes {
 		before, _ := r.status.attribute(name)
 		if after, _ := second.attribute(name); after != before {
-			r.AddFinding(finding.RecoveryPointWentBack, "%s changed from %q to %q while the extents were being listed: the queue manager was restarted", name, before, after)
+			r.AddFinding(finding.RecoveryPointWentBack,
+				"%s changed from %q to %q while the extents were being listed: the queue manager was restarted", name, before, after)
 		}
 	}
 	for _, name := range []string{"CURRLOG", "RECLOG", "MEDIALOG"} {

@@ -218,7 +218,8 @@ func TestStoppedQueueManager(t *testing.T) {
 	if got := extentsWithVerdict(facts, conservative, recovery.Lost); got != "S0000112" {
 		t.Errorf("lost %s", got)
 	}
-	if required := facts.Inventory.Required; len(required) != 2 || required[0].Source != "seen 2026-05-27T02:00:00Z" || required[0].Name != "S0000112.LOG" || required[1].Kind != recovery.Media {
+	if required := facts.Inventory.Required; len(required) != 2 || required[0].Source != "seen 2026-05-27T02:00:00Z" ||
+		required[0].Name != "S0000112.LOG" || required[1].Kind != recovery.Media {
 		t.Errorf("required ranges: %+v", required)
 	}
 	empty := host.with(activeDir, "").read(t)
@@ -263,7 +264,8 @@ func TestReadPins(t *testing.T) {
 	host := defaultLog().with("MQSC QM1: DISPLAY CONN(*) ALL", "CONN(A1) APPLTAG(amqsput) UOWLOG(S0000112.LOG) UOWLOGDA(2026-05-27) UOWLOGTI(12.30.00)\nCONN(A2) UOWLOG( )\n").
 		with("MQSC QM1: DISPLAY QSTATUS(*) TYPE(QUEUE) ALL", "QUEUE(DEEP.Q) CURDEPTH(500) MEDIALOG(S0000104.LOG)\nQUEUE(Q2) CURDEPTH(0) MEDIALOG( )\nQUEUE(Q3) CURDEPTH(0) MEDIALOG(AMQA000001)\n")
 	pins := observe.ReadPins(t.Context(), host.player(t), mq.Target{Name: "QM1", Platform: mq.Multiplatforms})
-	if len(pins) != 2 || pins[0].Segment != "S0000112.LOG" || pins[0].Kind != recovery.Restart || pins[1] != (observe.Pin{Kind: recovery.Media, Segment: "S0000104.LOG", Description: "queue DEEP.Q (depth 500)", Depth: 500}) {
+	if len(pins) != 2 || pins[0].Segment != "S0000112.LOG" || pins[0].Kind != recovery.Restart ||
+		pins[1] != (observe.Pin{Kind: recovery.Media, Segment: "S0000104.LOG", Description: "queue DEEP.Q (depth 500)", Depth: 500}) {
 		t.Errorf("pins: %+v", pins)
 	}
 }

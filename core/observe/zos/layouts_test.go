@@ -31,8 +31,9 @@ END OF QUEUE MANAGERS REPORT
 	want := []string{"M60A 1 M60A ACTIVE 600 ACTIVE", "M60B 2 +CSQ2 INACTIVE 600 ", "M60C 3 !M60C#1@ FAILED 600 ", "M60D 31 M60D CREATED  ", "M60E 4 M60E ACTIVE 910 PENDING"}
 	obsolete := "CSQ5103I M60A OBSOLETE MESSAGES IN DB2\nLEID\n------------------------\nC1C2C3C4C5C6C7C8C9CACBCC\nEND OF OBSOLETE MESSAGES REPORT\n"
 	for name, body := range map[string]string{
-		"as published by IBM":                 published,
-		"mixed case":                          strings.NewReplacer("QUEUE MANAGERS IN GROUP", "Queue managers in group", "END OF QUEUE MANAGERS REPORT", "End of queue managers report").Replace(published),
+		"as published by IBM": published,
+		"mixed case": strings.NewReplacer("QUEUE MANAGERS IN GROUP", "Queue managers in group", "END OF QUEUE MANAGERS REPORT",
+			"End of queue managers report").Replace(published),
 		"no separator lines around the table": strings.ReplaceAll(published, "---------------------------------------------------------\n", ""),
 		"obsolete messages":                   published + obsolete,
 		"connect ids":                         strings.NewReplacer("REPORT ...", "REPORT ... 417", "GROUP QSG1", "GROUP QSG1 418").Replace(published),
@@ -229,7 +230,8 @@ Full logs to offload - 0 of 8
 		if !u.Structures.Printed || !strings.Contains(u.Structures.From.String(), "B7133C7222C5") || u.Structures.DataSet != "MQP.QMA1.LOGCOPY1.DS02" {
 			t.Errorf("%s: structure row differs from the report: got %+v", name, u.Structures)
 		}
-		if !log.Known || log.Parameters["MAXARCH"] != "1000" || m.ArchiveCapacity() != zos.KnownNumber(1000) || log.Latest.Value() != 0x12390 || log.Total != zos.KnownNumber(8) || log.ToOffload != zos.KnownNumber(0) || log.Suspended != zos.No ||
+		if !log.Known || log.Parameters["MAXARCH"] != "1000" || m.ArchiveCapacity() != zos.KnownNumber(1000) ||
+			log.Latest.Value() != 0x12390 || log.Total != zos.KnownNumber(8) || log.ToOffload != zos.KnownNumber(0) || log.Suspended != zos.No ||
 			len(log.Copies) != 2 || log.Copies[1].Full != zos.KnownNumber(68) || log.StartedAt.String() != "2026-01-10 09:58:41" {
 			t.Errorf("%s: log status differs from the report: got %+v", name, log)
 		}

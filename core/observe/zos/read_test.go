@@ -349,7 +349,8 @@ func TestExample(t *testing.T) {
 		t.Errorf("lowest free of QMBK = %v, want -12", d.Buffers.LowestFree)
 	}
 	if len(g.Notes) != len(g.Members) || len(g.Repository) != 2 || len(g.Allocated) != 5 || len(g.Series(zos.UsedBlocks, "APPSTR1", "QMA1")) != 36 {
-		t.Errorf("got %d notes, %d backup rows, %d allocations, %d samples; want one note per member, 2, 5, 36", len(g.Notes), len(g.Repository), len(g.Allocated), len(g.Series(zos.UsedBlocks, "APPSTR1", "QMA1")))
+		t.Errorf("got %d notes, %d backup rows, %d allocations, %d samples; want one note per member, 2, 5, 36",
+			len(g.Notes), len(g.Repository), len(g.Allocated), len(g.Series(zos.UsedBlocks, "APPSTR1", "QMA1")))
 	}
 	m, _ := g.Member("QMA1")
 	if m.ArchiveRetention() != zos.KnownNumber(0) || m.ArchiveCapacity() != zos.KnownNumber(1000) || m.BSDS == nil || len(m.Archives.NonVSAM) != 16 {

@@ -148,7 +148,13 @@ func (h *Host) Run(argv []string, stdin []byte) Result {
 		f = &failure{exitUnexpected, h.format(msg("AMQ6119", err.Error()))}
 	}
 	c.printError(f.text)
-	reply := variant.Reply{Language: mq.CTL, Request: name + " " + strings.Join(argv[1:], " "), Body: c.stdout.String(), Stderr: c.stderr.String(), ExitCode: f.code}
+	reply := variant.Reply{
+		Language: mq.CTL,
+		Request:  name + " " + strings.Join(argv[1:], " "),
+		Body:     c.stdout.String(),
+		Stderr:   c.stderr.String(),
+		ExitCode: f.code,
+	}
 	if name == "runmqsc" {
 		reply.Language = mq.MQSC
 		reply.Request = string(c.stdin)

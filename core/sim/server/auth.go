@@ -60,7 +60,8 @@ func (s *Server) authenticate(w http.ResponseWriter, r *http.Request) error {
 		entry.User = r.TLS.PeerCertificates[0].Subject.CommonName
 		return nil
 	}
-	return newError(http.StatusUnauthorized, "MQWB0104E", "The REST API request to '"+r.URL.Path+"' is not authenticated.", "Send a password, a token or a client certificate.")
+	return newError(http.StatusUnauthorized, "MQWB0104E", "The REST API request to '"+r.URL.Path+"' is not authenticated.",
+		"Send a password, a token or a client certificate.")
 }
 
 func (s *Server) checkPassword(r *http.Request, user, password string) error {

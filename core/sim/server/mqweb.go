@@ -59,7 +59,8 @@ func (h handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body, err := h(w, r)
 	status := http.StatusOK
 	if err != nil {
-		failure := newError(http.StatusInternalServerError, "MQWB0000E", "An unexpected exception '"+err.Error()+"' occurred.", "Check the estate with mqhk sim status.")
+		failure := newError(http.StatusInternalServerError, "MQWB0000E", "An unexpected exception '"+err.Error()+"' occurred.",
+			"Check the estate with mqhk sim status.")
 		errors.As(err, &failure)
 		status = failure.status
 		body = object{"error": []*restError{failure}}

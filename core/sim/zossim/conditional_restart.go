@@ -70,7 +70,8 @@ func (m *member) checkPeers() error {
 			got = r.EndLRSN
 		}
 		if got != want && m.log.bsdsErr == nil {
-			return mqscsim.Errorf("CSQJ077E", "LOG OR BSDS READ ERROR FOR QMGR %s: its CRESTART LRSN is %s, but that of %s is %s", peer.Name, describe(got), m.Name, describe(want))
+			return mqscsim.Errorf("CSQJ077E", "LOG OR BSDS READ ERROR FOR QMGR %s: its CRESTART LRSN is %s, but that of %s is %s",
+				peer.Name, describe(got), m.Name, describe(want))
 		}
 	}
 	return nil

@@ -121,7 +121,15 @@ func (g *Group) snapshot() *zos.Group {
 
 func (m *member) snapshot() zos.Member {
 	g := m.group
-	observed := zos.Member{Name: m.Name, Number: numberOf(m.number()), Prefix: m.prefix(), Status: m.Status, Version: "940", DB2: DB2Subsystem, DB2Connection: "ACTIVE"}
+	observed := zos.Member{
+		Name:          m.Name,
+		Number:        numberOf(m.number()),
+		Prefix:        m.prefix(),
+		Status:        m.Status,
+		Version:       "940",
+		DB2:           DB2Subsystem,
+		DB2Connection: "ACTIVE",
+	}
 	switch {
 	case !m.active():
 		observed.DB2Connection = "INACTIVE"

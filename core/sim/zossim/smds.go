@@ -238,7 +238,8 @@ func (s *smds) read(reader *member, msg *message) ([]byte, error) {
 		s.countRead(reader, block, n)
 	}
 	if err != nil || crc32.ChecksumIEEE(body) != msg.Location.CRC {
-		reader.issue("CSQI034E", "Block of the message data for entry ID %012X in CFSTRUCT(%s) does not match the data in SMDS(%s)", msg.ID, s.structure.Name, s.Owner)
+		reader.issue("CSQI034E", "Block of the message data for entry ID %012X in CFSTRUCT(%s) does not match the data in SMDS(%s)",
+			msg.ID, s.structure.Name, s.Owner)
 		s.fail()
 		return nil, ErrSMDSUnavailable
 	}

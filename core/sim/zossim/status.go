@@ -79,7 +79,13 @@ func (g *Group) Status() Status {
 			ss.BackupTime = s.Backup.Ended.In(zone)
 		}
 		for _, d := range s.DataSets {
-			ss.DataSets = append(ss.DataSets, SMDSStatus{Name: d.name(), Bytes: d.Tracks * trackSize, Extents: d.extentCount(), PercentUsed: d.percentUsed(), Failed: d.failed()})
+			ss.DataSets = append(ss.DataSets, SMDSStatus{
+				Name:        d.name(),
+				Bytes:       d.Tracks * trackSize,
+				Extents:     d.extentCount(),
+				PercentUsed: d.percentUsed(),
+				Failed:      d.failed(),
+			})
 		}
 		status.Structures = append(status.Structures, ss)
 	}

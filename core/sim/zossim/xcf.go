@@ -246,7 +246,8 @@ func (g *Group) forceConnections(request, name, connection string) error {
 	}
 	for _, m := range failed {
 		g.updateAllocation(name, func(a *allocation) { a.Forced = addToSet(a.Forced, m.Name) })
-		g.print("IXC354I THE SETXCF FORCE REQUEST FOR CONNECTION %s IN STRUCTURE %s%s WAS COMPLETED: CONNECTION WAS DELETED", m.connectionName(), g.structurePrefix(), name)
+		g.print("IXC354I THE SETXCF FORCE REQUEST FOR CONNECTION %s IN STRUCTURE %s%s WAS COMPLETED: CONNECTION WAS DELETED",
+			m.connectionName(), g.structurePrefix(), name)
 	}
 	return nil
 }

@@ -94,9 +94,11 @@ func (m *Manager) runCommand(text string, out io.Writer) bool {
 		m.printObject(out, "AMQ8408I", "Display Queue Manager details.", "QMNAME("+m.Name+")", "QMID("+m.ID+")")
 		return true
 	case "DIS CONN":
-		return m.displayObjects(out, "CONN", "AMQ8276I", "Display Connection details.", "CONN(414D5143)", "EXTCONN(414D5143514D31)", "TYPE(CONN)", "APPLTAG(amqzmuc0)", "UOWLOG( )", "UOWSTATE(NONE)")
+		return m.displayObjects(out, "CONN", "AMQ8276I", "Display Connection details.",
+			"CONN(414D5143)", "EXTCONN(414D5143514D31)", "TYPE(CONN)", "APPLTAG(amqzmuc0)", "UOWLOG( )", "UOWSTATE(NONE)")
 	case "DIS QSTATUS":
-		return m.displayObjects(out, "QSTATUS", "AMQ8450I", "Display queue status details.", "QUEUE(A)", "TYPE(QUEUE)", "CURDEPTH(0)", "MEDIALOG("+mq.ExtentName(m.Media)+")")
+		return m.displayObjects(out, "QSTATUS", "AMQ8450I", "Display queue status details.",
+			"QUEUE(A)", "TYPE(QUEUE)", "CURDEPTH(0)", "MEDIALOG("+mq.ExtentName(m.Media)+")")
 	case "DIS QLOCAL":
 		return m.displayObjects(out, "QLOCAL", "AMQ8409I", "Display Queue details.", "QUEUE(A)", "TYPE(QLOCAL)", "IMGRCOVQ(QMGR)", "MAXMSGL(4194304)", "USAGE(NORMAL)")
 	case "SET LOG":

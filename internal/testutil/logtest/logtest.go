@@ -55,7 +55,14 @@ func (j Journal) Inventory() recovery.Inventory {
 // with the given ID.
 func (j Journal) requiredRange(kind recovery.RangeKind, message string, n int) recovery.RequiredRange {
 	entry := EntryTime(n, 0)
-	return recovery.RequiredRange{Kind: kind, From: recovery.Position(n - j.Oldest() + 1), Name: ReceiverName(n), Entry: entry, Origin: message, Source: message + " " + entry}
+	return recovery.RequiredRange{
+		Kind:   kind,
+		From:   recovery.Position(n - j.Oldest() + 1),
+		Name:   ReceiverName(n),
+		Entry:  entry,
+		Origin: message,
+		Source: message + " " + entry,
+	}
 }
 
 // EntryTime returns the time of a journal entry that was written the given number of

@@ -150,7 +150,8 @@ func (p Planner) prerequisite(plan *sdk.Plan, images space.Images) []string {
 }
 
 func (p Planner) imagesPlanned(step space.Step) finding.Finding {
-	text := fmt.Sprintf("media images write up to %s, and make %s (%s) eligible", humanize.BytesUp(step.Writes), humanize.Count(step.Segments, "more "+p.Segment), humanize.Bytes(step.Frees))
+	text := fmt.Sprintf("media images write up to %s, and make %s (%s) eligible",
+		humanize.BytesUp(step.Writes), humanize.Count(step.Segments, "more "+p.Segment), humanize.Bytes(step.Frees))
 	if step.Segments == 0 {
 		text = fmt.Sprintf("media images write up to %s, and advance the media recovery point", humanize.BytesUp(step.Writes))
 	}

@@ -133,7 +133,8 @@ func deferFrom(manager recovery.ManagerDecision, deletes int, why string) recove
 }
 
 func (p Planner) noRoomToArchive(step space.Step) finding.Finding {
-	return finding.ForTarget(p.Request.Target.Name, finding.StoreUnusable, "%s cannot be archived: %s; %s", humanize.Count(step.Segments, p.Segment), step.Reason, p.Disk.Staging.Alternatives()).
+	return finding.ForTarget(p.Request.Target.Name, finding.StoreUnusable, "%s cannot be archived: %s; %s",
+		humanize.Count(step.Segments, p.Segment), step.Reason, p.Disk.Staging.Alternatives()).
 		About(p.Request.Store).WithRemedy("%s", seeOptions)
 }
 

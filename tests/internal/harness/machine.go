@@ -60,7 +60,15 @@ func cmdMachine(ts *testscript.TestScript, neg bool, args []string) {
 			_, err = fakemq.New(dir)
 			ts.Check(err)
 		}
-		_, err := h.Create(fakemq.Manager{Name: args[1], Management: args[2], First: intArg(3), Current: intArg(4), Restart: intArg(5), Media: intArg(6), Bytes: 16384})
+		_, err := h.Create(fakemq.Manager{
+			Name:       args[1],
+			Management: args[2],
+			First:      intArg(3),
+			Current:    intArg(4),
+			Restart:    intArg(5),
+			Media:      intArg(6),
+			Bytes:      16384,
+		})
 		ts.Check(err)
 		ts.Check(os.MkdirAll(ts.MkAbs("mqhk.d"), 0o700))
 		ts.Check(os.WriteFile(ts.MkAbs(filepath.Join("mqhk.d", args[1]+".hcl")), []byte(LocalConnectionHCL(h, args[1])), 0o600))

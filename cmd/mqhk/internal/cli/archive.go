@@ -405,7 +405,8 @@ nor the ledger. No file is overwritten, and nothing is sent to the queue manager
 	cmd.Flags().StringVar(&request.Until, "until", "", "hold the restored segments at most until `TIME`, such as 7d or 2026-06-04T12:00:00+02:00 (default 7d; 12h with --for media while the queue manager runs)")
 	cmd.Flags().StringVar(&request.Document, "document", "", "restore the files of the document `NAME[@VERSION]` (default version: the newest)")
 	cmd.Flags().StringVar(&request.To, "to", "", "write the files of the document to the local directory `DIR`")
-	cmd.Flags().BoolVar(&request.Unauthenticated, "unauthenticated", false, "also use copies that neither a key nor the ledger confirms, as when only the recovery key is left")
+	cmd.Flags().BoolVar(&request.Unauthenticated, "unauthenticated", false,
+		"also use copies that neither a key nor the ledger confirms, as when only the recovery key is left")
 	cmd.Flags().BoolVar(&request.DryRun, "dry-run", false, "print the commands without changing anything")
 	return cmd
 }

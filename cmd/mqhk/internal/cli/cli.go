@@ -140,7 +140,8 @@ on any machine. Then run "mqhk plan", which changes nothing.`,
 		"(default $MQHK_CONFIG, else ./mqhk.d, else the user's configuration directory)")
 	flags.StringVar(&a.StateDir, "state", "", "state `DIR` with the ledger of earlier runs "+
 		"(default that of a configuration from init --simulator, else $MQHK_STATE, else the user's state directory)")
-	flags.StringVar(&a.Format, "format", "text", "output `FORMAT`: text or json; for plans and runs also markdown, html or script (IBM i and z/OS); for deletions also csv")
+	flags.StringVar(&a.Format, "format", "text",
+		"output `FORMAT`: text or json; for plans and runs also markdown, html or script (IBM i and z/OS); for deletions also csv")
 	flags.StringVar(&a.logLevel, "log-level", "info", "minimum log `LEVEL`: debug, info, warn or error")
 	flags.StringVar(&a.logFormat, "log-format", "tint", "log `FORMAT`: tint (human-readable) or json")
 	_ = root.RegisterFlagCompletionFunc("format", completeFormats) // fails only for an unknown flag

@@ -119,11 +119,13 @@ func registerGroupFlags(cmd *cobra.Command, group *collector.GroupArgs) []string
 		"logs from `FILE`, the output of an earlier job (zos)")
 	flags.StringArrayVar(&group.Members, "member", nil, "`NAME` of a member of the group; repeatable (zos)")
 	flags.StringVar(&group.Backup, "backup-queue-manager", "", "`NAME` of the member that backs up the structures; the job lists its connections (zos)")
-	flags.StringArrayVar(&group.Structures, "structure", nil, "structure with shared message data sets and their generic name, as `NAME[=DSGROUP]`; repeatable (zos)")
+	flags.StringArrayVar(&group.Structures, "structure", nil,
+		"structure with shared message data sets and their generic name, as `NAME[=DSGROUP]`; repeatable (zos)")
 	flags.StringArrayVar(&group.BSDS, "bsds", nil, "bootstrap data set, as `MEMBER=NAME` or a name with one * in place of the member; repeatable (zos)")
 	flags.StringArrayVar(&group.Archives, "archives", nil, "archive log prefix (ARCPFX1, ARCPFX2), as `MEMBER=PREFIX` or "+
 		"with one * in place of the member; repeatable (zos)")
-	flags.StringArrayVar(&group.Syslog, "syslog", nil, "data set with a member's console log, as `MEMBER=NAME` or with one * in place of the member; repeatable (zos)")
+	flags.StringArrayVar(&group.Syslog, "syslog", nil,
+		"data set with a member's console log, as `MEMBER=NAME` or with one * in place of the member; repeatable (zos)")
 	flags.StringVar(&group.Repository, "repository", "", "data set `NAME` with the rows of CSQ.ADMIN_B_STRBACKUP as CSV (zos)")
 	flags.StringVar(&group.Libraries, "hlq", "", "`PREFIX` of the SCSQANLE and SCSQAUTH libraries (zos; default a placeholder to edit in the job)")
 	return []string{"group", "transcript", "member", "backup-queue-manager", "structure", "bsds", "archives", "syslog", "repository", "hlq"}

@@ -37,8 +37,11 @@ func TestRunExitError(t *testing.T) {
 		"a plugin failed":                                   {record.Record{Targets: []record.Target{criticalTarget, {Error: "it died", Failure: run.FailedPlugin}}}, cliutil.ExitPlugin},
 		"the connection failed":                             {record.Record{Targets: []record.Target{{Error: "refused", Failure: "connection"}}}, cliutil.ExitFailed},
 		"all tasks are locked by another agent":             {record.Record{Run: record.Run{Skipped: []record.Skipped{{Reason: "held"}}}}, cliutil.ExitFailed},
-		"some tasks are locked by another agent":            {record.Record{Run: record.Run{Skipped: []record.Skipped{{}}}, Targets: []record.Target{targetWithOutcomes("done")}}, cliutil.ExitCritical},
-		"another agent has already run the task":            {record.Record{Run: record.Run{Skipped: []record.Skipped{{AlreadyRun: true}}}}, 0},
+		"some tasks are locked by another agent": {record.Record{
+			Run:     record.Run{Skipped: []record.Skipped{{}}},
+			Targets: []record.Target{targetWithOutcomes("done")},
+		}, cliutil.ExitCritical},
+		"another agent has already run the task": {record.Record{Run: record.Run{Skipped: []record.Skipped{{AlreadyRun: true}}}}, 0},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -137,7 +137,11 @@ func (f Facts) inventories() []recovery.Inventory {
 func (d *DataSet) restrict(verdict recovery.Verdict, op Operation, now time.Time) recovery.Verdict {
 	// The other verdict that deletes requires a copy in a store first.
 	if verdict.Kind != recovery.Delete {
-		return recovery.Verdict{Kind: recovery.Keep, Reason: verdict.Reason, Explanation: "it must be saved first, and z/OS has no store for archive logs: " + verdict.Explanation}
+		return recovery.Verdict{
+			Kind:        recovery.Keep,
+			Reason:      verdict.Reason,
+			Explanation: "it must be saved first, and z/OS has no store for archive logs: " + verdict.Explanation,
+		}
 	}
 	reason, detail := d.storageRestriction(op)
 	if reason == "" && op == Delete {

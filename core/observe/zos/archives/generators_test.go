@@ -184,7 +184,11 @@ func drawMember(t *rapid.T, name string, now time.Time, maxRestartAge, maxUnitAg
 	m.BSDS = report
 	// The remaining values are the oldest needed log positions, as DISPLAY USAGE reports
 	// them.
-	m.Usage = zos.LogUsage{Known: true, Restart: rba(drawRBA(t, report, min(maxRestartAge, 3), "restart")), PageSets: zos.OldestRBA{Printed: true, From: rba(drawRBA(t, report, maxUnitAge, "page sets"))}}
+	m.Usage = zos.LogUsage{
+		Known:    true,
+		Restart:  rba(drawRBA(t, report, min(maxRestartAge, 3), "restart")),
+		PageSets: zos.OldestRBA{Printed: true, From: rba(drawRBA(t, report, maxUnitAge, "page sets"))},
+	}
 	if oneIn(t, 3, "offline") {
 		m.Usage.HasOffline, m.Usage.RestartOffline = true, rba(drawRBA(t, report, maxRestartAge, "offline"))
 	}

@@ -49,9 +49,27 @@ func TestPageSetNotes(t *testing.T) {
 		{name: "the oldest of the three earlier logs is missing", change: func(g *zos.Group) { uncatalogueBoth(g, "QMA1", 5) }, kept: "QMA1 6, QMBK 5"},
 		{name: "the middle of the three earlier logs is missing", change: func(g *zos.Group) { uncatalogueBoth(g, "QMA1", 6) }, kept: "QMA1 -, QMBK 5", findings: "segment-missing"},
 		{name: "note on a queue manager that left the group", change: addNotes(pageSetNote("QMX", 9, 1)), kept: "QMA1 5, QMBK 5"},
-		{name: "a note of a kind that does not apply to z/OS", change: addNotes(agentstate.Note{On: "QMA1", ID: "9", Kind: "data-backup", At: logStart, Position: rbaIn(11).String()}), kept: "QMA1 -, QMBK 5", findings: "note-position-unknown on-hold"},
-		{name: "a note of kind saved needs no log", change: addNotes(agentstate.Note{On: "QMA1", ID: "9", Kind: "saved", At: logStart, Segment: archiveName("QMA1", 1, 0)}), kept: "QMA1 5, QMBK 5"},
-		{name: "note on the whole group", change: addNotes(agentstate.Note{On: "QSG1", ID: "9", Kind: "pageset-backup", At: logStart, Position: rbaIn(11).String()}), kept: "QMA1 -, QMBK -", findings: "note-position-unknown on-hold"},
+		{name: "a note of a kind that does not apply to z/OS", change: addNotes(agentstate.Note{
+			On:       "QMA1",
+			ID:       "9",
+			Kind:     "data-backup",
+			At:       logStart,
+			Position: rbaIn(11).String(),
+		}), kept: "QMA1 -, QMBK 5", findings: "note-position-unknown on-hold"},
+		{name: "a note of kind saved needs no log", change: addNotes(agentstate.Note{
+			On:      "QMA1",
+			ID:      "9",
+			Kind:    "saved",
+			At:      logStart,
+			Segment: archiveName("QMA1", 1, 0),
+		}), kept: "QMA1 5, QMBK 5"},
+		{name: "note on the whole group", change: addNotes(agentstate.Note{
+			On:       "QSG1",
+			ID:       "9",
+			Kind:     "pageset-backup",
+			At:       logStart,
+			Position: rbaIn(11).String(),
+		}), kept: "QMA1 -, QMBK -", findings: "note-position-unknown on-hold"},
 	}
 	for _, test := range tests {
 		test.run(t)
@@ -104,7 +122,13 @@ func TestShippedNotes(t *testing.T) {
 		}, kept: "QMA1 3, QMBK 5", findings: "on-hold"},
 		{name: "an LRSN of eight bytes where the BSDS has six", change: addNotes(shipped("QMA1", 6, "lrsn="+lrsnIn(2).String()+"0000")), kept: "QMA1 -, QMBK -", findings: "on-hold recovery-point-invalid"},
 		{name: "an LRSN before the oldest log", change: addNotes(shipped("QMA1", 6, "lrsn=000000000001")), kept: "QMA1 -, QMBK -", findings: "on-hold segment-missing"},
-		{name: "a single shipped data set needs no log", change: addNotes(agentstate.Note{On: "QMA1", ID: "20", Kind: "shipped", At: logStart, Segment: archiveName("QMA1", 1, 0)}), kept: "QMA1 5, QMBK 5"},
+		{name: "a single shipped data set needs no log", change: addNotes(agentstate.Note{
+			On:      "QMA1",
+			ID:      "20",
+			Kind:    "shipped",
+			At:      logStart,
+			Segment: archiveName("QMA1", 1, 0),
+		}), kept: "QMA1 5, QMBK 5"},
 		{name: "neither RBA nor data set", change: addNotes(agentstate.Note{On: "QMA1", ID: "20", Kind: "shipped", At: logStart}), kept: "QMA1 -, QMBK -", findings: "note-position-unknown on-hold recovery-point-invalid"},
 	}
 	for _, test := range tests {
@@ -124,5 +148,10 @@ func TestSpareGeneration(t *testing.T) {
 	spare := archives.Rules{Spare: true}
 	retentionCase{name: "the log of the spare backup is kept", change: addSupersededBackup, rules: spare, kept: "QMA1 2, QMBK 5"}.run(t)
 	retentionCase{name: "Spare is off", change: addSupersededBackup, kept: "QMA1 5, QMBK 5"}.run(t)
-	retentionCase{name: "the log of the spare backup is already incomplete", change: func(g *zos.Group) { addSupersededBackup(g); uncatalogueBoth(g, "QMA1", 4) }, rules: spare, kept: "QMA1 5, QMBK 5"}.run(t)
+	retentionCase{
+		name:   "the log of the spare backup is already incomplete",
+		change: func(g *zos.Group) { addSupersededBackup(g); uncatalogueBoth(g, "QMA1", 4) },
+		rules:  spare,
+		kept:   "QMA1 5, QMBK 5",
+	}.run(t)
 }

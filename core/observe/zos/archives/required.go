@@ -152,7 +152,8 @@ func (l *memberLog) requireRestart() {
 		comparison, ok := usage.RestartOffline.Compare(rba)
 		switch {
 		case !ok || usage.RestartOffline.Zero():
-			l.addFinding(finding.RecoveryPointMissing, "the restart RBA including offline page sets is unknown: cannot compare CSQI025I %q with CSQI024I %s", usage.RestartOffline, rba)
+			l.addFinding(finding.RecoveryPointMissing, "the restart RBA including offline page sets is unknown: cannot compare CSQI025I %q with CSQI024I %s",
+				usage.RestartOffline, rba)
 			return
 		case comparison < 0:
 			rba = usage.RestartOffline
@@ -181,7 +182,8 @@ func (l *memberLog) requireRestartWhileStopped(g *zos.Group) {
 	notes, _ := g.PageSetNotes(m.Name, 0) // 0: no limit on the number of notes
 	noteIndex := slices.IndexFunc(notes, func(n agentstate.Note) bool { return n.FromUsage() && !g.IsFutureNote(n) })
 	if !lastCheckpoint.Known() {
-		l.report(finding.New(finding.RecoveryPointMissing, "it is %s and mqhk finds no checkpoint in the output of CSQJU004, so its restart RBA is unknown", m.Status).
+		l.report(finding.New(finding.RecoveryPointMissing,
+			"it is %s and mqhk finds no checkpoint in the output of CSQJU004, so its restart RBA is unknown", m.Status).
 			WithSeverity(finding.Warning).WithRemedy("Start it. %s", finding.ReportReply)) // until then, its log does not grow
 		return
 	}
@@ -229,7 +231,8 @@ func (b *builder) addHolds() {
 func (b *builder) holdMembers(members []*memberLog, hold agentstate.Hold) {
 	for i, l := range members {
 		if hold.Segment != "" && i == 0 {
-			l.findings = append(l.findings, finding.ForTarget(hold.On, finding.OnHold, "%s names %s, which is not in the inventory: all logs are held", hold, hold.Segment).
+			l.findings = append(l.findings, finding.ForTarget(hold.On, finding.OnHold,
+				"%s names %s, which is not in the inventory: all logs are held", hold, hold.Segment).
 				About(hold.On))
 		}
 		l.holdWholeLog(hold.String())

@@ -185,7 +185,8 @@ func (l *memberLog) pairCopies() {
 	for i := range l.dataSets {
 		sameRangeAsPrevious := i > 0 && l.segments[i].From == l.segments[i-1].From && l.segments[i].To == l.segments[i-1].To
 		if sameRangeAsPrevious && l.dataSets[i].Copy > 0 && l.dataSets[i].Copy == l.dataSets[i-1].Copy {
-			l.addFinding(finding.DuplicateSegmentName, "%s and %s both belong to copy %d and hold the same log range", l.segments[i-1].ID.Name, l.segments[i].ID.Name, l.dataSets[i].Copy)
+			l.addFinding(finding.DuplicateSegmentName, "%s and %s both belong to copy %d and hold the same log range",
+				l.segments[i-1].ID.Name, l.segments[i].ID.Name, l.dataSets[i].Copy)
 		}
 		// The other copy is the previous or the next segment. Gaps and the active logs, whose
 		// Copy is 0, have none.
@@ -311,7 +312,13 @@ func (l *memberLog) addVolume(archive *archiveLog, log *bsds.Log, copyNum int) {
 // addArchive adds a segment for an archive data set. An archive log is itself the saved
 // copy of an active log, so it needs no further copy before deletion.
 func (l *memberLog) addArchive(archive *archiveLog) {
-	s := recovery.Segment{ID: l.segmentID(archive.log.DataSet), From: archive.from, To: archive.to, Opened: formatStartTime(archive.log), Fingerprint: archive.fingerprint()}
+	s := recovery.Segment{
+		ID:          l.segmentID(archive.log.DataSet),
+		From:        archive.from,
+		To:          archive.to,
+		Opened:      formatStartTime(archive.log),
+		Fingerprint: archive.fingerprint(),
+	}
 	dataSet := DataSet{Log: archive.log, Copy: archive.copy, OtherCopy: noOtherCopy, Entry: archive.catalogEntry}
 	switch archive.state {
 	case logmap.Readable:

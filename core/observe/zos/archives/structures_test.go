@@ -136,7 +136,9 @@ func TestLogKeptForStructureBackups(t *testing.T) {
 	}
 	tests := []retentionCase{
 		{name: "the log is kept from 600 seconds before the backup's range", change: usePageSetBackupsInCurrentRange, kept: "QMA1 9, QMBK 9"},
-		{name: "the oldest of several backups counts", change: withRecentPageSets(func(g *zos.Group) { g.Structures = append(g.Structures, newStructure("APPL2", "QMA1", 4)) }), kept: "QMA1 3, QMBK 3"},
+		{name: "the oldest of several backups counts", change: withRecentPageSets(func(g *zos.Group) {
+			g.Structures = append(g.Structures, newStructure("APPL2", "QMA1", 4))
+		}), kept: "QMA1 3, QMBK 3"},
 		{name: "a member that the backup's LOGS list omits is kept too", change: withRecentPageSets(func(g *zos.Group) {
 			g.Members = append(g.Members, newMember("QMC1", 12)) // its applications only got messages, so LOGS omits it
 			g.Notes = append(g.Notes, pageSetNote("QMC1", 3, 12))
@@ -162,7 +164,9 @@ func TestLogKeptForStructureBackups(t *testing.T) {
 				g.Members[0].BSDS.Archive[copyIndex] = g.Members[0].BSDS.Archive[copyIndex][10:]
 			}
 		}), kept: "QMA1 -, QMBK 9", findings: "segment-missing"},
-		{name: "the BSDS lacks the range in which structure recovery starts", change: withRecentPageSets(func(g *zos.Group) { editArchive(g, bothCopies, 9, removeEntry) }), kept: "QMA1 -, QMBK 9", findings: "segment-missing"},
+		{name: "the BSDS lacks the range in which structure recovery starts", change: withRecentPageSets(func(g *zos.Group) {
+			editArchive(g, bothCopies, 9, removeEntry)
+		}), kept: "QMA1 -, QMBK 9", findings: "segment-missing"},
 		{name: "the BSDS lacks a range before structure recovery starts", change: withRecentPageSets(func(g *zos.Group) { editArchive(g, bothCopies, 8, removeEntry) }), kept: "QMA1 9, QMBK 9"},
 		{name: "a log that begins at RBA 0 is complete", change: withRecentPageSets(func(g *zos.Group) {
 			g.Members[0] = newMember("QMA1", 12)

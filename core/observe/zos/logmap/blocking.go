@@ -86,7 +86,8 @@ func (c *checker) checkCheckpoints(members []zos.Member) {
 				continue // the checkpoint may have been taken after DISPLAY LOG ran
 			}
 			if end.Before(checkpoint.Start) || end.Before(checkpoint.End) {
-				c.report(finding.New(finding.RecoveryPointInvalid, "the BSDS of %s lists a checkpoint at RBA %s to %s, but the log ends at %s", m.Name, checkpoint.Start, checkpoint.End, end).
+				c.report(finding.New(finding.RecoveryPointInvalid, "the BSDS of %s lists a checkpoint at RBA %s to %s, but the log ends at %s",
+					m.Name, checkpoint.Start, checkpoint.End, end).
 					About(m.Name).WithRemedy("Run CSQJU004 again on the member's own system. If the result is the same, keep all logs and contact IBM support before you restart it."))
 				break
 			}

@@ -60,7 +60,13 @@ func addMember(g *zos.Group, name string) {
 		if d.Owner == name { // a copied data set already has its owner's connection, but lacks the first member's
 			connectedMember = first
 		}
-		d.Connections = append(d.Connections, zos.DataSetConnection{Member: connectedMember, OpenMode: "READONLY", Status: "OPEN", Available: "NORMAL", Expansion: "NORMAL"})
+		d.Connections = append(d.Connections, zos.DataSetConnection{
+			Member:    connectedMember,
+			OpenMode:  "READONLY",
+			Status:    "OPEN",
+			Available: "NORMAL",
+			Expansion: "NORMAL",
+		})
 	}
 }
 

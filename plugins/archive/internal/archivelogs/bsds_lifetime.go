@@ -87,7 +87,8 @@ func (p *planner) bsdsFindings(log *archives.Log, needs needs, estimate bsdsLife
 	case !estimate.isKnown() && p.group.Unrecognised.Has(zos.Logs|zos.BSDS):
 		return nil
 	case !estimate.isKnown():
-		return []finding.Finding{p.newFinding(finding.NotChecked, "%s: cannot estimate how long the BSDS retains archive log entries: %s", log.Member, estimate.missingData()).
+		return []finding.Finding{p.newFinding(finding.NotChecked, "%s: cannot estimate how long the BSDS retains archive log entries: %s",
+			log.Member, estimate.missingData()).
 			About(log.Member)}
 	}
 	// The next day is forecast from the last, and the life of a backup from the average since then.

@@ -71,7 +71,8 @@ func (p *planner) uncataloguedFindings(log *archives.Log, needs needs, estimate 
 	var found []finding.Finding
 	add := func(severity finding.Severity, names []string, consequence, remedy string) {
 		if n := len(names); n > 0 {
-			found = append(found, p.newFinding(finding.SegmentAtRisk, "%s: %s in the BSDS but not catalogued: %s", log.Member, dataSetsAre(n, names[0], names[n-1]), consequence).
+			found = append(found, p.newFinding(finding.SegmentAtRisk, "%s: %s in the BSDS but not catalogued: %s",
+				log.Member, dataSetsAre(n, names[0], names[n-1]), consequence).
 				About(log.Member).WithSeverity(severity).WithRemedy("%s", remedy))
 		}
 	}

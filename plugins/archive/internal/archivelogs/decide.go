@@ -96,7 +96,11 @@ func (p *planner) finishVerdicts(logIndex int) {
 	p.forEachEligible(logIndex, func(i int, verdict *recovery.Verdict) {
 		switch {
 		case p.migrates():
-			*verdict = recovery.Verdict{Kind: recovery.Archive, Reason: reasonMigrate, Explanation: "not needed for recovery; fast-startup migrates it instead of deleting it"}
+			*verdict = recovery.Verdict{
+				Kind:        recovery.Archive,
+				Reason:      reasonMigrate,
+				Explanation: "not needed for recovery; fast-startup migrates it instead of deleting it",
+			}
 		case p.facts.Logs[logIndex].DataSets[i].Migrated:
 			verdict.Explanation = "not needed for recovery; DFSMShsm deletes it without recalling it"
 		default:

@@ -79,7 +79,8 @@ func (p planner) verifiedCopies() map[recovery.SegmentID]string {
 func (p planner) removerFindings() []finding.Finding {
 	name := p.request.Target.Name
 	log := p.facts.Log
-	if p.manager.Inventory.Remover == recovery.ByHousekeeper || log.Type != multi.Linear && log.Type != multi.Replicated || log.Type == multi.Linear && log.Management == "" {
+	if p.manager.Inventory.Remover == recovery.ByHousekeeper || log.Type != multi.Linear && log.Type != multi.Replicated ||
+		log.Type == multi.Linear && log.Management == "" {
 		// mqhk removes the extents, the log is neither linear nor replicated, or the
 		// LogManagement setting of a linear log is unknown.
 		return nil

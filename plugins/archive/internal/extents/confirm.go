@@ -64,7 +64,8 @@ func (b imageBaseline) result(facts multi.ExtentFacts) sdk.Result {
 // has moved to a later extent since the baseline. It also returns the evidence for the
 // state.
 func (b imageBaseline) checkImages(media string) (sdk.State, string) {
-	evidence := fmt.Sprintf("the media recovery point is in %s; when the images were planned it was in %s and the current extent was %s", media, b.media, b.current)
+	evidence := fmt.Sprintf("the media recovery point is in %s; when the images were planned it was in %s and the current extent was %s",
+		media, b.media, b.current)
 	switch {
 	case media == "":
 		return sdk.Unknown, "the media recovery point is unknown"

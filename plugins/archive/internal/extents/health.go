@@ -52,7 +52,8 @@ func checkActiveSpan(log multi.Log) string {
 	if span <= log.Primary || span*100 < (log.Primary+log.Secondary)*fillingPercent {
 		return ""
 	}
-	text := fmt.Sprintf("a restart would read %s, %s to %s, but there are only %d primary files", humanize.Count(span, terms.Segment), log.Restart, log.Current, log.Primary)
+	text := fmt.Sprintf("a restart would read %s, %s to %s, but there are only %d primary files",
+		humanize.Count(span, terms.Segment), log.Restart, log.Current, log.Primary)
 	if log.Secondary > 0 {
 		text += fmt.Sprintf(" and %d secondary files", log.Secondary)
 	}

@@ -111,7 +111,8 @@ func (p planner) hasCurrentExtent() bool {
 //     modification time does not show when the recovery point reached it. The time in which
 //     the extent was still being written does not count.
 func (p planner) checkLag(point recovery.RequiredRange, extentsBehind int) (string, bool) {
-	text := fmt.Sprintf("the %s recovery point is %s behind the current extent (%s, %s)", point.Kind, humanize.Count(extentsBehind, terms.Segment), point.Name, point.Source)
+	text := fmt.Sprintf("the %s recovery point is %s behind the current extent (%s, %s)",
+		point.Kind, humanize.Count(extentsBehind, terms.Segment), point.Name, point.Source)
 	unchangedSince, hasHistory := recoverypoint.UnchangedSince(p.facts.PastPoints, point)
 	mayBeAtLogStart := point.Kind == recovery.Media && extentsBehind > 0 && !p.hasMoved(point)
 	var created time.Time
@@ -131,7 +132,8 @@ func (p planner) checkLag(point recovery.RequiredRange, extentsBehind int) (stri
 		maxAge := p.request.Config.Duration("lag_warning_age")
 		isStalled = p.age(unchangedSince) > maxAge && !p.wasWrittenWithin(point.Name, maxAge)
 	case mayBeAtLogStart:
-		text += fmt.Sprintf("; no run has seen it move, and the queue manager was created at %s (%s)", p.formatCreated(created), recoverypoint.FormatAge(p.age(created)))
+		text += fmt.Sprintf("; no run has seen it move, and the queue manager was created at %s (%s)",
+			p.formatCreated(created), recoverypoint.FormatAge(p.age(created)))
 	}
 	isExpected := point.Kind == recovery.Media && p.imagesOnSchedule
 	return text, extentsBehind > 0 && isStalled || !isExpected && int64(extentsBehind) > p.request.Config.Int("lag_warning_segments")
@@ -197,7 +199,8 @@ func (p planner) queueFindings(ctx context.Context, mediaLags bool) []finding.Fi
 			WithRemedy("If their messages fit in the log, run `{images}`.").WithSeverity(finding.Warning))
 	}
 	if len(unrecoverable) > 0 {
-		found = append(found, finding.ForTarget(name, finding.QueueNotRecoverable, "queues with IMGRCOVQ(NO) cannot be recovered if they are damaged: %s", listQueues(unrecoverable)))
+		found = append(found, finding.ForTarget(name, finding.QueueNotRecoverable, "queues with IMGRCOVQ(NO) cannot be recovered if they are damaged: %s",
+			listQueues(unrecoverable)))
 	}
 	return found
 }

@@ -189,7 +189,8 @@ func compare(base, day total) comparison {
 	waited := []bool{
 		c.compareIO("writes", base.Writes, day.Writes, own),
 		c.compareIO("local reads", base.Reads, day.Reads, own),
-		c.compareIO("other reads", base.OtherReads, day.OtherReads, "The data sets of other members respond more slowly. Check their volumes, and the paths to them from this system."),
+		c.compareIO("other reads", base.OtherReads, day.OtherReads,
+			"The data sets of other members respond more slowly. Check their volumes, and the paths to them from this system."),
 	}
 	c.count("buffers", base.Buffers, day.Buffers)
 	c.count("buffers: most in use", base.MaxUsed, day.MaxUsed)

@@ -130,7 +130,12 @@ func (o *structureOptions) calculate() (structureResult, error) {
 	case o.offload != "" && o.offload != "db2" && (o.offload != "smds" || o.level < 5):
 		return structureResult{}, cliutil.Usagef("invalid --offload %q: use db2, or smds with --cflevel 5", o.offload)
 	}
-	r := structureResult{Schema: "mqhk.size.structure/v1", Members: o.members, AdminEntries: o.members * sizing.AdminEntriesPerMember, AdminNeededBytes: sizing.AdminSize(o.members)}
+	r := structureResult{
+		Schema:           "mqhk.size.structure/v1",
+		Members:          o.members,
+		AdminEntries:     o.members * sizing.AdminEntriesPerMember,
+		AdminNeededBytes: sizing.AdminSize(o.members),
+	}
 	r.AdminBytes = max(r.AdminNeededBytes, sizing.MinAdminSize)
 	r.CFRM = o.cfrmStatement("CSQ_ADMIN", r.AdminBytes)
 	if o.peak == (peak{queues: 1}) { // no flag describes messages
@@ -183,7 +188,8 @@ func (o *structureOptions) calculateApplication() (*applicationSize, error) {
 func (o *structureOptions) cfrmStatement(name string, bytes int64) string {
 	prefix := o.group + strings.Repeat("@", 4-len(o.group))
 	mb := sizing.DivideUp(bytes, 1<<20)
-	return fmt.Sprintf("  STRUCTURE NAME(%s%s)\n    INITSIZE(%dM) SIZE(%dM)\n    ALLOWAUTOALT(YES) FULLTHRESHOLD(85)\n    PREFLIST(CF01,CF02)\n", prefix, name, mb, 2*mb)
+	return fmt.Sprintf("  STRUCTURE NAME(%s%s)\n    INITSIZE(%dM) SIZE(%dM)\n    ALLOWAUTOALT(YES) FULLTHRESHOLD(85)\n    PREFLIST(CF01,CF02)\n",
+		prefix, name, mb, 2*mb)
 }
 
 func (o *structureOptions) write(out *cliutil.Text, r structureResult) {

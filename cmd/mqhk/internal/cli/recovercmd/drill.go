@@ -89,7 +89,8 @@ func (r drillResult) write(out *cliutil.Text, keep string) {
 	} else if r.RecoveryPoint.EndRBA.Known() {
 		out.Printf(" (ENDRBA=%s)", r.RecoveryPoint.EndRBA)
 	}
-	out.Printf("\nPrimary site lost:  %s, %d seconds later\n\n", r.PrimaryLostAt.Format(layout), r.PrimaryLostAt.Sub(r.RecoveryPoint.At).Round(time.Second)/time.Second)
+	out.Printf("\nPrimary site lost:  %s, %d seconds later\n\n",
+		r.PrimaryLostAt.Format(layout), r.PrimaryLostAt.Sub(r.RecoveryPoint.At).Round(time.Second)/time.Second)
 	columns := 7
 	if r.NotCompared != "" {
 		columns = 4

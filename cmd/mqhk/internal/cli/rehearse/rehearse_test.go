@@ -71,7 +71,8 @@ func TestBundledPoliciesOnIBMi(t *testing.T) {
 		t.Errorf("recoveries that needed a restore (-want +got):\n%s", diff)
 	}
 	conservative, fast, aggressive := r.Policies[0], r.Policies[1], r.Policies[2]
-	if conservative.PeakDiskBytes <= fast.PeakDiskBytes || fast.TypicalDiskBytes < aggressive.TypicalDiskBytes || conservative.ArchiveBytes != 0 || fast.ArchiveBytes == 0 || aggressive.ArchiveBytes <= fast.ArchiveBytes {
+	if conservative.PeakDiskBytes <= fast.PeakDiskBytes || fast.TypicalDiskBytes < aggressive.TypicalDiskBytes ||
+		conservative.ArchiveBytes != 0 || fast.ArchiveBytes == 0 || aggressive.ArchiveBytes <= fast.ArchiveBytes {
 		t.Errorf("disk use must fall and the archive must grow from row to row: %v", r.Table())
 	}
 }

@@ -88,8 +88,10 @@ func (r *result) Setup() []string {
 	}
 	if l := r.Like; l != nil {
 		lines = append(lines,
-			fmt.Sprintf("%s wrote %s per day in %ss of %s, measured over %.0f hours.", l.Target, humanize.Bytes(l.LogBytesPerDay), noun, humanize.Bytes(l.SegmentBytes), l.ObservedHours),
-			fmt.Sprintf("Scale: segment size 1:%s, log rate 1:%s. Multiply the sizes by %[2]s for %s.", formatFactor(l.SizeFactor), formatFactor(l.RateFactor), l.Target))
+			fmt.Sprintf("%s wrote %s per day in %ss of %s, measured over %.0f hours.",
+				l.Target, humanize.Bytes(l.LogBytesPerDay), noun, humanize.Bytes(l.SegmentBytes), l.ObservedHours),
+			fmt.Sprintf("Scale: segment size 1:%s, log rate 1:%s. Multiply the sizes by %[2]s for %s.",
+				formatFactor(l.SizeFactor), formatFactor(l.RateFactor), l.Target))
 		if interval := r.imageInterval(); interval > 0 {
 			lines = append(lines, fmt.Sprintf("%s has IMGSCHED(AUTO), so media images are also recorded every %.0f minutes.", l.Target, interval.Minutes()))
 		} else if l.Images == nil && r.Platform != mq.ZOS {
@@ -219,7 +221,8 @@ func (r *result) Comparison() []string {
 			idle = append(idle, p.Label())
 		}
 		if len(p.Findings) > 0 {
-			lines = append(lines, fmt.Sprintf("Runs of %s had critical findings: %s.", p.Label(), strings.Trim(strings.ReplaceAll(fmt.Sprint(p.Findings), " ", ", "), "[]")))
+			lines = append(lines, fmt.Sprintf("Runs of %s had critical findings: %s.",
+				p.Label(), strings.Trim(strings.ReplaceAll(fmt.Sprint(p.Findings), " ", ", "), "[]")))
 		}
 	}
 	if len(idle) > 0 {

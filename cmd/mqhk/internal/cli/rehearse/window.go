@@ -133,7 +133,8 @@ func (r *result) windowCaveats() []string {
 		switch {
 		case p.Stopped:
 		case p.isFilling():
-			lines = append(lines, fmt.Sprintf("The log of %s was still growing, so it needs more space than shown; use --nights %d.", p.Label(), min(2*p.fillingNights(), maxNights)))
+			lines = append(lines, fmt.Sprintf("The log of %s was still growing, so it needs more space than shown; use --nights %d.",
+				p.Label(), min(2*p.fillingNights(), maxNights)))
 		case p.UsableSeconds < p.WindowSeconds:
 			lines = append(lines, fmt.Sprintf("The recovery window of %s did not hold at the last run.", p.Label()))
 		}

@@ -129,7 +129,8 @@ func (t *test) checkDamageReported(ctx context.Context) (string, error) {
 	if task, err := t.runPolicy(ctx, t.scenario.policy, false); !finding.Has(task.Findings, finding.ObjectDamaged) {
 		return "", errors.Join(errors.New("a run does not report the damaged queue"), err)
 	}
-	if task, err := t.runPolicy(ctx, "configuration", false); !finding.Has(task.Findings, finding.BackupIncomplete) && !strings.Contains(dump, "QLOCAL('"+queue+"')") {
+	if task, err := t.runPolicy(ctx, "configuration", false); !finding.Has(task.Findings, finding.BackupIncomplete) &&
+		!strings.Contains(dump, "QLOCAL('"+queue+"')") {
 		return "", errors.Join(errors.New("configbackup does not report an incomplete dump"), err)
 	}
 	return fmt.Sprintf("a run reports it, and no backup lacks the queue; dmpmqcfg exits with %d", exitCode(dumpErr)), nil

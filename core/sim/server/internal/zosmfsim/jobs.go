@@ -180,7 +180,8 @@ func (h *Handler) listJobs(w http.ResponseWriter, r *http.Request) {
 	}
 	h.mu.Lock()
 	for _, j := range h.jobs {
-		if matches("owner", h.user) && matches("prefix", j.Name) && matches("jobid", j.ID) && matches("status", j.status) && len(list) < numberOr(query.Get("max-jobs"), maxJobs) {
+		if matches("owner", h.user) && matches("prefix", j.Name) && matches("jobid", j.ID) && matches("status", j.status) &&
+			len(list) < numberOr(query.Get("max-jobs"), maxJobs) {
 			list = append(list, h.status(r, j))
 		}
 	}

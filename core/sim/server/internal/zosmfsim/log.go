@@ -51,7 +51,11 @@ func (h *Handler) readLog(w http.ResponseWriter, r *http.Request) {
 	length := cmp.Or(query.Get("timeRange"), "10m")
 	sign := map[string]int64{"": -1, "backward": -1, "forward": 1}[strings.ToLower(query.Get("direction"))]
 	if err != nil || from < 0 || from > now.UnixMilli() || sign == 0 || !timeRange.MatchString(length) {
-		reply(w, http.StatusBadRequest, object{"return-code": 1, "reason-code": 22, "reason": "The time, timestamp, timeRange or direction is not valid, or the time is in the future."})
+		reply(w, http.StatusBadRequest, object{
+			"return-code": 1,
+			"reason-code": 22,
+			"reason":      "The time, timestamp, timeRange or direction is not valid, or the time is in the future.",
+		})
 		return
 	}
 	span, _ := time.ParseDuration(length)
