@@ -31,8 +31,11 @@ func (l *Ledger) LatestRuns(ctx context.Context) ([]int64, error) {
 func (w *writeTx) recordLatest(rec record.Record, r runRow, targets []targetRow) error {
 	for i, t := range targets {
 		state := rec.Kind(rec.Targets[i])
+		// A run that began after this task ended has the newer result, although it finished first.
+		ended := rec.Run.EndOf(rec.Targets[i], r.finishSeq).Seq
 		_, err := w.exec(`INSERT INTO latest_run (target, policy, task, state, finish_seq) VALUES (?, ?, ?, ?, ?)
-			ON CONFLICT (target, policy, task, state) DO UPDATE SET finish_seq = excluded.finish_seq`, t.target, t.policy, t.task, state, r.finishSeq)
+			ON CONFLICT (target, policy, task, state) DO UPDATE SET finish_seq = excluded.finish_seq
+			WHERE latest_run.finish_seq NOT IN (SELECT r.finish_seq FROM run r WHERE r.begin_seq > ?)`, t.target, t.policy, t.task, state, r.finishSeq, ended)
 		if err != nil {
 			return err
 		}

@@ -43,6 +43,7 @@ func (r Record) IsSimulated() bool {
 func (r Record) Only(target string) Record {
 	r.Targets = slices.DeleteFunc(slices.Clone(r.Targets), func(t Target) bool { return t.Name != target })
 	r.Run.Skipped = slices.DeleteFunc(slices.Clone(r.Run.Skipped), func(s Skipped) bool { return s.Target != target })
+	r.Run.Released = slices.DeleteFunc(slices.Clone(r.Run.Released), func(end Released) bool { return end.Target != target })
 	isOther := func(name string) bool { return name != target }
 	r.Run.Simulated = slices.DeleteFunc(slices.Clone(r.Run.Simulated), isOther)
 	r.Run.Transcripts = slices.DeleteFunc(slices.Clone(r.Run.Transcripts), isOther)
@@ -78,6 +79,29 @@ type Run struct {
 	Skipped []Skipped `json:"skipped,omitempty"`
 	// Plan identifies the saved plan that was applied, if any.
 	Plan string `json:"plan,omitempty"`
+	// Released lists the tasks that other runs could repeat before this one ended.
+	Released []Released `json:"released,omitempty"`
+}
+
+// Released says when a task ended and released its lease. Its result counts as of then.
+type Released struct {
+	Target        string `json:"target"`                   // name of the target
+	Task          string `json:"task"`                     // as POLICY/TASK
+	Seq           int64  `json:"seq"`                      // the last row of the audit log, which orders results even if a clock goes back
+	Time          string `json:"time"`                     // RFC 3339
+	SimulatedTime string `json:"simulated_time,omitempty"` // of a simulated target, RFC 3339
+}
+
+// EndOf returns when t, one of the run's tasks, ended. Unless it was released early, that is
+// the end of the run, which is in row finishSeq of the audit log.
+func (r Run) EndOf(t Target, finishSeq int64) Released {
+	task := t.Policy + "/" + t.Task
+	for _, end := range r.Released {
+		if end.Target == t.Name && end.Task == task {
+			return end
+		}
+	}
+	return Released{Target: t.Name, Task: task, Seq: finishSeq, Time: r.Finished, SimulatedTime: r.SimulatedTimes[t.Name]}
 }
 
 // Skipped is a task that this run did not perform because of another agent.

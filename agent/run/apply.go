@@ -87,7 +87,6 @@ func (t *lockedTask) unlock(ctx context.Context, res result, err error) (result,
 
 // reconcile returns a finding for each action of an earlier run whose outcome stays unknown.
 func (t *lockedTask) reconcile(ctx context.Context) ([]finding.Finding, error) {
-	t.performer.WaitForCommands(ctx)
 	findings, found, err := t.performer.Reconcile(ctx)
 	if found {
 		t.shared.forgetResponses() // they are older than these outcomes

@@ -195,6 +195,9 @@ func (r *runner) beginRun(ctx context.Context, rec *record.Record, jobs []job) e
 func (r *runner) endRun(ctx context.Context, rec *record.Record, results []result) error {
 	rec.Run.SimulatedTimes = r.simulatedTimes(context.WithoutCancel(ctx))
 	for i, res := range results {
+		if res.released != nil {
+			rec.Run.Released = append(rec.Run.Released, *res.released)
+		}
 		if previous := res.job.lease.TakenFrom; previous != "" {
 			f := finding.ForTarget(res.record.Name, finding.PreviousRunUnfinished, "the previous run (%s) did not end normally", previous)
 			results[i].record.Findings = append(results[i].record.Findings, f)
@@ -218,6 +221,9 @@ func (r *runner) releaseJobs(ctx context.Context, rec record.Record, results []r
 	leaseExpired := slices.ContainsFunc(results, func(res result) bool { return res.shared != nil && res.shared.leaseExpired })
 	willRetry := r.WillRetry && Retryable(rec, nil)
 	for _, res := range results {
+		if res.released != nil {
+			continue
+		}
 		outcome := Failed
 		if recordErr == nil {
 			outcome = taskOutcome(res.record, rec.IsDryRun(res.record))

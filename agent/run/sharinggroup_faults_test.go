@@ -3,7 +3,6 @@ package run
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -169,22 +168,44 @@ func TestBackupCancelsOnlyAbandonedJobs(t *testing.T) {
 	}
 }
 
+// The job that an earlier clean-up has left is canceled first, because it could start during the wait.
 func TestCleanUpWaitsForBackup(t *testing.T) {
 	t.Parallel()
 	fixture := newGroupFixture(t, 0)
+	submitted := 0
+	fixture.system = &faultySystem{submit: func() error {
+		submitted++
+		return &connect.TimeoutError{}
+	}}
+	fixture.run(connect.Apply, "delete")
 	release := fixture.claimLease(operation.CommandTask)
-	hasWaited := false
+	polls := 0
 	opts := fixture.options(connect.Apply, "delete")
-	opts.Log = slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
-		if strings.HasPrefix(a.Value.String(), "waiting for the commands") {
-			hasWaited = true
+	opts.After = func(time.Duration) <-chan time.Time {
+		if submitted != 1 || fixture.system.cancels != 1 {
+			t.Errorf("during the backup: %d jobs and %d cancels, want 1 and 1", submitted, fixture.system.cancels)
+		}
+		polls++
+		if polls == 3 {
 			release()
 		}
-		return a
-	}}))
-	rec, err := Run(t.Context(), opts)
+		return time.After(0)
+	}
+	_, err := Run(t.Context(), opts)
 	fixture.must(err)
-	if got := countOutcomes(rec.Targets[0]); !hasWaited || got != "[done:4]" {
-		t.Errorf("waited: %t; outcomes: %s", hasWaited, got)
+	if polls != 3 || submitted != 2 {
+		t.Errorf("%d polls and %d jobs, want 3 and 2", polls, submitted)
+	}
+}
+
+// Other targets can keep a run busy for hours, even if the group has no clean-up.
+func TestBackupLeaseEndsWithItsTask(t *testing.T) {
+	testrun.Slow(t)
+	t.Parallel()
+	fixture := newGroupFixture(t, 0)
+	for _, mode := range []connect.Mode{connect.Plan, connect.Apply} {
+		if released := fixture.run(mode, "backup").Run.Released; len(released) != 1 || released[0].Task != "backup/structures" {
+			t.Errorf("mode %v: got %+v", mode, released)
+		}
 	}
 }

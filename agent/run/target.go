@@ -1,7 +1,6 @@
 package run
 
 import (
-	"cmp"
 	"context"
 	"runtime"
 	"slices"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/internal/stall"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/guard"
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/agent/run/operation"
@@ -54,19 +54,22 @@ func forEachInSlot[T any](limit int, items []T, do func(item T, freeSlot func())
 
 // runTargets runs the jobs, several targets at a time, and returns their results in the same order.
 func (r *runner) runTargets(ctx context.Context, jobs []job) []result {
-	type targetJobs struct{ from, to, onMachine int }
+	type targetJobs struct{ from, to, turn int }
 	var targets []targetJobs
 	counts := map[string]int{}
 	for i, j := range jobs {
 		if i == 0 || j.target.String() != jobs[i-1].target.String() {
 			machine := r.Machines[j.target.Name]
 			counts[machine]++
-			targets = append(targets, targetJobs{from: i, onMachine: counts[machine]})
+			targets = append(targets, targetJobs{from: i, turn: counts[machine]})
 		}
 		targets[len(targets)-1].to = i + 1
+		if j.isUrgent() {
+			targets[len(targets)-1].turn = 0
+		}
 	}
 	// The machines take turns, so that the many queue managers of one that hangs come last.
-	slices.SortStableFunc(targets, func(a, b targetJobs) int { return a.onMachine - b.onMachine })
+	slices.SortStableFunc(targets, func(a, b targetJobs) int { return a.turn - b.turn })
 	all := make([]result, len(jobs))
 	forEachInSlot(maxParallelTargets, targets, func(t targetJobs, freeSlot func()) {
 		ctx, done := r.trackCalls(ctx, jobs[t.from].target)
@@ -78,7 +81,7 @@ func (r *runner) runTargets(ctx context.Context, jobs []job) []result {
 		for i, res := range results {
 			res.record.Error = mq.Shorten(res.record.Error)
 			res.record.Findings = finding.Limit(res.record.Findings)
-			all[t.from+i] = res
+			all[t.from+i] = r.releaseEarly(ctx, res)
 		}
 	})
 	return all
@@ -239,67 +242,49 @@ func (r *runner) applyTarget(ctx context.Context, jobs []job) []result {
 	return results
 }
 
-// applyInOrder begins with the jobs that must not wait for a clean-up; see [operation.TargetLease].
-// The jobs for files come last: other users decide how long those take, and the log must not wait.
+// applyInOrder begins with the urgent jobs. The jobs for files come last: other users decide
+// how long those take, and the log must not wait.
 func (r *runner) applyInOrder(ctx context.Context, jobs []job, shared *targetState) []result {
-	var urgent, results []result
+	var results []result
 	var forLog, forFiles []job
 	for _, j := range jobs {
 		switch {
-		case operation.TargetLease(j.target, j.task) == operation.CommandTask:
-			urgent = append(urgent, r.applyJob(ctx, j, shared))
+		case j.isUrgent():
+			results = append(results, r.releaseEarly(ctx, r.applyJob(ctx, j, shared)))
 		case j.guarded().IsOnlyForFiles():
 			forFiles = append(forFiles, j)
 		default:
 			forLog = append(forLog, j)
 		}
 	}
-	// The urgent tasks may be due again before this run ends. The agent has a run for each task.
-	releases := len(forLog) > 0 && r.Key == ""
-	for _, res := range urgent {
-		if releases {
-			r.ReleaseLease(ctx, res.job.lease, taskOutcome(res.record, false))
-		}
-	}
 	for _, j := range slices.Concat(forLog, forFiles) {
 		results = append(results, r.applyJob(ctx, j, shared))
-	}
-	for _, res := range urgent {
-		if releases {
-			res = r.repeatIfOutdated(ctx, res)
-		}
-		results = append(results, res)
 	}
 	return results
 }
 
-// repeatIfOutdated takes back the lease of a job, and plans it again if another run has had the task
-// meanwhile. This run is recorded later, so its old result would end the findings of the other.
-func (r *runner) repeatIfOutdated(ctx context.Context, earlier result) result {
-	leased, _, err := r.leaseJobs(ctx, []job{earlier.job})
-	if err != nil || len(leased) == 0 {
-		return earlier
+// isUrgent reports whether the job must not wait for a clean-up; see [operation.TargetLease].
+func (j job) isUrgent() bool { return operation.TargetLease(j.target, j.task) == operation.CommandTask }
+
+// releaseEarly releases the lease of an urgent job that has ended, because its task may be due
+// again while this run works on others. A scheduled run has no other task.
+func (r *runner) releaseEarly(ctx context.Context, res result) result {
+	j := res.job
+	if !j.isUrgent() || j.lease == nil || r.Key != "" || res.released != nil {
+		return res
 	}
-	j := leased[0]
-	isOutdated := j.lease.Epoch() > earlier.job.lease.Epoch()+1
-	j.lease.TakenFrom = cmp.Or(j.lease.TakenFrom, earlier.job.lease.TakenFrom)
-	earlier.job = j
-	if !isOutdated {
-		return earlier
+	seq, err := r.Ledger.LastSeq(ctx)
+	if err != nil { // the lease then keeps the results in order
+		return res
 	}
-	j.saved = nil
-	later := r.dryRunner().planTarget(ctx, []job{j})[0].record
-	for _, f := range later.Findings {
-		if f.Severity > finding.Info {
-			isSame := func(old finding.Finding) bool { return old.Subject() == f.Subject() }
-			earlier.record.Findings = append(slices.DeleteFunc(earlier.record.Findings, isSame), f)
+	res.released = &record.Released{Target: j.target.Name, Task: j.name(), Seq: seq, Time: r.Now().Format(time.RFC3339)}
+	if slices.Contains(r.Simulated, j.target.Name) {
+		if now, err := r.AgentTime(ctx, j.target); err == nil {
+			res.released.SimulatedTime = now.Format(time.RFC3339)
 		}
 	}
-	if earlier.record.Error == "" {
-		earlier.record.Error = later.Error
-		earlier.record.Failure = later.Failure
-	}
-	return earlier
+	r.ReleaseLease(ctx, j.lease, taskOutcome(res.record, !r.isApply() || !j.mayApply()))
+	return res
 }
 
 // applyJob runs a job of an apply for as long as the job's own lease lasts.

@@ -131,6 +131,7 @@ type result struct {
 	lacksRoom   int64             // the bytes that a step of the last plan needs, if it did not fit
 	shared      *targetState      // set in an apply
 	copiesRead  bool              // a dry run has read all needed copies
+	released    *record.Released  // see releaseEarly
 	lockedUntil time.Time         // when the lease of another run on the target expires
 }
 

@@ -233,11 +233,11 @@ func TestZOSCleanUpCounts(t *testing.T) {
 	each := testrun.Pick(longLog, 500)
 	s := newJobSite(t, "conservative", 3, each, "")
 	s.expect(fmt.Sprint("command done:2 delete done:", 2*each), "run", "--apply")
-	s.expectRequests(testrun.Pick[int64](9, 60), testrun.Pick[int64](52, 200))
+	s.expectRequests(testrun.Pick[int64](12, 60), testrun.Pick[int64](52, 200))
 
 	s = newJobSite(t, "fast-startup", 3, each, "")
 	s.expect(fmt.Sprintf("archive done:%d command done:2", 2*each), "run", "--apply")
-	s.expectRequests(testrun.Pick[int64](13, 60), testrun.Pick[int64](52, 200))
+	s.expectRequests(testrun.Pick[int64](19, 60), testrun.Pick[int64](52, 200))
 }
 
 // A stopped member shows no prefix, so its archive logs are looked up by name, in one more job.
@@ -263,6 +263,20 @@ func TestFailedStepSpoilsNoOtherMember(t *testing.T) {
 	}
 }
 
+func TestCommonFaultEndsSharing(t *testing.T) {
+	t.Parallel()
+	s := newJobSite(t, "conservative", 6, 0, "")
+	var steps atomic.Int64
+	s.onJob.Store(new(func(jcl string) string {
+		steps.Add(int64(strings.Count(jcl, "PGM=CSQJU004")))
+		return strings.ReplaceAll(jcl, "BSDS01", "MISSING")
+	}))
+	s.run("plan")
+	if got := steps.Load(); got != 6+5+6 {
+		t.Errorf("got %d steps, want two shared jobs and one for each member", got)
+	}
+}
+
 // In the first job that modifies, something goes wrong with the second of three archive logs.
 func TestEachDataSetHasItsOutcome(t *testing.T) {
 	t.Parallel()
@@ -274,23 +288,30 @@ func TestEachDataSetHasItsOutcome(t *testing.T) {
 	for name, test := range map[string]struct {
 		policy      string
 		job, output func(string) string
-		want        string
+		want        string // for logs 1 to 3 of QM01, and then of QM02
 	}{
-		"refused":           {deletes, missing, replacing("A0009999", "A0000002"), "command done:2 delete done:1 delete failed:1 delete skipped:4"},
-		"refused, cut":      {deletes, missing, cut, "command done:2 delete done:1 delete failed:2 delete skipped:3"},
-		"IDCAMS continues":  {deletes, strings.NewReplacer("A0000002", "A0009999", "= 16", "= 8").Replace, replacing("A0009999", "A0000002"), "command done:2 delete done:2 delete failed:1 delete skipped:3"},
-		"cut":               {deletes, unchanged, cut, "command done:2 delete done:6"},
-		"abend":             {deletes, abend, unchanged, "command done:2 delete done:1 delete failed:2 delete skipped:3"},
-		"JCL error":         {deletes, replacing("EXEC", "EXEK"), unchanged, "command done:2 delete failed:3 delete skipped:3"},
-		"migration refused": {migrates, missing, unchanged, "archive done:5 archive failed:1 command done:2"},
-		"migration abends":  {migrates, replacing("RUN2     EXEC PGM=IKJEFT1A", "RUN2 EXEC PGM=MISSING"), unchanged, "archive done:4 archive unknown:2 command done:2"},
+		"refused":           {deletes, missing, replacing("A0009999", "A0000002"), "done failed skipped skipped skipped skipped"},
+		"refused, cut":      {deletes, missing, cut, "done failed failed skipped skipped skipped"},
+		"IDCAMS continues":  {deletes, strings.NewReplacer("A0000002", "A0009999", "= 16", "= 8").Replace, replacing("A0009999", "A0000002"), "done failed done skipped skipped skipped"},
+		"cut":               {deletes, unchanged, cut, "done done done done done done"},
+		"abend":             {deletes, abend, unchanged, "done failed failed skipped skipped skipped"},
+		"JCL error":         {deletes, replacing("EXEC", "EXEK"), unchanged, "failed failed failed skipped skipped skipped"},
+		"migration refused": {migrates, missing, unchanged, "done failed done done done done"},
+		"migration abends":  {migrates, replacing("RUN2     EXEC PGM=IKJEFT1A", "RUN2 EXEC PGM=MISSING"), unchanged, "done unknown unknown done done done"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := newJobSite(t, test.policy, 3, 3, "")
 			s.onJob.Store(once("A0000002' ", test.job))
 			s.onOutput.Store(once("IDC0550I", test.output))
-			s.expect(test.want, "run", "--apply")
+			actions := s.run("run", "--apply").Targets[2].Actions
+			for i, want := range strings.Fields(test.want) {
+				a := actions[i]
+				isExpectedLog := strings.HasPrefix(a.Object, fmt.Sprint("MQ.QM0", 1+i/3)) && strings.HasSuffix(a.Object, fmt.Sprint("A000000", 1+i%3))
+				if !isExpectedLog || fmt.Sprint(a.Outcome) != want {
+					t.Errorf("action %d: %s is %s, want %s", i, a.Object, a.Outcome, want)
+				}
+			}
 		})
 	}
 }
@@ -314,14 +335,16 @@ func TestHoldStopsCleanUpBetweenJobs(t *testing.T) {
 func TestBackupDuringCleanUp(t *testing.T) {
 	t.Parallel()
 	s := newJobSite(t, "conservative", 3, 3, "")
+	var second atomic.Value
 	s.onJob.Store(once("DELETE", func(jcl string) string {
 		s.sim("advance", "1h")
-		s.expect("command done:2", "run", "--apply")
-		s.sim("advance", "5h")
+		second.Store(s.expect("command done:2", "run", "--apply").Run.ID)
 		return jcl
 	}))
-	rec := s.expect("command done:2 delete done:6", "run", "--apply")
-	if findings := rec.Targets[0].Findings; !finding.Has(findings, finding.BackupLate) {
-		t.Errorf("the run that ends last reports an older state: %v", findings)
+	s.expect("command done:2 delete done:6", "run", "--apply")
+	var status bytes.Buffer
+	harness.Execute(s.args("status", "--format", "json"), &status, io.Discard)
+	if !strings.Contains(status.String(), fmt.Sprint(second.Load())) {
+		t.Errorf("the run that ends last hides the newer backups: %s", &status)
 	}
 }

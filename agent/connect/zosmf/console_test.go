@@ -367,3 +367,15 @@ type readOnlyDialer struct{ *Transport }
 func (readOnlyDialer) Writer(context.Context) (connect.Writer, error) {
 	return nil, connect.ErrReadOnly
 }
+
+func TestRecurringGapDoesNotGrow(t *testing.T) {
+	var e excerpt
+	for now := 100 * hour; now <= 200*hour; now += hour {
+		e.begin(now, 10*hour)
+		e.addGap(now-minute, now, now)
+		e.Position = now
+	}
+	if e.Gap.From != 189*hour || e.Gap.To != 200*hour {
+		t.Errorf("got %+v", e.Gap)
+	}
+}

@@ -44,6 +44,8 @@ type excerpt struct {
 	Newest   millis    `json:"newest"`   // the last message that was read, of any program
 	Messages []message `json:"messages"` // oldest first; never changed in place, because readers share them
 	Gap      gap       `json:"gap,omitzero"`
+
+	oldest millis // what is older has expired; set by begin
 }
 
 type message struct {
@@ -60,10 +62,19 @@ type gap struct {
 	Found millis `json:"found"`
 }
 
+// addGap joins a gap with the known one. It drops the expired part of what earlier readings have
+// found, so that a recurring gap does not grow for ever.
 func (e *excerpt) addGap(from, to, now millis) {
-	if from < to {
-		e.Gap = gap{From: min(from, cmp.Or(e.Gap.From, from)), To: max(to, e.Gap.To), Found: now}
+	if from >= to {
+		return
 	}
+	switch {
+	case e.Gap.Found == now:
+		from = min(from, e.Gap.From)
+	case e.Gap.To > e.oldest:
+		from = min(from, max(e.Gap.From, e.oldest))
+	}
+	e.Gap = gap{From: from, To: max(to, e.Gap.To), Found: now}
 }
 
 // canContinue is false if z/OSMF now reads another log, or if its clock was set back.
@@ -79,6 +90,7 @@ func (e *excerpt) begin(now, lookback millis) millis {
 	}
 	// With the extra tenth, a daily run that starts late leaves no gap.
 	oldest := now - lookback - lookback/10
+	e.oldest = oldest
 	e.Messages = e.Messages[e.countBefore(oldest):]
 	if e.Gap.Found < oldest {
 		e.Gap = gap{}

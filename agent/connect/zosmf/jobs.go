@@ -30,7 +30,7 @@ const (
 	maxListed = 1000
 
 	maxPoll = 2 * time.Second
-	// maxRunTime limits a job if the caller does not. A migration to tape can take long.
+	// maxRunTime is the most that a job gets for each step. A migration to tape can take long.
 	maxRunTime = time.Hour
 	// cleanupTimeout limits canceling or purging a job, which goes on after the caller's
 	// context has ended.
@@ -98,6 +98,10 @@ func (t *Transport) runStep(ctx context.Context, j job) (mq.Response, error) {
 
 // execute submits a job and waits until it has ended.
 func (t *Transport) execute(ctx context.Context, j job) (endedJob, error) {
+	if j.modifies { // the storage manager may be silent until the timeout
+		resume := stall.Pause(ctx)
+		defer resume()
+	}
 	start := time.Now()
 	var status jobStatus
 	_, err := t.call(ctx, http.MethodPut, jobsPath, j.jcl, jobsAuthority, &status)
@@ -114,7 +118,7 @@ func (t *Transport) execute(ctx context.Context, j job) (endedJob, error) {
 		}
 		err = fmt.Errorf("it may have been submitted: %w", err)
 	default:
-		status, err = t.wait(ctx, status)
+		status, err = t.wait(ctx, status, time.Duration(len(j.steps))*maxRunTime)
 	}
 	if err != nil {
 		return endedJob{}, t.abandon(ctx, j, status, time.Since(start), err)
@@ -125,8 +129,8 @@ func (t *Transport) execute(ctx context.Context, j job) (endedJob, error) {
 }
 
 // wait polls until the job has ended.
-func (t *Transport) wait(ctx context.Context, status jobStatus) (jobStatus, error) {
-	ctx, cancel := context.WithTimeout(ctx, maxRunTime)
+func (t *Transport) wait(ctx context.Context, status jobStatus, timeout time.Duration) (jobStatus, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	startBy := time.Now().Add(t.startTimeout)
 	failures := 0

@@ -14,6 +14,10 @@ import (
 // maxQuerySteps is far below JCL's limit of 255 steps, because each can put 3 MB on the spool.
 const maxQuerySteps = 48
 
+// maxFailedSteps is the number of failures after which a reader shares no more jobs. Each wastes
+// the steps after it, and its cause may be common to all members.
+const maxFailedSteps = 2
+
 // queryJob is an ended job with a step for each of several queries. Its output stays on the spool
 // until it is asked for, so that it counts in the [connect.Budget] like any response.
 type queryJob struct {
@@ -95,6 +99,7 @@ func (r *reader) runQuery(ctx context.Context, q mq.Query, alone job) (mq.Respon
 		r.purge(ctx, shared.status)
 	}
 	if !hasSucceeded {
+		r.failedSteps.Add(1)
 		return r.runStep(ctx, alone)
 	}
 	return output, nil
@@ -107,7 +112,7 @@ var successMessage = lazyregexp.New(`(?m)IDC0002I .* [04]\s*$|CSQJ200I `)
 // also returns the query of each step.
 func (r *reader) withFollowingSteps(ctx context.Context, q mq.Query, alone job) (job, []mq.Query) {
 	queries := []mq.Query{q}
-	if r.earlier == nil {
+	if r.earlier == nil || r.failedSteps.Load() >= maxFailedSteps {
 		return alone, queries
 	}
 	steps := slices.Clone(alone.steps)

@@ -16,6 +16,7 @@ import (
 	"regexp"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
@@ -68,6 +69,7 @@ type reader struct {
 	*Transport
 	earlier            mq.Querier // see PredictFrom; may be nil
 	unread             queryJobs
+	failedSteps        atomic.Int32 // of shared jobs
 	jobPause, logPause pause
 
 	readingMu sync.Mutex

@@ -402,3 +402,36 @@ func TestFailedActionEndsWithItsVisibleCause(t *testing.T) {
 		s.expect()
 	})
 }
+
+// A long run is recorded after the runs that have repeated one of its tasks.
+func TestResultCountsAsOfItsRelease(t *testing.T) {
+	failed := found(critical(finding.BackupFailed, "APP1"))
+	for name, test := range map[string]struct {
+		early record.Target
+		later []record.Target
+		want  []string
+	}{
+		"not repeated":          {failed, nil, []string{"BACKUP-FAILED"}},
+		"fails later":           {found(), []record.Target{failed}, []string{"BACKUP-FAILED"}},
+		"repaired":              {failed, []record.Target{found()}, nil},
+		"fails and is repaired": {found(), []record.Target{failed, found()}, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withSite(t, logs(nightly+applies), func(s *site) {
+				s.apply(found())
+				s.must(s.claim("east", "p/logs", "").Release(s.Context(), "done"))
+				seq, err := s.ledger.LastSeq(s.Context())
+				s.must(err)
+				end := record.Released{Target: "east", Task: "p/logs", Seq: seq, Time: monitor.FormatTime(time.Now())}
+				s.expect()
+				for _, result := range test.later {
+					s.apply(result)
+				}
+				newest := time.Now()
+				time.Sleep(4 * time.Hour)
+				s.record(record.Run{Mode: "apply", Released: []record.Released{end}}, test.early)
+				equal(s, s.expect(test.want...).Tasks[0].LastRun.Finished.Sub(newest), 0)
+			})
+		})
+	}
+}

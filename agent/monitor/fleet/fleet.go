@@ -294,8 +294,7 @@ func (f *Fleet) add(rec record.Record, seq int64) {
 	defer f.mu.Unlock()
 	for index, t := range rec.Targets {
 		runs := f.runsOf(t.Name, schedule.Name(t.Policy, t.Task))
-		r := newRun(rec, t)
-		r.seq = seq
+		r := newRun(rec, t, seq)
 		r.index = index
 		f.addListings(r)
 		if f.loaded {
@@ -313,7 +312,7 @@ func (f *Fleet) add(rec record.Record, seq int64) {
 func (f *Fleet) addListings(r *Run) {
 	for _, s := range r.stores {
 		if slices.Contains(r.observation.Checked, monitor.Listed(s.Name)) {
-			f.listings[s.Name] = r.seq
+			f.listings[s.Name] = max(f.listings[s.Name], r.seq)
 		}
 	}
 }

@@ -51,7 +51,7 @@ func (t expectedTask) canEnd(f Finding) bool {
 // targets, or change its severity. It is true if that is unknown.
 func (f *Fleet) Changes(ctx context.Context, rec record.Record) bool {
 	for _, t := range rec.Targets {
-		if f.refresh(ctx, t.Name) != nil || f.changes(newRun(rec, t), t.Name) {
+		if f.refresh(ctx, t.Name) != nil || f.changes(newRun(rec, t, math.MaxInt64), t.Name) {
 			return true
 		}
 	}
@@ -79,7 +79,6 @@ func (f *Fleet) changes(r *Run, target string) bool {
 	}()
 	f.listings = maps.Clone(listings)
 	runs.latest = slices.Clone(runs.latest)
-	r.seq = math.MaxInt64
 	runs.add(r)
 	f.addListings(r)
 	return !maps.Equal(before, summarize())

@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -33,7 +34,7 @@ type Run struct {
 	Gauges       []sdk.Gauge     `json:"-"` // likewise
 	Points       []record.Point  `json:"-"` // likewise
 
-	seq           int64  // its row in the audit log
+	seq           int64  // the row of the audit log at which the task ended
 	index         int    // of the task in the run
 	kind          string // see [record.Record.Kind]
 	observation   *monitor.Observation
@@ -58,8 +59,8 @@ type Run struct {
 	stores          []record.Store
 }
 
-// newRun summarizes t, which is one of the tasks in rec.
-func newRun(rec record.Record, t record.Target) *Run {
+// newRun summarizes t, which is one of the tasks in rec. finishSeq is the row of rec in the audit log.
+func newRun(rec record.Record, t record.Target, finishSeq int64) *Run {
 	r := &Run{
 		ID: rec.Run.ID, Task: schedule.Name(t.Policy, t.Task), Mode: rec.Run.Mode, Outcome: run.RecordedOutcome(rec, t),
 		dryRun: rec.IsDryRun(t), scheduled: rec.Run.Key != "", succeeded: t.Succeeded(rec.IsDryRun(t)), recoverable: monitor.TaskRecoverability(t),
@@ -67,11 +68,12 @@ func newRun(rec record.Record, t record.Target) *Run {
 	if t.IsInModePlan() {
 		r.Mode = t.Mode
 	}
-	// The ledger has validated both times.
+	end := rec.Run.EndOf(t, finishSeq)
+	r.seq = end.Seq
 	r.Started, _ = time.Parse(time.RFC3339, rec.Run.Started)
-	r.Finished, _ = time.Parse(time.RFC3339, rec.Run.Finished)
-	r.SimulatedAt, _ = time.Parse(time.RFC3339, rec.Run.SimulatedTimes[t.Name])
-	r.evidenceAt = evidenceTime(rec.Run, t, r.Finished)
+	r.Finished, _ = time.Parse(time.RFC3339, end.Time)
+	r.SimulatedAt, _ = time.Parse(time.RFC3339, end.SimulatedTime)
+	r.evidenceAt = evidenceTime(rec.Run, t, cmp.Or(r.SimulatedAt, r.Finished))
 	r.plugin = t.Plugin
 	r.wasInModeApply = t.Mode == string(policies.Apply)
 	r.failed = t.Error != ""
@@ -108,11 +110,7 @@ func newRun(rec record.Record, t record.Target) *Run {
 
 // evidenceTime returns the time of a result by the clock of [record.Watch].
 func evidenceTime(run record.Run, t record.Target, finished time.Time) time.Time {
-	text := run.SimulatedTimes[t.Name]
-	if slices.Contains(run.Transcripts, t.Name) {
-		text = t.Observed
-	}
-	if at, err := time.Parse(time.RFC3339, text); err == nil {
+	if at, err := time.Parse(time.RFC3339, t.Observed); err == nil && slices.Contains(run.Transcripts, t.Name) {
 		return at
 	}
 	return finished
@@ -131,7 +129,7 @@ func LatestRuns(ctx context.Context, l *ledger.Ledger, target, name string, limi
 			if t.Name != target || t.Policy != policy || t.Task != task || rec.Run.Finished == "" {
 				continue
 			}
-			r := newRun(rec, t)
+			r := newRun(rec, t, 0)
 			r.Objects = t.Objects
 			r.Gauges = t.DeclaredGauges()
 			r.Points = t.Recovery.Points
@@ -163,14 +161,17 @@ type taskRuns struct {
 	latest                []*Run    // the last of each kind, oldest first, as in the ledger
 	changed               time.Time // see [Fleet.Rechecks]
 	measurements          Measurements
+	measuredSeq           int64
 	counters              Counters
 }
 
+// add takes the runs as they finish. A long run may bring an older result than those before it.
 func (runs *taskRuns) add(r *Run) {
 	if r.scheduled && r.Started.After(runs.scheduled) {
 		runs.scheduled = r.Started
 	}
-	if r.inPlannedStop {
+	isSuperseded := slices.ContainsFunc(runs.latest, func(other *Run) bool { return other.kind == r.kind && other.seq > r.seq })
+	if r.inPlannedStop || isSuperseded {
 		return
 	}
 	runs.latest = slices.DeleteFunc(runs.latest, func(old *Run) bool { return old.kind == r.kind })
@@ -180,23 +181,33 @@ func (runs *taskRuns) add(r *Run) {
 		runs.latest = slices.DeleteFunc(runs.latest, func(old *Run) bool { return old == partial[0] })
 	}
 	isSame := func(a, b Finding) bool { return a.Subject() == b.Subject() && a.Severity == b.Severity }
-	if len(r.Findings) == 0 || !slices.EqualFunc(runs.last.orZero().Findings, r.Findings, isSame) {
+	hasChanged := len(r.Findings) == 0 || !slices.EqualFunc(runs.last.orZero().Findings, r.Findings, isSame)
+	runs.last = newerRun(runs.last, r)
+	if hasChanged && runs.last == r {
 		runs.changed = r.evidenceAt
 	}
-	runs.last = r
 	if !r.dryRun {
-		runs.lastApply = r
+		runs.lastApply = newerRun(runs.lastApply, r)
 	}
 	if r.succeeded {
-		runs.success = r
+		runs.success = newerRun(runs.success, r)
 	}
 	if r.succeeded && !r.dryRun {
-		runs.applySuccess = r
+		runs.applySuccess = newerRun(runs.applySuccess, r)
 	}
 	isComplete := r.succeeded && len(r.observation.Gaps) == 0
-	if m := r.Measurements; isComplete || m.LogSegments+len(m.Readings) > 0 {
+	if m := r.Measurements; r.seq >= runs.measuredSeq && (isComplete || m.LogSegments+len(m.Readings) > 0) {
 		runs.measurements = m
+		runs.measuredSeq = r.seq
 	}
+}
+
+// newerRun returns the run whose task ended last. known may be nil.
+func newerRun(known, added *Run) *Run {
+	if known != nil && known.seq > added.seq {
+		return known
+	}
+	return added
 }
 
 // lastSuccess returns a zero Run if there is none.

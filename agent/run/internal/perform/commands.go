@@ -144,14 +144,10 @@ func (c *commands) wait(ctx context.Context, d time.Duration) error {
 		}
 		return err
 	}
-	after := c.After
-	if after == nil {
-		after = time.After
-	}
 	select {
 	case <-ctx.Done():
 		return errWaitInterrupted
-	case <-after(d):
+	case <-c.After(d):
 		return nil
 	}
 }

@@ -61,6 +61,9 @@ type Performer struct {
 
 // New returns a performer. The caller must call [Performer.Disconnect] at the end.
 func New(config Config) *Performer {
+	if config.After == nil {
+		config.After = time.After
+	}
 	t := &target{Config: config}
 	t.snapshot = t.takeSnapshot
 	return &Performer{
@@ -302,8 +305,24 @@ func (p *Performer) Reconcile(ctx context.Context) ([]finding.Finding, bool, err
 	if err != nil {
 		return remaining, hasFiles, err
 	}
+	if p.target.isBusy(ctx, operation.CommandTask) {
+		p.cancelAbandonedJobs(ctx) // they could start during the wait
+		p.target.waitForCommands(ctx)
+	}
 	unknown, hasIntents, err := p.reconcileIntents(ctx)
 	return append(remaining, unknown...), hasFiles || hasIntents, err
+}
+
+// cancelAbandonedJobs ignores errors, because reconcileIntents tries again and reports them.
+func (p *Performer) cancelAbandonedJobs(ctx context.Context) {
+	open, _ := p.target.Env.Ledger.OpenIntents(ctx, p.target.name())
+	var actions []sdk.Action
+	for _, intent := range open {
+		if !intent.Live {
+			actions = append(actions, intent.Action)
+		}
+	}
+	_ = p.segments.cancelQueuedJobs(ctx, actions)
 }
 
 // reconcileIntents finds and records the outcomes of the actions that earlier runs announced without

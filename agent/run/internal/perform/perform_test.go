@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
@@ -280,10 +281,29 @@ func TestJobSizeFollowsSpeed(t *testing.T) {
 	now := time.Now()
 	s := newSegments(&target{})
 	s.Env.Now = func() time.Time { return now }
-	for _, job := range []struct{ size, seconds, wantNext int }{{10, 8, 50}, {1, 8, 50}, {50, 75, 40}, {40, 3000, 1}, {1, 20, 3}} {
+	for _, job := range []struct{ size, seconds, wantNext int }{
+		{3, 90, 6}, {6, 90, 12}, {12, 91, 24}, {24, 92, 48}, {48, 95, 50}, // a long wait for an initiator
+		{1, 8, 50},               // the last log of a member
+		{50, 758, 4}, {4, 68, 4}, // 15 seconds for each data set
+		{4, 300, 1}, {1, 300, 2}, {2, 300, 4}, {4, 300, 8}, // the wait has become longer
+	} {
 		s.resizeJobs(job.size, now.Add(-time.Duration(job.seconds)*time.Second))
 		if s.jobSize != job.wantNext {
 			t.Errorf("after %+v: got %d", job, s.jobSize)
 		}
 	}
+}
+
+func TestJobLastsWhileLeaseIsRenewed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for _, renewedFor := range []time.Duration{7 * time.Minute, 2 * time.Hour} {
+			start := time.Now()
+			ctx, cancel := leasedContext(t.Context(), time.Hour, func() time.Duration { return min(2*time.Minute, renewedFor-time.Since(start)) })
+			<-ctx.Done()
+			cancel()
+			if got := time.Since(start); got != min(renewedFor, time.Hour) {
+				t.Errorf("with a lease for %s, the job ended after %s", renewedFor, got)
+			}
+		}
+	})
 }

@@ -31,8 +31,9 @@ type segments struct {
 	deleted      []sdk.Action                     // the deletes of all rounds that are done
 	bytesDeleted int64
 	copying      Copying
-	jobSize      int    // see resizeJobs
-	stopReason   string // why the task deletes nothing more; empty if it continues
+	jobSize      int           // see resizeJobs
+	jobOverhead  time.Duration // likewise
+	stopReason   string        // why the task deletes nothing more; empty if it continues
 }
 
 func newSegments(t *target) *segments {
@@ -149,18 +150,23 @@ func (s *segments) removalsPerCall() int {
 	return ledger.MaxBatch
 }
 
-// A hold must wait for the running job, and a delete must end within the lease. The storage manager
-// can take minutes for one data set, so the first job is small.
+// A hold must wait for the running job. The storage manager can take minutes for one data set, so
+// jobs start small and at most double.
 const (
-	firstJobSize = 10
+	firstJobSize = 3
 	jobTime      = time.Minute
 )
 
-// resizeJobs makes the next job take about jobTime, given the size and the start of the last one.
+// resizeJobs makes the next job take about jobTime longer than a small one, given the size and the
+// start of the last. Smaller jobs would not save the rest, such as the wait for an initiator.
 func (s *segments) resizeJobs(size int, start time.Time) {
-	elapsed := max(s.Env.Now().Sub(start), time.Millisecond)
-	fitting := int(time.Duration(size) * jobTime / elapsed)
-	if elapsed < jobTime { // a small job spends most of its time starting
+	elapsed := max(s.Env.Now().Sub(start), 0)
+	if size <= firstJobSize || elapsed < s.jobOverhead {
+		s.jobOverhead = elapsed
+	}
+	work := max(elapsed-s.jobOverhead, time.Millisecond)
+	fitting := min(int(time.Duration(size)*jobTime/work), 2*size)
+	if work < jobTime { // the job may not have been full
 		fitting = max(fitting, s.jobSize)
 	}
 	s.jobSize = min(max(fitting, 1), connect.MaxJobCommands)
@@ -215,9 +221,30 @@ func (s *segments) progress() guard.Progress {
 	return guard.Progress{Removed: *s.Removed, VerifiedAt: s.verifiedAt, Now: s.Env.Now()}
 }
 
-// removalContext returns the context of a removal, which must end before the lease expires.
-func (s *segments) removalContext(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
-	return actionContext(ctx, min(s.Lock.Remaining(), cmp.Or(timeout, deleteTimeout)))
+// removalContext returns the context of a call with n removals, which must end before the lease
+// expires. In a job, each has the whole timeout, so the job relies on renewals of the lease.
+func (s *segments) removalContext(ctx context.Context, timeout time.Duration, n int) (context.Context, context.CancelFunc) {
+	timeout = cmp.Or(timeout, deleteTimeout)
+	if n == 1 || !s.Task.Driver.Traits().QueuesJobs {
+		return actionContext(ctx, min(s.Lock.Remaining(), timeout))
+	}
+	return leasedContext(ctx, time.Duration(n)*timeout, s.Lock.Remaining)
+}
+
+// leasedContext is like actionContext, but also ends as soon as no time of a lease remains.
+func leasedContext(ctx context.Context, timeout time.Duration, remaining func() time.Duration) (context.Context, context.CancelFunc) {
+	ctx, cancel := actionContext(ctx, timeout)
+	go func() {
+		defer cancel()
+		for remaining() > 0 {
+			select {
+			case <-ctx.Done():
+				return
+			case <-time.After(remaining()):
+			}
+		}
+	}()
+	return ctx, cancel
 }
 
 // remove deletes permitted segments in one call of the writer. It returns the results of those
@@ -228,7 +255,7 @@ func (s *segments) remove(ctx context.Context, log *observedLog, permit guard.Pe
 	for i, r := range permitted {
 		removals[i] = connect.Removal{Segment: r.ID, Fingerprint: r.Fingerprint, Unsaved: IsUnsaved(r.State), Migrated: r.Migrated}
 	}
-	callCtx, cancel := s.removalContext(ctx, timeout)
+	callCtx, cancel := s.removalContext(ctx, timeout, len(removals))
 	defer cancel()
 
 	remover := connect.BatchRemoverOf(s.writer)
@@ -520,12 +547,14 @@ func (s *segments) migrate(ctx context.Context, log *observedLog, steps []guard.
 		for _, r := range permit.Removals() {
 			ids = append(ids, r.ID)
 		}
-		callCtx, cancel := actionContext(ctx, cmp.Or(actions[0].Timeout, archiveTimeout))
+		callCtx, cancel := actionContext(ctx, time.Duration(len(ids))*cmp.Or(actions[0].Timeout, archiveTimeout))
 		defer cancel()
 		start := s.Env.Now()
-		for i, reply := range s.writer.Migrate(callCtx, ids) {
+		replies := s.writer.Migrate(callCtx, ids)
+		s.failures.record(replies[0].Err) // a failed connection is in every reply
+		for i, reply := range replies {
 			meter.Add(log.segmentBytes(ids[i]))
-			results = append(results, s.removalResult(ids[i], connect.Outcome(reply.Err), formatEvidence(reply.Response, reply.Err), reply.Err)...)
+			results = append(results, s.removalResult(ids[i], connect.Outcome(reply.Err), formatEvidence(reply.Response, reply.Err))...)
 		}
 		s.resizeJobs(len(ids), start)
 		return results
@@ -546,8 +575,7 @@ func (s *segments) migrate(ctx context.Context, log *observedLog, steps []guard.
 	})
 }
 
-func (s *segments) removalResult(id recovery.SegmentID, state sdk.State, evidence string, err error) []Result {
-	s.failures.record(err)
+func (s *segments) removalResult(id recovery.SegmentID, state sdk.State, evidence string) []Result {
 	if state == sdk.Done {
 		s.Removed.Count(id)
 	}
@@ -568,12 +596,13 @@ func (s *segments) markArchived(ctx context.Context, log *observedLog, step guar
 			return alreadyMarked, nil
 		}
 		results, err := s.withPermit(ctx, log.recent, []guard.Step{step}, func(permit guard.Permit) []Result {
-			callCtx, cancel := s.removalContext(ctx, action.Timeout)
+			callCtx, cancel := s.removalContext(ctx, action.Timeout, 1)
 			defer cancel()
 			id := permit.Removals()[0].ID
 			response, state, err := s.writer.MarkArchived(callCtx, id)
 			evidence := formatEvidence(response, err)
-			return s.removalResult(id, state, cmp.Or(evidence, "accepted by the queue manager"), err)
+			s.failures.record(err)
+			return s.removalResult(id, state, cmp.Or(evidence, "accepted by the queue manager"))
 		})
 		if results[0].State == sdk.Done {
 			return results[0], nil

@@ -178,7 +178,7 @@ func (t *target) waitForCommands(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(minPollInterval):
+		case <-t.After(minPollInterval):
 		}
 	}
 }
