@@ -129,6 +129,7 @@ func TestConsoleExcerpts(t *testing.T) {
 	}
 	s.do(func() error { return s.SaveConsoleExcerpt(ctx, "a", []byte("new ledger")) })
 	s.exec("DROP TABLE console_excerpt")
+	s.knownTables.Clear()
 	show("in a ledger of 0.2.0", "a")
 	s.do(func() error { return s.SaveConsoleExcerpt(ctx, "a", []byte("first")) })
 	s.do(func() error { return s.SaveConsoleExcerpt(ctx, "a", []byte("second")) })

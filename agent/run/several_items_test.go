@@ -309,6 +309,7 @@ func TestLockedTargetHidesNoOther(t *testing.T) {
 // A store is missing if the directory of any queue manager that has used it is.
 func TestEachUserOfStoreCounts(t *testing.T) {
 	var s *extentFixture
+	byName := map[string]*extentFixture{}
 	for _, name := range []string{"QM1", "QM2", "QM3"} {
 		next := newExtentFixture(t, fakemq.Manager{Name: name, First: 100, Current: 101, Restart: 101, Media: 100})
 		if s != nil {
@@ -318,6 +319,7 @@ func TestEachUserOfStoreCounts(t *testing.T) {
 			next.storeDir = s.storeDir
 		}
 		s = next
+		byName[name] = s
 		s.apply("fast-startup")
 	}
 	env := s.options(connect.Apply, "saved").Env
@@ -326,8 +328,7 @@ func TestEachUserOfStoreCounts(t *testing.T) {
 	if err := operation.CheckStore(t.Context(), s.ledger, env.Backends, "vault", mq.Target{}); !errors.Is(err, store.ErrMissing) {
 		t.Errorf("got %v", err)
 	}
-	s.target.Name = "QM2"
-	if err := s.saveDocument(env, "first"); !errors.Is(err, store.ErrMissing) {
+	if err := byName["QM2"].saveDocument(env, "first"); !errors.Is(err, store.ErrMissing) {
 		t.Errorf("saving a document: %v", err)
 	}
 }
