@@ -3,6 +3,7 @@ package connections
 import (
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -21,7 +22,7 @@ func TestConsolePosition(t *testing.T) {
 	server := servetest.Start(t, estate)
 	login := fmt.Sprintf("url = %q\nuser = %q\npassword = file(%q)\nca_file = %q\n", server.URL, server.User, server.PasswordFile, server.CAFile)
 	config := filepath.Join(dir, "site.hcl")
-	harness.WriteFile(t, config, fmt.Sprintf(`sharing_group "QSG1" {
+	settings := fmt.Sprintf(`sharing_group "QSG1" {
   members = ["QM01", "QM02", "QMBK"]
   zone = "Europe/Berlin"
   connection "mqweb" {
@@ -34,12 +35,14 @@ func TestConsolePosition(t *testing.T) {
 }
 policy "p" {
   task "smdsexpand" "smds" { targets = ["zos/*"] }
-}`, login))
+}`, login)
+	harness.WriteFile(t, config, settings)
 	site := []string{"--config", config, "--state", filepath.Join(dir, "state")}
+	gapWarning := regexp.MustCompile(`gap in the console log: messages between 2026-[^]]* severity:warning`)
 	wantGap := func(want bool, args ...string) {
 		t.Helper()
 		report := fmt.Sprint(harness.RunJSONReport(t, slices.Concat(args, site, []string{"--format", "json", "--fail-on", "never"})))
-		if strings.Contains(report, "gap in the console log: messages between 2026-") != want {
+		if gapWarning.MatchString(report) != want {
 			t.Errorf("%s: want a gap: %t, got %s", args, want, report)
 		}
 	}
@@ -57,4 +60,10 @@ policy "p" {
 		wantGap(want, "run")
 		harness.Run(t, "sim", "advance", "1h", "--estate", estate)
 	}
+
+	// This gap is over a day old when it is found.
+	harness.WriteFile(t, config, strings.Replace(settings, `"1h"`, `"24h"`, 1))
+	wantGap(false, "run")
+	harness.Run(t, "sim", "advance", "28h", "--estate", estate)
+	wantGap(true, "run")
 }

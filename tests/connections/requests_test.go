@@ -67,12 +67,12 @@ func (s countedSite) expectRow(label, command, work string) {
 	for _, column := range s.columns {
 		row += fmt.Sprintf(" %d |", len(regexp.MustCompile("(?m)"+column).FindAll(calls, -1)))
 	}
-	page, err := os.ReadFile("../../docs/load.md")
+	page, err := os.ReadFile("../../docs/guides/load.md")
 	if err != nil {
 		s.t.Fatal(err)
 	}
 	if !strings.Contains(string(page), row) {
-		s.t.Errorf("docs/load.md lacks the row %s\nThe calls were:\n%s", row, calls)
+		s.t.Errorf("docs/guides/load.md lacks the row %s\nThe calls were:\n%s", row, calls)
 	}
 }
 

@@ -60,8 +60,8 @@ func (g *Group) Failures() []finding.Finding {
 	return findings
 }
 
-// gapFindings reports a gap in the console log, which all members share. It is a warning for as
-// long as an error message from that time would be one.
+// gapFindings reports a gap in the console log, which all members share. Its age does not matter:
+// after a long stop, it is already old when it is found. The connection decides when it expires.
 func (g *Group) gapFindings() []finding.Finding {
 	gaps := g.EventsOf(mq.SyslogGap)
 	if len(gaps) == 0 {
@@ -71,9 +71,6 @@ func (g *Group) gapFindings() []finding.Finding {
 	f := finding.ForTarget(g.Name, finding.NotChecked, "gap in the console log: messages between %s and %s may be missing", parseLogTime(e.Text), e.At).
 		About(finding.ConsoleGap).
 		WithRemedy("Look for CSQJ and CSQE errors of that time in the members' job logs. If gaps recur, see docs/platforms/mqweb.md#console-messages.")
-	if g.isOld(e) {
-		f.Severity = finding.Info
-	}
 	return []finding.Finding{f}
 }
 

@@ -307,3 +307,17 @@ func TestJobLastsWhileLeaseIsRenewed(t *testing.T) {
 		}
 	})
 }
+
+func TestStoppedRunDoesNotLeaveJobQueued(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		start := time.Now()
+		run, stop := context.WithTimeout(t.Context(), time.Minute)
+		defer stop()
+		ctx, cancel := leasedContext(run, time.Hour, func() time.Duration { return 2 * time.Minute })
+		defer cancel()
+		<-ctx.Done()
+		if got := time.Since(start); got != 4*time.Minute {
+			t.Errorf("the job ended after %s, want 4m", got)
+		}
+	})
+}

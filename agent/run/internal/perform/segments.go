@@ -231,20 +231,25 @@ func (s *segments) removalContext(ctx context.Context, timeout time.Duration, n 
 	return leasedContext(ctx, time.Duration(n)*timeout, s.Lock.Remaining)
 }
 
-// leasedContext is like actionContext, but also ends as soon as no time of a lease remains.
+// leasedContext is like actionContext, but also ends as soon as no time of a lease remains. After
+// the end of ctx, as for a new hold, it lasts for only one more whole term of the lease.
 func leasedContext(ctx context.Context, timeout time.Duration, remaining func() time.Duration) (context.Context, context.CancelFunc) {
-	ctx, cancel := actionContext(ctx, timeout)
+	callCtx, cancel := actionContext(ctx, timeout)
 	go func() {
 		defer cancel()
 		for remaining() > 0 {
+			isLastTerm := ctx.Err() != nil
 			select {
-			case <-ctx.Done():
+			case <-callCtx.Done():
 				return
 			case <-time.After(remaining()):
 			}
+			if isLastTerm {
+				return
+			}
 		}
 	}()
-	return ctx, cancel
+	return callCtx, cancel
 }
 
 // remove deletes permitted segments in one call of the writer. It returns the results of those
