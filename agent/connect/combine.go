@@ -27,11 +27,7 @@ func (t combinedTransport) Reader(ctx context.Context) (Reader, error) {
 	if err != nil {
 		return nil, errors.Join(err, mqsc.Close())
 	}
-	combined := &combinedReader{mqsc: mqsc, system: system}
-	if predicting, ok := system.(PredictingReader); ok {
-		predicting.PredictFrom(earlierResponses{combined})
-	}
-	return combined, nil
+	return &combinedReader{mqsc: mqsc, system: system}, nil
 }
 
 func (t combinedTransport) OpenSubmitter(ctx context.Context) (Submitter, error) {
@@ -46,10 +42,25 @@ func (t combinedTransport) OpenSubmitter(ctx context.Context) (Submitter, error)
 	return combinedSubmitter{mqsc, system}, nil
 }
 
+// Predictor returns the queries that an observation will send after q. earlier repeats the
+// responses that it has had.
+type Predictor func(ctx context.Context, earlier mq.Querier, target mq.Target, q mq.Query) []mq.Query
+
 // PredictingReader is a [Reader] that runs the next queries of an observation in advance.
 type PredictingReader interface {
-	// PredictFrom supplies the responses on which those queries depend.
-	PredictFrom(earlier mq.Querier)
+	// PredictWith supplies a predictor, and its argument earlier.
+	PredictWith(predict Predictor, earlier mq.Querier)
+}
+
+// SetPredictor gives predict to the [PredictingReader] within a new reader, if there is one.
+func SetPredictor(reader Reader, predict Predictor) {
+	combined, ok := reader.(*combinedReader)
+	if !ok {
+		return
+	}
+	if predicting, ok := combined.system.(PredictingReader); ok {
+		predicting.PredictWith(predict, earlierResponses{combined})
+	}
 }
 
 type combinedReader struct {

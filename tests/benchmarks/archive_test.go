@@ -59,6 +59,7 @@ const copyForever = `cd "$0" && mkdir -p ../../vault && echo copying &&
 while :; do for name in S*.LOG; do cp "$name" ../../vault && sync "../../vault/$name" || exit; done; done`
 
 func compareCommits(b *testing.B, logDir string, archiverArgs ...string) {
+	b.Helper()
 	for b.Loop() {
 		var baseline, archiving []time.Duration
 		var ratios []float64

@@ -106,7 +106,7 @@ func (c *console) save(ctx context.Context, log *slog.Logger) {
 		err = l.SaveConsoleExcerpt(ctx, c.name, body)
 	}
 	if err != nil {
-		log.Warn("the position in the console log was not saved", "error", err)
+		log.Warn("the position in the console log was not saved", "err", err)
 	}
 }
 
@@ -178,7 +178,7 @@ func (r *reader) readConsole(ctx context.Context) (_ reading, err error) {
 	}
 	now := millis(at.UnixMilli())
 	if err := c.load(ctx, page.Source, now); err != nil {
-		r.log.Warn("the saved position in the console log is not used", "error", err)
+		r.log.Warn("the saved position in the console log is not used", "err", err)
 	}
 	err = r.fetchUntil(ctx, c, now)
 	c.save(ctx, r.log)

@@ -7,7 +7,6 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
@@ -53,8 +52,11 @@ func (p *queryJobs) take(q mq.Query) *queryJob {
 	return nil
 }
 
-// PredictFrom implements [connect.PredictingReader].
-func (r *reader) PredictFrom(earlier mq.Querier) { r.earlier = earlier }
+// PredictWith implements [connect.PredictingReader].
+func (r *reader) PredictWith(predict connect.Predictor, earlier mq.Querier) {
+	r.predict = predict
+	r.earlier = earlier
+}
 
 // Close purges the jobs whose last steps were not asked for.
 func (r *reader) Close() error {
@@ -112,11 +114,11 @@ var successMessage = lazyregexp.New(`(?m)IDC0002I .* [04]\s*$|CSQJ200I `)
 // also returns the query of each step.
 func (r *reader) withFollowingSteps(ctx context.Context, q mq.Query, alone job) (job, []mq.Query) {
 	queries := []mq.Query{q}
-	if r.earlier == nil || r.failedSteps.Load() >= maxFailedSteps {
+	if r.predict == nil || r.failedSteps.Load() >= maxFailedSteps {
 		return alone, queries
 	}
 	steps := slices.Clone(alone.steps)
-	for _, next := range zos.FollowingJobs(ctx, r.earlier, r.target, q) {
+	for _, next := range r.predict(ctx, r.earlier, r.target, q) {
 		s, err := r.settings.buildStep(next.Language, next.QueueManager, next.Text)
 		if err != nil || s.modifies || len(steps) == maxQuerySteps {
 			continue

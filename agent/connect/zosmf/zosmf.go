@@ -67,7 +67,8 @@ func (t *Transport) OpenSubmitter(context.Context) (connect.Submitter, error) {
 
 type reader struct {
 	*Transport
-	earlier            mq.Querier // see PredictFrom; may be nil
+	predict            connect.Predictor // may be nil
+	earlier            mq.Querier        // for predict
 	unread             queryJobs
 	failedSteps        atomic.Int32 // of shared jobs
 	jobPause, logPause pause
@@ -181,7 +182,7 @@ func splitOutput(output mq.Response, commands []string) []mq.Response {
 	for _, command := range commands {
 		_, rest, _ = bytes.Cut(rest, []byte(command))
 		end := commandEnd.FindIndex(rest)
-		if end == nil || bytes.Contains(rest[:end[0]], []byte("DELETE '")) {
+		if len(end) == 0 || bytes.Contains(rest[:end[0]], []byte("DELETE '")) {
 			break
 		}
 		parts = append(parts, mq.Response{Body: rest[:end[1]], At: output.At})

@@ -13,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/core/format/idcams"
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -41,7 +42,14 @@ func Dial(t connect.SubmitTransport) connect.Dialer { return dialer{t} }
 
 type dialer struct{ transport connect.SubmitTransport }
 
-func (d dialer) Reader(ctx context.Context) (connect.Reader, error) { return d.transport.Reader(ctx) }
+func (d dialer) Reader(ctx context.Context) (connect.Reader, error) {
+	reader, err := d.transport.Reader(ctx)
+	if err != nil {
+		return nil, err
+	}
+	connect.SetPredictor(reader, zos.FollowingJobs)
+	return reader, nil
+}
 
 func (d dialer) Writer(ctx context.Context) (connect.Writer, error) {
 	submitter, err := d.transport.OpenSubmitter(ctx)
