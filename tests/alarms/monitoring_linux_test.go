@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -67,8 +68,9 @@ func TestMetricsOfSimulatedRuns(t *testing.T) {
 				t.Errorf("%s is %v, want %v", series, got, want)
 			}
 		}
-		finished := func(rec record.Record) float64 {
-			at, err := time.Parse(time.RFC3339, rec.Run.Finished)
+		finished := func(rec record.Record, target, task string) float64 {
+			i := slices.IndexFunc(rec.Targets, func(result record.Target) bool { return result.Name == target && result.Task == task })
+			at, err := time.Parse(time.RFC3339, rec.Run.EndOf(rec.Targets[i], 0).Time)
 			f.Must(err)
 			return float64(at.Unix())
 		}
@@ -80,7 +82,7 @@ func TestMetricsOfSimulatedRuns(t *testing.T) {
 
 		dryRun := run("run")
 		expect("mqhk_last_success_timestamp_seconds"+orders, 0)
-		expect("mqhk_cf_backup_timestamp_seconds"+structure, finished(dryRun)-(9*60+4)) // the age of the estate's backup
+		expect("mqhk_cf_backup_timestamp_seconds"+structure, finished(dryRun, "QSG1", "structures")-(9*60+4)) // the age of the estate's backup
 		expect(`mqhk_smds_extents_left{structure="APP1",target="QSG1",task="nightly/data-sets"}`, 254)
 		usedBefore := map[string]float64{}
 		for _, labels := range []string{orders, payments} {
@@ -88,10 +90,10 @@ func TestMetricsOfSimulatedRuns(t *testing.T) {
 		}
 
 		apply := run("run", "--apply")
-		expect("mqhk_cf_backup_timestamp_seconds"+structure, finished(apply))
+		expect("mqhk_cf_backup_timestamp_seconds"+structure, finished(apply, "QSG1", "structures"))
 		for _, result := range apply.Targets {
 			labels := fmt.Sprintf(`{target=%q,task="nightly/%s"}`, result.Name, result.Task)
-			expect("mqhk_last_success_timestamp_seconds"+labels, finished(apply))
+			expect("mqhk_last_success_timestamp_seconds"+labels, finished(apply, result.Name, result.Task))
 			if before, ok := usedBefore[labels]; ok {
 				expect("mqhk_freed_bytes_total"+labels, float64(result.ReadBack.BytesFreed))
 				expect("mqhk_log_size_bytes"+labels, float64(result.ReadBack.Bytes))

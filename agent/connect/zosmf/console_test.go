@@ -249,7 +249,7 @@ func TestLaterReadings(t *testing.T) {
 		},
 		"stop for longer than the lookback": func(s *consoleSite) {
 			s.pass(72*time.Hour, time.Hour)
-			s.want(0, "info")
+			s.want(0, "warning")
 		},
 		"log is trimmed before the position": func(s *consoleSite) {
 			s.pass(time.Hour, time.Minute)

@@ -214,7 +214,7 @@ func TestUnreachableTargetEndsRun(t *testing.T) {
 		case "restored extents", "restored receivers":
 			s.setup = slices.Insert(s.setup, 2, "sim|advance|3h")
 		case "migrated archive logs":
-			method, s.setup = "Migrate", slices.Insert(s.setup, 1, s.setup[1:13]...)
+			method, s.setup = "Migrate", slices.Insert(s.setup, 1, slices.Repeat(s.setup[1:13], 8)...) // for more than four jobs
 		default:
 			continue
 		}
