@@ -55,7 +55,8 @@ var ledgerWords = lazyregexp.New(`(?i)ledger|\burl\b`)
 // is invalid, or if there is none but an error may be hiding it.
 func LoadLedger(paths ...string) (Ledger, error) {
 	var suspect, invalid Diagnostics
-	r := &reader{diags: &suspect, config: &Configuration{}}
+	r := newReader(Checks{})
+	r.diags = &suspect
 	files := r.listFiles(paths)
 	r.diags = &invalid
 	for _, name := range files {

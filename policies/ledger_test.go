@@ -32,6 +32,8 @@ func TestLoadLedger(t *testing.T) {
 		"unrelated syntax error":       {files: []string{"# the ledger\npolicy {{"}},
 		"valid":                        {files: []string{valid}, wantURL: url},
 		"valid, with errors elsewhere": {files: []string{valid + `store "x" {}`, "ledger {{", "\xff"}, wantURL: url},
+		"URL in a file":                {files: []string{`ledger { url = file("ledger.url") }`}, wantURL: url},
+		"file not found":               {files: []string{`ledger { url = file("other.url") }`}, wantErr: "other.url"},
 		"variable not set":             {files: []string{`ledger { url = env("TEST_UNSET") }`}, wantErr: "TEST_UNSET"},
 		"only retention":               {files: []string{`ledger { retention = "90d" }`}},
 		"short retention":              {files: []string{`ledger { retention = "1d" }`}, wantErr: "retention"},
@@ -46,7 +48,11 @@ func TestLoadLedger(t *testing.T) {
 		"argument":                     {files: []string{`ledger = { url = env("TEST_URL") }`}, wantErr: "is a block"},
 		"unreadable file":              {files: []string{"\xff"}, wantErr: "UTF-8"},
 	} {
-		got, err := LoadLedger(writeLedgerTestFiles(t, test.files...))
+		dir := writeLedgerTestFiles(t, test.files...)
+		if err := os.WriteFile(filepath.Join(dir, "ledger.url"), []byte(url+"\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		got, err := LoadLedger(dir)
 		switch {
 		case test.wantErr == "" && (err != nil || got.URL.Reveal() != test.wantURL):
 			t.Errorf("%s: got %q, %v; want %q", name, got.URL.Reveal(), err, test.wantURL)
