@@ -48,8 +48,9 @@ var structureCatalog = []Entry{
 		Meaning: "A recoverable structure cannot be backed up in this run.",
 		Remedy:  "Remove the obstacle that the finding names."},
 	{Code: BackupMayNotFit, Severity: Warning,
-		Meaning: "A backup may exceed the free active log space, and stall its member until logs are offloaded (CSQJ111A).",
-		Remedy:  "Let the queues drain first, or add active logs (DEFINE LOG)."},
+		Meaning: "A backup may exceed the free active log space, and stall its member until logs are offloaded (CSQJ111A). " +
+			"mqhk takes it, because no application is connected to that member, or because exceed_active_logs is set.",
+		Remedy: "Let the queues drain first, or add active logs (DEFINE LOG)."},
 	{Code: NoBackupMember, Severity: Critical,
 		Meaning: "No member is configured and able to back up the structures. This is no finding while the site's own backups are on time.",
 		Remedy:  "Set backup_queue_manager or fallback_queue_managers, or make the configured member available."},

@@ -108,7 +108,8 @@ func TestRecoverySet(t *testing.T) {
 // The task's backup member takes precedence over the target's, which is QMBK.
 func TestBackupMemberSetting(t *testing.T) {
 	late := []string{"BKUPTIME(01.57.00)\nBKUPDATE(2026-05-28)", "BKUPTIME(23.57.00)\nBKUPDATE(2026-05-27)"}
-	if got := formatCommands(planText(t, exampleText(t, late...), map[string]any{"backup_queue_manager": "qma1"})); !strings.HasPrefix(got, "QMA1: BACKUP") {
+	settings := map[string]any{"backup_queue_manager": "qma1", "exceed_active_logs": true}
+	if got := formatCommands(planText(t, exampleText(t, late...), settings)); !strings.HasPrefix(got, "QMA1: BACKUP") {
 		t.Errorf("planned commands: %s", got)
 	}
 	plan := planText(t, exampleText(t, append(late, "active backup", "active")...), nil)

@@ -106,14 +106,10 @@ func (pl *planner) backupFindings(plan structurePlan) []finding.Finding {
 		}
 		found = append(found, f)
 	case backUp:
-		// A backup can grow by no more than was logged since the last one.
-		largest, _ := pl.contentSize(plan.Structure)
-		if logged := pl.readiness[plan.Name].logBytes; logged.Known {
-			largest.Value = min(largest.Value, plan.size.Value+logged.Value)
-		}
-		if free := plan.member.free; largest.Value > free && plan.size.Value <= free && !pl.readiness[plan.Name].isExplained {
+		largest := pl.largestSize(plan)
+		if free := plan.member.free; largest > free && plan.size.Value <= free {
 			found = append(found, pl.newFinding(finding.BackupMayNotFit, plan.Name, "its backup could reach %s, but %s has %s of free active log space",
-				humanize.BytesUp(largest.Value), plan.member.name, humanize.Bytes(free)).WithMeasurement(float64(largest.Value), finding.Bytes))
+				humanize.BytesUp(largest), plan.member.name, humanize.Bytes(free)).WithMeasurement(float64(largest), finding.Bytes))
 		}
 	}
 	return found

@@ -16,6 +16,7 @@ type candidate struct {
 	free           int64  // bytes of free active log space
 	isOffloading   bool   // full active logs wait to be archived
 	isUnrecognised bool   // its free space is unknown because of an unrecognised reply
+	isDedicated    bool   // it is known to have no applications, so a full log makes only the backup wait
 }
 
 func (pl *planner) findCandidates() {
@@ -30,6 +31,7 @@ func (pl *planner) findCandidates() {
 			c.free = freeLogSpace(m).Value
 			c.isUnrecognised = m.Status == zos.MemberActive && !freeLogSpace(m).Known && pl.group.Unrecognised.Has(zos.Logs|zos.Archives|zos.BSDS)
 			c.isOffloading = m.Log.ToOffload.Value > 0
+			c.isDedicated = isDedicated(m)
 		}
 		pl.members = append(pl.members, c)
 	}
@@ -43,6 +45,10 @@ func (pl *planner) candidate(name string) (candidate, bool) {
 	return pl.members[i], true
 }
 
+// isDedicated reports whether no application is connected to a member. That is known only for
+// the backup member.
+func isDedicated(m *zos.Member) bool { return m.HasApplications && len(m.Applications) == 0 }
+
 // whyNoBackups returns why a member cannot take backups, or "". Missing data counts as a
 // reason, because a backup that fills all active logs would stop the member.
 func whyNoBackups(m *zos.Member) string {
@@ -55,6 +61,20 @@ func whyNoBackups(m *zos.Member) string {
 		return "its Db2 connection is " + m.DB2Connection
 	case !freeLogSpace(m).Known:
 		return "its free active log space is unknown"
+	case m.Log.IsOffloadBehind() && !isDedicated(m):
+		return "its offload is behind, and applications may need the active logs that are left"
+	}
+	return ""
+}
+
+// whyNoArchiveLog returns why ARCHIVE LOG may not be sent to a member, or "". The command gives up
+// the rest of the current active log, which only an offload can make usable again.
+func whyNoArchiveLog(m *zos.Member) string {
+	if reason := whyLogUnusable(m); reason != "" {
+		return reason
+	}
+	if m.Log.IsOffloadBehind() {
+		return "its offload is behind, and ARCHIVE LOG would use up another active log"
 	}
 	return ""
 }

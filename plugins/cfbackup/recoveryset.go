@@ -34,7 +34,7 @@ func (pl *planner) recoverySetFindings() []finding.Finding {
 		found = append(found, pl.newFinding(finding.RecoverySetIncomplete, "new set", "not every structure is backed up, so no logs are archived"))
 	}
 	for _, m := range pl.group.Members {
-		if reason := whyLogUnusable(&m); reason != "" {
+		if reason := whyNoArchiveLog(&m); reason != "" {
 			found = append(found, pl.newFinding(finding.RecoverySetIncomplete, m.Name, "its log cannot be archived: %s", reason))
 		}
 	}

@@ -127,7 +127,13 @@ func (pl *planner) assignMember(plan *structurePlan, used map[string]int64) {
 	}
 	size := humanize.BytesUp(plan.size.Value)
 	reason := "no member can back it up"
+	largest := pl.largestSize(*plan)
+	mayExceed := pl.config.Bool("exceed_active_logs")
 	for _, m := range pl.members {
+		needed := largest // applications would wait if the estimate were too low
+		if m.isDedicated || mayExceed {
+			needed = plan.size.Value
+		}
 		switch unreadable := pl.whyUnreadable(plan.Structure, m.name); {
 		case m.problem != "":
 		case hasLostConnection(plan.Structure, m.name) || hasLostConnection(pl.group.Admin, m.name):
@@ -136,16 +142,20 @@ func (pl *planner) assignMember(plan *structurePlan, used map[string]int64) {
 		case unreadable != "":
 			reason = unreadable
 			plan.remedy = fmt.Sprintf("Make the data set available, then issue START SMDSCONN(*) CFSTRUCT(%s) CMDSCOPE(%s).", plan.Name, m.name)
-		case plan.size.Value > m.free && !pl.config.Bool("exceed_active_logs"):
+		case plan.size.Value > m.free && !mayExceed:
 			reason = fmt.Sprintf("its backup of about %s exceeds the %s of free active log space on %s", size, humanize.Bytes(m.free), m.name)
 			plan.remedy = "Drain its queues, add active logs (DEFINE LOG), or set exceed_active_logs."
-		case used[m.name] > 0 && used[m.name]+plan.size.Value > m.free:
+		case needed > m.free && !mayExceed:
+			reason = fmt.Sprintf("its backup could reach %s, but %s has %s of free active log space, and applications may have to wait if that fills",
+				humanize.BytesUp(needed), m.name, humanize.Bytes(m.free))
+			plan.remedy = "Drain its queues, add active logs (DEFINE LOG), take the backups on a member without applications, or set exceed_active_logs."
+		case used[m.name] > 0 && used[m.name]+needed > m.free:
 			plan.decision = postponed
 			plan.reason = fmt.Sprintf("its backup of about %s does not fit with the others of this run", size)
 			return
 		default:
 			plan.member = m
-			used[m.name] += plan.size.Value
+			used[m.name] += needed
 			return
 		}
 	}
@@ -277,6 +287,21 @@ func (pl *planner) estimateSize(s zos.Structure) zos.Number {
 	return zos.KnownNumber((b.SizeMB.Value + 1) * megabyte)
 }
 
+// largestSize returns the bytes that a structure's next backup could reach. It holds no more than
+// the structure does, and grows by no more than was logged since the last one.
+func (pl *planner) largestSize(plan structurePlan) int64 {
+	readiness := pl.readiness[plan.Name]
+	if readiness.isExplained { // a reply that is not understood must not stop the backups
+		return plan.size.Value
+	}
+	content, _ := pl.contentSize(plan.Structure)
+	largest := content.Value
+	if readiness.logBytes.Known {
+		largest = min(largest, plan.size.Value+readiness.logBytes.Value)
+	}
+	return max(largest, plan.size.Value)
+}
+
 // contentSize returns the space used in a structure and its data sets, plus 10%, and
 // whether that includes all offloaded messages. Unlike a backup, it counts nonpersistent
 // messages.
@@ -332,7 +357,7 @@ func (pl *planner) actions() []sdk.Action {
 		return actions
 	}
 	for _, m := range pl.group.Members {
-		if whyLogUnusable(&m) != "" {
+		if whyNoArchiveLog(&m) != "" {
 			continue
 		}
 		actions = append(actions, sdk.Action{

@@ -2,6 +2,7 @@ package cfbackup
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/sim/zossim/zostest"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // Each case changes a healthy group at 02:00, in which APP1 has the oldest backup. It gives
@@ -210,6 +212,7 @@ func TestSchedule(t *testing.T) {
 func TestBackupMayNotFit(t *testing.T) {
 	g := zostest.Group(zostest.Size{Archives: 8, LogSize: 512 << 10, Traffic: 400 << 10})
 	g.Structures[0].SizeMaxKB, g.Structures[0].SizeUsed = zos.KnownNumber(8<<20), zos.KnownNumber(50)
+	g.Members[2].HasApplications = true // QMBK is known to have none
 	setBackupAge(&g, 0, time.Hour)
 	warns := func() bool {
 		return strings.Contains(fmt.Sprint(plannerFor(t, &g, nil).findings()), string(finding.BackupMayNotFit))
@@ -219,6 +222,20 @@ func TestBackupMayNotFit(t *testing.T) {
 	}
 	if moveBackupToArchive(&g); !warns() {
 		t.Error("no warning although six logs were written")
+	}
+
+	backsUp := func(settings map[string]any) bool {
+		return slices.ContainsFunc(plannerFor(t, &g, settings).actions(), func(a sdk.Action) bool { return a.Object == "APP1" })
+	}
+	if !backsUp(nil) {
+		t.Error("no backup on a member without applications")
+	}
+	g.Members[2].HasApplications = false
+	if backsUp(nil) {
+		t.Error("backup on a member whose applications are unknown")
+	}
+	if !backsUp(map[string]any{"exceed_active_logs": true}) {
+		t.Error("no backup despite exceed_active_logs")
 	}
 }
 

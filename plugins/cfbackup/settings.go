@@ -37,7 +37,7 @@ func configSchema() schema.Schema {
 			{Name: "exclint", Kind: schema.Duration, Default: minExclint, Min: int64(minExclint), Max: int64(logmap.MaxExclint),
 				Doc: "EXCLINT of BACKUP CFSTRUCT: the period of recent activity that a backup excludes."},
 			{Name: "exceed_active_logs", Kind: schema.Bool, Default: false,
-				Doc: "Allow a backup that is larger than the member's free active log space. " +
+				Doc: "Allow a backup that is, or could be, larger than the member's free active log space. " +
 					"If offloading cannot keep up, all work on the member stops."},
 			{Name: "recovery_set", Kind: schema.Bool, Default: false,
 				Doc: "Create a recovery set for another site: archive every member's log (ARCHIVE LOG) " +

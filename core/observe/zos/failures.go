@@ -171,6 +171,12 @@ func (g *Group) isUnresolved(i int) bool {
 // backup, can briefly fill two logs of each copy.
 const offloadWarningPercent, offloadCriticalPercent = 25, 80
 
+// IsOffloadBehind reports whether more full active logs wait to be archived than a burst explains.
+func (l Log) IsOffloadBehind() bool {
+	waiting := l.ToOffload.Value
+	return waiting > 2*int64(len(l.Copies)) && waiting*100 >= l.Total.Value*offloadWarningPercent
+}
+
 // fullLogFindings reports members whose offload, according to DISPLAY LOG, does not keep
 // up. This works without a console log.
 func (g *Group) fullLogFindings() []finding.Finding {
@@ -182,8 +188,7 @@ func (g *Group) fullLogFindings() []finding.Finding {
 		// may leave out of the waiting count. With 8 logs in 2 copies, 6 waiting logs
 		// therefore already mean that none is free.
 		copies := int64(len(m.Log.Copies))
-		isBehind := waiting > 2*copies && waiting*100 >= total*offloadWarningPercent
-		if waiting == 0 || waiting < total-copies && !isBehind {
+		if waiting == 0 || waiting < total-copies && !m.Log.IsOffloadBehind() {
 			continue
 		}
 		f := finding.ForTarget(g.Name, finding.LogFull, "%s: %d of %d active logs are full and not offloaded", m.Name, waiting, total).
