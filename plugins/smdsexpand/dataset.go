@@ -28,6 +28,10 @@ const (
 	msgFull            = "CSQE239I"
 )
 
+// shortOfStorageMessages say that a queue manager is short, or critically short, of the storage
+// above the bar, which holds the buffers.
+var shortOfStorageMessages = []string{"CSQY224", "CSQY225"}
+
 // dataSet is an observed data set with the values that are derived from it.
 type dataSet struct {
 	zos.DataSet
@@ -36,9 +40,11 @@ type dataSet struct {
 	blockSize, size  zos.Number // in bytes
 	percentUsed      zos.Number
 	buffers          zos.Number // DSBUFS as defined now; the statistics may be older
-	maxBufferStorage int64
-	expands          zos.Flag // DSEXPAND
-	expandStatus     string   // the worst EXPANDST that a member reports
+	maxBufferStorage int64      // for all data sets of the owner together
+	spareStorage     int64      // the part of it that is left for more buffers of this data set
+	isShortOfStorage bool       // the owner has said so in the last day
+	expands          zos.Flag   // DSEXPAND
+	expandStatus     string     // the worst EXPANDST that a member reports
 	headroom         headroom
 
 	// The newest messages of the last day. ID is empty if there is none.
@@ -64,7 +70,7 @@ func newDataSets(g *zos.Group, config schema.Value) []*dataSet {
 	}
 	for _, e := range g.Events {
 		d := byKey[e.Structure+"/"+e.Owner]
-		if d == nil || e.Member != e.Owner || !e.At.IsZero() && !g.Now.IsZero() && g.Now.Sub(e.At.Time) > day {
+		if d == nil || e.Member != e.Owner || !isRecent(g, e) {
 			continue
 		}
 		var newest *zos.Event
@@ -82,7 +88,38 @@ func newDataSets(g *zos.Group, config schema.Value) []*dataSet {
 			*newest = e
 		}
 	}
+	shareBufferStorage(g, list)
 	return list
+}
+
+// isRecent reports whether a message may be of the last day.
+func isRecent(g *zos.Group, e zos.Event) bool {
+	return e.At.IsZero() || g.Now.IsZero() || g.Now.Sub(e.At.Time) <= day
+}
+
+// shareBufferStorage decides how much storage each data set may take for more buffers. The buffers
+// of all structures are in the owner's address space, so they share one limit.
+func shareBufferStorage(g *zos.Group, dataSets []*dataSet) {
+	isShort := map[string]bool{}
+	for _, e := range g.EventsOf(shortOfStorageMessages...) {
+		if isRecent(g, e) {
+			isShort[e.Member] = true
+		}
+	}
+	used := map[string]int64{}
+	for _, d := range dataSets {
+		used[d.Owner] += d.bytes(d.buffers).Value
+	}
+	for _, d := range dataSets {
+		d.isShortOfStorage = isShort[d.Owner]
+		if d.isShortOfStorage {
+			continue
+		}
+		d.spareStorage = max(d.maxBufferStorage-used[d.Owner], 0)
+		if buffers, ok := d.recommendBuffers(); ok {
+			used[d.Owner] += (buffers - d.buffers.Value) * d.blockSize.Value
+		}
+	}
 }
 
 func newDataSet(g *zos.Group, observed zos.DataSet, config schema.Value) *dataSet {
@@ -133,5 +170,6 @@ func (d *dataSet) recommendBuffers() (int64, bool) {
 	if !d.buffers.Known || d.blockSize.Value <= 0 || waiting <= 0 || wanted <= d.buffers.Value {
 		return 0, false
 	}
-	return max(d.buffers.Value, min(wanted, sizing.MaxBuffers, d.maxBufferStorage/d.blockSize.Value)), true
+	affordable := d.buffers.Value + d.spareStorage/d.blockSize.Value
+	return max(d.buffers.Value, min(wanted, sizing.MaxBuffers, affordable)), true
 }

@@ -145,8 +145,12 @@ func (d *dataSet) reallocateRemedy() string {
 func (d *dataSet) checkBuffers() {
 	if buffers, isShort := d.recommendBuffers(); isShort {
 		remedy := "Issue `" + d.alterCommand("DSBUFS", buffers) + "`."
-		if buffers == d.buffers.Value {
-			remedy = "More buffers would exceed max_buffer_storage or MQ's limit. Ask your z/OS system programmer before you raise the setting."
+		switch {
+		case d.isShortOfStorage:
+			remedy = "Add no buffers yet: " + d.Owner + " was short of storage in the last day (CSQY224I, CSQY225E). Ask your z/OS system programmer to check its MEMLIMIT."
+		case buffers == d.buffers.Value:
+			remedy = "More buffers would exceed MQ's limit, or max_buffer_storage, which all structures of " + d.Owner + " share. " +
+				"Ask your z/OS system programmer before you raise the setting."
 		}
 		f := d.newFinding(finding.BuffersMisconfigured, "%s", d.describeWaits()).
 			WithMeasurement(float64(-d.Buffers.LowestFree.Value), finding.Count).WithRemedy("%s", remedy)

@@ -53,7 +53,7 @@ func configSchema() schema.Schema {
 			{Name: "dynamic_volume_count", Kind: schema.Int, Default: int64(0), Min: 0, Max: sizing.MaxVolumes,
 				Doc: "Number of volumes that each data set can use, if that is more than its catalog entry lists."},
 			{Name: "max_buffer_storage", Kind: schema.Size, Default: int64(512 << 20), Min: 1 << 20, Max: maxPlausibleSize,
-				Doc: "Maximum buffer storage for each queue manager and structure (DSBUFS times DSBLOCK)."},
+				Doc: "DSBUFS is raised only while the buffers of a queue manager (DSBUFS times DSBLOCK, added up over all structures) fit in this size."},
 			{Name: "alter_buffers", Kind: schema.Bool, Default: false,
 				Doc: "Raise DSBUFS by the number of requests that waited at the same time. If false, the command is only shown."},
 			{Name: "alter_expand", Kind: schema.Bool, Default: false,
