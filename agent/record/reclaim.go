@@ -47,12 +47,21 @@ type ReclaimStep struct {
 	// SegmentsToDelete is how many of the step's segments, oldest first, must be deleted
 	// to reach Reclaim.Bytes. It is 0 if even all of them free too little, or if the
 	// earlier steps suffice.
-	SegmentsToDelete int       `json:"segments_to_delete"`
-	Store            string    `json:"store,omitempty"`         // the task's store, if segments must be archived
-	Prerequisites    []string  `json:"prerequisites,omitempty"` // those that are not met
-	Settings         []string  `json:"settings,omitempty"`      // the changes to the task that this step needs
-	Commands         []string  `json:"commands,omitempty"`      // to run on the target before the policy is applied
-	Readiness        Readiness `json:"readiness"`               // which recoveries can start at once after this and all earlier steps
+	SegmentsToDelete int          `json:"segments_to_delete"`
+	Store            string       `json:"store,omitempty"`         // the task's store, if segments must be archived
+	Prerequisites    []string     `json:"prerequisites,omitempty"` // those that are not met
+	Settings         []string     `json:"settings,omitempty"`      // the changes to the task that this step needs
+	OtherTasks       []TaskChange `json:"other_tasks,omitempty"`   // the recovery windows in mode plan that this step must shorten
+	Commands         []string     `json:"commands,omitempty"`      // to run on the target before the policy is applied
+	Readiness        Readiness    `json:"readiness"`               // which recoveries can start at once after this and all earlier steps
+}
+
+// TaskChange is a change to the settings of a task.
+type TaskChange struct {
+	Policy   string   `json:"policy"`   // name of the policy
+	Task     string   `json:"task"`     // name of the task
+	File     string   `json:"file"`     // where the policy is defined
+	Settings []string `json:"settings"` // the new settings, in policy syntax
 }
 
 // RetainedGroup describes segments that no step frees and that are all kept for the same

@@ -76,6 +76,9 @@ func (o overview) addOption(d *document, plan record.Target, name string, step r
 	if len(inv.Policies) != 1 { // one may be a file
 		inv.Policies = []string{plan.Policy}
 	}
+	for _, other := range step.OtherTasks {
+		d.addParagraph(plain(fmt.Sprintf("First set %s in task %q of policy %s (%s).", strings.Join(other.Settings, ", "), other.Task, other.Policy, other.File)))
+	}
 	settings := strings.Join(step.Settings, ", ")
 	switch file := plan.Reclaim.PolicyFile; {
 	case settings != "" && file == "":
@@ -126,7 +129,7 @@ func applyFreesNothing(rec record.Record) bool {
 			continue
 		}
 		hasAnswer = true
-		if steps := t.Reclaim.Steps; len(steps) > 0 && len(steps[0].Settings)+len(steps[0].Commands) == 0 && steps[0].Cost != recovery.CostStore.String() {
+		if steps := t.Reclaim.Steps; len(steps) > 0 && len(steps[0].Settings)+len(steps[0].OtherTasks)+len(steps[0].Commands) == 0 && steps[0].Cost != recovery.CostStore.String() {
 			return false
 		}
 	}

@@ -150,7 +150,7 @@ func (wr *scriptWriter) writePlan(plan record.Target, planBlockedReason string) 
 		wr.writeComment("DO NOT SUBMIT. " + planBlockedReason)
 	}
 	for _, f := range plan.Findings {
-		if f.Severity >= finding.Warning {
+		if f.Severity >= finding.Warning || f.Code == finding.OtherPolicyKeeps { // that explains a short script
 			wr.writeComment(fmt.Sprintf("%s %s: %s", strings.ToUpper(f.Severity.String()), f.Code, f.Message))
 		}
 	}

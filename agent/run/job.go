@@ -23,7 +23,9 @@ type job struct {
 	task      policies.Task
 	isBuiltin bool // its plugin is part of mqhk
 	// constraints are its own, and then those of the other tasks in mode apply on its target.
+	// The last may be for the longest of windows.
 	constraints []Constraint
+	windows     []WindowTask // of the other tasks in mode plan, if they bind; see [Config.Windows]
 
 	pluginErr error      // why its plugin is unusable, or nil
 	kinds     []sdk.Kind // that its plugin declares
@@ -45,7 +47,7 @@ func (j job) driver() platform.Driver { return drivers.For(j.target) }
 func (j job) traits() platform.Traits { return j.driver().Traits() }
 
 // retention returns what the job's own task keeps.
-func (j job) retention() platform.Retention { return ConstraintOf(j.policy, j.task).Retention() }
+func (j job) retention() platform.Retention { return j.constraints[0].Retention() }
 
 // guarded returns what the guard knows of the job.
 func (j job) guarded() guard.Task {
@@ -82,7 +84,11 @@ func (o Options) newJob(target mq.Target, policy policies.Policy, task policies.
 			constraints = append(constraints, c)
 		}
 	}
-	return job{target: target, policy: policy, task: task, isBuiltin: slices.Contains(o.Builtins, task.Plugin), constraints: constraints}
+	j := job{target: target, policy: policy, task: task, isBuiltin: slices.Contains(o.Builtins, task.Plugin), constraints: constraints}
+	if o.Windows != nil {
+		j.obey(o.Windows(target))
+	}
+	return j
 }
 
 // prepareJobs returns the run's jobs with their plugins started and their configuration

@@ -137,7 +137,7 @@ func (r *runner) writeSidecar(ctx context.Context, j job, rec record.Target, sna
 		observation := ledger.NewObservation(snap.Inventories[0])
 		observation.Lineage = snap.Lineage
 		s.Observe(observation)
-		if released := snap.Inventories[0].Backups.ReleasedBy(LongestWindow(j.constraints)); !released.IsZero() {
+		if released := snap.Inventories[0].Backups.ReleasedBy(j.keptWindow()); !released.IsZero() {
 			s.ReleasedBefore = released.UTC()
 		}
 		if archives && s.Lineage != "" && !slices.Contains(s.Runs, r.ID) {

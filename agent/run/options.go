@@ -34,6 +34,9 @@ type Config struct {
 	// all of them permit it. It is required: without it, [Plan], [PlanToSave] and [Run]
 	// return [ErrNoConstraints].
 	Constraints func(mq.Target) []Constraint
+	// Windows returns the tasks in mode plan whose recovery windows bind the other tasks on a
+	// target. It may be nil.
+	Windows func(mq.Target) []WindowTask
 	// CheckConfig returns an error if these values may no longer match the configuration
 	// files. All actions are then blocked. It may be nil.
 	CheckConfig func() error

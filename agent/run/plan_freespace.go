@@ -13,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/space"
 	"github.com/mqhk/mqhk/internal/humanize"
@@ -37,9 +38,10 @@ func (a spaceAdviser) reportFreeSpace(ctx context.Context, j job, rec *record.Ta
 		return
 	}
 	var options recovery.ReclaimPlan
-	// Raising an exceeded limit is one of the steps. Relaxing this task frees nothing that another keeps.
+	// Raising an exceeded limit is one of the steps. Relaxing this task frees nothing that another keeps,
+	// but a window in mode plan is shortened as if it were this task's.
 	isObstacle := func(f finding.Finding) bool {
-		return f.BlocksDeletion && f.Code != finding.PercentLimitExceeded || f.Code == finding.OtherPolicyKeeps
+		return f.BlocksDeletion && f.Code != finding.PercentLimitExceeded || f.Code == finding.OtherPolicyKeeps && !j.isAboutBindingWindow(f)
 	}
 	switch i := slices.IndexFunc(rec.Findings, isObstacle); {
 	case i >= 0 || planned.isBlocked:
@@ -48,14 +50,14 @@ func (a spaceAdviser) reportFreeSpace(ctx context.Context, j job, rec *record.Ta
 		options.Blocked = "on " + j.target.Platform.DisplayName() + " the log alone does not show what can be deleted"
 	default:
 		canArchive := a.describeStorage(ctx, j).CanArchive && !finding.Has(planned.plan.Findings, finding.StoreUnusable)
-		options = recovery.PlanReclaim(planned.snapshot.Inventories, j.request.Retention, a.BytesToFree, reclaimOptions(planned, canArchive))
+		options = recovery.PlanReclaim(planned.snapshot.Inventories, j.ruleWithWindows(), a.BytesToFree, reclaimOptions(planned, canArchive))
 	}
 	rec.Reclaim = &record.Reclaim{Bytes: a.BytesToFree, Blocked: options.Blocked, Met: options.Met}
 	if !j.policy.Bundled {
 		rec.Reclaim.PolicyFile = j.policy.At.File
 	}
 	if options.Blocked == "" {
-		rec.Reclaim.Releases = a.releases(ctx, j.target.Name)
+		rec.Reclaim.Releases = a.releases(ctx, j.target)
 		if images := planned.imageOption(); !images.IsTaken() {
 			rec.Reclaim.NoImages = images.Reason
 		}
@@ -115,19 +117,22 @@ func reclaimOptions(planned checkedPlan, canArchive bool) recovery.ReclaimOption
 }
 
 // releases returns the notes and holds of a target that can keep log.
-func (a spaceAdviser) releases(ctx context.Context, target string) []record.Release {
+func (a spaceAdviser) releases(ctx context.Context, target mq.Target) []record.Release {
 	if a.Ledger == nil {
 		return nil
 	}
 	// The plan has just read both, and is blocked if that fails.
-	notes, _ := a.Ledger.Notes(ctx, target)
-	holds, _ := a.Ledger.Holds(ctx, target)
+	notes, _ := a.Ledger.Notes(ctx, target.Name)
+	holds, _ := a.Ledger.Holds(ctx, target.Name)
+	if now, err := a.AgentTime(ctx, target); err == nil {
+		holds = ledger.Unexpired(holds, now)
+	}
 	var releases []record.Release
 	for _, n := range notes {
 		if n.Kind == ledger.DataBackup {
 			releases = append(releases, record.Release{
 				GivesUp: fmt.Sprintf("rolling the backup of note %d forward (%s)", n.ID, cmp.Or(n.Text, n.At.Format(time.DateOnly))),
-				Args:    []string{"note", "end", target, strconv.FormatInt(n.ID, 10)},
+				Args:    []string{"note", "end", target.Name, strconv.FormatInt(n.ID, 10)},
 			})
 		}
 	}
@@ -197,8 +202,11 @@ func (a spaceAdviser) freeSpaceStep(ctx context.Context, j job, planned checkedP
 	if after := planned.afterImages(); after != nil && step.Cost >= recovery.CostImages {
 		snap.Inventories = after
 	}
+	own := step.Rule
+	own.RecoveryWindow = min(own.RecoveryWindow, j.task.RecoveryWindow)
 	entry := record.ReclaimStep{
-		Cost: step.Cost.String(), Explanation: costExplanations[step.Cost], Settings: changedSettings(j.request.Retention, step.Rule),
+		Cost: step.Cost.String(), Explanation: costExplanations[step.Cost],
+		Settings: changedSettings(j.task.RetentionRule(), own), OtherTasks: shortenedWindows(j.windows, step.Rule.RecoveryWindow),
 		First: step.Segments[0].String(), Last: step.Segments[len(step.Segments)-1].String(),
 		Segments: len(step.Segments), SegmentsToArchive: step.ToArchive, SegmentsToDelete: step.SegmentsToReachGoal,
 		Bytes: step.Bytes, TotalBytes: step.Total, Readiness: worstReadiness(step.Recoverability),
@@ -223,6 +231,9 @@ func (a spaceAdviser) freeSpaceStep(ctx context.Context, j job, planned checkedP
 		}
 	}
 	for _, c := range j.constraints[1:] { // the first is the job's own
+		if c.IsWindowOnly { // the step shortens it
+			continue
+		}
 		verdicts := recovery.GuardFor(snap.Decide(c.Retention()))
 		if slices.ContainsFunc(step.Segments, func(id recovery.SegmentID) bool {
 			segment, _ := snap.Segment(id)
@@ -234,13 +245,28 @@ func (a spaceAdviser) freeSpaceStep(ctx context.Context, j job, planned checkedP
 	return entry
 }
 
+// shortenedWindows returns the changes that leave no window longer than length.
+func shortenedWindows(windows []WindowTask, length time.Duration) []record.TaskChange {
+	var changes []record.TaskChange
+	for _, w := range windows {
+		change := record.TaskChange{Policy: w.Policy.Name, Task: w.Task.Name, File: w.Policy.At.File}
+		for _, name := range w.settingsAbove(length) {
+			change.Settings = append(change.Settings, fmt.Sprintf("%s = %q", name, humanize.Duration(length)))
+		}
+		if len(change.Settings) > 0 {
+			changes = append(changes, change)
+		}
+	}
+	return changes
+}
+
 var costExplanations = map[recovery.Cost]string{
 	recovery.CostNothing:    "eligible for deletion under the current policy",
 	recovery.CostImages:     "eligible after new media images, which fit; no recovery is affected",
 	recovery.CostStore:      "eligible under the current policy, but only once they can be archived",
 	recovery.CostLimits:     "retained only by the policy's limits, which protect against wrong recovery points; check those first",
 	recovery.CostMinAge:     "retained only by min_age; without them, older backups that have no note can no longer be rolled forward",
-	recovery.CostWindow:     `retained only by recovery_window; without them, older backups can no longer be rolled forward, and with "0s" none is protected`,
+	recovery.CostWindow:     `retained only by the recovery window; without them, older backups can no longer be rolled forward, and with "0s" none is protected`,
 	recovery.CostKeepNewest: "not required by the recovery guarantee; retained only by keep_newest",
 	recovery.CostMargin:     "not required by the recovery guarantee; retained only by margin",
 	recovery.CostUnsaved: "not required for recovery, but they or older segments were never saved, so archive them first. " +

@@ -47,7 +47,8 @@ func freeSpaceReport(bytesToFree int64, change func(*runner, *job, *freeSpaceInp
 	})
 	j := job{target: mq.Target{Name: "QM1", Platform: mq.Multiplatforms}, policy: policies.Policy{Name: "site"},
 		task: policies.Task{Name: "extents", Store: "vault", Allow: policies.Actions(policies.AllowDelete)}}
-	j.request.Retention = recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}
+	j.task.Strategy = recovery.Conservative
+	j.task.Unsaved = recovery.DeleteUnsaved
 	j.constraints = make([]Constraint, 1)
 	var p freeSpaceInput
 	p.snapshot = snapshotOf(extentInventory())
@@ -95,7 +96,7 @@ func TestFreeSpaceSteps(t *testing.T) {
 			j.constraints = append(j.constraints, Constraint{Policy: "nightly", Rule: recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}})
 		}, steps: "nothing:100-101 media-recovery:102-103+", missing: "policy nightly, which also applies to this target, retains some of them", met: true},
 		{name: "an exceeded limit does not block", bytesToFree: 100, change: func(_ *runner, j *job, p *freeSpaceInput) {
-			j.request.Retention.MaxPercent = 10
+			j.task.Limits.MaxPercent = 10
 			p.record.Findings = []finding.Finding{finding.New(finding.PercentLimitExceeded, "QM1: 2 of 6")}
 		}, steps: "limits:100-101 media-recovery:102-103", met: true},
 		{name: "the plan has a critical finding", bytesToFree: 100, change: func(_ *runner, _ *job, p *freeSpaceInput) {

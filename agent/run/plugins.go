@@ -286,7 +286,7 @@ func (r *runner) configure(ctx context.Context, j *job) (policies.Diagnostics, e
 	}
 	j.request = sdk.Request{
 		Run: r.ID, Task: j.name(), Round: 1, Target: j.target.Unlabelled(),
-		Config: config, Retention: j.task.RetentionRule(), Store: j.task.Store,
+		Config: config, Retention: j.retention().Rule, Store: j.task.Store,
 	}
 	for _, kind := range j.kinds {
 		if optIn, ok := j.guarded().OptIn(kind); ok && j.task.Allow.Has(optIn) {

@@ -133,7 +133,7 @@ func (r *runner) roundRecord(ctx context.Context, j job, p proposal, checked gua
 	rec.Windows = p.isWindows
 	rec.Recovery.Window = windowRecord(j, p.Snapshot)
 	rec.Findings = slices.Insert(rec.Findings, 0, p.copyFindings...)
-	rec.Findings = append(rec.Findings, checked.Deferred...)
+	rec.Findings = append(rec.Findings, j.withWindowRemedy(checked.Deferred, rec.Segments)...)
 	if checked.IsBlocked() {
 		reportBlocked(&rec, checked.Refusals, p.inventories)
 	}
@@ -151,7 +151,6 @@ func (r *runner) roundRecord(ctx context.Context, j job, p proposal, checked gua
 		reportRoom(&rec, &rec.Recovery.Readiness, p.Snapshot, actions, func() (disk.Space, error) { return p.space, p.spaceErr })
 	}
 	r.reportWithheld(j, &rec, checked)
-	rec.Findings = append(rec.Findings, ignoredWindowFindings(j, rec.Totals)...)
 	return rec
 }
 

@@ -392,7 +392,7 @@ func TestReadBackOfEachMember(t *testing.T) {
 				g.removeDataSet(name)
 			}
 		}
-		snap, err := job{target: g.target}.takeSnapshot(t.Context(), g.options(connect.Apply, "backup").Env)
+		snap, err := job{target: g.target, constraints: []Constraint{{}}}.takeSnapshot(t.Context(), g.options(connect.Apply, "backup").Env)
 		g.must(err)
 		rec := record.Target{Recovery: record.Recovery{Guarantee: record.Guarantee{MediaRecovery: "immediate"}}}
 		rec = withReadBack(g.target, rec, &perform.ReadBack{Snapshot: snap})

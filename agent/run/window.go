@@ -2,7 +2,9 @@ package run
 
 import (
 	"context"
+	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/record"
@@ -10,53 +12,139 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/policies"
 )
 
-// window returns the length of the job's own recovery window, or 0.
-func (j job) window() time.Duration {
-	if !j.task.UsesStrategy() {
-		return 0
-	}
-	return j.task.RetentionRule().Window()
+// WindowTask is a task that may have a recovery window.
+type WindowTask struct {
+	Policy policies.Policy
+	Task   policies.Task
 }
 
-// LongestWindow returns the longest recovery window of the constraints, or 0.
-func LongestWindow(constraints []Constraint) time.Duration {
-	var longest time.Duration
-	for _, c := range constraints {
+// Length returns the length of the task's recovery window, or 0.
+func (w WindowTask) Length() time.Duration {
+	if !w.Task.UsesStrategy() {
+		return 0
+	}
+	return w.Task.RetentionRule().Window()
+}
+
+// Is reports whether both are the same task. A file may repeat the name of a configured policy.
+func (w WindowTask) Is(other WindowTask) bool {
+	return w.Policy.Name == other.Policy.Name && w.Task.Name == other.Task.Name && w.Length() == other.Length()
+}
+
+// settingsAbove returns the names of the settings that make the window longer than length.
+func (w WindowTask) settingsAbove(length time.Duration) []string {
+	var names []string
+	if w.Task.RecoveryWindow > length {
+		names = append(names, "recovery_window")
+	}
+	if w.Task.MinAge > length {
+		names = append(names, "min_age")
+	}
+	return names
+}
+
+// LongestWindow returns the task with the longest recovery window, or the zero value.
+func LongestWindow(tasks []WindowTask) WindowTask {
+	var longest WindowTask
+	for _, w := range tasks {
+		if w.Length() > longest.Length() {
+			longest = w
+		}
+	}
+	return longest
+}
+
+// window returns the length of the job's own recovery window, or 0.
+func (j job) window() time.Duration { return WindowTask{j.policy, j.task}.Length() }
+
+// keptWindow returns the longest recovery window that the job must keep, or 0.
+func (j job) keptWindow() time.Duration {
+	longest := LongestWindow(j.windows).Length()
+	for _, c := range j.constraints {
 		longest = max(longest, c.Rule.Window())
 	}
 	return longest
 }
 
-// ignoredWindowFindings warns if a bundled policy deletes without a copy, although the operator's
-// own policy has a window. That binds others only in mode apply.
-func ignoredWindowFindings(j job, totals record.Totals) []finding.Finding {
-	isIgnored := j.policy.Bundled && LongestWindow(j.constraints) < j.target.RecoveryWindow
-	if !isIgnored || totals.Delete == 0 || j.task.Unsaved == recovery.SaveUnsaved {
-		return nil
+// obey binds the job by the recovery windows of tasks in mode plan, but not by their other
+// settings. A copy in a store is enough for such a window, even if it is set as min_age.
+func (j *job) obey(windows []WindowTask) {
+	j.windows = slices.DeleteFunc(windows, WindowTask{j.policy, j.task}.Is)
+	longest := LongestWindow(j.windows)
+	if !j.task.UsesStrategy() || longest.Length() <= j.window() {
+		return
 	}
-	f := finding.ForTarget(j.target.Name, finding.SegmentAtRisk, "policy %s ignores the recovery window of %s, because that task is in mode plan",
-		j.policy.Name, humanize.Duration(j.target.RecoveryWindow))
-	return []finding.Finding{f.About(finding.RecoveryWindow).
-		WithRemedy(`Set mode = "apply" in your own policy, and omit --policy. If log was already deleted, take a new backup.`)}
+	rule := j.ruleWithWindows()
+	// The plugin must plan a copy of all that log, also of a receiver that it would delete without
+	// one because it is on tape. Otherwise that receiver would keep all newer ones on the system.
+	if rule.ArchivesWindow() && !j.traits().Migrates {
+		j.constraints[0].Rule = rule
+	}
+	rule.MaxDeletes = 0 // the job's own constraint has the limits
+	rule.MaxPercent = 0
+	j.constraints = append(j.constraints, Constraint{
+		Policy: longest.Policy.Name, Rule: rule, Generations: j.constraints[0].Generations, IsWindowOnly: true,
+	})
 }
 
-// recordBackupPoints adds the snapshot to the backup points, and ends the promises that the job's
-// constraints no longer keep. Points from before a window let it hold sooner.
+// ruleWithWindows returns the rule of the job's task as if the windows that bind it were its own.
+func (j job) ruleWithWindows() recovery.RetentionRule {
+	task := j.task
+	task.RecoveryWindow = max(task.RecoveryWindow, LongestWindow(j.windows).Length())
+	return task.RetentionRule()
+}
+
+// isAboutBindingWindow reports whether a finding says that a window in mode plan keeps segments.
+func (j job) isAboutBindingWindow(f finding.Finding) bool {
+	return f.Code == finding.OtherPolicyKeeps &&
+		slices.ContainsFunc(j.constraints, func(c Constraint) bool { return c.IsWindowOnly && c.Policy == f.Object })
+}
+
+// withWindowRemedy returns the findings about deferred segments. If a window in mode plan keeps
+// them, it adds where to shorten that window, and what that would free.
+func (j job) withWindowRemedy(deferred []finding.Finding, segments []record.Segment) []finding.Finding {
+	i := slices.IndexFunc(deferred, j.isAboutBindingWindow)
+	if i < 0 {
+		return deferred
+	}
+	var bytes int64
+	for _, s := range segments {
+		if s.Reason == string(finding.OtherPolicyKeeps) {
+			bytes += s.Bytes
+		}
+	}
+	gain := "them"
+	if bytes > 0 {
+		gain = "up to " + humanize.Bytes(bytes)
+	}
+	w := LongestWindow(j.windows)
+	f := deferred[i]
+	f.Message += fmt.Sprintf("; to free %s, shorten %s in that policy (%s)",
+		gain, strings.Join(w.settingsAbove(j.window()), " and "), w.Policy.At.File)
+	deferred = slices.Clone(deferred)
+	deferred[i] = f.WithRemedy("No action needed, unless the disk is full. A shorter window gives up the older backups; see docs/disk-full.md#shorten-the-recovery-window.")
+	return deferred
+}
+
+// recordBackupPoints adds the snapshot to the backup points, and ends the promises that the job
+// need not keep. Points from before a window let it hold sooner.
 func (r *runner) recordBackupPoints(ctx context.Context, j job, snap snapshot.Snapshot) error {
+	// A run that knows no window and deletes nothing ends no promise, because the policy that made
+	// it may be a file that this run was not given. A log that is read on demand then shows none.
+	mayDelete := r.isApply() && j.task.UsesStrategy()
+	mayHavePromises := j.traits().ReadsLogOnDemand || slices.ContainsFunc(snap.Inventories, hasPromises)
+	if j.keptWindow() == 0 && mayHavePromises && !mayDelete && !snap.Reverted {
+		return nil
+	}
 	var rules []recovery.RetentionRule
 	for _, c := range j.constraints {
 		rules = append(rules, c.Rule)
 	}
-	longest := LongestWindow(j.constraints)
-	mayDelete := r.isApply() && j.task.UsesStrategy()
-	// A task in mode plan, or a policy file that this run was not given, may have made promises. A
-	// log that is read on demand does not show them without a window.
-	mayHavePromises := j.traits().ReadsLogOnDemand || slices.ContainsFunc(snap.Inventories, hasPromises)
-	hasOtherWindow := longest < j.target.RecoveryWindow || longest == 0 && mayHavePromises
-	if hasOtherWindow && !mayDelete && !snap.Reverted {
-		return nil
+	for _, w := range j.windows {
+		rules = append(rules, w.Task.RetentionRule())
 	}
 	now, err := r.AgentTime(ctx, j.target)
 	if err != nil {

@@ -213,34 +213,50 @@ func tasksOn(target mq.Target, list ...policies.Policy) (tasks []policies.Task) 
 	return tasks
 }
 
-// retentionConstraints returns a function that lists the retention rules of all tasks in
-// mode apply on a target, scheduled or not. A segment is deleted only if each of them
-// permits it, including tasks outside the current run.
-func retentionConstraints(list []policies.Policy) func(mq.Target) []run.Constraint {
-	return func(target mq.Target) []run.Constraint {
-		var constraints []run.Constraint
-		for _, policy := range list {
-			for _, task := range tasksOn(target, policy) {
-				if policy.ModeOf(task) == policies.Apply && task.UsesStrategy() {
-					constraints = append(constraints, run.ConstraintOf(policy, task))
-				}
-			}
-		}
-		return constraints
-	}
+// retentionConstraints lists the retention rules of all tasks in mode apply on a target, scheduled
+// or not. A segment is deleted only if each of them permits it, including tasks outside the
+// current run.
+func (s *Session) retentionConstraints(target mq.Target) []run.Constraint {
+	return constraintsInModeApply(s.knownPolicies(), target)
 }
 
-// windowConstraints returns those of the tasks with a recovery window, whatever their mode.
-func windowConstraints(list []policies.Policy, target mq.Target) []run.Constraint {
+func constraintsInModeApply(list []policies.Policy, target mq.Target) []run.Constraint {
 	var constraints []run.Constraint
 	for _, policy := range list {
 		for _, task := range tasksOn(target, policy) {
-			if task.UsesStrategy() && task.RetentionRule().Window() > 0 {
+			if policy.ModeOf(task) == policies.Apply && task.UsesStrategy() {
 				constraints = append(constraints, run.ConstraintOf(policy, task))
 			}
 		}
 	}
 	return constraints
+}
+
+// bindingWindows returns the tasks in mode plan whose recovery windows every task on the target
+// must keep. A task in mode apply for the same log sets them aside, so that a trial does not stop
+// the nightly clean-up. But a file that --policy names cannot set a configured window aside: the
+// file is for one command, and the site still relies on its configuration.
+func (s *Session) bindingWindows(target mq.Target) []run.WindowTask {
+	if len(constraintsInModeApply(s.Config.Policies, target)) > 0 {
+		return nil
+	}
+	hasFileInModeApply := len(s.retentionConstraints(target)) > 0
+	return slices.DeleteFunc(s.windowTasks(target), func(w run.WindowTask) bool { return w.Policy.External && hasFileInModeApply })
+}
+
+// windowTasks returns the tasks on a target that have a recovery window, whatever their mode.
+func (s *Session) windowTasks(target mq.Target) []run.WindowTask {
+	var list []run.WindowTask
+	for _, policy := range s.knownPolicies() {
+		for _, task := range tasksOn(target, policy) {
+			w := run.WindowTask{Policy: policy, Task: task}
+			isListed := slices.ContainsFunc(list, w.Is)
+			if w.Length() > 0 && !isListed {
+				list = append(list, w)
+			}
+		}
+	}
+	return list
 }
 
 // Objection returns the first [policies.Policy.Objection] of the other policies, or "".

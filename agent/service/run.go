@@ -188,8 +188,10 @@ func (s *Service) Eligible(ctx context.Context, selection Selection, segment str
 		}
 	}
 	if len(constraints) > 0 {
-		constraints = append(constraints, retentionConstraints(sess.knownPolicies())(target)...)
-		constraints = append(constraints, windowConstraints(sess.knownPolicies(), target)...)
+		constraints = append(constraints, sess.retentionConstraints(target)...)
+		for _, w := range sess.bindingWindows(target) {
+			constraints = append(constraints, run.ConstraintOf(w.Policy, w.Task))
+		}
 	}
 	if sess.EstateDir(target) != "" { // an estate has its own clock
 		maxAge = 0

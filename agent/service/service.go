@@ -5,7 +5,7 @@
 // A method of [Service] reads the configuration again and closes what it opened, unless it returns
 // something that the caller must close. Every plan, run, prune and restore gets its options from
 // [Session.RunOptions], which adds the retention constraints of all tasks in mode apply, scheduled
-// or not, so a caller cannot omit them.
+// or not, and the recovery windows in mode plan that bind, so a caller cannot omit them.
 //
 // Failures are returned as an [*Error], whose kind says how to report them.
 package service

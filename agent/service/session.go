@@ -123,7 +123,7 @@ func (s *Service) open(ctx context.Context, selection Selection, flags openFlags
 		return nil, err
 	}
 	for i, target := range sess.targets.list {
-		sess.targets.list[i].RecoveryWindow = run.LongestWindow(windowConstraints(sess.knownPolicies(), target))
+		sess.targets.list[i].RecoveryWindow = run.LongestWindow(sess.windowTasks(target)).Length()
 	}
 	if flags&oneTarget != 0 {
 		if len(sess.targets.list) != 1 {
@@ -245,7 +245,8 @@ func (s *Session) observe(ctx context.Context) (snapshot platform.Snapshot, err 
 }
 
 // RunOptions returns the options for package run. It is the only place that builds
-// them, so that every operation is subject to [retentionConstraints].
+// them, so that every operation is subject to [Session.retentionConstraints] and
+// [Session.bindingWindows].
 func (s *Session) RunOptions(mode connect.Mode) run.Options {
 	host, _ := os.Hostname() // optional in reports
 	state := run.AgentState{Ledger: s.state.Ledger, Stores: s.state.Stores, StateStore: s.state.StateStore}
@@ -272,7 +273,8 @@ func (s *Session) RunOptions(mode connect.Mode) run.Options {
 			Policies:     s.Policies,
 			Targets:      s.targets.list,
 			Plugins:      pluginStarter{s},
-			Constraints:  retentionConstraints(s.knownPolicies()),
+			Constraints:  s.retentionConstraints,
+			Windows:      s.bindingWindows,
 			Builtins:     s.Builtins.Names(),
 			HostOf:       s.hostOf,
 			LocalDisks:   s.localDisks,

@@ -97,7 +97,7 @@ policy "trial" {
 	if err != nil {
 		t.Fatal(err)
 	}
-	constraints := retentionConstraints(config.Policies)
+	constraints := (&Session{Config: config}).retentionConstraints
 	if got := constraints(mq.Target{Name: "ORDERS", Platform: mq.IBMi}); len(got) != 1 || got[0].Policy != "live" || got[0].Rule.Strategy != recovery.Conservative {
 		t.Errorf("constraints on ORDERS: %+v, want one conservative constraint of policy live", got)
 	}

@@ -142,6 +142,93 @@ func TestDiskFullPageIBMi(t *testing.T) {
 	}
 }
 
+// With a recovery window of 14 days, no way out of a full ASP gives up a backup until the operator
+// shortens the window. The backup that the shorter window covers still rolls forward.
+func TestDiskFullPageIBMiWindow(t *testing.T) {
+	testrun.Integration(t)
+	const (
+		images = "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS) DSPJRNDTA(*YES)"
+		stop   = "ENDMQM MQMNAME(ORDERS) OPTION(*IMMED)"
+		start  = "STRMQM MQMNAME(ORDERS)"
+	)
+	setPolicy := func(r *pageRunner, mode, window string) {
+		r.setIBMiPolicy("conservative", mode)
+		r.writeStepFile("mqhk.d/policy.hcl", strings.TrimSuffix(r.run("cat mqhk.d/policy.hcl"), "}\n")+"recovery_window = \""+window+"\"\n}\n")
+	}
+	hasFirstReceiver := func(r *pageRunner) bool { return r.run("find estate -name 'AMQA000000*'") != "" }
+	// shortening returns steps that free nothing until they are repeated with a shorter window.
+	shortening := func(mode string, follow func(*pageRunner)) func(*pageRunner) string {
+		return func(r *pageRunner) string {
+			setPolicy(r, mode, "14d")
+			follow(r)
+			if !hasFirstReceiver(r) {
+				r.t.Fatal("a receiver inside the window was deleted")
+			}
+			r.run(`mqhk plan --need 100KiB | grep 'First set recovery_window = "2d"'`)
+			setPolicy(r, mode, "2d")
+			r.run("mqhk run # exit 3: log-full")
+			follow(r)
+			return "day3"
+		}
+	}
+	// Each function returns the oldest backup that must survive.
+	for name, follow := range map[string]func(*pageRunner) string{
+		"tape":    shortening("apply", func(r *pageRunner) { r.run("mqhk run --target ORDERS --apply # exit 3: log-full") }),
+		"no save": shortening("plan", func(r *pageRunner) { r.runSection("### Delete without a save", nil) }),
+		"transcript": shortening("plan", func(r *pageRunner) {
+			r.writeStepFile("emergency.hcl", fileBlock.FindStringSubmatch(r.section("### Delete without a save"))[2])
+			r.run("mqhk target record > orders.mqt")
+			r.runSection("### Without a connection", nil)
+			r.run("! grep -q ^DLTJRNRCV delete.cl || mqhk sim cl ORDERS --file delete.cl")
+		}),
+		"another ASP": func(r *pageRunner) string {
+			setPolicy(r, "plan", "14d")
+			r.runCL("SAVOBJ OBJ(AMQA*) LIB(QMORDERS) DEV(TAP01) OBJTYPE(*JRNRCV)") // a tape is no copy for the window
+			r.run("mqhk sim fault ORDERS asp 500")
+			r.runSection("### Archive through another ASP", nil)
+			return "day1"
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newPageRunner(t, "disk-full.md")
+			r.run("mqhk sim init ORDERS --threshold 128KiB --no-sync --configure")
+			setPolicy(r, "apply", "14d")
+			r.run("mqhk sim workload ORDERS quiet && mqhk run")
+			for _, day := range []string{"day1", "day2", "day3"} {
+				r.run("mqhk sim advance 1h")
+				r.runCL(stop)
+				r.run("mqhk sim fault ORDERS backup $PWD/" + day)
+				r.runCL(start)
+				r.run("mqhk sim advance 23h")
+				r.runCL(images)
+				r.run("mqhk run --apply")
+			}
+			r.run("mqhk sim workload ORDERS stop")
+			r.runCL(stop)
+			r.runCL(start)
+			want := r.run("mqhk sim messages ORDERS")
+			r.run("mqhk sim fault ORDERS asp 0")
+			r.run("mqhk sim cl ORDERS '" + images + "' # exit 1: CPA7090")
+			r.runSection("## IBM i", nil)
+
+			backup := follow(r)
+			if hasFirstReceiver(r) {
+				t.Fatal("no space was freed")
+			}
+			setPolicy(r, "apply", "14d")
+			r.run("mqhk sim fault ORDERS asp none")
+			r.runSection("### Resume journaling", nil)
+
+			r.runCL(stop)
+			r.run("mqhk sim fault ORDERS restore $PWD/" + backup + " data && mqhk archive restore ORDERS --needed")
+			r.runCL(start)
+			if got := r.run("mqhk sim messages ORDERS"); got != want {
+				t.Errorf("the backup of %s rolls forward to\n%s\nwant\n%s", backup, got, want)
+			}
+		})
+	}
+}
+
 // The aggressive policy has deleted the receivers that a restart and a media recovery need.
 func TestWillNotStartPageIBMi(t *testing.T) {
 	testrun.Integration(t)

@@ -31,7 +31,8 @@ func (f *Fleet) window(target *Target, tasks []expectedTask, e monitor.Evidence)
 		return monitor.UnconfirmedWindow(task.Window, "another run has found a problem with the log")
 	}
 
-	// Only a task in mode apply constrains others, and only those of its own configuration.
+	// The ledger shows that a task has constrained others only if it was in mode apply, and only
+	// for those of its own configuration.
 	constrains := task.InModeApply && last.wasInModeApply
 	for _, name := range slices.Sorted(maps.Keys(runsByTask)) {
 		isConfigured := slices.ContainsFunc(tasks, func(t expectedTask) bool { return t.entry.Name == name })

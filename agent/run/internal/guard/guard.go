@@ -30,6 +30,9 @@ type Constraint struct {
 	Policy      string
 	Rule        recovery.RetentionRule
 	Generations int // see [platform.Retention]
+	// IsWindowOnly is set if Policy is in mode plan. Rule is then that of the constrained task, with
+	// the recovery window of Policy.
+	IsWindowOnly bool
 }
 
 // Retention returns the constraint in the form that a driver takes.
@@ -43,7 +46,8 @@ type Task struct {
 	Policy string
 	Target mq.Target
 	Driver platform.Driver
-	// Constraints are those of all tasks in mode apply on the target. The first is the task's own.
+	// Constraints are those of all tasks in mode apply on the target, and of a recovery window in mode
+	// plan that binds. The first is the task's own.
 	Constraints []Constraint
 	// Declared lists the kinds of action that the plugin has declared.
 	Declared []sdk.Kind
