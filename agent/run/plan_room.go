@@ -36,7 +36,7 @@ func reportRoom(rec *record.Target, recoverability *record.Readiness, snap snaps
 		rec.Findings = append(rec.Findings, f.WithSeverity(finding.Warning))
 	}
 	if err == nil {
-		if _, err := snap.CheckRoom(space, promised); err != nil {
+		if err := snap.CheckRoomBeside(space, promised, snapshot.RestartSegments); err != nil {
 			f := finding.ForTarget(rec.Name, finding.NoRoomToRestore,
 				"the oldest backups in the recovery window can be rolled forward only on a larger disk, because %v", err)
 			rec.Findings = append(rec.Findings, f.About(finding.RecoveryWindow).WithSeverity(finding.Warning).

@@ -115,6 +115,22 @@ func (inv Inventory) StoredWindow() []Segment {
 	return stored
 }
 
+// UsableWith returns the time after which a backup must have been started to be rolled forward
+// with only the log on the system and the restored segments. It is zero if no run has recorded
+// such a time.
+func (inv Inventory) UsableWith(restored []SegmentID) time.Time {
+	d := newDecider(inv, RetentionRule{})
+	clear(d.copies)
+	for _, id := range restored {
+		d.copies[id] = Copy{Segment: id}
+	}
+	points := inv.Backups.Past
+	if first := d.firstUsablePoint(points); first < len(points) {
+		return points[first].At
+	}
+	return time.Time{}
+}
+
 // windowObstacle says why no window can hold on this log, and what would change that. Both are
 // empty if one can.
 func (inv Inventory) windowObstacle(rule RetentionRule) (why, remedy string) {

@@ -72,12 +72,18 @@ type Result struct {
 	Statements []string           // the commands that restore it; on IBM i, the first creates a save file, which mqhk then fills
 	Path       string             // the file that mqhk writes, if any
 	// State is Planned in a dry run, and otherwise Done, Failed or Skipped. A segment is
-	// skipped if it is already on the system or a newer one failed.
+	// skipped if it is already on the system, if a newer one failed, or if it does not fit.
 	State    sdk.State
 	Evidence string // explains State to the operator
 	// Cause is equal for results whose Evidence differs only in the details of the segment. It
 	// is empty if Evidence has no such details.
 	Cause string
+
+	// DoesNotFit is set for the oldest log of the recovery window, if it is skipped for lack of
+	// space. A backup can then be rolled forward if it was started after UsableSince, which is zero
+	// if that time is unknown.
+	DoesNotFit  bool
+	UsableSince time.Time
 }
 
 // Run restores segments from the stores, newest first, and places a hold on them. Each
@@ -183,6 +189,7 @@ func (r *restorer) dryRun(ctx context.Context) ([]Result, error) {
 	for _, seg := range wanted {
 		results = append(results, r.plannedResult(snap, seg))
 	}
+	addUsableSince(snap, results)
 	return results, nil
 }
 
@@ -273,48 +280,6 @@ func (r *restorer) selectSegments(ctx context.Context) (snapshot.Snapshot, []sto
 	}
 	wanted, skipped := r.withWindow(ctx, snap, restorable, union(restorable, wanted, required))
 	return snap, wanted, append(results, skipped...), nil
-}
-
-// firstPromised returns the oldest segment of the backups that were last reported as usable.
-func firstPromised(snap snapshot.Snapshot) (recovery.SegmentID, bool) {
-	inv := snap.Inventories[0]
-	for _, p := range inv.Backups.Past {
-		if p.Promised {
-			return recovery.SegmentID{QueueManager: inv.QueueManager, Library: p.Library, Name: p.Segment}, true
-		}
-	}
-	return recovery.SegmentID{}, false
-}
-
-// withWindow adds the log of the recovery window to the wanted segments, if that fits. Only an
-// older backup needs it, so it must not prevent a restart or a media recovery.
-func (r *restorer) withWindow(ctx context.Context, snap snapshot.Snapshot, restorable, wanted []storedSegment) (all []storedSegment, skipped []Result) {
-	inWindow := map[recovery.SegmentID]bool{}
-	for _, s := range snap.Inventories[0].StoredWindow() {
-		inWindow[s.ID] = true
-	}
-	for _, s := range wanted {
-		delete(inWindow, s.id())
-	}
-	window := slices.DeleteFunc(slices.Clone(restorable), func(s storedSegment) bool { return s.position == 0 || !inWindow[s.id()] })
-	all = union(restorable, wanted, window)
-	if len(all) == len(wanted) {
-		return wanted, nil
-	}
-	if r.For != recovery.RangeUnknown {
-		r.Log.Warn("the recovery window has more of the log; to roll a restored backup forward, restore with --needed", "target", r.Target.Name)
-		return wanted, nil
-	}
-	space, err := r.LogSpace(ctx, r.Target)
-	if err != nil {
-		return all, nil // checkRoom warns
-	}
-	if _, err := snap.CheckRoom(space, r.plannedSizes(snap, all)); err != nil {
-		evidence := fmt.Sprintf("the log of the recovery window is not restored, because %v; "+
-			"to roll a backup forward, enlarge it, or restore the newer part that the backup needs as FIRST..LAST", err)
-		return wanted, []Result{{Segment: window[0].id(), Last: window[len(window)-1].id(), State: sdk.Skipped, Evidence: evidence}}
-	}
-	return all, nil
 }
 
 // plannedSizes returns the sizes of the wanted segments that are not yet on the system.
@@ -436,8 +401,12 @@ func (r *restorer) restoreAll(ctx context.Context) (results []Result, err error)
 	if !diverged {
 		results = append(results, r.damagedOnSystem(ctx, writer, snap)...)
 	}
-	if err := r.checkRoom(ctx, snap, wanted); err != nil || len(wanted) == 0 {
+	if err := r.checkRoom(ctx, snap, wanted); err != nil {
 		return results, err
+	}
+	if len(wanted) == 0 {
+		addUsableSince(snap, results)
+		return results, nil
 	}
 	for _, seg := range wanted {
 		result := r.plannedResult(snap, seg)
@@ -452,6 +421,9 @@ func (r *restorer) restoreAll(ctx context.Context) (results []Result, err error)
 		Journal: optionalJournal{r, operation.RunJournal{Env: r.Env, Record: &rec}},
 		Act: func(ctx context.Context) ([]sdk.Result, error) {
 			err := r.restoreAndHold(ctx, writer, snap, wanted, results)
+			if err == nil {
+				addUsableSince(snap, results)
+			}
 			for i, result := range results {
 				rec.Targets[0].Actions[i].Store = result.Copy.Store
 				rec.Targets[0].Actions[i].SHA256 = result.Copy.SHA256

@@ -345,45 +345,74 @@ func (snap Snapshot) UnreliableRangesReason() string {
 	return ""
 }
 
+// RestartSegments is the room, in segments, that a queue manager needs to start: it may be at the
+// end of one, and must be able to fill the next.
+const RestartSegments = 2
+
 // CheckRoom returns an error unless copies of the given sizes, newest first, can be restored
 // into space. If they fit but leave the queue manager little room, it returns a warning.
 func (snap Snapshot) CheckRoom(space disk.Space, sizes []int64) (warning string, err error) {
 	if space.Size == 0 || len(sizes) == 0 {
 		return "", nil
 	}
-	usesSaveFiles := !snap.SegmentsAreFiles()
-	storage := "log file system"
-	files := "the copies"
-	if usesSaveFiles {
-		storage = "ASP"
-		files = "the copies and one save file"
-	}
-	var total, peak int64
-	for _, size := range sizes {
-		total += size
-		inUse := total
-		if usesSaveFiles {
-			inUse += size
-		}
-		peak = max(peak, inUse)
-	}
-	if peak > space.Free {
-		return "", fmt.Errorf("the %s is %s too small: %s need %s, and %s is free",
-			storage, humanize.Bytes(peak-space.Free), files, humanize.Bytes(peak), humanize.Bytes(space.Free))
+	if err := snap.CheckRoomBeside(space, sizes, 0); err != nil {
+		return "", err
 	}
 
-	segmentSize := slices.Max(sizes)
-	for s := range snap.Present() {
-		segmentSize = max(segmentSize, s.Bytes)
-	}
+	segmentSize := snap.largestSegment(sizes)
 	reserve := max(space.Size/10, int64(snap.MinReserve)*segmentSize)
 	reserve = min(reserve, int64(snap.MaxReserve)*segmentSize)
-	left := space.Free - total
+	left := space.Free
+	for _, size := range sizes {
+		left -= size
+	}
 	if left >= reserve {
 		return "", nil
 	}
 	return fmt.Sprintf("the copies leave only %s free in the %s, and further logging may need %s",
-		humanize.Bytes(left), storage, humanize.Bytes(reserve)), nil
+		humanize.Bytes(left), snap.storageName(), humanize.Bytes(reserve)), nil
+}
+
+// CheckRoomBeside returns an error unless the copies fit, and then leave room for a number of new
+// segments.
+func (snap Snapshot) CheckRoomBeside(space disk.Space, sizes []int64, newSegments int) error {
+	if space.Size == 0 || len(sizes) == 0 {
+		return nil
+	}
+	files := "the copies"
+	var total, peak int64
+	for _, size := range sizes {
+		total += size
+		if !snap.SegmentsAreFiles() {
+			files = "the copies and one save file"
+			peak = max(peak, total+size)
+		}
+	}
+	if newSegments > 0 { // the save file is gone by then, and was no larger than a new receiver
+		files = "the copies and further logging"
+	}
+	peak = max(peak, total+int64(newSegments)*snap.largestSegment(sizes))
+	if peak <= space.Free {
+		return nil
+	}
+	return fmt.Errorf("the %s is %s too small: %s need %s, and %s is free",
+		snap.storageName(), humanize.Bytes(peak-space.Free), files, humanize.Bytes(peak), humanize.Bytes(space.Free))
+}
+
+// largestSegment returns the largest of sizes and of the segments on the system.
+func (snap Snapshot) largestSegment(sizes []int64) int64 {
+	largest := slices.Max(sizes)
+	for s := range snap.Present() {
+		largest = max(largest, s.Bytes)
+	}
+	return largest
+}
+
+func (snap Snapshot) storageName() string {
+	if snap.SegmentsAreFiles() {
+		return "log file system"
+	}
+	return "ASP"
 }
 
 // MayBeOfLog reports whether a copy may belong to the observed log. That is enough to keep or

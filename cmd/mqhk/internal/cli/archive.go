@@ -376,10 +376,12 @@ are held until --until, or until an apply finds that the queue manager has start
 again. A damaged ledger or a full state disk does not prevent a restore, but it is
 then not recorded and no hold is placed.
 
-Nothing is restored unless all of it fits; only the log of a recovery window is
-skipped instead. If little room is left for further
-logging, there is a warning. A running apply or prune is stopped after its
-current action.
+Nothing is restored unless all of it fits. The exception is the log of a recovery
+window: --needed restores the newest part that fits and leaves room for a restart.
+It then says from which date backups can be rolled forward, and exits with 3.
+
+If little room is left for further logging, there is a warning. A running apply or
+prune is stopped after its current action.
 
 mqhk never restores automatically, so this command needs no --apply. Use
 --dry-run to print the commands without changing anything: for the first segment
@@ -463,6 +465,8 @@ type restoreRow struct {
 	Evidence string `json:"evidence,omitempty"` // explanation of the outcome
 	// IBM i commands that restore the segment
 	Statements []string `json:"statements"`
+	// for log that does not fit: the time after which a backup must have been started, if known
+	UsableSince time.Time `json:"usable_since,omitzero"`
 
 	displayName string // name of the segment or range in text output
 	cause       string // equal for rows that can share a line
@@ -474,13 +478,29 @@ func (a *app) printRestoreResults(list []restore.Result, verbose bool) error {
 		rows[i] = restoreRow{
 			Segment: result.Segment.String(), Last: result.Last.Name, Store: result.Copy.Store, Opened: result.Copy.Opened, SHA256: result.Copy.SHA256, Path: result.Path,
 			Outcome: string(result.State), Evidence: result.Evidence, Statements: append([]string{}, result.Statements...), displayName: result.Name(),
-			cause: cmp.Or(result.Cause, result.Evidence),
+			cause: cmp.Or(result.Cause, result.Evidence), UsableSince: result.UsableSince,
 		}
 	}
 	if len(rows) == 0 {
 		return nil
 	}
-	return a.PrintText(rows, func(out *cliutil.Text) { writeRestoreRows(out, rows, verbose) })
+	return a.PrintText(rows, func(out *cliutil.Text) {
+		writeRestoreRows(out, rows, verbose)
+		if i := slices.IndexFunc(list, func(r restore.Result) bool { return r.DoesNotFit }); i >= 0 {
+			out.Printf("\n%s", describePartialWindow(list[i].UsableSince))
+		}
+	})
+}
+
+// describePartialWindow says which backups are usable without the log that does not fit.
+func describePartialWindow(usableSince time.Time) string {
+	const heading = "INCOMPLETE: the oldest log of the recovery window does not fit.\n"
+	if usableSince.IsZero() {
+		return heading + "mqhk cannot say which backups can be rolled forward without it.\n" +
+			"If yours cannot, enlarge the disk and restore again.\n"
+	}
+	return heading + fmt.Sprintf("Backups started after %s can be rolled forward without it.\n", usableSince.Format("2006-01-02 15:04 MST")) +
+		"For an older backup, enlarge the disk and restore again.\n"
 }
 
 // writeRestoreRows writes one line for each range of consecutive segments with the same
@@ -524,16 +544,16 @@ func writeRestoreRows(out *cliutil.Text, rows []restoreRow, verbose bool) {
 }
 
 // restoreExitError returns the error that sets the exit code of a restore: ExitCritical
-// if some segments were restored and some failed, ExitFailed if there were only failures,
-// and nil if no segment failed.
+// if it is incomplete, ExitFailed if there were only failures, and otherwise nil.
 func restoreExitError(list []restore.Result) error {
-	var done, failed bool
+	var done, failed, lacksRoom bool
 	for _, result := range list {
 		done = done || result.State == sdk.Done
 		failed = failed || result.State == sdk.Failed
+		lacksRoom = lacksRoom || result.DoesNotFit
 	}
 	switch {
-	case failed && done:
+	case failed && done, lacksRoom && !failed:
 		return cliutil.Exit(cliutil.ExitCritical, nil)
 	case failed:
 		return cliutil.Exit(cliutil.ExitFailed, nil)
