@@ -62,6 +62,10 @@ func (e *Estate) multiSystem(saved systemState, open func(multisim.Options) (*mu
 		Now:       c.Now,
 		NameInUse: e.usedOnOtherSystem(saved.Name),
 		Variants:  e.state.Variants,
+		Pass: func(d time.Duration) error {
+			_, err := e.Advance(context.Background(), d, nil) // a command is not interrupted
+			return err
+		},
 	})
 	return &system{name: saved.Name, clock: c, backend: multiBackend{host, disk}}, err
 }

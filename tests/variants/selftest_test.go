@@ -21,6 +21,7 @@ import (
 // unnamedVariants are those that the self-test cannot observe; see docs/guides/selftest.md.
 var unnamedVariants = variant.Set{
 	variant.LargeImageFails, // as without a variant
+	variant.EarlyRollback,   // needs an open unit of work
 	variant.ImagesByLogManagement, variant.UnitTimesInUTC, variant.TracesNumbered, "log-use-capped", "passive-node-ended",
 	"prompt-omitted", "prompt-on-stderr", "prompt-without-newline", varianttest.DumpNeedsTerminal,
 }

@@ -40,6 +40,8 @@
 // puts, gets and images fail. Commits, backouts, checkpoints and changes to objects never
 // do: they exceed the limit instead.
 //
+// rcdmqimg takes a second for each MiB of a queue, and applications go on working meanwhile.
+//
 // # Differences from IBM MQ
 //
 //   - The files have their own formats, and many message texts are unconfirmed.

@@ -42,6 +42,8 @@ type Options struct {
 	// NameInUse reports whether another system has a queue manager with a name.
 	NameInUse func(string) bool
 	Variants  variant.Set
+	// Pass, if set, lets time pass during a long command, so that applications go on working.
+	Pass func(time.Duration) error
 }
 
 // Settings describe a host.
@@ -58,6 +60,7 @@ type Host struct {
 	disk      fsys.FS
 	root      string
 	now       func() time.Time
+	pass      func(time.Duration) error
 	nameInUse func(string) bool
 	variants  variant.Set
 	state     Settings
@@ -69,7 +72,7 @@ type Host struct {
 }
 
 func newHost(opts Options, settings Settings) (_ *Host, err error) {
-	h := &Host{disk: opts.Disk, root: opts.Root, now: opts.Now, nameInUse: opts.NameInUse, variants: opts.Variants, state: settings}
+	h := &Host{disk: opts.Disk, root: opts.Root, now: opts.Now, pass: opts.Pass, nameInUse: opts.NameInUse, variants: opts.Variants, state: settings}
 	if h.variants.Has(variant.ExtentBeginsWithZeros) {
 		h.disk = movedHeaderFS{h.disk}
 	}

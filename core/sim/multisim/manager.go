@@ -47,6 +47,7 @@ type Manager struct {
 	ring map[int]uint64
 
 	lastLogged     time.Time // time of the last JSON record
+	imagesSince    time.Time // when the rcdmqimg that is in progress began
 	defaultObjects int       // number of objects that Create defined
 }
 
@@ -61,7 +62,8 @@ type state struct {
 	Run          counters
 	Status       map[string]string `json:",omitempty"` // see SetStatus
 
-	IncompleteDump bool `json:",omitempty"`
+	IncompleteDump bool       `json:",omitempty"`
+	Rollbacks      []Rollback `json:",omitempty"`
 }
 
 // counters begin anew with each start.

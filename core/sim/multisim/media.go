@@ -81,6 +81,25 @@ func (m *Manager) recordImage(o *engine.Object, rollBack bool) error {
 	return m.engine.RecordImage(o.Ref)
 }
 
+// imageBytesPerSecond is much less than on a real disk, as simulated queues and logs are small too.
+const imageBytesPerSecond = 1 << 20
+
+// passImageTime lets applications work for as long as the image of an object takes. The image is
+// written at the end of that time, so a unit of work that begins meanwhile spans all of it.
+func (m *Manager) passImageTime(o *engine.Object) error {
+	seconds := o.Count().Bytes / imageBytesPerSecond
+	if seconds == 0 || m.host.pass == nil {
+		return nil
+	}
+	if err := m.host.pass(time.Duration(seconds) * time.Second); err != nil {
+		return err
+	}
+	if !m.Running() { // it was quiescing
+		return engine.ErrStopped
+	}
+	return nil
+}
+
 // recordDueImages implements IMGSCHED(AUTO): an image is due after IMGINTVL minutes, or
 // IMGLOGLN megabytes of log. An image that does not fit in the log is postponed.
 func (m *Manager) recordDueImages() error {
@@ -190,12 +209,17 @@ func rcdmqimg(c *call) error {
 	if err != nil {
 		return err
 	}
+	m.imagesSince = c.now()
+	defer func() { m.imagesSince = time.Time{} }()
 	result := outcome{call: c}
 	for _, o := range objects {
 		switch {
 		case o.Damaged:
 			result.report(exitObjectDamaged, "AMQ7084", o.Ref)
 		case m.engine.Recoverable(o):
+			if err := m.passImageTime(o); err != nil {
+				return err
+			}
 			if err := m.recordImage(o, true); errors.Is(err, errLogFull) {
 				return c.fail(exitResourceProblem, msg("AMQ7083"))
 			} else if err != nil {

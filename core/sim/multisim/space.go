@@ -8,6 +8,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/internal/mqscsim"
+	"github.com/mqhk/mqhk/core/sim/variant"
 )
 
 var errLogFull = errors.New("the log is full")
@@ -126,7 +127,7 @@ func (m *Manager) makeRoom(size int64, rollBack bool) error {
 	}
 	run := &m.state.Run
 	for {
-		logFull := m.active()+size > m.capacity()
+		logFull := m.active()+size > m.capacity() || rollBack && m.rollsBackEarly(size)
 		diskFull := !m.diskHasRoom(size)
 		var err error
 		switch {
@@ -152,6 +153,15 @@ func (m *Manager) makeRoom(size int64, rollBack bool) error {
 			return err
 		}
 	}
+}
+
+// rollsBackEarly implements [variant.EarlyRollback].
+func (m *Manager) rollsBackEarly(size int64) bool {
+	if !m.host.variants.Has(variant.EarlyRollback) {
+		return false
+	}
+	u := m.oldestUnit()
+	return u != nil && !u.Prepared && m.active()+size > m.capacity()/10*8
 }
 
 // diskHasRoom reports whether the extents for size more bytes exist or can be created.
@@ -181,6 +191,19 @@ func (m *Manager) diskHasRoom(size int64) bool {
 // document it.
 const longRunningAge = time.Minute
 
+// Rollback describes a unit of work that the queue manager has rolled back to release log space.
+type Rollback struct {
+	Application string
+	Began, At   time.Time // the unit's first log record, and the rollback
+	// ImagesSince is when rcdmqimg began, if it was running.
+	ImagesSince time.Time `json:",omitzero"`
+}
+
+const maxRollbacks = 1000
+
+// Rollbacks returns the latest rollbacks, oldest first. Tests compare them with what mqhk reports.
+func (m *Manager) Rollbacks() []Rollback { return m.state.Rollbacks }
+
 // rollBackOldest reports a full log and, if allowed, rolls back the oldest unit of work. It
 // fails if that unit is in doubt, because rolling back another would free nothing.
 func (m *Manager) rollBackOldest(allowed bool) error {
@@ -199,6 +222,8 @@ func (m *Manager) rollBackOldest(allowed bool) error {
 	run.Full = true
 	if allowed && u != nil && !u.Prepared {
 		m.log(msg("AMQ7469", m.name))
+		rollback := Rollback{Application: u.Application, Began: u.First.Time, At: m.host.now(), ImagesSince: m.imagesSince}
+		m.state.Rollbacks = append(m.state.Rollbacks[max(len(m.state.Rollbacks)+1-maxRollbacks, 0):], rollback)
 		return u.Backout()
 	}
 	if !run.Refused {

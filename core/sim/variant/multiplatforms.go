@@ -11,6 +11,7 @@ const (
 	ImagesByLogManagement   Name = "images-by-log-management"
 	LargeImageSucceeds      Name = "large-image-succeeds"
 	LargeImageFails         Name = "large-image-fails" // as without a variant
+	EarlyRollback           Name = "rollback-at-80-percent"
 	UnrecoverableHasLogName Name = "unrecoverable-has-medialog"
 
 	// Extents.

@@ -35,6 +35,8 @@ var multiplatforms = []Variant{
 		Doc: "An image that is larger than the active log succeeds."},
 	{Name: variant.LargeImageFails, Sites: deepSite, Excludes: []variant.Name{variant.LargeImageSucceeds}, Fault: finding.ImagesNotRecorded,
 		Doc: "Such an image fails. MQ then needs the old log until the queue is drained or the active log is enlarged."},
+	{Name: variant.EarlyRollback, Sites: deepSite,
+		Doc: "MQ rolls back a unit of work that spans 80% of the primary and secondary files, not only when they are full."},
 	{Name: variant.UnrecoverableHasLogName, Sites: linearSites,
 		Doc:    "A queue with IMGRCOVQ(NO) shows the extent of its definition as MEDIALOG.",
 		Layout: replace("QSTATUS", `(?s)(AMQ8450I[^:]*:[^:]*?)MEDIALOG\( *\)`, "${1}MEDIALOG(S0000000.LOG)")},
