@@ -47,7 +47,7 @@ func (pl *planner) candidate(name string) (candidate, bool) {
 
 // isDedicated reports whether no application is connected to a member. That is known only for
 // the backup member.
-func isDedicated(m *zos.Member) bool { return m.HasApplications && len(m.Applications) == 0 }
+func isDedicated(m *zos.Member) bool { return m.ApplicationsKnown && len(m.Applications) == 0 }
 
 // whyNoBackups returns why a member cannot take backups, or "". Missing data counts as a
 // reason, because a backup that fills all active logs would stop the member.

@@ -126,7 +126,7 @@ func (pl *planner) memberObject(c candidate) sdk.Object {
 	}
 	attrs := recoverypoint.Attributes{"free_active_log_space": humanize.Bytes(c.free)}
 	// Applications on the backup member add to the log that a recovery must read.
-	if m, ok := pl.group.Member(c.name); ok && m.HasApplications {
+	if m, ok := pl.group.Member(c.name); ok && m.ApplicationsKnown {
 		var connections int64
 		for _, a := range m.Applications {
 			connections += int64(a.Count)

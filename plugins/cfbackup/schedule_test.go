@@ -212,7 +212,7 @@ func TestSchedule(t *testing.T) {
 func TestBackupMayNotFit(t *testing.T) {
 	g := zostest.Group(zostest.Size{Archives: 8, LogSize: 512 << 10, Traffic: 400 << 10})
 	g.Structures[0].SizeMaxKB, g.Structures[0].SizeUsed = zos.KnownNumber(8<<20), zos.KnownNumber(50)
-	g.Members[2].HasApplications = true // QMBK is known to have none
+	g.Members[2].ApplicationsKnown = true // QMBK is known to have none
 	setBackupAge(&g, 0, time.Hour)
 	warns := func() bool {
 		return strings.Contains(fmt.Sprint(plannerFor(t, &g, nil).findings()), string(finding.BackupMayNotFit))
@@ -230,7 +230,7 @@ func TestBackupMayNotFit(t *testing.T) {
 	if !backsUp(nil) {
 		t.Error("no backup on a member without applications")
 	}
-	g.Members[2].HasApplications = false
+	g.Members[2].ApplicationsKnown = false
 	if backsUp(nil) {
 		t.Error("backup on a member whose applications are unknown")
 	}

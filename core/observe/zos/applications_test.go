@@ -86,7 +86,7 @@ func TestApplications(t *testing.T) {
 	}
 	tests := map[string]struct {
 		text  string // transcript blocks
-		known bool   // expected value of Member.HasApplications
+		known bool   // expected value of Member.ApplicationsKnown
 		want  []zos.Application
 	}{
 		"applications are connected":               {header + routed(connectionsResponse), true, applications},
@@ -104,8 +104,8 @@ func TestApplications(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			g, queries := readWithBackupMember(t, string(groupTranscript(test.text)), "QMBK")
 			m, _ := g.Member("QMBK")
-			if m.HasApplications != test.known {
-				t.Errorf("HasApplications = %v, want %v", m.HasApplications, test.known)
+			if m.ApplicationsKnown != test.known {
+				t.Errorf("ApplicationsKnown = %v, want %v", m.ApplicationsKnown, test.known)
 			}
 			if diff := cmp.Diff(test.want, m.Applications); diff != "" {
 				t.Error(diff)

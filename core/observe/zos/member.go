@@ -78,10 +78,10 @@ type Member struct {
 
 	Connections []StructureConnection // its connections to structures, from DISPLAY CFSTATUS TYPE(CONNECT)
 
-	// Applications lists the connected applications if HasApplications is true. Only the
+	// Applications lists the connected applications if ApplicationsKnown is true. Only the
 	// member that is configured to take the structure backups is queried.
-	Applications    []Application
-	HasApplications bool
+	Applications      []Application
+	ApplicationsKnown bool
 }
 
 // PageSet is a row of DISPLAY USAGE TYPE(PAGESET), which shows no data set names.

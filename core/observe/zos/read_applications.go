@@ -45,7 +45,7 @@ func (r *reader) readApplications() {
 	}
 	m.Applications = countApplications(response.Response)
 	isConnection := func(o mqsc.Object) bool { return attrText(o, "CONN") != "" }
-	m.HasApplications = response.NotFound() || slices.ContainsFunc(response.Objects, isConnection)
+	m.ApplicationsKnown = response.NotFound() || slices.ContainsFunc(response.Objects, isConnection)
 }
 
 // countApplications groups the application connections. Channel initiator connections

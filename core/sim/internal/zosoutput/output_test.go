@@ -118,7 +118,7 @@ func TestOutputRoundTrip(t *testing.T) {
 		want.Members[i].PageSets = []zos.PageSet{{ID: 0, Pages: pages}, {ID: 1, Pages: pages}}
 	}
 	backup, _ := want.Member(target.Backup)
-	backup.HasApplications = true
+	backup.ApplicationsKnown = true
 	backup.Applications = []zos.Application{{Type: "BATCH", Name: "PAYROLL", Count: 2}, {Type: "CHINIT", Name: "QMBKCHIN", Channel: "APP.SVRCONN", Count: 1}}
 	backup.Log.Suspended, backup.Log.Offload = zos.Yes, "BUSY, ALLOCATING ARCHIVE DATA SET"
 	// ARCPFX2 is the name prefix of the second copies of archive logs. Searched lists the
