@@ -44,6 +44,10 @@ func obstacles(t record.Target, dryRun bool) []finding.Code {
 	var codes []finding.Code
 	for _, f := range monitor.OfTasks(dryRun, t).Findings {
 		from, isListed := leavesWork[f.Code]
+		if f.WaitsForUnit() { // only an apply can tell whether a unit of work lasts
+			from = finding.Info
+			isListed = !dryRun
+		}
 		blocks := f.BlocksDeletion && f.Code != finding.Standby // a standby has no work
 		if f.Severity == finding.Critical || blocks || isListed && f.Severity >= from {
 			codes = append(codes, f.Code)
@@ -75,23 +79,38 @@ func (d *Daemon) noteMakeUp(ctx context.Context, r ScheduledRun, rec record.Reco
 	if r.Task.Settings.CatchUpWithin == 0 || len(obstacles(rec.Targets[0], false)) == 0 {
 		return nil
 	}
-	start := r.Start
+	makeUp := record.MakeUp{Due: r.Start, Scheduled: r.At, From: d.Clock.Now()}
+	return d.updateFollowUp(ctx, r, func(state *record.FollowUp) { state.MakeUp = makeUp })
+}
+
+// makeUpDeadline returns the time from which an apply is no longer made up. It is not stored, so
+// that a change of the configuration applies at once. It is zero if the apply is not made up at all.
+func (d *Daemon) makeUpDeadline(r ScheduledRun, m record.MakeUp) time.Time {
+	settings := r.Task.Settings
+	if m.Due.IsZero() || settings.CatchUpWithin == 0 {
+		return time.Time{}
+	}
+	if next, _ := r.Task.Schedule.Next(m.Scheduled.Add(-time.Second)); !m.Scheduled.IsZero() && !next.At.Equal(m.Scheduled) {
+		return time.Time{} // the operator has moved the schedule, perhaps away from a busy time
+	}
+	start := m.Due
 	if end, ok := d.loaded.Load().PlannedStops()[r.Target.Name].End("", start); ok {
 		start = end
 	}
-	makeUp := record.MakeUp{Due: r.Start, From: d.Clock.Now(), Until: start.Add(r.Task.Settings.CatchUpWithin + lateTolerance)}
+	deadline := start.Add(settings.CatchUpWithin + lateTolerance)
 	// A blackout window postpones it, as it does a scheduled apply.
-	if end, _ := r.Task.Settings.AfterBlackout(makeUp.Until); end.After(makeUp.Until) {
-		makeUp.Until = end.Add(r.Task.Settings.CatchUpWithin)
+	if end, _ := settings.AfterBlackout(deadline); end.After(deadline) {
+		return end.Add(settings.CatchUpWithin)
 	}
-	return d.updateFollowUp(ctx, r, func(state *record.FollowUp) { state.MakeUp = makeUp })
+	return deadline
 }
 
 // mayMakeUp reports whether the configuration lets a make-up run start now.
 func (d *Daemon) mayMakeUp(r ScheduledRun, m record.MakeUp) bool {
 	now := d.Clock.Now()
 	task := r.Task
-	if !m.IsOpen(now) || task.Mode() != connect.Apply || checkBlackout(task.Settings, now) != nil {
+	isOpen := !now.Before(m.From) && now.Before(d.makeUpDeadline(r, m))
+	if !isOpen || task.Mode() != connect.Apply || checkBlackout(task.Settings, now) != nil {
 		return false
 	}
 	loaded := d.loaded.Load()
@@ -132,8 +151,7 @@ func (d *Daemon) makeUp(ctx context.Context, r ScheduledRun, m record.MakeUp, re
 			} else if run.Attempted(res.rec) { // it was cut short, so a command may still be running
 				remaining = nil
 			}
-			wasSent := func(a record.Action) bool { return a.Kind == sdk.KindCommand && a.Outcome != sdk.Skipped }
-			if slices.ContainsFunc(t.Actions, wasSent) || monitor.OfTasks(res.rec.DryRun, t).State == monitor.OK {
+			if repeatsSlowly(t, res.rec.DryRun) {
 				m.From = r.At.Add(slowMakeUpDelay - firstRecheckDelay)
 			}
 		}
@@ -149,6 +167,16 @@ func (d *Daemon) makeUp(ctx context.Context, r ScheduledRun, m record.MakeUp, re
 			state.MakeUp = m
 		}
 	})
+}
+
+// repeatsSlowly reports whether slowMakeUpDelay follows a make-up run. Images that wait for a unit of
+// work have written nothing, and should follow soon after its end.
+func repeatsSlowly(t record.Target, dryRun bool) bool {
+	if slices.ContainsFunc(t.Findings, finding.Finding.WaitsForUnit) {
+		return false
+	}
+	wasSent := func(a record.Action) bool { return a.Kind == sdk.KindCommand && a.Outcome != sdk.Skipped }
+	return slices.ContainsFunc(t.Actions, wasSent) || monitor.OfTasks(dryRun, t).State == monitor.OK
 }
 
 // hasCleared reports whether a dry run shows that an apply would get further than one with these obstacles.

@@ -117,7 +117,7 @@ func (d *Daemon) followUpTarget(ctx context.Context, r ScheduledRun) (isHealthy 
 	for _, task := range d.Tasks() {
 		r.Task = &task
 		state := watch.FollowUps[task.Name]
-		isHealthy = isHealthy && r.At.After(state.MakeUp.Until)
+		isHealthy = isHealthy && r.At.After(d.makeUpDeadline(r, state.MakeUp))
 		since, hasProblem := problems[task.Name]
 		if d.mayMakeUp(r, state.MakeUp) && state.MakeUp.From.After(since) {
 			since = state.MakeUp.From

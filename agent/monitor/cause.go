@@ -56,6 +56,7 @@ var causeRules = []causeRule{
 	{finding.RecoveryPointWentBack, codes{finding.RecoveryPointWentBack}, sameStep},
 	{finding.LogFull, codes{finding.RestartPointNotMoving, finding.LogFilling, finding.MediaPointNotMoving, finding.RecoveryPointPinned}, activeLogFull},
 	{finding.RestartPointNotMoving, codes{finding.LogFilling, finding.MediaPointNotMoving, finding.RecoveryPointPinned}, sameObject},
+	{finding.DiskFilling, codes{finding.ImagesNotRecorded}, keptLogTakesRoom},
 	{finding.ImagesNotRecorded, codes{finding.MediaPointNotMoving, finding.RecoveryPointPinned}, sameStep},
 	{finding.MediaPointNotMoving, codes{finding.RecoveryPointPinned}, sameObject},
 	{finding.LogFilling, codes{finding.LogFilling}, sameStep},
@@ -64,6 +65,10 @@ var causeRules = []causeRule{
 func always(_, _ finding.Finding) bool { return true }
 
 func activeLogFull(cause, _ finding.Finding) bool { return cause.Object == finding.ActiveLog }
+
+func keptLogTakesRoom(cause, effect finding.Finding) bool {
+	return cause.Object == finding.HoldsAndNotes && !effect.WaitsForUnit()
+}
 
 func warningWithoutAuthority(cause, effect finding.Finding) bool {
 	return cause.Object == finding.Authority && effect.Severity < finding.Critical

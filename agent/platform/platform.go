@@ -22,6 +22,7 @@ import (
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/runbook"
+	"github.com/mqhk/mqhk/core/space"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -62,6 +63,17 @@ type Tracker interface {
 	// InProgress reports whether the target is still executing a command that it
 	// accepted earlier. known is false if the driver cannot tell.
 	InProgress(ctx context.Context, querier mq.Querier, target mq.Target, c sdk.Command) (running, known bool)
+}
+
+// UnitReader is implemented by a driver whose platform rolls back units of work when its active
+// log fills.
+type UnitReader interface {
+	// OpenUnits returns the open units of work, oldest first, and which of them a command puts at risk.
+	OpenUnits(ctx context.Context, querier mq.Querier, target mq.Target, write space.LogWrite) ([]observe.OpenUnit, error)
+	// ErrorLogEnd returns the present end of the error log.
+	ErrorLogEnd(ctx context.Context, querier mq.Querier, target mq.Target) (observe.ErrorLogPosition, error)
+	// RollbacksAfter returns the messages about rollbacks that follow a position in the error log.
+	RollbacksAfter(ctx context.Context, querier mq.Querier, target mq.Target, from observe.ErrorLogPosition) ([]string, error)
 }
 
 // SpaceReader is implemented by a driver whose platform keeps the log on one file system or

@@ -17,13 +17,10 @@ type FollowUp struct {
 
 // MakeUp is a scheduled apply that could not do its work.
 type MakeUp struct {
-	Due   time.Time `json:"due"`  // when it was to start
-	From  time.Time `json:"from"` // the period in which it may be made up
-	Until time.Time `json:"until"`
+	Due       time.Time `json:"due"`                // when it was to start
+	Scheduled time.Time `json:"scheduled,omitzero"` // the same without jitter or a blackout window; 0.3.0 did not record it
+	From      time.Time `json:"from"`               // it may be made up from then on
 }
-
-// IsOpen reports whether the apply may be made up at the given time.
-func (m MakeUp) IsOpen(now time.Time) bool { return !now.Before(m.From) && now.Before(m.Until) }
 
 // Stopped returns the members that the last attempt found stopped. The empty name stands for a
 // target that is stopped as a whole or cannot be reached.

@@ -299,10 +299,11 @@ type Action struct {
 	Prepare      []string  `json:"prepare,omitempty"`     // commands to run first, such as CRTSAVF
 	DependsOn    []string  `json:"depends_on"`            // IDs of prerequisite actions
 	Reason       string    `json:"reason"`                // why the action is planned
-	Outcome      sdk.State `json:"outcome"`               // planned, done, failed, unknown or skipped; in an apply, planned means that the task does not allow it or is in mode plan
+	Outcome      sdk.State `json:"outcome"`               // planned, done, failed, unknown, skipped or retry (left for a later run); in an apply, planned means that the task does not allow it or is in mode plan
 	Evidence     string    `json:"evidence"`              // how the outcome was determined
 	ExitCode     int       `json:"-"`                     // of a command that failed; for the next round
 	Unconfirmed  bool      `json:"unconfirmed,omitempty"` // the command has succeeded, but its effect does not show yet
+	Rollback     string    `json:"rollback,omitempty"`    // MQ's messages, if it rolled back a unit of work while the command ran
 
 	Directory string `json:"directory,omitempty"` // where Files are on the target
 	Files     []File `json:"files,omitempty"`     // of a delete-file or save-document action
@@ -411,7 +412,7 @@ func (t Target) ActionsComplete(dryRun bool) bool {
 
 // Withheld reports whether the action was not performed because the task's allow list
 // does not include it, because the run stopped for a hold, a note or a restore, or because the
-// system still uses a segment. A withheld action does not fail the run.
+// system still uses a segment or has a unit of work open. A withheld action does not fail the run.
 func (t Target) Withheld(a Action) bool {
 	has := func(code finding.Code) bool { return finding.Has(t.Findings, code) }
 	switch a.Outcome {
@@ -420,7 +421,7 @@ func (t Target) Withheld(a Action) bool {
 	case sdk.Skipped:
 		return has(finding.StoppedOnRequest) || has(finding.DeletionRefused)
 	case sdk.Retry:
-		return a.Kind == sdk.KindDelete
+		return a.Kind == sdk.KindDelete || a.Kind == sdk.KindCommand
 	}
 	return false
 }

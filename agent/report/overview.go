@@ -140,6 +140,7 @@ type problem struct {
 	remedies        []string     // they differ only in their commands
 
 	blocksOnlyMember bool // the other members of the group have deletes
+	namesUnit        bool // it is about a unit of work that media images could have rolled back
 }
 
 // occurrence is one message of a [problem], with the targets that have it.
@@ -164,7 +165,8 @@ var explanatoryCodes = []finding.Code{
 // summaryProblems returns the problems that a summary shows.
 func (o overview) summaryProblems() []problem {
 	return slices.DeleteFunc(groupProblems(o.targets...), func(p problem) bool {
-		return p.Severity == finding.Info && p.Code != finding.ModePlan && !p.BlocksDeletion && (o.hasAlternatives || !slices.Contains(explanatoryCodes, p.Code))
+		explains := slices.Contains(explanatoryCodes, p.Code) || p.namesUnit
+		return p.Severity == finding.Info && p.Code != finding.ModePlan && !p.BlocksDeletion && (o.hasAlternatives || !explains)
 	})
 }
 
@@ -198,6 +200,7 @@ func groupProblems(targets ...target) (problems []problem) {
 	for _, alike := range repeat.Group(all, common) {
 		p := problem{Finding: common(alike[0])}
 		p.blocksOnlyMember = p.BlocksDeletion && !slices.ContainsFunc(alike, func(f located) bool { return f.isBlocked || f.Object == "" })
+		p.namesUnit = slices.ContainsFunc(alike, func(f located) bool { return f.Object == finding.ActiveLog })
 		p.remedies = repeat.Distinct(alike, func(f located) string { return f.Remedy })
 		p.Remedy = p.remedies[0]
 		if len(p.remedies) > 1 {

@@ -205,7 +205,7 @@ func (o overview) documentNames() []string {
 
 func hasAttemptedAction(plan record.Target) bool {
 	return slices.ContainsFunc(plan.Actions, func(a record.Action) bool {
-		return a.Kind != sdk.KindAlert && a.Outcome != sdk.Planned && a.Outcome != sdk.Skipped
+		return a.Kind != sdk.KindAlert && a.Outcome != sdk.Planned && a.Outcome != sdk.Skipped && a.Outcome != sdk.Retry
 	})
 }
 

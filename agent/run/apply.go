@@ -277,33 +277,44 @@ func guaranteeViolation(guarantee record.Guarantee, found record.Readiness) stri
 
 // reassess plans again after actions that no later round has followed, so that the findings show
 // the state that the apply leaves behind. It ignores the new actions. A healthy target is spared
-// the queries, unless a saved plan has recorded media images, which may have filled the disk.
-func (t *lockedTask) reassess(ctx context.Context, j job, rec record.Target) record.Target {
+// the queries, unless it has tried media images: their outcome must be reported and remembered.
+func (t *lockedTask) reassess(ctx context.Context, res result) result {
 	r := t.runner
+	j := res.job
+	rec := res.record
 	isChange := func(a record.Action) bool { return a.Outcome == sdk.Done && a.Kind != sdk.KindAlert }
 	wasSent := func(a record.Action) bool { return a.Outcome == sdk.Done && a.Kind == sdk.KindCommand }
+	wasTried := func(a record.Action) bool {
+		return a.Kind == sdk.KindCommand && a.Outcome != sdk.Planned && a.Outcome != sdk.Skipped
+	}
 	mayEnd := func(f finding.Finding) bool {
 		return f.Severity > finding.Info && !f.NeedsApply()
 	}
 	mayBeBetter := slices.ContainsFunc(rec.Findings, mayEnd) && slices.ContainsFunc(rec.Actions, isChange)
-	mayBeWorse := j.saved != nil && j.hasLogDisk() && slices.ContainsFunc(rec.Actions, wasSent)
+	isNew := func(a record.Action) bool {
+		return !slices.ContainsFunc(j.request.PreviousResults, func(earlier sdk.Result) bool { return earlier.Action == a.ID })
+	}
+	mayBeWorse := j.hasLogDisk() && slices.ContainsFunc(rec.Actions, func(a record.Action) bool { return wasTried(a) && isNew(a) })
 	if !mayBeBetter && !mayBeWorse {
-		return rec
+		return res
 	}
 	j.saved = nil
-	if slices.ContainsFunc(rec.Actions, wasSent) {
+	if mayBeWorse || slices.ContainsFunc(rec.Actions, wasSent) {
 		j.request = nextRequest(j.request, rec)
 	}
 	proposed, err := r.propose(ctx, j, t.shared)
 	if err != nil {
 		r.Log.Warn("cannot observe the result of the actions", "target", j.target.Name, "task", j.name(), "err", err)
-		return rec
+		return res
 	}
 	checked := guard.Check(j.guarded(), proposed.Proposal, t.shared.removed)
 	later := r.roundRecord(ctx, j, proposed, checked)
 	if mayBeWorse {
-		rec.Findings = mergeRounds(rec, later).Findings
-		return rec
+		res.record.Findings = mergeRounds(rec, later).Findings
+		if space := proposed.Plan.Space; space != nil {
+			res.images = &space.Images
+		}
+		return res
 	}
 
 	hasNewGap := slices.ContainsFunc(later.Gaps(), func(gap finding.Finding) bool { return !slices.Contains(rec.Gaps(), gap) })
@@ -326,11 +337,12 @@ func (t *lockedTask) reassess(ctx context.Context, j job, rec record.Target) rec
 		}
 	}
 	for _, f := range later.Findings {
-		isNew := len(finding.Select(rec.Findings, []finding.Subject{f.Subject()})) == 0
-		if isNew && rec.NoLog && f.Severity > finding.Info { // a log has had its read-back
+		isUnreported := len(finding.Select(rec.Findings, []finding.Subject{f.Subject()})) == 0
+		if isUnreported && rec.NoLog && f.Severity > finding.Info { // a log has had its read-back
 			rec.Findings = append(rec.Findings, f)
 		}
 	}
 	slices.SortStableFunc(rec.Findings, func(x, y finding.Finding) int { return int(y.Severity) - int(x.Severity) })
-	return rec
+	res.record = rec
+	return res
 }

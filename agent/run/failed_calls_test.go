@@ -493,7 +493,7 @@ func TestFindingIsResolvedOnlyWithEvidence(t *testing.T) {
 		change(&j, &rec)
 		critical := rec.Findings[0]
 		rec.Findings = append(rec.Findings[1:], finding.Finding{Code: finding.LogFull}, critical)
-		rec = (&lockedTask{runner: r, shared: &targetState{}}).reassess(t.Context(), j, rec)
+		rec = (&lockedTask{runner: r, shared: &targetState{}}).reassess(t.Context(), result{job: j, record: rec}).record
 		if slices.Contains(rec.Findings, critical) == (name == "resolved") {
 			t.Errorf("%s: %v", name, rec.Findings)
 		}

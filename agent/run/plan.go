@@ -76,6 +76,7 @@ func (r *runner) planJob(ctx context.Context, j job, cache *querycache.Cache) (p
 		}
 	}
 	j.request.Storage = r.describeStorage(ctx, j)
+	j.request.Storage.WaitsForUnits = r.isApply() && j.hasLogDisk()
 	j.request.Target.SeenRunning = r.SeenRunning(ctx, j.target)
 
 	var p proposal

@@ -167,7 +167,7 @@ func (r *runner) planFromSaved(ctx context.Context, j job, files fileScope, cach
 	return p, nil
 }
 
-// compareWithFreshPlan replaces the Items of each saved command with those from a fresh
+// compareWithFreshPlan replaces the Items and LogWrite of each saved command with those from a fresh
 // plan. Items describes the target's state before the command, and the plugin confirms
 // the command by comparing the later state with it. Take a command that backs up a
 // structure: with the saved Items, any backup made since planning would be mistaken for
@@ -194,6 +194,7 @@ func compareWithFreshPlan(j job, files fileScope, saved *sdk.Plan, fresh []sdk.A
 			return j.saved.Reject(planfile.CommandOutdated, "the plugin no longer plans %s; make a new plan", a.Command.Text)
 		}
 		saved.Actions[i].Items = fresh[freshIndex].Items
+		saved.Actions[i].LogWrite = fresh[freshIndex].LogWrite
 	}
 	return nil
 }

@@ -115,6 +115,7 @@ func withResult(action record.Action, result perform.Result) record.Action {
 	action.Evidence = result.Evidence
 	action.ExitCode = result.ExitCode
 	action.Unconfirmed = result.Unconfirmed
+	action.Rollback = result.Rollback
 	for i, file := range action.Files {
 		if err := result.SkippedFiles[file.Name]; err != nil {
 			action.Files[i].Skipped = err.Error()
@@ -125,6 +126,12 @@ func withResult(action record.Action, result perform.Result) record.Action {
 
 func actionWarnings(target string, action record.Action, result perform.Result) []finding.Finding {
 	var findings []finding.Finding
+	if result.Rollback != "" {
+		f := finding.ForTarget(target, finding.LogFull, "MQ rolled back a unit of work while mqhk ran %s: %s", action.Command, result.Rollback)
+		findings = append(findings, f.About(finding.Rollback).WithSeverity(finding.Warning).
+			WithRemedy("Tell the owner of the application, which has received MQRC_BACKED_OUT. Move the schedule to a quiet time, "+
+				"or raise LogSecondaryFiles in qm.ini and restart the queue manager. See docs/platforms/multiplatforms.md#open-units-of-work."))
+	}
 	for _, err := range result.Warnings {
 		f := finding.ForTarget(target, finding.ActionFailed, "%s %s: %v", action.Kind, action.Object, err)
 		findings = append(findings, f.About(action.Object).WithSeverity(finding.Warning))

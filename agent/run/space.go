@@ -44,6 +44,7 @@ func (o Options) describeStorage(ctx context.Context, j job) sdk.Storage {
 		Growth:       growthUntilNextRun(watch),
 		GrowthPerDay: watch.Growth.BytesPerDay,
 		Images:       watch.Images,
+		HoldsEndIn:   o.holdsEndIn(ctx, j),
 		WantsOptions: o.BytesToFree > 0,
 	}
 	for _, c := range j.constraints[1:] {
@@ -60,6 +61,30 @@ func (o Options) describeStorage(ctx context.Context, j job) sdk.Storage {
 		request.StoreOnDisk, _ = local.SharesFilesystem(logPath)
 	}
 	return request
+}
+
+// holdsEndIn returns the value of sdk.Storage.HoldsEndIn. It is only for a forecast, and the plan
+// reports a ledger that cannot be read, so an error counts as a hold without an end.
+func (o Options) holdsEndIn(ctx context.Context, j job) time.Duration {
+	if o.Ledger == nil {
+		return 0
+	}
+	holds, err := o.Ledger.Holds(ctx, j.target.Name)
+	if err != nil || len(holds) == 0 {
+		return 0
+	}
+	now, err := o.AgentTime(ctx, j.target)
+	if err != nil {
+		return 0
+	}
+	var longest time.Duration
+	for _, h := range holds {
+		if h.Until.IsZero() {
+			return 0
+		}
+		longest = max(longest, h.Until.Sub(now))
+	}
+	return longest
 }
 
 // lastWatch returns the zero value if there is none. The estimates are then only rougher.

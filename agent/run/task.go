@@ -112,7 +112,7 @@ func (r *runner) runTask(ctx context.Context, j job, shared *targetState) (res r
 		res.record = apply.reportRefusal(ctx, res.record)
 	}
 	if err == nil && hasActedLast {
-		res.record = apply.reassess(ctx, res.job, res.record)
+		res = apply.reassess(ctx, res)
 	}
 	return res, err
 }
@@ -247,7 +247,9 @@ func nextRequest(request sdk.Request, rec record.Target) sdk.Request {
 	request.Round++
 	request.PreviousResults = make([]sdk.Result, len(rec.Actions))
 	for i, a := range rec.Actions {
-		request.PreviousResults[i] = sdk.Result{Action: a.ID, State: a.Outcome, Evidence: a.Evidence, ExitCode: a.ExitCode, Unconfirmed: a.Unconfirmed}
+		request.PreviousResults[i] = sdk.Result{
+			Action: a.ID, State: a.Outcome, Evidence: a.Evidence, ExitCode: a.ExitCode, Unconfirmed: a.Unconfirmed, Rollback: a.Rollback,
+		}
 	}
 	return request
 }

@@ -101,6 +101,13 @@ const Authority = "authority"
 // RecoveryWindow is the object of a finding that concerns only the backups in a recovery window.
 const RecoveryWindow = "recovery window"
 
+// HoldsAndNotes is the object of a [DiskFilling] finding that the log which they keep will not fit.
+const HoldsAndNotes = "holds and notes"
+
+// Rollback is the object of a [LogFull] finding that MQ has rolled back a unit of work while one
+// of mqhk's commands was writing to the log.
+const Rollback = "rollback"
+
 // PageSets is the object of a finding about the page set backups of a z/OS target.
 const PageSets = "page sets"
 
@@ -134,6 +141,8 @@ func (f Finding) NeedsApply() bool {
 		return f.BlocksDeletion
 	case NotChecked:
 		return f.Object == Copies
+	case LogFull:
+		return f.Object == Rollback
 	}
 	return false
 }
@@ -141,8 +150,12 @@ func (f Finding) NeedsApply() bool {
 // IsEvent reports whether f is about something that has happened, and that later runs accept.
 func (f Finding) IsEvent() bool { return f.Code == EndedElsewhere || f.Code == RecoveryPointWentBack }
 
-// ActiveLog is the object of a [LogFull] finding that more disk space cannot resolve.
+// ActiveLog is the object of a [LogFull] finding that more disk space cannot resolve, and of a
+// finding that media images could cause the rollback of a unit of work.
 const ActiveLog = "active log"
+
+// WaitsForUnit reports whether f says that media images wait for a unit of work to end.
+func (f Finding) WaitsForUnit() bool { return f.Code == ImagesNotRecorded && f.Object == ActiveLog }
 
 // Measurement is a measured value. Its zero value means that nothing was measured.
 type Measurement struct {

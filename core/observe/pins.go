@@ -3,6 +3,7 @@ package observe
 import (
 	"context"
 	"fmt"
+	"math"
 	"strconv"
 	"time"
 
@@ -21,9 +22,30 @@ type Pin struct {
 	Segment     string             // the receiver or extent that it needs
 	Description string             // the connection or queue, for messages
 	Depth       int                // messages on the queue; -1 if unknown; 0 for a unit of work
+
+	// The other fields are for a unit of work.
+
+	// UnitID is the connection with the time of the unit's first log record. It changes when the
+	// connection begins its next unit.
+	UnitID     string
+	Age        time.Duration // very long if it is unknown
+	IsPrepared bool          // only its transaction manager can end it
 	// IsShort is set for a unit of work that is known to be younger than longRunningAge. A busy
 	// queue manager always has some, and they may span several segments.
 	IsShort bool
+}
+
+// OpenUnit is a unit of work that has written to the log, and is not prepared.
+type OpenUnit struct {
+	ID string // see [Pin.UnitID]
+	// Risk says why MQ could roll it back to make room for a command. It is empty if both fit.
+	Risk string
+}
+
+// ErrorLogPosition is a place in the error log of a queue manager.
+type ErrorLogPosition struct {
+	Directory string
+	Offset    int64 // in the file that was the newest at the time
 }
 
 // longRunningAge is the age from which a unit of work is not expected to end by itself. Channels
@@ -62,21 +84,33 @@ func ReadUnits(ctx context.Context, querier mq.Querier, target mq.Target) ([]Pin
 		if segment := segmentIn(target, Attribute(o, "UOWLOG")); segment != "" {
 			started := Attribute(o, "UOWLOGDA") + " " + Attribute(o, "UOWLOGTI")
 			description := fmt.Sprintf("unit of work of connection %s (%s, started %s)", Attribute(o, "CONN"), Attribute(o, "APPLTAG"), started)
-			pins = append(pins, Pin{Kind: recovery.Restart, Segment: segment, Description: description, IsShort: isShort(started, zone, now)})
+			age := unitAge(started, zone, now)
+			pins = append(pins, Pin{
+				Kind:        recovery.Restart,
+				Segment:     segment,
+				Description: description,
+				UnitID:      Attribute(o, "CONN") + " " + started,
+				Age:         age,
+				IsPrepared:  Attribute(o, "UOWSTATE") == "PREPARED",
+				IsShort:     age < longRunningAge,
+			})
 		}
 	}
 	return pins, nil
 }
 
-// isShort reports whether a unit of work has just started, given that local time. It may have
-// started just after now. A time that is further ahead is in UTC, or else proves nothing.
-func isShort(started string, zone *time.Location, now time.Time) bool {
+// unitAge returns the age of a unit of work that started at a local time. It may have started just
+// after now. A time that is further ahead is in UTC, or else proves nothing.
+func unitAge(started string, zone *time.Location, now time.Time) time.Duration {
 	local := mq.TimestampOrZero(started)
+	if local.IsZero() {
+		return math.MaxInt64
+	}
 	earliest, _ := local.Bounds(zone)
 	if earliest.Sub(now) >= longRunningAge {
 		earliest, _ = local.Bounds(time.UTC)
 	}
-	return !local.IsZero() && now.Sub(earliest).Abs() < longRunningAge
+	return now.Sub(earliest).Abs()
 }
 
 // segmentIn returns the segment that the value of an attribute names, or "".

@@ -3,6 +3,7 @@ package observe
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -132,7 +133,8 @@ func TestReadPins(t *testing.T) {
 	}
 	pins := ReadPins(t.Context(), s, ibmiTarget)
 	want := []Pin{
-		{Kind: recovery.Restart, Segment: "AMQA000007", Description: "unit of work of connection A1B2 (order.exe, started 2026-05-27 12.30.00)", Depth: 0},
+		{Kind: recovery.Restart, Segment: "AMQA000007", Description: "unit of work of connection A1B2 (order.exe, started 2026-05-27 12.30.00)",
+			UnitID: "A1B2 2026-05-27 12.30.00", Age: math.MaxInt64}, // the response has no time
 		{Kind: recovery.Media, Segment: "AMQA000006", Description: "queue DEEP.Q (depth 500)", Depth: 500},
 	}
 	if len(pins) != len(want) || pins[0] != want[0] || pins[1] != want[1] {

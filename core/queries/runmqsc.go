@@ -17,7 +17,7 @@ var (
 	LogStatus       = add(row{text: "DISPLAY QMSTATUS LOG"}) // if Status gets no response
 	QMID            = add(row{text: "DISPLAY QMGR QMID", batch: beforeListing})
 	Images          = add(row{text: "DISPLAY QMGR IMGSCHED IMGINTVL IMGLOGLN", isOptional: true})
-	Connections     = add(row{text: "DISPLAY CONN(*) ALL", isCollected: true, isOccasional: true})
+	Connections     = add(row{text: "DISPLAY CONN(*) ALL", isCollected: true, isOccasional: true, isOptional: true})
 	MediaLogs       = add(row{text: "DISPLAY QSTATUS(*) TYPE(QUEUE) MEDIALOG CURDEPTH", isCollected: true, isOccasional: true})
 	QueueStatus     = add(row{text: "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL", isCollected: true, isOccasional: true, batch: afterListingInPlan}) // omits damaged queues
 	QueueNames      = add(row{text: "DISPLAY QLOCAL(*)"})                                                                                    // includes them

@@ -22,6 +22,8 @@ type Disk struct {
 	Growth int64 `json:"growth,omitzero"`
 	// WindowGrowth is what they add until a recovery window releases any log.
 	WindowGrowth int64 `json:"window_growth,omitzero"`
+	// HoldGrowth is what they add until the holds and notes that keep the log have ended.
+	HoldGrowth int64 `json:"hold_growth,omitzero"`
 	// WarningPercent is the usage from which the site wants a warning.
 	WarningPercent int64 `json:"warning_percent,omitzero"`
 
@@ -66,6 +68,11 @@ type Images struct {
 	IsDue     bool // the task's settings ask for images
 	IsOverdue bool // the media recovery point is about to be reported as too old
 	HasFailed bool // the last attempt
+	// HasRolledBack is set if MQ rolled back a unit of work during the last images, and the active
+	// log has not been enlarged since.
+	HasRolledBack bool
+	// RollbackRisk is the result of [LogWrite.RollbackRisk] for a unit of work that is known to last.
+	RollbackRisk string
 
 	// IsDelayed is set if later runs free the old log by themselves, as with a recovery window.
 	IsDelayed bool
@@ -88,12 +95,12 @@ type Images struct {
 	ActiveLog *ActiveLog
 }
 
-// ActiveLog describes the primary and secondary extents. When they are full, the queue
-// manager rolls back the oldest unit of work.
+// ActiveLog describes the primary and secondary extents. When they are full, and the queue
+// manager cannot roll back the oldest unit of work, no application can work.
 type ActiveLog struct {
 	Size int64
-	// Unit describes the oldest long-running unit of work, if there is one. Held is the size of
-	// the complete extents that it keeps active.
+	// Unit describes the oldest long-running unit of work that may be in doubt, if there is one.
+	// Held is the size of the complete extents that it keeps active.
 	Unit string
 	Held int64
 }
@@ -114,6 +121,7 @@ const (
 	Later   Verdict = "later"   // it needs the space that earlier steps free; measure and decide again after them
 	NoRoom  Verdict = "no-room" // left out, because the disk lacks room
 	NoLog   Verdict = "no-log"  // left out, because the active log lacks room
+	Waits   Verdict = "waits"   // left out until a unit of work has ended
 	Useless Verdict = "useless" // left out, because it would gain too little
 )
 
@@ -135,6 +143,15 @@ type Decision struct {
 	Archive     Step `json:"archive,omitzero"`      // the following ones, as far as they fit now
 	ArchiveRest Step `json:"archive_rest,omitzero"` // the other removals; never Now
 	Images      Step `json:"images,omitzero"`
+}
+
+// NetGain returns the space that the deletes and the images free, less what the images write.
+func (d Decision) NetGain() int64 {
+	gain := d.Delete.Frees + d.Archive.Frees
+	if d.Images.IsTaken() {
+		gain += d.Images.Frees - d.Images.Writes
+	}
+	return gain
 }
 
 const (
@@ -178,7 +195,7 @@ func Decide(in Input) Decision {
 
 	removed := d.Delete.Segments + d.Archive.Segments + possible.Segments
 	d.Images = decideImages(after, *in.Images, removed)
-	if d.Images.Verdict == Now && (d.ArchiveRest.Verdict == Later || !disk.fitsBesideReserve(d.Images.Writes) && removed > 0) {
+	if d.Images.Verdict == Now && (d.ArchiveRest.Verdict == Later || !disk.FitsBesideReserve(d.Images.Writes) && removed > 0) {
 		d.Images.Verdict = Later
 		d.Images.Reason = fmt.Sprintf("the deletes first free %s, and the space is then measured again", humanize.Bytes(after.Free-disk.Free))
 	}
@@ -228,7 +245,7 @@ func decideImages(disk Disk, images Images, removed int) Step {
 	makesRoom := images.makeRoom(step.Frees) && !images.IsHeld
 	writes := humanize.BytesUp(images.Bytes)
 	free := humanize.Bytes(disk.Free)
-	logObjection := images.activeLogObjection()
+	logObjection := images.activeLogObjection(disk)
 	gain := images.DescribeGain(step.Frees)
 	isUrgent := images.cannotWait(disk)
 	switch {
@@ -240,6 +257,8 @@ func decideImages(disk Disk, images Images, removed int) Step {
 		return leaveOut(NoLog, "%s", logObjection)
 	case disk.Size > 0 && images.Bytes > disk.Free:
 		return leaveOut(NoRoom, "they would write up to %s, but only %s is free", writes, free)
+	case !makesRoom && images.AwaitsRelease && disk.lastsOnlyWithout(images.Bytes-step.Frees):
+		return leaveOut(NoRoom, "%s; until that ends, applications need %s of the %s free", gain, humanize.BytesUp(disk.HoldGrowth), free)
 	}
 
 	// Images that make room may use the reserve: without them the log only grows, so they would
@@ -255,6 +274,9 @@ func decideImages(disk Disk, images Images, removed int) Step {
 	}
 	if disk.Size > 0 && !makesRoom && images.Bytes > disk.Free-reserve {
 		return leaveOut(NoRoom, "%s; of the %s free, %s is reserved for applications", gain, free, humanize.BytesUp(reserve))
+	}
+	if images.RollbackRisk != "" {
+		return leaveOut(Waits, "%s", images.RollbackRisk)
 	}
 	return step
 }
@@ -309,10 +331,10 @@ func (i Images) areWorthwhile(isTight bool) bool {
 
 func (i Images) hasEnoughNewLog() bool { return i.NewLog/minNewLogFactor >= i.Bytes }
 
-// activeLogObjection says why the active log lacks room for the images, or returns "". The
-// rollback of a long-running unit of work is never accepted. IBM does not say that an image must
-// fit in the active log, so only a failure is evidence for that, and makes further attempts rare.
-func (i Images) activeLogObjection() string {
+// activeLogObjection says why the active log lacks room for the images, or returns "". IBM does not
+// say that an image must fit in the active log, so only a failure is evidence for that, and makes
+// further attempts rare. So does a rollback, unless the disk is about to lose its room for them.
+func (i Images) activeLogObjection(disk Disk) string {
 	log := i.ActiveLog
 	if log == nil {
 		return ""
@@ -320,7 +342,10 @@ func (i Images) activeLogObjection() string {
 	room := max(log.Size-log.Held, 0)
 	switch {
 	case log.Unit != "" && i.Content >= room:
-		return fmt.Sprintf("the %s leaves only %s of the active log, so they could cause its rollback", log.Unit, humanize.Bytes(room))
+		return fmt.Sprintf("the %s leaves only %s of the active log, so they could fill it", log.Unit, humanize.Bytes(room))
+	case i.HasRolledBack && !i.hasEnoughNewLog() && disk.FitsBesideReserve(i.Bytes):
+		return fmt.Sprintf("MQ rolled back a unit of work during the last images; mqhk tries again when applications have logged %s",
+			humanize.BytesUp(minNewLogFactor*i.Bytes))
 	case i.HasFailed && i.LargestQueue >= log.Size && !i.hasEnoughNewLog():
 		return fmt.Sprintf("the last attempt failed; one queue has up to %s, and the primary and secondary files hold %s",
 			humanize.BytesUp(i.LargestQueue), humanize.Bytes(log.Size))
@@ -339,6 +364,12 @@ func (d Disk) IsTight(images int64) bool {
 	return free < wanted || free-images < min(wanted, d.percent(reservePercent))
 }
 
+// lastsOnlyWithout reports whether writing so many bytes is what fills the disk before the holds and
+// notes end. If it fills in any case, images must be recorded while they fit: nothing else can free it.
+func (d Disk) lastsOnlyWithout(bytes int64) bool {
+	return d.Size > 0 && d.HoldGrowth > 0 && d.HoldGrowth <= d.Free && d.HoldGrowth+bytes > d.Free
+}
+
 func (d Disk) percent(p int64) int64 { return d.Size/100*p + d.Size%100*p/100 }
 
 // reserve is the space that applications keep. It is never all of the free space, because
@@ -350,7 +381,8 @@ func (d Disk) StandingReserve() int64 { return min(d.percent(reservePercent), d.
 
 func (d Disk) reserveForGrowth() int64 { return min(d.Growth, d.Free-d.Free/10) }
 
-func (d Disk) fitsBesideReserve(bytes int64) bool {
+// FitsBesideReserve reports whether so many bytes leave applications their room until the next run.
+func (d Disk) FitsBesideReserve(bytes int64) bool {
 	return d.Size == 0 || bytes <= d.Free-d.reserve()
 }
 
@@ -373,7 +405,7 @@ func (d Disk) canStage(bytes int64) bool {
 	case d.Staging == SaveFileElsewhere:
 		return bytes <= d.StagingFree/2 // that ASP gains nothing from it
 	case d.Staging == StoreOnDisk:
-		return d.fitsBesideReserve(bytes)
+		return d.FitsBesideReserve(bytes)
 	}
 	return d.Size == 0 || bytes <= d.Free
 }

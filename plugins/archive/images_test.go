@@ -150,7 +150,7 @@ func TestImagesSkipped(t *testing.T) {
 		{"a hold keeps the oldest needed extent", text + ">>> HOLD QM1: holds\nID,SINCE,UNTIL,LIBRARY,SEGMENT,REASON\n7,2026-05-20T08:00:00Z,,,S0000104.LOG,case 4711\n", nil, finding.ImagesNotRecorded, `hold 7 "case 4711" keeps the`},
 		{"there is a critical finding", withoutBlock(t, text, "LOGDIR QM1: /var/mqm/log/QM1/active"), nil, finding.ImagesNotRecorded, " first ("},
 		{"a unit of work leaves no room in the active log", mustReplace(t, mustReplace(t, smallLog, "RECLOG(S0000128.LOG)", "RECLOG(S0000106.LOG)"), emptyUOWLog, "UOWLOG(S0000106.LOG)"), nil,
-			finding.ImagesNotRecorded, "could cause its rollback"},
+			finding.ImagesNotRecorded, "MQ could roll back the unit of work"},
 		{"the log is replicated", mustReplace(t, mustReplace(t, text, "LOGTYPE(LINEAR)", "LOGTYPE(REPLICATED)"), "LogType=LINEAR", "LogType=REPLICATED"), nil, finding.ImagesNotRecorded, "the log is REPLICATED"},
 		{"not enough space", mustReplace(t, mustReplace(t, text, "free 85899345920", "free 41943040"), "MEDIALOG(S0000104.LOG)", "MEDIALOG(S0000100.LOG)"), nil, finding.ImagesNotRecorded,
 			"they would write up to 48.1 MiB, but only 40.0 MiB is free; 2 queues hold messages"},

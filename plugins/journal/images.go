@@ -42,6 +42,7 @@ func newStepPlanner(ctx context.Context, state ibmi.JournalState, decision recov
 		Disk:           disk,
 		DiskErr:        diskErr,
 		ImagesFailWith: failWith,
+		PastPoints:     state.PastPoints,
 		NewSegments:    func(media recovery.RequiredRange) int { return receiversSinceMoved(state, media) },
 		Age: func(media recovery.RequiredRange) time.Duration {
 			age, _ := entryAge(state, media)

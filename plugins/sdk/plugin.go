@@ -25,6 +25,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/core/space"
 	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
@@ -180,6 +181,11 @@ type Action struct {
 	// still pending, the action is done, with Result.Unconfirmed. A later plan must check the effect.
 	ConfirmWait time.Duration `json:"confirm_wait,omitzero"`
 
+	// LogWrite is for a command that writes much to the log on Multiplatforms. Just before it, the
+	// host waits a few minutes for the units of work that MQ could roll back to make room. If one
+	// stays open, the command is not sent, and its state is [Retry]. See also Result.Rollback.
+	LogWrite space.LogWrite `json:"log_write,omitzero"`
+
 	// Range is optional. It lets one KindDelete stand for the deletes of consecutive segments, of
 	// which Segment is the first; see [RangeOf] and [Action.At]. That is faster for a long log.
 	Range []RangeMember `json:"-"`
@@ -224,4 +230,7 @@ type Result struct {
 	SHA256    string        `json:"-"`                   // set by the host: the checksum of that copy
 
 	Unconfirmed bool `json:"unconfirmed,omitzero"` // set by the host; see Action.ConfirmWait
+	// Rollback is set by the host if MQ rolled back a unit of work during a command with
+	// Action.LogWrite. It has the messages from the error log.
+	Rollback string `json:"rollback,omitzero"`
 }

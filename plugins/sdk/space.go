@@ -1,6 +1,8 @@
 package sdk
 
 import (
+	"time"
+
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/space"
 )
@@ -11,6 +13,8 @@ type Storage struct {
 	Growth       int64        `json:"growth,omitzero"`         // expected until the next run; 0 if unknown
 	Images       ImageHistory `json:"images,omitzero"`         // from the latest [SpacePlan] of a recorded run
 	GrowthPerDay int64        `json:"growth_per_day,omitzero"` // as last measured; 0 if unknown
+	// HoldsEndIn is the time until the last hold on the target expires. It is 0 if one has no end.
+	HoldsEndIn time.Duration `json:"holds_end_in,omitzero"`
 	// OtherRules are those of the other tasks on the target. The host defers what they keep.
 	OtherRules []recovery.RetentionRule `json:"other_rules,omitzero"`
 
@@ -18,6 +22,9 @@ type Storage struct {
 	StoreOnDisk bool   `json:"store_on_disk,omitzero"` // that store is on the disk of the log
 	SaveLibrary string `json:"save_library,omitzero"`  // IBM i: the library of its save files
 
+	// WaitsForUnits is set in an apply, where the host acts on [Action.LogWrite]. In a dry run, the
+	// plugin must itself leave out a command that an operator could not safely issue now.
+	WaitsForUnits bool `json:"waits_for_units,omitzero"`
 	// WantsOptions asks for SpacePlan.ImageOption, for mqhk plan --need.
 	WantsOptions bool `json:"wants_options,omitzero"`
 }
@@ -34,6 +41,36 @@ type ImageHistory struct {
 	// EndedIn is the segment in which images ended that succeeded without moving the point. They
 	// count as a failure until it moves, which may take a checkpoint.
 	EndedIn string `json:"ended_in,omitzero"`
+
+	// LogSamples has the log that applications wrote between the images, oldest first.
+	LogSamples []LogSample `json:"log_samples,omitzero"`
+
+	// Rollback is set if MQ has rolled back a unit of work during images.
+	Rollback Rollback `json:"rollback,omitzero"`
+	// Postponed is set while applies leave the images out because of a unit of work.
+	Postponed Postponement `json:"postponed,omitzero"`
+}
+
+// LogSample is the log of a period, which is usually a day.
+type LogSample struct {
+	End     time.Time     `json:"end"`
+	EndedIn string        `json:"ended_in"` // the segment that was current then
+	Period  time.Duration `json:"period"`
+	Bytes   int64         `json:"bytes"`
+}
+
+// Rollback describes media images during which MQ rolled back a unit of work. It is forgotten when
+// the active log has more extents.
+type Rollback struct {
+	EndedIn string `json:"ended_in"` // the segment in which they ended; empty once there are newer images
+	Extents int    `json:"extents"`  // primary and secondary
+}
+
+// Postponement says since when media images have waited. It ends when the media recovery point
+// leaves the segment At.
+type Postponement struct {
+	Since time.Time `json:"since"`
+	At    string    `json:"at"`
 }
 
 // SpacePlan says how a plan uses the disk of the log. If it writes much, the host lets the

@@ -141,13 +141,12 @@ func (s *session) Now() time.Time {
 	return s.estate.Now()
 }
 
-// Advance lets simulated time pass on every system of the estate. It advances by at
-// least a minute, the interval at which the simulator completes background work.
+// Advance lets simulated time pass on every system of the estate.
 func (s *session) Advance(ctx context.Context, d time.Duration) error {
 	if err := s.lock(ctx); err != nil {
 		return err
 	}
 	defer s.unlock()
-	_, err := s.estate.Advance(context.WithoutCancel(ctx), max(d, time.Minute), nil)
+	_, err := s.estate.Advance(context.WithoutCancel(ctx), d, nil)
 	return err
 }

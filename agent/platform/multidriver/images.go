@@ -5,11 +5,31 @@ import (
 	"slices"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/queries"
+	"github.com/mqhk/mqhk/core/space"
 )
+
+var _ platform.UnitReader = Driver{}
+
+// OpenUnits implements [platform.UnitReader].
+func (Driver) OpenUnits(ctx context.Context, querier mq.Querier, target mq.Target, write space.LogWrite) ([]observe.OpenUnit, error) {
+	return multi.OpenUnits(ctx, querier, target.Unlabelled(), write)
+}
+
+// ErrorLogEnd implements [platform.UnitReader].
+func (Driver) ErrorLogEnd(ctx context.Context, querier mq.Querier, target mq.Target) (observe.ErrorLogPosition, error) {
+	return multi.ErrorLogEnd(ctx, querier, target.Unlabelled())
+}
+
+// RollbacksAfter implements [platform.UnitReader].
+func (Driver) RollbacksAfter(ctx context.Context, querier mq.Querier, target mq.Target, from observe.ErrorLogPosition) ([]string, error) {
+	return multi.RollbacksAfter(ctx, querier, target.Unlabelled(), from)
+}
 
 // Exit codes of rcdmqimg (IBM topic "rcdmqimg").
 const (

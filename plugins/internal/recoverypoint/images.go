@@ -32,10 +32,12 @@ type mediaLag struct {
 
 // imageForecast is what images would do, and whether they fit.
 type imageForecast struct {
-	step       space.Step
-	images     space.Images
-	queues     []space.Queue
-	oldestUnit string // the segment in which the oldest long-running unit of work began, if that was read
+	step   space.Step
+	images space.Images
+	queues []space.Queue
+	units  openUnits // zero if they make no difference
+	write  space.LogWrite
+	risk   string // see [Planner.rollbackRisk]; also for a unit that may end soon
 }
 
 func (p Planner) inventory() recovery.Inventory { return p.Decision.Managers[0].Inventory }
@@ -60,9 +62,7 @@ func (p Planner) addImages(ctx context.Context, plan *sdk.Plan, input space.Inpu
 	}
 
 	lag := p.mediaLag()
-	afterRemovals := p.Disk
-	afterRemovals.WindowGrowth = 0 // it makes images rarer, but has its own warning
-	afterRemovals.Free += plan.Space.Decision.Delete.Frees + plan.Space.Decision.Archive.Frees
+	afterRemovals := p.diskAfter(plan.Space.Decision)
 	isTight := afterRemovals.IsTight(plan.Space.Images.Bytes)
 	if !lag.isDue && (!isTight || lag.newSegments == 0) {
 		skip(false, fmt.Sprintf("the media recovery point is %s behind %s, %d of them new since it last moved; images_when_behind is %d",
@@ -101,6 +101,8 @@ func (p Planner) addImages(ctx context.Context, plan *sdk.Plan, input space.Inpu
 	case space.NoLog:
 		skip(true, step.Reason, "End any long-running unit of work, or raise LogSecondaryFiles in qm.ini and restart the queue manager. "+
 			"If an attempt failed for another reason, correct that and run `{images}`. "+seeOptions)
+	case space.Waits:
+		plan.Findings = append(plan.Findings, p.imagesPostponed(step.Reason, forecast.units.running, plan.Space.Images, isTight))
 	case space.NoRoom:
 		skip(true, step.Reason+"; "+describeQueues(forecast.queues), fmt.Sprintf("Enlarge the %s, or drain the deepest queues. %s", p.Storage, seeOptions))
 		// A queue manager that waits for copies frees space itself once it has them.
@@ -115,12 +117,21 @@ func (p Planner) addImages(ctx context.Context, plan *sdk.Plan, input space.Inpu
 			skip(true, err.Error(), "")
 			break
 		}
+		actions[0].LogWrite = forecast.write
 		actions[0].DependsOn = p.prerequisite(plan, forecast.images)
 		plan.Actions = append(plan.Actions, actions...)
-		plan.Findings = append(plan.Findings, p.imagesPlanned(step))
+		plan.Findings = append(plan.Findings, p.plannedImageFindings(forecast, plan.Space.Images, isTight)...)
 		plan.Replan = true
 	}
 	return true
+}
+
+// diskAfter returns the disk as the removals leave it.
+func (p Planner) diskAfter(steps space.Decision) space.Disk {
+	disk := p.Disk
+	disk.WindowGrowth = 0 // it makes images rarer, but has its own warning
+	disk.Free += steps.Delete.Frees + steps.Archive.Frees
+	return disk
 }
 
 // prerequisite returns the ID of the action that shows that the log which images release can be
@@ -147,6 +158,21 @@ func (p Planner) prerequisite(plan *sdk.Plan, images space.Images) []string {
 		}
 	}
 	return nil
+}
+
+// plannedImageFindings returns the findings about images that are among the actions.
+func (p Planner) plannedImageFindings(forecast imageForecast, history sdk.ImageHistory, isTight bool) []finding.Finding {
+	planned := p.imagesPlanned(forecast.step)
+	if forecast.risk != "" {
+		planned.Message += "; an apply first waits for a unit of work, so do not record them by hand now: " + forecast.risk
+		planned.Object = finding.ActiveLog
+	}
+	if p.Request.Storage.WaitsForUnits || !p.hasWaitedLong(history) {
+		return []finding.Finding{planned}
+	}
+	// A dry run does not end the warning, because the next apply may meet the same batch job.
+	const reason = "they have waited for units of work, but none is at risk now"
+	return []finding.Finding{p.imagesPostponed(reason, observe.Pin{}, history, isTight), planned}
 }
 
 func (p Planner) imagesPlanned(step space.Step) finding.Finding {
@@ -221,6 +247,9 @@ func (p Planner) imageOptionUnderRule(ctx context.Context, input space.Input) *s
 	if err != nil {
 		return leftOut(err.Error())
 	}
+	if forecast.step.IsTaken() && forecast.risk != "" { // nothing makes an operator's command wait
+		return leftOut(forecast.risk)
+	}
 	if forecast.step.IsTaken() && forecast.step.Frees <= forecast.step.Writes {
 		return leftOut(forecast.images.DescribeGain(forecast.step.Frees))
 	}
@@ -228,7 +257,7 @@ func (p Planner) imageOptionUnderRule(ctx context.Context, input space.Input) *s
 	if err != nil {
 		return leftOut(err.Error())
 	}
-	option := &sdk.ImageOption{Step: forecast.step, OldestUnit: forecast.oldestUnit}
+	option := &sdk.ImageOption{Step: forecast.step, OldestUnit: forecast.units.long.Segment}
 	for _, action := range actions {
 		option.Commands = append(option.Commands, action.Command.Text)
 	}
@@ -327,93 +356,66 @@ func (p Planner) forecast(ctx context.Context, input space.Input, lag mediaLag, 
 	if err != nil {
 		return imageForecast{}, fmt.Errorf("cannot estimate their size: %w", err)
 	}
-	estimate, ok := p.estimate(queues, history.Measured)
+	estimate, ok := space.EstimateImages(queues, mediaLogSize(p.inventory()), history.Measured)
 	if !ok {
 		return imageForecast{}, errors.New("cannot estimate their size: neither queue file sizes (CURFSIZE) nor maximum message lengths (MAXMSGL) are " +
 			"available, and part of the log since the media recovery point is missing or has no size")
 	}
+	write := p.logWrite(estimate.Bytes)
+	estimate.Bytes = p.inWholeExtents(estimate.Bytes)
+	// A full disk would stop all applications, which is worse than another rollback.
+	write.CountsShortUnits = history.Rollback.Extents > 0 && input.Disk.FitsBesideReserve(estimate.Bytes)
 	if p.DiskErr != nil {
 		return imageForecast{}, fmt.Errorf("they would write up to %s; free space is unknown: %w", humanize.BytesUp(estimate.Bytes), p.DiskErr)
 	}
 
-	judge := func(unit observe.Pin) imageForecast {
-		images := p.describeImages(lag, unit, history)
+	judge := func(units openUnits) imageForecast {
+		images := p.describeImages(lag, units, history)
 		images.Estimate = estimate
+		risk := p.rollbackRisk(write, units.running)
+		// One look cannot show whether a young unit lasts, unless applies have met such units.
+		if !units.running.IsShort || write.CountsShortUnits || !history.Postponed.Since.IsZero() {
+			images.RollbackRisk = risk
+		}
 		input.Images = &images
-		return imageForecast{step: space.Decide(input).Images, images: images, queues: queues, oldestUnit: unit.Segment}
+		return imageForecast{step: space.Decide(input).Images, images: images, queues: queues, units: units, write: write, risk: risk}
 	}
 	// A busy queue manager has thousands of connections. They are listed only if the worst case,
 	// a unit of work at the restart point, makes a difference.
 	if restart, _, known := Oldest(p.inventory(), recovery.Restart); known && !p.Request.Storage.WantsOptions {
-		worst := judge(observe.Pin{Segment: restart.Name, Description: "unit of work"})
+		unit := observe.Pin{Segment: restart.Name, Description: "unit of work"}
+		worst := judge(openUnits{long: unit, inDoubt: unit, running: unit})
 		if worst.step.IsTaken() && restart.From > lag.point.From {
 			return worst, nil
 		}
 	}
-	return judge(p.oldestUnit(ctx)), nil
+	return judge(p.readUnits(ctx)), nil
 }
 
-// estimate returns the size of the images, in whole extents where the log has them.
-func (p Planner) estimate(queues []space.Queue, last *space.Measurement) (space.Estimate, bool) {
-	estimate, ok := space.EstimateImages(queues, mediaLogSize(p.inventory()), last)
-	if p.ExtentBytes > 0 {
-		estimate.Bytes = (estimate.Bytes/p.ExtentBytes + 1) * p.ExtentBytes
+// inWholeExtents returns the disk space that so much log can take.
+func (p Planner) inWholeExtents(bytes int64) int64 {
+	if p.ExtentBytes == 0 {
+		return bytes
 	}
-	return estimate, ok
+	return (bytes/p.ExtentBytes + 1) * p.ExtentBytes
 }
 
-// oldestUnit returns the long-running unit of work that began first, or the zero value. Short
-// ones end while the images are written.
-func (p Planner) oldestUnit(ctx context.Context) observe.Pin {
-	units := map[string]observe.Pin{}
-	pins, err := observe.ReadUnits(ctx, p.Host, p.Request.Target)
-	hasShortUnit := map[string]bool{}
-	for _, pin := range pins {
-		if pin.IsShort {
-			hasShortUnit[pin.Segment] = true
-		} else {
-			units[pin.Segment] = pin
-		}
-	}
-	for _, s := range p.inventory().Segments {
-		if unit, ok := units[s.ID.Name]; ok {
-			return unit
-		}
-	}
-	// There is a checkpoint after images and when the active log fills. If neither has moved the
-	// restart point, a unit that no connection shows holds it.
-	restart, behind, known := Oldest(p.inventory(), recovery.Restart)
-	media, _, _ := Oldest(p.inventory(), recovery.Media)
-	isLogFull := p.ActiveExtents > 0 && behind+1 >= p.ActiveExtents
-	mayBeHeld := err != nil && restart.From > media.From // the worst case that does not end all images
-	isOlder := restart.From < media.From && !hasShortUnit[restart.Name]
-	if known && (isOlder || isLogFull || mayBeHeld) {
-		return observe.Pin{Segment: restart.Name, Description: fmt.Sprintf("%s (%s)", p.RestartPoint, restart.Name)}
-	}
-	return observe.Pin{}
-}
-
-// describeImages returns what images would free, given the oldest long-running unit of work.
-func (p Planner) describeImages(lag mediaLag, unit observe.Pin, history sdk.ImageHistory) space.Images {
+// describeImages returns what images would free, given the open units of work.
+func (p Planner) describeImages(lag mediaLag, units openUnits, history sdk.ImageHistory) space.Images {
 	inventory := p.inventory()
+	unit := units.long
 	images := space.Images{
-		NewLog:    newestLogSize(inventory, lag.newSegments),
-		IsDue:     lag.isDue,
-		IsOverdue: lag.isOverdue,
-		HasFailed: history.Failures > 0,
-		IsHeld:    p.operatorObstacle(lag) != "",
+		NewLog:        newestLogSize(inventory, lag.newSegments),
+		IsDue:         lag.isDue,
+		IsOverdue:     lag.isOverdue,
+		HasFailed:     history.Failures > 0,
+		IsHeld:        p.operatorObstacle(lag) != "",
+		ActiveLog:     p.activeLog(units.inDoubt),
+		HasRolledBack: history.Rollback.EndedIn != "",
 	}
-	var held int64
-	if first, ok := findSegment(inventory, unit.Segment); ok {
-		held = max(logSizeFrom(inventory, first.From)-p.ExtentBytes, 0)
-		if first.From <= lag.point.From {
-			images.KeptBy = "the " + unit.Description
-			images.IsPinned = true
-		}
-	}
-	if p.ActiveExtents > 0 && p.ExtentBytes > 0 {
-		// The current extent may be nearly full.
-		images.ActiveLog = &space.ActiveLog{Size: int64(p.ActiveExtents-1) * p.ExtentBytes, Unit: unit.Description, Held: held}
+	if first, ok := findSegment(inventory, unit.Segment); ok && first.From <= lag.point.From {
+		images.KeptBy = "the " + unit.Description
+		images.IsPinned = true
 	}
 	if images.HasFailed {
 		images.NewLog = mediaLogSize(inventory) - history.FailedLog
@@ -512,15 +514,37 @@ func (p Planner) imageHistory(ctx context.Context) sdk.ImageHistory {
 		return history
 	}
 	if media.Name != history.FailedAt {
-		history = sdk.ImageHistory{Bytes: history.Bytes, Measured: history.Measured, EndedIn: history.EndedIn}
+		history.Failures = 0
+		history.FailedAt = ""
+		history.FailedLog = 0
+	}
+	if media.Name != history.Postponed.At {
+		history.Postponed = sdk.Postponement{}
+	}
+	if end, ok := findSegment(p.inventory(), history.Rollback.EndedIn); !ok || media.From >= end.From {
+		history.Rollback.EndedIn = ""
+	}
+	if p.ActiveExtents > history.Rollback.Extents {
+		history.Rollback = sdk.Rollback{}
 	}
 	results := ImageResults(p.Request)
 	if len(results) == 0 {
 		return history
 	}
+	last := results[len(results)-1]
+	if last.State == sdk.Retry && history.Postponed.Since.IsZero() {
+		history.Postponed = sdk.Postponement{Since: p.inventory().Observed, At: media.Name}
+	}
+	if last.State == sdk.Retry || last.State == sdk.Skipped { // the command was not sent
+		return history
+	}
+	history.Postponed = sdk.Postponement{}
+	history.Rollback.EndedIn = ""
+	if last.Rollback != "" {
+		history.Rollback = sdk.Rollback{EndedIn: currentSegment(p.inventory()), Extents: p.logWrite(0).Extents}
+	}
 	size := mediaLogSize(p.inventory())
-	switch last := results[len(results)-1]; {
-	case last.State == sdk.Skipped:
+	switch {
 	case last.State == sdk.Done && !last.Unconfirmed:
 		history.EndedIn = ""
 		queues, err := readQueues(ctx, p.Host, p.Request.Target)
@@ -528,8 +552,8 @@ func (p Planner) imageHistory(ctx context.Context) sdk.ImageHistory {
 			break // the older measurement is still valid
 		}
 		history.Measured = new(space.Measure(size, queues))
-		estimate, _ := p.estimate(queues, history.Measured)
-		history.Bytes = estimate.Bytes
+		estimate, _ := space.EstimateImages(queues, size, history.Measured)
+		history.Bytes = p.inWholeExtents(estimate.Bytes)
 	default:
 		if history.Failures == 0 {
 			history.EndedIn = ""

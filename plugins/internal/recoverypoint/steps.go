@@ -33,6 +33,8 @@ type Planner struct {
 	ImagesFailWith []finding.Code
 	// Unsupported, if set, explains why images do not apply to this log.
 	Unsupported string
+	// PastPoints are the recovery points that earlier runs observed, oldest first.
+	PastPoints []observe.PastPoint
 	// NewSegments returns the number of segments that were started since a run first saw the
 	// media recovery point in its position. Those that the images filled must not cause new ones.
 	NewSegments func(media recovery.RequiredRange) int
@@ -63,9 +65,14 @@ func (p Planner) Plan(ctx context.Context) (plan sdk.Plan, explainsLag bool) {
 	removals, _ := p.removals(manager)
 	window := p.forecastWindow(len(removals))
 	p.Disk.WindowGrowth = window.growth()
+	history := p.imageHistory(ctx)
+	samples, logPerDay := p.sampleLog(history.LogSamples)
+	history.LogSamples = samples
+	holds := p.forecastHolds(logPerDay)
+	p.Disk.HoldGrowth = holds.growth()
 	input := space.Input{Disk: p.Disk, Removals: removals}
 
-	plan.Space = &sdk.SpacePlan{Disk: p.Disk, Decision: space.Decide(input), Images: p.imageHistory(ctx)}
+	plan.Space = &sdk.SpacePlan{Disk: p.Disk, Decision: space.Decide(input), Images: history}
 	steps := plan.Space.Decision
 	if rest := steps.ArchiveRest; rest.Segments > 0 {
 		manager = deferFrom(manager, steps.Delete.Segments+steps.Archive.Segments, rest.Reason)
@@ -74,7 +81,6 @@ func (p Planner) Plan(ctx context.Context) (plan sdk.Plan, explainsLag bool) {
 			plan.Findings = append(plan.Findings, p.noRoomToArchive(rest))
 		}
 	}
-	plan.Findings = append(plan.Findings, p.windowFindings(window, steps)...)
 	plan.Decision = p.Decision
 	plan.Decision.Managers = []recovery.ManagerDecision{manager}
 	plan.Actions = p.SegmentActions(manager)
@@ -83,15 +89,28 @@ func (p Planner) Plan(ctx context.Context) (plan sdk.Plan, explainsLag bool) {
 		plan.Space.ImageOption = p.imageOption(ctx, input)
 		plan.Findings = append(plan.Findings, p.unitFindings(ctx)...)
 	}
-	if !p.Request.Config.Bool(sdk.SettingRecordImages) {
-		return plan, false
+	if p.Request.Config.Bool(sdk.SettingRecordImages) {
+		explainsLag = p.planImages(ctx, &plan, input)
 	}
-	plan.Findings = append(plan.Findings, p.stuckImageFindings(plan.Space.Images)...)
-	if len(ImageResults(p.Request)) > 0 { // repeated attempts would fill the disk
-		return plan, true
-	}
-	explainsLag = p.addImages(ctx, &plan, input)
+	plan.Findings = append(plan.Findings, p.holdFindings(holds, *plan.Space)...)
+	plan.Findings = append(plan.Findings, p.windowFindings(window, plan.Space.Decision)...)
 	return plan, explainsLag
+}
+
+// planImages adds the media images to a plan, unless an earlier round has tried them. Repeated
+// attempts would fill the disk.
+func (p Planner) planImages(ctx context.Context, plan *sdk.Plan, input space.Input) (explainsLag bool) {
+	history := plan.Space.Images
+	plan.Findings = append(plan.Findings, p.stuckImageFindings(history)...)
+	results := ImageResults(p.Request)
+	if len(results) == 0 {
+		return p.addImages(ctx, plan, input)
+	}
+	if last := results[len(results)-1]; last.State == sdk.Retry {
+		isTight := p.diskAfter(plan.Space.Decision).IsTight(history.Bytes)
+		plan.Findings = append(plan.Findings, p.imagesPostponed(last.Evidence, p.readUnits(ctx).running, history, isTight))
+	}
+	return true
 }
 
 // unitFindings names the long-running units of work that keep older segments, however few.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -145,16 +146,18 @@ func TestPlan(t *testing.T) {
 			{hold, free(15)}, {needs(recovery.Replay, 3), free(15)}, {hold, notDue, free(15)},
 			{}, {needs(recovery.DataBackup, 3)}, {needs(recovery.Hold, 9)}, {needs(recovery.Media, 10)}, {failedAt(3)}, {failedAt(2), free(15)}, {restartIn(5), activeLog(7)},
 			{unitIn(3), since("01.59.59", "")}, {unitIn(3), since("02.00.05", "UTC")}, {unitIn(5), activeLog(7), since("03.56.00", "Europe/Berlin")}, {activeLog(2), restartIn(10)},
+			{unitIn(5), activeLog(7), func(s *logState) { s.Request.Storage.WaitsForUnits = true }},
 			{notDue, func(s *logState) { s.age = 6 * day }},
 			{notDue, stalled}, {notDue, free(15)}, {notDue, set("disk_warning_percent", 40)},
 			{notDue, func(s *logState) { s.Request.Storage.Growth = 40 * extent }},
 		},
 		"dc replan": {{unitIn(2), since("01.59.59", "")}},
 		"dd replan": {{free(1)}},
-		"dd":        {{notDue}, {notDue, free(19)}, {hold}, {needs(recovery.Replay, 3)}, {needs(recovery.DataBackup, 3), func(s *logState) { s.NewSegments = func(recovery.RequiredRange) int { return 2 } }}, {unitIn(3)}},
+		"dd": {{unitIn(5), activeLog(7), since("01.54.00", "")}, // a warning only later
+			{notDue}, {notDue, free(19)}, {hold}, {needs(recovery.Replay, 3)}, {needs(recovery.DataBackup, 3), func(s *logState) { s.NewSegments = func(recovery.RequiredRange) int { return 2 } }}, {unitIn(3)}},
 		"dd images-not-recorded": {
 			{hold, stalled}, {hold, free(1)}, {hold, set("lag_warning_segments", 6)}, {unitIn(3), free(15)}, {failedAt(3), free(15), stalled},
-			{unitIn(5), activeLog(7), since("01.54.00", "")}, {unitIn(5), activeLog(7), since("01.59.59", "Europe/Berlin")}, {unitIn(5), activeLog(7), since("03.00.00", "UTC")},
+			{unitIn(5), activeLog(7), since("01.54.00", ""), free(15)}, {unitIn(5), activeLog(7), since("01.59.59", "Europe/Berlin")}, {unitIn(5), activeLog(7), since("05.00.00", "UTC")},
 			{activeLog(2), restartIn(10), func(s *logState) {
 				s.Request.Storage.Images = sdk.ImageHistory{Failures: 1, FailedAt: mq.ExtentName(3), FailedLog: 8 * extent}
 			}},
@@ -199,7 +202,7 @@ func TestFailedImagesAreRemembered(t *testing.T) {
 			s.Segments[3].Bytes = 0
 			s.Copies = []recovery.Copy{{}, {Segment: s.Segments[3].ID, Bytes: extent}}
 		})
-		if plan.Space.Images != want || plan.Replan {
+		if !reflect.DeepEqual(plan.Space.Images, want) || plan.Replan {
 			t.Errorf("%s: got %+v, want %+v", state, plan.Space.Images, want)
 		}
 	}

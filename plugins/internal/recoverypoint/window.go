@@ -69,7 +69,7 @@ func (p Planner) growthPerDay(from recovery.Position, age time.Duration) int64 {
 func (p Planner) windowFindings(forecast windowForecast, steps space.Decision) []finding.Finding {
 	log := disk.New(disk.Log, "", disk.Space{Size: p.Disk.Size, Free: p.Disk.Free}, nil)
 	growth := p.Disk.WindowGrowth
-	lacking := growth + log.Excess(finding.CriticalPercent) - steps.Delete.Frees - steps.Archive.Frees
+	lacking := growth + log.Excess(finding.CriticalPercent) - steps.NetGain()
 	if log.Size == 0 || growth == 0 || forecast.wait <= day || lacking <= 0 {
 		return nil
 	}

@@ -88,4 +88,21 @@
 // To play a range of sites:
 //
 //	go test -tags integration ./tests/safety/sequences -v -timeout 2h -run SpaceOfRandomSites -sites 1-60
+//
+// # Applications beside media images
+//
+// TestHarmOfRandomSites has one queue manager with units of work from a second to an hour long, a
+// deep queue, a small or default log, and perhaps a hold and a stop at night. Cron or the agent
+// runs mqhk. It plays each site twice with the same workload, with mqhk and without it. The
+// simulator lists its rollbacks, and the test checks that:
+//
+//  1. the images roll back no unit of work that was open at both looks before them;
+//  2. each run whose images caused any other rollback has reported it, and no other run has;
+//     where a unit is always at risk, that happens only once;
+//  3. the disk fills earlier with mqhk only after a warning;
+//  4. the images are recorded on the first night if no unit of work is at risk.
+//
+// With -v, it logs the number of images, rollbacks and full disks. To play a range of sites:
+//
+//	go test -tags integration ./tests/safety/sequences -v -timeout 2h -run HarmOfRandomSites -harm-sites 1-200
 package sequences

@@ -44,6 +44,9 @@ func (c *commands) send(ctx context.Context, action sdk.Action) ([]Result, error
 	if why, ok := c.unresolved[commandKey(action)]; ok {
 		return []Result{resultf(sdk.Skipped, "not sent again: %s", why)}, nil
 	}
+	if units, ok := c.Task.Driver.(platform.UnitReader); ok && action.LogWrite.Bytes > 0 {
+		return c.sendBesideUnits(ctx, action, units)
+	}
 	return c.performOne(ctx, action, func(ctx context.Context) (Result, error) {
 		return c.sendAndConfirm(ctx, action), nil
 	})
@@ -69,8 +72,8 @@ func (c *commands) sendAndConfirm(ctx context.Context, action sdk.Action) Result
 		if result.State != sdk.Retry {
 			return result
 		}
-		if err := c.wait(ctx, min(result.PollAfter, timeout)); err != nil {
-			return result
+		if err := c.waitToPoll(ctx, min(result.PollAfter, timeout)); err != nil {
+			return resultf(sdk.Failed, "%v before it could be sent again: %s", err, result.Evidence)
 		}
 	}
 	return resultf(sdk.Failed, "failed after %d attempts: %s", maxCommandAttempts, result.Evidence)
@@ -101,7 +104,7 @@ func (c *commands) confirm(ctx context.Context, action sdk.Action, response sdk.
 		case !c.now().Before(deadline):
 			return resultf(sdk.Unknown, "still pending after %s: %s", timeout, reply.Evidence)
 		}
-		if err := c.wait(ctx, min(reply.PollAfter, deadline.Sub(c.now()))); err != nil { // the last check is at the deadline
+		if err := c.waitToPoll(ctx, min(reply.PollAfter, deadline.Sub(c.now()))); err != nil { // the last check is at the deadline
 			return resultf(sdk.Unknown, "%v while it was pending: %s", err, reply.Evidence)
 		}
 	}
@@ -134,9 +137,17 @@ func (c *commands) now() time.Time {
 
 var errWaitInterrupted = errors.New("interrupted")
 
-// wait sleeps, or advances the clock of a simulated target, for at least minPollInterval.
+// waitToPoll waits for at least minPollInterval. A simulator completes its background work once a
+// minute, so it is not asked more often.
+func (c *commands) waitToPoll(ctx context.Context, d time.Duration) error {
+	if connect.ClockOf(c.writer) != nil {
+		return c.wait(ctx, max(d, time.Minute))
+	}
+	return c.wait(ctx, max(d, minPollInterval))
+}
+
+// wait sleeps, or advances the clock of a simulated target.
 func (c *commands) wait(ctx context.Context, d time.Duration) error {
-	d = max(d, minPollInterval)
 	if clock := connect.ClockOf(c.writer); clock != nil {
 		err := clock.Advance(ctx, d)
 		if err != nil && ctx.Err() != nil {

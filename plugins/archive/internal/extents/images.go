@@ -31,6 +31,7 @@ func (p planner) stepPlanner(decision recovery.Decision) recoverypoint.Planner {
 		Host:        p.host,
 		Decision:    decision,
 		Disk:        space.Disk{Size: log.Size, Free: log.Free},
+		PastPoints:  p.facts.PastPoints,
 		NewSegments: p.extentsSinceMoved,
 		Age: func(media recovery.RequiredRange) time.Duration {
 			if since, known := recoverypoint.UnchangedSince(p.facts.PastPoints, media); known {
@@ -108,7 +109,7 @@ func (p planner) imageAction(reason string) sdk.Action {
 // unknown.
 func (p planner) imageFailureFindings() []finding.Finding {
 	for _, result := range recoverypoint.ImageResults(p.request) {
-		if result.State == sdk.Done {
+		if result.State == sdk.Done || result.State == sdk.Retry { // images that wait have their own finding
 			continue
 		}
 		text := result.Evidence

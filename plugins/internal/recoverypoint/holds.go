@@ -1,0 +1,168 @@
+package recoverypoint
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/mqhk/mqhk/core/disk"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/core/space"
+	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/plugins/sdk"
+)
+
+// openEndedWait is how long a note, or a hold without an end, is expected to last.
+const openEndedWait = 7 * day
+
+// holdForecast says how the log grows while a hold or note keeps it on the disk. Its wait is 0 if
+// none does.
+type holdForecast struct {
+	windowForecast
+	keeper string // describes the hold or note
+	hasEnd bool
+}
+
+func (p Planner) forecastHolds(logPerDay int64) holdForecast {
+	inventory := p.inventory()
+	media, _, known := Oldest(inventory, recovery.Media)
+	if !known || inventory.Remover == recovery.ByManager {
+		return holdForecast{}
+	}
+	var forecast holdForecast
+	forecast.bytesPerDay = logPerDay
+	for _, required := range inventory.Required {
+		var keepsLog bool
+		switch required.Kind {
+		case recovery.Hold:
+			keepsLog = true
+		case recovery.DataBackup:
+			keepsLog = inventory.Remover == recovery.ByHousekeeper && !p.Request.Storage.CanArchive
+		case recovery.Replay: // only if it has fallen behind, which it always has just after images
+			keepsLog = required.From < media.From && len(ImageResults(p.Request)) == 0
+		}
+		wait := openEndedWait
+		hasEnd := required.Kind == recovery.Hold && p.Request.Storage.HoldsEndIn > 0
+		if hasEnd {
+			wait = p.Request.Storage.HoldsEndIn
+		}
+		if keepsLog && wait > forecast.wait {
+			forecast.wait = wait
+			forecast.keeper = required.Source
+			forecast.hasEnd = hasEnd
+		}
+	}
+	return forecast
+}
+
+const (
+	// minLogSample is a little less than the time between two nightly runs.
+	minLogSample = 20 * time.Hour
+	// maxLogSamples covers two weeks, so that neither a weekend nor one busy day decides a forecast.
+	maxLogSamples = 14
+)
+
+// sampleLog returns the samples with one more if that is due, and the average log of a day. Less
+// than a day counts as a whole one, so that a burst is not taken for a rate.
+func (p Planner) sampleLog(samples []sdk.LogSample) (_ []sdk.LogSample, bytesPerDay int64) {
+	var previous sdk.LogSample
+	if len(samples) > 0 {
+		previous = samples[len(samples)-1]
+	}
+	latest := p.applicationLogAfter(previous)
+	total := latest
+	for _, sample := range samples {
+		total.Bytes += sample.Bytes
+		total.Period += sample.Period
+	}
+	if latest.Period >= minLogSample {
+		samples = slices.Concat(samples[max(len(samples)+1-maxLogSamples, 0):], []sdk.LogSample{latest})
+	}
+	return samples, int64(float64(total.Bytes) / max(total.Period, day).Hours() * 24)
+}
+
+// applicationLogAfter measures the log that follows a sample, without media images, as far back as
+// runs have seen it and its segments are still listed. The growth of the disk would include the images.
+//
+// Images begin at a media recovery point, and end at the restart point that a run first saw with
+// it. From there to the next images, the log is that of applications.
+func (p Planner) applicationLogAfter(previous sdk.LogSample) sdk.LogSample {
+	inventory := p.inventory()
+	sample := sdk.LogSample{End: inventory.Observed, EndedIn: currentSegment(inventory)}
+	media, _, _ := Oldest(inventory, recovery.Media)
+	laterImages := media.Name
+	end := recovery.Position(math.MaxInt64)
+	for _, past := range slices.Backward(p.PastPoints) {
+		if past.Kind != recovery.Media {
+			continue
+		}
+		if images, ok := findSegment(inventory, laterImages); ok && past.Segment != laterImages {
+			end = min(end, images.From)
+		}
+		began := past.At
+		beganIn := p.restartSegmentAt(began)
+		reachesPrevious := !began.After(previous.End)
+		if reachesPrevious {
+			began = previous.End
+			beganIn = previous.EndedIn
+		}
+		start, ok := findSegment(inventory, beganIn)
+		size := logSizeFrom(inventory, start.From+1)
+		if !ok || size == space.Unknown {
+			break
+		}
+		sample.Bytes += size - logSizeFrom(inventory, max(end, start.From)+1)
+		sample.Period = max(inventory.Observed.Sub(began), 0)
+		if reachesPrevious || sample.Period >= openEndedWait {
+			break
+		}
+		end = start.From
+		laterImages = past.Segment
+	}
+	return sample
+}
+
+// restartSegmentAt returns the segment in which runs had last seen the restart point at a time, or "".
+func (p Planner) restartSegmentAt(at time.Time) string {
+	for _, past := range slices.Backward(p.PastPoints) {
+		if past.Kind == recovery.Restart && !past.At.After(at) {
+			return past.Segment
+		}
+	}
+	return ""
+}
+
+// holdFindings warns if the disk cannot take the log until a hold or note ends, and the images that
+// must be recorded before that log can be deleted.
+func (p Planner) holdFindings(forecast holdForecast, plan sdk.SpacePlan) []finding.Finding {
+	steps := plan.Decision
+	growth := forecast.growth()
+	var laterImages int64 // what they need beyond the space that the end of the hold or note frees
+	if !steps.Images.IsTaken() {
+		laterImages = plan.Images.Bytes
+		for _, s := range superfluousSegments(p.inventory()) {
+			laterImages = max(laterImages-s.Bytes, 0)
+		}
+	}
+	log := disk.New(disk.Log, "", disk.Space{Size: p.Disk.Size, Free: min(p.Disk.Free+steps.NetGain(), p.Disk.Size)}, nil)
+	lacking := growth + laterImages + log.Excess(finding.CriticalPercent)
+	if log.Size == 0 || growth == 0 || lacking <= 0 {
+		return nil
+	}
+
+	rate := humanize.Bytes(forecast.bytesPerDay)
+	reason := fmt.Sprintf("%s keeps the log until further notice; at %s a day, another week takes %s", forecast.keeper, rate, humanize.BytesUp(growth))
+	if forecast.hasEnd {
+		reason = fmt.Sprintf("%s keeps the log for %.0f more hours; at %s a day, that takes %s",
+			forecast.keeper, math.Ceil(forecast.wait.Hours()), rate, humanize.BytesUp(growth))
+	}
+	if laterImages > 0 {
+		reason += fmt.Sprintf("; media images then need up to %s before that log can be deleted", humanize.BytesUp(plan.Images.Bytes))
+	}
+	name := p.Request.Target.Name
+	return []finding.Finding{log.Forecast(name, reason).About(finding.HoldsAndNotes).
+		WithRemedy("Enlarge it by at least %s, or lift the hold or end the note sooner; `mqhk hold list %[2]s` and `mqhk note list %[2]s` show them. "+
+			"See docs/concepts.md#images-under-a-hold-or-note.", humanize.BytesUp(lacking), name)}
+}
