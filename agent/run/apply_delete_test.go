@@ -106,7 +106,7 @@ type reorderingPlugin struct {
 
 func (p reorderingPlugin) PlanRanges(ctx context.Context, request sdk.Request, querier mq.Querier, progress func(string)) (sdk.Plan, error) {
 	plan, err := p.commandPlugin.PlanRanges(ctx, request, querier, progress)
-	if err == nil {
+	if err == nil && request.Round == 1 { // a later plan only checks the outcome of the command
 		plan.Actions = p.arrange(plan.Actions[0], plan.Actions[2:])
 	}
 	return plan, err
