@@ -147,6 +147,13 @@ func (l List) LogSpace() *Space {
 	return nil
 }
 
+// AreSeparate reports whether two roles have been measured, and are on different disks.
+func (l List) AreSeparate(a, b Role) bool {
+	first, second := l.Of(a), l.Of(b)
+	areMeasured := first.Has(a) && first.Error == "" && second.Has(b) && second.Error == ""
+	return areMeasured && !first.isSame(second)
+}
+
 // Earlier returns the entry of l, an earlier list, for the role of d.
 func (l List) Earlier(d Disk) Disk { return l.Of(d.firstRole()) }
 

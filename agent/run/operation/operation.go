@@ -142,6 +142,19 @@ func (e Env) LogSpace(ctx context.Context, target mq.Target) (space disk.Space, 
 	return space, err
 }
 
+// Disks measures the disks of a target. It returns nil if the target cannot be reached.
+func (e Env) Disks(ctx context.Context, target mq.Target) (disks disk.List) {
+	driver, ok := drivers.For(target).(platform.SpaceReader)
+	if !ok {
+		return nil
+	}
+	_ = e.Observe(ctx, target, func(cache *querycache.Cache) error {
+		disks = driver.Disks(ctx, cache.View(), target)
+		return nil
+	})
+	return disks
+}
+
 // ManualPolicy is the policy name in the record of a command such as restore.
 const ManualPolicy = "(manual)"
 

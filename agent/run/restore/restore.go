@@ -700,6 +700,12 @@ func (r *restorer) checkRoom(ctx context.Context, snap snapshot.Snapshot, wanted
 		return nil
 	}
 	warning, err := snap.CheckRoom(space, sizes)
+	if err == nil && r.For == recovery.RangeUnknown { // it may be for a backup, such as that of a note
+		queueBytes := snap.QueueFileRoom(r.Disks(ctx, r.Target))
+		if lack := snap.CheckRoomToRollForward(space, sizes, snapshot.RestartSegments, queueBytes); lack != nil {
+			warning = lack.Error()
+		}
+	}
 	if warning != "" {
 		r.Log.Warn("the restore nearly fills the disk; recover at once, then lift its hold and run mqhk run --apply", "target", r.Target.Name, "reason", warning)
 	}

@@ -25,7 +25,7 @@ func firstPromised(snap snapshot.Snapshot) (recovery.SegmentID, bool) {
 
 // withWindow adds the newest log of the recovery window to the wanted segments, as far as it fits.
 // Only an older backup needs that log, so it must leave the queue manager room to start, or to go
-// on running.
+// on running, and room for the messages that the roll-forward brings back.
 func (r *restorer) withWindow(ctx context.Context, snap snapshot.Snapshot, restorable, wanted []storedSegment) (all []storedSegment, skipped []Result) {
 	inWindow := map[recovery.SegmentID]bool{}
 	for _, s := range snap.Inventories[0].StoredWindow() {
@@ -47,9 +47,10 @@ func (r *restorer) withWindow(ctx context.Context, snap snapshot.Snapshot, resto
 		return union(restorable, wanted, window), nil // checkRoom warns
 	}
 
+	queueBytes := snap.QueueFileRoom(r.Disks(ctx, r.Target))
 	checkFrom := func(first int) error {
 		sizes := r.plannedSizes(snap, union(restorable, wanted, window[first:]))
-		return snap.CheckRoomBeside(space, sizes, max(snap.MinReserve, snapshot.RestartSegments))
+		return snap.CheckRoomToRollForward(space, sizes, max(snap.MinReserve, snapshot.RestartSegments), queueBytes)
 	}
 	lack := checkFrom(0)
 	if lack == nil {

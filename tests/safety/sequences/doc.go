@@ -105,4 +105,14 @@
 // With -v, it logs the number of images, rollbacks and full disks. To play a range of sites:
 //
 //	go test -tags integration ./tests/safety/sequences -v -timeout 2h -run HarmOfRandomSites -harm-sites 1-200
+//
+// # A recovery window that may not fit
+//
+// TestRestoreOfRandomSites has one queue manager whose window is in a store, and whose log and queue
+// files share a disk. It takes a backup each day, and then messages pile up. The test restores one
+// backup, limits the disk, and runs "mqhk archive restore --needed". If mqhk calls that backup
+// usable, the queue manager must start with all its messages, and an application must be able to
+// put more. With -v, it logs how often the restore was complete, enough for the backup, or not.
+//
+//	go test -tags integration ./tests/safety/sequences -v -run RestoreOfRandomSites -restore-sites 100
 package sequences

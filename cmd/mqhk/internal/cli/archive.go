@@ -377,8 +377,9 @@ again. A damaged ledger or a full state disk does not prevent a restore, but it 
 then not recorded and no hold is placed.
 
 Nothing is restored unless all of it fits. The exception is the log of a recovery
-window: --needed restores the newest part that fits and leaves room for a restart.
-It then says from which date backups can be rolled forward, and exits with 3.
+window: --needed restores the newest part that fits and leaves room for a restart
+and for the queue files. It then says from which date backups can be rolled forward,
+and exits with 3.
 
 If little room is left for further logging, there is a warning. A running apply or
 prune is stopped after its current action.
