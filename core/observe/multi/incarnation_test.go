@@ -46,6 +46,22 @@ func TestCopiesAcrossLogStarts(t *testing.T) {
 	}
 }
 
+// The log start is older than when extent 105 was archived. The file of that extent is from 22:00
+// local time, so it was either restored before the start, or written again after it.
+func TestRollForwardIsNoRevert(t *testing.T) {
+	copied := manifestColumns + manifestWith(105, 16785408, "YES", incarnationStartedAt("01", "100"))
+	for startTime, want := range map[string]bool{"22.00.30": false, "21.59.30": true} {
+		host := restartedLog(t).edit(t, qmstatus, "STARTDA(2026-05-20)", "STARTDA(2026-05-27)").edit(t, qmstatus, "08.00.00", startTime)
+		if got := host.with(manifests, copied).read(t).Reverted; got != want {
+			t.Errorf("started at %s: reverted is %t, want %t", startTime, got, want)
+		}
+		withGap := host.edit(t, activeDir, fileLine("S0000105.LOG"), "")
+		if !withGap.with(manifests, copied).read(t).Reverted {
+			t.Errorf("started at %s: without the extent, nothing shows a roll-forward", startTime)
+		}
+	}
+}
+
 // Recovery points that earlier runs observed, and operators' notes, still apply after a
 // restart.
 func TestHistoryAndNotesSurviveRestart(t *testing.T) {

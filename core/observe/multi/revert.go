@@ -88,7 +88,7 @@ func (r *logReader) furthestSeen(kind recovery.RangeKind) (furthest observe.Past
 
 // logStart is the log record that the status attributes LOGSTRDA (date), LOGSTRTI (time)
 // and LOGSTRL (log sequence number, LSN) describe. Within one log it moves forward at
-// each restart. Zero fields are unknown.
+// each restart, unless a backup of the data is rolled forward. Zero fields are unknown.
 type logStart struct {
 	at  mq.Timestamp
 	lsn uint64
@@ -128,6 +128,7 @@ func (s logStart) isClearlyAfter(earlier logStart) bool {
 func (r *logReader) reportRevertShownByCopies(oldest int) bool {
 	const causes = "the queue manager was cold-started or restored from a backup, or a clone of it uses the store"
 	start := parseLogStart(r.incarnation.logStart)
+	var ofLaterStart []recovery.Copy
 	for _, c := range r.Copies {
 		_, number, _ := mq.ParseExtent(c.Segment.Name) // validated by extentCopyRules
 		offset := r.offsetOf(number)
@@ -146,10 +147,39 @@ func (r *logReader) reportRevertShownByCopies(oldest int) bool {
 				About(c.Store))
 			return true
 		case start.contradicts(parseLogStart(copied.logStart)):
-			r.AddFinding(finding.RecoveryPointWentBack, "the log start (LOGSTRDA, LOGSTRTI, LOGSTRL) was %s when %s was archived and is now %s: %s",
-				copied.logStart, c.Segment, r.incarnation.logStart, causes)
-			return true
+			ofLaterStart = append(ofLaterStart, c)
 		}
 	}
-	return false
+	if len(ofLaterStart) == 0 || r.wasRolledForward(ofLaterStart) {
+		return false
+	}
+	c := ofLaterStart[0]
+	r.AddFinding(finding.RecoveryPointWentBack, "the log start (LOGSTRDA, LOGSTRTI, LOGSTRL) was %s when %s was archived and is now %s: %s",
+		parseIncarnation(c.Incarnation).logStart, c.Segment, r.incarnation.logStart, causes)
+	return true
+}
+
+// fileTimeTolerance allows for a file server whose clock is ahead of the queue manager's.
+const fileTimeTolerance = 5 * time.Minute
+
+// wasRolledForward reports whether a backup of only the data explains why copies have a later log
+// start than the log. A roll-forward only reads their extents, whereas a reverted log writes the
+// newest of them again, between its start and now. If the file time misleads, an apply or a restore
+// still compares the content, as it must where MQ reports no log start.
+func (r *logReader) wasRolledForward(copies []recovery.Copy) bool {
+	var newest Extent // on disk
+	for _, c := range copies {
+		_, number, _ := mq.ParseExtent(c.Segment.Name)
+		i, isListed := r.indexByNumber[number]
+		if isListed && !mq.ExtentPrecedes(c.Segment.Name, newest.Name) {
+			newest = r.listed[i]
+		}
+	}
+	started := mq.TimestampOrZero(r.incarnation.started)
+	if newest.Modified.IsZero() || started.IsZero() || r.Observed.IsZero() {
+		return false
+	}
+	isBeforeStart := r.WallTime(newest.Modified).Before(started.Time)
+	isOfOtherClock := newest.Modified.Sub(r.Observed) > fileTimeTolerance // as after a restore into an estate
+	return isBeforeStart || isOfOtherClock
 }
