@@ -219,7 +219,7 @@ func (t *lockedTask) readBackLog(ctx context.Context, res result) (result, error
 		res.copies.extents = newExtentsOnDisk(snap)
 	}
 	res.record = withReadBack(j.target, res.record, found)
-	reportRoom(&res.record, &res.record.ReadBack.Readiness, snap, nil, j.lastWatch(ctx, r.Ledger).Disks, func() (disk.Space, error) {
+	reportRoom(&res.record, &res.record.ReadBack.Readiness, snap, nil, func() (disk.Space, error) {
 		return r.LogSpace(ctx, j.target)
 	})
 	return res, nil

@@ -13,9 +13,8 @@ import (
 
 // reportRoom adds a finding to rec if, after the actions, a restore of the needed copies
 // would be refused for lack of space, or would nearly fill the disk. In recoverability, it
-// marks the recoveries that a refusal prevents. It calls readSpace only if copies are needed. disks
-// may be older, because it only shows whether the queue files are on the log's disk.
-func reportRoom(rec *record.Target, recoverability *record.Readiness, snap snapshot.Snapshot, actions []sdk.Action, disks disk.List, readSpace func() (disk.Space, error)) {
+// marks the recoveries that a refusal prevents. It calls readSpace only if copies are needed.
+func reportRoom(rec *record.Target, recoverability *record.Readiness, snap snapshot.Snapshot, actions []sdk.Action, readSpace func() (disk.Space, error)) {
 	rec.Findings = slices.DeleteFunc(rec.Findings, func(f finding.Finding) bool { return f.Code == finding.NoRoomToRestore })
 	if len(snap.Inventories) != 1 {
 		return
@@ -37,7 +36,8 @@ func reportRoom(rec *record.Target, recoverability *record.Readiness, snap snaps
 		rec.Findings = append(rec.Findings, f.WithSeverity(finding.Warning))
 	}
 	if err == nil {
-		if err := snap.CheckRoomToRollForward(space, promised, snapshot.RestartSegments, snap.QueueFileRoom(disks)); err != nil {
+		const queueBytes = 0 // the queue files are still on the disk
+		if err := snap.CheckRoomToRollForward(space, promised, snapshot.RestartSegments, queueBytes); err != nil {
 			f := finding.ForTarget(rec.Name, finding.NoRoomToRestore,
 				"the oldest backups in the recovery window can be rolled forward only on a larger disk, because %v", err)
 			rec.Findings = append(rec.Findings, f.About(finding.RecoveryWindow).WithSeverity(finding.Warning).

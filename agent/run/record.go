@@ -148,7 +148,7 @@ func (r *runner) roundRecord(ctx context.Context, j job, p proposal, checked gua
 		if rec.Totals.Waiting > 0 {
 			actions = nil
 		}
-		reportRoom(&rec, &rec.Recovery.Readiness, p.Snapshot, actions, j.lastWatch(ctx, r.Ledger).Disks, func() (disk.Space, error) { return p.space, p.spaceErr })
+		reportRoom(&rec, &rec.Recovery.Readiness, p.Snapshot, actions, func() (disk.Space, error) { return p.space, p.spaceErr })
 	}
 	r.reportWithheld(j, &rec, checked)
 	return rec

@@ -359,7 +359,7 @@ func TestEachRecoveryNeedsRoom(t *testing.T) {
 	s.must(os.Remove(s.extentPath(100)))
 	stored := record.Scenario{InStore: 1, First: "S0000100.LOG"}
 	got := record.Readiness{MediaRecovery: stored, StartupDamage: stored}
-	reportRoom(&record.Target{}, &got, s.takeSnapshot(), nil, nil, func() (disk.Space, error) { return disk.Space{Size: 1}, nil })
+	reportRoom(&record.Target{}, &got, s.takeSnapshot(), nil, func() (disk.Space, error) { return disk.Space{Size: 1}, nil })
 	if got.MediaRecovery.State != "impossible" || got.StartupDamage.State != "impossible" {
 		t.Errorf("got %+v", got)
 	}

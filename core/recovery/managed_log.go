@@ -36,7 +36,7 @@ func (d *decider) adjustForManagedLog() {
 		// held back because the segment is not saved or is behind an older segment that
 		// is kept.
 		if v.Kind.Deletes() || v.Kind == Defer && (v.Reason == string(finding.NotSaved) || v.Reason == "behind") {
-			*v = Verdict{Keep, "queue-manager-removes", "not needed for recovery; the queue manager removes or reuses it"}
+			*v = Verdict{Keep, ReasonManagerRemoves, "not needed for recovery; the queue manager removes or reuses it"}
 			if i >= d.firstNeeded {
 				v.Explanation = "needed for media recovery; the queue manager removes or reuses it when it is no longer needed"
 			}
@@ -101,6 +101,10 @@ func (m ManagerDecision) ShouldNotify(i int) bool {
 	return m.Verdicts[i].Kind == Archive && m.Verdicts[i].Reason == reasonNotArchived &&
 		m.Inventory.Remover == ByManagerOnceArchived && m.Inventory.Segments[i].State == Online
 }
+
+// ReasonManagerRemoves is the verdict reason of the segments that are kept only because it is up to the
+// queue manager to remove them.
+const ReasonManagerRemoves = "queue-manager-removes"
 
 // reasonNotArchived is the verdict reason of the segments that are to be reported to the
 // queue manager as archived.

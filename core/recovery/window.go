@@ -115,6 +115,25 @@ func (inv Inventory) StoredWindow() []Segment {
 	return stored
 }
 
+// WindowGap reports whether a promised backup has lost part of its log. If so, it returns a segment
+// in the newest gap, and the segment that follows the gap.
+func (inv Inventory) WindowGap() (lost, next SegmentID, isLost bool) {
+	d := newDecider(inv, RetentionRule{RecoveryWindow: inv.Backups.Longest})
+	gap := d.lastGap()
+	if inv.Backups.Longest == 0 || d.isWindowUnchecked() || gap+1 == len(inv.Segments) {
+		return SegmentID{}, SegmentID{}, false
+	}
+	point, isBroken := d.brokenPromise(gap)
+	if !isBroken {
+		return SegmentID{}, SegmentID{}, false
+	}
+	lost = SegmentID{QueueManager: inv.QueueManager, Library: point.Library, Name: point.Segment}
+	if gap >= 0 {
+		lost = inv.Segments[gap].ID
+	}
+	return lost, inv.Segments[gap+1].ID, true
+}
+
 // UsableWith returns the time after which a backup must have been started to be rolled forward
 // with only the log on the system and the restored segments. It is zero if no run has recorded
 // such a time.

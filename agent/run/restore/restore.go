@@ -72,18 +72,19 @@ type Result struct {
 	Statements []string           // the commands that restore it; on IBM i, the first creates a save file, which mqhk then fills
 	Path       string             // the file that mqhk writes, if any
 	// State is Planned in a dry run, and otherwise Done, Failed or Skipped. A segment is
-	// skipped if it is already on the system, if a newer one failed, or if it does not fit.
+	// skipped if it is already on the system, or if a newer one failed; see also LimitsWindow.
 	State    sdk.State
 	Evidence string // explains State to the operator
 	// Cause is equal for results whose Evidence differs only in the details of the segment. It
 	// is empty if Evidence has no such details.
 	Cause string
 
-	// DoesNotFit is set for the oldest log of the recovery window, if it is skipped for lack of
-	// space. A backup can then be rolled forward if it was started after UsableSince, which is zero
-	// if that time is unknown.
-	DoesNotFit  bool
-	UsableSince time.Time
+	// LimitsWindow is set for log of the recovery window that is skipped, because it does not fit or
+	// is lost. A backup can then be rolled forward if it was started after UsableSince, which is zero
+	// if that time is unknown. Remedy says what to do for an older backup.
+	LimitsWindow bool
+	UsableSince  time.Time
+	Remedy       string
 }
 
 // Run restores segments from the stores, newest first, and places a hold on them. Each
@@ -273,10 +274,8 @@ func (r *restorer) selectSegments(ctx context.Context) (snapshot.Snapshot, []sto
 			results = append(results, Result{Segment: s.ID, State: sdk.Failed, Evidence: defect + "; " + advice, Cause: s.State.String() + "; " + advice})
 		}
 	}
-	if id, ok := firstPromised(snap); ok && storeErr != nil && r.For == recovery.RangeUnknown {
-		if _, isPresent := snap.Segment(id); !isPresent && !snap.HasCopy(id) {
-			results = append(results, Result{Segment: id, State: sdk.Failed, Evidence: "inside the recovery window but not on the system; " + storeErr.Error()})
-		}
+	if r.For == recovery.RangeUnknown {
+		results = append(results, missingFromWindow(snap, storeErr, cause)...)
 	}
 	wanted, skipped := r.withWindow(ctx, snap, restorable, union(restorable, wanted, required))
 	return snap, wanted, append(results, skipped...), nil
@@ -701,13 +700,12 @@ func (r *restorer) checkRoom(ctx context.Context, snap snapshot.Snapshot, wanted
 	}
 	warning, err := snap.CheckRoom(space, sizes)
 	if err == nil && r.For == recovery.RangeUnknown { // it may be for a backup, such as that of a note
-		queueBytes := snap.QueueFileRoom(r.Disks(ctx, r.Target))
-		if lack := snap.CheckRoomToRollForward(space, sizes, snapshot.RestartSegments, queueBytes); lack != nil {
-			warning = lack.Error()
-		}
+		queueBytes := snap.QueueFileBytes(r.Disks(ctx, r.Target))
+		warning = cmp.Or(snap.RollForwardWarning(space, sizes, queueBytes), warning)
 	}
 	if warning != "" {
-		r.Log.Warn("the restore nearly fills the disk; recover at once, then lift its hold and run mqhk run --apply", "target", r.Target.Name, "reason", warning)
+		r.Log.Warn("the disk may fill after this restore; recover at once, then lift the holds of this recovery and run mqhk run --apply",
+			"target", r.Target.Name, "reason", warning)
 	}
 	if err == nil {
 		return nil

@@ -47,31 +47,65 @@ func (r *restorer) withWindow(ctx context.Context, snap snapshot.Snapshot, resto
 		return union(restorable, wanted, window), nil // checkRoom warns
 	}
 
-	queueBytes := snap.QueueFileRoom(r.Disks(ctx, r.Target))
-	checkFrom := func(first int) error {
+	checkFrom := func(first int, queueBytes int64) error {
 		sizes := r.plannedSizes(snap, union(restorable, wanted, window[first:]))
 		return snap.CheckRoomToRollForward(space, sizes, max(snap.MinReserve, snapshot.RestartSegments), queueBytes)
 	}
-	lack := checkFrom(0)
-	if lack == nil {
+	firstThatFits := func(queueBytes int64) int {
+		return sort.Search(len(window), func(i int) bool { return checkFrom(i, queueBytes) == nil })
+	}
+	queueBytes := snap.QueueFileBytes(r.Disks(ctx, r.Target))
+	first := firstThatFits(min(queueBytes, snap.MaxQueueFileRoom(space)))
+	if first == 0 {
 		return union(restorable, wanted, window), nil
 	}
-	first := sort.Search(len(window), func(i int) bool { return checkFrom(i) == nil })
+	lack := checkFrom(0, queueBytes) // without the limit, which grows with the disk
 	result := Result{
-		Segment: window[0].id(), State: sdk.Skipped, DoesNotFit: true,
+		Segment: window[0].id(), State: sdk.Skipped, LimitsWindow: true,
 		Evidence: fmt.Sprintf("this log of the recovery window is not restored, because %v", lack),
+		Remedy:   "For an older backup, enlarge the disk and restore again.",
 	}
 	if first > 1 {
 		result.Last = window[first-1].id()
 	}
+	if older := firstThatFits(0); older < first {
+		result.Remedy += fmt.Sprintf("\nIf you know that the queues were nearly empty, use their room for more of the log:\n"+
+			"  mqhk archive restore %s %s..%s\n  mqhk archive restore %[1]s --needed", r.Target.Name, window[older].id(), window[len(window)-1].id())
+	}
 	return union(restorable, wanted, window[first:]), []Result{result}
 }
 
-// addUsableSince completes the result for log that does not fit, if there is one. The time follows
-// from the outcome of the other results, because a restore may stop early.
+// missingFromWindow returns a result if log of a promised backup cannot be found. storeErr is the
+// error, if any, of a missing or unreadable store. searchErr is any reason why a copy that
+// exists may not have been found.
+func missingFromWindow(snap snapshot.Snapshot, storeErr, searchErr error) []Result {
+	if storeErr != nil {
+		id, isPromised := firstPromised(snap)
+		_, isPresent := snap.Segment(id)
+		if isPromised && !isPresent && !snap.HasCopy(id) {
+			return []Result{{Segment: id, State: sdk.Failed, Evidence: "inside the recovery window but not on the system; " + storeErr.Error()}}
+		}
+	}
+
+	lost, next, isLost := snap.Inventories[0].WindowGap()
+	if !isLost {
+		return nil
+	}
+	result := Result{
+		Segment: lost, State: sdk.Skipped, LimitsWindow: true,
+		Evidence: "inside the recovery window, but readable neither on the system nor in a store",
+		Remedy:   fmt.Sprintf("For an older backup, bring back the missing log before %s from your own backups, and restore again.", next),
+	}
+	if searchErr != nil {
+		result.Evidence += "; " + searchErr.Error()
+	}
+	return []Result{result}
+}
+
+// addUsableSince completes the results that limit the recovery window. The time follows from the
+// outcome of the other results, because a restore may stop early.
 func addUsableSince(snap snapshot.Snapshot, results []Result) {
-	i := slices.IndexFunc(results, func(r Result) bool { return r.DoesNotFit })
-	if i < 0 {
+	if !slices.ContainsFunc(results, func(r Result) bool { return r.LimitsWindow }) {
 		return
 	}
 	var restored []recovery.SegmentID
@@ -84,7 +118,10 @@ func addUsableSince(snap snapshot.Snapshot, results []Result) {
 		default:
 		}
 	}
-	if since := snap.Inventories[0].UsableWith(restored); !since.IsZero() {
-		results[i].UsableSince = since.Add(time.Minute - 1).Truncate(time.Minute).UTC() // an earlier time would promise too much
+	since := snap.Inventories[0].UsableWith(restored)
+	for i, result := range results {
+		if result.LimitsWindow && !since.IsZero() {
+			results[i].UsableSince = since.Add(time.Minute - 1).Truncate(time.Minute).UTC() // an earlier time would promise too much
+		}
 	}
 }

@@ -52,6 +52,18 @@ func (f *ExtentFacts) Extent(name string) (Extent, bool) {
 	return f.Extents[i], true
 }
 
+// SeemsRestored reports whether the file of an extent was written after a run had seen the restart
+// point beyond it. The queue manager does not write such an extent, unless its log was reverted.
+func (f *ExtentFacts) SeemsRestored(name string) bool {
+	extent, _ := f.Extent(name)
+	for _, past := range f.PastPoints {
+		if past.Kind == recovery.Restart && mq.ExtentPrecedes(name, past.Segment) {
+			return extent.Modified.Sub(past.At) > fileTimeTolerance
+		}
+	}
+	return false
+}
+
 // LogType is the type of a queue manager's log.
 type LogType string
 

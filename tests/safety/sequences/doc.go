@@ -112,7 +112,9 @@
 // files share a disk. It takes a backup each day, and then messages pile up. The test restores one
 // backup, limits the disk, and runs "mqhk archive restore --needed". If mqhk calls that backup
 // usable, the queue manager must start with all its messages, and an application must be able to
-// put more. With -v, it logs how often the restore was complete, enough for the backup, or not.
+// put more. The operator then does only what mqhk's output says. After that, a day's work must fit if
+// it would have without the restore, and the oldest backup must still be promised. With -v, the test
+// logs how often the restore was complete, enough for the backup, or not.
 //
 //	go test -tags integration ./tests/safety/sequences -v -run RestoreOfRandomSites -restore-sites 100
 package sequences

@@ -3,14 +3,19 @@
 package sequences
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
@@ -27,11 +32,14 @@ type restoreCase struct {
 	lateLoad   int // put after the last run, and never got
 	free       int // the free space at the restore
 	backupDays int // the age of the backup that is restored
+
+	isManaged bool // LogManagement=Archive
 }
 
 const (
 	restoreDays        = 5
 	restoreMessageSize = 16 << 10
+	oneSegment         = 16 // messages
 )
 
 func drawRestoreCase(n int) restoreCase {
@@ -44,7 +52,10 @@ func drawRestoreCase(n int) restoreCase {
 		lateLoad:   pick(0, 0, 30, 90),
 		backupDays: pick(1, 1, 2, 3, restoreDays),
 	}
-	c.free = c.daily + random.IntN(restoreDays*c.daily+3*(c.backlog+c.lateLoad)+100)
+	c.isManaged = c.platform == 0 && random.IntN(2) == 0
+	// This is about what the backup needs, including the nightly images.
+	needed := c.backupDays*(c.daily+2*oneSegment) + 2*c.backlog + c.lateLoad
+	c.free = needed + random.IntN(3*c.daily+c.backlog+100)
 	return c
 }
 
@@ -60,10 +71,12 @@ func TestRestoreOfKnownSites(t *testing.T) {
 		restoreCase
 		want string
 	}{
-		"a backlog in the images":         {restoreCase{daily: 80, backlog: 60, free: 410, backupDays: 1}, restoredPart},
-		"a backlog after the last run":    {restoreCase{platform: 1, daily: 80, lateLoad: 90, free: 330, backupDays: 1}, restoredPart},
-		"the whole window would just fit": {restoreCase{daily: 40, lateLoad: 90, free: 300, backupDays: 1}, restoredPart},
-		"the whole window and the queues": {restoreCase{platform: 1, daily: 40, backlog: 20, free: 500, backupDays: restoreDays}, restoredWhole},
+		"a backlog in the images":           {restoreCase{daily: 80, backlog: 60, free: 410, backupDays: 1}, restoredPart},
+		"a backlog after the last run":      {restoreCase{platform: 1, daily: 80, lateLoad: 90, free: 330, backupDays: 1}, restoredPart},
+		"the whole window would just fit":   {restoreCase{daily: 40, lateLoad: 90, free: 300, backupDays: 1}, restoredPart},
+		"an older backup":                   {restoreCase{daily: 80, free: 350, backupDays: 2}, restoredPart},
+		"the queue manager removes extents": {restoreCase{daily: 120, free: 500, backupDays: 2, isManaged: true}, restoredPart},
+		"the whole window and the queues":   {restoreCase{platform: 1, daily: 40, backlog: 20, free: 500, backupDays: restoreDays}, restoredWhole},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -105,10 +118,10 @@ type restoreSite struct {
 func (c restoreCase) play(t *testing.T) string {
 	s := &restoreSite{t: t, platform: platforms[c.platform]}
 	s.terminal = terminal{t: t, root: t.TempDir(), replay: fmt.Sprintf("the site was %+v", c)}
-	s.create()
+	s.create(c.isManaged)
 	for day := 1; day <= restoreDays; day++ {
 		s.backUp()
-		s.putAndGet(c.daily)
+		s.check(s.putAndGet(c.daily))
 		if day == restoreDays {
 			s.check(s.put("BACKLOG", c.backlog))
 		}
@@ -122,7 +135,9 @@ func (c restoreCase) play(t *testing.T) string {
 	s.must(s.sim(local, s.stop...))
 	s.must(s.sim(local, "fault", "QM1", "restore", s.path(fmt.Sprint("backup", backup)), "data"))
 	s.must(s.sim(local, "fault", "QM1", s.diskFault, fmt.Sprint(c.free*restoreMessageSize>>10)))
-	outcome := s.restore(s.backups[backup])
+	s.must(s.mqhk(local, "hold", "QM1", "--reason", "recovery"))
+	restore := s.mqhk(local, "archive", "restore", "QM1", "--needed", "--format", "json")
+	outcome := s.outcomeFor(s.backups[backup], restore)
 	if outcome == restoredShort {
 		return outcome
 	}
@@ -131,15 +146,77 @@ func (c restoreCase) play(t *testing.T) string {
 	if got := s.must(s.sim(local, "messages", "QM1")).stdout; got != messages {
 		s.fail("after the roll-forward, the messages are:\n%swant:\n%s", got, messages)
 	}
-	const oneSegment = 16
 	if err := s.put("WORK", oneSegment); err != nil {
 		s.fail("after the roll-forward, an application cannot put: %v", err)
+	}
+
+	s.liftHolds()
+	if strings.Contains(restore.stderr, "run --apply") {
+		s.cleanUp()
+	}
+	// This is the room that the site would need if nothing had been restored.
+	dayFits := c.free >= c.backlog+c.lateLoad+c.daily+4*oneSegment
+	if err := s.putAndGet(c.daily); err != nil && dayFits {
+		s.fail("the operator did what the restore said, but the disk did not last until the next run: %v", err)
 	}
 	return outcome
 }
 
-func (s *restoreSite) create() {
-	s.must(s.sim(local, append([]string{"init", "QM1", "--platform", s.name, "--no-sync", "--start", "2026-01-05T02:00:00"}, s.init...)...))
+var manualDelete = regexp.MustCompile(`delete (S\d+\.LOG)(?: to (S\d+\.LOG))? from (.+) by hand`)
+
+// cleanUp applies the policy, and deletes what the report tells the operator to delete. The oldest
+// backup must then still be promised, and no extent may be missing.
+func (s *restoreSite) cleanUp() {
+	var applied record.Record
+	s.decode(s.mqhk(local, "run", "--apply", "--format", "json"), &applied) // it may report the small disk
+	for _, target := range applied.Targets {
+		for _, f := range target.Findings {
+			if m := manualDelete.FindStringSubmatch(f.Message); m != nil {
+				s.deleteRange(m[3], m[1], cmp.Or(m[2], m[1]))
+			}
+		}
+	}
+
+	if report := s.must(s.mqhk(local, "run", "--format", "json")).stdout; manualDelete.MatchString(report) {
+		s.fail("there is still more to delete:\n%s", report)
+	}
+	var status struct {
+		Targets []struct {
+			Window struct {
+				UsableSince time.Time `json:"usable_since"`
+			}
+		}
+	}
+	s.decode(s.mqhk(local, "status", "--format", "json"), &status)
+	if since := status.Targets[0].Window.UsableSince; since.IsZero() || since.After(s.backups[0]) {
+		s.fail("after the recovery, backups are usable since %s, but the oldest is of %s", since, s.backups[0])
+	}
+}
+
+func (s *restoreSite) deleteRange(dir, first, last string) {
+	files, err := os.ReadDir(dir)
+	s.check(err)
+	for _, file := range files {
+		if first <= file.Name() && file.Name() <= last {
+			s.check(os.Remove(filepath.Join(dir, file.Name())))
+		}
+	}
+}
+
+func (s *restoreSite) liftHolds() {
+	var holds []struct{ ID int }
+	s.decode(s.must(s.mqhk(local, "hold", "list", "QM1", "--format", "json")), &holds)
+	for _, hold := range holds {
+		s.must(s.mqhk(local, "hold", "lift", fmt.Sprint(hold.ID)))
+	}
+}
+
+func (s *restoreSite) create(isManaged bool) {
+	args := append([]string{"init", "QM1", "--platform", s.name, "--no-sync", "--start", "2026-01-05T02:00:00"}, s.init...)
+	if isManaged {
+		args = append(args, "--management", "archive")
+	}
+	s.must(s.sim(local, args...))
 	s.withEngine(func(e *engine.Engine) {
 		s.check(e.Define(engine.Ref{Kind: engine.Queue, Name: "WORK"}, nil))
 		s.check(e.Define(engine.Ref{Kind: engine.Queue, Name: "BACKLOG"}, nil))
@@ -161,9 +238,8 @@ func (s *restoreSite) backUp() {
 	s.backups = append(s.backups, estate.Time)
 }
 
-// restore returns what mqhk says about a backup that was started at a time.
-func (s *restoreSite) restore(backup time.Time) string {
-	r := s.mqhk(local, "archive", "restore", "QM1", "--needed", "--format", "json")
+// outcomeFor returns what a restore has said about a backup that was started at a time.
+func (s *restoreSite) outcomeFor(backup time.Time, r result) string {
 	if r.ok() {
 		return restoredWhole
 	}
@@ -205,12 +281,14 @@ func (s *restoreSite) put(queue string, count int) (err error) {
 	return err
 }
 
-func (s *restoreSite) putAndGet(count int) {
+func (s *restoreSite) putAndGet(count int) (err error) {
 	s.withEngine(func(e *engine.Engine) {
-		for range count {
-			s.check(e.Put(nil, "WORK", restoreMessage()))
-			_, err := e.Get(nil, "WORK")
-			s.check(err)
+		for i := 0; i < count && err == nil; i++ {
+			err = e.Put(nil, "WORK", restoreMessage())
+			if err == nil {
+				_, err = e.Get(nil, "WORK")
+			}
 		}
 	})
+	return err
 }

@@ -10,12 +10,10 @@ import (
 
 	"github.com/mqhk/mqhk/agent/internal/drivers"
 	"github.com/mqhk/mqhk/agent/platform"
-	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/internal/humanize"
 )
 
 // Snapshot is the agent's own observation of a target, indexed by segment. It has one
@@ -343,113 +341,6 @@ func (snap Snapshot) UnreliableRangesReason() string {
 		return "the restart or media recovery point is unknown"
 	}
 	return ""
-}
-
-// RestartSegments is the room, in segments, that a queue manager needs to start: it may be at the
-// end of one, and must be able to fill the next.
-const RestartSegments = 2
-
-// CheckRoom returns an error unless copies of the given sizes, newest first, can be restored
-// into space. If they fit but leave the queue manager little room, it returns a warning.
-func (snap Snapshot) CheckRoom(space disk.Space, sizes []int64) (warning string, err error) {
-	if space.Size == 0 || len(sizes) == 0 {
-		return "", nil
-	}
-	total, peak := snap.restoredBytes(sizes)
-	if peak > space.Free {
-		files := "the copies"
-		if !snap.SegmentsAreFiles() {
-			files = "the copies and one save file"
-		}
-		return "", snap.tooSmallError(space, files, peak)
-	}
-
-	segmentSize := snap.largestSegment(sizes)
-	reserve := max(space.Size/10, int64(snap.MinReserve)*segmentSize)
-	reserve = min(reserve, int64(snap.MaxReserve)*segmentSize)
-	left := space.Free - total
-	if left >= reserve {
-		return "", nil
-	}
-	return fmt.Sprintf("the copies leave only %s free in the %s, and further logging may need %s",
-		humanize.Bytes(left), snap.storageName(), humanize.Bytes(reserve)), nil
-}
-
-// CheckRoomToRollForward returns an error unless the copies fit, and then leave room for a number
-// of new segments, and for queueBytes; see [Snapshot.QueueFileRoom].
-func (snap Snapshot) CheckRoomToRollForward(space disk.Space, sizes []int64, newSegments int, queueBytes int64) error {
-	if space.Size == 0 || len(sizes) == 0 {
-		return nil
-	}
-	total, _ := snap.restoredBytes(sizes) // the save file is gone by then, and was no larger than a new receiver
-	needed := total + int64(newSegments)*snap.largestSegment(sizes) + queueBytes
-	if needed <= space.Free {
-		return nil
-	}
-	files := "the copies and further logging"
-	if queueBytes > 0 {
-		files = fmt.Sprintf("the copies, further logging and up to %s for the queue files", humanize.Bytes(queueBytes))
-	}
-	return snap.tooSmallError(space, files, needed)
-}
-
-// QueueFileRoom returns how much of the log's disk the queue files may take when a backup is rolled
-// forward. No query shows the queues of a stopped queue manager. But the log from the media recovery
-// point on contains every persistent message, so its size is the limit. It returns 0 if disks shows
-// that the queue files are on another disk.
-func (snap Snapshot) QueueFileRoom(disks disk.List) int64 {
-	if disks.AreSeparate(disk.Log, disk.Data) {
-		return 0
-	}
-	inv := snap.Inventories[0]
-	copyBytes := map[recovery.SegmentID]int64{}
-	for _, c := range inv.Copies {
-		copyBytes[c.Segment] = c.Bytes
-	}
-	from := inv.MediaLogStart()
-	var total int64
-	for _, s := range inv.Segments {
-		switch {
-		case s.To < from, s.State == recovery.Empty, s.State == recovery.Reuse:
-		case s.State.Readable():
-			total += s.Bytes
-		default:
-			total += max(s.Bytes, copyBytes[s.ID])
-		}
-	}
-	return total
-}
-
-// restoredBytes returns the space that restored copies take in the end, and at most meanwhile.
-func (snap Snapshot) restoredBytes(sizes []int64) (total, peak int64) {
-	for _, size := range sizes {
-		total += size
-		if !snap.SegmentsAreFiles() { // its save file is as large
-			peak = max(peak, total+size)
-		}
-	}
-	return total, max(peak, total)
-}
-
-func (snap Snapshot) tooSmallError(space disk.Space, files string, needed int64) error {
-	return fmt.Errorf("the %s is %s too small: %s need %s, and %s is free",
-		snap.storageName(), humanize.Bytes(needed-space.Free), files, humanize.Bytes(needed), humanize.Bytes(space.Free))
-}
-
-// largestSegment returns the largest of sizes and of the segments on the system.
-func (snap Snapshot) largestSegment(sizes []int64) int64 {
-	largest := slices.Max(sizes)
-	for s := range snap.Present() {
-		largest = max(largest, s.Bytes)
-	}
-	return largest
-}
-
-func (snap Snapshot) storageName() string {
-	if snap.SegmentsAreFiles() {
-		return "log file system"
-	}
-	return "ASP"
 }
 
 // MayBeOfLog reports whether a copy may belong to the observed log. That is enough to keep or

@@ -379,7 +379,7 @@ then not recorded and no hold is placed.
 Nothing is restored unless all of it fits. The exception is the log of a recovery
 window: --needed restores the newest part that fits and leaves room for a restart
 and for the queue files. It then says from which date backups can be rolled forward,
-and exits with 3.
+and exits with 3. It does the same if part of the window's log is lost.
 
 If little room is left for further logging, there is a warning. A running apply or
 prune is stopped after its current action.
@@ -466,7 +466,7 @@ type restoreRow struct {
 	Evidence string `json:"evidence,omitempty"` // explanation of the outcome
 	// IBM i commands that restore the segment
 	Statements []string `json:"statements"`
-	// for log that does not fit: the time after which a backup must have been started, if known
+	// for log of the recovery window that is left out: the time after which a backup must have been started, if known
 	UsableSince time.Time `json:"usable_since,omitzero"`
 
 	displayName string // name of the segment or range in text output
@@ -487,21 +487,32 @@ func (a *app) printRestoreResults(list []restore.Result, verbose bool) error {
 	}
 	return a.PrintText(rows, func(out *cliutil.Text) {
 		writeRestoreRows(out, rows, verbose)
-		if i := slices.IndexFunc(list, func(r restore.Result) bool { return r.DoesNotFit }); i >= 0 {
-			out.Printf("\n%s", describePartialWindow(list[i].UsableSince))
-		}
+		writeWindowLimit(out, list)
 	})
 }
 
-// describePartialWindow says which backups are usable without the log that does not fit.
-func describePartialWindow(usableSince time.Time) string {
-	const heading = "INCOMPLETE: the oldest log of the recovery window does not fit.\n"
-	if usableSince.IsZero() {
-		return heading + "mqhk cannot say which backups can be rolled forward without it.\n" +
-			"If yours cannot, enlarge the disk and restore again.\n"
+// writeWindowLimit says which backups are usable, if log of the recovery window was left out.
+func writeWindowLimit(out *cliutil.Text, list []restore.Result) {
+	var limit restore.Result
+	hasFailure := false
+	for _, result := range list {
+		hasFailure = hasFailure || result.State == sdk.Failed
+		if result.LimitsWindow {
+			limit = result // the last is about the newest log
+		}
 	}
-	return heading + fmt.Sprintf("Backups started after %s can be rolled forward without it.\n", usableSince.Format("2006-01-02 15:04 MST")) +
-		"For an older backup, enlarge the disk and restore again.\n"
+	if !limit.LimitsWindow {
+		return
+	}
+	out.Printf("\nINCOMPLETE: the oldest log of the recovery window is left out.\n")
+	switch {
+	case hasFailure:
+		out.Printf("Correct the failure above and restore again, to see which backups can be rolled forward.\n")
+	case limit.UsableSince.IsZero():
+		out.Printf("mqhk cannot say which backups can be rolled forward without it, so try your newest.\n%s\n", limit.Remedy)
+	default:
+		out.Printf("Backups started after %s can be rolled forward without it.\n%s\n", limit.UsableSince.Format("2006-01-02 15:04 MST"), limit.Remedy)
+	}
 }
 
 // writeRestoreRows writes one line for each range of consecutive segments with the same
@@ -547,14 +558,14 @@ func writeRestoreRows(out *cliutil.Text, rows []restoreRow, verbose bool) {
 // restoreExitError returns the error that sets the exit code of a restore: ExitCritical
 // if it is incomplete, ExitFailed if there were only failures, and otherwise nil.
 func restoreExitError(list []restore.Result) error {
-	var done, failed, lacksRoom bool
+	var done, failed, isIncomplete bool
 	for _, result := range list {
 		done = done || result.State == sdk.Done
 		failed = failed || result.State == sdk.Failed
-		lacksRoom = lacksRoom || result.DoesNotFit
+		isIncomplete = isIncomplete || result.LimitsWindow
 	}
 	switch {
-	case failed && done, lacksRoom && !failed:
+	case failed && done, isIncomplete && !failed:
 		return cliutil.Exit(cliutil.ExitCritical, nil)
 	case failed:
 		return cliutil.Exit(cliutil.ExitFailed, nil)

@@ -2,6 +2,7 @@ package extents
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
@@ -75,7 +76,7 @@ func (p planner) verifiedCopies() map[recovery.SegmentID]string {
 }
 
 // removerFindings returns a finding if the queue manager, not mqhk, removes extents. In
-// that case it also returns the findings of missingStoreFindings.
+// that case it also returns those of missingStoreFindings and restoredFindings.
 func (p planner) removerFindings() []finding.Finding {
 	name := p.request.Target.Name
 	log := p.facts.Log
@@ -95,7 +96,41 @@ func (p planner) removerFindings() []finding.Finding {
 	}
 	found := []finding.Finding{finding.New(finding.DeletionSkipped,
 		"%s: %s: the queue manager removes and reuses extents itself%s, regardless of the %s strategy", name, setting, condition, p.request.Retention.Strategy)}
-	return append(found, p.missingStoreFindings(name)...)
+	return slices.Concat(found, p.missingStoreFindings(name), p.restoredFindings(name))
+}
+
+// restoredFindings reports restored extents that are no longer needed. A queue manager that has
+// removed an extent once may never look at it again, and mqhk deletes nothing from such a log.
+// The finding names only extents that the queue manager itself is free to remove at any time.
+func (p planner) restoredFindings(name string) []finding.Finding {
+	log := p.facts.Log
+	storeOfCopy := p.verifiedCopies()
+	var restored []string // without a gap, so that an operator can delete them as a range
+	var bytes int64
+	for i, segment := range p.manager.Inventory.Segments {
+		extent := segment.ID.Name
+		isSuperfluous := mq.ExtentPrecedes(extent, log.Restart) && mq.ExtentPrecedes(extent, log.Media)
+		isReleased := p.manager.Verdicts[i].Reason == recovery.ReasonManagerRemoves // no hold or setting keeps it
+		if isSuperfluous && isReleased && storeOfCopy[segment.ID] != "" && p.facts.SeemsRestored(extent) {
+			restored = append(restored, extent)
+			bytes += segment.Bytes
+		} else if len(restored) > 0 {
+			break
+		}
+	}
+	if len(restored) == 0 {
+		return nil
+	}
+	names := restored[0]
+	if len(restored) > 1 {
+		names += " to " + restored[len(restored)-1]
+	}
+	// The step is in the message, because a short report shows only the remedy for the full disk.
+	f := finding.ForTarget(name, finding.DeletionSkipped,
+		"the queue manager no longer needs %s (%s), but may never remove such extents itself; as an exception, delete %s from %s by hand",
+		humanize.Count(len(restored), "restored extent"), humanize.Bytes(bytes), names, log.Directory)
+	return []finding.Finding{f.About(log.Directory).WithSeverity(finding.Warning).
+		WithRemedy("Delete only those files; a store still has their copies. See docs/guides/backups.md#free-the-disk-after-the-recovery.")}
 }
 
 // missingStoreFindings reports extents that should be archived before the queue manager
