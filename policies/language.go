@@ -280,6 +280,7 @@ var language = []BlockType{{
 		{Name: "version", Kind: schema.String, Required: true, Doc: "Version that the plugin reports."},
 		{Name: "protocol", Kind: schema.Int, Required: true, Min: 1, Max: 1000, Doc: "Version of the plugin protocol."},
 		{Name: "backs_up", Kind: schema.Bool, Doc: "The plugin declares that it takes backups, so the promise `backed-up` needs its runs."},
+		{Name: "reports_recovery", Kind: schema.Bool, Doc: "The plugin declares that it reports on recovery, so the promise `recoverable` needs its runs."},
 	},
 }, {
 	Name: "file", Labels: `"GOOS/GOARCH"`, Parent: "`plugin`", repeats: true,

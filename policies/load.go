@@ -49,8 +49,9 @@ type Checks struct {
 
 // PluginTraits is what a policy needs to know of a plugin, without starting it.
 type PluginTraits struct {
-	BacksUp bool // as in its description
-	OnlyZOS bool // it supports no other platform; known only of a built-in plugin
+	BacksUp         bool // as in its description
+	ReportsRecovery bool // likewise
+	OnlyZOS         bool // it supports no other platform; known only of a built-in plugin
 }
 
 // reader reads the files of one configuration into config, and collects their errors and

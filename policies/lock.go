@@ -40,12 +40,13 @@ type Lock struct {
 
 // LockedPlugin is a plugin that the operator allowed.
 type LockedPlugin struct {
-	Name     string
-	Version  string            `hcl:"version"`
-	Protocol int               `hcl:"protocol"`
-	BacksUp  bool              `hcl:"backs_up"`
-	SHA256   map[string]string // lower-case hex, by GOOS/GOARCH
-	At       Position          // where the entry is in the lock file
+	Name            string
+	Version         string            `hcl:"version"`
+	Protocol        int               `hcl:"protocol"`
+	BacksUp         bool              `hcl:"backs_up"`
+	ReportsRecovery bool              `hcl:"reports_recovery"`
+	SHA256          map[string]string // lower-case hex, by GOOS/GOARCH
+	At              Position          // where the entry is in the lock file
 }
 
 // ReadLock reads a lock file. A missing file yields an empty Lock. The error is a
@@ -172,11 +173,8 @@ func setPluginBlock(body *hclwrite.Body, p LockedPlugin) {
 	}
 	entry.Body().SetAttributeValue("version", cty.StringVal(p.Version))
 	entry.Body().SetAttributeValue("protocol", cty.NumberIntVal(int64(p.Protocol)))
-	if p.BacksUp {
-		entry.Body().SetAttributeValue("backs_up", cty.True)
-	} else {
-		entry.Body().RemoveAttribute("backs_up")
-	}
+	setFlag(entry.Body(), "backs_up", p.BacksUp)
+	setFlag(entry.Body(), "reports_recovery", p.ReportsRecovery)
 	for _, old := range entry.Body().Blocks() {
 		if labels := old.Labels(); old.Type() == "file" && len(labels) == 1 && p.SHA256[labels[0]] == "" {
 			entry.Body().RemoveBlock(old)
@@ -193,5 +191,15 @@ func setPluginBlock(body *hclwrite.Body, p LockedPlugin) {
 
 // Equal reports whether two entries are equal, ignoring their positions.
 func (p LockedPlugin) Equal(other LockedPlugin) bool {
-	return p.Name == other.Name && p.Version == other.Version && p.Protocol == other.Protocol && p.BacksUp == other.BacksUp && maps.Equal(p.SHA256, other.SHA256)
+	return p.Name == other.Name && p.Version == other.Version && p.Protocol == other.Protocol &&
+		p.BacksUp == other.BacksUp && p.ReportsRecovery == other.ReportsRecovery && maps.Equal(p.SHA256, other.SHA256)
+}
+
+// setFlag writes an attribute only if it is true.
+func setFlag(body *hclwrite.Body, name string, value bool) {
+	if value {
+		body.SetAttributeValue(name, cty.True)
+	} else {
+		body.RemoveAttribute(name)
+	}
 }

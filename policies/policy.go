@@ -353,6 +353,9 @@ func (t Task) BacksUp() bool {
 	return t.traits.BacksUp || t.UsesStrategy() && t.isZOSOnly()
 }
 
+// ReportsRecovery reports whether the task's plugin declares that it says if its objects can be recovered.
+func (t Task) ReportsRecovery() bool { return t.traits.ReportsRecovery }
+
 // IsForFiles reports whether the task only deletes or saves other files than those of the log.
 func (t Task) IsForFiles() bool {
 	hasCommands := slices.ContainsFunc(t.Allow, func(c Capability) bool { return c.Kind == AllowCommand })

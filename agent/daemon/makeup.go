@@ -20,20 +20,6 @@ import (
 // Media images and structure backups write much log, even if they fail.
 const slowMakeUpDelay = time.Hour
 
-// leavesWork has the findings that say, from this severity on, that a run has left out work,
-// although they are not critical and block nothing.
-var leavesWork = map[finding.Code]finding.Severity{
-	finding.ActionFailed:      finding.Warning,
-	finding.StoreUnusable:     finding.Warning,
-	finding.ImagesNotRecorded: finding.Warning,
-	finding.BackupBlocked:     finding.Warning,
-	finding.BackupIncomplete:  finding.Warning,
-	finding.NoBackupMember:    finding.Info,
-	finding.DeletionRefused:   finding.Info,
-	finding.StoppedOnRequest:  finding.Info,
-	finding.OnHold:            finding.Info,
-}
-
 // obstacles returns the codes of the findings that may have kept a task from its work. It returns
 // none if an operator should have the time until the next scheduled run to look at the result.
 func obstacles(t record.Target, dryRun bool) []finding.Code {
@@ -43,13 +29,11 @@ func obstacles(t record.Target, dryRun bool) []finding.Code {
 	}
 	var codes []finding.Code
 	for _, f := range monitor.OfTasks(dryRun, t).Findings {
-		from, isListed := leavesWork[f.Code]
+		leavesWork := f.LeavesWork()
 		if f.WaitsForUnit() { // only an apply can tell whether a unit of work lasts
-			from = finding.Info
-			isListed = !dryRun
+			leavesWork = !dryRun
 		}
-		blocks := f.BlocksDeletion && f.Code != finding.Standby // a standby has no work
-		if f.Severity == finding.Critical || blocks || isListed && f.Severity >= from {
+		if leavesWork {
 			codes = append(codes, f.Code)
 		}
 	}

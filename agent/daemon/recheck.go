@@ -132,21 +132,13 @@ func (d *Daemon) followUpTarget(ctx context.Context, r ScheduledRun) (isHealthy 
 	return isHealthy, errors.Join(errs...)
 }
 
-// mayRecheck reports whether there is a run to repeat, and none in progress that would outdate the result.
+// mayRecheck reports whether the task covers the target, and has no run in progress that would outdate the result.
 func (d *Daemon) mayRecheck(ctx context.Context, r ScheduledRun) bool {
 	name := r.Target.Name
 	if !slices.ContainsFunc(r.Task.Targets, func(t mq.Target) bool { return t.Name == name }) {
 		return false
 	}
-	if d.state(name, r.Task.Name).runs.Load() > 0 || d.ledger.CheckUnclaimed(ctx, name, r.targetLease()) != nil {
-		return false
-	}
-	if observed, err := d.ledger.LastObserved(ctx, name, r.Task.Policy.Tasks[0].Plugin); err == nil && !observed.IsZero() {
-		return true
-	}
-	// The warning that a task has never run must stay, because only a real first run lets it apply.
-	_, hasRun := d.lastResult(ctx, r, func(record.Record, record.Target) bool { return true })
-	return hasRun
+	return d.state(name, r.Task.Name).runs.Load() == 0 && d.ledger.CheckUnclaimed(ctx, name, r.targetLease()) == nil
 }
 
 // followUpTask claims and makes a recheck, and then a make-up run if the result calls for one.

@@ -13,7 +13,7 @@ import (
 // [recovery.PointsToRecord]. If two runs do so at once, a point is lost, which only keeps more log.
 func (l *Ledger) RecordBackupPoints(ctx context.Context, target string, byManager map[string][]recovery.BackupPoint) error {
 	return l.update(ctx, "recording the backup points of "+target, func(w *writeTx) error {
-		if err := w.ensureBackupPointTable(); err != nil {
+		if err := w.ensureManagerTable("backup_point"); err != nil {
 			return err
 		}
 		for manager, points := range byManager {
@@ -32,13 +32,14 @@ func (l *Ledger) RecordBackupPoints(ctx context.Context, target string, byManage
 	})
 }
 
-// ensureBackupPointTable adds the table to an older ledger. Older versions can ignore it.
-func (w *writeTx) ensureBackupPointTable() error {
-	exists, err := w.ledger.hasTable(w.ctx, w.tx, "backup_point")
+// ensureManagerTable adds a table with a JSON text for each queue manager to an older ledger.
+// Older versions can ignore it.
+func (w *writeTx) ensureManagerTable(name string) error {
+	exists, err := w.ledger.hasTable(w.ctx, w.tx, name)
 	if err != nil || exists {
 		return err
 	}
-	_, err = w.exec("CREATE TABLE backup_point (target TEXT NOT NULL, queue_manager TEXT NOT NULL, body TEXT NOT NULL, PRIMARY KEY (target, queue_manager))")
+	_, err = w.exec("CREATE TABLE " + name + " (target TEXT NOT NULL, queue_manager TEXT NOT NULL, body TEXT NOT NULL, PRIMARY KEY (target, queue_manager))")
 	return err
 }
 

@@ -28,6 +28,15 @@ func (l *Ledger) LatestRuns(ctx context.Context) ([]int64, error) {
 	return l.querySeqs(ctx, "SELECT DISTINCT finish_seq FROM latest_run ORDER BY 1")
 }
 
+// TargetsWithLoss returns the targets on which a run has ever found that a recovery would fail.
+func (l *Ledger) TargetsWithLoss(ctx context.Context) ([]string, error) {
+	scan := func(rows *sql.Rows) (target string, err error) {
+		err = rows.Scan(&target)
+		return target, err
+	}
+	return queryAll(ctx, l.db, scan, "SELECT DISTINCT target FROM latest_run WHERE state LIKE ?", "%"+record.LossKind+"%")
+}
+
 func (w *writeTx) recordLatest(rec record.Record, r runRow, targets []targetRow) error {
 	for i, t := range targets {
 		state := rec.Kind(rec.Targets[i])

@@ -126,7 +126,7 @@ func (l *Ledger) history(ctx context.Context, q mq.Query) ([]agentstate.Observat
 	case q.Language == mq.History && classify.Fold(q.Text) == classify.Fold(agentstate.SegmentsQuery):
 		history, err = l.wholeHistory(ctx, q.QueueManager)
 	case q.Language == mq.History && q.Text == agentstate.BackupPointsQuery:
-		history, err = l.backupPoints(ctx, q.QueueManager)
+		history, err = l.logHistory(ctx, q.QueueManager)
 	case len(selections) > 0:
 		history, err = l.selectedSamples(ctx, q.QueueManager, selections)
 	default:
@@ -138,10 +138,10 @@ func (l *Ledger) history(ctx context.Context, q mq.Query) ([]agentstate.Observat
 	return history, nil
 }
 
-// wholeHistory returns the backup points, the latest
+// wholeHistory returns the backup points, the known segments, the latest
 // maxPositions positions of each recovery point, oldest first, and the samples.
 func (l *Ledger) wholeHistory(ctx context.Context, target string) ([]agentstate.Observation, error) {
-	backups, err := l.backupPoints(ctx, target)
+	backups, err := l.logHistory(ctx, target)
 	if err != nil {
 		return nil, err
 	}

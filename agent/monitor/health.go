@@ -104,7 +104,7 @@ func taskFindings(t record.Target, dryRun bool) []finding.Finding {
 	if !dryRun {
 		findings = append(findings, actionFindings(t)...)
 	}
-	findings = append(findings, t.Findings...)
+	findings = slices.Concat(findings, t.Findings, unexplainedFailure(t))
 	if t.Error == "" && t.ReadBack == nil { // an apply reports the violations that it observes
 		findings = append(findings, unmetGuarantee(t.Recovery)...)
 	}

@@ -63,7 +63,7 @@ func TestHealthOfApply(t *testing.T) {
 		"segments fail together":      {record.Target{Actions: failedArchives}, monitor.Critical, `.*2 archive actions failed, starting with A.*\n.*1 archive action failed: C`},
 		"a command may still run":     {record.Target{Actions: actions(sdk.KindCommand, sdk.Unknown)[:1]}, monitor.Critical, ".*; Do not repeat"},
 		"needs a restore":             {record.Target{Recovery: mediaRecovery("restore-first")}, monitor.Critical, ".*media recovery would need a restore"},
-		"cannot recover":              {record.Target{Recovery: mediaRecovery("impossible")}, monitor.Critical, ".*media recovery would fail"},
+		"cannot recover":              {record.Target{Recovery: mediaRecovery("impossible")}, monitor.Critical, ".*recover-would-fail.*\n.*media recovery would fail"},
 		"deletes wait for a store":    {record.Target{Totals: waiting}, monitor.Critical, "critical store-unusable: only 3 of 5"},
 		"they would wait":             {record.Target{Totals: waiting, Mode: "plan"}, monitor.Warning, "warning store-unusable"},
 		"none waits":                  {record.Target{Findings: list(warning(finding.StoreUnusable, ""))}, monitor.Warning, "warning store-unusable"},
@@ -101,7 +101,7 @@ func TestOrderOfFindings(t *testing.T) {
 	}
 }
 
-func TestTaskRecoverability(t *testing.T) {
+func TestRecoverabilityOf(t *testing.T) {
 	ready := mediaRecovery("immediate")
 	stored := mediaRecovery("restore-first")
 	readBack := &record.ReadBack{Readiness: stored.Readiness}
@@ -109,6 +109,7 @@ func TestTaskRecoverability(t *testing.T) {
 	for name, tasks := range map[string][]record.Target{
 		"not-assessed": {
 			{NoLog: true, Error: "x"},
+			{NoLog: true, Findings: list(critical(finding.SegmentMissing, ""))},
 			{Findings: list(about(finding.CircularLog, ""))},
 		},
 		"yes": {
@@ -123,6 +124,7 @@ func TestTaskRecoverability(t *testing.T) {
 		},
 		"unknown": {
 			{Recovery: ready, Error: "x"},
+			{NoLog: true, ReportsRecovery: true, Error: "x"},
 			{Recovery: ready, Findings: list(about(finding.NoResponse, ""))},
 			{Plugin: "cfbackup", Objects: []record.Object{{Kind: "recovery", Verdict: "unknown"}}},
 			{Plugin: "cfbackup", NoLog: true, Error: "x"},
@@ -145,7 +147,7 @@ func TestTaskRecoverability(t *testing.T) {
 			t.Fatal(err)
 		}
 		for i, task := range tasks {
-			if got := monitor.TaskRecoverability(task); got != want {
+			if got := monitor.RecoverabilityOf(task); got != want {
 				t.Errorf("case %d of %q: got %s", i, name, got)
 			}
 		}
@@ -158,8 +160,8 @@ func TestEachKindOfRecoveryCounts(t *testing.T) {
 		r := &task.Recovery
 		*list(&r.Guarantee.Restart, &r.Guarantee.MediaRecovery, &r.Guarantee.StartupDamage)[i] = "restore-first"
 		list(&r.Readiness.Restart, &r.Readiness.MediaRecovery, &r.Readiness.StartupDamage)[i].State = "impossible"
-		checkFindings(t, monitor.OfTasks(true, task).Findings, "critical guarantee-violated")
-		if got := monitor.TaskRecoverability(task); got != monitor.NotRecoverable {
+		checkFindings(t, monitor.OfTasks(true, task).Findings, "critical recover-would-fail.*\ncritical guarantee-violated")
+		if got := monitor.RecoverabilityOf(task); got != monitor.NotRecoverable {
 			t.Errorf("kind %d: got %s", i, got)
 		}
 	}

@@ -32,22 +32,6 @@ const (
 	someObject = "" // for a failure that is about no particular store or segment
 )
 
-// factCodes describe the target, whatever the settings of the task that found them. Any other
-// finding, including all of a site's own plugins, may depend on a strategy or a threshold.
-var factCodes = []finding.Code{
-	finding.NoResponse, finding.ResponseInvalid, finding.NotChecked, finding.QueueManagerNotRunning, finding.LogNotIdentified,
-	finding.MemberMismatch, finding.ListIncomplete, finding.SegmentOrderUnknown, finding.DuplicateSegmentName, finding.StateUnknown,
-	finding.ForeignFiles, finding.RecoveryPointMissing, finding.RecoveryPointInvalid, finding.RecoveryPointWentBack,
-	finding.RecoveryPointUncertain, finding.BackupUnusable, finding.NotePositionUnknown, finding.SegmentUnreadable,
-	finding.SegmentDamaged, finding.RecoveryFailed, finding.ObjectDamaged, finding.LogError, finding.QuorumReduced, finding.LogGap,
-	finding.OthersMayDelete, finding.LogFilling, finding.LogFull, finding.SequenceNearEnd, finding.RemoteJournalBehind,
-	finding.JobWaiting, finding.CopyDamaged, finding.CopyIgnored, finding.CopyMarked,
-	finding.CopyUnauthenticated, finding.SidecarNotWritten, finding.OutcomeUnknown, finding.EndedElsewhere, finding.LedgerBroken,
-	finding.TraceRunning, finding.BackupIncomplete, finding.DataSetFull, finding.ExpansionFailed, finding.DataSetUnavailable,
-	finding.StructureFailed, finding.StructureError, finding.RecoverWouldFail, finding.RecoverabilityUnknown,
-	finding.NeverBackedUp, finding.BackupFailed,
-}
-
 // isFact reports whether every task with the plugin of t would have found f.
 func isFact(f finding.Finding, t record.Target) bool {
 	switch f.Code {
@@ -56,11 +40,13 @@ func isFact(f finding.Finding, t record.Target) bool {
 	case finding.StoreUnreadable: // other tasks read only their own store
 		return !t.NoLog
 	case finding.SegmentMissing: // a recovery window or a member's older backups may be all that needs it
-		return f.Object == ""
+		return f.Object == "" || ScenarioRecoverability(t.Recovery.Readiness.Restart) == NotRecoverable
+	case finding.BackupLate: // after a day, no interval excuses it
+		return f.Severity == finding.Critical
 	case finding.GuaranteeViolated: // no strategy allows such a loss
 		return len(finding.Select(t.Findings, []finding.Subject{{Code: finding.SegmentMissing}, {Code: finding.SegmentUnreadable}})) > 0
 	}
-	return slices.Contains(factCodes, f.Code)
+	return f.Code.Has(finding.IsFact)
 }
 
 // TaskObservation returns what t, which is one of the tasks of rec, has checked and found. The
@@ -85,6 +71,8 @@ func TaskObservation(rec record.Record, t record.Target) *Observation {
 			found.NeedsApply = false
 			found.cause = cause
 		}
+		isPastDoubt := found.NeedsApply && !f.PreventsRecovery()
+		found.IgnoredForRecovery = (!t.ReportsOnRecovery() || isPastDoubt) && !IsStoreFailure(f)
 		found.CheckedBy = checksOf(found.kind(), o.Task, t.SettingsDigest)
 		if isFact(f, t) {
 			found = found.ForAnyTask(t.Plugin)
@@ -166,7 +154,7 @@ func objectChecks(t record.Target, coverage record.Coverage) []Check {
 			checks = append(checks, Listed(s.Name))
 		}
 	}
-	if t.Totals.Segments > 0 && !t.NeedsRestore() && !t.IsBlocked() && TaskRecoverability(t) <= RecoverableAfterRestore {
+	if t.Totals.Segments > 0 && !t.NeedsRestore() && !t.IsBlocked() && RecoverabilityOf(t) <= RecoverableAfterRestore {
 		checks = append(checks, Check{checkRestore, allObjects})
 	}
 	return checks

@@ -30,8 +30,11 @@ type Found struct {
 	finding.Finding
 	// CheckedBy lists the checks that would each find it again.
 	CheckedBy  []Check
-	NeedsApply bool            // no dry run makes any of them
-	cause      finding.Subject // of a failed action, if a dry run can see it
+	NeedsApply bool // no dry run makes any of them
+	// IgnoredForRecovery is set if the finding says nothing about the present recoverability: its
+	// task does not report on recovery, or it is only a doubt that no dry run could confirm.
+	IgnoredForRecovery bool
+	cause              finding.Subject // of a failed action, if a dry run can see it
 }
 
 // OpenFinding is a finding that has not ended.

@@ -14,30 +14,17 @@ import (
 	"github.com/mqhk/mqhk/internal/humanize"
 )
 
-// Promise is something that mqhk asserts about a target whose state is ok.
-type Promise string
-
-// The promises.
-const (
-	Watched       Promise = "watched"     // it is in the configuration, and was observed recently
-	Running       Promise = "running"     // it is active here, or is a healthy standby
-	Room          Promise = "room"        // each disk has room, and the log until the next run
-	IsRecoverable Promise = "recoverable" // each needed segment is on the system or readable in a store
-	BackedUp      Promise = "backed-up"   // the backups that the site takes or notes are recent
-)
-
 // promises is the whole rule: a target is ok only if it has no finding, and each promise has
 // fresh evidence or does not apply.
 var promises = []struct {
-	name     Promise
-	prove    func(Evidence) proof
-	brokenBy []finding.Code
+	name  finding.Promise
+	prove func(Evidence) proof
 }{
-	{Watched, Evidence.watched, nil},
-	{Running, Evidence.running, []finding.Code{finding.QueueManagerNotRunning}},
-	{Room, Evidence.room, []finding.Code{finding.DiskFilling, finding.LogFull, finding.SegmentAtRisk}},
-	{IsRecoverable, Evidence.recoverable, []finding.Code{finding.GuaranteeViolated, finding.SegmentMissing, finding.SegmentDamaged, finding.LogError, finding.NoRoomToRestore}},
-	{BackedUp, Evidence.backedUp, []finding.Code{finding.NeverBackedUp, finding.BackupLate, finding.BackupUnusable, finding.BackupIncomplete}},
+	{finding.PromiseWatched, Evidence.watched},
+	{finding.PromiseRunning, Evidence.running},
+	{finding.PromiseRoom, Evidence.room},
+	{finding.PromiseRecoverable, Evidence.recoverable},
+	{finding.PromiseBackedUp, Evidence.backedUp},
 }
 
 // PromiseState says what the evidence for a promise shows.
@@ -53,11 +40,11 @@ const (
 
 // Verdict is the state of one promise on a target.
 type Verdict struct {
-	Promise    Promise      `json:"name"`
-	State      PromiseState `json:"state"`
-	Observed   time.Time    `json:"observed,omitzero"`    // time of the evidence
-	Reason     string       `json:"reason,omitempty"`     // why it is unproved
-	Limitation string       `json:"limitation,omitempty"` // what State does not cover
+	Promise    finding.Promise `json:"name"`
+	State      PromiseState    `json:"state"`
+	Observed   time.Time       `json:"observed,omitzero"`    // time of the evidence
+	Reason     string          `json:"reason,omitempty"`     // why it is unproved
+	Limitation string          `json:"limitation,omitempty"` // what State does not cover
 }
 
 // Evidence is what is known about a target. All its times are by the clock of [record.Watch].
@@ -66,6 +53,8 @@ type Evidence struct {
 	Configured bool
 	Watch      record.Watch
 	Tasks      []TaskEvidence // of the tasks that match the target
+	// RecoveryFindings are the open findings that count for recoverability; see [Found].
+	RecoveryFindings []finding.Finding
 	// Stores are those of the configuration. They are compared only if CompareStores is set,
 	// because another host has its own files.
 	Stores        []Store
@@ -85,12 +74,13 @@ type Store struct {
 
 // TaskEvidence is the last result of a task on the target.
 type TaskEvidence struct {
-	Name        string // POLICY/TASK
-	Plugin      string
-	ManagesLog  bool
-	BacksUp     bool
-	InModeApply bool
-	Window      time.Duration // the recovery window in the present configuration
+	Name            string // POLICY/TASK
+	Plugin          string
+	ManagesLog      bool
+	BacksUp         bool
+	ReportsRecovery bool
+	InModeApply     bool
+	Window          time.Duration // the recovery window in the present configuration
 
 	At      time.Time // of its last run; zero if there is none
 	Expires time.Time // when that run no longer counts
@@ -99,6 +89,8 @@ type TaskEvidence struct {
 
 	Recoverability Recoverability
 	Stores         []record.Store // on which the result depends
+	ReportedWindow *Window        // by that run; nil if it had none
+	OvertakenBy    string         // a task that has applied since, without being bound by the window
 	// UnsavedSince is set if the run found changes that the task is expected to back up, but
 	// did not. It is the time of its last backup.
 	UnsavedSince time.Time
@@ -122,6 +114,16 @@ type proof struct {
 	gap         string    // why there is no fresh evidence
 	remedy      string    // for the gap; empty for the catalog's
 	needsTarget bool      // the gap is only the lack of a recent observation
+}
+
+func (p proof) state() PromiseState {
+	switch {
+	case p.gap != "":
+		return Unproved
+	case p.at.IsZero():
+		return NotApplicable
+	}
+	return Kept
 }
 
 func gapf(at time.Time, format string, args ...any) proof {
@@ -149,40 +151,31 @@ type Assessment struct {
 
 // Assess judges each promise. known are the open findings of the target.
 func Assess(e Evidence, known []finding.Finding) Assessment {
-	var a Assessment
-	for _, t := range e.Tasks {
-		a.Recoverability = max(a.Recoverability, t.Recoverability)
-	}
-	isRestoreInDoubt := a.Recoverability == RecoverableAfterRestore && slices.ContainsFunc(known, IsStoreFailure)
-	gaps := map[Promise]proof{}
+	a := Assessment{Recoverability: e.Recoverability()}
+	gaps := map[finding.Promise]proof{}
 	for _, promise := range promises {
 		p := promise.prove(e)
-		verdict := Verdict{Promise: promise.name, State: Kept, Observed: p.at, Reason: p.gap}
+		verdict := Verdict{Promise: promise.name, State: p.state(), Observed: p.at}
+		if promise.name == finding.PromiseRecoverable {
+			verdict.State = a.Recoverability.promiseState()
+		}
+		isBroken := slices.ContainsFunc(known, func(f finding.Finding) bool { return f.Code.Breaks(promise.name) })
 		switch {
-		case slices.ContainsFunc(known, func(f finding.Finding) bool { return slices.Contains(promise.brokenBy, f.Code) }):
+		case isBroken || verdict.State == Broken:
 			verdict.State = Broken
-			verdict.Reason = ""
-		case e.IsStoppedAsPlanned() && (p.needsTarget || promise.name == Running):
+		case e.IsStoppedAsPlanned() && (p.needsTarget || promise.name == finding.PromiseRunning):
 			verdict.State = Unproved
 			verdict.Reason = "it is in a planned stop until " + FormatTime(e.StoppedUntil)
 		case p.gap != "":
-			verdict.State = Unproved
+			verdict.Reason = p.gap
 			gaps[promise.name] = p
-		case promise.name == IsRecoverable && isRestoreInDoubt:
-			verdict.State = Unproved
-			verdict.Reason = "an operation on a store has failed"
-		case p.at.IsZero():
-			verdict.State = NotApplicable
+		case verdict.State == Unproved:
+			verdict.Reason = "see the findings"
 		}
-		if _, hasWindow := e.WindowTask(); hasWindow && promise.name == BackedUp {
+		if _, hasWindow := e.WindowTask(); hasWindow && promise.name == finding.PromiseBackedUp {
 			verdict.Limitation = "for structures and configuration only; mqhk does not know when data or page set backups are taken"
 		}
 		a.Verdicts = append(a.Verdicts, verdict)
-	}
-
-	// Findings count by the same rule as in the report of a run, so that the two agree.
-	if e.recoverable().gap != "" || isRestoreInDoubt || slices.ContainsFunc(known, preventsRecovery) {
-		a.Recoverability = max(a.Recoverability, RecoverabilityUnknown)
 	}
 	if !e.Configured || !slices.ContainsFunc(known, explainsGaps) {
 		a.Findings = gapFindings(gaps)
@@ -206,7 +199,7 @@ func explainsGaps(f finding.Finding) bool {
 
 // gapFindings returns one warning for each reason. If the target is not watched, that is the
 // reason for all gaps.
-func gapFindings(gaps map[Promise]proof) []finding.Finding {
+func gapFindings(gaps map[finding.Promise]proof) []finding.Finding {
 	var reasons []proof
 	names := map[string][]string{} // by reason
 	for _, promise := range promises {
@@ -218,7 +211,7 @@ func gapFindings(gaps map[Promise]proof) []finding.Finding {
 			reasons = append(reasons, p)
 		}
 		names[p.gap] = append(names[p.gap], string(promise.name))
-		if promise.name == Watched {
+		if promise.name == finding.PromiseWatched {
 			break
 		}
 	}
@@ -233,11 +226,7 @@ func gapFindings(gaps map[Promise]proof) []finding.Finding {
 	return findings
 }
 
-const (
-	// watchObject is the object of the finding for a watch that keeps failing.
-	watchObject       = "watch"
-	unreachableRemedy = "Check that the system is up. `mqhk target check {target}` tests the connection."
-)
+const unreachableRemedy = "Check that the system is up. `mqhk target check {target}` tests the connection."
 
 // watchFindings returns the problems that the watch shows. They remain while it fails or is
 // old, because nothing shows that they have ended.
@@ -251,7 +240,7 @@ func (e Evidence) watchFindings() []finding.Finding {
 	}
 	if w.Failures >= alarmAfterFailures && !e.IsStoppedAsPlanned() {
 		findings = append(findings, finding.New(finding.TaskFailed, "the watch has failed %d times in a row: %s", w.Failures, w.Error).
-			About(watchObject).WithRemedy(unreachableRemedy))
+			About(finding.Watch).WithRemedy(unreachableRemedy))
 	}
 	return findings
 }
@@ -371,17 +360,26 @@ func (e Evidence) room() proof {
 
 func managesLog(t TaskEvidence) bool { return t.ManagesLog }
 
+func reportsOnRecovery(t TaskEvidence) bool {
+	return t.ManagesLog || t.ReportsRecovery || t.Recoverability != NotAssessed
+}
+
+// NeedsRun reports whether a promise lacks evidence that a run of the plugin can give.
+func (e Evidence) NeedsRun(plugin string) bool {
+	e.Tasks = slices.DeleteFunc(slices.Clone(e.Tasks), func(t TaskEvidence) bool { return t.Plugin != plugin })
+	return slices.ContainsFunc(e.Tasks, reportsOnRecovery) && e.recoverable().gap != "" || e.backedUp().gap != ""
+}
+
 func (e Evidence) recoverable() proof {
-	assesses := func(t TaskEvidence) bool { return t.ManagesLog || t.Recoverability != NotAssessed }
 	switch {
 	case !e.Configured:
 		return e.watched()
 	case e.Watch.Standby:
 		return proof{}
-	case !slices.ContainsFunc(e.Tasks, assesses):
+	case !slices.ContainsFunc(e.Tasks, reportsOnRecovery):
 		return gapf(time.Time{}, "no task watches the log of this target").withRemedy(noTaskRemedy)
 	}
-	return e.eachPlugin(assesses, func(t TaskEvidence) proof {
+	return e.eachPlugin(reportsOnRecovery, func(t TaskEvidence) proof {
 		switch t.Recoverability {
 		case NotAssessed: // a circular log
 			return proof{}

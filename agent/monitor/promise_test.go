@@ -177,12 +177,11 @@ func TestFindingBreaksItsPromise(t *testing.T) {
 	for i, codes := range [][]finding.Code{
 		1: {finding.QueueManagerNotRunning},
 		2: {finding.DiskFilling, finding.LogFull, finding.SegmentAtRisk},
-		3: {finding.GuaranteeViolated, finding.SegmentMissing, finding.SegmentDamaged, finding.LogError, finding.NoRoomToRestore},
 		4: {finding.NeverBackedUp, finding.BackupLate, finding.BackupUnusable, finding.BackupIncomplete},
 	} {
 		for _, code := range codes {
 			got := monitor.Assess(evidence(), list(critical(code, "")))
-			if got.Verdicts[i].State != monitor.Broken || code == finding.SegmentMissing && got.Recoverability != monitor.RecoverabilityUnknown {
+			if got.Verdicts[i].State != monitor.Broken {
 				t.Errorf("%s: got %+v", code, got)
 			}
 		}
@@ -192,9 +191,30 @@ func TestFindingBreaksItsPromise(t *testing.T) {
 func TestWorstRecoverabilityCounts(t *testing.T) {
 	for i := range 2 {
 		e := evidence()
-		e.Tasks[i].Recoverability = monitor.NotRecoverable
-		if got := monitor.Assess(e, nil).Recoverability; got != monitor.NotRecoverable {
+		e.Tasks[i].Recoverability = monitor.RecoverableAfterRestore
+		if got := monitor.Assess(e, nil).Recoverability; got != monitor.RecoverableAfterRestore {
 			t.Errorf("task %d: got %s", i, got)
+		}
+	}
+}
+
+// Whatever a run finds, its report, the status and the promise give one answer.
+func TestOneAnswerForEveryFinding(t *testing.T) {
+	states := map[monitor.Recoverability]monitor.PromiseState{
+		monitor.NotAssessed: monitor.NotApplicable, monitor.Recoverable: monitor.Kept,
+		monitor.RecoverabilityUnknown: monitor.Unproved, monitor.NotRecoverable: monitor.Broken,
+	}
+	for _, entry := range finding.Catalog() {
+		for _, f := range list(warning(entry.Code, ""), critical(entry.Code, "")) {
+			task := record.Target{Recovery: mediaRecovery("immediate"), Findings: list(f)}
+			e := evidence()
+			e.Tasks[0].Recoverability = monitor.RecoverabilityOf(monitor.WithoutOutages(task))
+			e.RecoveryFindings = task.Findings
+			report := monitor.RecoverabilityOf(task)
+			status := monitor.Assess(e, task.Findings)
+			if status.Recoverability != report || status.Verdicts[3].State != states[report] {
+				t.Errorf("%s %s: the report says %s, the status %s, and the promise %s", f.Severity, f.Code, report, status.Recoverability, status.Verdicts[3].State)
+			}
 		}
 	}
 }

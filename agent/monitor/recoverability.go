@@ -54,17 +54,96 @@ func ScenarioRecoverability(s record.Scenario) Recoverability {
 	}
 }
 
-// TaskRecoverability returns the worse of what the task's plugin declares and what its log allows.
-func TaskRecoverability(plan record.Target) Recoverability {
-	declared := declaredRecoverability(plan)
-	hasFailed := plan.Error != "" && plan.ReadBack == nil
-	switch {
-	case hasFailed && (!plan.NoLog || declared != NotAssessed):
-		return RecoverabilityUnknown
-	case plan.HasNoLog():
-		return declared
+// decideRecoverability is the one rule behind RECOVERABLE. answers are those of the tasks that
+// report on recovery, and findings are what these tasks and the watch have found.
+//
+// The result is "no" exactly while a finding says that a recovery would fail. So "no" always comes
+// with a critical finding, and lasts as long as that finding, even if later runs fail.
+func decideRecoverability(answers []Recoverability, findings []finding.Finding) Recoverability {
+	worst := NotAssessed
+	for _, answer := range answers {
+		worst = max(worst, answer)
 	}
-	return max(declared, logRecoverability(plan))
+	switch {
+	case slices.ContainsFunc(findings, finding.Finding.PreventsRecovery):
+		return NotRecoverable
+	case worst == NotAssessed:
+		return NotAssessed
+	case slices.ContainsFunc(findings, finding.Finding.MayPreventRecovery):
+		return RecoverabilityUnknown
+	case worst == RecoverableAfterRestore && slices.ContainsFunc(findings, IsStoreFailure):
+		return RecoverabilityUnknown
+	}
+	return min(worst, RecoverabilityUnknown)
+}
+
+// RecoverabilityOf returns the answer for a target according to the results of its tasks in one run.
+func RecoverabilityOf(tasks ...record.Target) Recoverability {
+	var answers []Recoverability
+	var findings []finding.Finding
+	for _, t := range tasks {
+		if t.ReportsOnRecovery() {
+			answers = append(answers, taskAnswer(t))
+			findings = slices.Concat(findings, t.Findings, unexplainedFailure(t))
+		}
+	}
+	return decideRecoverability(answers, findings)
+}
+
+// WithoutOutages returns a task's result as it counts until the next run. It leaves out the findings
+// that make the answer unknown only while they are open, such as a full log, which a watch can end.
+func WithoutOutages(t record.Target) record.Target {
+	t.Findings = slices.DeleteFunc(slices.Clone(t.Findings), func(f finding.Finding) bool { return f.MayPreventRecovery() && !f.BlocksDeletion })
+	return t
+}
+
+// Recoverability returns the present answer for a target. It is that of the last runs, unless
+// their evidence no longer counts or something has been found since.
+func (e Evidence) Recoverability() Recoverability {
+	var answers []Recoverability
+	for _, t := range e.Tasks {
+		answers = append(answers, t.Recoverability)
+	}
+	if e.recoverable().gap != "" {
+		answers = append(answers, RecoverabilityUnknown)
+	}
+	if e.Configured && e.Watch.Standby { // the host of the active instance answers
+		answers = nil
+	}
+	return decideRecoverability(answers, e.RecoveryFindings)
+}
+
+// promiseState returns the state of the promise "recoverable".
+func (r Recoverability) promiseState() PromiseState {
+	switch r {
+	case NotAssessed:
+		return NotApplicable
+	case RecoverabilityUnknown:
+		return Unproved
+	case NotRecoverable:
+		return Broken
+	}
+	return Kept
+}
+
+// taskAnswer returns the worse of what the task's plugin declares and what its log allows.
+func taskAnswer(t record.Target) Recoverability {
+	switch {
+	case t.Error != "" && t.ReadBack == nil:
+		return RecoverabilityUnknown
+	case t.HasNoLog():
+		return declaredRecoverability(t)
+	}
+	return max(declaredRecoverability(t), logRecoverability(t))
+}
+
+// unexplainedFailure returns a finding if the task's answer is "no", and none of its own says why.
+func unexplainedFailure(t record.Target) []finding.Finding {
+	if taskAnswer(t) != NotRecoverable || slices.ContainsFunc(t.Findings, finding.Finding.PreventsRecovery) {
+		return nil
+	}
+	f := finding.New(finding.RecoverWouldFail, "task %s/%s reports that a recovery would fail", t.Policy, t.Task)
+	return []finding.Finding{f.WithRemedy("Run `mqhk run --target {target} --verbose`, which changes nothing. Its report shows what is missing.")}
 }
 
 func declaredRecoverability(plan record.Target) Recoverability {
@@ -85,11 +164,8 @@ func declaredRecoverability(plan record.Target) Recoverability {
 // logRecoverability returns the worst readiness of all kinds of recovery: as observed
 // after an apply, or else as expected after the plan.
 func logRecoverability(plan record.Target) Recoverability {
-	switch {
-	case finding.Has(plan.Findings, finding.CircularLog), finding.Has(plan.Findings, finding.Standby):
+	if finding.Has(plan.Findings, finding.CircularLog) || finding.Has(plan.Findings, finding.Standby) {
 		return NotAssessed // a circular log has no media recovery, and the log of a standby is not read
-	case slices.ContainsFunc(plan.Findings, preventsRecovery):
-		return NotRecoverable // also if only a noted backup is affected, which has no scenario
 	}
 	r := plan.Recovery.Readiness
 	if plan.ReadBack != nil {
@@ -100,22 +176,5 @@ func logRecoverability(plan record.Target) Recoverability {
 	if worst == RecoverableAfterRestore && plan.ReadBack == nil && finding.Has(plan.Findings, finding.StoreUnusable) && plan.Totals.Archived == 0 {
 		worst = Recoverable
 	}
-	// Deletion is usually blocked because data is missing or contradictory. For example, the
-	// loss of a stopped queue manager's newest extent cannot be seen. A failed structure blocks
-	// deletion only as a precaution, and so does a finding that needs no action.
-	raisesDoubt := func(f finding.Finding) bool {
-		return f.BlocksDeletion && f.Severity > finding.Info && f.Code != finding.StructureFailed
-	}
-	if worst == Recoverable && slices.ContainsFunc(plan.Findings, raisesDoubt) {
-		return RecoverabilityUnknown
-	}
 	return worst
-}
-
-// preventsRecovery reports whether f says that some recovery cannot get its log.
-func preventsRecovery(f finding.Finding) bool {
-	if f.Code == finding.NoRoomToRestore || f.Code == finding.SegmentMissing {
-		return f.Severity == finding.Critical
-	}
-	return f.Code == finding.SegmentDamaged
 }

@@ -29,20 +29,40 @@ func TaskWindow(plan record.Target) *Window {
 	if recorded == nil {
 		return nil
 	}
-	w := &Window{Seconds: recorded.Seconds}
+	w := &Window{Seconds: recorded.Seconds, Reason: "see the findings"}
 	since, err := time.Parse(time.RFC3339, recorded.UsableSince)
 	switch {
 	case plan.Error != "":
 		w.Reason = "the task failed"
-	case slices.ContainsFunc(plan.Findings, finding.Finding.IsWindowAtRisk):
-		w.Reason = "the system removes log too early; see the finding " + string(finding.SegmentAtRisk)
-	case err != nil:
-		w.Reason = "see the findings"
-	default:
+	case err == nil:
+		w.Reason = ""
 		w.UsableSince = since
 		w.HoldsFrom, _ = time.Parse(time.RFC3339, recorded.HoldsFrom) // absent if it already holds
 	}
-	return w
+	return w.confirmedBy(plan.Findings)
+}
+
+// confirmedBy is the one rule by which findings withdraw the date of usable backups. The date comes
+// from the list of segments, so it already allows for those that are missing. It does not allow for
+// what only their content, a store or a parameter shows, nor for a list that is in doubt.
+func (w *Window) confirmedBy(findings []finding.Finding) *Window {
+	for _, f := range findings {
+		switch {
+		case f.IsWindowAtRisk():
+			return UnconfirmedWindow(w.Length(), "the system removes log too early; see the finding "+string(f.Code))
+		case f.Code == finding.SegmentDamaged:
+			return UnconfirmedWindow(w.Length(), "the log is damaged; see the finding "+string(f.Code))
+		case IsStoreFailure(f):
+			return UnconfirmedWindow(w.Length(), "an operation on a store has failed")
+		}
+	}
+	doubt := slices.IndexFunc(findings, func(f finding.Finding) bool { return f.MayPreventRecovery() && !f.PreventsRecovery() })
+	if doubt < 0 || w.UsableSince.IsZero() {
+		return w
+	}
+	// An operator who must choose a backup during an outage still needs the date.
+	return UnconfirmedWindow(w.Length(), fmt.Sprintf("see the finding %s; no log is known to be missing for backups started after %s",
+		findings[doubt].Code, formatMinute(w.UsableSince)))
 }
 
 // Length returns Seconds as a duration.
@@ -54,21 +74,32 @@ func (w Window) String() string {
 	if w.UsableSince.IsZero() {
 		return fmt.Sprintf("mqhk cannot say which backups can be rolled forward (recovery window %s): %s.", length, w.Reason)
 	}
-	const layout = "2006-01-02 15:04 MST"
-	usable := fmt.Sprintf("Backups started after %s can be rolled forward", roundUp(w.UsableSince, time.Minute).Format(layout))
+	usable := fmt.Sprintf("Backups started after %s can be rolled forward", formatMinute(w.UsableSince))
 	if w.HoldsFrom.IsZero() {
 		return fmt.Sprintf("%s (recovery window %s).", usable, length)
 	}
-	return fmt.Sprintf("%s. The whole recovery window of %s will hold from %s.", usable, length, roundUp(w.HoldsFrom, time.Minute).Format(layout))
+	return fmt.Sprintf("%s. The whole recovery window of %s will hold from %s.", usable, length, formatMinute(w.HoldsFrom))
 }
+
+func formatMinute(t time.Time) string { return roundUp(t, time.Minute).Format("2006-01-02 15:04 MST") }
 
 // roundUp returns t in UTC and in whole units. An earlier time would promise too much.
 func roundUp(t time.Time, unit time.Duration) time.Time {
 	return t.Add(unit - 1).Truncate(unit).UTC()
 }
 
-// PresentWindow returns what remains of the window that the last run of t reported, which may be nil.
-func (e Evidence) PresentWindow(t TaskEvidence, reported *Window) *Window {
+// PresentWindow returns what remains of the recovery window that the last run has reported, or nil
+// if the target has none. storeFailures are the open failures of commands and tasks on the stores.
+func (e Evidence) PresentWindow(storeFailures []finding.Finding) *Window {
+	t, ok := e.WindowTask()
+	if !ok {
+		return nil
+	}
+	// A window that another task says cannot hold is that task's own.
+	later := slices.DeleteFunc(slices.Concat(e.RecoveryFindings, storeFailures), func(f finding.Finding) bool {
+		return f.IsWindowAtRisk() || IsStoreFailure(f) && len(t.Stores) == 0
+	})
+	reported := t.ReportedWindow
 	isTask := func(other TaskEvidence) bool { return other.Name == t.Name }
 	last := e.newestOf(isTask, func(TaskEvidence) proof { return proof{} })
 	switch {
@@ -80,6 +111,10 @@ func (e Evidence) PresentWindow(t TaskEvidence, reported *Window) *Window {
 		return UnconfirmedWindow(t.Window, "no run has checked it yet")
 	case reported.UsableSince.IsZero():
 		return UnconfirmedWindow(t.Window, reported.Reason)
+	case t.Recoverability != NotRecoverable && slices.ContainsFunc(later, isLostLog):
+		return UnconfirmedWindow(t.Window, "another run has found a problem with the log")
+	case t.OvertakenBy != "":
+		return UnconfirmedWindow(t.Window, t.OvertakenBy+" may have deleted log since the last run of "+t.Name)
 	}
 
 	// If the length was changed since that run, log may have been deleted under either value.
@@ -91,7 +126,11 @@ func (e Evidence) PresentWindow(t TaskEvidence, reported *Window) *Window {
 	if since.Add(t.Window).After(roundUp(e.Now, time.Second)) { // a run rounds up too
 		w.HoldsFrom = w.UsableSince.Add(t.Window)
 	}
-	return w
+	return w.confirmedBy(later)
+}
+
+func isLostLog(f finding.Finding) bool {
+	return f.Code == finding.SegmentMissing || f.Code == finding.SegmentUnreadable
 }
 
 // WindowTask returns the task whose recovery window counts, if there is one: the longest, and

@@ -46,12 +46,6 @@ func (t Target) IsInPlannedStop() bool {
 // with only its code, object and severity.
 type Gaps []finding.Finding
 
-var gapCodes = []finding.Code{
-	finding.NoResponse, finding.ResponseInvalid, finding.NotChecked, finding.QueueManagerNotRunning, finding.LogNotIdentified,
-	finding.ListIncomplete, finding.SegmentOrderUnknown, finding.RecoveryPointMissing, finding.RecoveryPointInvalid,
-	finding.StoreUnreadable, finding.RecoverabilityUnknown, finding.BackupIncomplete,
-}
-
 // Gaps returns the data that the task lacked. A standby has nothing to check, so it lacks nothing.
 func (t Target) Gaps() Gaps {
 	if finding.Has(t.Findings, finding.Standby) {
@@ -63,7 +57,7 @@ func (t Target) Gaps() Gaps {
 		if f.IsBlockingFault() {
 			f.Severity = finding.Critical // the severity of a gap says how much it hides
 		}
-		if isStopped || f.Code == finding.OnHold || f.Severity > finding.Info && slices.Contains(gapCodes, f.Code) {
+		if isStopped || f.Code == finding.OnHold || f.Severity > finding.Info && f.Code.Has(finding.IsGap) {
 			gaps = append(gaps, finding.Finding{Code: f.Code, Object: f.Object, Severity: f.Severity})
 		}
 	}
@@ -80,26 +74,16 @@ func (g Gaps) Hide(f finding.Finding, whenFound Gaps) bool {
 	return slices.ContainsFunc(g, func(gap finding.Finding) bool { return hides(gap, f) && !slices.Contains(whenFound, gap) })
 }
 
-var (
-	// requestCodes are about a request itself. Whoever repeats it sees whether it still fails.
-	requestCodes = []finding.Code{finding.TaskFailed, finding.NoResponse, finding.ResponseInvalid, finding.NotChecked, finding.BackupIncomplete}
-	// copyCodes depend on what the stores hold.
-	copyCodes = []finding.Code{
-		finding.CopyDamaged, finding.CopyIgnored, finding.CopyMarked, finding.CopyUnauthenticated,
-		finding.SegmentMissing, finding.SegmentDamaged, finding.RestoreRequired, finding.NoRoomToRestore, finding.GuaranteeViolated,
-	}
-)
-
 func hides(gap, f finding.Finding) bool {
 	switch {
-	case slices.Contains(requestCodes, f.Code):
+	case f.Code.Has(finding.IsAboutRequest):
 		return false
 	case gap.Object == finding.ConsoleGap: // it is in the past, and the present was seen
 		return false
 	case gap.Code == finding.OnHold: // the held segments were not tried
 		return f.Code == finding.ActionFailed || f.Code == finding.DeletionRefused
 	case gap.Code == finding.StoreUnreadable:
-		return slices.Contains(copyCodes, f.Code) && (gap.Object == "" || gap.Object == f.Object)
+		return f.Code.Has(finding.DependsOnCopies) && (gap.Object == "" || gap.Object == f.Object)
 	case gap.Code == finding.QueueManagerNotRunning && gap.Object != "": // a member, or its part of a structure
 		return strings.HasSuffix("/"+f.Object, "/"+gap.Object)
 	case gap.Severity < finding.Critical: // the data that deletion relies on is complete
@@ -114,6 +98,9 @@ const MaxPartialKinds = 16
 // PartialKind is part of the [Record.Kind] of a result with gaps.
 const PartialKind = " gaps="
 
+// LossKind is part of the [Record.Kind] of a result that says that a recovery would fail.
+const LossKind = " loss"
+
 // Kind classifies the result t, which is one of the tasks of r. A run has checked all that an
 // earlier one of its kind has, so the health depends only on the last run of each kind.
 func (r Record) Kind(t Target) string {
@@ -121,6 +108,9 @@ func (r Record) Kind(t Target) string {
 	c := r.Coverage(t)
 	// Ledgers of 0.2.0 have only this part.
 	kind := fmt.Sprintf("%s %s dry_run=%t succeeded=%t observed=%t", r.Run.Mode, r.Run.Outcome, dryRun, t.Succeeded(dryRun), t.Observed != "" && t.Error == "")
+	if t.PolicyFile != "" { // it may only share its name with a policy of the configuration
+		kind += " external"
+	}
 	switch {
 	case !c.Planned:
 		return kind + " unplanned " + t.Failure
@@ -132,6 +122,9 @@ func (r Record) Kind(t Target) string {
 	}
 	if t.NeedsRestore() {
 		kind += " restore-first"
+	}
+	if slices.ContainsFunc(t.Findings, finding.Finding.PreventsRecovery) || slices.Contains(t.DeclaredRecoverability(), sdk.NotRecoverable) {
+		kind += LossKind
 	}
 	if len(c.Gaps) > 0 {
 		kind += fmt.Sprintf("%s%.8x", PartialKind, sha256.Sum256(fmt.Append(nil, c.Gaps)))

@@ -43,3 +43,9 @@ func (t Target) DeclaredRecoverability() []sdk.Recoverability {
 	}
 	return answers
 }
+
+// ReportsOnRecovery reports whether the task counts for the recoverability of its target: it covers
+// the log, its plugin declares so, or the plugin has given an answer, as those of 0.3.0 do.
+func (t Target) ReportsOnRecovery() bool {
+	return t.ReportsRecovery || !t.HasNoLog() || len(t.DeclaredRecoverability()) > 0
+}

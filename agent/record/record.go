@@ -125,37 +125,38 @@ type Plugin struct {
 // to a target, the record has one entry for each policy, all based on the same
 // observation.
 type Target struct {
-	Name           string            `json:"name"`                      // queue manager or queue-sharing group
-	Platform       string            `json:"platform"`                  // ibmi, multiplatforms or zos
-	Windows        bool              `json:"windows,omitempty"`         // commands are for PowerShell
-	Policy         string            `json:"policy"`                    // name of the policy
-	PolicyDigest   string            `json:"policy_digest"`             // digest of the policy text
-	PolicyFile     string            `json:"policy_file,omitempty"`     // in a recorded run, the file of a policy from outside the configuration
-	SettingsDigest string            `json:"settings_digest,omitempty"` // in a recorded run, a digest that is equal for tasks that check and do the same
-	Task           string            `json:"task"`                      // name of the task
-	Mode           string            `json:"mode,omitempty"`            // of the task; in mode plan it is a dry run, even in an apply; absent for a bundled policy or a saved plan
-	Plugin         string            `json:"plugin"`                    // name of the task's plugin
-	Strategy       string            `json:"strategy"`                  // conservative, fast-startup or aggressive; empty if the plugin has no strategies
-	Allow          []string          `json:"allow,omitempty"`           // the task's allow list, if it is not the default
-	Observed       string            `json:"observed"`                  // observation time, by the target's clock
-	Error          string            `json:"error,omitempty"`           // why planning or applying stopped
-	Failure        string            `json:"failure,omitempty"`         // kind of Error: plugin, connection, authentication, locked (by another agent), plan-rejected, interrupted, ledger or other
-	NoLog          bool              `json:"no_log,omitempty"`          // the plan does not cover log segments, so Recovery, Segments and Totals are empty
-	Recovery       Recovery          `json:"recovery"`
-	Segments       []Segment         `json:"segments"`             // all log segments, oldest first
-	Objects        []Object          `json:"objects"`              // other items in the plan
-	Actions        []Action          `json:"actions"`              // in plan order
-	Findings       []finding.Finding `json:"findings"`             // problems and observations; see docs/reference/findings.md
-	Unanswered     []string          `json:"unanswered"`           // queries that got no response
-	Charts         []sdk.Chart       `json:"charts"`               // from the plugin
-	Gauges         []sdk.Gauge       `json:"gauges,omitempty"`     // the attributes of Objects that the plugin declares as measurements
-	ReadBack       *ReadBack         `json:"read_back,omitempty"`  // state of the target after an apply
-	LogSpace       *disk.Space       `json:"log_space,omitempty"`  // the file system or ASP of the log at the end of the run
-	UsedBefore     int64             `json:"used_before,omitzero"` // bytes in use in that file system or ASP before an apply
-	LogBefore      int64             `json:"log_before,omitzero"`  // bytes of log before an apply that planned again; Totals are then those of the last plan
-	Stores         []Store           `json:"stores,omitempty"`     // in a recorded run, the stores on which the result depends
-	Reclaim        *Reclaim          `json:"reclaim,omitempty"`    // ways to free space; set by plan --need
-	Totals         Totals            `json:"totals"`
+	Name            string            `json:"name"`                       // queue manager or queue-sharing group
+	Platform        string            `json:"platform"`                   // ibmi, multiplatforms or zos
+	Windows         bool              `json:"windows,omitempty"`          // commands are for PowerShell
+	Policy          string            `json:"policy"`                     // name of the policy
+	PolicyDigest    string            `json:"policy_digest"`              // digest of the policy text
+	PolicyFile      string            `json:"policy_file,omitempty"`      // in a recorded run, the file of a policy from outside the configuration
+	SettingsDigest  string            `json:"settings_digest,omitempty"`  // in a recorded run, a digest that is equal for tasks that check and do the same
+	Task            string            `json:"task"`                       // name of the task
+	Mode            string            `json:"mode,omitempty"`             // of the task; in mode plan it is a dry run, even in an apply; absent for a bundled policy or a saved plan
+	Plugin          string            `json:"plugin"`                     // name of the task's plugin
+	Strategy        string            `json:"strategy"`                   // conservative, fast-startup or aggressive; empty if the plugin has no strategies
+	Allow           []string          `json:"allow,omitempty"`            // the task's allow list, if it is not the default
+	Observed        string            `json:"observed"`                   // observation time, by the target's clock
+	Error           string            `json:"error,omitempty"`            // why planning or applying stopped
+	Failure         string            `json:"failure,omitempty"`          // kind of Error: plugin, connection, authentication, locked (by another agent), plan-rejected, interrupted, ledger or other
+	NoLog           bool              `json:"no_log,omitempty"`           // the plan does not cover log segments, so Recovery, Segments and Totals are empty
+	ReportsRecovery bool              `json:"reports_recovery,omitempty"` // the plugin declares that it reports on the recovery of its objects
+	Recovery        Recovery          `json:"recovery"`
+	Segments        []Segment         `json:"segments"`             // all log segments, oldest first
+	Objects         []Object          `json:"objects"`              // other items in the plan
+	Actions         []Action          `json:"actions"`              // in plan order
+	Findings        []finding.Finding `json:"findings"`             // problems and observations; see docs/reference/findings.md
+	Unanswered      []string          `json:"unanswered"`           // queries that got no response
+	Charts          []sdk.Chart       `json:"charts"`               // from the plugin
+	Gauges          []sdk.Gauge       `json:"gauges,omitempty"`     // the attributes of Objects that the plugin declares as measurements
+	ReadBack        *ReadBack         `json:"read_back,omitempty"`  // state of the target after an apply
+	LogSpace        *disk.Space       `json:"log_space,omitempty"`  // the file system or ASP of the log at the end of the run
+	UsedBefore      int64             `json:"used_before,omitzero"` // bytes in use in that file system or ASP before an apply
+	LogBefore       int64             `json:"log_before,omitzero"`  // bytes of log before an apply that planned again; Totals are then those of the last plan
+	Stores          []Store           `json:"stores,omitempty"`     // in a recorded run, the stores on which the result depends
+	Reclaim         *Reclaim          `json:"reclaim,omitempty"`    // ways to free space; set by plan --need
+	Totals          Totals            `json:"totals"`
 
 	// NeedsFirstRun is set in a plan that is not recorded, if an apply would only be a dry run.
 	NeedsFirstRun bool `json:"-"`

@@ -20,7 +20,8 @@ type JSONReport struct {
 // JSONTarget is the result of one task of one policy on one target.
 type JSONTarget struct {
 	record.Target
-	Health monitor.Health `json:"health"` // according to this task; a target has the worst state of its tasks
+	Health      monitor.Health `json:"health"`      // according to this task; a target has the worst state of its tasks
+	Recoverable string         `json:"recoverable"` // according to this task: no, unknown, after-restore, yes or not-assessed; a target has the first of these that a task has
 }
 
 // encodeJSON encodes a record as indented JSON, without HTML escaping.
@@ -28,7 +29,10 @@ func encodeJSON(rec record.Record) (string, error) {
 	Normalize(&rec)
 	report := JSONReport{Record: rec, Targets: []JSONTarget{}}
 	for _, t := range rec.Targets {
-		report.Targets = append(report.Targets, JSONTarget{t, healthOf(rec, t)})
+		if w := monitor.TaskWindow(t); w != nil && w.UsableSince.IsZero() {
+			t.Recovery.Window = &record.Window{Seconds: w.Seconds}
+		}
+		report.Targets = append(report.Targets, JSONTarget{t, healthOf(rec, t), monitor.RecoverabilityOf(t).String()})
 	}
 	var out strings.Builder
 	encoder := json.NewEncoder(&out)

@@ -80,8 +80,8 @@ func newResult(rec record.Record, plans []record.Target, policy string) result {
 			c = changes{waiting: c.waiting + c.deleted, other: c.other, images: c.images, backups: c.backups}
 		}
 		r.changes.add(c)
-		r.recoverable = max(r.recoverable, monitor.TaskRecoverability(plan))
 	}
+	r.recoverable = monitor.RecoverabilityOf(plans...)
 	return r
 }
 
@@ -155,17 +155,10 @@ func (p problem) Title() cell {
 	return styled(cmp.Or(tones[p.Severity], toneError), strings.ToUpper(p.Severity.String()))
 }
 
-// explanatoryCodes are the informational findings that a summary shows, because they say
-// why mqhk deletes less than it could, what it does not check or cannot recover, or what else uses the disk.
-var explanatoryCodes = []finding.Code{
-	finding.FirstRun, finding.LimitReached, finding.OtherPolicyKeeps, finding.CheckSkipped, finding.OptInRequired, finding.OnHold,
-	finding.StoppedOnRequest, finding.CircularLog, finding.Standby, finding.DeletionSkipped, finding.QueueUsesDisk, finding.QueueNotRecoverable,
-}
-
 // summaryProblems returns the problems that a summary shows.
 func (o overview) summaryProblems() []problem {
 	return slices.DeleteFunc(groupProblems(o.targets...), func(p problem) bool {
-		explains := slices.Contains(explanatoryCodes, p.Code) || p.namesUnit
+		explains := p.Code.Has(finding.ShownInSummary) || p.namesUnit
 		return p.Severity == finding.Info && p.Code != finding.ModePlan && !p.BlocksDeletion && (o.hasAlternatives || !explains)
 	})
 }

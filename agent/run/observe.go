@@ -21,7 +21,8 @@ import (
 // arise from it. The snapshot is made of the responses that the plugin has received, so no query
 // is sent twice.
 func (r *runner) observeLog(ctx context.Context, j job, p proposal, cache *querycache.Cache, shared *targetState) (proposal, error) {
-	if !j.guarded().NeedsSnapshot(p.Plan.Actions...) && j.window() == 0 {
+	hasHold := slices.ContainsFunc(p.Plan.Decision.Managers, func(m recovery.ManagerDecision) bool { return m.Inventory.Requires(recovery.Hold) })
+	if !j.guarded().NeedsSnapshot(p.Plan.Actions...) && j.window() == 0 && !hasHold {
 		return p, nil
 	}
 	snap, err := snapshot.Take(ctx, cache.View(), j.target, j.retention())
@@ -100,6 +101,11 @@ func (r *runner) recordSnapshot(ctx context.Context, j job, snap snapshot.Snapsh
 	}
 	if err := r.recordBackupPoints(context.WithoutCancel(ctx), j, snap); err != nil {
 		return err
+	}
+	for _, inv := range snap.Inventories {
+		if err := r.Ledger.RecordKnownSegments(context.WithoutCancel(ctx), j.target.Name, inv); err != nil {
+			return err
+		}
 	}
 	if j.traits().ReadsLogOnDemand {
 		return nil

@@ -36,7 +36,6 @@ func (r *runner) finishRunRecord(ctx context.Context, rec *record.Record, result
 		for n, f := range res.record.Findings { // some were added after planning
 			res.record.Findings[n] = f.CompleteRemedy(res.job.target)
 		}
-		res.record.Recovery.Window = confirmedWindow(res.record)
 		rec.Targets[i] = res.record
 	}
 	rec.Run.Plugins = r.pluginRecords()
@@ -85,7 +84,8 @@ func (r *runner) newTargetRecord(j job) record.Target {
 	rec := record.Target{
 		Name: j.target.Name, Platform: string(j.target.Platform),
 		Policy: j.policy.Name, PolicyDigest: policies.Digest(j.policy), Task: j.task.Name, Mode: j.recordedMode(),
-		Plugin: j.task.Plugin, Strategy: j.task.Strategy.String(), Allow: j.task.AllowOverride().Strings(), NoLog: j.task.IsForFiles(),
+		Plugin: j.task.Plugin, Strategy: j.task.Strategy.String(), Allow: j.task.AllowOverride().Strings(),
+		NoLog: !j.task.UsesStrategy(), ReportsRecovery: j.task.ReportsRecovery(),
 		Recovery: record.Recovery{Points: []record.Point{}, Guarantee: guaranteeRecord(effectiveStrategy(j)), Readiness: worstReadiness(nil)},
 		Segments: []record.Segment{}, Objects: []record.Object{}, Actions: []record.Action{},
 		Findings: []finding.Finding{}, Unanswered: []string{},

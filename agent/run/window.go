@@ -186,17 +186,3 @@ func windowRecord(j job, snap snapshot.Snapshot) *record.Window {
 	w := recovery.WindowOf(snap.Inventories, j.task.RetentionRule())
 	return &record.Window{Seconds: int64(j.window().Seconds()), UsableSince: format(w.UsableSince), HoldsFrom: format(w.HoldsFrom)}
 }
-
-// confirmedWindow returns the window of a finished task, without its dates if the task has found
-// more than its snapshot showed. For example, it reads the copies only afterwards.
-func confirmedWindow(t record.Target) *record.Window {
-	raisesDoubt := func(f finding.Finding) bool {
-		isNewDamage := f.Code == finding.CopyDamaged && f.BlocksDeletion // the date allows for known damage
-		return f.IsWindowAtRisk() || f.Code == finding.SegmentDamaged || isNewDamage || f.Code == finding.StoreUnreadable
-	}
-	w := t.Recovery.Window
-	if w != nil && (t.Error != "" || slices.ContainsFunc(t.Findings, raisesDoubt)) {
-		return &record.Window{Seconds: w.Seconds}
-	}
-	return w
-}

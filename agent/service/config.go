@@ -32,7 +32,11 @@ func (s *Service) Checks() policies.Checks {
 		description := builtin.Plugin.Describe()
 		schemas[name] = description.Schema
 		allow[name] = builtin.Allow
-		traits[name] = policies.PluginTraits{BacksUp: description.BacksUp, OnlyZOS: slices.Equal(description.Platforms, []mq.Platform{mq.ZOS})}
+		traits[name] = policies.PluginTraits{
+			BacksUp:         description.BacksUp,
+			ReportsRecovery: description.ReportsRecovery,
+			OnlyZOS:         slices.Equal(description.Platforms, []mq.Platform{mq.ZOS}),
+		}
 	}
 	return policies.Checks{
 		Cron: func(expression, timezone string) (string, error) {
@@ -112,7 +116,7 @@ func (s *Service) loadConfigWith(checks policies.Checks, paths ...string) (*poli
 		checks.Locked = lock.Names()
 		for _, plugin := range lock.Plugins {
 			if _, isBuiltin := s.Builtins[plugin.Name]; !isBuiltin {
-				checks.Traits[plugin.Name] = policies.PluginTraits{BacksUp: plugin.BacksUp}
+				checks.Traits[plugin.Name] = policies.PluginTraits{BacksUp: plugin.BacksUp, ReportsRecovery: plugin.ReportsRecovery}
 			}
 		}
 		if len(paths) == 0 {

@@ -393,6 +393,12 @@ func (s *Session) checkLog(ctx context.Context, r *Receipt, segment, advice stri
 	case !hasSegment(inventory, segment):
 		r.warnf("%s is not listed by %s: %s", segment, name, advice)
 	}
+	// The log may be lost before the next run. But an apply may be deleting its oldest segments just now.
+	if err == nil && r.Hold.ID != 0 && (segment != "" || inventory.Remover != recovery.ByHousekeeper) {
+		for _, inv := range snapshot.Inventories {
+			_ = s.state.Ledger.RecordKnownSegments(ctx, name, inv) // otherwise the next run does
+		}
+	}
 	if checksProtection && err == nil {
 		protection := checker.CheckProtection(ctx, protectionSource{s, snapshot.Directory}, s.target, inventory)
 		r.Warnings = append(r.Warnings, protection.Warnings...)

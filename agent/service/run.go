@@ -9,6 +9,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/internal/drivers"
+	"github.com/mqhk/mqhk/agent/monitor/fleet"
 	"github.com/mqhk/mqhk/agent/pluginhost"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
@@ -42,7 +43,7 @@ func (s *Service) Plan(ctx context.Context, request PlanRequest) (record.Record,
 	defer cancel()
 	if request.SaveTo == "" {
 		result, err := run.Plan(ctx, options)
-		return result, classifyRunError(err)
+		return sess.withKnownLosses(ctx, result), classifyRunError(err)
 	}
 	// Applying the plan will select the policies that it names.
 	if err := sess.RequireChosenPolicies(request.Policies); err != nil {
@@ -56,7 +57,7 @@ func (s *Service) Plan(ctx context.Context, request PlanRequest) (record.Record,
 		return result, classifyRunError(fmt.Errorf("no plan was written to %s: %w", request.SaveTo, err))
 	}
 	s.Log.Info("the plan was written", "file", request.SaveTo, "id", plan.ID)
-	return result, nil
+	return sess.withKnownLosses(ctx, result), nil
 }
 
 // RunRequest is the input of [Service.Run].
@@ -114,7 +115,16 @@ func (s *Service) Run(ctx context.Context, request RunRequest) (record.Record, e
 	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
 		err = fmt.Errorf("the run timed out after %s: %w", timeout, err)
 	}
-	return result, classifyRunError(err)
+	return sess.withKnownLosses(ctx, result), classifyRunError(err)
+}
+
+// withKnownLosses makes the report of a run agree with mqhk status; see [fleet.WithKnownLosses].
+func (s *Session) withKnownLosses(ctx context.Context, rec record.Record) record.Record {
+	rec, err := fleet.WithKnownLosses(ctx, s.state.Ledger, s.FleetConfig(), rec)
+	if err != nil && ctx.Err() == nil {
+		s.Log.Warn("cannot read what earlier runs have found; see mqhk status", "err", err)
+	}
+	return rec
 }
 
 // mayApplyTo reports whether an apply of the selected policies may change a target.

@@ -308,7 +308,8 @@ func TestRecoverabilityAndFindings(t *testing.T) {
 		s.expect("/api/v1/fleet", 200, `"recoverable": "unknown"`, `"state": "unproved"`)
 		r, ready := result("QM00000"), record.Scenario{State: "immediate"}
 		r.Findings = []finding.Finding{finding.New(finding.CheckSkipped, "a notice").WithSeverity(finding.Info).WithRemedy("Its remedy.")}
-		for state, want := range map[string]string{"immediate": ">yes<", "restore-first": ">after restore<", "impossible": ">NO<"} {
+		for _, step := range [][2]string{{"impossible", ">NO<"}, {"restore-first", ">after restore<"}, {"immediate", ">yes<"}} {
+			state, want := step[0], step[1]
 			r.ReadBack.Readiness = record.Readiness{Restart: ready, MediaRecovery: record.Scenario{State: state}, StartupDamage: ready}
 			s.addRun(r)
 			s.expect("/", 200, want)

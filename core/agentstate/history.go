@@ -24,7 +24,37 @@ const (
 	UnneededKind = "unneeded"
 )
 
-// BackupPointsQuery is the HISTORY query for only the backup points and the clock.
+// The kinds of [Observation] for a [recovery.KnownSegment].
+const (
+	HeldKind    = "held"    // Lineage is the ID of the hold
+	DamagedKind = "damaged" // Lineage is the time of the system's message
+)
+
+// FromKnownSegment returns the row of a known segment.
+func FromKnownSegment(k recovery.KnownSegment) Observation {
+	o := Observation{At: k.At, Kind: HeldKind, Library: k.Library, Segment: k.Segment, Position: k.Position, Lineage: k.HoldID}
+	if k.Damage != "" {
+		o.Kind = DamagedKind
+		o.Lineage = k.Damage
+	}
+	return o
+}
+
+// KnownSegment reverses [FromKnownSegment]. It returns false for a row of another kind.
+func (o Observation) KnownSegment() (recovery.KnownSegment, bool) {
+	k := recovery.KnownSegment{At: o.At, Library: o.Library, Segment: o.Segment, Position: o.Position}
+	switch o.Kind {
+	case HeldKind:
+		k.HoldID = o.Lineage
+	case DamagedKind:
+		k.Damage = o.Lineage
+	default:
+		return recovery.KnownSegment{}, false
+	}
+	return k, true
+}
+
+// BackupPointsQuery is the HISTORY query for only the backup points, the known segments and the clock.
 const BackupPointsQuery = "samples " + BackupPointKind + ":all " + PromisedPointKind + ":all " + ClockKind + ":all"
 
 // FromBackupPoint returns the row of a backup point.

@@ -33,6 +33,7 @@ var services = map[string]struct {
 	"MESSAGE_QUEUE_INFO":    {columns: messageColumns},
 	"ASP_INFO":              {columns: aspColumns},
 	"LIBRARY_INFO":          {columns: columnsOf(numberCell, `IASP_NUMBER`)},
+	"OBJECT_STATISTICS":     {columns: columnsOf(timestampCell, `RESTORE_TIMESTAMP`)}, // only of journal receivers
 	"ACTIVE_JOB_INFO":       {columnsOf(textCell, `JOB_NAME JOB_STATUS`), "TABLE(QSYS2.ACTIVE_JOB_INFO(CURRENT_USER_LIST_FILTER => SESSION_USER)) X"},
 	"OBJECT_PRIVILEGES": {columns: columnsOf(textCell, `SYSTEM_OBJECT_SCHEMA SYSTEM_OBJECT_NAME OBJECT_TYPE AUTHORIZATION_NAME OBJECT_AUTHORITY
 		OBJECT_OPERATIONAL DATA_READ DATA_EXECUTE`)},
@@ -60,7 +61,8 @@ func SelectService(query string, omit []string) (Select, error) {
 		switch {
 		case err != nil:
 			return Select{}, err
-		case c.Column == "MESSAGE_QUEUE_LIBRARY" && name == "MESSAGE_QUEUE_INFO", c.Column == "LIBRARY_NAME" && name == "LIBRARY_INFO":
+		case c.Column == "MESSAGE_QUEUE_LIBRARY" && name == "MESSAGE_QUEUE_INFO", c.Column == "LIBRARY_NAME" && name == "LIBRARY_INFO",
+			c.Column == "OBJLIB" && name == "OBJECT_STATISTICS":
 			library = value
 		case c.Column == "MESSAGE_QUEUE_NAME" && name == "MESSAGE_QUEUE_INFO":
 			queue = value
@@ -79,6 +81,10 @@ func SelectService(query string, omit []string) (Select, error) {
 		return Select{}, errors.New("the query must name LIBRARY_NAME, and nothing else")
 	case name == "LIBRARY_INFO":
 		s.From = "TABLE(QSYS2.LIBRARY_INFO(LIBRARY_NAME => " + library + ")) X"
+	case name == "OBJECT_STATISTICS" && (library == "" || filter == ""):
+		return Select{}, errors.New("the query must name OBJLIB and OBJNAME")
+	case name == "OBJECT_STATISTICS":
+		s.From = "TABLE(QSYS2.OBJECT_STATISTICS(OBJECT_SCHEMA => " + library + ", OBJTYPELIST => '*JRNRCV')) X WHERE " + filter
 	case filter != "":
 		s.From += " WHERE " + filter
 	}

@@ -63,7 +63,7 @@ func (d Disk) Subject() finding.Subject {
 	if d.Has(Log) {
 		return finding.Subject{Code: finding.DiskFilling, Object: d.Name}
 	}
-	return finding.Subject{Code: finding.DiskFilling, Object: string(d.firstRole()) + " disk"}
+	return finding.Subject{Code: finding.DiskFilling, Object: string(d.firstRole()) + finding.OtherDiskSuffix}
 }
 
 func (d Disk) filling(target, detail string) finding.Finding {
@@ -91,7 +91,7 @@ func (d Disk) describe() string {
 	case d.firstRole() == Data:
 		return "the file system with the queue files"
 	case d.Name == "":
-		return "the " + string(d.firstRole()) + " disk"
+		return "the " + string(d.firstRole()) + finding.OtherDiskSuffix
 	}
 	return "the file system of " + d.Name
 }

@@ -12,9 +12,15 @@ const (
 
 var healthCatalog = []Entry{
 	{Code: TaskFailed, Severity: Critical, BlocksDeletion: false,
+		Traits:  IsAboutRequest | DependsOnMembers,
 		Meaning: "A task, a notification, or an archive verify, restore or prune ended with an error, or the watch of a target failed six times in a row. It is a warning while a run is stuck on a host or a store.",
 		Remedy:  "Correct the cause in the message and run it again. `mqhk target check {target}` tests the connection."},
 	{Code: ActionFailed, Severity: Critical, BlocksDeletion: false,
+		Traits: OnlyInApply | LeavesWorkUnlessInfo,
+		Explains: []Effects{
+			when(warningOfSameObject, BackupUnusable),
+			when(lessSevere, ActionFailed), // the actions that were skipped
+		},
 		Meaning: "An action failed or its outcome is unknown. It is a warning if the action was only skipped.",
 		Remedy:  "Correct the cause in the message and apply again. `mqhk history --target {target}` lists the runs, whose reports show every action."},
 	{Code: RunOverdue, Severity: Critical, BlocksDeletion: false,

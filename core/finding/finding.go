@@ -95,6 +95,15 @@ func Select(findings []Finding, subjects []Subject) []Finding {
 // That is the first query, so most other data is then missing too.
 const GroupMembers = "members and their states"
 
+// Watch is the object of a [TaskFailed] finding that the watch of a target keeps failing.
+const Watch = "watch"
+
+// UnneededLog is the object of a [SegmentDamaged] finding about segments that no recovery reads.
+const UnneededLog = "unneeded log"
+
+// OtherDiskSuffix follows the role in the object of a [DiskFilling] finding about any disk but that of the log.
+const OtherDiskSuffix = " disk"
+
 // Authority is the object of a finding that a queue manager refuses mqhk's commands.
 const Authority = "authority"
 
@@ -133,10 +142,8 @@ func (f Finding) IsBlockingFault() bool {
 // performs actions, and reads the content of segments and copies.
 func (f Finding) NeedsApply() bool {
 	switch f.Code {
-	case ActionFailed, DeletionRefused, OutcomeUnknown, RunStopped, SidecarNotWritten:
-		return true
 	case SegmentDamaged, StoreUnreadable: // what a listing shows is about the whole target
-		return f.Object != ""
+		return f.Object != "" && f.Object != UnneededLog
 	case CopyDamaged:
 		return f.BlocksDeletion
 	case NotChecked:
@@ -144,11 +151,11 @@ func (f Finding) NeedsApply() bool {
 	case LogFull:
 		return f.Object == Rollback
 	}
-	return false
+	return f.Code.Has(OnlyInApply)
 }
 
 // IsEvent reports whether f is about something that has happened, and that later runs accept.
-func (f Finding) IsEvent() bool { return f.Code == EndedElsewhere || f.Code == RecoveryPointWentBack }
+func (f Finding) IsEvent() bool { return f.Code.Has(IsEvent) }
 
 // ActiveLog is the object of a [LogFull] finding that more disk space cannot resolve, and of a
 // finding that media images could cause the rollback of a unit of work.

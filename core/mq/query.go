@@ -211,7 +211,8 @@ func (q Query) IsOptional() bool {
 	case CTL: // the role for disaster recovery, which the collector of 0.1.0 does not record
 		return strings.HasPrefix(q.Text, "dspmq ") && strings.HasSuffix(q.Text, " -o all")
 	case SQL:
-		return strings.HasPrefix(q.Text, "QSYS2.ASP_INFO") || strings.HasPrefix(q.Text, "QSYS2.LIBRARY_INFO")
+		service, _, _ := strings.Cut(q.Text, " ")
+		return service == "QSYS2.ASP_INFO" || service == "QSYS2.LIBRARY_INFO" || service == "QSYS2.OBJECT_STATISTICS"
 	}
 	return false
 }

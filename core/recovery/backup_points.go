@@ -37,6 +37,9 @@ type BackupHistory struct {
 	ReleasedBefore time.Time
 	// IsDormant is set for a stopped member of a group, which may stay so for years.
 	IsDormant bool
+	// Switches has, on z/OS, the time at which the first segment began, and then the time at which
+	// each segment ended. They are by the target's clock, and zero if unknown.
+	Switches []time.Time
 }
 
 const (

@@ -43,9 +43,10 @@ const (
 	Reuse              // kept by the queue manager for reuse, without log data
 	Absent             // not on the system: a gap, or older than all listed segments
 	Zeroed             // a complete extent that begins with only zeros, so that no recovery can read it
+	Damaged            // a detached receiver that the system has reported as damaged
 )
 
-var stateNames = [...]string{"unknown", "current", "online", "saved", "freed", "partial", "empty", "reuse", "absent", "zeroed"}
+var stateNames = [...]string{"unknown", "current", "online", "saved", "freed", "partial", "empty", "reuse", "absent", "zeroed", "damaged"}
 
 // String returns the state's lower-case name.
 func (s State) String() string {
@@ -69,6 +70,9 @@ func ParseState(name string) State {
 // Readable reports whether a recovery can read all of the segment's entries on the
 // system.
 func (s State) Readable() bool { return s == Current || s == Online || s == Saved }
+
+// IsDamaged reports whether the segment is on the system, but can be neither read nor archived.
+func (s State) IsDamaged() bool { return s == Zeroed || s == Damaged }
 
 // Segment is one receiver, extent or log data set. On z/OS, MQ can write each log twice;
 // the two data sets are then adjacent in an inventory and have the same From and To.
@@ -135,6 +139,7 @@ type RequiredRange struct {
 	Source       string    `json:"source,omitzero"`         // where an operator can verify the range: "AMQ7462 2026-05-27 14.05.35", "RECLOG", "note 17"
 	Origin       string    `json:"origin,omitzero"`         // what reported it, for programs: "AMQ7462", "AMQJRNINF", OriginStatus; may be empty
 	FromErrorLog bool      `json:"from_error_log,omitzero"` // known only from the error log; requires RetentionRule.TrustErrorLog
+	HoldID       string    `json:"-"`                       // set if the range is that of an operator's hold
 }
 
 // Values of [RequiredRange.Origin] other than the names of messages and objects.
@@ -200,6 +205,7 @@ type Inventory struct {
 	Copies          []Copy            `json:"copies,omitzero"`
 	Findings        []finding.Finding `json:"findings,omitzero"` // problems found while observing; a critical one blocks deletion
 	Backups         BackupHistory     `json:"-"`                 // the agent relies only on its own
+	Known           []KnownSegment    `json:"-"`                 // likewise
 }
 
 // SegmentKind is the platform's term for its segments.

@@ -22,8 +22,8 @@ func (d *decider) checkNeededReadable() {
 	)
 	for i := max(d.firstNeeded, 0); i < len(d.Segments); i++ {
 		s := d.Segments[i]
-		// The observer reports a zeroed extent. Keeping older extents would not repair it.
-		if !s.hasEntries() || s.State.Readable() || s.State == Zeroed || d.isUnchecked(&s) {
+		// The observer reports a damaged segment. Keeping older ones would not repair it.
+		if !s.hasEntries() || s.State.Readable() || s.State.IsDamaged() || d.isUnchecked(&s) {
 			continue
 		}
 		if _, hasDuplicate := d.findDuplicate(i); hasDuplicate {
@@ -47,16 +47,13 @@ func (d *decider) checkNeededReadable() {
 	if lost.count > 0 && !d.copiesUnknown {
 		ranges, impact := d.describeImpact(lost.lastIndex, anyRecovery)
 		d.blockAndReport(finding.SegmentMissing, "%s: %s needed by %s, but neither on the system nor in a store: %s", d.QueueManager, lost, ranges, impact)
-		if d.isOnlyForNotes(lost.lastIndex) { // media images would not help
-			reported := &d.findings[len(d.findings)-1]
-			*reported = reported.WithRemedy("Restore the segments from your own backups. If there is no copy, " +
-				"end the note (see `mqhk note list {target}`) and take a new backup.")
-		}
+		d.adviseOnNotes(lost.lastIndex)
 	}
 	if unreadable.count > 0 {
 		ranges, impact := d.describeImpact(unreadable.lastIndex, anyRecovery)
 		d.blockAndReport(finding.SegmentUnreadable, "%s: %s needed by %s, but %s on the system and not in a store: %s",
 			d.QueueManager, unreadable, ranges, unreadable.state, impact)
+		d.adviseOnNotes(unreadable.lastIndex)
 	}
 	if mustRestore.count > 0 {
 		ranges, impact := d.describeImpact(mustRestore.lastIndex, guaranteed)
@@ -73,11 +70,22 @@ func (d *decider) checkNeededReadable() {
 	}
 }
 
-// isOnlyForNotes reports whether data backups or replays need segment i, and no other recovery.
-func (d *decider) isOnlyForNotes(i int) bool {
-	isNote := func(kind RangeKind) bool { return kind == DataBackup || kind == Replay }
-	isOther := func(kind RangeKind) bool { return !isNote(kind) && kind != Hold }
-	return len(d.rangesCovering(i, isNote)) > 0 && len(d.rangesCovering(i, isOther)) == 0
+// adviseOnNotes replaces the remedy of the last finding if only notes need segment i. Media images
+// would not help then.
+func (d *decider) adviseOnNotes(i int) {
+	isNoted := false
+	for _, r := range d.Required {
+		switch {
+		case r.Kind == Hold || d.segmentIndex(r.From) > i:
+		case r.Kind.isExternal() || r.Origin == OriginNote:
+			isNoted = true
+		default:
+			return
+		}
+	}
+	if isNoted {
+		d.findings[len(d.findings)-1].Remedy = finding.GiveUpNotedLog
+	}
 }
 
 const imagesRemedy = "Do not restore them if the disk is short of space: only media recovery needs them, and new images end that. " +

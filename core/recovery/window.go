@@ -46,7 +46,7 @@ func (d *decider) window() Window {
 	if d.IsStandby() || d.Backups.IsDormant && !hasRunSince {
 		return Window{}
 	}
-	if why, _ := d.windowObstacle(d.rule); why != "" || d.isWindowUnchecked() {
+	if why, _ := d.windowObstacle(d.rule); why != "" || d.maySeemLost() {
 		return w
 	}
 	start, _ := d.Backups.windowStart(w.Length)
@@ -64,11 +64,10 @@ func (d *decider) window() Window {
 	return w
 }
 
-// isWindowUnchecked reports whether missing data may be why a segment seems to be lost.
-func (d *decider) isWindowUnchecked() bool {
-	missingData := []finding.Code{finding.StoreUnreadable, finding.NoResponse, finding.ListIncomplete, finding.LogNotIdentified}
+// maySeemLost reports whether missing data may be why a segment seems to be lost.
+func (d *decider) maySeemLost() bool {
 	return len(d.Segments) == 0 ||
-		slices.ContainsFunc(d.Findings, func(f finding.Finding) bool { return f.BlocksDeletion && slices.Contains(missingData, f.Code) })
+		slices.ContainsFunc(d.Findings, func(f finding.Finding) bool { return f.BlocksDeletion && f.Code.Has(finding.HidesSegments) })
 }
 
 func blocksDeletion(f finding.Finding) bool { return f.BlocksDeletion }
@@ -77,17 +76,21 @@ func blocksDeletion(f finding.Finding) bool { return f.BlocksDeletion }
 // a store, or -1.
 func (d *decider) lastGap() int {
 	for i := len(d.Segments) - 1; i >= 0; i-- {
-		s := &d.Segments[i]
-		if s.State.Readable() || !s.hasEntries() {
-			continue
-		}
-		_, hasCopy := d.copies[s.ID]
-		_, hasDuplicate := d.findDuplicate(i)
-		if !hasCopy && !hasDuplicate {
+		if d.isGap(i) {
 			return i
 		}
 	}
 	return -1
+}
+
+func (d *decider) isGap(i int) bool {
+	s := &d.Segments[i]
+	if s.State.Readable() || !s.hasEntries() {
+		return false
+	}
+	_, hasCopy := d.copies[s.ID]
+	_, hasDuplicate := d.findDuplicate(i)
+	return !hasCopy && !hasDuplicate
 }
 
 // firstUsablePoint returns the index from which all points have their whole log.
@@ -120,7 +123,7 @@ func (inv Inventory) StoredWindow() []Segment {
 func (inv Inventory) WindowGap() (lost, next SegmentID, isLost bool) {
 	d := newDecider(inv, RetentionRule{RecoveryWindow: inv.Backups.Longest})
 	gap := d.lastGap()
-	if inv.Backups.Longest == 0 || d.isWindowUnchecked() || gap+1 == len(inv.Segments) {
+	if inv.Backups.Longest == 0 || d.maySeemLost() || gap+1 == len(inv.Segments) {
 		return SegmentID{}, SegmentID{}, false
 	}
 	point, isBroken := d.brokenPromise(gap)
@@ -172,7 +175,7 @@ func (inv Inventory) windowObstacle(rule RetentionRule) (why, remedy string) {
 // keep older log would not help, and would fill the disk for as long as the window lasts.
 func (d *decider) checkWindow() {
 	window := d.rule.Window()
-	if window <= 0 || d.isWindowUnchecked() && !d.IsCircular() {
+	if window <= 0 || d.maySeemLost() && !d.IsCircular() {
 		return
 	}
 	if why, remedy := d.windowObstacle(d.rule); why != "" {
@@ -193,6 +196,8 @@ func (d *decider) checkWindow() {
 	what := "the log before " + d.Segments[0].ID.String()
 	if gap >= 0 {
 		what = d.Segments[gap].ID.String()
+	} else if d.SegmentKind != LogDataSets {
+		what += ", including " + point.Segment + ","
 	}
 	f := finding.ForTarget(d.QueueManager, finding.SegmentMissing,
 		"%s is inside the recovery window of %s, but can be read neither on the system nor in a store: backups up to at least %s cannot be rolled forward",
@@ -224,13 +229,24 @@ func (d *decider) brokenPromise(gap int) (BackupPoint, bool) {
 		}
 		// This is the last point before the window. A host with another ledger may have a later
 		// one, and have deleted log rightly. z/OS has no file in which it could say so, but its hosts
-		// must share a ledger. There, log may still have expired rightly if runs were missed.
+		// must share a ledger. There, if runs were missed, log that ended before the window began
+		// may have expired rightly.
 		missedRuns := points[i+1].At.Sub(p.At) > maxUsualGap
-		mayBeReleased := history.ReleasedBefore.After(p.At) || d.SegmentKind == LogDataSets && missedRuns
+		mayBeReleased := history.ReleasedBefore.After(p.At) || missedRuns && d.endedBeforeWindow(gap)
 		isKeptByAll := gap >= 0 && d.Segments[gap].To >= points[i+1].KeepFrom
 		return p, isKeptByAll || !mayBeReleased
 	}
 	return BackupPoint{}, false
+}
+
+// endedBeforeWindow reports whether the BSDS shows that segment i was complete before the window
+// began. The index -1 stands for the log before the first segment.
+func (d *decider) endedBeforeWindow(i int) bool {
+	if len(d.Backups.Switches) == 0 {
+		return false
+	}
+	end := d.Backups.Switches[i+1]
+	return !end.IsZero() && d.Observed.Sub(end) > d.rule.Window()
 }
 
 // windowRange is the log that RecoveryWindow or MinAge keeps.

@@ -45,6 +45,8 @@ func (p Plugin) Describe() sdk.Description {
 		Actions:   []sdk.Kind{sdk.KindCommand},
 		Schema:    configSchema(),
 		BacksUp:   true,
+
+		ReportsRecovery: true,
 	}
 }
 

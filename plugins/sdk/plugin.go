@@ -66,6 +66,9 @@ type Description struct {
 	Schema    schema.Schema `json:"schema,omitzero"`    // settings of a task's config block
 	// BacksUp makes a recent successful run of the plugin part of the promise "backed-up" of a target.
 	BacksUp bool `json:"backs_up,omitzero"`
+	// ReportsRecovery declares that the plugin sets [Object.Recoverable]. A target's recoverability is
+	// then unknown until the plugin has run, and while it fails.
+	ReportsRecovery bool `json:"reports_recovery,omitzero"`
 }
 
 // Host is a plugin's read-only access to the target and the agent. It is safe for

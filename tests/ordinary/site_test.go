@@ -166,7 +166,7 @@ func dryRun(t *testing.T, s site) plan {
 		if task.Error != "" {
 			t.Errorf("task %s: %s", task.Task, task.Error)
 		}
-		p.recoverability = max(p.recoverability, monitor.TaskRecoverability(task))
+		p.recoverability = max(p.recoverability, monitor.RecoverabilityOf(task))
 		for _, f := range task.Findings {
 			if f.Severity != finding.Info {
 				p.alarms = append(p.alarms, f)

@@ -19,7 +19,7 @@ type zosFault struct {
 var zosFaults = []zosFault{
 	{"a needed archive log was deleted", finding.SegmentMissing, (*zosGroup).deleteNeededArchive},
 	{"a needed archive log was removed from the BSDS", finding.SegmentMissing, (*zosGroup).unlistNeededArchive},
-	{"the log of a kept backup has left the BSDS", finding.BackupUnusable, (*zosGroup).overflowBSDS},
+	{"the log of a kept backup has left the BSDS", finding.SegmentMissing, (*zosGroup).overflowBSDS},
 	{"MAXARCH is too small for the kept backups", finding.SegmentAtRisk, (*zosGroup).lowerMaxArchives},
 	{"ARCRETN is too short for the kept backups", finding.SegmentAtRisk, (*zosGroup).shortenRetention},
 	{"the page set job has stopped", finding.BackupLate, (*zosGroup).stopPageSetJob},

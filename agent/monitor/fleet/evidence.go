@@ -132,6 +132,7 @@ func (f *Fleet) evidence(target mq.Target, tasks []expectedTask, now time.Time) 
 			validity = task.validity(t.At, minAge)
 		}
 		t.Expires = t.At.Add(validity)
+		t.OvertakenBy = overtakenBy(t, tasks, f.runsByTask[target.Name])
 		e.Tasks = append(e.Tasks, t)
 
 		if task.warningPercent > 0 && (e.WarningPercent == 0 || task.warningPercent < e.WarningPercent) {
@@ -154,6 +155,7 @@ func (f *Fleet) evidence(target mq.Target, tasks []expectedTask, now time.Time) 
 func (runs *taskRuns) evidence(task expectedTask, e monitor.Evidence, newest *Run) monitor.TaskEvidence {
 	t := monitor.TaskEvidence{Name: task.entry.Name, Plugin: task.Plugin, ManagesLog: task.UsesStrategy(), BacksUp: task.BacksUp()}
 	t.InModeApply = task.mode == policies.Apply
+	t.ReportsRecovery = task.ReportsRecovery()
 	if t.ManagesLog {
 		t.Window = task.RetentionRule().Window()
 	}
@@ -165,6 +167,10 @@ func (runs *taskRuns) evidence(task expectedTask, e monitor.Evidence, newest *Ru
 	t.Standby = runs.last.standby
 	t.Recoverability = runs.last.recoverable
 	t.Stores = runs.last.stores
+	t.ReportedWindow = runs.last.window
+	if runs.success.orZero().recoverable != monitor.NotAssessed { // a plugin of 0.3.0 declares it only by answering
+		t.ReportsRecovery = true
+	}
 	if newest.seq > runs.last.seq {
 		t = withNewerRun(t, newest)
 	}
@@ -197,9 +203,12 @@ func withNewerRun(t monitor.TaskEvidence, newer *Run) monitor.TaskEvidence {
 	if newer.dryRun && seen == monitor.RecoverableAfterRestore && !newer.needsRestore { // only its policy would lead to that
 		seen = monitor.Recoverable
 	}
-	// The other task may not have checked the log of the window, and a doubt undoes no known loss.
-	if t.Window > 0 || seen == monitor.RecoverabilityUnknown {
-		t.Recoverability = max(t.Recoverability, seen)
+	// The other task may not have checked the log of the window. Its doubts and losses count through
+	// its findings, and so only if they do not come from its own settings.
+	if t.Window > 0 || seen > monitor.RecoverableAfterRestore {
+		if seen == monitor.RecoverableAfterRestore {
+			t.Recoverability = max(t.Recoverability, seen)
+		}
 		return t
 	}
 	t.At = newer.evidenceAt

@@ -49,8 +49,8 @@ func TestWindowNeedsUndisputedEvidence(t *testing.T) {
 		"another task failed":     {func(s *site) { s.plan(record.Target{Task: "second", Error: "refused"}) }, ""},
 		"a task without a log":    {later(record.Target{Name: "east", Policy: "p", Task: "files"}), ""},
 		"another policy":          {later(onEast(named(), "immediate")), "may have deleted"},
-		"a loss":                  {later(onEast(by("second"), "impossible")), "another run"},
-		"a damaged extent":        {later(onEast(by("second", critical(finding.SegmentDamaged, "S1")), "immediate")), "another run"},
+		"a loss":                  {later(onEast(by("second", critical(finding.SegmentMissing, "")), "impossible")), "another run"},
+		"a damaged extent":        {later(onEast(by("second", critical(finding.SegmentDamaged, "S1")), "immediate")), "damaged"},
 		"a store task failed":     {func(s *site) { s.plan(record.Target{Task: "verify", Error: "refused"}) }, "a store"},
 		"a verification failed":   {alarm("east"), "a store"},
 		"one of all copies did":   {alarm(""), "a store"},
@@ -126,8 +126,8 @@ func TestLastTaskOfNewerRunIsEvidence(t *testing.T) {
 		s.plan(moved)
 		s.expect("no-evidence")
 		s.recordAll("2", onEast(by("logs"), "impossible"))
-		s.recordAll("3", onEast(named(), "unknown"))
-		equal(s, s.expect("no-evidence").Recoverability, monitor.NotRecoverable)
+		s.recordAll("3", onEast(named(critical(finding.NoResponse, "")), "unknown"))
+		equal(s, s.expect("RECOVER-WOULD-FAIL", "NO-RESPONSE").Recoverability, monitor.NotRecoverable)
 	})
 }
 

@@ -20,7 +20,8 @@ type Finding struct {
 	// Related are its copies from other tasks, and its effects; see [Group].
 	Related []Finding `json:"related,omitempty"`
 
-	checkedBy string // the scheduled task whose run can end it, if any
+	checkedBy         string // the scheduled task whose run can end it, if any
+	countsForRecovery bool   // see [monitor.Found]
 }
 
 // Group returns one finding for each cause on each target, with the others in Related.

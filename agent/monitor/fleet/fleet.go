@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -293,6 +294,9 @@ func (f *Fleet) add(rec record.Record, seq int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for index, t := range rec.Targets {
+		if rec.IsDryRun(t) && f.config.hasOtherPolicyNamed(t) {
+			t.Policy += " (" + filepath.Base(t.PolicyFile) + ")"
+		}
 		runs := f.runsOf(t.Name, schedule.Name(t.Policy, t.Task))
 		r := newRun(rec, t, seq)
 		r.index = index
@@ -307,6 +311,14 @@ func (f *Fleet) add(rec record.Record, seq int64) {
 			runs.add(r)
 		}
 	}
+}
+
+// hasOtherPolicyNamed reports whether t is from a file that only shares the name of a configured
+// policy, such as an edited copy of it.
+func (c Config) hasOtherPolicyNamed(t record.Target) bool {
+	return t.PolicyFile != "" && slices.ContainsFunc(c.Policies, func(p policies.Policy) bool {
+		return p.Name == t.Policy && !p.External && policies.Digest(p) != t.PolicyDigest
+	})
 }
 
 func (f *Fleet) addListings(r *Run) {

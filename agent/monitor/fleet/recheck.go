@@ -38,11 +38,8 @@ func (f *Fleet) Rechecks(ctx context.Context, name string) (map[string]time.Time
 
 // canEnd reports whether a recheck of the task can end f.
 func (t expectedTask) canEnd(f Finding) bool {
-	switch {
-	case f.checkedBy != "":
+	if f.checkedBy != "" {
 		return f.checkedBy == t.entry.Name && !f.IsEvent() && !f.NeedsApply
-	case f.Code == finding.NoEvidence:
-		return f.Object != string(monitor.Watched) && (t.UsesStrategy() || t.BacksUp())
 	}
 	return f.Code == finding.StoreUnreadable && f.Object == t.Store && t.Plugin != "" // from an archive command
 }
@@ -84,7 +81,8 @@ func (f *Fleet) changes(r *Run, target string) bool {
 	return !maps.Equal(before, summarize())
 }
 
-// presentFindings evaluates one target. It also returns the tasks that match it.
+// presentFindings evaluates one target. Unlike a status, it has a finding for each task whose
+// evidence is missing. It also returns the tasks that match the target.
 func (f *Fleet) presentFindings(name string) ([]Finding, []expectedTask) {
 	i := slices.IndexFunc(f.config.Targets, func(t mq.Target) bool { return t.Name == name })
 	if i < 0 {
@@ -92,7 +90,13 @@ func (f *Fleet) presentFindings(name string) ([]Finding, []expectedTask) {
 	}
 	target := f.config.Targets[i]
 	tasks := matchingTasks(f.tasks, target)
-	findings := Ungroup(f.evaluateTarget(target, tasks, time.Now()).Findings...)
+	health := f.evaluateTarget(target, tasks, time.Now())
+	findings := Ungroup(health.Findings...)
+	for _, task := range health.Tasks {
+		if task.lacksEvidence && task.State != monitor.Critical { // otherwise its own findings say whether a recheck can help
+			findings = append(findings, Finding{Task: task.Name, Finding: finding.Finding{Code: finding.NoEvidence}, checkedBy: task.Name})
+		}
+	}
 	for _, open := range f.siteFindings(time.Now()) {
 		findings = append(findings, Finding{Finding: open})
 	}

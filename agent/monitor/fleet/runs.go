@@ -63,7 +63,7 @@ type Run struct {
 func newRun(rec record.Record, t record.Target, finishSeq int64) *Run {
 	r := &Run{
 		ID: rec.Run.ID, Task: schedule.Name(t.Policy, t.Task), Mode: rec.Run.Mode, Outcome: run.RecordedOutcome(rec, t),
-		dryRun: rec.IsDryRun(t), scheduled: rec.Run.Key != "", succeeded: t.Succeeded(rec.IsDryRun(t)), recoverable: monitor.TaskRecoverability(t),
+		dryRun: rec.IsDryRun(t), scheduled: rec.Run.Key != "", succeeded: t.Succeeded(rec.IsDryRun(t)),
 	}
 	if t.IsInModePlan() {
 		r.Mode = t.Mode
@@ -82,7 +82,9 @@ func newRun(rec record.Record, t record.Target, finishSeq int64) *Run {
 	r.stores = t.Stores
 	r.needsRestore = t.NeedsRestore()
 	r.hasLog = t.Strategy != "" && !t.HasNoLog()
-	r.window = monitor.TaskWindow(t)
+	lasting := monitor.WithoutOutages(t)
+	r.recoverable = monitor.RecoverabilityOf(lasting)
+	r.window = monitor.TaskWindow(lasting)
 	r.kind = rec.Kind(t)
 	r.observation = monitor.TaskObservation(rec, t)
 	r.observation.At = r.evidenceAt

@@ -85,6 +85,8 @@ type Task struct {
 	// does not resolve the alerts on them.
 	Measurements Measurements `json:"measurements,omitzero"`
 	Counters     Counters     `json:"-"`
+
+	lacksEvidence bool // see [monitor.Evidence.NeedsRun]
 }
 
 func stateOf(findings []Finding, hasRun bool) monitor.State {
@@ -125,7 +127,7 @@ func (f *Fleet) evaluate(now time.Time) []*Target {
 		target := mq.Target{Name: t.Name, Platform: t.Platform}
 		matching := matchingTasks(f.tasks, target)
 		t.Findings = f.openFindings(target, matching, f.evidence(target, matching, now), now) // a lost file repairs nothing
-		t.assess(target, monitor.Evidence{Now: now, Watch: watch})
+		t.assess(target, monitor.Evidence{Now: now, Watch: watch, RecoveryFindings: recoveryFindings(t.Findings)})
 		targets = append(targets, t)
 	}
 	if len(f.runsByTask)+len(f.watches) == 0 { // probably the wrong ledger, which is one problem and not one for each target
@@ -174,6 +176,7 @@ func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, now time.
 		isManaged = isManaged || task.isChosen
 		f.addOverdue(t, task, tasks, now, evidence)
 		health := t.taskHealth(name, task.entry.Settings.Mode, runs)
+		health.lacksEvidence = evidence.NeedsRun(task.Plugin)
 		if space := evidence.Watch.Disks.LogSpace(); space != nil && task.UsesStrategy() {
 			health.Measurements.LogSpace = space
 		}
@@ -193,8 +196,9 @@ func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, now time.
 	}
 
 	t.Findings = append(t.Findings, stallFindings(f.watches[t.Name], now)...)
+	evidence.RecoveryFindings = recoveryFindings(t.Findings)
 	t.assess(target, evidence)
-	t.Window = f.window(t, tasks, evidence)
+	t.Window = evidence.PresentWindow(f.storeFailures(t, tasks))
 	return t
 }
 
@@ -206,10 +210,21 @@ func (f *Fleet) openFindings(target mq.Target, tasks []expectedTask, e monitor.E
 	return findings
 }
 
+func recoveryFindings(open []Finding) []finding.Finding {
+	var findings []finding.Finding
+	for _, f := range open {
+		if f.countsForRecovery {
+			findings = append(findings, f.Finding)
+		}
+	}
+	return findings
+}
+
 // describe returns an open finding with a remedy that says why it has not ended yet.
 func (f *Fleet) describe(target mq.Target, open monitor.OpenFinding, tasks []expectedTask) Finding {
 	source := open.Source
 	described := Finding{Target: target.Name, Task: source.Task, Run: source.Run, Finding: open.Finding, NeedsApply: open.NeedsApply}
+	described.countsForRecovery = !open.IgnoredForRecovery
 	if source.Task == "" {
 		return described
 	}

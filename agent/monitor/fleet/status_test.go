@@ -313,7 +313,7 @@ func TestAlarms(t *testing.T) {
 		raise(ledger.Alarm{Command: "archive restore", Target: "east"})
 		raise(ledger.Alarm{Command: "archive prune", Store: "vault"})
 		s.plan(record.Target{Recovery: readiness("impossible")})
-		equal(s, s.expect("TASK-FAILED", "TASK-FAILED", "TASK-FAILED").Recoverability, monitor.NotRecoverable)
+		equal(s, s.expect("RECOVER-WOULD-FAIL", "TASK-FAILED", "TASK-FAILED", "TASK-FAILED").Recoverability, monitor.NotRecoverable)
 	})
 }
 

@@ -9,28 +9,12 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 )
 
-// window returns the recovery window of a target, or nil if it has none. tasks are those that match it.
-func (f *Fleet) window(target *Target, tasks []expectedTask, e monitor.Evidence) *monitor.Window {
-	task, ok := e.WindowTask()
-	if !ok {
-		return nil
+// overtakenBy returns the value of [monitor.TaskEvidence.OvertakenBy]. tasks are those that match the target.
+func overtakenBy(task monitor.TaskEvidence, tasks []expectedTask, runsByTask map[string]*taskRuns) string {
+	if task.ReportedWindow == nil {
+		return ""
 	}
-	runsByTask := f.runsByTask[target.Name]
-	last := &Run{}
-	if runs := runsByTask[task.Name]; runs != nil {
-		last = runs.last.orZero()
-	}
-	isDamage := func(f Finding) bool { return f.Code == finding.SegmentDamaged }
-	w := e.PresentWindow(task, last.window)
-	switch {
-	case w.UsableSince.IsZero():
-		return w
-	case len(task.Stores) > 0 && f.hasStoreFailed(target, tasks):
-		return monitor.UnconfirmedWindow(task.Window, "an operation on a store has failed")
-	case task.Recoverability > max(last.recoverable, monitor.RecoverableAfterRestore) || slices.ContainsFunc(Ungroup(target.Findings...), isDamage):
-		return monitor.UnconfirmedWindow(task.Window, "another run has found a problem with the log")
-	}
-
+	last := runsByTask[task.Name].last
 	// The ledger shows that a task has constrained others only if it was in mode apply, and only
 	// for those of its own configuration.
 	constrains := task.InModeApply && last.wasInModeApply
@@ -40,17 +24,21 @@ func (f *Fleet) window(target *Target, tasks []expectedTask, e monitor.Evidence)
 			continue
 		}
 		if apply := runsByTask[name].lastApply; apply != nil && apply.hasLog && apply.ID >= last.ID {
-			return monitor.UnconfirmedWindow(task.Window, name+" may have deleted log since the last run of "+task.Name)
+			return name
 		}
 	}
-	return w
+	return ""
 }
 
-// hasStoreFailed reports whether an archive command or a store task has failed for a target.
-func (f *Fleet) hasStoreFailed(target *Target, tasks []expectedTask) bool {
-	isFailure := func(open Finding) bool {
+// storeFailures returns the failures of a target's store tasks, and those of the archive commands
+// that were not about one target.
+func (f *Fleet) storeFailures(target *Target, tasks []expectedTask) []finding.Finding {
+	failures := f.siteFindings(time.Now())
+	for _, open := range Ungroup(target.Findings...) {
 		isOfStoreTask := slices.ContainsFunc(tasks, func(t expectedTask) bool { return t.Plugin == "" && t.entry.Name == open.Task })
-		return monitor.IsStoreFailure(open.Finding) || isOfStoreTask && monitor.IsFailure(open.Finding)
+		if isOfStoreTask && monitor.IsFailure(open.Finding) {
+			failures = append(failures, finding.New(finding.StoreUnreadable, "%s", open.Message))
+		}
 	}
-	return slices.ContainsFunc(Ungroup(target.Findings...), isFailure) || slices.ContainsFunc(f.siteFindings(time.Now()), monitor.IsStoreFailure)
+	return failures
 }

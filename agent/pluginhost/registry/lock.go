@@ -49,6 +49,7 @@ func (r *Registry) Lock(ctx context.Context, name string, replace bool, log slog
 	err = r.editLockFile(ctx, func(lock policies.Lock) (policies.LockedPlugin, bool, error) {
 		locked := policies.LockedPlugin{Name: name, Version: version, Protocol: wire.Version, SHA256: map[string]string{}}
 		locked.BacksUp = process.Describe().BacksUp
+		locked.ReportsRecovery = process.Describe().ReportsRecovery
 		old, found := lock.Find(name)
 		if old.Version == version && old.Protocol == wire.Version {
 			maps.Copy(locked.SHA256, old.SHA256)

@@ -361,6 +361,11 @@ func (r *restorer) plannedResult(snap snapshot.Snapshot, seg storedSegment) Resu
 		result.Evidence = zeroedDefect + "; " + moveOutAdvice
 		return result
 	}
+	if s, _ := snap.Segment(seg.id()); s.State == recovery.Damaged {
+		result.State = sdk.Failed
+		result.Evidence = "the receiver exists and is damaged; delete it with DLTJRNRCV and restore again"
+		return result
+	}
 	commands, err := drivers.For(r.Target).RestoreCommands(seg.id(), r.Stores[result.Copy.Store])
 	if err != nil {
 		result.State = sdk.Failed

@@ -81,6 +81,7 @@ func ReadJournal(ctx context.Context, querier mq.Querier, target mq.Target) (Jou
 			jr.state.PastPoints = jr.PastPoints
 			jr.buildInventory()
 			jr.readOperatorMessages()
+			jr.markDamagedReceivers()
 			jr.keepForRemotes()
 			jr.reportUnchecked()
 		} else {

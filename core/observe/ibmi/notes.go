@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/mqhk/mqhk/core/agentstate"
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 )
@@ -16,6 +17,11 @@ func (jr *journalReader) noteRanges(timeline []slot) (ranges, holds []recovery.R
 		switch i := jr.locateNote(timeline, n); {
 		case n.RangeKind() == recovery.RangeUnknown:
 			holds = append(holds, jr.HoldForNote(n, "has an unknown kind"))
+		case i < 0 && isBehind(n.Segment, jr.state.Journal.Attached.Name):
+			f := finding.New(finding.SegmentMissing, "%s needs the journal from %s, which is neither on the system nor in a store", n, n.Segment)
+			f.BlocksDeletion = false // the hold does that, and the list of receivers is sound
+			jr.Report(f.WithRemedy(finding.GiveUpNotedLog))
+			holds = append(holds, recovery.RequiredRange{Kind: recovery.Hold, From: 1, Source: n.String()})
 		case i < 0:
 			holds = append(holds, jr.HoldForNote(n, fmt.Sprintf("names %q, which is neither on the system nor in a store", n.Segment)))
 		default:
@@ -40,4 +46,9 @@ func (jr *journalReader) locateNote(timeline []slot, n agentstate.Note) int {
 		return (n.Library == "" || n.Library == id.Library) &&
 			(isNeighbour(n.Segment, id.Name, 1) || s.present && n.Segment != "" && jr.listed[id].Previous.Name == n.Segment)
 	})
+}
+
+func isBehind(name, attached string) bool {
+	ahead, _ := isAhead(attached, name)
+	return ahead
 }

@@ -44,7 +44,7 @@ func (jr *journalReader) readOperatorMessages() {
 		if err != nil {
 			jr.AddFinding(finding.NotChecked, "not checked: journal failure messages on %s: %v", queue, err)
 		}
-		jr.reportDamage(messages, queue)
+		jr.readDamage(messages, queue)
 		jr.recordNameClash(messages, attachedAt, queue)
 		waiting = append(waiting, openInquiries(t, messages, queue)...)
 	}
@@ -87,39 +87,6 @@ func (jr *journalReader) mentionsJournal(m message) bool {
 // qualifiedJournal matches the name of an MQ journal together with a library, as in
 // "QMA/AMQAJRN" or "AMQAJRN in library QMA".
 var qualifiedJournal = lazyregexp.New(`/AMQ[A-Z]JRN|AMQ[A-Z]JRN in (?:library )?[A-Z$#@][A-Z0-9$#@_.]`)
-
-// reportDamage reports the newest damage message that still applies.
-func (jr *journalReader) reportDamage(messages []message, queue recovery.SegmentID) {
-	for _, m := range slices.Backward(messages) {
-		if jr.damageApplies(m) {
-			jr.Report(finding.New(finding.LogError, "%s on %s, sent %s: %s", m.id, queue, m.sent, m.row.Text("MESSAGE_TEXT")).About(m.id))
-			return
-		}
-	}
-}
-
-// damageApplies reports whether m is a damage message that still matters. Damage to this
-// journal matters unless a journal entry was written after the message. Damage to a
-// receiver matters if the receiver is still in the journal's chain of receivers, unless
-// it was attached after the message and so only reuses the name.
-//
-// mayFollow(a, b) reports whether the local time a may be at or after b.
-func (jr *journalReader) damageApplies(m message) bool {
-	journal := jr.state.Journal
-	switch m.id {
-	case journalDamageMessage:
-		return m.mentions(journal.Library, journal.Name) && jr.clock.mayFollow(m.sent, jr.lastWritten())
-	case receiverDamageMessage, partialDamageMessage:
-		if len(jr.chain.receivers) == 0 {
-			// The receiver names are unknown, so accept any message that names the library.
-			return m.mentions(journal.Library, journal.Library)
-		}
-		return slices.ContainsFunc(jr.chain.receivers, func(r Receiver) bool {
-			return m.mentions(r.ID.Library, r.ID.Name) && jr.clock.mayFollow(m.sent, r.Attach)
-		})
-	}
-	return false
-}
 
 // inquiry is a message that is waiting for an operator's reply, or a message about a
 // failed journal write, which matters even if it needs no reply or already has one.

@@ -1,5 +1,7 @@
 package ibmi
 
+import "fmt"
+
 // receiverName is a parsed receiver name. AMQA100042 consists of "AMQ", the journal's
 // letter (A), the restore digit (1) and a five-digit number (00042). The system
 // increments the number for each new receiver. Restoring the journal increments the
@@ -66,4 +68,14 @@ func isAhead(name, other string) (ahead, known bool) {
 	}
 	distance := (a.number - b.number + numberRange) % numberRange
 	return distance > 0 && distance < numberRange/2, true
+}
+
+// firstNameBetween returns the name that follows older, if it certainly precedes newer, or else "".
+func firstNameBetween(older, newer string) string {
+	a, _ := parseReceiverName(older)
+	b, _ := parseReceiverName(newer)
+	if !sameSeries(older, newer) || a.restoreDigit != b.restoreDigit || a.number+1 >= b.number {
+		return ""
+	}
+	return fmt.Sprintf("AMQ%c%d%05d", a.letter, a.restoreDigit, a.number+1)
 }

@@ -41,6 +41,9 @@ func (jr *journalReader) buildInventory() {
 		oldestNeeded = min(oldestNeeded, first)
 		neededSlots = append(neededSlots, first)
 	}
+	for _, held := range jr.FirstHeld() {
+		neededSlots = append(neededSlots, findSlot(timeline, recoveryPoint{library: held.Library, name: held.Segment}))
+	}
 	inv.Copies = jr.usableCopies(timeline, oldestNeeded)
 	dropped := 0
 	for dropped < len(timeline) && !timeline[dropped].present && !slices.Contains(neededSlots, dropped) {
@@ -170,6 +173,10 @@ func (jr *journalReader) slotsBetween(olderEnd, newerStart boundary) []slot {
 	missing := newerStart.link
 	if missing.Name == "" {
 		missing = olderEnd.link
+	}
+	if missing.Name == "" { // the system removes the links to a receiver that it deletes
+		missing = olderEnd.id
+		missing.Name = firstNameBetween(olderEnd.id.Name, newerStart.id.Name)
 	}
 	slices.Reverse(newer)
 	return append(append(older, jr.gapSlot(missing, lifetime{start: olderEnd.time, end: newerStart.time})), newer...)

@@ -46,15 +46,15 @@ func (r *logReader) findZeroed(extents []extentAtOffset, states extentStates, ol
 			lost = append(lost, *extent.Extent)
 		}
 	}
-	r.reportZeroed(restorable, restoreAdvice)
-	r.reportZeroed(lost, "a recovery would fail and no store has a copy, so record media images (rcdmqimg) now; then note and take a new backup, and end the older notes")
-	r.reportZeroed(unarchivable, "the queue manager waits for a copy that cannot be made, so release each with SET LOG ARCHIVED")
+	r.reportZeroed(restorable, "", restoreAdvice)
+	r.reportZeroed(lost, "", "a recovery would fail and no store has a copy, so record media images (rcdmqimg) now; then note and take a new backup, and end the older notes")
+	r.reportZeroed(unarchivable, finding.UnneededLog, "the queue manager waits for a copy that cannot be made, so release each with SET LOG ARCHIVED")
 	return zeroed
 }
 
-func (r *logReader) reportZeroed(extents []Extent, advice string) {
+func (r *logReader) reportZeroed(extents []Extent, object, advice string) {
 	if len(extents) > 0 {
-		r.AddFinding(finding.SegmentDamaged, "found only zeros at the start of %s; %s", joinNames(extents), advice)
+		r.Report(finding.New(finding.SegmentDamaged, "found only zeros at the start of %s; %s", joinNames(extents), advice).About(object))
 	}
 }
 

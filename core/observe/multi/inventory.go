@@ -35,6 +35,11 @@ func (r *logReader) buildInventory() {
 	inv.Incarnation = r.incarnation.String()
 	r.locateBackupPoints()
 	first := min(oldest, r.firstInWindow(extents))
+	for _, held := range r.FirstHeld() {
+		if _, number, err := mq.ParseExtent(held.Segment); err == nil {
+			first = min(first, r.offsetOf(number))
+		}
+	}
 	inv.Segments = r.buildSegments(extents[:firstPreformatted], states, first, newest)
 	for _, extent := range extents[firstPreformatted:] {
 		inv.Segments = append(inv.Segments, r.segmentOf(extent, recovery.Empty))

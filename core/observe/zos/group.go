@@ -28,14 +28,15 @@ type Group struct {
 	Structures []Structure // all other structures, sorted by name
 	DataSets   []DataSet   // shared message data sets, sorted by structure and owner
 
-	Repository    []BackupRow            // rows of the Db2 table of structure backups; see BackupRow
-	HasRepository bool                   // the Db2 table was read; it may be empty
-	Allocated     []Allocation           // structures as reported by z/OS itself (XCF)
-	Events        []Event                // messages that the members wrote to their system logs, in that order
-	Notes         []agentstate.Note      // operators' notes ("mqhk note") on the group and its members
-	Holds         []agentstate.Hold      // active holds on the group and its members
-	BackupPoints  recovery.BackupHistory // of all members, not yet located; read with the holds
-	History       []Sample               // samples from earlier runs, oldest first
+	Repository    []BackupRow             // rows of the Db2 table of structure backups; see BackupRow
+	HasRepository bool                    // the Db2 table was read; it may be empty
+	Allocated     []Allocation            // structures as reported by z/OS itself (XCF)
+	Events        []Event                 // messages that the members wrote to their system logs, in that order
+	Notes         []agentstate.Note       // operators' notes ("mqhk note") on the group and its members
+	Holds         []agentstate.Hold       // active holds on the group and its members
+	BackupPoints  recovery.BackupHistory  // of all members, not yet located; read with the holds
+	Known         []recovery.KnownSegment // of all members
+	History       []Sample                // samples from earlier runs, oldest first
 
 	// Findings holds the findings about missing or invalid data.
 	Findings []finding.Finding

@@ -217,3 +217,7 @@ func (m *Member) OldestRequiredRBA() (oldest Position, values string, err error)
 	}
 	return oldest, strings.Join(parts, " "), nil
 }
+
+// SkipsOffload reports whether DISPLAY LOG shows OFFLOAD(NO). MQ then overwrites each active log
+// without copying it to an archive log.
+func (m *Member) SkipsOffload() bool { return m.Log.Parameters["OFFLOAD"] == "NO" }

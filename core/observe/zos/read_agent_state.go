@@ -56,19 +56,25 @@ func (r *reader) readHolds() {
 	}
 }
 
-// readBackupPoints reads the backup points of all members, if a task has a recovery window.
+// readBackupPoints reads the backup points of all members, if a task has a recovery window,
+// and where the log of each hold began.
 func (r *reader) readBackupPoints() {
-	if r.target.RecoveryWindow == 0 {
+	if r.target.RecoveryWindow == 0 && len(r.group.Holds) == 0 {
 		return
 	}
-	history := &r.group.BackupPoints
-	*history = recovery.BackupHistory{Now: r.observed, Longest: r.target.RecoveryWindow}
+	history := recovery.BackupHistory{Now: r.observed, Longest: r.target.RecoveryWindow}
 	for seen, problem := range agentstate.DecodeHistory(r.queryAgent(mq.History, r.target.Name, agentstate.BackupPointsQuery)) {
 		if problem != nil {
 			r.reportInvalid(mq.History, r.target.Name, agentstate.BackupPointsQuery, problem)
 			continue
 		}
-		seen.AddTo(history)
+		if known, ok := seen.KnownSegment(); ok {
+			r.group.Known = append(r.group.Known, known)
+		}
+		seen.AddTo(&history)
+	}
+	if r.target.RecoveryWindow > 0 {
+		r.group.BackupPoints = history
 	}
 }
 

@@ -35,7 +35,7 @@ type Receiver struct {
 	Segment uint64
 	Status  Status
 	// The times are in whole seconds, or zero if the event has not happened.
-	Attach, Detach, Save time.Time `json:",omitzero"`
+	Attach, Detach, Save, Restore time.Time `json:",omitzero"`
 	// First is the sequence number of its first entry, and Before the number of entries in
 	// all earlier receivers.
 	First, Entries, Before uint64

@@ -128,9 +128,10 @@ var services = map[string]service{
 	"MESSAGE_QUEUE_INFO": {`MESSAGE_QUEUE_LIBRARY MESSAGE_QUEUE_NAME MESSAGE_ID MESSAGE_TYPE MESSAGE_TEXT SEVERITY
 		MESSAGE_TIMESTAMP MESSAGE_KEY ASSOCIATED_MESSAGE_KEY FROM_USER FROM_JOB FROM_PROGRAM MESSAGE_TOKENS
 		MESSAGE_SECOND_LEVEL_TEXT`, messageRows},
-	"ACTIVE_JOB_INFO": {`JOB_NAME AUTHORIZATION_NAME JOB_STATUS FUNCTION_TYPE FUNCTION MESSAGE_KEY`, jobRows},
-	"ASP_INFO":        {`ASP_NUMBER DEVICE_DESCRIPTION_NAME ASP_STATE ASP_TYPE TOTAL_CAPACITY TOTAL_CAPACITY_AVAILABLE`, aspRows},
-	"LIBRARY_INFO":    {`LIBRARY_NAME IASP_NUMBER`, libraryRows},
+	"ACTIVE_JOB_INFO":   {`JOB_NAME AUTHORIZATION_NAME JOB_STATUS FUNCTION_TYPE FUNCTION MESSAGE_KEY`, jobRows},
+	"ASP_INFO":          {`ASP_NUMBER DEVICE_DESCRIPTION_NAME ASP_STATE ASP_TYPE TOTAL_CAPACITY TOTAL_CAPACITY_AVAILABLE`, aspRows},
+	"LIBRARY_INFO":      {`LIBRARY_NAME IASP_NUMBER`, libraryRows},
+	"OBJECT_STATISTICS": {`OBJLIB OBJNAME OBJTYPE RESTORE_TIMESTAMP`, objectRows},
 	"OBJECT_PRIVILEGES": {`SYSTEM_OBJECT_SCHEMA SYSTEM_OBJECT_NAME OBJECT_TYPE AUTHORIZATION_NAME OBJECT_AUTHORITY
 		OBJECT_OPERATIONAL DATA_READ DATA_EXECUTE`, privilegeRows},
 }
@@ -282,6 +283,16 @@ func aspRows(s *System, _ string) ([]row, error) {
 }
 
 // libraryRows has the argument of the real table function as a column.
+// objectRows lists only journal receivers.
+func objectRows(s *System, user string) (rows []row, _ error) {
+	for _, m := range s.visibleManagers(user, autOperate) {
+		for _, r := range m.Receivers {
+			rows = append(rows, row{m.Library, r.Name, "*JRNRCV", r.Restore})
+		}
+	}
+	return rows, nil
+}
+
 func libraryRows(s *System, user string) (rows []row, _ error) {
 	for _, name := range s.Libraries {
 		if s.may(user, libraryObject(name), autRead) {

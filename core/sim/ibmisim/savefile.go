@@ -266,6 +266,10 @@ func restoreReceivers(c *call) error {
 	var skipped []string
 	for _, r := range slices.Backward(selected) {
 		r.Save = index.Time
+		r.Restore = c.second()
+		if old := m.Deleted[r.Segment]; old != nil && old.Damaged { // commands take no time here, but a repair follows its cause
+			r.Restore = r.Restore.Add(time.Second)
+		}
 		r.Status = Status(ifElse(r.Status == Attached || r.Status == Partial, string(Partial), string(Saved)))
 		existing, _ := m.Receiver(r.Name)
 		if existing != nil && !r.canReplace(existing) {

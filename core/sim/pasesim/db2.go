@@ -1,6 +1,7 @@
 package pasesim
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -131,6 +132,14 @@ func (p Process) execute(ctx context.Context, h host, statement string) ([]strin
 	return lines, err
 }
 
+// argumentColumns has the column that each argument of a table function selects on.
+var argumentColumns = map[string]string{
+	"QUEUE_LIBRARY": "MESSAGE_QUEUE_LIBRARY",
+	"QUEUE_NAME":    "MESSAGE_QUEUE_NAME",
+	"OBJECT_SCHEMA": "OBJLIB",
+	"OBJTYPELIST":   "OBJTYPE",
+}
+
 // selectRows returns the value of expression for each row of a service.
 func (p Process) selectRows(h host, service, expression string, args map[string]string) ([]string, error) {
 	query := func(language mq.Language, text string) ([]byte, error) {
@@ -147,10 +156,7 @@ func (p Process) selectRows(h host, service, expression string, args map[string]
 	}
 	text := "QSYS2." + service
 	for column, value := range args {
-		if strings.HasPrefix(column, "QUEUE_") { // an argument of the function MESSAGE_QUEUE_INFO
-			column = "MESSAGE_" + column
-		}
-		text += " " + column + "='" + value + "'"
+		text += " " + cmp.Or(argumentColumns[column], column) + "='" + value + "'"
 	}
 	body, err := query(mq.SQL, text)
 	if err != nil {

@@ -171,6 +171,12 @@ CREATE TABLE backup_point (
 	body          TEXT COLLATE "C" NOT NULL,
 	PRIMARY KEY (target, queue_manager)
 );
+CREATE TABLE known_segment (
+	target        TEXT COLLATE "C" NOT NULL,
+	queue_manager TEXT COLLATE "C" NOT NULL,
+	body          TEXT COLLATE "C" NOT NULL,
+	PRIMARY KEY (target, queue_manager)
+);
 CREATE TABLE console_excerpt (
 	name TEXT COLLATE "C" PRIMARY KEY,
 	at   BIGINT NOT NULL,

@@ -28,6 +28,7 @@ const Version = 9
 //     each new holder.
 //   - scheduled_run: the state of each scheduled run.
 //   - backup_point: from where the backups of each time need the log.
+//   - known_segment: the damaged receivers, and where the log of each hold began.
 //   - unneeded_segment: what versions before 0.3.0 write instead.
 //   - point: past positions in the log at which a restart or a media recovery would
 //     start.
@@ -211,6 +212,12 @@ CREATE TABLE log_location (
 	body      TEXT NOT NULL -- JSON
 ) STRICT;
 CREATE TABLE backup_point (
+	target        TEXT NOT NULL,
+	queue_manager TEXT NOT NULL,
+	body          TEXT NOT NULL, -- JSON
+	PRIMARY KEY (target, queue_manager)
+) STRICT;
+CREATE TABLE known_segment (
 	target        TEXT NOT NULL,
 	queue_manager TEXT NOT NULL,
 	body          TEXT NOT NULL, -- JSON

@@ -180,6 +180,11 @@ func (l *memberLog) result(g *zos.Group, blocking []finding.Finding) Log {
 		SegmentKind: recovery.LogDataSets, Segments: l.segments, Required: l.required, Findings: slices.Concat(blocking, l.findings),
 		Backups: l.backupHistory(g),
 	}
+	for _, k := range g.Known {
+		if k.Segment == l.member.Name {
+			log.Inventory.Known = append(log.Inventory.Known, k)
+		}
+	}
 	firstNeeded := len(l.segments)
 	for _, required := range l.required {
 		if required.Kind != recovery.Hold {

@@ -2,6 +2,7 @@ package archives
 
 import (
 	"cmp"
+	"time"
 
 	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/observe/zos"
@@ -14,6 +15,7 @@ func (l *memberLog) backupHistory(g *zos.Group) recovery.BackupHistory {
 	if l.logMap == nil {
 		return history
 	}
+	history.Switches = l.switchTimes()
 	lineage := l.incarnation(g)
 	for _, p := range g.BackupPoints.Past {
 		if p.Segment != l.member.Name || p.Lineage != lineage {
@@ -51,4 +53,16 @@ func (l *memberLog) locateBackupPoint(p recovery.BackupPoint) (recovery.BackupPo
 		p.KeepFrom = l.segments[l.oldestForPageSets(index, rba)].From
 	}
 	return p, loc == withinLog || loc == beforeLog
+}
+
+// switchTimes returns the value of [recovery.BackupHistory.Switches].
+func (l *memberLog) switchTimes() []time.Time {
+	times := make([]time.Time, len(l.dataSets)+1)
+	for i, d := range l.dataSets {
+		if times[i].IsZero() { // the BSDS has no entry for the log before d
+			times[i] = d.StartTime
+		}
+		times[i+1] = d.EndTime
+	}
+	return times
 }

@@ -74,6 +74,10 @@ func (b *builder) addPageSetBackups(l *memberLog) {
 	case b.rules.HasWindow:
 		l.requireCurrentPageSets()
 	case b.isBlockedBy(zos.Usage): // "mqhk note" needs that reply too
+	case len(notes) == 0 && l.member.SkipsOffload(): // its archive logs do not grow, and no backup is known to need any
+		l.requireCurrentPageSets()
+		l.report(finding.New(finding.BackupUnusable, "it has OFFLOAD(NO) and no page set backup is noted, so this member keeps any archive logs that it has").
+			WithSeverity(finding.Info).WithRemedy("No action needed, if you never roll a page set backup forward."))
 	case len(notes) == 0:
 		f := finding.New(finding.BackupUnusable, "no page set backup is noted (mqhk note pageset-backup %s) and there is no recovery_window, so this member keeps its whole log", b.group.Name).
 			WithRemedy(noteBackupRemedy)
@@ -154,10 +158,19 @@ func (l *memberLog) addPageSetBackup(n agentstate.Note, isFuture bool) {
 		l.addFinding(finding.NotePositionUnknown, "%s: that RBA had not been written when the note was made: all logs are held", source)
 		l.holdWholeLog(source)
 	case loc == withinLog:
-		l.requireForNote(l.oldestForPageSets(index, rba), source)
+		oldest := l.oldestForPageSets(index, rba)
+		first := oldest
+		for first < index && l.logMap.CheckRange(l.rba(l.segments[first].From), rba).State == logmap.Missing {
+			first++
+		}
+		if first > oldest {
+			l.report(finding.New(finding.BackupUnusable, "%s is missing, and is one of the %d logs before %s, which a recovery from that backup may need",
+				l.segments[first-1].ID, extraLogsBeforeRBA, source).WithRemedy(finding.GiveUpNotedLog))
+		}
+		l.requireForNote(first, source)
 		l.addNeed(rba)
 	case loc == beforeLog:
-		l.report(finding.New(finding.BackupUnusable, "%s is before the oldest log in the BSDS: that backup can no longer be rolled forward", source).
+		l.report(finding.New(finding.SegmentMissing, "%s is before the oldest log in the BSDS: that backup can no longer be rolled forward", source).
 			WithRemedy("If you have newer backups, end its note (mqhk note end). Otherwise register the older archive logs again (CSQJU003 NEWLOG) and raise MAXARCH."))
 		l.requireForNote(0, source)
 	default:

@@ -44,10 +44,10 @@ func TestPageSetNotes(t *testing.T) {
 		{name: "no RBA", change: setNotedRBA(""), kept: "QMA1 -, QMBK 5", findings: "recovery-point-invalid"},
 		{name: "invalid RBA", change: setNotedRBA("yesterday"), kept: "QMA1 -, QMBK 5", findings: "recovery-point-invalid"},
 		{name: "an RBA of eight bytes where the BSDS has six", change: setNotedRBA(rbaIn(8).Wide().String()), kept: "QMA1 -, QMBK 5", findings: "recovery-point-invalid"},
-		{name: "an RBA older than the BSDS", change: setNotedRBA("000000001000"), kept: "QMA1 -, QMBK 5", findings: "backup-unusable"},
+		{name: "an RBA older than the BSDS", change: setNotedRBA("000000001000"), kept: "QMA1 -, QMBK 5", findings: "segment-missing"},
 		{name: "an RBA newer than the BSDS", change: setNotedRBA("0000FF001000"), kept: "QMA1 -, QMBK 5", findings: "recovery-point-invalid"},
 		{name: "the oldest of the three earlier logs is missing", change: func(g *zos.Group) { uncatalogueBoth(g, "QMA1", 5) }, kept: "QMA1 6, QMBK 5"},
-		{name: "the middle of the three earlier logs is missing", change: func(g *zos.Group) { uncatalogueBoth(g, "QMA1", 6) }, kept: "QMA1 -, QMBK 5", findings: "segment-missing"},
+		{name: "the middle of the three earlier logs is missing", change: func(g *zos.Group) { uncatalogueBoth(g, "QMA1", 6) }, kept: "QMA1 -, QMBK 5", findings: "backup-unusable"},
 		{name: "note on a queue manager that left the group", change: addNotes(pageSetNote("QMX", 9, 1)), kept: "QMA1 5, QMBK 5"},
 		{name: "a note of a kind that does not apply to z/OS", change: addNotes(agentstate.Note{
 			On:       "QMA1",

@@ -216,7 +216,7 @@ func (b *builder) addHolds() {
 		found := false
 		for _, l := range members {
 			if i := l.segmentIndex(hold.Segment); i >= 0 {
-				l.requireFromIndex(recovery.Hold, i, hold.String())
+				l.addHold(hold, i)
 				found = true
 			}
 		}
@@ -224,6 +224,11 @@ func (b *builder) addHolds() {
 			b.holdMembers(members, hold)
 		}
 	}
+}
+
+func (l *memberLog) addHold(hold agentstate.Hold, index int) {
+	l.requireFromIndex(recovery.Hold, index, hold.String())
+	l.required[len(l.required)-1].HoldID = hold.ID
 }
 
 // holdMembers holds the whole log of each of the members. If the hold names a data set,
@@ -235,7 +240,7 @@ func (b *builder) holdMembers(members []*memberLog, hold agentstate.Hold) {
 				"%s names %s, which is not in the inventory: all logs are held", hold, hold.Segment).
 				About(hold.On))
 		}
-		l.holdWholeLog(hold.String())
+		l.addHold(hold, beforeAllSegments)
 	}
 }
 

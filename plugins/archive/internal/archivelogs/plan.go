@@ -86,6 +86,7 @@ func (p *planner) collectFindings() {
 		p.bsdsLifetimes = append(p.bsdsLifetimes, p.estimateBSDSLifetime(log.Member))
 		addNew(log.Inventory.Findings)
 		p.findings = append(p.findings, p.unitOfWorkFindings(log.Member)...)
+		p.findings = append(p.findings, p.offloadFindings(log)...)
 		p.findings = append(p.findings, p.catalogFindings(log, p.needs[i], p.bsdsLifetimes[i])...)
 		p.findings = append(p.findings, p.expirationFindings(log, p.needs[i])...)
 		p.findings = append(p.findings, p.bsdsFindings(log, p.needs[i], p.bsdsLifetimes[i])...)

@@ -1,0 +1,97 @@
+package finding
+
+import "strings"
+
+// Trait is a property of a finding code; see [Entry]. Traits are combined with "|". A code that is
+// not in the catalog, such as that of a site's own plugin, has none.
+type Trait uint
+
+const (
+	// PreventsRecovery means that a critical finding makes RECOVERABLE "no".
+	PreventsRecovery Trait = 1 << iota
+	// MayPreventRecovery means that a critical finding makes RECOVERABLE "unknown". So does any
+	// warning or critical finding that blocks deletion, unless its code has BlocksAsPrecaution.
+	MayPreventRecovery
+	// BlocksAsPrecaution means that the data about the log is sound, although deletion is blocked.
+	BlocksAsPrecaution
+
+	// IsFact means that the finding describes the target, whatever the settings of the task. Any
+	// task with the same plugin can end it, and it counts even from a policy that is only tried out.
+	IsFact
+	// IsEvent means that it is about something that has happened, and that later runs accept. The
+	// agent's rechecks leave it open, so that a person sees it.
+	IsEvent
+	// OnlyInApply means that a dry run cannot find it, and so cannot end it.
+	OnlyInApply
+
+	// IsGap means that data was missing, so the run does not end the alarms that it may have missed.
+	IsGap
+	// HidesSegments means that, if the finding blocks deletion, a segment that seems lost may exist.
+	HidesSegments
+	// IsAboutRequest means that a query or task itself has failed. Whoever repeats it sees whether
+	// it still fails, so no gap keeps the finding open.
+	IsAboutRequest
+	// DependsOnCopies means that the finding stays open while a store cannot be read.
+	DependsOnCopies
+	// DependsOnMembers means that it is shown under a finding about [GroupMembers], if there is one.
+	DependsOnMembers
+
+	// LeavesWork means that an apply has left out work, so the agent may start a make-up run. That
+	// is always so if a finding is critical or blocks deletion.
+	LeavesWork
+	// LeavesWorkUnlessInfo is like LeavesWork, but only for a warning.
+	LeavesWorkUnlessInfo
+
+	// ShownInSummary means that a short report shows the finding even as info. It says why mqhk
+	// deletes less than it could, what it does not check or cannot recover, or what else uses the disk.
+	ShownInSummary
+)
+
+// Has reports whether the catalog gives the code a trait.
+func (c Code) Has(trait Trait) bool { return byCode()[c].Traits&trait != 0 }
+
+// Promise is something that mqhk asserts about a target whose state is ok.
+type Promise string
+
+// The promises.
+const (
+	PromiseWatched     Promise = "watched"     // it is in the configuration, and was observed recently
+	PromiseRunning     Promise = "running"     // it is active here, or is a healthy standby
+	PromiseRoom        Promise = "room"        // each disk has room, and the log until the next run
+	PromiseRecoverable Promise = "recoverable" // each needed segment is on the system or readable in a store
+	PromiseBackedUp    Promise = "backed-up"   // the backups that the site takes or notes are recent
+)
+
+// Breaks reports whether an open finding with this code breaks a promise.
+func (c Code) Breaks(promise Promise) bool { return byCode()[c].Breaks == promise }
+
+// PreventsRecovery reports whether f says that a recovery on which the site relies would fail.
+func (f Finding) PreventsRecovery() bool {
+	return f.Severity == Critical && f.Code.Has(PreventsRecovery) && f.Object != UnneededLog
+}
+
+// MayPreventRecovery reports whether f leaves it open if a recovery would work. Deletion is usually
+// blocked because data is missing or contradictory. For example, the loss of a stopped queue
+// manager's newest extent cannot be seen.
+func (f Finding) MayPreventRecovery() bool {
+	switch {
+	case f.BlocksDeletion && f.Severity > Info:
+		return !f.Code.Has(BlocksAsPrecaution)
+	case f.Object == Rollback: // the log has room again
+		return false
+	case f.Code == DiskFilling: // a recovery also writes to the log
+		return f.Severity == Critical && f.Measurement.Value >= 100 && !strings.HasSuffix(f.Object, OtherDiskSuffix)
+	}
+	return f.Severity == Critical && f.Code.Has(MayPreventRecovery)
+}
+
+// LeavesWork reports whether f may have kept an apply from some of its work.
+func (f Finding) LeavesWork() bool {
+	switch {
+	case f.Code == Standby: // it has no work
+		return false
+	case f.Severity == Critical, f.BlocksDeletion, f.Code.Has(LeavesWork):
+		return true
+	}
+	return f.Severity == Warning && f.Code.Has(LeavesWorkUnlessInfo)
+}

@@ -1,0 +1,51 @@
+package archivelogs
+
+import (
+	"slices"
+	"time"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/core/observe/zos/archives"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/humanize"
+)
+
+// offloadFindings reports a member with OFFLOAD(NO), if the site relies on its archive logs.
+func (p *planner) offloadFindings(log *archives.Log) []finding.Finding {
+	m, ok := p.group.Member(log.Member)
+	if !ok || !m.SkipsOffload() {
+		return nil
+	}
+	required := log.Inventory.Required
+	noted := slices.IndexFunc(required, func(r recovery.RequiredRange) bool { return r.Origin == recovery.OriginNote || r.Kind == recovery.Hold })
+	object := m.Name
+	var neededBy string
+	switch window := p.request.Retention.Window(); {
+	case window > 0:
+		neededBy = "the recovery window of " + humanize.Duration(window)
+		object = finding.RecoveryWindow
+	case noted >= 0:
+		neededBy = required[noted].Source
+	case log.Inventory.Requires(recovery.Structure) && p.reusesActiveLogsWithin(m, 2*p.request.Config.Duration(structureIntervalSetting)):
+		neededBy = "the recovery of a structure"
+	default:
+		return nil
+	}
+	f := p.newFinding(finding.SegmentAtRisk, "%s has OFFLOAD(NO), so it writes no archive logs, and overwrites the log that %s needs", m.Name, neededBy)
+	return []finding.Finding{f.About(object).WithRemedy("Set OFFLOAD=YES in CSQ6LOGP, restart the member, and take new backups. " +
+		"For a test system that needs no such recovery, use a policy without recovery_window, and end the notes and holds.")}
+}
+
+// reusesActiveLogsWithin reports whether all active logs of a member were begun within the given time.
+func (p *planner) reusesActiveLogsWithin(m *zos.Member, limit time.Duration) bool {
+	if m.BSDS == nil {
+		return false
+	}
+	for _, active := range m.BSDS.Active[0] {
+		if p.group.Observed.Sub(active.StartTime) > limit { // also one that was never used
+			return false
+		}
+	}
+	return true
+}
