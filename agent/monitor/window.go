@@ -50,7 +50,7 @@ func (w *Window) confirmedBy(findings []finding.Finding) *Window {
 		switch {
 		case f.IsWindowAtRisk():
 			return UnconfirmedWindow(w.Length(), "the system removes log too early; see the finding "+string(f.Code))
-		case f.Code == finding.SegmentDamaged:
+		case f.Code == finding.SegmentDamaged && f.PreventsRecovery():
 			return UnconfirmedWindow(w.Length(), "the log is damaged; see the finding "+string(f.Code))
 		case IsStoreFailure(f):
 			return UnconfirmedWindow(w.Length(), "an operation on a store has failed")

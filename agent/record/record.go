@@ -258,6 +258,7 @@ type Scenario struct {
 //   - freed: saved with its storage freed (IBM i)
 //   - partial: incomplete
 //   - zeroed: complete, but begins with only zeros
+//   - damaged: a receiver that the system has reported as damaged
 //   - empty: never written
 //   - reuse: kept by the queue manager for reuse, without log data
 //   - absent: not on the system

@@ -330,10 +330,7 @@ func (t *lockedTask) reassess(ctx context.Context, res result) result {
 			return other.Subject() == f.Subject() && other.Severity > finding.Info
 		}
 		if mayEnd(f) && f.Code != finding.GuaranteeViolated && !slices.ContainsFunc(remaining, remains) { // the read-back has checked the guarantee
-			f.Severity = finding.Info
-			f.Message += " (resolved by this run)"
-			f.Remedy = "No action needed."
-			rec.Findings[i] = f
+			rec.Findings[i] = resolved(f)
 		}
 	}
 	for _, f := range later.Findings {

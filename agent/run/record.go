@@ -202,11 +202,29 @@ func mergeRounds(earlier, later record.Target) record.Target {
 			later.Findings = append(later.Findings, f)
 		}
 	}
+	// Media images may have ended the need for a damaged segment. The report must still name it.
+	for _, f := range earlier.Findings {
+		isDamage := f.Code == finding.SegmentDamaged || f.Code == finding.SegmentUnreadable
+		if isDamage && !finding.Has(later.Findings, f.Code) {
+			f.BlocksDeletion = false
+			later.Findings = append(later.Findings, resolved(f).WithRemedy("Check the disk, and take a new backup: older ones may no longer roll forward."))
+		}
+	}
 	later.LogBefore = earlier.LogBefore
 	if later.LogBefore == 0 {
 		later.LogBefore = earlier.Totals.BytesKept + earlier.Totals.BytesFreed
 	}
 	return later
+}
+
+// resolved returns f as a finding that the actions of its run have ended.
+func resolved(f finding.Finding) finding.Finding {
+	if f.Severity > finding.Info {
+		f.Message += " (resolved by this run)"
+	}
+	f.Severity = finding.Info
+	f.Remedy = "No action needed."
+	return f
 }
 
 // uncheckedFindings returns the findings of an apply so far that a later plan cannot rule out.

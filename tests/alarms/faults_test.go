@@ -68,8 +68,8 @@ var platforms = map[mq.Platform]platform{
 				inject: `sim fault QM1 ipl`, repair: "follow"},
 			{name: "lost receiver", want: "critical segment-missing", remedy: "Restore the segment",
 				inject: `sim fault QM1 lose-receiver $oldest`, repair: "follow"},
-			{name: "damaged receiver", want: "warning log-error CPF8136", remedy: "WRKJRN",
-				inject: `sim fault QM1 damage-receiver $oldest; hold QM1 --reason case`, repair: "follow; hold lift $object"}, // without the hold, the apply repairs it
+			{name: "damaged receiver", want: "critical segment-damaged", remedy: "end the notes",
+				inject: `sim fault QM1 damage-receiver $oldest; note data-backup QM1 tape`, repair: "follow; note end QM1 $object"}, // without the note, the apply repairs it
 			{name: "locked receiver", want: "warning deletion-refused", remedy: "WRKOBJLCK",
 				inject: `sim fault QM1 lock $oldest; scheduled-run`, repair: `sim fault QM1 unlock $oldest`},
 			{name: "exit program", want: "warning deletion-refused", remedy: "WRKREGINF",
