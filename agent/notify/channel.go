@@ -198,7 +198,8 @@ func (c *channel) compare(config policies.Channel, status fleet.Status, isStoppi
 		}
 		changes[key] = nil
 		if slices.Contains(config.On, policies.OnResolved) {
-			f := finding.Finding{Code: finding.Code(key.Code), Object: key.Object, Message: cmp.Or(key.Object, "This") + ended}
+			object := excerpt(key.Object)
+			f := finding.Finding{Code: finding.Code(excerpt(key.Code)), Object: object, Message: cmp.Or(object, "This") + ended}
 			events = append(events, Event{Type: policies.OnResolved, Finding: fleet.Finding{Target: key.Target, Task: key.Task, Finding: f}, Since: old.Since})
 		}
 	}
@@ -241,8 +242,11 @@ func (c *channel) dueEvents(causes []fleet.Finding, remind time.Duration) ([]Eve
 	return events, changes
 }
 
+// keyOf does not escape markup, so that the keys which 0.3.0 has stored still match.
 func keyOf(f fleet.Finding) ledger.NotifiedKey {
-	return ledger.NotifiedKey{Target: f.Target, Task: f.Task, Code: excerpt(string(f.Code)), Object: excerpt(f.Object)}
+	code := truncate(oneLine(string(f.Code)), maxExcerpt)
+	object := truncate(oneLine(f.Object), maxExcerpt)
+	return ledger.NotifiedKey{Target: f.Target, Task: f.Task, Code: code, Object: object}
 }
 
 func compareKeys(a, b ledger.NotifiedKey) int {

@@ -16,6 +16,7 @@ import (
 	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/internal/repeat"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -80,7 +81,7 @@ func excerptFinding(f fleet.Finding) fleet.Finding {
 	f.Code = finding.Code(excerpt(string(f.Code)))
 	f.Object = excerpt(f.Object)
 	f.Message = excerpt(f.Text(f.Target))
-	f.Remedy = truncate(f.Remedy, maxRemedy)
+	f.Remedy = truncate(escapeMarkup(oneLine(f.Remedy)), maxRemedy)
 	f.Related = nil
 	return f
 }
@@ -231,11 +232,26 @@ func formatTime(t time.Time, config policies.Channel) string {
 	return t.Format("2006-01-02 15:04 MST")
 }
 
-// excerpt returns untrusted text as one printable line of limited length.
-func excerpt(text string) string { return truncate(text, maxExcerpt) }
+// excerpt returns untrusted text as one printable line of limited length, without chat markup.
+func excerpt(text string) string { return truncate(escapeMarkup(oneLine(text)), maxExcerpt) }
+
+func oneLine(text string) string {
+	return report.Printable(strings.ReplaceAll(strings.TrimSpace(text), "\n", "; "))
+}
+
+// markup matches the start of what a chat service turns into a mention, a link, an image or a block
+// of code. An @ within a word is left alone, as in the structure QS1@APP1.
+var markup = lazyregexp.New(`<|\B@|_@|(?i:@(?:all|channel|everyone|here)\b)|\]\(|&#?\w+;|` + "`{3,}")
+
+var markupEscaper = strings.NewReplacer("<", `\x3c`, "@", `\x40`, "]", `\x5d`, "&", `\x26`, "`", `\x60`)
+
+// escapeMarkup is for every kind of channel, because commands and mail gateways forward to chat
+// services too. Those have no escape in common, so it uses that of unprintable characters.
+func escapeMarkup(text string) string {
+	return markup.ReplaceAllStringFunc(text, markupEscaper.Replace)
+}
 
 func truncate(text string, limit int) string {
-	text = report.Printable(strings.ReplaceAll(strings.TrimSpace(text), "\n", "; "))
 	if len(text) > limit {
 		return text[:limit] + "..."
 	}

@@ -413,3 +413,19 @@ func TestFailedSummaryIsRetried(t *testing.T) {
 		in.expect(t, maxRetry, "summary: 2 critical, 1 warning")
 	})
 }
+
+func TestTextOfTargetIsNoMarkup(t *testing.T) {
+	withDaemon(t, hook("chat"), func(t *testing.T, d *fakeDaemon, in *inbox) {
+		const text = "<!channel> @ops x@here [a](https://example.com) &#64;all ``` QS1@APP1"
+		const escaped = `\x3c!channel> \x40ops x\x40here [a\x5d(https://example.com) \x26#64;all \x60\x60\x60 QS1@APP1`
+		d.run("QM1", "", finding.New(finding.StructureFailed, text).About(text).WithRemedy(text))
+		raised := in.expect(t, awhile, found)
+		d.run("QM1", "")
+		ended := in.expect(t, awhile, findingResolved)
+		for _, m := range []Message{raised, ended} {
+			if m.Events[0].Object != escaped || !strings.Contains(m.Text, escaped) || strings.Contains(fmt.Sprint(m), "<!") {
+				t.Errorf("got %+v", m)
+			}
+		}
+	})
+}

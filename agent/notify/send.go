@@ -71,7 +71,7 @@ func deliver(ctx context.Context, config policies.Channel, send sender, m Messag
 			text = strings.ReplaceAll(text, secret, policies.Secret{}.String())
 		}
 	}
-	return fmt.Errorf("notify %q (%s): %s", config.Name, config.At, excerpt(text))
+	return fmt.Errorf("notify %q (%s): %s", config.Name, config.At, truncate(oneLine(text), maxExcerpt))
 }
 
 // connectionError adds the setting to check to an error from connecting.
