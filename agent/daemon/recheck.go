@@ -112,12 +112,21 @@ func (d *Daemon) followUpTarget(ctx context.Context, r ScheduledRun) (isHealthy 
 	if err != nil {
 		return false, err
 	}
+	hold, err := d.newestHold(ctx, r.Target)
+	if err != nil {
+		return false, err
+	}
 	isHealthy = len(problems) == 0
 	var errs []error
 	for _, task := range d.Tasks() {
 		r.Task = &task
 		state := watch.FollowUps[task.Name]
 		isHealthy = isHealthy && r.At.After(d.makeUpDeadline(r, state.MakeUp))
+		if hold > state.Hold && task.managesLogOf(r.Target) {
+			isHealthy = false
+			errs = append(errs, d.recheckHold(ctx, r, hold))
+			continue
+		}
 		since, hasProblem := problems[task.Name]
 		if d.mayMakeUp(r, state.MakeUp) && state.MakeUp.From.After(since) {
 			since = state.MakeUp.From

@@ -12,6 +12,7 @@ import (
 type FollowUp struct {
 	Checked   time.Time `json:"checked,omitzero"`    // when the last recheck was due
 	BusyUntil time.Time `json:"busy_until,omitzero"` // no other recheck starts before
+	Hold      int64     `json:"hold,omitempty"`      // the ID of the newest hold that a recheck has seen
 	MakeUp    MakeUp    `json:"make_up,omitzero"`
 }
 

@@ -1,0 +1,45 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/core/mq"
+)
+
+// newestHold returns the ID of the last hold that an operator has placed on a target, or 0.
+func (d *Daemon) newestHold(ctx context.Context, target mq.Target) (int64, error) {
+	holds, err := d.ledger.Holds(ctx, target.Name)
+	if err != nil {
+		return 0, err
+	}
+	for _, hold := range slices.Backward(holds) {
+		if !hold.UntilStart { // a restore places those
+			return hold.ID, nil
+		}
+	}
+	return 0, nil
+}
+
+func (t Task) managesLogOf(target mq.Target) bool {
+	return t.Policy.Tasks[0].UsesStrategy() && slices.ContainsFunc(t.Targets, func(own mq.Target) bool { return own.Name == target.Name })
+}
+
+// recheckHold makes one recheck for a new hold, because only a run can tell whether the hold
+// protects anything. If that is not possible now, the next round tries again.
+func (d *Daemon) recheckHold(ctx context.Context, r ScheduledRun, hold int64) error {
+	if !d.mayRecheck(ctx, r) {
+		return nil
+	}
+	isClaimed := false
+	err := d.followUpTask(ctx, r, func(state record.FollowUp) bool {
+		isClaimed = hold > state.Hold && isRecheckDue(state, state.Checked, r.At, r.At) // at once, as after an improvement
+		return isClaimed
+	})
+	if !isClaimed || ctx.Err() != nil {
+		return err
+	}
+	return errors.Join(err, d.updateFollowUp(ctx, r, func(state *record.FollowUp) { state.Hold = hold }))
+}
