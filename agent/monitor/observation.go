@@ -166,8 +166,11 @@ func (e Evidence) WatchObservation() *Observation {
 	o := &Observation{At: w.At}
 	subjects := w.Subjects()
 	for _, f := range e.watchFindings() {
-		o.Findings = append(o.Findings, Found{Finding: f})
-		subjects = append(subjects, f.Subject())
+		isPreliminary := !w.HasChecked(f.Subject())
+		o.Findings = append(o.Findings, Found{Finding: f, isPreliminary: isPreliminary})
+		if !isPreliminary {
+			subjects = append(subjects, f.Subject())
+		}
 	}
 	for _, s := range subjects {
 		o.Checked = append(o.Checked, checkOf(s))

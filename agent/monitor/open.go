@@ -35,6 +35,10 @@ type Found struct {
 	// task does not report on recovery, or it is only a doubt that no dry run could confirm.
 	IgnoredForRecovery bool
 	cause              finding.Subject // of a failed action, if a dry run can see it
+
+	// isPreliminary marks a finding of a watch about which a run can say more. It counts only
+	// while no run reports the same.
+	isPreliminary bool
 }
 
 // OpenFinding is a finding that has not ended.
@@ -62,10 +66,16 @@ func Open(observations []*Observation) []OpenFinding {
 	}
 	reportOf := func(f OpenFinding) report { return report{f.Subject(), f.Severity, f.Source.Task} }
 	newest := map[report]*Observation{}
+	confirmed := map[finding.Subject]finding.Severity{}
 	for _, f := range open {
 		newest[reportOf(f)] = f.Source
+		if !f.isPreliminary {
+			confirmed[f.Subject()] = max(confirmed[f.Subject()], f.Severity)
+		}
 	}
-	return slices.DeleteFunc(open, func(f OpenFinding) bool { return newest[reportOf(f)] != f.Source })
+	return slices.DeleteFunc(open, func(f OpenFinding) bool {
+		return newest[reportOf(f)] != f.Source || f.isPreliminary && confirmed[f.Subject()] >= f.Severity
+	})
 }
 
 // Ends reports whether o ends an older finding, or replaces it with its own report.

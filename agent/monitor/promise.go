@@ -248,6 +248,9 @@ func (e Evidence) watchFindings() []finding.Finding {
 // diskFinding reports a disk that is too full, or the disk of a log or store that will be before the next run.
 func (e Evidence) diskFinding(d disk.Disk) (finding.Finding, bool) {
 	w := e.Watch
+	if f, ok := d.Fault(w.Target); ok { // deleting log is not its remedy
+		return f, true
+	}
 	f, isFull := d.Judge(w.Target, e.WarningPercent)
 	if !isFull && !d.Has(disk.Log) {
 		return e.storeForecast(d)
@@ -257,7 +260,7 @@ func (e Evidence) diskFinding(d disk.Disk) (finding.Finding, bool) {
 	}
 	if isFull {
 		const mebibyte = 1 << 20
-		need := max(d.Excess(disk.Threshold(e.WarningPercent)-1), 0)/mebibyte + 1
+		need := d.ExcessToEndAlarm(e.WarningPercent)/mebibyte + 1
 		return f.WithRemedy("Run `mqhk plan --target {target} --need %dMiB` to see what can be deleted. %s", need, f.Remedy), true
 	}
 	if e.growthUntilNextRun()+d.Excess(finding.CriticalPercent) < 0 {

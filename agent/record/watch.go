@@ -8,6 +8,7 @@ import (
 	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
@@ -41,7 +42,7 @@ type Watch struct {
 	Checked  []finding.Subject `json:"checked,omitempty"`
 	Findings []finding.Finding `json:"findings,omitempty"`
 	Disks    disk.List         `json:"disks,omitempty"` // one for each role
-	ASP      int               `json:"asp,omitempty"`
+	observe.JournalLocation
 
 	// PastChecks keeps a finding that an earlier attempt has ended from coming back.
 	PastChecks []PastCheck `json:"past_checks,omitempty"`
@@ -130,6 +131,11 @@ func (w Watch) Subjects() []finding.Subject {
 		}
 	}
 	return subjects
+}
+
+// HasChecked reports whether any attempt has had the subject among its [Watch.Subjects].
+func (w Watch) HasChecked(subject finding.Subject) bool {
+	return slices.Contains(w.Subjects(), subject) || slices.ContainsFunc(w.PastChecks, func(past PastCheck) bool { return past.Subject == subject })
 }
 
 // IsRunning reports whether the last attempt found the queue manager running, on any host.

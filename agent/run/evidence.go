@@ -87,7 +87,7 @@ func (w watcher) watchAfterRun(ctx context.Context, results []result) {
 			recordDisks(own, watch.Disks, true)
 		} else if request.Unreachable == nil && slices.ContainsFunc(own, result.reportsDisks) { // perhaps only the status is missing
 			_ = w.Observe(ctx, request.Target, func(cache *querycache.Cache) error { // the watch has recorded the failure
-				recordDisks(own, w.measureDisks(ctx, own[0].job, cache), true)
+				recordDisks(own, w.measureDisks(ctx, own[0].job, cache).After(watch.Disks), true)
 				return nil
 			})
 		}

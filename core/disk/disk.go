@@ -69,6 +69,47 @@ type Disk struct {
 	Replica     bool   `json:"replica,omitempty"`      // it has the log of a Native HA replica, which no apply can free
 	PercentOnly bool   `json:"percent_only,omitempty"` // Space is in percent, because the size is unknown
 	Error       string `json:"error,omitempty"`        // why it was not measured; Space is then the last known
+
+	Inodes Inodes `json:"inodes,omitzero"`
+	Access Access `json:"access,omitempty"`
+	// Partial is set if the role may also have a disk that only a running queue manager shows.
+	Partial bool   `json:"-"`
+	Margin  Margin `json:"margin,omitzero"`
+}
+
+// Inodes is the number of files that a file system can have.
+type Inodes struct {
+	Total int64 `json:"total"` // 0 if it is unlimited or unknown
+	Free  int64 `json:"free"`
+}
+
+// NewInodes returns the zero value for the figures with which a file system says that it has no limit.
+func NewInodes(total, free uint64) Inodes {
+	if total > math.MaxInt64 || free > total {
+		return Inodes{}
+	}
+	return Inodes{Total: int64(total), Free: int64(free)} //nolint:gosec // free is at most total
+}
+
+// Access says whether a file system accepts writes. It is empty if that is unknown.
+type Access string
+
+// The values of Access.
+const (
+	ReadWrite Access = "read-write"
+	ReadOnly  Access = "read-only"
+)
+
+// ParseAccess reads the options of a file system, such as "rw,errors=remount-ro".
+func ParseAccess(options string) Access {
+	list := strings.Split(options, ",")
+	switch {
+	case options == "":
+		return ""
+	case slices.Contains(list, "ro"), slices.Contains(list, "emergency_ro"): // after an error, ext4 may show this beside "rw"
+		return ReadOnly
+	}
+	return ReadWrite
 }
 
 // New returns the result of measuring a role.
@@ -157,19 +198,6 @@ func (l List) AreSeparate(a, b Role) bool {
 // Earlier returns the entry of l, an earlier list, for the role of d.
 func (l List) Earlier(d Disk) Disk { return l.Of(d.firstRole()) }
 
-// WithLastKnown returns l with the earlier figures of each role that was not measured, because a
-// full disk may be the cause. Neither list is merged.
-func (l List) WithLastKnown(earlier List) List {
-	l = slices.Clone(l)
-	for i, d := range l {
-		if known := earlier.Earlier(d); d.Error != "" && known.Size > 0 {
-			l[i] = known
-			l[i].Error = d.Error
-		}
-	}
-	return l
-}
-
 // Merge returns one entry for each disk. It omits the roles without a limit.
 func (l List) Merge() List {
 	var merged List
@@ -177,7 +205,9 @@ func (l List) Merge() List {
 		switch i := slices.IndexFunc(merged, d.isSame); {
 		case i >= 0:
 			merged[i].Roles = slices.Concat(merged[i].Roles, d.Roles)
+			percent := max(merged[i].judgedPercent(), d.judgedPercent())
 			merged[i].Free = min(merged[i].Free, d.Free)
+			merged[i].Margin.Percent = max(percent-merged[i].Percent(), 0)
 			if d.Error == "" { // one role is enough to measure a disk
 				merged[i].Error = ""
 			}

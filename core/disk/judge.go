@@ -21,18 +21,63 @@ const (
 	// minForState is what the ledger may need during an apply. SQLite's write-ahead log grows
 	// to about 4 MiB, and is then copied into the database.
 	minForState = 8 << 20
+
+	// ampleInodes are enough at any usage.
+	ampleInodes = 1000
 )
 
-// Judge returns the finding for a disk that is too full. warningPercent is 0 for the default.
+// Judge returns the finding for a disk that is too full, or has a [Disk.Fault]. warningPercent is
+// 0 for the default.
 func (d Disk) Judge(target string, warningPercent int) (finding.Finding, bool) {
-	if d.Size > 0 && d.Has(State) && d.Free < minForState {
+	if f, ok := d.Fault(target); ok {
+		return f, true
+	}
+	if d.Size > 0 && d.Has(State) && d.judgedFree() < minForState {
 		detail := fmt.Sprintf("; free at least %d MiB, or runs may fail without a record", minForState>>20)
 		return d.filling(target, detail).WithSeverity(finding.Critical), true
 	}
-	if d.Percent() < Threshold(warningPercent) || d.HasAmpleSpace() {
+	if d.judgedPercent() < Threshold(warningPercent) || d.HasAmpleSpace() {
 		return finding.Finding{}, false
 	}
-	return d.filling(target, ""), true
+	severity := finding.Warning
+	threshold := Threshold(warningPercent)
+	if d.judgedPercent() >= finding.CriticalPercent {
+		severity = finding.Critical
+		threshold = finding.CriticalPercent
+	}
+	detail := ""
+	if d.Percent() < threshold {
+		detail = fmt.Sprintf("; it has reached %d%%, and must fall below %d%%", threshold, threshold-maxMarginPercent)
+	}
+	return d.filling(target, detail).WithSeverity(severity), true
+}
+
+// Fault returns the finding for a disk on which MQ cannot write, however many bytes are free.
+func (d Disk) Fault(target string) (finding.Finding, bool) {
+	const page = " See docs/disk-full.md#no-inodes-or-read-only."
+	var f finding.Finding
+	switch {
+	case d.Access == ReadOnly && d.Has(Log) && !d.Replica:
+		f = finding.New(finding.DiskFilling, "%s is read-only, so the queue manager cannot write its log", d.describe())
+		f.Remedy = "Look for disk errors in the system log. Repair the file system, and mount it for writing." + page
+	case d.lacksInodes() && d.Percent() < finding.CriticalPercent: // some file systems make inodes from free space
+		f = finding.New(finding.DiskFilling, "%s has %d of %d inodes free, and each new file needs one", d.describe(), d.Inodes.Free, d.Inodes.Total)
+		f.Remedy = "Enlarge it, or remove small files such as old FDC and trace files, but do not delete log by hand." + page
+	default:
+		return f, false
+	}
+	return f.For(target).About(d.Subject().Object).WithSeverity(finding.Critical), true
+}
+
+// lacksInodes judges only the queue manager's disks. A store may be on a gateway that invents the figures.
+func (d Disk) lacksInodes() bool {
+	limit := min(d.Inodes.Total/100*(100-finding.CriticalPercent), ampleInodes)
+	return (d.Has(Log) || d.Has(Data)) && d.Inodes.Total > 0 && d.judgedFreeInodes() <= limit
+}
+
+// ExcessToEndAlarm returns the bytes to free before a disk that is too full has no finding.
+func (d Disk) ExcessToEndAlarm(warningPercent int) int64 {
+	return max(d.Excess(max(Threshold(warningPercent)-maxMarginPercent-1, 0)), 0)
 }
 
 // Threshold returns the usage from which a disk is too full.
@@ -47,9 +92,9 @@ func (d Disk) HasAmpleSpace() bool {
 		case role == Log, role == Data:
 			return true
 		case role.IsStore():
-			return d.Free < ampleForStore
+			return d.judgedFree() < ampleForStore
 		}
-		return d.Free < ampleForFiles
+		return d.judgedFree() < ampleForFiles
 	})
 }
 

@@ -1,6 +1,7 @@
 package observe
 
 import (
+	"slices"
 	"time"
 
 	"github.com/mqhk/mqhk/core/disk"
@@ -16,13 +17,41 @@ type Condition struct {
 
 	RunningMembers []string // of a queue-sharing group
 
-	// Checked lists the problems that were looked for, and Findings those that were found.
-	// How full a disk may be depends on the site, so that is left to the caller.
+	// Checked lists the problems that were looked for as thoroughly as a run does. Findings lists
+	// those that were found. How full a disk may be depends on the site, so that is left to the caller.
 	Checked  []finding.Subject
 	Findings []finding.Finding
-	// Unchecked lists those whose data was missing this time. What was found earlier remains.
-	Unchecked []finding.Subject
+	// HasEnded reports whether a problem that an earlier watch found is over, although it is not
+	// in Checked. It says nothing about the findings of runs, which see more. It may be nil.
+	HasEnded func(finding.Subject) bool
 
 	Disks disk.List // one for each role on the target's host; empty on z/OS
-	ASP   int       // IBM i: the number of the journal's ASP, or 0
+	JournalLocation
+}
+
+// JournalLocation says where the journal of a queue manager on IBM i is. It takes several queries
+// to find, so a watch reuses that of an earlier one. What is unknown is zero.
+type JournalLocation struct {
+	Library string `json:"library,omitempty"`
+	Journal string `json:"journal,omitempty"`
+	ASP     int    `json:"asp,omitempty"` // of the attached receiver
+}
+
+// OpenFindings returns the findings of c, and those of an earlier watch that c has no evidence
+// against. Without evidence, a finding does not become less severe either.
+func (c Condition) OpenFindings(earlier []finding.Finding) []finding.Finding {
+	open := slices.Clone(c.Findings)
+	for _, old := range earlier {
+		subject := old.Subject()
+		if slices.Contains(c.Checked, subject) || c.HasEnded != nil && c.HasEnded(subject) {
+			continue
+		}
+		i := slices.IndexFunc(open, func(f finding.Finding) bool { return f.Subject() == subject })
+		if i < 0 {
+			open = append(open, old)
+		} else if open[i].Severity < old.Severity {
+			open[i] = old
+		}
+	}
+	return open
 }

@@ -46,7 +46,8 @@ func parseBytes(sizeText, freeText string) (disk.Space, error) {
 }
 
 // FormatDisks returns the response to such a query: for each directory, the line
-// "SIZE FREE FILESYSTEM | DIRECTORY" or "error REASON".
+// "SIZE FREE FILESYSTEM | DIRECTORY" or "error REASON". If they are known, the lines
+// "inodes TOTAL FREE" and "read-only" or "read-write" follow.
 func FormatDisks(disks disk.List) []byte {
 	var body []byte
 	for _, d := range disks {
@@ -54,6 +55,12 @@ func FormatDisks(disks disk.List) []byte {
 			body = fmt.Appendf(body, "error %s\n", strings.Join(strings.Fields(d.Error), " "))
 		} else {
 			body = fmt.Appendf(body, "%d %d %s\n", d.Size, d.Free, d.FileSystem+mq.SpaceSeparator+d.Name)
+		}
+		if d.Inodes.Total > 0 {
+			body = fmt.Appendf(body, inodesLine+"\n", d.Inodes.Total, d.Inodes.Free)
+		}
+		if d.Access != "" {
+			body = fmt.Appendln(body, d.Access)
 		}
 	}
 	return body
@@ -71,9 +78,23 @@ func ParseDisks(body []byte) disk.List {
 			disks = append(disks, disk.Disk{Name: directory, Space: space, FileSystem: fileSystem})
 		} else if size == "error" && rest != "" {
 			disks = append(disks, disk.Disk{Error: rest})
+		} else if len(disks) > 0 {
+			parseDiskDetail(line, &disks[len(disks)-1])
 		}
 	}
 	return disks
+}
+
+const inodesLine = "inodes %d %d"
+
+func parseDiskDetail(line string, d *disk.Disk) {
+	var total, free uint64
+	if _, err := fmt.Sscanf(line, inodesLine, &total, &free); err == nil {
+		d.Inodes = disk.NewInodes(total, free)
+	}
+	if access := disk.Access(line); access == disk.ReadOnly || access == disk.ReadWrite {
+		d.Access = access
+	}
 }
 
 // OptionalDisk returns the result of a measurement that transcripts need not have.

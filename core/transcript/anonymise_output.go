@@ -174,10 +174,12 @@ func (s *anonymiser) rewritePath(path string) string {
 	})
 }
 
+var diskDetail = lazyregexp.New(`^(?:inodes [0-9]+ [0-9]+|read-only|read-write)$`)
+
 // rewriteDiskLine rewrites a line of the response for several disks. The name of a file system
 // may contain that of its server.
 func (s *anonymiser) rewriteDiskLine(line string) string {
-	if line == "error "+mq.NoDirectory {
+	if line == "error "+mq.NoDirectory || diskDetail.MatchString(line) {
 		return line
 	}
 	if reason, isError := strings.CutPrefix(line, "error "); isError {

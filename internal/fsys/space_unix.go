@@ -23,3 +23,12 @@ func Device(path string) (uint64, error) {
 	}
 	return uint64(stat.Dev), nil //nolint:unconvert // its type differs between systems
 }
+
+// Inodes returns those of the file system that contains path, or zeros if they are unknown.
+func Inodes(path string) (total, free uint64) {
+	var stat unix.Statfs_t
+	if err := unix.Statfs(path, &stat); err != nil {
+		return 0, 0
+	}
+	return uint64(stat.Files), uint64(stat.Ffree) //nolint:unconvert // the types differ between systems
+}

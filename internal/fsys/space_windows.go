@@ -30,3 +30,23 @@ func Device(path string) (uint64, error) {
 	err = windows.GetFileInformationByHandle(windows.Handle(f.Fd()), &info)
 	return uint64(info.VolumeSerialNumber), errors.Join(err, f.Close())
 }
+
+// Inodes returns zeros, because Windows reports no such limit.
+func Inodes(string) (total, free uint64) { return 0, 0 }
+
+// Options returns "ro" or "rw" for the volume that contains path, or "" if that is unknown.
+func Options(path string) string {
+	f, err := acl.Open(path, 0, acl.ShareAll, 0)
+	if err != nil {
+		return ""
+	}
+	defer f.Close()
+	var flags uint32
+	if err := windows.GetVolumeInformationByHandle(windows.Handle(f.Fd()), nil, 0, nil, nil, &flags, nil, 0); err != nil {
+		return ""
+	}
+	if flags&windows.FILE_READ_ONLY_VOLUME != 0 {
+		return "ro"
+	}
+	return "rw"
+}

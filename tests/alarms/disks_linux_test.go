@@ -15,6 +15,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/internal/fsys"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
@@ -99,6 +100,33 @@ func TestFullTraceDiskStartsDiagnostics(t *testing.T) {
 	if out := s.do(watch); !strings.Contains(out, "cannot be read (trace)") {
 		t.Errorf("the failure is not reported: %s", out)
 	}
+}
+
+func TestLogDiskWithoutInodes(t *testing.T) {
+	testrun.Integration(t)
+	t.Parallel()
+	s, _ := newSiteOnDisks(t, "plan", []int{0, 1, 1, 1, 1, 1})
+	remount := func(flags uintptr, options string) {
+		s.check(syscall.Mount("", s.path("disk0"), "", syscall.MS_REMOUNT|flags, options))
+	}
+	want := func(alarm string) {
+		t.Helper()
+		out := s.do("? sim advance 5m --agent; ? status")
+		if strings.Contains(out, "CRITICAL disk-filling") != (alarm != "") || !strings.Contains(out, alarm) {
+			t.Fatalf("want the alarm %q: %s", alarm, out)
+		}
+	}
+	s.do("sim workload QM1 stop; run")
+	total, free := fsys.Inodes(s.path("disk0"))
+	remount(0, fmt.Sprint("nr_inodes=", total-free))
+	want("inodes free")
+	remount(0, "nr_inodes=10000")
+	want("")
+
+	// A read-only disk is no alarm where the queue manager is not active.
+	s.do("sim control -- endmqm -i QM1")
+	remount(syscall.MS_RDONLY, "")
+	want("")
 }
 
 // newSiteOnDisks puts each of diskRoles on the file system with the number that layout has for

@@ -313,8 +313,7 @@ func TestWatchWithoutApplies(t *testing.T) {
 					s.do(i.inject + "; sim advance --agent 5m")
 					s.notify()
 					s.wantAlarm(i.want)
-					repair := strings.TrimSuffix(i.repair, ";"+retryIBMi) // no job has had to wait yet
-					s.do(repair + "; sim advance --agent 5m")
+					s.do(i.repair + "; sim advance --agent 5m")
 					s.notify()
 					s.wantQuiet("after the repair of "+i.name, pager)
 				}

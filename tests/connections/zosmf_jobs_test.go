@@ -210,7 +210,7 @@ func TestZOSRequestCounts(t *testing.T) {
 			s.expect("command planned:2", "plan")
 			s.expectRequests(test.planJobs, 13)
 			s.expect("command done:2", "run", "--apply")
-			s.expectRequests(test.applyJobs, 37)
+			s.expectRequests(test.applyJobs, 38)
 		})
 	}
 }
@@ -222,7 +222,7 @@ func TestZOSBackupCounts(t *testing.T) {
 	policy := filepath.Join(s.dir, "backup.hcl")
 	harness.WriteFile(t, policy, "policy \"backup\" {\nmode = \"apply\"\ntask \"cfbackup\" \"structures\" {\ntargets = [\"zos/*\"]\n}\n}\n")
 	s.expect("command done:2", "run", "--apply", "--policy", policy)
-	s.expectRequests(1, 25)
+	s.expectRequests(1, 26)
 }
 
 // longLog is more than fits in one job.
@@ -237,7 +237,7 @@ func TestZOSCleanUpCounts(t *testing.T) {
 
 	s = newJobSite(t, "fast-startup", 3, each, "")
 	s.expect(fmt.Sprintf("archive done:%d command done:2", 2*each), "run", "--apply")
-	s.expectRequests(testrun.Pick[int64](19, 60), testrun.Pick[int64](52, 200))
+	s.expectRequests(testrun.Pick[int64](19, 60), testrun.Pick[int64](53, 200))
 }
 
 // A stopped member shows no prefix, so its archive logs are looked up by name, in one more job.

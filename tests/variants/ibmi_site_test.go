@@ -11,6 +11,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/observe/ibmi"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/ibmisim"
@@ -176,7 +177,7 @@ func (s ibmiSite) becomeStandby() {
 		s.check(err)
 		m.Standby = true
 		s.check(m.System().Save())
-		condition, err := ibmi.ReadCondition(s.t.Context(), e, mq.Target{Name: "ORDERS", Platform: mq.IBMi}, 0)
+		condition, err := ibmi.ReadCondition(s.t.Context(), e, mq.Target{Name: "ORDERS", Platform: mq.IBMi}, observe.JournalLocation{})
 		if err != nil || !condition.Standby {
 			s.t.Errorf("%s: the watch of a standby: %v, %v", falseAlarm, condition.Findings, err)
 		}

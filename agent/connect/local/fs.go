@@ -150,6 +150,10 @@ func (FS) Disks(ctx context.Context, paths ...string) (disk.List, error) {
 			if errors.Is(err, fs.ErrNotExist) {
 				d.Error = mq.NoDirectory
 			}
+			if err == nil {
+				d.Inodes = disk.NewInodes(fsys.Inodes(path))
+				d.Access = disk.ParseAccess(fsys.Options(path))
+			}
 			disks = append(disks, d)
 		}
 		return disks, nil

@@ -177,13 +177,27 @@ func (f fileSystem) listZeroed(ctx context.Context, path string, length int) (ou
 	return out, examined, nil
 }
 
-// dfScript prints one line for each of its arguments: the output of df, or "missing".
+// dfScript prints one line for each of its arguments, with three parts between tabs: the output
+// of df, or "missing"; that of df for inodes; and the options of each file system at the mount point.
+// The last two are not in POSIX, and may be empty. For the options on Linux, see fsys.Options.
 const dfScript = requireFunc + `set -f
+options() {
+	case $1 in *[!A-Za-z0-9/._@:+=,~!%-]*) return;; esac
+	if test -r /proc/self/mountinfo
+	then sed -n "\\|^[^ ]* [^ ]* [^ ]* [^ ]* $1 |s/.* //p" /proc/self/mountinfo
+	else /usr/sbin/mount | sed -n -e 's/ *$//' -e "\\|[^ ]  *$1  *[a-z]|s/.* //p"
+	fi
+}
 for dir in "$@"; do
 	out=$(exec 2>&1; require "$dir"; exec df -Pk -- "$dir")
 	test $? = 65 && out=missing
-	printf '%s ' $out; echo
+	printf '%s ' $out; printf '\t'
+	printf '%s ' $(df -Pi -- "$dir" 2>/dev/null); printf '\t'
+	printf '%s ' $(options "/${out##* /}" 2>/dev/null); echo
 done`
+
+// inodeColumns matches all inodes and the free ones, as GNU and BusyBox print them.
+var inodeColumns = lazyregexp.New(`^Filesystem Inodes .* ([0-9]{1,18}) [0-9]+ ([0-9]{1,18}) [0-9]+% /`)
 
 // dfColumns matches the device, the used and available KiB, and the mount point. Names can contain blanks.
 var dfColumns = lazyregexp.New(`(\S+) [0-9]+ +([0-9]{1,16}) +(?:([0-9]{1,16})|-[0-9]+) +(?:[0-9]+%|-) +(/.*)`)
@@ -198,9 +212,27 @@ func (f fileSystem) Disks(ctx context.Context, paths ...string) (disk.List, erro
 	}
 	var disks disk.List
 	for line := range strings.Lines(string(output)) {
-		disks = append(disks, parseDF(strings.TrimSpace(line)))
+		disks = append(disks, parseDisk(line))
 	}
 	return disks, nil
+}
+
+func parseDisk(line string) disk.Disk {
+	blocks, rest, _ := strings.Cut(line, "\t")
+	inodes, mounts, _ := strings.Cut(rest, "\t")
+	d := parseDF(strings.TrimSpace(blocks))
+	if d.Error != "" {
+		return d
+	}
+	if match := inodeColumns.FindStringSubmatch(inodes); match != nil {
+		total, _ := strconv.ParseUint(match[1], 10, 64)
+		free, _ := strconv.ParseUint(match[2], 10, 64)
+		d.Inodes = disk.NewInodes(total, free)
+	}
+	if options := strings.Fields(mounts); len(options) > 0 {
+		d.Access = disk.ParseAccess(options[len(options)-1]) // a later mount covers an earlier one
+	}
+	return d
 }
 
 func parseDF(line string) disk.Disk {

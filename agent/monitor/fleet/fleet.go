@@ -80,6 +80,7 @@ type Fleet struct {
 	watches       map[string]record.Watch           // by target
 	tasks         []expectedTask
 	stores        []monitor.Store
+	stateDisk     disk.Disk            // at the last status
 	clocks        map[string]time.Time // see Config.Clocks
 	surveyed      time.Time            // when tasks, stores and clocks were read
 	targets       []*Target
@@ -137,7 +138,8 @@ func (f *Fleet) Status(ctx context.Context) Status {
 		s.Add(LedgerFinding(fmt.Errorf("the ledger cannot be read: %w", s.Err)))
 	}
 	if f.config.StateDisk != nil {
-		s.addStateDisk(f.config.StateDisk())
+		f.stateDisk = f.config.StateDisk().After(f.stateDisk)
+		s.addStateDisk(f.stateDisk, f.watches)
 	}
 	s.Add(append(agentFindings(s.Agents), f.siteFindings(time.Now())...)...)
 	return s

@@ -303,7 +303,7 @@ func (t *Target) assess(target mq.Target, evidence monitor.Evidence) {
 	t.Observed = evidence.Watch.At
 	t.Now = evidence.Now
 	if evidence.Configured {
-		t.Disks = evidence.Watch.Disks.Merge()
+		t.Disks = evidence.Watch.Disks.Merge().Capacities()
 		t.LogSpace = evidence.Watch.Disks.LogSpace()
 	}
 }
@@ -326,10 +326,10 @@ func agentFindings(agents []ledger.Agent) (findings []finding.Finding) {
 
 // addStateDisk reports a state directory that is critically full now, unless a target does. The
 // watches may be unable to record that.
-func (s *Status) addStateDisk(state disk.Disk) {
+func (s *Status) addStateDisk(state disk.Disk, watches map[string]record.Watch) {
 	f, isFull := state.Judge("", finding.CriticalPercent)
 	isReported := func(t *Target) bool {
-		_, wasFull := t.Disks.Of(disk.State).Judge(t.Name, finding.CriticalPercent)
+		_, wasFull := watches[t.Name].Disks.Merge().Of(disk.State).Judge(t.Name, finding.CriticalPercent)
 		return wasFull
 	}
 	if isFull && !slices.ContainsFunc(s.Targets, isReported) {

@@ -42,13 +42,13 @@ func (Driver) DiskNoun() string { return "ASP" }
 
 // Disks implements [platform.SpaceReader].
 func (Driver) Disks(ctx context.Context, querier mq.Querier, target mq.Target) disk.List {
-	disks, _ := ibmi.ReadDisks(ctx, querier, target.Unlabelled(), 0)
+	disks, _ := ibmi.ReadDisks(ctx, querier, target.Unlabelled(), observe.JournalLocation{})
 	return disks
 }
 
 // Condition implements [platform.Driver].
-func (Driver) Condition(ctx context.Context, querier mq.Querier, target mq.Target, asp int) (observe.Condition, error) {
-	return ibmi.ReadCondition(ctx, querier, target.Unlabelled(), asp)
+func (Driver) Condition(ctx context.Context, querier mq.Querier, target mq.Target, journal observe.JournalLocation) (observe.Condition, error) {
+	return ibmi.ReadCondition(ctx, querier, target.Unlabelled(), journal)
 }
 
 // Observe reads the queue manager's journal.

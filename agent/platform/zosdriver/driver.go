@@ -47,7 +47,7 @@ func (Driver) Traits() platform.Traits {
 }
 
 // Condition implements [platform.Driver].
-func (Driver) Condition(ctx context.Context, querier mq.Querier, target mq.Target, _ int) (observe.Condition, error) {
+func (Driver) Condition(ctx context.Context, querier mq.Querier, target mq.Target, _ observe.JournalLocation) (observe.Condition, error) {
 	return zos.ReadCondition(ctx, querier, target)
 }
 

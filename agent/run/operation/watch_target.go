@@ -71,6 +71,9 @@ func (e Env) nextWatch(previous record.Watch, request WatchRequest, c observe.Co
 	watch := previous
 	watch.Target = target.Name
 	watch.Platform = target.Platform
+	if previous.Platform != "" && previous.Platform != target.Platform { // nothing would check them again
+		watch.Findings = nil
+	}
 	if request.Managed || !previous.Managed { // a trial with --estate says nothing about the configured target
 		watch.Manager = target.Manager
 		watch.Estate = e.AbsoluteEstate(target)
@@ -122,12 +125,12 @@ func (e Env) readCondition(ctx context.Context, request WatchRequest) (c observe
 	if request.Unreachable != nil {
 		return c, now, request.Unreachable
 	}
-	asp := 0
+	var journal observe.JournalLocation
 	if drivers.TraitsOf(target.Platform).LogInPool {
-		asp = e.knownASP(ctx, target, now)
+		journal = e.knownJournal(ctx, target, now)
 	}
 	err = e.Observe(ctx, target, func(cache *querycache.Cache) (err error) {
-		c, err = drivers.For(target).Condition(ctx, cache.View(), target, asp)
+		c, err = drivers.For(target).Condition(ctx, cache.View(), target, journal)
 		return err
 	})
 	if request.IsTranscript && !c.Observed.IsZero() {
@@ -148,13 +151,13 @@ func (e Env) SeenRunning(ctx context.Context, target mq.Target) []string {
 	return watch.MembersSeenRunning()
 }
 
-// knownASP returns the ASP that an earlier watch of the same day has found, or 0.
-func (e Env) knownASP(ctx context.Context, target mq.Target, now time.Time) int {
+// knownJournal returns what an earlier watch of the same day has found, or the zero value.
+func (e Env) knownJournal(ctx context.Context, target mq.Target, now time.Time) observe.JournalLocation {
 	watch, err := e.Ledger.Watch(ctx, target.Name)
 	if err != nil || watch.Disks.Of(disk.Log).Error != "" || watch.At.UTC().YearDay() != now.UTC().YearDay() {
-		return 0
+		return observe.JournalLocation{}
 	}
-	return watch.ASP
+	return watch.JournalLocation
 }
 
 // withCondition returns watch with new evidence.
@@ -170,10 +173,10 @@ func withCondition(watch record.Watch, c observe.Condition, now time.Time, after
 	slices.Sort(seen)
 	watch.SeenRunning = slices.Compact(seen)
 	watch.Checked = c.Checked
-	watch.Findings = finding.Limit(slices.Concat(c.Findings, finding.Select(watch.Findings, c.Unchecked)))
+	watch.Findings = finding.Limit(c.OpenFindings(watch.Findings))
 	log := c.Disks.Of(disk.Log)
 	if log.Error == "" {
-		watch.ASP = c.ASP
+		watch.JournalLocation = c.JournalLocation
 		if log.Name != watch.Disks.Of(disk.Log).Name {
 			watch.Growth = record.Growth{}
 		}
@@ -187,7 +190,7 @@ func withCondition(watch record.Watch, c observe.Condition, now time.Time, after
 			delete(watch.StoreGrowth, d.Name)
 		}
 	}
-	watch.Disks = c.Disks.WithLastKnown(watch.Disks)
+	watch.Disks = c.Disks.After(watch.Disks)
 	for i, d := range watch.Disks {
 		watch.Disks[i].Error = excerpt(d.Error)
 	}
@@ -209,9 +212,6 @@ func storeGrowth(watch record.Watch) map[string]record.Growth {
 
 // isRepetition reports whether watch tells nothing that the stored one does not.
 func isRepetition(stored, watch record.Watch) bool {
-	isUnchanged := func(a, b disk.Disk) bool {
-		return a.Subject() == b.Subject() && a.Error == b.Error && a.Percent() == b.Percent() && a.HasAmpleSpace() == b.HasAmpleSpace()
-	}
 	return watch.At.Sub(stored.At).Abs() < rewriteAfter &&
 		watch.Failures == stored.Failures &&
 		watch.Interval == stored.Interval &&
@@ -219,7 +219,8 @@ func isRepetition(stored, watch record.Watch) bool {
 		watch.Retired == stored.Retired &&
 		watch.Standby == stored.Standby &&
 		slices.Equal(watch.SeenRunning, stored.SeenRunning) &&
-		slices.EqualFunc(watch.Disks, stored.Disks, isUnchanged) &&
+		slices.EqualFunc(watch.Disks, stored.Disks, disk.Disk.IsJudgedLike) &&
+		slices.Equal(watch.Checked, stored.Checked) &&
 		slices.Equal(watch.Findings, stored.Findings)
 }
 

@@ -26,6 +26,8 @@ func TestEachChangeIsRecorded(t *testing.T) {
 		"data disk":   func(c *observe.Condition) { c.Disks[1].Free = 1 },
 		"log disk":    func(c *observe.Condition) { c.Disks[0].Free-- },
 		"space error": func(c *observe.Condition) { c.Disks[0] = disk.Disk{Error: "df failed"}.As(disk.Log) },
+		"read-only":   func(c *observe.Condition) { c.Disks[0].Access = disk.ReadOnly },
+		"no inodes":   func(c *observe.Condition) { c.Disks[0].Inodes.Total = 100 },
 		"severity":    func(c *observe.Condition) { c.Findings = []finding.Finding{{Severity: finding.Critical}} },
 	} {
 		condition := healthy
@@ -68,7 +70,7 @@ func TestNoteOnMemberStopsGroup(t *testing.T) {
 func TestWatchKeepsWhatItCouldNotCheck(t *testing.T) {
 	full := finding.Finding{Code: finding.LogFull, Object: "QM01"}
 	stored := record.Watch{Findings: []finding.Finding{full, full.About("QM02")}}
-	watch := withCondition(stored, observe.Condition{Unchecked: []finding.Subject{full.Subject()}}, time.Now(), false)
+	watch := withCondition(stored, observe.Condition{Checked: []finding.Subject{full.About("QM02").Subject()}}, time.Now(), false)
 	if len(watch.Findings) != 1 || watch.Findings[0] != full {
 		t.Errorf("got %v", watch.Findings)
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/format/qmconfig"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -35,7 +36,7 @@ var ErrExists = errors.New("it needs its copies")
 // CheckDeleted returns nil if the target's host confirms that the queue manager was deleted. A
 // stopped one needs its copies as much as a running one.
 func CheckDeleted(ctx context.Context, querier mq.Querier, target mq.Target) error {
-	condition, err := drivers.For(target).Condition(ctx, querier, target, 0)
+	condition, err := drivers.For(target).Condition(ctx, querier, target, observe.JournalLocation{})
 	switch {
 	case err != nil:
 		return err

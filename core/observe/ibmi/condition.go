@@ -4,17 +4,20 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// ReadCondition reads whether a queue manager is running, and how full its disks are; see
-// [ReadDisks]. The error means that it is unknown whether the queue manager is running.
-func ReadCondition(ctx context.Context, querier mq.Querier, target mq.Target, asp int) (observe.Condition, error) {
+// ReadCondition reads whether a queue manager is running, whether its journal waits for a reply,
+// and how full its disks are; see [ReadDisks]. The error means that it is unknown whether
+// the queue manager is running.
+func ReadCondition(ctx context.Context, querier mq.Querier, target mq.Target, journal observe.JournalLocation) (observe.Condition, error) {
 	jr := &journalReader{Observer: observe.NewObserver(ctx, querier, target)}
 	jr.Inventory = &jr.state.Inventory
 	c := observe.Condition{Checked: []finding.Subject{{Code: finding.QueueManagerNotRunning}}}
@@ -27,6 +30,7 @@ func ReadCondition(ctx context.Context, querier mq.Querier, target mq.Target, as
 	switch {
 	case jr.isStandby(body):
 		c.Standby = true
+		c.HasEnded = func(finding.Subject) bool { return true } // the active instance has the journal
 		return c, nil
 	case mq.UnavailablePattern.Match(body):
 		c.Deleted = mq.UnknownManagerPattern.Match(body)
@@ -40,8 +44,49 @@ func ReadCondition(ctx context.Context, querier mq.Querier, target mq.Target, as
 	}
 	c.Findings = finding.Select(jr.Inventory.Findings, c.Checked)
 
-	c.Disks, c.ASP = ReadDisks(ctx, querier, target, asp)
+	isRunning := len(c.Findings) == 0
+	c.Disks, c.JournalLocation = ReadDisks(ctx, querier, target, journal)
+
+	wasRead := jr.checkWaitingJournal(c.JournalLocation)
+	waiting := finding.Select(jr.Inventory.Findings, []finding.Subject{{Code: finding.LogFull, Object: c.Journal}})
+	c.Findings = append(c.Findings, waiting...)
+	// A stop cancels the inquiry, and repairs nothing.
+	c.HasEnded = func(s finding.Subject) bool {
+		return s.Code == finding.LogFull && wasRead && isRunning && len(waiting) == 0
+	}
 	return c, nil
+}
+
+// checkWaitingJournal adds a finding if QSYSOPR has an unanswered CPA7090 for the journal. It returns
+// false if it cannot tell. That is no finding, because each run reports it.
+func (jr *journalReader) checkWaitingJournal(location observe.JournalLocation) bool {
+	if location.Journal == "" {
+		return false
+	}
+	queue := recovery.SegmentID{Library: "QSYS", Name: "QSYSOPR"}
+	table, ok := jr.queryTable("QSYS2.MESSAGE_QUEUE_INFO MESSAGE_QUEUE_LIBRARY='QSYS' MESSAGE_QUEUE_NAME='QSYSOPR'", optionalQuery)
+	if !ok {
+		return false
+	}
+	messages, err := filterMessages(table, queue.Library, queue.Name, writeFailedInquiry)
+	waiting := slices.DeleteFunc(openInquiries(table, messages, queue), func(i inquiry) bool {
+		return i.reply != "" || !i.mentions(location.Library, location.Journal)
+	})
+	if len(waiting) == 0 {
+		return err == nil
+	}
+	if !waiting[0].repliesVisible {
+		return false
+	}
+
+	// An inquiry can outlast the job that sent it. A newer recovery point shows that the journal works.
+	jr.state.Library = location.Library
+	jr.state.Journal = Journal{Library: location.Library, Name: location.Journal}
+	jr.SetZone()
+	jr.clock = wallClock{jr.Zone}
+	jr.readPoints()
+	jr.reportJournalingStopped(waiting)
+	return err == nil
 }
 
 // checkRunning adds a finding if a response to DISPLAY QMSTATUS shows another state than

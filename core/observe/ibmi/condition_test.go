@@ -5,6 +5,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/observe"
 )
 
 func TestCondition(t *testing.T) {
@@ -17,7 +18,7 @@ func TestCondition(t *testing.T) {
 		"unknown": {answers(""), answers("QMNAME(QM1) STATUS(RUN"), fullSystem().failing("status", "QMNAME(QM1) STATUS(RUNNING)")},
 	} {
 		for i, s := range systems {
-			c, err := ReadCondition(t.Context(), s, testTarget, 0)
+			c, err := ReadCondition(t.Context(), s, testTarget, observe.JournalLocation{})
 			got := "running"
 			switch {
 			case err != nil:
@@ -34,6 +35,30 @@ func TestCondition(t *testing.T) {
 			if got != want {
 				t.Errorf("%s %d: got %s: %+v, %v", want, i, got, c, err)
 			}
+		}
+	}
+}
+
+func TestConditionOfWaitingJournal(t *testing.T) {
+	const header = "MESSAGE_ID,MESSAGE_TYPE,MESSAGE_TIMESTAMP,MESSAGE_TEXT,MESSAGE_KEY,ASSOCIATED_MESSAGE_KEY\n"
+	inquiry := func(journal string) string {
+		return "CPA7090,INQUIRY,2099-01-01-00.00.00,Entry not journaled to journal " + journal + ".,01,\n"
+	}
+	queue := func(rows string) *fakeSystem { return fullSystem().with("operator", header+rows) }
+	earlier := []finding.Finding{{Code: finding.LogFull, Object: "AMQAJRN"}}
+	for name, test := range map[string]struct {
+		system          *fakeSystem
+		begins, remains bool
+	}{
+		"waiting":         {queue(inquiry("AMQAJRN in LIBA")), true, true},
+		"answered":        {queue(inquiry("AMQAJRN in LIBA") + ",REPLY,2099-01-01-00.00.01,C,02,01\n"), false, false},
+		"another journal": {queue(inquiry("APPJRN in LIBA")), false, false},
+		"no authority":    {fullSystem().failing("operator", "SQL0443"), false, true},
+		"stopped":         {queue("").failing("status", "AMQ8146E: not available"), false, true},
+	} {
+		c, err := ReadCondition(t.Context(), test.system, testTarget, observe.JournalLocation{})
+		if err != nil || finding.Has(c.Findings, finding.LogFull) != test.begins || finding.Has(c.OpenFindings(earlier), finding.LogFull) != test.remains {
+			t.Errorf("%s: got %v, %v", name, c.OpenFindings(earlier), err)
 		}
 	}
 }

@@ -54,23 +54,24 @@ func ReadSpace(ctx context.Context, querier mq.Querier, target mq.Target, asp in
 // ReadJournalSpace returns the size and free space of the ASP that holds the attached
 // receiver of a queue manager's journal.
 func ReadJournalSpace(ctx context.Context, querier mq.Querier, target mq.Target) (disk.Space, error) {
-	asp, err := findASP(ctx, querier, target)
+	journal, err := locateJournal(ctx, querier, target)
 	if err != nil {
 		return disk.Space{}, err
 	}
-	return ReadSpace(ctx, querier, target, asp)
+	return ReadSpace(ctx, querier, target, journal.ASP)
 }
 
-// ReadDisks measures each role, and returns the number of the journal's ASP. If asp is 0, the
-// receivers are listed to find it. A second query is needed only if it is not the system ASP.
-func ReadDisks(ctx context.Context, querier mq.Querier, target mq.Target, asp int) (disk.List, int) {
+// ReadDisks measures each role, and returns the journal's location. Unless that is given, the
+// receivers are listed to find its ASP. A second query is needed only if it is not the system ASP.
+func ReadDisks(ctx context.Context, querier mq.Querier, target mq.Target, journal observe.JournalLocation) (disk.List, observe.JournalLocation) {
 	var err error
-	if asp == 0 {
-		asp, err = findASP(ctx, querier, target)
+	if journal.ASP == 0 || journal.Journal == "" {
+		journal, err = locateJournal(ctx, querier, target)
 	}
 	if errors.Is(err, errors.ErrUnsupported) { // a standby
-		return nil, 0
+		return nil, observe.JournalLocation{}
 	}
+	asp := journal.ASP
 	log := disk.New(disk.Log, disk.JournalASP, disk.Space{}, err)
 	if err == nil {
 		space, err := ReadSpace(ctx, querier, target, asp)
@@ -87,7 +88,7 @@ func ReadDisks(ctx context.Context, querier mq.Querier, target mq.Target, asp in
 	if asp > maxBasicPool { // the queue manager moves with it to another system
 		data = log
 	}
-	return disk.List{log, data.As(disk.Data), system.As(disk.Errors), system.As(disk.Trace)}, asp
+	return disk.List{log, data.As(disk.Data), system.As(disk.Errors), system.As(disk.Trace)}, journal
 }
 
 // ReadLibraryASP returns the number of the ASP that holds a library, from QSYS2.LIBRARY_INFO.
@@ -109,22 +110,25 @@ func ReadLibraryASP(ctx context.Context, querier mq.Querier, target mq.Target, l
 	return max(int(number), systemPool), true // some services show the system ASP as 0
 }
 
-// findASP returns the number of the ASP that holds the attached receiver.
-func findASP(ctx context.Context, querier mq.Querier, target mq.Target) (int, error) {
+// locateJournal finds the journal and its ASP. After an error, the result may still name the journal.
+func locateJournal(ctx context.Context, querier mq.Querier, target mq.Target) (observe.JournalLocation, error) {
 	jr := &journalReader{Observer: observe.NewObserver(ctx, querier, target)}
 	jr.Inventory = &jr.state.Inventory
-	if jr.findJournal() && jr.listReceivers() && len(jr.chain.receivers) > 0 {
-		return jr.chain.receivers[len(jr.chain.receivers)-1].ASP, nil
+	isFound := jr.findJournal()
+	location := observe.JournalLocation{Library: jr.state.Journal.Library, Journal: jr.state.Journal.Name}
+	if isFound && jr.listReceivers() && len(jr.chain.receivers) > 0 {
+		location.ASP = jr.chain.receivers[len(jr.chain.receivers)-1].ASP
+		return location, nil
 	}
 	jr.checkStandby()
 	if jr.Inventory.IsStandby() {
-		return 0, fmt.Errorf("finding the ASP of a standby: %w", errors.ErrUnsupported)
+		return location, fmt.Errorf("finding the ASP of a standby: %w", errors.ErrUnsupported)
 	}
 	reason := "the journal has no receivers"
 	if findings := jr.Inventory.Findings; len(findings) > 0 {
 		reason = findings[len(findings)-1].Message
 	}
-	return 0, fmt.Errorf("finding the ASP of the journal receivers: %s", reason)
+	return location, fmt.Errorf("finding the ASP of the journal receivers: %s", reason)
 }
 
 // million is the number of bytes in the unit that ASP_INFO uses for capacities. IBM calls

@@ -7,6 +7,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
 )
 
 // poolRows is a response of ASP_INFO, with capacities in millions of bytes. ASP 2 is
@@ -72,7 +73,7 @@ func FuzzReadPool(f *testing.F) {
 func TestRolesOfASPs(t *testing.T) {
 	system := &fakeSystem{responses: map[string]string{"SPACE QM1: *SYSTEM": "size 100\nfree 1\n"}}
 	for asp, want := range map[int]string{1: "log, data, errors, trace", 2: "data, errors, trace", 33: "errors, trace"} {
-		disks, _ := ReadDisks(t.Context(), system, testTarget, asp)
+		disks, _ := ReadDisks(t.Context(), system, testTarget, observe.JournalLocation{Journal: "AMQAJRN", ASP: asp})
 		if got := disks.Merge().Of(disk.Errors); got.RoleNames() != want || got.Percent() != 99 {
 			t.Errorf("with the journal in ASP %d, the system ASP is %+v, want the roles %s", asp, got, want)
 		}

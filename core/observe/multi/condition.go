@@ -4,8 +4,11 @@ import (
 	"context"
 	"errors"
 	"math"
+	"slices"
 
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 )
@@ -29,22 +32,38 @@ func ReadCondition(ctx context.Context, querier mq.Querier, target mq.Target) (o
 	}
 	r.checkQuorum()
 
+	isStandby := r.Inventory.IsStandby()
 	c := observe.Condition{
 		Observed: r.Observed,
-		Standby:  r.Inventory.IsStandby(),
+		Standby:  isStandby,
 		Deleted:  r.isDeleted(),
-		Checked:  []finding.Subject{{Code: finding.QueueManagerNotRunning}, {Code: finding.QuorumReduced}},
+		Checked:  []finding.Subject{{Code: finding.QueueManagerNotRunning}},
+		HasEnded: func(s finding.Subject) bool { return isStandby && s.Code != finding.QuorumReduced }, // the active instance has the log
+	}
+	if r.showsQuorum() {
+		c.Checked = append(c.Checked, finding.Subject{Code: finding.QuorumReduced})
 	}
 	fullLog := finding.Subject{Code: finding.LogFull, Object: finding.ActiveLog}
 	if r.status.hasAny("LOGINUSE") {
 		r.checkActiveLog()
 		c.Checked = append(c.Checked, fullLog)
-	} else if !isElsewhere {
-		c.Unchecked = append(c.Unchecked, fullLog)
 	}
 	c.Findings = finding.Select(r.Inventory.Findings, c.Checked)
 	c.Disks = r.readDisks()
+	if !isStandby && !c.Disks.Of(disk.Log).Has(disk.Log) { // no other instance has taken them over
+		unseen := disk.Disk{Error: disk.NotShown}
+		c.Disks = append(disk.List{unseen.As(disk.Log), unseen.As(disk.Data)}, c.Disks...)
+	}
 	return c, nil
+}
+
+// showsQuorum reports whether the responses can end an alarm about the quorum. A replica leaves
+// new alarms to the active instance, but ends none while dspmq shows that an instance is missing.
+func (r *logReader) showsQuorum() bool {
+	if r.Inventory.IsStandby() {
+		return !slices.ContainsFunc(r.instances, func(o mqsc.Object) bool { return quorumSeverity(observe.Attribute(o, "QUORUM")) > finding.Info })
+	}
+	return r.status.hasAny("QUORUM") || r.status.isComplete()
 }
 
 // minFullPercent is the lowest LOGINUSE of a full active log. The smallest has two primary

@@ -51,7 +51,7 @@ func TestCondition(t *testing.T) {
 			shows("STATUS(Ended normally)").without(qmstatus), shows("STATUS(Status not available)").without(qmini),
 			shows("STATUS(Ended normally)").failing(qmstatus, "AMQ8478E: Standby queue manager."),
 		},
-		"critical queue-manager-not-running": {
+		"critical queue-manager-not-running, log unknown": {
 			shows("STATUS(Running as standby)\n INSTANCE(a) MODE(Standby)"),
 		},
 		"standby": {

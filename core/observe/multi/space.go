@@ -71,6 +71,10 @@ func (r *logReader) readDisks() disk.List {
 		log.Error = ""
 	}
 	disks[1] = r.status.dataDisk(disks[1], *log)
+	disks[1].Partial = !isReplica && !r.status.isComplete() && !r.status.hasAny("DATFSUSE", "QMFSUSE", "LOGFSUSE")
+	if isActive := r.isRunning || r.status.isComplete(); !isActive && log.Access == disk.ReadOnly { // that may be intended
+		log.Access = ""
+	}
 	return disks
 }
 
@@ -144,6 +148,8 @@ func (r *logReader) measure(disks disk.List) disk.List {
 		disks[i].Name = cmp.Or(d.Name, result.Name)
 		disks[i].Space = result.Space
 		disks[i].FileSystem = result.FileSystem
+		disks[i].Inodes = result.Inodes
+		disks[i].Access = result.Access
 		disks[i].Error = result.Error
 	}
 	return disks

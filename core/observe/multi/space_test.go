@@ -72,3 +72,32 @@ func TestHungTraceMountDoesNotHideTheLog(t *testing.T) {
 		}
 	}
 }
+
+func TestAlarmForLogDiskThatRefusesWrites(t *testing.T) {
+	var disks disk.List
+	for i, step := range []struct {
+		status, detail string
+		isAlarm        bool
+	}{
+		{"QUIESCING", "read-only", false},
+		{"RUNNING", "read-only", true},
+		{"RUNNING", "", true},
+		{"QUIESCING", "read-only", true},
+		{"QUIESCING", "read-write", false},
+		{"RUNNING", "inodes 0 0", false},
+		{"RUNNING", "inodes 1000000 1001", false},
+		{"RUNNING", "inodes 1000000 1000", true},
+		{"RUNNING", "", true},
+		{"RUNNING", "inodes 1000000 2000", true},
+		{"RUNNING", "inodes 1000000 2001", false},
+	} {
+		host := byLanguage{
+			mq.MQSC:  "AMQ8705I: Display Queue Manager Status Details.\n   QMNAME(QM1)   STATUS(" + step.status + ")\n",
+			mq.Space: strings.Repeat("1000 400 sda | /var/mqm\n"+step.detail+"\n", 4),
+		}
+		disks = ReadDisks(t.Context(), host, mq.Target{Name: "QM1", Platform: mq.Multiplatforms}).After(disks)
+		if f, isAlarm := disks.Merge()[0].Judge("QM1", 0); isAlarm != step.isAlarm {
+			t.Errorf("step %d: got %+v", i, f)
+		}
+	}
+}

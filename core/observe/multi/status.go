@@ -53,6 +53,13 @@ func (s status) attribute(name string) (string, bool) {
 	return observe.Attribute(s.object, name), reported
 }
 
+// isComplete reports whether s has all that a running queue manager shows, so that a missing
+// attribute does not apply to it.
+func (s status) isComplete() bool {
+	state, _ := s.attribute("STATUS")
+	return s.query == statusQuery && isRunning(state)
+}
+
 // isRejected reports whether MQ itself has said that it cannot give the status.
 func (s status) isRejected() bool {
 	return s.kind == statusDown || s.kind == statusFailed && strings.Contains(s.message, "AMQ")

@@ -4,15 +4,16 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 )
 
-// ReadCondition reads which members are down or without Db2, and whose active logs are filling
-// up. That takes two commands, DISPLAY GROUP and DISPLAY LOG, and no job. The error means that
-// no member is known to be active.
+// ReadCondition reads which members are down or without Db2, whose active logs are filling up, and
+// which structures have failed. That takes DISPLAY GROUP, DISPLAY LOG and DISPLAY CFSTATUS, and no
+// job. The error means that no member is known to be active.
 func ReadCondition(ctx context.Context, querier mq.Querier, target mq.Target) (observe.Condition, error) {
 	group, err := Read(ctx, querier, target, Logs)
 	if err != nil {
@@ -38,17 +39,70 @@ func ReadCondition(ctx context.Context, querier mq.Querier, target mq.Target) (o
 		if m.Status != MemberUnknown {
 			c.Checked = append(c.Checked, finding.Subject{Code: finding.QueueManagerNotRunning, Object: m.Name})
 		}
-		if m.Status.Down() || m.hasDB2Status() {
+		if m.isIdleSpare() || m.hasDB2Status() {
 			c.Checked = append(c.Checked, finding.Subject{Code: finding.StructureError, Object: m.db2Object()})
 		}
-		fullLog := finding.Subject{Code: finding.LogFull, Object: m.Name}
 		if m.Log.Total.Known {
-			c.Checked = append(c.Checked, fullLog)
-		} else if !m.Status.Down() {
-			c.Unchecked = append(c.Unchecked, fullLog)
+			c.Checked = append(c.Checked, finding.Subject{Code: finding.LogFull, Object: m.Name})
 		}
 	}
+
+	states := readStructureStates(ctx, querier, target)
+	c.Findings = append(c.Findings, states.failedStructureFindings()...)
+	c.HasEnded = func(s finding.Subject) bool {
+		if s.Code == finding.StructureFailed { // not in Checked, because a run reports a failed data set under the same name
+			return states.isSoundOrDeleted(s.Object)
+		}
+		name, _, _ := strings.Cut(s.Object, "/")
+		m, isListed := group.Member(name)
+		if !isListed {
+			return !group.Unrecognised.Has(Members)
+		}
+		return m.isIdleSpare()
+	}
 	return c, nil
+}
+
+// isIdleSpare reports whether m is stopped and need not run. It may never start again, so its
+// alarms cannot wait for that.
+func (m Member) isIdleSpare() bool {
+	return m.Status.Down() && m.Status != MemberFailed && !m.ShouldRun
+}
+
+// readStructureStates returns a group that has only the states of its structures. A watch does not
+// pass on its findings, such as a lack of authority, because each run reports them.
+func readStructureStates(ctx context.Context, querier mq.Querier, target mq.Target) Group {
+	r := newReader(ctx, querier, target)
+	if target.Group {
+		r.readSummary()
+	}
+	return r.finish()
+}
+
+func (g *Group) failedStructureFindings() []finding.Finding {
+	var findings []finding.Finding
+	if g.Admin.Status == Failed {
+		f := finding.ForTarget(g.Name, finding.StructureFailed, "%s: it has failed", AdminStructure).About(AdminStructure)
+		findings = append(findings, f.WithRemedy("The members rebuild it by themselves. If this lasts, check the coupling facility, and the CSQE messages in their job logs."))
+	}
+	for _, s := range g.Structures {
+		if s.Status == Failed {
+			f := finding.ForTarget(g.Name, finding.StructureFailed, "%s: it has failed", s.Name).About(s.Name)
+			findings = append(findings, f.WithRemedy("Run `mqhk run --target {target}`, which changes nothing, to see whether it can be recovered. %s", f.Remedy))
+		}
+	}
+	return findings
+}
+
+func (g *Group) isSoundOrDeleted(structure string) bool {
+	if structure == AdminStructure {
+		return slices.Contains(structureStatus.healthy, g.Admin.Status)
+	}
+	if s, isListed := g.Structure(structure); isListed {
+		return slices.Contains(structureStatus.healthy, s.Status)
+	}
+	hasReply := g.Admin.Status != "" || len(g.Structures) > 0
+	return hasReply && len(g.Findings) == 0
 }
 
 // memberFindings reports the members that are down or not connected to Db2.

@@ -143,8 +143,8 @@ func TestCondition(t *testing.T) {
 		t.Errorf("without a response: got %+v", c)
 	}
 	c, err := read(regexp.MustCompile(`(!QM(A2|BK) +)ACTIVE`).ReplaceAllString(groupReport, "${1}FAILED"))
-	if err != nil || len(finding.Select(c.Findings, c.Checked)) != 2 || len(c.Checked) != 10 {
-		t.Errorf("want two failed members, and no log that counts as checked; got %+v, %v", c, err)
+	if err != nil || len(finding.Select(c.Findings, c.Checked)) != 2 || len(c.Checked) != 8 {
+		t.Errorf("want two failed members, and neither their logs nor Db2 as checked; got %+v, %v", c, err)
 	}
 	c, err = read(regexp.MustCompile(`(!QMA2 +)ACTIVE `).ReplaceAllString(groupReport, "${1}UNKNOWN"))
 	if err != nil || len(c.Checked) != 8 {
