@@ -116,15 +116,16 @@ func (d *Daemon) followUpTarget(ctx context.Context, r ScheduledRun) (isHealthy 
 	if err != nil {
 		return false, err
 	}
+	latest := news{hold: hold, damage: watch.Damage}
 	isHealthy = len(problems) == 0
 	var errs []error
 	for _, task := range d.Tasks() {
 		r.Task = &task
 		state := watch.FollowUps[task.Name]
 		isHealthy = isHealthy && r.At.After(d.makeUpDeadline(r, state.MakeUp))
-		if hold > state.Hold && task.managesLogOf(r.Target) {
+		if latest.isUnchecked(state) && task.managesLogOf(r.Target) {
 			isHealthy = false
-			errs = append(errs, d.recheckHold(ctx, r, hold))
+			errs = append(errs, d.recheckNews(ctx, r, latest))
 			continue
 		}
 		since, hasProblem := problems[task.Name]

@@ -13,6 +13,7 @@ type FollowUp struct {
 	Checked   time.Time `json:"checked,omitzero"`    // when the last recheck was due
 	BusyUntil time.Time `json:"busy_until,omitzero"` // no other recheck starts before
 	Hold      int64     `json:"hold,omitempty"`      // the ID of the newest hold that a recheck has seen
+	Damage    string    `json:"damage,omitempty"`    // likewise, [Watch.Damage]
 	MakeUp    MakeUp    `json:"make_up,omitzero"`
 }
 
@@ -54,7 +55,7 @@ func (w Watch) WithChanges(previous Watch, now time.Time) Watch {
 	}
 	checked := w.Subjects()
 	w.PastChecks = slices.DeleteFunc(w.PastChecks, func(past PastCheck) bool { return slices.Contains(checked, past.Subject) })
-	if w.improvesOn(previous) {
+	if w.improvesOn(previous) || w.Damage != previous.Damage {
 		w.Improved = now
 	}
 	return w

@@ -43,6 +43,7 @@ type Watch struct {
 	Findings []finding.Finding `json:"findings,omitempty"`
 	Disks    disk.List         `json:"disks,omitempty"` // one for each role
 	observe.JournalLocation
+	Damage string `json:"damage,omitempty"` // see [observe.Condition]
 
 	// PastChecks keeps a finding that an earlier attempt has ended from coming back.
 	PastChecks []PastCheck `json:"past_checks,omitempty"`
@@ -51,7 +52,7 @@ type Watch struct {
 
 	// StoppedSince has the first attempt that found each of [Watch.Stopped].
 	StoppedSince map[string]time.Time `json:"stopped_since,omitempty"`
-	// Improved is when an attempt last saw a change that may have ended a problem, such as a start.
+	// Improved is when an attempt last saw a change that calls for a recheck, such as a start.
 	Improved  time.Time           `json:"improved,omitzero"`
 	FollowUps map[string]FollowUp `json:"follow_ups,omitempty"` // by POLICY/TASK
 

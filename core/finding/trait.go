@@ -80,7 +80,8 @@ func (f Finding) MayPreventRecovery() bool {
 	case f.Object == Rollback: // the log has room again
 		return false
 	case f.Code == DiskFilling: // a recovery also writes to the log
-		return f.Severity == Critical && f.Measurement.Value >= 100 && !strings.HasSuffix(f.Object, OtherDiskSuffix)
+		isUnwritable := f.Measurement.Value >= 100 || f.Measurement.Unit == "" // full, or read-only or without inodes
+		return f.Severity == Critical && isUnwritable && !strings.HasSuffix(f.Object, OtherDiskSuffix)
 	}
 	return f.Severity == Critical && f.Code.Has(MayPreventRecovery)
 }

@@ -51,7 +51,9 @@ func (s *storeTaskSite) followUpOutage(at time.Time, agents ...*daemon.Daemon) [
 			d.Clock.Now = func() time.Time { return later }
 			d.Run = func(ctx context.Context, r daemon.ScheduledRun) (record.Record, error) {
 				mu.Lock()
-				kinds = append(kinds, r.Kind)
+				if r.Task.Name == task.Name {
+					kinds = append(kinds, r.Kind)
+				}
 				mu.Unlock()
 				return realRun(ctx, r)
 			}

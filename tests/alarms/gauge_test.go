@@ -81,7 +81,7 @@ func TestThirdPartyPluginIsMonitored(t *testing.T) {
 
 	write("mqhk.d/policy.hcl", fmt.Appendf(nil, backlogPolicy, farMonth, "no"))
 	expect(run(450), `earlier limits: 300 700`)
-	expect(status(), `"recoverable": "no"`, `the last run of site/queues could not confirm it`)
+	expect(status(), `"recoverable": "no"`, `task site/queues reports that a recovery would fail`)
 
 	base := inst.startAgent()
 	get := func(path string) string {

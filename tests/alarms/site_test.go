@@ -71,12 +71,12 @@ func (s *site) write(name, text string) {
 }
 
 var (
-	objectPattern  = regexp.MustCompile(`^(?:unit of work |held: )?(\S+)`)
+	objectPattern  = regexp.MustCompile(`^(?:unit of work |held: |noted: )?(\S+)`)
 	segmentPattern = regexp.MustCompile(`"name": "(AMQA\d{6}|S\d{7}\.LOG)"`)
 )
 
 // do runs mqhk commands, which semicolons or newlines separate, and returns the last output.
-// A command that begins with "?" may fail. $object is what the last fault or hold created, and
+// A command that begins with "?" may fail. $object is what the last fault, hold or note created, and
 // $oldest is the oldest segment at its first use. The command "follow" is [site.followRemedy],
 // and "scheduled-run" is [site.awaitScheduledRun].
 func (s *site) do(script string) string {
@@ -110,7 +110,7 @@ func (s *site) do(script string) string {
 		if status != 0 && !mayFail {
 			s.Fatalf("mqhk %s: exit %d\n%s%s", line, status, &out, &stderr)
 		}
-		if match := objectPattern.FindStringSubmatch(out.String()); match != nil && (slices.Contains(args, "fault") || strings.HasPrefix(match[0], "held: ")) {
+		if match := objectPattern.FindStringSubmatch(out.String()); match != nil && (slices.Contains(args, "fault") || strings.Contains(match[0], ": ")) {
 			s.vars["object"] = match[1]
 		}
 	}

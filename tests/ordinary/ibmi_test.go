@@ -291,7 +291,7 @@ var ibmiFaults = []struct {
 	{"no receiver can be attached", finding.DuplicateSegmentName, func(_ *rand.Rand, s *ibmiSite) {
 		s.tell("CPI70E3", "INFORMATIONAL", "AMQAJRN", "QMORDERS")
 	}},
-	{"a receiver is damaged", finding.LogError, func(_ *rand.Rand, s *ibmiSite) {
+	{"a receiver is damaged", finding.SegmentDamaged, func(_ *rand.Rand, s *ibmiSite) {
 		s.tell("CPF8136", "INFORMATIONAL", s.name(s.holder(s.media)), "QMORDERS")
 	}},
 	{"a delete waits for a reply", finding.JobWaiting, func(_ *rand.Rand, s *ibmiSite) { s.tell("CPA7025", "INQUIRY", s.name(0), "QMORDERS") }},

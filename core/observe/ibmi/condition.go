@@ -47,7 +47,15 @@ func ReadCondition(ctx context.Context, querier mq.Querier, target mq.Target, jo
 	isRunning := len(c.Findings) == 0
 	c.Disks, c.JournalLocation = ReadDisks(ctx, querier, target, journal)
 
-	wasRead := jr.checkWaitingJournal(c.JournalLocation)
+	if c.Journal == "" {
+		return c, nil
+	}
+	table, ok := jr.queryTable("QSYS2.MESSAGE_QUEUE_INFO MESSAGE_QUEUE_LIBRARY='QSYS' MESSAGE_QUEUE_NAME='QSYSOPR'", optionalQuery)
+	if !ok { // each run reports that
+		return c, nil
+	}
+	c.Damage = newestDamage(table, c.Library)
+	wasRead := jr.checkWaitingJournal(table, c.JournalLocation)
 	waiting := finding.Select(jr.Inventory.Findings, []finding.Subject{{Code: finding.LogFull, Object: c.Journal}})
 	c.Findings = append(c.Findings, waiting...)
 	// A stop cancels the inquiry, and repairs nothing.
@@ -58,16 +66,9 @@ func ReadCondition(ctx context.Context, querier mq.Querier, target mq.Target, jo
 }
 
 // checkWaitingJournal adds a finding if QSYSOPR has an unanswered CPA7090 for the journal. It returns
-// false if it cannot tell. That is no finding, because each run reports it.
-func (jr *journalReader) checkWaitingJournal(location observe.JournalLocation) bool {
-	if location.Journal == "" {
-		return false
-	}
+// false if it cannot tell.
+func (jr *journalReader) checkWaitingJournal(table *mq.Table, location observe.JournalLocation) bool {
 	queue := recovery.SegmentID{Library: "QSYS", Name: "QSYSOPR"}
-	table, ok := jr.queryTable("QSYS2.MESSAGE_QUEUE_INFO MESSAGE_QUEUE_LIBRARY='QSYS' MESSAGE_QUEUE_NAME='QSYSOPR'", optionalQuery)
-	if !ok {
-		return false
-	}
 	messages, err := filterMessages(table, queue.Library, queue.Name, writeFailedInquiry)
 	waiting := slices.DeleteFunc(openInquiries(table, messages, queue), func(i inquiry) bool {
 		return i.reply != "" || !i.mentions(location.Library, location.Journal)

@@ -33,6 +33,18 @@ func (jr *journalReader) readDamage(messages []message, queue recovery.SegmentID
 	}
 }
 
+// newestDamage returns the time of the last message on QSYSOPR about damage to a journal or receiver
+// in a library, or "".
+func newestDamage(table *mq.Table, library string) string {
+	messages, _ := filterMessages(table, "QSYS", "QSYSOPR", journalDamageMessage, receiverDamageMessage, partialDamageMessage) // each run reports an error
+	for _, m := range slices.Backward(messages) {
+		if m.mentions(library, library) {
+			return m.sent.String()
+		}
+	}
+	return ""
+}
+
 func (m message) isReceiverDamage() bool {
 	return m.id == receiverDamageMessage || m.id == partialDamageMessage
 }

@@ -9,6 +9,17 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
+// news is what gets one recheck at once, because only a run can tell what it means: whether a hold
+// protects anything, and whether a recovery needs a damaged receiver.
+type news struct {
+	hold   int64  // see [Daemon.newestHold]
+	damage string // see [record.Watch]
+}
+
+func (n news) isUnchecked(state record.FollowUp) bool {
+	return n.hold > state.Hold || n.damage != "" && n.damage != state.Damage
+}
+
 // newestHold returns the ID of the last hold that an operator has placed on a target, or 0.
 func (d *Daemon) newestHold(ctx context.Context, target mq.Target) (int64, error) {
 	holds, err := d.ledger.Holds(ctx, target.Name)
@@ -27,19 +38,21 @@ func (t Task) managesLogOf(target mq.Target) bool {
 	return t.Policy.Tasks[0].UsesStrategy() && slices.ContainsFunc(t.Targets, func(own mq.Target) bool { return own.Name == target.Name })
 }
 
-// recheckHold makes one recheck for a new hold, because only a run can tell whether the hold
-// protects anything. If that is not possible now, the next round tries again.
-func (d *Daemon) recheckHold(ctx context.Context, r ScheduledRun, hold int64) error {
+// recheckNews makes one recheck. If that is not possible now, the next round tries again.
+func (d *Daemon) recheckNews(ctx context.Context, r ScheduledRun, n news) error {
 	if !d.mayRecheck(ctx, r) {
 		return nil
 	}
 	isClaimed := false
 	err := d.followUpTask(ctx, r, func(state record.FollowUp) bool {
-		isClaimed = hold > state.Hold && isRecheckDue(state, state.Checked, r.At, r.At) // at once, as after an improvement
+		isClaimed = n.isUnchecked(state) && isRecheckDue(state, state.Checked, r.At, r.At) // at once, as after an improvement
 		return isClaimed
 	})
 	if !isClaimed || ctx.Err() != nil {
 		return err
 	}
-	return errors.Join(err, d.updateFollowUp(ctx, r, func(state *record.FollowUp) { state.Hold = hold }))
+	return errors.Join(err, d.updateFollowUp(ctx, r, func(state *record.FollowUp) {
+		state.Hold = max(state.Hold, n.hold)
+		state.Damage = n.damage
+	}))
 }
