@@ -117,4 +117,31 @@
 // logs how often the restore was complete, enough for the backup, or not.
 //
 //	go test -tags integration ./tests/safety/sequences -v -run RestoreOfRandomSites -restore-sites 100
+//
+// # RECOVERABLE against a real recovery
+//
+// TestTruth injects each fault that "mqhk sim fault" lists, and the loss of an archive log, alone
+// or with a second fault. The site may have a recovery window or a noted backup, a hold and a
+// store. Work, runs, backups and weekends without runs come before, between and after the faults.
+// After a run, the test takes a copy of the site. It crashes and restarts the queue managers, damages
+// and recovers every queue or structure, and rolls the oldest promised backup forward. It checks that:
+//
+//  1. with the answer yes, all this works and keeps the messages; with after-restore, it does so
+//     after "mqhk archive restore";
+//  2. the oldest backup after the date of usable backups rolls forward;
+//  3. with the answer no, the target is critical, and a recovery fails or a backup lacks log;
+//  4. the answer is not unknown before the fault, or after a repair that has succeeded;
+//  5. the report, the status and the promise agree.
+//
+// It checks again after the messages have been cleared, and after the repair. Checks 1 and 2 do
+// not apply after one of hiddenFaults.
+//
+// A new fault joins by itself, with arguments for the placeholders in its usage. If the test does
+// not know a placeholder, or the simulator always refuses the fault, TestTruthInjectsEveryFault fails.
+//
+// A case depends only on its number, MQHK_SEED and the list of faults, and takes about a second.
+// The nightly run plays nine cases for each fault. To play a range, or to keep the site of one case:
+//
+//	go test -tags integration ./tests/safety/sequences -v -timeout 1h -run 'Truth$' -truth-cases 1-612
+//	go test -tags integration ./tests/safety/sequences -run 'Truth$' -truth-cases 86 -truth-keep DIR
 package sequences

@@ -1,0 +1,335 @@
+//go:build integration
+
+package sequences
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
+)
+
+var (
+	truthRange = flag.String("truth-cases", "", "the `NUMBER` or FIRST-LAST numbers of the cases that TestTruth plays")
+	truthKeep  = flag.String("truth-keep", "", "copy the site to this `directory` at each wrong answer of TestTruth")
+)
+
+const truthWindow = 2 * day
+
+// The cases take the faults in turn. Each fault is alone in the first of three rounds.
+func TestTruth(t *testing.T) {
+	t.Parallel()
+	root := t.TempDir()
+	faults := listFaults(t)
+	counts := tally{}
+	for _, n := range truthCases(t, len(faults)) {
+		t.Run(fmt.Sprint(n), func(t *testing.T) {
+			r := testrun.Rand(n)
+			chosen := []fault{faults[(n-1)%len(faults)]}
+			if round := (n - 1) / len(faults); round%3 != 0 {
+				chosen = append(chosen, drawSecondFault(r, faults, chosen[0].Platform))
+			}
+			s := newTruthSite(t, root, drawTruthSetup(r, chosen[0].Platform), r)
+			s.counts = counts
+			s.replay = fmt.Sprintf("MQHK_SEED=%s go test -tags integration ./tests/safety/sequences -run 'Truth$' -truth-cases %d", os.Getenv("MQHK_SEED"), n)
+			s.play(chosen)
+			if len(s.wrong) > 0 {
+				s.fail("%+v with %q\n%s", s.setup, s.injected, strings.Join(s.wrong, "\n"))
+			}
+		})
+	}
+	for _, name := range slices.Sorted(maps.Keys(counts)) {
+		t.Logf("%6d %s", counts[name], name)
+	}
+}
+
+func truthCases(t *testing.T, faults int) []int {
+	first := 1
+	last := testrun.Pick(3, 9) * faults
+	step := testrun.Pick(25, 1)
+	if *truthRange != "" {
+		from, to, _ := strings.Cut(*truthRange, "-")
+		if _, err := fmt.Sscan(from+" "+cmp.Or(to, from), &first, &last); err != nil || first < 1 {
+			t.Fatalf("-truth-cases %s: use NUMBER or FIRST-LAST, from 1", *truthRange)
+		}
+		step = 1
+	}
+	var numbers []int
+	for n := first; n <= last; n += step {
+		numbers = append(numbers, n)
+	}
+	return numbers
+}
+
+// The sample of TestTruth leaves most faults out, so this test notices a new one that cannot join.
+func TestTruthInjectsEveryFault(t *testing.T) {
+	t.Parallel()
+	root := t.TempDir()
+	for i, f := range listFaults(t) {
+		t.Run(f.Platform+"/"+f.Name, func(t *testing.T) {
+			newTruthSite(t, root, truthSetup{platform: f.Platform, keeps: "window"}, testrun.Rand(i)).mustInject(f)
+		})
+	}
+}
+
+// truthSetup is what the cases that begin with the same history have in common.
+type truthSetup struct {
+	platform string
+	keeps    string // what keeps the log of backups: window, note or nothing
+	store    string // the strategy, if there is a store
+}
+
+func drawTruthSetup(r *rand.Rand, platform string) truthSetup {
+	if platform == "zos" { // it has no store, and must keep the log of some page set backup
+		return truthSetup{platform: platform, keeps: oneOf(r, "window", "note")}
+	}
+	return truthSetup{platform, oneOf(r, "window", "window", "note", "nothing"), oneOf(r, "", "", "", "", "conservative", "fast-startup", "aggressive")}
+}
+
+// oneOf draws one of the values. Repeat a value to make it more likely.
+func oneOf[T any](r *rand.Rand, values ...T) T { return values[r.IntN(len(values))] }
+
+// truthSite is one host with one target.
+type truthSite struct {
+	operator
+	test   *testing.T
+	setup  truthSetup
+	system truthSystem
+	name   string // of the target
+	rand   *rand.Rand
+
+	backups       []dataBackup // oldest first
+	promisedSince time.Time    // the date of usable backups at the last run, or zero
+	units         []string     // the numbers of the units of work that were opened
+	injected      [][]string   // each fault with its arguments
+	wrong         []string     // the wrong answers
+}
+
+type dataBackup struct {
+	dir                  string
+	started              time.Time
+	mediaSegment         int // of the media recovery point at that time
+	isNoted, wasPromised bool
+}
+
+// newTruthSite returns a healthy site with some days of history. Sites with the same root and
+// setup are copies of each other, and must not be used at the same time.
+func newTruthSite(t *testing.T, root string, setup truthSetup, r *rand.Rand) *truthSite {
+	root = filepath.Join(root, setup.platform+"-"+setup.keeps+"-"+setup.store)
+	s := &truthSite{test: t, setup: setup}
+	if prepared, ok := preparedSites.Load(root); ok {
+		*s = prepared.(truthSite)
+		s.t = t
+		s.test = t
+		s.check(os.RemoveAll(root))
+		s.copyTree(root+".prepared", root)
+	} else {
+		s.terminal = terminal{t: t, root: root}
+		s.check(os.RemoveAll(root))
+		s.prepare()
+		s.copyTree(root, root+".prepared")
+		preparedSites.Store(root, *s)
+	}
+	s.rand = r
+	s.trace = slices.Clone(s.trace)
+	s.backups = slices.Clone(s.backups)
+	s.wrong = slices.Clone(s.wrong)
+	return s
+}
+
+var preparedSites sync.Map // of truthSite, by directory
+
+// copyTree keeps the modification times, which are part of a segment's fingerprint.
+func (s *truthSite) copyTree(from, to string) {
+	s.check(exec.CommandContext(s.test.Context(), "cp", "-Rp", from, to).Run())
+}
+
+func (s *truthSite) prepare() {
+	s.counts = tally{}
+	s.system = truthSystems[s.setup.platform]
+	s.name = s.system.names()[0]
+	s.write("mqhk.d/target.hcl", s.system.targetBlock(s.name))
+	window := ""
+	if s.setup.keeps == "window" {
+		window = fmt.Sprintf("recovery_window = %q", truthWindow)
+	}
+	tasks := s.system.install(s)
+	s.write("mqhk.d/policy.hcl", fmt.Sprintf("policy \"nightly\" {\nmode = \"apply\"\n%s\n%s\n}", window, tasks))
+	s.ask()
+	for i := range 3 {
+		s.takeBackup(s.setup.keeps == "note" && i == 1)
+		s.passDay()
+		s.ask("--apply")
+	}
+	s.compare("before the fault", true)
+	s.takeBackup(false)
+}
+
+func (s *truthSite) play(faults []fault) {
+	if oneOf(s.rand, true, false, false) {
+		s.must(s.mqhk(local, "hold", s.name, "--reason", "case"))
+	}
+	s.passTime(1 + s.rand.IntN(2))
+	s.mustInject(faults[0])
+	for _, f := range faults[1:] {
+		s.passTime(s.rand.IntN(2))
+		if !s.inject(f) {
+			s.counts["second faults that the first made impossible"]++
+		}
+	}
+	s.passTime(s.rand.IntN(2))
+	s.compare("after the fault", false, s.drawMode()...)
+
+	s.system.clearMessages(s)
+	s.do("advance", "10m")
+	s.compare("without the messages", false, s.drawMode()...)
+
+	s.repair()
+	s.compare("after the repair", true, "--apply")
+}
+
+func (s *truthSite) drawMode() []string { return oneOf(s.rand, nil, []string{"--apply"}) }
+
+func (s *truthSite) passTime(steps int) {
+	for range steps {
+		switch oneOf(s.rand, "work", "work", "work", "day", "weekend") {
+		case "work":
+			s.system.writeLog(s)
+		case "day":
+			s.passDay()
+			s.ask("--apply")
+			s.takeBackup(false)
+		case "weekend": // without runs
+			s.do("advance", "30h")
+			s.takeBackup(false)
+			s.passDay()
+		}
+	}
+}
+
+func (s *truthSite) passDay() {
+	s.system.writeLog(s)
+	s.do("advance", "21h")
+}
+
+// takeBackup is the site's backup job. It does nothing if the queue manager does not run.
+func (s *truthSite) takeBackup(isNoted bool) {
+	if !s.isRunning() {
+		return
+	}
+	s.do("advance", "1m")
+	mediaSegment := s.readLog().media
+	note := "pageset-backup"
+	if s.setup.platform != "zos" {
+		note = "data-backup"
+		s.system.shutDown(s)
+		defer s.restart()
+	}
+	if isNoted {
+		s.must(s.mqhk(local, "note", note, s.name))
+	}
+	b := dataBackup{dir: s.newDir(), started: s.clock(), mediaSegment: mediaSegment, isNoted: isNoted}
+	b.wasPromised = isUsable(b, s.promisedSince)
+	if s.do("fault", s.name, "backup", b.dir).ok() {
+		s.backups = append(s.backups, b)
+	}
+}
+
+func isUsable(b dataBackup, since time.Time) bool { return !since.IsZero() && b.started.After(since) }
+
+// answer is what mqhk says about the target after a run.
+type answer struct {
+	State, Recoverable string
+	Promises           []struct{ Name, State string }
+	Findings           []struct{ Severity, Code, Message string }
+	Window             struct {
+		UsableSince time.Time `json:"usable_since"`
+	}
+	inReport, promise string
+}
+
+var recoverableColumn = regexp.MustCompile(`(?m)^(?:QM1|QSG1) .*  (yes|after restore|unknown|NO)\b`)
+
+// ask makes a run with the given flags, and returns what its report and the status say.
+func (s *truthSite) ask(flags ...string) answer {
+	report := s.mqhk(local, append([]string{"run", "--log-level", "error"}, flags...)...)
+	var status struct{ Targets []answer }
+	s.decode(s.mqhk(local, "status", "--format", "json"), &status)
+	a := status.Targets[0]
+	column := recoverableColumn.FindStringSubmatch(report.stdout)
+	if column == nil {
+		s.fail("the report has no column RECOVERABLE:\n%s%s", report.stdout, report.stderr)
+	}
+	a.inReport = strings.ReplaceAll(strings.ToLower(column[1]), " ", "-")
+	for _, p := range a.Promises {
+		if p.Name == "recoverable" {
+			a.promise = p.State
+		}
+	}
+	s.promisedSince = a.Window.UsableSince
+	for i, b := range s.backups {
+		s.backups[i].wasPromised = b.wasPromised || isUsable(b, s.promisedSince)
+	}
+	s.trace = append(s.trace, fmt.Sprintf("# %s at %s; usable since %s", a.Recoverable, s.clock().Format(simTime), s.promisedSince.Format(simTime)))
+	for _, f := range a.Findings {
+		s.trace = append(s.trace, fmt.Sprintf("#   %s %s: %.300q", f.Severity, f.Code, f.Message))
+	}
+	return a
+}
+
+var promiseOf = map[string]string{"yes": "kept", "after-restore": "kept", "no": "broken", "unknown": "unproved"}
+
+// compare makes a run, and compares its answer with real recoveries.
+func (s *truthSite) compare(stage string, isRepaired bool, flags ...string) {
+	a := s.ask(flags...)
+	wrong := func(class string, detail any) {
+		s.counts["WRONG: "+class]++
+		s.wrong = append(s.wrong, fmt.Sprintf("WRONG %s: %s: %v", stage, class, detail))
+		s.keep(stage)
+	}
+	if a.inReport != a.Recoverable || a.promise != promiseOf[a.Recoverable] {
+		wrong("the answers differ", fmt.Sprintf("report %s, status %s, promise %s", a.inReport, a.Recoverable, a.promise))
+	}
+	if a.Recoverable == "no" && a.State != "critical" {
+		wrong("no, but not critical", a.State)
+	}
+
+	truth := s.tryRecoveries(a.Recoverable != "yes")
+	s.counts[fmt.Sprintf("%s: %s, recovered: %t", s.setup.platform, a.Recoverable, truth.failure == nil)]++
+	isHidden := slices.ContainsFunc(hiddenFaults, s.hasFault)
+	if truth.promisedFailure != nil && !isHidden {
+		wrong("a promised backup does not roll forward", truth.promisedFailure)
+	}
+	switch {
+	case truth.failure != nil && promiseOf[a.Recoverable] == "kept" && isHidden:
+		s.counts["answers excused by a hidden fault"]++
+	case truth.failure != nil && promiseOf[a.Recoverable] == "kept":
+		wrong("yes, but a recovery fails", truth.failure)
+	case truth.failure != nil:
+	case a.Recoverable == "no" && s.hasLogOfAnyBackup():
+		wrong("no, but every recovery works", a.Findings)
+	case a.Recoverable == "unknown" && isRepaired:
+		wrong("unknown at a healthy site", a.Findings)
+	}
+}
+
+func (s *truthSite) keep(stage string) {
+	if *truthKeep == "" {
+		return
+	}
+	dir := filepath.Join(*truthKeep, s.test.Name(), strings.ReplaceAll(stage, " ", "-"))
+	s.check(os.MkdirAll(dir, 0o700))
+	s.copyTree(s.root, dir)
+}
