@@ -153,7 +153,7 @@ var language = []BlockType{{
 		{Name: "unsaved", Kind: schema.String, Default: recovery.DeferUnsaved.String(),
 			OneOf: []string{recovery.DeferUnsaved.String(), recovery.SaveUnsaved.String(), recovery.DeleteUnsaved.String()},
 			Doc: "What happens to a segment that no recovery needs and that was never saved. " +
-				"`defer` keeps it until your backup has saved it; an extent needs `mqhk note saved`. " +
+				"`defer` keeps it until your backup has saved it; an extent needs `mqhk note saved`. A damaged segment cannot be saved, and is always deleted. " +
 				"`save` archives it first and requires `store`. `delete` deletes it without a copy."},
 		{Name: "margin", Kind: schema.Int, Default: int64(0), Max: 100_000, Doc: "Number of segments to keep before the oldest needed one."},
 		{Name: "keep_newest", Kind: schema.Int, Default: int64(0), Max: 100_000, Doc: "Number of newest segments that are always kept, including the current one."},

@@ -116,7 +116,7 @@ func (d *Daemon) followUpTarget(ctx context.Context, r ScheduledRun) (isHealthy 
 	if err != nil {
 		return false, err
 	}
-	latest := news{hold: hold, damage: watch.Damage}
+	latest := recheckRequest{hold: hold, damage: watch.DamagedAt}
 	isHealthy = len(problems) == 0
 	var errs []error
 	for _, task := range d.Tasks() {
@@ -125,7 +125,7 @@ func (d *Daemon) followUpTarget(ctx context.Context, r ScheduledRun) (isHealthy 
 		isHealthy = isHealthy && r.At.After(d.makeUpDeadline(r, state.MakeUp))
 		if latest.isUnchecked(state) && task.managesLogOf(r.Target) {
 			isHealthy = false
-			errs = append(errs, d.recheckNews(ctx, r, latest))
+			errs = append(errs, d.recheckOnce(ctx, r, latest))
 			continue
 		}
 		since, hasProblem := problems[task.Name]

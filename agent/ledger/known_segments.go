@@ -10,7 +10,6 @@ import (
 	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/internal/repeat"
 )
 
 // RecordKnownSegments stores what an inventory of a target has learned; see
@@ -24,9 +23,12 @@ func (l *Ledger) RecordKnownSegments(ctx context.Context, target string, inv rec
 		return err
 	}
 	known := inv.KnownToRecord()
-	// A doubtful observation may have failed to read what the ledger has, so it only adds to that.
-	if slices.ContainsFunc(inv.Findings, finding.Finding.IsBlockingFault) {
-		known = repeat.Distinct(slices.Concat(known, stored[inv.QueueManager]), func(k recovery.KnownSegment) recovery.KnownSegment { return k })
+	// A doubtful observation may have failed to read the ledger, and another run may have added to it since.
+	isDoubtful := slices.ContainsFunc(inv.Findings, finding.Finding.IsBlockingFault)
+	for _, k := range stored[inv.QueueManager] {
+		if (isDoubtful || !k.At.Before(inv.Observed)) && !slices.ContainsFunc(known, k.IsSame) {
+			known = append(slices.Clip(known), k)
+		}
 	}
 	if slices.Equal(known, stored[inv.QueueManager]) {
 		return nil

@@ -163,7 +163,7 @@ func Assess(e Evidence, known []finding.Finding) Assessment {
 		switch {
 		case isBroken || verdict.State == Broken:
 			verdict.State = Broken
-		case e.IsStoppedAsPlanned() && (p.needsTarget || promise.name == finding.PromiseRunning):
+		case e.IsStoppedAsPlanned() && (p.needsTarget || promise.name == finding.PromiseRunning || verdict.State == Unproved && p.gap == ""):
 			verdict.State = Unproved
 			verdict.Reason = "it is in a planned stop until " + FormatTime(e.StoppedUntil)
 		case p.gap != "":

@@ -76,8 +76,8 @@ func TestAssess(t *testing.T) {
 		"an agent missed a watch":   {list(agent, age(2*time.Hour), failures(1)), "kkkkk", ""},
 		"an agent has stopped":      {list(agent, age(2*time.Hour+1)), "uuukk", ".*last observed"},
 		"the watch of a run failed": {list(failures(1)), "uuukk", "warning .*the last watch failed"},
-		"two watches failed":        {list(agent, failures(2)), "uuukk", "warning .*the last watch failed"},
-		"six watches failed":        {list(agent, failures(6)), "uuukk", "critical task-failed"},
+		"two watches failed":        {list(agent, failures(2)), "uuuuk", "warning .*the last watch failed"},
+		"six watches failed":        {list(agent, failures(6)), "uuuuk", "critical task-failed"},
 
 		"full":                        {list(free(200)), "kkbkk", "warning disk-filling: .*of /log is 80% full.*--need 31MiB"},
 		"critical before the warning": {list(free(50), warnAt(99)), "kkbkk", "critical disk-filling: .*--need 31MiB"},
@@ -87,7 +87,7 @@ func TestAssess(t *testing.T) {
 		"data disk with room":         {list(dataDisk(79)), "kkkkk", ""},
 		"no disk is measured":         {list(noDisk, warnAt(0)), "kkkkk", ""},
 		"a standby is not watched":    {list(failures(2), func(e *monitor.Evidence) { e.Watch.Standby = true }), "uuunn", ".*the last watch failed"},
-		"full at the last good watch": {list(free(0), failures(2), spaceUnreadable), "uubkk", `critical disk-filling.*\nwarning no-evidence`},
+		"full at the last good watch": {list(free(0), failures(2), spaceUnreadable), "uubuk", `critical disk-filling.*\nwarning no-evidence`},
 		"space unknown":               {list(spaceUnreadable), "kkukk", `.*"room": .*denied`},
 
 		"an old run":                  {list(expired), "kkkuk", `.*for "recoverable": the last run was`},

@@ -104,7 +104,8 @@ func (e Evidence) Recoverability() Recoverability {
 	for _, t := range e.Tasks {
 		answers = append(answers, t.Recoverability)
 	}
-	if e.recoverable().gap != "" {
+	isOutOfSight := e.Watch.Failures > 1 || e.IsStoppedAsPlanned() // as a run would be
+	if p := e.recoverable(); p.gap != "" || isOutOfSight && p.state() == Kept {
 		answers = append(answers, RecoverabilityUnknown)
 	}
 	if e.Configured && e.Watch.Standby { // the host of the active instance answers
@@ -129,7 +130,7 @@ func (r Recoverability) promiseState() PromiseState {
 // taskAnswer returns the worse of what the task's plugin declares and what its log allows.
 func taskAnswer(t record.Target) Recoverability {
 	switch {
-	case t.Error != "" && t.ReadBack == nil:
+	case t.Error != "" && t.ReadBack == nil, t.IsInPlannedStop():
 		return RecoverabilityUnknown
 	case t.HasNoLog():
 		return declaredRecoverability(t)

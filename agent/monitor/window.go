@@ -52,11 +52,15 @@ func (w *Window) confirmedBy(findings []finding.Finding) *Window {
 			return UnconfirmedWindow(w.Length(), "the system removes log too early; see the finding "+string(f.Code))
 		case f.Code == finding.SegmentDamaged && f.PreventsRecovery():
 			return UnconfirmedWindow(w.Length(), "the log is damaged; see the finding "+string(f.Code))
+		case f.Code == finding.NoRoomToRestore && f.PreventsRecovery():
+			return UnconfirmedWindow(w.Length(), "the needed log does not fit on the disk; see the finding "+string(f.Code))
 		case IsStoreFailure(f):
 			return UnconfirmedWindow(w.Length(), "an operation on a store has failed")
 		}
 	}
-	doubt := slices.IndexFunc(findings, func(f finding.Finding) bool { return f.MayPreventRecovery() && !f.PreventsRecovery() })
+	doubt := slices.IndexFunc(findings, func(f finding.Finding) bool {
+		return f.MayPreventRecovery() && !f.PreventsRecovery()
+	})
 	if doubt < 0 || w.UsableSince.IsZero() {
 		return w
 	}

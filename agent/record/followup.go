@@ -10,10 +10,10 @@ import (
 
 // FollowUp is what the agents share about the rechecks and make-up runs of a task on a target.
 type FollowUp struct {
-	Checked   time.Time `json:"checked,omitzero"`    // when the last recheck was due
-	BusyUntil time.Time `json:"busy_until,omitzero"` // no other recheck starts before
-	Hold      int64     `json:"hold,omitempty"`      // the ID of the newest hold that a recheck has seen
-	Damage    string    `json:"damage,omitempty"`    // likewise, [Watch.Damage]
+	Checked   time.Time `json:"checked,omitzero"`     // when the last recheck was due
+	BusyUntil time.Time `json:"busy_until,omitzero"`  // no other recheck starts before
+	Hold      int64     `json:"hold,omitempty"`       // the ID of the newest hold that a recheck has seen
+	DamagedAt string    `json:"damaged_at,omitempty"` // likewise, [Watch.DamagedAt]
 	MakeUp    MakeUp    `json:"make_up,omitzero"`
 }
 
@@ -55,7 +55,7 @@ func (w Watch) WithChanges(previous Watch, now time.Time) Watch {
 	}
 	checked := w.Subjects()
 	w.PastChecks = slices.DeleteFunc(w.PastChecks, func(past PastCheck) bool { return slices.Contains(checked, past.Subject) })
-	if w.improvesOn(previous) || w.Damage != previous.Damage {
+	if w.improvesOn(previous) || w.DamagedAt != previous.DamagedAt {
 		w.Improved = now
 	}
 	return w

@@ -43,7 +43,7 @@ type Watch struct {
 	Findings []finding.Finding `json:"findings,omitempty"`
 	Disks    disk.List         `json:"disks,omitempty"` // one for each role
 	observe.JournalLocation
-	Damage string `json:"damage,omitempty"` // see [observe.Condition]
+	DamagedAt string `json:"damaged_at,omitempty"` // see [observe.Condition]
 
 	// PastChecks keeps a finding that an earlier attempt has ended from coming back.
 	PastChecks []PastCheck `json:"past_checks,omitempty"`

@@ -86,6 +86,7 @@ func (r *runner) stoppedResult(j job, end time.Time) result {
 		return r.failedResult(j, j.pluginErr)
 	}
 	res := result{job: j, record: r.newTargetRecord(j)}
+	res.record.ReportsRecovery = res.record.ReportsOnRecovery() // before NoLog hides that
 	res.record.NoLog = true
 	res.record.Findings = []finding.Finding{plannedStopFinding(j.target, end)}
 	return res

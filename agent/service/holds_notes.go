@@ -377,7 +377,10 @@ func (s *Session) checkLog(ctx context.Context, r *Receipt, segment, advice stri
 		checker, _ = drivers.For(s.target).(platform.ProtectionChecker)
 	}
 	checksProtection := checker != nil
-	if segment == "" && !checksProtection {
+	// Held log may be lost before the next run, so the ledger learns now what there is. It must not
+	// learn what a running apply is just deleting. On z/OS, the list is not worth jobs of its own.
+	recordsHeldLog := r.Hold.ID != 0 && s.target.Platform != "" && s.state.Ledger.CheckUnclaimed(ctx, s.target.Name, operation.ApplyTask) == nil
+	if segment == "" && !checksProtection && (!recordsHeldLog || drivers.TraitsOf(s.target.Platform).ReadsLogOnDemand) {
 		return
 	}
 	name := s.target.Name
@@ -393,8 +396,7 @@ func (s *Session) checkLog(ctx context.Context, r *Receipt, segment, advice stri
 	case !hasSegment(inventory, segment):
 		r.warnf("%s is not listed by %s: %s", segment, name, advice)
 	}
-	// The log may be lost before the next run. But an apply may be deleting its oldest segments just now.
-	if err == nil && r.Hold.ID != 0 && (segment != "" || inventory.Remover != recovery.ByHousekeeper) {
+	if err == nil && recordsHeldLog {
 		for _, inv := range snapshot.Inventories {
 			_ = s.state.Ledger.RecordKnownSegments(ctx, name, inv) // otherwise the next run does
 		}

@@ -120,7 +120,11 @@ func (s *Service) Run(ctx context.Context, request RunRequest) (record.Record, e
 
 // withKnownLosses makes the report of a run agree with mqhk status; see [fleet.WithKnownLosses].
 func (s *Session) withKnownLosses(ctx context.Context, rec record.Record) record.Record {
-	rec, err := fleet.WithKnownLosses(ctx, s.state.Ledger, s.FleetConfig(), rec)
+	config := s.FleetConfig()
+	if config.Selected { // the site's own recovery window may have lost log
+		config.Policies = slices.Concat(SitePolicies(s.Config), config.Policies)
+	}
+	rec, err := fleet.WithKnownLosses(ctx, s.state.Ledger, config, rec)
 	if err != nil && ctx.Err() == nil {
 		s.Log.Warn("cannot read what earlier runs have found; see mqhk status", "err", err)
 	}

@@ -26,16 +26,20 @@ const (
 
 // The kinds of [Observation] for a [recovery.KnownSegment].
 const (
-	HeldKind    = "held"    // Lineage is the ID of the hold
-	DamagedKind = "damaged" // Lineage is the time of the system's message
+	HeldKind     = "held"      // Lineage is the ID of the hold
+	HeldLostKind = "held-lost" // likewise, for a range that was found lost
+	DamagedKind  = "damaged"   // Lineage is the time of the system's message
 )
 
 // FromKnownSegment returns the row of a known segment.
 func FromKnownSegment(k recovery.KnownSegment) Observation {
 	o := Observation{At: k.At, Kind: HeldKind, Library: k.Library, Segment: k.Segment, Position: k.Position, Lineage: k.HoldID}
-	if k.Damage != "" {
+	if k.WasLost {
+		o.Kind = HeldLostKind
+	}
+	if k.DamagedAt != "" {
 		o.Kind = DamagedKind
-		o.Lineage = k.Damage
+		o.Lineage = k.DamagedAt
 	}
 	return o
 }
@@ -44,10 +48,11 @@ func FromKnownSegment(k recovery.KnownSegment) Observation {
 func (o Observation) KnownSegment() (recovery.KnownSegment, bool) {
 	k := recovery.KnownSegment{At: o.At, Library: o.Library, Segment: o.Segment, Position: o.Position}
 	switch o.Kind {
-	case HeldKind:
+	case HeldKind, HeldLostKind:
+		k.WasLost = o.Kind == HeldLostKind
 		k.HoldID = o.Lineage
 	case DamagedKind:
-		k.Damage = o.Lineage
+		k.DamagedAt = o.Lineage
 	default:
 		return recovery.KnownSegment{}, false
 	}

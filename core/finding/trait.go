@@ -77,6 +77,8 @@ func (f Finding) MayPreventRecovery() bool {
 	switch {
 	case f.BlocksDeletion && f.Severity > Info:
 		return !f.Code.Has(BlocksAsPrecaution)
+	case f.Code == TaskFailed: // that of a task counts through the task's answer
+		return f.Object == Watch
 	case f.Object == Rollback: // the log has room again
 		return false
 	case f.Code == DiskFilling: // a recovery also writes to the log
@@ -85,6 +87,9 @@ func (f Finding) MayPreventRecovery() bool {
 	}
 	return f.Severity == Critical && f.Code.Has(MayPreventRecovery)
 }
+
+// HidesSegments reports whether f may be why a segment seems to be lost.
+func (f Finding) HidesSegments() bool { return f.BlocksDeletion && f.Code.Has(HidesSegments) }
 
 // LeavesWork reports whether f may have kept an apply from some of its work.
 func (f Finding) LeavesWork() bool {

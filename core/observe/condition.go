@@ -27,9 +27,9 @@ type Condition struct {
 
 	Disks disk.List // one for each role on the target's host; empty on z/OS
 	JournalLocation
-	// Damage is the local time of the newest message about a damaged receiver, if there is one. Only
-	// a run can tell whether a recovery needs that receiver.
-	Damage string
+	// DamagedAt is the local time of the newest message that the journal is damaged or could not be
+	// written, if there is one. Only a run can tell what that means for a recovery.
+	DamagedAt string
 }
 
 // JournalLocation says where the journal of a queue manager on IBM i is. It takes several queries

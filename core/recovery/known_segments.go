@@ -4,72 +4,107 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
 )
 
-// KnownSegment is a fact about a segment that the ledger keeps, because the system may not show it
-// again. Either HoldID or Damage is set.
+// KnownSegment is a fact that the ledger keeps, because the system may not show it again. There are
+// two kinds:
+//   - With DamagedAt, it is a damaged receiver. Position is its attach time, because names are reused.
+//   - With HoldID, it is a range of held log that was complete when a run first saw the hold. It
+//     begins with Segment, and ends with the segment Position or, if that is empty, with the log.
+//
+// On z/OS a log gets another name when it is offloaded. There, Library is the member, and the first
+// RBA of a segment takes the place of its name.
 type KnownSegment struct {
-	At time.Time `json:"at"` // when mqhk learned it
-	// As in a [BackupPoint], Position is the attach time of a receiver. On z/OS it is an RBA in
-	// hexadecimal, and Segment is the member.
-	Library  string `json:"library,omitzero"`
-	Segment  string `json:"segment"`
-	Position string `json:"position,omitzero"`
+	At       time.Time `json:"at"` // when mqhk learned it, by the target's clock
+	Library  string    `json:"library,omitzero"`
+	Segment  string    `json:"segment"`
+	Position string    `json:"position,omitzero"`
 
-	// HoldID names a hold whose log was complete from this segment on.
-	HoldID string `json:"hold_id,omitzero"`
-	// Damage is the local time at which the system reported the segment as damaged.
-	Damage string `json:"damage,omitzero"`
+	DamagedAt string `json:"damaged_at,omitzero"` // the local time of the system's message
+	HoldID    string `json:"hold_id,omitzero"`
+	WasLost   bool   `json:"was_lost,omitzero"` // the last run found part of the range lost
 }
 
-// KnownToRecord returns what the next observation must know: the damaged segments, and where the
-// log of each hold begins.
+// IsSame reports whether both are about the same damage or range.
+func (k KnownSegment) IsSame(other KnownSegment) bool {
+	return k.HoldID == other.HoldID && k.Library == other.Library && k.Segment == other.Segment && k.Position == other.Position
+}
+
+// KnownToRecord returns what the next observation must know: the damaged segments, and the log of each hold.
 func (inv Inventory) KnownToRecord() []KnownSegment {
-	d := newDecider(inv, RetentionRule{})
-	known := slices.Clone(inv.Known)
-	if d.maySeemLost() {
-		return known
+	if inv.MayHideSegments() {
+		return inv.Known
 	}
-	known = slices.DeleteFunc(known, func(k KnownSegment) bool {
-		return k.HoldID != "" && !slices.ContainsFunc(inv.Required, func(r RequiredRange) bool { return r.HoldID == k.HoldID })
-	})
+	d := newDecider(inv, RetentionRule{})
+	known := slices.DeleteFunc(slices.Clone(inv.Known), func(k KnownSegment) bool { return k.HoldID != "" })
 	for _, hold := range inv.Required {
-		if _, isKnown := inv.FirstHeld(hold.HoldID); isKnown || hold.HoldID == "" {
-			continue
+		ranges := inv.HeldRanges(hold.HoldID)
+		if len(ranges) == 0 && hold.HoldID != "" {
+			ranges = d.completeRanges(hold)
 		}
-		first := max(d.segmentIndex(hold.From), d.lastGap()+1) // what is already gone was never held
-		if first == len(inv.Segments) {
-			continue
+		for _, held := range ranges {
+			held.WasLost = d.describeLoss(held, len(inv.Segments)) != ""
+			known = append(known, held)
 		}
-		s := inv.Segments[first]
-		k := KnownSegment{At: inv.Observed.UTC(), Library: s.ID.Library, Segment: s.ID.Name, HoldID: hold.HoldID}
-		if inv.SegmentKind == LogDataSets { // the name changes when an active log is offloaded
-			k.Segment = inv.QueueManager
-			k.Position = fmt.Sprintf("%X", s.From)
-		}
-		known = append(known, k)
 	}
 	return known
 }
 
-// FirstHeld returns the segment from which the log of a hold was complete, if a run has seen it.
-func (inv Inventory) FirstHeld(holdID string) (KnownSegment, bool) {
-	for _, k := range inv.Known {
-		if holdID != "" && k.HoldID == holdID {
-			return k, true
+// completeRanges returns the log that a new hold finds. What is already gone was never held.
+func (d *decider) completeRanges(hold RequiredRange) []KnownSegment {
+	var ranges []KnownSegment
+	isOpen := false
+	for i := max(d.segmentIndex(hold.From), 0); i < len(d.Segments); i++ {
+		switch isGap := d.isGap(i); {
+		case isGap && isOpen:
+			ranges[len(ranges)-1].Position = d.lastingID(i - 1).Name
+			isOpen = false
+		case !isGap && !isOpen && d.Segments[i].hasEntries():
+			id := d.lastingID(i)
+			ranges = append(ranges, KnownSegment{At: d.Observed.UTC(), Library: id.Library, Segment: id.Name, HoldID: hold.HoldID})
+			isOpen = true
 		}
 	}
-	return KnownSegment{}, false
+	return ranges
+}
+
+// lastingID returns the library and name of segment i as a [KnownSegment] has them.
+func (d *decider) lastingID(i int) SegmentID {
+	if d.SegmentKind == LogDataSets {
+		return SegmentID{Library: d.QueueManager, Name: fmt.Sprintf("%X", d.Segments[i].From)}
+	}
+	return d.Segments[i].ID
+}
+
+// lastingIndex returns the index of a segment that a [KnownSegment] names, or -1.
+func (d *decider) lastingIndex(name string) int {
+	if d.SegmentKind == LogDataSets {
+		rba, _ := strconv.ParseUint(name, 16, 64) // an invalid one stands for the start of the log
+		return d.segmentIndex(Position(rba))
+	}
+	return slices.IndexFunc(d.Segments, func(s Segment) bool { return s.ID.Name == name })
+}
+
+// HeldRanges returns the log of a hold, oldest first, if a run has seen it.
+func (inv Inventory) HeldRanges(holdID string) []KnownSegment {
+	var ranges []KnownSegment
+	for _, k := range inv.Known {
+		if holdID != "" && k.HoldID == holdID {
+			ranges = append(ranges, k)
+		}
+	}
+	return ranges
 }
 
 // NewestDamaged returns the newest segment that is on the system, but damaged or incomplete.
 func (inv Inventory) NewestDamaged() (Segment, bool) {
 	for _, s := range slices.Backward(inv.Segments) {
 		// The attached receiver keeps the state Current.
-		isReported := slices.ContainsFunc(inv.Known, func(k KnownSegment) bool { return k.Damage != "" && k.Segment == s.ID.Name })
+		isReported := slices.ContainsFunc(inv.Known, func(k KnownSegment) bool { return k.DamagedAt != "" && k.Segment == s.ID.Name })
 		if isReported || s.State.IsDamaged() || s.State == Partial {
 			return s, true
 		}
@@ -79,49 +114,56 @@ func (inv Inventory) NewestDamaged() (Segment, bool) {
 
 // checkHolds reports the held log that is lost, unless a recovery needs it and so reports it too.
 func (d *decider) checkHolds() {
-	if d.maySeemLost() {
+	if d.MayHideSegments() {
 		return
 	}
 	for _, hold := range d.Required {
-		first, isKnown := d.FirstHeld(hold.HoldID)
-		if !isKnown {
+		var losses []string
+		for _, held := range d.HeldRanges(hold.HoldID) {
+			if loss := d.describeLoss(held, min(d.firstNeeded, d.current)); loss != "" {
+				losses = append(losses, loss)
+			}
+		}
+		if len(losses) == 0 {
 			continue
 		}
-		lost := d.lostSince(first)
-		if lost == "" {
-			continue
-		}
-		f := finding.ForTarget(d.QueueManager, finding.HeldLogLost, "%s keeps %s, which can no longer be read on the system or in a store", hold.Source, lost)
+		f := finding.ForTarget(d.QueueManager, finding.HeldLogLost, "%s has lost %s, and no store has a copy", hold.Source, strings.Join(losses, ", "))
 		if d.SegmentKind == LogDataSets {
 			f.Object = d.QueueManager
 		}
-		d.findings = append(d.findings, f.WithRemedy("Find out what removed the log, and restore it from your own backups. To give it up, "+
+		d.findings = append(d.findings, f.WithRemedy("Find out what removed or damaged the log, and restore it from your own backups. To give it up, "+
 			"first hold the log that is left with `mqhk hold {target} --reason remainder`, and then end the old hold with `mqhk hold lift %s`.", hold.HoldID))
 	}
 }
 
-// lostSince describes the lost segments from first up to those that a recovery needs, or returns "".
-func (d *decider) lostSince(first KnownSegment) string {
-	id := SegmentID{QueueManager: d.QueueManager, Library: first.Library, Name: first.Segment}
-	start := slices.IndexFunc(d.Segments, func(s Segment) bool { return s.ID == id })
-	if rba, err := strconv.ParseUint(first.Position, 16, 64); err == nil {
-		start = max(d.segmentIndex(Position(rba)), 0) // a log that has only left the BSDS may still exist
+// describeLoss names the lost segments of a held range that are before the index end, or returns "".
+func (d *decider) describeLoss(held KnownSegment, end int) string {
+	first := d.lastingIndex(held.Segment)
+	last := len(d.Segments) - 1
+	if held.Position != "" {
+		last = d.lastingIndex(held.Position)
 	}
-	if start < 0 {
-		return "the log that began with " + id.String()
+	switch {
+	case d.SegmentKind == LogDataSets: // a log that has only left the BSDS may still exist
+	case first < 0:
+		return "the log that began with " + held.Segment
+	case last < 0:
+		return "the log that ended with " + held.Position
 	}
 	var lost segmentSummary
-	for i := start; i < min(d.firstNeeded, d.current); i++ {
+	for i := max(first, 0); i <= last && i < end; i++ {
 		// A freed receiver is in the site's own saves.
 		if s := d.Segments[i]; d.isGap(i) && s.State != Freed && s.State != StateUnknown {
 			lost.add(s)
 		}
 	}
-	switch lost.count {
-	case 0:
-		return ""
-	case 1:
+	switch {
+	case lost.count > 1:
+		return fmt.Sprintf("segments from %s to %s", lost.first, lost.last)
+	case lost.count == 1:
 		return lost.first.String()
+	case first < 0 && held.WasLost:
+		return "archive logs after RBA " + held.Segment + " that the BSDS no longer lists"
 	}
-	return fmt.Sprintf("segments between %s and %s", lost.first, lost.last)
+	return ""
 }

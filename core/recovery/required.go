@@ -222,6 +222,9 @@ func (d *decider) absentVerdict(i int) Verdict {
 		}
 		return Verdict{Keep, "absent", "not on the system"} // checkWindow knows whether that is a loss
 	}
+	if i < d.firstNeeded && i >= d.firstKept {
+		return Verdict{Keep, "absent", "under a hold, but not on the system"}
+	}
 	if i < d.firstNeeded {
 		return Verdict{Keep, "absent", "not on the system and not needed"}
 	}

@@ -46,7 +46,7 @@ func (d *decider) window() Window {
 	if d.IsStandby() || d.Backups.IsDormant && !hasRunSince {
 		return Window{}
 	}
-	if why, _ := d.windowObstacle(d.rule); why != "" || d.maySeemLost() {
+	if why, _ := d.windowObstacle(d.rule); why != "" || d.MayHideSegments() {
 		return w
 	}
 	start, _ := d.Backups.windowStart(w.Length)
@@ -64,10 +64,9 @@ func (d *decider) window() Window {
 	return w
 }
 
-// maySeemLost reports whether missing data may be why a segment seems to be lost.
-func (d *decider) maySeemLost() bool {
-	return len(d.Segments) == 0 ||
-		slices.ContainsFunc(d.Findings, func(f finding.Finding) bool { return f.BlocksDeletion && f.Code.Has(finding.HidesSegments) })
+// MayHideSegments reports whether missing data may be why a segment seems to be lost.
+func (inv Inventory) MayHideSegments() bool {
+	return len(inv.Segments) == 0 || slices.ContainsFunc(inv.Findings, finding.Finding.HidesSegments)
 }
 
 func blocksDeletion(f finding.Finding) bool { return f.BlocksDeletion }
@@ -123,7 +122,7 @@ func (inv Inventory) StoredWindow() []Segment {
 func (inv Inventory) WindowGap() (lost, next SegmentID, isLost bool) {
 	d := newDecider(inv, RetentionRule{RecoveryWindow: inv.Backups.Longest})
 	gap := d.lastGap()
-	if inv.Backups.Longest == 0 || d.maySeemLost() || gap+1 == len(inv.Segments) {
+	if inv.Backups.Longest == 0 || d.MayHideSegments() || gap+1 == len(inv.Segments) {
 		return SegmentID{}, SegmentID{}, false
 	}
 	point, isBroken := d.brokenPromise(gap)
@@ -175,7 +174,7 @@ func (inv Inventory) windowObstacle(rule RetentionRule) (why, remedy string) {
 // keep older log would not help, and would fill the disk for as long as the window lasts.
 func (d *decider) checkWindow() {
 	window := d.rule.Window()
-	if window <= 0 || d.maySeemLost() && !d.IsCircular() {
+	if window <= 0 || d.MayHideSegments() && !d.IsCircular() {
 		return
 	}
 	if why, remedy := d.windowObstacle(d.rule); why != "" {
@@ -203,7 +202,7 @@ func (d *decider) checkWindow() {
 		"%s is inside the recovery window of %s, but can be read neither on the system nor in a store: backups up to at least %s cannot be rolled forward",
 		what, humanize.Duration(window), point.At.UTC().Format(time.RFC3339)).
 		About(finding.RecoveryWindow).
-		WithRemedy("Take a new backup now, and find out what removed the log. Restore it if you have a copy; otherwise see docs/guides/backups.md#if-log-is-lost.")
+		WithRemedy("Take a new backup now, and find out what removed or damaged the log. Restore it if you have a copy; otherwise see docs/guides/backups.md#if-log-is-lost.")
 	f.BlocksDeletion = false
 	if d.SegmentKind == LogDataSets {
 		f.Object = d.QueueManager

@@ -68,8 +68,8 @@ type Images struct {
 	IsDue     bool // the task's settings ask for images
 	IsOverdue bool // the media recovery point is about to be reported as too old
 	HasFailed bool // the last attempt
-	// PassDamage is set if a media recovery reads a damaged segment now, and would not after them.
-	PassDamage bool
+	// EndNeedForDamaged is set if a media recovery reads a damaged segment now, and would not after them.
+	EndNeedForDamaged bool
 	// HasRolledBack is set if MQ rolled back a unit of work during the last images, and the active
 	// log has not been enlarged since.
 	HasRolledBack bool
@@ -318,7 +318,7 @@ func (i Images) DescribeGain(frees int64) string {
 // same. They shorten a media recovery, and free log once it is no longer kept.
 func (i Images) areWorthwhile(isTight bool) bool {
 	switch {
-	case i.PassDamage:
+	case i.EndNeedForDamaged:
 		return true
 	case i.IsPinned, i.IsHeld:
 		return false

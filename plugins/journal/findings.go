@@ -56,6 +56,9 @@ var sequenceLimits = []struct {
 	{[]string{"MAXOPT3"}, 18446600000000000000, 18446744073709551600},
 }
 
+// minSequenceNumbers must be left, because a restart and a media recovery write entries too.
+const minSequenceNumbers = 10_000
+
 // checkSequenceNumber returns a message if the newest receiver's sequence number is near
 // or at its maximum, and "" otherwise. If the size option is unknown, it assumes the
 // lowest limit that the number has not passed.
@@ -77,6 +80,8 @@ func checkSequenceNumber(state ibmi.JournalState) (string, finding.Severity) {
 		return "", finding.Info
 	case number >= limit.max:
 		return fmt.Sprintf("sequence number %d in %s: journaling has stopped at the maximum of %d", number, newest.ID, limit.max), finding.Critical
+	case limit.max-number < minSequenceNumbers:
+		return fmt.Sprintf("sequence number %d in %s leaves too few entries for a recovery; journaling stops at %d", number, newest.ID, limit.max), finding.Critical
 	}
 	return fmt.Sprintf("sequence number %d in %s is near the maximum; journaling stops at %d", number, newest.ID, limit.max), finding.Warning
 }

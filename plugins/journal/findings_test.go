@@ -95,7 +95,7 @@ func TestCheckSequenceNumber(t *testing.T) {
 	}{
 		{"NONE", 2000000000, ""},
 		{"NONE", 2000000001, "journaling stops at 2147483136"},
-		{"NONE", 2147483135, "journaling stops at 2147483136"},
+		{"NONE", 2147483135, "too few entries for a recovery; journaling stops at 2147483136"},
 		{"NONE", 2147483136, "journaling has stopped at the maximum of 2147483136"},
 		{"NONE", 2147483137, "journaling has stopped at the maximum of 2147483136"},
 		{"MAXOPT1", 9500000000, ""},
@@ -120,7 +120,7 @@ func TestCheckSequenceNumber(t *testing.T) {
 		state := ibmi.JournalState{Journal: ibmi.Journal{SizeOption: test.option}, Receivers: []ibmi.Receiver{
 			{First: 18446744073709551600}, {ID: recovery.SegmentID{Library: "L", Name: "AMQA000002"}, First: 1, Last: test.number}}}
 		got, severity := checkSequenceNumber(state)
-		if (severity == finding.Critical) != strings.Contains(test.want, "stopped") || (severity == finding.Info) != (test.want == "") {
+		if (severity == finding.Critical) != (strings.Contains(test.want, "stopped") || strings.Contains(test.want, "too few")) || (severity == finding.Info) != (test.want == "") {
 			t.Errorf("option %q, number %d: severity %s", test.option, test.number, severity)
 		}
 		if (got == "") != (test.want == "") || !strings.HasSuffix(got, test.want) {

@@ -79,7 +79,7 @@ func TestTwoAgentsFollowUpOnce(t *testing.T) {
 	err := withAgent(func(a *daemon.Daemon) error {
 		return withAgent(func(b *daemon.Daemon) error {
 			kinds := s.followUpOutage(time.Now(), a, b)
-			runs, err := a.Ledger().Runs(t.Context(), ledger.Filter{Limit: 1})
+			runs, err := a.Ledger().Runs(t.Context(), ledger.Filter{Task: "extents", Limit: 1})
 			if err != nil {
 				return err
 			}

@@ -83,6 +83,8 @@ var statusFields = []struct {
 		outcomes{noAlarm: "NORMAL", finding.DataSetUnavailable: "ERROR,STOPPED", finding.StructureError: invented}},
 	{"EXPANDST", "qsg1", editAttribute("SMDSCONN(*) CFSTRUCT(CSQSYSAPPL)", "", "EXPANDST"),
 		outcomes{noAlarm: "NORMAL", finding.ExpansionFailed: "FAILED,MAXIMUM", finding.StructureError: invented}},
+	{"OFFLOAD", "qsg1", []string{`(OFFLOAD +)YES`, "${1}@"},
+		outcomes{noAlarm: "YES", finding.SegmentAtRisk: "NO"}},
 	{"offload", "qsg1", []string{`(Offload task is )AVAILABLE`, "${1}@"},
 		outcomes{noAlarm: "AVAILABLE,BUSY,ALLOCATING ARCHIVE,COPYING BSDS,COPYING LOG", finding.LogError: invented}},
 	{"active log", "qsg1", []string{`(21:36 +STATUS=)REUSABLE`, "${1}@"},

@@ -150,6 +150,7 @@ func TestIBMiReplyLayoutsOverSSH(t *testing.T) {
 				{Language: mq.SQL, Text: "QSYS2.OBJECT_PRIVILEGES SYSTEM_OBJECT_SCHEMA='QSYS' AND SYSTEM_OBJECT_NAME='DLTJRNRCV' AND OBJECT_TYPE='*CMD'"},
 				{Language: mq.SQL, Text: "QSYS2.ASP_INFO ASP_NUMBER='1'"},
 				{Language: mq.SQL, Text: "QSYS2.LIBRARY_INFO LIBRARY_NAME='QGPL'"},
+				{Language: mq.SQL, Text: "QSYS2.OBJECT_STATISTICS OBJLIB='QMORDERS' OBJNAME='AMQA000000'"},
 				{Language: mq.SQL, Text: "QSYS2.ACTIVE_JOB_INFO JOB_STATUS='MSGW'"},
 				{Language: mq.MQSC, Text: "DISPLAY QSTATUS(" + unusedQueue + ") TYPE(QUEUE) ALL"},
 			} {

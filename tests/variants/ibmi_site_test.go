@@ -53,11 +53,11 @@ func playIBMiRemote(base *site) {
 
 	s.fault("duplicate-segment-name")
 	s.must(s.sim("advance", "12h"))
-	s.fault("damage-receiver", s.journal().oldest)
+	s.fault("damage-receiver", s.journal().newest)
 	s.fault("fdc-burst", "1")
 	report = s.run()
 	s.expectAlarm("messages", report, finding.DuplicateSegmentName)
-	s.expectAlarm("messages", report, finding.LogError)
+	s.expectAlarm("messages", report, finding.SegmentDamaged)
 	s.expectDone("diagnostics", strings.Contains(fmt.Sprint(report.Targets), "XC130003"), "the probe of the FDC file is not reported")
 	s.becomeStandby()
 }
@@ -195,6 +195,7 @@ func (s ibmiSite) expectFault(work string, report record.Record, code finding.Co
 
 // journalFacts is what the simulator knows.
 type journalFacts struct {
+	newest       string // the attached receiver
 	oldest       string // receiver
 	first, media uint64 // the segments of that receiver and of the media recovery point
 }
@@ -203,7 +204,7 @@ func (s ibmiSite) journal() (facts journalFacts) {
 	s.withEstate(func(e *sim.Estate) {
 		m, err := e.IBMiManager("ORDERS")
 		s.check(err)
-		facts = journalFacts{m.Receivers[0].Name, m.Receivers[0].Segment, m.Engine().MediaPoint().Segment}
+		facts = journalFacts{m.Attached().Name, m.Receivers[0].Name, m.Receivers[0].Segment, m.Engine().MediaPoint().Segment}
 	})
 	return facts
 }

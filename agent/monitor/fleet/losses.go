@@ -41,7 +41,7 @@ func (f *Fleet) earlierLosses(runID string, t record.Target) []finding.Finding {
 	var losses []finding.Finding
 	findings, _ := f.presentFindings(t.Name)
 	for _, open := range findings {
-		isReported := open.Run == runID || len(finding.Select(t.Findings, []finding.Subject{open.Subject()})) > 0
+		isReported := open.Run == runID || len(finding.Select(slices.Concat(t.Findings, losses), []finding.Subject{open.Subject()})) > 0
 		if open.countsForRecovery && open.PreventsRecovery() && !isReported {
 			open.BlocksDeletion = false // it has not blocked this run
 			losses = append(losses, open.Finding)

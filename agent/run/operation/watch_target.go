@@ -173,7 +173,7 @@ func withCondition(watch record.Watch, c observe.Condition, now time.Time, after
 	slices.Sort(seen)
 	watch.SeenRunning = slices.Compact(seen)
 	watch.Checked = c.Checked
-	watch.Damage = c.Damage
+	watch.DamagedAt = c.DamagedAt
 	watch.Findings = finding.Limit(c.OpenFindings(watch.Findings))
 	log := c.Disks.Of(disk.Log)
 	if log.Error == "" {
@@ -219,7 +219,7 @@ func isRepetition(stored, watch record.Watch) bool {
 		watch.Managed == stored.Managed &&
 		watch.Retired == stored.Retired &&
 		watch.Standby == stored.Standby &&
-		watch.Damage == stored.Damage &&
+		watch.DamagedAt == stored.DamagedAt &&
 		slices.Equal(watch.SeenRunning, stored.SeenRunning) &&
 		slices.EqualFunc(watch.Disks, stored.Disks, disk.Disk.IsJudgedLike) &&
 		slices.Equal(watch.Checked, stored.Checked) &&

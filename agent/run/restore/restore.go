@@ -269,6 +269,9 @@ func (r *restorer) selectSegments(ctx context.Context) (snapshot.Snapshot, []sto
 	}
 	defects := visibleDefects(snap)
 	for _, s := range r.requiredSegments(snap) {
+		if s.State == recovery.Damaged {
+			results = append(results, Result{Segment: s.ID, State: sdk.Failed, Evidence: damagedReceiver})
+		}
 		if defect, ok := defects[s.ID]; ok {
 			advice := defectAdvice(s.ID, restorable, cause)
 			results = append(results, Result{Segment: s.ID, State: sdk.Failed, Evidence: defect + "; " + advice, Cause: s.State.String() + "; " + advice})
@@ -308,8 +311,9 @@ func (r *restorer) unknownPointsError(ctx context.Context, stored []storedSegmen
 }
 
 const (
-	zeroedDefect  = "the file exists and begins with only zeros"
-	moveOutAdvice = "move it out of the log directory and restore again"
+	zeroedDefect    = "the file exists and begins with only zeros"
+	damagedReceiver = "the receiver exists and is damaged; if you have a copy, delete it with DLTJRNRCV and restore again"
+	moveOutAdvice   = "move it out of the log directory and restore again"
 )
 
 // visibleDefects describes the extents in the log directory that no recovery can read, as far
@@ -363,7 +367,7 @@ func (r *restorer) plannedResult(snap snapshot.Snapshot, seg storedSegment) Resu
 	}
 	if s, _ := snap.Segment(seg.id()); s.State == recovery.Damaged {
 		result.State = sdk.Failed
-		result.Evidence = "the receiver exists and is damaged; delete it with DLTJRNRCV and restore again"
+		result.Evidence = damagedReceiver
 		return result
 	}
 	commands, err := drivers.For(r.Target).RestoreCommands(seg.id(), r.Stores[result.Copy.Store])

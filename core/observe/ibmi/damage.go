@@ -33,10 +33,10 @@ func (jr *journalReader) readDamage(messages []message, queue recovery.SegmentID
 	}
 }
 
-// newestDamage returns the time of the last message on QSYSOPR about damage to a journal or receiver
-// in a library, or "".
+// newestDamage returns the time of the last message on QSYSOPR that a journal or receiver in a
+// library is damaged or could not be written, or "".
 func newestDamage(table *mq.Table, library string) string {
-	messages, _ := filterMessages(table, "QSYS", "QSYSOPR", journalDamageMessage, receiverDamageMessage, partialDamageMessage) // each run reports an error
+	messages, _ := filterMessages(table, "QSYS", "QSYSOPR", writeFailedInquiry, journalDamageMessage, receiverDamageMessage, partialDamageMessage) // each run reports an error
 	for _, m := range slices.Backward(messages) {
 		if m.mentions(library, library) {
 			return m.sent.String()
@@ -64,16 +64,16 @@ func (jr *journalReader) rememberDamage(r Receiver, reported mq.Timestamp) {
 	i := slices.IndexFunc(inv.Known, r.hasDamage)
 	if i < 0 {
 		inv.Known = append(inv.Known, recovery.KnownSegment{
-			At: jr.Observed.UTC(), Library: r.ID.Library, Segment: r.ID.Name, Position: r.Attach.String(), Damage: reported.String(),
+			At: jr.Observed.UTC(), Library: r.ID.Library, Segment: r.ID.Name, Position: r.Attach.String(), DamagedAt: reported.String(),
 		})
-	} else if reported.After(mq.TimestampOrZero(inv.Known[i].Damage).Time) {
-		inv.Known[i].Damage = reported.String()
+	} else if reported.After(mq.TimestampOrZero(inv.Known[i].DamagedAt).Time) {
+		inv.Known[i].DamagedAt = reported.String()
 	}
 }
 
 // hasDamage reports whether k is about damage to r, and not to an earlier receiver of its name.
 func (r Receiver) hasDamage(k recovery.KnownSegment) bool {
-	return k.Damage != "" && k.Library == r.ID.Library && k.Segment == r.ID.Name && k.Position == r.Attach.String()
+	return k.DamagedAt != "" && k.Library == r.ID.Library && k.Segment == r.ID.Name && k.Position == r.Attach.String()
 }
 
 // markDamagedReceivers sets the state of the damaged receivers, and reports those that a recovery
@@ -92,7 +92,7 @@ func (jr *journalReader) markDamagedReceivers() {
 			s.State = recovery.Damaged
 		}
 		if slices.ContainsFunc(inv.Required, func(r recovery.RequiredRange) bool { return r.Kind != recovery.Hold && r.From <= s.To }) {
-			needed = append(needed, fmt.Sprintf("%s at %s", s.ID, inv.Known[known].Damage))
+			needed = append(needed, fmt.Sprintf("%s at %s", s.ID, inv.Known[known].DamagedAt))
 		}
 	}
 	if len(needed) == 0 {
@@ -100,6 +100,7 @@ func (jr *journalReader) markDamagedReceivers() {
 	}
 	f := finding.New(finding.SegmentDamaged, "a recovery would fail, because the system reported damage (CPF8136 or CPF8137) to receiver %s", strings.Join(needed, " and "))
 	jr.Report(f.WithRemedy("Do not end the queue manager. Attach a new receiver with CHGJRN and run `{images}`, as the next apply does if it may record images. " +
+		"If the alarm stays, resolve the oldest unit of work (WRKMQMTRN). " +
 		"Then take a new backup, and end the notes of older ones (see `mqhk note list {target}`). " +
 		"If you have a complete save or copy of the receiver, you can instead delete the receiver and restore it; see docs/platforms/ibmi.md#a-damaged-receiver."))
 }
@@ -107,10 +108,10 @@ func (jr *journalReader) markDamagedReceivers() {
 // hasDamageEnded reports whether k is about a damaged receiver that has been deleted or restored since.
 func (jr *journalReader) hasDamageEnded(k recovery.KnownSegment) bool {
 	switch {
-	case k.Damage == "":
+	case k.DamagedAt == "":
 		return false
 	case slices.ContainsFunc(jr.chain.receivers, func(r Receiver) bool { return r.hasDamage(k) }):
-		return jr.restoreTime(k.Library, k.Segment).After(mq.TimestampOrZero(k.Damage).Time)
+		return jr.restoreTime(k.Library, k.Segment).After(mq.TimestampOrZero(k.DamagedAt).Time)
 	}
 	return true
 }

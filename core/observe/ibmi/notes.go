@@ -17,7 +17,7 @@ func (jr *journalReader) noteRanges(timeline []slot) (ranges, holds []recovery.R
 		switch i := jr.locateNote(timeline, n); {
 		case n.RangeKind() == recovery.RangeUnknown:
 			holds = append(holds, jr.HoldForNote(n, "has an unknown kind"))
-		case i < 0 && isBehind(n.Segment, jr.state.Journal.Attached.Name):
+		case i < 0 && jr.isGone(n.Segment):
 			f := finding.New(finding.SegmentMissing, "%s needs the journal from %s, which is neither on the system nor in a store", n, n.Segment)
 			f.BlocksDeletion = false // the hold does that, and the list of receivers is sound
 			jr.Report(f.WithRemedy(finding.GiveUpNotedLog))
@@ -48,7 +48,8 @@ func (jr *journalReader) locateNote(timeline []slot, n agentstate.Note) int {
 	})
 }
 
-func isBehind(name, attached string) bool {
-	ahead, _ := isAhead(attached, name)
-	return ahead
+// isGone reports whether a receiver that is not on the timeline has existed, and is known to be lost.
+func (jr *journalReader) isGone(name string) bool {
+	isOlder, _ := isAhead(jr.state.Journal.Attached.Name, name)
+	return isOlder && !slices.ContainsFunc(jr.Inventory.Findings, finding.Finding.HidesSegments)
 }

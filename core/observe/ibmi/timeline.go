@@ -41,7 +41,7 @@ func (jr *journalReader) buildInventory() {
 		oldestNeeded = min(oldestNeeded, first)
 		neededSlots = append(neededSlots, first)
 	}
-	for _, held := range jr.FirstHeld() {
+	for _, held := range jr.HeldRanges() {
 		neededSlots = append(neededSlots, findSlot(timeline, recoveryPoint{library: held.Library, name: held.Segment}))
 	}
 	inv.Copies = jr.usableCopies(timeline, oldestNeeded)
@@ -133,7 +133,7 @@ func (jr *journalReader) olderSlots(timeline []slot) []slot {
 				slices.Reverse(older)
 				return older
 			}
-			older = append(older, jr.gapSlot(next.link, lifetime{start: archived.end, end: next.time}))
+			older = append(older, jr.gapSlot(missingBetween(archived.endBoundary(), next), lifetime{start: archived.end, end: next.time}))
 		}
 		older = append(older, jr.archivedSlot(archived))
 		next = archived.startBoundary()
@@ -170,16 +170,22 @@ func (jr *journalReader) slotsBetween(olderEnd, newerStart boundary) []slot {
 		older = append(older, jr.archivedSlot(archived))
 		olderEnd = archived.endBoundary()
 	}
-	missing := newerStart.link
-	if missing.Name == "" {
-		missing = olderEnd.link
-	}
-	if missing.Name == "" { // the system removes the links to a receiver that it deletes
-		missing = olderEnd.id
-		missing.Name = firstNameBetween(olderEnd.id.Name, newerStart.id.Name)
-	}
 	slices.Reverse(newer)
-	return append(append(older, jr.gapSlot(missing, lifetime{start: olderEnd.time, end: newerStart.time})), newer...)
+	return append(append(older, jr.gapSlot(missingBetween(olderEnd, newerStart), lifetime{start: olderEnd.time, end: newerStart.time})), newer...)
+}
+
+// missingBetween returns one of the receivers that are missing between two others. Its name is empty
+// if it is unknown.
+func missingBetween(olderEnd, newerStart boundary) recovery.SegmentID {
+	switch {
+	case newerStart.link.Name != "":
+		return newerStart.link
+	case olderEnd.link.Name != "":
+		return olderEnd.link
+	}
+	missing := olderEnd.id // the system removes the links to a receiver that it deletes
+	missing.Name = firstNameBetween(olderEnd.id.Name, newerStart.id.Name)
+	return missing
 }
 
 // isNameReused reports whether two receivers are consecutive by name or link, but not

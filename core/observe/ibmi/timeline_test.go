@@ -97,7 +97,7 @@ func TestArchivedReceivers(t *testing.T) {
 		{name: "no detach time, so possibly incomplete", strategy: fastStartup, system: withCopies(deletedMediaPoint(), "005 08.00 -"), timeline: "[***] 006 007 008 009 010"},
 		{name: "a gap before the receivers on the system", strategy: fastStartup, system: withCopies(deletedMediaPoint(), "004 08.00 09.50"), timeline: "[004] [005] 006 007 008 009 010"},
 		{name: "a gap between two copies", strategy: fastStartup, system: withCopies(deletedMediaPoint(), "004 08.00 09.50", "005 09.55 10.15"), timeline: "[***] [005] 006 007 008 009 010"},
-		{name: "a wide gap between two copies", strategy: fastStartup, system: withCopies(deletedMediaPoint(), "003 08.00 09.00", "005 09.55 10.15"), timeline: "[***] [005] 006 007 008 009 010"},
+		{name: "a wide gap between two copies", strategy: fastStartup, system: withCopies(deletedMediaPoint(), "003 08.00 09.00", "005 09.55 10.15"), timeline: "[004] [005] 006 007 008 009 010"},
 		{name: "a gap before the needed range", strategy: fastStartup, system: withCopies(deletedMediaPoint(), "003 05.00 06.00", "005 08.00 10.15"), deletes: archiveAll, timeline: "[005] 006 007 008 009 010"},
 		{name: "two adjacent copies", strategy: fastStartup, system: withCopies(deletedMediaPoint(), "005 09.40 10.15", "004 08.00 09.40"), deletes: archiveAll, timeline: "[004] [005] 006 007 008 009 010"},
 		{name: "copy of another queue manager", strategy: fastStartup, system: deletedMediaPoint().with("store", strings.ReplaceAll(withCopies(fullSystem(), "005 08.00 10.15").responses["store"], "QM1", "QM2")), timeline: "[***] 006 007 008 009 010"},
@@ -288,7 +288,11 @@ func TestOlderSlots(t *testing.T) {
 			jr.indexArchive()
 			var got []string
 			for _, s := range jr.olderSlots([]slot{{lifetime: lifetime{start: oldest.Attach, end: oldest.Detach}, present: true}}) {
-				got = append(got, strings.TrimPrefix(strings.ReplaceAll(s.segment.ID.Name, deletedName, "***"), "AMQA00000"))
+				name := "***" // a gap
+				if s.archived != nil {
+					name = strings.TrimPrefix(s.segment.ID.Name, "AMQA00000")
+				}
+				got = append(got, name)
 			}
 			if text := strings.Join(got, " "); text != test.want {
 				t.Errorf("%q, want %q", text, test.want)

@@ -183,6 +183,9 @@ func (r *logReader) reportDamage() {
 	}
 	damaged, _ := observe.CheckQueues(r.Context, r.Querier, r.Target)
 	r.Inventory.Findings = append(r.Inventory.Findings, damaged...)
+	if finding.Has(damaged, finding.ObjectDamaged) {
+		r.reportUnreadExtents()
+	}
 }
 
 func (r *logReader) readLinearLog() {

@@ -35,7 +35,7 @@ func (r *logReader) buildInventory() {
 	inv.Incarnation = r.incarnation.String()
 	r.locateBackupPoints()
 	first := min(oldest, r.firstInWindow(extents))
-	for _, held := range r.FirstHeld() {
+	for _, held := range r.HeldRanges() {
 		if _, number, err := mq.ParseExtent(held.Segment); err == nil {
 			first = min(first, r.offsetOf(number))
 		}

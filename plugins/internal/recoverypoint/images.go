@@ -270,7 +270,7 @@ func (p Planner) obstacle() string {
 		// After a change to a stricter strategy, images make the archived segments unnecessary.
 		// Those that wait for a store may no longer fit when it is back.
 		isHarmless := f.Code == finding.RestoreRequired || f.Code == finding.StoreUnreadable && !p.reliesOnCopies()
-		isHarmless = isHarmless || f.Code == finding.SegmentUnreadable && p.passDamage("")
+		isHarmless = isHarmless || f.Code == finding.SegmentUnreadable && p.imagesEndNeedForDamaged("")
 		if f.BlocksDeletion && !isHarmless || slices.Contains(p.ImagesFailWith, f.Code) {
 			return fmt.Sprintf("resolve %s first (%s)", f.Code, f.Message)
 		}
@@ -345,15 +345,15 @@ func (p Planner) mediaLag() mediaLag {
 		point:       point,
 		behind:      behind,
 		newSegments: newSegments,
-		isDue:       behind > 0 && isOverdue || int64(newSegments) >= config.Int("images_when_behind") || p.passDamage(""),
+		isDue:       behind > 0 && isOverdue || int64(newSegments) >= config.Int("images_when_behind") || p.imagesEndNeedForDamaged(""),
 		isOverdue:   isOverdue,
 		isAlarming:  isStalled || int64(behind) > config.Int("lag_warning_segments"),
 	}
 }
 
-// passDamage reports whether images would move the recovery points past all damaged segments that
+// imagesEndNeedForDamaged reports whether images would move the recovery points past all damaged segments that
 // they need now. oldestUnit is the segment in which the oldest unit of work began, if any.
-func (p Planner) passDamage(oldestUnit string) bool {
+func (p Planner) imagesEndNeedForDamaged(oldestUnit string) bool {
 	inventory := p.inventory()
 	damaged, ok := inventory.NewestDamaged()
 	media, _, _ := Oldest(inventory, recovery.Media)
@@ -442,7 +442,7 @@ func (p Planner) describeImages(lag mediaLag, units openUnits, history sdk.Image
 		return images
 	}
 
-	images.PassDamage = p.passDamage(unit.Segment)
+	images.EndNeedForDamaged = p.imagesEndNeedForDamaged(unit.Segment)
 	after := space.AfterImages(inventory, unit.Segment)
 	superfluous := superfluousSegments(after)
 	var keeps recovery.Verdict

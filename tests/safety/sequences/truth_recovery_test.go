@@ -106,6 +106,9 @@ func (s *truthSite) readLog() (log logState) {
 func (s *truthSite) rollForward(b dataBackup) recovery {
 	return recovery{"backup of " + b.started.Format(simTime), func() error {
 		s.do("fault", s.name, "crash")
+		if s.needsLargerDisk {
+			s.do("fault", s.name, map[string]string{"ibmi": "asp", "multiplatforms": "file-system"}[s.setup.platform], "none")
+		}
 		if err := s.do("fault", s.name, "restore", b.dir, "data").err(); err != nil {
 			return err
 		}

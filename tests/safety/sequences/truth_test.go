@@ -110,11 +110,12 @@ type truthSite struct {
 	name   string // of the target
 	rand   *rand.Rand
 
-	backups       []dataBackup // oldest first
-	promisedSince time.Time    // the date of usable backups at the last run, or zero
-	units         []string     // the numbers of the units of work that were opened
-	injected      [][]string   // each fault with its arguments
-	wrong         []string     // the wrong answers
+	backups         []dataBackup // oldest first
+	promisedSince   time.Time    // the date of usable backups at the last run, or zero
+	needsLargerDisk bool         // that run has warned that the oldest backups need one
+	units           []string     // the numbers of the units of work that were opened
+	injected        [][]string   // each fault with its arguments
+	wrong           []string     // the wrong answers
 }
 
 type dataBackup struct {
@@ -253,7 +254,7 @@ func isUsable(b dataBackup, since time.Time) bool { return !since.IsZero() && b.
 type answer struct {
 	State, Recoverable string
 	Promises           []struct{ Name, State string }
-	Findings           []struct{ Severity, Code, Message string }
+	Findings           []struct{ Object, Severity, Code, Message string }
 	Window             struct {
 		UsableSince time.Time `json:"usable_since"`
 	}
@@ -283,7 +284,11 @@ func (s *truthSite) ask(flags ...string) answer {
 		s.backups[i].wasPromised = b.wasPromised || isUsable(b, s.promisedSince)
 	}
 	s.trace = append(s.trace, fmt.Sprintf("# %s at %s; usable since %s", a.Recoverable, s.clock().Format(simTime), s.promisedSince.Format(simTime)))
+	s.needsLargerDisk = false
 	for _, f := range a.Findings {
+		if f.Code == "no-room-to-restore" && f.Object == "recovery window" {
+			s.needsLargerDisk = true
+		}
 		s.trace = append(s.trace, fmt.Sprintf("#   %s %s: %.300q", f.Severity, f.Code, f.Message))
 	}
 	return a

@@ -181,7 +181,7 @@ func (l *memberLog) result(g *zos.Group, blocking []finding.Finding) Log {
 		Backups: l.backupHistory(g),
 	}
 	for _, k := range g.Known {
-		if k.Segment == l.member.Name {
+		if k.Library == l.member.Name {
 			log.Inventory.Known = append(log.Inventory.Known, k)
 		}
 	}

@@ -166,7 +166,7 @@ func TestLogKeptForStructureBackups(t *testing.T) {
 		}), kept: "QMA1 -, QMBK 9", findings: "segment-missing"},
 		{name: "the BSDS lacks the range in which structure recovery starts", change: withRecentPageSets(func(g *zos.Group) {
 			editArchive(g, bothCopies, 9, removeEntry)
-		}), kept: "QMA1 -, QMBK 9", findings: "segment-missing"},
+		}), kept: "QMA1 -, QMBK 9", findings: "backup-unusable segment-missing"},
 		{name: "the BSDS lacks a range before structure recovery starts", change: withRecentPageSets(func(g *zos.Group) { editArchive(g, bothCopies, 8, removeEntry) }), kept: "QMA1 9, QMBK 9"},
 		{name: "a log that begins at RBA 0 is complete", change: withRecentPageSets(func(g *zos.Group) {
 			g.Members[0] = newMember("QMA1", 12)

@@ -9,15 +9,15 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// news is what gets one recheck at once, because only a run can tell what it means: whether a hold
+// recheckRequest has what gets one recheck at once, because only a run can tell what it means: whether a hold
 // protects anything, and whether a recovery needs a damaged receiver.
-type news struct {
+type recheckRequest struct {
 	hold   int64  // see [Daemon.newestHold]
 	damage string // see [record.Watch]
 }
 
-func (n news) isUnchecked(state record.FollowUp) bool {
-	return n.hold > state.Hold || n.damage != "" && n.damage != state.Damage
+func (q recheckRequest) isUnchecked(state record.FollowUp) bool {
+	return q.hold > state.Hold || q.damage != "" && q.damage != state.DamagedAt
 }
 
 // newestHold returns the ID of the last hold that an operator has placed on a target, or 0.
@@ -38,21 +38,21 @@ func (t Task) managesLogOf(target mq.Target) bool {
 	return t.Policy.Tasks[0].UsesStrategy() && slices.ContainsFunc(t.Targets, func(own mq.Target) bool { return own.Name == target.Name })
 }
 
-// recheckNews makes one recheck. If that is not possible now, the next round tries again.
-func (d *Daemon) recheckNews(ctx context.Context, r ScheduledRun, n news) error {
+// recheckOnce makes one recheck. If that is not possible now, the next round tries again.
+func (d *Daemon) recheckOnce(ctx context.Context, r ScheduledRun, q recheckRequest) error {
 	if !d.mayRecheck(ctx, r) {
 		return nil
 	}
 	isClaimed := false
 	err := d.followUpTask(ctx, r, func(state record.FollowUp) bool {
-		isClaimed = n.isUnchecked(state) && isRecheckDue(state, state.Checked, r.At, r.At) // at once, as after an improvement
+		isClaimed = q.isUnchecked(state) && isRecheckDue(state, state.Checked, r.At, r.At) // at once, as after an improvement
 		return isClaimed
 	})
 	if !isClaimed || ctx.Err() != nil {
 		return err
 	}
 	return errors.Join(err, d.updateFollowUp(ctx, r, func(state *record.FollowUp) {
-		state.Hold = max(state.Hold, n.hold)
-		state.Damage = n.damage
+		state.Hold = max(state.Hold, q.hold)
+		state.DamagedAt = q.damage
 	}))
 }
