@@ -13,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/disk"
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 )
 
@@ -85,6 +86,7 @@ func (w watcher) watchAfterRun(ctx context.Context, results []result) {
 		own := byTarget[request.Target.Name]
 		if watch := w.watch(ctx, request); watch.Failures == 0 {
 			recordDisks(own, watch.Disks, true)
+			w.recordLateStop(own, watch)
 		} else if request.Unreachable == nil && slices.ContainsFunc(own, result.reportsDisks) { // perhaps only the status is missing
 			_ = w.Observe(ctx, request.Target, func(cache *querycache.Cache) error { // the watch has recorded the failure
 				recordDisks(own, w.measureDisks(ctx, own[0].job, cache).After(watch.Disks), true)
@@ -92,6 +94,22 @@ func (w watcher) watchAfterRun(ctx context.Context, results []result) {
 			})
 		}
 	})
+}
+
+// recordLateStop adds to the results that the queue manager has stopped since they observed it,
+// unless that was planned. Otherwise the report would say "ok", and the status would not.
+func (w watcher) recordLateStop(results []result, watch record.Watch) {
+	stops := finding.Select(watch.Findings, []finding.Subject{{Code: finding.QueueManagerNotRunning}})
+	if len(stops) == 0 || w.PlannedStops[watch.Target].Contains(watch.At) {
+		return
+	}
+	stop := stops[0]
+	stop.BlocksDeletion = false // it came after the actions
+	for i, res := range results {
+		if res.reportsDisks() && !finding.Has(res.record.Findings, stop.Code) {
+			results[i].record.Findings = append(results[i].record.Findings, stop)
+		}
+	}
 }
 
 func (w watcher) watchRequest(target mq.Target) operation.WatchRequest {
