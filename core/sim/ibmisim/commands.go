@@ -51,6 +51,7 @@ func defineCommands() map[string]command {
 		// effects of *YES has to ask for them.
 		"RCDMQMIMG": {recordImages, params{mqObject, mqType, manager, choice("DSPJRNDTA", "*NO", "*YES")}, ""},
 		"RCRMQMOBJ": {recreateObjects, params{mqObject, mqType, manager}, ""},
+		"DLTMQMQ":   {deleteQueue, params{required("QNAME", aText), manager}, ""},
 		"WRKMQMTRN": {listTransactions, params{manager, output}, "TYPE"},
 		"RSVMQMTRN": {resolveTransaction, params{required("TRANNUM", aText), manager, required("RESOLVE", nil, "*COMMIT", "*BACKOUT")}, ""},
 		"ADDMQMJRN": {addRemote, params{

@@ -287,6 +287,26 @@ func recreateObjects(c *call) error {
 	return nil
 }
 
+// deleteQueue implements DLTMQMQ, but only for a damaged queue.
+func deleteQueue(c *call) error {
+	m, err := c.runningManager()
+	if err != nil {
+		return err
+	}
+	name := c.arg("QNAME")
+	queue, err := m.engine.Object(engine.Ref{Kind: engine.Queue, Name: name})
+	if err != nil {
+		return escape("AMQ8147", name)
+	}
+	if !queue.Damaged {
+		return fmt.Errorf("the simulator deletes only damaged queues, and %s is not damaged", name)
+	}
+	if err := m.reserve(entryOverhead); err != nil {
+		return err
+	}
+	return m.engine.Delete(queue.Ref, true)
+}
+
 // Damage injects a fault: it destroys a queue, the queue manager object (*MQM) or the
 // catalogue (*CTLG).
 func (m *Manager) Damage(name string) error {

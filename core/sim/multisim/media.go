@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"os"
 	"path"
 	"slices"
 	"strconv"
@@ -59,12 +60,22 @@ func (m *Manager) logMissingExtent(failed *engine.RecoveryError) message {
 	missing := msg("AMQ6767", m.extentName(failed.From.Segment), m.name)
 	if segment := new(wal.SegmentError); errors.As(failed, &segment) {
 		missing.c1 = path.Base(segment.Name)
+		m.backdate(segment.Name)
 	}
 	if m.host.variants.Has(variant.MissingExtentUnnamed) {
 		missing = msg("AMQ7017")
 	}
 	m.log(missing)
 	return missing
+}
+
+// backdate gives a file the simulated time if it was written by the real clock, which is ahead. The
+// file would otherwise seem to have been replaced after a message about it.
+func (m *Manager) backdate(name string) {
+	now := m.host.now().Truncate(time.Second)
+	if info, err := os.Stat(m.host.abs(name)); err == nil && info.ModTime().After(now) {
+		_ = os.Chtimes(m.host.abs(name), time.Time{}, now) // it may belong to another user
+	}
 }
 
 func (m *Manager) recordImage(o *engine.Object, rollBack bool) error {
