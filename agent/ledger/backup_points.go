@@ -73,6 +73,21 @@ func (l *Ledger) backupPoints(ctx context.Context, target string) ([]agentstate.
 	return l.unneededSegments(ctx, target)
 }
 
+// PromisedSegments returns the segments in which the log of the promised backups of a target begins.
+func (l *Ledger) PromisedSegments(ctx context.Context, target string) ([]string, error) {
+	points, err := l.backupPoints(ctx, target)
+	if err != nil {
+		return nil, err
+	}
+	var segments []string
+	for _, p := range points {
+		if p.Kind == agentstate.PromisedPointKind {
+			segments = append(segments, p.Segment)
+		}
+	}
+	return segments, nil
+}
+
 // unneededSegments returns what versions before 0.3.0 have recorded for min_age, with one segment
 // for each run. Without it, an upgrade would keep the log for twice as long.
 func (l *Ledger) unneededSegments(ctx context.Context, target string) ([]agentstate.Observation, error) {

@@ -24,6 +24,7 @@ const (
 	checkContent = "content" // of the copies
 	checkPrune   = "prune"
 
+	checkLog     = "log"     // whether each needed segment is on the system or in a store; it has no object
 	checkRestore = "restore" // the object is a segment, or allObjects
 )
 
@@ -153,6 +154,9 @@ func objectChecks(t record.Target, coverage record.Coverage) []Check {
 		for _, s := range t.Stores {
 			checks = append(checks, Listed(s.Name))
 		}
+		if t.Totals.Segments > 0 {
+			checks = append(checks, Check{Kind: checkLog})
+		}
 	}
 	if t.Totals.Segments > 0 && !t.NeedsRestore() && !t.IsBlocked() && RecoverabilityOf(t) <= RecoverableAfterRestore {
 		checks = append(checks, Check{checkRestore, allObjects})
@@ -229,8 +233,14 @@ func AlarmFinding(a ledger.Alarm) OpenFinding {
 		ending = "a run or this command can read the store"
 	}
 	advice := "Correct the cause."
-	if a.Code == finding.CopyDamaged {
+	switch a.Code {
+	case finding.CopyDamaged:
 		advice = "Put back the copies from a backup of the store or, once no recovery needs them, give them up."
+	case finding.SegmentMissing:
+		f.Object = "" // as in a run, whose finding is the same problem
+		f.CheckedBy = append(f.CheckedBy, Check{Kind: checkLog})
+		advice = "Do not stop the queue manager. Put back the copies from a backup of the store. If there is none, record media images and take a new backup."
+		ending += ", or a run finds that no recovery needs the segments"
 	}
 	f.Remedy = advice + " The finding ends when " + ending + "."
 	return OpenFinding{f, &Observation{At: a.At, Findings: []Found{f}}}

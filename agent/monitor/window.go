@@ -116,7 +116,7 @@ func (e Evidence) PresentWindow(storeFailures []finding.Finding) *Window {
 	case reported.UsableSince.IsZero():
 		return UnconfirmedWindow(t.Window, reported.Reason)
 	case t.Recoverability != NotRecoverable && slices.ContainsFunc(later, isLostLog):
-		return UnconfirmedWindow(t.Window, "another run has found a problem with the log")
+		return UnconfirmedWindow(t.Window, "another run or a verification has found a problem with the log")
 	case t.OvertakenBy != "":
 		return UnconfirmedWindow(t.Window, t.OvertakenBy+" may have deleted log since the last run of "+t.Name)
 	}

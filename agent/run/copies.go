@@ -164,7 +164,8 @@ func dueForVerification(copies []store.Entry, now time.Time) []store.Entry {
 // neededCopies are the copies that a job's log needs, as far as the run is to read them.
 type neededCopies struct {
 	entries []store.Entry
-	extents extentsOnDisk // set in an apply
+	extents extentsOnDisk      // set in an apply
+	log     recovery.Inventory // set in a dry run that has entries
 }
 
 // copiesToRead returns the needed copies: in an apply all, of which it reads those that are due,
@@ -176,7 +177,11 @@ func (r *runner) copiesToRead(ctx context.Context, target mq.Target, snap snapsh
 	case r.isApply():
 		return &neededCopies{entries: selectNeeded(shared.copies, snap), extents: newExtentsOnDisk(snap)}
 	}
-	return &neededCopies{entries: copyVerifier{r.Env}.overdueCopies(ctx, target, snap)}
+	overdue := copyVerifier{r.Env}.overdueCopies(ctx, target, snap)
+	if len(overdue) == 0 {
+		return &neededCopies{}
+	}
+	return &neededCopies{entries: overdue, log: snap.Inventories[0]}
 }
 
 // selectNeeded returns the usable copies that the log needs and that this host looks after.
@@ -264,15 +269,13 @@ func (v copyVerifier) readOverdueCopies(ctx context.Context, target mq.Target, r
 			copies = res.copies.entries
 		}
 	}
+	damaged := map[copyInStore]bool{}
 	findings := v.readCopies(ctx, target, copies, func(entry store.Entry) error {
-		ctx, cancel := context.WithTimeout(ctx, operation.CopyTimeout)
-		defer cancel()
-		content, err := v.Backends[entry.Copy.Store].Open(ctx, entry.Copy)
-		if err != nil {
-			return err
+		err := v.readContent(ctx, entry.Copy)
+		if errors.Is(err, store.ErrDamaged) {
+			damaged[copyInStore{entry.Copy.Store, entry.Copy.Segment}] = true
 		}
-		_, err = io.Copy(io.Discard, content)
-		return errors.Join(err, content.Close())
+		return err
 	})
 	for i, res := range results {
 		if res.copies == nil || len(res.copies.entries) == 0 {
@@ -282,9 +285,41 @@ func (v copyVerifier) readOverdueCopies(ctx context.Context, target mq.Target, r
 			results[i].copiesRead = ctx.Err() == nil
 			continue
 		}
-		results[i].record.Findings = slices.Concat(findings, res.record.Findings)
+		results[i].record.Findings = slices.Concat(findings, res.lossesWithout(damaged), res.record.Findings)
 		results[i].record.Recovery.Readiness = worstReadiness(nil)
 	}
+}
+
+func (v copyVerifier) readContent(ctx context.Context, c recovery.Copy) error {
+	ctx, cancel := context.WithTimeout(ctx, operation.CopyTimeout)
+	defer cancel()
+	content, err := v.Backends[c.Store].Open(ctx, c)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(io.Discard, content)
+	return errors.Join(err, content.Close())
+}
+
+type copyInStore struct {
+	store   string
+	segment recovery.SegmentID
+}
+
+// lossesWithout returns the losses that a dry run's plan would have had without some copies.
+func (res result) lossesWithout(damaged map[copyInStore]bool) []finding.Finding {
+	log := res.copies.log
+	log.Copies = slices.DeleteFunc(slices.Clone(log.Copies), func(c recovery.Copy) bool { return damaged[copyInStore{c.Store, c.Segment}] })
+	decision := recovery.Decide([]recovery.Inventory{log}, res.job.retentionWithKeptWindow().Rule)
+	return slices.DeleteFunc(decision.Findings, func(f finding.Finding) bool { return !f.PreventsRecovery() || hasSameFinding(res.record, f) })
+}
+
+// hasSameFinding ignores the measurement, which can change with the time.
+func hasSameFinding(rec record.Target, f finding.Finding) bool {
+	return slices.ContainsFunc(rec.Findings, func(other finding.Finding) bool {
+		other.Measurement = f.Measurement
+		return other == f
+	})
 }
 
 // readCopies calls read for each copy, and returns a finding for each store with failures.
@@ -326,19 +361,19 @@ func (v copyVerifier) readCopies(ctx context.Context, target mq.Target, due []st
 }
 
 // withFailedVerification returns the record of a task with the findings, and with the
-// recoverability and the blocking findings that follow from the loss of the copies.
+// recoverability and the further findings that follow from the loss of the copies.
 func (v copyVerifier) withFailedVerification(ctx context.Context, j job, rec record.Target, findings []finding.Finding) record.Target {
 	findings = slices.Clone(findings)
 	snap, err := j.takeSnapshot(ctx, v.Env)
 	if err != nil {
 		v.Log.Warn("cannot observe the effect of the failed verification", "target", j.target.Name, "err", err)
 	}
-	for _, f := range snap.Decide(j.retention()).Findings {
-		if f.BlocksDeletion {
+	for _, f := range snap.Decide(j.retentionWithKeptWindow()).Findings {
+		if f.BlocksDeletion || f.PreventsRecovery() {
 			findings = append(findings, f)
 		}
 	}
-	findings = slices.DeleteFunc(findings, func(f finding.Finding) bool { return slices.Contains(rec.Findings, f) })
+	findings = slices.DeleteFunc(findings, func(f finding.Finding) bool { return hasSameFinding(rec, f) })
 	rec.Findings = slices.Concat(findings, rec.Findings)
 	for i := range rec.Segments {
 		s := &rec.Segments[i]

@@ -22,7 +22,7 @@ import (
 // is sent twice.
 func (r *runner) observeLog(ctx context.Context, j job, p proposal, cache *querycache.Cache, shared *targetState) (proposal, error) {
 	hasHold := slices.ContainsFunc(p.Plan.Decision.Managers, func(m recovery.ManagerDecision) bool { return m.Inventory.Requires(recovery.Hold) })
-	if !j.guarded().NeedsSnapshot(p.Plan.Actions...) && j.window() == 0 && !hasHold {
+	if !j.guarded().NeedsSnapshot(p.Plan.Actions...) && j.window() == 0 && !j.keepsLongerWindow() && !hasHold {
 		return p, nil
 	}
 	snap, err := snapshot.Take(ctx, cache.View(), j.target, j.retention())
@@ -30,7 +30,7 @@ func (r *runner) observeLog(ctx context.Context, j job, p proposal, cache *query
 		return proposal{}, err
 	}
 	p.Plan.Decision = withSharedSegments(p.Plan.Decision, snap.Inventories)
-	p.copyFindings = r.checkCopies(ctx, j, snap)
+	p.snapshotFindings = r.checkCopies(ctx, j, snap)
 	if p.observed == "" { // without it, the run does not count as the first
 		p.observed = observedTime(snap.Inventories...)
 	}
@@ -62,6 +62,7 @@ func (r *runner) observeLog(ctx context.Context, j job, p proposal, cache *query
 	}
 
 	p.Snapshot = snap
+	p.snapshotFindings = append(p.snapshotFindings, lossesOfKeptWindow(j, p.Plan, snap)...)
 	p.copies = r.copiesToRead(ctx, j.target, snap, shared)
 	p.spaceErr = errors.ErrUnsupported
 	if driver, ok := j.driver().(platform.SpaceReader); ok && mayNeedRestore(snap, p.Plan.Actions) {

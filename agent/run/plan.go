@@ -15,6 +15,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -27,12 +28,12 @@ type proposal struct {
 	responses  map[mq.Query]mq.Response // the content of the plan's documents
 	qmid       string                   // under which they are saved
 
-	inventories  []recovery.Inventory // as observed, even if the guard must not use them
-	isWindows    bool
-	copyFindings []finding.Finding
-	copies       *neededCopies
-	space        disk.Space // of the log's disk, if copies may have to be restored
-	spaceErr     error
+	inventories      []recovery.Inventory // as observed, even if the guard must not use them
+	isWindows        bool
+	snapshotFindings []finding.Finding
+	copies           *neededCopies
+	space            disk.Space // of the log's disk, if copies may have to be restored
+	spaceErr         error
 }
 
 // propose observes the target and makes a plan, from the saved plan if there is one. It changes
@@ -107,6 +108,8 @@ func (r *runner) planJob(ctx context.Context, j job, cache *querycache.Cache) (p
 	return p, nil
 }
 
+var errorLogQuery = lazyregexp.New(`^FILE .*[/\\]AMQERR0[1-3]\.LOG$`)
+
 func (r *runner) planWithPlugin(ctx context.Context, j job, files fileScope, cache *querycache.Cache) (proposal, error) {
 	var view *querycache.View // notes the plugin's failed and refused queries
 	var plan sdk.Plan
@@ -126,6 +129,9 @@ func (r *runner) planWithPlugin(ctx context.Context, j job, files fileScope, cac
 	}
 	if !j.guarded().IsOnlyForFiles() { // otherwise they are files that do not exist, which the plugin reports if they matter
 		p.unanswered = view.Unanswered()
+	}
+	if !j.target.IsTranscript { // an error log that does not exist on the system has no message to miss
+		p.unanswered = slices.DeleteFunc(p.unanswered, errorLogQuery.MatchString)
 	}
 	newest := view.Newest()
 	if newest.IsZero() {

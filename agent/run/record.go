@@ -132,7 +132,7 @@ func (r *runner) roundRecord(ctx context.Context, j job, p proposal, checked gua
 	}
 	rec.Windows = p.isWindows
 	rec.Recovery.Window = windowRecord(j, p.Snapshot)
-	rec.Findings = slices.Insert(rec.Findings, 0, p.copyFindings...)
+	rec.Findings = slices.Insert(rec.Findings, 0, p.snapshotFindings...)
 	rec.Findings = append(rec.Findings, j.withWindowRemedy(checked.Deferred, rec.Segments)...)
 	if checked.IsBlocked() {
 		reportBlocked(&rec, checked.Refusals, p.inventories)

@@ -123,7 +123,8 @@ func TestEachTaskReportsDamagedCopy(t *testing.T) {
 	r := newRunner(s.options(connect.Plan, "saved"))
 	copies := r.StoredCopies(t.Context(), s.target)
 	overdue := &neededCopies{entries: copies}
-	results := []result{{}, {copies: overdue}, {copies: overdue}, {copies: &neededCopies{}}}
+	j := r.jobs()[0]
+	results := []result{{}, {job: j, copies: overdue}, {job: j, copies: overdue}, {copies: &neededCopies{}}}
 	copyVerifier{r.Env}.readOverdueCopies(t.Context(), s.target, results)
 	for i, res := range results {
 		if hasFinding(res.record, finding.CopyDamaged) != (res.copies == overdue) {

@@ -7,11 +7,13 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -67,6 +69,35 @@ func (j job) keptWindow() time.Duration {
 		longest = max(longest, c.Rule.Window())
 	}
 	return longest
+}
+
+// keepsLongerWindow reports whether another task's recovery window keeps more of the job's log than its own.
+func (j job) keepsLongerWindow() bool { return j.task.UsesStrategy() && j.keptWindow() > j.window() }
+
+// retentionWithKeptWindow returns the retention under which to look for lost log.
+func (j job) retentionWithKeptWindow() platform.Retention {
+	retention := j.retention()
+	retention.Rule.RecoveryWindow = j.keptWindow()
+	return retention
+}
+
+// lossesOfKeptWindow reports the log that the window of another task has lost, unless the plan
+// reports the loss already. The site relies on that window, whichever policy sees the loss first.
+func lossesOfKeptWindow(j job, plan sdk.Plan, snap snapshot.Snapshot) []finding.Finding {
+	if !j.keepsLongerWindow() {
+		return nil
+	}
+	var losses []finding.Finding
+	for _, inv := range snap.Inventories {
+		loss, isLost := inv.WindowLoss(j.keptWindow())
+		isReported := slices.ContainsFunc(slices.Concat(plan.Findings, plan.Decision.Findings), func(f finding.Finding) bool {
+			return f.PreventsRecovery() && (f.Object == "" || f.Object == loss.Object && f.IsLossWithin(j.keptWindow()))
+		})
+		if isLost && !isReported {
+			losses = append(losses, loss)
+		}
+	}
+	return losses
 }
 
 // obey binds the job by the recovery windows of tasks in mode plan, but not by their other

@@ -50,7 +50,7 @@ func (r commandResult) record(ctx context.Context, l *ledger.Ledger) error {
 		isOfTarget := slices.ContainsFunc(r.targets, func(t mq.Target) bool { return t.Name == "" || t.Name == old.Target })
 		// In a store that it could not read, it has checked nothing else.
 		isHidden := slices.ContainsFunc(r.alarms, func(a ledger.Alarm) bool {
-			return a.Store == old.Store && a.Code != old.Code && a.Code != finding.CopyDamaged
+			return a.Store == old.Store && a.Code != old.Code && a.Code != finding.CopyDamaged && a.Code != finding.SegmentMissing
 		})
 		return isOfTarget && !isHidden && observation.Ends(monitor.AlarmFinding(old))
 	}

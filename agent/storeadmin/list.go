@@ -43,7 +43,7 @@ type Copy struct {
 
 	Cause store.Cause `json:"-"` // of Problem
 
-	problem     error // from the listing
+	problem     error // from the listing, or from the verification
 	isConfirmed bool
 	stored      recovery.Copy
 	catalog     verifier

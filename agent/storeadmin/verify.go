@@ -6,20 +6,16 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/mqhk/mqhk/agent/internal/drivers"
 	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/operation"
-	"github.com/mqhk/mqhk/agent/run/prune"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/progress"
 	"github.com/mqhk/mqhk/internal/repeat"
-	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // Verify reads each copy and document in full, in the targets' stores or only in the named one,
@@ -68,6 +64,7 @@ func (s Stores) verify(ctx context.Context, list CopyList, only string) (CopyLis
 	defer meter.Finish()
 	list.Copies = list.verify(ctx, list.Copies, meter)
 	list.Documents = list.verify(ctx, list.Documents, meter)
+	s.addLosses(ctx, &list)
 	return list, ctx.Err()
 }
 
@@ -77,6 +74,7 @@ func (l *CopyList) verify(ctx context.Context, copies []Copy, meter *progress.Me
 	for _, c := range copies {
 		err := c.catalog.Verify(ctx, c.stored)
 		meter.Add(c.Bytes)
+		c.problem = err
 		c.Cause = store.CauseOf(c.Store, err)
 		switch {
 		case ctx.Err() != nil:
@@ -158,65 +156,8 @@ func (s Stores) checkNeededCopies(ctx context.Context, target mq.Target) error {
 	if err != nil || len(names) == 0 {
 		return err
 	}
-	if len(names) > 3 {
-		names = append(names[:3], fmt.Sprintf("and %d more", len(names)-3))
-	}
 	return fmt.Errorf("%s: %w of %s, which a recovery needs according to the last run; restore the content and "+
-		"manifest files from a backup of the store, or record new media images and run again", target.Name, errNoCopy, strings.Join(names, ", "))
-}
-
-// recentRuns is how many runs are searched for the last one that observed the log.
-const recentRuns = 200
-
-// neededCopies returns the segments that the last run left needed and off the system,
-// except those that were pruned since.
-func neededCopies(ctx context.Context, l *ledger.Ledger, target string) (map[string]bool, error) {
-	runs, err := l.Runs(ctx, ledger.Filter{Target: target, Limit: recentRuns})
-	if err != nil {
-		return nil, err
-	}
-	needed := make(map[string]bool)
-	pruned := make(map[string]bool)
-	hasSegments := func(t ledger.TargetSummary) bool { return t.Target == target && t.Totals.Segments > 0 }
-	for _, summary := range runs {
-		isPrune := summary.Mode == prune.Task && !summary.DryRun
-		if !isPrune && !slices.ContainsFunc(summary.Targets, hasSegments) {
-			continue
-		}
-		rec, err := l.Run(ctx, summary.ID)
-		if err != nil {
-			return nil, err
-		}
-		if isPrune {
-			for _, action := range rec.Targets[0].Actions {
-				pruned[action.Object] = true
-			}
-		} else if len(rec.Run.Transcripts) == 0 {
-			for _, t := range rec.Only(target).Targets {
-				addNeededCopies(needed, t)
-			}
-			break
-		}
-	}
-	maps.DeleteFunc(needed, func(name string, _ bool) bool { return pruned[name] })
-	return needed, nil
-}
-
-func addNeededCopies(needed map[string]bool, t record.Target) {
-	deleted := make(map[string]bool)
-	for _, a := range t.Actions {
-		if a.Kind == sdk.KindDelete && a.Outcome == sdk.Done {
-			deleted[a.Object[strings.LastIndexAny(a.Object, `/\`)+1:]] = true // without the directory or library
-		}
-	}
-	for _, s := range t.Segments {
-		name := recovery.SegmentID{QueueManager: s.QueueManager, Library: s.Library, Name: s.Name}.String()
-		verdict := recovery.ParseVerdictKind(s.Verdict)
-		wasAbsent := verdict == recovery.Archived || verdict == recovery.Lost || s.Reason == string(finding.StoreUnreadable) && s.State == recovery.Absent.String()
-		if wasAbsent || deleted[s.Name] && (s.Reason == "in-store" || s.Reason == "needed-save-first") {
-			needed[name] = true
-		}
-	}
+		"manifest files from a backup of the store, or record new media images and run again", target.Name, errNoCopy, joinFirstNames(names))
 }
 
 // Verifications counts the results for each target in a list that has just been verified. It has

@@ -26,9 +26,11 @@ const (
 
 // The kinds of [Observation] for a [recovery.KnownSegment].
 const (
-	HeldKind     = "held"      // Lineage is the ID of the hold
-	HeldLostKind = "held-lost" // likewise, for a range that was found lost
-	DamagedKind  = "damaged"   // Lineage is the time of the system's message
+	HeldKind            = "held"              // Lineage is the ID of the hold
+	HeldLostKind        = "held-lost"         // likewise, for a range that was found lost
+	DamagedKind         = "damaged"           // Lineage is the time of the system's message
+	ReadFailureKind     = "read-failure"      // Lineage is the time of MQ's message, a comma, and what the failure awaits
+	ReadFailureOverKind = "read-failure-over" // likewise, for a failure that is explained
 )
 
 // FromKnownSegment returns the row of a known segment.
@@ -40,6 +42,13 @@ func FromKnownSegment(k recovery.KnownSegment) Observation {
 	if k.DamagedAt != "" {
 		o.Kind = DamagedKind
 		o.Lineage = k.DamagedAt
+	}
+	if k.FailedAt != "" {
+		o.Kind = ReadFailureKind
+		o.Lineage = k.FailedAt + "," + k.Awaits
+	}
+	if k.IsOver {
+		o.Kind = ReadFailureOverKind
 	}
 	return o
 }
@@ -53,6 +62,9 @@ func (o Observation) KnownSegment() (recovery.KnownSegment, bool) {
 		k.HoldID = o.Lineage
 	case DamagedKind:
 		k.DamagedAt = o.Lineage
+	case ReadFailureKind, ReadFailureOverKind:
+		k.FailedAt, k.Awaits, _ = strings.Cut(o.Lineage, ",")
+		k.IsOver = o.Kind == ReadFailureOverKind
 	default:
 		return recovery.KnownSegment{}, false
 	}

@@ -252,12 +252,12 @@ var messageColumns = concatColumns(columnsOf(textCell, `MESSAGE_QUEUE_LIBRARY ME
 	columnsOf(keyCell, `MESSAGE_KEY ASSOCIATED_MESSAGE_KEY`), columnsOf(textCell, `FROM_JOB`))
 
 // SQL conditions that select the relevant messages. managerFilter selects the queue
-// manager's messages about recovery points, missing journal entries and damaged objects.
+// manager's messages about recovery points, missing journal entries and damaged or re-created objects.
 // journalFilter selects the last month's messages about failed receiver changes, entries
 // that could not be journaled and deletions that wait for an operator's reply, as well as
 // the replies.
 const (
-	managerFilter = "M.MESSAGE_ID IN ('AMQ7460', 'AMQ7462', 'AMQ7432', 'AMQ7472')"
+	managerFilter = "M.MESSAGE_ID IN ('AMQ7460', 'AMQ7462', 'AMQ7432', 'AMQ7472', 'AMQ7461')"
 	journalFilter = "(M.MESSAGE_ID IN ('CPI70E3', 'CPA7090', 'CPA7025', 'CPA705E', 'CPF7091', 'CPF8135', 'CPF8136', 'CPF8137') OR M.MESSAGE_TYPE = 'REPLY') AND M.MESSAGE_TIMESTAMP > CURRENT TIMESTAMP - 31 DAYS"
 
 	recoveryFilter = "(" + managerFilter + " OR " + journalFilter + ")"

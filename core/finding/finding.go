@@ -123,6 +123,11 @@ const PageSets = "page sets"
 // IsWindowAtRisk reports whether f says that a recovery window cannot hold.
 func (f Finding) IsWindowAtRisk() bool { return f.Code == SegmentAtRisk && f.Object == RecoveryWindow }
 
+// IsLossWithin reports whether f says that a backup inside a recovery window of this length has lost log.
+func (f Finding) IsLossWithin(window time.Duration) bool {
+	return f.Code == SegmentMissing && f.Measurement.Unit == Seconds && f.Measurement.Value < window.Seconds()
+}
+
 // Copies is the object of a [NotChecked] finding that an apply could not verify copies.
 const Copies = "copies"
 

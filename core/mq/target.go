@@ -51,7 +51,7 @@ type Target struct {
 	SeenRunning []string `json:"seen_running,omitzero"`
 	Spares      []string `json:"spares,omitzero"`
 
-	IsTranscript bool `json:"-"` // its responses are read from a transcript, or recorded to one
+	IsTranscript bool `json:"is_transcript,omitzero"` // its responses are read from a transcript, or recorded to one
 
 	// HACluster is set if an HA cluster moves the queue manager's disks between hosts.
 	HACluster bool `json:"ha_cluster,omitzero"`

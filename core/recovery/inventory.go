@@ -16,6 +16,9 @@ type SegmentID struct {
 	Name         string `json:"name,omitzero"`
 }
 
+// UnknownName is the name of a receiver that is gone, if no source gives its real name. MQ writes the same.
+const UnknownName = "**********"
+
 // String returns LIBRARY/NAME, or NAME if there is no library.
 func (id SegmentID) String() string {
 	if id.Library == "" {

@@ -11,8 +11,10 @@ import (
 )
 
 // KnownSegment is a fact that the ledger keeps, because the system may not show it again. There are
-// two kinds:
+// three kinds:
 //   - With DamagedAt, it is a damaged receiver. Position is its attach time, because names are reused.
+//   - With FailedAt, MQ has reported that it could not read the segment in a recovery. Position is the
+//     fingerprint that the segment had when a run first saw that message.
 //   - With HoldID, it is a range of held log that was complete when a run first saw the hold. It
 //     begins with Segment, and ends with the segment Position or, if that is empty, with the log.
 //
@@ -27,11 +29,60 @@ type KnownSegment struct {
 	DamagedAt string `json:"damaged_at,omitzero"` // the local time of the system's message
 	HoldID    string `json:"hold_id,omitzero"`
 	WasLost   bool   `json:"was_lost,omitzero"` // the last run found part of the range lost
+
+	FailedAt string `json:"failed_at,omitzero"` // the time of MQ's message
+	// Awaits lists, with commas, what must be recovered to show that MQ can read the segment after
+	// all: the objects that were damaged, or the start of the queue manager. It is empty if no
+	// recovery can show that, for example because MQ has called the segment corrupt.
+	Awaits string `json:"awaits,omitzero"`
+	// IsOver means that the failure is explained. It is kept so that its message does not count again.
+	IsOver bool `json:"is_over,omitzero"`
 }
 
-// IsSame reports whether both are about the same damage or range.
+// HasReadFailure reports whether MQ could not read the segment, and nothing shows that it now can.
+//
+// That is enough for an alarm, but is no proof of damage. The segment is therefore kept, archived
+// and restored as if it were intact.
+func (k KnownSegment) HasReadFailure() bool { return k.FailedAt != "" && !k.IsOver }
+
+// IsSame reports whether both are about the same damage, failure or range.
 func (k KnownSegment) IsSame(other KnownSegment) bool {
-	return k.HoldID == other.HoldID && k.Library == other.Library && k.Segment == other.Segment && k.Position == other.Position
+	isSameSegment := k.Library == other.Library && k.Segment == other.Segment
+	if k.FailedAt != "" || other.FailedAt != "" {
+		return isSameSegment && k.FailedAt == other.FailedAt
+	}
+	return isSameSegment && k.HoldID == other.HoldID && k.Position == other.Position
+}
+
+// segmentsWithReadFailure returns the segments for which [KnownSegment.HasReadFailure] is true.
+func (inv Inventory) segmentsWithReadFailure() map[SegmentID]bool {
+	failed := map[SegmentID]bool{}
+	for _, k := range inv.Known {
+		if k.HasReadFailure() {
+			failed[SegmentID{QueueManager: inv.QueueManager, Library: k.Library, Name: k.Segment}] = true
+		}
+	}
+	return failed
+}
+
+// checkReadFailures reports the needed segments that MQ could not read. Like any damage, that does not block
+// deletion: to keep older segments would not repair it.
+func (d *decider) checkReadFailures() {
+	var failed segmentSummary
+	for i := max(d.firstNeeded, 0); i < len(d.Segments); i++ {
+		if s := d.Segments[i]; d.readFailures[s.ID] {
+			failed.add(s)
+			failed.lastIndex = i
+		}
+	}
+	if failed.count == 0 {
+		return
+	}
+	ranges, impact := d.describeImpact(failed.lastIndex, func(kind RangeKind) bool { return kind != Hold })
+	f := finding.ForTarget(d.QueueManager, finding.SegmentDamaged, "%s needed by %s, but MQ has reported that it could not read the log from there on: %s", failed, ranges, impact)
+	d.findings = append(d.findings, f.WithRemedy("Do not stop the queue manager. If you have a good copy, replace the segment with it, and re-create the damaged object again. "+
+		"Otherwise delete and define the object, run `{images}`, and take a new backup. See docs/will-not-start.md#if-mq-cannot-read-a-segment."))
+	d.adviseOnNotes(failed.lastIndex)
 }
 
 // KnownToRecord returns what the next observation must know: the damaged segments, and the log of each hold.
@@ -100,12 +151,13 @@ func (inv Inventory) HeldRanges(holdID string) []KnownSegment {
 	return ranges
 }
 
-// NewestDamaged returns the newest segment that is on the system, but damaged or incomplete.
+// NewestDamaged returns the newest segment that is damaged or incomplete, or that MQ could not read.
 func (inv Inventory) NewestDamaged() (Segment, bool) {
+	failed := inv.segmentsWithReadFailure()
 	for _, s := range slices.Backward(inv.Segments) {
 		// The attached receiver keeps the state Current.
 		isReported := slices.ContainsFunc(inv.Known, func(k KnownSegment) bool { return k.DamagedAt != "" && k.Segment == s.ID.Name })
-		if isReported || s.State.IsDamaged() || s.State == Partial {
+		if isReported || failed[s.ID] || s.State.IsDamaged() || s.State == Partial {
 			return s, true
 		}
 	}
@@ -127,7 +179,7 @@ func (d *decider) checkHolds() {
 		if len(losses) == 0 {
 			continue
 		}
-		f := finding.ForTarget(d.QueueManager, finding.HeldLogLost, "%s has lost %s, and no store has a copy", hold.Source, strings.Join(losses, ", "))
+		f := finding.ForTarget(d.QueueManager, finding.HeldLogLost, "%s has lost %s, and no store has a usable copy", hold.Source, strings.Join(losses, ", "))
 		if d.SegmentKind == LogDataSets {
 			f.Object = d.QueueManager
 		}
@@ -154,7 +206,7 @@ func (d *decider) describeLoss(held KnownSegment, end int) string {
 	for i := max(first, 0); i <= last && i < end; i++ {
 		// A freed receiver is in the site's own saves.
 		if s := d.Segments[i]; d.isGap(i) && s.State != Freed && s.State != StateUnknown {
-			lost.add(s)
+			lost.add(d.forMessage(i))
 		}
 	}
 	switch {

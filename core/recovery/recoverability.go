@@ -114,6 +114,8 @@ func (d *decider) countSegment(i int, r *Recovery) {
 	_, hasStoredCopy := d.copies[s.ID]
 	stays := !d.verdicts[i].Kind.Deletes()
 	switch {
+	case d.readFailures[s.ID]:
+		r.Missing++
 	case stays && s.State.Readable():
 		r.OnSystem++
 	case hasStoredCopy || d.verdicts[i].Kind == ArchiveDelete && s.State.Readable(): // is in a store, or will be copied to one

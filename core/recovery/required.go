@@ -39,7 +39,7 @@ func (d *decider) checkNeededReadable() {
 		case s.State == Absent:
 			group = &lost
 		}
-		group.add(s)
+		group.add(d.forMessage(i))
 		group.lastIndex = i
 	}
 	anyRecovery := func(kind RangeKind) bool { return kind != Hold }
@@ -155,6 +155,16 @@ func (k RangeKind) impact() string {
 	default:
 		return "a recovery would fail"
 	}
+}
+
+// forMessage returns segment i. If its name is unknown, it gets one that says where to look for it.
+func (d *decider) forMessage(i int) Segment {
+	s := d.Segments[i]
+	next := slices.IndexFunc(d.Segments[i:], func(later Segment) bool { return later.ID.Name != UnknownName })
+	if next > 0 {
+		s.ID = SegmentID{Name: "a receiver before " + d.Segments[i+next].ID.String()}
+	}
+	return s
 }
 
 // segmentSummary summarizes a set of segments for a message.
@@ -321,7 +331,7 @@ func (d *decider) pointLabel(required RequiredRange) string {
 	switch {
 	case required.Kind == Hold:
 		return required.Source
-	case required.Name == "":
+	case required.Name == "" || required.Name == UnknownName:
 		return point
 	case start >= 0 && d.Segments[start].ID.Name != required.Name && d.hasSegment(required.Name):
 		return fmt.Sprintf("%s in %s (its entry may be in %s)", point, required.Name, d.Segments[start].ID.Name)

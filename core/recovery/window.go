@@ -84,6 +84,9 @@ func (d *decider) lastGap() int {
 
 func (d *decider) isGap(i int) bool {
 	s := &d.Segments[i]
+	if d.readFailures[s.ID] {
+		return true
+	}
 	if s.State.Readable() || !s.hasEntries() {
 		return false
 	}
@@ -107,6 +110,7 @@ func (d *decider) firstUsablePoint(points []BackupPoint) int {
 // oldest first. It leaves out those before a gap, which no recovery could cross.
 func (inv Inventory) StoredWindow() []Segment {
 	d := newDecider(inv, RetentionRule{})
+	clear(d.readFailures) // an operator must be able to try again
 	from := inv.Backups.NeededFrom()
 	var stored []Segment
 	for _, s := range inv.Segments[d.lastGap()+1:] {
@@ -187,27 +191,55 @@ func (d *decider) checkWindow() {
 		return
 	}
 
+	if f, isLost := d.windowLoss(); isLost && d.lastGap() < d.firstNeeded { // a gap in the needed log has its own finding
+		d.findings = append(d.findings, f)
+	}
+}
+
+// WindowLoss returns the finding for a recovery window that has lost log, or false.
+func (inv Inventory) WindowLoss(window time.Duration) (finding.Finding, bool) {
+	if inv.MayHideSegments() {
+		return finding.Finding{}, false
+	}
+	return newDecider(inv, RetentionRule{RecoveryWindow: window}).windowLoss()
+}
+
+// windowLoss returns the finding for the rule's window, or false. Its measurement is the age of the
+// oldest backup that is still usable, so that a shorter window can tell that it has lost nothing.
+func (d *decider) windowLoss() (finding.Finding, bool) {
 	gap := d.lastGap()
 	point, isBroken := d.brokenPromise(gap)
-	if !isBroken || gap >= d.firstNeeded { // checkNeededReadable has reported that gap
-		return
+	if !isBroken {
+		return finding.Finding{}, false
 	}
 	what := "the log before " + d.Segments[0].ID.String()
 	if gap >= 0 {
-		what = d.Segments[gap].ID.String()
+		what = d.forMessage(gap).ID.String()
 	} else if d.SegmentKind != LogDataSets {
 		what += ", including " + point.Segment + ","
 	}
+	why := "can be read neither on the system nor in a store"
+	page := "docs/guides/backups.md#if-log-is-lost"
+	if gap >= 0 && d.readFailures[d.Segments[gap].ID] {
+		why = "MQ has reported that it could not read it"
+		page = "docs/will-not-start.md#if-mq-cannot-read-a-segment"
+	}
+	var usableFor time.Duration
+	points := d.Backups.all()
+	if first := d.firstUsablePoint(points); first < len(points) {
+		usableFor = d.Backups.Now.Sub(points[first].At)
+	}
 	f := finding.ForTarget(d.QueueManager, finding.SegmentMissing,
-		"%s is inside the recovery window of %s, but can be read neither on the system nor in a store: backups up to at least %s cannot be rolled forward",
-		what, humanize.Duration(window), point.At.UTC().Format(time.RFC3339)).
+		"%s is inside the recovery window of %s, but %s: backups up to at least %s cannot be rolled forward",
+		what, humanize.Duration(d.rule.Window()), why, point.At.UTC().Format(time.RFC3339)).
 		About(finding.RecoveryWindow).
-		WithRemedy("Take a new backup now, and find out what removed or damaged the log. Restore it if you have a copy; otherwise see docs/guides/backups.md#if-log-is-lost.")
+		WithMeasurement(usableFor.Truncate(time.Second).Seconds(), finding.Seconds).
+		WithRemedy("Take a new backup now, and find out what removed or damaged the log. Restore it if you have a copy; otherwise see %s.", page)
 	f.BlocksDeletion = false
 	if d.SegmentKind == LogDataSets {
 		f.Object = d.QueueManager
 	}
-	d.findings = append(d.findings, f)
+	return f, true
 }
 
 // brokenPromise returns the newest promised point in the window whose log is incomplete. gap is

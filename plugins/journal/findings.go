@@ -133,8 +133,11 @@ const longUnit = 4 * time.Hour
 // point lags if behind exceeds the setting "lag_warning_segments" unexpectedly, or if it is at least 1 and the
 // point's journal entry is older than the setting "lag_warning_age".
 func checkLag(state ibmi.JournalState, required recovery.RequiredRange, behind int, images imagePlan, request sdk.Request) (string, bool) {
-	text := fmt.Sprintf("the %s is %s behind the attached receiver (%s, %s)",
-		pointName(required.Kind), humanize.Count(behind, terms.Segment), required.Name, required.Source)
+	where := required.Name + ", " + required.Source
+	if required.Name == recovery.UnknownName {
+		where = required.Source
+	}
+	text := fmt.Sprintf("the %s is %s behind the attached receiver (%s)", pointName(required.Kind), humanize.Count(behind, terms.Segment), where)
 	i := slices.IndexFunc(state.Receivers, func(r ibmi.Receiver) bool { return r.ID.Name == required.Name })
 	if behind == 0 || i >= 0 && state.Receivers[i].State == recovery.Current {
 		return text, false

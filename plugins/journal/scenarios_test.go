@@ -113,7 +113,7 @@ func TestLostReceivers(t *testing.T) {
 			"at least 2 segments from LIBA/AMQA000003 to LIBA/AMQA000021 are needed by the"},
 		{"lost_shared_receiver.mqt", "AMQA000021 lost, AMQA000022-AMQA000024 keep", 1, 1, 1, "LIBA/AMQA000021 is needed by the"},
 		{"lost_at_different_times.mqt", "AMQA000003 lost, AMQA000021 lost, AMQA000022-AMQA000024 keep", 1, 2, 2, "at least 2 segments from LIBA/AMQA000003"},
-		{"lost_unnamed.mqt", "********** lost, AMQA000021 lost, AMQA000022-AMQA000024 keep", 1, 2, 1, "at least 2 segments from LIBA/********** to LIBA/AMQA000021"},
+		{"lost_unnamed.mqt", "********** lost, AMQA000021 lost, AMQA000022-AMQA000024 keep", 1, 2, 1, "at least 2 segments from a receiver before LIBA/AMQA000021 to LIBA/AMQA000021"},
 		{"lost_named_by_qmstatus.mqt", "AMQA099990 lost, AMQA000021 lost, AMQA000022-AMQA000024 keep", 1, 2, 2, "at least 2 segments from LIBA/AMQA099990 to LIBA/AMQA000021"},
 	}
 	for _, test := range tests {

@@ -37,12 +37,13 @@ func oldestFirst(all []logged) []*monitor.Observation {
 func (f *Fleet) observations(target mq.Target, tasks []expectedTask, e monitor.Evidence, now time.Time) []*monitor.Observation {
 	all := f.alarmObservations(target, now)
 	all = slices.AppendSeq(all, maps.Values(f.verifications[target.Name]))
+	window, _ := e.WindowTask()
 	for _, runs := range f.runsByTask[target.Name] {
 		age := func(r *Run) time.Duration { return max(now.Sub(r.Finished), e.Now.Sub(r.evidenceAt)) }
 		isInUse := runs.lastApply != nil && age(runs.lastApply) < manualFailureAge // for example, by cron
 		for _, r := range runs.latest {
 			o := *r.observation
-			o.Findings = r.countedFindings(tasks, age(r), r.dryRun && !isInUse)
+			o.Findings = r.countedFindings(tasks, window, age(r), r.dryRun && !isInUse)
 			if retired := e.Watch.Retired; retired != nil && !o.At.After(retired.At) {
 				o.Findings = nil
 			}
@@ -71,14 +72,17 @@ func insertByTime(observations []*monitor.Observation, watch *monitor.Observatio
 
 // countedFindings returns the findings of r without those that the configured tasks will never
 // check, so that no alarm lasts for ever. If a policy from outside the configuration was only tried
-// out, just the facts about the target remain.
-func (r *Run) countedFindings(tasks []expectedTask, age time.Duration, isTrial bool) []monitor.Found {
+// out, just the facts about the target remain. window is the task whose recovery window counts.
+func (r *Run) countedFindings(tasks []expectedTask, window monitor.TaskEvidence, age time.Duration, isTrial bool) []monitor.Found {
 	var counted []monitor.Found
 	isNamed := r.named && !slices.ContainsFunc(tasks, func(t expectedTask) bool { return t.entry.Name == r.Task })
 	for _, f := range r.observation.Findings {
 		// That policy may never be run again. Its strategy is not one that the site relies on.
 		isAboutStrategy := f.Code == finding.RestoreRequired || f.Code == finding.GuaranteeViolated
-		if isNamed && !isTrial && f.Severity == finding.Critical && !isAboutStrategy {
+		isOfPolicyInUse := isNamed && !isTrial && f.Severity == finding.Critical && !isAboutStrategy
+		// Any task reports the log that the site's window has lost, but a longer window loses more.
+		isLossOfSite := r.Task != window.Name && f.IsLossWithin(window.Window)
+		if isOfPolicyInUse || isLossOfSite {
 			f = f.ForAnyTask(r.plugin)
 		}
 		task, isCheckable := checkingTask(f, r.Task, tasks)

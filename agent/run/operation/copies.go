@@ -119,7 +119,8 @@ func DamageFinding(target mq.Target, extents ...string) finding.Finding {
 	f := finding.ForTarget(target.Name, finding.SegmentDamaged,
 		"the content of %s differs from the archived copy: it is damaged, or was written again", strings.Join(extents, " and "))
 	return f.About(extents[0]).WithRemedy("If the log was restored from a backup or cold-started after the copy was made, the copy is outdated: "+
-		"leave the log as it is, and record media images (rcdmqimg). Do the same if `mqhk selftest` reports extent-changes. Otherwise move each such extent out of the log directory, keep it, "+
+		"leave the log as it is, and record media images (rcdmqimg). Do the same if `mqhk selftest` reports extent-changes. "+
+		"If you have replaced a corrupt extent with a good one, give up its copy instead. Otherwise move each such extent out of the log directory, keep it, "+
 		"and run `mqhk archive restore %s --needed`. See docs/will-not-start.md.", target.Name)
 }
 

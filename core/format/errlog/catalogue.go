@@ -16,6 +16,7 @@ const (
 	RolledBack      // units of work were rolled back to free log space
 	SpaceHeld       // a unit of work or an application kept log space from being freed
 	ObjectDamaged
+	ObjectRecreated
 	ExtentMissing // a required extent was not found
 	ExtentCorrupt
 	DiskFull       // no space to format the next extent
@@ -38,7 +39,7 @@ type catalogueEntry struct {
 
 // catalogue lists the relevant messages. They are recognized by ID only, because their
 // texts and the positions of the values in them vary by release and language. The
-// meanings of AMQ7464, AMQ7486 and AMQ7487 have not been verified on a real system.
+// meanings of AMQ7081, AMQ7464, AMQ7486 and AMQ7487 have not been verified on a real system.
 var catalogue = []catalogueEntry{
 	{"AMQ7467", RestartPoint, nil},
 	{"AMQ7468", MediaPoint, nil},
@@ -48,6 +49,7 @@ var catalogue = []catalogueEntry{
 	{"AMQ7466", LogTooSmall, nil},
 	{"AMQ7469", RolledBack, nil},
 	{"AMQ7472", ObjectDamaged, subjectText},
+	{"AMQ7081", ObjectRecreated, nil},
 	{"AMQ7486", SpaceHeld, subjectText},
 	{"AMQ7487", SpaceHeld, subjectText},
 	{"AMQ6767", ExtentMissing, subjectText},

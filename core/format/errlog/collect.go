@@ -100,7 +100,7 @@ func (c *collector) addRecord(file File, ser *series, record *candidate) {
 	ser.newest[Other].addWithoutAlternatives(record)
 	entry := catalogueByID[record.ID]
 	switch entry.meaning {
-	case Other: // not relevant
+	case Other, ObjectRecreated: // not relevant
 	case RestartPoint, MediaPoint:
 		c.addMark(ser, record, entry.meaning, ownership)
 	case Created, Starting, Started, Ended:

@@ -4,9 +4,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -130,4 +132,64 @@ func (jr *journalReader) restoreTime(library, name string) mq.Timestamp {
 	}
 	restored, _ := readTime(table.Rows()[0], "RESTORE_TIMESTAMP") // zero if it is invalid
 	return restored
+}
+
+var recoveryMessageKinds = map[string]observe.RecoveryMessageKind{
+	objectDamageMessage: observe.ObjectDamaged,
+	recreatedMessage:    observe.ObjectRecreated,
+	startupMessage:      observe.ManagerStarted, // only a queue manager that runs sends it
+	entryMissingMessage: observe.SegmentNotRead,
+}
+
+// recoveryMessages returns messages with local times. It needs the finished inventory.
+func (jr *journalReader) recoveryMessages() []observe.RecoveryMessage {
+	var messages []observe.RecoveryMessage
+	for _, m := range jr.managerMessages {
+		kind, ok := recoveryMessageKinds[m.id]
+		if !ok {
+			continue
+		}
+		converted := observe.RecoveryMessage{Kind: kind, At: mq.Timestamp{Time: m.sent.Truncate(time.Millisecond)}, Text: m.row.Text("MESSAGE_TEXT")}
+		if kind == observe.SegmentNotRead {
+			converted.Segment, converted.IsUnnamed = jr.failedReceiver(m)
+		}
+		messages = append(messages, converted)
+	}
+	return messages
+}
+
+// failedReceiver returns the receiver with the entry that an AMQ7432 is about. It is zero if that
+// receiver is long gone, or if the message is not understood and the media recovery point has moved since.
+func (jr *journalReader) failedReceiver(m message) (id recovery.SegmentID, isUnnamed bool) {
+	inv := jr.Inventory
+	entry, _ := m.point(jr.state.Journal.Library) // empty if its texts contradict each other
+	if entry.isEmpty() {
+		return jr.mediaReceiverSince(m.sent), true
+	}
+	for _, s := range slices.Backward(inv.Segments) {
+		attached := mq.TimestampOrZero(s.Opened).WholeSeconds()
+		hasEntry := entry.name == "" && !attached.IsZero() && !attached.After(entry.entryTime.Time)
+		if hasEntry || s.ID.Name == entry.name {
+			return s.ID, false
+		}
+	}
+	return recovery.SegmentID{}, false
+}
+
+// mediaReceiverSince returns the receiver of the media recovery point, if that point is older than a time.
+func (jr *journalReader) mediaReceiverSince(since mq.Timestamp) recovery.SegmentID {
+	inv := jr.Inventory
+	for _, r := range inv.Required {
+		entry := mq.TimestampOrZero(r.Entry)
+		if (r.Kind == recovery.Media || r.Kind == recovery.Published) && !entry.IsZero() && entry.Before(since.Time) {
+			return inv.Segments[r.From-1].ID
+		}
+	}
+	return recovery.SegmentID{}
+}
+
+// isReplaced reports whether a receiver was restored, or its name was reused, after MQ had failed to read it.
+func (jr *journalReader) isReplaced(s recovery.Segment, k recovery.KnownSegment) bool {
+	failed := mq.TimestampOrZero(k.FailedAt)
+	return jr.listed[s.ID].Attach.After(failed.Time) || !jr.restoreTime(s.ID.Library, s.ID.Name).Before(failed.WholeSeconds().Time)
 }

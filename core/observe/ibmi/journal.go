@@ -82,6 +82,7 @@ func ReadJournal(ctx context.Context, querier mq.Querier, target mq.Target) (Jou
 			jr.buildInventory()
 			jr.readOperatorMessages()
 			jr.markDamagedReceivers()
+			jr.RememberFailedRecoveries(jr.recoveryMessages(), jr.isReplaced)
 			jr.keepForRemotes()
 			jr.reportUnchecked()
 		} else {
@@ -119,15 +120,16 @@ func (jr *journalReader) isStandby(status []byte) bool {
 // journalReader holds the working state of [ReadJournal].
 type journalReader struct {
 	observe.Observer
-	clock        wallClock // compares the system's local times
-	state        JournalState
-	points       []recoveryPoint
-	notes        []agentstate.Note
-	firstReading recoveryPoint                   // AMQJRNINF before the listing
-	pointsSentAt mq.Timestamp                    // when the newest recovery point message was sent; zero if unknown
-	chain        receiverChain                   // the receivers on the system, in attach order
-	listed       map[recovery.SegmentID]Receiver // the receivers in the system's listing
-	archive      *archiveIndex                   // the receivers that have a copy in a store
+	clock           wallClock // compares the system's local times
+	state           JournalState
+	points          []recoveryPoint
+	notes           []agentstate.Note
+	managerMessages []message                       // those of QMQMMSG that matter, oldest first
+	firstReading    recoveryPoint                   // AMQJRNINF before the listing
+	pointsSentAt    mq.Timestamp                    // when the newest recovery point message was sent; zero if unknown
+	chain           receiverChain                   // the receivers on the system, in attach order
+	listed          map[recovery.SegmentID]Receiver // the receivers in the system's listing
+	archive         *archiveIndex                   // the receivers that have a copy in a store
 
 	statusAt      time.Time // of the response to DISPLAY QMSTATUS; zero if unknown
 	isStopped     bool      // DISPLAY QMSTATUS found the queue manager unavailable

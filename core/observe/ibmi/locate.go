@@ -1,6 +1,7 @@
 package ibmi
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/mqhk/mqhk/core/agentstate"
@@ -30,17 +31,36 @@ func (jr *journalReader) locatePoints(timeline []slot) ([]int, []slot) {
 		}
 	}
 	missing := jr.missingReceivers(timeline, unlocated)
-	for i := range slotIndexes {
-		slotIndexes[i] += len(missing)
-	}
 	gaps := make([]slot, len(missing))
 	for gapIndex, receiver := range missing {
+		receiver.name = cmp.Or(receiver.name, jr.nameInHistory(receiver))
 		gaps[gapIndex] = jr.gapSlot(jr.missingID(receiver), lifetime{start: receiver.firstEntry, end: receiver.firstEntry})
+	}
+	gaps = jr.withLastMissing(gaps, timeline)
+	for i := range slotIndexes {
+		slotIndexes[i] += len(gaps)
+	}
+	for gapIndex, receiver := range missing {
 		for _, i := range receiver.points {
 			slotIndexes[i] = gapIndex
 		}
 	}
 	return slotIndexes, append(gaps, timeline...)
+}
+
+// withLastMissing adds the receiver just before the timeline to the gaps that precede it, if the
+// names show that it is missing too. An operator must restore that receiver first.
+func (jr *journalReader) withLastMissing(gaps, timeline []slot) []slot {
+	if len(gaps) == 0 || len(timeline) == 0 {
+		return gaps
+	}
+	last := gaps[len(gaps)-1]
+	id := last.segment.ID
+	id.Name = lastNameBetween(id.Name, timeline[0].segment.ID.Name)
+	if id.Name == "" {
+		return gaps
+	}
+	return append(gaps, jr.gapSlot(id, last.lifetime))
 }
 
 // locate returns the index of the slot that holds one recovery point, or beforeAll. If

@@ -240,6 +240,16 @@ func (jr *journalReader) mergeUserSpacePoint(order []missingReceiver) []missingR
 	return order[1:]
 }
 
+// nameInHistory returns the receiver in which an earlier run found the first entry of r, or "".
+func (jr *journalReader) nameInHistory(r missingReceiver) string {
+	for _, past := range slices.Backward(jr.state.PastPoints) {
+		if !r.firstEntry.IsZero() && past.Position == r.firstEntry.String() && past.Segment != deletedName {
+			return past.Segment
+		}
+	}
+	return ""
+}
+
 func (jr *journalReader) missingID(r missingReceiver) recovery.SegmentID {
 	return recovery.SegmentID{QueueManager: jr.Target.Name, Library: cmp.Or(r.library, jr.state.Journal.Library), Name: r.name}
 }

@@ -22,6 +22,7 @@ const (
 	mediaMessage        = "AMQ7462" // oldest entry needed for media recovery
 	entryMissingMessage = "AMQ7432" // a needed entry was not available
 	objectDamageMessage = "AMQ7472" // an object is damaged
+	recreatedMessage    = "AMQ7461" // a damaged object was re-created
 
 	attachFailedMessage       = "CPI70E3" // no new receiver could be attached
 	writeFailedInquiry        = "CPA7090" // an entry could not be journaled

@@ -79,3 +79,12 @@ func firstNameBetween(older, newer string) string {
 	}
 	return fmt.Sprintf("AMQ%c%d%05d", a.letter, a.restoreDigit, a.number+1)
 }
+
+// lastNameBetween returns the name that precedes newer, if it certainly follows older, or else "".
+func lastNameBetween(older, newer string) string {
+	if firstNameBetween(older, newer) == "" {
+		return ""
+	}
+	b, _ := parseReceiverName(newer)
+	return fmt.Sprintf("AMQ%c%d%05d", b.letter, b.restoreDigit, b.number-1)
+}

@@ -7,7 +7,6 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 const restoreAdvice = "a store has a copy, so move each file out of the log directory and restore it with mqhk archive restore"
@@ -86,29 +85,4 @@ func (r *logReader) isCompleted(offset int) bool {
 		}
 	}
 	return false
-}
-
-var extentName = lazyregexp.New(`S\d{7}\.LOG`)
-
-// reportUnreadExtents reports an extent that MQ could not read when an operator tried to re-create
-// a damaged queue. That is no proof of damage, because the file may have been put back since.
-func (r *logReader) reportUnreadExtents() {
-	if r.errorLog != nil || r.settings.dataDir == "" { // reportLogFailures has said all that is known
-		return
-	}
-	r.readTextErrorLog()
-	for _, notice := range r.errorLog.Notices {
-		record := notice.Newest
-		name := extentName.FindString(record.Text)
-		_, number, err := mq.ParseExtent(name)
-		if logFailureCodes[notice.Meaning] != finding.LogError || err != nil || mq.ExtentPrecedes(name, r.facts.Log.Media) {
-			continue
-		}
-		// An extent with a copy was probably not yet restored, and an apply compares the two.
-		if r.isListed(number) && !r.hasCopy(r.offsetOf(number)) {
-			f := finding.New(finding.LogError, "%s (%s, line %d)", record.Text, record.File, record.Line)
-			r.Report(f.About(name).WithSeverity(finding.Critical).
-				WithRemedy("Replace the extent from your own backups, and re-create the queue. If you cannot, define the queue again, run `{images}`, and take a new backup."))
-		}
-	}
 }

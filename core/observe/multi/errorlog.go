@@ -335,11 +335,14 @@ func (r *logReader) reportLogFailures() {
 	}
 }
 
+// textErrorLogs are the files of the text error log, newest first.
+var textErrorLogs = []string{newestErrorLog, previousErrorLog, "AMQERR03.LOG"}
+
 // readTextErrorLog reads the text files only. The JSON files are optional, and
 // a query for one that does not exist would be listed as missing data.
 func (r *logReader) readTextErrorLog() {
 	var files []errlog.File
-	for _, name := range []string{"AMQERR01.LOG", "AMQERR02.LOG", "AMQERR03.LOG"} {
+	for _, name := range textErrorLogs {
 		path := mq.JoinPath(mq.JoinPath(r.settings.dataDir, "errors"), name)
 		body, ok := r.Try(mq.File, path)
 		if !ok {

@@ -174,6 +174,7 @@ func (r *logReader) readLog() {
 	r.reportLogFailures()
 	r.checkQuorum()
 	r.reportDamage()
+	r.checkFailedRecoveries()
 }
 
 // reportDamage reports the damaged queues, for which [recovery.Decide] keeps more log.
@@ -183,9 +184,6 @@ func (r *logReader) reportDamage() {
 	}
 	damaged, _ := observe.CheckQueues(r.Context, r.Querier, r.Target)
 	r.Inventory.Findings = append(r.Inventory.Findings, damaged...)
-	if finding.Has(damaged, finding.ObjectDamaged) {
-		r.reportUnreadExtents()
-	}
 }
 
 func (r *logReader) readLinearLog() {

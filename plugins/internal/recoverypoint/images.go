@@ -270,7 +270,8 @@ func (p Planner) obstacle() string {
 		// After a change to a stricter strategy, images make the archived segments unnecessary.
 		// Those that wait for a store may no longer fit when it is back.
 		isHarmless := f.Code == finding.RestoreRequired || f.Code == finding.StoreUnreadable && !p.reliesOnCopies()
-		isHarmless = isHarmless || f.Code == finding.SegmentUnreadable && p.imagesEndNeedForDamaged("")
+		isAboutDamage := f.Code == finding.SegmentUnreadable || f.Code == finding.RecoveryFailed
+		isHarmless = isHarmless || isAboutDamage && p.imagesEndNeedForDamaged("")
 		if f.BlocksDeletion && !isHarmless || slices.Contains(p.ImagesFailWith, f.Code) {
 			return fmt.Sprintf("resolve %s first (%s)", f.Code, f.Message)
 		}

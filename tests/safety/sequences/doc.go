@@ -134,7 +134,11 @@
 //  5. the report, the status and the promise agree.
 //
 // It checks again after the messages have been cleared, and after the repair. Checks 1 and 2 do
-// not apply after one of hiddenFaults.
+// not apply after one of hiddenFaults, until a recovery has failed on it.
+//
+// In some cases an operator re-creates a damaged queue before the run, and restores the log only
+// after the first attempt. If that fails too, the operator may delete the queue and restart.
+// TestTruthOfFailedRecoveries plays such cases with a corrupt segment.
 //
 // A new fault joins by itself, with arguments for the placeholders in its usage. If the test does
 // not know a placeholder, or the simulator always refuses the fault, TestTruthInjectsEveryFault fails.

@@ -17,7 +17,50 @@ import (
 
 // hiddenFaults are the faults that no command shows. Only after one of these may mqhk promise a
 // recovery that fails.
-var hiddenFaults = []string{"flip-byte"}
+var hiddenFaults = []string{flipByte}
+
+const flipByte = "flip-byte"
+
+// hasHiddenFault is false once a recovery has failed on such a fault. With two faults, it is
+// unknown which of them MQ has reported.
+func (s *truthSite) hasHiddenFault() bool {
+	isReported := s.hasFailedRecovery && len(s.injected) == 1
+	return slices.ContainsFunc(hiddenFaults, s.hasFault) && !isReported
+}
+
+// isReportedCorrupt reports whether the segment with a number is corrupt, and a recovery has failed since.
+func (s *truthSite) isReportedCorrupt(segment int) bool {
+	return s.hasFailedRecovery && slices.ContainsFunc(s.injected, func(args []string) bool {
+		return args[0] == flipByte && strings.HasSuffix(strings.TrimSuffix(args[1], ".LOG"), fmt.Sprintf("%06d", segment))
+	})
+}
+
+// recoverQueue damages a queue between two runs. The operator forgets to restore the log before the
+// first attempt to re-create it. If the second attempt fails too, the operator may give up the queue.
+func (s *truthSite) recoverQueue() {
+	if !s.do("fault", s.name, "damage", keptQueue).ok() || s.system.recreate(s) == nil {
+		return
+	}
+	s.do("advance", "5m")
+	s.restoreLog("--for", "media")
+	s.do("advance", "5m")
+	if s.system.recreate(s) == nil {
+		s.counts["log that was restored too late"]++
+		return
+	}
+	s.hasFailedRecovery = true
+	s.counts["recoveries of the operator that failed"]++
+	switch isGivenUp := oneOf(s.rand, true, true, false); {
+	case isGivenUp && s.setup.platform == "ibmi":
+		s.do("cl", s.name, "DLTMQMQ QNAME("+keptQueue+") MQMNAME("+s.name+")")
+	case isGivenUp:
+		s.do("mqsc", s.name, "DELETE QLOCAL("+keptQueue+") PURGE", "DEFINE QLOCAL("+keptQueue+")")
+	}
+	if oneOf(s.rand, true, false) {
+		s.system.shutDown(s)
+		s.restart()
+	}
+}
 
 func TestTruthExceptionsAreDocumented(t *testing.T) {
 	limits, err := os.ReadFile("../../../docs/limits.md")

@@ -75,7 +75,7 @@ func (s *truthSite) hasLogOfAnyBackup() bool {
 	return s.recoverCopy(s.rollForward(*oldest), recovery{"media log", func() error {
 		log := s.readLog()
 		for n := oldest.mediaSegment; n < log.restart; n++ {
-			if !slices.Contains(log.segments, n) {
+			if !slices.Contains(log.segments, n) || s.isReportedCorrupt(n) {
 				return fmt.Errorf("segment %d is lost or damaged", n)
 			}
 		}

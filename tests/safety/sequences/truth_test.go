@@ -28,22 +28,38 @@ var (
 
 const truthWindow = 2 * day
 
-// The cases take the faults in turn. Each fault is alone in the first of three rounds.
 func TestTruth(t *testing.T) {
 	t.Parallel()
-	root := t.TempDir()
 	faults := listFaults(t)
+	playTruthCases(t, faults, truthCases(t, testrun.Pick(3, 9)*len(faults), testrun.Pick(25, 1)))
+}
+
+// Few cases of TestTruth have a recovery that fails before mqhk runs, so these have more.
+func TestTruthOfFailedRecoveries(t *testing.T) {
+	t.Parallel()
+	faults := []fault{
+		{"multiplatforms", flipByte, []string{"EXTENT", "OFFSET"}},
+		{"ibmi", flipByte, []string{"RECEIVER", "OFFSET"}},
+	}
+	playTruthCases(t, faults, truthCases(t, testrun.Pick(8, 120), 1))
+}
+
+// playTruthCases takes the faults in turn. Each fault is alone in the first of three rounds.
+func playTruthCases(t *testing.T, faults []fault, numbers []int) {
+	root := t.TempDir()
+	name := t.Name()
+	allFaults := listFaults(t)
 	counts := tally{}
-	for _, n := range truthCases(t, len(faults)) {
+	for _, n := range numbers {
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
 			r := testrun.Rand(n)
 			chosen := []fault{faults[(n-1)%len(faults)]}
 			if round := (n - 1) / len(faults); round%3 != 0 {
-				chosen = append(chosen, drawSecondFault(r, faults, chosen[0].Platform))
+				chosen = append(chosen, drawSecondFault(r, allFaults, chosen[0].Platform))
 			}
 			s := newTruthSite(t, root, drawTruthSetup(r, chosen[0].Platform), r)
 			s.counts = counts
-			s.replay = fmt.Sprintf("MQHK_SEED=%s go test -tags integration ./tests/safety/sequences -run 'Truth$' -truth-cases %d", os.Getenv("MQHK_SEED"), n)
+			s.replay = fmt.Sprintf("MQHK_SEED=%s go test -tags integration ./tests/safety/sequences -run '%s$' -truth-cases %d", os.Getenv("MQHK_SEED"), name, n)
 			s.play(chosen)
 			if len(s.wrong) > 0 {
 				s.fail("%+v with %q\n%s", s.setup, s.injected, strings.Join(s.wrong, "\n"))
@@ -55,10 +71,9 @@ func TestTruth(t *testing.T) {
 	}
 }
 
-func truthCases(t *testing.T, faults int) []int {
+// truthCases returns the numbers that -truth-cases names, or else those from 1 to last.
+func truthCases(t *testing.T, last, step int) []int {
 	first := 1
-	last := testrun.Pick(3, 9) * faults
-	step := testrun.Pick(25, 1)
 	if *truthRange != "" {
 		from, to, _ := strings.Cut(*truthRange, "-")
 		if _, err := fmt.Sscan(from+" "+cmp.Or(to, from), &first, &last); err != nil || first < 1 {
@@ -110,12 +125,13 @@ type truthSite struct {
 	name   string // of the target
 	rand   *rand.Rand
 
-	backups         []dataBackup // oldest first
-	promisedSince   time.Time    // the date of usable backups at the last run, or zero
-	needsLargerDisk bool         // that run has warned that the oldest backups need one
-	units           []string     // the numbers of the units of work that were opened
-	injected        [][]string   // each fault with its arguments
-	wrong           []string     // the wrong answers
+	backups           []dataBackup // oldest first
+	promisedSince     time.Time    // the date of usable backups at the last run, or zero
+	needsLargerDisk   bool         // that run has warned that the oldest backups need one
+	units             []string     // the numbers of the units of work that were opened
+	injected          [][]string   // each fault with its arguments
+	hasFailedRecovery bool         // the operator's own recovery has failed, even after a restore
+	wrong             []string     // the wrong answers
 }
 
 type dataBackup struct {
@@ -191,6 +207,9 @@ func (s *truthSite) play(faults []fault) {
 		}
 	}
 	s.passTime(s.rand.IntN(2))
+	if s.setup.platform != "zos" && (s.hasFault(flipByte) || oneOf(s.rand, true, false, false, false)) {
+		s.recoverQueue()
+	}
 	s.compare("after the fault", false, s.drawMode()...)
 
 	s.system.clearMessages(s)
@@ -313,7 +332,7 @@ func (s *truthSite) compare(stage string, isRepaired bool, flags ...string) {
 
 	truth := s.tryRecoveries(a.Recoverable != "yes")
 	s.counts[fmt.Sprintf("%s: %s, recovered: %t", s.setup.platform, a.Recoverable, truth.failure == nil)]++
-	isHidden := slices.ContainsFunc(hiddenFaults, s.hasFault)
+	isHidden := s.hasHiddenFault()
 	if truth.promisedFailure != nil && !isHidden {
 		wrong("a promised backup does not roll forward", truth.promisedFailure)
 	}
