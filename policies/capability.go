@@ -26,10 +26,16 @@ const (
 	// statements. No plugin has them by default.
 	AllowDeleteArchiveLogs  = "delete-archive-logs"
 	AllowMigrateArchiveLogs = "migrate-archive-logs"
+	// AllowDeleteUnlistedArchiveLogs extends AllowDeleteArchiveLogs to the archive logs that are too
+	// old to be in the BSDS.
+	AllowDeleteUnlistedArchiveLogs = "delete-unlisted-archive-logs"
 )
 
 // actionKinds lists the kinds in canonical order.
-var actionKinds = []string{AllowCommand, AllowArchive, AllowMarkArchived, AllowDelete, AllowDeleteFile, AllowSaveDocument, AllowAlert, AllowDeleteArchiveLogs, AllowMigrateArchiveLogs}
+var actionKinds = []string{
+	AllowCommand, AllowArchive, AllowMarkArchived, AllowDelete, AllowDeleteFile, AllowSaveDocument, AllowAlert,
+	AllowDeleteArchiveLogs, AllowDeleteUnlistedArchiveLogs, AllowMigrateArchiveLogs,
+}
 
 // Capability is one kind of action that a task allows its plugin to plan.
 type Capability struct {

@@ -105,6 +105,9 @@ func (t Task) describe() (sentences []string) {
 	}
 	if t.Allow.Has(Capability{Kind: kind}) {
 		say("An apply run %sS the z/OS archive logs that no recovery needs.", strings.ToUpper(verb))
+		if kind == AllowDeleteArchiveLogs && t.RetentionRule().DeletesUnlisted {
+			say("That includes those that are too old to be in the BSDS.")
+		}
 	} else if t.Plugin == "archive" && t.isZOSOnly() {
 		say("It lists the archive logs that no recovery needs. A run does NOT %s them unless the task has %s.", verb, Actions(kind))
 	}

@@ -90,6 +90,8 @@ func (t Task) RetentionRule() recovery.RetentionRule {
 
 		TrustErrorLog:  t.TrustErrorLog,
 		RecoveryWindow: t.RecoveryWindow,
+
+		DeletesUnlisted: t.Allow.Has(Capability{Kind: AllowDeleteUnlistedArchiveLogs}),
 	}
 	rule.HasStore = rule.Window() > 0 && t.Store != "" && !t.hasExternalStore && t.Allow.Has(Capability{Kind: AllowArchive})
 	return rule

@@ -99,12 +99,17 @@ func (r mergingReader) Query(ctx context.Context, q mq.Query) (mq.Response, erro
 
 // history adds the agent's backup points to the target's history, unless that has its own. A
 // collector cannot record them, and without them a recovery window would keep the log for ever.
+// It adds the prefixes of the other targets in the same way.
 func (r mergingReader) history(ctx context.Context, q mq.Query) (mq.Response, error) {
 	response, err := r.Reader.Query(ctx, q)
-	if err != nil || q.Text != agentstate.SegmentsQuery && q.Text != agentstate.BackupPointsQuery {
+	switch {
+	case err != nil:
 		return response, err
+	case q.Text == agentstate.SegmentsQuery:
+		q.Text = agentstate.BackupPointsQuery
+	case q.Text != agentstate.BackupPointsQuery && q.Text != agentstate.OtherPrefixesQuery:
+		return response, nil
 	}
-	q.Text = agentstate.BackupPointsQuery
 	local, err := r.state.Query(ctx, q)
 	if err != nil {
 		return mq.Response{}, err

@@ -127,6 +127,10 @@ func (l *Ledger) history(ctx context.Context, q mq.Query) ([]agentstate.Observat
 		history, err = l.wholeHistory(ctx, q.QueueManager)
 	case q.Language == mq.History && q.Text == agentstate.BackupPointsQuery:
 		history, err = l.logHistory(ctx, q.QueueManager)
+	case q.Language == mq.History && q.Text == agentstate.DeletedLogsQuery:
+		history, err = l.deletedLogs(ctx, q.QueueManager)
+	case q.Language == mq.History && q.Text == agentstate.OtherPrefixesQuery:
+		history, err = l.otherPrefixes(ctx, q.QueueManager)
 	case len(selections) > 0:
 		history, err = l.selectedSamples(ctx, q.QueueManager, selections)
 	default:

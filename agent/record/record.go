@@ -261,6 +261,8 @@ type Scenario struct {
 //   - damaged: a receiver that the system has reported as damaged
 //   - empty: never written
 //   - reuse: kept by the queue manager for reuse, without log data
+//   - bsds-copy: the copy of the BSDS that belongs to an archive log; left out while that log is kept
+//   - unlisted: an archive log that is too old to be in the BSDS; its size is an estimate
 //   - absent: not on the system
 //   - unknown: never deleted
 type Segment struct {

@@ -16,6 +16,7 @@ import (
 	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report/chart"
+	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/internal/repeat"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -354,9 +355,12 @@ func addCommands(d *document, plan record.Target, policy string) {
 // charts of its plugin.
 func addCharts(d *document, g planGroup, plan record.Target) {
 	for _, manager := range repeat.Distinct(plan.Segments, func(s record.Segment) string { return s.QueueManager }) {
+		isOutsideLog := func(s record.Segment) bool {
+			return s.QueueManager != manager || recovery.ParseState(s.State).IsExtra()
+		}
 		var logs []chart.Log
 		for _, p := range g.Plans {
-			if own := slices.DeleteFunc(slices.Clone(p.Segments), func(s record.Segment) bool { return s.QueueManager != manager }); len(own) > 0 {
+			if own := slices.DeleteFunc(slices.Clone(p.Segments), isOutsideLog); len(own) > 0 {
 				logs = append(logs, chart.Log{Name: g.label(p), Segments: own})
 			}
 		}

@@ -1,6 +1,8 @@
 package run
 
 import (
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -8,6 +10,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
@@ -139,6 +142,23 @@ func TestGuardChecksArchiveLogs(t *testing.T) {
 	}
 }
 
+// Whatever a plugin plans, the BSDS copy of a needed log stays, and so does an unlisted log
+// without its permission.
+func TestGuardChecksExtras(t *testing.T) {
+	fixture := newGroupFixture(t, 0)
+	neededCopy := bsds.CopyName(fixture.archiveLog("QM01", logCopy1, 3))
+	unlisted := strings.Replace(fixture.archiveLog("QM01", logCopy1, 1), "A0000001", "A0000000", 1)
+	dasd := filepath.Join(fixture.dir, "systems", "SYS1", "dasd")
+	fixture.must(os.WriteFile(filepath.Join(dasd, unlisted), nil, 0o600))
+	for name, want := range map[string]string{neededCopy: "copy of a log that is kept", unlisted: "delete-unlisted-archive-logs"} {
+		fixture.forcePlannedActions(sdk.KindDelete, name)
+		refusal := findingText(fixture.run(connect.Apply, "delete").Targets[0], finding.GuardRefused)
+		if _, err := os.Stat(filepath.Join(dasd, name)); err != nil || !strings.Contains(refusal, want) {
+			t.Errorf("%s: %v, refusal %q", name, err, refusal)
+		}
+	}
+}
+
 // One run may delete from the first or from the second copies of the archive logs, but
 // not from both.
 func TestGuardAllowsOneCopyPerRun(t *testing.T) {
@@ -152,20 +172,20 @@ func TestGuardAllowsOneCopyPerRun(t *testing.T) {
 	// The rule also holds across the tasks of a run. Left to itself, the plugin selects the
 	// copy that has more data sets eligible for deletion, or copy 2 in a tie. The first task
 	// therefore deletes copy 2 of logs 1 and 2 on both members. That leaves only copy 1 for
-	// the second task, whose four deletes must be deferred.
+	// the second task, whose deletes must be deferred. Each log goes with its BSDS copy.
 	fixture.editPlan = nil
 	rec := fixture.run(connect.Apply, "delete", "newest-backup")
 	got := countOutcomes(rec.Targets[0]) + countOutcomes(rec.Targets[1])
-	if removed := before - len(fixture.cataloguedLogs()); got != "[done:4][]" || rec.Run.Outcome != Done || removed != 4 {
+	if removed := before - len(fixture.cataloguedLogs()); got != "[done:8][]" || rec.Run.Outcome != Done || removed != 4 {
 		t.Errorf("outcomes %s and %d data sets removed, want the first task done, the second deferred and 4 removed", got, removed)
 	}
 }
 
 // The policy "one-each" has max_deletes = 1. The limit applies to each of the two members
-// separately.
+// separately, and does not count BSDS copies.
 func TestGuardLimitsEachMember(t *testing.T) {
 	fixture := newGroupFixture(t, 0)
-	if result := fixture.run(connect.Apply, "one-each").Targets[0]; countOutcomes(result) != "[done:2]" || result.ReadBack.Deleted != 2 {
+	if result := fixture.run(connect.Apply, "one-each").Targets[0]; countOutcomes(result) != "[done:4]" || result.ReadBack.Deleted != 4 {
 		t.Errorf("actions %+v, read back %+v", result.Actions, result.ReadBack)
 	}
 	fixture.forcePlannedActions(sdk.KindDelete, fixture.archiveLog("QM01", logCopy1, 1), fixture.archiveLog("QM01", logCopy1, 2))
@@ -187,7 +207,7 @@ func TestGuardObservesTheGroupAgain(t *testing.T) {
 		}
 	}
 	result := fixture.run(connect.Apply, "delete").Targets[0]
-	if removed := len(before) - len(fixture.cataloguedLogs()); countOutcomes(result) != "[skipped:4]" || removed != 2 || findingText(result, finding.GuardRefused) == "" {
+	if removed := len(before) - len(fixture.cataloguedLogs()); countOutcomes(result) != "[skipped:8]" || removed != 2 || findingText(result, finding.GuardRefused) == "" {
 		t.Errorf("outcomes %s, %d data sets missing, findings %v", countOutcomes(result), removed, result.Findings)
 	}
 }
@@ -200,7 +220,7 @@ func TestArchiveLogsNeedTheOptIn(t *testing.T) {
 	before := fixture.cataloguedLogs()
 	rec := fixture.run(connect.Apply, "report")
 	result := rec.Targets[1] // the policy's second task, "archives", handles the archive logs
-	if rec.Run.Outcome != Done || countOutcomes(result) != "[planned:4]" ||
+	if rec.Run.Outcome != Done || countOutcomes(result) != "[planned:8]" ||
 		!strings.HasSuffix(findingText(result, finding.OptInRequired), `task report/archives: allow = ["delete-archive-logs"]`) {
 		t.Errorf("run %s, outcomes %s, findings %v", rec.Run.Outcome, countOutcomes(result), result.Findings)
 	}

@@ -80,6 +80,7 @@ func (o Options) jobs() []job {
 func (o Options) newJob(target mq.Target, policy policies.Policy, task policies.Task) job {
 	constraints := []Constraint{ConstraintOf(policy, task)}
 	for _, c := range o.Constraints(target) {
+		c.Rule.DeletesUnlisted = constraints[0].Rule.DeletesUnlisted // only the task that deletes needs the permission
 		if !slices.Contains(constraints, c) {
 			constraints = append(constraints, c)
 		}

@@ -276,6 +276,9 @@ func addManagerToRecord(rec *record.Target, manager recovery.ManagerDecision) {
 	rec.Segments = slices.Grow(rec.Segments, len(inv.Segments))
 	for i, s := range inv.Segments {
 		v := manager.Verdicts[i]
+		if v.Reason == recovery.ReasonKeptWithLog && v.Kind == recovery.Keep {
+			continue
+		}
 		rec.Segments = append(rec.Segments, record.Segment{
 			Name: s.ID.Name, Library: s.ID.Library, QueueManager: s.ID.QueueManager,
 			Verdict: v.Kind.String(), Reason: v.Reason, Explanation: v.Explanation,

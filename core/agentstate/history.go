@@ -74,6 +74,15 @@ func (o Observation) KnownSegment() (recovery.KnownSegment, bool) {
 // BackupPointsQuery is the HISTORY query for only the backup points, the known segments and the clock.
 const BackupPointsQuery = "samples " + BackupPointKind + ":all " + PromisedPointKind + ":all " + ClockKind + ":all"
 
+// The kinds of [Observation] that say whose data sets a z/OS catalog lists, and their HISTORY queries.
+const (
+	DeletedLogKind   = "deleted-log" // mqhk has deleted the archive log Segment of the member Library
+	DeletedLogsQuery = "samples " + DeletedLogKind + ":all"
+
+	OtherPrefixKind    = "other-prefix" // another target, Library, has archive logs with the prefix Segment
+	OtherPrefixesQuery = "samples " + OtherPrefixKind + ":all"
+)
+
 // FromBackupPoint returns the row of a backup point.
 func FromBackupPoint(p recovery.BackupPoint) Observation {
 	o := Observation{At: p.At, Kind: BackupPointKind, Library: p.Library, Segment: p.Segment, Position: p.Position, Lineage: p.Lineage}

@@ -45,6 +45,9 @@ const (
 	// ShownInSummary means that a short report shows the finding even as info. It says why mqhk
 	// deletes less than it could, what it does not check or cannot recover, or what else uses the disk.
 	ShownInSummary
+	// WarnsIfLasting means that the finding is info at first, and a warning once three applies of
+	// the task have reported it about the same object.
+	WarnsIfLasting
 )
 
 // Has reports whether the catalog gives the code a trait.

@@ -1,7 +1,6 @@
 package recovery
 
 import (
-	"math"
 	"slices"
 	"time"
 )
@@ -49,8 +48,6 @@ const (
 	pointResolution = time.Hour
 	// maxSparePoints is how many points are remembered before the window, for a new or longer one.
 	maxSparePoints = 100
-	// afterLog is the start of a range that keeps nothing.
-	afterLog = Position(math.MaxUint64)
 )
 
 // ages returns the time that has certainly passed since each past point. A clock that has jumped
@@ -97,13 +94,13 @@ func (h BackupHistory) ReleasedBy(window time.Duration) time.Time {
 // unknown where the window begins.
 func (h BackupHistory) keptFrom(window time.Duration) Position {
 	if window <= 0 {
-		return afterLog
+		return AfterLog
 	}
 	start, known := h.windowStart(window)
 	if !known {
 		return 0
 	}
-	from := afterLog
+	from := AfterLog
 	for _, p := range h.Past[start:] {
 		from = min(from, p.KeepFrom)
 	}
@@ -126,7 +123,7 @@ func (h BackupHistory) NeedsWholeLog() bool {
 
 // PromisedFrom is like NeededFrom for only the backups that have been reported as usable.
 func (h BackupHistory) PromisedFrom() Position {
-	from := afterLog
+	from := AfterLog
 	for _, p := range h.Past {
 		if p.Promised {
 			from = min(from, p.KeepFrom)

@@ -48,6 +48,10 @@ type Verdict struct {
 	Explanation string      `json:"explanation"` // the reason as text for the report
 }
 
+// ReasonKeptWithLog is the reason why a [BSDSCopy] is kept if its archive log is. Reports leave
+// these segments out, because they would double the length of a list and say nothing new.
+const ReasonKeptWithLog = "kept-with-log"
+
 // WaitsForCopy reports whether the segment may be deleted once a store has a copy of it.
 func (v Verdict) WaitsForCopy() bool {
 	return v.Kind == ArchiveDelete || v.Kind == Defer && v.Reason == string(finding.NotSaved)
@@ -66,6 +70,9 @@ type ManagerDecision struct {
 	Verdicts       []Verdict      `json:"verdicts,omitzero"`       // Verdicts[i] belongs to Inventory.Segments[i]
 	FirstKept      int            `json:"first_kept,omitzero"`     // index in Inventory.Segments of the oldest segment that the strategy keeps; 0 if deletion is blocked
 	Recoverability Recoverability `json:"recoverability,omitzero"` // which recoveries are possible after the deletions
+	// RetainedFrom is where the log begins that the rule keeps on the system, or would keep if it
+	// were there. It is 0 if deletion is blocked.
+	RetainedFrom Position `json:"-"`
 }
 
 // Recoverability describes, for each kind of recovery, whether it could start after the verdicts

@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -31,6 +32,9 @@ func (id SegmentID) String() string {
 // one inventory.
 type Position uint64
 
+// AfterLog is after every entry. A range that starts there keeps nothing.
+const AfterLog = Position(math.MaxUint64)
+
 // State is the state of a segment on the system.
 type State uint8
 
@@ -47,9 +51,11 @@ const (
 	Absent             // not on the system: a gap, or older than all listed segments
 	Zeroed             // a complete extent that begins with only zeros, so that no recovery can read it
 	Damaged            // a detached receiver that the system has reported as damaged
+	BSDSCopy           // z/OS: the copy of the BSDS that MQ writes with an archive log
+	Unlisted           // z/OS: an archive log that is older than all those in the BSDS
 )
 
-var stateNames = [...]string{"unknown", "current", "online", "saved", "freed", "partial", "empty", "reuse", "absent", "zeroed", "damaged"}
+var stateNames = [...]string{"unknown", "current", "online", "saved", "freed", "partial", "empty", "reuse", "absent", "zeroed", "damaged", "bsds-copy", "unlisted"}
 
 // String returns the state's lower-case name.
 func (s State) String() string {
@@ -76,6 +82,11 @@ func (s State) Readable() bool { return s == Current || s == Online || s == Save
 
 // IsDamaged reports whether the segment is on the system, but can be neither read nor archived.
 func (s State) IsDamaged() bool { return s == Zeroed || s == Damaged }
+
+// IsExtra reports whether the segment is a data set beside the log, which no recovery of the log
+// reads. Such segments come last in an inventory, at the position [AfterLog]. [Decide] keeps them;
+// package archives has their rules.
+func (s State) IsExtra() bool { return s == BSDSCopy || s == Unlisted }
 
 // Segment is one receiver, extent or log data set. On z/OS, MQ can write each log twice;
 // the two data sets are then adjacent in an inventory and have the same From and To.
@@ -237,6 +248,8 @@ type RetentionRule struct {
 	RecoveryWindow time.Duration `json:"recovery_window,omitzero"`
 	// HasStore is set if the task has a window, and a store to which it can copy that log.
 	HasStore bool `json:"has_store,omitzero"`
+	// DeletesUnlisted is set if the task may delete segments in the state [Unlisted].
+	DeletesUnlisted bool `json:"deletes_unlisted,omitzero"`
 }
 
 // Window returns the length of the rule's recovery window, or 0 if it has none.

@@ -126,7 +126,7 @@ func (inv Inventory) StoredWindow() []Segment {
 func (inv Inventory) WindowGap() (lost, next SegmentID, isLost bool) {
 	d := newDecider(inv, RetentionRule{RecoveryWindow: inv.Backups.Longest})
 	gap := d.lastGap()
-	if inv.Backups.Longest == 0 || d.MayHideSegments() || gap+1 == len(inv.Segments) {
+	if inv.Backups.Longest == 0 || d.MayHideSegments() || gap+1 == len(inv.Segments) || inv.Segments[gap+1].State.IsExtra() {
 		return SegmentID{}, SegmentID{}, false
 	}
 	point, isBroken := d.brokenPromise(gap)
@@ -300,7 +300,7 @@ func (d *decider) newWindowRange(kind VerdictKind, reason string, window time.Du
 	return windowRange{d.Backups.keptFrom(window), Verdict{kind, reason, text}}
 }
 
-func (r windowRange) includes(s *Segment) bool { return r.from != afterLog && s.To >= r.from }
+func (r windowRange) includes(s *Segment) bool { return r.from != AfterLog && s.To >= r.from }
 
 // ArchivesWindow reports whether the log that RecoveryWindow keeps moves to a store. It does if
 // the task archives segments anyway.

@@ -67,7 +67,7 @@ func TestWindowWithoutPromisesFindsItsStart(t *testing.T) {
 		inv.Backups.Present = BackupPoint{From: from, KeepFrom: from}
 		inv.Backups.Past, _ = PointsToRecord(inv, []RetentionRule{{RecoveryWindow: window}})
 	}
-	if h := inv.Backups; h.NeededFrom() != 7 || h.PromisedFrom() != afterLog {
+	if h := inv.Backups; h.NeededFrom() != 7 || h.PromisedFrom() != AfterLog {
 		t.Errorf("got %+v, want no promise and a start at position 7", h.Past)
 	}
 }

@@ -119,6 +119,11 @@ func (g *zosGroup) archive(m *zosMember, logCopy, index int) zosArchive {
 	return a
 }
 
+func (a *zosArchive) bsdsCopy() string {
+	letter := len(a.name) - len("A0000001")
+	return a.name[:letter] + "B" + a.name[letter+1:]
+}
+
 func (a *zosArchive) isOnTape() bool { return a.unit == "TAPE" }
 
 // isDeletable follows "Delete archive logs" in docs/platforms/zos.md.
@@ -186,8 +191,12 @@ func (g *zosGroup) deletable(need zosNeed, logCopy int) []string {
 	var names []string
 	for _, m := range g.members {
 		for _, a := range g.archives(m, logCopy) {
-			if a.need == need && g.isDeletable(&a) {
-				names = append(names, a.name)
+			if a.need != need || !g.isDeletable(&a) {
+				continue
+			}
+			names = append(names, a.name)
+			if m.isRunning() { // see archiveCatalog
+				names = append(names, a.bsdsCopy())
 			}
 		}
 	}

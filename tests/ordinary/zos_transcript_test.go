@@ -522,8 +522,7 @@ func (w *zosWriter) archiveCatalog(m *zosMember) {
 			for _, a := range w.archives(owner, logCopy) {
 				if a.isCatalogued && !a.isDeleted {
 					w.catalogEntry(a.name, &a)
-					letter := len(a.name) - len("A0000001")
-					w.catalogEntry(a.name[:letter]+"B"+a.name[letter+1:], &a) // the copy of the BSDS
+					w.catalogEntry(a.bsdsCopy(), &a)
 					code = 0
 				}
 			}

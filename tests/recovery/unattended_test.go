@@ -188,8 +188,8 @@ func (s *unattendedSite) checkDiskUse() {
 	if list := s.mqhk("archive", "list", "PAYMENTS"); !regexp.MustCompile(` configuration +1 `).MatchString(list) {
 		s.Errorf("want one version of the configuration, which did not change:\n%s", list)
 	}
-	// Each archive log is written with a BSDS copy, and the site's job expires both.
-	if s.files["archive logs"] >= s.files["BSDS copies"] || (s.files["store"] == 0) != (s.policy == "conservative") {
+	// Each archive log is written with a BSDS copy, and mqhk deletes both.
+	if s.files["archive logs"] != s.files["BSDS copies"] || (s.files["store"] == 0) != (s.policy == "conservative") {
 		s.Errorf("files: %v", s.files)
 	}
 	const month, segment = 30, 600 << 10 // nights, bytes

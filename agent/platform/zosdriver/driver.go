@@ -70,8 +70,8 @@ func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target,
 	}
 	for _, log := range logs.facts(retention).Logs {
 		snapshot.Inventories = append(snapshot.Inventories, log.Inventory)
-		for i := range log.DataSets {
-			dataSets[log.Inventory.Segments[i].ID] = &log.DataSets[i]
+		for i := range log.Inventory.Segments {
+			dataSets[log.Inventory.Segments[i].ID] = log.DataSet(i)
 		}
 	}
 	return snapshot, nil

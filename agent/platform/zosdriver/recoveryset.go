@@ -26,7 +26,7 @@ var _ platform.RecoverySetReader = Driver{}
 func (Driver) RecoverySet(ctx context.Context, querier mq.Querier, target mq.Target, method runbook.Method, history platform.RecoveryHistory) (platform.RecoverySet, error) {
 	wanted := zos.Structures | zos.Backups | zos.Catalog | zos.Systems
 	if method == runbook.Logs {
-		wanted |= zos.Archives | zos.Usage | zos.PageSets | zos.BSDS | zos.ArchiveCatalog | zos.BSDSCopies | zos.Notes
+		wanted |= zos.Archives | zos.Usage | zos.PageSets | zos.BSDS | zos.ArchiveCatalog | zos.Notes
 	}
 	group, err := zos.Read(ctx, querier, target, wanted)
 	if err != nil {
@@ -115,7 +115,7 @@ func missingDataSets(m *logmap.Map) (names []string) {
 		if m.ArchiveLogState(&log) == logmap.Missing {
 			names = append(names, log.DataSet)
 		}
-		archivedBSDS := zos.BSDSCopyName(log.DataSet)
+		archivedBSDS := bsds.CopyName(log.DataSet)
 		listed := slices.ContainsFunc(m.Member.Searched, func(prefix string) bool { return strings.HasPrefix(archivedBSDS, prefix+".") })
 		if listed && log.Catalogued != bsds.No && m.Entry(archivedBSDS) == nil {
 			names = append(names, archivedBSDS)

@@ -183,22 +183,29 @@ func (n NonVSAM) Migrated() bool {
 	return false
 }
 
+// candidateVolume stands for a volume that SMS will choose if the data set grows. It holds no data.
+const candidateVolume = "*"
+
 // OnTape reports whether any volume is a tape. It returns Unknown if the data set has no
-// volumes, or if no volume is known to be a tape but some device type is unknown.
+// volumes, or if no volume is known to be a tape but some device type is unknown. Candidate volumes
+// do not count.
 func (n NonVSAM) OnTape() YesNo {
-	result := No
+	var hasDisk, hasUnknown bool
 	for _, volume := range n.Volumes {
-		switch volume.Tape() {
-		case Yes:
+		switch tape := volume.Tape(); {
+		case tape == Yes:
 			return Yes
-		case Unknown:
-			result = Unknown
+		case volume.Serial == candidateVolume:
+		case tape == No:
+			hasDisk = true
+		default:
+			hasUnknown = true
 		}
 	}
-	if len(n.Volumes) == 0 {
+	if hasUnknown || !hasDisk {
 		return Unknown
 	}
-	return result
+	return No
 }
 
 func (c Cluster) inferConstraintRemoval() YesNo {

@@ -38,6 +38,9 @@ type Group struct {
 	Known         []recovery.KnownSegment // of all members
 	History       []Sample                // samples from earlier runs, oldest first
 
+	DeletedLogs      map[string]DeletedLog // by name
+	OtherPrefixUsers map[string][]string   // the other targets that have archive logs under a prefix
+
 	// Findings holds the findings about missing or invalid data.
 	Findings []finding.Finding
 	// Unanswered lists the queries that got no response, formatted for reports.
@@ -47,6 +50,12 @@ type Group struct {
 	Unrecognised DataKinds
 	// Unsupported lists the languages that the target's connections do not serve.
 	Unsupported []mq.Language
+}
+
+// DeletedLog is an archive log that the ledger shows as deleted by mqhk.
+type DeletedLog struct {
+	Member string
+	At     time.Time
 }
 
 // CanQuery reports whether the target's connections serve a language that [Read] used. If
@@ -108,7 +117,7 @@ const (
 	Holds                                // the agent's holds on the group and on each member
 	History                              // the agent's samples of the group from earlier runs
 	Applications                         // for planning backups: DISPLAY CONN of the backup member, and estimates for a BSDS that cannot be read
-	BSDSCopies                           // with ArchiveCatalog: also the entry of the BSDS copy that MQ writes with each archive log
+	Owners                               // what the ledger knows about the owners of catalogued data sets that no BSDS lists
 
 	Everything DataKinds = 1<<iota - 1
 

@@ -66,8 +66,7 @@ type Member struct {
 	Online  []string
 
 	// Archives holds the catalog entries of the member's archive data sets: all entries
-	// under the prefixes in Searched, and any others that the BSDS names. The BSDS copies
-	// of its archive logs are included only with [BSDSCopies].
+	// under the prefixes in Searched, and any others that the BSDS names.
 	Archives    idcams.Listing
 	Searched    []string // archive name prefixes under which the catalog was completely listed
 	HasArchives bool     // every archive data set in the BSDS was looked up in the catalog

@@ -32,7 +32,7 @@ func Read(ctx context.Context, querier mq.Querier, target mq.Target, wanted Data
 	if !target.Group {
 		readMembers = r.readStandalone
 		// the other kinds are not read outside a group
-		wanted &= Logs | Archives | Usage | BSDS | ArchiveCatalog | BSDSCopies | Messages | Notes | Holds | History | PageSets
+		wanted &= Logs | Archives | Usage | BSDS | ArchiveCatalog | Owners | Messages | Notes | Holds | History | PageSets
 	}
 	steps := []struct {
 		kinds DataKinds // the step runs if any of these kinds is wanted
@@ -53,7 +53,7 @@ func Read(ctx context.Context, querier mq.Querier, target mq.Target, wanted Data
 		{PageSets, r.readPageSets},
 		{BSDS, r.readBSDS},
 		{Catalog, r.readCatalog},
-		{ArchiveCatalog, func() { r.readArchiveCatalog(wanted) }},
+		{ArchiveCatalog, r.readArchiveCatalog},
 		{Repository, r.readRepository},
 		{Allocations, r.readAllocations},
 		{Messages, r.readMessages},
@@ -63,6 +63,7 @@ func Read(ctx context.Context, querier mq.Querier, target mq.Target, wanted Data
 		{Notes, r.readNotes},
 		{Holds, r.readHolds}, // after the steps that set the observation time
 		{Holds, r.readBackupPoints},
+		{Owners, r.readOwners},
 		{History, r.readHistory},
 	}
 	readMembers()

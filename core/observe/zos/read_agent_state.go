@@ -63,11 +63,7 @@ func (r *reader) readBackupPoints() {
 		return
 	}
 	history := recovery.BackupHistory{Now: r.observed, Longest: r.target.RecoveryWindow}
-	for seen, problem := range agentstate.DecodeHistory(r.queryAgent(mq.History, r.target.Name, agentstate.BackupPointsQuery)) {
-		if problem != nil {
-			r.reportInvalid(mq.History, r.target.Name, agentstate.BackupPointsQuery, problem)
-			continue
-		}
+	for seen := range r.queryHistory(agentstate.BackupPointsQuery) {
 		if known, ok := seen.KnownSegment(); ok {
 			r.group.Known = append(r.group.Known, known)
 		}
@@ -75,6 +71,28 @@ func (r *reader) readBackupPoints() {
 	}
 	if r.target.RecoveryWindow > 0 {
 		r.group.BackupPoints = history
+	}
+}
+
+// readOwners reads what the ledger knows about the owners of data sets that no BSDS lists. That is
+// much work, so it is done only if there are such data sets.
+func (r *reader) readOwners() {
+	hasUnlisted, hasLoneCopy := r.findUnlisted()
+	if hasLoneCopy {
+		r.group.DeletedLogs = map[string]DeletedLog{}
+		for row := range r.queryHistory(agentstate.DeletedLogsQuery) {
+			if row.Kind == agentstate.DeletedLogKind {
+				r.group.DeletedLogs[row.Segment] = DeletedLog{Member: row.Library, At: row.At}
+			}
+		}
+	}
+	if hasUnlisted {
+		r.group.OtherPrefixUsers = map[string][]string{}
+		for row := range r.queryHistory(agentstate.OtherPrefixesQuery) {
+			if row.Kind == agentstate.OtherPrefixKind {
+				r.group.OtherPrefixUsers[row.Segment] = append(r.group.OtherPrefixUsers[row.Segment], "target "+row.Library)
+			}
+		}
 	}
 }
 
@@ -106,15 +124,25 @@ func (r *reader) readHistory() {
 	r.group.History = slices.SortedStableFunc(r.querySamples(agentstate.SegmentsQuery), func(a, b Sample) int { return a.At.Compare(b.At) })
 }
 
-// querySamples runs a history query and returns its rows as samples.
-func (r *reader) querySamples(query string) iter.Seq[Sample] {
+// queryHistory runs a history query and returns its rows. It adds a finding for each invalid one.
+func (r *reader) queryHistory(query string) iter.Seq[agentstate.Observation] {
 	body := r.queryAgent(mq.History, r.target.Name, query)
-	return func(yield func(Sample) bool) {
-		for seen, problem := range agentstate.DecodeHistory(body) {
+	return func(yield func(agentstate.Observation) bool) {
+		for row, problem := range agentstate.DecodeHistory(body) {
 			if problem != nil {
 				r.reportInvalid(mq.History, r.target.Name, query, problem)
-				continue
+			} else if !yield(row) {
+				return
 			}
+		}
+	}
+}
+
+// querySamples runs a history query and returns its rows as samples.
+func (r *reader) querySamples(query string) iter.Seq[Sample] {
+	rows := r.queryHistory(query)
+	return func(yield func(Sample) bool) {
+		for seen := range rows {
 			sample := Sample{
 				At:        seen.At,
 				Kind:      r.intern(seen.Kind),

@@ -10,7 +10,6 @@ import (
 	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/format/idcams"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // listcatBatchSize is the number of entries per LISTCAT. It keeps the output readable and
@@ -155,21 +154,16 @@ func (r *reader) listDataSets(queueManager string, names []string, byName map[st
 // readArchiveCatalog reads the catalog entries of every member's archive data sets. It
 // lists everything under the member's current archive prefixes, and then looks up the
 // remaining data sets of its BSDS by name.
-func (r *reader) readArchiveCatalog(wanted DataKinds) {
+func (r *reader) readArchiveCatalog() {
 	var unanswered []mq.Query
 	var lastErr error
-	var buffer []idcams.NonVSAM // reused for the entries before withoutBSDSCopies
-	known := map[string]bool{}  // names of a member's data sets that were found or reported as not found
+	known := map[string]bool{} // names of a member's data sets that were found or reported as not found
 	for _, name := range r.memberNames() {
 		m := r.members[name]
 		// HasArchives means that every data set in the BSDS was looked up. It is cleared
 		// below if a lookup fails.
 		m.HasArchives = m.BSDS != nil
 		clear(known)
-		dropsCopies := m.BSDS != nil && !wanted.Has(BSDSCopies)
-		if dropsCopies {
-			m.Archives.NonVSAM = buffer
-		}
 		prefixes := archivePrefixes(m.Archive)
 		if len(prefixes) == 0 && m.BSDS != nil && r.isUnrecognised(archiveSource) {
 			prefixes = prefixesInUse(m.BSDS)
@@ -187,7 +181,11 @@ func (r *reader) readArchiveCatalog(wanted DataKinds) {
 			}
 			m.addArchives(listing, known)
 		}
-		for batch := range slices.Chunk(m.resolveFromPrefixListings(known), listcatBatchSize) {
+		names := m.resolveFromPrefixListings(known)
+		if !r.target.IsTranscript { // a transcript has a response only for the logs
+			names = withBSDSCopies(names)
+		}
+		for batch := range slices.Chunk(names, listcatBatchSize) {
 			text := listcatEntriesCommand(batch)
 			listing, err := r.listCatalog(name, text)
 			if err != nil {
@@ -202,47 +200,43 @@ func (r *reader) readArchiveCatalog(wanted DataKinds) {
 		}
 		hasExpiration := func(entry idcams.NonVSAM) bool { return entry.Expiration.Known }
 		r.expect(archiveCatalogSource, "EXPIRATION", len(m.Archives.NonVSAM) == 0 || slices.ContainsFunc(m.Archives.NonVSAM, hasExpiration))
-		if dropsCopies {
-			buffer = m.Archives.NonVSAM[:0]
-			m.Archives.NonVSAM = withoutBSDSCopies(m.Archives.NonVSAM, m.BSDS)
-		}
 	}
 	r.reportUnanswered(finding.NotChecked, "catalog entries of archive data sets", unanswered, lastErr)
 }
 
-// withoutBSDSCopies returns the entries except the BSDS copies (PREFIX.Bnnnnnnn) of the catalogued
-// archive logs (PREFIX.Annnnnnn) in report. They are half of the catalog, and no plan needs them.
-func withoutBSDSCopies(entries []idcams.NonVSAM, report *bsds.Report) []idcams.NonVSAM {
-	isLog := make(map[string]bool, len(entries)/2)
-	for _, logs := range report.Archive {
-		for i := range logs {
-			isLog[strings.ToUpper(logs[i].DataSet)] = true
-		}
+// withBSDSCopies returns the names of some archive logs and of their BSDS copies, in order.
+func withBSDSCopies(logs []string) []string {
+	names := slices.Clone(logs)
+	for _, log := range logs {
+		names = append(names, bsds.CopyName(log))
 	}
-	isCopy := make(map[string]bool, len(isLog))
-	for _, entry := range entries {
-		if isLog[entry.Name] {
-			isCopy[BSDSCopyName(entry.Name)] = true
-		}
-	}
-	kept := make([]idcams.NonVSAM, 0, len(isCopy))
-	for _, entry := range entries {
-		if isLog[entry.Name] || !isCopy[entry.Name] {
-			kept = append(kept, entry)
-		}
-	}
-	return kept
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
-// BSDSCopyName returns the name of the BSDS copy that MQ writes with an archive log: the last
-// qualifier starts with B instead of A. A name of another form is returned unchanged.
-func BSDSCopyName(archiveLog string) string {
-	start := max(len(archiveLog)-len(".A0000001"), 0)
-	number, ok := strings.CutPrefix(archiveLog[start:], ".A")
-	if !ok || len(number) != len("0000001") || strings.Trim(number, "0123456789") != "" {
-		return archiveLog
+// findUnlisted reports whether the catalog has an archive log or a BSDS copy that belongs to no
+// entry in its member's BSDS, and whether one of these is a copy whose log is gone.
+func (r *reader) findUnlisted() (hasUnlisted, hasLoneCopy bool) {
+	for _, m := range r.members {
+		if m.BSDS == nil {
+			continue
+		}
+		isListed := make(map[string]bool, len(m.Archives.NonVSAM)/2)
+		for log := range m.BSDS.Logs {
+			isListed[strings.ToUpper(log.DataSet)] = true
+		}
+		unlisted := map[string]bool{}
+		for _, entry := range m.Archives.NonVSAM {
+			if !isListed[bsds.LogName(entry.Name)] {
+				unlisted[entry.Name] = true
+			}
+		}
+		for name := range unlisted {
+			hasUnlisted = true
+			hasLoneCopy = hasLoneCopy || !unlisted[bsds.LogName(name)]
+		}
 	}
-	return archiveLog[:start] + ".B" + number
+	return hasUnlisted, hasLoneCopy
 }
 
 // checkListingComplete reports whether a listing is complete, and adds a finding if not.
@@ -268,15 +262,12 @@ func archivePrefixes(archive Parameters) []string {
 	return prefixes
 }
 
-// archiveName captures the prefix of an archive log, which may have a date and a time after it.
-var archiveName = lazyregexp.New(`^(.+?)(?:\.[A-Z][0-9]{5,7}\.T[0-9]{7})?\.A[0-9]{7}$`)
-
 // prefixesInUse returns the prefixes of the newest archive logs.
 func prefixesInUse(report *bsds.Report) []string {
 	var prefixes []string
 	for copyIndex := range bsds.Copies {
-		if match := archiveName.FindStringSubmatch(report.Inventory(copyIndex + 1).Newest.DataSet); match != nil {
-			prefixes = append(prefixes, match[1])
+		if name, ok := bsds.ParseArchiveName(report.Inventory(copyIndex + 1).Newest.DataSet); ok {
+			prefixes = append(prefixes, name.Prefix)
 		}
 	}
 	return slices.Compact(prefixes)

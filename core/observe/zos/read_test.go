@@ -3,7 +3,6 @@ package zos_test
 import (
 	"bytes"
 	"os"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -355,45 +354,5 @@ func TestExample(t *testing.T) {
 	m, _ := g.Member("QMA1")
 	if m.ArchiveRetention() != zos.KnownNumber(0) || m.ArchiveCapacity() != zos.KnownNumber(1000) || m.BSDS == nil || len(m.Archives.NonVSAM) != 16 {
 		t.Errorf("QMA1: retention %v, capacity %v, %d archives; want 0, 1000, 16", m.ArchiveRetention(), m.ArchiveCapacity(), len(m.Archives.NonVSAM))
-	}
-}
-
-// Without BSDSCopies, Read keeps only those BSDS copies whose archive log is not in both the
-// BSDS and the catalog. They may be strays, or the only sign that logs are written to tape.
-func TestReadOmitsBSDSCopies(t *testing.T) {
-	g := zostest.Group(zostest.Size{Archives: 3})
-	m := &g.Members[0]
-	uncatalogued := m.BSDS.Archive[0][0].DataSet
-	m.Archives.NonVSAM = slices.DeleteFunc(m.Archives.NonVSAM, func(e idcams.NonVSAM) bool { return e.Name == uncatalogued })
-	notInBSDS := m.BSDS.Archive[1][0].DataSet
-	m.BSDS.Archive[1] = m.BSDS.Archive[1][1:]
-	var want []string
-	for _, entry := range m.Archives.NonVSAM {
-		if !strings.Contains(entry.Name, ".B000") {
-			want = append(want, entry.Name)
-		}
-	}
-	want = append(want, zos.BSDSCopyName(uncatalogued), zos.BSDSCopyName(notInBSDS))
-
-	read := readGroup(t, zostest.Transcript(g, zostest.CommandServer), zos.Archives|zos.BSDS|zos.ArchiveCatalog)
-	var got []string
-	for _, entry := range read.Members[0].Archives.NonVSAM {
-		got = append(got, entry.Name)
-	}
-	if diff := cmp.Diff(want, got, cmpopts.SortSlices(strings.Compare)); diff != "" {
-		t.Error(diff)
-	}
-}
-
-func TestBSDSCopyName(t *testing.T) {
-	for name, want := range map[string]string{
-		"MQ.A0000001.A0000012": "MQ.A0000001.B0000012",
-		"MQ.ARCHIVE1":          "MQ.ARCHIVE1",
-		"MQA0000012":           "MQA0000012",
-		".A12":                 ".A12",
-	} {
-		if got := zos.BSDSCopyName(name); got != want {
-			t.Errorf("BSDSCopyName(%q) = %q, want %q", name, got, want)
-		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/transcript"
@@ -151,11 +152,11 @@ func Actions(plan sdk.Plan) string {
 
 // ArchiveLogs lists the z/OS archive logs of member QMA1 that have an action. Each is
 // written as its log copy (1 or 2) and its sequence number: "2:1 2:2" means the first two
-// archive logs of copy 2.
+// archive logs of copy 2. The BSDS copies are left out.
 func ArchiveLogs(plan sdk.Plan) string {
 	var list []string
 	for _, a := range plan.Actions {
-		if a.QueueManager == "QMA1" {
+		if a.QueueManager == "QMA1" && bsds.LogName(a.Segment.Name) == a.Segment.Name {
 			// The name has the form PREFIX.ARC2.A0000001: the copy follows ".ARC", and
 			// the last seven digits are the sequence number.
 			_, name, _ := strings.Cut(a.Segment.Name, ".ARC")

@@ -122,7 +122,7 @@ func (c *Checker) Permit(steps []Step, progress Progress) (Permit, error) {
 		}
 		permit.removals = append(permit.removals, removal)
 		removed.Attempt(removal)
-		removed.Count(removal.ID)
+		removed.Count(removal.Segment)
 	}
 	return permit, nil
 }
@@ -131,16 +131,19 @@ func (c *Checker) checkRemoval(a sdk.Action, removed Tally, progress Progress) (
 	if !c.task.isRemoval(a) {
 		return Removal{}, c.refusal(fmt.Errorf("%s %s is not a removal", a.Kind, a.ID))
 	}
-	if _, limit := removed.limitReached(c.task, a.Kind, a.Segment); limit != "" {
+	segment, _ := c.snapshot.Segment(a.Segment)
+	if _, limit := removed.limitReached(c.task, a.Kind, segment); limit != "" {
 		return Removal{}, &LimitError{limit}
 	}
 	for i, r := range c.all {
 		objection := r.allow(a.Kind, a.Segment, a.Fingerprint)
 		switch {
 		case objection == nil:
-		case i == 0:
+		case i == 0 && !segment.State.IsExtra():
 			return Removal{}, c.refusal(c.withPolicyName(objection))
-		default: // what other tasks keep was taken out of the plan, so the plan is not at fault
+		default:
+			// The plan is not at fault. What other tasks keep was taken out of it, and each offload
+			// changes which data sets a full BSDS lists.
 			f := finding.New(finding.RunStopped, "%s has changed since the plan was made: policy %s: %v", c.task.Target.Name, r.Policy, objection)
 			return Removal{}, &StopError{f}
 		}
@@ -152,7 +155,6 @@ func (c *Checker) checkRemoval(a sdk.Action, removed Tally, progress Progress) (
 	if why := removed.otherLogCopy(info.LogCopy); why != "" {
 		return Removal{}, &LimitError{why}
 	}
-	segment, _ := c.snapshot.Segment(a.Segment)
 	return Removal{Segment: segment, LogCopy: info.LogCopy, Migrated: info.Migrated}, nil
 }
 

@@ -3,6 +3,7 @@ package guard
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
@@ -41,7 +42,9 @@ func IsEligible(snap snapshot.Snapshot, constraints []Constraint, segment string
 // reason for deleting it.
 func isEligible(snap snapshot.Snapshot, constraints []Constraint, segment recovery.Segment) (bool, string) {
 	why := ""
+	deletesUnlisted := slices.ContainsFunc(constraints, func(c Constraint) bool { return c.Rule.DeletesUnlisted })
 	for _, c := range constraints {
+		c.Rule.DeletesUnlisted = deletesUnlisted // one task with the permission is enough
 		decision := snap.Decide(c.Retention())
 		var refusal *recovery.Refusal
 		if errors.As(recovery.GuardFor(decision).Allow(segment.ID, segment.Fingerprint), &refusal) {

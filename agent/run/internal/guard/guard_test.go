@@ -146,7 +146,7 @@ func TestPermitStaysWithinLimits(t *testing.T) {
 				}
 				break
 			}
-			removed.Count(permit.Removals()[0].ID)
+			removed.Count(permit.Removals()[0].Segment)
 			log.From++ // later snapshots have fewer segments, which must not change the limits
 			later, _ := approve(testTask(), log.Inventory(), 0)
 			removed.Start(later)

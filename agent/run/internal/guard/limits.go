@@ -17,10 +17,14 @@ import (
 // Tally counts what the tasks of one run have removed from a target, because max_deletes and
 // max_percent limit them all together. Each member of a queue-sharing group has its own count.
 // The zero value is that of a run that has removed nothing.
+//
+// A copy of the BSDS counts for neither limit. An unlisted log does not count for max_percent: a
+// thousand of them would hide a recovery point that has jumped.
 type Tally struct {
-	present map[string]int // the segments on the system before the first removal, by queue manager
-	removed map[string]int
-	logCopy int // the copy of a dual log from which the run removes; 0 until then
+	present  map[string]int // the segments on the system before the first removal, by queue manager
+	removed  map[string]int
+	unlisted map[string]int // the part of removed that was not among present
+	logCopy  int            // the copy of a dual log from which the run removes; 0 until then
 }
 
 // Start notes the segments on the system, unless an earlier plan of the run has done that.
@@ -34,11 +38,17 @@ func (t *Tally) Attempt(r Removal) {
 }
 
 // Count notes a removal that has succeeded.
-func (t *Tally) Count(id recovery.SegmentID) {
+func (t *Tally) Count(s recovery.Segment) {
 	if t.removed == nil {
 		t.removed = map[string]int{}
+		t.unlisted = map[string]int{}
 	}
-	t.removed[id.QueueManager]++
+	if s.State != recovery.BSDSCopy {
+		t.removed[s.ID.QueueManager]++
+	}
+	if s.State == recovery.Unlisted {
+		t.unlisted[s.ID.QueueManager]++
+	}
 }
 
 // startingFrom returns a copy of t, with these segments on the system unless t has its own.
@@ -47,28 +57,36 @@ func (t Tally) startingFrom(present map[string]int) Tally {
 		t.present = present
 	}
 	t.removed = maps.Clone(t.removed)
+	t.unlisted = maps.Clone(t.unlisted)
 	return t
 }
 
 func countPresent(snap snapshot.Snapshot) map[string]int {
 	present := map[string]int{}
 	for s := range snap.Present() {
-		present[s.ID.QueueManager]++
+		if !s.State.IsExtra() {
+			present[s.ID.QueueManager]++
+		}
 	}
 	return present
 }
 
 // limitReached describes the limit that prevents one more removal, and names its policy. It
 // returns empty strings if there is none.
-func (t Tally) limitReached(task Task, kind sdk.Kind, id recovery.SegmentID) (policy, limit string) {
-	removed := t.removed[id.QueueManager]
-	present := t.present[id.QueueManager]
+func (t Tally) limitReached(task Task, kind sdk.Kind, s recovery.Segment) (policy, limit string) {
+	if s.State == recovery.BSDSCopy {
+		return "", ""
+	}
+	removed := t.removed[s.ID.QueueManager]
+	present := t.present[s.ID.QueueManager]
+	listed := removed - t.unlisted[s.ID.QueueManager]
+	hasPercentLimit := kind != sdk.KindMarkArchived && s.State != recovery.Unlisted
 	on := task.Target.Platform
 	for _, c := range task.Constraints {
 		if most := c.Rule.MaxDeletes; most > 0 && removed >= most {
 			return c.Policy, fmt.Sprintf("policy %s allows deleting at most %s per run", c.Policy, on.CountSegments(most))
 		}
-		if percent := c.Rule.MaxPercent; percent > 0 && kind != sdk.KindMarkArchived && (removed+1)*100 > percent*present {
+		if percent := c.Rule.MaxPercent; percent > 0 && hasPercentLimit && (listed+1)*100 > percent*present {
 			return c.Policy, fmt.Sprintf("policy %s allows deleting at most %d percent of the %ss per run", c.Policy, percent, on.SegmentNoun())
 		}
 	}
@@ -94,7 +112,7 @@ type deferral struct {
 // findDeferrals returns the removals of a plan that must wait, in plan order. A plugin knows only
 // the rule of its own task, and not what other tasks keep or have removed.
 func findDeferrals(task Task, proposal Proposal, removed Tally) []deferral {
-	if len(task.Constraints) == 1 && len(removed.removed) == 0 {
+	if len(task.Constraints) == 1 && removed.removed == nil {
 		return nil
 	}
 	snap := proposal.Snapshot
@@ -104,13 +122,13 @@ func findDeferrals(task Task, proposal Proposal, removed Tally) []deferral {
 		c.Rule.MaxDeletes = 0 // the tally applies it
 		others = append(others, newRule(c, observed))
 	}
-	check := func(a sdk.Action) (deferral, bool) {
+	check := func(a sdk.Action, segment recovery.Segment) (deferral, bool) {
 		for _, other := range others {
 			if refusal, ok := errors.AsType[*recovery.Refusal](other.allow(a.Kind, a.Segment, a.Fingerprint)); ok {
 				return deferral{a.Segment, finding.OtherPolicyKeeps, other.Policy, fmt.Sprintf("kept by policy %s: %s", other.Policy, refusal.Explanation)}, true
 			}
 		}
-		if policy, limit := removed.limitReached(task, a.Kind, a.Segment); limit != "" {
+		if policy, limit := removed.limitReached(task, a.Kind, segment); limit != "" {
 			return deferral{a.Segment, finding.LimitReached, policy, limit}, true
 		}
 		why := removed.otherLogCopy(snap.Info(a.Segment).LogCopy)
@@ -120,7 +138,8 @@ func findDeferrals(task Task, proposal Proposal, removed Tally) []deferral {
 	isOrdered := slices.ContainsFunc(snap.Inventories, func(inv recovery.Inventory) bool { return inv.Ordered })
 	var deferrals []deferral
 	for a := range sdk.Singles(plannedRemovals(task, proposal)) {
-		d, isDeferred := check(a)
+		segment, _ := snap.Segment(a.Segment)
+		d, isDeferred := check(a, segment)
 		switch {
 		case isDeferred:
 			deferrals = append(deferrals, d)
@@ -129,7 +148,7 @@ func findDeferrals(task Task, proposal Proposal, removed Tally) []deferral {
 			explanation := fmt.Sprintf("segments are deleted oldest first, and policy %s keeps %s", first.policy, first.segment)
 			deferrals = append(deferrals, deferral{a.Segment, first.code, first.policy, explanation})
 		default:
-			removed.Count(a.Segment)
+			removed.Count(segment)
 		}
 	}
 	return deferrals

@@ -330,7 +330,7 @@ func (s *segments) observeOutcomes(ctx context.Context, log *observedLog, remova
 
 // confirmDeleted counts a segment as deleted, and returns the result of its action.
 func (s *segments) confirmDeleted(r guard.Removal, evidence string) Result {
-	s.Removed.Count(r.ID)
+	s.Removed.Count(r.Segment)
 	s.bytesDeleted += r.Bytes
 	return Result{Result: sdk.Result{State: sdk.Done, Evidence: cmp.Or(evidence, "confirmed by the system")}}
 }
@@ -559,7 +559,7 @@ func (s *segments) migrate(ctx context.Context, log *observedLog, steps []guard.
 		s.failures.record(replies[0].Err) // a failed connection is in every reply
 		for i, reply := range replies {
 			meter.Add(log.segmentBytes(ids[i]))
-			results = append(results, s.removalResult(ids[i], connect.Outcome(reply.Err), formatEvidence(reply.Response, reply.Err))...)
+			results = append(results, s.removalResult(permit.Removals()[i], connect.Outcome(reply.Err), formatEvidence(reply.Response, reply.Err))...)
 		}
 		s.resizeJobs(len(ids), start)
 		return results
@@ -580,9 +580,9 @@ func (s *segments) migrate(ctx context.Context, log *observedLog, steps []guard.
 	})
 }
 
-func (s *segments) removalResult(id recovery.SegmentID, state sdk.State, evidence string) []Result {
+func (s *segments) removalResult(r guard.Removal, state sdk.State, evidence string) []Result {
 	if state == sdk.Done {
-		s.Removed.Count(id)
+		s.Removed.Count(r.Segment)
 	}
 	return []Result{resultf(state, "%s", evidence)}
 }
@@ -603,11 +603,11 @@ func (s *segments) markArchived(ctx context.Context, log *observedLog, step guar
 		results, err := s.withPermit(ctx, log.recent, []guard.Step{step}, func(permit guard.Permit) []Result {
 			callCtx, cancel := s.removalContext(ctx, action.Timeout, 1)
 			defer cancel()
-			id := permit.Removals()[0].ID
-			response, state, err := s.writer.MarkArchived(callCtx, id)
+			removal := permit.Removals()[0]
+			response, state, err := s.writer.MarkArchived(callCtx, removal.ID)
 			evidence := formatEvidence(response, err)
 			s.failures.record(err)
-			return s.removalResult(id, state, cmp.Or(evidence, "accepted by the queue manager"))
+			return s.removalResult(removal, state, cmp.Or(evidence, "accepted by the queue manager"))
 		})
 		if results[0].State == sdk.Done {
 			return results[0], nil

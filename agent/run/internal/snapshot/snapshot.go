@@ -50,12 +50,12 @@ func New(observed platform.Snapshot) Snapshot {
 	return snap
 }
 
-// Present yields the segments that are on the system.
+// Present yields the segments that are on the system, except copies of the BSDS.
 func (snap Snapshot) Present() iter.Seq[*recovery.Segment] {
 	return func(yield func(*recovery.Segment) bool) {
 		for _, inv := range snap.Inventories {
 			for i := range inv.Segments {
-				if s := &inv.Segments[i]; s.State != recovery.Absent && !yield(s) {
+				if s := &inv.Segments[i]; s.State != recovery.Absent && s.State != recovery.BSDSCopy && !yield(s) {
 					return
 				}
 			}

@@ -14,7 +14,7 @@ import (
 )
 
 // RequiredData selects the data that [Build] needs.
-const RequiredData = zos.Structures | zos.Backups | zos.Logs | zos.Archives | zos.Usage | zos.BSDS | zos.ArchiveCatalog | zos.Repository | zos.Notes | zos.Holds
+const RequiredData = zos.Structures | zos.Backups | zos.Logs | zos.Archives | zos.Usage | zos.BSDS | zos.ArchiveCatalog | zos.Repository | zos.Notes | zos.Holds | zos.Owners
 
 // Rules determine for which page set backups the log is retained. A page set holds a
 // member's private queues. After a page set is restored from a backup, its recovery reads
@@ -59,10 +59,12 @@ type Log struct {
 	// DataSets[i] describes Inventory.Segments[i]. An archive data set that is not known
 	// to be readable is omitted from both if active logs still cover its range.
 	DataSets []DataSet
-	// Strays are data sets under the member's archive prefixes that are named like
-	// archive logs or BSDS copies but belong to no BSDS entry in the group. MQ does not
-	// read them and mqhk does not touch them. Strays is empty unless every member's BSDS
+	// Extras describes the remaining segments. Like Strays, it is empty unless every member's BSDS
 	// was read.
+	Extras []Extra
+	// Strays are named like archive logs or BSDS copies and belong to no BSDS entry, but cannot be
+	// the member's old ones: they are too new, or have a prefix that its BSDS does not show. MQ does
+	// not read them and mqhk does not touch them.
 	Strays []idcams.NonVSAM
 	// Uncatalogued lists the archive logs that were catalogued, and no longer are.
 	Uncatalogued []bsds.Log
@@ -72,6 +74,22 @@ type Log struct {
 	Needs []recovery.RequiredRange
 
 	unconfigured bool // see zos.Member.Unconfigured
+}
+
+// DataSet returns the description of Inventory.Segments[i].
+func (log *Log) DataSet(i int) *DataSet {
+	if extra := log.Extra(i); extra != nil {
+		return &extra.DataSet
+	}
+	return &log.DataSets[i]
+}
+
+// Extra returns Inventory.Segments[i] as an extra, or nil if it is part of the log.
+func (log *Log) Extra(i int) *Extra {
+	if i < len(log.DataSets) {
+		return nil
+	}
+	return &log.Extras[i-len(log.DataSets)]
 }
 
 // DataSet is an archive data set, with all its volumes and its catalog entry. A DataSet
@@ -115,7 +133,7 @@ func Build(g *zos.Group, rules Rules) Facts {
 	for i, l := range b.members {
 		facts.Logs[i] = l.result(g, b.blocking)
 	}
-	b.findStrays(facts.Logs)
+	b.addExtras(facts.Logs)
 	return facts
 }
 

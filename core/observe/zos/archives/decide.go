@@ -91,6 +91,9 @@ func (f Facts) Decide(g *zos.Group, rule recovery.RetentionRule, op Operation) r
 			manager.Inventory.Findings = slices.Concat(manager.Inventory.Findings, exceeded)
 			decision.Managers[logIndex] = recovery.Decide([]recovery.Inventory{manager.Inventory}, effective).Managers[0]
 		}
+		if len(f.Logs[logIndex].Extras) > 0 {
+			f.Logs[logIndex].decideExtras(decision.Managers[logIndex], rule, op, g.Now.Time)
+		}
 	}
 	decision.Rule = rule
 	return decision
@@ -104,7 +107,7 @@ func checkMaxPercent(inv recovery.Inventory, verdicts []recovery.Verdict, maxPer
 	eligible := 0
 	present := 0
 	for i, verdict := range verdicts {
-		if inv.Segments[i].State != recovery.Absent {
+		if state := inv.Segments[i].State; state != recovery.Absent && !state.IsExtra() {
 			present++
 		}
 		if verdict.Kind.Deletes() {

@@ -5,7 +5,8 @@
 // A member's log is divided into ranges of byte addresses (RBAs). Each range is stored in
 // one or two archive data sets, called copies, and a recovery can read either. Each data
 // set is a segment of the inventory, and the copies of a range are adjacent. The active
-// logs form the last segment. A range that no data set covers is a gap.
+// logs form the last segment. A range that no data set covers is a gap. After the log come
+// its extras: the copies of the BSDS, and the logs that are too old to be in it; see [Extra].
 //
 // The retention requirements follow IBM's "How long do I need to keep archive logs"
 // (topics q006070_ and csq849a). Each of the following becomes a

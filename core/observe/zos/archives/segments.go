@@ -348,14 +348,19 @@ func (l *archiveLog) fingerprint() string {
 		text = l.log.Created.AppendFormat(append(text, ' '), "2006-01-02T15:04")
 	}
 	if l.catalogEntry != nil {
-		text = l.catalogEntry.Creation.AppendFormat(append(text, " catalogued "...), time.DateOnly)
-		for _, v := range l.catalogEntry.Volumes {
-			text = append(append(text, ' '), v.Serial...)
-		}
+		text = appendCatalogFingerprint(text, l.catalogEntry)
 	} else if l.log.Volume != "" {
 		text = append(append(text, ' '), l.log.Volume...)
 	}
 	return string(text)
+}
+
+func appendCatalogFingerprint(text []byte, entry *idcams.NonVSAM) []byte {
+	text = entry.Creation.AppendFormat(append(text, " catalogued "...), time.DateOnly)
+	for _, v := range entry.Volumes {
+		text = append(append(text, ' '), v.Serial...)
+	}
+	return text
 }
 
 // formatStartTime returns the start time of a log data set, or "" if it is unknown.

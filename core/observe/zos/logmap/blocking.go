@@ -1,6 +1,8 @@
 package logmap
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -100,24 +102,49 @@ func (c *checker) checkCheckpoints(members []zos.Member) {
 // has since written and still needs. That happens if members share a name prefix and the
 // names have no timestamp (TSTAMP(NO)). An operator can also add an entry with any name
 // (NEWLOG), including the name of an active log.
+//
+// A log that is not catalogued is found by its volume. Equal names on different tapes, as IBM's
+// default parameters give them, are therefore different data sets.
 func (c *checker) checkDuplicateNames(members []zos.Member) {
-	roles := map[string]string{} // what each data set is, by name
+	type use struct {
+		role string // such as "an archive log of QM01"
+		tape string // the volume, if the log is found by that
+	}
+	uses := map[string][]use{} // by name
+	isCatalogued := map[string]bool{}
 	for _, m := range members {
-		roles[strings.ToUpper(m.BSDS.DataSet)] = "the BSDS of " + m.Name
+		uses[strings.ToUpper(m.BSDS.DataSet)] = []use{{role: "the BSDS of " + m.Name}}
 		for _, log := range slices.Concat(m.BSDS.Active[:]...) {
-			roles[strings.ToUpper(log.DataSet)] = "an active log of " + m.Name
+			uses[strings.ToUpper(log.DataSet)] = []use{{role: "an active log of " + m.Name}}
+		}
+		for _, entry := range m.Archives.NonVSAM {
+			isCatalogued[entry.Name] = true
 		}
 	}
+	var first string
+	duplicates := map[string]bool{}
 	for _, m := range members {
 		role := "an archive log of " + m.Name
-		for _, logs := range m.BSDS.Archive {
-			for i := range logs {
-				name := strings.ToUpper(logs[i].DataSet)
-				if other, ok := roles[name]; ok && other != role {
-					c.report(finding.New(finding.DuplicateSegmentName, "%s is both %s and %s", name, other, role).About(name))
-				}
-				roles[name] = role
+		for _, log := range slices.Concat(m.BSDS.Archive[:]...) {
+			name := strings.ToUpper(log.DataSet)
+			own := use{role: role}
+			if log.Catalogued == bsds.No && !isCatalogued[name] {
+				own.tape = log.Volume
 			}
+			for _, other := range uses[name] {
+				isOtherTape := own.tape != "" && other.tape != "" && own.tape != other.tape
+				if other.role != role && !isOtherTape {
+					duplicates[name] = true
+					first = cmp.Or(first, fmt.Sprintf("%s is both %s and %s", name, other.role, role))
+				}
+			}
+			uses[name] = append(uses[name], own)
 		}
+	}
+	if more := len(duplicates) - 1; more > 0 {
+		first += fmt.Sprintf(", and %d more names are in use twice", more)
+	}
+	if first != "" {
+		c.report(finding.New(finding.DuplicateSegmentName, "%s", first).About("archive logs"))
 	}
 }

@@ -10,8 +10,8 @@ import (
 )
 
 // catalogFindings reports differences between a member's bootstrap data set (BSDS), which
-// lists its archive logs, and the z/OS catalog, which lists the data sets that exist. MQ
-// reads only data sets listed in the BSDS, and mqhk does not touch any others.
+// lists its archive logs, and the z/OS catalog, which lists the data sets that exist. See
+// also unlistedFindings.
 func (p *planner) catalogFindings(log *archives.Log, needs needs, estimate bsdsLifetime) []finding.Finding {
 	found := p.uncataloguedFindings(log, needs, estimate)
 
@@ -23,14 +23,6 @@ func (p *planner) catalogFindings(log *archives.Log, needs needs, estimate bsdsL
 		found = append(found, p.newFinding(finding.CheckSkipped, "%s: archive logs that were written with CATALOG(NO) count as readable, "+
 			"because the BSDS lists their volumes; mqhk cannot see whether they still exist", log.Member).
 			About(log.Member).WithRemedy("Check that your tape management system keeps them for ARCRETN days, or catalog new ones: SET ARCHIVE CATALOG(YES)."))
-	}
-	// Strays are data sets in the catalog that are named like archive logs but are in no
-	// BSDS.
-	if n := len(log.Strays); n > 0 {
-		found = append(found, p.newFinding(finding.ForeignFiles, "%s: %s catalogued under its archive prefixes but not in any "+
-			"BSDS of the group; MQ and mqhk ignore such data sets",
-			log.Member, dataSetsAre(n, log.Strays[0].Name, log.Strays[n-1].Name)).
-			About(log.Member).WithMeasurement(float64(n), finding.Count).WithSeverity(finding.Info))
 	}
 	return found
 }

@@ -26,6 +26,7 @@ func (p *planner) decide() {
 	for i := range p.decision.Managers {
 		p.keepOtherCopy(i)
 		p.applyLimit(i)
+		p.keepCopiesOfKeptLogs(i)
 		p.finishVerdicts(i)
 	}
 }
@@ -48,7 +49,7 @@ func (p *planner) chooseCopy() int {
 	// indexed by copy number
 	var eligible [bsds.Copies + 1]int
 	for logIndex := range p.decision.Managers {
-		p.forEachEligible(logIndex, func(i int, _ *recovery.Verdict) { eligible[p.facts.Logs[logIndex].DataSets[i].Copy]++ })
+		p.forEachEligible(logIndex, func(i int, _ *recovery.Verdict) { eligible[p.facts.Logs[logIndex].DataSet(i).Copy]++ })
 	}
 	switch configured := int(p.request.Config.Int(deleteCopySetting)); {
 	case configured != 0:
@@ -64,25 +65,32 @@ func (p *planner) chooseCopy() int {
 // keepOtherCopy keeps the data sets of the copy that is not pruned in this run, so that a
 // run never deletes both copies of an archive log.
 func (p *planner) keepOtherCopy(logIndex int) {
-	sets := p.facts.Logs[logIndex].DataSets
+	explanation := fmt.Sprintf("not needed for recovery; this run prunes only copy %d, so it is left for a later run", p.logCopy)
+	if p.request.Config.Int(deleteCopySetting) != 0 {
+		explanation = fmt.Sprintf("not needed for recovery; the task prunes only copy %d", p.logCopy)
+	}
 	p.forEachEligible(logIndex, func(i int, verdict *recovery.Verdict) {
-		if sets[i].Copy != p.logCopy {
-			*verdict = recovery.Verdict{Kind: recovery.Keep, Reason: reasonOtherCopy,
-				Explanation: fmt.Sprintf("not needed for recovery; this run prunes only copy %d, so it is left for a later run", p.logCopy)}
+		if p.facts.Logs[logIndex].DataSet(i).Copy != p.logCopy {
+			*verdict = recovery.Verdict{Kind: recovery.Keep, Reason: reasonOtherCopy, Explanation: explanation}
 		}
 	})
 }
 
-// applyLimit holds back all but the oldest MaxDeletes eligible data sets of a member.
+// applyLimit holds back all but the oldest MaxDeletes eligible archive logs of a member.
 func (p *planner) applyLimit(logIndex int) {
 	limit := p.request.Retention.MaxDeletes
 	count := 0
-	p.forEachEligible(logIndex, func(_ int, verdict *recovery.Verdict) {
-		count++
-		if limit > 0 && count > limit {
-			*verdict = recovery.Verdict{Kind: recovery.Defer, Reason: string(finding.LimitReached), Explanation: fmt.Sprintf("not among the oldest %d", limit)}
-		}
-	})
+	for _, oldestFirst := range []recovery.State{recovery.Unlisted, recovery.Saved} {
+		p.forEachEligible(logIndex, func(i int, verdict *recovery.Verdict) {
+			if p.facts.Logs[logIndex].Inventory.Segments[i].State != oldestFirst {
+				return
+			}
+			count++
+			if limit > 0 && count > limit {
+				*verdict = recovery.Verdict{Kind: recovery.Defer, Reason: string(finding.LimitReached), Explanation: fmt.Sprintf("not among the oldest %d", limit)}
+			}
+		})
+	}
 	if limit > 0 && count > limit {
 		p.decision.Findings = append(p.decision.Findings, finding.New(finding.LimitReached,
 			"%s: %d data sets are eligible; this run is limited to the oldest %d", p.facts.Logs[logIndex].Member, count, limit).
@@ -90,53 +98,106 @@ func (p *planner) applyLimit(logIndex int) {
 	}
 }
 
+// keepCopiesOfKeptLogs keeps the BSDS copies of the logs that this run leaves for a later one.
+func (p *planner) keepCopiesOfKeptLogs(logIndex int) {
+	log := &p.facts.Logs[logIndex]
+	verdicts := p.decision.Managers[logIndex].Verdicts
+	for i, extra := range log.Extras {
+		if extra.Parent >= 0 && (verdicts[extra.Parent].Reason == reasonOtherCopy || verdicts[extra.Parent].Kind == recovery.Defer) {
+			verdicts[len(log.DataSets)+i] = archives.KeptWithLog
+		}
+	}
+}
+
 // finishVerdicts sets the final verdict and explanation of the remaining eligible data
 // sets.
 func (p *planner) finishVerdicts(logIndex int) {
+	log := &p.facts.Logs[logIndex]
 	p.forEachEligible(logIndex, func(i int, verdict *recovery.Verdict) {
-		switch {
-		case p.migrates():
-			*verdict = recovery.Verdict{
-				Kind:        recovery.Archive,
-				Reason:      reasonMigrate,
-				Explanation: "not needed for recovery; fast-startup migrates it instead of deleting it",
-			}
-		case p.facts.Logs[logIndex].DataSets[i].Migrated:
-			verdict.Explanation = "not needed for recovery; DFSMShsm deletes it without recalling it"
+		switch log.Inventory.Segments[i].State {
+		case recovery.BSDSCopy:
+			verdict.Explanation = "BSDS copy of an unneeded log"
+		case recovery.Unlisted:
+			verdict.Explanation = "older than every log in the BSDS"
 		default:
 			verdict.Explanation = "not needed for recovery"
+		}
+		switch {
+		case p.migrates():
+			verdict.Kind = recovery.Archive
+			verdict.Reason = reasonMigrate
+			verdict.Explanation += "; fast-startup migrates it instead of deleting it"
+		case log.DataSet(i).Migrated:
+			verdict.Explanation += "; DFSMShsm deletes it without recalling it"
 		}
 	})
 }
 
-// actions returns the delete or migrate actions, member by member and oldest first. All
-// of them concern the same log copy.
+// actions returns the delete or migrate actions. All of them concern the same log copy.
+//
+// The logs in the BSDS come first, by member and oldest first, each followed by its BSDS copy. Then
+// come the unlisted logs and the copies without a log. There can be thousands of those, and meanwhile
+// each offload drops the oldest entry of a full BSDS, which would change what was planned for it.
 func (p *planner) actions() []sdk.Action {
 	var actions []sdk.Action
-	for logIndex, m := range p.decision.Managers {
-		for i, verdict := range m.Verdicts {
-			kind := sdk.KindDelete
-			switch {
-			case verdict.Kind == recovery.Archive && verdict.Reason == reasonMigrate:
-				kind = sdk.KindArchive
-			case verdict.Kind != recovery.Delete:
-				continue
+	for logIndex, log := range p.facts.Logs {
+		actions = p.appendActions(actions, logIndex, 0, len(log.DataSets))
+	}
+	for logIndex, log := range p.facts.Logs {
+		actions = p.appendActions(actions, logIndex, len(log.DataSets), len(log.Inventory.Segments))
+	}
+	return actions
+}
+
+// appendActions adds the actions on a member's segments between two indexes. The action on a BSDS
+// copy follows that on its log, wherever the copy is.
+func (p *planner) appendActions(actions []sdk.Action, logIndex, from, end int) []sdk.Action {
+	log := &p.facts.Logs[logIndex]
+	verdicts := p.decision.Managers[logIndex].Verdicts
+	isRemoved := func(i int) bool { return verdicts[i].Kind == recovery.Delete || verdicts[i].Reason == reasonMigrate }
+	copyOf := map[int]int{}
+	followsLog := map[int]bool{}
+	for k, extra := range log.Extras {
+		i := len(log.DataSets) + k
+		if _, hasCopy := copyOf[extra.Parent]; extra.Parent >= 0 && !hasCopy && isRemoved(extra.Parent) && isRemoved(i) {
+			copyOf[extra.Parent] = i
+			followsLog[i] = true
+		}
+	}
+	for i := from; i < end; i++ {
+		if !isRemoved(i) || followsLog[i] {
+			continue
+		}
+		action := p.newAction(logIndex, i, len(actions)+1)
+		actions = append(actions, action)
+		if k, ok := copyOf[i]; ok {
+			bsdsCopy := p.newAction(logIndex, k, len(actions)+1)
+			if action.Kind == sdk.KindDelete { // a migrated copy can still be read
+				bsdsCopy.DependsOn = []string{action.ID}
 			}
-			segment := m.Inventory.Segments[i]
-			action := sdk.Action{
-				ID: fmt.Sprintf("%s-%d", kind, len(actions)+1), QueueManager: segment.ID.QueueManager, Kind: kind,
-				Object: segment.ID.Name, Segment: segment.ID, Fingerprint: segment.Fingerprint, Reason: verdict.Explanation,
-			}
-			if kind == sdk.KindArchive {
-				action.Store = p.request.Store
-			}
-			if p.facts.Logs[logIndex].DataSets[i].Migrated {
-				action.Items = []string{sdk.ItemMigrated}
-			}
-			actions = append(actions, action)
+			actions = append(actions, bsdsCopy)
 		}
 	}
 	return actions
+}
+
+// newAction returns the action on segment i, which has the given number in the plan.
+func (p *planner) newAction(logIndex, i, number int) sdk.Action {
+	log := &p.facts.Logs[logIndex]
+	segment := log.Inventory.Segments[i]
+	action := sdk.Action{
+		Kind: sdk.KindDelete, QueueManager: log.Member, Object: segment.ID.Name,
+		Segment: segment.ID, Fingerprint: segment.Fingerprint, Reason: p.decision.Managers[logIndex].Verdicts[i].Explanation,
+	}
+	if p.migrates() {
+		action.Kind = sdk.KindArchive
+		action.Store = p.request.Store
+	}
+	if log.DataSet(i).Migrated {
+		action.Items = []string{sdk.ItemMigrated}
+	}
+	action.ID = fmt.Sprintf("%s-%d", action.Kind, number)
+	return action
 }
 
 // Verdict reasons that the plugin adds to those of package archives.
@@ -182,16 +243,19 @@ func (p *planner) keptFindings() []finding.Finding {
 	return []finding.Finding{p.newFinding(finding.DeletionSkipped, "of the data sets not needed for recovery, %s", strings.Join(parts, ", "))}
 }
 
+// permission returns what the task does with unneeded archive logs, and whether it is allowed to.
+func (p *planner) permission() (verb string, isAllowed bool) {
+	if p.migrates() {
+		return "migrate", slices.Contains(p.request.OptedIn, sdk.KindArchive)
+	}
+	return "delete", slices.Contains(p.request.OptedIn, sdk.KindDelete)
+}
+
 // neverPrunedFindings warns if the task is allowed to prune archive logs, but a member's archive
 // parameters never let it. The members share one finding, because they usually share those.
 func (p *planner) neverPrunedFindings() []finding.Finding {
-	kind := sdk.KindDelete
-	verb := "delete"
-	if p.migrates() {
-		kind = sdk.KindArchive
-		verb = "migrate"
-	}
-	if !slices.Contains(p.request.OptedIn, kind) {
+	verb, isAllowed := p.permission()
+	if !isAllowed {
 		return nil
 	}
 	members := map[string][]string{} // by obstacle
@@ -237,7 +301,7 @@ func (p *planner) whyNeverPruned(log *archives.Log) string {
 			reason = "are not catalogued"
 		case dataSet.Tape == idcams.Yes && !dataSet.Migrated:
 			reason = "are on tape"
-		case !p.migrates() && expiresTooLate(log, dataSet):
+		case !p.migrates() && p.expiresTooLate(log, dataSet):
 			reason = "expire only after a year or more, or after the BSDS has dropped them"
 		default:
 			return ""
@@ -247,15 +311,17 @@ func (p *planner) whyNeverPruned(log *archives.Log) string {
 }
 
 // expiresTooLate reports whether an archive log is retained for a year or more, or for longer than
-// the period that the full BSDS covers. mqhk deletes only what the BSDS lists.
-func expiresTooLate(log *archives.Log, dataSet *archives.DataSet) bool {
+// the period that the full BSDS covers, unless the task may delete unlisted logs.
+func (p *planner) expiresTooLate(log *archives.Log, dataSet *archives.DataSet) bool {
 	date, expires := logmap.Expires(dataSet.Entry)
 	if !expires {
 		return dataSet.Expires.Never
 	}
 	limit := 365 * day
 	inventory := log.Map.BSDS.Inventory(dataSet.Copy)
-	if capacity := log.Map.Member.ArchiveCapacity(); capacity.Known && int64(inventory.Entries) >= capacity.Value && !inventory.Oldest.EndTime.IsZero() {
+	capacity := log.Map.Member.ArchiveCapacity()
+	isFull := capacity.Known && int64(inventory.Entries) >= capacity.Value
+	if isFull && !inventory.Oldest.EndTime.IsZero() && !p.request.Retention.DeletesUnlisted {
 		limit = min(limit, inventory.Newest.EndTime.Sub(inventory.Oldest.EndTime)+day)
 	}
 	return !dataSet.Entry.Creation.IsZero() && date.Sub(dataSet.Entry.Creation) >= limit

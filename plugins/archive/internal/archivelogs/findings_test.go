@@ -153,7 +153,7 @@ func TestDataSetNotInBSDS(t *testing.T) {
 	stray.Name = "MQ.QMA1.ARC1.A0009999"
 	g.Members[0].Archives.NonVSAM = append(g.Members[0].Archives.NonVSAM, stray)
 	plan := planGroup(t, g, newGroupRequest(t, recovery.Conservative, nil))
-	if plantest.Severity(plan, finding.ForeignFiles) != "info" || !strings.Contains(plantest.Text(plan, finding.ForeignFiles), "QMA1: "+stray.Name+" is catalogued under its archive prefixes") {
+	if plantest.Severity(plan, finding.ForeignFiles) != "info" || !strings.Contains(plantest.Text(plan, finding.ForeignFiles), stray.Name+", is catalogued under the archive prefixes of QMA1") {
 		t.Errorf("findings: %v", plan.Findings)
 	}
 	for _, a := range plan.Actions {

@@ -43,7 +43,7 @@ func buildPlan(group *zos.Group, facts archives.Facts, request sdk.Request) sdk.
 		Decision: p.decision,
 		Objects:  p.objects(),
 		Actions:  p.actions(),
-		Findings: append(slices.Clone(p.findings), p.keptFindings()...),
+		Findings: slices.Concat(p.findings, p.keptFindings(), p.unlistedFindings(), p.notRemovedFindings()),
 		Charts:   p.charts(),
 	}
 }

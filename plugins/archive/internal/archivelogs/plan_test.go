@@ -2,6 +2,7 @@ package archivelogs
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -98,13 +99,18 @@ func checkActions(rt *rapid.T, g *zos.Group, facts archives.Facts, plan sdk.Plan
 			rt.Fatalf("%s under %s", a.Kind, strategy)
 		}
 		logIndex := slices.IndexFunc(facts.Logs, func(l archives.Log) bool { return l.Member == a.Segment.QueueManager })
-		i := slices.IndexFunc(facts.Logs[logIndex].DataSets, func(d archives.DataSet) bool { return d.DataSet == a.Segment.Name })
-		d := facts.Logs[logIndex].DataSets[i]
+		i := slices.IndexFunc(facts.Logs[logIndex].Inventory.Segments, func(s recovery.Segment) bool { return s.ID == a.Segment })
+		d := *facts.Logs[logIndex].DataSet(i)
+		isBSDSCopy := d.Log == nil
+		if isBSDSCopy {
+			checkBSDSCopy(rt, &g.Members[logIndex], plan, a)
+			d.Log = &bsds.Log{DataSet: a.Segment.Name}
+		}
 		kind := plan.Decision.Managers[logIndex].Verdicts[i].Kind
 		mayBeOnTape := d.Entry == nil || !d.Entry.Migrated() && d.Entry.OnTape() != idcams.No
 		mayBeUnexpired := d.Entry == nil || !d.Entry.Expiration.Known || d.Entry.Expiration.Never || d.Entry.Expiration.Day.After(g.Now.Time)
 		switch key := (logRange{a.Segment.QueueManager, d.Start}); {
-		case pruned[key]:
+		case pruned[key] && !isBSDSCopy:
 			rt.Fatalf("both copies of %s are pruned", d.DataSet)
 		case d.Needed:
 			rt.Fatalf("%s is pruned but needed", d.DataSet)
@@ -120,5 +126,29 @@ func checkActions(rt *rapid.T, g *zos.Group, facts archives.Facts, plan sdk.Plan
 	}
 	if len(prunedCopyNumbers) > 1 {
 		rt.Fatal("the plan prunes copy 1 of one log and copy 2 of another")
+	}
+}
+
+// checkBSDSCopy checks, from names alone, that a plan may prune a BSDS copy: its log does not stay
+// on disk, and two newer copies do.
+func checkBSDSCopy(rt *rapid.T, m *zos.Member, plan sdk.Plan, action sdk.Action) {
+	name := action.Segment.Name
+	isPruned := func(name string) bool {
+		return slices.ContainsFunc(plan.Actions, func(a sdk.Action) bool { return a.Segment.Name == name })
+	}
+	prefix, _, _ := strings.Cut(name, ".D")
+	number := func(name string) string { return name[len(name)-7:] }
+	newer := 0
+	for _, e := range m.Archives.NonVSAM {
+		isLog := e.Name == name[:len(name)-8]+"A"+number(name)
+		if isLog && !isPruned(e.Name) && (action.Kind == sdk.KindDelete || !e.Migrated()) {
+			rt.Fatalf("%s is pruned, but its log stays", name)
+		}
+		if strings.HasPrefix(e.Name, prefix) && strings.Contains(e.Name, ".B0") && number(e.Name) > number(name) && !isPruned(e.Name) {
+			newer++
+		}
+	}
+	if newer < 2 {
+		rt.Fatalf("%s is pruned, but only %d newer copies stay", name, newer)
 	}
 }

@@ -51,11 +51,12 @@ func (p *planner) countDataSets(logIndex int) (pruned, unneeded dataSetCount) {
 	m := &p.decision.Managers[logIndex]
 	for i, verdict := range m.Verdicts {
 		s := &m.Inventory.Segments[i]
+		dataSet := p.facts.Logs[logIndex].DataSet(i)
 		switch {
 		case verdict.Kind == recovery.Delete || verdict.Kind == recovery.Archive:
 			pruned.add(s.Bytes)
 		// Copy is 0 for an entry that stands for the active logs or for a gap in the log.
-		case s.State != recovery.Absent && p.facts.Logs[logIndex].DataSets[i].Copy > 0 && !p.facts.Logs[logIndex].DataSets[i].Needed:
+		case s.State != recovery.Absent && s.State != recovery.BSDSCopy && dataSet.Copy > 0 && !dataSet.Needed:
 			unneeded.add(s.Bytes)
 		}
 	}

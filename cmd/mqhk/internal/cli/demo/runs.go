@@ -15,6 +15,7 @@ import (
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/simcmd"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/plugins/cfbackup"
 	"github.com/mqhk/mqhk/plugins/configbackup"
@@ -142,12 +143,21 @@ func describeRun(record record.Record) string {
 	case totals.DeletedSegments() == 0:
 		return "nothing is eligible for deletion yet"
 	case mq.Platform(t.Platform) == mq.ZOS:
-		return fmt.Sprintf("deleted %s (%s) that no recovery needs", humanize.Count(totals.DeletedSegments(), "archive log"), formatMiB(totals.BytesFreed))
+		return fmt.Sprintf("deleted %s (%s) with their BSDS copies", humanize.Count(countDeletedLogs(t), "archive log"), formatMiB(totals.BytesFreed))
 	case totals.Archived == totals.DeletedSegments():
 		return fmt.Sprintf("saved and deleted %s (%s); kept %d", humanize.Count(totals.DeletedSegments(), noun), formatMiB(totals.BytesFreed), kept)
 	default:
 		return fmt.Sprintf("deleted %s (%s); kept %d", humanize.Count(totals.DeletedSegments(), noun), formatMiB(totals.BytesFreed), kept)
 	}
+}
+
+func countDeletedLogs(t record.Target) (count int) {
+	for _, s := range t.Segments {
+		if s.Verdict == recovery.Delete.String() && s.State != recovery.BSDSCopy.String() {
+			count++
+		}
+	}
+	return count
 }
 
 func formatMiB(n int64) string { return fmt.Sprintf("%.1f MiB", float64(n)/(1<<20)) }
