@@ -90,6 +90,8 @@ func (d *directory) list(ctx context.Context, dir, from string) ([]string, listi
 	if errors.Is(err, fs.ErrNotExist) {
 		err = nil
 	}
+	// No name in a store begins with a dot. A file server or its client adds such files, and may name them after a copy.
+	names = slices.DeleteFunc(names, func(name string) bool { return strings.HasPrefix(name, ".") })
 	return names, d, err
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // Files that a queue manager keeps in the extent directory or its parent.
@@ -120,7 +121,7 @@ func (r *logReader) classifyFiles(files []observe.ListedFile) {
 		kind, number, hasExtentName := r.facts.Log.parseExtentName(f.Name)
 		e.Number = number
 		switch {
-		case isExpectedNonExtent(f.Name, windows):
+		case !hasExtentName && isExpectedNonExtent(f.Name, windows):
 		case !hasExtentName || !f.Regular():
 			e.Number = 0
 			r.facts.Foreign = append(r.facts.Foreign, e)
@@ -141,13 +142,22 @@ func (r *logReader) classifyFiles(files []observe.ListedFile) {
 	slices.SortFunc(r.facts.Foreign, byName)
 }
 
+// fileSystemEntry matches what a file system, a file server or its client puts in a directory.
+var fileSystemEntry = lazyregexp.New(`(?i)^(` + strings.Join([]string{
+	`[.~#]snapshots?|\.snaps?|\.zfs|\.ckpt.*|@Recently-Snapshot`,                  // snapshots
+	`\.(nfs|__afs|__smb|smbdelete|fuse_hidden)[.0-9a-z]+|cifs[0-9a-f]{3,8}`,       // deleted files that are still open
+	`lost\+found|a?quota\.(user|group)|(user|group|fileset)\.quota`,               // repairs and quotas
+	`\.etc|\.ifsvar|\.copy_offload|\.vtoc_internal|@eaDir|[#@]recycle|\.trashcan`, // other data of a file server
+}, "|") + `)$`)
+
 // isExpectedNonExtent reports whether name is an entry that belongs in the extent
 // directory although it is not an extent.
 func isExpectedNonExtent(name string, windows bool) bool {
 	if windows {
 		name = strings.ToLower(name)
 	}
-	return name == controlFile || name == nativeHAFile || name == "." || name == ".."
+	return name == controlFile || name == nativeHAFile || name == "." || name == ".." ||
+		fileSystemEntry.MatchString(name)
 }
 
 // verifyDirectory verifies that the directory holds the log of this queue manager, not
@@ -218,7 +228,7 @@ func findOtherProduct(files []observe.ListedFile) (product, name string) {
 // maxListedNames limits the number of file names in a finding.
 const maxListedNames = 5
 
-// reportForeignFiles does not warn of directories. A file system has its own, such as lost+found.
+// reportForeignFiles does not warn of directories, because a file system may have its own under any name.
 func (r *logReader) reportForeignFiles() {
 	if len(r.facts.Foreign) == 0 {
 		return
