@@ -23,6 +23,9 @@ type LogLocation struct {
 
 	AcceptedBy string   `json:"accepted_by,omitempty"` // set if an operator recorded the location
 	SharedWith []string `json:"shared_with,omitempty"` // the targets that an operator has accepted in the same directory
+	// Standbys has the targets that have said, during this start of the queue manager, that they are
+	// its standbys or replicas. The value is the Incarnation in the target's own location at that time.
+	Standbys map[string]string `json:"standbys,omitempty"`
 }
 
 // ExtentTime says when an extent was last written.

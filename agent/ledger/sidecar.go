@@ -126,9 +126,7 @@ func (s Sidecar) validate() error {
 // Encode returns the content of the file. It leaves out the holds that have expired at
 // now, and the notes that keep no log. It fails if [ParseSidecar] would reject the result.
 func (s Sidecar) Encode(now time.Time) ([]byte, error) {
-	s.Holds = Unexpired(s.Holds, now)
-	replays := lastReplays(s.Notes)
-	s.Notes = slices.DeleteFunc(slices.Clone(s.Notes), func(n Note) bool { return n.Kind != DataBackup && n != replays[n.site()] })
+	s.dropIdleEntries(now)
 	s.clearLocalFields()
 	s.Runs = s.Runs[max(0, len(s.Runs)-maxRuns):]
 	s.Ended = s.Ended[max(0, len(s.Ended)-maxEnded):]
@@ -143,6 +141,13 @@ func (s Sidecar) Encode(now time.Time) ([]byte, error) {
 		return nil, fmt.Errorf("%w; end the holds and notes that are no longer needed", err)
 	}
 	return content, nil
+}
+
+// dropIdleEntries removes the holds that have expired at now, and the notes that keep no log.
+func (s *Sidecar) dropIdleEntries(now time.Time) {
+	s.Holds = Unexpired(s.Holds, now)
+	replays := lastReplays(s.Notes)
+	s.Notes = slices.DeleteFunc(slices.Clone(s.Notes), func(n Note) bool { return n.Kind != DataBackup && n != replays[n.site()] })
 }
 
 // lastReplays returns the last replayed note of each site.

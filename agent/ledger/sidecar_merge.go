@@ -3,6 +3,7 @@ package ledger
 import (
 	"cmp"
 	"context"
+	"database/sql"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -23,8 +24,30 @@ func (l *Ledger) Merge(ctx context.Context, target string, s Sidecar) (Sidecar, 
 	return m.result, nil
 }
 
+// UnsharedEntry names a hold or note of the target that keeps log at now and that s lacks, as in
+// "hold 7". It returns "" if there is none.
+func (l *Ledger) UnsharedEntry(ctx context.Context, target string, s Sidecar, now time.Time) (string, error) {
+	merged, err := l.Merge(ctx, target, s)
+	if err != nil {
+		return "", err
+	}
+	merged.dropIdleEntries(now)
+	for _, h := range merged.Holds {
+		if !slices.ContainsFunc(s.Holds, func(shared Hold) bool { return shared.Key == h.Key }) {
+			return fmt.Sprintf("hold %d", h.ID), nil
+		}
+	}
+	for _, n := range merged.Notes {
+		if !slices.ContainsFunc(s.Notes, func(shared Note) bool { return shared.Key == n.Key }) {
+			return fmt.Sprintf("note %d", n.ID), nil
+		}
+	}
+	return "", nil
+}
+
 // Adopt adds the holds and notes that only s has to the ledger, so that they can be listed
-// and ended here. It ends those that s has ended, and records each as an [EndedEntry].
+// and ended here. It ends those that s has ended, and records each as an [EndedEntry],
+// unless it was ended in this ledger.
 func (l *Ledger) Adopt(ctx context.Context, target string, s Sidecar) error {
 	m, err := merge(ctx, l.db, target, s)
 	if err != nil || len(m.added)+len(m.ended) == 0 {
@@ -49,10 +72,16 @@ func (w *writeTx) adopt(target string, s Sidecar) error {
 	if err != nil {
 		return err
 	}
-	for _, e := range m.ended {
+	unexplained, err := unexplainedEndings(w.ctx, w.tx, m.ended)
+	if err != nil {
+		return err
+	}
+	for _, e := range unexplained {
 		if _, err := w.appendJSON(row{Kind: kindEnded, Target: target, RefSeq: e.ID}, e); err != nil {
 			return err
 		}
+	}
+	for _, e := range m.ended {
 		if e.IsSuperseded { // it counts again if the later note ends
 			continue
 		}
@@ -87,7 +116,31 @@ type EndedEntry struct {
 	// IsSuperseded is set for a replayed note that a later one has replaced.
 	IsSuperseded bool `json:"is_superseded,omitempty"`
 
-	seq int64 // 0 until it is recorded
+	seq int64  // 0 until it is recorded
+	key string // empty once it is recorded
+}
+
+// unexplainedEndings omits the entries that this ledger has ended itself, under another target. The
+// instances of a queue manager adopt each other's entries.
+func unexplainedEndings(ctx context.Context, q querier, ended []EndedEntry) ([]EndedEntry, error) {
+	if len(ended) == 0 {
+		return nil, nil
+	}
+	ended = slices.Clone(ended)
+	err := forEachRow(ctx, q, func(rows *sql.Rows) error {
+		var body []byte
+		if err := rows.Scan(&body); err != nil {
+			return err
+		}
+		var lifted struct {
+			Key string `json:"key"`
+		}
+		if json.Unmarshal(body, &lifted) == nil && lifted.Key != "" { // the ledger's verification reports damage
+			ended = slices.DeleteFunc(ended, func(e EndedEntry) bool { return e.key == lifted.Key })
+		}
+		return nil
+	}, "SELECT body FROM audit_log WHERE "+entrySQL+" AND seq IN (SELECT ref_seq FROM audit_log WHERE kind = '"+kindLift+"')")
+	return ended, err
 }
 
 // UnreportedEndings returns the entries that a sidecar has ended, or that s would end, except
@@ -101,7 +154,8 @@ func (l *Ledger) UnreportedEndings(ctx context.Context, target string, s Sidecar
 	if err != nil {
 		return nil, err
 	}
-	return append(recorded, m.ended...), nil
+	pending, err := unexplainedEndings(ctx, l.db, m.ended)
+	return append(recorded, pending...), err
 }
 
 // MarkReported records that a run has warned of the entries.
@@ -180,6 +234,7 @@ func (m *merger) end(key string, entry EndedEntry) bool {
 		return false
 	}
 	entry.Ending = m.result.Endings[key]
+	entry.key = key
 	m.ended = append(m.ended, entry)
 	return true
 }

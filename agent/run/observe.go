@@ -87,7 +87,7 @@ func withSharedSegments(decision recovery.Decision, own []recovery.Inventory) re
 // so that of two parallel runs on one directory at least one sees the other.
 func (r *runner) checkLocation(ctx context.Context, target mq.Target, snap snapshot.Snapshot) ([]finding.Finding, error) {
 	if r.isRecorded {
-		if err := r.RememberLocation(context.WithoutCancel(ctx), target, snap); err != nil {
+		if err := r.RememberLocation(ctx, target, snap); err != nil {
 			return nil, err
 		}
 	}

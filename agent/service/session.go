@@ -266,6 +266,7 @@ func (s *Session) RunOptions(mode connect.Mode) run.Options {
 			StateStore:   state.StateStore,
 			Stores:       s.storeInfos,
 			Machines:     map[string]string{},
+			OtherTargets: otherTargets{s},
 			By:           CurrentUser(),
 			ShowProgress: s.Hooks.Progress,
 		},

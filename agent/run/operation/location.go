@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,31 +28,24 @@ func (e Env) CheckLocation(ctx context.Context, target mq.Target, snap snapshot.
 	if snap.ResolveErr != nil {
 		return []finding.Finding{finding.ForTarget(target.Name, finding.LogNotIdentified, "cannot resolve %s: %v", snap.Directory, snap.ResolveErr)}, nil //nolint:nilerr // it is the finding
 	}
-	last, current, err := e.locations(ctx, target, snap)
+	c, err := e.compareLocation(ctx, target, snap)
 	if err != nil {
 		return nil, err
 	}
 	refuse := func(problem, step string) ([]finding.Finding, error) {
-		f := finding.ForTarget(target.Name, finding.LogNotIdentified, "%s", problem).About(current.Path)
+		f := finding.ForTarget(target.Name, finding.LogNotIdentified, "%s", problem).About(c.current.Path)
 		return []finding.Finding{f.WithRemedy("%s Otherwise run `mqhk target accept %s`.", step, target.Name)}, nil
 	}
-	if move := unexplainedMove(last, current, snap); move != "" {
-		return refuse(move, "If the log was not moved on purpose, correct the link or mount.")
+	switch {
+	case c.move != "":
+		return refuse(c.move, "If the log was not moved on purpose, correct the link or mount.")
+	case c.impersonated != "":
+		return refuse(fmt.Sprintf("its QMID no longer tells it from %s, so it could add and prune that target's copies", c.impersonated),
+			"Unless it was restored from a backup of "+c.impersonated+", check the connection and the host.")
+	case len(c.sharing) > 0:
+		return refuse(c.current.RealPath+" is also the log directory of "+c.objection.problem, c.objection.step)
 	}
-	other, err := e.impersonatedTarget(ctx, last, current, snap.Incarnations)
-	if err != nil {
-		return nil, err
-	}
-	if other != "" {
-		return refuse(fmt.Sprintf("its QMID no longer tells it from %s, so it could add and prune that target's copies", other),
-			"Unless it was restored from a backup of "+other+", check the connection and the host.")
-	}
-	others, err := e.sharingTargets(ctx, current, snap.Incarnations)
-	if err != nil || len(others) == 0 {
-		return nil, err
-	}
-	return refuse(fmt.Sprintf("%s is also the log directory of %s", current.RealPath, strings.Join(others, " and ")),
-		"Each target ignores the policies of the other. If that is not intended, correct the link, or remove one target from the configuration.")
+	return nil, nil
 }
 
 // RememberLocation records where the target's log is, unless it has changed without an
@@ -60,20 +54,17 @@ func (e Env) RememberLocation(ctx context.Context, target mq.Target, snap snapsh
 	if !e.hasLocation(target, snap) || snap.RealDirectory.Path == "" {
 		return nil
 	}
-	last, current, err := e.locations(ctx, target, snap)
+	c, err := e.compareLocation(ctx, target, snap)
 	if err != nil {
 		return err
 	}
-	if last.Path != "" && snap.IncompleteReason() != "" { // the path may be only a guess
+	if c.last.Path != "" && snap.IncompleteReason() != "" { // the path may be only a guess
 		return nil
 	}
-	if reflect.DeepEqual(last, current) || unexplainedMove(last, current, snap) != "" {
+	if reflect.DeepEqual(c.last, c.current) || c.move != "" || c.impersonated != "" {
 		return nil
 	}
-	if other, err := e.impersonatedTarget(ctx, last, current, snap.Incarnations); err != nil || other != "" {
-		return err
-	}
-	return e.Ledger.RecordLogLocation(ctx, current)
+	return e.Ledger.RecordLogLocation(context.WithoutCancel(ctx), c.current)
 }
 
 // AcceptLocation records, on an operator's word, that the target's log is where it is now.
@@ -86,21 +77,62 @@ func (e Env) AcceptLocation(ctx context.Context, target mq.Target) (ledger.LogLo
 		return ledger.LogLocation{}, errors.Join(fmt.Errorf("cannot find the extents of %s; run mqhk plan --target %[1]s for the reason",
 			target.Name), snap.ResolveErr)
 	}
+	c, err := e.compareLocation(ctx, target, snap)
+	if err != nil {
+		return ledger.LogLocation{}, err
+	}
+	if len(c.sharing) > 0 && c.move != "" { // the operator has been told only of the move
+		return ledger.LogLocation{}, fmt.Errorf("%s leads to the log directory of %s; correct the link or mount, or remove one target from the configuration",
+			c.current.Path, strings.Join(c.sharing, " and "))
+	}
+	c.current.AcceptedBy = e.Owner()
+	c.current.SharedWith = append(c.current.SharedWith, c.sharing...)
+	return c.current, e.Ledger.RecordLogLocation(ctx, c.current)
+}
+
+// locationComparison is how the observed location of a log differs from its recorded one, and what
+// it has in common with those of other targets.
+type locationComparison struct {
+	last, current ledger.LogLocation
+
+	move         string    // see unexplainedMove
+	impersonated string    // a target for which this one can pass, and which is not its standby
+	sharing      []string  // the targets that must not have the same directory
+	objection    objection // to the first of sharing
+}
+
+func (e Env) compareLocation(ctx context.Context, target mq.Target, snap snapshot.Snapshot) (locationComparison, error) {
 	last, current, err := e.locations(ctx, target, snap)
 	if err != nil {
-		return ledger.LogLocation{}, err
+		return locationComparison{}, err
 	}
-	others, err := e.sharingTargets(ctx, current, snap.Incarnations)
+	impersonated, err := e.impersonatedTargets(ctx, last, current, snap.Incarnations)
 	if err != nil {
-		return ledger.LogLocation{}, err
+		return locationComparison{}, err
 	}
-	if len(others) > 0 && unexplainedMove(last, current, snap) != "" { // the operator has been told only of the move
-		return ledger.LogLocation{}, fmt.Errorf("%s leads to the log directory of %s; correct the link or mount, or remove one target from the configuration",
-			current.Path, strings.Join(others, " and "))
+	sharing, err := e.sharingTargets(ctx, current, snap.Incarnations)
+	if err != nil {
+		return locationComparison{}, err
 	}
-	current.AcceptedBy = e.Owner()
-	current.SharedWith = append(current.SharedWith, others...)
-	return current, e.Ledger.RecordLogLocation(ctx, current)
+	current.Standbys = e.findStandbys(ctx, last, snap, slices.Concat(impersonated, sharing))
+
+	c := locationComparison{last: last, current: current, move: unexplainedMove(last, current, snap)}
+	for _, other := range impersonated {
+		if _, isStandby := current.Standbys[other.Target]; !isStandby {
+			c.impersonated = other.Target
+		}
+	}
+	for _, other := range sharing {
+		found, err := e.objectToSharing(ctx, target, snap, current, other)
+		if err != nil {
+			return locationComparison{}, err
+		}
+		if found != (objection{}) {
+			c.sharing = append(c.sharing, other.Target)
+			c.objection = cmp.Or(c.objection, found)
+		}
+	}
+	return c, nil
 }
 
 // hasLocation reports whether the snapshot shows extents that this host may change.
@@ -177,40 +209,30 @@ func isSameTime(a, b time.Time) bool {
 	return a.Sub(b).Abs() < time.Microsecond || a.Truncate(time.Second).Equal(b) || b.Truncate(time.Second).Equal(a)
 }
 
-// impersonatedTarget returns a configured target for which this one can pass now, but could not
-// before, or "". Only the QMID keeps apart the copies of queue managers that have one name.
-func (e Env) impersonatedTarget(ctx context.Context, last, current ledger.LogLocation, comparer platform.IncarnationComparer) (string, error) {
+// impersonatedTargets returns the configured targets for which this one can pass now, but could
+// not before. Only the QMID keeps apart the copies of queue managers that have one name.
+func (e Env) impersonatedTargets(ctx context.Context, last, current ledger.LogLocation, comparer platform.IncarnationComparer) ([]ledger.LogLocation, error) {
 	if last.Path == "" || last.Incarnation == current.Incarnation {
-		return "", nil
+		return nil, nil
 	}
 	others, err := e.Ledger.OtherLogLocations(ctx, current.Target)
-	for _, other := range others {
+	return slices.DeleteFunc(others, func(other ledger.LogLocation) bool {
 		_, isConfigured := e.Machines[other.Target]
 		passedBefore := comparer.SameManager(last.Incarnation, other.Incarnation) != recovery.Different
 		passesNow := comparer.SameManager(current.Incarnation, other.Incarnation) != recovery.Different // also by hiding its QMID
-		if isConfigured && passesNow && !passedBefore {
-			return other.Target, nil
-		}
-	}
-	return "", err
+		return !isConfigured || !passesNow || passedBefore
+	}), err
 }
 
 // sharingTargets returns the other configured targets that have the same directory, except
 // those that an operator has accepted.
-func (e Env) sharingTargets(ctx context.Context, own ledger.LogLocation, comparer platform.IncarnationComparer) ([]string, error) {
-	candidates, err := e.Ledger.LogLocationsAt(ctx, own.RealPath)
-	if err != nil {
-		return nil, err
-	}
-	var names []string
-	for _, other := range candidates {
+func (e Env) sharingTargets(ctx context.Context, own ledger.LogLocation, comparer platform.IncarnationComparer) ([]ledger.LogLocation, error) {
+	others, err := e.Ledger.LogLocationsAt(ctx, own.RealPath)
+	return slices.DeleteFunc(others, func(other ledger.LogLocation) bool {
 		_, isConfigured := e.Machines[other.Target]
 		isAccepted := slices.Contains(own.SharedWith, other.Target) || slices.Contains(other.SharedWith, own.Target)
-		if other.Target != own.Target && isConfigured && !isAccepted && isSameDirectory(own, other, comparer) {
-			names = append(names, other.Target)
-		}
-	}
-	return names, nil
+		return other.Target == own.Target || !isConfigured || isAccepted || !isSameDirectory(own, other, comparer)
+	}), err
 }
 
 // isSameDirectory compares two locations that have the same real path. Hosts and containers from

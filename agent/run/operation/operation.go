@@ -45,6 +45,8 @@ type Env struct {
 	// Machines names, for every configured target that is not read from a transcript, the
 	// machine that has its log. Targets on one machine take turns with steps that need much space.
 	Machines map[string]string
+	// OtherTargets may be nil. No target then counts as the standby of another.
+	OtherTargets OtherTargets
 
 	// Ledger may be nil; each operation documents whether it needs one.
 	Ledger *ledger.Ledger

@@ -29,7 +29,8 @@ func (a *app) targetAcceptCommand() *cobra.Command {
 		Long: `mqhk remembers where the log directory of a Multiplatforms queue manager really
 is. If its path later leads elsewhere, or to the directory of another target,
 nothing is archived or deleted, because the extents may be those of another log.
-The same applies if it begins to report the QMID of another target.
+The same applies if it begins to report the QMID of another target. A standby
+or replica of the same queue manager does not count as another target.
 
 Check the directory that "mqhk plan" names, then confirm it with this command.
 The ledger records who did so.`,

@@ -1,0 +1,143 @@
+package operation
+
+import (
+	"context"
+	"fmt"
+	"maps"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/internal/drivers"
+	"github.com/mqhk/mqhk/agent/internal/stall"
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/run/internal/querycache"
+	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/recovery"
+)
+
+// OtherTargets gives access to all configured targets, also those that an operation has not selected.
+type OtherTargets interface {
+	// Connect returns the named target, and a gate that can only read it.
+	Connect(ctx context.Context, name string) (mq.Target, connect.Gate, error)
+	// UnsharedPolicy returns a policy that protects the log of the named target by a rule that
+	// does not bind own, or "".
+	UnsharedPolicy(name string, own mq.Target) string
+}
+
+func isActive(snap snapshot.Snapshot) bool {
+	return !finding.Has(snap.Inventories[0].Findings, finding.QueueManagerNotRunning)
+}
+
+func hasSameManager(snap snapshot.Snapshot, other ledger.LogLocation) bool {
+	return snap.Incarnations.SameManager(snap.Inventories[0].Incarnation, other.Incarnation) == recovery.Same
+}
+
+// findStandbys returns the value of ledger.LogLocation.Standbys. Targets are instances of one queue
+// manager if they have reported the same QMID, one is active, and the others say that they are
+// standbys or replicas. A stopped one could be the original of a clone.
+//
+// An answer counts until either target is seen in another start. So a standby can be restarted or
+// replaced without an alarm for the active instance, and is asked once for each failover.
+func (e Env) findStandbys(ctx context.Context, last ledger.LogLocation, snap snapshot.Snapshot, candidates []ledger.LogLocation) map[string]string {
+	if !isActive(snap) {
+		return nil
+	}
+	own := snap.Inventories[0].Incarnation
+	standbys := map[string]string{}
+	if snap.Incarnations.SameStart(last.Incarnation, own) {
+		maps.Copy(standbys, last.Standbys)
+	}
+	for _, other := range candidates {
+		incarnation, hasAnswered := standbys[other.Target]
+		hasReachedActive := snap.Incarnations.SameStart(other.Incarnation, own) // its connection leads to either instance
+		if hasAnswered && incarnation == other.Incarnation && !hasReachedActive {
+			continue
+		}
+		delete(standbys, other.Target)
+		if hasSameManager(snap, other) && e.saysStandby(ctx, other.Target) {
+			standbys[other.Target] = other.Incarnation
+		}
+	}
+	if len(standbys) == 0 {
+		return nil // as it will be read back
+	}
+	return standbys
+}
+
+// saysStandby asks the target itself, because its last watch may be from before the failover.
+func (e Env) saysStandby(ctx context.Context, name string) bool {
+	if e.OtherTargets == nil {
+		return false
+	}
+	ctx, _ = stall.Track(ctx) // its timeouts must not stop the calls to the active instance
+	ctx, cancel := context.WithTimeout(ctx, ConditionTimeout)
+	defer cancel()
+	target, gate, err := e.OtherTargets.Connect(ctx, name)
+	var condition observe.Condition
+	if err == nil {
+		other := Env{Gate: gate, Log: e.Log}
+		err = other.Observe(ctx, target, func(cache *querycache.Cache) (err error) {
+			condition, err = drivers.For(target).Condition(ctx, cache.View(), target, observe.JournalLocation{})
+			return err
+		})
+	}
+	if err != nil { // its own watch reports that
+		e.Log.Debug("cannot ask whether it is a standby", "target", name, "err", err)
+		return false
+	}
+	return condition.Standby
+}
+
+// objection says why another target must not have the same log directory.
+type objection struct {
+	problem string // begins with the name of that target
+	step    string
+}
+
+// objectToSharing returns the zero value if the other target does not keep this one from deleting.
+func (e Env) objectToSharing(ctx context.Context, target mq.Target, snap snapshot.Snapshot, current, other ledger.LogLocation) (objection, error) {
+	name := other.Target
+	switch _, isStandby := current.Standbys[name]; {
+	case !hasSameManager(snap, other):
+		return objection{name, "Each target ignores the policies of the other. " +
+			"If that is not intended, correct the link, or remove one target from the configuration."}, nil
+	case !isActive(snap): // it deletes nothing, and has a finding that says why
+		return objection{}, nil
+	case !isStandby:
+		return objection{name + ", which does not say that it is a standby or a replica",
+			"If both are instances of one queue manager, start " + name + " as a standby, and check its connection. " +
+				"If they are not, each ignores the policies of the other, so remove one from the configuration."}, nil
+	case snap.Inventories[0].Remover == recovery.ByManager: // no policy, hold or note decides what is removed
+		return objection{}, nil
+	}
+	if policy := e.OtherTargets.UnsharedPolicy(name, target); policy != "" {
+		return objection{fmt.Sprintf("its standby %s, whose policy %s keeps the log by other rules", name, policy),
+			"Give all instances of a queue manager the same policies."}, nil
+	}
+	entry, err := e.unsharedEntry(ctx, target, name)
+	if err != nil || entry == "" {
+		return objection{}, err
+	}
+	return objection{fmt.Sprintf("its standby %s, whose %s is not in %s", name, entry, connect.SidecarName),
+		fmt.Sprintf("Add the same entry to %s, and then end %s.", target.Name, entry)}, nil
+}
+
+// unsharedEntry names a hold or note of the standby that the target would ignore, or returns "".
+// There is one if it was added while the standby could not be reached.
+func (e Env) unsharedEntry(ctx context.Context, target mq.Target, standby string) (string, error) {
+	recorded, err := e.Ledger.Merge(ctx, standby, ledger.Sidecar{})
+	if err != nil || len(recorded.Holds)+len(recorded.Notes) == 0 {
+		return "", err
+	}
+	sidecar, _, err := e.fetchSidecar(ctx, target)
+	if err != nil {
+		return "", err
+	}
+	now, err := e.AgentTime(ctx, target)
+	if err != nil {
+		return "", err
+	}
+	return e.Ledger.UnsharedEntry(ctx, standby, sidecar, now)
+}

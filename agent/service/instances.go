@@ -1,0 +1,55 @@
+package service
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/core/mq"
+)
+
+// otherTargets implements [operation.OtherTargets].
+type otherTargets struct{ *Session }
+
+func (o otherTargets) Connect(ctx context.Context, name string) (mq.Target, connect.Gate, error) {
+	whole := *o.wholeSession()
+	hasName := func(t mq.Target) bool { return t.Name == name }
+	if !slices.ContainsFunc(whole.targets.list, hasName) {
+		targets, err := whole.resolveTargets(ctx, whole.Config, whole.selection.selecting(name), oneTarget)
+		if err != nil {
+			return mq.Target{}, connect.Gate{}, err
+		}
+		whole.targets = targets
+	}
+	i := slices.IndexFunc(whole.targets.list, hasName)
+	if i < 0 {
+		return mq.Target{}, connect.Gate{}, fmt.Errorf("target %s cannot be selected by its name", name)
+	}
+	target := whole.targets.list[i]
+	return target, whole.Only(target).gate(connect.Plan, run.AgentState{}), nil
+}
+
+func (o otherTargets) UnsharedPolicy(name string, own mq.Target) string {
+	i := slices.IndexFunc(o.targets.all, func(t mq.Target) bool { return t.Name == name })
+	if i < 0 {
+		return ""
+	}
+	ownRules := o.bindingRules(own)
+	for _, c := range o.bindingRules(o.targets.all[i]) {
+		if !slices.ContainsFunc(ownRules, func(other run.Constraint) bool { return other.Rule == c.Rule }) {
+			return c.Policy
+		}
+	}
+	return ""
+}
+
+// bindingRules returns the rules of the tasks that keep the target's log from any deletion.
+func (s *Session) bindingRules(target mq.Target) []run.Constraint {
+	rules := s.retentionConstraints(target)
+	for _, w := range s.bindingWindows(target) {
+		rules = append(rules, run.ConstraintOf(w.Policy, w.Task))
+	}
+	return rules
+}
