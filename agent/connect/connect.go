@@ -30,7 +30,9 @@ type Dialer interface {
 	Writer(context.Context) (Writer, error)
 }
 
-// Reader sends read-only queries to one target.
+// Reader sends read-only queries to one target. Close returns an error that wraps [ErrUnreachable]
+// if the connection to the whole target was lost. The errors of the queries then say nothing
+// about the target.
 type Reader interface {
 	mq.Querier
 	io.Closer

@@ -142,6 +142,10 @@ type Host struct {
 	Now      func() time.Time
 	Clock    Clock // nil unless the host is simulated
 	Close    func() error
+	// ReadAhead is nil unless each call of Files is slow. It joins the calls that its argument makes,
+	// which must only read, into one. They return errors there. The same calls on Files then
+	// get their results, if they follow at once.
+	ReadAhead func(ctx context.Context, calls func(FileSystem))
 }
 
 // DefaultTimeout limits a query on a [Host] that sets no timeout.

@@ -40,7 +40,7 @@ func (t *lockedTask) checkLogContent(ctx context.Context, rec record.Target, sna
 	if err := r.recordSnapshot(ctx, j, snap); err != nil {
 		return rec, err
 	}
-	rec = r.writeSidecar(ctx, j, rec, snap, nil)
+	rec = withSidecarError(ctx, j, rec, r.writeSidecar(ctx, j, snap, nil))
 	return rec, guard.Stopf(j.target, finding.RecoveryPointWentBack,
 		"the archived content of %s differs from the log: the queue manager was cold-started or restored from a backup, "+
 			"or a clone of it uses the store; the next run archives the extents again", strings.Join(differing, " and "))

@@ -136,7 +136,7 @@ func failureKind(err error) string {
 		return FailedPlugin
 	case errors.Is(err, connect.ErrAuthentication):
 		return FailedAuthentication
-	case errors.As(err, new(*operation.ConnectionError)):
+	case errors.As(err, new(*operation.ConnectionError)), errors.Is(err, connect.ErrUnreachable):
 		return FailedConnection
 	case errors.As(err, new(*ledger.LeaseHeldError)):
 		return FailedLocked

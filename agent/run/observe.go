@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/record"
@@ -133,14 +134,13 @@ func (j job) takeSnapshot(ctx context.Context, env operation.Env) (snapshot.Snap
 	return env.Snapshot(ctx, j.target, j.retention())
 }
 
-// writeSidecar brings the file beside the log up to date, and returns rec with a finding if that
-// fails. A failure does not block the plan, because deleting may free the space that the file needs.
-func (r *runner) writeSidecar(ctx context.Context, j job, rec record.Target, snap snapshot.Snapshot, actions []sdk.Action) record.Target {
+// writeSidecar brings the file beside the log up to date.
+func (r *runner) writeSidecar(ctx context.Context, j job, snap snapshot.Snapshot, actions []sdk.Action) error {
 	if snap.NotLocal != "" || !snap.HasSegments() {
-		return rec
+		return nil
 	}
 	archives := slices.ContainsFunc(actions, isArchive)
-	err := r.WriteSidecar(ctx, j.target, func(s *ledger.Sidecar) {
+	return r.WriteSidecar(ctx, j.target, func(s *ledger.Sidecar) {
 		observation := ledger.NewObservation(snap.Inventories[0])
 		observation.Lineage = snap.Lineage
 		s.Observe(observation)
@@ -151,6 +151,20 @@ func (r *runner) writeSidecar(ctx context.Context, j job, rec record.Target, sna
 			s.Runs = append(s.Runs, r.ID)
 		}
 	})
+}
+
+// updateSidecar is writeSidecar before a round. Only a lost connection is an error.
+func (t *lockedTask) updateSidecar(ctx context.Context, j job, rec record.Target, snap snapshot.Snapshot, actions []sdk.Action) (record.Target, error) {
+	err := t.runner.writeSidecar(ctx, j, snap, actions)
+	if errors.Is(err, connect.ErrUnreachable) {
+		return rec, err
+	}
+	return withSidecarError(ctx, j, rec, err), nil
+}
+
+// withSidecarError returns rec with a finding if writeSidecar has failed. That does not block the
+// plan, because deleting may free the space that the file needs.
+func withSidecarError(ctx context.Context, j job, rec record.Target, err error) record.Target {
 	if err != nil && ctx.Err() == nil {
 		rec.Findings = slices.DeleteFunc(rec.Findings, func(f finding.Finding) bool { return f.Code == finding.SidecarNotWritten })
 		rec.Findings = append(rec.Findings, finding.ForTarget(j.target.Name, finding.SidecarNotWritten, "%s", operation.NotShared(err)))

@@ -2,6 +2,7 @@ package run
 
 import (
 	"context"
+	"errors"
 	"runtime"
 	"slices"
 	"strings"
@@ -327,7 +328,7 @@ func (t *targetState) observe(ctx context.Context, env operation.Env, j job, do 
 		t.forgetResponses()
 	}
 	// Each plan opens its own reader, because an idle one would keep a simulated estate locked.
-	return env.Observe(t.documents.Attach(ctx), j.target, func(cache *querycache.Cache) error {
+	err := env.Observe(t.documents.Attach(ctx), j.target, func(cache *querycache.Cache) error {
 		reader := cache.Source()
 		if t.responses == nil {
 			t.responses = querycache.New(reader)
@@ -337,6 +338,10 @@ func (t *targetState) observe(ctx context.Context, env operation.Env, j job, do 
 		t.responses.SetSource(reader)
 		return do(querycache.New(cachedQuerier{t.responses.View(), reader}))
 	})
+	if errors.As(err, new(*operation.ConnectionError)) { // its failed queries are cached too
+		t.forgetResponses()
+	}
+	return err
 }
 
 // maxSharedAge is how long the responses that expectChanges keeps are used.

@@ -80,12 +80,12 @@ func (r *runner) runTask(ctx context.Context, j job, shared *targetState) (res r
 		}
 		res = r.withPlan(ctx, res, j, proposed, checked)
 		if apply != nil {
-			res.record = r.writeSidecar(ctx, j, res.record, proposed.Snapshot, checked.Plan.Actions)
+			res.record, err = apply.updateSidecar(ctx, j, res.record, proposed.Snapshot, checked.Plan.Actions)
 		}
 		round := newRoundActions(checked)
 
 		// Perform: each action has a durable intent before it, and a recorded outcome after it.
-		hasActedLast = apply != nil && len(checked.Approved.Actions()) > 0
+		hasActedLast = apply != nil && err == nil && len(checked.Approved.Actions()) > 0
 		if hasActedLast {
 			res.record, round.outcomes, err = apply.perform(ctx, res.record, r.newRound(ctx, j, proposed, checked))
 		}

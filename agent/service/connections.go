@@ -100,7 +100,7 @@ func connectionSchemas() map[string]schema.Schema {
 		}, installationFields()...)},
 		localKind: {Doc: "A queue manager on this machine (Multiplatforms), accessed as the user who runs mqhk.", Fields: append([]schema.Field{
 			{Name: "host", Kind: schema.String, Doc: "Name of the queue manager's machine, as `hostname` or `hostname -s` prints it. mqhk on other machines skips the target. Required with a [ledger](#ledger) block."},
-			{Name: "prefix", Kind: schema.Strings, Doc: "Prefix of every command, for a container: `[\"docker\", \"exec\", \"-i\", \"NAME\"]`. Files are read and changed through it too."},
+			{Name: "prefix", Kind: schema.Strings, Doc: "Prefix of every command, for a container: `[\"docker\", \"exec\", \"-i\", \"NAME\"]`. Files are read and changed through it too. It must pass on standard input; see docs/platforms/containers.md."},
 			timeoutField("Timeout of a query."),
 		}, installationFields()...)},
 	}

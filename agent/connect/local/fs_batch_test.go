@@ -12,6 +12,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // removals returns the requests to delete the extents 100 to 130.
@@ -68,7 +69,7 @@ func TestBatchErrorHasOnlyTheMessage(t *testing.T) {
 func TestBatchStopsWhenOutputIsClosed(t *testing.T) {
 	fx := newFixture(t, defaultManager(), "sh", "-c", `exec "$@" >&-`, "sh")
 	deleted, err := fx.openDir().Remove(t.Context(), fx.removals()...)
-	if left := len(fx.listExtents()); !errorContains(err, "incomplete") || deleted != 0 || left != 30 {
+	if left := len(fx.listExtents()); connect.Outcome(err) != sdk.Unknown || deleted != 0 || left != 30 {
 		t.Errorf("%d confirmed and %d left, error %v", deleted, left, err)
 	}
 }

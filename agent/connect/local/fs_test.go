@@ -36,6 +36,15 @@ func defaultManager() fakemq.Manager {
 	return fakemq.Manager{Name: "QM.1", First: 100, Current: 130, Restart: 112, Media: 120}
 }
 
+func filesThrough(t *testing.T, prefix []string) connect.FileSystem {
+	t.Helper()
+	host, err := New(Settings{Prefix: prefix}).OpenHost(t.Context(), connect.Apply)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return host.Files
+}
+
 // newFixture creates the queue manager m. With a command prefix, files are accessed
 // through shell commands, as in a container.
 func newFixture(t *testing.T, m fakemq.Manager, prefix ...string) *fixture {
@@ -48,7 +57,7 @@ func newFixture(t *testing.T, m fakemq.Manager, prefix ...string) *fixture {
 	must(t, err)
 	m, err = host.Create(m)
 	must(t, err)
-	return &fixture{t, New(Settings{Prefix: prefix}).files(), m.ActiveDir()}
+	return &fixture{t, filesThrough(t, prefix), m.ActiveDir()}
 }
 
 // forEachFS runs test with direct file access, and through shell commands. The

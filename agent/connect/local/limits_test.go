@@ -27,7 +27,7 @@ func TestStreamEndsAlthoughChildKeepsPipe(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	script := `setsid sh -c 'echo; while test -d "$0"; do sleep 1; done' "$0" 2>&- &`
+	script := `setsid sh -c 'printf %100s; while test -d "$0"; do sleep 1; done' "$0" 2>&- & wait`
 	stream, err := New(Settings{}).Start(ctx, []string{"sh", "-c", script, t.TempDir()})
 	if err != nil {
 		t.Fatal(err)

@@ -4,6 +4,9 @@
 // Each command runs without a shell, in its own process group and with a minimal
 // environment. Files on this machine are accessed directly; files in a container
 // are accessed through package shellfs.
+//
+// A prefix is a connection, which can fail before, during or after a command. Marks that a
+// script prints on the target tell these cases apart; see markScript.
 package local
 
 import (
@@ -46,19 +49,24 @@ func New(s Settings) *Transport {
 func (t *Transport) IsLocal() bool { return len(t.settings.Prefix) == 0 }
 
 // OpenHost returns the host. It never fails and holds no resources.
-func (t *Transport) OpenHost(context.Context, connect.Mode) (connect.Host, error) {
-	return connect.Host{
-		Exec: t, Files: t.files(), Bin: t.settings.Bin, DataRoot: t.settings.DataRoot, Timeout: t.settings.Timeout,
+func (t *Transport) OpenHost(_ context.Context, mode connect.Mode) (connect.Host, error) {
+	host := connect.Host{
+		Exec: t, Files: FS{}, Bin: t.settings.Bin, DataRoot: t.settings.DataRoot, Timeout: t.settings.Timeout,
 		MQSIni: t.settings.MQSIni, Login: t.settings.Login,
 		Now: time.Now, Close: func() error { return nil },
-	}, nil
-}
-
-func (t *Transport) files() connect.FileSystem {
-	if t.IsLocal() {
-		return FS{}
 	}
-	return shellfs.New(t)
+	if t.IsLocal() {
+		return host, nil
+	}
+	shell := prefixShell{Transport: t}
+	if mode == connect.Apply {
+		shell.startDelay = startDelay
+	}
+	joining := &shellfs.JoiningShell{Shell: shell}
+	host.Exec = shell
+	host.Files = shellfs.New(joining)
+	host.ReadAhead = joining.ReadAhead
+	return host, nil
 }
 
 // inheritedEnv lists the variables that a command inherits. It omits those that
@@ -95,14 +103,4 @@ func (t *Transport) environment() []string {
 
 func (t *Transport) dataVariables() []string {
 	return connect.DataVariables(t.settings.DataRoot, t.settings.MQSIni)
-}
-
-// commandLine applies the Prefix setting to argv. A signal to docker exec does not reach
-// the command in the container, so that command gets its own time limit, which expires
-// shortly before ctx does.
-func (t *Transport) commandLine(ctx context.Context, argv []string) []string {
-	if t.IsLocal() {
-		return argv
-	}
-	return slices.Concat(t.settings.Prefix, shellfs.Wrap(ctx, t.settings.Timeout, argv, t.dataVariables()...))
 }

@@ -34,8 +34,8 @@ func TestEnvironment(t *testing.T) {
 // second before the transport's own timeout.
 func TestContainerCommandLine(t *testing.T) {
 	transport := New(Settings{Prefix: []string{"docker", "exec", "-i", "mq"}, Timeout: 10 * time.Second})
-	got := strings.Join(transport.commandLine(context.Background(), []string{"/opt/mqm/bin/dspmq"}), " ")
-	if !strings.HasPrefix(got, "docker exec -i mq sh -c export LC_ALL=C") || !strings.HasSuffix(got, " 9.000 /opt/mqm/bin/dspmq") {
+	got := strings.Join(prefixShell{Transport: transport}.commandLine(context.Background(), "MARK", []string{"/opt/mqm/bin/dspmq"}), " ")
+	if !strings.HasPrefix(got, "docker exec -i mq sh -c export LC_ALL=C") || !strings.Contains(got, " 9.000 sh -c ") || !strings.HasSuffix(got, " MARK /opt/mqm/bin/dspmq") {
 		t.Errorf("command line: %s", got)
 	}
 }
@@ -45,8 +45,7 @@ func TestPrefixInheritsKubernetesService(t *testing.T) {
 	testrun.Unix(t)
 	t.Setenv("KUBERNETES_SERVICE_HOST", "10.96.0.1")
 	t.Setenv("KUBERNETES_SERVICE_PORT", "443")
-	kubectl := []string{"sh", "-c", `printf %s "$KUBERNETES_SERVICE_HOST:$KUBERNETES_SERVICE_PORT"`}
-	result, err := New(Settings{Prefix: kubectl}).Run(t.Context(), []string{"dspmq"}, nil)
+	result, err := New(Settings{Prefix: []string{"env"}}).Run(t.Context(), []string{"sh", "-c", `printf %s "$KUBERNETES_SERVICE_HOST:$KUBERNETES_SERVICE_PORT"`}, nil)
 	if err != nil || string(result.Stdout) != "10.96.0.1:443" {
 		t.Errorf("the prefix saw the API server at %q, error %v", result.Stdout, err)
 	}

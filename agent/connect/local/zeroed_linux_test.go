@@ -31,7 +31,7 @@ func TestZeroed(t *testing.T) {
 		prefixes = append(prefixes, []string{"env", "PATH=" + hosttools.Dir(t, kind)})
 	}
 	for _, prefix := range prefixes {
-		got, err := New(Settings{Prefix: prefix}).files().Zeroed(t.Context(), dir, nil)
+		got, err := filesThrough(t, prefix).Zeroed(t.Context(), dir, nil)
 		if want := "S0000000.LOG\nS0000500.LOG\nS0000501.LOG\nS0000502.LOG\n"; string(got) != want || err != nil {
 			t.Errorf("prefix %q: got %q, %v; want %q", prefix, got, err, want)
 		}

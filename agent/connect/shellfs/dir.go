@@ -166,7 +166,7 @@ func (d *logDir) Remove(ctx context.Context, files ...connect.Removal) (int, err
 	if err != nil && !errors.As(err, new(*connect.ExitError)) {
 		return 0, err
 	}
-	// The exit code may be that of a program such as kubectl, which lost its connection.
+	// The script may have been killed.
 	// Only complete output shows where the script stopped. The error must not wrap an
 	// ExitError, from which the caller concludes that the remaining files still exist.
 	deleted := bytes.Count(result.Stdout, []byte("."))

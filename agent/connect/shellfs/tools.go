@@ -150,11 +150,11 @@ func nameOrID(name, id string) string {
 	return strings.ReplaceAll(name, " ", "_") // as in "domain users"
 }
 
-// checkScript prints "begin", a line of its input, the tools that do not work, and "end". A tool
+// checkScript prints "begin", the tools that do not work, and "end". A tool
 // that changes files gets a path that cannot exist. If its error names that path, it has
 // accepted the options.
 const checkScript = describeFunc + flushFunc + firstBytesFunc + `cd / || exit 1
-read input; echo "begin $input"
+echo begin
 expect() { case $2 in $3) ;; *) echo "$1,";; esac; }
 none=/dev/null/mqhk-check zero='\000' script='echo "$1"'
 for tool in "rm --" "mv -f -- $none" "ln -- $none" "chmod u=rw,g=,o=" "chown 0:0" "ls -ldn --"; do
@@ -176,18 +176,16 @@ echo end`
 // CheckTools returns an error if a tool that the file operations need is missing or does not
 // work. It changes nothing.
 func CheckTools(ctx context.Context, shell connect.Executor) error {
-	result, err := shell.Run(ctx, []string{"sh", "-c", checkScript}, strings.NewReader("input\n"))
+	result, err := shell.Run(ctx, []string{"sh", "-c", checkScript}, nil)
 	broken, isComplete := strings.CutSuffix(strings.ReplaceAll(string(result.Stdout), "\n", " "), "end ")
-	greeting, broken, hasInput := strings.Cut(broken, "begin input ")
+	greeting, broken, _ := strings.Cut(broken, "begin ")
 	switch {
 	case err != nil:
 		return err
 	case !isComplete:
 		return fmt.Errorf("sh does not work: %w", connect.NewExitError(result))
-	case !hasInput:
-		return errors.New("commands do not receive their standard input; add -i to docker, podman or kubectl in the prefix")
 	case greeting != "":
-		return fmt.Errorf("a login script or the prefix prints %.80q; let it print only to a terminal", greeting)
+		return fmt.Errorf("a startup file of sh prints %.80q; let it print only to a terminal", greeting)
 	case broken != "":
 		return fmt.Errorf("missing or not working: %s; install them, or correct PATH on the host", strings.TrimSuffix(broken, ", "))
 	}

@@ -47,15 +47,20 @@ func Wrap(ctx context.Context, timeout time.Duration, argv []string, variables .
 	timeout -= min(time.Second, timeout/10)
 	// Never pass 0, which timeout(1) takes to mean no limit.
 	seconds := strconv.FormatFloat(max(timeout.Seconds(), 0.001), 'f', 3, 64)
-	if path.Base(argv[0]) == "strmqm" {
-		argv = append([]string{"sh", "-c", daemonScript, "sh"}, argv...)
-	}
 	exported := CLocale()
 	for _, variable := range variables {
 		exported = append(exported, "'"+strings.ReplaceAll(variable, "'", `'\''`)+"'")
 	}
 	script := "export " + strings.Join(exported, " ") + "; " + limitScript
-	return append([]string{"sh", "-c", script, "sh", seconds}, argv...)
+	return append([]string{"sh", "-c", script, "sh", seconds}, DetachDaemon(argv)...)
+}
+
+// DetachDaemon returns a command that runs argv, and whose output ends even if argv starts a daemon.
+func DetachDaemon(argv []string) []string {
+	if path.Base(argv[0]) != "strmqm" {
+		return argv
+	}
+	return append([]string{"sh", "-c", daemonScript, "sh"}, argv...)
 }
 
 // IsTimeout reports whether the exit code of a command from [Wrap] means that it was

@@ -265,7 +265,7 @@ func (s *session) readMQSIni(ctx context.Context) ([]byte, error) {
 		return nil, err
 	}
 	if r.mqsIni == "" {
-		return s.host.Files.ReadFile(ctx, mq.JoinPath(s.dataRoot(r), mqsIniName))
+		return s.readWithQMIni(ctx, mq.JoinPath(s.dataRoot(r), mqsIniName))
 	}
 	content, err := s.host.Files.ReadFile(ctx, r.mqsIni)
 	if err != nil { // IBM's "location" may also mean the directory

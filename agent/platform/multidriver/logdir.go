@@ -104,7 +104,7 @@ func (s *session) readLogSettings(ctx context.Context, queueManager string) (mqi
 	if err != nil {
 		return mqini.LogSettings{}, err
 	}
-	body, err := s.host.Files.ReadFile(queryCtx, mq.JoinPath(dataDir, "qm.ini"))
+	body, err := s.readFile(queryCtx, mq.JoinPath(dataDir, qmIniName))
 	if err != nil {
 		return mqini.LogSettings{}, err
 	}

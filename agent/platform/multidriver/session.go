@@ -27,6 +27,7 @@ import (
 
 const (
 	mqsIniName     = "mqs.ini"
+	qmIniName      = "qm.ini"
 	logControlFile = "amqhlctl.lfh" // in or next to every log directory
 )
 
@@ -72,7 +73,15 @@ func (d dialer) open(ctx context.Context, mode connect.Mode) (*session, error) {
 		return nil, err
 	}
 	host.Timeout = cmp.Or(host.Timeout, connect.DefaultTimeout)
-	return &session{host: host, isLocal: d.transport.IsLocal(), cache: d.cache}, nil
+	s := &session{host: host, isLocal: d.transport.IsLocal(), cache: d.cache}
+	// A prefix has no connection that could be opened, so this first command tests it. Its result
+	// is cached until the connection is lost.
+	ctx, cancel := context.WithTimeout(ctx, host.Timeout)
+	defer cancel()
+	if _, err := s.relocation(ctx); errors.Is(err, connect.ErrUnreachable) {
+		return nil, errors.Join(errors.Unwrap(err), s.Close())
+	}
+	return s, nil
 }
 
 // session is the connection of one reader or writer to the queue manager's host.
@@ -81,6 +90,7 @@ type session struct {
 	isLocal bool
 	cache   *hostCache // shared by all sessions of a dialer
 	batch   batchState
+	lost    atomic.Pointer[error] // why a query did not reach the host; no further one is sent
 }
 
 // Close closes the host.
@@ -89,7 +99,8 @@ func (s *session) Close() error { return s.host.Close() }
 // hostCache holds what sessions have learned about a host. Its keys are queue manager names.
 type hostCache struct {
 	relocation atomic.Pointer[relocation]
-	loginTurn  chan struct{} // full while runmqsc runs with a password
+	qmIni      atomic.Pointer[string] // the path of the qm.ini that was last read
+	loginTurn  chan struct{}          // full while runmqsc runs with a password
 
 	mu         sync.Mutex
 	statuses   map[string]logStatus
@@ -157,6 +168,14 @@ func (s *session) latestStatus(queueManager string) logStatus {
 // by reading files on the queue manager's host.
 type reader struct{ *session }
 
+// Close implements [connect.Reader].
+func (r reader) Close() error {
+	if lost := r.lost.Load(); lost != nil {
+		return errors.Join(*lost, r.session.Close())
+	}
+	return r.session.Close()
+}
+
 var errUnsupportedQuery = errors.New("unsupported query")
 
 // validQueueManagerName matches the names that MQ allows. No other name is put on a
@@ -189,16 +208,37 @@ func (r reader) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	case ctx.Err() != nil:
 		return mq.Response{}, ctx.Err()
 	}
+	if lost := r.lost.Load(); lost != nil {
+		return mq.Response{}, r.queryError(ctx, q, *lost)
+	}
 	if response, ok := r.queryInBatch(ctx, q); ok {
 		return response, nil
 	}
-	queryCtx, cancel := context.WithTimeout(ctx, r.timeout(q))
-	defer cancel()
-	body, err := r.dispatch(connect.ExpectResponse(queryCtx, q), q)
-	if err == nil {
-		return mq.Response{Body: body, At: r.host.Now()}, nil
+	r.readAheadOf(ctx, q)
+	body, err := r.queryAlone(ctx, q)
+	if errors.Is(err, connect.ErrUnreachable) {
+		r.lost.Store(&err)
+		r.cache.relocation.Store(nil)
 	}
-	return mq.Response{}, r.queryError(ctx, q, err)
+	if err != nil {
+		return mq.Response{}, r.queryError(ctx, q, err)
+	}
+	return mq.Response{Body: body, At: r.host.Now()}, nil
+}
+
+// queryAlone sends q again if the connection breaks, because a query changes nothing.
+func (s *session) queryAlone(ctx context.Context, q mq.Query) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(connect.ExpectResponse(ctx, q), s.timeout(q))
+	defer cancel()
+	body, err := s.dispatch(ctx, q)
+	if !errors.Is(err, connect.ErrUnreachable) || ctx.Err() != nil {
+		return body, err
+	}
+	body, secondErr := s.dispatch(ctx, q)
+	if secondErr != nil && ctx.Err() != nil { // the first attempt may have left it too little time
+		return nil, err
+	}
+	return body, secondErr
 }
 
 // disksTimeout leaves a watch, which has one minute, the time to measure again without a hung mount.
@@ -228,7 +268,7 @@ func (s *session) dispatch(ctx context.Context, q mq.Query) ([]byte, error) {
 		if _, name := mq.SplitPath(q.Text); name == mqsIniName { // only the connection knows where it is
 			return s.readMQSIni(ctx)
 		}
-		return s.host.Files.ReadFile(ctx, q.Text)
+		return s.readFile(ctx, q.Text)
 	case mq.Sidecar:
 		return s.readSidecar(ctx, q.QueueManager)
 	case mq.LogDir, mq.DirID, mq.Heads:

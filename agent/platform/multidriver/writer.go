@@ -430,7 +430,11 @@ func (w *writer) restore(ctx context.Context, dir *logDir, status logStatus, arc
 // on this host. Another host may have taken over since the plan was made.
 func (w *writer) requireLocal(ctx context.Context, queueManager string) error {
 	target := mq.Target{Name: queueManager, Platform: mq.Multiplatforms}
-	state, reason := multi.ReadHost(ctx, reader{w.session}, target)
+	own := &session{host: w.host, isLocal: w.isLocal, cache: w.cache} // a lost connection does not end the writer
+	state, reason := multi.ReadHost(ctx, reader{own}, target)
+	if lost := own.lost.Load(); lost != nil {
+		return *lost
+	}
 	if err := ctx.Err(); err != nil {
 		return err
 	}

@@ -105,15 +105,19 @@ var ErrNoLedger = errors.New("a ledger is required")
 const ObserveTimeout = 10 * time.Minute
 
 // Observe opens a read-only connection to a target and calls do with an empty query
-// cache. It returns the error of do, or a [*ConnectionError].
-func (e Env) Observe(ctx context.Context, target mq.Target, do func(*querycache.Cache) error) error {
+// cache. It returns the error of do, or a [*ConnectionError]. After the latter, discard what do
+// has concluded: the connection may have been lost halfway.
+func (e Env) Observe(ctx context.Context, target mq.Target, do func(*querycache.Cache) error) (err error) {
 	reader, err := e.Gate.Reader(ctx, target)
 	if err != nil {
 		return &ConnectionError{err}
 	}
 	defer func() {
-		if err := reader.Close(); err != nil {
-			e.Log.Warn("closing the connection", "target", target.String(), "err", err)
+		switch closeErr := reader.Close(); {
+		case errors.Is(closeErr, connect.ErrUnreachable):
+			err = &ConnectionError{fmt.Errorf("target %s: connecting: %w", target, closeErr)} // as the gate words it, so that reports group both
+		case closeErr != nil:
+			e.Log.Warn("closing the connection", "target", target.String(), "err", closeErr)
 		}
 	}()
 	return do(querycache.New(reader))

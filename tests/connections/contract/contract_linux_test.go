@@ -177,7 +177,7 @@ func TestConnectionContract(t *testing.T) {
 			want := sys.runScenario(t, "sim")
 			var otherTools []string
 			if s.target == multiplatformsTarget && (testrun.Nightly() || s.restores) {
-				otherTools = testrun.Pick([]string{"ssh aix"}, []string{"ssh aix", "ssh posix", "ssh busybox"})
+				otherTools = testrun.Pick([]string{"ssh aix"}, []string{"ssh aix", "ssh posix", "ssh busybox", "remote-prefix"})
 			}
 			for position, connection := range slices.Concat(s.connections, otherTools) {
 				t.Run(connection, func(t *testing.T) {

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/connect/ssh"
 	"github.com/mqhk/mqhk/agent/pluginhost"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/service"
@@ -27,6 +28,7 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/fastexit"
 	"github.com/mqhk/mqhk/internal/testutil/hosttools"
 	"github.com/mqhk/mqhk/internal/testutil/netproxy"
+	"github.com/mqhk/mqhk/internal/testutil/program"
 	"github.com/mqhk/mqhk/internal/testutil/relay"
 	"github.com/mqhk/mqhk/internal/testutil/servetest"
 	"github.com/mqhk/mqhk/internal/testutil/sshtest"
@@ -109,6 +111,8 @@ func (s *system) connect(t *testing.T, kind string) *client {
 		block = fmt.Sprintf("connection \"local\" {\nprefix = [\"env\", %q]\ndata = %q\n}\n", "PATH="+tools+":"+s.writeCommands(t), s.dataDir())
 	case "ssh": // tools is empty or a kind of host
 		block = s.startSSH(t, c, tools)
+	case "remote-prefix":
+		block = s.startRemotePrefix(t, c)
 	default:
 		block = s.startHTTPS(t, c, kind)
 	}
@@ -140,13 +144,34 @@ func (s *system) startSSH(t *testing.T, c *client, tools string) (block string) 
 	if tools != "" {
 		options = hosttools.SSH(hosttools.Dir(t, tools), options.Path)
 	}
+	return sshtest.Block(c.serve(t, options), settings)
+}
+
+// startRemotePrefix uses OpenSSH's client as a prefix that, like kubectl, can lose its connection.
+func (s *system) startRemotePrefix(t *testing.T, c *client) (block string) {
+	t.Helper()
+	const script = `quote="'\''"
+for word do line="$line '${word//\'/"$quote"}'"; done
+exec %q -F none -o BatchMode=yes -o ControlMaster=auto -o ControlPersist=60 -S %q -o UserKnownHostsFile=%q -i %q -p %d %s@%s "exec $line"`
+	dir, err := os.MkdirTemp("", "") // the path of a socket must be short
+	must(t, err)
+	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	e := c.serve(t, sshtest.Options{Path: s.writeCommands(t)})
+	prefix := fmt.Sprintf(script, program.Require(t, "ssh"), filepath.Join(dir, "socket"), e.KnownHosts, e.KeyFile, e.Port, e.User, e.Host)
+	must(t, os.WriteFile(filepath.Join(dir, "prefix"), []byte(prefix), 0o600))
+	return fmt.Sprintf("connection \"local\" {\nprefix = [\"bash\", %q]\ndata = %q\n}\n", filepath.Join(dir, "prefix"), s.dataDir())
+}
+
+// serve starts sshd behind the client's proxy.
+func (c *client) serve(t *testing.T, options sshtest.Options) ssh.Endpoint {
+	t.Helper()
 	sshd := sshtest.Start(t, options)
 	c.proxy = netproxy.Start(t, sshd.Addr(), 0)
 	c.isBusy = func() bool {
 		_, open := sshd.Connections()
 		return open > 0 || anyProcessMentions(sshd.Dir)
 	}
-	return sshtest.Block(sshd.Via(c.proxy.Port()), settings)
+	return sshd.Via(c.proxy.Port())
 }
 
 // anyProcessMentions reports whether text occurs in the environment of a process. The

@@ -209,6 +209,9 @@ func (o *observer) observe(ctx context.Context) (snapshot.Snapshot, error) {
 	if ctx.Err() != nil {
 		return snapshot.Snapshot{}, context.Cause(ctx)
 	}
+	if errors.Is(err, connect.ErrUnreachable) { // it is the failure of the task, like that of a plan
+		return snapshot.Snapshot{}, err
+	}
 	if err != nil {
 		return snapshot.Snapshot{}, &guard.StopError{Finding: finding.New(finding.RunStopped, "cannot observe %s any longer: %v", target.Name, err)}
 	}

@@ -2,11 +2,13 @@ package perform
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/agent/run/operation"
@@ -31,6 +33,9 @@ func (c *commands) sendBesideUnits(ctx context.Context, action sdk.Action, units
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
+	if errors.Is(err, connect.ErrUnreachable) {
+		return nil, err
+	}
 	if err != nil {
 		return []Result{notAttempted(fmt.Errorf("cannot check the open units of work: %w", err))}, nil
 	}
@@ -43,6 +48,9 @@ func (c *commands) sendBesideUnits(ctx context.Context, action sdk.Action, units
 		end, err = units.ErrorLogEnd(ctx, querier, c.Task.Target)
 		return err
 	})
+	if errors.Is(logErr, connect.ErrUnreachable) {
+		return nil, logErr
+	}
 	return c.performOne(ctx, action, func(ctx context.Context) (Result, error) {
 		result := c.sendAndConfirm(ctx, action)
 		var messages []string
