@@ -104,6 +104,20 @@ func TestRequestsOnMultiplatforms(t *testing.T) {
 	})
 }
 
+// The reads of mqhk.json are left out, because an apply repeats them for as long as it lasts.
+func TestRequestsThroughPrefix(t *testing.T) {
+	testrun.Slow(t)
+	testrun.Linux(t)
+	s := newCountedLinux(t, "conservative")
+	s.columns = []string{`^prefix$`}
+	script := fmt.Sprintf(`case "$*" in *mqhk.json) ;; *) echo prefix >>'%s';; esac; exec "$@"`, s.path("calls"))
+	const local = "platform = \"multiplatforms\"\nconnection \"local\" {\nprefix = [\"sh\", \"-c\", %q, \"sh\"]\nbin = %q\ndata = %q\n}\n"
+	s.configure("conservative", fmt.Sprintf(local, script, s.path("bin"), s.path("estate/systems/SYS1/var/mqm")))
+	s.expectRow("Dry run, through a prefix", "run", "would record")
+	s.expectRow("Images and deletes, through a prefix", "run --apply", "recorded media images and deleted")
+	s.expectRow("Nothing to do, through a prefix", "run --apply", "nothing")
+}
+
 func TestRequestsOnIBMi(t *testing.T) {
 	testrun.Integration(t)
 	s := countedSite{t, t.TempDir(), []string{`^system .*QZDFMDB2`, `^system .*RUNMQSC`, queueListings, `^system (CHGJRN|RCDMQMIMG) `}}
