@@ -22,7 +22,7 @@ var errPipeOpen = errors.New("output may be incomplete: a child process still ho
 // terminated, and killed shortly afterwards.
 func (t *Transport) Run(ctx context.Context, argv []string, stdin io.Reader) (connect.ExecResult, error) {
 	if !t.IsLocal() {
-		return prefixShell{t, startDelay}.Run(ctx, argv, stdin)
+		return prefixShell{Transport: t, startDelay: startDelay}.Run(ctx, argv, stdin)
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)

@@ -48,6 +48,8 @@ type prefixShell struct {
 	*Transport
 	// startDelay is zero for queries, because it does not matter whether a failed one has run.
 	startDelay time.Duration
+	// isStream is set if the reader of the output may pause, as a slow store makes it do.
+	isStream bool
 }
 
 // Run implements [connect.Executor]. If the prefix fails, the error wraps [connect.ErrUnreachable].
@@ -62,6 +64,7 @@ func (p prefixShell) Run(ctx context.Context, argv []string, stdin io.Reader) (c
 
 // Start implements [shellfs.Shell].
 func (p prefixShell) Start(ctx context.Context, argv []string) (io.ReadCloser, error) {
+	p.isStream = true
 	ctx, cancel := context.WithCancel(ctx)
 	reader, writer := io.Pipe()
 	output := &prefixOutput{PipeReader: reader, cancel: cancel, ended: make(chan struct{})}
@@ -105,8 +108,9 @@ func (p prefixShell) commandLine(ctx context.Context, mark string, argv []string
 type prefixCall struct {
 	mark           string
 	stdout, stderr *markedOutput
-	password       string // set if the input has it
-	mayHaveStarted bool   // the line that starts the command was sent
+	stream         io.Reader // the standard output of a stream, which execute copies itself
+	password       string    // set if the input has it
+	mayHaveStarted bool      // the line that starts the command was sent
 	took           time.Duration
 	exitErr        error
 }
@@ -142,6 +146,9 @@ func (p prefixShell) execute(ctx context.Context, argv []string, stdin io.Reader
 	exited := make(chan struct{})
 	wasSent := make(chan bool)
 	go func() { wasSent <- p.sendInput(&call, input, stdin, exited) }()
+	if call.stream != nil { // Wait would drop what is left of it shortly after the prefix has exited
+		_, _ = io.Copy(call.stdout, call.stream) // the marks show whether it is complete
+	}
 	call.exitErr = cmd.Wait()
 	close(exited)
 	call.took = time.Since(start)
@@ -163,7 +170,14 @@ func (p prefixShell) startPrefix(ctx context.Context, call *prefixCall, argv []s
 	if err != nil {
 		return nil, nil, err
 	}
-	cmd.Stdout = call.stdout
+	if p.isStream {
+		call.stream, err = cmd.StdoutPipe()
+		if err != nil {
+			return nil, nil, err
+		}
+	} else {
+		cmd.Stdout = call.stdout
+	}
 	cmd.Stderr = call.stderr
 	input, err := cmd.StdinPipe()
 	if err != nil {
@@ -214,18 +228,18 @@ func (p prefixShell) outcome(ctx context.Context, call prefixCall) (int, error) 
 	// If earlier calls have used up nearly all the time of ctx, the prefix is not to blame.
 	case isLate && !call.stdout.hasStarted() && call.took >= p.settings.Timeout/4:
 		err := unreachablef(`the prefix did not respond within %s%s; check it, or increase "timeout"`, call.took.Round(time.Second), call.quoteMessages())
-		return -1, call.markUnknown(hiddenCause{err, cause})
+		return -1, call.withOutcome(hiddenCause{err, cause})
 	case cause != nil:
-		return -1, call.markUnknown(cause)
+		return -1, call.withOutcome(cause)
 	}
 	exit := "exit status 0"
 	if call.exitErr != nil {
 		exit = call.exitErr.Error()
 	}
 	if !call.stdout.hasStarted() {
-		return -1, call.markUnknown(unreachablef(`the prefix cannot run commands (%v)%s; check "prefix", the container and the login`, exit, call.quoteMessages()))
+		return -1, call.withOutcome(unreachablef(`the prefix cannot run commands (%v)%s; check "prefix", the container and the login`, exit, call.quoteMessages()))
 	}
-	return -1, call.markUnknown(unreachablef("the prefix ended during a command (%v), so the output is incomplete%s", exit, call.quoteMessages()))
+	return -1, call.withOutcome(unreachablef("the prefix ended during a command (%v), so the output is incomplete%s", exit, call.quoteMessages()))
 }
 
 func unreachablef(format string, args ...any) error {
@@ -240,8 +254,8 @@ type hiddenCause struct {
 
 func (e hiddenCause) Unwrap() []error { return []error{e.error, e.cause} }
 
-// markUnknown adds to err whether the command, whose end was not seen, may have started.
-func (c prefixCall) markUnknown(err error) error {
+// withOutcome adds to err whether the command, whose end was not seen, may have started.
+func (c prefixCall) withOutcome(err error) error {
 	if !c.mayHaveStarted {
 		return connect.NotSent(err)
 	}

@@ -20,7 +20,7 @@ import (
 
 // scriptedPrefix returns a shell whose prefix is a script.
 func scriptedPrefix(script string, startDelay time.Duration) prefixShell {
-	return prefixShell{New(Settings{Prefix: []string{"sh", "-c", script, "sh"}}), startDelay}
+	return prefixShell{Transport: New(Settings{Prefix: []string{"sh", "-c", script, "sh"}}), startDelay: startDelay}
 }
 
 // change runs a command that leaves a file, copies its input, prints a message and exits with 10.
@@ -92,6 +92,21 @@ func TestStreamThatIsCutHasNoEnd(t *testing.T) {
 	defer stream.Close()
 	if _, err := io.Copy(io.Discard, stream); !errors.Is(err, connect.ErrUnreachable) {
 		t.Errorf("got %v", err)
+	}
+}
+
+// The prefix exits while the end of its output still waits for a slow store.
+func TestStreamWaitsForItsReader(t *testing.T) {
+	testrun.Unix(t)
+	testrun.Slow(t)
+	stream, err := scriptedPrefix(`exec "$@"`, 0).Start(t.Context(), []string{"head", "-c", "50000", "/dev/zero"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer stream.Close()
+	time.Sleep(killDelay + killDelay/4)
+	if content, err := io.ReadAll(stream); len(content) != 50000 || err != nil {
+		t.Errorf("%d bytes, error %v", len(content), err)
 	}
 }
 

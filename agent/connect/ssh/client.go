@@ -52,7 +52,10 @@ func (c *Client) connect(ctx context.Context) (conn *connection, err error) {
 		conn, err = c.server.connect(ctx, c.settings.Timeout)
 		return err
 	})
-	return conn, err
+	if err != nil {
+		return nil, connect.Unreachable(err)
+	}
+	return conn, nil
 }
 
 // session is an SSH session, which runs one program.
@@ -92,7 +95,7 @@ func (c *Client) open(ctx context.Context, semaphores ...chan struct{}) (*sessio
 		}
 		if err != nil {
 			release()
-			return nil, connect.NotSent(connect.Unreachable(err))
+			return nil, connect.NotSent(err)
 		}
 		s, err := conn.newSession()
 		if err == nil {

@@ -2,6 +2,7 @@ package multidriver
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/mqhk/mqhk/agent/connect"
@@ -80,10 +81,19 @@ func (w *writer) recordImages(ctx context.Context, queueManager string, argv []s
 		result, err := w.rcdmqimg(ctx, queueManager, part)
 		isAbsent := result.ExitCode == exitInvalidArguments || result.ExitCode == exitNothingProcessed // the type or the object
 		if err != nil && !isAbsent {
-			return result, err
+			return result, afterFirstPart(err)
 		}
 	}
-	return w.rcdmqimg(ctx, queueManager, []string{"rcdmqimg", "-m", queueManager, "-l", "-t", "qmgr"})
+	result, err = w.rcdmqimg(ctx, queueManager, []string{"rcdmqimg", "-m", queueManager, "-l", "-t", "qmgr"})
+	return result, afterFirstPart(err)
+}
+
+// afterFirstPart keeps a part that was not sent from saying that no image was recorded.
+func afterFirstPart(err error) error {
+	if errors.Is(err, connect.ErrNotSent) {
+		return errors.New("only some images were recorded: " + err.Error())
+	}
+	return err
 }
 
 func (w *writer) rcdmqimg(ctx context.Context, queueManager string, argv []string) (connect.ExecResult, error) {

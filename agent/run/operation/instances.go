@@ -77,6 +77,7 @@ func (e Env) saysStandby(ctx context.Context, name string) bool {
 	target, gate, err := e.OtherTargets.Connect(ctx, name)
 	var condition observe.Condition
 	if err == nil {
+		target.HACluster = false // a passive node counts as a standby, but is only stopped
 		other := Env{Gate: gate, Log: e.Log}
 		err = other.Observe(ctx, target, func(cache *querycache.Cache) (err error) {
 			condition, err = drivers.For(target).Condition(ctx, cache.View(), target, observe.JournalLocation{})

@@ -190,6 +190,13 @@ func IsLeaseLost(ctx context.Context) bool { return errors.Is(context.Cause(ctx)
 // the two seconds in which a hold must take effect.
 const watchInterval = 400 * time.Millisecond
 
+// pauseAfterRead returns the time until the sidecar file is read again. Through kubectl, each read
+// is a process, a login and an audit record, so a slow read is repeated less often.
+func pauseAfterRead(took time.Duration) time.Duration {
+	const factor, longest = 10, 5 * time.Second
+	return min(max(factor*took, watchInterval), longest)
+}
+
 // StopRequest is the cause with which a [Watch] cancels its context.
 type StopRequest struct{ Reason string }
 
@@ -240,18 +247,21 @@ func (e Env) Watch(ctx context.Context, target mq.Target, deletes bool, neighbor
 		cancel(nil)
 		wg.Wait()
 	}
-	repeat := func(do func(context.Context)) {
+	repeat := func(do func(context.Context), pauseAfter func(took time.Duration) time.Duration) {
+		pause := watchInterval
 		for {
 			select {
 			case <-watched.Done():
 				return
-			case <-time.After(watchInterval):
+			case <-time.After(pause):
+				start := time.Now()
 				do(watched)
+				pause = pauseAfter(time.Since(start))
 			}
 		}
 	}
-	wg.Go(func() { repeat(w.Check) })
-	wg.Go(func() { repeat(w.adopt) }) // separately, because the target may be slow
+	wg.Go(func() { repeat(w.Check, func(time.Duration) time.Duration { return watchInterval }) })
+	wg.Go(func() { repeat(w.adopt, pauseAfterRead) }) // separately, because the target may be slow
 	return watched, w, nil
 }
 

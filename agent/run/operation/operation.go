@@ -154,10 +154,13 @@ func (e Env) Disks(ctx context.Context, target mq.Target) (disks disk.List) {
 	if !ok {
 		return nil
 	}
-	_ = e.Observe(ctx, target, func(cache *querycache.Cache) error {
+	err := e.Observe(ctx, target, func(cache *querycache.Cache) error {
 		disks = driver.Disks(ctx, cache.View(), target)
 		return nil
 	})
+	if err != nil {
+		return nil
+	}
 	return disks
 }
 

@@ -153,7 +153,7 @@ func (s *system) startRemotePrefix(t *testing.T, c *client) (block string) {
 	const script = `quote="'\''"
 for word do line="$line '${word//\'/"$quote"}'"; done
 exec %q -F none -o BatchMode=yes -o ControlMaster=auto -o ControlPersist=60 -S %q -o UserKnownHostsFile=%q -i %q -p %d %s@%s "exec $line"`
-	dir, err := os.MkdirTemp("", "") // the path of a socket must be short
+	dir, err := os.MkdirTemp("", "") //nolint:usetesting // the path of a socket must be short
 	must(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
 	e := c.serve(t, sshtest.Options{Path: s.writeCommands(t)})
