@@ -307,7 +307,11 @@ func (wr *scriptWriter) writeBlankLine() {
 // writeComment writes text as wrapped comment lines. The text cannot escape from the
 // comment: line breaks, comment delimiters and continuation characters are neutralized.
 func (wr *scriptWriter) writeComment(text string) {
-	for _, l := range strings.Split(wrapText(Printable(text), commentWidth), "\n") {
+	width := commentWidth
+	if wr.syntax == idcamsComment { // if IDCAMS does not see its end, the step fails
+		width = jclWidth - len(idcamsComment.open+" ."+idcamsComment.close)
+	}
+	for _, l := range strings.Split(wrapText(Printable(text), width), "\n") {
 		wr.out.WriteString(wr.syntax.open + sanitizeComment(l) + wr.syntax.close + "\n")
 	}
 }

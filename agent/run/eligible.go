@@ -8,7 +8,6 @@ import (
 
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/run/internal/guard"
-	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/mq"
 )
@@ -32,12 +31,11 @@ type Eligibility struct {
 // only if the connection or the ledger fails, or the context ends.
 func Eligible(ctx context.Context, env operation.Env, target mq.Target, constraints []Constraint, segment string, maxAge time.Duration) (Eligibility, error) {
 	result := Eligibility{Target: target.Name, Segment: segment}
-	reader, err := env.Gate.Reader(ctx, target)
-	if err != nil {
-		return result, err
+	var retention platform.Retention
+	if len(constraints) > 0 {
+		retention = constraints[0].Retention()
 	}
-	defer func() { _ = reader.Close() }() // nothing was written
-	snap, err := snapshot.Take(ctx, reader, target, platform.Retention{})
+	snap, err := env.Snapshot(ctx, target, retention)
 	if err != nil {
 		return result, err
 	}

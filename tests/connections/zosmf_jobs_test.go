@@ -46,9 +46,13 @@ func must(t *testing.T, err error) {
 // newJobSite returns a group in which QM01 and QM02 each have so many archive logs that no
 // recovery needs, and whose structure backups are due. settings are for connection "zosmf".
 func newJobSite(t *testing.T, policy string, members, unneeded int, settings string) *jobSite {
+	return newJobSiteWithBSDS(t, policy, members, unneeded, settings, 1000)
+}
+
+func newJobSiteWithBSDS(t *testing.T, policy string, members, unneeded int, settings string, maxArchives int) *jobSite {
 	testrun.Integration(t)
 	s := &jobSite{t: t, dir: filepath.Join(t.TempDir(), "site")}
-	spec := zossim.Spec{Name: "QSG1", BackupMember: "QMBK", LogSize: 256 << 10, MaxArchives: 1000}
+	spec := zossim.Spec{Name: "QSG1", BackupMember: "QMBK", LogSize: 256 << 10, MaxArchives: maxArchives}
 	for i := 1; i < members; i++ {
 		spec.Members = append(spec.Members, fmt.Sprintf("QM%02d", i))
 	}
@@ -56,7 +60,7 @@ func newJobSite(t *testing.T, policy string, members, unneeded int, settings str
 	configure := func(connections string) {
 		harness.WriteFile(t, filepath.Join(s.dir, "config", "site.hcl"), fmt.Sprintf(jobSiteConfig, strings.Join(spec.Members, `", "`), connections, policy))
 	}
-	testrun.Fixture(t, fmt.Sprint("jobs ", members, unneeded), s.dir, func() {
+	testrun.Fixture(t, fmt.Sprint("jobs ", members, unneeded, maxArchives), s.dir, func() {
 		configure(fmt.Sprintf("connection \"sim\" {\nestate = %q\n}", estate))
 		must(t, os.Rename(servetest.NewEstate(t, sim.ZOS{Spec: spec}), estate))
 		e, err := sim.Open(t.Context(), estate)
@@ -89,7 +93,7 @@ policy "nightly" {
   extends = %q
   mode    = "apply"
   task "archive" "archives" {
-    allow = ["delete-archive-logs", "migrate-archive-logs"]
+    allow = ["delete-archive-logs", "delete-unlisted-archive-logs", "migrate-archive-logs"]
   }
 }
 `
@@ -228,16 +232,17 @@ func TestZOSBackupCounts(t *testing.T) {
 // longLog is more than fits in one job.
 const longLog = 52
 
+// Each log goes with its BSDS copy.
 func TestZOSCleanUpCounts(t *testing.T) {
 	t.Parallel()
 	each := testrun.Pick(longLog, 500)
 	s := newJobSite(t, "conservative", 3, each, "")
-	s.expect(fmt.Sprint("command done:2 delete done:", 2*each), "run", "--apply")
-	s.expectRequests(testrun.Pick[int64](12, 60), testrun.Pick[int64](52, 200))
+	s.expect(fmt.Sprint("command done:2 delete done:", 4*each), "run", "--apply")
+	s.expectRequests(testrun.Pick[int64](14, 60), testrun.Pick[int64](52, 200))
 
 	s = newJobSite(t, "fast-startup", 3, each, "")
-	s.expect(fmt.Sprintf("archive done:%d command done:2", 2*each), "run", "--apply")
-	s.expectRequests(testrun.Pick[int64](19, 60), testrun.Pick[int64](53, 200))
+	s.expect(fmt.Sprintf("archive done:%d command done:2", 4*each), "run", "--apply")
+	s.expectRequests(testrun.Pick[int64](23, 100), testrun.Pick[int64](53, 200))
 }
 
 // A stopped member shows no prefix, so its archive logs are looked up by name, in one more job.
@@ -302,6 +307,11 @@ func TestEachDataSetHasItsOutcome(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := newJobSite(t, test.policy, 3, 3, "")
+			copies, err := filepath.Glob(filepath.Join(s.dir, "estate", "systems", "*", "dasd", "*.B0*"))
+			must(t, err)
+			for _, name := range copies { // so that each action is on a log
+				must(t, os.Remove(name))
+			}
 			s.onJob.Store(once("A0000002' ", test.job))
 			s.onOutput.Store(once("IDC0550I", test.output))
 			actions := s.run("run", "--apply").Targets[2].Actions
@@ -319,8 +329,8 @@ func TestEachDataSetHasItsOutcome(t *testing.T) {
 func TestHoldStopsCleanUpBetweenJobs(t *testing.T) {
 	t.Parallel()
 	for policy, want := range map[string]string{
-		"conservative": "command done:2 delete done:3 delete skipped:3",
-		"fast-startup": "archive done:3 archive skipped:3 command done:2",
+		"conservative": "command done:2 delete done:3 delete skipped:9",
+		"fast-startup": "archive done:3 archive skipped:9 command done:2",
 	} {
 		s := newJobSite(t, policy, 3, 3, "")
 		s.onJob.Store(once("A0000002' ", func(jcl string) string {
@@ -329,6 +339,19 @@ func TestHoldStopsCleanUpBetweenJobs(t *testing.T) {
 		}))
 		s.expect(want, "run", "--apply")
 	}
+}
+
+// While the unlisted logs of QM01 are deleted, an offload makes the BSDS of each member drop an entry.
+func TestOffloadDuringCleanUpOfUnlistedLogs(t *testing.T) {
+	t.Parallel()
+	s := newJobSiteWithBSDS(t, "conservative", 3, 12, "", 10)
+	s.onJob.Store(once("A0000002' ", func(jcl string) string {
+		s.sim("mqsc", "QM01", "ARCHIVE LOG")
+		s.sim("mqsc", "QM02", "ARCHIVE LOG")
+		s.onOutput.Store(once("IDC0550I", func(text string) string { return text[:len(text)/2] })) // so that the run observes again
+		return jcl
+	}))
+	s.expect("command done:2 delete done:48", "run", "--apply")
 }
 
 // Cron starts the next apply while the first is still deleting.
@@ -341,7 +364,7 @@ func TestBackupDuringCleanUp(t *testing.T) {
 		second.Store(s.expect("command done:2", "run", "--apply").Run.ID)
 		return jcl
 	}))
-	s.expect("command done:2 delete done:6", "run", "--apply")
+	s.expect("command done:2 delete done:12", "run", "--apply")
 	var status bytes.Buffer
 	harness.Execute(s.args("status", "--format", "json"), &status, io.Discard)
 	if !strings.Contains(status.String(), fmt.Sprint(second.Load())) {

@@ -89,12 +89,21 @@ func (snap *Snapshot) ReadStartTime(ctx context.Context, querier mq.Querier, tar
 func (snap Snapshot) IncompleteReason() string { return snap.firstBlocking().Message }
 
 // IncompleteReasonFor is like [Snapshot.IncompleteReason] for the log that has a segment. A doubt
-// about one member of a group says nothing about the segments of the others.
+// about one member of a group says nothing about the segments of the others, and one about the
+// site's backups says nothing about any.
 func (snap Snapshot) IncompleteReasonFor(id recovery.SegmentID) string {
-	if i := slices.IndexFunc(snap.Inventories, func(inv recovery.Inventory) bool { return inv.QueueManager == id.QueueManager }); i >= 0 {
-		snap.Inventories = snap.Inventories[i : i+1]
+	inventories := snap.Inventories
+	if i := slices.IndexFunc(inventories, func(inv recovery.Inventory) bool { return inv.QueueManager == id.QueueManager }); i >= 0 {
+		inventories = inventories[i : i+1]
 	}
-	return snap.IncompleteReason()
+	for _, inv := range inventories {
+		for _, f := range inv.Findings {
+			if f.BlocksDeletion && f.Code != finding.BackupUnusable {
+				return f.Message
+			}
+		}
+	}
+	return ""
 }
 
 func (snap Snapshot) firstBlocking() finding.Finding {

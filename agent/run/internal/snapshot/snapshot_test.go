@@ -85,3 +85,14 @@ func TestRoomForRestore(t *testing.T) {
 		}
 	}
 }
+
+// A task without a recovery window, such as cfbackup, reconciles the deletes of one that has it.
+func TestMissingNoteLeavesListComplete(t *testing.T) {
+	for code, wantComplete := range map[finding.Code]bool{finding.BackupUnusable: true, finding.NoResponse: false} {
+		inv := recovery.Inventory{QueueManager: "QM01", Findings: []finding.Finding{finding.New(code, "a doubt")}}
+		snap := New(platform.Snapshot{Inventories: []recovery.Inventory{inv}})
+		if reason := snap.IncompleteReasonFor(recovery.SegmentID{QueueManager: "QM01"}); (reason == "") != wantComplete {
+			t.Errorf("%s: the reason is %q", code, reason)
+		}
+	}
+}

@@ -438,6 +438,12 @@ func (log *Log) keepsLogOf(extra *Extra, verdicts []recovery.Verdict, released r
 	return !verdict.Kind.Deletes() && verdict.Reason != ReasonMigrated
 }
 
+// Waits reports whether the data set is left to the tape management system, or has not expired yet.
+func (e *Extra) Waits(now time.Time) bool {
+	reason := e.restrict(recovery.Verdict{Kind: recovery.Delete}, Delete, now).Reason
+	return reason == ReasonTape || reason == ReasonRetained && !e.Expires.Never
+}
+
 // releasedVerdict returns the verdict of an extra that the rule does not keep.
 func (e *Extra) releasedVerdict(rule recovery.RetentionRule, op Operation, now time.Time) recovery.Verdict {
 	verdict := recovery.Verdict{Kind: recovery.Delete, Reason: "not-needed", Explanation: "not needed for recovery"}

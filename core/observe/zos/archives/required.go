@@ -237,7 +237,7 @@ func (b *builder) holdMembers(members []*memberLog, hold agentstate.Hold) {
 	for i, l := range members {
 		if hold.Segment != "" && i == 0 {
 			l.findings = append(l.findings, finding.ForTarget(hold.On, finding.OnHold,
-				"%s names %s, which is not in the inventory: all logs are held", hold, hold.Segment).
+				"%s names %s, which is no log in the BSDS: all logs are held", hold, hold.Segment).
 				About(hold.On))
 		}
 		l.addHold(hold, beforeAllSegments)

@@ -84,11 +84,12 @@ func (m *Map) ArchiveExpires(log *bsds.Log) (time.Time, bool) {
 
 // Expires returns the expiration date in the catalog entry of a data set, which is the
 // first day on which the data set may be deleted. It returns false if entry is nil or has
-// no expiration date.
+// no expiration date. A data set that expires on the day of its creation has none either: that is
+// how ARCRETN(0), which sets no retention period, may appear.
 func Expires(entry *idcams.NonVSAM) (time.Time, bool) {
 	if entry == nil {
 		return time.Time{}, false
 	}
 	e := entry.Expiration
-	return e.Day, e.Known && !e.Never && !e.Day.IsZero()
+	return e.Day, e.Known && !e.Never && !e.Day.IsZero() && !e.Day.Equal(entry.Creation)
 }

@@ -112,6 +112,7 @@ func (p printer) display(cmd mqsc.Command) []string {
 // yield the same state.
 func TestOutputRoundTrip(t *testing.T) {
 	want, target := readExampleGroup(t)
+	target.IsTranscript = true // the example has no BSDS copies to look up
 	// Add some state that the example lacks.
 	for i := range want.Members {
 		pages := zos.Number{Value: 2000, Known: true}

@@ -151,6 +151,7 @@ func TestDataSetNotInBSDS(t *testing.T) {
 	g := healthyGroup(t)
 	stray := *catalogEntry(t, g, 1, 1)
 	stray.Name = "MQ.QMA1.ARC1.A0009999"
+	stray.Creation = stray.Creation.AddDate(0, 0, 1)
 	g.Members[0].Archives.NonVSAM = append(g.Members[0].Archives.NonVSAM, stray)
 	plan := planGroup(t, g, newGroupRequest(t, recovery.Conservative, nil))
 	if plantest.Severity(plan, finding.ForeignFiles) != "info" || !strings.Contains(plantest.Text(plan, finding.ForeignFiles), stray.Name+", is catalogued under the archive prefixes of QMA1") {

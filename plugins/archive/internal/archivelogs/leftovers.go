@@ -84,6 +84,7 @@ var permanentReasons = map[string]string{
 	archives.ReasonRetentionUnknown: "Check that the target has the right time zone and that LISTCAT shows their EXPIRATION, or delete them yourself.",
 	archives.ReasonRetained:         "Give them an expiration date with the IDCAMS command ALTER, or delete them yourself.",
 	archives.ReasonOwnerUnknown:     "Find out whose they are, and delete them yourself. Give each queue manager its own prefixes (ARCPFX1, ARCPFX2).",
+	archives.ReasonOldestLogKept:    "The BSDS covers hardly more log than is needed. Raise MAXARCH (SET LOG, CSQ6LOGP), use larger active logs, or keep less log.",
 	archives.ReasonNotPermitted:     unlistedRemedy,
 	reasonOtherCopy:                 "Take delete_copy out of the task, so that the runs prune both copies in turn.",
 }
@@ -103,9 +104,10 @@ func (p *planner) notRemovedFindings() []finding.Finding {
 			continue
 		}
 		verdicts := p.decision.Managers[logIndex].Verdicts
+		isWaiting := p.keepsAllForNow(log)
 		var staying []int
 		for i, verdict := range verdicts {
-			if p.staysForEver(log, i, verdict) {
+			if p.staysForEver(log, i, verdict) && (verdict.Reason != archives.ReasonOldestLogKept || !isWaiting) {
 				staying = append(staying, i)
 			}
 		}
@@ -139,12 +141,22 @@ func (p *planner) staysForEver(log *archives.Log, i int, verdict recovery.Verdic
 	switch {
 	case extra != nil && extra.IsUnlisted && log.Inventory.Segments[i].State == recovery.BSDSCopy:
 		return false // those that an old clean-up job has left are small, and do not become more
+	case verdict.Reason == archives.ReasonOldestLogKept:
+		return !extra.Waits(p.group.Now.Time)
 	case verdict.Reason == reasonOtherCopy:
 		return p.request.Config.Int(deleteCopySetting) != 0
 	case verdict.Reason == archives.ReasonRetained:
 		return log.DataSet(i).Expires.Never
 	}
 	return permanentReasons[verdict.Reason] != ""
+}
+
+// keepsAllForNow reports whether a log waits for a hold to end, for a fault to be repaired, or for
+// the first recovery window to pass.
+func (p *planner) keepsAllForNow(log *archives.Log) bool {
+	blocksDeletion := func(f finding.Finding) bool { return f.BlocksDeletion }
+	isBlocked := slices.ContainsFunc(log.Inventory.Findings, blocksDeletion) || slices.ContainsFunc(p.decision.Findings, blocksDeletion)
+	return isBlocked || log.Inventory.Requires(recovery.Hold) || log.Inventory.Backups.NeedsWholeLog()
 }
 
 // areFewSecondCopies reports whether some unlisted logs are few, and each is in only one of two copies. A

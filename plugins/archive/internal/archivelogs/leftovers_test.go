@@ -96,16 +96,19 @@ func TestUnlistedLogs(t *testing.T) {
 		"the oldest listed log has not expired": {deleted: all, change: func(s *wrappedSite) {
 			onBothCopies(s, 4, func(e *idcams.NonVSAM) { e.Expiration.Day = s.group.Observed.AddDate(0, 0, 9) })
 		}},
-		"the oldest listed log was written again": {change: func(s *wrappedSite) {
+		"the oldest listed log was written again": {stays: "as long as the oldest log", change: func(s *wrappedSite) {
 			onBothCopies(s, 4, func(e *idcams.NonVSAM) { e.Creation = e.Creation.AddDate(0, 0, 9) })
 		}},
-		"max_deletes":                         {change: func(s *wrappedSite) { s.request.Retention.MaxDeletes = 2 }, deleted: "A1 B1 A2 B2"},
-		"max_percent":                         {change: func(s *wrappedSite) { s.request.Retention.MaxPercent = 10 }},
-		"margin":                              {change: func(s *wrappedSite) { s.request.Retention.Margin = 30 }},
-		"keep_newest":                         {change: func(s *wrappedSite) { s.request.Retention.KeepNewest = 30 }},
-		"a window that no run has seen begin": {change: func(s *wrappedSite) { s.request.Retention.RecoveryWindow = time.Hour }},
-		"no window and no note":               {change: func(s *wrappedSite) { s.group.Notes = nil }},
-		"a hold":                              {change: func(s *wrappedSite) { s.group.Holds = []agentstate.Hold{{ID: "1", On: "QSG1"}} }},
+		"max_deletes": {change: func(s *wrappedSite) { s.request.Retention.MaxDeletes = 2 }, deleted: "A1 B1 A2 B2"},
+		"max_percent": {change: func(s *wrappedSite) { s.request.Retention.MaxPercent = 10 }},
+		"margin":      {change: func(s *wrappedSite) { s.request.Retention.Margin = 30 }, stays: "as long as the oldest log"},
+		"keep_newest": {change: func(s *wrappedSite) { s.request.Retention.KeepNewest = 30 }, stays: "as long as the oldest log"},
+		"a window that no run has seen begin": {change: func(s *wrappedSite) {
+			s.request.Retention.RecoveryWindow = time.Hour
+			s.group.BackupPoints.Longest = time.Hour
+		}},
+		"no window and no note": {change: func(s *wrappedSite) { s.group.Notes = nil }},
+		"a hold":                {change: func(s *wrappedSite) { s.group.Holds = []agentstate.Hold{{ID: "1", On: "QSG1"}} }},
 		"a hold on an unlisted log": {change: func(s *wrappedSite) {
 			s.group.Holds = []agentstate.Hold{{ID: "1", On: "QMA1", Segment: dataSetName(1, 3)}}
 		}},
@@ -154,10 +157,10 @@ func TestUnlistedLogs(t *testing.T) {
 		"an offload is running":            {change: func(s *wrappedSite) { s.catalogue("D2026148.T2359590.A0000025", 1) }, deleted: all},
 
 		"a cold start, after which the numbers begin again": {stays: "cold start", change: func(s *wrappedSite) {
+			s.catalogue("D2020001.T0000000.A0000900", -900)
 			for number := 1; number <= 3; number++ {
 				remove(s, number)
 			}
-			s.catalogue("D2020001.T0000000.A0000900", -900)
 		}},
 		"a failed offload has left a copy": {change: func(s *wrappedSite) { s.catalogue("D2026148.T2359590.B0000900", 1) }, deleted: all},
 		"no volume is understood": {stays: "The oldest, " + dataSetName(1, 1), change: func(s *wrappedSite) {
