@@ -129,12 +129,13 @@ func (s *Session) WatchTarget(ctx context.Context, target mq.Target, interval ti
 		return record.Watch{}, nil
 	}
 	env := operation.Env{
-		Gate:     s.Only(target).gate(connect.Plan, s.state),
-		Ledger:   s.state.Ledger,
-		Log:      s.Log,
-		Now:      time.Now,
-		Clock:    s.targets.now,
-		EstateOf: s.EstateDir,
+		Gate:         s.Only(target).gate(connect.Plan, s.state),
+		Ledger:       s.state.Ledger,
+		Log:          s.Log,
+		Now:          time.Now,
+		Clock:        s.targets.now,
+		EstateOf:     s.EstateDir,
+		OtherTargets: otherTargets{s},
 	}
 	env.Host, _ = os.Hostname() // it matters only in a shared ledger, where hosts have names
 	return env.WatchTarget(ctx, operation.WatchRequest{Target: target, Managed: true, Interval: interval, LocalDisks: s.localDisks(ctx, target)})

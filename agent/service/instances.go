@@ -31,6 +31,16 @@ func (o otherTargets) Connect(ctx context.Context, name string) (mq.Target, conn
 	return target, whole.Only(target).gate(connect.Plan, run.AgentState{}), nil
 }
 
+func (o otherTargets) Namesakes(own mq.Target) []string {
+	var names []string
+	for _, t := range o.targets.all {
+		if t.Name != own.Name && t.ManagerName() == own.ManagerName() && t.Platform == own.Platform {
+			names = append(names, t.Name)
+		}
+	}
+	return names
+}
+
 func (o otherTargets) UnsharedPolicy(name string, own mq.Target) string {
 	i := slices.IndexFunc(o.targets.all, func(t mq.Target) bool { return t.Name == name })
 	if i < 0 {

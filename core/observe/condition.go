@@ -14,6 +14,8 @@ type Condition struct {
 	Observed time.Time // by the target's clock; zero if unknown
 	Standby  bool      // another host has the active instance
 	Deleted  bool      // MQ knows no queue manager of this name; never set on z/OS
+	// IsRecoverySite is set for a standby for disaster recovery. It is normal that no instance at its site is active.
+	IsRecoverySite bool
 
 	RunningMembers []string // of a queue-sharing group
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"strings"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/internal/drivers"
@@ -21,6 +22,8 @@ import (
 type OtherTargets interface {
 	// Connect returns the named target, and a gate that can only read it.
 	Connect(ctx context.Context, name string) (mq.Target, connect.Gate, error)
+	// Namesakes returns the other targets whose queue manager has the name and platform of own.
+	Namesakes(own mq.Target) []string
 	// UnsharedPolicy returns a policy that protects the log of the named target by a rule that
 	// does not bind own, or "".
 	UnsharedPolicy(name string, own mq.Target) string
@@ -56,7 +59,7 @@ func (e Env) findStandbys(ctx context.Context, last ledger.LogLocation, snap sna
 			continue
 		}
 		delete(standbys, other.Target)
-		if hasSameManager(snap, other) && e.saysStandby(ctx, other.Target) {
+		if hasSameManager(snap, other) && e.askOther(ctx, other.Target, passiveIsStopped).Standby {
 			standbys[other.Target] = other.Incarnation
 		}
 	}
@@ -66,10 +69,20 @@ func (e Env) findStandbys(ctx context.Context, last ledger.LogLocation, snap sna
 	return standbys
 }
 
-// saysStandby asks the target itself, because its last watch may be from before the failover.
-func (e Env) saysStandby(ctx context.Context, name string) bool {
+// passiveNode says how the passive node of an HA cluster counts. It is healthy, but like any stopped
+// queue manager it could be the original of a clone.
+type passiveNode int
+
+const (
+	passiveIsStopped passiveNode = iota
+	passiveIsStandby
+)
+
+// askOther returns the condition of another target, or the zero value if it does not answer. Its
+// last watch is not enough, because that may be from before a failover.
+func (e Env) askOther(ctx context.Context, name string, passive passiveNode) observe.Condition {
 	if e.OtherTargets == nil {
-		return false
+		return observe.Condition{}
 	}
 	ctx, _ = stall.Track(ctx) // its timeouts must not stop the calls to the active instance
 	ctx, cancel := context.WithTimeout(ctx, ConditionTimeout)
@@ -77,7 +90,7 @@ func (e Env) saysStandby(ctx context.Context, name string) bool {
 	target, gate, err := e.OtherTargets.Connect(ctx, name)
 	var condition observe.Condition
 	if err == nil {
-		target.HACluster = false // a passive node counts as a standby, but is only stopped
+		target.HACluster = target.HACluster && passive == passiveIsStandby
 		other := Env{Gate: gate, Log: e.Log}
 		err = other.Observe(ctx, target, func(cache *querycache.Cache) (err error) {
 			condition, err = drivers.For(target).Condition(ctx, cache.View(), target, observe.JournalLocation{})
@@ -86,9 +99,40 @@ func (e Env) saysStandby(ctx context.Context, name string) bool {
 	}
 	if err != nil { // its own watch reports that
 		e.Log.Debug("cannot ask whether it is a standby", "target", name, "err", err)
-		return false
+		return observe.Condition{}
 	}
-	return condition.Standby
+	return condition
+}
+
+// checkActiveInstance returns a finding if a queue manager has several targets, and all of them are
+// standbys. dspmq does not always show that: it may list an instance that has died with its lock,
+// and the passive node of an HA cluster knows nothing about the others.
+//
+// A standby does not tell its QMID, so the name must do. A single standby is no alarm, because
+// the active host can have its own agent.
+func (e Env) checkActiveInstance(ctx context.Context, target mq.Target, own observe.Condition) []finding.Finding {
+	if !own.Standby || own.IsRecoverySite || e.OtherTargets == nil {
+		return nil
+	}
+	others := e.OtherTargets.Namesakes(target)
+	if len(others) == 0 {
+		return nil
+	}
+	for _, name := range others {
+		watch, err := e.Ledger.Watch(ctx, name)
+		if err == nil && !watch.At.IsZero() && !watch.Standby { // its own watch will notice a change
+			return nil
+		}
+	}
+	for _, name := range others {
+		if other := e.askOther(ctx, name, passiveIsStandby); !other.Standby || other.IsRecoverySite {
+			return nil
+		}
+	}
+	f := finding.ForTarget(target.Name, finding.QueueManagerNotRunning, "no target of %s has the active instance: this one is a standby, and so is %s",
+		target.ManagerName(), strings.Join(others, " and "))
+	return []finding.Finding{f.WithSeverity(finding.Warning).WithRemedy(
+		"Find out whether the queue manager is running. If it is, add a target for its active instance. If it is not, find out why no standby takes over.")}
 }
 
 // objection says why another target must not have the same log directory.

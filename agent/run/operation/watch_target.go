@@ -49,6 +49,7 @@ type WatchRequest struct {
 func (e Env) WatchTarget(ctx context.Context, request WatchRequest) (record.Watch, error) {
 	target := request.Target
 	c, now, observeErr := e.readCondition(ctx, request)
+	c.Findings = append(c.Findings, e.checkActiveInstance(ctx, target, c)...)
 	if ctx.Err() != nil {
 		return record.Watch{}, context.Cause(ctx)
 	}

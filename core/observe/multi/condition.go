@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math"
 	"slices"
+	"strings"
 
 	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
@@ -40,6 +41,7 @@ func ReadCondition(ctx context.Context, querier mq.Querier, target mq.Target) (o
 		Checked:  []finding.Subject{{Code: finding.QueueManagerNotRunning}},
 		HasEnded: func(s finding.Subject) bool { return isStandby && s.Code != finding.QuorumReduced }, // the active instance has the log
 	}
+	c.IsRecoverySite = isStandby && r.isRecoverySite()
 	if r.showsQuorum() {
 		c.Checked = append(c.Checked, finding.Subject{Code: finding.QuorumReduced})
 	}
@@ -55,6 +57,14 @@ func ReadCondition(ctx context.Context, querier mq.Querier, target mq.Target) (o
 		c.Disks = append(disk.List{unseen.As(disk.Log), unseen.As(disk.Data)}, c.Disks...)
 	}
 	return c, nil
+}
+
+// isRecoverySite reports whether a standby is an RDQM secondary for disaster recovery, or belongs
+// to a Native HA recovery group.
+func (r *logReader) isRecoverySite() bool {
+	isLeader := func(a mqsc.Attribute) bool { return a.Name == "ROLE" && strings.EqualFold(a.Value, "leader") }
+	hasLeader := slices.ContainsFunc(r.instances, func(o mqsc.Object) bool { return slices.ContainsFunc(o.Attributes, isLeader) })
+	return r.isSecondary || hasLeader || hasAnyPrefix(r.dspmqState, []string{"recovery group"})
 }
 
 // showsQuorum reports whether the responses can end an alarm about the quorum. A replica leaves

@@ -222,6 +222,7 @@ type logReader struct {
 
 	loggedMarks errlog.Marks  // the recovery points in the error log, if they are used instead of DISPLAY QMSTATUS
 	dspmqState  string        // the STATUS that the command dspmq showed when it was first run
+	isSecondary bool          // see isDRSecondary
 	instances   []mqsc.Object // the latest output of dspmq
 
 	errorLog *errlog.Marks // the latest reading of the error log, even if incomplete; nil if not read

@@ -87,6 +87,7 @@ func (r *logReader) checkRunning() {
 	}
 	r.isRunning = reason == ""
 	r.dspmqState = dspmqState
+	r.isSecondary = isSecondary
 	r.facts.Log.Host = r.hostState(dspmqState, isSecondary)
 	r.facts.Log.NotRunningReason = reason
 	if r.isRunning {
