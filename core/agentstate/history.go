@@ -26,8 +26,8 @@ const (
 
 // The kinds of [Observation] for a [recovery.KnownSegment].
 const (
-	HeldKind            = "held"              // Lineage is the ID of the hold
-	HeldLostKind        = "held-lost"         // likewise, for a range that was found lost
+	HeldKind            = "held"              // Lineage is the ID of the hold; for a series, a comma and its prefixes follow
+	HeldLostKind        = "held-lost"         // likewise, for a series that was found lost
 	DamagedKind         = "damaged"           // Lineage is the time of the system's message
 	ReadFailureKind     = "read-failure"      // Lineage is the time of MQ's message, a comma, and what the failure awaits
 	ReadFailureOverKind = "read-failure-over" // likewise, for a failure that is explained
@@ -36,6 +36,9 @@ const (
 // FromKnownSegment returns the row of a known segment.
 func FromKnownSegment(k recovery.KnownSegment) Observation {
 	o := Observation{At: k.At, Kind: HeldKind, Library: k.Library, Segment: k.Segment, Position: k.Position, Lineage: k.HoldID}
+	if k.IsSeries() {
+		o.Lineage += "," + k.Prefixes
+	}
 	if k.WasLost {
 		o.Kind = HeldLostKind
 	}
@@ -59,7 +62,7 @@ func (o Observation) KnownSegment() (recovery.KnownSegment, bool) {
 	switch o.Kind {
 	case HeldKind, HeldLostKind:
 		k.WasLost = o.Kind == HeldLostKind
-		k.HoldID = o.Lineage
+		k.HoldID, k.Prefixes, _ = strings.Cut(o.Lineage, ",")
 	case DamagedKind:
 		k.DamagedAt = o.Lineage
 	case ReadFailureKind, ReadFailureOverKind:

@@ -154,6 +154,8 @@ type RequiredRange struct {
 	Origin       string    `json:"origin,omitzero"`         // what reported it, for programs: "AMQ7462", "AMQJRNINF", OriginStatus; may be empty
 	FromErrorLog bool      `json:"from_error_log,omitzero"` // known only from the error log; requires RetentionRule.TrustErrorLog
 	HoldID       string    `json:"-"`                       // set if the range is that of an operator's hold
+	// LostUnlisted names, for a hold on z/OS, the lost logs that are older than all segments.
+	LostUnlisted string `json:"-"`
 }
 
 // Values of [RequiredRange.Origin] other than the names of messages and objects.

@@ -11,15 +11,17 @@ import (
 )
 
 // KnownSegment is a fact that the ledger keeps, because the system may not show it again. There are
-// three kinds:
+// four kinds:
 //   - With DamagedAt, it is a damaged receiver. Position is its attach time, because names are reused.
 //   - With FailedAt, MQ has reported that it could not read the segment in a recovery. Position is the
 //     fingerprint that the segment had when a run first saw that message.
 //   - With HoldID, it is a range of held log that was complete when a run first saw the hold. It
 //     begins with Segment, and ends with the segment Position or, if that is empty, with the log.
+//   - With HoldID and Prefixes, it is a series of held archive logs on z/OS. Segment and Position are
+//     the numbers of the first and the last, such as 7 for A0000007.
 //
-// On z/OS a log gets another name when it is offloaded. There, Library is the member, and the first
-// RBA of a segment takes the place of its name.
+// On z/OS, Library is the member. A log gets another name when it is offloaded, so in a range the
+// first RBA of a segment takes the place of its name.
 type KnownSegment struct {
 	At       time.Time `json:"at"` // when mqhk learned it, by the target's clock
 	Library  string    `json:"library,omitzero"`
@@ -28,7 +30,8 @@ type KnownSegment struct {
 
 	DamagedAt string `json:"damaged_at,omitzero"` // the local time of the system's message
 	HoldID    string `json:"hold_id,omitzero"`
-	WasLost   bool   `json:"was_lost,omitzero"` // the last run found part of the range lost
+	Prefixes  string `json:"prefixes,omitzero"` // of the copies of a series, with commas
+	WasLost   bool   `json:"was_lost,omitzero"` // the last run found the series lost
 
 	FailedAt string `json:"failed_at,omitzero"` // the time of MQ's message
 	// Awaits lists, with commas, what must be recovered to show that MQ can read the segment after
@@ -38,6 +41,9 @@ type KnownSegment struct {
 	// IsOver means that the failure is explained. It is kept so that its message does not count again.
 	IsOver bool `json:"is_over,omitzero"`
 }
+
+// IsSeries reports whether k is a series of held archive logs.
+func (k KnownSegment) IsSeries() bool { return k.Prefixes != "" }
 
 // HasReadFailure reports whether MQ could not read the segment, and nothing shows that it now can.
 //
@@ -91,16 +97,13 @@ func (inv Inventory) KnownToRecord() []KnownSegment {
 		return inv.Known
 	}
 	d := newDecider(inv, RetentionRule{})
-	known := slices.DeleteFunc(slices.Clone(inv.Known), func(k KnownSegment) bool { return k.HoldID != "" })
+	known := slices.DeleteFunc(slices.Clone(inv.Known), func(k KnownSegment) bool { return k.HoldID != "" && !k.IsSeries() })
 	for _, hold := range inv.Required {
 		ranges := inv.HeldRanges(hold.HoldID)
 		if len(ranges) == 0 && hold.HoldID != "" {
 			ranges = d.completeRanges(hold)
 		}
-		for _, held := range ranges {
-			held.WasLost = d.describeLoss(held, len(inv.Segments)) != ""
-			known = append(known, held)
-		}
+		known = append(known, ranges...)
 	}
 	return known
 }
@@ -144,7 +147,7 @@ func (d *decider) lastingIndex(name string) int {
 func (inv Inventory) HeldRanges(holdID string) []KnownSegment {
 	var ranges []KnownSegment
 	for _, k := range inv.Known {
-		if holdID != "" && k.HoldID == holdID {
+		if holdID != "" && k.HoldID == holdID && !k.IsSeries() {
 			ranges = append(ranges, k)
 		}
 	}
@@ -171,6 +174,9 @@ func (d *decider) checkHolds() {
 	}
 	for _, hold := range d.Required {
 		var losses []string
+		if hold.LostUnlisted != "" {
+			losses = append(losses, hold.LostUnlisted)
+		}
 		for _, held := range d.HeldRanges(hold.HoldID) {
 			if loss := d.describeLoss(held, min(d.firstNeeded, d.current)); loss != "" {
 				losses = append(losses, loss)
@@ -196,7 +202,7 @@ func (d *decider) describeLoss(held KnownSegment, end int) string {
 		last = d.lastingIndex(held.Position)
 	}
 	switch {
-	case d.SegmentKind == LogDataSets: // a log that has only left the BSDS may still exist
+	case d.SegmentKind == LogDataSets: // see RequiredRange.LostUnlisted for the logs that have left the BSDS
 	case first < 0:
 		return "the log that began with " + held.Segment
 	case last < 0:
@@ -214,8 +220,6 @@ func (d *decider) describeLoss(held KnownSegment, end int) string {
 		return fmt.Sprintf("segments from %s to %s", lost.first, lost.last)
 	case lost.count == 1:
 		return lost.first.String()
-	case first < 0 && held.WasLost:
-		return "archive logs after RBA " + held.Segment + " that the BSDS no longer lists"
 	}
 	return ""
 }

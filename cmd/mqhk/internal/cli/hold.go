@@ -27,7 +27,8 @@ func (a *app) holdCommand() *cobra.Command {
 		Long: `Keep all segments of a target, regardless of policy, until the hold is lifted or
 expires. Use it during a support case, a migration or a recovery. With --segment,
 keep that segment and all later ones; if the target does not list that segment,
-all are kept. The hold expires by this machine's clock, or a simulated estate's.
+all are kept. In a queue-sharing group, --segment holds only the log of the member
+that wrote it. The hold expires by this machine's clock, or a simulated estate's.
 
 The hold is recorded in the ledger and, except on z/OS, in mqhk.json beside the log,
 where runs with another state directory find it.`,

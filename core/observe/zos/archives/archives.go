@@ -134,6 +134,9 @@ func Build(g *zos.Group, rules Rules) Facts {
 		facts.Logs[i] = l.result(g, b.blocking)
 	}
 	b.addExtras(facts.Logs)
+	for i := range facts.Logs {
+		facts.Logs[i].followHeldLogs(g)
+	}
 	return facts
 }
 
