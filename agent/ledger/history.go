@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"iter"
 	"strings"
 	"time"
 
@@ -97,31 +96,12 @@ func (l *Ledger) TaskRunIDs(ctx context.Context, target, policy, task string, li
 	return ids, nil
 }
 
-// LatestApplies yields the results of a task in up to limit finished applies, newest first. It ends
-// after an error.
-func (l *Ledger) LatestApplies(ctx context.Context, task record.Target, limit int) iter.Seq2[record.Target, error] {
-	return func(yield func(record.Target, error) bool) {
-		seqs, err := l.querySeqs(ctx, `SELECT r.finish_seq FROM run_target t JOIN run r ON r.id = t.run
-			WHERE t.target = ? AND t.task = ? AND t.policy = ? AND r.dry_run = ? AND r.finish_seq <> 0 ORDER BY t.run DESC LIMIT ?`,
-			task.Name, task.Task, task.Policy, false, limit)
-		if err != nil {
-			yield(record.Target{}, err)
-			return
-		}
-		for _, seq := range seqs {
-			rec, err := l.RunAt(ctx, seq)
-			if err != nil {
-				yield(record.Target{}, err)
-				return
-			}
-			for _, t := range rec.Targets {
-				isSame := t.Name == task.Name && t.Policy == task.Policy && t.Task == task.Task
-				if isSame && !rec.IsDryRun(t) && !yield(t, nil) {
-					return
-				}
-			}
-		}
-	}
+// LatestApplies returns up to limit finished applies that had a task, newest first, for [Ledger.RunAt].
+// The task itself may have been in mode plan.
+func (l *Ledger) LatestApplies(ctx context.Context, task record.Target, limit int) ([]int64, error) {
+	return l.querySeqs(ctx, `SELECT r.finish_seq FROM run_target t JOIN run r ON r.id = t.run
+		WHERE t.target = ? AND t.task = ? AND t.policy = ? AND r.dry_run = ? AND r.finish_seq <> 0 ORDER BY t.run DESC LIMIT ?`,
+		task.Name, task.Task, task.Policy, false, limit)
 }
 
 // HasObserved reports whether a finished run has observed the target.

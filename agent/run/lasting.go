@@ -2,19 +2,41 @@ package run
 
 import (
 	"context"
+	"iter"
+	"maps"
 	"slices"
+	"sync"
+	"time"
 
+	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 )
 
 const (
 	// appliesBeforeWarning is the number of applies that must report a finding with the trait
-	// [finding.WarnsIfLasting] before it is a warning.
+	// [finding.WarnsIfLasting], or leave a backlog, before that is a warning.
 	appliesBeforeWarning = 3
 	// searchedApplies is higher, so that an apply that has failed does not end the warning.
 	searchedApplies = 3 * appliesBeforeWarning
+
+	// backlogPeriod is a week, because most sites write less log at the weekend. It is a little shorter,
+	// so that it reaches the apply that started at the same time of day.
+	backlogPeriod = 7*24*time.Hour - 30*time.Minute
+	// maxBacklogApplies is enough for an apply every minute.
+	maxBacklogApplies = 7 * 24 * 60
 )
+
+// compareWithEarlierApplies returns rec with the warnings that only a series of applies can justify.
+func (r *runner) compareWithEarlierApplies(ctx context.Context, rec record.Target, isApply bool) record.Target {
+	if r.Ledger == nil {
+		return rec
+	}
+	if isApply {
+		rec = r.warnOfGrowingBacklog(ctx, rec)
+	}
+	return r.warnOfLastingFindings(ctx, rec, isApply)
+}
 
 // warnOfLastingFindings returns rec with those findings as warnings that have lasted. If the
 // earlier runs cannot be read, all have.
@@ -28,13 +50,13 @@ func (r *runner) warnOfLastingFindings(ctx context.Context, rec record.Target, i
 			}
 		}
 	}
-	if len(missing) == 0 || r.Ledger == nil {
+	if len(missing) == 0 {
 		return rec
 	}
-	for earlier, err := range r.Ledger.LatestApplies(context.WithoutCancel(ctx), rec, searchedApplies) {
+	for earlier, err := range r.earlierApplies.latest(ctx, r.Ledger, rec, searchedApplies) {
 		for i := range missing {
 			f := &rec.Findings[i]
-			if slices.ContainsFunc(earlier.Findings, func(old finding.Finding) bool { return old.Code == f.Code && old.Object == f.Object }) {
+			if slices.Contains(earlier.lasting, f.Subject()) {
 				missing[i]--
 			}
 			if missing[i] == 0 || err != nil {
@@ -47,4 +69,140 @@ func (r *runner) warnOfLastingFindings(ctx context.Context, rec record.Target, i
 		}
 	}
 	return rec
+}
+
+// warnOfGrowingBacklog returns the record of an apply with a warning for each queue manager whose log
+// grows faster than a limit lets the task delete it.
+func (r *runner) warnOfGrowingBacklog(ctx context.Context, rec record.Target) record.Target {
+	now := summarizeApply(rec)
+	for _, manager := range slices.Sorted(maps.Keys(now.backlog)) {
+		then, ok := r.applyOfLastWeek(ctx, rec, now.observed, manager)
+		if !ok || now.backlog[manager] <= then.backlog[manager] {
+			continue
+		}
+		f := finding.ForTarget(rec.Name, finding.LimitReached, "the limit on deletions is too low: the backlog of %s has grown from %d to %d segments since %s",
+			manager, then.backlog[manager], now.backlog[manager], then.observed.Format(time.DateOnly))
+		f = f.About(manager).WithSeverity(finding.Warning).WithMeasurement(float64(now.backlog[manager]), finding.Count).
+			WithRemedy("Raise max_deletes or max_percent, or let the task apply more often. The warning ends when the backlog is no larger than it was a week before.")
+		rec.Findings = slices.DeleteFunc(rec.Findings, func(info finding.Finding) bool { // it says that no action is needed
+			isOfOtherMember := info.Object != manager && now.backlog[info.Object] > 0
+			return isAboutBacklog(info) && info.Severity == finding.Info && !isOfOtherMember
+		})
+		rec.Findings = append(rec.Findings, f)
+	}
+	return rec
+}
+
+// applyOfLastWeek returns the apply with which the backlog of a queue manager is compared. There is
+// none if the backlog has ended since then, or if it may have grown only because many applies were hindered.
+func (r *runner) applyOfLastWeek(ctx context.Context, rec record.Target, now time.Time, manager string) (applySummary, bool) {
+	limited := 1
+	hindered := 0
+	for earlier, err := range r.earlierApplies.latest(ctx, r.Ledger, rec, maxBacklogApplies) {
+		switch {
+		case err != nil:
+			r.Log.Warn("cannot compare the backlog with that of earlier applies", "target", rec.Name, "err", err)
+		case earlier.backlog[manager] > 0:
+			limited++
+			if limited >= appliesBeforeWarning && now.Sub(earlier.observed) >= backlogPeriod {
+				return earlier, hindered <= limited/3
+			}
+		case earlier.wasHindered:
+			hindered++
+		default:
+			return applySummary{}, false
+		}
+	}
+	return applySummary{}, false
+}
+
+// isAboutBacklog reports whether f counts segments that exceed max_deletes or max_percent.
+func isAboutBacklog(f finding.Finding) bool {
+	return f.Code == finding.LimitReached && f.Measurement.Value > 0
+}
+
+// applySummary is what later runs need to know about the apply of a task on a target.
+type applySummary struct {
+	observed    time.Time
+	lasting     []finding.Subject // of the findings with the trait [finding.WarnsIfLasting]
+	backlog     map[string]int    // the segments that a limit has left for later applies, by queue manager
+	wasHindered bool              // by a failure, a block or a hold
+}
+
+func summarizeApply(t record.Target) applySummary {
+	summary := applySummary{wasHindered: t.Error != "" || t.IsInPlannedStop()}
+	summary.observed, _ = time.Parse(time.RFC3339, t.Observed) // an apply with a backlog has this time
+	for _, f := range t.Findings {
+		if f.Code.Has(finding.WarnsIfLasting) {
+			summary.lasting = append(summary.lasting, f.Subject())
+		}
+		if f.BlocksDeletion || f.Code == finding.OnHold || f.Code == finding.StoppedOnRequest {
+			summary.wasHindered = true
+		}
+	}
+	if !slices.ContainsFunc(t.Findings, isAboutBacklog) {
+		return summary
+	}
+	summary.backlog = map[string]int{}
+	for _, s := range t.Segments {
+		if s.Reason == string(finding.LimitReached) {
+			summary.backlog[s.QueueManager]++
+		}
+	}
+	return summary
+}
+
+// earlierApplies reads each earlier run only once, because a run can have thousands of targets.
+// It is safe for concurrent use.
+type earlierApplies struct {
+	mu    sync.Mutex
+	byRun map[int64]map[taskOnTarget]applySummary // by row of the audit log
+}
+
+type taskOnTarget struct{ target, policy, task string }
+
+// latest yields the applies of a task among up to limit runs, newest first. It ends after an error.
+func (e *earlierApplies) latest(ctx context.Context, l *ledger.Ledger, task record.Target, limit int) iter.Seq2[applySummary, error] {
+	ctx = context.WithoutCancel(ctx) // an interrupted run must not end a warning
+	return func(yield func(applySummary, error) bool) {
+		seqs, err := l.LatestApplies(ctx, task, limit)
+		if err != nil {
+			yield(applySummary{}, err)
+			return
+		}
+		for _, seq := range seqs {
+			summaries, err := e.read(ctx, l, seq)
+			if err != nil {
+				yield(applySummary{}, err)
+				return
+			}
+			summary, isApply := summaries[taskOnTarget{task.Name, task.Policy, task.Task}]
+			if isApply && !yield(summary, nil) {
+				return
+			}
+		}
+	}
+}
+
+func (e *earlierApplies) read(ctx context.Context, l *ledger.Ledger, seq int64) (map[taskOnTarget]applySummary, error) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if summaries, ok := e.byRun[seq]; ok {
+		return summaries, nil
+	}
+	rec, err := l.RunAt(ctx, seq)
+	if err != nil {
+		return nil, err
+	}
+	summaries := map[taskOnTarget]applySummary{}
+	for _, t := range rec.Targets {
+		if !rec.IsDryRun(t) {
+			summaries[taskOnTarget{t.Name, t.Policy, t.Task}] = summarizeApply(t)
+		}
+	}
+	if e.byRun == nil {
+		e.byRun = map[int64]map[taskOnTarget]applySummary{}
+	}
+	e.byRun[seq] = summaries
+	return summaries, nil
 }

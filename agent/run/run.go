@@ -33,9 +33,10 @@ type runner struct {
 	isRecorded bool // in the ledger
 	isSaving   bool // see [PlanToSave]
 
-	batch     *Batch // Request.Batch, or else one for this run
-	plugins   *runningPlugins
-	savedPlan *consumption
+	batch          *Batch // Request.Batch, or else one for this run
+	plugins        *runningPlugins
+	savedPlan      *consumption
+	earlierApplies *earlierApplies
 
 	// These are for trackCalls in a recorded run.
 	ended     chan struct{}
@@ -48,10 +49,11 @@ func newRunner(opts Options) *runner {
 		batch = new(Batch)
 	}
 	return &runner{
-		Options:   opts,
-		batch:     batch,
-		plugins:   &runningPlugins{byName: map[string]*pluginState{}},
-		savedPlan: new(consumption),
+		Options:        opts,
+		batch:          batch,
+		plugins:        &runningPlugins{byName: map[string]*pluginState{}},
+		savedPlan:      new(consumption),
+		earlierApplies: new(earlierApplies),
 	}
 }
 

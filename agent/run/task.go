@@ -114,7 +114,7 @@ func (r *runner) runTask(ctx context.Context, j job, shared *targetState) (res r
 	if err == nil && hasActedLast {
 		res = apply.reassess(ctx, res)
 	}
-	res.record = r.warnOfLastingFindings(ctx, res.record, apply != nil)
+	res.record = r.compareWithEarlierApplies(ctx, res.record, apply != nil)
 	return res, err
 }
 

@@ -155,6 +155,8 @@ func (f Finding) NeedsApply() bool {
 		return f.Object == Copies
 	case LogFull:
 		return f.Object == Rollback
+	case LimitReached: // it compares what the applies have left
+		return f.Severity > Info
 	}
 	return f.Code.Has(OnlyInApply)
 }

@@ -188,6 +188,7 @@ func (d *decider) limitNotifications() {
 	}
 	if count > limit {
 		d.findings = append(d.findings, finding.New(finding.LimitReached,
-			"%s: the queue manager is waiting for %d segments to be archived; this run reports the oldest %d", d.QueueManager, count, limit))
+			"%s: the queue manager is waiting for %d segments to be archived; this run reports the oldest %d", d.QueueManager, count, limit).
+			WithMeasurement(float64(count), finding.Count))
 	}
 }

@@ -68,7 +68,7 @@ func (p prefixShell) Start(ctx context.Context, argv []string) (io.ReadCloser, e
 	ctx, cancel := context.WithCancel(ctx)
 	reader, writer := io.Pipe()
 	output := &prefixOutput{PipeReader: reader, cancel: cancel, ended: make(chan struct{})}
-	stop := context.AfterFunc(ctx, func() { writer.CloseWithError(context.Cause(ctx)) }) // nobody may be reading
+	stop := context.AfterFunc(ctx, func() { writer.CloseWithError(context.Cause(ctx)) }) // the reader may have ended
 	go func() {
 		defer close(output.ended)
 		defer stop()

@@ -270,6 +270,9 @@ func deferralFindings(task Task, deferrals []deferral) []finding.Finding {
 		first := group[0]
 		count := task.Target.Platform.CountSegments(len(group))
 		f := finding.ForTarget(task.Target.Name, first.code, "%s of task %s deferred; %s", count, task.FullName(), first.explanation)
+		if first.code == finding.LimitReached && first.policy != "" { // and not only the other copy of a dual log
+			f = f.WithMeasurement(float64(len(group)), finding.Count)
+		}
 		findings = append(findings, f.About(first.policy))
 	}
 	return findings

@@ -24,8 +24,11 @@ func (p *planner) decide() {
 	p.decision = p.facts.Decide(p.group, p.request.Retention, archives.OperationFor(p.request.Retention.Strategy))
 	p.logCopy = p.chooseCopy()
 	for i := range p.decision.Managers {
+		p.applyLimit(i, p.logCopy)
+		if p.request.Config.Int(deleteCopySetting) == 0 && p.logCopy != 0 {
+			p.applyLimit(i, bsds.Copies+1-p.logCopy) // so that the verdicts show the whole backlog
+		}
 		p.keepOtherCopy(i)
-		p.applyLimit(i)
 		p.keepCopiesOfKeptLogs(i)
 		p.finishVerdicts(i)
 	}
@@ -76,13 +79,14 @@ func (p *planner) keepOtherCopy(logIndex int) {
 	})
 }
 
-// applyLimit holds back all but the oldest MaxDeletes eligible archive logs of a member.
-func (p *planner) applyLimit(logIndex int) {
+// applyLimit holds back all but the oldest MaxDeletes eligible archive logs in one copy of a member's log.
+func (p *planner) applyLimit(logIndex, logCopy int) {
+	log := &p.facts.Logs[logIndex]
 	limit := p.request.Retention.MaxDeletes
 	count := 0
 	for _, oldestFirst := range []recovery.State{recovery.Unlisted, recovery.Saved} {
 		p.forEachEligible(logIndex, func(i int, verdict *recovery.Verdict) {
-			if p.facts.Logs[logIndex].Inventory.Segments[i].State != oldestFirst {
+			if log.Inventory.Segments[i].State != oldestFirst || log.DataSet(i).Copy != logCopy {
 				return
 			}
 			count++
@@ -91,10 +95,10 @@ func (p *planner) applyLimit(logIndex int) {
 			}
 		})
 	}
-	if limit > 0 && count > limit {
+	if limit > 0 && count > limit && logCopy == p.logCopy {
 		p.decision.Findings = append(p.decision.Findings, finding.New(finding.LimitReached,
-			"%s: %d data sets are eligible; this run is limited to the oldest %d", p.facts.Logs[logIndex].Member, count, limit).
-			About(p.facts.Logs[logIndex].Member).WithMeasurement(float64(count), finding.Count))
+			"%s: %d data sets are eligible; this run is limited to the oldest %d", log.Member, count, limit).
+			About(log.Member).WithMeasurement(float64(count), finding.Count))
 	}
 }
 
@@ -284,30 +288,39 @@ func (p *planner) neverPrunedFindings() []finding.Finding {
 }
 
 // whyNeverPruned returns why no archive log that a member writes now will ever be pruned, or "".
-// It judges by the newest of each copy. One copy on tape is usual, and no obstacle for the other.
+// One copy on tape is usual, and no obstacle for the other.
 func (p *planner) whyNeverPruned(log *archives.Log) string {
 	if log.Map == nil || log.Map.Member.Status.Down() {
 		return ""
 	}
+	obstacles := p.obstacles(log)
+	if len(obstacles) == 0 || slices.Contains(obstacles, "") {
+		return ""
+	}
+	return obstacles[len(obstacles)-1]
+}
+
+// obstacles returns, for each copy of a log, why its newest archive log will never be pruned, or "".
+func (p *planner) obstacles(log *archives.Log) []string {
 	var newest [bsds.Copies + 1]*archives.DataSet // by copy number
 	for i := range log.DataSets {
 		newest[log.DataSets[i].Copy] = &log.DataSets[i]
 	}
-	var reason string
+	var reasons []string
 	for _, dataSet := range newest[1:] {
 		switch {
 		case dataSet == nil:
 		case log.Map.IsUncheckable(dataSet.Log):
-			reason = "are not catalogued"
+			reasons = append(reasons, "are not catalogued")
 		case dataSet.Tape == idcams.Yes && !dataSet.Migrated:
-			reason = "are on tape"
+			reasons = append(reasons, "are on tape")
 		case !p.migrates() && p.expiresTooLate(log, dataSet):
-			reason = "expire only after a year or more, or after the BSDS has dropped them"
+			reasons = append(reasons, "expire only after a year or more, or after the BSDS has dropped them")
 		default:
-			return ""
+			reasons = append(reasons, "")
 		}
 	}
-	return reason
+	return reasons
 }
 
 // expiresTooLate reports whether an archive log is retained for a year or more, or for longer than

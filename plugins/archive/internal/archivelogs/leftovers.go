@@ -112,7 +112,7 @@ func (p *planner) notRemovedFindings() []finding.Finding {
 			}
 		}
 		for _, alike := range repeat.Group(staying, func(i int) string { return verdicts[i].Reason }) {
-			if verdicts[alike[0]].Reason == archives.ReasonNotPermitted && areFewSecondCopies(log, alike) {
+			if verdicts[alike[0]].Reason == archives.ReasonNotPermitted && p.areFewSecondCopies(log, alike) {
 				continue
 			}
 			var count dataSetCount
@@ -126,6 +126,9 @@ func (p *planner) notRemovedFindings() []finding.Finding {
 			remedy := permanentReasons[verdict.Reason]
 			if verdict.Reason == archives.ReasonNotPermitted && p.migrates() {
 				remedy = "Migrate or delete them yourself."
+			}
+			if verdict.Reason == archives.ReasonNotPermitted && p.isLimited(log) {
+				remedy = "Raise max_deletes, so that no more logs leave the BSDS before their turn. " + remedy
 			}
 			found = append(found, p.newFinding(finding.LogNotRemoved, "the task will never %s %s of %s (%s). The oldest, %s, is %s",
 				verb, humanize.Count(count.count, "data set"), log.Member, humanize.Bytes(count.bytes), oldest, verdict.Explanation).
@@ -162,13 +165,18 @@ func (p *planner) keepsAllForNow(log *archives.Log) bool {
 // areFewSecondCopies reports whether some unlisted logs are few, and each is in only one of two copies. A
 // run prunes one copy, and a BSDS that is only just large enough can drop a log before the next run
 // prunes the other. That is not worth a warning until it has happened often.
-func areFewSecondCopies(log *archives.Log, indexes []int) bool {
+func (p *planner) areFewSecondCopies(log *archives.Log, indexes []int) bool {
 	const few = 20
 	numbers := map[int]bool{}
 	for _, i := range indexes {
 		name, _ := bsds.ParseArchiveName(log.Inventory.Segments[i].ID.Name)
 		numbers[name.Number] = true
 	}
-	isDual := len(log.Map.BSDS.Archive[1]) > 0
-	return isDual && len(indexes) < few && len(numbers) == len(indexes)
+	prunesInTurn := slices.Equal(p.obstacles(log), []string{"", ""}) && p.request.Config.Int(deleteCopySetting) == 0
+	return prunesInTurn && !p.isLimited(log) && len(indexes) < few && len(numbers) == len(indexes)
+}
+
+// isLimited reports whether max_deletes has left some of a member's logs for a later run.
+func (p *planner) isLimited(log *archives.Log) bool {
+	return len(finding.Select(p.decision.Findings, []finding.Subject{{Code: finding.LimitReached, Object: log.Member}})) > 0
 }

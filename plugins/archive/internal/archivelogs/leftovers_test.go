@@ -231,3 +231,117 @@ func TestBSDSCopyWithoutLog(t *testing.T) {
 		}
 	}
 }
+
+// A few logs that have left the BSDS before the turn of their second copy are no alarm, but only
+// if the runs prune the two copies in turn.
+func TestFewSecondCopies(t *testing.T) {
+	for name, c := range map[string]struct {
+		logs       int
+		change     func(*wrappedSite)
+		isReported bool
+	}{
+		"19 logs": {logs: 19, change: func(*wrappedSite) {}},
+		"20 logs": {logs: 20, change: func(*wrappedSite) {}, isReported: true},
+		"the other copy is on tape": {logs: 1, isReported: true, change: func(s *wrappedSite) {
+			forEachCatalogEntry(s.group, func(e *idcams.NonVSAM) {
+				if strings.Contains(e.Name, ".ARC2.") {
+					e.Volumes = []idcams.Volume{{Serial: "T00017", Device: "78048083"}}
+				}
+			})
+		}},
+		"max_deletes is reached": {logs: 1, isReported: true, change: func(s *wrappedSite) { s.request.Retention.MaxDeletes = 1 }},
+		"the task prunes only that copy": {logs: 1, isReported: true, change: func(s *wrappedSite) {
+			s.request.Config = newGroupRequest(s.t, recovery.Conservative, map[string]any{deleteCopySetting: int64(1)}).Config
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newWrappedSite(t)
+			s.request.Retention.DeletesUnlisted = false
+			gone := map[string]bool{}
+			for number := 1; number <= 3; number++ {
+				gone[dataSetName(2, number)] = true
+				gone[dataSetName(1, number)] = true
+			}
+			template := *catalogEntry(t, s.group, 1, 1)
+			uncatalogue(s.group, gone)
+			s.rename(".A00000", ".A00001") // so that there is room for lower numbers
+			s.rename(".B00000", ".B00001")
+			for number := 1; number <= c.logs; number++ {
+				template.Name = fmt.Sprintf("MQ.QMA1.ARC1.D2026001.T0000000.A%07d", number)
+				s.member.Archives.NonVSAM = append(s.member.Archives.NonVSAM, template)
+			}
+			c.change(s)
+			isReported := slices.ContainsFunc(plantest.Findings(planGroup(t, s.group, s.request)), func(f finding.Finding) bool {
+				return f.Code == finding.LogNotRemoved && strings.Contains(f.Message, "delete-unlisted-archive-logs")
+			})
+			if isReported != c.isReported {
+				t.Errorf("the logs are reported: %t", isReported)
+			}
+		})
+	}
+}
+
+// IBM's default parameters give the logs of all members equal names.
+func TestEqualNames(t *testing.T) {
+	for name, c := range map[string]struct {
+		change      func(first, second *bsds.Log, g *zos.Group)
+		isDuplicate bool
+	}{
+		"on different tapes": {change: func(_, _ *bsds.Log, _ *zos.Group) {}},
+		"on the same tape":   {isDuplicate: true, change: func(first, second *bsds.Log, _ *zos.Group) { second.Volume = first.Volume }},
+		"on an unknown tape": {isDuplicate: true, change: func(_, second *bsds.Log, _ *zos.Group) { second.Volume = "" }},
+		"one was catalogued": {isDuplicate: true, change: func(_, second *bsds.Log, _ *zos.Group) { second.Catalogued = bsds.Yes }},
+		"one is in the catalog": {isDuplicate: true, change: func(first, _ *bsds.Log, g *zos.Group) {
+			entries := &g.Members[0].Archives.NonVSAM
+			(*entries)[0].Name = first.DataSet
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			g := healthyGroup(t)
+			first := &g.Members[0].BSDS.Archive[0][0]
+			second := &g.Members[1].BSDS.Archive[0][0]
+			for i, log := range []*bsds.Log{first, second} {
+				log.DataSet = "CSQARC1.A0000001"
+				log.Catalogued = bsds.No
+				log.Unit = "TAPE"
+				log.Volume = fmt.Sprint("T0000", i)
+			}
+			c.change(first, second, g)
+			plan := planGroup(t, g, newGroupRequest(t, recovery.Conservative, nil))
+			severity := plantest.Severity(plan, finding.DuplicateSegmentName)
+			switch {
+			case c.isDuplicate && (severity != "critical" || len(plan.Actions) > 0):
+				t.Errorf("severity %q and %d actions, want critical and none", severity, len(plan.Actions))
+			case !c.isDuplicate && (severity != "" || len(plan.Actions) == 0):
+				t.Errorf("severity %q and %d actions, want no finding and some actions", severity, len(plan.Actions))
+			}
+		})
+	}
+}
+
+// If the catalog cannot tell whether a held log exists, the last answer stands.
+func TestHeldLogThatCannotBeChecked(t *testing.T) {
+	for name, c := range map[string]struct {
+		prefixes        string
+		isShared        bool
+		wasLost, isLost bool
+	}{
+		"it is back":                         {prefixes: "MQ.QMA1.ARC1", wasLost: true},
+		"the prefix has changed":             {prefixes: "OLD1,OLD2"},
+		"likewise, after a loss":             {prefixes: "OLD1,OLD2", wasLost: true, isLost: true},
+		"it may be another member's":         {prefixes: "MQ.QMA1.ARC1", isShared: true},
+		"likewise, and its own one was lost": {prefixes: "MQ.QMA1.ARC1", isShared: true, wasLost: true, isLost: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newWrappedSite(t)
+			s.group.Holds = []agentstate.Hold{{ID: "1", On: "QMA1"}}
+			s.group.Known = []recovery.KnownSegment{{Library: "QMA1", HoldID: "1", Segment: "1", Position: "3", Prefixes: c.prefixes, WasLost: c.wasLost}}
+			if c.isShared {
+				s.group.Members[1].Archive = zos.Parameters{"ARCPFX1": "MQ.QMA1.ARC1"}
+			}
+			if text := plantest.Text(planGroup(t, s.group, s.request), finding.HeldLogLost); (text != "") != c.isLost {
+				t.Errorf("held-log-lost: %q", text)
+			}
+		})
+	}
+}

@@ -121,7 +121,9 @@ func (p *planner) unitOfWorkFindings(member string) []finding.Finding {
 }
 
 func (p *planner) newFinding(code finding.Code, format string, args ...any) finding.Finding {
-	return finding.ForTarget(p.group.Name, code, format, args...)
+	f := finding.New(code, format, args...)
+	f.Message = f.Text(p.group.Name) // it may begin with a member, and a stand-alone one has the target's name
+	return f.For(p.group.Name)
 }
 
 // migrates reports whether unneeded data sets are moved to secondary storage by DFSMShsm,
