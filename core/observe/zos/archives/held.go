@@ -89,8 +89,11 @@ func (held heldLogs) series(template recovery.KnownSegment) []recovery.KnownSegm
 	return all
 }
 
-// addUnlistedHeldLogs adds the logs that have passed through the BSDS between two runs, and the
-// unlisted logs from the one that the hold names. Older ones may expire without an alarm.
+// addUnlistedHeldLogs adds the held logs that are in the catalog, but no longer in the BSDS.
+//
+// It adds every such log that is newer than one that is already known to be held. For example, the last
+// run saw logs 100 to 120, and the BSDS now begins at 130, so 121 to 129 are added. If the hold names an
+// unlisted log, that one and all newer ones are added too. Any older log may expire without an alarm.
 func (log *Log) addUnlistedHeldLogs(held heldLogs, g *zos.Group, hold recovery.RequiredRange) {
 	lowest := math.MaxInt
 	for number := range held {

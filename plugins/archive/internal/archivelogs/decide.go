@@ -153,8 +153,11 @@ func (p *planner) actions() []sdk.Action {
 	return actions
 }
 
-// appendActions adds the actions on a member's segments between two indexes. The action on a BSDS
-// copy follows that on its log, wherever the copy is.
+// appendActions adds the actions on the segments of one member, from index from up to index end.
+//
+// If a log and its BSDS copy are both removed, the action on the copy comes directly after the action
+// on the log, so that the same job does both. The copies are at the end of the segments, so the index
+// of such a copy may be outside the range. It gets no second action when its own range is added.
 func (p *planner) appendActions(actions []sdk.Action, logIndex, from, end int) []sdk.Action {
 	log := &p.facts.Logs[logIndex]
 	verdicts := p.decision.Managers[logIndex].Verdicts
