@@ -50,6 +50,8 @@ type Watch struct {
 	// SeenRunning lists the members of a group that any attempt has found running.
 	SeenRunning []string `json:"seen_running,omitempty"`
 
+	Activity Activity `json:"activity,omitzero"`
+
 	// StoppedSince has the first attempt that found each of [Watch.Stopped].
 	StoppedSince map[string]time.Time `json:"stopped_since,omitempty"`
 	// Improved is when an attempt last saw a change that calls for a recheck, such as a start.

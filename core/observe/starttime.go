@@ -55,7 +55,12 @@ func ReadStartID(ctx context.Context, querier mq.Querier, target mq.Target) stri
 	if err != nil {
 		return ""
 	}
-	localTime := parseStartTime(response.Body, target.ManagerName())
+	return ParseStartID(response.Body, target.ManagerName())
+}
+
+// ParseStartID returns the result of [ReadStartID] for a response to DISPLAY QMSTATUS.
+func ParseStartID(body []byte, queueManager string) string {
+	localTime := parseStartTime(body, queueManager)
 	if localTime.IsZero() {
 		return ""
 	}

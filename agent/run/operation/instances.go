@@ -4,13 +4,10 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"strings"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/internal/drivers"
 	"github.com/mqhk/mqhk/agent/internal/stall"
 	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
@@ -59,7 +56,7 @@ func (e Env) findStandbys(ctx context.Context, last ledger.LogLocation, snap sna
 			continue
 		}
 		delete(standbys, other.Target)
-		if hasSameManager(snap, other) && e.askOther(ctx, other.Target, passiveIsStopped).Standby {
+		if hasSameManager(snap, other) && e.isStandby(ctx, other.Target) {
 			standbys[other.Target] = other.Incarnation
 		}
 	}
@@ -69,70 +66,35 @@ func (e Env) findStandbys(ctx context.Context, last ledger.LogLocation, snap sna
 	return standbys
 }
 
-// passiveNode says how the passive node of an HA cluster counts. It is healthy, but like any stopped
-// queue manager it could be the original of a clone.
-type passiveNode int
+// isStandby asks another target, because its last watch may be from before a failover. The passive
+// node of an HA cluster does not count: like any stopped queue manager, it could be the original of a clone.
+func (e Env) isStandby(ctx context.Context, name string) bool {
+	isStandby := false
+	e.askOther(ctx, name, func(ctx context.Context, other Env, target mq.Target) error {
+		target.HACluster = false
+		c, err := other.condition(ctx, target, observe.JournalLocation{})
+		isStandby = err == nil && c.Standby
+		return err
+	})
+	return isStandby
+}
 
-const (
-	passiveIsStopped passiveNode = iota
-	passiveIsStandby
-)
-
-// askOther returns the condition of another target, or the zero value if it does not answer. Its
-// last watch is not enough, because that may be from before a failover.
-func (e Env) askOther(ctx context.Context, name string, passive passiveNode) observe.Condition {
+// askOther calls ask with an Env that can only read another target. It only logs a failure, which
+// the watch of that target reports.
+func (e Env) askOther(ctx context.Context, name string, ask func(context.Context, Env, mq.Target) error) {
 	if e.OtherTargets == nil {
-		return observe.Condition{}
+		return
 	}
 	ctx, _ = stall.Track(ctx) // its timeouts must not stop the calls to the active instance
 	ctx, cancel := context.WithTimeout(ctx, ConditionTimeout)
 	defer cancel()
 	target, gate, err := e.OtherTargets.Connect(ctx, name)
-	var condition observe.Condition
 	if err == nil {
-		target.HACluster = target.HACluster && passive == passiveIsStandby
-		other := Env{Gate: gate, Log: e.Log}
-		err = other.Observe(ctx, target, func(cache *querycache.Cache) (err error) {
-			condition, err = drivers.For(target).Condition(ctx, cache.View(), target, observe.JournalLocation{})
-			return err
-		})
+		err = ask(ctx, Env{Gate: gate, Log: e.Log, Now: e.Now, Clock: e.Clock}, target)
 	}
-	if err != nil { // its own watch reports that
+	if err != nil {
 		e.Log.Debug("cannot ask whether it is a standby", "target", name, "err", err)
-		return observe.Condition{}
 	}
-	return condition
-}
-
-// checkActiveInstance returns a finding if a queue manager has several targets, and all of them are
-// standbys. dspmq does not always show that: it may list an instance that has died with its lock,
-// and the passive node of an HA cluster knows nothing about the others.
-//
-// A standby does not tell its QMID, so the name must do. A single standby is no alarm, because
-// the active host can have its own agent.
-func (e Env) checkActiveInstance(ctx context.Context, target mq.Target, own observe.Condition) []finding.Finding {
-	if !own.Standby || own.IsRecoverySite || e.OtherTargets == nil {
-		return nil
-	}
-	others := e.OtherTargets.Namesakes(target)
-	if len(others) == 0 {
-		return nil
-	}
-	for _, name := range others {
-		watch, err := e.Ledger.Watch(ctx, name)
-		if err == nil && !watch.At.IsZero() && !watch.Standby { // its own watch will notice a change
-			return nil
-		}
-	}
-	for _, name := range others {
-		if other := e.askOther(ctx, name, passiveIsStandby); !other.Standby || other.IsRecoverySite {
-			return nil
-		}
-	}
-	f := finding.ForTarget(target.Name, finding.QueueManagerNotRunning, "no target of %s has the active instance: this one is a standby, and so is %s",
-		target.ManagerName(), strings.Join(others, " and "))
-	return []finding.Finding{f.WithSeverity(finding.Warning).WithRemedy(
-		"Find out whether the queue manager is running. If it is, add a target for its active instance. If it is not, find out why no standby takes over.")}
 }
 
 // objection says why another target must not have the same log directory.
@@ -169,8 +131,11 @@ func (e Env) objectToSharing(ctx context.Context, target mq.Target, snap snapsho
 		fmt.Sprintf("Add the same entry to %s, and then end %s.", target.Name, entry)}, nil
 }
 
-// unsharedEntry names a hold or note of the standby that the target would ignore, or returns "".
-// There is one if it was added while the standby could not be reached.
+// unsharedEntry names a hold or note of the standby that is missing from the sidecar, or returns "".
+//
+// The active target learns of the standby's holds and notes only from the sidecar. If the standby
+// could not be reached when one was added, that one is only in the ledger, under the standby's name.
+// The active target would then delete the log that it is meant to keep.
 func (e Env) unsharedEntry(ctx context.Context, target mq.Target, standby string) (string, error) {
 	recorded, err := e.Ledger.Merge(ctx, standby, ledger.Sidecar{})
 	if err != nil || len(recorded.Holds)+len(recorded.Notes) == 0 {

@@ -49,18 +49,24 @@ type WatchRequest struct {
 func (e Env) WatchTarget(ctx context.Context, request WatchRequest) (record.Watch, error) {
 	target := request.Target
 	c, now, observeErr := e.readCondition(ctx, request)
-	c.Findings = append(c.Findings, e.checkActiveInstance(ctx, target, c)...)
+	previous, err := e.Ledger.Watch(ctx, target.Name)
+	activity := previous.Activity
+	if observeErr == nil && request.Managed && len(e.namesakes(target)) > 0 {
+		activity = e.nextActivity(ctx, target, previous, c, now)
+	}
+	c.Findings = append(c.Findings, e.checkActiveInstance(ctx, target, c, activity)...)
 	if ctx.Err() != nil {
 		return record.Watch{}, context.Cause(ctx)
 	}
-	previous, err := e.Ledger.Watch(ctx, target.Name)
 	watch := e.nextWatch(previous, request, c, now, observeErr)
+	watch.Activity = activity
 	if err != nil || !request.InRun && isRepetition(previous, watch) {
 		return watch, err
 	}
 	// A run or an operator may have changed it since it was read.
 	err = e.Ledger.UpdateWatch(ctx, target.Name, func(stored *record.Watch) {
 		watch = e.nextWatch(*stored, request, c, now, observeErr)
+		watch.Activity = activity
 		*stored = watch
 	})
 	return watch, err
@@ -130,14 +136,20 @@ func (e Env) readCondition(ctx context.Context, request WatchRequest) (c observe
 	if drivers.TraitsOf(target.Platform).LogInPool {
 		journal = e.knownJournal(ctx, target, now)
 	}
-	err = e.Observe(ctx, target, func(cache *querycache.Cache) (err error) {
-		c, err = drivers.For(target).Condition(ctx, cache.View(), target, journal)
-		return err
-	})
+	c, err = e.condition(ctx, target, journal)
 	if request.IsTranscript && !c.Observed.IsZero() {
 		now = c.Observed
 	}
 	return c, now, err
+}
+
+func (e Env) condition(ctx context.Context, target mq.Target, journal observe.JournalLocation) (observe.Condition, error) {
+	var c observe.Condition
+	err := e.Observe(ctx, target, func(cache *querycache.Cache) (err error) {
+		c, err = drivers.For(target).Condition(ctx, cache.View(), target, journal)
+		return err
+	})
+	return c, err
 }
 
 // SeenRunning returns the members of a group that an earlier watch has found running.
@@ -220,6 +232,7 @@ func isRepetition(stored, watch record.Watch) bool {
 		watch.Managed == stored.Managed &&
 		watch.Retired == stored.Retired &&
 		watch.Standby == stored.Standby &&
+		watch.Activity.Repeats(stored.Activity) &&
 		watch.DamagedAt == stored.DamagedAt &&
 		slices.Equal(watch.SeenRunning, stored.SeenRunning) &&
 		slices.EqualFunc(watch.Disks, stored.Disks, disk.Disk.IsJudgedLike) &&

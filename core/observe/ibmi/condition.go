@@ -45,6 +45,7 @@ func ReadCondition(ctx context.Context, querier mq.Querier, target mq.Target, jo
 	c.Findings = finding.Select(jr.Inventory.Findings, c.Checked)
 
 	isRunning := len(c.Findings) == 0
+	c.Start = observe.ParseStartID(body, target.ManagerName())
 	c.Disks, c.JournalLocation = ReadDisks(ctx, querier, target, journal)
 
 	if c.Journal == "" {

@@ -1,6 +1,7 @@
 package ibmi
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/mqhk/mqhk/core/disk"
@@ -36,6 +37,14 @@ func TestCondition(t *testing.T) {
 				t.Errorf("%s %d: got %s: %+v, %v", want, i, got, c, err)
 			}
 		}
+	}
+}
+
+func TestConditionHasStart(t *testing.T) {
+	system := fullSystem().with("status", "QMNAME("+testTarget.ManagerName()+") STATUS(RUNNING) STARTDA(2026-01-05) STARTTI(07.30.00)")
+	c, err := ReadCondition(t.Context(), system, testTarget, observe.JournalLocation{})
+	if err != nil || !strings.HasPrefix(c.Start, "2026-01-05") {
+		t.Errorf("got the start %q and the error %v", c.Start, err)
 	}
 }
 

@@ -41,6 +41,7 @@ func ReadCondition(ctx context.Context, querier mq.Querier, target mq.Target) (o
 		Checked:  []finding.Subject{{Code: finding.QueueManagerNotRunning}},
 		HasEnded: func(s finding.Subject) bool { return isStandby && s.Code != finding.QuorumReduced }, // the active instance has the log
 	}
+	c.Start = r.startTime()
 	c.IsRecoverySite = isStandby && r.isRecoverySite()
 	if r.showsQuorum() {
 		c.Checked = append(c.Checked, finding.Subject{Code: finding.QuorumReduced})

@@ -186,15 +186,20 @@ func (i incarnation) sameManager(other incarnation) recovery.Match {
 	return recovery.Unknown
 }
 
+// startTime returns STARTDA and STARTTI as they were printed, or "".
+func (r *logReader) startTime() string {
+	date, _ := r.status.attribute("STARTDA")
+	timeOfDay, _ := r.status.attribute("STARTTI")
+	return strings.TrimSpace(date + " " + timeOfDay)
+}
+
 // readIncarnation reads the QMID and the log start.
 func (r *logReader) readIncarnation() {
 	date, _ := r.status.attribute("LOGSTRDA")
 	timeOfDay, _ := r.status.attribute("LOGSTRTI")
 	position, _ := r.status.attribute("LOGSTRL")
 	r.incarnation.logStart = strings.Join(strings.Fields(date+" "+timeOfDay+" "+position), " ")
-	date, _ = r.status.attribute("STARTDA")
-	timeOfDay, _ = r.status.attribute("STARTTI")
-	r.incarnation.started = strings.TrimSpace(date + " " + timeOfDay)
+	r.incarnation.started = r.startTime()
 	if body, ok := r.Try(mq.MQSC, queries.QMID); ok {
 		r.incarnation.qmid = observe.ParseQMID(body, r.Target.Name)
 		r.facts.Created = observe.CreationTime(r.incarnation.qmid)
