@@ -1,47 +1,40 @@
 package record
 
-import (
-	"slices"
-	"time"
-)
+import "time"
 
-// Activity says when a target has had the active instance of its queue manager. A standby does not
-// tell its QMID, so only this history separates the instances of one queue manager from other queue
+// Activity describes the last time that a target had the active instance of its queue manager. A standby
+// does not tell its QMID, so only this separates the instances of one queue manager from other queue
 // managers with the same name. It is kept only for a target that shares its name.
 //
-// Each time errs towards a takeover: those that end in Since are from after the query, and LastActive
-// is from before it.
+// FirstSeen is taken after the query, and LastSeen before it. So the times of two instances that
+// follow each other never overlap.
 type Activity struct {
-	QMID       string    `json:"qmid,omitempty"` // the last that was reported
-	QMIDSince  time.Time `json:"qmid_since,omitzero"`
-	Start      string    `json:"start,omitempty"` // the last observe.Condition.Start
-	StartSince time.Time `json:"start_since,omitzero"`
-	LastActive time.Time `json:"last_active,omitzero"`
-	WasStandby bool      `json:"was_standby,omitempty"` // at any time
+	QMID      string    `json:"qmid,omitempty"`
+	Start     string    `json:"start,omitempty"`     // see [observe.Condition]
+	FirstSeen time.Time `json:"first_seen,omitzero"` // the first watch that found this Start
+	LastSeen  time.Time `json:"last_seen,omitzero"`  // the last watch that found it
 }
 
-// MayFollow reports whether a target that is not a standby may have taken over from one that now is.
-// namesakes has the activity of the targets with the same name.
-//
-// With the same QMID, it may have, unless both were running at once: then it is a clone. With another
-// QMID, the queue manager must have been created again. The target has then been a standby, and its
-// QMID did not exist while the former one was active.
-func (a Activity) MayFollow(former Activity, namesakes []Activity) bool {
+// IsKnown reports whether any watch has found the target active.
+func (a Activity) IsKnown() bool { return !a.LastSeen.IsZero() }
+
+// IsOtherManager reports whether both QMIDs are known, and differ.
+func (a Activity) IsOtherManager(other Activity) bool {
+	return a.QMID != other.QMID && a.QMID != "" && other.QMID != ""
+}
+
+// MayHaveTakenOver reports whether a target can be the successor of a former active instance. It
+// cannot if it has another QMID, or if it was already running while the former one was, as a clone is.
+func (a Activity) MayHaveTakenOver(former Activity) bool {
 	switch {
-	case former.LastActive.IsZero() || a.LastActive.IsZero(): // nothing is known
+	case !a.IsKnown() || !former.IsKnown():
 		return true
-	case a.QMID == former.QMID && a.Start == former.Start: // the former's connection can lead to either instance
-		return true
-	case a.StartSince.Before(former.LastActive):
+	case a.IsOtherManager(former):
 		return false
-	case a.QMID == former.QMID || a.QMID == "" || former.QMID == "":
+	case a.Start == former.Start:
+		// Both have reached the same instance. For example, the prefix of one may name a Kubernetes
+		// StatefulSet, and lead to any of its pods.
 		return true
 	}
-	existed := func(other Activity) bool { return other.QMID == a.QMID && other.QMIDSince.Before(former.LastActive) }
-	return a.WasStandby && !slices.ContainsFunc(namesakes, existed)
-}
-
-// Repeats reports whether a differs from earlier in nothing but LastActive.
-func (a Activity) Repeats(earlier Activity) bool {
-	return a.QMID == earlier.QMID && a.StartSince.Equal(earlier.StartSince) && a.WasStandby == earlier.WasStandby
+	return !a.FirstSeen.Before(former.LastSeen)
 }

@@ -141,22 +141,36 @@ func (s *Session) WatchTarget(ctx context.Context, target mq.Target, interval ti
 	return env.WatchTarget(ctx, operation.WatchRequest{Target: target, Managed: true, Interval: interval, LocalDisks: s.localDisks(ctx, target)})
 }
 
-// AcceptLocation records that the directory to which a target's log path now leads is the right one.
-func (s *Service) AcceptLocation(ctx context.Context, name string) (ledger.LogLocation, error) {
-	var location ledger.LogLocation
+// Acceptance is the result of [Service.AcceptTarget].
+type Acceptance struct {
+	ledger.LogLocation
+	// ForgotQMID is set for a standby. The location then has only the name of the target.
+	ForgotQMID bool `json:"forgot_qmid,omitempty"`
+}
+
+// AcceptTarget records that the directory to which a target's log path now leads is the right one.
+// For a standby, it forgets the QMID that the target had when it was last active.
+func (s *Service) AcceptTarget(ctx context.Context, name string) (Acceptance, error) {
 	sess, err := s.open(ctx, Source{}.selecting(name), emergency|oneTarget)
 	if err != nil {
-		return location, err
+		return Acceptance{}, err
 	}
-	if sess.target.Platform != mq.Multiplatforms {
-		return location, InvalidErrorf("%s has no log directory; this command is for Multiplatforms", sess.target)
-	}
+	var accepted Acceptance
+	accepted.Target = sess.target.Name
 	err = sess.updateLedger(ctx, func(l *ledger.Ledger) error {
 		sess.AttachLedger(l)
-		location, err = sess.RunOptions(connect.Plan).AcceptLocation(ctx, sess.target)
+		env := sess.RunOptions(connect.Plan)
+		accepted.ForgotQMID, err = env.ForgetActivity(ctx, sess.target)
+		if err != nil || accepted.ForgotQMID {
+			return err
+		}
+		if sess.target.Platform != mq.Multiplatforms {
+			return InvalidErrorf("%s has no log directory; this command is for Multiplatforms, and for standbys that have been active", sess.target)
+		}
+		accepted.LogLocation, err = env.AcceptLocation(ctx, sess.target)
 		return err
 	})
-	return location, err
+	return accepted, err
 }
 
 // CheckKeysKept returns an error if next lacks the key with which a store now encrypts. A

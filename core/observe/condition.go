@@ -16,6 +16,8 @@ type Condition struct {
 	Deleted  bool      // MQ knows no queue manager of this name; never set on z/OS
 	// IsRecoverySite is set for a standby for disaster recovery. It is normal that no instance at its site is active.
 	IsRecoverySite bool
+	// FollowsActive is set for a Native HA replica that lists an active instance of its group.
+	FollowsActive bool
 	// Start is the local date and time at which the queue manager was started. It is empty if that is
 	// unknown, and on z/OS.
 	Start string

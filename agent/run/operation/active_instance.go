@@ -17,12 +17,15 @@ import (
 // and the passive node of an HA cluster knows nothing about the others.
 //
 // A standby does not tell its QMID, so any target with the same name counts as an instance, unless it
-// cannot have taken over from this one. So if another queue manager has the name too, the finding comes
-// from the instance that was active last. A single standby is no alarm, because the active host can
-// have its own agent.
+// cannot have taken over from this one. If another queue manager has the name too, only the instances
+// that have been active can tell that, so only they have the finding. A single standby is no alarm,
+// because the active host can have its own agent.
 func (e Env) checkActiveInstance(ctx context.Context, target mq.Target, own observe.Condition, activity record.Activity) []finding.Finding {
 	if !own.Standby || own.IsRecoverySite {
 		return nil
+	}
+	if own.FollowsActive { // so another QMID shows only that the queue manager was created again
+		activity = record.Activity{}
 	}
 	standbys := e.standbysWithoutActive(ctx, e.namesakes(target), activity)
 	if len(standbys) == 0 {
@@ -30,8 +33,27 @@ func (e Env) checkActiveInstance(ctx context.Context, target mq.Target, own obse
 	}
 	f := finding.ForTarget(target.Name, finding.QueueManagerNotRunning, "no target of %s has the active instance: this one is a standby, and so is %s",
 		target.ManagerName(), strings.Join(standbys, " and "))
-	return []finding.Finding{f.WithSeverity(finding.Warning).WithRemedy(
-		"Find out whether the queue manager is running. If it is, add a target for its active instance. If it is not, find out why no standby takes over.")}
+	remedy := "Find out whether the queue manager is running. If it is not, find out why no standby takes over. If it is, add a target for its active instance."
+	if activity.IsKnown() {
+		remedy += " If that has a target, and the queue manager has been created again, run `mqhk target accept " + target.Name + "`."
+	}
+	return []finding.Finding{f.WithSeverity(finding.Warning).WithRemedy("%s", remedy)}
+}
+
+// ForgetActivity removes what the watches know about the time when a standby was active. It reports
+// whether there was anything. After a queue manager is created again, its standbys have the old QMID
+// there, and would take its active instance for another queue manager.
+func (e Env) ForgetActivity(ctx context.Context, target mq.Target) (bool, error) {
+	watch, err := e.Ledger.Watch(ctx, target.Name)
+	if err != nil || !watch.Activity.IsKnown() {
+		return false, err
+	}
+	c, _, err := e.readCondition(ctx, WatchRequest{Target: target})
+	if err != nil || !c.Standby {
+		return false, err
+	}
+	err = e.Ledger.UpdateWatch(ctx, target.Name, func(stored *record.Watch) { stored.Activity = record.Activity{} })
+	return err == nil, err
 }
 
 // namesakes returns the other targets that could be instances of the same queue manager.
@@ -42,50 +64,61 @@ func (e Env) namesakes(target mq.Target) []string {
 	return e.OtherTargets.Namesakes(target)
 }
 
-// standbysWithoutActive returns the namesakes of a standby that are standbys too. It returns nil if
-// one of the others may have taken over, because the watch of that one will notice a change.
+// standbysWithoutActive returns the namesakes of a standby that are standbys too, or nil if one of them
+// may have taken over.
+//
+// The stored watches are enough to find one that has, because its own watch will notice a change. They
+// may be from before a failover, so the targets are asked before an alarm.
 func (e Env) standbysWithoutActive(ctx context.Context, namesakes []string, own record.Activity) []string {
-	var all []record.Activity
-	var active []record.Activity
-	var unsure []record.Watch // they may have taken over since their last watch
+	var candidates []record.Watch
 	for _, name := range namesakes {
 		watch, _ := e.Ledger.Watch(ctx, name) // after an error, the target is asked
 		watch.Target = name
-		all = append(all, watch.Activity)
 		switch {
-		case watch.At.IsZero() || watch.Standby:
-			unsure = append(unsure, watch)
-		case watch.Activity.LastActive.IsZero() && !watch.IsRunning(): // nothing suggests that it has taken over
-		case own.LastActive.IsZero(): // any could be its active instance, so the rest need not be read
+		case watch.Retired != nil:
+		case !hadActiveInstance(watch):
+			candidates = append(candidates, watch)
+		case watch.Activity.MayHaveTakenOver(own):
 			return nil
-		default:
-			active = append(active, watch.Activity)
+		case !watch.Activity.IsOtherManager(own): // it may have been restarted since
+			candidates = append(candidates, watch)
 		}
 	}
-	if slices.ContainsFunc(active, func(a record.Activity) bool { return a.MayFollow(own, all) }) {
+	mayBeStandby := func(w record.Watch) bool { return w.At.IsZero() || w.Standby }
+	if !slices.ContainsFunc(candidates, mayBeStandby) {
 		return nil
 	}
 
 	var standbys []string
-	for _, watch := range unsure {
-		c, activity := e.askActivity(ctx, watch)
+	for _, watch := range candidates {
+		other, hasAnswered := e.askState(ctx, watch)
 		switch {
-		case c.IsRecoverySite && own.LastActive.IsZero(): // not every instance at such a site says so
+		case !hasAnswered: // that is no evidence of an active instance
+		case other.IsRecoverySite && !own.IsKnown(): // this one may be at that site too, and not say so
 			return nil
-		case c.Standby:
+		case other.Standby:
 			standbys = append(standbys, watch.Target)
-		case c.Start == "" || activity.MayFollow(own, all): // if it is stopped or out of reach, that is the problem
+		case record.IsRunning(other.Findings) && other.activity.MayHaveTakenOver(own):
 			return nil
 		}
 	}
 	return standbys
 }
 
-// askActivity returns what a new watch of another target would find. The condition is zero if the
-// target does not answer.
-func (e Env) askActivity(ctx context.Context, last record.Watch) (observe.Condition, record.Activity) {
-	var condition observe.Condition
-	var activity record.Activity
+// hadActiveInstance reports whether a watch has found an active instance, or a former one that has
+// stopped. That has an alarm of its own.
+func hadActiveInstance(w record.Watch) bool {
+	return !w.At.IsZero() && !w.Standby && (record.IsRunning(w.Findings) || w.Activity.IsKnown())
+}
+
+// instanceState is what a new watch of another target would find.
+type instanceState struct {
+	observe.Condition
+	activity record.Activity
+}
+
+// askState reads the state of the target of a stored watch. It returns false if that does not answer.
+func (e Env) askState(ctx context.Context, last record.Watch) (state instanceState, hasAnswered bool) {
 	e.askOther(ctx, last.Target, func(ctx context.Context, other Env, target mq.Target) error {
 		now, err := other.AgentTime(ctx, target)
 		if err != nil {
@@ -95,40 +128,36 @@ func (e Env) askActivity(ctx context.Context, last record.Watch) (observe.Condit
 		if err != nil {
 			return err
 		}
-		condition = c
-		activity = other.nextActivity(ctx, target, last, c, now)
+		state = instanceState{c, other.nextActivity(ctx, target, last, c, now)}
+		hasAnswered = true
 		return nil
 	})
-	return condition, activity
+	return state, hasAnswered
 }
 
 // nextActivity returns the activity of a target after a watch that began at now and found c. It
 // asks for the QMID once for each start of the queue manager.
 func (e Env) nextActivity(ctx context.Context, target mq.Target, previous record.Watch, c observe.Condition, now time.Time) record.Activity {
 	activity := previous.Activity
-	activity.WasStandby = activity.WasStandby || c.Standby
 	if c.Standby || c.Start == "" {
 		return activity
 	}
-	activity.LastActive = now
+	activity.LastSeen = now
 	isSameStart := !previous.Standby && c.Start == activity.Start
 	if isSameStart && activity.QMID != "" {
 		return activity
 	}
 	ctx, cancel := context.WithTimeout(ctx, ConditionTimeout)
 	defer cancel()
-	qmid := e.ReadQMID(ctx, target)
+	activity.QMID = e.ReadQMID(ctx, target) // if that fails, the next watch asks again
+	if isSameStart {
+		return activity
+	}
 	seen, err := e.AgentTime(ctx, target)
-	if err != nil { // the next watch tries again
+	if err != nil {
 		return previous.Activity
 	}
-	if !isSameStart {
-		activity.Start = c.Start
-		activity.StartSince = seen
-	}
-	if qmid != activity.QMID {
-		activity.QMID = qmid
-		activity.QMIDSince = seen
-	}
+	activity.Start = c.Start
+	activity.FirstSeen = seen
 	return activity
 }

@@ -232,7 +232,8 @@ func isRepetition(stored, watch record.Watch) bool {
 		watch.Managed == stored.Managed &&
 		watch.Retired == stored.Retired &&
 		watch.Standby == stored.Standby &&
-		watch.Activity.Repeats(stored.Activity) &&
+		watch.Activity.QMID == stored.Activity.QMID &&
+		watch.Activity.FirstSeen.Equal(stored.Activity.FirstSeen) &&
 		watch.DamagedAt == stored.DamagedAt &&
 		slices.Equal(watch.SeenRunning, stored.SeenRunning) &&
 		slices.EqualFunc(watch.Disks, stored.Disks, disk.Disk.IsJudgedLike) &&

@@ -43,6 +43,7 @@ func ReadCondition(ctx context.Context, querier mq.Querier, target mq.Target) (o
 	}
 	c.Start = r.startTime()
 	c.IsRecoverySite = isStandby && r.isRecoverySite()
+	c.FollowsActive = isStandby && r.listsRole("active")
 	if r.showsQuorum() {
 		c.Checked = append(c.Checked, finding.Subject{Code: finding.QuorumReduced})
 	}
@@ -63,9 +64,13 @@ func ReadCondition(ctx context.Context, querier mq.Querier, target mq.Target) (o
 // isRecoverySite reports whether a standby is an RDQM secondary for disaster recovery, or belongs
 // to a Native HA recovery group.
 func (r *logReader) isRecoverySite() bool {
-	isLeader := func(a mqsc.Attribute) bool { return a.Name == "ROLE" && strings.EqualFold(a.Value, "leader") }
-	hasLeader := slices.ContainsFunc(r.instances, func(o mqsc.Object) bool { return slices.ContainsFunc(o.Attributes, isLeader) })
-	return r.isSecondary || hasLeader || hasAnyPrefix(r.dspmqState, []string{"recovery group"})
+	return r.isSecondary || r.listsRole("leader") || hasAnyPrefix(r.dspmqState, []string{"recovery group"})
+}
+
+// listsRole reports whether dspmq has listed a Native HA instance with the role.
+func (r *logReader) listsRole(role string) bool {
+	isRole := func(a mqsc.Attribute) bool { return a.Name == "ROLE" && strings.EqualFold(a.Value, role) }
+	return slices.ContainsFunc(r.instances, func(o mqsc.Object) bool { return slices.ContainsFunc(o.Attributes, isRole) })
 }
 
 // showsQuorum reports whether the responses can end an alarm about the quorum. A replica leaves

@@ -33,18 +33,27 @@ The same applies if it begins to report the QMID of another target. A standby
 or replica of the same queue manager does not count as another target.
 
 Check the directory that "mqhk plan" names, then confirm it with this command.
-The ledger records who did so.`,
+The ledger records who did so.
+
+For a standby, this command has another effect: mqhk forgets the QMID that the
+target had when it was last active. Use it if the queue manager has been created
+again, and the standby warns that no target has the active instance.`,
 		Example: `  mqhk target accept QM1`,
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			location, err := a.Service().AcceptLocation(cmd.Context(), args[0])
+			accepted, err := a.Service().AcceptTarget(cmd.Context(), args[0])
 			if err != nil {
 				return err
 			}
-			return a.PrintText(location, func(out *cliutil.Text) {
-				out.Printf("Accepted %s as the log directory of %s.\n", report.Printable(location.RealPath), location.Target)
-				for _, other := range location.SharedWith {
-					out.Printf("It is also that of %s, whose policies do not protect it from runs on %s.\n", other, location.Target)
+			return a.PrintText(accepted, func(out *cliutil.Text) {
+				if accepted.ForgotQMID {
+					out.Printf("%s is a standby. mqhk has forgotten the QMID that it had when it was last active.\n", accepted.Target)
+					out.Printf("A warning that no instance is active ends at its next watch or run, if one is active.\n")
+					return
+				}
+				out.Printf("Accepted %s as the log directory of %s.\n", report.Printable(accepted.RealPath), accepted.Target)
+				for _, other := range accepted.SharedWith {
+					out.Printf("It is also that of %s, whose policies do not protect it from runs on %s.\n", other, accepted.Target)
 				}
 			})
 		},
