@@ -107,7 +107,16 @@ func TestLogDiskWithoutInodes(t *testing.T) {
 	t.Parallel()
 	s, _ := newSiteOnDisks(t, "plan", []int{0, 1, 1, 1, 1, 1})
 	remount := func(flags uintptr, options string) {
-		s.check(syscall.Mount("", s.path("disk0"), "", syscall.MS_REMOUNT|flags, options))
+		// A file that is open for writing keeps a disk from becoming read-only. A process that another
+		// test has just forked holds the open files of this test until it starts its program.
+		testrun.Until(t, "the disk is not busy", func() bool {
+			err := syscall.Mount("", s.path("disk0"), "", syscall.MS_REMOUNT|flags, options)
+			if errors.Is(err, syscall.EBUSY) {
+				return false
+			}
+			s.check(err)
+			return true
+		})
 	}
 	want := func(alarm string) {
 		t.Helper()
