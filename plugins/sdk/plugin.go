@@ -98,6 +98,8 @@ type Request struct {
 	// OptedIn lists the kinds of action that the platform only reports by default, and that the
 	// task's allow list lets the agent perform, such as [KindDelete] on z/OS.
 	OptedIn []Kind `json:"opted_in,omitzero"`
+	// Program is set for Plan if the plugin is built in and has [SettingCommand].
+	Program Program `json:"program,omitzero"`
 
 	// The remaining fields are set only for a plugin that declares KindDeleteFile or
 	// KindSaveDocument.
