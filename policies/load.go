@@ -52,6 +52,7 @@ type PluginTraits struct {
 	BacksUp         bool // as in its description
 	ReportsRecovery bool // likewise
 	OnlyZOS         bool // it supports no other platform; known only of a built-in plugin
+	RunsScript      bool // it is built in, and runs the script that its setting "command" names
 }
 
 // reader reads the files of one configuration into config, and collects their errors and

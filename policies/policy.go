@@ -10,6 +10,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // Policy defines which tasks run on which targets, and when.
@@ -357,6 +358,15 @@ func (t Task) BacksUp() bool {
 
 // ReportsRecovery reports whether the task's plugin declares that it says if its objects can be recovered.
 func (t Task) ReportsRecovery() bool { return t.traits.ReportsRecovery }
+
+// Script returns the file name of the script that the task runs, and whether it runs one.
+func (t Task) Script() (string, bool) {
+	command, _ := t.Config.Get(sdk.SettingCommand).([]string)
+	if !t.traits.RunsScript || len(command) == 0 {
+		return "", t.traits.RunsScript
+	}
+	return command[0], true
+}
 
 // IsForFiles reports whether the task only deletes or saves other files than those of the log.
 func (t Task) IsForFiles() bool {

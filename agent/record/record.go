@@ -63,7 +63,7 @@ type Run struct {
 	Outcome  string   `json:"outcome"`        // planned, done, partial, failed, interrupted, skipped or unfinished
 	Host     string   `json:"host"`           // where the agent ran
 	User     string   `json:"user,omitempty"` // the account under which it ran; absent in records of 0.1.0
-	Plugins  []Plugin `json:"plugins"`        // plugins that the run started
+	Plugins  []Plugin `json:"plugins"`        // plugins and scripts that the run started
 	// Simulated lists the targets that are simulated.
 	Simulated []string `json:"simulated,omitempty"`
 	// SimulatedTimes has the time of each simulated target's estate at the end of a recorded run, RFC 3339.
@@ -114,11 +114,13 @@ type Skipped struct {
 	AlreadyRun bool `json:"already_run,omitempty"`
 }
 
-// Plugin is a plugin that the run started.
+// Plugin is a plugin or script that the run started.
 type Plugin struct {
 	Name    string `json:"name"`    // as written in tasks
 	Version string `json:"version"` // as reported by the plugin
 	SHA256  string `json:"sha256"`  // hash of the executable
+
+	IsScript bool `json:"is_script,omitempty"` // it is a script, which has no version
 }
 
 // Target is the result of one task of one policy on one target. If several policies apply
@@ -135,6 +137,8 @@ type Target struct {
 	Task            string            `json:"task"`                       // name of the task
 	Mode            string            `json:"mode,omitempty"`             // of the task; in mode plan it is a dry run, even in an apply; absent for a bundled policy or a saved plan
 	Plugin          string            `json:"plugin"`                     // name of the task's plugin
+	Script          string            `json:"script,omitempty"`           // file name of the script that the plugin runs
+	ScriptSHA256    string            `json:"script_sha256,omitempty"`    // hash of that file; absent if it was refused
 	Strategy        string            `json:"strategy"`                   // conservative, fast-startup or aggressive; empty if the plugin has no strategies
 	Allow           []string          `json:"allow,omitempty"`            // the task's allow list, if it is not the default
 	Observed        string            `json:"observed"`                   // observation time, by the target's clock

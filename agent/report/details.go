@@ -56,7 +56,7 @@ func pairs(namesAndValues ...string) (t table) {
 
 // addPlan adds the details of one task of one policy on one target.
 func (o overview) addPlan(d *document, plan record.Target) {
-	d.addTable(pairs("task", joinTexts(", plugin ", plan.Task, plan.Plugin), "strategy", plan.Strategy, "allow", strings.Join(plan.Allow, ", "),
+	d.addTable(pairs("task", joinTexts(", plugin ", plan.Task, plan.Plugin), "script", plan.Script, "strategy", plan.Strategy, "allow", strings.Join(plan.Allow, ", "),
 		"observed", plan.Observed, "policy digest", plan.PolicyDigest))
 	d.addListSection("Missing data", plan.Unanswered)
 	if hasNoPlan(plan) {
@@ -269,7 +269,13 @@ func addRunInfo(d *document, run record.Run) {
 	info := pairs("run", cmp.Or(run.ID, "(not recorded)"), "mode", run.Mode, "outcome", run.Outcome, "started", run.Started, "finished", run.Finished,
 		"host", run.Host, "user", run.User, "due", due, "triggered", run.Trigger, "saved plan", run.Plan)
 	for _, p := range run.Plugins {
-		info.Rows = append(info.Rows, row("plugin "+p.Name, joinTexts(", SHA-256 ", p.Version, p.SHA256)))
+		label := "plugin " + p.Name
+		text := joinTexts(", SHA-256 ", p.Version, p.SHA256)
+		if p.IsScript {
+			label = "script " + p.Name
+			text = "SHA-256 " + p.SHA256
+		}
+		info.Rows = append(info.Rows, row(label, text))
 	}
 	d.addTable(info)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/planfile"
 	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -57,6 +58,8 @@ type Config struct {
 	LocalDisks func(context.Context, mq.Target) disk.List
 
 	Plugins Plugins
+	// Program checks the script of that name. It is required if a task runs one.
+	Program func(name string) (sdk.Program, error)
 	// Builtins names the plugins that are part of mqhk.
 	Builtins []string
 	// After is used to wait. The default is time.After.

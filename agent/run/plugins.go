@@ -152,15 +152,29 @@ func (r *runner) stopPlugins() {
 	}
 }
 
-// pluginRecords returns the plugins that the run started, sorted by name.
-func (r *runner) pluginRecords() []record.Plugin {
+// pluginRecords returns the plugins that the run started, sorted by name, and then its scripts.
+func (r *runner) pluginRecords(results []result) []record.Plugin {
 	list := []record.Plugin{}
 	for _, name := range slices.Sorted(maps.Keys(r.plugins.byName)) {
 		if p, err := r.plugin(name); err == nil {
 			list = append(list, pluginRecord(name, p))
 		}
 	}
+	for _, res := range results {
+		if script := res.job.scriptRecord(); script.IsScript && !slices.Contains(list, script) {
+			list = append(list, script)
+		}
+	}
 	return list
+}
+
+// scriptRecord returns the zero value unless the job has a script that may run.
+func (j job) scriptRecord() record.Plugin {
+	name, _ := j.task.Script()
+	if j.request.Program.SHA256 == "" {
+		return record.Plugin{}
+	}
+	return record.Plugin{Name: name, SHA256: j.request.Program.SHA256, IsScript: true}
 }
 
 // callRestarting calls the job's plugin. If the process dies, it restarts the plugin and
@@ -287,6 +301,12 @@ func (r *runner) configure(ctx context.Context, j *job) (policies.Diagnostics, e
 	j.request = sdk.Request{
 		Run: r.ID, Task: j.name(), Round: 1, Target: j.target.Unlabelled(),
 		Config: config, Retention: j.retention().Rule, Store: j.task.Store,
+	}
+	if name, ok := j.task.Script(); ok {
+		j.request.Program, err = r.Program(name)
+		if err != nil {
+			return nil, &PluginError{j.task.Plugin, err} // fails only this job
+		}
 	}
 	for _, kind := range j.kinds {
 		if optIn, ok := j.guarded().OptIn(kind); ok && j.task.Allow.Has(optIn) {

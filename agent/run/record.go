@@ -38,7 +38,7 @@ func (r *runner) finishRunRecord(ctx context.Context, rec *record.Record, result
 		}
 		rec.Targets[i] = res.record
 	}
-	rec.Run.Plugins = r.pluginRecords()
+	rec.Run.Plugins = r.pluginRecords(results)
 	rec.Run.Finished = r.Now().Format(time.RFC3339)
 	bestFirst := []string{Skipped, Planned, Done, Partial, Failed}
 	rec.Run.Outcome = Skipped
@@ -90,6 +90,8 @@ func (r *runner) newTargetRecord(j job) record.Target {
 		Segments: []record.Segment{}, Objects: []record.Object{}, Actions: []record.Action{},
 		Findings: []finding.Finding{}, Unanswered: []string{},
 	}
+	rec.Script, _ = j.task.Script()
+	rec.ScriptSHA256 = j.request.Program.SHA256
 	if r.isRecorded {
 		rec.SettingsDigest = policies.SettingsDigest(j.task)
 	}

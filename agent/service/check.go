@@ -79,6 +79,7 @@ func (s *Service) CheckTargets(ctx context.Context, source Source, patterns []st
 			}
 		}
 		responded := slices.ContainsFunc(checks, func(c platform.CheckResult) bool { return c.Verdict != platform.Unknown })
+		checks = append(checks, sess.checkScripts(target)...)
 		result.Targets = append(result.Targets, TargetCheck{Name: target.String(), Unresponsive: !responded, Checks: checks})
 	}
 
@@ -212,6 +213,16 @@ func (s *Session) checkFileTasks(ctx context.Context, target mq.Target) (checks 
 			}
 			checks = append(checks, checkResult("dry run of "+task.Plugin, err, platform.ForFiles))
 		}
+	}
+	return checks
+}
+
+// checkScripts checks that the scripts of a target's tasks may be started. It starts none.
+func (s *Session) checkScripts(target mq.Target) (checks []platform.CheckResult) {
+	own := policies.Policy{Tasks: tasksOn(target, SitePolicies(s.Config)...)}
+	for _, name := range scriptNames([]policies.Policy{own}) {
+		_, err := s.registryFor(s.Config).Program(name)
+		checks = append(checks, checkResult("script "+name, err, platform.ForPlan))
 	}
 	return checks
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/schedule"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/plugins/sdk/schema"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -32,10 +33,12 @@ func (s *Service) Checks() policies.Checks {
 		description := builtin.Plugin.Describe()
 		schemas[name] = description.Schema
 		allow[name] = builtin.Allow
+		_, runsScript := description.Schema.Field(sdk.SettingCommand)
 		traits[name] = policies.PluginTraits{
 			BacksUp:         description.BacksUp,
 			ReportsRecovery: description.ReportsRecovery,
 			OnlyZOS:         slices.Equal(description.Platforms, []mq.Platform{mq.ZOS}),
+			RunsScript:      runsScript,
 		}
 	}
 	return policies.Checks{

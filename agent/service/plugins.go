@@ -35,16 +35,48 @@ func (b Builtins) Names() []string { return slices.Sorted(maps.Keys(b)) }
 // so it works even if a task names a third-party plugin that is not yet in the plugin
 // lock file (the list of approved plugins and their hashes).
 func (s *Service) Registry() (*registry.Registry, error) {
+	config, err := s.loadUnchecked()
+	if err != nil {
+		return nil, err
+	}
+	return s.registryFor(config), nil
+}
+
+// Scripts returns the scripts that the tasks of the configuration run, sorted by name.
+func (s *Service) Scripts() ([]registry.Entry, error) {
+	config, err := s.loadUnchecked()
+	if err != nil {
+		return nil, err
+	}
+	plugins := s.registryFor(config)
+	var list []registry.Entry
+	for _, name := range scriptNames(config.Policies) {
+		list = append(list, plugins.InspectScript(name))
+	}
+	return list, nil
+}
+
+func scriptNames(list []policies.Policy) []string {
+	var names []string
+	for _, policy := range list {
+		for _, task := range policy.Tasks {
+			if name, ok := task.Script(); ok {
+				names = append(names, name)
+			}
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+func (s *Service) loadUnchecked() (*policies.Configuration, error) {
 	var paths []string
 	if path, ok := s.FindConfig(); ok {
 		paths = []string{path}
 	}
 	known := s.Checks()
 	config, err := policies.Load(policies.Checks{Allow: known.Allow, Traits: known.Traits}, paths...)
-	if err != nil {
-		return nil, InvalidError(err)
-	}
-	return s.registryFor(config), nil
+	return config, InvalidError(err)
 }
 
 func (s *Service) registryFor(config *policies.Configuration) *registry.Registry {
@@ -73,6 +105,11 @@ func (s *Service) checkTasks(ctx context.Context, plugins *registry.Registry, co
 	}
 	if len(diagnostics) > 0 {
 		return InvalidError(diagnostics)
+	}
+	for _, name := range scriptNames(config.Policies) { // like a plugin, it need not be installed where policies are written
+		if _, err := plugins.Program(name); err != nil {
+			s.Log.Warn("the script cannot run on this machine", "script", name, "err", err)
+		}
 	}
 	return s.checkThirdPartyTasks(ctx, plugins, config.Policies)
 }

@@ -274,6 +274,7 @@ func (s *Session) RunOptions(mode connect.Mode) run.Options {
 			Policies:     s.Policies,
 			Targets:      s.targets.list,
 			Plugins:      pluginStarter{s},
+			Program:      s.registryFor(s.Config).Program,
 			Constraints:  s.retentionConstraints,
 			Windows:      s.bindingWindows,
 			Builtins:     s.Builtins.Names(),

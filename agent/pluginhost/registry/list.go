@@ -16,7 +16,9 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// Entry describes a plugin and its state.
+const noDirectory = `no plugin directory is configured; add plugins { directory = "..." }`
+
+// Entry describes a plugin or script, and its state.
 type Entry struct {
 	Name    string `json:"name"`           // may be an invalid plugin name
 	Version string `json:"version"`        // empty unless the plugin may be started
@@ -25,6 +27,8 @@ type Entry struct {
 	State   State  `json:"state"`
 	Reason  string `json:"reason,omitempty"` // why the plugin will not be started
 	Fix     string `json:"fix,omitempty"`    // the command that would allow it to start
+
+	IsScript bool `json:"is_script,omitempty"` // Name is that of its file
 }
 
 func (e Entry) refusal() error { return &RefusedError{e.State, e.Reason, e.Fix} }
@@ -106,7 +110,7 @@ func (r *Registry) inspect(name string, lock policies.Lock, hash func(path strin
 		e.Reason = problem
 	case r.Settings.Directory == "":
 		e.State = Missing
-		e.Reason = `no plugin directory is configured; add plugins { directory = "..." }`
+		e.Reason = noDirectory
 	default:
 		e.State, e.Reason = checkFile(e.Path)
 	}

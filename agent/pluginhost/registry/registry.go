@@ -113,10 +113,11 @@ func (r *Registry) commandLine(args ...string) string {
 // State is the status of a plugin with respect to the lock file.
 type State string
 
-// Plugin states. Only BuiltIn and Locked plugins are started.
+// Plugin states. Only BuiltIn and Locked plugins and Ready scripts are started.
 const (
 	BuiltIn        State = "built-in"
 	Locked         State = "locked"           // matches its lock entry
+	Ready          State = "ready"            // a script, which needs no lock
 	NotLocked      State = "not-locked"       // installed but not in the lock file
 	Mismatch       State = "mismatch"         // does not match its lock entry
 	Missing        State = "missing"          // locked but not installed

@@ -32,10 +32,11 @@ func NewCommand(shared *cliutil.App) *cobra.Command {
 	a := &app{shared}
 	cmd := cliutil.Group("plugin", "List, lock, check and create plugins")
 	cmd.AddCommand(
-		&cobra.Command{Use: "list", Short: "List plugins and their lock state",
+		&cobra.Command{Use: "list", Short: "List plugins and scripts, and their state",
 			Long: `Show the built-in plugins, the third-party plugins in the configured
-directory, and locked plugins whose file is missing. For each it shows the version,
-hash, state and any reason why it cannot be started. No plugin is executed.`,
+directory, locked plugins whose file is missing, and the scripts that tasks name.
+For each it shows the version, hash, state and any reason why it cannot be
+started. Nothing is executed.`,
 			Args: cobra.NoArgs,
 			RunE: func(*cobra.Command, []string) error { return a.pluginList() }},
 		&cobra.Command{Use: "describe NAME", Short: "Show a plugin's description and settings", Args: cobra.ExactArgs(1), ValidArgsFunction: a.completeNames,
@@ -69,8 +70,12 @@ func (a *app) pluginList() error {
 		version := a.Builtins[name].Plugin.Describe().Version
 		list = append(list, registry.Entry{Name: name, Version: version, SHA256: hash, State: registry.BuiltIn})
 	}
+	scripts, err := a.Service().Scripts()
+	if err != nil {
+		return err
+	}
 	thirdParty, listErr := reg.List()
-	list = append(list, thirdParty...)
+	list = slices.Concat(list, thirdParty, scripts)
 	if err := a.PrintText(list, func(out *cliutil.Text) { writeList(out, list) }); err != nil {
 		return err
 	}
@@ -88,17 +93,21 @@ func writeList(out *cliutil.Text, list []registry.Entry) {
 		name := p.Name
 		path := p.Path
 		// Names and paths of third-party files are untrusted, so quote unusual ones.
-		if sdk.CheckName(name) != "" {
+		if !p.IsScript && sdk.CheckName(name) != "" || !shell.Printable(name) {
 			name = strconv.QuoteToASCII(name)
 		}
 		if !shell.Printable(path) {
 			path = strconv.QuoteToASCII(path)
 		}
 		state := cliutil.Bad(string(p.State))
-		if p.State == registry.BuiltIn || p.State == registry.Locked {
+		if p.State == registry.BuiltIn || p.State == registry.Locked || p.State == registry.Ready {
 			state = cliutil.Good(string(p.State))
 		}
-		table.Row(name, cmp.Or(p.Version, "-"), state, cmp.Or(p.SHA256, "-"), cliutil.Prose(path))
+		version := cmp.Or(p.Version, "-")
+		if p.IsScript {
+			version = "script"
+		}
+		table.Row(name, version, state, cmp.Or(p.SHA256, "-"), cliutil.Prose(path))
 		if p.Reason != "" {
 			table.Detailf("%s", p.Reason)
 		}
