@@ -16,12 +16,16 @@ import (
 // goBlock matches a Markdown code block of Go declarations.
 var goBlock = lazyregexp.New("(?ms)^```go\n(.*?)^```$")
 
+// goHeading divides docs/plugins.md into two tutorials.
+const goHeading = "\n## Write a plugin in Go\n"
+
 // The commands of docs/plugins.md lead from an empty directory to a plugin that plans on
 // the simulator. The generated code and the page's Go example
 // pass gofmt and go vet. GOPROXY=off checks that the plugin needs no module that mqhk does
 // not need. See pageRunner.
 func TestPluginsPage(t *testing.T) {
 	runner := newPageRunner(t, "plugins.md")
+	_, runner.page, _ = strings.Cut(runner.page, goHeading)
 	// Linking without debug information is faster.
 	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -ldflags=-w")
 	t.Setenv("GOPROXY", "off")
