@@ -51,6 +51,7 @@ func TestPluginsPage(t *testing.T) {
 	runner.runAll(minCommands)
 
 	checkOnlyUsedModules(t, runner.dir)
+	checkGeneratedPluginOnEachPlatform(runner)
 	if output := runner.run("mqhk plugin check bin/mqhk-plugin-depths --transcript testdata/queues.mqt"); strings.Contains(output, "queues checked") {
 		t.Errorf("plugin check shows the plugin's log:\n%s", output)
 	}

@@ -76,6 +76,7 @@ func (m *member) stopQueueManager(c *mqscsim.Call) error {
 func (m *member) defineLocalQueue(c *mqscsim.Call) error {
 	name := c.Value("QLOCAL")
 	shared := c.Choice("QSGDISP", "QMGR", "QMGR", "SHARED") == "SHARED"
+	maxDepth := requestedMaxDepth(c)
 	if !queueName.MatchString(name) {
 		c.Fail(mqscsim.BadValue("QLOCAL", name))
 	}
@@ -84,7 +85,7 @@ func (m *member) defineLocalQueue(c *mqscsim.Call) error {
 	}
 	if !shared {
 		if c.Err == nil {
-			m.Queues[name] = &queue{Name: name}
+			m.Queues[name] = &queue{Name: name, MaxDepth: maxDepth}
 		}
 		return c.Err
 	}
@@ -96,7 +97,38 @@ func (m *member) defineLocalQueue(c *mqscsim.Call) error {
 		return mqscsim.Errorf("CSQM090E", "FAILURE REASON CODE X'00D44009': structure %s has %d queues", s.Name, len(s.Queues))
 	}
 	s.defineQueue(name)
+	s.Queues[name].MaxDepth = maxDepth
 	return nil
+}
+
+// alterLocalQueue finds a shared queue only if the command has QSGDISP(SHARED), as z/OS does.
+func (m *member) alterLocalQueue(c *mqscsim.Call) error {
+	name := c.Value("QLOCAL")
+	disposition := c.Choice("QSGDISP", "QMGR", "QMGR", "SHARED")
+	maxDepth := requestedMaxDepth(c)
+	q := m.Queues[name]
+	if disposition == "SHARED" {
+		q = m.group.sharedQueue(name)
+	}
+	switch {
+	case c.Err != nil:
+		return c.Err
+	case disposition == "SHARED" && m.noDB2():
+		return errNoDB2
+	case q == nil:
+		return mqscsim.Errorf("CSQM125I", "QLOCAL(%s) QSGDISP(%s) WAS NOT FOUND", name, disposition)
+	case maxDepth != nil:
+		q.MaxDepth = maxDepth
+	}
+	return nil
+}
+
+// requestedMaxDepth returns nil if the command does not set MAXDEPTH.
+func requestedMaxDepth(c *mqscsim.Call) *int {
+	if !c.Has("MAXDEPTH") {
+		return nil
+	}
+	return new(c.Number("MAXDEPTH", 0, 0, highestMaxDepth))
 }
 
 // namedStructure returns the structure that the CFSTRUCT keyword names. It sets c.Err if the

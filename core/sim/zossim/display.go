@@ -69,9 +69,12 @@ func (m *member) displayQueues(c *mqscsim.Call) error {
 	}
 	nameAttribute := "QUEUE"
 	typeValue := "QLOCAL"
+	attributes := []string{"TYPE", "QSGDISP", "CFSTRUCT", "CURDEPTH"}
 	if c.Object() == "QSTATUS" {
 		nameAttribute = "QSTATUS"
 		typeValue = "QUEUE"
+	} else {
+		attributes = append(attributes, "MAXDEPTH")
 	}
 	var objects []mqscsim.Object
 	for _, q := range queues {
@@ -83,10 +86,14 @@ func (m *member) displayQueues(c *mqscsim.Call) error {
 				depth = ""
 			}
 		}
-		objects = append(objects, mqscsim.Object{nameAttribute, q.Name, "TYPE", typeValue, "QSGDISP", disposition, "CFSTRUCT", q.structureName(), "CURDEPTH", depth})
+		object := mqscsim.Object{nameAttribute, q.Name, "TYPE", typeValue, "QSGDISP", disposition, "CFSTRUCT", q.structureName(), "CURDEPTH", depth}
+		if slices.Contains(attributes, "MAXDEPTH") {
+			object = append(object, "MAXDEPTH", strconv.Itoa(q.maxDepth()))
+		}
+		objects = append(objects, object)
 	}
 	selectors := []string{"TYPE", "QSGDISP", "CFSTRUCT"}
-	schema := mqscsim.Schema{Attributes: []string{"TYPE", "QSGDISP", "CFSTRUCT", "CURDEPTH"}, Selectors: selectors, Always: []string{"TYPE", "QSGDISP"}}
+	schema := mqscsim.Schema{Attributes: attributes, Selectors: selectors, Always: []string{"TYPE", "QSGDISP"}}
 	c.PrintDetails(m.prefix(), schema.Select(c, objects))
 	return nil
 }

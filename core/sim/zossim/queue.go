@@ -23,6 +23,8 @@ type queue struct {
 	Messages []*message `json:"-"` // sorted by ID, which is the order of their puts
 	// ListHeader is the number of a shared queue in its structure, from 1.
 	ListHeader int `json:",omitempty"`
+	// MaxDepth is nil unless a command has set MAXDEPTH.
+	MaxDepth *int `json:",omitempty"`
 
 	structure *structure // the structure that holds a shared queue; nil for a private queue
 }
@@ -54,6 +56,16 @@ func (q *queue) structureName() string {
 		return ""
 	}
 	return q.structure.Name
+}
+
+// highestMaxDepth is the limit of MAXDEPTH. On z/OS it is also the default.
+const highestMaxDepth = 999999999
+
+func (q *queue) maxDepth() int {
+	if q.MaxDepth == nil {
+		return highestMaxDepth
+	}
+	return *q.MaxDepth
 }
 
 // depth counts the messages whose put is committed.

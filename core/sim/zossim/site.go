@@ -47,7 +47,19 @@ type ShippedMember struct {
 	Name   string
 	Number int
 	Queues []string // the names of the private queues
+	// MaxDepths has the MAXDEPTH of those for which it was set.
+	MaxDepths map[string]*int `json:",omitempty"`
 	ManagerAttributes
+}
+
+func (m *member) shipped() ShippedMember {
+	maxDepths := map[string]*int{}
+	for name, q := range m.Queues {
+		if q.MaxDepth != nil {
+			maxDepths[name] = q.MaxDepth
+		}
+	}
+	return ShippedMember{m.Name, m.Number, slices.Sorted(maps.Keys(m.Queues)), maxDepths, m.ManagerAttributes}
 }
 
 // PageSetCopy describes a fuzzy backup of a page set. It has the content of the page set
@@ -157,7 +169,7 @@ func (g *Group) Ship(to fsys.FS, method Method) error {
 	var wanted []string
 	shipment := Shipment{Method: method, At: g.now(), Spec: g.Spec, Created: g.Created, LRSN: g.LRSN}
 	for _, m := range g.Members {
-		shipment.Members = append(shipment.Members, ShippedMember{m.Name, m.Number, slices.Sorted(maps.Keys(m.Queues)), m.ManagerAttributes})
+		shipment.Members = append(shipment.Members, m.shipped())
 		switch {
 		case method == ShipLogs:
 			wanted = append(wanted, m.pageSetCopyName(), g.db2CopyName())
@@ -222,7 +234,7 @@ func CreateSite(opts Options, from fsys.FS) (*Group, error) {
 	for _, m := range shipment.Members {
 		queues := map[string]*queue{}
 		for _, name := range m.Queues {
-			queues[name] = &queue{Name: name}
+			queues[name] = &queue{Name: name, MaxDepth: m.MaxDepths[name]}
 		}
 		site.Members = append(site.Members, &member{
 			Name: m.Name, Number: m.Number, Queues: queues, ManagerAttributes: m.ManagerAttributes,

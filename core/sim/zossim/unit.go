@@ -15,6 +15,7 @@ import (
 var (
 	ErrMessageTooBig   = &ReasonError{2030, "MQRC_MSG_TOO_BIG_FOR_Q"}
 	ErrNotPersistent   = &ReasonError{2048, "MQRC_PERSISTENT_NOT_ALLOWED"}
+	ErrQueueFull       = &ReasonError{2053, "MQRC_Q_FULL"}
 	ErrMemberInactive  = &ReasonError{2059, "MQRC_Q_MGR_NOT_AVAILABLE"}
 	ErrUnknownManager  = &ReasonError{2087, "MQRC_UNKNOWN_REMOTE_Q_MGR"}
 	ErrMediumFull      = &ReasonError{2192, "MQRC_STORAGE_MEDIUM_FULL"}
@@ -95,6 +96,9 @@ func (m *member) put(u *unit, queueName string, in engine.Message) error {
 	}
 	if len(in.Body) > maxMessageSize {
 		return ErrMessageTooBig
+	}
+	if len(q.Messages) >= q.maxDepth() {
+		return ErrQueueFull
 	}
 	msg := &message{Persistent: in.Persistent, Length: len(in.Body), PutBy: u.ID}
 	if q.structure != nil { // a shared queue

@@ -33,7 +33,6 @@ var templates embed.FS
 var templatePaths = map[string]string{
 	"main.go":        "main.go",
 	"plugin.go":      "plugin.go",
-	"queues.go":      "queues.go",
 	"plugin_test.go": "plugin_test.go",
 	"queues.mqt":     "testdata/queues.mqt",
 	"policy.hcl":     "mqhk.d/[[.Name]].hcl",
