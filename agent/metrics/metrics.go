@@ -17,6 +17,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/monitor/fleet"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // Source is what this package needs of the agent; see package daemon.
@@ -154,23 +155,29 @@ func (s samples) reading(target, task string, r fleet.Reading, now time.Time) {
 	m := r.Metric
 	name := "mqhk_" + m.Name
 	for object, value := range r.Values {
-		s.pluginGauge(name, m.Help, m.Label, float64(value), target, task, object)
+		s.pluginGauge(name, m.Help, m, float64(value), target, task, object)
+	}
+	for owner, values := range r.ByOwner {
+		for object, value := range values {
+			s.pluginGauge(name, m.Help, m, value, target, task, object, owner)
+		}
 	}
 	timestamp := name + "_timestamp_seconds"
 	for object, at := range r.Times {
-		s.pluginGauge(timestamp, m.Help, m.Label, unixSeconds(at), target, task, object)
-		s.pluginGauge(name+"_age_seconds", "Time since "+timestamp+".", m.Label, unixSeconds(now)-unixSeconds(at), target, task, object)
+		s.pluginGauge(timestamp, m.Help, m, unixSeconds(at), target, task, object)
+		s.pluginGauge(name+"_age_seconds", "Time since "+timestamp+".", m, unixSeconds(now)-unixSeconds(at), target, task, object)
 	}
 }
 
 // pluginGauge adds a value of a plugin's metric. Prometheus drops the values of a name whose
 // descriptions differ, so the first description counts, and no plugin can use a name of the agent.
-func (s samples) pluginGauge(name, help, label string, value float64, labels ...string) {
+func (s samples) pluginGauge(name, help string, m sdk.Metric, value float64, labels ...string) {
 	if agentMetrics[name] {
 		return
 	}
 	if s.ofPlugins[name] == nil {
-		s.ofPlugins[name] = prometheus.NewDesc(name, help, []string{"target", "task", label}, nil)
+		names := []string{"target", "task", m.Label, m.OwnerLabel}
+		s.ofPlugins[name] = prometheus.NewDesc(name, help, names[:len(labels)], nil)
 	}
 	s.gauge(s.ofPlugins[name], value, labels...)
 }

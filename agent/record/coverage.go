@@ -82,6 +82,8 @@ func hides(gap, f finding.Finding) bool {
 		return false
 	case gap.Code == finding.OnHold: // the held segments were not tried
 		return f.Code == finding.ActionFailed || f.Code == finding.DeletionRefused
+	case gap.Code == finding.ScriptUnknown: // the runs for other members have their own results
+		return gap.Object == f.Object
 	case gap.Code == finding.StoreUnreadable:
 		return f.Code.Has(finding.DependsOnCopies) && (gap.Object == "" || gap.Object == f.Object)
 	case gap.Code == finding.QueueManagerNotRunning && gap.Object != "": // a member, or its part of a structure

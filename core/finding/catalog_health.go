@@ -10,6 +10,12 @@ const (
 	ConfigInvalid Code = "config-invalid"
 )
 
+// The results of a site's own check.
+const (
+	ScriptAlarm   Code = "script-alarm"
+	ScriptUnknown Code = "script-unknown"
+)
+
 var healthCatalog = []Entry{
 	{Code: TaskFailed, Severity: Critical, BlocksDeletion: false,
 		Traits:  IsAboutRequest | DependsOnMembers,
@@ -35,4 +41,11 @@ var healthCatalog = []Entry{
 	{Code: ConfigInvalid, Severity: Critical, BlocksDeletion: true,
 		Meaning: "An agent could not reload its configuration. It continues the previous schedules.",
 		Remedy:  "Correct the errors that `mqhk policy validate` shows. The agent then reloads the files."},
+	{Code: ScriptAlarm, Severity: Warning, BlocksDeletion: false,
+		Meaning: "A script has exited with 1 (warning) or 2 (critical). The message has its text, and the object is the task and the queue manager.",
+		Remedy:  "Correct what the script reports. The finding ends when the script next exits with 0."},
+	{Code: ScriptUnknown, Severity: Warning, BlocksDeletion: false,
+		Traits:  IsGap | IsAboutRequest,
+		Meaning: "A script has exited with 3 (unknown), one of its queries got no answer, or its output was cut. The commands that it proposed do not count.",
+		Remedy:  "Correct the cause in the message, and run `mqhk run --target {target}`."},
 }

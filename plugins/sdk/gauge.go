@@ -3,6 +3,7 @@ package sdk
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/core/recovery"
@@ -48,6 +49,10 @@ type Metric struct {
 	Lowest    bool   `json:"lowest,omitempty"`     // of objects with the same name, the lowest value counts, and not the highest
 	ResetBy   string `json:"reset_by,omitempty"`   // an age is 0 after a command for the object that begins with this text
 	StatusKey string `json:"status_key,omitempty"` // its key in the measurements of mqhk status, if that is not the name
+
+	// OwnerLabel is optional, and holds [Object.Owner]. The metric then has one value for each owner
+	// and name, which may have a fraction. It cannot be an age.
+	OwnerLabel string `json:"owner_label,omitempty"`
 }
 
 // Trend charts a gauge for the four object names with the highest values. Of objects with the
@@ -89,6 +94,8 @@ func (g Gauge) validate() error {
 		return fmt.Errorf("history %.100q is reserved, or is not two or more lower-case words joined by hyphens", g.History)
 	case g.Trend != Trend{} && (!sampleName.MatchString(g.Trend.Name) || g.Trend.Title == ""):
 		return fmt.Errorf("trend %.100q needs a title, and a name of lower-case words joined by hyphens", g.Trend.Name)
+	case g.Unit == UnitAge && g.Metric.OwnerLabel != "":
+		return errors.New("an age cannot have an owner label")
 	case g.Metric != Metric{}:
 		return g.Metric.validate()
 	}
@@ -109,6 +116,8 @@ func (m Metric) validate() error {
 		return fmt.Errorf("metric %.100q: a name or status key must be lower-case words joined by underscores", m.Name)
 	case !metricName.MatchString(m.Label) || m.Label == "target" || m.Label == "task":
 		return fmt.Errorf(`metric %q needs a label, such as "queue", other than "target" and "task"`, m.Name)
+	case m.OwnerLabel != "" && (!metricName.MatchString(m.OwnerLabel) || slices.Contains([]string{"target", "task", m.Label}, m.OwnerLabel)):
+		return fmt.Errorf(`metric %q needs an owner label, such as "queue_manager", that differs from its other labels`, m.Name)
 	}
 	return nil
 }

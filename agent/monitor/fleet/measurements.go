@@ -3,6 +3,8 @@ package fleet
 import (
 	"cmp"
 	"encoding/json"
+	"math"
+	"strconv"
 	"strings"
 	"time"
 
@@ -24,6 +26,8 @@ type Reading struct {
 	Metric sdk.Metric
 	Values map[string]int64
 	Times  map[string]time.Time // instead of Values, for an age: when it was 0
+	// ByOwner is set instead of Values if the metric has an owner label. Its first key is the owner.
+	ByOwner map[string]map[string]float64
 }
 
 // MarshalJSON gives each reading a key of its own, unless that key is taken.
@@ -39,6 +43,8 @@ func (m Measurements) MarshalJSON() ([]byte, error) {
 		case key == "log_bytes" || key == "log_segments" || key == "log_space":
 		case len(r.Times) > 0:
 			readings[key] = r.Times
+		case len(r.ByOwner) > 0:
+			readings[key] = r.ByOwner
 		default:
 			readings[key] = r.Values
 		}
@@ -62,12 +68,15 @@ func newMeasurements(t record.Target, observed time.Time) Measurements {
 			continue
 		}
 		r := Reading{Metric: g.Metric}
-		if g.Unit == sdk.UnitAge {
+		switch {
+		case g.Unit == sdk.UnitAge:
 			r.Times = eventTimes(t, g, observed)
-		} else {
+		case g.Metric.OwnerLabel != "":
+			r.ByOwner = valuesByOwner(t, g)
+		default:
 			r.Values = valuesByName(t, g)
 		}
-		if len(r.Values)+len(r.Times) > 0 {
+		if len(r.Values)+len(r.Times)+len(r.ByOwner) > 0 {
 			m.Readings = append(m.Readings, r)
 		}
 	}
@@ -88,6 +97,23 @@ func valuesByName(t record.Target, g sdk.Gauge) map[string]int64 {
 		}
 	}
 	return values
+}
+
+func valuesByOwner(t record.Target, g sdk.Gauge) map[string]map[string]float64 {
+	owners := map[string]map[string]float64{}
+	for _, o := range t.Objects {
+		value, err := strconv.ParseFloat(o.Attributes[g.Attribute], 64)
+		if o.Kind != g.Kind || err != nil || math.IsNaN(value) || math.IsInf(value, 0) { // JSON has neither
+			continue
+		}
+		if owners[o.Owner] == nil {
+			owners[o.Owner] = map[string]float64{}
+		}
+		if other, isRepeated := owners[o.Owner][o.Name]; !isRepeated || value < other == g.Metric.Lowest {
+			owners[o.Owner][o.Name] = value
+		}
+	}
+	return owners
 }
 
 // eventTimes returns the times from which the ages of a gauge count.

@@ -1,6 +1,10 @@
 package mqsc
 
-import "strings"
+import (
+	"fmt"
+	"strings"
+	"unicode/utf8"
+)
 
 // Response is the parsed output of a command: the objects that the queue manager
 // displayed and all its messages, in order. Messages includes the messages that introduce
@@ -85,3 +89,20 @@ func (r Response) NotFound() bool { return r.hasAny("AMQ8147", "AMQ8420", "AMQ88
 // (although its severity is I, for information) or AMQ8406. Older releases respond this
 // way to attributes that they do not support.
 func (r Response) SyntaxError() bool { return r.hasAny("AMQ8405", "AMQ8406") }
+
+// Columns returns cells, such as CURDEPTH(3), in the layout of runmqsc from MQ 7.1 to 9.4: two
+// columns, each after three blanks. A wider attribute gets its own line, and a single one is padded.
+func Columns(cells []string) []string {
+	const width = 37
+	fits := func(cell string) bool { return utf8.RuneCountInString(cell) <= width }
+	var lines []string
+	for ; len(cells) > 0; cells = cells[1:] {
+		line := fmt.Sprintf("   %-*s", width, cells[0])
+		if len(cells) > 1 && fits(cells[0]) && fits(cells[1]) {
+			cells = cells[1:]
+			line += "   " + cells[0]
+		}
+		lines = append(lines, line)
+	}
+	return lines
+}

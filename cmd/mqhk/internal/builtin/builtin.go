@@ -8,6 +8,7 @@ import (
 	"github.com/mqhk/mqhk/plugins/configbackup"
 	"github.com/mqhk/mqhk/plugins/diagnostics"
 	"github.com/mqhk/mqhk/plugins/journal"
+	"github.com/mqhk/mqhk/plugins/script"
 	"github.com/mqhk/mqhk/plugins/smdsexpand"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -43,6 +44,7 @@ func Plugins(version string) service.Builtins {
 			// disaster recovery.
 			Allow: policies.Commands("BACKUP CFSTRUCT", "ARCHIVE LOG"),
 		},
+		script.Name: {Plugin: script.Plugin{Version: version}}, // each task allows what its script proposes
 		smdsexpand.Name: {
 			Plugin: smdsexpand.Plugin{Version: version},
 			// ALTER SMDS changes the buffer count (DSBUFS) and the expansion setting

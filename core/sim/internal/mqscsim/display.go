@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"github.com/mqhk/mqhk/core/format/mqsc"
 )
@@ -161,23 +160,6 @@ func (c *Call) PrintDetails(prefix string, objects []Object) {
 		c.Print(o.Cells()...)
 		c.Print("END " + kind + " DETAILS")
 	}
-}
-
-// columns returns an object in the layout of runmqsc from MQ 7.1 to 9.4: two columns, each
-// after three blanks. A wider attribute gets its own line, and a single one is padded.
-func (o Object) columns() []string {
-	const width = 37
-	fits := func(cell string) bool { return utf8.RuneCountInString(cell) <= width }
-	var lines []string
-	for cells := o.Cells(); len(cells) > 0; cells = cells[1:] {
-		line := fmt.Sprintf("   %-*s", width, cells[0])
-		if len(cells) > 1 && fits(cells[0]) && fits(cells[1]) {
-			cells = cells[1:]
-			line += "   " + cells[0]
-		}
-		lines = append(lines, line)
-	}
-	return lines
 }
 
 // Date formats the date of t for DISPLAY, or returns "" for the zero time.

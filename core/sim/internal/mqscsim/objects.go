@@ -240,7 +240,8 @@ func (m *Manager) show(c *Call, headline string, schema Schema, sample Object, o
 	selected := schema.Select(c, objects)
 	for _, o := range selected {
 		c.Print(headline)
-		c.Print(o.pick(slices.DeleteFunc(o.Names(), m.lacks)).columns()...)
+		shown := o.pick(slices.DeleteFunc(o.Names(), m.lacks))
+		c.Print(mqsc.Columns(shown.Cells())...)
 	}
 	return len(selected) > 0
 }

@@ -1,0 +1,226 @@
+package script
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
+	"github.com/mqhk/mqhk/internal/procgroup"
+	"github.com/mqhk/mqhk/internal/sandbox"
+	"github.com/mqhk/mqhk/plugins/script/internal/shim"
+	"github.com/mqhk/mqhk/plugins/sdk"
+)
+
+const (
+	maxStdout = 256 << 10
+	maxStderr = 500 // the last bytes
+
+	// deadlineMargin leaves the time to return the results of other members before the host gives up.
+	deadlineMargin = 2 * time.Second
+)
+
+// result is a run of the script that has ended with an exit code of Nagios.
+type result struct {
+	code   int
+	stdout string
+	isCut  bool   // stdout lacks the end of the output
+	stderr string // its end, on one line
+	hint   string // set if stderr suggests that the sandbox has denied something
+}
+
+var (
+	denial = lazyregexp.New(`(?i)permission denied|not permitted|not found|no such file|read-only file system|not implemented|cannot allocate|unreachable`)
+	// otherProgram matches the complaint of a shell that could not start MQ's own program.
+	otherProgram = lazyregexp.New(`(?i)\b(runmqsc|dspmq)(\.exe)?'?: (permission denied|(command )?not found|no such file|cannot (execute|ask))`)
+)
+
+// diagnosis returns what to append to the message about a run that went wrong.
+func (r result) diagnosis() string {
+	if r.stderr == "" {
+		return ""
+	}
+	return "; standard error: " + r.stderr + r.hint
+}
+
+// doubt returns why the result cannot be relied on, or "".
+func (r result) doubt() string {
+	switch {
+	case r.isCut:
+		return "its output was cut after " + humanize.Bytes(maxStdout)
+	case otherProgram.MatchString(r.stderr):
+		return "it could not start runmqsc or dspmq; call them without a directory, and keep PATH"
+	}
+	return ""
+}
+
+// runScript runs the script once, while s answers its queries. An error is a failed task.
+func runScript(ctx context.Context, request sdk.Request, s *session) (result, error) {
+	program := request.Program
+	if err := checkUnchanged(program); err != nil {
+		return result{}, err
+	}
+	box, err := sandbox.New((*sandbox.Policy)(program.Sandbox))
+	if err != nil {
+		return result{}, err
+	}
+	defer box.Close()
+	if err := installShim(box.BinDir()); err != nil {
+		return result{}, fmt.Errorf("preparing its runmqsc: %w", err)
+	}
+	listener, err := new(net.ListenConfig).Listen(ctx, "unix", box.Channel())
+	if err != nil {
+		return result{}, fmt.Errorf("preparing its runmqsc: %w", err)
+	}
+	ctx, cancel := withTimeout(ctx, request.Config.Duration("timeout"))
+	defer cancel()
+
+	var stdout head
+	var stderr tail
+	cmd := exec.CommandContext(ctx, program.Path, request.Config.Strings(sdk.SettingCommand)[1:]...)
+	cmd.Stdout = &stdout
+	cmd.Stderr = &stderr
+	cmd.Env = append(procgroup.Environ(nil),
+		"PATH="+searchPath(box.BinDir(), program.Sandbox), "MQHK_QUEUE_MANAGER="+s.manager, shim.EnvChannel+"="+box.Channel())
+	stop := s.serve(ctx, listener)
+	err = box.Start(cmd)
+	if err == nil {
+		err = box.Wait()
+	}
+	stop()
+
+	r := result{stdout: string(stdout.data), isCut: stdout.isCut, stderr: printable(string(stderr))}
+	if program.Sandbox != nil && denial.MatchString(fmt.Sprint(r.stderr, err)) {
+		r.hint = "; " + sandbox.Hint
+	}
+	exit, hasExited := errors.AsType[*sandbox.ExitError](err)
+	switch {
+	case err == nil:
+	case ctx.Err() != nil:
+		return result{}, fmt.Errorf("%w%s", context.Cause(ctx), r.diagnosis())
+	case !hasExited:
+		return result{}, fmt.Errorf("%w%s", explainStart(err), r.hint)
+	case exit.Code < exitOK || exit.Code > exitUnknown:
+		return result{}, fmt.Errorf("%w, but a script must exit with 0 to 3%s", err, r.diagnosis())
+	default:
+		r.code = exit.Code
+	}
+	return r, checkUnchanged(program)
+}
+
+// explainStart adds the usual cause to the misleading errors of exec.
+func explainStart(err error) error {
+	if errors.Is(err, os.ErrNotExist) || strings.Contains(err.Error(), "exec format error") {
+		return fmt.Errorf("%w; its first line must name an interpreter, as in #!/bin/sh, and must not end with a carriage return", err)
+	}
+	return err
+}
+
+func withTimeout(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
+	if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < timeout+deadlineMargin {
+		margin := min(deadlineMargin, time.Until(deadline)/10)
+		return context.WithDeadlineCause(ctx, deadline.Add(-margin), errors.New(`timed out; to give it longer, raise "timeout" in the plugins block`))
+	}
+	return context.WithTimeoutCause(ctx, timeout, fmt.Errorf(`timed out after %s; to give it longer, set "timeout" in the task's config`, timeout))
+}
+
+// checkUnchanged makes sure that the report has the hash of the file that runs. A shell reads its
+// script as it goes, so this is also checked after the run.
+func checkUnchanged(program sdk.Program) error {
+	file, err := os.Open(program.Path)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	hash := sha256.New()
+	if _, err := io.Copy(hash, file); err != nil {
+		return err
+	}
+	if hex.EncodeToString(hash.Sum(nil)) != program.SHA256 {
+		return errors.New("the file has changed during this run; run the task again")
+	}
+	return nil
+}
+
+func installShim(dir string) error {
+	executable, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	for _, name := range shim.Programs {
+		path := filepath.Join(dir, name)
+		if runtime.GOOS == "windows" {
+			err = copyFile(executable, path+".exe") // a symbolic link needs a privilege, and a hard link to a running program cannot be removed
+		} else {
+			err = os.Symlink(executable, path)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func copyFile(from, to string) error {
+	source, err := os.Open(from)
+	if err != nil {
+		return err
+	}
+	defer source.Close()
+	copied, err := os.Create(to)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(copied, source)
+	return errors.Join(err, copied.Close())
+}
+
+// searchPath returns the script's PATH. In a sandbox, it leaves out the agent's directories that the
+// script cannot read, because a shell gives up at the first program of the name that it finds.
+func searchPath(bin string, box *sdk.Sandbox) string {
+	dirs := []string{bin}
+	for _, dir := range filepath.SplitList(os.Getenv("PATH")) {
+		contains := func(parent string) bool { return strings.HasPrefix(dir+"/", filepath.Clean(parent)+"/") }
+		if box == nil || slices.ContainsFunc(box.Read, contains) {
+			dirs = append(dirs, dir)
+		}
+	}
+	if runtime.GOOS != "windows" {
+		dirs = append(dirs, "/usr/local/bin", "/usr/bin", "/bin", "/usr/sbin", "/sbin")
+	}
+	return strings.Join(dirs, string(os.PathListSeparator))
+}
+
+// head keeps the first maxStdout bytes.
+type head struct {
+	data  []byte
+	isCut bool
+}
+
+func (h *head) Write(p []byte) (int, error) {
+	room := maxStdout - len(h.data)
+	h.isCut = h.isCut || len(p) > room
+	h.data = append(h.data, p[:min(len(p), room)]...)
+	return len(p), nil
+}
+
+// tail keeps the last maxStderr bytes.
+type tail []byte
+
+func (t *tail) Write(p []byte) (int, error) {
+	*t = append(*t, p...)
+	*t = slices.Delete(*t, 0, max(0, len(*t)-maxStderr))
+	return len(p), nil
+}

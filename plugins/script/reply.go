@@ -1,0 +1,273 @@
+package script
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
+)
+
+// reply is what runmqsc prints for one command.
+type reply struct {
+	text    string
+	outcome outcome
+	gap     string // why the script cannot learn from it what it has asked, or ""
+}
+
+type outcome int
+
+const (
+	processed outcome = iota
+	invalid           // a syntax error
+	failed            // also if nothing was found
+	lost              // there is no connection, so runmqsc ends
+)
+
+func syntaxError(detail string) reply {
+	return reply{outcome: invalid, text: "AMQ8405I: Syntax error detected at or near end of command segment below:-\n" + detail + "\n\n"}
+}
+
+func noReply(reason string) reply {
+	return reply{outcome: lost, text: "AMQ8145E: IBM MQ connection broken.\n", gap: reason}
+}
+
+// display sends a DISPLAY command to a queue manager.
+func (s *session) display(ctx context.Context, manager string, command mqsc.Command) reply {
+	s.queryMu.Lock()
+	defer s.queryMu.Unlock()
+	s.queries++
+	var r reply
+	switch {
+	case s.queries > maxQueries:
+		r = noReply(fmt.Sprintf("a script may send at most %d commands", maxQueries))
+	case s.replyBytes > maxReplyBytes:
+	case s.target.Platform == mq.ZOS:
+		r = s.displayOnZOS(ctx, manager, command)
+	default:
+		r = s.displayWithRunmqsc(ctx, manager, command)
+	}
+	s.replyBytes += len(r.text)
+	if s.replyBytes > maxReplyBytes {
+		r = noReply("a script may receive at most " + humanize.Bytes(maxReplyBytes))
+	}
+	if r.gap != "" {
+		s.noteUnanswered("no answer to %.200s: %s", format(command), r.gap)
+	}
+	if r.outcome != lost {
+		s.replies = append(s.replies, r.text)
+	}
+	return r
+}
+
+// query returns the output of a command, also if the queue manager has rejected it.
+func (s *session) query(ctx context.Context, manager string, command mqsc.Command) (body []byte, isRejected bool, err error) {
+	response, err := s.host.Query(ctx, mq.Query{Language: mq.MQSC, QueueManager: manager, Text: format(command)})
+	if rejected, ok := errors.AsType[*mq.QueryError](err); ok {
+		return rejected.Body, true, nil
+	}
+	switch {
+	case errors.As(err, new(*mq.NoResponseError)) && s.target.IsTranscript:
+		err = errors.New("the transcript does not have it; record the task with mqhk target record --policy")
+	case err != nil && ctx.Err() != nil:
+		err = errors.New("the script did not wait for it")
+	}
+	return response.Body, false, err
+}
+
+var (
+	firstMessage = lazyregexp.New(`(?m)^[ \t]*AMQ[0-9]{4}`)
+	// afterReply matches the echo of the next line, or the first line of the summary.
+	afterReply = lazyregexp.New(`(?m)^[ \t]*([0-9]+ : |:[ \t]*$|(No|One|[0-9]+) MQSC commands? read\.)`)
+	// notConnected matches: does not exist, connection broken, not available, quiescing, timed out and standby.
+	notConnected  = lazyregexp.New(`^AMQ(8118|8145|8146|8156|8416|8478)`)
+	notAuthorized = lazyregexp.New(`^AMQ(8135|7077)`)
+)
+
+// displayWithRunmqsc passes on the queue manager's own lines, so that their layout is the one for
+// which the script was written.
+func (s *session) displayWithRunmqsc(ctx context.Context, manager string, command mqsc.Command) reply {
+	body, isRejected, err := s.query(ctx, manager, command)
+	if err != nil {
+		return noReply(err.Error())
+	}
+	text := strings.ReplaceAll(string(body), "\r\n", "\n")
+	start := firstMessage.FindStringIndex(text)
+	if start == nil {
+		return noReply(cmp.Or(mq.FirstLine(body), "the response is empty"))
+	}
+	text = text[start[0]:]
+	if end := afterReply.FindStringIndex(text); end != nil {
+		text = text[:end[0]]
+	}
+	r := reply{text: strings.TrimSuffix(text, "\n") + "\n"}
+	parsed, err := mqsc.ParseResponse([]byte(text))
+	for _, m := range parsed.Messages {
+		switch {
+		case notConnected.MatchString(m.ID):
+			return reply{text: r.text, outcome: lost, gap: m.ID + ": " + m.Text}
+		case notAuthorized.MatchString(m.ID):
+			r.gap = m.ID + ": " + m.Text
+		}
+		isRejected = isRejected || strings.HasSuffix(m.ID, "E")
+	}
+	switch {
+	case err != nil:
+		r.gap = "the response is malformed: " + err.Error()
+	case parsed.SyntaxError():
+		r.outcome = invalid
+	case isRejected || len(parsed.Objects) == 0:
+		r.outcome = failed
+	}
+	return r
+}
+
+// displayOnZOS translates the command and its reply, which z/OS words differently.
+func (s *session) displayOnZOS(ctx context.Context, manager string, command mqsc.Command) reply {
+	if command.Object() == "QMSTATUS" { // z/OS lacks it, and the plugin has seen the queue manager running
+		return reply{text: "AMQ8705I: Display Queue Manager Status Details.\n" + columns("QMNAME("+manager+")", "STATUS(RUNNING)")}
+	}
+	command = withDefaultAttributes(command)
+	body, isRejected, err := s.query(ctx, manager, command)
+	if err != nil {
+		return noReply(err.Error())
+	}
+	response, err := mqsc.ParseReplies(body)
+	switch {
+	case err != nil:
+		return noReply("the response is malformed: " + err.Error())
+	case response.Fault() != "":
+		return noReply(response.Fault())
+	case response.Empty():
+		return noReply(cmp.Or(mq.FirstLine(body), "the response is empty"))
+	case response.More:
+		return noReply("the response is incomplete")
+	}
+	var all mqsc.Response
+	for _, part := range response.Replies {
+		all.Objects = append(all.Objects, part.Objects...)
+		all.Messages = append(all.Messages, part.Messages...)
+	}
+	reason, hasFailed := response.Failure()
+	if isRejected && !hasFailed && len(all.Messages) > 0 {
+		reason = all.Messages[0]
+		hasFailed = true
+	}
+	if truncated, ok := all.Message("CSQM298"); ok {
+		reason = truncated
+		hasFailed = true
+	}
+	cause := reason.ID + " " + reason.Text
+	switch {
+	case hasFailed && zosSyntaxError.MatchString(reason.ID):
+		return syntaxError(cause)
+	case hasFailed && !reason.Is("CSQM297"):
+		return reply{outcome: failed, text: cause + "\n", gap: cause}
+	case len(all.Objects) == 0 && all.NotFound():
+		return reply{outcome: failed, text: notFound(command)}
+	}
+	return reply{text: formatZOS(command, all)}
+}
+
+var (
+	// zosSyntaxError matches the messages of the command parser. CSQ9016E and CSQ9017E are about authority.
+	zosSyntaxError = lazyregexp.New(`^CSQ90(0[0-9]|1[0-589]|20)`)
+	// zosFraming matches the messages that only route, count, introduce or end a reply.
+	zosFraming = lazyregexp.New(`^(CSQN|CSQ9022|CSQM(201|293|297|4))`)
+)
+
+// objectTypes has the message with which Multiplatforms introduces an object, and its name for the
+// first attribute. The key is the first attribute on z/OS.
+var objectTypes = map[string]struct{ heading, key string }{
+	"QUEUE":    {"AMQ8409I: Display Queue details.", "QUEUE"},
+	"QSTATUS":  {"AMQ8450I: Display queue status details.", "QUEUE"},
+	"QMNAME":   {"AMQ8408I: Display Queue Manager details.", "QMNAME"},
+	"CHANNEL":  {"AMQ8414I: Display Channel details.", "CHANNEL"},
+	"CHSTATUS": {"AMQ8417I: Display Channel Status details.", "CHANNEL"},
+	"CONN":     {"AMQ8276I: Display Connection details.", "CONN"},
+	"PROCESS":  {"AMQ8407I: Display Process details.", "PROCESS"},
+	"NAMELIST": {"AMQ8550I: Display namelist details.", "NAMELIST"},
+	"TOPIC":    {"AMQ8633I: Display topic details.", "TOPIC"},
+	"CLUSQMGR": {"AMQ8441I: Display Cluster Queue Manager details.", "CLUSQMGR"},
+}
+
+// withDefaultAttributes asks z/OS for what Multiplatforms shows without being asked.
+func withDefaultAttributes(command mqsc.Command) mqsc.Command {
+	definitions := []string{"QMGR", "QUEUE", "QLOCAL", "QALIAS", "QREMOTE", "QMODEL", "CHANNEL", "PROCESS", "NAMELIST", "TOPIC"}
+	kind, _ := command.Get("TYPE")
+	switch object := command.Object(); {
+	case len(command.Params) == 1 && slices.Contains(definitions, object) && !strings.HasSuffix(command.Name(), "*"):
+		command.Params = append(command.Params, mqsc.Param{Keyword: "ALL"})
+	case object == "QSTATUS" && !slices.Contains(kind, "HANDLE") && !requests(command, "CURDEPTH"):
+		command.Params = append(command.Params, mqsc.Param{Keyword: "CURDEPTH"})
+	}
+	return command
+}
+
+func requests(command mqsc.Command, attribute string) bool {
+	return slices.ContainsFunc(command.Params, func(p mqsc.Param) bool { return p.Keyword == attribute || p.Keyword == "ALL" })
+}
+
+func notFound(command mqsc.Command) string {
+	if command.Object() == "CHSTATUS" {
+		return "AMQ8420I: Channel Status not found.\n"
+	}
+	return "AMQ8147E: IBM MQ object " + command.Name() + " not found.\n"
+}
+
+// formatZOS returns the reports and objects of a reply. A script may count on the column in which an
+// attribute is, so they have the order of Multiplatforms, and no disposition that was not requested.
+func formatZOS(command mqsc.Command, response mqsc.Response) string {
+	var text strings.Builder
+	for _, m := range response.Messages {
+		if !zosFraming.MatchString(m.ID) {
+			fmt.Fprintln(&text, strings.Join(append([]string{m.ID + " " + m.Text}, m.Lines...), "\n"))
+		}
+	}
+	for _, o := range response.Objects {
+		if strings.HasPrefix(o.Message, "CSQN") { // it repeats the command
+			continue
+		}
+		attributes := slices.DeleteFunc(slices.Clone(o.Attributes), func(a mqsc.Attribute) bool {
+			return (a.Name == "QSGDISP" || a.Name == "CHLDISP") && !requests(command, a.Name)
+		})
+		if len(attributes) == 0 {
+			continue
+		}
+		kind, isShared := objectTypes[attributes[0].Name]
+		if isShared {
+			attributes[0].Name = kind.key
+		} else {
+			kind.heading = "CSQM201I: Display " + command.Object() + " details."
+		}
+		if isShared && kind.key != "CONN" {
+			slices.SortStableFunc(attributes[1:], func(a, b mqsc.Attribute) int { return strings.Compare(sortKey(a), sortKey(b)) })
+		}
+		var cells []string
+		for _, a := range attributes {
+			cell := a.Name
+			if !a.Bare {
+				cell += "(" + cmp.Or(a.Value, " ") + ")"
+			}
+			cells = append(cells, cell)
+		}
+		text.WriteString(kind.heading + "\n" + columns(cells...))
+	}
+	return text.String()
+}
+
+// sortKey puts the type of an object first.
+func sortKey(a mqsc.Attribute) string {
+	if a.Name == "TYPE" || a.Name == "CHLTYPE" {
+		return ""
+	}
+	return a.Name
+}
+
+func columns(cells ...string) string { return strings.Join(mqsc.Columns(cells), "\n") + "\n" }

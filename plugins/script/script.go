@@ -1,0 +1,201 @@
+// Package script implements the plugin that runs a site's own check, which is a script or any other
+// executable in the plugins directory.
+//
+// The script runs once for each running queue manager of the target, in a sandbox. The runmqsc and
+// dspmq in its PATH are the shim, which forwards to a session in this plugin. The session sends
+// each DISPLAY to the agent, and refuses all other commands. The script reports as a Nagios plugin
+// does. A proposal is a command that it prints after "mqsc:", and that becomes an action.
+package script
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
+)
+
+// Name is the plugin's name in policies.
+const Name = "script"
+
+// The exit codes of a Nagios plugin.
+const (
+	exitOK = iota
+	exitWarning
+	exitCritical
+	exitUnknown
+)
+
+// Plugin is the script plugin. The zero value is ready to use.
+type Plugin struct{ Version string }
+
+// Describe implements [sdk.Plugin].
+func (p Plugin) Describe() sdk.Description {
+	return sdk.Description{
+		Name:      Name,
+		Version:   p.Version,
+		Doc:       "Runs a site's own check, which asks through runmqsc and reports as a Nagios plugin does.",
+		Platforms: []mq.Platform{mq.IBMi, mq.Multiplatforms, mq.ZOS},
+		Languages: []mq.Language{mq.MQSC, mq.CTL, mq.File}, // the last two tell a standby from a stopped queue manager
+		Actions:   []sdk.Kind{sdk.KindCommand},
+		Schema: schema.Schema{Fields: []schema.Field{
+			{Name: sdk.SettingCommand, Kind: schema.Strings, Required: true,
+				Doc: "Name of an executable in the plugins directory, followed by its arguments."},
+			{Name: "timeout", Kind: schema.Duration, Default: time.Minute, Min: int64(time.Second), Max: int64(time.Hour),
+				Doc: "How long the script may run for one queue manager, including its queries."},
+		}},
+	}
+}
+
+// Plan implements [sdk.Plugin]. It returns an error only if no run of the script has a result, so
+// that a failure on one member does not hide an alarm about another.
+func (Plugin) Plan(ctx context.Context, request sdk.Request, host sdk.Host) (sdk.Plan, error) {
+	command := request.Config.Strings(sdk.SettingCommand)
+	if len(command) == 0 || request.Program.Path == "" {
+		return sdk.Plan{}, errors.New(`"command" must name an executable in the plugins directory`)
+	}
+	managers, err := readManagers(ctx, host, request.Target)
+	if err != nil {
+		return sdk.Plan{}, err
+	}
+	p := &planner{request: request, script: command[0]}
+	var failures []string
+	hasResult := false
+	for _, m := range managers {
+		if m.state != running {
+			p.reportSkipped(m)
+			continue
+		}
+		host.Progress("running " + p.script + " for " + m.name)
+		s := &session{host: host, target: request.Target, managers: managers, manager: m.name}
+		result, err := runScript(ctx, request, s)
+		if s.refused != "" {
+			p.refuse(m.name, "it sent %s to runmqsc, which accepts only DISPLAY; to propose a command, print it after %q", s.refused, proposalPrefix)
+		}
+		if err != nil {
+			failures = append(failures, p.report(m.name, finding.New(finding.TaskFailed, "%v", err)))
+			continue
+		}
+		hasResult = true
+		p.addResult(s, result)
+	}
+	if len(failures) > 0 && !hasResult {
+		return sdk.Plan{}, cmp.Or(ctx.Err(), errors.New(strings.Join(failures, "; ")))
+	}
+	if finding.Has(p.plan.Findings, finding.ActionRefused) {
+		p.plan.Actions = nil
+	}
+	return p.plan, ctx.Err()
+}
+
+// planner holds the state of one plan.
+type planner struct {
+	request sdk.Request
+	script  string // its name
+	plan    sdk.Plan
+}
+
+// report adds a finding about the run for one queue manager, and returns its text. The object names
+// the task too, because the checks of two tasks are different problems.
+func (p *planner) report(manager string, f finding.Finding) string {
+	subject := p.script
+	if p.request.Target.Group {
+		subject += " for " + manager
+	}
+	f.Message = subject + ": " + f.Message
+	f.BlocksDeletion = false
+	p.plan.Findings = append(p.plan.Findings, f.About(p.request.Task+"/"+manager).For(p.request.Target.Name))
+	return f.Message
+}
+
+func (p *planner) refuse(manager, format string, args ...any) {
+	p.report(manager, finding.New(finding.ActionRefused, format, args...).WithRemedy("Correct the script. None of the task's commands was run."))
+}
+
+// reportSkipped raises no alarm for a stopped queue manager, because the watch does.
+func (p *planner) reportSkipped(m manager) {
+	target := p.request.Target.Name
+	switch m.state {
+	case standby:
+		p.plan.Findings = append(p.plan.Findings,
+			finding.ForTarget(target, finding.Standby, "%s was not run, because this host does not have the active instance", p.script))
+	case stopped: // it keeps an earlier alarm about this queue manager open
+		f := finding.ForTarget(target, finding.QueueManagerNotRunning, "%s was not run, because %s is not running", p.script, m.name)
+		p.plan.Findings = append(p.plan.Findings, f.About(m.name).NonBlocking().WithSeverity(finding.Info))
+	default:
+		p.report(m.name, finding.New(finding.ScriptUnknown, "it was not run, because the target does not list this member").
+			WithRemedy(`Add %s to "members" of the target.`, m.name))
+	}
+	p.plan.Objects = append(p.plan.Objects, sdk.Object{Kind: objectCheck, Name: m.name, Verdict: "skipped", Reason: string(m.state)})
+}
+
+// addResult adds what one run of the script has reported.
+func (p *planner) addResult(s *session, r result) {
+	out := parseOutput(r.stdout)
+	text := out.text
+	if r.code != exitOK && (text == "" || r.code == exitUnknown || r.hint != "") {
+		text = strings.TrimPrefix(text+r.diagnosis(), "; ")
+	}
+	text = cmp.Or(text, fmt.Sprintf("exit status %d, without output", r.code))
+
+	verdict := [...]string{"ok", "warning", "critical", "unknown"}[r.code]
+	switch r.code {
+	case exitWarning:
+		p.report(s.manager, finding.New(finding.ScriptAlarm, "%s", text))
+	case exitCritical:
+		p.report(s.manager, finding.New(finding.ScriptAlarm, "%s", text).WithSeverity(finding.Critical))
+	}
+	doubt := cmp.Or(s.unanswered, r.doubt())
+	switch {
+	case r.code == exitUnknown && doubt != "":
+		p.report(s.manager, finding.New(finding.ScriptUnknown, "%s; %s", text, doubt))
+	case r.code == exitUnknown:
+		p.report(s.manager, finding.New(finding.ScriptUnknown, "%s", text))
+	case doubt != "":
+		p.report(s.manager, finding.New(finding.ScriptUnknown, "its result is incomplete: %s", doubt))
+	}
+	if r.code == exitOK && (doubt != "" || s.refused != "") {
+		verdict = "unknown"
+	}
+	p.plan.Objects = append(p.plan.Objects, sdk.Object{Kind: objectCheck, Name: s.manager, Verdict: verdict, Reason: text})
+	if doubt != "" { // a depth of 0, or a command, may only mean that the script saw nothing
+		return
+	}
+	p.addMeasurements(s.manager, out.measurements)
+	if r.code != exitUnknown {
+		p.addProposals(s, out.proposals, text)
+	}
+}
+
+// The kinds of object.
+const (
+	objectCheck       = "check" // the result for one queue manager
+	objectMeasurement = "measurement"
+)
+
+// maxMeasurements limits the metrics that one run can create.
+const maxMeasurements = 1000
+
+var gauges = []sdk.Gauge{{Kind: objectMeasurement, Attribute: "value", Metric: sdk.Metric{
+	Name: "script_value", Help: "Performance data of a script, in the unit that it printed.", Label: "label", OwnerLabel: "queue_manager",
+}}}
+
+func (p *planner) addMeasurements(manager string, list []measurement) {
+	if len(list) > maxMeasurements {
+		p.report(manager, finding.New(finding.ScriptUnknown, "only the first %d of its %d measurements are kept", maxMeasurements, len(list)))
+		list = list[:maxMeasurements]
+	}
+	for _, m := range list {
+		p.plan.Objects = append(p.plan.Objects, sdk.Object{
+			Kind: objectMeasurement, Name: m.label, Owner: manager, Attributes: m.attributes, Reason: m.attributes["value"] + m.attributes["unit"],
+		})
+		p.plan.Gauges = slices.Clone(gauges)
+	}
+}
