@@ -70,12 +70,15 @@ func (r *reader) readArgument(b *block, field schema.Field, attribute *hclsyntax
 		inputs = append(inputs, r.config.StoreInputs)
 	}
 	v := evaluator{
-		inputs: inputs, source: r.source, diags: r.diags, hint: syntaxHint(field),
+		addSecretFile: r.addSecretFile, inputs: inputs, source: r.source, diags: r.diags, hint: syntaxHint(field),
 		allowSecrets: field.Name == "" || field.Secret || isWebhookURL,
 		skipSecrets:  b.Name == "notify" && !r.checks.ChannelSecrets,
 	}.readValue(attribute.Expr)
 	if r.config != nil && v.kind == stringValue && namesFile(attribute.Name) && b.Name != "config" { // a plugin's files may be on the target
 		r.addInput(v)
+		if attribute.Name == "key_file" {
+			r.addSecretFile(v.text)
+		}
 	}
 	s := setting{name: attribute.Name, namePos: r.source.pos(attribute.NameRange), value: v}
 	if field.Name != "" {

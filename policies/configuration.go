@@ -20,6 +20,9 @@ type Configuration struct {
 	Warnings Diagnostics
 	// Inputs are the files that the configuration names, and StoreInputs the secrets of stores among them.
 	Inputs, StoreInputs Inputs
+	// Files are the paths of the configuration's own files, and SecretFiles those of the keys and
+	// passwords that it names.
+	Files, SecretFiles []string
 	// OmittedStore is set by [LoadPartial] if Stores may be incomplete, and says why.
 	OmittedStore error
 

@@ -38,6 +38,13 @@ func (r *reader) addInput(name value) {
 	}
 }
 
+// addSecretFile notes the file of a key or password, whether or not this command reads it.
+func (r *reader) addSecretFile(name string) {
+	if r.config != nil {
+		r.config.SecretFiles = append(r.config.SecretFiles, ResolvePath(r.source.dir(), name))
+	}
+}
+
 // Current returns the digests that the files have now.
 func (in Inputs) Current() Inputs {
 	current := make(Inputs, len(in))

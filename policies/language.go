@@ -266,11 +266,22 @@ var language = []BlockType{{
 			Doc: "How long the records of runs are kept (default `\"400d\"`). Holds, notes, unfinished actions and each task's latest runs never expire. After a change, restart the agent."},
 	},
 }, {
-	Name: "plugins",
-	Doc:  "A configuration has at most one such block.",
+	Name: "plugins", contains: []string{"access"},
+	Doc: "A configuration has at most one such block.",
 	Fields: []schema.Field{
 		{Name: "directory", Kind: schema.String, Doc: "Directory of third-party plugins, whose files are named `mqhk-plugin-NAME` (with `.exe` on Windows)."},
 		{Name: "timeout", Kind: schema.Duration, Min: int64(time.Second), Max: int64(day), Doc: "Timeout for one call to a plugin, such as a plan (default `\"10m\"`)."},
+		{Name: "sandbox", Kind: schema.String, OneOf: []string{SandboxAuto, SandboxRequired, SandboxOff}, Default: SandboxAuto,
+			Doc: "With `auto`, scripts and third-party plugins run in [the sandbox](../plugins.md#the-sandbox) if the system has one, and otherwise without it. " +
+				"With `required`, they do not run without it. With `off`, they never run in it."},
+	},
+}, {
+	Name: "access", Labels: `"NAME"`, Parent: "`plugins`", repeats: true,
+	Doc: "The block widens [the sandbox](../plugins.md#the-sandbox) of one third-party plugin or script. NAME is the name of the plugin, or the file name of the script.",
+	Fields: []schema.Field{
+		{Name: "read", Kind: schema.Strings,
+			Doc: "Further directories or files that it may read and run, such as an interpreter under `/opt`. None may contain the configuration, the state, a key or MQ's data."},
+		{Name: "network", Kind: schema.Bool, Doc: "It may connect to any TCP or UDP port, including the listener of a queue manager."},
 	},
 }, {
 	Name: "plugin", Labels: `"NAME"`, Parent: "`" + LockName + "`", contains: []string{"file"},

@@ -203,6 +203,7 @@ func (r *reader) readFile(s *source) bool {
 		return false
 	}
 	r.source = s
+	r.config.Files = append(r.config.Files, s.name)
 	readers := map[string]func(*block){
 		"policy": r.readPolicy, "queue_manager": r.readManager, "sharing_group": r.readGroup, "store": r.readStore,
 		"plugins": r.readPlugins, "notify": r.readChannel, "ledger": r.readLedger,

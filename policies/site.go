@@ -266,9 +266,24 @@ func (r *reader) checkSettings(s Settings, kind string, at Position, kinds map[s
 
 // PluginSettings holds the settings of the plugins block.
 type PluginSettings struct {
-	Directory string        // empty if only built-in plugins are used
-	Timeout   time.Duration `hcl:"timeout"` // for one call; 0 selects the plugin host's default
-	At        Position      // Line is 0 if there is no plugins block
+	Directory string            // empty if only built-in plugins are used
+	Timeout   time.Duration     `hcl:"timeout"` // for one call; 0 selects the plugin host's default
+	Sandbox   string            `hcl:"sandbox"` // anything but [SandboxRequired] and [SandboxOff] means [SandboxAuto]
+	Access    map[string]Access // by the name of a plugin or script
+	At        Position          // Line is 0 if there is no plugins block
+}
+
+// The values of the setting "sandbox".
+const (
+	SandboxAuto     = "auto"
+	SandboxRequired = "required"
+	SandboxOff      = "off"
+)
+
+// Access is what the sandbox of one plugin or script allows in addition.
+type Access struct {
+	Read    []string // directories and files
+	Network bool     `hcl:"network"`
 }
 
 // readPlugins reads the plugins block. There is at most one in a configuration.
@@ -282,4 +297,20 @@ func (r *reader) readPlugins(b *block) {
 	r.check(b, "directory", "invalid path", func(path string) string {
 		return unless(path != "", "omit directory if only built-in plugins are used")
 	})
+	r.config.Plugins.Access = map[string]Access{}
+	for _, inner := range b.all("access") {
+		name, at := r.label(inner, 0)
+		if _, isDuplicate := r.config.Plugins.Access[name]; isDuplicate {
+			r.diags.add(at, "duplicate access block", "merge the blocks for %q", name)
+		}
+		var access Access
+		inner.decode(&access)
+		for _, path := range inner.list("read") {
+			if path == "" {
+				r.diags.add(inner.pos("read"), "invalid path", "a path must not be empty")
+			}
+			access.Read = append(access.Read, ResolvePath(inner.at.source.dir(), path))
+		}
+		r.config.Plugins.Access[name] = access
+	}
 }

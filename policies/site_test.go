@@ -41,6 +41,8 @@ func TestPluginSettings(t *testing.T) {
 	want := PluginSettings{
 		Directory: filepath.Join(dir, "plugins"), // relative to the configuration file
 		Timeout:   time.Hour,
+		Sandbox:   SandboxAuto,
+		Access:    map[string]Access{},
 	}
 	if diff := cmp.Diff(want, c.Plugins, cmpopts.IgnoreFields(PluginSettings{}, "At")); diff != "" {
 		t.Error(diff)
@@ -53,7 +55,7 @@ func TestNoPluginSettings(t *testing.T) {
 	if err != nil || c.Plugins.Directory != "" {
 		t.Errorf("empty plugins block: got directory %q, %v; want none", c.Plugins.Directory, err)
 	}
-	if c, err = Load(testChecks(), t.TempDir()); err != nil || c.Plugins != (PluginSettings{}) {
+	if c, err = Load(testChecks(), t.TempDir()); err != nil || c.Plugins.Directory != "" || c.Plugins.At.Line != 0 {
 		t.Errorf("no plugins block: got %v, %v; want zero settings", c.Plugins, err)
 	}
 }

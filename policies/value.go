@@ -64,12 +64,13 @@ const interpolationHint = "interpolation is not supported: write the value, or $
 // evaluator reads literals from the syntax tree. It never evaluates an HCL expression, so
 // a file cannot trigger unbounded computation.
 type evaluator struct {
-	inputs       []Inputs // each receives the secret files
-	source       *source
-	allowSecrets bool   // env and file are allowed
-	skipSecrets  bool   // env and file are not called, and give the zero Secret
-	hint         string // expected syntax, shown for an unquoted word
-	diags        *Diagnostics
+	inputs        []Inputs          // each receives the secret files that are read
+	addSecretFile func(name string) // receives those that are skipped too
+	source        *source
+	allowSecrets  bool   // env and file are allowed
+	skipSecrets   bool   // env and file are not called, and give the zero Secret
+	hint          string // expected syntax, shown for an unquoted word
+	diags         *Diagnostics
 }
 
 // readValue reads one expression. On failure it reports an error and returns an
@@ -180,7 +181,11 @@ func (e evaluator) readSecretCall(at Position, expr *hclsyntax.FunctionCallExpr)
 		return argument
 	case argument.kind != stringValue || argument.text == "":
 		return e.reportInvalid(argument.at, expr.Name+" takes one string", "not a %s", argument.kind)
-	case e.skipSecrets:
+	}
+	if expr.Name == "file" {
+		e.addSecretFile(argument.text)
+	}
+	if e.skipSecrets {
 		return value{at: at, kind: secretValue}
 	}
 	// Errors name the variable or file, never the value.

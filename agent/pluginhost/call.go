@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/sandbox"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -66,6 +67,8 @@ func call[T any](ctx context.Context, p *Process, method string, run func(contex
 		err = fmt.Errorf("plugin %s: %s: %w", p.name, method, cause)
 	case status.Code(err) == codes.Unavailable:
 		err = &CrashError{Plugin: p.name, Call: method, Exit: p.child.exitStatus(), Stderr: p.log.tail(), Err: err}
+	case p.child != nil && p.child.box != nil && sandbox.SuggestsDenial(err.Error()):
+		err = &PluginError{Plugin: p.name, Call: method, Err: fmt.Errorf("%w; %s", err, sandbox.Hint)}
 	default:
 		err = &PluginError{Plugin: p.name, Call: method, Err: err}
 	}

@@ -2,9 +2,11 @@ package pluginhost
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/netip"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
@@ -13,6 +15,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/internal/procgroup"
+	"github.com/mqhk/mqhk/internal/sandbox"
 )
 
 // child implements go-plugin's runner.Runner. The library's own runner would share the
@@ -20,19 +23,46 @@ import (
 type child struct {
 	cmd       *exec.Cmd
 	kill      context.CancelFunc // kills the process group, or prevents the start
+	box       *sandbox.Box       // nil without a sandbox
 	socketDir string
 	log       *outputLog
 	handshake io.ReadCloser // the first line of standard output
 	exited    chan struct{}
+	exit      string // see exitStatus; valid once exited is closed
 }
 
-func newChild(ctx context.Context, path string, args []string, socketDir string, log *outputLog) *child {
-	ctx, kill := context.WithCancel(ctx)
-	cmd := exec.CommandContext(ctx, path, args...)
-	cmd.Args[0] = filepath.Base(path)
-	cmd.WaitDelay = exitTimeout / 4 // a descendant may hold the output open
-	procgroup.KillOnCancel(cmd)
-	return &child{cmd: cmd, kill: kill, socketDir: socketDir, log: log, exited: make(chan struct{})}
+func newChild(ctx context.Context, path string, source Source, log *outputLog) (*child, error) {
+	c := &child{log: log, exited: make(chan struct{})}
+	if source.Sandbox == nil {
+		dir, err := sandbox.MakeTempDir("mqhk-socket-", 10*time.Minute)
+		if err != nil {
+			return nil, fmt.Errorf("creating a socket directory: %w", err)
+		}
+		c.socketDir = dir
+	} else {
+		box, err := sandbox.New(source.Sandbox)
+		if err != nil {
+			return nil, err
+		}
+		box.Listens = true
+		c.box = box
+		c.socketDir = box.TempDir()
+	}
+	ctx, c.kill = context.WithCancel(ctx)
+	c.cmd = exec.CommandContext(ctx, path, source.Args...)
+	c.cmd.Args[0] = filepath.Base(path)
+	return c, nil
+}
+
+// removeSocketDir is called after the launch. The connection outlives the socket's name, so a later
+// crash leaves nothing. A running sandbox still needs its directory, and removes it in any case.
+func (c *child) removeSocketDir() {
+	switch {
+	case c.box == nil:
+		_ = os.RemoveAll(c.socketDir)
+	case c.cmd.Process == nil:
+		c.box.Close()
+	}
 }
 
 func (c *child) Start(context.Context) error {
@@ -51,17 +81,43 @@ func (c *child) Start(context.Context) error {
 	if _, err := c.cmd.StdinPipe(); err != nil {
 		return err
 	}
-	if err := c.cmd.Start(); err != nil {
+	if err := c.start(); err != nil {
 		return err
 	}
 	go func() {
-		_ = c.cmd.Wait() // see exitStatus
-		procgroup.Kill(c.cmd)
+		c.exit = c.wait()
 		stderr.flush()
 		_ = writer.Close()
 		close(c.exited)
 	}()
 	return nil
+}
+
+func (c *child) start() error {
+	if c.box != nil {
+		return c.box.Start(c.cmd)
+	}
+	c.cmd.WaitDelay = exitTimeout / 4 // a descendant may hold the output open
+	procgroup.KillOnCancel(c.cmd)
+	return c.cmd.Start()
+}
+
+// wait says how the process has ended, after it has killed the descendants.
+func (c *child) wait() string {
+	if c.box == nil {
+		_ = c.cmd.Wait()
+		procgroup.Kill(c.cmd)
+		return c.cmd.ProcessState.String()
+	}
+	defer c.box.Close()
+	switch err := c.box.Wait(); {
+	case err == nil:
+		return "exit status 0"
+	case errors.As(err, new(*sandbox.ExitError)):
+		return err.Error() + "; " + sandbox.Hint
+	default:
+		return sanitize(err.Error())
+	}
 }
 
 // stop calls shutdown, which blocks while the process hangs, and kills what is left.
@@ -84,7 +140,7 @@ func (c *child) exitStatus() string {
 	if c == nil || c.cmd.Process == nil || !waitForExit(c.exited) {
 		return ""
 	}
-	return c.cmd.ProcessState.String()
+	return c.exit
 }
 
 func waitForExit(done <-chan struct{}) bool {

@@ -2,7 +2,7 @@
 // plugins run the same way; see [SelfExec].
 //
 // Plugins are untrusted. Each gets its own process group, filtered environment and TLS
-// certificate. Every call has a deadline, and output is sanitized before it is shown.
+// certificate, and a third-party plugin also a sandbox. Every call has a deadline, and output is sanitized before it is shown.
 // [wire.Client] refuses queries that are not read-only.
 package pluginhost
 
@@ -15,11 +15,8 @@ import (
 	"log/slog"
 	"os"
 	"os/exec"
-	"path/filepath"
-	"runtime"
 	"slices"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -27,8 +24,8 @@ import (
 	"github.com/hashicorp/go-plugin/runner"
 	"google.golang.org/grpc"
 
-	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/internal/procgroup"
+	"github.com/mqhk/mqhk/internal/sandbox"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/plugins/sdk/serve"
 	"github.com/mqhk/mqhk/plugins/sdk/wire"
@@ -46,6 +43,8 @@ type Source struct {
 	Args   []string // without the program name
 	Env    []string // NAME=VALUE, in addition to [procgroup.Environ]
 	SHA256 string   // expected hash of Path in lower-case hex; empty skips the check
+
+	Sandbox *sandbox.Policy // nil runs the plugin without one
 }
 
 // SelfExec returns the source of a built-in plugin, which the running executable serves.
@@ -130,13 +129,12 @@ func (p *Process) launch(ctx context.Context, source Source) error {
 	}
 	defer executable.close()
 	p.sha256 = executable.sha256
-	dir, err := makeSocketDir()
+	c, err := newChild(context.WithoutCancel(ctx), executable.path, source, p.log)
 	if err != nil {
-		return fmt.Errorf("creating a socket directory: %w", err)
+		return err
 	}
-	defer os.RemoveAll(dir) // the connection outlives the socket's name, so a later crash leaves nothing
-
-	c := newChild(context.WithoutCancel(ctx), executable.path, source.Args, dir, p.log)
+	defer c.removeSocketDir()
+	dir := c.socketDir
 	defer context.AfterFunc(ctx, c.kill)() // go-plugin takes no context, but returns when the process ends
 	client := goplugin.NewClient(&goplugin.ClientConfig{
 		HandshakeConfig:  wire.Handshake,
@@ -169,39 +167,6 @@ func (p *Process) launch(ctx context.Context, source Source) error {
 		return fmt.Errorf("the plugin reports its name as %.100q", name)
 	}
 	return nil
-}
-
-// makeSocketDir creates a private directory whose path leaves room for a socket's name.
-func makeSocketDir() (string, error) {
-	const maxBase = len(syscall.RawSockaddrUnix{}.Path) - len("/mqhk-socket-0123456789/plugin0123456789\x00")
-	base, err := filepath.Abs(os.TempDir())
-	if err != nil {
-		return "", err
-	}
-	if len(base) > maxBase && runtime.GOOS != "windows" {
-		base = "/tmp"
-	}
-	removeOldSocketDirs(base)
-	dir, err := os.MkdirTemp(base, "mqhk-socket-")
-	if runtime.GOOS == "linux" && errors.Is(err, syscall.ENOSPC) {
-		return os.MkdirTemp("/dev/shm", "mqhk-socket-") // mqhk must be able to free space on a full disk
-	}
-	return dir, err
-}
-
-var socketDirName = lazyregexp.New(`^mqhk-socket-[0-9]+$`)
-
-// removeOldSocketDirs cleans up after hosts that were killed while starting a plugin.
-func removeOldSocketDirs(base string) {
-	entries, _ := os.ReadDir(base) // a leftover directory is harmless
-	for _, entry := range entries {
-		if !entry.IsDir() || !socketDirName.MatchString(entry.Name()) {
-			continue
-		}
-		if info, err := entry.Info(); err == nil && time.Since(info.ModTime()) > 10*time.Minute {
-			_ = os.RemoveAll(filepath.Join(base, entry.Name())) // does not follow symbolic links
-		}
-	}
 }
 
 // SHA256 returns the hash of the plugin's executable in lower-case hex. For a built-in plugin it

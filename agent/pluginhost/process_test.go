@@ -173,12 +173,16 @@ func TestPluginExitsWithHost(t *testing.T) {
 }
 
 func TestOnlyOldSocketDirectoriesAreRemoved(t *testing.T) {
-	base, old := t.TempDir(), time.Now().Add(-time.Hour)
+	base, err := os.MkdirTemp("/tmp", "") //nolint:usetesting // a socket needs a short path
+	must(t, err)
+	defer os.RemoveAll(base)
+	old := time.Now().Add(-time.Hour)
 	t.Chdir(base)
 	for name, modified := range map[string]time.Time{"mqhk-socket-1": old, "mqhk-socket-2": time.Now(), "mqhk-socket-notes": old} {
 		must(t, errors.Join(os.Mkdir(name, 0o700), os.Chtimes(name, modified, modified)))
 	}
-	removeOldSocketDirs(base)
+	t.Setenv("TMPDIR", base)
+	start(t, SelfExec("fake"))
 	if left, _ := filepath.Glob("*"); fmt.Sprint(left) != "[mqhk-socket-2 mqhk-socket-notes]" {
 		t.Errorf("left: %v", left)
 	}

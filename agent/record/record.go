@@ -6,6 +6,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/internal/sandbox"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -121,6 +122,8 @@ type Plugin struct {
 	SHA256  string `json:"sha256"`  // hash of the executable
 
 	IsScript bool `json:"is_script,omitempty"` // it is a script, which has no version
+
+	Sandbox *sandbox.Status `json:"sandbox,omitempty"` // absent for a built-in plugin, and in records before 0.4.0
 }
 
 // Target is the result of one task of one policy on one target. If several policies apply

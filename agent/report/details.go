@@ -278,4 +278,24 @@ func addRunInfo(d *document, run record.Run) {
 		info.Rows = append(info.Rows, row(label, text))
 	}
 	d.addTable(info)
+	addSandboxes(d, run)
+}
+
+// addSandboxes says how far the scripts and third-party plugins were confined.
+func addSandboxes(d *document, run record.Run) {
+	confined := slices.DeleteFunc(slices.Clone(run.Plugins), func(p record.Plugin) bool { return p.Sandbox == nil })
+	for _, status := range repeat.Distinct(confined, func(p record.Plugin) string { return p.Sandbox.String() }) {
+		var names []string
+		tone := toneWarning
+		for _, p := range confined {
+			if p.Sandbox.String() != status {
+				continue
+			}
+			names = append(names, p.Name)
+			if p.Sandbox.InForce {
+				tone = toneDim
+			}
+		}
+		d.addParagraph(styled(tone, fmt.Sprintf("Sandbox of %s: %s.", strings.Join(names, ", "), status)))
+	}
 }

@@ -53,6 +53,7 @@ func buildDocument(o overview, options Options) (d document) {
 		}
 		d.addBreak()
 		addFooter(&d, o.Record)
+		addSandboxes(&d, o.Run)
 	}
 	d.addParagraph(banner(o.Record))
 	addNextCommands(&d, o, options)

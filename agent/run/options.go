@@ -12,6 +12,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/planfile"
 	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/sandbox"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -60,6 +61,8 @@ type Config struct {
 	Plugins Plugins
 	// Program checks the script of that name. It is required if a task runs one.
 	Program func(name string) (sdk.Program, error)
+	// Sandbox says how far the script or third-party plugin of that name is confined. It is optional.
+	Sandbox func(name string) sandbox.Status
 	// Builtins names the plugins that are part of mqhk.
 	Builtins []string
 	// After is used to wait. The default is time.After.

@@ -165,6 +165,11 @@ func (r *runner) pluginRecords(results []result) []record.Plugin {
 			list = append(list, script)
 		}
 	}
+	for i, p := range list {
+		if r.Sandbox != nil && (p.IsScript || !slices.Contains(r.Builtins, p.Name)) {
+			list[i].Sandbox = new(r.Sandbox(p.Name))
+		}
+	}
 	return list
 }
 

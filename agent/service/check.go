@@ -80,6 +80,7 @@ func (s *Service) CheckTargets(ctx context.Context, source Source, patterns []st
 		}
 		responded := slices.ContainsFunc(checks, func(c platform.CheckResult) bool { return c.Verdict != platform.Unknown })
 		checks = append(checks, sess.checkScripts(target)...)
+		checks = append(checks, sess.checkSandboxes(target)...)
 		result.Targets = append(result.Targets, TargetCheck{Name: target.String(), Unresponsive: !responded, Checks: checks})
 	}
 
@@ -223,6 +224,35 @@ func (s *Session) checkScripts(target mq.Target) (checks []platform.CheckResult)
 	for _, name := range scriptNames([]policies.Policy{own}) {
 		_, err := s.registryFor(s.Config).Program(name)
 		checks = append(checks, checkResult("script "+name, err, platform.ForPlan))
+	}
+	return checks
+}
+
+// checkSandboxes says how far the scripts and third-party plugins of a target's tasks are confined.
+func (s *Session) checkSandboxes(target mq.Target) (checks []platform.CheckResult) {
+	var names []string
+	for _, task := range tasksOn(target, SitePolicies(s.Config)...) {
+		if name, ok := task.Script(); ok {
+			names = appendNew(names, name)
+		} else if _, isBuiltin := s.Builtins[task.Plugin]; !isBuiltin {
+			names = appendNew(names, task.Plugin)
+		}
+	}
+	plugins := s.registryFor(s.Config)
+	for _, name := range names {
+		_, err := plugins.SandboxFor(name)
+		check := checkResult("sandbox of "+name, err, platform.ForPlan)
+		if err == nil {
+			status := plugins.SandboxStatus(name)
+			check.Optional = true
+			if status.InForce {
+				check.Description += ": " + status.String()
+			} else {
+				check.Verdict = platform.No
+				check.Detail = status.String()
+			}
+		}
+		checks = append(checks, check)
 	}
 	return checks
 }

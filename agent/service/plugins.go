@@ -84,6 +84,7 @@ func (s *Service) registryFor(config *policies.Configuration) *registry.Registry
 		return s.Override.Plugins
 	}
 	pluginRegistry := &registry.Registry{Builtins: s.Builtins.Names(), Settings: config.Plugins}
+	pluginRegistry.Private = func() []registry.PrivatePath { return s.privatePaths(config) }
 	if path, ok := s.FindConfig(); ok {
 		pluginRegistry.Config = lockFileDir(path)
 	}

@@ -275,6 +275,7 @@ func (s *Session) RunOptions(mode connect.Mode) run.Options {
 			Targets:      s.targets.list,
 			Plugins:      pluginStarter{s},
 			Program:      s.registryFor(s.Config).Program,
+			Sandbox:      s.registryFor(s.Config).SandboxStatus,
 			Constraints:  s.retentionConstraints,
 			Windows:      s.bindingWindows,
 			Builtins:     s.Builtins.Names(),

@@ -1,16 +1,29 @@
 // Package sandbox runs an untrusted program, such as a site's script or a third-party plugin,
-// so that it can do nothing but talk to the process that started it.
+// so that it can do nothing but talk to the process that started it. It needs Linux 5.13 with
+// Landlock, but neither root, namespaces nor control groups.
+//
+// Three processes take part:
+//
+//	the starter --> the supervisor --> the program and its descendants
+//
+// The starter calls [Box.Start]. The supervisor is another instance of the starter's executable. It
+// measures what the program uses, answers the system calls that a filter cannot judge, and kills
+// all descendants when the program or the starter ends. The program is confined in two ways:
+// Landlock limits the files that it can open, and a seccomp filter lists the system calls that it
+// can make.
+//
+// docs/development/decisions/0021-sandbox.md has the reasons for this design.
 package sandbox
 
 import (
 	"errors"
 	"fmt"
-	"io"
-	"net"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"strings"
 	"syscall"
 	"time"
 
@@ -27,17 +40,32 @@ type Policy struct {
 // Hint is for the error message of a program that has failed in a sandbox.
 const Hint = "it runs in a sandbox, which may have denied it something; see docs/plugins.md#the-sandbox"
 
+var denial = lazyregexp.New(`(?i)permission denied|not permitted|not found|no such file|not implemented|unreachable|` +
+	`cannot allocate|out of memory|file too large|size limit`)
+
+// SuggestsDenial reports whether a program's error message may be the result of a denial.
+func SuggestsDenial(text string) bool { return denial.MatchString(text) }
+
+// UnavailableError says why this system cannot confine a program.
+type UnavailableError struct{ Reason string }
+
+func (e *UnavailableError) Error() string { return e.Reason }
+
 // Box is the sandbox of one run of one program.
 type Box struct {
-	policy *Policy
-	dir    string
-	cmd    *exec.Cmd
+	// Listens lets the program listen on one Unix socket in TempDir. Set it before Start.
+	Listens bool
+
+	policy  *Policy
+	dir     string
+	cmd     *exec.Cmd
+	control *os.File // the connection to the supervisor; nil without one
 }
 
 // New creates the directories of a sandbox. With a nil policy, the program gets these directories
 // and its own process group, but is not confined. The caller must close the box.
 func New(policy *Policy) (*Box, error) {
-	dir, err := MakeTempDir()
+	dir, err := MakeTempDir("mqhk-sandbox-", 7*24*time.Hour)
 	if err != nil {
 		return nil, fmt.Errorf("creating a temporary directory: %w", err)
 	}
@@ -67,8 +95,11 @@ func (b *Box) Start(cmd *exec.Cmd) error {
 	b.cmd = cmd
 	cmd.Dir = b.TempDir()
 	cmd.Env = append(cmd.Env, "HOME="+b.TempDir(), "TMPDIR="+b.TempDir())
-	cmd.WaitDelay = time.Second / 2 // a descendant may hold the output open
 	procgroup.KillOnCancel(cmd)
+	if b.policy != nil {
+		return b.startSupervisor()
+	}
+	cmd.WaitDelay = time.Second / 2 // a descendant may hold the output open
 	return cmd.Start()
 }
 
@@ -77,6 +108,9 @@ func (b *Box) Start(cmd *exec.Cmd) error {
 // has exceeded.
 func (b *Box) Wait() error {
 	err := b.cmd.Wait()
+	if b.policy != nil {
+		return b.readResult(err)
+	}
 	procgroup.Kill(b.cmd)
 	switch state := b.cmd.ProcessState; {
 	case state == nil:
@@ -96,22 +130,55 @@ type ExitError struct {
 func (e *ExitError) Error() string { return e.Text }
 
 // Close removes the directories.
-func (b *Box) Close() { _ = os.RemoveAll(b.dir) }
+func (b *Box) Close() { removeDir(b.dir) }
 
-// Dial connects a program to the [Box.Channel] at path, whether or not it is confined.
-func Dial(path string) (io.ReadWriteCloser, error) { return net.Dial("unix", path) }
+// removeDir removes a directory, even if a program has taken its own permissions away in it.
+func removeDir(dir string) {
+	if os.RemoveAll(dir) == nil {
+		return
+	}
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return
+	}
+	defer root.Close()
+	_ = fs.WalkDir(root.FS(), ".", func(path string, entry fs.DirEntry, err error) error {
+		if err == nil && entry.IsDir() {
+			_ = root.Chmod(path, 0o700)
+		}
+		return nil
+	})
+	_ = os.RemoveAll(dir) // MakeTempDir tries again later
+}
 
-// MakeTempDir creates a private directory whose path leaves room for a socket's name.
-func MakeTempDir() (string, error) {
-	const maxBase = len(syscall.RawSockaddrUnix{}.Path) - len("/mqhk-sandbox-0123456789/tmp/plugin0123456789\x00")
+// MakeTempDir creates a private directory whose name begins with prefix, and whose path leaves room
+// for a socket's name. It removes those older than maxAge, which killed processes have left.
+func MakeTempDir(prefix string, maxAge time.Duration) (string, error) {
+	const maxPath = len(syscall.RawSockaddrUnix{}.Path) - len("/0123456789/tmp/plugin0123456789\x00")
 	base, err := filepath.Abs(os.TempDir())
 	if err != nil {
 		return "", err
 	}
-	if len(base) > maxBase && runtime.GOOS != "windows" {
+	if len(base)+len(prefix) > maxPath && runtime.GOOS != "windows" {
 		base = "/tmp"
 	}
-	return os.MkdirTemp(base, "mqhk-sandbox-")
+	removeOldDirs(base, prefix, maxAge)
+	dir, err := os.MkdirTemp(base, prefix)
+	if runtime.GOOS == "linux" && errors.Is(err, syscall.ENOSPC) {
+		return os.MkdirTemp("/dev/shm", prefix) // mqhk must be able to free space on a full disk
+	}
+	return dir, err
 }
 
-var _ = lazyregexp.New
+func removeOldDirs(base, prefix string, maxAge time.Duration) {
+	entries, _ := os.ReadDir(base) // a leftover directory is harmless
+	for _, entry := range entries {
+		number, hasPrefix := strings.CutPrefix(entry.Name(), prefix)
+		if !entry.IsDir() || !hasPrefix || number == "" || strings.Trim(number, "0123456789") != "" {
+			continue
+		}
+		if info, err := entry.Info(); err == nil && time.Since(info.ModTime()) > maxAge {
+			_ = os.RemoveAll(filepath.Join(base, entry.Name())) // does not follow symbolic links
+		}
+	}
+}

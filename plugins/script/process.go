@@ -42,7 +42,6 @@ type result struct {
 }
 
 var (
-	denial = lazyregexp.New(`(?i)permission denied|not permitted|not found|no such file|read-only file system|not implemented|cannot allocate|unreachable`)
 	// otherProgram matches the complaint of a shell that could not start MQ's own program.
 	otherProgram = lazyregexp.New(`(?i)\b(runmqsc|dspmq)(\.exe)?'?: (permission denied|(command )?not found|no such file|cannot (execute|ask))`)
 )
@@ -102,7 +101,7 @@ func runScript(ctx context.Context, request sdk.Request, s *session) (result, er
 	stop()
 
 	r := result{stdout: string(stdout.data), isCut: stdout.isCut, stderr: printable(string(stderr))}
-	if program.Sandbox != nil && denial.MatchString(fmt.Sprint(r.stderr, err)) {
+	if program.Sandbox != nil && sandbox.SuggestsDenial(fmt.Sprint(r.stderr, err)) {
 		r.hint = "; " + sandbox.Hint
 	}
 	exit, hasExited := errors.AsType[*sandbox.ExitError](err)

@@ -53,7 +53,7 @@ func generateReportSchema(t *testing.T) *jsonschema.Schema {
 		}
 		return nil
 	}}
-	for _, dir := range []string{"agent/record", "agent/report", "agent/monitor", "core/disk", "core/finding", "plugins/sdk"} {
+	for _, dir := range []string{"agent/record", "agent/report", "agent/monitor", "core/disk", "core/finding", "internal/sandbox", "plugins/sdk"} {
 		// The library joins its first two arguments to get the import path.
 		if err := reflector.AddGoComments("github.com/mqhk/mqhk/tests/manual", repositoryRoot+"/"+dir, jsonschema.WithFullComment()); err != nil {
 			t.Fatal(err)

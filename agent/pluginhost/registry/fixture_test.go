@@ -55,12 +55,13 @@ type fixture struct {
 	*Registry
 }
 
-// newFixture returns a fixture whose only built-in plugin is journal.
+// newFixture returns a fixture whose only built-in plugin is journal. It has no sandbox, so that
+// a plugin can show with a file that it has run.
 func newFixture(t *testing.T) *fixture {
 	t.Helper()
 	fx := &fixture{t, &Registry{
 		Builtins: []string{"journal"}, Config: filepath.Join(t.TempDir(), "mqhk.d"),
-		Settings: policies.PluginSettings{Directory: filepath.Join(t.TempDir(), "plugins")},
+		Settings: policies.PluginSettings{Sandbox: policies.SandboxOff, Directory: filepath.Join(t.TempDir(), "plugins")},
 	}}
 	fx.must(os.Mkdir(fx.Config, 0o755))
 	fx.must(os.Mkdir(fx.Settings.Directory, 0o755))

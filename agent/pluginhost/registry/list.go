@@ -11,6 +11,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/pluginhost"
 	"github.com/mqhk/mqhk/internal/acl"
+	"github.com/mqhk/mqhk/internal/sandbox"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/plugins/sdk/wire"
 	"github.com/mqhk/mqhk/policies"
@@ -29,6 +30,8 @@ type Entry struct {
 	Fix     string `json:"fix,omitempty"`    // the command that would allow it to start
 
 	IsScript bool `json:"is_script,omitempty"` // Name is that of its file
+
+	Sandbox *sandbox.Status `json:"sandbox,omitempty"` // see [Registry.WithSandbox]
 }
 
 func (e Entry) refusal() error { return &RefusedError{e.State, e.Reason, e.Fix} }

@@ -35,6 +35,7 @@ type Registry struct {
 	Config   string                  // the configuration directory; may be empty
 	Settings policies.PluginSettings // from the configuration
 	Command  []string                // command prefix for suggested fixes; default "mqhk"
+	Private  func() []PrivatePath    // what no sandbox may read; optional
 }
 
 // ReadLock reads the lock file of a configuration directory. It returns
@@ -81,7 +82,12 @@ func (r *Registry) Start(ctx context.Context, name string, log slog.Handler) (*p
 
 // start starts the entry's file if it has the entry's hash.
 func (r *Registry) start(ctx context.Context, entry Entry, log slog.Handler) (*pluginhost.Process, error) {
-	process, err := pluginhost.Start(ctx, pluginhost.Source{Name: entry.Name, Path: entry.Path, SHA256: entry.SHA256}, r.HostSettings(log))
+	policy, err := r.SandboxFor(entry.Name)
+	if err != nil {
+		return nil, err
+	}
+	source := pluginhost.Source{Name: entry.Name, Path: entry.Path, SHA256: entry.SHA256, Sandbox: policy}
+	process, err := pluginhost.Start(ctx, source, r.HostSettings(log))
 	if mismatch, ok := errors.AsType[*pluginhost.HashError](err); ok {
 		return nil, &RefusedError{State: Mismatch, Reason: mismatch.Error(), Fix: r.commandLine("plugin", "lock", "--replace", entry.Name)}
 	}

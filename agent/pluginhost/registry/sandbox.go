@@ -1,9 +1,97 @@
 package registry
 
-import "github.com/mqhk/mqhk/internal/sandbox"
+import (
+	"errors"
+	"fmt"
+
+	"github.com/mqhk/mqhk/internal/sandbox"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// PrivatePath is a file or directory that no sandbox may read.
+type PrivatePath struct {
+	Path string
+	What string // such as "a key"
+}
+
+// SandboxStatus says how far the third-party plugin or script of that name is confined when it runs.
+func (r *Registry) SandboxStatus(name string) sandbox.Status {
+	if r.Settings.Sandbox == policies.SandboxOff {
+		return sandbox.Status{Reason: `the plugins block has sandbox = "off"`}
+	}
+	if err := sandbox.Check(); err != nil {
+		return sandbox.Status{Reason: err.Error()}
+	}
+	access := r.Settings.Access[name]
+	return sandbox.Status{InForce: !access.Network, Read: access.Read, Network: access.Network}
+}
+
+// WithSandbox adds the status of its sandbox to an entry that could be started. If the sandbox
+// prevents the start, the entry becomes Broken.
+func (r *Registry) WithSandbox(e Entry) Entry {
+	if e.State != Locked && e.State != NotLocked && e.State != Ready {
+		return e
+	}
+	if _, err := r.SandboxFor(e.Name); err != nil {
+		e.State = Broken
+		e.Reason = err.Error()
+		e.Fix = ""
+		return e
+	}
+	e.Sandbox = new(r.SandboxStatus(e.Name))
+	return e
+}
 
 // SandboxFor returns the sandbox of the third-party plugin or script of that name, or nil if it
 // runs without one. With an error, it must not be started.
 func (r *Registry) SandboxFor(name string) (*sandbox.Policy, error) {
-	return &sandbox.Policy{Read: []string{r.Settings.Directory}}, nil
+	if r.Settings.Sandbox == policies.SandboxOff {
+		return nil, nil
+	}
+	switch err := sandbox.Check(); {
+	case err == nil:
+	case !errors.As(err, new(*sandbox.UnavailableError)): // a failure that may pass must not open the sandbox
+		return nil, err
+	case r.Settings.Sandbox == policies.SandboxRequired:
+		return nil, fmt.Errorf(`the sandbox is required at %s, but %w; to run %s without one, set sandbox = "auto"`, r.Settings.At, err, name)
+	default:
+		return nil, nil
+	}
+	access := r.Settings.Access[name]
+	policy := &sandbox.Policy{Network: access.Network}
+	for _, dir := range append([]string{r.Settings.Directory}, access.Read...) {
+		if dir != "" {
+			policy.Read = append(policy.Read, sandbox.Resolve(dir))
+		}
+	}
+	if err := r.checkReadable(policy); err != nil {
+		return nil, fmt.Errorf("%s is not started, because %w", name, err)
+	}
+	return policy, nil
+}
+
+// checkReadable returns an error if a policy would let a program read what is private.
+func (r *Registry) checkReadable(policy *sandbox.Policy) error {
+	if r.Private == nil {
+		return nil
+	}
+	readable := policy.Readable()
+	for _, private := range r.Private() {
+		path := sandbox.Resolve(private.Path)
+		for i, dir := range readable {
+			isChosen := i < len(policy.Read)
+			if !sandbox.Contains(dir, path) && (!isChosen || !sandbox.Contains(path, dir)) {
+				continue
+			}
+			remedy := "move that to another directory"
+			switch {
+			case i == 0 && r.Settings.Directory != "":
+				remedy = fmt.Sprintf(`give plugins and scripts a directory of their own, and correct "directory" at %s`, r.Settings.At)
+			case isChosen:
+				remedy = fmt.Sprintf(`name a narrower directory in "read", in the plugins block at %s`, r.Settings.At)
+			}
+			return fmt.Errorf("its sandbox could read %s, and with it %s (%s); %s", dir, private.What, private.Path, remedy)
+		}
+	}
+	return nil
 }

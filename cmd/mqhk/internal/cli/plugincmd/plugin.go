@@ -35,8 +35,8 @@ func NewCommand(shared *cliutil.App) *cobra.Command {
 		&cobra.Command{Use: "list", Short: "List plugins and scripts, and their state",
 			Long: `Show the built-in plugins, the third-party plugins in the configured
 directory, locked plugins whose file is missing, and the scripts that tasks name.
-For each it shows the version, hash, state and any reason why it cannot be
-started. Nothing is executed.`,
+For each it shows the version, hash and state, and its sandbox or the reason
+why it cannot be started. No plugin or script is executed.`,
 			Args: cobra.NoArgs,
 			RunE: func(*cobra.Command, []string) error { return a.pluginList() }},
 		&cobra.Command{Use: "describe NAME", Short: "Show a plugin's description and settings", Args: cobra.ExactArgs(1), ValidArgsFunction: a.completeNames,
@@ -75,7 +75,9 @@ func (a *app) pluginList() error {
 		return err
 	}
 	thirdParty, listErr := reg.List()
-	list = slices.Concat(list, thirdParty, scripts)
+	for _, entry := range slices.Concat(thirdParty, scripts) {
+		list = append(list, reg.WithSandbox(entry))
+	}
 	if err := a.PrintText(list, func(out *cliutil.Text) { writeList(out, list) }); err != nil {
 		return err
 	}
@@ -113,6 +115,9 @@ func writeList(out *cliutil.Text, list []registry.Entry) {
 		}
 		if p.Fix != "" {
 			table.Detailf("to trust it, run: %s", p.Fix)
+		}
+		if p.Sandbox != nil {
+			table.Detailf("sandbox: %s", p.Sandbox)
 		}
 	}
 	out.Table(&table)
