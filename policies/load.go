@@ -52,6 +52,7 @@ type PluginTraits struct {
 	BacksUp         bool // as in its description
 	ReportsRecovery bool // likewise
 	OnlyZOS         bool // it supports no other platform; known only of a built-in plugin
+	IsThirdParty    bool // it is in the lock file
 	RunsScript      bool // it is built in, and runs the script that its setting "command" names
 }
 

@@ -267,13 +267,13 @@ func (p Policy) AllTasks() []Task {
 // Objection returns why p keeps an agent from applying a task of another policy on a target now,
 // or "". A change freeze is meant for the target, and the copies in a store are shared, so
 // neither may depend on which policy runs. prune is nil for a task of a plugin.
-func (p Policy) Objection(plugin string, prune *StoreTask, target mq.Target, now time.Time) string {
+func (p Policy) Objection(applied Task, prune *StoreTask, target mq.Target, now time.Time) string {
 	if prune != nil && p.KeepsCopies(target, prune.Store) {
 		return "policy " + p.Name + " keeps all copies"
 	}
 	for _, task := range p.Tasks {
 		settings := p.ScheduleOf(task)
-		isSameWork := task.Plugin == plugin || prune != nil && task.UsesStrategy()
+		isSameWork := task.Program() == applied.Program() || prune != nil && task.UsesStrategy()
 		if !task.Matches(target) || !isSameWork || settings == nil || settings.Mode != Apply {
 			continue
 		}
@@ -335,7 +335,7 @@ func (t Task) needsStore() bool {
 // these actions from a plugin that has them by default still decides, and constrains the others.
 func (t Task) UsesStrategy() bool {
 	kinds := Actions(AllowDelete, AllowArchive, AllowMarkArchived, AllowDeleteArchiveLogs, AllowMigrateArchiveLogs)
-	return slices.ContainsFunc(kinds, t.hasOrWithholds)
+	return !t.traits.RunsScript && slices.ContainsFunc(kinds, t.hasOrWithholds)
 }
 
 // hasOrWithholds reports whether the task has c, or would have it without an allow argument.
@@ -366,6 +366,21 @@ func (t Task) Script() (string, bool) {
 		return "", t.traits.RunsScript
 	}
 	return command[0], true
+}
+
+// Program names the code that the task runs, as "plugin NAME" or "script FILE". Tasks that run
+// the same code do the same kind of work, and may fail in the same way.
+func (t Task) Program() string {
+	if name, ok := t.Script(); ok {
+		return "script " + name
+	}
+	return "plugin " + t.Plugin
+}
+
+// IsCustom reports whether the task runs a script, or a third-party plugin that does not manage
+// the log. Such code may fail or hang at any step, so no other task ever waits for it.
+func (t Task) IsCustom() bool {
+	return (t.traits.RunsScript || t.traits.IsThirdParty) && !t.UsesStrategy()
 }
 
 // IsForFiles reports whether the task only deletes or saves other files than those of the log.

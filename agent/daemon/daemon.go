@@ -19,8 +19,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/semaphore"
-
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/monitor/fleet"
@@ -45,7 +43,7 @@ type Daemon struct {
 	fleet     *fleet.Fleet
 	heartbeat heartbeat
 
-	followUpSlots *semaphore.Weighted // see maxParallelFollowUps
+	followUpGroups []followUpGroup
 
 	signals  <-chan os.Signal
 	onReload []func()
@@ -107,7 +105,7 @@ func withDaemon(ctx context.Context, s *service.Service, selection service.Selec
 		return d.loaded.Load().WatchTarget(ctx, target, interval)
 	}
 	d.FollowUp = d.followUp
-	d.followUpSlots = semaphore.NewWeighted(maxParallelFollowUps)
+	d.followUpGroups = newFollowUpGroups()
 	d.fleet = fleet.New(d.ledger, d.fleetConfig(loaded))
 	return service.ClassifyLedgerError(serve(d))
 }
@@ -237,7 +235,7 @@ func (d *Daemon) runTask(ctx context.Context, scheduled ScheduledRun) (record.Re
 	if err := checkBlackout(task.Settings, d.Clock.Now()); err != nil && task.Mode() == connect.Apply {
 		return record.Record{}, err
 	}
-	objection := loaded.Objection(task.Policy.Name, task.Policy.Tasks[0].Plugin, task.StoreTask, task.Targets[0], d.Clock.Now())
+	objection := loaded.Objection(task.Policy.Name, task.Policy.Tasks[0], task.StoreTask, task.Targets[0], d.Clock.Now())
 	if objection != "" && task.Mode() == connect.Apply {
 		d.logger(scheduled).Info("this run is a dry run", "reason", objection)
 		task.Settings.Mode = policies.Plan

@@ -212,3 +212,34 @@ func TestCleanUpDelaysNoBackup(t *testing.T) {
 	})
 	checkLines(t, starts.lines, "01:00:00 nightly/receivers", "01:15:00 backup", "01:45:00 backup")
 }
+
+// A third-party plugin that hangs on more targets than there are slots delays no clean-up.
+func TestCustomTaskDelaysNoCleanUp(t *testing.T) {
+	var targets []mq.Target
+	db := fakeLedger{}
+	for i := range 2 * maxParallelRuns {
+		targets = append(targets, mq.Target{Name: fmt.Sprint("QM", i), Platform: mq.IBMi})
+		db[targets[i].Name] = nil
+	}
+	const settings = "timezone = \"UTC\"\nmode = \"apply\"\ncron = "
+	tasks := slices.Concat(
+		nightlyTasksOf(t, "watcher", settings+`"0 1 * * *"`, targets...),
+		nightlyTasks(t, settings+`"0 1 * * *"`, targets...),
+	)
+	tasks[0].Name = "watcher"
+	var starts timeline
+	synctest.Test(t, func(t *testing.T) {
+		if err := serve(t, 3*time.Hour, &testAgent{Tasks: tasks, Ledger: db, Run: func(_ context.Context, s ScheduledRun) (record.Record, error) {
+			if s.Task.Name == "watcher" {
+				time.Sleep(10 * time.Minute)
+			} else {
+				starts.add("clean-up")
+				time.Sleep(time.Second)
+			}
+			return withOutcome(run.Done), nil
+		}}); err != nil {
+			t.Error(err)
+		}
+	})
+	checkLines(t, slices.Compact(starts.lines), "01:00:00 clean-up", "01:00:01 clean-up")
+}

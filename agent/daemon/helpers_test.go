@@ -29,19 +29,24 @@ import (
 // orders is the default target of the tests: a queue manager on IBM i.
 var orders = mq.Target{Name: "ORDERS", Platform: mq.IBMi}
 
-// logPlugins makes the plugins that the tests name manage a log.
+// logPlugins makes the plugins that the tests name manage a log, except for "watcher".
 var logPlugins = policies.Checks{Allow: map[string]policies.Capabilities{
 	"journal": policies.Actions(policies.AllowDelete),
 	"archive": policies.Actions(policies.AllowDelete),
-}}
+}, Traits: map[string]policies.PluginTraits{"watcher": {IsThirdParty: true}}}
 
 // nightlyTasks returns the single task "nightly/receivers". schedule is the HCL body of
 // its schedule block. If no targets are given, the task runs on orders.
 func nightlyTasks(t *testing.T, schedule string, targets ...mq.Target) []Task {
 	t.Helper()
+	return nightlyTasksOf(t, "journal", schedule, targets...)
+}
+
+func nightlyTasksOf(t *testing.T, plugin, schedule string, targets ...mq.Target) []Task {
+	t.Helper()
 	file := filepath.Join(t.TempDir(), "nightly.hcl")
 	text := `policy "nightly" {
-  task "journal" "receivers" {
+  task "` + plugin + `" "receivers" {
     targets  = ["ibmi/*"]
     strategy = "conservative"
   }

@@ -98,7 +98,7 @@ func (d *Daemon) mayMakeUp(r ScheduledRun, m record.MakeUp) bool {
 		return false
 	}
 	loaded := d.loaded.Load()
-	return loaded.checkDeletions(*task) == nil && loaded.Objection(task.Policy.Name, task.Policy.Tasks[0].Plugin, task.StoreTask, r.Target, now) == ""
+	return loaded.checkDeletions(*task) == nil && loaded.Objection(task.Policy.Name, task.Policy.Tasks[0], task.StoreTask, r.Target, now) == ""
 }
 
 // lastObstacles returns those of the last apply of r's task, which may be a manual one.

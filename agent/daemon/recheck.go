@@ -6,8 +6,11 @@ import (
 	"slices"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/schedule"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/policies"
@@ -63,29 +66,54 @@ type situation struct {
 	hour     int   // evidence ages
 }
 
+// followUpGroup is the tasks whose follow-ups on a target take turns: the custom ones, or the others.
+type followUpGroup struct {
+	name     string
+	isCustom bool
+	slots    *semaphore.Weighted // see maxParallelFollowUps
+}
+
+func newFollowUpGroups() []followUpGroup {
+	return []followUpGroup{
+		{name: followUpName, slots: semaphore.NewWeighted(maxParallelFollowUps)},
+		{name: "custom " + followUpName, isCustom: true, slots: semaphore.NewWeighted(maxParallelFollowUps)},
+	}
+}
+
 // followUp makes the rechecks and make-up runs that are due on all targets.
 func (d *Daemon) followUp(ctx context.Context, round ScheduledRun) {
+	for _, group := range d.followUpGroups {
+		round.Batch = new(run.Batch)
+		d.followUpGroup(ctx, round, group)
+	}
+}
+
+func (d *Daemon) followUpGroup(ctx context.Context, round ScheduledRun, group followUpGroup) {
+	if !slices.ContainsFunc(d.Tasks(), func(t Task) bool { return t.isCustom() == group.isCustom }) {
+		return
+	}
 	seq, err := d.ledger.LastSeq(ctx)
 	if err != nil { // the heartbeat reports it
 		return
 	}
 	loaded := d.loaded.Load()
 	d.forEachTarget(ctx, round, loaded.watched(), func(ctx context.Context, r ScheduledRun) {
-		state := d.state(r.Target.Name, followUpName)
+		state := d.state(r.Target.Name, group.name)
 		if !state.lock.TryAcquire(1) { // slow rounds must not pile up
 			return
 		}
 		defer state.lock.Release(1)
-		present := situation{seq: seq, config: loaded, improved: state.improved.Load(), hour: round.At.Hour()}
+		improved := d.state(r.Target.Name, followUpName).improved.Load()
+		present := situation{seq: seq, config: loaded, improved: improved, hour: round.At.Hour()}
 		if present == state.healthyIn {
 			return
 		}
-		release, err := acquireSlot(ctx, d.followUpSlots)
+		release, err := acquireSlot(ctx, group.slots)
 		if err != nil {
 			return
 		}
 		defer release()
-		isHealthy, err := d.followUpTarget(ctx, r)
+		isHealthy, err := d.followUpTarget(ctx, r, group)
 		state.healthyIn = situation{}
 		if isHealthy {
 			state.healthyIn = present
@@ -96,7 +124,7 @@ func (d *Daemon) followUp(ctx context.Context, round ScheduledRun) {
 	})
 }
 
-func (d *Daemon) followUpTarget(ctx context.Context, r ScheduledRun) (isHealthy bool, err error) {
+func (d *Daemon) followUpTarget(ctx context.Context, r ScheduledRun, group followUpGroup) (isHealthy bool, err error) {
 	watch, err := d.ledger.Watch(ctx, r.Target.Name)
 	if err != nil || watch.Failures > 0 { // the watch shows at less cost when it can be reached again
 		return false, err
@@ -120,6 +148,9 @@ func (d *Daemon) followUpTarget(ctx context.Context, r ScheduledRun) (isHealthy 
 	isHealthy = len(problems) == 0
 	var errs []error
 	for _, task := range d.Tasks() {
+		if task.isCustom() != group.isCustom {
+			continue
+		}
 		r.Task = &task
 		state := watch.FollowUps[task.Name]
 		isHealthy = isHealthy && r.At.After(d.makeUpDeadline(r, state.MakeUp))

@@ -32,7 +32,7 @@ const LeaseTTL = 2 * time.Minute
 
 // At most maxParallelRuns runs execute at a time, which bounds the agent's memory. A run
 // that takes longer than slowRun no longer counts, so that targets that hang cannot block
-// the others.
+// the others. Custom tasks have as many slots of their own.
 const (
 	maxParallelRuns = 8
 	slowRun         = 30 * time.Second
@@ -100,9 +100,10 @@ type Scheduler struct {
 	// FollowUp, if set, makes the rechecks and make-up runs that are due. Calls may overlap.
 	FollowUp func(ctx context.Context, round ScheduledRun)
 
-	slots      *semaphore.Weighted // see maxParallelRuns
-	watchSlots *semaphore.Weighted // separate, so that watches and runs do not delay each other
-	updates    chan []schedule.Entry
+	slots       *semaphore.Weighted // see maxParallelRuns
+	customSlots *semaphore.Weighted // likewise
+	watchSlots  *semaphore.Weighted // separate, so that watches and runs do not delay each other
+	updates     chan []schedule.Entry
 
 	mu        sync.Mutex
 	tasks     map[string]*Task         // by name of the schedule entry; the latest version of each
@@ -153,7 +154,8 @@ func newScheduler(l Ledger, runner Runner, log *slog.Logger) *Scheduler {
 	return &Scheduler{
 		Ledger: l, Run: runner, Log: log, Clock: schedule.SystemClock(),
 		slots: semaphore.NewWeighted(maxParallelRuns), watchSlots: semaphore.NewWeighted(maxParallelWatches),
-		updates: make(chan []schedule.Entry, 1), tasks: map[string]*Task{}, states: map[[2]string]*taskState{},
+		customSlots: semaphore.NewWeighted(maxParallelRuns),
+		updates:     make(chan []schedule.Entry, 1), tasks: map[string]*Task{}, states: map[[2]string]*taskState{},
 		watches: map[string]*watchList{}, intervals: map[string]time.Duration{},
 	}
 }
@@ -341,7 +343,11 @@ func (s *Scheduler) withSlot(ctx context.Context, r ScheduledRun, do func()) {
 		}
 		defer target.Release(1)
 	}
-	if release, err := acquireSlot(ctx, s.slots); err == nil {
+	slots := s.slots
+	if r.Task.isCustom() {
+		slots = s.customSlots
+	}
+	if release, err := acquireSlot(ctx, slots); err == nil {
 		defer release()
 		do()
 	}

@@ -117,6 +117,10 @@ func (d *Daemon) recordFailure(ctx context.Context, scheduled ScheduledRun, star
 	result.Task = strings.TrimPrefix(task.Name, task.Policy.Name+"/")
 	result.Error = cause.Error()
 	result.Failure = run.FailedOther
+	if task.isCustom() {
+		result.NoLog = true
+		result.ReportsRecovery = task.Policy.Tasks[0].ReportsRecovery()
+	}
 
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordTimeout)
 	defer cancel()

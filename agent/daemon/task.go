@@ -53,6 +53,8 @@ func blackoutDryRuns(tasks []Task) []Task {
 // IsBlackoutDryRun reports whether t runs in place of an apply that a blackout postpones.
 func (t Task) IsBlackoutDryRun() bool { return t.replaces != nil }
 
+func (t Task) isCustom() bool { return slices.ContainsFunc(t.Policy.Tasks, policies.Task.IsCustom) }
+
 // entryName returns the name of the task in the schedule loop.
 func (t Task) entryName() string {
 	if t.replaces != nil {

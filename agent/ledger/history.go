@@ -104,6 +104,12 @@ func (l *Ledger) LatestApplies(ctx context.Context, task record.Target, limit in
 		task.Name, task.Task, task.Policy, false, limit)
 }
 
+// LatestTaskRuns is like LatestApplies, and also returns dry runs. Their order does not depend on a clock.
+func (l *Ledger) LatestTaskRuns(ctx context.Context, target, policy, task string, limit int) ([]int64, error) {
+	return l.querySeqs(ctx, `SELECT r.finish_seq FROM run_target t JOIN run r ON r.id = t.run
+		WHERE t.target = ? AND t.task = ? AND t.policy = ? AND r.finish_seq <> 0 ORDER BY t.begin_seq DESC LIMIT ?`, target, task, policy, limit)
+}
+
 // HasObserved reports whether a finished run has observed the target.
 func (l *Ledger) HasObserved(ctx context.Context, target string) (bool, error) {
 	last, err := l.LastObserved(ctx, target, "")

@@ -56,10 +56,10 @@ func TaskObservation(rec record.Record, t record.Target) *Observation {
 	coverage := rec.Coverage(t)
 	o := &Observation{Task: t.Policy + "/" + t.Task, Run: rec.Run.ID, Triggered: rec.Run.Trigger != "", Gaps: coverage.Gaps}
 	if coverage.Planned {
-		o.Checked = append(checksOf(checkPlan, o.Task, t.SettingsDigest, t.Plugin), objectChecks(t, coverage)...)
+		o.Checked = append(checksOf(checkPlan, o.Task, t.SettingsDigest, t.Checker()), objectChecks(t, coverage)...)
 	}
 	if coverage.Applied || finding.Has(t.Findings, finding.Standby) { // another host now applies
-		o.Checked = append(o.Checked, checksOf(checkApply, o.Task, t.SettingsDigest, t.Plugin)...)
+		o.Checked = append(o.Checked, checksOf(checkApply, o.Task, t.SettingsDigest, t.Checker())...)
 	}
 
 	isVerification := rec.Run.Mode == string(policies.VerifyStore)
@@ -76,7 +76,7 @@ func TaskObservation(rec record.Record, t record.Target) *Observation {
 		found.IgnoredForRecovery = (!t.ReportsOnRecovery() || isPastDoubt) && !IsStoreFailure(f)
 		found.CheckedBy = checksOf(found.kind(), o.Task, t.SettingsDigest)
 		if isFact(f, t) {
-			found = found.ForAnyTask(t.Plugin)
+			found = found.ForAnyTask(t.Checker())
 		}
 		switch {
 		case isVerification: // it has raised an alarm for each store with a problem

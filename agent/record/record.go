@@ -400,6 +400,15 @@ func (t *Totals) Add(other Totals) {
 	t.BytesWaiting += other.BytesWaiting
 }
 
+// Checker is equal for tasks that check the same things, so that a run of one can end the findings
+// of another. That is true of the tasks of a plugin, but what a script checks depends on its task.
+func (t Target) Checker() string {
+	if t.Script != "" {
+		return t.Policy + "/" + t.Task
+	}
+	return t.Plugin
+}
+
 // IsInModePlan reports whether the task is a dry run even if the run is an apply.
 func (t Target) IsInModePlan() bool { return t.Mode == "plan" }
 

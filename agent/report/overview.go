@@ -50,7 +50,7 @@ func newOverview(rec record.Record, invocation Invocation) overview {
 			o.hasAlternatives = true
 			t.rows = nil
 			label := func(p record.Target) string {
-				return groups[slices.IndexFunc(groups, func(g planGroup) bool { return g.Plans[0].Plugin == p.Plugin })].label(p)
+				return groups[slices.IndexFunc(groups, func(g planGroup) bool { return g.Plans[0].Checker() == p.Checker() })].label(p)
 			}
 			for _, alternative := range repeat.Group(plans, label) {
 				t.rows = append(t.rows, newResult(rec, alternative, label(alternative[0])))

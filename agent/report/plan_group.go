@@ -18,7 +18,7 @@ func groupPlans(targets []record.Target) []planGroup {
 	var result []planGroup
 	index := map[key]int{}
 	for _, target := range targets {
-		k := key{target.Name, target.Platform, target.Plugin}
+		k := key{target.Name, target.Platform, target.Checker()}
 		i, seen := index[k]
 		if !seen {
 			i = len(result)

@@ -36,7 +36,7 @@ type lockedTask struct {
 // lockTask takes the lease on the job's target. The context that it returns is canceled if the
 // lease is lost or a stop is requested.
 func (r *runner) lockTask(ctx context.Context, j job, shared *targetState) (context.Context, *lockedTask, error) {
-	plugin, err := r.plugin(j.task.Plugin)
+	plugin, err := r.plugin(j)
 	if err != nil {
 		return ctx, nil, err
 	}

@@ -92,8 +92,12 @@ func (o Options) newJob(target mq.Target, policy policies.Policy, task policies.
 	return j
 }
 
+// isPostponed reports whether a job starts only when the others have ended on all targets. A run
+// that is not recorded changes nothing and holds no lease, so nothing waits for it.
+func (r *runner) isPostponed(j job) bool { return r.isRecorded && j.task.IsCustom() }
+
 // prepareJobs returns the run's jobs with their plugins started and their configuration
-// checked. A job whose plugin is unusable has pluginErr set. With a saved plan, an
+// checked, except for those that are postponed. A job whose plugin is unusable has pluginErr set. With a saved plan, an
 // unusable plugin fails the whole run, because the plan can be applied only once.
 func (r *runner) prepareJobs(ctx context.Context) ([]job, error) {
 	if r.Constraints == nil {
@@ -106,10 +110,14 @@ func (r *runner) prepareJobs(ctx context.Context) ([]job, error) {
 	if len(jobs) == 0 {
 		return nil, noTargetError(r.Targets)
 	}
-	for i := range jobs {
+	var toConfigure []*job
+	for i, j := range jobs {
 		jobs[i].position = i
+		if !r.isPostponed(j) || r.SavedPlan != nil {
+			toConfigure = append(toConfigure, &jobs[i])
+		}
 	}
-	if err := r.configureJobs(ctx, jobs); err != nil {
+	if err := r.configureJobs(ctx, toConfigure); err != nil {
 		return nil, err
 	}
 	if r.SavedPlan != nil {

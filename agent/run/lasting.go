@@ -53,7 +53,7 @@ func (r *runner) warnOfLastingFindings(ctx context.Context, rec record.Target, i
 	if len(missing) == 0 {
 		return rec
 	}
-	for earlier, err := range r.earlierApplies.latest(ctx, r.Ledger, rec, searchedApplies) {
+	for earlier, err := range r.earlierRuns.latest(ctx, r.Ledger, rec, searchedApplies) {
 		for i := range missing {
 			f := &rec.Findings[i]
 			if slices.Contains(earlier.lasting, f.Subject()) {
@@ -74,7 +74,7 @@ func (r *runner) warnOfLastingFindings(ctx context.Context, rec record.Target, i
 // warnOfGrowingBacklog returns the record of an apply with a warning for each queue manager whose log
 // grows faster than a limit lets the task delete it.
 func (r *runner) warnOfGrowingBacklog(ctx context.Context, rec record.Target) record.Target {
-	now := summarizeApply(rec)
+	now := summarizeTask(rec)
 	for _, manager := range slices.Sorted(maps.Keys(now.backlog)) {
 		then, ok := r.applyOfLastWeek(ctx, rec, now.observed, manager)
 		if !ok || now.backlog[manager] <= then.backlog[manager] {
@@ -95,10 +95,10 @@ func (r *runner) warnOfGrowingBacklog(ctx context.Context, rec record.Target) re
 
 // applyOfLastWeek returns the apply with which the backlog of a queue manager is compared. There is
 // none if the backlog has ended since then, or if it may have grown only because many applies were hindered.
-func (r *runner) applyOfLastWeek(ctx context.Context, rec record.Target, now time.Time, manager string) (applySummary, bool) {
+func (r *runner) applyOfLastWeek(ctx context.Context, rec record.Target, now time.Time, manager string) (taskSummary, bool) {
 	limited := 1
 	hindered := 0
-	for earlier, err := range r.earlierApplies.latest(ctx, r.Ledger, rec, maxBacklogApplies) {
+	for earlier, err := range r.earlierRuns.latest(ctx, r.Ledger, rec, maxBacklogApplies) {
 		switch {
 		case err != nil:
 			r.Log.Warn("cannot compare the backlog with that of earlier applies", "target", rec.Name, "err", err)
@@ -110,10 +110,10 @@ func (r *runner) applyOfLastWeek(ctx context.Context, rec record.Target, now tim
 		case earlier.wasHindered:
 			hindered++
 		default:
-			return applySummary{}, false
+			return taskSummary{}, false
 		}
 	}
-	return applySummary{}, false
+	return taskSummary{}, false
 }
 
 // isAboutBacklog reports whether f counts segments that exceed max_deletes or max_percent.
@@ -121,16 +121,20 @@ func isAboutBacklog(f finding.Finding) bool {
 	return f.Code == finding.LimitReached && f.Measurement.Value > 0
 }
 
-// applySummary is what later runs need to know about the apply of a task on a target.
-type applySummary struct {
+// taskSummary is what later runs need to know about a run of a task on a target.
+type taskSummary struct {
 	observed    time.Time
 	lasting     []finding.Subject // of the findings with the trait [finding.WarnsIfLasting]
 	backlog     map[string]int    // the segments that a limit has left for later applies, by queue manager
 	wasHindered bool              // by a failure, a block or a hold
+
+	isApply      bool
+	hasPlan      bool
+	scriptSHA256 string
 }
 
-func summarizeApply(t record.Target) applySummary {
-	summary := applySummary{wasHindered: t.Error != "" || t.IsInPlannedStop()}
+func summarizeTask(t record.Target) taskSummary {
+	summary := taskSummary{wasHindered: t.Error != "" || t.IsInPlannedStop(), hasPlan: hasPlan(t), scriptSHA256: t.ScriptSHA256}
 	summary.observed, _ = time.Parse(time.RFC3339, t.Observed) // an apply with a backlog has this time
 	for _, f := range t.Findings {
 		if f.Code.Has(finding.WarnsIfLasting) {
@@ -152,39 +156,39 @@ func summarizeApply(t record.Target) applySummary {
 	return summary
 }
 
-// earlierApplies reads each earlier run only once, because a run can have thousands of targets.
+// earlierRuns reads each earlier run only once, because a run can have thousands of targets.
 // It is safe for concurrent use.
-type earlierApplies struct {
+type earlierRuns struct {
 	mu    sync.Mutex
-	byRun map[int64]map[taskOnTarget]applySummary // by row of the audit log
+	byRun map[int64]map[taskOnTarget]taskSummary // by row of the audit log
 }
 
 type taskOnTarget struct{ target, policy, task string }
 
 // latest yields the applies of a task among up to limit runs, newest first. It ends after an error.
-func (e *earlierApplies) latest(ctx context.Context, l *ledger.Ledger, task record.Target, limit int) iter.Seq2[applySummary, error] {
+func (e *earlierRuns) latest(ctx context.Context, l *ledger.Ledger, task record.Target, limit int) iter.Seq2[taskSummary, error] {
 	ctx = context.WithoutCancel(ctx) // an interrupted run must not end a warning
-	return func(yield func(applySummary, error) bool) {
+	return func(yield func(taskSummary, error) bool) {
 		seqs, err := l.LatestApplies(ctx, task, limit)
 		if err != nil {
-			yield(applySummary{}, err)
+			yield(taskSummary{}, err)
 			return
 		}
 		for _, seq := range seqs {
 			summaries, err := e.read(ctx, l, seq)
 			if err != nil {
-				yield(applySummary{}, err)
+				yield(taskSummary{}, err)
 				return
 			}
-			summary, isApply := summaries[taskOnTarget{task.Name, task.Policy, task.Task}]
-			if isApply && !yield(summary, nil) {
+			summary := summaries[taskOnTarget{task.Name, task.Policy, task.Task}]
+			if summary.isApply && !yield(summary, nil) {
 				return
 			}
 		}
 	}
 }
 
-func (e *earlierApplies) read(ctx context.Context, l *ledger.Ledger, seq int64) (map[taskOnTarget]applySummary, error) {
+func (e *earlierRuns) read(ctx context.Context, l *ledger.Ledger, seq int64) (map[taskOnTarget]taskSummary, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if summaries, ok := e.byRun[seq]; ok {
@@ -194,14 +198,14 @@ func (e *earlierApplies) read(ctx context.Context, l *ledger.Ledger, seq int64) 
 	if err != nil {
 		return nil, err
 	}
-	summaries := map[taskOnTarget]applySummary{}
+	summaries := map[taskOnTarget]taskSummary{}
 	for _, t := range rec.Targets {
-		if !rec.IsDryRun(t) {
-			summaries[taskOnTarget{t.Name, t.Policy, t.Task}] = summarizeApply(t)
-		}
+		summary := summarizeTask(t)
+		summary.isApply = !rec.IsDryRun(t)
+		summaries[taskOnTarget{t.Name, t.Policy, t.Task}] = summary
 	}
 	if e.byRun == nil {
-		e.byRun = map[int64]map[taskOnTarget]applySummary{}
+		e.byRun = map[int64]map[taskOnTarget]taskSummary{}
 	}
 	e.byRun[seq] = summaries
 	return summaries, nil

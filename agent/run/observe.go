@@ -31,7 +31,9 @@ func (r *runner) observeLog(ctx context.Context, j job, p proposal, cache *query
 		return proposal{}, err
 	}
 	p.Plan.Decision = withSharedSegments(p.Plan.Decision, snap.Inventories)
-	p.snapshotFindings = r.checkCopies(ctx, j, snap)
+	if !j.task.IsCustom() {
+		p.snapshotFindings = r.checkCopies(ctx, j, snap)
+	}
 	if p.observed == "" { // without it, the run does not count as the first
 		p.observed = observedTime(snap.Inventories...)
 	}
@@ -47,6 +49,10 @@ func (r *runner) observeLog(ctx context.Context, j job, p proposal, cache *query
 	}
 	if len(misplaced) > 0 { // it may show another log, so nothing is decided or recorded from it
 		p.Doubts = append(p.Doubts, misplaced...)
+		return p, nil
+	}
+	if j.task.IsCustom() { // see [operation.TargetLease]
+		p.Snapshot = snap
 		return p, nil
 	}
 	if err := r.recordSnapshot(ctx, j, snap); err != nil {

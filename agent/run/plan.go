@@ -137,6 +137,9 @@ func (r *runner) planWithPlugin(ctx context.Context, j job, files fileScope, cac
 	if newest.IsZero() {
 		newest = files.observed
 	}
+	if newest.IsZero() && j.task.IsCustom() && !j.target.IsTranscript { // it has sent no query, but its run must count
+		newest, _ = r.AgentTime(ctx, j.target)
+	}
 	if !newest.IsZero() && !j.guarded().NeedsSnapshot() {
 		p.observed = newest.Format(time.RFC3339)
 	}

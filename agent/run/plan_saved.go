@@ -54,7 +54,8 @@ func savedTask(j job, plugin record.Plugin, checked guard.Result, rec record.Tar
 	}
 	task := &planfile.Task{
 		Target: rec.Name, Platform: j.target.Platform, Policy: rec.Policy, PolicyDigest: rec.PolicyDigest, Task: rec.Task,
-		Plugin: plugin, Totals: rec.Totals, Findings: slices.Clone(rec.Findings), Actions: sdk.Expand(checked.Plan.Actions),
+		Plugin: plugin, ScriptSHA256: rec.ScriptSHA256,
+		Totals: rec.Totals, Findings: slices.Clone(rec.Findings), Actions: sdk.Expand(checked.Plan.Actions),
 	}
 	for _, manager := range checked.Plan.Decision.Managers {
 		task.Logs = append(task.Logs, planfile.NewLog(manager.Inventory))
@@ -124,7 +125,7 @@ func (r *runner) consumeSavedPlan(ctx context.Context) error {
 // planFromSaved returns a new plan of the plugin with the saved actions in place of its own, if
 // they are still valid. The findings are thus those of the present, as in any other run.
 func (r *runner) planFromSaved(ctx context.Context, j job, files fileScope, cache *querycache.Cache) (proposal, error) {
-	plugin, err := r.plugin(j.task.Plugin)
+	plugin, err := r.plugin(j)
 	if err != nil {
 		return proposal{}, err
 	}
@@ -139,6 +140,7 @@ func (r *runner) planFromSaved(ctx context.Context, j job, files fileScope, cach
 	current := planfile.State{
 		PolicyDigest:    policies.Digest(j.policy),
 		Plugin:          pluginRecord(j.task.Plugin, plugin),
+		ScriptSHA256:    j.request.Program.SHA256,
 		Inventories:     snap.Inventories,
 		Incarnations:    snap.Incarnations,
 		StablePositions: snap.StablePositions,

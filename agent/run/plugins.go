@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/mqhk/mqhk/agent/pluginhost"
@@ -100,33 +100,37 @@ func (b *Batch) Close() error {
 	return errors.Join(errs...)
 }
 
-// runningPlugins are the plugins of one run.
+// runningPlugins are the plugins of one run. Scripts share the process of their plugin, but each
+// has its own allowance of restarts and timeouts.
 type runningPlugins struct {
-	mu     sync.Mutex
-	byName map[string]*pluginState
+	mu        sync.Mutex
+	byProgram map[string]*pluginState // see [policies.Task.Program]
 }
 
-// pluginState is the state of a plugin in one run.
+// pluginState is the state of a plugin or script in one run.
 type pluginState struct {
+	name         string // of the plugin
 	process      *process
 	wasRestarted bool
 	timeouts     int
 }
 
-// plugin returns the run's process of a plugin, or why it did not start.
-func (r *runner) plugin(name string) (*process, error) {
+// plugin returns the run's process of a job's plugin, or why it did not start.
+func (r *runner) plugin(j job) (*process, error) {
 	r.plugins.mu.Lock()
 	defer r.plugins.mu.Unlock()
-	return r.plugins.byName[name].process, r.plugins.byName[name].process.err
+	p := r.plugins.byProgram[j.task.Program()].process
+	return p, p.err
 }
 
 // restartPlugin replaces a process that died, at most once per run. It returns the new
 // process, or nil if there is none.
-func (r *runner) restartPlugin(ctx context.Context, dead *process, name string) *process {
+func (r *runner) restartPlugin(ctx context.Context, dead *process, j job) *process {
+	name := j.task.Plugin
 	r.batch.retire(name, dead)
 	r.plugins.mu.Lock()
 	defer r.plugins.mu.Unlock()
-	state := r.plugins.byName[name]
+	state := r.plugins.byProgram[j.task.Program()]
 	if state.process == dead && !state.wasRestarted {
 		state.wasRestarted = true
 		_ = dead.Stop() // the caller already has the error
@@ -155,11 +159,13 @@ func (r *runner) stopPlugins() {
 // pluginRecords returns the plugins that the run started, sorted by name, and then its scripts.
 func (r *runner) pluginRecords(results []result) []record.Plugin {
 	list := []record.Plugin{}
-	for _, name := range slices.Sorted(maps.Keys(r.plugins.byName)) {
-		if p, err := r.plugin(name); err == nil {
-			list = append(list, pluginRecord(name, p))
+	for _, state := range r.plugins.byProgram {
+		if state.process.err == nil {
+			list = append(list, pluginRecord(state.name, state.process))
 		}
 	}
+	slices.SortFunc(list, func(a, b record.Plugin) int { return strings.Compare(a.Name, b.Name) })
+	list = slices.Compact(list)
 	for _, res := range results {
 		if script := res.job.scriptRecord(); script.IsScript && !slices.Contains(list, script) {
 			list = append(list, script)
@@ -173,28 +179,23 @@ func (r *runner) pluginRecords(results []result) []record.Plugin {
 	return list
 }
 
-// scriptRecord returns the zero value unless the job has a script that may run.
-func (j job) scriptRecord() record.Plugin {
-	name, _ := j.task.Script()
-	if j.request.Program.SHA256 == "" {
-		return record.Plugin{}
-	}
-	return record.Plugin{Name: name, SHA256: j.request.Program.SHA256, IsScript: true}
-}
-
 // callRestarting calls the job's plugin. If the process dies, it restarts the plugin and
 // calls it once more. It returns the process that was called last.
 func (r *runner) callRestarting(ctx context.Context, j job, do func(Plugin) error) (*process, error) {
-	p, err := r.plugin(j.task.Plugin)
+	p, err := r.plugin(j)
 	if err != nil {
 		return nil, err
 	}
 	err = do(p)
 	if ctx.Err() == nil && pluginDied(err) {
 		r.Log.Warn("plugin died", "plugin", j.task.Plugin, "target", j.target.String(), "policy", j.policy.Name, "err", err)
-		if restarted := r.restartPlugin(ctx, p, j.task.Plugin); restarted != nil {
-			return restarted, do(restarted)
+		if restarted := r.restartPlugin(ctx, p, j); restarted != nil {
+			p = restarted
+			err = do(p)
 		}
+	}
+	if pluginDied(err) {
+		r.batch.retire(j.task.Plugin, p)
 	}
 	return p, err
 }
@@ -204,7 +205,8 @@ func (r *runner) callRestarting(ctx context.Context, j job, do func(Plugin) erro
 func (r *runner) callPlugin(ctx context.Context, j job, do func(Plugin) error) (Plugin, error) {
 	name := j.task.Plugin
 	r.plugins.mu.Lock()
-	timeouts := r.plugins.byName[name].timeouts
+	state := r.plugins.byProgram[j.task.Program()]
+	timeouts := state.timeouts
 	r.plugins.mu.Unlock()
 	if timeouts >= maxPluginTimeouts {
 		return nil, &PluginError{name, fmt.Errorf("skipped on this target after %d timeouts in this run", timeouts)}
@@ -216,7 +218,7 @@ func (r *runner) callPlugin(ctx context.Context, j job, do func(Plugin) error) (
 	if ctx.Err() == nil && errors.As(err, new(*pluginhost.DeadlineError)) && !errors.Is(err, errSlowTarget) {
 		r.batch.retire(name, p) // the process may be stuck
 		r.plugins.mu.Lock()
-		r.plugins.byName[name].timeouts++
+		state.timeouts++
 		r.plugins.mu.Unlock()
 	}
 	return nil, &PluginError{name, err}
@@ -243,16 +245,16 @@ func errIfNoUsablePlugin(jobs []job) error {
 
 // configureJobs starts the plugins, in parallel because that is mostly waiting. It then
 // checks each task's configuration, before any target is queried. An unusable plugin fails
-// only its own jobs.
-func (r *runner) configureJobs(ctx context.Context, jobs []job) error {
+// only its own jobs, and so does the invalid configuration of a custom task.
+func (r *runner) configureJobs(ctx context.Context, jobs []*job) error {
 	var wg sync.WaitGroup
 	for _, j := range jobs {
 		name := j.task.Plugin
-		if r.plugins.byName[name] != nil {
+		if r.plugins.byProgram[j.task.Program()] != nil {
 			continue
 		}
-		state := new(pluginState)
-		r.plugins.byName[name] = state
+		state := &pluginState{name: name}
+		r.plugins.byProgram[j.task.Program()] = state
 		wg.Go(func() {
 			state.process = r.batch.process(ctx, r.Plugins, name)
 			if err := state.process.err; err != nil {
@@ -262,15 +264,19 @@ func (r *runner) configureJobs(ctx context.Context, jobs []job) error {
 	}
 	wg.Wait()
 	var all policies.Diagnostics
-	for i := range jobs {
-		found, err := r.configure(ctx, &jobs[i])
+	for _, j := range jobs {
+		found, err := r.configure(ctx, j)
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case errors.As(err, new(*PluginError)):
-			jobs[i].pluginErr = err
+			j.pluginErr = err
 		case err != nil && !errors.As(err, &found):
 			return err
+		}
+		if len(found) > 0 && j.task.IsCustom() {
+			j.pluginErr = &PluginError{j.task.Plugin, &ConfigError{found}}
+			continue
 		}
 		for _, d := range found { // a task is checked once per target
 			if !slices.ContainsFunc(all, func(known policies.Diagnostic) bool { return known.String() == d.String() }) {
@@ -287,7 +293,7 @@ func (r *runner) configureJobs(ctx context.Context, jobs []job) error {
 // configure builds a job's request and returns the errors that its plugin finds in it. If
 // the configuration does not match the plugin's schema, the error is [policies.Diagnostics].
 func (r *runner) configure(ctx context.Context, j *job) (policies.Diagnostics, error) {
-	plugin, err := r.plugin(j.task.Plugin)
+	plugin, err := r.plugin(*j)
 	if err != nil {
 		return nil, err
 	}

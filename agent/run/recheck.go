@@ -21,7 +21,7 @@ func Recheck(ctx context.Context, opts Options, isNews func(record.Record) bool)
 	if err != nil {
 		return rec, err
 	}
-	results := r.runTargets(ctx, jobs)
+	results := r.runJobs(ctx, jobs)
 	watcher{r.Options}.watchAfterRun(ctx, results)
 	for i, res := range results {
 		isFirst, err := r.isFirstRun(ctx, res.job)

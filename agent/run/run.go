@@ -33,10 +33,10 @@ type runner struct {
 	isRecorded bool // in the ledger
 	isSaving   bool // see [PlanToSave]
 
-	batch          *Batch // Request.Batch, or else one for this run
-	plugins        *runningPlugins
-	savedPlan      *consumption
-	earlierApplies *earlierApplies
+	batch       *Batch // Request.Batch, or else one for this run
+	plugins     *runningPlugins
+	savedPlan   *consumption
+	earlierRuns *earlierRuns
 
 	// These are for trackCalls in a recorded run.
 	ended     chan struct{}
@@ -49,11 +49,11 @@ func newRunner(opts Options) *runner {
 		batch = new(Batch)
 	}
 	return &runner{
-		Options:        opts,
-		batch:          batch,
-		plugins:        &runningPlugins{byName: map[string]*pluginState{}},
-		savedPlan:      new(consumption),
-		earlierApplies: new(earlierApplies),
+		Options:     opts,
+		batch:       batch,
+		plugins:     &runningPlugins{byProgram: map[string]*pluginState{}},
+		savedPlan:   new(consumption),
+		earlierRuns: new(earlierRuns),
 	}
 }
 
@@ -157,8 +157,7 @@ func Run(ctx context.Context, opts Options) (record.Record, error) {
 	w := watcher{r.Options}
 	w.watchBeforeApply(ctx, jobs)
 	usedBefore := w.diskUseBeforeApply(ctx, jobs)
-	results := r.runTargets(ctx, jobs)
-	r.retryForRoom(ctx, results)
+	results := r.runJobs(ctx, jobs)
 	for i, used := range usedBefore {
 		results[i].record.UsedBefore = used
 	}

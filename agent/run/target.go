@@ -53,6 +53,42 @@ func forEachInSlot[T any](limit int, items []T, do func(item T, freeSlot func())
 	wg.Wait()
 }
 
+// runJobs runs the jobs of a recorded run, and returns their results in the same order. The custom
+// tasks come last, when the others have ended on all targets and have released their leases.
+func (r *runner) runJobs(ctx context.Context, jobs []job) []result {
+	results := r.runTargets(ctx, slices.DeleteFunc(slices.Clone(jobs), r.isPostponed))
+	r.retryForRoom(ctx, results)
+	if len(results) == len(jobs) {
+		return results
+	}
+	for i, res := range results {
+		results[i] = r.releaseEarly(ctx, res)
+	}
+	results = append(results, r.runPostponed(ctx, jobs)...)
+	slices.SortFunc(results, func(a, b result) int { return a.job.position - b.job.position })
+	return results
+}
+
+// runPostponed starts the plugins of the postponed jobs, and runs these jobs.
+func (r *runner) runPostponed(ctx context.Context, jobs []job) []result {
+	postponed := slices.DeleteFunc(slices.Clone(jobs), func(j job) bool { return !r.isPostponed(j) })
+	var toConfigure []*job
+	for i, j := range postponed {
+		if j.saved == nil {
+			toConfigure = append(toConfigure, &postponed[i])
+		}
+	}
+	err := r.configureJobs(ctx, toConfigure)
+	if err == nil {
+		return r.runTargets(ctx, postponed)
+	}
+	var results []result
+	for _, j := range postponed {
+		results = append(results, r.failedResult(j, replaceCancellation(ctx, err)))
+	}
+	return results
+}
+
 // runTargets runs the jobs, several targets at a time, and returns their results in the same order.
 func (r *runner) runTargets(ctx context.Context, jobs []job) []result {
 	type targetJobs struct{ from, to, turn int }
@@ -82,7 +118,10 @@ func (r *runner) runTargets(ctx context.Context, jobs []job) []result {
 		for i, res := range results {
 			res.record.Error = mq.Shorten(res.record.Error)
 			res.record.Findings = finding.Limit(res.record.Findings)
-			all[t.from+i] = r.releaseEarly(ctx, res)
+			if res.job.isUrgent() {
+				res = r.releaseEarly(ctx, res)
+			}
+			all[t.from+i] = res
 		}
 	})
 	return all
@@ -189,12 +228,12 @@ func (r *runner) planJobs(ctx context.Context, jobs []job, shared *targetState, 
 }
 
 // groupByPlugin returns the indexes of the jobs that must run one after another: those of each
-// plugin, or all if o.Sequential is set. The tasks of a plugin share its process, and its allowance
+// plugin or script, or all if o.Sequential is set. The tasks of a plugin share its process, and its allowance
 // of restarts and timeouts. In parallel, one could fail because of another, depending on timing.
 func (o Options) groupByPlugin(jobs []job) [][]int {
 	var groups [][]int
 	for i, j := range jobs {
-		n := slices.IndexFunc(groups, func(group []int) bool { return o.Sequential || jobs[group[0]].task.Plugin == j.task.Plugin })
+		n := slices.IndexFunc(groups, func(group []int) bool { return o.Sequential || jobs[group[0]].task.Program() == j.task.Program() })
 		if n < 0 {
 			groups = append(groups, []int{i})
 		} else {
@@ -213,7 +252,7 @@ func (r *runner) applyTarget(ctx context.Context, jobs []job) []result {
 	shared := &targetState{}
 	verifier := copyVerifier{r.Env}
 	var listErr error
-	if !jobs[0].traits().Migrates && slices.ContainsFunc(jobs, func(j job) bool { return !j.task.IsForFiles() }) {
+	if !jobs[0].traits().Migrates && slices.ContainsFunc(jobs, func(j job) bool { return !j.task.IsForFiles() && !j.task.IsCustom() }) {
 		var err error
 		shared.started, err = r.AgentTime(ctx, target)
 		if err != nil { // all copies then count as due
@@ -267,11 +306,11 @@ func (r *runner) applyInOrder(ctx context.Context, jobs []job, shared *targetSta
 // isUrgent reports whether the job must not wait for a clean-up; see [operation.TargetLease].
 func (j job) isUrgent() bool { return operation.TargetLease(j.target, j.task) == operation.CommandTask }
 
-// releaseEarly releases the lease of an urgent job that has ended, because its task may be due
+// releaseEarly releases the lease of a job that has ended, because its task may be due
 // again while this run works on others. A scheduled run has no other task.
 func (r *runner) releaseEarly(ctx context.Context, res result) result {
 	j := res.job
-	if !j.isUrgent() || j.lease == nil || r.Key != "" || res.released != nil {
+	if j.lease == nil || r.Key != "" || res.released != nil {
 		return res
 	}
 	seq, err := r.Ledger.LastSeq(ctx)

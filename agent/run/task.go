@@ -79,7 +79,7 @@ func (r *runner) runTask(ctx context.Context, j job, shared *targetState) (res r
 			checked = checked.LeadingDeletes()
 		}
 		res = r.withPlan(ctx, res, j, proposed, checked)
-		if apply != nil {
+		if apply != nil && !j.task.IsCustom() {
 			res.record, err = apply.updateSidecar(ctx, j, res.record, proposed.Snapshot, checked.Plan.Actions)
 		}
 		round := newRoundActions(checked)
@@ -102,7 +102,7 @@ func (r *runner) runTask(ctx context.Context, j job, shared *targetState) (res r
 	}
 
 	// Read back: observe the target once more, so that the record shows what is true now.
-	if apply != nil {
+	if apply != nil && !j.task.IsCustom() {
 		res, err = apply.readBack(ctx, res, err)
 	}
 
@@ -176,6 +176,9 @@ func (r *runner) isFirstRun(ctx context.Context, j job) (bool, error) {
 	if r.Ledger == nil {
 		return true, nil
 	}
+	if _, ok := j.task.Script(); ok {
+		return r.isNewScript(ctx, j)
+	}
 	// A run of one plugin must not count as the dry run of another that is due at the same time.
 	// Where nothing is deleted without an opt-in, it may, so that backups start at once.
 	plugin := j.task.Plugin
@@ -199,6 +202,10 @@ func (r *runner) firstRunFindings(ctx context.Context, j job) ([]finding.Finding
 	isFirst, err := r.isFirstRun(ctx, j)
 	if err != nil || !isFirst {
 		return nil, err
+	}
+	if name, ok := j.task.Script(); ok {
+		return []finding.Finding{finding.ForTarget(j.target.Name, finding.FirstRun,
+			"script %s is new in task %s or has changed, so this first run is a dry run", name, j.name())}, nil
 	}
 	subject := "this target"
 	if isKnown, _ := r.Ledger.HasObserved(ctx, j.target.Name); isKnown {

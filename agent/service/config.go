@@ -119,7 +119,7 @@ func (s *Service) loadConfigWith(checks policies.Checks, paths ...string) (*poli
 		checks.Locked = lock.Names()
 		for _, plugin := range lock.Plugins {
 			if _, isBuiltin := s.Builtins[plugin.Name]; !isBuiltin {
-				checks.Traits[plugin.Name] = policies.PluginTraits{BacksUp: plugin.BacksUp, ReportsRecovery: plugin.ReportsRecovery}
+				checks.Traits[plugin.Name] = policies.PluginTraits{BacksUp: plugin.BacksUp, ReportsRecovery: plugin.ReportsRecovery, IsThirdParty: true}
 			}
 		}
 		if len(paths) == 0 {
@@ -267,9 +267,9 @@ func (s *Session) windowTasks(target mq.Target) []run.WindowTask {
 }
 
 // Objection returns the first [policies.Policy.Objection] of the other policies, or "".
-func (s *Session) Objection(policy, plugin string, prune *policies.StoreTask, target mq.Target, now time.Time) string {
+func (s *Session) Objection(policy string, task policies.Task, prune *policies.StoreTask, target mq.Target, now time.Time) string {
 	for _, other := range s.knownPolicies() {
-		if why := other.Objection(plugin, prune, target, now); why != "" && other.Name != policy {
+		if why := other.Objection(task, prune, target, now); why != "" && other.Name != policy {
 			return why
 		}
 	}

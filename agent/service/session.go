@@ -79,15 +79,11 @@ const (
 	deferRemoteErrors
 )
 
-// NewAgentSession reads the configuration, resolves the selected policies and targets, and
-// validates the tasks of third-party plugins. It does not open the ledger; see
+// NewAgentSession reads the configuration, and resolves the selected policies and targets. It
+// starts no plugin, because all runs wait for a reload. It does not open the ledger; see
 // [Session.AttachLedger].
 func (s *Service) NewAgentSession(ctx context.Context, selection Selection) (*Session, error) {
-	sess, err := s.open(ctx, selection, withPolicies|thisHost|forAgent)
-	if err != nil {
-		return nil, err
-	}
-	return sess, s.checkThirdPartyTasks(ctx, s.registryFor(sess.Config), sess.Policies)
+	return s.open(ctx, selection, withPolicies|thisHost|forAgent)
 }
 
 // open starts an operation. It connects to no target or store.

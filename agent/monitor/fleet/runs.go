@@ -74,7 +74,7 @@ func newRun(rec record.Record, t record.Target, finishSeq int64) *Run {
 	r.Finished, _ = time.Parse(time.RFC3339, end.Time)
 	r.SimulatedAt, _ = time.Parse(time.RFC3339, end.SimulatedTime)
 	r.evidenceAt = evidenceTime(rec.Run, t, cmp.Or(r.SimulatedAt, r.Finished))
-	r.plugin = t.Plugin
+	r.plugin = t.Checker()
 	r.wasInModeApply = t.Mode == string(policies.Apply)
 	r.failed = t.Error != ""
 	r.standby = finding.Has(t.Findings, finding.Standby)

@@ -255,7 +255,7 @@ func (f *Fleet) addOverdue(t *Target, task expectedTask, tasks []expectedTask, n
 	if runs.last != nil && (task.mode == policies.Apply || !runs.last.dryRun) {
 		overdue = lateBackups(runs.last, f.newestRun(t.Name, task.Plugin), targetNow)
 	}
-	isFrozen := slices.ContainsFunc(tasks, func(other expectedTask) bool { return other.Plugin == task.Plugin && other.inBlackout(targetNow) })
+	isFrozen := slices.ContainsFunc(tasks, func(other expectedTask) bool { return other.Program() == task.Program() && other.inBlackout(targetNow) })
 	if isFrozen { // its dry runs are all that can be expected
 		task.mode = policies.Plan
 	}

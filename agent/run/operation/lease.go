@@ -17,7 +17,7 @@ import (
 
 // ApplyTask is the task name of a lease that covers a whole target. Every operation that
 // changes a target holds this lease, in addition to any lease for its own task, so that
-// only one operation changes the target at a time. For the exception, see [TargetLease].
+// only one operation changes the target at a time. For the exceptions, see [TargetLease].
 const ApplyTask = "apply"
 
 // CommandTask is like [ApplyTask], for the tasks that may run beside a clean-up of the log.
@@ -26,7 +26,13 @@ const CommandTask = "commands"
 // TargetLease returns the lease that a task needs to change a target. Where removals are batch
 // jobs, a clean-up can take hours, and structure backups must not wait for it. They need not,
 // because a new backup requires no older log than the previous one.
+//
+// A custom task shares its lease only with the tasks that run the same code. It leaves the log
+// alone: it neither removes segments, nor records their state, nor reconciles their intents.
 func TargetLease(target mq.Target, task policies.Task) string {
+	if task.IsCustom() {
+		return task.Program()
+	}
 	if drivers.TraitsOf(target.Platform).QueuesJobs && !task.UsesStrategy() {
 		return CommandTask
 	}
@@ -70,7 +76,7 @@ func (e Env) AcquireLease(ctx context.Context, claim ledger.ScheduledRun) (*Leas
 	return lease, nil
 }
 
-// LockTarget takes the lease of task, [ApplyTask] or [CommandTask], unless a restore is waiting for it.
+// LockTarget takes the lease of task, which is one of [TargetLease], unless a restore is waiting for it.
 func (e Env) LockTarget(ctx context.Context, target, task, policy string) (*Lease, error) {
 	if err := e.Ledger.CheckUnclaimed(ctx, target, RestoreTask); err != nil {
 		return nil, err

@@ -24,7 +24,7 @@ const (
 	TooOld                Reason = "too-old"                  // made more than 24 hours ago, or in the future
 	TargetUnknown         Reason = "target-unknown"           // the target is not configured, or cannot be observed
 	PolicyDiffers         Reason = "policy-differs"           // the policy has changed
-	PluginDiffers         Reason = "plugin-differs"           // the plugin's name, version or binary has changed
+	PluginDiffers         Reason = "plugin-differs"           // the plugin's name, version, binary or script has changed
 	IncarnationChanged    Reason = "incarnation-changed"      // the queue manager or its journal was re-created
 	RecoveryPointWentBack Reason = "recovery-point-went-back" // a recovery point moved backwards, or may have
 	SegmentMissing        Reason = "segment-missing"          // a segment in the plan no longer exists
@@ -53,6 +53,7 @@ const (
 type State struct {
 	PolicyDigest string
 	Plugin       record.Plugin
+	ScriptSHA256 string
 	Inventories  []recovery.Inventory // from a fresh snapshot of the target
 	// Incarnations decides whether a log is still the one for which the plan was made.
 	Incarnations    platform.IncarnationComparer
@@ -72,6 +73,8 @@ func (p Plan) Check(now time.Time, saved Task, current State) error {
 		return saved.Reject(PolicyDiffers, "the policy has changed: its digest was %s and is now %s", saved.PolicyDigest, current.PolicyDigest)
 	case saved.Plugin != current.Plugin || saved.Plugin.SHA256 == "":
 		return saved.Reject(PluginDiffers, "it was planned by %s, but the plugin is now %s", describePlugin(saved.Plugin), describePlugin(current.Plugin))
+	case saved.ScriptSHA256 != current.ScriptSHA256:
+		return saved.Reject(PluginDiffers, "its script has changed: the SHA-256 was %s and is now %s", saved.ScriptSHA256, current.ScriptSHA256)
 	}
 	existing := make(map[recovery.SegmentID][]recovery.Segment) // in the logs that were compared
 	for _, log := range saved.Logs {

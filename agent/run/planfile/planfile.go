@@ -61,6 +61,7 @@ type Task struct {
 	PolicyDigest string            `json:"policy_digest"`
 	Task         string            `json:"task"`
 	Plugin       record.Plugin     `json:"plugin"`
+	ScriptSHA256 string            `json:"script_sha256,omitempty"`
 	Totals       record.Totals     `json:"totals"`   // for the reviewer
 	Findings     []finding.Finding `json:"findings"` // for the reviewer
 	Logs         []Log             `json:"logs"`

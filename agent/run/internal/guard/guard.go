@@ -245,6 +245,8 @@ func (t Task) NeedsSnapshot(actions ...sdk.Action) bool {
 		return false
 	case t.Driver.Traits().ReadsLogOnDemand:
 		return slices.ContainsFunc(actions, func(a sdk.Action) bool { return IsSegmentAction(a.Kind) })
+	case t.IsCustom(): // for a command, the snapshot shows the identity and the scope
+		return slices.ContainsFunc(actions, func(a sdk.Action) bool { return IsSegmentAction(a.Kind) || a.Kind == sdk.KindCommand })
 	}
 	return true
 }

@@ -176,6 +176,10 @@ func (c *commands) reconcile(ctx context.Context, action sdk.Action, intendedAt 
 // outcome is unknown while the command is running, and failed if it is not. If the driver cannot
 // tell, it counts as failed once its timeout has expired. Otherwise it could never be sent again.
 func (c *commands) confirmEarlier(ctx context.Context, action sdk.Action, intendedAt time.Time) Result {
+	// A script can never confirm, but it observes the target before it proposes the command again.
+	if _, isScript := c.Task.Script(); isScript && c.Env.Now().Sub(intendedAt) >= sdk.MaxTimeout {
+		return resultf(sdk.Failed, "its result was not recorded; after a day, the script may propose it again")
+	}
 	if c.Confirm == nil {
 		return resultf(sdk.Unknown, "its result was not recorded, and the plugin cannot confirm it")
 	}

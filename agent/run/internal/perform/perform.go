@@ -301,6 +301,9 @@ func (p *Performer) alert(action sdk.Action) Result {
 // Reconcile cleans up after earlier runs. It returns a finding for what it cannot settle, and
 // reports whether they had left anything.
 func (p *Performer) Reconcile(ctx context.Context) ([]finding.Finding, bool, error) {
+	if p.target.Task.IsCustom() { // a clean-up may be running, with its save files and jobs
+		return p.reconcileIntents(ctx)
+	}
 	remaining, hasFiles, err := p.segments.discardSaveFiles(ctx)
 	if err != nil {
 		return remaining, hasFiles, err
@@ -384,7 +387,7 @@ func (p *Performer) reconcileIntents(ctx context.Context) (findings []finding.Fi
 func (p *Performer) canReconcile(action sdk.Action) bool {
 	task := p.target.Task
 	if action.Kind != sdk.KindCommand {
-		return !guard.IsSegmentAction(action.Kind) || !task.IsOnlyForFiles()
+		return !guard.IsSegmentAction(action.Kind) || !task.IsOnlyForFiles() && !task.IsCustom()
 	}
 	required, err := guard.RequiredCapability(action)
 	return err != nil || task.Allow.Has(required)
