@@ -71,6 +71,10 @@ func (s suite) checkPlan(ctx context.Context, request sdk.Request) error {
 		if !findingCode.MatchString(string(f.Code)) || f.Message == "" {
 			return fmt.Errorf("finding %q needs a message, and a code such as queue-filling", f.Code)
 		}
+		isFailure := f.Code == finding.ScriptUnknown || f.Code == finding.ActionRefused || f.Code == finding.TaskFailed
+		if isFailure && s.Program.Path != "" {
+			return errors.New(f.Message)
+		}
 	}
 	for _, a := range plan.Actions {
 		if a.ID == "" || a.Reason == "" {

@@ -28,6 +28,7 @@ type Plugin interface {
 type Options struct {
 	Transcript *transcript.Transcript // answers the plugin's queries; without it, some checks are skipped
 	Settings   map[string]any         // the task's config block, with the Go types of schema.Kind
+	Program    sdk.Program            // the script to check, if the plugin runs one
 	// Rounds is how often the determinism check plans twice. The default is 20, because Go
 	// iterates over a small map in another order only about one time in eight.
 	Rounds int
@@ -103,6 +104,7 @@ func (s suite) forEachRequest(ctx context.Context, check func(context.Context, s
 	for _, target := range targets {
 		for _, rule := range rules {
 			request := sdk.Request{Run: "check", Task: "check/" + d.Name, Round: 1, Target: target, Config: config, Retention: rule, Store: "vault"}
+			request.Program = s.Program
 			request.Directories = []sdk.Directory{{Kind: sdk.ErrorsDirectory, Path: "/var/mqm/errors"}}
 			if err := check(ctx, request); err != nil {
 				return fmt.Errorf("%s, %s: %w", target.Name, rule.Strategy, err)

@@ -1,6 +1,6 @@
 // Package wire defines the protocol between mqhk (the host) and a plugin, and implements
 // the host's side of it. Package serve implements the plugin's side, so only the author of
-// a plugin in another language needs to read on. examples/dlq is such a plugin.
+// a plugin in another language needs to read on.
 //
 // # Starting and stopping
 //

@@ -1,9 +1,15 @@
 package plugincmd
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"log/slog"
+	"os"
+	"path/filepath"
 	"slices"
+	"strings"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -12,6 +18,7 @@ import (
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/core/transcript"
 	"github.com/mqhk/mqhk/plugins/conformance"
+	"github.com/mqhk/mqhk/plugins/script"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -22,8 +29,8 @@ type checkOptions struct{ transcript, settings string }
 func (a *app) pluginCheckCommand() *cobra.Command {
 	var opts checkOptions
 	cmd := &cobra.Command{
-		Use:   "check BINARY",
-		Short: "Run the conformance checks on a plugin",
+		Use:   "check PROGRAM [-- ARGUMENT...]",
+		Short: "Run the conformance checks on a plugin or script",
 		Long: `Start a plugin and run these checks. The exit status is 5 if one fails.
 
   description        Name, version, platforms and settings are valid.
@@ -33,15 +40,20 @@ func (a *app) pluginCheckCommand() *cobra.Command {
                      it reports that and plans no change.
   unplanned-actions  Confirm rejects an action that was not planned.
 
-BINARY is the path of a plugin or the name of a built-in one. It is executed even
+PROGRAM is the path of a plugin or the name of a built-in one. It is executed even
 if it is not locked, so check only plugins that you trust. Queries are answered
 from the transcript, never by a real system; without one, some checks are skipped.
 To see whether mqhk accepts the planned actions, use mqhk plan. To see the
-plugin's log, add --log-level debug.`,
+plugin's log, add --log-level debug.
+
+PROGRAM may also be a script, with its arguments: the name of a file in the plugins
+directory, or the path of a file that begins with "#!". Its name must not
+begin with "mqhk-plugin-".`,
 		Example: `  mqhk plugin check bin/mqhk-plugin-depths --transcript testdata/queues.mqt
-  mqhk plugin check journal --transcript examples/orders.mqt`,
-		Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error { return a.pluginCheck(cmd.Context(), args[0], opts) },
+  mqhk plugin check journal --transcript examples/orders.mqt
+  mqhk plugin check plugins/check_depth --transcript qm1.mqt -- REPORTS 10`,
+		Args: cobra.MinimumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error { return a.pluginCheck(cmd.Context(), args, opts) },
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&opts.transcript, "transcript", "", "transcript `FILE` that answers the plugin's queries")
@@ -58,7 +70,15 @@ type checkResult struct {
 	Checks  []conformance.Result `json:"checks"`
 }
 
-func (a *app) pluginCheck(ctx context.Context, binary string, opts checkOptions) error {
+func (a *app) pluginCheck(ctx context.Context, args []string, opts checkOptions) error {
+	binary := args[0]
+	isScript := a.isScript(binary)
+	if isScript {
+		binary = script.Name
+	}
+	if len(args) > 1 && !isScript || opts.settings != "" && isScript {
+		return cliutil.Usagef("a script takes arguments, and a plugin takes --settings")
+	}
 	var options conformance.Options
 	if opts.transcript != "" {
 		recorded, err := transcript.Open(opts.transcript)
@@ -87,12 +107,23 @@ func (a *app) pluginCheck(ctx context.Context, binary string, opts checkOptions)
 	if err != nil {
 		return cliutil.Usage(err)
 	}
+	if binary == script.Name {
+		if isScript {
+			options.Settings = map[string]any{sdk.SettingCommand: args}
+		}
+		options.Program, err = a.findScript(options.Settings)
+		if err != nil {
+			return err
+		}
+		options.Rounds = 1 // a script may be slow
+	}
 	checks := conformance.Run(ctx, process, options)
 	if err := ctx.Err(); err != nil {
 		return cliutil.Exit(cliutil.ExitInterrupted, err)
 	}
 	passed := !slices.ContainsFunc(checks, func(c conformance.Result) bool { return c.State == conformance.Failed })
-	err = a.PrintText(checkResult{description.Name, description.Version, process.SHA256(), passed, checks}, func(out *cliutil.Text) {
+	hash := cmp.Or(options.Program.SHA256, process.SHA256())
+	err = a.PrintText(checkResult{description.Name, description.Version, hash, passed, checks}, func(out *cliutil.Text) {
 		for _, c := range checks {
 			out.Printf("%-18s %s\n", c.Name, c.State)
 			if c.Reason != "" {
@@ -104,6 +135,47 @@ func (a *app) pluginCheck(ctx context.Context, binary string, opts checkOptions)
 		return cliutil.Exit(cliutil.ExitPlugin, nil)
 	}
 	return err
+}
+
+// isScript reports whether the argument of mqhk plugin check is a script and not a plugin.
+func (a *app) isScript(program string) bool {
+	_, isBuiltin := a.Builtins[program]
+	if isBuiltin || strings.HasPrefix(filepath.Base(program), "mqhk-plugin-") {
+		return false
+	}
+	file, err := os.OpenFile(program, os.O_RDONLY|syscall.O_NONBLOCK, 0) // a FIFO must not block
+	if err != nil {
+		return filepath.Base(program) == program
+	}
+	defer file.Close()
+	var start [2]byte
+	_, err = file.ReadAt(start[:], 0)
+	return err == nil && string(start[:]) == "#!"
+}
+
+// findScript checks the script that the settings name, as a run would. Unlike a task, they may have a path.
+func (a *app) findScript(settings map[string]any) (sdk.Program, error) {
+	command, _ := settings[sdk.SettingCommand].([]string)
+	if len(command) == 0 {
+		return sdk.Program{}, cliutil.Usagef("name the script to check, as in: mqhk plugin check plugins/check_depth")
+	}
+	reg, err := a.Service().Registry()
+	if err != nil {
+		return sdk.Program{}, err
+	}
+	name := command[0]
+	if _, err := os.Stat(name); err == nil || filepath.Base(name) != name {
+		path, err := filepath.Abs(name)
+		if err != nil {
+			return sdk.Program{}, cliutil.Usage(err)
+		}
+		reg.Settings.Directory = filepath.Dir(path)
+	}
+	program, err := reg.Program(filepath.Base(name))
+	if err != nil {
+		return sdk.Program{}, cliutil.Exit(cliutil.ExitPlugin, fmt.Errorf("script %s: %w", name, err))
+	}
+	return program, nil
 }
 
 // loadSettings reads a settings file and decodes it with the plugin's schema.

@@ -40,6 +40,15 @@ var templatePaths = map[string]string{
 	"gitignore":      ".gitignore",
 }
 
+// scriptTemplatePaths returns the like of templatePaths for a script.
+func scriptTemplatePaths(language string) map[string]string {
+	return map[string]string{
+		"script." + language: "plugins/[[.Name]]",
+		"script.mqt":         "testdata/queues.mqt",
+		"script.hcl":         "mqhk.d/[[.Name]].hcl",
+	}
+}
+
 // sdkModule is the module that holds the plugin SDK.
 const sdkModule = "github.com/mqhk/mqhk"
 
@@ -70,22 +79,28 @@ type scaffold struct {
 	Module   string // Go module path
 	Checkout string // checkout of mqhk to build against; empty to download the module
 	dir      string // output directory
+	language string
 }
+
+func (s *scaffold) isScript() bool { return s.language != "go" }
 
 func (a *app) pluginNewCommand() *cobra.Command {
 	var opts scaffold
 	cmd := &cobra.Command{
 		Use:   "new NAME",
-		Short: "Generate a Go module for a new plugin, with tests",
-		Long: `Generate a Go module with a working example plugin that reports queues that
-are filling up. It includes tests, a transcript, a policy and a README. See
-docs/plugins.md for the next steps.
+		Short: "Generate a new script, or a plugin in Go",
+		Long: `Generate a working example that reports queues that are filling up, with a
+policy and a transcript. See docs/plugins.md for the next steps.
+
+With --language sh or python, it is a script. Otherwise it is a Go module, with
+tests and a README.
 
 The module requires the version of mqhk that generated it. If mqhk was built from
 a checkout that still exists, a replace directive points to that checkout.
 
 The directory mqhk-plugin-NAME must be new or empty; no file is overwritten.`,
-		Example: `  mqhk plugin new depths
+		Example: `  mqhk plugin new depths --language sh
+  mqhk plugin new depths
   mqhk plugin new depths --replace ~/src/mqhk`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -93,6 +108,7 @@ The directory mqhk-plugin-NAME must be new or empty; no file is overwritten.`,
 			return a.pluginNew(cmd.Context(), opts)
 		},
 	}
+	cmd.Flags().StringVar(&opts.language, "language", "go", "`LANGUAGE` of the example: sh, python or go")
 	cmd.Flags().StringVar(&opts.Checkout, "replace", "", "build against the mqhk checkout in `DIR`")
 	return cmd
 }
@@ -120,6 +136,12 @@ func (s *scaffold) validateAndSetDefaults(builtins []string) error {
 		return cliutil.Usagef("%s is the name of a built-in plugin; choose another name", s.Name)
 	}
 	s.dir = "mqhk-plugin-" + s.Name
+	switch {
+	case !slices.Contains([]string{"sh", "python", "go"}, s.language):
+		return cliutil.Usagef("--language must be sh, python or go, not %q", s.language)
+	case s.isScript() && s.Checkout != "":
+		return cliutil.Usagef("--replace is only for a plugin in Go")
+	}
 	s.Module = "example.com/mqhk-plugin-" + s.Name
 	if s.Checkout == "" {
 		s.Checkout = buildCheckout()
@@ -139,7 +161,11 @@ func (s *scaffold) validateAndSetDefaults(builtins []string) error {
 // files returns the contents of the new module, keyed by path.
 func (s *scaffold) files() (map[string][]byte, error) {
 	files := make(map[string][]byte)
-	for name, path := range templatePaths {
+	paths := templatePaths
+	if s.isScript() {
+		paths = scriptTemplatePaths(s.language)
+	}
+	for name, path := range paths {
 		text, err := templates.ReadFile("template/" + name + ".tmpl")
 		if err != nil {
 			return nil, fmt.Errorf("reading the plugin template: %w", err)
@@ -153,6 +179,9 @@ func (s *scaffold) files() (map[string][]byte, error) {
 			return nil, err
 		}
 		files[string(path)] = content
+	}
+	if s.isScript() {
+		return files, nil
 	}
 	return files, s.addModFiles(files)
 }
@@ -194,7 +223,11 @@ func createFile(path string, content []byte) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err
 	}
-	return cliutil.CreateFile(path, 0o644, bytes.NewReader(content))
+	mode := fs.FileMode(0o644)
+	if bytes.HasPrefix(content, []byte("#!")) {
+		mode = 0o755
+	}
+	return cliutil.CreateFile(path, mode, bytes.NewReader(content))
 }
 
 // nextSteps returns the commands that build and try the new plugin.
@@ -211,8 +244,17 @@ func (s *scaffold) nextSteps() string {
 	if s.Checkout == "" {
 		lines = slices.Insert(lines, 1, []string{"go", "mod", "tidy"})
 	}
+	created := "plugin " + s.Name
+	if s.isScript() {
+		created = "the script plugins/" + s.Name + " and its task"
+		lines = [][]string{
+			{"cd", s.dir},
+			{"mqhk", "plugin", "check", "plugins/" + s.Name, "--transcript", "testdata/queues.mqt"},
+			{"mqhk", "plan", "--policy", s.Name, "--transcript", "testdata/queues.mqt"},
+		}
+	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "Created plugin %s in %s. Next steps:\n\n", s.Name, s.dir)
+	fmt.Fprintf(&b, "Created %s in %s. Next steps:\n\n", created, s.dir)
 	for _, args := range lines {
 		if line, ok := shell.Line(args...); ok {
 			fmt.Fprintf(&b, "  %s\n", line)
