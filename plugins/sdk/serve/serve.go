@@ -9,7 +9,10 @@
 // for the search path, home directory, user, locale, time zone and temporary directory.
 // On Linux it runs from an in-memory copy of the locked file, so [os.Executable] does not
 // lead to the installation directory; a plugin that starts itself uses /proc/self/exe.
-// Child processes are killed when the plugin stops, unless they have left its process group.
+//
+// On Linux it also runs in a sandbox, without the network, and with no files but the system's, the
+// plugins directory and [os.TempDir]; see docs/plugins.md. Child processes are killed when the plugin
+// stops. Without a sandbox, that applies only to those in its process group.
 package serve
 
 import (
