@@ -137,6 +137,19 @@ func TestFurtherDirectory(t *testing.T) {
 	s.want(s.plan(), "permission denied", "it runs in a sandbox")
 }
 
+// The site's directory has the configuration, so a program in it cannot read the files beside it.
+func TestCheckUsesTheSandbox(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, newest)
+	for _, name := range []string{"./script", "./mqhk-plugin-x"} {
+		s.write(name, "#!/bin/sh\ncat "+s.write("secret", "secret", 0o600)+"\nexit 9", 0o755)
+		s.mustRun("target", "record", "--policy", "conservative", "--output", "qm1.mqt")
+		_, output := s.run("plugin", "check", name, "--transcript", "qm1.mqt")
+		s.want(output, "secret: Permission denied", "it runs in a sandbox")
+		must(t, os.Remove(s.dir+"/qm1.mqt"))
+	}
+}
+
 func TestPrivateDirectoryIsRefused(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, newest)

@@ -15,8 +15,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/mqhk/mqhk/agent/pluginhost"
+	"github.com/mqhk/mqhk/agent/pluginhost/registry"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/core/transcript"
+	"github.com/mqhk/mqhk/internal/sandbox"
 	"github.com/mqhk/mqhk/plugins/conformance"
 	"github.com/mqhk/mqhk/plugins/script"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -41,8 +43,9 @@ func (a *app) pluginCheckCommand() *cobra.Command {
   unplanned-actions  Confirm rejects an action that was not planned.
 
 PROGRAM is the path of a plugin or the name of a built-in one. It is executed even
-if it is not locked, so check only plugins that you trust. Queries are answered
-from the transcript, never by a real system; without one, some checks are skipped.
+if it is not locked, so where there is no sandbox, check only plugins that you
+trust. Queries are answered from the transcript, never by a real system; without
+one, some checks are skipped.
 To see whether mqhk accepts the planned actions, use mqhk plan. To see the
 plugin's log, add --log-level debug.
 
@@ -87,9 +90,9 @@ func (a *app) pluginCheck(ctx context.Context, args []string, opts checkOptions)
 		}
 		options.Transcript = recorded
 	}
-	source := pluginhost.Source{Path: binary}
-	if _, ok := a.Builtins[binary]; ok {
-		source = pluginhost.SelfExec(binary)
+	source, err := a.sourceOf(binary)
+	if err != nil {
+		return err
 	}
 	// The checks plan dozens of times, and make queries fail on purpose. The plugin's log would
 	// repeat itself and describe those failures, so it is shown only on request.
@@ -137,6 +140,37 @@ func (a *app) pluginCheck(ctx context.Context, args []string, opts checkOptions)
 	return err
 }
 
+// sourceOf returns a built-in plugin, or the plugin at a path with its sandbox.
+func (a *app) sourceOf(binary string) (pluginhost.Source, error) {
+	if _, ok := a.Builtins[binary]; ok {
+		return pluginhost.SelfExec(binary), nil
+	}
+	reg, err := a.Service().Registry()
+	if err != nil {
+		return pluginhost.Source{}, err
+	}
+	reg.Settings.Directory = filepath.Dir(binary)
+	policy, err := a.sandboxFor(*reg, strings.TrimPrefix(filepath.Base(binary), "mqhk-plugin-"))
+	return pluginhost.Source{Path: binary, Sandbox: policy}, err
+}
+
+// sandboxFor returns the sandbox of a program that need not be installed. If its directory has
+// something private, as a working directory may, the program can read only its own file there.
+func (a *app) sandboxFor(reg registry.Registry, name string) (*sandbox.Policy, error) {
+	policy, err := reg.SandboxFor(name)
+	if err != nil {
+		reg.Settings.Directory = ""
+		policy, err = reg.SandboxFor(name)
+	}
+	if err != nil {
+		return nil, cliutil.Exit(cliutil.ExitPlugin, err)
+	}
+	if status := reg.SandboxStatus(name); !status.InForce {
+		a.Log.Warn("the program is not fully confined", "name", name, "sandbox", status.String())
+	}
+	return policy, nil
+}
+
 // isScript reports whether the argument of mqhk plugin check is a script and not a plugin.
 func (a *app) isScript(program string) bool {
 	_, isBuiltin := a.Builtins[program]
@@ -171,11 +205,16 @@ func (a *app) findScript(settings map[string]any) (sdk.Program, error) {
 		}
 		reg.Settings.Directory = filepath.Dir(path)
 	}
-	program, err := reg.Program(filepath.Base(name))
-	if err != nil {
-		return sdk.Program{}, cliutil.Exit(cliutil.ExitPlugin, fmt.Errorf("script %s: %w", name, err))
+	entry := reg.InspectScript(filepath.Base(name))
+	if entry.State != registry.Ready {
+		return sdk.Program{}, cliutil.Exit(cliutil.ExitPlugin, fmt.Errorf("script %s: %s", name, entry.Reason))
 	}
-	return program, nil
+	policy, err := a.sandboxFor(*reg, entry.Name)
+	if err != nil {
+		return sdk.Program{}, err
+	}
+	path, err := filepath.Abs(entry.Path)
+	return sdk.Program{Path: path, SHA256: entry.SHA256, Sandbox: (*sdk.Sandbox)(policy)}, err
 }
 
 // loadSettings reads a settings file and decodes it with the plugin's schema.
