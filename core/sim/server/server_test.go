@@ -136,7 +136,7 @@ func TestRunCommand(t *testing.T) {
 		`"CSQM401I +QM01 QUEUE(PRIVATE`+strings.Repeat(" ", 41)+`) TYPE(QLOCAL    ) QSGDISP(QMGR      ) CURDEPTH(         0)",`+
 		`"CSQ9022I +QM01 CSQMDRTS ' DISPLAY QLOCAL' NORMAL COMPLETION"]`)
 	c.mqsc("QM01", "DISPLAY USAGE").want(200, succeeded, `Restart RBA for system as","configured=0000`)
-	c.mqsc("QM01", "DISPLAY QMGR PLATFORM").want(200, succeeded, `"CSQM409I +QM01 QMNAME(QM01) PLATFORM(MVS) QSGNAME(QSG1) IGQ(DISABLED) SQQMNAME(USE) CFCONLOS(TERMINATE)"`)
+	c.mqsc("QM01", "DISPLAY QMGR PLATFORM").want(200, succeeded, `"CSQM409I +QM01 QMNAME(QM01) PLATFORM(MVS) QSGNAME(QSG1) IGQ(DISABLED) SQQMNAME(USE) CFCONLOS(TERMINATE) DEADQ( ) MONQ(OFF)"`)
 	c.mqsc("QM01", "DISPLAY LOG CMDSCOPE(*)").want(200, succeeded, "CSQJ370I +QM01", "CSQJ370I +QM02", "CSQN122I")
 	c.mqsc("QM01", "BACKUP CFSTRUCT(NONE)").want(200, failed, "CSQ9023E")
 	c.mqsc("QM1", "DEFINE QLOCAL(A)").want(200, succeeded, `"text":["AMQ8006I: IBM MQ queue created."]`)

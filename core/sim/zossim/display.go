@@ -23,11 +23,18 @@ const (
 
 // memberDisplays are the DISPLAY commands for what a snapshot does not hold.
 var memberDisplays = mqscsim.Table[*member]{
-	"DISPLAY QUEUE":   {Module: mqscsim.ObjectModule, Run: (*member).displayQueues},
-	"DISPLAY QLOCAL":  {Module: mqscsim.ObjectModule, Run: (*member).displayQueues},
-	"DISPLAY QSTATUS": {Module: mqscsim.ObjectModule, Run: (*member).displayQueues},
-	"DISPLAY ARCHIVE": {Module: "CSQJC001", Run: (*member).displayArchive},
-	"DISPLAY QMGR":    {Module: "CSQMDRTS", Run: (*member).displayManager},
+	"DISPLAY QUEUE":    {Module: mqscsim.ObjectModule, Run: (*member).displayQueues},
+	"DISPLAY QLOCAL":   {Module: mqscsim.ObjectModule, Run: (*member).displayQueues},
+	"DISPLAY QSTATUS":  {Module: mqscsim.ObjectModule, Run: (*member).displayQueues},
+	"DISPLAY CHANNEL":  {Module: mqscsim.ObjectModule, Run: (*member).displayNothing},
+	"DISPLAY CHSTATUS": {Module: mqscsim.ObjectModule, Run: (*member).displayNothing},
+	"DISPLAY CLUSQMGR": {Module: mqscsim.ObjectModule, Run: (*member).displayNothing},
+	"DISPLAY QALIAS":   {Module: mqscsim.ObjectModule, Run: (*member).displayNothing},
+	"DISPLAY QCLUSTER": {Module: mqscsim.ObjectModule, Run: (*member).displayNothing},
+	"DISPLAY QMODEL":   {Module: mqscsim.ObjectModule, Run: (*member).displayNothing},
+	"DISPLAY QREMOTE":  {Module: mqscsim.ObjectModule, Run: (*member).displayNothing},
+	"DISPLAY ARCHIVE":  {Module: "CSQJC001", Run: (*member).displayArchive},
+	"DISPLAY QMGR":     {Module: "CSQMDRTS", Run: (*member).displayManager},
 }
 
 // display answers a DISPLAY command, mostly from a snapshot of the group.
@@ -67,14 +74,23 @@ func (m *member) displayQueues(c *mqscsim.Call) error {
 	for _, s := range m.group.sortedStructures() {
 		queues = append(queues, slices.DeleteFunc(sortedValues(s.Queues), func(q *queue) bool { return !q.definedInDB2() })...)
 	}
+	schema := mqscsim.Schema{Selectors: []string{"TYPE", "QSGDISP", "CFSTRUCT"}, Always: []string{"TYPE", "QSGDISP"}}
 	nameAttribute := "QUEUE"
 	typeValue := "QLOCAL"
-	attributes := []string{"TYPE", "QSGDISP", "CFSTRUCT", "CURDEPTH"}
+	fixed := append(mqscsim.Object{"DESCR", "", "GET", "ENABLED", "MAXMSGL", "4194304", "PUT", "ENABLED", "USAGE", "NORMAL"},
+		mqscsim.UnsimulatedQueueAttributes...)
 	if c.Object() == "QSTATUS" {
 		nameAttribute = "QSTATUS"
 		typeValue = "QUEUE"
-	} else {
-		attributes = append(attributes, "MAXDEPTH")
+		fixed = mqscsim.Object{"LGETDATE", "", "LGETTIME", "", "LPUTDATE", "", "LPUTTIME", "", "MONQ", "OFF", "MSGAGE", "", "QTIME", ","}
+		schema.Groups = mqscsim.QueueStatusGroups
+	}
+	describe := func(name, disposition, structure, depth, maxDepth string) mqscsim.Object {
+		object := mqscsim.Object{nameAttribute, name, "TYPE", typeValue, "QSGDISP", disposition, "CFSTRUCT", structure, "CURDEPTH", depth}
+		if nameAttribute == "QUEUE" {
+			object = append(object, "MAXDEPTH", maxDepth)
+		}
+		return slices.Concat(object, mqscsim.Object{"IPPROCS", "0", "OPPROCS", "0"}, fixed)
 	}
 	var objects []mqscsim.Object
 	for _, q := range queues {
@@ -86,15 +102,17 @@ func (m *member) displayQueues(c *mqscsim.Call) error {
 				depth = ""
 			}
 		}
-		object := mqscsim.Object{nameAttribute, q.Name, "TYPE", typeValue, "QSGDISP", disposition, "CFSTRUCT", q.structureName(), "CURDEPTH", depth}
-		if slices.Contains(attributes, "MAXDEPTH") {
-			object = append(object, "MAXDEPTH", strconv.Itoa(q.maxDepth()))
-		}
-		objects = append(objects, object)
+		objects = append(objects, describe(q.Name, disposition, q.structureName(), depth, strconv.Itoa(q.maxDepth())))
 	}
-	selectors := []string{"TYPE", "QSGDISP", "CFSTRUCT"}
-	schema := mqscsim.Schema{Attributes: attributes, Selectors: selectors, Always: []string{"TYPE", "QSGDISP"}}
+	schema.Attributes = describe("", "", "", "", "").Names()
 	c.PrintDetails(m.prefix(), schema.Select(c, objects))
+	return nil
+}
+
+// displayNothing answers for a type of object that is not simulated.
+func (m *member) displayNothing(c *mqscsim.Call) error {
+	c.Pattern(c.Object())
+	c.PrintDetails(m.prefix(), nil)
 	return nil
 }
 

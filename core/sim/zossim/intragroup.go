@@ -54,6 +54,7 @@ func (m *member) attributes() mqscsim.Object {
 	return mqscsim.Object{
 		"QMNAME", m.Name, "PLATFORM", "MVS", "QSGNAME", fmt.Sprintf("%-4s", group),
 		"IGQ", cmp.Or(m.IGQ, "DISABLED"), "SQQMNAME", cmp.Or(m.SharedQueueName, "USE"), "CFCONLOS", cmp.Or(m.ConLoss, "TERMINATE"),
+		"DEADQ", "", "MONQ", "OFF",
 	}
 }
 

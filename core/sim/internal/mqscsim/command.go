@@ -8,7 +8,8 @@
 // # Differences from IBM MQ
 //
 //   - The only objects are the queue manager, local queues and processes, with the
-//     attributes that housekeeping and recovery need (see attributes.go).
+//     attributes that housekeeping and recovery need (see attributes.go). A DISPLAY of
+//     channels, listeners or other queues finds none, and queues are not monitored.
 //   - Authority records are dumped, but not enforced.
 //   - An application is connected exactly while it has a unit of work.
 //   - After a syntax error, runmqsc explains what the simulator supports.

@@ -170,6 +170,11 @@ func (k *class) objects(m *Manager) []*engine.Object {
 	return slices.DeleteFunc(m.Engine.Objects(), func(o *engine.Object) bool { return o.Kind != k.kind })
 }
 
+// UnsimulatedQueueAttributes are those that checks often display. They have fixed values.
+var UnsimulatedQueueAttributes = Object{
+	"ALTDATE", "", "ALTTIME", "", "CRDATE", "", "CRTIME", "", "MONQ", "QMGR", "QDEPTHHI", "80", "QDEPTHLO", "20",
+}
+
 // describe returns all attributes of o, including those that no command can set.
 func (k *class) describe(m *Manager, o *engine.Object) Object {
 	shown := Object{k.heading, o.Name}
@@ -179,8 +184,12 @@ func (k *class) describe(m *Manager, o *engine.Object) Object {
 	for _, a := range k.attributes {
 		shown = append(shown, a.name, Value(o, a.name))
 	}
-	if k == managerClass {
-		shown = append(shown, "CMDLEVEL", strconv.Itoa(m.level()), "PLATFORM", m.platform(), "QMID", m.QMID)
+	switch k {
+	case managerClass:
+		shown = append(shown, "CMDLEVEL", strconv.Itoa(m.level()), "PLATFORM", m.platform(), "QMID", m.QMID, "MONQ", "OFF")
+	case queueClass:
+		shown = append(shown, "IPPROCS", "0", "OPPROCS", m.openForOutput(o))
+		shown = append(shown, UnsimulatedQueueAttributes...)
 	}
 	return shown
 }

@@ -35,9 +35,14 @@ func (m *Manager) segment(p engine.Point) string {
 	return m.SegmentName(p.Segment)
 }
 
+// QueueStatusGroups are the keywords of DISPLAY QSTATUS that request several attributes.
+var QueueStatusGroups = map[string][]string{"MONITOR": {"LGETDATE", "LGETTIME", "LPUTDATE", "LPUTTIME", "MONQ", "MSGAGE", "QTIME"}}
+
 // displayQueueStatus omits damaged queues, unless the command names one.
 func (m *Manager) displayQueueStatus(c *Call) error {
-	c.Choice("TYPE", "", "QUEUE")
+	if c.Choice("TYPE", "", "QUEUE", "HANDLE") == "HANDLE" { // not simulated
+		return Errorf("AMQ8565E", "Queue Status not found.")
+	}
 	var queues []Object
 	for _, o := range queueClass.objects(m) {
 		if !o.Damaged {
@@ -46,7 +51,7 @@ func (m *Manager) displayQueueStatus(c *Call) error {
 			return queueClass.damaged(o.Name)
 		}
 	}
-	schema := Schema{Selectors: []string{"TYPE"}, Always: []string{"TYPE", "CURDEPTH"}}
+	schema := Schema{Selectors: []string{"TYPE"}, Always: []string{"TYPE", "CURDEPTH"}, Groups: QueueStatusGroups}
 	if !m.show(c, "AMQ8450I: Display queue status details.", schema, m.queueStatus(&engine.Object{}), queues) {
 		c.Fail(notFound(c.Name()))
 	}
@@ -56,23 +61,24 @@ func (m *Manager) displayQueueStatus(c *Call) error {
 func (m *Manager) queueStatus(o *engine.Object) Object {
 	const maxFileMB = "2088960" // MQ's default
 	counts := count(o)
-	users := 0
-	for _, u := range m.Engine.Units() {
-		if slices.Contains(u.Queues, o.Name) {
-			users++
-		}
-	}
 	fileMB := max(1, (max(o.FileBytes, counts.Bytes)+1<<20-1)>>20)
-	status := Object{
+	return Object{
 		"QUEUE", o.Name, "TYPE", "QUEUE", "CURDEPTH", strconv.Itoa(counts.Current),
 		"CURFSIZE", strconv.FormatInt(fileMB, 10), "CURMAXFS", maxFileMB, "IPPROCS", "0",
 		"LGETDATE", "", "LGETTIME", "", "LPUTDATE", "", "LPUTTIME", "", "MEDIALOG", m.segment(o.Image),
-		"MONQ", "OFF", "MSGAGE", "", "OPPROCS", strconv.Itoa(users), "QTIME", " , ", "UNCOM", yesNo(counts.Uncommitted > 0),
+		"MONQ", "OFF", "MSGAGE", "", "OPPROCS", m.openForOutput(o), "QTIME", " , ", "UNCOM", yesNo(counts.Uncommitted > 0),
 	}
-	if m.IBMi {
-		return status.pick([]string{"TYPE", "CURDEPTH", "CURFSIZE", "MEDIALOG", "UNCOM"})
+}
+
+// openForOutput returns OPPROCS of a queue.
+func (m *Manager) openForOutput(queue *engine.Object) string {
+	users := 0
+	for _, u := range m.Engine.Units() {
+		if slices.Contains(u.Queues, queue.Name) {
+			users++
+		}
 	}
-	return status
+	return strconv.Itoa(users)
 }
 
 // program is what has connected to the queue manager.
@@ -147,4 +153,17 @@ func (m *Manager) displayConnections(c *Call) error {
 		c.Fail(Errorf("AMQ8461I", "Connection identifier %s not found.", c.Name()))
 	}
 	return c.Err
+}
+
+// displayNothing answers for a type of object that is not simulated, as a queue manager without
+// such objects does. It accepts any attributes.
+func displayNothing(_ *Manager, c *Call) error {
+	name := c.Pattern(c.Object())
+	switch {
+	case c.Err != nil:
+		return c.Err
+	case c.Object() == "CHSTATUS":
+		return Errorf("AMQ8420I", "Channel Status not found.")
+	}
+	return notFound(name)
 }

@@ -54,6 +54,8 @@ and object definitions are supported. On z/OS, these are supported:
   DISPLAY ARCHIVE, CFSTATUS, CFSTRUCT, CONN, GROUP, LOG, QMGR, QSTATUS, QUEUE,
     SMDS, SMDSCONN, SYSTEM, USAGE
 
+Channels and queues other than local ones are not simulated, so DISPLAY finds none.
+
 BACKUP CFSTRUCT only starts a backup; "mqhk sim advance 1m" lets it finish.`,
 		Example: `  mqhk sim mqsc QM1 'DISPLAY QMSTATUS ALL'
   mqhk sim mqsc QM1 'ALTER QMGR IMGSCHED(AUTO) IMGINTVL(60)' 'DEFINE QLOCAL(PAYMENTS)'
