@@ -51,7 +51,8 @@ type StreamFiles interface {
 type CLJob interface {
 	// Run runs one command and returns its messages. If the job waits for an operator's
 	// reply to a message, or is still running when ctx ends, Run ends the job and returns
-	// a [*TimeoutError]. The next command then starts a new job.
+	// a [*TimeoutError]. The next command then starts a new job. For MQSC, it returns the
+	// output of RUNMQSC, in which the caller finds the outcome.
 	Run(ctx context.Context, c sdk.Command) (mq.Response, error)
 	// ReadSaveFile returns the content of a save file (an IBM i archive file) and its
 	// exact length.

@@ -196,3 +196,16 @@ func (e *Estate) CL(ctx context.Context, queueManager string, job *ibmisim.Job, 
 	}
 	return output, errors.Join(err, e.finishCommand(ctx))
 }
+
+// RunMQSC is like [Estate.CL] for MQSC commands that may change a queue manager on IBM i.
+func (e *Estate) RunMQSC(ctx context.Context, queueManager, user, text string) (string, error) {
+	m, err := e.IBMiManager(queueManager)
+	if err != nil {
+		return "", err
+	}
+	if e.readOnly {
+		return "", fsys.ErrReadOnly
+	}
+	output, err := m.RunMQSC(user, text)
+	return output, errors.Join(err, e.finishCommand(ctx))
+}

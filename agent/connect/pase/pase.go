@@ -201,19 +201,29 @@ func hasSummary(result connect.ExecResult) bool {
 	return hasResponse && result.ExitCode == 0 && last != nil && !attribute.Match(last)
 }
 
-// mqsc runs one MQSC display command with RUNMQSC or, as the collector does, with its program in Qshell.
-func (r reader) mqsc(ctx context.Context, q mq.Query) (mq.Response, error) {
+// runDisplay runs one MQSC display command with RUNMQSC or, as the collector does, with its program in
+// Qshell. It also returns which of them it has used.
+func (s *session) runDisplay(ctx context.Context, q mq.Query) (argv []string, _ connect.ExecResult, _ error) {
 	command, err := cl.RunMQSC(q.QueueManager)
 	if err != nil {
-		return mq.Response{}, &mq.RefusedError{Query: q, Reason: err.Error()}
+		return nil, connect.ExecResult{}, &mq.RefusedError{Query: q, Reason: err.Error()}
 	}
-	input := q.Text + "\nend\n"
-	result, err := r.system(ctx, command.String(), input)
+	argv = []string{"system", command.String()}
+	result, err := s.runMQSC(ctx, argv, q.Text)
 	if err == nil && result.ExitCode == 0 && !mqMessage.Match(result.Stdout) {
 		// It has read no command. The name of a queue manager needs no quotes.
-		argv := []string{"qsh", "-c", "/QSYS.LIB/QMQM.LIB/RUNMQSC.PGM " + q.QueueManager}
-		result, err = r.shell.Run(connect.ExpectText(ctx), argv, strings.NewReader(input))
+		argv = []string{"qsh", "-c", "/QSYS.LIB/QMQM.LIB/RUNMQSC.PGM " + q.QueueManager}
+		result, err = s.runMQSC(ctx, argv, q.Text)
 	}
+	return argv, result, err
+}
+
+func (s *session) runMQSC(ctx context.Context, argv []string, command string) (connect.ExecResult, error) {
+	return s.shell.Run(connect.ExpectText(ctx), argv, strings.NewReader(command+"\nend\n"))
+}
+
+func (r reader) mqsc(ctx context.Context, q mq.Query) (mq.Response, error) {
+	argv, result, err := r.runDisplay(ctx, q)
 	if err != nil {
 		return mq.Response{}, err
 	}
@@ -225,7 +235,7 @@ func (r reader) mqsc(ctx context.Context, q mq.Query) (mq.Response, error) {
 		}
 	}
 	if !isComplete {
-		if err := exitError(command.String(), result); err != nil {
+		if err := exitError(argv[len(argv)-1], result); err != nil {
 			return mq.Response{}, err
 		}
 		return mq.Response{}, errors.New("the response of RUNMQSC is incomplete: the final command count is missing")

@@ -2,6 +2,7 @@ package pase
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -16,6 +17,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/core/format/cl"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/queries"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -23,7 +25,25 @@ import (
 type writer struct{ *session }
 
 func (w writer) Run(ctx context.Context, c sdk.Command) (mq.Response, error) {
+	if c.Language == mq.MQSC {
+		return w.change(ctx, c)
+	}
 	return w.runCL(ctx, c)
+}
+
+// change sends an MQSC command once. A display first finds the program that reads its input.
+func (w writer) change(ctx context.Context, c sdk.Command) (mq.Response, error) {
+	ctx, cancel := context.WithTimeout(ctx, w.timeout)
+	defer cancel()
+	argv, _, err := w.runDisplay(ctx, mq.Query{Language: mq.MQSC, QueueManager: c.QueueManager, Text: queries.QMID})
+	if err != nil {
+		return mq.Response{}, fmt.Errorf("%s: %w: %w", c.Text, connect.ErrNotSent, err)
+	}
+	result, err := w.runMQSC(ctx, argv, c.Text)
+	if err != nil {
+		return mq.Response{}, fmt.Errorf("%s: %w", c.Text, err)
+	}
+	return mq.Response{Body: bytes.ToValidUTF8(result.CombinedOutput(), []byte("?")), At: w.now()}, nil
 }
 
 // AssociateReceiver calls QSYS2.ASSOCIATE_JOURNAL_RECEIVER with the journal to which the

@@ -56,6 +56,10 @@ func (j *clJob) Run(ctx context.Context, c sdk.Command) (mq.Response, error) {
 		return mq.Response{}, fmt.Errorf("%s: %w", c.Text, err)
 	}
 	defer j.unlock()
+	if c.Language == mq.MQSC {
+		output, err := j.estate.RunMQSC(ctx, c.QueueManager, j.job.User, c.Text)
+		return mq.Response{Body: []byte(output), At: j.estate.Now()}, transportError(c.Text, err)
+	}
 	result, err := j.estate.CL(ctx, c.QueueManager, j.job, c.Text)
 	response := mq.Response{Body: []byte(result), At: j.estate.Now()}
 	var waiting *ibmisim.WaitError // the job is waiting for an operator's reply

@@ -21,8 +21,10 @@ func (Driver) CheckScope(target mq.Target, library string, c sdk.Command) error 
 	switch {
 	case c.QueueManager != target.ManagerName():
 		return fmt.Errorf("the command is for queue manager %q, not %s", c.QueueManager, target.ManagerName())
+	case c.Language == mq.MQSC: // RUNMQSC acts on one queue manager
+		return nil
 	case c.Language != mq.CL:
-		return errors.New("only CL commands can be sent to IBM i")
+		return errors.New("only CL and MQSC commands can be sent to IBM i")
 	}
 	command, err := cl.Parse(c.Text)
 	if err != nil {

@@ -93,7 +93,8 @@ func TestCheckScopeTargetAndLibrary(t *testing.T) {
 		want    string
 	}{
 		{"other queue manager", orders, "QMORDERS", clCommand("PAY", changeJournal), `queue manager "PAY"`},
-		{"not CL", orders, "QMORDERS", sdk.Command{Language: mq.MQSC, QueueManager: "ORDERS", Text: changeJournal}, "CL commands"},
+		{"MQSC", orders, "QMORDERS", sdk.Command{Language: mq.MQSC, QueueManager: "ORDERS", Text: "CLEAR QLOCAL(A)"}, ""},
+		{"another language", orders, "QMORDERS", sdk.Command{Language: mq.CTL, QueueManager: "ORDERS", Text: changeJournal}, "only CL and MQSC"},
 		{"library not known", orders, "", clCommand("ORDERS", changeJournal), "library of queue manager ORDERS is not known"},
 		{"library not known, save", orders, "", clCommand("ORDERS", "SAVOBJ OBJ(A) LIB(QMORDERS) DEV(*SAVF) SAVF(QGPL/A)"), "is not known"},
 		{"library not needed", orders, "", clCommand("ORDERS", recordImages), ""},

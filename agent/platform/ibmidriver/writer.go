@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"path"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -20,6 +21,7 @@ import (
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/core/format/cl"
 	"github.com/mqhk/mqhk/core/format/mqini"
+	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -85,12 +87,34 @@ func (w *writer) Clock() connect.Clock {
 // Close ends the job.
 func (w *writer) Close() error { return w.job.Close() }
 
-// Do sends a CL command that the gate has checked.
+// Do sends a command that the gate has checked.
 func (w *writer) Do(ctx context.Context, c sdk.Command) (mq.Response, sdk.State, error) {
-	if c.Language != mq.CL {
-		return connect.Refuse(c, "only CL commands can be sent to IBM i")
+	if c.Language != mq.CL && c.Language != mq.MQSC {
+		return connect.Refuse(c, "only CL and MQSC commands can be sent to IBM i")
 	}
-	return w.send(ctx, c)
+	response, state, err := w.send(ctx, c)
+	if c.Language == mq.MQSC && err == nil {
+		err = checkMQSC(c, response.Body)
+		state = connect.Outcome(err)
+	}
+	return response, state, err
+}
+
+// checkMQSC returns an error unless the output of RUNMQSC confirms a command. It does not rely on the
+// summary, which may be translated.
+func checkMQSC(c sdk.Command, output []byte) error {
+	parsed, err := mqsc.ParseResponse(output)
+	if err != nil || len(parsed.Messages) == 0 {
+		return fmt.Errorf("%s: RUNMQSC returned no message, so the outcome is unknown: %s", c.Text, mq.FirstLine(output))
+	}
+	reply := parsed.Messages[0]
+	switch {
+	case parsed.SyntaxError(), parsed.NotFound(), strings.ContainsAny(reply.ID[len(reply.ID)-1:], "EST") && !reply.Is("AMQ8145"):
+		return &connect.MessageError{ID: reply.ID, Text: reply.Text, Request: c.Text}
+	case !strings.HasSuffix(reply.ID, "I"): // a broken connection, or a message without a severity
+		return fmt.Errorf("%s: the outcome is unknown: %s: %s", c.Text, reply.ID, reply.Text)
+	}
+	return nil
 }
 
 // Remove deletes a receiver with DLTJRNRCV. If the receiver was never saved and r.Unsaved

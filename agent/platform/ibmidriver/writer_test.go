@@ -58,7 +58,8 @@ func TestDoRefusesDisallowedCommands(t *testing.T) {
 	}
 	commands := []sdk.Command{
 		clCommand("PAY", "CHGJRN JRN(QMPAY/AMQAJRN) JRNRCV(*GEN)"), // another target
-		{Language: mq.MQSC, QueueManager: "ORDERS", Text: "ALTER QMGR LOGGEREV(ENABLED)"},
+		{Language: mq.MQSC, QueueManager: "PAY", Text: "CLEAR QLOCAL(A)"},
+		{Language: mq.MQSC, QueueManager: "ORDERS", Text: "STOP QMGR"},
 		{Language: mq.SQL, QueueManager: "ORDERS", Text: "QSYS2.QCMDEXC COMMAND='DLTJRNRCV'"},
 		{Language: "", QueueManager: "ORDERS", Text: "DLTJRNRCV JRNRCV(QMORDERS/AMQA000000)"},
 	}

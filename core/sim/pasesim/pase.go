@@ -150,23 +150,34 @@ func (p Process) awaitReply(ctx context.Context, inquiry *ibmisim.WaitError) err
 	}
 }
 
-// runMQSC runs the display command on the first line of standard input.
+// runMQSC runs the command on the first line of standard input.
 func (p Process) runMQSC(ctx context.Context, command, manager string) (int, error) {
 	input, err := io.ReadAll(p.Stdin)
 	if err != nil {
 		return 0, err
 	}
-	var response mq.Response
+	text := mq.FirstLine(input)
+	class, _, _ := classify.Classify(mq.MQSC, text)
+	open := sim.OpenReadOnly
+	if class == classify.Change {
+		open = sim.Open
+	}
 	var variants variant.Set
-	err = p.withHost(ctx, sim.OpenReadOnly, func(h host) (err error) {
+	banner := "5724-H72 (C) Copyright IBM Corp. 1994, 2024.\nStarting MQSC for queue manager " + manager + ".\n\n"
+	var output string
+	err = p.withHost(ctx, open, func(h host) (err error) {
 		variants = h.Variants
 		if _, err := h.Manager(manager); err != nil {
 			return err
 		}
-		response, err = h.Query(p.User, mq.Query{Language: mq.MQSC, QueueManager: manager, Text: mq.FirstLine(input)})
+		if class == classify.Change {
+			output, err = h.estate.RunMQSC(ctx, manager, p.User, text)
+			return err
+		}
+		response, err := h.Query(p.User, mq.Query{Language: mq.MQSC, QueueManager: manager, Text: text})
+		output = banner + string(response.Body) + "One MQSC command read.\n"
 		return err
 	})
-	banner := "5724-H72 (C) Copyright IBM Corp. 1994, 2024.\nStarting MQSC for queue manager " + manager + ".\n\n"
 	if failed := new(mq.QueryError); errors.As(err, &failed) {
 		_, err = fmt.Fprintf(p.Stdout, "%s%s\nNo MQSC commands read.\n", banner, failed.Body)
 		return exitEscape, err
@@ -178,7 +189,7 @@ func (p Process) runMQSC(ctx context.Context, command, manager string) (int, err
 	if err != nil {
 		return 0, err
 	}
-	reply := variants.Rewrite(variant.Reply{Language: mq.CL, Request: command, Body: banner + string(response.Body) + "One MQSC command read.\n"})
+	reply := variants.Rewrite(variant.Reply{Language: mq.CL, Request: command, Body: output})
 	_, err = io.WriteString(p.Stdout, reply.Body)
 	return reply.ExitCode, err
 }
