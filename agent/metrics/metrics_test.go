@@ -122,6 +122,7 @@ func TestEverythingOfOwnTargetsIsExported(t *testing.T) {
 			Readings: []fleet.Reading{
 				{Metric: sdk.Metric{Name: "cf_backup", Label: "structure"}, Times: map[string]time.Time{"APP1": time.Now(), "APP2": time.Now().Add(-time.Minute)}},
 				{Metric: sdk.Metric{Name: "smds_extents_left", Label: "structure"}, Values: map[string]int64{"APP1": 0, "APP2": 1}},
+				{Metric: sdk.Metric{Name: "load", Label: "label", OwnerLabel: "member"}, ByOwner: map[string]map[string]float64{"QM01": {"a": 0.25}, "QM02": {"a": 2}}},
 			},
 		}}
 		expectLines(t, scrape(t, fixedSource{Targets: []*fleet.Target{
@@ -136,6 +137,8 @@ func TestEverythingOfOwnTargetsIsExported(t *testing.T) {
 			`mqhk_log_filesystem_used_ratio{target="QSG1",task="b"} 1`,
 			`mqhk_cf_backup_age_seconds{structure="APP1",target="QSG1",task="b"} 0`,
 			`mqhk_cf_backup_age_seconds{structure="APP2",target="QSG1",task="b"} 60`,
+			`mqhk_load{label="a",member="QM01",target="QSG1",task="b"} 0.25`,
+			`mqhk_load{label="a",member="QM02",target="QSG1",task="b"} 2`,
 			`mqhk_smds_extents_left{structure="APP1",target="QSG1",task="b"} 0`,
 			`mqhk_smds_extents_left{structure="APP2",target="QSG1",task="b"} 1`)
 	})
@@ -301,7 +304,13 @@ func scrapeAll(t *testing.T) string {
 	must(t, s.ledger.UpdateWatch(t.Context(), "QM1", func(w *record.Watch) {
 		w.Disks = disk.List{disk.New(disk.Log, "/log", disk.Space{Size: 1000, Free: 250}, nil)}
 	}))
-	return scrape(t, s)
+	status := s.Status(t.Context())
+	measurements := &status.Targets[0].Tasks[0].Measurements
+	measurements.Readings = append(measurements.Readings, fleet.Reading{
+		Metric:  sdk.Metric{Name: "script_value", Help: "Performance data.", Label: "label", OwnerLabel: "queue_manager"},
+		ByOwner: map[string]map[string]float64{"QM1": {"depth": 1}},
+	})
+	return scrape(t, fixedSource(status))
 }
 
 func TestPromtoolMetrics(t *testing.T) { promtool(t, scrapeAll(t), "check", "metrics") }

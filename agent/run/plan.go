@@ -115,6 +115,9 @@ func (r *runner) planWithPlugin(ctx context.Context, j job, files fileScope, cac
 	var plan sdk.Plan
 	plugin, err := r.callPlugin(ctx, j, func(p Plugin) (err error) {
 		view = cache.View()
+		if j.request.Program.Path != "" {
+			view = cache.Live()
+		}
 		plan, err = r.callPlan(ctx, p, j.target, j.request, view)
 		return err
 	})

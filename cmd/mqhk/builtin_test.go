@@ -9,6 +9,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/transcript"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
+	"github.com/mqhk/mqhk/plugins/script"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/plugins/sdk/plugintest"
 	"github.com/mqhk/mqhk/policies"
@@ -30,6 +31,9 @@ func openTranscript(t *testing.T, path string) *transcript.Transcript {
 func TestBuiltinsConform(t *testing.T) {
 	recordImages := map[string]any{"record_images": true}
 	for name, entry := range builtin.Plugins("devel") {
+		if name == script.Name { // it needs a script, which only the host can supply
+			continue
+		}
 		plugin := entry.Plugin
 		samples := 0
 		for _, sample := range []struct {
@@ -76,6 +80,9 @@ func TestDefaultAllowMatchesActions(t *testing.T) {
 			kinds = append(kinds, c.Kind)
 		}
 		described := plugin.Describe().Actions
+		if name == script.Name { // each task allows the commands of its own script
+			described = nil
+		}
 		for _, kind := range described {
 			if !slices.Contains(kinds, string(kind)) {
 				t.Errorf("%s plans %s but is not allowed to", name, kind)

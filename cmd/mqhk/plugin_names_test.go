@@ -19,6 +19,12 @@ var homonyms = map[string]string{
 	"platform/ibmidriver/check.go": "journal", // a type of object
 	"report/chart/lanes.go":        "archive", // a verdict
 	"report/summary.go":            "archive", // a verb
+	"report/details.go":            "script",  // the file that a task runs
+	"service/plugins.go":           "script",
+	"report/html.go":               "script", // an HTML element
+	"report/next.go":               "script", // a format of reports
+	"report/reclaim.go":            "script",
+	"report/report.go":             "script",
 	"service/stores.go":            "archive", // a setting of a command store
 	"store/cmdstore/cmdstore.go":   "archive",
 }

@@ -1,6 +1,7 @@
 package script
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -25,7 +26,8 @@ const (
 	running  state = "running"
 	stopped  state = "not running"
 	standby  state = "not the active instance"
-	unlisted state = "not listed in the target" // an active member to which the agent sends no query
+	unlisted state = `missing from "members"` // an active member to which the agent sends no query
+	silent   state = "not responding"         // a member whose state is unknown
 )
 
 // readManagers returns an error if it is unknown whether the target is running.
@@ -59,7 +61,10 @@ func readState(ctx context.Context, host mq.Querier, target mq.Target) (state, e
 			return stopped, nil
 		}
 	}
-	if mq.UnavailablePattern.Match(failed.Body) && !mq.UnknownManagerPattern.Match(failed.Body) {
+	switch {
+	case bytes.Contains(failed.Body, []byte(mq.StandbyMessage)):
+		return standby, nil
+	case mq.UnavailablePattern.Match(failed.Body) && !mq.UnknownManagerPattern.Match(failed.Body):
 		return stopped, nil
 	}
 	return "", err
@@ -70,19 +75,31 @@ func readMembers(ctx context.Context, host mq.Querier, target mq.Target) ([]mana
 	if err != nil {
 		return nil, err
 	}
-	isKnown := func(m zos.Member) bool { return m.Status != zos.MemberUnknown }
-	if !slices.ContainsFunc(group.Members, isKnown) && len(group.Findings) > 0 {
-		return nil, fmt.Errorf("cannot tell whether %s is running: %s", target.Name, group.Findings[0].Text(target.Name))
-	}
 	var managers []manager
 	for _, m := range group.Members {
 		state := running
-		if m.Status.Down() {
+		switch {
+		case m.Status.Down():
 			state = stopped
-		} else if m.Unconfigured {
+		case m.Unconfigured:
 			state = unlisted
+		case m.Status == zos.MemberUnknown && target.IsTranscript && !target.Group: // the agent warns of the missing response
+		case m.Status == zos.MemberUnknown && (!target.Group || !responds(ctx, host, m.Name)): // DISPLAY GROUP fails without Db2
+			state = silent
 		}
 		managers = append(managers, manager{m.Name, state})
 	}
+	if !slices.ContainsFunc(managers, func(m manager) bool { return m.state != silent }) {
+		reason := "it does not respond"
+		if len(group.Findings) > 0 {
+			reason = group.Findings[0].Text(target.Name)
+		}
+		return nil, fmt.Errorf("cannot tell whether %s is running: %s", target.Name, reason)
+	}
 	return managers, nil
+}
+
+func responds(ctx context.Context, host mq.Querier, member string) bool {
+	_, err := host.Query(ctx, mq.Query{Language: mq.MQSC, QueueManager: member, Text: queries.System.Text})
+	return err == nil
 }

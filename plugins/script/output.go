@@ -47,7 +47,8 @@ func parseOutput(stdout string) output {
 			data = ""
 		}
 		out.measurements = append(out.measurements, parseData(data)...)
-		if text = strings.TrimSpace(text); text != "" {
+		text = strings.TrimSpace(text)
+		if text != "" {
 			lines = append(lines, text)
 		}
 	}

@@ -40,25 +40,29 @@ func noReply(reason string) reply {
 
 // display sends a DISPLAY command to a queue manager.
 func (s *session) display(ctx context.Context, manager string, command mqsc.Command) reply {
+	return s.exchange(format(command), func() reply {
+		if s.target.Platform == mq.ZOS {
+			return s.displayOnZOS(ctx, manager, command)
+		}
+		return s.displayWithRunmqsc(ctx, manager, command)
+	})
+}
+
+// exchange calls send within the limits of a run, and remembers the reply.
+func (s *session) exchange(request string, send func() reply) reply {
 	s.queryMu.Lock()
 	defer s.queryMu.Unlock()
 	s.queries++
-	var r reply
-	switch {
-	case s.queries > maxQueries:
-		r = noReply(fmt.Sprintf("a script may send at most %d commands", maxQueries))
-	case s.replyBytes > maxReplyBytes:
-	case s.target.Platform == mq.ZOS:
-		r = s.displayOnZOS(ctx, manager, command)
-	default:
-		r = s.displayWithRunmqsc(ctx, manager, command)
+	r := noReply(fmt.Sprintf("a script may send at most %d commands", maxQueries))
+	if s.queries <= maxQueries && s.replyBytes <= maxReplyBytes {
+		r = send()
+		s.replyBytes += len(r.text)
 	}
-	s.replyBytes += len(r.text)
 	if s.replyBytes > maxReplyBytes {
 		r = noReply("a script may receive at most " + humanize.Bytes(maxReplyBytes))
 	}
 	if r.gap != "" {
-		s.noteUnanswered("no answer to %.200s: %s", format(command), r.gap)
+		s.noteUnanswered("no answer to %.200s: %s", request, r.gap)
 	}
 	if r.outcome != lost {
 		s.replies = append(s.replies, r.text)
@@ -82,12 +86,13 @@ func (s *session) query(ctx context.Context, manager string, command mqsc.Comman
 }
 
 var (
-	firstMessage = lazyregexp.New(`(?m)^[ \t]*AMQ[0-9]{4}`)
+	messageStart = lazyregexp.New(`(?m)^[ \t]*AMQ[0-9]{4}`)
 	// afterReply matches the echo of the next line, or the first line of the summary.
 	afterReply = lazyregexp.New(`(?m)^[ \t]*([0-9]+ : |:[ \t]*$|(No|One|[0-9]+) MQSC commands? read\.)`)
 	// notConnected matches: does not exist, connection broken, not available, quiescing, timed out and standby.
-	notConnected  = lazyregexp.New(`^AMQ(8118|8145|8146|8156|8416|8478)`)
-	notAuthorized = lazyregexp.New(`^AMQ(8135|7077)`)
+	notConnected = lazyregexp.New(`^AMQ(8118|8145|8146|8156|8416|8478)`)
+	// notShown matches: not authorized, and object damaged. The reply then lacks objects that exist.
+	notShown = lazyregexp.New(`^AMQ(7077|8135|8149)`)
 )
 
 // displayWithRunmqsc passes on the queue manager's own lines, so that their layout is the one for
@@ -97,22 +102,21 @@ func (s *session) displayWithRunmqsc(ctx context.Context, manager string, comman
 	if err != nil {
 		return noReply(err.Error())
 	}
-	text := strings.ReplaceAll(string(body), "\r\n", "\n")
-	start := firstMessage.FindStringIndex(text)
-	if start == nil {
-		return noReply(cmp.Or(mq.FirstLine(body), "the response is empty"))
+	text := cutReply(strings.ReplaceAll(string(body), "\r\n", "\n"), isRejected)
+	if text == "" { // a transcript may have only the attributes
+		parsed, err := mqsc.ParseResponse(body)
+		if err != nil || isRejected || len(parsed.Objects) == 0 {
+			return noReply(cmp.Or(mq.FirstLine(body), "the response is empty"))
+		}
+		return reply{text: formatObjects(command, parsed.Objects)}
 	}
-	text = text[start[0]:]
-	if end := afterReply.FindStringIndex(text); end != nil {
-		text = text[:end[0]]
-	}
-	r := reply{text: strings.TrimSuffix(text, "\n") + "\n"}
+	r := reply{text: text}
 	parsed, err := mqsc.ParseResponse([]byte(text))
 	for _, m := range parsed.Messages {
 		switch {
 		case notConnected.MatchString(m.ID):
-			return reply{text: r.text, outcome: lost, gap: m.ID + ": " + m.Text}
-		case notAuthorized.MatchString(m.ID):
+			return reply{text: text, outcome: lost, gap: m.ID + ": " + m.Text}
+		case notShown.MatchString(m.ID):
 			r.gap = m.ID + ": " + m.Text
 		}
 		isRejected = isRejected || strings.HasSuffix(m.ID, "E")
@@ -128,12 +132,30 @@ func (s *session) displayWithRunmqsc(ctx context.Context, manager string, comman
 	return r
 }
 
+// cutReply returns the queue manager's messages in the output of runmqsc, or "" if there are none.
+func cutReply(output string, isRejected bool) string {
+	starts := messageStart.FindAllStringIndex(output, 2)
+	if starts == nil {
+		return ""
+	}
+	text := output[starts[0][0]:]
+	id := strings.TrimSpace(output[starts[0][0]:starts[0][1]])
+	if isRejected && len(starts) > 1 && strings.Contains(output[starts[1][0]:], id) { // the connection has put the cause first
+		text = output[starts[1][0]:]
+	}
+	if end := afterReply.FindStringIndex(text); end != nil {
+		text = text[:end[0]]
+	}
+	return strings.TrimSuffix(text, "\n") + "\n"
+}
+
 // displayOnZOS translates the command and its reply, which z/OS words differently.
 func (s *session) displayOnZOS(ctx context.Context, manager string, command mqsc.Command) reply {
 	if command.Object() == "QMSTATUS" { // z/OS lacks it, and the plugin has seen the queue manager running
-		return reply{text: "AMQ8705I: Display Queue Manager Status Details.\n" + columns("QMNAME("+manager+")", "STATUS(RUNNING)")}
+		status := mqsc.Object{Attributes: []mqsc.Attribute{{Name: "QMNAME", Value: manager}, {Name: "STATUS", Value: "RUNNING"}}}
+		return reply{text: formatObjects(command, []mqsc.Object{status})}
 	}
-	command = withDefaultAttributes(command)
+	command = forZOS(command)
 	body, isRejected, err := s.query(ctx, manager, command)
 	if err != nil {
 		return noReply(err.Error())
@@ -146,8 +168,6 @@ func (s *session) displayOnZOS(ctx context.Context, manager string, command mqsc
 		return noReply(response.Fault())
 	case response.Empty():
 		return noReply(cmp.Or(mq.FirstLine(body), "the response is empty"))
-	case response.More:
-		return noReply("the response is incomplete")
 	}
 	var all mqsc.Response
 	for _, part := range response.Replies {
@@ -159,20 +179,20 @@ func (s *session) displayOnZOS(ctx context.Context, manager string, command mqsc
 		reason = all.Messages[0]
 		hasFailed = true
 	}
-	if truncated, ok := all.Message("CSQM298"); ok {
-		reason = truncated
-		hasFailed = true
-	}
+	_, hasEnded := all.Message("CSQ9022")
+	_, isTruncated := all.Message("CSQM298")
 	cause := reason.ID + " " + reason.Text
 	switch {
 	case hasFailed && zosSyntaxError.MatchString(reason.ID):
 		return syntaxError(cause)
 	case hasFailed && !reason.Is("CSQM297"):
 		return reply{outcome: failed, text: cause + "\n", gap: cause}
+	case response.More || isTruncated || !hasEnded && !hasFailed:
+		return noReply("the response is incomplete")
 	case len(all.Objects) == 0 && all.NotFound():
 		return reply{outcome: failed, text: notFound(command)}
 	}
-	return reply{text: formatZOS(command, all)}
+	return reply{text: formatReports(all.Messages) + formatObjects(command, all.Objects)}
 }
 
 var (
@@ -183,11 +203,12 @@ var (
 )
 
 // objectTypes has the message with which Multiplatforms introduces an object, and its name for the
-// first attribute. The key is the first attribute on z/OS.
+// first attribute. The key is the type in the command or, failing that, the first attribute.
 var objectTypes = map[string]struct{ heading, key string }{
 	"QUEUE":    {"AMQ8409I: Display Queue details.", "QUEUE"},
 	"QSTATUS":  {"AMQ8450I: Display queue status details.", "QUEUE"},
 	"QMNAME":   {"AMQ8408I: Display Queue Manager details.", "QMNAME"},
+	"QMSTATUS": {"AMQ8705I: Display Queue Manager Status Details.", "QMNAME"},
 	"CHANNEL":  {"AMQ8414I: Display Channel details.", "CHANNEL"},
 	"CHSTATUS": {"AMQ8417I: Display Channel Status details.", "CHANNEL"},
 	"CONN":     {"AMQ8276I: Display Connection details.", "CONN"},
@@ -197,8 +218,8 @@ var objectTypes = map[string]struct{ heading, key string }{
 	"CLUSQMGR": {"AMQ8441I: Display Cluster Queue Manager details.", "CLUSQMGR"},
 }
 
-// withDefaultAttributes asks z/OS for what Multiplatforms shows without being asked.
-func withDefaultAttributes(command mqsc.Command) mqsc.Command {
+// forZOS asks z/OS for what Multiplatforms shows without being asked.
+func forZOS(command mqsc.Command) mqsc.Command {
 	definitions := []string{"QMGR", "QUEUE", "QLOCAL", "QALIAS", "QREMOTE", "QMODEL", "CHANNEL", "PROCESS", "NAMELIST", "TOPIC"}
 	kind, _ := command.Get("TYPE")
 	switch object := command.Object(); {
@@ -221,16 +242,22 @@ func notFound(command mqsc.Command) string {
 	return "AMQ8147E: IBM MQ object " + command.Name() + " not found.\n"
 }
 
-// formatZOS returns the reports and objects of a reply. A script may count on the column in which an
-// attribute is, so they have the order of Multiplatforms, and no disposition that was not requested.
-func formatZOS(command mqsc.Command, response mqsc.Response) string {
+// formatReports returns the messages of z/OS that are not objects, such as the report of DISPLAY USAGE.
+func formatReports(messages []mqsc.Message) string {
 	var text strings.Builder
-	for _, m := range response.Messages {
+	for _, m := range messages {
 		if !zosFraming.MatchString(m.ID) {
 			fmt.Fprintln(&text, strings.Join(append([]string{m.ID + " " + m.Text}, m.Lines...), "\n"))
 		}
 	}
-	for _, o := range response.Objects {
+	return text.String()
+}
+
+// formatObjects has the layout of Multiplatforms. A script may count on the column in which an
+// attribute is, so they have its order too, and no disposition that was not requested.
+func formatObjects(command mqsc.Command, objects []mqsc.Object) string {
+	var text strings.Builder
+	for _, o := range objects {
 		if strings.HasPrefix(o.Message, "CSQN") { // it repeats the command
 			continue
 		}
@@ -240,7 +267,8 @@ func formatZOS(command mqsc.Command, response mqsc.Response) string {
 		if len(attributes) == 0 {
 			continue
 		}
-		kind, isShared := objectTypes[attributes[0].Name]
+		kind := cmp.Or(objectTypes[command.Object()], objectTypes[attributes[0].Name])
+		isShared := kind.key != "" // Multiplatforms has this type too
 		if isShared {
 			attributes[0].Name = kind.key
 		} else {
@@ -257,7 +285,7 @@ func formatZOS(command mqsc.Command, response mqsc.Response) string {
 			}
 			cells = append(cells, cell)
 		}
-		text.WriteString(kind.heading + "\n" + columns(cells...))
+		text.WriteString(kind.heading + "\n" + strings.Join(mqsc.Columns(cells), "\n") + "\n")
 	}
 	return text.String()
 }
@@ -269,5 +297,3 @@ func sortKey(a mqsc.Attribute) string {
 	}
 	return a.Name
 }
-
-func columns(cells ...string) string { return strings.Join(mqsc.Columns(cells), "\n") + "\n" }

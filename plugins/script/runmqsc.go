@@ -135,6 +135,7 @@ var (
 // runAll runs a line with its continuation lines. Semicolons may divide it into several commands.
 func (i *interpreter) runAll(ctx context.Context, text string) {
 	for statement, err := range mqsc.Script([]byte(text)) {
+		i.hasEnded = i.hasEnded || ctx.Err() != nil
 		if syntax, ok := errors.AsType[*mqsc.Error](err); i.hasEnded || ok && syntax.Text == mqsc.CommandAfterEnd {
 			break
 		}
@@ -143,7 +144,7 @@ func (i *interpreter) runAll(ctx context.Context, text string) {
 		if err == nil {
 			r = i.run(ctx, format(statement.Command))
 		} else {
-			r = i.reject(text)
+			r = i.reject(textFrom(text, statement))
 		}
 		fmt.Fprint(i.out, r.text)
 		switch r.outcome {
@@ -158,6 +159,13 @@ func (i *interpreter) runAll(ctx context.Context, text string) {
 		}
 	}
 	i.hasEnded = i.hasEnded || endCommand.MatchString(quoted.ReplaceAllString(text, "''"))
+}
+
+// textFrom returns the text from the start of a statement on.
+func textFrom(text string, statement mqsc.Statement) string {
+	lines := strings.SplitAfter(text, "\n")
+	rest := []rune(strings.Join(lines[min(statement.Line, len(lines))-1:], ""))
+	return string(rest[min(statement.Column-1, len(rest)):])
 }
 
 func (i *interpreter) run(ctx context.Context, text string) reply {
@@ -179,7 +187,7 @@ func (i *interpreter) reject(text string) reply {
 	text = strings.TrimSpace(text)
 	verb, _, _ := strings.Cut(classify.VerbObject(mq.MQSC, firstWord.FindString(text)+" QMGR"), " ")
 	if verb == "" || verb == "DISPLAY" {
-		return syntaxError(printable(text))
+		return syntaxError(printable(fmt.Sprintf("%.80s", text)))
 	}
 	i.session.noteRefused(text)
 	return reply{outcome: failed, text: "AMQ8135E: Not authorized.\n"}

@@ -12,7 +12,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -43,7 +42,7 @@ func (p Plugin) Describe() sdk.Description {
 		Version:   p.Version,
 		Doc:       "Runs a site's own check, which asks through runmqsc and reports as a Nagios plugin does.",
 		Platforms: []mq.Platform{mq.IBMi, mq.Multiplatforms, mq.ZOS},
-		Languages: []mq.Language{mq.MQSC, mq.CTL, mq.File}, // the last two tell a standby from a stopped queue manager
+		Languages: []mq.Language{mq.MQSC, mq.CTL, mq.File}, // a missing qm.ini can show a standby
 		Actions:   []sdk.Kind{sdk.KindCommand},
 		Schema: schema.Schema{Fields: []schema.Field{
 			{Name: sdk.SettingCommand, Kind: schema.Strings, Required: true,
@@ -54,7 +53,7 @@ func (p Plugin) Describe() sdk.Description {
 	}
 }
 
-// Plan implements [sdk.Plugin]. It returns an error only if no run of the script has a result, so
+// Plan implements [sdk.Plugin]. It returns an error only if there is nothing else to report, so
 // that a failure on one member does not hide an alarm about another.
 func (Plugin) Plan(ctx context.Context, request sdk.Request, host sdk.Host) (sdk.Plan, error) {
 	command := request.Config.Strings(sdk.SettingCommand)
@@ -80,17 +79,20 @@ func (Plugin) Plan(ctx context.Context, request sdk.Request, host sdk.Host) (sdk
 			p.refuse(m.name, "it sent %s to runmqsc, which accepts only DISPLAY; to propose a command, print it after %q", s.refused, proposalPrefix)
 		}
 		if err != nil {
+			if s.unanswered != "" {
+				err = fmt.Errorf("%w; %s", err, s.unanswered)
+			}
 			failures = append(failures, p.report(m.name, finding.New(finding.TaskFailed, "%v", err)))
 			continue
 		}
 		hasResult = true
 		p.addResult(s, result)
 	}
-	if len(failures) > 0 && !hasResult {
-		return sdk.Plan{}, cmp.Or(ctx.Err(), errors.New(strings.Join(failures, "; ")))
-	}
-	if finding.Has(p.plan.Findings, finding.ActionRefused) {
+	switch {
+	case finding.Has(p.plan.Findings, finding.ActionRefused):
 		p.plan.Actions = nil
+	case len(failures) > 0 && !hasResult && ctx.Err() == nil:
+		return sdk.Plan{}, errors.New(strings.Join(failures, "; "))
 	}
 	return p.plan, ctx.Err()
 }
@@ -130,8 +132,7 @@ func (p *planner) reportSkipped(m manager) {
 		f := finding.ForTarget(target, finding.QueueManagerNotRunning, "%s was not run, because %s is not running", p.script, m.name)
 		p.plan.Findings = append(p.plan.Findings, f.About(m.name).NonBlocking().WithSeverity(finding.Info))
 	default:
-		p.report(m.name, finding.New(finding.ScriptUnknown, "it was not run, because the target does not list this member").
-			WithRemedy(`Add %s to "members" of the target.`, m.name))
+		p.report(m.name, finding.New(finding.ScriptUnknown, "it was not run, because the member is %s", m.state))
 	}
 	p.plan.Objects = append(p.plan.Objects, sdk.Object{Kind: objectCheck, Name: m.name, Verdict: "skipped", Reason: string(m.state)})
 }
@@ -193,9 +194,11 @@ func (p *planner) addMeasurements(manager string, list []measurement) {
 		list = list[:maxMeasurements]
 	}
 	for _, m := range list {
-		p.plan.Objects = append(p.plan.Objects, sdk.Object{
-			Kind: objectMeasurement, Name: m.label, Owner: manager, Attributes: m.attributes, Reason: m.attributes["value"] + m.attributes["unit"],
-		})
-		p.plan.Gauges = slices.Clone(gauges)
+		reason := m.attributes["value"] + m.attributes["unit"]
+		if p.request.Target.Group {
+			reason += " on " + manager
+		}
+		p.plan.Objects = append(p.plan.Objects, sdk.Object{Kind: objectMeasurement, Name: m.label, Owner: manager, Attributes: m.attributes, Reason: reason})
+		p.plan.Gauges = gauges
 	}
 }

@@ -75,7 +75,7 @@ func (s *session) handle(ctx context.Context, conn io.ReadWriter) {
 	args := strings.Split(string(data), "\x00")
 	c := &client{conn: conn}
 	if args[0] == "dspmq" {
-		c.exit(s.dspmq(c, args[1:]))
+		c.exit(s.dspmq(ctx, c, args[1:]))
 	} else {
 		c.exit(s.runmqsc(ctx, c, args[1:]))
 	}
@@ -101,12 +101,16 @@ func (s *session) find(program, name string) (manager, bool) {
 	if name == "" || name == s.target.Name {
 		name = s.manager
 	}
-	i := slices.IndexFunc(s.managers, func(m manager) bool { return m.name == name && m.state != unlisted })
+	i := slices.IndexFunc(s.managers, func(m manager) bool { return m.name == name })
 	if i < 0 {
 		s.noteUnanswered(`it ran %s for %.48s, which is not part of this target; use "$MQHK_QUEUE_MANAGER"`, program, name)
 		return manager{}, false
 	}
-	return s.managers[i], true
+	m := s.managers[i]
+	if m.state != running && m.state != stopped {
+		s.noteUnanswered("it ran %s for %s, which is %s", program, name, m.state)
+	}
+	return m, true
 }
 
 // client is one process of the shim. Its output is sent when it is next asked for input, so a script

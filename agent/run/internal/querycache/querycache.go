@@ -73,6 +73,14 @@ func (c *Cache) View() *View {
 	return &View{cache: c, lock: semaphore.NewWeighted(1), replayed: make(map[*entry]int)}
 }
 
+// Live returns a view that sends every query to the target, and keeps no response. It is for a
+// script, which may compare two readings, or wait for a change.
+func (c *Cache) Live() *View {
+	view := c.View()
+	view.isLive = true
+	return view
+}
+
 // Latest returns a querier that repeats the newest cached response to a query. It asks the target
 // only if there is none.
 func (c *Cache) Latest() mq.Querier { return latestQuerier{c} }
@@ -93,6 +101,7 @@ func (l latestQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, erro
 // View is one reader's position in a [Cache]. It rejects any query that is not read-only.
 type View struct {
 	cache      *Cache
+	isLive     bool                // see [Cache.Live]
 	lock       *semaphore.Weighted // guards replayed
 	replayed   map[*entry]int      // how many of each entry's responses this view has returned
 	newest     time.Time           // see Newest
@@ -129,11 +138,15 @@ func (v *View) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 // Different queries from different views run concurrently, so that no plugin spends its
 // timeout waiting for another.
 func (v *View) next(ctx context.Context, q mq.Query) cachedResponse {
-	e := v.cache.entryFor(q)
 	if err := v.lock.Acquire(ctx, 1); err != nil {
 		return cachedResponse{err: err}
 	}
 	defer v.lock.Release(1)
+	if v.isLive {
+		response, err := v.cache.source.Query(ctx, q)
+		return cachedResponse{response, err}
+	}
+	e := v.cache.entryFor(q)
 	if err := e.lock.Acquire(ctx, 1); err != nil {
 		return cachedResponse{err: err}
 	}
