@@ -100,7 +100,7 @@ func (r *runner) confirm(ctx context.Context, j job, action sdk.Action) (result 
 	_, err = r.callRestarting(ctx, j, func(plugin Plugin) error {
 		return r.Observe(ctx, j.target, func(cache *querycache.Cache) (err error) {
 			view := cache.View()
-			result, err = plugin.Confirm(ctx, action, view, r.progress(j.target))
+			result, err = plugin.Confirm(ctx, action, j.pluginQuerier(view), r.progress(j.target))
 			if refused := view.Refusals(); len(refused) > 0 { // do not trust a plugin that sent forbidden queries
 				return &PluginError{j.task.Plugin, errors.New(strings.Join(refused, "; "))}
 			}

@@ -118,7 +118,7 @@ func (r *runner) planWithPlugin(ctx context.Context, j job, files fileScope, cac
 		if j.request.Program.Path != "" {
 			view = cache.Live()
 		}
-		plan, err = r.callPlan(ctx, p, j.target, j.request, view)
+		plan, err = r.callPlan(ctx, p, j, j.request, view)
 		return err
 	})
 	if err != nil {

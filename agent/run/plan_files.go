@@ -112,7 +112,7 @@ func (r *runner) completeFileActions(ctx context.Context, j job, files fileScope
 			if !guard.IsResponse(f) {
 				continue
 			}
-			response, err := cache.View().Query(ctx, f.Query)
+			response, err := j.pluginQuerier(cache.View()).Query(ctx, f.Query)
 			if err != nil {
 				return nil, fmt.Errorf("reading %s for the document %s: %w", f.Name, a.Object, err)
 			}
@@ -137,7 +137,7 @@ func (r *runner) honourOtherTasks(ctx context.Context, j job, plan *sdk.Plan, ca
 		_, err := r.callPlugin(ctx, j, func(p Plugin) (err error) {
 			request.Config, err = policies.DecodeConfig(t.Config, p.Describe().Schema)
 			if err == nil && !reflect.DeepEqual(request.Config, j.request.Config) {
-				other, err = r.callPlan(ctx, p, j.target, request, cache.View())
+				other, err = r.callPlan(ctx, p, j, request, cache.View())
 			}
 			return err
 		})

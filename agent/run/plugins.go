@@ -11,6 +11,7 @@ import (
 	"github.com/mqhk/mqhk/agent/pluginhost"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
+	"github.com/mqhk/mqhk/agent/run/internal/queryscope"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -354,12 +355,20 @@ const maxPluginTimeouts = 2
 var errSlowTarget = errors.New("most of that time was spent waiting for the target; check its host")
 
 // callPlan has a plugin plan. It adds errSlowTarget to a timeout that the queries have caused.
-func (r *runner) callPlan(ctx context.Context, p Plugin, target mq.Target, request sdk.Request, view *querycache.View) (sdk.Plan, error) {
-	plan, err := p.PlanRanges(ctx, request, view, r.progress(target))
+func (r *runner) callPlan(ctx context.Context, p Plugin, j job, request sdk.Request, view *querycache.View) (sdk.Plan, error) {
+	plan, err := p.PlanRanges(ctx, request, j.pluginQuerier(view), r.progress(j.target))
 	if timeout, ok := errors.AsType[*pluginhost.DeadlineError](err); ok && view.Waited() > timeout.Elapsed/2 {
 		err = fmt.Errorf("%w; %w", err, errSlowTarget)
 	}
 	return plan, err
+}
+
+// pluginQuerier returns what answers the queries that the job's plugin chooses.
+func (j job) pluginQuerier(view *querycache.View) mq.Querier {
+	if j.isBuiltin {
+		return view
+	}
+	return queryscope.New(view, j.target, j.task.Directories)
 }
 
 // progress returns the function through which a plugin reports its progress on a target.

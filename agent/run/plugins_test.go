@@ -13,7 +13,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/pluginhost"
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/run/internal/querycache"
+	"github.com/mqhk/mqhk/agent/run/internal/queryscope"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
@@ -242,10 +242,10 @@ func TestPluginSkippedAfterTimeouts(t *testing.T) {
 // waitingPlugin times out after spending all its time in queries.
 type waitingPlugin struct{ failingPlugin }
 
-func (waitingPlugin) PlanRanges(ctx context.Context, _ sdk.Request, querier mq.Querier, _ func(string)) (sdk.Plan, error) {
-	view := querier.(*querycache.View)
+func (waitingPlugin) PlanRanges(ctx context.Context, request sdk.Request, querier mq.Querier, _ func(string)) (sdk.Plan, error) {
+	view := querier.(*queryscope.Querier)
 	for view.Waited() == 0 { // the clock may be coarse
-		_, _ = view.Query(ctx, mq.Query{Language: mq.MQSC, Text: "DISPLAY QMSTATUS"})
+		_, _ = view.Query(ctx, mq.Query{Language: mq.MQSC, QueueManager: request.Target.Name, Text: "DISPLAY QMSTATUS"})
 	}
 	return sdk.Plan{}, &pluginhost.DeadlineError{Plugin: "b", Call: "Plan", Elapsed: view.Waited()}
 }

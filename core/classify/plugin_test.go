@@ -47,6 +47,9 @@ func TestCheckPluginQuery(t *testing.T) {
 		{mq.File, "/var/mqm/trace/AMQ123.0.TRC", false},
 		{mq.CL, "qsys/dspf '/QIBM/UserData/mqm/qmgrs/QM1/ssl/key.sth'", false},
 		{mq.SQL, "ifs_read_binary PATH_NAME='/key.sth'", false},
+		{mq.SQL, "QSYS2.IFS_OBJECT_STATISTICS START_PATH_NAME='/home'", false},
+		{mq.SQL, "SYSTOOLS.IFS_ACCESS PATH_NAME='/home'", false},
+		{mq.CL, "DSPLNK OBJ('/home/*') OUTPUT(*PRINT)", false},
 	} {
 		if err := CheckPluginQuery(mq.Query{Language: test.language, Text: test.text}); (err == nil) != test.allowed {
 			t.Errorf("%s %s: got error %v", test.language, test.text, err)

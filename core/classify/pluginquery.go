@@ -27,8 +27,8 @@ func CheckPluginQuery(query mq.Query) error {
 		return fmt.Errorf("a %s command is not allowed as a query", class)
 	case query.Language == mq.File && !pluginFileName.MatchString(name):
 		return fmt.Errorf("a plugin may read only MQ's .ini files, error logs and FDC files, not %q", name)
-	case verb == "DSPF", strings.HasPrefix(string(verb), "QSYS2.IFS_READ"):
-		return fmt.Errorf("%s can read any file; use a FILE query", verb)
+	case verb == "DSPF", query.Language == mq.SQL && strings.Contains(string(verb), ".IFS_"):
+		return fmt.Errorf("%s can read or list any file; use a FILE or LOGDIR query", verb)
 	}
 	return nil
 }

@@ -4,6 +4,8 @@ package safety
 
 import (
 	"os"
+	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/mqhk/mqhk/cmd/mqhk/mqhktest"
@@ -16,6 +18,10 @@ import (
 func TestMain(m *testing.M) {
 	if isHostilePlugin() {
 		serveHostilePlugin()
+		return
+	}
+	if strings.HasPrefix(filepath.Base(os.Args[0]), "mqhk-plugin-nosy") {
+		serve.Plugin(nosyPlugin{})
 		return
 	}
 	if mode := attackMode(); mode != "" && len(os.Args) > 2 && os.Args[1] == "plugin-serve" && os.Args[2] == journal.Name {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -53,13 +54,19 @@ func (c *Cache) SetSource(source mq.Querier) { c.source = source }
 // Forget removes the responses to the queries that isOutdated selects. It gets their text as
 // [classify.Fold] returns it. No view may be in use.
 func (c *Cache) Forget(isOutdated func(mq.Query) bool) {
-	maps.DeleteFunc(c.entries, func(q mq.Query, _ *entry) bool { return isOutdated(q) })
+	maps.DeleteFunc(c.entries, func(q mq.Query, _ *entry) bool {
+		q.Text = classify.Fold(q.Text)
+		return isOutdated(q)
+	})
 }
 
-// entryFor returns the entry for a query, and creates it if necessary. Queries that
-// differ only in case or white space share an entry.
+// entryFor returns the entry for a query, and creates it if necessary. MQSC commands
+// that differ only in case or white space share an entry, unless they quote a name. Elsewhere case
+// matters: the failure to list /VAR/MQM/ERRORS must not be the response about /var/mqm/errors.
 func (c *Cache) entryFor(q mq.Query) *entry {
-	q.Text = classify.Fold(q.Text)
+	if q.Language == mq.MQSC && !strings.Contains(q.Text, "'") {
+		q.Text = classify.Fold(q.Text)
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.entries[q] == nil {
@@ -109,6 +116,9 @@ type View struct {
 	unanswered []string            // see Unanswered
 	refused    []string            // see Refusals
 }
+
+// Cache returns the cache that v reads.
+func (v *View) Cache() *Cache { return v.cache }
 
 // Query returns the next cached response to q, or queries the target.
 func (v *View) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
