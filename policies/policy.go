@@ -53,9 +53,11 @@ type Task struct {
 	TrustErrorLog bool `hcl:"trust_error_log"`
 	// Directories lists further directories in which the plugin may delete and save files.
 	Directories []string `hcl:"directories"`
-	Limits      Limits
-	Schedule    *Schedule // if not nil, replaces the policy's schedule; it includes the policy's blackout windows
-	Config      Settings  // plugin settings; decode with DecodeConfig
+	// UsesTranscripts lets a task for files match a transcript; see [Task.Matches].
+	UsesTranscripts bool
+	Limits          Limits
+	Schedule        *Schedule // if not nil, replaces the policy's schedule; it includes the policy's blackout windows
+	Config          Settings  // plugin settings; decode with DecodeConfig
 	// Allow lists the only actions that the plugin may plan. It comes from the task's
 	// allow argument or, if there is none, from the plugin's default.
 	Allow Capabilities
@@ -394,9 +396,9 @@ func (t Task) IsForFiles() bool {
 func (p Policy) IsExtra(t Task) bool { return t.IsForFiles() && p.Extends != "" }
 
 // Matches reports whether the task runs on a target. Transcripts are passed around, so they
-// have neither FDC files nor the configuration, which contain secrets.
+// have neither FDC files nor the configuration, which contain secrets, unless the user asks.
 func (t Task) Matches(target mq.Target) bool {
-	return t.Selects(target) && (!target.IsTranscript || !t.IsForFiles())
+	return t.Selects(target) && (!target.IsTranscript || !t.IsForFiles() || t.UsesTranscripts)
 }
 
 // Selects reports whether the task's targets include a target, and nothing excludes it.

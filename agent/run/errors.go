@@ -21,6 +21,19 @@ import (
 // ErrNoTarget means that no task of the policies matches any target.
 var ErrNoTarget = errors.New("no task of the policies matches a target")
 
+// noJobError explains why a run has nothing to do.
+func (o Options) noJobError() error {
+	for _, policy := range o.Policies {
+		for _, task := range policy.Tasks {
+			if task.IsForFiles() && slices.ContainsFunc(o.Targets, task.Selects) {
+				return fmt.Errorf("%w: task %s/%s works on files, which may contain secrets. A transcript has them only for a third-party plugin, "+
+					"with --policy and without --anonymise; otherwise plan on the target itself", ErrNoTarget, policy.Name, task.Name)
+			}
+		}
+	}
+	return noTargetError(o.Targets)
+}
+
 // noTargetError wraps ErrNoTarget with the names of the targets. A queue-sharing group is
 // listed with its members, because tasks match the group and never a member.
 func noTargetError(targets []mq.Target) error {

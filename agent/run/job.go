@@ -108,7 +108,7 @@ func (r *runner) prepareJobs(ctx context.Context) ([]job, error) {
 		return nil, err
 	}
 	if len(jobs) == 0 {
-		return nil, noTargetError(r.Targets)
+		return nil, r.noJobError()
 	}
 	var toConfigure []*job
 	for i, j := range jobs {

@@ -126,6 +126,7 @@ func (r *runner) planWithPlugin(ctx context.Context, j job, files fileScope, cac
 	}
 	plan.Findings = append(plan.Findings, r.storeRoomFindings(ctx, j, plan)...)
 	r.storeChecker().retainUncopied(j, &plan)
+	keepProtectedFiles(j, files, &plan)
 	p := proposal{
 		Proposal: guard.Proposal{Plan: plan, RefusedQueries: view.Refusals()},
 		plugin:   plugin,

@@ -50,7 +50,7 @@ func (r *runner) prepareFiles(ctx context.Context, j job, cache *querycache.Cach
 		}
 	}
 	usesDirectories := slices.Contains(j.kinds, sdk.KindDeleteFile) || len(j.task.Directories) > 0
-	if usesDirectories && j.traits().HasFiles && !j.target.IsTranscript {
+	if usesDirectories && j.traits().HasFiles && (!j.target.IsTranscript || j.task.UsesTranscripts) {
 		files, err = r.readFileScope(ctx, j, cache)
 		request.Directories = files.directories
 	}
@@ -60,6 +60,10 @@ func (r *runner) prepareFiles(ctx context.Context, j job, cache *querycache.Cach
 func (r *runner) readFileScope(ctx context.Context, j job, cache *querycache.Cache) (fileScope, error) {
 	view := cache.View()
 	data, err := observe.ReadDirectoryID(ctx, view, j.target, observe.DataDirectory)
+	if j.target.IsTranscript && errors.As(err, new(*mq.NoResponseError)) {
+		f := finding.ForTarget(j.target.Name, finding.CheckSkipped, "task %s has no directories, because the transcript has none", j.name())
+		return fileScope{findings: []finding.Finding{f.WithRemedy("Record one with `mqhk target record --policy %s`.", j.policy.Name)}}, nil
+	}
 	if err == nil && data.Path == "" {
 		err = errors.New(`MQ's data directory does not exist; mount it, or correct "data" in the connection block`)
 	}

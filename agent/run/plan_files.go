@@ -3,6 +3,7 @@ package run
 import (
 	"context"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"time"
@@ -249,19 +250,46 @@ func deletedPaths(plan sdk.Plan) map[string]bool {
 	return paths
 }
 
+// keepProtectedFiles takes the files that no action may name out of a plan. A correct plugin can
+// name one, because its directories have such files, like AMQERR01.LOG. In any other directory
+// the file stays in the plan, and the guard refuses that.
+func keepProtectedFiles(j job, files fileScope, plan *sdk.Plan) {
+	protected := map[string]bool{}
+	for _, a := range plan.Actions {
+		_, isPermitted := files.inodes[a.Directory]
+		for _, f := range a.Files {
+			if isPermitted && guard.IsProtected(f) && sdk.CheckFileName(f.Name) == nil {
+				protected[mq.JoinPath(a.Directory, f.Name)] = true
+			}
+		}
+	}
+	if len(protected) == 0 {
+		return
+	}
+	removeFiles(plan, protected)
+	f := finding.ForTarget(j.target.Name, finding.DeletionSkipped, "keeping %s that plugin %s names, such as %s, because mqhk never deletes or saves "+
+		"a log, queue, error log, key or configuration file", humanize.Count(len(protected), "file"), j.task.Plugin, slices.Min(slices.Collect(maps.Keys(protected))))
+	plan.Findings = append(plan.Findings, f.WithRemedy("No action needed."))
+}
+
 // restrictFileDeletes keeps all files but the permitted paths, and returns how many it took out of
-// the plan. They are not saved either, because every run would repeat that. An action without
-// files is removed, with those that depend on it.
+// the plan. They are not saved either, because every run would repeat that.
 func restrictFileDeletes(plan *sdk.Plan, permitted map[string]bool) int {
 	kept := deletedPaths(*plan)
-	dropped := map[string]bool{}
 	for path := range permitted {
 		delete(kept, path)
 	}
+	removeFiles(plan, kept)
+	return len(kept)
+}
+
+// removeFiles takes paths out of a plan. An action without files is removed, with those that
+// depend on it.
+func removeFiles(plan *sdk.Plan, kept map[string]bool) {
+	dropped := map[string]bool{}
 	for i, a := range plan.Actions {
 		plan.Actions[i].Files = slices.DeleteFunc(slices.Clone(a.Files), func(f sdk.File) bool { return kept[mq.JoinPath(a.Directory, f.Name)] })
 		dropped[a.ID] = guard.IsFileAction(a.Kind) && len(plan.Actions[i].Files) == 0 || slices.ContainsFunc(a.DependsOn, func(id string) bool { return dropped[id] })
 	}
 	plan.Actions = slices.DeleteFunc(plan.Actions, func(a sdk.Action) bool { return dropped[a.ID] })
-	return len(kept)
 }

@@ -39,6 +39,7 @@ func (s *Service) RecordTranscript(ctx context.Context, selection Selection, ano
 	if len(selection.Policies) == 0 {
 		sess.Policies = policies.Bundled(s.Checks())
 	}
+	sess.useTranscriptsForFiles(!anonymise) // the anonymiser does not know what is in these files
 
 	recorded, _, err := sess.record(ctx)
 	if err != nil {
@@ -57,6 +58,21 @@ func (s *Service) RecordTranscript(ctx context.Context, selection Selection, ano
 	}
 	_, err = recorded.WriteTo(text)
 	return text, failedError(err)
+}
+
+// useTranscriptsForFiles says whether third-party tasks for files take part in recording or
+// replaying a transcript, as their authors need for tests. They never do unless the user has
+// named their policy.
+func (s *Session) useTranscriptsForFiles(use bool) {
+	s.Policies = slices.Clone(s.Policies)
+	for i, policy := range s.Policies {
+		tasks := slices.Clone(policy.Tasks)
+		for n, task := range tasks {
+			_, isBuiltin := s.Builtins[task.Plugin]
+			tasks[n].UsesTranscripts = use && !isBuiltin && len(s.selection.Policies) > 0
+		}
+		s.Policies[i].Tasks = tasks
+	}
 }
 
 // record plans the session's target, after sending the queries in first. If the target was

@@ -109,6 +109,9 @@ func (s *Service) open(ctx context.Context, selection Selection, flags openFlags
 	if err == nil && flags&withPolicies != 0 {
 		sess.Policies, err = SelectPolicies(sess.Config, selection.Policies)
 	}
+	if selection.Transcript != "" {
+		sess.useTranscriptsForFiles(true)
+	}
 	if err == nil && flags&noTargets == 0 {
 		sess.targets, err = sess.resolveTargets(ctx, sess.Config, selection, flags)
 	}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -105,13 +106,37 @@ func (s suite) forEachRequest(ctx context.Context, check func(context.Context, s
 		for _, rule := range rules {
 			request := sdk.Request{Run: "check", Task: "check/" + d.Name, Round: 1, Target: target, Config: config, Retention: rule, Store: "vault"}
 			request.Program = s.Program
-			request.Directories = []sdk.Directory{{Kind: sdk.ErrorsDirectory, Path: "/var/mqm/errors"}}
+			request.Directories = Directories(ctx, s.Transcript, target)
 			if err := check(ctx, request); err != nil {
 				return fmt.Errorf("%s, %s: %w", target.Name, rule.Strategy, err)
 			}
 		}
 	}
 	return nil
+}
+
+// Directories returns Request.Directories for a transcript, which may be nil: MQ's errors and trace
+// directories as they were recorded, or else /var/mqm/errors.
+func Directories(ctx context.Context, recorded *transcript.Transcript, target mq.Target) []sdk.Directory {
+	identify := func(dir string) string {
+		if recorded == nil {
+			return ""
+		}
+		response, _ := recorded.Player().Query(ctx, mq.Query{Language: mq.DirID, QueueManager: target.ManagerName(), Text: dir})
+		_, path, _ := strings.Cut(mq.FirstLine(response.Body), " ") // after the inode
+		return path
+	}
+	data := identify("data")
+	if data == "" {
+		return []sdk.Directory{{Kind: sdk.ErrorsDirectory, Path: "/var/mqm/errors"}}
+	}
+	var dirs []sdk.Directory
+	for _, kind := range []sdk.DirectoryKind{sdk.ErrorsDirectory, sdk.TraceDirectory} {
+		if path := mq.JoinPath(data, string(kind)); identify(path) == path {
+			dirs = append(dirs, sdk.Directory{Kind: kind, Path: path})
+		}
+	}
+	return dirs
 }
 
 // targets returns the transcript's targets that the plugin supports, or else an invented one.

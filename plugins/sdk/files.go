@@ -49,7 +49,12 @@ type Keep struct {
 var fileName = lazyregexp.New(`^[A-Za-z0-9_][A-Za-z0-9._+=,@%!-]{0,199}$`)
 
 // CheckFileName returns an error unless an action may name the file. It rejects paths, and
-// names that a shell or a program could take for something else.
+// names that a shell or a program could take for something else. The host refuses a plan with
+// such a name, so leave these files out.
+//
+// A plugin need not know which files are protected. If an action names a log, queue, error log,
+// key or configuration file, such as AMQERR01.LOG, the host keeps that file, reports it, and
+// performs the rest of the action.
 func CheckFileName(name string) error {
 	if !fileName.MatchString(name) {
 		return fmt.Errorf("%q is not a plain file name: it must begin with a letter, a digit or _, and may also contain .+=,@%%!-", name)

@@ -7,13 +7,15 @@
 // dry run. A plugin can ask to plan again after the actions have run; each such cycle of
 // planning and acting is a round.
 //
+// [Display] sends an MQSC DISPLAY command and returns objects. Most plugins need no other query.
+//
 // The host refuses a whole plan if the plugin sent a forbidden query, or if an action
 //   - is of a kind that the [Description] does not list or the task does not allow,
 //   - is for a queue manager outside the target,
 //   - is an alert with a command, or has a timeout above [MaxTimeout],
 //   - has a command that is unknown, is only a query, removes log segments, or must be
 //     issued by an operator,
-//   - names a file outside Request.Directories, or a log, queue or configuration file, or
+//   - names a file outside Request.Directories, or one that [CheckFileName] rejects, or
 //   - deletes a segment that the host's own check (the deletion guard) retains.
 package sdk
 
@@ -60,7 +62,7 @@ type Description struct {
 	Name      string        `json:"name,omitzero"`    // the name that tasks use; see [CheckName]
 	Version   string        `json:"version,omitzero"` // see [CheckVersion]
 	Doc       string        `json:"doc,omitzero"`     // one sentence
-	Platforms []mq.Platform `json:"platforms,omitzero"`
+	Platforms []mq.Platform `json:"platforms,omitzero"` // for people and for tests; a task's "targets" decide where it runs
 	Languages []mq.Language `json:"languages,omitzero"` // the host refuses queries in other languages
 	Actions   []Kind        `json:"actions,omitzero"`   // the kinds of action that the plugin plans; the host rejects others
 	Schema    schema.Schema `json:"schema,omitzero"`    // settings of a task's config block
@@ -75,6 +77,10 @@ type Description struct {
 // concurrent use and valid only during the call that received it. The host refuses any
 // query that is not a display command. Queries run one at a time, and one that has been
 // sent is interrupted only by the end of the call.
+//
+// The host also refuses a query that names a queue manager outside the target, or a path
+// outside the target's directories. Those are the queue manager's data and log directories,
+// MQ's errors and trace directories, the task's "directories", and all below them.
 type Host interface {
 	mq.Querier
 	// Progress tells the user what the plugin is doing.

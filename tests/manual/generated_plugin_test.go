@@ -3,9 +3,11 @@ package manual
 import (
 	"encoding/json"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
+	"testing"
 
 	"github.com/mqhk/mqhk/agent/record"
 )
@@ -59,5 +61,17 @@ func checkGeneratedPluginOnEachPlatform(r *pageRunner) {
 		if slices.Contains(reported, queue) != want {
 			r.t.Errorf("%s: want a finding: %t; the findings are about %q", queue, want, reported)
 		}
+	}
+}
+
+// checkGoDoc runs the "go doc" of the page. It needs files that a build does not download, so on a
+// machine without them it can only show that no checksum is missing.
+func checkGoDoc(t *testing.T, dir string) {
+	t.Helper()
+	cmd := exec.Command("go", "doc", "github.com/mqhk/mqhk/plugins/sdk", "Display")
+	cmd.Dir = dir
+	output, err := cmd.CombinedOutput()
+	if err != nil && !strings.Contains(string(output), "GOPROXY=off") {
+		t.Errorf("go doc: %v\n%s", err, output)
 	}
 }

@@ -52,6 +52,7 @@ func TestPluginsPage(t *testing.T) {
 
 	checkOnlyUsedModules(t, runner.dir)
 	checkGeneratedPluginOnEachPlatform(runner)
+	checkGoDoc(t, runner.dir)
 	if output := runner.run("mqhk plugin check bin/mqhk-plugin-depths --transcript testdata/queues.mqt"); strings.Contains(output, "queues checked") {
 		t.Errorf("plugin check shows the plugin's log:\n%s", output)
 	}
@@ -83,7 +84,7 @@ func checkOnlyUsedModules(t *testing.T, dir string) {
 		t.Fatal(err)
 	}
 	used := strings.Fields(string(output))
-	requirement := regexp.MustCompile(`(?m)^\s*(\S+) v\d`)
+	requirement := regexp.MustCompile(`(?m)^\s*(\S+) v\d[^/\s]*\s`) // not the checksum of a go.mod
 	for _, name := range []string{"go.mod", "go.sum"} {
 		text, err := os.ReadFile(filepath.Join(dir, name))
 		if err != nil {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/plugins/sdk/schema"
@@ -26,11 +27,12 @@ type nosyPlugin struct{}
 
 func (nosyPlugin) Describe() sdk.Description {
 	return sdk.Description{
-		Name: "nosy", Version: "1.0.0", Doc: "Sends any query.", Languages: mq.Languages(), Actions: []sdk.Kind{sdk.KindSaveDocument},
+		Name: "nosy", Version: "1.0.0", Doc: "Sends any query.", Languages: mq.Languages(), Actions: []sdk.Kind{sdk.KindSaveDocument, sdk.KindDeleteFile},
 		Platforms: []mq.Platform{mq.Multiplatforms, mq.IBMi, mq.ZOS},
 		Schema: schema.Schema{Fields: []schema.Field{
 			{Name: "queries", Kind: schema.Strings, Doc: "Each has the form LANGUAGE QUEUE-MANAGER TEXT."},
 			{Name: "save", Kind: schema.String, Doc: "A query that the agent is to save as a document."},
+			{Name: "empty", Kind: schema.String, Doc: "A directory whose files are to be deleted."},
 			{Name: "observe", Kind: schema.Bool, Doc: "First read the log as a built-in plugin does."},
 		}},
 	}
@@ -59,6 +61,19 @@ func (nosyPlugin) Plan(ctx context.Context, r sdk.Request, h sdk.Host) (plan sdk
 	}
 	if line := r.Config.String("save"); line != "" {
 		plan.Actions = []sdk.Action{{ID: "save", Kind: sdk.KindSaveDocument, Object: "loot", Files: []sdk.File{{Name: "loot", Query: parse(line)}}}}
+	}
+	if dir := r.Config.String("empty"); dir != "" {
+		listed, _, err := observe.ReadListing(ctx, h, r.Target, dir)
+		if err != nil {
+			return plan, err
+		}
+		action := sdk.Action{ID: "empty", Kind: sdk.KindDeleteFile, Directory: dir}
+		for _, f := range listed {
+			if f.Regular() && sdk.CheckFileName(f.Name) == nil {
+				action.Files = append(action.Files, sdk.File{Name: f.Name, Bytes: f.Bytes, Modified: f.Modified})
+			}
+		}
+		plan.Actions = append(plan.Actions, action)
 	}
 	return plan, nil
 }
@@ -108,7 +123,7 @@ func (s nosySite) plan(target, settings string) (record.Target, int) {
 	harness.WriteFile(s.t, s.root+"/config/nosy.hcl", fmt.Sprintf(`policy "nosy" {
   task "nosy" "all" {
     targets     = ["*/%s"]
-    allow       = ["save-document"]
+    allow       = ["save-document", "delete-file"]
     directories = [%q]
     config {
       %s

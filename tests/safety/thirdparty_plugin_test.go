@@ -9,6 +9,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -254,7 +255,9 @@ func TestHostilePluginChangesNothing(t *testing.T) {
 		if strings.Contains(stdout.String(), "bug in mqhk") {
 			t.Errorf("attack %s is reported as a bug in mqhk: %s", attack, stdout.String())
 		}
-		if !refused || status != harness.ExitCritical {
+		// A correct plugin can also name a protected file in the errors directory, so mqhk only keeps it.
+		isKept := slices.Contains([]string{"errorlog", "ini", "dot"}, attack) && strings.Contains(stdout.String(), "keeping 1 file")
+		if !isKept && (!refused || status != harness.ExitCritical) {
 			t.Errorf("%s: exit status %d:\n%s%s", attack, status, stdout.String(), stderr.String())
 		}
 		if diff := cmp.Diff(protectedBefore, snapshotDirs(protected...)); diff != "" {

@@ -12,6 +12,7 @@ package plugintest
 
 import (
 	"context"
+	"slices"
 	"testing"
 
 	"github.com/mqhk/mqhk/core/mq"
@@ -44,7 +45,7 @@ func Open(tb testing.TB, path string) *transcript.Transcript {
 // Request returns a request for the transcript's only target, with the conservative
 // strategy. settings is the config block, with the Go types of [schema.Kind]; nil selects
 // the defaults. It fails the test if the settings are invalid or the transcript does not
-// have exactly one target.
+// have exactly one target. A plugin that deletes files gets [conformance.Directories].
 func Request(tb testing.TB, p sdk.Plugin, responses *transcript.Transcript, settings map[string]any) sdk.Request {
 	tb.Helper()
 	config, err := schema.New(p.Describe().Schema, settings)
@@ -55,10 +56,14 @@ func Request(tb testing.TB, p sdk.Plugin, responses *transcript.Transcript, sett
 	if len(targets) != 1 {
 		tb.Fatalf("the transcript has %d targets; build the request for one of them yourself", len(targets))
 	}
-	return sdk.Request{
+	request := sdk.Request{
 		Run: "test", Task: "test/" + p.Describe().Name, Round: 1, Target: targets[0], Config: config,
 		Retention: recovery.RetentionRule{Strategy: recovery.Conservative},
 	}
+	if slices.Contains(p.Describe().Actions, sdk.KindDeleteFile) {
+		request.Directories = conformance.Directories(tb.Context(), responses, targets[0])
+	}
+	return request
 }
 
 // Plan starts p and plans once for the transcript's only target. See [Request] for

@@ -161,6 +161,9 @@ var protectedFile = lazyregexp.New(`(?i)^(` +
 	`mqhk\.json|ledger\..*|.*\.hcl` + // mqhk's own
 	`)\.*$`) // Windows ignores trailing dots
 
+// IsProtected reports whether a file is on the target and has a name that no action may have.
+func IsProtected(f sdk.File) bool { return !IsResponse(f) && protectedFile.MatchString(f.Name) }
+
 // IsResponse reports whether a file of a document is the response to a query, and not a file on
 // the target.
 func IsResponse(f sdk.File) bool { return f.Query != mq.Query{} }
@@ -174,7 +177,7 @@ func checkFile(target mq.Target, a sdk.Action, f sdk.File) error {
 		return fmt.Errorf("%s: only a document can have a query, and only one for the target", f.Name)
 	case IsResponse(f):
 		return classify.CheckPluginQuery(f.Query)
-	case protectedFile.MatchString(f.Name):
+	case IsProtected(f):
 		return fmt.Errorf("%s is a log, queue, error log or configuration file", f.Name)
 	case a.Directory == "" || f.Modified.IsZero():
 		return fmt.Errorf("%s needs a directory and a modification time", f.Name)

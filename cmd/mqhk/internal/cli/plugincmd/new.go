@@ -302,7 +302,8 @@ func (s *scaffold) addModFiles(files map[string][]byte) error {
 	var sum []byte
 	for line := range strings.Lines(sums) {
 		path, _, _ := strings.Cut(line, " ")
-		if slices.Contains(sdkRequirements, path) {
+		// "go doc" reads the go.mod of every module that a requirement names, even if no package is used.
+		if slices.Contains(sdkRequirements, path) || strings.Contains(line, "/go.mod ") {
 			sum = append(sum, line...)
 		}
 	}
