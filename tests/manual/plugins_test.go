@@ -57,12 +57,12 @@ func TestPluginsPage(t *testing.T) {
 		t.Errorf("plugin check shows the plugin's log:\n%s", output)
 	}
 
-	example := goBlock.FindStringSubmatch(runner.page)
-	if example == nil {
-		t.Fatal("the page has no Go example")
+	var examples []string
+	for _, block := range goBlock.FindAllStringSubmatch(runner.page, -1) {
+		examples = append(examples, block[1])
 	}
-	const header = "package main\n\nimport (\n\t\"github.com/mqhk/mqhk/core/mq\"\n\t\"github.com/mqhk/mqhk/plugins/sdk\"\n)\n\n"
-	if err := os.WriteFile(filepath.Join(runner.dir, "example.go"), []byte(header+example[1]), 0o600); err != nil {
+	const header = "package main\n\nimport (\n\t\"context\"\n\n\t\"github.com/mqhk/mqhk/core/mq\"\n\t\"github.com/mqhk/mqhk/plugins/sdk\"\n)\n\n"
+	if err := os.WriteFile(filepath.Join(runner.dir, "example.go"), []byte(header+strings.Join(examples, "\n")), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	for name, args := range map[string][]string{"gofmt": {"gofmt", "-l", "."}, "vet": {"go", "vet", "./..."}} {
