@@ -33,6 +33,8 @@ type Traits struct {
 	LogInPool bool
 	// HasFiles is set if the connection can read files, such as the sidecar file and FDC files.
 	HasFiles bool
+	// IgnoresPathCase means that /a and /A are the same path on every host of the platform.
+	IgnoresPathCase bool
 	// ShippedLogsAreKept is set if a note of log that was shipped to another site keeps log here.
 	ShippedLogsAreKept bool
 	// PlanBatches lists the queries of a plan that the connection sends together, if any.

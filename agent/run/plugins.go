@@ -368,7 +368,7 @@ func (j job) pluginQuerier(view *querycache.View) mq.Querier {
 	if j.isBuiltin {
 		return view
 	}
-	return queryscope.New(view, j.target, j.task.Directories)
+	return queryscope.New(view, j.target, j.task.Directories, j.traits().IgnoresPathCase)
 }
 
 // progress returns the function through which a plugin reports its progress on a target.

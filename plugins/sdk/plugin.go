@@ -59,9 +59,9 @@ type Confirmer interface {
 
 // Description holds a plugin's name, capabilities and configuration schema.
 type Description struct {
-	Name      string        `json:"name,omitzero"`    // the name that tasks use; see [CheckName]
-	Version   string        `json:"version,omitzero"` // see [CheckVersion]
-	Doc       string        `json:"doc,omitzero"`     // one sentence
+	Name      string        `json:"name,omitzero"`      // the name that tasks use; see [CheckName]
+	Version   string        `json:"version,omitzero"`   // see [CheckVersion]
+	Doc       string        `json:"doc,omitzero"`       // one sentence
 	Platforms []mq.Platform `json:"platforms,omitzero"` // for people and for tests; a task's "targets" decide where it runs
 	Languages []mq.Language `json:"languages,omitzero"` // the host refuses queries in other languages
 	Actions   []Kind        `json:"actions,omitzero"`   // the kinds of action that the plugin plans; the host rejects others

@@ -29,7 +29,7 @@ type Driver struct{ platform.OpaqueComparer }
 
 // Traits implements [platform.Driver].
 func (Driver) Traits() platform.Traits {
-	return platform.Traits{UsesSaveFiles: true, LogInPool: true, HasFiles: true}
+	return platform.Traits{UsesSaveFiles: true, LogInPool: true, HasFiles: true, IgnoresPathCase: true}
 }
 
 // LogSpace implements [platform.SpaceReader].

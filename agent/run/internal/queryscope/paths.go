@@ -143,7 +143,7 @@ func (s *Querier) isWithin(path string, dirs []string) bool {
 
 // fold returns equal text for the spellings of a path on a system that ignores case.
 func (s *Querier) fold(path string) string {
-	if mq.IsWindowsPath(path) || s.target.Platform == mq.IBMi {
+	if mq.IsWindowsPath(path) || s.ignoresCase {
 		return strings.ToUpper(strings.ReplaceAll(path, `\`, "/"))
 	}
 	return path
@@ -197,9 +197,6 @@ func (s *Querier) findDataDir(ctx context.Context, dataRoot string) string {
 
 // findLogPaths asks qm.ini and the queue manager, and falls back on MQ's default.
 func (s *Querier) findLogPaths(ctx context.Context, dataRoot, dataDir string) []string {
-	if s.target.Platform == mq.IBMi { // its log is a journal
-		return nil
-	}
 	name := s.target.Name
 	ini := s.read(ctx, mq.Query{Language: mq.File, QueueManager: name, Text: mq.JoinPath(dataDir, "qm.ini")})
 	paths := []string{mqini.Log(mqini.Parse(ini)).Path.Value}
@@ -208,7 +205,7 @@ func (s *Querier) findLogPaths(ctx context.Context, dataRoot, dataDir string) []
 		path, _ := object.Get("LOGPATH")
 		paths = append(paths, path)
 	}
-	paths = slices.DeleteFunc(paths, func(path string) bool { return path == "" })
+	paths = slices.DeleteFunc(paths, func(path string) bool { return !strings.HasPrefix(path, "/") && !mq.IsWindowsPath(path) })
 	if len(paths) == 0 {
 		return []string{mq.JoinPath(mq.JoinPath(dataRoot, "log"), mqini.MangledName(name))}
 	}

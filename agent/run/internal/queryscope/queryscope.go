@@ -25,8 +25,9 @@ import (
 // Querier passes on the queries that stay within a target, and refuses the others.
 type Querier struct {
 	*querycache.View
-	target mq.Target
-	listed []string
+	target      mq.Target
+	listed      []string
+	ignoresCase bool
 	// agent sends the queries that find the own directories. The plugin chooses none of the
 	// files that they read, and they do not count as its queries.
 	agent mq.Querier
@@ -36,8 +37,9 @@ type Querier struct {
 }
 
 // New returns the querier for one call of a plugin. listed has the task's "directories".
-func New(view *querycache.View, target mq.Target, listed []string) *Querier {
-	return &Querier{View: view, target: target.Unlabelled(), listed: listed, agent: view.Cache().Latest()}
+// ignoresCase is set if the platform ignores the case of paths.
+func New(view *querycache.View, target mq.Target, listed []string, ignoresCase bool) *Querier {
+	return &Querier{View: view, target: target.Unlabelled(), listed: listed, ignoresCase: ignoresCase, agent: view.Cache().Latest()}
 }
 
 // outsideError means that a query is about something other than the target.
