@@ -40,7 +40,7 @@ type proposal struct {
 // nothing on the target.
 func (r *runner) propose(ctx context.Context, j job, shared *targetState) (p proposal, err error) {
 	ctx = j.expectQueries(ctx)
-	err = shared.observe(ctx, r.Env, j, func(cache *querycache.Cache) (err error) {
+	err = shared.observe(ctx, r.envFor(j), j, func(cache *querycache.Cache) (err error) {
 		p, err = r.planJob(ctx, j, cache)
 		if err != nil {
 			return err

@@ -180,7 +180,7 @@ func (r *runner) planTarget(ctx context.Context, jobs []job) []result {
 	results := make([]result, len(jobs))
 	err := errIfNoUsablePlugin(jobs)
 	if err == nil {
-		err = r.Observe(ctx, target, func(cache *querycache.Cache) error {
+		err = r.envFor(jobs...).Observe(ctx, target, func(cache *querycache.Cache) error {
 			shared := &targetState{dryRun: cache}
 			r.planJobs(ctx, jobs, shared, results)
 			var disks disk.List
@@ -204,6 +204,15 @@ func (r *runner) planTarget(ctx context.Context, jobs []job) []result {
 	}
 	copyVerifier{r.Env}.readOverdueCopies(ctx, target, results)
 	return results
+}
+
+// envFor returns the environment in which jobs of one target plan. An open reader locks a simulated
+// estate, so a custom task that hangs there would stop the clean-up of another run.
+func (r *runner) envFor(jobs ...job) operation.Env {
+	env := r.Env
+	isCustom := !slices.ContainsFunc(jobs, func(j job) bool { return !j.task.IsCustom() })
+	env.ConnectsForEachQuery = isCustom && slices.Contains(r.Simulated, jobs[0].target.Name)
+	return env
 }
 
 // planJobs fills in the result of each job. The jobs for files come last, and so find most of their

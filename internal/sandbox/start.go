@@ -162,7 +162,7 @@ func readablePath(env, readable []string) string {
 		}
 	}
 	var kept []string
-	for _, dir := range append(dirs, "/usr/local/bin", "/usr/bin", "/bin") {
+	for _, dir := range append(dirs, "/usr/local/bin", "/usr/bin", "/bin", "/usr/sbin", "/sbin") {
 		resolved := Resolve(dir)
 		isReadable := func(parent string) bool { return Contains(parent, resolved) }
 		if slices.ContainsFunc(readable, isReadable) && !slices.Contains(kept, dir) {

@@ -1,6 +1,7 @@
 package script
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -39,12 +40,27 @@ type result struct {
 	isCut  bool   // stdout lacks the end of the output
 	stderr string // its end, on one line
 	hint   string // set if stderr suggests that the sandbox has denied something
+	missed string // what it could not do, if its standard error shows that; see findMissed
 }
 
 var (
 	// otherProgram matches the complaint of a shell that could not start MQ's own program.
 	otherProgram = lazyregexp.New(`(?i)\b(runmqsc|dspmq)(\.exe)?'?: (permission denied|(command )?not found|no such file|cannot (execute|ask))`)
+	// deniedLine matches a complaint about something that the sandbox denies.
+	deniedLine = lazyregexp.New(`(?im)^.*(permission denied|operation not permitted).*$`)
 )
+
+// findMissed looks for the complaints after which a script usually goes on, and finds nothing wrong.
+// For example, it cannot write the reply of runmqsc to /tmp/reply, and then finds no full queue there.
+func findMissed(stderr []byte, isConfined bool) string {
+	if otherProgram.Match(stderr) {
+		return "it could not start runmqsc or dspmq; call them without a directory, and keep PATH"
+	}
+	if line := deniedLine.Find(stderr); line != nil && isConfined {
+		return fmt.Sprintf("it has printed %q; %s", printable(string(line)), sandbox.Hint)
+	}
+	return ""
+}
 
 // diagnosis returns what to append to the message about a run that went wrong.
 func (r result) diagnosis() string {
@@ -56,13 +72,10 @@ func (r result) diagnosis() string {
 
 // doubt returns why the result cannot be relied on, or "".
 func (r result) doubt() string {
-	switch {
-	case r.isCut:
+	if r.isCut {
 		return "its output was cut after " + humanize.Bytes(maxStdout)
-	case otherProgram.MatchString(r.stderr):
-		return "it could not start runmqsc or dspmq; call them without a directory, and keep PATH"
 	}
-	return ""
+	return r.missed
 }
 
 // runScript runs the script once, while s answers its queries. An error is a failed task.
@@ -86,13 +99,13 @@ func runScript(ctx context.Context, request sdk.Request, s *session) (result, er
 	ctx, cancel := withTimeout(ctx, request.Config.Duration("timeout"))
 	defer cancel()
 
-	var stdout head
+	var stdout, complaints head
 	var stderr tail
 	cmd := exec.CommandContext(ctx, program.Path, request.Config.Strings(sdk.SettingCommand)[1:]...)
 	cmd.Stdout = &stdout
-	cmd.Stderr = &stderr
+	cmd.Stderr = io.MultiWriter(&stderr, &complaints)
 	cmd.Env = append(procgroup.Environ(nil),
-		"PATH="+searchPath(box.BinDir(), program.Sandbox), "MQHK_QUEUE_MANAGER="+s.manager, shim.EnvChannel+"="+box.Channel())
+		"PATH="+box.BinDir()+string(os.PathListSeparator)+cmp.Or(os.Getenv("PATH"), "/usr/bin:/bin"), "MQHK_QUEUE_MANAGER="+s.manager, shim.EnvChannel+"="+box.Channel())
 	stop := s.serve(ctx, listener)
 	err = box.Start(cmd)
 	if err == nil {
@@ -101,6 +114,7 @@ func runScript(ctx context.Context, request sdk.Request, s *session) (result, er
 	stop()
 
 	r := result{stdout: string(stdout.data), isCut: stdout.isCut, stderr: printable(string(stderr))}
+	r.missed = findMissed(complaints.data, program.Sandbox != nil)
 	if program.Sandbox != nil && sandbox.SuggestsDenial(fmt.Sprint(r.stderr, err)) {
 		r.hint = "; " + sandbox.Hint
 	}
@@ -184,22 +198,6 @@ func copyFile(from, to string) error {
 	}
 	_, err = io.Copy(copied, source)
 	return errors.Join(err, copied.Close())
-}
-
-// searchPath returns the script's PATH. In a sandbox, it leaves out the agent's directories that the
-// script cannot read, because a shell gives up at the first program of the name that it finds.
-func searchPath(bin string, box *sdk.Sandbox) string {
-	dirs := []string{bin}
-	for _, dir := range filepath.SplitList(os.Getenv("PATH")) {
-		contains := func(parent string) bool { return strings.HasPrefix(dir+"/", filepath.Clean(parent)+"/") }
-		if box == nil || slices.ContainsFunc(box.Read, contains) {
-			dirs = append(dirs, dir)
-		}
-	}
-	if runtime.GOOS != "windows" {
-		dirs = append(dirs, "/usr/local/bin", "/usr/bin", "/bin", "/usr/sbin", "/sbin")
-	}
-	return strings.Join(dirs, string(os.PathListSeparator))
 }
 
 // head keeps the first maxStdout bytes.

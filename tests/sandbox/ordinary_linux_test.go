@@ -137,6 +137,13 @@ func TestFurtherDirectory(t *testing.T) {
 	s.want(s.plan(), "permission denied", "it runs in a sandbox")
 }
 
+func TestDeniedScriptIsNotOK(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, newest)
+	s.useScript("#!/bin/sh\necho 'DISPLAY QLOCAL(*)' | runmqsc > " + s.dir + "/reply\nseq 1000 >&2\necho OK")
+	s.want(s.plan(), "WARNING script-unknown", "reply: Permission denied", "it runs in a sandbox")
+}
+
 // The site's directory has the configuration, so a program in it cannot read the files beside it.
 func TestCheckUsesTheSandbox(t *testing.T) {
 	t.Parallel()

@@ -38,6 +38,8 @@ type Env struct {
 
 	// Gate connects to the targets. In plan mode it provides no writer.
 	Gate connect.Gate
+	// ConnectsForEachQuery makes Observe keep no connection open between two queries.
+	ConnectsForEachQuery bool
 	// Simulated names the targets that are simulated.
 	Simulated []string
 	// EstateOf returns the directory of a simulated target's estate, or "". It may be nil.
@@ -108,6 +110,9 @@ const ObserveTimeout = 10 * time.Minute
 // cache. It returns the error of do, or a [*ConnectionError]. After the latter, discard what do
 // has concluded: the connection may have been lost halfway.
 func (e Env) Observe(ctx context.Context, target mq.Target, do func(*querycache.Cache) error) (err error) {
+	if e.ConnectsForEachQuery {
+		return do(querycache.New(connectingQuerier{e.Gate, target}))
+	}
 	reader, err := e.Gate.Reader(ctx, target)
 	if err != nil {
 		return &ConnectionError{err}
@@ -121,6 +126,21 @@ func (e Env) Observe(ctx context.Context, target mq.Target, do func(*querycache.
 		}
 	}()
 	return do(querycache.New(reader))
+}
+
+// connectingQuerier opens a connection for each query.
+type connectingQuerier struct {
+	gate   connect.Gate
+	target mq.Target
+}
+
+func (c connectingQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+	reader, err := c.gate.Reader(ctx, c.target)
+	if err != nil {
+		return mq.Response{}, &ConnectionError{err}
+	}
+	defer reader.Close()
+	return reader.Query(ctx, q)
 }
 
 // Snapshot observes the target's log over a new connection.

@@ -78,3 +78,19 @@ func TestUnansweredOmitsQueriesThatNeedAnotherConnection(t *testing.T) {
 		t.Errorf("unanswered: %q", got)
 	}
 }
+
+type echoTarget struct{}
+
+func (echoTarget) Query(_ context.Context, q mq.Query) (mq.Response, error) {
+	return mq.Response{Body: []byte(q.Text)}, nil
+}
+
+func TestQuotedNamesKeepTheirCase(t *testing.T) {
+	cache := New(echoTarget{})
+	for _, text := range []string{"DISPLAY QLOCAL('PAY')", "DISPLAY QLOCAL('pay')"} {
+		response, err := cache.View().Query(t.Context(), mq.Query{Language: mq.MQSC, Text: text})
+		if err != nil || string(response.Body) != text {
+			t.Errorf("%s got the response to %s, and the error %v", text, response.Body, err)
+		}
+	}
+}
