@@ -8,6 +8,7 @@ const (
 
 	sysOpen       = unix.SYS_OPEN
 	sysChmod      = unix.SYS_CHMOD
+	sysStatfs64   = -4
 	sysSocketcall = -3
 
 	ioctlNonblock    = 0x5421 // FIONBIO

@@ -8,6 +8,7 @@ const (
 
 	sysOpen       = -1
 	sysChmod      = -2
+	sysStatfs64   = -4
 	sysSocketcall = -3
 
 	ioctlNonblock    = 0x5421 // FIONBIO

@@ -41,30 +41,36 @@ var allowedCalls = []int{
 	unix.SYS_RESTART_SYSCALL,
 	// Sockets that the program already has.
 	unix.SYS_BIND, unix.SYS_ACCEPT4, unix.SYS_SHUTDOWN, unix.SYS_GETSOCKNAME, unix.SYS_GETPEERNAME, unix.SYS_GETSOCKOPT,
-	unix.SYS_SETSOCKOPT, unix.SYS_SENDTO, unix.SYS_SENDMSG, unix.SYS_SENDMMSG, unix.SYS_RECVFROM, unix.SYS_RECVMSG,
+	unix.SYS_SETSOCKOPT, unix.SYS_RECVFROM, unix.SYS_RECVMSG,
 	unix.SYS_RECVMMSG,
 }
 
-// The operations of socketcall(2) that the supervisor answers.
+// Operations of socketcall(2), through which programs on s390x use sockets.
 const (
 	callSocket     = 1
 	callConnect    = 3
 	callListen     = 4
 	callSocketpair = 8
+	callSendto     = 11
+	callSendmsg    = 16
+	callSendmmsg   = 20
 )
 
 // socketTypeMask removes the flags from the type of a socket.
 const socketTypeMask = 0xf
 
+// The filter's usual answers.
+var (
+	allow = action(unix.SECCOMP_RET_ALLOW)
+	ask   = action(unix.SECCOMP_RET_USER_NOTIF) // the supervisor
+	deny  = fail(unix.EPERM)
+)
+
 // newFilter returns the seccomp filter. If Landlock does not stop signals, the supervisor does.
 //
 // A signal can interrupt a call that waits for the supervisor. A shell does not expect that of fork,
 // so the supervisor counts the processes afterwards, instead of being asked for each.
-func newFilter(landlockStopsSignals bool) code {
-	allow := action(unix.SECCOMP_RET_ALLOW)
-	ask := action(unix.SECCOMP_RET_USER_NOTIF)
-	deny := fail(unix.EPERM)
-
+func newFilter(landlockStopsSignals, needsSockets bool) code {
 	// Opening a file to read it can also truncate it, which Landlock stops only from version 3.
 	// With the access mode 3, Landlock does not check the file at all.
 	open := func(flags int) code {
@@ -92,14 +98,10 @@ func newFilter(landlockStopsSignals bool) code {
 		onCalls([]int{unix.SYS_CLONE}, clone),
 		onCalls([]int{unix.SYS_MMAP}, mmap),
 		onCalls([]int{unix.SYS_KILL, unix.SYS_TKILL, unix.SYS_TGKILL}, signal),
-		onCalls([]int{unix.SYS_SETPGID, unix.SYS_STATFS, unix.SYS_FCHMODAT, unix.SYS_FCHMODAT2, sysChmod, unix.SYS_UTIMENSAT}, ask),
+		onCalls([]int{unix.SYS_SETPGID, unix.SYS_STATFS, sysStatfs64, unix.SYS_FCHMODAT, unix.SYS_FCHMODAT2, sysChmod, unix.SYS_UTIMENSAT}, ask),
 		// ksh sets these modes on the ends of each pipe, and gives up if it is interrupted. The call does nothing.
 		onCalls([]int{unix.SYS_FCHMOD}, ifOneOf(argument(1), []int{unix.S_IRUSR, unix.S_IWUSR}, fail(0), ask)),
-		onCalls([]int{unix.SYS_SOCKET, unix.SYS_CONNECT, unix.SYS_LISTEN}, ask),
-		onCalls([]int{sysSocketcall}, ifOneOf(argument(0), []int{callSocket, callConnect, callListen, callSocketpair}, ask, allow)),
-		// A datagram socket could send to any address.
-		onCalls([]int{unix.SYS_SOCKETPAIR}, ifOneOf(argument(0), []int{unix.AF_UNIX},
-			ifBits(argument(1), socketTypeMask, unix.SOCK_STREAM, allow, deny), deny)),
+		socketRules(needsSockets),
 
 		// These act on the calling process if its ID is 0.
 		onCalls([]int{unix.SYS_PRLIMIT64}, ifOneOf(argument(0), []int{0}, allow, deny)),
@@ -130,6 +132,30 @@ func newFilter(landlockStopsSignals bool) code {
 	return slices.Concat(
 		load(archOffset), skipIfEqual(auditArch), action(unix.SECCOMP_RET_KILL_PROCESS),
 		load(numberOffset), program,
+	)
+}
+
+// socketRules lets a program make only pairs of stream sockets, because a datagram socket could send
+// to any address. It gets all other sockets from the supervisor.
+func socketRules(needsSockets bool) code {
+	pair := ifOneOf(argument(0), []int{unix.AF_UNIX}, ifBits(argument(1), socketTypeMask, unix.SOCK_STREAM, allow, deny), deny)
+	socketcall := ifOneOf(argument(0), []int{callSocket, callConnect, callListen, callSocketpair}, ask, allow)
+	sendTo := allow
+	sendMessage := allow
+	if sysSocketcall >= 0 && !needsSockets {
+		// The filter cannot see the type of a pair here, and ksh cannot wait for the supervisor.
+		// So a script may make any pair, but may not send to an address.
+		socketcall = ifOneOf(argument(0), []int{callSocket, callConnect, callListen}, ask,
+			ifOneOf(argument(0), []int{callSendto, callSendmsg, callSendmmsg}, deny, allow))
+		sendTo = ifOneOf(argument(5), []int{0}, allow, deny)
+		sendMessage = deny
+	}
+	return slices.Concat(
+		onCalls([]int{unix.SYS_SOCKET, unix.SYS_CONNECT, unix.SYS_LISTEN}, ask),
+		onCalls([]int{unix.SYS_SOCKETPAIR}, pair),
+		onCalls([]int{sysSocketcall}, socketcall),
+		onCalls([]int{unix.SYS_SENDTO}, sendTo),
+		onCalls([]int{unix.SYS_SENDMSG, unix.SYS_SENDMMSG}, sendMessage),
 	)
 }
 

@@ -8,6 +8,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"os"
+	"runtime"
 	"syscall"
 	"unsafe"
 
@@ -24,6 +25,7 @@ func runLauncher(s spec) error {
 
 // launch returns only with an error.
 func launch(s spec) error {
+	runtime.LockOSThread() // new threads then do not inherit the restrictions of this one
 	if err := unix.CloseRange(uint(s.ControlFD), math.MaxUint32, unix.CLOSE_RANGE_CLOEXEC); err != nil {
 		return os.NewSyscallError("close_range", err)
 	}
@@ -34,7 +36,10 @@ func launch(s spec) error {
 	if err != nil {
 		return err
 	}
-	if err := unix.Sendmsg(s.ControlFD, []byte{0}, unix.UnixRights(listener), nil, 0); err != nil {
+	// The filter may deny sendmsg, but the other threads do not have it.
+	sent := make(chan error)
+	go func() { sent <- unix.Sendmsg(s.ControlFD, []byte{0}, unix.UnixRights(listener), nil, 0) }()
+	if err := <-sent; err != nil {
 		return os.NewSyscallError("sendmsg", err)
 	}
 	err = syscall.Exec(s.Path, s.Args, os.Environ())
@@ -105,7 +110,7 @@ func confine(s spec) (listener int, _ error) {
 	if err := unix.Capset(&unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}, &none[0]); err != nil {
 		return 0, confineError("capset", err)
 	}
-	instructions := newFilter(abi >= scopeABI)
+	instructions := newFilter(abi >= scopeABI, s.Listens || s.Network)
 	program := unix.SockFprog{Len: uint16(len(instructions)), Filter: &instructions[0]}
 	fd, _, errno := unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, unix.SECCOMP_FILTER_FLAG_NEW_LISTENER, uintptr(unsafe.Pointer(&program)))
 	if errno != 0 {

@@ -91,7 +91,7 @@ func (sv *supervisor) perform(r *request) (int, error) {
 		return 0, errProceed
 	case unix.SYS_KILL, unix.SYS_TKILL, unix.SYS_TGKILL:
 		return 0, sv.checkSignal(int(int32(args[0])))
-	case unix.SYS_STATFS:
+	case unix.SYS_STATFS, sysStatfs64:
 		return 0, sv.hideSharedMemory(r)
 
 	case unix.SYS_FCHMOD:

@@ -24,6 +24,7 @@ var ordinary = map[string]string{
 	"a file beside it":     `. "$(dirname "$0")/library" && test "$library" = read`,
 	"a program in PATH":    `bash -c 'sort < /dev/null'`,
 	"process substitution": `bash -c 'grep -q a <(echo a)'`,
+	"pipes in ksh":         `ksh -c 'for i in $(seq 50); do /bin/true | /bin/true | /bin/true | /bin/true; done'`,
 	"a named pipe":         `mkfifo fifo && { echo a > fifo & grep -q a fifo; }`,
 	"many queries at once": `for i in $(seq 12); do echo 'DISPLAY QMGR' | runmqsc QM1 | grep QMNAME & done | wc -l | grep -q 12`,
 	"dspmq":                `dspmq | grep -q 'QMNAME(QM1)'`,
