@@ -365,6 +365,9 @@ func (r *runner) callPlan(ctx context.Context, p Plugin, j job, request sdk.Requ
 
 // pluginQuerier returns what answers the queries that the job's plugin chooses.
 func (j job) pluginQuerier(view *querycache.View) mq.Querier {
+	if j.request.Program.Path != "" {
+		return queryscope.ForScript(view, j.target)
+	}
 	if j.isBuiltin {
 		return view
 	}

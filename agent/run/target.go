@@ -211,7 +211,8 @@ func (r *runner) planTarget(ctx context.Context, jobs []job) []result {
 func (r *runner) envFor(jobs ...job) operation.Env {
 	env := r.Env
 	isCustom := !slices.ContainsFunc(jobs, func(j job) bool { return !j.task.IsCustom() })
-	env.ConnectsForEachQuery = isCustom && slices.Contains(r.Simulated, jobs[0].target.Name)
+	target := jobs[0].target
+	env.ConnectsForEachQuery = isCustom && slices.Contains(r.Simulated, target.Name) && !target.IsTranscript // a recording is of one connection
 	return env
 }
 

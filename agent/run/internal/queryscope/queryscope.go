@@ -1,5 +1,5 @@
-// Package queryscope keeps the queries of a third-party plugin within its target. Package
-// classify has already made sure that they change nothing.
+// Package queryscope keeps the queries of a third-party plugin or a script within its target.
+// Package classify has already made sure that they change nothing.
 //
 // A query may name only the target's queue managers. It may name a path only if that leads,
 // with all links resolved, into one of the target's *own directories*: the queue manager's data
@@ -28,6 +28,7 @@ type Querier struct {
 	target      mq.Target
 	listed      []string
 	ignoresCase bool
+	isScript    bool
 	// agent sends the queries that find the own directories. The plugin chooses none of the
 	// files that they read, and they do not count as its queries.
 	agent mq.Querier
@@ -42,6 +43,14 @@ func New(view *querycache.View, target mq.Target, listed []string, ignoresCase b
 	return &Querier{View: view, target: target.Unlabelled(), listed: listed, ignoresCase: ignoresCase, agent: view.Cache().Latest()}
 }
 
+// ForScript returns the querier for one call of the built-in plugin that runs a script. It checks
+// only MQSC, because the script chooses no other queries.
+func ForScript(view *querycache.View, target mq.Target) *Querier {
+	s := New(view, target, nil, false)
+	s.isScript = true
+	return s
+}
+
 // outsideError means that a query is about something other than the target.
 type outsideError string
 
@@ -49,6 +58,9 @@ func (e outsideError) Error() string { return string(e) }
 
 // Query implements [mq.Querier]. It records a refusal in the view, which blocks the plan.
 func (s *Querier) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+	if s.isScript && q.Language != mq.MQSC {
+		return s.View.Query(ctx, q)
+	}
 	err := s.checkQueueManagers(ctx, q)
 	if err == nil {
 		err = s.checkPaths(ctx, q)
