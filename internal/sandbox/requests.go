@@ -108,7 +108,7 @@ func (sv *supervisor) perform(r *request) (int, error) {
 	case unix.SYS_LISTEN:
 		return 0, sv.listen(r)
 	case unix.SYS_CONNECT:
-		if uint32(args[0]) == channelFD {
+		if args[0]&channelFD == channelFD {
 			return sv.openChannel(r)
 		}
 		return 0, sv.checkConnect()

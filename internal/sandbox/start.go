@@ -204,7 +204,7 @@ func Dial(path string) (io.ReadWriteCloser, error) {
 	case 0:
 		return os.NewFile(fd, path), nil
 	case unix.EBADF:
-		return net.Dial("unix", path)
+		return net.DialUnix("unix", nil, &net.UnixAddr{Name: path})
 	}
 	return nil, os.NewSyscallError("connect", errno)
 }

@@ -14,7 +14,7 @@ func Check() error {
 }
 
 // Dial connects a program to the [Box.Channel] at path.
-func Dial(path string) (io.ReadWriteCloser, error) { return net.Dial("unix", path) }
+func Dial(path string) (io.ReadWriteCloser, error) { return net.DialUnix("unix", nil, &net.UnixAddr{Name: path}) }
 
 func (b *Box) startSupervisor() error { return Check() }
 
