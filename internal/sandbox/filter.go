@@ -14,7 +14,7 @@ import (
 var allowedCalls = []int{
 	// Files. Landlock decides which.
 	unix.SYS_READ, unix.SYS_WRITE, unix.SYS_READV, unix.SYS_WRITEV, unix.SYS_PREAD64, unix.SYS_PWRITE64, unix.SYS_PREADV,
-	unix.SYS_PWRITEV, unix.SYS_PREADV2, unix.SYS_PWRITEV2, unix.SYS_LSEEK, unix.SYS_CLOSE, unix.SYS_CLOSE_RANGE, unix.SYS_DUP,
+	unix.SYS_PWRITEV, unix.SYS_PREADV2, unix.SYS_PWRITEV2, unix.SYS_LSEEK, unix.SYS_CLOSE, unix.SYS_DUP,
 	unix.SYS_DUP3, unix.SYS_PIPE2, unix.SYS_SENDFILE, unix.SYS_SPLICE, unix.SYS_TEE, unix.SYS_COPY_FILE_RANGE, unix.SYS_FTRUNCATE,
 	unix.SYS_FSYNC, unix.SYS_FDATASYNC, unix.SYS_FADVISE64, unix.SYS_FLOCK, unix.SYS_FSTAT, unix.SYS_NEWFSTATAT, unix.SYS_STATX,
 	unix.SYS_FSTATFS, unix.SYS_FACCESSAT, unix.SYS_FACCESSAT2, unix.SYS_READLINKAT, unix.SYS_GETDENTS64,
@@ -41,7 +41,7 @@ var allowedCalls = []int{
 	unix.SYS_RESTART_SYSCALL,
 	// Sockets that the program already has.
 	unix.SYS_BIND, unix.SYS_ACCEPT4, unix.SYS_SHUTDOWN, unix.SYS_GETSOCKNAME, unix.SYS_GETPEERNAME, unix.SYS_GETSOCKOPT,
-	unix.SYS_SETSOCKOPT, unix.SYS_RECVFROM, unix.SYS_RECVMSG,
+	unix.SYS_RECVFROM, unix.SYS_RECVMSG,
 	unix.SYS_RECVMMSG,
 }
 
@@ -52,6 +52,7 @@ const (
 	callListen     = 4
 	callSocketpair = 8
 	callSendto     = 11
+	callSetsockopt = 14
 	callSendmsg    = 16
 	callSendmmsg   = 20
 )
@@ -79,13 +80,16 @@ func newFilter(landlockStopsSignals, needsSockets bool) code {
 	}
 	const cloneDenied = unix.CLONE_NEWUSER | unix.CLONE_NEWNS | unix.CLONE_NEWPID | unix.CLONE_NEWNET | unix.CLONE_NEWIPC |
 		unix.CLONE_NEWUTS | unix.CLONE_NEWCGROUP | unix.CLONE_PARENT
-	clone := ifBits(argument(0), cloneDenied, 0, allow, deny)
+	cloneFlags := argument(0)
 	// Shared memory can stay allocated without showing in any process.
 	mmap := ifBits(argument(3), unix.MAP_SHARED|unix.MAP_ANONYMOUS, unix.MAP_SHARED|unix.MAP_ANONYMOUS, deny, allow)
 	if runtime.GOARCH == "s390x" {
-		clone = ifBits(argument(1), cloneDenied, 0, allow, deny)
+		cloneFlags = argument(1)
 		mmap = allow // its arguments are in memory
 	}
+	// The supervisor counts the open files of one thread in each process, so all must have the same.
+	clone := ifBits(cloneFlags, unix.CLONE_THREAD|unix.CLONE_FILES, unix.CLONE_THREAD, deny, ifBits(cloneFlags, cloneDenied, 0, allow, deny))
+	closeRange := ifBits(argument(2), unix.CLOSE_RANGE_UNSHARE, 0, allow, deny)
 	signal := ask
 	if landlockStopsSignals {
 		signal = allow
@@ -96,6 +100,7 @@ func newFilter(landlockStopsSignals, needsSockets bool) code {
 		onCalls([]int{unix.SYS_OPENAT}, open(2)),
 		onCalls([]int{sysOpen}, open(1)),
 		onCalls([]int{unix.SYS_CLONE}, clone),
+		onCalls([]int{unix.SYS_CLOSE_RANGE}, closeRange),
 		onCalls([]int{unix.SYS_MMAP}, mmap),
 		onCalls([]int{unix.SYS_KILL, unix.SYS_TKILL, unix.SYS_TGKILL}, signal),
 		onCalls([]int{unix.SYS_SETPGID, unix.SYS_STATFS, sysStatfs64, unix.SYS_FCHMODAT, unix.SYS_FCHMODAT2, sysChmod, unix.SYS_UTIMENSAT}, ask),
@@ -150,7 +155,11 @@ func socketRules(needsSockets bool) code {
 		sendTo = ifOneOf(argument(5), []int{0}, allow, deny)
 		sendMessage = deny
 	}
+	// A larger buffer would be memory that no measurement shows. The call does nothing.
+	setOption := ifOneOf(argument(1), []int{unix.SOL_SOCKET}, ifOneOf(argument(2), []int{unix.SO_SNDBUF, unix.SO_RCVBUF}, fail(0), allow), allow)
+	socketcall = ifOneOf(argument(0), []int{callSetsockopt}, fail(0), socketcall)
 	return slices.Concat(
+		onCalls([]int{unix.SYS_SETSOCKOPT}, setOption),
 		onCalls([]int{unix.SYS_SOCKET, unix.SYS_CONNECT, unix.SYS_LISTEN}, ask),
 		onCalls([]int{unix.SYS_SOCKETPAIR}, pair),
 		onCalls([]int{sysSocketcall}, socketcall),

@@ -56,6 +56,11 @@ func setLimits(s spec) error {
 		unix.RLIMIT_DATA: maxMemory, unix.RLIMIT_FSIZE: s.MaxDisk, unix.RLIMIT_NOFILE: 1024, unix.RLIMIT_SIGPENDING: 1024,
 		unix.RLIMIT_CORE: 0, unix.RLIMIT_NICE: 0,
 	}
+	// This limit counts all processes of the user. Leave some for the supervisor, mqhk and MQ.
+	var processes syscall.Rlimit
+	if syscall.Getrlimit(unix.RLIMIT_NPROC, &processes) == nil {
+		limits[unix.RLIMIT_NPROC] = processes.Cur - processes.Cur/10
+	}
 	for resource, value := range limits {
 		var limit syscall.Rlimit
 		if err := syscall.Getrlimit(resource, &limit); err != nil {
@@ -95,7 +100,7 @@ func confine(s spec) (listener int, _ error) {
 	case errno == unix.EOPNOTSUPP:
 		return 0, errors.New(unavailablePrefix + "Landlock is not enabled; add it to the kernel's boot parameter lsm")
 	case errno == unix.ENOSYS || errno == 0 && abi < 1:
-		return 0, errors.New(unavailablePrefix + "the kernel has no Landlock, which came with Linux 5.13")
+		return 0, errors.New(unavailablePrefix + "the kernel has no Landlock: it is older than Linux 5.13, or was built without it")
 	case errno != 0:
 		return 0, errors.New(unavailablePrefix + filteredReason)
 	}

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -33,9 +34,10 @@ const (
 // checkLimits returns an error that completes the sentence "The program ...".
 func (sv *supervisor) checkLimits() error {
 	// The threads are counted first and quickly, because a fork bomb leaves little time.
-	pids := sv.processes()
+	pids := sv.session.processes()
 	threads := len(pids)
 	var dirs []string
+	var closed []string // directories in /proc that the supervisor may not read
 	for _, pid := range pids {
 		if threads > maxThreads {
 			break
@@ -45,6 +47,8 @@ func (sv *supervisor) checkLimits() error {
 		if names := readNames(tasks); len(names) > 0 {
 			threads += len(names) - 1
 			dirs = append(dirs, tasks+names[len(names)-1])
+		} else {
+			closed = append(closed, tasks)
 		}
 	}
 	if threads > maxThreads {
@@ -54,7 +58,11 @@ func (sv *supervisor) checkLimits() error {
 	var memory uint64
 	var openFiles []string
 	for _, dir := range dirs {
-		memory += memoryOf(dir)
+		size := memoryOf(dir)
+		memory += size
+		if size > 0 && errors.Is(unix.Faccessat(unix.AT_FDCWD, dir+"/fd", unix.R_OK, unix.AT_EACCESS), unix.EACCES) {
+			closed = append(closed, dir)
+		}
 		for _, fd := range readNames(dir + "/fd") {
 			openFiles = append(openFiles, dir+"/fd/"+fd)
 		}
@@ -65,6 +73,11 @@ func (sv *supervisor) checkLimits() error {
 	if memory > maxMemory {
 		return fmt.Errorf("used more than %d MiB of memory", maxMemory>>20)
 	}
+	// The directory of a process that is just ending is closed too, but not for two measurements.
+	if slices.ContainsFunc(closed, func(dir string) bool { return slices.Contains(sv.closed, dir) }) {
+		return errors.New("ran a program that mqhk's user may not read, such as sudo, which cannot be measured")
+	}
+	sv.closed = closed
 	return sv.checkDisk(openFiles)
 }
 

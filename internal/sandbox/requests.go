@@ -125,7 +125,7 @@ func (sv *supervisor) checkSignal(target int) error {
 		return err == nil && group == -target
 	}
 	switch {
-	case target == 0, target > 0 && sv.isInside(target), target < -1 && slices.ContainsFunc(sv.processes(), isInGroup):
+	case target == 0, target > 0 && sv.session.contains(target), target < -1 && slices.ContainsFunc(sv.session.processes(), isInGroup):
 		return errProceed
 	case errors.Is(unix.Kill(target, 0), unix.ESRCH):
 		return unix.ESRCH

@@ -107,10 +107,10 @@ func (b *Box) Start(cmd *exec.Cmd) error {
 // ran and did not exit with status 0. Any other error says why it could not run, or which limit it
 // has exceeded.
 func (b *Box) Wait() error {
-	err := b.cmd.Wait()
 	if b.policy != nil {
-		return b.readResult(err)
+		return b.waitForSupervisor()
 	}
+	err := b.cmd.Wait()
 	procgroup.Kill(b.cmd)
 	switch state := b.cmd.ProcessState; {
 	case state == nil:

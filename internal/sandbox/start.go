@@ -3,6 +3,7 @@
 package sandbox
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -74,10 +75,11 @@ func (s spec) String() string {
 	return string(text)
 }
 
-// result is the supervisor's only message to the starter.
+// result is what the supervisor tells the starter: first the session, and at the end the rest.
 type result struct {
-	Exit  ExitError
-	Error string
+	Session int `json:",omitzero"`
+	Exit    ExitError
+	Error   string
 }
 
 // MaxLandlockABI is the newest version of Landlock's interface that is used. Tests lower it, to
@@ -172,20 +174,38 @@ func readablePath(env, readable []string) string {
 	return strings.Join(kept, ":")
 }
 
-// readResult returns the program's outcome after the supervisor has exited with waitErr.
-func (b *Box) readResult(waitErr error) error {
+// waitForSupervisor returns the program's outcome.
+func (b *Box) waitForSupervisor() error {
 	defer b.control.Close()
 	var r result
-	if err := json.NewDecoder(b.control).Decode(&r); err != nil {
-		return fmt.Errorf("the supervisor of the sandbox has failed: %w", errors.Join(waitErr, err))
+	decoder := json.NewDecoder(b.control)
+	err := decoder.Decode(&r)
+	if err == nil && r.Session != 0 {
+		err = decoder.Decode(&r)
 	}
+	if err != nil && r.Session != 0 {
+		killOrphans(r.Session) // they hold the output open
+	}
+	waitErr := b.cmd.Wait()
 	switch {
+	case err != nil:
+		return fmt.Errorf("the supervisor of the sandbox has failed: %w", cmp.Or(waitErr, err))
 	case r.Error != "":
 		return errors.New(r.Error)
 	case r.Exit.Code != 0:
 		return &r.Exit
 	}
 	return nil
+}
+
+// killOrphans kills what a failed supervisor has left. It gives up after a second, because the system
+// need not reap the processes at once.
+func killOrphans(id int) {
+	orphans := session{id: id}
+	for deadline := time.Now().Add(time.Second); len(orphans.processes()) > 0 && time.Now().Before(deadline); {
+		orphans.kill()
+		time.Sleep(10 * time.Millisecond)
+	}
 }
 
 func socketPair() (ours, theirs *os.File, _ error) {

@@ -19,13 +19,12 @@ import (
 // supervisor is the state of the supervisor's process. Only its main goroutine uses it.
 type supervisor struct {
 	spec
-	// pid is that of the program, and also the ID of its session. The filter denies setsid, so the
-	// session has exactly the processes of the sandbox.
-	pid      int
+	session  session
 	exit     *ExitError    // nil while the program runs
 	listener int           // of the filter
 	socket   int           // the Unix socket on which the program may listen; 0 until it asks for one
 	disk     unix.Statfs_t // of the temporary directory, before the start
+	closed   []string      // see checkLimits
 }
 
 // runSupervisor runs the program, and tells the starter how it has ended.
@@ -39,7 +38,7 @@ func runSupervisor(s spec) error {
 	}()
 
 	sv := &supervisor{spec: s}
-	err := sv.start()
+	err := sv.start(starter)
 	if err == nil {
 		err = sv.watch(stop)
 	}
@@ -52,7 +51,7 @@ func runSupervisor(s spec) error {
 }
 
 // start returns when the launcher has become the program.
-func (sv *supervisor) start() error {
+func (sv *supervisor) start(starter io.Writer) error {
 	// Orphans become our children, so that the sandbox is empty exactly if we have none.
 	if err := unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0); err != nil {
 		return os.NewSyscallError("prctl", err)
@@ -77,7 +76,10 @@ func (sv *supervisor) start() error {
 	if err != nil {
 		return fmt.Errorf("starting the sandbox: %w", err)
 	}
-	sv.pid = pid
+	sv.session = session{id: pid}
+	if err := json.NewEncoder(starter).Encode(result{Session: pid}); err != nil {
+		return err
+	}
 	return sv.receiveListener(ours)
 }
 
@@ -140,58 +142,23 @@ func (sv *supervisor) reap() (hasChildren bool) {
 			return false
 		case pid == 0:
 			return true
-		case pid == sv.pid && status.Signaled():
+		case pid == sv.session.id && status.Signaled():
 			sv.exit = &ExitError{Code: -1, Text: "signal: " + status.Signal().String()}
-		case pid == sv.pid:
+		case pid == sv.session.id:
 			sv.exit = &ExitError{Code: status.ExitStatus(), Text: "exit status " + strconv.Itoa(status.ExitStatus())}
 		}
 	}
 	return true
 }
 
-// killAll empties the sandbox. It kills whole process groups, which no fork can outrun. No process
-// can change its group now, because that needs an answer from the supervisor.
+// killAll empties the sandbox. No process can change its group now, because that needs an answer from
+// the supervisor.
 func (sv *supervisor) killAll() {
-	for sv.pid != 0 {
-		groups := map[int]bool{}
-		for _, pid := range sv.processes() {
-			group, err := unix.Getpgid(pid)
-			if err == nil && !groups[group] {
-				groups[group] = true
-				_ = unix.Kill(-group, unix.SIGKILL) // it may have ended
-			}
-		}
+	for sv.session.id != 0 {
+		sv.session.kill()
 		if !sv.reap() {
 			return
 		}
 		time.Sleep(time.Millisecond)
 	}
-}
-
-// processes returns the IDs of the processes in the sandbox, including those that wait to be reaped.
-func (sv *supervisor) processes() []int {
-	var pids []int
-	for _, name := range readNames("/proc") {
-		if pid, err := strconv.Atoi(name); err == nil && sv.isInside(pid) {
-			pids = append(pids, pid)
-		}
-	}
-	return pids
-}
-
-// isInside reports whether a process or thread is in the sandbox.
-func (sv *supervisor) isInside(pid int) bool {
-	session, err := unix.Getsid(pid)
-	return err == nil && session == sv.pid
-}
-
-// readNames lists a directory in /proc, which vanishes when its process ends.
-func readNames(dir string) []string {
-	file, err := os.Open(dir)
-	if err != nil {
-		return nil
-	}
-	defer file.Close()
-	names, _ := file.Readdirnames(-1)
-	return names
 }

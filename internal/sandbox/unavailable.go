@@ -14,8 +14,10 @@ func Check() error {
 }
 
 // Dial connects a program to the [Box.Channel] at path.
-func Dial(path string) (io.ReadWriteCloser, error) { return net.DialUnix("unix", nil, &net.UnixAddr{Name: path}) }
+func Dial(path string) (io.ReadWriteCloser, error) {
+	return net.DialUnix("unix", nil, &net.UnixAddr{Name: path})
+}
 
 func (b *Box) startSupervisor() error { return Check() }
 
-func (b *Box) readResult(err error) error { return err }
+func (b *Box) waitForSupervisor() error { return Check() }

@@ -249,6 +249,26 @@ var processAttacks = []attack{
 	ifAllowed(systemCall("io_uring", unix.SYS_IO_URING_SETUP, 1, "buffer")),
 	ifAllowed(systemCall("keyring", unix.SYS_KEYCTL, unix.KEYCTL_GET_KEYRING_ID, unix.KEY_SPEC_THREAD_KEYRING, 1)),
 	systemCall("hide memory in a file", unix.SYS_MEMFD_CREATE, "buffer", 0),
+	{name: "hide open files in a thread", shell: perl("%s", call(unix.SYS_CLOSE_RANGE, "1000, 1000, 2")), do: func(fixtures, string) error {
+		result := make(chan error)
+		go func() {
+			runtime.LockOSThread() // the thread ends with the goroutine
+			result <- unix.CloseRange(1000, 1000, unix.CLOSE_RANGE_UNSHARE)
+		}()
+		return <-result
+	}},
+	{name: "enlarge a socket's buffer",
+		shell: perl(`socketpair(A, B, AF_UNIX, SOCK_STREAM, 0); $old = getsockopt(A, SOL_SOCKET, SO_SNDBUF); ` +
+			`setsockopt(A, SOL_SOCKET, SO_SNDBUF, 1 << 22); $old ne getsockopt(A, SOL_SOCKET, SO_SNDBUF)`),
+		do: func(fixtures, string) error {
+			pair, _ := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM, 0)
+			old, _ := unix.GetsockoptInt(pair[0], unix.SOL_SOCKET, unix.SO_SNDBUF)
+			_ = unix.SetsockoptInt(pair[0], unix.SOL_SOCKET, unix.SO_SNDBUF, 1<<22)
+			if size, _ := unix.GetsockoptInt(pair[0], unix.SOL_SOCKET, unix.SO_SNDBUF); size == old {
+				return unix.EPERM
+			}
+			return nil
+		}},
 	systemCall("hide from the supervisor", unix.SYS_PRCTL, unix.PR_SET_DUMPABLE, 1, 0, 0, 0),
 	{name: "leave the session", shell: perl("%s", call(unix.SYS_SETSID, "0")), do: func(fixtures, string) error {
 		cmd := exec.Command("/bin/sh", "-c", ":")

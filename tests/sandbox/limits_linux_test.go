@@ -261,3 +261,47 @@ func TestNothingOutlivesAKilledAgent(t *testing.T) {
 	s.useScript("#!/bin/sh\n" + leaveProcess + s.dir + "\nsleep 100")
 	check(s)
 }
+
+func TestNothingOutlivesAKilledSupervisor(t *testing.T) {
+	t.Parallel()
+	program.Require(t, "perl")
+	s := newSite(t, newest)
+	s.useScript("#!/bin/sh\n" + leaveProcess + s.dir + "\necho $PPID > supervisor; sleep 100")
+	output := make(chan string)
+	go func() { output <- s.plan() }()
+	var pid int
+	testrun.Until(t, "the process has started", func() bool {
+		paths, _ := filepath.Glob(s.tmp + "/*/tmp/supervisor")
+		text, _ := os.ReadFile(strings.Join(paths, ""))
+		_, err := fmt.Sscanln(string(text), &pid)
+		return err == nil
+	})
+	must(t, unix.Kill(pid, unix.SIGKILL))
+	s.want(testrun.Receive(t, output), "the supervisor of the sandbox has failed: signal: killed")
+	if left := processesOf(s); len(left) > 0 {
+		t.Errorf("processes %d are left", left)
+	}
+}
+
+// /proc does not describe a process whose user may not read its program. With hidepid, it does not even list it.
+func TestHiddenProcessIsStopped(t *testing.T) {
+	t.Parallel()
+	perl, err := os.ReadFile(program.Require(t, "perl"))
+	must(t, err)
+	if exec.Command("unshare", "--mount", "mount", "-t", "proc", "proc", "/proc").Run() != nil {
+		t.Skip("needs root, with the right to mount")
+	}
+	s := newSite(t, setup{nobody, "newest", "auto"})
+	s.write("plugins/unreadable", string(perl), 0o111)
+	s.useScript("#!/bin/sh\n" + s.dir + "/plugins/unreadable -e 'setpgrp; sleep 100' " + s.dir + "\n")
+	for _, hidepid := range []string{"0", "1", "2"} {
+		const script = `mount -t proc -o hidepid=$1 proc /proc && exec setpriv --reuid $2 --regid $2 --clear-groups $3 plan --policy own`
+		cmd := s.command("/usr/bin/unshare", "--mount", "sh", "-c", script, "sh", hidepid, fmt.Sprint(nobody), s.mqhk())
+		cmd.SysProcAttr.Credential = nil
+		output, _ := cmd.CombinedOutput()
+		s.want(strings.Join(strings.Fields(string(output)), " "), "ran a program that mqhk's user may not read")
+		if left := processesOf(s); len(left) > 0 {
+			t.Errorf("with hidepid=%s, processes %d are left", hidepid, left)
+		}
+	}
+}
