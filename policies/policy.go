@@ -379,6 +379,11 @@ func (t Task) Program() string {
 	return "plugin " + t.Plugin
 }
 
+// IsProgram reports whether name is a result of [Task.Program].
+func IsProgram(name string) bool {
+	return strings.HasPrefix(name, "script ") || strings.HasPrefix(name, "plugin ")
+}
+
 // IsCustom reports whether the task runs a script, or a third-party plugin that does not manage
 // the log. Such code may fail or hang at any step, so no other task ever waits for it.
 func (t Task) IsCustom() bool {

@@ -27,6 +27,10 @@ func obstacles(t record.Target, dryRun bool) []finding.Code {
 	if needsReview(t) || slices.ContainsFunc(t.Actions, mayStillRun) {
 		return nil
 	}
+	// A script would propose the same commands again, and so repeat a nightly CLEAR into the day.
+	if t.Script != "" && slices.ContainsFunc(t.Actions, func(a record.Action) bool { return a.Outcome == sdk.Done }) {
+		return nil
+	}
 	var codes []finding.Code
 	for _, f := range monitor.OfTasks(dryRun, t).Findings {
 		leavesWork := f.LeavesWork()

@@ -57,6 +57,9 @@ func (t Target) Gaps() Gaps {
 		if f.IsBlockingFault() {
 			f.Severity = finding.Critical // the severity of a gap says how much it hides
 		}
+		if f.Code == finding.TaskFailed && t.Script != "" { // for one member
+			f.Code = finding.ScriptUnknown
+		}
 		if isStopped || f.Code == finding.OnHold || f.Severity > finding.Info && f.Code.Has(finding.IsGap) {
 			gaps = append(gaps, finding.Finding{Code: f.Code, Object: f.Object, Severity: f.Severity})
 		}
@@ -69,8 +72,11 @@ func (t Target) Gaps() Gaps {
 
 // Hide reports whether an observation with the gaps g may have missed f. A gap that was already
 // there when f was found does not hide it. Otherwise no alarm would ever end at a site that
-// always lacks some data.
+// always lacks some data. But only a script's own answer ends its alarm.
 func (g Gaps) Hide(f finding.Finding, whenFound Gaps) bool {
+	if f.Code == finding.ScriptAlarm {
+		whenFound = slices.DeleteFunc(slices.Clone(whenFound), func(gap finding.Finding) bool { return gap.Code == finding.ScriptUnknown })
+	}
 	return slices.ContainsFunc(g, func(gap finding.Finding) bool { return hides(gap, f) && !slices.Contains(whenFound, gap) })
 }
 

@@ -44,7 +44,8 @@ func launch(s spec) error {
 	}
 	err = syscall.Exec(s.Path, s.Args, os.Environ())
 	if errors.Is(err, os.ErrPermission) {
-		return fmt.Errorf("running %s or its interpreter: %w; %s", s.Args[0], err, Hint)
+		return fmt.Errorf("running %s or its interpreter: %w; it runs in a sandbox, so an interpreter outside /usr needs an access block; "+
+			"see docs/plugins.md#allow-more", s.Args[0], err)
 	}
 	return fmt.Errorf("running %s or its interpreter: %w", s.Args[0], err)
 }

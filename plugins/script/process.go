@@ -1,6 +1,7 @@
 package script
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/sha256"
@@ -48,6 +49,10 @@ var (
 	otherProgram = lazyregexp.New(`(?i)\b(runmqsc|dspmq)(\.exe)?'?: (permission denied|(command )?not found|no such file|cannot (execute|ask))`)
 	// deniedLine matches a complaint about something that the sandbox denies.
 	deniedLine = lazyregexp.New(`(?im)^.*(permission denied|operation not permitted).*$`)
+	// crashLine matches what Python prints before it exits with 1, and a shell before it exits with 2.
+	crashLine = lazyregexp.New(`(?m)^(Traceback \(most recent call last\)|SyntaxError: |IndentationError: |\S+: (line )?\d+: [Ss]yntax error)`)
+	// mqProgram matches a line of a script that may call runmqsc or dspmq.
+	mqProgram = lazyregexp.New(`(?m)^[^#\n]*\b(runmqsc|dspmq)\b`)
 )
 
 // findMissed looks for the complaints after which a script usually goes on, and finds nothing wrong.
@@ -55,6 +60,9 @@ var (
 func findMissed(stderr []byte, isConfined bool) string {
 	if otherProgram.Match(stderr) {
 		return "it could not start runmqsc or dspmq; call them without a directory, and keep PATH"
+	}
+	if crashLine.Match(stderr) {
+		return "it has crashed"
 	}
 	if line := deniedLine.Find(stderr); line != nil && isConfined {
 		return fmt.Sprintf("it has printed %q; %s", printable(string(line)), sandbox.Hint)
@@ -81,7 +89,8 @@ func (r result) doubt() string {
 // runScript runs the script once, while s answers its queries. An error is a failed task.
 func runScript(ctx context.Context, request sdk.Request, s *session) (result, error) {
 	program := request.Program
-	if err := checkUnchanged(program); err != nil {
+	source, err := readUnchanged(program)
+	if err != nil {
 		return result{}, err
 	}
 	box, err := sandbox.New((*sandbox.Policy)(program.Sandbox))
@@ -115,7 +124,7 @@ func runScript(ctx context.Context, request sdk.Request, s *session) (result, er
 
 	r := result{stdout: string(stdout.data), isCut: stdout.isCut, stderr: printable(string(stderr))}
 	r.missed = findMissed(complaints.data, program.Sandbox != nil)
-	if program.Sandbox != nil && sandbox.SuggestsDenial(fmt.Sprint(r.stderr, err)) {
+	if program.Sandbox != nil && sandbox.SuggestsDenial(r.stderr) {
 		r.hint = "; " + sandbox.Hint
 	}
 	exit, hasExited := errors.AsType[*sandbox.ExitError](err)
@@ -124,19 +133,28 @@ func runScript(ctx context.Context, request sdk.Request, s *session) (result, er
 	case ctx.Err() != nil:
 		return result{}, fmt.Errorf("%w%s", context.Cause(ctx), r.diagnosis())
 	case !hasExited:
-		return result{}, fmt.Errorf("%w%s", explainStart(err), r.hint)
+		return result{}, explainStart(err, source)
 	case exit.Code < exitOK || exit.Code > exitUnknown:
 		return result{}, fmt.Errorf("%w, but a script must exit with 0 to 3%s", err, r.diagnosis())
 	default:
 		r.code = exit.Code
 	}
-	return r, checkUnchanged(program)
+	// A check that has yet to be ported calls "su - mqm" or /opt/mqm/bin/runmqsc, and may hide the error.
+	isSilent := r.code == exitOK && !s.wasAsked.Load() && !strings.Contains(r.stdout, proposalPrefix)
+	if isSilent && program.Sandbox != nil && bytes.HasPrefix(source, []byte("#!")) && mqProgram.Match(source) {
+		r.missed = cmp.Or(r.missed, "it has exited with 0 without reaching runmqsc or dspmq; call them without su and without a directory, "+
+			"and keep PATH; if it has nothing to check, let it call dspmq first")
+	}
+	_, err = readUnchanged(program)
+	return r, err
 }
 
 // explainStart adds the usual cause to the misleading errors of exec.
-func explainStart(err error) error {
-	if errors.Is(err, os.ErrNotExist) || strings.Contains(err.Error(), "exec format error") {
-		return fmt.Errorf("%w; its first line must name an interpreter, as in #!/bin/sh, and must not end with a carriage return", err)
+func explainStart(err error, source []byte) error {
+	text := err.Error() // from a sandbox, it is only text
+	if strings.Contains(text, "no such file") || strings.Contains(text, "exec format error") {
+		first, _, _ := bytes.Cut(source, []byte("\n"))
+		return fmt.Errorf("%w; its first line is %.80q, but must name an interpreter, as in #!/bin/sh, and must not end with a carriage return", err, first)
 	}
 	return err
 }
@@ -149,22 +167,23 @@ func withTimeout(ctx context.Context, timeout time.Duration) (context.Context, c
 	return context.WithTimeoutCause(ctx, timeout, fmt.Errorf(`timed out after %s; to give it longer, set "timeout" in the task's config`, timeout))
 }
 
-// checkUnchanged makes sure that the report has the hash of the file that runs. A shell reads its
-// script as it goes, so this is also checked after the run.
-func checkUnchanged(program sdk.Program) error {
+// readUnchanged returns the start of the script. It makes sure that the report has the hash of the
+// file that runs. A shell reads its script as it goes, so this is also checked after the run.
+func readUnchanged(program sdk.Program) ([]byte, error) {
 	file, err := os.Open(program.Path)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer file.Close()
 	hash := sha256.New()
-	if _, err := io.Copy(hash, file); err != nil {
-		return err
+	var start head
+	if _, err := io.Copy(io.MultiWriter(hash, &start), file); err != nil {
+		return nil, err
 	}
 	if hex.EncodeToString(hash.Sum(nil)) != program.SHA256 {
-		return errors.New("the file has changed during this run; run the task again")
+		return nil, errors.New("the file has changed during this run; run the task again")
 	}
-	return nil
+	return start.data, nil
 }
 
 func installShim(dir string) error {

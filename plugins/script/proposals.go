@@ -3,6 +3,7 @@ package script
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -35,19 +36,31 @@ func (p *planner) addProposals(s *session, proposals []string, reason string) {
 			p.refuse(s.manager, "the proposal %.200q is refused: %v", text, err)
 			return
 		}
+		if isForGroup(command) && slices.ContainsFunc(p.plan.Actions, func(a sdk.Action) bool { return a.Command.Text == text }) {
+			continue // the run for another member has proposed it
+		}
 		p.plan.Actions = append(p.plan.Actions, sdk.Action{
 			ID: fmt.Sprintf("%s-%d", s.manager, i+1), Kind: sdk.KindCommand, QueueManager: s.manager, Object: printable(command.Name()),
 			Command: sdk.Command{Language: mq.MQSC, QueueManager: s.manager, Text: text},
-			Reason:  fmt.Sprintf("proposed by %s: %.200s", p.script, reason),
+			Reason:  fmt.Sprintf("proposed by %s for %s: %.200s", p.script, s.manager, reason),
 		})
 	}
 }
 
+// isForGroup reports whether a command has the same effect on whichever member it runs.
+func isForGroup(command mqsc.Command) bool {
+	return slices.ContainsFunc(command.Params, func(p mqsc.Param) bool {
+		value := strings.Join(p.Values, "")
+		return p.Keyword == "QSGDISP" && (value == "SHARED" || value == "GROUP") || p.Keyword == "CMDSCOPE" && value == "*"
+	})
+}
+
 func parseProposal(text, received string) (mqsc.Command, error) {
+	verb := firstWord.FindString(text) // the script's own text may complete an application's
 	switch {
 	case strings.Contains(text, ";") || isContinued(text):
 		return mqsc.Command{}, errors.New(`it must be one command on one line, without ";" or a continuation`)
-	case fold(text) != "" && strings.Contains(received, fold(text)):
+	case verb != "" && (strings.Contains(received, fold(text)) || strings.Contains(received, fold(proposalPrefix+verb))):
 		return mqsc.Command{}, errors.New("it also occurs in a reply that the script received, so an application may have chosen it")
 	}
 	return classify.ParseMQSC(text)

@@ -254,7 +254,8 @@ func formatReports(messages []mqsc.Message) string {
 }
 
 // formatObjects has the layout of Multiplatforms. A script may count on the column in which an
-// attribute is, so they have its order too, and no disposition that was not requested.
+// attribute is, so they have its order too, and no disposition that was not requested. That of a
+// shared object follows on a line of its own, because a command for the object needs it.
 func formatObjects(command mqsc.Command, objects []mqsc.Object) string {
 	var text strings.Builder
 	for _, o := range objects {
@@ -286,6 +287,9 @@ func formatObjects(command mqsc.Command, objects []mqsc.Object) string {
 			cells = append(cells, cell)
 		}
 		text.WriteString(kind.heading + "\n" + strings.Join(mqsc.Columns(cells), "\n") + "\n")
+		if disposition, _ := o.Get("QSGDISP"); disposition == "SHARED" && !requests(command, "QSGDISP") {
+			text.WriteString("   QSGDISP(SHARED)\n")
+		}
 	}
 	return text.String()
 }

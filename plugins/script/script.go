@@ -121,7 +121,7 @@ func (p *planner) refuse(manager, format string, args ...any) {
 	p.report(manager, finding.New(finding.ActionRefused, format, args...).WithRemedy("Correct the script. None of the task's commands was run."))
 }
 
-// reportSkipped raises no alarm for a stopped queue manager, because the watch does.
+// reportSkipped raises no alarm for a stopped member, because the watch knows which may be stopped.
 func (p *planner) reportSkipped(m manager) {
 	target := p.request.Target.Name
 	switch m.state {
@@ -130,7 +130,10 @@ func (p *planner) reportSkipped(m manager) {
 			finding.ForTarget(target, finding.Standby, "%s was not run, because this host does not have the active instance", p.script))
 	case stopped: // it keeps an earlier alarm about this queue manager open
 		f := finding.ForTarget(target, finding.QueueManagerNotRunning, "%s was not run, because %s is not running", p.script, m.name)
-		p.plan.Findings = append(p.plan.Findings, f.About(m.name).NonBlocking().WithSeverity(finding.Info))
+		if p.request.Target.Group {
+			f = f.About(m.name).WithSeverity(finding.Info)
+		}
+		p.plan.Findings = append(p.plan.Findings, f.NonBlocking())
 	default:
 		p.report(m.name, finding.New(finding.ScriptUnknown, "it was not run, because the member is %s", m.state))
 	}
@@ -140,10 +143,7 @@ func (p *planner) reportSkipped(m manager) {
 // addResult adds what one run of the script has reported.
 func (p *planner) addResult(s *session, r result) {
 	out := parseOutput(r.stdout)
-	text := out.text
-	if r.code != exitOK && (text == "" || r.code == exitUnknown || r.hint != "") {
-		text = strings.TrimPrefix(text+r.diagnosis(), "; ")
-	}
+	text := strings.TrimPrefix(out.text+r.diagnosis(), "; ")
 	text = cmp.Or(text, fmt.Sprintf("exit status %d, without output", r.code))
 
 	verdict := [...]string{"ok", "warning", "critical", "unknown"}[r.code]

@@ -200,10 +200,12 @@ func TestResults(t *testing.T) {
 	const clearA = "echo 'mqsc: CLEAR QL(A)'; "
 	ask := func(command string) string { return "echo '" + command + "' | runmqsc > /dev/null; echo 'OK | n=0'" }
 	for text, want := range map[string]string{
-		"exit 0":                               "",
-		`printf 'bad\033[2J\nmore\n'; exit 1`:  `warning script-alarm: bad\?\[2J; more`,
-		"echo 'a|b'; exit 2":                   `critical script-alarm: a\|b`,
-		"echo Traceback >&2; exit 1":           "warning script-alarm: standard error: Traceback",
+		"exit 0":                              "",
+		`printf 'bad\033[2J\nmore\n'; exit 1`: `warning script-alarm: bad\?\[2J; more`,
+		"echo 'a|b'; exit 2":                  `critical script-alarm: a\|b`,
+		"echo Traceback >&2; exit 1":          "warning script-alarm: standard error: Traceback",
+		clearA + "echo 'Traceback (most recent call last):' >&2; exit 1": "warning script-alarm: .*\nwarning script-unknown: .*it has crashed",
+		clearA + "\nif then":                   "critical script-alarm: .*\nwarning script-unknown: .*it has crashed",
 		"echo what; exit 3":                    "warning script-unknown: what",
 		"echo oops >&2; exit 127":              "error: check: exit status 127.*standard error: oops",
 		"kill -9 $$":                           "error: check: signal: killed.*",
@@ -255,7 +257,7 @@ func TestTimeout(t *testing.T) {
 
 func TestQueueManagerThatIsNotRunning(t *testing.T) {
 	for status, want := range map[string]string{
-		"!AMQ8146E: IBM MQ queue manager not available.":  "info queue-manager-not-running",
+		"!AMQ8146E: IBM MQ queue manager not available.":  "warning queue-manager-not-running",
 		"!AMQ8478E: Standby queue manager.":               "info standby",
 		"!AMQ8118E: IBM MQ queue manager does not exist.": "error: cannot tell",
 	} {

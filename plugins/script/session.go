@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins/script/internal/shim"
@@ -28,7 +29,8 @@ type session struct {
 	host     mq.Querier
 	target   mq.Target
 	managers []manager
-	manager  string // for which the script runs
+	manager  string      // for which the script runs
+	wasAsked atomic.Bool // the script has started runmqsc or dspmq
 
 	queryMu    sync.Mutex // held during a query, so that the limits hold; guards the next three fields
 	queries    int
@@ -72,6 +74,7 @@ func (s *session) handle(ctx context.Context, conn io.ReadWriter) {
 	if err != nil || kind != shim.Start {
 		return
 	}
+	s.wasAsked.Store(true)
 	args := strings.Split(string(data), "\x00")
 	c := &client{conn: conn}
 	if args[0] == "dspmq" {

@@ -46,6 +46,7 @@ type Run struct {
 	plugin                       string
 	dryRun, scheduled, succeeded bool
 	wasInModeApply               bool // under a policy of the site
+	isScript                     bool // it has never managed the log
 
 	hasLog bool // its plan may be about log segments
 	window *monitor.Window
@@ -75,6 +76,7 @@ func newRun(rec record.Record, t record.Target, finishSeq int64) *Run {
 	r.SimulatedAt, _ = time.Parse(time.RFC3339, end.SimulatedTime)
 	r.evidenceAt = evidenceTime(rec.Run, t, cmp.Or(r.SimulatedAt, r.Finished))
 	r.plugin = t.Checker()
+	r.isScript = t.Script != ""
 	r.wasInModeApply = t.Mode == string(policies.Apply)
 	r.failed = t.Error != ""
 	r.standby = finding.Has(t.Findings, finding.Standby)
@@ -232,7 +234,7 @@ func (r *Run) orZero() *Run {
 // taken its place. Without an agent it is a warning, because cron may name a policy file.
 func (runs *taskRuns) lostPolicy(name string) (finding.Finding, bool) {
 	wasScheduled := runs.lastApply != nil && !runs.scheduled.IsZero()
-	if !wasScheduled && (runs.last == nil || !runs.last.wasInModeApply) {
+	if !wasScheduled && (runs.last == nil || !runs.last.wasInModeApply) || runs.last.orZero().isScript {
 		return finding.Finding{}, false
 	}
 	f := finding.New(finding.RunOverdue, "%s used to be in mode apply, but no policy in the configuration manages the log of this target", name).About(name).

@@ -28,7 +28,8 @@ const CommandTask = "commands"
 // because a new backup requires no older log than the previous one.
 //
 // A custom task shares its lease only with the tasks that run the same code. It leaves the log
-// alone: it neither removes segments, nor records their state, nor reconciles their intents.
+// alone: it neither removes segments, nor records their state, nor reconciles their intents. So a
+// restore does not wait for it.
 func TargetLease(target mq.Target, task policies.Task) string {
 	if task.IsCustom() {
 		return task.Program()

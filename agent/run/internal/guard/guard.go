@@ -260,6 +260,9 @@ func (t Task) isRemoval(a sdk.Action) bool {
 
 // faultRemedy returns the remedy for a plan that no correct plugin would make.
 func (t Task) faultRemedy() string {
+	if _, isScript := t.Script(); isScript {
+		return "Correct the script. None of the task's commands was run, and no other task is affected."
+	}
 	if t.IsBuiltin {
 		return "This is a bug in mqhk. Please report it, with the output of mqhk version and of mqhk plan --verbose."
 	}

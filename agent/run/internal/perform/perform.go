@@ -27,6 +27,7 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/progress"
 	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/policies"
 )
 
 // Config is what a [Performer] needs.
@@ -339,7 +340,7 @@ func (p *Performer) reconcileIntents(ctx context.Context) (findings []finding.Fi
 		return nil, false, err
 	}
 	// A live intent belongs to a run that still holds its lease, and will record the result itself.
-	open = slices.DeleteFunc(open, func(o ledger.OpenIntent) bool { return o.Live || !p.canReconcile(o.Action) })
+	open = slices.DeleteFunc(open, func(o ledger.OpenIntent) bool { return o.Live || !p.canReconcile(ctx, o) })
 	if t.isBusy(ctx, operation.ApplyTask) { // that clean-up reconciles them, and its own jobs must not be canceled
 		open = slices.DeleteFunc(open, func(o ledger.OpenIntent) bool { return guard.IsSegmentAction(o.Action.Kind) })
 	}
@@ -384,10 +385,22 @@ func (p *Performer) reconcileIntents(ctx context.Context) (findings []finding.Fi
 // canReconcile reports whether this task can find the outcome of an action. Several plugins can
 // work on one target, and each confirms only the commands that its task allows. A command that no
 // task can allow may be reconciled by any.
-func (p *Performer) canReconcile(action sdk.Action) bool {
-	task := p.target.Task
-	if action.Kind != sdk.KindCommand {
-		return !guard.IsSegmentAction(action.Kind) || !task.IsOnlyForFiles() && !task.IsCustom()
+//
+// A custom task runs beside the others, so no two of them may settle the same intent. It settles its
+// own, and the commands that version 0.3.0 has sent for it under a lease of the whole target.
+func (p *Performer) canReconcile(ctx context.Context, intent ledger.OpenIntent) bool {
+	t := p.target
+	task := t.Task
+	action := intent.Action
+	_, isScript := task.Script()
+	hasCustomLease := policies.IsProgram(intent.Task)
+	switch {
+	case hasCustomLease && task.IsCustom():
+		return intent.Task == task.Program()
+	case hasCustomLease && t.Env.Ledger.CheckUnclaimed(ctx, t.name(), intent.Task) != nil, isScript:
+		return false
+	case action.Kind != sdk.KindCommand:
+		return !task.IsCustom() && (!guard.IsSegmentAction(action.Kind) || !task.IsOnlyForFiles())
 	}
 	required, err := guard.RequiredCapability(action)
 	return err != nil || task.Allow.Has(required)

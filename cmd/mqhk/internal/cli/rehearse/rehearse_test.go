@@ -164,7 +164,10 @@ func TestDeletingWithoutCopiesLosesMessages(t *testing.T) {
 		t.Skip("the plugin is a shell script")
 	}
 	s := newSmallSite(t, "")
-	s.write("site.hcl", fmt.Sprintf(`plugins { directory = "." }
+	s.write("site.hcl", fmt.Sprintf(`plugins {
+  directory = "."
+  sandbox   = "off" # the plugin deletes the log by itself
+}
 policy "careless" {
   task "rmlog" "extents" {
     targets  = ["multiplatforms/*"]
