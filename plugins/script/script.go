@@ -129,11 +129,11 @@ func (p *planner) reportSkipped(m manager) {
 		p.plan.Findings = append(p.plan.Findings,
 			finding.ForTarget(target, finding.Standby, "%s was not run, because this host does not have the active instance", p.script))
 	case stopped: // it keeps an earlier alarm about this queue manager open
-		f := finding.ForTarget(target, finding.QueueManagerNotRunning, "%s was not run, because %s is not running", p.script, m.name)
+		f := finding.ForTarget(target, finding.QueueManagerNotRunning, "%s was not run, because %s is not running", p.script, m.name).NonBlocking()
 		if p.request.Target.Group {
 			f = f.About(m.name).WithSeverity(finding.Info)
 		}
-		p.plan.Findings = append(p.plan.Findings, f.NonBlocking())
+		p.plan.Findings = append(p.plan.Findings, f)
 	default:
 		p.report(m.name, finding.New(finding.ScriptUnknown, "it was not run, because the member is %s", m.state))
 	}

@@ -189,7 +189,7 @@ func TestGroupQueriesAreSentOnce(t *testing.T) {
 		}
 		for name, entry := range mqhktest.Builtins() {
 			plugin := entry.Plugin
-			if name == "journal" { // the journal plugin does not support z/OS
+			if name == "journal" || name == "script" { // one does not support z/OS, and the other has no queries of its own
 				continue
 			}
 			t.Run(string(layout)+" "+name, func(t *testing.T) {
