@@ -18,6 +18,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/mqhk/mqhk/internal/sandbox"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/plugins/sdk/serve"
@@ -185,5 +186,42 @@ func TestOnlyOldSocketDirectoriesAreRemoved(t *testing.T) {
 	start(t, SelfExec("fake"))
 	if left, _ := filepath.Glob("*"); fmt.Sprint(left) != "[mqhk-socket-2 mqhk-socket-notes]" {
 		t.Errorf("left: %v", left)
+	}
+}
+
+// BenchmarkSandbox measures a plugin's start, one plan and its stop. The case "idle" reports the
+// share of a processor that the plugin and its supervisor use while they wait.
+func BenchmarkSandbox(b *testing.B) {
+	if err := sandbox.Check(); err != nil {
+		b.Skip(err)
+	}
+	for _, policy := range []*sandbox.Policy{nil, {}} {
+		run := func(b *testing.B, idle time.Duration) *os.ProcessState {
+			b.Helper()
+			source := SelfExec("fake")
+			source.Sandbox = policy
+			p, err := Start(b.Context(), source, Settings{})
+			if err != nil {
+				b.Fatal(err)
+			}
+			_, err = p.Plan(b.Context(), sdk.Request{}, nil, nil)
+			time.Sleep(idle)
+			if err := errors.Join(err, p.Stop()); err != nil {
+				b.Fatal(err)
+			}
+			return p.child.cmd.ProcessState
+		}
+		b.Run(fmt.Sprintf("plan/sandbox=%t", policy != nil), func(b *testing.B) {
+			for b.Loop() {
+				run(b, 0)
+			}
+		})
+		b.Run(fmt.Sprintf("idle/sandbox=%t", policy != nil), func(b *testing.B) {
+			const idle = 20 * time.Second
+			for b.Loop() {
+				state := run(b, idle)
+				b.ReportMetric(100*(state.UserTime()+state.SystemTime()).Seconds()/idle.Seconds(), "%cpu")
+			}
+		})
 	}
 }
