@@ -255,7 +255,7 @@ var processAttacks = []attack{
 			runtime.LockOSThread() // the thread ends with the goroutine
 			result <- unix.CloseRange(1000, 1000, unix.CLOSE_RANGE_UNSHARE)
 		}()
-		return <-result
+		return <-result // no deadline: this runs in the plugin
 	}},
 	{name: "enlarge a socket's buffer",
 		shell: perl(`socketpair(A, B, AF_UNIX, SOCK_STREAM, 0); $old = getsockopt(A, SOL_SOCKET, SO_SNDBUF); ` +

@@ -53,7 +53,7 @@ func startThreads() error {
 			isRunning <- true
 			select {}
 		}()
-		<-isRunning
+		<-isRunning // no deadline: this runs in the plugin
 	}
 	return nil
 }
@@ -85,7 +85,7 @@ func startChild(what string) error {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: strings.HasPrefix(what, "/")}
 	output, err := cmd.StdoutPipe()
 	if err == nil {
-		err = cmd.Start()
+		err = cmd.Start() // no deadline: this runs in the plugin
 	}
 	if err != nil {
 		return err
