@@ -3,7 +3,6 @@
 package sandbox
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -188,8 +187,10 @@ func (b *Box) waitForSupervisor() error {
 	}
 	waitErr := b.cmd.Wait()
 	switch {
+	case err != nil && waitErr != nil:
+		return fmt.Errorf("the supervisor of the sandbox has failed: %w", waitErr)
 	case err != nil:
-		return fmt.Errorf("the supervisor of the sandbox has failed: %w", cmp.Or(waitErr, err))
+		return fmt.Errorf("reading the result of the sandbox: %w", err)
 	case r.Error != "":
 		return errors.New(r.Error)
 	case r.Exit.Code != 0:
