@@ -97,8 +97,9 @@ func (o Options) newJob(target mq.Target, policy policies.Policy, task policies.
 func (r *runner) isPostponed(j job) bool { return r.isRecorded && j.task.IsCustom() }
 
 // prepareJobs returns the run's jobs with their plugins started and their configuration
-// checked, except for those that are postponed. A job whose plugin is unusable has pluginErr set. With a saved plan, an
-// unusable plugin fails the whole run, because the plan can be applied only once.
+// checked, except for those that are postponed. A job whose plugin is unusable has pluginErr set.
+// With a saved plan, such a plugin fails the whole run, because the plan can be applied only once.
+// That of a postponed job still fails only its own job.
 func (r *runner) prepareJobs(ctx context.Context) ([]job, error) {
 	if r.Constraints == nil {
 		return nil, ErrNoConstraints
@@ -113,7 +114,7 @@ func (r *runner) prepareJobs(ctx context.Context) ([]job, error) {
 	var toConfigure []*job
 	for i, j := range jobs {
 		jobs[i].position = i
-		if !r.isPostponed(j) || r.SavedPlan != nil {
+		if !r.isPostponed(j) {
 			toConfigure = append(toConfigure, &jobs[i])
 		}
 	}

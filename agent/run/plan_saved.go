@@ -157,7 +157,7 @@ func (r *runner) planFromSaved(ctx context.Context, j job, files fileScope, cach
 	p.IsSaved = true
 	p.Plan.Actions = slices.Clone(j.saved.Actions)
 	p.Plan.Decision = recovery.Decision{}
-	if task.NeedsSnapshot(p.Plan.Actions...) {
+	if task.NeedsSnapshot(p.Plan.Actions...) && !j.task.IsCustom() { // a custom task has no strategy to decide by
 		p.Plan.Decision = snap.Decide(j.retention())
 	}
 	if err := compareWithFreshPlan(j, files, &p.Plan, fresh); err != nil {

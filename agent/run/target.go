@@ -73,10 +73,8 @@ func (r *runner) runJobs(ctx context.Context, jobs []job) []result {
 func (r *runner) runPostponed(ctx context.Context, jobs []job) []result {
 	postponed := slices.DeleteFunc(slices.Clone(jobs), func(j job) bool { return !r.isPostponed(j) })
 	var toConfigure []*job
-	for i, j := range postponed {
-		if j.saved == nil {
-			toConfigure = append(toConfigure, &postponed[i])
-		}
+	for i := range postponed {
+		toConfigure = append(toConfigure, &postponed[i])
 	}
 	err := r.configureJobs(ctx, toConfigure)
 	if err == nil {

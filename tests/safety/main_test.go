@@ -24,6 +24,10 @@ func TestMain(m *testing.M) {
 		serve.Plugin(nosyPlugin{})
 		return
 	}
+	if os.Getenv("STEPS") != "" {
+		serveHangingPlugin()
+		return
+	}
 	if mode := attackMode(); mode != "" && len(os.Args) > 2 && os.Args[1] == "plugin-serve" && os.Args[2] == journal.Name {
 		genuine := mqhktest.Builtins()[journal.Name].Plugin.(journal.Plugin)
 		serve.Plugin(compromisedJournal{genuine, mode})
