@@ -180,6 +180,9 @@ func groupProblems(targets ...target) (problems []problem) {
 				if len(t.rows) > 1 && slices.ContainsFunc(t.rows, func(other result) bool { return !slices.Contains(other.health.Findings, f) }) {
 					name = r.label()
 				}
+				if slices.ContainsFunc(r.plans, func(p record.Target) bool { return p.Script != "" && slices.Contains(p.Findings, f) }) {
+					f.BlocksDeletion = false // it blocks only the commands of that script
+				}
 				f.Message = f.Text(t.name)
 				all = append(all, located{f, name, isBlocked})
 			}
