@@ -140,7 +140,7 @@ func (r *runner) planFromSaved(ctx context.Context, j job, files fileScope, cach
 	current := planfile.State{
 		PolicyDigest:    policies.Digest(j.policy),
 		Plugin:          pluginRecord(j.task.Plugin, plugin),
-		ScriptSHA256:    j.request.Program.SHA256,
+		ScriptSHA256:    j.request.Program.Digest,
 		Inventories:     snap.Inventories,
 		Incarnations:    snap.Incarnations,
 		StablePositions: snap.StablePositions,

@@ -91,7 +91,7 @@ func (r *runner) newTargetRecord(j job) record.Target {
 		Findings: []finding.Finding{}, Unanswered: []string{},
 	}
 	rec.Script, _ = j.task.Script()
-	rec.ScriptSHA256 = j.request.Program.SHA256
+	rec.ScriptSHA256 = j.request.Program.Digest
 	if r.isRecorded {
 		rec.SettingsDigest = policies.SettingsDigest(j.task)
 	}

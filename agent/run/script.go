@@ -27,7 +27,7 @@ func (r *runner) isNewScript(ctx context.Context, j job) (bool, error) {
 		}
 		switch earlier := summaries[key]; {
 		case earlier.scriptSHA256 == "": // the script was refused, and so did not run
-		case earlier.scriptSHA256 != j.request.Program.SHA256:
+		case earlier.scriptSHA256 != j.request.Program.Digest:
 			return true, nil
 		case earlier.hasPlan:
 			return false, nil

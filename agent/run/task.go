@@ -205,7 +205,7 @@ func (r *runner) firstRunFindings(ctx context.Context, j job) ([]finding.Finding
 	}
 	if name, ok := j.task.Script(); ok {
 		return []finding.Finding{finding.ForTarget(j.target.Name, finding.FirstRun,
-			"script %s is new in task %s or has changed, so this first run is a dry run", name, j.name())}, nil
+			"script %s is new in task %s, or it or a program that it names has changed, so this first run is a dry run", name, j.name())}, nil
 	}
 	subject := "this target"
 	if isKnown, _ := r.Ledger.HasObserved(ctx, j.target.Name); isKnown {

@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -22,6 +20,7 @@ import (
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/internal/procgroup"
 	"github.com/mqhk/mqhk/internal/sandbox"
+	"github.com/mqhk/mqhk/internal/scriptfiles"
 	"github.com/mqhk/mqhk/plugins/script/internal/shim"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
@@ -51,8 +50,10 @@ var (
 	deniedLine = lazyregexp.New(`(?im)^.*(permission denied|operation not permitted).*$`)
 	// crashLine matches what Python prints before it exits with 1, and a shell before it exits with 2.
 	crashLine = lazyregexp.New(`(?m)^(Traceback \(most recent call last\)|SyntaxError: |IndentationError: |\S+: (line )?\d+: [Ss]yntax error)`)
-	// mqProgram matches a line of a script that may call runmqsc or dspmq.
-	mqProgram = lazyregexp.New(`(?m)^[^#\n]*\b(runmqsc|dspmq)\b`)
+	// mqProgram matches code that may call runmqsc or dspmq. A variable such as $RUNMQSC counts.
+	mqProgram = lazyregexp.New(`(?i)(runmqsc|dspmq)\b`)
+	// otherRunmqsc matches code that may call a runmqsc which is not that in the script's PATH.
+	otherRunmqsc = lazyregexp.New(`(?i)[/\\]runmqsc\b|\b(su|sudo|runuser|ssh)\b.*runmqsc\b`)
 )
 
 // findMissed looks for the complaints after which a script usually goes on, and finds nothing wrong.
@@ -69,6 +70,30 @@ func findMissed(stderr []byte, isConfined bool) string {
 	}
 	return ""
 }
+
+// findUnreached looks for a check that has yet to be ported. It calls "su - mqm" or
+// /opt/mqm/bin/runmqsc, hides the error, and takes the empty reply for an answer. A script that
+// names neither runmqsc nor dspmq checks something else, and its exit code stands.
+func findUnreached(script *scriptfiles.Script, s *session, hasProposals bool) string {
+	if s.hasCommands.Load() {
+		return ""
+	}
+	pattern := mqProgram
+	advice := `; if it has nothing to check, let it begin with "dspmq > /dev/null"`
+	if s.wasAsked.Load() || hasProposals { // it works with mqhk, and may have had no need for a query
+		pattern = otherRunmqsc
+		advice = ""
+	}
+	for _, file := range script.Files(searchPath()) {
+		if pattern.MatchString(file.Code) {
+			return fmt.Sprintf("no command has reached mqhk, although %s names runmqsc or dspmq; call them without su and without a directory, and keep PATH%s",
+				printable(file.Path), advice)
+		}
+	}
+	return ""
+}
+
+func searchPath() string { return cmp.Or(os.Getenv("PATH"), "/usr/bin:/bin") }
 
 // diagnosis returns what to append to the message about a run that went wrong.
 func (r result) diagnosis() string {
@@ -89,7 +114,8 @@ func (r result) doubt() string {
 // runScript runs the script once, while s answers its queries. An error is a failed task.
 func runScript(ctx context.Context, request sdk.Request, s *session) (result, error) {
 	program := request.Program
-	source, err := readUnchanged(program)
+	args := request.Config.Strings(sdk.SettingCommand)[1:]
+	script, err := readUnchanged(program, args)
 	if err != nil {
 		return result{}, err
 	}
@@ -110,11 +136,11 @@ func runScript(ctx context.Context, request sdk.Request, s *session) (result, er
 
 	var stdout, complaints head
 	var stderr tail
-	cmd := exec.CommandContext(ctx, program.Path, request.Config.Strings(sdk.SettingCommand)[1:]...)
+	cmd := exec.CommandContext(ctx, program.Path, args...)
 	cmd.Stdout = &stdout
 	cmd.Stderr = io.MultiWriter(&stderr, &complaints)
 	cmd.Env = append(procgroup.Environ(nil),
-		"PATH="+box.BinDir()+string(os.PathListSeparator)+cmp.Or(os.Getenv("PATH"), "/usr/bin:/bin"), "MQHK_QUEUE_MANAGER="+s.manager, shim.EnvChannel+"="+box.Channel())
+		"PATH="+box.BinDir()+string(os.PathListSeparator)+searchPath(), "MQHK_QUEUE_MANAGER="+s.manager, shim.EnvChannel+"="+box.Channel())
 	stop := s.serve(ctx, listener)
 	err = box.Start(cmd)
 	if err == nil {
@@ -133,26 +159,24 @@ func runScript(ctx context.Context, request sdk.Request, s *session) (result, er
 	case ctx.Err() != nil:
 		return result{}, fmt.Errorf("%w%s", context.Cause(ctx), r.diagnosis())
 	case !hasExited:
-		return result{}, explainStart(err, source)
+		return result{}, explainStart(err, program.Path)
 	case exit.Code < exitOK || exit.Code > exitUnknown:
 		return result{}, fmt.Errorf("%w, but a script must exit with 0 to 3%s", err, r.diagnosis())
 	default:
 		r.code = exit.Code
 	}
-	// A check that has yet to be ported calls "su - mqm" or /opt/mqm/bin/runmqsc, and may hide the error.
-	isSilent := r.code == exitOK && !s.wasAsked.Load() && !strings.Contains(r.stdout, proposalPrefix)
-	if isSilent && program.Sandbox != nil && bytes.HasPrefix(source, []byte("#!")) && mqProgram.Match(source) {
-		r.missed = cmp.Or(r.missed, "it has exited with 0 without reaching runmqsc or dspmq; call them without su and without a directory, "+
-			"and keep PATH; if it has nothing to check, let it call dspmq first")
+	if r.missed == "" {
+		r.missed = findUnreached(script, s, len(parseOutput(r.stdout).proposals) > 0)
 	}
-	_, err = readUnchanged(program)
+	_, err = readUnchanged(program, args)
 	return r, err
 }
 
 // explainStart adds the usual cause to the misleading errors of exec.
-func explainStart(err error, source []byte) error {
+func explainStart(err error, path string) error {
 	text := err.Error() // from a sandbox, it is only text
 	if strings.Contains(text, "no such file") || strings.Contains(text, "exec format error") {
+		source, _ := os.ReadFile(path) // it has just been read
 		first, _, _ := bytes.Cut(source, []byte("\n"))
 		return fmt.Errorf("%w; its first line is %.80q, but must name an interpreter, as in #!/bin/sh, and must not end with a carriage return", err, first)
 	}
@@ -167,23 +191,17 @@ func withTimeout(ctx context.Context, timeout time.Duration) (context.Context, c
 	return context.WithTimeoutCause(ctx, timeout, fmt.Errorf(`timed out after %s; to give it longer, set "timeout" in the task's config`, timeout))
 }
 
-// readUnchanged returns the start of the script. It makes sure that the report has the hash of the
-// file that runs. A shell reads its script as it goes, so this is also checked after the run.
-func readUnchanged(program sdk.Program) ([]byte, error) {
-	file, err := os.Open(program.Path)
+// readUnchanged makes sure that the report has the hash of the files that run. A shell reads its
+// script as it goes, so this is also checked after the run.
+func readUnchanged(program sdk.Program, args []string) (*scriptfiles.Script, error) {
+	script, err := scriptfiles.Read(program.Path, args)
 	if err != nil {
 		return nil, err
 	}
-	defer file.Close()
-	hash := sha256.New()
-	var start head
-	if _, err := io.Copy(io.MultiWriter(hash, &start), file); err != nil {
-		return nil, err
+	if script.Digest() != program.Digest {
+		return nil, errors.New("the script, or a program that it names, has changed during this run; run the task again")
 	}
-	if hex.EncodeToString(hash.Sum(nil)) != program.SHA256 {
-		return nil, errors.New("the file has changed during this run; run the task again")
-	}
-	return start.data, nil
+	return script, nil
 }
 
 func installShim(dir string) error {

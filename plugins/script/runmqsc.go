@@ -70,6 +70,9 @@ func (s *session) runmqsc(ctx context.Context, c *client, args []string) int {
 		}
 		i.interpret(ctx, lines)
 	}
+	if i.read > 0 {
+		s.hasCommands.Store(true)
+	}
 	return i.summarize()
 }
 

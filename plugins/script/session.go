@@ -29,8 +29,10 @@ type session struct {
 	host     mq.Querier
 	target   mq.Target
 	managers []manager
-	manager  string      // for which the script runs
-	wasAsked atomic.Bool // the script has started runmqsc or dspmq
+	manager  string // for which the script runs
+
+	wasAsked    atomic.Bool // the script has started runmqsc or dspmq
+	hasCommands atomic.Bool // it has given runmqsc a command
 
 	queryMu    sync.Mutex // held during a query, so that the limits hold; guards the next three fields
 	queries    int

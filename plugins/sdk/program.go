@@ -9,6 +9,7 @@ const SettingCommand = "command"
 type Program struct {
 	Path    string   `json:"path"`             // absolute
 	SHA256  string   `json:"sha256"`           // of the file when the host checked it, in lower-case hex
+	Digest  string   `json:"digest"`           // like SHA256, but it also covers the programs beside it that it names
 	Sandbox *Sandbox `json:"sandbox,omitzero"` // nil if the program runs without one
 }
 

@@ -143,8 +143,6 @@ func TestDeniedScriptIsNotOK(t *testing.T) {
 	s := newSite(t, newest)
 	s.useScript("#!/bin/sh\necho 'DISPLAY QLOCAL(*)' | runmqsc > " + s.dir + "/reply\nseq 1000 >&2\necho OK")
 	s.want(s.plan(), "WARNING script-unknown", "reply: Permission denied", "it runs in a sandbox")
-	s.useScript("#!/bin/sh\necho 'DISPLAY QLOCAL(*)' | /opt/mqm/bin/runmqsc 2>&1 | grep -q FULL && exit 2\necho OK")
-	s.want(s.plan(), "WARNING script-unknown", "without reaching runmqsc")
 	s.useScript("#!/bin/sh\r\n")
 	s.want(s.plan(), "carriage return")
 }

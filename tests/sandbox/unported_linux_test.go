@@ -1,0 +1,99 @@
+package sandbox
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// A check that finds nothing wrong in an empty reply is never ok unless it has reached MQ. The cases
+// combine each way to miss mqhk's runmqsc with each way to get from the task to that call.
+func TestUnportedCheckIsNotOK(t *testing.T) {
+	t.Parallel()
+	calls := map[string]string{
+		"ported":     `runmqsc "$1"`,
+		"directory":  `/nowhere/mqm/bin/runmqsc "$1"`,
+		"variable":   `"${RUNMQSC:-/nowhere}" "$1"`,
+		"su":         `su - nosuchuser -c "runmqsc $1"`,
+		"path":       `env PATH=/nowhere runmqsc "$1"`,
+		"no-query":   `{ runmqsc < /dev/null; /nowhere/runmqsc "$1"; }`,
+		"only-dspmq": `{ dspmq -o all > /dev/null; /nowhere/runmqsc "$1"; }`,
+	}
+	// NAME is the check, which is in the plugins directory, or else in opt or in mqhk's PATH.
+	routes := map[string]struct{ dir, wrapper string }{
+		"direct":    {"plugins", ""},
+		"wrapper":   {"plugins", `exec "$(dirname "$0")/NAME" "$MQHK_QUEUE_MANAGER"`},
+		"library":   {"plugins/NAME.d", `for f in "${0%/*}"/NAME.d/*; do . "$f"; done`},
+		"absolute":  {"opt", `exec SITE/opt/NAME "$MQHK_QUEUE_MANAGER"`},
+		"directory": {"opt", "dir=SITE/opt\n" + `exec "$dir/NAME" "$MQHK_QUEUE_MANAGER"`},
+		"path":      {"home/bin", `exec NAME "$MQHK_QUEUE_MANAGER"`},
+	}
+	for _, sandbox := range []string{"auto", "off"} {
+		t.Run(sandbox, func(t *testing.T) {
+			t.Parallel()
+			s := newSite(t, setup{newest.uid, newest.landlock, sandbox})
+			want := map[string]string{}
+			var access, tasks strings.Builder
+			add := func(name, text, code string) {
+				if text != "" {
+					s.write("plugins/"+name, "#!/bin/sh\n"+text, 0o755)
+				}
+				want[name] = code
+				fmt.Fprintf(&access, "access %q { read = [%q, %q] }\n", name, s.dir+"/opt", s.dir+"/home/bin")
+				fmt.Fprintf(&tasks, "task \"script\" %q {\ntargets = [\"*/*\"]\nconfig { command = [%[1]q, \"QM1\"] }\n}\n", name)
+			}
+			for call, command := range calls {
+				for route, r := range routes {
+					name := route + "-" + call
+					expand := strings.NewReplacer("NAME", name, "SITE", s.dir).Replace
+					s.write(expand(r.dir+"/NAME"), "#!/bin/sh\necho 'DISPLAY QMGR' | "+command+" 2>&1 | grep -q QMNAME && exit 2\necho OK", 0o755)
+					code := "script-unknown"
+					if call == "ported" {
+						code = "script-alarm"
+					}
+					if r.wrapper != "" {
+						name = "run-" + name
+						add(name, expand(r.wrapper), code)
+					} else {
+						add(name, "", code)
+					}
+				}
+			}
+			add("proposes", "/nowhere/runmqsc 2>&1 | grep -q RUNNING || echo 'mqsc: START CHANNEL(A)'", "script-unknown")
+			add("not-about-mq", "# It needs no runmqsc.\ndate | grep -q . && echo OK", "")
+			add("needs-only-dspmq", `test "$1" = depth && runmqsc; dspmq | grep -q Running`, "")
+			add("nothing-to-check", "dspmq > /dev/null\n"+`test "$1" = QM2 || exit 0; runmqsc`, "")
+			s.write("mqhk.d/own.hcl", fmt.Sprintf("plugins {\ndirectory = \"../plugins\"\nsandbox = %q\n%s}\npolicy \"own\" {\n%s}", sandbox, &access, &tasks), 0o600)
+
+			got := s.findingsByTask()
+			for _, name := range slices.Sorted(maps.Keys(want)) {
+				if codes, ok := got[name]; !ok || codes != want[name] {
+					t.Errorf("%s: got %q, want %q", name, codes, want[name])
+				}
+			}
+		})
+	}
+}
+
+// findingsByTask makes a dry run, and returns the codes of each task's findings, or its error.
+func (s *site) findingsByTask() map[string]string {
+	output, _ := s.command(s.mqhk(), "plan", "--policy", "own", "--format", "json").Output() // alarms are expected
+	var report struct {
+		Targets []struct {
+			Task, Error string
+			Findings    []struct{ Code string }
+		}
+	}
+	must(s.t, json.Unmarshal(output, &report))
+	codes := map[string]string{}
+	for _, target := range report.Targets {
+		codes[target.Task] = target.Error
+		for _, f := range target.Findings {
+			codes[target.Task] += f.Code
+		}
+	}
+	return codes
+}
