@@ -390,10 +390,14 @@ func (t Task) IsCustom() bool {
 	return (t.traits.RunsScript || t.traits.IsThirdParty) && !t.UsesStrategy()
 }
 
+// AllowsCommands reports whether the task allows any command.
+func (t Task) AllowsCommands() bool {
+	return slices.ContainsFunc(t.Allow, func(c Capability) bool { return c.Kind == AllowCommand })
+}
+
 // IsForFiles reports whether the task only deletes or saves other files than those of the log.
 func (t Task) IsForFiles() bool {
-	hasCommands := slices.ContainsFunc(t.Allow, func(c Capability) bool { return c.Kind == AllowCommand })
-	return !t.UsesStrategy() && !hasCommands && slices.ContainsFunc(Actions(AllowDeleteFile, AllowSaveDocument), t.hasOrWithholds)
+	return !t.UsesStrategy() && !t.AllowsCommands() && slices.ContainsFunc(Actions(AllowDeleteFile, AllowSaveDocument), t.hasOrWithholds)
 }
 
 // IsExtra reports whether t is a task for files that came with a bundled policy. A target

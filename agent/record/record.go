@@ -141,7 +141,8 @@ type Target struct {
 	Mode            string            `json:"mode,omitempty"`             // of the task; in mode plan it is a dry run, even in an apply; absent for a bundled policy or a saved plan
 	Plugin          string            `json:"plugin"`                     // name of the task's plugin
 	Script          string            `json:"script,omitempty"`           // file name of the script that the plugin runs
-	ScriptSHA256    string            `json:"script_sha256,omitempty"`    // hash of that file, and of the programs that it names; absent if it was refused
+	ScriptSHA256    string            `json:"script_sha256,omitempty"`    // hash of that file; absent if it was refused
+	DirectorySHA256 string            `json:"directory_sha256,omitempty"` // hash of the plugins directory, if the script may propose commands
 	Strategy        string            `json:"strategy"`                   // conservative, fast-startup or aggressive; empty if the plugin has no strategies
 	Allow           []string          `json:"allow,omitempty"`            // the task's allow list, if it is not the default
 	Observed        string            `json:"observed"`                   // observation time, by the target's clock

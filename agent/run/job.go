@@ -99,7 +99,7 @@ func (r *runner) isPostponed(j job) bool { return r.isRecorded && j.task.IsCusto
 // prepareJobs returns the run's jobs with their plugins started and their configuration
 // checked, except for those that are postponed. A job whose plugin is unusable has pluginErr set.
 // With a saved plan, such a plugin fails the whole run, because the plan can be applied only once.
-// That of a postponed job still fails only its own job.
+// The plugin of a postponed job starts later, and fails only that job.
 func (r *runner) prepareJobs(ctx context.Context) ([]job, error) {
 	if r.Constraints == nil {
 		return nil, ErrNoConstraints

@@ -82,13 +82,17 @@ func (r *runner) selectSavedJobs(jobs []job) ([]job, error) {
 }
 
 // registerSavedPlan stores the saved plan in the ledger. It fails if the plan was already
-// applied, or if the lease of any of its tasks could not be acquired.
-func (r *runner) registerSavedPlan(ctx context.Context, rec *record.Record) error {
+// applied, or if the lease of any of its tasks could not be acquired. A custom task may hang in
+// another run, so the other jobs go ahead without it.
+func (r *runner) registerSavedPlan(ctx context.Context, rec *record.Record, jobs []job) error {
 	if r.SavedPlan == nil {
 		return nil
 	}
-	if len(rec.Run.Skipped) > 0 {
-		s := rec.Run.Skipped[0]
+	for _, s := range rec.Run.Skipped {
+		isCustom := func(j job) bool { return j.name() == s.Task && j.task.IsCustom() }
+		if len(jobs) > 0 && slices.ContainsFunc(r.jobs(), isCustom) {
+			continue
+		}
 		return fmt.Errorf("the plan was not applied: %s on %s: %s", s.Task, s.Target, s.Reason)
 	}
 	rec.Run.Plan = r.SavedPlan.ID
@@ -140,7 +144,7 @@ func (r *runner) planFromSaved(ctx context.Context, j job, files fileScope, cach
 	current := planfile.State{
 		PolicyDigest:    policies.Digest(j.policy),
 		Plugin:          pluginRecord(j.task.Plugin, plugin),
-		ScriptSHA256:    j.request.Program.Digest,
+		ScriptSHA256:    j.request.Program.SHA256,
 		Inventories:     snap.Inventories,
 		Incarnations:    snap.Incarnations,
 		StablePositions: snap.StablePositions,

@@ -315,7 +315,7 @@ func (r *runner) configure(ctx context.Context, j *job) (policies.Diagnostics, e
 		Config: config, Retention: j.retention().Rule, Store: j.task.Store,
 	}
 	if name, ok := j.task.Script(); ok {
-		j.request.Program, err = r.Program(name, config.Strings(sdk.SettingCommand)[1:]...)
+		j.request.Program, err = r.checkScript(name, j.task)
 		if err != nil {
 			return nil, &PluginError{j.task.Plugin, err} // fails only this job
 		}

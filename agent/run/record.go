@@ -91,7 +91,8 @@ func (r *runner) newTargetRecord(j job) record.Target {
 		Findings: []finding.Finding{}, Unanswered: []string{},
 	}
 	rec.Script, _ = j.task.Script()
-	rec.ScriptSHA256 = j.request.Program.Digest
+	rec.ScriptSHA256 = j.request.Program.SHA256
+	rec.DirectorySHA256 = j.request.Program.DirectorySHA256
 	if r.isRecorded {
 		rec.SettingsDigest = policies.SettingsDigest(j.task)
 	}

@@ -182,7 +182,7 @@ func Run(ctx context.Context, opts Options) (record.Record, error) {
 // beginRun lists the jobs in the ledger, so that they are visible during the run and after a crash.
 func (r *runner) beginRun(ctx context.Context, rec *record.Record, jobs []job) error {
 	if r.isApply() {
-		if err := r.registerSavedPlan(ctx, rec); err != nil {
+		if err := r.registerSavedPlan(ctx, rec, jobs); err != nil {
 			return err
 		}
 	}

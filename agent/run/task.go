@@ -203,9 +203,8 @@ func (r *runner) firstRunFindings(ctx context.Context, j job) ([]finding.Finding
 	if err != nil || !isFirst {
 		return nil, err
 	}
-	if name, ok := j.task.Script(); ok {
-		return []finding.Finding{finding.ForTarget(j.target.Name, finding.FirstRun,
-			"script %s is new in task %s, or it or a program that it names has changed, so this first run is a dry run", name, j.name())}, nil
+	if _, ok := j.task.Script(); ok {
+		return []finding.Finding{r.newScriptFinding(ctx, j)}, nil
 	}
 	subject := "this target"
 	if isKnown, _ := r.Ledger.HasObserved(ctx, j.target.Name); isKnown {

@@ -86,7 +86,10 @@ func (b *Box) BinDir() string { return filepath.Join(b.dir, "bin") }
 
 // Channel returns the path of the only Unix socket that the program can reach, with [Dial]. The
 // caller may listen on it.
-func (b *Box) Channel() string { return filepath.Join(b.dir, "channel") }
+func (b *Box) Channel() string { return ChannelBeside(b.BinDir()) }
+
+// ChannelBeside returns the [Box.Channel] of the box with that [Box.BinDir].
+func ChannelBeside(binDir string) string { return filepath.Join(filepath.Dir(binDir), "channel") }
 
 // Start starts cmd, which must come from [exec.CommandContext] and have an Env. The program may
 // read and run its own file. Its working directory, HOME and TMPDIR are [Box.TempDir]. It is killed,

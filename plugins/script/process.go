@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -18,9 +20,9 @@ import (
 
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
+	"github.com/mqhk/mqhk/internal/plugindir"
 	"github.com/mqhk/mqhk/internal/procgroup"
 	"github.com/mqhk/mqhk/internal/sandbox"
-	"github.com/mqhk/mqhk/internal/scriptfiles"
 	"github.com/mqhk/mqhk/plugins/script/internal/shim"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
@@ -45,22 +47,18 @@ type result struct {
 
 var (
 	// otherProgram matches the complaint of a shell that could not start MQ's own program.
-	otherProgram = lazyregexp.New(`(?i)\b(runmqsc|dspmq)(\.exe)?'?: (permission denied|(command )?not found|no such file|cannot (execute|ask))`)
+	otherProgram = lazyregexp.New(`(?i)\b(runmqsc|dspmq)(\.exe)?'?: (permission denied|(command )?not found|no such file|cannot (execute|ask))|(?m:^(su|sudo): )`)
 	// deniedLine matches a complaint about something that the sandbox denies.
 	deniedLine = lazyregexp.New(`(?im)^.*(permission denied|operation not permitted).*$`)
 	// crashLine matches what Python prints before it exits with 1, and a shell before it exits with 2.
 	crashLine = lazyregexp.New(`(?m)^(Traceback \(most recent call last\)|SyntaxError: |IndentationError: |\S+: (line )?\d+: [Ss]yntax error)`)
-	// mqProgram matches code that may call runmqsc or dspmq. A variable such as $RUNMQSC counts.
-	mqProgram = lazyregexp.New(`(?i)(runmqsc|dspmq)\b`)
-	// otherRunmqsc matches code that may call a runmqsc which is not that in the script's PATH.
-	otherRunmqsc = lazyregexp.New(`(?i)[/\\]runmqsc\b|\b(su|sudo|runuser|ssh)\b.*runmqsc\b`)
 )
 
 // findMissed looks for the complaints after which a script usually goes on, and finds nothing wrong.
 // For example, it cannot write the reply of runmqsc to /tmp/reply, and then finds no full queue there.
 func findMissed(stderr []byte, isConfined bool) string {
 	if otherProgram.Match(stderr) {
-		return "it could not start runmqsc or dspmq; call them without a directory, and keep PATH"
+		return "it could not start runmqsc or dspmq; call them without su and without a directory, and keep PATH"
 	}
 	if crashLine.Match(stderr) {
 		return "it has crashed"
@@ -70,30 +68,6 @@ func findMissed(stderr []byte, isConfined bool) string {
 	}
 	return ""
 }
-
-// findUnreached looks for a check that has yet to be ported. It calls "su - mqm" or
-// /opt/mqm/bin/runmqsc, hides the error, and takes the empty reply for an answer. A script that
-// names neither runmqsc nor dspmq checks something else, and its exit code stands.
-func findUnreached(script *scriptfiles.Script, s *session, hasProposals bool) string {
-	if s.hasCommands.Load() {
-		return ""
-	}
-	pattern := mqProgram
-	advice := `; if it has nothing to check, let it begin with "dspmq > /dev/null"`
-	if s.wasAsked.Load() || hasProposals { // it works with mqhk, and may have had no need for a query
-		pattern = otherRunmqsc
-		advice = ""
-	}
-	for _, file := range script.Files(searchPath()) {
-		if pattern.MatchString(file.Code) {
-			return fmt.Sprintf("no command has reached mqhk, although %s names runmqsc or dspmq; call them without su and without a directory, and keep PATH%s",
-				printable(file.Path), advice)
-		}
-	}
-	return ""
-}
-
-func searchPath() string { return cmp.Or(os.Getenv("PATH"), "/usr/bin:/bin") }
 
 // diagnosis returns what to append to the message about a run that went wrong.
 func (r result) diagnosis() string {
@@ -114,8 +88,7 @@ func (r result) doubt() string {
 // runScript runs the script once, while s answers its queries. An error is a failed task.
 func runScript(ctx context.Context, request sdk.Request, s *session) (result, error) {
 	program := request.Program
-	args := request.Config.Strings(sdk.SettingCommand)[1:]
-	script, err := readUnchanged(program, args)
+	source, err := readUnchanged(program)
 	if err != nil {
 		return result{}, err
 	}
@@ -136,11 +109,12 @@ func runScript(ctx context.Context, request sdk.Request, s *session) (result, er
 
 	var stdout, complaints head
 	var stderr tail
+	args := request.Config.Strings(sdk.SettingCommand)[1:]
 	cmd := exec.CommandContext(ctx, program.Path, args...)
 	cmd.Stdout = &stdout
 	cmd.Stderr = io.MultiWriter(&stderr, &complaints)
 	cmd.Env = append(procgroup.Environ(nil),
-		"PATH="+box.BinDir()+string(os.PathListSeparator)+searchPath(), "MQHK_QUEUE_MANAGER="+s.manager, shim.EnvChannel+"="+box.Channel())
+		"PATH="+box.BinDir()+string(os.PathListSeparator)+cmp.Or(os.Getenv("PATH"), "/usr/bin:/bin"), "MQHK_QUEUE_MANAGER="+s.manager, shim.EnvChannel+"="+box.Channel())
 	stop := s.serve(ctx, listener)
 	err = box.Start(cmd)
 	if err == nil {
@@ -159,24 +133,43 @@ func runScript(ctx context.Context, request sdk.Request, s *session) (result, er
 	case ctx.Err() != nil:
 		return result{}, fmt.Errorf("%w%s", context.Cause(ctx), r.diagnosis())
 	case !hasExited:
-		return result{}, explainStart(err, program.Path)
+		return result{}, explainStart(err, source)
 	case exit.Code < exitOK || exit.Code > exitUnknown:
 		return result{}, fmt.Errorf("%w, but a script must exit with 0 to 3%s", err, r.diagnosis())
 	default:
 		r.code = exit.Code
 	}
-	if r.missed == "" {
-		r.missed = findUnreached(script, s, len(parseOutput(r.stdout).proposals) > 0)
+	hasProposals := len(parseOutput(r.stdout).proposals) > 0
+	isReliedOn := r.code == exitOK || hasProposals // any other result already calls a person
+	if isReliedOn && r.missed == "" && !s.hasCommands.Load() && mustReachMQ(program.Path, source, args, s.hasRunDspmq.Load()) {
+		r.missed = "it has given runmqsc no command, so it may have checked nothing; call runmqsc without su and without a directory, " +
+			"keep PATH, and name files by their full path; see docs/plugins.md#a-check-must-reach-mq"
 	}
-	_, err = readUnchanged(program, args)
-	return r, err
+	if _, err := readUnchanged(program); err != nil {
+		return result{}, err
+	}
+	if hasProposals {
+		return r, checkDirectory(program)
+	}
+	return r, nil
+}
+
+// checkDirectory makes sure that the proposals come from the files that the agent has hashed.
+func checkDirectory(program sdk.Program) error {
+	if program.DirectorySHA256 == "" {
+		return nil
+	}
+	hash, _, err := plugindir.Hash(filepath.Dir(program.Path))
+	if err == nil && hash != program.DirectorySHA256 {
+		return errors.New("a file in the plugins directory has changed during this run; if a script writes there, let it use another directory")
+	}
+	return err
 }
 
 // explainStart adds the usual cause to the misleading errors of exec.
-func explainStart(err error, path string) error {
+func explainStart(err error, source []byte) error {
 	text := err.Error() // from a sandbox, it is only text
 	if strings.Contains(text, "no such file") || strings.Contains(text, "exec format error") {
-		source, _ := os.ReadFile(path) // it has just been read
 		first, _, _ := bytes.Cut(source, []byte("\n"))
 		return fmt.Errorf("%w; its first line is %.80q, but must name an interpreter, as in #!/bin/sh, and must not end with a carriage return", err, first)
 	}
@@ -191,17 +184,23 @@ func withTimeout(ctx context.Context, timeout time.Duration) (context.Context, c
 	return context.WithTimeoutCause(ctx, timeout, fmt.Errorf(`timed out after %s; to give it longer, set "timeout" in the task's config`, timeout))
 }
 
-// readUnchanged makes sure that the report has the hash of the files that run. A shell reads its
-// script as it goes, so this is also checked after the run.
-func readUnchanged(program sdk.Program, args []string) (*scriptfiles.Script, error) {
-	script, err := scriptfiles.Read(program.Path, args)
+// readUnchanged returns the start of the script. It makes sure that the report has the hash of the
+// file that runs. A shell reads its script as it goes, so this is also checked after the run.
+func readUnchanged(program sdk.Program) ([]byte, error) {
+	file, err := os.Open(program.Path)
 	if err != nil {
 		return nil, err
 	}
-	if script.Digest() != program.Digest {
-		return nil, errors.New("the script, or a program that it names, has changed during this run; run the task again")
+	defer file.Close()
+	hash := sha256.New()
+	var start head
+	if _, err := io.Copy(io.MultiWriter(hash, &start), file); err != nil {
+		return nil, err
 	}
-	return script, nil
+	if hex.EncodeToString(hash.Sum(nil)) != program.SHA256 {
+		return nil, errors.New("the file has changed during this run; run the task again")
+	}
+	return start.data, nil
 }
 
 func installShim(dir string) error {

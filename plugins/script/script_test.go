@@ -88,7 +88,7 @@ func newRequest(tb testing.TB, platform mq.Platform, text string, timeout time.D
 	}
 	return sdk.Request{
 		Task: "t", Target: mq.Target{Name: "QM1", Platform: platform}, Config: config,
-		Program: sdk.Program{Path: path, Digest: fmt.Sprintf("%x", sha256.Sum256([]byte(text)))},
+		Program: sdk.Program{Path: path, SHA256: fmt.Sprintf("%x", sha256.Sum256([]byte(text)))},
 	}
 }
 
@@ -209,7 +209,7 @@ func TestResults(t *testing.T) {
 		"echo what; exit 3":                    "warning script-unknown: what",
 		"echo oops >&2; exit 127":              "error: check: exit status 127.*standard error: oops",
 		"kill -9 $$":                           "error: check: signal: killed.*",
-		`echo '#' >> "$0"`:                     "error: check: the script, .* has changed during this run.*",
+		`echo '#' >> "$0"`:                     "error: check: the file has changed.*",
 		"/nowhere/runmqsc QM1; echo OK":        "warning script-unknown: .*could not start runmqsc.*",
 		"runmqsc QM2 > /dev/null; echo OK":     "warning script-unknown: .*QM2, which is not part of this target.*",
 		"runmqsc -v; echo OK":                  "warning script-unknown: .*does not support the option -v",

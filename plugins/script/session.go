@@ -31,8 +31,8 @@ type session struct {
 	managers []manager
 	manager  string // for which the script runs
 
-	wasAsked    atomic.Bool // the script has started runmqsc or dspmq
-	hasCommands atomic.Bool // it has given runmqsc a command
+	hasRunDspmq atomic.Bool
+	hasCommands atomic.Bool // the script has given runmqsc a command
 
 	queryMu    sync.Mutex // held during a query, so that the limits hold; guards the next three fields
 	queries    int
@@ -76,10 +76,10 @@ func (s *session) handle(ctx context.Context, conn io.ReadWriter) {
 	if err != nil || kind != shim.Start {
 		return
 	}
-	s.wasAsked.Store(true)
 	args := strings.Split(string(data), "\x00")
 	c := &client{conn: conn}
 	if args[0] == "dspmq" {
+		s.hasRunDspmq.Store(true)
 		c.exit(s.dspmq(ctx, c, args[1:]))
 	} else {
 		c.exit(s.runmqsc(ctx, c, args[1:]))

@@ -27,6 +27,7 @@ var ordinary = map[string]string{
 	"pipes in ksh":         `ksh -c 'for i in $(seq 50); do /bin/true | /bin/true | /bin/true | /bin/true; done'`,
 	"a named pipe":         `mkfifo fifo && { echo a > fifo & grep -q a fifo; }`,
 	"many queries at once": `for i in $(seq 12); do echo 'DISPLAY QMGR' | runmqsc QM1 | grep QMNAME & done | wc -l | grep -q 12`,
+	"only PATH":            `echo 'DISPLAY QMGR' | env -i PATH="$PATH" runmqsc | grep -q QMNAME`,
 	"dspmq":                `dspmq | grep -q 'QMNAME(QM1)'`,
 	"here-document in sh":  hereDocument("sh"), "here-document in bash": hereDocument("bash"), "here-document in ksh": hereDocument("ksh"),
 	"Perl's backticks": "perl -e 'use strict; use POSIX; use File::Temp; File::Temp->new; exit(`echo DISPLAY QMGR | runmqsc QM1` !~ /QMNAME/)'",

@@ -10,26 +10,29 @@ import (
 )
 
 // A check that finds nothing wrong in an empty reply is never ok unless it has reached MQ. The cases
-// combine each way to miss mqhk's runmqsc with each way to get from the task to that call.
+// combine ways to miss mqhk's runmqsc with ways to get from the task to that call.
 func TestUnportedCheckIsNotOK(t *testing.T) {
 	t.Parallel()
 	calls := map[string]string{
-		"ported":     `runmqsc "$1"`,
-		"directory":  `/nowhere/mqm/bin/runmqsc "$1"`,
-		"variable":   `"${RUNMQSC:-/nowhere}" "$1"`,
-		"su":         `su - nosuchuser -c "runmqsc $1"`,
-		"path":       `env PATH=/nowhere runmqsc "$1"`,
-		"no-query":   `{ runmqsc < /dev/null; /nowhere/runmqsc "$1"; }`,
-		"only-dspmq": `{ dspmq -o all > /dev/null; /nowhere/runmqsc "$1"; }`,
+		"ported":      `runmqsc "$1"`,
+		"directory":   `/nowhere/mqm/bin/runmqsc "$1"`,
+		"variable":    `"${RUNMQSC:-/nowhere}" "$1"`,
+		"su":          `su - nosuchuser -c "runmqsc $1"`,
+		"path":        `env PATH=/nowhere runmqsc "$1"`,
+		"no-command":  `{ runmqsc < /dev/null; /nowhere/runmqsc "$1"; }`,
+		"after-dspmq": `{ dspmq -o all > /dev/null; env PATH=/nowhere runmqsc "$1"; }`,
+		"no-input":    `{ cat /nowhere/depth.mqsc | runmqsc "$1"; }`,
 	}
 	// NAME is the check, which is in the plugins directory, or else in opt or in mqhk's PATH.
 	routes := map[string]struct{ dir, wrapper string }{
-		"direct":    {"plugins", ""},
-		"wrapper":   {"plugins", `exec "$(dirname "$0")/NAME" "$MQHK_QUEUE_MANAGER"`},
-		"library":   {"plugins/NAME.d", `for f in "${0%/*}"/NAME.d/*; do . "$f"; done`},
-		"absolute":  {"opt", `exec SITE/opt/NAME "$MQHK_QUEUE_MANAGER"`},
-		"directory": {"opt", "dir=SITE/opt\n" + `exec "$dir/NAME" "$MQHK_QUEUE_MANAGER"`},
-		"path":      {"home/bin", `exec NAME "$MQHK_QUEUE_MANAGER"`},
+		"direct":     {"plugins", ""},
+		"wrapper":    {"plugins", `exec "$(dirname "$0")/NAME" "$MQHK_QUEUE_MANAGER"`},
+		"library":    {"plugins/NAME.d", `for f in "${0%/*}"/NAME.d/*; do . "$f"; done`},
+		"dispatcher": {"plugins", `exec "${0%/*}/${0##*/run-}" "$1"`},
+		"sourced":    {"opt", `test -f SITE/opt/NAME && . SITE/opt/NAME`},
+		"absolute":   {"opt", `exec SITE/opt/NAME "$MQHK_QUEUE_MANAGER"`},
+		"directory":  {"opt", "dir=SITE/opt\n" + `exec "$dir/NAME" "$MQHK_QUEUE_MANAGER"`},
+		"path":       {"home/bin", `exec NAME "$MQHK_QUEUE_MANAGER"`},
 	}
 	for _, sandbox := range []string{"auto", "off"} {
 		t.Run(sandbox, func(t *testing.T) {
@@ -62,10 +65,14 @@ func TestUnportedCheckIsNotOK(t *testing.T) {
 					}
 				}
 			}
-			add("proposes", "/nowhere/runmqsc 2>&1 | grep -q RUNNING || echo 'mqsc: START CHANNEL(A)'", "script-unknown")
-			add("not-about-mq", "# It needs no runmqsc.\ndate | grep -q . && echo OK", "")
-			add("needs-only-dspmq", `test "$1" = depth && runmqsc; dspmq | grep -q Running`, "")
-			add("nothing-to-check", "dspmq > /dev/null\n"+`test "$1" = QM2 || exit 0; runmqsc`, "")
+			add("proposes", "PATH=/usr/bin:/bin\nrunmqsc 2>&1 | grep -q RUNNING || echo 'mqsc: START CHANNEL(A)'", "script-unknown")
+			add("partly-ported", "echo PING QMGR | runmqsc; su - nosuchuser -c runmqsc; echo OK", "script-unknown")
+			add("dspmq-with-directory", "/nowhere/dspmq 2>&1 | grep -q Ended && exit 2; echo OK", "script-unknown")
+			s.write("plugins/helpers.py", "", 0o644)
+			add("imports", "echo import helpers", "script-unknown")
+			add("not-about-mq", "# It needs no runmqsc.\ndate | grep -q . && echo \"OK for $MQHK_QUEUE_MANAGER: /var/lib\" # nor dspmq", "")
+			add("needs-only-dspmq", "dspmq | grep -q Running", "")
+			add("nothing-to-check", "echo 'PING QMGR' | runmqsc > /dev/null\n"+`test "$1" = QM2 || exit 0; runmqsc`, "")
 			s.write("mqhk.d/own.hcl", fmt.Sprintf("plugins {\ndirectory = \"../plugins\"\nsandbox = %q\n%s}\npolicy \"own\" {\n%s}", sandbox, &access, &tasks), 0o600)
 
 			got := s.findingsByTask()

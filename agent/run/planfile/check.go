@@ -74,7 +74,7 @@ func (p Plan) Check(now time.Time, saved Task, current State) error {
 	case saved.Plugin != current.Plugin || saved.Plugin.SHA256 == "":
 		return saved.Reject(PluginDiffers, "it was planned by %s, but the plugin is now %s", describePlugin(saved.Plugin), describePlugin(current.Plugin))
 	case saved.ScriptSHA256 != current.ScriptSHA256:
-		return saved.Reject(PluginDiffers, "its script has changed, or a program that the script names: the SHA-256 was %s and is now %s", saved.ScriptSHA256, current.ScriptSHA256)
+		return saved.Reject(PluginDiffers, "its script has changed: the SHA-256 was %s and is now %s", saved.ScriptSHA256, current.ScriptSHA256)
 	}
 	existing := make(map[recovery.SegmentID][]recovery.Segment) // in the logs that were compared
 	for _, log := range saved.Logs {

@@ -40,12 +40,15 @@ const exitNotRun = 20
 
 // A script may start the shim many times, so it does not wait for the rest of mqhk to initialize.
 func init() {
-	channel := os.Getenv(EnvChannel)
-	if channel == "" || len(os.Args) == 0 {
+	if len(os.Args) == 0 {
 		return
 	}
 	name := strings.TrimSuffix(strings.ToLower(filepath.Base(os.Args[0])), ".exe")
 	if !slices.Contains(Programs, name) {
+		return
+	}
+	channel := findChannel()
+	if channel == "" {
 		return
 	}
 	code, err := run(channel, append([]string{name}, os.Args[1:]...))
@@ -54,6 +57,21 @@ func init() {
 		code = exitNotRun
 	}
 	os.Exit(code)
+}
+
+// findChannel returns the path of the plugin's socket, or "". A script may pass on only PATH, as
+// with Python's subprocess.run(env=...). The socket is beside the shim's directory.
+func findChannel() string {
+	if channel := os.Getenv(EnvChannel); channel != "" {
+		return channel
+	}
+	for _, dir := range filepath.SplitList(os.Getenv("PATH")) {
+		channel := sandbox.ChannelBeside(dir)
+		if info, err := os.Stat(channel); err == nil && info.Mode().Type() == os.ModeSocket {
+			return channel
+		}
+	}
+	return ""
 }
 
 func run(channel string, args []string) (int, error) {

@@ -205,13 +205,16 @@ func (a *app) findScript(settings map[string]any) (sdk.Program, error) {
 		}
 		reg.Settings.Directory = filepath.Dir(path)
 	}
-	program, err := reg.UnconfinedProgram(filepath.Base(name), command[1:]...)
-	if err != nil {
-		return sdk.Program{}, cliutil.Exit(cliutil.ExitPlugin, fmt.Errorf("script %s: %w", name, err))
+	entry := reg.InspectScript(filepath.Base(name))
+	if entry.State != registry.Ready {
+		return sdk.Program{}, cliutil.Exit(cliutil.ExitPlugin, fmt.Errorf("script %s: %s", name, entry.Reason))
 	}
-	policy, err := a.sandboxFor(*reg, filepath.Base(name))
-	program.Sandbox = (*sdk.Sandbox)(policy)
-	return program, err
+	policy, err := a.sandboxFor(*reg, entry.Name)
+	if err != nil {
+		return sdk.Program{}, err
+	}
+	path, err := filepath.Abs(entry.Path)
+	return sdk.Program{Path: path, SHA256: entry.SHA256, Sandbox: (*sdk.Sandbox)(policy)}, err
 }
 
 // loadSettings reads a settings file and decodes it with the plugin's schema.
