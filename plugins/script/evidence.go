@@ -16,7 +16,7 @@ var (
 	word    = lazyregexp.New(`[\w./+-]+`)
 	// otherCode matches a reference to the script's own location, the commands that run another
 	// file, and a command that is taken from a variable.
-	otherCode = lazyregexp.New(`(?m)\$\{?0|BASH_SOURCE|__file__|FindBin|%~dp0|(^|[;&|(]|\b(then|else|do))\s*((\.|source|require)\s|(exec\s+)?"?\$[{\w])`)
+	otherCode = lazyregexp.New(`(?m)\$\{?0|BASH_SOURCE|__file__|FindBin|%~dp0|(^|[;&|\x60]|\$\(|\b(then|else|do))\s*((\.|source|require)\s|(exec\s+)?"?\$[{\w])`)
 
 	systemDirs = []string{"/bin", "/sbin", "/usr/bin", "/usr/sbin"}
 )

@@ -71,6 +71,7 @@ func TestUnportedCheckIsNotOK(t *testing.T) {
 			s.write("plugins/helpers.py", "", 0o644)
 			add("imports", "echo import helpers", "script-unknown")
 			add("not-about-mq", "# It needs no runmqsc.\ndate | grep -q . && echo \"OK for $MQHK_QUEUE_MANAGER: /var/lib\" # nor dspmq", "")
+			add("only-proposes", `echo "mqsc: CLEAR QLOCAL($1)"`, "action-refused") // for lack of "allow"
 			add("needs-only-dspmq", "dspmq | grep -q Running", "")
 			add("nothing-to-check", "echo 'PING QMGR' | runmqsc > /dev/null\n"+`test "$1" = QM2 || exit 0; runmqsc`, "")
 			s.write("mqhk.d/own.hcl", fmt.Sprintf("plugins {\ndirectory = \"../plugins\"\nsandbox = %q\n%s}\npolicy \"own\" {\n%s}", sandbox, &access, &tasks), 0o600)
