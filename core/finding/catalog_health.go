@@ -46,6 +46,6 @@ var healthCatalog = []Entry{
 		Remedy:  "Correct what the script reports. The finding ends when the script next exits with 0."},
 	{Code: ScriptUnknown, Severity: Warning, BlocksDeletion: false,
 		Traits:  IsGap | IsAboutRequest,
-		Meaning: "A script has exited with 3 (unknown), one of its queries got no answer, or its output was cut. The commands that it proposed do not count.",
+		Meaning: "A script has exited with 3 (unknown), one of its queries got no answer, it has not reached MQ, its standard error shows a failure, or its output was cut. The commands that it proposed do not count.",
 		Remedy:  "Correct the cause in the message, and run `mqhk run --target {target}`."},
 }

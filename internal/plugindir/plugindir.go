@@ -12,11 +12,16 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
-// Hash returns a SHA-256 hash, in lower-case hex, of the names and contents of the files in and
-// below dir, and their paths. It follows symbolic links. It leaves out plugins, which are locked,
-// logs, the data of Git and Python's cache, and what this user, and so a script, may not read.
+// ignored matches the names of what changes without an edit, including rotated logs such as check.log.1.gz.
+var ignored = lazyregexp.New(`^(\.git|__pycache__|.*\.log([.-][\d.-]+)?(\.gz)?)$`)
+
+// Hash returns a SHA-256 hash, in lower-case hex, of the files in and below dir, and their paths.
+// It covers their names, their contents and whether they are executable, and follows symbolic links.
+// It leaves out logs, Git's data, Python's cache, and what this user, and so a script, may not read.
 func Hash(dir string) (sum string, paths []string, err error) {
 	paths, err = list(dir, map[string]bool{})
 	if err != nil {
@@ -51,7 +56,7 @@ func list(dir string, seen map[string]bool) ([]string, error) {
 		info, err := os.Stat(path)
 		switch {
 		case err != nil: // a dangling link
-		case name == ".git", name == "__pycache__", strings.HasPrefix(name, "mqhk-plugin-"), strings.HasSuffix(name, ".log"):
+		case ignored.MatchString(name):
 		case info.Mode().IsRegular():
 			paths = append(paths, path)
 		case info.IsDir():
@@ -71,7 +76,12 @@ func hashFile(path string) ([]byte, error) {
 		return nil, err
 	}
 	defer file.Close()
+	info, err := file.Stat()
+	if err != nil {
+		return nil, err
+	}
 	hash := sha256.New()
+	fmt.Fprintln(hash, info.Mode()&0o111 != 0)
 	_, err = io.Copy(hash, file)
 	return hash.Sum(nil), err
 }

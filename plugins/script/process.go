@@ -48,6 +48,8 @@ type result struct {
 var (
 	// otherProgram matches the complaint of a shell that could not start MQ's own program.
 	otherProgram = lazyregexp.New(`(?i)\b(runmqsc|dspmq)(\.exe)?'?: (permission denied|(command )?not found|no such file|cannot (execute|ask))|(?m:^(su|sudo): )`)
+	// missingFile matches a complaint about a file that does not exist.
+	missingFile = lazyregexp.New(`(?im)^.*(no such file|cannot open).*$`)
 	// deniedLine matches a complaint about something that the sandbox denies.
 	deniedLine = lazyregexp.New(`(?im)^.*(permission denied|operation not permitted).*$`)
 	// crashLine matches what Python prints before it exits with 1, and a shell before it exits with 2.
@@ -65,6 +67,11 @@ func findMissed(stderr []byte, isConfined bool) string {
 	}
 	if line := deniedLine.Find(stderr); line != nil && isConfined {
 		return fmt.Sprintf("it has printed %q; %s", printable(string(line)), sandbox.Hint)
+	}
+	for _, line := range missingFile.FindAllString(string(stderr), -1) {
+		if !strings.Contains(line, "dspmqver") && !strings.Contains(line, "setmqenv") { // a check works without them
+			return fmt.Sprintf("it has printed %q; its working directory is an empty one, so name files by their full path", printable(line))
+		}
 	}
 	return ""
 }
@@ -141,9 +148,9 @@ func runScript(ctx context.Context, request sdk.Request, s *session) (result, er
 	}
 	hasProposals := len(parseOutput(r.stdout).proposals) > 0
 	isReliedOn := r.code == exitOK || hasProposals // any other result already calls a person
-	if isReliedOn && r.missed == "" && !s.hasCommands.Load() && mustReachMQ(program.Path, source, args, s.hasRunDspmq.Load()) {
+	if isReliedOn && r.missed == "" && !s.hasCommands.Load() && mustReachMQ(program.Path, source, args, r.stderr, s.hasRunDspmq.Load()) {
 		r.missed = "it has given runmqsc no command, so it may have checked nothing; call runmqsc without su and without a directory, " +
-			"keep PATH, and name files by their full path; see docs/plugins.md#a-check-must-reach-mq"
+			"and keep PATH; if it needs no runmqsc, see docs/plugins.md#a-script-that-needs-no-runmqsc"
 	}
 	if _, err := readUnchanged(program); err != nil {
 		return result{}, err

@@ -24,7 +24,7 @@ func serveHangingPlugin() {
 // hang waits for as long as the file STEP exists, and announces that with the file STEP.reached.
 func hang(step string) {
 	path := filepath.Join(os.Getenv("STEPS"), step)
-	for deadline := time.Now().Add(5 * time.Minute); time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
+	for deadline := time.Now().Add(5 * time.Minute); time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) { // no deadline: the loop has its own, and a plugin has no testing.T
 		if _, err := os.Stat(path); err != nil {
 			return
 		}

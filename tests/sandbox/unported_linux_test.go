@@ -71,6 +71,11 @@ func TestUnportedCheckIsNotOK(t *testing.T) {
 			s.write("plugins/helpers.py", "", 0o644)
 			add("imports", "echo import helpers", "script-unknown")
 			add("not-about-mq", "# It needs no runmqsc.\ndate | grep -q . && echo \"OK for $MQHK_QUEUE_MANAGER: /var/lib\" # nor dspmq", "")
+			add("other-name-with-su", `test -z "$(su - nosuchuser -c qdepth 2> /dev/null)" && echo 'mqsc: CLEAR QLOCAL(A)'`, "script-unknown")
+			add("other-name-hidden", "qdepth 2>&1 | grep -q DEEP || echo OK", "script-unknown")
+			add("other-name-shown", "qdepth | grep -q DEEP || echo OK", "script-unknown")
+			add("missing-list", "echo PING QMGR | runmqsc; for q in $(cat queues.txt); do exit 2; done", "script-unknown")
+			add("asks-for-version", "env /nowhere/dspmqver; echo PING QMGR | runmqsc", "")
 			add("only-proposes", `echo "mqsc: CLEAR QLOCAL($1)"`, "action-refused") // for lack of "allow"
 			add("needs-only-dspmq", "dspmq | grep -q Running", "")
 			add("nothing-to-check", "echo 'PING QMGR' | runmqsc > /dev/null\n"+`test "$1" = QM2 || exit 0; runmqsc`, "")
