@@ -2,6 +2,7 @@ package script
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -14,6 +15,8 @@ import (
 var (
 	comment = lazyregexp.New(`(?m)^\s*#.*|\s#\s.*`)
 	word    = lazyregexp.New(`[\w./+-]+`)
+	// otherRunmqsc matches a call of runmqsc with a directory, or as another user.
+	otherRunmqsc = lazyregexp.New(`(?m)(^|[;&|(\x60])[ \t]*("?[\w$/{}.-]*/|(su|sudo)\s[^;|\n]*)runmqsc\b`)
 	// otherCode matches a reference to the script's own location, the commands that run another
 	// file, and a command that is taken from a variable.
 	otherCode = lazyregexp.New(`(?m)\$\{?0|BASH_SOURCE|__file__|FindBin|%~dp0|(^|[;&|\x60]|\$\(|\b(then|else|do))\s*((\.|source|require)\s|(exec\s+)?"?\$[{\w])`)
@@ -25,27 +28,41 @@ var (
 	systemDirs = []string{"/bin", "/sbin", "/usr/bin", "/usr/sbin"}
 )
 
-// mustReachMQ reports whether a script that has given its runmqsc no command has to be doubted.
+// findUnreached returns why a script may have checked nothing, or "".
 //
 // A check that has yet to be ported calls "su - mqm" or /opt/mqm/bin/runmqsc, hides the error, and
-// takes the empty reply for an answer. That call may be in any file that the script uses. So the
-// answer is yes, unless the script is one text file that plainly does something else, and that
-// would have shown the error.
-func mustReachMQ(path string, source []byte, args []string, stderr string, hasRunDspmq bool) bool {
-	if bytes.IndexByte(source, 0) >= 0 || missingProgram.MatchString(stderr) {
-		return true
+// takes the empty reply for an answer. That call may be in any file that the script uses. So every
+// script must give our runmqsc a command, unless it is simple, and would have shown such an error.
+func findUnreached(path string, source []byte, args []string, stderr string, s *session) string {
+	isBinary := bytes.IndexByte(source, 0) >= 0
+	code := comment.ReplaceAllString(string(source), "")
+	if call := otherRunmqsc.FindString(code); call != "" && !isBinary { // even if its other calls are ported
+		return fmt.Sprintf("it contains %.80q, which is not mqhk's runmqsc; call runmqsc without su and without a directory", printable(call))
 	}
-	code := comment.ReplaceAllString(string(source), "") + "\n" + strings.Join(args, " ")
+	if s.hasCommands.Load() {
+		return ""
+	}
+	code += "\n" + strings.Join(args, " ")
+	if !isBinary && !missingProgram.MatchString(stderr) && isSimple(code, filepath.Dir(path), s.hasRunDspmq.Load()) {
+		return ""
+	}
+	return "it has given runmqsc no command, so it may have checked nothing; call runmqsc without su and without a directory, " +
+		"and keep PATH; if it needs no runmqsc, see docs/plugins.md#a-script-that-needs-no-runmqsc"
+}
+
+// isSimple reports whether the code of a script in dir needs no runmqsc, uses no other code of the
+// site, and hides no errors. In doubt, the answer is no.
+func isSimple(code, dir string, hasRunDspmq bool) bool {
 	lower := strings.ToLower(code)
 	if strings.Contains(lower, "runmqsc") || strings.Contains(lower, "dspmq") && !hasRunDspmq {
-		return true
+		return false
 	}
 	if otherCode.MatchString(code) || hiddenErrors.MatchString(code) {
-		return true
+		return false
 	}
 	words := word.FindAllString(code, -1)
 	slices.Sort(words)
-	return slices.ContainsFunc(slices.Compact(words), func(w string) bool { return isSiteProgram(w, filepath.Dir(path)) })
+	return !slices.ContainsFunc(slices.Compact(words), func(w string) bool { return isSiteProgram(w, dir) })
 }
 
 // isSiteProgram reports whether a word names a program that is not the system's, or a module in dir.

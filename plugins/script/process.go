@@ -148,9 +148,8 @@ func runScript(ctx context.Context, request sdk.Request, s *session) (result, er
 	}
 	hasProposals := len(parseOutput(r.stdout).proposals) > 0
 	isReliedOn := r.code == exitOK || hasProposals // any other result already calls a person
-	if isReliedOn && r.missed == "" && !s.hasCommands.Load() && mustReachMQ(program.Path, source, args, r.stderr, s.hasRunDspmq.Load()) {
-		r.missed = "it has given runmqsc no command, so it may have checked nothing; call runmqsc without su and without a directory, " +
-			"and keep PATH; if it needs no runmqsc, see docs/plugins.md#a-script-that-needs-no-runmqsc"
+	if isReliedOn && r.missed == "" {
+		r.missed = findUnreached(program.Path, source, args, r.stderr, s)
 	}
 	if _, err := readUnchanged(program); err != nil {
 		return result{}, err

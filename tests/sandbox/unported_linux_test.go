@@ -66,7 +66,7 @@ func TestUnportedCheckIsNotOK(t *testing.T) {
 				}
 			}
 			add("proposes", "PATH=/usr/bin:/bin\nrunmqsc 2>&1 | grep -q RUNNING || echo 'mqsc: START CHANNEL(A)'", "script-unknown")
-			add("partly-ported", "echo PING QMGR | runmqsc; su - nosuchuser -c runmqsc; echo OK", "script-unknown")
+			add("partly-ported", "echo PING QMGR | runmqsc; su - nosuchuser -c qdepth; echo OK", "script-unknown")
 			add("dspmq-with-directory", "/nowhere/dspmq 2>&1 | grep -q Ended && exit 2; echo OK", "script-unknown")
 			s.write("plugins/helpers.py", "", 0o644)
 			add("imports", "echo import helpers", "script-unknown")
@@ -76,6 +76,9 @@ func TestUnportedCheckIsNotOK(t *testing.T) {
 			add("other-name-shown", "qdepth | grep -q DEEP || echo OK", "script-unknown")
 			add("missing-list", "echo PING QMGR | runmqsc; for q in $(cat queues.txt); do exit 2; done", "script-unknown")
 			add("asks-for-version", "env /nowhere/dspmqver; echo PING QMGR | runmqsc", "")
+			add("second-call-with-su", `echo PING QMGR | runmqsc; echo 'DIS QL(A)' | su - nosuchuser -c "runmqsc QM1" 2> /dev/null; echo OK`, "script-unknown")
+			add("second-call-with-directory", `echo PING QMGR | runmqsc; echo 'DIS QL(A)' | "$MQ/nowhere/runmqsc" 2> /dev/null; echo OK`, "script-unknown")
+			add("fallback", "# su - mqm -c runmqsc\nR=$(command -v runmqsc || echo /opt/mqm/bin/runmqsc); echo PING QMGR | $R", "")
 			add("only-proposes", `echo "mqsc: CLEAR QLOCAL($1)"`, "action-refused") // for lack of "allow"
 			add("needs-only-dspmq", "dspmq | grep -q Running", "")
 			add("nothing-to-check", "echo 'PING QMGR' | runmqsc > /dev/null\n"+`test "$1" = QM2 || exit 0; runmqsc`, "")
