@@ -1,4 +1,4 @@
-// Package plugindir hashes the plugins directory. A script can run or read any file there, and its
+// Package plugindir lists and hashes the plugins directory. A script can run or read any file there, and its
 // text does not reliably show which, so a change to any of them may change the script's commands.
 package plugindir
 
@@ -23,7 +23,7 @@ var ignored = lazyregexp.New(`^(\.git|__pycache__|.*\.log([.-][\d.-]+)?(\.gz)?)$
 // It covers their names, their contents and whether they are executable, and follows symbolic links.
 // It leaves out logs, Git's data, Python's cache, and what this user, and so a script, may not read.
 func Hash(dir string) (sum string, paths []string, err error) {
-	paths, err = list(dir, map[string]bool{})
+	paths, err = List(dir)
 	if err != nil {
 		return "", nil, err
 	}
@@ -37,6 +37,9 @@ func Hash(dir string) (sum string, paths []string, err error) {
 	}
 	return hex.EncodeToString(all.Sum(nil)), paths, nil
 }
+
+// List returns the paths of the files that [Hash] covers.
+func List(dir string) ([]string, error) { return list(dir, map[string]bool{}) }
 
 // list returns the regular files in and below dir, unless dir is in seen. Links may form a loop.
 func list(dir string, seen map[string]bool) ([]string, error) {

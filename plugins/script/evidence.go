@@ -3,20 +3,23 @@ package script
 import (
 	"bytes"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/internal/lazyregexp"
+	"github.com/mqhk/mqhk/internal/plugindir"
 )
 
 var (
 	comment = lazyregexp.New(`(?m)^\s*#.*|\s#\s.*`)
 	word    = lazyregexp.New(`[\w./+-]+`)
-	// otherRunmqsc matches a call of runmqsc with a directory, or as another user.
-	otherRunmqsc = lazyregexp.New(`(?m)(^|[;&|(\x60])[ \t]*("?[\w$/{}.-]*/|(su|sudo)\s[^;|\n]*)runmqsc\b`)
+	// otherRunmqsc matches runmqsc with a directory or as another user, and a PATH that lacks ours.
+	otherRunmqsc = lazyregexp.New(`(?m)[\w$/{}.-]*/runmqsc\b|\b(su|sudo)\s[^;|\n]*runmqsc\b|\bPATH=["']?/[^$\s;]*(\s|;|$)`)
 	// otherCode matches a reference to the script's own location, the commands that run another
 	// file, and a command that is taken from a variable.
 	otherCode = lazyregexp.New(`(?m)\$\{?0|BASH_SOURCE|__file__|FindBin|%~dp0|(^|[;&|\x60]|\$\(|\b(then|else|do))\s*((\.|source|require)\s|(exec\s+)?"?\$[{\w])`)
@@ -34,21 +37,82 @@ var (
 // takes the empty reply for an answer. That call may be in any file that the script uses. So every
 // script must give our runmqsc a command, unless it is simple, and would have shown such an error.
 func findUnreached(path string, source []byte, args []string, stderr string, s *session) string {
-	isBinary := bytes.IndexByte(source, 0) >= 0
-	code := comment.ReplaceAllString(string(source), "")
-	if call := otherRunmqsc.FindString(code); call != "" && !isBinary { // even if its other calls are ported
-		return fmt.Sprintf("it contains %.80q, which is not mqhk's runmqsc; call runmqsc without su and without a directory", printable(call))
-	}
-	if s.hasCommands.Load() {
+	code := codeOf(source) + "\n" + strings.Join(args, " ")
+	if !isBinary(source) && !missingProgram.MatchString(stderr) && isSimple(code, filepath.Dir(path), s.hasRunDspmq.Load()) {
 		return ""
 	}
-	code += "\n" + strings.Join(args, " ")
-	if !isBinary && !missingProgram.MatchString(stderr) && isSimple(code, filepath.Dir(path), s.hasRunDspmq.Load()) {
+	if file, call := findOtherRunmqsc(path, code); call != "" { // even if its other calls are ported
+		return fmt.Sprintf("%s contains %.80q, which bypasses mqhk's runmqsc; call runmqsc without su and without a directory, and keep PATH",
+			printable(filepath.Base(file)), printable(call))
+	}
+	if s.hasCommands.Load() {
 		return ""
 	}
 	return "it has given runmqsc no command, so it may have checked nothing; call runmqsc without su and without a directory, " +
 		"and keep PATH; if it needs no runmqsc, see docs/plugins.md#a-script-that-needs-no-runmqsc"
 }
+
+// findOtherRunmqsc returns a call that would miss our runmqsc, and its file. It searches the script
+// and the files in its directory that it names, directly or through each other.
+func findOtherRunmqsc(path, code string) (file, call string) {
+	others, _ := plugindir.List(filepath.Dir(path)) // the script cannot use what cannot be listed
+	others = slices.DeleteFunc(others, func(other string) bool { return other == path })
+	for pending := []string{path}; len(pending) > 0; pending = pending[1:] {
+		file := pending[0]
+		if file != path {
+			code = readCode(file)
+		}
+		if call := otherRunmqsc.FindString(code); call != "" {
+			return file, strings.TrimSpace(call)
+		}
+		var unnamed []string
+		for _, other := range others {
+			if namesFile(code, filepath.Base(other)) {
+				pending = append(pending, other)
+			} else {
+				unnamed = append(unnamed, other)
+			}
+		}
+		others = unnamed
+	}
+	return "", ""
+}
+
+// namesFile reports whether code has name at the end of a path, or imports it as a module.
+func namesFile(code, name string) bool {
+	pattern := `/` + regexp.QuoteMeta(name) + `([^\w.-]|$)`
+	module := name
+	if extension := filepath.Ext(name); extension == ".py" || extension == ".pm" {
+		module = strings.TrimSuffix(name, extension)
+		pattern += `|\b(import|from|use|require)\s.*\b` + regexp.QuoteMeta(module) + `\b`
+	}
+	if !strings.Contains(code, module) { // as for most files
+		return false
+	}
+	isNamed, _ := regexp.MatchString(pattern, code) // an error means that the name is not UTF-8
+	return isNamed
+}
+
+// readCode is [codeOf] for the start of a file, or "" if the file cannot be read.
+func readCode(path string) string {
+	file, err := os.Open(path)
+	if err != nil {
+		return ""
+	}
+	defer file.Close()
+	source, _ := io.ReadAll(io.LimitReader(file, maxStdout))
+	return codeOf(source)
+}
+
+// codeOf returns the text of a script without its comments, or "" for a binary file.
+func codeOf(source []byte) string {
+	if isBinary(source) {
+		return ""
+	}
+	return comment.ReplaceAllString(string(source), "")
+}
+
+func isBinary(source []byte) bool { return bytes.IndexByte(source, 0) >= 0 }
 
 // isSimple reports whether the code of a script in dir needs no runmqsc, uses no other code of the
 // site, and hides no errors. In doubt, the answer is no.
