@@ -9,6 +9,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/hashicorp/hcl/v2"
 )
 
 // Diagnostic is an error or warning in a file.
@@ -59,6 +61,13 @@ func (diags Diagnostics) sorted() Diagnostics {
 		return cmp.Or(cmp.Compare(a.File, b.File), cmp.Compare(a.Line, b.Line), cmp.Compare(a.Column, b.Column))
 	})
 	return slices.CompactFunc(ordered, func(a, b Diagnostic) bool { return a.String() == b.String() })
+}
+
+// within returns the diagnostics that lie on the lines of r.
+func (diags Diagnostics) within(r hcl.Range) Diagnostics {
+	return slices.DeleteFunc(slices.Clone(diags), func(d Diagnostic) bool {
+		return d.File != r.Filename || d.Line < r.Start.Line || d.Line > r.End.Line
+	})
 }
 
 // add appends an error. format and args give its Detail.

@@ -23,6 +23,9 @@ func (l Ledger) IsShared() bool { return l.URL.Reveal() != "" }
 
 // readLedger reads the ledger block. There is at most one in a configuration.
 func (r *reader) readLedger(b *block) {
+	if r.source.hasSyntaxError { // the parser may have skipped the URL
+		return
+	}
 	if first := r.config.Ledger.At; first.Line > 0 {
 		r.diags.add(b.at, "duplicate ledger block", "the first is at %s", first)
 		return
@@ -50,50 +53,38 @@ func (r *reader) checkHosts() {
 // ledgerWords matches the words of a ledger block, one of which may be misspelled.
 var ledgerWords = lazyregexp.New(`(?i)ledger|\burl\b`)
 
-// LoadLedger reads only the ledger block of a configuration, so that a hold reaches the
-// right ledger in spite of errors elsewhere. It returns a [Diagnostics] error if the block
-// is invalid, or if there is none but an error may be hiding it.
+// LoadLedger returns the ledger block of a configuration that may have errors elsewhere, so
+// that a hold still reaches the right ledger. It reads the configuration as [Load] does, and
+// differs only in the errors that it returns: those in the block and, unless the block names
+// a database, those that may be hiding one that does. The error is a [Diagnostics].
 func LoadLedger(paths ...string) (Ledger, error) {
-	var suspect, invalid Diagnostics
-	r := newReader(Checks{})
-	r.diags = &suspect
-	files := r.listFiles(paths)
-	r.diags = &invalid
-	for _, name := range files {
-		s, problem := readSource(name)
-		if problem != nil {
-			suspect = append(suspect, *problem)
-			continue
-		}
-		if !ledgerWords.Match(s.text) {
-			continue
-		}
-		body, diags := parse(s)
-		if body == nil || s.hasSyntaxError {
-			if mentionsLedger(s) {
-				suspect = append(suspect, diags...)
-			}
-			continue
-		}
-		r.source = s
-		if attribute, ok := body.Attributes["ledger"]; ok {
-			suspect.add(s.pos(attribute.NameRange), "ledger is a block", "write ledger { ... } without =")
-		}
-		for _, raw := range body.Blocks {
-			if raw.Type != "ledger" {
-				if mayHideLedger(raw) {
-					suspect.add(s.pos(raw.TypeRange), "misspelled or misplaced ledger block", "write ledger { ... } at the top level of a file")
-				}
-			} else if b := r.open(raw); b != nil {
-				r.require(b)
-				r.readLedger(b)
-			}
-		}
-	}
+	r := readAll(Checks{}, paths)
+	diags := r.ledgerErrors
 	if !r.config.Ledger.IsShared() {
-		invalid = append(invalid, suspect...)
+		diags = append(diags, r.ledgerDoubts...)
 	}
-	return r.config.Ledger, invalid.err()
+	return r.config.Ledger, diags.err()
+}
+
+// noteLedgerErrors selects the diagnostics of one file that matter to [LoadLedger].
+func (r *reader) noteLedgerErrors(s *source, body *hclsyntax.Body, diags Diagnostics) {
+	if len(diags) == 0 || !mentionsLedger(s) {
+		return
+	}
+	if body == nil || s.hasSyntaxError {
+		r.ledgerDoubts = append(r.ledgerDoubts, diags...)
+		return
+	}
+	if attribute, ok := body.Attributes["ledger"]; ok {
+		r.ledgerDoubts = append(r.ledgerDoubts, diags.within(attribute.Range())...)
+	}
+	for _, raw := range body.Blocks {
+		if raw.Type == "ledger" {
+			r.ledgerErrors = append(r.ledgerErrors, diags.within(raw.Range())...)
+		} else if mayHideLedger(raw) {
+			r.ledgerDoubts = append(r.ledgerDoubts, diags.within(raw.Range())...)
+		}
+	}
 }
 
 // mentionsLedger reports whether a file has a word of a ledger block outside its

@@ -40,11 +40,14 @@ func TestLoadLedger(t *testing.T) {
 		"empty variable":               {files: []string{`ledger { url = env("TEST_EMPTY") }`}, wantErr: "empty"},
 		"no URL":                       {files: []string{`ledger {}`}, wantErr: "missing url"},
 		"literal URL":                  {files: []string{`ledger { url = "` + url + `" }`}, wantErr: "env("},
+		"two URLs":                     {files: []string{"ledger {\n url = env(\"TEST_URL\")\n url = file(\"ledger.url\")\n}"}, wantErr: "set twice"},
+		"valid, after a broken block":  {files: []string{"ledger {{", valid}, wantURL: url},
+		"error in a URL elsewhere":     {files: []string{`notify "x" { url = 1 }`}},
 		"label":                        {files: []string{`ledger "x" { url = env("TEST_URL") }`}, wantErr: "wrong number of labels"},
 		"two blocks":                   {files: []string{valid, valid}, wantErr: "duplicate"},
 		"syntax error before it":       {files: []string{"policy \"p\" {\n" + valid}, wantErr: "0.hcl"},
-		"misspelled":                   {files: []string{`legder { url = env("TEST_URL") }`}, wantErr: "misspelled"},
-		"nested":                       {files: []string{"plugins {\n" + valid + "}"}, wantErr: "misplaced"},
+		"misspelled":                   {files: []string{`legder { url = env("TEST_URL") }`}, wantErr: `did you mean "ledger"`},
+		"nested":                       {files: []string{"plugins {\n" + valid + "}"}, wantErr: `plugins has no block "ledger"`},
 		"argument":                     {files: []string{`ledger = { url = env("TEST_URL") }`}, wantErr: "is a block"},
 		"unreadable file":              {files: []string{"\xff"}, wantErr: "UTF-8"},
 	} {
@@ -58,6 +61,9 @@ func TestLoadLedger(t *testing.T) {
 			t.Errorf("%s: got %q, %v; want %q", name, got.URL.Reveal(), err, test.wantURL)
 		case test.wantErr != "" && (err == nil || !strings.Contains(err.Error(), test.wantErr)):
 			t.Errorf("%s: got error %v, want %q", name, err, test.wantErr)
+		}
+		if _, loadErr := Load(Checks{}, dir); loadErr == nil && err != nil {
+			t.Errorf("%s: Load accepts what LoadLedger refuses: %v", name, err)
 		}
 	}
 }

@@ -70,6 +70,10 @@ type reader struct {
 	validTargets []Target
 	validStores  []Store
 	omittedStore error // see Configuration.OmittedStore
+
+	// These are parts of diags, for LoadLedger.
+	ledgerErrors Diagnostics // in a ledger block
+	ledgerDoubts Diagnostics // may be hiding a ledger block
 }
 
 func newReader(checks Checks) *reader {
@@ -130,14 +134,18 @@ func Fingerprint(paths ...string) string {
 	return hex.EncodeToString(hash.Sum(nil))
 }
 
-// readAll reads all files and collects their diagnostics.
+// readAll reads all files and collects their diagnostics. It is the only function that reads
+// a configuration; the Load functions select from its result.
 func readAll(checks Checks, paths []string) *reader {
 	r := newReader(checks)
 	allFilesRead := true
-	for _, name := range r.listFiles(paths) {
+	names := r.listFiles(paths)
+	r.ledgerDoubts = slices.Clone(*r.diags)
+	for _, name := range names {
 		s, problem := readSource(name)
 		if problem != nil {
 			*r.diags = append(*r.diags, *problem)
+			r.ledgerDoubts = append(r.ledgerDoubts, *problem)
 			allFilesRead = false
 			continue
 		}
@@ -199,8 +207,10 @@ func (r *reader) listFiles(paths []string) []string {
 // hidden some blocks.
 func (r *reader) readFile(s *source) bool {
 	body, diags := parse(s)
+	firstOfFile := len(*r.diags)
 	*r.diags = append(*r.diags, diags...)
 	if body == nil {
+		r.noteLedgerErrors(s, nil, diags)
 		return false
 	}
 	r.source = s
@@ -228,6 +238,7 @@ func (r *reader) readFile(s *source) bool {
 			r.omittedStore = fmt.Errorf("store %q is invalid: %w", strings.Join(raw.Labels, " "), cause.sorted())
 		}
 	}
+	r.noteLedgerErrors(s, body, (*r.diags)[firstOfFile:])
 	return !s.hasSyntaxError
 }
 
