@@ -11,6 +11,7 @@ package daemon
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"os"
@@ -84,6 +85,7 @@ func WithSimulatedClock(ctx context.Context, s *service.Service, estateDir strin
 
 func withDaemon(ctx context.Context, s *service.Service, selection service.Selection, check func(*service.Session) error, serve func(*Daemon) error) error {
 	d := &Daemon{LeaseTTL: LeaseTTL, service: s, selection: selection, fingerprint: fingerprint{files: s.ConfigFingerprint(selection.Policies)}}
+	d.heartbeat.id = rand.Text()
 	loaded, err := d.load(ctx)
 	if err != nil {
 		return err

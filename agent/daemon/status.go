@@ -2,7 +2,6 @@ package daemon
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"os"
@@ -34,30 +33,30 @@ func (d *Daemon) Status(ctx context.Context) fleet.Status {
 const (
 	// recordTimeout limits how long an unreachable ledger delays a run, a reload or the agent's exit.
 	recordTimeout = 5 * time.Second
-	// outageBeats is the number of failed heartbeats that count as an outage of the ledger.
-	outageBeats = 4
+	// beatRetryDelay follows a heartbeat that failed, so that the agent is seen as soon as the ledger is back.
+	beatRetryDelay = time.Second
 )
 
 // heartbeat is this agent's entry in the ledger.
 type heartbeat struct {
-	outage atomic.Pointer[error]
+	id     string
+	outage atomic.Pointer[error] // set once the others would count this agent as lost
 
-	mu       sync.Mutex
-	id       string
-	failures int // in a row
+	mu           sync.Mutex
+	failingSince time.Time // zero if the last attempt has succeeded
 }
 
-// beat records the state of this agent. It ignores the cancellation of ctx, because runs are
-// then still finishing.
-func (d *Daemon) beat(ctx context.Context, state string) {
+// beat records the state of this agent, and reports whether that has succeeded. It ignores the
+// cancellation of ctx, because runs are then still finishing.
+func (d *Daemon) beat(ctx context.Context, state string) bool {
 	h := &d.heartbeat
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.id == "" {
-		h.id = rand.Text()
-	}
 	self := ledger.Agent{ID: h.id, PID: os.Getpid(), Version: d.service.Version, State: state}
-	self.Host, _ = os.Hostname() // only for display
+	self.Host, _ = os.Hostname() // an empty name only makes the messages less useful
+	for _, target := range d.loaded.Load().Targets() {
+		self.Config.Targets = append(self.Config.Targets, target.Name)
+	}
 	if err := d.ConfigError(); err != nil {
 		self.ConfigError = fmt.Sprintf("%.500s", strings.ToValidUTF8(err.Error(), "?"))
 	}
@@ -65,25 +64,31 @@ func (d *Daemon) beat(ctx context.Context, state string) {
 	defer cancel()
 	err := d.ledger.Heartbeat(ctx, self)
 	if err == nil {
-		h.failures = 0
+		h.failingSince = time.Time{}
 		h.outage.Store(nil)
-		return
+		return true
 	}
-	h.failures++
-	if h.failures == outageBeats {
-		h.outage.Store(&err)
+	if h.failingSince.IsZero() {
+		h.failingSince = time.Now()
+	}
+	isOutage := time.Since(h.failingSince) >= ledger.HeartbeatTimeout()-ledger.HeartbeatInterval
+	if isOutage && h.outage.Swap(&err) == nil {
 		d.Log.Error("cannot write to the ledger", "err", err)
 	}
+	return false
 }
 
 // beatUntil records in the ledger that this agent is running, until stopped is closed.
 func (d *Daemon) beatUntil(ctx context.Context, stopped <-chan struct{}) {
 	for {
-		d.beat(ctx, ledger.AgentRunning)
+		delay := ledger.HeartbeatInterval
+		if !d.beat(ctx, ledger.AgentRunning) {
+			delay = beatRetryDelay
+		}
 		select {
 		case <-stopped:
 			return
-		case <-time.After(ledger.HeartbeatInterval):
+		case <-time.After(delay):
 		}
 	}
 }

@@ -6,41 +6,100 @@ import (
 	"time"
 )
 
-func TestHeartbeats(t *testing.T) {
+// agentSite has agents whose host is the first letter of their ID.
+type agentSite struct {
+	*testing.T
+	ledger  *Ledger
+	advance func(time.Duration)
+}
+
+func newAgentSite(t *testing.T) agentSite {
 	clock := newClock()
-	l := mustOpen(t, stateDir(t), Options{Clock: clock.Now})
-	beat := func(id, host, state string) {
-		t.Helper()
-		clock.Advance(time.Second)
-		must(t, l.Heartbeat(t.Context(), Agent{ID: id, Host: host, State: state}))
+	return agentSite{t, mustOpen(t, stateDir(t), Options{Clock: clock.Now}), clock.Advance}
+}
+
+func (s agentSite) beat(id, state string, targets ...string) {
+	s.Helper()
+	s.advance(time.Second)
+	must(s.T, s.ledger.Heartbeat(s.Context(), Agent{ID: id, Host: id[:1], State: state, Config: AgentConfig{Targets: targets}}))
+}
+
+// run lets only one agent record heartbeats for a while.
+func (s agentSite) run(id string, d time.Duration, targets ...string) {
+	s.Helper()
+	for range d / HeartbeatInterval {
+		s.advance(HeartbeatInterval - time.Second)
+		s.beat(id, AgentRunning, targets...)
 	}
-	expect := func(want string) {
-		t.Helper()
-		agents, err := l.Agents(t.Context())
+}
+
+func (s agentSite) expect(want string) {
+	s.Helper()
+	agents, err := s.ledger.Agents(s.Context())
+	must(s.T, err)
+	var got []string
+	for _, a := range agents {
+		got = append(got, strings.Join(append([]string{a.ID, a.State}, a.Unattended...), ":"))
+	}
+	if strings.Join(got, " ") != want {
+		s.Fatalf("got %s, want %s", got, want)
+	}
+}
+
+func TestAgentsOfOneHost(t *testing.T) {
+	s := newAgentSite(t)
+	s.beat("a1", AgentRunning, "QM1", "QM2")
+	s.beat("a2", AgentRunning, "QM2")
+	s.beat("a1", AgentRunning, "QM1", "QM2")
+	s.expect("a1:running a2:running")
+	s.run("a2", 3*time.Minute, "QM2") // a1 ran beside a2, so a2 does not replace it
+	s.expect("a1:lost:QM1 a2:running")
+
+	s.beat("a2", AgentStopped, "QM2")
+	s.expect("a1:lost:QM1 a2:stopped:QM2")
+	s.beat("a3", AgentRunning)
+	s.expect("a3:running")
+
+	s.beat("b1", AgentRunning)
+	s.run("b1", 3*time.Minute)
+	if s.ledger.shared {
+		s.expect("a3:lost b1:running")
+	} else {
+		s.expect("b1:running") // the same machine under a new name
+	}
+	s.advance(agentRetention + time.Second)
+	s.expect("")
+}
+
+func TestAgentsOfSeveralHosts(t *testing.T) {
+	s := newAgentSite(t)
+	if !s.ledger.shared {
+		t.Skip("needs a shared ledger")
+	}
+	s.beat("a1", AgentRunning, "QM1")
+	s.beat("b1", AgentRunning, "QM2")
+	s.beat("c1", AgentRunning, "QM2", "QM3")
+	s.beat("d1", AgentRunning)
+	s.run("b1", 3*time.Minute, "QM2")
+	s.beat("a1", AgentRunning, "QM1")
+	s.beat("d1", AgentRunning)
+	s.beat("d2", AgentRunning) // d1 was killed
+	s.expect("a1:running b1:running c1:lost:QM3 d1:running d2:running")
+
+	s.advance(time.Hour) // the database is down
+	s.beat("b1", AgentRunning, "QM2")
+	s.expect("a1:running b1:running c1:lost:QM3 d2:running")
+	s.run("b1", time.Minute, "QM2")
+	s.expect("a1:running b1:running c1:lost:QM3 d2:running")
+	s.run("b1", time.Minute, "QM2")
+	s.expect("a1:lost:QM1 b1:running c1:lost:QM3 d2:lost")
+
+	s.advance(agentRetention)
+	s.beat("b1", AgentRunning, "QM2", "QM1")
+	s.expect("b1:running c1:lost:QM3")
+	for _, host := range []string{"b", "c"} {
+		_, err := s.ledger.RetireAgents(t.Context(), host)
 		must(t, err)
-		var got []string
-		for _, a := range agents {
-			got = append(got, a.ID+":"+a.State)
-		}
-		if strings.Join(got, " ") != want {
-			t.Fatalf("got %s, want %s", got, want)
-		}
 	}
-	beat("a1", "a", AgentRunning)
-	beat("a2", "a", AgentRunning)
-	beat("b1", "b", AgentRunning)
-	beat("c1", "c", AgentStopped)
-	beat("a1", "a", AgentRunning)
-	expect("a1:running a2:running b1:running c1:stopped")
-
-	beat("b2", "b", AgentRunning) // b1 was killed and restarted
-	clock.Advance(heartbeatTimeout)
-	beat("a2", "a", AgentRunning) // a1 ran beside a2, so a2 does not replace it
-	beat("b2", "b", AgentRunning)
-	expect("a1:lost a2:running b2:running c1:stopped")
-
-	beat("c2", "c", AgentRunning)
-	expect("a1:lost a2:running b2:running c2:running")
-	clock.Advance(agentRetention + time.Second)
-	expect("")
+	s.expect("b1:running")
 }

@@ -36,6 +36,7 @@ const Version = 9
 //   - notified: the unresolved problems that were sent to each notification channel.
 //   - notify_lock: which agent may currently send to a notification channel.
 //   - agent: the last heartbeat of each agent process.
+//   - agent_config: what the others need to know of its configuration. The first heartbeat adds it.
 //   - watch: the last watch of each target. A ledger of 0.1.0 gets it on first use.
 //   - log_location: where the log of each target really is. It is added in the same way.
 //   - console_excerpt: the position in each z/OS console log, and MQ's messages from it. Likewise.
