@@ -44,6 +44,7 @@ type heartbeat struct {
 
 	mu           sync.Mutex
 	failingSince time.Time // zero if the last attempt has succeeded
+	rules        retentionRules
 }
 
 // beat records the state of this agent, and reports whether that has succeeded. It ignores the
@@ -62,6 +63,10 @@ func (d *Daemon) beat(ctx context.Context, state string) bool {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordTimeout)
 	defer cancel()
+	if err := h.rules.update(ctx, d.ledger, d.loaded.Load(), d.Clock.Now()); err != nil {
+		d.Log.Debug("cannot record the new retention rules; the next heartbeat tries again", "err", err)
+	}
+	self.Config.Retention = h.rules.summary(d.Clock.Now())
 	err := d.ledger.Heartbeat(ctx, self)
 	if err == nil {
 		h.failingSince = time.Time{}

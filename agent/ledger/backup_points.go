@@ -35,11 +35,15 @@ func (l *Ledger) RecordBackupPoints(ctx context.Context, target string, byManage
 // ensureManagerTable adds a table with a JSON text for each queue manager to an older ledger.
 // Older versions can ignore it.
 func (w *writeTx) ensureManagerTable(name string) error {
+	return w.ensureTable(name, "target TEXT NOT NULL, queue_manager TEXT NOT NULL, body TEXT NOT NULL, PRIMARY KEY (target, queue_manager)")
+}
+
+func (w *writeTx) ensureTable(name, columns string) error {
 	exists, err := w.ledger.hasTable(w.ctx, w.tx, name)
 	if err != nil || exists {
 		return err
 	}
-	_, err = w.exec("CREATE TABLE " + name + " (target TEXT NOT NULL, queue_manager TEXT NOT NULL, body TEXT NOT NULL, PRIMARY KEY (target, queue_manager))")
+	_, err = w.exec("CREATE TABLE " + name + " (" + columns + ")")
 	return err
 }
 

@@ -46,7 +46,15 @@ type Agent struct {
 // AgentConfig is what the other agents need to know of an agent's configuration. It is empty
 // for an agent of 0.3.0.
 type AgentConfig struct {
-	Targets []string `json:"targets"` // that it runs and watches
+	Targets   []string    `json:"targets"`             // that it runs and watches
+	Retention []Retention `json:"retention,omitempty"` // only in a shared ledger
+}
+
+// Retention is the rules by which an agent keeps the log of some targets.
+type Retention struct {
+	Targets   []string `json:"targets"`
+	Settings  []string `json:"settings"`   // such as "recovery_window = 16d", sorted
+	IsSettled bool     `json:"is_settled"` // it has had them for longer than a change takes to reach all hosts
 }
 
 // IsRunning reports whether the agent has a recent heartbeat.

@@ -82,6 +82,7 @@ type Ledger struct {
 	db        *sql.DB
 	location  string // see Location
 	shared    bool
+	hostID    HostID // set if shared
 	clock     func() time.Time
 	head      headFile
 	readOnly  bool
@@ -109,6 +110,8 @@ func newLedger(db *sql.DB, dir string, options Options) *Ledger {
 	}
 	if l.shared {
 		l.head.name = sharedHeadFileName
+		l.hostID.Name, _ = os.Hostname() // as in the records, even if that is empty
+		l.hostID.Dir, _ = filepath.Abs(dir)
 	}
 	if options.Head != "" {
 		l.head = headFile{fsys.Dir(filepath.Dir(options.Head)), filepath.Base(options.Head)}

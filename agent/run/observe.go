@@ -26,7 +26,7 @@ func (r *runner) observeLog(ctx context.Context, j job, p proposal, cache *query
 	if !j.guarded().NeedsSnapshot(p.Plan.Actions...) && j.window() == 0 && !j.keepsLongerWindow() && !hasHold {
 		return p, nil
 	}
-	snap, err := snapshot.Take(ctx, cache.View(), j.target, j.retention())
+	snap, err := r.snapshotWithPromises(ctx, j, cache.View())
 	if err != nil {
 		return proposal{}, err
 	}

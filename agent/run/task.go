@@ -87,7 +87,7 @@ func (r *runner) runTask(ctx context.Context, j job, shared *targetState) (res r
 		// Perform: each action has a durable intent before it, and a recorded outcome after it.
 		hasActedLast = apply != nil && err == nil && len(checked.Approved.Actions()) > 0
 		if hasActedLast {
-			res.record, round.outcomes, err = apply.perform(ctx, res.record, r.newRound(ctx, j, proposed, checked))
+			res.record, round.outcomes, err = apply.performRound(ctx, res.record, j, proposed, checked)
 		}
 		rounds = append(rounds, round)
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
@@ -81,14 +82,15 @@ func (j job) retentionWithKeptWindow() platform.Retention {
 	return retention
 }
 
-// lossesOfKeptWindow reports the log that the window of another task has lost, unless the plan
-// reports the loss already. The site relies on that window, whichever policy sees the loss first.
+// lossesOfKeptWindow reports the log that a window has lost, unless the plan reports the loss
+// already. The plugin knows neither the windows of other tasks, nor the promises that another host
+// has ended.
 func lossesOfKeptWindow(j job, plan sdk.Plan, snap snapshot.Snapshot) []finding.Finding {
-	if !j.keepsLongerWindow() {
-		return nil
-	}
 	var losses []finding.Finding
 	for _, inv := range snap.Inventories {
+		if !j.keepsLongerWindow() && (j.window() == 0 || !inv.Backups.HasRenewedPromises) {
+			continue
+		}
 		loss, isLost := inv.WindowLoss(j.keptWindow())
 		isReported := slices.ContainsFunc(slices.Concat(plan.Findings, plan.Decision.Findings), func(f finding.Finding) bool {
 			return f.PreventsRecovery() && (f.Object == "" || f.Object == loss.Object && f.IsLossWithin(j.keptWindow()))
@@ -181,20 +183,31 @@ func (r *runner) recordBackupPoints(ctx context.Context, j job, snap snapshot.Sn
 	if err != nil {
 		return err
 	}
-
+	promises, err := r.Ledger.WindowPromises(ctx, j.target.Name)
+	if err != nil {
+		return err
+	}
+	inventories := r.withOwnPromises(j, snap.Inventories, promises)
 	byManager := map[string][]recovery.BackupPoint{}
-	for _, inv := range snap.Inventories {
+	for _, inv := range inventories {
+		if j.traits().ReadsLogOnDemand && inv.Backups.Longest == 0 && len(promises) > 0 {
+			continue // the snapshot lacks the points of these promises
+		}
 		if !slices.Contains(r.Transcripts, j.target.Name) {
 			inv.Backups.Now = now
 		} else if slices.ContainsFunc(inv.Backups.Past, func(p recovery.BackupPoint) bool { return p.At.After(inv.Backups.Now) }) {
 			continue // a newer transcript has been recorded
 		}
+		inv.Backups.Longest = max(inv.Backups.Longest, ledger.LongestPromise(promises)) // other hosts need their points
 		if points, ok := recovery.PointsToRecord(inv, rules); ok || snap.Reverted {
 			byManager[inv.QueueManager] = points
 		}
 	}
 	if len(byManager) == 0 {
 		return nil
+	}
+	if err := r.renewPromise(ctx, j, inventories, byManager, now); err != nil {
+		return err
 	}
 	return r.Ledger.RecordBackupPoints(ctx, j.target.Name, byManager)
 }

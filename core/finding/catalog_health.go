@@ -8,6 +8,7 @@ const (
 	NoEvidence    Code = "no-evidence"
 	AgentLost     Code = "agent-lost"
 	ConfigInvalid Code = "config-invalid"
+	ConfigDiffers Code = "config-differs"
 )
 
 // The results of a site's own check.
@@ -41,6 +42,9 @@ var healthCatalog = []Entry{
 	{Code: ConfigInvalid, Severity: Critical, BlocksDeletion: true,
 		Meaning: "An agent could not reload its configuration. It continues the previous schedules.",
 		Remedy:  "Correct the errors that `mqhk policy validate` shows. The agent then reloads the files."},
+	{Code: ConfigDiffers, Severity: Warning, BlocksDeletion: false,
+		Meaning: "Running agents have had different retention rules for a target for over ten minutes. One can delete log that another keeps.",
+		Remedy:  "Give all these hosts the same policy files. The agents then reload them."},
 	{Code: ScriptAlarm, Severity: Warning, BlocksDeletion: false,
 		Meaning: "A script has exited with 1 (warning) or 2 (critical). The message has its text, and the object is the task and the queue manager.",
 		Remedy:  "Correct what the script reports. The finding ends when the script next exits with 0."},

@@ -34,6 +34,8 @@ type BackupHistory struct {
 	Longest time.Duration
 	// ReleasedBefore is the time of the newest point from which any host has kept a window.
 	ReleasedBefore time.Time
+	// HasRenewedPromises is set if [BackupHistory.WithPromisesSince] has changed a point.
+	HasRenewedPromises bool `json:"-"`
 	// IsDormant is set for a stopped member of a group, which may stay so for years.
 	IsDormant bool
 	// Switches has, on z/OS, the time at which the first segment began, and then the time at which

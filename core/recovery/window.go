@@ -232,14 +232,19 @@ func (d *decider) windowLoss() (finding.Finding, bool) {
 	f := finding.ForTarget(d.QueueManager, finding.SegmentMissing,
 		"%s is inside the recovery window of %s, but %s: backups up to at least %s cannot be rolled forward",
 		what, humanize.Duration(d.rule.Window()), why, point.At.UTC().Format(time.RFC3339)).
-		About(finding.RecoveryWindow).
 		WithMeasurement(usableFor.Truncate(time.Second).Seconds(), finding.Seconds).
 		WithRemedy("Take a new backup now, and find out what removed or damaged the log. Restore it if you have a copy; otherwise see %s.", page)
+	return d.asWindowLoss(f), true
+}
+
+// asWindowLoss returns f with the object that every report of a window's loss in this log has.
+func (inv Inventory) asWindowLoss(f finding.Finding) finding.Finding {
+	f = f.About(finding.RecoveryWindow)
 	f.BlocksDeletion = false
-	if d.SegmentKind == LogDataSets {
-		f.Object = d.QueueManager
+	if inv.SegmentKind == LogDataSets {
+		f.Object = inv.QueueManager
 	}
-	return f, true
+	return f
 }
 
 // brokenPromise returns the newest promised point in the window whose log is incomplete. gap is
@@ -258,12 +263,13 @@ func (d *decider) brokenPromise(gap int) (BackupPoint, bool) {
 		if i+1 == len(points) || !points[i+1].At.After(begin) {
 			continue
 		}
-		// This is the last point before the window. A host with another ledger may have a later
-		// one, and have deleted log rightly. z/OS has no file in which it could say so, but its hosts
-		// must share a ledger. There, if runs were missed, log that ended before the window began
-		// may have expired rightly.
+		// This is the last point before the window. A host with another ledger may have one between
+		// it and the next, and have deleted log rightly. z/OS has no file in which it could say so, but
+		// its hosts must share a ledger. There, if runs were missed, log that ended before the window
+		// began may have expired rightly.
 		missedRuns := points[i+1].At.Sub(p.At) > maxUsualGap
-		mayBeReleased := history.ReleasedBefore.After(p.At) || missedRuns && d.endedBeforeWindow(gap)
+		wasReleased := history.ReleasedBefore.After(p.At) && history.ReleasedBefore.Before(points[i+1].At)
+		mayBeReleased := wasReleased || missedRuns && d.endedBeforeWindow(gap)
 		isKeptByAll := gap >= 0 && d.Segments[gap].To >= points[i+1].KeepFrom
 		return p, isKeptByAll || !mayBeReleased
 	}

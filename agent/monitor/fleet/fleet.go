@@ -78,6 +78,8 @@ type Fleet struct {
 	listings      map[string]int64                  // the row of the last run that could list a store
 	leases        map[[2]string]ledger.ExpiredLease // by target and task
 	watches       map[string]record.Watch           // by target
+	promises      map[string][]ledger.WindowPromise // likewise
+	agentRules    map[string][]agentRules           // likewise
 	tasks         []expectedTask
 	stores        []monitor.Store
 	stateDisk     disk.Disk            // at the last status
@@ -93,7 +95,7 @@ func New(l *ledger.Ledger, config Config) *Fleet {
 	return &Fleet{
 		ledger: l, host: host, config: config, loaded: l == nil, reading: semaphore.NewWeighted(1),
 		runsByTask: map[string]map[string]*taskRuns{}, verifications: map[string]map[string]logged{}, listings: map[string]int64{},
-		watches: map[string]record.Watch{},
+		watches: map[string]record.Watch{}, promises: map[string][]ledger.WindowPromise{},
 	}
 }
 
@@ -189,9 +191,15 @@ func (f *Fleet) read(ctx context.Context, s *Status) error {
 	if err != nil {
 		return err
 	}
+	promises, err := f.ledger.AllWindowPromises(ctx)
+	if err != nil {
+		return err
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.watches = watches
+	f.promises = promises
+	f.agentRules = rulesByTarget(agents)
 	s.hasWatches = true
 	f.loaded = true
 	f.evaluated = time.Time{}

@@ -113,8 +113,13 @@ func (f *Fleet) refresh(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
+	promises, err := f.ledger.WindowPromises(ctx, name)
+	if err != nil {
+		return err
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	f.promises[name] = promises
 	if watch.Target != "" {
 		f.watches[name] = watch
 	}

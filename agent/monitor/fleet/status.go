@@ -48,7 +48,7 @@ func (s Status) Covers(target, task string) bool {
 		host, isScheduled := t.otherSchedules[task]
 		return isScheduled && a.Host == host && a.State == ledger.AgentRunning
 	})
-	return !t.OtherHost && !isOfOtherPolicy && !isOfOtherAgent
+	return !t.OtherHost && !isOfOtherPolicy && !isOfOtherAgent && !s.isLossOfOtherAgent(t, task)
 }
 
 // Target is the health of a target.
@@ -69,7 +69,8 @@ type Target struct {
 	Disks    disk.List   `json:"disks,omitempty"`     // likewise
 	Tasks    []Task      `json:"tasks"`
 
-	otherSchedules map[string]string // the other hosts that have scheduled tasks which this configuration lacks, by task
+	otherSchedules map[string]string      // the other hosts that have scheduled tasks which this configuration lacks, by task
+	otherLosses    []ledger.WindowPromise // see [Status.isLossOfOtherAgent]
 }
 
 // Task is the health of a task on a target.
@@ -166,6 +167,8 @@ func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, now time.
 	_, t.Simulated = f.clocks[target.Name]
 	evidence := f.evidence(target, tasks, now)
 	t.Findings = f.openFindings(target, tasks, evidence, now)
+	f.addPromisedLosses(t, evidence)
+	t.Findings = append(t.Findings, differingRules(t.Name, f.agentRules[t.Name])...)
 
 	others := maps.Clone(f.runsByTask[t.Name])
 	isManaged := f.config.Selected
@@ -176,7 +179,7 @@ func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, now time.
 		isManaged = isManaged || task.isChosen
 		f.addOverdue(t, task, tasks, now, evidence)
 		health := t.taskHealth(name, task.entry.Settings.Mode, runs)
-		health.lacksEvidence = evidence.NeedsRun(task.Plugin)
+		health.lacksEvidence = evidence.NeedsRun(task.Plugin) || f.hasOutdatedPromise(t.Name, name, evidence)
 		if space := evidence.Watch.Disks.LogSpace(); space != nil && task.UsesStrategy() {
 			health.Measurements.LogSpace = space
 		}

@@ -110,14 +110,23 @@ func (s *site) promisedBackups(usableSince time.Time) []backup {
 	})
 }
 
-// rollForward recovers a copy of the site from each backup in turn. The copy has the site's path,
-// because ledgers record paths. After an error, it stays there.
-func (s *site) rollForward(backups ...backup) error {
+// useCopy replaces the site with a copy, until the returned function is called. The copy has the
+// site's path, because ledgers record paths.
+func (s *site) useCopy() (discard func()) {
 	original := filepath.Join(s.dir, "original")
 	s.check(os.Rename(s.path(""), original))
 	s.check(exec.CommandContext(s.t.Context(), "cp", "-Rp", original, s.path("")).Run()) // with modes and times
 	trace := s.trace
+	return func() {
+		s.trace = trace
+		s.check(os.RemoveAll(s.path("")))
+		s.check(os.Rename(original, s.path("")))
+	}
+}
 
+// rollForward recovers a copy of the site from each backup in turn. After an error, the copy stays.
+func (s *site) rollForward(backups ...backup) error {
+	discard := s.useCopy()
 	want := s.messages()
 	for _, b := range backups {
 		s.must(s.sim("fault", target, "crash"))
@@ -136,10 +145,7 @@ func (s *site) rollForward(backups ...backup) error {
 			s.recovered = append(s.recovered, b)
 		}
 	}
-
-	s.trace = trace
-	s.check(os.RemoveAll(s.path("")))
-	s.check(os.Rename(original, s.path("")))
+	discard()
 	return nil
 }
 

@@ -25,6 +25,8 @@
 // The agent's clock is the estate's, so it never jumps. The target's clock does not jump on z/OS,
 // which has no such fault, or back on IBM i; see docs/limits.md.
 //
+// TestStaleHost has two hosts with one PostgreSQL ledger and different configurations.
+//
 // A site depends only on its number and MQHK_SEED. A failure prints its commands.
 //
 //	go test -tags integration ./tests/recovery/window                             # a fixed sample

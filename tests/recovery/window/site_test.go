@@ -150,9 +150,11 @@ func (s *site) setPolicy(p policy) {
 		`policy "nightly" {`, `mode = "apply"`,
 		fmt.Sprintf(`task %q "logs" {`, plugin),
 		fmt.Sprintf(`targets = ["%s/*"]`, s.platform),
-		fmt.Sprintf(`%s = "%.0fh"`, p.setting, p.window.Hours()),
 		fmt.Sprintf("strategy = %q", p.strategy),
 		fmt.Sprintf("unsaved = %q", p.unsaved),
+	}
+	if p.window > 0 {
+		lines = append(lines, fmt.Sprintf(`%s = "%.0fh"`, p.setting, p.window.Hours()))
 	}
 	if p.hasStore {
 		lines = append(lines, `store = "vault"`)

@@ -23,13 +23,19 @@ var (
 
 func TestMain(m *testing.M) { harness.Main(m) }
 
-func TestRandomSites(t *testing.T) {
-	first, last := 1, testrun.Pick(1, 40)
+// siteRange returns the numbers of the sites to test: those of the flag, or else 1 to count.
+func siteRange(t *testing.T, count int) (first, last int) {
+	first, last = 1, count
 	if *sitesFlag != "" {
 		if _, err := fmt.Sscanf(*sitesFlag, "%d-%d", &first, &last); err != nil {
 			t.Fatalf("-sites %s: %v; use FIRST-LAST", *sitesFlag, err)
 		}
 	}
+	return first, last
+}
+
+func TestRandomSites(t *testing.T) {
+	first, last := siteRange(t, testrun.Pick(1, 40))
 	var sites, backups, recoveries atomic.Int64
 	t.Cleanup(func() {
 		t.Logf("%d sites rolled %d backups forward, in %d recoveries", sites.Load(), backups.Load(), recoveries.Load())

@@ -1,0 +1,45 @@
+package service
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// RetentionSettings returns the settings that decide which log of a target is kept, and where, in a
+// form that agents can compare. The names of policies, their schedules and all paths do not count.
+func (s *Session) RetentionSettings(target mq.Target) []string {
+	var settings []string
+	add := func(isSet bool, name string, value any) {
+		if isSet {
+			settings = append(settings, fmt.Sprintf("%s = %v", name, value))
+		}
+	}
+	window := run.LongestWindow(s.bindingWindows(target)).Length()
+	for _, policy := range s.knownPolicies() {
+		for _, task := range tasksOn(target, policy) {
+			if policy.ModeOf(task) != policies.Apply || !task.UsesStrategy() {
+				continue
+			}
+			c := run.ConstraintOf(policy, task)
+			window = max(window, c.Rule.RecoveryWindow)
+			add(true, "mode", policies.Apply)
+			add(true, "strategy", c.Rule.Strategy)
+			add(true, "unsaved", c.Rule.Unsaved)
+			add(true, "margin", c.Rule.Margin)
+			add(true, "keep_newest", c.Rule.KeepNewest)
+			add(c.Rule.MinAge > 0, "min_age", humanize.Duration(c.Rule.MinAge))
+			add(c.Rule.TrustErrorLog, "trust_error_log", true)
+			add(c.Rule.DeletesUnlisted, "allow", policies.AllowDeleteUnlistedArchiveLogs)
+			add(c.Generations > 0, "page_set_generations", c.Generations)
+			add(task.Store != "", "store", task.Store)
+		}
+	}
+	add(window > 0, "recovery_window", humanize.Duration(window))
+	slices.Sort(settings)
+	return slices.Compact(settings)
+}
