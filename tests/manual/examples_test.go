@@ -3,25 +3,19 @@ package manual
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
 
-	"github.com/hashicorp/hcl/v2"
-	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/spf13/cobra"
 
 	"github.com/mqhk/mqhk/cmd/mqhk/mqhktest"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
-	"github.com/mqhk/mqhk/policies"
 	"github.com/mqhk/mqhk/tests/internal/harness"
 )
 
@@ -172,73 +166,6 @@ func findCommand(root *cobra.Command, words string) (*cobra.Command, string) {
 		return nil, "no such subcommand"
 	}
 	return cmd, ""
-}
-
-var (
-	// hclBlock matches a Markdown code block of configuration.
-	hclBlock = lazyregexp.New("(?ms)^```hcl\n(.*?)^```$")
-	// errorMarker matches the comment that marks a deliberate error in an example.
-	errorMarker = lazyregexp.New(`# ERROR: ([^#\n]*[^#\s])`)
-)
-
-// Every configuration example loads without warnings, with the built-in plugins,
-// connections and stores. Two comments in an example change this:
-//
-//	# ...          the example is a fragment, and only its syntax is checked
-//	# ERROR: text  loading must fail with an error that contains text
-func TestDocumentedConfigurationsAreValid(t *testing.T) {
-	checks := mqhktest.NewApp().Service().Checks()
-	complete := 0
-	for page, text := range readDocs(t) {
-		for _, match := range hclBlock.FindAllStringSubmatch(text, -1) {
-			example := match[1]
-			// TestPluginsPage loads the examples of its page after it has built their plugin.
-			if strings.Contains(example, "# ...") || page == "docs/plugins.md" {
-				if _, diags := hclsyntax.ParseConfig([]byte(example), page, hcl.InitialPos); diags.HasErrors() {
-					t.Errorf("%s: %v in\n%s", page, diags, example)
-				}
-				continue
-			}
-			complete++
-			if runtime.GOOS == "windows" { // the path of a program must be absolute
-				example = strings.ReplaceAll(example, `command = ["/`, `command = ["C:/`)
-			}
-			if err := checkConfigurationExample(t, checks, example); err != nil {
-				t.Errorf("%s: %v in\n%s", page, err, example)
-			}
-		}
-	}
-	if complete < 10 {
-		t.Errorf("found only %d complete examples in the documentation; check the pattern", complete)
-	}
-}
-
-// checkConfigurationExample loads example and compares the result with its error markers.
-func checkConfigurationExample(t *testing.T, checks policies.Checks, example string) error {
-	t.Helper()
-	path := filepath.Join(t.TempDir(), "example.hcl")
-	if err := os.WriteFile(path, []byte(example), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(filepath.Join(filepath.Dir(path), "ledger.url"), []byte("postgres://db.example.com/mqhk"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	config, err := policies.Load(checks, path)
-	markers := errorMarker.FindAllStringSubmatch(example, -1)
-	var diags policies.Diagnostics
-	errors.As(err, &diags)
-	for _, marker := range markers {
-		if !slices.ContainsFunc(diags, func(d policies.Diagnostic) bool { return strings.Contains(d.String(), marker[1]) }) {
-			return fmt.Errorf("no error contains %q", marker[1])
-		}
-	}
-	switch {
-	case len(markers) > 0:
-		return nil
-	case err == nil && len(config.Warnings) > 0:
-		return fmt.Errorf("warnings: %w", config.Warnings)
-	}
-	return err
 }
 
 // transcriptBlock matches a code block that contains a transcript, which is recognized by

@@ -3,9 +3,20 @@
 package manual
 
 import (
+	"os"
+	"path/filepath"
+	"strings"
 	"testing"
 
+	"github.com/mqhk/mqhk/plugins/sdk/serve"
 	"github.com/mqhk/mqhk/tests/internal/harness"
 )
 
-func TestMain(m *testing.M) { harness.Main(m) }
+func TestMain(m *testing.M) {
+	name := strings.TrimPrefix(filepath.Base(os.Args[0]), "mqhk-plugin-")
+	if plugin, ok := standIns[name]; ok {
+		serve.Plugin(plugin)
+		return
+	}
+	harness.Main(m)
+}
