@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/wneessen/go-mail"
+	"github.com/wneessen/go-mail/smtp"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/internal/tlsconfig"
@@ -59,8 +60,8 @@ func deliver(ctx context.Context, config policies.Channel, send sender, m Messag
 	case ctx.Err() != nil:
 		text = "stopped before the message was delivered"
 	case sendCtx.Err() != nil:
-		setting := map[string]string{policies.Webhook: "url", policies.Email: "server", policies.Command: "command"}[config.Kind]
-		text = fmt.Sprintf(`timed out after %s; check %q or raise "timeout"`, config.Timeout, setting)
+		setting := map[string]string{policies.Webhook: `"url"`, policies.Email: `"server" and "tls"`, policies.Command: `"command"`}[config.Kind]
+		text = fmt.Sprintf(`timed out after %s; check %s, or raise "timeout"`, config.Timeout, setting)
 	}
 	secrets := []string{config.URL.Reveal(), config.Token.Reveal(), config.Password.Reveal()}
 	if u, err := url.Parse(config.URL.Reveal()); err == nil && config.URL.From() != "" {
@@ -123,7 +124,6 @@ func sendEmail(ctx context.Context, config policies.Channel, settings *tls.Confi
 	errs := []error{msg.From(config.From), msg.To(config.To...)}
 	msg.Subject(m.Title)
 	msg.SetGenHeader("Auto-Submitted", "auto-generated") // RFC 3834: no automatic replies
-	msg.SetBodyString(mail.TypeTextPlain, m.Text)
 	for _, r := range m.reports {
 		errs = append(errs, msg.AttachReader(r.name, bytes.NewReader(r.html), mail.WithFileContentType(mail.TypeTextHTML)))
 	}
@@ -147,7 +147,7 @@ func sendEmail(ctx context.Context, config policies.Channel, settings *tls.Confi
 		return conn, nil
 	}
 	// The longer timeout lets that of ctx expire first.
-	options := []mail.Option{mail.WithDialContextFunc(dial), mail.WithTLSConfig(settings), mail.WithTimeout(2 * config.Timeout), mail.WithoutRset()}
+	options := []mail.Option{mail.WithDialContextFunc(dial), mail.WithTLSConfig(settings), mail.WithTimeout(2 * config.Timeout)}
 	if config.TLS != policies.StartTLS {
 		options = append(options, mail.WithTLSPolicy(mail.NoTLS))
 	}
@@ -160,26 +160,58 @@ func sendEmail(ctx context.Context, config policies.Channel, settings *tls.Confi
 		return fmt.Errorf(`%w; check "server"`, err)
 	}
 	conn, err := client.DialToSMTPClientWithContext(ctx)
-	if err == nil {
-		err = client.SendWithSMTPClient(conn, msg)
-		_ = client.CloseWithSMTPClient(conn) // a failed QUIT must not repeat the message
+	switch {
+	case err != nil && strings.Contains(err.Error(), "SMTP AUTH"):
+		return fmt.Errorf(`%w; check "username" and "password"`, err)
+	case err != nil:
+		return connectionError(err, `"server" and "tls"`)
 	}
-	return emailError(err)
+	defer func() { _ = client.CloseWithSMTPClient(conn) }() // a failed QUIT must not repeat the message
+	return submitEmail(conn, msg, m)
 }
 
-// emailError names the setting that an error of go-mail is about.
-func emailError(err error) error {
-	var sendErr *mail.SendError
-	switch {
-	case err == nil:
-		return nil
-	case errors.As(err, &sendErr):
-		settings := map[mail.SendErrReason]string{mail.ErrSMTPMailFrom: `"from" and "username"`, mail.ErrSMTPRcptTo: `"to"`}
-		return fmt.Errorf("%w; check %s", err, cmp.Or(settings[sendErr.Reason], `"server"`))
-	case strings.Contains(err.Error(), "SMTP AUTH"):
-		return fmt.Errorf(`%w; check "username" and "password"`, err)
+// submitEmail sends msg with the text of m to the recipients that the server accepts. go-mail
+// would send it to none if one is refused, such as an administrator who has left. The others
+// read of the refusal in the message; an error would make the agent repeat it to them.
+func submitEmail(conn *smtp.Client, msg *mail.Msg, m Message) error {
+	from, _ := msg.GetSender(false) // both have been set
+	recipients, _ := msg.GetRecipients()
+	if err := conn.Mail(from); err != nil {
+		return fmt.Errorf(`the server refused the sender %s: %w; check "from" and "username"`, from, err)
 	}
-	return connectionError(err, `"server" and "tls"`)
+	var refused []string
+	for _, recipient := range recipients {
+		if err := conn.Rcpt(recipient); err != nil {
+			refused = append(refused, fmt.Sprintf("%s: %v", recipient, err))
+		}
+	}
+	refusal := "the server refused the recipient " + strings.Join(refused, ", and ")
+	if len(refused) == len(recipients) {
+		return fmt.Errorf(`%s; check "to" and "username"`, refusal)
+	}
+	text := m.Text
+	if len(refused) > 0 {
+		text += fmt.Sprintf("\nNot everyone got this message: %s; correct \"to\" in the notify block.\n", refusal)
+	}
+	msg.SetBodyString(mail.TypeTextPlain, text)
+	if err := writeEmail(conn, msg); err != nil {
+		return fmt.Errorf(`sending the message: %w; check "server"`, err)
+	}
+	if len(refused) > 0 && m.Type == typeTest {
+		return fmt.Errorf(`%s, and accepted the others; check "to"`, refusal)
+	}
+	return nil
+}
+
+func writeEmail(conn *smtp.Client, msg *mail.Msg) error {
+	w, err := conn.Data()
+	if err != nil {
+		return err
+	}
+	if _, err := msg.WriteTo(w); err != nil {
+		return err
+	}
+	return w.Close()
 }
 
 func sendCommand(ctx context.Context, config policies.Channel, body []byte) error {

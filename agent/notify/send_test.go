@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"mime"
 	"mime/multipart"
+	"mime/quotedprintable"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -198,7 +199,7 @@ func TestEmailErrors(t *testing.T) {
 		{func(c *policies.Channel) { c.Server = plain.Server }, "does not support STARTTLS"},
 		{func(c *policies.Channel) { c.Server = "127.0.0.1:1" }, `check "server"`},
 		{func(c *policies.Channel) { c.TLS = policies.ImplicitTLS }, `"tls"`},
-		{func(c *policies.Channel) { c.To = []string{"unknown@example.com"} }, `check "to"`},
+		{func(c *policies.Channel) { c.To = []string{"unknown@example.com"} }, `check "to" and "username"`},
 		{func(c *policies.Channel) { c.To = []string{"busy@example.com"} }, "451"},
 	} {
 		config := valid
@@ -207,14 +208,27 @@ func TestEmailErrors(t *testing.T) {
 	}
 }
 
+// One address that no longer exists does not keep an alarm from the other recipients.
+func TestEmailWithRefusedRecipient(t *testing.T) {
+	config, received := startMailServer(t, policies.StartTLS)
+	config.To = []string{"unknown@example.com", "ops@example.com"}
+	if err := deliver(t.Context(), config, send, Message{Type: typeAlert, Text: "QM1 is down"}); err != nil {
+		t.Fatalf("the alarm would be repeated: %v", err)
+	}
+	msg := must(mail.ReadMessage(strings.NewReader(testrun.Receive(t, received))))
+	wantText(t, string(must(io.ReadAll(quotedprintable.NewReader(msg.Body)))), "QM1 is down", "refused the recipient <unknown@example.com>: 550")
+	wantError(t, Test(t.Context(), config), "<unknown@example.com>", `check "to"`)
+}
+
+// A server that expects implicit TLS is silent too, so the advice for e-mail names "tls".
 func TestSilentServerTimesOut(t *testing.T) {
 	listener := must(net.Listen("tcp", "127.0.0.1:0"))
 	defer listener.Close()
-	for _, config := range []policies.Channel{
-		loadChannel(t, `kind = "webhook"`, fmt.Sprintf(`url = "http://%s/"`, listener.Addr())),
-		loadChannel(t, `kind = "email"`, fmt.Sprintf("server = %q", listener.Addr()), `from = "a@example.com"`, `to = ["b@example.com"]`),
+	for setting, config := range map[string]policies.Channel{
+		`"url"`: loadChannel(t, `kind = "webhook"`, fmt.Sprintf(`url = "http://%s/"`, listener.Addr())),
+		`"tls"`: loadChannel(t, `kind = "email"`, fmt.Sprintf("server = %q", listener.Addr()), `from = "a@example.com"`, `to = ["b@example.com"]`),
 	} {
 		config.Timeout = 50 * time.Millisecond
-		wantError(t, Test(t.Context(), config), "timed out after 50ms")
+		wantError(t, Test(t.Context(), config), "timed out after 50ms", setting)
 	}
 }
