@@ -20,6 +20,9 @@ const moveAdvice = `see "Move from SQLite" in docs/guides/postgresql.md`
 // every active hold and note.
 func Import(ctx context.Context, dir string, options Options) (imported int, err error) {
 	entries, err := readLocalEntries(ctx, dir, true /* forImport */)
+	if errors.Is(err, ErrNotExist) {
+		return 0, fmt.Errorf("there is no SQLite ledger in %s; if mqhk has run on this host, name its state directory with --state; otherwise there is nothing to import", dir)
+	}
 	if err != nil {
 		return 0, err
 	}

@@ -140,10 +140,15 @@ func (s *Service) Holds(ctx context.Context, source Source, patterns []string) (
 		return []Hold{}, err
 	}
 	defer sess.close()
-	if err := sess.state.Ledger.VerifyIncrementally(ctx); err != nil {
+	sess.warnIfLedgerBroken(ctx)
+	return sess.readHolds(ctx, sess.targets.list)
+}
+
+// warnIfLedgerBroken warns that a list of holds or notes may lack some.
+func (s *Session) warnIfLedgerBroken(ctx context.Context) {
+	if err := s.state.Ledger.VerifyIncrementally(ctx); err != nil {
 		s.Log.Warn("this list may be incomplete", "err", err)
 	}
-	return sess.readHolds(ctx, sess.targets.list)
 }
 
 // readHolds returns the holds that have not been lifted.
@@ -274,6 +279,7 @@ func (s *Service) Notes(ctx context.Context, source Source, patterns []string) (
 		return []ledger.Note{}, err
 	}
 	defer sess.close()
+	sess.warnIfLedgerBroken(ctx)
 	return sess.readNotes(ctx, sess.state.Ledger)
 }
 

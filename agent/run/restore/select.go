@@ -22,7 +22,7 @@ import (
 
 // Errors from selecting the segments to restore.
 var (
-	ErrNoCopy    = errors.New("no readable store has a verified copy of it")
+	ErrNoCopy    = errors.New("no readable store has a verified copy of it; mqhk archive list shows whether there is a damaged one")
 	ErrNoRange   = errors.New("invalid range")
 	ErrAmbiguous = errors.New("the stores have several segments with this name, and none belongs to the current chain")
 )

@@ -105,6 +105,8 @@ func parseURL(url string) (*pgx.ConnConfig, error) {
 		return nil, fmt.Errorf(`"url" in the ledger block names a file that cannot be read: %w`, fileErr)
 	case err != nil && strings.Contains(err.Error(), "sslmode is invalid"):
 		return nil, errors.New(`"url" in the ledger block has an invalid sslmode; write sslmode=verify-full`)
+	case err != nil && strings.Contains(err.Error(), "unable to add CA"):
+		return nil, errors.New(`"url" in the ledger block has an sslrootcert without a certificate; name a PEM file with that of the server's CA`)
 	case err != nil: // it quotes the URL
 		return nil, errors.New(`"url" in the ledger block has an invalid part or parameter; ` + advice)
 	}
