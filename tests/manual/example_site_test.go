@@ -38,6 +38,8 @@ const (
 	closedAddress = "127.0.0.1:1"
 	// secretText is in every password, token and secret URL.
 	secretText = "s3cr3t"
+	// emptyScript stands for a site's own program.
+	emptyScript = "#!/bin/sh\n"
 )
 
 var (
@@ -48,6 +50,7 @@ var (
 	pathArgument  = lazyregexp.New(`(?m)\b(\w+_file|known_hosts|path|directory|read) *= *\[?"([^"]+)"`)
 	taskPlugin    = lazyregexp.New(`\btask "(\w+)"`)
 	scriptName    = lazyregexp.New(`\bcommand *= *\["(\w+)"`)
+	programPath   = lazyregexp.New(`\b(?:command|archive|verify|restore) *= *\["(/[^"]+)"`)
 	storeName     = lazyregexp.New(`(?m)^store ("[^"]+")`)
 	targetBlock   = lazyregexp.New(`(?m)^(?:queue_manager|sharing_group) "`)
 	policyBlock   = lazyregexp.New(`(?m)^policy "`)
@@ -105,6 +108,11 @@ func (s *exampleSite) path(name string) string {
 }
 
 func (s *exampleSite) write(name, content string) { harness.WriteFile(s.t, s.path(name), content) }
+
+func (s *exampleSite) install(name, program string) {
+	s.write(name, program)
+	s.must(os.Chmod(s.path(name), 0o700))
+}
 
 func (s *exampleSite) run(line string) { harness.Run(s.t, strings.Fields(line)...) }
 
@@ -174,8 +182,11 @@ func (s *exampleSite) secret(argument string) string {
 	return secretText
 }
 
-// addFiles creates the files and directories that arguments name.
+// addFiles creates the files, directories and programs that arguments name.
 func (s *exampleSite) addFiles() {
+	for _, match := range programPath.FindAllStringSubmatch(s.example, -1) {
+		s.install(match[1], emptyScript)
+	}
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	s.must(err)
 	keyDER, err := x509.MarshalECPrivateKey(key)
@@ -211,12 +222,8 @@ func (s *exampleSite) addPlugins() {
 			dir = match[2]
 		}
 	}
-	install := func(name, content string) {
-		s.write(dir+"/"+name, content)
-		s.must(os.Chmod(s.path(dir+"/"+name), 0o700))
-	}
 	for _, match := range scriptName.FindAllStringSubmatch(s.example, -1) {
-		install(match[1], "#!/bin/sh\nexit 0\n")
+		s.install(dir+"/"+match[1], emptyScript)
 	}
 	for _, match := range taskPlugin.FindAllStringSubmatch(s.example, -1) {
 		name := match[1]
@@ -228,7 +235,7 @@ func (s *exampleSite) addPlugins() {
 		}
 		program, err := os.ReadFile(harness.ThirdPartyPluginFile(s.t, name))
 		s.must(err)
-		install("mqhk-plugin-"+name, string(program))
+		s.install(dir+"/mqhk-plugin-"+name, string(program))
 		s.run("plugin lock " + name)
 	}
 }
