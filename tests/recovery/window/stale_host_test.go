@@ -46,6 +46,7 @@ type pair struct {
 	// wasBroken is set if a backup could not be rolled forward since the first host's last run.
 	wasBroken bool
 	alarms    int
+	needed    []int // for each backup, the oldest segment of the recovery points just before it
 }
 
 // TestStaleHost lets two hosts run and prune in a random order. After each command, the first host
@@ -137,6 +138,7 @@ func (p *pair) nextPeriod(host hostConfig) {
 		p.advance(time.Minute)
 	}
 	p.recordImages()
+	p.needed = append(p.needed, p.logs()[0].needed)
 	p.command(host, "run --apply")
 	p.use(host)
 	p.backUp()
@@ -176,7 +178,7 @@ func (p *pair) checkStatus() bool {
 	begin := p.now().Add(-p.first.window)
 	oldest := slices.IndexFunc(p.backups, func(b backup) bool { return b.started.After(begin) })
 	isBroken := !p.rollsForward(p.backups[oldest])
-	p.wasBroken = p.wasBroken || isBroken || hasAlarm && oldest > 0 && !p.rollsForward(p.backups[oldest-1])
+	p.wasBroken = p.wasBroken || isBroken || hasAlarm && p.mayLackLog(max(oldest-1, 0))
 	switch {
 	case isBroken && !hasAlarm:
 		p.t.Fatalf("the backup of %s does not roll forward, but there is no alarm", p.backups[oldest].started)
@@ -192,6 +194,13 @@ func (p *pair) checkStatus() bool {
 		p.alarms++
 	}
 	return hasAlarm
+}
+
+// mayLackLog reports whether a backup does not roll forward, or has lost the segment of its media
+// recovery point. mqhk assumes that it needs that segment; see docs/limits.md.
+func (p *pair) mayLackLog(i int) bool {
+	kept := append(p.segments("estate/systems/*/"+p.segmentFiles), p.storedSegments()...)
+	return !p.isZOS() && !slices.Contains(kept, p.needed[i]) || !p.rollsForward(p.backups[i])
 }
 
 // rollsForward tries a backup in a copy of the site, with the first host's store and without the shared ledger.
