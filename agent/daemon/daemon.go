@@ -115,6 +115,7 @@ func withDaemon(ctx context.Context, s *service.Service, selection service.Selec
 // fleetConfig makes the evidence age by a simulated clock, which is ahead of the estate's files.
 func (d *Daemon) fleetConfig(loaded *loadedConfig) fleet.Config {
 	config := loaded.FleetConfig()
+	config.AgentID = d.heartbeat.id
 	saved := config.Clocks
 	config.Clocks = func() map[string]time.Time {
 		if !d.Clock.Simulated {
@@ -219,11 +220,11 @@ func (d *Daemon) runScheduled(ctx context.Context, scheduled ScheduledRun) (reco
 		}
 	}()
 	rec, err := d.runTask(ctx, scheduled)
-	if err != nil && (rec.Run.Finished == "" || errors.Is(ctx.Err(), context.DeadlineExceeded)) {
+	if err != nil && !isAbandoned(rec) && (rec.Run.Finished == "" || errors.Is(ctx.Err(), context.DeadlineExceeded)) {
 		d.recordFailure(ctx, scheduled, started, err)
 	}
 	if err := d.noteMakeUp(ctx, scheduled, rec, err); err != nil {
-		d.logger(scheduled).Warn("this run will not be made up", "err", err)
+		d.logger(scheduled).Warn("cannot record that this apply has left work; a make-up run may not follow", "err", err)
 	}
 	return rec, err
 }

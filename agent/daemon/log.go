@@ -49,6 +49,10 @@ func (s *Scheduler) logResult(ctx context.Context, r ScheduledRun, res *result) 
 		level = slog.LevelWarn
 		message = "run stopped"
 		outcome = run.Interrupted
+	case isAbandoned(res.rec) || errors.Is(res.err, run.ErrNotRecorded):
+		level = slog.LevelWarn
+		message = "run abandoned; it will be repeated"
+		outcome = run.Interrupted
 	case res.err != nil || outcome == run.Failed:
 		level = slog.LevelError
 		message = "run failed"
@@ -80,7 +84,7 @@ func (s *Scheduler) logResult(ctx context.Context, r ScheduledRun, res *result) 
 	log := s.logger(r).With("run", res.rec.Run.ID)
 	log.Log(ctx, level, message, attrs...) //nolint:sloglint // the message is one of a few constants
 	for _, group := range repeat.Group(findings, code) {
-		if f := group[0]; f.Severity == finding.Critical && f.Code != finding.TaskFailed {
+		if f := group[0]; f.Severity == finding.Critical && f.Code != finding.TaskFailed && !isAbandoned(res.rec) {
 			log.Error("critical finding", "code", f.Code, "count", len(group), "message", f.Message)
 		}
 	}

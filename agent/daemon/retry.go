@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/ledger"
@@ -29,6 +30,11 @@ type result struct {
 	rec     record.Record // has no targets if the run failed before it claimed one
 	err     error
 	elapsed time.Duration
+}
+
+// isAbandoned reports whether a run was cut short, and is to be repeated; see [record.Target].
+func isAbandoned(rec record.Record) bool {
+	return slices.ContainsFunc(rec.Targets, func(t record.Target) bool { return t.Abandoned })
 }
 
 // sleep waits for d. It returns false if ctx is cancelled first.
@@ -83,16 +89,27 @@ func (r *result) blockedBy() string {
 // attempt reconciles the open intents and plans again. A run that used up its timeout or its
 // retries is not repeated.
 func (s *Scheduler) isUnfinished(ctx context.Context, r ScheduledRun, res *result) bool {
+	if isAbandoned(res.rec) {
+		return true
+	}
 	failedOtherwise := res.err != nil && !errors.Is(res.err, run.ErrNotRecorded)
 	if failedOtherwise || res.rec.Run.Outcome == run.Skipped || run.Retryable(res.rec, res.err) {
 		return false
 	}
+	return s.scheduledRunState(ctx, r) == ledger.StateRunning
+}
+
+// scheduledRunState returns the state of r in the ledger. It is StateRunning if that is unknown.
+func (s *Scheduler) scheduledRunState(ctx context.Context, r ScheduledRun) string {
 	claim := ledger.ScheduledRun{Target: r.Target.Name, Task: r.Task.Name, Key: r.Key}
 	if r.Trigger != "" {
 		claim.Task = run.TriggeredName(claim.Task)
 	}
 	state, err := s.Ledger.ScheduledRunState(ctx, claim)
-	return err != nil || state == ledger.StateRunning
+	if err != nil {
+		return ledger.StateRunning
+	}
+	return state
 }
 
 // attemptWithRetries attempts a run, and again while its target cannot be reached or its

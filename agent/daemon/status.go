@@ -110,7 +110,8 @@ func (d *Daemon) recordFailure(ctx context.Context, scheduled ScheduledRun, star
 	if errors.Is(ctx.Err(), context.Canceled) || errors.Is(cause, ErrUnscheduled) || errors.Is(cause, errBlackout) || errors.Is(cause, run.ErrNotRecorded) {
 		return
 	}
-	if errors.Is(cause, context.DeadlineExceeded) && ctx.Err() != nil {
+	isTimeout := errors.Is(cause, context.DeadlineExceeded) && ctx.Err() != nil
+	if isTimeout {
 		cause = context.Cause(ctx)
 	}
 	task := scheduled.Task
@@ -134,6 +135,9 @@ func (d *Daemon) recordFailure(ctx context.Context, scheduled ScheduledRun, star
 
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordTimeout)
 	defer cancel()
+	if isTimeout && d.scheduledRunState(ctx, scheduled) == ledger.StateDone { // by another agent, while this one was suspended
+		return
+	}
 	err := d.ledger.BeginRun(ctx, rec)
 	if err == nil {
 		err = d.ledger.FinishRun(ctx, rec)

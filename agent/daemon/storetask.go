@@ -29,6 +29,7 @@ type storeRun struct {
 	task   Task
 	target mq.Target
 	rec    record.Record
+	lease  *operation.Lease // nil in a recheck
 }
 
 func newStoreRun(s *service.Session, task Task, options run.Options) *storeRun {
@@ -47,7 +48,7 @@ func (r *storeRun) perform(ctx context.Context, options run.Options) error {
 	if r.task.StoreTask.Operation == policies.VerifyStore { // it does not need the target
 		return r.verify(ctx)
 	}
-	err := r.Prune(ctx, prune.Options{Env: r.env, Target: r.target, Store: r.task.StoreTask.Store, Record: &r.rec, CheckConfig: options.CheckConfig})
+	err := r.Prune(ctx, prune.Options{Env: r.env, Target: r.target, Store: r.task.StoreTask.Store, Record: &r.rec, Lease: r.lease, CheckConfig: options.CheckConfig})
 	if err == nil || r.rec.Run.Finished != "" {
 		return err
 	}
@@ -65,7 +66,8 @@ func recheckStoreTask(ctx context.Context, s *service.Session, task Task, option
 	if ctx.Err() != nil || !isNews(r.rec) {
 		return r.rec, ctx.Err()
 	}
-	return r.rec, r.record(ctx)
+	err := r.record(ctx)
+	return r.rec, err
 }
 
 // runStoreTask verifies or prunes the copies of the task's only target. Like [run.Run], it
@@ -76,11 +78,11 @@ func runStoreTask(ctx context.Context, s *service.Session, task Task, options ru
 	if options.Trigger != "" {
 		claim.Task = run.TriggeredName(claim.Task)
 	}
-	outages := r.env.Ledger.Outages()
 	lease, err := r.env.AcquireLease(ctx, claim)
 	if err != nil {
 		return r.notClaimed(err)
 	}
+	r.lease = lease
 	outcome := run.Interrupted // allows the run to be claimed again
 	defer func() { r.env.ReleaseLease(ctx, lease, outcome) }()
 	leaseCtx, stop := lease.Context(ctx)
@@ -99,9 +101,10 @@ func runStoreTask(ctx context.Context, s *service.Session, task Task, options ru
 	}
 	if r.rec.Targets[0].Error != "" {
 		failure = nil // it is in the record
+	} else if ledger.IsOutage(failure) { // the prune could not record its end
+		return r.rec, fmt.Errorf("%w: %w", run.ErrNotRecorded, failure)
 	}
-	lostLedger := r.rec.Run.Outcome == run.Failed && r.env.Ledger.Outages() != outages
-	if ctx.Err() == nil && !lostLedger && (!options.WillRetry || !run.Retryable(r.rec, nil)) {
+	if ctx.Err() == nil && !isAbandoned(r.rec) && (!options.WillRetry || !run.Retryable(r.rec, nil)) {
 		outcome = r.rec.Run.Outcome
 	}
 	if err := ctx.Err(); err != nil {
@@ -158,7 +161,7 @@ func (r *storeRun) record(ctx context.Context) error {
 	if err := r.env.Ledger.BeginRun(context.WithoutCancel(ctx), begun); err != nil {
 		return fmt.Errorf("%w: %w", run.ErrNotRecorded, err)
 	}
-	return run.FinishRun(ctx, r.env, r.rec)
+	return run.FinishRun(ctx, r.env, &r.rec, r.lease)
 }
 
 // verify verifies the copies, and returns the first problem.

@@ -100,7 +100,7 @@ func (w *writeTx) excuseOutage(id string) error {
 	}
 	// An agent that was silent before may have been reported already, and one with a successor has ended.
 	_, err = w.exec(`UPDATE agent SET last_seen = last_seen + ? WHERE state = ? AND last_seen >= ?
-		AND NOT EXISTS (SELECT 1 FROM agent o WHERE o.host = agent.host AND o.id <> agent.id AND o.started >= agent.last_seen)`,
+		AND NOT EXISTS (SELECT 1 FROM agent o WHERE o.host = agent.host AND o.started > agent.last_seen)`,
 		int64(outage), AgentRunning, newest-int64(HeartbeatTimeout()-HeartbeatInterval))
 	return err
 }
@@ -181,7 +181,7 @@ func (l *Ledger) readAgents(ctx context.Context, q querier, now time.Time) (list
 	for _, a := range all {
 		replaces := func(other Agent) bool {
 			isSameHost := other.Host == a.Host || !l.shared // a container may get a new name at each start
-			return isSameHost && other.ID != a.ID && !other.Started.Before(a.LastSeen)
+			return isSameHost && other.Started.After(a.LastSeen)
 		}
 		if !a.IsRunning() && slices.ContainsFunc(all, replaces) {
 			forgotten = append(forgotten, a)

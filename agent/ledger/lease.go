@@ -36,6 +36,8 @@ func (e *LeaseHeldError) Error() string {
 type Lease struct {
 	// TakenFrom is the previous holder if its lease expired without being released.
 	TakenFrom string
+	// Seq is the row of the audit log that records the claim.
+	Seq int64
 
 	ledger *Ledger
 	run    ScheduledRun
@@ -56,6 +58,9 @@ func (lease *Lease) Remaining() time.Duration {
 	defer lease.mu.Unlock()
 	return timeUntil(now, lease.until)
 }
+
+// HasExpired reports whether no time remains.
+func (lease *Lease) HasExpired() bool { return lease.Remaining() <= 0 }
 
 // timeUntil returns the time from now to until, measured by both the monotonic clock and
 // the wall clock, whichever is shorter. Both are needed: the monotonic clock cannot be
@@ -93,8 +98,19 @@ const (
 )
 
 // checkOwnership returns ErrLeaseLost if the lease was released or taken over
-// or, if checkExpiry is set, has expired.
+// or, if checkExpiry is set, has expired. A lost lease has no time remaining, even if this host's
+// clock has stood still, as in a paused virtual machine.
 func (lease *Lease) checkOwnership(ctx context.Context, q querier, checkExpiry bool) error {
+	err := lease.queryOwnership(ctx, q, checkExpiry)
+	if errors.Is(err, ErrLeaseLost) && !lease.HasExpired() {
+		lease.mu.Lock()
+		defer lease.mu.Unlock()
+		lease.until = lease.ledger.clock().Add(-lease.run.TTL)
+	}
+	return err
+}
+
+func (lease *Lease) queryOwnership(ctx context.Context, q querier, checkExpiry bool) error {
 	var epoch int64
 	var holder string
 	err := q.QueryRowContext(ctx, "SELECT epoch, holder FROM lease WHERE target = ? AND task = ?", lease.run.Target, lease.run.Task).Scan(&epoch, &holder)

@@ -82,9 +82,12 @@ func (l *Ledger) BeginRun(ctx context.Context, rec record.Record) error {
 // begun and ErrRunFinished if it has finished. For an interrupted run, pass a context
 // that is not canceled.
 //
+// It stores nothing and returns ErrLeaseLost if one of the leases is lost, because another run may
+// then have a newer result. That lease has then expired.
+//
 // It then updates the head file, which identifies the last audit log row (see head.go). If that step fails with an
 // *IntegrityError, the record has been stored nevertheless.
-func (l *Ledger) FinishRun(ctx context.Context, rec record.Record) error {
+func (l *Ledger) FinishRun(ctx context.Context, rec record.Record, leases ...*Lease) error {
 	id := rec.Run.ID
 	run, targets, body, err := encodeRun(rec)
 	if err == nil && run.finished == 0 {
@@ -102,6 +105,11 @@ func (l *Ledger) FinishRun(ctx context.Context, rec record.Record) error {
 			return ErrNoRun
 		case existing.finishSeq != 0:
 			return ErrRunFinished
+		}
+		for _, lease := range leases {
+			if err := lease.checkOwnership(w.ctx, w.tx, rejectExpired); err != nil {
+				return err
+			}
 		}
 		run.beginSeq = existing.beginSeq
 		seq, err := w.appendRow(row{Kind: kindFinish, Run: id, RefSeq: existing.beginSeq, Body: body})

@@ -65,9 +65,10 @@ func (l *Ledger) Claim(ctx context.Context, run ScheduledRun) (*Lease, error) {
 		if err := w.acquireLease(lease); err != nil {
 			return err
 		}
-		_, err := w.appendJSON(row{Kind: kindClaim, Target: run.Target, Task: run.Task, Run: run.Run}, claimBody{
+		seq, err := w.appendJSON(row{Kind: kindClaim, Target: run.Target, Task: run.Task, Run: run.Run}, claimBody{
 			Policy: run.Policy, Key: run.Key, Holder: run.Holder, Epoch: lease.epoch, Until: lease.until.UTC().Format(time.RFC3339Nano),
 		})
+		lease.Seq = seq
 		return err
 	})
 	if err != nil {

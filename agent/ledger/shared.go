@@ -173,3 +173,10 @@ func (l *Ledger) arrayElements() string {
 	}
 	return "json_each(?)"
 }
+
+// IsOutage reports whether err means that the database could not be used for a while. Such an error
+// says nothing about the content of the ledger.
+func IsOutage(err error) bool {
+	isTemporary := errors.Is(err, ErrUnavailable) || errors.Is(err, ErrBusy) || errors.Is(err, context.DeadlineExceeded)
+	return isTemporary && !errors.As(err, new(*IntegrityError))
+}

@@ -248,7 +248,7 @@ func TestSilentDatabase(t *testing.T) {
 	frozen.Store(true)
 	defer func(normal time.Duration) { ledgerTimeout = normal }(ledgerTimeout)
 	ledgerTimeout = 100 * time.Millisecond
-	expectLines(t, scrape(t, s), ledgerDown, `mqhk_last_success_timestamp_seconds{target="QM1",task="night/logs"} 1.77993366e+09`)
+	expectLines(t, scrape(t, s), strings.Replace(ledgerDown, "broken", "unavailable", 1), `mqhk_last_success_timestamp_seconds{target="QM1",task="night/logs"} 1.77993366e+09`)
 }
 
 func TestFile(t *testing.T) {

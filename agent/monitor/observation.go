@@ -64,7 +64,7 @@ func TaskObservation(rec record.Record, t record.Target) *Observation {
 
 	isVerification := rec.Run.Mode == string(policies.VerifyStore)
 	for _, f := range OfTasks(rec.DryRun, t).Findings {
-		if f.Severity == finding.Info {
+		if f.Severity == finding.Info || t.Abandoned && f.Code.Has(finding.IsAboutAttempt) {
 			continue
 		}
 		found := Found{Finding: f, NeedsApply: !rec.IsDryRun(t) && !isVerification && needsApply(f, t)}

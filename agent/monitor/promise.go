@@ -194,7 +194,7 @@ func IsStoreFailure(f finding.Finding) bool {
 // explainsGaps reports whether f is a cause of missing evidence. One cause is one problem, so
 // the gaps are then not reported as well.
 func explainsGaps(f finding.Finding) bool {
-	return f.IsBlockingFault() || f.Severity == finding.Critical && (f.Code == finding.TaskFailed || f.Code == finding.RunOverdue || IsStoreFailure(f))
+	return f.IsBlockingFault() || f.Severity == finding.Critical && (f.Code == finding.TaskFailed || f.Code == finding.RunOverdue || f.Code == finding.AgentLost || IsStoreFailure(f))
 }
 
 // gapFindings returns one warning for each reason. If the target is not watched, that is the

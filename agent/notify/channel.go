@@ -16,8 +16,6 @@ import (
 )
 
 const (
-	// checkInterval is how often a channel reads the status.
-	checkInterval = 30 * time.Second
 	// firstRetry and maxRetry bound the delay after a failed delivery.
 	firstRetry, maxRetry = time.Second, 15 * time.Minute
 	// alarmAfter is the number of failed attempts after which the status shows them.
@@ -26,6 +24,9 @@ const (
 	ledgerTimeout = 4 * time.Second
 	readTimeout   = time.Minute // of the status or a summary
 )
+
+// checkInterval returns how often a channel reads the status: as often as an agent can be found lost.
+func checkInterval() time.Duration { return ledger.HeartbeatInterval }
 
 // entries are findings that were sent. Among changes, a nil value removes the entry.
 type entries = map[ledger.NotifiedKey]*ledger.Notified
@@ -47,7 +48,7 @@ type channel struct {
 
 // run sends messages until stopping is closed, and then makes one last attempt.
 func (c *channel) run(ctx context.Context, stopping <-chan struct{}) {
-	wait := checkInterval
+	wait := checkInterval()
 	failures := 0
 	for isLast := false; !isLast; {
 		select {
@@ -56,7 +57,7 @@ func (c *channel) run(ctx context.Context, stopping <-chan struct{}) {
 		case <-c.reloaded:
 		case <-time.After(wait):
 		}
-		wait = checkInterval
+		wait = checkInterval()
 		configs := c.daemon.Config().Channels
 		i := slices.IndexFunc(configs, func(config policies.Channel) bool { return config.Name == c.name })
 		if i < 0 {

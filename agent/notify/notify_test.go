@@ -220,7 +220,7 @@ func TestLedgerDown(t *testing.T) {
 		d.run("QM1", "connection refused")
 		in.expect(t, awhile, failed)
 		d.ledger.Close()
-		in.expect(t, checkInterval)
+		in.expect(t, checkInterval())
 		wantText(t, in.expect(t, time.Hour, "CRITICAL: ledger-broken").Text, "database is closed")
 	})
 }
@@ -313,7 +313,7 @@ func TestOnlyEvidenceResolves(t *testing.T) {
 			func(s *fleet.Status) { s.Targets[1].OtherHost = true },
 		} {
 			d.show(change)
-			in.expect(t, 3*checkInterval)
+			in.expect(t, 3*checkInterval())
 		}
 		d.show(nil, late, reported("b", finding.StructureFailed, "APP1"))
 		in.expect(t, awhile, "CRITICAL: structure-failed on QM1 (task b)")

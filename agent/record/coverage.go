@@ -27,7 +27,7 @@ func (r Record) Coverage(t Target) Coverage {
 		return a.Kind != sdk.KindAlert && a.Outcome != sdk.Planned && a.Outcome != sdk.Skipped
 	}
 	isHindered := t.Error != "" || t.IsBlocked() || finding.Has(t.Findings, finding.FirstRun)
-	isCutShort := finding.Has(t.Findings, finding.StoppedOnRequest) || r.Run.Outcome == "interrupted"
+	isCutShort := finding.Has(t.Findings, finding.StoppedOnRequest) || r.Run.Outcome == "interrupted" || t.Abandoned
 	return Coverage{
 		Planned: !isCutShort || t.Observed != "",
 		Applied: !r.IsDryRun(t) && !isCutShort && (!isHindered || slices.ContainsFunc(t.Actions, wasTried)),
@@ -118,6 +118,9 @@ func (r Record) Kind(t Target) string {
 	kind := fmt.Sprintf("%s %s dry_run=%t succeeded=%t observed=%t", r.Run.Mode, r.Run.Outcome, dryRun, t.Succeeded(dryRun), t.Observed != "" && t.Error == "")
 	if t.PolicyFile != "" { // it may only share its name with a policy of the configuration
 		kind += " external"
+	}
+	if t.Abandoned {
+		kind += " abandoned"
 	}
 	switch {
 	case !c.Planned:

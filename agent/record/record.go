@@ -84,7 +84,8 @@ type Run struct {
 	Released []Released `json:"released,omitempty"`
 }
 
-// Released says when a task ended and released its lease. Its result counts as of then.
+// Released says when a task ended and released its lease. Its result counts as of then. If the
+// lease has expired instead, the result counts as of the start of the run.
 type Released struct {
 	Target        string `json:"target"`                   // name of the target
 	Task          string `json:"task"`                     // as POLICY/TASK
@@ -130,24 +131,26 @@ type Plugin struct {
 // to a target, the record has one entry for each policy, all based on the same
 // observation.
 type Target struct {
-	Name            string            `json:"name"`                       // queue manager or queue-sharing group
-	Platform        string            `json:"platform"`                   // ibmi, multiplatforms or zos
-	Windows         bool              `json:"windows,omitempty"`          // commands are for PowerShell
-	Policy          string            `json:"policy"`                     // name of the policy
-	PolicyDigest    string            `json:"policy_digest"`              // digest of the policy text
-	PolicyFile      string            `json:"policy_file,omitempty"`      // in a recorded run, the file of a policy from outside the configuration
-	SettingsDigest  string            `json:"settings_digest,omitempty"`  // in a recorded run, a digest that is equal for tasks that check and do the same
-	Task            string            `json:"task"`                       // name of the task
-	Mode            string            `json:"mode,omitempty"`             // of the task; in mode plan it is a dry run, even in an apply; absent for a bundled policy or a saved plan
-	Plugin          string            `json:"plugin"`                     // name of the task's plugin
-	Script          string            `json:"script,omitempty"`           // file name of the script that the plugin runs
-	ScriptSHA256    string            `json:"script_sha256,omitempty"`    // hash of that file; absent if it was refused
-	DirectorySHA256 string            `json:"directory_sha256,omitempty"` // hash of the plugins directory, if the script may propose commands
-	Strategy        string            `json:"strategy"`                   // conservative, fast-startup or aggressive; empty if the plugin has no strategies
-	Allow           []string          `json:"allow,omitempty"`            // the task's allow list, if it is not the default
-	Observed        string            `json:"observed"`                   // observation time, by the target's clock
-	Error           string            `json:"error,omitempty"`            // why planning or applying stopped
-	Failure         string            `json:"failure,omitempty"`          // kind of Error: plugin, connection, authentication, locked (by another agent), plan-rejected, interrupted, ledger or other
+	Name            string   `json:"name"`                       // queue manager or queue-sharing group
+	Platform        string   `json:"platform"`                   // ibmi, multiplatforms or zos
+	Windows         bool     `json:"windows,omitempty"`          // commands are for PowerShell
+	Policy          string   `json:"policy"`                     // name of the policy
+	PolicyDigest    string   `json:"policy_digest"`              // digest of the policy text
+	PolicyFile      string   `json:"policy_file,omitempty"`      // in a recorded run, the file of a policy from outside the configuration
+	SettingsDigest  string   `json:"settings_digest,omitempty"`  // in a recorded run, a digest that is equal for tasks that check and do the same
+	Task            string   `json:"task"`                       // name of the task
+	Mode            string   `json:"mode,omitempty"`             // of the task; in mode plan it is a dry run, even in an apply; absent for a bundled policy or a saved plan
+	Plugin          string   `json:"plugin"`                     // name of the task's plugin
+	Script          string   `json:"script,omitempty"`           // file name of the script that the plugin runs
+	ScriptSHA256    string   `json:"script_sha256,omitempty"`    // hash of that file; absent if it was refused
+	DirectorySHA256 string   `json:"directory_sha256,omitempty"` // hash of the plugins directory, if the script may propose commands
+	Strategy        string   `json:"strategy"`                   // conservative, fast-startup or aggressive; empty if the plugin has no strategies
+	Allow           []string `json:"allow,omitempty"`            // the task's allow list, if it is not the default
+	Observed        string   `json:"observed"`                   // observation time, by the target's clock
+	Error           string   `json:"error,omitempty"`            // why planning or applying stopped
+	Failure         string   `json:"failure,omitempty"`          // kind of Error: plugin, connection, authentication, locked (by another agent), plan-rejected, interrupted, ledger or other
+	// Abandoned is set if the agent was stopped, or lost its lease or the ledger, before the task had succeeded. An agent then repeats the run.
+	Abandoned       bool              `json:"abandoned,omitempty"`
 	NoLog           bool              `json:"no_log,omitempty"`           // the plan does not cover log segments, so Recovery, Segments and Totals are empty
 	ReportsRecovery bool              `json:"reports_recovery,omitempty"` // the plugin declares that it reports on the recovery of its objects
 	Recovery        Recovery          `json:"recovery"`

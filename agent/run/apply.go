@@ -41,7 +41,14 @@ func (r *runner) lockTask(ctx context.Context, j job, shared *targetState) (cont
 		return ctx, nil, err
 	}
 	deletes := slices.ContainsFunc(j.kinds, guard.IsSegmentAction) || slices.Contains(j.kinds, sdk.KindDeleteFile)
-	ctx, lock, err := r.Lock(ctx, j.target, operation.TargetLease(j.target, j.task), j.name(), deletes, j.host.Targets...)
+	lease := j.targetLease
+	if lease == nil {
+		lease, err = r.LockTarget(ctx, j.target.Name, operation.TargetLease(j.target, j.task), j.name())
+		if err != nil {
+			return ctx, nil, err
+		}
+	}
+	ctx, lock, err := r.LockWith(ctx, lease, j.target, deletes, j.host.Targets...)
 	if err != nil {
 		return ctx, nil, err
 	}

@@ -33,7 +33,9 @@ type job struct {
 	host      SharedHost // set for a plugin that deletes files
 
 	lease *operation.Lease // on the job, which keeps two agents from running it; nil unless the run is recorded
-	saved *planfile.Task   // nil unless a saved plan is applied
+	// targetLease is set in a scheduled apply, which takes the lease on its target before it begins.
+	targetLease *operation.Lease
+	saved       *planfile.Task // nil unless a saved plan is applied
 
 	// copying is what earlier rounds have shown. Unless copies work, a plan leaves them out.
 	copying perform.Copying

@@ -178,8 +178,12 @@ func TestSkippedScheduledRunCanBeRetried(t *testing.T) {
 	}
 	lease, err := fixture.ledger.Claim(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: operation.ApplyTask, Holder: "another", TTL: time.Hour})
 	fixture.must(err)
-	if rec := runScheduled(); len(rec.Run.Skipped) != 1 || rec.Run.Skipped[0].AlreadyRun {
+	rec := runScheduled()
+	if len(rec.Run.Skipped) != 1 || rec.Run.Skipped[0].AlreadyRun {
 		t.Fatalf("while the target is locked: run %+v, want it skipped", rec.Run)
+	}
+	if _, err := fixture.ledger.Run(t.Context(), rec.Run.ID); !errors.Is(err, ledger.ErrNoRun) {
+		t.Errorf("reading the skipped run: got %v, want that it is not in the history", err)
 	}
 	fixture.must(lease.Release(t.Context(), "done"))
 	if rec := runScheduled(); rec.Run.Outcome != Done || rec.Targets[0].ReadBack.Deleted == 0 {

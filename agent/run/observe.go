@@ -104,7 +104,8 @@ func (r *runner) checkLocation(ctx context.Context, target mq.Target, snap snaps
 // recordSnapshot stores a snapshot in the ledger for later runs. A dry run does not record a
 // reverted log, because it may have reached a replica by mistake; the next apply finds it too.
 func (r *runner) recordSnapshot(ctx context.Context, j job, snap snapshot.Snapshot) error {
-	if !r.isRecorded || snap.Reverted && !r.isApply() {
+	mayBeOutdated := j.lease != nil && j.lease.HasExpired() // another run may have taken over since the snapshot
+	if !r.isRecorded || snap.Reverted && !r.isApply() || mayBeOutdated {
 		return nil
 	}
 	if err := r.recordBackupPoints(context.WithoutCancel(ctx), j, snap); err != nil {

@@ -40,5 +40,6 @@ func Recheck(ctx context.Context, opts Options, isNews func(record.Record) bool)
 	if err := r.beginRun(ctx, &begun, jobs); err != nil {
 		return rec, fmt.Errorf("%w: %w", ErrNotRecorded, err)
 	}
-	return rec, FinishRun(ctx, r.Env, rec)
+	err = FinishRun(ctx, r.Env, &rec)
+	return rec, err
 }

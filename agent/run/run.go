@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
@@ -137,7 +136,6 @@ func Run(ctx context.Context, opts Options) (record.Record, error) {
 		rec.Run.Mode = string(policies.Plan)
 	}
 
-	outages := r.Ledger.Outages()
 	jobs, rec.Run.Skipped, err = r.leaseJobs(ctx, jobs)
 	if err == nil && len(jobs) == 0 && r.Key != "" {
 		// Several agents try each scheduled run, some repeatedly. Only one records it.
@@ -149,6 +147,7 @@ func Run(ctx context.Context, opts Options) (record.Record, error) {
 	}
 	if err != nil {
 		for _, j := range jobs {
+			r.ReleaseLease(ctx, j.targetLease, Interrupted)
 			r.ReleaseLease(ctx, j.lease, Interrupted)
 		}
 		return rec, fmt.Errorf("%w: %w", ErrNotRecorded, err)
@@ -158,6 +157,9 @@ func Run(ctx context.Context, opts Options) (record.Record, error) {
 	w.watchBeforeApply(ctx, jobs)
 	usedBefore := w.diskUseBeforeApply(ctx, jobs)
 	results := r.runJobs(ctx, jobs)
+	for _, j := range jobs {
+		r.ReleaseLease(ctx, j.targetLease, Done) // if the job has ended before it needed the lease
+	}
 	for i, used := range usedBefore {
 		results[i].record.UsedBefore = used
 	}
@@ -166,7 +168,7 @@ func Run(ctx context.Context, opts Options) (record.Record, error) {
 	results, locked := r.skipLockedTargets(ctx, results)
 	rec.Run.Skipped = append(rec.Run.Skipped, locked...)
 	err = r.endRun(ctx, &rec, results)
-	r.releaseJobs(ctx, rec, results, err, r.Ledger.Outages() != outages)
+	r.releaseJobs(ctx, rec, results, err)
 	if err != nil {
 		return rec, err
 	}
@@ -195,44 +197,45 @@ func (r *runner) beginRun(ctx context.Context, rec *record.Record, jobs []job) e
 // endRun completes the record with the results, and stores it.
 func (r *runner) endRun(ctx context.Context, rec *record.Record, results []result) error {
 	rec.Run.SimulatedTimes = r.simulatedTimes(context.WithoutCancel(ctx))
+	var leases []*operation.Lease
 	for i, res := range results {
+		leases = append(leases, res.job.lease)
 		if res.released != nil {
 			rec.Run.Released = append(rec.Run.Released, *res.released)
 		}
 		if previous := res.job.lease.TakenFrom; previous != "" {
 			f := finding.ForTarget(res.record.Name, finding.PreviousRunUnfinished, "the previous run (%s) did not end normally", previous)
+			if r.Key != "" && r.Ledger.IsShared() { // the status reports the lost agent or the outage
+				f.Severity = finding.Info
+			}
 			results[i].record.Findings = append(results[i].record.Findings, f)
 		}
+		lostAccess := res.record.Failure == FailedLedger || res.shared != nil && res.shared.leaseExpired
+		results[i].record.Abandoned = r.Key != "" && lostAccess && !res.record.Succeeded(rec.IsDryRun(res.record))
 	}
 	var endings []ledger.EndedEntry
 	for _, target := range r.Targets {
 		endings = append(endings, r.warnOfEndings(ctx, target, ledger.Sidecar{}, results)...)
 	}
 	r.finishRunRecord(ctx, rec, results)
-	if err := FinishRun(ctx, r.Env, *rec); err != nil {
+	if err := FinishRun(ctx, r.Env, rec, leases...); err != nil {
 		return err
 	}
 	_ = r.Ledger.MarkReported(ctx, endings) // after an error, the next run warns again
 	return nil
 }
 
-// releaseJobs releases the lease of each job with its outcome. recordErr is the error of endRun,
-// and hadOutage is set if the ledger was unavailable during the run.
-func (r *runner) releaseJobs(ctx context.Context, rec record.Record, results []result, recordErr error, hadOutage bool) {
-	leaseExpired := slices.ContainsFunc(results, func(res result) bool { return res.shared != nil && res.shared.leaseExpired })
+// releaseJobs releases the lease of each job with its outcome. recordErr is the error of endRun.
+func (r *runner) releaseJobs(ctx context.Context, rec record.Record, results []result, recordErr error) {
 	willRetry := r.WillRetry && Retryable(rec, nil)
-	for _, res := range results {
-		if res.released != nil {
-			continue
-		}
+	for i, res := range results {
+		t := rec.Targets[i]
 		outcome := Failed
 		if recordErr == nil {
-			outcome = taskOutcome(res.record, rec.IsDryRun(res.record))
+			outcome = taskOutcome(t, rec.IsDryRun(t))
 		}
 		succeeded := outcome == Done || outcome == Planned
-		lostLedger := hadOutage || isLedgerUnavailable(recordErr) || res.record.Failure == FailedLedger
-		lostLease := leaseExpired || res.job.lease.Remaining() <= 0
-		cutShort := ctx.Err() != nil || r.Key != "" && (lostLedger || lostLease)
+		cutShort := ctx.Err() != nil || t.Abandoned || r.Key != "" && isLedgerUnavailable(recordErr)
 		if cutShort && !succeeded || res.job.pluginErr != nil || willRetry {
 			outcome = Interrupted // lets the scheduled run be claimed again
 		}
@@ -248,10 +251,10 @@ func jobsOf(results []result) []job {
 	return jobs
 }
 
-// FinishRun stores the final record of a run, even if ctx is canceled. Its error wraps
+// FinishRun is [operation.Env.FinishRun], followed by the expiry of old records. Its error wraps
 // [ErrNotRecorded] only if it is temporary, because the agent then repeats the run.
-func FinishRun(ctx context.Context, env operation.Env, rec record.Record) error {
-	switch err := env.Ledger.FinishRun(context.WithoutCancel(ctx), rec); {
+func FinishRun(ctx context.Context, env operation.Env, rec *record.Record, leases ...*operation.Lease) error {
+	switch err := env.FinishRun(ctx, rec, leases...); {
 	case err == nil:
 		err := env.Ledger.Expire(ctx)
 		if err == nil || errors.As(err, new(*ledger.IntegrityError)) { // no other check reads the oldest rows
@@ -283,7 +286,15 @@ func (r *runner) leaseJobs(ctx context.Context, jobs []job) (leased []job, skipp
 		if r.Trigger != "" {
 			claim.Task = TriggeredName(claim.Task)
 		}
-		lease, err := r.AcquireLease(ctx, claim)
+		var err error
+		j.lease, err = r.AcquireLease(ctx, claim)
+		if err == nil && r.Key != "" && len(jobs) == 1 && r.isApply() && j.mayApply() {
+			// Agents start the tasks of a target at the same time. The one that must wait records no run.
+			j.targetLease, err = r.LockTarget(ctx, j.target.Name, operation.TargetLease(j.target, j.task), j.name())
+			if err != nil {
+				r.ReleaseLease(ctx, j.lease, Interrupted)
+			}
+		}
 		if reason, isSkipped := SkippedBy(err, j.target.Name, j.name()); isSkipped {
 			skipped = append(skipped, reason)
 			continue
@@ -291,7 +302,6 @@ func (r *runner) leaseJobs(ctx context.Context, jobs []job) (leased []job, skipp
 		if err != nil {
 			return leased, skipped, err
 		}
-		j.lease = lease
 		leased = append(leased, j)
 	}
 	return leased, skipped, nil

@@ -33,6 +33,10 @@ func (r *runner) runTask(ctx context.Context, j job, shared *targetState) (res r
 		return res, err
 	}
 
+	if len(firstRun) > 0 {
+		r.ReleaseLease(ctx, j.targetLease, Planned) // a dry run keeps no restore waiting
+	}
+
 	var apply *lockedTask // nil in a dry run
 	if r.isApply() && len(firstRun) == 0 {
 		// Lease: no other run may change the target, and a new hold, note or restore cancels ctx.

@@ -283,3 +283,35 @@ func (s *Session) pruneAllRetired(ctx context.Context, scheduled prune.Options) 
 		}
 	}
 }
+
+// RetiredAgent is the result of [Service.RetireAgent].
+type RetiredAgent struct {
+	Host       string   `json:"host"`
+	Unattended []string `json:"unattended"` // its targets that are not retired, and that no running agent has
+}
+
+// RetireAgent removes the stopped and lost agents of a host from the ledger. It is an error if there is none.
+func (s *Service) RetireAgent(ctx context.Context, host string) (RetiredAgent, error) {
+	result := RetiredAgent{Host: host, Unattended: []string{}}
+	var agents []ledger.Agent
+	err := s.updateLedger(ctx, func(l *ledger.Ledger) error {
+		retiredTargets, err := l.RetiredWatches(ctx)
+		if err != nil {
+			return err
+		}
+		agents, err = l.RetireAgents(ctx, host)
+		for _, a := range agents {
+			for _, target := range a.Unattended {
+				if retiredTargets[target].Retired == nil {
+					result.Unattended = append(result.Unattended, target)
+				}
+			}
+		}
+		return err
+	})
+	if err == nil && len(agents) == 0 {
+		err = InvalidErrorf("the ledger has no stopped or lost agent on %q; mqhk status lists the agents. "+
+			"Stop a running agent first; one that was killed counts as lost after two minutes", host)
+	}
+	return result, err
+}

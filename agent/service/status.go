@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/monitor/fleet"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/core/finding"
@@ -19,6 +21,7 @@ type Status struct {
 	Ledger     string             `json:"ledger"` // directory or database
 	Holds      []Hold             `json:"holds"`  // only active ones
 	Unresolved []UnresolvedAction `json:"unresolved"`
+	InProgress []UnresolvedAction `json:"in_progress"` // those of an apply that is still running
 }
 
 // UnresolvedAction is an action with an intent but no final outcome in the ledger.
@@ -27,7 +30,7 @@ type UnresolvedAction struct {
 	Run    string    `json:"run"`
 	Kind   sdk.Kind  `json:"kind"`
 	Object string    `json:"object"`
-	State  sdk.State `json:"state"` // pending while it may be in progress, otherwise unknown
+	State  sdk.State `json:"state"` // pending or unknown
 }
 
 // Status reads the status of the selected policies and targets from the ledger. It does not
@@ -44,13 +47,18 @@ func (s *Service) Status(ctx context.Context, selection Selection, maxAge time.D
 	l := sess.state.Ledger
 	config := sess.FleetConfig()
 	config.MaxAge = maxAge
+	awaitHeartbeat(ctx, l)
 	health := fleet.New(l, config).Status(ctx)
-	status := Status{health, sess.LedgerLocation(), []Hold{}, []UnresolvedAction{}}
+	status := Status{health, sess.LedgerLocation(), []Hold{}, []UnresolvedAction{}, []UnresolvedAction{}}
 	if l == nil || health.Err != nil {
 		return status, nil
 	}
 	if err := l.VerifyIncrementally(ctx); err != nil {
-		status.Add(finding.New(finding.LedgerBroken, "%v", err))
+		code := finding.LedgerBroken
+		if ledger.IsOutage(err) {
+			code = finding.LedgerUnavailable
+		}
+		status.Add(finding.New(code, "%v", err))
 		return status, failedError(ctx.Err())
 	}
 	for _, target := range sess.targets.list {
@@ -62,10 +70,29 @@ func (s *Service) Status(ctx context.Context, selection Selection, maxAge time.D
 			action := UnresolvedAction{target.Name, intent.Run, intent.Action.Kind, run.ObjectName(intent.Action), cmp.Or(intent.State, sdk.Unknown)}
 			if intent.Live {
 				action.State = sdk.Pending
+				status.InProgress = append(status.InProgress, action)
+			} else {
+				status.Unresolved = append(status.Unresolved, action)
 			}
-			status.Unresolved = append(status.Unresolved, action)
 		}
 	}
 	status.Holds, err = sess.ActiveHolds(ctx, sess.targets.list...)
 	return status, err
+}
+
+// awaitHeartbeat waits a moment if all agents of a shared ledger seem lost. The database may just
+// have come back, and an agent that is waiting for it tries again each second. l may be nil.
+func awaitHeartbeat(ctx context.Context, l *ledger.Ledger) {
+	const attempts, pause = 20, 200 * time.Millisecond
+	if l == nil || !l.IsShared() {
+		return
+	}
+	isLost := func(a ledger.Agent) bool { return a.State == ledger.AgentLost }
+	for range attempts {
+		agents, _ := l.Agents(ctx) // the status reports an error
+		if slices.ContainsFunc(agents, ledger.Agent.IsRunning) || !slices.ContainsFunc(agents, isLost) {
+			return
+		}
+		time.Sleep(pause)
+	}
 }

@@ -85,7 +85,7 @@ func (h *handler) serveReadiness(w http.ResponseWriter, r *http.Request) {
 		problems = append(problems, "the agent is stopping")
 	}
 	for _, f := range h.status(r).Findings {
-		if f.Code == finding.LedgerBroken {
+		if f.Code == finding.LedgerBroken || f.Code == finding.LedgerUnavailable {
 			problems = append(problems, f.Message)
 		}
 	}

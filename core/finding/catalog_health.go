@@ -2,13 +2,14 @@ package finding
 
 // The codes that package monitor derives from the records of runs and from the ledger.
 const (
-	TaskFailed    Code = "task-failed"
-	ActionFailed  Code = "action-failed"
-	RunOverdue    Code = "run-overdue"
-	NoEvidence    Code = "no-evidence"
-	AgentLost     Code = "agent-lost"
-	ConfigInvalid Code = "config-invalid"
-	ConfigDiffers Code = "config-differs"
+	TaskFailed        Code = "task-failed"
+	ActionFailed      Code = "action-failed"
+	RunOverdue        Code = "run-overdue"
+	NoEvidence        Code = "no-evidence"
+	AgentLost         Code = "agent-lost"
+	LedgerUnavailable Code = "ledger-unavailable"
+	ConfigInvalid     Code = "config-invalid"
+	ConfigDiffers     Code = "config-differs"
 )
 
 // The results of a site's own check.
@@ -19,11 +20,11 @@ const (
 
 var healthCatalog = []Entry{
 	{Code: TaskFailed, Severity: Critical, BlocksDeletion: false,
-		Traits:  IsAboutRequest | DependsOnMembers,
+		Traits:  IsAboutAttempt | IsAboutRequest | DependsOnMembers,
 		Meaning: "A task, a notification, or an archive verify, restore or prune ended with an error, or the watch of a target failed six times in a row. It is a warning while a run is stuck on a host or a store.",
 		Remedy:  "Correct the cause in the message and run it again. `mqhk target check {target}` tests the connection."},
 	{Code: ActionFailed, Severity: Critical, BlocksDeletion: false,
-		Traits: OnlyInApply | LeavesWorkUnlessInfo,
+		Traits: OnlyInApply | IsAboutAttempt | LeavesWorkUnlessInfo,
 		Explains: []Effects{
 			when(warningOfSameObject, BackupUnusable),
 			when(lessSevere, ActionFailed), // the actions that were skipped
@@ -37,8 +38,14 @@ var healthCatalog = []Entry{
 		Meaning: "The evidence for a promise (watched, running, room, recoverable or backed up) is missing or too old. The object is the promise.",
 		Remedy:  "Run `mqhk run --target {target}`, which changes nothing, and check that the agent or the cron job is running."},
 	{Code: AgentLost, Severity: Critical, BlocksDeletion: false,
-		Meaning: "An agent has stopped recording its heartbeat, and no other agent is running.",
-		Remedy:  "The agent was killed, hangs or cannot write to the ledger. Read its log and restart it."},
+		Breaks:   PromiseWatched,
+		Explains: []Effects{when(always, RunOverdue)},
+		Meaning: "An agent has recorded no heartbeat for two minutes, because it was killed, hangs or cannot reach the ledger. This is a warning while other agents look after all its targets. " +
+			"With a shared ledger, an agent that was stopped in good order counts too, if it has left a target without an agent for two minutes.",
+		Remedy: "Read the log of that agent, and start it again. If it is gone for good, run `mqhk agent retire HOST`."},
+	{Code: LedgerUnavailable, Severity: Critical, BlocksDeletion: true,
+		Meaning: "The ledger's database does not respond, or refuses mqhk. That does not mean that the ledger is damaged.",
+		Remedy:  "Check the database server and the connection to it. Nothing is deleted meanwhile, and running agents continue by themselves when it is back."},
 	{Code: ConfigInvalid, Severity: Critical, BlocksDeletion: true,
 		Meaning: "An agent could not reload its configuration. It continues the previous schedules.",
 		Remedy:  "Correct the errors that `mqhk policy validate` shows. The agent then reloads the files."},

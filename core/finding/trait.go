@@ -23,6 +23,9 @@ const (
 	IsEvent
 	// OnlyInApply means that a dry run cannot find it, and so cannot end it.
 	OnlyInApply
+	// IsAboutAttempt means that a run has not done all its work. If the run was abandoned, that is no
+	// alarm, because an agent repeats it.
+	IsAboutAttempt
 
 	// IsGap means that data was missing, so the run does not end the alarms that it may have missed.
 	IsGap

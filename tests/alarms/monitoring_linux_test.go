@@ -148,6 +148,9 @@ func TestStatusShowsAgent(t *testing.T) {
 
 	l, err := ledger.Open(t.Context(), f.Path("state", service.LedgerDirName), ledger.Options{Clock: func() time.Time { return time.Now().Add(-time.Hour) }})
 	f.Must(err)
+	host, err := os.Hostname()
+	f.Must(err)
+	f.Expect(0, "is retired", "agent", "retire", host) // it has started later, and would replace the killed one
 	f.Must(errors.Join(l.Heartbeat(t.Context(), ledger.Agent{ID: "killed", Host: "mq2", PID: 7, State: ledger.AgentRunning}), l.Close()))
 	waitForStatus(3, "CRITICAL agent-lost: agent 7 on mq2 ")
 }

@@ -35,6 +35,7 @@ type Config struct {
 	Selected         bool // the policies were named, so the configuration may have others
 	Targets          []mq.Target
 	OtherHostTargets []mq.Target   // run by other agents that share the ledger
+	AgentID          string        // of this process, if it is an agent
 	MaxAge           time.Duration // if set, a task is also overdue without a success in this time
 
 	// IsLocalElsewhere marks the targets that only another host can reach.
@@ -73,6 +74,9 @@ type Fleet struct {
 	config        Config
 	loaded        bool                            // the runs from before New have been read
 	runsByTask    map[string]map[string]*taskRuns // by target and task
+	agents        []ledger.Agent                  // see setAgents
+	isAttended    map[string]bool                 // by target: a running agent has it
+	leftBy        map[string]ledger.Agent         // by target; see [ledger.Agent.Unattended]
 	alarms        []ledger.Alarm
 	verifications map[string]map[string]logged      // the last that succeeded, by target and store
 	listings      map[string]int64                  // the row of the last run that could list a store
@@ -143,7 +147,7 @@ func (f *Fleet) Status(ctx context.Context) Status {
 		f.stateDisk = f.config.StateDisk().After(f.stateDisk)
 		s.addStateDisk(f.stateDisk, f.watches)
 	}
-	s.Add(append(agentFindings(s.Agents), f.siteFindings(time.Now())...)...)
+	s.Add(append(f.agentFindings(time.Now()), f.siteFindings(time.Now())...)...)
 	return s
 }
 
@@ -163,6 +167,9 @@ func (f *Fleet) isStale() bool { return time.Since(f.evaluated) >= cacheTime }
 
 // LedgerFinding returns the finding for a ledger that cannot be read or written.
 func LedgerFinding(err error) finding.Finding {
+	if ledger.IsOutage(err) {
+		return finding.New(finding.LedgerUnavailable, "%v", err)
+	}
 	return finding.New(finding.LedgerBroken, "%v", err).WithRemedy("Check the state directory or the database. Nothing is deleted until the ledger works.")
 }
 
@@ -178,6 +185,7 @@ func (f *Fleet) read(ctx context.Context, s *Status) error {
 		return err
 	}
 	s.Agents = append(s.Agents, agents...)
+	f.setAgents(agents)
 	if err := f.readAuditLog(ctx); err != nil {
 		return err
 	}
@@ -317,7 +325,8 @@ func (f *Fleet) add(rec record.Record, seq int64) {
 			}
 			runs.counters.BytesFreed += r.BytesFreed
 		}
-		if t.Failure != run.FailedInterrupted { // otherwise the task did not start, and earlier problems remain
+		hasResult := t.Failure != run.FailedInterrupted && (!t.Abandoned || t.Error == "")
+		if hasResult { // otherwise earlier problems remain
 			runs.add(r)
 		}
 	}

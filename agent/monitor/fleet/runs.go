@@ -41,6 +41,7 @@ type Run struct {
 	host          string
 	named         bool // an operator chose its policy or plan for this run
 	inPlannedStop bool
+	isAbandoned   bool // see [record.Target]
 	backups       []backup
 
 	plugin                       string
@@ -93,6 +94,7 @@ func newRun(rec record.Record, t record.Target, finishSeq int64) *Run {
 	r.host = rec.Run.Host
 	r.named = !r.scheduled && rec.Run.Trigger == "" && (t.Mode == "" || t.PolicyFile != "")
 	r.inPlannedStop = t.IsInPlannedStop()
+	r.isAbandoned = t.Abandoned
 	r.backups = backupsOf(t, r.evidenceAt)
 	_, r.BytesFreed = t.CountFiles(sdk.KindDeleteFile, sdk.Done)
 	if t.ReadBack != nil {
@@ -171,7 +173,7 @@ type taskRuns struct {
 
 // add takes the runs as they finish. A long run may bring an older result than those before it.
 func (runs *taskRuns) add(r *Run) {
-	if r.scheduled && r.Started.After(runs.scheduled) {
+	if r.scheduled && !r.isAbandoned && r.Started.After(runs.scheduled) {
 		runs.scheduled = r.Started
 	}
 	isSuperseded := slices.ContainsFunc(runs.latest, func(other *Run) bool { return other.kind == r.kind && other.seq > r.seq })
@@ -245,15 +247,10 @@ func (runs *taskRuns) lostPolicy(name string) (finding.Finding, bool) {
 	return f, true
 }
 
-// missingRuns returns findings for runs that have left no result. lease may be the zero value.
-// targetNow is the time by the clock of the target's evidence.
-func (runs *taskRuns) missingRuns(task expectedTask, lease ledger.ExpiredLease, now, targetNow time.Time) (findings []finding.Finding) {
+// missingRuns returns a finding if a run is overdue. targetNow is the time by the clock of the target's evidence.
+func (runs *taskRuns) missingRuns(task expectedTask, now, targetNow time.Time) (findings []finding.Finding) {
 	mode := task.mode
 	last := runs.last.orZero()
-	if lease.Until.Truncate(time.Second).After(last.Finished) { // runs are recorded in whole seconds
-		findings = append(findings, finding.New(finding.TaskFailed,
-			"a run (%s) did not finish: the process was killed, hangs or cannot write to the ledger", lease.Holder).About(task.entry.Name))
-	}
 	noun := "run"
 	if mode == policies.Apply { // a manual dry run does not do the schedule's work
 		noun = "apply"
@@ -261,8 +258,11 @@ func (runs *taskRuns) missingRuns(task expectedTask, lease ledger.ExpiredLease, 
 	}
 	// A schedule counts once an agent has followed it, because cron may start the runs instead.
 	var deadline time.Time
-	if !runs.scheduled.IsZero() {
-		deadline = task.deadline(slices.MaxFunc([]time.Time{runs.scheduled, last.Started}, time.Time.Compare))
+	if since := runs.scheduled; !since.IsZero() {
+		if last.Started.After(since) && !last.isAbandoned {
+			since = last.Started
+		}
+		deadline = task.deadline(since)
 	}
 	success := runs.lastSuccess(mode)
 	age := max(now.Sub(success.Finished), targetNow.Sub(success.evidenceAt))

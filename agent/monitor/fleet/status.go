@@ -46,7 +46,7 @@ func (s Status) Covers(target, task string) bool {
 	isOfOtherPolicy := task != "" && s.selected != nil && !slices.Contains(s.selected, policy)
 	isOfOtherAgent := slices.ContainsFunc(s.Agents, func(a ledger.Agent) bool {
 		host, isScheduled := t.otherSchedules[task]
-		return isScheduled && a.Host == host && a.State == ledger.AgentRunning
+		return isScheduled && a.Host == host && a.IsRunning()
 	})
 	return !t.OtherHost && !isOfOtherPolicy && !isOfOtherAgent && !s.isLossOfOtherAgent(t, task)
 }
@@ -199,6 +199,7 @@ func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, now time.
 	}
 
 	t.Findings = append(t.Findings, stallFindings(f.watches[t.Name], now)...)
+	t.Findings = append(t.Findings, f.unattendedFindings(t.Name, now)...)
 	evidence.RecoveryFindings = recoveryFindings(t.Findings)
 	t.assess(target, evidence)
 	t.Window = evidence.PresentWindow(f.storeFailures(t, tasks))
@@ -262,7 +263,8 @@ func (f *Fleet) addOverdue(t *Target, task expectedTask, tasks []expectedTask, n
 	if isFrozen { // its dry runs are all that can be expected
 		task.mode = policies.Plan
 	}
-	overdue = append(overdue, runs.missingRuns(task, f.leases[[2]string{t.Name, name}], now, targetNow)...)
+	overdue = append(overdue, f.killedRunFindings(t.Name, name, runs.last.orZero(), now)...)
+	overdue = append(overdue, runs.missingRuns(task, now, targetNow)...)
 	for _, late := range overdue {
 		isReported := func(f Finding) bool {
 			return f.Task == name && f.Subject() == late.Subject() && f.Severity >= late.Severity
@@ -309,22 +311,6 @@ func (t *Target) assess(target mq.Target, evidence monitor.Evidence) {
 		t.Disks = evidence.Watch.Disks.Merge().Capacities()
 		t.LogSpace = evidence.Watch.Disks.LogSpace()
 	}
-}
-
-// agentFindings returns the problems of the agents. Having none is not a problem, because
-// cron may start the runs.
-func agentFindings(agents []ledger.Agent) (findings []finding.Finding) {
-	anyRunning := slices.ContainsFunc(agents, func(a ledger.Agent) bool { return a.State == ledger.AgentRunning })
-	for _, a := range agents {
-		switch {
-		case a.State == ledger.AgentRunning && a.ConfigError != "":
-			findings = append(findings, finding.New(finding.ConfigInvalid, "deletions are suspended on %s: %s", a.Host, a.ConfigError).About(a.Host))
-		case a.State == ledger.AgentLost && !anyRunning:
-			findings = append(findings, finding.New(finding.AgentLost, "agent %d on %s has had no heartbeat since %s",
-				a.PID, a.Host, monitor.FormatTime(a.LastSeen)).About(a.Host))
-		}
-	}
-	return findings
 }
 
 // addStateDisk reports a state directory that is critically full now, unless a target does. The

@@ -2,9 +2,11 @@ package fleet_test
 
 import (
 	"context"
+	"crypto/rand"
 	"database/sql"
 	"encoding/json"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -17,6 +19,7 @@ import (
 	"github.com/mqhk/mqhk/agent/monitor/fleet"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
@@ -244,6 +247,80 @@ func TestKilledRun(t *testing.T) {
 		}
 		time.Sleep(2 * day)
 		s.expect("TASK-FAILED", "RUN-OVERDUE")
+	})
+}
+
+func TestKilledRunWaitsForTakeover(t *testing.T) {
+	withSite(t, logs(nightly+applies), func(s *site) {
+		runAgentFor := func(d time.Duration) {
+			time.Sleep(d)
+			s.must(s.ledger.Heartbeat(s.Context(), ledger.Agent{ID: "b", State: ledger.AgentRunning, Config: ledger.AgentConfig{Targets: []string{"east"}}}))
+		}
+		s.scheduled("apply")
+		s.claim("east", "p/logs", "")
+		runAgentFor(5 * time.Minute)
+		s.expect()
+		runAgentFor(2 * time.Minute)
+		s.expect("task-failed")
+		time.Sleep(3 * time.Minute)
+		s.expect("TASK-FAILED", "AGENT-LOST", "AGENT-LOST")
+	})
+}
+
+// An agent that cannot record its own heartbeat does not take the silence for lost agents.
+func TestSilenceDuringOutage(t *testing.T) {
+	withSite(t, logs(nightly), func(s *site) {
+		s.plan(found())
+		s.config.AgentID = "a"
+		s.must(s.ledger.Heartbeat(s.Context(), ledger.Agent{ID: "a", State: ledger.AgentRunning}))
+		s.expect()
+		time.Sleep(time.Hour)
+		s.expect()
+	})
+}
+
+// suspendedRun begins a scheduled apply whose lease then expires. wake records its result.
+func (s *site) suspendedRun() (wake func(record.Target)) {
+	env := operation.Env{ID: rand.Text(), Ledger: s.ledger, Log: slog.New(slog.DiscardHandler), Now: time.Now}
+	lease, err := env.AcquireLease(s.Context(), ledger.ScheduledRun{Target: "east", Task: "p/logs", Key: env.ID})
+	s.must(err)
+	lease.StopRenewing()
+	rec := record.Record{Schema: record.Schema, Run: record.Run{ID: env.ID, Mode: "apply", Key: env.ID, Started: monitor.FormatTime(time.Now())}}
+	s.must(s.ledger.BeginRun(s.Context(), rec))
+	time.Sleep(operation.DefaultLeaseDuration)
+	return func(result record.Target) {
+		result.Name, result.Policy, result.Task = "east", "p", "logs"
+		result.Observed = rec.Run.Started
+		result.Recovery = readiness("immediate")
+		rec.Targets = []record.Target{result}
+		rec.Run.Finished = monitor.FormatTime(time.Now())
+		s.must(env.FinishRun(s.Context(), &rec, lease))
+		env.ReleaseLease(s.Context(), lease, run.Interrupted)
+	}
+}
+
+func TestSuspendedRunWakes(t *testing.T) {
+	stopped := critical(finding.RunStopped, "")
+	missing := critical(finding.SegmentMissing, "")
+	withSite(t, logs(nightly+applies), func(s *site) {
+		wake := s.suspendedRun()
+		s.apply(found(missing))
+		wake(found())
+		s.expect("SEGMENT-MISSING")
+
+		wake = s.suspendedRun()
+		s.scheduled("apply")
+		wake(found(stopped, missing))
+		s.expect()
+
+		// Without a newer result, what it has seen counts. That it has stopped is an alarm only if nobody repeats it.
+		time.Sleep(day - 5*time.Minute)
+		s.suspendedRun()(found(stopped, missing))
+		s.expect("SEGMENT-MISSING")
+		s.suspendedRun()(record.Target{Error: "the database is down", Failure: run.FailedLedger})
+		s.expect("SEGMENT-MISSING")
+		time.Sleep(day / 2)
+		s.expect("SEGMENT-MISSING", "RUN-OVERDUE")
 	})
 }
 

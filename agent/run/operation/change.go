@@ -94,6 +94,7 @@ func (j IntentJournal) RecordOutcomes(ctx context.Context, results []sdk.Result,
 type RunJournal struct {
 	Env    Env
 	Record *record.Record
+	Lease  *Lease // of the task, if an agent has scheduled it
 }
 
 // RecordIntent implements [Journal].
@@ -115,7 +116,7 @@ func (j RunJournal) RecordOutcomes(ctx context.Context, results []sdk.Result, ac
 		target.Failure = FailedOther
 	}
 	j.Record.Run.Finished = j.Env.Now().Format(time.RFC3339)
-	return j.Env.Ledger.FinishRun(ctx, *j.Record)
+	return j.Env.FinishRun(ctx, j.Record, j.Lease)
 }
 
 // OutcomeOf returns the outcome of a restore or prune that ended without an error. A skipped

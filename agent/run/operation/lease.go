@@ -11,6 +11,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/internal/drivers"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -54,6 +55,10 @@ type Lease struct {
 	*ledger.Lease
 	lost         chan struct{} // closed when the lease is lost
 	StopRenewing func()        // ends the renewals without releasing the lease, which then expires
+
+	// wasHindered reports whether the holder was asked to stop, or has lost the ledger, since the claim.
+	wasHindered func() bool
+	isReleased  bool
 }
 
 // AcquireLease takes the lease for the target and task in claim, and renews it until
@@ -62,11 +67,13 @@ func (e Env) AcquireLease(ctx context.Context, claim ledger.ScheduledRun) (*Leas
 	claim.Run = e.ID
 	claim.Holder = e.Owner()
 	claim.TTL = cmp.Or(e.LeaseDuration, DefaultLeaseDuration)
+	outages := e.Ledger.Outages()
 	claimed, err := e.Ledger.Claim(ctx, claim)
 	if err != nil {
 		return nil, err
 	}
 	lease := &Lease{Lease: claimed, lost: make(chan struct{})}
+	lease.wasHindered = func() bool { return errors.Is(ctx.Err(), context.Canceled) || e.Ledger.Outages() != outages }
 	done := make(chan struct{})
 	var wg sync.WaitGroup
 	wg.Go(func() { e.renew(context.WithoutCancel(ctx), lease, claim.TTL, done) })
@@ -101,6 +108,11 @@ func (e Env) Lock(ctx context.Context, target mq.Target, task, policy string, de
 	if err != nil {
 		return ctx, nil, err
 	}
+	return e.LockWith(ctx, lease, target, deletes, neighbors...)
+}
+
+// LockWith is like [Env.Lock] for a caller that already has the lease from [Env.LockTarget].
+func (e Env) LockWith(ctx context.Context, lease *Lease, target mq.Target, deletes bool, neighbors ...mq.Target) (context.Context, *Lock, error) {
 	leased, stop := lease.Context(ctx)
 	watched, watch, err := e.Watch(leased, target, deletes, neighbors...)
 	if err != nil {
@@ -178,8 +190,12 @@ func (e Env) renew(ctx context.Context, lease *Lease, duration time.Duration, do
 
 // ReleaseLease releases a lease and records the operation's outcome. If the outcome is
 // Interrupted, the same scheduled run can be claimed again. A lease that was lost is not
-// changed, because another process may hold it now.
+// changed, because another process may hold it now. It does nothing if lease is nil or released.
 func (e Env) ReleaseLease(ctx context.Context, lease *Lease, outcome string) {
+	if lease == nil || lease.isReleased {
+		return
+	}
+	lease.isReleased = true
 	lease.StopRenewing()
 	release := lease.Release
 	if outcome == Interrupted {
@@ -187,6 +203,41 @@ func (e Env) ReleaseLease(ctx context.Context, lease *Lease, outcome string) {
 	}
 	if err := release(context.WithoutCancel(ctx), outcome); err != nil && !errors.Is(err, ledger.ErrLeaseLost) {
 		e.Log.Warn("cannot release the lease; it will expire", "err", err)
+	}
+}
+
+// FinishRun stores the final record of a run, even if ctx is canceled. leases has the lease of each
+// of its tasks, or nil for a task that has none; it may be shorter.
+//
+// If a lease has expired, as while the process was suspended, another run may have repeated the task.
+// The result then counts as of the claim, so that it does not replace the newer one. FinishRun adds
+// that to rec, and marks the tasks that an agent has abandoned.
+func (e Env) FinishRun(ctx context.Context, rec *record.Record, leases ...*Lease) error {
+	leases = slices.Clone(leases)
+	for {
+		var held []*ledger.Lease
+		for i, lease := range leases {
+			if lease == nil || lease.isReleased {
+				continue
+			}
+			t := &rec.Targets[i]
+			hasExpired := lease.HasExpired()
+			if rec.Run.Key != "" && (hasExpired || lease.wasHindered()) && !t.Succeeded(rec.IsDryRun(*t)) {
+				t.Abandoned = true
+			}
+			if !hasExpired {
+				held = append(held, lease.Lease)
+				continue
+			}
+			leases[i] = nil
+			rec.Run.Released = append(rec.Run.Released, record.Released{
+				Target: t.Name, Task: t.Policy + "/" + t.Task, Seq: lease.Seq, Time: rec.Run.Started, SimulatedTime: rec.Run.SimulatedTimes[t.Name],
+			})
+		}
+		err := e.Ledger.FinishRun(context.WithoutCancel(ctx), *rec, held...)
+		if !errors.Is(err, ledger.ErrLeaseLost) { // otherwise one more has just expired
+			return err
+		}
 	}
 }
 

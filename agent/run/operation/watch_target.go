@@ -48,6 +48,7 @@ type WatchRequest struct {
 // see record.Watch.Failures. The result is valid even if the ledger fails.
 func (e Env) WatchTarget(ctx context.Context, request WatchRequest) (record.Watch, error) {
 	target := request.Target
+	start := time.Now()
 	c, now, observeErr := e.readCondition(ctx, request)
 	previous, err := e.Ledger.Watch(ctx, target.Name)
 	activity := previous.Activity
@@ -65,6 +66,10 @@ func (e Env) WatchTarget(ctx context.Context, request WatchRequest) (record.Watc
 	}
 	// A run or an operator may have changed it since it was read.
 	err = e.Ledger.UpdateWatch(ctx, target.Name, func(stored *record.Watch) {
+		if stored.At.After(now) && time.Since(start) > 2*ConditionTimeout { // this process was suspended, and another has a newer watch
+			watch = *stored
+			return
+		}
 		watch = e.nextWatch(*stored, request, c, now, observeErr)
 		watch.Activity = activity
 		*stored = watch

@@ -43,6 +43,7 @@ type Options struct {
 	// each copy to delete. It finishes the record and stores it in the ledger only if it
 	// starts to mark or delete.
 	Record *record.Record
+	Lease  *operation.Lease // under which an agent has claimed that scheduled prune
 	// Policy, if set, is the policy whose schedule has caused a [RunRetired].
 	Policy string
 	// CheckConfig, if set, is called before the first mark or deletion. An error prevents all.
@@ -332,7 +333,7 @@ func (p *Options) performAll(ctx context.Context, lease *operation.Lease, decisi
 		}
 	}
 	change := operation.Change{
-		Journal: operation.RunJournal{Env: p.Env, Record: p.Record},
+		Journal: operation.RunJournal{Env: p.Env, Record: p.Record, Lease: p.Lease},
 		Act: func(ctx context.Context) ([]sdk.Result, error) {
 			var err error
 			for _, step := range []Step{Unmark, Delete, Mark} { // a mark needs space in the store

@@ -22,6 +22,7 @@ const (
 	hangTimeout     = 3 * time.Minute
 	extentsPerRound = 3
 	task            = "minutely/extents"
+	noFailure       = "!task-failed|action-failed|run-stopped|previous-run-unfinished"
 	markingTargets  = "*[13579]" // see newSite
 )
 
@@ -196,9 +197,15 @@ func TestThreeAgents(t *testing.T) {
 			b.pauseIn(round, "*")
 			b.signal(syscall.SIGKILL)
 			agents = []*agentProcess{a, c}
+			testrun.Until(t, "their leases have expired", func() bool {
+				expired, _ := s.ledger.ExpiredLeases(t.Context())
+				return len(expired) >= 4 // on the task and on the target
+			})
+			s.expectStatus(noFailure)
 			s.finishRound(round, c)
 			a.signal(syscall.SIGCONT)
 			a.resume()
+			s.expectStatus(noFailure)
 		}
 		s.finishRound(round, agents...)
 	}

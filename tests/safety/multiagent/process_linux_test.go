@@ -4,7 +4,9 @@ package multiagent
 
 import (
 	"bufio"
+	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"log/slog"
@@ -20,6 +22,8 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/daemon"
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/notify"
 	"github.com/mqhk/mqhk/agent/pluginhost"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/schedule"
@@ -28,9 +32,18 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 	"github.com/mqhk/mqhk/internal/testutil/fastexit"
 	"github.com/mqhk/mqhk/internal/testutil/pgtest"
+	"github.com/mqhk/mqhk/tests/internal/harness"
 )
 
 const leaseTTL = 10 * time.Second
+
+// agentSetup is the argument of an agent process.
+type agentSetup struct {
+	Config, State string
+	Host          string        // if set, the process has this host name; that needs root
+	Start         time.Time     // of its clock
+	Heartbeat     time.Duration // if set, it replaces the interval of heartbeats; leases last four times as long
+}
 
 // roundTime returns the time at which the runs of a round are due.
 func roundTime(round int) time.Time { return time.Date(2026, 6, 1, 2, round, 0, 0, time.UTC) }
@@ -41,10 +54,13 @@ func TestMain(m *testing.M) {
 	switch {
 	case len(os.Args) > 1 && os.Args[1] == "plugin-serve":
 		fastexit.Exit(mqhktest.Execute(os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
-	case len(os.Args) == 4 && os.Args[1] == "test-agent":
-		fmt.Fprintln(os.Stderr, serveAgent(os.Args[2], os.Args[3]))
+	case len(os.Args) == 3 && os.Args[1] == "test-agent":
+		fmt.Fprintln(os.Stderr, "the agent has ended:", serveAgent(os.Args[2]))
 		os.Exit(1)
+	case os.Getenv(harness.EnvRunAsMqhk) != "":
+		os.Exit(mqhktest.Main())
 	}
+	defer harness.Relay.Remove()
 	defer fakemq.Prepare()()
 	m.Run()
 }
@@ -55,16 +71,30 @@ func TestMain(m *testing.M) {
 //	N              set the clock to round N
 //	pause PATTERN  let runs take turns, and stop at the first destructive action on such a target
 //	continue       let that run go on
+//	stop           end in good order
 //
 // It prints "ready", "paused TARGET" and, when the paused run has returned, "ended".
-func serveAgent(config, state string) error {
+func serveAgent(argument string) error {
+	var setup agentSetup
+	if err := json.Unmarshal([]byte(argument), &setup); err != nil {
+		return err
+	}
+	if setup.Host != "" {
+		if err := syscall.Sethostname([]byte(setup.Host)); err != nil {
+			return err
+		}
+	}
+	ledger.HeartbeatInterval = cmp.Or(setup.Heartbeat, ledger.HeartbeatInterval)
 	p := &pauser{Handler: slog.NewTextHandler(os.Stderr, nil), resume: make(chan struct{})}
-	s := &service.Service{ConfigPath: config, StateDir: state, Builtins: mqhktest.ProcessBuiltins(), Log: slog.New(p)}
-	return daemon.With(context.Background(), s, service.Selection{}, func(d *daemon.Daemon) error {
-		clock := &steppedClock{now: roundTime(0).Add(-time.Second), stepped: make(chan struct{})}
+	s := &service.Service{ConfigPath: setup.Config, StateDir: setup.State, Builtins: mqhktest.ProcessBuiltins(), Log: slog.New(p)}
+	ctx, stop := context.WithCancel(context.Background())
+	defer stop()
+	return daemon.With(ctx, s, service.Selection{}, func(d *daemon.Daemon) error {
+		clock := &steppedClock{now: setup.Start, stepped: make(chan struct{})}
 		// The scheduler has read the start time when it first waits.
 		clock.onWait = sync.OnceFunc(func() { fmt.Println("ready") })
-		d.LeaseTTL, d.Run = leaseTTL, p.wrap(d.Run)
+		d.LeaseTTL = cmp.Or(4*setup.Heartbeat, leaseTTL)
+		d.Run = p.wrap(d.Run)
 		d.Clock = schedule.Clock{Now: clock.Now, After: clock.After}
 		go func() {
 			for input := bufio.NewScanner(os.Stdin); input.Scan(); {
@@ -74,13 +104,18 @@ func serveAgent(config, state string) error {
 				case strings.HasPrefix(input.Text(), "pause "):
 					p.pattern.Store(strings.TrimPrefix(input.Text(), "pause "))
 					p.armed.Store(true)
+				case input.Text() == "stop":
+					clock.isStopped.Store(true)
+					stop()
 				default:
 					p.resume <- struct{}{}
 				}
 			}
 			os.Exit(0)
 		}()
-		return d.Serve(context.Background())
+		stopNotifications := notify.Start(ctx, d, d.Log)
+		defer stopNotifications()
+		return d.Serve(ctx)
 	})
 }
 
@@ -90,6 +125,8 @@ type steppedClock struct {
 	now     time.Time
 	stepped chan struct{}
 	onWait  func()
+
+	isStopped atomic.Bool // waits take their real time, so that runs can end
 }
 
 func (c *steppedClock) Now() time.Time {
@@ -106,6 +143,9 @@ func (c *steppedClock) set(now time.Time) {
 }
 
 func (c *steppedClock) After(d time.Duration) <-chan time.Time {
+	if c.isStopped.Load() {
+		return time.After(d)
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.onWait()
@@ -182,13 +222,23 @@ type agentProcess struct {
 	lines chan string
 }
 
-// StartAgent starts an agent with a state directory of its own.
+// startAgent starts an agent with a state directory of its own.
 func startAgent(t *testing.T, config string) *agentProcess {
+	t.Helper()
+	return startAgentWith(t, agentSetup{Config: config, State: t.TempDir(), Start: roundTime(0).Add(-time.Second)})
+}
+
+func startAgentWith(t *testing.T, setup agentSetup) *agentProcess {
 	t.Helper()
 	self, err := os.Executable()
 	must(t, err)
+	argument, err := json.Marshal(setup)
+	must(t, err)
 	var log strings.Builder
-	a := &agentProcess{t: t, cmd: exec.Command(self, "test-agent", config, t.TempDir()), lines: make(chan string, 100)}
+	a := &agentProcess{t: t, cmd: exec.Command(self, "test-agent", string(argument)), lines: make(chan string, 100)}
+	if setup.Host != "" {
+		a.cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWUTS}
+	}
 	a.cmd.Stderr, a.cmd.WaitDelay = &log, time.Second
 	a.in, err = a.cmd.StdinPipe()
 	must(t, err)

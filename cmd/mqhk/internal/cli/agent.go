@@ -31,8 +31,8 @@ its next run; use "mqhk next" to see later runs. It exits with status 4 if the
 configuration is invalid, no task has a schedule, or no task matches a target.
 
 Runs that were missed while no agent was running are logged, and one late run
-replaces them (see catch_up_within in the schedule). Several agents on one host may
-share a state directory; each scheduled run then takes place only once.
+replaces them (see catch_up_within in the schedule). Several agents may share a
+ledger; each scheduled run then takes place only once. See docs/guides/postgresql.md.
 
 Every five minutes, the agent also checks that each target is running and has room
 for its log. This changes nothing, and continues in blackout windows.
@@ -56,6 +56,7 @@ On Windows, the agent can run as a service. See docs/installing.md.`,
 			return a.runAgent(cmd.Context(), selection, metricsFile, webOptions)
 		},
 	}
+	cmd.AddCommand(a.agentRetireCommand())
 	a.addPolicyFlag(cmd, &selection.Policies)
 	addTargetFlag(cmd, &selection.Targets)
 	cmd.Flags().StringVar(&metricsFile, "metrics-file", "", "write Prometheus metrics every minute to `FILE`, whose name ends in .prom, for node_exporter")

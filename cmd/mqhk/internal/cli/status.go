@@ -208,7 +208,11 @@ func writeStatus(out *cliutil.Text, status service.Status, verbose bool) {
 	}
 	findings := status.Findings
 	for _, target := range status.Targets {
-		findings = append(findings, target.Findings...)
+		for _, f := range target.Findings {
+			if f.Code != finding.AgentLost || verbose { // the finding about the agent names its targets
+				findings = append(findings, f)
+			}
+		}
 	}
 	if status.State == monitor.Unknown {
 		out.Printf("no run is recorded in %s\n", report.Printable(status.Ledger))
@@ -216,17 +220,8 @@ func writeStatus(out *cliutil.Text, status service.Status, verbose bool) {
 	for _, h := range status.Holds {
 		out.Printf("%s held: %s\n", h.Target, report.Printable(formatHold(h, time.UTC)))
 	}
-	withoutObject := func(a service.UnresolvedAction) service.UnresolvedAction {
-		if a.Kind != sdk.KindCommand { // only segments form a range
-			a.Object = ""
-		}
-		return a
-	}
-	for _, group := range repeat.Group(status.Unresolved, withoutObject) {
-		first := group[0]
-		objects := repeat.Range(group, func(a service.UnresolvedAction) string { return report.Printable(a.Object) })
-		out.Printf("%s unresolved: %s %s, %s (run %s)\n", first.Target, first.Kind, objects, first.State, first.Run)
-	}
+	writeOpenActions(out, "in progress", status.InProgress)
+	writeOpenActions(out, "unresolved", status.Unresolved)
 	if len(status.Agents) == 0 {
 		out.Printf("no agent is running\n")
 	}
@@ -234,6 +229,20 @@ func writeStatus(out *cliutil.Text, status service.Status, verbose bool) {
 		out.Printf("agent %d on %s (mqhk %s): %s, last heartbeat %s\n", a.PID, report.Printable(a.Host), report.Printable(a.Version), a.State, formatAge(a.LastSeen))
 	}
 	writeStatusFindings(out, findings, verbose)
+}
+
+func writeOpenActions(out *cliutil.Text, label string, actions []service.UnresolvedAction) {
+	withoutObject := func(a service.UnresolvedAction) service.UnresolvedAction {
+		if a.Kind != sdk.KindCommand { // only segments form a range
+			a.Object = ""
+		}
+		return a
+	}
+	for _, group := range repeat.Group(actions, withoutObject) {
+		first := group[0]
+		objects := repeat.Range(group, func(a service.UnresolvedAction) string { return report.Printable(a.Object) })
+		out.Printf("%s %s: %s %s, %s (run %s)\n", first.Target, label, first.Kind, objects, first.State, first.Run)
+	}
 }
 
 // writeStatusFindings writes a line for each cause, except that similar ones share a line,
