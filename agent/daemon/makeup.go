@@ -20,32 +20,52 @@ import (
 // Media images and structure backups write much log, even if they fail.
 const slowMakeUpDelay = time.Hour
 
-// obstacles returns the codes of the findings that may have kept a task from its work. It returns
-// none if an operator should have the time until the next scheduled run to look at the result.
-func obstacles(t record.Target, dryRun bool) []finding.Code {
+// progress is how much of its work an apply has done, or a dry run shows that it would do. An apply
+// is made up when a recheck shows more progress than it has made.
+type progress int
+
+const (
+	noWork   progress = iota // it failed or was blocked, or a hold or a stopped member has left it nothing to do
+	someWork                 // for example, the media images did not fit
+	allWork
+)
+
+func progressOf(t record.Target, dryRun bool) progress {
+	leavesWork := func(f finding.Finding) bool {
+		if f.WaitsForUnit() { // only an apply can tell whether a unit of work lasts
+			return !dryRun
+		}
+		return f.LeavesWork() || dryRun && f.Code == finding.StoreUnreadable // a save would fail
+	}
+	isChange := func(a record.Action) bool { return a.Kind != sdk.KindAlert }
+	switch {
+	case t.Error != "" || t.IsBlocked():
+		return noWork
+	case !isHeld(t) && !slices.ContainsFunc(monitor.OfTasks(dryRun, t).Findings, leavesWork):
+		return allWork
+	case slices.ContainsFunc(t.Actions, isChange):
+		return someWork
+	}
+	return noWork
+}
+
+// isHeld reports whether a hold was in the way. One that only postpones media images has no finding.
+func isHeld(t record.Target) bool {
+	return finding.Has(t.Findings, finding.OnHold) ||
+		slices.ContainsFunc(t.Recovery.Points, func(p record.Point) bool { return p.Kind == recovery.Hold.String() })
+}
+
+// needsMakeUp reports whether an apply has left work that should not wait for the next scheduled one.
+func needsMakeUp(apply record.Target) bool {
 	mayStillRun := func(a record.Action) bool { return a.Kind == sdk.KindCommand && a.Outcome == sdk.Unknown }
-	if needsReview(t) || slices.ContainsFunc(t.Actions, mayStillRun) {
-		return nil
+	if needsReview(apply) || slices.ContainsFunc(apply.Actions, mayStillRun) || finding.Has(apply.Findings, finding.Standby) {
+		return false
 	}
 	// A script would propose the same commands again, and so repeat a nightly CLEAR into the day.
-	if t.Script != "" && slices.ContainsFunc(t.Actions, func(a record.Action) bool { return a.Outcome == sdk.Done }) {
-		return nil
+	if apply.Script != "" && slices.ContainsFunc(apply.Actions, func(a record.Action) bool { return a.Outcome == sdk.Done }) {
+		return false
 	}
-	var codes []finding.Code
-	for _, f := range monitor.OfTasks(dryRun, t).Findings {
-		leavesWork := f.LeavesWork()
-		if f.WaitsForUnit() { // only an apply can tell whether a unit of work lasts
-			leavesWork = !dryRun
-		}
-		if leavesWork {
-			codes = append(codes, f.Code)
-		}
-	}
-	// A hold that only postpones media images has no finding.
-	if slices.ContainsFunc(t.Recovery.Points, func(p record.Point) bool { return p.Kind == recovery.Hold.String() }) {
-		codes = append(codes, finding.OnHold)
-	}
-	return slices.Compact(codes)
+	return progressOf(apply, false) < allWork
 }
 
 // needsReview reports whether t stops only one apply, so that the next one would go ahead.
@@ -56,15 +76,15 @@ func needsReview(t record.Target) bool {
 // noteMakeUp records, after a scheduled apply, whether it must be made up.
 func (d *Daemon) noteMakeUp(ctx context.Context, r ScheduledRun, rec record.Record, runErr error) error {
 	isVerification := r.Task.StoreTask != nil && r.Task.StoreTask.Operation == policies.VerifyStore // its recheck does all its work
-	isFinal := len(rec.Targets) > 0 && !errors.Is(ctx.Err(), context.Canceled) && (!r.WillRetry || !run.Retryable(rec, runErr))
-	if r.Trigger != "" || rec.DryRun || isVerification || !isFinal {
+	isRepeated := isAbandoned(rec) || errors.Is(runErr, run.ErrNotRecorded) || r.WillRetry && run.Retryable(rec, runErr)
+	if r.Trigger != "" || rec.DryRun || isVerification || isRepeated || len(rec.Targets) == 0 {
 		return nil
 	}
-	usedTimeout := ctx.Err() != nil && run.Attempted(rec)
+	usedTimeout := errors.Is(ctx.Err(), context.DeadlineExceeded) && run.Attempted(rec)
 	if usedTimeout { // it would do so again, also in a make-up run for an earlier apply
 		return d.updateFollowUp(ctx, r, func(state *record.FollowUp) { state.MakeUp = record.MakeUp{} })
 	}
-	if r.Task.Settings.CatchUpWithin == 0 || len(obstacles(rec.Targets[0], false)) == 0 {
+	if r.Task.Settings.CatchUpWithin == 0 || !needsMakeUp(rec.Targets[0]) {
 		return nil
 	}
 	makeUp := record.MakeUp{Due: r.Start, Scheduled: r.At, From: d.Clock.Now()}
@@ -105,54 +125,85 @@ func (d *Daemon) mayMakeUp(r ScheduledRun, m record.MakeUp) bool {
 	return loaded.checkDeletions(*task) == nil && loaded.Objection(task.Policy.Name, task.Policy.Tasks[0], task.StoreTask, r.Target, now) == ""
 }
 
-// lastObstacles returns those of the last apply of r's task, which may be a manual one.
-func (d *Daemon) lastObstacles(ctx context.Context, r ScheduledRun) ([]finding.Code, bool) {
-	last, ok := d.lastResult(ctx, r, func(rec record.Record, t record.Target) bool { return !rec.IsDryRun(t) })
-	return obstacles(last, false), ok
+// lastApply returns the last apply of r's task, which may be a manual one.
+func (d *Daemon) lastApply(ctx context.Context, r ScheduledRun) (record.Target, bool) {
+	return d.lastResult(ctx, r, func(rec record.Record, t record.Target) bool { return !rec.IsDryRun(t) })
 }
 
-// waitsForHold reports whether the only obstacle is a hold that the ledger still has. Such a
+// waitsForHold reports whether the last apply has met a hold, and the ledger still has one. Such a
 // target is healthy, and needs no dry run.
 func (d *Daemon) waitsForHold(ctx context.Context, r ScheduledRun) bool {
 	if holds, err := d.ActiveHolds(ctx, r.Target.Name); err != nil || len(holds) == 0 {
 		return false
 	}
-	codes, _ := d.lastObstacles(ctx, r)
-	return slices.Equal(codes, []finding.Code{finding.OnHold})
+	last, _ := d.lastApply(ctx, r)
+	return isHeld(last) && !last.IsBlocked()
 }
 
-// makeUp applies r's task if an obstacle of its last apply is absent from a recheck. One that only
+// makeUp applies r's task if a recheck shows that it would get further than its last apply. What only
 // an apply can meet, such as a failed action, is thus tried again after each recheck.
-func (d *Daemon) makeUp(ctx context.Context, r ScheduledRun, m record.MakeUp, recheck record.Record) error {
-	remaining, ok := d.lastObstacles(ctx, r)
-	if !ok {
-		return nil
-	}
-	if hasCleared(remaining, recheck.Targets[0]) {
-		r.Kind = MakeUp
-		r.Trigger = "it makes up the apply of " + monitor.FormatTime(m.Due)
-		res := d.attemptOnce(ctx, r)
-		d.logResult(ctx, r, res)
-		for _, t := range res.rec.Targets {
-			if res.err == nil {
-				remaining = obstacles(t, res.rec.DryRun)
-			} else if run.Attempted(res.rec) { // it was cut short, so a command may still be running
-				remaining = nil
-			}
-			if repeatsSlowly(t, res.rec.DryRun) {
-				m.From = r.At.Add(slowMakeUpDelay - firstRecheckDelay)
+//
+// While another run has the target, it waits until shortly before the next round, which starts anew.
+func (d *Daemon) makeUp(ctx context.Context, r ScheduledRun, m record.MakeUp, recheck record.Target) error {
+	r.Kind = MakeUp
+	r.Trigger = "it makes up the apply of " + monitor.FormatTime(m.Due)
+	giveUp := d.Clock.Now().Add(firstRecheckDelay - time.Minute)
+	for isFirst := true; ; isFirst = false {
+		last, ok := d.lastApply(ctx, r)
+		switch {
+		case ok && !needsMakeUp(last): // for example, an operator has done the work
+			return d.replaceMakeUp(ctx, r, m, record.MakeUp{})
+		case !ok || needsReview(recheck) || progressOf(recheck, true) <= progressOf(last, false) || !d.mayMakeUp(r, m):
+			return nil
+		}
+		if isFirst { // if this agent dies or gives up, any agent continues in a later round
+			err := d.updateFollowUp(ctx, r, func(state *record.FollowUp) {
+				state.Checked = time.Time{}
+				state.BusyUntil = giveUp
+			})
+			if err != nil {
+				return err
 			}
 		}
-	} else if len(remaining) > 0 {
+		res := d.attemptOnce(ctx, r)
+		reason := res.blockedBy()
+		if reason == "" {
+			d.logResult(ctx, r, res)
+			return d.endMakeUp(ctx, r, m, res)
+		}
+		if isFirst {
+			d.logger(r).Info("run is waiting", "reason", reason, "trigger", r.Trigger)
+		}
+		if d.Clock.Simulated || !d.sleep(ctx, firstPollDelay) || d.Clock.Now().After(giveUp) { // leases expire in real time
+			return nil
+		}
+	}
+}
+
+// endMakeUp records whether and when another make-up run must follow the one with this result.
+func (d *Daemon) endMakeUp(ctx context.Context, r ScheduledRun, m record.MakeUp, res *result) error {
+	if isAbandoned(res.rec) || errors.Is(res.err, run.ErrNotRecorded) {
 		return nil
 	}
+	next := m
+	for _, t := range res.rec.Targets {
+		mayStillRun := res.err != nil && run.Attempted(res.rec) // a command, because the run was cut short
+		if mayStillRun || res.err == nil && !needsMakeUp(t) {
+			next = record.MakeUp{}
+		} else if repeatsSlowly(t, res.rec.DryRun) {
+			next.From = r.At.Add(slowMakeUpDelay - firstRecheckDelay)
+		}
+	}
+	return d.replaceMakeUp(ctx, r, m, next)
+}
+
+func (d *Daemon) replaceMakeUp(ctx context.Context, r ScheduledRun, old, next record.MakeUp) error {
 	return d.updateFollowUp(ctx, r, func(state *record.FollowUp) {
-		switch {
-		case !state.MakeUp.Due.Equal(m.Due): // a later scheduled apply has replaced it
-		case len(remaining) == 0:
-			state.MakeUp = record.MakeUp{}
-		default:
-			state.MakeUp = m
+		if r.At.After(state.Checked) {
+			state.Checked = r.At
+		}
+		if state.MakeUp.Due.Equal(old.Due) { // otherwise a later scheduled apply has replaced it
+			state.MakeUp = next
 		}
 	})
 }
@@ -165,16 +216,4 @@ func repeatsSlowly(t record.Target, dryRun bool) bool {
 	}
 	wasSent := func(a record.Action) bool { return a.Kind == sdk.KindCommand && a.Outcome != sdk.Skipped }
 	return slices.ContainsFunc(t.Actions, wasSent) || monitor.OfTasks(dryRun, t).State == monitor.OK
-}
-
-// hasCleared reports whether a dry run shows that an apply would get further than one with these obstacles.
-func hasCleared(before []finding.Code, dryRun record.Target) bool {
-	if dryRun.Error != "" || needsReview(dryRun) || dryRun.IsBlocked() {
-		return false
-	}
-	now := obstacles(dryRun, true)
-	if finding.Has(dryRun.Findings, finding.StoreUnreadable) { // a save would fail again
-		now = append(now, finding.ActionFailed)
-	}
-	return slices.ContainsFunc(before, func(code finding.Code) bool { return !slices.Contains(now, code) })
 }

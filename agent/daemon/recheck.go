@@ -204,7 +204,7 @@ func (d *Daemon) followUpTask(ctx context.Context, r ScheduledRun, isDue func(re
 	recheck.Trigger = "a dry run to check whether a problem has ended"
 	res := d.attemptOnce(ctx, recheck)
 	if res.err == nil && d.mayMakeUp(r, claimed.MakeUp) {
-		res.err = d.makeUp(ctx, r, claimed.MakeUp, res.rec)
+		res.err = d.makeUp(ctx, r, claimed.MakeUp, res.rec.Targets[0])
 	}
 	err = d.updateFollowUp(ctx, r, func(state *record.FollowUp) {
 		state.BusyUntil = time.Time{}

@@ -13,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/cmd/mqhk/mqhktest"
 	"github.com/mqhk/mqhk/core/finding"
@@ -21,8 +22,9 @@ import (
 )
 
 // followUpOutage fails a scheduled apply on a target that cannot be reached. When that is back,
-// all agents follow up at once. It returns the kinds of their runs.
-func (s *storeTaskSite) followUpOutage(at time.Time, agents ...*daemon.Daemon) []daemon.RunKind {
+// all agents follow up at once. With isBusy, the first make-up run meets the lease of another task.
+// It returns the kinds of their runs.
+func (s *storeTaskSite) followUpOutage(at time.Time, isBusy bool, agents ...*daemon.Daemon) []daemon.RunKind {
 	check := func(err error) {
 		if err != nil {
 			s.Fatal(err)
@@ -49,12 +51,19 @@ func (s *storeTaskSite) followUpOutage(at time.Time, agents ...*daemon.Daemon) [
 			realRun := d.Run
 			defer func() { d.Run = realRun }()
 			d.Clock.Now = func() time.Time { return later }
+			d.Clock.After = func(time.Duration) <-chan time.Time { return time.After(0) }
 			d.Run = func(ctx context.Context, r daemon.ScheduledRun) (record.Record, error) {
 				mu.Lock()
 				if r.Task.Name == task.Name {
 					kinds = append(kinds, r.Kind)
 				}
+				isFirstMakeUp := r.Task.Name == task.Name && len(kinds) == 2
 				mu.Unlock()
+				if isFirstMakeUp && isBusy {
+					lease, err := d.Ledger().Claim(ctx, ledger.ScheduledRun{Target: "QM1", Task: operation.ApplyTask, Holder: "another task", TTL: time.Hour})
+					check(err)
+					defer func() { check(lease.Release(ctx, run.Done)) }()
+				}
 				return realRun(ctx, r)
 			}
 			d.FollowUp(s.Context(), daemon.ScheduledRun{At: later, Batch: new(run.Batch)})
@@ -78,7 +87,7 @@ func TestTwoAgentsFollowUpOnce(t *testing.T) {
 	}
 	err := withAgent(func(a *daemon.Daemon) error {
 		return withAgent(func(b *daemon.Daemon) error {
-			kinds := s.followUpOutage(time.Now(), a, b)
+			kinds := s.followUpOutage(time.Now(), false, a, b)
 			runs, err := a.Ledger().Runs(t.Context(), ledger.Filter{Task: "extents", Limit: 1})
 			if err != nil {
 				return err
@@ -94,9 +103,13 @@ func TestTwoAgentsFollowUpOnce(t *testing.T) {
 			s.checkFailure("connection", "extents", false)
 
 			s.mqhk("run")
-			kinds = s.followUpOutage(time.Now().Add(24*time.Hour), a, b)
+			kinds = s.followUpOutage(time.Now().Add(24*time.Hour), false, a, b)
 			if !slices.Equal(kinds, want) {
 				t.Errorf("runs: %v, want %v", kinds, want)
+			}
+			kinds = s.followUpOutage(time.Now().Add(48*time.Hour), true, a, b)
+			if want := append(want, daemon.MakeUp); !slices.Equal(kinds, want) {
+				t.Errorf("runs on a busy target: %v, want %v", kinds, want)
 			}
 			return nil
 		})
