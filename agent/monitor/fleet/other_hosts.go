@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -57,17 +58,20 @@ func differingRules(target string, agents []agentRules) []Finding {
 
 // describeSettings says which of the differing settings an agent has, and which it lacks.
 func describeSettings(own, differing []string) string {
+	if len(own) == 0 {
+		return "no task in mode apply, and no recovery window"
+	}
 	var parts []string
 	for _, setting := range differing {
 		name, _, _ := strings.Cut(setting, " = ")
-		isSet := slices.ContainsFunc(own, func(s string) bool { return slices.Contains(differing, s) && strings.HasPrefix(s, name+" = ") })
+		isSet := slices.ContainsFunc(own, func(s string) bool { return strings.HasPrefix(s, name+" = ") })
 		if slices.Contains(own, setting) {
 			parts = append(parts, setting)
 		} else if !isSet {
-			parts = append(parts, "no "+setting)
+			parts = append(parts, "no "+name)
 		}
 	}
-	return strings.Join(parts, ", ")
+	return cmp.Or(strings.Join(slices.Compact(parts), ", "), "no such task")
 }
 
 // isOwnPromise reports whether a promise is that of the present configuration.
