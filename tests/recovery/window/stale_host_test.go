@@ -60,7 +60,7 @@ func TestStaleHost(t *testing.T) {
 		for i, d := range differences {
 			for j, k := range kinds {
 				isImpossible := k.isZOS() && (d.name == "no-archiving" || d.name == "another-store")
-				if isImpossible || isSample && (d.name != "one-run-shorter" || k.name != "multi-manual") {
+				if isImpossible || isSample && (d.name != "no-window" || k.name != "multi-manual") {
 					continue
 				}
 				t.Run(fmt.Sprint(d.name, "/", k.name, "/", number), func(t *testing.T) {

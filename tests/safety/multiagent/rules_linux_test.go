@@ -19,6 +19,7 @@ import (
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/cmd/mqhk/mqhktest"
 	"github.com/mqhk/mqhk/internal/testutil/pgtest"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/tests/internal/harness"
 )
 
@@ -121,23 +122,20 @@ func (p hostPair) recheck(isWanted func(ledger.WindowPromise) bool) {
 	p.withAgent("a", &start, func(d *daemon.Daemon) {
 		d.Clock.Now = func() time.Time { return start.Add(speed * time.Since(began)) }
 		d.Clock.After = func(wait time.Duration) <-chan time.Time { return time.After(wait / speed) }
-		ctx, stop := context.WithTimeout(p.t.Context(), hangTimeout)
+		ctx, stop := context.WithCancel(p.t.Context())
 		defer stop()
-		done := make(chan error)
+		done := make(chan error, 1)
 		go func() { done <- d.Serve(ctx) }()
 		isDone := func(promise ledger.WindowPromise) bool {
 			return promise.Includes(d.Ledger().HostID()) && isWanted(promise)
 		}
-		for {
+		testrun.Until(p.t, "the recheck", func() bool {
 			promises, err := d.Ledger().WindowPromises(ctx, "QM1")
 			must(p.t, err)
-			if slices.ContainsFunc(promises, isDone) {
-				break
-			}
-			time.Sleep(20 * time.Millisecond)
-		}
+			return slices.ContainsFunc(promises, isDone)
+		})
 		stop()
-		must(p.t, <-done)
+		must(p.t, testrun.Receive(p.t, done))
 	})
 }
 
