@@ -40,10 +40,9 @@ const clusterConfig = `
 ledger { url = env("MQHK_LEDGER_URL") }
 
 store "vault" {
-  kind            = "directory"
-  path            = %q
-  same_filesystem = true
-  grace_period    = "0s"
+  kind         = "directory"
+  path         = %q
+  grace_period = "0s"
 }
 
 notify "ops" {
@@ -64,6 +63,7 @@ policy "nightly" {
 type cluster struct {
 	*testing.T
 	dir    string
+	vault  string // on another file system than the logs
 	random *rand.Rand
 	server *pgtest.Server
 	ledger *ledger.Ledger
@@ -96,7 +96,7 @@ func (c *cluster) mqhk(command string) string {
 }
 
 func (c *cluster) writeConfig(dir, host, hostOfLocal string) {
-	text := fmt.Sprintf(clusterConfig, c.path("vault"), c.path("notifications"))
+	text := fmt.Sprintf(clusterConfig, c.vault, c.path("notifications"))
 	for _, target := range clusterTargets {
 		if target == localTarget {
 			host = hostOfLocal
@@ -117,6 +117,10 @@ func newCluster(t *testing.T) *cluster {
 	interval := ledger.HeartbeatInterval
 	ledger.HeartbeatInterval = heartbeat // for mqhk status
 	t.Cleanup(func() { ledger.HeartbeatInterval = interval })
+	memory, err := os.MkdirTemp("/dev/shm", "mqhk-test-") //nolint:usetesting // the nightly run has its temporary files on disk
+	must(t, err)
+	t.Cleanup(func() { must(t, os.RemoveAll(memory)) })
+	c.vault = filepath.Join(memory, "vault")
 	must(t, os.Mkdir(c.path("notifications"), 0o700))
 	hostname, err := os.Hostname()
 	must(t, err)
@@ -283,11 +287,11 @@ var clusterFaults = []struct {
 		return []string{"critical ledger-unavailable"}
 	}},
 	{"the store is away at the scheduled time", func(c *cluster, beginNight func()) []string {
-		must(c.T, os.Rename(c.path("vault"), c.path("unmounted")))
+		must(c.T, os.Rename(c.vault, c.vault+".away"))
 		beginNight()
 		c.awaitRuns(clusterTargets)
 		c.awaitEvent("critical store-unreadable")
-		must(c.T, os.Rename(c.path("unmounted"), c.path("vault")))
+		must(c.T, os.Rename(c.vault+".away", c.vault))
 		return []string{
 			"critical store-unreadable", "warning store-unreadable", "warning no-evidence recoverable",
 			"critical task-failed nightly/store-prune-vault", "critical action-failed configuration",
