@@ -20,33 +20,36 @@ import (
 // Media images and structure backups write much log, even if they fail.
 const slowMakeUpDelay = time.Hour
 
-// progress is how much of its work an apply has done, or a dry run shows that it would do. An apply
-// is made up when a recheck shows more progress than it has made.
-type progress int
+// obstacles is what has kept an apply from its work, or what a dry run shows would do so.
+type obstacles struct {
+	isBlocked bool // it could do nothing
+	count     int  // of the kinds, such as a hold or media images that do not fit
+}
 
-const (
-	noWork   progress = iota // it failed or was blocked, or a hold or a stopped member has left it nothing to do
-	someWork                 // for example, the media images did not fit
-	allWork
-)
-
-func progressOf(t record.Target, dryRun bool) progress {
-	leavesWork := func(f finding.Finding) bool {
-		if f.WaitsForUnit() { // only an apply can tell whether a unit of work lasts
-			return !dryRun
+func obstaclesOf(t record.Target, dryRun bool) obstacles {
+	kinds := map[finding.Code]bool{}
+	for _, f := range monitor.OfTasks(dryRun, t).Findings {
+		leavesWork := f.LeavesWork() || dryRun && f.Code == finding.StoreUnreadable // a save would fail
+		if f.WaitsForUnit() {                                                       // only an apply can tell whether a unit of work lasts
+			leavesWork = !dryRun
 		}
-		return f.LeavesWork() || dryRun && f.Code == finding.StoreUnreadable // a save would fail
+		if leavesWork {
+			kinds[f.Code] = true
+		}
 	}
-	isChange := func(a record.Action) bool { return a.Kind != sdk.KindAlert }
-	switch {
-	case t.Error != "" || t.IsBlocked():
-		return noWork
-	case !isHeld(t) && !slices.ContainsFunc(monitor.OfTasks(dryRun, t).Findings, leavesWork):
-		return allWork
-	case slices.ContainsFunc(t.Actions, isChange):
-		return someWork
+	if isHeld(t) {
+		kinds[finding.OnHold] = true
 	}
-	return noWork
+	hasChanges := slices.ContainsFunc(t.Actions, func(a record.Action) bool { return a.Kind != sdk.KindAlert })
+	return obstacles{isBlocked: t.Error != "" || t.IsBlocked() || len(kinds) > 0 && !hasChanges, count: len(kinds)}
+}
+
+// getsFurther reports whether a recheck shows that an apply would get further than the last one:
+// it is no longer blocked, or has fewer obstacles.
+func getsFurther(recheck, lastApply record.Target) bool {
+	now := obstaclesOf(recheck, true)
+	before := obstaclesOf(lastApply, false)
+	return !now.isBlocked && !needsReview(recheck) && (before.isBlocked || now.count < before.count)
 }
 
 // isHeld reports whether a hold was in the way. One that only postpones media images has no finding.
@@ -65,7 +68,7 @@ func needsMakeUp(apply record.Target) bool {
 	if apply.Script != "" && slices.ContainsFunc(apply.Actions, func(a record.Action) bool { return a.Outcome == sdk.Done }) {
 		return false
 	}
-	return progressOf(apply, false) < allWork
+	return obstaclesOf(apply, false) != obstacles{}
 }
 
 // needsReview reports whether t stops only one apply, so that the next one would go ahead.
@@ -125,19 +128,19 @@ func (d *Daemon) mayMakeUp(r ScheduledRun, m record.MakeUp) bool {
 	return loaded.checkDeletions(*task) == nil && loaded.Objection(task.Policy.Name, task.Policy.Tasks[0], task.StoreTask, r.Target, now) == ""
 }
 
-// lastApply returns the last apply of r's task, which may be a manual one.
+// lastApply returns the last apply of r's task, which may be a manual one. An abandoned one has no result.
 func (d *Daemon) lastApply(ctx context.Context, r ScheduledRun) (record.Target, bool) {
-	return d.lastResult(ctx, r, func(rec record.Record, t record.Target) bool { return !rec.IsDryRun(t) })
+	return d.lastResult(ctx, r, func(rec record.Record, t record.Target) bool { return !rec.IsDryRun(t) && !t.Abandoned })
 }
 
-// waitsForHold reports whether the last apply has met a hold, and the ledger still has one. Such a
+// waitsForHold reports whether the only obstacle is a hold, and the ledger still has one. Such a
 // target is healthy, and needs no dry run.
 func (d *Daemon) waitsForHold(ctx context.Context, r ScheduledRun) bool {
 	if holds, err := d.ActiveHolds(ctx, r.Target.Name); err != nil || len(holds) == 0 {
 		return false
 	}
 	last, _ := d.lastApply(ctx, r)
-	return isHeld(last) && !last.IsBlocked()
+	return isHeld(last) && obstaclesOf(last, false).count == 1
 }
 
 // makeUp applies r's task if a recheck shows that it would get further than its last apply. What only
@@ -153,15 +156,11 @@ func (d *Daemon) makeUp(ctx context.Context, r ScheduledRun, m record.MakeUp, re
 		switch {
 		case ok && !needsMakeUp(last): // for example, an operator has done the work
 			return d.replaceMakeUp(ctx, r, m, record.MakeUp{})
-		case !ok || needsReview(recheck) || progressOf(recheck, true) <= progressOf(last, false) || !d.mayMakeUp(r, m):
+		case !ok || !getsFurther(recheck, last) || !d.mayMakeUp(r, m):
 			return nil
 		}
-		if isFirst { // if this agent dies or gives up, any agent continues in a later round
-			err := d.updateFollowUp(ctx, r, func(state *record.FollowUp) {
-				state.Checked = time.Time{}
-				state.BusyUntil = giveUp
-			})
-			if err != nil {
+		if isFirst {
+			if err := d.reserveMakeUp(ctx, r, giveUp); err != nil {
 				return err
 			}
 		}
@@ -178,6 +177,15 @@ func (d *Daemon) makeUp(ctx context.Context, r ScheduledRun, m record.MakeUp, re
 			return nil
 		}
 	}
+}
+
+// reserveMakeUp keeps the other agents away until a time. The recheck counts only once the make-up
+// run has ended, so if this agent dies or gives up, another recheck is due at once.
+func (d *Daemon) reserveMakeUp(ctx context.Context, r ScheduledRun, until time.Time) error {
+	return d.updateFollowUp(ctx, r, func(state *record.FollowUp) {
+		state.Checked = time.Time{}
+		state.BusyUntil = until
+	})
 }
 
 // endMakeUp records whether and when another make-up run must follow the one with this result.

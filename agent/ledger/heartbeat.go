@@ -57,6 +57,12 @@ type Retention struct {
 	IsSettled bool     `json:"is_settled"` // it has had them for longer than a change takes to reach all hosts
 }
 
+// isDisjoint reports whether two agents are known to have no target in common, as with --target.
+func (c AgentConfig) isDisjoint(other AgentConfig) bool {
+	isCommon := func(target string) bool { return slices.Contains(other.Targets, target) }
+	return len(c.Targets) > 0 && len(other.Targets) > 0 && !slices.ContainsFunc(c.Targets, isCommon)
+}
+
 // IsRunning reports whether the agent has a recent heartbeat.
 func (a Agent) IsRunning() bool { return a.State == AgentRunning }
 
@@ -156,9 +162,9 @@ func (l *Ledger) RetireAgents(ctx context.Context, host string) (retired []Agent
 	return retired, err
 }
 
-// Agents returns the agents, sorted by host. One that no longer runs is listed until another has
-// started on its host, or for seven days. In a shared ledger, it also stays while it has
-// unattended targets.
+// Agents returns the agents, sorted by host. One that no longer runs is listed until another with
+// one of its targets has started on its host, or for seven days. In a shared ledger, it also stays
+// while it has unattended targets.
 func (l *Ledger) Agents(ctx context.Context) ([]Agent, error) {
 	now, err := l.leaseTime(ctx, l.db, l.clock())
 	if err != nil {
@@ -181,7 +187,7 @@ func (l *Ledger) readAgents(ctx context.Context, q querier, now time.Time) (list
 	for _, a := range all {
 		replaces := func(other Agent) bool {
 			isSameHost := other.Host == a.Host || !l.shared // a container may get a new name at each start
-			return isSameHost && other.Started.After(a.LastSeen)
+			return isSameHost && other.Started.After(a.LastSeen) && !a.Config.isDisjoint(other.Config)
 		}
 		if !a.IsRunning() && slices.ContainsFunc(all, replaces) {
 			forgotten = append(forgotten, a)

@@ -57,9 +57,12 @@ func TestAgentsOfOneHost(t *testing.T) {
 
 	s.beat("a2", AgentStopped, "QM2")
 	s.expect("a1:lost:QM1 a2:stopped:QM2")
-	s.beat("a3", AgentRunning)
+	s.beat("a3", AgentRunning, "QM3")
+	s.expect("a1:lost:QM1 a2:stopped:QM2 a3:running")
+	s.beat("a3", AgentRunning, "QM2")
 	s.expect("a3:running")
 
+	s.beat("a3", AgentRunning)
 	s.beat("b1", AgentRunning)
 	s.run("b1", 3*time.Minute)
 	if s.ledger.shared {

@@ -206,19 +206,22 @@ type releaseBody struct {
 type ExpiredLease struct {
 	Target, Task, Holder string
 	Until                time.Time
+	IsScheduled          bool // the last scheduled run of the task is unfinished, so an agent may repeat it
 }
 
 // ExpiredLeases returns the expired leases, oldest first.
 func (l *Ledger) ExpiredLeases(ctx context.Context) (leases []ExpiredLease, err error) {
 	scan := func(rows *sql.Rows) (lease ExpiredLease, err error) {
 		var until int64
-		err = rows.Scan(&lease.Target, &lease.Task, &lease.Holder, &until)
+		err = rows.Scan(&lease.Target, &lease.Task, &lease.Holder, &until, &lease.IsScheduled)
 		lease.Until = fromNanos(until)
 		return lease, err
 	}
 	now, err := l.leaseTime(ctx, l.db, l.clock())
 	if err == nil {
-		leases, err = queryAll(ctx, l.db, scan, "SELECT target, task, holder, until FROM lease WHERE holder <> '' AND until <= ? ORDER BY until", now.UnixNano())
+		leases, err = queryAll(ctx, l.db, scan, `SELECT target, task, holder, until,
+			coalesce((SELECT state FROM scheduled_run WHERE target = s.target AND task = s.task ORDER BY at DESC LIMIT 1), '') = ?
+			FROM lease s WHERE holder <> '' AND until <= ? ORDER BY until`, StateRunning, now.UnixNano())
 	}
 	if err != nil {
 		return nil, fmt.Errorf("reading the expired leases: %w", err)

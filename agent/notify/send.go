@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	"net"
 	"net/http"
+	"net/textproto"
 	"net/url"
 	"os/exec"
 	"strings"
@@ -171,7 +172,7 @@ func sendEmail(ctx context.Context, config policies.Channel, settings *tls.Confi
 }
 
 // submitEmail sends msg with the text of m to the recipients that the server accepts. go-mail
-// would send it to none if one is refused, such as an administrator who has left. The others
+// would send it to none if one is refused for good, such as an administrator who has left. The others
 // read of the refusal in the message; an error would make the agent repeat it to them.
 func submitEmail(conn *smtp.Client, msg *mail.Msg, m Message) error {
 	from, _ := msg.GetSender(false) // both have been set
@@ -182,6 +183,9 @@ func submitEmail(conn *smtp.Client, msg *mail.Msg, m Message) error {
 	var refused []string
 	for _, recipient := range recipients {
 		if err := conn.Rcpt(recipient); err != nil {
+			if reply, ok := errors.AsType[*textproto.Error](err); !ok || reply.Code < 500 { // such as greylisting
+				return fmt.Errorf("the server cannot accept the recipient %s now: %w", recipient, err)
+			}
 			refused = append(refused, fmt.Sprintf("%s: %v", recipient, err))
 		}
 	}

@@ -218,6 +218,9 @@ func TestEmailWithRefusedRecipient(t *testing.T) {
 	msg := must(mail.ReadMessage(strings.NewReader(testrun.Receive(t, received))))
 	wantText(t, string(must(io.ReadAll(quotedprintable.NewReader(msg.Body)))), "QM1 is down", "refused the recipient <unknown@example.com>: 550")
 	wantError(t, Test(t.Context(), config), "<unknown@example.com>", `check "to"`)
+
+	config.To = []string{"busy@example.com", "ops@example.com"}
+	wantError(t, deliver(t.Context(), config, send, Message{Type: typeAlert}), "<busy@example.com> now: 451")
 }
 
 // A server that expects implicit TLS is silent too, so the advice for e-mail names "tls".

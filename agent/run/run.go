@@ -205,10 +205,11 @@ func (r *runner) endRun(ctx context.Context, rec *record.Record, results []resul
 		}
 		if previous := res.job.lease.TakenFrom; previous != "" {
 			f := finding.ForTarget(res.record.Name, finding.PreviousRunUnfinished, "the previous run (%s) did not end normally", previous)
-			if r.Key != "" && r.Ledger.IsShared() { // the status reports the lost agent or the outage
+			if r.Key != "" && r.Ledger.IsShared() { // one takeover needs nobody
 				f.Severity = finding.Info
 			}
-			results[i].record.Findings = append(results[i].record.Findings, f)
+			res.record.Findings = append(res.record.Findings, f)
+			results[i].record = r.warnOfLastingFindings(ctx, res.record, !rec.IsDryRun(res.record))
 		}
 		lostAccess := res.record.Failure == FailedLedger || res.shared != nil && res.shared.leaseExpired
 		results[i].record.Abandoned = r.Key != "" && lostAccess && !res.record.Succeeded(rec.IsDryRun(res.record))

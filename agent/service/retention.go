@@ -11,7 +11,7 @@ import (
 )
 
 // RetentionSettings returns the settings that decide which log of a target is kept, and where, in a
-// form that agents can compare. The names of policies, their schedules and all paths do not count.
+// form that agents can compare. The names of policies and their schedules do not count.
 func (s *Session) RetentionSettings(target mq.Target) []string {
 	var settings []string
 	add := func(isSet bool, name string, value any) {
@@ -36,10 +36,20 @@ func (s *Session) RetentionSettings(target mq.Target) []string {
 			add(c.Rule.TrustErrorLog, "trust_error_log", true)
 			add(c.Rule.DeletesUnlisted, "allow", policies.AllowDeleteUnlistedArchiveLogs)
 			add(c.Generations > 0, "page_set_generations", c.Generations)
-			add(task.Store != "", "store", task.Store)
+			add(task.Store != "", "store", s.describeStore(task.Store))
 		}
 	}
 	add(window > 0, "recovery_window", humanize.Duration(window))
 	slices.Sort(settings)
 	return slices.Compact(settings)
+}
+
+// describeStore returns the name of a store and its location, by which hosts tell that they have the same.
+func (s *Session) describeStore(name string) string {
+	for _, access := range s.storeAccess {
+		if access.Name == name {
+			return fmt.Sprintf("%s (%s)", name, access.Location)
+		}
+	}
+	return name
 }

@@ -45,7 +45,7 @@ var healthCatalog = []Entry{
 		Remedy: "Read the log of that agent, and start it again. If it is gone for good, run `mqhk agent retire HOST`."},
 	{Code: LedgerUnavailable, Severity: Critical, BlocksDeletion: true,
 		Meaning: "The ledger's database does not respond, or refuses mqhk. That does not mean that the ledger is damaged.",
-		Remedy:  "Check the database server and the connection to it. Nothing is deleted meanwhile, and running agents continue by themselves when it is back."},
+		Remedy:  "Check the database server and the connection to it or, with SQLite, which process has locked the file. Nothing is deleted meanwhile, and running agents continue by themselves when it is back."},
 	{Code: ConfigInvalid, Severity: Critical, BlocksDeletion: true,
 		Meaning: "An agent could not reload its configuration. It continues the previous schedules.",
 		Remedy:  "Correct the errors that `mqhk policy validate` shows. The agent then reloads the files."},

@@ -101,7 +101,7 @@ func (f *Fleet) killedRunFindings(target, task string, last *Run, now time.Time)
 		return nil
 	}
 	killed := finding.New(finding.TaskFailed, "a run (%s) did not finish: the process was killed, hangs or cannot write to the ledger", lease.Holder).About(task)
-	if f.isAttended[target] {
+	if lease.IsScheduled && f.isAttended[target] {
 		if now.Sub(lease.Until) < takeoverTime {
 			return nil
 		}

@@ -325,11 +325,19 @@ func (f *Fleet) add(rec record.Record, seq int64) {
 			}
 			runs.counters.BytesFreed += r.BytesFreed
 		}
-		hasResult := t.Failure != run.FailedInterrupted && (!t.Abandoned || t.Error == "")
-		if hasResult { // otherwise earlier problems remain
+		if hasResult(t) { // otherwise earlier problems remain
 			runs.add(r)
 		}
 	}
+}
+
+// hasResult reports whether a task has got far enough to say anything about its target. If an
+// abandoned run lacks data, the outage that has ended it may be the cause.
+func hasResult(t record.Target) bool {
+	if t.Abandoned {
+		return t.Observed != "" && !slices.ContainsFunc(t.Gaps(), func(gap finding.Finding) bool { return gap.Severity == finding.Critical })
+	}
+	return t.Failure != run.FailedInterrupted
 }
 
 // hasOtherPolicyNamed reports whether t is from a file that only shares the name of a configured

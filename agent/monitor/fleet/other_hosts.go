@@ -87,7 +87,7 @@ func isOwnPromise(p ledger.WindowPromise, e monitor.Evidence) bool {
 // addPromisedLosses adds the losses that the promise of this host's window has recorded. The newest
 // run may be one of a host with other rules, which does not see them. The promise then takes the
 // place of that run's report in e.
-func (f *Fleet) addPromisedLosses(t *Target, e monitor.Evidence) {
+func (f *Fleet) addPromisedLosses(t *Target, e *monitor.Evidence) {
 	if e.Watch.Retired != nil || e.Watch.Standby { // no run could end them
 		return
 	}
@@ -98,8 +98,11 @@ func (f *Fleet) addPromisedLosses(t *Target, e monitor.Evidence) {
 		if len(losses) == 0 {
 			continue
 		}
-		if !isOwnPromise(promise, e) {
-			isAffected = isAffected || promise.Includes(f.ledger.HostID())
+		// A change of this host's configuration ends the alarm only if the window now begins after the loss.
+		isOfHost := promise.Includes(f.ledger.HostID())
+		isInWindow := task.Window >= promise.Window || task.Window > 0 && usableSince.After(e.Now.Add(-task.Window))
+		if !isOwnPromise(promise, *e) && (!isOfHost || !isInWindow) {
+			isAffected = isAffected || isOfHost
 			t.otherLosses = append(t.otherLosses, promise)
 			continue
 		}

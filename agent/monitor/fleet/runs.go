@@ -76,9 +76,13 @@ func newRun(rec record.Record, t record.Target, finishSeq int64) *Run {
 	r.Finished, _ = time.Parse(time.RFC3339, end.Time)
 	r.SimulatedAt, _ = time.Parse(time.RFC3339, end.SimulatedTime)
 	r.evidenceAt = evidenceTime(rec.Run, t, cmp.Or(r.SimulatedAt, r.Finished))
+	r.kind = rec.Kind(t)
 	r.plugin = t.Checker()
 	r.isScript = t.Script != ""
 	r.wasInModeApply = t.Mode == string(policies.Apply)
+	if t.Abandoned { // its error says nothing about the target
+		t.Error = ""
+	}
 	r.failed = t.Error != ""
 	r.standby = finding.Has(t.Findings, finding.Standby)
 	r.unsaved = slices.ContainsFunc(t.Actions, func(a record.Action) bool { return a.Kind == sdk.KindSaveDocument && a.Outcome != sdk.Done })
@@ -88,7 +92,6 @@ func newRun(rec record.Record, t record.Target, finishSeq int64) *Run {
 	lasting := monitor.WithoutOutages(t)
 	r.recoverable = monitor.RecoverabilityOf(lasting)
 	r.window = monitor.TaskWindow(lasting)
-	r.kind = rec.Kind(t)
 	r.observation = monitor.TaskObservation(rec, t)
 	r.observation.At = r.evidenceAt
 	r.host = rec.Run.Host
@@ -173,7 +176,7 @@ type taskRuns struct {
 
 // add takes the runs as they finish. A long run may bring an older result than those before it.
 func (runs *taskRuns) add(r *Run) {
-	if r.scheduled && !r.isAbandoned && r.Started.After(runs.scheduled) {
+	if r.scheduled && (!r.isAbandoned || runs.scheduled.IsZero()) && r.Started.After(runs.scheduled) {
 		runs.scheduled = r.Started
 	}
 	isSuperseded := slices.ContainsFunc(runs.latest, func(other *Run) bool { return other.kind == r.kind && other.seq > r.seq })

@@ -167,7 +167,7 @@ func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, now time.
 	_, t.Simulated = f.clocks[target.Name]
 	evidence := f.evidence(target, tasks, now)
 	t.Findings = f.openFindings(target, tasks, evidence, now)
-	f.addPromisedLosses(t, evidence)
+	f.addPromisedLosses(t, &evidence)
 	t.Findings = append(t.Findings, differingRules(t.Name, f.agentRules[t.Name])...)
 
 	others := maps.Clone(f.runsByTask[t.Name])

@@ -257,7 +257,10 @@ func TestKilledRunWaitsForTakeover(t *testing.T) {
 			s.must(s.ledger.Heartbeat(s.Context(), ledger.Agent{ID: "b", State: ledger.AgentRunning, Config: ledger.AgentConfig{Targets: []string{"east"}}}))
 		}
 		s.scheduled("apply")
-		s.claim("east", "p/logs", "")
+		s.claim("east", "p/logs", "") // no agent repeats a manual run
+		runAgentFor(time.Minute)
+		s.expect("TASK-FAILED")
+		s.claim("east", "p/logs", "due")
 		runAgentFor(5 * time.Minute)
 		s.expect()
 		runAgentFor(2 * time.Minute)
@@ -315,9 +318,10 @@ func TestSuspendedRunWakes(t *testing.T) {
 
 		// Without a newer result, what it has seen counts. That it has stopped is an alarm only if nobody repeats it.
 		time.Sleep(day - 5*time.Minute)
-		s.suspendedRun()(found(stopped, missing))
-		s.expect("SEGMENT-MISSING")
-		s.suspendedRun()(record.Target{Error: "the database is down", Failure: run.FailedLedger})
+		s.suspendedRun()(found(stopped))
+		s.suspendedRun()(found(critical(finding.NoResponse, "holds")))
+		s.expect()
+		s.suspendedRun()(record.Target{Error: "the database is down", Failure: run.FailedLedger, Findings: []finding.Finding{missing}})
 		s.expect("SEGMENT-MISSING")
 		time.Sleep(day / 2)
 		s.expect("SEGMENT-MISSING", "RUN-OVERDUE")

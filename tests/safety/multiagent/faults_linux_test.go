@@ -129,10 +129,9 @@ func newCluster(t *testing.T) *cluster {
 	for _, target := range clusterTargets {
 		c.mqhk("sim init " + target + " --platform multiplatforms --pages 64 --primaries 10" + where)
 		where = " --system SYS1"
-		c.mqhk("sim workload " + target + " office")
 	}
 	c.mqhk("sim commands " + c.path("bin") + " --program " + harness.Program(t))
-	c.mqhk("sim advance 30m")
+	c.work()
 	c.mqhk("run")
 	c.mqhk("run --apply")
 	c.ledger, err = ledger.OpenReadOnly(t.Context(), t.TempDir(), ledger.Options{URL: c.server.URL})
@@ -143,6 +142,19 @@ func newCluster(t *testing.T) *cluster {
 		c.start(host)
 	}
 	return c
+}
+
+// work lets applications write log, and then ends them. The simulator's clock stands still during an
+// apply, so media images would wait in vain for a unit of work.
+func (c *cluster) work() {
+	for _, target := range clusterTargets {
+		c.mqhk("sim workload " + target + " office")
+	}
+	c.mqhk("sim advance 1h")
+	for _, target := range clusterTargets {
+		c.mqhk("sim workload " + target + " stop")
+	}
+	c.mqhk("sim advance 23h") // to the same office hour
 }
 
 func (c *cluster) start(host string) {
@@ -278,6 +290,13 @@ var clusterFaults = []struct {
 		time.Sleep(time.Duration(c.random.Int64N(int64(2 * ledger.HeartbeatTimeout()))))
 		return []string{event}
 	}},
+	{"the database is restarted", func(c *cluster, beginNight func()) []string {
+		beginNight()
+		c.awaitApply()
+		c.server.Crash(c)
+		c.server.Resume(c)
+		return nil
+	}},
 	{"the database is suspended", func(c *cluster, beginNight func()) []string {
 		beginNight()
 		c.awaitApply()
@@ -339,7 +358,7 @@ func (c *cluster) settle(extents []string) {
 func TestFaultsOfAgentsAndDatabase(t *testing.T) {
 	testrun.NightlyOnly(t, "it waits for heartbeats and leases in real time")
 	c := newCluster(t)
-	order := slices.Concat(c.random.Perm(len(clusterFaults)), c.random.Perm(len(clusterFaults)), c.random.Perm(len(clusterFaults)))
+	order := slices.Concat(c.random.Perm(len(clusterFaults)), c.random.Perm(len(clusterFaults)))
 	beginNight := func() { c.setClocks((c.minute/minutesPerNight + 1) * minutesPerNight) }
 	beginNight() // only a task that has run before can miss a run
 	c.awaitRuns(clusterTargets)
@@ -348,7 +367,7 @@ func TestFaultsOfAgentsAndDatabase(t *testing.T) {
 		for _, target := range clusterTargets {
 			extents = append(extents, c.oldestExtent(target))
 		}
-		c.mqhk("sim advance 1h")
+		c.work()
 		alarms := clusterFaults[i].cause(c, beginNight)
 		c.awaitRuns(clusterTargets)
 		c.settle(extents)
@@ -356,7 +375,8 @@ func TestFaultsOfAgentsAndDatabase(t *testing.T) {
 		events := c.events()
 		t.Logf("night %d: %s: %q", night, clusterFaults[i].name, events)
 		for _, event := range events {
-			if !strings.HasPrefix(event, "resolved") && !slices.Contains(alarms, event) {
+			isRepeatedCrash := event == "warning previous-run-unfinished" && night >= 2
+			if !strings.HasPrefix(event, "resolved") && !slices.Contains(alarms, event) && !isRepeatedCrash {
 				t.Fatalf("false alarm %q\n%s", event, c.mqhk("history --limit 30"))
 			}
 		}

@@ -173,6 +173,10 @@ func testWarning(p hostPair) {
 			p.expect("b", 3, "has margin = 3, no recovery_window", strictStatus...)
 			p.expect("a", 0, "WARNING config-differs", "status")
 
+			p.configure("b", "../vault", "../mounted")
+			pass(11 * time.Minute)
+			p.expect("a", 3, "has store = vault ("+filepath.Join(p.dir, "mounted"), strictStatus...)
+
 			p.configure("b")
 			pass(0)
 			p.expect("a", 0, "", strictStatus...)
@@ -186,6 +190,11 @@ func testLoss(p hostPair) {
 	p.configure("b", `recovery_window = "1d"`, "")
 	p.expect("b", 0, "", "run", "--apply")
 	p.expect("a", 3, "has deleted it under another configuration", "status")
+	otherStore := "store \"docs\" {\nkind = \"directory\"\npath = \"../docs\"\n}\nqueue_manager"
+	for _, change := range [][]string{{`"1d"`, `"2d"`}, {`"1d"`, `"20h"`}, {"queue_manager", otherStore}, nil} {
+		p.configure("a", change...)
+		p.expect("a", 3, "has deleted it under another configuration", "status")
+	}
 	p.recheck(func(promise ledger.WindowPromise) bool {
 		losses, _ := promise.Losses()
 		return len(losses) == 0 || !strings.Contains(losses[0].Message, "another configuration")
