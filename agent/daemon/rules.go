@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -28,19 +29,18 @@ func (r *retentionRules) update(ctx context.Context, l *ledger.Ledger, loaded *l
 		return nil
 	}
 	byTarget := map[string]datedSettings{}
-	var withoutWindow []string
+	windows := map[string]time.Duration{}
 	for _, target := range loaded.Targets() {
 		rules, isKnown := r.byTarget[target.Name]
 		if settings := loaded.RetentionSettings(target); !isKnown || !slices.Equal(settings, rules.settings) {
 			rules = datedSettings{settings, now}
 		}
 		byTarget[target.Name] = rules
-		if target.RecoveryWindow == 0 {
-			withoutWindow = append(withoutWindow, target.Name)
-		}
+		windows[target.Name] = target.RecoveryWindow
 	}
-	// No dry run would do so, and the other agents may claim every apply.
-	if err := l.WithdrawPromises(ctx, withoutWindow); err != nil {
+	// The other agents may claim every run, and the window may be set back before this one has had any.
+	simulated := loaded.FleetConfig().Clocks()
+	if err := l.ShortenPromises(ctx, windows, func(target string) time.Time { return cmp.Or(simulated[target], now) }); err != nil {
 		return err
 	}
 	*r = retentionRules{loaded, byTarget}

@@ -7,6 +7,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/core/mq"
@@ -238,6 +240,17 @@ func (w *writeTx) recordStore(o outcome) error {
 
 // documentsSuffix distinguishes a store's documents from its segments in used_store.
 const documentsSuffix = "/documents"
+
+// UsedStores returns the stores that have received a segment or a document of a target, sorted.
+func (l *Ledger) UsedStores(ctx context.Context, target string) ([]string, error) {
+	scan := func(rows *sql.Rows) (store string, err error) {
+		err = rows.Scan(&store)
+		return strings.TrimSuffix(store, documentsSuffix), err
+	}
+	stores, err := queryAll(ctx, l.db, scan, "SELECT store FROM used_store WHERE target = ?", target)
+	slices.Sort(stores)
+	return slices.Compact(stores), err
+}
 
 // DocumentTargets is like [Ledger.ArchivedTargets] for saved documents.
 func (l *Ledger) DocumentTargets(ctx context.Context, store, label string) ([]mq.Target, error) {

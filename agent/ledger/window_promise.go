@@ -172,19 +172,47 @@ func (l *Ledger) UpdateWindowPromises(ctx context.Context, target string, change
 	})
 }
 
-// WithdrawPromises ends this host's part in the promises on some targets.
-func (l *Ledger) WithdrawPromises(ctx context.Context, targets []string) error {
+// shortened returns the promise of one host after its window has become shorter. It keeps only the
+// losses inside the new window.
+func (p WindowPromise) shortened(host HostID, window time.Duration, now time.Time) WindowPromise {
+	begin := now.Add(-window)
+	short := WindowPromise{Window: window, Stores: p.Stores, Task: p.Task, Hosts: []PromisingHost{{host, now}}, Logs: map[string]PromisedLog{}}
+	for manager, log := range p.Logs {
+		if !log.UsableSince.IsZero() && !log.UsableSince.After(begin) {
+			log = PromisedLog{Since: log.Since}
+		}
+		if log.Loss == nil && log.Since.Before(begin) {
+			log.Since = begin
+		}
+		short.Logs[manager] = log
+	}
+	return short
+}
+
+// ShortenPromises limits what this host has promised to the windows that it has now, by target. A
+// window of 0 ends its promise. now returns the time by the clock of a target's backup points.
+func (l *Ledger) ShortenPromises(ctx context.Context, windows map[string]time.Duration, now func(target string) time.Time) error {
 	byTarget, err := l.AllWindowPromises(ctx)
 	if err != nil {
 		return err
 	}
-	for _, target := range targets {
-		if !slices.ContainsFunc(byTarget[target], func(p WindowPromise) bool { return p.Includes(l.hostID) }) {
+	for target, window := range windows {
+		isTooLong := func(p WindowPromise) bool { return p.Includes(l.hostID) && p.Window > window }
+		if !slices.ContainsFunc(byTarget[target], isTooLong) {
 			continue
 		}
+		at := now(target)
 		err := l.UpdateWindowPromises(ctx, target, func(promises []WindowPromise) []WindowPromise {
-			for i, p := range promises {
-				promises[i] = p.Without(l.hostID)
+			i := slices.IndexFunc(promises, isTooLong)
+			if i < 0 {
+				return promises
+			}
+			short := promises[i].shortened(l.hostID, window, at)
+			promises[i] = promises[i].Without(l.hostID)
+			if same := slices.IndexFunc(promises, func(p WindowPromise) bool { return p.IsFor(window, short.Stores) }); same >= 0 {
+				promises[same].Hosts = append(promises[same].Hosts, short.Hosts...)
+			} else if window > 0 {
+				promises = append(promises, short)
 			}
 			return promises
 		})
@@ -193,4 +221,29 @@ func (l *Ledger) WithdrawPromises(ctx context.Context, targets []string) error {
 		}
 	}
 	return nil
+}
+
+// WithdrawPromises ends the part of a host in all promises, and reports whether it had any.
+func (l *Ledger) WithdrawPromises(ctx context.Context, host string) (hadPromises bool, err error) {
+	byTarget, err := l.AllWindowPromises(ctx)
+	if err != nil {
+		return false, err
+	}
+	isHost := func(h PromisingHost) bool { return h.Name == host }
+	for target, promises := range byTarget {
+		if !slices.ContainsFunc(promises, func(p WindowPromise) bool { return slices.ContainsFunc(p.Hosts, isHost) }) {
+			continue
+		}
+		hadPromises = true
+		err := l.UpdateWindowPromises(ctx, target, func(promises []WindowPromise) []WindowPromise {
+			for i, p := range promises {
+				promises[i].Hosts = slices.DeleteFunc(p.Hosts, isHost)
+			}
+			return promises
+		})
+		if err != nil {
+			return true, err
+		}
+	}
+	return hadPromises, nil
 }

@@ -119,6 +119,9 @@ func (r Record) Kind(t Target) string {
 	if t.PolicyFile != "" { // it may only share its name with a policy of the configuration
 		kind += " external"
 	}
+	if len(t.UnknownStores) > 0 {
+		kind += " unknown-stores"
+	}
 	if t.Abandoned {
 		kind += " abandoned"
 	}

@@ -149,6 +149,8 @@ type Target struct {
 	Observed        string   `json:"observed"`                   // observation time, by the target's clock
 	Error           string   `json:"error,omitempty"`            // why planning or applying stopped
 	Failure         string   `json:"failure,omitempty"`          // kind of Error: plugin, connection, authentication, locked (by another agent), plan-rejected, interrupted, ledger or other
+	// UnknownStores lists the stores to which the target has been archived, but which the configuration of this run lacks. It is set only in a shared ledger.
+	UnknownStores []string `json:"unknown_stores,omitempty"`
 	// Abandoned is set if the agent was stopped, or lost its lease or the ledger, before the task had succeeded. An agent then repeats the run.
 	Abandoned       bool              `json:"abandoned,omitempty"`
 	NoLog           bool              `json:"no_log,omitempty"`           // the plan does not cover log segments, so Recovery, Segments and Totals are empty

@@ -36,6 +36,7 @@ func (r *runner) finishRunRecord(ctx context.Context, rec *record.Record, result
 		for n, f := range res.record.Findings { // some were added after planning
 			res.record.Findings[n] = f.CompleteRemedy(res.job.target)
 		}
+		res.record.UnknownStores = r.unknownStores(ctx, res.record.Name)
 		rec.Targets[i] = res.record
 	}
 	rec.Run.Plugins = r.pluginRecords(results)
@@ -52,6 +53,18 @@ func (r *runner) finishRunRecord(ctx context.Context, rec *record.Record, result
 	if ctx.Err() != nil && !wasLocked {
 		rec.Run.Outcome = Interrupted
 	}
+}
+
+// unknownStores returns the value of record.Target.UnknownStores.
+func (r *runner) unknownStores(ctx context.Context, target string) []string {
+	if !r.isRecorded || !r.Ledger.IsShared() {
+		return nil
+	}
+	used, _ := r.Ledger.UsedStores(context.WithoutCancel(ctx), target) // without them, the run counts on all hosts
+	return slices.DeleteFunc(used, func(name string) bool {
+		_, isConfigured := r.Stores[name]
+		return isConfigured
+	})
 }
 
 // RecordedOutcome returns the outcome of t, which is one of the tasks in rec.

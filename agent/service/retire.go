@@ -290,26 +290,37 @@ type RetiredAgent struct {
 	Unattended []string `json:"unattended"` // its targets that are not retired, and that no running agent has
 }
 
-// RetireAgent removes the stopped and lost agents of a host from the ledger. It is an error if there is none.
+// RetireAgent removes the stopped and lost agents of a host from the ledger, and ends its promises of
+// a recovery window. It is an error if the ledger has neither.
 func (s *Service) RetireAgent(ctx context.Context, host string) (RetiredAgent, error) {
 	result := RetiredAgent{Host: host, Unattended: []string{}}
-	var agents []ledger.Agent
+	isKnown := false
 	err := s.updateLedger(ctx, func(l *ledger.Ledger) error {
 		retiredTargets, err := l.RetiredWatches(ctx)
 		if err != nil {
 			return err
 		}
-		agents, err = l.RetireAgents(ctx, host)
-		for _, a := range agents {
+		retired, err := l.RetireAgents(ctx, host)
+		if err != nil {
+			return err
+		}
+		isKnown = len(retired) > 0
+		for _, a := range retired {
 			for _, target := range a.Unattended {
 				if retiredTargets[target].Retired == nil {
 					result.Unattended = append(result.Unattended, target)
 				}
 			}
 		}
+		remaining, err := l.Agents(ctx)
+		if err != nil || slices.ContainsFunc(remaining, func(a ledger.Agent) bool { return a.Host == host }) {
+			return err
+		}
+		hadPromises, err := l.WithdrawPromises(ctx, host)
+		isKnown = isKnown || hadPromises
 		return err
 	})
-	if err == nil && len(agents) == 0 {
+	if err == nil && !isKnown {
 		err = InvalidErrorf("the ledger has no stopped or lost agent on %q; mqhk status lists the agents. "+
 			"Stop a running agent first; one that was killed counts as lost after two minutes", host)
 	}

@@ -325,10 +325,22 @@ func (f *Fleet) add(rec record.Record, seq int64) {
 			}
 			runs.counters.BytesFreed += r.BytesFreed
 		}
-		if hasResult(t) { // otherwise earlier problems remain
+		// A host with older files cannot see the copies. What it has done counts, but not what it has missed.
+		lacksStore := slices.ContainsFunc(t.UnknownStores, f.config.usesStore)
+		if lacksStore {
+			r.observation.Checked = nil
+		}
+		if hasResult(t) && (!lacksStore || !r.dryRun) { // otherwise earlier problems remain
 			runs.add(r)
 		}
 	}
+}
+
+// usesStore reports whether a task of the configuration names a store.
+func (c Config) usesStore(name string) bool {
+	return slices.ContainsFunc(c.Policies, func(p policies.Policy) bool {
+		return !p.Bundled && slices.ContainsFunc(p.Tasks, func(t policies.Task) bool { return t.Store == name })
+	})
 }
 
 // hasResult reports whether a task has got far enough to say anything about its target. If an

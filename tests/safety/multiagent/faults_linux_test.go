@@ -154,7 +154,7 @@ func (c *cluster) work() {
 	for _, target := range clusterTargets {
 		c.mqhk("sim workload " + target + " stop")
 	}
-	c.mqhk("sim advance 23h") // to the same office hour
+	c.mqhk("sim advance 167h") // to the same hour of the week
 }
 
 func (c *cluster) start(host string) {

@@ -144,6 +144,8 @@ func TestDifferentRules(t *testing.T) {
 	t.Run("warning", func(t *testing.T) { testWarning(newHostPair(t, server)) })
 	t.Run("loss", func(t *testing.T) { testLoss(newHostPair(t, server)) })
 	t.Run("shortened", func(t *testing.T) { testShortened(newHostPair(t, server)) })
+	t.Run("retired", func(t *testing.T) { testRetired(newHostPair(t, server)) })
+	t.Run("unknown store", func(t *testing.T) { testUnknownStore(newHostPair(t, server)) })
 	t.Run("removed", func(t *testing.T) { testRemoved(newHostPair(t, server)) })
 }
 
@@ -217,15 +219,47 @@ func testLoss(p hostPair) {
 	p.expect("a", 0, "", "status")
 }
 
-// An agent gives up its promise without a scheduled run, so the window can be set back later.
+// An agent shortens its promise without a run, so the window can be set back at once.
 func testShortened(p hostPair) {
+	p.shorten()
+	p.withAgent("a", new(time.Now()), func(*daemon.Daemon) {})
+	p.setBack()
+
+	p.configure("a", `"1d"`, `"2d"`) // a longer window needs a run, which the agent makes
+	p.sim("advance", "1h")
+	p.recheck(func(promise ledger.WindowPromise) bool { return promise.Window == 48*time.Hour })
+}
+
+func (p hostPair) shorten() {
 	p.fillWindow()
 	p.configure("a", `"1d"`, `"1h"`)
 	p.configure("b", `"1d"`, `"1h"`)
 	p.expect("b", 0, "deleted", "run", "--apply", "--fail-on", "warning")
 	p.expect("a", 0, "", strictStatus...)
-	p.recheck(func(promise ledger.WindowPromise) bool { return promise.Window == time.Hour })
-	p.setBack()
+}
+
+func testRetired(p hostPair) {
+	p.shorten()
+	p.configure("b")
+	p.expect("b", 3, "segment-missing", "status")
+	host, err := os.Hostname()
+	must(p.t, err)
+	p.expect("b", 0, "is retired", "agent", "retire", host)
+	p.expect("b", 0, "will hold from", "run", "--fail-on", "warning")
+}
+
+// The dry run of a host without the store neither raises nor ends an alarm on the other.
+func testUnknownStore(p hostPair) {
+	p.configure("a", `"delete"`, `"save"`, `"conservative"`, `"fast-startup"`)
+	p.configure("b", `store "vault"`, `store "old"`, `"vault"`, `"old"`, "../vault", "../old")
+	must(p.t, os.Mkdir(filepath.Join(p.dir, "old"), 0o700))
+	p.fillWindow()
+	p.expect("b", 3, "segment-missing", "run")
+	p.expect("a", 0, "", "status")
+	must(p.t, os.Rename(filepath.Join(p.dir, "vault"), filepath.Join(p.dir, "unmounted")))
+	p.expect("a", 3, "store-unreadable", "run")
+	p.expect("b", 3, "segment-missing", "run")
+	p.expect("a", 3, "CRITICAL store-unreadable", "status")
 }
 
 func testRemoved(p hostPair) {
