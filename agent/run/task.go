@@ -33,10 +33,6 @@ func (r *runner) runTask(ctx context.Context, j job, shared *targetState) (res r
 		return res, err
 	}
 
-	if len(firstRun) > 0 {
-		r.ReleaseLease(ctx, j.targetLease, Planned) // a dry run keeps no restore waiting
-	}
-
 	var apply *lockedTask // nil in a dry run
 	if r.isApply() && len(firstRun) == 0 {
 		// Lease: no other run may change the target, and a new hold, note or restore cancels ctx.
@@ -198,7 +194,7 @@ func (r *runner) isFirstRun(ctx context.Context, j job) (bool, error) {
 
 // firstRunFindings returns a finding if an apply must be a dry run, because the ledger has no
 // record of the target. The operator may have chosen the wrong ledger, which would lack the
-// target's holds and notes.
+// target's holds and notes. It then releases the job's lease on the target.
 func (r *runner) firstRunFindings(ctx context.Context, j job) ([]finding.Finding, error) {
 	if !r.isApply() {
 		return nil, nil
@@ -207,6 +203,7 @@ func (r *runner) firstRunFindings(ctx context.Context, j job) ([]finding.Finding
 	if err != nil || !isFirst {
 		return nil, err
 	}
+	r.ReleaseLease(ctx, j.targetLease, Planned) // a dry run keeps no restore waiting
 	if _, ok := j.task.Script(); ok {
 		return []finding.Finding{r.newScriptFinding(ctx, j)}, nil
 	}
