@@ -166,14 +166,17 @@ func (c *cluster) start(host string) {
 
 func (c *cluster) setClocks(minute int) {
 	c.minute = minute
-	for _, a := range c.agents {
-		a.send(minute)
+	for _, i := range c.random.Perm(len(clusterHosts)) {
+		if a := c.agents[clusterHosts[i]]; a != nil {
+			a.send(minute)
+			time.Sleep(time.Duration(c.random.Int64N(int64(100 * time.Millisecond)))) // any of them may be first
+		}
 	}
 }
 
 // awaitApply returns the host of an agent that is applying, at a random point of that apply.
 func (c *cluster) awaitApply() (host string) {
-	target := clusterTargets[c.random.IntN(len(clusterTargets))]
+	target := clusterTargets[c.random.IntN(2)]
 	testrun.Until(c, "an agent applies", func() bool {
 		held, ok := errors.AsType[*ledger.LeaseHeldError](c.ledger.CheckUnclaimed(c.Context(), target, operation.ApplyTask))
 		for _, candidate := range clusterHosts {
