@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -164,8 +165,9 @@ func RunRestoreWithoutMqhk(t *testing.T, option func(*testing.T, *Config)) {
 	}
 	page := strings.ReplaceAll(string(readFile(t, "../../docs/guides/stores.md")), "\r\n", "\n")
 	blocks := regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(page, -1)
+	blocks = slices.DeleteFunc(blocks, func(block []string) bool { return !strings.HasPrefix(block[1], "age") })
 	if len(blocks) != 2 {
-		t.Fatalf("docs/guides/stores.md has %d sh blocks, want one that creates keys and one that restores", len(blocks))
+		t.Fatalf("docs/guides/stores.md has %d sh blocks with age, want one that creates keys and one that restores", len(blocks))
 	}
 	dir := t.TempDir()
 	run := func(script string) (string, error) {

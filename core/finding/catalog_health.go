@@ -42,7 +42,7 @@ var healthCatalog = []Entry{
 		Explains: []Effects{when(always, RunOverdue)},
 		Meaning: "An agent has recorded no heartbeat for two minutes, because it was killed, hangs or cannot reach the ledger. This is a warning while other agents look after all its targets. " +
 			"With a shared ledger, an agent that was stopped in good order counts too, if it has left a target without an agent for two minutes.",
-		Remedy: "Read the log of that agent, and start it again. If it is gone for good, run `mqhk agent retire HOST`."},
+		Remedy: "Read the log of that agent, and restart it. If it is gone for good, run `mqhk agent retire HOST`."},
 	{Code: LedgerUnavailable, Severity: Critical, BlocksDeletion: true,
 		Meaning: "The ledger's database does not respond, or refuses mqhk. That does not mean that the ledger is damaged.",
 		Remedy:  "Check the database server and the connection to it or, with SQLite, which process has locked the file. Nothing is deleted meanwhile, and running agents continue by themselves when it is back."},

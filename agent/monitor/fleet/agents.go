@@ -79,7 +79,7 @@ func agentLost(a ledger.Agent, consequence string) finding.Finding {
 		event = "was stopped at"
 	}
 	return finding.New(finding.AgentLost, "agent %d on %s %s %s%s", a.PID, a.Host, event, monitor.FormatTime(a.LastSeen), consequence).About(a.Host).
-		WithRemedy("Read the log of that agent, and start it again. If it is gone for good, run `mqhk agent retire %s`.", a.Host)
+		WithRemedy("Read the log of that agent, and restart it. If it is gone for good, run `mqhk agent retire %s`.", a.Host)
 }
 
 func listTargets(names []string) string {

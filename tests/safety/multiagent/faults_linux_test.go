@@ -266,9 +266,8 @@ var clusterFaults = []struct {
 		c.agents[host].signal(syscall.SIGSTOP)
 		defer c.agents[host].signal(syscall.SIGCONT)
 		event := c.awaitEvent(lostEvent(host))
-		if c.random.IntN(2) == 0 { // otherwise it wakes during the takeover
-			c.awaitRuns(clusterTargets[:2])
-		}
+		// It wakes during or after the takeover. If it has locked the store's directory, the takeover waits for it.
+		time.Sleep(time.Duration(c.random.Int64N(int64(ledger.HeartbeatTimeout()))))
 		return []string{event}
 	}},
 	{"an agent is stopped", func(c *cluster, beginNight func()) []string {
