@@ -347,7 +347,7 @@ func (c Config) usesStore(name string) bool {
 // abandoned run lacks data, the outage that has ended it may be the cause.
 func hasResult(t record.Target) bool {
 	if t.Abandoned {
-		return t.Observed != "" && !slices.ContainsFunc(t.Gaps(), func(gap finding.Finding) bool { return gap.Severity == finding.Critical })
+		return t.Observed != "" && len(t.Gaps()) == 0
 	}
 	return t.Failure != run.FailedInterrupted
 }

@@ -319,7 +319,7 @@ func TestSuspendedRunWakes(t *testing.T) {
 		// Without a newer result, what it has seen counts. That it has stopped is an alarm only if nobody repeats it.
 		time.Sleep(day - 5*time.Minute)
 		s.suspendedRun()(found(stopped))
-		s.suspendedRun()(found(critical(finding.NoResponse, "holds")))
+		s.suspendedRun()(found(stopped, finding.Finding{Code: finding.StoreUnreadable, Severity: finding.Warning}))
 		s.expect()
 		s.suspendedRun()(record.Target{Error: "the database is down", Failure: run.FailedLedger, Findings: []finding.Finding{missing}})
 		s.expect("SEGMENT-MISSING")
