@@ -52,8 +52,8 @@ var (
 	scriptName    = lazyregexp.New(`\bcommand *= *\["(\w+)"`)
 	programPath   = lazyregexp.New(`\b(?:command|archive|verify|restore) *= *\["(/[^"]+)"`)
 	storeName     = lazyregexp.New(`(?m)^store ("[^"]+")`)
-	targetBlock   = lazyregexp.New(`(?m)^(?:queue_manager|sharing_group) "`)
-	policyBlock   = lazyregexp.New(`(?m)^policy "`)
+	targetBlock   = lazyregexp.New(`(?m)^ *(?:queue_manager|sharing_group) "`)
+	policyBlock   = lazyregexp.New(`(?m)^ *policy "`)
 )
 
 // newExampleSite creates a site and enters it. The test must not be parallel.
