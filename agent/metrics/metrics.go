@@ -1,5 +1,5 @@
 // Package metrics exports the state of an agent to Prometheus, over HTTP or as a file for
-// the textfile collector of node_exporter. The metrics are listed in docs/guides/monitoring.md.
+// the textfile collector of node_exporter. The metrics are listed in docs/reference/metrics.md.
 //
 // The values for targets come from the ledger, so they survive a restart, and agents that
 // share a ledger export the same ones for the targets that they have in common.

@@ -39,7 +39,9 @@ const (
 	rulesTestFile = "../../deploy/prometheus/alerts_test.yml"
 	dashboardFile = "../../deploy/grafana/dashboard.json"
 	ledgerDown    = `mqhk_findings{code="ledger-broken",severity="critical",target="",task=""} 1`
-	manualPage    = "../../docs/guides/monitoring.md"
+	manualPage    = "../../docs/reference/metrics.md"
+	statusPage    = "../../docs/reference/status.md"
+	guidePage     = "../../docs/guides/monitoring.md"
 )
 
 func TestMain(m *testing.M) {
@@ -361,7 +363,7 @@ func TestMetricNames(t *testing.T) {
 			t.Errorf("%s does not list %s", manualPage, name)
 		}
 	}
-	for _, path := range []string{rulesFile, rulesTestFile, dashboardFile, manualPage} {
+	for _, path := range []string{rulesFile, rulesTestFile, dashboardFile, manualPage, statusPage, guidePage} {
 		for _, name := range names.FindAllString(readFile(t, path), -1) {
 			if !exported[name] {
 				t.Errorf("%s names %s, which is not exported", path, name)
