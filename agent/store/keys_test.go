@@ -165,7 +165,7 @@ func RunRestoreWithoutMqhk(t *testing.T, option func(*testing.T, *Config)) {
 	}
 	page := strings.ReplaceAll(string(readFile(t, "../../docs/guides/stores.md")), "\r\n", "\n")
 	blocks := regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(page, -1)
-	blocks = slices.DeleteFunc(blocks, func(block []string) bool { return !strings.HasPrefix(block[1], "age") })
+	blocks = slices.DeleteFunc(blocks, func(block []string) bool { return !strings.HasPrefix(strings.TrimSpace(block[1]), "age") })
 	if len(blocks) != 2 {
 		t.Fatalf("docs/guides/stores.md has %d sh blocks with age, want one that creates keys and one that restores", len(blocks))
 	}
